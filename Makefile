@@ -1,4 +1,4 @@
-# Go 1.26 and Node.js 20.19 with npm are needed. `make demo` runs a cluster on this machine. README.md describes the test tiers.
+# Requires Go 1.26 and Node.js 20.19 with npm. `make demo` runs a cluster on this machine. CONTRIBUTING.md describes the test tiers.
 GO      ?= go
 TOOL     = $(GO) tool -modfile=test/tools/go.mod
 PACKAGES = ./...
@@ -22,11 +22,11 @@ E2E_PROGRAMS = chromium prometheus promtool minio nft ip tc
 # Packages whose goroutines share state.
 RACE_PACKAGES = ./master ./master/raftlog ./replica ./syncproto/syncserver ./internal/gossip ./app/jobs ./internal/audit ./server
 # Their tests that drive state machines from one goroutine. The race detector only makes them ten times slower.
-SEQUENTIAL_TESTS = ^Test(Admission|Adversary|Around|Clone|Feed|FSM|Grants|Intake|Outcomes|Repair|Salvage|Talk|Tree)_
+SEQUENTIAL_TESTS = ^Test(Admission|Adversary|Clone|Feed|FSM|Grants|Intake|Outcomes|RebaseAffected|Repair|Salvage|SessionMachine|Tree)_
 # End-to-end tests run this binary instead of building their own.
 WITH_BINARY = TRADEPOST_TEST_BINARY=$(CURDIR)/tradepost
 
-.PHONY: all build packages image web demo test test-smoke test-e2e test-slow test-all test-web e2e-programs screenshots proof check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-web clean
+.PHONY: all build packages image web demo test test-smoke test-e2e test-slow test-all test-web e2e-programs screenshots test-security check check-web format vet lint layers dashboards race mutants fuzz sim bench bench-web clean
 
 all: require-go require-node check test
 
@@ -41,7 +41,7 @@ require-node:
 build: require-go web
 	$(GO) build -ldflags "-s -w -X main.version=$(VERSION)" -o tradepost ./cmd/tradepost
 
-# A deb and an rpm in dist/; GOARCH=arm64 for another processor. Without a tag, versions rise with the commits.
+# Builds deb and rpm packages in dist/. Set GOARCH to cross-compile. Without a Git tag, the version is 0.0.COMMIT_COUNT.
 NFPM ?= env -u GOARCH $(GO) run github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 PACKAGE_VERSION ?= $(subst -,.,$(patsubst v%,%,$(shell git describe --tags --match 'v[0-9]*' 2>/dev/null || echo 0.0.$$(git rev-list --count HEAD))))
 packages: build
@@ -50,7 +50,7 @@ packages: build
 	  PACKAGE_VERSION=$(PACKAGE_VERSION) PACKAGE_ARCH=$$($(GO) env GOARCH) $(NFPM) package -f configs/packaging/nfpm.yaml -p $$kind -t dist || exit 1; \
 	done
 
-# The container image tradepost:VERSION, by docker, podman or buildah.
+# Builds the container image tradepost:VERSION. BUILDER is docker, podman or buildah.
 BUILDER ?= docker
 CA_BUNDLE ?= /etc/ssl/certs/ca-certificates.crt
 image: build
@@ -59,16 +59,16 @@ image: build
 	install -m 0644 $(CA_BUNDLE) dist/image/ca-certificates.crt
 	$(BUILDER) build -f configs/packaging/Containerfile -t tradepost:$(VERSION) dist/image
 
-# The browser app. npm fetches what it is built with; the files go into the program.
+# Builds the web app, which is embedded in the binary.
 web: web/dist/index.html
 
 web/node_modules/.package-lock.json: web/package-lock.json | require-node
 	cd web && npm ci --no-audit --no-fund
 
-web/dist/index.html: web/node_modules/.package-lock.json docs/openapi.json $(shell find web/src web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)
+web/dist/index.html: web/node_modules/.package-lock.json docs/api/openapi.json $(shell find web/src web/public web/index.html web/*.ts web/*.json -type f 2>/dev/null)
 	cd web && npm run build
 
-# make demo          a cluster that keeps running; make demo STORY=1 runs the story and exits
+# Runs a demo cluster until interrupted. With STORY=1, runs the scripted scenario and exits.
 demo: build
 	./tradepost dev $(if $(STORY),--story) $(DEMOFLAGS)
 
@@ -98,7 +98,7 @@ test-slow: web
 	cd web && npm test
 	$(GOTEST) -timeout 45m -skip '^Test(Seeds|FixedSeeds|Histories)$$' $(filter-out $(shell $(GO) list $(E2E_PACKAGES)),$(shell $(GO) list $(PACKAGES)))
 
-# The browser tests: Chromium against a cluster of their own.
+# Runs the browser tests in Chromium against a temporary cluster.
 test-web: build
 	cd web && $(WITH_BINARY) $(IN_MEMORY) npm run test:browser
 
@@ -114,18 +114,18 @@ e2e-programs:
 	fi
 	@[ "$$(id -u)" = 0 ] || echo "Not running as root: tests that mount disks or create network namespaces will be skipped."
 
-# Pictures of every main page, desktop and phone, light and dark, in web/screenshots.
+# Saves screenshots of every main page (desktop and phone, light and dark) in web/screenshots.
 screenshots: build
 	cd web && SCREENSHOTS=screenshots $(WITH_BINARY) $(IN_MEMORY) npm run test:browser -- test/pages.test.ts
 
-# What docs/security.md promises, shown: sealed numbers that are on no disk, an erasure, rights by
-# every way and a leak that was put in, and a witness that was changed.
-proof:
-	$(GO) test -count 1 -v -run 'TestSealed_OnNoDisk|TestRights_EveryChannelAgrees|TestVerify_Finds|TestAudit_Proof' ./test/e2e ./server/httpapi ./internal/audit ./cmd/tradepost
+# Checks the guarantees of docs/administration/security.md: encrypted fields never reach a disk in plaintext, erasure works,
+# permissions are enforced on every channel (and an injected leak is detected), and audit log tampering is detected.
+test-security:
+	$(GO) test -count 1 -v -run 'TestEncryptedFields_NoPlaintextOnDisk|TestPermissions_EnforcedOnEveryChannel|TestVerify_Finds|TestAudit_Proof' ./test/e2e ./server/httpapi ./internal/audit ./cmd/tradepost
 
 check: format vet lint layers dashboards check-web
 
-# Extracting finds texts that are in no catalogue yet; compiling fails for each that is not translated.
+# Checks the web app. Fails if a message is missing from the translation catalogs or is not translated.
 check-web: web/node_modules/.package-lock.json
 	cd web && npm run check
 
@@ -141,7 +141,7 @@ lint:
 layers:
 	$(GOTEST) -run 'TestLayers|TestPackageDocs' ./test/repo
 
-# The embedded dashboards against their generator.
+# Checks that the embedded Grafana dashboards match their generator.
 dashboards:
 	$(GOTEST) -tags grafana ./configs/grafana/gen
 
@@ -149,11 +149,11 @@ dashboards:
 race:
 	CGO_ENABLED=1 $(GOTEST) -race -gcflags='go.etcd.io/bbolt/...=-race=false' -short -timeout 30m -skip '$(SEQUENTIAL_TESTS)' $(RACE_PACKAGES)
 
-# Every bug that is put in on purpose must be noticed.
+# Mutation testing: the tests must detect every injected bug.
 mutants:
 	$(GOTEST) -count 1 -timeout 1h -v -run TestMutants ./test/mutation
 
-# Every fuzz target of every package, FUZZTIME each.
+# Runs every fuzz target for FUZZTIME.
 fuzz:
 	@for pkg in $$($(GO) list $(PACKAGES)); do \
 	  for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz'); do \
@@ -161,7 +161,7 @@ fuzz:
 	  done; \
 	done
 
-# make sim SEED=n SEEDS=k   histories of whole clusters in one goroutine, and 20 (HISTORIES) of whole nodes in virtual time
+# Runs SEEDS single-goroutine cluster simulations, then HISTORIES runs of complete nodes in virtual time, starting at SEED.
 sim:
 	$(GOTEST) -count 1 -v -timeout 3h -run 'TestSeeds|TestFixedSeeds' ./test/sim -seed $(or $(SEED),1) -seeds $(or $(SEEDS),20)
 	$(GOTEST) -count 1 -timeout 3h -run TestHistories ./test/clustertest -seed $(or $(SEED),1) -seeds $(or $(HISTORIES),20)
@@ -169,7 +169,7 @@ sim:
 bench:
 	cd bench && $(GO) run . $(BENCHFLAGS)
 
-# How fast the browser app answers before a node with 500,000 records. The first run fills the node.
+# Measures the web app's response times against a node with 500,000 records. The first run loads the data.
 bench-web: web
 	cd web && npm run bench
 

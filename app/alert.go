@@ -12,20 +12,20 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 )
 
-// maxAlerts bounds the alerts that wait to be committed. Further ones are dropped; the metrics and
-// the audit log still show their cause.
-const maxAlerts = 256
+// maxQueuedAlerts limits the number of alerts that are waiting to be committed. Further alerts are
+// dropped, but the events that caused them still appear in the metrics and the audit log.
+const maxQueuedAlerts = 256
 
-// alert queues an item for the review queue of the user named by about. Reads raise alerts, and
-// must not wait for a commit.
-func (a *App) alert(kind, about, entity string, record crm.RecordID, code crm.Code, message string) {
-	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityAttention, Record: a.NewID(), Cells: []crm.Input{
-		{Field: crm.AttentionKind, Value: crm.ChoiceValue(kind)}, {Field: crm.AttentionStatus, Value: crm.ChoiceValue("open")},
-		{Field: crm.AttentionEntity, Value: crm.TextValue(entity)}, {Field: crm.AttentionCode, Value: crm.TextValue(string(code))},
-		{Field: crm.AttentionMessage, Value: crm.TextValue(message)}, {Field: crm.AttentionNode, Value: crm.IntegerValue(int64(a.cfg.Self))},
-		{Field: crm.AttentionActor, Value: crm.TextValue(about)}}}
+// queueReviewItem queues an alert or notice for the recipient's review queue. It does not block, because
+// reads raise alerts and must not wait for a commit.
+func (a *App) queueReviewItem(kind, recipient, entity string, record crm.RecordID, code crm.Code, message string) {
+	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityReview, Record: a.NewID(), Cells: []crm.Input{
+		{Field: crm.ReviewKind, Value: crm.ChoiceValue(kind)}, {Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")},
+		{Field: crm.ReviewEntity, Value: crm.TextValue(entity)}, {Field: crm.ReviewCode, Value: crm.TextValue(string(code))},
+		{Field: crm.ReviewMessage, Value: crm.TextValue(message)}, {Field: crm.ReviewNode, Value: crm.IntegerValue(int64(a.cfg.Self))},
+		{Field: crm.ReviewActor, Value: crm.TextValue(recipient)}}}
 	if !record.IsZero() {
-		op.Cells = slices.Insert(op.Cells, 3, crm.Input{Field: crm.AttentionRecord, Value: crm.TextValue(record.String())})
+		op.Cells = slices.Insert(op.Cells, 3, crm.Input{Field: crm.ReviewRecord, Value: crm.TextValue(record.String())})
 	}
 	select {
 	case a.alerts <- op:
@@ -33,10 +33,11 @@ func (a *App) alert(kind, about, entity string, record crm.RecordID, code crm.Co
 	}
 }
 
-// flushTimeout bounds how long a stopping node tries to commit the alerts that still wait.
+// flushTimeout limits how long a stopping node tries to commit the queued alerts.
 const flushTimeout = time.Second
 
-// Run commits alerts as they are raised. When ctx ends, it commits those that wait and returns nil.
+// Run commits alerts as they are raised. When ctx ends, it commits those that are still queued and returns
+// nil.
 func (a *App) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		select {
@@ -54,23 +55,25 @@ func (a *App) Run(ctx context.Context) error {
 }
 
 func (a *App) commitAlert(ctx context.Context, op crm.Op) {
-	_, err := a.Commit(ctx, Caller{Actor: ClusterActor, Channel: System}, crm.Request{Intent: "attention.tell", Ops: []crm.Op{op}})
+	_, err := a.Commit(ctx, Caller{Actor: ClusterActor, Channel: System}, crm.Request{Intent: "review.create", Ops: []crm.Op{op}})
 	if err != nil {
-		a.cfg.Logger.Warn("an alert could not be added to the review queue", "error", err)
+		a.cfg.Logger.Warn("failed to add alert to the review queue", "error", err)
 	}
 }
 
 // tagVIP marks records whose owner is notified when someone else opens them.
 const tagVIP = "vip"
 
-const codeVIP crm.Code = "vip_opened"
+const codeVIPOpened crm.Code = "vip_opened"
 
-// maxVisits bounds the size of visits.
-const maxVisits = 10_000
+// maxTrackedVisits limits the number of entries in a vipVisitTracker. At the limit, the tracker is
+// cleared.
+const maxTrackedVisits = 10_000
 
-// visits remembers who opened which VIP record in this hour, so that its owner is notified once.
-type visits struct {
-	mu   sync.Mutex // protects the rest
+// A vipVisitTracker tracks which users opened which VIP records in the current hour, so that the owner is
+// notified only once per user and record.
+type vipVisitTracker struct {
+	mu   sync.Mutex // guards the fields below
 	hour int64
 	seen map[visit]bool
 }
@@ -80,11 +83,11 @@ type visit struct {
 	record crm.RecordID
 }
 
-// first reports whether it is the actor's first visit to the record in the hour.
-func (v *visits) first(actor string, record crm.RecordID, hour int64) bool {
+// markVisited records a visit and reports whether it is the actor's first visit to the record in the hour.
+func (v *vipVisitTracker) markVisited(actor string, record crm.RecordID, hour int64) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.hour != hour || len(v.seen) >= maxVisits {
+	if v.hour != hour || len(v.seen) >= maxTrackedVisits {
 		v.hour, v.seen = hour, map[visit]bool{}
 	}
 	known := v.seen[visit{actor, record}]
@@ -92,11 +95,12 @@ func (v *visits) first(actor string, record crm.RecordID, hour int64) bool {
 	return !known
 }
 
-// Opened notifies the owner of a record with the tag vip that someone else has opened it.
-func (rd *Reader) Opened(e *crm.Entity, rec *crm.Record) error {
+// NotifyOwnerIfVIP notifies the owner of rec that the caller has opened it, if it is tagged vip and the
+// caller is not its owner.
+func (rd *Reader) NotifyOwnerIfVIP(e *crm.Entity, rec *crm.Record) error {
 	actor := rd.Actor
 	tags, owner := e.Field("tags"), e.Field("owner")
-	if tags == nil || owner == nil || !access.Asks(actor) || !slices.ContainsFunc(rec.Value(tags.ID).Set(), func(tag string) bool { return crm.FoldText(tag) == tagVIP }) {
+	if tags == nil || owner == nil || !access.NeedsAuthorization(actor) || !slices.ContainsFunc(rec.Value(tags.ID).Set(), func(tag string) bool { return crm.FoldText(tag) == tagVIP }) {
 		return nil
 	}
 	users := rd.Schema().Entity(owner.Target)
@@ -107,15 +111,15 @@ func (rd *Reader) Opened(e *crm.Entity, rec *crm.Record) error {
 	if user == nil || err != nil {
 		return err
 	}
-	to := user.Value(users.Field("email").ID).Str()
-	if crm.FoldText(to) != crm.FoldText(actor) && rd.App.visits.first(actor, rec.ID, rd.App.Now().Unix()/3600) {
-		rd.App.alert(crm.KindNotice, to, e.Name, rec.ID, codeVIP, actor+" has opened "+e.TitleOf(rec)+", which is yours and marked "+tagVIP)
+	ownerEmail := user.Value(users.Field("email").ID).Str()
+	if crm.FoldText(ownerEmail) != crm.FoldText(actor) && rd.App.visits.markVisited(actor, rec.ID, rd.App.Now().Unix()/3600) {
+		rd.App.queueReviewItem(crm.KindNotice, ownerEmail, e.Name, rec.ID, codeVIPOpened, actor+" opened "+e.TitleOf(rec)+", a record that you own and that is tagged "+tagVIP)
 	}
 	return nil
 }
 
-// codeSecret is the code of a notice about a secret in a text field.
-const codeSecret crm.Code = "secret_in_text"
+// codeSecretInText is the code of a notice about a secret in a text field.
+const codeSecretInText crm.Code = "secret_in_text"
 
 // A Secret is a password, key or card number that an edit puts into a text field.
 type Secret struct {
@@ -127,8 +131,8 @@ type Secret struct {
 func (a *App) ReportSecrets(c Caller, secrets []Secret) (warnings []api.Warning) {
 	for _, s := range secrets {
 		warnings = append(warnings, s.Warning)
-		if access.Asks(c.Actor) {
-			a.alert(crm.KindNotice, c.Actor, s.Entity.Name, s.ID, codeSecret, s.Message)
+		if access.NeedsAuthorization(c.Actor) {
+			a.queueReviewItem(crm.KindNotice, c.Actor, s.Entity.Name, s.ID, codeSecretInText, s.Message)
 		}
 	}
 	return warnings
@@ -146,9 +150,9 @@ func FindSecrets(schema *crm.Schema, ops []crm.Op) (out []Secret) {
 			if f == nil || f.Kind != crm.Text {
 				continue
 			}
-			for _, kind := range anomaly.Secrets(c.Value.Str()) {
+			for _, kind := range anomaly.FindSecretKinds(c.Value.Str()) {
 				out = append(out, Secret{Subject{e, op.Record}, api.Warning{Field: f.Name,
-					Message: f.Label + " of this " + e.Label + " holds what looks like " + kind + ". Everybody sees it who sees the record, and its history keeps it: take it out, and have it replaced where it is valid"}})
+					Message: f.Label + " of this " + e.Label + " appears to contain " + kind + ". Anyone who can view the record can read it, and it stays in the record's history. Remove it, then revoke or replace it"}})
 			}
 		}
 	}

@@ -16,22 +16,22 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// readTimeout bounds how long a read waits for a state that meets its consistency demand.
+// readTimeout limits how long a read waits for the requested consistency level.
 const readTimeout = 10 * time.Second
 
 // Config holds the dependencies of an App. Only Node is required.
 type Config struct {
 	Node   Node
-	Self   crm.NodeID // number of the node; 0: unknown
+	Self   crm.NodeID // this node's ID; 0 if unknown
 	Site   string     // name of the node's site
 	Master bool       // the node is a master, and so holds all records
-	// Lease returns an error while the node may not take edits because its offline lease has
-	// expired. Nil: the node has no lease.
-	Lease      func() error
-	Validators []Validator     // run in order on every edit
-	Keys       *keyring.Keeper // encrypts the values of encrypted fields; nil: values pass unchanged
-	Audit      *audit.Log      // nil: nothing is logged
-	Watch      *anomaly.Watch  // limits how many records a user reads in an hour; nil: no limit
+	// CheckLease returns an error while the node may not accept edits because its offline lease has expired.
+	// It is nil if the node needs no lease.
+	CheckLease func() error
+	Validators []Validator       // run in order on every edit
+	Keys       *keyring.Keeper   // encrypts the values of encrypted fields; nil: values pass unchanged
+	Audit      *audit.Log        // nil: nothing is logged
+	Anomalies  *anomaly.Detector // enforces the hourly read quota of each user; nil: no quota
 	Mail       Mailer
 	Logger     *slog.Logger     // nil: slog.Default
 	Now        func() time.Time // nil: time.Now
@@ -40,11 +40,11 @@ type Config struct {
 
 // An App reads and writes the records of one node. It is safe for concurrent use.
 type App struct {
-	cfg       Config
-	alerts    chan crm.Op // review items that Run has yet to commit
-	anonymous anonymousCounter
-	visits    visits
-	metrics   metrics
+	cfg               Config
+	alerts            chan crm.Op // review items that Run has yet to commit
+	anonymousRequests anonymousCounter
+	visits            vipVisitTracker
+	metrics           metrics
 }
 
 // New returns an App. It panics if cfg.Node is nil.
@@ -59,7 +59,7 @@ func New(cfg Config) *App {
 		cfg.Rand = rand.Reader
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
-	return &App{cfg: cfg, alerts: make(chan crm.Op, maxAlerts), metrics: newMetrics()}
+	return &App{cfg: cfg, alerts: make(chan crm.Op, maxQueuedAlerts), metrics: newMetrics()}
 }
 
 // Now returns the time of the node's clock.
@@ -68,39 +68,40 @@ func (a *App) Now() time.Time { return a.cfg.Now() }
 // NewID returns a new record id.
 func (a *App) NewID() crm.RecordID { return crm.NewRecordID(a.cfg.Now(), a.cfg.Rand) }
 
-// Env returns what use cases need besides records.
+// Env returns the dependencies that use cases may access directly.
 func (a *App) Env() Env {
 	c := &a.cfg
-	return Env{Self: c.Self, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Watch: c.Watch, Mail: c.Mail, Logger: c.Logger, Rand: c.Rand}
+	return Env{Self: c.Self, Master: c.Master, Keys: cmp.Or(c.Keys, noKeys), Audit: c.Audit, Anomalies: c.Anomalies, Mail: c.Mail, Logger: c.Logger, Rand: c.Rand}
 }
 
 // Env is the part of a [Config] that use cases may use. It lacks the Node, so that they cannot
 // bypass Read and Write.
 type Env struct {
-	Self   crm.NodeID
-	Master bool
-	Keys   *keyring.Keeper // never nil
-	Audit  *audit.Log      // may be nil
-	Watch  *anomaly.Watch  // may be nil
-	Mail   Mailer
-	Logger *slog.Logger
-	Rand   io.Reader
+	Self      crm.NodeID
+	Master    bool
+	Keys      *keyring.Keeper   // never nil
+	Audit     *audit.Log        // may be nil
+	Anomalies *anomaly.Detector // may be nil
+	Mail      Mailer
+	Logger    *slog.Logger
+	Rand      io.Reader
 }
 
 var noKeys = new(keyring.Keeper)
 
-// Limited reports whether the actor lacks any permission. Service accounts always do.
-func (a *App) Limited(ctx context.Context, actor string) (limited bool, err error) {
-	if !access.Asks(actor) {
-		return false, nil // an operator must be able to repair a node that cannot be read
+// IsRestricted reports whether the actor has fewer than all permissions. Service accounts always count as
+// restricted.
+func (a *App) IsRestricted(ctx context.Context, actor string) (restricted bool, err error) {
+	if !access.NeedsAuthorization(actor) {
+		return false, nil // skip the read, so that an operator can repair a node whose data is unreadable
 	}
-	_, err = a.Read(ctx, Caller{Actor: actor}, Local, func(rd *store.Reader) error { limited = rd.Limited(); return nil })
-	return limited || access.IsConnector(actor), err
+	_, err = a.Read(ctx, Caller{Actor: actor}, Local, func(rd *store.Reader) error { restricted = rd.Restricted(); return nil })
+	return restricted || access.IsServiceAccount(actor), err
 }
 
 // CheckAccess returns a crm.CodeUnauthorized error if the actor may no longer read anything.
 func (a *App) CheckAccess(ctx context.Context, actor string) error {
-	if !access.Asks(actor) {
+	if !access.NeedsAuthorization(actor) {
 		return nil
 	}
 	_, err := a.Read(ctx, Caller{Actor: actor}, Local, func(rd *store.Reader) error {
@@ -112,60 +113,60 @@ func (a *App) CheckAccess(ctx context.Context, actor string) error {
 	return err
 }
 
-// Local is the demand for whatever the node holds now.
-var Local = crm.Demand{Level: crm.Local}
+// Local is the consistency level that reads the node's current state without waiting.
+var Local = crm.Consistency{Level: crm.Local}
 
-// Read calls fn once with the records and fields that the caller may see, in a state that meets
-// the demand, and describes that state. The Reader is valid until fn returns.
+// Read calls fn once with the records and fields that the caller may see, at the given consistency level,
+// and returns the freshness of that data. The Reader is valid until fn returns.
 //
-// Read waits at most 10 seconds for such a state. It returns the node's error or that of fn.
-func (a *App) Read(ctx context.Context, c Caller, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
-	return a.read(ctx, c, d, func(scoped, _ *store.Reader) error { return fn(scoped) })
+// Read waits at most 10 seconds for the consistency level. It returns the error from the node or from fn.
+func (a *App) Read(ctx context.Context, c Caller, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	return a.read(ctx, c, consistency, func(scoped, _ *store.Reader) error { return fn(scoped) })
 }
 
-func (a *App) read(ctx context.Context, c Caller, d crm.Demand, fn func(scoped, all *store.Reader) error) (crm.Freshness, error) {
-	if d.Level != crm.Local {
+func (a *App) read(ctx context.Context, c Caller, consistency crm.Consistency, fn func(scoped, unscoped *store.Reader) error) (crm.Freshness, error) {
+	if consistency.Level != crm.Local {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 	}
-	return a.cfg.Node.Read(ctx, d, func(all *store.Reader) error {
-		scoped, err := all.As(c.Actor, access.Read, a.cfg.Now())
+	return a.cfg.Node.Read(ctx, consistency, func(unscoped *store.Reader) error {
+		scoped, err := unscoped.As(c.Actor, access.Read, a.cfg.Now())
 		if err != nil {
 			return err
 		}
-		return fn(scoped, all)
+		return fn(scoped, unscoped)
 	})
 }
 
-// Await returns the outcome of an edit of this node once the masters have decided it and the
-// result is readable here. [Rejected] turns an outcome into an error.
+// Await returns the outcome of an edit of this node once the masters have decided it and the result is
+// readable here. [RejectionError] turns an outcome into an error.
 func (a *App) Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error) {
 	return a.cfg.Node.Await(ctx, seq)
 }
 
-// Subscribe returns the ids of changed records, as [Node] does. They are not filtered by
-// permission: Read each record before telling a caller about it.
+// Subscribe returns the IDs of changed records, as [Node] does. They are not filtered by permission, so
+// call Read for each record before reporting it to a caller.
 func (a *App) Subscribe(ctx context.Context) <-chan crm.Change { return a.cfg.Node.Subscribe(ctx) }
 
 // Ready returns nil if the node can serve, or the reason why it cannot.
 func (a *App) Ready() error { return a.cfg.Node.Ready() }
 
-// Trusted returns the node for code that authenticates callers itself, such as sign-in. Its
-// Commit and Try run every step of [App.Write] for the actor of the request. Its Read is not
-// scoped to any caller and shows credentials too.
-func (a *App) Trusted(ch Channel) Node { return trusted{a.cfg.Node, a, ch} }
+// TrustedNode returns a Node for code that authenticates callers itself, such as sign-in. Its Commit and
+// Try run every step of [App.Write] for the actor of the request. Its Read is not scoped to any caller and
+// also returns credentials.
+func (a *App) TrustedNode(ch Channel) Node { return trustedNode{a.cfg.Node, a, ch} }
 
-type trusted struct {
+type trustedNode struct {
 	Node
 	app     *App
 	channel Channel
 }
 
-func (t trusted) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+func (t trustedNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
 	return t.app.Commit(ctx, Caller{Actor: req.Actor, Channel: t.channel}, req)
 }
 
-func (t trusted) Try(ctx context.Context, req crm.Request) (crm.Decision, error) {
-	return t.app.Try(ctx, Caller{Actor: req.Actor, Channel: t.channel}, crm.Demand{Level: crm.Local}, prebuilt(req))
+func (t trustedNode) Try(ctx context.Context, req crm.Request) (crm.Decision, error) {
+	return t.app.Try(ctx, Caller{Actor: req.Actor, Channel: t.channel}, crm.Consistency{Level: crm.Local}, prebuilt(req))
 }

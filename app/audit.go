@@ -12,14 +12,15 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
 )
 
-// The kinds of audit entries. An entry without a kind is routine, and lists of the log omit it.
+// The kinds of audit entries. An entry without a kind is routine: it is stored, but omitted when the audit
+// log is listed.
 const (
-	KindRead    = "look"
+	KindRead    = "read"
 	KindEdit    = "edit"
 	KindExport  = "export"
 	KindReveal  = "reveal"
 	KindSession = "session"
-	KindAction  = "act"
+	KindAction  = "action"
 )
 
 // An AuditPolicy says how the calls of an operation are logged. Edits are also logged by
@@ -30,18 +31,18 @@ type AuditPolicy int
 const (
 	// AuditDenials is for operations that disclose no records. Only denied calls are logged.
 	AuditDenials AuditPolicy = iota + 1
-	// AuditRead logs the call and the records that it disclosed. The entry is accepted before the
-	// result leaves, and is durable within a second.
+	// AuditRead logs the call and the records that it disclosed. The entry is buffered before the response is
+	// sent, and is durable within a second.
 	AuditRead
-	// AuditEdit is AuditRead for an operation whose only effects are edits.
+	// AuditEdit is like AuditRead, for an operation whose only effects are edits.
 	AuditEdit
-	// AuditSignIn is AuditRead for an operation that identifies the caller itself.
+	// AuditSignIn is like AuditRead, for an operation that authenticates the caller itself.
 	AuditSignIn
 	// AuditAction makes the entry durable before the operation starts.
 	AuditAction
-	// AuditSession is AuditAction for an operation on a session.
+	// AuditSession is like AuditAction, for an operation on a session.
 	AuditSession
-	// AuditExport is AuditAction for an operation that hands out a file.
+	// AuditExport is like AuditAction, for an operation that returns a file.
 	AuditExport
 )
 
@@ -50,233 +51,236 @@ var auditKinds = [...]string{AuditDenials: KindRead, AuditRead: KindRead, AuditE
 // An Operation describes a call for the audit log.
 type Operation struct {
 	Policy  AuditPolicy
-	Way     string       // the route or command
+	Route   string       // the route or command
 	Action  string       // such as "list"
 	Request string       // id of the request
-	Entity  string       // that the caller named; may be ""
-	Record  crm.RecordID // that the caller named; may be zero
+	Entity  string       // entity in the request; may be ""
+	Record  crm.RecordID // record in the request; may be zero
 }
 
-// A trail is the audit entry of a call in progress.
-type trail struct {
-	policy  AuditPolicy // 0: nothing is logged
-	entry   audit.Entry
-	written bool // the entry is durable already
-	logged  int  // how many of its records are
-	routine bool
-	edited  bool // the call has committed an edit
+// An auditState holds the audit entry of a call in progress, and how much of it has been written.
+type auditState struct {
+	policy         AuditPolicy // 0: nothing is logged
+	entry          audit.Entry
+	durable        bool // the entry is already durable
+	durableRecords int  // number of the entry's records that are already durable
+	routine        bool
+	edited         bool // the call has committed an edit
 }
 
-// Begin starts the audit entry of the call.
-func (c *Call) Begin(op Operation, at time.Time) {
+// BeginAudit starts the audit entry of the call.
+func (c *Call) BeginAudit(op Operation, at time.Time) {
 	if c.App.cfg.Audit == nil {
 		return
 	}
-	c.trail = trail{policy: op.Policy, entry: audit.Entry{Time: at, Kind: auditKinds[op.Policy], Action: op.Action, Way: op.Way, Request: op.Request, Entity: Truncate(op.Entity), Reason: Truncate(c.Reason)}}
+	c.auditState = auditState{policy: op.Policy, entry: audit.Entry{Time: at, Kind: auditKinds[op.Policy], Action: op.Action, Route: op.Route, Request: op.Request, Entity: Truncate(op.Entity), Reason: Truncate(c.Reason)}}
 	if !op.Record.IsZero() {
 		c.Disclose(op.Record)
 	}
 }
 
-// Identify sets the authenticated caller. If the policy asks for it, the audit entry is durable
-// when Identify returns nil; otherwise the operation must not start.
-func (c *Call) Identify(who Caller) error {
-	c.Caller = who
-	if c.trail.policy < AuditAction {
+// Identify sets the authenticated caller. If the policy requires it, Identify also writes the audit entry
+// durably. If it returns an error, the operation must not start.
+func (c *Call) Identify(caller Caller) error {
+	c.Caller = caller
+	if c.auditState.policy < AuditAction {
 		return nil
 	}
-	return c.writeAhead()
+	return c.writeAuditDurably()
 }
 
-// SignedIn makes it durable that the caller has authenticated as actor. Call it before handing out
-// the session.
-func (c *Call) SignedIn(actor string) error {
+// AuditSignIn durably logs that the caller has authenticated as actor. Call it before returning the
+// session.
+func (c *Call) AuditSignIn(actor string) error {
 	c.Actor = actor
-	return c.writeAhead()
+	return c.writeAuditDurably()
 }
 
-// Revealing makes it durable that the caller is about to see an encrypted field, and why. It
-// fails if the node has no audit log.
-func (c *Call) Revealing(field, reason string) error {
-	if c.trail.policy == 0 {
-		return &crm.Error{Code: audit.CodeUnavailable, Op: "reveal", Message: "this node has no audit log, so it reveals nothing"}
+// AuditReveal durably logs that the caller is about to view an encrypted field, and why. It fails if the
+// node has no audit log.
+func (c *Call) AuditReveal(field, reason string) error {
+	if c.auditState.policy == 0 {
+		return &crm.Error{Code: audit.CodeUnavailable, Op: "reveal", Message: "encrypted values cannot be revealed because this node has no audit log"}
 	}
-	e := &c.trail.entry
+	e := &c.auditState.entry
 	e.Kind, e.Action, e.Reason = KindReveal, "reveal."+field, reason
-	return c.writeAhead()
+	return c.writeAuditDurably()
 }
 
-// Exporting makes it durable that the records are about to leave in a file. It fails if the caller
-// has exported too many.
-func (c *Call) Exporting(records []*crm.Record) error {
-	t := &c.trail
-	if t.policy == 0 {
+// AuditExport durably logs that the records are about to be exported. It fails if the caller has exceeded
+// the export quota.
+func (c *Call) AuditExport(records []*crm.Record) error {
+	state := &c.auditState
+	if state.policy == 0 {
 		return nil
 	}
-	t.entry.Records = make([]crm.RecordID, len(records))
+	state.entry.Records = make([]crm.RecordID, len(records))
 	for i, rec := range records {
-		t.entry.Records[i] = rec.ID
+		state.entry.Records[i] = rec.ID
 	}
-	t.written, t.logged = true, len(records)
-	e := c.entry()
-	blocked := c.limit(&e, true)
-	return cmp.Or(c.App.cfg.Audit.Write(e), blocked)
+	state.durable, state.durableRecords = true, len(records)
+	e := c.auditEntry()
+	quotaErr := c.enforceQuota(&e, true)
+	return cmp.Or(c.App.cfg.Audit.Write(e), quotaErr)
 }
 
-func (c *Call) writeAhead() error {
-	t := &c.trail
-	if t.policy == 0 {
+func (c *Call) writeAuditDurably() error {
+	state := &c.auditState
+	if state.policy == 0 {
 		return nil
 	}
-	t.written, t.logged = true, len(t.entry.Records)
-	return c.App.cfg.Audit.Write(c.entry())
+	state.durable, state.durableRecords = true, len(state.entry.Records)
+	return c.App.cfg.Audit.Write(c.auditEntry())
 }
 
-// Routine marks a call that the web app makes by itself all the time. It is logged without a kind.
-func (c *Call) Routine() { c.trail.routine = true }
+// MarkRoutine marks the call as background polling by the web app. Its entry has no kind, so it is omitted
+// when the audit log is listed.
+func (c *Call) MarkRoutine() { c.auditState.routine = true }
 
-// Unlogged drops the audit entry of a call that does nothing and shows nothing.
-func (c *Call) Unlogged() { c.trail = trail{} }
+// SkipAudit drops the audit entry of a call that changes and discloses nothing.
+func (c *Call) SkipAudit() { c.auditState = auditState{} }
 
-// recentIDs is how far back Disclose looks for a repeated id. It catches the owner that appears
-// beside every record of a list, without the cost of a set.
-const recentIDs = 16
+// dedupeWindow is how many of the most recently disclosed IDs Disclose checks for a duplicate. That is
+// enough to skip an owner who appears with every record of a list, without the cost of a set.
+const dedupeWindow = 16
 
-// Disclose notes for the audit log that the result of the call shows a record, and returns the
-// record's id as text.
+// Disclose adds a record to the call's audit entry, because the result exposes that record to the caller.
+// It returns the record's ID as text.
 func (c *Call) Disclose(id crm.RecordID) string {
 	c.disclose(id)
 	return id.String()
 }
 
-// DiscloseText is Disclose for an id that is already text.
-func (c *Call) DiscloseText(text string) {
+// DiscloseIDString is like Disclose, for a record ID in string form. It ignores an invalid ID.
+func (c *Call) DiscloseIDString(text string) {
 	if id, err := crm.ParseRecordID(text); err == nil {
 		c.disclose(id)
 	}
 }
 
 func (c *Call) disclose(id crm.RecordID) {
-	ids := c.trail.entry.Records
-	if c.trail.policy == 0 || len(ids) > 0 && ids[0] == id || slices.Contains(ids[max(0, len(ids)-recentIDs):], id) {
+	ids := c.auditState.entry.Records
+	if c.auditState.policy == 0 || len(ids) > 0 && ids[0] == id || slices.Contains(ids[max(0, len(ids)-dedupeWindow):], id) {
 		return
 	}
-	c.trail.entry.Records = append(ids, id)
+	c.auditState.entry.Records = append(ids, id)
 }
 
-// Finish logs the call with the records that it disclosed. outcome is the code of its error, ""
-// for success. If Finish returns an error, the result must not leave: the log has failed, or the
-// caller has read too many records.
-func (c *Call) Finish(outcome crm.Code) error {
-	t := &c.trail
+// FinishAudit logs the call with the records that it disclosed. outcome is the call's error code, or ""
+// for success. If FinishAudit returns an error, the result must not be sent: either the audit log could
+// not be written or the caller has exceeded the read quota.
+func (c *Call) FinishAudit(outcome crm.Code) error {
+	state := &c.auditState
 	denied := outcome == crm.CodeUnauthorized || outcome == crm.CodeForbidden
-	if t.policy == 0 || t.policy == AuditDenials && !denied || t.written && outcome == "" && t.logged == len(t.entry.Records) {
+	if state.policy == 0 || state.policy == AuditDenials && !denied || state.durable && outcome == "" && state.durableRecords == len(state.entry.Records) {
 		return nil
 	}
-	e := c.entry()
+	e := c.auditEntry()
 	e.Outcome = string(outcome)
-	if anonymous := c.Actor == "" || outcome == crm.CodeUnauthorized; anonymous && !c.App.anonymous.admit(&e, c.Address) {
+	if anonymous := c.Actor == "" || outcome == crm.CodeUnauthorized; anonymous && !c.App.anonymousRequests.shouldLog(&e, c.Address) {
 		return nil
 	}
 	if outcome != "" {
 		return c.App.cfg.Audit.Add(e)
 	}
 	switch {
-	case t.routine || t.edited: // the edit has an entry of its own
+	case state.routine || state.edited: // the edit has an entry of its own
 		e.Kind = ""
-	case len(e.Records) > 0 && (t.policy == AuditEdit || t.policy == AuditAction): // a dry run or a replay only shows records
+	case len(e.Records) > 0 && (state.policy == AuditEdit || state.policy == AuditAction): // a dry run or a replayed request changed nothing, so log it as a read
 		e.Kind = KindRead
-	case t.policy == AuditEdit || t.policy == AuditRead && len(e.Records) == 0 && e.Entity == "":
+	case state.policy == AuditEdit || state.policy == AuditRead && len(e.Records) == 0 && e.Entity == "":
 		e.Kind = ""
 	}
-	var blocked error
-	if !t.written {
-		blocked = c.limit(&e, false)
+	var quotaErr error
+	if !state.durable {
+		quotaErr = c.enforceQuota(&e, false)
 	}
-	return cmp.Or(c.App.cfg.Audit.Add(e), blocked)
+	return cmp.Or(c.App.cfg.Audit.Add(e), quotaErr)
 }
 
-func (c *Call) entry() audit.Entry {
-	e := c.trail.entry
+func (c *Call) auditEntry() audit.Entry {
+	e := c.auditState.entry
 	e.Actor = c.Actor
-	if c.Emergency != nil {
-		e.Reason = strings.TrimSpace("emergency " + c.Emergency.ID.String() + " " + e.Reason)
+	if c.BreakGlass != nil {
+		e.Reason = strings.TrimSpace("break-glass " + c.BreakGlass.ID.String() + " " + e.Reason)
 	}
 	return e
 }
 
-// CodeTooMuch means that the user has read more records in this hour than the node allows.
-const CodeTooMuch crm.Code = "too_many_records"
+// CodeReadQuotaExceeded means that the user has exceeded this node's hourly read quota.
+const CodeReadQuotaExceeded crm.Code = "read_quota_exceeded"
 
-// codeUnusual is the code of an alert about a user who reads unusually much but is not blocked.
-const codeUnusual crm.Code = "unusual"
+// codeAccessAnomaly is the code of an alert about a user who has an unusual read volume but is not
+// blocked.
+const codeAccessAnomaly crm.Code = "access_anomaly"
 
-var alertCodes = map[anomaly.Verdict]crm.Code{anomaly.Alert: codeUnusual, anomaly.StepUp: CodeStepUp, anomaly.Block: CodeTooMuch}
+var alertCodes = map[anomaly.Action]crm.Code{anomaly.Alert: codeAccessAnomaly, anomaly.StepUp: CodeStepUp, anomaly.Block: CodeReadQuotaExceeded}
 
-// limit counts the records of an entry against the caller's hourly limit. If they may not leave,
-// it changes the entry to say so and returns the error.
-func (c *Call) limit(e *audit.Entry, export bool) error {
-	err := c.App.watch(anomaly.Look{Actor: c.Actor, At: e.Time, Addr: c.Address, Proved: c.AuthenticatedAt, Export: export, Records: e.Records})
-	c.App.metrics.disclosed(c.Actor, len(e.Records), export, err != nil)
+// enforceQuota counts the records of an entry against the caller's hourly quota. If the quota is exceeded,
+// it marks the entry as denied and returns the error.
+func (c *Call) enforceQuota(e *audit.Entry, export bool) error {
+	err := c.App.checkQuota(anomaly.Access{Actor: c.Actor, At: e.Time, Addr: c.Address, AuthenticatedAt: c.AuthenticatedAt, Export: export, Records: e.Records})
+	c.App.metrics.countDisclosed(c.Actor, len(e.Records), export, err != nil)
 	if err != nil {
-		e.Kind, e.Outcome, e.Records = c.trail.entry.Kind, string(crm.CodeOf(err)), nil
+		e.Kind, e.Outcome, e.Records = c.auditState.entry.Kind, string(crm.CodeOf(err)), nil
 	}
 	return err
 }
 
-func (a *App) watch(l anomaly.Look) error {
-	if a.cfg.Watch == nil {
+func (a *App) checkQuota(read anomaly.Access) error {
+	if a.cfg.Anomalies == nil {
 		return nil
 	}
-	f := a.cfg.Watch.See(l)
-	if f.New {
-		a.metrics.findings.WithLabelValues(f.Verdict.String()).Inc()
-		a.alert(crm.KindAlert, l.Actor, "emergency", crm.RecordID{}, alertCodes[f.Verdict], f.Message)
+	finding := a.cfg.Anomalies.Observe(read)
+	if finding.New {
+		a.metrics.anomalies.WithLabelValues(finding.Action.String()).Inc()
+		a.queueReviewItem(crm.KindAlert, read.Actor, "break_glass", crm.RecordID{}, alertCodes[finding.Action], finding.Message)
 	}
-	switch end := f.Until.Format("15:04 UTC"); f.Verdict {
+	switch end := finding.Until.Format("15:04 UTC"); finding.Action {
 	case anomaly.StepUp:
-		return &crm.Error{Code: CodeStepUp, Item: l.Actor, Message: "you have seen unusually many records in this hour: sign in again to go on, or wait until " + end + ", or ask an administrator"}
+		return &crm.Error{Code: CodeStepUp, Item: read.Actor, Message: "you have viewed an unusually large number of records this hour: sign in again to continue, wait until " + end + ", or contact an administrator"}
 	case anomaly.Block:
-		return &crm.Error{Code: CodeTooMuch, Item: l.Actor, Message: "you have seen more records in this hour than anybody may: go on at " + end + ", or ask an administrator"}
+		return &crm.Error{Code: CodeReadQuotaExceeded, Item: read.Actor, Message: "you have exceeded the hourly read quota: try again at " + end + ", or contact an administrator"}
 	}
 	return nil
 }
 
 // Limits on the audit entries that unauthenticated callers cause in one minute.
 const (
-	maxAnonymous = 100 // entries for one request each
-	maxAddresses = 100 // addresses that are counted separately after that
+	maxAnonymousEntries = 100 // number of requests that are logged individually
+	maxTrackedAddresses = 100 // number of IP addresses that get their own request count
 )
 
-// An anonymousCounter keeps a flood of unauthenticated requests from filling the disk.
+// An anonymousCounter counts unauthenticated requests per minute, so that a flood of them cannot fill the
+// disk with audit entries.
 type anonymousCounter struct {
-	mu     sync.Mutex
-	minute time.Time
-	all    int
-	from   map[string]int // by address; "" for those beyond maxAddresses
+	mu        sync.Mutex
+	minute    time.Time
+	total     int
+	byAddress map[string]int // request counts; addresses beyond maxTrackedAddresses share the key ""
 }
 
-// admit reports whether to log e, a request from addr. After the first hundred in a minute, an
-// address gets an entry whenever its count has doubled, with the count in Rows. So no count has to
-// be written later.
-func (s *anonymousCounter) admit(e *audit.Entry, addr string) bool {
+// shouldLog counts a request from addr and reports whether to log its entry e. It sets e.Reason to the
+// request's origin. After the first 100 requests in a minute, an address is logged only when its request
+// count reaches a power of two, with the count in e.Rows. This avoids having to flush the counts later.
+func (s *anonymousCounter) shouldLog(e *audit.Entry, addr string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now := e.Time.Truncate(time.Minute); !now.Equal(s.minute) {
-		s.minute, s.all, s.from = now, 0, map[string]int{}
+		s.minute, s.total, s.byAddress = now, 0, map[string]int{}
 	}
-	if _, known := s.from[addr]; !known && len(s.from) >= maxAddresses {
+	if _, known := s.byAddress[addr]; !known && len(s.byAddress) >= maxTrackedAddresses {
 		addr = ""
 	}
-	s.all++
-	s.from[addr]++
+	s.total++
+	s.byAddress[addr]++
 	e.Reason = "from " + addr
 	if addr == "" {
 		e.Reason = "from many addresses"
 	}
-	if s.all <= maxAnonymous {
+	if s.total <= maxAnonymousEntries {
 		return true
 	}
-	e.Rows = s.from[addr]
+	e.Rows = s.byAddress[addr]
 	return e.Rows&(e.Rows-1) == 0
 }

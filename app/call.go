@@ -15,13 +15,13 @@ type None struct{}
 
 // ByID is the input of a use case about one record of a known entity.
 type ByID struct {
-	ID crm.RecordID `path:"id" doc:"Id of the record"`
+	ID crm.RecordID `path:"id" doc:"ID of the record"`
 }
 
 // A Ref is the input of a use case about one record of any entity.
 type Ref struct {
 	Entity string       `path:"entity"`
-	ID     crm.RecordID `path:"id" doc:"Id of the record"`
+	ID     crm.RecordID `path:"id" doc:"ID of the record"`
 }
 
 // A File is a result that is not JSON.
@@ -31,74 +31,75 @@ type File struct {
 	Content []byte
 }
 
-// A Call is one request of a caller, whatever its protocol. The protocol fills in the first group
-// of fields, calls [Call.Begin] and [Call.Identify], runs a use case, and calls [Call.Finish]
-// before any part of the result leaves. A Call is not safe for concurrent use.
+// A Call is one request from a caller, independent of the protocol. The protocol handler fills in the
+// first group of fields, calls [Call.BeginAudit] and [Call.Identify], runs a use case, and calls
+// [Call.FinishAudit] before it sends any part of the result. A Call is not safe for concurrent use.
 type Call struct {
 	Caller
-	App     *App
-	Address string        // IP address of the caller; "": unknown
-	Reason  string        // the caller's justification, for the audit log
-	Demand  crm.Demand    // that reads must meet
-	Wait    time.Duration // for the masters' decision on an edit; 0: do not wait
-	Site    string        // the caller's site, if it is not this node's
-	// Recheck returns an error if the caller would no longer be admitted. Nil: always admitted.
+	App         *App
+	Address     string          // IP address of the caller; "": unknown
+	Reason      string          // the caller's justification, for the audit log
+	Consistency crm.Consistency // consistency level of reads
+	Wait        time.Duration   // how long to wait for the masters' decision on an edit; 0: do not wait
+	Site        string          // the caller's site, if it is not this node's
+	// Recheck returns an error if the caller has lost access. If it is nil, access is not checked again.
 	Recheck func() error
-	// Charge receives the cost of the call as it accrues, in records examined. It may be nil.
-	Charge func(records int)
+	// OnCost receives the cost of the call as it accrues, in records examined, for rate limiting. It may be
+	// nil.
+	OnCost func(records int)
 	Buffer []byte // spare memory for a [JSON] result; it may be nil
 
 	// Reads and writes set the following fields.
-	Freshness *crm.Freshness // of the last read; nil before the first
-	Emergency *crm.Record    // the break-glass access that the caller used; nil: none
-	Scanned   int            // records examined
-	Version   string         // identifies the state of the result, for conditional requests; "": none
-	Replayed  bool           // an earlier attempt with the same idempotency key committed every edit
+	Freshness      *crm.Freshness // freshness of the last read; nil before the first read
+	BreakGlass     *crm.Record    // the break-glass access that the caller used; nil: none
+	RecordsScanned int            // number of records examined
+	ETag           string         // identifies the state of the result, for conditional requests; "": none
+	Replayed       bool           // an earlier attempt with the same idempotency key committed every edit
 
-	freshness crm.Freshness
-	trail     trail
+	freshness  crm.Freshness
+	auditState auditState
 }
 
-// Costs of work other than examining a record, in records.
+// Rate-limit costs of other work, expressed as an equivalent number of records examined.
 const (
-	costOp     = 50      // one op of an edit
-	costSecond = 100_000 // one second of a read that failed or was abandoned
+	costPerOp           = 50      // cost of one op of an edit
+	costPerFailedSecond = 100_000 // cost of each second spent on a read that failed or was abandoned
 )
 
-// Cost charges the caller for work worth that many examined records.
-func (c *Call) Cost(records int) {
-	if c.Charge != nil {
-		c.Charge(records)
+// AddCost charges the caller's rate limit for work equivalent to examining that many records.
+func (c *Call) AddCost(records int) {
+	if c.OnCost != nil {
+		c.OnCost(records)
 	}
 }
 
-// A Reader shows what the caller of a Call may see. It is valid until the function that received
+// A Reader reads the data that the caller of a Call may see. It is valid until the function that received
 // it returns.
 //
-// A use case must pass every record that its result names to [Call.Disclose]. [Reader.Hit] and
+// A use case must pass every record that appears in its result to [Call.Disclose]. [Reader.SearchHit] and
 // an [Encoder] do that themselves.
 type Reader struct {
 	*store.Reader
 	*Call
 }
 
-// Hit returns the id, title and token of a record.
-func (rd *Reader) Hit(e *crm.Entity, rec *crm.Record) api.Hit {
-	return api.Hit{ID: rd.Disclose(rec.ID), Entity: e.Name, Title: e.TitleOf(rec), Token: rd.Token(rec).String()}
+// SearchHit returns the ID, title and version of a record, and adds the record to the audit entry.
+func (rd *Reader) SearchHit(e *crm.Entity, rec *crm.Record) api.SearchHit {
+	return api.SearchHit{ID: rd.Disclose(rec.ID), Entity: e.Name, Title: e.TitleOf(rec), ETag: rd.Version(rec).String()}
 }
 
-// Read is [App.Read] with the caller and the demand of the call.
+// Read calls [App.Read] with the call's caller and consistency level.
 func (c *Call) Read(ctx context.Context, fn func(*Reader) error) error {
-	return c.ReadAt(ctx, c.Demand, fn)
+	return c.ReadAt(ctx, c.Consistency, fn)
 }
 
-// ReadAt is Read with another demand.
-func (c *Call) ReadAt(ctx context.Context, d crm.Demand, fn func(*Reader) error) error {
-	f, err := c.App.Read(ctx, c.Caller, d, func(rd *store.Reader) error {
+// ReadAt is like Read, with an explicit consistency level.
+func (c *Call) ReadAt(ctx context.Context, consistency crm.Consistency, fn func(*Reader) error) error {
+	f, err := c.App.Read(ctx, c.Caller, consistency, func(rd *store.Reader) error {
 		start := c.App.Now()
 		err := fn(c.reader(rd))
 		if err != nil {
-			c.Cost(int(c.App.Now().Sub(start).Seconds() * costSecond))
+			c.AddCost(int(c.App.Now().Sub(start).Seconds() * costPerFailedSecond))
 		}
 		return err
 	})
@@ -109,7 +110,7 @@ func (c *Call) ReadAt(ctx context.Context, d crm.Demand, fn func(*Reader) error)
 }
 
 func (c *Call) reader(rd *store.Reader) *Reader {
-	c.Emergency = rd.Emergency()
+	c.BreakGlass = rd.BreakGlass()
 	return &Reader{rd, c}
 }
 
@@ -122,30 +123,30 @@ func Query[T any](ctx context.Context, c *Call, fn func(*Reader) (T, error)) (ou
 	return out, err
 }
 
-// Online reports whether the node hears from a master.
+// Online reports whether the node is connected to a master.
 func (c *Call) Online(ctx context.Context) (bool, error) {
 	err := c.ReadAt(ctx, Local, func(*Reader) error { return nil })
 	return c.freshness.Connected, err
 }
 
-// Admitted returns an error if the caller has lost access since the call began.
-func (c *Call) Admitted() error {
+// CheckAccess returns an error if the caller has lost access since the call began.
+func (c *Call) CheckAccess() error {
 	if c.Recheck == nil {
 		return nil
 	}
 	return c.Recheck()
 }
 
-// recheckEvery is how often While checks that the caller still has access.
-const recheckEvery = 500 * time.Millisecond
+// recheckInterval is how often WhileAuthorized checks that the caller still has access.
+const recheckInterval = 500 * time.Millisecond
 
-// While runs slow work. If the caller loses access meanwhile, it cancels the context of the work
-// and returns the reason. It reads on its own, so it must not be called within a Read.
-func (c *Call) While(ctx context.Context, work func(context.Context) error) error {
+// WhileAuthorized runs slow work. If the caller loses access in the meantime, it cancels the work's
+// context and returns the reason. It performs its own reads, so it must not be called inside a Read.
+func (c *Call) WhileAuthorized(ctx context.Context, work func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	var checking sync.WaitGroup
-	checking.Go(func() {
-		tick := time.NewTicker(recheckEvery)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		tick := time.NewTicker(recheckInterval)
 		defer tick.Stop()
 		for {
 			select {
@@ -153,7 +154,7 @@ func (c *Call) While(ctx context.Context, work func(context.Context) error) erro
 				return
 			case <-tick.C:
 			}
-			if err := c.Admitted(); err != nil {
+			if err := c.CheckAccess(); err != nil {
 				cancel(err)
 				return
 			}
@@ -164,6 +165,6 @@ func (c *Call) While(ctx context.Context, work func(context.Context) error) erro
 		err = cause
 	}
 	cancel(nil)
-	checking.Wait()
+	wg.Wait()
 	return err
 }

@@ -9,21 +9,20 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// TestCall_While: what takes long ends within a second once the caller may not have it any more,
-// and says why.
-func TestCall_While(t *testing.T) {
+// Slow work is canceled within a second after the caller loses access, and the error gives the reason.
+func TestCall_WhileAuthorized(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var out error
-		ended := &crm.Error{Code: crm.CodeUnauthorized, Message: "signed out"}
-		c := Call{Recheck: func() error { return out }}
-		time.AfterFunc(10*time.Second, func() { out = ended })
+		var recheckErr error
+		errSignedOut := &crm.Error{Code: crm.CodeUnauthorized, Message: "signed out"}
+		c := Call{Recheck: func() error { return recheckErr }}
+		time.AfterFunc(10*time.Second, func() { recheckErr = errSignedOut })
 		start := time.Now()
-		err := c.While(t.Context(), func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
-		if took := time.Since(start); err != ended || took < 10*time.Second || took > 11*time.Second {
-			t.Errorf("after %s: %v", took, err)
+		err := c.WhileAuthorized(t.Context(), func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() })
+		if elapsed := time.Since(start); err != errSignedOut || elapsed < 10*time.Second || elapsed > 11*time.Second {
+			t.Errorf("returned after %s with %v, want the recheck error after 10 to 11s", elapsed, err)
 		}
-		if err := c.While(t.Context(), func(context.Context) error { return nil }); err != nil {
-			t.Errorf("what is quick: %v", err)
+		if err := c.WhileAuthorized(t.Context(), func(context.Context) error { return nil }); err != nil {
+			t.Errorf("fast work: got %v, want nil", err)
 		}
 	})
 }

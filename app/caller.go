@@ -11,7 +11,7 @@ import (
 // No token is ever issued for it.
 const ClusterActor = "cluster"
 
-// A Channel is the way by which a caller reaches the application. The audit log records it.
+// A Channel identifies how a caller reaches the application. The audit log records it.
 type Channel string
 
 // The channels.
@@ -23,33 +23,33 @@ const (
 	System Channel = "system"  // scheduled work and alerts
 )
 
-// A Caller says who acts, and by which channel.
+// A Caller identifies the actor and the channel of a request.
 type Caller struct {
 	Actor           string // whose permissions apply
 	Channel         Channel
 	Session         string          // id of the browser session; "" for a token or background work
-	AuthenticatedAt time.Time       // of the last interactive login at this node; zero: none
-	Key             *IdempotencyKey // of the current request; nil: none
+	AuthenticatedAt time.Time       // time of the last interactive sign-in at this node; zero if none
+	IdempotencyKey  *IdempotencyKey // key of the current request; nil if it has none
 }
 
-// RecentLogin is how long an authentication counts as recent.
-const RecentLogin = 15 * time.Minute
+// RecentLoginWindow is how long an authentication counts as recent.
+const RecentLoginWindow = 15 * time.Minute
 
-// RequireRecentSession guards administrative operations. It returns an error with [CodeStepUp]
-// if the caller has a browser session and did not authenticate within [RecentLogin]. Callers
-// with a token are exempt.
+// RequireRecentSession protects administrative operations. It returns an error with [CodeStepUp] if the
+// caller has a browser session and did not authenticate within [RecentLoginWindow]. Callers with a token
+// are exempt.
 func (c Caller) RequireRecentSession(now time.Time) error {
-	if c.Session == "" || now.Sub(c.AuthenticatedAt) < RecentLogin {
+	if c.Session == "" || now.Sub(c.AuthenticatedAt) < RecentLoginWindow {
 		return nil
 	}
 	return &crm.Error{Code: CodeStepUp, Item: "session", Message: "this operation requires a recent sign-in: confirm with your password or passkey, and try again"}
 }
 
-// RequireRecentLogin guards operations that disclose or erase personal data. The user must have
-// signed in interactively within [RecentLogin], even when calling with a token. Service accounts
-// and the node's operator are exempt. The error has [CodeStepUp].
+// RequireRecentLogin protects operations that disclose or erase personal data. The user must have signed
+// in interactively within [RecentLoginWindow], even when calling with a token. Service accounts and the
+// node's operator are exempt. The error has [CodeStepUp].
 func (c Caller) RequireRecentLogin(now time.Time) error {
-	if c.Session != "" || !access.Asks(c.Actor) || access.IsConnector(c.Actor) || now.Sub(c.AuthenticatedAt) < RecentLogin {
+	if c.Session != "" || !access.NeedsAuthorization(c.Actor) || access.IsServiceAccount(c.Actor) || now.Sub(c.AuthenticatedAt) < RecentLoginWindow {
 		return c.RequireRecentSession(now)
 	}
 	return &crm.Error{Code: CodeStepUp, Item: c.Actor, Message: "this operation requires a recent sign-in, and a token is not enough: sign in at this node in a browser, and try again within 15 minutes"}

@@ -10,8 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// An Edit is a request, and what its result shows. If Result.More is set, the Filler is called
-// again once the edit is committed.
+// An Edit is a write request together with the records to return in its result. If Result.HasMoreEdits is set, the
+// Filler is called again after the edit is committed.
 type Edit struct {
 	crm.Request
 
@@ -24,15 +24,15 @@ type Subject struct {
 	ID     crm.RecordID
 }
 
-// Show adds a record to the result.
-func (ed *Edit) Show(e *crm.Entity, id crm.RecordID) {
+// AddToResult adds a record to those that the edit's result returns.
+func (ed *Edit) AddToResult(e *crm.Entity, id crm.RecordID) {
 	ed.Result.Records = append(ed.Result.Records, crm.RecordRef{Entity: e.ID, ID: id})
 }
 
-// Set makes ops the edit, as by a user who has seen what the reader shows now.
-func (ed *Edit) Set(rd *Reader, intent string, ops []crm.Op) (err error) {
+// SetOps sets the edit's intent and ops. The base version of each op is the current version of its record.
+func (ed *Edit) SetOps(rd *Reader, intent string, ops []crm.Op) (err error) {
 	for i := range ops {
-		if ops[i].Seen, err = SeenNow(rd, rd.Schema().EntityByID(ops[i].Entity), ops[i].Record); err != nil {
+		if ops[i].BaseVersion, err = CurrentVersion(rd, rd.Schema().EntityByID(ops[i].Entity), ops[i].Record); err != nil {
 			return err
 		}
 	}
@@ -40,85 +40,85 @@ func (ed *Edit) Set(rd *Reader, intent string, ops []crm.Op) (err error) {
 	return nil
 }
 
-// A Filler fills in an edit from what the caller sees.
+// A Filler builds an edit from the data that the caller can see.
 type Filler func(*Reader, *Edit) error
 
 // Written is the result of an edit.
 type Written struct {
-	api.Written
+	api.WriteResult
 	Created  bool    `json:"-"`
 	TimedOut bool    `json:"-"` // the caller asked to wait for the masters, and they did not decide in time
-	Subject  Subject `json:"-"` // the record of WriteOne
+	Subject  Subject `json:"-"` // the record returned by WriteOne
 }
 
-// WriteOne commits the edit that fill builds, waits for the masters if the call asks for that, and
-// returns the one record that the edit shows. Its errors are those of [App.Write].
+// WriteOne commits the edit that fill builds, waits for the masters if the call requests it, and returns
+// the single record in the edit's result. It returns the same errors as [App.Write].
 func (c *Call) WriteOne(ctx context.Context, fill Filler) (Written, error) {
-	out, shown, err := c.write(ctx, fill)
+	out, subjects, err := c.write(ctx, fill)
 	if err == nil {
-		out.Record, out.Records, out.Subject = out.Records[0], nil, shown[0]
+		out.Record, out.Records, out.Subject = out.Records[0], nil, subjects[0]
 	}
 	return out, err
 }
 
-// WriteMany is WriteOne for an edit that shows a list of records.
+// WriteMany is like WriteOne, for an edit that returns a list of records.
 func (c *Call) WriteMany(ctx context.Context, fill Filler) (Written, error) {
 	out, _, err := c.write(ctx, fill)
-	c.Version = ""
+	c.ETag = ""
 	return out, err
 }
 
-// write builds its result from the receipt, because fill does not run for an edit that an earlier
-// attempt committed.
+// write commits the edit for WriteOne and WriteMany. It builds the result from the receipt, because fill
+// does not run if an earlier attempt of the request already committed the edit.
 func (c *Call) write(ctx context.Context, fill Filler) (Written, []Subject, error) {
 	var ed Edit
 	build, err := c.builder(ctx, &ed, fill)
 	if err != nil {
 		return Written{}, nil, err
 	}
-	receipt, err := c.App.Write(ctx, c.Caller, c.Demand, build)
-	for err == nil && receipt.Result.More {
+	receipt, err := c.App.Write(ctx, c.Caller, c.Consistency, build)
+	for err == nil && receipt.Result.HasMoreEdits {
 		receipt, err = c.App.Write(ctx, c.Caller, Local, build)
 	}
-	c.Replayed, c.trail.edited = receipt.Replayed, err == nil && !receipt.Replayed
+	c.Replayed, c.auditState.edited = receipt.Replayed, err == nil && !receipt.Replayed
 	if err != nil {
 		return Written{}, nil, err
 	}
 	decided := c.Await(ctx, &receipt)
-	if err := Rejected(receipt.Intent, receipt.Outcome); err != nil {
+	if err := RejectionError(receipt.Intent, receipt.Outcome); err != nil {
 		return Written{}, nil, err
 	}
-	out := Written{Written: Receipt(receipt), Created: receipt.Result.Created, TimedOut: c.Wait > 0 && !decided}
+	out := Written{WriteResult: ToWriteResult(receipt), Created: receipt.Result.Created, TimedOut: c.Wait > 0 && !decided}
 	out.Warnings = c.App.ReportSecrets(c.Caller, ed.secrets)
-	var shown []Subject
+	var subjects []Subject
 	err = c.ReadAt(ctx, Local, func(rd *Reader) error {
 		enc := Encoder{Reader: rd}
 		for _, ref := range receipt.Result.Records {
-			sub := Subject{rd.Schema().EntityByID(ref.Entity), ref.ID} // no entity if the caller has lost access
-			shown = append(shown, sub)
+			subject := Subject{rd.Schema().EntityByID(ref.Entity), ref.ID} // Entity is nil if the caller has lost access to it
+			subjects = append(subjects, subject)
 			rec, err := rd.Record(ref.Entity, ref.ID)
 			if err != nil {
 				return err
 			}
 			if rec != nil {
-				c.Version = rd.Token(rec).String()
+				c.ETag = rd.Version(rec).String()
 			}
-			text := []byte("null")
-			if sub.Entity != nil && rec != nil && !rec.Deleted {
-				text = enc.Record(make([]byte, 0, 512), sub.Entity, rec)
+			encoded := []byte("null")
+			if subject.Entity != nil && rec != nil && !rec.Deleted {
+				encoded = enc.Record(make([]byte, 0, 512), subject.Entity, rec)
 			}
-			out.Records = append(out.Records, text)
+			out.Records = append(out.Records, encoded)
 		}
 		return nil
 	})
-	if !receipt.Replayed { // else the edit may be another node's, and the mark covers it already
+	if !receipt.Replayed { // a replayed edit may be from another node, and the session token already covers it
 		c.freshness.Node, c.freshness.Seq = receipt.Node, max(c.freshness.Seq, receipt.Seq)
 	}
-	return out, shown, err
+	return out, subjects, err
 }
 
-// Plan fills in an edit without validating or committing it, for use cases that commit it in
-// parts with [Call.Commit].
+// Plan builds an edit without validating or committing it, for use cases that commit it in parts with
+// [Call.Commit].
 func (c *Call) Plan(ctx context.Context, fill Filler) (ed Edit, err error) {
 	build, err := c.builder(ctx, &ed, fill)
 	if err != nil {
@@ -131,16 +131,16 @@ func (c *Call) Plan(ctx context.Context, fill Filler) (ed Edit, err error) {
 // Commit is [App.Commit] for the caller.
 func (c *Call) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
 	receipt, err := c.App.Commit(ctx, c.Caller, req)
-	c.trail.edited = c.trail.edited || err == nil && !receipt.Replayed
+	c.auditState.edited = c.auditState.edited || err == nil && !receipt.Replayed
 	return receipt, err
 }
 
 // Replay is [App.Replay] for the caller. It sets c.Replayed if nothing is left to commit. A use case
 // that commits with [Call.Commit] must call it before it reads.
 func (c *Call) Replay(ctx context.Context) ([]crm.Receipt, error) {
-	earlier, err := c.App.Replay(ctx, c.Caller)
-	c.Replayed = complete(earlier)
-	return earlier, err
+	receipts, err := c.App.Replay(ctx, c.Caller)
+	c.Replayed = isRequestComplete(receipts)
+	return receipts, err
 }
 
 // Try is [App.Try] for the caller.
@@ -149,11 +149,12 @@ func (c *Call) Try(ctx context.Context, fill Filler) (crm.Decision, error) {
 	if err != nil {
 		return crm.Decision{}, err
 	}
-	return c.App.Try(ctx, c.Caller, c.Demand, build)
+	return c.App.Try(ctx, c.Caller, c.Consistency, build)
 }
 
-// Await waits up to c.Wait for the outcome of an edit, and reports whether the receipt has one.
-// The edit is durable at this node whatever ends the wait.
+// Await waits up to c.Wait for the outcome of an edit and stores it in the receipt. It reports whether the
+// receipt now has an outcome. The edit stays durable at this node even if the wait times out or is
+// canceled.
 func (c *Call) Await(ctx context.Context, receipt *crm.Receipt) bool {
 	if receipt.Outcome == nil && c.Wait > 0 {
 		ctx, cancel := context.WithTimeout(ctx, c.Wait)
@@ -166,46 +167,46 @@ func (c *Call) Await(ctx context.Context, receipt *crm.Receipt) bool {
 }
 
 func (c *Call) builder(ctx context.Context, ed *Edit, fill Filler) (Builder, error) {
-	traveller, err := c.traveller(ctx)
+	roaming, err := c.roamingClient(ctx)
 	return func(rd *store.Reader, req *crm.Request) error {
 		*ed = Edit{Request: *req}
 		if err := fill(c.reader(rd), ed); err != nil {
 			return err
 		}
-		if err := traveller.place(rd.Schema(), ed.Ops); err != nil {
+		if err := roaming.assignTerritory(rd.Schema(), ed.Ops); err != nil {
 			return err
 		}
-		c.Cost(costOp * len(ed.Ops))
+		c.AddCost(costPerOp * len(ed.Ops))
 		ed.secrets = FindSecrets(rd.Schema(), ed.Ops)
 		*req = ed.Request
 		return nil
 	}, err
 }
 
-// Receipt returns the state of an edit, without records.
-func Receipt(r crm.Receipt) api.Written {
-	out := api.Written{Saved: "here", Node: r.Node, Seq: r.Seq, Outcome: outcomeText(r.Outcome)}
+// ToWriteResult converts a receipt to its API form, without records.
+func ToWriteResult(r crm.Receipt) api.WriteResult {
+	out := api.WriteResult{Saved: "local", Node: r.Node, Seq: r.Seq, Outcome: toAPIOutcome(r.Outcome)}
 	if r.Outcome != nil {
-		out.Saved = "everywhere"
+		out.Saved = "committed"
 	}
 	return out
 }
 
-func outcomeText(o *crm.Outcome) *api.OutcomeText {
+func toAPIOutcome(o *crm.Outcome) *api.Outcome {
 	if o == nil {
 		return nil
 	}
-	return &api.OutcomeText{Kind: o.Kind.String(), Rev: o.Rev, Code: o.Code, Message: o.Message}
+	return &api.Outcome{Kind: o.Kind.String(), Rev: o.Rev, Code: o.Code, Message: o.Message}
 }
 
-// SeenNow returns the token of a record as the reader shows it, or the zero token if there is no
-// such record yet.
-func SeenNow(rd *Reader, e *crm.Entity, id crm.RecordID) (crm.Token, error) {
+// CurrentVersion returns the version of a record as seen by rd, or the zero version if the record does not
+// exist yet.
+func CurrentVersion(rd *Reader, e *crm.Entity, id crm.RecordID) (crm.Version, error) {
 	rec, err := rd.Record(e.ID, id)
 	if rec == nil || err != nil {
-		return crm.Token{}, err
+		return crm.Version{}, err
 	}
-	return rd.Token(rec), nil
+	return rd.Version(rec), nil
 }
 
 // WritableField returns the field with that name. The error has crm.CodeUnknownField or crm.CodeReadOnly.
@@ -220,9 +221,9 @@ func WritableField(e *crm.Entity, name string) (*crm.Field, error) {
 	return f, nil
 }
 
-// Inputs parses the values of fields. It sorts them by field id, so that equal requests make equal
-// mutations.
-func Inputs(e *crm.Entity, fields api.Fields) ([]crm.Input, error) {
+// ParseFields parses field values into the inputs of an op. It sorts them by field ID, so that equal
+// requests produce equal mutations.
+func ParseFields(e *crm.Entity, fields api.Fields) ([]crm.Input, error) {
 	out := make([]crm.Input, 0, len(fields))
 	for name, raw := range fields.JSON() {
 		f, err := WritableField(e, name)

@@ -20,15 +20,15 @@ type JSON[T any] []byte
 // Encoded returns the bytes.
 func (j JSON[T]) Encoded() []byte { return j }
 
-// Type returns T.
+// Type returns the reflect.Type of T, from which the OpenAPI document describes the result.
 func (JSON[T]) Type() reflect.Type { return reflect.TypeFor[T]() }
 
-// An Encoder writes records as [api.Item] describes them, and discloses them to the audit log.
+// An Encoder encodes records in the JSON form of [api.Record], and adds them to the call's audit entry.
 // Set Reader before use, and check Err afterward.
 type Encoder struct {
 	Reader    *Reader
-	Fields    []*crm.Field // nil: all that have a value
-	Expand    []*crm.Field // links that are written with the title of their target
+	Fields    []*crm.Field // fields to encode; nil means all fields that have a value
+	Expand    []*crm.Field // link fields to encode with the title of the linked record
 	ExpandAll bool
 	Err       error // the first failure to read a title
 
@@ -45,12 +45,12 @@ func (v *Encoder) Record(dst []byte, e *crm.Entity, r *crm.Record) []byte {
 	dst = append(dst, `":"`...)
 	dst = append(dst, e.Name...)
 	dst = append(dst, `","`...)
-	dst = append(dst, TokenKey(e)...)
+	dst = append(dst, ETagKey(e)...)
 	dst = append(dst, `":"`...)
-	dst = v.Reader.Token(r).AppendTo(dst)
+	dst = v.Reader.Version(r).AppendTo(dst)
 	dst = append(dst, '"')
 	if v.Fields == nil {
-		dst = appendCells(dst, e, r, v)
+		dst = appendAllFields(dst, e, r, v)
 	}
 	for _, f := range v.Fields {
 		if f.ID != crm.FieldIDField {
@@ -60,9 +60,9 @@ func (v *Encoder) Record(dst []byte, e *crm.Entity, r *crm.Record) []byte {
 	return append(dst, '}')
 }
 
-// appendCells appends every field that has a value and is not retired, by field id, then
-// the last change.
-func appendCells(dst []byte, e *crm.Entity, r *crm.Record, v *Encoder) []byte {
+// appendAllFields appends every field that has a value and is not retired, in order of field ID, followed
+// by updated_at and updated_by.
+func appendAllFields(dst []byte, e *crm.Entity, r *crm.Record, v *Encoder) []byte {
 	for i := range r.Cells {
 		if f := e.FieldByID(r.Cells[i].Field); f != nil && !f.Retired && !r.Cells[i].Value.IsNull() {
 			dst = appendField(dst, f, r.Cells[i].Value, v)
@@ -95,7 +95,7 @@ func (v *Encoder) Value(dst []byte, f *crm.Field, value crm.Value) []byte {
 	return append(dst, '}')
 }
 
-// Title returns the title of the record that f links to, "" if the reader does not show it.
+// Title returns the title of the record that f links to, or "" if the caller cannot see it.
 func (v *Encoder) Title(f *crm.Field, id crm.RecordID) string {
 	v.Reader.disclose(id)
 	e := v.Reader.Schema().Entity(f.Target)
@@ -114,7 +114,8 @@ func (v *Encoder) Title(f *crm.Field, id crm.RecordID) string {
 	return title
 }
 
-// EntityKey returns the member that holds a record's entity: "entity", or "_entity" if a field has that name.
+// EntityKey returns the JSON key that holds a record's entity: "entity", or "_entity" if a field has that
+// name.
 func EntityKey(e *crm.Entity) string {
 	if e.Field("entity") != nil {
 		return "_entity"
@@ -122,16 +123,16 @@ func EntityKey(e *crm.Entity) string {
 	return "entity"
 }
 
-// TokenKey is EntityKey for the record's token.
-func TokenKey(e *crm.Entity) string {
-	if e.Field("token") != nil {
-		return "_token"
+// ETagKey is like EntityKey, for the JSON key that holds the record's version.
+func ETagKey(e *crm.Entity) string {
+	if e.Field("etag") != nil {
+		return "_etag"
 	}
-	return "token"
+	return "etag"
 }
 
-// AppendValue appends v as crm.Value.MarshalJSON writes it, which a test compares, but for what is
-// sealed: of that nobody sees more than that it is there.
+// AppendValue appends v in the same form as crm.Value.MarshalJSON, except that an encrypted value is
+// replaced by a placeholder that shows only that it is set.
 func AppendValue(dst []byte, v crm.Value) []byte {
 	if v.IsNull() {
 		return append(dst, "null"...)
@@ -158,8 +159,8 @@ func AppendValue(dst []byte, v crm.Value) []byte {
 		return appendAddress(dst, v.Address())
 	case crm.File:
 		return AppendString(dst, v.String())
-	case crm.Sealed:
-		return append(dst, `{"sealed":true}`...)
+	case crm.Encrypted:
+		return append(dst, `{"encrypted":true}`...)
 	}
 	return AppendString(dst, v.Str())
 }
@@ -222,9 +223,9 @@ func appendInstant(dst []byte, ms int64) []byte {
 	return time.UnixMilli(ms).UTC().AppendFormat(dst, "2006-01-02T15:04:05.000Z")
 }
 
-// plain marks the bytes that stand for themselves in a JSON string. Beside what
-// JSON demands, < > & are escaped, so that an answer pasted into a page is inert.
-var plain = func() (t [256]bool) {
+// safeBytes marks the bytes that need no escaping in a JSON string. In addition to what JSON requires, <,
+// > and & are escaped so that a response is safe to embed in HTML.
+var safeBytes = func() (t [256]bool) {
 	for c := 0x20; c < utf8.RuneSelf; c++ {
 		t[c] = c != '"' && c != '\\' && c != '<' && c != '>' && c != '&'
 	}
@@ -236,7 +237,7 @@ func AppendString(dst []byte, s string) []byte {
 	dst = append(dst, '"')
 	start := 0
 	for i := 0; i < len(s); {
-		if plain[s[i]] {
+		if safeBytes[s[i]] {
 			i++
 			continue
 		}
@@ -260,24 +261,24 @@ func AppendString(dst []byte, s string) []byte {
 func appendEscape(dst []byte, char string) []byte {
 	b, err := json.Marshal(char)
 	if err != nil {
-		panic("app: a text does not encode: " + err.Error())
+		panic("app: encode string: " + err.Error())
 	}
 	return append(dst, b[1:len(b)-1]...)
 }
 
-// HideOps replaces the encrypted values in ops by {"sealed":true}.
-func HideOps(ops []crm.OpText) {
+// RedactOps replaces the encrypted values in ops with a placeholder.
+func RedactOps(ops []crm.OpJSON) {
 	for _, op := range ops {
 		for name, value := range op.Fields {
-			op.Fields[name] = Hidden(value)
+			op.Fields[name] = Redact(value)
 		}
 	}
 }
 
-// Hidden returns {"sealed":true} for an encrypted value, and any other value unchanged.
-func Hidden(value json.RawMessage) json.RawMessage {
-	if bytes.HasPrefix(value, []byte(`{"sealed":`)) {
-		return json.RawMessage(`{"sealed":true}`)
+// Redact returns a placeholder for an encrypted value, and any other value unchanged.
+func Redact(value json.RawMessage) json.RawMessage {
+	if bytes.HasPrefix(value, []byte(`{"encrypted":`)) {
+		return json.RawMessage(`{"encrypted":true}`)
 	}
 	return value
 }

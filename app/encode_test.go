@@ -18,15 +18,15 @@ func FuzzAppendString(f *testing.F) {
 			t.Fatal(err)
 		}
 		if utf8.ValidString(s) && !bytes.Equal(got, want) {
-			t.Fatalf("%q: %s, want %s", s, got, want)
+			t.Fatalf("AppendString(%q) = %s, want %s", s, got, want)
 		}
 		if !json.Valid(got) {
-			t.Fatalf("%q: %s", s, got)
+			t.Fatalf("AppendString(%q) = %s, want valid JSON", s, got)
 		}
 	})
 }
 
-// The hand-written encoding is the one of package crm.
+// The hand-written encoder must produce the same JSON as package crm.
 func TestAppendValue(t *testing.T) {
 	for _, v := range []crm.Value{{}, crm.TextValue("a<b"), crm.IntegerValue(-7), crm.DecimalValue(-5, 2, ""), crm.DecimalValue(1250, 2, "EUR"), crm.BoolValue(true), crm.DateDays(20000),
 		crm.InstantMillis(1_700_000_000_123), crm.ChoiceValue("x"), crm.ChoicesValue("b", "a"), crm.LinkValue(crm.RecordID{1, 2, 255}), crm.EmailValue("a@b.c"), crm.PhoneValue("+1 2"), crm.URLValue("https://x.y/?a=1&b=2"),
@@ -36,7 +36,7 @@ func TestAppendValue(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := AppendValue(nil, v); string(got) != string(want) {
-			t.Errorf("%s %s, want %s", v.Kind(), got, want)
+			t.Errorf("AppendValue(%s) = %s, want %s", v.Kind(), got, want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 // CodeStepUp means that the caller must authenticate again before the operation.
 const CodeStepUp crm.Code = "step_up_required"
 
-// ErrorOf returns the user-facing error in the chain of err. An error without one has
+// ErrorOf returns the user-facing error in the chain of err. If there is none, the result has
 // crm.CodeInternal and no message.
 func ErrorOf(err error) crm.Error {
 	if e, ok := errors.AsType[*crm.Error](err); ok {
@@ -25,9 +25,9 @@ func ErrorOf(err error) crm.Error {
 	}
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
-		return crm.Error{Code: crm.CodeTimeout, Message: "this took longer than a request may; an edit already taken will be decided"}
+		return crm.Error{Code: crm.CodeTimeout, Message: "the request timed out; any edit that was already accepted will still be processed"}
 	case errors.Is(err, context.Canceled):
-		return crm.Error{Code: crm.CodeUnavailable, Message: "the request ended early: the client left, or this node is stopping"}
+		return crm.Error{Code: crm.CodeUnavailable, Message: "the request was canceled: the client disconnected or this node is shutting down"}
 	}
 	return crm.Error{Code: crm.CodeInternal}
 }
@@ -37,8 +37,8 @@ func Invalid(item, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
-// InParam prefixes the item of err with a parameter name, as in "filter 1:7".
-func InParam(param string, err error) error {
+// WithParam prefixes the Item of err with a parameter name, as in "filter 1:7".
+func WithParam(param string, err error) error {
 	e := ErrorOf(err)
 	if e.Code == crm.CodeInternal {
 		return err
@@ -72,26 +72,26 @@ func (r *Rejection) Unwrap() error {
 	return &crm.Error{Code: r.Outcome.Code, Op: r.Intent, Message: r.Outcome.Message}
 }
 
-// Rejected returns a [*Rejection] if the outcome says that the edit had no effect. It returns nil
-// if the edit took effect, or if o is nil because the masters have not decided yet.
-func Rejected(intent string, o *crm.Outcome) error {
-	if o == nil || o.Stands() {
+// RejectionError returns a [*Rejection] if the outcome says that the edit had no effect. It returns nil if
+// the edit took effect, or if o is nil because the masters have not decided yet.
+func RejectionError(intent string, o *crm.Outcome) error {
+	if o == nil || o.Applied() {
 		return nil
 	}
 	return &Rejection{intent, *o}
 }
 
-// NotOffered returns the crm.CodeNotFound error of an operation that this kind of node lacks. who
-// names the nodes that offer it.
-func NotOffered(op, who string) error {
-	return &crm.Error{Code: crm.CodeNotFound, Op: op, Message: "this node does not offer it; ask " + who}
+// NotSupported returns the crm.CodeNotFound error for an operation that this kind of node does not
+// support. alternative describes the nodes that do.
+func NotSupported(op, alternative string) error {
+	return &crm.Error{Code: crm.CodeNotFound, Op: op, Message: "this operation is not available on this node; use " + alternative}
 }
 
 // ParseID parses a record id. The error has crm.CodeInvalid and names item.
 func ParseID(item, text string) (crm.RecordID, error) {
 	id, err := crm.ParseRecordID(text)
 	if err != nil {
-		return id, Invalid(item, "%q is not a record id: 36 characters, as 01890f3e-7c5a-7d2b-8e4f-0123456789ab", Truncate(text))
+		return id, Invalid(item, "%q is not a valid record ID: expected a 36-character UUID such as 01890f3e-7c5a-7d2b-8e4f-0123456789ab", Truncate(text))
 	}
 	return id, nil
 }
@@ -103,10 +103,10 @@ func Problem(err error) api.Problem {
 	title := strings.ReplaceAll(string(e.Code), "_", " ")
 	p := api.Problem{Type: "/docs/errors#" + string(e.Code), Title: strings.ToUpper(title[:1]) + title[1:], Detail: e.Message, Code: e.Code, Op: e.Op, Item: e.Item}
 	if e.Code == crm.CodeInternal {
-		p.Detail, p.Op, p.Item = "a fault of this node; its log tells more under the request id", "", ""
+		p.Detail, p.Op, p.Item = "internal error; search the node's log for the request ID for details", "", ""
 	}
 	if r, ok := errors.AsType[*Rejection](err); ok {
-		p.Outcome = outcomeText(&r.Outcome)
+		p.Outcome = toAPIOutcome(&r.Outcome)
 	}
 	return p
 }

@@ -7,17 +7,17 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
-// A Mailer sends the node's e-mails. The zero value sends none.
+// A Mailer sends the node's email. The zero value sends none.
 type Mailer struct {
 	Sender  *mail.Sender // nil: no server is configured
-	Company string       // the name in the e-mails
-	Address string       // at which users reach the node, as https://lisbon.example.com; links start with it
+	Company string       // company name shown in emails
+	BaseURL string       // the node's public base URL for links, such as https://lisbon.example.com
 }
 
-// A Recipient is whom an e-mail is for.
+// A Recipient is the addressee of an email.
 type Recipient struct{ Email, Name, Language string }
 
-// RecipientOf returns the user or contact of a record.
+// RecipientOf returns the recipient for a user or contact record.
 func RecipientOf(e *crm.Entity, r *crm.Record) Recipient {
 	text := func(name string) string {
 		if f := e.Field(name); f != nil {
@@ -28,22 +28,22 @@ func RecipientOf(e *crm.Entity, r *crm.Record) Recipient {
 	return Recipient{text("email"), e.TitleOf(r), text("locale")}
 }
 
-// Ready returns a mail.CodeUnavailable error if the node sends no e-mail.
+// Ready returns a mail.CodeUnavailable error if email is not configured on this node.
 func (m Mailer) Ready() error {
 	if m.Sender == nil {
-		return &crm.Error{Code: mail.CodeUnavailable, Op: "send mail", Message: "this node sends no mail: pass the link on yourself, or name a server in its setting mail"}
+		return &crm.Error{Code: mail.CodeUnavailable, Op: "send mail", Message: "email is not configured on this node: share the link yourself, or add an SMTP server to the mail setting"}
 	}
 	return nil
 }
 
-// SendLink sends an e-mail with a link to a path of this node.
+// SendLink sends an email with a link to a path on this node.
 func (m Mailer) SendLink(ctx context.Context, kind mail.Kind, to Recipient, path string) error {
 	if err := m.Ready(); err != nil {
 		return err
 	}
-	l, err := mail.Write(kind, to.Email, mail.Words{Company: m.Company, Name: to.Name, Link: m.Address + path}, to.Language)
+	msg, err := mail.Compose(kind, to.Email, mail.TemplateData{Company: m.Company, Name: to.Name, Link: m.BaseURL + path}, to.Language)
 	if err != nil {
 		return err
 	}
-	return m.Sender.Send(ctx, l)
+	return m.Sender.Send(ctx, msg)
 }

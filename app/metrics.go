@@ -9,36 +9,36 @@ import (
 )
 
 type metrics struct {
-	findings                 *prometheus.CounterVec // verdict
-	shown, exported, blocked *prometheus.CounterVec // actor_kind
+	anomalies               *prometheus.CounterVec // labeled by verdict
+	read, exported, blocked *prometheus.CounterVec // labeled by actor_kind
 }
 
 func newMetrics() metrics {
 	byActor := func(name, help string) *prometheus.CounterVec {
-		return meter.Known(meter.Counters(name, help, "actor_kind"), "user", "customer", "connector", "token")
+		return meter.InitSeries(meter.Counters(name, help, "actor_kind"), "user", "customer", "service_account", "token")
 	}
 	return metrics{
-		findings: meter.Known(meter.Counters("insider_findings_total", "People and connectors that saw unusually many records, by what became of it; once an hour each.", "verdict"),
+		anomalies: meter.InitSeries(meter.Counters("access_anomalies_total", "Users and service accounts with unusual read volume, by action taken. Each is counted at most once per hour and action.", "verdict"),
 			anomaly.Alert.String(), anomaly.StepUp.String(), anomaly.Block.String()),
-		shown:    byActor("records_read_total", "Records that answers have shown, as the witness has them."),
-		exported: byActor("export_rows_total", "Records that have left in exports."),
-		blocked:  byActor("bulk_read_blocked_total", "Answers held back because their reader has seen too many records."),
+		read:     byActor("records_read_total", "Records returned in responses, as recorded in the audit log."),
+		exported: byActor("export_rows_total", "Records exported."),
+		blocked:  byActor("bulk_read_blocked_total", "Responses blocked because the caller exceeded the read quota."),
 	}
 }
 
 // Metrics returns the counters of disclosed records.
 func (a *App) Metrics() prometheus.Collector {
-	return meter.NewScrape(a.metrics.findings, a.metrics.shown, a.metrics.exported, a.metrics.blocked)
+	return meter.NewScrape(a.metrics.anomalies, a.metrics.read, a.metrics.exported, a.metrics.blocked)
 }
 
-func (m *metrics) disclosed(actor string, records int, export, blocked bool) {
+func (m *metrics) countDisclosed(actor string, records int, export, blocked bool) {
 	switch kind := actorKind(actor); {
 	case blocked:
 		m.blocked.WithLabelValues(kind).Inc()
 	case export:
 		m.exported.WithLabelValues(kind).Add(float64(records))
 	default:
-		m.shown.WithLabelValues(kind).Add(float64(records))
+		m.read.WithLabelValues(kind).Add(float64(records))
 	}
 }
 
@@ -46,9 +46,9 @@ func actorKind(actor string) string {
 	switch {
 	case access.IsCustomer(actor):
 		return "customer"
-	case access.IsConnector(actor):
-		return "connector"
-	case access.Asks(actor):
+	case access.IsServiceAccount(actor):
+		return "service_account"
+	case access.NeedsAuthorization(actor):
 		return "user"
 	}
 	return "token"

@@ -9,25 +9,26 @@ import (
 )
 
 // IntentReapply is the intent of an edit that repeats a rejected or parked one from the review queue.
-const IntentReapply = "attention.apply"
+const IntentReapply = "review.apply"
 
-// checkNumbers refuses a new document whose number belongs to the series of another node. That
-// replica may be offline and issue the same number, and the masters would then reject its document.
-// An edit that is reapplied keeps the number that its replica issued.
+// checkDocumentNumbers rejects a new document whose number belongs to another node's series. That replica may be
+// offline and issue the same number, and the masters would then reject its document. A reapplied edit
+// keeps the number that its replica issued.
 //
-// The check is not part of the decision, which cannot tell an entered number from an issued one.
-func (a *App) checkNumbers(all *store.Reader, req crm.Request) error {
+// The check is not part of the decision, which cannot distinguish a manually entered number from an issued
+// one.
+func (a *App) checkDocumentNumbers(unscoped *store.Reader, req crm.Request) error {
 	if req.Intent == IntentReapply {
 		return nil
 	}
 	for _, op := range req.Ops {
-		e := all.Schema().EntityByID(op.Entity)
+		e := unscoped.Schema().EntityByID(op.Entity)
 		if e == nil || !op.Kind.MayCreate() {
 			continue
 		}
 		for _, c := range op.Cells {
 			if f := e.FieldByID(c.Field); f != nil && f.Series != "" {
-				if err := a.checkNumber(all, e, f, c.Value); err != nil {
+				if err := a.checkDocumentNumber(unscoped, e, f, c.Value); err != nil {
 					return err
 				}
 			}
@@ -36,15 +37,15 @@ func (a *App) checkNumbers(all *store.Reader, req crm.Request) error {
 	return nil
 }
 
-func (a *App) checkNumber(all *store.Reader, e *crm.Entity, f *crm.Field, number crm.Value) error {
+func (a *App) checkDocumentNumber(unscoped *store.Reader, e *crm.Entity, f *crm.Field, number crm.Value) error {
 	site, ok := crm.SiteOfNumber(f.Series, number.Str())
 	if !ok || !a.cfg.Master && strings.EqualFold(site, a.cfg.Site) {
 		return nil
 	}
-	if _, issued, err := all.Lookup(e, f, number); issued || err != nil {
-		return err // the decision refuses a duplicate
+	if _, inUse, err := unscoped.Lookup(e, f, number); inUse || err != nil {
+		return err // if the number is already in use, the decision rejects it as a duplicate
 	}
-	for node, err := range all.Scan(all.Schema().EntityByID(crm.EntityNode)) {
+	for node, err := range unscoped.Scan(unscoped.Schema().EntityByID(crm.EntityNode)) {
 		if err != nil {
 			return err
 		}

@@ -24,9 +24,9 @@ type Builder func(rd *store.Reader, req *crm.Request) error
 // modify the cells of an op in place: they belong to the caller.
 type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 
-// Write builds an edit from a state that meets the demand and commits it. The steps are, in order:
+// Write builds an edit from data at the given consistency level and commits it. The steps are, in order:
 //
-//  1. lease: an offline branch takes edits only for a limited time;
+//  1. lease: an offline branch accepts edits only for a limited time;
 //  2. permissions, before any value is examined, so that an error reveals no hidden data;
 //  3. step-up authentication, if the edit changes privileges;
 //  4. validators and normalizers, and the check of entered document numbers;
@@ -34,26 +34,26 @@ type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 //  6. audit: the entry is durable before the edit is;
 //  7. commit.
 //
-// When Write returns nil the edit is durable and readable at this node. The Receipt has an
-// outcome if the masters have already decided; otherwise [App.Await] returns it. If the masters
-// refuse the edit, the error is a [*Rejection]. After an error nothing has changed, except that
-// after crm.CodeTimeout or crm.CodeUnsynced the outcome is unknown.
+// When Write returns nil the edit is durable and readable at this node. The Receipt has an outcome if the
+// masters have already decided; otherwise [App.Await] returns it. If the masters reject the edit, the
+// error is a [*Rejection]. After an error nothing has changed, except that after crm.CodeTimeout or
+// crm.CodeUnsynced the outcome is unknown.
 //
-// Build the answer from the Receipt's Result: it is the one that build set, with the records of
-// the ops if it names none. If an earlier attempt with the caller's idempotency key committed the
-// edit, Write returns that attempt's Receipt or Rejection and does not call build. The nth edit of
-// a request is matched with the nth of the earlier attempt; see also [App.Replay]. If the key was
+// Build the response from the Receipt's Result. This is the Result that build set; if that lists no
+// records, it gets the records of the ops. If an earlier attempt with the caller's idempotency key
+// committed the edit, Write returns that attempt's Receipt or Rejection and does not call build. The nth
+// edit of a request is matched with the nth of the earlier attempt; see also [App.Replay]. If the key was
 // used for a different request, the error has crm.CodeKeyReused.
-func (a *App) Write(ctx context.Context, c Caller, d crm.Demand, build Builder) (crm.Receipt, error) {
-	if c.Key != nil {
-		return a.writeOnce(ctx, c, d, build)
+func (a *App) Write(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Receipt, error) {
+	if c.IdempotencyKey != nil {
+		return a.writeIdempotent(ctx, c, consistency, build)
 	}
-	return a.write(ctx, c, d, build)
+	return a.write(ctx, c, consistency, build)
 }
 
-func (a *App) write(ctx context.Context, c Caller, d crm.Demand, build Builder) (crm.Receipt, error) {
+func (a *App) write(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Receipt, error) {
 	var built crm.Request
-	req, err := a.prepare(ctx, c, d, func(rd *store.Reader, req *crm.Request) error {
+	req, err := a.prepare(ctx, c, consistency, func(rd *store.Reader, req *crm.Request) error {
 		if err := build(rd, req); err != nil {
 			return err
 		}
@@ -78,13 +78,13 @@ func (a *App) write(ctx context.Context, c Caller, d crm.Demand, build Builder) 
 	defer cancel()
 	receipt, err := a.cfg.Node.Commit(ctx, req)
 	receipt.Intent, receipt.Result = req.Intent, req.Result
-	if err = cmp.Or(Rejected(req.Intent, receipt.Outcome), err); err != nil {
+	if err = cmp.Or(RejectionError(req.Intent, receipt.Outcome), err); err != nil {
 		return receipt, a.auditFailure(c, req, err)
 	}
 	return receipt, nil
 }
 
-// recordsOf returns the records that ops name, once for each run of ops on the same record.
+// recordsOf returns the records that ops change. Consecutive ops on the same record yield one reference.
 func recordsOf(ops []crm.Op) []crm.RecordRef {
 	refs := make([]crm.RecordRef, len(ops))
 	for i := range ops {
@@ -93,15 +93,16 @@ func recordsOf(ops []crm.Op) []crm.RecordRef {
 	return slices.Compact(refs)
 }
 
-// Commit is Write for an edit that is already built. The actor is the caller's, whatever req says.
+// Commit is like Write, for an edit that is already built. It ignores req.Actor and uses the caller's
+// actor.
 func (a *App) Commit(ctx context.Context, c Caller, req crm.Request) (crm.Receipt, error) {
-	return a.Write(ctx, c, crm.Demand{Level: crm.Local}, prebuilt(req))
+	return a.Write(ctx, c, crm.Consistency{Level: crm.Local}, prebuilt(req))
 }
 
 // Try returns what Write would do now, without document numbers, and changes nothing. It needs
-// no lease. The Decision is not scoped to the caller: filter its records with [store.Reader.Show].
-func (a *App) Try(ctx context.Context, c Caller, d crm.Demand, build Builder) (crm.Decision, error) {
-	req, err := a.prepare(ctx, c, d, build)
+// no lease. The Decision is not scoped to the caller: filter its records with [store.Reader.FilterRecord].
+func (a *App) Try(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Decision, error) {
+	req, err := a.prepare(ctx, c, consistency, build)
 	if err != nil {
 		return crm.Decision{}, err
 	}
@@ -109,24 +110,25 @@ func (a *App) Try(ctx context.Context, c Caller, d crm.Demand, build Builder) (c
 }
 
 func prebuilt(req crm.Request) Builder {
-	return func(_ *store.Reader, into *crm.Request) error {
-		*into = req
+	return func(_ *store.Reader, dst *crm.Request) error {
+		*dst = req
 		return nil
 	}
 }
 
-// checkLease lets the node's own alerts through: they must reach the masters when it reconnects.
+// checkLease returns an error if the node's offline lease has expired. The node's own alerts are exempt,
+// because they must reach the masters when it reconnects.
 func (a *App) checkLease(c Caller) error {
-	if a.cfg.Lease == nil || c.Actor == ClusterActor {
+	if a.cfg.CheckLease == nil || c.Actor == ClusterActor {
 		return nil
 	}
-	return a.cfg.Lease()
+	return a.cfg.CheckLease()
 }
 
 // prepare builds an edit and runs steps 2 to 5 of Write on it.
-func (a *App) prepare(ctx context.Context, c Caller, d crm.Demand, build Builder) (crm.Request, error) {
+func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency, build Builder) (crm.Request, error) {
 	req := crm.Request{Actor: c.Actor}
-	f, err := a.read(ctx, c, d, func(rd, all *store.Reader) error {
+	f, err := a.read(ctx, c, consistency, func(rd, unscoped *store.Reader) error {
 		if err := build(rd, &req); err != nil {
 			return err
 		}
@@ -135,7 +137,7 @@ func (a *App) prepare(ctx context.Context, c Caller, d crm.Demand, build Builder
 		if err := authorize(rd, req); err != nil {
 			return err
 		}
-		if access.Empowers(rd.Schema(), req.Ops) {
+		if access.ChangesPrivileges(rd.Schema(), req.Ops) {
 			if err := c.RequireRecentSession(now); err != nil {
 				return err
 			}
@@ -145,10 +147,10 @@ func (a *App) prepare(ctx context.Context, c Caller, d crm.Demand, build Builder
 				return err
 			}
 		}
-		if err := a.checkNumbers(all, req); err != nil {
+		if err := a.checkDocumentNumbers(unscoped, req); err != nil {
 			return err
 		}
-		return a.encrypt(all, &req)
+		return a.encrypt(unscoped, &req)
 	})
 	if err == nil && f.Connected {
 		err = requireApprover(req.Ops)
@@ -156,8 +158,8 @@ func (a *App) prepare(ctx context.Context, c Caller, d crm.Demand, build Builder
 	return req, err
 }
 
-// authorize refuses what the actor may not do. A customer's link to a record that they cannot see
-// gets the same error whether or not the record exists.
+// authorize returns an error if the actor lacks permission for the edit. If a customer links to a record
+// that they cannot see, the error is the same as for a record that does not exist.
 func authorize(rd *store.Reader, req crm.Request) error {
 	if access.IsCustomer(req.Actor) {
 		for _, op := range req.Ops {
@@ -167,38 +169,38 @@ func authorize(rd *store.Reader, req crm.Request) error {
 					continue
 				}
 				if _, _, err := LiveRecord(rd, f.Target, c.Value.Link()); err != nil {
-					return InParam(f.Name, err)
+					return WithParam(f.Name, err)
 				}
 			}
 		}
 	}
-	return rd.Permit(req.Ops)
+	return rd.PrecheckOps(req.Ops)
 }
 
 func (a *App) encrypt(rd *store.Reader, req *crm.Request) (err error) {
 	if a.cfg.Keys == nil {
 		return nil
 	}
-	edge := a.cfg.Keys.Edge(rd, a.cfg.Site)
-	if err := edge.Guards(req.Guards); err != nil {
+	encryptor := a.cfg.Keys.Encryptor(rd, a.cfg.Site)
+	if err := encryptor.CheckGuards(req.Guards); err != nil {
 		return err
 	}
-	req.Ops, err = edge.Ops(req.Ops)
+	req.Ops, err = encryptor.EncryptOps(req.Ops)
 	return err
 }
 
 // requireApprover refuses self-approved break-glass access, which only an offline branch may grant.
 func requireApprover(ops []crm.Op) error {
 	for _, op := range ops {
-		if op.Entity == crm.EntityEmergency && op.Draft().Value(crm.EmergencyAlone).Bool() {
-			return &crm.Error{Code: crm.CodeForbidden, Item: "alone", Message: "this node is online, so a second person must approve the access"}
+		if op.Entity == crm.EntityBreakGlass && op.Draft().Value(crm.BreakGlassOffline).Bool() {
+			return &crm.Error{Code: crm.CodeForbidden, Item: "unapproved", Message: "this node is online, so a second person must approve the access"}
 		}
 	}
 	return nil
 }
 
 func (a *App) auditEntry(c Caller, req crm.Request) audit.Entry {
-	e := audit.Entry{Time: a.cfg.Now(), Actor: c.Actor, Kind: KindEdit, Action: req.Intent, Way: string(c.Channel)}
+	e := audit.Entry{Time: a.cfg.Now(), Actor: c.Actor, Kind: KindEdit, Action: req.Intent, Route: string(c.Channel)}
 	for i, op := range req.Ops {
 		if i == 0 || op.Record != req.Ops[i-1].Record {
 			e.Records = append(e.Records, op.Record)
@@ -207,8 +209,8 @@ func (a *App) auditEntry(c Caller, req crm.Request) audit.Entry {
 	return e
 }
 
-// auditFailure logs why an edit failed and returns that error, or the audit log's. An edit that
-// could not even be built has nothing to log.
+// auditFailure writes a failed edit to the audit log and returns cause, or the log's error if that write
+// fails. An edit that has no ops, because it could not be built, is not logged.
 func (a *App) auditFailure(c Caller, req crm.Request, cause error) error {
 	if a.cfg.Audit == nil || len(req.Ops) == 0 {
 		return cause

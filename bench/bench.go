@@ -10,48 +10,48 @@ import (
 	"time"
 )
 
-// Options say how much is measured.
+// options selects the operations to measure and the size of each workload.
 type options struct {
-	only     *regexp.Regexp // operations to measure
-	profiles string         // directory for CPU profiles of ours; "" none
-	rounds   int            // of each race
-	slice    time.Duration  // how long one engine runs in a round
-	scale    float64        // of the data set; 1 is 20,000 accounts
-	accounts int            // of the list over many accounts
-	node     int            // records of the node that is bootstrapped and restarted
-	backlog  int            // edits of the branch that comes back
-	lines    int            // of the file that is imported
-	entries  int            // of the witness that is verified
-	rtts     []time.Duration
-	edits    int           // timed one by one over the WAN and on the wire
-	idle     time.Duration // how long an idle link is watched
-	pause    time.Duration // after an edit, for the wire to fall silent
-	replicas int           // of the master that is scraped
-	restarts int
-	seeds    int // of simulated histories
-	sites    int // of the largest problem that is planned
+	only          *regexp.Regexp // operations to measure
+	profileDir    string         // directory for CPU profiles of Tradepost; "" disables profiling
+	rounds        int            // rounds per comparison
+	roundDuration time.Duration  // how long one engine runs in a round
+	scale         float64        // data set size; 1 is 20,000 accounts
+	accounts      int            // number of accounts in the list benchmarks
+	nodeRecords   int            // records on the node that is bootstrapped and restarted
+	backlog       int            // edits that the offline branch queues
+	importRows    int            // rows in the imported file
+	auditEntries  int            // entries in the audit log that is verified
+	rtts          []time.Duration
+	edits         int           // edits per WAN latency and bandwidth benchmark
+	idleDuration  time.Duration // how long to measure an idle link
+	quietPeriod   time.Duration // how long a link must carry no traffic to count as quiet
+	replicas      int           // replicas connected to the master whose metrics are scraped
+	restarts      int
+	seeds         int // number of simulated histories
+	sites         int // sites in the largest placement problem
 }
 
-func full() options {
-	return options{rounds: 3, slice: 700 * time.Millisecond, scale: 1, accounts: 100_000, node: 500_000, backlog: 100_000, lines: 100_000, entries: 10_000_000, replicas: 200,
-		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idle: 30 * time.Second, pause: 60 * time.Millisecond, restarts: 3, seeds: 100, sites: 1000}
+func fullOptions() options {
+	return options{rounds: 3, roundDuration: 700 * time.Millisecond, scale: 1, accounts: 100_000, nodeRecords: 500_000, backlog: 100_000, importRows: 100_000, auditEntries: 10_000_000, replicas: 200,
+		rtts: []time.Duration{80 * time.Millisecond, 200 * time.Millisecond}, edits: 20, idleDuration: 30 * time.Second, quietPeriod: 60 * time.Millisecond, restarts: 3, seeds: 100, sites: 1000}
 }
 
-func smoke() options {
-	return options{rounds: 1, slice: 30 * time.Millisecond, scale: 0.01, accounts: 1000, node: 3000, backlog: 300, lines: 3000, entries: 20_000, replicas: 2,
-		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idle: 100 * time.Millisecond, pause: 20 * time.Millisecond, restarts: 1, seeds: 2, sites: 100}
+func smokeOptions() options {
+	return options{rounds: 1, roundDuration: 30 * time.Millisecond, scale: 0.01, accounts: 1000, nodeRecords: 3000, backlog: 300, importRows: 3000, auditEntries: 20_000, replicas: 2,
+		rtts: []time.Duration{20 * time.Millisecond}, edits: 2, idleDuration: 100 * time.Millisecond, quietPeriod: 20 * time.Millisecond, restarts: 1, seeds: 2, sites: 100}
 }
 
-// A bench is one run.
+// A bench holds the options and results of one benchmark run.
 type bench struct {
 	options
-	dir     string // of everything written
+	dir     string // temporary directory for all files of the run
 	machine []string
 	notes   []string
 	rows    []row
 }
 
-// A section measures some operations, if any of them is wanted.
+// A section is a group of related benchmarks. It runs if any of its operations is selected.
 type section struct {
 	operations []string
 	measure    func(*bench, context.Context) error
@@ -66,7 +66,7 @@ func run(ctx context.Context, o options) (_ *bench, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
-	if err := os.Chmod(b.dir, 0o711); err != nil { // PostgreSQL's own user looks for its directory in here
+	if err := os.Chmod(b.dir, 0o711); err != nil { // the postgres user must be able to reach its subdirectory
 		return nil, err
 	}
 	if b.machine, err = describeMachine(b.dir); err != nil {
@@ -75,8 +75,8 @@ func run(ctx context.Context, o options) (_ *bench, err error) {
 	for _, line := range b.machine {
 		fmt.Println(line)
 	}
-	for _, s := range []section{onDisk, guarding, longLog, decided, distance, branch, importing, catchUp, mending, vaults, scraping, histories, places} {
-		if !b.wantsAny(s.operations) {
+	for _, s := range []section{localOperations, security, largeAuditLog, consensus, wanLatency, branch, importing, catchUp, repairs, diskEncryption, scraping, histories, planning} {
+		if !b.anySelected(s.operations) {
 			continue
 		}
 		if err := s.measure(b, ctx); err != nil {
@@ -86,18 +86,18 @@ func run(ctx context.Context, o options) (_ *bench, err error) {
 	return b, nil
 }
 
-func (b *bench) wants(operation string) bool { return b.only.MatchString(operation) }
+func (b *bench) selected(operation string) bool { return b.only.MatchString(operation) }
 
-func (b *bench) wantsAny(operations []string) bool {
+func (b *bench) anySelected(operations []string) bool {
 	for _, op := range operations {
-		if b.wants(op) {
+		if b.selected(op) {
 			return true
 		}
 	}
 	return false
 }
 
-// subdir makes a directory of the run.
+// subdir creates a subdirectory of the run's temporary directory.
 func (b *bench) subdir(name string) (string, error) {
 	dir := filepath.Join(b.dir, name)
 	return dir, os.MkdirAll(dir, 0o700)
@@ -108,7 +108,7 @@ func (b *bench) add(r row) {
 	fmt.Println(r)
 }
 
-// note keeps a remark for the end of the table.
+// note prints a remark and saves it for the list below the result table.
 func (b *bench) note(format string, args ...any) {
 	line := fmt.Sprintf(format, args...)
 	b.notes = append(b.notes, line)

@@ -21,31 +21,31 @@ import (
 )
 
 const (
-	opReopen  = "start of a branch that was offline for 72 hours, its outbox folded anew"
-	opCatchUp = "outbox of a branch that was offline for 72 hours decided by 3 masters, loopback"
-	opServed  = "point read and list of 50 at the branch meanwhile"
-	opWritten = "durable write at the branch meanwhile"
+	opReopen       = "start of a branch that was offline for 72 hours, including the outbox rebase"
+	opCatchUp      = "outbox of a branch that was offline for 72 hours committed by 3 masters, loopback"
+	opCatchUpRead  = "point read and list of 50 at the branch during catch-up"
+	opCatchUpWrite = "durable write at the branch during catch-up"
 )
 
-// catchUp measures a branch that comes back with many edits.
-var catchUp = section{operations: []string{opReopen, opCatchUp, opServed, opWritten, opUpkeep}, measure: (*bench).measureCatchUp}
+// catchUp measures a branch that reconnects with a large backlog of edits.
+var catchUp = section{operations: []string{opReopen, opCatchUp, opCatchUpRead, opCatchUpWrite, opDigestOverhead}, measure: (*bench).measureCatchUp}
 
-// offline is how long the branch is away.
-const offline = 72 * time.Hour
+// offlineDuration is how long the branch is disconnected.
+const offlineDuration = 72 * time.Hour
 
-// An away is a branch without a master, and the cluster that goes on.
-type away struct {
+// An outage is a scenario in which a branch is offline while the masters keep running.
+type outage struct {
 	*bench
-	cluster *cluster
-	member  *member
-	size    sizes
-	early   atomic.Int64 // how far the clocks of all nodes are behind, in nanoseconds
+	cluster  *cluster
+	member   *member
+	size     sizes
+	clockLag atomic.Int64 // how far every node's clock is set back, in nanoseconds
 }
 
-// env is this machine, with the clock of the story.
-func (a *away) env() config.Env {
-	env := a.cluster.env(nil)
-	env.Now = func() time.Time { return time.Now().Add(-time.Duration(a.early.Load())) }
+// env returns the local environment with the scenario's clock.
+func (o *outage) env() config.Env {
+	env := o.cluster.env(nil)
+	env.Now = func() time.Time { return time.Now().Add(-time.Duration(o.clockLag.Load())) }
 	return env
 }
 
@@ -54,9 +54,9 @@ func (b *bench) measureCatchUp(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	a := &away{bench: b, cluster: &cluster{dir: dir}}
-	defer func() { err = errors.Join(err, a.cluster.close()) }()
-	for _, step := range []func(context.Context) error{a.begin, a.queue, a.headOffice, a.back} {
+	o := &outage{bench: b, cluster: &cluster{dir: dir}}
+	defer func() { err = errors.Join(err, o.cluster.close()) }()
+	for _, step := range []func(context.Context) error{o.setUp, o.queueEdits, o.editAtMasters, o.reconnect} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -64,16 +64,16 @@ func (b *bench) measureCatchUp(ctx context.Context) (err error) {
 	return nil
 }
 
-// begin fills masters and a branch with customers.
-func (a *away) begin(ctx context.Context) error {
-	c := a.cluster
-	a.early.Store(int64(offline))
+// setUp starts the masters and a branch and loads customer data.
+func (o *outage) setUp(ctx context.Context) error {
+	c := o.cluster
+	o.clockLag.Store(int64(offlineDuration))
 	for n := range 3 {
-		m, err := c.join(ctx, fmt.Sprintf("m%d", n+1), auth.RoleMaster, headOffice, a.env())
+		m, err := c.join(ctx, fmt.Sprintf("m%d", n+1), auth.RoleMaster, headOffice, o.env())
 		if err != nil {
 			return err
 		}
-		if err := m.ready(ctx); err != nil {
+		if err := m.awaitReady(ctx); err != nil {
 			return err
 		}
 	}
@@ -81,54 +81,54 @@ func (a *away) begin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.territories(ctx); err != nil {
+	if err := c.createTerritories(ctx); err != nil {
 		return err
 	}
-	if err := c.site(ctx, siteName); err != nil {
+	if err := c.createSite(ctx, siteName); err != nil {
 		return err
 	}
-	d := makeData(42, a.scale/5, 0)
-	a.size = sizes{contacts: len(d.contacts) - 1, big: min(bigOnes, len(d.accounts)-1)}
-	if _, err := fill(ctx, leader, d.few(false)); err != nil {
+	d := makeData(42, o.scale/5, 0)
+	o.size = sizes{contacts: len(d.contacts) - 1, bigAccounts: min(bigAccounts, len(d.accounts)-1)}
+	if _, err := fill(ctx, leader, d.linkTargets(false)); err != nil {
 		return err
 	}
-	if a.member, err = c.join(ctx, siteName, auth.RoleReplica, siteName, a.env()); err != nil {
+	if o.member, err = c.join(ctx, siteName, auth.RoleReplica, siteName, o.env()); err != nil {
 		return err
 	}
-	return a.member.ready(ctx)
+	return o.member.awaitReady(ctx)
 }
 
-// queue makes the branch's edits while it reaches nobody.
-func (a *away) queue(ctx context.Context) error {
-	if err := a.member.stop(); err != nil {
+// queueEdits makes edits at the branch while it is offline.
+func (o *outage) queueEdits(ctx context.Context) error {
+	if err := o.member.stop(); err != nil {
 		return err
 	}
-	env := a.env()
-	env.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.New("the line is down") }
-	if err := a.start(ctx, env); err != nil {
+	env := o.env()
+	env.Dial = func(context.Context, string) (net.Conn, error) { return nil, errors.New("the branch is offline") }
+	if err := o.start(ctx, env); err != nil {
 		return err
 	}
 	began := time.Now()
-	if err := a.each(ctx, a.backlog, func(ctx context.Context, _ int) error {
-		_, err := a.member.Replica().Commit(ctx, a.edit())
+	if err := o.runConcurrently(ctx, o.backlog, func(ctx context.Context, _ int) error {
+		_, err := o.member.Replica().Commit(ctx, o.randomEdit())
 		return err
 	}); err != nil {
 		return err
 	}
-	a.note("the branch that goes offline queued %s edits, %d KiB, in %s with 64 clients", grouped(float64(a.backlog)), a.member.Replica().Status().Outbox.Bytes>>10, span(time.Since(began)))
-	a.early.Store(0)
-	return a.member.stop()
+	o.note("the offline branch queued %s edits, %d KiB, in %s with 64 clients", formatThousands(float64(o.backlog)), o.member.Replica().Status().Outbox.Bytes>>10, formatDuration(time.Since(began)))
+	o.clockLag.Store(0)
+	return o.member.stop()
 }
 
-func (a *away) start(ctx context.Context, env config.Env) error {
-	if err := a.member.start(env); err != nil {
+func (o *outage) start(ctx context.Context, env config.Env) error {
+	if err := o.member.start(env); err != nil {
 		return err
 	}
-	return a.member.ready(ctx)
+	return o.member.awaitReady(ctx)
 }
 
-// each calls do for 0 to n-1, 64 at a time.
-func (a *away) each(ctx context.Context, n int, do func(context.Context, int) error) error {
+// runConcurrently calls do once for each index from 0 to n-1, with up to 64 calls at a time.
+func (o *outage) runConcurrently(ctx context.Context, n int, do func(context.Context, int) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var next atomic.Int64
@@ -146,133 +146,132 @@ func (a *away) each(ctx context.Context, n int, do func(context.Context, int) er
 	return context.Cause(ctx)
 }
 
-// edit is what a branch does all day: three of ten edits note an activity, the
-// others change a contact.
-func (a *away) edit() crm.Request {
+// randomEdit returns a typical branch edit: 30% create an activity, and the rest update a contact.
+func (o *outage) randomEdit() crm.Request {
 	if rand.IntN(10) < 3 {
-		return newActivity(1+rand.IntN(a.size.big), body120)
+		return newActivity(1+rand.IntN(o.size.bigAccounts), activityBody)
 	}
-	return a.contactEdit("title", titles[rand.IntN(len(titles))])
+	return o.contactEdit("title", titles[rand.IntN(len(titles))])
 }
 
-// contactEdit sets a field of some contact and counts a point.
-func (a *away) contactEdit(field, value string) crm.Request {
+// contactEdit returns a request that sets a field of a random contact and increments its points.
+func (o *outage) contactEdit(field, value string) crm.Request {
 	fields := map[string]crm.FieldID{"title": 24, "department": 25}
-	id := recordID(catalog.Contact, 1+rand.IntN(a.size.contacts))
+	id := recordID(catalog.Contact, 1+rand.IntN(o.size.contacts))
 	return crm.Request{Actor: "bench", Intent: "contact.patch", Ops: []crm.Op{
 		{Kind: crm.OpPatch, Entity: catalog.Contact, Record: id, Cells: []crm.Input{{Field: fields[field], Value: crm.TextValue(value)}}},
 		{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: id, Cells: []crm.Input{{Field: 38, Value: crm.IntegerValue(1)}}}}}
 }
 
-// headOffice edits the same contacts, in another field.
-func (a *away) headOffice(ctx context.Context) error {
-	leader, err := a.cluster.leader(ctx)
+// editAtMasters edits random contacts on the masters while the branch is offline. It changes the
+// department, whereas the branch changes the title.
+func (o *outage) editAtMasters(ctx context.Context) error {
+	leader, err := o.cluster.leader(ctx)
 	if err != nil {
 		return err
 	}
-	return a.each(ctx, a.backlog/10, func(ctx context.Context, _ int) error {
-		_, err := commit(ctx, leader, a.contactEdit("department", "key accounts"))
+	return o.runConcurrently(ctx, o.backlog/10, func(ctx context.Context, _ int) error {
+		_, err := commit(ctx, leader, o.contactEdit("department", "key accounts"))
 		return err
 	})
 }
 
-// back lets the branch reach its masters again.
-func (a *away) back(ctx context.Context) error {
-	stop, err := a.profile("reopen")
+// reconnect restarts the branch online and measures how it catches up.
+func (o *outage) reconnect(ctx context.Context) error {
+	stop, err := o.profile("reopen")
 	if err != nil {
 		return err
 	}
 	began := time.Now()
-	err = a.start(ctx, a.env())
-	opened := time.Since(began)
+	err = o.start(ctx, o.env())
+	openTime := time.Since(began)
 	if err := errors.Join(err, stop()); err != nil {
 		return err
 	}
-	samples := filepath.Join(cmp.Or(a.profiles, a.dir), "catch-up.prof")
-	if stop, err = profileTo(samples); err != nil {
+	profilePath := filepath.Join(cmp.Or(o.profileDir, o.dir), "catch-up.prof")
+	if stop, err = profileTo(profilePath); err != nil {
 		return err
 	}
-	d, err := a.drain(ctx)
+	d, err := o.runUntilCaughtUp(ctx)
 	if err := errors.Join(err, stop()); err != nil {
 		return err
 	}
-	digests, err := upkeepIn(samples)
+	digests, err := readDigestOverhead(profilePath)
 	if err != nil {
 		return err
 	}
-	edits := float64(a.backlog)
+	edits := float64(o.backlog)
 	for _, r := range []row{
-		{operation: opReopen, ours: fmt.Sprintf("%s edits in %s", grouped(edits), span(opened))},
-		{operation: opCatchUp, ours: fmt.Sprintf("%s edits in %s: %s/s; %s of processor time in all", grouped(edits), span(d.took), grouped(edits/d.took.Seconds()), span(d.used)),
+		{operation: opReopen, ours: fmt.Sprintf("%s edits in %s", formatThousands(edits), formatDuration(openTime))},
+		{operation: opCatchUp, ours: fmt.Sprintf("%s edits in %s: %s/s; %s total CPU time", formatThousands(edits), formatDuration(d.took), formatThousands(edits/d.took.Seconds()), formatDuration(d.cpuUsed)),
 			budget: "≤ 60 s", met: d.took <= time.Minute},
-		{operation: opServed, clients: 1, ours: d.reads.String()},
-		{operation: opWritten, clients: 1, ours: d.writes.String()},
-		{operation: opUpkeep, ours: digests.String(), budget: "≤ 5 %", met: digests.within(5)},
+		{operation: opCatchUpRead, clients: 1, ours: d.reads.String()},
+		{operation: opCatchUpWrite, clients: 1, ours: d.writes.String()},
+		{operation: opDigestOverhead, ours: digests.String(), budget: "≤ 5 %", met: digests.within(5)},
 	} {
-		if a.wants(r.operation) {
-			a.add(r)
+		if o.selected(r.operation) {
+			o.add(r)
 		}
 	}
 	return nil
 }
 
-// A drained is how a backlog was decided.
-type drained struct {
-	took, used    time.Duration // on the clock, and of all processors
-	reads, writes service
+// A catchUpResult holds the measurements taken while the masters committed the branch's backlog.
+type catchUpResult struct {
+	took, cpuUsed time.Duration // wall-clock time and CPU time
+	reads, writes clientStats
 }
 
-// A service is what somebody at the branch got.
-type service struct {
-	figure
+// A clientStats is the throughput and latency that one client at the branch observed.
+type clientStats struct {
+	measurement
 	worst time.Duration
 }
 
-func (s service) String() string {
-	return fmt.Sprintf("%s/s, p50 %s, p99 %s, worst %s", grouped(s.rate), span(s.p50), span(s.p99), span(s.worst))
+func (s clientStats) String() string {
+	return fmt.Sprintf("%s/s, p50 %s, p99 %s, worst %s", formatThousands(s.rate), formatDuration(s.p50), formatDuration(s.p99), formatDuration(s.worst))
 }
 
-// How often a reader asks and a clerk writes: a busy branch.
+// Read and write intervals that simulate a busy branch.
 const (
 	readEvery  = 5 * time.Millisecond
 	writeEvery = 20 * time.Millisecond
 )
 
-// drain reads and writes at the branch until the edits that it came back with are
-// decided, as it knows. It fails where somebody is refused, or unless the branch
-// agrees with the masters in the end.
-func (a *away) drain(ctx context.Context) (d drained, err error) {
+// runUntilCaughtUp reads and writes at the branch until the branch reports that its backlog is committed.
+// It fails if any request fails, or if the branch does not converge with the masters.
+func (o *outage) runUntilCaughtUp(ctx context.Context) (d catchUpResult, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stop := make(chan struct{})
 	var wg sync.WaitGroup
-	serve := func(got *service, every time.Duration, do func(context.Context) error) {
+	startClient := func(got *clientStats, interval time.Duration, do func(context.Context) error) {
 		wg.Go(func() {
 			var err error
-			if *got, err = serveEvery(ctx, stop, every, do); err != nil {
+			if *got, err = runPeriodically(ctx, stop, interval, do); err != nil {
 				cancel(err)
 			}
 		})
 	}
-	r := a.member.Replica()
-	began, used := time.Now(), processorTime()
-	serve(&d.reads, readEvery, a.read)
-	serve(&d.writes, writeEvery, func(ctx context.Context) error { _, err := r.Commit(ctx, a.edit()); return err })
-	err = until(ctx, r, func(s replica.Status) bool { return int(s.Decided) >= a.backlog })
-	d.took, d.used = time.Since(began), processorTime()-used
+	r := o.member.Replica()
+	began, cpuUsed := time.Now(), cpuTime()
+	startClient(&d.reads, readEvery, o.read)
+	startClient(&d.writes, writeEvery, func(ctx context.Context) error { _, err := r.Commit(ctx, o.randomEdit()); return err })
+	err = awaitStatus(ctx, r, func(s replica.Status) bool { return int(s.CommittedSeq) >= o.backlog })
+	d.took, d.cpuUsed = time.Since(began), cpuTime()-cpuUsed
 	close(stop)
 	wg.Wait()
 	if err != nil {
 		return d, err
 	}
-	if err := until(ctx, r, func(s replica.Status) bool { return s.Outbox.Entries == 0 && s.Cursor >= s.Head }); err != nil {
+	if err := awaitStatus(ctx, r, func(s replica.Status) bool { return s.Outbox.Entries == 0 && s.Cursor >= s.Revision }); err != nil {
 		return d, err
 	}
-	return d, a.agree(r)
+	return d, o.checkConverged(r)
 }
 
-// until waits for a state of the branch.
-func until(ctx context.Context, r *replica.Replica, reached func(replica.Status) bool) error {
+// awaitStatus polls the replica's status until reached returns true.
+func awaitStatus(ctx context.Context, r *replica.Replica, reached func(replica.Status) bool) error {
 	tick := time.NewTicker(readEvery)
 	defer tick.Stop()
 	for !reached(r.Status()) {
@@ -285,40 +284,41 @@ func until(ctx context.Context, r *replica.Replica, reached func(replica.Status)
 	return nil
 }
 
-// serveEvery has somebody do something again and again.
-func serveEvery(ctx context.Context, stop <-chan struct{}, every time.Duration, do func(context.Context) error) (service, error) {
+// runPeriodically calls do at the given interval until stop is closed, and measures the calls.
+func runPeriodically(ctx context.Context, stop <-chan struct{}, interval time.Duration, do func(context.Context) error) (clientStats, error) {
 	var times []time.Duration
 	began := time.Now()
-	tick := time.NewTicker(every)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
 		start := time.Now()
 		if err := do(ctx); err != nil {
-			return service{}, fmt.Errorf("at the branch: %w", err)
+			return clientStats{}, fmt.Errorf("at the branch: %w", err)
 		}
 		times = append(times, time.Since(start))
 		select {
 		case <-stop:
-			f := figureOf(times, float64(len(times))/time.Since(began).Seconds())
-			return service{f, times[len(times)-1]}, nil
+			f := measurementOf(times, float64(len(times))/time.Since(began).Seconds())
+			return clientStats{f, times[len(times)-1]}, nil
 		case <-tick.C:
 		}
 	}
 }
 
 // read reads a contact, and the contacts of an account.
-func (a *away) read(ctx context.Context) error {
-	k := desk{branch: a.member.Replica(), size: a.size}
+func (o *outage) read(ctx context.Context) error {
+	k := fixture{branch: o.member.Replica(), size: o.size}
 	return k.read(ctx, func(r *store.Reader) error {
-		_, err := list(r, "contact", fmt.Sprintf("account == %q", recordID(catalog.Account, 1+rand.IntN(a.size.big))), "last_name,first_name", 50)
-		return errors.Join(err, k.point(r))
+		_, err := list(r, "contact", fmt.Sprintf("account == %q", recordID(catalog.Account, 1+rand.IntN(o.size.bigAccounts))), "last_name,first_name", 50)
+		return errors.Join(err, k.readRandomContact(r))
 	})
 }
 
-// agree fails unless the branch's edits took effect as they were made.
-func (a *away) agree(r *replica.Replica) error {
-	if s := r.Status(); int(s.Decided) < a.backlog || len(s.Suspect) > 0 || s.Verified != s.Cursor {
-		return fmt.Errorf("the branch does not agree with the masters: %+v", s)
+// checkConverged returns an error unless the backlog is committed and the branch's digests match the
+// masters'.
+func (o *outage) checkConverged(r *replica.Replica) error {
+	if s := r.Status(); int(s.CommittedSeq) < o.backlog || len(s.Diverged) > 0 || s.VerifiedRev != s.Cursor {
+		return fmt.Errorf("the branch has not converged with the masters: %+v", s)
 	}
 	return nil
 }

@@ -20,16 +20,16 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// startTimeout bounds how long a node may take until it can serve.
+// startTimeout is how long a node may take to become ready.
 const startTimeout = 2 * time.Minute
 
 const headOffice = "head-office"
 
-// A cluster is masters and replicas in this process, each with a directory of
-// its own. They are made and joined as nodes that stand alone are.
+// A cluster runs masters and replicas in this process, each in its own directory. They are initialized and
+// joined in the same way as standalone nodes.
 type cluster struct {
 	dir     string
-	wan     *simnet.Network // nil: loopback TCP
+	wan     *simnet.Network // the simulated WAN, or nil to use loopback TCP
 	members []*member
 }
 
@@ -42,7 +42,7 @@ type member struct {
 	done     chan error
 }
 
-// env is the world of a node on a host: the simulated WAN's, or this machine.
+// env returns a node's environment on a host of the simulated WAN, or on this machine if h is nil.
 func (c *cluster) env(h *simnet.Host) config.Env {
 	env := config.Env{NoHTTP: true, Logger: slog.New(slog.DiscardHandler)}
 	if h == nil {
@@ -59,7 +59,7 @@ func (c *cluster) env(h *simnet.Host) config.Env {
 	return env
 }
 
-// settings chooses addresses for a node.
+// settings returns the settings for a new node, with its own directory and listen addresses.
 func (c *cluster) settings(name string) (s config.Settings, err error) {
 	s = config.Default()
 	s.Dir = filepath.Join(c.dir, name)
@@ -80,7 +80,7 @@ func (c *cluster) settings(name string) (s config.Settings, err error) {
 	return s, nil
 }
 
-// join makes a node and starts it. The first one begins the cluster.
+// join creates a node and starts it. The first node initializes the cluster.
 func (c *cluster) join(ctx context.Context, name string, role auth.Role, site string, env config.Env) (*member, error) {
 	s, err := c.settings(name)
 	if err != nil {
@@ -92,7 +92,7 @@ func (c *cluster) join(ctx context.Context, name string, role auth.Role, site st
 		err = c.admit(ctx, s, role, site, env)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("make %s: %w", name, err)
+		return nil, fmt.Errorf("create node %s: %w", name, err)
 	}
 	m := &member{role: role, settings: s}
 	c.members = append(c.members, m)
@@ -116,7 +116,7 @@ func (c *cluster) admit(ctx context.Context, s config.Settings, role auth.Role, 
 	return err
 }
 
-// start runs the node; stop ends it.
+// start runs the node until stop is called.
 func (m *member) start(env config.Env) (err error) {
 	if m.Node, err = server.Open(m.settings, env); err != nil {
 		return err
@@ -137,23 +137,23 @@ func (m *member) stop() error {
 	return err
 }
 
-// ready waits until the node can serve.
-func (m *member) ready(ctx context.Context) error {
+// awaitReady waits until the node can serve.
+func (m *member) awaitReady(ctx context.Context) error {
 	return poll(ctx, func() error {
 		err := m.API().Ready()
 		if r := m.Replica(); err != nil && r != nil {
-			err = fmt.Errorf("%w; %s", err, r.Status().Trouble)
+			err = fmt.Errorf("%w; %s", err, r.Status().LastError)
 		}
 		return err
 	})
 }
 
-// poll asks every 2 ms until there is no error, or startTimeout has passed.
-func poll(ctx context.Context, ask func() error) error {
+// poll calls check every 2 ms until it succeeds or startTimeout expires.
+func poll(ctx context.Context, check func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for {
-		err := ask()
+		err := check()
 		if err == nil {
 			return nil
 		}
@@ -165,7 +165,7 @@ func poll(ctx context.Context, ask func() error) error {
 	}
 }
 
-// leader waits until a master leads.
+// leader waits for a leader and returns it.
 func (c *cluster) leader(ctx context.Context) (leader *master.Master, err error) {
 	err = poll(ctx, func() error {
 		for _, m := range c.members {
@@ -174,28 +174,29 @@ func (c *cluster) leader(ctx context.Context) (leader *master.Master, err error)
 				return nil
 			}
 		}
-		return errors.New("no master leads")
+		return errors.New("no cluster leader")
 	})
 	return leader, err
 }
 
-// masters begins the cluster with n masters on the hosts, or on this machine.
-func (c *cluster) masters(ctx context.Context, n int, host func(int) *simnet.Host) error {
+// startMasters starts the cluster with n masters. Master i runs on host(i), or on this machine if that is
+// nil.
+func (c *cluster) startMasters(ctx context.Context, n int, host func(int) *simnet.Host) error {
 	for i := range n {
 		m, err := c.join(ctx, fmt.Sprintf("m%d", i+1), auth.RoleMaster, headOffice, c.env(host(i)))
 		if err != nil {
 			return err
 		}
-		if err := m.ready(ctx); err != nil {
+		if err := m.awaitReady(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func local(int) *simnet.Host { return nil }
+func localHost(int) *simnet.Host { return nil }
 
-// close stops the nodes, the last first.
+// close stops the nodes in reverse order.
 func (c *cluster) close() error {
 	var errs []error
 	for _, m := range slices.Backward(c.members) {
@@ -207,9 +208,8 @@ func (c *cluster) close() error {
 	return errors.Join(errs...)
 }
 
-// decide has a request decided at the leader. Anything but acceptance is an
-// error.
-func (c *cluster) decide(ctx context.Context, req crm.Request) (crm.Outcome, error) {
+// commitOnLeader commits a request on the leader. Any outcome other than accepted is an error.
+func (c *cluster) commitOnLeader(ctx context.Context, req crm.Request) (crm.Outcome, error) {
 	leader, err := c.leader(ctx)
 	if err != nil {
 		return crm.Outcome{}, err
@@ -228,13 +228,13 @@ func commit(ctx context.Context, m *master.Master, req crm.Request) (crm.Outcome
 	return *receipt.Outcome, nil
 }
 
-// site makes a site that holds all territories, after making them if need be.
-func (c *cluster) site(ctx context.Context, name string) error {
+// createSite creates a site that is granted all territories.
+func (c *cluster) createSite(ctx context.Context, name string) error {
 	var codes []string
 	for n := range regions {
-		codes = append(codes, territory(n))
+		codes = append(codes, territoryCode(n))
 	}
-	o, err := c.decide(ctx, crm.Request{Actor: "bench", Intent: "site.add", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: recordID(crm.EntitySite, len(name)),
+	o, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "site.add", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: recordID(crm.EntitySite, len(name)),
 		Cells: []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(name)}, {Field: crm.SiteTerritories, Value: crm.ChoicesValue(codes...)},
 			{Field: crm.SiteHome, Value: crm.TextValue(codes[0])}}}}})
 	if err != nil {
@@ -244,16 +244,16 @@ func (c *cluster) site(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	// A token for the site is made of what readers see.
-	_, err = leader.Read(ctx, crm.Demand{Level: crm.Session, Session: crm.Mark{Rev: o.Rev}}, func(*store.Reader) error { return nil })
+	// Wait until the site is visible to reads, because creating a join token looks it up.
+	_, err = leader.Read(ctx, crm.Consistency{Level: crm.Session, Session: crm.SessionToken{Rev: o.Rev}}, func(*store.Reader) error { return nil })
 	return err
 }
 
-// territories makes one of each region.
-func (c *cluster) territories(ctx context.Context) error {
+// createTerritories creates one territory per region.
+func (c *cluster) createTerritories(ctx context.Context) error {
 	for n := range regions {
-		_, err := c.decide(ctx, crm.Request{Actor: "bench", Intent: "territory.add", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityTerritory, Record: recordID(crm.EntityTerritory, n+1),
-			Cells: []crm.Input{{Field: crm.TerritoryCode, Value: crm.TextValue(territory(n))}, {Field: crm.TerritoryName, Value: crm.TextValue(regions[n])}}}}})
+		_, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "territory.add", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityTerritory, Record: recordID(crm.EntityTerritory, n+1),
+			Cells: []crm.Input{{Field: crm.TerritoryCode, Value: crm.TextValue(territoryCode(n))}, {Field: crm.TerritoryName, Value: crm.TextValue(regions[n])}}}}})
 		if err != nil {
 			return err
 		}
@@ -261,11 +261,11 @@ func (c *cluster) territories(ctx context.Context) error {
 	return nil
 }
 
-// branch makes a replica at the site and waits until it can serve.
-func (c *cluster) branch(ctx context.Context, site string, h *simnet.Host) (*replica.Replica, error) {
+// startBranch joins a replica at the site and waits until it is ready.
+func (c *cluster) startBranch(ctx context.Context, site string, h *simnet.Host) (*replica.Replica, error) {
 	m, err := c.join(ctx, site, auth.RoleReplica, site, c.env(h))
 	if err != nil {
 		return nil, err
 	}
-	return m.Replica(), m.ready(ctx)
+	return m.Replica(), m.awaitReady(ctx)
 }

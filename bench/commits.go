@@ -12,34 +12,35 @@ import (
 
 const opCommit = "local durable write of an activity of 250 B"
 
-const body120 = "customer asked for renewal pricing and a delivery date, follow up on site visit next week, legal review still waiting x"
+const activityBody = "customer asked for renewal pricing and a delivery date, follow up on site visit next week, legal review still waiting x"
 
-// commits writes activities, each durable before the next of its client.
-func (k *desk) commits(ctx context.Context) error {
-	if !k.wants(opCommit) {
+// measureCommits measures durable local writes. Each client waits for one write to be durable before it
+// starts the next.
+func (k *fixture) measureCommits(ctx context.Context) error {
+	if !k.selected(opCommit) {
 		return nil
 	}
-	mine := func(ctx context.Context, _ int) error {
-		_, err := k.branch.Commit(ctx, newActivity(k.bigAccount(), body120))
+	runTradepost := func(ctx context.Context, _ int) error {
+		_, err := k.branch.Commit(ctx, newActivity(k.bigAccount(), activityBody))
 		return err
 	}
-	var last atomic.Int64
-	last.Store(10_000_000)
-	theirs := func(ctx context.Context, p peer, client int) error {
-		return p.exec(ctx, client, insertSQL, last.Add(1), k.bigAccount(), 17, 4711, "call", "quarterly renewal pricing question", body120, 1, "2026-01-31T10:00:00Z", 0)
+	var lastID atomic.Int64
+	lastID.Store(10_000_000)
+	runBaseline := func(ctx context.Context, p baselineDB, client int) error {
+		return p.exec(ctx, client, insertSQL, lastID.Add(1), k.bigAccount(), 17, 4711, "call", "quarterly renewal pricing question", activityBody, 1, "2026-01-31T10:00:00Z", 0)
 	}
-	want := budget{"≥ PostgreSQL's rate", func(r result) bool { return r.figures[ours].rate >= r.figures[postgres].rate }}
+	want := budget{"≥ PostgreSQL's rate", func(r result) bool { return r.measurements[ours].rate >= r.measurements[postgres].rate }}
 	for _, clients := range []int{1, 16, 64} {
-		if err := k.contest(ctx, opCommit, clients, want, k.sides(mine, theirs)...); err != nil {
+		if err := k.compareAndReport(ctx, opCommit, clients, want, k.engines(runTradepost, runBaseline)...); err != nil {
 			return err
 		}
 	}
-	k.note("the branch's outbox held %d edits at the end of the local writes, no master having decided any", k.branch.Status().Outbox.Entries)
+	k.note("the branch's outbox held %d edits after the local writes; none was committed by a master", k.branch.Status().Outbox.Entries)
 	return nil
 }
 
-// newActivity asks for an activity of an account of the data set. All but body
-// takes about 130 B.
+// newActivity returns a request that creates an activity for an account in the data set. The fields other
+// than body take about 130 B.
 func newActivity(account int, body string) crm.Request {
 	return crm.Request{Actor: "bench", Intent: "activity.create", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: catalog.Activity,
 		Record: crm.NewRecordID(time.Now(), rand.Reader), Cells: []crm.Input{

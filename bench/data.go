@@ -7,33 +7,33 @@ import (
 	"time"
 )
 
-// The words that the data set is made of.
+// Vocabulary for the generated data set.
 var (
-	regions    = []string{"EMEA-N", "EMEA-S", "EMEA-C", "DACH", "UKI", "NA-E", "NA-W", "LATAM", "APAC-N", "APAC-S", "ANZ", "MEA"}
-	industries = []string{"Manufacturing", "Retail", "Healthcare", "Finance", "Education", "Energy", "Logistics", "Software", "Telecom", "Public"}
-	stages     = []string{"prospecting", "qualification", "proposal", "negotiation", "won", "lost"}
-	stageOdds  = []int{10, 25, 50, 75, 100, 0}
-	statuses   = []string{"draft", "open", "confirmed", "shipped", "invoiced", "cancelled"}
-	kinds      = []string{"call", "email", "meeting", "note", "task"}
-	titles     = []string{"CEO", "CFO", "CTO", "Buyer", "Sales Manager", "Engineer", "Office Manager", "Procurement Lead", "Director", "Analyst"}
-	forms      = []string{"GmbH", "Ltd", "Inc", "SA", "AB", "LLC"}
-	firstNames = []string{"Anna", "Boris", "Chen", "Dana", "Emil", "Fatima", "Georg", "Hana", "Ivan", "Julia", "Karim", "Lena", "Marco", "Nadia", "Oscar", "Petra", "Quentin", "Rosa", "Sven", "Tanja", "Uma", "Viktor", "Wanda", "Xavier", "Yara", "Zoltan", "Zoë", "Łukasz", "Søren", "María"}
-	nameHeads  = []string{"Ander", "Berg", "Carls", "Dom", "Eriks", "Fisch", "Garc", "Hoff", "Ivan", "Jans", "Kowal", "Lind", "Müll", "Nov", "Olss", "Peters", "Rossi", "Schmid", "Tana", "Vasil", "Weber", "Yama", "Zhang", "Öst"}
-	nameTails  = []string{"son", "mann", "ski", "ova", "er", "ez", "ini", "sen", "ko", "ato", "berg", "strom", "a", "us"}
-	cities     = []string{"Oslo", "Lisbon", "Vienna", "Berlin", "Leeds", "Boston", "Denver", "Lima", "Osaka", "Jakarta", "Perth", "Nairobi", "Zürich", "Malmö", "Gdańsk"}
-	words      = []string{"quarterly", "renewal", "pricing", "delivery", "contract", "follow", "up", "site", "visit", "invoice", "question", "demo", "requested", "shipping", "delay", "budget", "approved", "meeting", "notes", "technical", "issue", "escalated", "resolved", "license", "extension", "discount", "offer", "sent", "customer", "happy", "waiting", "for", "legal", "review", "training", "scheduled"}
+	regions          = []string{"EMEA-N", "EMEA-S", "EMEA-C", "DACH", "UKI", "NA-E", "NA-W", "LATAM", "APAC-N", "APAC-S", "ANZ", "MEA"}
+	industries       = []string{"Manufacturing", "Retail", "Healthcare", "Finance", "Education", "Energy", "Logistics", "Software", "Telecom", "Public"}
+	stages           = []string{"prospecting", "qualification", "proposal", "negotiation", "won", "lost"}
+	stageProbability = []int{10, 25, 50, 75, 100, 0}
+	orderStatuses    = []string{"draft", "open", "confirmed", "shipped", "invoiced", "cancelled"}
+	activityKinds    = []string{"call", "email", "meeting", "note", "task"}
+	titles           = []string{"CEO", "CFO", "CTO", "Buyer", "Sales Manager", "Engineer", "Office Manager", "Procurement Lead", "Director", "Analyst"}
+	legalForms       = []string{"GmbH", "Ltd", "Inc", "SA", "AB", "LLC"}
+	firstNames       = []string{"Anna", "Boris", "Chen", "Dana", "Emil", "Fatima", "Georg", "Hana", "Ivan", "Julia", "Karim", "Lena", "Marco", "Nadia", "Oscar", "Petra", "Quentin", "Rosa", "Sven", "Tanja", "Uma", "Viktor", "Wanda", "Xavier", "Yara", "Zoltan", "Zoë", "Łukasz", "Søren", "María"}
+	namePrefixes     = []string{"Ander", "Berg", "Carls", "Dom", "Eriks", "Fisch", "Garc", "Hoff", "Ivan", "Jans", "Kowal", "Lind", "Müll", "Nov", "Olss", "Peters", "Rossi", "Schmid", "Tana", "Vasil", "Weber", "Yama", "Zhang", "Öst"}
+	nameSuffixes     = []string{"son", "mann", "ski", "ova", "er", "ez", "ini", "sen", "ko", "ato", "berg", "strom", "a", "us"}
+	cities           = []string{"Oslo", "Lisbon", "Vienna", "Berlin", "Leeds", "Boston", "Denver", "Lima", "Osaka", "Jakarta", "Perth", "Nairobi", "Zürich", "Malmö", "Gdańsk"}
+	words            = []string{"quarterly", "renewal", "pricing", "delivery", "contract", "follow", "up", "site", "visit", "invoice", "question", "demo", "requested", "shipping", "delay", "budget", "approved", "meeting", "notes", "technical", "issue", "escalated", "resolved", "license", "extension", "discount", "offer", "sent", "customer", "happy", "waiting", "for", "legal", "review", "training", "scheduled"}
 )
 
 const (
-	sellers  = 16   // of each region; owners are numbered from 1, region by region
-	products = 2000 //
-	bigOnes  = 90   // accounts 1 to bigOnes have the most contacts and activities
+	sellersPerRegion = 16   // users who own records are numbered from 1, region by region
+	productCount     = 2000 //
+	bigAccounts      = 90   // accounts 1 to bigAccounts have the most contacts and activities
 )
 
-// start is second 0 of the data set, period how many seconds it covers.
-var start = time.Date(2023, 1, 1, 0, 0, 0, 0, time.UTC)
+// dataStart is the earliest time in the data set, and dataSpanSeconds is the time that the data covers.
+var dataStart = time.Date(2023, 1, 1, 0, 0, 0, 0, time.UTC)
 
-const period = 36 * 30 * 24 * 3600
+const dataSpanSeconds = 36 * 30 * 24 * 3600
 
 type account struct {
 	name, industry, city, phone, website, description       string
@@ -56,9 +56,9 @@ type order struct {
 	number, status                      string
 }
 
-type line struct {
+type orderLine struct {
 	order, number, product, quantity, discount int
-	unit, cents                                int64
+	unitCents, cents                           int64
 }
 
 type activity struct {
@@ -66,174 +66,175 @@ type activity struct {
 	kind, subject, body                            string
 }
 
-// A data set is a company's customers. Rows are numbered from 1; row 0 of a
-// table is not there. Seed 42 at scale 1 always gives the same 20,000 accounts,
-// 100,000 contacts, 50,000 opportunities, 100,000 orders with 299,691 lines and
-// 300,000 activities.
+// data is a generated set of customer records. Rows are numbered from 1; index 0 of each table is unused.
+// Seed 42 at scale 1 always gives the same 20,000 accounts, 100,000 contacts, 50,000 opportunities,
+// 100,000 orders with 299,691 lines and 300,000 activities.
 type data struct {
 	accounts      []account
 	contacts      []contact
 	opportunities []opportunity
 	orders        []order
-	lines         []line
+	lines         []orderLine
 	activities    []activity
 
-	listed int // accounts of the list: the first are the data set's own
+	totalAccounts int // number of accounts for the list benchmarks, including the regular ones
 }
 
-// A maker draws a data set. The order of the draws is part of the data set.
-type maker struct {
+// A generator builds a data set. Changing the order of its random draws changes the data.
+type generator struct {
 	*data
-	r      *rand.Rand
-	people [][]int // the contacts of each account
+	r                 *rand.Rand
+	contactsByAccount [][]int // the contacts of each account
 }
 
-// makeData draws the data set, and then so many further accounts without any
-// records of theirs that there are listed accounts, for lists over many.
-func makeData(seed uint64, scale float64, listed int) *data {
-	m := &maker{data: &data{listed: listed}, r: rand.New(rand.NewPCG(seed, 1))}
+// makeData generates the data set. For the list benchmarks, it then adds accounts without related records
+// until there are totalAccounts.
+func makeData(seed uint64, scale float64, totalAccounts int) *data {
+	g := &generator{data: &data{totalAccounts: totalAccounts}, r: rand.New(rand.NewPCG(seed, 1))}
 	size := func(n int) int { return int(float64(n) * scale) }
-	m.makeAccounts(size(20_000))
-	m.makeContacts(size(100_000))
-	m.makeOpportunities(size(50_000))
-	m.makeOrders(size(100_000))
-	m.makeActivities(size(300_000))
-	m.r = rand.New(rand.NewPCG(seed, 2))
-	for len(m.accounts) <= listed {
-		m.accounts = append(m.accounts, m.account(len(m.accounts)))
+	g.makeAccounts(size(20_000))
+	g.makeContacts(size(100_000))
+	g.makeOpportunities(size(50_000))
+	g.makeOrders(size(100_000))
+	g.makeActivities(size(300_000))
+	g.r = rand.New(rand.NewPCG(seed, 2))
+	for len(g.accounts) <= totalAccounts {
+		g.accounts = append(g.accounts, g.account(len(g.accounts)))
 	}
-	return m.data
+	return g.data
 }
 
-func (m *maker) pick(s []string) string { return s[m.r.IntN(len(s))] }
+func (g *generator) pick(s []string) string { return s[g.r.IntN(len(s))] }
 
-func (m *maker) sentence(least, most int) string {
-	n := least + m.r.IntN(most-least+1)
+func (g *generator) sentence(minWords, maxWords int) string {
+	n := minWords + g.r.IntN(maxWords-minWords+1)
 	b := make([]byte, 0, n*9)
 	for i := range n {
 		if i > 0 {
 			b = append(b, ' ')
 		}
-		b = append(b, m.pick(words)...)
+		b = append(b, g.pick(words)...)
 	}
 	return string(b)
 }
 
-// skewed draws from 0 to n-1 by a power law: low numbers are big customers.
-func (m *maker) skewed(n int) int { return int(float64(n) * math.Pow(m.r.Float64(), 2.5)) }
+// skewedIndex returns a random number from 0 to n-1. It follows a power law, so low numbers are the most
+// frequent.
+func (g *generator) skewedIndex(n int) int { return int(float64(n) * math.Pow(g.r.Float64(), 2.5)) }
 
-func (m *maker) phone() string { return fmt.Sprintf("+%d%09d", 1+m.r.IntN(98), m.r.IntN(1e9)) }
+func (g *generator) phone() string { return fmt.Sprintf("+%d%09d", 1+g.r.IntN(98), g.r.IntN(1e9)) }
 
-func (m *maker) makeAccounts(n int) {
-	m.accounts = make([]account, 1, max(n, m.listed)+1)
+func (g *generator) makeAccounts(n int) {
+	g.accounts = make([]account, 1, max(n, g.totalAccounts)+1)
 	for k := 1; k <= n; k++ {
-		m.accounts = append(m.accounts, m.account(k))
+		g.accounts = append(g.accounts, g.account(k))
 	}
 }
 
-func (m *maker) account(k int) (a account) {
-	a.region = m.r.IntN(len(regions))
-	a.owner = 1 + a.region*sellers + m.r.IntN(sellers)
-	a.createdAt = m.r.IntN(period / 3)
-	a.name = m.pick(nameHeads) + m.pick(nameTails) + " " + m.pick(forms) + fmt.Sprintf(" %d", k)
-	a.industry = m.pick(industries)
-	a.city = m.pick(cities)
-	a.phone = m.phone()
+func (g *generator) account(k int) (a account) {
+	a.region = g.r.IntN(len(regions))
+	a.owner = 1 + a.region*sellersPerRegion + g.r.IntN(sellersPerRegion)
+	a.createdAt = g.r.IntN(dataSpanSeconds / 3)
+	a.name = g.pick(namePrefixes) + g.pick(nameSuffixes) + " " + g.pick(legalForms) + fmt.Sprintf(" %d", k)
+	a.industry = g.pick(industries)
+	a.city = g.pick(cities)
+	a.phone = g.phone()
 	a.website = fmt.Sprintf("https://a%d.example.com", k)
-	a.revenue = m.r.IntN(1e9)
-	a.employees = 1 + m.r.IntN(20000)
-	a.updatedAt = a.createdAt + m.r.IntN(period-a.createdAt)
-	a.description = m.sentence(8, 24)
+	a.revenue = g.r.IntN(1e9)
+	a.employees = 1 + g.r.IntN(20000)
+	a.updatedAt = a.createdAt + g.r.IntN(dataSpanSeconds-a.createdAt)
+	a.description = g.sentence(8, 24)
 	return a
 }
 
-// customer draws the number of an account of the data set.
-func (m *maker) customer() int { return 1 + m.skewed(len(m.accounts)-1) }
+// randomAccount returns a random account number. Low numbers are the most frequent, so they become the big
+// accounts.
+func (g *generator) randomAccount() int { return 1 + g.skewedIndex(len(g.accounts)-1) }
 
-func (m *maker) makeContacts(n int) {
-	m.data.contacts = make([]contact, 1, n+1)
-	m.people = make([][]int, len(m.accounts))
+func (g *generator) makeContacts(n int) {
+	g.data.contacts = make([]contact, 1, n+1)
+	g.contactsByAccount = make([][]int, len(g.accounts))
 	for k := 1; k <= n; k++ {
-		c := contact{account: m.customer()}
-		m.people[c.account] = append(m.people[c.account], k)
-		c.owner = m.accounts[c.account].owner
-		c.first = m.pick(firstNames)
-		c.last = m.pick(nameHeads) + m.pick(nameTails)
-		c.createdAt = m.r.IntN(period)
+		c := contact{account: g.randomAccount()}
+		g.contactsByAccount[c.account] = append(g.contactsByAccount[c.account], k)
+		c.owner = g.accounts[c.account].owner
+		c.first = g.pick(firstNames)
+		c.last = g.pick(namePrefixes) + g.pick(nameSuffixes)
+		c.createdAt = g.r.IntN(dataSpanSeconds)
 		c.email = fmt.Sprintf("c%d@a%d.example.com", k, c.account)
-		c.phone = m.phone()
-		c.title = m.pick(titles)
-		c.updatedAt = c.createdAt + m.r.IntN(period-c.createdAt)
-		m.data.contacts = append(m.data.contacts, c)
+		c.phone = g.phone()
+		c.title = g.pick(titles)
+		c.updatedAt = c.createdAt + g.r.IntN(dataSpanSeconds-c.createdAt)
+		g.data.contacts = append(g.data.contacts, c)
 	}
 }
 
-// contactOf draws a contact of the account, or any if it has none.
-func (m *maker) contactOf(account int) int {
-	if list := m.people[account]; len(list) > 0 {
-		return list[m.r.IntN(len(list))]
+// contactOf returns a random contact of the account, or any contact if the account has none.
+func (g *generator) contactOf(account int) int {
+	if list := g.contactsByAccount[account]; len(list) > 0 {
+		return list[g.r.IntN(len(list))]
 	}
-	return 1 + m.r.IntN(len(m.data.contacts)-1)
+	return 1 + g.r.IntN(len(g.data.contacts)-1)
 }
 
-func (m *maker) makeOpportunities(n int) {
-	m.opportunities = make([]opportunity, 1, n+1)
+func (g *generator) makeOpportunities(n int) {
+	g.opportunities = make([]opportunity, 1, n+1)
 	for range n {
-		o := opportunity{account: m.customer()}
-		o.owner = m.accounts[o.account].owner
-		o.stage = m.r.IntN(len(stages))
-		o.createdAt = m.r.IntN(period)
-		o.contact = m.contactOf(o.account)
-		o.name = m.sentence(2, 5)
-		o.cents = 10_000 + m.r.IntN(50_000_000)
-		o.closeAt = o.createdAt + m.r.IntN(180*86400)
-		o.updatedAt = o.createdAt + m.r.IntN(30*86400)
-		m.opportunities = append(m.opportunities, o)
+		o := opportunity{account: g.randomAccount()}
+		o.owner = g.accounts[o.account].owner
+		o.stage = g.r.IntN(len(stages))
+		o.createdAt = g.r.IntN(dataSpanSeconds)
+		o.contact = g.contactOf(o.account)
+		o.name = g.sentence(2, 5)
+		o.cents = 10_000 + g.r.IntN(50_000_000)
+		o.closeAt = o.createdAt + g.r.IntN(180*86400)
+		o.updatedAt = o.createdAt + g.r.IntN(30*86400)
+		g.opportunities = append(g.opportunities, o)
 	}
 }
 
-func (m *maker) makeOrders(n int) {
-	m.orders, m.lines = make([]order, 1, n+1), make([]line, 1, n*3+1)
+func (g *generator) makeOrders(n int) {
+	g.orders, g.lines = make([]order, 1, n+1), make([]orderLine, 1, n*3+1)
 	for k := 1; k <= n; k++ {
-		o := order{account: m.customer(), number: fmt.Sprintf("SO-%07d", k), status: "invoiced"}
-		for j := range 1 + m.r.IntN(5) {
-			l := line{order: k, number: j + 1, product: m.skewed(products), quantity: 1 + m.r.IntN(20), discount: m.r.IntN(4) * 5}
-			l.unit = int64(100 + m.r.IntN(100_000))
-			l.cents = int64(l.quantity) * l.unit * int64(100-l.discount) / 100
+		o := order{account: g.randomAccount(), number: fmt.Sprintf("SO-%07d", k), status: "invoiced"}
+		for j := range 1 + g.r.IntN(5) {
+			l := orderLine{order: k, number: j + 1, product: g.skewedIndex(productCount), quantity: 1 + g.r.IntN(20), discount: g.r.IntN(4) * 5}
+			l.unitCents = int64(100 + g.r.IntN(100_000))
+			l.cents = int64(l.quantity) * l.unitCents * int64(100-l.discount) / 100
 			o.cents += l.cents
-			m.lines = append(m.lines, l)
+			g.lines = append(g.lines, l)
 		}
-		if x := m.r.IntN(100); x < 30 {
-			o.status = statuses[x%len(statuses)]
+		if x := g.r.IntN(100); x < 30 {
+			o.status = orderStatuses[x%len(orderStatuses)]
 		}
-		o.at = m.r.IntN(period)
-		o.contact = m.contactOf(o.account)
-		o.region, o.owner = m.accounts[o.account].region, m.accounts[o.account].owner
-		m.orders = append(m.orders, o)
+		o.at = g.r.IntN(dataSpanSeconds)
+		o.contact = g.contactOf(o.account)
+		o.region, o.owner = g.accounts[o.account].region, g.accounts[o.account].owner
+		g.orders = append(g.orders, o)
 	}
 }
 
-func (m *maker) makeActivities(n int) {
-	m.activities = make([]activity, 1, n+1)
+func (g *generator) makeActivities(n int) {
+	g.activities = make([]activity, 1, n+1)
 	for range n {
-		a := activity{account: m.customer()}
-		a.owner = m.accounts[a.account].owner
-		a.contact = m.contactOf(a.account)
-		a.opportunity = m.r.IntN(len(m.opportunities))
-		a.kind = m.pick(kinds)
-		a.subject = m.sentence(3, 7)
-		a.body = m.sentence(10, 30)
-		a.at = m.r.IntN(period)
-		a.done = m.r.IntN(2)
-		m.activities = append(m.activities, a)
+		a := activity{account: g.randomAccount()}
+		a.owner = g.accounts[a.account].owner
+		a.contact = g.contactOf(a.account)
+		a.opportunity = g.r.IntN(len(g.opportunities))
+		a.kind = g.pick(activityKinds)
+		a.subject = g.sentence(3, 7)
+		a.body = g.sentence(10, 30)
+		a.at = g.r.IntN(dataSpanSeconds)
+		a.done = g.r.IntN(2)
+		g.activities = append(g.activities, a)
 	}
 }
 
-// sold reports whether an order counts as revenue.
-func sold(status string) bool { return status == "shipped" || status == "invoiced" }
+// isRevenue reports whether an order with this status counts as revenue.
+func isRevenue(status string) bool { return status == "shipped" || status == "invoiced" }
 
-func at(second int) time.Time { return start.Add(time.Duration(second) * time.Second) }
+func at(second int) time.Time { return dataStart.Add(time.Duration(second) * time.Second) }
 
-func stamp(second int) string { return at(second).Format("2006-01-02T15:04:05Z") }
+func formatTimestamp(second int) string { return at(second).Format("2006-01-02T15:04:05Z") }
 
-func day(second int) string { return at(second).Format("2006-01-02") }
+func formatDate(second int) string { return at(second).Format("2006-01-02") }

@@ -2,7 +2,7 @@ package main
 
 import "testing"
 
-// TestData compares the data set with the facts known of it.
+// TestData checks the generated data set against its known row counts and revenue.
 func TestData(t *testing.T) {
 	d := makeData(42, 1, 100_000)
 	for _, c := range []struct {
@@ -16,7 +16,7 @@ func TestData(t *testing.T) {
 			t.Errorf("%d %s, want %d", c.got-1, c.table, c.want)
 		}
 	}
-	if got, want := d.revenue(), (answer{rows: 432, n: 239_161, cents: 116_498_832_561}); got != want {
+	if got, want := d.revenue(), (reportTotals{rows: 432, count: 239_161, cents: 116_498_832_561}); got != want {
 		t.Errorf("revenue is %+v, want %+v", got, want)
 	}
 }

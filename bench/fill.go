@@ -13,30 +13,30 @@ import (
 )
 
 const (
-	fillers  = 8        // requests under way while a cluster is filled
-	fillSize = 48 << 10 // bytes of values in one request
+	fillConcurrency = 8        // concurrent requests while loading a cluster
+	fillBatchBytes  = 48 << 10 // approximate size of the values in one request, in bytes
 )
 
-// fill has items decided, many in one request. Items of one entity do not
-// depend on each other, so they go together; the next entity waits for them.
+// fill commits the items in batches and returns their number. Items of one entity are independent, so
+// their batches run concurrently. The next entity starts when they have finished.
 func fill(ctx context.Context, m *master.Master, items iter.Seq[item]) (int, error) {
-	f := &filling{ctx: ctx, m: m, slots: make(chan struct{}, fillers)}
+	f := &batchLoader{ctx: ctx, m: m, slots: make(chan struct{}, fillConcurrency)}
 	for it := range items {
 		if it.entity != f.entity {
 			f.flush()
 			f.wg.Wait()
 			f.entity = it.entity
 		}
-		if f.add(it); f.failed() != nil {
+		if f.add(it); f.firstError() != nil {
 			break
 		}
 	}
 	f.flush()
 	f.wg.Wait()
-	return f.records, f.failed()
+	return f.records, f.firstError()
 }
 
-type filling struct {
+type batchLoader struct {
 	ctx     context.Context
 	m       *master.Master
 	entity  crm.EntityID
@@ -50,24 +50,24 @@ type filling struct {
 	err error
 }
 
-func (f *filling) failed() error {
+func (f *batchLoader) firstError() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.err
 }
 
-func (f *filling) add(it item) {
+func (f *batchLoader) add(it item) {
 	f.ops = append(f.ops, crm.Op{Kind: crm.OpCreate, Entity: it.entity, Record: it.id, Cells: it.cells})
 	f.bytes += 32
 	for _, c := range it.cells {
 		f.bytes += len(crm.AppendValue(nil, c.Value)) + 4
 	}
-	if f.records++; f.bytes >= fillSize {
+	if f.records++; f.bytes >= fillBatchBytes {
 		f.flush()
 	}
 }
 
-func (f *filling) flush() {
+func (f *batchLoader) flush() {
 	if len(f.ops) == 0 {
 		return
 	}
@@ -79,21 +79,22 @@ func (f *filling) flush() {
 		if _, err := commit(f.ctx, f.m, req); err != nil {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			f.err = cmp.Or(f.err, fmt.Errorf("fill: %w", err)) // the first says why the others failed
+			f.err = cmp.Or(f.err, fmt.Errorf("fill: %w", err)) // keep the first error, which causes the later ones
 		}
 	})
 }
 
-// few are the records that activities refer to: sellers, the big accounts and
-// their contacts. With home they live in head office's territory and need no other.
-func (d *data) few(home bool) iter.Seq[item] {
+// linkTargets yields the records that activities link to: users, accounts and contacts. If
+// useHomeTerritory is set, the accounts are in the head office's territory, so no other territory has to
+// exist.
+func (d *data) linkTargets(useHomeTerritory bool) iter.Seq[item] {
 	return func(yield func(item) bool) {
-		for it := range d.items(stock()) {
+		for it := range d.items(builtinEntities()) {
 			if it.entity == catalog.Product {
 				continue
 			}
-			if home && it.entity == catalog.Account {
-				it.cells = without(it.cells, territoryField)
+			if useHomeTerritory && it.entity == catalog.Account {
+				it.cells = withoutField(it.cells, territoryField)
 			}
 			if it.entity > catalog.Contact && it.entity != catalog.User || !yield(it) {
 				return
@@ -102,10 +103,10 @@ func (d *data) few(home bool) iter.Seq[item] {
 	}
 }
 
-// territoryField is the field of an account that says where it lives.
+// territoryField is the ID of an account's territory field.
 const territoryField crm.FieldID = 35
 
-func without(cells []crm.Input, f crm.FieldID) (out []crm.Input) {
+func withoutField(cells []crm.Input, f crm.FieldID) (out []crm.Input) {
 	for _, c := range cells {
 		if c.Field != f {
 			out = append(out, c)

@@ -11,21 +11,21 @@ import (
 
 const opHistories = "simulated histories of 3 masters and 5 replicas, with 300 edits and 20 faults each"
 
-// histories measures the simulator: a thousand seeds are to be played while
-// somebody waits.
+// histories measures the simulator, which must run 1,000 seeds fast enough for a developer to wait for the
+// result.
 var histories = section{operations: []string{opHistories}, measure: (*bench).measureHistories}
 
-// historiesBudget is what a thousand may take.
+// historiesBudget is the time allowed for 1,000 seeds.
 const historiesBudget = 10 * time.Minute
 
 func (b *bench) measureHistories(context.Context) error {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // as `make sim` has it: a world is small and lives for a second
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // same as `make sim`: each simulation is small and lasts about a second
 	dir, err := b.subdir("histories")
 	if err != nil {
 		return err
 	}
 	size := sim.DefaultSize
-	t, err := sim.Found(dir, size.Masters, size.Replicas)
+	t, err := sim.NewTemplate(dir, size.Masters, size.Replicas)
 	if err != nil {
 		return err
 	}
@@ -33,11 +33,11 @@ func (b *bench) measureHistories(context.Context) error {
 	if err != nil {
 		return err
 	}
-	thousand := s.Wall * 1000 / time.Duration(b.seeds)
-	b.add(row{operation: opHistories, ours: fmt.Sprintf("%d in %s, %s edits acknowledged; 1,000 in %s", b.seeds, span(s.Wall), grouped(float64(s.Acked)), span(thousand)),
-		budget: "1,000 in ≤ 600 s", met: thousand <= historiesBudget})
+	timePer1000 := s.WallTime * 1000 / time.Duration(b.seeds)
+	b.add(row{operation: opHistories, ours: fmt.Sprintf("%d in %s, %s edits acknowledged; 1,000 in %s", b.seeds, formatDuration(s.WallTime), formatThousands(float64(s.Acked)), formatDuration(timePer1000)),
+		budget: "1,000 in ≤ 600 s", met: timePer1000 <= historiesBudget})
 	if len(s.Failed) > 0 {
-		return fmt.Errorf("simulated histories: %d of %d seeds fail, the first is %d: %w", len(s.Failed), b.seeds, s.Failed[0].Script.Seed, s.Failed[0].Err)
+		return fmt.Errorf("simulated histories: %d of %d seeds failed, starting with seed %d: %w", len(s.Failed), b.seeds, s.Failed[0].Script.Seed, s.Failed[0].Err)
 	}
 	return nil
 }

@@ -26,15 +26,15 @@ import (
 
 const opPointHTTP = "point read by id over HTTP, raw keep-alive client"
 
-// pointOverHTTP compares the API with a handler that only writes the same
-// answer: the floor that net/http sets.
-func (k *desk) pointOverHTTP(ctx context.Context) (err error) {
-	if !k.wants(opPointHTTP) {
+// measureHTTPPointReads compares the API with a handler that only writes the same response. That baseline
+// shows the overhead of net/http.
+func (k *fixture) measureHTTPPointReads(ctx context.Context) (err error) {
+	if !k.selected(opPointHTTP) {
 		return nil
 	}
 	api, err := httpapi.New(httpapi.Config{App: k.app(nil), Registry: prometheus.NewRegistry(),
 		Authenticate: func(string) (string, error) { return "bench", nil },
-		Status:       noStatus})
+		Status:       emptyStatus})
 	if err != nil {
 		return err
 	}
@@ -57,28 +57,28 @@ func (k *desk) pointOverHTTP(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, stopBare()) }()
 	want := budget{"≥ 0.6 of a bare handler", func(r result) bool { return r.ratio >= 0.6 }}
 	for _, clients := range []int{1, 16} {
-		mine, err := dialRaw(apiAddr, clients)
+		apiClients, err := dialRaw(apiAddr, clients)
 		if err != nil {
 			return err
 		}
-		floor, err := dialRaw(bareAddr, clients)
+		bareClients, err := dialRaw(bareAddr, clients)
 		if err != nil {
 			return err
 		}
-		err = k.contest(ctx, opPointHTTP, clients, want, side{ours, func(_ context.Context, n int) error { return mine[n].get(k.contactPath()) }},
-			side{bare, func(_ context.Context, n int) error { return floor[n].get(k.contactPath()) }})
-		if err = errors.Join(err, closeAll(mine), closeAll(floor)); err != nil {
+		err = k.compareAndReport(ctx, opPointHTTP, clients, want, engine{ours, func(_ context.Context, n int) error { return apiClients[n].get(k.contactPath()) }},
+			engine{bareHandler, func(_ context.Context, n int) error { return bareClients[n].get(k.contactPath()) }})
+		if err = errors.Join(err, closeAll(apiClients), closeAll(bareClients)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (k *desk) contactPath() string {
+func (k *fixture) contactPath() string {
 	return "/api/v1/contact/" + recordID(catalog.Contact, 1+rand.IntN(k.size.contacts)).String()
 }
 
-// serve serves a handler on a loopback port until stop.
+// serve serves a handler on a loopback port until stop is called.
 func serve(h http.Handler) (addr string, stop func() error, err error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -89,8 +89,8 @@ func serve(h http.Handler) (addr string, stop func() error, err error) {
 	go func() { done <- s.Serve(l) }()
 	return l.Addr().String(), func() error {
 		err := s.Close()
-		if served := <-done; !errors.Is(served, http.ErrServerClosed) {
-			err = errors.Join(err, served)
+		if serveErr := <-done; !errors.Is(serveErr, http.ErrServerClosed) {
+			err = errors.Join(err, serveErr)
 		}
 		return err
 	}, nil
@@ -109,8 +109,8 @@ func getOnce(url string) ([]byte, error) {
 	return body, err
 }
 
-// A rawClient speaks just enough HTTP to cost little: a request line, and
-// answers with a Content-Length.
+// A rawClient is a minimal, low-overhead HTTP client. It sends GET requests and requires a Content-Length
+// in responses.
 type rawClient struct {
 	conn net.Conn
 	in   *bufio.Reader
@@ -149,7 +149,7 @@ func (c *rawClient) get(path string) error {
 	if !bytes.HasPrefix(status, []byte("HTTP/1.1 200")) {
 		return fmt.Errorf("GET %s: %s", path, bytes.TrimSpace(status))
 	}
-	length, err := c.header()
+	length, err := c.readHeaders()
 	if err != nil {
 		return err
 	}
@@ -157,8 +157,8 @@ func (c *rawClient) get(path string) error {
 	return err
 }
 
-// header reads up to the body and returns how long that is.
-func (c *rawClient) header() (length int, err error) {
+// readHeaders reads the response headers and returns the Content-Length.
+func (c *rawClient) readHeaders() (length int, err error) {
 	for {
 		line, err := c.in.ReadSlice('\n')
 		if err != nil {
@@ -176,9 +176,9 @@ func (c *rawClient) header() (length int, err error) {
 }
 
 // app returns the application layer of the branch. log may be nil.
-func (k *desk) app(log *audit.Log) *app.App {
+func (k *fixture) app(log *audit.Log) *app.App {
 	return app.New(app.Config{Node: k.branch, Audit: log, Validators: slices.Concat(records.Validators(), reports.Validators())})
 }
 
-// noStatus serves /api/v1/status, which no workload reads.
-func noStatus(context.Context) (api.Status, error) { return api.Status{}, nil }
+// emptyStatus serves an empty /api/v1/status, which no workload reads.
+func emptyStatus(context.Context) (api.Status, error) { return api.Status{}, nil }

@@ -18,22 +18,23 @@ import (
 )
 
 const (
-	opImport       = "import of a flat CSV file of order lines at a branch that is cut off"
-	opImportMemory = "memory of the node during the import, above that before it"
+	opImport       = "import of a flat CSV file of order lines at an offline branch"
+	opImportMemory = "increase in node memory during the import"
 	opExport       = "export of the order lines as CSV over HTTP"
 )
 
-// importing measures files, in and out, at a branch in a process of its own.
+// importing measures CSV import and export on a replica that runs in a child process.
 var importing = section{operations: []string{opImport, opImportMemory, opExport}, measure: (*bench).measureImport}
 
-// flatSpec makes accounts, products, orders and lines of each row.
+// flatSpec is the import spec for the file that writeFlatCSV writes. It maps each row to an account, a
+// product, an order and an order line.
 var flatSpec = api.ImportSpec{Entity: "order_line", Currency: "EUR", CreateLinks: []string{"order", "product"}, Set: []string{"order.status=invoiced"},
 	Map: []string{"Invoice=order.external_id", "Invoice=order.number", "Date=order.order_date", "Customer=order.account.external_id", "Customer=order.account.name",
 		"Country=order.region", "Code=product.external_id", "Code=product.code", "Description=product.name"}}
 
-// writeFlat writes a file as shops export them: some twenty lines an invoice, each with
-// the customer and the product on it.
-func writeFlat(path string, rows int) error {
+// writeFlatCSV writes a CSV file like a shop's export: about 20 rows per invoice, each of which repeats
+// the customer and the product.
+func writeFlatCSV(path string, rows int) error {
 	f, err := os.Create(path)
 	if err != nil {
 		return err
@@ -59,26 +60,26 @@ func (b *bench) measureImport(ctx context.Context) (err error) {
 	}
 	c := &cluster{dir: dir}
 	defer func() { err = errors.Join(err, c.close()) }()
-	if err := c.masters(ctx, 1, local); err != nil {
+	if err := c.startMasters(ctx, 1, localHost); err != nil {
 		return err
 	}
-	if err := errors.Join(c.territories(ctx), c.site(ctx, siteName)); err != nil {
+	if err := errors.Join(c.createTerritories(ctx), c.createSite(ctx, siteName)); err != nil {
 		return err
 	}
 	m, err := c.join(ctx, siteName, auth.RoleReplica, siteName, c.env(nil))
 	if err == nil {
-		err = m.ready(ctx)
+		err = m.awaitReady(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	for _, m := range c.members { // the branch goes on alone
+	for _, m := range c.members { // stop the master too, so that the replica is offline when it restarts in a child process
 		if err := m.stop(); err != nil {
 			return err
 		}
 	}
 	file := filepath.Join(dir, "flat.csv")
-	if err := writeFlat(file, b.lines); err != nil {
+	if err := writeFlatCSV(file, b.importRows); err != nil {
 		return err
 	}
 	child, _, err := startChild(ctx, m.settings, "user")
@@ -90,12 +91,12 @@ func (b *bench) measureImport(ctx context.Context) (err error) {
 }
 
 func (b *bench) importAndExport(ctx context.Context, child *child, file string) error {
-	cl := &client.Client{BaseURL: strings.TrimSuffix(child.base, "/api/v1/"), Token: child.token}
-	_, before, err := child.memory()
+	cl := &client.Client{BaseURL: strings.TrimSuffix(child.baseURL, "/api/v1/"), Token: child.token}
+	_, memoryBefore, err := child.memory()
 	if err != nil {
 		return err
 	}
-	worked, err := child.worked()
+	cpuBefore, err := child.cpuTime()
 	if err != nil {
 		return err
 	}
@@ -108,34 +109,34 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 	if err == nil {
 		job, err = cl.Import(ctx, job.ID, flatSpec, false)
 	}
-	most := before
+	peak := memoryBefore
 	for err == nil && job.State.Active() {
-		var now int
-		if _, now, err = child.memory(); err == nil {
-			most = max(most, now)
+		var current int
+		if _, current, err = child.memory(); err == nil {
+			peak = max(peak, current)
 			job, err = cl.Job(ctx, job.ID, 200*time.Millisecond)
 		}
 	}
-	if err == nil && (job.State != api.JobDone || job.Counts.Created != b.lines) {
-		err = fmt.Errorf("the import: %s, %+v, %w", job.State, job.Counts, job.Error.Err())
+	if err == nil && (job.State != api.JobDone || job.Counts.Created != b.importRows) {
+		err = fmt.Errorf("import did not create all rows: %s, %+v, %w", job.State, job.Counts, job.Error.Err())
 	}
 	if err != nil {
 		return err
 	}
-	work, err := child.worked()
+	cpuUsed, err := child.cpuTime()
 	if err != nil {
 		return err
 	}
-	work -= worked
-	rate := float64(b.lines) / job.Took().Seconds()
-	if b.wants(opImport) {
+	cpuUsed -= cpuBefore
+	rate := float64(b.importRows) / job.Duration().Seconds()
+	if b.selected(opImport) {
 		b.add(row{operation: opImport, clients: 1, budget: "≥ 5,000 rows/s", met: rate >= 5000,
-			ours: fmt.Sprintf("%s rows, and %s records that they link to, in %s: %s rows/s; %s of processor time", grouped(float64(b.lines)), grouped(float64(job.Counts.Linked)), span(job.Took()), grouped(rate), span(work))})
+			ours: fmt.Sprintf("%s rows and %s linked records in %s: %s rows/s; %s CPU time", formatThousands(float64(b.importRows)), formatThousands(float64(job.Counts.Linked)), formatDuration(job.Duration()), formatThousands(rate), formatDuration(cpuUsed))})
 	}
-	if b.wants(opImportMemory) {
-		b.add(row{operation: opImportMemory, ours: fmt.Sprintf("%d MiB at most, mapped files apart", most-before), budget: "≤ 100 MiB", met: most-before <= 100})
+	if b.selected(opImportMemory) {
+		b.add(row{operation: opImportMemory, ours: fmt.Sprintf("%d MiB peak, excluding mapped files", peak-memoryBefore), budget: "≤ 100 MiB", met: peak-memoryBefore <= 100})
 	}
-	if !b.wants(opExport) {
+	if !b.selected(opExport) {
 		return nil
 	}
 	began := time.Now()
@@ -143,7 +144,7 @@ func (b *bench) importAndExport(ctx context.Context, child *child, file string) 
 		return err
 	}
 	took := time.Since(began)
-	rate = float64(b.lines) / took.Seconds()
-	b.add(row{operation: opExport, clients: 1, ours: fmt.Sprintf("%s rows in %s: %s rows/s", grouped(float64(b.lines)), span(took), grouped(rate)), budget: "≥ 50,000 rows/s", met: rate >= 50_000})
+	rate = float64(b.importRows) / took.Seconds()
+	b.add(row{operation: opExport, clients: 1, ours: fmt.Sprintf("%s rows in %s: %s rows/s", formatThousands(float64(b.importRows)), formatDuration(took), formatThousands(rate)), budget: "≥ 50,000 rows/s", met: rate >= 50_000})
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// describeMachine returns lines that say where the figures come from.
+// describeMachine returns lines that describe the machine that runs the benchmarks.
 func describeMachine(dir string) ([]string, error) {
 	p50, p99, err := measureFsync(dir)
 	if err != nil {
@@ -23,8 +23,8 @@ func describeMachine(dir string) ([]string, error) {
 		load = []byte("unknown")
 	}
 	return []string{
-		fmt.Sprintf("machine: %d cores, %s, Linux %s, %s", runtime.NumCPU(), cpuName(), kernel(), runtime.Version()),
-		fmt.Sprintf("disk: append of 4 KiB and fsync p50 %s, p99 %s", span(p50), span(p99)),
+		fmt.Sprintf("machine: %d cores, %s, Linux %s, %s", runtime.NumCPU(), cpuName(), kernelRelease(), runtime.Version()),
+		fmt.Sprintf("disk: append of 4 KiB and fsync p50 %s, p99 %s", formatDuration(p50), formatDuration(p99)),
 		"load average at the start: " + strings.TrimSpace(string(load)),
 	}, nil
 }
@@ -43,7 +43,7 @@ func cpuName() string {
 	return runtime.GOARCH
 }
 
-func kernel() string {
+func kernelRelease() string {
 	var u syscall.Utsname
 	if err := syscall.Uname(&u); err != nil {
 		return "unknown"
@@ -58,8 +58,8 @@ func kernel() string {
 	return string(out)
 }
 
-// processorTime returns what this process has used of all processors.
-func processorTime() time.Duration {
+// cpuTime returns the user and system CPU time that this process has used.
+func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		return 0
@@ -67,7 +67,7 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// measureFsync appends 4 KiB and syncs, 200 times.
+// measureFsync returns the latency of appending 4 KiB to a file and syncing it, over 200 repetitions.
 func measureFsync(dir string) (p50, p99 time.Duration, err error) {
 	f, err := os.Create(filepath.Join(dir, "fsync"))
 	if err != nil {

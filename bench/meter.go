@@ -5,32 +5,33 @@ import (
 	"sync/atomic"
 )
 
-// segment is how many bytes of payload a TCP segment carries over Ethernet with
-// timestamps; segmentHeader is what IPv4 and TCP add to each.
+// segmentSize is the payload size in bytes of a TCP segment over Ethernet with timestamps.
+// segmentHeaderSize is the size of its IPv4 and TCP headers.
 const (
-	segment       = 1448
-	segmentHeader = 52
+	segmentSize       = 1448
+	segmentHeaderSize = 52
 )
 
-// A meter counts what both ends of a link write, below TLS.
+// A meter counts the bytes that both ends of a link write to their sockets, including TLS overhead. down
+// is from the master to the replica, and up is the reverse.
 type meter struct{ down, up counter }
 
-// A counter counts one direction. Each Write is taken to leave as segments of
-// its own, because Go sets TCP_NODELAY.
+// A counter counts traffic in one direction. It assumes that each Write starts a new segment, because Go
+// sets TCP_NODELAY.
 type counter struct{ bytes, segments atomic.Int64 }
 
 func (c *counter) add(n int) {
 	c.bytes.Add(int64(n))
-	c.segments.Add(int64((n + segment - 1) / segment))
+	c.segments.Add(int64((n + segmentSize - 1) / segmentSize))
 }
 
-// A traffic is what went over a link.
+// traffic is the amount of data sent over a link in each direction.
 type traffic struct{ down, up flow }
 
 type flow struct{ bytes, segments int64 }
 
-// wire is the flow with the headers of IP and TCP.
-func (f flow) wire() int64 { return f.bytes + f.segments*segmentHeader }
+// wireBytes returns the number of bytes, including IP and TCP headers.
+func (f flow) wireBytes() int64 { return f.bytes + f.segments*segmentHeaderSize }
 
 func (m *meter) read() traffic { return traffic{m.down.read(), m.up.read()} }
 

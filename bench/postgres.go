@@ -18,29 +18,29 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// postgresBin is where Debian's PostgreSQL 15 has its programs.
+// postgresBin is the directory of Debian's PostgreSQL 15 binaries.
 const postgresBin = "/usr/lib/postgresql/15/bin"
 
-// pgClients is how many connections are opened: one a client.
+// pgClients is the number of connections to open, one per client.
 const pgClients = 64
 
-// A pg is a PostgreSQL server of our own that listens on a unix socket only.
-type pg struct {
-	server *exec.Cmd
-	log    *os.File
-	conns  []*pgx.Conn
-	texts  map[string]string // statements with numbered parameters
+// A postgresServer is a temporary PostgreSQL server that listens only on a Unix socket.
+type postgresServer struct {
+	server     *exec.Cmd
+	log        *os.File
+	conns      []*pgx.Conn
+	statements map[string]string // maps each SQL statement to its form with numbered placeholders ($1, $2, ...)
 }
 
-// startPostgres makes a server of the data set in dir. The error wraps
-// fs.ErrNotExist if PostgreSQL is not installed.
-func startPostgres(ctx context.Context, dir string, d *data) (_ *pg, err error) {
+// startPostgres starts a server in dir and loads the data set. The error wraps fs.ErrNotExist if
+// PostgreSQL is not installed.
+func startPostgres(ctx context.Context, dir string, d *data) (_ *postgresServer, err error) {
 	if _, err := os.Stat(filepath.Join(postgresBin, "initdb")); err != nil {
 		return nil, err
 	}
-	p := &pg{texts: map[string]string{}}
-	for _, text := range []string{pointSQL, listSQL, placeSQL, sizeSQL, accountSQL, timelineSQL, openSQL, revenueSQL, monthSQL, pipelineSQL, insertSQL} {
-		p.texts[text] = numbered(text)
+	p := &postgresServer{statements: map[string]string{}}
+	for _, text := range []string{pointSQL, listSQL, indexedListSQL, unindexedListSQL, accountSQL, timelineSQL, openOrdersSQL, revenueSQL, monthSQL, pipelineSQL, insertSQL} {
+		p.statements[text] = numberPlaceholders(text)
 	}
 	defer func() {
 		if err != nil {
@@ -59,9 +59,9 @@ func startPostgres(ctx context.Context, dir string, d *data) (_ *pg, err error) 
 	return p, nil
 }
 
-// program returns a command that runs as PostgreSQL's user, because PostgreSQL
-// refuses to run as root.
-func program(ctx context.Context, name string, dir string, args ...string) (*exec.Cmd, error) {
+// pgCommand returns a command for a PostgreSQL binary. If this process is root, the command runs as the
+// postgres user, because PostgreSQL refuses to run as root.
+func pgCommand(ctx context.Context, name string, dir string, args ...string) (*exec.Cmd, error) {
 	cmd := exec.CommandContext(ctx, filepath.Join(postgresBin, name), args...)
 	cmd.Dir, cmd.Env = dir, []string{"LC_ALL=C.UTF-8", "PATH=" + os.Getenv("PATH")}
 	if os.Geteuid() != 0 {
@@ -80,9 +80,9 @@ func program(ctx context.Context, name string, dir string, args ...string) (*exe
 	return cmd, nil
 }
 
-func (p *pg) start(ctx context.Context, dir string) error {
-	files := filepath.Join(dir, "data")
-	initdb, err := program(ctx, "initdb", dir, "-A", "trust", "-U", "bench", "-E", "UTF8", "--locale=C.UTF-8", "-D", files)
+func (p *postgresServer) start(ctx context.Context, dir string) error {
+	dataDir := filepath.Join(dir, "data")
+	initdb, err := pgCommand(ctx, "initdb", dir, "-A", "trust", "-U", "bench", "-E", "UTF8", "--locale=C.UTF-8", "-D", dataDir)
 	if err != nil {
 		return err
 	}
@@ -92,8 +92,8 @@ func (p *pg) start(ctx context.Context, dir string) error {
 	if p.log, err = os.Create(filepath.Join(dir, "log")); err != nil {
 		return err
 	}
-	// The server outlives ctx: close stops it in order.
-	server, err := program(context.WithoutCancel(ctx), "postgres", dir, "-D", files, "-k", dir, "-c", "listen_addresses=", "-c", "shared_buffers=512MB",
+	// The server outlives ctx so that close can shut it down cleanly.
+	server, err := pgCommand(context.WithoutCancel(ctx), "postgres", dir, "-D", dataDir, "-k", dir, "-c", "listen_addresses=", "-c", "shared_buffers=512MB",
 		"-c", "random_page_cost=1.1", "-c", "fsync=on", "-c", "synchronous_commit=on", "-c", "max_connections=100")
 	if err != nil {
 		return err
@@ -106,8 +106,8 @@ func (p *pg) start(ctx context.Context, dir string) error {
 	return nil
 }
 
-// connect opens a connection a client. The server takes some time to come up.
-func (p *pg) connect(ctx context.Context, dir string) error {
+// connect opens one connection per client, retrying while the server starts.
+func (p *postgresServer) connect(ctx context.Context, dir string) error {
 	cfg, err := pgx.ParseConfig("host=" + dir + " user=bench dbname=postgres")
 	if err != nil {
 		return err
@@ -129,7 +129,7 @@ func (p *pg) connect(ctx context.Context, dir string) error {
 	return nil
 }
 
-func (p *pg) load(ctx context.Context, d *data) error {
+func (p *postgresServer) load(ctx context.Context, d *data) error {
 	c := p.conns[0]
 	if _, err := c.Exec(ctx, schemaSQL); err != nil {
 		return err
@@ -153,9 +153,9 @@ func (p *pg) load(ctx context.Context, d *data) error {
 	return nil
 }
 
-// query reads rows without decoding them unless row asks for values.
-func (p *pg) query(ctx context.Context, client int, text string, row func([]any), args ...any) (n int, err error) {
-	rows, err := p.conns[client].Query(ctx, p.texts[text], args...)
+// query fetches rows, and decodes them only if row is not nil.
+func (p *postgresServer) query(ctx context.Context, client int, text string, row func([]any), args ...any) (n int, err error) {
+	rows, err := p.conns[client].Query(ctx, p.statements[text], args...)
 	if err != nil {
 		return 0, err
 	}
@@ -174,13 +174,13 @@ func (p *pg) query(ctx context.Context, client int, text string, row func([]any)
 	return n, rows.Err()
 }
 
-func (p *pg) exec(ctx context.Context, client int, text string, args ...any) error {
-	_, err := p.conns[client].Exec(ctx, p.texts[text], args...)
+func (p *postgresServer) exec(ctx context.Context, client int, text string, args ...any) error {
+	_, err := p.conns[client].Exec(ctx, p.statements[text], args...)
 	return err
 }
 
-// close ends the server that startPostgres started and waits for it.
-func (p *pg) close() error {
+// close stops the server and waits for it to exit.
+func (p *postgresServer) close() error {
 	var errs []error
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
@@ -197,15 +197,15 @@ func (p *pg) close() error {
 	return errors.Join(errs...)
 }
 
-// peers makes the databases beside ours.
-func (b *bench) peers(ctx context.Context, d *data) (map[string]peer, func() error, error) {
+// startBaselines starts and loads the databases that Tradepost is compared with.
+func (b *bench) startBaselines(ctx context.Context, d *data) (map[string]baselineDB, func() error, error) {
 	began := time.Now()
 	s, err := openSQLite(ctx, filepath.Join(b.dir, "sqlite.db"), d)
 	if err != nil {
 		return nil, nil, err
 	}
-	b.note("SQLite loaded %d accounts and what belongs to them in %s", len(d.accounts)-1, span(time.Since(began)))
-	all := map[string]peer{sqliteDB: s}
+	b.note("SQLite loaded %d accounts and their related records in %s", len(d.accounts)-1, formatDuration(time.Since(began)))
+	all := map[string]baselineDB{sqliteDB: s}
 	dir, err := b.subdir("postgres")
 	if err != nil {
 		return nil, nil, errors.Join(err, s.close())
@@ -220,7 +220,7 @@ func (b *bench) peers(ctx context.Context, d *data) (map[string]peer, func() err
 		b.note("PostgreSQL: could not be started: %v", err)
 		return all, s.close, nil
 	}
-	b.note("PostgreSQL started and loaded in %s", span(time.Since(began)))
+	b.note("PostgreSQL started and loaded in %s", formatDuration(time.Since(began)))
 	all[postgres] = p
 	return all, func() error { return errors.Join(s.close(), p.close()) }, nil
 }

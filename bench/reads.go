@@ -13,33 +13,33 @@ import (
 )
 
 const (
-	opPoint     = "point read by id, in process, a view each"
-	opPointView = "point read by id, in process, within one view"
-	opPlace     = "list of 50 of 100 k accounts: industry and region, by name; index covers it"
-	opSize      = "list of 50 of 100 k accounts: region and size, by name; size is no part of an index"
-	opList      = "list of 50 contacts of an account by last, first name"
-	opPage      = "record page: account, 20 newest activities with contact, open orders"
+	opPoint         = "point read by id, in process, one view per read"
+	opPointView     = "point read by id, in process, within one view"
+	opListIndexed   = "list of 50 of 100 k accounts: industry and region, by name; covered by an index"
+	opListUnindexed = "list of 50 of 100 k accounts: region and size, by name; size is not indexed"
+	opList          = "list of 50 contacts of an account by last, first name"
+	opPage          = "record page: account, 20 newest activities with contact, open orders"
 )
 
-// points reads contacts by id.
-func (k *desk) points(ctx context.Context) error {
-	theirs := func(ctx context.Context, p peer, client int) error {
+// measurePointReads measures reads of contacts by ID.
+func (k *fixture) measurePointReads(ctx context.Context) error {
+	runBaseline := func(ctx context.Context, p baselineDB, client int) error {
 		n, err := p.query(ctx, client, pointSQL, nil, 1+rand.IntN(k.size.contacts))
-		return expect(n, 1, err)
+		return checkRowCount(n, 1, err)
 	}
-	mine := func(ctx context.Context, _ int) error {
-		return k.read(ctx, func(r *store.Reader) error { return k.point(r) })
+	runTradepost := func(ctx context.Context, _ int) error {
+		return k.read(ctx, func(r *store.Reader) error { return k.readRandomContact(r) })
 	}
-	if err := k.contest(ctx, opPoint, 1, within(5*time.Microsecond), k.sides(mine, theirs)...); err != nil || !k.wants(opPointView) {
+	if err := k.compareAndReport(ctx, opPoint, 1, p50Budget(5*time.Microsecond), k.engines(runTradepost, runBaseline)...); err != nil || !k.selected(opPointView) {
 		return err
 	}
 	return k.read(ctx, func(r *store.Reader) error {
-		open := func(context.Context, int) error { return k.point(r) }
-		return k.contest(ctx, opPointView, 1, within(5*time.Microsecond), k.sides(open, theirs)...)
+		runInView := func(context.Context, int) error { return k.readRandomContact(r) }
+		return k.compareAndReport(ctx, opPointView, 1, p50Budget(5*time.Microsecond), k.engines(runInView, runBaseline)...)
 	})
 }
 
-func (k *desk) point(r *store.Reader) error {
+func (k *fixture) readRandomContact(r *store.Reader) error {
 	rec, err := r.Record(catalog.Contact, recordID(catalog.Contact, 1+rand.IntN(k.size.contacts)))
 	if err == nil && rec == nil {
 		err = fmt.Errorf("a contact is missing")
@@ -47,18 +47,18 @@ func (k *desk) point(r *store.Reader) error {
 	return err
 }
 
-// expect refuses a wrong number of rows.
-func expect(n, want int, err error) error {
+// checkRowCount returns err, or an error if the row count n is not want.
+func checkRowCount(n, want int, err error) error {
 	if err == nil && n != want {
 		err = fmt.Errorf("%d rows, want %d", n, want)
 	}
 	return err
 }
 
-// lists measures lists of 50. Filters are parsed every time, as the API does.
-func (k *desk) lists(ctx context.Context) error {
-	want := within(60 * time.Microsecond)
-	ours := func(entity, sort string, filter func() string) func(context.Context, int) error {
+// measureLists measures lists of 50 records. Filters are parsed every time, as in the API.
+func (k *fixture) measureLists(ctx context.Context) error {
+	want := p50Budget(60 * time.Microsecond)
+	listQuery := func(entity, sort string, filter func() string) func(context.Context, int) error {
 		return func(ctx context.Context, _ int) error {
 			return k.read(ctx, func(r *store.Reader) error {
 				_, err := list(r, entity, filter(), sort, 50)
@@ -66,30 +66,30 @@ func (k *desk) lists(ctx context.Context) error {
 			})
 		}
 	}
-	byPlace := ours("account", "name", func() string {
-		return fmt.Sprintf("industry == %q && territory == %q", industries[rand.IntN(len(industries))], territory(rand.IntN(len(regions))))
+	byIndustryAndRegion := listQuery("account", "name", func() string {
+		return fmt.Sprintf("industry == %q && territory == %q", industries[rand.IntN(len(industries))], territoryCode(rand.IntN(len(regions))))
 	})
-	err := k.contest(ctx, opPlace, 1, want, k.sides(byPlace, func(ctx context.Context, p peer, client int) error {
-		_, err := p.query(ctx, client, placeSQL, nil, industries[rand.IntN(len(industries))], regions[rand.IntN(len(regions))])
+	err := k.compareAndReport(ctx, opListIndexed, 1, want, k.engines(byIndustryAndRegion, func(ctx context.Context, p baselineDB, client int) error {
+		_, err := p.query(ctx, client, indexedListSQL, nil, industries[rand.IntN(len(industries))], regions[rand.IntN(len(regions))])
 		return err
 	})...)
 	if err != nil {
 		return err
 	}
-	bySize := ours("account", "name", func() string {
-		return fmt.Sprintf("territory == %q && number_of_employees > 10000", territory(rand.IntN(len(regions))))
+	bySize := listQuery("account", "name", func() string {
+		return fmt.Sprintf("territory == %q && number_of_employees > 10000", territoryCode(rand.IntN(len(regions))))
 	})
-	err = k.contest(ctx, opSize, 1, want, k.sides(bySize, func(ctx context.Context, p peer, client int) error {
-		_, err := p.query(ctx, client, sizeSQL, nil, regions[rand.IntN(len(regions))], 10000)
+	err = k.compareAndReport(ctx, opListUnindexed, 1, want, k.engines(bySize, func(ctx context.Context, p baselineDB, client int) error {
+		_, err := p.query(ctx, client, unindexedListSQL, nil, regions[rand.IntN(len(regions))], 10000)
 		return err
 	})...)
 	if err != nil {
 		return err
 	}
-	contacts := ours("contact", "last_name,first_name", func() string {
+	contacts := listQuery("contact", "last_name,first_name", func() string {
 		return fmt.Sprintf("account == %q", recordID(catalog.Account, k.bigAccount()))
 	})
-	return k.contest(ctx, opList, 1, want, k.sides(contacts, func(ctx context.Context, p peer, client int) error {
+	return k.compareAndReport(ctx, opList, 1, want, k.engines(contacts, func(ctx context.Context, p baselineDB, client int) error {
 		_, err := p.query(ctx, client, listSQL, nil, k.bigAccount())
 		return err
 	})...)
@@ -109,42 +109,42 @@ func list(r *store.Reader, entity, filter, sort string, limit int) ([]*crm.Recor
 	return page.Records, err
 }
 
-// pages measures what a user opens most.
-func (k *desk) pages(ctx context.Context) error {
-	mine := func(ctx context.Context, _ int) error {
-		return k.read(ctx, func(r *store.Reader) error { return page(r, recordID(catalog.Account, k.bigAccount())) })
+// measureAccountPage measures the account page, which users open most often.
+func (k *fixture) measureAccountPage(ctx context.Context) error {
+	runTradepost := func(ctx context.Context, _ int) error {
+		return k.read(ctx, func(r *store.Reader) error { return readAccountPage(r, recordID(catalog.Account, k.bigAccount())) })
 	}
-	return k.contest(ctx, opPage, 1, within(200*time.Microsecond), k.sides(mine, func(ctx context.Context, p peer, client int) error {
+	return k.compareAndReport(ctx, opPage, 1, p50Budget(200*time.Microsecond), k.engines(runTradepost, func(ctx context.Context, p baselineDB, client int) error {
 		id := k.bigAccount()
 		if n, err := p.query(ctx, client, accountSQL, nil, id); err != nil || n != 1 {
-			return expect(n, 1, err)
+			return checkRowCount(n, 1, err)
 		}
 		if _, err := p.query(ctx, client, timelineSQL, nil, id); err != nil {
 			return err
 		}
-		_, err := p.query(ctx, client, openSQL, nil, id)
+		_, err := p.query(ctx, client, openOrdersSQL, nil, id)
 		return err
 	})...)
 }
 
-func page(r *store.Reader, id crm.RecordID) error {
+func readAccountPage(r *store.Reader, id crm.RecordID) error {
 	account, err := r.Record(catalog.Account, id)
 	if err != nil || account == nil {
 		return fmt.Errorf("account %s: %w", id, err)
 	}
-	ofAccount := fmt.Sprintf("account == %q", id)
-	timeline, err := list(r, "activity", ofAccount, "-at", 20)
+	accountFilter := fmt.Sprintf("account == %q", id)
+	timeline, err := list(r, "activity", accountFilter, "-at", 20)
 	if err != nil {
 		return err
 	}
 	contact := r.Schema().Entity("activity").Field("contact").ID
 	for _, a := range timeline {
-		if to := a.Value(contact); !to.IsNull() {
-			if _, err := r.Record(catalog.Contact, to.Link()); err != nil {
+		if contactLink := a.Value(contact); !contactLink.IsNull() {
+			if _, err := r.Record(catalog.Contact, contactLink.Link()); err != nil {
 				return err
 			}
 		}
 	}
-	_, err = list(r, "order", ofAccount+` && status in ["open", "confirmed"]`, "-order_date", 50)
+	_, err = list(r, "order", accountFilter+` && status in ["open", "confirmed"]`, "-order_date", 50)
 	return err
 }

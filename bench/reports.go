@@ -15,33 +15,33 @@ const (
 	opRevenue        = "report revenue: 36 months × region over 300 k lines, one link away"
 	opMonth          = "report one month: region × owner over 300 k lines"
 	opPipeline       = "report pipeline: stage × owner over 50 k opportunities"
-	opRevenueCold    = "report revenue, first run: columns are read"
+	opRevenueCold    = "report revenue, first run (loads the columns)"
 	opMonthCold      = "report one month, first run"
 	opPipelineCold   = "report pipeline, first run"
 	opRevenueChanged = "report revenue after one line changed"
 )
 
-// An answer is what a report adds up to. All engines must agree on it.
-type answer struct {
+// reportTotals holds the totals of a report. All engines must agree on them.
+type reportTotals struct {
 	rows     int
-	n        int64 // sum over the rows of their counts
-	cents    int64 // sum over the rows of their amounts
-	weighted int64 // of the pipeline: amount × probability
+	count    int64 // sum of the rows' counts
+	cents    int64 // sum of the rows' amounts
+	weighted int64 // pipeline report only: amount × probability
 }
 
-// A query is one report in both languages.
-type question struct {
-	warm, cold                      string // operations
+// A reportCase is one report, defined both for Tradepost and in SQL.
+type reportCase struct {
+	warmOperation, coldOperation    string // operation names for runs with a loaded and with an empty column cache
 	budget                          time.Duration
 	entity, groups, measures, where string
 	sql                             string
-	amount                          int // column of the amount in sql
-	want                            answer
+	amountColumn                    int // zero-based index of the amount column in the result of sql
+	want                            reportTotals
 }
 
-func questions(want answers) []question {
+func reportCases(want expectedTotals) []reportCase {
 	const isSold = `order.status in ["shipped", "invoiced"]`
-	return []question{
+	return []reportCase{
 		{opRevenue, opRevenueCold, 2500 * time.Microsecond, "order_line", "order.order_date:month,order.region", "count,sum(amount)", isSold, revenueSQL, 3, want.revenue},
 		{opMonth, opMonthCold, time.Millisecond, "order_line", "order.region,order.owner", "count,sum(amount)",
 			isSold + ` && order.order_date >= date("2024-05-01") && order.order_date < date("2024-06-01")`, monthSQL, 3, want.month},
@@ -50,39 +50,39 @@ func questions(want answers) []question {
 	}
 }
 
-// reports compares answers and then races for them.
-func (k *desk) reports(ctx context.Context, want answers) error {
+// measureReports checks that all engines return the same totals, and then compares their speed.
+func (k *fixture) measureReports(ctx context.Context, want expectedTotals) error {
 	columns := store.NewColumns(0)
-	for _, q := range questions(want) {
-		if !k.wants(q.warm) && !k.wants(q.cold) {
+	for _, rc := range reportCases(want) {
+		if !k.selected(rc.warmOperation) && !k.selected(rc.coldOperation) {
 			continue
 		}
-		if err := k.agree(ctx, q, columns); err != nil {
-			return fmt.Errorf("%s: %w", q.warm, err)
+		if err := k.checkTotals(ctx, rc, columns); err != nil {
+			return fmt.Errorf("%s: %w", rc.warmOperation, err)
 		}
-		mine := func(ctx context.Context, _ int) error {
-			_, err := k.run(ctx, q, columns)
+		runTradepost := func(ctx context.Context, _ int) error {
+			_, err := k.runReport(ctx, rc, columns)
 			return err
 		}
-		theirs := func(ctx context.Context, p peer, client int) error {
-			n, err := p.query(ctx, client, q.sql, nil)
-			return expect(n, q.want.rows, err)
+		runBaseline := func(ctx context.Context, db baselineDB, client int) error {
+			n, err := db.query(ctx, client, rc.sql, nil)
+			return checkRowCount(n, rc.want.rows, err)
 		}
-		if err := k.contest(ctx, q.warm, 1, within(q.budget), k.sides(mine, theirs)...); err != nil {
+		if err := k.compareAndReport(ctx, rc.warmOperation, 1, p50Budget(rc.budget), k.engines(runTradepost, runBaseline)...); err != nil {
 			return err
 		}
-		if err := k.cold(ctx, q); err != nil {
+		if err := k.measureCold(ctx, rc); err != nil {
 			return err
 		}
 	}
 	k.note("report columns hold %d MiB", columns.Stats().Bytes>>20)
-	return k.changed(ctx, questions(want)[0], columns)
+	return k.measureAfterEdit(ctx, reportCases(want)[0], columns)
 }
 
-func (k *desk) run(ctx context.Context, q question, c *store.Columns) (res *report.Result, err error) {
+func (k *fixture) runReport(ctx context.Context, rc reportCase, c *store.Columns) (res *report.Result, err error) {
 	err = k.read(ctx, func(r *store.Reader) error {
 		s := r.Schema()
-		def, err := report.Parse(s, s.Entity(q.entity), q.groups, q.measures, q.where, "", 0)
+		def, err := report.Parse(s, s.Entity(rc.entity), rc.groups, rc.measures, rc.where, "", 0)
 		if err != nil {
 			return err
 		}
@@ -92,48 +92,48 @@ func (k *desk) run(ctx context.Context, q question, c *store.Columns) (res *repo
 	return res, err
 }
 
-// agree refuses an engine that answers otherwise than the data set asks for.
-func (k *desk) agree(ctx context.Context, q question, c *store.Columns) error {
-	res, err := k.run(ctx, q, c)
+// checkTotals returns an error if any engine's totals differ from those computed from the data set.
+func (k *fixture) checkTotals(ctx context.Context, rc reportCase, c *store.Columns) error {
+	res, err := k.runReport(ctx, rc, c)
 	if err != nil {
 		return err
 	}
-	if got := answerOf(res); got != q.want {
-		return fmt.Errorf("our answer is %+v, want %+v", got, q.want)
+	if got := totalsOf(res); got != rc.want {
+		return fmt.Errorf("our answer is %+v, want %+v", got, rc.want)
 	}
-	for name, p := range k.peers {
-		var got answer
-		rows, err := p.query(ctx, 0, q.sql, func(row []any) {
-			got.n += row[2].(int64)
-			got.cents += row[q.amount].(int64)
-			if len(row) > q.amount+1 {
-				got.weighted += row[q.amount+1].(int64)
+	for name, db := range k.baselines {
+		var got reportTotals
+		rows, err := db.query(ctx, 0, rc.sql, func(row []any) {
+			got.count += row[2].(int64)
+			got.cents += row[rc.amountColumn].(int64)
+			if len(row) > rc.amountColumn+1 {
+				got.weighted += row[rc.amountColumn+1].(int64)
 			}
 		})
-		if got.rows = rows; err != nil || got != q.want {
-			return fmt.Errorf("%s answers %+v, want %+v: %w", name, got, q.want, err)
+		if got.rows = rows; err != nil || got != rc.want {
+			return fmt.Errorf("%s returned %+v, want %+v: %w", name, got, rc.want, err)
 		}
 	}
 	return nil
 }
 
-// answerOf adds up the rows of a result whose columns are groups, the currency,
-// a count and one or two amounts.
-func answerOf(res *report.Result) answer {
-	a := answer{rows: len(res.Rows)}
+// totalsOf sums the rows of a result. Its columns are the groups, the currency, a count and one or two
+// amounts.
+func totalsOf(res *report.Result) reportTotals {
+	totals := reportTotals{rows: len(res.Rows)}
 	for _, row := range res.Rows {
 		for i, c := range res.Columns {
 			switch c.Name {
 			case "count":
-				a.n += row[i].Int()
+				totals.count += row[i].Int()
 			case "sum(amount)":
-				a.cents += cents(row[i])
+				totals.cents += cents(row[i])
 			case "sum(amount*probability)":
-				a.weighted += cents(row[i])
+				totals.weighted += cents(row[i])
 			}
 		}
 	}
-	return a
+	return totals
 }
 
 func cents(v crm.Value) int64 {
@@ -147,26 +147,26 @@ func cents(v crm.Value) int64 {
 	return n
 }
 
-// cold measures the first run: every record concerned is read.
-func (k *desk) cold(ctx context.Context, q question) error {
-	if !k.wants(q.cold) {
+// measureCold measures a report with an empty column cache, so that every relevant record is read.
+func (k *fixture) measureCold(ctx context.Context, rc reportCase) error {
+	if !k.selected(rc.coldOperation) {
 		return nil
 	}
 	var times []time.Duration
 	for range k.rounds {
 		began := time.Now()
-		if _, err := k.run(ctx, q, store.NewColumns(0)); err != nil {
+		if _, err := k.runReport(ctx, rc, store.NewColumns(0)); err != nil {
 			return err
 		}
 		times = append(times, time.Since(began))
 	}
-	k.add(row{operation: q.cold, clients: 1, ours: "p50 " + span(median(times))})
+	k.add(row{operation: rc.coldOperation, clients: 1, ours: "p50 " + formatDuration(median(times))})
 	return nil
 }
 
-// changed measures the run after an edit of one line: the columns follow it.
-func (k *desk) changed(ctx context.Context, q question, c *store.Columns) error {
-	if !k.wants(opRevenueChanged) {
+// measureAfterEdit measures a report after one order line is edited, which updates the column cache.
+func (k *fixture) measureAfterEdit(ctx context.Context, rc reportCase, c *store.Columns) error {
+	if !k.selected(opRevenueChanged) {
 		return nil
 	}
 	var price crm.FieldID
@@ -184,59 +184,60 @@ func (k *desk) changed(ctx context.Context, q question, c *store.Columns) error 
 			return err
 		}
 		began := time.Now()
-		if _, err := k.run(ctx, q, c); err != nil {
+		if _, err := k.runReport(ctx, rc, c); err != nil {
 			return err
 		}
 		times = append(times, time.Since(began))
 	}
-	k.add(row{operation: opRevenueChanged, clients: 1, ours: "p50 " + span(median(times)), budget: "p50 ≤ " + span(q.budget), met: median(times) <= q.budget})
+	k.add(row{operation: opRevenueChanged, clients: 1, ours: "p50 " + formatDuration(median(times)), budget: "p50 ≤ " + formatDuration(rc.budget), met: median(times) <= rc.budget})
 	return nil
 }
 
-// answers are what the data set itself says.
-type answers struct{ revenue, month, pipeline answer }
+// expectedTotals holds the totals of each report, computed directly from the data set.
+type expectedTotals struct{ revenue, month, pipeline reportTotals }
 
-func (d *data) answers() answers {
-	return answers{d.revenue(), d.month("2024-05"), d.pipeline()}
+func (d *data) expectedTotals() expectedTotals {
+	return expectedTotals{d.revenue(), d.month("2024-05"), d.pipeline()}
 }
 
-func (d *data) revenue() answer {
-	return d.sales(func(o order) (string, bool) { return day(o.at)[:7] + regions[o.region], true })
+func (d *data) revenue() reportTotals {
+	return d.salesTotals(func(o order) (string, bool) { return formatDate(o.at)[:7] + regions[o.region], true })
 }
 
-func (d *data) month(of string) answer {
-	return d.sales(func(o order) (string, bool) { return fmt.Sprint(o.region, o.owner), day(o.at)[:7] == of })
+func (d *data) month(yearMonth string) reportTotals {
+	return d.salesTotals(func(o order) (string, bool) { return fmt.Sprint(o.region, o.owner), formatDate(o.at)[:7] == yearMonth })
 }
 
-// sales adds up the lines of orders that count, by group.
-func (d *data) sales(group func(order) (string, bool)) (a answer) {
+// salesTotals returns the totals of the order lines whose orders count as revenue. group returns an
+// order's group key, and whether to include the order.
+func (d *data) salesTotals(group func(order) (string, bool)) (totals reportTotals) {
 	groups := map[string]bool{}
 	for _, l := range d.lines[1:] {
 		o := d.orders[l.order]
-		if !sold(o.status) {
+		if !isRevenue(o.status) {
 			continue
 		}
-		if g, in := group(o); in {
+		if g, included := group(o); included {
 			groups[g] = true
-			a.n++
-			a.cents += l.cents
+			totals.count++
+			totals.cents += l.cents
 		}
 	}
-	a.rows = len(groups)
-	return a
+	totals.rows = len(groups)
+	return totals
 }
 
-func (d *data) pipeline() (a answer) {
+func (d *data) pipeline() (totals reportTotals) {
 	groups := map[[2]int]bool{}
 	for _, o := range d.opportunities[1:] {
 		if stages[o.stage] == "won" || stages[o.stage] == "lost" {
 			continue
 		}
 		groups[[2]int{o.stage, o.owner}] = true
-		a.n++
-		a.cents += int64(o.cents)
-		a.weighted += int64(o.cents) * int64(stageOdds[o.stage])
+		totals.count++
+		totals.cents += int64(o.cents)
+		totals.weighted += int64(o.cents) * int64(stageProbability[o.stage])
 	}
-	a.rows = len(groups)
-	return a
+	totals.rows = len(groups)
+	return totals
 }

@@ -23,18 +23,17 @@ import (
 )
 
 const (
-	opRestart       = "restart of a node: start of the process to the first answer over HTTP"
+	opRestart       = "restart of a node: from process start to the first HTTP response"
 	opMemory        = "resident memory of the node after reads and lists"
 	opMemoryReports = "resident memory of the node after reports as well"
 )
 
-// childCommand is the argument that makes this program serve a node instead of
-// measuring.
+// childCommand is the argument that makes this binary serve a node instead of running benchmarks.
 const childCommand = "serve-child"
 
-// servesChild serves the node whose settings are the program's argument, if
-// that is what the program was started for, until its standard input ends.
-func servesChild(args []string) bool {
+// runIfChild reports whether the binary was started with childCommand. If so, it first serves a node, with
+// the settings in the next argument, until standard input is closed.
+func runIfChild(args []string) bool {
 	if len(args) != 3 || args[1] != childCommand {
 		return false
 	}
@@ -63,16 +62,17 @@ func serveChild(settings string) error {
 	return errors.Join(err, <-done, n.Close())
 }
 
-// A child is the node in a process of its own.
+// A child is a node that runs in a child process.
 type child struct {
-	cmd   *exec.Cmd
-	stdin io.Closer
-	base  string // URL of its API
-	token string
+	cmd     *exec.Cmd
+	stdin   io.Closer
+	baseURL string // URL of its API
+	token   string
 }
 
-// startChild starts the process and waits for its first answer.
-func startChild(ctx context.Context, s config.Settings, probe string) (_ *child, took time.Duration, err error) {
+// startChild starts a node in a child process and polls probePath until a request succeeds. took is the
+// time from the start of the process until then.
+func startChild(ctx context.Context, s config.Settings, probePath string) (_ *child, took time.Duration, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, 0, err
@@ -98,9 +98,9 @@ func startChild(ctx context.Context, s config.Settings, probe string) (_ *child,
 		return nil, 0, err
 	}
 	addr, err := bufio.NewReader(out).ReadString('\n')
-	c.base = "http://" + strings.TrimSpace(addr) + "/api/v1/"
+	c.baseURL = "http://" + strings.TrimSpace(addr) + "/api/v1/"
 	if err == nil {
-		err = poll(ctx, func() error { return c.get(ctx, probe) })
+		err = poll(ctx, func() error { return c.get(ctx, probePath) })
 	}
 	if err != nil {
 		return nil, 0, errors.Join(fmt.Errorf("start the node's process: %w", err), c.stop())
@@ -111,7 +111,7 @@ func startChild(ctx context.Context, s config.Settings, probe string) (_ *child,
 func (c *child) stop() error { return errors.Join(c.stdin.Close(), c.cmd.Wait()) }
 
 func (c *child) get(ctx context.Context, path string) error {
-	req, err := http.NewRequestWithContext(ctx, "GET", c.base+path, nil)
+	req, err := http.NewRequestWithContext(ctx, "GET", c.baseURL+path, nil)
 	if err != nil {
 		return err
 	}
@@ -128,14 +128,14 @@ func (c *child) get(ctx context.Context, path string) error {
 	return err
 }
 
-// worked returns the processor time that the node has taken.
-func (c *child) worked() (time.Duration, error) {
+// cpuTime returns the CPU time that the node has used.
+func (c *child) cpuTime() (time.Duration, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", c.cmd.Process.Pid))
 	if err != nil {
 		return 0, err
 	}
-	_, rest, _ := strings.Cut(string(b), ") ") // the name of the program may hold anything
-	var ticks time.Duration                    // of 10 ms, in user and in system mode
+	_, rest, _ := strings.Cut(string(b), ") ") // the command name may contain spaces
+	var ticks time.Duration                    // user and system time, in units of 10 ms
 	for _, text := range strings.Fields(rest)[11:13] {
 		n, err := strconv.Atoi(text)
 		if err != nil {
@@ -146,79 +146,80 @@ func (c *child) worked() (time.Duration, error) {
 	return ticks * 10 * time.Millisecond, nil
 }
 
-// memory returns the resident set and its part that is not mapped files, in MiB.
-func (c *child) memory() (all, anonymous int, err error) {
+// memory returns the resident set size and its anonymous part (excluding mapped files), in MiB.
+func (c *child) memory() (total, anonymous int, err error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", c.cmd.Process.Pid))
 	for line := range strings.Lines(string(b)) {
 		name, v, _ := strings.Cut(line, ":")
 		kib, _ := strconv.Atoi(strings.TrimSuffix(strings.TrimSpace(v), " kB"))
 		switch name {
 		case "VmRSS":
-			all = kib >> 10
+			total = kib >> 10
 		case "RssAnon":
 			anonymous = kib >> 10
 		}
 	}
-	return all, anonymous, err
+	return total, anonymous, err
 }
 
-// restarted starts the branch in a process of its own, some times.
-func (f *fed) restarted(ctx context.Context) error {
-	if !f.wantsAny([]string{opRestart, opMemory, opMemoryReports}) {
+// measureRestarts starts the replica in a child process several times, and measures startup time and
+// memory.
+func (f *largeBranch) measureRestarts(ctx context.Context) error {
+	if !f.anySelected([]string{opRestart, opMemory, opMemoryReports}) {
 		return nil
 	}
 	var times []time.Duration
-	var reads, reports [2]int
+	var afterReads, afterReports [2]int
 	for range f.restarts {
 		c, took, err := startChild(ctx, f.settings(), f.contactPath())
 		if err != nil {
 			return err
 		}
 		times = append(times, took)
-		reads, reports, err = f.use(ctx, c)
+		afterReads, afterReports, err = f.runWorkload(ctx, c)
 		if err := errors.Join(err, c.stop()); err != nil {
 			return err
 		}
 	}
-	if p50 := median(times); f.wants(opRestart) {
-		f.add(row{operation: opRestart, ours: span(p50) + ", files in the page cache", budget: "≤ 2 s", met: p50 <= 2*time.Second})
+	if p50 := median(times); f.selected(opRestart) {
+		f.add(row{operation: opRestart, ours: formatDuration(p50) + ", files in the page cache", budget: "≤ 2 s", met: p50 <= 2*time.Second})
 	}
 	for _, m := range []struct {
 		operation string
 		mib       [2]int
-	}{{opMemory, reads}, {opMemoryReports, reports}} {
-		if f.wants(m.operation) {
+	}{{opMemory, afterReads}, {opMemoryReports, afterReports}} {
+		if f.selected(m.operation) {
 			f.add(row{operation: m.operation, ours: fmt.Sprintf("%d MiB, of which %d MiB are not mapped files", m.mib[0], m.mib[1]), budget: "≤ 200 MiB", met: m.mib[0] <= 200})
 		}
 	}
 	return nil
 }
 
-func (f *fed) contactPath() string {
+func (f *largeBranch) contactPath() string {
 	return "contact/" + recordID(catalog.Contact, 1+rand.IntN(f.size.contacts)).String()
 }
 
-// use asks the node for what people ask for, and returns its memory after reads
-// and after reports.
-func (f *fed) use(ctx context.Context, c *child) (reads, reports [2]int, err error) {
+// runWorkload sends typical requests to the node. It returns the node's memory use after the reads and
+// after the reports, each as {resident, anonymous} in MiB.
+func (f *largeBranch) runWorkload(ctx context.Context, c *child) (afterReads, afterReports [2]int, err error) {
 	for range 200 {
 		if err := c.get(ctx, f.contactPath()); err != nil {
-			return reads, reports, err
+			return afterReads, afterReports, err
 		}
 	}
 	for range 100 {
-		of := recordID(catalog.Account, 1+rand.IntN(f.size.big))
+		accountID := recordID(catalog.Account, 1+rand.IntN(f.size.bigAccounts))
 		for _, q := range []string{
-			"contact?sort=last_name,first_name&limit=50&filter=" + url.QueryEscape(fmt.Sprintf("account == %q", of)),
-			"activity?sort=-at&limit=20&filter=" + url.QueryEscape(fmt.Sprintf("account == %q", of)),
+			"contact?sort=last_name,first_name&limit=50&filter=" + url.QueryEscape(fmt.Sprintf("account == %q", accountID)),
+			"activity?sort=-at&limit=20&filter=" + url.QueryEscape(fmt.Sprintf("account == %q", accountID)),
 		} {
 			if err := c.get(ctx, q); err != nil {
-				return reads, reports, err
+				return afterReads, afterReports, err
 			}
 		}
 	}
-	if reads[0], reads[1], err = c.memory(); err != nil {
-		return reads, reports, err
+	if afterReads[0], afterReads[1], err = c.memory(); err != nil {
+		return afterReads, afterReports, err
 	}
 	for range 5 {
 		for _, q := range []string{
@@ -226,10 +227,10 @@ func (f *fed) use(ctx context.Context, c *child) (reads, reports [2]int, err err
 			"reports?entity=opportunity&group=" + url.QueryEscape("stage,owner") + "&measure=" + url.QueryEscape("count,sum(amount)"),
 		} {
 			if err := c.get(ctx, q); err != nil {
-				return reads, reports, err
+				return afterReads, afterReports, err
 			}
 		}
 	}
-	reports[0], reports[1], err = c.memory()
-	return reads, reports, err
+	afterReports[0], afterReports[1], err = c.memory()
+	return afterReads, afterReports, err
 }

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A row is one line of the result.
+// A row is one line of the result table. The field ours holds Tradepost's result, and ratio compares it
+// with the best baseline database.
 type row struct {
 	operation string
 	clients   int
@@ -15,13 +16,13 @@ type row struct {
 	sqlite    string
 	postgres  string
 	ratio     string
-	budget    string // DESIGN.md §9; "" has none
+	budget    string // performance target; "" if there is none
 	met       bool
 }
 
-const header = "| operation | clients | ours | SQLite | PostgreSQL | ours : best peer | budget | met |\n|---|---|---|---|---|---|---|---|\n"
+const tableHeader = "| operation | clients | ours | SQLite | PostgreSQL | ours : best peer | budget | met |\n|---|---|---|---|---|---|---|---|\n"
 
-// String writes the row as a line of a table in Markdown.
+// String formats the row as a line of a Markdown table.
 func (r row) String() string {
 	met := "-"
 	if r.budget != "" {
@@ -35,14 +36,14 @@ func (r row) String() string {
 	return "| " + strings.Join(cells, " | ") + " |"
 }
 
-// markdown writes the whole result.
+// markdown formats all results as Markdown.
 func (b *bench) markdown() string {
 	var w strings.Builder
-	fmt.Fprintf(&w, "# Bench of %s\n\n", time.Now().UTC().Format("2006-01-02 15:04 UTC"))
+	fmt.Fprintf(&w, "# Benchmark results, %s\n\n", time.Now().UTC().Format("2006-01-02 15:04 UTC"))
 	for _, line := range b.machine {
 		fmt.Fprintf(&w, "- %s\n", line)
 	}
-	fmt.Fprintf(&w, "- medians of %d rounds in which the engines take turns, %v each; rate, p50 / p99\n\n%s", b.rounds, b.slice, header)
+	fmt.Fprintf(&w, "- medians of %d rounds in which the engines take turns, %v each; rate, p50 / p99\n\n%s", b.rounds, b.roundDuration, tableHeader)
 	for _, r := range b.rows {
 		fmt.Fprintln(&w, r)
 	}
@@ -55,20 +56,20 @@ func (b *bench) markdown() string {
 	return w.String()
 }
 
-// span writes a duration with three digits.
-func span(d time.Duration) string {
+// formatDuration formats a duration with about three significant digits.
+func formatDuration(d time.Duration) string {
 	switch {
 	case d < time.Microsecond:
 		return fmt.Sprintf("%d ns", d.Nanoseconds())
 	case d < time.Millisecond:
-		return digits(float64(d)/1e3) + " µs"
+		return formatNumber(float64(d)/1e3) + " µs"
 	case d < time.Second:
-		return digits(float64(d)/1e6) + " ms"
+		return formatNumber(float64(d)/1e6) + " ms"
 	}
-	return digits(d.Seconds()) + " s"
+	return formatNumber(d.Seconds()) + " s"
 }
 
-func digits(v float64) string {
+func formatNumber(v float64) string {
 	switch {
 	case v < 10:
 		return fmt.Sprintf("%.2f", v)
@@ -78,8 +79,8 @@ func digits(v float64) string {
 	return fmt.Sprintf("%.0f", v)
 }
 
-// grouped writes a whole number with commas.
-func grouped(v float64) string {
+// formatThousands formats v as an integer with thousands separators.
+func formatThousands(v float64) string {
 	s := fmt.Sprintf("%.0f", v)
 	for i := len(s) - 3; i > 0; i -= 3 {
 		s = s[:i] + "," + s[i:]

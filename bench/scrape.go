@@ -18,7 +18,7 @@ import (
 
 const opScrape = "scrape of a master's metrics"
 
-// scraping measures /metrics at a master with which real replicas are in session.
+// scraping measures /metrics on a master that has real replicas connected.
 var scraping = section{operations: []string{opScrape}, measure: (*bench).measureScrape}
 
 func (b *bench) measureScrape(ctx context.Context) (err error) {
@@ -27,15 +27,15 @@ func (b *bench) measureScrape(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, c.close()) }()
-	m, err := c.fleet(ctx, b.replicas)
+	m, err := c.startFleet(ctx, b.replicas)
 	if err != nil {
 		return err
 	}
 	var body []byte
 	times := make([]time.Duration, 100)
 	for i := range times {
-		// The replicas share these cores, and are busy with each other's news for some seconds after they have
-		// joined. Scrapes in one burst would all fall into those.
+		// The replicas share the CPU with the master, and for a few seconds after joining they are busy processing
+		// each other's updates. Spread the scrapes out so that they do not all fall in that period.
 		time.Sleep(200 * time.Millisecond)
 		began := time.Now()
 		if body, err = m.scrape(ctx); err != nil {
@@ -49,14 +49,14 @@ func (b *bench) measureScrape(ctx context.Context) (err error) {
 	}
 	slices.Sort(times)
 	b.add(row{operation: fmt.Sprintf("%s, %d replicas", opScrape, b.replicas), clients: 1,
-		ours:   fmt.Sprintf("%s / %s; %s series, %d kB", span(times[49]), span(times[98]), grouped(float64(series)), len(body)/1000),
+		ours:   fmt.Sprintf("%s / %s; %s series, %d kB", formatDuration(times[49]), formatDuration(times[98]), formatThousands(float64(series)), len(body)/1000),
 		budget: "p50 ≤ 20 ms, ≤ 20,000 series", met: times[49] <= 20*time.Millisecond && series <= 20_000})
 	return nil
 }
 
-// fleet returns a master that serves HTTP, once its replicas are up to date. Probes take hours to
-// get round a large fleet, so each site is given its histograms of round trips here.
-func (c *cluster) fleet(ctx context.Context, replicas int) (*member, error) {
+// startFleet starts a master that serves HTTP, and returns it once its replicas are up to date. Probes
+// take hours to cover a large fleet, so it populates each site's round-trip histograms directly.
+func (c *cluster) startFleet(ctx context.Context, replicas int) (*member, error) {
 	env := c.env(nil)
 	env.NoHTTP = false
 	m, err := c.join(ctx, "m1", auth.RoleMaster, headOffice, env)
@@ -64,17 +64,17 @@ func (c *cluster) fleet(ctx context.Context, replicas int) (*member, error) {
 		return nil, err
 	}
 	for i := range replicas {
-		_, err := c.decide(ctx, crm.Request{Actor: "bench", Intent: "site.add", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: recordID(crm.EntitySite, i),
+		_, err := c.commitOnLeader(ctx, crm.Request{Actor: "bench", Intent: "site.add", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: recordID(crm.EntitySite, i),
 			Cells: []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(fmt.Sprint("site-", i))}}}}})
 		if err != nil {
 			return nil, err
 		}
 	}
-	if _, err := m.Master().Read(ctx, crm.Demand{Level: crm.Leader}, func(*store.Reader) error { return nil }); err != nil {
+	if _, err := m.Master().Read(ctx, crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil }); err != nil {
 		return nil, err
 	}
 	for i := range replicas {
-		if _, err := c.branch(ctx, fmt.Sprint("site-", i), nil); err != nil {
+		if _, err := c.startBranch(ctx, fmt.Sprint("site-", i), nil); err != nil {
 			return nil, err
 		}
 		for _, proto := range []string{"sync", "tcp", "udp", "browser"} {
@@ -87,14 +87,14 @@ func (c *cluster) fleet(ctx context.Context, replicas int) (*member, error) {
 		list, err := m.Master().Members(ctx)
 		for _, r := range list {
 			if r.Role == auth.RoleReplica && (!r.Session || r.LagRevs > 0) {
-				return fmt.Errorf("%s is not in session, or not up to date", r.Site)
+				return fmt.Errorf("%s is disconnected or lagging", r.Site)
 			}
 		}
 		return err
 	})
 }
 
-// scrape asks as Prometheus does, and returns the answer still compressed.
+// scrape requests /metrics as Prometheus does, and returns the body without decompressing it.
 func (m *member) scrape(ctx context.Context) ([]byte, error) {
 	token, err := m.AdminToken()
 	if err != nil {

@@ -26,31 +26,31 @@ CREATE INDEX orders_date ON orders(order_date);
 CREATE INDEX lines_order ON order_lines(order_id);
 CREATE INDEX act_acc ON activities(account_id, at)`
 
-// The statements. Both peers run the same text.
+// SQL statements. Both baseline databases run the same text.
 const (
-	pointSQL    = `SELECT id, account_id, first_name, last_name, email, phone, title, owner_id, created_at, updated_at FROM contacts WHERE id = ?`
-	listSQL     = `SELECT id, first_name, last_name, email, phone, title FROM contacts WHERE account_id = ? ORDER BY last_name, first_name LIMIT 50`
-	placeSQL    = `SELECT id, name, industry, region, city, phone, owner_id FROM accounts WHERE industry = ? AND region = ? ORDER BY name LIMIT 50`
-	sizeSQL     = `SELECT id, name, industry, region, city, phone, owner_id FROM accounts WHERE region = ? AND employees > ? ORDER BY name LIMIT 50`
-	accountSQL  = `SELECT * FROM accounts WHERE id = ?`
-	timelineSQL = `SELECT a.id, a.contact_id, c.first_name, c.last_name, a.kind, a.subject, a.body, a.owner_id, a.at, a.done FROM activities a LEFT JOIN contacts c ON c.id = a.contact_id WHERE a.account_id = ? ORDER BY a.at DESC LIMIT 20`
-	openSQL     = `SELECT id, number, status, order_date, total_cents FROM orders WHERE account_id = ? AND status IN ('open','confirmed') ORDER BY order_date DESC LIMIT 50`
-	revenueSQL  = `SELECT substr(o.order_date,1,7) AS m, o.region, count(*) AS n, CAST(sum(l.amount_cents) AS BIGINT) AS amt FROM orders o JOIN order_lines l ON l.order_id = o.id WHERE o.status IN ('shipped','invoiced') GROUP BY 1, 2 ORDER BY 1, 2`
-	monthSQL    = `SELECT o.region, o.owner_id, count(*) AS n, CAST(sum(l.amount_cents) AS BIGINT) AS amt FROM orders o JOIN order_lines l ON l.order_id = o.id WHERE o.order_date >= '2024-05-01' AND o.order_date < '2024-06-01' AND o.status IN ('shipped','invoiced') GROUP BY 1, 2 ORDER BY 1, 2`
-	pipelineSQL = `SELECT stage, owner_id, count(*) AS n, CAST(sum(amount_cents) AS BIGINT) AS amt, CAST(sum(amount_cents*probability) AS BIGINT) AS w FROM opportunities WHERE stage NOT IN ('won','lost') GROUP BY stage, owner_id ORDER BY stage, owner_id`
-	insertSQL   = `INSERT INTO activities(id, account_id, contact_id, opportunity_id, kind, subject, body, owner_id, at, done) VALUES(?,?,?,?,?,?,?,?,?,?)`
+	pointSQL         = `SELECT id, account_id, first_name, last_name, email, phone, title, owner_id, created_at, updated_at FROM contacts WHERE id = ?`
+	listSQL          = `SELECT id, first_name, last_name, email, phone, title FROM contacts WHERE account_id = ? ORDER BY last_name, first_name LIMIT 50`
+	indexedListSQL   = `SELECT id, name, industry, region, city, phone, owner_id FROM accounts WHERE industry = ? AND region = ? ORDER BY name LIMIT 50`
+	unindexedListSQL = `SELECT id, name, industry, region, city, phone, owner_id FROM accounts WHERE region = ? AND employees > ? ORDER BY name LIMIT 50`
+	accountSQL       = `SELECT * FROM accounts WHERE id = ?`
+	timelineSQL      = `SELECT a.id, a.contact_id, c.first_name, c.last_name, a.kind, a.subject, a.body, a.owner_id, a.at, a.done FROM activities a LEFT JOIN contacts c ON c.id = a.contact_id WHERE a.account_id = ? ORDER BY a.at DESC LIMIT 20`
+	openOrdersSQL    = `SELECT id, number, status, order_date, total_cents FROM orders WHERE account_id = ? AND status IN ('open','confirmed') ORDER BY order_date DESC LIMIT 50`
+	revenueSQL       = `SELECT substr(o.order_date,1,7) AS m, o.region, count(*) AS n, CAST(sum(l.amount_cents) AS BIGINT) AS amt FROM orders o JOIN order_lines l ON l.order_id = o.id WHERE o.status IN ('shipped','invoiced') GROUP BY 1, 2 ORDER BY 1, 2`
+	monthSQL         = `SELECT o.region, o.owner_id, count(*) AS n, CAST(sum(l.amount_cents) AS BIGINT) AS amt FROM orders o JOIN order_lines l ON l.order_id = o.id WHERE o.order_date >= '2024-05-01' AND o.order_date < '2024-06-01' AND o.status IN ('shipped','invoiced') GROUP BY 1, 2 ORDER BY 1, 2`
+	pipelineSQL      = `SELECT stage, owner_id, count(*) AS n, CAST(sum(amount_cents) AS BIGINT) AS amt, CAST(sum(amount_cents*probability) AS BIGINT) AS w FROM opportunities WHERE stage NOT IN ('won','lost') GROUP BY stage, owner_id ORDER BY stage, owner_id`
+	insertSQL        = `INSERT INTO activities(id, account_id, contact_id, opportunity_id, kind, subject, body, owner_id, at, done) VALUES(?,?,?,?,?,?,?,?,?,?)`
 )
 
-// A peer is a database beside ours. There are two: SQLite and PostgreSQL.
-type peer interface {
-	// query runs a statement for a client, fetches every row and gives the
-	// decoded ones to row, if that is not nil.
-	query(ctx context.Context, client int, text string, row func([]any), args ...any) (int, error)
-	// exec runs a statement as a transaction of its own, durable when it returns.
+// A baselineDB is a database that Tradepost is compared with: SQLite or PostgreSQL.
+type baselineDB interface {
+	// query runs a statement on behalf of the benchmark client with the given index, fetches every row and
+	// returns the row count. If onRow is not nil, it is called with each decoded row.
+	query(ctx context.Context, client int, text string, onRow func([]any), args ...any) (int, error)
+	// exec runs a statement in its own transaction, which is durable when exec returns.
 	exec(ctx context.Context, client int, text string, args ...any) error
 }
 
-// A table is one table of the data set as the peers hold it.
+// A table is one table of the data set as the baseline databases store it.
 type table struct {
 	name    string
 	columns []string
@@ -59,30 +59,31 @@ type table struct {
 
 func (d *data) tables() []table {
 	return []table{
-		{"accounts", split("id name industry region city phone website annual_revenue employees owner_id created_at updated_at description"), rowsOf(d.accounts, func(k int, a account) []any {
-			return []any{k, a.name, a.industry, regions[a.region], a.city, a.phone, a.website, a.revenue, a.employees, a.owner, stamp(a.createdAt), stamp(a.updatedAt), a.description}
+		{"accounts", columnNames("id name industry region city phone website annual_revenue employees owner_id created_at updated_at description"), rowsOf(d.accounts, func(k int, a account) []any {
+			return []any{k, a.name, a.industry, regions[a.region], a.city, a.phone, a.website, a.revenue, a.employees, a.owner, formatTimestamp(a.createdAt), formatTimestamp(a.updatedAt), a.description}
 		})},
-		{"contacts", split("id account_id first_name last_name email phone title owner_id created_at updated_at"), rowsOf(d.contacts, func(k int, c contact) []any {
-			return []any{k, c.account, c.first, c.last, c.email, c.phone, c.title, c.owner, stamp(c.createdAt), stamp(c.updatedAt)}
+		{"contacts", columnNames("id account_id first_name last_name email phone title owner_id created_at updated_at"), rowsOf(d.contacts, func(k int, c contact) []any {
+			return []any{k, c.account, c.first, c.last, c.email, c.phone, c.title, c.owner, formatTimestamp(c.createdAt), formatTimestamp(c.updatedAt)}
 		})},
-		{"opportunities", split("id account_id contact_id name stage amount_cents probability owner_id close_date created_at updated_at"), rowsOf(d.opportunities, func(k int, o opportunity) []any {
-			return []any{k, o.account, o.contact, o.name, stages[o.stage], o.cents, stageOdds[o.stage], o.owner, day(o.closeAt), stamp(o.createdAt), stamp(o.updatedAt)}
+		{"opportunities", columnNames("id account_id contact_id name stage amount_cents probability owner_id close_date created_at updated_at"), rowsOf(d.opportunities, func(k int, o opportunity) []any {
+			return []any{k, o.account, o.contact, o.name, stages[o.stage], o.cents, stageProbability[o.stage], o.owner, formatDate(o.closeAt), formatTimestamp(o.createdAt), formatTimestamp(o.updatedAt)}
 		})},
-		{"orders", split("id account_id contact_id number status order_date region currency total_cents owner_id created_at"), rowsOf(d.orders, func(k int, o order) []any {
-			return []any{k, o.account, o.contact, o.number, o.status, day(o.at), regions[o.region], "EUR", o.cents, o.owner, stamp(o.at)}
+		{"orders", columnNames("id account_id contact_id number status order_date region currency total_cents owner_id created_at"), rowsOf(d.orders, func(k int, o order) []any {
+			return []any{k, o.account, o.contact, o.number, o.status, formatDate(o.at), regions[o.region], "EUR", o.cents, o.owner, formatTimestamp(o.at)}
 		})},
-		{"order_lines", split("id order_id line_no sku qty unit_cents discount_pct amount_cents"), rowsOf(d.lines, func(k int, l line) []any {
-			return []any{k, l.order, l.number, sku(l.product), l.quantity, l.unit, l.discount, l.cents}
+		{"order_lines", columnNames("id order_id line_no sku qty unit_cents discount_pct amount_cents"), rowsOf(d.lines, func(k int, l orderLine) []any {
+			return []any{k, l.order, l.number, sku(l.product), l.quantity, l.unitCents, l.discount, l.cents}
 		})},
-		{"activities", split("id account_id contact_id opportunity_id kind subject body owner_id at done"), rowsOf(d.activities, func(k int, a activity) []any {
-			return []any{k, a.account, a.contact, a.opportunity, a.kind, a.subject, a.body, a.owner, stamp(a.at), a.done}
+		{"activities", columnNames("id account_id contact_id opportunity_id kind subject body owner_id at done"), rowsOf(d.activities, func(k int, a activity) []any {
+			return []any{k, a.account, a.contact, a.opportunity, a.kind, a.subject, a.body, a.owner, formatTimestamp(a.at), a.done}
 		})},
 	}
 }
 
-func split(names string) []string { return strings.Fields(names) }
+func columnNames(names string) []string { return strings.Fields(names) }
 
-// rowsOf yields the rows from 1 on.
+// rowsOf yields one table row for each element of list. It skips element 0, because an element's index is
+// its id and ids start at 1.
 func rowsOf[T any](list []T, columns func(int, T) []any) iter.Seq[[]any] {
 	return func(yield func([]any) bool) {
 		for k := 1; k < len(list); k++ {
@@ -93,8 +94,8 @@ func rowsOf[T any](list []T, columns func(int, T) []any) iter.Seq[[]any] {
 	}
 }
 
-// numbered writes ? as $1, $2 and so on.
-func numbered(text string) string {
+// numberPlaceholders replaces the ? placeholders with $1, $2 and so on.
+func numberPlaceholders(text string) string {
 	var b strings.Builder
 	n := 0
 	for _, c := range text {

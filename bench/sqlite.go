@@ -11,8 +11,8 @@ import (
 	_ "modernc.org/sqlite"
 )
 
-// A sqlite is a database file with one connection, which the clients share:
-// SQLite has one writer.
+// A sqlite is a database file with one connection. The clients share it, because SQLite allows only one
+// writer.
 type sqlite struct {
 	db *sql.DB
 
@@ -20,8 +20,8 @@ type sqlite struct {
 	stmts map[string]*sql.Stmt
 }
 
-// openSQLite makes a database of the data set. Commits are durable: WAL with
-// synchronous=FULL. All of it fits the cache.
+// openSQLite creates a database and loads the data set. Commits are durable (WAL with synchronous=FULL).
+// The whole database fits in the cache.
 func openSQLite(ctx context.Context, path string, d *data) (*sqlite, error) {
 	db, err := sql.Open("sqlite", "file:"+path+"?_pragma=journal_mode(WAL)&_pragma=synchronous(FULL)&_pragma=cache_size(-524288)&_pragma=temp_store(MEMORY)")
 	if err != nil {
@@ -45,8 +45,8 @@ func (s *sqlite) load(ctx context.Context, d *data) error {
 		return err
 	}
 	for _, t := range d.tables() {
-		marks := strings.TrimSuffix(strings.Repeat("?,", len(t.columns)), ",")
-		insert, err := tx.PrepareContext(ctx, fmt.Sprintf("INSERT INTO %s(%s) VALUES(%s)", t.name, strings.Join(t.columns, ","), marks))
+		placeholders := strings.TrimSuffix(strings.Repeat("?,", len(t.columns)), ",")
+		insert, err := tx.PrepareContext(ctx, fmt.Sprintf("INSERT INTO %s(%s) VALUES(%s)", t.name, strings.Join(t.columns, ","), placeholders))
 		if err != nil {
 			return err
 		}
@@ -79,7 +79,7 @@ func (s *sqlite) stmt(ctx context.Context, text string) (*sql.Stmt, error) {
 	return st, err
 }
 
-func (s *sqlite) query(ctx context.Context, _ int, text string, row func([]any), args ...any) (n int, err error) {
+func (s *sqlite) query(ctx context.Context, _ int, text string, onRow func([]any), args ...any) (n int, err error) {
 	st, err := s.stmt(ctx, text)
 	if err != nil {
 		return 0, err
@@ -93,16 +93,16 @@ func (s *sqlite) query(ctx context.Context, _ int, text string, row func([]any),
 	if err != nil {
 		return 0, err
 	}
-	values, into := make([]any, len(columns)), make([]any, len(columns))
+	values, dest := make([]any, len(columns)), make([]any, len(columns))
 	for i := range values {
-		into[i] = &values[i]
+		dest[i] = &values[i]
 	}
 	for ; rows.Next(); n++ {
-		if err := rows.Scan(into...); err != nil {
+		if err := rows.Scan(dest...); err != nil {
 			return n, err
 		}
-		if row != nil {
-			row(values)
+		if onRow != nil {
+			onRow(values)
 		}
 	}
 	return n, rows.Err()

@@ -18,35 +18,35 @@ const (
 	opIdle         = "bytes to a branch on an idle link, TCP/IP included"
 )
 
-// wire measures what changes at head office cost on the way to a branch.
-func (f *fed) wire(ctx context.Context) error {
-	phone := func(n int) crm.Request { // of contacts that differ, or the feed would carry only the last state of one
-		of := recordID(catalog.Contact, 1+n%f.size.contacts)
-		return crm.Request{Actor: "bench", Intent: "contact.update", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Contact, Record: of,
-			Seen: crm.Token{Rev: f.master.Status().Head}, Cells: []crm.Input{{Field: 27, Value: crm.PhoneValue(fmt.Sprintf("+%d%09d", 1+rand.IntN(98), rand.IntN(1e9)))}}}}}
+// measureWire measures the bytes needed to replicate changes from the master to a branch.
+func (f *largeBranch) measureWire(ctx context.Context) error {
+	changePhone := func(n int) crm.Request { // use different contacts, because the feed carries only a record's latest state
+		contactID := recordID(catalog.Contact, 1+n%f.size.contacts)
+		return crm.Request{Actor: "bench", Intent: "contact.update", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Contact, Record: contactID,
+			BaseVersion: crm.Version{Rev: f.master.Status().Revision}, Cells: []crm.Input{{Field: 27, Value: crm.PhoneValue(fmt.Sprintf("+%d%09d", 1+rand.IntN(98), rand.IntN(1e9)))}}}}}
 	}
-	activity := func(int) crm.Request { return newActivity(1+rand.IntN(f.size.big), someWords(14)) }
+	createActivity := func(int) crm.Request { return newActivity(1+rand.IntN(f.size.bigAccounts), randomWords(14)) }
 	for _, m := range []struct {
 		operation string
 		request   func(int) crm.Request
-	}{{opWireField, phone}, {opWireActivity, activity}} {
-		if !f.wants(m.operation) {
+	}{{opWireField, changePhone}, {opWireActivity, createActivity}} {
+		if !f.selected(m.operation) {
 			continue
 		}
-		for _, together := range []int{1, 16, 256} {
-			if err := f.send(ctx, m.operation, together, m.request); err != nil {
+		for _, batchSize := range []int{1, 16, 256} {
+			if err := f.measureBatches(ctx, m.operation, batchSize, m.request); err != nil {
 				return err
 			}
 		}
 	}
-	if f.wants(opWireField) || f.wants(opWireActivity) {
-		f.note("wire: TLS records as written below TLS at both ends; each write counts as ⌈n/%d⌉ segments of %d B of IPv4 and TCP headers (timestamps); pure ACKs are not in it: at most one of %d B back for each segment", segment, segmentHeader, segmentHeader)
+	if f.selected(opWireField) || f.selected(opWireActivity) {
+		f.note("wire: TLS records as written below TLS at both ends; each write counts as ⌈n/%d⌉ segments of %d B of IPv4 and TCP headers (timestamps); pure ACKs are excluded: at most one of %d B per segment in the other direction", segmentSize, segmentHeaderSize, segmentHeaderSize)
 	}
 	return nil
 }
 
-// someWords returns n random words of the data set, about 8 B each.
-func someWords(n int) string {
+// randomWords returns n random words of the data set, about 8 B each.
+func randomWords(n int) string {
 	var list []string
 	for range n {
 		list = append(list, words[rand.IntN(len(words))])
@@ -54,76 +54,76 @@ func someWords(n int) string {
 	return strings.Join(list, " ")
 }
 
-// send has changes decided together, waits until the branch has them and the
-// link is quiet, and repeats that.
-func (f *fed) send(ctx context.Context, operation string, together int, request func(int) crm.Request) error {
-	times := f.edits
-	if together > 1 {
-		times = max(1, f.edits/4)
+// measureBatches measures the bytes sent per change. It repeatedly commits a batch of concurrent changes,
+// and waits until the branch has them and the link is quiet.
+func (f *largeBranch) measureBatches(ctx context.Context, operation string, batchSize int, request func(int) crm.Request) error {
+	repetitions := f.edits
+	if batchSize > 1 {
+		repetitions = max(1, f.edits/4)
 	}
-	if err := f.quiet(ctx); err != nil {
+	if err := f.awaitQuiet(ctx); err != nil {
 		return err
 	}
 	before := f.link.read()
-	for round := range times {
-		rev, err := f.commitAll(ctx, together, func(n int) crm.Request { return request(round*together + n) })
+	for round := range repetitions {
+		rev, err := f.commitConcurrently(ctx, batchSize, func(n int) crm.Request { return request(round*batchSize + n) })
 		if err != nil {
 			return err
 		}
-		if err := poll(ctx, func() error { return f.reached(rev) }); err != nil {
+		if err := poll(ctx, func() error { return f.checkReached(rev) }); err != nil {
 			return err
 		}
-		if err := f.quiet(ctx); err != nil {
+		if err := f.awaitQuiet(ctx); err != nil {
 			return err
 		}
 	}
-	t, n := f.link.read().minus(before), int64(times*together)
-	bound := int64(60)
-	what := fmt.Sprintf("%d at once", together)
-	if together == 1 {
-		bound, what = 150, "alone"
+	t, n := f.link.read().minus(before), int64(repetitions*batchSize)
+	budgetBytes := int64(60)
+	label := fmt.Sprintf("%d at once", batchSize)
+	if batchSize == 1 {
+		budgetBytes, label = 150, "alone"
 	}
-	f.add(row{operation: operation + ", " + what, ours: fmt.Sprintf("%d B (%d B of TLS in %.2f segments); back %d B", t.down.wire()/n, t.down.bytes/n, float64(t.down.segments)/float64(n), t.up.wire()/n),
-		budget: fmt.Sprintf("≤ %d B", bound), met: t.down.wire()/n <= bound})
+	f.add(row{operation: operation + ", " + label, ours: fmt.Sprintf("%d B (%d B of TLS in %.2f segments); upstream %d B", t.down.wireBytes()/n, t.down.bytes/n, float64(t.down.segments)/float64(n), t.up.wireBytes()/n),
+		budget: fmt.Sprintf("≤ %d B", budgetBytes), met: t.down.wireBytes()/n <= budgetBytes})
 	return nil
 }
 
-func (f *fed) commitAll(ctx context.Context, together int, request func(int) crm.Request) (crm.Rev, error) {
-	var mu sync.Mutex // protects last and failed
+func (f *largeBranch) commitConcurrently(ctx context.Context, batchSize int, request func(int) crm.Request) (crm.Rev, error) {
+	var mu sync.Mutex // protects last and commitErr
 	var last crm.Rev
-	var failed error
+	var commitErr error
 	var wg sync.WaitGroup
-	for n := range together {
+	for n := range batchSize {
 		wg.Go(func() {
 			o, err := commit(ctx, f.master, request(n))
 			mu.Lock()
 			defer mu.Unlock()
 			last = max(last, o.Rev)
 			if err != nil {
-				failed = err
+				commitErr = err
 			}
 		})
 	}
 	wg.Wait()
-	return last, failed
+	return last, commitErr
 }
 
-func (f *fed) reached(rev crm.Rev) error {
-	if at := f.replica.Status().Cursor; at < rev {
-		return fmt.Errorf("the branch is at %d, not at %d", at, rev)
+func (f *largeBranch) checkReached(rev crm.Rev) error {
+	if cursor := f.replica.Status().Cursor; cursor < rev {
+		return fmt.Errorf("the branch is at revision %d, want %d", cursor, rev)
 	}
 	return nil
 }
 
-// quiet waits until nothing has been sent for a while.
-func (f *fed) quiet(ctx context.Context) error {
+// awaitQuiet waits until nothing has been sent for quietPeriod.
+func (f *largeBranch) awaitQuiet(ctx context.Context) error {
 	for last := (traffic{}); ; {
 		now := f.link.read()
 		if now == last {
 			return nil
 		}
 		last = now
-		if err := wait(ctx, f.pause); err != nil {
+		if err := wait(ctx, f.quietPeriod); err != nil {
 			return err
 		}
 	}
@@ -138,20 +138,20 @@ func wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// idle watches the link while nobody does anything.
-func (f *fed) idle(ctx context.Context) error {
-	if !f.wants(opIdle) {
+// measureIdle measures the traffic on the link while there are no edits.
+func (f *largeBranch) measureIdle(ctx context.Context) error {
+	if !f.selected(opIdle) {
 		return nil
 	}
-	if err := f.quiet(ctx); err != nil {
+	if err := f.awaitQuiet(ctx); err != nil {
 		return err
 	}
 	before, began := f.link.read(), time.Now()
-	if err := wait(ctx, f.bench.idle); err != nil {
+	if err := wait(ctx, f.bench.idleDuration); err != nil {
 		return err
 	}
 	t, s := f.link.read().minus(before), time.Since(began).Seconds()
-	down := float64(t.down.wire()) / s
-	f.add(row{operation: opIdle, ours: fmt.Sprintf("%.1f B/s; back %.1f B/s, over %.0f s without gossip", down, float64(t.up.wire())/s, s), budget: "≤ 15 B/s", met: down <= 15})
+	down := float64(t.down.wireBytes()) / s
+	f.add(row{operation: opIdle, ours: fmt.Sprintf("%.1f B/s; upstream %.1f B/s, over %.0f s without gossip", down, float64(t.up.wireBytes())/s, s), budget: "≤ 15 B/s", met: down <= 15})
 	return nil
 }

@@ -17,176 +17,182 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
-// An addressBook is what a Failover knows of the nodes, each by its URL.
+// An addressBook holds a Failover's state for each node, keyed by URL. The home node is the node at the
+// client's BaseURL.
 type addressBook struct {
-	once      sync.Once // sets the next four
-	of        *Failover
-	home      string // BaseURL
+	once      sync.Once // initializes the next four fields
+	failover  *Failover
+	homeURL   string // the client's BaseURL
 	homeToken string
 	now       func() time.Time
 
-	mu      sync.Mutex // protects the rest
-	known   discovered
-	at      string               // which has answered last
-	seen    crm.Mark             // Timeline and Rev that the client has reached
-	written map[string]crm.Seq   // its last edit at a node, if that was not decided then
-	probed  map[string]time.Time // when a node was found to serve
-	failed  map[string]time.Time // when it was found not to
+	mu          sync.Mutex // protects the fields below
+	cache       discoveryCache
+	currentURL  string               // the node that responded last
+	position    crm.SessionToken     // the timeline and latest revision that the client has seen at any node
+	pendingSeqs map[string]crm.Seq   // by node, the sequence number of the client's last edit that the masters had not committed when the node responded
+	probedAt    map[string]time.Time // when each node last passed a probe
+	failedAt    map[string]time.Time // when each node last failed
 }
 
-// discovered is what Failover.File holds.
-type discovered struct {
-	api.Directory           // Nodes as any node has said last, the rest as the one at home has
-	At            time.Time `json:"at"`
+// discoveryCache is the content of Failover.File.
+type discoveryCache struct {
+	api.DiscoveryResponse           // Nodes comes from the node that answered discovery last; the other fields come from the home node
+	FetchedAt             time.Time `json:"at"`
 }
 
-func (b *addressBook) begin(f *Failover, c *Client) {
+func (b *addressBook) initOnce(f *Failover, c *Client) {
 	b.once.Do(func() {
-		b.of, b.home, b.homeToken, b.now = f, c.BaseURL, c.Token, f.Now
+		b.failover, b.homeURL, b.homeToken, b.now = f, c.BaseURL, c.Token, f.Now
 		if b.now == nil {
 			b.now = time.Now
 		}
-		b.written, b.probed, b.failed = map[string]crm.Seq{}, map[string]time.Time{}, map[string]time.Time{}
-		if text, err := os.ReadFile(f.File); err != nil || json.Unmarshal(text, &b.known) != nil {
-			b.known = discovered{}
+		b.pendingSeqs, b.probedAt, b.failedAt = map[string]crm.Seq{}, map[string]time.Time{}, map[string]time.Time{}
+		if text, err := os.ReadFile(f.File); err != nil || json.Unmarshal(text, &b.cache) != nil {
+			b.cache = discoveryCache{}
 		}
 	})
 }
 
-func (b *addressBook) recent(t time.Time) bool {
-	return b.now().Sub(t).Abs() < cmp.Or(b.of.Refresh, defaultRefresh)
+func (b *addressBook) isRecent(t time.Time) bool {
+	return b.now().Sub(t).Abs() < cmp.Or(b.failover.Refresh, defaultRefresh)
 }
 
-// learn takes a node's answer. Only the node that has the client's token anyway may say that it
-// holds elsewhere: another could have it sent to itself.
-func (b *addressBook) learn(from string, d api.Directory) {
+// recordDiscovery records a discovery response. Only the home node, which already has the client's token,
+// may declare that the token is valid at every node. Otherwise a malicious node could make the client send
+// it the token.
+func (b *addressBook) recordDiscovery(from string, d api.DiscoveryResponse) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if from == b.home {
-		b.known.Directory = d
+	if from == b.homeURL {
+		b.cache.DiscoveryResponse = d
 	}
-	b.known.Nodes, b.known.At = d.Nodes, b.now()
-	if b.of.File == "" {
+	b.cache.Nodes, b.cache.FetchedAt = d.Nodes, b.now()
+	if b.failover.File == "" {
 		return
 	}
-	if text, err := json.Marshal(b.known); err == nil && os.MkdirAll(filepath.Dir(b.of.File), 0o700) == nil {
-		_ = os.WriteFile(b.of.File, text, 0o600) // a cache: one that is missing or torn is asked for again
+	if text, err := json.Marshal(b.cache); err == nil && os.MkdirAll(filepath.Dir(b.failover.File), 0o700) == nil {
+		_ = os.WriteFile(b.failover.File, text, 0o600) // only a cache: if it is missing or corrupt, discovery runs again
 	}
 }
 
-func (b *addressBook) fileIsOld() bool {
+func (b *addressBook) isCacheStale() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.of.File != "" && !b.recent(b.known.At)
+	return b.failover.File != "" && !b.isRecent(b.cache.FetchedAt)
 }
 
 func (b *addressBook) site() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return cmp.Or(b.of.Site, b.known.Site)
+	return cmp.Or(b.failover.Site, b.cache.Site)
 }
 
 func (b *addressBook) token(url string) string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if url == b.home || b.known.Portable {
+	if url == b.homeURL || b.cache.Portable {
 		return b.homeToken
 	}
-	return b.of.Tokens[url]
+	return b.failover.Tokens[url]
 }
 
-// urls returns where the client can show a token, in order; home is always among them. The caller holds mu.
+// urls returns the nodes for which the client has a token, in order of preference. The home node is always
+// included. The caller must hold mu.
 func (b *addressBook) urls() (out []string) {
-	if b.of.Sticky {
-		out = append(out, b.home)
+	if b.failover.Sticky {
+		out = append(out, b.homeURL)
 	}
-	for _, e := range b.known.Nodes {
-		downgrade := strings.HasPrefix(b.home, "https:") && !strings.HasPrefix(e.URL, "https:")
-		if e.Node == b.known.Node {
-			out = append(out, b.home)
-		} else if (b.known.Portable || b.of.Tokens[e.URL] != "") && !downgrade && discovery.CheckURL(e.URL) == nil {
+	for _, e := range b.cache.Nodes {
+		downgrade := strings.HasPrefix(b.homeURL, "https:") && !strings.HasPrefix(e.URL, "https:")
+		if e.Node == b.cache.Node {
+			out = append(out, b.homeURL)
+		} else if (b.cache.Portable || b.failover.Tokens[e.URL] != "") && !downgrade && discovery.CheckURL(e.URL) == nil {
 			out = append(out, e.URL)
 		}
 	}
-	return append(out, b.home)
+	return append(out, b.homeURL)
 }
 
-// next returns the best node that was not tried, "" if there is none, and whether it needs no probe.
-func (b *addressBook) next(tried map[string]error) (url string, trusted bool) {
+// nextURL returns the most preferred node that is not in tried, or "" if there is none. Nodes that failed
+// recently come last. skipProbe means that the request may be sent without probing the node first.
+func (b *addressBook) nextURL(tried map[string]error) (url string, skipProbe bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	left := slices.DeleteFunc(b.urls(), func(url string) bool { return tried[url] != nil })
-	if len(left) == 0 {
+	candidates := slices.DeleteFunc(b.urls(), func(url string) bool { return tried[url] != nil })
+	if len(candidates) == 0 {
 		return "", false
 	}
-	url = left[max(0, slices.IndexFunc(left, func(url string) bool { return !b.recent(b.failed[url]) }))]
-	stays := url == cmp.Or(b.at, b.home) && len(b.elsewhere(url)) == 0
-	return url, stays && b.failed[url].IsZero() && (b.of.Sticky || b.recent(b.probed[url]))
+	url = candidates[max(0, slices.IndexFunc(candidates, func(url string) bool { return !b.isRecent(b.failedAt[url]) }))]
+	staysOnNode := url == cmp.Or(b.currentURL, b.homeURL) && len(b.pendingElsewhereLocked(url)) == 0
+	return url, staysOnNode && b.failedAt[url].IsZero() && (b.failover.Sticky || b.isRecent(b.probedAt[url]))
 }
 
-func (b *addressBook) fail(url string) {
+func (b *addressBook) markFailed(url string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.failed[url] = b.now()
+	b.failedAt[url] = b.now()
 }
 
-func (b *addressBook) trust(url string) {
+func (b *addressBook) markHealthy(url string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.probed[url] = b.now()
-	delete(b.failed, url)
+	b.probedAt[url] = b.now()
+	delete(b.failedAt, url)
 }
 
-// served notes an answer, and reports whether the one before was another node's.
-func (b *addressBook) served(url string, h http.Header) (moved bool) {
-	mark := parseFreshness(h).Mark
+// recordResponse records a response from url, and reports whether the previous one came from another node.
+func (b *addressBook) recordResponse(url string, h http.Header) (switched bool) {
+	token := parseFreshness(h).SessionToken
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.reach(mark)
-	if h.Get("Tradepost-Saved") == "here" {
-		b.written[url] = max(b.written[url], mark.Seq)
+	b.updatePosition(token)
+	if h.Get("Tradepost-Saved") == "local" {
+		b.pendingSeqs[url] = max(b.pendingSeqs[url], token.Seq)
 	}
-	moved, b.at = url != cmp.Or(b.at, b.home), url
-	return moved
+	switched, b.currentURL = url != cmp.Or(b.currentURL, b.homeURL), url
+	return switched
 }
 
-// reach notes how far the client has seen. The caller holds mu.
-func (b *addressBook) reach(m crm.Mark) {
-	if m.Rev != 0 && (m.Timeline != b.seen.Timeline || m.Rev > b.seen.Rev) {
-		b.seen = crm.Mark{Timeline: m.Timeline, Rev: m.Rev}
+// updatePosition records the latest revision that the client has seen. A token from another timeline
+// replaces the position, even if its revision is lower. The caller must hold mu.
+func (b *addressBook) updatePosition(token crm.SessionToken) {
+	if token.Rev != 0 && (token.Timeline != b.position.Timeline || token.Rev > b.position.Rev) {
+		b.position = crm.SessionToken{Timeline: token.Timeline, Rev: token.Rev}
 	}
 }
 
-// demand returns what a node must show before the client goes there.
-func (b *addressBook) demand(url string) crm.Mark {
+// requiredPosition returns the position that a node must have reached before the client switches to it.
+func (b *addressBook) requiredPosition(url string) crm.SessionToken {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if url == b.at && !b.failed[url].IsZero() {
-		return crm.Mark{} // it has shown that, and after a restore of the masters it never will again
+	if url == b.currentURL && !b.failedAt[url].IsZero() {
+		return crm.SessionToken{} // the client saw its position at this node, so a check is needless; after a restore of the masters from a backup, it would never pass
 	}
-	return b.seen
+	return b.position
 }
 
-// unsettled returns the client's last edits at other nodes than this one.
-func (b *addressBook) unsettled(url string) map[string]crm.Seq {
+// pendingElsewhere returns the client's last uncommitted edits at nodes other than url.
+func (b *addressBook) pendingElsewhere(url string) map[string]crm.Seq {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.elsewhere(url)
+	return b.pendingElsewhereLocked(url)
 }
 
-// elsewhere is unsettled for a caller who holds mu.
-func (b *addressBook) elsewhere(url string) map[string]crm.Seq {
-	out := maps.Clone(b.written)
+// pendingElsewhereLocked is pendingElsewhere for a caller that holds mu.
+func (b *addressBook) pendingElsewhereLocked(url string) map[string]crm.Seq {
+	out := maps.Clone(b.pendingSeqs)
 	delete(out, url)
 	return out
 }
 
-// settle notes that the mark covers a node's edits up to seq.
-func (b *addressBook) settle(url string, seq crm.Seq, m crm.Mark) {
+// clearPending stops tracking the client's pending edit at url if seq is still the latest one there, and
+// updates the position from token.
+func (b *addressBook) clearPending(url string, seq crm.Seq, token crm.SessionToken) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.reach(m)
-	if b.written[url] == seq {
-		delete(b.written, url)
+	b.updatePosition(token)
+	if b.pendingSeqs[url] == seq {
+		delete(b.pendingSeqs, url)
 	}
 }

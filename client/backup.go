@@ -7,37 +7,36 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Backup writes a backup file of the master's data to w. The client must have no
-// time limit. What was written before an error is no backup.
+// Backup streams a backup of the master's data to w. c.HTTP must have no timeout. After an error, the data
+// written so far is not a valid backup.
 func (c *Client) Backup(ctx context.Context, w io.Writer) error {
 	resp, err := c.open(ctx, request{method: "GET", path: path("backup")})
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
-	from := &tellReads{r: resp.Body}
-	if _, err = io.Copy(w, from); err == nil || from.err == nil {
-		return err // w's own
+	body := &readErrorRecorder{r: resp.Body}
+	if _, err = io.Copy(w, body); err == nil || body.err == nil {
+		return err // nil, or an error from w
 	}
-	return &crm.Error{Code: crm.CodeUnavailable, Op: "receive backup", Item: c.BaseURL, Message: "the master broke off; its log says why. Nothing was announced: try again", Err: err}
+	return &crm.Error{Code: crm.CodeUnavailable, Op: "receive backup", Item: c.BaseURL, Message: "the master aborted the transfer and the backup was not announced; check its log and try again", Err: err}
 }
 
-// tellReads remembers that reading failed.
-type tellReads struct {
+// readErrorRecorder records a read error, to distinguish it from a write error.
+type readErrorRecorder struct {
 	r   io.Reader
 	err error
 }
 
-func (t *tellReads) Read(b []byte) (int, error) {
-	n, err := t.r.Read(b)
+func (rec *readErrorRecorder) Read(b []byte) (int, error) {
+	n, err := rec.r.Read(b)
 	if err != nil && err != io.EOF {
-		t.err = err
+		rec.err = err
 	}
 	return n, err
 }
 
-// AnnounceBackup tells the cluster that the file which the trailer describes is
-// safe.
+// AnnounceBackup tells the cluster that the backup described by trailer is safely stored.
 func (c *Client) AnnounceBackup(ctx context.Context, trailer any) error {
 	_, err := c.do(ctx, request{method: "POST", path: path("backup"), body: trailer}, nil)
 	return err

@@ -6,13 +6,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 )
 
-// BackupSchedule asks a master how its backups go. The error is of code not_found if it makes none.
+// BackupSchedule returns the status of a master's scheduled backups. The error has code not_found if it
+// has no schedule.
 func (c *Client) BackupSchedule(ctx context.Context) (out backupset.Schedule, err error) {
 	_, err = c.do(ctx, request{method: "GET", path: path("backup", "schedule")}, &out)
 	return out, err
 }
 
-// RunBackup has a master make a backup now, and waits for it. The client should have no time limit.
+// RunBackup starts a backup at a master and waits for it to finish. c.HTTP should have no timeout.
 func (c *Client) RunBackup(ctx context.Context) (out backupset.Result, err error) {
 	_, err = c.do(ctx, request{method: "POST", path: path("backup", "run"), body: struct{}{}}, &out)
 	return out, err

@@ -16,38 +16,37 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Client speaks to the API of one node. Its errors are [*crm.Error] with the
-// code, item and message that the node gave, or code unavailable if the node
-// could not be reached.
+// A Client calls the API of one node. Its errors are [*crm.Error] values with the code, item and message
+// from the node, or with code unavailable if the node is unreachable.
 //
-// Every POST, PATCH and DELETE carries an idempotency key. If the response to an edit or to the
-// start of a job is lost, the client retries up to three times at the same node with the same key,
-// and then fails with [api.CodeOutcomeUnknown].
+// Every POST, PATCH and DELETE carries an idempotency key. If the response to an edit or to the start of a
+// job is lost, the client retries up to three times at the same node with the same key, and then fails
+// with [api.CodeOutcomeUnknown].
 type Client struct {
-	BaseURL string       // as http://localhost:8400
+	BaseURL string       // such as http://localhost:8400
 	Token   string       // bearer token; "" sends none
 	HTTP    *http.Client // nil: http.DefaultClient
 
-	Failover *Failover // nil: no other node is asked
+	Failover *Failover // nil disables failover
 
 	key string // see WithIdempotencyKey
 }
 
-// maxAnswer bounds an answer, in bytes.
-const maxAnswer = 256 << 20
+// maxResponseBytes is the size limit of a response.
+const maxResponseBytes = 256 << 20
 
-// A request is one call of the client.
+// A request is one API call.
 type request struct {
 	method, path string
 	query        url.Values
 	header       http.Header
-	body         any    // nil: none; an io.Reader is sent as it is, all else as JSON
-	anywhere     bool   // every node that holds the records can answer it
+	body         any    // nil for no body; an io.Reader is sent as is, anything else as JSON
+	anyNode      bool   // any node that holds the records can serve the request, so it may fail over
 	idempotent   bool   // the route honors the idempotency key, so a retry at the same node is safe
 	key          string // the Idempotency-Key header; set by open
 }
 
-// path joins the parts to a path, each escaped.
+// path escapes the parts and joins them into an API path.
 func path(parts ...string) string {
 	var b strings.Builder
 	b.WriteString("/api/v1")
@@ -57,31 +56,30 @@ func path(parts ...string) string {
 	return b.String()
 }
 
-// do sends q, decodes the answer into out unless that is nil, and returns the
-// answer's header.
+// do sends q, decodes the response into out unless out is nil, and returns the response header.
 func (c *Client) do(ctx context.Context, q request, out any) (http.Header, error) {
 	resp, err := c.open(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
 	if err == nil && out != nil {
 		err = json.Unmarshal(body, out)
 	}
 	if err != nil {
-		return resp.Header, &crm.Error{Code: crm.CodeUnavailable, Op: q.method + " " + q.path, Item: c.BaseURL, Message: "the answer is cut off or not from tradepost", Err: err}
+		return resp.Header, &crm.Error{Code: crm.CodeUnavailable, Op: q.method + " " + q.path, Item: c.BaseURL, Message: "the response is truncated or not from a tradepost node", Err: err}
 	}
 	return resp.Header, nil
 }
 
-// open sends q and returns the answer with its body open, or the error it tells of.
+// open sends q and returns the response with its body open. An error response is returned as an error.
 func (c *Client) open(ctx context.Context, q request) (*http.Response, error) {
 	if api.TakesIdempotencyKey(q.method) {
 		q.key = c.idempotencyKey()
 	}
 	switch {
-	case c.Failover != nil && q.anywhere:
+	case c.Failover != nil && q.anyNode:
 		return c.Failover.open(ctx, c, q)
 	case q.idempotent:
 		resp, _, err := c.write(ctx, q)
@@ -90,9 +88,9 @@ func (c *Client) open(ctx context.Context, q request) (*http.Response, error) {
 	return c.send(ctx, q)
 }
 
-// send is open without failover and retries.
+// send sends q once to BaseURL, without failover or retries.
 func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
-	r, err := c.request(ctx, q)
+	r, err := c.newHTTPRequest(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -110,13 +108,13 @@ func (c *Client) send(ctx context.Context, q request) (*http.Response, error) {
 		return resp, nil
 	}
 	defer resp.Body.Close()
-	return nil, problemIn(resp, q, c.BaseURL)
+	return nil, decodeProblem(resp, q, c.BaseURL)
 }
 
-func (c *Client) request(ctx context.Context, q request) (*http.Request, error) {
-	body, media := io.Reader(nil), "application/json"
+func (c *Client) newHTTPRequest(ctx context.Context, q request) (*http.Request, error) {
+	body, contentType := io.Reader(nil), "application/json"
 	if file, ok := q.body.(io.Reader); ok {
-		body, media = file, "application/octet-stream"
+		body, contentType = file, "application/octet-stream"
 	} else if q.body != nil {
 		b, err := json.Marshal(q.body)
 		if err != nil {
@@ -139,7 +137,7 @@ func (c *Client) request(ctx context.Context, q request) (*http.Request, error) 
 		setIdempotencyKey(r.Header, q.key)
 	}
 	if body != nil {
-		r.Header.Set("Content-Type", media)
+		r.Header.Set("Content-Type", contentType)
 	}
 	if c.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.Token)
@@ -147,36 +145,36 @@ func (c *Client) request(ctx context.Context, q request) (*http.Request, error) 
 	return r, nil
 }
 
-// problemIn decodes the error in an answer.
-func problemIn(resp *http.Response, q request, from string) error {
+// decodeProblem decodes an error response.
+func decodeProblem(resp *http.Response, q request, baseURL string) error {
 	var p api.Problem
 	body, err := io.ReadAll(io.LimitReader(resp.Body, api.MaxBody))
 	if err == nil {
 		err = json.Unmarshal(body, &p)
 	}
 	if resp.StatusCode == http.StatusRequestHeaderFieldsTooLarge || resp.StatusCode == http.StatusRequestURITooLong {
-		return &crm.Error{Code: crm.CodeTooLarge, Item: "query", Message: fmt.Sprintf("filter and the other parameters are %d bytes together; at most about %d fit", len(q.query.Encode()), api.MaxHeader)}
+		return &crm.Error{Code: crm.CodeTooLarge, Item: "query", Message: fmt.Sprintf("the filter and other parameters total %d bytes; the limit is about %d", len(q.query.Encode()), api.MaxHeaderBytes)}
 	}
 	if err != nil || p.Code == "" {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: q.method + " " + q.path, Item: from, Message: "answered " + resp.Status + ", not as tradepost does; is a proxy in between?"}
+		return &crm.Error{Code: crm.CodeUnavailable, Op: q.method + " " + q.path, Item: baseURL, Message: "unexpected response " + resp.Status + " that is not from a tradepost node; check for a proxy in between"}
 	}
 	if p.Outcome != nil {
-		return &rejected{p.Err(), *p.Outcome}
+		return &rejectedError{p.Err(), *p.Outcome}
 	}
 	return p.Err()
 }
 
-// OutcomeOf returns the outcome of an edit that was rejected, nil if err is
-// another error.
-func OutcomeOf(err error) *api.OutcomeText {
-	if r, ok := errors.AsType[*rejected](err); ok {
+// OutcomeOf returns the outcome of a rejected edit, or nil if err is any other error.
+func OutcomeOf(err error) *api.Outcome {
+	if r, ok := errors.AsType[*rejectedError](err); ok {
 		return &r.outcome
 	}
 	return nil
 }
 
-// detailsOf returns the *crm.Error in the chain of err, or an internal error with its text.
-func detailsOf(err error) crm.Error {
+// asCRMError returns a copy of the *crm.Error in the chain of err. If there is none, it returns an
+// internal error with the text of err.
+func asCRMError(err error) crm.Error {
 	if e, ok := errors.AsType[*crm.Error](err); ok {
 		return *e
 	}
@@ -191,7 +189,7 @@ func (c *Client) Do(ctx context.Context, method, target string, body, out any) e
 	return err
 }
 
-// Stream is Do for a GET whose response is not JSON. The caller must close the body.
+// Stream is like Do, for a GET whose response is not JSON. The caller must close the body.
 func (c *Client) Stream(ctx context.Context, target string) (*http.Response, error) {
 	return c.open(ctx, request{method: "GET", path: target})
 }

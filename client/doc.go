@@ -1,5 +1,5 @@
 // Package client is the Go client of the HTTP API. It links no server code.
 //
-// Errors from a node are *crm.Error values with the codes of docs/errors.md. Requests and
+// Errors from a node are *crm.Error values with the codes of docs/reference/errors.md. Requests and
 // responses are the types of package api.
 package client

@@ -15,182 +15,185 @@ import (
 )
 
 const (
-	defaultRefresh  = 30 * time.Second
-	defaultPatience = 30 * time.Second
-	probeTimeout    = 5 * time.Second // above settleWait
-	firstRetry      = 50 * time.Millisecond
-	longestRetry    = time.Second
+	defaultRefresh     = 30 * time.Second
+	defaultWaitTimeout = 30 * time.Second
+	probeTimeout       = 5 * time.Second // longer than the server's wait for an edit to commit
+	minRetryDelay      = 50 * time.Millisecond
+	maxRetryDelay      = time.Second
 )
 
-// A Failover lets a [Client] read and edit records at the nearest node that serves it, as the
-// discovery service names them. What is about one node, such as its status, jobs, files and stream
-// of changes, stays at BaseURL.
+// A Failover lets a [Client] read and edit records at the nearest available node, as listed by the
+// discovery service. Requests about one node, such as its status, jobs, files and change stream, always go
+// to BaseURL.
 //
-// A read is repeated anywhere. A write goes to another node only if it cannot have been taken; one
-// that was sent and not answered is retried at the same node, and may end with
-// [api.CodeOutcomeUnknown]. The client changes nodes only when the new
-// one shows what it has seen and written at the old, or the old does not answer.
+// A read may be retried at any node. A write goes to another node only if it certainly had no effect. A
+// write that got no response is retried at the same node, and may fail with [api.CodeOutcomeUnknown]. The
+// client switches nodes only once the new node has everything that the client read and wrote at the old
+// one, or if the old one is unreachable.
 //
-// The zero value is ready. It belongs to one Client, which any goroutine may use.
+// The zero value is ready to use. A Failover belongs to one Client and is safe for concurrent use.
 type Failover struct {
-	Site string // where the client is; "": at the node of BaseURL
-	Key  string // decides when it is shifted; "": the name of its token
-	// Tokens are for other nodes, by their URL. The Client's own token goes to others only if it
-	// holds there, as a connector's does.
-	Tokens   map[string]string
-	Refresh  time.Duration // how long an answer of discovery is used, and a node that failed is tried last; 0: 30 s
-	Patience time.Duration // how long a request waits while no node serves; 0: 30 s
-	// Sticky keeps the client at BaseURL while that serves, and lets it wait only for a node that has
-	// said that it restarts: for a command that was given an address.
-	Sticky bool
-	File   string           // keeps what was discovered from one run to the next; "": none
-	Moved  func(url string) // is told when another node answers than before; may be nil
-	Now    func() time.Time // nil: time.Now
+	Site string // the client's location; "" is the site of the node at BaseURL
+	Key  string // identifies the client, which determines the step of a traffic shift at which it moves to another node; "" uses the name of the token's owner
+	// Tokens holds bearer tokens for other nodes, by URL. The Client's own token is sent to other nodes only
+	// if it is valid there, like a service account's.
+	Tokens      map[string]string
+	Refresh     time.Duration // how long discovery results are cached, and how long a node that failed is tried only after all others; default 30s
+	WaitTimeout time.Duration // how long a request waits for a node to become available; default 30s
+	// Sticky keeps the client at BaseURL while that node is serving, and waits only for a node that reports
+	// that it is restarting. It is for commands that were given an explicit address.
+	Sticky   bool
+	File     string           // caches discovery results between runs; "" disables the cache
+	OnSwitch func(url string) // called when the client switches nodes; may be nil
+	Now      func() time.Time // nil: time.Now
 
 	book addressBook
 }
 
-// At returns the URL of the node that has answered last, "" if none has.
-func (f *Failover) At() string {
+// CurrentURL returns the URL of the node that responded last, or "" if none has.
+func (f *Failover) CurrentURL() string {
 	f.book.mu.Lock()
 	defer f.book.mu.Unlock()
-	return f.book.at
+	return f.book.currentURL
 }
 
-// passing are the codes that another node, or a later moment, may not answer with.
-var passing = []crm.Code{api.CodeNotServing, api.CodeRestarting, crm.CodeUnavailable, crm.CodeNoLeader, crm.CodeStale, crm.CodeLeaseOver, crm.CodeLeaseLocked, crm.CodeRemoved}
+// transientCodes are the errors after which the request might succeed at another node, or later.
+var transientCodes = []crm.Code{api.CodeNotServing, api.CodeRestarting, crm.CodeUnavailable, crm.CodeNoLeader, crm.CodeStale, crm.CodeLeaseExpired, crm.CodeLeaseLocked, crm.CodeRemoved}
 
-func passes(err error) bool { return err != nil && slices.Contains(passing, crm.CodeOf(err)) }
+func isTransient(err error) bool {
+	return err != nil && slices.Contains(transientCodes, crm.CodeOf(err))
+}
 
-// A trip is one request on its way over the nodes.
-type trip struct {
+// A failoverCall is one request being tried across the nodes.
+type failoverCall struct {
 	*Failover
-	client *Client
-	q      request
-	waits  bool // for a node to come back
+	client      *Client
+	q           request
+	waitForNode bool // if no node is available, keep retrying until WaitTimeout
 }
 
 func (f *Failover) open(ctx context.Context, c *Client, q request) (*http.Response, error) {
-	f.book.begin(f, c)
-	t := &trip{f, c, q, !f.Sticky}
-	patience := time.NewTimer(cmp.Or(f.Patience, defaultPatience))
-	defer patience.Stop()
-	for pause := firstRetry; ; pause = min(2*pause, longestRetry) {
-		resp, again, err := t.round(ctx)
-		if !again || !t.waits {
+	f.book.initOnce(f, c)
+	call := &failoverCall{f, c, q, !f.Sticky}
+	deadline := time.NewTimer(cmp.Or(f.WaitTimeout, defaultWaitTimeout))
+	defer deadline.Stop()
+	for pause := minRetryDelay; ; pause = min(2*pause, maxRetryDelay) {
+		resp, retry, err := call.tryNodes(ctx)
+		if !retry || !call.waitForNode {
 			return resp, err
 		}
 		select {
 		case <-ctx.Done():
 			return nil, err
-		case <-patience.C:
+		case <-deadline.C:
 			return nil, err
 		case <-time.After(pause):
 		}
 	}
 }
 
-// round tries each node once. If none serves, again is set and the error is that of BaseURL.
-func (t *trip) round(ctx context.Context) (resp *http.Response, again bool, err error) {
+// tryNodes tries each node once. If none is available, retry is true and err is the error from BaseURL.
+func (call *failoverCall) tryNodes(ctx context.Context) (resp *http.Response, retry bool, err error) {
 	failed, probed := map[string]error{}, map[string]bool{}
 	for ctx.Err() == nil {
-		url, trusted := t.book.next(failed)
+		url, skipProbe := call.book.nextURL(failed)
 		switch {
 		case url == "":
-			return nil, true, failed[t.client.BaseURL]
-		case trusted || probed[url]:
-			resp, again, err = t.send(ctx, url)
+			return nil, true, failed[call.client.BaseURL]
+		case skipProbe || probed[url]:
+			resp, retry, err = call.send(ctx, url)
 		default:
-			if err = t.probe(ctx, url); err == nil {
+			if err = call.probe(ctx, url); err == nil {
 				probed[url] = true
-				continue // its answer may name a nearer one
+				continue // the probe's response may list a nearer node
 			}
-			again = passes(err) || url != t.client.BaseURL
+			retry = isTransient(err) || url != call.client.BaseURL
 		}
-		if again || passes(err) || err != nil && crm.CodeOf(err) == api.CodeOutcomeUnknown {
-			t.book.fail(url)
+		if retry || isTransient(err) || err != nil && crm.CodeOf(err) == api.CodeOutcomeUnknown {
+			call.book.markFailed(url)
 		}
-		if !again {
+		if !retry {
 			return resp, false, err
 		}
-		failed[url], t.waits = err, t.waits || crm.CodeOf(err) == api.CodeRestarting
+		failed[url], call.waitForNode = err, call.waitForNode || crm.CodeOf(err) == api.CodeRestarting
 	}
 	return nil, false, ctx.Err()
 }
 
-// at returns the client of one node.
-func (t *trip) at(url string) *Client {
-	c := *t.client
-	c.BaseURL, c.Token, c.Failover = url, t.book.token(url), nil
+// clientFor returns a client for one node.
+func (call *failoverCall) clientFor(url string) *Client {
+	c := *call.client
+	c.BaseURL, c.Token, c.Failover = url, call.book.token(url), nil
 	return &c
 }
 
-// send sends the request to one node, and reports whether it may be sent again.
-func (t *trip) send(ctx context.Context, url string) (resp *http.Response, again bool, err error) {
-	q := t.q
-	if site := t.book.site(); site != "" && (t.Site != "" || url != t.client.BaseURL) {
+// send sends the request to one node, and reports whether it is safe to retry.
+func (call *failoverCall) send(ctx context.Context, url string) (resp *http.Response, retry bool, err error) {
+	q := call.q
+	if site := call.book.site(); site != "" && (call.Site != "" || url != call.client.BaseURL) {
 		q.header = http.Header{api.HeaderSite: {site}}
-		maps.Copy(q.header, t.q.header)
+		maps.Copy(q.header, call.q.header)
 	}
 	if q.method == "GET" {
-		resp, err = t.at(url).open(ctx, q)
-		again = passes(err)
+		resp, err = call.clientFor(url).open(ctx, q)
+		retry = isTransient(err)
 	} else {
-		resp, again, err = t.at(url).write(ctx, q)
+		resp, retry, err = call.clientFor(url).write(ctx, q)
 	}
-	if err == nil && t.book.served(url, resp.Header) && t.Moved != nil {
-		t.Moved(url)
+	if err == nil && call.book.recordResponse(url, resp.Header) && call.OnSwitch != nil {
+		call.OnSwitch(url)
 	}
-	if sentElsewhere(err) || err == nil && t.Sticky && t.book.fileIsOld() {
-		_, _, _ = t.ask(ctx, url, crm.Mark{}, 0) // without an answer, what was known goes on
+	if isNotServing(err) || err == nil && call.Sticky && call.book.isCacheStale() {
+		_, _, _ = call.discover(ctx, url, crm.SessionToken{}, 0) // best effort: on failure, the cached results stay in use
 	}
-	return resp, again, err
+	return resp, retry, err
 }
 
-func sentElsewhere(err error) bool {
+func isNotServing(err error) bool {
 	return err != nil && (crm.CodeOf(err) == api.CodeNotServing || crm.CodeOf(err) == api.CodeRestarting)
 }
 
-// probe returns nil if the node serves this client and shows what the client has seen elsewhere.
-// So no write is the first thing that is sent to a node of which nothing is known.
-func (t *trip) probe(ctx context.Context, url string) error {
-	for other, seq := range t.book.unsettled(url) {
-		_, mark, err := t.ask(ctx, other, crm.Mark{}, seq)
+// probe returns nil if the node serves this client and has everything that the client has read or written
+// at other nodes. Probing first ensures that a write is never sent to a node whose state is unknown.
+func (call *failoverCall) probe(ctx context.Context, url string) error {
+	for other, seq := range call.book.pendingElsewhere(url) {
+		_, token, err := call.discover(ctx, other, crm.SessionToken{}, seq)
 		if err != nil && (crm.CodeOf(err) == crm.CodeStale || ctx.Err() != nil) {
 			return err
 		}
-		t.book.settle(other, seq, mark) // a node that is down sends its edits when it is back
+		call.book.clearPending(other, seq, token) // even if that node is unreachable: it pushes the edits when it recovers
 	}
-	d, _, err := t.ask(ctx, url, t.book.demand(url), 0)
+	d, _, err := call.discover(ctx, url, call.book.requiredPosition(url), 0)
 	switch {
-	case err != nil && url == t.client.BaseURL && crm.CodeOf(err) == crm.CodeForbidden:
-		// customers may not use discovery
+	case err != nil && url == call.client.BaseURL && crm.CodeOf(err) == crm.CodeForbidden:
+		// portal customers may not use discovery, so this response still shows that the node is up
 	case err != nil:
 		return err
-	case d.Refuses != "":
-		return &crm.Error{Code: d.Refuses, Item: url, Message: "the node serves no clients now, and no other takes this one; nothing was done"}
+	case d.Refusal != "":
+		return &crm.Error{Code: d.Refusal, Item: url, Message: "the node is not serving clients and no other node is available; the request had no effect"}
 	}
-	t.book.trust(url)
+	call.book.markHealthy(url)
 	return nil
 }
 
-// ask has a node answer discovery once it is at seen, and its own edit after is decided.
-func (t *trip) ask(ctx context.Context, url string, seen crm.Mark, after crm.Seq) (d api.Directory, at crm.Mark, err error) {
-	soon, cancel := context.WithTimeout(ctx, probeTimeout)
+// discover sends a discovery request to a node. The node responds once it has reached minPosition and its
+// own edit with sequence number afterSeq is committed.
+func (call *failoverCall) discover(ctx context.Context, url string, minPosition crm.SessionToken, afterSeq crm.Seq) (d api.DiscoveryResponse, position crm.SessionToken, err error) {
+	probeCtx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	q := discoveryRequest(discovery.Platform, t.book.site(), t.Key)
-	if seen.Rev != 0 {
-		api.SetDemand(q.header, crm.Demand{Level: crm.Session, Session: seen})
+	q := discoveryRequest(discovery.Platform, call.book.site(), call.Key)
+	if minPosition.Rev != 0 {
+		api.SetConsistency(q.header, crm.Consistency{Level: crm.Session, Session: minPosition})
 	}
-	if after != 0 {
-		q.query.Set("after", strconv.FormatUint(uint64(after), 10))
+	if afterSeq != 0 {
+		q.query.Set("after", strconv.FormatUint(uint64(afterSeq), 10))
 	}
-	h, err := t.at(url).do(soon, q, &d)
+	h, err := call.clientFor(url).do(probeCtx, q, &d)
 	switch {
 	case err == nil:
-		t.book.learn(url, d)
-	case soon.Err() != nil && ctx.Err() == nil:
-		err = &crm.Error{Code: crm.CodeUnavailable, Op: "discover", Item: url, Message: "the node does not answer in time, or is behind"}
+		call.book.recordDiscovery(url, d)
+	case probeCtx.Err() != nil && ctx.Err() == nil:
+		err = &crm.Error{Code: crm.CodeUnavailable, Op: "discover", Item: url, Message: "the node timed out or is lagging"}
 	}
-	return d, parseFreshness(h).Mark, err
+	return d, parseFreshness(h).SessionToken, err
 }

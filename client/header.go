@@ -9,10 +9,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// parseFreshness reads what the block wrote.
+// parseFreshness parses the freshness headers of a response.
 func parseFreshness(h http.Header) crm.Freshness {
 	var f crm.Freshness
-	f.Mark, _ = api.ParseMark(h.Get(api.HeaderMark))
+	f.SessionToken, _ = api.ParseSessionToken(h.Get(api.HeaderSessionToken))
 	f.AsOf, _ = time.Parse(time.RFC3339Nano, h.Get(api.HeaderAsOf))
 	f.Pending, _ = strconv.Atoi(h.Get(api.HeaderPending))
 	f.Connected = h.Get(api.HeaderConnected) == "true"

@@ -10,67 +10,68 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// patient returns a client whose requests last as long as their context: what travels
-// is a file.
-func (c *Client) patient() *Client {
-	p := *c
+// withoutTimeout returns a client whose requests are limited only by their context, for file transfers.
+func (c *Client) withoutTimeout() *Client {
+	clone := *c
 	if c.HTTP != nil && c.HTTP.Timeout > 0 {
 		h := *c.HTTP
 		h.Timeout = 0
-		p.HTTP = &h
+		clone.HTTP = &h
 	}
-	return &p
+	return &clone
 }
 
-// Upload gives the node a file to import. Its name tells the format.
+// Upload uploads a file to import and returns its job. name is the file name, which helps to detect the
+// format.
 func (c *Client) Upload(ctx context.Context, name string, file io.Reader) (api.Job, error) {
-	return c.patient().job(ctx, request{method: "POST", path: path("jobs"), query: url.Values{"name": {name}}, body: file})
+	return c.withoutTimeout().doJobRequest(ctx, request{method: "POST", path: path("jobs"), query: url.Values{"name": {name}}, body: file})
 }
 
-func (c *Client) job(ctx context.Context, q request) (out api.Job, err error) {
+func (c *Client) doJobRequest(ctx context.Context, q request) (out api.Job, err error) {
 	_, err = c.do(ctx, q, &out)
 	return out, err
 }
 
 // Jobs returns the jobs of the node, newest first.
 func (c *Client) Jobs(ctx context.Context) ([]api.Job, error) {
-	return items[api.Job](ctx, c, request{method: "GET", path: path("jobs")})
+	return getItems[api.Job](ctx, c, request{method: "GET", path: path("jobs")})
 }
 
-// Job returns a job when it no longer goes on by itself, or patience ends.
-func (c *Client) Job(ctx context.Context, id int, patience time.Duration) (api.Job, error) {
-	return c.job(ctx, request{method: "GET", path: path("jobs", strconv.Itoa(id)), query: url.Values{"timeout": {patience.String()}}})
+// Job waits until a job is no longer active or the timeout expires, and returns the job.
+func (c *Client) Job(ctx context.Context, id int, timeout time.Duration) (api.Job, error) {
+	return c.doJobRequest(ctx, request{method: "GET", path: path("jobs", strconv.Itoa(id)), query: url.Values{"timeout": {timeout.String()}}})
 }
 
-// Survey reads an uploaded file and says what would go where.
-func (c *Client) Survey(ctx context.Context, id int, spec api.ImportSpec) (out api.FileProfile, err error) {
-	_, err = c.patient().do(ctx, request{method: "POST", path: path("jobs", strconv.Itoa(id), "survey"), body: spec}, &out)
+// AnalyzeImport analyzes an uploaded file and returns how its columns map to fields.
+func (c *Client) AnalyzeImport(ctx context.Context, id int, spec api.ImportSpec) (out api.FileProfile, err error) {
+	_, err = c.withoutTimeout().do(ctx, request{method: "POST", path: path("jobs", strconv.Itoa(id), "analyze"), body: spec}, &out)
 	return out, err
 }
 
-// Import has an uploaded file imported, or only counted what that would do.
-func (c *Client) Import(ctx context.Context, id int, spec api.ImportSpec, dry bool) (api.Job, error) {
+// Import starts importing the file of job id. A dry run only counts how many rows would be created,
+// updated and so on.
+func (c *Client) Import(ctx context.Context, id int, spec api.ImportSpec, dryRun bool) (api.Job, error) {
 	body := struct {
 		api.ImportSpec
 		DryRun bool `json:"dry_run"`
-	}{spec, dry}
-	return c.patient().job(ctx, request{method: "POST", idempotent: true, path: path("jobs", strconv.Itoa(id), "start"), body: body})
+	}{spec, dryRun}
+	return c.withoutTimeout().doJobRequest(ctx, request{method: "POST", idempotent: true, path: path("jobs", strconv.Itoa(id), "start"), body: body})
 }
 
-// TurnJob has a job do what the action says: cancel, resume or undo.
-func (c *Client) TurnJob(ctx context.Context, id int, action string) (api.Job, error) {
-	return c.job(ctx, request{method: "POST", idempotent: action != "cancel", path: path("jobs", strconv.Itoa(id), action)})
+// ControlJob applies an action to a job: "cancel", "resume" or "undo".
+func (c *Client) ControlJob(ctx context.Context, id int, action string) (api.Job, error) {
+	return c.doJobRequest(ctx, request{method: "POST", idempotent: action != "cancel", path: path("jobs", strconv.Itoa(id), action)})
 }
 
-// RemoveJob forgets a job that does not run.
+// RemoveJob deletes a job that is not running.
 func (c *Client) RemoveJob(ctx context.Context, id int) error {
 	_, err := c.do(ctx, request{method: "DELETE", path: path("jobs", strconv.Itoa(id))}, nil)
 	return err
 }
 
-// FailedRows copies the rows of a job that failed, as CSV.
+// FailedRows writes a job's failed rows to w as CSV.
 func (c *Client) FailedRows(ctx context.Context, id int, w io.Writer) error {
-	resp, err := c.patient().open(ctx, request{method: "GET", path: path("jobs", strconv.Itoa(id), "failed")})
+	resp, err := c.withoutTimeout().open(ctx, request{method: "GET", path: path("jobs", strconv.Itoa(id), "failed")})
 	if err != nil {
 		return err
 	}

@@ -6,18 +6,18 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// Likenesses returns the accounts and contacts that a lead may be.
-func (c *Client) Likenesses(ctx context.Context, lead string) (api.Likenesses, error) {
-	var out api.Likenesses
-	_, err := c.do(ctx, request{method: "GET", path: path("lead", lead, "likenesses")}, &out)
+// LeadMatches returns the accounts and contacts that may match a lead.
+func (c *Client) LeadMatches(ctx context.Context, lead string) (api.LeadMatches, error) {
+	var out api.LeadMatches
+	_, err := c.do(ctx, request{method: "GET", path: path("lead", lead, "matches")}, &out)
 	return out, err
 }
 
-// Convert makes a customer of a lead, all or nothing. The items of the answer are the
-// account, the contact, the opportunity unless there is none, and the lead.
-func (c *Client) Convert(ctx context.Context, lead string, to api.ConversionText, w Wait) (Mutated, error) {
-	if err := to.Opportunity.Validate(); err != nil {
-		return Mutated{}, err
+// Convert atomically converts a lead. The result's items are the account, the contact, the opportunity if
+// one was created, and the lead.
+func (c *Client) Convert(ctx context.Context, lead string, req api.ConvertLeadRequest, w Wait) (MutationResult, error) {
+	if err := req.Opportunity.Validate(); err != nil {
+		return MutationResult{}, err
 	}
-	return c.mutated(ctx, request{method: "POST", path: path("lead", lead, "convert"), query: w.query(), body: to})
+	return c.sendMutation(ctx, request{method: "POST", path: path("lead", lead, "convert"), query: w.query(), body: req})
 }

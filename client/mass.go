@@ -6,9 +6,9 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// StartMassUpdate starts the job of a mass update, or of its undo. [Client.Job] waits for the result.
+// StartMassUpdate starts a job that runs a mass update or undoes one. [Client.Job] waits for the result.
 func (c *Client) StartMassUpdate(ctx context.Context, m api.MassUpdate) (api.Job, error) {
-	return c.job(ctx, request{method: "POST", path: path("mass-updates"), idempotent: true, body: m})
+	return c.doJobRequest(ctx, request{method: "POST", path: path("mass-updates"), idempotent: true, body: m})
 }
 
 // PreviewMassUpdate says which records a mass update would change, and changes nothing.

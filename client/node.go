@@ -16,56 +16,55 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
-// A Watch says which items of the attention list are asked for.
-type Watch struct {
+// A ReviewQuery selects items of the review queue.
+type ReviewQuery struct {
 	Status string // open, resolved, dismissed or all; "" is open
 	Kind   string // conflict, parked or rejected; "" is any
-	Record string // id of the record it is about; "" is any
+	Record string // id of the affected record; "" is any
 	Limit  int
 	Cursor string
 }
 
-// Attention returns a page of the attention list, newest first.
-func (c *Client) Attention(ctx context.Context, a Watch) (api.Attentions, error) {
+// Reviews returns a page of the review queue, newest first.
+func (c *Client) Reviews(ctx context.Context, filter ReviewQuery) (api.ReviewItemList, error) {
 	q := url.Values{}
-	set(q, "status", a.Status)
-	set(q, "kind", a.Kind)
-	set(q, "record", a.Record)
-	set(q, "cursor", a.Cursor)
-	setLimit(q, a.Limit)
-	var out api.Attentions
-	_, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("attention"), query: q}, &out)
+	setParam(q, "status", filter.Status)
+	setParam(q, "kind", filter.Kind)
+	setParam(q, "record", filter.Record)
+	setParam(q, "cursor", filter.Cursor)
+	setLimit(q, filter.Limit)
+	var out api.ReviewItemList
+	_, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("reviews"), query: q}, &out)
 	return out, err
 }
 
-// AttentionItem returns one item of the attention list.
-func (c *Client) AttentionItem(ctx context.Context, id string) (api.Attention, error) {
-	var out api.Attention
-	_, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("attention", id)}, &out)
+// Review returns one review item.
+func (c *Client) Review(ctx context.Context, id string) (api.ReviewItem, error) {
+	var out api.ReviewItem
+	_, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("reviews", id)}, &out)
 	return out, err
 }
 
-// Resolve closes an item; take is one of its Takes.
-func (c *Client) Resolve(ctx context.Context, id, take string, w Wait) (Mutated, error) {
-	return c.mutated(ctx, request{method: "POST", path: path("attention", id, "resolve"), query: w.query(), body: map[string]string{"take": take}})
+// Resolve closes a review item with one of its Actions.
+func (c *Client) Resolve(ctx context.Context, id, action string, w Wait) (MutationResult, error) {
+	return c.sendMutation(ctx, request{method: "POST", path: path("reviews", id, "resolve"), query: w.query(), body: map[string]string{"action": action}})
 }
 
-// Apply closes an item by applying its refused edit again, with other values for fields of
-// the record that the item is about.
-func (c *Client) Apply(ctx context.Context, id string, fields api.Fields, w Wait) (Mutated, error) {
-	return c.mutated(ctx, request{method: "POST", path: path("attention", id, "resolve"), query: w.query(), body: map[string]any{"take": "apply", "fields": fields}})
+// Apply closes a review item by applying its parked or rejected edit again. The values in fields override
+// those of the edit for the affected record.
+func (c *Client) Apply(ctx context.Context, id string, fields api.Fields, w Wait) (MutationResult, error) {
+	return c.sendMutation(ctx, request{method: "POST", path: path("reviews", id, "resolve"), query: w.query(), body: map[string]any{"action": "apply", "fields": fields}})
 }
 
-// ErrReload ends a stream of changes of which some were missed: what is shown
-// must be read again.
-var ErrReload = errors.New("changes were missed; read again")
+// ErrReload ends a change stream that has missed changes. The caller must reload its data.
+var ErrReload = errors.New("changes were missed; reload the data")
 
-// Changes yields the changes of the entities, all without any, from now on. It
-// ends when ctx does, with [ErrReload], or when the node cannot be heard any more.
+// Changes streams future changes to the given entities, or to all entities if none is given. It ends when
+// ctx is done, when the connection is lost, or with [ErrReload].
 func (c *Client) Changes(ctx context.Context, entities ...string) iter.Seq2[api.ChangeEvent, error] {
 	return func(yield func(api.ChangeEvent, error) bool) {
 		q := url.Values{}
-		set(q, "entity", strings.Join(entities, ","))
+		setParam(q, "entity", strings.Join(entities, ","))
 		resp, err := c.open(ctx, request{method: "GET", path: path("changes"), query: q})
 		if err != nil {
 			yield(api.ChangeEvent{}, err)
@@ -81,7 +80,7 @@ func (c *Client) Changes(ctx context.Context, entities ...string) iter.Seq2[api.
 			if !ok || name == "ready" {
 				continue
 			}
-			ev, err := changeIn(name, data)
+			ev, err := parseChangeEvent(name, data)
 			if !yield(ev, err) || err != nil {
 				return
 			}
@@ -92,7 +91,7 @@ func (c *Client) Changes(ctx context.Context, entities ...string) iter.Seq2[api.
 	}
 }
 
-func changeIn(event, data string) (api.ChangeEvent, error) {
+func parseChangeEvent(event, data string) (api.ChangeEvent, error) {
 	var ev api.ChangeEvent
 	if event == "reload" {
 		return ev, ErrReload
@@ -102,26 +101,26 @@ func changeIn(event, data string) (api.ChangeEvent, error) {
 
 // Schema returns the live schema.
 func (c *Client) Schema(ctx context.Context) (*crm.Schema, error) {
-	var text api.SchemaText
-	if _, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("schema")}, &text); err != nil {
+	var schema api.Schema
+	if _, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("schema")}, &schema); err != nil {
 		return nil, err
 	}
-	return text.Schema()
+	return schema.Schema()
 }
 
-// Design makes entities and fields what d says, at a master. With dryRun it only returns
+// ApplySchema changes entities and fields to match spec. Call it on a master. With dryRun it only returns
 // what would change.
-func (c *Client) Design(ctx context.Context, d schemadiff.Design, dryRun bool) (api.Designed, error) {
+func (c *Client) ApplySchema(ctx context.Context, spec schemadiff.Spec, dryRun bool) (api.SchemaChangeResult, error) {
 	q := url.Values{}
 	if dryRun {
 		q.Set("dry_run", "true")
 	}
-	var out api.Designed
-	_, err := c.do(ctx, request{method: "POST", idempotent: true, path: path("schema"), query: q, body: d}, &out)
+	var out api.SchemaChangeResult
+	_, err := c.do(ctx, request{method: "POST", idempotent: true, path: path("schema"), query: q, body: spec}, &out)
 	return out, err
 }
 
-// Ready returns nil if the node can serve, or why not.
+// Ready returns nil if the node is ready to serve, and otherwise the reason.
 func (c *Client) Ready(ctx context.Context) error {
 	_, err := c.do(ctx, request{method: "GET", path: "/readyz"}, nil)
 	return err
@@ -133,30 +132,30 @@ func (c *Client) Status(ctx context.Context, out any) error {
 	return err
 }
 
-// Nodes returns the nodes of the cluster by number.
-func (c *Client) Nodes(ctx context.Context) ([]api.NodeText, error) {
-	return items[api.NodeText](ctx, c, request{method: "GET", path: path("nodes")})
+// Nodes returns the nodes of the cluster, sorted by node id.
+func (c *Client) Nodes(ctx context.Context) ([]api.Node, error) {
+	return getItems[api.Node](ctx, c, request{method: "GET", path: path("nodes")})
 }
 
-// Thaw lets the next disk of a frozen node go on, whichever comes first.
+// Thaw unfreezes a node. The masters then accept edits from the first of its disks that connects.
 func (c *Client) Thaw(ctx context.Context, n crm.NodeID) error {
 	_, err := c.do(ctx, request{method: "POST", path: path("nodes", strconv.FormatUint(uint64(n), 10), "thaw")}, nil)
 	return err
 }
 
-// Outbox returns the node's edits that the master has not decided.
+// Outbox returns the node's edits that the masters have not committed.
 func (c *Client) Outbox(ctx context.Context) ([]api.OutboxEntry, error) {
-	return items[api.OutboxEntry](ctx, c, request{method: "GET", path: path("outbox")})
+	return getItems[api.OutboxEntry](ctx, c, request{method: "GET", path: path("outbox")})
 }
 
-// Check lets the node check its files and returns what is wrong.
+// Check runs an integrity check of the node's files and returns the problems found.
 func (c *Client) Check(ctx context.Context) ([]api.Finding, error) {
-	return items[api.Finding](ctx, c, request{method: "GET", path: path("check")})
+	return getItems[api.Finding](ctx, c, request{method: "GET", path: path("check")})
 }
 
-// Peers returns the servers of Raft.
+// Peers returns the servers in the Raft configuration.
 func (c *Client) Peers(ctx context.Context) ([]api.Peer, error) {
-	return items[api.Peer](ctx, c, request{method: "GET", path: path("raft", "peers")})
+	return getItems[api.Peer](ctx, c, request{method: "GET", path: path("raft", "peers")})
 }
 
 // RemovePeer removes a server from Raft.
@@ -165,14 +164,14 @@ func (c *Client) RemovePeer(ctx context.Context, id string) error {
 	return err
 }
 
-// TransferLeader hands leadership to a server, "" to whom Raft likes.
+// TransferLeader transfers leadership to a server. If to is "", Raft chooses one.
 func (c *Client) TransferLeader(ctx context.Context, to string) error {
 	_, err := c.do(ctx, request{method: "POST", path: path("raft", "peers", "transfer"), body: map[string]string{"to": to}}, nil)
 	return err
 }
 
-// CreateToken makes what lets one new node join; ttl 0 is the server's default.
-func (c *Client) CreateToken(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
+// CreateJoinToken creates a join token for one new node. A ttl of 0 is the server's default.
+func (c *Client) CreateJoinToken(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
 	body := map[string]string{"site": site, "role": role}
 	if ttl > 0 {
 		body["ttl"] = ttl.String()
@@ -184,7 +183,7 @@ func (c *Client) CreateToken(ctx context.Context, site, role string, ttl time.Du
 
 // JoinTokens returns all join tokens without their secrets. The node must be a master.
 func (c *Client) JoinTokens(ctx context.Context) ([]api.JoinTokenInfo, error) {
-	return items[api.JoinTokenInfo](ctx, c, request{method: "GET", path: path("tokens")})
+	return getItems[api.JoinTokenInfo](ctx, c, request{method: "GET", path: path("tokens")})
 }
 
 // RevokeJoinToken prevents the join token with the given ID from being used. The node must be a
@@ -194,18 +193,20 @@ func (c *Client) RevokeJoinToken(ctx context.Context, id string) error {
 	return err
 }
 
-// Wan returns the lines of the simulated WAN.
-func (c *Client) Wan(ctx context.Context) ([]api.SimulatedLink, error) {
-	return items[api.SimulatedLink](ctx, c, request{method: "GET", path: path("wan")})
+// SimulatedLinks returns the links of the simulated WAN.
+func (c *Client) SimulatedLinks(ctx context.Context) ([]api.SimulatedLink, error) {
+	return getItems[api.SimulatedLink](ctx, c, request{method: "GET", path: path("wan")})
 }
 
-// CutWan cuts a site off the simulated WAN.
-func (c *Client) CutWan(ctx context.Context, site string) error { return c.wan(ctx, "cut", site) }
+// CutWan disconnects a site from the simulated WAN.
+func (c *Client) CutWan(ctx context.Context, site string) error { return c.changeWan(ctx, "cut", site) }
 
-// HealWan mends the lines of a site, all lines for "".
-func (c *Client) HealWan(ctx context.Context, site string) error { return c.wan(ctx, "heal", site) }
+// HealWan restores the links of a site, or all links if site is "".
+func (c *Client) HealWan(ctx context.Context, site string) error {
+	return c.changeWan(ctx, "heal", site)
+}
 
-func (c *Client) wan(ctx context.Context, action, site string) error {
+func (c *Client) changeWan(ctx context.Context, action, site string) error {
 	_, err := c.do(ctx, request{method: "POST", path: path("wan"), body: map[string]string{"action": action, "site": site}}, nil)
 	return err
 }

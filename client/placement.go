@@ -8,37 +8,38 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
-// Placement returns the plan that was applied last, and how far it has come, in a state that meets the demand.
-func (c *Client) Placement(ctx context.Context, d crm.Demand) (out api.Placement, err error) {
-	_, err = c.do(ctx, request{method: "GET", path: path("placement"), header: Asked{Demand: d}.header()}, &out)
+// Placement returns the most recently applied plan and its progress, read with the given consistency.
+func (c *Client) Placement(ctx context.Context, consistency crm.Consistency) (out api.Placement, err error) {
+	_, err = c.do(ctx, request{method: "GET", path: path("placement"), header: ReadOptions{Consistency: consistency}.header()}, &out)
 	return out, err
 }
 
-// FleetToPlan returns the cluster for [planfile.Wish.Adopt]. Only a master answers, as to the next four.
-func (c *Client) FleetToPlan(ctx context.Context) (out planfile.Cluster, err error) {
+// PlannerInput returns the current cluster as input for the planner. This method, ApplyPlan, RollBack,
+// AbortRollout and VerifyPlan must be called on a master.
+func (c *Client) PlannerInput(ctx context.Context) (out planfile.Cluster, err error) {
 	_, err = c.do(ctx, request{method: "GET", path: path("placement", "fleet")}, &out)
 	return out, err
 }
 
-// ApplyPlan is [rollout.Runner.Apply].
+// ApplyPlan starts the rollout of a plan.
 func (c *Client) ApplyPlan(ctx context.Context, plan *planfile.Plan, o api.RolloutOptions) (out api.Placement, err error) {
 	_, err = c.do(ctx, request{method: "POST", path: path("placement"), body: map[string]any{"plan": plan, "hold": o.Hold.String(), "dry_run": o.DryRun}}, &out)
 	return out, err
 }
 
-// RollBack is [rollout.Runner.Rollback].
+// RollBack reverts the last rollout, and returns the plan that does so.
 func (c *Client) RollBack(ctx context.Context, o api.RolloutOptions) (out *planfile.Plan, err error) {
 	_, err = c.do(ctx, request{method: "POST", path: path("placement", "rollback"), body: map[string]any{"hold": o.Hold.String(), "dry_run": o.DryRun}}, &out)
 	return out, err
 }
 
-// AbortRollout is [rollout.Runner.Abort].
+// AbortRollout stops the active rollout.
 func (c *Client) AbortRollout(ctx context.Context) error {
 	_, err := c.do(ctx, request{method: "POST", path: path("placement", "abort")}, nil)
 	return err
 }
 
-// VerifyPlan compares the plan that was applied last with what is measured.
+// VerifyPlan compares the most recently applied plan with measurements.
 func (c *Client) VerifyPlan(ctx context.Context) (out api.RolloutReport, err error) {
 	_, err = c.do(ctx, request{method: "GET", path: path("placement", "verify")}, &out)
 	return out, err

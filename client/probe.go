@@ -10,62 +10,65 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// WanMatrix returns the round trips between all locations.
+// WanMatrix returns the round-trip times between all locations.
 func (c *Client) WanMatrix(ctx context.Context) (out api.WanMatrix, err error) {
 	_, err = c.do(ctx, request{method: "GET", path: path("wan", "matrix")}, &out)
 	return out, err
 }
 
-// WanLinks returns the last probe of each line.
+// WanLinks returns the latest probe of each link.
 func (c *Client) WanLinks(ctx context.Context) (out api.WanItems[wan.Link], err error) {
 	_, err = c.do(ctx, request{method: "GET", path: path("wan", "links")}, &out)
 	return out, err
 }
 
-// WanDemand returns what clients have asked of the nodes in the last week.
+// WanDemand returns the client traffic at the nodes over the last week.
 func (c *Client) WanDemand(ctx context.Context) (out api.WanItems[wan.Demand], err error) {
 	_, err = c.do(ctx, request{method: "GET", path: path("wan", "demand")}, &out)
 	return out, err
 }
 
-// WanHistory returns the probes of the last while between two sites or cities, the oldest first. "" is any.
-func (c *Client) WanHistory(ctx context.Context, from, to string, last time.Duration) ([]wan.Link, error) {
-	return items[wan.Link](ctx, c, request{method: "GET", path: path("wan", "history"), query: url.Values{"from": {from}, "to": {to}, "last": {last.String()}}})
+// WanHistory returns the probes between two sites or cities that are no older than period, oldest first.
+// An empty name matches any location.
+func (c *Client) WanHistory(ctx context.Context, from, to string, period time.Duration) ([]wan.Link, error) {
+	return getItems[wan.Link](ctx, c, request{method: "GET", path: path("wan", "history"), query: url.Values{"from": {from}, "to": {to}, "last": {period.String()}}})
 }
 
-// ProbeWan has the node measure its lines now, and returns them.
+// ProbeWan makes the node measure its links now, and returns the results.
 func (c *Client) ProbeWan(ctx context.Context, throughput bool) ([]wan.Link, error) {
-	return items[wan.Link](ctx, c, request{method: "POST", path: path("wan", "probe"), body: map[string]bool{"throughput": throughput}})
+	return getItems[wan.Link](ctx, c, request{method: "POST", path: path("wan", "probe"), body: map[string]bool{"throughput": throughput}})
 }
 
-// RecordWan tells a master what was measured from a site or city to nodes.
-func (c *Client) RecordWan(ctx context.Context, from string, trains []wan.Train) error {
-	_, err := c.do(ctx, request{method: "POST", path: path("wan", "links"), body: api.Measurement{From: from, Trains: trains}}, nil)
+// SubmitWanMeasurements sends a master the round-trip times that were measured from a site or city to
+// nodes.
+func (c *Client) SubmitWanMeasurements(ctx context.Context, from string, trains []wan.Train) error {
+	_, err := c.do(ctx, request{method: "POST", path: path("wan", "links"), body: api.WanMeasurement{From: from, Trains: trains}}, nil)
 	return err
 }
 
-// ImportWan replaces the imported round trips, at a master, by a file as [wan.ParseMatrix] reads it.
+// ImportWan replaces the imported round-trip times with a file in the format of [wan.ParseMatrix]. Call it
+// on a master.
 func (c *Client) ImportWan(ctx context.Context, csv io.Reader) error {
 	_, err := c.do(ctx, request{method: "POST", path: path("wan", "import"), body: csv}, nil)
 	return err
 }
 
-// ClearWan has the masters forget the imported round trips.
-func (c *Client) ClearWan(ctx context.Context) error {
+// ClearImportedWan deletes the imported round-trip times from the masters.
+func (c *Client) ClearImportedWan(ctx context.Context) error {
 	_, err := c.do(ctx, request{method: "DELETE", path: path("wan", "import")}, nil)
 	return err
 }
 
-// Echo returns the round trips of [probe.Echoes] requests, one after the other, that cost the node nothing; with an
-// error, those before it. One more goes ahead to open the connection.
+// Echo measures the round-trip times of [wan.EchoesPerProbe] sequential no-op requests, after one extra request
+// that opens the connection. On error, it returns the times measured so far.
 func (c *Client) Echo(ctx context.Context) (rtts []time.Duration, err error) {
-	for i := range wan.Echoes + 1 {
-		began := time.Now()
+	for i := range wan.EchoesPerProbe + 1 {
+		start := time.Now()
 		if _, err := c.do(ctx, request{method: "GET", path: "/livez"}, nil); err != nil {
 			return rtts, err
 		}
 		if i > 0 {
-			rtts = append(rtts, time.Since(began))
+			rtts = append(rtts, time.Since(start))
 		}
 	}
 	return rtts, nil

@@ -5,12 +5,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// rejected carries the outcome of a rejected edit to its problem.
-type rejected struct {
+// rejectedError is an error that carries the outcome of a rejected edit.
+type rejectedError struct {
 	cause   *crm.Error
-	outcome api.OutcomeText
+	outcome api.Outcome
 }
 
-func (r *rejected) Error() string { return r.cause.Error() }
+func (r *rejectedError) Error() string { return r.cause.Error() }
 
-func (r *rejected) Unwrap() error { return r.cause }
+func (r *rejectedError) Unwrap() error { return r.cause }

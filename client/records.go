@@ -15,28 +15,28 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// An Asked says how a read is to be answered.
-type Asked struct {
-	Demand crm.Demand // zero: local
-	Fields []string   // none: all that have a value
-	Expand []string   // links shown with a title; "*" is all
+// ReadOptions sets the consistency and the fields of a read.
+type ReadOptions struct {
+	Consistency crm.Consistency // the zero value is a local read
+	Fields      []string        // empty selects all fields that have a value
+	Expand      []string        // link fields to return with the title of the linked record; "*" is all
 }
 
-func (a Asked) query() url.Values {
+func (opts ReadOptions) query() url.Values {
 	q := url.Values{}
-	set(q, "fields", strings.Join(a.Fields, ","))
-	set(q, "expand", strings.Join(a.Expand, ","))
+	setParam(q, "fields", strings.Join(opts.Fields, ","))
+	setParam(q, "expand", strings.Join(opts.Expand, ","))
 	return q
 }
 
-func (a Asked) header() http.Header {
+func (opts ReadOptions) header() http.Header {
 	h := http.Header{}
-	api.SetDemand(h, a.Demand)
+	api.SetConsistency(h, opts.Consistency)
 	return h
 }
 
-// set leaves out what is empty.
-func set(q url.Values, name, value string) {
+// setParam sets a query parameter unless value is empty.
+func setParam(q url.Values, name, value string) {
 	if value != "" {
 		q.Set(name, value)
 	}
@@ -48,47 +48,47 @@ func setLimit(q url.Values, limit int) {
 	}
 }
 
-// Get returns one record and what it was read from.
-func (c *Client) Get(ctx context.Context, entity, id string, a Asked) (api.Item, crm.Freshness, error) {
-	var it api.Item
-	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path(entity, id), query: a.query(), header: a.header()}, &it)
-	return it, parseFreshness(h), err
+// Get returns one record and the freshness of the read.
+func (c *Client) Get(ctx context.Context, entity, id string, opts ReadOptions) (api.Record, crm.Freshness, error) {
+	var rec api.Record
+	h, err := c.do(ctx, request{method: "GET", anyNode: true, path: path(entity, id), query: opts.query(), header: opts.header()}, &rec)
+	return rec, parseFreshness(h), err
 }
 
-// A Query says which records a list holds.
+// A Query selects the records of a list.
 type Query struct {
-	Asked
-	View   string // name or id of a saved view, which the rest narrows or overrules; "": none
+	ReadOptions
+	View   string // name or id of a saved view, which the other fields narrow or override; optional
 	Filter string
 	Sort   string
-	Limit  int    // records a page; 0: the server's default
-	Cursor string // Next of the page before
+	Limit  int    // records per page; 0 is the server's default
+	Cursor string // Next of the previous page
 }
 
-// Page returns one page of a list and what it was read from.
-func (c *Client) Page(ctx context.Context, entity string, q Query) (api.Page, crm.Freshness, error) {
+// Page returns one page of a list and the freshness of the read.
+func (c *Client) Page(ctx context.Context, entity string, q Query) (api.RecordList, crm.Freshness, error) {
 	values := q.query()
-	set(values, "view", q.View)
-	set(values, "filter", q.Filter)
-	set(values, "sort", q.Sort)
-	set(values, "cursor", q.Cursor)
+	setParam(values, "view", q.View)
+	setParam(values, "filter", q.Filter)
+	setParam(values, "sort", q.Sort)
+	setParam(values, "cursor", q.Cursor)
 	setLimit(values, q.Limit)
-	var out api.Page
-	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path(entity), query: values, header: q.header()}, &out)
+	var out api.RecordList
+	h, err := c.do(ctx, request{method: "GET", anyNode: true, path: path(entity), query: values, header: q.header()}, &out)
 	return out, parseFreshness(h), err
 }
 
-// List yields all records of a list, page after page, until an error.
-func (c *Client) List(ctx context.Context, entity string, q Query) iter.Seq2[api.Item, error] {
-	return func(yield func(api.Item, error) bool) {
+// List iterates over all pages of a list. It stops at the first error.
+func (c *Client) List(ctx context.Context, entity string, q Query) iter.Seq2[api.Record, error] {
+	return func(yield func(api.Record, error) bool) {
 		for {
 			p, _, err := c.Page(ctx, entity, q)
 			if err != nil {
-				yield(api.Item{}, err)
+				yield(api.Record{}, err)
 				return
 			}
-			for _, it := range p.Items {
-				if !yield(it, nil) {
+			for _, rec := range p.Items {
+				if !yield(rec, nil) {
 					return
 				}
 			}
@@ -99,98 +99,98 @@ func (c *Client) List(ctx context.Context, entity string, q Query) iter.Seq2[api
 	}
 }
 
-// Wait is how long an edit waits for the master's decision; 0 is not at all.
+// Wait is how long an edit waits for the masters' decision. 0 does not wait.
 type Wait time.Duration
 
 func (w Wait) query() url.Values {
 	if w == 0 {
 		return nil
 	}
-	return url.Values{"wait": {"decided"}, "timeout": {time.Duration(w).String()}}
+	return url.Values{"wait": {"committed"}, "timeout": {time.Duration(w).String()}}
 }
 
-// Edited is the answer to an edit of one record.
-type Edited struct {
-	api.Written
-	Item *api.Item // nil if the record is deleted or not held by the node
-	Mark crm.Mark  // a session read with it sees the edit
+// An EditResult is the response to an edit of one record.
+type EditResult struct {
+	api.WriteResult
+	Item         *api.Record      // nil if the record is deleted or not held by the node
+	SessionToken crm.SessionToken // a session read with this token sees the edit
 }
 
-// Create makes a record; fields may hold its "id".
-func (c *Client) Create(ctx context.Context, entity string, fields api.Fields, w Wait) (Edited, error) {
+// Create creates a record. fields may include its "id".
+func (c *Client) Create(ctx context.Context, entity string, fields api.Fields, w Wait) (EditResult, error) {
 	if err := fields.Validate(); err != nil {
-		return Edited{}, err
+		return EditResult{}, err
 	}
 	return c.edit(ctx, request{method: "POST", path: path(entity), query: w.query(), body: fields})
 }
 
-// Patch changes fields of a record. Token is what its author had seen, at this
-// node or another; "" is what this node shows now.
-func (c *Client) Patch(ctx context.Context, entity, id, token string, fields api.Fields, w Wait) (Edited, error) {
+// Patch updates fields of a record. etag is the record version that the author saw, at this node or
+// another. "" means the current version at this node.
+func (c *Client) Patch(ctx context.Context, entity, id, etag string, fields api.Fields, w Wait) (EditResult, error) {
 	if err := fields.Validate(); err != nil {
-		return Edited{}, err
+		return EditResult{}, err
 	}
-	return c.edit(ctx, request{method: "PATCH", path: path(entity, id), query: w.query(), header: seen(token), body: fields})
+	return c.edit(ctx, request{method: "PATCH", path: path(entity, id), query: w.query(), header: ifMatch(etag), body: fields})
 }
 
-// Delete deletes a record; see Patch for token.
-func (c *Client) Delete(ctx context.Context, entity, id, token string, w Wait) (Edited, error) {
-	return c.edit(ctx, request{method: "DELETE", path: path(entity, id), query: w.query(), header: seen(token)})
+// Delete deletes a record; see Patch for etag.
+func (c *Client) Delete(ctx context.Context, entity, id, etag string, w Wait) (EditResult, error) {
+	return c.edit(ctx, request{method: "DELETE", path: path(entity, id), query: w.query(), header: ifMatch(etag)})
 }
 
-// Restore brings a deleted record back.
-func (c *Client) Restore(ctx context.Context, entity, id string, w Wait) (Edited, error) {
+// Restore restores a deleted record.
+func (c *Client) Restore(ctx context.Context, entity, id string, w Wait) (EditResult, error) {
 	return c.edit(ctx, request{method: "POST", path: path(entity, id, "restore"), query: w.query()})
 }
 
-// Reveal returns what is sealed in a field of a record, "" if that has no value. It is on record who
-// has seen it, and why.
+// Reveal returns the plaintext of an encrypted field, or "" if it has no value. The caller and the reason
+// are recorded in the audit log.
 func (c *Client) Reveal(ctx context.Context, entity, id, field, reason string) (string, error) {
-	var out api.Revealed
+	var out api.RevealResponse
 	_, err := c.do(ctx, request{method: "POST", path: path(entity, id, "reveal"), body: map[string]string{"field": field, "reason": reason}}, &out)
 	return out.Value, err
 }
 
-func seen(token string) http.Header {
-	if token == "" {
+func ifMatch(etag string) http.Header {
+	if etag == "" {
 		return nil
 	}
-	return http.Header{"If-Match": {`"` + token + `"`}}
+	return http.Header{"If-Match": {`"` + etag + `"`}}
 }
 
-func (c *Client) edit(ctx context.Context, q request) (Edited, error) {
-	var out Edited
-	q.anywhere, q.idempotent = true, true
-	h, err := c.do(ctx, q, &out.Written)
+func (c *Client) edit(ctx context.Context, q request) (EditResult, error) {
+	var out EditResult
+	q.anyNode, q.idempotent = true, true
+	h, err := c.do(ctx, q, &out.WriteResult)
 	if err != nil {
 		return out, err
 	}
-	out.Mark = parseFreshness(h).Mark
+	out.SessionToken = parseFreshness(h).SessionToken
 	if len(out.Record) > 0 && string(out.Record) != "null" {
-		out.Item = &api.Item{}
+		out.Item = &api.Record{}
 		err = json.Unmarshal(out.Record, out.Item)
 	}
 	return out, err
 }
 
-// Mutated is the answer to an edit of many records.
-type Mutated struct {
-	api.Written
-	Items []*api.Item // of the records of the mutation in its order; nil where deleted or not held
-	Mark  crm.Mark    // a session read with it sees the edit
+// A MutationResult is the response to an edit of several records.
+type MutationResult struct {
+	api.WriteResult
+	Items        []*api.Record    // the mutation's records in order; nil for those that are deleted or not held by the node
+	SessionToken crm.SessionToken // a session read with this token sees the edit
 }
 
-// Mutate makes an edit of any number of records, all or nothing.
-func (c *Client) Mutate(ctx context.Context, m api.MutationText, w Wait) (Mutated, error) {
-	return c.mutated(ctx, request{method: "POST", path: path("mutations"), query: w.query(), body: mutationBody(m)})
+// Mutate edits any number of records atomically.
+func (c *Client) Mutate(ctx context.Context, m api.MutationRequest, w Wait) (MutationResult, error) {
+	return c.sendMutation(ctx, request{method: "POST", path: path("mutations"), query: w.query(), body: mutationBody(m)})
 }
 
-// mutationBody leaves out what is empty, which the server would refuse to read.
-func mutationBody(m api.MutationText) any {
+// mutationBody returns m as a JSON request body without empty members, which the server would reject.
+func mutationBody(m api.MutationRequest) any {
 	ops := []map[string]any{}
 	for _, op := range m.Ops {
 		body := map[string]any{"op": op.Op, "entity": op.Entity}
-		for name, value := range map[string]string{"record": op.Record, "seen": op.Seen, "into": op.Into} {
+		for name, value := range map[string]string{"record": op.Record, "etag": op.ETag, "into": op.Into} {
 			if value != "" {
 				body[name] = value
 			}
@@ -210,75 +210,75 @@ func mutationBody(m api.MutationText) any {
 	return body
 }
 
-func (c *Client) mutated(ctx context.Context, q request) (Mutated, error) {
-	var out Mutated
-	q.anywhere, q.idempotent = true, true
-	h, err := c.do(ctx, q, &out.Written)
+func (c *Client) sendMutation(ctx context.Context, q request) (MutationResult, error) {
+	var out MutationResult
+	q.anyNode, q.idempotent = true, true
+	h, err := c.do(ctx, q, &out.WriteResult)
 	if err != nil {
 		return out, err
 	}
-	out.Mark = parseFreshness(h).Mark
+	out.SessionToken = parseFreshness(h).SessionToken
 	for _, raw := range out.Records {
-		var it *api.Item
-		if err := json.Unmarshal(raw, &it); err != nil {
+		var rec *api.Record
+		if err := json.Unmarshal(raw, &rec); err != nil {
 			return out, err
 		}
-		out.Items = append(out.Items, it)
+		out.Items = append(out.Items, rec)
 	}
 	return out, nil
 }
 
-// Search returns the records that have words beginning like those of text.
-func (c *Client) Search(ctx context.Context, text string, entities []string, limit int) ([]api.Hit, error) {
+// Search returns the records that match text. Each word of text is matched as a prefix.
+func (c *Client) Search(ctx context.Context, text string, entities []string, limit int) ([]api.SearchHit, error) {
 	q := url.Values{"q": {text}}
-	set(q, "entity", strings.Join(entities, ","))
+	setParam(q, "entity", strings.Join(entities, ","))
 	setLimit(q, limit)
-	return items[api.Hit](ctx, c, request{method: "GET", anywhere: true, path: path("search"), query: q})
+	return getItems[api.SearchHit](ctx, c, request{method: "GET", anyNode: true, path: path("search"), query: q})
 }
 
-// Agenda returns what is to be done by a user or a queue within so many days; empty
-// texts stand for everybody and 0 for a week.
-func (c *Client) Agenda(ctx context.Context, user, queue string, days int) ([]api.Duty, error) {
+// Agenda returns the items due for a user or queue within a number of days. Empty strings select everyone,
+// and 0 days means a week.
+func (c *Client) Agenda(ctx context.Context, user, queue string, days int) ([]api.AgendaItem, error) {
 	q := url.Values{}
-	set(q, "user", user)
-	set(q, "queue", queue)
+	setParam(q, "user", user)
+	setParam(q, "queue", queue)
 	if days > 0 {
 		q.Set("days", strconv.Itoa(days))
 	}
-	return items[api.Duty](ctx, c, request{method: "GET", anywhere: true, path: path("agenda"), query: q})
+	return getItems[api.AgendaItem](ctx, c, request{method: "GET", anyNode: true, path: path("agenda"), query: q})
 }
 
-// items calls for an answer that is a list without pages.
-func items[T any](ctx context.Context, c *Client, q request) ([]T, error) {
+// getItems sends a request whose response is a list without pagination.
+func getItems[T any](ctx context.Context, c *Client, q request) ([]T, error) {
 	var out api.Items[T]
 	_, err := c.do(ctx, q, &out)
 	return out.Items, err
 }
 
-// Report runs a report and says what it was read from.
-func (c *Client) Report(ctx context.Context, s api.Summary) (api.ReportText, crm.Freshness, error) {
-	var out api.ReportText
-	h, err := c.do(ctx, request{method: "GET", anywhere: true, path: path("reports"), query: summaryQuery(s), header: Asked{Demand: s.Demand}.header()}, &out)
+// Report runs a report and returns its result and the freshness of the read.
+func (c *Client) Report(ctx context.Context, query api.ReportQuery) (api.ReportResult, crm.Freshness, error) {
+	var out api.ReportResult
+	h, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("reports"), query: reportParams(query), header: ReadOptions{Consistency: query.Consistency}.header()}, &out)
 	return out, parseFreshness(h), err
 }
 
-// An Export says what is to be written into a file.
+// An Export specifies the records and the format of an export.
 type Export struct {
 	Query
 	Format string // csv, xlsx, jsonl, vcard, vcard3 or ical; "" is csv
-	Raw    bool   // of CSV: texts that a spreadsheet would take for formulas go as they are
-	Zone   string // of a calendar
-	Reason string // why what is sealed has to be in it; "": it is left out
+	Raw    bool   // CSV only: do not escape text that a spreadsheet would treat as a formula
+	Zone   string // time zone, for calendars
+	Reason string // the reason for including encrypted fields; "" omits them
 }
 
-// Export writes records of an entity into w as they come.
+// Export streams records of an entity to w.
 func (c *Client) Export(ctx context.Context, entity string, x Export, w io.Writer) error {
 	q := x.query()
-	set(q, "entity", entity)
-	set(q, "filter", x.Filter)
-	set(q, "sort", x.Sort)
-	set(q, "format", x.Format)
-	set(q, "zone", x.Zone)
+	setParam(q, "entity", entity)
+	setParam(q, "filter", x.Filter)
+	setParam(q, "sort", x.Sort)
+	setParam(q, "format", x.Format)
+	setParam(q, "zone", x.Zone)
 	if x.Raw {
 		q.Set("raw", "true")
 	}
@@ -291,20 +291,20 @@ func (c *Client) Export(ctx context.Context, entity string, x Export, w io.Write
 		}
 		header.Set(api.HeaderReason, x.Reason)
 	}
-	resp, err := c.patient().open(ctx, request{method: "GET", anywhere: true, path: path("export"), query: q, header: header})
+	resp, err := c.withoutTimeout().open(ctx, request{method: "GET", anyNode: true, path: path("export"), query: q, header: header})
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
 	if _, err := io.Copy(w, resp.Body); err != nil {
 		code := crm.CodeUnavailable
-		if _, why := c.Schema(ctx); crm.CodeOf(why) == crm.CodeUnauthorized || crm.CodeOf(why) == crm.CodeForbidden {
-			code, err = crm.CodeOf(why), why // the right was taken away meanwhile
+		if _, schemaErr := c.Schema(ctx); crm.CodeOf(schemaErr) == crm.CodeUnauthorized || crm.CodeOf(schemaErr) == crm.CodeForbidden {
+			code, err = crm.CodeOf(schemaErr), schemaErr // a second request shows that the caller lost access during the export
 		}
-		return &crm.Error{Code: code, Op: "export", Item: c.BaseURL, Message: "the file broke off, and is not whole", Err: err}
+		return &crm.Error{Code: code, Op: "export", Item: c.BaseURL, Message: "the download was interrupted, so the file is incomplete", Err: err}
 	}
 	if n := resp.Trailer.Get(api.HeaderUnreadable); n != "" {
-		return &crm.Error{Code: api.CodeUnreadable, Op: "export", Item: entity, Message: "the file is whole but for " + n + " sealed values that cannot be read: their cells say " + api.UnreadableCell + ". Enter them again"}
+		return &crm.Error{Code: api.CodeUnreadable, Op: "export", Item: entity, Message: "the file is complete, but " + n + " encrypted values could not be decrypted and appear as " + api.UnreadableCell + "; enter them again"}
 	}
 	return nil
 }

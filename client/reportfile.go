@@ -8,14 +8,14 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// ReportFile writes a report into w as a file: csv or pdf.
-func (c *Client) ReportFile(ctx context.Context, v api.SavedReport, format, language string, w io.Writer) error {
-	q := summaryQuery(v.Summary())
+// ReportFile writes a report to w. format is csv or pdf.
+func (c *Client) ReportFile(ctx context.Context, saved api.SavedReport, format, language string, w io.Writer) error {
+	q := reportParams(saved.Query())
 	q.Del("expand")
-	for name, text := range map[string]string{"format": format, "title": v.Name, "language": language} {
-		set(q, name, text)
+	for name, text := range map[string]string{"format": format, "title": saved.Name, "language": language} {
+		setParam(q, name, text)
 	}
-	resp, err := c.patient().open(ctx, request{method: "GET", path: path("reports", "file"), query: q})
+	resp, err := c.withoutTimeout().open(ctx, request{method: "GET", path: path("reports", "file"), query: q})
 	if err != nil {
 		return err
 	}
@@ -24,14 +24,14 @@ func (c *Client) ReportFile(ctx context.Context, v api.SavedReport, format, lang
 	return err
 }
 
-// summaryQuery returns the parameters of a report.
-func summaryQuery(s api.Summary) url.Values {
-	q := url.Values{"entity": {s.Entity}}
-	for name, text := range map[string]string{"group": s.Group, "measure": s.Measure, "filter": s.Filter, "sort": s.Sort, "currency": s.Currency, "rate_date": s.RateDate, "period": s.Period} {
-		set(q, name, text)
+// reportParams returns the query parameters of a report.
+func reportParams(query api.ReportQuery) url.Values {
+	q := url.Values{"entity": {query.Entity}}
+	for name, text := range map[string]string{"group": query.Group, "measure": query.Measure, "filter": query.Filter, "sort": query.Sort, "currency": query.Currency, "rate_date": query.RateDate, "period": query.Period} {
+		setParam(q, name, text)
 	}
-	setLimit(q, s.Limit)
-	if s.Titles {
+	setLimit(q, query.Limit)
+	if query.Titles {
 		q.Set("expand", "*")
 	}
 	return q

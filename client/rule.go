@@ -6,17 +6,17 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// ApplyRule brings the next records that are there already to what a computed field of
-// theirs should be; cursor is "" first, and then the Next of the call before.
-func (c *Client) ApplyRule(ctx context.Context, name, cursor string) (api.RuleApplied, error) {
-	var out api.RuleApplied
+// ApplyRule recomputes a computed field for the next page of existing records. Pass "" as the first
+// cursor, and then Next from the previous result.
+func (c *Client) ApplyRule(ctx context.Context, name, cursor string) (api.ApplyRuleResult, error) {
+	var out api.ApplyRuleResult
 	_, err := c.do(ctx, request{method: "POST", idempotent: true, path: path("rules", "apply"), body: map[string]string{"name": name, "cursor": cursor}}, &out)
 	return out, err
 }
 
-// TestRule says what a rule would mean for the records of the node. Nothing is changed.
-func (c *Client) TestRule(ctx context.Context, t api.RuleText) (api.RuleTrial, error) {
-	var out api.RuleTrial
-	_, err := c.do(ctx, request{method: "POST", path: path("rules", "test"), body: t}, &out)
+// TestRule reports how a rule would affect the node's records. It changes nothing.
+func (c *Client) TestRule(ctx context.Context, req api.TestRuleRequest) (api.TestRuleResult, error) {
+	var out api.TestRuleResult
+	_, err := c.do(ctx, request{method: "POST", path: path("rules", "test"), body: req}, &out)
 	return out, err
 }

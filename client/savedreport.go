@@ -10,33 +10,33 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// SavedReports returns the saved reports that the user sees.
+// SavedReports returns the saved reports visible to the user.
 func (c *Client) SavedReports(ctx context.Context) ([]api.SavedReport, error) {
-	return items[api.SavedReport](ctx, c, request{method: "GET", path: path("reports", "saved")})
+	return getItems[api.SavedReport](ctx, c, request{method: "GET", path: path("reports", "saved")})
 }
 
-// SaveReport keeps a report under its name: one of the user's own about the same entity that has it already
-// is replaced.
-func (c *Client) SaveReport(ctx context.Context, v api.SavedReport, w Wait) (Edited, error) {
-	known, err := items[api.SavedReport](ctx, c, request{method: "GET", path: path("reports", "saved"), query: url.Values{"mine": {"true"}}})
+// SaveReport saves a report. It replaces the user's own report with the same name and entity, if there is
+// one.
+func (c *Client) SaveReport(ctx context.Context, saved api.SavedReport, w Wait) (EditResult, error) {
+	ownReports, err := getItems[api.SavedReport](ctx, c, request{method: "GET", path: path("reports", "saved"), query: url.Values{"mine": {"true"}}})
 	if err != nil {
-		return Edited{}, err
+		return EditResult{}, err
 	}
-	fields := api.Fields{"name": v.Name, "group": v.Group, "measure": v.Measure, "filter": v.Filter, "period": v.Period, "sort": v.Sort, "limit": nil,
-		"currency": v.Currency, "rate_date": v.RateDate, "shown": cmp.Or(v.Shown, "table"), "shared": v.Shared, "description": v.Description}
+	fields := api.Fields{"name": saved.Name, "group": saved.Group, "measure": saved.Measure, "filter": saved.Filter, "period": saved.Period, "sort": saved.Sort, "limit": nil,
+		"currency": saved.Currency, "rate_date": saved.RateDate, "chart": cmp.Or(saved.Chart, "table"), "shared": saved.Shared, "description": saved.Description}
 	for name, value := range fields {
 		if text, ok := value.(string); ok && strings.TrimSpace(text) == "" {
 			fields[name] = nil
 		}
 	}
-	if v.Limit > 0 {
-		fields["limit"] = v.Limit
+	if saved.Limit > 0 {
+		fields["limit"] = saved.Limit
 	}
-	for _, old := range known {
-		if crm.FoldText(old.Name) == crm.FoldText(v.Name) && old.Entity == v.Entity {
+	for _, old := range ownReports {
+		if crm.FoldText(old.Name) == crm.FoldText(saved.Name) && old.Entity == saved.Entity {
 			return c.Patch(ctx, "saved_report", old.ID, "", fields, w)
 		}
 	}
-	fields["entity"] = v.Entity
+	fields["entity"] = saved.Entity
 	return c.Create(ctx, "saved_report", fields, w)
 }

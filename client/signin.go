@@ -7,21 +7,21 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// SetPassword gives a user a new password.
+// SetPassword sets a user's password.
 func (c *Client) SetPassword(ctx context.Context, user, password string) error {
 	_, err := c.do(ctx, request{method: "POST", path: path("user", user, "password"), body: map[string]string{"password": password}}, nil)
 	return err
 }
 
-// Invite lets a user set his first password; afresh: all else by which he proves who he is ends; mail: the
-// node sends it to him.
-func (c *Client) Invite(ctx context.Context, user string, afresh, mail bool) (api.Invitation, error) {
+// Invite creates an invitation for a user to set a password. resetCredentials also removes the user's
+// existing credentials. With sendEmail, the node emails the link to the user.
+func (c *Client) Invite(ctx context.Context, user string, resetCredentials, sendEmail bool) (api.Invitation, error) {
 	var out api.Invitation
-	_, err := c.do(ctx, request{method: "POST", path: path("user", user, "invitation"), body: map[string]bool{"afresh": afresh, "mail": mail}}, &out)
+	_, err := c.do(ctx, request{method: "POST", path: path("user", user, "invitation"), body: map[string]bool{"reset_credentials": resetCredentials, "send_email": sendEmail}}, &out)
 	return out, err
 }
 
-// InviteCustomer lets a contact use the portal.
+// InviteCustomer invites a contact to the portal.
 func (c *Client) InviteCustomer(ctx context.Context, contact string) (api.Invitation, error) {
 	var out api.Invitation
 	_, err := c.do(ctx, request{method: "POST", path: path("contact", contact, "invitation"), body: struct{}{}}, &out)
@@ -34,18 +34,18 @@ func (c *Client) SignOut(ctx context.Context, user string) error {
 	return err
 }
 
-// Sessions returns who is signed in at the node; actor may be "" for all.
-func (c *Client) Sessions(ctx context.Context, actor string) ([]api.SessionText, error) {
+// Sessions returns an actor's sessions at the node, or all sessions if actor is "".
+func (c *Client) Sessions(ctx context.Context, actor string) ([]api.Session, error) {
 	q := request{method: "GET", path: path("sessions")}
 	if actor != "" {
 		q.query = url.Values{"actor": {actor}}
 	}
-	var out struct{ Items []api.SessionText }
+	var out struct{ Items []api.Session }
 	_, err := c.do(ctx, q, &out)
 	return out.Items, err
 }
 
-// EndSession signs out who has the session.
+// EndSession revokes a session.
 func (c *Client) EndSession(ctx context.Context, id string) error {
 	_, err := c.do(ctx, request{method: "DELETE", path: path("sessions", id)}, nil)
 	return err

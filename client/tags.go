@@ -7,9 +7,9 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// Tags returns what the records of an entity have in a set field, "tags" if it is "".
+// Tags returns the values used in a multi-value field of an entity, with their counts. field defaults to "tags".
 func (c *Client) Tags(ctx context.Context, entity, field string) ([]api.TagCount, error) {
 	q := url.Values{"entity": {entity}}
-	set(q, "field", field)
-	return items[api.TagCount](ctx, c, request{method: "GET", path: path("tags"), query: q})
+	setParam(q, "field", field)
+	return getItems[api.TagCount](ctx, c, request{method: "GET", path: path("tags"), query: q})
 }

@@ -1,43 +1,43 @@
-# A branch: tradepost serve --config configs/replica.yaml
+# Example replica configuration: tradepost serve --config configs/replica.yaml
 dir: /var/lib/tradepost
 city: Lisbon
 country: PT
 listen:
-  http: 127.0.0.1:8400  # for other machines: :8400, with web_cert and web_key, or web_proxy: true
-masters:                # beside those it was told when it joined
+  http: 127.0.0.1:8400  # for remote access, use :8400 and set web_cert and web_key, or behind_proxy: true
+masters:                # in addition to the masters learned when joining
   - hq1.example:7400
   - hq2.example:7400
 log_level: info
 log_format: text
-traces:                 # OpenTelemetry, see docs/observe.md
-  endpoint: ""          # a collector's OTLP/HTTP port, as http://127.0.0.1:4318; none: no traces
-  sample: 0.01          # share of edits and requests; the same at all nodes
-web_proxies: []         # proxies in front on other machines, as 10.1.0.5: whom they ask for is believed
-egress_allow: []        # private networks that the node may call, as that of your own OpenID provider: docs/sign-in.md
-file_mb: 10             # the longest file that people may attach to a record here, up to 100
-audit_mb: 4096          # what the record of who saw and did what may take; then its oldest entries go
-watch:                  # how many different records somebody may see in an hour: docs/insider.md
-  records: 2000         # on the screen
-  exports: 10000        # in files
-  connectors: 20000     # by a program
-load: 50000             # records a second that the node looks at for one user, program or address, over a minute; 0: no limit
-wan:                    # see docs/wan.md
-  every: 30m            # between two rounds of probes; 0s: only when somebody asks
-  networks: {}          # of clients elsewhere, by site or city: {porto: [10.2.0.0/16]}
+traces:                 # OpenTelemetry; see docs/operations/monitoring.md
+  endpoint: ""          # OTLP/HTTP collector, e.g. http://127.0.0.1:4318; empty disables tracing
+  sample: 0.01          # fraction of edits and requests to trace; use the same value on all nodes
+trusted_proxies: []     # remote reverse proxies trusted to report the client address, e.g. 10.1.0.5
+egress_allow: []        # private networks the node may connect to, e.g. for your OpenID provider; see docs/administration/authentication.md
+file_mb: 10             # maximum attachment size on this node, up to 100
+audit_mb: 4096          # maximum audit log size; the oldest events are deleted first
+read_quota:             # hourly quotas of distinct records read per user; see docs/administration/audit.md
+  records: 2000         # viewed on screen
+  exports: 10000        # exported to files
+  service_accounts: 20000 # read by a service account
+rate_limit: 50000       # rate limit: records scanned per second per user, service account or address, averaged over a minute; 0 disables it
+wan:                    # see docs/operations/placement.md
+  every: 30m            # probe interval; 0s probes only on request
+  networks: {}          # networks of remote clients, by site or city, e.g. {porto: [10.2.0.0/16]}
 scrub:                  # verifies the node's files in the background
-  every: 24h            # a round over each file takes so long; 0s: no scrub
-  mb_per_second: 4      # at most
-sign_in:                # of people, see docs/sign-in.md
-  domain: ""            # parent domain of all nodes' names, as example.com, so that one passkey opens each of them
-  idle: 30m             # who does nothing for so long is signed out
-  most: 12h             # and so long after signing in
-  openid: []            # providers that vouch for people
-company:                # what customers see, see docs/portal.md
-  name: Tradepost       # in letters, and above their portal
-  colour: ""            # of the portal, as "#1864ab"
-web_address: ""         # as people reach this node in a browser, https://lisbon.example.com: letters hold links to it
-mail:                   # by which server the node writes to people; none: you pass links on yourself
-  server: ""            # host:port, as mail.example.com:587; if it is in your own network, name that in egress_allow
-  from: ""              # as Acme <service@example.com>
+  every: 24h            # duration of one pass over each file; 0s disables the scrub
+  mb_per_second: 4      # maximum read rate
+sign_in:                # user sign-in; see docs/administration/authentication.md
+  domain: ""            # parent domain of all nodes, e.g. example.com, so that one passkey works on every node
+  idle_timeout: 30m     # session idle timeout
+  max_age: 12h          # maximum session lifetime
+  openid: []            # OpenID Connect identity providers
+company:                # branding shown to customers; see docs/user-guide/service.md
+  name: Tradepost       # shown in emails and in the portal header
+  color: ""             # portal color, e.g. "#1864ab"
+web_address: ""         # public URL of this node, e.g. https://lisbon.example.com; used for links in emails
+mail:                   # outgoing email; without a server, you must send links to users yourself
+  server: ""            # host:port, e.g. mail.example.com:587; if it is on a private network, add that to egress_allow
+  from: ""              # e.g. Acme <service@example.com>
   user: ""
-  password_file: ""     # as /etc/tradepost/mail.password
+  password_file: ""     # e.g. /etc/tradepost/mail.password

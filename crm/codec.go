@@ -7,8 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// AppendValue appends the canonical encoding of v: its kind and its content,
-// drawn in docs/format.md.
+// AppendValue appends the canonical encoding of v: its kind, then its content. See docs/internals/storage-format.md.
 func AppendValue(dst []byte, v Value) []byte {
 	if v.IsNull() {
 		return append(dst, byte(Null))
@@ -45,11 +44,11 @@ func appendString(dst []byte, s string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
 }
 
-var errDamaged = errors.New("damaged encoding")
+var errCorrupt = errors.New("damaged encoding")
 
-// A decoder reads canonical encodings. The first failure sticks and every later
-// read returns zero, so that callers check once, in finish. It reads a string so
-// that the texts of a record are slices of one copy, not copies each.
+// A decoder reads canonical encodings. It keeps the first error and every later read returns zero, so
+// callers check only once, in finish. It reads from a string so that all text values of a record share one
+// copy of the input.
 type decoder struct {
 	s   string
 	err error
@@ -57,7 +56,7 @@ type decoder struct {
 
 func (d *decoder) fail(format string, args ...any) {
 	if d.err == nil {
-		d.err = fmt.Errorf("%w: %s", errDamaged, fmt.Sprintf(format, args...))
+		d.err = fmt.Errorf("%w: %s", errCorrupt, fmt.Sprintf(format, args...))
 		d.s = ""
 	}
 }
@@ -71,7 +70,7 @@ func (d *decoder) finish() error {
 
 func (d *decoder) take(n int) string {
 	if n < 0 || n > len(d.s) {
-		d.fail("%d bytes wanted, %d there", n, len(d.s))
+		d.fail("need %d bytes, have %d", n, len(d.s))
 		return ""
 	}
 	s := d.s[:n]
@@ -81,7 +80,7 @@ func (d *decoder) take(n int) string {
 
 func (d *decoder) byte() byte {
 	if len(d.s) == 0 {
-		d.fail("a byte wanted, none there")
+		d.fail("unexpected end of input")
 		return 0
 	}
 	b := d.s[0]
@@ -98,8 +97,7 @@ func (d *decoder) uint64() uint64 {
 		uint64(b[3])<<32 | uint64(b[2])<<40 | uint64(b[1])<<48 | uint64(b[0])<<56
 }
 
-// uvarint accepts the shortest form only: two encodings of one number would be
-// two digests of one record.
+// uvarint accepts only the shortest form. Two encodings of a number would give one record two digests.
 func (d *decoder) uvarint() uint64 {
 	if len(d.s) > 0 && d.s[0] < 0x80 {
 		b := d.s[0]
@@ -132,8 +130,8 @@ func (d *decoder) varint() int64 {
 	return int64(u>>1) ^ -int64(u&1)
 }
 
-// count reads a length and refuses one that the bytes left cannot hold, at
-// size bytes an item at least.
+// count reads an item count, and fails if the remaining input cannot hold that many items of at least size
+// bytes each.
 func (d *decoder) count(size int) int {
 	n := d.uvarint()
 	if n > uint64(len(d.s)/size) {
@@ -176,9 +174,9 @@ func (d *decoder) value() Value {
 		v.set = d.strings()
 	case Link:
 		v.str = d.take(16)
-	case Sealed, File:
+	case Encrypted, File:
 		if v.str = d.take(d.count(1)); v.str == "" {
-			d.fail("no bytes of kind %s", v.kind)
+			d.fail("empty value of kind %s", v.kind)
 		}
 	case Text, Choice, Email, Phone, URL, Address:
 		if v.str = d.string(); v.str == "" {

@@ -1,4 +1,4 @@
 package crm
 
-// CustomerPrefix begins the actor that a customer is; the id of a contact follows.
+// CustomerPrefix is the prefix of a customer's actor name. The contact's id follows it.
 const CustomerPrefix = "customer:"

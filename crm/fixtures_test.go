@@ -21,13 +21,13 @@ func testEntities() []*Entity {
 
 func rid(n int) RecordID { return RecordID{6: 0x70, 8: 0x80, 14: byte(n >> 8), 15: byte(n)} }
 
-func patch(e EntityID, id RecordID, seen Rev, cells ...Input) Op {
-	return Op{Kind: OpPatch, Entity: e, Record: id, Seen: Token{Rev: seen}, Cells: cells}
+func patchOp(e EntityID, id RecordID, baseRev Rev, cells ...Input) Op {
+	return Op{Kind: OpPatch, Entity: e, Record: id, BaseVersion: Version{Rev: baseRev}, Cells: cells}
 }
 
-func txt(f FieldID, s string) Input { return Input{f, TextValue(s)} }
+func textInput(f FieldID, s string) Input { return Input{f, TextValue(s)} }
 
-func named(e *Entity, name string) *Field {
+func fieldByName(e *Entity, name string) *Field {
 	for _, f := range e.Fields {
 		if f.Name == name {
 			return f

@@ -8,37 +8,36 @@ import (
 
 //go:generate go run fold_gen.go
 
-// FoldText returns s as searches and indexes compare it: lower case, without
-// accents, ligatures opened, runs of white space as one blank, trimmed. Häusler
-// folds to "hausler" and Łódź to "lodz". Scripts without case or accents stay
-// as they are.
+// FoldText normalizes s for searches and indexes: it converts to lower case, removes accents, expands
+// ligatures, collapses white space and trims. Häusler folds to "hausler" and Łódź to "lodz". Scripts
+// without case or accents are unchanged.
 func FoldText(s string) string {
-	if folded(s) {
+	if isFolded(s) {
 		return s
 	}
 	var b strings.Builder
 	b.Grow(len(s))
-	space := false
+	pendingSpace := false
 	for _, r := range s {
 		if unicode.IsSpace(r) {
-			space = b.Len() > 0
+			pendingSpace = b.Len() > 0
 			continue
 		}
 		if unicode.Is(unicode.Mn, r) {
 			continue
 		}
-		if space {
+		if pendingSpace {
 			b.WriteByte(' ')
-			space = false
+			pendingSpace = false
 		}
 		foldRune(&b, r)
 	}
 	return b.String()
 }
 
-// folded reports whether s is ASCII that folding would leave alone, so that the
-// common case allocates nothing.
-func folded(s string) bool {
+// isFolded reports whether s is ASCII text that FoldText would not change. It lets the common case avoid
+// an allocation.
+func isFolded(s string) bool {
 	for i := range len(s) {
 		c := s[i]
 		if c >= utf8.RuneSelf || c >= 'A' && c <= 'Z' || c < ' ' {

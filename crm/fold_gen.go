@@ -1,9 +1,8 @@
 //go:build ignore
 
-// Fold_gen writes fold_table.go: for each letter of the Latin, Greek and
-// Cyrillic blocks that carries marks or stands for several letters, the plain
-// lower-case letters that a clerk would type for it. Decompositions are
-// Unicode's (NFKD, marks removed).
+// Fold_gen writes fold_table.go, which maps each accented letter or ligature in the Latin, Greek and
+// Cyrillic blocks to the plain lower-case letters that a user would type for it. It uses Unicode NFKD
+// decomposition with the marks removed.
 package main
 
 import (
@@ -18,8 +17,8 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Letters without a decomposition that people type in ASCII.
-var typed = map[rune]string{
+// plainSpellings maps letters that have no decomposition to their usual plain spelling.
+var plainSpellings = map[rune]string{
 	'ß': "ss", 'ẞ': "ss", 'æ': "ae", 'Æ': "ae", 'œ': "oe", 'Œ': "oe", 'ø': "o", 'Ø': "o",
 	'ł': "l", 'Ł': "l", 'đ': "d", 'Đ': "d", 'ð': "d", 'Ð': "d", 'þ': "th", 'Þ': "th",
 	'ı': "i", 'ħ': "h", 'Ħ': "h", 'ŋ': "n", 'Ŋ': "n", 'ŧ': "t", 'Ŧ': "t", 'ς': "σ",
@@ -46,7 +45,7 @@ func main() {
 }
 
 func fold(r rune) string {
-	if s, ok := typed[r]; ok {
+	if s, ok := plainSpellings[r]; ok {
 		return s
 	}
 	var b strings.Builder
@@ -54,7 +53,7 @@ func fold(r rune) string {
 		if unicode.Is(unicode.Mn, d) {
 			continue
 		}
-		if s, ok := typed[d]; ok {
+		if s, ok := plainSpellings[d]; ok {
 			b.WriteString(s)
 			continue
 		}

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// String returns the value as people and CSV files write it: a decimal with
-// its point and, for money, its currency ("12.50 EUR"); dates and instants in
-// ISO 8601; a set joined by ";"; an address in one line.
+// String formats the value for display and for CSV files. A decimal has a point and, for money, a currency
+// ("12.50 EUR"). Dates and instants use ISO 8601, set elements are joined by ";", and an address is one
+// line.
 func (v Value) String() string {
 	switch v.kind {
 	case Integer:
@@ -30,16 +30,16 @@ func (v Value) String() string {
 	case Link:
 		return v.Link().String()
 	case Address:
-		return v.Address().line()
-	case Sealed:
-		return "sealed"
+		return v.Address().oneLine()
+	case Encrypted:
+		return "encrypted"
 	case File:
 		return base64.StdEncoding.EncodeToString([]byte(v.str))
 	}
 	return v.str
 }
 
-func (a PostalAddress) line() string {
+func (a PostalAddress) oneLine() string {
 	var parts []string
 	for _, p := range []string{a.Street, strings.TrimSpace(a.PostalCode + " " + a.City), a.State, a.Country} {
 		if p != "" {
@@ -65,8 +65,8 @@ func (v Value) Number() string {
 	return s
 }
 
-type sealedJSON struct {
-	Sealed []byte `json:"sealed"`
+type encryptedJSON struct {
+	Encrypted []byte `json:"encrypted"`
 }
 
 type moneyJSON struct {
@@ -74,10 +74,9 @@ type moneyJSON struct {
 	Currency string `json:"currency"`
 }
 
-// MarshalJSON writes the value as the API shows it: null, numbers as numbers,
-// decimals as strings so that no reader makes floats of them, money as
-// {"amount","currency"}, sets as arrays, addresses as objects. A sealed value is
-// {"sealed"} with its bytes in base64, so that an edit that waits can be applied again.
+// MarshalJSON encodes the value for the API. Integers are numbers, decimals are strings so that clients do
+// not parse them as floats, money is {"amount","currency"}, sets are arrays and addresses are objects. An
+// encrypted value is an object with the ciphertext in base64, so that a parked edit can be reapplied.
 func (v Value) MarshalJSON() ([]byte, error) {
 	if v.IsNull() {
 		return []byte("null"), nil
@@ -94,8 +93,8 @@ func (v Value) MarshalJSON() ([]byte, error) {
 		return json.Marshal(v.set)
 	case Address:
 		return json.Marshal(v.Address())
-	case Sealed:
-		return json.Marshal(sealedJSON{v.Sealed()})
+	case Encrypted:
+		return json.Marshal(encryptedJSON{v.Encrypted()})
 	}
 	return json.Marshal(v.String())
 }

@@ -6,24 +6,25 @@ import (
 	"time"
 )
 
-// KeptDeleted is how long a deleted record can be restored at least.
-const KeptDeleted = 60 * 24 * time.Hour
+// DeletedRetention is the minimum time for which a deleted record can be restored.
+const DeletedRetention = 60 * 24 * time.Hour
 
-// ReplacedBy returns what of r is not in next, a later state of the same record: its
-// Stamp, whether it was deleted, and the cells that next has not as they were.
-func (r *Record) ReplacedBy(next *Record) *Record {
-	was := &Record{Entity: r.Entity, ID: r.ID, Stamp: r.Stamp, Deleted: r.Deleted}
+// PartsReplacedBy returns the parts of r that next, a later state of the same record, replaced: the Stamp,
+// the Deleted flag and the cells that changed.
+func (r *Record) PartsReplacedBy(next *Record) *Record {
+	old := &Record{Entity: r.Entity, ID: r.ID, Stamp: r.Stamp, Deleted: r.Deleted}
 	for _, c := range r.Cells {
 		if n := next.Cell(c.Field); n == nil || n.Stamp != c.Stamp {
-			was.Cells = append(was.Cells, c)
+			old.Cells = append(old.Cells, c)
 		}
 	}
-	return was
+	return old
 }
 
-// Before returns r as it was before its last change, of which past is what that has replaced. Where
-// it was then the values say.
-func (r *Record) Before(past *Record) *Record {
+// BeforeLastChange returns r as it was before its last change. past holds the parts that this change
+// replaced; see [Record.PartsReplacedBy]. Root and Territory are not restored, because they can be
+// computed from the field values.
+func (r *Record) BeforeLastChange(past *Record) *Record {
 	out := r.Clone()
 	out.Cells = slices.DeleteFunc(out.Cells, func(c Cell) bool { return c.Stamp.Node == r.Stamp.Node && c.Stamp.Seq == r.Stamp.Seq })
 	for _, c := range past.Cells {
@@ -33,9 +34,9 @@ func (r *Record) Before(past *Record) *Record {
 	return out
 }
 
-// With returns r as the author of m saw it after saving: m's ops on it, whatever the
-// masters will decide. A merge counts as a deletion.
-func (r *Record) With(m *Mutation) *Record {
+// WithMutation returns r with m's ops applied, as the author saw it after saving, regardless of what the
+// masters decide. A merge counts as a deletion.
+func (r *Record) WithMutation(m *Mutation) *Record {
 	stamp := Stamp{Rev: Pending, HLC: m.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}
 	out := r.Clone()
 	for _, op := range m.Ops {
@@ -44,14 +45,14 @@ func (r *Record) With(m *Mutation) *Record {
 		}
 		out.Stamp = stamp
 		switch {
-		case op.Kind == OpDelete || !op.Merges().IsZero():
+		case op.Kind == OpDelete || !op.MergeSurvivorID().IsZero():
 			out.Deleted = true
 			continue
 		case op.Kind == OpRestore:
 			out.Deleted = false
 		}
 		for _, in := range op.Cells {
-			if v := entered(out.Value(in.Field), op.Kind, in.Value); !v.Equal(out.Value(in.Field)) {
+			if v := appliedValue(out.Value(in.Field), op.Kind, in.Value); !v.Equal(out.Value(in.Field)) {
 				out.SetCell(Cell{Field: in.Field, Value: v, Stamp: stamp, Elems: ElemStamps(v, stamp)})
 			}
 		}
@@ -59,25 +60,25 @@ func (r *Record) With(m *Mutation) *Record {
 	return out
 }
 
-// entered returns the value that an op leaves, for who entered it.
-func entered(was Value, kind OpKind, v Value) Value {
+// appliedValue returns the value that results from applying an op to old, as its author sees it.
+func appliedValue(old Value, kind OpKind, v Value) Value {
 	switch {
 	case kind == OpSetAdd:
-		return ChoicesValue(slices.Concat(was.set, v.set)...)
+		return ChoicesValue(slices.Concat(old.set, v.set)...)
 	case kind == OpSetRemove:
-		return without(was, v)
+		return setDifference(old, v)
 	case kind == OpCounterAdd:
-		if sum, ok := Add(was, v); ok {
+		if sum, ok := Add(old, v); ok {
 			return sum
 		}
-	case kind == OpFill && !was.IsNull():
-		return was
+	case kind == OpFill && !old.IsNull():
+		return old
 	}
 	return v
 }
 
-// without returns the elements of a that are not in b; Null if there are none.
-func without(a, b Value) Value {
+// setDifference returns the elements of a that are not in b; Null if there are none.
+func setDifference(a, b Value) Value {
 	rest := slices.DeleteFunc(slices.Clone(a.set), func(s string) bool { return slices.Contains(b.set, s) })
 	if len(rest) == 0 {
 		return Value{}
@@ -85,81 +86,85 @@ func without(a, b Value) Value {
 	return ChoicesValue(rest...)
 }
 
-// StepKind says what a Step did.
+// StepKind is the type of a Step.
 type StepKind string
 
 // The kinds of Step.
 const (
 	StepCreated  StepKind = "created"
-	StepChanged  StepKind = "changed" // of one field
+	StepChanged  StepKind = "changed" // one field changed
 	StepDeleted  StepKind = "deleted"
 	StepRestored StepKind = "restored"
 )
 
-// A Step is one thing that somebody has done to a record.
+// A Step is one entry in a record's history.
 type Step struct {
-	Kind     StepKind
-	Stamp    Stamp   // who, when and where
-	Field    FieldID // of StepChanged
-	From, To Value   // of StepChanged
-	Known    bool    // of StepChanged: whether From is known, which may be Null
+	Kind      StepKind
+	Stamp     Stamp   // actor, time and node
+	Field     FieldID // for StepChanged
+	From, To  Value   // for StepChanged
+	FromKnown bool    // for StepChanged: whether the previous value is available; if so, a Null From means that the field was empty
 }
 
-// By reports whether the Mutation did it.
-func (s Step) By(node NodeID, seq Seq) bool { return s.Stamp.Node == node && s.Stamp.Seq == seq }
+// IsFromMutation reports whether the step belongs to the mutation with the given node and seq.
+func (s Step) IsFromMutation(node NodeID, seq Seq) bool {
+	return s.Stamp.Node == node && s.Stamp.Seq == seq
+}
 
-// History returns what was done to a record, the newest first, each step at the time at
-// which its author took it. past is what was replaced, the newest first. Values that
-// follow from others are left out, and so are those a record was made with.
-func History(now *Record, past []*Record) []Step {
-	h := historian{now: now, newer: map[FieldID]Cell{}, made: now.Cell(FieldCreatedAt)}
-	for _, c := range now.Cells {
-		h.newer[c.Field] = c
+// History returns a record's changes, newest first, ordered by the time at which their authors made them.
+// past holds the replaced states, newest first. Derived values and the record's initial values are
+// omitted.
+func History(current *Record, past []*Record) []Step {
+	h := historyBuilder{current: current, cellsAfterStep: map[FieldID]Cell{}, createdAt: current.Cell(FieldCreatedAt)}
+	for _, c := range current.Cells {
+		h.cellsAfterStep[c.Field] = c
 	}
-	at, deleted, known := now.Stamp, now.Deleted, now.Stamp.Rev
-	for _, was := range past {
-		if was.Deleted != deleted {
+	at, deleted, oldestKnownRev := current.Stamp, current.Deleted, current.Stamp.Rev
+	for _, old := range past {
+		if old.Deleted != deleted {
 			kind := StepRestored
 			if deleted {
 				kind = StepDeleted
 			}
 			h.steps = append(h.steps, Step{Kind: kind, Stamp: at})
 		}
-		for _, c := range was.Cells {
-			h.change(c.Field, c.Value, true)
-			h.newer[c.Field] = c
+		for _, c := range old.Cells {
+			h.addChangeStep(c.Field, c.Value, true)
+			h.cellsAfterStep[c.Field] = c
 		}
-		at, deleted, known = was.Stamp, was.Deleted, was.Stamp.Rev
+		at, deleted, oldestKnownRev = old.Stamp, old.Deleted, old.Stamp.Rev
 	}
 	if deleted {
 		h.steps = append(h.steps, Step{Kind: StepDeleted, Stamp: at})
 	}
-	for f, c := range h.newer {
-		h.change(f, Value{}, c.Stamp.Rev > known)
+	for f, c := range h.cellsAfterStep {
+		h.addChangeStep(f, Value{}, c.Stamp.Rev > oldestKnownRev)
 	}
-	if h.made != nil {
-		h.steps = append(h.steps, Step{Kind: StepCreated, Stamp: h.made.Stamp})
+	if h.createdAt != nil {
+		h.steps = append(h.steps, Step{Kind: StepCreated, Stamp: h.createdAt.Stamp})
 	}
 	slices.SortFunc(h.steps, func(a, b Step) int {
-		return cmp.Or(cmp.Compare(b.Stamp.HLC, a.Stamp.HLC), compareStamps(a.Stamp, b.Stamp), cmp.Compare(b.Kind, a.Kind), cmp.Compare(a.Field, b.Field))
+		return cmp.Or(cmp.Compare(b.Stamp.HLC, a.Stamp.HLC), compareStampsNewestFirst(a.Stamp, b.Stamp), cmp.Compare(b.Kind, a.Kind), cmp.Compare(a.Field, b.Field))
 	})
 	return h.steps
 }
 
-// A historian goes back in the history of a record.
-type historian struct {
-	now   *Record
-	made  *Cell            // that says when the record was made
-	newer map[FieldID]Cell // as they were after the steps still to come
-	steps []Step
+// A historyBuilder walks a record's history backward and collects steps.
+type historyBuilder struct {
+	current        *Record
+	createdAt      *Cell            // the record's created_at cell
+	cellsAfterStep map[FieldID]Cell // each cell as it was right after the step being visited
+	steps          []Step
 }
 
-// change notes the step from a value to what is newer.
-func (h *historian) change(f FieldID, from Value, known bool) {
-	c := h.newer[f]
-	first := h.made != nil && c.Stamp.Node == h.made.Stamp.Node && c.Stamp.Seq == h.made.Stamp.Seq
-	if f < FirstField || c.Stamp.Derived() || first || known && from.Equal(c.Value) {
+// addChangeStep records the step that changed field f from the given value to the one in h.cellsAfterStep.
+// known reports whether from is the actual previous value. System fields, derived values, initial values
+// and unchanged values are skipped.
+func (h *historyBuilder) addChangeStep(f FieldID, from Value, known bool) {
+	c := h.cellsAfterStep[f]
+	isInitial := h.createdAt != nil && c.Stamp.Node == h.createdAt.Stamp.Node && c.Stamp.Seq == h.createdAt.Stamp.Seq
+	if f < FirstField || c.Stamp.Derived() || isInitial || known && from.Equal(c.Value) {
 		return
 	}
-	h.steps = append(h.steps, Step{Kind: StepChanged, Stamp: c.Stamp, Field: f, From: from, To: c.Value, Known: known})
+	h.steps = append(h.steps, Step{Kind: StepChanged, Stamp: c.Stamp, Field: f, From: from, To: c.Value, FromKnown: known})
 }

@@ -9,36 +9,37 @@ import (
 
 func keyedMutation() *Mutation {
 	m := sampleMutation(sampleTimeline)
-	m.Key = &RequestKey{ID: KeyID{1}, Fingerprint: [16]byte{2}, Root: 300}
-	m.Result = Result{Records: []RecordRef{{m.Ops[0].Entity, m.Ops[0].Record}, {77, RecordID{9}}}, Created: true, More: true}
+	m.Key = &RequestKey{ID: KeyID{1}, Fingerprint: [16]byte{2}, RootKeyNumber: 300}
+	m.Result = Result{Records: []RecordRef{{m.Ops[0].Entity, m.Ops[0].Record}, {77, RecordID{9}}}, Created: true, HasMoreEdits: true}
 	return m
 }
 
 func TestMutation_CarriesItsKey(t *testing.T) {
-	want, plain := keyedMutation(), AppendMutation(nil, sampleMutation(sampleTimeline))
+	want, unkeyed := keyedMutation(), AppendMutation(nil, sampleMutation(sampleTimeline))
 	raw := AppendMutation(nil, want)
 	got, err := DecodeMutation(raw)
 	if d := cmp.Diff(want, got, cmp.Comparer(Value.Equal)); d != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, d)
 	}
-	// Id, fingerprint, root, flags, count, a record of an op, another record.
-	if added := len(raw) - len(plain); !bytes.HasPrefix(raw, plain) || added != 16+16+2+1+1+1+18 {
-		t.Errorf("the key adds %d bytes", added)
+	// The sizes are those of the key id, fingerprint, root key number, flags, record count, a record written
+	// as an op number, and a record written in full.
+	if added := len(raw) - len(unkeyed); !bytes.HasPrefix(raw, unkeyed) || added != 16+16+2+1+1+1+18 {
+		t.Errorf("the key adds %d bytes, want 55 appended to the unkeyed encoding", added)
 	}
-	for n := len(plain) + 1; n < len(raw); n++ {
+	for n := len(unkeyed) + 1; n < len(raw); n++ {
 		if _, err := DecodeMutation(raw[:n]); err == nil {
-			t.Errorf("cut to %d bytes, it is read", n)
+			t.Errorf("truncated to %d bytes: decoded, want an error", n)
 		}
 	}
 	raw[len(raw)-19] = byte(len(want.Ops) + 1)
 	if _, err := DecodeMutation(raw); err == nil {
-		t.Error("a result that names a missing op is read")
+		t.Error("got no error for a result that refers to a missing op")
 	}
 }
 
-func TestKeyRecord_RoundTrip(t *testing.T) {
-	want := keyedMutation().KeyRecord(12, 1000)
-	got, err := DecodeKeyRecord(AppendKeyRecord(nil, want))
+func TestIdempotencyEntry_RoundTrip(t *testing.T) {
+	want := keyedMutation().IdempotencyEntry(12, 1000)
+	got, err := DecodeIdempotencyEntry(AppendIdempotencyEntry(nil, want))
 	if d := cmp.Diff(want, got); d != "" || err != nil {
 		t.Errorf("%v (-want +got):\n%s", err, d)
 	}

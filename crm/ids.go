@@ -8,21 +8,20 @@ import (
 	"time"
 )
 
-// Rev is the master's dense decision number; the first decision is 1. A
-// field's version is the Rev that last set it. 0 means "never".
+// Rev is a revision: the number of a decision by the masters. Revisions start at 1 and have no gaps. A
+// field's version is the revision that last set it; 0 means "never".
 type Rev uint64
 
-// Pending is the Rev of a field that a pending Mutation set and no master has
-// decided yet. It is above every decided Rev.
+// Pending is the revision of a field set by a mutation that the masters have not decided yet. It is
+// greater than every decided revision.
 const Pending = Rev(1<<63 - 1)
 
-// Seq is the rising per-node number of a Mutation; the first one is 1. It never
-// restarts, not even when the node gets a new incarnation, and leaves out numbers only
-// where a disk was renumbered.
+// Seq is the per-node sequence number of a mutation, starting at 1. It never restarts, even when the node
+// gets a new incarnation. It has gaps only where a disk's edits were renumbered.
 type Seq uint64
 
-// Incarnation counts how often the master has (re)admitted a node's disk. A
-// rolled-back or cloned disk presents an old one and is fenced.
+// Incarnation counts how often the masters have admitted a disk for a node. A rolled-back or cloned disk
+// presents an old one and is fenced.
 type Incarnation uint32
 
 // NodeID numbers a node within its cluster; 0 is no node.
@@ -40,22 +39,21 @@ const (
 	FirstTerritory TerritoryID = 16
 )
 
-// EntityID and FieldID number metadata. They are never reused.
+// EntityID and FieldID identify an entity and a field in the schema. They are never reused.
 type (
 	EntityID uint16
 	FieldID  uint16
 )
 
-// The first numbers of what an admin makes. Those below are for releases to come: a
-// stock entity may grow.
+// The first ids for custom entities and fields. Lower ids are reserved for future releases, which may add
+// fields to a built-in entity.
 const (
-	FirstOwnEntity EntityID = 1024
-	FirstOwnField  FieldID  = 1024 // of a stock entity; those of others begin at FirstField
+	FirstCustomEntity EntityID = 1024
+	FirstCustomField  FieldID  = 1024 // on a built-in entity; fields of custom entities start at FirstField
 )
 
-// HLC is a hybrid logical clock reading: 48 bits of Unix milliseconds above 16
-// bits of counter (Kulkarni et al., OPODIS 2014). It orders concurrent edits
-// only; Rev orders everything else.
+// HLC is a hybrid logical clock reading: the high 48 bits are Unix milliseconds and the low 16 bits are a
+// counter (Kulkarni et al., OPODIS 2014). It orders only concurrent edits; Rev orders everything else.
 type HLC uint64
 
 // NewHLC returns the reading at ms Unix milliseconds, counter 0.
@@ -67,8 +65,8 @@ func (h HLC) Millis() int64 { return int64(h >> 16) }
 // Time returns the wall-clock part in UTC.
 func (h HLC) Time() time.Time { return time.UnixMilli(h.Millis()).UTC() }
 
-// Next returns the reading that follows h for an event at now Unix
-// milliseconds: the greater of the clock and h plus one count.
+// Next returns the reading that follows h for an event at now, in Unix milliseconds: the reading for now,
+// or h+1 if that is greater.
 func (h HLC) Next(now int64) HLC { return max(NewHLC(now), h+1) }
 
 // RecordID is a UUIDv7 made by the node that creates the record. It never
@@ -92,24 +90,25 @@ func NewRecordID(now time.Time, rand io.Reader) RecordID {
 	return id
 }
 
-// Derive returns the id of a record that is made because of this one and is to be made
-// once, wherever that is done: a UUIDv8 (RFC 9562 §5.8) of both.
-func (id RecordID) Derive(what string) RecordID {
-	var room [96]byte
-	sum := sha256.Sum256(append(append(append(room[:0], "tradepost derived v1"...), id[:]...), what...))
+// Derive returns a deterministic id for a record that is created as a consequence of the record id. Every
+// node computes the same id, so the record is created only once. The result is a UUIDv8 (RFC 9562 §5.8)
+// hashed from id and label.
+func (id RecordID) Derive(label string) RecordID {
+	var buf [96]byte
+	sum := sha256.Sum256(append(append(append(buf[:0], "tradepost derived v1"...), id[:]...), label...))
 	out := RecordID(sum[:16])
 	out[6] = out[6]&0x0f | 0x80
 	out[8] = out[8]&0x3f | 0x80
 	return out
 }
 
-// KeyedID returns the id of a record that an import makes of a row whose key is the value
-// of f: so a row that is imported again, or elsewhere, means the same record.
+// KeyedID returns the record id for an imported row whose key field f has the value v. Importing the row
+// again, at any node, yields the same id.
 func KeyedID(e *Entity, f *Field, v Value) RecordID {
 	return ImportedID(e.Name, f.Name, FoldText(v.String()))
 }
 
-// ImportedID hashes what identifies a row of an import into a record id.
+// ImportedID hashes the values that identify an imported row into a record id.
 func ImportedID(parts ...string) RecordID {
 	h := sha256.New()
 	h.Write([]byte("tradepost import v1"))

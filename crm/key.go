@@ -5,15 +5,16 @@ import (
 	"math/bits"
 )
 
-// maxKeyText bounds the folded text in an index key, in bytes. Texts that
-// agree that far are ordered by record id.
+// maxKeyText is the maximum length in bytes of the folded text in an index key. Texts that share a prefix
+// of that length are ordered by record id.
 const maxKeyText = 96
 
-// AppendKey appends the order-preserving index key of v: for values a and b of
-// one kind bytes.Compare of their keys equals [Compare], except that text is
-// compared by its folded form only (and its first 96 bytes). Keys are prefix-
-// free, so that keys of several fields concatenate. Choices have one key per
-// element; AppendKey writes the first.
+// AppendKey appends the order-preserving index key of v. For two values of one kind, bytes.Compare of
+// their keys agrees with [Compare], except that text is compared only by the first 96 bytes of its folded
+// form.
+//
+// No key is a prefix of another, so the keys of several fields can be concatenated. A Choices value has
+// one key per element, and AppendKey appends only the first.
 func AppendKey(dst []byte, v Value) []byte {
 	if v.IsNull() {
 		return append(dst, 0)
@@ -21,14 +22,14 @@ func AppendKey(dst []byte, v Value) []byte {
 	dst = append(dst, byte(v.kind))
 	switch v.kind {
 	case Integer, Instant, Date:
-		return appendOrdered(dst, v.num)
+		return appendOrderedInt(dst, v.num)
 	case Bool:
 		return append(dst, byte(v.num))
 	case Decimal:
 		return appendDecimalKey(dst, v)
 	case Link:
 		return append(dst, v.str...)
-	case Sealed, File: // in no index
+	case Encrypted, File: // never indexed
 		return dst
 	case Choices:
 		return appendTextKey(dst, v.set[0])
@@ -41,13 +42,13 @@ func AppendKey(dst []byte, v Value) []byte {
 	return appendTextKey(dst, v.str)
 }
 
-func appendOrdered(dst []byte, n int64) []byte {
+func appendOrderedInt(dst []byte, n int64) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(n)^1<<63)
 }
 
-// appendDecimalKey scales every decimal to 9 digits, 128 bits wide, so that
-// 1.5 and 1.50 share a key; the currency goes first because amounts of
-// different currencies have no order.
+// appendDecimalKey appends the currency and then the amount as a 128-bit integer with 9 decimal places, so
+// that 1.5 and 1.50 have the same key. The currency comes first because amounts in different currencies
+// cannot be compared.
 func appendDecimalKey(dst []byte, v Value) []byte {
 	if v.str == "" {
 		dst = append(dst, 0)
@@ -78,8 +79,8 @@ func appendTextKey(dst []byte, s string) []byte {
 	return append(append(dst, Truncate(FoldText(s), maxKeyText)...), 0)
 }
 
-// AppendTextPrefix appends the key prefix shared by all texts of the kind that
-// begin with s once folded.
+// AppendTextPrefix appends the key prefix shared by all values of kind k whose folded text begins with the
+// folded form of s.
 func AppendTextPrefix(dst []byte, k Kind, s string) []byte {
 	return append(append(dst, byte(k)), Truncate(FoldText(s), maxKeyText)...)
 }

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// A Layout says which fields of an entity people see, and where.
+// A Layout specifies which fields of an entity are displayed, and where.
 type Layout struct {
-	List   []string  `json:"list,omitempty"`   // columns of a list; none: those of a layout that nobody made
-	Page   []Section `json:"page,omitempty"`   // of a record's page, from the top
+	List   []string  `json:"list,omitempty"`   // list columns; empty: the default columns
+	Page   []Section `json:"page,omitempty"`   // sections of the record page, top to bottom
 	Hidden []string  `json:"hidden,omitempty"` // fields that the page leaves out
 }
 
@@ -18,42 +18,42 @@ type Section struct {
 	Fields []string `json:"fields"`
 }
 
-// listColumns bounds the columns of a list that nobody laid out.
-const listColumns = 6
+// maxListColumns is the maximum number of columns in a default list layout.
+const maxListColumns = 6
 
-// LayoutOf returns the layout of e as it is to be shown: without retired fields, and
-// with those at the end of the page that its own layout neither places nor hides, so
-// that a new field is seen at once. Without a layout of its own an entity has one that
-// follows from its fields.
+// LayoutOf returns the effective layout of e. Retired fields are removed. Fields that e's layout neither
+// places nor hides are appended to the page, so that a new field is visible immediately. An entity without
+// a layout gets a default one derived from its fields.
 func LayoutOf(e *Entity) Layout {
-	var own Layout
+	var custom Layout
 	if e.Layout != nil {
-		own = *e.Layout
+		custom = *e.Layout
 	}
-	gone := func(name string) bool { f := e.Field(name); return f == nil || f.Retired }
-	out := Layout{List: slices.DeleteFunc(slices.Clone(own.List), gone), Hidden: slices.DeleteFunc(slices.Clone(own.Hidden), gone)}
+	isRetired := func(name string) bool { f := e.Field(name); return f == nil || f.Retired }
+	out := Layout{List: slices.DeleteFunc(slices.Clone(custom.List), isRetired), Hidden: slices.DeleteFunc(slices.Clone(custom.Hidden), isRetired)}
 	placed := slices.Clone(out.Hidden)
-	for _, s := range own.Page {
-		if s.Fields = slices.DeleteFunc(slices.Clone(s.Fields), gone); len(s.Fields) > 0 {
+	for _, s := range custom.Page {
+		if s.Fields = slices.DeleteFunc(slices.Clone(s.Fields), isRetired); len(s.Fields) > 0 {
 			out.Page, placed = append(out.Page, s), append(placed, s.Fields...)
 		}
 	}
 	if len(out.List) == 0 {
-		out.List = e.columns()
+		out.List = e.defaultColumns()
 	}
-	out.Page = append(out.Page, e.sections(placed, len(out.Page) > 0)...)
+	out.Page = append(out.Page, e.defaultSections(placed, len(out.Page) > 0)...)
 	return out
 }
 
-// columns are the title, then what lists are sorted and filtered by.
-func (e *Entity) columns() []string {
+// defaultColumns returns the default list columns: the title fields, then fields suited to sorting and
+// filtering.
+func (e *Entity) defaultColumns() []string {
 	out := slices.DeleteFunc(slices.Clone(e.Title), func(name string) bool { return e.Field(name).Retired })
-	for _, wanted := range []func(*Field) bool{
+	for _, matches := range []func(*Field) bool{
 		func(f *Field) bool { return f.Kind == Link || f.Kind == Choice },
 		func(f *Field) bool { return f.Kind != Address && f.Kind != Choices },
 	} {
-		for _, f := range e.Shown() {
-			if len(out) < listColumns && wanted(f) && !slices.Contains(out, f.Name) && f.Name != "external_id" {
+		for _, f := range e.ActiveFields() {
+			if len(out) < maxListColumns && matches(f) && !slices.Contains(out, f.Name) && f.Name != "external_id" {
 				out = append(out, f.Name)
 			}
 		}
@@ -61,10 +61,11 @@ func (e *Entity) columns() []string {
 	return out
 }
 
-// sections places the fields that are not placed yet: the title first, addresses apart.
-func (e *Entity) sections(placed []string, more bool) []Section {
+// defaultSections lays out the fields that are not placed yet. Title fields come first, and addresses get
+// their own section.
+func (e *Entity) defaultSections(placed []string, hasSections bool) []Section {
 	main, addresses := Section{Label: e.Label}, Section{Label: "Addresses"}
-	if more {
+	if hasSections {
 		main.Label = "More"
 	}
 	add := func(f *Field) {
@@ -82,14 +83,14 @@ func (e *Entity) sections(placed []string, more bool) []Section {
 			add(f)
 		}
 	}
-	for _, f := range e.Shown() {
+	for _, f := range e.ActiveFields() {
 		add(f)
 	}
 	return slices.DeleteFunc([]Section{main, addresses}, func(s Section) bool { return len(s.Fields) == 0 })
 }
 
-// LabelOf makes a label of a name: "order_date" is "Order date". A text with capitals
-// needs none.
+// LabelOf derives a label from a name: "order_date" becomes "Order date". It returns "" if the name has
+// capitals and so needs no label.
 func LabelOf(name string) string {
 	if name == "" || name != strings.ToLower(name) {
 		return ""

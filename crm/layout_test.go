@@ -7,19 +7,19 @@ import (
 
 func TestLayoutOf(t *testing.T) {
 	e := testEntities()[0]
-	named(e, "phone").Retired = true
+	fieldByName(e, "phone").Retired = true
 	e.Layout = &Layout{Page: []Section{{"Top", []string{"code", "phone"}}, {"Gone", []string{"phone"}}}, Hidden: []string{"points"}}
 	if err := e.Finish(); err != nil {
 		t.Fatal(err)
 	}
 	got := LayoutOf(e)
 	if s := strings.Join(got.List, " "); s != "name rating main_contact territory points legal_name" {
-		t.Errorf("list %s", s)
+		t.Errorf("unexpected list columns: %s", s)
 	}
 	if len(got.Page) != 2 || got.Page[0].Fields[0] != "code" || len(got.Page[0].Fields) != 1 || got.Page[1].Label != "More" {
-		t.Fatalf("page %+v", got.Page)
+		t.Fatalf("unexpected page sections: %+v", got.Page)
 	}
 	if s := strings.Join(got.Page[1].Fields, " "); s != "name territory tags legal_name rating main_contact" {
-		t.Errorf("the rest %s", s)
+		t.Errorf("remaining fields: %s", s)
 	}
 }

@@ -6,30 +6,29 @@ import (
 	"slices"
 )
 
-// MaxForks bounds a Lineage, in forks.
+// MaxForks is the maximum number of forks in a Lineage.
 const MaxForks = 64
 
-// A Lineage says what a Rev of an earlier timeline means now. A restore of the
-// masters from a backup begins a new timeline: up to the Rev that the backup
-// held the two are one, above it the same Rev is another decision. It is decided
-// state: every master has the same one at the same Rev.
+// A Lineage relates revisions of earlier timelines to the current one. Restoring the masters from a backup
+// starts a new timeline. The two timelines are identical up to the backup's revision; above it, the same
+// revision number refers to different decisions. The lineage is replicated state: every master has the
+// same one at the same revision.
 type Lineage struct {
-	Timeline uint64 // the one that Revs count in now; 0: none yet
-	Forks    []Fork // of its ancestors, oldest first, at most MaxForks; their Revs never fall
+	Timeline uint64 // the current timeline; 0: none yet
+	Forks    []Fork // ancestors, oldest first, at most MaxForks; revisions never decrease
 }
 
-// A Fork is where a timeline was left for the next one.
+// A Fork is the point at which a timeline ended and the next one began.
 type Fork struct {
 	Timeline uint64
-	Rev      Rev // the last one that both have
+	Rev      Rev // the last revision that both share
 }
 
-// Restored returns the lineage after a restore from a backup that holds l's
-// timeline up to rev: the new timeline is the given one. Where there are more
-// than MaxForks, the oldest is forgotten and its Revs count for nothing.
+// Restored returns the lineage after a restore from a backup of l's timeline at rev. timeline identifies
+// the new timeline. Beyond MaxForks, the oldest fork is dropped and its revisions are treated as unknown.
 //
-// The error, of code invalid, says that rev is below the last fork, or that the
-// timeline cannot be told from one of l by its low 32 bits: draw another.
+// It returns CodeInvalid if rev is below the last fork, or if the low 32 bits of timeline collide with a
+// timeline in l. In that case, choose another.
 func (l Lineage) Restored(rev Rev, timeline uint64) (Lineage, error) {
 	next := Lineage{Timeline: timeline, Forks: append(slices.Clone(l.Forks), Fork{l.Timeline, rev})}
 	if len(next.Forks) > MaxForks {
@@ -41,8 +40,8 @@ func (l Lineage) Restored(rev Rev, timeline uint64) (Lineage, error) {
 	return next, nil
 }
 
-// NewLineage returns the lineage that a peer tells of. The error, of code invalid,
-// says why no restores could have made it.
+// NewLineage validates a lineage received from a peer. It returns CodeInvalid if no sequence of restores
+// could have produced it.
 func NewLineage(timeline uint64, forks []Fork) (Lineage, error) {
 	l := Lineage{Timeline: timeline, Forks: forks}
 	if err := l.check(); err != nil {
@@ -51,23 +50,22 @@ func NewLineage(timeline uint64, forks []Fork) (Lineage, error) {
 	return l, nil
 }
 
-// Common returns the last Rev of l's timeline that means the same in m's: all of
-// them if m's is a later timeline of the same line, or else where the two parted;
-// 0 if they have nothing in common that both know of.
-func (l Lineage) Common(m Lineage) Rev {
-	if l.Timeline == 0 || m.Timeline == 0 {
+// LastCommonRev returns the last revision that l and other share: Pending if they are on the same
+// timeline, otherwise the revision at which they diverged, or 0 if they have no known common history.
+func (l Lineage) LastCommonRev(other Lineage) Rev {
+	if l.Timeline == 0 || other.Timeline == 0 {
 		return 0
 	}
-	common, _ := m.shared(l.Timeline)
-	if l.Timeline == m.Timeline {
+	common, _ := other.lastSharedRev(l.Timeline)
+	if l.Timeline == other.Timeline {
 		return common
 	}
 	for _, f := range l.Forks {
-		if rev, known := m.shared(f.Timeline); known {
+		if rev, known := other.lastSharedRev(f.Timeline); known {
 			common = max(common, min(rev, f.Rev))
 		}
 	}
-	if rev, known := l.shared(m.Timeline); known {
+	if rev, known := l.lastSharedRev(other.Timeline); known {
 		common = max(common, rev)
 	}
 	return common
@@ -78,26 +76,27 @@ func (l Lineage) check() error {
 		return nil
 	}
 	if len(l.Forks) > MaxForks {
-		return fmt.Errorf("%d forks are more than %d", len(l.Forks), MaxForks)
+		return fmt.Errorf("%d forks exceed the limit of %d", len(l.Forks), MaxForks)
 	}
-	names := map[uint32]bool{0: true}
+	usedLowBits := map[uint32]bool{0: true}
 	for i, f := range append(slices.Clone(l.Forks), Fork{l.Timeline, Pending}) {
-		if names[uint32(f.Timeline)] {
-			return fmt.Errorf("timeline %d has the low 32 bits of another, or none", f.Timeline)
+		if usedLowBits[uint32(f.Timeline)] {
+			return fmt.Errorf("timeline %d has low 32 bits that are zero or equal to those of another timeline", f.Timeline)
 		}
 		if i > 0 && f.Rev < l.Forks[i-1].Rev {
 			return fmt.Errorf("timeline %d ends at %d, before it began at %d", f.Timeline, f.Rev, l.Forks[i-1].Rev)
 		}
-		names[uint32(f.Timeline)] = true
+		usedLowBits[uint32(f.Timeline)] = true
 	}
 	return nil
 }
 
-// shared returns the last Rev of the timeline that means the same in l's, and
-// whether l knows the timeline. 0 stands for a timeline that was not named. Once
-// there is a fork it may be any, even one that l does not descend from: one that
-// was left for an older backup. Not even a Rev below the first fork is then safe.
-func (l Lineage) shared(timeline uint64) (Rev, bool) {
+// lastSharedRev returns the last revision that the given timeline shares with l's current timeline, and
+// whether l knows that timeline.
+//
+// Timeline 0 means unspecified. Once l has a fork, an unspecified timeline shares no revisions: it could
+// be any timeline, including one that was abandoned by restoring an older backup.
+func (l Lineage) lastSharedRev(timeline uint64) (Rev, bool) {
 	switch {
 	case timeline == l.Timeline, timeline == 0 && len(l.Forks) == 0:
 		return Pending, true
@@ -112,53 +111,52 @@ func (l Lineage) shared(timeline uint64) (Rev, bool) {
 	return 0, false
 }
 
-// Clamp returns what is left in l's timeline of what a reader saw in the given
-// one: all of it if that is l's own, Revs up to the fork if it is an ancestor,
-// nothing if l does not know it. A node's Seqs go on through a restore, so an
-// ancestor's keep their meaning. Timeline 0 is that of a token that
-// names none: its Revs count until the masters are first restored.
+// Clamp converts a version that was read in the given timeline to l's timeline. The version is unchanged
+// for l's own timeline, capped at the fork for an ancestor, and empty for an unknown timeline. Seq stays
+// valid for an ancestor, because sequence numbers continue across a restore. Timeline 0 means unspecified:
+// its revision is kept only if the cluster has never been restored.
 //
-// To take too little costs an extra conflict; to take too much would overwrite
-// an edit silently.
-func (l Lineage) Clamp(seen Token, timeline uint64) Token {
-	rev, known := l.shared(timeline)
+// A revision that is too low causes an unnecessary conflict. One that is too high would silently overwrite
+// an edit.
+func (l Lineage) Clamp(version Version, timeline uint64) Version {
+	rev, known := l.lastSharedRev(timeline)
 	if !known {
-		return Token{Timeline: uint32(l.Timeline)}
+		return Version{Timeline: uint32(l.Timeline)}
 	}
-	seen.Timeline, seen.Rev = uint32(l.Timeline), min(seen.Rev, rev)
-	return seen
+	version.Timeline, version.Rev = uint32(l.Timeline), min(version.Rev, rev)
+	return version
 }
 
-// vouch returns what node, whose base is of l's timeline, can say of a token's
-// reader. Of edits that were pending at another node it knows nothing.
-func (l Lineage) vouch(t Token, node NodeID) Token {
-	if t.Node != node || t.Seq == 0 {
-		t.Node, t.Seq, t.Shown = 0, 0, ""
+// narrowVersion reduces version to the part that node, whose base is on l's timeline, can verify. It drops
+// edits that were pending at another node, and clamps the revision to l's timeline.
+func (l Lineage) narrowVersion(version Version, node NodeID) Version {
+	if version.Node != node || version.Seq == 0 {
+		version.Node, version.Seq, version.Shown = 0, 0, ""
 	}
-	timeline, known := l.named(t.Timeline)
+	timeline, known := l.timelineByLowBits(version.Timeline)
 	if !known {
-		return Token{Timeline: uint32(l.Timeline)}
+		return Version{Timeline: uint32(l.Timeline)}
 	}
-	return l.Clamp(t, timeline)
+	return l.Clamp(version, timeline)
 }
 
-// named returns the timeline of l that a token names; 0 if it names none.
-func (l Lineage) named(name uint32) (timeline uint64, known bool) {
-	if name == 0 {
+// timelineByLowBits returns the timeline in l whose low 32 bits are lowBits, or 0 if lowBits is 0.
+func (l Lineage) timelineByLowBits(lowBits uint32) (timeline uint64, known bool) {
+	if lowBits == 0 {
 		return 0, true
 	}
-	if name == uint32(l.Timeline) {
+	if lowBits == uint32(l.Timeline) {
 		return l.Timeline, true
 	}
 	for _, f := range l.Forks {
-		if name == uint32(f.Timeline) {
+		if lowBits == uint32(f.Timeline) {
 			return f.Timeline, true
 		}
 	}
 	return 0, false
 }
 
-// AppendLineage appends the encoding of l, drawn in docs/format.md.
+// AppendLineage appends the encoding of l. See docs/internals/storage-format.md.
 func AppendLineage(dst []byte, l Lineage) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, l.Timeline)
 	dst = binary.AppendUvarint(dst, uint64(len(l.Forks)))
@@ -169,8 +167,8 @@ func AppendLineage(dst []byte, l Lineage) []byte {
 	return dst
 }
 
-// DecodeLineage decodes what AppendLineage wrote. It never panics on damaged
-// input and returns no lineage that Restored could not have made.
+// DecodeLineage decodes what AppendLineage wrote. It never panics on corrupt input, and returns only
+// lineages that Restored could have produced.
 func DecodeLineage(b []byte) (Lineage, error) {
 	d := decoder{s: string(b)}
 	l := Lineage{Timeline: d.uint64()}

@@ -8,18 +8,18 @@ import (
 	"sync"
 )
 
-// giveWay renames entities whose name a later release has given to one of the system:
-// what was "rule" is "rule_own" from then on, and is linked to under that name.
-func giveWay(list []*Entity) {
-	taken := func(name string) int {
+// renameShadowed renames custom entities whose name a later release gave to a system entity. For example,
+// "rule" becomes "rule_own", and links to it are updated.
+func renameShadowed(list []*Entity) {
+	indexOf := func(name string) int {
 		return slices.IndexFunc(list, func(e *Entity) bool { return e.Name == name })
 	}
 	for _, system := range systemEntities() {
-		i, name := taken(system.Name), system.Name
+		i, name := indexOf(system.Name), system.Name
 		if i < 0 {
 			continue
 		}
-		for taken(name) >= 0 {
+		for indexOf(name) >= 0 {
 			name += "_own"
 		}
 		list[i].Name = name
@@ -33,17 +33,17 @@ func giveWay(list []*Entity) {
 	}
 }
 
-// definition is how an entity or field is written into a metadata record.
-func definition(v any) Value {
+// encodeDefinition encodes an entity or field for its metadata record.
+func encodeDefinition(v any) Value {
 	b, err := json.Marshal(v)
 	if err != nil {
-		panic("crm: metadata does not encode: " + err.Error())
+		panic("crm: cannot encode metadata: " + err.Error())
 	}
 	return TextValue(string(b))
 }
 
-// MetadataID derives the fixed record id of a metadata record, so that making
-// the catalogue twice makes the same records (RFC 9562 §5.8 layout).
+// MetadataID returns the fixed id of a metadata record (RFC 9562 §5.8 layout), so that creating the
+// catalog twice yields the same records.
 func MetadataID(entity EntityID, field FieldID) RecordID {
 	id := RecordID{0: 't', 1: 'r', 2: 'a', 3: 'd', 4: 'e', 6: 0x80, 8: 0x80}
 	id[12], id[13] = byte(entity>>8), byte(entity)
@@ -54,42 +54,42 @@ func MetadataID(entity EntityID, field FieldID) RecordID {
 // MetadataOps returns the ops that define e and its fields.
 func MetadataOps(e *Entity) []Op {
 	ops := []Op{{Kind: OpCreate, Entity: EntityEntity, Record: MetadataID(e.ID, 0), Cells: []Input{
-		{MetaNumber, IntegerValue(int64(e.ID))}, {MetaName, TextValue(e.Name)}, {MetaDefinition, definition(e)}}}}
+		{MetaNumber, IntegerValue(int64(e.ID))}, {MetaName, TextValue(e.Name)}, {MetaDefinition, encodeDefinition(e)}}}}
 	for _, f := range e.Fields {
-		def := *f // e may be live, and read by others
+		def := *f // copy: e may be live and read concurrently
 		def.KindName = f.Kind.String()
 		ops = append(ops, Op{Kind: OpCreate, Entity: EntityField, Record: MetadataID(e.ID, f.ID), Cells: []Input{
-			{MetaNumber, IntegerValue(int64(f.ID))}, {MetaName, TextValue(f.Name)}, {MetaDefinition, definition(&def)},
+			{MetaNumber, IntegerValue(int64(f.ID))}, {MetaName, TextValue(f.Name)}, {MetaDefinition, encodeDefinition(&def)},
 			{MetaEntity, IntegerValue(int64(e.ID))}}})
 	}
 	return ops
 }
 
-// SchemaOf builds the live schema from the metadata records and those of rules and rights.
-func SchemaOf(entities, fields []*Record, others ...*Record) (*Schema, error) {
-	version, list, err := definitions(entities, fields)
+// SchemaOf builds the live schema from the entity, field, rule and permission records.
+func SchemaOf(entities, fields []*Record, rulesAndPermissions ...*Record) (*Schema, error) {
+	version, list, err := parseDefinitions(entities, fields)
 	if err != nil {
 		return nil, err
 	}
-	var rules, rights []*Record
-	for _, r := range others {
+	var rules, permissions []*Record
+	for _, r := range rulesAndPermissions {
 		version = max(version, r.Stamp.Rev)
-		if r.Entity == EntityRight {
-			rights = append(rights, r)
+		if r.Entity == EntityPermission {
+			permissions = append(permissions, r)
 		} else {
 			rules = append(rules, r)
 		}
 	}
-	giveWay(list)
+	renameShadowed(list)
 	s, err := NewSchema(version, list...)
 	if err == nil {
-		s.Rules, s.Rights = rulesOf(rules), rights
+		s.Rules, s.Permissions = rulesOf(rules), permissions
 	}
 	return s, err
 }
 
-// definitions reads the metadata records; version is the Rev of the newest.
-func definitions(entities, fields []*Record) (version Rev, list []*Entity, err error) {
+// parseDefinitions parses the metadata records. version is the revision of the newest one.
+func parseDefinitions(entities, fields []*Record) (version Rev, list []*Entity, err error) {
 	byID := map[int64]*Entity{}
 	for _, r := range entities {
 		e, err := parsedEntities.parse(r.Value(MetaDefinition).Str())
@@ -119,8 +119,8 @@ func definitions(entities, fields []*Record) (version Rev, list []*Entity, err e
 	return version, list, nil
 }
 
-// A change to one field, rule or permission rebuilds the whole schema inside the store's write
-// transaction. Parsing the unchanged definitions again would be most of that time.
+// Caches of parsed definitions. A change to one field, rule or permission rebuilds the whole schema inside
+// the store's write transaction, and parsing the unchanged definitions again would take most of that time.
 var (
 	parsedEntities definitionCache[Entity]
 	parsedFields   definitionCache[Field]

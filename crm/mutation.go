@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// mutationVersion is the first byte of an encoded Mutation.
-const mutationVersion = 2
+// mutationEncodingVersion is the first byte of an encoded Mutation.
+const mutationEncodingVersion = 2
 
 // MaxMutation bounds an encoded Mutation, in bytes.
 const MaxMutation = 64 << 10
@@ -17,18 +17,18 @@ const MaxMutation = 64 << 10
 // chain hash ‖ encoded Mutation). The first previous hash is zero.
 type ChainHash [16]byte
 
-// A Mutation is what a user asked for: atomic, numbered by the node that
-// acknowledged it, and judged once by the master.
+// A Mutation is an atomic edit requested by a user. The node that acknowledges it assigns its sequence
+// number, and the masters decide it exactly once.
 type Mutation struct {
 	Node        NodeID
-	Timeline    uint64 // that the Revs its author saw count in; 0: not named, see Lineage.Clamp
+	Timeline    uint64 // timeline of the revisions that the author saw; 0: unspecified, see Lineage.Clamp
 	Incarnation Incarnation
 	Seq         Seq
-	Prev        ChainHash // chain hash of the node's Mutation before this one
+	Prev        ChainHash // chain hash of the node's previous mutation
 	HLC         HLC
 	Actor       string
 	Schema      Rev    // version of the schema the author worked under
-	Intent      string // "opportunity.advance": for the audit trail and resubmission
+	Intent      string // name of the operation, such as "opportunity.advance"; used for the audit log and resubmission
 	Ops         []Op
 	Guards      []Guard
 	Key         *RequestKey // nil: the request had no idempotency key
@@ -40,24 +40,23 @@ type OpKind uint8
 
 // The kinds of op.
 const (
-	OpCreate     OpKind = 1 // Cells are the first values
+	OpCreate     OpKind = 1 // Cells are the initial values
 	OpPatch      OpKind = 2 // Cells are set; Null clears
 	OpDelete     OpKind = 3 //
-	OpRestore    OpKind = 4 // of a deleted record, as it was
+	OpRestore    OpKind = 4 // restores a deleted record as it was
 	OpSetAdd     OpKind = 5 // one cell: the Choices to add
 	OpSetRemove  OpKind = 6 // one cell: the Choices to remove
 	OpCounterAdd OpKind = 7 // one cell: the delta
 	OpTransition OpKind = 8 // two cells of one field: from, to
-	OpFill       OpKind = 9 // Cells are set where the record has no value; it is made if there is none
+	OpFill       OpKind = 9 // Cells are set only in empty fields; a missing record is created
 )
 
-// MayCreate reports whether an op of the kind makes the record that it names, if there
-// is none.
+// MayCreate reports whether an op of this kind creates its record if it does not exist.
 func (k OpKind) MayCreate() bool { return k == OpCreate || k == OpFill }
 
 var opNames = [...]string{"", "create", "patch", "delete", "restore", "set-add", "set-remove", "counter-add", "transition", "fill"}
 
-// String returns the name used in the API and on the attention list.
+// String returns the name used in the API and in review items.
 func (k OpKind) String() string {
 	if int(k) < len(opNames) {
 		return opNames[k]
@@ -67,14 +66,14 @@ func (k OpKind) String() string {
 
 // An Op changes one record.
 type Op struct {
-	Kind   OpKind
-	Entity EntityID
-	Record RecordID
-	Seen   Token // what the author's screen showed of the record; in a Mutation, what its node vouches for
-	Cells  []Input
+	Kind        OpKind
+	Entity      EntityID
+	Record      RecordID
+	BaseVersion Version // the record version that the author saw; in a Mutation, narrowed to what its node can verify
+	Cells       []Input
 }
 
-// Creates reports whether the op makes a record where v is what there is.
+// Creates reports whether applying the op to v would create a record.
 func (op *Op) Creates(v View) (bool, error) {
 	if op.Kind != OpFill {
 		return op.Kind == OpCreate, nil
@@ -83,13 +82,13 @@ func (op *Op) Creates(v View) (bool, error) {
 	return r == nil, err
 }
 
-// An Input is a field and the value asked for it.
+// An Input is a field and the value requested for it.
 type Input struct {
 	Field FieldID
 	Value Value
 }
 
-// GuardKind says what a guard demands. Numbers are stored and sent.
+// GuardKind is the type of condition that a guard checks. Numbers are stored and sent.
 type GuardKind uint8
 
 // The kinds of guard.
@@ -101,8 +100,8 @@ const (
 	GuardAtMost  GuardKind = 5 // the field's number is at most the value
 )
 
-// A Guard is a condition on decided state, judged before any op of the
-// Mutation; if it is false the whole Mutation is rejected.
+// A Guard is a precondition on decided state, checked before any op of the mutation. If it is false, the
+// whole mutation is rejected.
 type Guard struct {
 	Kind   GuardKind
 	Entity EntityID
@@ -111,9 +110,9 @@ type Guard struct {
 	Value  Value
 }
 
-// AppendMutation appends the canonical encoding of m, drawn in docs/format.md.
+// AppendMutation appends the canonical encoding of m. See docs/internals/storage-format.md.
 func AppendMutation(dst []byte, m *Mutation) []byte {
-	dst = binary.BigEndian.AppendUint64(append(dst, mutationVersion), m.Timeline)
+	dst = binary.BigEndian.AppendUint64(append(dst, mutationEncodingVersion), m.Timeline)
 	dst = binary.AppendUvarint(dst, uint64(m.Node))
 	dst = binary.AppendUvarint(dst, uint64(m.Incarnation))
 	dst = binary.AppendUvarint(dst, uint64(m.Seq))
@@ -134,7 +133,7 @@ func AppendMutation(dst []byte, m *Mutation) []byte {
 		dst = AppendValue(binary.AppendUvarint(dst, uint64(g.Field)), g.Value)
 	}
 	if m.Key != nil {
-		dst = appendKeyed(dst, m.Key, m.Result, m.Ops)
+		dst = appendKeyAndResult(dst, m.Key, m.Result, m.Ops)
 	}
 	return dst
 }
@@ -143,8 +142,8 @@ func appendOp(dst []byte, op *Op) []byte {
 	dst = append(dst, byte(op.Kind))
 	dst = binary.AppendUvarint(dst, uint64(op.Entity))
 	dst = append(dst, op.Record[:]...)
-	dst = binary.AppendUvarint(dst, uint64(op.Seen.Rev))
-	dst = binary.AppendUvarint(dst, uint64(op.Seen.Seq))
+	dst = binary.AppendUvarint(dst, uint64(op.BaseVersion.Rev))
+	dst = binary.AppendUvarint(dst, uint64(op.BaseVersion.Seq))
 	dst = binary.AppendUvarint(dst, uint64(len(op.Cells)))
 	for _, c := range op.Cells {
 		dst = AppendValue(binary.AppendUvarint(dst, uint64(c.Field)), c.Value)
@@ -152,13 +151,13 @@ func appendOp(dst []byte, op *Op) []byte {
 	return dst
 }
 
-// DecodeMutation decodes what AppendMutation wrote. It never panics on damaged input.
+// DecodeMutation decodes what AppendMutation wrote. It never panics on corrupt input.
 func DecodeMutation(b []byte) (*Mutation, error) {
 	if len(b) > MaxMutation {
-		return nil, fmt.Errorf("mutation: %w: %d bytes is more than %d", errDamaged, len(b), MaxMutation)
+		return nil, fmt.Errorf("mutation: %w: %d bytes is more than %d", errCorrupt, len(b), MaxMutation)
 	}
 	d := decoder{s: string(b)}
-	timeline := d.timeline()
+	timeline := d.versionAndTimeline()
 	m := &Mutation{Timeline: timeline, Node: NodeID(d.uint32()), Incarnation: Incarnation(d.uint32()), Seq: Seq(d.uvarint())}
 	copy(m.Prev[:], d.take(len(m.Prev)))
 	m.HLC, m.Actor, m.Schema, m.Intent = HLC(d.uint64()), d.string(), Rev(d.uvarint()), d.string()
@@ -166,7 +165,7 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 	m.Guards = d.guards()
 	if len(d.s) > 0 {
 		m.Key = new(RequestKey)
-		*m.Key, m.Result = d.keyed(m.Ops)
+		*m.Key, m.Result = d.keyAndResult(m.Ops)
 	}
 	if err := d.finish(); err != nil {
 		return nil, fmt.Errorf("mutation: %w", err)
@@ -174,15 +173,15 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 	return m, nil
 }
 
-// timeline reads the version and the timeline.
-func (d *decoder) timeline() uint64 {
+// versionAndTimeline checks the encoding version and then reads the timeline.
+func (d *decoder) versionAndTimeline() uint64 {
 	switch v := d.byte(); v {
-	case mutationVersion:
+	case mutationEncodingVersion:
 		return d.uint64()
-	case withheldMark:
-		d.fail("the content was withheld")
+	case redactedMarker:
+		d.fail("the content was redacted")
 	default:
-		d.fail("encoding version %d is not %d", v, mutationVersion)
+		d.fail("encoding version %d is not %d", v, mutationEncodingVersion)
 	}
 	return 0
 }
@@ -193,9 +192,9 @@ func (d *decoder) ops(m *Mutation) []Op {
 	out := make([]Op, 0, n)
 	for range n {
 		op := Op{Kind: OpKind(d.byte()), Entity: EntityID(d.uint16()), Record: d.id()}
-		op.Seen = Token{Timeline: uint32(m.Timeline), Rev: Rev(d.uvarint()), Seq: Seq(d.uvarint())}
-		if op.Seen.Seq != 0 {
-			op.Seen.Node = m.Node
+		op.BaseVersion = Version{Timeline: uint32(m.Timeline), Rev: Rev(d.uvarint()), Seq: Seq(d.uvarint())}
+		if op.BaseVersion.Seq != 0 {
+			op.BaseVersion.Node = m.Node
 		}
 		if op.Kind < OpCreate || op.Kind > OpFill {
 			d.fail("op kind %d", op.Kind)
@@ -220,7 +219,7 @@ func (d *decoder) guards() []Guard {
 	return out
 }
 
-// uint16 reads a metadata number.
+// uint16 reads an entity or field id.
 func (d *decoder) uint16() uint16 {
 	n := d.uvarint()
 	if n > 1<<16-1 {
@@ -238,7 +237,8 @@ func (d *decoder) uint32() uint32 {
 	return uint32(n)
 }
 
-// Chain returns the chain hash after the encoded Mutation.
+// Chain returns the chain hash of an encoded mutation, given the chain hash of the node's previous
+// mutation.
 func Chain(prev ChainHash, encoded []byte) ChainHash {
 	h := sha256.New()
 	h.Write(prev[:])
@@ -248,16 +248,15 @@ func Chain(prev ChainHash, encoded []byte) ChainHash {
 	return out
 }
 
-// OutcomeKind is the master's verdict on a Mutation. Numbers are stored and
-// sent: never renumber.
+// OutcomeKind is the result of deciding a mutation. Numbers are stored and sent: never renumber.
 type OutcomeKind uint8
 
 // The outcomes. Every decided Mutation has exactly one.
 const (
-	Accepted OutcomeKind = 1 // all of it stands
-	Merged   OutcomeKind = 2 // it stands, and at least one concurrent value lost and was kept
-	Parked   OutcomeKind = 3 // part of it waits for a person
-	Rejected OutcomeKind = 4 // none of it stands
+	Accepted OutcomeKind = 1 // fully applied
+	Merged   OutcomeKind = 2 // applied, but at least one value lost a conflict and was kept for review
+	Parked   OutcomeKind = 3 // at least part of it is pending review
+	Rejected OutcomeKind = 4 // not applied at all
 )
 
 var outcomeNames = [...]string{"", "accepted", "merged", "parked", "rejected"}
@@ -269,33 +268,34 @@ func (k OutcomeKind) String() string {
 	return "outcome(?)"
 }
 
-// An Outcome is the verdict on one Mutation.
+// An Outcome is the result of deciding one mutation.
 type Outcome struct {
 	Node    NodeID
 	Seq     Seq
-	Rev     Rev // when it was decided
+	Rev     Rev // revision at which it was decided
 	Kind    OutcomeKind
-	Code    Code   // of a rejection or parking
+	Code    Code   // why it was rejected or parked
 	Message string // a sentence for the author
 }
 
-// Stands reports whether anything of the Mutation stands. Nothing does of one that was
-// rejected, or that waits whole because it breaks a rule which its author did not know.
-func (o Outcome) Stands() bool {
+// Applied reports whether any part of the mutation took effect. It is false if the mutation was rejected,
+// or was parked entirely because it breaks a rule that its author did not know about.
+func (o Outcome) Applied() bool {
 	return o.Kind != Rejected && (o.Kind != Parked || o.Code != CodeRule)
 }
 
-// Err returns nil if the Mutation stands, else an *Error of op with the outcome's code and message.
+// Err returns nil if the mutation was applied. Otherwise it returns an *Error for op with the outcome's
+// code and message.
 func (o Outcome) Err(op string) error {
-	if o.Stands() {
+	if o.Applied() {
 		return nil
 	}
 	return &Error{Code: o.Code, Op: op, Message: o.Message}
 }
 
-// Refusal is Err for the trial decision that a node makes before it takes an edit. It also
-// refuses a transition that would be parked, since the author can still correct it.
-func (o Outcome) Refusal(op string) error {
+// TrialErr is like Err, for the trial decision that a node makes before it accepts an edit. It also
+// returns an error for a transition that would be parked, since the author can still correct it.
+func (o Outcome) TrialErr(op string) error {
 	if o.Kind == Parked && o.Code == CodeTransition {
 		return &Error{Code: o.Code, Op: op, Message: o.Message}
 	}
@@ -313,7 +313,7 @@ func AppendOutcome(dst []byte, o Outcome) []byte {
 
 // DecodeOutcome decodes one outcome and returns the bytes after it.
 func DecodeOutcome(b []byte) (Outcome, []byte, error) {
-	end := outcomeEnd(b)
+	end := outcomeLen(b)
 	d := decoder{s: string(b[:end])}
 	o := Outcome{Kind: OutcomeKind(d.byte())}
 	o.Node, o.Seq, o.Rev = NodeID(d.uvarint()), Seq(d.uvarint()), Rev(d.uvarint())
@@ -324,41 +324,41 @@ func DecodeOutcome(b []byte) (Outcome, []byte, error) {
 	return o, b[end-len(d.s):], d.err
 }
 
-// outcomeEnd returns where the outcome at the start of b ends, len(b) if it is
-// cut off. A frame holds thousands of outcomes, and a decoder copies what it is
-// given.
-func outcomeEnd(b []byte) int {
-	at := min(1, len(b))
+// outcomeLen returns the length of the outcome at the start of b, or len(b) if it is truncated. A decoder
+// copies its input and a frame holds thousands of outcomes, so DecodeOutcome gives it only the bytes of
+// one outcome.
+func outcomeLen(b []byte) int {
+	offset := min(1, len(b))
 	for range 3 {
-		_, n := binary.Uvarint(b[at:])
-		at += max(n, 0)
+		_, n := binary.Uvarint(b[offset:])
+		offset += max(n, 0)
 	}
 	for range 2 {
-		size, n := binary.Uvarint(b[at:])
-		if n <= 0 || size > uint64(len(b)-at-n) {
+		size, n := binary.Uvarint(b[offset:])
+		if n <= 0 || size > uint64(len(b)-offset-n) {
 			return len(b)
 		}
-		at += n + int(size)
+		offset += n + int(size)
 	}
-	return at
+	return offset
 }
 
-// Knew notes with each creation up to which Rev its node knew the records then, so that
-// masters can tell who has made a record again from who could not know of the other.
-func (m *Mutation) Knew(rev Rev) {
+// SetKnownRev records in each create op the latest revision that the node had. The masters use it to
+// distinguish a record that was knowingly created again from one that was created concurrently.
+func (m *Mutation) SetKnownRev(rev Rev) {
 	for i := range m.Ops {
 		if op := &m.Ops[i]; op.Kind == OpCreate {
-			op.Seen = Token{Timeline: uint32(m.Timeline), Rev: rev}
+			op.BaseVersion = Version{Timeline: uint32(m.Timeline), Rev: rev}
 		}
 	}
 }
 
-// Merges reports whether the Mutation merges records.
-func (m *Mutation) Merges() bool {
-	return slices.ContainsFunc(m.Ops, func(op Op) bool { return !op.Merges().IsZero() })
+// HasMerge reports whether the mutation contains an op that merges records.
+func (m *Mutation) HasMerge() bool {
+	return slices.ContainsFunc(m.Ops, func(op Op) bool { return !op.MergeSurvivorID().IsZero() })
 }
 
-// Draft returns the record that a creation would make, without defaults.
+// Draft returns the record that a create op would produce, without defaults.
 func (op *Op) Draft() *Record {
 	r := &Record{Entity: op.Entity, ID: op.Record}
 	for _, c := range op.Cells {
@@ -367,6 +367,6 @@ func (op *Op) Draft() *Record {
 	return r
 }
 
-// IntentSealAnew is the intent of the edits by which the masters put sealed values under newer
-// keys. Nobody has entered anything by them.
-const IntentSealAnew = "seal.anew"
+// IntentReencrypt is the intent of the edits with which the masters re-encrypt values under newer keys.
+// These edits carry no user input.
+const IntentReencrypt = "field.reencrypt"

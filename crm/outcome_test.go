@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// TestDecodeOutcome: outcomes are read one after the other, and what is cut off
-// anywhere is refused.
+// Consecutive outcomes decode in order, and any truncation is an error.
 func TestDecodeOutcome(t *testing.T) {
 	want := []Outcome{
 		{Node: 7, Seq: 1, Rev: 300, Kind: Accepted},
@@ -31,25 +30,24 @@ func TestDecodeOutcome(t *testing.T) {
 	last := AppendOutcome(nil, want[1])
 	for n := range last {
 		if o, _, err := DecodeOutcome(last[:n]); err == nil {
-			t.Errorf("%d of %d bytes make %+v", n, len(last), o)
+			t.Errorf("truncated to %d of %d bytes: got %+v, want an error", n, len(last), o)
 		}
 	}
 }
 
-// TestDecodeOutcome_CopiesOnlyItself: a frame of n outcomes takes n steps to
-// read, not n².
-func TestDecodeOutcome_CopiesOnlyItself(t *testing.T) {
-	const times, behind = 100, 1 << 20
-	b := append(AppendOutcome(nil, Outcome{Node: 1, Seq: 2, Rev: 3, Kind: Merged, Message: "merged"}), make([]byte, behind)...)
+// Decoding a frame of n outcomes must take O(n), not O(n²).
+func TestDecodeOutcome_DoesNotCopyTrailingBytes(t *testing.T) {
+	const iterations, trailingBytes = 100, 1 << 20
+	b := append(AppendOutcome(nil, Outcome{Node: 1, Seq: 2, Rev: 3, Kind: Merged, Message: "merged"}), make([]byte, trailingBytes)...)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	for range times {
-		if _, rest, err := DecodeOutcome(b); err != nil || len(rest) != behind {
+	for range iterations {
+		if _, rest, err := DecodeOutcome(b); err != nil || len(rest) != trailingBytes {
 			t.Fatalf("%d bytes left, %v", len(rest), err)
 		}
 	}
 	runtime.ReadMemStats(&after)
-	if took := after.TotalAlloc - before.TotalAlloc; took > behind {
-		t.Errorf("%d outcomes took %d bytes", times, took)
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > trailingBytes {
+		t.Errorf("decoding %d outcomes allocated %d bytes", iterations, allocated)
 	}
 }

@@ -1,22 +1,22 @@
 package crm
 
-// OpsRoom is how many bytes of ops to put into one edit. It leaves the Mutation room for its head, and
-// for the numbers and prices that a node fills in.
-const OpsRoom = MaxMutation * 3 / 4
+// MaxOpsBytes is the budget in bytes for the ops of one edit. It leaves room for the mutation's header and
+// for the document numbers and prices that a node fills in.
+const MaxOpsBytes = MaxMutation * 3 / 4
 
-// SizeOf returns the bytes of a Mutation that has nothing but these ops.
-func SizeOf(ops ...Op) int { return len(AppendMutation(nil, &Mutation{Ops: ops})) }
+// EncodedSize returns the size in bytes of an encoded mutation that holds only these ops.
+func EncodedSize(ops ...Op) int { return len(AppendMutation(nil, &Mutation{Ops: ops})) }
 
-// Pack joins neighbouring steps into edits of at most OpsRoom bytes and MaxOps ops. A step is never
-// divided: one that is larger stands alone.
-func Pack(steps [][]Op) (edits [][]Op) {
-	room := 0
-	for _, step := range steps {
-		size := SizeOf(step...)
-		if room -= size; room < 0 || len(edits[len(edits)-1])+len(step) > MaxOps {
-			edits, room = append(edits, nil), OpsRoom-size
+// PackEdits combines consecutive groups of ops into edits of at most MaxOpsBytes bytes and MaxOps ops. A
+// group is never split, so an oversized group gets an edit of its own.
+func PackEdits(groups [][]Op) (edits [][]Op) {
+	remaining := 0
+	for _, group := range groups {
+		size := EncodedSize(group...)
+		if remaining -= size; remaining < 0 || len(edits[len(edits)-1])+len(group) > MaxOps {
+			edits, remaining = append(edits, nil), MaxOpsBytes-size
 		}
-		edits[len(edits)-1] = append(edits[len(edits)-1], step...)
+		edits[len(edits)-1] = append(edits[len(edits)-1], group...)
 	}
 	return edits
 }

@@ -13,17 +13,17 @@ import (
 	"unicode/utf8"
 )
 
-// invalid is the error of one field's value.
+// invalid returns a CodeInvalid error for a value of this field.
 func (f *Field) invalid(format string, args ...any) error {
 	return &Error{Code: CodeInvalid, Item: f.Name, Message: fmt.Sprintf(format, args...)}
 }
 
-// ParseText reads the value a person or a CSV cell wrote. Empty text is Null. Of a sealed
-// field it returns a Text: no decision takes that, so it has to be sealed first.
-// Accepted besides the form [Value.String] writes: thousands separators that
-// cannot be mistaken, a currency before or after an amount, yes/no, several
-// date orders that start with the year, and labels of choices. Links are
-// record ids here; looking others up is the caller's work.
+// ParseText parses user input or a CSV cell. Empty text is Null. For an encrypted field it returns a Text,
+// which must be encrypted before it can be committed.
+//
+// Besides the format of [Value.String], it accepts unambiguous thousands separators, a currency before or
+// after an amount, yes/no, several year-first date formats, and choice labels. A link must be a record id;
+// the caller resolves any other form.
 func (f *Field) ParseText(s string) (Value, error) {
 	s = strings.TrimSpace(s)
 	if s == "" {
@@ -33,42 +33,41 @@ func (f *Field) ParseText(s string) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	if err := f.CheckEntered(v); err != nil {
+	if err := f.CheckInput(v); err != nil {
 		return Value{}, err
 	}
 	return v, nil
 }
 
-// CheckEntered judges, as Check does, what a person has entered: of a sealed field a text that is not
-// sealed yet.
-func (f *Field) CheckEntered(v Value) error {
-	if f.Kind != Sealed || v.kind != Text {
+// CheckInput validates user input like Check, but also accepts plaintext for an encrypted field.
+func (f *Field) CheckInput(v Value) error {
+	if f.Kind != Encrypted || v.kind != Text {
 		return f.Check(v)
 	}
-	plain := *f
-	plain.Kind, plain.Max = Text, f.MaxSealed()
-	if err := plain.Check(v); err != nil {
+	textField := *f
+	textField.Kind, textField.Max = Text, f.MaxPlaintext()
+	if err := textField.Check(v); err != nil {
 		return err
 	}
 	if f.Format == FormatIBAN && !validIBAN(v.str) {
-		return f.invalid("this is not a bank account number (IBAN): its check digits do not fit. Compare it with the original")
+		return f.invalid("invalid bank account number (IBAN): the check digits do not match; check it for typos")
 	}
 	return nil
 }
 
-// MaxSealed returns the length of the longest text that the field takes, in bytes, if it is sealed.
-func (f *Field) MaxSealed() int {
+// MaxPlaintext returns the maximum plaintext length in bytes of an encrypted field.
+func (f *Field) MaxPlaintext() int {
 	if f.Max == 0 {
 		return 255
 	}
 	return min(f.Max, 4096)
 }
 
-// FormatIBAN is the format of a sealed field that holds numbers of bank accounts.
+// FormatIBAN is the format of an encrypted field that holds bank account numbers.
 const FormatIBAN = "iban"
 
-// validIBAN checks length and check digits of a bank account number (ISO 13616, ISO 7064
-// MOD 97-10), which people write with blanks and without.
+// validIBAN checks the length and check digits of an IBAN (ISO 13616, ISO 7064 MOD 97-10). Spaces are
+// ignored.
 func validIBAN(s string) bool {
 	s = strings.ToUpper(strings.Join(strings.Fields(s), ""))
 	if len(s) < 15 || len(s) > 34 {
@@ -90,7 +89,7 @@ func validIBAN(s string) bool {
 
 func (f *Field) parseText(s string) (Value, error) {
 	switch f.Kind {
-	case Sealed:
+	case Encrypted:
 		return TextValue(s), nil
 	case Integer:
 		n, err := strconv.ParseInt(strings.ReplaceAll(s, "_", ""), 10, 64)
@@ -107,7 +106,7 @@ func (f *Field) parseText(s string) (Value, error) {
 	case Instant:
 		return f.parseInstant(s)
 	case Choice:
-		return ChoiceValue(f.option(s)), nil
+		return ChoiceValue(f.canonicalOption(s)), nil
 	case Choices:
 		return f.parseSet(strings.FieldsFunc(s, func(r rune) bool { return r == ';' || r == '|' })), nil
 	case Link:
@@ -121,7 +120,7 @@ func (f *Field) parseText(s string) (Value, error) {
 	case File:
 		b, err := base64.StdEncoding.DecodeString(s)
 		if err != nil {
-			return Value{}, f.invalid("bytes of a file are written in base64: %v", err)
+			return Value{}, f.invalid("file content must be base64: %v", err)
 		}
 		return FileValue(b), nil
 	case URL:
@@ -137,17 +136,24 @@ func (f *Field) parseSet(elems []string) Value {
 	out := make([]string, 0, len(elems))
 	for _, e := range elems {
 		if e = strings.TrimSpace(e); e != "" {
-			out = append(out, f.option(e))
+			out = append(out, f.canonicalOption(e))
 		}
 	}
 	return ChoicesValue(out...)
 }
 
-// option returns the option that s names by value or label in any case, else s.
-func (f *Field) option(s string) string {
+// canonicalOption returns the value of the option whose value or label matches s, ignoring case, or s if
+// there is none.
+func (f *Field) canonicalOption(s string) string {
 	folded := FoldText(s)
 	for _, o := range f.Options {
 		if FoldText(o.Value) == folded || o.Label != "" && FoldText(o.Label) == folded {
+			return o.Value
+		}
+	}
+	// Other systems export the value closed_lost as "Closed Lost", whatever its label is here.
+	for _, o := range f.Options {
+		if FoldText(strings.ReplaceAll(o.Value, "_", " ")) == folded {
 			return o.Value
 		}
 	}
@@ -164,11 +170,11 @@ func (f *Field) parseBool(s string) (Value, error) {
 	return Value{}, f.invalid("%q is not yes or no", Clip(s))
 }
 
-var dateForms = []string{"2006-01-02", "2006/01/02", "20060102", "2006-01-02 15:04:05", "2006-01-02T15:04:05", "2006-01-02 15:04:05.000", time.RFC3339}
+var dateLayouts = []string{"2006-01-02", "2006/01/02", "20060102", "2006-01-02 15:04:05", "2006-01-02T15:04:05", "2006-01-02 15:04:05.000", time.RFC3339}
 
 func (f *Field) parseDate(s string) (Value, error) {
-	for _, form := range dateForms {
-		if t, err := time.Parse(form, s); err == nil && plausible(t) {
+	for _, layout := range dateLayouts {
+		if t, err := time.Parse(layout, s); err == nil && yearInRange(t) {
 			return DateValue(t), nil
 		}
 	}
@@ -176,29 +182,29 @@ func (f *Field) parseDate(s string) (Value, error) {
 }
 
 func (f *Field) parseInstant(s string) (Value, error) {
-	for _, form := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02 15:04:05.000", "2006-01-02"} {
-		if t, err := time.Parse(form, s); err == nil && plausible(t) {
+	for _, layout := range []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02 15:04:05.000", "2006-01-02"} {
+		if t, err := time.Parse(layout, s); err == nil && yearInRange(t) {
 			return InstantValue(t), nil
 		}
 	}
 	return Value{}, f.invalid("%q is not a date and time; write it as 2026-11-21T09:30:00Z", Clip(s))
 }
 
-func plausible(t time.Time) bool { return t.Year() >= 1000 && t.Year() <= 9999 }
+func yearInRange(t time.Time) bool { return t.Year() >= 1000 && t.Year() <= 9999 }
 
-// parseDecimal reads "1265.5", "1,265.50", "1265.5 EUR", "EUR 1265.5", "$12.50" and
-// "12.50 €". A lone comma is refused: it may be a decimal or a thousands mark.
+// parseDecimal reads "1265.5", "1,265.50", "1265.5 EUR", "EUR 1265.5", "$12.50" and "12.50 €". A number
+// with one comma and no point is refused, because the comma could be a decimal or a thousands separator.
 func (f *Field) parseDecimal(s string) (Value, error) {
 	num, currency := splitCurrency(s)
 	if strings.Contains(num, ",") {
 		i := strings.LastIndex(num, ".")
-		whole := num
+		intPart := num
 		if i >= 0 {
-			whole = num[:i]
+			intPart = num[:i]
 		}
-		groups := strings.Split(strings.TrimLeft(whole, "+-"), ",")
+		groups := strings.Split(strings.TrimLeft(intPart, "+-"), ",")
 		if i < 0 && len(groups) == 2 || strings.Contains(num[max(i, 0):], ",") && i >= 0 || slices.ContainsFunc(groups[1:], func(g string) bool { return len(g) != 3 }) {
-			return Value{}, f.invalid("%q: write the number with a point and without thousands marks, as 1265.50", Clip(s))
+			return Value{}, f.invalid("%q: write the number with a point and without thousands separators, as 1265.50", Clip(s))
 		}
 		num = strings.ReplaceAll(num, ",", "")
 	}
@@ -233,23 +239,22 @@ func isCurrency(s string) bool {
 func ParseDecimal(s string) (Value, bool) { return parseDecimal(s, "") }
 
 func parseDecimal(s, currency string) (Value, bool) {
-	whole, frac, point := strings.Cut(s, ".")
-	if point && frac == "" || len(frac) > MaxScale || strings.ContainsAny(frac, "+-_") {
+	intPart, frac, hasPoint := strings.Cut(s, ".")
+	if hasPoint && frac == "" || len(frac) > MaxScale || strings.ContainsAny(frac, "+-_") {
 		return Value{}, false
 	}
-	if strings.HasPrefix(s, ".") || whole == "-" || whole == "+" {
+	if strings.HasPrefix(s, ".") || intPart == "-" || intPart == "+" {
 		return Value{}, false
 	}
-	n, err := strconv.ParseInt(whole+frac, 10, 64)
+	n, err := strconv.ParseInt(intPart+frac, 10, 64)
 	if err != nil {
 		return Value{}, false
 	}
 	return DecimalValue(n, uint8(len(frac)), currency), true
 }
 
-// ParseJSON reads the value as the API carries it; null clears. It refuses
-// fractions in JSON numbers for decimals only where they lost digits: write
-// them as strings.
+// ParseJSON parses a value in its API form; null clears the field. A decimal given as a JSON number is
+// refused only if it would lose digits. Send decimals as strings.
 func (f *Field) ParseJSON(raw json.RawMessage) (Value, error) {
 	raw = bytes.TrimSpace(raw)
 	if len(raw) == 0 || string(raw) == "null" {
@@ -259,7 +264,7 @@ func (f *Field) ParseJSON(raw json.RawMessage) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	if err := f.CheckEntered(v); err != nil {
+	if err := f.CheckInput(v); err != nil {
 		return Value{}, err
 	}
 	return v, nil
@@ -275,72 +280,71 @@ func (f *Field) parseJSON(raw json.RawMessage) (Value, error) {
 		return f.ParseText(s)
 	case raw[0] == '{' && f.Kind == Decimal:
 		var m moneyJSON
-		if err := strictJSON(raw, &m); err != nil {
-			return Value{}, f.invalid("want {\"amount\":\"12.50\",\"currency\":\"EUR\"}: %v", err)
+		if err := decodeStrictJSON(raw, &m); err != nil {
+			return Value{}, f.invalid("expected {\"amount\":\"12.50\",\"currency\":\"EUR\"}: %v", err)
 		}
 		v, ok := parseDecimal(m.Amount, m.Currency)
 		if !ok {
 			return Value{}, f.invalid("amount %q is not a number with at most %d decimals", Clip(m.Amount), MaxScale)
 		}
 		return v, nil
-	case raw[0] == '{' && f.Kind == Sealed:
-		var s sealedJSON
-		if err := strictJSON(raw, &s); err != nil || len(s.Sealed) == 0 {
-			return Value{}, f.invalid("want a text; leave the field out to keep its value")
+	case raw[0] == '{' && f.Kind == Encrypted:
+		var s encryptedJSON
+		if err := decodeStrictJSON(raw, &s); err != nil || len(s.Encrypted) == 0 {
+			return Value{}, f.invalid("expected a string; omit the field to keep its value")
 		}
-		return SealedValue(s.Sealed), nil
-	case f.Kind == Sealed:
-		return Value{}, f.invalid("want a text, in quotes") // and do not repeat it
+		return EncryptedValue(s.Encrypted), nil
+	case f.Kind == Encrypted:
+		return Value{}, f.invalid("expected a quoted string") // do not echo the value
 	case raw[0] == '{' && f.Kind == Address:
 		var a PostalAddress
-		if err := strictJSON(raw, &a); err != nil {
-			return Value{}, f.invalid("want an address object: %v", err)
+		if err := decodeStrictJSON(raw, &a); err != nil {
+			return Value{}, f.invalid("expected an address object: %v", err)
 		}
 		return AddressValue(a), nil
 	case raw[0] == '[' && f.Kind == Choices:
 		var elems []string
 		if err := json.Unmarshal(raw, &elems); err != nil {
-			return Value{}, f.invalid("want a list of texts: %v", err)
+			return Value{}, f.invalid("expected an array of strings: %v", err)
 		}
 		return f.parseSet(elems), nil
 	case (raw[0] == 't' || raw[0] == 'f') && f.Kind == Bool, f.Kind == Integer || f.Kind == Decimal:
 		return f.parseText(string(raw))
 	}
-	return Value{}, f.invalid("%s does not fit a field of kind %s", Clip(string(raw)), f.Kind)
+	return Value{}, f.invalid("%s is not valid for a field of kind %s", Clip(string(raw)), f.Kind)
 }
 
-func strictJSON(raw []byte, into any) error {
+func decodeStrictJSON(raw []byte, dst any) error {
 	d := json.NewDecoder(bytes.NewReader(raw))
 	d.DisallowUnknownFields()
-	return d.Decode(into)
+	return d.Decode(dst)
 }
 
-// Check judges whether v may stand in the field: kind, length, choice,
-// currency, shape. It does not judge Required.
+// Check validates v for the field: kind, length, choice, currency and format. It does not check Required.
 func (f *Field) Check(v Value) error {
 	if v.IsNull() {
 		return nil
 	}
-	if f.Kind == Sealed && v.kind == Text {
-		return f.invalid("the text was not sealed, so it was not taken")
+	if f.Kind == Encrypted && v.kind == Text {
+		return f.invalid("the value must be encrypted before it is saved")
 	}
 	if v.kind != f.Kind {
-		return f.invalid("a value of kind %s does not fit a field of kind %s", v.kind, f.Kind)
+		return f.invalid("a value of kind %s is not valid for a field of kind %s", v.kind, f.Kind)
 	}
 	limit := f.Max
 	if limit == 0 {
 		limit = MaxText
 	}
-	if f.Kind == Sealed {
-		limit = 2*f.MaxSealed() + 256 // with what belongs to it
+	if f.Kind == Encrypted {
+		limit = 2*f.MaxPlaintext() + 256 // allow for encryption overhead
 	}
 	if len(v.str) > limit && v.kind != Decimal {
-		return &Error{Code: CodeTooLarge, Item: f.Name, Message: fmt.Sprintf("%d bytes; at most %d fit", len(v.str), limit)}
+		return &Error{Code: CodeTooLarge, Item: f.Name, Message: fmt.Sprintf("%d bytes exceed the limit of %d", len(v.str), limit)}
 	}
 	if err := f.checkText(v); err != nil {
 		return err
 	}
-	return f.checkShape(v)
+	return f.checkFormat(v)
 }
 
 func (f *Field) checkText(v Value) error {
@@ -358,7 +362,7 @@ func (f *Field) checkText(v Value) error {
 	return nil
 }
 
-func (f *Field) checkShape(v Value) error {
+func (f *Field) checkFormat(v Value) error {
 	switch v.kind {
 	case Choice:
 		return f.CheckOption(v.str)
@@ -404,18 +408,18 @@ func (f *Field) CheckOption(s string) error {
 	return f.invalid("%q is not one of: %s", Clip(s), strings.Join(names, ", "))
 }
 
-// checkEmail asks for what every deliverable address has (RFC 5321 §4.1.2
-// without quoted local parts): one @ with text around it and no blanks.
+// checkEmail checks the basic syntax of an email address (RFC 5321 §4.1.2, without quoted local parts):
+// one @ with text on both sides, and no spaces.
 func (f *Field) checkEmail(s string) error {
 	local, domain, ok := strings.Cut(s, "@")
 	if !ok || local == "" || domain == "" || strings.ContainsAny(s, " \t\r\n<>,;\"") || strings.Contains(domain, "@") ||
 		strings.HasPrefix(domain, ".") || strings.HasSuffix(domain, ".") || len(local) > 64 {
-		return f.invalid("%q is not an e-mail address", Clip(s))
+		return f.invalid("%q is not an email address", Clip(s))
 	}
 	return nil
 }
 
-// Clip shortens what a message quotes.
+// Clip shortens a string for quoting in a message.
 func Clip(s string) string {
 	if len(s) > 60 {
 		return Truncate(s, 57) + "…"

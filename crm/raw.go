@@ -6,35 +6,33 @@ import (
 	"strings"
 )
 
-// A Raw reads single fields of an encoded record, for scans that need few
-// fields of many records: it costs a fraction of [DecodeRecord]. What it returns
-// shares no memory with the encoding or with other fields.
+// A Raw reads individual fields of an encoded record. It is for scans that need a few fields of many
+// records, and costs a fraction of [DecodeRecord]. The values that it returns share no memory with the
+// encoding or with each other.
 //
-// The zero Raw is ready for Reset, and one Raw is meant to read a whole scan. It
-// belongs to one goroutine.
+// The zero Raw is ready for Reset. Reuse one Raw for a whole scan. It is not safe for concurrent use.
 type Raw struct {
 	record Record // without Cells
-	values string // of all cells, one after the other
+	values string // the encoded values of all cells, concatenated
 	cells  []rawCell
 	err    error
 }
 
-// A rawCell is where the value of a field is in Raw.values.
+// A rawCell locates a field's value in Raw.values.
 type rawCell struct {
-	field   FieldID
-	at, end int
+	field      FieldID
+	start, end int
 }
 
-// Reset makes r read the record that AppendRecord wrote to b. It finds damage in
-// what holds the fields together, but none in the fields themselves: see Err.
-// What DecodeRecord accepts, Reset accepts.
+// Reset points r at the record that AppendRecord wrote to b. It detects corruption in the header and cell
+// table, but not in the values; see Err. It accepts everything that DecodeRecord accepts.
 func (r *Raw) Reset(entity EntityID, id RecordID, b []byte) error {
 	d := decoder{s: string(b)}
 	r.record = Record{Entity: entity, ID: id}
 	r.cells, r.err = r.cells[:0], nil
 	d.header(&r.record)
 	r.record.Stamp = d.firstStamp()
-	r.cells = d.places(r.cells)
+	r.cells = d.cellOffsets(r.cells)
 	r.values = d.s
 	if d.err != nil {
 		r.err = fmt.Errorf("record %s: %w", id, d.err)
@@ -43,10 +41,11 @@ func (r *Raw) Reset(entity EntityID, id RecordID, b []byte) error {
 	return r.err
 }
 
-// EncodedDeleted reports whether what AppendRecord wrote is a tombstone.
-func EncodedDeleted(b []byte) bool { return len(b) > 1 && b[1]&recordDeleted != 0 }
+// IsEncodedTombstone reports whether the encoded record b is a tombstone.
+func IsEncodedTombstone(b []byte) bool { return len(b) > 1 && b[1]&recordDeleted != 0 }
 
-// firstStamp reads the stamps and returns the first, with HLC and Actor only.
+// firstStamp reads the whole stamp table and returns its first entry, the record's own stamp. Only HLC and
+// Actor are set.
 func (d *decoder) firstStamp() Stamp {
 	var first Stamp
 	n := d.count(12)
@@ -63,22 +62,22 @@ func (d *decoder) firstStamp() Stamp {
 	return first
 }
 
-// places reads the table of cells and appends where their values are.
-func (d *decoder) places(out []rawCell) []rawCell {
+// cellOffsets reads the cell table and appends the location of each value.
+func (d *decoder) cellOffsets(out []rawCell) []rawCell {
 	field, end := uint64(0), uint64(0)
 	for range d.count(3) {
 		field += d.uvarint()
 		d.uvarint()
 		size := d.uvarint()
 		if field > 1<<16-1 || size > uint64(len(d.s)) {
-			d.fail("field %d of %d bytes", field, size)
+			d.fail("invalid cell: field ID %d, size %d bytes", field, size)
 			return out
 		}
 		out = append(out, rawCell{FieldID(field), int(end), int(end + size)})
 		end += size
 	}
 	if end != uint64(len(d.s)) {
-		d.fail("values of %d bytes, %d there", end, len(d.s))
+		d.fail("values need %d bytes, have %d", end, len(d.s))
 	}
 	return out
 }
@@ -86,20 +85,19 @@ func (d *decoder) places(out []rawCell) []rawCell {
 // Deleted reports whether the record is a tombstone.
 func (r *Raw) Deleted() bool { return r.record.Deleted }
 
-// Territory returns that of the record.
+// Territory returns the record's territory.
 func (r *Raw) Territory() TerritoryID { return r.record.Territory }
 
-// Value is Value of the decoded [Record]. A damaged value is Null and noted for
-// Err.
-func (r *Raw) Value(f FieldID) Value { return detached(r.Peek(f)) }
+// Value is like [Record.Value]. It returns Null for a corrupt value, and Err then reports the error.
+func (r *Raw) Value(f FieldID) Value { return cloneValue(r.Peek(f)) }
 
-// Peek is Value for who does not keep it: it keeps the whole encoding in memory.
+// Peek is like Value but does not copy. Do not retain the result: it keeps the whole encoding in memory.
 func (r *Raw) Peek(f FieldID) Value {
 	i, ok := slices.BinarySearchFunc(r.cells, f, func(c rawCell, f FieldID) int { return int(c.field) - int(f) })
 	if !ok || f == FieldUpdatedAt || f == FieldUpdatedBy || f == FieldIDField {
 		return r.record.Value(f)
 	}
-	d := decoder{s: r.values[r.cells[i].at:r.cells[i].end]}
+	d := decoder{s: r.values[r.cells[i].start:r.cells[i].end]}
 	v := d.value()
 	if d.err != nil && r.err == nil {
 		r.err = fmt.Errorf("record %s: field %d: %w", r.record.ID, f, d.err)
@@ -107,8 +105,8 @@ func (r *Raw) Peek(f FieldID) Value {
 	return v
 }
 
-// detached returns v without the encoding that its texts are slices of.
-func detached(v Value) Value {
+// cloneValue copies the strings of v so that they no longer reference the encoding.
+func cloneValue(v Value) Value {
 	v.str = strings.Clone(v.str)
 	for i, s := range v.set {
 		v.set[i] = strings.Clone(s)
@@ -116,5 +114,5 @@ func detached(v Value) Value {
 	return v
 }
 
-// Err returns the first damage found since Reset, nil if there was none.
+// Err returns the first decoding error since Reset, or nil.
 func (r *Raw) Err() error { return r.err }

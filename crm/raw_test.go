@@ -8,9 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// sameFields fails unless the Raw shows what the Record does: fields set, fields
-// not set and those that are no cells.
-func sameFields(t interface {
+// assertSameFields fails unless raw and r agree on set fields, unset fields and system fields without cells.
+func assertSameFields(t interface {
 	Helper()
 	Fatalf(string, ...any)
 }, raw *Raw, r *Record) {
@@ -33,7 +32,7 @@ func sameFields(t interface {
 	}
 }
 
-// genRecord makes records of up to 12 fields under up to 3 stamps.
+// genRecord generates records with up to 12 fields and 3 stamps.
 func genRecord() *rapid.Generator[*Record] {
 	return rapid.Custom(func(t *rapid.T) *Record {
 		var stamps []Stamp
@@ -57,7 +56,7 @@ func genRecord() *rapid.Generator[*Record] {
 	})
 }
 
-func TestRaw_ShowsWhatTheRecordShows(t *testing.T) {
+func TestRaw_MatchesDecodedRecord(t *testing.T) {
 	var raw Raw // reused, as in a scan
 	rapid.Check(t, func(t *rapid.T) {
 		r := genRecord().Draw(t, "record")
@@ -65,35 +64,35 @@ func TestRaw_ShowsWhatTheRecordShows(t *testing.T) {
 		if err := raw.Reset(r.Entity, r.ID, b); err != nil {
 			t.Fatal(err)
 		}
-		clear(b) // what was read must not need it
-		sameFields(t, &raw, r)
+		clear(b) // raw must not reference the input
+		assertSameFields(t, &raw, r)
 	})
 }
 
 func TestRaw_Damage(t *testing.T) {
 	r := &Record{ID: rid(1), Cells: []Cell{{Field: 16, Value: TextValue("Acme")}, {Field: 17, Value: IntegerValue(4)}}}
-	whole := AppendRecord(nil, r)
+	encoded := AppendRecord(nil, r)
 	var raw Raw
-	for n := range whole {
-		if raw.Reset(16, rid(1), whole[:n]) == nil {
-			t.Errorf("the first %d of %d bytes were taken for a record", n, len(whole))
+	for n := range encoded {
+		if raw.Reset(16, rid(1), encoded[:n]) == nil {
+			t.Errorf("the first %d of %d bytes decoded as a record", n, len(encoded))
 		}
 		if v := raw.Value(16); !v.IsNull() {
 			t.Errorf("a record that cannot be read has the value %v", v)
 		}
 	}
-	bad := bytes.Replace(whole, []byte("Acme"), []byte("Ac\xffe"), 1)
+	bad := bytes.Replace(encoded, []byte("Acme"), []byte("Ac\xffe"), 1)
 	if err := raw.Reset(16, rid(1), bad); err != nil {
 		t.Fatal(err)
 	}
 	if v := raw.Value(17); v.Int() != 4 || raw.Err() != nil {
-		t.Errorf("the whole field is %v, %v", v, raw.Err())
+		t.Errorf("the intact field is %v, %v", v, raw.Err())
 	}
 	if v := raw.Value(16); !v.IsNull() || raw.Err() == nil {
-		t.Errorf("the damaged field is %v, and the error nil", v)
+		t.Errorf("corrupt field: got %v, want Null and an error", v)
 	}
-	if err := raw.Reset(16, rid(1), whole); err != nil || raw.Err() != nil {
-		t.Errorf("the damage outlives Reset: %v, %v", err, raw.Err())
+	if err := raw.Reset(16, rid(1), encoded); err != nil || raw.Err() != nil {
+		t.Errorf("Reset did not clear the error: %v, %v", err, raw.Err())
 	}
 }
 
@@ -105,9 +104,9 @@ func FuzzRaw(f *testing.F) {
 		r, err := DecodeRecord(16, rid(1), in)
 		if err == nil {
 			if rawErr != nil {
-				t.Fatalf("a good record is refused: %v", rawErr)
+				t.Fatalf("Reset rejected a valid record: %v", rawErr)
 			}
-			sameFields(t, &raw, r)
+			assertSameFields(t, &raw, r)
 			return
 		}
 		for _, c := range slices.Clone(raw.cells) {

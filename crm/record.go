@@ -7,18 +7,16 @@ import (
 	"slices"
 )
 
-// A Cell is one field of a record: its value and the stamp of the Mutation that
-// last set it. A field once set keeps its cell, with a Null value when cleared,
-// because a concurrent edit must be judged against the clearing too.
+// A Cell is one field of a record: its value and the stamp of the mutation that last set it. A cleared
+// field keeps its cell, with a Null value, because a concurrent edit can conflict with the clearing too.
 type Cell struct {
 	Field FieldID
 	Value Value
 	Stamp Stamp
-	Elems []Stamp // of Choices: when each element of Value.Set was added; else nil
+	Elems []Stamp // for Choices: the stamp of the edit that added each element of Value.Set; otherwise nil
 }
 
-// A Record is one instance of an entity as some prefix of the master's order
-// left it.
+// A Record is one instance of an entity, as of some revision.
 type Record struct {
 	Entity    EntityID
 	ID        RecordID
@@ -26,9 +24,9 @@ type Record struct {
 	Root      RecordID // the root account; zero if none; an account's own id
 	Schema    Rev      // version of the schema it was last decided under
 	Stamp     Stamp    // the last change of any kind
-	Entered   Rev      // when it came into Territory: a Cursor below needs it whole
+	Entered   Rev      // revision at which the record entered Territory, or last had to be resent in full; a replica whose cursor is lower needs the whole record
 	Deleted   bool     // a tombstone: the cells are kept for a restore
-	Cells     []Cell   // by Field
+	Cells     []Cell   // sorted by Field
 }
 
 // Cell returns the field's cell, or nil if it was never set.
@@ -40,8 +38,8 @@ func (r *Record) Cell(f FieldID) *Cell {
 	return &r.Cells[i]
 }
 
-// Value returns the field's value, Null if never set. The system fields that
-// are not cells are answered from the record itself.
+// Value returns the field's value, or Null if it was never set. System fields that have no cell are
+// computed from the record itself.
 func (r *Record) Value(f FieldID) Value {
 	switch f {
 	case FieldUpdatedAt:
@@ -57,7 +55,7 @@ func (r *Record) Value(f FieldID) Value {
 	return Value{}
 }
 
-// Clone returns a copy that shares no slice with r but those inside values.
+// Clone returns a copy of r with its own Cells slice. Slices inside the cells are shared.
 func (r *Record) Clone() *Record {
 	c := *r
 	c.Cells = slices.Clone(r.Cells)
@@ -74,18 +72,17 @@ func (r *Record) SetCell(c Cell) {
 	r.Cells = slices.Insert(r.Cells, i, c)
 }
 
-// recordVersion is the first byte of an encoded record.
-const recordVersion = 1
+// recordEncodingVersion is the first byte of an encoded record.
+const recordEncodingVersion = 1
 
 const (
 	recordDeleted = 1 << 0
-	recordRooted  = 1 << 1 // a root follows
+	recordHasRoot = 1 << 1 // the root's id follows in the encoding
 	recordIsRoot  = 1 << 2 // the record is its own root
 )
 
-// AppendRecord appends the canonical encoding of r, drawn in docs/format.md.
-// Entity and id are the key and are left out. Equal records have equal bytes
-// and the digest is taken over them.
+// AppendRecord appends the canonical encoding of r; see docs/internals/storage-format.md. The entity and id form the key and
+// are omitted. Equal records encode to equal bytes, which the digest relies on.
 func AppendRecord(dst []byte, r *Record) []byte {
 	flags := byte(0)
 	if r.Deleted {
@@ -95,62 +92,61 @@ func AppendRecord(dst []byte, r *Record) []byte {
 	case r.Root == r.ID:
 		flags |= recordIsRoot
 	case !r.Root.IsZero():
-		flags |= recordRooted
+		flags |= recordHasRoot
 	}
-	dst = append(dst, recordVersion, flags)
+	dst = append(dst, recordEncodingVersion, flags)
 	dst = binary.AppendUvarint(dst, uint64(r.Territory))
-	if flags&recordRooted != 0 {
+	if flags&recordHasRoot != 0 {
 		dst = append(dst, r.Root[:]...)
 	}
 	dst = binary.AppendUvarint(dst, uint64(r.Schema))
 	dst = binary.AppendUvarint(dst, uint64(r.Entered))
-	var room [fewStamps]Stamp
-	stamps := r.appendDistinct(room[:0])
+	var buf [typicalMaxStamps]Stamp
+	stamps := r.appendDistinctStamps(buf[:0])
 	dst = appendStamps(dst, stamps)
 	dst = binary.AppendUvarint(dst, uint64(len(r.Cells)))
 	return appendCells(dst, r.Cells, stamps)
 }
 
-// appendDistinct appends to an empty dst the record's own stamp and then each
-// other distinct one, newest first, so that fields which share the last change
-// cost one byte each.
-func (r *Record) appendDistinct(dst []Stamp) []Stamp {
+// appendDistinctStamps appends the record's stamp table to dst, which must be empty: the record's own
+// stamp, then the other distinct stamps, newest first. Cells refer to stamps by index, so a shared stamp
+// is encoded only once.
+func (r *Record) appendDistinctStamps(dst []Stamp) []Stamp {
 	dst = append(dst, r.Stamp)
-	note := func(s *Stamp) {
-		if !slices.Contains(dst[:min(len(dst), fewStamps)], *s) && *s != dst[len(dst)-1] {
+	addStamp := func(s *Stamp) {
+		if !slices.Contains(dst[:min(len(dst), typicalMaxStamps)], *s) && *s != dst[len(dst)-1] {
 			dst = append(dst, *s)
 		}
 	}
 	for i := range r.Cells {
 		c := &r.Cells[i]
-		note(&c.Stamp)
+		addStamp(&c.Stamp)
 		for j := range c.Elems {
-			note(&c.Elems[j])
+			addStamp(&c.Elems[j])
 		}
 	}
-	slices.SortFunc(dst[1:], compareStamps)
-	if len(dst) > fewStamps {
+	slices.SortFunc(dst[1:], compareStampsNewestFirst)
+	if len(dst) > typicalMaxStamps {
 		dst = slices.Compact(dst)
 	}
 	return dst
 }
 
-// stampIndex returns where s is in what appendDistinct returned: nearly always first.
+// stampIndex returns the index of s in the result of appendDistinctStamps. It is almost always 0.
 func stampIndex(stamps []Stamp, s *Stamp) int {
-	for i := range stamps[:min(len(stamps), fewStamps)] {
+	for i := range stamps[:min(len(stamps), typicalMaxStamps)] {
 		if stamps[i] == *s {
 			return i
 		}
 	}
-	i, _ := slices.BinarySearchFunc(stamps[1:], *s, compareStamps)
+	i, _ := slices.BinarySearchFunc(stamps[1:], *s, compareStampsNewestFirst)
 	return i + 1
 }
 
-// fewStamps and smallValues are what most records have at most of stamps and
-// bytes of values.
+// Most records have at most typicalMaxStamps stamps and typicalMaxValueBytes bytes of values.
 const (
-	fewStamps   = 8
-	smallValues = 512
+	typicalMaxStamps     = 8
+	typicalMaxValueBytes = 512
 )
 
 func appendStamps(dst []byte, stamps []Stamp) []byte {
@@ -165,10 +161,11 @@ func appendStamps(dst []byte, stamps []Stamp) []byte {
 	return dst
 }
 
-// appendCells writes the table of (field, stamp, length) and then the values.
+// appendCells appends the cell table and then the values. Each table entry has the difference from the
+// previous field id, the stamp index and the value's length.
 func appendCells(dst []byte, cells []Cell, stamps []Stamp) []byte {
-	var room [smallValues]byte
-	values := room[:0]
+	var buf [typicalMaxValueBytes]byte
+	values := buf[:0]
 	prev := FieldID(0)
 	for i := range cells {
 		c := &cells[i]
@@ -190,14 +187,13 @@ func appendCellValue(dst []byte, c *Cell, stamps []Stamp) []byte {
 	return dst
 }
 
-// DecodeRecord decodes what AppendRecord wrote under the given key. It never
-// panics on damaged input.
+// DecodeRecord decodes what AppendRecord wrote under the given key. It never panics on corrupt input.
 func DecodeRecord(entity EntityID, id RecordID, b []byte) (*Record, error) {
 	d := decoder{s: string(b)}
 	r := &Record{Entity: entity, ID: id}
 	d.header(r)
-	var room [fewStamps]Stamp
-	stamps := d.stamps(room[:0])
+	var buf [typicalMaxStamps]Stamp
+	stamps := d.stamps(buf[:0])
 	r.Cells = d.cells(stamps)
 	if len(stamps) > 0 {
 		r.Stamp = stamps[0]
@@ -209,11 +205,11 @@ func DecodeRecord(entity EntityID, id RecordID, b []byte) (*Record, error) {
 }
 
 func (d *decoder) header(r *Record) {
-	if v := d.byte(); v != recordVersion && d.err == nil {
-		d.fail("encoding version %d is not %d", v, recordVersion)
+	if v := d.byte(); v != recordEncodingVersion && d.err == nil {
+		d.fail("encoding version %d is not %d", v, recordEncodingVersion)
 	}
 	flags := d.byte()
-	if flags&^(recordDeleted|recordRooted|recordIsRoot) != 0 {
+	if flags&^(recordDeleted|recordHasRoot|recordIsRoot) != 0 {
 		d.fail("unknown flags %#x", flags)
 	}
 	r.Deleted = flags&recordDeleted != 0
@@ -221,14 +217,14 @@ func (d *decoder) header(r *Record) {
 	switch {
 	case flags&recordIsRoot != 0:
 		r.Root = r.ID
-	case flags&recordRooted != 0:
+	case flags&recordHasRoot != 0:
 		r.Root = RecordID(d.id())
 	}
 	r.Schema = Rev(d.uvarint())
 	r.Entered = Rev(d.uvarint())
 }
 
-// stamps appends to an empty out.
+// stamps reads the stamp table and appends it to out, which must be empty.
 func (d *decoder) stamps(out []Stamp) []Stamp {
 	n := d.count(12)
 	if n > cap(out) {
@@ -243,28 +239,29 @@ func (d *decoder) stamps(out []Stamp) []Stamp {
 	return out
 }
 
-// cells reads the table of heads and, beside it, the values that follow.
+// cells decodes the cell table and the values that follow it. A copy of the decoder reads the table while
+// d reads the values.
 func (d *decoder) cells(stamps []Stamp) []Cell {
 	n := d.count(3)
-	heads := *d
+	table := *d
 	for range 3 * n {
 		d.uvarint()
 	}
 	out := make([]Cell, n)
 	prev := uint64(0)
 	for i := range out {
-		delta := heads.uvarint()
+		delta := table.uvarint()
 		prev += delta
 		if prev > 1<<16-1 || i > 0 && delta == 0 {
 			d.fail("fields out of order")
 		}
 		c := &out[i]
 		c.Field = FieldID(prev)
-		heads.stampAt(&c.Stamp, stamps)
-		d.cell(c, int(min(heads.uvarint(), 1<<30)), stamps)
+		table.stampAt(&c.Stamp, stamps)
+		d.cell(c, int(min(table.uvarint(), 1<<30)), stamps)
 	}
-	if heads.err != nil && d.err == nil {
-		d.err = heads.err
+	if table.err != nil && d.err == nil {
+		d.err = table.err
 	}
 	return out
 }

@@ -5,31 +5,30 @@ import (
 	"slices"
 )
 
-// RuleKind says what a rule demands or gives.
+// RuleKind is the type of a business rule.
 type RuleKind string
 
 // The kinds of rule.
 const (
 	RuleValidation RuleKind = "validation" // the expression must hold
 	RuleRequired   RuleKind = "required"   // the field must not be empty while the expression holds
-	RuleMove       RuleKind = "move"       // the field goes from one value to another only if the expression holds
-	RuleDefault    RuleKind = "default"    // a creation that leaves the field out gets the expression's value
+	RuleMove       RuleKind = "move"       // a transition of the field is allowed only if the expression holds
+	RuleDefault    RuleKind = "default"    // the expression supplies the value if a new record omits the field
 	RuleComputed   RuleKind = "computed"   // the field always has the expression's value
 )
 
-// A Rule is what the business demands of the records of an entity, beside what the
-// entity's fields say. It is a record of [EntityRule], and its version is the Rev at
-// which that was changed last.
+// A Rule is a business rule on the records of an entity, in addition to the constraints of its fields. It
+// is stored as a record of [EntityRule]. Its version is the revision at which that record last changed.
 type Rule struct {
 	ID         RecordID
 	Version    Rev
 	Name       string
 	Entity     string
 	Kind       RuleKind
-	Field      string // that it is about; "" for a validation of several
-	Expression string // of package crm/rule
-	Message    string // a sentence for who breaks it; "" for the usual one
-	Active     bool   // whether it is in force
+	Field      string // the field it applies to; "" for a validation of several fields
+	Expression string // in the syntax of package crm/rule
+	Message    string // shown when the rule is violated; "" for the default message
+	Active     bool   // whether it is enforced
 }
 
 // RuleOf reads a rule's record.
@@ -40,8 +39,7 @@ func RuleOf(r *Record) *Rule {
 		Expression: text(RuleExpression), Message: text(RuleMessage), Active: active.IsNull() || active.Bool()}
 }
 
-// rulesOf reads the records of rules, in the order of their ids, which is that in
-// which they were made.
+// rulesOf parses rule records and sorts them by id, which is creation order.
 func rulesOf(records []*Record) []*Rule {
 	out := make([]*Rule, 0, len(records))
 	for _, r := range records {

@@ -7,17 +7,16 @@ import (
 	"sync"
 )
 
-// Policy decides a truly concurrent edit of one field (DESIGN §5.2).
+// Policy is the conflict resolution policy for concurrent edits of one field.
 type Policy string
 
-// The policies. An append entity needs none: its records are only inserted, and
-// two inserts never meet.
+// The policies. An append-only entity needs none, because inserts never conflict.
 const (
-	Latest     Policy = "latest"     // higher effective time wins; the loser is kept as a conflict
-	AddWins    Policy = "set"        // a removal takes only elements its author had seen
+	Latest     Policy = "latest"     // the later effective time wins; the losing value is kept as a conflict
+	AddWins    Policy = "set"        // a removal affects only the elements that its author had seen
 	Counter    Policy = "counter"    // deltas add up
-	Transition Policy = "transition" // allowed (from, to) pairs; else parked
-	Review     Policy = "review"     // the current value stays, the proposal is parked
+	Transition Policy = "transition" // a transition listed in Field.Moves applies; any other is parked
+	Review     Policy = "review"     // the current value stays, and the new value is parked
 )
 
 // Home says which territory an entity's records live in.
@@ -25,38 +24,38 @@ type Home string
 
 const (
 	HomeRoot       Home = "root"       // the territory of the record's root account, else the author's home territory
-	HomeShared     Home = "shared"     // Shared
-	HomeHeadOffice Home = "headoffice" // HeadOffice
+	HomeShared     Home = "shared"     // the Shared territory
+	HomeHeadOffice Home = "headoffice" // the HeadOffice territory
 )
 
-// DeletePolicy decides a deletion against a concurrent edit.
+// DeletePolicy resolves a conflict between a deletion and a concurrent edit.
 type DeletePolicy string
 
 const (
-	DeleteReview DeletePolicy = "review"      // the deletion stands, the edit is parked (default)
-	EditWins     DeletePolicy = "edit-wins"   // the record comes back with the edit
-	DeleteWins   DeletePolicy = "delete-wins" // the deletion stands, the edit is kept as a conflict only
+	DeleteReview DeletePolicy = "review"      // the deletion applies and the edit is parked (default)
+	EditWins     DeletePolicy = "edit-wins"   // the record is restored and the edit applies
+	DeleteWins   DeletePolicy = "delete-wins" // the deletion applies and the edit is kept only as a conflict
 )
 
-// An Entity is a kind of record: metadata, itself stored as a record of the
-// entity "entity" and its fields as records of "field".
+// An Entity is a record type. Its definition is stored as a record of the entity "entity", and its fields
+// as records of "field".
 type Entity struct {
 	ID           EntityID     `json:"-"`
 	Name         string       `json:"-"`                      // lower_snake, as in URLs
-	Label        string       `json:"label"`                  // for people
-	Plural       string       `json:"plural"`                 // for people
+	Label        string       `json:"label"`                  // display name
+	Plural       string       `json:"plural"`                 // plural display name
 	Home         Home         `json:"home"`                   //
-	Parent       string       `json:"parent,omitempty"`       // the Link field that leads towards the root account
+	Parent       string       `json:"parent,omitempty"`       // the Link field that leads toward the root account
 	Owned        bool         `json:"owned,omitempty"`        // deleted and restored with its parent
 	Delete       DeletePolicy `json:"delete,omitempty"`       // "" is DeleteReview
-	Title        []string     `json:"title"`                  // fields that name a record to a person
-	Indexes      []Index      `json:"indexes,omitempty"`      // beside those of Unique, Indexed and Link fields
-	System       bool         `json:"system,omitempty"`       // written by nodes, not by people
-	Retired      bool         `json:"retired,omitempty"`      // no new records; those there are keep
-	Layout       *Layout      `json:"layout,omitempty"`       // nil: as LayoutOf makes it
-	Translations Translations `json:"translations,omitempty"` // what its labels and those of its fields are in other languages
-	Fields       []*Field     `json:"-"`                      // by ID
-	Secret       bool         `json:"-"`                      // nobody is shown its records, nor that there are any
+	Title        []string     `json:"title"`                  // fields that form a record's display name
+	Indexes      []Index      `json:"indexes,omitempty"`      // in addition to the automatic ones on Unique, Indexed and Link fields
+	System       bool         `json:"system,omitempty"`       // written by nodes, not by users
+	Retired      bool         `json:"retired,omitempty"`      // accepts no new records; existing ones are kept
+	Layout       *Layout      `json:"layout,omitempty"`       // nil: the default from LayoutOf
+	Translations Translations `json:"translations,omitempty"` // translations of the entity's and its fields' labels
+	Fields       []*Field     `json:"-"`                      // sorted by ID
+	Secret       bool         `json:"-"`                      // its records, and their existence, are hidden from all users
 
 	byName map[string]*Field
 	byID   map[FieldID]*Field
@@ -71,43 +70,43 @@ type Index struct {
 
 // A Field is one attribute of an entity.
 type Field struct {
-	ID       FieldID     `json:"-"`
-	Name     string      `json:"-"`                // lower_snake
-	Label    string      `json:"label"`            //
-	Kind     Kind        `json:"-"`                //
-	KindName string      `json:"kind"`             //
-	Policy   Policy      `json:"policy,omitempty"` // "" is Latest
-	Required bool        `json:"required,omitempty"`
-	Unique   bool        `json:"unique,omitempty"`    // within the entity, by folded value; decided by the master
-	Indexed  bool        `json:"indexed,omitempty"`   // filtered or sorted on often
-	Search   bool        `json:"search,omitempty"`    // found by the search box
-	ReadOnly bool        `json:"read_only,omitempty"` // set by the system
-	Immut    bool        `json:"immutable,omitempty"` // set at creation only
-	Target   string      `json:"target,omitempty"`    // entity of a Link
-	Scale    uint8       `json:"scale,omitempty"`     // digits shown of a Decimal; more are kept
-	Money    bool        `json:"money,omitempty"`     // a Decimal that carries a currency
-	Max      int         `json:"max,omitempty"`       // longest text in bytes; 0 is MaxText
-	Series   string      `json:"series,omitempty"`    // document number series: "ORD"; see DocumentNumber
-	Default  string      `json:"default,omitempty"`   // parsed by Parse when a creation leaves the field out
-	Options  []Option    `json:"options,omitempty"`   // of a Choice or Choices; empty allows any text
-	Moves    [][2]string `json:"moves,omitempty"`     // allowed (from, to) of a Transition field; empty allows all
-	Aliases  []string    `json:"aliases,omitempty"`   // other headers an import recognises
-	Format   string      `json:"format,omitempty"`    // of a sealed text, checked before it is sealed: FormatIBAN
-	Retired  bool        `json:"retired,omitempty"`   // neither offered nor shown; its values keep
+	ID        FieldID     `json:"-"`
+	Name      string      `json:"-"`                // lower_snake
+	Label     string      `json:"label"`            //
+	Kind      Kind        `json:"-"`                //
+	KindName  string      `json:"kind"`             //
+	Policy    Policy      `json:"policy,omitempty"` // "" is Latest
+	Required  bool        `json:"required,omitempty"`
+	Unique    bool        `json:"unique,omitempty"`    // unique within the entity, compared in folded form; enforced by the masters
+	Indexed   bool        `json:"indexed,omitempty"`   // has an index, because lists often filter or sort by it
+	Search    bool        `json:"search,omitempty"`    // found by the search box
+	ReadOnly  bool        `json:"read_only,omitempty"` // set by the system
+	Immutable bool        `json:"immutable,omitempty"` // set at creation only
+	Target    string      `json:"target,omitempty"`    // for a Link: name of the entity that it refers to
+	Scale     uint8       `json:"scale,omitempty"`     // for a Decimal: decimal places to display; the stored value may have more
+	Money     bool        `json:"money,omitempty"`     // a Decimal that carries a currency
+	Max       int         `json:"max,omitempty"`       // longest text in bytes; 0 is MaxText
+	Series    string      `json:"series,omitempty"`    // document number series: "ORD"; see DocumentNumber
+	Default   string      `json:"default,omitempty"`   // parsed by ParseText when a new record omits the field
+	Options   []Option    `json:"options,omitempty"`   // for a Choice or Choices: the allowed values; empty allows any text
+	Moves     [][2]string `json:"moves,omitempty"`     // for the Transition policy: the allowed (from, to) pairs; empty allows all
+	Aliases   []string    `json:"aliases,omitempty"`   // other column headers that an import recognizes
+	Format    string      `json:"format,omitempty"`    // format of an encrypted field, validated before encryption: FormatIBAN
+	Retired   bool        `json:"retired,omitempty"`   // hidden from users; existing values are kept
 
 }
 
-// An Option is one choice.
+// An Option is one allowed value of a Choice or Choices field.
 type Option struct {
 	Value string `json:"value"`
 	Label string `json:"label,omitempty"`
 	Color string `json:"color,omitempty"` // one of Colors; "" is gray
 }
 
-// Colors are those that an Option can have: the names of a palette that is legible on light and dark.
+// Colors lists the colors that an Option can have. They are legible on light and dark backgrounds.
 var Colors = []string{"red", "pink", "grape", "violet", "indigo", "blue", "cyan", "teal", "green", "lime", "yellow", "orange"}
 
-// Translations are labels in other languages: by language, as "fr", and then by the label as the definition has it.
+// Translations maps a language code, such as "fr", and then an original label to the translated label.
 type Translations map[string]map[string]string
 
 // System fields of every record. CreatedAt and CreatedBy are ordinary cells set
@@ -143,8 +142,8 @@ func (e *Entity) DeletePolicy() DeletePolicy {
 	return e.Delete
 }
 
-// Rule returns the field's policy: that of its kind where none is stated.
-func (f *Field) Rule() Policy {
+// ConflictPolicy returns the field's conflict policy, or the default for its kind if none is set.
+func (f *Field) ConflictPolicy() Policy {
 	switch {
 	case f.Policy != "":
 		return f.Policy
@@ -154,14 +153,14 @@ func (f *Field) Rule() Policy {
 	return Latest
 }
 
-// Allows reports whether a Transition field may move from one value to
-// another. The empty value may move anywhere.
-func (f *Field) Allows(from, to string) bool {
+// AllowsTransition reports whether a Transition field may move from one value to another. The empty value
+// may move anywhere.
+func (f *Field) AllowsTransition(from, to string) bool {
 	return len(f.Moves) == 0 || from == "" || from == to || slices.Contains(f.Moves, [2]string{from, to})
 }
 
-// Finish builds the lookup tables of e after its fields are set and checks the
-// definition. Fields must be unique by id and name.
+// Finish builds the lookup tables and automatic indexes of e, and validates the definition. Call it after
+// setting the fields, which must be unique by id and name.
 func (e *Entity) Finish() error {
 	e.byName, e.byID = map[string]*Field{}, map[FieldID]*Field{}
 	slices.SortFunc(e.Fields, func(a, b *Field) int { return int(a.ID) - int(b.ID) })
@@ -188,8 +187,8 @@ func (e *Entity) Finish() error {
 	return e.finishIndexes()
 }
 
-// firstAutoIndex numbers the indexes derived from single fields: index
-// 0x4000+field, apart from the declared ones.
+// firstAutoIndex is the start of the id range for automatic single-field indexes. Such an index has the id
+// firstAutoIndex plus its field's id, so it cannot collide with a declared index.
 const firstAutoIndex = 0x4000
 
 func (e *Entity) finishIndexes() error {
@@ -218,10 +217,10 @@ func (e *Entity) finishIndexes() error {
 
 // A Schema is the live metadata of a cluster. It is immutable once built.
 type Schema struct {
-	Version  Rev // Rev of the newest metadata record, rule or right
-	Entities []*Entity
-	Rules    []*Rule   // in the order in which they were made
-	Rights   []*Record // of the roles, in no order
+	Version     Rev // revision of the newest metadata, rule or permission record
+	Entities    []*Entity
+	Rules       []*Rule   // in creation order
+	Permissions []*Record // of all roles, unordered
 
 	byName map[string]*Entity
 	byID   map[EntityID]*Entity
@@ -229,8 +228,8 @@ type Schema struct {
 	compiled sync.Map
 }
 
-// Compiled returns what compile has made of the schema for the key. It is called again only
-// where several ask for the first time at once.
+// Compiled returns the result of compile for the key, cached on the schema. compile may run more than once
+// if the first calls are concurrent.
 func (s *Schema) Compiled(key any, compile func(*Schema) any) any {
 	v, ok := s.compiled.Load(key)
 	if !ok {
@@ -273,8 +272,8 @@ func (s *Schema) Entity(name string) *Entity { return s.byName[name] }
 // EntityByID returns the entity of that id, or nil.
 func (s *Schema) EntityByID(id EntityID) *Entity { return s.byID[id] }
 
-// Names returns the names of the entities people work with, sorted.
-func (s *Schema) Names() []string {
+// CompleteEntityNames returns the sorted names of the entities that are neither system entities nor retired.
+func (s *Schema) EntityNames() []string {
 	var out []string
 	for _, e := range s.Entities {
 		if !e.System && !e.Retired {
@@ -285,14 +284,15 @@ func (s *Schema) Names() []string {
 	return out
 }
 
-// Child is an entity and the field of it that links to a parent.
+// A Child is a child entity together with its Link field that refers to the parent.
 type Child struct {
 	Entity *Entity
 	Field  *Field
 }
 
-// Owned returns the entities deleted with a record of e, by entity id.
-func (s *Schema) Owned(e *Entity) []Child {
+// OwnedChildren returns the child entities whose records are deleted with a record of e, sorted by entity
+// id.
+func (s *Schema) OwnedChildren(e *Entity) []Child {
 	var out []Child
 	for _, c := range s.Entities {
 		if f := c.Field(c.Parent); c.Owned && f != nil && f.Target == e.Name {
@@ -302,7 +302,7 @@ func (s *Schema) Owned(e *Entity) []Child {
 	return out
 }
 
-// Title returns the words that name a record to a person.
+// TitleOf returns the record's display name.
 func (e *Entity) TitleOf(r *Record) string {
 	var parts []string
 	for _, name := range e.Title {
@@ -313,8 +313,8 @@ func (e *Entity) TitleOf(r *Record) string {
 	return strings.Join(parts, " ")
 }
 
-// Shown returns the fields that people are offered: all but the retired ones, by id.
-func (e *Entity) Shown() []*Field {
+// ActiveFields returns the fields that are not retired, sorted by id.
+func (e *Entity) ActiveFields() []*Field {
 	out := make([]*Field, 0, len(e.Fields))
 	for _, f := range e.Fields {
 		if !f.Retired {

@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
-// DocumentNumber returns number n of a series. The masters share the series that a field
-// names (ORD-000001), and each replica has one of its site (ORD-LISBON-000001).
+// DocumentNumber formats number n of a series. The masters share the series that the field names
+// (ORD-000001), and each replica has its own per-site series (ORD-LISBON-000001).
 func DocumentNumber(series string, n int64) Value {
 	return TextValue(fmt.Sprintf("%s-%06d", series, n))
 }
 
-// SiteOfNumber returns the site, in upper case, if number has the form of the numbers that a
-// replica issues in the series. Case is ignored, as it is in unique fields.
+// SiteOfNumber extracts the site name, in upper case, from a per-site document number such as
+// ORD-LISBON-000001. ok is false if number is not a per-site number of the series. Case is ignored, as it
+// is in unique fields.
 func SiteOfNumber(series, number string) (site string, ok bool) {
 	rest, ok := strings.CutPrefix(strings.ToUpper(FoldText(number)), series+"-")
 	i := strings.LastIndexByte(rest, '-')

@@ -3,22 +3,22 @@ package crm
 // The system entities exist before any metadata record and describe the
 // cluster itself. Their ids and field ids are part of the format.
 const (
-	EntityEntity     EntityID = 1 // metadata: an entity
-	EntityField      EntityID = 2 // metadata: a field
-	EntityTerritory  EntityID = 3
-	EntitySite       EntityID = 4
-	EntityNode       EntityID = 5
-	EntityAttention  EntityID = 6 // conflicts, parked and rejected edits
-	EntityPurge      EntityID = 7 // a replica's proof that it dropped a territory's records
-	EntityJoinToken  EntityID = 8
-	EntityRule       EntityID = 9
-	EntityMerge      EntityID = 10 // of two records into one
-	EntityRight      EntityID = 11 // of a role
-	EntityCredential EntityID = 12 // of a user
-	EntityConnector  EntityID = 13 // a program with rights of its own
-	EntityEmergency  EntityID = 15 // a role that a user has for a while
-	EntityErasure    EntityID = 14 // what is forgotten, and which nodes have done so
-	FirstEntity      EntityID = 16
+	EntityEntity         EntityID = 1 // metadata: an entity
+	EntityField          EntityID = 2 // metadata: a field
+	EntityTerritory      EntityID = 3
+	EntitySite           EntityID = 4
+	EntityNode           EntityID = 5
+	EntityReview         EntityID = 6 // conflicts, parked and rejected edits
+	EntityPurge          EntityID = 7 // a replica's receipt for dropping a territory's records
+	EntityJoinToken      EntityID = 8
+	EntityRule           EntityID = 9
+	EntityMerge          EntityID = 10 // a merge of two records
+	EntityPermission     EntityID = 11 // a role's permission on an entity
+	EntityCredential     EntityID = 12 // a user's sign-in credential
+	EntityServiceAccount EntityID = 13 // an API client with its own roles
+	EntityBreakGlass     EntityID = 15 // a temporary extra role for a user
+	EntityErasure        EntityID = 14 // an erasure of personal data, and which nodes have applied it
+	FirstEntity          EntityID = 16
 )
 
 // Fields of the metadata records.
@@ -33,7 +33,7 @@ const (
 const (
 	TerritoryCode   FieldID = 16
 	TerritoryName   FieldID = 17
-	TerritoryNumber FieldID = 18 // TerritoryID, given by the master
+	TerritoryNumber FieldID = 18 // TerritoryID, assigned by the masters
 )
 
 // Fields of a site.
@@ -41,73 +41,73 @@ const (
 	SiteName        FieldID = 16
 	SiteCity        FieldID = 17
 	SiteTerritories FieldID = 18 // codes of the granted territories
-	SiteHome        FieldID = 19 // code of the territory of records made here without an account
+	SiteHome        FieldID = 19 // code of the default territory, used for records that are created at this site and belong to no account
 	SiteCountry     FieldID = 20
-	SiteLeaseHours  FieldID = 21 // how long its people may be judged by the rights it has while it is cut off; empty: 24
+	SiteLeaseHours  FieldID = 21 // how many hours the site may rely on cached permissions while offline; empty: 24
 )
 
 // Fields of a node.
 const (
-	NodeNumber FieldID = 16 // NodeID, given by the master
-	NodeSite   FieldID = 17 // site name
-	NodeRole   FieldID = 18 // master or replica
-	NodeSync   FieldID = 19 // address of the sync port, if it can be dialled
-	NodeHTTP   FieldID = 20 // address of the HTTP port
-	NodeStatus FieldID = 21 // active, removed
-	NodeCity   FieldID = 22
-	NodeRaft   FieldID = 23 // address of the Raft port of a master
+	NodeNumber   FieldID = 16 // NodeID, assigned by the masters
+	NodeSite     FieldID = 17 // site name
+	NodeRole     FieldID = 18 // master or replica
+	NodeSyncAddr FieldID = 19 // address of the sync port, if it can be dialed
+	NodeHTTPAddr FieldID = 20 // address of the HTTP port
+	NodeStatus   FieldID = 21 // active, removed
+	NodeCity     FieldID = 22
+	NodeRaftAddr FieldID = 23 // address of the Raft port of a master
 
-	NodeSuffrage FieldID = 24 // of a master: voter, which empty means too, or nonvoter
-	NodeWitness  FieldID = 25 // head of its log of who saw and did what, SIZE:ROOT
-	NodeLease    FieldID = 26 // of the master that leads: until when branches may rely on the rights that they have, signed
-	NodeProtocol FieldID = 27 // newest version of the protocol that its program speaks; empty: not reported yet
+	NodeSuffrage  FieldID = 24 // masters only: voter (the default) or nonvoter
+	NodeAuditHead FieldID = 25 // tree head of its audit log, SIZE:ROOT
+	NodeLease     FieldID = 26 // leader only: signed time until which branches may rely on cached permissions
+	NodeProtocol  FieldID = 27 // newest protocol version that it supports; empty: not reported yet
 )
 
-// Fields of an attention record.
+// Fields of a review item.
 const (
-	AttentionKind     FieldID = 16 // conflict, parked, rejected, duplicate, alert, notice
-	AttentionStatus   FieldID = 17 // open, resolved, dismissed
-	AttentionEntity   FieldID = 18 // name of the record's entity
-	AttentionRecord   FieldID = 19 // id of the record, as text
-	AttentionField    FieldID = 20 // name of the field; empty: the whole op
-	AttentionCode     FieldID = 21 // why
-	AttentionMessage  FieldID = 22 // a sentence for a clerk
-	AttentionKept     FieldID = 23 // JSON: the value that stands, with actor, node and time
-	AttentionLost     FieldID = 24 // JSON: the value that lost or waits
-	AttentionBase     FieldID = 25 // JSON: the value both started from, where known
-	AttentionOps      FieldID = 26 // JSON: the ops to apply again (parked, rejected)
-	AttentionNode     FieldID = 27 // number of the node whose edit this is
-	AttentionSeq      FieldID = 28
-	AttentionActor    FieldID = 29 // whose edit this is, or whom it is about
-	AttentionUnder    FieldID = 30 // link: the rejection this one depends on
-	AttentionIntent   FieldID = 31
-	AttentionAccount  FieldID = 32 // link to the root, so that it travels along
-	AttentionResolved FieldID = 33 // how it was resolved
+	ReviewKind       FieldID = 16 // conflict, parked, rejected, duplicate, alert, notice
+	ReviewStatus     FieldID = 17 // open, resolved, dismissed
+	ReviewEntity     FieldID = 18 // name of the record's entity
+	ReviewRecord     FieldID = 19 // id of the record, as text
+	ReviewField      FieldID = 20 // name of the field; empty: the whole op
+	ReviewCode       FieldID = 21 // error code that gives the reason
+	ReviewMessage    FieldID = 22 // explanation for the user
+	ReviewKept       FieldID = 23 // JSON: the winning value, with actor, node and time
+	ReviewLost       FieldID = 24 // JSON: the losing or parked value
+	ReviewBase       FieldID = 25 // JSON: the value before both edits, if known
+	ReviewOps        FieldID = 26 // JSON: the ops to apply again (parked, rejected)
+	ReviewNode       FieldID = 27 // number of the node that accepted the edit
+	ReviewSeq        FieldID = 28
+	ReviewActor      FieldID = 29 // the edit's author, or the user that the item is about
+	ReviewDependsOn  FieldID = 30 // link to the review item of the rejection that this one depends on
+	ReviewIntent     FieldID = 31
+	ReviewAccount    FieldID = 32 // link to the root account, so that the item moves with it
+	ReviewResolution FieldID = 33 // how it was resolved
 
-	AttentionRule        FieldID = 34 // name of the rule that was broken
-	AttentionRuleVersion FieldID = 35 // Rev at which that was changed last
-	AttentionKnown       FieldID = 36 // version of the schema, rules included, that the author's node had
+	ReviewRule         FieldID = 34 // name of the rule that was broken
+	ReviewRuleVersion  FieldID = 35 // revision at which that rule last changed
+	ReviewAuthorSchema FieldID = 36 // version of the schema, rules included, that the author's node had
 )
 
 // Fields of a merge record.
 const (
-	MergeEntity    FieldID = 16 // name of the entity of both records
-	MergeRecord    FieldID = 17 // id of the record that is gone, as text
-	MergeInto      FieldID = 18 // id of the one that stays, as text
-	MergeTitle     FieldID = 19 // what people called the one that is gone
-	MergeStatus    FieldID = 20 // merged, undone
-	MergeTerritory FieldID = 21 // number of the territory that the one that is gone was in
-	MergeMoved     FieldID = 22 // the links that led to it, drawn in docs/format.md
+	MergeEntity     FieldID = 16 // name of the entity of both records
+	MergeRecord     FieldID = 17 // id of the merged record, as text
+	MergeInto       FieldID = 18 // id of the surviving record, as text
+	MergeTitle      FieldID = 19 // display name of the merged record
+	MergeStatus     FieldID = 20 // merged, undone
+	MergeTerritory  FieldID = 21 // number of the merged record's former territory
+	MergeMovedLinks FieldID = 22 // the links that pointed to the merged record; see docs/internals/storage-format.md
 )
 
-// Fields of a purge proof.
+// Fields of a purge receipt.
 const (
 	PurgeSite      FieldID = 16
 	PurgeNode      FieldID = 17
-	PurgeTerritory FieldID = 18 // code
-	PurgeRev       FieldID = 19 // the Rev at which it left
+	PurgeTerritory FieldID = 18 // territory code
+	PurgeRev       FieldID = 19 // revision at which the territory left the site
 	PurgeCount     FieldID = 20 // records dropped
-	PurgeLeft      FieldID = 21 // records of the territory still held: 0
+	PurgeRemaining FieldID = 21 // records of the territory that the replica still holds; expected to be 0
 )
 
 // Fields of a join token.
@@ -124,9 +124,9 @@ const (
 // Fields of a rule, read by [RuleOf].
 const (
 	RuleName       FieldID = 16
-	RuleEntity     FieldID = 17 // name
+	RuleEntity     FieldID = 17 // entity name
 	RuleKindField  FieldID = 18
-	RuleField      FieldID = 19 // name
+	RuleField      FieldID = 19 // field name
 	RuleExpression FieldID = 20
 	RuleMessage    FieldID = 21
 	RuleActive     FieldID = 22 // empty means yes
@@ -138,97 +138,100 @@ func field(id FieldID, name, label string, k Kind) *Field {
 
 func (f *Field) with(edit func(*Field)) *Field { edit(f); return f }
 
-func unique(f *Field)                { f.Unique, f.Required, f.Immut = true, true, true }
-func required(f *Field)              { f.Required = true }
-func indexed(f *Field)               { f.Indexed = true }
-func numbered(f *Field)              { f.Indexed, f.ReadOnly = true, true }
-func searched(f *Field)              { f.Search = true }
-func longest(bytes int) func(*Field) { return func(f *Field) { f.Max = bytes } }
+func unique(f *Field)                 { f.Unique, f.Required, f.Immutable = true, true, true }
+func required(f *Field)               { f.Required = true }
+func indexed(f *Field)                { f.Indexed = true }
+func autoNumbered(f *Field)           { f.Indexed, f.ReadOnly = true, true }
+func searchable(f *Field)             { f.Search = true }
+func maxBytes(bytes int) func(*Field) { return func(f *Field) { f.Max = bytes } }
 func options(values ...string) func(*Field) {
 	return func(f *Field) {
 		f.Indexed = true
 		for _, v := range values {
-			f.Options = append(f.Options, Option{Value: v})
+			f.Options = append(f.Options, Option{Value: v, Label: optionLabels[v]})
 		}
 	}
 }
 
-// systemEntities returns fresh definitions, because Finish fills them in.
+// optionLabels holds the labels of the choice values that are unclear on their own.
+var optionLabels = map[string]string{"move": "Transition", "parked": "Held for review"}
+
+// systemEntities returns new definitions on each call, because Entity.Finish modifies them.
 func systemEntities() []*Entity {
 	return []*Entity{
-		{ID: EntityEntity, Name: "entity", Label: "Entity", Plural: "Entities", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
+		{ID: EntityEntity, Name: "entity", Label: "Object", Plural: "Objects", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
 			field(MetaNumber, "number", "Number", Integer).with(unique), field(MetaName, "name", "Name", Text).with(unique),
 			field(MetaDefinition, "definition", "Definition", Text).with(required)}},
 		{ID: EntityField, Name: "field", Label: "Field", Plural: "Fields", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
 			field(MetaNumber, "number", "Number", Integer).with(required), field(MetaName, "name", "Name", Text).with(required),
 			field(MetaDefinition, "definition", "Definition", Text).with(required),
-			field(MetaEntity, "entity", "Entity", Integer).with(required).with(indexed)}},
+			field(MetaEntity, "entity", "Object", Integer).with(required).with(indexed)}},
 		{ID: EntityTerritory, Name: "territory", Label: "Territory", Plural: "Territories", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
-			field(TerritoryCode, "code", "Code", Text).with(unique).with(searched), field(TerritoryName, "name", "Name", Text).with(required).with(searched),
-			field(TerritoryNumber, "number", "Number", Integer).with(numbered)}},
+			field(TerritoryCode, "code", "Code", Text).with(unique).with(searchable), field(TerritoryName, "name", "Name", Text).with(required).with(searchable),
+			field(TerritoryNumber, "number", "Number", Integer).with(autoNumbered)}},
 		{ID: EntitySite, Name: "site", Label: "Site", Plural: "Sites", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
-			field(SiteName, "name", "Name", Text).with(unique).with(searched), field(SiteCity, "city", "City", Text).with(searched),
-			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Home territory", Text),
+			field(SiteName, "name", "Name", Text).with(unique).with(searchable), field(SiteCity, "city", "City", Text).with(searchable),
+			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
 			field(SiteCountry, "country", "Country", Text),
-			field(SiteLeaseHours, "lease_hours", "Lease, in hours", Integer)}},
+			field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer)}},
 		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes", Home: HomeShared, System: true, Title: []string{"number"}, Fields: append([]*Field{
-			field(NodeNumber, "number", "Number", Integer).with(numbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
+			field(NodeNumber, "number", "Number", Integer).with(autoNumbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
 			field(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
-			field(NodeSync, "sync_address", "Sync address", Text), field(NodeHTTP, "http_address", "HTTP address", Text),
+			field(NodeSyncAddr, "sync_address", "Sync address", Text), field(NodeHTTPAddr, "http_address", "HTTP address", Text),
 			field(NodeStatus, "status", "Status", Choice).with(options("active", "removed")), field(NodeCity, "city", "City", Text),
-			field(NodeRaft, "raft_address", "Raft address", Text),
-			field(NodeSuffrage, "suffrage", "Suffrage", Choice).with(options("voter", "nonvoter")),
-			field(NodeWitness, "witness", "Witness", Text),
+			field(NodeRaftAddr, "raft_address", "Raft address", Text),
+			field(NodeSuffrage, "suffrage", "Voting status", Choice).with(options("voter", "nonvoter")),
+			field(NodeAuditHead, "audit_head", "Audit log tree head", Text),
 			field(NodeLease, "lease", "Lease", Text),
 			field(NodeProtocol, "protocol", "Protocol", Integer)}, append(serviceFields(), rolloutFields()...)...)},
-		attentionEntity(),
+		reviewEntity(),
 		{ID: EntityPurge, Name: "purge", Label: "Purge", Plural: "Purges", Home: HomeHeadOffice, System: true, Title: []string{"territory"}, Fields: []*Field{
 			field(PurgeSite, "site", "Site", Text).with(required).with(indexed), field(PurgeNode, "node", "Node", Integer).with(required),
-			field(PurgeTerritory, "territory", "Territory", Text).with(required), field(PurgeRev, "left_rev", "Left at rev", Integer).with(required),
-			field(PurgeCount, "count", "Records dropped", Integer), field(PurgeLeft, "left", "Records left", Integer)}},
+			field(PurgeTerritory, "territory", "Territory", Text).with(required), field(PurgeRev, "left_rev", "Removed at revision", Integer).with(required),
+			field(PurgeCount, "count", "Records purged", Integer), field(PurgeRemaining, "left", "Records remaining", Integer)}},
 		{ID: EntityJoinToken, Name: "join_token", Label: "Join token", Plural: "Join tokens", Home: HomeHeadOffice, System: true, Title: []string{"token"}, Fields: []*Field{
 			field(JoinTokenID, "token", "Token", Text).with(unique), field(JoinTokenHash, "hash", "Hash", Text).with(required),
 			field(JoinTokenSite, "site", "Site", Text).with(required), field(JoinTokenRole, "role", "Role", Choice).with(required).with(options("master", "replica")),
 			field(JoinTokenUntil, "until", "Valid until", Instant).with(required),
 			field(JoinTokenStatus, "status", "Status", Choice).with(options("open", "used", "revoked")), field(JoinTokenNode, "node", "Node", Integer)}},
-		ruleEntity(), mergeEntity(), rightEntity(), credentialEntity(), connectorEntity(), emergencyEntity(), erasureEntity(),
+		ruleEntity(), mergeEntity(), permissionEntity(), credentialEntity(), serviceAccountEntity(), breakGlassEntity(), erasureEntity(),
 	}
 }
 
 func ruleEntity() *Entity {
 	return &Entity{ID: EntityRule, Name: "rule", Label: "Rule", Plural: "Rules", Home: HomeShared, System: true, Title: []string{"name"},
 		Fields: []*Field{
-			field(RuleName, "name", "Name", Text).with(required).with(searched).with(longest(120)).with(func(f *Field) { f.Unique = true }),
-			field(RuleEntity, "entity", "Entity", Text).with(required).with(indexed),
+			field(RuleName, "name", "Name", Text).with(required).with(searchable).with(maxBytes(120)).with(func(f *Field) { f.Unique = true }),
+			field(RuleEntity, "entity", "Object", Text).with(required).with(indexed),
 			field(RuleKindField, "kind", "Kind", Choice).with(required).with(options("validation", "required", "move", "default", "computed")),
 			field(RuleField, "field", "Field", Text),
-			field(RuleExpression, "expression", "Expression", Text).with(required).with(longest(4096)),
-			field(RuleMessage, "message", "Message", Text).with(longest(500)),
+			field(RuleExpression, "expression", "Expression", Text).with(required).with(maxBytes(4096)),
+			field(RuleMessage, "message", "Message", Text).with(maxBytes(500)),
 			field(RuleActive, "active", "Active", Bool)}}
 }
 
 func mergeEntity() *Entity {
 	return &Entity{ID: EntityMerge, Name: "merge", Label: "Merge", Plural: "Merges", Home: HomeRoot, System: true, Title: []string{"title"}, Fields: []*Field{
-		field(MergeEntity, "of", "Entity", Text).with(required), field(MergeRecord, "record", "Record", Text).with(required).with(indexed),
+		field(MergeEntity, "of", "Object", Text).with(required), field(MergeRecord, "record", "Record", Text).with(required).with(indexed),
 		field(MergeInto, "into", "Merged into", Text).with(required).with(indexed), field(MergeTitle, "title", "Title", Text),
 		field(MergeStatus, "status", "Status", Choice).with(required).with(options(StatusMerged, StatusUndone)),
-		field(MergeTerritory, "territory_number", "Territory number", Integer), field(MergeMoved, "moved", "Moved", Text)}}
+		field(MergeTerritory, "territory_number", "Territory number", Integer), field(MergeMovedLinks, "moved", "Records moved by the merge", Text)}}
 }
 
-func attentionEntity() *Entity {
-	return &Entity{ID: EntityAttention, Name: "attention", Label: "Attention", Plural: "Attention list", Home: HomeRoot, System: true, Title: []string{"message"},
+func reviewEntity() *Entity {
+	return &Entity{ID: EntityReview, Name: "review", Label: "Review item", Plural: "Review items", Home: HomeRoot, System: true, Title: []string{"message"},
 		Indexes: []Index{{ID: 1, Fields: []string{"status", "created_at"}}},
 		Fields: []*Field{
-			field(AttentionKind, "kind", "Kind", Choice).with(required).with(options("conflict", "parked", "rejected", "duplicate", KindAlert, KindNotice)),
-			field(AttentionStatus, "status", "Status", Choice).with(required).with(options("open", "resolved", "dismissed")),
-			field(AttentionEntity, "entity", "Entity", Text), field(AttentionRecord, "record", "Record", Text).with(indexed),
-			field(AttentionField, "field", "Field", Text), field(AttentionCode, "code", "Code", Text),
-			field(AttentionMessage, "message", "Message", Text), field(AttentionKept, "kept", "Kept", Text),
-			field(AttentionLost, "lost", "Lost", Text), field(AttentionBase, "base", "Base", Text),
-			field(AttentionOps, "ops", "Edit", Text), field(AttentionNode, "node", "Node", Integer).with(indexed),
-			field(AttentionSeq, "seq", "Seq", Integer), field(AttentionActor, "actor", "Actor", Text),
-			field(AttentionUnder, "under", "Depends on", Link).with(func(f *Field) { f.Target = "attention" }),
-			field(AttentionIntent, "intent", "Intent", Text), field(AttentionAccount, "account", "Account", Link),
-			field(AttentionResolved, "resolution", "Resolution", Text), field(AttentionRule, "rule", "Rule", Text),
-			field(AttentionRuleVersion, "rule_version", "Version of the rule", Integer), field(AttentionKnown, "known_version", "Version known", Integer)}}
+			field(ReviewKind, "kind", "Kind", Choice).with(required).with(options("conflict", "parked", "rejected", "duplicate", KindAlert, KindNotice)),
+			field(ReviewStatus, "status", "Status", Choice).with(required).with(options("open", "resolved", "dismissed")),
+			field(ReviewEntity, "entity", "Object", Text), field(ReviewRecord, "record", "Record", Text).with(indexed),
+			field(ReviewField, "field", "Field", Text), field(ReviewCode, "code", "Code", Text),
+			field(ReviewMessage, "message", "Message", Text), field(ReviewKept, "kept", "Current value", Text),
+			field(ReviewLost, "lost", "Overwritten value", Text), field(ReviewBase, "base", "Original value", Text),
+			field(ReviewOps, "ops", "Edit", Text), field(ReviewNode, "node", "Node", Integer).with(indexed),
+			field(ReviewSeq, "seq", "Sequence number", Integer), field(ReviewActor, "actor", "Actor", Text),
+			field(ReviewDependsOn, "depends_on", "Depends on", Link).with(func(f *Field) { f.Target = "review" }),
+			field(ReviewIntent, "intent", "Operation", Text), field(ReviewAccount, "account", "Account", Link),
+			field(ReviewResolution, "resolution", "Resolution", Text), field(ReviewRule, "rule", "Rule", Text),
+			field(ReviewRuleVersion, "rule_version", "Rule version", Integer), field(ReviewAuthorSchema, "known_version", "Author's schema version", Integer)}}
 }

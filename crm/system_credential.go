@@ -2,35 +2,35 @@ package crm
 
 import "maps"
 
-// Fields of a credential: what proves who a user is. They are set when it is made and never
-// changed: who gets a new password gets a new record, and the old one is deleted.
+// Fields of a credential, which authenticates a user. They are immutable: a password change creates a new
+// record and deletes the old one.
 const (
 	CredentialUser   FieldID = 16 // id of the user's record, as text
 	CredentialKind   FieldID = 17 // password, totp, recovery, passkey, identity or invitation
-	CredentialName   FieldID = 18 // what its owner calls it
-	CredentialKey    FieldID = 19 // by which it is found among others: a passkey's id, an identity's issuer and subject
-	CredentialSecret FieldID = 20 // what a proof is checked with; package auth reads it
-	CredentialUntil  FieldID = 21 // when it ends; empty: never
+	CredentialName   FieldID = 18 // name chosen by its owner
+	CredentialKey    FieldID = 19 // lookup key: a passkey's id, or an identity's issuer and subject
+	CredentialSecret FieldID = 20 // data to verify a sign-in against; package auth reads it
+	CredentialUntil  FieldID = 21 // when it expires; empty: never
 )
 
 func credentialEntity() *Entity {
-	fixed := func(f *Field) { f.Immut = true }
+	setImmutable := func(f *Field) { f.Immutable = true }
 	return &Entity{ID: EntityCredential, Name: "credential", Label: "Credential", Plural: "Credentials", Home: HomeShared, System: true, Secret: true,
 		Delete: DeleteWins, Title: []string{"kind"}, Fields: []*Field{
-			field(CredentialUser, "user", "User", Text).with(required).with(fixed).with(indexed),
-			field(CredentialKind, "kind", "Kind", Choice).with(required).with(fixed).with(options("password", "totp", "recovery", "passkey", "identity", "invitation")),
-			field(CredentialName, "name", "Name", Text).with(fixed).with(longest(100)),
-			field(CredentialKey, "key", "Key", Text).with(fixed).with(indexed).with(longest(2048)),
-			field(CredentialSecret, "secret", "Secret", Text).with(fixed).with(longest(8 << 10)),
-			field(CredentialUntil, "until", "Valid until", Instant).with(fixed)}}
+			field(CredentialUser, "user", "User", Text).with(required).with(setImmutable).with(indexed),
+			field(CredentialKind, "kind", "Kind", Choice).with(required).with(setImmutable).with(options("password", "totp", "recovery", "passkey", "identity", "invitation")),
+			field(CredentialName, "name", "Name", Text).with(setImmutable).with(maxBytes(100)),
+			field(CredentialKey, "key", "Key", Text).with(setImmutable).with(indexed).with(maxBytes(2048)),
+			field(CredentialSecret, "secret", "Secret", Text).with(setImmutable).with(maxBytes(8 << 10)),
+			field(CredentialUntil, "until", "Valid until", Instant).with(setImmutable)}}
 }
 
-type openKey struct{}
+type publicSchemaCacheKey struct{}
 
-// Open returns the schema without its secret entities: what anybody may know of it.
-func (s *Schema) Open() *Schema {
-	return s.Compiled(openKey{}, func(s *Schema) any {
-		out := &Schema{Version: s.Version, Rules: s.Rules, Rights: s.Rights, byName: maps.Clone(s.byName), byID: maps.Clone(s.byID)}
+// Public returns the schema without its secret entities.
+func (s *Schema) Public() *Schema {
+	return s.Compiled(publicSchemaCacheKey{}, func(s *Schema) any {
+		out := &Schema{Version: s.Version, Rules: s.Rules, Permissions: s.Permissions, byName: maps.Clone(s.byName), byID: maps.Clone(s.byID)}
 		for _, e := range s.Entities {
 			if e.Secret {
 				delete(out.byName, e.Name)

@@ -9,30 +9,30 @@ import (
 	"time"
 )
 
-// Kind says what a value is. Numbers are stored and sent: never renumber.
+// Kind is the type of a value. Numbers are stored and sent: never renumber.
 type Kind uint8
 
 // The closed set of kinds.
 const (
-	Null    Kind = 0  // no value
-	Text    Kind = 1  // UTF-8, no control characters but tab and newline
-	Integer Kind = 2  // 64-bit signed
-	Decimal Kind = 3  // exact: unscaled int64 × 10^-scale, scale 0..9, optional ISO 4217 currency
-	Bool    Kind = 4  //
-	Date    Kind = 5  // days since 1970-01-01
-	Instant Kind = 6  // Unix milliseconds, UTC
-	Choice  Kind = 7  // one of the field's choices
-	Choices Kind = 8  // a set of choices
-	Link    Kind = 9  // the id of a record of the field's target entity
-	Email   Kind = 10 //
-	Phone   Kind = 11 // as typed; E164 derives the dialable form
-	URL     Kind = 12 // http or https
-	Address Kind = 13 // street, city, state, postal code, country
-	Sealed  Kind = 14 // a text that package fieldcrypt has encrypted
-	File    Kind = 15 // bytes of a file, of any content
+	Null      Kind = 0  // no value
+	Text      Kind = 1  // UTF-8, no control characters but tab and newline
+	Integer   Kind = 2  // 64-bit signed
+	Decimal   Kind = 3  // exact: unscaled int64 × 10^-scale, scale 0..9, optional ISO 4217 currency
+	Bool      Kind = 4  //
+	Date      Kind = 5  // days since 1970-01-01
+	Instant   Kind = 6  // Unix milliseconds, UTC
+	Choice    Kind = 7  // one of the field's choices
+	Choices   Kind = 8  // a set of choices
+	Link      Kind = 9  // the id of a record of the field's target entity
+	Email     Kind = 10 //
+	Phone     Kind = 11 // a phone number as the user typed it; see Value.E164
+	URL       Kind = 12 // http or https
+	Address   Kind = 13 // street, city, state, postal code, country
+	Encrypted Kind = 14 // a text that package fieldcrypt has encrypted
+	File      Kind = 15 // bytes of a file, of any content
 )
 
-var kindNames = [...]string{"null", "text", "integer", "decimal", "bool", "date", "instant", "choice", "choices", "link", "email", "phone", "url", "address", "sealed", "file"}
+var kindNames = [...]string{"null", "text", "integer", "decimal", "bool", "date", "instant", "choice", "choices", "link", "email", "phone", "url", "address", "encrypted", "file"}
 
 // String returns the kind's name as the schema and the API spell it.
 func (k Kind) String() string {
@@ -42,8 +42,8 @@ func (k Kind) String() string {
 	return "kind(?)"
 }
 
-// Opaque reports whether values of the kind are bytes that nobody sorts, searches or adds up.
-func (k Kind) Opaque() bool { return k == Sealed || k == File }
+// Opaque reports whether values of the kind are raw bytes that cannot be sorted, searched or summed.
+func (k Kind) Opaque() bool { return k == Encrypted || k == File }
 
 // ParseKind returns the kind that String names.
 func ParseKind(name string) (Kind, bool) {
@@ -78,8 +78,8 @@ type PostalAddress struct {
 	Country    string `json:"country,omitempty"`
 }
 
-// Constructors. They trust their argument; [Field.Parse] and [Field.Check]
-// judge what comes from outside.
+// Constructors. They do not validate their argument; use [Field.ParseText] and [Field.Check] for external
+// input.
 
 func TextValue(s string) Value       { return stringValue(Text, s) }
 func ChoiceValue(s string) Value     { return stringValue(Choice, s) }
@@ -96,10 +96,10 @@ func LinkValue(id RecordID) Value {
 	return Value{kind: Link, str: string(id[:])}
 }
 
-// SealedValue returns what package fieldcrypt has made of a text.
-func SealedValue(encrypted []byte) Value { return stringValue(Sealed, string(encrypted)) }
+// EncryptedValue returns a value that holds a ciphertext from package fieldcrypt.
+func EncryptedValue(encrypted []byte) Value { return stringValue(Encrypted, string(encrypted)) }
 
-// FileValue returns bytes of a file.
+// FileValue returns a value that holds file content.
 func FileValue(b []byte) Value { return stringValue(File, string(b)) }
 
 // BoolValue returns a Bool.
@@ -165,15 +165,15 @@ func (v Value) Str() string {
 // The elements of a set are not counted.
 func (v Value) Len() int { return len(v.str) }
 
-// Sealed returns the bytes of a sealed value, else nil. They belong to the caller.
-func (v Value) Sealed() []byte {
-	if v.kind != Sealed {
+// Encrypted returns a copy of the ciphertext of an encrypted value, or nil for other kinds.
+func (v Value) Encrypted() []byte {
+	if v.kind != Encrypted {
 		return nil
 	}
 	return []byte(v.str)
 }
 
-// File returns the bytes of a file, else "".
+// File returns the content of a File value, or "" for other kinds.
 func (v Value) File() string {
 	if v.kind != File {
 		return ""
@@ -188,7 +188,7 @@ func (v Value) Int() int64 { return v.num }
 // Bool reports whether the value is a true Bool.
 func (v Value) Bool() bool { return v.kind == Bool && v.num != 0 }
 
-// Scale returns the digits after a Decimal's point.
+// Scale returns the number of decimal places of a Decimal.
 func (v Value) Scale() uint8 { return v.scale }
 
 // Currency returns the ISO 4217 code of a money Decimal, else "".
@@ -208,10 +208,10 @@ func (v Value) Link() RecordID {
 	return id
 }
 
-// Set returns a Choices' elements, sorted. The caller must not change it.
+// Set returns the sorted elements of a Choices value. The caller must not modify the slice.
 func (v Value) Set() []string { return v.set }
 
-// Time returns a Date's midnight or an Instant, in UTC.
+// Time returns the time of an Instant, or midnight of a Date, in UTC.
 func (v Value) Time() time.Time {
 	if v.kind == Date {
 		return time.Unix(v.num*86400, 0).UTC()
@@ -273,7 +273,7 @@ func (v Value) Equal(w Value) bool {
 func Compare(v, w Value) int {
 	switch {
 	case v.IsNull() || w.IsNull():
-		return cmp.Compare(b2i(!v.IsNull()), b2i(!w.IsNull()))
+		return cmp.Compare(boolToInt(!v.IsNull()), boolToInt(!w.IsNull()))
 	case v.kind != w.kind:
 		return cmp.Compare(v.kind, w.kind)
 	}
@@ -284,13 +284,13 @@ func Compare(v, w Value) int {
 		return cmp.Or(cmp.Compare(v.str, w.str), compareDecimal(v, w))
 	case Choices:
 		return slices.Compare(v.set, w.set)
-	case Link, Sealed, File:
+	case Link, Encrypted, File:
 		return cmp.Compare(v.str, w.str)
 	}
 	return cmp.Or(cmp.Compare(FoldText(v.str), FoldText(w.str)), cmp.Compare(v.str, w.str))
 }
 
-func b2i(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}
@@ -321,8 +321,8 @@ var pow10 = [...]int64{1, 10, 100, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9}
 // currency, so that [Compare] orders them by magnitude. Texts are comparable only if they are equal.
 func Comparable(v, w Value) bool { return v.kind == w.kind && v.str == w.str && !v.IsNull() }
 
-// ElemStamps returns the [Cell.Elems] of a value that one edit has set whole: s for each element of a
-// set, and nil for any other value.
+// ElemStamps returns the [Cell.Elems] for a value set by a single edit: s for each element of a set, and
+// nil for any other value.
 func ElemStamps(v Value, s Stamp) []Stamp {
 	if v.kind != Choices || len(v.set) == 0 {
 		return nil
@@ -341,8 +341,8 @@ func Add(v, w Value) (Value, bool) {
 		return Value{}, false
 	}
 	scale := max(v.scale, w.scale)
-	a, okA := mulInt(v.num, pow10[scale-v.scale])
-	b, okB := mulInt(w.num, pow10[scale-w.scale])
+	a, okA := checkedMul(v.num, pow10[scale-v.scale])
+	b, okB := checkedMul(w.num, pow10[scale-w.scale])
 	sum := a + b
 	if !okA || !okB || b > 0 && sum < a || b < 0 && sum > a {
 		return Value{}, false
@@ -350,13 +350,13 @@ func Add(v, w Value) (Value, bool) {
 	return Value{kind: v.kind, num: sum, scale: scale, str: v.str}, true
 }
 
-// Negate returns -v of a number.
+// Negate returns -v for an Integer or a Decimal.
 func (v Value) Negate() Value {
 	v.num = -v.num
 	return v
 }
 
-func mulInt(a, b int64) (int64, bool) {
+func checkedMul(a, b int64) (int64, bool) {
 	p := a * b
 	if a != 0 && (p/a != b || a == -1 && b == math.MinInt64) {
 		return 0, false

@@ -42,7 +42,7 @@ func TestValue_CodecRoundTrip(t *testing.T) {
 		v := genValue(Kind(rapid.IntRange(1, 13).Draw(t, "kind"))).Draw(t, "v")
 		got, rest, err := DecodeValue(append(AppendValue(nil, v), "tail"...))
 		if err != nil || string(rest) != "tail" || !got.Equal(v) || got.scale != v.scale {
-			t.Fatalf("%v came back as %v, %q, %v", v, got, rest, err)
+			t.Fatalf("%v round-trips as %v, %q, %v", v, got, rest, err)
 		}
 	})
 }
@@ -60,7 +60,7 @@ func TestKey_OrdersLikeCompare(t *testing.T) {
 					return
 				}
 				if got != want {
-					t.Fatalf("keys of %v and %v compare %d, the values %d", v, w, got, want)
+					t.Fatalf("comparing the keys of %v and %v: got %d, want %d", v, w, got, want)
 				}
 			})
 		})
@@ -134,7 +134,7 @@ func TestValue_JSONRoundTrip(t *testing.T) {
 			t.Skip("parsing trims")
 		}
 		if k == Date && (v.Time().Year() < 1000 || v.Time().Year() > 9999) || k == Instant && v.Time().Year() < 1000 {
-			t.Skip("outside the years people write")
+			t.Skip("year out of range")
 		}
 		raw, err := json.Marshal(v)
 		if err != nil {
@@ -143,7 +143,7 @@ func TestValue_JSONRoundTrip(t *testing.T) {
 		f := &Field{Name: "f", Kind: k, Money: true}
 		got, err := f.ParseJSON(raw)
 		if err != nil || !got.Equal(v) && k != Address {
-			t.Fatalf("%s came back as %v, %v", raw, got, err)
+			t.Fatalf("%s round-trips as %v, %v", raw, got, err)
 		}
 	})
 }
@@ -162,13 +162,13 @@ func TestRecordID(t *testing.T) {
 	if got, want := id.String(), "01234567-89ab-7fff-bfff-ffffffffffff"; got != want {
 		t.Fatalf("id %s, want %s", got, want)
 	}
-	back, err := ParseRecordID(strings.ToUpper(id.String()))
-	if err != nil || back != id {
-		t.Fatalf("%v %v", back, err)
+	parsed, err := ParseRecordID(strings.ToUpper(id.String()))
+	if err != nil || parsed != id {
+		t.Fatalf("ParseRecordID: got %v, %v, want %v", parsed, err, id)
 	}
 	for _, bad := range []string{"", "x", id.String()[:35] + "g", strings.ReplaceAll(id.String(), "-", "_")} {
 		if _, err := ParseRecordID(bad); err == nil {
-			t.Errorf("%q parsed", bad)
+			t.Errorf("%q: parsed, want an error", bad)
 		}
 	}
 }
@@ -180,8 +180,8 @@ func FuzzDecodeRecord(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := DecodeRecord(16, rid(1), AppendRecord(nil, r))
-		if err != nil || !bytes.Equal(AppendRecord(nil, again), AppendRecord(nil, r)) {
+		decoded, err := DecodeRecord(16, rid(1), AppendRecord(nil, r))
+		if err != nil || !bytes.Equal(AppendRecord(nil, decoded), AppendRecord(nil, r)) {
 			t.Fatalf("re-encoding changed the record: %v", err)
 		}
 	})
@@ -190,7 +190,7 @@ func FuzzDecodeRecord(f *testing.F) {
 func FuzzDecodeMutation(f *testing.F) {
 	f.Add(AppendMutation(nil, sampleMutation(0)))
 	f.Add(AppendMutation(nil, sampleMutation(sampleTimeline)))
-	f.Add(AppendMutation(nil, &Mutation{Node: 3, Incarnation: 1, Seq: 7, Actor: "ann", Intent: "x", Ops: []Op{patch(16, rid(1), 4, txt(16, "a"))},
+	f.Add(AppendMutation(nil, &Mutation{Node: 3, Incarnation: 1, Seq: 7, Actor: "ann", Intent: "x", Ops: []Op{patchOp(16, rid(1), 4, textInput(16, "a"))},
 		Guards: []Guard{{Kind: GuardExists, Entity: 16, Record: rid(1)}}}))
 	f.Fuzz(func(t *testing.T, in []byte) {
 		m, err := DecodeMutation(in)
@@ -198,4 +198,13 @@ func FuzzDecodeMutation(f *testing.F) {
 			t.Fatal("two encodings of one mutation: the chain hash would differ")
 		}
 	})
+}
+
+func TestField_ParsesChoiceByValueOrLabel(t *testing.T) {
+	f := &Field{Name: "status", Kind: Choice, Options: []Option{{Value: "closed_lost", Label: "Lost"}}}
+	for _, text := range []string{"closed_lost", "lost", "Closed Lost"} {
+		if v, err := f.ParseText(text); err != nil || v.Str() != "closed_lost" {
+			t.Errorf("ParseText(%q) = %v, %v; want closed_lost", text, v, err)
+		}
+	}
 }

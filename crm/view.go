@@ -6,25 +6,25 @@ import (
 	"time"
 )
 
-// A View is the state that a Mutation is judged against: the master's decided
-// records inside the deciding transaction, or a branch's base with its overlay.
-// Errors of a View are failures of the store, never of the Mutation.
+// A View is the state that a mutation is evaluated against: a master's decided records inside the deciding
+// transaction, or a replica's base with its overlay. Its errors are storage failures, never faults of the
+// mutation.
 type View interface {
 	Schema() *Schema
 	// Record returns the live record or its tombstone, or nil if neither exists.
 	Record(EntityID, RecordID) (*Record, error)
 	// Lookup returns the live record whose unique field has the value.
 	Lookup(*Entity, *Field, Value) (RecordID, bool, error)
-	// Children yields the live records of the child entity whose link field is parent.
+	// Children yields the live records of c.Entity whose c.Field links to parent.
 	Children(c Child, parent RecordID) iter.Seq2[*Record, error]
-	// Deleted yields the tombstones of the child entity whose link field is parent.
+	// Deleted yields the tombstones of c.Entity whose c.Field links to parent.
 	Deleted(c Child, parent RecordID) iter.Seq2[*Record, error]
-	// Having yields the live records whose indexed field has the value, by its folded form.
+	// Having yields the live records whose indexed field has the value, compared in folded form.
 	Having(*Entity, *Field, Value) iter.Seq2[*Record, error]
 	// Under yields every live record whose Root is root, root itself excluded.
 	Under(root RecordID) iter.Seq2[*Record, error]
-	// Refused returns the attention record of the rejected Mutation that would
-	// have created the record.
+	// Refused returns the id of the review item for the rejected mutation that would have created the record,
+	// and whether there is one.
 	Refused(RecordID) (RecordID, bool, error)
 	// TerritoryByCode returns the number of the territory with that code.
 	TerritoryByCode(code string) (TerritoryID, bool, error)
@@ -32,21 +32,20 @@ type View interface {
 	NextNumber(EntityID) (int64, error)
 }
 
-// A Request is an edit before a node has taken it: what becomes a Mutation.
+// A Request is an edit that no node has accepted yet. Once accepted, it becomes a Mutation.
 type Request struct {
 	Actor  string
 	Intent string
 	Ops    []Op
 	Guards []Guard
-	Result Result      // what the answer to the request shows
+	Result Result      // what the response to the request contains
 	Key    *RequestKey // nil: the request has no idempotency key
 }
 
-// Mutation returns what a node whose base has lineage l makes of r, without its
-// number, clock and chain: in the Timeline of the base, and with of each Op's
-// Seen what the node can vouch for. A token of another node says nothing of the
-// edits pending here, one of an earlier timeline counts up to the fork, one of an
-// unknown timeline for nothing.
+// Mutation converts r to a mutation at a node whose base has lineage l. The caller sets its number, clock
+// and chain hash. Each op's BaseVersion is narrowed to what the node can verify: a version from another
+// node covers no pending edits, one from an earlier timeline is capped at the fork, and one from an
+// unknown timeline covers nothing.
 func (r Request) Mutation(node NodeID, l Lineage) *Mutation {
 	m := &Mutation{Node: node, Timeline: l.Timeline, Actor: r.Actor, Intent: r.Intent, Ops: slices.Clone(r.Ops), Guards: r.Guards}
 	if r.Key != nil {
@@ -54,17 +53,17 @@ func (r Request) Mutation(node NodeID, l Lineage) *Mutation {
 	}
 	for i := range m.Ops {
 		op := &m.Ops[i]
-		op.Cells, op.Seen = slices.Clone(op.Cells), l.vouch(op.Seen, node)
-		op.Seen.Timeline = uint32(m.Timeline)
+		op.Cells, op.BaseVersion = slices.Clone(op.Cells), l.narrowVersion(op.BaseVersion, node)
+		op.BaseVersion.Timeline = uint32(m.Timeline)
 	}
 	return m
 }
 
-// A Receipt says how far a Request has come.
+// A Receipt reports the status of a Request.
 type Receipt struct {
 	Node    NodeID
 	Seq     Seq
-	Outcome *Outcome // nil while the master has not decided: "saved here"
+	Outcome *Outcome // nil while the edit is only saved locally
 
 	// A node's Commit leaves the rest empty; app.Write fills it in.
 	Intent   string
@@ -72,58 +71,58 @@ type Receipt struct {
 	Replayed bool // an earlier attempt with the same idempotency key committed the edit
 }
 
-// Level is a consistency demand on a read (DESIGN §5.7).
+// Level is a consistency level: how up to date the data of a read must be.
 type Level string
 
-// The levels.
+// The consistency levels.
 const (
-	Local   Level = "local"   // this node, now
-	Session Level = "session" // at least what the session token names
+	Local   Level = "local"   // this node's current state
+	Session Level = "session" // at least as new as the session token
 	Bounded Level = "bounded" // at most MaxStale behind the master
-	Leader  Level = "leader"  // linearizable, through the master's leader
+	Leader  Level = "leader"  // linearizable, through the leader
 )
 
-// A Demand is a Level with its parameters.
-type Demand struct {
+// A Consistency is a Level with its parameters.
+type Consistency struct {
 	Level    Level
-	MaxStale time.Duration // of Bounded
-	Session  Mark          // of Session
+	MaxStale time.Duration // for Bounded
+	Session  SessionToken  // for Session
 }
 
-// A Mark is a position a reader has reached: everything decided up to Rev in
-// the Timeline, and Mutations of Node up to Seq.
-type Mark struct {
+// A SessionToken is the position that a reader has reached: everything decided up to Rev in Timeline, plus
+// Node's mutations up to Seq.
+type SessionToken struct {
 	Timeline uint64
 	Rev      Rev
 	Node     NodeID
 	Seq      Seq
 }
 
-// Freshness says what a read was answered from.
+// Freshness describes how current the data behind a read is.
 type Freshness struct {
-	Mark
-	AsOf      time.Time // when the master was at Rev, as far as this node knows
-	Pending   int       // Mutations of this node the master has not decided
-	Connected bool      // whether the node hears from a master now; true on masters with a leader
+	SessionToken
+	AsOf      time.Time // when Rev was the masters' latest revision, as far as this node knows
+	Pending   int       // number of this node's undecided mutations
+	Connected bool      // whether the node is in contact with a master; on a master, whether there is a leader
 }
 
-// A Change tells a subscriber that a record of this node is not what it was.
+// A Change notifies a subscriber that a record on this node has changed.
 type Change struct {
-	Entity  EntityID
-	Record  RecordID
-	Rev     Rev // Pending for an edit taken here and not decided yet
-	Deleted bool
-	Left    bool // it left the territories this node holds
+	Entity   EntityID
+	Record   RecordID
+	Rev      Rev // Pending for a local edit that is not decided yet
+	Deleted  bool
+	MovedOut bool // the record moved out of the territories that this node holds
 }
 
-// A Decision is the verdict on a Mutation and what it writes.
+// A Decision is the outcome of a mutation and the records that it writes.
 type Decision struct {
 	Outcome Outcome
-	Writes  []*Record        // new states, each record once, in order of first touch
-	Refused []Refusal        // creations that will never be
-	Numbers map[string]int64 // by series, the last document number that it issues: see Env.LastNumber
+	Writes  []*Record        // new states, each record once, in order of first write
+	Refused []Refusal        // records whose creation was rejected
+	Numbers map[string]int64 // last document number issued, by series; see decide.Env.LastNumber
 }
 
-// A Refusal ties a record that was never created to the attention record that
-// says why, so that later edits of it can be shown under it.
-type Refusal struct{ Record, Attention RecordID }
+// A Refusal links a record that was never created to the review item that explains why, so that later
+// edits of the record can be grouped under that item.
+type Refusal struct{ Record, ReviewItem RecordID }

@@ -14,29 +14,29 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// Backup writes a backup file of what is committed here, from one read
-// transaction: see [BackupInfo]. Any master can. It holds everything that was
-// decided before the call; if no leader answers, what this master has, and it is
-// said to be as old as that. Nothing knows of the file until Announce is told that
-// it is safe. Until Backup returns, this master's file can not shrink and no
-// snapshot of the leader can be installed.
+// Backup writes a backup file of this master's committed state from one read transaction; see
+// [BackupInfo]. It works on any master. The backup includes everything committed before the call. If no
+// leader responds, the backup holds only this master's local state, and its creation time is the time of
+// the latest edit or node report in that state. The cluster does not rely on the backup until it is passed
+// to AnnounceBackup. While Backup runs, this master's database cannot shrink and no snapshot from the
+// leader can be installed.
 func (m *Master) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	var info BackupInfo
-	taken, behind := m.now(), m.catchUp(ctx)
-	err := m.ledger.db().View(func(tx *store.Tx) (err error) {
-		if behind != nil {
-			m.log.Warn("no leader answers: the backup may lack what was decided lately", "error", behind)
-			if taken, err = lastHeard(tx); err != nil {
+	createdAt, catchUpErr := m.now(), m.catchUp(ctx)
+	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
+		if catchUpErr != nil {
+			m.log.Warn("no leader responded; the backup may be missing recent edits", "error", catchUpErr)
+			if createdAt, err = lastActivity(tx); err != nil {
 				return err
 			}
 		}
-		if info, err = describeBackup(tx, taken); err != nil {
+		if info, err = describeBackup(tx, createdAt); err != nil {
 			return err
 		}
 		sum := sha256.New()
-		to := &patient{ctx: ctx, w: w}
-		n, err := tx.WriteTo(io.MultiWriter(to, sum))
-		if err = cmp.Or(to.err, err); err != nil {
+		dst := &ctxWriter{ctx: ctx, w: w}
+		n, err := tx.WriteTo(io.MultiWriter(dst, sum))
+		if err = cmp.Or(dst.err, err); err != nil {
 			return err
 		}
 		info.Size, info.SHA256 = n, hex.EncodeToString(sum.Sum(nil))
@@ -46,103 +46,100 @@ func (m *Master) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	if err != nil {
 		return info, fmt.Errorf("write backup: %w", err)
 	}
-	m.log.Info("a backup was written; it counts once it is announced", "rev", info.Rev, "bytes", info.Size)
+	m.log.Info("backup written, not yet announced", "rev", info.Rev, "bytes", info.Size)
 	return info, nil
 }
 
-// catchUp waits until everything that is decided now is committed here, but not
-// for long.
+// catchUp waits up to readTimeout until this master has everything that the leader has committed.
 func (m *Master) catchUp(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, readPatience)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	return m.meet(ctx, crm.Demand{Level: crm.Leader})
+	return m.awaitConsistency(ctx, crm.Consistency{Level: crm.Leader})
 }
 
-// lastHeard returns the newest time that the data tells of: of an edit, or of a
-// report that a node lives.
-func lastHeard(tx *store.Tx) (time.Time, error) {
+// lastActivity returns the time of the latest edit or node report in the database.
+func lastActivity(tx *store.Tx) (time.Time, error) {
 	last := int64(0)
 	for n, err := range tx.Nodes() {
 		if err != nil {
 			return time.Time{}, err
 		}
-		last = max(last, n.SeenMillis, n.LastHLC.Millis())
+		last = max(last, n.LastContactMillis, n.LastHLC.Millis())
 	}
 	return time.UnixMilli(last), nil
 }
 
-// A patient writer writes until ctx ends, and remembers why it could not.
-type patient struct {
+// A ctxWriter fails once ctx ends, and keeps the error of its last write.
+type ctxWriter struct {
 	ctx context.Context
 	w   io.Writer
 	err error
 }
 
-func (p *patient) Write(b []byte) (n int, err error) {
-	if err = p.ctx.Err(); err == nil {
-		n, err = p.w.Write(b)
+func (c *ctxWriter) Write(b []byte) (n int, err error) {
+	if err = c.ctx.Err(); err == nil {
+		n, err = c.w.Write(b)
 	}
-	p.err = err
+	c.err = err
 	return n, err
 }
 
-// describeBackup says what a transaction holds.
-func describeBackup(tx *store.Tx, taken time.Time) (b BackupInfo, err error) {
-	b.Format, b.Taken = backupFormat, taken.UTC()
+// describeBackup returns the BackupInfo of the state that tx sees, without size and checksum.
+func describeBackup(tx *store.Tx, createdAt time.Time) (b BackupInfo, err error) {
+	b.Format, b.CreatedAt = backupFormat, createdAt.UTC()
 	if b.Rev, err = tx.Rev(); err != nil {
 		return b, err
 	}
 	if b.Rev == 0 {
-		return b, &crm.Error{Code: crm.CodeUnavailable, Op: "back up", Message: "this master has no data yet; ask another one"}
+		return b, &crm.Error{Code: crm.CodeUnavailable, Op: "back up", Message: "this master has no data yet; use another master"}
 	}
 	if b.Timeline, err = tx.Timeline(); err != nil {
 		return b, err
 	}
-	if b.Level, err = syncserver.LevelIn(tx); err != nil {
+	if b.ClusterVersion, err = syncserver.ReadClusterVersion(tx); err != nil {
 		return b, err
 	}
 	cluster, err := tx.Meta(metaCluster)
 	if err != nil {
 		return b, err
 	}
-	at, err := appliedIn(tx)
+	at, err := readApplied(tx)
 	if err != nil {
 		return b, err
 	}
-	state, err := accumulate(tx, b.Rev)
-	b.Cluster, b.RaftIndex, b.RaftTerm, b.State = string(cluster), at.index, at.term, hex.EncodeToString(state[:])
+	state, err := hashState(tx, b.Rev)
+	b.Cluster, b.RaftIndex, b.RaftTerm, b.StateHash = string(cluster), at.index, at.term, hex.EncodeToString(state[:])
 	return b, err
 }
 
-// Announce logs that a backup file is written and checked, here or through the
-// leader: from their next session on, branches may forget what it covers. The
-// error is of code wrong_cluster or invalid for a backup that is not of what the
-// masters hold, unavailable while not every master knows of backups, and
-// otherwise as propose's.
-func (m *Master) Announce(ctx context.Context, b BackupInfo) error {
+// AnnounceBackup records in the Raft log that a backup file has been written and verified. From their next
+// session on, replicas may discard the edits that it covers. The error has code wrong_cluster or invalid
+// if the backup does not match the masters' data, and unavailable until every master supports backups.
+// Other errors are those of a Raft proposal.
+func (m *Master) AnnounceBackup(ctx context.Context, b BackupInfo) error {
 	e, err := b.entry()
 	if err != nil {
 		return err
 	}
-	if err := m.announceable(b); err != nil {
+	if err := m.validateBackup(b); err != nil {
 		return err
 	}
 	return m.retry(ctx, func() error {
-		id, addr, self := m.ledger.leader()
+		id, addr, self := m.raftNode.leader()
 		switch {
 		case self:
-			_, _, err := m.ledger.propose(ctx, e)
+			_, _, err := m.raftNode.propose(ctx, e)
 			return err
 		case id == "":
-			return syncserver.NoLeader("announce backup")
+			return syncserver.NoLeaderError("announce backup")
 		}
-		return m.ledger.passOn(ctx, addr, e)
+		return m.raftNode.forward(ctx, addr, e)
 	})
 }
 
-// announceable judges a backup by what this master holds.
-func (m *Master) announceable(b BackupInfo) error {
-	return m.ledger.db().View(func(tx *store.Tx) error {
+// validateBackup checks that a backup belongs to this master's cluster and history.
+func (m *Master) validateBackup(b BackupInfo) error {
+	return m.raftNode.db().View(func(tx *store.Tx) error {
 		timeline, err := tx.Timeline()
 		if err != nil {
 			return err
@@ -152,27 +149,27 @@ func (m *Master) announceable(b BackupInfo) error {
 		case err != nil:
 			return err
 		case b.Cluster != m.id.Cluster:
-			return b.foreign("announce backup", m.id.Cluster)
+			return b.wrongClusterError("announce backup", m.id.Cluster)
 		case b.Timeline != timeline || b.Rev > head:
-			return &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Item: fmt.Sprintf("rev %d", b.Rev), Message: "the backup is not of what this master holds: it was taken before a restore, or of masters that went another way"}
+			return &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Item: fmt.Sprintf("rev %d", b.Rev), Message: "the backup does not match this master's data: it was taken before a restore or from masters with a different history"}
 		}
 		return nil
 	})
 }
 
-// backup notes what a backup covers.
-func (f *FSM) backup(e BackupEntry) (Verdict, error) {
+// applyBackup records which revision the latest backup covers.
+func (f *FSM) applyBackup(e BackupEntry) (ApplyResult, error) {
 	timeline, err := f.tx.Timeline()
 	if err != nil {
-		return Verdict{}, err
+		return ApplyResult{}, err
 	}
 	if e.Timeline != timeline || e.Rev > f.rev {
-		return Verdict{Err: &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Item: fmt.Sprintf("rev %d", e.Rev), Message: "the backup is not of what the masters hold now"}}, nil
+		return ApplyResult{Err: &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Item: fmt.Sprintf("rev %d", e.Rev), Message: "the backup does not match the cluster's current data"}}, nil
 	}
-	last, err := syncserver.BackupIn(f.tx)
-	if err != nil || e.Rev < last.Rev || e.Rev == last.Rev && e.TakenMillis <= last.Millis {
-		return Verdict{}, err
+	last, err := syncserver.ReadBackupCoverage(f.tx)
+	if err != nil || e.Rev < last.Rev || e.Rev == last.Rev && e.TakenMillis <= last.TakenMillis {
+		return ApplyResult{}, err
 	}
-	f.cfg.Logger.Info("a backup is announced", "rev", e.Rev, "bytes", e.Size, "sha256", hex.EncodeToString(e.Sum[:]))
-	return Verdict{}, syncserver.SetBackup(f.tx, syncserver.Covered{Rev: e.Rev, Millis: e.TakenMillis})
+	f.cfg.Logger.Info("backup announced", "rev", e.Rev, "bytes", e.Size, "sha256", hex.EncodeToString(e.Sum[:]))
+	return ApplyResult{}, syncserver.SetBackupCoverage(f.tx, syncserver.BackupCoverage{Rev: e.Rev, TakenMillis: e.TakenMillis})
 }

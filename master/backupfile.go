@@ -19,90 +19,89 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A BackupInfo is the trailer of a backup file.
+// A BackupInfo describes a backup. It is stored as a JSON trailer after the database in the backup file.
 type BackupInfo api.BackupInfo
 
 const (
-	backupFormat = 3
-	backupMagic  = "TPBACKUP"
-	trailerEnd   = 4 + 4 + len(backupMagic)
-	maxTrailer   = 64 << 10
+	backupFormat   = 3
+	backupMagic    = "TPBACKUP"
+	footerSize     = 4 + 4 + len(backupMagic)
+	maxTrailerSize = 64 << 10
 )
 
 func (b BackupInfo) appendTrailer(dst []byte) []byte {
-	text, err := json.Marshal(b)
+	trailer, err := json.Marshal(b)
 	if err != nil {
-		panic("master: a backup's description is no JSON: " + err.Error())
+		panic("master: encode backup trailer: " + err.Error())
 	}
-	dst = append(dst, text...)
-	dst = binary.BigEndian.AppendUint32(dst, crc32.Checksum(text, castagnoli))
-	dst = binary.BigEndian.AppendUint32(dst, uint32(len(text)))
+	dst = append(dst, trailer...)
+	dst = binary.BigEndian.AppendUint32(dst, crc32.Checksum(trailer, castagnoli))
+	dst = binary.BigEndian.AppendUint32(dst, uint32(len(trailer)))
 	return append(dst, backupMagic...)
 }
 
 func (b BackupInfo) entry() (BackupEntry, error) {
-	e := BackupEntry{Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, TakenMillis: b.Taken.UnixMilli(), Size: uint64(b.Size)}
+	e := BackupEntry{Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, TakenMillis: b.CreatedAt.UnixMilli(), Size: uint64(b.Size)}
 	sum, err := hex.DecodeString(b.SHA256)
 	if err != nil || len(sum) != len(e.Sum) || b.Rev == 0 || b.Rev >= crm.Pending || b.Size <= 0 || e.TakenMillis < 0 || e.TakenMillis > maxMillis {
-		return e, &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: "this does not describe a backup; take what `tradepost snapshot inspect` prints"}
+		return e, &crm.Error{Code: crm.CodeInvalid, Op: "announce backup", Message: "invalid backup description; use the output of `tradepost operator snapshot inspect`"}
 	}
 	copy(e.Sum[:], sum)
 	return e, nil
 }
 
-// foreign is the error for a backup of another cluster.
-func (b BackupInfo) foreign(op, cluster string) error {
-	return &crm.Error{Code: syncserver.CodeWrongCluster, Op: op, Item: b.Cluster, Message: fmt.Sprintf("the backup is of cluster %s, this is %s: take the right file", b.Cluster, cluster)}
+// wrongClusterError returns the error for a backup of another cluster.
+func (b BackupInfo) wrongClusterError(op, cluster string) error {
+	return &crm.Error{Code: syncserver.CodeWrongCluster, Op: op, Item: b.Cluster, Message: fmt.Sprintf("the backup belongs to cluster %s, not %s; use a backup of this cluster", b.Cluster, cluster)}
 }
 
-func damagedBackup(path, format string, args ...any) error {
-	return &crm.Error{Code: crm.CodeCorrupt, Op: "read snapshot", Item: path, Message: fmt.Sprintf(format, args...) + "; take another copy of the file, or an earlier backup"}
+func corruptBackupError(path, format string, args ...any) error {
+	return &crm.Error{Code: crm.CodeCorrupt, Op: "read snapshot", Item: path, Message: fmt.Sprintf(format, args...) + "; use another copy of the file or an earlier backup"}
 }
 
-// ReadBackup reads what a backup file says it holds, without checking it. The
-// error is of code corrupt for a file that is cut off or no backup, and format
-// for one of a newer program.
+// ReadBackup reads the trailer of a backup file without verifying the database. The error has code corrupt
+// if the file is truncated or is not a backup, and format if it was written in another format version.
 func ReadBackup(path string) (b BackupInfo, err error) {
 	f, err := os.Open(path)
 	if err != nil {
-		return b, unreadable(path, err)
+		return b, readBackupError(path, err)
 	}
 	defer f.Close()
 	size, err := f.Seek(0, io.SeekEnd)
 	if err != nil {
-		return b, unreadable(path, err)
+		return b, readBackupError(path, err)
 	}
-	end := make([]byte, trailerEnd)
-	if _, err := f.ReadAt(end, size-int64(trailerEnd)); err != nil || string(end[8:]) != backupMagic {
-		return b, damagedBackup(path, "it does not end as a snapshot does: it is cut off, or another file")
+	footer := make([]byte, footerSize)
+	if _, err := f.ReadAt(footer, size-int64(footerSize)); err != nil || string(footer[8:]) != backupMagic {
+		return b, corruptBackupError(path, "the trailer is missing: the file is truncated or is not a snapshot")
 	}
-	n := int64(binary.BigEndian.Uint32(end[4:]))
-	if n > maxTrailer || n > size-int64(trailerEnd) {
-		return b, damagedBackup(path, "its description is %d bytes", n)
+	n := int64(binary.BigEndian.Uint32(footer[4:]))
+	if n > maxTrailerSize || n > size-int64(footerSize) {
+		return b, corruptBackupError(path, "invalid trailer size of %d bytes", n)
 	}
-	text := make([]byte, n)
-	if _, err := f.ReadAt(text, size-int64(trailerEnd)-n); err != nil {
-		return b, unreadable(path, err)
+	trailer := make([]byte, n)
+	if _, err := f.ReadAt(trailer, size-int64(footerSize)-n); err != nil {
+		return b, readBackupError(path, err)
 	}
-	if crc32.Checksum(text, castagnoli) != binary.BigEndian.Uint32(end) {
-		return b, damagedBackup(path, "its description fails its checksum")
+	if crc32.Checksum(trailer, castagnoli) != binary.BigEndian.Uint32(footer) {
+		return b, corruptBackupError(path, "trailer checksum mismatch")
 	}
-	if err := json.Unmarshal(text, &b); err != nil {
-		return b, damagedBackup(path, "its description cannot be read: %v", err)
+	if err := json.Unmarshal(trailer, &b); err != nil {
+		return b, corruptBackupError(path, "cannot parse the trailer: %v", err)
 	}
 	if b.Format < backupFormat {
-		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("its format is version %d and this program reads only %d; restore it with the build that wrote it", b.Format, backupFormat)}
+		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("format version %d is not supported (want %d); restore it with the build that wrote it", b.Format, backupFormat)}
 	}
 	if b.Format > backupFormat {
-		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("format %d was written by a newer tradepost; upgrade this one", b.Format)}
+		return b, &crm.Error{Code: crm.CodeFormat, Op: "read snapshot", Item: path, Message: fmt.Sprintf("format %d was written by a newer version of tradepost; upgrade this binary", b.Format)}
 	}
-	if b.Size != size-int64(trailerEnd)-n {
-		return b, damagedBackup(path, "its database is %d bytes and should be %d", size-int64(trailerEnd)-n, b.Size)
+	if b.Size != size-int64(footerSize)-n {
+		return b, corruptBackupError(path, "the database is %d bytes, expected %d", size-int64(footerSize)-n, b.Size)
 	}
 	return b, nil
 }
 
-func unreadable(path string, err error) error {
+func readBackupError(path string, err error) error {
 	code := crm.CodeInternal
 	switch {
 	case errors.Is(err, os.ErrNotExist):
@@ -113,62 +112,60 @@ func unreadable(path string, err error) error {
 	return &crm.Error{Code: code, Op: "read snapshot", Item: path, Message: "the file cannot be read", Err: err}
 }
 
-// VerifyBackup reads a backup file whole: the checksum of the database, what it
-// says it holds, and everything that [store.Tx.Check] can check. A returned
-// BackupInfo without error is of a file that can be restored by this program.
-// Errors are those of ReadBackup, and of code protocol_version for a level that
-// this program does not know.
+// VerifyBackup reads a whole backup file. It verifies the database checksum and the trailer, and runs
+// [store.Tx.Check]. If the error is nil, this binary can restore the file. It returns the errors of
+// ReadBackup, and code protocol_version if this binary does not support the backup's cluster version.
 func VerifyBackup(ctx context.Context, path string) (BackupInfo, error) {
 	b, err := ReadBackup(path)
 	if err != nil {
 		return b, err
 	}
-	if b.Level > syncproto.MaxVersion {
-		return b, &crm.Error{Code: syncproto.CodeVersion, Op: "read snapshot", Item: path, Message: fmt.Sprintf("its cluster had activated version %d, and this program knows %d at most: upgrade it", b.Level, syncproto.MaxVersion)}
+	if b.ClusterVersion > syncproto.MaxVersion {
+		return b, &crm.Error{Code: syncproto.CodeVersion, Op: "read snapshot", Item: path, Message: fmt.Sprintf("the backup has cluster version %d, but this binary supports only up to %d; upgrade it", b.ClusterVersion, syncproto.MaxVersion)}
 	}
-	if err := b.checkSum(ctx, path); err != nil {
+	if err := b.verifyChecksum(ctx, path); err != nil {
 		return b, err
 	}
 	db, err := store.Open(path, store.Options{ReadOnly: true})
 	if err != nil {
 		return b, err
 	}
-	err = db.View(func(tx *store.Tx) error { return b.check(ctx, path, tx) })
+	err = db.View(func(tx *store.Tx) error { return b.verifyDatabase(ctx, path, tx) })
 	return b, errors.Join(err, db.Close())
 }
 
-func (b BackupInfo) checkSum(ctx context.Context, path string) error {
+func (b BackupInfo) verifyChecksum(ctx context.Context, path string) error {
 	f, err := os.Open(path)
 	if err != nil {
-		return unreadable(path, err)
+		return readBackupError(path, err)
 	}
 	defer f.Close()
 	sum := sha256.New()
-	if _, err := io.CopyN(&patient{ctx: ctx, w: sum}, f, b.Size); err != nil {
-		return unreadable(path, err)
+	if _, err := io.CopyN(&ctxWriter{ctx: ctx, w: sum}, f, b.Size); err != nil {
+		return readBackupError(path, err)
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); got != b.SHA256 {
-		return damagedBackup(path, "its database has the SHA-256 %s and should have %s", got, b.SHA256)
+		return corruptBackupError(path, "the database has SHA-256 %s, expected %s", got, b.SHA256)
 	}
 	return nil
 }
 
-// check compares what the database holds with what is said of it.
-func (b BackupInfo) check(ctx context.Context, path string, tx *store.Tx) error {
-	found, err := tx.Check(ctx)
+// verifyDatabase checks the database's integrity and compares it with the trailer.
+func (b BackupInfo) verifyDatabase(ctx context.Context, path string, tx *store.Tx) error {
+	findings, err := tx.Check(ctx)
 	if err != nil {
 		return err
 	}
-	if len(found) > 0 {
-		return damagedBackup(path, "%d findings, the first: %s %s: %s", len(found), found[0].Bucket, found[0].Item, found[0].Detail)
+	if len(findings) > 0 {
+		return corruptBackupError(path, "%d integrity errors, first: %s %s: %s", len(findings), findings[0].Bucket, findings[0].Item, findings[0].Detail)
 	}
-	got, err := describeBackup(tx, b.Taken)
+	got, err := describeBackup(tx, b.CreatedAt)
 	if err != nil {
 		return err
 	}
-	got.Size, got.SHA256, got.Taken = b.Size, b.SHA256, b.Taken
+	got.Size, got.SHA256, got.CreatedAt = b.Size, b.SHA256, b.CreatedAt
 	if got != b {
-		return damagedBackup(path, "it holds rev %d of timeline %d with state %s, and says rev %d of %d with %s", got.Rev, got.Timeline, got.State, b.Rev, b.Timeline, b.State)
+		return corruptBackupError(path, "the database has revision %d, timeline %d and state hash %s, but the trailer has %d, %d and %s", got.Rev, got.Timeline, got.StateHash, b.Rev, b.Timeline, b.StateHash)
 	}
 	return nil
 }

@@ -11,116 +11,118 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A batch is what one submission carries.
+// A batch is the set of requests in one submission.
 type batch struct {
-	intakes []*intake
-	sub     syncserver.Submission
-	chain   crm.ChainHash // after the last
-	lineage crm.Lineage
-	schema  crm.Rev // version of the schema that the Mutations are made under
-	knew    crm.Rev // up to which this master knows the records
+	requests      []*commitRequest
+	submission    syncserver.Submission
+	chain         crm.ChainHash // chain hash after the last mutation
+	lineage       crm.Lineage
+	schemaVersion crm.Rev // schema version that the mutations were made under
+	knownRev      crm.Rev // this master's revision when the batch was started
 }
 
-func (a *author) newBatch() (*batch, error) {
-	b := &batch{sub: syncserver.Submission{Node: a.m.node, Incarnation: a.incarnation, First: a.next}, chain: a.chain}
-	err := a.m.ledger.db().View(func(tx *store.Tx) (err error) {
-		b.schema = tx.Schema().Version
+func (c *committer) newBatch() (*batch, error) {
+	b := &batch{submission: syncserver.Submission{Node: c.m.node, Incarnation: c.incarnation, FirstSeq: c.nextSeq}, chain: c.chain}
+	err := c.m.raftNode.db().View(func(tx *store.Tx) (err error) {
+		b.schemaVersion = tx.Schema().Version
 		if b.lineage, err = tx.Lineage(); err != nil {
 			return err
 		}
-		b.knew, err = tx.Rev()
+		b.knownRev, err = tx.Rev()
 		return err
 	})
 	return b, err
 }
 
-// gather numbers first and what else waits, as much as one entry holds.
-func (a *author) gather(b *batch, first *intake) {
-	room := syncserver.Room
-	for in := first; in != nil; in = a.waiting() {
+// fillBatch adds first to b, followed by as many queued requests as fit into one Raft entry, and assigns
+// their sequence numbers.
+func (c *committer) fillBatch(b *batch, first *commitRequest) {
+	remaining := syncserver.MaxSubmissionBytes
+	for req := first; req != nil; req = c.pollQueue() {
 		var err error
-		if in.request.Ops, err = a.price(in.request.Ops); err != nil {
-			in.fail(err)
+		if req.request.Ops, err = c.fillPrices(req.request.Ops); err != nil {
+			req.fail(err)
 			continue
 		}
-		raw := a.encode(b, in)
+		raw := c.encode(b, req)
 		if len(raw) > crm.MaxMutation {
-			in.fail(&crm.Error{Code: crm.CodeTooLarge, Op: in.request.Intent, Message: fmt.Sprintf("the edit takes %d bytes and %d are allowed; save it in parts", len(raw), crm.MaxMutation)})
+			req.fail(&crm.Error{Code: crm.CodeTooLarge, Op: req.request.Intent, Message: fmt.Sprintf("the edit is %d bytes and the limit is %d; split it into smaller edits", len(raw), crm.MaxMutation)})
 			continue
 		}
 		if _, err := crm.DecodeMutation(raw); err != nil {
-			in.fail(&crm.Error{Code: crm.CodeInvalid, Op: "edit", Message: "it cannot be sent", Err: err})
+			req.fail(&crm.Error{Code: crm.CodeInvalid, Op: "edit", Message: "the edit cannot be encoded", Err: err})
 			continue
 		}
-		if room -= len(raw) + syncserver.RoomHead; room < 0 {
-			a.held = in
+		if remaining -= len(raw) + syncserver.MutationOverhead; remaining < 0 {
+			c.carriedOver = req
 			break
 		}
-		in.receipt = crm.Receipt{Node: a.m.node, Seq: a.next + crm.Seq(len(b.intakes))}
-		if !in.stage.CompareAndSwap(waiting, taken) {
+		req.receipt = crm.Receipt{Node: c.m.node, Seq: c.nextSeq + crm.Seq(len(b.requests))}
+		if !req.stage.CompareAndSwap(stageWaiting, stageSequenced) {
 			continue
 		}
-		b.intakes = append(b.intakes, in)
-		b.sub.Mutations = append(b.sub.Mutations, raw)
+		b.requests = append(b.requests, req)
+		b.submission.Mutations = append(b.submission.Mutations, raw)
 		b.chain = crm.Chain(b.chain, raw)
 	}
 }
 
-// price fills in the prices that new lines leave empty.
-func (a *author) price(ops []crm.Op) ([]crm.Op, error) {
-	err := a.m.ledger.db().View(func(tx *store.Tx) (err error) {
-		ops, err = derive.Priced(tx, ops, crm.NewHLC(a.m.millis()))
+// fillPrices fills in missing prices on new line items.
+func (c *committer) fillPrices(ops []crm.Op) ([]crm.Op, error) {
+	err := c.m.raftNode.db().View(func(tx *store.Tx) (err error) {
+		ops, err = derive.FillPrices(tx, ops, crm.NewHLC(c.m.nowMillis()))
 		return err
 	})
 	return ops, err
 }
 
-func (a *author) encode(b *batch, in *intake) []byte {
-	m := in.request.Mutation(a.m.node, b.lineage)
-	m.Incarnation, m.Seq, m.Prev, m.HLC = a.incarnation, a.next+crm.Seq(len(b.intakes)), b.chain, a.m.clock.Tick()
-	m.Schema = b.schema
-	m.Knew(b.knew)
+func (c *committer) encode(b *batch, req *commitRequest) []byte {
+	m := req.request.Mutation(c.m.node, b.lineage)
+	m.Incarnation, m.Seq, m.Prev, m.HLC = c.incarnation, c.nextSeq+crm.Seq(len(b.requests)), b.chain, c.m.clock.Tick()
+	m.Schema = b.schemaVersion
+	m.SetKnownRev(b.knownRev)
 	return crm.AppendMutation(nil, m)
 }
 
-// split parts a batch that follows chain into what is up to last and the rest.
+// split divides a batch into the mutations up to sequence number last and the rest. chain is the chain
+// hash before the batch.
 func (b *batch) split(last crm.Seq, chain crm.ChainHash) (done, rest *batch) {
 	n := 0
-	if last >= b.sub.First {
-		n = int(min(uint64(last-b.sub.First)+1, uint64(len(b.intakes))))
+	if last >= b.submission.FirstSeq {
+		n = int(min(uint64(last-b.submission.FirstSeq)+1, uint64(len(b.requests))))
 	}
-	one, two := *b, *b
-	one.intakes, two.intakes = b.intakes[:n], b.intakes[n:]
-	one.sub.Mutations, two.sub.Mutations = b.sub.Mutations[:n], b.sub.Mutations[n:]
-	two.sub.First += crm.Seq(n)
-	one.chain = chain
-	for _, raw := range one.sub.Mutations {
-		one.chain = crm.Chain(one.chain, raw)
+	head, tail := *b, *b
+	head.requests, tail.requests = b.requests[:n], b.requests[n:]
+	head.submission.Mutations, tail.submission.Mutations = b.submission.Mutations[:n], b.submission.Mutations[n:]
+	tail.submission.FirstSeq += crm.Seq(n)
+	head.chain = chain
+	for _, raw := range head.submission.Mutations {
+		head.chain = crm.Chain(head.chain, raw)
 	}
-	return &one, &two
+	return &head, &tail
 }
 
-// outcomes returns what became of each Mutation: the leader knows at once, other
-// masters when they have applied it.
-func (a *author) outcomes(ctx context.Context, b *batch, r syncserver.Reply) ([]crm.Outcome, error) {
-	out := make([]crm.Outcome, 0, len(b.intakes))
+// outcomes returns the outcome of each mutation in b. If the reply does not contain them all, as on a
+// follower, it waits until this master has applied the batch.
+func (c *committer) outcomes(ctx context.Context, b *batch, r syncserver.Reply) ([]crm.Outcome, error) {
+	out := make([]crm.Outcome, 0, len(b.requests))
 	for _, o := range r.Outcomes {
 		if o.Rev != 0 {
 			out = append(out, o)
 		}
 	}
-	if len(out) == len(b.intakes) {
+	if len(out) == len(b.requests) {
 		return out, nil
 	}
-	last := b.sub.First + crm.Seq(len(b.intakes)) - 1
-	err := a.m.waitFor(ctx, "an edit's outcome", func(tx *store.Tx) (bool, error) {
-		st, _, err := tx.Node(a.m.node)
+	last := b.submission.FirstSeq + crm.Seq(len(b.requests)) - 1
+	err := c.m.waitFor(ctx, "an edit's outcome", func(tx *store.Tx) (bool, error) {
+		st, _, err := tx.Node(c.m.node)
 		if err != nil || st.LastSeq < last {
 			return false, err
 		}
 		out = out[:0]
-		for i, in := range b.intakes {
-			o, err := decidedOutcome(tx, a.m.node, b.sub.First+crm.Seq(i), in.request.Ops)
+		for i, req := range b.requests {
+			o, err := decidedOutcome(tx, c.m.node, b.submission.FirstSeq+crm.Seq(i), req.request.Ops)
 			if err != nil {
 				return false, err
 			}
@@ -131,12 +133,12 @@ func (a *author) outcomes(ctx context.Context, b *batch, r syncserver.Reply) ([]
 	return out, err
 }
 
-// decidedOutcome returns the outcome of a decided Mutation. Acceptances are not
-// kept: their Rev is that of a value that the Mutation set, or, where all have
-// been set again since, one at which it was decided for certain.
+// decidedOutcome returns the outcome of an applied mutation. Accepted outcomes are not stored, so their
+// revision is taken from a value that the mutation set. If all such values have been overwritten, it is
+// the current revision, which is an upper bound.
 func decidedOutcome(tx *store.Tx, node crm.NodeID, seq crm.Seq, ops []crm.Op) (crm.Outcome, error) {
-	o, kept, err := tx.Outcome(node, seq)
-	if kept || err != nil {
+	o, stored, err := tx.Outcome(node, seq)
+	if stored || err != nil {
 		return o, err
 	}
 	o = crm.Outcome{Node: node, Seq: seq, Kind: crm.Accepted}
@@ -151,7 +153,7 @@ func decidedOutcome(tx *store.Tx, node crm.NodeID, seq crm.Seq, ops []crm.Op) (c
 		if r == nil {
 			continue
 		}
-		for _, s := range slices.Concat([]crm.Stamp{r.Stamp}, stampsOf(r)) {
+		for _, s := range slices.Concat([]crm.Stamp{r.Stamp}, cellStamps(r)) {
 			if s.Node == node && s.Seq == seq {
 				o.Rev = s.Rev
 				return o, nil
@@ -161,7 +163,7 @@ func decidedOutcome(tx *store.Tx, node crm.NodeID, seq crm.Seq, ops []crm.Op) (c
 	return o, nil
 }
 
-func stampsOf(r *crm.Record) (out []crm.Stamp) {
+func cellStamps(r *crm.Record) (out []crm.Stamp) {
 	for _, c := range r.Cells {
 		out = append(out, c.Stamp)
 	}

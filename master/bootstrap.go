@@ -10,95 +10,95 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// An Initial is what a new cluster begins with, beside its two territories, the
+// Initial is the data that a new cluster starts with, in addition to its two built-in territories, the
 // first site and the first master.
 type Initial struct {
-	Catalogue   []crm.Request // define the stock entities, in order
+	Catalog     []crm.Request // requests that define the built-in entities, in order
 	Territories []InitialTerritory
-	Sites       []InitialSite // the first master's own site may be among them
+	Sites       []InitialSite // may include the first master's own site
 }
 
-// An InitialTerritory is a territory to begin with.
+// An InitialTerritory is a territory to create at bootstrap.
 type InitialTerritory struct{ Code, Name string }
 
-// An InitialSite is a site to begin with.
+// An InitialSite is a site to create at bootstrap.
 type InitialSite struct {
 	Name        string
 	City        string
 	Country     string
-	Territories []string // codes that it holds
-	Home        string   // code of the territory of records made there without an account; may be ""
+	Territories []string // codes of the territories that the site holds
+	Home        string   // code of the default territory for records that are created at the site and do not belong to an account; may be ""
 }
 
-// Bootstrap begins a cluster with this master as its only one. Run must be
-// running. If it is interrupted it may be called again: what is there is kept.
-// The error is of code already_exists if the directory is part of another
-// cluster.
+// Bootstrap creates a cluster with this master as its only member. Run must be running. An interrupted
+// call can be repeated; it keeps what already exists. The error has code already_exists if the directory
+// belongs to another cluster.
 func (m *Master) Bootstrap(ctx context.Context, init Initial) (err error) {
-	m.unfounded.Store(true)
-	defer func() { m.unfounded.Store(err != nil) }()
+	m.bootstrapping.Store(true)
+	defer func() { m.bootstrapping.Store(err != nil) }()
 	select {
-	case <-m.founding:
-		defer func() { m.founding <- struct{}{} }()
+	case <-m.catalogLock:
+		defer func() { m.catalogLock <- struct{}{} }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	server := raft.Server{Suffrage: raft.Voter, ID: serverID(m.node), Address: raft.ServerAddress(m.cfg.RaftAddress)}
-	if err := m.ledger.bootstrap([]raft.Server{server}); err != nil && crm.CodeOf(err) != crm.CodeExists {
+	if err := m.raftNode.bootstrap([]raft.Server{server}); err != nil && crm.CodeOf(err) != crm.CodeExists {
 		return err
 	}
-	if err := m.begin(ctx); err != nil {
+	if err := m.initTimeline(ctx); err != nil {
 		return err
 	}
-	_, activated, err := m.ledger.propose(ctx, ActivateEntry{Level: uint64(m.cfg.Protocol)})
+	_, activateIndex, err := m.raftNode.propose(ctx, ActivateEntry{Version: uint64(m.cfg.Protocol)})
 	if err != nil {
 		return err
 	}
-	if err := m.ledger.waitIndex(ctx, activated); err != nil {
+	if err := m.raftNode.waitIndex(ctx, activateIndex); err != nil {
 		return err
 	}
 	for _, req := range init.requests(m) {
-		if req.Ops, err = m.outstanding(req.Ops); err != nil {
+		if req.Ops, err = m.skipExisting(req.Ops); err != nil {
 			return err
 		}
 		if len(req.Ops) == 0 {
 			continue
 		}
-		if err := m.establish(ctx, req); err != nil {
+		if err := m.commitIfMissing(ctx, req); err != nil {
 			return err
 		}
 	}
-	return m.ledger.waitRev(ctx, m.ledger.evaluated())
+	return m.raftNode.waitRev(ctx, m.raftNode.evaluated())
 }
 
-// begin logs the cluster's first entry, unless it was logged before.
-func (m *Master) begin(ctx context.Context) error {
+// initTimeline appends the TimelineEntry that creates the cluster to the Raft log, unless the cluster
+// already exists.
+func (m *Master) initTimeline(ctx context.Context) error {
 	var b [8]byte
-	m.random(b[:])
-	e := TimelineEntry{Timeline: binary.BigEndian.Uint64(b[:])>>1 | 1, Cluster: m.id.Cluster, Node: m.node, ReceivedMillis: m.millis(),
+	m.fillRandom(b[:])
+	e := TimelineEntry{Timeline: binary.BigEndian.Uint64(b[:])>>1 | 1, Cluster: m.id.Cluster, Node: m.node, ReceivedMillis: m.nowMillis(),
 		Site: m.id.Site, City: m.cfg.City, Country: m.cfg.Country, Raft: m.cfg.RaftAddress, Sync: m.cfg.SyncAddress, HTTP: m.cfg.HTTPAddress}
 	err := m.retry(ctx, func() error {
-		if err := m.ledger.verify(ctx); err != nil {
+		if err := m.raftNode.awaitReadIndex(ctx); err != nil {
 			return err
 		}
-		known, err := m.cluster()
+		clusterID, err := m.storedClusterID()
 		switch {
-		case err != nil || known == m.id.Cluster:
+		case err != nil || clusterID == m.id.Cluster:
 			return err
-		case known != "":
-			return &crm.Error{Code: crm.CodeExists, Op: "begin cluster", Item: m.cfg.Dir, Message: "the directory is part of cluster " + known}
+		case clusterID != "":
+			return &crm.Error{Code: crm.CodeExists, Op: "create cluster", Item: m.cfg.Dir, Message: "the directory belongs to cluster " + clusterID}
 		}
-		_, _, err = m.ledger.propose(ctx, e)
+		_, _, err = m.raftNode.propose(ctx, e)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return m.ledger.waitRev(ctx, m.ledger.evaluated())
+	return m.raftNode.waitRev(ctx, m.raftNode.evaluated())
 }
 
-func (m *Master) cluster() (id string, err error) {
-	err = m.ledger.db().View(func(tx *store.Tx) error {
+func (m *Master) storedClusterID() (id string, err error) {
+	err = m.raftNode.db().View(func(tx *store.Tx) error {
 		b, err := tx.Meta(metaCluster)
 		id = string(b)
 		return err
@@ -106,15 +106,15 @@ func (m *Master) cluster() (id string, err error) {
 	return id, err
 }
 
-// outstanding returns those of the ops that are still to be done.
-func (m *Master) outstanding(ops []crm.Op) (out []crm.Op, err error) {
-	err = m.ledger.db().View(func(tx *store.Tx) error {
+// skipExisting filters out the ops that would create a record that already exists.
+func (m *Master) skipExisting(ops []crm.Op) (out []crm.Op, err error) {
+	err = m.raftNode.db().View(func(tx *store.Tx) error {
 		for _, op := range ops {
-			there, err := tx.Record(op.Entity, op.Record)
+			existing, err := tx.Record(op.Entity, op.Record)
 			if err != nil {
 				return err
 			}
-			if there == nil || op.Kind != crm.OpCreate {
+			if existing == nil || op.Kind != crm.OpCreate {
 				out = append(out, op)
 			}
 		}
@@ -123,8 +123,8 @@ func (m *Master) outstanding(ops []crm.Op) (out []crm.Op, err error) {
 	return out, err
 }
 
-// establish has a request decided, unless what it makes is there.
-func (m *Master) establish(ctx context.Context, req crm.Request) error {
+// commitIfMissing commits a request and ignores the error if its records already exist.
+func (m *Master) commitIfMissing(ctx context.Context, req crm.Request) error {
 	_, err := m.Commit(ctx, req)
 	if code := crm.CodeOf(err); code == crm.CodeExists || code == crm.CodeDuplicateKey {
 		return nil
@@ -132,18 +132,18 @@ func (m *Master) establish(ctx context.Context, req crm.Request) error {
 	return err
 }
 
-// requests are all that an Initial asks for, in order.
+// requests returns the requests that create the initial data, in order.
 func (init Initial) requests(m *Master) []crm.Request {
-	out := append([]crm.Request(nil), init.Catalogue...)
+	out := append([]crm.Request(nil), init.Catalog...)
 	for _, t := range init.Territories {
-		out = append(out, m.creation("territory.create", crm.EntityTerritory, []crm.Input{
+		out = append(out, m.createRequest("territory.create", crm.EntityTerritory, []crm.Input{
 			{Field: crm.TerritoryCode, Value: crm.TextValue(t.Code)}, {Field: crm.TerritoryName, Value: crm.TextValue(t.Name)}}))
 	}
 	for _, s := range init.Sites {
 		if s.Name == m.id.Site {
-			continue // made with the cluster; it holds what masters hold: everything
+			continue // created with the cluster; a master's site holds all territories
 		}
-		out = append(out, m.creation("site.create", crm.EntitySite, []crm.Input{
+		out = append(out, m.createRequest("site.create", crm.EntitySite, []crm.Input{
 			{Field: crm.SiteName, Value: crm.TextValue(s.Name)}, {Field: crm.SiteCity, Value: crm.TextValue(s.City)},
 			{Field: crm.SiteTerritories, Value: crm.ChoicesValue(s.Territories...)}, {Field: crm.SiteHome, Value: crm.TextValue(s.Home)},
 			{Field: crm.SiteCountry, Value: crm.TextValue(s.Country)}}))
@@ -151,6 +151,6 @@ func (init Initial) requests(m *Master) []crm.Request {
 	return out
 }
 
-func (m *Master) creation(intent string, e crm.EntityID, cells []crm.Input) crm.Request {
+func (m *Master) createRequest(intent string, e crm.EntityID, cells []crm.Input) crm.Request {
 	return crm.Request{Actor: "cluster", Intent: intent, Ops: []crm.Op{{Kind: crm.OpCreate, Entity: e, Record: m.newRecordID(), Cells: cells}}}
 }

@@ -7,22 +7,22 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Subscribe returns the decisions from now on, each after it can be read here.
+// Subscribe returns a channel of future changes. Each change is sent after it is readable on this master.
 // See [store.Subscribers] for when the channel is closed.
 func (m *Master) Subscribe(ctx context.Context) <-chan crm.Change { return m.changes.Subscribe(ctx) }
 
-// changeLoop reads what each bbolt commit brought, for subscribers and for the
-// count of conflicts.
+// changeLoop reads the changes of each bbolt commit, publishes them to subscribers and updates the
+// conflict metrics.
 func (m *Master) changeLoop(ctx context.Context) error {
-	seen := m.ledger.head()
+	lastRev := m.raftNode.head()
 	for {
-		changed := m.ledger.changed()
-		list, head, err := m.changesAfter(seen)
+		changed := m.raftNode.changed()
+		list, head, err := m.changesAfter(lastRev)
 		if err != nil {
 			return err
 		}
 		m.changes.Publish(list)
-		seen = head
+		lastRev = head
 		select {
 		case <-ctx.Done():
 			return nil
@@ -31,10 +31,10 @@ func (m *Master) changeLoop(ctx context.Context) error {
 	}
 }
 
-// changesAfter returns the changes above since, and the head they lead to. More
-// than a subscriber can hold are not read to the end.
+// changesAfter returns the changes after revision since, and the latest revision. It stops collecting
+// changes once there are more than a subscriber can buffer.
 func (m *Master) changesAfter(since crm.Rev) (list []crm.Change, head crm.Rev, err error) {
-	err = m.ledger.db().View(func(tx *store.Tx) error {
+	err = m.raftNode.db().View(func(tx *store.Tx) error {
 		if head, err = tx.Rev(); err != nil || head == since {
 			return err
 		}
@@ -43,14 +43,14 @@ func (m *Master) changesAfter(since crm.Rev) (list []crm.Change, head crm.Rev, e
 				if err != nil {
 					return err
 				}
-				if e.Left || len(list) > store.MaxUnread {
+				if e.MovedOut || len(list) > store.MaxUnreadChanges {
 					continue
 				}
-				ch, err := m.changeOf(tx, e)
+				change, err := m.changeOf(tx, e)
 				if err != nil {
 					return err
 				}
-				list = append(list, ch)
+				list = append(list, change)
 			}
 		}
 		return nil
@@ -59,14 +59,14 @@ func (m *Master) changesAfter(since crm.Rev) (list []crm.Change, head crm.Rev, e
 }
 
 func (m *Master) changeOf(tx *store.Tx, e store.FeedEntry) (crm.Change, error) {
-	ch := crm.Change{Entity: e.Entity, Record: e.ID, Rev: e.Rev}
+	change := crm.Change{Entity: e.Entity, Record: e.ID, Rev: e.Rev}
 	r, err := tx.Record(e.Entity, e.ID)
 	if err != nil || r == nil {
-		return ch, err
+		return change, err
 	}
-	ch.Deleted = r.Deleted
-	if e.Entity == crm.EntityAttention {
-		m.cfg.Metrics.attention(r)
+	change.Deleted = r.Deleted
+	if e.Entity == crm.EntityReview {
+		m.cfg.Metrics.countReview(r)
 	}
-	return ch, nil
+	return change, nil
 }

@@ -15,55 +15,55 @@ import (
 )
 
 func TestCluster_AFollowerServesReplicasAndForwards(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		m := r.follower()
 		b := r.branch("warsaw", "Warsaw")
 		b.connect(m)
-		if b.welcome.Leader || b.welcome.Incarnation != 1 || len(b.welcome.Masters) != 3 {
-			t.Errorf("welcome %+v", b.welcome)
+		if b.welcome.IsLeader || b.welcome.Incarnation != 1 || len(b.welcome.Masters) != 3 {
+			t.Errorf("Welcome = %+v, want incarnation 1 and 3 masters from a follower", b.welcome)
 		}
 		raw := b.mutation(createAccount(newID(), "Fjord AS", "north"))
 		b.push(1, raw)
-		if got := want[*syncproto.Pushed](b); got.Seq != 1 {
-			t.Errorf("pushed %+v", got)
+		if got := expectFrame[*syncproto.Pushed](b); got.Seq != 1 {
+			t.Errorf("Pushed = %+v, want seq 1", got)
 		}
-		for b.decided < 1 {
-			b.apply(want[*syncproto.Batch](b))
+		for b.decidedSeq < 1 {
+			b.apply(expectFrame[*syncproto.Batch](b))
 		}
 		b.push(1, raw)
-		if got := want[*syncproto.Pushed](b); got.Seq != 1 {
-			t.Errorf("repeat pushed %+v", got)
+		if got := expectFrame[*syncproto.Pushed](b); got.Seq != 1 {
+			t.Errorf("repeated push: got %+v, want seq 1", got)
 		}
 		b.push(3, crm.AppendMutation(nil, &crm.Mutation{Node: crm.NodeID(b.cert.Identity.Node), Incarnation: 1, Seq: 3}))
-		if got := want[*syncproto.Gap](b); got.Expected != 2 {
-			t.Errorf("gap %+v", got)
+		if got := expectFrame[*syncproto.Gap](b); got.Expected != 2 {
+			t.Errorf("Gap = %+v, want expected seq 2", got)
 		}
 
 		if err := b.conn.Send(&syncproto.Ask{ID: 7, What: syncproto.AskLeader}); err != nil {
 			t.Fatal(err)
 		}
-		if got := want[*syncproto.Answer](b); got.ID != 7 || got.Code != "" || got.Rev != r.leader().ledger.head() {
-			t.Errorf("answer %+v, the leader is at %d", got, r.leader().ledger.head())
+		if got := expectFrame[*syncproto.Answer](b); got.ID != 7 || got.Code != "" || got.Rev != r.leader().raftNode.head() {
+			t.Errorf("answer %+v, the leader is at %d", got, r.leader().raftNode.head())
 		}
-		b.until(m.ledger.head())
-		b.equals(m, crm.Shared, territory(r, "north"))
+		b.applyUntil(m.raftNode.head())
+		b.assertDigestsMatch(m, crm.Shared, territory(r, "north"))
 
-		b.next, b.chain = 1, crm.ChainHash{} // a rolled-back disk is known to the leader only
+		b.nextSeq, b.chain = 1, crm.ChainHash{} // only the leader can admit a rolled-back disk
 		b.connect(m)
 		if b.welcome.Incarnation != 2 || b.welcome.LastSeq != 1 {
-			t.Errorf("the old copy was welcomed with %+v", b.welcome)
+			t.Errorf("Welcome for the old copy = %+v", b.welcome)
 		}
 		b.push(2, crm.AppendMutation(nil, &crm.Mutation{Node: crm.NodeID(b.cert.Identity.Node), Incarnation: 2, Seq: 2, Prev: crm.ChainHash{9}}))
-		want[*syncproto.Frozen](b)
+		expectFrame[*syncproto.Frozen](b)
 	})
 }
 
-func TestCluster_AFollowerHasItsOwnEditsDecided(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
+func TestCluster_FollowerCommitsItsOwnEdits(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		m := r.follower()
 		id := newID()
 		rev := r.commit(m, createAccount(id, "Fjord AS", "north"))
-		// It can be read where it was written, at once.
+		// The edit is immediately readable on the master that wrote it.
 		r.read(m, func(tx *store.Tx) error {
 			rec, err := tx.Record(entityAccount, id)
 			if err == nil && (rec == nil || rec.Stamp.Rev != rev || rec.Stamp.Node != m.node) {
@@ -73,33 +73,33 @@ func TestCluster_AFollowerHasItsOwnEditsDecided(t *testing.T) {
 		})
 		o, ok, err := m.Outcome(1)
 		if err != nil || !ok || o.Kind != crm.Accepted {
-			t.Errorf("outcome %+v %v %v", o, ok, err)
+			t.Errorf("Outcome(1) = %+v, %v, %v; want accepted", o, ok, err)
 		}
 		_, err = m.Commit(t.Context(), crm.Request{Actor: "boss", Ops: []crm.Op{createAccount(id, "again", "north")}})
 		wantCode(t, err, crm.CodeExists)
 	})
 }
 
-func TestCluster_FailoverDecidesEverythingOnce(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
+func TestCluster_FailoverAppliesEachEditOnce(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		b := r.branch("warsaw", "Warsaw")
 		author := r.follower()
 		b.connect(author)
-		b.until(author.ledger.head())
+		b.applyUntil(author.raftNode.head())
 
-		// Ten clerks at a follower and a branch keep writing while the leader dies.
-		var clerks sync.WaitGroup
+		// Ten workers on a follower and one branch keep writing while the leader is killed.
+		var workers sync.WaitGroup
 		var mu sync.Mutex
 		accepted := map[crm.RecordID]bool{}
-		for clerk := range 10 {
-			clerks.Go(func() {
+		for worker := range 10 {
+			workers.Go(func() {
 				for i := range 20 {
 					id := newID()
 					ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-					got, err := author.Commit(ctx, crm.Request{Actor: "clerk", Ops: []crm.Op{createAccount(id, fmt.Sprintf("%d/%d", clerk, i), "north")}})
+					got, err := author.Commit(ctx, crm.Request{Actor: "clerk", Ops: []crm.Op{createAccount(id, fmt.Sprintf("%d/%d", worker, i), "north")}})
 					cancel()
 					if err != nil {
-						t.Errorf("clerk %d: %v", clerk, err)
+						t.Errorf("worker %d: %v", worker, err)
 						return
 					}
 					mu.Lock()
@@ -116,8 +116,8 @@ func TestCluster_FailoverDecidesEverythingOnce(t *testing.T) {
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
-		clerks.Wait()
-		for b.decided < 40 {
+		workers.Wait()
+		for b.decidedSeq < 40 {
 			switch f := b.frame().(type) {
 			case *syncproto.Batch:
 				b.apply(f)
@@ -132,14 +132,14 @@ func TestCluster_FailoverDecidesEverythingOnce(t *testing.T) {
 				t.Fatalf("got %T %+v", f, f)
 			}
 		}
-		b.until(author.ledger.head())
-		b.equals(author, crm.Shared, territory(r, "north"))
+		b.applyUntil(author.raftNode.head())
+		b.assertDigestsMatch(author, crm.Shared, territory(r, "north"))
 		if len(accepted) != 200 {
 			t.Errorf("%d edits were accepted, want 200", len(accepted))
 		}
 		for id, ok := range accepted {
 			if b.base[store.RecordKey{Entity: entityAccount, ID: id}] == nil || !ok {
-				t.Errorf("account %s: accepted %v, and it is not at the branch", id, ok)
+				t.Errorf("account %s: accepted=%v, want it accepted and replicated to the branch", id, ok)
 			}
 		}
 		if n := countOf(b, entityAccount); n != 240 {
@@ -149,37 +149,37 @@ func TestCluster_FailoverDecidesEverythingOnce(t *testing.T) {
 }
 
 func TestCluster_WithoutAMajority(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		b := r.branch("warsaw", "Warsaw")
 		m := r.follower()
 		b.connect(m)
-		b.until(m.ledger.head())
-		time.Sleep(time.Second) // so that the admission is known here as well
+		b.applyUntil(m.raftNode.head())
+		time.Sleep(time.Second) // let the admission replicate to this master
 		for _, other := range r.masters {
 			if other != m {
 				r.kill(other)
 			}
 		}
-		r.waitFor("the last master to know that nobody leads", func() bool { return crm.CodeOf(m.Ready()) == crm.CodeNoLeader })
+		r.waitFor("the last master to report no leader", func() bool { return crm.CodeOf(m.Ready()) == crm.CodeNoLeader })
 
 		_, err := m.Commit(t.Context(), crm.Request{Actor: "boss", Ops: []crm.Op{createAccount(newID(), "x", "north")}})
 		wantCode(t, err, crm.CodeNoLeader)
-		if _, err := m.Read(t.Context(), crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil }); err != nil {
+		if _, err := m.Read(t.Context(), crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil }); err != nil {
 			t.Error(err)
 		}
-		_, err = m.Read(t.Context(), crm.Demand{Level: crm.Leader}, func(*store.Reader) error { return nil })
+		_, err = m.Read(t.Context(), crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
 		wantCode(t, err, crm.CodeNoLeader)
 		peers, err := m.ListPeers(t.Context())
 		if err != nil || len(peers) != 3 || !peers[0].Stale {
-			t.Errorf("peers %+v, %v", peers, err)
+			t.Errorf("ListPeers = %+v, %v; want 3 stale peers", peers, err)
 		}
 
 		b.push(1, b.mutation(createAccount(newID(), "x", "north")))
-		if got := want[*syncproto.Busy](b); got.RetryAfterMillis == 0 {
-			t.Errorf("busy %+v", got)
+		if got := expectFrame[*syncproto.Busy](b); got.RetryAfterMillis == 0 {
+			t.Errorf("Busy has no retry delay: %+v", got)
 		}
-		b.connect(m) // it still gets its feed
-		b.apply(want[*syncproto.Batch](b))
+		b.connect(m) // the replica still gets its feed
+		b.apply(expectFrame[*syncproto.Batch](b))
 		fresh := b.hello()
 		fresh.Incarnation = 0 // but a new disk cannot be admitted
 		f, err := b.dial(m, fresh)
@@ -187,14 +187,14 @@ func TestCluster_WithoutAMajority(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, ok := f.(*syncproto.Busy); !ok {
-			t.Errorf("answered with %s", f.Kind())
+			t.Errorf("Hello from a new disk: got %s, want Busy", f.Kind())
 		}
 	})
 }
 
-func TestCluster_RestartGoesOn(t *testing.T) {
+func TestCluster_ResumesAfterRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, 1, func(_ int, c *Config) { c.LogStore = "bbolt" })
+		r := newTestCluster(t, 1, func(_ int, c *Config) { c.LogStore = "bbolt" })
 		m := r.leader()
 		for i := range 5 {
 			r.commit(m, createAccount(newID(), fmt.Sprint(i), "north"))
@@ -205,25 +205,25 @@ func TestCluster_RestartGoesOn(t *testing.T) {
 		r.start(m, 1)
 		r.leader()
 		// A restarted leader signs a new lease, which is one more edit.
-		r.waitFor("the replay and the new lease", func() bool { return m.ledger.head() > before.Head })
+		r.waitFor("the replay and the new lease", func() bool { return m.raftNode.head() > before.Revision })
 		r.commit(m, createAccount(newID(), "after", "north"))
 		r.awaitHead(m)
-		if s := m.Status(); s.Timeline != before.Timeline || s.Seq != before.Seq+2 || s.Head != before.Head+2 {
+		if s := m.Status(); s.Timeline != before.Timeline || s.Seq != before.Seq+2 || s.Revision != before.Revision+2 {
 			t.Errorf("status %+v, before %+v", s, before)
 		}
-		// What was begun is not begun again, and until it is there nobody is let in.
+		// A repeated Bootstrap skips what already exists, and the master is not ready until it completes.
 		stopped, stop := context.WithCancel(t.Context())
 		stop()
-		if err := m.Bootstrap(stopped, Initial{Catalogue: testCatalogue()}); err == nil || crm.CodeOf(m.Ready()) != crm.CodeUnavailable {
-			t.Errorf("a cluster that is half made: %v, ready: %v", err, m.Ready())
+		if err := m.Bootstrap(stopped, Initial{Catalog: testCatalog()}); err == nil || crm.CodeOf(m.Ready()) != crm.CodeUnavailable {
+			t.Errorf("interrupted bootstrap: error %v, Ready() = %v; want both to fail", err, m.Ready())
 		}
-		grown := testCatalogue()
-		grown[1].Ops = append(grown[1].Ops, createAccount(newID(), "beside what is there", "north"))
-		if err := errors.Join(m.Bootstrap(t.Context(), Initial{Catalogue: grown}), m.Ready()); err != nil {
+		extended := testCatalog()
+		extended[1].Ops = append(extended[1].Ops, createAccount(newID(), "beside what is there", "north"))
+		if err := errors.Join(m.Bootstrap(t.Context(), Initial{Catalog: extended}), m.Ready()); err != nil {
 			t.Error(err)
 		}
-		if head := m.Status().Head; head != before.Head+3 {
-			t.Errorf("the head is %d, want %d: the rest of a request that was there in part", head, before.Head+3)
+		if head := m.Status().Revision; head != before.Revision+3 {
+			t.Errorf("the head is %d, want %d: the rest of a partly applied request must be committed", head, before.Revision+3)
 		}
 		if found, err := m.Check(t.Context()); err != nil || len(found) > 0 {
 			t.Errorf("check found %v, %v", found, err)
@@ -234,46 +234,46 @@ func TestCluster_RestartGoesOn(t *testing.T) {
 func TestCluster_AMasterAnnouncesItsNewAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		http := ""
-		r := newRig(t, 1, func(_ int, c *Config) { c.LogStore, c.HTTPAddress = "bbolt", http })
+		r := newTestCluster(t, 1, func(_ int, c *Config) { c.LogStore, c.HTTPAddress = "bbolt", http })
 		m := r.leader()
 		r.kill(m)
 		http = "m1:8080"
 		r.start(m, 1)
-		r.waitFor("the record to follow", func() bool {
-			n, ok := m.facts(1)
-			return ok && n.HTTP == http
+		r.waitFor("the node record to be updated", func() bool {
+			n, ok := m.nodeInfo(1)
+			return ok && n.HTTPAddr == http
 		})
-		head := m.ledger.head()
+		head := m.raftNode.head()
 		time.Sleep(time.Minute)
-		if now := m.ledger.head(); now != head {
+		if now := m.raftNode.head(); now != head {
 			t.Errorf("the head went from %d to %d while nothing happened", head, now)
 		}
 	})
 }
 
 func TestCluster_TransferLeader(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		m, to := r.leader(), r.follower()
 		wantCode(t, to.TransferLeader(t.Context(), ""), crm.CodeNoLeader)
 		if err := m.TransferLeader(t.Context(), string(serverID(to.node))); err != nil {
 			t.Fatal(err)
 		}
-		r.waitFor("the lead to move", func() bool { return to.Leading() })
+		r.waitFor("the leadership transfer", func() bool { return to.Leading() })
 		r.commit(m, createAccount(newID(), "by the old leader", "north"))
 	})
 }
 
 func TestRead_Levels(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		leader, m := r.leader(), r.follower()
 		id := newID()
 		rev := r.commit(leader, createAccount(id, "Fjord AS", "north"))
-		show := func(d crm.Demand) crm.Freshness {
+		readAt := func(consistency crm.Consistency) crm.Freshness {
 			t.Helper()
-			f, err := m.Read(t.Context(), d, func(rd *store.Reader) error {
+			f, err := m.Read(t.Context(), consistency, func(rd *store.Reader) error {
 				rec, err := rd.Record(entityAccount, id)
 				if rec == nil {
-					t.Errorf("%s does not show the record", d.Level)
+					t.Errorf("%s does not show the record", consistency.Level)
 				}
 				return err
 			})
@@ -282,61 +282,61 @@ func TestRead_Levels(t *testing.T) {
 			}
 			return f
 		}
-		f := show(crm.Demand{Level: crm.Leader})
+		f := readAt(crm.Consistency{Level: crm.Leader})
 		if f.Rev < rev || !f.Connected || time.Since(f.AsOf) > time.Second || f.Node != m.node {
-			t.Errorf("freshness %+v", f)
+			t.Errorf("unexpected freshness after a leader read: %+v", f)
 		}
 		id = newID()
 		rev = r.commit(leader, createAccount(id, "next", "north"))
-		show(crm.Demand{Level: crm.Session, Session: crm.Mark{Timeline: f.Timeline, Rev: rev}})
+		readAt(crm.Consistency{Level: crm.Session, Session: crm.SessionToken{Timeline: f.Timeline, Rev: rev}})
 		id = newID()
 		r.commit(leader, createAccount(id, "own", "north"))
-		show(crm.Demand{Level: crm.Bounded, MaxStale: time.Millisecond})
+		readAt(crm.Consistency{Level: crm.Bounded, MaxStale: time.Millisecond})
 
-		_, err := m.Read(t.Context(), crm.Demand{Level: crm.Session, Session: crm.Mark{Timeline: f.Timeline, Rev: rev + 1000}}, func(*store.Reader) error { return nil })
+		_, err := m.Read(t.Context(), crm.Consistency{Level: crm.Session, Session: crm.SessionToken{Timeline: f.Timeline, Rev: rev + 1000}}, func(*store.Reader) error { return nil })
 		wantCode(t, err, crm.CodeStale)
-		_, err = m.Read(t.Context(), crm.Demand{Level: crm.Session, Session: crm.Mark{Timeline: f.Timeline + 1}}, func(*store.Reader) error { return nil })
+		_, err = m.Read(t.Context(), crm.Consistency{Level: crm.Session, Session: crm.SessionToken{Timeline: f.Timeline + 1}}, func(*store.Reader) error { return nil })
 		wantCode(t, err, crm.CodeStale)
-		_, err = m.Read(t.Context(), crm.Demand{Level: "guess"}, func(*store.Reader) error { return nil })
+		_, err = m.Read(t.Context(), crm.Consistency{Level: "guess"}, func(*store.Reader) error { return nil })
 		wantCode(t, err, crm.CodeInvalid)
 	})
 }
 
 func TestReports_AndTrim(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
-		kept := m.cfg.KeepDeleted
+		retention := m.cfg.KeepDeleted
 		m.cfg.KeepDeleted = time.Nanosecond
 		b, other := r.branch("warsaw", "Warsaw"), r.branch("madrid", "Madrid")
 		b.connect(m)
 		other.connect(m)
 		id := newID()
 		r.commit(m, createAccount(id, "Fjord AS", "north"))
-		deleted := r.commit(m, crm.Op{Kind: crm.OpDelete, Entity: entityAccount, Record: id, Seen: crm.Token{Rev: crm.Pending - 1}})
-		b.until(deleted)
-		other.until(deleted)
-		tombstone := func() (there bool) {
+		deleted := r.commit(m, crm.Op{Kind: crm.OpDelete, Entity: entityAccount, Record: id, BaseVersion: crm.Version{Rev: crm.Pending - 1}})
+		b.applyUntil(deleted)
+		other.applyUntil(deleted)
+		tombstone := func() (exists bool) {
 			r.read(m, func(tx *store.Tx) error {
 				rec, err := tx.Record(entityAccount, id)
-				there = rec != nil
+				exists = rec != nil
 				return err
 			})
-			return there
+			return exists
 		}
-		keep := b.conn.Send(&syncproto.Applied{Cursor: b.cursor, LowBase: 1}) // an op of its outbox refers to rev 1
-		time.Sleep(2 * reportEvery)
-		if err := m.trim(t.Context()); err != nil || keep != nil {
-			t.Fatal(err, keep)
+		sendErr := b.conn.Send(&syncproto.Applied{Cursor: b.cursor, MinPendingSeenRev: 1}) // an op in its outbox refers to revision 1
+		time.Sleep(2 * reportInterval)
+		if err := m.trim(t.Context()); err != nil || sendErr != nil {
+			t.Fatal(err, sendErr)
 		}
-		time.Sleep(time.Second) // what is decided is in the file by then
+		time.Sleep(time.Second) // wait for the bbolt commit
 		if !tombstone() {
-			t.Error("a tombstone was dropped that an edit may refer to")
+			t.Error("dropped a tombstone that a pending edit may refer to")
 		}
 		if err := b.conn.Send(&syncproto.Applied{Cursor: b.cursor}); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(2 * reportEvery)
-		m.cfg.KeepDeleted = kept
+		time.Sleep(2 * reportInterval)
+		m.cfg.KeepDeleted = retention
 		if err := m.trim(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -354,23 +354,23 @@ func TestReports_AndTrim(t *testing.T) {
 		if err != nil || len(list) != 3 {
 			t.Fatalf("%d members, %v", len(list), err)
 		}
-		if w := list[1]; !w.Session || w.Cursor != b.cursor || w.Site != "warsaw" || w.RTT < 5*time.Millisecond || w.Seen.IsZero() || list[0].Raft != "voter" || !list[0].Leader {
-			t.Errorf("members %+v", list)
+		if w := list[1]; !w.Session || w.Cursor != b.cursor || w.Site != "warsaw" || w.RTT < 5*time.Millisecond || w.LastSeen.IsZero() || list[0].Raft != "voter" || !list[0].Leader {
+			t.Errorf("unexpected members: %+v", list)
 		}
 
-		// A replica from before the trim cannot know of the deletion by itself.
-		b.hangUp()
+		// A replica whose cursor is older than the trim cannot learn of the deletion incrementally.
+		b.disconnect()
 		b.cursor = deleted - 1
 		b.connect(m)
-		batch := want[*syncproto.Batch](b)
-		if len(batch.Whole) != 2 {
-			t.Errorf("whole %v, want both territories", batch.Whole)
+		batch := expectFrame[*syncproto.Batch](b)
+		if len(batch.FullTerritories) != 2 {
+			t.Errorf("batch.FullTerritories = %v, want both territories", batch.FullTerritories)
 		}
 	})
 }
 
-func TestSubscribe_TellsOfDecisions(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+func TestSubscribe_DeliversChanges(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
 		r.awaitHead(m)
 		time.Sleep(time.Second)
@@ -385,7 +385,7 @@ func TestSubscribe_TellsOfDecisions(t *testing.T) {
 		for range changes {
 		}
 		slow := m.Subscribe(t.Context())
-		for range store.MaxUnread/100 + 1 {
+		for range store.MaxUnreadChanges/100 + 1 {
 			var ops []crm.Op
 			for range 100 {
 				ops = append(ops, createAccount(newID(), "one of many", "north"))
@@ -397,8 +397,8 @@ func TestSubscribe_TellsOfDecisions(t *testing.T) {
 		for range slow {
 			n++
 		}
-		if n > store.MaxUnread {
-			t.Errorf("%d changes waited", n)
+		if n > store.MaxUnreadChanges {
+			t.Errorf("%d changes were buffered, want at most MaxUnread", n)
 		}
 	})
 }

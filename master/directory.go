@@ -10,36 +10,37 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A directory says of each node what its Mutations may do. It is read from the
-// node and site records whenever one of them may have changed.
+// A directory holds each node's write permissions. It is rebuilt from the node and site records whenever
+// one of them may have changed.
 type directory map[crm.NodeID]*member
 
 type member struct {
 	removed  bool
 	master   bool
 	site     string
-	home     crm.TerritoryID            // of records made there without an account
-	writable func(crm.TerritoryID) bool // nil: all
+	home     crm.TerritoryID            // territory for new records that do not belong to an account
+	writable func(crm.TerritoryID) bool // nil means all territories
 }
 
-// site is what a site's record grants.
+// A site holds the default territory and the granted territories from a site record.
 type site struct {
 	home    crm.TerritoryID
 	granted []crm.TerritoryID
 }
 
-// env is what a decision on a Mutation of the member depends on besides records.
-func (w *member) env(tx *store.Tx, rev crm.Rev, hlc crm.HLC) (e decide.Env, err error) {
-	e = decide.Env{Rev: rev, HLC: hlc, Site: w.site, Home: w.home, Writable: w.writable, Admin: w.master}
-	if w.master {
-		e.LastNumber = func(of *crm.Entity, f *crm.Field) (int64, error) { return lastNumber(tx, of, f) }
+// env returns the decide.Env for a mutation from this member: everything that the decision depends on
+// except the records.
+func (m *member) env(tx *store.Tx, rev crm.Rev, hlc crm.HLC) (e decide.Env, err error) {
+	e = decide.Env{Rev: rev, HLC: hlc, Site: m.site, Home: m.home, Writable: m.writable, AtMaster: m.master}
+	if m.master {
+		e.LastNumber = func(entity *crm.Entity, f *crm.Field) (int64, error) { return lastNumber(tx, entity, f) }
 	}
 	e.Lineage, err = tx.Lineage()
 	e.Business, e.Matcher = rule.Business{}, dedupe.Matcher{}
 	return e, err
 }
 
-// member returns the node's entry, nil if there is no such node.
+// member returns the node's directory entry, or nil if there is no such node.
 func (f *FSM) member(n crm.NodeID) (*member, error) {
 	if f.directory == nil {
 		d, err := readDirectory(f.tx)

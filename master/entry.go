@@ -11,18 +11,18 @@ import (
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
-// MaxEntry bounds an encoded entry, in bytes.
+// MaxEntry is the maximum size of an encoded entry, in bytes.
 const MaxEntry = 256 << 10
 
-// The kinds of Raft entry. They are stored: never renumber, never reuse.
+// The kinds of Raft entry. They are persisted, so never renumber or reuse them.
 //
 //	entry     kind 1 byte ‖ body ‖ crc32c of kind and body, 4 bytes big-endian
 //
 //	1 push      node ‖ incarnation ‖ received ‖ offset zigzag ‖ list of blob
 //	2 admit     node ‖ nonce 16 bytes ‖ reason text
-//	3 state     raft index ‖ rev ‖ list of (node ‖ accumulator 32 bytes)
-//	4 activate  level
-//	5 reports   list of (node ‖ cursor ‖ low base ‖ seen)
+//	3 state     raft index ‖ rev ‖ list of (node ‖ state hash 32 bytes)
+//	4 activate  cluster version
+//	5 reports   list of (node ‖ cursor ‖ min pending seen rev ‖ seen)
 //	6 trim      rev
 //	7 freeze    node ‖ reason text ‖ at
 //	8 timeline  timeline ‖ cluster text ‖ node ‖ received ‖ site, city, country, raft, sync, http: 6 texts
@@ -30,9 +30,9 @@ const MaxEntry = 256 << 10
 //	10 thaw     node ‖ at ‖ actor text
 //	11 policy   last contact ‖ max trailing ‖ stabilization ‖ dead after ‖ min quorum; durations in nanoseconds
 //
-// Numbers are uvarints in the shortest form; a list is its count and its
-// elements; a text or blob is its length and its bytes; received, seen, taken and at
-// are Unix milliseconds, offset is milliseconds.
+// Numbers are uvarints in their shortest form. A list is a count followed by the elements. A text or blob
+// is a length followed by the bytes. The fields received, seen, taken and at are Unix milliseconds, and
+// offset is in milliseconds.
 const (
 	kindPush     = 1
 	kindAdmit    = 2
@@ -47,80 +47,81 @@ const (
 	kindPolicy   = 11
 )
 
-// An Entry is what the masters agree on, one of the types below.
+// An Entry is a command in the Raft log. It is one of the types below.
 type Entry interface {
 	// appendBody appends the kind and the body.
 	appendBody(dst []byte) []byte
 }
 
-// A PushEntry is a batch of a node's Mutations in the order of their Seqs.
+// A PushEntry is a batch of one node's mutations, in sequence order.
 type PushEntry struct {
 	Node           crm.NodeID
 	Incarnation    crm.Incarnation
-	ReceivedMillis int64    // when the leader took it, by the leader's clock
-	OffsetMillis   int64    // what to add to the node's clock to get the leader's
+	ReceivedMillis int64    // when the leader received it, by the leader's clock
+	OffsetMillis   int64    // the leader's clock minus the node's clock
 	Mutations      [][]byte // encoded
 }
 
-// An AdmitEntry gives a node's disk the next incarnation: at its bootstrap, and
-// after a rollback. A repeat with the same nonce gives the same one.
+// An AdmitEntry assigns the next incarnation to a node's disk, at bootstrap and after a rollback.
+// Repeating it with the same nonce returns the same incarnation.
 type AdmitEntry struct {
 	Node   crm.NodeID
 	Nonce  [16]byte
 	Reason string
 }
 
-// A StateEntry with RaftIndex 0 is a mark: each master computes its accumulator
-// there. One with a RaftIndex compares what masters computed at that mark.
+// A StateEntry with RaftIndex 0 is a checkpoint, at which each master computes its state hash. Any other
+// StateEntry carries the hashes that the masters computed at the checkpoint at RaftIndex.
 type StateEntry struct {
 	RaftIndex uint64
 	Rev       crm.Rev
 	Votes     []StateVote
 }
 
-// A StateVote is a master's accumulator at a mark.
+// A StateVote is a master's state hash at a checkpoint.
 type StateVote struct {
-	Node        crm.NodeID
-	Accumulator Accumulator
+	Node      crm.NodeID
+	StateHash StateHash
 }
 
-// An ActivateEntry turns on a level of decision logic, from the next entry on.
-type ActivateEntry struct{ Level uint64 }
+// An ActivateEntry raises the cluster version, starting with the next entry.
+type ActivateEntry struct{ Version uint64 }
 
-// A ReportsEntry says how far nodes have come.
+// A ReportsEntry records the replication progress of nodes.
 type ReportsEntry struct{ Reports []NodeReport }
 
-// A NodeReport is the Cursor of a node, the least Rev that an op of its journal
-// may still name, and when it was last heard, in Unix milliseconds.
+// A NodeReport holds a node's cursor, the lowest revision that one of its pending edits may still refer
+// to, and when the node was last seen, in Unix milliseconds.
 type NodeReport struct {
-	Node       crm.NodeID
-	Cursor     crm.Rev
-	LowBase    crm.Rev
-	SeenMillis int64
+	Node              crm.NodeID
+	Cursor            crm.Rev
+	MinPendingSeenRev crm.Rev
+	SeenMillis        int64
 }
 
-// A TrimEntry drops tombstones and markers at or below Rev.
+// A TrimEntry drops the tombstones, and the feed's markers for records that left a territory, at or below
+// Rev.
 type TrimEntry struct{ Rev crm.Rev }
 
-// A FreezeEntry refuses a node's Mutations, or takes them again if Reason is "".
+// A FreezeEntry blocks a node's mutations, or unblocks them if Reason is "".
 type FreezeEntry struct {
 	Node     crm.NodeID
 	Reason   string
-	AtMillis int64 // when it was, by the leader's clock; 0: unknown
+	AtMillis int64 // by the leader's clock; 0 if unknown
 }
 
-// A ThawEntry takes a node's Mutations again, from the next of its disks that comes.
+// A ThawEntry unfreezes a node. The next disk that connects as that node is admitted.
 type ThawEntry struct {
 	Node     crm.NodeID
-	AtMillis int64  // when it was, by the leader's clock; not 0
-	Actor    string // who did it
+	AtMillis int64  // by the leader's clock; never 0
+	Actor    string // the user who thawed the node
 }
 
-// A TimelineEntry begins a cluster: its timeline, its first territories, and
-// its first site with the first master.
+// A TimelineEntry creates a cluster: its timeline, its built-in territories, its first site and its first
+// master.
 type TimelineEntry struct {
 	Timeline       uint64
-	Cluster        string // the cluster's id
+	Cluster        string // cluster ID
 	Node           crm.NodeID
 	ReceivedMillis int64
 	Site           string
@@ -131,45 +132,45 @@ type TimelineEntry struct {
 	HTTP           string
 }
 
-// A BackupEntry says that a backup was written and checked, so that branches may
-// forget what it covers.
+// A BackupEntry records that a backup was written and verified, so that replicas may discard the edits
+// that it covers.
 type BackupEntry struct {
 	Timeline    uint64
-	Rev         crm.Rev // it holds everything decided up to here
+	Rev         crm.Rev // the backup includes everything up to this revision
 	RaftIndex   uint64
 	TakenMillis int64
-	Size        uint64 // bytes of the database
+	Size        uint64 // database size in bytes
 	Sum         [32]byte
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-var errEntry = errors.New("damaged entry")
+var errCorruptEntry = errors.New("corrupt entry")
 
-// EncodeEntry refuses an entry over MaxEntry with code too_large.
+// EncodeEntry encodes e. The error has code too_large if the result exceeds MaxEntry.
 func EncodeEntry(e Entry) ([]byte, error) {
 	b := e.appendBody(nil)
 	b = binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	if len(b) > MaxEntry {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: "propose entry", Message: fmt.Sprintf("%d bytes; at most %d fit", len(b), MaxEntry)}
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: "propose entry", Message: fmt.Sprintf("the entry is %d bytes and the limit is %d", len(b), MaxEntry)}
 	}
 	return b, nil
 }
 
-// DecodeEntry decodes what EncodeEntry wrote. It never panics on damaged input;
-// slices of the result share b's array.
+// DecodeEntry decodes the output of EncodeEntry. It never panics on corrupt input. Slices in the result
+// alias b.
 func DecodeEntry(b []byte) (Entry, error) {
 	if len(b) < 5 || len(b) > MaxEntry {
-		return nil, fmt.Errorf("%w: %d bytes", errEntry, len(b))
+		return nil, fmt.Errorf("%w: %d bytes", errCorruptEntry, len(b))
 	}
-	if !intact(b) {
-		return nil, fmt.Errorf("%w: %w: checksum", errEntry, raftlog.ErrDamaged)
+	if !checksumValid(b) {
+		return nil, fmt.Errorf("%w: %w: checksum", errCorruptEntry, raftlog.ErrCorrupt)
 	}
 	body := b[:len(b)-4]
-	r := reader{b: body[1:]}
+	r := entryReader{b: body[1:]}
 	e := r.entry(body[0])
 	if r.err == nil && len(r.b) > 0 {
-		r.fail("%d bytes left over", len(r.b))
+		r.fail("%d trailing bytes", len(r.b))
 	}
 	if r.err != nil {
 		return nil, r.err
@@ -177,8 +178,8 @@ func DecodeEntry(b []byte) (Entry, error) {
 	return e, nil
 }
 
-// intact reports whether an encoded entry has the checksum it was given.
-func intact(b []byte) bool {
+// checksumValid reports whether an encoded entry matches its checksum.
+func checksumValid(b []byte) bool {
 	return len(b) > 4 && crc32.Checksum(b[:len(b)-4], castagnoli) == binary.BigEndian.Uint32(b[len(b)-4:])
 }
 
@@ -200,19 +201,19 @@ func (e AdmitEntry) appendBody(b []byte) []byte {
 func (e StateEntry) appendBody(b []byte) []byte {
 	b = appendNumbers(append(b, kindState), e.RaftIndex, uint64(e.Rev), uint64(len(e.Votes)))
 	for _, v := range e.Votes {
-		b = append(appendNumbers(b, uint64(v.Node)), v.Accumulator[:]...)
+		b = append(appendNumbers(b, uint64(v.Node)), v.StateHash[:]...)
 	}
 	return b
 }
 
 func (e ActivateEntry) appendBody(b []byte) []byte {
-	return appendNumbers(append(b, kindActivate), e.Level)
+	return appendNumbers(append(b, kindActivate), e.Version)
 }
 
 func (e ReportsEntry) appendBody(b []byte) []byte {
 	b = appendNumbers(append(b, kindReports), uint64(len(e.Reports)))
 	for _, r := range e.Reports {
-		b = appendNumbers(b, uint64(r.Node), uint64(r.Cursor), uint64(r.LowBase), uint64(r.SeenMillis))
+		b = appendNumbers(b, uint64(r.Node), uint64(r.Cursor), uint64(r.MinPendingSeenRev), uint64(r.SeenMillis))
 	}
 	return b
 }
@@ -255,20 +256,20 @@ func appendText[T string | []byte](b []byte, s T) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
 }
 
-// A reader decodes entries. The first failure sticks; reads after it give zero.
-type reader struct {
+// An entryReader decodes entries. It keeps the first error, and later reads return zero values.
+type entryReader struct {
 	b   []byte
 	err error
 }
 
-func (r *reader) fail(format string, args ...any) {
+func (r *entryReader) fail(format string, args ...any) {
 	if r.err == nil {
-		r.err = fmt.Errorf("%w: %s", errEntry, fmt.Sprintf(format, args...))
+		r.err = fmt.Errorf("%w: %s", errCorruptEntry, fmt.Sprintf(format, args...))
 		r.b = nil
 	}
 }
 
-func (r *reader) entry(kind byte) Entry {
+func (r *entryReader) entry(kind byte) Entry {
 	switch kind {
 	case kindPush:
 		return r.push()
@@ -280,7 +281,7 @@ func (r *reader) entry(kind byte) Entry {
 	case kindState:
 		return r.state()
 	case kindActivate:
-		return ActivateEntry{Level: r.number()}
+		return ActivateEntry{Version: r.number()}
 	case kindReports:
 		return r.reports()
 	case kindTrim:
@@ -288,7 +289,7 @@ func (r *reader) entry(kind byte) Entry {
 	case kindFreeze:
 		return FreezeEntry{Node: r.node(), Reason: r.text(), AtMillis: r.millis()}
 	case kindThaw:
-		return ThawEntry{Node: r.node(), AtMillis: r.instant(), Actor: r.text()}
+		return ThawEntry{Node: r.node(), AtMillis: r.nonzeroMillis(), Actor: r.text()}
 	case kindPolicy:
 		return r.policy()
 	case kindBackup:
@@ -299,11 +300,11 @@ func (r *reader) entry(kind byte) Entry {
 		return TimelineEntry{Timeline: r.number(), Cluster: r.text(), Node: r.node(), ReceivedMillis: r.millis(),
 			Site: r.text(), City: r.text(), Country: r.text(), Raft: r.text(), Sync: r.text(), HTTP: r.text()}
 	}
-	r.fail("kind %d; a newer tradepost wrote it", kind)
+	r.fail("unknown kind %d, written by a newer version of tradepost", kind)
 	return nil
 }
 
-func (r *reader) push() Entry {
+func (r *entryReader) push() Entry {
 	e := PushEntry{Node: r.node(), Incarnation: crm.Incarnation(r.atMost(1<<32 - 1)), ReceivedMillis: r.millis(), OffsetMillis: r.signed()}
 	for range r.count(1) {
 		e.Mutations = append(e.Mutations, r.take(r.count(1)))
@@ -311,17 +312,17 @@ func (r *reader) push() Entry {
 	return e
 }
 
-func (r *reader) state() Entry {
+func (r *entryReader) state() Entry {
 	e := StateEntry{RaftIndex: r.number(), Rev: r.rev()}
 	for range r.count(33) {
 		v := StateVote{Node: r.node()}
-		copy(v.Accumulator[:], r.take(len(v.Accumulator)))
+		copy(v.StateHash[:], r.take(len(v.StateHash)))
 		e.Votes = append(e.Votes, v)
 	}
 	return e
 }
 
-func (r *reader) reports() Entry {
+func (r *entryReader) reports() Entry {
 	var e ReportsEntry
 	for range r.count(4) {
 		e.Reports = append(e.Reports, NodeReport{r.node(), r.rev(), r.rev(), r.millis()})
@@ -329,7 +330,7 @@ func (r *reader) reports() Entry {
 	return e
 }
 
-func (r *reader) number() uint64 {
+func (r *entryReader) number() uint64 {
 	n, size := binary.Uvarint(r.b)
 	if size <= 0 || size > 1 && r.b[size-1] == 0 {
 		r.fail("bad number")
@@ -339,35 +340,35 @@ func (r *reader) number() uint64 {
 	return n
 }
 
-func (r *reader) atMost(most uint64) uint64 {
+func (r *entryReader) atMost(limit uint64) uint64 {
 	n := r.number()
-	if n > most {
-		r.fail("%d is over %d", n, most)
+	if n > limit {
+		r.fail("%d exceeds the maximum of %d", n, limit)
 		return 0
 	}
 	return n
 }
 
-func (r *reader) node() crm.NodeID { return crm.NodeID(r.atMost(1<<32 - 1)) }
-func (r *reader) rev() crm.Rev     { return crm.Rev(r.atMost(uint64(crm.Pending) - 1)) }
-func (r *reader) millis() int64    { return int64(r.atMost(maxMillis)) }
+func (r *entryReader) node() crm.NodeID { return crm.NodeID(r.atMost(1<<32 - 1)) }
+func (r *entryReader) rev() crm.Rev     { return crm.Rev(r.atMost(uint64(crm.Pending) - 1)) }
+func (r *entryReader) millis() int64    { return int64(r.atMost(maxMillis)) }
 
-// instant is millis of something that was at a time.
-func (r *reader) instant() int64 {
+// nonzeroMillis reads a Unix millisecond timestamp that must not be 0.
+func (r *entryReader) nonzeroMillis() int64 {
 	n := r.millis()
 	if n == 0 {
-		r.fail("no time")
+		r.fail("missing timestamp")
 	}
 	return n
 }
 
-func (r *reader) signed() int64 {
+func (r *entryReader) signed() int64 {
 	u := r.number()
 	return int64(u>>1) ^ -int64(u&1)
 }
 
-// count reads the length of a list whose elements take size bytes at least.
-func (r *reader) count(size int) int {
+// count reads the length of a list whose elements take at least size bytes each.
+func (r *entryReader) count(size int) int {
 	n := r.number()
 	if n > uint64(len(r.b)/size) {
 		r.fail("count %d is more than %d bytes can hold", n, len(r.b))
@@ -376,9 +377,9 @@ func (r *reader) count(size int) int {
 	return int(n)
 }
 
-func (r *reader) take(n int) []byte {
+func (r *entryReader) take(n int) []byte {
 	if n > len(r.b) {
-		r.fail("%d bytes wanted, %d there", n, len(r.b))
+		r.fail("need %d bytes, have %d", n, len(r.b))
 		return nil
 	}
 	b := r.b[:n:n]
@@ -386,7 +387,7 @@ func (r *reader) take(n int) []byte {
 	return b
 }
 
-func (r *reader) text() string {
+func (r *entryReader) text() string {
 	s := string(r.take(r.count(1)))
 	if !utf8.ValidString(s) {
 		r.fail("text is not UTF-8")

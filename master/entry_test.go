@@ -22,8 +22,8 @@ var sampleEntries = []struct {
 	{"push nothing", PushEntry{Node: 1, Incarnation: 1}},
 	{"admit", AdmitEntry{Node: 300, Nonce: [16]byte{0: 0xaa, 15: 0xbb}, Reason: "rolled back"}},
 	{"state mark", StateEntry{}},
-	{"state votes", StateEntry{RaftIndex: 900, Rev: 12345, Votes: []StateVote{{1, Accumulator{0: 1}}, {2, Accumulator{31: 2}}}}},
-	{"activate", ActivateEntry{Level: 3}},
+	{"state votes", StateEntry{RaftIndex: 900, Rev: 12345, Votes: []StateVote{{1, StateHash{0: 1}}, {2, StateHash{31: 2}}}}},
+	{"activate", ActivateEntry{Version: 3}},
 	{"reports", ReportsEntry{Reports: []NodeReport{{7, 100, 90, 1_700_000_000_000}, {8, 0, 0, 0}}}},
 	{"trim", TrimEntry{Rev: 4096}},
 	{"freeze", FreezeEntry{Node: 9, Reason: "stolen"}},
@@ -44,8 +44,8 @@ func mustEncode(tb testing.TB, e Entry) []byte {
 	return b
 }
 
-// TestEntry_KeepsItsBytes compares with what released versions wrote.
-func TestEntry_KeepsItsBytes(t *testing.T) {
+// The encoding must match the golden file, so that existing logs stay readable.
+func TestEntry_EncodingIsStable(t *testing.T) {
 	var got strings.Builder
 	for _, s := range sampleEntries {
 		fmt.Fprintf(&got, "%s\n\t%s\n", s.name, hex.EncodeToString(mustEncode(t, s.entry)))
@@ -61,7 +61,7 @@ func TestEntry_KeepsItsBytes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d := cmp.Diff(string(want), got.String()); d != "" {
-		t.Errorf("entries of an older log would not be read (-want +got):\n%s", d)
+		t.Errorf("the encoding changed, so existing logs would be unreadable (-want +got):\n%s", d)
 	}
 }
 
@@ -77,7 +77,7 @@ func TestEntry_RoundTrips(t *testing.T) {
 	}
 }
 
-func TestEntry_RefusesDamage(t *testing.T) {
+func TestEntry_DetectsCorruption(t *testing.T) {
 	for _, s := range sampleEntries {
 		good := mustEncode(t, s.entry)
 		for i := range good {
@@ -96,7 +96,7 @@ func TestEntry_RefusesDamage(t *testing.T) {
 func TestEntry_IsBounded(t *testing.T) {
 	_, err := EncodeEntry(PushEntry{Mutations: [][]byte{make([]byte, MaxEntry)}})
 	if crm.CodeOf(err) != crm.CodeTooLarge {
-		t.Errorf("too large an entry: %v", err)
+		t.Errorf("oversized entry: got %v, want too_large", err)
 	}
 }
 
@@ -109,13 +109,13 @@ func FuzzEntry(f *testing.F) {
 		if len(body) == 0 {
 			return
 		}
-		r := reader{b: body[1:]}
+		r := entryReader{b: body[1:]}
 		e := r.entry(body[0])
 		if r.err != nil || len(r.b) > 0 {
 			return
 		}
-		if again := e.appendBody(nil); !bytes.Equal(again, body) {
-			t.Errorf("%x and %x are one entry", body, again)
+		if reencoded := e.appendBody(nil); !bytes.Equal(reencoded, body) {
+			t.Errorf("%x was re-encoded as %x", body, reencoded)
 		}
 	})
 }

@@ -17,35 +17,35 @@ import (
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
-// A faultDisk is the disk of one master's Raft log, which outlives its
-// processes. A raft-wal on it writes to memory, where what is not synced is known
-// apart; a bbolt log writes to a real file. On either a write can hang or fail.
+// A faultDisk simulates the disk of one master's Raft log and survives restarts. A raft-wal log on it
+// writes to memory, which tracks unsynced bytes. A bbolt log writes to a real file. Writes to either can
+// hang or fail.
 type faultDisk struct {
-	mu       sync.Mutex // protects the rest
-	files    map[string]*diskFile
-	state    types.PersistentState
-	stable   map[string][]byte
-	hangs    chan struct{} // writes wait until it is closed; nil: they do not
-	fails    error         // of writes; nil: they succeed
-	lies     bool          // what is synced is not
-	swap     func(*raft.Log)
-	deleting func()        // called before entries are deleted; may be nil
-	ended    chan struct{} // closed when the process that has the disk open is ended
+	mu            sync.Mutex // protects the rest
+	files         map[string]*diskFile
+	state         types.PersistentState
+	stable        map[string][]byte
+	stalled       chan struct{} // if not nil, writes block until it is closed
+	writeErr      error         // if not nil, writes fail with it
+	ignoresSync   bool          // fsync does nothing
+	modifyEntry   func(*raft.Log)
+	beforeDelete  func()        // called before entries are deleted; may be nil
+	processKilled chan struct{} // closed when the process that uses the disk is killed
 }
 
-// A diskFile is a file as a process sees it and as it is after a crash.
+// A diskFile holds a file's contents as the process sees them and as they would be after a crash.
 type diskFile struct {
-	seen, kept []byte
-	low, high  int // what differs, at most
+	cached, durable            []byte
+	unsyncedStart, unsyncedEnd int // the byte range that may be unsynced
 }
 
 func newFaultDisk() *faultDisk {
 	return &faultDisk{files: map[string]*diskFile{}, stable: map[string][]byte{}}
 }
 
-// open opens a raft-wal of small segments on the disk, or a bbolt log at path.
+// open opens a bbolt log at path, or a raft-wal log with small segments if path is "".
 func (d *faultDisk) open(path string, panicked func(error)) (raftlog.Store, error) {
-	d.ended = make(chan struct{})
+	d.processKilled = make(chan struct{})
 	if path != "" {
 		b, err := raftlog.OpenBolt(path, true)
 		if err != nil {
@@ -53,64 +53,65 @@ func (d *faultDisk) open(path string, panicked func(error)) (raftlog.Store, erro
 		}
 		return &faultLog{b, d, panicked}, nil
 	}
-	log, err := wal.Open("wal", wal.WithMetaStore(metaOn{d}), wal.WithSegmentFiler(segment.NewFiler("wal", filesOn{d})),
-		wal.WithSegmentSize(8<<10), wal.WithLogger(newRaftLogger(ledgerConfig{}.withDefaults().Logger)))
+	log, err := wal.Open("wal", wal.WithMetaStore(faultMetaStore{d}), wal.WithSegmentFiler(segment.NewFiler("wal", faultFS{d})),
+		wal.WithSegmentSize(8<<10), wal.WithLogger(newRaftLogger(raftNodeConfig{}.withDefaults().Logger)))
 	if err != nil {
 		return nil, err
 	}
 	return &faultLog{log, d, panicked}, nil
 }
 
-// stall makes writes hang until the func it returns is called.
+// stall blocks writes until release is called.
 func (d *faultDisk) stall() (release func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	hangs := make(chan struct{})
-	d.hangs = hangs
+	stalled := make(chan struct{})
+	d.stalled = stalled
 	return sync.OnceFunc(func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if d.hangs == hangs {
-			d.hangs = nil
+		if d.stalled == stalled {
+			d.stalled = nil
 		}
-		close(hangs)
+		close(stalled)
 	})
 }
 
-// fail makes writes fail with err, or succeed again with nil.
-func (d *faultDisk) fail(err error) {
+// setWriteError makes writes fail with err, or succeed again if err is nil.
+func (d *faultDisk) setWriteError(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.fails = err
+	d.writeErr = err
 }
 
-// lie makes the disk forget in a crash whatever is written from now on.
-func (d *faultDisk) lie(on bool) {
+// ignoreSync turns fsync into a no-op, so that a crash can lose later writes.
+func (d *faultDisk) ignoreSync(on bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.lies = on
+	d.ignoresSync = on
 }
 
-// alter has every entry changed on its way to the disk, which seals what it gets.
-func (d *faultDisk) alter(how func(*raft.Log)) {
+// setEntryModifier makes the disk call modify on every entry before storing it. The modified entry gets a
+// valid checksum.
+func (d *faultDisk) setEntryModifier(modify func(*raft.Log)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.swap = how
+	d.modifyEntry = modify
 }
 
-// crash loses what was not synced, or keeps a part of it, up to any byte.
+// crash keeps a random prefix of each file's unsynced bytes and discards the rest.
 func (d *faultDisk) crash(rng *rand.Rand) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.fails = nil
+	d.writeErr = nil
 	for _, name := range d.names() {
 		f := d.files[name]
-		if f.high > f.low {
-			cut := f.low + rng.IntN(f.high-f.low+1)
-			copy(f.kept[f.low:cut], f.seen[f.low:cut])
+		if f.unsyncedEnd > f.unsyncedStart {
+			cut := f.unsyncedStart + rng.IntN(f.unsyncedEnd-f.unsyncedStart+1)
+			copy(f.durable[f.unsyncedStart:cut], f.cached[f.unsyncedStart:cut])
 		}
-		copy(f.seen, f.kept)
-		f.low, f.high = 0, 0
+		copy(f.cached, f.durable)
+		f.unsyncedStart, f.unsyncedEnd = 0, 0
 	}
 }
 
@@ -122,75 +123,75 @@ func (d *faultDisk) names() (names []string) {
 	return names
 }
 
-// flip inverts one bit of what is written, and reports whether there was any.
-func (d *faultDisk) flip(rng *rand.Rand) bool {
+// flipRandomBit inverts one random stored bit. It returns false if the disk is empty.
+func (d *faultDisk) flipRandomBit(rng *rand.Rand) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	type place struct {
+	type location struct {
 		file *diskFile
 		at   int
 	}
-	var places []place
+	var locations []location
 	for _, name := range d.names() {
 		f := d.files[name]
-		for at, b := range f.kept {
+		for at, b := range f.durable {
 			if b != 0 {
-				places = append(places, place{f, at})
+				locations = append(locations, location{f, at})
 			}
 		}
 	}
-	if len(places) == 0 {
+	if len(locations) == 0 {
 		return false
 	}
-	p, bit := places[rng.IntN(len(places))], byte(1)<<rng.IntN(8)
-	p.file.kept[p.at] ^= bit
-	p.file.seen[p.at] ^= bit
+	p, bit := locations[rng.IntN(len(locations))], byte(1)<<rng.IntN(8)
+	p.file.durable[p.at] ^= bit
+	p.file.cached[p.at] ^= bit
 	return true
 }
 
-// write waits while the disk hangs and says whether it fails.
-func (d *faultDisk) write() error {
+// checkWrite blocks while the disk is stalled, then returns the injected error, if any.
+func (d *faultDisk) checkWrite() error {
 	d.mu.Lock()
-	hangs := d.hangs
+	stalled := d.stalled
 	d.mu.Unlock()
-	if hangs != nil {
-		<-hangs
+	if stalled != nil {
+		<-stalled
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.fails
+	return d.writeErr
 }
 
 // A faultLog is a log on a faultDisk.
 type faultLog struct {
 	raftlog.Store
-	disk     *faultDisk
-	panicked func(error)
+	disk    *faultDisk
+	onPanic func(error)
 }
 
 func (l *faultLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
 func (l *faultLog) StoreLogs(logs []*raft.Log) error {
 	l.disk.mu.Lock()
-	swap := l.disk.swap
+	modifyEntry := l.disk.modifyEntry
 	l.disk.mu.Unlock()
-	if swap != nil {
+	if modifyEntry != nil {
 		logs = slices.Clone(logs)
 		for i, log := range logs {
-			// Unseal and seal again, so that the other entry has a valid checksum.
+			// Recompute the checksum so that the modified entry is valid.
 			var other raft.Log
-			scratch := &raftlog.Sealed{Store: raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}}
+			scratch := &raftlog.Checksummed{Store: raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}}
 			if err := errors.Join(scratch.Store.StoreLog(log), scratch.GetLog(log.Index, &other)); err != nil {
 				return err
 			}
-			swap(&other)
+			modifyEntry(&other)
 			logs[i] = new(raft.Log)
 			if err := errors.Join(scratch.StoreLog(&other), scratch.Store.GetLog(log.Index, logs[i])); err != nil {
 				return err
 			}
 		}
 	}
-	if err := l.disk.write(); err != nil {
+	if err := l.disk.checkWrite(); err != nil {
 		return err
 	}
 	return l.Store.StoreLogs(logs)
@@ -198,150 +199,150 @@ func (l *faultLog) StoreLogs(logs []*raft.Log) error {
 
 func (l *faultLog) DeleteRange(low, high uint64) error {
 	l.disk.mu.Lock()
-	deleting := l.disk.deleting
+	beforeDelete := l.disk.beforeDelete
 	l.disk.mu.Unlock()
-	if deleting != nil {
-		deleting()
+	if beforeDelete != nil {
+		beforeDelete()
 	}
-	if err := l.disk.write(); err != nil {
+	if err := l.disk.checkWrite(); err != nil {
 		return err
 	}
 	return l.Store.DeleteRange(low, high)
 }
 
 func (l *faultLog) Set(key, val []byte) error {
-	if err := l.disk.write(); err != nil {
+	if err := l.disk.checkWrite(); err != nil {
 		return err
 	}
 	return l.Store.Set(key, val)
 }
 
-// SetUint64 stores Raft's term. Raft panics when that fails, which ends a process:
-// here the caller waits until the process is ended.
+// SetUint64 stores Raft's term. Raft panics if that fails, which ends the process. To simulate that, the
+// caller blocks until the process is killed.
 func (l *faultLog) SetUint64(key []byte, val uint64) error {
-	if err := l.disk.write(); err != nil {
-		l.panicked(fmt.Errorf("panic: failed to save current term: %w", err))
-		<-l.disk.ended
+	if err := l.disk.checkWrite(); err != nil {
+		l.onPanic(fmt.Errorf("panic: failed to save current term: %w", err))
+		<-l.disk.processKilled
 	}
 	return l.Store.SetUint64(key, val)
 }
 
-// filesOn are raft-wal's segments on a faultDisk.
-type filesOn struct{ d *faultDisk }
+// faultFS implements raft-wal's file system on a faultDisk.
+type faultFS struct{ d *faultDisk }
 
-func (v filesOn) ListDir(string) ([]string, error) {
+func (v faultFS) ListDir(string) ([]string, error) {
 	v.d.mu.Lock()
 	defer v.d.mu.Unlock()
 	return v.d.names(), nil
 }
 
-func (v filesOn) Create(_, name string, size uint64) (types.WritableFile, error) {
+func (v faultFS) Create(_, name string, size uint64) (types.WritableFile, error) {
 	v.d.mu.Lock()
 	defer v.d.mu.Unlock()
 	if v.d.files[name] != nil {
 		return nil, os.ErrExist
 	}
-	v.d.files[name] = &diskFile{seen: make([]byte, size), kept: make([]byte, size)}
-	return handle{v.d, v.d.files[name]}, nil
+	v.d.files[name] = &diskFile{cached: make([]byte, size), durable: make([]byte, size)}
+	return fileHandle{v.d, v.d.files[name]}, nil
 }
 
-func (v filesOn) Delete(_, name string) error {
+func (v faultFS) Delete(_, name string) error {
 	v.d.mu.Lock()
 	defer v.d.mu.Unlock()
 	delete(v.d.files, name)
 	return nil
 }
 
-func (v filesOn) OpenReader(dir, name string) (types.ReadableFile, error) {
+func (v faultFS) OpenReader(dir, name string) (types.ReadableFile, error) {
 	return v.OpenWriter(dir, name)
 }
 
-func (v filesOn) OpenWriter(_, name string) (types.WritableFile, error) {
+func (v faultFS) OpenWriter(_, name string) (types.WritableFile, error) {
 	v.d.mu.Lock()
 	defer v.d.mu.Unlock()
 	if v.d.files[name] == nil {
 		return nil, os.ErrNotExist
 	}
-	return handle{v.d, v.d.files[name]}, nil
+	return fileHandle{v.d, v.d.files[name]}, nil
 }
 
-// A handle is an open file.
-type handle struct {
+// A fileHandle is an open file on a faultDisk.
+type fileHandle struct {
 	d *faultDisk
 	f *diskFile
 }
 
-func (h handle) Close() error { return nil }
+func (h fileHandle) Close() error { return nil }
 
-func (h handle) ReadAt(p []byte, at int64) (int, error) {
+func (h fileHandle) ReadAt(p []byte, at int64) (int, error) {
 	h.d.mu.Lock()
 	defer h.d.mu.Unlock()
-	if at >= int64(len(h.f.seen)) {
+	if at >= int64(len(h.f.cached)) {
 		return 0, io.EOF
 	}
-	n := copy(p, h.f.seen[at:])
+	n := copy(p, h.f.cached[at:])
 	if n < len(p) {
 		return n, io.EOF
 	}
 	return n, nil
 }
 
-func (h handle) WriteAt(p []byte, at int64) (int, error) {
+func (h fileHandle) WriteAt(p []byte, at int64) (int, error) {
 	h.d.mu.Lock()
 	defer h.d.mu.Unlock()
 	end := int(at) + len(p)
-	if more := end - len(h.f.seen); more > 0 {
-		h.f.seen = append(h.f.seen, make([]byte, more)...)
-		h.f.kept = append(h.f.kept, make([]byte, more)...)
+	if more := end - len(h.f.cached); more > 0 {
+		h.f.cached = append(h.f.cached, make([]byte, more)...)
+		h.f.durable = append(h.f.durable, make([]byte, more)...)
 	}
-	copy(h.f.seen[at:], p)
-	if h.f.low == h.f.high {
-		h.f.low, h.f.high = int(at), end
+	copy(h.f.cached[at:], p)
+	if h.f.unsyncedStart == h.f.unsyncedEnd {
+		h.f.unsyncedStart, h.f.unsyncedEnd = int(at), end
 	} else {
-		h.f.low, h.f.high = min(h.f.low, int(at)), max(h.f.high, end)
+		h.f.unsyncedStart, h.f.unsyncedEnd = min(h.f.unsyncedStart, int(at)), max(h.f.unsyncedEnd, end)
 	}
 	return len(p), nil
 }
 
-func (h handle) Sync() error {
+func (h fileHandle) Sync() error {
 	h.d.mu.Lock()
 	defer h.d.mu.Unlock()
-	if h.d.lies {
+	if h.d.ignoresSync {
 		return nil
 	}
-	copy(h.f.kept[h.f.low:h.f.high], h.f.seen[h.f.low:h.f.high])
-	h.f.low, h.f.high = 0, 0
+	copy(h.f.durable[h.f.unsyncedStart:h.f.unsyncedEnd], h.f.cached[h.f.unsyncedStart:h.f.unsyncedEnd])
+	h.f.unsyncedStart, h.f.unsyncedEnd = 0, 0
 	return nil
 }
 
-// metaOn are raft-wal's variables on a faultDisk. Raft-wal keeps them in bbolt,
-// which writes them whole or not at all.
-type metaOn struct{ d *faultDisk }
+// faultMetaStore implements raft-wal's metadata store on a faultDisk. The real one uses bbolt, so writes
+// are atomic.
+type faultMetaStore struct{ d *faultDisk }
 
-func (m metaOn) Load(string) (types.PersistentState, error) {
+func (m faultMetaStore) Load(string) (types.PersistentState, error) {
 	m.d.mu.Lock()
 	defer m.d.mu.Unlock()
 	return types.PersistentState{NextSegmentID: m.d.state.NextSegmentID, Segments: slices.Clone(m.d.state.Segments)}, nil
 }
 
-func (m metaOn) CommitState(s types.PersistentState) error {
+func (m faultMetaStore) CommitState(s types.PersistentState) error {
 	m.d.mu.Lock()
 	defer m.d.mu.Unlock()
 	m.d.state = types.PersistentState{NextSegmentID: s.NextSegmentID, Segments: slices.Clone(s.Segments)}
 	return nil
 }
 
-func (m metaOn) GetStable(key []byte) ([]byte, error) {
+func (m faultMetaStore) GetStable(key []byte) ([]byte, error) {
 	m.d.mu.Lock()
 	defer m.d.mu.Unlock()
 	return slices.Clone(m.d.stable[string(key)]), nil
 }
 
-func (m metaOn) SetStable(key, val []byte) error {
+func (m faultMetaStore) SetStable(key, val []byte) error {
 	m.d.mu.Lock()
 	defer m.d.mu.Unlock()
 	m.d.stable[string(key)] = slices.Clone(val)
 	return nil
 }
 
-func (m metaOn) Close() error { return nil }
+func (m faultMetaStore) Close() error { return nil }

@@ -15,32 +15,30 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 )
 
-// TestIssue695_AHeartbeatOfANewTermWaitsItsTurn provokes hashicorp/raft issue
-// 695 itself, between three bare Rafts: a leader is away long enough to be
-// replaced, and back before its lease runs out; it hears the new leader's
-// heartbeat, and a proposal reaches it before anything else does. Over Raft's
-// own transport it logs the proposal under the other leader's term and applies
-// it where the others apply something else. Over ours it does not.
-func TestIssue695_AHeartbeatOfANewTermWaitsItsTurn(t *testing.T) {
-	for _, ours := range []bool{false, true} {
-		t.Run(fmt.Sprintf("ours=%v", ours), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { provoke695(t, ours) })
+// This test reproduces hashicorp/raft issue 695 with three bare Raft nodes. A leader is partitioned long
+// enough to be replaced, and reconnects before its lease expires. It receives the new leader's heartbeat
+// and then a proposal. With Raft's own transport, it logs the proposal under the new leader's term and
+// diverges from the others. With our transport it does not.
+func TestIssue695_NewTermHeartbeatIsSerialized(t *testing.T) {
+	for _, useOurTransport := range []bool{false, true} {
+		t.Run(fmt.Sprintf("ours=%v", useOurTransport), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { reproduce695(t, useOurTransport) })
 		})
 	}
 }
 
-func provoke695(t *testing.T, ours bool) {
+func reproduce695(t *testing.T, useOurTransport bool) {
 	net := simnet.New(simnet.Config{Matrix: wan.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
 	defer net.Close()
 	var nodes []*bareRaft
 	for i, city := range []string{"Oslo", "Bergen", "Turku"} {
-		n := newBareRaft(t, net.Host(city, fmt.Sprintf("m%d", i+1)), i+1, bareOptions{ours: ours, inFlight: 1})
+		n := newBareRaft(t, net.Host(city, fmt.Sprintf("m%d", i+1)), i+1, bareOptions{useOurTransport: useOurTransport, inFlight: 1})
 		defer n.close(t)
 		nodes = append(nodes, n)
 	}
-	old := nodes[0] // only it has patience: it leads first, and its lease outlasts an election among the others
-	nodes[1].pause()
-	nodes[2].pause()
+	old := nodes[0] // it has long timeouts, so its lease outlasts an election among the others; it is the first leader
+	nodes[1].pauseElections()
+	nodes[2].pauseElections()
 	var servers []raft.Server
 	for _, n := range nodes {
 		servers = append(servers, raft.Server{ID: n.id, Address: n.addr})
@@ -48,27 +46,27 @@ func provoke695(t *testing.T, ours bool) {
 	if err := old.BootstrapCluster(raft.Configuration{Servers: servers}).Error(); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the first leader", func() bool { return old.State() == raft.Leader })
-	nodes[1].resume()
-	nodes[2].resume()
+	pollUntil(t, "the first leader", func() bool { return old.State() == raft.Leader })
+	nodes[1].resumeElections()
+	nodes[2].resumeElections()
 	if err := old.Apply([]byte("before"), time.Second).Error(); err != nil {
 		t.Fatal(err)
 	}
 
-	old.calls.hold() // from here on its main loop hears late; heartbeats are in time
+	old.transport.hold() // delay RPCs to its main loop, but not heartbeats
 	time.Sleep(100 * time.Millisecond)
 	if err := net.Isolate("Oslo"); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "another leader", func() bool { return nodes[1].State() == raft.Leader || nodes[2].State() == raft.Leader })
+	pollUntil(t, "another leader", func() bool { return nodes[1].State() == raft.Leader || nodes[2].State() == raft.Leader })
 	if old.State() != raft.Leader {
-		t.Fatal("the old leader's lease has run out: the race has no runners")
+		t.Fatal("the old leader's lease expired, so the race cannot occur")
 	}
 	net.HealAll()
-	until(t, "the heartbeat", func() bool { return old.heard() > 0 })
+	pollUntil(t, "the heartbeat", func() bool { return old.heartbeatTerm() > 0 })
 	late := old.Apply([]byte("late"), time.Second)
 	time.Sleep(20 * time.Millisecond)
-	old.calls.release()
+	old.transport.release()
 	if err := late.Error(); err == nil {
 		t.Error("the proposal to the old leader succeeded")
 	}
@@ -83,16 +81,16 @@ func provoke695(t *testing.T, ours bool) {
 	}
 	time.Sleep(time.Second)
 	got, want := old.state.applied(), leader.state.applied()
-	if ours && !slices.Equal(got, want) {
+	if useOurTransport && !slices.Equal(got, want) {
 		t.Errorf("the old leader applied %q, the new one %q", got, want)
 	}
-	if !ours && !slices.Contains(got, "late") {
-		t.Errorf("the old leader applied %q, the new one %q: Raft's own transport does not diverge any more, so ours has nothing left to do", got, want)
+	if !useOurTransport && !slices.Contains(got, "late") {
+		t.Errorf("the old leader applied %q, the new one %q: Raft's own transport no longer diverges, so our workaround can be removed", got, want)
 	}
 }
 
-// until waits up to a virtual minute for cond, looking every millisecond.
-func until(t *testing.T, what string, cond func() bool) {
+// pollUntil polls cond every millisecond for up to a virtual minute.
+func pollUntil(t *testing.T, what string, cond func() bool) {
 	t.Helper()
 	for range 60000 {
 		if cond() {
@@ -100,63 +98,63 @@ func until(t *testing.T, what string, cond func() bool) {
 		}
 		time.Sleep(time.Millisecond)
 	}
-	t.Fatalf("waited a minute in vain: %s", what)
+	t.Fatalf("timed out after a minute waiting for %s", what)
 }
 
-// A bareRaft is a Raft with nothing of ours but, at choice, the transport.
+// A bareRaft is a plain hashicorp/raft node that optionally uses our transport.
 type bareRaft struct {
 	*raft.Raft
-	id    raft.ServerID
-	addr  raft.ServerAddress
-	state *wordList
-	log   *stumblingLog
-	calls *heldCalls
-	conf  raft.Config
+	id        raft.ServerID
+	addr      raft.ServerAddress
+	state     *recordingFSM
+	log       *flakyLog
+	transport *holdingTransport
+	conf      raft.Config
 }
 
-// bareOptions are how a bareRaft differs from Raft with nothing of ours.
+// bareOptions configures a bareRaft.
 type bareOptions struct {
-	ours     bool // with our transport
-	inFlight int  // calls on their way at a time; from 2 on they are pipelined
+	useOurTransport bool // use this package's transport instead of Raft's
+	inFlight        int  // maximum RPCs in flight; 2 or more enables pipelining
 }
 
 func newBareRaft(t *testing.T, host *simnet.Host, n int, o bareOptions) *bareRaft {
 	t.Helper()
-	b := &bareRaft{id: raft.ServerID(fmt.Sprint(n)), addr: raft.ServerAddress(raftAddress(n)), state: &wordList{}}
+	b := &bareRaft{id: raft.ServerID(fmt.Sprint(n)), addr: raft.ServerAddress(raftAddress(n)), state: &recordingFSM{}}
 	lis, err := host.Listen("7400")
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg := ledgerConfig{Address: string(b.addr), Dial: host.Dial}.withDefaults()
-	wire := &raft.NetworkTransportConfig{Stream: newStream(cfg, lis, nil), MaxPool: 3, MaxRPCsInFlight: o.inFlight, Timeout: rpcTimeout, Logger: newRaftLogger(cfg.Logger)}
-	b.calls = &heldCalls{out: make(chan raft.RPC), end: make(chan struct{})}
-	if o.ours {
-		own := newTransport(wire)
-		b.calls.Transport = own
+	cfg := raftNodeConfig{Address: string(b.addr), Dial: host.Dial}.withDefaults()
+	transportConfig := &raft.NetworkTransportConfig{Stream: newStream(cfg, lis, nil), MaxPool: 3, MaxRPCsInFlight: o.inFlight, Timeout: rpcTimeout, Logger: newRaftLogger(cfg.Logger)}
+	b.transport = &holdingTransport{out: make(chan raft.RPC), closed: make(chan struct{})}
+	if o.useOurTransport {
+		own := newTransport(transportConfig)
+		b.transport.Transport = own
 		defer func() { own.raft.Store(b.Raft) }()
 	} else {
-		b.calls.Transport = raft.NewNetworkTransportWithConfig(wire)
+		b.transport.Transport = raft.NewNetworkTransportWithConfig(transportConfig)
 	}
-	b.calls.running.Go(b.calls.run)
+	b.transport.running.Go(b.transport.run)
 	b.conf = *cfg.raftConfig()
 	b.conf.LocalID, b.conf.Logger = b.id, newRaftLogger(cfg.Logger)
 	b.conf.HeartbeatTimeout, b.conf.ElectionTimeout, b.conf.LeaderLeaseTimeout = 200*time.Millisecond, 200*time.Millisecond, 200*time.Millisecond
 	if n == 1 {
 		b.conf.HeartbeatTimeout, b.conf.ElectionTimeout, b.conf.LeaderLeaseTimeout = 3*time.Second, 3*time.Second, 3*time.Second
 	}
-	b.log = &stumblingLog{InmemStore: raft.NewInmemStore()}
-	if b.Raft, err = raft.NewRaft(&b.conf, b.state, b.log, b.log, raft.NewInmemSnapshotStore(), b.calls); err != nil {
+	b.log = &flakyLog{InmemStore: raft.NewInmemStore()}
+	if b.Raft, err = raft.NewRaft(&b.conf, b.state, b.log, b.log, raft.NewInmemSnapshotStore(), b.transport); err != nil {
 		t.Fatal(err)
 	}
 	return b
 }
 
-// pause keeps a follower from standing for election, resume lets it.
-func (b *bareRaft) pause() { b.patience(time.Hour) }
+// pauseElections stops a follower from starting an election until resumeElections is called.
+func (b *bareRaft) pauseElections() { b.setTimeouts(time.Hour) }
 
-func (b *bareRaft) resume() { b.patience(200 * time.Millisecond) }
+func (b *bareRaft) resumeElections() { b.setTimeouts(200 * time.Millisecond) }
 
-func (b *bareRaft) patience(d time.Duration) {
+func (b *bareRaft) setTimeouts(d time.Duration) {
 	c := b.ReloadableConfig()
 	c.HeartbeatTimeout, c.ElectionTimeout = d, d
 	if err := b.ReloadConfig(c); err != nil {
@@ -164,62 +162,61 @@ func (b *bareRaft) patience(d time.Duration) {
 	}
 }
 
-// heard returns the highest term of a heartbeat that the node has been sent.
-func (b *bareRaft) heard() uint64 {
-	b.calls.mu.Lock()
-	defer b.calls.mu.Unlock()
-	return b.calls.term
+// heartbeatTerm returns the highest term in any heartbeat that the node has received.
+func (b *bareRaft) heartbeatTerm() uint64 {
+	b.transport.mu.Lock()
+	defer b.transport.mu.Unlock()
+	return b.transport.term
 }
 
 func (b *bareRaft) close(t *testing.T) {
 	t.Helper()
-	close(b.calls.end)
+	close(b.transport.closed)
 	if err := b.Shutdown().Error(); err != nil {
 		t.Error(err)
 	}
-	b.calls.running.Wait()
+	b.transport.running.Wait()
 }
 
-// heldCalls is a transport that can hold back what comes for Raft's main loop,
-// and stops to send as well while it does; heartbeats pass.
-type heldCalls struct {
+// holdingTransport is a transport that can hold back incoming and outgoing RPCs other than heartbeats.
+type holdingTransport struct {
 	raft.Transport
 	out     chan raft.RPC
-	end     chan struct{}
+	closed  chan struct{}
 	running sync.WaitGroup
 
-	mu    sync.Mutex // protects the rest
-	held  chan struct{}
-	term  uint64
-	pipes []raft.AppendPipeline // see abandon
+	mu        sync.Mutex // protects the rest
+	held      chan struct{}
+	term      uint64
+	pipelines []raft.AppendPipeline // see closePipelines
 }
 
-func (h *heldCalls) Consumer() <-chan raft.RPC { return h.out }
+func (h *holdingTransport) Consumer() <-chan raft.RPC { return h.out }
 
-func (h *heldCalls) run() {
+func (h *holdingTransport) run() {
 	for {
 		var rpc raft.RPC
 		select {
 		case rpc = <-h.Transport.Consumer():
-		case <-h.end:
+		case <-h.closed:
 			return
 		}
-		h.running.Go(func() { h.pass(rpc) })
+		h.running.Go(func() { h.forward(rpc) })
 	}
 }
 
-func (h *heldCalls) pass(rpc raft.RPC) {
+func (h *holdingTransport) forward(rpc raft.RPC) {
 	beat, ok := rpc.Command.(*raft.AppendEntriesRequest)
 	if ok = ok && isHeartbeat(beat); !ok {
-		h.wait()
+		h.waitWhileHeld()
 	}
 	select {
 	case h.out <- rpc:
-	case <-h.end:
+	case <-h.closed:
 		return
 	}
 	if ok {
-		h.note(beat.Term)
+		h.recordTerm(beat.Term)
 	}
 }
 
@@ -227,46 +224,46 @@ func isHeartbeat(a *raft.AppendEntriesRequest) bool {
 	return a.PrevLogEntry == 0 && len(a.Entries) == 0 && a.LeaderCommitIndex == 0
 }
 
-func (h *heldCalls) SetHeartbeatHandler(fast func(raft.RPC)) {
+func (h *holdingTransport) SetHeartbeatHandler(fast func(raft.RPC)) {
 	h.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		fast(rpc)
-		h.note(rpc.Command.(*raft.AppendEntriesRequest).Term)
+		h.recordTerm(rpc.Command.(*raft.AppendEntriesRequest).Term)
 	})
 }
 
-func (h *heldCalls) note(term uint64) {
+func (h *holdingTransport) recordTerm(term uint64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.term = max(h.term, term)
 }
 
-func (h *heldCalls) AppendEntries(id raft.ServerID, to raft.ServerAddress, a *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (h *holdingTransport) AppendEntries(id raft.ServerID, to raft.ServerAddress, a *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	if !isHeartbeat(a) {
-		h.wait()
+		h.waitWhileHeld()
 	}
 	return h.Transport.AppendEntries(id, to, a, resp)
 }
 
-func (h *heldCalls) RequestPreVote(id raft.ServerID, to raft.ServerAddress, a *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
+func (h *holdingTransport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, a *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
 	return h.Transport.(raft.WithPreVote).RequestPreVote(id, to, a, resp)
 }
 
-func (h *heldCalls) Close() error { return h.Transport.(raft.WithClose).Close() }
+func (h *holdingTransport) Close() error { return h.Transport.(raft.WithClose).Close() }
 
-func (h *heldCalls) hold() {
+func (h *holdingTransport) hold() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.held = make(chan struct{})
 }
 
-func (h *heldCalls) release() {
+func (h *holdingTransport) release() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	close(h.held)
 	h.held = nil
 }
 
-func (h *heldCalls) wait() {
+func (h *holdingTransport) waitWhileHeld() {
 	h.mu.Lock()
 	held := h.held
 	h.mu.Unlock()
@@ -275,28 +272,28 @@ func (h *heldCalls) wait() {
 	}
 	select {
 	case <-held:
-	case <-h.end:
+	case <-h.closed:
 	}
 }
 
-// wordList is an FSM that keeps what it is told.
-type wordList struct {
-	mu    sync.Mutex
-	words []string
+// recordingFSM is an FSM that records the entries that it applies.
+type recordingFSM struct {
+	mu      sync.Mutex
+	entries []string
 }
 
-func (w *wordList) Apply(l *raft.Log) any {
+func (w *recordingFSM) Apply(l *raft.Log) any {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.words = append(w.words, string(l.Data))
+	w.entries = append(w.entries, string(l.Data))
 	return nil
 }
 
-func (w *wordList) applied() []string {
+func (w *recordingFSM) applied() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.Clone(w.words)
+	return slices.Clone(w.entries)
 }
 
-func (w *wordList) Snapshot() (raft.FSMSnapshot, error) { return ownState{}, nil }
-func (w *wordList) Restore(io.ReadCloser) error         { return nil }
+func (w *recordingFSM) Snapshot() (raft.FSMSnapshot, error) { return localSnapshot{}, nil }
+func (w *recordingFSM) Restore(io.ReadCloser) error         { return nil }

@@ -11,11 +11,11 @@ import (
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
-// logUpTo returns a log of entries from first to last, all of that term and
-// sound, of a Raft in that term.
-func logUpTo(t *testing.T, first, last, term uint64) *raftlog.Sealed {
+// logWithEntries returns a log with valid entries from first to last, or an empty log if first is 0. The
+// entries and the stored current term all use term.
+func logWithEntries(t *testing.T, first, last, term uint64) *raftlog.Checksummed {
 	t.Helper()
-	log := &raftlog.Sealed{Store: raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}}
+	log := &raftlog.Checksummed{Store: raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}}
 	for i := first; first > 0 && i <= last; i++ {
 		if err := log.StoreLog(&raft.Log{Index: i, Term: term, Data: mustEncode(t, TrimEntry{1})}); err != nil {
 			t.Fatal(err)
@@ -27,39 +27,38 @@ func logUpTo(t *testing.T, first, last, term uint64) *raftlog.Sealed {
 	return log
 }
 
-// TestInstall_ACrashBeforeTheLogIsDropped: the exchange of the records and the
-// end of the log that belongs to the old ones are two steps.
+// Replacing the database and dropping the old log are separate steps, and a crash can happen between them.
 func TestInstall_ACrashBeforeTheLogIsDropped(t *testing.T) {
 	for name, x := range map[string]struct {
-		noted, at position
-		last      uint64 // of the log afterwards
-		term      uint64 // of Raft afterwards
+		marker, at position
+		last       uint64 // expected last index
+		term       uint64 // expected Raft term
 	}{
-		"nothing was under way":       {at: position{12, 2}, last: 15, term: 2},
-		"the files were exchanged":    {noted: position{12, 3}, at: position{12, 3}, last: 0, term: 3},
-		"they were not exchanged yet": {noted: position{40, 3}, at: position{12, 2}, last: 15, term: 2},
+		"no install in progress":    {at: position{12, 2}, last: 15, term: 2},
+		"database replaced":         {marker: position{12, 3}, at: position{12, 3}, last: 0, term: 3},
+		"database not replaced yet": {marker: position{40, 3}, at: position{12, 2}, last: 15, term: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			if err := os.Mkdir(filepath.Join(dir, "raft"), 0o700); err != nil {
 				t.Fatal(err)
 			}
-			if x.noted.index > 0 {
-				if err := noteInstall(dir, x.noted); err != nil {
+			if x.marker.index > 0 {
+				if err := writeInstallMarker(dir, x.marker); err != nil {
 					t.Fatal(err)
 				}
 			}
-			log := logUpTo(t, 5, 15, 2)
+			log := logWithEntries(t, 5, 15, 2)
 			if err := finishInstall(dir, log, x.at); err != nil {
 				t.Fatal(err)
 			}
 			last, err1 := log.LastIndex()
-			term, err2 := variable(log, keyCurrentTerm)
+			term, err2 := stableUint64(log, keyCurrentTerm)
 			if err := errors.Join(err1, err2); err != nil || last != x.last || term != x.term {
 				t.Errorf("the log ends at %d in term %d, want %d in %d, %v", last, term, x.last, x.term, err)
 			}
-			if noted, err := notedInstall(dir); err != nil || noted.index != 0 {
-				t.Errorf("the note is still there: %v, %v", noted, err)
+			if marker, err := readInstallMarker(dir); err != nil || marker.index != 0 {
+				t.Errorf("the install marker still exists: %v, %v", marker, err)
 			}
 			if err := checkLog(log, x.at); err != nil {
 				t.Error(err)
@@ -68,17 +67,16 @@ func TestInstall_ACrashBeforeTheLogIsDropped(t *testing.T) {
 	}
 }
 
-// TestInstall_ATornNoteSaysNothing: it was being written when the process ended,
-// so nothing had been exchanged.
-func TestInstall_ATornNoteSaysNothing(t *testing.T) {
+// A torn install marker was being written during the crash, so the database had not been replaced yet.
+func TestInstall_IgnoresTornMarker(t *testing.T) {
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "raft"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(installPath(dir), []byte{0, 0, 0}, 0o600); err != nil {
+	if err := os.WriteFile(installMarkerPath(dir), []byte{0, 0, 0}, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	log := logUpTo(t, 1, 3, 1)
+	log := logWithEntries(t, 1, 3, 1)
 	if err := finishInstall(dir, log, position{2, 1}); err != nil {
 		t.Fatal(err)
 	}
@@ -87,9 +85,9 @@ func TestInstall_ATornNoteSaysNothing(t *testing.T) {
 	}
 }
 
-func TestCheckLog_RefusesWhatDoesNotGoWithTheRecords(t *testing.T) {
-	damaged := logUpTo(t, 1, 9, 2)
-	if err := damaged.Store.StoreLog(&raft.Log{Index: 8, Term: 2, Data: []byte("entry 8, but")}); err != nil {
+func TestCheckLog_RejectsLogThatDoesNotMatchDatabase(t *testing.T) {
+	corrupt := logWithEntries(t, 1, 9, 2)
+	if err := corrupt.Store.StoreLog(&raft.Log{Index: 8, Term: 2, Data: []byte("entry 8, but")}); err != nil {
 		t.Fatal(err)
 	}
 	for name, x := range map[string]struct {
@@ -97,18 +95,18 @@ func TestCheckLog_RefusesWhatDoesNotGoWithTheRecords(t *testing.T) {
 		at   position
 		want error
 	}{
-		"a new directory":                       {logUpTo(t, 0, 0, 0), position{}, nil},
-		"a log that goes further":               {logUpTo(t, 1, 9, 2), position{7, 2}, nil},
-		"a log that ends there":                 {logUpTo(t, 1, 9, 2), position{9, 2}, nil},
-		"a log that begins right behind":        {logUpTo(t, 5, 9, 2), position{4, 2}, nil},
-		"no log, in a known term":               {logUpTo(t, 0, 0, 2), position{4, 2}, nil},
-		"no log and no term":                    {logUpTo(t, 0, 0, 0), position{4, 2}, raftlog.ErrDamaged},
-		"a gap":                                 {logUpTo(t, 6, 9, 2), position{4, 2}, raftlog.ErrDamaged},
-		"a log that lost applied entries":       {logUpTo(t, 1, 6, 2), position{7, 2}, raftlog.ErrDamaged},
-		"another term at what is applied":       {logUpTo(t, 1, 9, 3), position{7, 2}, errDiverged},
-		"a damaged entry that is to be applied": {damaged, position{7, 2}, raftlog.ErrDamaged},
-		"a damaged entry that is applied":       {damaged, position{8, 2}, raftlog.ErrDamaged},
-		"a damaged entry before it":             {damaged, position{9, 2}, nil},
+		"a new directory":                        {logWithEntries(t, 0, 0, 0), position{}, nil},
+		"log extends past the database":          {logWithEntries(t, 1, 9, 2), position{7, 2}, nil},
+		"log ends at the applied index":          {logWithEntries(t, 1, 9, 2), position{9, 2}, nil},
+		"log starts after the applied index":     {logWithEntries(t, 5, 9, 2), position{4, 2}, nil},
+		"no log, in a known term":                {logWithEntries(t, 0, 0, 2), position{4, 2}, nil},
+		"no log and no term":                     {logWithEntries(t, 0, 0, 0), position{4, 2}, raftlog.ErrCorrupt},
+		"a gap":                                  {logWithEntries(t, 6, 9, 2), position{4, 2}, raftlog.ErrCorrupt},
+		"a log that lost applied entries":        {logWithEntries(t, 1, 6, 2), position{7, 2}, raftlog.ErrCorrupt},
+		"different term at the applied index":    {logWithEntries(t, 1, 9, 3), position{7, 2}, errDiverged},
+		"corrupt unapplied entry":                {corrupt, position{7, 2}, raftlog.ErrCorrupt},
+		"corrupt entry at the applied index":     {corrupt, position{8, 2}, raftlog.ErrCorrupt},
+		"corrupt entry before the applied index": {corrupt, position{9, 2}, nil},
 	} {
 		if err := checkLog(x.log, x.at); !errors.Is(err, x.want) {
 			t.Errorf("%s: %v", name, err)

@@ -17,88 +17,85 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 )
 
-// The tests of this file hold up the shape of open issues of hashicorp/raft to
-// our masters, under the number of the issue.
+// The tests in this file check the masters against open hashicorp/raft issues. Each is named after the
+// issue number.
 
-// city is where a node of a lab stands.
+// city returns the location of a raftGroup node.
 func city(n int) string { return []string{"Frankfurt", "Paris", "Amsterdam"}[n%3] }
 
-// TestIssue695_TheOddOneOutStops injects the effect of the issue (see
-// TestIssue695_AHeartbeatOfANewTermWaitsItsTurn for the issue itself): one
-// voter's log has another entry than the others' at one index, or its records
-// are as if it had applied one. It stops within the interval between two
-// comparisons, keeps its files, and will not start on them again; the others go
-// on.
-func TestIssue695_TheOddOneOutStops(t *testing.T) {
-	for _, leads := range []bool{true, false} {
+// This test injects the effect of issue 695; TestIssue695_NewTermHeartbeatIsSerialized reproduces the
+// cause. One voter has a different log entry at one index, or a database that looks as if it had applied
+// one. That voter must stop within one comparison interval, keep its files and refuse to restart, while
+// the others continue.
+func TestIssue695_DivergedMasterStops(t *testing.T) {
+	for _, onLeader := range []bool{true, false} {
 		for _, log := range []bool{true, false} {
-			t.Run(fmt.Sprintf("leads=%v,log=%v", leads, log), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { stopTheOddOne(t, leads, log) })
+			t.Run(fmt.Sprintf("leads=%v,log=%v", onLeader, log), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { stopDivergedMaster(t, onLeader, log) })
 			})
 		}
 	}
 }
 
-func stopTheOddOne(t *testing.T, leads, log bool) {
-	const every = 10 * time.Second
-	w := newFaultWorld(t, faultOptions{edit: func(_ int, c *ledgerConfig) { c.StateEvery = every }})
-	odd := w.leader()
-	if !leads {
-		odd = w.ledgers[odd.n%3+1]
+func stopDivergedMaster(t *testing.T, onLeader, log bool) {
+	const interval = 10 * time.Second
+	w := newFaultGroup(t, faultOptions{edit: func(_ int, c *raftNodeConfig) { c.CheckpointInterval = interval }})
+	diverged := w.leader()
+	if !onLeader {
+		diverged = w.nodes[diverged.n%3+1]
 	}
-	w.settle(1, 2, 3)
+	w.converge(1, 2, 3)
 	since := time.Now()
 	if !log {
-		tamper(t, odd)
+		tamper(t, diverged)
 	} else {
 		var once sync.Once
 		other := mustEncode(t, TrimEntry{1})
-		w.disks[odd.n].alter(func(l *raft.Log) {
+		w.disks[diverged.n].setEntryModifier(func(l *raft.Log) {
 			if l.Type == raft.LogCommand && l.Data[0] == kindPush {
 				once.Do(func() { l.Data = other })
 			}
 		})
 	}
-	stop := w.work(200 * time.Millisecond)
+	stop := w.startWorkers(200 * time.Millisecond)
 	defer stop()
-	w.waitFor("the odd one to stop", func() bool { return len(odd.failures()) > 0 })
-	if took := time.Since(since); took > every+2*pollTick+pollTime {
-		t.Errorf("it took %v to find the difference; masters compare every %v", took, every)
+	w.waitFor("the diverged master to stop", func() bool { return len(diverged.failures()) > 0 })
+	if took := time.Since(since); took > interval+2*pollTick+pollTimeout {
+		t.Errorf("it took %v to find the difference; masters compare every %v", took, interval)
 	}
 	w.waitFor("another leader", func() bool {
-		id, _, self := odd.leader()
-		return !self && id != "" && id != odd.cfg.ID
+		id, _, self := diverged.leader()
+		return !self && id != "" && id != diverged.cfg.ID
 	})
-	w.distrusted(odd.n)
-	time.Sleep(2 * every)
+	w.wantQuarantined(diverged.n)
+	time.Sleep(2 * interval)
 	stop()
 	var others []int
-	for n, l := range w.ledgers {
-		if errs := l.failures(); n != odd.n {
+	for n, l := range w.nodes {
+		if errs := l.failures(); n != diverged.n {
 			others = append(others, n)
 			if len(errs) > 0 {
-				t.Errorf("master %d, which is right: %v", n, errs)
+				t.Errorf("healthy master %d failed: %v", n, errs)
 			}
 		}
 	}
-	delete(w.ledgers, odd.n)
-	w.prove(others...)
+	delete(w.nodes, diverged.n)
+	w.check(others...)
 }
 
-// distrusted ends a master that distrusts its files and demands that it keeps
-// them and does not start on them again.
-func (w *faultWorld) distrusted(n int) {
+// wantQuarantined kills a quarantined master and checks that it keeps its files and refuses to restart.
+func (w *faultGroup) wantQuarantined(n int) {
 	w.t.Helper()
-	l := w.ledgers[n]
-	if errs := l.failures(); len(errs) != 1 || !untrustworthy(errs[0]) {
-		w.t.Fatalf("master %d stopped over %v", n, errs)
+	l := w.nodes[n]
+	if errs := l.failures(); len(errs) != 1 || !needsQuarantine(errs[0]) {
+		w.t.Fatalf("master %d stopped with %v, want one quarantine error", n, errs)
 	}
-	w.end(n, true)
+	w.crash(n, true)
 	l.host = l.host.Revive()
 	for range 2 {
-		_, err := openLedger(w.config(l))
-		if crm.CodeOf(err) != CodeDistrusted || !strings.Contains(err.Error(), fmt.Sprintf("operator raft remove-peer %s`", serverID(crm.NodeID(n)))) {
-			w.t.Errorf("started again, master %d says %v", n, err)
+		_, err := openRaftNode(w.config(l))
+		if crm.CodeOf(err) != CodeQuarantined || !strings.Contains(err.Error(), fmt.Sprintf("operator raft remove-peer %s`", serverID(crm.NodeID(n)))) {
+			w.t.Errorf("restart of master %d: got %v, want a quarantine error", n, err)
 		}
 	}
 	if _, err := os.Stat(l.dir + "/master.db"); err != nil {
@@ -106,93 +103,91 @@ func (w *faultWorld) distrusted(n int) {
 	}
 }
 
-// TestIssue503_ALeaderWhoseDiskHangsEnds: its heartbeats go on, so nobody takes
-// over and nothing is decided, until the watchdog ends it.
-func TestIssue503_ALeaderWhoseDiskHangsEnds(t *testing.T) {
+// A leader with a stalled disk keeps sending heartbeats, so no other master takes over and nothing commits
+// until the watchdog stops it.
+func TestIssue503_LeaderWithStalledDiskStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFaultWorld(t, faultOptions{})
+		w := newFaultGroup(t, faultOptions{})
 		old := w.leader()
-		w.stalls[old.n] = w.disks[old.n].stall()
+		w.releaseStallFuncs[old.n] = w.disks[old.n].stall()
 		start := time.Now()
-		clerk, done := w.writers[0], make(chan error, 1)
-		go func() { done <- clerk.write(context.Background(), w) }()
-		time.Sleep(old.cfg.StallAfter - time.Second)
-		for n, l := range w.ledgers {
+		worker, done := w.workers[0], make(chan error, 1)
+		go func() { done <- worker.write(context.Background(), w) }()
+		time.Sleep(old.cfg.DiskStallTimeout - time.Second)
+		for n, l := range w.nodes {
 			if id, _, _ := l.leader(); id != old.cfg.ID {
-				t.Errorf("after %v master %d follows %q: the issue is not what it was", time.Since(start), n, id)
+				t.Errorf("after %v master %d follows %q: issue 503 no longer reproduces", time.Since(start), n, id)
 			}
 		}
 		w.waitFor("the watchdog", func() bool { return len(old.failures()) > 0 })
-		if took := time.Since(start); took > old.cfg.StallAfter+handoverTime+time.Second {
+		if took := time.Since(start); took > old.cfg.DiskStallTimeout+handoverTimeout+time.Second {
 			t.Errorf("the watchdog took %v", took)
 		}
-		w.reap()
+		w.crashFailedMasters()
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
 		if took := time.Since(start); took > 20*time.Second {
 			t.Errorf("the proposal was decided after %v", took)
 		}
-		w.calm()
-		w.prove(1, 2, 3)
+		w.healAll()
+		w.check(1, 2, 3)
 	})
 }
 
-// TestIssue503_AStalledCommitHandsOver: while the file of the records hangs, Raft
-// does not, so another master leads before this one ends.
-func TestIssue503_AStalledCommitHandsOver(t *testing.T) {
+// A stalled database commit does not block Raft, so the leader can transfer leadership before it stops.
+func TestIssue503_StalledCommitTransfersLeadership(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFaultWorld(t, faultOptions{})
+		w := newFaultGroup(t, faultOptions{})
 		old := w.leader()
-		returned := old.watch.watch("a commit that hangs")
-		defer returned()
+		done := old.watch.watch("a commit that hangs")
+		defer done()
 		w.waitFor("another leader", func() bool {
 			id, _, _ := old.leader()
 			return id != "" && id != old.cfg.ID
 		})
-		w.waitFor("the old one to end", func() bool { return len(old.failures()) > 0 })
-		w.reap()
-		w.calm()
-		w.prove(1, 2, 3)
+		w.waitFor("the old leader to stop", func() bool { return len(old.failures()) > 0 })
+		w.crashFailedMasters()
+		w.healAll()
+		w.check(1, 2, 3)
 	})
 }
 
-// TestIssue612_AFollowerIsNeverWedged: whatever happens to a follower under load,
-// it catches up with the leader it had. Pipelined replication, whose deadlock the
-// issue is, is off.
+// A follower under load catches up with the same leader after any fault. Pipelined replication, which
+// deadlocks in issue 612, is disabled.
 func TestIssue612_AFollowerIsNeverWedged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newFaultWorld(t, faultOptions{})
+		w := newFaultGroup(t, faultOptions{})
 		leader := w.leader()
 		n := leader.n%3 + 1
-		if _, err := leader.trans.AppendEntriesPipeline(serverID(crm.NodeID(n)), raft.ServerAddress(raftAddress(n))); err != raft.ErrPipelineReplicationNotSupported {
-			t.Errorf("pipelines: %v", err)
+		if _, err := leader.transport.AppendEntriesPipeline(serverID(crm.NodeID(n)), raft.ServerAddress(raftAddress(n))); err != raft.ErrPipelineReplicationNotSupported {
+			t.Errorf("AppendEntriesPipeline: got %v, want ErrPipelineReplicationNotSupported", err)
 		}
-		stop := w.work(20 * time.Millisecond)
+		stop := w.startWorkers(20 * time.Millisecond)
 		defer stop()
-		for what, do := range map[string]func(){
+		for name, do := range map[string]func(){
 			"a disk that hangs": func() {
 				release := w.disks[n].stall()
 				time.Sleep(5 * time.Second)
 				release()
 			},
 			"a write that fails": func() {
-				w.disks[n].fail(syscall.EIO)
-				w.waitFor("the follower to end", func() bool { return len(w.ledgers[n].failures()) > w.seen[n] })
-				w.reap()
-				w.again(n)
+				w.disks[n].setWriteError(syscall.EIO)
+				w.waitFor("the follower to end", func() bool { return len(w.nodes[n].failures()) > w.handledFailures[n] })
+				w.crashFailedMasters()
+				w.restart(n)
 			},
-			"connections that break": func() { w.wires[n].drop(w.rng) },
-			"connections that fall silent": func() {
-				w.wires[n].mute()
+			"connections that break": func() { w.injectors[n].breakConnections(w.rng) },
+			"half-open connections": func() {
+				w.injectors[n].makeHalfOpen()
 				time.Sleep(rpcTimeout)
 			},
 			"a crash": func() {
-				w.end(n, true)
+				w.crash(n, true)
 				time.Sleep(5 * time.Second)
-				w.again(n)
+				w.restart(n)
 			},
-			"a cut": func() {
+			"a one-way partition": func() {
 				w.must(w.net.CutOneWay(city(n), city(leader.n)))
 				time.Sleep(3 * time.Second)
 				w.net.HealAll()
@@ -200,58 +195,57 @@ func TestIssue612_AFollowerIsNeverWedged(t *testing.T) {
 		} {
 			do()
 			head := leader.evaluated()
-			w.waitFor("the follower to catch up after "+what, func() bool { return w.ledgers[n].head() > head })
+			w.waitFor("the follower to catch up after "+name, func() bool { return w.nodes[n].head() > head })
 			if _, _, self := leader.leader(); !self {
-				t.Errorf("%s of a follower cost the leader its place", what)
+				t.Errorf("%s on a follower caused a leader change", name)
 				leader = w.leader()
 			}
 		}
 		stop()
-		w.calm()
-		w.prove(1, 2, 3)
+		w.healAll()
+		w.check(1, 2, 3)
 	})
 }
 
-// TestIssue697_ASnapshotOntoALogThatParted: a leader that was cut off has entries
-// that nobody else has. The others go on and drop the part of their logs where
-// it parted from them, so they send it their state. If its log ends before that
-// state, it goes on at once; if it goes further, Raft would keep refusing what
-// follows and be sent the state again and again, and only a new start helps.
-func TestIssue697_ASnapshotOntoALogThatParted(t *testing.T) {
-	for _, further := range []bool{false, true} {
+// A partitioned leader has entries that no other master has. The others continue and compact their logs
+// past the point of divergence, so they must send it a snapshot. If its log ends before the snapshot, it
+// recovers immediately. If its log is longer, Raft would keep rejecting new entries and receiving
+// snapshots, so it must restart.
+func TestIssue697_SnapshotOntoDivergedLog(t *testing.T) {
+	for _, longerLog := range []bool{false, true} {
 		for _, bolt := range []bool{false, true} {
-			t.Run(fmt.Sprintf("further=%v,bbolt=%v", further, bolt), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { snapshotOntoParted(t, further, bolt) })
+			t.Run(fmt.Sprintf("further=%v,bbolt=%v", longerLog, bolt), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { snapshotOntoDivergedLog(t, longerLog, bolt) })
 			})
 		}
 	}
 }
 
-func snapshotOntoParted(t *testing.T, further, bolt bool) {
-	var installed tally
-	w := newFaultWorld(t, faultOptions{bolt: bolt, edit: func(_ int, c *ledgerConfig) {
-		shortLog(c)
+func snapshotOntoDivergedLog(t *testing.T, longerLog, bolt bool) {
+	var installed counter
+	w := newFaultGroup(t, faultOptions{bolt: bolt, edit: func(_ int, c *raftNodeConfig) {
+		useShortLog(c)
 		c.Observe.Snapshot = func(string, time.Duration) { installed.add(1) }
 	}})
 	old := w.leader()
 	w.must(w.net.Isolate(city(old.n)))
-	lone := 20
-	if further {
-		lone = 400
+	uncommitted := 20
+	if longerLog {
+		uncommitted = 400
 	}
-	var alone sync.WaitGroup
-	for i := range lone { // within the lease: none can be decided
-		alone.Go(func() {
+	var proposals sync.WaitGroup
+	for i := range uncommitted { // within the leader lease; none can commit
+		proposals.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
 			if _, _, err := old.propose(ctx, FreezeEntry{Node: 3, Reason: fmt.Sprint(i)}); err == nil {
-				t.Error("a leader without followers decided")
+				t.Error("a leader without a quorum committed an entry")
 			}
 		})
 	}
-	alone.Wait()
+	proposals.Wait()
 	w.waitFor("another leader", func() bool {
-		for n, l := range w.ledgers {
+		for n, l := range w.nodes {
 			if _, _, self := l.leader(); self && n != old.n {
 				return true
 			}
@@ -261,19 +255,19 @@ func snapshotOntoParted(t *testing.T, further, bolt bool) {
 	last, err := old.log.LastIndex()
 	w.must(err)
 	w.mu.Lock()
-	delete(w.live, old.n) // the clerks would ask it in vain
+	delete(w.live, old.n) // keep the workers from sending to it
 	w.mu.Unlock()
 	for range 60 {
-		for _, c := range w.writers {
+		for _, c := range w.workers {
 			w.must(c.write(t.Context(), w))
 		}
 	}
-	time.Sleep(5 * time.Second) // two looks at the threshold
+	time.Sleep(5 * time.Second) // two snapshot intervals
 	// The new leader sent entries into the partition before it compacted its log. If the network
 	// still held them, they would truncate the old log before the snapshot arrives.
 	time.Sleep(simnet.DefaultStallTimeout)
 	w.mu.Lock()
-	w.live[old.n] = old.ledger
+	w.live[old.n] = old.raftNode
 	w.mu.Unlock()
 	before := installed.value()
 	w.net.HealAll()
@@ -282,19 +276,19 @@ func snapshotOntoParted(t *testing.T, further, bolt bool) {
 	w.must(err)
 	end, err := next.log.LastIndex()
 	w.must(err)
-	if first <= last-uint64(lone) || further != (last > end) {
+	if first <= last-uint64(uncommitted) || longerLog != (last > end) {
 		t.Fatalf("the old log ends at %d, the others' goes from %d to %d", last, first, end)
 	}
-	if further {
+	if longerLog {
 		w.waitFor("the old leader to stop", func() bool { return len(old.failures()) > 0 })
-		if err := old.failures()[0]; untrustworthy(err) || !strings.Contains(err.Error(), "start this master again") {
-			t.Errorf("it stopped over %v", err)
+		if err := old.failures()[0]; needsQuarantine(err) || !strings.Contains(err.Error(), "restart this master") {
+			t.Errorf("master stopped with unexpected error: %v", err)
 		}
-		w.reap()
-		w.again(old.n)
+		w.crashFailedMasters()
+		w.restart(old.n)
 	}
-	w.prove(1, 2, 3)
-	if errs := old.failures(); !further && len(errs) > 0 {
+	w.check(1, 2, 3)
+	if errs := old.failures(); !longerLog && len(errs) > 0 {
 		t.Errorf("the old leader failed: %v", errs)
 	}
 	time.Sleep(time.Minute)
@@ -303,19 +297,19 @@ func snapshotOntoParted(t *testing.T, further, bolt bool) {
 	}
 }
 
-// A tally counts from any goroutine.
-type tally struct {
+// A counter is an integer that is safe for concurrent use.
+type counter struct {
 	mu sync.Mutex
 	n  int
 }
 
-func (c *tally) add(n int) {
+func (c *counter) add(n int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.n += n
 }
 
-func (c *tally) value() int {
+func (c *counter) value() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.n

@@ -22,83 +22,80 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-var porcupineOps = flags.Int("porcupine-ops", 4000, "how many operations the histories of reads have")
+var porcupineOps = flags.Int("porcupine-ops", 4000, "number of operations in each consistency test history")
 
-// TestReads_KeepTheirPromises has clients write and read a field of some records
-// at three masters, through cuts, one-way cuts, broken and silent connections,
-// disks that hang, crashes of the leader and of others, and changes of the lead.
-// Reads of level leader must be linearizable with the writes, which porcupine
-// decides; a session must see its own writes and never go back; a bounded read
-// must not be staler than it was asked for.
-func TestReads_KeepTheirPromises(t *testing.T) {
+// Clients read and write one field of several records on three masters, during partitions, one-way
+// partitions, broken and half-open connections, stalled disks, crashes and leader changes. Reads at level
+// leader must be linearizable, as checked by porcupine. A session must read its own writes and never go
+// backward. A bounded read must not be staler than requested.
+func TestReads_MeetConsistencyLevels(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := playReads(t, *seed, *porcupineOps, false)
+		h := runClients(t, *seed, *porcupineOps, false)
 		if res := h.linearizable(30 * time.Second); res != porcupine.Ok {
-			t.Errorf("porcupine says %s", res)
+			t.Errorf("porcupine result = %s, want Ok", res)
 		}
-		for _, err := range h.broken() {
+		for _, err := range h.violations() {
 			t.Error(err)
 		}
 		h.report(t)
 	})
 }
 
-// TestReads_TheCheckersCanFail lets the clients read the file of whichever master
-// they ask, whatever they demand. Every checker must notice.
+// With all reads served from local state regardless of the requested level, every checker must report a
+// violation.
 func TestReads_TheCheckersCanFail(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := playReads(t, *seed, min(*porcupineOps, 1500), true)
+		h := runClients(t, *seed, min(*porcupineOps, 1500), true)
 		if res := h.linearizable(30 * time.Second); res != porcupine.Illegal {
-			t.Errorf("porcupine says %s of stale reads", res)
+			t.Errorf("porcupine result for stale reads = %s, want Illegal", res)
 		}
 		found := map[crm.Level]int{}
-		for _, err := range h.broken() {
-			if b, ok := errors.AsType[*brokenPromise](err); ok {
+		for _, err := range h.violations() {
+			if b, ok := errors.AsType[*violation](err); ok {
 				found[b.level]++
 			}
 		}
 		if found[crm.Session] == 0 || found[crm.Bounded] == 0 {
-			t.Errorf("broken promises that were found: %v", found)
+			t.Errorf("violations = %v, want session and bounded violations", found)
 		}
 	})
 }
 
-// A visit is one operation of a client. Call and back are ticks of one counter,
-// so that what happened before something else has a lower one.
-type visit struct {
-	client     int
-	record     int
-	value      string // written or read
-	level      crm.Level
-	call, back int64
-	begun      time.Time
-	ended      time.Time
-	rev        crm.Rev // of the value
-	unknown    bool    // a write that may or may not have happened
-	least      crm.Rev // of a session read: the Rev it must at least show
-	at         crm.Freshness
+// A clientOp is one client operation. call and ret are ticks of a shared counter, which orders all events.
+type clientOp struct {
+	client         int
+	record         int
+	value          string // written or read
+	level          crm.Level
+	call, ret      int64
+	startedAt      time.Time
+	endedAt        time.Time
+	rev            crm.Rev // revision of the value
+	outcomeUnknown bool    // a write that may or may not have happened
+	minRev         crm.Rev // for a session read, the minimum revision that it must see
+	freshness      crm.Freshness
 }
 
-// writing is the level of a visit that writes.
-const writing crm.Level = "write"
+// levelWrite is the pseudo-level of a write operation.
+const levelWrite crm.Level = "write"
 
-// maxStale is what bounded reads demand.
+// maxStale is the staleness limit of bounded reads.
 const maxStale = 3 * time.Second
 
-// A history is what clients saw.
+// A history records all client operations.
 type history struct {
 	tick atomic.Int64
 
 	mu     sync.Mutex // protects the rest
-	visits []visit
-	failed map[crm.Level]int // operations that changed and showed nothing
+	ops    []clientOp
+	failed map[crm.Level]int // operations that failed without effect
 	faults map[string]int
 }
 
-func (h *history) add(v visit) {
+func (h *history) add(v clientOp) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.visits = append(h.visits, v)
+	h.ops = append(h.ops, v)
 }
 
 func (h *history) fail(l crm.Level) {
@@ -107,28 +104,28 @@ func (h *history) fail(l crm.Level) {
 	h.failed[l]++
 }
 
-// A field is the model of one record's field, a register.
-type field struct {
+// A registerInput is an operation on registerModel: a read or write of one record's field.
+type registerInput struct {
 	record int
 	write  bool
 	value  string
 }
 
-var register = porcupine.Model{
+var registerModel = porcupine.Model{
 	Partition: func(all []porcupine.Operation) (parts [][]porcupine.Operation) {
-		by := map[int][]porcupine.Operation{}
+		byRecord := map[int][]porcupine.Operation{}
 		for _, op := range all {
-			r := op.Input.(field).record
-			by[r] = append(by[r], op)
+			r := op.Input.(registerInput).record
+			byRecord[r] = append(byRecord[r], op)
 		}
-		for _, ops := range by {
+		for _, ops := range byRecord {
 			parts = append(parts, ops)
 		}
 		return parts
 	},
 	Init: func() any { return firstValue },
 	Step: func(state, input, output any) (bool, any) {
-		if in := input.(field); in.write {
+		if in := input.(registerInput); in.write {
 			return true, in.value
 		}
 		return output == state, state
@@ -136,79 +133,78 @@ var register = porcupine.Model{
 	DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v -> %v", input, output) },
 }
 
-// linearizable asks porcupine about the writes and the reads of level leader. A
-// write of which nobody knows may have happened at any time after its call, or
-// never, which is the same as after everything else.
-func (h *history) linearizable(patience time.Duration) porcupine.CheckResult {
+// linearizable checks the writes and the reads at level leader with porcupine. A write with an unknown
+// outcome may take effect at any time after its call, or never, which is equivalent to taking effect last.
+func (h *history) linearizable(timeout time.Duration) porcupine.CheckResult {
 	var ops []porcupine.Operation
-	for _, v := range h.visits {
-		op := porcupine.Operation{ClientId: v.client, Call: v.call, Return: v.back, Output: v.value, Input: field{v.record, v.level == writing, v.value}}
-		if v.unknown {
+	for _, v := range h.ops {
+		op := porcupine.Operation{ClientId: v.client, Call: v.call, Return: v.ret, Output: v.value, Input: registerInput{v.record, v.level == levelWrite, v.value}}
+		if v.outcomeUnknown {
 			op.Return = math.MaxInt64
 		}
-		if v.level == writing || v.level == crm.Leader {
+		if v.level == levelWrite || v.level == crm.Leader {
 			ops = append(ops, op)
 		}
 	}
-	return porcupine.CheckOperationsTimeout(register, ops, patience)
+	return porcupine.CheckOperationsTimeout(registerModel, ops, timeout)
 }
 
-// A brokenPromise is a read that showed less than it had to.
-type brokenPromise struct {
-	visit
-	missed string
+// A violation is a read that was staler than its consistency level allows.
+type violation struct {
+	clientOp
+	reason string
 }
 
-func (b *brokenPromise) Error() string {
+func (b *violation) Error() string {
 	return fmt.Sprintf("a read of level %s by client %d at %s saw rev %d, and in record %d %q of rev %d: %s",
-		b.level, b.client, b.begun.Format("05.000"), b.at.Rev, b.record, b.value, b.rev, b.missed)
+		b.level, b.client, b.startedAt.Format("05.000"), b.freshness.Rev, b.record, b.value, b.rev, b.reason)
 }
 
-// broken returns the promises, other than linearizability, that were not kept.
-func (h *history) broken() (found []error) {
+// violations returns the violations of all guarantees other than linearizability.
+func (h *history) violations() (found []error) {
 	revs := h.revs()
-	seen := map[int]crm.Rev{} // by client: the highest Rev its session was shown
-	ordered := slices.Clone(h.visits)
-	slices.SortFunc(ordered, func(a, b visit) int { return cmp.Compare(a.back, b.back) })
+	highestRev := map[int]crm.Rev{} // by client: the highest revision that its session has seen
+	ordered := slices.Clone(h.ops)
+	slices.SortFunc(ordered, func(a, b clientOp) int { return cmp.Compare(a.ret, b.ret) })
 	for _, v := range ordered {
-		if v.level == writing {
+		if v.level == levelWrite {
 			continue
 		}
 		for _, rev := range revs[v.record] {
-			if v.rev < rev && rev <= v.at.Rev {
-				found = append(found, &brokenPromise{v, fmt.Sprintf("rev %d is of that record too", rev)})
+			if v.rev < rev && rev <= v.freshness.Rev {
+				found = append(found, &violation{v, fmt.Sprintf("missed a write to that record at rev %d", rev)})
 			}
 		}
 		if v.level == crm.Session {
-			if least := max(v.least, seen[v.client]); v.at.Rev < least {
-				found = append(found, &brokenPromise{v, fmt.Sprintf("its session was at rev %d", least)})
+			if minRev := max(v.minRev, highestRev[v.client]); v.freshness.Rev < minRev {
+				found = append(found, &violation{v, fmt.Sprintf("its session was at rev %d", minRev)})
 			}
-			seen[v.client] = max(seen[v.client], v.at.Rev)
+			highestRev[v.client] = max(highestRev[v.client], v.freshness.Rev)
 		}
 		if v.level == crm.Bounded {
-			found = append(found, h.staler(v, revs)...)
+			found = append(found, h.missedWrites(v, revs)...)
 		}
 	}
 	return found
 }
 
-// revs returns by record the Revs of its values that somebody has read. That of a
-// write's receipt may be a later one, if the value was written over by then.
+// revs returns, by record, the revisions of the values that were read. It ignores write receipts, whose
+// revision may be later if the value was already overwritten.
 func (h *history) revs() map[int][]crm.Rev {
 	out := map[int][]crm.Rev{}
-	for _, v := range h.visits {
-		if v.level != writing && !slices.Contains(out[v.record], v.rev) {
+	for _, v := range h.ops {
+		if v.level != levelWrite && !slices.Contains(out[v.record], v.rev) {
 			out[v.record] = append(out[v.record], v.rev)
 		}
 	}
 	return out
 }
 
-// staler returns what a bounded read should have known and did not.
-func (h *history) staler(read visit, revs map[int][]crm.Rev) (found []error) {
-	for _, w := range h.visits {
-		if w.level == writing && w.rev > read.at.Rev && w.ended.Before(read.begun.Add(-maxStale)) && slices.Contains(revs[w.record], w.rev) {
-			found = append(found, &brokenPromise{read, fmt.Sprintf("%q of rev %d was written until %s", w.value, w.rev, w.ended.Format("05.000"))})
+// missedWrites returns a violation for each write that a bounded read should have seen but missed.
+func (h *history) missedWrites(read clientOp, revs map[int][]crm.Rev) (found []error) {
+	for _, w := range h.ops {
+		if w.level == levelWrite && w.rev > read.freshness.Rev && w.endedAt.Before(read.startedAt.Add(-maxStale)) && slices.Contains(revs[w.record], w.rev) {
+			found = append(found, &violation{read, fmt.Sprintf("%q of rev %d was written by %s", w.value, w.rev, w.endedAt.Format("05.000"))})
 		}
 	}
 	return found
@@ -217,30 +213,30 @@ func (h *history) staler(read visit, revs map[int][]crm.Rev) (found []error) {
 func (h *history) report(t *testing.T) {
 	t.Helper()
 	n, unknown := map[crm.Level]int{}, 0
-	for _, v := range h.visits {
+	for _, v := range h.ops {
 		n[v.level]++
-		if v.unknown {
+		if v.outcomeUnknown {
 			unknown++
 		}
 	}
 	t.Logf("operations %v, %d writes of unknown outcome; failed %v; faults %v", n, unknown, h.failed, h.faults)
-	for _, l := range []crm.Level{writing, crm.Leader, crm.Session, crm.Bounded} {
+	for _, l := range []crm.Level{levelWrite, crm.Leader, crm.Session, crm.Bounded} {
 		if n[l] < *porcupineOps/50 {
 			t.Errorf("only %d operations of level %s were checked", n[l], l)
 		}
 	}
 }
 
-// A faultRig is a rig whose masters stand on faulty disks and wires, with
-// records to read and write.
-type faultRig struct {
-	*rig
-	rng     *rand.Rand
-	disks   map[int]*faultDisk
-	wires   map[int]*faultWire
-	stalls  map[int]func()
-	records []crm.RecordID
-	stale   bool // reads ask nobody
+// A faultCluster is a testCluster with fault-injecting disks and connections, and with records to read and
+// write.
+type faultCluster struct {
+	*testCluster
+	rng               *rand.Rand
+	disks             map[int]*faultDisk
+	injectors         map[int]*faultInjector
+	releaseStallFuncs map[int]func()
+	records           []crm.RecordID
+	forceLocalReads   bool // serve all reads from local state
 
 	mu   sync.Mutex // protects live
 	live []*Master
@@ -251,21 +247,21 @@ const (
 	firstValue   = "Fjord AS"
 )
 
-func newFaultRig(t *testing.T, seed uint64) *faultRig {
-	r := &faultRig{rng: rand.New(rand.NewPCG(seed, 17)), disks: map[int]*faultDisk{}, wires: map[int]*faultWire{}, stalls: map[int]func(){}}
-	r.rig = newRig(t, 3, func(n int, c *Config) {
+func newFaultCluster(t *testing.T, seed uint64) *faultCluster {
+	r := &faultCluster{rng: rand.New(rand.NewPCG(seed, 17)), disks: map[int]*faultDisk{}, injectors: map[int]*faultInjector{}, releaseStallFuncs: map[int]func(){}}
+	r.testCluster = newTestCluster(t, 3, func(n int, c *Config) {
 		if r.disks[n] == nil {
-			r.disks[n], r.wires[n] = newFaultDisk(), newFaultWire()
+			r.disks[n], r.injectors[n] = newFaultDisk(), newFaultInjector()
 		}
 		fatal := c.Fatal
-		c.tune = func(l *ledgerConfig) {
-			r.wires[n].spoil(l)
+		c.tune = func(l *raftNodeConfig) {
+			r.injectors[n].install(l)
 			l.OpenLog = func(string) (raftlog.Store, error) { return r.disks[n].open("", func(error) {}) }
 		}
 		c.Fatal = func(err error) {
 			t.Logf("master %d: %v", n, err)
-			if untrustworthy(err) {
-				t.Errorf("master %d distrusts sound files: %v", n, err)
+			if needsQuarantine(err) {
+				t.Errorf("master %d quarantined healthy files: %v", n, err)
 			}
 			if fatal != nil {
 				fatal(err)
@@ -285,8 +281,8 @@ func newFaultRig(t *testing.T, seed uint64) *faultRig {
 	return r
 }
 
-// anyMaster returns one that runs; nil if none does.
-func (r *faultRig) anyMaster(rng *rand.Rand) *Master {
+// anyMaster returns a random running master, or nil.
+func (r *faultCluster) anyMaster(rng *rand.Rand) *Master {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.live) == 0 {
@@ -295,22 +291,21 @@ func (r *faultRig) anyMaster(rng *rand.Rand) *Master {
 	return r.live[rng.IntN(len(r.live))]
 }
 
-// playReads runs a cluster and clients until there are ops operations, and
-// returns what they saw.
-func playReads(t *testing.T, seed uint64, ops int, stale bool) *history {
+// runClients runs a cluster and clients for ops operations, and returns the history.
+func runClients(t *testing.T, seed uint64, ops int, stale bool) *history {
 	t.Helper()
-	r := newFaultRig(t, seed)
-	r.stale = stale
+	r := newFaultCluster(t, seed)
+	r.forceLocalReads = stale
 	h := &history{failed: map[crm.Level]int{}, faults: map[string]int{}}
-	var left atomic.Int64
-	left.Store(int64(ops))
+	var remaining atomic.Int64
+	remaining.Store(int64(ops))
 	var clients sync.WaitGroup
 	done := make(chan struct{})
 	for i := range 8 {
 		c := &client{n: i, r: r, h: h, rng: rand.New(rand.NewPCG(seed, uint64(i)))}
 		clients.Go(func() {
-			for left.Add(-1) >= 0 {
-				c.visit()
+			for remaining.Add(-1) >= 0 {
+				c.runRandomOp()
 				time.Sleep(time.Duration(c.rng.IntN(200)) * time.Millisecond)
 			}
 		})
@@ -322,34 +317,34 @@ func playReads(t *testing.T, seed uint64, ops int, stale bool) *history {
 	for {
 		select {
 		case <-done:
-			r.calm()
+			r.healAll()
 			return h
 		case <-time.After(time.Duration(200+r.rng.IntN(2000)) * time.Millisecond):
 			if stale {
-				r.lag()
+				r.partitionFollower()
 			} else {
-				r.fault(h)
+				r.injectRandomFault(h)
 			}
 		}
 	}
 }
 
-// A client writes and reads, each time at any master.
+// A client sends each read or write to a random master.
 type client struct {
-	n    int
-	r    *faultRig
-	h    *history
-	rng  *rand.Rand
-	made int
-	mark crm.Mark // of its session
+	n       int
+	r       *faultCluster
+	h       *history
+	rng     *rand.Rand
+	writes  int
+	session crm.SessionToken // its session token
 }
 
-func (c *client) visit() {
+func (c *client) runRandomOp() {
 	m := c.r.anyMaster(c.rng)
 	if m == nil {
 		return
 	}
-	v := visit{client: c.n, record: c.rng.IntN(faultRecords), begun: time.Now()}
+	v := clientOp{client: c.n, record: c.rng.IntN(faultRecords), startedAt: time.Now()}
 	ctx, cancel := context.WithTimeout(context.Background(), 4*time.Second)
 	defer cancel()
 	v.call = c.h.tick.Add(1)
@@ -357,43 +352,43 @@ func (c *client) visit() {
 	case n < 4:
 		c.write(ctx, m, v)
 	case n < 7:
-		c.read(ctx, m, v, crm.Demand{Level: crm.Leader})
+		c.read(ctx, m, v, crm.Consistency{Level: crm.Leader})
 	case n < 9:
-		v.least = c.mark.Rev
-		c.read(ctx, m, v, crm.Demand{Level: crm.Session, Session: c.mark})
+		v.minRev = c.session.Rev
+		c.read(ctx, m, v, crm.Consistency{Level: crm.Session, Session: c.session})
 	default:
-		c.read(ctx, m, v, crm.Demand{Level: crm.Bounded, MaxStale: maxStale})
+		c.read(ctx, m, v, crm.Consistency{Level: crm.Bounded, MaxStale: maxStale})
 	}
 }
 
-func (c *client) write(ctx context.Context, m *Master, v visit) {
-	c.made++
-	v.level, v.value = writing, fmt.Sprintf("%d by %d", c.made, c.n)
+func (c *client) write(ctx context.Context, m *Master, v clientOp) {
+	c.writes++
+	v.level, v.value = levelWrite, fmt.Sprintf("%d by %d", c.writes, c.n)
 	got, err := m.Commit(ctx, crm.Request{Actor: "client", Intent: "test", Ops: []crm.Op{patch(entityAccount, c.r.records[v.record], accountName, crm.TextValue(v.value))}})
-	v.back, v.ended = c.h.tick.Add(1), time.Now()
+	v.ret, v.endedAt = c.h.tick.Add(1), time.Now()
 	switch code := crm.CodeOf(err); {
 	case err == nil && got.Outcome.Kind == crm.Accepted:
 		v.rev = got.Outcome.Rev
-		c.mark.Rev = max(c.mark.Rev, v.rev)
+		c.session.Rev = max(c.session.Rev, v.rev)
 	case code == crm.CodeNoLeader, code == crm.CodeUnavailable, code == crm.CodeNotFound && got.Outcome == nil:
-		c.h.fail(writing)
-		return // nothing was changed: nobody decides, or this master is too far behind to know the record
+		c.h.fail(levelWrite)
+		return // nothing was changed: there is no leader, or this master does not have the record yet
 	default:
-		v.unknown = true
+		v.outcomeUnknown = true
 		if code != crm.CodeTimeout {
-			c.r.t.Errorf("client %d: a write became %+v, %v", c.n, got.Outcome, err)
+			c.r.t.Errorf("client %d: unexpected write outcome %+v, %v", c.n, got.Outcome, err)
 		}
 	}
 	c.h.add(v)
 }
 
-func (c *client) read(ctx context.Context, m *Master, v visit, d crm.Demand) {
-	v.level = d.Level
-	if c.r.stale {
-		d = crm.Demand{Level: crm.Local}
+func (c *client) read(ctx context.Context, m *Master, v clientOp, consistency crm.Consistency) {
+	v.level = consistency.Level
+	if c.r.forceLocalReads {
+		consistency = crm.Consistency{Level: crm.Local}
 	}
 	var err error
-	v.at, err = m.Read(ctx, d, func(rd *store.Reader) error {
+	v.freshness, err = m.Read(ctx, consistency, func(rd *store.Reader) error {
 		rec, err := rd.Record(entityAccount, c.r.records[v.record])
 		if err != nil {
 			return err
@@ -408,29 +403,29 @@ func (c *client) read(ctx context.Context, m *Master, v visit, d crm.Demand) {
 		}
 		return nil
 	})
-	v.back, v.ended = c.h.tick.Add(1), time.Now()
+	v.ret, v.endedAt = c.h.tick.Add(1), time.Now()
 	if err != nil {
 		c.h.fail(v.level)
 		return
 	}
 	if v.level == crm.Session {
-		c.mark.Timeline, c.mark.Rev = v.at.Timeline, max(c.mark.Rev, v.at.Rev)
+		c.session.Timeline, c.session.Rev = v.freshness.Timeline, max(c.session.Rev, v.freshness.Rev)
 	}
 	c.h.add(v)
 }
 
-// fault lets something happen to the cluster.
-func (r *faultRig) fault(h *history) {
-	r.reap()
+// injectRandomFault injects a random fault.
+func (r *faultCluster) injectRandomFault(h *history) {
+	r.crashFailedMasters()
 	n := r.rng.IntN(3) + 1
 	if r.rng.IntN(2) == 0 {
-		for _, m := range r.masters { // it is the leader that matters most
+		for _, m := range r.masters { // faults on the leader matter most
 			if !m.dead && m.Leading() {
 				n = int(m.node)
 			}
 		}
 	}
-	m, a, b := r.masters[n-1], rigCities[n%3], rigCities[(n+1)%3]
+	m, a, b := r.masters[n-1], masterCities[n%3], masterCities[(n+1)%3]
 	faults := []struct {
 		name string
 		do   func()
@@ -440,7 +435,7 @@ func (r *faultRig) fault(h *history) {
 		{"isolation", func() { r.must(r.net.Isolate(a)) }},
 		{"heal", r.net.HealAll},
 		{"heal", r.net.HealAll},
-		{"pause", func() { // what it says and hears comes later, and its main loop waits for the disk: a leader does not notice that it leads no more
+		{"pause", func() { // delays its traffic and blocks its main loop on the disk, so a leader does not notice that it was replaced
 			release := r.disks[n].stall()
 			r.must(r.net.Isolate(a))
 			time.Sleep(time.Duration(r.rng.IntN(7000)) * time.Millisecond)
@@ -448,53 +443,53 @@ func (r *faultRig) fault(h *history) {
 			time.Sleep(time.Duration(r.rng.IntN(1000)) * time.Millisecond)
 			release()
 		}},
-		{"crash", func() { r.end(m) }},
-		{"start", func() { r.again(m) }},
-		{"start", func() { r.again(m) }},
+		{"crash", func() { r.crash(m) }},
+		{"start", func() { r.restart(m) }},
+		{"start", func() { r.restart(m) }},
 		{"transfer", func() {
 			if !m.dead && m.Leading() {
 				ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 				defer cancel()
-				_ = m.TransferLeader(ctx, "") // without a majority it fails, and the clients see to the rest
+				_ = m.TransferLeader(ctx, "") // fails without a quorum; the clients check the result
 			}
 		}},
-		{"drop", func() { r.wires[n].drop(r.rng) }},
-		{"silence", func() { r.wires[n].mute() }},
+		{"drop", func() { r.injectors[n].breakConnections(r.rng) }},
+		{"silence", func() { r.injectors[n].makeHalfOpen() }},
 		{"stall", func() {
-			if !m.dead && r.stalls[n] == nil {
-				r.stalls[n] = r.disks[n].stall()
+			if !m.dead && r.releaseStallFuncs[n] == nil {
+				r.releaseStallFuncs[n] = r.disks[n].stall()
 			}
 		}},
-		{"release", func() { r.release(n) }},
+		{"release", func() { r.releaseStall(n) }},
 	}
 	f := faults[r.rng.IntN(len(faults))]
 	h.faults[f.name]++
 	f.do()
 }
 
-// lag leaves a follower behind for a while.
-func (r *faultRig) lag() {
-	r.must(r.net.Isolate(rigCities[int(r.follower().node)%3]))
+// partitionFollower partitions a follower for a while so that it falls behind.
+func (r *faultCluster) partitionFollower() {
+	r.must(r.net.Isolate(masterCities[int(r.follower().node)%3]))
 	time.Sleep(3 * maxStale)
 	r.net.HealAll()
 }
 
-func (r *faultRig) must(err error) {
+func (r *faultCluster) must(err error) {
 	r.t.Helper()
 	if err != nil {
 		r.t.Fatal(err)
 	}
 }
 
-func (r *faultRig) release(n int) {
-	if release := r.stalls[n]; release != nil {
+func (r *faultCluster) releaseStall(n int) {
+	if release := r.releaseStallFuncs[n]; release != nil {
 		release()
-		delete(r.stalls, n)
+		delete(r.releaseStallFuncs, n)
 	}
 }
 
-// end crashes a master: what was not committed or synced is lost.
-func (r *faultRig) end(m *rigMaster) {
+// crash crashes a master and discards everything that was not committed or synced.
+func (r *faultCluster) crash(m *testMaster) {
 	if m.dead {
 		return
 	}
@@ -504,14 +499,14 @@ func (r *faultRig) end(m *rigMaster) {
 	r.mu.Unlock()
 	m.crashed.Store(true)
 	m.host.Crash()
-	loseUncommitted(m.ledger)
-	close(r.disks[n].ended)
-	r.release(n)
+	discardUncommitted(m.raftNode)
+	close(r.disks[n].processKilled)
+	r.releaseStall(n)
 	r.kill(m)
 	r.disks[n].crash(r.rng)
 }
 
-func (r *faultRig) again(m *rigMaster) {
+func (r *faultCluster) restart(m *testMaster) {
 	if !m.dead {
 		return
 	}
@@ -521,20 +516,20 @@ func (r *faultRig) again(m *rigMaster) {
 	r.live = append(r.live, m.Master)
 }
 
-// reap ends the masters whose ledgers have called Fatal, as their processes do.
-func (r *faultRig) reap() {
+// crashFailedMasters crashes the masters that have called Fatal, as a real process would exit.
+func (r *faultCluster) crashFailedMasters() {
 	for _, m := range r.masters {
-		if !m.dead && m.ledger.stopped.Load() {
-			r.end(m)
+		if !m.dead && m.raftNode.stopped.Load() {
+			r.crash(m)
 		}
 	}
 }
 
-func (r *faultRig) calm() {
-	r.reap()
+func (r *faultCluster) healAll() {
+	r.crashFailedMasters()
 	r.net.HealAll()
 	for _, m := range r.masters {
-		r.release(int(m.node))
-		r.again(m)
+		r.releaseStall(int(m.node))
+		r.restart(m)
 	}
 }

@@ -13,77 +13,75 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// edits are made by clerks at the masters of a rig, as people make them; each
-// makes an account.
-type edits struct {
-	r    *rig
+// workload records the results of workers that create accounts on a testCluster's masters.
+type workload struct {
+	r    *testCluster
 	ctx  context.Context
-	stop func() // ends the clerks and waits for them
+	stop func() // stops the workers and waits for them
 
-	mu    sync.Mutex // protects the rest
-	made  []crm.RecordID
-	slow  time.Duration // the longest that one took
-	fails []error
+	mu      sync.Mutex // protects the rest
+	created []crm.RecordID
+	slowest time.Duration // duration of the slowest edit
+	errs    []error
 }
 
-// clerksAt lets a clerk write at each of the masters until stop is called.
-func (r *rig) clerksAt(pause time.Duration, masters ...*rigMaster) *edits {
-	e := &edits{r: r}
+// startWorkers runs one writing worker on each master until stop is called.
+func (r *testCluster) startWorkers(pause time.Duration, masters ...*testMaster) *workload {
+	load := &workload{r: r}
 	var cancel context.CancelFunc
-	e.ctx, cancel = context.WithCancel(context.Background())
-	var busy sync.WaitGroup
+	load.ctx, cancel = context.WithCancel(context.Background())
+	var wg sync.WaitGroup
 	for i, m := range masters {
-		busy.Go(func() {
-			for n := 0; e.ctx.Err() == nil; n++ {
-				e.make(m.Master, fmt.Sprintf("%d/%d", i, n))
+		wg.Go(func() {
+			for n := 0; load.ctx.Err() == nil; n++ {
+				load.createAccount(m.Master, fmt.Sprintf("%d/%d", i, n))
 				time.Sleep(pause)
 			}
 		})
 	}
-	e.stop = sync.OnceFunc(func() {
+	load.stop = sync.OnceFunc(func() {
 		cancel()
-		busy.Wait()
+		wg.Wait()
 	})
-	r.t.Cleanup(e.stop)
-	return e
+	r.t.Cleanup(load.stop)
+	return load
 }
 
-func (e *edits) make(m *Master, name string) {
+func (load *workload) createAccount(m *Master, name string) {
 	id, start := newID(), time.Now()
-	got, err := m.Commit(context.WithoutCancel(e.ctx), crm.Request{Actor: "clerk", Intent: "test", Ops: []crm.Op{createAccount(id, name, "north")}})
+	got, err := m.Commit(context.WithoutCancel(load.ctx), crm.Request{Actor: "clerk", Intent: "test", Ops: []crm.Op{createAccount(id, name, "north")}})
 	if err == nil && got.Outcome.Kind != crm.Accepted {
-		err = fmt.Errorf("became %+v", got.Outcome)
+		err = fmt.Errorf("unexpected outcome %+v", got.Outcome)
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.slow = max(e.slow, time.Since(start))
+	load.mu.Lock()
+	defer load.mu.Unlock()
+	load.slowest = max(load.slowest, time.Since(start))
 	if err != nil {
-		e.fails = append(e.fails, fmt.Errorf("%s: %w", name, err))
+		load.errs = append(load.errs, fmt.Errorf("%s: %w", name, err))
 		return
 	}
-	e.made = append(e.made, id)
+	load.created = append(load.created, id)
 }
 
-// prove demands that no edit failed, and that each is there, once, at every
-// master.
-func (e *edits) prove(masters ...*rigMaster) {
-	t := e.r.t
+// check verifies that no edit failed and that every master applied each edit exactly once.
+func (load *workload) check(masters ...*testMaster) {
+	t := load.r.t
 	t.Helper()
-	e.stop()
-	for _, err := range e.fails {
+	load.stop()
+	for _, err := range load.errs {
 		t.Error(err)
 	}
-	if len(e.made) < 20 {
-		t.Errorf("%d edits were made: the test shows nothing", len(e.made))
+	if len(load.created) < 20 {
+		t.Errorf("only %d edits were made, too few for a meaningful test", len(load.created))
 	}
-	head := e.r.leader().ledger.evaluated()
+	head := load.r.leader().raftNode.evaluated()
 	for _, m := range masters {
-		e.r.waitFor("the last edit to be everywhere", func() bool { return m.ledger.head() >= head })
-		e.r.read(m, func(tx *store.Tx) error {
-			if n, err := tx.Count(entityAccount); n != len(e.made) || err != nil {
-				t.Errorf("master %d has %d accounts, %d were made, %v", m.node, n, len(e.made), err)
+		load.r.waitFor("the last edit to replicate", func() bool { return m.raftNode.head() >= head })
+		load.r.read(m, func(tx *store.Tx) error {
+			if n, err := tx.Count(entityAccount); n != len(load.created) || err != nil {
+				t.Errorf("master %d has %d accounts, %d were made, %v", m.node, n, len(load.created), err)
 			}
-			for _, id := range e.made {
+			for _, id := range load.created {
 				if rec, err := tx.Record(entityAccount, id); rec == nil || err != nil {
 					t.Errorf("master %d lacks %s, %v", m.node, id, err)
 				}
@@ -91,14 +89,13 @@ func (e *edits) prove(masters ...*rigMaster) {
 			return nil
 		})
 	}
-	t.Logf("%d edits, the slowest took %v", len(e.made), e.slow)
+	t.Logf("%d edits, the slowest took %v", len(load.created), load.slowest)
 }
 
-// TestTransfer_UnderLoad: the lead goes from master to master while clerks write
-// at all of them. None is told that an edit failed.
+// No edit fails while leadership moves between masters and workers write to all of them.
 func TestTransfer_UnderLoad(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
-		e := r.clerksAt(30*time.Millisecond, r.masters[0], r.masters[1], r.masters[2])
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
+		load := r.startWorkers(30*time.Millisecond, r.masters[0], r.masters[1], r.masters[2])
 		for i := range 12 {
 			time.Sleep(2 * time.Second)
 			to := r.masters[i%3]
@@ -108,33 +105,32 @@ func TestTransfer_UnderLoad(t *testing.T) {
 			if err := r.leader().TransferLeader(t.Context(), string(serverID(to.node))); err != nil {
 				t.Error(err)
 			}
-			r.waitFor("the lead to move", to.Leading)
+			r.waitFor("the leadership transfer", to.Leading)
 		}
-		e.prove(r.masters...)
+		load.check(r.masters...)
 	})
 }
 
-// TestMembers_ADeadVoterIsReplacedUnderLoad: it is removed, and another one joins
-// under another number, while clerks write. If the dead one comes back to life it
-// changes nothing, and ends.
+// While workers write, a dead voter is removed and a new master joins with a new ID. If the dead master
+// restarts, it has no effect on the cluster and stops.
 func TestMembers_ADeadVoterIsReplacedUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t, 3, func(_ int, c *Config) { c.LogStore = "bbolt" })
+		r := newTestCluster(t, 3, func(_ int, c *Config) { c.LogStore = "bbolt" })
 		dead := r.follower()
-		var rest []*rigMaster
+		var rest []*testMaster
 		for _, m := range r.masters {
 			if m != dead {
 				rest = append(rest, m)
 			}
 		}
-		e := r.clerksAt(100*time.Millisecond, rest...)
+		load := r.startWorkers(100*time.Millisecond, rest...)
 		time.Sleep(2 * time.Second)
 		r.kill(dead)
 		time.Sleep(2 * time.Second)
 		if err := r.leader().RemoveNode(t.Context(), "admin", dead.node); err != nil {
 			t.Fatal(err)
 		}
-		new := r.addVoter(4)
+		replacement := r.addVoter(4)
 		voters := func() (ids []string) {
 			peers, err := r.leader().ListPeers(t.Context())
 			if err != nil {
@@ -151,26 +147,26 @@ func TestMembers_ADeadVoterIsReplacedUnderLoad(t *testing.T) {
 		if got := voters(); !slices.Equal(got, want) {
 			t.Errorf("voters %v, want %v", got, want)
 		}
-		e.stop()
-		term := r.leader().ledger.raft.CurrentTerm()
+		load.stop()
+		term := r.leader().raftNode.raft.CurrentTerm()
 		r.mayFail = true
 		r.start(dead, int(dead.node))
 		time.Sleep(time.Minute)
-		if now := r.leader().ledger.raft.CurrentTerm(); now != term {
-			t.Errorf("the dead one made the term go from %d to %d", term, now)
+		if now := r.leader().raftNode.raft.CurrentTerm(); now != term {
+			t.Errorf("the removed master changed the term from %d to %d", term, now)
 		}
 		if got := voters(); !slices.Equal(got, want) {
 			t.Errorf("voters %v, want %v", got, want)
 		}
 		if _, err := dead.Commit(t.Context(), crm.Request{Actor: "clerk", Intent: "test", Ops: []crm.Op{createAccount(newID(), "from the dead", "north")}}); err == nil {
-			t.Error("a removed master had an edit decided")
+			t.Error("a removed master committed an edit")
 		}
-		e.prove(rest[0], rest[1], new)
+		load.check(rest[0], rest[1], replacement)
 	})
 }
 
-// addVoter lets a master join and waits until it votes, under load.
-func (r *rig) addVoter(n int) *rigMaster {
+// addVoter joins a master and waits until it is a voter. It works under load.
+func (r *testCluster) addVoter(n int) *testMaster {
 	r.t.Helper()
 	m := r.joinMaster(n)
 	r.waitFor(fmt.Sprintf("master %d to vote", n), func() bool {

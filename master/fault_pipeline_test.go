@@ -14,21 +14,19 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/simnet"
 )
 
-// TestIssue612_PipelinesWedgeAFollower provokes hashicorp/raft issue 612 itself,
-// between three bare Rafts under load: the disk of a follower refuses a write
-// now and then. With calls in a pipeline, which is Raft's default, the leader ends
-// up waiting for itself: it sends the follower heartbeats and never another
-// entry. With one call at a time, as ours has it, the follower catches up each
-// time.
+// This test reproduces hashicorp/raft issue 612 with three bare Raft nodes under load, where a follower's
+// disk occasionally fails a write. With pipelining, which is Raft's default, the leader deadlocks and
+// sends that follower only heartbeats. With one RPC at a time, as we configure it, the follower always
+// catches up.
 func TestIssue612_PipelinesWedgeAFollower(t *testing.T) {
 	for _, inFlight := range []int{raft.DefaultMaxRPCsInFlight, 1} {
 		t.Run(fmt.Sprintf("inFlight=%d", inFlight), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { provoke612(t, inFlight) })
+			synctest.Test(t, func(t *testing.T) { reproduce612(t, inFlight) })
 		})
 	}
 }
 
-func provoke612(t *testing.T, inFlight int) {
+func reproduce612(t *testing.T, inFlight int) {
 	net := simnet.New(simnet.Config{Matrix: wan.Uniform(10*time.Millisecond, "Oslo", "Bergen", "Turku")})
 	defer net.Close()
 	var nodes []*bareRaft
@@ -38,18 +36,18 @@ func provoke612(t *testing.T, inFlight int) {
 		defer n.close(t)
 		nodes, servers = append(nodes, n), append(servers, raft.Server{ID: n.id, Address: n.addr})
 	}
-	leader, follower := nodes[0], nodes[1] // only the first stands for election
-	nodes[1].pause()
-	nodes[2].pause()
+	leader, follower := nodes[0], nodes[1] // only the first node stands for election
+	nodes[1].pauseElections()
+	nodes[2].pauseElections()
 	if err := leader.BootstrapCluster(raft.Configuration{Servers: servers}).Error(); err != nil {
 		t.Fatal(err)
 	}
-	until(t, "the leader", func() bool { return leader.State() == raft.Leader })
-	defer leader.calls.abandon()
+	pollUntil(t, "the leader", func() bool { return leader.State() == raft.Leader })
+	defer leader.transport.closePipelines()
 
-	const refusals = 40
-	for i := range refusals {
-		follower.log.refuse()
+	const failedWrites = 40
+	for i := range failedWrites {
+		follower.log.failNextWrite()
 		for range 20 {
 			leader.Apply([]byte("a word"), time.Second)
 			time.Sleep(time.Millisecond)
@@ -61,60 +59,60 @@ func provoke612(t *testing.T, inFlight int) {
 		if inFlight == 1 {
 			t.Fatalf("after %d refused writes the follower is at %d, the leader at %d", i+1, follower.AppliedIndex(), leader.AppliedIndex())
 		}
-		if silent := time.Since(follower.LastContact()); silent > 5*time.Second {
-			t.Errorf("the follower has heard nothing for %v: this is another fault", silent)
+		if sinceContact := time.Since(follower.LastContact()); sinceContact > 5*time.Second {
+			t.Errorf("the follower has had no contact for %v, which is a different failure", sinceContact)
 		}
 		t.Logf("wedged by refused write %d", i+1)
 		return
 	}
 	if inFlight > 1 {
-		t.Errorf("%d refused writes did not wedge the follower: Raft's pipelines are mended, and ours may be used", refusals)
+		t.Errorf("%d refused writes did not wedge the follower: issue 612 appears to be fixed, so pipelining can be enabled", failedWrites)
 	}
 }
 
-// A stumblingLog refuses a write when it is told to, and takes the next.
-type stumblingLog struct {
+// A flakyLog fails one write on request.
+type flakyLog struct {
 	*raft.InmemStore
-	mu      sync.Mutex // protects refuses
-	refuses bool
+	mu       sync.Mutex // protects failNext
+	failNext bool
 }
 
-func (l *stumblingLog) refuse() {
+func (l *flakyLog) failNextWrite() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.refuses = true
+	l.failNext = true
 }
 
-func (l *stumblingLog) StoreLogs(logs []*raft.Log) error {
+func (l *flakyLog) StoreLogs(logs []*raft.Log) error {
 	l.mu.Lock()
-	refuses := l.refuses
-	l.refuses = false
+	failNext := l.failNext
+	l.failNext = false
 	l.mu.Unlock()
-	if refuses {
+	if failNext {
 		return syscall.EIO
 	}
 	return l.InmemStore.StoreLogs(logs)
 }
 
-func (l *stumblingLog) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
+func (l *flakyLog) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e}) }
 
-// AppendEntriesPipeline keeps hold of the pipeline, because a wedged Raft cannot
-// be shut down.
-func (h *heldCalls) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
+// AppendEntriesPipeline keeps a reference to the pipeline, because a deadlocked Raft cannot shut down
+// until it is closed.
+func (h *holdingTransport) AppendEntriesPipeline(id raft.ServerID, to raft.ServerAddress) (raft.AppendPipeline, error) {
 	p, err := h.Transport.AppendEntriesPipeline(id, to)
 	if err == nil {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.pipes = append(h.pipes, p)
+		h.pipelines = append(h.pipelines, p)
 	}
 	return p, err
 }
 
-// abandon closes every pipeline from outside.
-func (h *heldCalls) abandon() {
+// closePipelines closes every pipeline.
+func (h *holdingTransport) closePipelines() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for _, p := range h.pipes {
-		_ = p.Close() // a second time for most of them
+	for _, p := range h.pipelines {
+		_ = p.Close() // most are already closed
 	}
 }

@@ -8,56 +8,55 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// TestVerify_AFollowersIndexIsNoLeaders: a master that reads its commit index
-// while it follows, and is elected before it asks whether it leads, must not take
-// that index for what was decided.
-func TestVerify_AFollowersIndexIsNoLeaders(t *testing.T) {
+// A master that reads its commit index as a follower, and is elected before it confirms leadership, must
+// not treat that index as current.
+func TestVerify_RejectsIndexReadAsFollower(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newLab(t, 3, nil)
-		c := first()
-		w.mustDecide(c, 1, "a")
-		w.settle(1, 2, 3)
+		w := newRaftGroup(t, 3, nil)
+		c := firstWriter()
+		w.mustCreateTerritories(c, 1, "a")
+		w.converge(1, 2, 3)
 		old := w.leader()
-		next := w.ledgers[old.n%3+1]
+		next := w.nodes[old.n%3+1]
 		term, at, err := next.commitIndex(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.mustDecide(c, 3, "b")
-		if err := old.transfer(t.Context(), serverID(crm.NodeID(next.n))); err != nil {
+		w.mustCreateTerritories(c, 3, "b")
+		if err := old.transferLeadership(t.Context(), serverID(crm.NodeID(next.n))); err != nil {
 			t.Fatal(err)
 		}
-		w.waitFor("it to lead", func() bool { return w.leader().n == next.n })
-		if err := next.verify(t.Context()); err != nil {
-			t.Errorf("it leads, and says %v", err)
+		w.waitFor("the follower to become leader", func() bool { return w.leader().n == next.n })
+		if err := next.awaitReadIndex(t.Context()); err != nil {
+			t.Errorf("verify on the new leader: %v", err)
 		}
 		if now := next.raft.CommitIndex(); now <= at+1 {
-			t.Fatalf("the index was %d and is %d: nothing was decided in between", at, now)
+			t.Fatalf("the index was %d and is %d: nothing was committed in between", at, now)
 		}
-		if err := next.outcome("verify leader", next.confirm(t.Context(), term)); crm.CodeOf(err) != crm.CodeNoLeader {
-			t.Errorf("an index that it read as a follower passed for the leader's: %v", err)
+		if err := next.wrapError("verify leader", next.confirmLeadership(t.Context(), term)); crm.CodeOf(err) != crm.CodeNoLeader {
+			t.Errorf("confirm with a follower's term: got %v, want no_leader", err)
 		}
 	})
 }
 
-// TestVerify_EndsThoughAMasterIsRemoved: of two masters the one that does not
-// answer any more is removed while the other asks whether it leads.
-func TestVerify_EndsThoughAMasterIsRemoved(t *testing.T) {
+// In a two-master cluster, the unresponsive master is removed while the other one is verifying its
+// leadership.
+func TestVerify_ReturnsWhenMasterIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newLab(t, 2, nil)
+		w := newRaftGroup(t, 2, nil)
 		old := w.leader()
-		gone := w.ledgers[3-old.n]
-		w.kill(gone)
+		unresponsive := w.nodes[3-old.n]
+		w.kill(unresponsive)
 		ended := make(chan error, 1)
-		go func() { ended <- old.confirm(t.Context(), old.raft.CurrentTerm()) }()
+		go func() { ended <- old.confirmLeadership(t.Context(), old.raft.CurrentTerm()) }()
 		synctest.Wait()
-		removal := old.removeServer(t.Context(), serverID(crm.NodeID(gone.n)))
+		removal := old.removeServer(t.Context(), serverID(crm.NodeID(unresponsive.n)))
 		select {
 		case err := <-ended:
 			t.Logf("verification: %v; removal: %v", err, removal)
 		case <-time.After(time.Minute):
-			old.raft.Shutdown().Error() // or close would wait for the answer as well
-			t.Error("it waits for the answer of a master that was removed")
+			old.raft.Shutdown().Error() // otherwise close would block too
+			t.Error("verification is still waiting for a removed master")
 		}
 	})
 }

@@ -12,8 +12,8 @@ import (
 )
 
 var (
-	seed  = flags.Uint64("seed", 1, "first seed of the runs with faults")
-	seeds = flags.Int("seeds", 12, "how many runs with faults there are")
+	seed  = flags.Uint64("seed", 1, "first seed for the fault injection runs")
+	seeds = flags.Int("seeds", 12, "number of fault injection runs")
 )
 
 // seedCount is -seeds, but at most 2 under -short.
@@ -24,111 +24,108 @@ func seedCount() int {
 	return *seeds
 }
 
-// TestFaults_MastersAgreeAfterThem runs three masters through a random history
-// of faults: cuts, one-way cuts, connections that break in the middle of a call,
-// fall silent or are slow, disks that hang and fail, crashes with and without
-// loss of what was not synced, and changes of the lead. Meanwhile three clerks
-// write. Afterwards every master holds what was acknowledged, once, and the
-// same. No master may have taken its sound files for damaged.
-func TestFaults_MastersAgreeAfterThem(t *testing.T) {
+// Three masters run through a random sequence of faults while three workers write: partitions, one-way
+// partitions, broken, half-open and slow connections, stalled and failing disks, crashes with and without
+// loss of unsynced data, and leader changes. Afterward all masters must have the same state, with every
+// acknowledged edit applied once, and none may be quarantined.
+func TestFaults_MastersConverge(t *testing.T) {
 	for i := range seedCount() {
 		n := *seed + uint64(i)
 		t.Run(fmt.Sprintf("seed=%d", n), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { faultyRun(t, n) })
+			synctest.Test(t, func(t *testing.T) { runWithFaults(t, n) })
 			if t.Failed() {
-				t.Logf("play it again with -seed %d -seeds 1", n)
+				t.Logf("reproduce with -seed %d -seeds 1", n)
 			}
 		})
 	}
 }
 
-func faultyRun(t *testing.T, n uint64) {
-	w := newFaultWorld(t, faultOptions{seed: n, bolt: n%4 == 3, edit: func(_ int, c *ledgerConfig) {
+func runWithFaults(t *testing.T, n uint64) {
+	w := newFaultGroup(t, faultOptions{seed: n, bolt: n%4 == 3, edit: func(_ int, c *raftNodeConfig) {
 		if n%2 == 0 {
-			shortLog(c)
+			useShortLog(c)
 		}
 	}})
-	stop := w.work(400 * time.Millisecond)
+	stop := w.startWorkers(400 * time.Millisecond)
 	defer stop()
 	for range 30 {
 		time.Sleep(time.Duration(100+w.rng.IntN(3000)) * time.Millisecond)
-		w.fault()
-		w.reap()
+		w.injectRandomFault()
+		w.crashFailedMasters()
 	}
-	w.calm()
+	w.healAll()
 	time.Sleep(20 * time.Second)
-	w.calm() // a disk that hung until now may have ended another one
+	w.healAll() // a disk that was stalled until now may have stopped another master
 	stop()
-	w.prove(1, 2, 3)
-	done := 0
-	for _, c := range w.writers {
-		done += len(c.revs)
+	w.check(1, 2, 3)
+	acknowledged := 0
+	for _, c := range w.workers {
+		acknowledged += len(c.revs)
 	}
-	if done == 0 {
+	if acknowledged == 0 {
 		t.Error("nothing was acknowledged")
 	}
-	t.Logf("%d edits acknowledged", done)
+	t.Logf("%d edits acknowledged", acknowledged)
 }
 
-// TestFaults_DamageStaysWhereItIs flips a random bit in one master's Raft log
-// while clerks write and another master has to catch up. The damaged master
-// stops, or will not start, or never needed that byte; no other one blames itself,
-// and they hold all that was acknowledged.
-func TestFaults_DamageStaysWhereItIs(t *testing.T) {
-	noticed := 0
+// A random bit is flipped in one master's Raft log while workers write and another master catches up. The
+// affected master stops, refuses to start, or never reads that byte. No other master is quarantined, and
+// no acknowledged edit is lost.
+func TestFaults_CorruptionDoesNotSpread(t *testing.T) {
+	detected := 0
 	for i := range seedCount() {
 		n := *seed + uint64(i)
 		t.Run(fmt.Sprintf("seed=%d", n), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				if damagedRun(t, n) {
-					noticed++
+				if runWithCorruption(t, n) {
+					detected++
 				}
 			})
 			if t.Failed() {
-				t.Logf("play it again with -seed %d -seeds 1", n)
+				t.Logf("reproduce with -seed %d -seeds 1", n)
 			}
 		})
 	}
-	t.Logf("%d of %d were noticed", noticed, seedCount())
-	if noticed == 0 && seedCount() >= 10 {
-		t.Error("no damage was noticed")
+	t.Logf("%d of %d were noticed", detected, seedCount())
+	if detected == 0 && seedCount() >= 10 {
+		t.Error("no corruption was detected")
 	}
 }
 
-func damagedRun(t *testing.T, n uint64) (noticed bool) {
-	w := newFaultWorld(t, faultOptions{seed: n})
+func runWithCorruption(t *testing.T, n uint64) (detected bool) {
+	w := newFaultGroup(t, faultOptions{seed: n})
 	bad := w.rng.IntN(3) + 1
-	w.bad = bad
+	w.corruptNode = bad
 	if w.rng.IntN(2) == 0 && w.leader().n != bad {
-		w.must(w.leader().transfer(t.Context(), serverID(crm.NodeID(bad))))
+		w.must(w.leader().transferLeadership(t.Context(), serverID(crm.NodeID(bad))))
 	}
-	away := 6 - bad - w.leader().n // the third of 1, 2 and 3
+	offline := 6 - bad - w.leader().n // the remaining one of masters 1, 2 and 3
 	if w.leader().n == bad {
-		away = bad%3 + 1
+		offline = bad%3 + 1
 	}
-	w.end(away, true)
-	stop := w.work(50 * time.Millisecond)
+	w.crash(offline, true)
+	stop := w.startWorkers(50 * time.Millisecond)
 	defer stop()
 	time.Sleep(5 * time.Second)
-	if !w.disks[bad].flip(w.rng) {
-		t.Fatal("there is nothing to damage")
+	if !w.disks[bad].flipRandomBit(w.rng) {
+		t.Fatal("the log is empty, so there is nothing to corrupt")
 	}
 	if w.rng.IntN(2) == 0 {
-		w.end(bad, false)
-		w.again(bad)
+		w.crash(bad, false)
+		w.restart(bad)
 	}
 	time.Sleep(time.Duration(w.rng.IntN(3000)) * time.Millisecond)
-	w.again(away)
+	w.restart(offline)
 	for range 10 {
 		time.Sleep(time.Second)
-		w.reap()
+		w.crashFailedMasters()
 	}
 	stop()
 	nodes := []int{1, 2, 3}
-	if noticed = !w.running(bad); noticed {
+	if detected = !w.running(bad); detected {
 		nodes = slices.DeleteFunc(nodes, func(n int) bool { return n == bad })
-		delete(w.ledgers, bad)
+		delete(w.nodes, bad)
 	}
-	w.prove(nodes...)
-	return noticed
+	w.check(nodes...)
+	return detected
 }

@@ -8,27 +8,28 @@ import (
 	"time"
 )
 
-// A faultWire spoils the connections of one master's Raft, dialed and accepted:
-// it can break all of them, in the middle of a call too, make them fall silent
-// without a word to either end, and delay what is written.
-type faultWire struct {
-	mu    sync.Mutex // protects the rest
-	conns map[*faultConn]struct{}
-	delay time.Duration
-	short int // bytes after which a new connection breaks; negative: it does not
+// A faultInjector injects faults into one master's incoming and outgoing Raft connections. It can break
+// them, even in the middle of an RPC, make them half-open, and delay writes.
+type faultInjector struct {
+	mu         sync.Mutex // protects the rest
+	conns      map[*faultConn]struct{}
+	delay      time.Duration
+	breakAfter int // bytes after which a new connection breaks; negative means never
 }
 
-func newFaultWire() *faultWire { return &faultWire{conns: map[*faultConn]struct{}{}, short: -1} }
+func newFaultInjector() *faultInjector {
+	return &faultInjector{conns: map[*faultConn]struct{}{}, breakAfter: -1}
+}
 
-// spoil puts the wire between a ledger and its network.
-func (w *faultWire) spoil(cfg *ledgerConfig) {
+// install wraps the Dial and Listen functions of cfg, so that all connections pass through the injector.
+func (w *faultInjector) install(cfg *raftNodeConfig) {
 	dial, listen := cfg.Dial, cfg.Listen
 	cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 		c, err := dial(ctx, addr)
 		if err != nil {
 			return nil, err
 		}
-		return w.join(c), nil
+		return w.wrap(c), nil
 	}
 	cfg.Listen = func() (net.Listener, error) {
 		lis, err := listen()
@@ -39,16 +40,16 @@ func (w *faultWire) spoil(cfg *ledgerConfig) {
 	}
 }
 
-func (w *faultWire) join(raw net.Conn) net.Conn {
+func (w *faultInjector) wrap(raw net.Conn) net.Conn {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	c := &faultConn{Conn: raw, wire: w, room: w.short}
+	c := &faultConn{Conn: raw, injector: w, remaining: w.breakAfter}
 	w.conns[c] = struct{}{}
 	return c
 }
 
-// each does something with every connection that is open now.
-func (w *faultWire) each(do func(*faultConn)) {
+// forEachConn calls do for every open connection.
+func (w *faultInjector) forEachConn(do func(*faultConn)) {
 	w.mu.Lock()
 	var all []*faultConn
 	for c := range w.conns {
@@ -60,39 +61,38 @@ func (w *faultWire) each(do func(*faultConn)) {
 	}
 }
 
-// drop closes every connection after it has taken a few more bytes, which may be
-// in the middle of a call or of its answer.
-func (w *faultWire) drop(rng *rand.Rand) {
-	room := rng.IntN(300)
-	w.each(func(c *faultConn) { c.limit(room) })
+// breakConnections closes every connection after a few more bytes, possibly in the middle of a request or
+// response.
+func (w *faultInjector) breakConnections(rng *rand.Rand) {
+	remaining := rng.IntN(300)
+	w.forEachConn(func(c *faultConn) { c.setBreakAfter(remaining) })
 }
 
-// shorten makes every connection break after so many bytes, or none with -1.
-func (w *faultWire) shorten(room int) {
+// breakAllAfter makes every connection break after the given number of bytes, or never if that is -1.
+func (w *faultInjector) breakAllAfter(remaining int) {
 	w.mu.Lock()
-	w.short = room
+	w.breakAfter = remaining
 	w.mu.Unlock()
-	w.each(func(c *faultConn) { c.limit(room) })
+	w.forEachConn(func(c *faultConn) { c.setBreakAfter(remaining) })
 }
 
-// mute makes every connection that is open now half open: this end can write, and
-// nothing arrives.
-func (w *faultWire) mute() { w.each(func(c *faultConn) { c.silence() }) }
+// makeHalfOpen makes every open connection half-open: writes succeed but never arrive.
+func (w *faultInjector) makeHalfOpen() { w.forEachConn(func(c *faultConn) { c.makeHalfOpen() }) }
 
-// slow delays each write.
-func (w *faultWire) slow(d time.Duration) {
+// setWriteDelay delays each later write by d.
+func (w *faultInjector) setWriteDelay(d time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.delay = d
 }
 
-func (w *faultWire) leave(c *faultConn) {
+func (w *faultInjector) remove(c *faultConn) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.conns, c)
 }
 
-func (w *faultWire) pause() {
+func (w *faultInjector) sleepWriteDelay() {
 	w.mu.Lock()
 	d := w.delay
 	w.mu.Unlock()
@@ -103,7 +103,7 @@ func (w *faultWire) pause() {
 
 type faultListener struct {
 	net.Listener
-	wire *faultWire
+	injector *faultInjector
 }
 
 func (l faultListener) Accept() (net.Conn, error) {
@@ -111,43 +111,43 @@ func (l faultListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return l.wire.join(c), nil
+	return l.injector.wrap(c), nil
 }
 
 type faultConn struct {
 	net.Conn
-	wire *faultWire
+	injector *faultInjector
 
-	mu    sync.Mutex // protects the rest
-	room  int        // bytes it takes until it breaks; negative: it does not
-	muted bool
+	mu            sync.Mutex // protects the rest
+	remaining     int        // bytes until it breaks; negative means never
+	discardWrites bool
 }
 
-func (c *faultConn) limit(room int) {
+func (c *faultConn) setBreakAfter(remaining int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.room = room
+	c.remaining = remaining
 }
 
-func (c *faultConn) silence() {
+func (c *faultConn) makeHalfOpen() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.muted = true
+	c.discardWrites = true
 }
 
 func (c *faultConn) Write(p []byte) (int, error) {
-	c.wire.pause()
+	c.injector.sleepWriteDelay()
 	c.mu.Lock()
-	room, muted := c.room, c.muted
-	if room >= 0 {
-		c.room = max(0, room-len(p))
+	remaining, discardWrites := c.remaining, c.discardWrites
+	if remaining >= 0 {
+		c.remaining = max(0, remaining-len(p))
 	}
 	c.mu.Unlock()
 	switch {
-	case muted:
+	case discardWrites:
 		return len(p), nil
-	case room >= 0 && room < len(p):
-		n, _ := c.Conn.Write(p[:room])
+	case remaining >= 0 && remaining < len(p):
+		n, _ := c.Conn.Write(p[:remaining])
 		c.Close()
 		return n, net.ErrClosed
 	}
@@ -155,6 +155,6 @@ func (c *faultConn) Write(p []byte) (int, error) {
 }
 
 func (c *faultConn) Close() error {
-	c.wire.leave(c)
+	c.injector.remove(c)
 	return c.Conn.Close()
 }

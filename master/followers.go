@@ -9,68 +9,68 @@ import (
 	"github.com/tradepost-crm/tradepost/master/autopilot"
 )
 
-// followers are how the other masters have answered Raft's calls. Raft calls each several times a second and keeps
-// the results to itself: listening in costs no traffic, and works with masters of any release. Times are those of
-// the monotonic clock, as Raft's own are.
+// followers tracks how the other masters respond to Raft RPCs. Raft contacts each follower several times a
+// second but does not expose the results. Observing those RPCs adds no traffic and works with masters of
+// any version. Times use the monotonic clock, as Raft's do.
 type followers struct {
 	mu   sync.Mutex // protects the rest
-	term uint64     // in which this master led last
-	by   map[raft.ServerID]follower
+	term uint64     // the last term in which this master was the leader
+	byID map[raft.ServerID]follower
 }
 
 type follower struct {
 	autopilot.Contact
-	confirmed time.Time // or when it was first called
+	confirmedAt time.Time // when the follower last acknowledged log entries, or when it was first contacted
 }
 
-// AppendEntries sends entries or a heartbeat, and notes what came of it.
+// AppendEntries sends entries or a heartbeat, and records the result.
 func (t *transport) AppendEntries(id raft.ServerID, to raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	began := time.Now()
+	start := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, to, req, resp)
-	t.followers.note(id, req, began, err == nil, err == nil && resp.Success)
-	if err == nil && len(req.Entries) > 0 && t.answered != nil {
-		t.answered(id, time.Since(began))
+	t.followers.record(id, req, start, err == nil, err == nil && resp.Success)
+	if err == nil && len(req.Entries) > 0 && t.onResponse != nil {
+		t.onResponse(id, time.Since(start))
 	}
 	return err
 }
 
-func (fs *followers) note(id raft.ServerID, req *raft.AppendEntriesRequest, began time.Time, answered, taken bool) {
+func (fs *followers) record(id raft.ServerID, req *raft.AppendEntriesRequest, start time.Time, answered, accepted bool) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	if req.Term < fs.term {
 		return
 	}
-	if req.Term > fs.term || fs.by == nil {
-		fs.term, fs.by = req.Term, map[raft.ServerID]follower{}
+	if req.Term > fs.term || fs.byID == nil {
+		fs.term, fs.byID = req.Term, map[raft.ServerID]follower{}
 	}
-	f, known := fs.by[id]
+	f, known := fs.byID[id]
 	if !known {
-		f.confirmed = began
+		f.confirmedAt = start
 	}
 	switch n := len(req.Entries); {
-	case !taken:
+	case !accepted:
 	case n > 0:
-		f.confirmed, f.Index, f.Term = time.Now(), req.Entries[n-1].Index, req.Entries[n-1].Term
+		f.confirmedAt, f.Index, f.Term = time.Now(), req.Entries[n-1].Index, req.Entries[n-1].Term
 	case req.PrevLogEntry > 0:
-		f.confirmed, f.Index, f.Term = time.Now(), req.PrevLogEntry, req.PrevLogTerm
-	// A heartbeat waits for no disk, so it measures the line, and proves nothing of the log.
+		f.confirmedAt, f.Index, f.Term = time.Now(), req.PrevLogEntry, req.PrevLogTerm
+	// A heartbeat does not wait for the disk, so it measures network latency but proves nothing about the log.
 	case f.RoundTrip == 0:
-		f.RoundTrip = time.Since(began)
+		f.RoundTrip = time.Since(start)
 	default:
-		f.RoundTrip += (time.Since(began) - f.RoundTrip) / 8 // as TCP smooths, RFC 6298
+		f.RoundTrip += (time.Since(start) - f.RoundTrip) / 8 // smoothed as in TCP (RFC 6298)
 	}
-	f.Answers = answered
-	fs.by[id] = f
+	f.Reachable = answered
+	fs.byID[id] = f
 }
 
-// contact returns what was seen of a master in a term.
+// contact returns what the leader observed of a master in the given term.
 func (fs *followers) contact(id raft.ServerID, term uint64) autopilot.Contact {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	f, known := fs.by[id]
+	f, known := fs.byID[id]
 	if !known || fs.term != term {
 		return autopilot.Contact{}
 	}
-	f.Silence = time.Since(f.confirmed)
+	f.LastContact = time.Since(f.confirmedAt)
 	return f.Contact
 }

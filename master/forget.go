@@ -10,46 +10,47 @@ import (
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
-// keyForgotten names, among Raft's variables, the Rev up to which this master has forgotten.
-const keyForgotten = "tradepost/forgotten"
+// keyErasedRev is the key in Raft's stable store for the revision up to which this master has erased old
+// data.
+const keyErasedRev = "tradepost/erased"
 
-// Forget leaves no byte in this master's files of what was decided up to rev and does not stand
-// any more: the Raft log is cut off behind it, whose entries have what people wrote, and free space
-// is overwritten. Other masters that lag behind the cut fetch the records in place of the entries.
-// It does nothing if that was done before. One call at a time. The error is of code unavailable if it is to be called
-// again later.
-func (m *Master) Forget(ctx context.Context, rev crm.Rev) error {
-	return m.ledger.forget(ctx, rev)
+// CompactAndScrub erases from this master's files all data up to rev that has since been overwritten or
+// deleted. It truncates the Raft log, whose entries contain user data, and overwrites free space in the
+// database. Masters that lag behind the truncation point receive a snapshot instead. It does nothing if
+// rev was already erased. Calls must not overlap. An error with code unavailable means that the caller
+// should retry later.
+func (m *Master) CompactAndScrub(ctx context.Context, rev crm.Rev) error {
+	return m.raftNode.compactAndScrub(ctx, rev)
 }
 
-func (l *ledger) forget(ctx context.Context, rev crm.Rev) error {
-	done, err := variable(l.log, keyForgotten)
-	if err != nil || done >= uint64(rev) {
+func (l *raftNode) compactAndScrub(ctx context.Context, rev crm.Rev) error {
+	erasedRev, err := stableUint64(l.log, keyErasedRev)
+	if err != nil || erasedRev >= uint64(rev) {
 		return err
 	}
 	if err := l.waitRev(ctx, rev); err != nil {
 		return err
 	}
 	at := l.fsm.published().at.index
-	if l.cutFor < rev { // else only the file was in use, and others would lose entries for nothing
-		if err := l.outlive(ctx, at); err != nil {
+	if l.truncatedToRev < rev { // skipped when only the wipe is being retried: truncating again would drop entries that followers need
+		if err := l.ensureEntryAfter(ctx, at); err != nil {
 			return err
 		}
-		if err := l.cut(at); err != nil {
+		if err := l.truncateLog(at); err != nil {
 			return err
 		}
-		l.cutFor = rev
+		l.truncatedToRev = rev
 	}
 	l.seeds.drop()
 	if err := l.data.Wipe(ctx); err != nil {
 		return err
 	}
-	return l.log.SetUint64([]byte(keyForgotten), uint64(rev))
+	return l.log.SetUint64([]byte(keyErasedRev), uint64(rev))
 }
 
-// outlive makes sure that the log goes on behind the entry at index, for Raft is never left
-// without one: it has the leader log a mark.
-func (l *ledger) outlive(ctx context.Context, index uint64) error {
+// ensureEntryAfter makes sure that the log has an entry after index, because Raft's log must never be
+// empty. If necessary, it asks the leader to append a checkpoint entry.
+func (l *raftNode) ensureEntryAfter(ctx context.Context, index uint64) error {
 	last, err := l.log.LastIndex()
 	if err != nil || last > index {
 		return err
@@ -61,9 +62,9 @@ func (l *ledger) outlive(ctx context.Context, index uint64) error {
 	case self:
 		_, _, err = l.propose(ctx, StateEntry{})
 	case addr == "":
-		err = l.unforgotten("no master leads")
+		err = l.retryEraseError("no cluster leader")
 	default:
-		err = l.passOn(ctx, addr, StateEntry{})
+		err = l.forward(ctx, addr, StateEntry{})
 	}
 	if err != nil {
 		return err
@@ -71,40 +72,40 @@ func (l *ledger) outlive(ctx context.Context, index uint64) error {
 	return l.fsm.wait(ctx, "the next entry", func(p published) bool { return p.at.index > index })
 }
 
-// cut drops the entries up to index from the log, and their bytes from its files.
-func (l *ledger) cut(index uint64) error {
+// truncateLog drops the entries up to index from the log, and removes their bytes from its files.
+func (l *raftNode) truncateLog(index uint64) error {
 	last, err := l.log.LastIndex()
 	if err != nil {
 		return err
 	}
-	usual := l.raft.ReloadableConfig()
-	short := usual
-	short.TrailingLogs = last - index
-	if err := l.raft.ReloadConfig(short); err != nil {
+	original := l.raft.ReloadableConfig()
+	truncating := original
+	truncating.TrailingLogs = last - index
+	if err := l.raft.ReloadConfig(truncating); err != nil {
 		return err
 	}
 	err = l.raft.Snapshot().Error()
-	if err := errors.Join(err, l.raft.ReloadConfig(usual)); err != nil {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: "cut the raft log", Message: "it will be tried again", Err: err}
+	if err := errors.Join(err, l.raft.ReloadConfig(original)); err != nil {
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "truncate the raft log", Message: "will retry", Err: err}
 	}
 	first, err := l.log.FirstIndex()
 	if err != nil {
 		return err
 	}
 	if first <= index {
-		return l.unforgotten("the raft log was not cut off")
+		return l.retryEraseError("the raft log was not truncated")
 	}
-	return raftlog.Renew(l.files)
+	return raftlog.Compact(l.rawLog)
 }
 
-func (l *ledger) unforgotten(why string) error {
-	return &crm.Error{Code: crm.CodeUnavailable, Op: "forget", Item: l.cfg.Dir, Message: why + "; it will be tried again"}
+func (l *raftNode) retryEraseError(reason string) error {
+	return &crm.Error{Code: crm.CodeUnavailable, Op: "erase old data", Item: l.cfg.Dir, Message: reason + "; will retry"}
 }
 
-// variable returns one of Raft's variables, 0 if it was never set.
-func variable(log raft.StableStore, name string) (uint64, error) {
+// stableUint64 reads a number from Raft's stable store. It returns 0 if the key was never set.
+func stableUint64(log raft.StableStore, name string) (uint64, error) {
 	n, err := log.GetUint64([]byte(name))
-	if err != nil && err.Error() == "not found" { // as hashicorp/raft tells it
+	if err != nil && err.Error() == "not found" { // hashicorp/raft has no sentinel error for this
 		return 0, nil
 	}
 	return n, err

@@ -12,94 +12,93 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A node whose numbers name two Mutations is frozen: two disks claim to be it.
-// The log says so, so that all masters refuse its edits alike, until somebody has
-// thawed it for one of the disks.
+// A node is frozen when it uses one sequence number for two different mutations, which means that two
+// disks claim to be that node. The freeze is part of the replicated state, so every master rejects the
+// node's edits until an administrator thaws it for one of the disks.
 
-// fork freezes a node whose numbers name two Mutations: its disk was cloned, or
-// rolled back without being noticed.
-func (f *FSM) fork(n *store.NodeState, m *mutation, atMillis int64) (Decided, error) {
-	n.Frozen = fmt.Sprintf("edit %d differs from the one decided under that number: two disks claim to be this node", m.Seq)
-	f.tellFrozen(n.Node, n.Frozen)
-	return Decided{Outcome: crm.Outcome{Node: m.Node, Seq: m.Seq}, Fork: true}, syncserver.SetFrozenSince(f.tx, n.Node, atMillis)
+// freezeOnFork freezes a node that used one sequence number for two mutations. Its disk was cloned, or
+// rolled back without detection.
+func (f *FSM) freezeOnFork(n *store.NodeState, m *mutation, atMillis int64) (MutationResult, error) {
+	n.FrozenReason = fmt.Sprintf("edit %d differs from the committed edit with that sequence number: two disks claim to be this node", m.Seq)
+	f.reportFrozen(n.Node, n.FrozenReason)
+	return MutationResult{Outcome: crm.Outcome{Node: m.Node, Seq: m.Seq}, Fork: true}, syncserver.SetFrozenOrThawedAt(f.tx, n.Node, atMillis)
 }
 
-func (f *FSM) tellFrozen(n crm.NodeID, reason string) {
-	f.cfg.Logger.Error("a node is frozen: its edits wait at its site until an administrator lets one of its disks go on, with tradepost node thaw", "node", n, "reason", reason)
+func (f *FSM) reportFrozen(n crm.NodeID, reason string) {
+	f.cfg.Logger.Error("node frozen; its edits stay queued at its site until an administrator runs tradepost node thaw", "node", n, "reason", reason)
 	if f.cfg.Observe.Frozen != nil {
 		f.cfg.Observe.Frozen(n, reason)
 	}
 }
 
-// freeze refuses a node's Mutations; without a reason it takes them again, from the
-// disk that the masters know.
-func (f *FSM) freeze(e FreezeEntry) (Verdict, error) {
+// freeze blocks a node's mutations. With an empty reason, it unblocks them and, unlike thaw, keeps the
+// node's current disk instead of admitting the next one that connects.
+func (f *FSM) freeze(e FreezeEntry) (ApplyResult, error) {
 	if e.Reason == "" {
-		f.cfg.Logger.Warn("a node's edits are taken again", "node", e.Node)
+		f.cfg.Logger.Warn("node unfrozen; its edits are accepted again", "node", e.Node)
 	} else {
-		f.tellFrozen(e.Node, e.Reason)
+		f.reportFrozen(e.Node, e.Reason)
 	}
 	return f.setFrozen("freeze", e.Node, e.Reason, e.AtMillis)
 }
 
-func (f *FSM) thaw(e ThawEntry) (Verdict, error) {
-	f.cfg.Logger.Warn("a node is thawed: the next of its disks that comes goes on", "node", e.Node, "actor", e.Actor)
+func (f *FSM) thaw(e ThawEntry) (ApplyResult, error) {
+	f.cfg.Logger.Warn("node thawed; the next of its disks to connect will be admitted", "node", e.Node, "actor", e.Actor)
 	return f.setFrozen("thaw", e.Node, "", e.AtMillis)
 }
 
-func (f *FSM) setFrozen(op string, node crm.NodeID, reason string, atMillis int64) (Verdict, error) {
+func (f *FSM) setFrozen(op string, node crm.NodeID, reason string, atMillis int64) (ApplyResult, error) {
 	n, known, err := f.tx.Node(node)
 	if err != nil {
-		return Verdict{}, err
+		return ApplyResult{}, err
 	}
 	if !known {
-		return refuse(crm.CodeNotFound, op, node, "no such node"), nil
+		return refusalResult(crm.CodeNotFound, op, node, "no such node"), nil
 	}
-	n.Frozen = reason
-	if err := syncserver.SetFrozenSince(f.tx, node, atMillis); err != nil {
-		return Verdict{}, err
+	n.FrozenReason = reason
+	if err := syncserver.SetFrozenOrThawedAt(f.tx, node, atMillis); err != nil {
+		return ApplyResult{}, err
 	}
-	return Verdict{}, f.tx.SetNode(n)
+	return ApplyResult{}, f.tx.SetNode(n)
 }
 
-// Freeze refuses a node's edits from now on. Only the leader can.
+// Freeze blocks a node's edits from now on. It must be called on the leader.
 func (m *Master) Freeze(ctx context.Context, n crm.NodeID, reason string) error {
-	_, _, err := m.ledger.propose(ctx, FreezeEntry{Node: n, Reason: reason, AtMillis: m.millis()})
+	_, _, err := m.raftNode.propose(ctx, FreezeEntry{Node: n, Reason: reason, AtMillis: m.nowMillis()})
 	return err
 }
 
-// Thaw lets the next disk of the node that comes go on, whatever its history: what
-// it has pending is put behind what is decided, and the node's other disks are
-// fenced. Only the leader can; the error of another master has code no_leader and
-// names it.
+// Thaw admits the next of the node's disks that connects, regardless of its history. That disk's pending
+// edits are appended after the committed ones, and the node's other disks are fenced. On a follower it
+// returns an error with code no_leader that names the leader.
 func (m *Master) Thaw(ctx context.Context, actor string, n crm.NodeID) error {
 	const op = "thaw node"
 	item := fmt.Sprintf("node %d", n)
-	if leader, _, self := m.ledger.leader(); !self {
-		return &crm.Error{Code: crm.CodeNoLeader, Op: op, Item: item, Message: leadsInstead(leader)}
+	if leader, _, self := m.raftNode.leader(); !self {
+		return &crm.Error{Code: crm.CodeNoLeader, Op: op, Item: item, Message: notLeaderMessage(leader)}
 	}
-	s, err := m.standing(n)
+	s, err := m.nodeStatus(n)
 	if err != nil {
 		return err
 	}
 	switch {
-	case !s.Listed || !s.Facts.Active || !s.Admitted:
-		return &crm.Error{Code: crm.CodeNotFound, Op: op, Item: item, Message: "the cluster has no such node, or it has never come; tradepost node list shows them"}
-	case s.State.Frozen == "" && s.Facts.Role == auth.RoleMaster:
-		return &crm.Error{Code: crm.CodeGuard, Op: op, Item: item, Message: "it is a master, and not frozen: there is nothing to thaw"}
+	case !s.InMembership || !s.Info.Active || !s.Admitted:
+		return &crm.Error{Code: crm.CodeNotFound, Op: op, Item: item, Message: "the node does not exist or has never connected; run `tradepost node list`"}
+	case s.State.FrozenReason == "" && s.Info.Role == auth.RoleMaster:
+		return &crm.Error{Code: crm.CodeGuard, Op: op, Item: item, Message: "the node is a master and is not frozen, so there is nothing to thaw"}
 	}
-	if _, _, err = m.ledger.propose(ctx, ThawEntry{Node: n, AtMillis: m.millis(), Actor: actor}); err != nil {
+	if _, _, err = m.raftNode.propose(ctx, ThawEntry{Node: n, AtMillis: m.nowMillis(), Actor: actor}); err != nil {
 		return err
 	}
-	return m.waitFor(ctx, "the thaw of a node", func(tx *store.Tx) (bool, error) {
+	return m.waitFor(ctx, "the node to be thawed", func(tx *store.Tx) (bool, error) {
 		st, _, err := tx.Node(n)
-		return st.Frozen == "", err
+		return st.FrozenReason == "", err
 	})
 }
 
-// frozen returns the frozen nodes that are part of the cluster, by number.
-func (m *Master) frozen(tx *store.Tx) (out []api.Frozen, err error) {
-	ros, err := m.server.Rosters().At(tx)
+// frozenNodes returns the active nodes that are frozen, sorted by ID.
+func (m *Master) frozenNodes(tx *store.Tx) (out []api.FrozenNode, err error) {
+	membership, err := m.server.MembershipCache().At(tx)
 	if err != nil {
 		return nil, err
 	}
@@ -107,21 +106,21 @@ func (m *Master) frozen(tx *store.Tx) (out []api.Frozen, err error) {
 		if err != nil {
 			return nil, err
 		}
-		n := ros.Nodes[st.Node]
-		if st.Frozen == "" || !n.Active {
+		n := membership.Nodes[st.Node]
+		if st.FrozenReason == "" || !n.Active {
 			continue
 		}
-		since, err := syncserver.FrozenSince(tx, st.Node)
+		since, err := syncserver.FrozenOrThawedAt(tx, st.Node)
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, api.Frozen{Node: st.Node, Site: n.Site, Reason: st.Frozen, Since: instant(since)})
+		out = append(out, api.FrozenNode{Node: st.Node, Site: n.Site, Reason: st.FrozenReason, Since: timeFromMillis(since)})
 	}
 	return out, nil
 }
 
-// instant returns the time of Unix milliseconds, the zero time for 0.
-func instant(millis int64) time.Time {
+// timeFromMillis converts Unix milliseconds to a time. It returns the zero time for 0.
+func timeFromMillis(millis int64) time.Time {
 	if millis == 0 {
 		return time.Time{}
 	}

@@ -18,40 +18,39 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// Names of what the FSM keeps in the store besides records and nodes.
+// Keys of the metadata that the FSM stores in addition to records and node states.
 const (
-	metaApplied = "raft/applied" // raft index 8 ‖ term 8, big-endian: the file holds the effects of every entry up to it
-	metaServers = "raft/servers" // see servers
-	metaCluster = "cluster"      // the cluster's id
+	metaApplied = "raft/applied" // Raft index 8 ‖ term 8, big-endian: the last entry whose effects are in the file
+	metaServers = "raft/servers" // the Raft configuration; see servers
+	metaCluster = "cluster"      // cluster ID
 )
 
-// maxPending bounds the Mutations of one bbolt transaction.
-const maxPending = 4096
+// maxMutationsPerTx is the number of mutations at which the open bbolt transaction is committed.
+const maxMutationsPerTx = 4096
 
-// An FSMConfig is what an FSM needs. Path must be set.
+// An FSMConfig configures an FSM. Path is required.
 type FSMConfig struct {
-	Path    string                        // of the file that holds the decided records; made if there is none
-	Store   store.Options                 // of that file
-	Level   uint16                        // the newest level of decision logic to take part in; 0: syncproto.MaxVersion
-	Now     func() time.Time              // default time.Now; stamps nothing, measures only
-	Logger  *slog.Logger                  // default: silent
-	Fatal   func(error)                   // told why the FSM halts; it must not call the FSM. Default: told nothing
-	Watch   func(op string) (done func()) // watches over a disk operation until done is called. Default: nobody does
-	Observe FSMObserver
+	Path       string                        // the database file; created if it does not exist
+	Store      store.Options                 // options for the database file
+	MaxVersion uint16                        // highest supported cluster version; 0 means syncproto.MaxVersion
+	Now        func() time.Time              // default time.Now; used only to measure durations
+	Logger     *slog.Logger                  // default: discard
+	Fatal      func(error)                   // called with the reason when the FSM halts; must not call the FSM; optional
+	Watch      func(op string) (done func()) // called before a disk operation; the returned done is called after it; optional
+	Observe    FSMObserver
 }
 
-// An FSMObserver is told what an FSM does. Each func may be nil and must return
-// at once.
+// An FSMObserver receives events from an FSM. Each func may be nil and must not block.
 type FSMObserver struct {
-	Commit   func(time.Duration)                          // a bbolt commit
-	Outcome  func(o crm.Outcome, received time.Time)      // a Mutation was decided, which the leader had received then
+	Commit   func(time.Duration)                          // duration of a bbolt commit
+	Outcome  func(o crm.Outcome, received time.Time)      // a mutation was applied; received is when the leader received it
 	Frozen   func(node crm.NodeID, reason string)         // a node was frozen
-	Panicked func(node crm.NodeID, seq crm.Seq, what any) // a decision that panicked and was rejected
-	Diverged func(raftIndex uint64, votes []StateVote)    // masters disagree about the state at a mark
+	Panicked func(node crm.NodeID, seq crm.Seq, what any) // a decision panicked and the mutation was rejected
+	Diverged func(raftIndex uint64, votes []StateVote)    // the masters' state hashes differ at a checkpoint
 }
 
 func (c FSMConfig) withDefaults() FSMConfig {
-	c.Level = cmp.Or(c.Level, syncproto.MaxVersion)
+	c.MaxVersion = cmp.Or(c.MaxVersion, syncproto.MaxVersion)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -67,74 +66,72 @@ func (c FSMConfig) withDefaults() FSMConfig {
 	return c
 }
 
-// An FSM is the decided state as a function of a log of entries, whoever keeps
-// the log. It starts no goroutine. Its methods may be called by any goroutine;
-// entries come from one.
+// An FSM is the state machine that computes the committed state from a log of entries. It does not depend
+// on Raft and starts no goroutines. Its methods are safe for concurrent use, but entries must come from
+// one goroutine.
 //
-// Simple version: each entry is evaluated in a bbolt transaction of its own.
-// But a transaction costs a few fsyncs and the log is durable already, so many
-// entries share one, which stays open until Flush. An outcome is known when it
-// is evaluated, readers see it when it is committed, and a crash in between
-// replays it from the log. Invariant: metaApplied is in the transaction of the
-// effects it speaks of, so nothing is applied twice.
+// A bbolt transaction costs several fsyncs and the log is already durable, so many entries share one
+// transaction, which stays open until Flush. An outcome is known as soon as its entry is evaluated, and
+// readers see it after the commit. After a crash in between, the entry is replayed from the log.
+// Invariant: metaApplied is written in the same transaction as the effects it covers, so no entry is
+// applied twice.
 type FSM struct {
 	cfg    FSMConfig
 	data   *store.DB
-	decide func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error) // decide.Decide; tests make it panic
+	decide func(crm.View, *crm.Mutation, decide.Env) (crm.Decision, error) // decide.Decide; tests replace it to inject panics
 
-	marked    chan mark     // marks as they are reached; dropped when nobody takes them
-	evaluated atomic.Uint64 // the last Rev decided
-	sinceMark atomic.Int64  // entries since the last mark
+	newCheckpoints         chan checkpoint // receives each checkpoint when it is evaluated; a checkpoint is dropped if the channel is full
+	evaluated              atomic.Uint64   // the last revision evaluated
+	entriesSinceCheckpoint atomic.Int64    // entries since the last checkpoint
 
-	mu        sync.Mutex // protects what follows; held while evaluating and committing
-	tx        *store.Tx  // writable, nil when all is committed
-	pending   int        // Mutations evaluated in tx
-	at        position   // of the last entry evaluated
-	rev       crm.Rev    // of the last decision evaluated
-	restored  uint64     // the timeline, if it began with a restore
-	servers   servers
-	directory directory // nil: to be read again
-	marks     []mark    // the latest, oldest first
-	failed    error     // why this FSM has halted
+	mu                   sync.Mutex // protects the fields below; held while evaluating and committing
+	tx                   *store.Tx  // the open write transaction; nil if everything is committed
+	uncommittedMutations int        // mutations evaluated in tx
+	lastEvaluated        position   // position of the last entry evaluated
+	rev                  crm.Rev    // revision of the last decision evaluated
+	restoredTimeline     uint64     // the timeline if it was created by a restore, otherwise 0
+	servers              servers
+	directory            directory    // nil if it must be rebuilt
+	checkpoints          []checkpoint // the most recent checkpoints, oldest first
+	haltErr              error        // why this FSM has halted
 
-	out   sync.Mutex // protects state; taken inside mu or alone
-	state published
+	stateMu sync.Mutex // protects state; acquired after mu or on its own
+	state   published
 }
 
-// A position is a place in the log.
+// A position identifies an entry in the Raft log.
 type position struct{ index, term uint64 }
 
-// published is what the last bbolt commit holds.
+// published is the state as of the last bbolt commit.
 type published struct {
-	at       position
-	rev      crm.Rev
-	restored uint64 // the timeline, if it began with a restore
-	servers  servers
-	changed  chan struct{} // closed at the next commit
+	at               position
+	rev              crm.Rev
+	restoredTimeline uint64 // the timeline if it was created by a restore, otherwise 0
+	servers          servers
+	changed          chan struct{} // closed at the next commit
 }
 
-// A Verdict is what an entry came to.
-type Verdict struct {
-	Results []Decided // one a Mutation of a push up to the first that was not taken, or one of an admit
-	Err     error     // a refusal, the same on every master; or that the FSM has halted
+// An ApplyResult is the result of applying one entry.
+type ApplyResult struct {
+	Results []MutationResult // for a PushEntry, one per mutation, up to and including the first that could not be applied; for an AdmitEntry, exactly one
+	Err     error            // a rejection, which is the same on every master, or errHalted
 }
 
-// A Decided is what became of one Mutation of a push, or of an admit. Of
-// Duplicate, Gap, Fork and Fenced at most one is set, and then Outcome is not a
-// new decision.
-type Decided struct {
+// A MutationResult is the result of one mutation in a PushEntry, or of an AdmitEntry. At most one of
+// Duplicate, Gap, Fork and Fenced is set. If one is, Outcome is not a new decision.
+type MutationResult struct {
 	crm.Outcome
-	Duplicate bool            // decided before; Outcome is that one, its Rev 0 if it was accepted
-	Gap       crm.Seq         // if not 0: the Seq that is expected
-	Fork      bool            // the node is frozen: its history forked
-	Fenced    crm.Incarnation // if not 0: the node's current incarnation, which the push lacks
-	Admitted  crm.Incarnation // of an admit: the node's new incarnation
+	Duplicate bool            // already applied; Outcome is the earlier outcome, with Rev 0 if it was accepted
+	Gap       crm.Seq         // if not 0, earlier mutations are missing, and this is the expected sequence number
+	Fork      bool            // the node is frozen because its history forked
+	Fenced    crm.Incarnation // if not 0, the node's current incarnation, which differs from the push's
+	Admitted  crm.Incarnation // for an AdmitEntry, the node's new incarnation
 }
 
 // errHalted is the error of an FSM that has called Fatal.
-var errHalted = errors.New("this master has stopped over a failure")
+var errHalted = errors.New("this master has halted after a fatal error")
 
-// OpenFSM opens the file and reads where it stands. The caller closes it.
+// OpenFSM opens the database and loads its applied position. The caller must close the FSM.
 func OpenFSM(cfg FSMConfig) (*FSM, error) {
 	data, err := store.Open(cfg.Path, cfg.Store)
 	if err != nil {
@@ -147,16 +144,16 @@ func OpenFSM(cfg FSMConfig) (*FSM, error) {
 	return f, nil
 }
 
-// loadFSM is OpenFSM of a file that is open.
+// loadFSM is like OpenFSM for a database that is already open.
 func loadFSM(cfg FSMConfig, data *store.DB) (*FSM, error) {
-	f := &FSM{cfg: cfg.withDefaults(), data: data, decide: decide.Decide, marked: make(chan mark, 4), state: published{changed: make(chan struct{})}}
+	f := &FSM{cfg: cfg.withDefaults(), data: data, decide: decide.Decide, newCheckpoints: make(chan checkpoint, 4), state: published{changed: make(chan struct{})}}
 	return f, f.load()
 }
 
-// Close commits what is evaluated and closes the file.
+// Close commits the evaluated entries and closes the database.
 func (f *FSM) Close() error { return errors.Join(f.commitAll(), f.data.Close()) }
 
-// Abandon closes the file without committing: what a crash would leave.
+// Abandon closes the database without committing, which simulates a crash.
 func (f *FSM) Abandon() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -168,60 +165,59 @@ func (f *FSM) Abandon() error {
 	return errors.Join(err, f.data.Close())
 }
 
-// DB returns the decided records as of the last commit.
+// DB returns the database. Readers see it as of the last commit.
 func (f *FSM) DB() *store.DB { return f.data }
 
-// Head returns the last Rev that is committed.
+// Head returns the last revision committed to bbolt.
 func (f *FSM) Head() crm.Rev { return f.published().rev }
 
-// Evaluated returns the last Rev that is decided, committed or not.
+// Evaluated returns the last revision evaluated, whether or not it is committed to bbolt.
 func (f *FSM) Evaluated() crm.Rev { return crm.Rev(f.evaluated.Load()) }
 
-// Applied returns the index of the last entry that is committed.
+// Applied returns the index of the last entry committed to bbolt.
 func (f *FSM) Applied() uint64 { return f.published().at.index }
 
-// Changed returns a channel that is closed at the next commit. Get it before
-// looking at the head.
+// Changed returns a channel that is closed at the next commit. Call it before Head to avoid missing a
+// commit.
 func (f *FSM) Changed() <-chan struct{} { return f.published().changed }
 
-// Accumulator sums up the state after the last entry, committed or not. Masters
-// that applied the same entries have the same one.
-func (f *FSM) Accumulator() (Accumulator, error) {
+// StateHash returns the hash of the state after the last evaluated entry, whether or not it is committed
+// to bbolt. Masters that applied the same entries have the same hash.
+func (f *FSM) StateHash() (StateHash, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.tx != nil {
-		return accumulate(f.tx, f.rev)
+		return hashState(f.tx, f.rev)
 	}
-	var sum Accumulator
+	var sum StateHash
 	err := f.data.View(func(tx *store.Tx) (err error) {
-		sum, err = accumulate(tx, f.rev)
+		sum, err = hashState(tx, f.rev)
 		return err
 	})
 	return sum, err
 }
 
-// Apply evaluates the next entry, in EncodeEntry's form. An entry at an index
-// that was applied before is skipped; its Verdict is empty. Readers see what
-// came of it after Flush. A failure of the disk, or a damaged entry, halts the
-// FSM for good: the file stays as of the last commit.
-func (f *FSM) Apply(index, term uint64, entry []byte) Verdict {
+// Apply evaluates the next entry, as encoded by EncodeEntry. An entry whose index was already applied is
+// skipped and has an empty result. Readers see the effects after Flush. A disk failure or a corrupt entry
+// halts the FSM permanently and leaves the database as of the last commit.
+func (f *FSM) Apply(index, term uint64, entry []byte) ApplyResult {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	v := f.apply(position{index, term}, func() (Verdict, error) { return f.evaluate(index, entry) })
+	result := f.apply(position{index, term}, func() (ApplyResult, error) { return f.evaluate(index, entry) })
 	f.evaluated.Store(uint64(f.rev))
-	return v
+	return result
 }
 
-// Flush commits what is evaluated. Its error halts the FSM.
+// Flush commits the evaluated entries to bbolt. A failure halts the FSM.
 func (f *FSM) Flush() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.failed != nil {
+	if f.haltErr != nil {
 		return errHalted
 	}
 	err := f.commit()
 	if err != nil {
-		f.fail(err)
+		f.halt(err)
 	}
 	return err
 }
@@ -232,53 +228,52 @@ func (f *FSM) commitAll() error {
 	return f.commit()
 }
 
-// apply moves on to at by what evaluate makes of the entry there. The caller
-// holds mu.
-func (f *FSM) apply(at position, evaluate func() (Verdict, error)) Verdict {
-	if f.failed != nil {
-		return Verdict{Err: errHalted}
+// apply calls evaluate and advances the applied position to at. The caller must hold mu.
+func (f *FSM) apply(at position, evaluate func() (ApplyResult, error)) ApplyResult {
+	if f.haltErr != nil {
+		return ApplyResult{Err: errHalted}
 	}
-	if at.index <= f.at.index {
-		return Verdict{} // in the file since before a restart; nobody waits for it
+	if at.index <= f.lastEvaluated.index {
+		return ApplyResult{} // applied before a restart; no caller is waiting for it
 	}
 	err := f.begin()
-	var v Verdict
+	var result ApplyResult
 	if err == nil {
-		v, err = evaluate()
+		result, err = evaluate()
 	}
 	if err == nil {
-		f.at = at
-		if f.pending += max(1, len(v.Results)); f.pending >= maxPending {
+		f.lastEvaluated = at
+		if f.uncommittedMutations += max(1, len(result.Results)); f.uncommittedMutations >= maxMutationsPerTx {
 			err = f.commit()
 		}
 	}
 	if err != nil {
-		f.fail(fmt.Errorf("apply entry %d: %w", at.index, err))
-		return Verdict{Err: errHalted}
+		f.halt(fmt.Errorf("apply entry %d: %w", at.index, err))
+		return ApplyResult{Err: errHalted}
 	}
-	return v
+	return result
 }
 
-// load reads where the file stands. The caller holds mu, or is alone.
+// load reads the applied position from the database. The caller must hold mu or have exclusive access.
 func (f *FSM) load() error {
 	err := f.data.View(func(tx *store.Tx) (err error) {
 		if f.rev, err = tx.Rev(); err != nil {
 			return err
 		}
-		if f.at, err = appliedIn(tx); err != nil {
+		if f.lastEvaluated, err = readApplied(tx); err != nil {
 			return err
 		}
-		if f.servers, err = serversIn(tx); err != nil {
+		if f.servers, err = readServers(tx); err != nil {
 			return err
 		}
-		if f.restored, err = restoredIn(tx); err != nil {
+		if f.restoredTimeline, err = readRestoredTimeline(tx); err != nil {
 			return err
 		}
-		level, err := syncserver.LevelIn(tx)
+		clusterVersion, err := syncserver.ReadClusterVersion(tx)
 		if err != nil {
 			return err
 		}
-		return f.knows(uint64(level))
+		return f.checkSupported(uint64(clusterVersion))
 	})
 	if err != nil {
 		return fmt.Errorf("read the applied position: %w", err)
@@ -288,7 +283,7 @@ func (f *FSM) load() error {
 	return nil
 }
 
-func appliedIn(tx *store.Tx) (position, error) {
+func readApplied(tx *store.Tx) (position, error) {
 	b, err := tx.Meta(metaApplied)
 	if err != nil || len(b) != 16 {
 		return position{}, err
@@ -296,9 +291,9 @@ func appliedIn(tx *store.Tx) (position, error) {
 	return position{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
 }
 
-// restoredIn returns the timeline if it began with a restore, which only a file
-// that is put in place brings; else 0.
-func restoredIn(tx *store.Tx) (uint64, error) {
+// readRestoredTimeline returns the timeline if it was created by a restore, and 0 otherwise. The value
+// changes only when the database file is replaced.
+func readRestoredTimeline(tx *store.Tx) (uint64, error) {
 	l, err := tx.Lineage()
 	if err != nil || len(l.Forks) == 0 {
 		return 0, err
@@ -306,22 +301,23 @@ func restoredIn(tx *store.Tx) (uint64, error) {
 	return l.Timeline, nil
 }
 
-// publish tells readers of what is committed. The caller holds mu, or is alone.
+// publish makes the committed state visible to readers and wakes waiters. The caller must hold mu or have
+// exclusive access.
 func (f *FSM) publish() {
 	f.evaluated.Store(uint64(f.rev))
-	f.out.Lock()
-	defer f.out.Unlock()
+	f.stateMu.Lock()
+	defer f.stateMu.Unlock()
 	close(f.state.changed)
-	f.state = published{at: f.at, rev: f.rev, restored: f.restored, servers: f.servers, changed: make(chan struct{})}
+	f.state = published{at: f.lastEvaluated, rev: f.rev, restoredTimeline: f.restoredTimeline, servers: f.servers, changed: make(chan struct{})}
 }
 
 func (f *FSM) published() published {
-	f.out.Lock()
-	defer f.out.Unlock()
+	f.stateMu.Lock()
+	defer f.stateMu.Unlock()
 	return f.state
 }
 
-// wait returns when ok holds of the committed state. The error is of code stale.
+// wait blocks until ok is true for the committed state. If ctx ends first, the error has code stale.
 func (f *FSM) wait(ctx context.Context, what string, ok func(published) bool) error {
 	for {
 		p := f.published()
@@ -336,9 +332,9 @@ func (f *FSM) wait(ctx context.Context, what string, ok func(published) bool) er
 	}
 }
 
-// fail halts the FSM: its file stays as of the last commit.
-func (f *FSM) fail(err error) {
-	f.failed = err
+// halt stops the FSM permanently, calls Fatal, and leaves the database as of the last commit.
+func (f *FSM) halt(err error) {
+	f.haltErr = err
 	if f.tx != nil {
 		err = errors.Join(err, f.tx.Rollback())
 		f.tx = nil
@@ -346,7 +342,7 @@ func (f *FSM) fail(err error) {
 	f.cfg.Fatal(err)
 }
 
-// begin makes sure that a transaction is open.
+// begin opens a write transaction unless one is already open.
 func (f *FSM) begin() (err error) {
 	if f.tx == nil {
 		f.tx, err = f.data.Begin(true)
@@ -354,7 +350,7 @@ func (f *FSM) begin() (err error) {
 	return err
 }
 
-// commit makes what was evaluated durable in bbolt. The caller holds mu.
+// commit makes the evaluated entries durable in bbolt. The caller must hold mu.
 func (f *FSM) commit() error {
 	if f.tx == nil {
 		return nil
@@ -368,7 +364,7 @@ func (f *FSM) commit() error {
 		err = errors.Join(err, f.tx.Rollback())
 	}
 	done()
-	f.tx, f.pending = nil, 0
+	f.tx, f.uncommittedMutations = nil, 0
 	if err != nil {
 		return err
 	}
@@ -380,6 +376,6 @@ func (f *FSM) commit() error {
 }
 
 func (f *FSM) writePosition() error {
-	applied := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, f.at.index), f.at.term)
+	applied := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, f.lastEvaluated.index), f.lastEvaluated.term)
 	return errors.Join(f.tx.SetMeta(metaApplied, applied), f.tx.SetMeta(metaServers, f.servers.encode()), f.tx.SetRev(f.rev))
 }

@@ -20,8 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// masterFile returns the bytes of a small master.db whose last entry has the
-// index.
+// masterFile returns the bytes of a small master.db whose last applied entry has the given index.
 func masterFile(tb testing.TB, index uint64) []byte {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), "master.db")
@@ -30,7 +29,7 @@ func masterFile(tb testing.TB, index uint64) []byte {
 		tb.Fatal(err)
 	}
 	f.Apply(1, 1, mustEncode(tb, TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: 1000, Site: "hq"}))
-	w := first()
+	w := firstWriter()
 	for i := uint64(2); i <= index; i++ {
 		if v := f.Apply(i, 1, mustEncode(tb, w.push(w.mutation(territoryOp(fmt.Sprint("t", i)))))); v.Err != nil {
 			tb.Fatal(v.Err)
@@ -46,7 +45,7 @@ func masterFile(tb testing.TB, index uint64) []byte {
 	return b
 }
 
-// backupOf returns a backup file of a database, and its trailer's description.
+// backupOf returns a backup file of a database, and its trailer.
 func backupOf(tb testing.TB, database []byte) ([]byte, BackupInfo) {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), "base.db")
@@ -65,18 +64,18 @@ func backupOf(tb testing.TB, database []byte) ([]byte, BackupInfo) {
 	if err := errors.Join(err, db.Close()); err != nil {
 		tb.Fatal(err)
 	}
-	return resealed(database, b), b
+	return withTrailer(database, b), b
 }
 
-// resealed is a database behind which a trailer says that this is what was
-// written: only what the database holds can tell that it was not.
-func resealed(database []byte, b BackupInfo) []byte {
+// withTrailer appends a trailer whose size and checksum match the database, so that a change can be
+// detected only by checking the contents.
+func withTrailer(database []byte, b BackupInfo) []byte {
 	sum := sha256.Sum256(database)
 	b.Size, b.SHA256 = int64(len(database)), hex.EncodeToString(sum[:])
 	return b.appendTrailer(bytes.Clone(database))
 }
 
-// patched is b with another passage; nil if that would change nothing.
+// patched returns a copy of b with patch written at an offset, or nil if that changes nothing.
 func patched(b []byte, at uint32, patch []byte) []byte {
 	i := int(at % uint32(len(b)))
 	out := bytes.Clone(b)
@@ -87,26 +86,25 @@ func patched(b []byte, at uint32, patch []byte) []byte {
 	return out
 }
 
-// FuzzVerifyBackup changes backup files, with the checksums of the original and
-// with new ones. Neither may bring the reader down; a change that the checksums
-// do not cover, or that keeps the file from holding what it says, is refused.
+// FuzzVerifyBackup modifies backup files, with and without recomputing the checksums. VerifyBackup must
+// never crash, and must reject a file that fails its checksums or whose state does not match its trailer.
 func FuzzVerifyBackup(f *testing.F) {
 	database := masterFile(f, 12)
-	whole, info := backupOf(f, database)
+	backup, info := backupOf(f, database)
 	f.Add(uint32(0), []byte("garbage"), false)
-	f.Add(uint32(len(whole)-5), []byte{0xff}, false)
-	f.Add(uint32(len(whole)-9), []byte{0xff, 0xff, 0xff, 0xff}, false)
+	f.Add(uint32(len(backup)-5), []byte{0xff}, false)
+	f.Add(uint32(len(backup)-9), []byte{0xff, 0xff, 0xff, 0xff}, false)
 	f.Add(uint32(info.Size), []byte(`{"format":1,"size":-1}`), false)
 	f.Add(uint32(4096), []byte{0xff, 1, 2}, true)
 	f.Add(uint32(3*4096+8), []byte{1, 0, 0xff, 0xff}, true)
-	f.Fuzz(func(t *testing.T, at uint32, patch []byte, anew bool) {
+	f.Fuzz(func(t *testing.T, at uint32, patch []byte, rechecksum bool) {
 		var b []byte
-		if anew {
+		if rechecksum {
 			if b = patched(database, at, patch); b != nil {
-				b = resealed(b, info)
+				b = withTrailer(b, info)
 			}
 		} else {
-			b = patched(whole, at, patch)
+			b = patched(backup, at, patch)
 		}
 		if b == nil {
 			return
@@ -118,20 +116,20 @@ func FuzzVerifyBackup(f *testing.F) {
 		got, err := VerifyBackup(t.Context(), path)
 		switch {
 		case crm.CodeOf(err) == crm.CodeInternal:
-			t.Errorf("not told as damage: %v", err)
-		case err == nil && !anew:
-			t.Errorf("a changed file is good: %+v", got)
-		case err == nil && got.State != info.State:
-			t.Errorf("a changed state is good: %+v", got)
+			t.Errorf("got internal error %v, want a corruption error", err)
+		case err == nil && !rechecksum:
+			t.Errorf("a modified file passed verification: %+v", got)
+		case err == nil && got.StateHash != info.StateHash:
+			t.Errorf("a modified state passed verification: %+v", got)
 		}
 	})
 }
 
-// FuzzInstallSnapshot has a master that lags take a changed file from the leader.
-// It refuses the file and keeps its own, or holds what can be read.
+// FuzzInstallSnapshot sends a modified snapshot to a lagging master. The master must either reject it and
+// keep its own database, or end up with a readable one.
 func FuzzInstallSnapshot(f *testing.F) {
 	const index = 12
-	good, own := masterFile(f, index), masterFile(f, 3)
+	good, localDB := masterFile(f, index), masterFile(f, 3)
 	f.Add(uint32(0), []byte("garbage"), uint16(0))
 	f.Add(uint32(4096), []byte{0xff, 1, 2}, uint16(0))
 	f.Add(uint32(3*4096+8), []byte{1, 0, 0xff, 0xff}, uint16(0))
@@ -141,7 +139,7 @@ func FuzzInstallSnapshot(f *testing.F) {
 		copy(b[int(at)%len(b):], patch)
 		b = b[:len(b)-int(cut)%len(b)]
 		dir := t.TempDir()
-		if err := os.WriteFile(filepath.Join(dir, "master.db"), own, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, "master.db"), localDB, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		data, err := store.Open(filepath.Join(dir, "master.db"), store.Options{NoSync: true, InitialMmap: 1 << 20})
@@ -150,7 +148,7 @@ func FuzzInstallSnapshot(f *testing.F) {
 		}
 		defer data.Close()
 		fatal := func(error) {}
-		m, err := newFSM(ledgerConfig{}.withDefaults(), data, &watchdog{after: time.Minute, fatal: fatal}, fatal)
+		m, err := newFSM(raftNodeConfig{}.withDefaults(), data, &watchdog{timeout: time.Minute, fatal: fatal}, fatal)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -162,14 +160,14 @@ func FuzzInstallSnapshot(f *testing.F) {
 		_ = data.View(func(tx *store.Tx) error {
 			found, err := tx.Check(t.Context())
 			if m.published().at.index == 3 && (err != nil || len(found) > 0) {
-				t.Errorf("its own file was kept, and has %v, %v", found, err)
+				t.Errorf("the original database was kept but has findings %v, error %v", found, err)
 			}
 			return err
 		})
 	})
 }
 
-// installFile does what Raft does with a snapshot that the leader sends.
+// installFile installs a snapshot from the leader as Raft does.
 func installFile(s *snapshots, b []byte, index uint64) error {
 	k, err := s.Create(raft.SnapshotVersionMax, index, 1, raft.Configuration{}, 1, nil)
 	if err != nil {
@@ -192,14 +190,13 @@ func installFile(s *snapshots, b []byte, index uint64) error {
 	return errors.Join(s.fsm.Restore(r), r.Close())
 }
 
-// FuzzFetchSeed has a joining master read what a peer answers. It takes no file
-// but one of the checksum announced, keeps no more than was sent, and never
-// begins to believe in files that are not there.
+// FuzzFetchSeed feeds arbitrary responses to a joining master. It must not install an invalid database or
+// keep more bytes than it received.
 func FuzzFetchSeed(f *testing.F) {
 	file := masterFile(f, 3)[:4096]
 	sum := sha256.Sum256(file)
-	answer := func(size uint64, rest []byte) []byte {
-		b := append([]byte{seedHere}, sum[:]...)
+	seedResponse := func(size uint64, rest []byte) []byte {
+		b := append([]byte{seedOK}, sum[:]...)
 		for _, n := range []uint64{size, 0} {
 			for shift := 56; shift >= 0; shift -= 8 {
 				b = append(b, byte(n>>shift))
@@ -207,37 +204,37 @@ func FuzzFetchSeed(f *testing.F) {
 		}
 		return append(b, rest...)
 	}
-	f.Add(answer(uint64(len(file)), file))
-	f.Add(answer(1<<63, file))
-	f.Add(answer(0, nil))
-	f.Add([]byte{seedElse, 0, 3, 'n', 'o', '!'})
+	f.Add(seedResponse(uint64(len(file)), file))
+	f.Add(seedResponse(1<<63, file))
+	f.Add(seedResponse(0, nil))
+	f.Add([]byte{seedTryOther, 0, 3, 'n', 'o', '!'})
 	f.Add([]byte{seedRefused, 0xff, 0xff})
-	f.Fuzz(func(t *testing.T, said []byte) {
+	f.Fuzz(func(t *testing.T, response []byte) {
 		dir := t.TempDir()
 		s := &seeder{dir: dir, peers: []string{"m1"}, log: slog.New(slog.DiscardHandler)}
-		s.dial = func(context.Context, string) (net.Conn, error) { return &told{r: bytes.NewReader(said)}, nil }
-		for range 2 { // what has begun is asked for again
+		s.dial = func(context.Context, string) (net.Conn, error) { return &cannedConn{r: bytes.NewReader(response)}, nil }
+		for range 2 { // the second attempt resumes the partial download
 			if err := s.fetch(t.Context(), "m1", false); err == nil {
-				t.Errorf("a master's records came as %x", said)
+				t.Errorf("response %x was accepted as a database", response)
 			}
 		}
-		if p := s.begun(); p.size > 2*int64(len(said)) {
-			t.Errorf("%d bytes are kept of %d that came twice", p.size, len(said))
+		if p := s.partialDownload(); p.size > 2*int64(len(response)) {
+			t.Errorf("kept %d bytes from two responses of %d bytes", p.size, len(response))
 		}
 		if _, err := os.Stat(filepath.Join(dir, "master.db")); err == nil {
-			t.Error("there are records")
+			t.Error("master.db was created")
 		}
 	})
 }
 
-// told is a connection whose other end says something and hangs up.
-type told struct {
-	net.Conn // nil: nothing else is called
+// cannedConn is a connection that returns fixed bytes and then EOF.
+type cannedConn struct {
+	net.Conn // nil; its other methods are never called
 	r        *bytes.Reader
 }
 
-func (c *told) Read(b []byte) (int, error)      { return c.r.Read(b) }
-func (c *told) Write(b []byte) (int, error)     { return len(b), nil }
-func (c *told) Close() error                    { return nil }
-func (c *told) SetDeadline(time.Time) error     { return nil }
-func (c *told) SetReadDeadline(time.Time) error { return nil }
+func (c *cannedConn) Read(b []byte) (int, error)      { return c.r.Read(b) }
+func (c *cannedConn) Write(b []byte) (int, error)     { return len(b), nil }
+func (c *cannedConn) Close() error                    { return nil }
+func (c *cannedConn) SetDeadline(time.Time) error     { return nil }
+func (c *cannedConn) SetReadDeadline(time.Time) error { return nil }

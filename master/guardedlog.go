@@ -10,45 +10,41 @@ import (
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
-// A guardedLog is the log as Raft sees it. It times the writes and ends this
-// master when the log fails it, rather than to let Raft go on with what it
-// cannot know:
+// A guardedLog is the log store that Raft uses. It times writes, and stops this master whenever Raft could
+// otherwise continue with an unreliable log:
 //
-//   - A write that failed may have reached the disk all the same, or may reach it
-//     yet. So nothing is written after it.
-//   - An entry is checked when it is stored and when it is read, so that damage
-//     neither gets into a log nor out of one, to masters whose memory and disks
-//     are sound.
-//   - A leader that replaces entries which this master has applied decided
-//     something else than was decided before.
-//   - A snapshot that replaces a log which went further leaves Raft with a last
-//     index that is gone, and it would refuse every entry that follows
-//     (hashicorp/raft issue 697). Started again it is right.
+//   - A failed write may have reached the disk, or may still reach it. No further writes are allowed after
+//     one.
+//   - Entries are verified when they are stored and when they are read, so corruption neither enters the
+//     log nor spreads to healthy masters.
+//   - If the leader replaces entries that this master has already applied, the masters have diverged.
+//   - If a snapshot replaces a longer log, Raft keeps a last index that no longer exists and rejects every
+//     later entry (hashicorp/raft issue 697). A restart fixes that.
 type guardedLog struct {
 	raftlog.Store
-	cfg     ledgerConfig
-	watch   *watchdog
-	applied func() position // what the FSM holds for certain
-	leads   func() bool
-	fatal   func(error)
+	cfg      raftNodeConfig
+	watch    *watchdog
+	applied  func() position // the last position that the FSM has committed to bbolt
+	isLeader func() bool
+	fatal    func(error)
 
-	broken    atomic.Bool // a write has failed
-	installed atomic.Bool // the decided records were exchanged, and nothing is appended since
+	writeFailed           atomic.Bool // a write has failed
+	snapshotJustInstalled atomic.Bool // a snapshot was installed and nothing has been appended since
 }
 
-var errLogBroken = errors.New("the raft log takes nothing after a write that failed")
+var errLogReadOnly = errors.New("the raft log is read-only after a failed write")
 
 // StoreLog appends an entry.
 func (g *guardedLog) StoreLog(log *raft.Log) error { return g.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs appends entries, or fails for good. An entry that is damaged before
-// it is stored is refused: at a leader this process's memory cannot be trusted, at
-// a follower it is the leader's.
+// StoreLogs appends entries. A write failure is permanent. An entry that is already corrupt is rejected.
+// On the leader that is fatal, because this process's memory cannot be trusted; on a follower the fault is
+// the leader's.
 func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 	for _, log := range logs {
-		if log.Type == raft.LogCommand && !intact(log.Data) {
-			err := fmt.Errorf("append to the raft log: entry %d is damaged before it is stored", log.Index)
-			if g.leads() {
+		if log.Type == raft.LogCommand && !checksumValid(log.Data) {
+			err := fmt.Errorf("append to the raft log: entry %d was corrupted before it was stored", log.Index)
+			if g.isLeader() {
 				g.fatal(err)
 			}
 			return err
@@ -57,8 +53,8 @@ func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 	defer g.watch.watch("an append to the raft log")()
 	start := g.cfg.Now()
 	err := g.write("append to the raft log", func() error {
-		if g.installed.CompareAndSwap(true, false) {
-			if err := forgetInstall(g.cfg.Dir); err != nil {
+		if g.snapshotJustInstalled.CompareAndSwap(true, false) {
+			if err := removeInstallMarker(g.cfg.Dir); err != nil {
 				return err
 			}
 		}
@@ -71,36 +67,35 @@ func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 }
 
 func (g *guardedLog) write(op string, do func() error) error {
-	if g.broken.Load() {
-		return errLogBroken
+	if g.writeFailed.Load() {
+		return errLogReadOnly
 	}
 	err := do()
 	if err != nil {
-		g.broken.Store(true)
+		g.writeFailed.Store(true)
 		err = fmt.Errorf("%s: %w", op, err)
 		g.fatal(err)
 	}
 	return err
 }
 
-// GetLog reads an entry. In place of a damaged one that may be on its way to the
-// FSM, which Raft cannot be told of without a panic, it gives one that the FSM
-// refuses, as other masters do.
+// GetLog reads an entry. Raft panics if it cannot read an entry for the FSM, so a corrupt entry that is
+// not yet applied is replaced with an empty one, which the FSM and other masters reject.
 func (g *guardedLog) GetLog(index uint64, log *raft.Log) error {
 	err := g.Store.GetLog(index, log)
 	if err == nil || errors.Is(err, raft.ErrLogNotFound) {
 		return err
 	}
 	g.fatal(fmt.Errorf("read the raft log: %w", err))
-	if errors.Is(err, raftlog.ErrDamaged) && index > g.applied().index {
+	if errors.Is(err, raftlog.ErrCorrupt) && index > g.applied().index {
 		*log = raft.Log{Index: index, Type: raft.LogCommand}
 		return nil
 	}
 	return err
 }
 
-// DeleteRange drops entries: old ones that a snapshot covers, newer ones that
-// the leader replaces, or all when a snapshot is installed.
+// DeleteRange drops entries: old ones that a snapshot covers, recent ones that the leader replaces, or all
+// of them when a snapshot is installed.
 func (g *guardedLog) DeleteRange(low, high uint64) error {
 	last, err := g.LastIndex()
 	if err != nil {
@@ -108,12 +103,12 @@ func (g *guardedLog) DeleteRange(low, high uint64) error {
 	}
 	at, end := g.applied(), high >= last
 	switch {
-	case end && g.installed.Load():
-		if g.wentFurther(last, at) {
-			g.fatal(fmt.Errorf("a snapshot of raft index %d replaced a log that ended at %d: start this master again to go on", at.index, last))
+	case end && g.snapshotJustInstalled.Load():
+		if g.extendsPast(last, at) {
+			g.fatal(fmt.Errorf("a snapshot of raft index %d replaced a log that ended at %d: restart this master to continue", at.index, last))
 		}
 	case end && low <= at.index:
-		err := fmt.Errorf("%w: the leader replaces entries from %d on, and %d is applied here", errDiverged, low, at.index)
+		err := fmt.Errorf("%w: the leader is replacing entries from index %d, but this master has applied index %d", errDiverged, low, at.index)
 		g.fatal(err)
 		return err
 	}
@@ -121,9 +116,8 @@ func (g *guardedLog) DeleteRange(low, high uint64) error {
 	return g.write("truncate the raft log", func() error { return g.Store.DeleteRange(low, high) })
 }
 
-// wentFurther reports whether the log's last entry is none that the snapshot
-// covers.
-func (g *guardedLog) wentFurther(last uint64, at position) bool {
+// extendsPast reports whether the log's last entry is not covered by the snapshot at position at.
+func (g *guardedLog) extendsPast(last uint64, at position) bool {
 	var end raft.Log
 	if last != at.index {
 		return last > at.index

@@ -9,12 +9,12 @@ import (
 	"github.com/hashicorp/go-hclog"
 )
 
-// newRaftLogger returns a logger for hashicorp's packages that writes to l.
-func newRaftLogger(l *slog.Logger) hclog.Logger { return raftLoggerUntil(l, nil) }
+// newRaftLogger returns an hclog.Logger that writes to l.
+func newRaftLogger(l *slog.Logger) hclog.Logger { return newRaftLoggerQuietOnClose(l, nil) }
 
-// raftLoggerUntil is newRaftLogger, but writes all at level Debug once closing is closed: Raft takes the
-// connections that a shutdown cuts for failures.
-func raftLoggerUntil(l *slog.Logger, closing <-chan struct{}) hclog.Logger {
+// newRaftLoggerQuietOnClose is like newRaftLogger, but logs everything at debug level after the closing
+// channel is closed, because Raft reports connections closed by a shutdown as failures.
+func newRaftLoggerQuietOnClose(l *slog.Logger, closing <-chan struct{}) hclog.Logger {
 	out := hclog.NewInterceptLogger(&hclog.LoggerOptions{Output: io.Discard, Level: hclog.Off})
 	out.RegisterSink(slogSink{l, closing})
 	return out
@@ -29,7 +29,7 @@ var slogLevels = map[hclog.Level]slog.Level{
 	hclog.Trace: slog.LevelDebug, hclog.Debug: slog.LevelDebug, hclog.Info: slog.LevelInfo, hclog.Warn: slog.LevelWarn, hclog.Error: slog.LevelError,
 }
 
-// Accept takes one message; hclog calls it.
+// Accept implements hclog.SinkAdapter.
 func (s slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	l := slogLevels[level]
 	select {

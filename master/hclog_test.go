@@ -9,7 +9,7 @@ import (
 func TestRaftLogger_IsQuietOnceClosing(t *testing.T) {
 	var out strings.Builder
 	closing := make(chan struct{})
-	log := raftLoggerUntil(slog.New(slog.NewTextHandler(&out, nil)), closing)
+	log := newRaftLoggerQuietOnClose(slog.New(slog.NewTextHandler(&out, nil)), closing)
 	log.Error("before")
 	close(closing)
 	log.Error("after")

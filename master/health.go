@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// An assessment is the last State that this master has worked out as the leader.
+// An assessment is the last autopilot state that this master computed as the leader.
 type assessment struct {
 	mu    sync.Mutex // protects the rest
 	term  uint64
@@ -21,29 +21,30 @@ type assessment struct {
 	state api.AutopilotState
 }
 
-// follow takes the next State, and returns it with how long its servers have been stable.
-func (a *assessment) follow(s api.AutopilotState, term uint64) api.AutopilotState {
+// update stores a new state and returns it, after filling in how long each server has been stable.
+func (a *assessment) update(s api.AutopilotState, term uint64) api.AutopilotState {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if term == a.term {
-		s = s.After(a.state, time.Since(a.at))
+		s = s.WithStableTimes(a.state, time.Since(a.at))
 	}
 	a.term, a.at, a.state = term, time.Now(), s
 	return s
 }
 
-// Health returns how the masters are now; a follower asks the leader. Errors: no_leader, and unavailable if the
-// leader does not answer.
+// Health returns the current health of the masters. A follower asks the leader. The error has code
+// no_leader, or unavailable if the leader does not respond.
 func (m *Master) Health(ctx context.Context) (api.AutopilotState, error) {
-	r, err := m.atLeader(ctx, operation{Op: opHealth})
+	r, err := m.runOnLeader(ctx, operation{Op: opHealth})
 	return r.Health, err
 }
 
-// OwnHealth is Health without a question to anybody. The error is of code no_leader at a follower.
-func (m *Master) OwnHealth(ctx context.Context) (api.AutopilotState, error) {
-	term := m.ledger.raft.CurrentTerm()
+// LocalHealth is like Health but never contacts another master. On a follower the error has code
+// no_leader.
+func (m *Master) LocalHealth(ctx context.Context) (api.AutopilotState, error) {
+	term := m.raftNode.raft.CurrentTerm()
 	if !m.Leading() {
-		return api.AutopilotState{}, syncserver.NoLeader(opHealth)
+		return api.AutopilotState{}, syncserver.NoLeaderError(opHealth)
 	}
 	policy, err := m.Policy()
 	if err != nil {
@@ -53,33 +54,33 @@ func (m *Master) OwnHealth(ctx context.Context) (api.AutopilotState, error) {
 	if err != nil {
 		return api.AutopilotState{}, err
 	}
-	s, err := autopilot.Assess(ctx, m.ledger.raft, policy, contacts)
+	s, err := autopilot.Assess(ctx, m.raftNode.raft, policy, contacts)
 	if err != nil {
 		return s, err
 	}
-	return m.assessed.follow(s, term), nil
+	return m.assessment.update(s, term), nil
 }
 
 func (m *Master) contacts(term uint64) (map[raft.ServerID]autopilot.Contact, error) {
-	servers, _, err := m.ledger.servers()
+	servers, _, err := m.raftNode.servers()
 	if err != nil {
 		return nil, err
 	}
-	own, err := m.standing(m.node)
+	own, err := m.nodeStatus(m.node)
 	if err != nil {
 		return nil, err
 	}
-	lastTerm, err := strconv.ParseUint(m.ledger.stats()["last_log_term"], 10, 64)
+	lastTerm, err := strconv.ParseUint(m.raftNode.stats()["last_log_term"], 10, 64)
 	if err != nil {
 		return nil, err
 	}
 	out := map[raft.ServerID]autopilot.Contact{}
 	for _, s := range servers {
-		n, c := nodeOf(s.ID), m.ledger.trans.followers.contact(s.ID, term)
+		n, c := nodeOf(s.ID), m.raftNode.transport.followers.contact(s.ID, term)
 		if n == m.node {
-			c = autopilot.Contact{Leads: true, Answers: true, Index: m.ledger.raft.LastIndex(), Term: lastTerm}
+			c = autopilot.Contact{IsLeader: true, Reachable: true, Index: m.raftNode.raft.LastIndex(), Term: lastTerm}
 		}
-		c.Node, c.Site = n, own.Roster.Nodes[n].Site
+		c.Node, c.Site = n, own.Membership.Nodes[n].Site
 		out[s.ID] = c
 	}
 	return out, nil

@@ -8,49 +8,49 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A transport is Raft's network, except for heartbeats of a term that is new
-// here. Raft takes heartbeats in the goroutine of their connection, beside its
-// main loop, so that a slow disk delays none. One of a newer term then makes a
-// leader a follower behind the back of its main loop, which may go on to log a
-// proposal under that term as if it led it: two masters hold different entries
-// of one index and term, and their states part for ever (hashicorp/raft issue
-// 695). Here the main loop takes those; they are few, and whoever sends one
-// does not wait for it to commit anything.
+// A transport wraps Raft's network transport and routes heartbeats with a new term through Raft's main
+// loop.
+//
+// Raft normally handles heartbeats on the connection's goroutine, so that a slow disk does not delay them.
+// A heartbeat with a newer term then demotes a leader concurrently with its main loop, which may still log
+// a proposal under the new term. Two masters would hold different entries with the same index and term,
+// and diverge permanently (hashicorp/raft issue 695). Such heartbeats are rare and no commit waits for
+// them, so the main loop can handle them.
 type transport struct {
 	*raft.NetworkTransport
-	raft atomic.Pointer[raft.Raft] // nil until Raft runs: every term is new then
+	raft atomic.Pointer[raft.Raft] // nil until Raft is running; until then every term counts as new
 	rpcs chan raft.RPC             // for Raft's main loop
 
-	followers followers
-	answered  func(raft.ServerID, time.Duration) // see observer
+	followers  followers
+	onResponse func(raft.ServerID, time.Duration) // see observer.AppendResponse
 
-	closing chan struct{}
-	once    sync.Once
-	passing sync.WaitGroup
+	closing   chan struct{}
+	closeOnce sync.Once
+	forwarder sync.WaitGroup
 }
 
-// newTransport starts to pass calls on. Raft closes it.
+// newTransport starts forwarding RPCs. Raft closes the transport.
 func newTransport(config *raft.NetworkTransportConfig) *transport {
 	t := &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(config), rpcs: make(chan raft.RPC), closing: make(chan struct{})}
-	t.passing.Go(t.pass)
+	t.forwarder.Go(t.forwardRPCs)
 	return t
 }
 
-// Consumer returns what Raft's main loop takes.
+// Consumer returns the channel of RPCs for Raft's main loop.
 func (t *transport) Consumer() <-chan raft.RPC { return t.rpcs }
 
-func (t *transport) pass() {
+func (t *transport) forwardRPCs() {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
-			t.queue(rpc)
+			t.sendToMainLoop(rpc)
 		case <-t.closing:
 			return
 		}
 	}
 }
 
-func (t *transport) queue(rpc raft.RPC) {
+func (t *transport) sendToMainLoop(rpc raft.RPC) {
 	select {
 	case t.rpcs <- rpc:
 	case <-t.closing:
@@ -58,32 +58,32 @@ func (t *transport) queue(rpc raft.RPC) {
 	}
 }
 
-// SetHeartbeatHandler lets fast take the heartbeats of terms that Raft knows.
-// Terms only grow, so one that is known stays so.
+// SetHeartbeatHandler passes heartbeats to fast only if Raft already knows their term. Terms only
+// increase, so the check cannot become stale.
 func (t *transport) SetHeartbeatHandler(fast func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		beat, ok := rpc.Command.(*raft.AppendEntriesRequest)
-		if r := t.raft.Load(); ok && r != nil && beat.Term <= r.CurrentTerm() {
+		heartbeat, ok := rpc.Command.(*raft.AppendEntriesRequest)
+		if r := t.raft.Load(); ok && r != nil && heartbeat.Term <= r.CurrentTerm() {
 			fast(rpc)
 			return
 		}
-		t.queue(rpc)
+		t.sendToMainLoop(rpc)
 	})
 }
 
-// leads reports whether Raft, which runs over the transport, leads.
-func (t *transport) leads() bool {
+// isLeader reports whether the Raft instance that uses this transport is the leader.
+func (t *transport) isLeader() bool {
 	r := t.raft.Load()
 	return r != nil && r.State() == raft.Leader
 }
 
-// Close ends the network and waits for what is passed on.
+// Close closes the network transport and waits for the forwarding goroutine.
 func (t *transport) Close() error {
 	var err error
-	t.once.Do(func() {
+	t.closeOnce.Do(func() {
 		close(t.closing)
 		err = t.NetworkTransport.Close()
 	})
-	t.passing.Wait()
+	t.forwarder.Wait()
 	return err
 }

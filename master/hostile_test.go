@@ -20,13 +20,13 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// refusedFor is how often a master has refused for a reason.
-func (m *rigMaster) refusedFor(reason crm.Code) int {
-	return counted(m.cfg.Metrics.refused.WithLabelValues(string(reason)))
+// rejectionCount returns how many rejections a master has counted for a reason.
+func (m *testMaster) rejectionCount(reason crm.Code) int {
+	return counterValue(m.cfg.Metrics.refused.WithLabelValues(string(reason)))
 }
 
-// counted reads a counter.
-func counted(c prometheus.Counter) int {
+// counterValue reads a counter.
+func counterValue(c prometheus.Counter) int {
 	reg := prometheus.NewRegistry()
 	reg.MustRegister(c)
 	families, err := reg.Gather()
@@ -36,18 +36,18 @@ func counted(c prometheus.Counter) int {
 	return int(families[0].GetMetric()[0].GetCounter().GetValue())
 }
 
-// drip sends bytes one by one, a second apart, until the other end hangs up, and
-// returns how long that took.
-func drip(c net.Conn, b []byte) time.Duration {
+// sendSlowly sends one byte per second until the peer closes the connection, and returns how long that
+// took.
+func sendSlowly(c net.Conn, b []byte) time.Duration {
 	start := time.Now()
-	hungUp := make(chan struct{})
+	disconnected := make(chan struct{})
 	go func() {
-		defer close(hungUp)
+		defer close(disconnected)
 		_, _ = io.Copy(io.Discard, c)
 	}()
 	for i := 0; ; i++ {
 		select {
-		case <-hungUp:
+		case <-disconnected:
 			return time.Since(start)
 		case <-time.After(time.Second):
 			_, _ = c.Write(b[i%len(b):][:1])
@@ -55,28 +55,27 @@ func drip(c net.Conn, b []byte) time.Duration {
 	}
 }
 
-// slowHello begins what looks like TLS's first message, and goes on for ever.
+// slowHello is the start of a TLS ClientHello that never completes.
 var slowHello = []byte{0x16, 3, 1, 0x3f, 0xff, 1, 0, 0x3f, 0xfb, 3, 3}
 
-// TestDoor_SlowStrangers: more connections than may be in their handshake at once
-// dribble theirs. All are hung up on in time and counted, and a branch that comes
-// meanwhile is served as soon as there is room.
-func TestDoor_SlowStrangers(t *testing.T) {
-	const strangers = 300 // the door has room for 256
-	inRig(t, 1, func(t *testing.T, r *rig) {
+// More slow clients connect than there are handshake slots. All are disconnected in time and counted, and
+// a branch that connects meanwhile is served as soon as a slot is free.
+func TestListener_DisconnectsSlowClients(t *testing.T) {
+	const slowClients = 300 // the listener allows 256 concurrent handshakes
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		b, m := r.branch("warsaw", "Warsaw"), r.leader()
 		failed := m.cfg.Metrics.handshakes.WithLabelValues("failed")
-		before := counted(failed)
-		host := r.net.Host("Madrid", "stranger")
-		took := make(chan time.Duration, strangers)
+		before := counterValue(failed)
+		host := r.net.Host("Madrid", "attacker")
+		took := make(chan time.Duration, slowClients)
 		var wg sync.WaitGroup
-		for range strangers {
+		for range slowClients {
 			c, err := host.Dial(t.Context(), m.cfg.SyncAddress)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer c.Close()
-			wg.Go(func() { took <- drip(c, slowHello) })
+			wg.Go(func() { took <- sendSlowly(c, slowHello) })
 		}
 		start := time.Now()
 		b.connect(m)
@@ -87,21 +86,20 @@ func TestDoor_SlowStrangers(t *testing.T) {
 		for d := range took {
 			longest = max(longest, d)
 		}
-		hungUp := counted(failed) - before
-		t.Logf("a branch was served after %v, the last of %d strangers gone after %v", waited, strangers, longest)
+		disconnected := counterValue(failed) - before
+		t.Logf("a branch was served after %v, the last of %d slow clients was disconnected after %v", waited, slowClients, longest)
 		if waited > 15*time.Second || longest > 30*time.Second {
-			t.Errorf("a branch was served after %v, the last stranger gone after %v", waited, longest)
+			t.Errorf("a branch was served after %v, the last slow client was disconnected after %v", waited, longest)
 		}
-		if hungUp != strangers {
-			t.Errorf("%d failed handshakes are counted, want %d", hungUp, strangers)
+		if disconnected != slowClients {
+			t.Errorf("%d failed handshakes are counted, want %d", disconnected, slowClients)
 		}
 	})
 }
 
-// TestDoor_AHelloThatNeverEnds: a node with a certificate dribbles its Hello. It
-// is hung up on in time and counted.
-func TestDoor_AHelloThatNeverEnds(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+// A node with a valid certificate sends its Hello very slowly. It is disconnected in time and counted.
+func TestListener_TimesOutSlowHello(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		b, m := r.branch("warsaw", "Warsaw"), r.leader()
 		raw, err := b.host.Dial(t.Context(), m.cfg.SyncAddress)
 		if err != nil {
@@ -112,39 +110,38 @@ func TestDoor_AHelloThatNeverEnds(t *testing.T) {
 		if err := c.HandshakeContext(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		whole := helloBytes(t, b.hello())
-		if took := drip(c, whole[:len(whole)-1]); took > 15*time.Second {
+		hello := helloBytes(t, b.hello())
+		if took := sendSlowly(c, hello[:len(hello)-1]); took > 15*time.Second {
 			t.Errorf("it took %v to hang up", took)
 		}
-		if got := m.refusedFor(crm.CodeTimeout); got != 1 {
-			t.Errorf("%d are counted", got)
+		if got := m.rejectionCount(crm.CodeTimeout); got != 1 {
+			t.Errorf("unexpected rejection count %d", got)
 		}
 		b.connect(m)
 	})
 }
 
-// TestFrames_ThatAreNone: a node with a certificate sends bytes that are no frames,
-// instead of its Hello and in session. It is hung up on and counted, and the honest
-// branch beside it is served.
-func TestFrames_ThatAreNone(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+// A node with a valid certificate sends malformed frames, both in place of its Hello and during a session.
+// It is disconnected and counted, and another branch is still served.
+func TestFrames_MalformedAreRejected(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		b, honest, m := r.branch("warsaw", "Warsaw"), r.branch("madrid", "Madrid"), r.leader()
-		r.waitFor("the newest version, which ends sessions", func() bool {
-			s, err := m.standing(m.node)
-			return err == nil && s.Level == m.cfg.Protocol
+		r.waitFor("the cluster version upgrade, which ends sessions", func() bool {
+			s, err := m.nodeStatus(m.node)
+			return err == nil && s.ClusterVersion == m.cfg.Protocol
 		})
 		honest.connect(m)
-		whole := helloBytes(t, b.hello())
-		flipped := slices.Clone(whole)
+		hello := helloBytes(t, b.hello())
+		flipped := slices.Clone(hello)
 		flipped[len(flipped)-1] ^= 1
 		for _, tt := range []struct {
-			name    string
-			bytes   []byte
-			counted int
+			name      string
+			bytes     []byte
+			wantCount int
 		}{
 			{"oversized", slices.Repeat([]byte{0xff}, 64), 1},
 			{"a flipped bit", flipped, 1},
-			{"truncated", whole[:len(whole)/2], 0}, // as any line that fails
+			{"truncated", hello[:len(hello)/2], 0}, // looks like any broken connection
 		} {
 			for _, inSession := range []bool{false, true} {
 				raw, err := b.host.Dial(t.Context(), m.cfg.SyncAddress)
@@ -164,21 +161,21 @@ func TestFrames_ThatAreNone(t *testing.T) {
 						t.Fatalf("answered with %v, %v", f, err)
 					}
 				}
-				before := m.refusedFor(syncproto.CodeFrame)
+				before := m.rejectionCount(syncproto.CodeFrame)
 				if _, err := c.Write(tt.bytes); err != nil {
 					t.Fatal(err)
 				}
 				if err := c.CloseWrite(); err != nil {
 					t.Fatal(err)
 				}
-				_, _ = io.Copy(io.Discard, c) // until it hangs up
+				_, _ = io.Copy(io.Discard, c) // until the master disconnects
 				c.Close()
 				time.Sleep(time.Second)
-				want := tt.counted
+				want := tt.wantCount
 				if inSession {
-					want = 1 // half a Hello too: its preamble is no frame
+					want = 1 // even half a Hello counts, because its preamble is not a valid frame
 				}
-				if n := m.refusedFor(syncproto.CodeFrame) - before; n != want {
+				if n := m.rejectionCount(syncproto.CodeFrame) - before; n != want {
 					t.Errorf("%s, in session %t: counted %d times, want %d", tt.name, inSession, n, want)
 				}
 				wantServed(t, r, m, honest)
@@ -187,15 +184,15 @@ func TestFrames_ThatAreNone(t *testing.T) {
 	})
 }
 
-// helloBytes is what a Conn sends for a Hello.
+// helloBytes returns the bytes that a Conn sends for a Hello.
 func helloBytes(t *testing.T, h *syncproto.Hello) []byte {
 	t.Helper()
-	near, far := net.Pipe()
-	defer near.Close()
+	local, remote := net.Pipe()
+	defer local.Close()
 	sent := make(chan error, 1)
-	go func() { sent <- syncproto.NewConn(near).Send(h) }()
+	go func() { sent <- syncproto.NewConn(local).Send(h) }()
 	b := make([]byte, 4096)
-	n, err := far.Read(b)
+	n, err := remote.Read(b)
 	if err == nil {
 		err = <-sent
 	}
@@ -205,18 +202,17 @@ func helloBytes(t *testing.T, h *syncproto.Hello) []byte {
 	return b[:n]
 }
 
-// TestFlood_OfHellos: a node that introduces itself over and over is told to wait,
-// which is counted, and may come again later.
+// A node that sends too many Hellos is rate limited and counted, and may connect again later.
 func TestFlood_OfHellos(t *testing.T) {
 	const tries, allowed = 100, 16
-	inRig(t, 1, func(t *testing.T, r *rig) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		b, honest, m := r.branch("warsaw", "Warsaw"), r.branch("madrid", "Madrid"), r.leader()
-		r.waitFor("the newest version, which ends sessions", func() bool {
-			s, err := m.standing(m.node)
-			return err == nil && s.Level == m.cfg.Protocol
+		r.waitFor("the cluster version upgrade, which ends sessions", func() bool {
+			s, err := m.nodeStatus(m.node)
+			return err == nil && s.ClusterVersion == m.cfg.Protocol
 		})
 		honest.connect(m)
-		index, welcomed := m.ledger.fsm.Applied(), 0
+		index, welcomed := m.raftNode.fsm.Applied(), 0
 		start := time.Now()
 		for range tries {
 			f, err := b.dial(m, b.hello())
@@ -232,12 +228,12 @@ func TestFlood_OfHellos(t *testing.T) {
 				t.Fatalf("answered with %s", f.Kind())
 			}
 		}
-		most := allowed + 1 + int(time.Since(start)/time.Second)
-		if welcomed > most || m.refusedFor(crm.CodeUnavailable) != tries-welcomed {
-			t.Errorf("%d of %d were welcomed, at most %d may, and %d refusals are counted", welcomed, tries, most, m.refusedFor(crm.CodeUnavailable))
+		limit := allowed + 1 + int(time.Since(start)/time.Second)
+		if welcomed > limit || m.rejectionCount(crm.CodeUnavailable) != tries-welcomed {
+			t.Errorf("%d of %d Hellos were accepted, want at most %d; %d rejections were counted", welcomed, tries, limit, m.rejectionCount(crm.CodeUnavailable))
 		}
-		if logged := m.ledger.fsm.Applied() - index; logged > 8 {
-			t.Errorf("the flood cost %d entries of the log", logged)
+		if logged := m.raftNode.fsm.Applied() - index; logged > 8 {
+			t.Errorf("the flood added %d log entries, want at most 8", logged)
 		}
 		wantServed(t, r, m, honest)
 		time.Sleep(30 * time.Second)
@@ -245,14 +241,14 @@ func TestFlood_OfHellos(t *testing.T) {
 	})
 }
 
-// TestFlood_InSession: a node that beats and asks thousands of times a second, and
-// does not read the answers, holds up itself only.
+// A node that sends thousands of heartbeats and requests per second, and never reads the responses, delays
+// only itself.
 func TestFlood_InSession(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		b, honest, m := r.branch("warsaw", "Warsaw"), r.branch("madrid", "Madrid"), r.leader()
-		r.waitFor("the newest version, which ends sessions", func() bool {
-			s, err := m.standing(m.node)
-			return err == nil && s.Level == m.cfg.Protocol
+		r.waitFor("the cluster version upgrade, which ends sessions", func() bool {
+			s, err := m.nodeStatus(m.node)
+			return err == nil && s.ClusterVersion == m.cfg.Protocol
 		})
 		honest.connect(m)
 		f, err := b.dial(m, b.hello())
@@ -272,21 +268,21 @@ func TestFlood_InSession(t *testing.T) {
 		})
 		time.Sleep(5 * time.Second)
 		wantServed(t, r, m, honest)
-		if m.refusedFor(crm.CodeUnavailable) == 0 {
-			t.Error("no unheard heartbeat is counted")
+		if m.rejectionCount(crm.CodeUnavailable) == 0 {
+			t.Error("no dropped heartbeat was counted")
 		}
-		b.hangUp()
+		b.disconnect()
 		flood.Wait()
 	})
 }
 
-// wantServed has the honest branch's edit decided and sent back at once.
-func wantServed(t *testing.T, r *rig, m *rigMaster, honest *branch) {
+// wantServed checks that a well-behaved branch's edit is committed and returned promptly.
+func wantServed(t *testing.T, r *testCluster, m *testMaster, honest *branch) {
 	t.Helper()
 	start := time.Now()
 	raw := honest.mutation(createAccount(newID(), "acme", "south"))
-	honest.push(honest.next-1, raw)
-	for honest.decided < honest.next-1 {
+	honest.push(honest.nextSeq-1, raw)
+	for honest.decidedSeq < honest.nextSeq-1 {
 		f := honest.frame()
 		if f == nil {
 			t.Fatal("the honest branch's session ended")
@@ -300,14 +296,13 @@ func wantServed(t *testing.T, r *rig, m *rigMaster, honest *branch) {
 	}
 }
 
-// TestFlood_OfLinks: one certificate opens link after link, as a relay that comes
-// back after each of its lines went dead would. The newest is served, the others
-// are closed and counted.
+// One certificate opens many links, like a relay that keeps reconnecting. The newest link is served, and
+// the others are closed and counted.
 func TestFlood_OfLinks(t *testing.T) {
 	const tries = 50
-	inRig(t, 1, func(t *testing.T, r *rig) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		b, m := r.branch("warsaw", "Warsaw"), r.leader()
-		var lines []*syncproto.Conn
+		var links []*syncproto.Conn
 		for i := range tries {
 			raw, err := b.host.Dial(t.Context(), m.cfg.SyncAddress)
 			if err != nil {
@@ -321,10 +316,10 @@ func TestFlood_OfLinks(t *testing.T) {
 			if f, err := conn.Receive(); err != nil || f.Kind() != syncproto.KindAnswer {
 				t.Fatalf("link %d is answered with %v, %v", i, f, err)
 			}
-			lines = append(lines, conn)
+			links = append(links, conn)
 		}
 		closed := make([]atomic.Bool, tries)
-		for i, conn := range lines {
+		for i, conn := range links {
 			go func() {
 				_, err := conn.Receive()
 				closed[i].Store(err != nil)
@@ -333,34 +328,33 @@ func TestFlood_OfLinks(t *testing.T) {
 		time.Sleep(time.Minute)
 		for i := range closed {
 			if newest := i == tries-1; closed[i].Load() == newest {
-				t.Errorf("link %d is closed: %t", i, newest)
+				t.Errorf("link %d: closed = %t, want only the newest link open", i, newest)
 			}
 		}
-		if got := m.refusedFor(crm.CodeUnavailable); got != tries-1 {
-			t.Errorf("%d are counted", got)
+		if got := m.rejectionCount(crm.CodeUnavailable); got != tries-1 {
+			t.Errorf("unexpected rejection count %d", got)
 		}
 	})
 }
 
-// TestPush_OfHugeNames: each value keeps who set it, so a node whose users have
-// names of 60 KB could make records that no frame holds. Its edits are rejected one
-// by one, and what is behind them is decided.
-func TestPush_OfHugeNames(t *testing.T) {
-	const huge = 3
-	inRig(t, 1, func(t *testing.T, r *rig) {
+// Each value stores who set it, so 60 KB user names could produce records too large for a frame. Such
+// edits are rejected individually, and later edits are applied.
+func TestPush_RejectsOversizedActorNames(t *testing.T) {
+	const oversizedEdits = 3
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		b, m, id := r.branch("warsaw", "Warsaw"), r.leader(), newID()
 		b.connect(m)
 		b.push(1, b.mutation(createAccount(id, "Fjord AS", "north")))
-		for i := range huge {
+		for i := range oversizedEdits {
 			b.push(crm.Seq(i+2), b.mutationOf(strings.Repeat(string(rune('a'+i)), 60<<10), patch(entityAccount, id, accountPhone, crm.PhoneValue(fmt.Sprint("+351 21 000 00", i)))))
 		}
-		b.push(huge+2, b.mutation(patch(entityAccount, id, accountName, crm.TextValue("Fjord ASA"))))
-		for b.decided < huge+2 {
+		b.push(oversizedEdits+2, b.mutation(patch(entityAccount, id, accountName, crm.TextValue("Fjord ASA"))))
+		for b.decidedSeq < oversizedEdits+2 {
 			if batch, ok := b.frame().(*syncproto.Batch); ok {
 				b.apply(batch)
 			}
 		}
-		if len(b.outcomes) != huge {
+		if len(b.outcomes) != oversizedEdits {
 			t.Errorf("outcomes %+v", b.outcomes)
 		}
 		for _, o := range b.outcomes {
@@ -370,7 +364,7 @@ func TestPush_OfHugeNames(t *testing.T) {
 		}
 		for _, rec := range b.base {
 			if size := len(crm.AppendRecord(nil, rec)); size > 4<<10 {
-				t.Errorf("%s takes %d bytes", brief(rec), size)
+				t.Errorf("%s takes %d bytes", describeRecord(rec), size)
 			}
 		}
 		if got := b.base[store.RecordKey{Entity: entityAccount, ID: id}].Value(accountName).Str(); got != "Fjord ASA" {

@@ -8,17 +8,16 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// Masters that were restored may give a number to a new node that an old one of
-// another site bears too. Whatever that one's disk says is not the new one's: it is
-// turned away, by the leader and by a follower, and the new one goes on.
-func TestIdentity_AnotherNodeOfTheNumber(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
+// A restored cluster may give a new node the same ID as an old node at another site. Both the leader and a
+// follower must reject the old node, and the new node must be unaffected.
+func TestIdentity_RejectsOldNodeWithSameID(t *testing.T) {
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		b := r.branch("warsaw", "Warsaw")
 		b.connect(r.leader())
 		b.push(1, b.mutation(createAccount(newID(), "Made by the new one", "north")))
-		want[*syncproto.Pushed](b)
-		r.awaitRev(r.follower(), r.leader().ledger.head())
-		b.hangUp()
+		expectFrame[*syncproto.Pushed](b)
+		r.awaitRev(r.follower(), r.leader().raftNode.head())
+		b.disconnect()
 		n := crm.NodeID(b.cert.Identity.Node)
 		state := func() (st store.NodeState) {
 			r.read(r.leader(), func(tx *store.Tx) (err error) {
@@ -30,10 +29,10 @@ func TestIdentity_AnotherNodeOfTheNumber(t *testing.T) {
 		before := state()
 		id := b.cert.Identity
 		id.Site = "madrid"
-		old := &branch{r: r, host: b.host, cert: r.sign(id), next: b.next}
-		defer old.hangUp()
+		old := &branch{r: r, host: b.host, cert: r.sign(id), nextSeq: b.nextSeq}
+		defer old.disconnect()
 		for name, incarnation := range map[string]crm.Incarnation{"forked": before.Incarnation, "ahead": before.Incarnation + 1, "new": 0} {
-			for _, m := range []*rigMaster{r.leader(), r.follower()} {
+			for _, m := range []*testMaster{r.leader(), r.follower()} {
 				h := old.hello()
 				h.Incarnation = incarnation
 				h.Chain = crm.ChainHash{1}
@@ -43,26 +42,26 @@ func TestIdentity_AnotherNodeOfTheNumber(t *testing.T) {
 				}
 			}
 		}
-		if st := state(); st.Frozen != "" || st.Incarnation != before.Incarnation || st.LastSeq != before.LastSeq {
+		if st := state(); st.FrozenReason != "" || st.Incarnation != before.Incarnation || st.LastSeq != before.LastSeq {
 			t.Errorf("the new node is %+v, was %+v", st, before)
 		}
 		b.connect(r.follower())
 	})
 }
 
-// A branch's disk was admitted anew since the backup, twice, because old copies of it
-// were started. The restored masters do not know: the disk keeps its rank before the
-// copies, whichever of them comes first.
+// After the backup, a branch's disk was readmitted twice because old copies of it were started. The
+// restored masters have no record of that. The disk must still get a higher incarnation than the copies,
+// whichever connects first.
 func TestIdentity_ACopyThatWasFencedBeforeARestore(t *testing.T) {
 	for name, copyFirst := range map[string]bool{"the disk first": false, "the copy first": true} {
 		t.Run(name, func(t *testing.T) {
-			inRig(t, 1, func(t *testing.T, r *rig) {
+			withCluster(t, 1, func(t *testing.T, r *testCluster) {
 				b := r.branch("warsaw", "Warsaw")
 				b.connect(r.leader())
-				b.hangUp()
+				b.disconnect()
 				disk, copied := b.hello(), b.hello()
 				disk.Incarnation, copied.Incarnation = 3, 2
-				greet := func(h *syncproto.Hello) syncproto.Frame {
+				sendHello := func(h *syncproto.Hello) syncproto.Frame {
 					f, err := b.dial(r.leader(), h)
 					if err != nil {
 						t.Fatal(err)
@@ -73,14 +72,14 @@ func TestIdentity_ACopyThatWasFencedBeforeARestore(t *testing.T) {
 					return f
 				}
 				if copyFirst {
-					greet(copied)
+					sendHello(copied)
 				}
-				greet(disk)
-				if f := greet(copied); f.Kind() != syncproto.KindFenced {
-					t.Errorf("the copy is answered with %s", f.Kind())
+				sendHello(disk)
+				if f := sendHello(copied); f.Kind() != syncproto.KindFenced {
+					t.Errorf("Hello from the copy: got %s, want Fenced", f.Kind())
 				}
-				if f := greet(disk); f.Kind() != syncproto.KindWelcome {
-					t.Errorf("the disk is answered with %s", f.Kind())
+				if f := sendHello(disk); f.Kind() != syncproto.KindWelcome {
+					t.Errorf("Hello from the current disk: got %s, want Welcome", f.Kind())
 				}
 			})
 		})

@@ -14,22 +14,20 @@ import (
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
-// To install a file of decided records takes two steps that no disk does at
-// once: the file is exchanged, and the Raft log, which belongs to the old one, is
-// dropped. A note beside the log says that this is under way, so that after a
-// crash in between the rest is done; without one, a log that does not go with the
-// records has lost entries.
+// Installing a database file takes two steps that cannot be atomic: replacing the file, and dropping the
+// Raft log that belongs to the old one. A marker file next to the log records that an install is in
+// progress, so that it can be completed after a crash. Without the marker, a log that does not match the
+// database has lost entries.
 
-// keyCurrentTerm is the name that hashicorp/raft gives its term.
+// keyCurrentTerm is the key under which hashicorp/raft stores its term.
 const keyCurrentTerm = "CurrentTerm"
 
-func installPath(dir string) string { return filepath.Join(dir, "raft", "installing") }
+func installMarkerPath(dir string) string { return filepath.Join(dir, "raft", "installing") }
 
-// noteInstall notes durably, as index 8 ‖ term 8 bytes, that a file which holds
-// the effects of every entry up to at is about to take the place of the present
-// one in dir.
-func noteInstall(dir string, at position) error {
-	path := installPath(dir)
+// writeInstallMarker durably records that the database in dir is about to be replaced by one whose last
+// applied entry has position at. The marker holds the index and the term, 8 bytes each.
+func writeInstallMarker(dir string, at position) error {
+	path := installMarkerPath(dir)
 	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, at.index), at.term)
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -42,10 +40,10 @@ func noteInstall(dir string, at position) error {
 	return atomicfile.SyncDir(filepath.Dir(path))
 }
 
-// notedInstall returns what noteInstall noted, zero if nothing is under way. A
-// note that was cut off says that the exchange had not begun.
-func notedInstall(dir string) (position, error) {
-	b, err := os.ReadFile(installPath(dir))
+// readInstallMarker returns the position in the install marker, or zero if no install is in progress. A
+// truncated marker means that the file had not been replaced yet.
+func readInstallMarker(dir string) (position, error) {
+	b, err := os.ReadFile(installMarkerPath(dir))
 	if errors.Is(err, os.ErrNotExist) || err == nil && len(b) != 16 {
 		return position{}, nil
 	}
@@ -55,22 +53,23 @@ func notedInstall(dir string) (position, error) {
 	return position{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}, nil
 }
 
-func forgetInstall(dir string) error {
-	if err := os.Remove(installPath(dir)); !errors.Is(err, os.ErrNotExist) {
+func removeInstallMarker(dir string) error {
+	if err := os.Remove(installMarkerPath(dir)); !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
 	return nil
 }
 
-// finishInstall drops the log of a file that was exchanged before a crash. Raft
-// must not vote in a term that is older than its records.
+// finishInstall completes an install that a crash interrupted, by dropping the old log. It also raises the
+// stored term, because Raft must not vote in a term older than that of the last entry applied to the
+// database.
 func finishInstall(dir string, log raftlog.Store, at position) error {
-	noted, err := notedInstall(dir)
+	marker, err := readInstallMarker(dir)
 	if err != nil {
 		return err
 	}
-	if noted.index == 0 || noted != at {
-		return forgetInstall(dir)
+	if marker.index == 0 || marker != at {
+		return removeInstallMarker(dir)
 	}
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
@@ -82,56 +81,56 @@ func finishInstall(dir string, log raftlog.Store, at position) error {
 			return err
 		}
 	}
-	term, err := variable(log, keyCurrentTerm)
+	term, err := stableUint64(log, keyCurrentTerm)
 	if err == nil && term < at.term {
 		err = log.SetUint64([]byte(keyCurrentTerm), at.term)
 	}
 	if err != nil {
 		return err
 	}
-	return forgetInstall(dir)
+	return removeInstallMarker(dir)
 }
 
-// An installer is the FSM that notes what is installed.
+// An installer wraps the FSM and writes the install marker before a snapshot is restored.
 type installer struct {
 	*fsm
 	snaps *snapshots
 	log   *guardedLog
 }
 
-// Restore puts the file that the leader sent in place of the present one.
+// Restore replaces the database with the snapshot that the leader sent.
 func (i *installer) Restore(r io.ReadCloser) error {
 	i.snaps.mu.Lock()
 	at := position{i.snaps.incoming.Index, i.snaps.incoming.Term}
 	i.snaps.mu.Unlock()
-	if err := noteInstall(i.snaps.dir, at); err != nil {
+	if err := writeInstallMarker(i.snaps.dir, at); err != nil {
 		return fmt.Errorf("install snapshot: %w", err)
 	}
-	if err := i.log.SetUint64([]byte(keyForgotten), 0); err != nil { // the leader's free space comes with it
+	if err := i.log.SetUint64([]byte(keyErasedRev), 0); err != nil { // the snapshot includes the leader's free pages, which may hold erased data, so the next compactAndScrub must run again
 		return fmt.Errorf("install snapshot: %w", err)
 	}
-	i.log.installed.Store(true)
+	i.log.snapshotJustInstalled.Store(true)
 	return i.fsm.Restore(r)
 }
 
-// checkLog refuses a log that does not go with the decided records: started on
-// it, Raft would panic, or this master would vouch for what it no longer has.
+// checkLog returns an error if the log does not match the database. With such a log Raft would panic, or
+// this master would claim entries that it has lost.
 func checkLog(log raftlog.Store, at position) error {
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()
-	term, err3 := variable(log, keyCurrentTerm)
+	term, err3 := stableUint64(log, keyCurrentTerm)
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
 	switch {
 	case term < at.term:
-		return fmt.Errorf("%w: the raft log knows of term %d, the decided records are of term %d: what this master voted is gone", raftlog.ErrDamaged, term, at.term)
+		return fmt.Errorf("%w: the raft log is at term %d but the database is at term %d: this master's votes are lost", raftlog.ErrCorrupt, term, at.term)
 	case last == 0:
 		return nil
 	case first > at.index+1:
-		return fmt.Errorf("%w: the raft log begins at %d, the decided records end at %d", raftlog.ErrDamaged, first, at.index)
+		return fmt.Errorf("%w: the raft log starts at index %d but the database ends at index %d", raftlog.ErrCorrupt, first, at.index)
 	case last < at.index:
-		return fmt.Errorf("%w: the raft log ends at %d, and %d is applied: entries are gone", raftlog.ErrDamaged, last, at.index)
+		return fmt.Errorf("%w: the raft log ends at index %d but index %d is applied: entries are missing", raftlog.ErrCorrupt, last, at.index)
 	}
 	if err := checkApplied(log, first, at); err != nil {
 		return err
@@ -143,28 +142,28 @@ func checkApplied(log raftlog.Store, first uint64, at position) error {
 	if at.index < first {
 		return nil
 	}
-	e, err := readBack(log, at.index)
+	e, err := readLogEntry(log, at.index)
 	if err == nil && e.Term != at.term {
-		err = fmt.Errorf("%w: entry %d of the raft log is of term %d, and one of term %d is applied", errDiverged, at.index, e.Term, at.term)
+		err = fmt.Errorf("%w: raft log entry %d has term %d but the applied entry has term %d", errDiverged, at.index, e.Term, at.term)
 	}
 	return err
 }
 
-// checkUnapplied reads what Raft will hand to the FSM: it would panic over what
-// it cannot read.
+// checkUnapplied reads the entries that Raft will pass to the FSM, because Raft panics on an unreadable
+// one.
 func checkUnapplied(log raftlog.Store, from, to uint64) error {
 	for i := from; i <= to; i++ {
-		if _, err := readBack(log, i); err != nil {
+		if _, err := readLogEntry(log, i); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func readBack(log raftlog.Store, index uint64) (e raft.Log, err error) {
+func readLogEntry(log raftlog.Store, index uint64) (e raft.Log, err error) {
 	err = log.GetLog(index, &e)
-	if err != nil && !errors.Is(err, raftlog.ErrDamaged) {
-		err = fmt.Errorf("%w: entry %d of the raft log: %w", raftlog.ErrDamaged, index, err)
+	if err != nil && !errors.Is(err, raftlog.ErrCorrupt) {
+		err = fmt.Errorf("%w: entry %d of the raft log: %w", raftlog.ErrCorrupt, index, err)
 	}
 	return e, err
 }

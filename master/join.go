@@ -27,10 +27,10 @@ const (
 
 const (
 	// joinTimeout limits a join, from its first frame to the response.
-	joinLimit = 20 * time.Second
+	joinTimeout = 20 * time.Second
 	// joinReplyTimeout is the extra time for writing the response. It is limited because the caller is
 	// unauthenticated.
-	joinFlight = 10 * time.Second
+	joinReplyTimeout = 10 * time.Second
 	// maxJoins is the maximum number of concurrent join connections.
 	maxJoins = 64
 )
@@ -39,29 +39,29 @@ const (
 // token.
 func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	select {
-	case m.joining <- struct{}{}:
-		defer func() { <-m.joining }()
+	case m.joinSlots <- struct{}{}:
+		defer func() { <-m.joinSlots }()
 	default:
 		m.cfg.Metrics.joins.WithLabelValues(string(crm.CodeUnavailable)).Inc()
 		return
 	}
-	if err := c.SetWriteDeadline(time.Now().Add(joinLimit + joinFlight)); err != nil {
+	if err := c.SetWriteDeadline(time.Now().Add(joinTimeout + joinReplyTimeout)); err != nil {
 		return
 	}
-	f, err := syncserver.ReceiveFirst(c, conn)
+	f, err := syncserver.ReceiveFirstFrame(c, conn)
 	if err != nil {
 		m.log.Debug("failed to read join request", "from", c.RemoteAddr(), "error", err)
 		return
 	}
-	ask, ok := f.(*syncproto.Join)
+	req, ok := f.(*syncproto.Join)
 	if !ok {
-		m.sendRefusal(conn, syncserver.Unexpected(f))
+		m.sendRefusal(conn, syncserver.UnexpectedFrameError(f))
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, joinLimit)
+	ctx, cancel := context.WithTimeout(ctx, joinTimeout)
 	defer cancel()
-	if ask.Role == syncproto.RoleRenew {
-		renewed, err := m.renew(ctx, c.ConnectionState(), ask)
+	if req.Role == syncproto.RoleRenew {
+		renewed, err := m.renew(ctx, c.ConnectionState(), req)
 		if err != nil {
 			m.sendRefusal(conn, err)
 		} else if err := conn.Send(renewed); err != nil {
@@ -69,14 +69,14 @@ func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Con
 		}
 		return
 	}
-	joined, err := m.join(ctx, ask)
+	joined, err := m.join(ctx, req)
 	if err != nil {
 		m.cfg.Metrics.joins.WithLabelValues(string(crm.CodeOf(err))).Inc()
 		m.sendRefusal(conn, err)
 		return
 	}
 	m.cfg.Metrics.joins.WithLabelValues("joined").Inc()
-	m.log.Info("node joined", "node", joined.Node, "role", ask.Role, "site", joined.Site, "from", c.RemoteAddr())
+	m.log.Info("node joined", "node", joined.Node, "role", req.Role, "site", joined.Site, "from", c.RemoteAddr())
 	if err := conn.Send(joined); err != nil {
 		m.log.Warn("node joined but did not receive the response; remove it and join it again", "node", joined.Node, "error", err)
 	}
@@ -84,64 +84,64 @@ func (m *Master) serveJoin(ctx context.Context, c *tls.Conn, conn *syncproto.Con
 
 // join consumes the token and creates the node record in one mutation, so concurrent requests cannot share
 // a token. It then signs the node's certificate.
-func (m *Master) join(ctx context.Context, ask *syncproto.Join) (*syncproto.Joined, error) {
+func (m *Master) join(ctx context.Context, req *syncproto.Join) (*syncproto.Joined, error) {
 	// Catch up with the leader first: this master may not have applied the token yet.
 	if rev, err := m.leaderRev(ctx); err != nil {
 		return nil, err
-	} else if err := m.ledger.waitRev(ctx, rev); err != nil {
+	} else if err := m.raftNode.waitRev(ctx, rev); err != nil {
 		return nil, err
 	}
-	plan, err := m.planJoin(ask)
+	plan, err := m.planJoin(req)
 	if err != nil {
 		return nil, err
 	}
 	// Sign a trial certificate, so that an invalid CSR does not consume the token.
 	trial := auth.Identity{Cluster: m.id.Cluster, Role: plan.role, Site: plan.site, Node: 1}
-	if _, err := m.cfg.CA.Sign(ask.CSR, trial, m.now(), auth.NodeCertTTL); err != nil {
-		return nil, refusedBy(err)
+	if _, err := m.cfg.CA.Sign(req.CSR, trial, m.now(), auth.NodeCertTTL); err != nil {
+		return nil, wrapAuthError(err)
 	}
-	r, err := m.author.commit(ctx, plan.request)
+	r, err := m.committer.commit(ctx, plan.request)
 	if err != nil {
 		return nil, err
 	}
-	if err := plan.judge(*r.Outcome); err != nil {
+	if err := plan.checkOutcome(*r.Outcome); err != nil {
 		return nil, err
 	}
-	return m.joined(plan, ask)
+	return m.joinResponse(plan, req)
 }
 
 // A joinPlan is a validated join that has not been committed yet.
 type joinPlan struct {
-	role    auth.Role
-	votes   bool // whether a master joins as a voter
-	site    string
-	node    crm.RecordID
-	request crm.Request
+	role         auth.Role
+	isVoter      bool // whether a master joins as a voter
+	site         string
+	nodeRecordID crm.RecordID
+	request      crm.Request
 }
 
 // planJoin validates a join request against the committed state.
-func (m *Master) planJoin(ask *syncproto.Join) (p joinPlan, err error) {
-	err = m.ledger.db().View(func(tx *store.Tx) error {
-		tok, err := findToken(tx, ask.TokenID)
+func (m *Master) planJoin(req *syncproto.Join) (plan joinPlan, err error) {
+	err = m.raftNode.db().View(func(tx *store.Tx) error {
+		tok, err := findToken(tx, req.TokenID)
 		if err != nil {
 			return err
 		}
-		if err := m.checkToken(tok, ask); err != nil {
+		if err := m.checkToken(tok, req); err != nil {
 			return err
 		}
-		ros, err := m.server.Rosters().At(tx)
+		membership, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		p.role, p.votes, p.site = auth.Role(ask.Role).Joined(), auth.Role(ask.Role) != auth.RoleRelay, tok.Value(crm.JoinTokenSite).Str()
-		if p.node, err = m.place(ros, p.role, p.site); err != nil {
+		plan.role, plan.isVoter, plan.site = auth.Role(req.Role).AssignedRole(), auth.Role(req.Role) != auth.RoleNonvoter, tok.Value(crm.JoinTokenSite).Str()
+		if plan.nodeRecordID, err = m.newNodeRecordID(membership, plan.role, plan.site); err != nil {
 			return err
 		}
-		seen, err := tx.Token(tok)
-		p.request = p.ops(tok, seen, ask)
+		version, err := tx.Version(tok)
+		plan.request = plan.buildRequest(tok, version, req)
 		return err
 	})
-	return p, err
+	return plan, err
 }
 
 func findToken(tx *store.Tx, id string) (*crm.Record, error) {
@@ -155,43 +155,44 @@ func findToken(tx *store.Tx, id string) (*crm.Record, error) {
 
 // checkToken validates a join token; tok is nil if the ID is unknown. Only a caller that has the correct
 // secret learns why the token was rejected.
-func (m *Master) checkToken(tok *crm.Record, ask *syncproto.Join) error {
+func (m *Master) checkToken(tok *crm.Record, req *syncproto.Join) error {
 	refuse := func(code crm.Code, message string) error {
-		return &crm.Error{Code: code, Op: "join", Item: "token " + clip(ask.TokenID), Message: message}
+		return &crm.Error{Code: code, Op: "join", Item: "token " + truncateInput(req.TokenID), Message: message}
 	}
-	if tok == nil || !matches(tok, ask) {
+	if tok == nil || !secretMatches(tok, req) {
 		return refuse(CodeJoinToken, "unknown join token; create a new one with `tradepost token create`")
 	}
-	until := tok.Value(crm.JoinTokenUntil).Time()
-	role := auth.Role(ask.Role).Joined()
+	expiresAt := tok.Value(crm.JoinTokenUntil).Time()
+	role := auth.Role(req.Role).AssignedRole()
 	switch {
 	case tok.Value(crm.JoinTokenStatus).Str() == "revoked":
 		return refuse(CodeJoinRevoked, "the token was revoked; create a new one with `tradepost token create`")
 	case tok.Value(crm.JoinTokenStatus).Str() != "open":
 		return refuse(CodeJoinUsed, "the token was already used; create a new one with `tradepost token create`")
-	case m.now().After(until):
-		return refuse(CodeJoinExpired, fmt.Sprintf("the token expired at %s; create a new one with `tradepost token create`", until.Format(time.RFC3339)))
+	case m.now().After(expiresAt):
+		return refuse(CodeJoinExpired, fmt.Sprintf("the token expired at %s; create a new one with `tradepost token create`", expiresAt.Format(time.RFC3339)))
 	case tok.Value(crm.JoinTokenRole).Str() != string(role):
-		return refuse(CodeJoinRole, fmt.Sprintf("the token is for role %s, but the node requested role %s; join with the token's role, or create another token", tok.Value(crm.JoinTokenRole).Str(), clip(ask.Role)))
+		return refuse(CodeJoinRole, fmt.Sprintf("the token is for role %s, but the node requested role %s; join with the token's role, or create another token", tok.Value(crm.JoinTokenRole).Str(), truncateInput(req.Role)))
 	case role == auth.RoleMaster && len(m.cfg.CAKey) == 0:
 		return refuse(crm.CodeForbidden, "this master does not have the cluster's CA key; join through another master")
-	case role == auth.RoleMaster && (ask.Raft == "" || ask.Sync == ""):
+	case role == auth.RoleMaster && (req.Raft == "" || req.Sync == ""):
 		return refuse(crm.CodeInvalid, "a master must advertise both a Raft address and a sync address")
 	}
 	return nil
 }
 
-func matches(tok *crm.Record, ask *syncproto.Join) bool {
+func secretMatches(tok *crm.Record, req *syncproto.Join) bool {
 	hash, err := hex.DecodeString(tok.Value(crm.JoinTokenHash).Str())
 	if err != nil || len(hash) != sha256.Size {
 		return false
 	}
-	return auth.JoinToken{ID: ask.TokenID, Secret: ask.Secret}.Matches([sha256.Size]byte(hash))
+	return auth.JoinToken{ID: req.TokenID, Secret: req.Secret}.Matches([sha256.Size]byte(hash))
 }
 
-// newNodeRecordID returns the record ID for a new node. A replica's ID is derived from the number of
-// replicas that its site has had, so if two join concurrently, the second fails because the record exists.
-func (m *Master) place(r *syncserver.Roster, role auth.Role, site string) (crm.RecordID, error) {
+// newNodeRecordID returns the record ID for a new node. A replica's record ID is derived from its site and
+// the number of replicas that the site has had. Two replicas that join the site concurrently therefore get
+// the same ID, and the second join fails because the record exists.
+func (m *Master) newNodeRecordID(r *syncserver.Membership, role auth.Role, site string) (crm.RecordID, error) {
 	if _, ok := r.Sites[site]; !ok {
 		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Op: "join", Item: site, Message: "the site no longer exists; create it again, or create a token for another site"}
 	}
@@ -199,59 +200,59 @@ func (m *Master) place(r *syncserver.Roster, role auth.Role, site string) (crm.R
 		return m.newRecordID(), nil
 	}
 	if n, ok := r.ReplicaOf(site); ok {
-		return crm.RecordID{}, siteTaken(site, n.Node)
+		return crm.RecordID{}, siteTakenError(site, n.Node)
 	}
-	had := 0
+	replicaCount := 0
 	for _, n := range r.Nodes {
 		if n.Site == site && n.Role == auth.RoleReplica {
-			had++
+			replicaCount++
 		}
 	}
-	return madeID(sha256.Sum256(fmt.Appendf(nil, "tradepost replica %s %d", site, had))), nil
+	return idFromHash(sha256.Sum256(fmt.Appendf(nil, "tradepost replica %s %d", site, replicaCount))), nil
 }
 
-func siteTaken(site string, n crm.NodeID) error {
+func siteTakenError(site string, n crm.NodeID) error {
 	return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: site,
 		Message: fmt.Sprintf("the site already has a replica (node %d) and can have only one; remove it with `tradepost node remove %d` first", n, n)}
 }
 
-func (p joinPlan) ops(tok *crm.Record, seen crm.Token, ask *syncproto.Join) crm.Request {
+func (plan joinPlan) buildRequest(tok *crm.Record, version crm.Version, req *syncproto.Join) crm.Request {
 	cells := []crm.Input{
-		{Field: crm.NodeSite, Value: crm.TextValue(p.site)}, {Field: crm.NodeRole, Value: crm.ChoiceValue(string(p.role))},
-		{Field: crm.NodeSync, Value: crm.TextValue(ask.Sync)}, {Field: crm.NodeHTTP, Value: crm.TextValue(ask.HTTP)},
-		{Field: crm.NodeStatus, Value: crm.ChoiceValue("active")}, {Field: crm.NodeCity, Value: crm.TextValue(ask.City)},
-		{Field: crm.NodeRaft, Value: crm.TextValue(ask.Raft)},
+		{Field: crm.NodeSite, Value: crm.TextValue(plan.site)}, {Field: crm.NodeRole, Value: crm.ChoiceValue(string(plan.role))},
+		{Field: crm.NodeSyncAddr, Value: crm.TextValue(req.Sync)}, {Field: crm.NodeHTTPAddr, Value: crm.TextValue(req.HTTP)},
+		{Field: crm.NodeStatus, Value: crm.ChoiceValue("active")}, {Field: crm.NodeCity, Value: crm.TextValue(req.City)},
+		{Field: crm.NodeRaftAddr, Value: crm.TextValue(req.Raft)},
 	}
-	if !p.votes {
+	if !plan.isVoter {
 		cells = append(cells, crm.Input{Field: crm.NodeSuffrage, Value: crm.ChoiceValue("nonvoter")})
 	}
-	return crm.Request{Actor: "join:" + ask.TokenID, Intent: "node.join",
+	return crm.Request{Actor: "join:" + req.TokenID, Intent: "node.join",
 		Guards: []crm.Guard{{Kind: crm.GuardEquals, Entity: crm.EntityJoinToken, Record: tok.ID, Field: crm.JoinTokenStatus, Value: crm.ChoiceValue("open")}},
 		Ops: []crm.Op{
-			{Kind: crm.OpPatch, Entity: crm.EntityJoinToken, Record: tok.ID, Seen: seen,
+			{Kind: crm.OpPatch, Entity: crm.EntityJoinToken, Record: tok.ID, BaseVersion: version,
 				Cells: []crm.Input{{Field: crm.JoinTokenStatus, Value: crm.ChoiceValue("used")}}},
-			{Kind: crm.OpCreate, Entity: crm.EntityNode, Record: p.node, Cells: cells},
+			{Kind: crm.OpCreate, Entity: crm.EntityNode, Record: plan.nodeRecordID, Cells: cells},
 		}}
 }
 
 // checkOutcome converts a rejected join mutation to an error for the joining node.
-func (p joinPlan) judge(o crm.Outcome) error {
+func (plan joinPlan) checkOutcome(o crm.Outcome) error {
 	switch {
 	case o.Kind != crm.Rejected:
 		return nil
 	case o.Code == crm.CodeGuard:
 		return &crm.Error{Code: CodeJoinUsed, Op: "join", Message: "the token was used or revoked while this node was joining; create a new one with `tradepost token create`"}
 	case o.Code == crm.CodeExists:
-		return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: p.site, Message: "another replica joined this site at the same time"}
+		return &crm.Error{Code: CodeSiteTaken, Op: "join", Item: plan.site, Message: "another replica joined this site at the same time"}
 	}
 	return o.Err("join")
 }
 
-// joined builds the response to a committed join.
-func (m *Master) joined(p joinPlan, ask *syncproto.Join) (*syncproto.Joined, error) {
-	out := &syncproto.Joined{Cluster: m.id.Cluster, CACert: m.cfg.CA.Cert.Raw, Site: p.site}
-	err := m.ledger.db().View(func(tx *store.Tx) (err error) {
-		rec, err := tx.Record(crm.EntityNode, p.node)
+// joinResponse builds the response to a committed join.
+func (m *Master) joinResponse(plan joinPlan, req *syncproto.Join) (*syncproto.Joined, error) {
+	out := &syncproto.Joined{Cluster: m.id.Cluster, CACert: m.cfg.CA.Cert.Raw, Site: plan.site}
+	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
+		rec, err := tx.Record(crm.EntityNode, plan.nodeRecordID)
 		if err != nil {
 			return err
 		}
@@ -259,82 +260,82 @@ func (m *Master) joined(p joinPlan, ask *syncproto.Join) (*syncproto.Joined, err
 		if out.Timeline, err = tx.Timeline(); err != nil {
 			return err
 		}
-		ros, err := m.server.Rosters().At(tx)
+		membership, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		leader, _, _ := m.ledger.leader()
-		out.Masters = ros.Hosts(nodeOf(leader), out.Node)
+		leader, _, _ := m.raftNode.leader()
+		out.Masters = membership.CandidateAddresses(nodeOf(leader), out.Node)
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	id := auth.Identity{Cluster: m.id.Cluster, Role: p.role, Site: p.site, Node: uint32(out.Node)}
-	if out.Cert, err = m.cfg.CA.Sign(ask.CSR, id, m.now(), auth.NodeCertTTL); err != nil {
-		return nil, refusedBy(err)
+	id := auth.Identity{Cluster: m.id.Cluster, Role: plan.role, Site: plan.site, Node: uint32(out.Node)}
+	if out.Cert, err = m.cfg.CA.Sign(req.CSR, id, m.now(), auth.NodeCertTTL); err != nil {
+		return nil, wrapAuthError(err)
 	}
 	if m.gossip != nil {
-		out.GossipKey = m.gossip.Key() // gossip carries only hints, so a reachable replica may take part too
+		out.GossipKey = m.gossip.Key() // gossip carries only hints, so replicas get the key too
 	}
-	if p.role == auth.RoleMaster {
+	if plan.role == auth.RoleMaster {
 		out.CAKey = m.cfg.CAKey
-		if err := m.introduce(out); err != nil {
+		if err := m.addRaftPeers(out); err != nil {
 			return nil, err
 		}
 	}
 	return out, nil
 }
 
-// introduce adds the Raft peers to the response for a new master.
-func (m *Master) introduce(out *syncproto.Joined) error {
-	servers, _, err := m.ledger.servers()
+// addRaftPeers adds the Raft peers to the response for a new master.
+func (m *Master) addRaftPeers(out *syncproto.Joined) error {
+	servers, _, err := m.raftNode.servers()
 	for _, s := range servers {
 		out.RaftPeers = append(out.RaftPeers, syncproto.RaftPeer{Node: nodeOf(s.ID), Address: string(s.Address)})
 	}
 	return err
 }
 
-// refusedBy converts an error from package auth to a crm.Error, whose code can be sent to the peer.
-func refusedBy(err error) error {
+// wrapAuthError converts an error from package auth to a crm.Error, whose code can be sent to the peer.
+func wrapAuthError(err error) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: "join", Item: auth.CodeOf(err), Message: err.Error()}
 }
 
 // CreateToken creates a single-use token that lets one node with the given role join at site within ttl.
-// It returns the join string to pass to the new node.
+// It returns the join token to pass to the new node.
 func (m *Master) CreateToken(ctx context.Context, actor, site string, role auth.Role, ttl time.Duration) (auth.JoinString, error) {
-	js := auth.JoinString{CAPin: auth.Pin(m.cfg.CA.Cert)}
-	err := m.ledger.db().View(func(tx *store.Tx) error {
-		ros, err := m.server.Rosters().At(tx)
+	joinString := auth.JoinString{CAPin: auth.Pin(m.cfg.CA.Cert)}
+	err := m.raftNode.db().View(func(tx *store.Tx) error {
+		membership, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		leader, _, _ := m.ledger.leader()
-		js.Endpoints = ros.Masters(nodeOf(leader))
-		js.Endpoints = js.Endpoints[:min(len(js.Endpoints), 16)]
-		return mayJoin(ros, site, role)
+		leader, _, _ := m.raftNode.leader()
+		joinString.Endpoints = membership.MasterAddresses(nodeOf(leader))
+		joinString.Endpoints = joinString.Endpoints[:min(len(joinString.Endpoints), 16)]
+		return checkCanJoin(membership, site, role)
 	})
 	if err != nil {
-		return js, err
+		return joinString, err
 	}
 	if ttl <= 0 {
-		return js, &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "ttl", Message: fmt.Sprintf("must be a positive duration such as 1h, got %s", ttl)}
+		return joinString, &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "ttl", Message: fmt.Sprintf("must be a positive duration such as 1h, got %s", ttl)}
 	}
 	m.randMu.Lock()
-	js.Token, err = auth.NewJoinToken(m.cfg.Rand)
+	joinString.Token, err = auth.NewJoinToken(m.cfg.Rand)
 	m.randMu.Unlock()
 	if err != nil {
-		return js, err
+		return joinString, err
 	}
-	if _, err := js.Encode(); err != nil {
-		return js, refusedBy(err)
+	if _, err := joinString.Encode(); err != nil {
+		return joinString, wrapAuthError(err)
 	}
-	_, err = m.Commit(ctx, m.tokenRequest(actor, site, role, js.Token, ttl))
-	return js, err
+	_, err = m.Commit(ctx, m.tokenRequest(actor, site, role, joinString.Token, ttl))
+	return joinString, err
 }
 
-// mayJoin rejects a token request if the join would fail anyway.
-func mayJoin(r *syncserver.Roster, site string, role auth.Role) error {
+// checkCanJoin rejects a token request if the join would fail anyway.
+func checkCanJoin(r *syncserver.Membership, site string, role auth.Role) error {
 	if _, ok := r.Sites[site]; !ok {
 		return &crm.Error{Code: crm.CodeNotFound, Op: "create token", Item: site, Message: "no such site; create it first"}
 	}
@@ -342,7 +343,7 @@ func mayJoin(r *syncserver.Roster, site string, role auth.Role) error {
 		return &crm.Error{Code: crm.CodeInvalid, Op: "create token", Item: "role", Message: fmt.Sprintf("invalid role %q: use master or replica", role)}
 	}
 	if n, ok := r.ReplicaOf(site); ok && role == auth.RoleReplica {
-		return siteTaken(site, n.Node)
+		return siteTakenError(site, n.Node)
 	}
 	return nil
 }
@@ -356,7 +357,7 @@ func (m *Master) tokenRequest(actor, site string, role auth.Role, t auth.JoinTok
 	}}}}
 }
 
-func clip(s string) string {
+func truncateInput(s string) string {
 	if len(s) > 40 {
 		return s[:40] + "…"
 	}

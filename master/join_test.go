@@ -11,8 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-func TestJoin_ATokenIsGoodForOneNode(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+func TestJoin_TokenIsSingleUse(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		js := r.token("warsaw", auth.RoleReplica)
 		joined, cert, err := r.join(js, auth.RoleReplica, nil)
 		if err != nil {
@@ -30,7 +30,7 @@ func TestJoin_ATokenIsGoodForOneNode(t *testing.T) {
 }
 
 func TestJoin_Refusals(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		js := r.token("warsaw", auth.RoleReplica)
 		_, _, err := r.join(js, auth.RoleReplica, func(j *syncproto.Join) { j.Secret[0]++ })
 		wantCode(t, err, CodeJoinToken)
@@ -41,7 +41,7 @@ func TestJoin_Refusals(t *testing.T) {
 		_, _, err = r.join(js, auth.RoleReplica, func(j *syncproto.Join) { j.CSR = []byte("nonsense") })
 		wantCode(t, err, crm.CodeInvalid)
 		if err != nil && strings.Contains(err.Error(), string(js.Token.Secret[:])) {
-			t.Error("the refusal holds the secret")
+			t.Error("the error contains the token secret")
 		}
 
 		wrong := js
@@ -58,7 +58,7 @@ func TestJoin_Refusals(t *testing.T) {
 }
 
 func TestJoin_ASiteHasOneReplica(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
 		first, second := r.token("warsaw", auth.RoleReplica), r.token("warsaw", auth.RoleReplica)
 		joined, _, err := r.join(first, auth.RoleReplica, nil)
@@ -76,20 +76,20 @@ func TestJoin_ASiteHasOneReplica(t *testing.T) {
 		if err := m.RemoveNode(t.Context(), "admin", joined.Node); err != nil {
 			t.Fatal(err)
 		}
-		again, _, err := r.join(second, auth.RoleReplica, nil)
+		replacement, _, err := r.join(second, auth.RoleReplica, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again.Node == joined.Node {
-			t.Errorf("node %d was given a second time", again.Node)
+		if replacement.Node == joined.Node {
+			t.Errorf("node ID %d was reused", replacement.Node)
 		}
 	})
 }
 
-// Two replicas of a site that join at the same moment: the decision, not the
-// look before it, lets one of them in.
+// If two replicas of a site join at the same time, both pass the precheck and the state machine admits
+// only one.
 func TestJoin_TwoAtOnceForOneSite(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
 		tokens := []auth.JoinString{r.token("warsaw", auth.RoleReplica), r.token("warsaw", auth.RoleReplica)}
 		r.awaitHead(m)
@@ -103,20 +103,20 @@ func TestJoin_TwoAtOnceForOneSite(t *testing.T) {
 		}
 		codes := map[crm.Code]int{}
 		for _, p := range append(plans, plans[0]) {
-			got, err := m.author.commit(t.Context(), p.request)
+			got, err := m.committer.commit(t.Context(), p.request)
 			if err != nil {
 				t.Fatal(err)
 			}
-			codes[crm.CodeOf(p.judge(*got.Outcome))]++
+			codes[crm.CodeOf(p.checkOutcome(*got.Outcome))]++
 		}
 		if codes[""] != 1 || codes[CodeSiteTaken] != 1 || codes[CodeJoinUsed] != 1 {
-			t.Errorf("outcomes %v", codes)
+			t.Errorf("outcomes = %v, want one success, one site_has_replica and one join_token_used", codes)
 		}
 	})
 }
 
 func TestCreateToken_Refusals(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
 		_, err := m.CreateToken(t.Context(), "admin", "atlantis", auth.RoleReplica, time.Hour)
 		wantCode(t, err, crm.CodeNotFound)
@@ -127,7 +127,7 @@ func TestCreateToken_Refusals(t *testing.T) {
 		r.read(m, func(tx *store.Tx) error {
 			n, err := tx.Count(crm.EntityJoinToken)
 			if n != 0 {
-				t.Errorf("%d tokens were kept", n)
+				t.Errorf("%d tokens were stored, want 0", n)
 			}
 			return err
 		})
@@ -135,10 +135,10 @@ func TestCreateToken_Refusals(t *testing.T) {
 }
 
 func TestJoin_AMasterBecomesAVoterAndLeaves(t *testing.T) {
-	inRig(t, 2, func(t *testing.T, r *rig) {
+	withCluster(t, 2, func(t *testing.T, r *testCluster) {
 		m := r.leader()
 		other := r.follower()
-		if got, want := other.ledger.head(), m.ledger.head(); got != want {
+		if got, want := other.raftNode.head(), m.raftNode.head(); got != want {
 			t.Errorf("the second master is at %d, the first at %d", got, want)
 		}
 		err := m.RemovePeer(t.Context(), "node-2")
@@ -154,11 +154,10 @@ func TestJoin_AMasterBecomesAVoterAndLeaves(t *testing.T) {
 	})
 }
 
-// A master that has joined but does not run yet votes nowhere: the only one that
-// does must stay. If both masters of two removed each other at once, whoever leads
-// goes on and seats the next one.
+// A master that has joined but is not running is not a voter, so the only voter cannot be removed. If the
+// only voter is marked as removed anyway, it stays the leader until the next master is promoted.
 func TestRemoveNode_KeepsTheOnlyVoter(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
 		_, cert, err := r.join(r.token("hq", auth.RoleMaster), auth.RoleMaster, func(j *syncproto.Join) {
 			j.Sync, j.Raft = syncAddress(2), raftAddress(2)
@@ -167,11 +166,11 @@ func TestRemoveNode_KeepsTheOnlyVoter(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantCode(t, m.RemoveNode(t.Context(), "admin", 1), crm.CodeForbidden)
-		own, _ := m.facts(1)
-		op := patch(crm.EntityNode, own.Record, crm.NodeStatus, crm.ChoiceValue("removed"))
-		op.Seen = own.Token
+		info, _ := m.nodeInfo(1)
+		op := patch(crm.EntityNode, info.Record, crm.NodeStatus, crm.ChoiceValue("removed"))
+		op.BaseVersion = info.RecordVersion
 		r.commit(m, op)
-		other := r.start(&rigMaster{cert: cert, dir: t.TempDir()}, 2)
+		other := r.start(&testMaster{cert: cert, dir: t.TempDir()}, 2)
 		r.waitFor("the removed master to leave", func() bool {
 			peers, err := other.ListPeers(t.Context())
 			return err == nil && len(peers) == 1 && peers[0].ID == "node-2" && peers[0].Suffrage == "voter" && other.Leading()

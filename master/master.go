@@ -33,12 +33,12 @@ const (
 
 // A Config configures a Master.
 type Config struct {
-	Dir     string     // holds master.db and raft/
-	Node    *auth.Node // certificate and key of this master
-	CA      *auth.CA   // the cluster CA, which signs the certificates of joining nodes
-	CAKey   []byte     // CA key as PKCS #8 DER, sent to joining masters; nil: no master can join through this one
-	City    string     // location of the master, for its node record
-	Country string     // ISO 3166 alpha-2, for the first site's record
+	Dir     string         // holds master.db and raft/
+	Node    *auth.NodeCert // certificate and key of this master
+	CA      *auth.CA       // the cluster CA, which signs the certificates of joining nodes
+	CAKey   []byte         // CA key as PKCS #8 DER, sent to joining masters; nil: no master can join through this one
+	City    string         // location of the master, for its node record
+	Country string         // ISO 3166 alpha-2, for the first site's record
 
 	Listen func(kind string) (net.Listener, error)                  // opens ListenSync or ListenRaft, without TLS
 	Dial   func(ctx context.Context, addr string) (net.Conn, error) // connects to another master, without TLS
@@ -49,31 +49,31 @@ type Config struct {
 
 	JoinedRaftAddress string // RaftAddress at the time this master joined; "" if unknown
 
-	Preset   string         // Raft timeouts: "region" (default) or "wide"
-	LogStore string         // "wal", the default, "bbolt", or "memory" in tests
-	Protocol uint16         // highest protocol version to negotiate and activate; default syncproto.MaxVersion, which only tests exceed
-	Gossip   *gossip.Config // nil disables gossip
-	Witness  func() string  // returns the tree head of this node's audit log as SIZE:ROOT; nil: no audit log
+	Preset    string         // Raft timeouts: "single-region" (default) or "multi-region"
+	LogStore  string         // "wal", the default, "bbolt", or "memory" in tests
+	Protocol  uint16         // highest protocol version to negotiate and activate; default syncproto.MaxVersion; only tests set a higher one
+	Gossip    *gossip.Config // nil disables gossip
+	AuditHead func() string  // returns the tree head of this node's audit log as SIZE:ROOT; nil: no audit log
 
 	// MissingBuiltins returns the requests that add this release's built-in definitions to a schema that lacks
 	// them. If it is nil, none are added.
-	Stock func(*crm.Schema) []crm.Request
+	MissingBuiltins func(*crm.Schema) []crm.Request
 
-	// Keys sends a node the field encryption keys for the given territories, or for all territories if the
-	// slice is nil. Keys is nil if this master has no keys.
-	Keys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
-	// Fleet handles a node's health report or WAN probe. If it is nil, these are ignored.
-	Fleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
+	// SendKeys sends a node the field encryption keys for the given territories, or for all territories if the
+	// slice is nil. SendKeys is nil if this master has no keys.
+	SendKeys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
+	// ServeFleet handles a node's health report or WAN probe. If it is nil, these are ignored.
+	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
-	KeepDeleted time.Duration // minimum time for which deleted records stay restorable; default crm.KeptDeleted
+	KeepDeleted time.Duration // minimum time for which deleted records stay restorable; default crm.DeletedRetention
 
-	Now     func() time.Time    // default time.Now
-	Rand    io.Reader           // default crypto/rand
-	Logger  *slog.Logger        // default: discards logs
-	Metrics *Metrics            // default: unregistered metrics
-	Tracer  *tracing.Tracer     // nil disables tracing
-	tune    func(*ledgerConfig) // set only by tests, to inject faults into the Raft node
-	Fatal   func(error)         // called when the master halts to protect its files, and must exit the process; if nil, Run returns the error
+	Now     func() time.Time      // default time.Now
+	Rand    io.Reader             // default crypto/rand
+	Logger  *slog.Logger          // default: discards logs
+	Metrics *Metrics              // default: unregistered metrics
+	Tracer  *tracing.Tracer       // nil disables tracing
+	tune    func(*raftNodeConfig) // set only by tests, to inject faults into the Raft node
+	Fatal   func(error)           // called when the master halts to protect its files, and must exit the process; if nil, Run returns the error
 }
 
 func (c Config) withDefaults() Config {
@@ -86,7 +86,7 @@ func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	c.KeepDeleted = cmp.Or(c.KeepDeleted, crm.KeptDeleted)
+	c.KeepDeleted = cmp.Or(c.KeepDeleted, crm.DeletedRetention)
 	c.Protocol = cmp.Or(c.Protocol, syncproto.MaxVersion)
 	if c.Metrics == nil {
 		c.Metrics = NewMetrics(nil)
@@ -116,34 +116,34 @@ func (c Config) validate() error {
 // nodes and other masters on its sync port, and runs Raft on a second port. It is safe for concurrent use
 // once Open has returned. Methods that write require Run to be running.
 type Master struct {
-	cfg       Config
-	id        auth.Identity
-	node      crm.NodeID
-	log       *slog.Logger
-	ledger    *ledger
-	lis       net.Listener
-	tls       *tls.Config
-	gossip    *gossip.Gossip // nil if gossip is disabled
-	clock     *syncproto.Clock
-	author    *author
-	founding  chan struct{} // lock for adding built-in definitions; the channel is full while unlocked
-	stocked   crm.Rev       // schema version known to have all built-in definitions; guarded by catalogLock
-	unfounded atomic.Bool   // the cluster's initial records are incomplete
-	links     *links
-	server    *syncserver.Server
-	rehearsal *rehearsal
-	greets    [greetTurns]chan struct{} // locks, sharded by node, that are held while a Hello is validated
-	flight    atomic.Int64              // bytes of mutations that are in flight through the Raft log
-	reports   reports
-	changes   store.Subscribers
-	lag       lag
-	hearing   hearing
-	assessed  assessment
-	opened    atomic.Bool   // set when Open completes; Raft can call back earlier
-	joining   chan struct{} // semaphore with one slot per open join connection
-	failed    chan error    // capacity 1: the error that stopped the Raft node
-	lease     auth.Lease    // the last lease that this master signed; owned by memberLoop
-	randMu    sync.Mutex    // guards cfg.Rand
+	cfg             Config
+	id              auth.Identity
+	node            crm.NodeID
+	log             *slog.Logger
+	raftNode        *raftNode
+	lis             net.Listener
+	tls             *tls.Config
+	gossip          *gossip.Gossip // nil if gossip is disabled
+	clock           *syncproto.Clock
+	committer       *committer
+	catalogLock     chan struct{} // held while built-in definitions are added; receive to lock, send to unlock
+	builtinsVersion crm.Rev       // schema version known to have all built-in definitions; guarded by catalogLock
+	bootstrapping   atomic.Bool   // the cluster's initial records are incomplete
+	links           *links
+	server          *syncserver.Server
+	dryRunner       *dryRunner
+	helloLocks      [helloShards]chan struct{} // locks, sharded by node, that are held while a Hello is validated
+	inFlightBytes   atomic.Int64               // bytes of mutations that are in flight through the Raft log
+	reports         reports
+	changes         store.Subscribers
+	lag             lag
+	lastContacts    lastContacts
+	assessment      assessment
+	opened          atomic.Bool   // set when Open completes; Raft can call back earlier
+	joinSlots       chan struct{} // semaphore with one slot per open join connection
+	fatalErr        chan error    // capacity 1: the error that stopped the Raft node
+	signedLease     auth.Lease    // the last lease that this master signed; owned by memberLoop
+	randMu          sync.Mutex    // guards cfg.Rand
 }
 
 // Open opens the data files, starts Raft and listens on both ports. No requests are served until Run is
@@ -154,16 +154,16 @@ func Open(cfg Config) (*Master, error) {
 	}
 	cfg = cfg.withDefaults()
 	m := &Master{cfg: cfg, id: cfg.Node.Identity, node: crm.NodeID(cfg.Node.Identity.Node), log: cfg.Logger,
-		clock: &syncproto.Clock{Now: cfg.Now}, founding: make(chan struct{}, 1), joining: make(chan struct{}, maxJoins), failed: make(chan error, 1)}
-	m.founding <- struct{}{}
-	for i := range m.greets {
-		m.greets[i] = make(chan struct{}, 1)
+		clock: &syncproto.Clock{Now: cfg.Now}, catalogLock: make(chan struct{}, 1), joinSlots: make(chan struct{}, maxJoins), fatalErr: make(chan error, 1)}
+	m.catalogLock <- struct{}{}
+	for i := range m.helloLocks {
+		m.helloLocks[i] = make(chan struct{}, 1)
 	}
-	m.author, m.links = newAuthor(m), newLinks(m)
+	m.committer, m.links = newCommitter(m), newLinks(m)
 	if err := m.open(); err != nil {
 		return nil, fmt.Errorf("open master: %w", errors.Join(err, m.Close()))
 	}
-	cfg.Metrics.scrape.Measure(m.measure)
+	cfg.Metrics.scrape.SetCallback(m.updateGauges)
 	m.opened.Store(true)
 	return m, nil
 }
@@ -178,37 +178,37 @@ func (m *Master) open() (err error) {
 			return err
 		}
 	}
-	if m.ledger, err = openLedger(m.ledgerConfig()); err != nil {
+	if m.raftNode, err = openRaftNode(m.raftNodeConfig()); err != nil {
 		return err
 	}
 	if err := m.checkRaftAddress(); err != nil {
 		return err
 	}
 	m.server = syncserver.New(m.sessionConfig())
-	m.rehearsal, err = openRehearsal(m.cfg.Dir, m.ledger.db(), m.server.Rosters(), m.log, m.ledger.fatal)
+	m.dryRunner, err = openDryRunner(m.cfg.Dir, m.raftNode.db(), m.server.MembershipCache(), m.log, m.raftNode.fatal)
 	return err
 }
 
 func (m *Master) sessionConfig() syncserver.Config {
 	return syncserver.Config{
-		Cluster: m.id.Cluster, DB: m.ledger.db(), Protocol: m.cfg.Protocol, Upstream: upstream{m}, Head: m.ledger.head, Changed: m.ledger.changed,
+		Cluster: m.id.Cluster, DB: m.raftNode.db(), Protocol: m.cfg.Protocol, Upstream: upstream{m}, Head: m.raftNode.head, Changed: m.raftNode.changed,
 		Leader: func() (crm.NodeID, bool) {
-			id, _, self := m.ledger.leader()
+			id, _, self := m.raftNode.leader()
 			return nodeOf(id), self
 		},
-		LeaderChanged: m.ledger.leaderChanged, Age: m.age, Reported: m.heard, Damaged: func(err error) { m.met(err) }, Now: m.cfg.Now, Jitter: m.jitter, Logger: m.log,
-		Observe: m.cfg.Metrics.sessions(),
+		LeaderChanged: m.raftNode.leaderChanged, HeadAge: m.staleness, OnProgress: m.receiveReport, OnCorruption: func(err error) { m.checkCorruption(err) }, Now: m.cfg.Now, Jitter: m.jitter, Logger: m.log,
+		Observe: m.cfg.Metrics.sessionObserver(),
 	}
 }
 
-func (m *Master) ledgerConfig() ledgerConfig {
-	cfg := ledgerConfig{
+func (m *Master) raftNodeConfig() raftNodeConfig {
+	cfg := raftNodeConfig{
 		Dir: m.cfg.Dir, ID: serverID(m.node), Address: m.cfg.RaftAddress,
 		Listen: func() (net.Listener, error) { return m.cfg.Listen(ListenRaft) }, Dial: m.cfg.Dial,
-		Server: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
-		Client: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),
-		Preset: preset(m.cfg.Preset), Log: raftlog.Kind(m.cfg.LogStore), Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
-		Fatal: m.fatal, Operate: m.operate, Observe: m.cfg.Metrics.observer(),
+		ServerTLS: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
+		ClientTLS: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),
+		Preset:    timingPreset(m.cfg.Preset), LogKind: raftlog.Kind(m.cfg.LogStore), Protocol: m.cfg.Protocol, Now: m.cfg.Now, Logger: m.log,
+		Fatal: m.fatal, RunOperation: m.runOperation, Observe: m.cfg.Metrics.observer(),
 	}
 	cfg.Observe.Outcome = traceDecisions(m.cfg.Tracer)
 	if m.cfg.tune != nil {
@@ -220,7 +220,7 @@ func (m *Master) ledgerConfig() ledgerConfig {
 // fatal makes Run return err and calls Config.Fatal.
 func (m *Master) fatal(err error) {
 	select {
-	case m.failed <- err:
+	case m.fatalErr <- err:
 	default:
 	}
 	if m.cfg.Fatal != nil {
@@ -233,7 +233,7 @@ func (m *Master) fatal(err error) {
 func (m *Master) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	loops := []func(context.Context) error{m.ledger.run, m.accept, m.author.run, m.reportLoop, m.trimLoop,
+	loops := []func(context.Context) error{m.raftNode.run, m.accept, m.committer.run, m.reportLoop, m.trimLoop,
 		m.memberLoop, m.lagLoop, m.changeLoop, m.awaitFailure}
 	if m.gossip != nil {
 		loops = append(loops, m.gossip.Run)
@@ -258,14 +258,14 @@ func (m *Master) awaitFailure(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
-	case err := <-m.failed:
+	case err := <-m.fatalErr:
 		return err
 	}
 }
 
 // Close shuts down Raft and closes the listeners and files. Call it after Run has returned.
 func (m *Master) Close() error {
-	m.cfg.Metrics.scrape.Measure(nil)
+	m.cfg.Metrics.scrape.SetCallback(nil)
 	var errs []error
 	if m.lis != nil {
 		if err := m.lis.Close(); !errors.Is(err, net.ErrClosed) {
@@ -275,18 +275,18 @@ func (m *Master) Close() error {
 	if m.gossip != nil {
 		errs = append(errs, m.gossip.Close())
 	}
-	if m.rehearsal != nil {
-		errs = append(errs, m.rehearsal.close())
+	if m.dryRunner != nil {
+		errs = append(errs, m.dryRunner.close())
 	}
-	if m.ledger != nil {
-		errs = append(errs, m.ledger.close())
+	if m.raftNode != nil {
+		errs = append(errs, m.raftNode.close())
 	}
 	return errors.Join(errs...)
 }
 
 // accept serves connections to the sync port until ctx is done, and then waits for their handlers.
 func (m *Master) accept(ctx context.Context) error {
-	return syncserver.Door{TLS: m.tls, Protocol: m.cfg.Protocol, Serve: m.serve, Failed: func(from net.Addr, err error) {
+	return syncserver.Acceptor{TLS: m.tls, Protocol: m.cfg.Protocol, Serve: m.serve, OnError: func(from net.Addr, err error) {
 		m.cfg.Metrics.handshakes.WithLabelValues("failed").Inc()
 		m.log.Debug("handshake failed", "from", from, "error", err)
 	}}.Accept(ctx, m.lis)
@@ -304,11 +304,11 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	case err != nil:
 		m.log.Debug("peer has no valid identity", "from", c.RemoteAddr(), "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
-		m.giveKeys(c, id)
+		m.serveKeys(c, id)
 	case state.NegotiatedProtocol == auth.ALPNFleet, state.NegotiatedProtocol == auth.ALPNProbe:
-		m.answerFleet(ctx, c, id)
+		m.serveFleet(ctx, c, id)
 	case id.Role == auth.RoleMaster:
-		err := m.server.ServeLink(ctx, conn, id, caller{lead{m}, crm.NodeID(id.Node)})
+		err := m.server.ServeLink(ctx, conn, id, peerHandler{leaderHandler{m}, crm.NodeID(id.Node)})
 		m.log.Debug("master disconnected", "node", id.Node, "error", err)
 	case state.NegotiatedProtocol == auth.ALPNLink:
 		err := m.server.ServeRelay(ctx, conn, id, upstream{m})
@@ -319,13 +319,13 @@ func (m *Master) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 }
 
 // serveKeys sends a node the field encryption keys that it is entitled to.
-func (m *Master) giveKeys(c *tls.Conn, id auth.Identity) {
-	if m.cfg.Keys == nil {
+func (m *Master) serveKeys(c *tls.Conn, id auth.Identity) {
+	if m.cfg.SendKeys == nil {
 		return
 	}
-	territories, err := m.server.Entitled(id)
+	territories, err := m.server.KeyTerritories(id)
 	if err == nil {
-		err = m.cfg.Keys(c, crm.NodeID(id.Node), territories)
+		err = m.cfg.SendKeys(c, crm.NodeID(id.Node), territories)
 	}
 	if err != nil {
 		m.log.Warn("failed to send field encryption keys", "node", id.Node, "error", err)
@@ -333,13 +333,13 @@ func (m *Master) giveKeys(c *tls.Conn, id auth.Identity) {
 }
 
 // serveFleet exchanges health reports with a cluster member, or answers its WAN probe.
-func (m *Master) answerFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
-	if m.cfg.Fleet == nil {
+func (m *Master) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
+	if m.cfg.ServeFleet == nil {
 		return
 	}
-	_, err := m.server.Entitled(id)
+	_, err := m.server.KeyTerritories(id)
 	if err == nil {
-		err = m.cfg.Fleet(ctx, c, crm.NodeID(id.Node))
+		err = m.cfg.ServeFleet(ctx, c, crm.NodeID(id.Node))
 	}
 	if err != nil {
 		m.log.Debug("health report or probe failed", "node", id.Node, "error", err)
@@ -349,35 +349,37 @@ func (m *Master) answerFleet(ctx context.Context, c *tls.Conn, id auth.Identity)
 // newConn returns a Conn that is limited to this master's highest protocol version.
 func (m *Master) newConn(c net.Conn) *syncproto.Conn {
 	conn := syncproto.NewConn(c)
-	conn.Limit(m.cfg.Protocol)
+	conn.SetMaxVersion(m.cfg.Protocol)
 	return conn
 }
 
 // nodeStatus returns the membership status of node n.
-func (m *Master) standing(n crm.NodeID) (syncserver.Standing, error) { return m.server.Standing(n) }
+func (m *Master) nodeStatus(n crm.NodeID) (syncserver.NodeStatus, error) {
+	return m.server.NodeStatus(n)
+}
 
-// facts returns this master's copy of a node's record, and whether it exists.
-func (m *Master) facts(n crm.NodeID) (syncserver.NodeFacts, bool) {
-	s, err := m.standing(n)
-	return s.Facts, err == nil && s.Listed
+// nodeInfo returns this master's copy of a node's record, and whether it exists.
+func (m *Master) nodeInfo(n crm.NodeID) (syncserver.NodeInfo, bool) {
+	s, err := m.nodeStatus(n)
+	return s.Info, err == nil && s.InMembership
 }
 
 // sendRefusal sends the peer a final error. Delivery is best effort.
-func (m *Master) sendRefusal(conn *syncproto.Conn, why error) {
-	m.log.Info("rejected peer", "error", why)
-	conn.Send(syncserver.Refusal(why))
+func (m *Master) sendRefusal(conn *syncproto.Conn, reason error) {
+	m.log.Info("rejected peer", "error", reason)
+	conn.Send(syncserver.Refusal(reason))
 }
 
 // jitter returns a random duration below bound.
 func (m *Master) jitter(bound time.Duration) time.Duration {
 	var b [8]byte
-	m.random(b[:])
+	m.fillRandom(b[:])
 	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(bound))
 }
 
-// random fills b with random bytes. It panics on failure, because a master cannot run safely without
+// fillRandom fills b with random bytes. It panics on failure, because a master cannot run safely without
 // randomness.
-func (m *Master) random(b []byte) {
+func (m *Master) fillRandom(b []byte) {
 	m.randMu.Lock()
 	defer m.randMu.Unlock()
 	if _, err := io.ReadFull(m.cfg.Rand, b); err != nil {
@@ -393,4 +395,4 @@ func (m *Master) newRecordID() crm.RecordID {
 
 func (m *Master) now() time.Time { return m.cfg.Now() }
 
-func (m *Master) millis() int64 { return m.cfg.Now().UnixMilli() }
+func (m *Master) nowMillis() int64 { return m.cfg.Now().UnixMilli() }

@@ -12,28 +12,28 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// BenchmarkImportedContacts measures what looking for duplicates adds to the decisions on
-// an import, 100 contacts a Mutation.
+// BenchmarkImportedContacts measures the cost of duplicate detection during an import of 100 contacts per
+// mutation.
 func BenchmarkImportedContacts(b *testing.B) {
 	phones := map[string]func(int) string{
 		"own phone":   func(i int) string { return fmt.Sprintf("+351 21 %07d", i) },
 		"switchboard": func(i int) string { return fmt.Sprintf("+351 21 %07d", i/200) },
 	}
 	for _, name := range []string{"own phone", "switchboard"} {
-		for _, look := range []bool{false, true} {
-			b.Run(fmt.Sprintf("%s/look=%t", name, look), func(b *testing.B) {
+		for _, findDuplicates := range []bool{false, true} {
+			b.Run(fmt.Sprintf("%s/look=%t", name, findDuplicates), func(b *testing.B) {
 				fsm, err := OpenFSM(FSMConfig{Path: filepath.Join(b.TempDir(), "master.db"), Store: store.Options{NoSync: true}})
 				if err != nil {
 					b.Fatal(err)
 				}
 				defer fsm.Close()
 				fsm.decide = func(v crm.View, m *crm.Mutation, env decide.Env) (crm.Decision, error) {
-					if !look {
+					if !findDuplicates {
 						env.Matcher = nil
 					}
 					return decide.Decide(v, m, env)
 				}
-				w, index := first(), uint64(0)
+				w, index := firstWriter(), uint64(0)
 				apply := func(e Entry) {
 					index++
 					v := fsm.Apply(index, 1, mustEncode(b, e))
@@ -56,7 +56,7 @@ func BenchmarkImportedContacts(b *testing.B) {
 					var ops []crm.Op
 					for range 100 {
 						n++
-						op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Contact, Seen: crm.Token{Timeline: 7, Rev: 1}, Record: crm.RecordID{6: 0x70, 8: 0x80}}
+						op := crm.Op{Kind: crm.OpCreate, Entity: catalog.Contact, BaseVersion: crm.Version{Timeline: 7, Rev: 1}, Record: crm.RecordID{6: 0x70, 8: 0x80}}
 						binary.BigEndian.PutUint32(op.Record[12:], uint32(n))
 						op.Cells = []crm.Input{{Field: e["first_name"], Value: crm.TextValue(fmt.Sprint("Ana", n%977))}, {Field: e["last_name"], Value: crm.TextValue(fmt.Sprint("Reis", n%7919))},
 							{Field: e["email"], Value: crm.EmailValue(fmt.Sprintf("ana%d@x.example", n))}, {Field: e["phone"], Value: crm.PhoneValue(phones[name](n))}}

@@ -17,17 +17,16 @@ import (
 )
 
 const (
-	// memberEvery is how often the leader compares the masters' records with
-	// Raft's configuration.
-	memberEvery = time.Second
-	// voterLag is how many Revs a new master may be behind when it becomes a voter.
-	voterLag = 1000
-	// memberTimeout bounds one step.
+	// reconcileInterval is how often the leader reconciles the Raft configuration with the masters' node
+	// records.
+	reconcileInterval = time.Second
+	// maxVoterLag is how many revisions a master may lag and still become a voter.
+	maxVoterLag = 1000
+	// memberTimeout limits one reconciliation step.
 	memberTimeout = 10 * time.Second
 )
 
-// A Member is a node of the cluster as this master knows it. Zero values mean
-// unknown.
+// A Member is this master's view of a node in the cluster. Zero values mean unknown.
 type Member struct {
 	Node   crm.NodeID `json:"node"`
 	Role   auth.Role  `json:"role"`
@@ -38,35 +37,34 @@ type Member struct {
 	HTTP   string     `json:"http,omitempty"`
 
 	Incarnation crm.Incarnation `json:"incarnation,omitempty"`
-	LastSeq     crm.Seq         `json:"last_seq,omitempty"` // its newest edit that is decided
-	Frozen      string          `json:"frozen,omitempty"`   // why its edits are refused until it is thawed
+	LastSeq     crm.Seq         `json:"last_seq,omitempty"` // sequence number of its latest committed edit
+	Frozen      string          `json:"frozen,omitempty"`   // the reason why the node is frozen; "" if it is not
 	FrozenSince time.Time       `json:"frozen_since,omitzero"`
-	Thawed      time.Time       `json:"thawed,omitzero"`    // since when a thaw waits for one of its disks
-	Cursor      crm.Rev         `json:"cursor,omitempty"`   // of a replica: what it has applied
-	LagRevs     crm.Rev         `json:"lag_revs,omitempty"` // of a replica: from Cursor to this master's head
-	Seen        time.Time       `json:"seen,omitzero"`      // when it was last heard
+	Thawed      time.Time       `json:"thawed,omitzero"`    // when it was thawed; zero again once one of its disks has been admitted
+	Cursor      crm.Rev         `json:"cursor,omitempty"`   // replicas only: the last revision applied
+	LagRevs     crm.Rev         `json:"lag_revs,omitempty"` // replicas only: revisions between Cursor and this master's latest
+	LastSeen    time.Time       `json:"last_seen,omitzero"` // time of the last contact
 
-	Session bool          `json:"session"` // it is connected to this master
+	Session bool          `json:"session"` // the node has a sync session with this master
 	Since   time.Time     `json:"since,omitzero"`
 	RTT     time.Duration `json:"rtt_ns,omitempty"`
-	Offset  time.Duration `json:"offset_ns,omitempty"` // how far this master's clock is ahead of its
+	Offset  time.Duration `json:"offset_ns,omitempty"` // how far this master's clock is ahead of the node's
 	Gossip  string        `json:"gossip,omitempty"`    // alive, suspect, dead or left
 
-	Raft   string `json:"raft,omitempty"` // of a master: voter or nonvoter; "" if it has no part in Raft
+	Raft   string `json:"raft,omitempty"` // masters only: voter, nonvoter, or "" if not in the Raft configuration
 	Leader bool   `json:"leader,omitempty"`
 }
 
-// Members returns the nodes by number. It works without a leader, from what this
-// master knows.
+// Members returns the nodes sorted by ID. It uses this master's local state, so it works without a leader.
 func (m *Master) Members(ctx context.Context) ([]Member, error) {
 	var out []Member
-	err := m.ledger.db().View(func(tx *store.Tx) error {
-		ros, err := m.server.Rosters().At(tx)
+	err := m.raftNode.db().View(func(tx *store.Tx) error {
+		membership, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		for _, id := range sortedKeys(ros.Nodes) {
-			s, err := m.server.Rosters().Standing(tx, id)
+		for _, id := range sortedKeys(membership.Nodes) {
+			s, err := m.server.MembershipCache().NodeStatus(tx, id)
 			if err != nil {
 				return err
 			}
@@ -77,28 +75,28 @@ func (m *Master) Members(ctx context.Context) ([]Member, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := m.addRaft(ctx, out); err != nil {
+	if err := m.addRaftStatus(ctx, out); err != nil {
 		return nil, err
 	}
-	m.addSessions(out)
-	m.addGossip(out)
+	m.addSessionStatus(out)
+	m.addGossipStatus(out)
 	return out, nil
 }
 
-func memberOf(s syncserver.Standing) Member {
-	n, st := s.Facts, s.State
-	out := Member{Node: n.Node, Role: n.Role, Site: n.Site, City: n.City, Active: n.Active, Sync: n.Sync, HTTP: n.HTTP,
-		Incarnation: st.Incarnation, LastSeq: st.LastSeq, Frozen: st.Frozen, Cursor: st.Cursor}
-	out.Seen = instant(st.SeenMillis)
-	if s.Thawed() {
-		out.Thawed = instant(s.Since)
+func memberOf(s syncserver.NodeStatus) Member {
+	n, st := s.Info, s.State
+	out := Member{Node: n.Node, Role: n.Role, Site: n.Site, City: n.City, Active: n.Active, Sync: n.SyncAddr, HTTP: n.HTTPAddr,
+		Incarnation: st.Incarnation, LastSeq: st.LastSeq, Frozen: st.FrozenReason, Cursor: st.Cursor}
+	out.LastSeen = timeFromMillis(st.LastContactMillis)
+	if s.ThawPending() {
+		out.Thawed = timeFromMillis(s.FrozenOrThawedAt)
 	} else {
-		out.FrozenSince = instant(s.Since)
+		out.FrozenSince = timeFromMillis(s.FrozenOrThawedAt)
 	}
 	return out
 }
 
-func (m *Master) addRaft(ctx context.Context, list []Member) error {
+func (m *Master) addRaftStatus(ctx context.Context, list []Member) error {
 	peers, err := m.ListPeers(ctx)
 	for i := range list {
 		for _, p := range peers {
@@ -110,18 +108,18 @@ func (m *Master) addRaft(ctx context.Context, list []Member) error {
 	return err
 }
 
-func (m *Master) addSessions(list []Member) {
-	head := m.ledger.head()
-	live := map[crm.NodeID]syncserver.Status{}
+func (m *Master) addSessionStatus(list []Member) {
+	head := m.raftNode.head()
+	live := map[crm.NodeID]syncserver.SessionStatus{}
 	for _, s := range m.server.Sessions() {
 		live[s.Node] = s
 	}
 	for i := range list {
 		if s, ok := live[list[i].Node]; ok {
-			describe(&list[i], s)
+			applySession(&list[i], s)
 		}
-		if at := m.hearing.last(list[i].Node); at.After(list[i].Seen) {
-			list[i].Seen = at.UTC()
+		if at := m.lastContacts.last(list[i].Node); at.After(list[i].LastSeen) {
+			list[i].LastSeen = at.UTC()
 		}
 		if list[i].Role == auth.RoleReplica {
 			list[i].LagRevs = head - min(head, list[i].Cursor)
@@ -129,15 +127,15 @@ func (m *Master) addSessions(list []Member) {
 	}
 }
 
-// describe fills in what a session knows better than the decided records.
-func describe(to *Member, s syncserver.Status) {
+// applySession fills in the fields for which a live session is more current than the committed state.
+func applySession(dst *Member, s syncserver.SessionStatus) {
 	if s.RTT != 0 || s.Offset != 0 {
-		to.RTT, to.Offset = s.RTT, s.Offset
+		dst.RTT, dst.Offset = s.RTT, s.Offset
 	}
-	to.Session, to.Since, to.Cursor, to.Seen = true, s.Since, s.Applied, s.Heard
+	dst.Session, dst.Since, dst.Cursor, dst.LastSeen = true, s.Since, s.Applied, s.LastSeen
 }
 
-func (m *Master) addGossip(list []Member) {
+func (m *Master) addGossipStatus(list []Member) {
 	if m.gossip == nil {
 		return
 	}
@@ -154,10 +152,10 @@ func (m *Master) addGossip(list []Member) {
 	}
 }
 
-// Gossip returns the master's part in gossip, nil if it has none.
+// Gossip returns this master's gossip agent, or nil if gossip is disabled.
 func (m *Master) Gossip() *gossip.Gossip { return m.gossip }
 
-// GossipMembers returns the nodes that gossip knows; none without gossip.
+// GossipMembers returns the nodes known to gossip, or nil if gossip is disabled.
 func (m *Master) GossipMembers() []gossip.Member {
 	if m.gossip == nil {
 		return nil
@@ -165,34 +163,33 @@ func (m *Master) GossipMembers() []gossip.Member {
 	return m.gossip.Members()
 }
 
-// UseGossipKeys has gossip, if there is any, go by other keys; see [gossip.Gossip.UseKeys].
+// UseGossipKeys replaces the gossip encryption keys, if gossip is enabled; see [gossip.Gossip.SetKeys].
 func (m *Master) UseGossipKeys(keys ...[]byte) error {
 	if m.gossip == nil {
 		return nil
 	}
-	return m.gossip.UseKeys(keys...)
+	return m.gossip.SetKeys(keys...)
 }
 
-// Leading reports whether this master leads, as far as it knows.
+// Leading reports whether this master believes that it is the leader.
 func (m *Master) Leading() bool {
-	_, _, self := m.ledger.leader()
+	_, _, self := m.raftNode.leader()
 	return self
 }
 
-// A Peer is a server of Raft's configuration.
+// A Peer is a server in the Raft configuration.
 type Peer struct {
 	ID       string `json:"id"` // node-<number>
 	Address  string `json:"address"`
 	Suffrage string `json:"suffrage"` // voter or nonvoter
 	Leader   bool   `json:"leader"`
-	Stale    bool   `json:"stale,omitempty"` // no leader is known that confirms it
+	Stale    bool   `json:"stale,omitempty"` // no leader is known, so the configuration may be outdated
 }
 
-// ListPeers returns Raft's configuration as this master knows it. It works
-// without a leader.
+// ListPeers returns this master's view of the Raft configuration. It works without a leader.
 func (m *Master) ListPeers(context.Context) ([]Peer, error) {
-	servers, stale, err := m.ledger.servers()
-	leader, _, _ := m.ledger.leader()
+	servers, stale, err := m.raftNode.servers()
+	leader, _, _ := m.raftNode.leader()
 	var peers []Peer
 	for _, s := range servers {
 		p := Peer{ID: string(s.ID), Address: string(s.Address), Suffrage: "nonvoter", Leader: s.ID == leader, Stale: stale}
@@ -204,7 +201,7 @@ func (m *Master) ListPeers(context.Context) ([]Peer, error) {
 	return peers, err
 }
 
-// parsePeer reads a Peer's ID, or only its number.
+// parsePeer parses a peer ID such as "node-3", or a bare node ID such as "3".
 func parsePeer(op, id string) (crm.NodeID, error) {
 	if n := nodeOf(raft.ServerID(id)); n != 0 {
 		return n, nil
@@ -212,119 +209,118 @@ func parsePeer(op, id string) (crm.NodeID, error) {
 	if n := nodeOf(raft.ServerID("node-" + id)); n != 0 {
 		return n, nil
 	}
-	return 0, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: clip(id), Message: "name a master as node-3 or 3"}
+	return 0, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: truncateInput(id), Message: "invalid master ID; use the form node-3 or 3"}
 }
 
-// leadsInstead says to a person where to run a command that only a leader can do.
-func leadsInstead(leader raft.ServerID) string {
+// notLeaderMessage returns the error message for a leader-only command that was run on a follower.
+func notLeaderMessage(leader raft.ServerID) string {
 	if leader == "" {
-		return "only the master that leads can do it, and none does now"
+		return "this command requires the leader, and there is no cluster leader"
 	}
-	return fmt.Sprintf("run the command against the master that leads: master %d", nodeOf(leader))
+	return fmt.Sprintf("run the command on the leader, master %d", nodeOf(leader))
 }
 
-// TransferLeader hands the lead to the voter called id, or to any if id is "".
-// Only the leader can; the error of another master has code no_leader and names
-// it.
+// TransferLeader transfers leadership to the voter with the given ID, or to any voter if id is "". On a
+// follower it returns an error with code no_leader that names the leader.
 func (m *Master) TransferLeader(ctx context.Context, id string) error {
-	if leader, _, self := m.ledger.leader(); !self {
-		return &crm.Error{Code: crm.CodeNoLeader, Op: "transfer leadership", Message: leadsInstead(leader)}
+	if leader, _, self := m.raftNode.leader(); !self {
+		return &crm.Error{Code: crm.CodeNoLeader, Op: "transfer leadership", Message: notLeaderMessage(leader)}
 	}
 	if id == "" {
-		return m.ledger.transfer(ctx, "")
+		return m.raftNode.transferLeadership(ctx, "")
 	}
 	n, err := parsePeer("transfer leadership", id)
 	if err != nil {
 		return err
 	}
-	return m.ledger.transfer(ctx, serverID(n))
+	return m.raftNode.transferLeadership(ctx, serverID(n))
 }
 
-// RemovePeer is RemoveNode of the master called id. The error is of code guard_failed if no healthy
-// majority would be left, and that of Health if no leader tells.
+// RemovePeer calls RemoveNode for the master with the given ID. The error has code guard_failed if no
+// healthy quorum would remain. Without a leader it returns the error from Health.
 func (m *Master) RemovePeer(ctx context.Context, id string) error {
 	n, err := parsePeer("remove master", id)
 	if err != nil {
 		return err
 	}
-	if f, ok := m.facts(n); ok && f.Role != auth.RoleMaster {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "remove master", Item: id, Message: "it is a replica; use `tradepost node remove`"}
+	if info, ok := m.nodeInfo(n); ok && info.Role != auth.RoleMaster {
+		return &crm.Error{Code: crm.CodeInvalid, Op: "remove master", Item: id, Message: "the node is a replica; use `tradepost node remove`"}
 	}
-	if _, err := m.removable(n); err != nil {
+	if _, err := m.checkRemovable(n); err != nil {
 		return err
 	}
-	if err := m.mayLeave(ctx, n); err != nil {
+	if err := m.checkCanLeave(ctx, n); err != nil {
 		return err
 	}
 	return m.RemoveNode(ctx, "admin", n)
 }
 
-// mayLeave waits for a leader to judge, as the removal would wait for one to decide it.
-func (m *Master) mayLeave(ctx context.Context, n crm.NodeID) error {
-	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
+// checkCanLeave checks that the cluster keeps a healthy quorum without n. It waits for a leader, as the
+// removal itself would.
+func (m *Master) checkCanLeave(ctx context.Context, n crm.NodeID) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	return m.retry(ctx, func() error {
 		health, err := m.Health(ctx)
 		if err != nil {
 			return err
 		}
-		return health.MayLeave(n)
+		return health.CheckDemotion(n)
 	})
 }
 
-// RemoveNode ends a node's part in the cluster. A replica's session ends at
-// once; its edits that did not arrive are lost to the cluster. A master leaves
-// Raft; RemoveNode returns when it has.
+// RemoveNode removes a node from the cluster. A replica's session ends immediately, and the cluster never
+// receives its unsent edits. For a master, RemoveNode returns once it has left the Raft configuration.
 func (m *Master) RemoveNode(ctx context.Context, actor string, n crm.NodeID) error {
-	facts, err := m.removable(n)
+	info, err := m.checkRemovable(n)
 	if err != nil {
 		return err
 	}
-	err = m.setChoice(ctx, "remove", actor, facts, crm.NodeStatus, "removed")
-	if err != nil || facts.Role != auth.RoleMaster {
+	err = m.setChoice(ctx, "remove", actor, info, crm.NodeStatus, "removed")
+	if err != nil || info.Role != auth.RoleMaster {
 		return err
 	}
 	return m.awaitRemoval(ctx, n)
 }
 
-// removable returns a node that may be removed.
-func (m *Master) removable(n crm.NodeID) (syncserver.NodeFacts, error) {
-	s, err := m.standing(n)
+// checkRemovable returns the node's record, or an error if the node cannot be removed.
+func (m *Master) checkRemovable(n crm.NodeID) (syncserver.NodeInfo, error) {
+	s, err := m.nodeStatus(n)
 	if err != nil {
-		return syncserver.NodeFacts{}, err
+		return syncserver.NodeInfo{}, err
 	}
 	item := fmt.Sprintf("node %d", n)
-	if !s.Listed || !s.Facts.Active {
-		return syncserver.NodeFacts{}, &crm.Error{Code: crm.CodeNotFound, Op: "remove node", Item: item, Message: "the cluster has no such node"}
+	if !s.InMembership || !s.Info.Active {
+		return syncserver.NodeInfo{}, &crm.Error{Code: crm.CodeNotFound, Op: "remove node", Item: item, Message: "the cluster has no such node"}
 	}
-	if s.Facts.Role != auth.RoleMaster {
-		return s.Facts, nil
+	if s.Info.Role != auth.RoleMaster {
+		return s.Info, nil
 	}
-	servers, _, err := m.ledger.servers()
+	servers, _, err := m.raftNode.servers()
 	if err != nil {
-		return syncserver.NodeFacts{}, err
+		return syncserver.NodeInfo{}, err
 	}
-	if soleVoter(servers, s.Roster, n) {
-		return syncserver.NodeFacts{}, &crm.Error{Code: crm.CodeForbidden, Op: "remove node", Item: item, Message: "it is the only master that votes; let another one join first and wait until it votes, or promote a relay"}
+	if isSoleVoter(servers, s.Membership, n) {
+		return syncserver.NodeInfo{}, &crm.Error{Code: crm.CodeForbidden, Op: "remove node", Item: item, Message: "the node is the only voter; first join another master and wait until it is a voter, or promote a non-voting master"}
 	}
-	return s.Facts, nil
+	return s.Info, nil
 }
 
-// soleVoter reports whether a master votes and no other one does that is to stay.
-// The records do not tell: one that has joined may not run yet.
-func soleVoter(servers []raft.Server, r *syncserver.Roster, n crm.NodeID) bool {
-	votes := false
+// isSoleVoter reports whether n is a voter and no other active master is. It checks the Raft configuration
+// rather than the node records, because a master that has joined may not be running yet.
+func isSoleVoter(servers []raft.Server, membership *syncserver.Membership, n crm.NodeID) bool {
+	isVoter := false
 	for _, s := range servers {
 		id := nodeOf(s.ID)
 		switch {
 		case s.Suffrage != raft.Voter:
 		case id == n:
-			votes = true
-		case r.Nodes[id].Active:
+			isVoter = true
+		case membership.Nodes[id].Active:
 			return false
 		}
 	}
-	return votes
+	return isVoter
 }
 
 func (m *Master) awaitRemoval(ctx context.Context, n crm.NodeID) error {
@@ -332,118 +328,119 @@ func (m *Master) awaitRemoval(ctx context.Context, n crm.NodeID) error {
 		return !slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(n)) })
 	})
 	if err != nil {
-		return &crm.Error{Code: crm.CodeTimeout, Op: "remove node", Item: fmt.Sprintf("node %d", n), Message: "it is marked as removed and will leave Raft when a majority of the masters is there", Err: err}
+		return &crm.Error{Code: crm.CodeTimeout, Op: "remove node", Item: fmt.Sprintf("node %d", n), Message: "the node is marked as removed and will leave the Raft configuration once a quorum of masters is available", Err: err}
 	}
 	return nil
 }
 
-// memberLoop makes Raft's configuration what the masters' records say, one step
-// at a time, while this master leads. What to do follows from the state, so it
-// does not matter who led when a master joined or was removed.
+// memberLoop reconciles the Raft configuration with the masters' node records, one step at a time, while
+// this master is the leader. Each step is derived from the current state, so it does not matter which
+// master was the leader when a node joined or was removed.
 func (m *Master) memberLoop(ctx context.Context) error {
-	return every(ctx, memberEvery, func() {
-		if err := m.announce(ctx); err != nil {
-			m.log.Debug("this master's record was not brought up to date", "error", err)
+	return runEvery(ctx, reconcileInterval, func() {
+		if err := m.updateOwnNodeRecord(ctx); err != nil {
+			m.log.Debug("failed to update this master's node record", "error", err)
 		}
-		if _, _, self := m.ledger.leader(); !self {
+		if _, _, self := m.raftNode.leader(); !self {
 			return
 		}
 		ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 		defer cancel()
-		if err := m.tendMembers(ctx); err != nil {
-			m.log.Debug("the masters' configuration was not changed", "error", err)
+		if err := m.reconcileMembers(ctx); err != nil {
+			m.log.Debug("failed to reconcile the Raft configuration", "error", err)
 		}
-		if err := m.tendLevel(ctx); err != nil {
-			m.log.Debug("no newer version was activated", "error", err)
+		if err := m.reconcileClusterVersion(ctx); err != nil {
+			m.log.Debug("failed to raise the cluster version", "error", err)
 		}
-		if err := m.tendStock(ctx); err != nil {
-			m.log.Debug("the stock catalogue has not grown", "error", err)
+		if err := m.reconcileBuiltins(ctx); err != nil {
+			m.log.Debug("failed to update the built-in catalog", "error", err)
 		}
-		if err := m.tendLease(ctx); err != nil {
-			m.log.Debug("no lease was signed", "error", err)
+		if err := m.reconcileLease(ctx); err != nil {
+			m.log.Debug("failed to sign a lease", "error", err)
 		}
 	})
 }
 
-func (m *Master) tendMembers(ctx context.Context) error {
-	servers, _, err := m.ledger.servers()
+func (m *Master) reconcileMembers(ctx context.Context) error {
+	servers, _, err := m.raftNode.servers()
 	if err != nil {
 		return err
 	}
-	s, err := m.standing(m.node)
+	s, err := m.nodeStatus(m.node)
 	if err != nil {
 		return err
 	}
-	known := map[crm.NodeID]raft.Server{}
+	serversByNode := map[crm.NodeID]raft.Server{}
 	for _, srv := range servers {
-		known[nodeOf(srv.ID)] = srv
+		serversByNode[nodeOf(srv.ID)] = srv
 	}
-	leaving := func(n crm.NodeID) bool {
-		f, listed := s.Roster.Nodes[n]
-		return listed && !f.Active
+	isRemoved := func(n crm.NodeID) bool {
+		info, listed := s.Membership.Nodes[n]
+		return listed && !info.Active
 	}
-	for _, n := range sortedKeys(known) {
-		if n != m.node && leaving(n) {
-			return m.expel(ctx, n)
+	for _, n := range sortedKeys(serversByNode) {
+		if n != m.node && isRemoved(n) {
+			return m.removeFromRaft(ctx, n)
 		}
 	}
 	var health api.AutopilotState
-	if len(servers) > 1 || !s.Facts.Votes { // a lone voter has nothing to judge, every second
-		if health, err = m.OwnHealth(ctx); err != nil {
+	if len(servers) > 1 || !s.Info.Voter { // skip the health check for a single voter; this runs every second
+		if health, err = m.LocalHealth(ctx); err != nil {
 			return err
 		}
 	}
-	for _, id := range sortedKeys(s.Roster.Nodes) {
-		n := s.Roster.Nodes[id]
-		if !n.Active || n.Role != auth.RoleMaster || n.Raft == "" {
+	for _, id := range sortedKeys(s.Membership.Nodes) {
+		n := s.Membership.Nodes[id]
+		if !n.Active || n.Role != auth.RoleMaster || n.RaftAddr == "" {
 			continue
 		}
-		if done, err := m.seat(ctx, n, known[id], health); done || err != nil {
+		if changed, err := m.reconcilePeer(ctx, n, serversByNode[id], health); changed || err != nil {
 			return err
 		}
 	}
-	if leaving(m.node) && !soleVoter(servers, s.Roster, m.node) {
-		return m.expel(ctx, m.node)
+	if isRemoved(m.node) && !isSoleVoter(servers, s.Membership, m.node) {
+		return m.removeFromRaft(ctx, m.node)
 	}
-	return m.reap(ctx, health, s.Roster)
+	return m.removeDeadVoter(ctx, health, s.Membership)
 }
 
-// expel removes a master from Raft. A leader lets another one do that to it.
-func (m *Master) expel(ctx context.Context, n crm.NodeID) error {
-	m.log.Info("a removed master leaves raft", "node", n)
+// removeFromRaft removes a master from the Raft configuration. To remove itself, the leader transfers
+// leadership and leaves the removal to its successor.
+func (m *Master) removeFromRaft(ctx context.Context, n crm.NodeID) error {
+	m.log.Info("removing master from the Raft configuration", "node", n)
 	if n == m.node {
-		return m.ledger.transfer(ctx, "")
+		return m.raftNode.transferLeadership(ctx, "")
 	}
-	return m.ledger.removeServer(ctx, serverID(n))
+	return m.raftNode.removeServer(ctx, serverID(n))
 }
 
-// seat takes the next step towards making a master a voter at its address, or a
-// follower that never votes, and reports whether there was one.
-func (m *Master) seat(ctx context.Context, n syncserver.NodeFacts, now raft.Server, health api.AutopilotState) (done bool, err error) {
+// reconcilePeer makes at most one change to the Raft configuration, to bring a master's address and voting
+// status in line with its node record. It reports whether it attempted a change.
+func (m *Master) reconcilePeer(ctx context.Context, n syncserver.NodeInfo, server raft.Server, health api.AutopilotState) (changed bool, err error) {
 	switch {
-	case now.ID != "" && now.Suffrage != raft.Voter && string(now.Address) != n.Raft:
-		m.log.Info("a master without a vote moved", "node", n.Node, "address", n.Raft)
-		return true, m.ledger.addNonvoter(ctx, serverID(n.Node), n.Raft)
-	case now.ID == "":
-		ask, cancel := context.WithTimeout(ctx, 2*memberEvery)
+	case server.ID != "" && server.Suffrage != raft.Voter && string(server.Address) != n.RaftAddr:
+		m.log.Info("updating the address of a nonvoter", "node", n.Node, "address", n.RaftAddr)
+		return true, m.raftNode.addNonvoter(ctx, serverID(n.Node), n.RaftAddr)
+	case server.ID == "":
+		askCtx, cancel := context.WithTimeout(ctx, 2*reconcileInterval)
 		defer cancel()
-		if _, err := m.askMaster(ask, n.Node); err != nil {
-			return false, nil // it does not run yet, and may be fetching the records; see Seed
+		if _, err := m.askMaster(askCtx, n.Node); err != nil {
+			return false, nil // not running yet; it may be fetching the database (see Seed)
 		}
-		m.log.Info("a master begins to follow", "node", n.Node, "address", n.Raft)
-		return true, m.ledger.addNonvoter(ctx, serverID(n.Node), n.Raft)
-	case now.Suffrage == raft.Voter && string(now.Address) != n.Raft:
-		m.log.Info("a master moved", "node", n.Node, "address", n.Raft)
-		return true, m.ledger.addVoter(ctx, serverID(n.Node), n.Raft)
-	case now.Suffrage == raft.Voter && !n.Votes && health.MayLeave(n.Node) == nil:
-		return true, m.unseat(ctx, n.Node)
-	case now.Suffrage != raft.Voter && n.Votes && health.MayVote(n.Node):
+		m.log.Info("adding master as a nonvoter", "node", n.Node, "address", n.RaftAddr)
+		return true, m.raftNode.addNonvoter(ctx, serverID(n.Node), n.RaftAddr)
+	case server.Suffrage == raft.Voter && string(server.Address) != n.RaftAddr:
+		m.log.Info("updating the address of a voter", "node", n.Node, "address", n.RaftAddr)
+		return true, m.raftNode.addVoter(ctx, serverID(n.Node), n.RaftAddr)
+	case server.Suffrage == raft.Voter && !n.Voter && health.CheckDemotion(n.Node) == nil:
+		return true, m.demoteVoter(ctx, n.Node)
+	case server.Suffrage != raft.Voter && n.Voter && health.CanPromote(n.Node):
 		a, err := m.askMaster(ctx, n.Node)
-		if err != nil || a.Rev+voterLag < m.ledger.head() {
-			return false, nil // not there yet: the next look will tell
+		if err != nil || a.Rev+maxVoterLag < m.raftNode.head() {
+			return false, nil // not caught up yet; check again next time
 		}
-		m.log.Info("a master becomes a voter", "node", n.Node)
-		return true, m.ledger.addVoter(ctx, serverID(n.Node), n.Raft)
+		m.log.Info("promoting master to voter", "node", n.Node)
+		return true, m.raftNode.addVoter(ctx, serverID(n.Node), n.RaftAddr)
 	}
 	return false, nil
 }

@@ -18,161 +18,161 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// Metrics are a master's collectors. The zero value is not usable; see
-// [NewMetrics]. Counters and histograms count as things happen; gauges are set when
-// they are asked for, but for those that take a question to the leader or a scan.
+// Metrics holds a master's Prometheus collectors. The zero value is not usable; see [NewMetrics]. Counters
+// and histograms are updated as events occur. Gauges are set at scrape time, except those that need a
+// request to the leader or a scan.
 type Metrics struct {
 	scrape *meter.Scrape
 	raft   *raftMetrics
 
-	isLeader, hasLeader, term            prometheus.Gauge
-	leaderChanges                        prometheus.Counter
-	decided, applied, appended           prometheus.Histogram
-	commit, fsync, batch                 *prometheus.HistogramVec
-	epoch, protocol, level               prometheus.Gauge
-	lagSeconds, lagEntries, appliedIndex prometheus.Gauge
-	connected                            prometheus.Gauge
-	peerLag, peerAge, peerFrozen         *prometheus.GaugeVec
-	bytes, items, refused                *prometheus.CounterVec
-	ack, rtt                             *prometheus.HistogramVec
-	handshakes, conflicts                *prometheus.CounterVec
-	unresolved                           prometheus.Gauge
-	mismatch, frozen, panicked           prometheus.Counter
-	backup                               prometheus.Gauge
-	joins                                *prometheus.CounterVec
-	verified, distrusted, forged         prometheus.Counter
-	repairs                              *prometheus.CounterVec
+	isLeader, hasLeader, term                            prometheus.Gauge
+	leaderChanges                                        prometheus.Counter
+	proposeDuration, applyDuration, appendDuration       prometheus.Histogram
+	commitDuration, fsyncDuration, batchSize             *prometheus.HistogramVec
+	timeline, protocol, clusterVersion                   prometheus.Gauge
+	lagSeconds, lagEntries, appliedIndex                 prometheus.Gauge
+	sessions                                             prometheus.Gauge
+	peerLag, peerAge, peerFrozen                         *prometheus.GaugeVec
+	syncBytes, itemsSent, refused                        *prometheus.CounterVec
+	ackDuration, rtt                                     *prometheus.HistogramVec
+	handshakes, conflicts                                *prometheus.CounterVec
+	openReviews                                          prometheus.Gauge
+	stateHashMismatches, frozen, panicked                prometheus.Counter
+	backupTimestamp                                      prometheus.Gauge
+	joins                                                *prometheus.CounterVec
+	verifiedLogRanges, quarantines, auditInconsistencies prometheus.Counter
+	repairs                                              *prometheus.CounterVec
 }
 
-// NewMetrics makes the collectors and registers them with reg; nil registers
-// them nowhere. It panics if reg has collectors of these names.
+// NewMetrics creates the collectors and registers them with reg, unless reg is nil. It panics if reg
+// already has collectors with these names.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
-	attempts := meter.Counters("auth_attempts_total", "Attempts to join or to open a session, by how they ended.", "method", "result")
+	attempts := meter.Counters("auth_attempts_total", "Attempts to join the cluster or open a session, by result.", "method", "result")
 	m := &Metrics{
-		raft:          newRaftMetrics(),
-		isLeader:      meter.Gauge("raft_is_leader", "1 if this master leads."),
-		hasLeader:     meter.Gauge("raft_has_leader", "1 if this master knows who leads."),
-		term:          meter.Gauge("raft_term", "Raft's current term."),
-		leaderChanges: meter.Counter("raft_leader_changes_total", "Leaders found or lost."),
-		decided:       meter.Histogram("raft_commit_duration_seconds", "From proposing an entry to its outcome."),
-		applied:       meter.Histogram("raft_fsm_apply_duration_seconds", "Evaluation of a batch of entries."),
-		appended:      meter.Histogram("raft_log_append_duration_seconds", "An append to the Raft log, with its fsync."),
-		commit:        meter.Histograms("store_commit_duration_seconds", "Of a bbolt transaction: writing and syncing.", "db"),
-		fsync:         meter.Histograms("store_fsync_duration_seconds", "Of a bbolt transaction: the wait for the disk.", "db"),
-		epoch:         meter.Gauge("replication_epoch", "The Timeline that this node is in; it changes when the masters are restored."),
-		protocol:      meter.Gauge("protocol_version_active", "The newest version of the protocol that this node speaks."),
-		level:         meter.Gauge("feature_level", "The level of decision logic that the masters have activated."),
-		forged:        meter.Counter("audit_witness_failures_total", "Heads of a witness that contradict one which its node announced before."),
-		batch:         meter.Histograms("store_write_batch_size", "Mutations evaluated in one batch.", "db"),
-		lagSeconds:    meter.Gauge("replication_lag_seconds", "How long ago this node was known to be where the leader was; +Inf: not since this process started."),
-		lagEntries:    meter.Gauge("replication_lag_entries", "Revs between the leader's head and this node's."),
-		appliedIndex:  meter.Gauge("replication_applied_index", "The last Rev committed here."),
-		connected:     meter.Gauge("replication_sessions", "Replicas connected to this master."),
-		peerLag:       meter.Gauges("replication_peer_lag_entries", "Revs between this master's head and the Cursor that a site's replica told last, to whichever master or relay.", "peer_site"),
-		peerAge:       meter.Gauges("replication_peer_age_seconds", "How long ago any master heard of a site's replica, itself or through a relay; +Inf: never.", "peer_site"),
-		peerFrozen:    meter.Gauges("node_frozen", "1 while the edits of a site's replica are refused because its history forked.", "peer_site"),
-		bytes:         meter.Counters("replication_bytes_total", "Compressed bytes of sessions, without TLS.", "peer_site", "dir"),
-		items:         meter.Counters("replication_items_total", "Records sent to replicas.", "kind"),
-		refused:       meter.Known(meter.Counters("replication_refused_total", "Replicas refused, and frames of theirs that were, by the code of the reason.", "reason"), refusals...),
-		ack:           meter.Histograms("write_ack_duration_seconds", "From the request to the promise given to the user.", "level"),
-		rtt:           meter.Histograms("wan_rtt_seconds", "Round trips to other sites.", "peer_site", "proto"),
-		handshakes:    attempts.MustCurryWith(prometheus.Labels{"method": "sync"}),
-		repairs:       meter.Counters("replication_repairs_total", "Repairs that replicas asked for, answered, and territories refused in them.", "result"),
-		joins:         attempts.MustCurryWith(prometheus.Labels{"method": "join"}),
-		conflicts:     meter.Counters("conflicts_total", "Edits that met another one, by what became of them.", "entity", "rule"),
-		unresolved:    meter.Gauge("conflict_unresolved", "Entries of the attention list that wait for a person."),
-		mismatch:      meter.Counter("state_hash_mismatch_total", "Comparisons in which states differed: among the masters, or a replica's from theirs."),
-		frozen:        meter.Counter("nodes_frozen_total", "Nodes whose history was found to have forked."),
-		panicked:      meter.Counter("decisions_panicked_total", "Edits rejected because judging them failed."),
-		verified:      meter.Counter("raft_log_verified_total", "Ranges of the Raft log that were read back and are as the leader wrote them."),
-		distrusted:    meter.Counter("files_distrusted_total", "Times this master found its files damaged or different from the others', and stopped."),
-		backup:        meter.Gauge("backup_timestamp_seconds", "When the last announced backup was taken, in Unix seconds; 0: never."),
+		raft:                 newRaftMetrics(),
+		isLeader:             meter.Gauge("raft_is_leader", "1 if this master is the leader."),
+		hasLeader:            meter.Gauge("raft_has_leader", "1 if this master knows the current leader."),
+		term:                 meter.Gauge("raft_term", "Raft's current term."),
+		leaderChanges:        meter.Counter("raft_leader_changes_total", "Leader changes, including the loss of a leader."),
+		proposeDuration:      meter.Histogram("raft_commit_duration_seconds", "Time from proposing an entry to its outcome."),
+		applyDuration:        meter.Histogram("raft_fsm_apply_duration_seconds", "Time to apply a batch of entries."),
+		appendDuration:       meter.Histogram("raft_log_append_duration_seconds", "Time to append to the Raft log, including fsync."),
+		commitDuration:       meter.Histograms("store_commit_duration_seconds", "Time to write and sync a bbolt transaction.", "db"),
+		fsyncDuration:        meter.Histograms("store_fsync_duration_seconds", "Time that a bbolt transaction waits for the disk.", "db"),
+		timeline:             meter.Gauge("replication_epoch", "This node's timeline. It changes when the cluster is restored from a backup."),
+		protocol:             meter.Gauge("protocol_version_active", "Highest protocol version that this node supports."),
+		clusterVersion:       meter.Gauge("cluster_version", "Active cluster version."),
+		auditInconsistencies: meter.Counter("audit_inconsistencies_total", "Audit log heads that are inconsistent with an earlier head from the same node."),
+		batchSize:            meter.Histograms("store_write_batch_size", "Mutations evaluated in one batch.", "db"),
+		lagSeconds:           meter.Gauge("replication_lag_seconds", "Time since this node was last known to be caught up with the leader; +Inf if never since the process started."),
+		lagEntries:           meter.Gauge("replication_lag_entries", "Revisions by which this node lags the leader."),
+		appliedIndex:         meter.Gauge("replication_applied_index", "Last revision committed on this node."),
+		sessions:             meter.Gauge("replication_sessions", "Replicas connected to this master."),
+		peerLag:              meter.Gauges("replication_peer_lag_entries", "Revisions by which a site's replica lags this master, according to its last report to any master or relay.", "peer_site"),
+		peerAge:              meter.Gauges("replication_peer_age_seconds", "Time since any master last had contact with a site's replica, directly or through a relay; +Inf if never.", "peer_site"),
+		peerFrozen:           meter.Gauges("node_frozen", "1 while a site's replica is frozen because its history forked.", "peer_site"),
+		syncBytes:            meter.Counters("replication_bytes_total", "Compressed bytes transferred in sync sessions, excluding TLS overhead.", "peer_site", "dir"),
+		itemsSent:            meter.Counters("replication_items_total", "Records sent to replicas.", "kind"),
+		refused:              meter.InitSeries(meter.Counters("replication_refused_total", "Rejected replica connections and frames, by error code.", "reason"), refusalReasons...),
+		ackDuration:          meter.Histograms("write_ack_duration_seconds", "Time from a write request to its acknowledgment.", "level"),
+		rtt:                  meter.Histograms("wan_rtt_seconds", "Round-trip time to other sites.", "peer_site", "proto"),
+		handshakes:           attempts.MustCurryWith(prometheus.Labels{"method": "sync"}),
+		repairs:              meter.Counters("replication_repairs_total", "Repair requests from replicas that were answered, and territories that were refused in them.", "result"),
+		joins:                attempts.MustCurryWith(prometheus.Labels{"method": "join"}),
+		conflicts:            meter.Counters("conflicts_total", "Conflicting edits, by entity and resolution.", "entity", "rule"),
+		openReviews:          meter.Gauge("review_items_open", "Open items in the review queue."),
+		stateHashMismatches:  meter.Counter("state_hash_mismatch_total", "State comparisons that found a mismatch, between masters or between a replica and the masters."),
+		frozen:               meter.Counter("nodes_frozen_total", "Nodes frozen because their history forked."),
+		panicked:             meter.Counter("decisions_panicked_total", "Edits rejected because evaluating them panicked or crashed a master."),
+		verifiedLogRanges:    meter.Counter("raft_log_verified_total", "Raft log ranges that were read back and matched the leader's checksum."),
+		quarantines:          meter.Counter("quarantines_total", "Times this master quarantined itself because its files were corrupt or diverged."),
+		backupTimestamp:      meter.Gauge("backup_timestamp_seconds", "Unix time of the last announced backup; 0 if there is none."),
 	}
-	m.scrape = meter.NewScrape(attempts, m.raft.collector(), m.fsync, m.epoch, m.protocol, m.level, m.forged, m.isLeader, m.hasLeader, m.term, m.leaderChanges, m.decided, m.applied, m.appended, m.commit, m.batch,
-		m.lagSeconds, m.lagEntries, m.appliedIndex, m.connected, m.peerLag, m.bytes, m.items, m.refused, m.ack, m.rtt,
-		m.conflicts, m.unresolved, m.mismatch, m.frozen, m.panicked, m.backup, m.repairs, m.verified, m.distrusted, m.peerAge, m.peerFrozen)
+	m.scrape = meter.NewScrape(attempts, m.raft.collector(), m.fsyncDuration, m.timeline, m.protocol, m.clusterVersion, m.auditInconsistencies, m.isLeader, m.hasLeader, m.term, m.leaderChanges, m.proposeDuration, m.applyDuration, m.appendDuration, m.commitDuration, m.batchSize,
+		m.lagSeconds, m.lagEntries, m.appliedIndex, m.sessions, m.peerLag, m.syncBytes, m.itemsSent, m.refused, m.ackDuration, m.rtt,
+		m.conflicts, m.openReviews, m.stateHashMismatches, m.frozen, m.panicked, m.backupTimestamp, m.repairs, m.verifiedLogRanges, m.quarantines, m.peerAge, m.peerFrozen)
 	if reg != nil {
 		reg.MustRegister(m.scrape)
 	}
 	return m
 }
 
-// refusals are the reasons for which a replica is refused that somebody should know
-// of the first time.
-var refusals = []string{string(crm.CodeForbidden), string(crm.CodeRemoved), string(crm.CodeFenced), string(crm.CodeFrozen), string(syncserver.CodeCopied), string(crm.CodeTimeout),
+// refusalReasons are the error codes whose counters are initialized to zero, so that alerts catch the
+// first occurrence.
+var refusalReasons = []string{string(crm.CodeForbidden), string(crm.CodeRemoved), string(crm.CodeFenced), string(crm.CodeFrozen), string(syncserver.CodeClonedNode), string(crm.CodeTimeout),
 	string(crm.CodeUnavailable), string(syncproto.CodeFrame), string(syncproto.CodeVersion)}
 
-// observer returns the ledger's hooks.
+// observer returns the hooks for the Raft node.
 func (m *Metrics) observer() observer {
 	seconds := func(o prometheus.Observer) func(time.Duration) {
 		return func(d time.Duration) { o.Observe(d.Seconds()) }
 	}
 	return observer{
-		Commit: seconds(m.commit.WithLabelValues("master")), Append: seconds(m.appended), Apply: seconds(m.applied),
-		Batch:    func(_, mutations int) { m.batch.WithLabelValues("master").Observe(float64(mutations)) },
-		Stored:   func(c store.CommitStats) { m.fsync.WithLabelValues("master").Observe(c.Write.Seconds()) },
-		Snapshot: m.raft.snapshotTook, Answered: m.raft.answered, Decided: seconds(m.decided),
+		Commit: seconds(m.commitDuration.WithLabelValues("master")), Append: seconds(m.appendDuration), Apply: seconds(m.applyDuration),
+		Batch:       func(_, mutations int) { m.batchSize.WithLabelValues("master").Observe(float64(mutations)) },
+		StoreCommit: func(c store.CommitStats) { m.fsyncDuration.WithLabelValues("master").Observe(c.Write.Seconds()) },
+		Snapshot:    m.raft.observeSnapshot, AppendResponse: m.raft.observeRPC, Decided: seconds(m.proposeDuration),
 		Leader:   func(raft.ServerID) { m.leaderChanges.Inc() },
 		Frozen:   func(crm.NodeID, string) { m.frozen.Inc() },
 		Panicked: func(crm.NodeID, crm.Seq, any) { m.panicked.Inc() },
-		Diverged: func(uint64, []StateVote) { m.mismatch.Inc() },
-		Verified: m.verified.Inc, Distrusted: func(error) { m.distrusted.Inc() },
+		Diverged: func(uint64, []StateVote) { m.stateHashMismatches.Inc() },
+		Verified: m.verifiedLogRanges.Inc, Quarantined: func(error) { m.quarantines.Inc() },
 	}
 }
 
-// sessions returns the hooks of who serves replicas.
-func (m *Metrics) sessions() syncserver.Observer {
+// sessionObserver returns the hooks for the sync server.
+func (m *Metrics) sessionObserver() syncserver.Observer {
 	return syncserver.Observer{
 		Handshake: func(answer syncproto.Kind) { m.handshakes.WithLabelValues(answer.String()).Inc() },
-		Batch:     m.sent,
+		Batch:     m.countSent,
 		Refused:   func(reason crm.Code) { m.refused.WithLabelValues(string(reason)).Inc() },
 		RTT: func(site string, rtt time.Duration) {
 			m.rtt.WithLabelValues(site, "sync").Observe(rtt.Seconds())
 		},
-		Repair: func(what string) { m.repairs.WithLabelValues(what).Inc() },
+		Repair: func(result string) { m.repairs.WithLabelValues(result).Inc() },
 		Bytes: func(site string, in, out int64) {
-			m.bytes.WithLabelValues(site, "in").Add(float64(in))
-			m.bytes.WithLabelValues(site, "out").Add(float64(out))
+			m.syncBytes.WithLabelValues(site, "in").Add(float64(in))
+			m.syncBytes.WithLabelValues(site, "out").Add(float64(out))
 		},
 	}
 }
 
-// sent counts a batch.
-func (m *Metrics) sent(b *syncproto.Batch) {
+// countSent counts the items of a batch sent to a replica.
+func (m *Metrics) countSent(b *syncproto.Batch) {
 	for i := range b.Items {
-		m.items.WithLabelValues(b.Items[i].Kind.String()).Inc()
+		m.itemsSent.WithLabelValues(b.Items[i].Kind.String()).Inc()
 	}
 }
 
-// attention counts a conflict when its record is new.
-func (m *Metrics) attention(r *crm.Record) {
-	if r.Stamp.Rev == r.Entered && r.Value(crm.AttentionKind).Str() != "rejected" {
-		m.conflicts.WithLabelValues(r.Value(crm.AttentionEntity).Str(), r.Value(crm.AttentionKind).Str()).Inc()
+// countReview updates the conflict and audit counters if the review item is new.
+func (m *Metrics) countReview(r *crm.Record) {
+	if r.Stamp.Rev == r.Entered && r.Value(crm.ReviewKind).Str() != "rejected" {
+		m.conflicts.WithLabelValues(r.Value(crm.ReviewEntity).Str(), r.Value(crm.ReviewKind).Str()).Inc()
 	}
-	if r.Stamp.Rev == r.Entered && r.Value(crm.AttentionCode).Str() == string(crm.CodeTampered) {
-		m.forged.Inc()
-	}
-}
-
-// measure sets the gauges to how this master is now.
-func (m *Master) measure() {
-	x := m.cfg.Metrics
-	leader, _, self := m.ledger.leader()
-	x.isLeader.Set(meter.Flag(self))
-	x.hasLeader.Set(meter.Flag(leader != ""))
-	if term, err := strconv.ParseFloat(m.ledger.stats()["term"], 64); err == nil {
-		x.term.Set(term)
-	}
-	x.protocol.Set(float64(m.cfg.Protocol))
-	x.appliedIndex.Set(float64(m.ledger.head()))
-	x.lagSeconds.Set(secondsSince(m.asOf(), m.now()))
-	x.connected.Set(float64(len(m.server.Sessions())))
-	if err := errors.Join(m.measureReplicas(), m.measureState(), x.raft.measure(m.ledger)); err != nil {
-		m.log.Warn("not everything could be measured", "error", err)
+	if r.Stamp.Rev == r.Entered && r.Value(crm.ReviewCode).Str() == string(crm.CodeTampered) {
+		m.auditInconsistencies.Inc()
 	}
 }
 
-// secondsSince returns +Inf for a time that is unknown.
+// updateGauges sets the gauges from this master's current state.
+func (m *Master) updateGauges() {
+	metrics := m.cfg.Metrics
+	leader, _, self := m.raftNode.leader()
+	metrics.isLeader.Set(meter.BoolValue(self))
+	metrics.hasLeader.Set(meter.BoolValue(leader != ""))
+	if term, err := strconv.ParseFloat(m.raftNode.stats()["term"], 64); err == nil {
+		metrics.term.Set(term)
+	}
+	metrics.protocol.Set(float64(m.cfg.Protocol))
+	metrics.appliedIndex.Set(float64(m.raftNode.head()))
+	metrics.lagSeconds.Set(secondsSince(m.asOf(), m.now()))
+	metrics.sessions.Set(float64(len(m.server.Sessions())))
+	if err := errors.Join(m.updateReplicaGauges(), m.updateClusterGauges(), metrics.raft.updateGauges(m.raftNode)); err != nil {
+		m.log.Warn("failed to collect some metrics", "error", err)
+	}
+}
+
+// secondsSince returns the seconds from t to now, or +Inf if t is zero.
 func secondsSince(t, now time.Time) float64 {
 	if t.IsZero() {
 		return math.Inf(1)
@@ -180,55 +180,55 @@ func secondsSince(t, now time.Time) float64 {
 	return max(0, now.Sub(t).Seconds())
 }
 
-// measureReplicas says how each active replica is, also those that are away or in
-// session with others.
-func (m *Master) measureReplicas() error {
+// updateReplicaGauges sets the gauges for every active replica, including those that are offline or
+// connected to another node.
+func (m *Master) updateReplicaGauges() error {
 	list, err := m.Members(context.Background())
-	x := m.cfg.Metrics
-	for _, v := range []*prometheus.GaugeVec{x.peerLag, x.peerAge, x.peerFrozen} {
-		v.Reset() // a site whose replica was removed has none
+	metrics := m.cfg.Metrics
+	for _, v := range []*prometheus.GaugeVec{metrics.peerLag, metrics.peerAge, metrics.peerFrozen} {
+		v.Reset() // drop the series of removed replicas
 	}
 	for _, r := range list {
 		if r.Role != auth.RoleReplica || !r.Active {
 			continue
 		}
-		x.peerLag.WithLabelValues(r.Site).Set(float64(r.LagRevs))
-		x.peerAge.WithLabelValues(r.Site).Set(secondsSince(r.Seen, m.now()))
-		x.peerFrozen.WithLabelValues(r.Site).Set(meter.Flag(r.Frozen != ""))
+		metrics.peerLag.WithLabelValues(r.Site).Set(float64(r.LagRevs))
+		metrics.peerAge.WithLabelValues(r.Site).Set(secondsSince(r.LastSeen, m.now()))
+		metrics.peerFrozen.WithLabelValues(r.Site).Set(meter.BoolValue(r.Frozen != ""))
 	}
 	return err
 }
 
-// measureState says what the decided state holds of the cluster itself.
-func (m *Master) measureState() error {
-	return m.ledger.db().View(func(tx *store.Tx) error {
-		b, err1 := syncserver.BackupIn(tx)
-		level, err2 := syncserver.LevelIn(tx)
+// updateClusterGauges sets the cluster-wide gauges from the committed state.
+func (m *Master) updateClusterGauges() error {
+	return m.raftNode.db().View(func(tx *store.Tx) error {
+		b, err1 := syncserver.ReadBackupCoverage(tx)
+		clusterVersion, err2 := syncserver.ReadClusterVersion(tx)
 		lineage, err3 := tx.Lineage()
-		m.cfg.Metrics.backup.Set(float64(b.Millis) / 1000)
-		m.cfg.Metrics.level.Set(float64(level))
-		m.cfg.Metrics.epoch.Set(float64(lineage.Timeline))
+		m.cfg.Metrics.backupTimestamp.Set(float64(b.TakenMillis) / 1000)
+		m.cfg.Metrics.clusterVersion.Set(float64(clusterVersion))
+		m.cfg.Metrics.timeline.Set(float64(lineage.Timeline))
 		return errors.Join(err1, err2, err3)
 	})
 }
 
-// countOpen counts the attention list.
-func (m *Master) countOpen() error {
+// countOpenReviews counts the open items in the review queue.
+func (m *Master) countOpenReviews() error {
 	open := 0
-	err := m.ledger.db().View(func(tx *store.Tx) error {
-		for r, err := range tx.Scan(crm.EntityAttention) {
+	err := m.raftNode.db().View(func(tx *store.Tx) error {
+		for r, err := range tx.Scan(crm.EntityReview) {
 			if err != nil {
 				return err
 			}
-			if r.Value(crm.AttentionStatus).Str() == "open" {
+			if r.Value(crm.ReviewStatus).Str() == "open" {
 				open++
 			}
 		}
 		return nil
 	})
-	m.cfg.Metrics.unresolved.Set(float64(open))
+	m.cfg.Metrics.openReviews.Set(float64(open))
 	return err
 }
 
-// RoundTrips returns the histograms wan_rtt_seconds, by peer_site and proto.
+// RoundTrips returns the wan_rtt_seconds histograms, labeled by peer_site and proto.
 func (m *Master) RoundTrips() prometheus.ObserverVec { return m.cfg.Metrics.rtt }

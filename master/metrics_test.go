@@ -7,19 +7,18 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Of a replica that is away head office says how far it was and for how long it has
-// not been heard.
-func TestMetrics_OfReplicasThatAreAway(t *testing.T) {
-	inRig(t, 1, func(t *testing.T, r *rig) {
+// The masters report an offline replica's lag and the time since its last contact.
+func TestMetrics_CoverOfflineReplicas(t *testing.T) {
+	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()
 		reg := prometheus.NewRegistry()
 		reg.MustRegister(m.cfg.Metrics.scrape)
 		b := r.branch("warsaw", "Warsaw")
 		b.connect(m)
-		b.until(m.ledger.head())
-		time.Sleep(2 * reportEvery)
-		b.hangUp()
-		at := m.ledger.head()
+		b.applyUntil(m.raftNode.head())
+		time.Sleep(2 * reportInterval)
+		b.disconnect()
+		at := m.raftNode.head()
 		for range 5 {
 			r.commit(m, createAccount(newID(), "Fjord AS", "north"))
 		}
@@ -38,14 +37,14 @@ func TestMetrics_OfReplicasThatAreAway(t *testing.T) {
 				}
 			}
 		}
-		if lag := got["tradepost_replication_peer_lag_entries"]; lag < 5 || lag > float64(m.ledger.head()-at)+5 {
-			t.Errorf("it is said to lag by %v, at %d of %d", lag, at, m.ledger.head())
+		if lag := got["tradepost_replication_peer_lag_entries"]; lag < 5 || lag > float64(m.raftNode.head()-at)+5 {
+			t.Errorf("lag = %v for a replica at revision %d of %d", lag, at, m.raftNode.head())
 		}
 		if age := got["tradepost_replication_peer_age_seconds"]; age < 3600 || age > 3700 {
-			t.Errorf("it was last heard %v s ago, an hour after it hung up", age)
+			t.Errorf("age = %v s, want about an hour", age)
 		}
-		if frozen, there := got["tradepost_node_frozen"]; !there || frozen != 0 {
-			t.Errorf("frozen: %v %v", frozen, there)
+		if frozen, ok := got["tradepost_node_frozen"]; !ok || frozen != 0 {
+			t.Errorf("tradepost_node_frozen = %v (present: %v), want 0", frozen, ok)
 		}
 	})
 }

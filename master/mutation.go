@@ -6,32 +6,32 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// In a push entry these stand before a Mutation that is to be rejected without
-// being judged. A Mutation itself begins with its version, which is less.
+// In a push entry, these prefix bytes mark a mutation that must be rejected without being evaluated. An
+// unmarked mutation starts with its version byte, which is lower.
 const (
 	poisonMark = 255
-	bareMark   = 254 // not even what it would have changed can be told
+	opaqueMark = 254 // like poisonMark, but the rejection omits the mutation's changes, because listing them also crashed
 )
 
-// A mutation is one Mutation of a push, or what stands for one whose content was
-// purged from its branch.
+// A mutation is one crm.Mutation of a push, or the placeholder for one whose content was purged at its
+// branch.
 type mutation struct {
-	*crm.Mutation               // of a withheld one what is known of it: node, number and the hash before
-	withheld      *crm.Withheld // nil: it is whole
-	poison        bool          // it bears one of the marks
-	bare          bool          // it bears bareMark
-	raw           []byte        // without the mark
-	after         crm.ChainHash // the node's chain hash after it
+	*crm.Mutation               // if redacted, only the node, sequence number and previous hash are set
+	redacted      *crm.Redacted // nil unless the mutation is redacted
+	poison        bool          // it has either prefix byte
+	opaque        bool          // it has the opaqueMark prefix
+	raw           []byte        // without the prefix byte
+	chainHash     crm.ChainHash // the node's chain hash after this mutation
 }
 
 func readMutation(raw []byte) (*mutation, error) {
-	if crm.IsWithheld(raw) {
-		return readWithheld(raw)
+	if crm.IsRedacted(raw) {
+		return readRedacted(raw)
 	}
 	out := &mutation{raw: raw}
 	if len(raw) > 0 {
-		out.bare = raw[0] == bareMark
-		out.poison = out.bare || raw[0] == poisonMark
+		out.opaque = raw[0] == opaqueMark
+		out.poison = out.opaque || raw[0] == poisonMark
 	}
 	if out.poison {
 		out.raw = raw[1:]
@@ -40,18 +40,18 @@ func readMutation(raw []byte) (*mutation, error) {
 	if out.Mutation, err = crm.DecodeMutation(out.raw); err != nil {
 		return nil, err
 	}
-	out.after = crm.Chain(out.Prev, out.raw)
+	out.chainHash = crm.Chain(out.Prev, out.raw)
 	return out, nil
 }
 
-func readWithheld(raw []byte) (*mutation, error) {
-	w, err := crm.DecodeWithheld(raw)
+func readRedacted(raw []byte) (*mutation, error) {
+	redacted, err := crm.DecodeRedacted(raw)
 	if err != nil {
 		return nil, err
 	}
-	m := &crm.Mutation{Node: w.Node, Incarnation: w.Incarnation, Seq: w.Seq, Prev: w.Prev}
-	return &mutation{Mutation: m, withheld: &w, raw: raw, after: w.After}, nil
+	m := &crm.Mutation{Node: redacted.Node, Incarnation: redacted.Incarnation, Seq: redacted.Seq, Prev: redacted.Prev}
+	return &mutation{Mutation: m, redacted: &redacted, raw: raw, chainHash: redacted.After}, nil
 }
 
-// item names the mutation in errors.
-func (m *mutation) item() string { return fmt.Sprintf("edit %d of node %d", m.Seq, m.Node) }
+// errorItem describes the mutation for the Item field of a crm.Error.
+func (m *mutation) errorItem() string { return fmt.Sprintf("edit %d of node %d", m.Seq, m.Node) }

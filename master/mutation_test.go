@@ -6,67 +6,66 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// withheld stands for the writer's next edit, whose content is gone.
-func (c *writer) withheld(after crm.ChainHash) []byte {
+// redacted returns a redacted placeholder for the writer's next edit.
+func (c *writer) redacted(after crm.ChainHash) []byte {
 	c.seq++
-	raw := crm.AppendWithheld(nil, crm.Withheld{Node: c.node, Incarnation: c.inc, Seq: c.seq, Prev: c.prev, After: after})
-	c.prev = after
+	raw := crm.AppendRedacted(nil, crm.Redacted{Node: c.node, Incarnation: c.incarnation, Seq: c.seq, Prev: c.prevHash, After: after})
+	c.prevHash = after
 	return raw
 }
 
-// A Mutation whose content was purged takes its number and is rejected, and the
-// edits behind it are chained to the hash that it left.
-func TestFSM_TakesAWithheldMutation(t *testing.T) {
-	b := newBench(t)
-	c := first()
-	b.accept(c, territoryOp("north"))
-	gone := c.withheld(crm.ChainHash{1})
-	d := b.must(c.push(gone))[0]
-	if d.Kind != crm.Rejected || d.Code != crm.CodeWithheld || d.Seq != 2 {
-		t.Errorf("%+v", d)
+// A redacted mutation consumes its sequence number and is rejected. Later edits chain to the hash that it
+// carries.
+func TestFSM_AppliesRedactedMutation(t *testing.T) {
+	b := newTestFSM(t)
+	c := firstWriter()
+	b.mustAccept(c, territoryOp("north"))
+	placeholder := c.redacted(crm.ChainHash{1})
+	d := b.mustApply(c.push(placeholder))[0]
+	if d.Kind != crm.Rejected || d.Code != crm.CodeRedacted || d.Seq != 2 {
+		t.Errorf("got %+v, want seq 2 rejected as redacted", d)
 	}
-	b.accept(c, territoryOp("south"))
-	if n := b.node(1); n.LastSeq != 3 || n.LastHash != c.prev {
-		t.Errorf("%+v", n)
+	b.mustAccept(c, territoryOp("south"))
+	if n := b.node(1); n.LastSeq != 3 || n.LastHash != c.prevHash {
+		t.Errorf("node state = %+v, want seq 3 and the writer's chain hash", n)
 	}
-	if d := b.must(c.push(gone)); !d[0].Duplicate || d[0].Code != crm.CodeWithheld {
-		t.Errorf("a repeat: %+v", d)
+	if d := b.mustApply(c.push(placeholder)); !d[0].Duplicate || d[0].Code != crm.CodeRedacted {
+		t.Errorf("repeated push: got %+v, want a duplicate of the rejection", d)
 	}
 }
 
-// It stands for the Mutation that the masters have under its number; another hash
-// is another history.
-func TestFSM_AWithheldMutationDoesNotHideAFork(t *testing.T) {
-	b := newBench(t)
-	c := first()
-	b.accept(c, territoryOp("north"))
-	has := c.prev
-	repeat := func(after crm.ChainHash) Decided {
-		w := crm.Withheld{Node: c.node, Incarnation: c.inc, Seq: 1, After: after}
-		return b.must(c.push(crm.AppendWithheld(nil, w)))[0]
+// A redacted mutation is a duplicate if its hash matches the committed one, and a fork otherwise.
+func TestFSM_RedactedMutationDoesNotHideFork(t *testing.T) {
+	b := newTestFSM(t)
+	c := firstWriter()
+	b.mustAccept(c, territoryOp("north"))
+	committedHash := c.prevHash
+	repeat := func(after crm.ChainHash) MutationResult {
+		redacted := crm.Redacted{Node: c.node, Incarnation: c.incarnation, Seq: 1, After: after}
+		return b.mustApply(c.push(crm.AppendRedacted(nil, redacted)))[0]
 	}
-	if d := repeat(has); !d.Duplicate || d.Kind != crm.Accepted {
-		t.Errorf("the edit that is decided, withheld: %+v", d)
+	if d := repeat(committedHash); !d.Duplicate || d.Kind != crm.Accepted {
+		t.Errorf("redacted copy of the committed edit: %+v", d)
 	}
 	if d := repeat(crm.ChainHash{9}); !d.Fork {
-		t.Errorf("another one: %+v", d)
+		t.Errorf("different hash: %+v", d)
 	}
-	if n := b.node(1); n.Frozen == "" {
+	if n := b.node(1); n.FrozenReason == "" {
 		t.Errorf("the node is not frozen: %+v", n)
 	}
 }
 
-// It breaks the chain as any Mutation would, and speaks for its own node only.
-func TestFSM_AWithheldMutationIsChained(t *testing.T) {
-	b := newBench(t)
-	c := first()
-	w := crm.Withheld{Node: c.node, Incarnation: c.inc, Seq: 1, Prev: crm.ChainHash{7}, After: crm.ChainHash{1}}
-	if d := b.must(c.push(crm.AppendWithheld(nil, w)))[0]; !d.Fork {
-		t.Errorf("after another hash: %+v", d)
+// A redacted mutation is subject to the same chain and node checks as any other.
+func TestFSM_RedactedMutationIsChained(t *testing.T) {
+	b := newTestFSM(t)
+	c := firstWriter()
+	redacted := crm.Redacted{Node: c.node, Incarnation: c.incarnation, Seq: 1, Prev: crm.ChainHash{7}, After: crm.ChainHash{1}}
+	if d := b.mustApply(c.push(crm.AppendRedacted(nil, redacted)))[0]; !d.Fork {
+		t.Errorf("wrong previous hash: got %+v, want Fork", d)
 	}
-	b = newBench(t)
-	w.Node, w.Prev = c.node+1, crm.ChainHash{}
-	if v := b.apply(c.push(crm.AppendWithheld(nil, w))); crm.CodeOf(v.Err) != crm.CodeInvalid {
-		t.Errorf("of another node: %+v", v)
+	b = newTestFSM(t)
+	redacted.Node, redacted.Prev = c.node+1, crm.ChainHash{}
+	if v := b.apply(c.push(crm.AppendRedacted(nil, redacted))); crm.CodeOf(v.Err) != crm.CodeInvalid {
+		t.Errorf("from another node: %+v", v)
 	}
 }

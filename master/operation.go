@@ -11,93 +11,96 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// The operations. They travel between masters: never rename.
+// Operation names. They are sent between masters, so never change them.
 const (
-	opHealth   = "ask for health"
-	opPolicy   = "set autopilot"
-	opFinalize = "finalize upgrade"
-	opHolds    = "ask for hold"
+	opHealth         = "ask for health"
+	opPolicy         = "set autopilot"
+	opFinalize       = "finalize upgrade"
+	opManualFinalize = "ask for hold"
 )
 
-// maxOperation bounds an operation and its result, in bytes of JSON.
-const maxOperation = 256 << 10
+// maxOperationSize is the maximum size of an operation or its result, in bytes of JSON.
+const maxOperationSize = 256 << 10
 
-// An operation is what one master asks of another, so that an admin may turn to any of them.
+// An operation is a request from one master to another. It lets an administrator run a command on any
+// master.
 type operation struct {
 	Op     string              `json:"op"`
 	Policy api.AutopilotPolicy `json:"policy,omitzero"`
 }
 
-// An operated is the result of an operation.
-type operated struct {
-	Health api.AutopilotState `json:"health,omitzero"`
-	Holds  bool               `json:"holds,omitempty"`
-	Index  uint64             `json:"index,omitempty"` // raft index of what was logged
+// An operationResult is the response to an operation.
+type operationResult struct {
+	Health         api.AutopilotState `json:"health,omitzero"`
+	ManualFinalize bool               `json:"manual_finalize,omitempty"`
+	Index          uint64             `json:"index,omitempty"` // Raft index of the entry that the operation appended, if any
 
 	Code    crm.Code `json:"code,omitempty"`
 	Item    string   `json:"item,omitempty"`
 	Message string   `json:"message,omitempty"`
 }
 
-// operate does an operation here.
-func (m *Master) operate(ctx context.Context, o operation) (r operated, err error) {
+// runOperation runs an operation on this master.
+func (m *Master) runOperation(ctx context.Context, o operation) (r operationResult, err error) {
 	if !m.opened.Load() {
 		return r, &crm.Error{Code: crm.CodeUnavailable, Op: o.Op, Message: "the master is starting; try again"}
 	}
 	switch o.Op {
 	case opHealth:
-		r.Health, err = m.OwnHealth(ctx)
+		r.Health, err = m.LocalHealth(ctx)
 	case opPolicy:
 		r.Index, err = m.logPolicy(ctx, o.Policy)
 	case opFinalize:
 		r.Index, err = m.finalize(ctx)
-	case opHolds:
-		r.Holds, err = holds(m.cfg.Dir)
+	case opManualFinalize:
+		r.ManualFinalize, err = hasHoldFile(m.cfg.Dir)
 	default:
-		err = &crm.Error{Code: crm.CodeUnavailable, Op: clip(o.Op), Message: "the master's program is too old for it: upgrade it"}
+		err = &crm.Error{Code: crm.CodeUnavailable, Op: truncateInput(o.Op), Message: "the master's version does not support this operation; upgrade it"}
 	}
 	return r, err
 }
 
-// atLeader has the leader do an operation, and returns once what that has logged shows here.
-func (m *Master) atLeader(ctx context.Context, o operation) (r operated, err error) {
+// runOnLeader runs an operation on the leader. If the operation appended a Raft entry, it returns once
+// this master has applied that entry.
+func (m *Master) runOnLeader(ctx context.Context, o operation) (r operationResult, err error) {
 	ctx, cancel := context.WithTimeout(ctx, rpcTimeout)
 	defer cancel()
-	switch id, addr, self := m.ledger.leader(); {
+	switch id, addr, self := m.raftNode.leader(); {
 	case self:
-		r, err = m.operate(ctx, o)
+		r, err = m.runOperation(ctx, o)
 	case id == "":
-		err = syncserver.NoLeader(o.Op)
+		err = syncserver.NoLeaderError(o.Op)
 	default:
-		r, err = m.ledger.stream.sendOperation(ctx, addr, o)
+		r, err = m.raftNode.stream.sendOperation(ctx, addr, o)
 	}
 	if err != nil {
 		return r, err
 	}
-	return r, m.ledger.waitIndex(ctx, r.Index)
+	return r, m.raftNode.waitIndex(ctx, r.Index)
 }
 
-// sendOperation carries an operation to a master and its result back, each as size 4 ‖ JSON.
-func (s *stream) sendOperation(ctx context.Context, to string, o operation) (r operated, err error) {
-	heard, err := s.exchange(ctx, to, connOperation, maxOperation, func(c net.Conn) error { return writeJSON(c, o) })
+// sendOperation sends an operation to a master and returns its result. Both are JSON with a 4-byte length
+// prefix.
+func (s *stream) sendOperation(ctx context.Context, addr string, o operation) (r operationResult, err error) {
+	response, err := s.exchange(ctx, addr, connOperation, maxOperationSize, func(c net.Conn) error { return writeJSON(c, o) })
 	if err == nil {
-		err = json.Unmarshal(heard, &r)
+		err = json.Unmarshal(response, &r)
 	}
 	switch {
 	case err != nil:
-		return r, &crm.Error{Code: crm.CodeUnavailable, Op: o.Op, Item: to, Message: "that master did not answer; try again", Err: err}
+		return r, &crm.Error{Code: crm.CodeUnavailable, Op: o.Op, Item: addr, Message: "the master did not respond; try again", Err: err}
 	case r.Code != "":
 		return r, &crm.Error{Code: r.Code, Op: o.Op, Item: r.Item, Message: r.Message}
 	}
 	return r, nil
 }
 
-// takeOperation reads what sendOperation wrote and answers it.
-func (s *stream) takeOperation(ctx context.Context, c *tracked) error {
-	if err := bound(ctx, c); err != nil {
+// handleOperation reads a request from sendOperation and responds to it.
+func (s *stream) handleOperation(ctx context.Context, c *trackedConn) error {
+	if err := applyDeadline(ctx, c); err != nil {
 		return err
 	}
-	b, err := readSized(c, maxOperation)
+	b, err := readLengthPrefixed(c, maxOperationSize)
 	if err != nil {
 		return err
 	}
@@ -105,11 +108,11 @@ func (s *stream) takeOperation(ctx context.Context, c *tracked) error {
 	if err := json.Unmarshal(b, &o); err != nil {
 		return err
 	}
-	r, err := s.calls.operate(ctx, o)
+	r, err := s.streamHooks.runOperation(ctx, o)
 	if e, ok := errors.AsType[*crm.Error](err); ok {
-		r = operated{Code: e.Code, Item: e.Item, Message: e.Message}
+		r = operationResult{Code: e.Code, Item: e.Item, Message: e.Message}
 	} else if err != nil {
-		r = operated{Code: crm.CodeInternal, Message: err.Error()}
+		r = operationResult{Code: crm.CodeInternal, Message: err.Error()}
 	}
 	return writeJSON(c, r)
 }
@@ -119,5 +122,5 @@ func writeJSON(c net.Conn, v any) error {
 	if err != nil {
 		return err
 	}
-	return writeSized(c, b)
+	return writeLengthPrefixed(c, b)
 }

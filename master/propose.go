@@ -13,76 +13,77 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// errUnknown is in the chain of a proposal's error if the proposal may yet be
-// decided. A push is proposed again: a repeat does no harm.
-var errUnknown = syncserver.ErrUnknown
+// errUnknownOutcome is wrapped by the error of a proposal that may still be committed. A push can safely
+// be proposed again, because duplicates are ignored.
+var errUnknownOutcome = syncserver.ErrOutcomeUnknown
 
-// await starts a call of Raft and waits for it, or for ctx, which leaves the
-// call to end by itself.
-func await[F raft.Future](ctx context.Context, l *ledger, start func() F) (F, error) {
-	type answer struct {
+// await starts a Raft call and waits for its result. If ctx ends first, the call continues in the
+// background.
+func await[F raft.Future](ctx context.Context, l *raftNode, start func() F) (F, error) {
+	type result struct {
 		future F
 		err    error
 	}
-	answers := make(chan answer, 1)
-	if !l.hold() {
-		var none F
-		return none, raft.ErrRaftShutdown
+	results := make(chan result, 1)
+	if !l.trackCall() {
+		var zero F
+		return zero, raft.ErrRaftShutdown
 	}
 	go func() {
-		defer l.proposals.Done()
+		defer l.activeCalls.Done()
 		f := start()
-		answers <- answer{f, f.Error()}
+		results <- result{f, f.Error()}
 	}()
 	select {
-	case a := <-answers:
-		return a.future, a.err
+	case res := <-results:
+		return res.future, res.err
 	case <-ctx.Done():
-		var none F
-		return none, ctx.Err()
+		var zero F
+		return zero, ctx.Err()
 	}
 }
 
-// hold counts a call of Raft, unless the ledger is closing.
-func (l *ledger) hold() bool {
+// trackCall adds a call to l.activeCalls. It returns false if the Raft node is closing.
+func (l *raftNode) trackCall() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	select {
 	case <-l.closing:
 		return false
 	default:
-		l.proposals.Add(1)
+		l.activeCalls.Add(1)
 		return true
 	}
 }
 
-// outcome words an error of Raft for the caller.
-func (l *ledger) outcome(op string, err error) error {
+// wrapError converts a Raft error into an error for the caller.
+func (l *raftNode) wrapError(op string, err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		return &crm.Error{Code: crm.CodeNoLeader, Op: op, Message: "this master does not lead", Err: err}
+		return &crm.Error{Code: crm.CodeNoLeader, Op: op, Message: "this master is not the leader", Err: err}
 	case errors.Is(err, raft.ErrEnqueueTimeout):
 		return &crm.Error{Code: crm.CodeUnavailable, Op: op, Message: "the leader is overloaded; nothing was changed", Err: err}
 	case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrRaftShutdown), errors.Is(err, errHalted),
 		errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return unknown(op, err)
+		return unknownOutcomeError(op, err)
 	}
 	return fmt.Errorf("%s: %w", op, err)
 }
 
-func unknown(op string, err error) error {
-	return &crm.Error{Code: crm.CodeTimeout, Op: op, Message: "it may yet be decided", Err: errors.Join(errUnknown, err)}
+func unknownOutcomeError(op string, err error) error {
+	return &crm.Error{Code: crm.CodeTimeout, Op: op, Message: "the outcome is unknown; the request may still be committed", Err: errors.Join(errUnknownOutcome, err)}
 }
 
-// propose puts e into the Raft log and returns what was decided, one Decided
-// for each Mutation of a push up to the first gap, fork or fence, and the Raft
-// index. It returns before the decision is committed to bbolt. Errors: of code
-// no_leader on any master but the leader, too_large; any in whose chain
-// errUnknown is leaves the outcome open; other codes mean that the entry was
-// refused by every master alike.
-func (l *ledger) propose(ctx context.Context, e Entry) ([]Decided, uint64, error) {
+// propose appends e to the Raft log and returns the results and the Raft index. A push has one result per
+// mutation, up to the first with Gap, Fork or Fenced set. propose returns before the entry is committed to
+// bbolt.
+//
+// The error has code no_leader on a follower, and too_large for an oversized entry. If the error wraps
+// errUnknownOutcome, the entry may still be committed. Any other code means that every master rejected the
+// entry.
+func (l *raftNode) propose(ctx context.Context, e Entry) ([]MutationResult, uint64, error) {
 	b, err := EncodeEntry(e)
 	if err != nil {
 		return nil, 0, err
@@ -90,48 +91,46 @@ func (l *ledger) propose(ctx context.Context, e Entry) ([]Decided, uint64, error
 	start := l.cfg.Now()
 	f, err := await(ctx, l, func() raft.ApplyFuture { return l.raft.Apply(b, proposeTimeout) })
 	if err != nil {
-		err = l.outcome("propose entry", err)
-		if _, told := errors.AsType[*crm.Error](err); !told {
-			err = unknown("propose entry", err) // an append that failed may be on the disk, and decided after a restart
+		err = l.wrapError("propose entry", err)
+		if _, coded := errors.AsType[*crm.Error](err); !coded {
+			err = unknownOutcomeError("propose entry", err) // a failed append may have reached the disk and may be committed after a restart
 		}
 		return nil, 0, err
 	}
-	v := f.Response().(Verdict)
+	applyResult := f.Response().(ApplyResult)
 	if observe := l.cfg.Observe.Decided; observe != nil {
 		observe(l.cfg.Now().Sub(start))
 	}
-	if errors.Is(v.Err, errHalted) {
-		return nil, f.Index(), l.outcome("propose entry", v.Err)
+	if errors.Is(applyResult.Err, errHalted) {
+		return nil, f.Index(), l.wrapError("propose entry", applyResult.Err)
 	}
-	return v.Results, f.Index(), v.Err
+	return applyResult.Results, f.Index(), applyResult.Err
 }
 
-// verify returns nil if this master led the cluster at some instant after the
-// call began and everything decided before the call is committed to bbolt here:
-// a read of db that follows is linearizable.
+// awaitReadIndex returns nil if this master was the leader at some point during the call and everything
+// committed before the call is in its database. A read that follows is linearizable.
 //
-// Simple version: read the commit index, make sure that a majority still
-// follows us, wait for the index. Two things are missing from it. A new leader
-// does not know how far its predecessor had committed until an entry of its own
-// term is; hence the barrier. And the index may be a follower's, which lags, if
-// this master is elected between the two steps; hence both must be of one term.
-func (l *ledger) verify(ctx context.Context) error {
+// It reads the commit index, confirms leadership with a quorum, and waits for that index. Two cases need
+// care. A new leader does not know its predecessor's commit index until an entry of its own term commits,
+// so commitIndex uses a barrier. And if this master is elected between the first two steps, the index may
+// be stale, so both steps must happen in the same term.
+func (l *raftNode) awaitReadIndex(ctx context.Context) error {
 	term, at, err := l.commitIndex(ctx)
 	if err != nil {
-		return l.outcome("verify leader", err)
+		return l.wrapError("verify leader", err)
 	}
-	if err := l.confirm(ctx, term); err != nil {
-		return l.outcome("verify leader", err)
+	if err := l.confirmLeadership(ctx, term); err != nil {
+		return l.wrapError("verify leader", err)
 	}
-	at, err = l.lastForFSM(at)
+	at, err = l.lastFSMIndex(at)
 	if err != nil {
 		return fmt.Errorf("verify leader: %w", err)
 	}
 	return l.waitIndex(ctx, at)
 }
 
-// commitIndex returns a term and a commit index of it.
-func (l *ledger) commitIndex(ctx context.Context) (term, at uint64, err error) {
+// commitIndex returns the current term and a commit index that is valid in that term.
+func (l *raftNode) commitIndex(ctx context.Context) (term, at uint64, err error) {
 	term, at = l.raft.CurrentTerm(), l.raft.CommitIndex()
 	var last raft.Log
 	if err := l.log.GetLog(at, &last); err == nil && last.Term == term {
@@ -141,18 +140,19 @@ func (l *ledger) commitIndex(ctx context.Context) (term, at uint64, err error) {
 	return term, l.raft.CommitIndex(), err
 }
 
-// confirm returns nil if this master led in that term since it was called.
-func (l *ledger) confirm(ctx context.Context, term uint64) error {
-	ask := l.raft.VerifyLeader
+// confirmLeadership returns nil if this master was the leader in the given term at some point during the
+// call.
+func (l *raftNode) confirmLeadership(ctx context.Context, term uint64) error {
+	check := l.raft.VerifyLeader
 	servers, _, err := l.servers()
 	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(servers, func(s raft.Server) bool { return s.Suffrage != raft.Voter }) {
-		// Raft counts the answers of followers without a vote as well. A commit is by voters only.
-		ask = func() raft.Future { return l.raft.Barrier(proposeTimeout) }
+		// VerifyLeader also counts responses from nonvoters. A barrier must be committed by voters.
+		check = func() raft.Future { return l.raft.Barrier(proposeTimeout) }
 	}
-	if _, err := await(ctx, l, l.seated(ctx, 1, ask)); err != nil {
+	if _, err := await(ctx, l, l.withPermits(ctx, 1, check)); err != nil {
 		return err
 	}
 	if l.raft.CurrentTerm() != term {
@@ -161,47 +161,47 @@ func (l *ledger) confirm(ctx context.Context, term uint64) error {
 	return nil
 }
 
-// allSeats keeps everybody seated, and every verification out.
-const allSeats = math.MaxInt64
+// allPermits is the weight that acquires membershipSem exclusively, which blocks all leader verifications.
+const allPermits = math.MaxInt64
 
-// seated returns a call of Raft that holds that many seats until it is answered.
-// A verification needs as many answers as were a majority when it began, and Raft
-// does not ask a master any more that is removed meanwhile: if the leader then goes
-// on alone, the last answer never comes. So either waits until the other has ended.
-func (l *ledger) seated(ctx context.Context, seats int64, start func() raft.Future) func() raft.Future {
+// withPermits wraps a Raft call so that it holds the given number of membershipSem permits until it
+// completes. This keeps leader verifications and removals of masters from running at the same time. A
+// verification needs responses from the quorum as it was at the start, but Raft stops contacting a master
+// that is removed meanwhile. If only the leader remained, the verification would never complete.
+func (l *raftNode) withPermits(ctx context.Context, permits int64, start func() raft.Future) func() raft.Future {
 	return func() raft.Future {
-		if err := l.seats.Acquire(ctx, seats); err != nil {
-			return notStarted{err}
+		if err := l.membershipSem.Acquire(ctx, permits); err != nil {
+			return notStartedFuture{err}
 		}
-		defer l.seats.Release(seats)
+		defer l.membershipSem.Release(permits)
 		f := start()
-		_ = f.Error() // waits; await reads it again
+		_ = f.Error() // blocks until done; await reads the error again
 		return f
 	}
 }
 
-// notStarted is the future of a call that was not made.
-type notStarted struct{ err error }
+// A notStartedFuture is the future of a call that was never made.
+type notStartedFuture struct{ err error }
 
-func (f notStarted) Error() error { return f.err }
+func (f notStartedFuture) Error() error { return f.err }
 
-// A silence is a stretch of the log after an entry that reached the FSM.
-type silence struct{ after, upTo uint64 }
+// A noopRange is the range of log indexes (after, upTo], none of whose entries Raft passes to the FSM.
+type noopRange struct{ after, upTo uint64 }
 
-// lastForFSM returns the last index up to a committed one whose entry reaches the FSM;
-// Raft keeps its own no-ops and barriers to itself. While nothing is decided there may be
-// a barrier for every read, so what was gone through once is remembered.
-func (l *ledger) lastForFSM(upTo uint64) (uint64, error) {
-	known, at, seen := l.fsm.published().at.index, upTo, l.silence.Load()
-	for ; at > known; at-- {
-		if seen != nil && at == seen.upTo {
-			at = seen.after
+// lastFSMIndex returns the index of the last entry at or below the committed index upTo that Raft passes
+// to the FSM. Raft does not pass on no-ops and barriers. An idle cluster may append a barrier for every
+// read, so the last scanned range is cached.
+func (l *raftNode) lastFSMIndex(upTo uint64) (uint64, error) {
+	applied, at, cached := l.fsm.published().at.index, upTo, l.noopRange.Load()
+	for ; at > applied; at-- {
+		if cached != nil && at == cached.upTo {
+			at = cached.after
 			break
 		}
 		var e raft.Log
 		err := l.log.GetLog(at, &e)
 		if errors.Is(err, raft.ErrLogNotFound) {
-			return known, nil // truncated: only what a snapshot covers is
+			return applied, nil // truncated, so a snapshot already covers it
 		}
 		if err != nil {
 			return 0, err
@@ -210,6 +210,6 @@ func (l *ledger) lastForFSM(upTo uint64) (uint64, error) {
 			break
 		}
 	}
-	l.silence.Store(&silence{at, upTo})
+	l.noopRange.Store(&noopRange{at, upTo})
 	return at, nil
 }

@@ -25,77 +25,77 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// preset names the distances between voters; see the table of timings.
-type preset string
+// A timingPreset selects Raft timeouts for the network latency between voters; see presetTimings.
+type timingPreset string
 
 const (
-	presetRegion preset = "region" // voters within about 30 ms of each other; the default
-	presetWide   preset = "wide"   // voters up to about 150 ms apart
+	presetSingleRegion timingPreset = "single-region" // voters within about 30 ms of each other; the default
+	presetMultiRegion  timingPreset = "multi-region"  // voters up to about 150 ms apart
 )
 
-// timings are Raft's, by preset. A lease must not outlast a heartbeat timeout.
-var timings = map[preset]struct{ heartbeat, lease, commit time.Duration }{
-	presetRegion: {1500 * time.Millisecond, 750 * time.Millisecond, 50 * time.Millisecond},
-	presetWide:   {3 * time.Second, 1500 * time.Millisecond, 100 * time.Millisecond},
+// presetTimings holds the Raft timeouts of each preset. The leader lease must not exceed the heartbeat
+// timeout.
+var presetTimings = map[timingPreset]struct{ heartbeat, lease, commit time.Duration }{
+	presetSingleRegion: {1500 * time.Millisecond, 750 * time.Millisecond, 50 * time.Millisecond},
+	presetMultiRegion:  {3 * time.Second, 1500 * time.Millisecond, 100 * time.Millisecond},
 }
 
 const (
-	// rpcTimeout bounds a Raft call, and each 256 KiB of a snapshot.
+	// rpcTimeout limits one Raft RPC, and each 256 KiB of a snapshot transfer.
 	rpcTimeout = 10 * time.Second
-	// proposeTimeout bounds how long a proposal waits for Raft to take it.
+	// proposeTimeout limits how long a proposal waits for Raft to enqueue it.
 	proposeTimeout = 10 * time.Second
 )
 
-// A ledgerConfig says how this master takes part in the one order of decisions.
-type ledgerConfig struct {
-	Dir      string                                                   // holds master.db and raft/; created if absent
-	ID       raft.ServerID                                            // "node-<number>", for ever; see serverID
-	Address  string                                                   // where other masters dial this one; opaque
-	Listen   func() (net.Listener, error)                             // accepts what they dial
-	Dial     func(ctx context.Context, addr string) (net.Conn, error) // reaches another master's Address
-	Server   *tls.Config                                              // layered over Listen; nil: plain, in tests
-	Client   *tls.Config                                              // layered over Dial; nil: plain, in tests
-	Preset   preset                                                   // "" is region
-	Log      raftlog.Kind                                             // "" is wal
-	Protocol uint16                                                   // the newest level to take part in; 0: syncproto.MaxVersion
-	Memory   *raft.InmemStore                                         // of logMemory: kept over a restart in a test; nil: a fresh one
-	Now      func() time.Time                                         // nil: time.Now; stamps nothing, measures only
-	Logger   *slog.Logger                                             // nil: discards
-	OpenLog  func(dir string) (raftlog.Store, error)                  // nil: opens the log of kind Log; tests put a disk under it
-	Tune     func(*raft.Config)                                       // nil: leaves Raft's timings as the preset has them
-	Fatal    func(error)                                              // must end the process; called at most once
-	Observe  observer                                                 //
+// A raftNodeConfig configures a raftNode.
+type raftNodeConfig struct {
+	Dir         string                                                   // holds master.db and raft/; created if absent
+	ID          raft.ServerID                                            // "node-<number>", never changes; see serverID
+	Address     string                                                   // where other masters dial this one; opaque
+	Listen      func() (net.Listener, error)                             // opens the listener for Address
+	Dial        func(ctx context.Context, addr string) (net.Conn, error) // connects to another master's Address
+	ServerTLS   *tls.Config                                              // TLS for Listen; nil means plaintext, for tests
+	ClientTLS   *tls.Config                                              // TLS for Dial; nil means plaintext, for tests
+	Preset      timingPreset                                             // default single-region
+	LogKind     raftlog.Kind                                             // default wal
+	Protocol    uint16                                                   // highest supported cluster version; default syncproto.MaxVersion
+	MemoryStore *raft.InmemStore                                         // backs a raftlog.Memory log across restarts in tests; default: a new store
+	Now         func() time.Time                                         // default time.Now; used only to measure durations
+	Logger      *slog.Logger                                             // default: discard
+	OpenLog     func(dir string) (raftlog.Store, error)                  // overrides LogKind, so that tests can inject disk faults; optional
+	Tune        func(*raft.Config)                                       // overrides the preset's Raft settings; optional
+	Fatal       func(error)                                              // must end the process; called at most once
+	Observe     observer                                                 //
 
-	Operate func(context.Context, operation) (operated, error) // answers other masters; nil: nobody does
+	RunOperation func(context.Context, operation) (operationResult, error) // handles operations from other masters; optional
 
-	CommitEvery       time.Duration // longest an evaluated entry stays uncommitted in bbolt, but in a flood; 0 is 20 ms
-	StallAfter        time.Duration // a disk that takes longer is broken; 0 is 10 s
-	StateEvery        time.Duration // of activity between two comparisons of masters; 0 is 10 s
-	TrailingLogs      uint64        // entries kept behind a snapshot, for followers that lag; 0 is 65,536
-	SnapshotThreshold uint64        // entries between snapshots, each a commit and a truncation; 0 is 8,192
-	SnapshotInterval  time.Duration // between looks at SnapshotThreshold; 0 is 2 min
+	CommitEvery        time.Duration // maximum delay before an evaluated entry is committed to bbolt, except during a backlog; default 20 ms
+	DiskStallTimeout   time.Duration // a disk operation that takes longer is fatal; default 10 s
+	CheckpointInterval time.Duration // time between state hash comparisons while entries are applied; default 10 s
+	TrailingLogs       uint64        // entries kept after a snapshot for lagging followers; default 65,536
+	SnapshotThreshold  uint64        // entries between snapshots, each of which commits and truncates the log; default 8,192
+	SnapshotInterval   time.Duration // how often SnapshotThreshold is checked; default 2 min
 }
 
-// An observer is told what the ledger measures. Each func may be nil and must
-// return at once.
+// An observer receives events and measurements from a raftNode. Each func may be nil and must not block.
 type observer struct {
-	Commit   func(time.Duration)                          // a bbolt commit
-	Append   func(time.Duration)                          // an append to the Raft log
-	Batch    func(entries, mutations int)                 // a batch from Raft
-	Apply    func(time.Duration)                          // the evaluation of a batch
-	Snapshot func(op string, took time.Duration)          // op is take, receive or send
-	Decided  func(time.Duration)                          // from propose to its outcome
-	Leader   func(id raft.ServerID)                       // a leader was found, or lost: ""
-	Outcome  func(o crm.Outcome, received time.Time)      // a Mutation was decided, which the leader had received then
+	Commit   func(time.Duration)                          // duration of a bbolt commit
+	Append   func(time.Duration)                          // duration of an append to the Raft log
+	Batch    func(entries, mutations int)                 // size of a batch from Raft
+	Apply    func(time.Duration)                          // time to evaluate a batch
+	Snapshot func(op string, took time.Duration)          // duration of a snapshot operation; op is "take", "receive" or "send"
+	Decided  func(time.Duration)                          // time from proposing an entry to its outcome
+	Leader   func(id raft.ServerID)                       // the leader changed; id is "" if there is none
+	Outcome  func(o crm.Outcome, received time.Time)      // a mutation was applied; received is when the leader received it
 	Frozen   func(node crm.NodeID, reason string)         // a node was frozen
-	Panicked func(node crm.NodeID, seq crm.Seq, what any) // a decision that panicked and was rejected
-	Diverged func(raftIndex uint64, votes []StateVote)    // masters disagree about the state at a mark
+	Panicked func(node crm.NodeID, seq crm.Seq, what any) // a decision panicked and the mutation was rejected
+	Diverged func(raftIndex uint64, votes []StateVote)    // the masters' state hashes differ at a checkpoint
 
-	Answered func(raft.ServerID, time.Duration) // a follower has answered entries
-	Stored   func(store.CommitStats)
+	AppendResponse func(raft.ServerID, time.Duration) // a follower responded to AppendEntries
+	StoreCommit    func(store.CommitStats)
 
-	Verified   func()             // a range of the Raft log is as the leader wrote it
-	Distrusted func(reason error) // this master's files are damaged or differ from the others'
+	Verified    func()             // a range of the Raft log matched the leader's checksum
+	Quarantined func(reason error) // this master's files are corrupt or diverged
 }
 
 func (o observer) verified() {
@@ -104,46 +104,45 @@ func (o observer) verified() {
 	}
 }
 
-// A ledger is one master's share in the decisions: the Raft log, the decided
-// records, and what keeps both honest.
-type ledger struct {
-	cfg     ledgerConfig
-	data    *store.DB
-	rosters syncserver.Rosters // of data
-	log     raftlog.Store
-	files   raftlog.Store // what log is at the bottom
-	fsm     *fsm
-	stream  *stream
-	trans   *transport
-	seeds   *seedStore
-	raft    *raft.Raft
-	watch   *watchdog
-	observe *raft.Observer
-	leading chan raft.Observation
+// A raftNode is one master's Raft instance with its log, its database and the integrity checks on both.
+type raftNode struct {
+	cfg             raftNodeConfig
+	data            *store.DB
+	membershipCache syncserver.MembershipCache // caches the membership that is stored in data
+	log             raftlog.Store
+	rawLog          raftlog.Store // the same log, without the checksum and verifier wrappers
+	fsm             *fsm
+	stream          *stream
+	transport       *transport
+	seeds           *seedStore
+	raft            *raft.Raft
+	watch           *watchdog
+	leaderObserver  *raft.Observer
+	leaderEvents    chan raft.Observation
 
-	closing   chan struct{}
-	closeOnce sync.Once
-	closeErr  error
-	opened    chan struct{} // closed when Raft runs
-	stopped   atomic.Bool   // Fatal is called or about to be
-	noted     atomic.Bool   // these files are not to be used again
+	closing     chan struct{}
+	closeOnce   sync.Once
+	closeErr    error
+	opened      chan struct{} // closed once Raft is running
+	stopped     atomic.Bool   // Fatal has been called or is about to be
+	quarantined atomic.Bool   // the files are quarantined
 
-	seats *semaphore.Weighted // a verification of the lead takes one, a removal all; see seated
+	membershipSem *semaphore.Weighted // a leader verification takes one permit, a removal takes all; see withPermits
 
-	silence atomic.Pointer[silence] // the last one that lastForFSM went through
+	noopRange atomic.Pointer[noopRange] // the last range that lastFSMIndex scanned
 
-	cutFor crm.Rev // up to which the log was cut off by forget, which alone uses it
+	truncatedToRev crm.Rev // revision up to which the log was truncated; used only by compactAndScrub
 
-	mu        sync.Mutex     // protects the rest
-	proposals sync.WaitGroup // calls of Raft that wait for an answer
-	elected   chan struct{}  // closed and replaced when the leader changes
-	poll      poll           // of the masters' accumulators, while leading
+	mu              sync.Mutex     // protects the rest
+	activeCalls     sync.WaitGroup // Raft calls in progress
+	leaderChangedCh chan struct{}  // closed and replaced when the leader changes
+	poll            poll           // collects the masters' state hashes on the leader
 }
 
-// serverID returns the Raft name of a node.
+// serverID returns the Raft server ID of a node.
 func serverID(n crm.NodeID) raft.ServerID { return raft.ServerID(fmt.Sprintf("node-%d", n)) }
 
-// nodeOf returns the number in a serverID, 0 if it is none.
+// nodeOf returns the node ID in a Raft server ID, or 0 if it is malformed.
 func nodeOf(id raft.ServerID) crm.NodeID {
 	digits, ok := strings.CutPrefix(string(id), "node-")
 	n, err := strconv.ParseUint(digits, 10, 32)
@@ -153,12 +152,12 @@ func nodeOf(id raft.ServerID) crm.NodeID {
 	return crm.NodeID(n)
 }
 
-func (cfg ledgerConfig) withDefaults() ledgerConfig {
+func (cfg raftNodeConfig) withDefaults() raftNodeConfig {
 	if cfg.Preset == "" {
-		cfg.Preset = presetRegion
+		cfg.Preset = presetSingleRegion
 	}
-	if cfg.Log == "" {
-		cfg.Log = raftlog.WAL
+	if cfg.LogKind == "" {
+		cfg.LogKind = raftlog.WAL
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
@@ -167,8 +166,8 @@ func (cfg ledgerConfig) withDefaults() ledgerConfig {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	defaultTo(&cfg.CommitEvery, 20*time.Millisecond)
-	defaultTo(&cfg.StallAfter, 10*time.Second)
-	defaultTo(&cfg.StateEvery, 10*time.Second)
+	defaultTo(&cfg.DiskStallTimeout, 10*time.Second)
+	defaultTo(&cfg.CheckpointInterval, 10*time.Second)
 	defaultTo(&cfg.SnapshotInterval, 2*time.Minute)
 	defaultTo(&cfg.TrailingLogs, 64<<10)
 	defaultTo(&cfg.SnapshotThreshold, 8<<10)
@@ -181,31 +180,31 @@ func defaultTo[T ~int64 | ~uint64](v *T, d T) {
 	}
 }
 
-func (cfg ledgerConfig) validate() error {
-	bad := func(item, message string) error {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "open ledger", Item: item, Message: message}
+func (cfg raftNodeConfig) validate() error {
+	invalid := func(item, message string) error {
+		return &crm.Error{Code: crm.CodeInvalid, Op: "open Raft node", Item: item, Message: message}
 	}
-	if _, ok := timings[cfg.Preset]; !ok {
-		return bad("preset", fmt.Sprintf("%q is neither region nor wide", cfg.Preset))
+	if _, ok := presetTimings[cfg.Preset]; !ok {
+		return invalid("raft_timing", fmt.Sprintf("must be single-region or multi-region, got %q", cfg.Preset))
 	}
 	if nodeOf(cfg.ID) == 0 {
-		return bad("id", fmt.Sprintf("%q is not the name of a numbered node", cfg.ID))
+		return invalid("id", fmt.Sprintf("must have the form node-<number>, got %q", cfg.ID))
 	}
 	if cfg.Address == "" {
-		return bad("address", "other masters need an address to dial")
+		return invalid("address", "other masters need an address to dial")
 	}
 	return nil
 }
 
-func (cfg ledgerConfig) raftConfig() *raft.Config {
-	t := timings[cfg.Preset]
+func (cfg raftNodeConfig) raftConfig() *raft.Config {
+	t := presetTimings[cfg.Preset]
 	c := raft.DefaultConfig()
 	c.LocalID = cfg.ID
 	c.HeartbeatTimeout, c.ElectionTimeout = t.heartbeat, t.heartbeat
 	c.LeaderLeaseTimeout, c.CommitTimeout = t.lease, t.commit
 	c.MaxAppendEntries = 64
 	c.BatchApplyCh = true
-	c.NoSnapshotRestoreOnStart = true // the FSM's file is the snapshot
+	c.NoSnapshotRestoreOnStart = true // the FSM's database is the snapshot
 	c.NoLegacyTelemetry = true
 	c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = cfg.TrailingLogs, cfg.SnapshotThreshold, cfg.SnapshotInterval
 	c.Logger = newRaftLogger(cfg.Logger)
@@ -215,42 +214,41 @@ func (cfg ledgerConfig) raftConfig() *raft.Config {
 	return c
 }
 
-// openLedger opens the files, starts Raft and listens. The caller must run it
-// and then close it.
-func openLedger(cfg ledgerConfig) (*ledger, error) {
+// openRaftNode opens the files, starts Raft and listens. The caller must call run and then close.
+func openRaftNode(cfg raftNodeConfig) (*raftNode, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	l := &ledger{cfg: cfg, closing: make(chan struct{}), elected: make(chan struct{}), opened: make(chan struct{}), leading: make(chan raft.Observation, 16),
-		seats: semaphore.NewWeighted(allSeats)}
+	l := &raftNode{cfg: cfg, closing: make(chan struct{}), leaderChangedCh: make(chan struct{}), opened: make(chan struct{}), leaderEvents: make(chan raft.Observation, 16),
+		membershipSem: semaphore.NewWeighted(allPermits)}
 	if err := l.open(); err != nil {
-		return nil, errors.Join(fmt.Errorf("open ledger: %w", l.advise(err)), l.close())
+		return nil, errors.Join(fmt.Errorf("open Raft node: %w", l.withAdvice(err)), l.close())
 	}
 	return l, nil
 }
 
-func (l *ledger) open() error {
-	if err := l.refuseDistrusted(); err != nil {
+func (l *raftNode) open() error {
+	if err := l.checkQuarantine(); err != nil {
 		return err
 	}
 	dir := filepath.Join(l.cfg.Dir, "raft")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	l.watch = &watchdog{after: l.cfg.StallAfter, fatal: l.fatal}
+	l.watch = &watchdog{timeout: l.cfg.DiskStallTimeout, fatal: l.fatal}
 	var err error
-	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Logger: l.cfg.Logger, NoSync: l.cfg.Log == raftlog.Memory, OnCommit: l.cfg.Observe.Stored}); err != nil {
+	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Logger: l.cfg.Logger, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
 		return err
 	}
 	if l.fsm, err = newFSM(l.cfg, l.data, l.watch, l.fatal); err != nil {
 		return err
 	}
 	l.seeds = newSeedStore(l.cfg.Dir, l.data)
-	if l.files, err = l.cfg.openLog(dir); err != nil {
+	if l.rawLog, err = l.cfg.openLog(dir); err != nil {
 		return err
 	}
-	l.log = &raftlog.Sealed{Store: l.files}
+	l.log = &raftlog.Checksummed{Store: l.rawLog}
 	at := l.fsm.published().at
 	if err := finishInstall(l.cfg.Dir, l.log, at); err != nil {
 		return err
@@ -261,90 +259,90 @@ func (l *ledger) open() error {
 	return l.startRaft()
 }
 
-// isCheckpoint recognizes marks. A mark without a checksum that comes from the
-// leader is of a release that had no verifier: only a leader may seal.
-func (l *ledger) isCheckpoint(log *raft.Log) (bool, error) {
-	mark := log.Type == raft.LogCommand && len(log.Data) > 1 && log.Data[0] == kindState && log.Data[1] == 0
-	return mark && (len(log.Extensions) > 0 || l.trans.leads()), nil
+// isCheckpoint reports whether the log verifier should treat an entry as a checkpoint. Only the leader may
+// add the checksum, so a follower ignores a checkpoint without one, which comes from a version that had no
+// verifier.
+func (l *raftNode) isCheckpoint(log *raft.Log) (bool, error) {
+	isState := log.Type == raft.LogCommand && len(log.Data) > 1 && log.Data[0] == kindState && log.Data[1] == 0
+	return isState && (len(log.Extensions) > 0 || l.transport.isLeader()), nil
 }
 
 // openLog opens the Raft log in dir.
-func (c ledgerConfig) openLog(dir string) (raftlog.Store, error) {
+func (c raftNodeConfig) openLog(dir string) (raftlog.Store, error) {
 	switch {
 	case c.OpenLog != nil:
 		return c.OpenLog(dir)
-	case c.Log == raftlog.Memory && c.Memory != nil:
-		return raftlog.MemoryStore{InmemStore: c.Memory}, nil
+	case c.LogKind == raftlog.Memory && c.MemoryStore != nil:
+		return raftlog.MemoryStore{InmemStore: c.MemoryStore}, nil
 	}
-	return raftlog.Open(c.Log, dir, newRaftLogger(c.Logger))
+	return raftlog.Open(c.LogKind, dir, newRaftLogger(c.Logger))
 }
 
-func (l *ledger) startRaft() error {
+func (l *raftNode) startRaft() error {
 	lis, err := l.cfg.Listen()
 	if err != nil {
 		return fmt.Errorf("listen for masters at %s: %w", l.cfg.Address, err)
 	}
-	l.stream = newStream(l.cfg, lis, &calls{vote: l.vote, seed: l.giveSeed, log: l.logFor, timeline: l.timeline, left: l.left, admit: l.admit, answers: l.answers, operate: l.cfg.Operate})
+	l.stream = newStream(l.cfg, lis, &streamHooks{recordVote: l.recordVote, serveSeed: l.serveSeed, logForwarded: l.logForwarded, timeline: l.timeline, isAbandoned: l.isAbandoned, authorizePeer: l.authorizePeer, verifyPeer: l.verifyPeer, runOperation: l.cfg.RunOperation})
 	config := l.cfg.raftConfig()
-	config.Logger = raftLoggerUntil(l.cfg.Logger, l.closing)
-	l.trans = newTransport(&raft.NetworkTransportConfig{
+	config.Logger = newRaftLoggerQuietOnClose(l.cfg.Logger, l.closing)
+	l.transport = newTransport(&raft.NetworkTransportConfig{
 		Stream: l.stream, MaxPool: 3, MaxRPCsInFlight: 1, Timeout: rpcTimeout, Logger: config.Logger,
 	})
-	l.trans.answered = l.cfg.Observe.Answered
+	l.transport.onResponse = l.cfg.Observe.AppendResponse
 	l.log = raftlog.NewVerified(l.log, l.isCheckpoint, l.cfg.Observe.verified, l.fatal)
-	log := &guardedLog{Store: l.log, cfg: l.cfg, watch: l.watch, applied: func() position { return l.fsm.published().at }, leads: l.trans.leads, fatal: l.fatal}
+	log := &guardedLog{Store: l.log, cfg: l.cfg, watch: l.watch, applied: func() position { return l.fsm.published().at }, isLeader: l.transport.isLeader, fatal: l.fatal}
 	cache, err := raft.NewLogCache(256, log)
 	if err != nil {
 		return err
 	}
 	snaps := &snapshots{fsm: l.fsm, dir: l.cfg.Dir, observe: l.cfg.Observe}
-	l.raft, err = raft.NewRaft(config, &installer{l.fsm, snaps, log}, cache, &raftlog.VoteStore{StableStore: l.log, Watch: l.watch.watch}, snaps, l.trans)
+	l.raft, err = raft.NewRaft(config, &installer{l.fsm, snaps, log}, cache, &raftlog.VoteStore{StableStore: l.log, Watch: l.watch.watch}, snaps, l.transport)
 	if err != nil {
-		return errors.Join(err, l.trans.Close())
+		return errors.Join(err, l.transport.Close())
 	}
-	l.trans.raft.Store(l.raft)
-	l.observe = raft.NewObserver(l.leading, false, func(o *raft.Observation) bool {
+	l.transport.raft.Store(l.raft)
+	l.leaderObserver = raft.NewObserver(l.leaderEvents, false, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.LeaderObservation)
 		return ok
 	})
-	l.raft.RegisterObserver(l.observe)
+	l.raft.RegisterObserver(l.leaderObserver)
 	close(l.opened)
 	return nil
 }
 
-// run commits what is evaluated, compares this master with the others and tells
-// of leaders, until ctx ends.
-func (l *ledger) run(ctx context.Context) error {
+// run commits evaluated entries, compares state hashes, publishes leader changes and disconnects removed
+// masters until ctx ends.
+func (l *raftNode) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { l.fsm.commitLoop(ctx) })
-	wg.Go(func() { l.followLeader(ctx) })
+	wg.Go(func() { l.watchLeader(ctx) })
 	wg.Go(func() { l.compareLoop(ctx) })
-	wg.Go(func() { l.watchDoor(ctx) })
+	wg.Go(func() { l.watchRemovals(ctx) })
 	wg.Wait()
 	return nil
 }
 
-// close leaves the others, stops Raft, commits and closes the files. It waits
-// for every goroutine of the ledger.
-func (l *ledger) close() error {
+// close disconnects from the other masters, stops Raft, commits and closes the files. It waits for all of
+// the Raft node's goroutines.
+func (l *raftNode) close() error {
 	l.closeOnce.Do(func() { l.closeErr = l.shutDown() })
 	return l.closeErr
 }
 
-// shutDown cuts the connections first: Raft's calls return at once, and a leader
-// steps down, which answers every proposal. After Shutdown Raft would leave some
-// unanswered.
-func (l *ledger) shutDown() error {
+// shutDown closes the connections first, so that Raft's RPCs return immediately and a leader steps down,
+// which completes every pending proposal. Raft's Shutdown alone would leave some of them waiting.
+func (l *raftNode) shutDown() error {
 	l.mu.Lock()
 	close(l.closing)
 	l.mu.Unlock()
 	if l.stream != nil {
 		l.stream.closeAll()
 	}
-	l.proposals.Wait()
+	l.activeCalls.Wait()
 	var errs []error
 	if l.raft != nil {
-		l.raft.DeregisterObserver(l.observe)
+		l.raft.DeregisterObserver(l.leaderObserver)
 		errs = append(errs, l.raft.Shutdown().Error())
 	}
 	if l.fsm != nil {
@@ -362,17 +360,17 @@ func (l *ledger) shutDown() error {
 	return errors.Join(errs...)
 }
 
-// followLeader passes on changes of leadership.
-func (l *ledger) followLeader(ctx context.Context) {
+// watchLeader publishes leader changes.
+func (l *raftNode) watchLeader(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case o := <-l.leading:
+		case o := <-l.leaderEvents:
 			id := o.Data.(raft.LeaderObservation).LeaderID
 			l.mu.Lock()
-			close(l.elected)
-			l.elected = make(chan struct{})
+			close(l.leaderChangedCh)
+			l.leaderChangedCh = make(chan struct{})
 			l.mu.Unlock()
 			if l.cfg.Observe.Leader != nil {
 				l.cfg.Observe.Leader(id)
@@ -381,108 +379,109 @@ func (l *ledger) followLeader(ctx context.Context) {
 	}
 }
 
-// leader returns who leads, "" if nobody is known to, and whether this master
-// does.
-func (l *ledger) leader() (id raft.ServerID, addr string, self bool) {
+// leader returns the leader's ID and address, which are empty if no leader is known, and whether this
+// master is the leader.
+func (l *raftNode) leader() (id raft.ServerID, addr string, self bool) {
 	a, id := l.raft.LeaderWithID()
 	return id, string(a), id == l.cfg.ID && l.raft.State() == raft.Leader
 }
 
-// leaderChanged returns a channel that is closed when the leader changes. Get
-// it before asking for the leader.
-func (l *ledger) leaderChanged() <-chan struct{} {
+// leaderChanged returns a channel that is closed when the leader changes. Call it before leader to avoid
+// missing a change.
+func (l *raftNode) leaderChanged() <-chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.elected
+	return l.leaderChangedCh
 }
 
-// db returns the decided records as of the last bbolt commit. A snapshot from
-// the leader may replace what is in it at any time.
-func (l *ledger) db() *store.DB { return l.data }
+// db returns the database. Readers see it as of the last bbolt commit. A snapshot from the leader may
+// replace its contents at any time.
+func (l *raftNode) db() *store.DB { return l.data }
 
-// timeline returns the timeline if the masters were restored, 0 if they never
-// were, and whether this master has no data yet.
-func (l *ledger) timeline() (restored uint64, empty bool) {
+// timeline returns the current timeline, or 0 if the cluster was never restored. empty is true if this
+// master has no data yet.
+func (l *raftNode) timeline() (restored uint64, empty bool) {
 	p := l.fsm.published()
-	return p.restored, p.rev == 0
+	return p.restoredTimeline, p.rev == 0
 }
 
-// left reports whether these masters were restored from the timeline that others
-// name as timeline does, or from a later one.
-func (l *ledger) left(restored uint64) bool {
-	var line crm.Lineage
+// isAbandoned reports whether the given timeline is one that this cluster had before a restore. As in the
+// timeline method, 0 stands for the original timeline.
+func (l *raftNode) isAbandoned(restored uint64) bool {
+	var lineage crm.Lineage
 	err := l.data.View(func(tx *store.Tx) (err error) {
-		line, err = tx.Lineage()
+		lineage, err = tx.Lineage()
 		return err
 	})
-	return err == nil && len(line.Forks) > 0 &&
-		(restored == 0 || slices.ContainsFunc(line.Forks, func(f crm.Fork) bool { return f.Timeline == restored }))
+	return err == nil && len(lineage.Forks) > 0 &&
+		(restored == 0 || slices.ContainsFunc(lineage.Forks, func(f crm.Fork) bool { return f.Timeline == restored }))
 }
 
-// head returns the last Rev committed to bbolt.
-func (l *ledger) head() crm.Rev { return l.fsm.published().rev }
+// head returns the last revision committed to bbolt.
+func (l *raftNode) head() crm.Rev { return l.fsm.published().rev }
 
-// evaluated returns the last Rev decided, committed to bbolt or not.
-func (l *ledger) evaluated() crm.Rev { return crm.Rev(l.fsm.evaluated.Load()) }
+// evaluated returns the last revision evaluated, whether or not it is committed to bbolt.
+func (l *raftNode) evaluated() crm.Rev { return crm.Rev(l.fsm.evaluated.Load()) }
 
-// changed returns a channel that is closed at the next bbolt commit. Get it
-// before looking at the head.
-func (l *ledger) changed() <-chan struct{} { return l.fsm.published().changed }
+// changed returns a channel that is closed at the next bbolt commit. Call it before head to avoid missing
+// a commit.
+func (l *raftNode) changed() <-chan struct{} { return l.fsm.published().changed }
 
-// waitRev returns once the head is at least rev.
-func (l *ledger) waitRev(ctx context.Context, rev crm.Rev) error {
+// waitRev blocks until revision rev is committed to bbolt.
+func (l *raftNode) waitRev(ctx context.Context, rev crm.Rev) error {
 	return l.fsm.wait(ctx, fmt.Sprintf("rev %d", rev), func(p published) bool { return p.rev >= rev })
 }
 
-// waitIndex is waitRev for an entry of the log, which may have made no Rev.
-func (l *ledger) waitIndex(ctx context.Context, index uint64) error {
+// waitIndex is like waitRev for a Raft index. Not every entry creates a revision.
+func (l *raftNode) waitIndex(ctx context.Context, index uint64) error {
 	return l.fsm.wait(ctx, fmt.Sprintf("raft index %d", index), func(p published) bool { return p.at.index >= index })
 }
 
-// bootstrap makes the first configuration. The error is of code already_exists
-// if there is a log.
-func (l *ledger) bootstrap(servers []raft.Server) error {
+// bootstrap writes the initial Raft configuration. The error has code already_exists if there is already a
+// log.
+func (l *raftNode) bootstrap(servers []raft.Server) error {
 	err := l.raft.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
 	if errors.Is(err, raft.ErrCantBootstrap) {
-		return &crm.Error{Code: crm.CodeExists, Op: "bootstrap cluster", Item: l.cfg.Dir, Message: "the directory holds a cluster's log already", Err: err}
+		return &crm.Error{Code: crm.CodeExists, Op: "bootstrap cluster", Item: l.cfg.Dir, Message: "the directory already contains a Raft log", Err: err}
 	}
-	return l.outcome("bootstrap cluster", err)
+	return l.wrapError("bootstrap cluster", err)
 }
 
-// servers returns Raft's configuration as this master knows it, which works
-// without a leader; stale tells that no leader is known to confirm it.
-func (l *ledger) servers() (servers []raft.Server, stale bool, err error) {
+// servers returns this master's view of the Raft configuration. It works without a leader, in which case
+// stale is true.
+func (l *raftNode) servers() (servers []raft.Server, stale bool, err error) {
 	f := l.raft.GetConfiguration()
 	if err := f.Error(); err != nil {
-		return nil, true, l.outcome("read servers", err)
+		return nil, true, l.wrapError("read servers", err)
 	}
 	id, _, _ := l.leader()
 	return f.Configuration().Servers, id == "", nil
 }
 
-// addVoter admits a master to elections, or changes its address.
-func (l *ledger) addVoter(ctx context.Context, id raft.ServerID, addr string) error {
-	return l.change(ctx, "add voter", func() raft.Future { return l.raft.AddVoter(id, raft.ServerAddress(addr), 0, proposeTimeout) })
+// addVoter adds a master as a voter, or changes its address.
+func (l *raftNode) addVoter(ctx context.Context, id raft.ServerID, addr string) error {
+	return l.awaitRaftCall(ctx, "add voter", func() raft.Future { return l.raft.AddVoter(id, raft.ServerAddress(addr), 0, proposeTimeout) })
 }
 
-// addNonvoter sends the log to a master that does not vote.
-func (l *ledger) addNonvoter(ctx context.Context, id raft.ServerID, addr string) error {
-	return l.change(ctx, "add relay", func() raft.Future { return l.raft.AddNonvoter(id, raft.ServerAddress(addr), 0, proposeTimeout) })
+// addNonvoter adds a master that receives the log but does not vote.
+func (l *raftNode) addNonvoter(ctx context.Context, id raft.ServerID, addr string) error {
+	return l.awaitRaftCall(ctx, "add non-voting master", func() raft.Future { return l.raft.AddNonvoter(id, raft.ServerAddress(addr), 0, proposeTimeout) })
 }
 
-// removeServer ends a master's part in the cluster. Its id is never used again.
-func (l *ledger) removeServer(ctx context.Context, id raft.ServerID) error {
-	return l.change(ctx, "remove master", l.seated(ctx, allSeats, func() raft.Future { return l.raft.RemoveServer(id, 0, proposeTimeout) }))
+// removeServer removes a master from the Raft configuration. Its ID is never reused.
+func (l *raftNode) removeServer(ctx context.Context, id raft.ServerID) error {
+	return l.awaitRaftCall(ctx, "remove master", l.withPermits(ctx, allPermits, func() raft.Future { return l.raft.RemoveServer(id, 0, proposeTimeout) }))
 }
 
-// transfer hands leadership to the voter with that id, or to the most current
-// one if id is "".
-func (l *ledger) transfer(ctx context.Context, id raft.ServerID) error {
+// transferLeadership transfers leadership to the voter with the given ID, or to the most up-to-date voter
+// if id is "".
+func (l *raftNode) transferLeadership(ctx context.Context, id raft.ServerID) error {
 	if id == "" {
-		return l.change(ctx, "transfer leadership", func() raft.Future { return l.raft.LeadershipTransfer() })
+		return l.awaitRaftCall(ctx, "transfer leadership", func() raft.Future { return l.raft.LeadershipTransfer() })
 	}
-	// Others may not know that it votes until that is decided, and refuse it theirs.
-	if err := l.change(ctx, "transfer leadership", func() raft.Future { return l.raft.Barrier(proposeTimeout) }); err != nil {
+	// Wait until the target's promotion is committed. Until then, other masters may not know that it is a
+	// voter and would refuse to vote for it.
+	if err := l.awaitRaftCall(ctx, "transfer leadership", func() raft.Future { return l.raft.Barrier(proposeTimeout) }); err != nil {
 		return err
 	}
 	servers, _, err := l.servers()
@@ -491,16 +490,16 @@ func (l *ledger) transfer(ctx context.Context, id raft.ServerID) error {
 	}
 	for _, s := range servers {
 		if s.ID == id {
-			return l.change(ctx, "transfer leadership", func() raft.Future { return l.raft.LeadershipTransferToServer(s.ID, s.Address) })
+			return l.awaitRaftCall(ctx, "transfer leadership", func() raft.Future { return l.raft.LeadershipTransferToServer(s.ID, s.Address) })
 		}
 	}
 	return &crm.Error{Code: crm.CodeNotFound, Op: "transfer leadership", Item: string(id), Message: "no such master"}
 }
 
-func (l *ledger) change(ctx context.Context, op string, start func() raft.Future) error {
+func (l *raftNode) awaitRaftCall(ctx context.Context, op string, start func() raft.Future) error {
 	_, err := await(ctx, l, start)
-	return l.outcome(op, err)
+	return l.wrapError(op, err)
 }
 
-// stats returns Raft's own figures, for status pages; see raft.Raft.Stats.
-func (l *ledger) stats() map[string]string { return l.raft.Stats() }
+// stats returns Raft's statistics for status pages; see raft.Raft.Stats.
+func (l *raftNode) stats() map[string]string { return l.raft.Stats() }

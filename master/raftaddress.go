@@ -11,34 +11,34 @@ import (
 // checkRaftAddress refuses a Raft address other than the one that the cluster has for this master.
 // The leader would keep dialing the old address, and the master could never announce the new one.
 func (m *Master) checkRaftAddress() error {
-	servers, _, err := m.ledger.servers()
+	servers, _, err := m.raftNode.servers()
 	if err != nil {
 		return err
 	}
-	known := knownRaftAddress(servers, m.node, m.cfg.JoinedRaftAddress)
-	if known == "" || known == m.cfg.RaftAddress {
+	addr := knownRaftAddress(servers, m.node, m.cfg.JoinedRaftAddress)
+	if addr == "" || addr == m.cfg.RaftAddress {
 		return nil
 	}
 	return &crm.Error{Code: crm.CodeInvalid, Op: "open master", Item: "raft address", Message: fmt.Sprintf(
 		"the cluster knows this master at %s, not %s; start it with --raft %[1]s (or --advertise-raft %[1]s if it listens on another address). "+
-			"To change the address, run `tradepost operator raft remove-peer %[3]s` and join again with a new data directory", known, m.cfg.RaftAddress, serverID(m.node))}
+			"To change the address, run `tradepost operator raft remove-peer %[3]s` and join again with a new data directory", addr, m.cfg.RaftAddress, serverID(m.node))}
 }
 
-// knownRaftAddress returns the address that a leader dials to reach self. That is joined until
-// self is in the Raft configuration. It returns "" if self is the only voter: it elects itself, and
-// then announces any address.
-func knownRaftAddress(servers []raft.Server, self crm.NodeID, joined string) string {
-	known, votes, voters := joined, false, 0
+// knownRaftAddress returns the address that a leader dials to reach self. That is joinedAddr until self is
+// in the Raft configuration. It returns "" if self is the only voter, which may use any address because it
+// elects itself and then announces the new one.
+func knownRaftAddress(servers []raft.Server, self crm.NodeID, joinedAddr string) string {
+	addr, isVoter, voters := joinedAddr, false, 0
 	for _, s := range servers {
 		if s.Suffrage == raft.Voter {
 			voters++
 		}
 		if s.ID == serverID(self) {
-			known, votes = string(s.Address), s.Suffrage == raft.Voter
+			addr, isVoter = string(s.Address), s.Suffrage == raft.Voter
 		}
 	}
-	if votes && voters == 1 {
+	if isVoter && voters == 1 {
 		return ""
 	}
-	return known
+	return addr
 }

@@ -12,49 +12,46 @@ import (
 )
 
 const (
-	// idle is how long a master waits for more to put into a transaction.
-	idle = time.Millisecond
-	// commitShare is how many times as long as a commit a master decides before
-	// the next one, if there is something to decide.
-	commitShare = 4
-	// flood is how many decisions in one commit are somebody's backlog rather than
-	// people at work, and maxRest how long the next commit may wait then: the
-	// outcomes come back in fewer and larger batches, which share the pages that
-	// the edits are scattered over, here and at the branch.
-	flood   = 256
-	maxRest = 500 * time.Millisecond
+	// idleWait is how long the commit loop waits for more entries to add to a transaction.
+	idleWait = time.Millisecond
+	// commitPauseFactor is the pause between commits under load, as a multiple of the last commit's duration.
+	commitPauseFactor = 4
+	// A commit with at least backlogThreshold decisions indicates a backlog rather than interactive use. The
+	// next commit may then wait up to maxBacklogPause, so that outcomes return in fewer, larger batches. That
+	// way more edits share each database page write, both here and at the branch.
+	backlogThreshold = 256
+	maxBacklogPause  = 500 * time.Millisecond
 )
 
-// An fsm is an FSM whose entries come from Raft, and which commits by itself.
-// See snapshot.go for the rest of raft.FSM.
+// An fsm adapts an FSM to Raft and commits it automatically. See snapshot.go for the rest of raft.FSM.
 type fsm struct {
 	*FSM
-	every   time.Duration // the longest that something stays uncommitted
-	observe observer
-	work    chan struct{} // holds a token when something is uncommitted
-	hurry   chan struct{} // holds a token when somebody waits for a commit
-	urgent  chan struct{} // holds a token when a writer waits for a commit
+	commitEvery    time.Duration // maximum delay before an evaluated entry is committed
+	observe        observer
+	entriesPending chan struct{} // signaled when there are uncommitted entries
+	readerWaiting  chan struct{} // signaled when a reader waits for a commit
+	writerWaiting  chan struct{} // signaled when a writer waits for a commit
 }
 
-func newFSM(cfg ledgerConfig, data *store.DB, watch *watchdog, fatal func(error)) (*fsm, error) {
+func newFSM(cfg raftNodeConfig, data *store.DB, watch *watchdog, fatal func(error)) (*fsm, error) {
 	o := cfg.Observe
-	core, err := loadFSM(FSMConfig{Level: cfg.Protocol, Now: cfg.Now, Logger: cfg.Logger, Fatal: fatal, Watch: watch.watch,
+	core, err := loadFSM(FSMConfig{MaxVersion: cfg.Protocol, Now: cfg.Now, Logger: cfg.Logger, Fatal: fatal, Watch: watch.watch,
 		Observe: FSMObserver{Commit: o.Commit, Outcome: o.Outcome, Frozen: o.Frozen, Panicked: o.Panicked, Diverged: o.Diverged}}, data)
-	return &fsm{FSM: core, every: cfg.CommitEvery, observe: o, work: make(chan struct{}, 1), hurry: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}, err
+	return &fsm{FSM: core, commitEvery: cfg.CommitEvery, observe: o, entriesPending: make(chan struct{}, 1), readerWaiting: make(chan struct{}, 1), writerWaiting: make(chan struct{}, 1)}, err
 }
 
-// servers is the Raft configuration and the entry that made it.
+// servers is the Raft configuration and the index of the entry that set it.
 type servers struct {
 	index uint64
 	raft.Configuration
 }
 
-// encode returns the index in 8 bytes, big-endian, and raft.EncodeConfiguration.
+// encode returns the index as 8 big-endian bytes, followed by raft.EncodeConfiguration.
 func (s servers) encode() []byte {
 	return append(binary.BigEndian.AppendUint64(nil, s.index), raft.EncodeConfiguration(s.Configuration)...)
 }
 
-func serversIn(tx *store.Tx) (servers, error) {
+func readServers(tx *store.Tx) (servers, error) {
 	b, err := tx.Meta(metaServers)
 	if err != nil || len(b) < 8 {
 		return servers{}, err
@@ -62,15 +59,15 @@ func serversIn(tx *store.Tx) (servers, error) {
 	return servers{binary.BigEndian.Uint64(b), raft.DecodeConfiguration(b[8:])}, nil
 }
 
-// Apply evaluates one entry; Raft prefers ApplyBatch.
+// Apply evaluates one entry. Raft normally calls ApplyBatch instead.
 func (f *fsm) Apply(log *raft.Log) any { return f.ApplyBatch([]*raft.Log{log})[0] }
 
-// ApplyBatch evaluates entries and returns a Verdict each.
+// ApplyBatch evaluates entries and returns an ApplyResult for each.
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	start := f.cfg.Now()
-	verdicts, mutations := f.applyAll(logs)
+	results, mutations := f.applyAll(logs)
 	select {
-	case f.work <- struct{}{}:
+	case f.entriesPending <- struct{}{}:
 	default:
 	}
 	if f.observe.Batch != nil {
@@ -79,82 +76,83 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	if f.observe.Apply != nil {
 		f.observe.Apply(f.cfg.Now().Sub(start))
 	}
-	return verdicts
+	return results
 }
 
-func (f *fsm) applyAll(logs []*raft.Log) (verdicts []any, mutations int) {
+func (f *fsm) applyAll(logs []*raft.Log) (results []any, mutations int) {
 	for _, log := range logs {
-		v := f.applyLog(log)
-		mutations += len(v.Results)
-		verdicts = append(verdicts, v)
+		result := f.applyLog(log)
+		mutations += len(result.Results)
+		results = append(results, result)
 	}
-	return verdicts, mutations
+	return results, mutations
 }
 
-func (f *fsm) applyLog(log *raft.Log) Verdict {
+func (f *fsm) applyLog(log *raft.Log) ApplyResult {
 	if log.Type == raft.LogConfiguration {
-		return f.configure(position{log.Index, log.Term}, raft.DecodeConfiguration(log.Data))
+		return f.applyConfiguration(position{log.Index, log.Term}, raft.DecodeConfiguration(log.Data))
 	}
 	return f.FSM.Apply(log.Index, log.Term, log.Data)
 }
 
-// configure notes who the servers are from an index on.
-func (f *fsm) configure(at position, c raft.Configuration) Verdict {
+// applyConfiguration records a new Raft configuration.
+func (f *fsm) applyConfiguration(at position, c raft.Configuration) ApplyResult {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.apply(at, func() (Verdict, error) {
+	return f.apply(at, func() (ApplyResult, error) {
 		f.servers = servers{at.index, c}
-		return Verdict{}, nil
+		return ApplyResult{}, nil
 	})
 }
 
-// commitLoop commits when the queue of entries runs dry and the rest after the
-// last commit is over, until ctx ends.
+// commitLoop commits whenever no more entries are queued and the pause after the last commit is over,
+// until ctx ends.
 func (f *fsm) commitLoop(ctx context.Context) {
-	var next time.Time // when committing again may begin
+	var next time.Time // earliest time for the next commit
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-f.work:
+		case <-f.entriesPending:
 		}
-		f.settle(ctx, time.Until(next))
+		f.waitToCommit(ctx, time.Until(next))
 		decided, start := f.Evaluated()-f.Head(), time.Now()
-		_ = f.Flush() // its failure halts the FSM, which has told of it
-		next = time.Now().Add(f.rest(time.Since(start), decided))
+		_ = f.Flush() // a failure halts the FSM, which reports it
+		next = time.Now().Add(f.commitPause(time.Since(start), decided))
 	}
 }
 
-// rest returns how long to wait after a commit of so many decisions.
-func (f *fsm) rest(took time.Duration, decided crm.Rev) time.Duration {
-	if decided < flood {
-		return min(commitShare*took, f.every)
+// commitPause returns how long to wait after a commit with the given duration and number of decisions.
+func (f *fsm) commitPause(took time.Duration, decided crm.Rev) time.Duration {
+	if decided < backlogThreshold {
+		return min(commitPauseFactor*took, f.commitEvery)
 	}
-	return min(commitShare*took, maxRest)
+	return min(commitPauseFactor*took, maxBacklogPause)
 }
 
-// settle returns when no batch has come for a while and the rest is over, at the
-// latest after every, or after the rest unless somebody waits. A commit holds up decisions, so back to back
-// they would take most of the time. A writer that waits ends it at once, except in a flood.
-func (f *fsm) settle(ctx context.Context, rest time.Duration) {
-	late := time.After(max(f.every, rest))
-	urgent := f.urgent
-	if rest > f.every {
-		urgent = nil
+// waitToCommit blocks until the next commit is due: when the pause is over and no batch has arrived for
+// idleWait. It waits at most f.commitEvery or the pause, whichever is longer. Commits block evaluation, so
+// back-to-back commits would take most of the time. A waiting writer ends the wait immediately. During a
+// backlog, a waiting reader or writer ends it after f.commitEvery.
+func (f *fsm) waitToCommit(ctx context.Context, pause time.Duration) {
+	deadline := time.After(max(f.commitEvery, pause))
+	writerSignal := f.writerWaiting
+	if pause > f.commitEvery {
+		writerSignal = nil
 	}
 	select {
-	case <-time.After(min(rest, f.every)):
-	case <-urgent:
+	case <-time.After(min(pause, f.commitEvery)):
+	case <-writerSignal:
 		return
 	case <-ctx.Done():
 		return
 	}
-	if rest > f.every {
+	if pause > f.commitEvery {
 		select {
-		case <-time.After(rest - f.every):
-		case <-f.hurry:
+		case <-time.After(pause - f.commitEvery):
+		case <-f.readerWaiting:
 			return
-		case <-f.urgent:
+		case <-f.writerWaiting:
 			return
 		case <-ctx.Done():
 			return
@@ -162,12 +160,12 @@ func (f *fsm) settle(ctx context.Context, rest time.Duration) {
 	}
 	for {
 		select {
-		case <-f.work:
-		case <-time.After(idle):
+		case <-f.entriesPending:
+		case <-time.After(idleWait):
 			return
-		case <-f.urgent:
+		case <-f.writerWaiting:
 			return
-		case <-late:
+		case <-deadline:
 			return
 		case <-ctx.Done():
 			return
@@ -175,26 +173,26 @@ func (f *fsm) settle(ctx context.Context, rest time.Duration) {
 	}
 }
 
-// wait returns when ok holds of the committed state, and ends a rest in a flood.
-// The error is of code stale.
+// wait blocks until ok is true for the committed state. It shortens the long commit pause that applies
+// during a backlog. If ctx ends first, the error has code stale.
 func (f *fsm) wait(ctx context.Context, what string, ok func(published) bool) error {
 	if !ok(f.published()) {
 		select {
-		case f.hurry <- struct{}{}:
+		case f.readerWaiting <- struct{}{}:
 		default:
 		}
 	}
 	return f.FSM.wait(ctx, what, ok)
 }
 
-// expedite asks for a commit without the usual wait for more entries. Writers still share
-// commits: those that arrive during one are decided together and share the next.
-func (f *fsm) expedite() {
+// requestImmediateCommit asks for a commit without the usual wait for more entries. Commits are still
+// batched: edits that arrive during one commit are evaluated together and share the next.
+func (f *fsm) requestImmediateCommit() {
 	select {
-	case f.urgent <- struct{}{}:
+	case f.writerWaiting <- struct{}{}:
 	default:
 	}
 }
 
-// close commits. Raft must have stopped.
+// close commits the evaluated entries to bbolt. Raft must have stopped.
 func (f *fsm) close() error { return f.commitAll() }

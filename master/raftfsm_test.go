@@ -7,22 +7,22 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// TestRest: a slow disk does not hold up people at work longer than CommitEvery,
-// and a flood no longer than maxRest.
-func TestRest(t *testing.T) {
-	f := &fsm{every: 20 * time.Millisecond}
+// With a slow disk, the pause between commits is at most CommitEvery for interactive use, and at most
+// maxBacklogPause during a backlog.
+func TestCommitPause(t *testing.T) {
+	f := &fsm{commitEvery: 20 * time.Millisecond}
 	for _, c := range []struct {
 		took    time.Duration
 		decided crm.Rev
 		want    time.Duration
 	}{
 		{time.Millisecond, 1, 4 * time.Millisecond},
-		{50 * time.Millisecond, flood - 1, 20 * time.Millisecond},
-		{50 * time.Millisecond, flood, 200 * time.Millisecond},
-		{time.Second, flood, maxRest},
+		{50 * time.Millisecond, backlogThreshold - 1, 20 * time.Millisecond},
+		{50 * time.Millisecond, backlogThreshold, 200 * time.Millisecond},
+		{time.Second, backlogThreshold, maxBacklogPause},
 	} {
-		if got := f.rest(c.took, c.decided); got != c.want {
-			t.Errorf("after %v for %d decisions it rests %v, want %v", c.took, c.decided, got, c.want)
+		if got := f.commitPause(c.took, c.decided); got != c.want {
+			t.Errorf("pause(%v, %d) = %v, want %v", c.took, c.decided, got, c.want)
 		}
 	}
 }

@@ -14,22 +14,22 @@ import (
 )
 
 const (
-	// readPatience bounds the wait of a read whose ctx has no deadline.
-	readPatience = 5 * time.Second
-	// lagEvery is how often a following master asks the leader how far it is.
-	lagEvery = 2 * time.Second
+	// readTimeout limits how long a read waits if its context has no deadline.
+	readTimeout = 5 * time.Second
+	// lagInterval is how often a follower asks the leader for its latest revision.
+	lagInterval = 2 * time.Second
 )
 
-// Read calls fn with a reader of one state that satisfies the demand, and says
-// what it was. The reader is valid until fn returns. The error is fn's; of code
-// stale if the demand could not be met before ctx ended, or within 5 s if ctx
-// has no deadline; or of code no_leader.
-func (m *Master) Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
-	if err := m.meet(ctx, d); err != nil {
+// Read calls fn with a reader of a database snapshot that satisfies the requested consistency, and returns
+// that snapshot's freshness. The reader is valid until fn returns. Read returns the error from fn, an
+// error with code no_leader, or one with code stale if the consistency is not reached before ctx ends (5 s
+// if ctx has no deadline).
+func (m *Master) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	if err := m.awaitConsistency(ctx, consistency); err != nil {
 		return crm.Freshness{}, err
 	}
 	var f crm.Freshness
-	err := m.ledger.db().View(func(tx *store.Tx) (err error) {
+	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
 		if f, err = m.freshness(tx); err != nil {
 			return err
 		}
@@ -39,45 +39,45 @@ func (m *Master) Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) 
 		}
 		return fn(r)
 	})
-	return f, m.met(err)
+	return f, m.checkCorruption(err)
 }
 
-// meet waits until what is committed here satisfies the demand.
-func (m *Master) meet(ctx context.Context, d crm.Demand) error {
-	switch d.Level {
+// awaitConsistency waits until this master's committed state satisfies the requested consistency.
+func (m *Master) awaitConsistency(ctx context.Context, consistency crm.Consistency) error {
+	switch consistency.Level {
 	case crm.Local, "":
 		return nil
 	case crm.Session, crm.Bounded, crm.Leader:
 	default:
-		return &crm.Error{Code: crm.CodeInvalid, Op: "read", Item: "level", Message: fmt.Sprintf("%q is not one of local, session, bounded, leader", d.Level)}
+		return &crm.Error{Code: crm.CodeInvalid, Op: "read", Item: "level", Message: fmt.Sprintf("%q is not one of local, session, bounded, leader", consistency.Level)}
 	}
-	if _, bounded := ctx.Deadline(); !bounded {
+	if _, hasDeadline := ctx.Deadline(); !hasDeadline {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, readPatience)
+		ctx, cancel = context.WithTimeout(ctx, readTimeout)
 		defer cancel()
 	}
 	switch {
-	case d.Level == crm.Session:
-		return m.reach(ctx, d.Session)
-	case d.Level == crm.Bounded && m.now().Sub(m.asOf()) <= d.MaxStale:
+	case consistency.Level == crm.Session:
+		return m.awaitSession(ctx, consistency.Session)
+	case consistency.Level == crm.Bounded && m.now().Sub(m.asOf()) <= consistency.MaxStale:
 		return nil
 	}
 	rev, err := m.leaderRev(ctx)
 	if err != nil {
 		return err
 	}
-	return m.ledger.waitRev(ctx, rev)
+	return m.raftNode.waitRev(ctx, rev)
 }
 
-// reach waits until this master is at the mark.
-func (m *Master) reach(ctx context.Context, at crm.Mark) error {
+// awaitSession waits until this master has caught up with the session token.
+func (m *Master) awaitSession(ctx context.Context, at crm.SessionToken) error {
 	return m.waitFor(ctx, "the state that the session has seen", func(tx *store.Tx) (bool, error) {
 		timeline, err := tx.Timeline()
 		if err != nil {
 			return false, err
 		}
 		if at.Timeline != 0 && at.Timeline != timeline {
-			return false, &crm.Error{Code: crm.CodeStale, Op: "read", Item: "session", Message: "the masters were restored from a backup since; begin a new session"}
+			return false, &crm.Error{Code: crm.CodeStale, Op: "read", Item: "session", Message: "the cluster was restored from a backup after this session began; start a new session"}
 		}
 		rev, err := tx.Rev()
 		if err != nil || rev < at.Rev || at.Seq == 0 {
@@ -88,50 +88,50 @@ func (m *Master) reach(ctx context.Context, at crm.Mark) error {
 	})
 }
 
-// leaderRev returns a Rev at or above everything decided before the call. The
-// error is of code no_leader or stale.
+// leaderRev returns a revision at or above everything committed before the call. The error has code
+// no_leader or stale.
 func (m *Master) leaderRev(ctx context.Context) (rev crm.Rev, err error) {
 	err = m.retry(ctx, func() (err error) {
 		rev, err = m.askLeader(ctx)
 		return err
 	})
-	if errors.Is(err, errUnknown) {
-		err = &crm.Error{Code: crm.CodeNoLeader, Op: "ask the leader", Message: "it does not answer", Err: err}
+	if errors.Is(err, errUnknownOutcome) {
+		err = &crm.Error{Code: crm.CodeNoLeader, Op: "ask the leader", Message: "the leader did not respond", Err: err}
 	}
 	return rev, err
 }
 
 func (m *Master) askLeader(ctx context.Context) (crm.Rev, error) {
-	asked := m.now()
-	id, _, self := m.ledger.leader()
+	requestedAt := m.now()
+	id, _, self := m.raftNode.leader()
 	if self {
-		err := m.ledger.verify(ctx)
-		rev := m.ledger.head()
+		err := m.raftNode.awaitReadIndex(ctx)
+		rev := m.raftNode.head()
 		if err == nil {
-			m.lag.heard(rev, asked, m.ledger.head())
+			m.lag.observe(rev, requestedAt, m.raftNode.head())
 		}
 		return rev, err
 	}
 	if id == "" {
-		return 0, syncserver.NoLeader("ask the leader")
+		return 0, syncserver.NoLeaderError("ask the leader")
 	}
-	a, err := m.askMaster(ctx, nodeOf(id))
+	answer, err := m.askMaster(ctx, nodeOf(id))
 	if err != nil {
 		return 0, err
 	}
-	if a.Code != "" {
-		return 0, &crm.Error{Code: a.Code, Op: "ask the leader", Message: a.Message}
+	if answer.Code != "" {
+		return 0, &crm.Error{Code: answer.Code, Op: "ask the leader", Message: answer.Message}
 	}
-	m.lag.heard(a.Rev, asked, m.ledger.head())
-	return a.Rev, nil
+	m.lag.observe(answer.Rev, requestedAt, m.raftNode.head())
+	return answer.Rev, nil
 }
 
 func (m *Master) askMaster(ctx context.Context, n crm.NodeID) (*syncproto.Answer, error) {
-	a, err := m.links.to(n).Ask(ctx, syncproto.AskLeader)
+	answer, err := m.links.to(n).Ask(ctx, syncproto.AskLeader)
 	if err == nil {
-		m.hearing.note(n, m.now())
+		m.lastContacts.record(n, m.now())
 	}
-	return a, err
+	return answer, err
 }
 
 func (m *Master) freshness(tx *store.Tx) (f crm.Freshness, err error) {
@@ -143,63 +143,61 @@ func (m *Master) freshness(tx *store.Tx) (f crm.Freshness, err error) {
 	}
 	st, _, err := tx.Node(m.node)
 	f.Node, f.Seq, f.AsOf = m.node, st.LastSeq, m.asOf()
-	leader, _, _ := m.ledger.leader()
+	leader, _, _ := m.raftNode.leader()
 	f.Connected = leader != ""
 	return f, err
 }
 
-// A lag remembers when this master was known to be where the leader was.
+// A lag tracks when this master was last known to be caught up with the leader.
 type lag struct {
-	mu      sync.Mutex // protects the rest
-	asOf    time.Time  // what is committed here holds everything decided by then
-	next    time.Time  // will be asOf once rev is committed here
-	rev     crm.Rev
-	pending bool
+	mu          sync.Mutex // protects the rest
+	asOf        time.Time  // this master has everything that was committed by this time
+	pendingAsOf time.Time  // becomes asOf once this master has committed pendingRev
+	pendingRev  crm.Rev
+	pending     bool
 }
 
-// heard notes that the leader was at rev at the time at. What was heard before
-// and is not reached yet is kept: it will be reached sooner.
-func (l *lag) heard(rev crm.Rev, at time.Time, head crm.Rev) {
-	l.settle(head)
+// observe records that the leader was at rev at the given time. An earlier observation that is still
+// pending is kept instead, because this master will reach it sooner.
+func (l *lag) observe(rev crm.Rev, at time.Time, head crm.Rev) {
+	l.refreshAsOf(head)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.pending {
-		l.rev, l.next, l.pending = rev, at, true
+		l.pendingRev, l.pendingAsOf, l.pending = rev, at, true
 	}
 }
 
-// settle moves asOf on if head has reached what was heard.
-func (l *lag) settle(head crm.Rev) time.Time {
+// refreshAsOf returns asOf, after moving it to pendingAsOf if head has reached pendingRev.
+func (l *lag) refreshAsOf(head crm.Rev) time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.pending && head >= l.rev {
+	if l.pending && head >= l.pendingRev {
 		l.pending = false
-		if l.next.After(l.asOf) {
-			l.asOf = l.next
+		if l.pendingAsOf.After(l.asOf) {
+			l.asOf = l.pendingAsOf
 		}
 	}
 	return l.asOf
 }
 
-// age is how long ago what is committed here was known to be all that was decided:
-// 0 at the leader. A master that was cut off serves its replicas all the same, and
-// they must know.
-func (m *Master) age() time.Duration {
-	if _, _, self := m.ledger.leader(); self {
+// staleness returns how long ago this master was last known to be caught up, or 0 on the leader. A
+// partitioned master still serves its replicas, so they need to know how stale it is.
+func (m *Master) staleness() time.Duration {
+	if _, _, self := m.raftNode.leader(); self {
 		return 0
 	}
 	return max(time.Millisecond, m.now().Sub(m.asOf()))
 }
 
-func (m *Master) asOf() time.Time { return m.lag.settle(m.ledger.head()) }
+func (m *Master) asOf() time.Time { return m.lag.refreshAsOf(m.raftNode.head()) }
 
-// lagLoop asks the leader now and then, so that this master knows how old its
-// answers are.
+// lagLoop polls the leader so that this master knows how stale its reads are.
 func (m *Master) lagLoop(ctx context.Context) error {
-	tick := time.NewTicker(lagEvery)
+	tick := time.NewTicker(lagInterval)
 	defer tick.Stop()
 	for {
-		m.lookBehind(ctx)
+		m.measureLag(ctx)
 		select {
 		case <-ctx.Done():
 			return nil
@@ -208,24 +206,23 @@ func (m *Master) lagLoop(ctx context.Context) error {
 	}
 }
 
-func (m *Master) lookBehind(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, lagEvery)
+func (m *Master) measureLag(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, lagInterval)
 	defer cancel()
 	rev, err := m.askLeader(ctx)
 	if err != nil {
-		m.log.Debug("the leader did not say how far it is", "error", err)
+		m.log.Debug("failed to get the leader's revision", "error", err)
 	} else {
-		m.cfg.Metrics.lagEntries.Set(float64(max(rev, m.ledger.head()) - m.ledger.head()))
+		m.cfg.Metrics.lagEntries.Set(float64(max(rev, m.raftNode.head()) - m.raftNode.head()))
 	}
 }
 
-// waitFor returns when ok holds of the committed state. It is asked again after
-// each commit.
+// waitFor blocks until ok is true for the committed state. It calls ok again after each commit.
 func (m *Master) waitFor(ctx context.Context, what string, ok func(*store.Tx) (bool, error)) error {
 	for {
-		changed := m.ledger.changed()
+		changed := m.raftNode.changed()
 		done := false
-		err := m.ledger.db().View(func(tx *store.Tx) (err error) {
+		err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
 			done, err = ok(tx)
 			return err
 		})
@@ -235,7 +232,7 @@ func (m *Master) waitFor(ctx context.Context, what string, ok func(*store.Tx) (b
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return &crm.Error{Code: crm.CodeStale, Op: "wait for " + what, Message: "this master did not get there in time", Err: ctx.Err()}
+			return &crm.Error{Code: crm.CodeStale, Op: "wait for " + what, Message: "this master did not catch up in time", Err: ctx.Err()}
 		}
 	}
 }

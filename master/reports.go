@@ -17,47 +17,48 @@ import (
 )
 
 const (
-	// reportEvery is the least time between two entries that say how far the
-	// replicas are. They are hints, so they may be lost.
-	reportEvery = 30 * time.Second
-	// reportAge is the oldest report worth logging: another master may know better.
-	// It leaves time for a report to come up through relays and a follower.
-	reportAge = 2 * time.Minute
-	// trimEvery is the time between two looks at what nobody needs any more.
-	trimEvery = time.Hour
-	// silentAfter is when a replica is no longer waited for: its base is sent whole
-	// when it comes back; its edits are taken as ever.
-	silentAfter = 90 * 24 * time.Hour
-	// reportsPerEntry keeps an entry of reports well below MaxEntry.
+	// reportInterval is the minimum time between two entries with replica progress reports. Reports are hints,
+	// so they may be lost.
+	reportInterval = 30 * time.Second
+	// maxReportAge is the age above which a report is discarded, because another master may have a newer one.
+	// It leaves time for a report to pass through relays and a follower.
+	maxReportAge = 2 * time.Minute
+	// trimInterval is how often the leader checks for tombstones to trim.
+	trimInterval = time.Hour
+	// maxOfflineForTrim is how long a replica may be offline before trimming stops waiting for it. When it
+	// reconnects it receives a full copy of its base, and its edits are accepted as usual.
+	maxOfflineForTrim = 90 * 24 * time.Hour
+	// reportsPerEntry keeps a ReportsEntry well below MaxEntry.
 	reportsPerEntry = 4096
 )
 
-// reports collects how far replicas say they are until the leader logs it, or a
-// follower tells the leader.
+// reports buffers replica progress reports until the leader logs them or a follower forwards them to the
+// leader.
 type reports struct {
 	mu      sync.Mutex // protects pending
 	pending map[crm.NodeID]NodeReport
 }
 
-func (r *reports) note(n crm.NodeID, cursor, lowBase crm.Rev, now int64) {
+func (r *reports) add(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, now int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.pending == nil {
 		r.pending = map[crm.NodeID]NodeReport{}
 	}
 	if r.pending[n].SeenMillis > now {
-		return // it came by a longer way than a newer one
+		return // a newer report arrived first by a shorter route
 	}
-	r.pending[n] = NodeReport{Node: n, Cursor: cursor, LowBase: lowBase, SeenMillis: now}
+	r.pending[n] = NodeReport{Node: n, Cursor: cursor, MinPendingSeenRev: minPendingSeenRev, SeenMillis: now}
 }
 
-// take removes and returns the reports heard since oldest.
-func (r *reports) take(oldest int64) []NodeReport {
+// take empties the buffer and returns up to reportsPerEntry reports. It discards those older than
+// oldestMillis, in Unix milliseconds.
+func (r *reports) take(oldestMillis int64) []NodeReport {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var out []NodeReport
 	for _, id := range sortedKeys(r.pending) {
-		if p := r.pending[id]; p.SeenMillis >= oldest && len(out) < reportsPerEntry {
+		if p := r.pending[id]; p.SeenMillis >= oldestMillis && len(out) < reportsPerEntry {
 			out = append(out, p)
 		}
 		delete(r.pending, id)
@@ -65,46 +66,47 @@ func (r *reports) take(oldest int64) []NodeReport {
 	return out
 }
 
-// heard notes a report that came from another node. None is of the future: one by a
-// fast clock would hide all that are right until then.
-func (m *Master) heard(n crm.NodeID, cursor, lowBase crm.Rev, seenMillis int64) {
-	m.reports.note(n, cursor, lowBase, min(seenMillis, m.millis()))
+// receiveReport buffers a report from another node. Its time is capped at the current time. Otherwise a
+// report from a node with a fast clock would look newer than all correct reports, which would be
+// discarded.
+func (m *Master) receiveReport(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64) {
+	m.reports.add(n, cursor, minPendingSeenRev, min(seenMillis, m.nowMillis()))
 }
 
-// reportLoop logs reports while this master leads.
+// reportLoop periodically appends the buffered reports to the Raft log or forwards them to the leader.
 func (m *Master) reportLoop(ctx context.Context) error {
-	return every(ctx, reportEvery, func() {
-		if err := m.countOpen(); err != nil {
-			m.log.Warn("the attention list could not be counted", "error", err)
+	return runEvery(ctx, reportInterval, func() {
+		if err := m.countOpenReviews(); err != nil {
+			m.log.Warn("failed to count open review items", "error", err)
 		}
-		m.noteSessions()
-		list := m.reports.take(m.now().Add(-reportAge).UnixMilli())
-		if err := m.report(ctx, list); err != nil {
-			m.log.Debug("reports of replicas were not logged", "error", err)
+		m.bufferSessionReports()
+		list := m.reports.take(m.now().Add(-maxReportAge).UnixMilli())
+		if err := m.submitReports(ctx, list); err != nil {
+			m.log.Debug("failed to log replica reports", "error", err)
 		}
 	})
 }
 
-// report logs reports, or tells the leader.
-func (m *Master) report(ctx context.Context, list []NodeReport) error {
-	leader, _, self := m.ledger.leader()
+// submitReports appends reports to the Raft log. A follower forwards them to the leader.
+func (m *Master) submitReports(ctx context.Context, list []NodeReport) error {
+	leader, _, self := m.raftNode.leader()
 	switch {
 	case len(list) == 0:
 		return nil
 	case !self && leader == "":
-		return syncserver.NoLeader("report")
+		return syncserver.NoLeaderError("report")
 	case !self:
-		return m.links.to(nodeOf(leader)).Report(ctx, reportsOf(list))
+		return m.links.to(nodeOf(leader)).Report(ctx, toProtocolReports(list))
 	}
-	list, err := m.news(list)
+	list, err := m.newerReports(list)
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	_, _, err = m.ledger.propose(ctx, ReportsEntry{Reports: list})
+	_, _, err = m.raftNode.propose(ctx, ReportsEntry{Reports: list})
 	return err
 }
 
-func reportsOf(list []NodeReport) []syncproto.Report {
+func toProtocolReports(list []NodeReport) []syncproto.Report {
 	out := make([]syncproto.Report, 0, len(list))
 	for _, r := range list {
 		out = append(out, syncproto.Report(r))
@@ -112,18 +114,18 @@ func reportsOf(list []NodeReport) []syncproto.Report {
 	return out
 }
 
-// news leaves out what is older than what is logged: a node may have told more
-// elsewhere, and a report of before would hide what it still refers to. What is
-// logged as of the future, by a leader whose clock was fast, hides nothing.
-func (m *Master) news(list []NodeReport) (out []NodeReport, err error) {
-	now := m.millis()
-	err = m.ledger.db().View(func(tx *store.Tx) error {
+// newerReports drops reports that are older than the logged one. The node may have reported more recently
+// through another master, and an old report could hide a revision that it still refers to. A logged report
+// with a future time, from a leader with a fast clock, is always replaced.
+func (m *Master) newerReports(list []NodeReport) (out []NodeReport, err error) {
+	now := m.nowMillis()
+	err = m.raftNode.db().View(func(tx *store.Tx) error {
 		for _, r := range list {
 			st, _, err := tx.Node(r.Node)
 			if err != nil {
 				return err
 			}
-			if r.SeenMillis >= st.SeenMillis || st.SeenMillis > now {
+			if r.SeenMillis >= st.LastContactMillis || st.LastContactMillis > now {
 				out = append(out, r)
 			}
 		}
@@ -132,15 +134,16 @@ func (m *Master) news(list []NodeReport) (out []NodeReport, err error) {
 	return out, err
 }
 
-// noteSessions reports the replicas that have nothing new to say but live.
-func (m *Master) noteSessions() {
+// bufferSessionReports buffers a report for every connected replica, so that idle replicas still count as
+// alive.
+func (m *Master) bufferSessionReports() {
 	for _, s := range m.server.Sessions() {
-		m.reports.note(s.Node, s.Applied, s.LowBase, s.Heard.UnixMilli())
+		m.reports.add(s.Node, s.Applied, s.MinPendingSeenRev, s.LastSeen.UnixMilli())
 	}
 }
 
-// every calls fn now and then until ctx ends.
-func every(ctx context.Context, d time.Duration, fn func()) error {
+// runEvery calls fn at interval d until ctx ends.
+func runEvery(ctx context.Context, d time.Duration, fn func()) error {
 	tick := time.NewTicker(d)
 	defer tick.Stop()
 	for {
@@ -153,79 +156,78 @@ func every(ctx context.Context, d time.Duration, fn func()) error {
 	}
 }
 
-// trimLoop drops tombstones and markers that every replica has passed, and that nobody
-// may want back any more.
+// trimLoop periodically drops the tombstones and move-out markers that every replica has already applied
+// and that the recycle bin no longer needs.
 func (m *Master) trimLoop(ctx context.Context) error {
-	return every(ctx, trimEvery, func() {
+	return runEvery(ctx, trimInterval, func() {
 		if err := m.trim(ctx); err != nil {
-			m.log.Debug("nothing was trimmed", "error", err)
+			m.log.Debug("failed to trim tombstones", "error", err)
 		}
 	})
 }
 
 func (m *Master) trim(ctx context.Context) error {
-	if _, _, self := m.ledger.leader(); !self {
+	if _, _, self := m.raftNode.leader(); !self {
 		return nil
 	}
-	var low, trimmed crm.Rev
-	err := m.ledger.db().View(func(tx *store.Tx) (err error) {
-		if trimmed, err = syncserver.TrimmedIn(tx); err != nil {
+	var trimRev, trimmed crm.Rev
+	err := m.raftNode.db().View(func(tx *store.Tx) (err error) {
+		if trimmed, err = syncserver.ReadTrimmedRev(tx); err != nil {
 			return err
 		}
-		ros, err := m.server.Rosters().At(tx)
+		membership, err := m.server.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		if low, err = Watermark(tx, ros, m.now()); err != nil {
+		if trimRev, err = Watermark(tx, membership, m.now()); err != nil {
 			return err
 		}
-		bin, err := tx.FirstDeleted(m.now().Add(-m.cfg.KeepDeleted))
-		if bin > 0 {
-			low = min(low, bin-1)
+		firstDeleted, err := tx.FirstRevDeletedAfter(m.now().Add(-m.cfg.KeepDeleted))
+		if firstDeleted > 0 {
+			trimRev = min(trimRev, firstDeleted-1)
 		}
 		return err
 	})
-	if err != nil || low <= trimmed {
+	if err != nil || trimRev <= trimmed {
 		return err
 	}
-	m.log.Info("tombstones and markers are dropped", "upto", low)
-	_, _, err = m.ledger.propose(ctx, TrimEntry{Rev: low})
+	m.log.Info("trimming tombstones and move-out markers", "up_to", trimRev)
+	_, _, err = m.raftNode.propose(ctx, TrimEntry{Rev: trimRev})
 	return err
 }
 
-// Watermark returns the highest Rev at or below which no replica needs
-// tombstones or markers: the least of what any active replica that was ever
-// admitted has applied, or may still refer to. One that bootstraps holds it at
-// 0, because records it has staged may be deleted meanwhile; one that was silent
-// for long before now is not waited for.
-func Watermark(tx *store.Tx, ros *syncserver.Roster, now time.Time) (crm.Rev, error) {
-	low, err := tx.Rev()
+// Watermark returns the highest revision up to which no replica needs tombstones or move-out markers. That
+// is the lowest revision that any active, admitted replica has applied or may still refer to. The result
+// is 0 while a replica is bootstrapping, because records that it has staged may be deleted meanwhile.
+// Replicas that have been offline for longer than maxOfflineForTrim are ignored.
+func Watermark(tx *store.Tx, membership *syncserver.Membership, now time.Time) (crm.Rev, error) {
+	trimRev, err := tx.Rev()
 	if err != nil {
 		return 0, err
 	}
-	for st, err := range awaited(tx, ros, now) {
+	for st, err := range recentReplicas(tx, membership, now) {
 		if err != nil {
 			return 0, err
 		}
-		low = min(low, st.Cursor)
-		if st.LowBase != 0 {
-			low = min(low, st.LowBase)
+		trimRev = min(trimRev, st.Cursor)
+		if st.MinPendingSeenRev != 0 {
+			trimRev = min(trimRev, st.MinPendingSeenRev)
 		}
 	}
-	return low, nil
+	return trimRev, nil
 }
 
-// awaited yields the active replicas that were ever admitted and were not silent for long
-// before now, in no order.
-func awaited(tx *store.Tx, ros *syncserver.Roster, now time.Time) iter.Seq2[store.NodeState, error] {
-	longAgo := now.Add(-silentAfter).UnixMilli()
+// recentReplicas yields, in no particular order, the active replicas that have been admitted and have not
+// been offline for longer than maxOfflineForTrim.
+func recentReplicas(tx *store.Tx, membership *syncserver.Membership, now time.Time) iter.Seq2[store.NodeState, error] {
+	cutoff := now.Add(-maxOfflineForTrim).UnixMilli()
 	return func(yield func(store.NodeState, error) bool) {
-		for _, n := range ros.Nodes {
+		for _, n := range membership.Nodes {
 			if !n.Active || n.Role != auth.RoleReplica {
 				continue
 			}
 			st, admitted, err := tx.Node(n.Node)
-			if err == nil && (!admitted || st.SeenMillis != 0 && st.SeenMillis < longAgo) {
+			if err == nil && (!admitted || st.LastContactMillis != 0 && st.LastContactMillis < cutoff) {
 				continue
 			}
 			if !yield(st, err) || err != nil {

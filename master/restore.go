@@ -21,61 +21,61 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A Restoration makes a master's files from a database.
+// A Restoration describes a disaster recovery. It creates the files of a single master from a backup or
+// from a stopped master's database.
 type Restoration struct {
-	From     string // a backup, or the master.db of a master that is stopped
-	Size     int64  // of the database at the beginning of From, in bytes
-	Dir      string // where master.db and raft/ are made; must be empty
-	Node     crm.NodeID
-	Raft     string    // host:port under which masters reach the node
-	LogStore string    // of Config
-	Taken    time.Time // when the backup was taken; zero: From is none
-	Now      time.Time
-	Rand     io.Reader
+	From          string // path of a backup, or of a stopped master's master.db
+	Size          int64  // size in bytes of the database at the start of From
+	Dir           string // where master.db and raft/ are created; must be empty
+	Node          crm.NodeID
+	RaftAddress   string    // host:port at which other masters reach the node
+	LogStore      string    // Raft log implementation; see Config.LogStore
+	BackupTakenAt time.Time // when the backup was taken; zero if From is not a backup
+	Now           time.Time
+	Rand          io.Reader
 }
 
-// A Restored says what a Restoration made.
+// Restored is the result of a Restoration.
 type Restored struct {
-	Timeline uint64       `json:"timeline,string"`
-	Parent   uint64       `json:"parent,string"` // the timeline that was left
-	Rev      crm.Rev      `json:"rev"`           // of Parent, the last one that both have
-	Removed  []crm.NodeID `json:"removed"`       // the other masters: they must join anew
-	Tokens   int          `json:"tokens"`        // join tokens that were open and are used up now
+	Timeline          uint64       `json:"timeline,string"`
+	Parent            uint64       `json:"parent,string"` // the abandoned timeline
+	Rev               crm.Rev      `json:"rev"`           // the last revision that both timelines share
+	Removed           []crm.NodeID `json:"removed"`       // the other masters, which must join again
+	InvalidatedTokens int          `json:"tokens"`        // number of open join tokens that were invalidated
 }
 
-// Run makes the files. They begin a new timeline with the node as its only
-// master. Its first decision removes the other masters, whose files are of the
-// timeline that is left, and uses up every open join token, because who joined
-// with it since is not known any more. If Run fails the directory is to be
-// thrown away.
+// Run creates the files. They start a new timeline with the node as its only master. The first revision
+// removes the other masters, whose files belong to the abandoned timeline. It also invalidates every open
+// join token, because any use of a token after the backup is no longer on record. If Run fails, discard
+// the directory.
 func (o Restoration) Run(ctx context.Context) (Restored, error) {
 	path := filepath.Join(o.Dir, "master.db")
-	if err := o.copy(ctx, path); err != nil {
+	if err := o.copyDatabase(ctx, path); err != nil {
 		return Restored{}, fmt.Errorf("restore: copy the database: %w", err)
 	}
 	db, err := store.Open(path, store.Options{})
 	if err != nil {
 		return Restored{}, err
 	}
-	var done Restored
+	var result Restored
 	var at position
 	err = db.Update(func(tx *store.Tx) (err error) {
-		if done, err = o.begin(tx); err != nil {
+		if result, err = o.startTimeline(tx); err != nil {
 			return err
 		}
-		at, err = appliedIn(tx)
+		at, err = readApplied(tx)
 		return err
 	})
 	if err := errors.Join(err, db.Close()); err != nil {
-		return done, fmt.Errorf("restore: begin a timeline: %w", err)
+		return result, fmt.Errorf("restore: start a new timeline: %w", err)
 	}
-	if err := o.beginLog(at); err != nil {
-		return done, fmt.Errorf("restore: begin the raft log: %w", err)
+	if err := o.initLog(at); err != nil {
+		return result, fmt.Errorf("restore: create the raft log: %w", err)
 	}
-	return done, nil
+	return result, nil
 }
 
-func (o Restoration) copy(ctx context.Context, path string) error {
+func (o Restoration) copyDatabase(ctx context.Context, path string) error {
 	in, err := os.Open(o.From)
 	if err != nil {
 		return err
@@ -85,13 +85,13 @@ func (o Restoration) copy(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyN(&patient{ctx: ctx, w: out}, in, o.Size)
+	_, err = io.CopyN(&ctxWriter{ctx: ctx, w: out}, in, o.Size)
 	return errors.Join(err, out.Sync(), out.Close())
 }
 
-// begin makes the database that of the new timeline.
-func (o Restoration) begin(tx *store.Tx) (Restored, error) {
-	l, err := tx.Lineage()
+// startTimeline moves the database to a new timeline.
+func (o Restoration) startTimeline(tx *store.Tx) (Restored, error) {
+	lineage, err := tx.Lineage()
 	if err != nil {
 		return Restored{}, err
 	}
@@ -99,29 +99,29 @@ func (o Restoration) begin(tx *store.Tx) (Restored, error) {
 	if err != nil {
 		return Restored{}, err
 	}
-	next, err := o.branch(l, rev)
+	next, err := o.forkLineage(lineage, rev)
 	if err != nil {
 		return Restored{}, err
 	}
-	done := Restored{Timeline: next.Timeline, Parent: l.Timeline, Rev: rev}
+	result := Restored{Timeline: next.Timeline, Parent: lineage.Timeline, Rev: rev}
 	for _, step := range []func() error{
 		func() error { return o.checkNode(tx) },
 		func() error { return tx.SetLineage(next) },
-		func() error { return o.setLevel(tx) },
+		func() error { return o.setClusterVersion(tx) },
 		func() error { return o.setServers(tx) },
 		func() error { return o.setBackup(tx, rev) },
-		func() error { return o.leap(tx) },
-		func() error { return o.retire(tx, &done) },
+		func() error { return o.skipNumbers(tx) },
+		func() error { return o.writeFirstRevision(tx, &result) },
 	} {
 		if err := step(); err != nil {
-			return done, err
+			return result, err
 		}
 	}
-	return done, tx.SetRev(rev + 1)
+	return result, tx.SetRev(rev + 1)
 }
 
-// checkNode refuses a node that the database does not list as an active master:
-// its records would give nobody the right to administer the cluster.
+// checkNode returns an error unless the database lists the node as an active master. Otherwise no node
+// would have permission to administer the restored cluster.
 func (o Restoration) checkNode(tx *store.Tx) error {
 	var masters []crm.NodeID
 	for rec, err := range tx.Scan(crm.EntityNode) {
@@ -137,85 +137,83 @@ func (o Restoration) checkNode(tx *store.Tx) error {
 	}
 	slices.Sort(masters)
 	return &crm.Error{Code: crm.CodeForbidden, Op: "restore", Item: fmt.Sprintf("node %d", o.Node),
-		Message: fmt.Sprintf("the database does not know it as a master: it joined later, or was removed before; restore in the directory of one that is: %v", masters)}
+		Message: fmt.Sprintf("the node is not a master in this database, because it joined later or was already removed; restore in the data directory of one of these masters: %v", masters)}
 }
 
-// branch draws a timeline until one is not mistaken for another.
-func (o Restoration) branch(l crm.Lineage, rev crm.Rev) (next crm.Lineage, err error) {
-	const draws = 64
-	for range draws {
-		timeline, err := drawTimeline(o.Rand)
-		if err != nil {
+// forkLineage returns the lineage with a new random timeline. It draws again if the new timeline could be
+// confused with an earlier one.
+func (o Restoration) forkLineage(lineage crm.Lineage, rev crm.Rev) (next crm.Lineage, err error) {
+	const maxAttempts = 64
+	for range maxAttempts {
+		var timeline uint64
+		if timeline, err = randomTimeline(o.Rand); err != nil {
 			return next, err
 		}
-		if next, err = l.Restored(rev, timeline); err == nil {
+		if next, err = lineage.Restored(rev, timeline); err == nil {
 			return next, nil
 		}
 	}
 	return next, err
 }
 
-// drawTimeline returns a random timeline; none is 0.
-func drawTimeline(from io.Reader) (uint64, error) {
+// randomTimeline returns a random, nonzero timeline.
+func randomTimeline(from io.Reader) (uint64, error) {
 	var b [8]byte
 	_, err := io.ReadFull(from, b[:])
 	return binary.BigEndian.Uint64(b[:])>>1 | 1, err
 }
 
-// setLevel activates what this program knows: there is no other master, and
-// branches may have written in any version that the masters spoke.
-func (o Restoration) setLevel(tx *store.Tx) error {
-	level, err := syncserver.LevelIn(tx)
+// setClusterVersion activates the highest version that this binary supports. There is no other master to
+// wait for, and replicas may have written edits in any version that the old masters supported.
+func (o Restoration) setClusterVersion(tx *store.Tx) error {
+	clusterVersion, err := syncserver.ReadClusterVersion(tx)
 	if err != nil {
 		return err
 	}
-	return tx.SetMeta(syncserver.MetaLevel, binary.BigEndian.AppendUint64(nil, uint64(max(level, syncproto.MaxVersion))))
+	return tx.SetMeta(syncserver.MetaClusterVersion, binary.BigEndian.AppendUint64(nil, uint64(max(clusterVersion, syncproto.MaxVersion))))
 }
 
-// setServers makes the node Raft's only voter, from the entry on that the
-// database ends with.
+// setServers makes the node the only Raft voter, as of the database's last applied entry.
 func (o Restoration) setServers(tx *store.Tx) error {
-	at, err := appliedIn(tx)
+	at, err := readApplied(tx)
 	if err != nil {
 		return err
 	}
-	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: serverID(o.Node), Address: raft.ServerAddress(o.Raft)}}}
-	return tx.SetMeta(metaServers, servers{at.index, alone}.encode())
+	singleVoter := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: serverID(o.Node), Address: raft.ServerAddress(o.RaftAddress)}}}
+	return tx.SetMeta(metaServers, servers{at.index, singleVoter}.encode())
 }
 
-// setBackup notes that the database is itself in a backup.
+// setBackup records that the restored data is covered by a backup.
 func (o Restoration) setBackup(tx *store.Tx, rev crm.Rev) error {
-	if o.Taken.IsZero() {
+	if o.BackupTakenAt.IsZero() {
 		return nil
 	}
-	return syncserver.SetBackup(tx, syncserver.Covered{Rev: rev, Millis: o.Taken.UnixMilli()})
+	return syncserver.SetBackupCoverage(tx, syncserver.BackupCoverage{Rev: rev, TakenMillis: o.BackupTakenAt.UnixMilli()})
 }
 
-// metaLeap is the name of the blob that says how many numbers all restores together
-// have skipped: 8 bytes, big-endian.
-const metaLeap = "leap"
+// metaSkippedNumbers is the metadata key for how many numbers all restores together have skipped in each
+// series; see skipNumbers. The value is 8 bytes, big-endian.
+const metaSkippedNumbers = "skipped"
 
-// leastLeap is how many numbers a restore leaves out at least.
-const leastLeap = 10_000
+// minSkippedNumbers is how many numbers a restore skips at least, in each series.
+const minSkippedNumbers = 10_000
 
-// leap leaves out numbers that the masters may have given after the data ends: they
-// are on documents, in certificates, and in what branches hold. How many that were
-// nobody knows, so it is taken to be no more than one a second and leastLeap. A
-// second restore from the same data comes later and leaves out more, and so also
-// what was given between the two.
+// skipNumbers skips the document, node and territory numbers that the masters may have issued after the
+// restored data ends, because those appear on documents, in certificates and in replicas' data. The real
+// count is unknown, so it assumes at most minSkippedNumbers plus one per second. A second restore from the
+// same data happens later and skips more, which also covers the numbers issued between the two.
 //
-// A number that an edit of this node had names attention records, which a branch
-// may be about to dismiss; those of other masters are not used again, as they join
-// anew under other numbers.
-func (o Restoration) leap(tx *store.Tx) error {
-	ends, err := o.Taken, error(nil)
-	if ends.IsZero() {
-		if ends, err = lastHeard(tx); err != nil {
+// It also skips this node's sequence numbers, because they identify review items that a branch may be
+// about to dismiss. Other masters rejoin with new node IDs, so their sequence numbers are never reused.
+func (o Restoration) skipNumbers(tx *store.Tx) error {
+	dataEnd, err := o.BackupTakenAt, error(nil)
+	if dataEnd.IsZero() {
+		if dataEnd, err = lastActivity(tx); err != nil {
 			return err
 		}
 	}
-	n := leastLeap + max(0, int64(o.Now.Sub(ends)/time.Second))
-	own, _, err := tx.Node(o.Node)
+	n := minSkippedNumbers + max(0, int64(o.Now.Sub(dataEnd)/time.Second))
+	state, _, err := tx.Node(o.Node)
 	if err != nil {
 		return err
 	}
@@ -223,22 +221,24 @@ func (o Restoration) leap(tx *store.Tx) error {
 	if err != nil {
 		return err
 	}
-	own.LastSeq += crm.Seq(n) * 1000
-	return errors.Join(tx.SetNode(own), tx.LeaveOut(crm.EntityNode, n), tx.LeaveOut(crm.EntityTerritory, n),
-		tx.SetMeta(metaLeap, binary.BigEndian.AppendUint64(nil, uint64(skipped+n))))
+	state.LastSeq += crm.Seq(n) * 1000
+	return errors.Join(tx.SetNode(state), tx.SkipNumbers(crm.EntityNode, n), tx.SkipNumbers(crm.EntityTerritory, n),
+		tx.SetMeta(metaSkippedNumbers, binary.BigEndian.AppendUint64(nil, uint64(skipped+n))))
 }
 
-// skippedNumbers returns how many numbers restores have skipped; 0 if there was none.
+// skippedNumbers returns how many numbers all restores together have skipped, or 0 if the cluster was
+// never restored.
 func skippedNumbers(tx *store.Tx) (int64, error) {
-	b, err := tx.Meta(metaLeap)
+	b, err := tx.Meta(metaSkippedNumbers)
 	if err != nil || len(b) != 8 {
 		return 0, err
 	}
 	return int64(binary.BigEndian.Uint64(b)), nil
 }
 
-// retire decides, as the first Rev of the timeline, what is no longer so.
-func (o Restoration) retire(tx *store.Tx, done *Restored) error {
+// writeFirstRevision writes the first revision of the new timeline, which removes the other masters and
+// invalidates open join tokens.
+func (o Restoration) writeFirstRevision(tx *store.Tx, result *Restored) error {
 	var changed []*crm.Record
 	for rec, err := range tx.Scan(crm.EntityNode) {
 		if err != nil {
@@ -246,24 +246,24 @@ func (o Restoration) retire(tx *store.Tx, done *Restored) error {
 		}
 		n := crm.NodeID(rec.Value(crm.NodeNumber).Int())
 		if n == o.Node {
-			changed = append(changed, o.own(rec, done.Rev+1)...)
+			changed = append(changed, o.updateSelf(rec, result.Rev+1)...)
 		}
 		if n == o.Node || rec.Value(crm.NodeRole).Str() != string(auth.RoleMaster) || rec.Value(crm.NodeStatus).Str() == "removed" {
 			continue
 		}
-		done.Removed = append(done.Removed, n)
-		changed = append(changed, o.amend(rec, done.Rev+1, crm.NodeStatus, crm.ChoiceValue("removed")))
+		result.Removed = append(result.Removed, n)
+		changed = append(changed, o.withField(rec, result.Rev+1, crm.NodeStatus, crm.ChoiceValue("removed")))
 	}
 	for rec, err := range tx.Scan(crm.EntityJoinToken) {
 		if err != nil {
 			return err
 		}
 		if rec.Value(crm.JoinTokenStatus).Str() == "open" {
-			done.Tokens++
-			changed = append(changed, o.amend(rec, done.Rev+1, crm.JoinTokenStatus, crm.ChoiceValue("used")))
+			result.InvalidatedTokens++
+			changed = append(changed, o.withField(rec, result.Rev+1, crm.JoinTokenStatus, crm.ChoiceValue("used")))
 		}
 	}
-	slices.Sort(done.Removed)
+	slices.Sort(result.Removed)
 	for _, rec := range changed {
 		if err := tx.Put(rec); err != nil {
 			return err
@@ -272,40 +272,41 @@ func (o Restoration) retire(tx *store.Tx, done *Restored) error {
 	return nil
 }
 
-// own returns the record of the restored master if it changes: the master votes, and its
-// witness may have been lost with the disk.
-func (o Restoration) own(rec *crm.Record, rev crm.Rev) (changed []*crm.Record) {
-	now := rec
+// updateSelf returns a slice with the restored master's updated node record, or nil if nothing changes.
+// The master becomes a voter, and its audit log head is cleared because the log may have been lost with
+// the disk.
+func (o Restoration) updateSelf(rec *crm.Record, rev crm.Rev) (changed []*crm.Record) {
+	updated := rec
 	if rec.Value(crm.NodeSuffrage).Str() == "nonvoter" {
-		now = o.amend(now, rev, crm.NodeSuffrage, crm.ChoiceValue("voter"))
+		updated = o.withField(updated, rev, crm.NodeSuffrage, crm.ChoiceValue("voter"))
 	}
-	if !rec.Value(crm.NodeWitness).IsNull() {
-		now = o.amend(now, rev, crm.NodeWitness, crm.Value{})
+	if !rec.Value(crm.NodeAuditHead).IsNull() {
+		updated = o.withField(updated, rev, crm.NodeAuditHead, crm.Value{})
 	}
-	if now == rec {
+	if updated == rec {
 		return nil
 	}
-	return []*crm.Record{now}
+	return []*crm.Record{updated}
 }
 
-// amend returns the record with another value in one field.
-func (o Restoration) amend(rec *crm.Record, rev crm.Rev, f crm.FieldID, v crm.Value) *crm.Record {
+// withField returns a copy of the record with one field changed.
+func (o Restoration) withField(rec *crm.Record, rev crm.Rev, f crm.FieldID, v crm.Value) *crm.Record {
 	out := rec.Clone()
 	out.Stamp = crm.Stamp{Rev: rev, HLC: max(rec.Stamp.HLC+1, crm.NewHLC(o.Now.UnixMilli())), Node: o.Node, Actor: "restore"}
 	out.Cells = slices.DeleteFunc(out.Cells, func(c crm.Cell) bool { return c.Field == f })
 	if !v.IsNull() {
-		fill(out, map[crm.FieldID]crm.Value{f: v})
+		setCells(out, map[crm.FieldID]crm.Value{f: v})
 	}
 	return out
 }
 
-// beginLog makes an empty log whose terms go on above the database's.
-func (o Restoration) beginLog(at position) error {
+// initLog creates an empty Raft log that continues from the database's term.
+func (o Restoration) initLog(at position) error {
 	dir := filepath.Join(o.Dir, "raft")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	log, err := ledgerConfig{Log: raftlog.Kind(o.LogStore)}.withDefaults().openLog(dir)
+	log, err := raftNodeConfig{LogKind: raftlog.Kind(o.LogStore)}.withDefaults().openLog(dir)
 	if err != nil {
 		return err
 	}

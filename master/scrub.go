@@ -9,27 +9,27 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Scrub is one step of a background verification of the file, as
-// [store.DB.Scrub] describes it. A master cannot mend itself: what it decides on
-// damaged records is wrong for all. After a finding it stops, keeps its files, and
-// is to be replaced. It returns how many findings there were.
+// Scrub runs one step of the background database verification described at [store.DB.Scrub], and returns
+// the number of findings. A master cannot repair itself, and decisions based on corrupt records would be
+// wrong for every node. So any finding quarantines this master: it stops, keeps its files and must be
+// replaced.
 func (m *Master) Scrub(ctx context.Context, from []byte, budget int) (next []byte, n int, err error) {
-	next, found, err := m.ledger.db().Scrub(ctx, from, budget)
-	if len(found) > 0 {
-		m.ledger.distrust(&crm.Error{Code: crm.CodeCorrupt, Op: "scrub", Item: m.ledger.db().Path(),
-			Message: fmt.Sprintf("%d findings, the first: %s", len(found), found[0])})
+	next, findings, err := m.raftNode.db().Scrub(ctx, from, budget)
+	if len(findings) > 0 {
+		m.raftNode.quarantine(&crm.Error{Code: crm.CodeCorrupt, Op: "scrub", Item: m.raftNode.db().Path(),
+			Message: fmt.Sprintf("%d integrity errors, first: %s", len(findings), findings[0])})
 	}
-	return next, len(found), err
+	return next, len(findings), err
 }
 
-// met looks at the error of somebody who read the file, which it returns. Damage
-// ends this master as a finding of the scrub does.
-func (m *Master) met(err error) error {
-	if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeCorrupt && e.Item == m.ledger.db().Path() {
-		m.ledger.distrust(err)
+// checkCorruption returns err, which comes from a database read. If err reports corruption, it quarantines
+// this master, as a scrub finding does.
+func (m *Master) checkCorruption(err error) error {
+	if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeCorrupt && e.Item == m.raftNode.db().Path() {
+		m.raftNode.quarantine(err)
 	}
 	return err
 }
 
-// FileStats describes the master's file.
-func (m *Master) FileStats() store.Stats { return m.ledger.db().Stats() }
+// FileStats returns statistics about the master's database file.
+func (m *Master) FileStats() store.Stats { return m.raftNode.db().Stats() }

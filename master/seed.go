@@ -23,50 +23,48 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A master that joins fetches the decided records from another one before it
-// starts Raft, which then has only the last entries to send. Raft could send the
-// records itself, but begins anew whenever the connection breaks, and its
-// follower does nothing else meanwhile.
+// A joining master fetches a copy of the database from another master before it starts Raft, which then
+// only has to send the latest entries. Raft could send a snapshot itself, but it restarts the transfer
+// whenever the connection breaks, and the follower is blocked meanwhile.
 //
-//	ask      only 1 ‖ sum 32 ‖ offset 8      only 1: no other copy than that of sum will do
-//	answer   1 ‖ sum 32 ‖ size 8 ‖ offset 8 ‖ bytes from offset on, or
-//	         2 ‖ length 2 ‖ text             another master may do better, or
-//	         3 ‖ length 2 ‖ text             none will
+//	request   only 1 ‖ sum 32 ‖ offset 8      only = 1: accept only the copy with this sum
+//	response  1 ‖ sum 32 ‖ size 8 ‖ offset 8 ‖ bytes from offset on, or
+//	          2 ‖ length 2 ‖ text             failed; try another master, or
+//	          3 ‖ length 2 ‖ text             refused; every master will refuse
 //
-// Sum is the SHA-256 of a copy, zero if the one who asks has begun none. Numbers
-// are big-endian.
+// Sum is the SHA-256 of a copy, or zero if the requester has no partial download. Numbers are big-endian.
 const (
-	seedHere    = 1
-	seedElse    = 2
-	seedRefused = 3
+	seedOK       = 1
+	seedTryOther = 2
+	seedRefused  = 3
 
-	seedAskSize    = 1 + sha256.Size + 8
-	seedAnswerSize = sha256.Size + 8 + 8
+	seedRequestSize        = 1 + sha256.Size + 8
+	seedResponseHeaderSize = sha256.Size + 8 + 8
 )
 
 const (
-	seedChunk    = 256 << 10
-	seedPatience = 30 * time.Second // for a chunk
-	seedMaking   = 10 * time.Minute // for the first byte of the answer, before which a copy may have to be made
-	seedRounds   = 6                // attempts in a row that may bring nothing
-	seedLoyalty  = 3                // of them, how many ask for the rest of what has begun only
+	seedChunkSize         = 256 << 10
+	seedChunkTimeout      = 30 * time.Second // timeout for one chunk
+	seedCopyTimeout       = 10 * time.Minute // timeout for the first response byte; the sender may have to make a copy first
+	maxSeedAttempts       = 6                // maximum consecutive retries that receive no new bytes
+	maxSeedResumeAttempts = 3                // how many of those retries accept only the copy that is partly downloaded
 )
 
-// A seeder fetches the records of a running cluster into dir.
+// A seeder fetches the database of a running cluster into dir.
 type seeder struct {
 	dir   string
 	peers []string
-	dial  func(ctx context.Context, addr string) (net.Conn, error) // says connSeed
+	dial  func(ctx context.Context, addr string) (net.Conn, error) // connects and sends connSeed
 	log   *slog.Logger
 }
 
-// Seed fetches the decided records from one of the masters at the Raft addresses
-// peers into cfg.Dir. It is for a master that has joined and not run yet, and
-// comes before Open; if there are records it does nothing. What it has fetched
-// when the connection breaks, ctx ends or the process is killed it does not fetch
-// again, as long as a master keeps the same copy. Without Seed, Raft sends the
-// records. The error is of code distrusted if the node votes already, which means
-// that its files are gone, or was removed, and else that of the last attempt.
+// Seed fetches the database into cfg.Dir from one of the masters at the Raft addresses in peers. Call it
+// before Open on a master that has joined but never run. It does nothing if the database exists. If the
+// connection breaks, ctx ends or the process is killed, the download resumes as long as a master still has
+// the same copy. Without Seed, Raft sends a snapshot instead.
+//
+// The error has code quarantined if the node was removed, or if it is already a voter, which means that it
+// lost its files. Otherwise it is the error of the last attempt.
 func Seed(ctx context.Context, cfg Config, peers []string) error {
 	cfg = cfg.withDefaults()
 	config := auth.ClientTLS(cfg.Node, cfg.CA.Cert, cfg.Now, auth.ExpectMaster, auth.ALPNRaft)
@@ -93,73 +91,74 @@ func (s *seeder) run(ctx context.Context) error {
 	if _, err := os.Stat(filepath.Join(s.dir, "master.db")); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	for idle := 0; ; idle++ {
-		before := s.begun().size
-		err := s.round(ctx, before == 0 || idle > seedLoyalty)
-		if err == nil || crm.CodeOf(err) == CodeDistrusted || ctx.Err() != nil {
+	for failures := 0; ; failures++ {
+		before := s.partialDownload().size
+		err := s.tryPeers(ctx, before == 0 || failures > maxSeedResumeAttempts)
+		if err == nil || crm.CodeOf(err) == CodeQuarantined || ctx.Err() != nil {
 			return err
 		}
-		if s.begun().size > before {
-			idle = -1
+		if s.partialDownload().size > before {
+			failures = -1
 		}
-		if idle == seedRounds {
+		if failures == maxSeedAttempts {
 			return err
 		}
-		s.log.Info("the records are not here yet", "bytes", s.begun().size, "error", err)
+		s.log.Info("database download incomplete; retrying", "bytes", s.partialDownload().size, "error", err)
 		select {
-		case <-time.After(time.Duration(2+idle) * time.Second):
+		case <-time.After(time.Duration(2+failures) * time.Second):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// round asks each peer for the rest of what has begun, or for any copy, until one
-// sends something.
-func (s *seeder) round(ctx context.Context, any bool) error {
-	err := error(&crm.Error{Code: crm.CodeUnavailable, Op: "fetch records", Message: "no master is known; say where one is, or let Raft send them"})
+// tryPeers asks each peer in turn until one sends data. Unless acceptAnyCopy is set, it accepts only the
+// rest of the partial download.
+func (s *seeder) tryPeers(ctx context.Context, acceptAnyCopy bool) error {
+	err := error(&crm.Error{Code: crm.CodeUnavailable, Op: "fetch records", Message: "no master address is known; specify one, or let Raft send a snapshot"})
 	for _, addr := range s.peers {
-		before := s.begun()
-		if err = s.fetch(ctx, addr, !any); err == nil || crm.CodeOf(err) == CodeDistrusted || s.begun() != before {
+		before := s.partialDownload()
+		if err = s.fetch(ctx, addr, !acceptAnyCopy); err == nil || crm.CodeOf(err) == CodeQuarantined || s.partialDownload() != before {
 			return err
 		}
 	}
 	return err
 }
 
-// A partial is a copy that has begun to arrive.
-type partial struct {
+// A partialSeed is an incomplete download of a database copy. Its file name contains the checksum of the
+// complete copy.
+type partialSeed struct {
 	path string // "" if there is none
 	sum  [sha256.Size]byte
-	size int64 // what is here
+	size int64 // bytes received so far
 }
 
-const partialName = "seed-*.part"
+const partialGlob = "seed-*.part"
 
-func (s *seeder) begun() (p partial) {
-	paths, _ := filepath.Glob(filepath.Join(s.dir, partialName))
+func (s *seeder) partialDownload() (p partialSeed) {
+	paths, _ := filepath.Glob(filepath.Join(s.dir, partialGlob))
 	for _, path := range paths {
-		hexed := strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), "seed-"), ".part")
-		sum, err := hex.DecodeString(hexed)
+		hexSum := strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), "seed-"), ".part")
+		sum, err := hex.DecodeString(hexSum)
 		st, serr := os.Stat(path)
 		if err == nil && serr == nil && len(sum) == sha256.Size {
-			p = partial{path: path, size: st.Size()}
+			p = partialSeed{path: path, size: st.Size()}
 			copy(p.sum[:], sum)
 		}
 	}
 	return p
 }
 
-// drop forgets what has begun.
-func (s *seeder) drop() error {
-	p := s.begun()
+// deletePartial deletes the partial download.
+func (s *seeder) deletePartial() error {
+	p := s.partialDownload()
 	if p.path == "" {
 		return nil
 	}
 	return os.Remove(p.path)
 }
 
-// fetch gets what one master has, from where the last attempt ended.
-func (s *seeder) fetch(ctx context.Context, addr string, only bool) error {
+// fetch downloads one master's copy, resuming the partial download if it is of the same copy.
+func (s *seeder) fetch(ctx context.Context, addr string, resumeOnly bool) error {
 	c, err := s.dial(ctx, addr)
 	if err != nil {
 		return err
@@ -167,13 +166,13 @@ func (s *seeder) fetch(ctx context.Context, addr string, only bool) error {
 	defer c.Close()
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
-	have := s.begun()
-	want, size, err := s.ask(c, have, only)
+	have := s.partialDownload()
+	want, size, err := s.requestSeed(c, have, resumeOnly)
 	if err != nil {
 		return fmt.Errorf("fetch records from %s: %w", addr, err)
 	}
 	if want != have.sum {
-		if err := s.drop(); err != nil {
+		if err := s.deletePartial(); err != nil {
 			return err
 		}
 	}
@@ -184,40 +183,41 @@ func (s *seeder) fetch(ctx context.Context, addr string, only bool) error {
 	return s.install(path, want)
 }
 
-// ask sends the question and reads the head of the answer.
-func (s *seeder) ask(c net.Conn, have partial, only bool) (sum [sha256.Size]byte, size int64, err error) {
-	if err := c.SetDeadline(time.Now().Add(seedMaking)); err != nil {
+// requestSeed sends the request and reads the response header. It returns the checksum and the total size
+// of the copy that the master will send.
+func (s *seeder) requestSeed(c net.Conn, have partialSeed, resumeOnly bool) (sum [sha256.Size]byte, size int64, err error) {
+	if err := c.SetDeadline(time.Now().Add(seedCopyTimeout)); err != nil {
 		return sum, 0, err
 	}
-	q := make([]byte, 1, seedAskSize)
-	if only {
-		q[0] = 1
+	request := make([]byte, 1, seedRequestSize)
+	if resumeOnly {
+		request[0] = 1
 	}
-	q = binary.BigEndian.AppendUint64(append(q, have.sum[:]...), uint64(have.size))
-	if _, err := c.Write(q); err != nil {
+	request = binary.BigEndian.AppendUint64(append(request, have.sum[:]...), uint64(have.size))
+	if _, err := c.Write(request); err != nil {
 		return sum, 0, err
 	}
-	var verdict [1]byte
-	if _, err := io.ReadFull(c, verdict[:]); err != nil {
+	var status [1]byte
+	if _, err := io.ReadFull(c, status[:]); err != nil {
 		return sum, 0, err
 	}
-	if verdict[0] != seedHere {
-		return sum, 0, readRefusal(c, verdict[0])
+	if status[0] != seedOK {
+		return sum, 0, readRefusal(c, status[0])
 	}
-	var a [seedAnswerSize]byte
-	if _, err := io.ReadFull(c, a[:]); err != nil {
+	var header [seedResponseHeaderSize]byte
+	if _, err := io.ReadFull(c, header[:]); err != nil {
 		return sum, 0, err
 	}
-	copy(sum[:], a[:])
-	size = int64(binary.BigEndian.Uint64(a[sha256.Size:]))
-	offset := int64(binary.BigEndian.Uint64(a[sha256.Size+8:]))
+	copy(sum[:], header[:])
+	size = int64(binary.BigEndian.Uint64(header[sha256.Size:]))
+	offset := int64(binary.BigEndian.Uint64(header[sha256.Size+8:]))
 	if offset != 0 && (sum != have.sum || offset != have.size) || offset == 0 && sum == have.sum && have.size != 0 {
-		return sum, 0, fmt.Errorf("it goes on at %d, and %d bytes are here", offset, have.size)
+		return sum, 0, fmt.Errorf("the master resumes at offset %d, but %d bytes were received", offset, have.size)
 	}
 	return sum, size, nil
 }
 
-func readRefusal(c net.Conn, verdict byte) error {
+func readRefusal(c net.Conn, status byte) error {
 	var n [2]byte
 	if _, err := io.ReadFull(c, n[:]); err != nil {
 		return err
@@ -227,8 +227,8 @@ func readRefusal(c net.Conn, verdict byte) error {
 		return err
 	}
 	code := crm.CodeUnavailable
-	if verdict == seedRefused {
-		code = CodeDistrusted
+	if status == seedRefused {
+		code = CodeQuarantined
 	}
 	return &crm.Error{Code: code, Op: "fetch records", Message: string(text)}
 }
@@ -244,46 +244,46 @@ func receiveSeed(c net.Conn, path string, size int64) (err error) {
 	if err != nil {
 		return err
 	}
-	for here := st.Size(); here < size; {
-		if err := c.SetReadDeadline(time.Now().Add(seedPatience)); err != nil {
+	for received := st.Size(); received < size; {
+		if err := c.SetReadDeadline(time.Now().Add(seedChunkTimeout)); err != nil {
 			return err
 		}
-		n, err := io.CopyN(f, c, min(seedChunk, size-here))
-		here += n
+		n, err := io.CopyN(f, c, min(seedChunkSize, size-received))
+		received += n
 		if err != nil {
-			return fmt.Errorf("after %d of %d bytes: %w", here, size, err)
+			return fmt.Errorf("after %d of %d bytes: %w", received, size, err)
 		}
 	}
 	return f.Sync()
 }
 
-// install makes a copy that is complete the records of this directory.
+// install verifies a complete download and makes it the directory's database.
 func (s *seeder) install(path string, want [sha256.Size]byte) error {
-	got, err := sumFile(path)
+	got, err := fileChecksum(path)
 	if err != nil {
 		return err
 	}
 	if got != want {
-		return errors.Join(errors.New("the copy was damaged on its way, and is fetched again"), s.drop())
+		return errors.Join(errors.New("the downloaded database failed its checksum and will be fetched again"), s.deletePartial())
 	}
-	at, err := appliedInFile(path)
+	at, err := readAppliedFromFile(path)
 	if err != nil {
 		return err
 	}
 	if err := os.MkdirAll(filepath.Join(s.dir, "raft"), 0o700); err != nil {
 		return err
 	}
-	if err := noteInstall(s.dir, at); err != nil {
+	if err := writeInstallMarker(s.dir, at); err != nil {
 		return err
 	}
 	if err := os.Rename(path, filepath.Join(s.dir, "master.db")); err != nil {
 		return err
 	}
-	s.log.Info("the records are here", "raft_index", at.index)
+	s.log.Info("database download complete", "raft_index", at.index)
 	return atomicfile.SyncDir(s.dir)
 }
 
-func sumFile(path string) (sum [sha256.Size]byte, err error) {
+func fileChecksum(path string) (sum [sha256.Size]byte, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return sum, err
@@ -295,13 +295,13 @@ func sumFile(path string) (sum [sha256.Size]byte, err error) {
 	return sum, err
 }
 
-func appliedInFile(path string) (at position, err error) {
+func readAppliedFromFile(path string) (at position, err error) {
 	db, err := store.Open(path, store.Options{ReadOnly: true})
 	if err != nil {
 		return at, err
 	}
 	err = db.View(func(tx *store.Tx) error {
-		at, err = appliedIn(tx)
+		at, err = readApplied(tx)
 		return err
 	})
 	return at, errors.Join(err, db.Close())

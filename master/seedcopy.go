@@ -17,44 +17,43 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// seedAge is how long a copy of the records is kept for masters that join. One
-// that is older is made anew; Raft sends what happened since.
-const seedAge = time.Hour
+// seedCopyTTL is how long a database copy is kept for joining masters. After that, the next request makes
+// a new copy. Raft sends the entries that are newer than the copy.
+const seedCopyTTL = time.Hour
 
-// A seedStore keeps a copy of the records, so that a transfer can go on where it
-// broke: the file itself changes, and a read transaction held open for that would
-// keep every page from being used again.
+// A seedStore keeps a copy of the database so that an interrupted transfer can resume. The live file
+// changes, and a long read transaction on it would prevent any page from being reused.
 type seedStore struct {
 	path string
 	data *store.DB
 
-	mu    sync.Mutex // protects the rest; held while a copy is made
-	size  int64      // 0: there is none
-	sum   [sha256.Size]byte
-	stale *time.Timer // drops the copy
+	mu     sync.Mutex // protects the fields below; held while a copy is made
+	size   int64      // 0 if there is no copy
+	sum    [sha256.Size]byte
+	expiry *time.Timer // deletes the copy after seedCopyTTL
 }
 
 func newSeedStore(dir string, data *store.DB) *seedStore {
 	s := &seedStore{path: filepath.Join(dir, "seed.db"), data: data}
-	s.drop() // one that an earlier process left
+	s.drop() // an earlier process may have left a copy
 	return s
 }
 
-// take opens the copy, and makes one if there is none.
-func (s *seedStore) take() (f *os.File, size int64, sum [sha256.Size]byte, err error) {
+// open opens the copy, creating it first if necessary.
+func (s *seedStore) open() (f *os.File, size int64, sum [sha256.Size]byte, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.size == 0 {
-		if err := s.make(); err != nil {
+		if err := s.create(); err != nil {
 			return nil, 0, sum, errors.Join(fmt.Errorf("copy the records: %w", err), os.Remove(s.path))
 		}
-		s.stale = time.AfterFunc(seedAge, s.drop)
+		s.expiry = time.AfterFunc(seedCopyTTL, s.drop)
 	}
 	f, err = os.Open(s.path)
 	return f, s.size, s.sum, err
 }
 
-func (s *seedStore) make() error {
+func (s *seedStore) create() error {
 	f, err := os.OpenFile(s.path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
@@ -71,99 +70,99 @@ func (s *seedStore) make() error {
 	return err
 }
 
-// has reports whether the copy is that of sum.
+// has reports whether the current copy has the given checksum.
 func (s *seedStore) has(sum [sha256.Size]byte) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.size > 0 && s.sum == sum
 }
 
-// drop removes the copy. Who reads it goes on to its end.
+// drop deletes the copy. Transfers in progress can still finish.
 func (s *seedStore) drop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.stale != nil {
-		s.stale.Stop()
+	if s.expiry != nil {
+		s.expiry.Stop()
 	}
 	s.size = 0
 	os.Remove(s.path)
 }
 
-// giveSeed answers a master that joins; see seed.go.
-func (l *ledger) giveSeed(c *tracked) error {
+// serveSeed sends the database copy to a joining master; see seed.go.
+func (l *raftNode) serveSeed(c *trackedConn) error {
 	if err := c.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return err
 	}
-	var q [seedAskSize]byte
-	if _, err := io.ReadFull(c, q[:]); err != nil {
+	var request [seedRequestSize]byte
+	if _, err := io.ReadFull(c, request[:]); err != nil {
 		return err
 	}
-	if err := l.maySeed(c, q[:]); err != nil {
+	if err := l.checkSeedRequest(c, request[:]); err != nil {
 		return refuseSeed(c, err)
 	}
-	f, size, sum, err := l.seeds.take()
+	f, size, sum, err := l.seeds.open()
 	if err != nil {
 		return errors.Join(err, refuseSeed(c, err))
 	}
 	defer f.Close()
 	var offset int64
-	if have := int64(binary.BigEndian.Uint64(q[1+sha256.Size:])); [sha256.Size]byte(q[1:]) == sum && have <= size {
+	if have := int64(binary.BigEndian.Uint64(request[1+sha256.Size:])); [sha256.Size]byte(request[1:]) == sum && have <= size {
 		offset = have
 	}
-	a := append([]byte{seedHere}, sum[:]...)
-	a = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(a, uint64(size)), uint64(offset))
-	if _, err := c.Write(a); err != nil {
+	response := append([]byte{seedOK}, sum[:]...)
+	response = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(response, uint64(size)), uint64(offset))
+	if _, err := c.Write(response); err != nil {
 		return err
 	}
 	return sendSeed(c, io.NewSectionReader(f, offset, size-offset))
 }
 
-// maySeed says why the one who asks gets nothing here.
-func (l *ledger) maySeed(c *tracked, q []byte) error {
+// checkSeedRequest returns an error if this master cannot or must not serve the request.
+func (l *raftNode) checkSeedRequest(c *trackedConn, request []byte) error {
 	select {
 	case <-l.opened:
 	default:
-		return errors.New("this master is starting; ask again")
+		return errors.New("this master is starting; try again")
 	}
 	if l.stopped.Load() || l.fsm.published().at.index == 0 {
-		return errors.New("this master has no records to give; ask another one")
+		return errors.New("this master has no data to send; try another master")
 	}
-	if q[0] == 1 && !l.seeds.has([sha256.Size]byte(q[1:])) {
-		return errors.New("this master has another copy")
+	if request[0] == 1 && !l.seeds.has([sha256.Size]byte(request[1:])) {
+		return errors.New("this master has a different copy of the database")
 	}
 	if c.peer == 0 {
 		return nil
 	}
-	if err := l.removed(c.peer); err != nil {
+	if err := l.checkRemoved(c.peer); err != nil {
 		return err
 	}
 	servers, _, err := l.servers()
 	for _, s := range servers {
 		if nodeOf(s.ID) == c.peer && s.Suffrage == raft.Voter {
-			return &crm.Error{Code: CodeDistrusted, Op: "fetch records", Message: fmt.Sprintf(
-				"node %d votes already, so it had records, and what it vouched for is gone with them: remove it with `tradepost operator raft remove-peer %s`, and let a new one join in an empty directory", c.peer, s.ID)}
+			return &crm.Error{Code: CodeQuarantined, Op: "fetch records", Message: fmt.Sprintf(
+				"node %d is already a voter but has no data, so entries that it acknowledged are lost; remove it with `tradepost operator raft remove-peer %s` and join a new master with an empty data directory", c.peer, s.ID)}
 		}
 	}
 	return err
 }
 
-func refuseSeed(c *tracked, why error) error {
-	verdict, text := byte(seedElse), why.Error()
-	if e, ok := errors.AsType[*crm.Error](why); ok && (e.Code == CodeDistrusted || e.Code == crm.CodeRemoved) {
-		verdict, text = seedRefused, e.Message
+func refuseSeed(c *trackedConn, cause error) error {
+	status, text := byte(seedTryOther), cause.Error()
+	if e, ok := errors.AsType[*crm.Error](cause); ok && (e.Code == CodeQuarantined || e.Code == crm.CodeRemoved) {
+		status, text = seedRefused, e.Message
 	}
-	a := binary.BigEndian.AppendUint16([]byte{verdict}, uint16(len(text)))
-	_, err := c.Write(append(a, text...))
+	response := binary.BigEndian.AppendUint16([]byte{status}, uint16(len(text)))
+	_, err := c.Write(append(response, text...))
 	return err
 }
 
-func sendSeed(c *tracked, r io.Reader) error {
+func sendSeed(c *trackedConn, r io.Reader) error {
 	for {
-		if err := c.SetDeadline(time.Now().Add(seedPatience)); err != nil {
+		if err := c.SetDeadline(time.Now().Add(seedChunkTimeout)); err != nil {
 			return err
 		}
-		n, err := io.CopyN(c, r, seedChunk)
-		if errors.Is(err, io.EOF) && n < seedChunk {
+		n, err := io.CopyN(c, r, seedChunkSize)
+		if errors.Is(err, io.EOF) && n < seedChunkSize {
 			return nil
 		}
 		if err != nil {

@@ -7,8 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// The copy for masters that join holds what customers said, so nobody else on the
-// machine reads it.
+// The seed copy contains customer data, so other users on the machine must not be able to read it.
 func TestSeedStore_IsPrivate(t *testing.T) {
 	dir := t.TempDir()
 	db, err := store.Open(filepath.Join(dir, "master.db"), store.Options{NoSync: true})
@@ -18,7 +17,7 @@ func TestSeedStore_IsPrivate(t *testing.T) {
 	defer db.Close()
 	s := newSeedStore(dir, db)
 	defer s.drop()
-	f, _, _, err := s.take()
+	f, _, _, err := s.open()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,13 +11,13 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// metaSeries, followed by the name of a series, holds the last document number that the
-// masters issued in it, less the numbers that restores had skipped by then (see metaLeap):
-// 8 bytes, big-endian. A restore therefore advances every series at once.
+// metaSeries is the metadata key prefix for document number series. Each value is the last number that the
+// masters issued, minus the numbers that restores had skipped by then (see metaSkippedNumbers): 8 bytes,
+// big-endian. A restore therefore advances every series at once.
 const metaSeries = "series/"
 
-// lastNumber returns the last number of the masters' series of a field. A series that was
-// never used continues after the highest number among the records, such as imported ones.
+// lastNumber returns the last number issued in the masters' series for a field. An unused series continues
+// after the highest number in existing records, such as imported ones.
 func lastNumber(tx *store.Tx, e *crm.Entity, f *crm.Field) (int64, error) {
 	skipped, err := skippedNumbers(tx)
 	if err != nil {
@@ -36,7 +36,7 @@ func lastNumber(tx *store.Tx, e *crm.Entity, f *crm.Field) (int64, error) {
 			return 0, err
 		}
 		digits, ok := strings.CutPrefix(r.Value(f.ID).Str(), f.Series+"-")
-		if n, err := strconv.ParseInt(digits, 10, 62); ok && err == nil { // 62 bits leave room to count on
+		if n, err := strconv.ParseInt(digits, 10, 62); ok && err == nil { // 62 bits leave room to increment
 			highest = max(highest, n)
 		}
 	}

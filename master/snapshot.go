@@ -15,126 +15,125 @@ import (
 )
 
 const (
-	// snapshotState is the id of the only snapshot there is: the FSM's own file.
-	snapshotState = "state"
-	// snapshotIncoming is the id of a file that the leader sent, until it is
-	// installed.
-	snapshotIncoming = "incoming"
+	// localSnapshotID is the ID of the only local snapshot, which is the FSM's database.
+	localSnapshotID = "state"
+	// incomingSnapshotID is the ID of a snapshot that was received from the leader and is not yet installed.
+	incomingSnapshotID = "incoming"
 )
 
-// snapshots is a raft.SnapshotStore that copies nothing: the FSM's file holds
-// the state at every moment. To take a snapshot is to commit. To send one is to
-// stream the file from a read transaction. One that is received is written
-// beside the file and swapped in, so that a crash leaves the old file or the new.
+// snapshots is a raft.SnapshotStore that makes no copies, because the FSM's database always holds the
+// state. Taking a snapshot commits the database. Sending one streams the file from a read transaction. A
+// received snapshot is written next to the database and swapped in atomically, so a crash leaves either
+// the old file or the new one.
 type snapshots struct {
 	fsm     *fsm
 	dir     string
 	observe observer
 
 	mu       sync.Mutex        // protects incoming
-	incoming raft.SnapshotMeta // of the file at path
+	incoming raft.SnapshotMeta // describes the file at incomingPath
 }
 
-func (s *snapshots) path() string { return filepath.Join(s.dir, "incoming.db") }
+func (s *snapshots) incomingPath() string { return filepath.Join(s.dir, "incoming.db") }
 
-// List returns the committed state, if there is any.
+// List returns the committed database as the only snapshot, or nothing if no entry has been applied yet.
 func (s *snapshots) List() ([]*raft.SnapshotMeta, error) {
 	p := s.fsm.published()
 	if p.at.index == 0 {
 		return nil, nil
 	}
-	return []*raft.SnapshotMeta{stateMeta(p.at, p.servers, 0)}, nil
+	return []*raft.SnapshotMeta{localSnapshotMeta(p.at, p.servers, 0)}, nil
 }
 
-func stateMeta(at position, s servers, size int64) *raft.SnapshotMeta {
-	return &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, ID: snapshotState, Index: at.index, Term: at.term,
+func localSnapshotMeta(at position, s servers, size int64) *raft.SnapshotMeta {
+	return &raft.SnapshotMeta{Version: raft.SnapshotVersionMax, ID: localSnapshotID, Index: at.index, Term: at.term,
 		Configuration: s.Configuration, ConfigurationIndex: s.index, Size: size}
 }
 
-// Open returns the state as it is committed now, or the file that was received.
+// Open returns the current committed state or the received snapshot, depending on id.
 func (s *snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	if id == snapshotState {
-		return s.openState()
+	if id == localSnapshotID {
+		return s.openLocalSnapshot()
 	}
 	s.mu.Lock()
 	meta := s.incoming
 	s.mu.Unlock()
-	file, err := os.Open(s.path())
+	file, err := os.Open(s.incomingPath())
 	if err != nil {
 		return nil, nil, fmt.Errorf("open snapshot %s: %w", id, err)
 	}
 	return &meta, &incoming{file}, nil
 }
 
-func (s *snapshots) openState() (*raft.SnapshotMeta, io.ReadCloser, error) {
+func (s *snapshots) openLocalSnapshot() (*raft.SnapshotMeta, io.ReadCloser, error) {
 	tx, err := s.fsm.data.Begin(false)
 	if err != nil {
 		return nil, nil, fmt.Errorf("open snapshot: %w", err)
 	}
-	at, err1 := appliedIn(tx)
-	conf, err2 := serversIn(tx)
+	at, err1 := readApplied(tx)
+	conf, err2 := readServers(tx)
 	if err := errors.Join(err1, err2); err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("open snapshot: %w", err), tx.Rollback())
 	}
-	return stateMeta(at, conf, tx.Size()), s.stream(tx), nil
+	return localSnapshotMeta(at, conf, tx.Size()), s.stream(tx), nil
 }
 
-// A streaming reads the file as one read transaction sees it.
-type streaming struct {
+// A snapshotReader streams the database file from one read transaction.
+type snapshotReader struct {
 	*io.PipeReader
 	done chan struct{} // closed when the transaction has ended
 }
 
-func (s *snapshots) stream(tx *store.Tx) *streaming {
+func (s *snapshots) stream(tx *store.Tx) *snapshotReader {
 	r, w := io.Pipe()
-	out := &streaming{r, make(chan struct{})}
+	out := &snapshotReader{r, make(chan struct{})}
 	start := time.Now()
 	go func() {
 		defer close(out.done)
 		_, err := tx.WriteTo(w)
 		w.CloseWithError(errors.Join(err, tx.Rollback()))
-		s.took("send", start)
+		s.observeDuration("send", start)
 	}()
 	return out
 }
 
-// Close stops the copy and waits for it.
-func (s *streaming) Close() error {
+// Close stops streaming and waits for the read transaction to end.
+func (s *snapshotReader) Close() error {
 	err := s.PipeReader.Close()
 	<-s.done
 	return err
 }
 
-func (s *snapshots) took(op string, start time.Time) {
+func (s *snapshots) observeDuration(op string, start time.Time) {
 	if s.observe.Snapshot != nil {
 		s.observe.Snapshot(op, time.Since(start))
 	}
 }
 
-// Create begins a snapshot: an incoming one if it is written to, else one of the
-// own state.
+// Create starts a snapshot. If the sink is written to, it is an incoming snapshot. Otherwise it is a
+// snapshot of the local state.
 func (s *snapshots) Create(version raft.SnapshotVersion, index, term uint64, conf raft.Configuration, confIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
-	meta := stateMeta(position{index, term}, servers{confIndex, conf}, 0)
+	meta := localSnapshotMeta(position{index, term}, servers{confIndex, conf}, 0)
 	meta.Version = version
-	return &sink{store: s, meta: *meta, start: time.Now()}, nil
+	return &snapshotSink{store: s, meta: *meta, start: time.Now()}, nil
 }
 
-// A sink takes a snapshot.
-type sink struct {
+// A snapshotSink implements raft.SnapshotSink.
+type snapshotSink struct {
 	store *snapshots
 	meta  raft.SnapshotMeta
 	start time.Time
-	file  *os.File // nil for the own state
+	file  *os.File // nil for a snapshot of the local state
 }
 
-// ID returns the id to open the snapshot with.
-func (k *sink) ID() string { return k.meta.ID }
+// ID returns the ID to pass to Open.
+func (k *snapshotSink) ID() string { return k.meta.ID }
 
-// Write takes a piece of a file that the leader sends.
-func (k *sink) Write(b []byte) (n int, err error) {
+// Write appends a chunk of the snapshot that the leader sends.
+func (k *snapshotSink) Write(b []byte) (n int, err error) {
 	if k.file == nil {
-		k.meta.ID = snapshotIncoming
-		if k.file, err = os.Create(k.store.path()); err != nil {
+		k.meta.ID = incomingSnapshotID
+		if k.file, err = os.Create(k.store.incomingPath()); err != nil {
 			return 0, err
 		}
 	}
@@ -144,17 +143,17 @@ func (k *sink) Write(b []byte) (n int, err error) {
 }
 
 // Close completes the snapshot.
-func (k *sink) Close() error {
+func (k *snapshotSink) Close() error {
 	if k.file == nil {
-		defer k.store.took("take", k.start)
-		return k.store.fsm.witness(k.meta)
+		defer k.store.observeDuration("take", k.start)
+		return k.store.fsm.recordSnapshot(k.meta)
 	}
-	defer k.store.took("receive", k.start)
+	defer k.store.observeDuration("receive", k.start)
 	if err := errors.Join(k.file.Sync(), k.file.Close()); err != nil {
-		return errors.Join(err, os.Remove(k.store.path()))
+		return errors.Join(err, os.Remove(k.store.incomingPath()))
 	}
 	if err := k.check(); err != nil {
-		return errors.Join(err, os.Remove(k.store.path()))
+		return errors.Join(err, os.Remove(k.store.incomingPath()))
 	}
 	k.store.mu.Lock()
 	defer k.store.mu.Unlock()
@@ -162,77 +161,77 @@ func (k *sink) Close() error {
 	return nil
 }
 
-// check opens the file that was received, which reads all of its structure.
-func (k *sink) check() error {
-	db, err := store.Open(k.store.path(), store.Options{ReadOnly: true})
+// check opens the received file, which validates its structure, and verifies its Raft index.
+func (k *snapshotSink) check() error {
+	db, err := store.Open(k.store.incomingPath(), store.Options{ReadOnly: true})
 	if err != nil {
 		return err
 	}
 	err = db.View(func(tx *store.Tx) error {
-		at, err := appliedIn(tx)
+		at, err := readApplied(tx)
 		switch {
 		case err != nil:
 			return err
 		case at.index != k.meta.Index:
-			return fmt.Errorf("the snapshot holds raft index %d, announced was %d", at.index, k.meta.Index)
+			return fmt.Errorf("the snapshot is at raft index %d, expected %d", at.index, k.meta.Index)
 		case at.index < k.store.fsm.published().at.index:
-			return fmt.Errorf("the snapshot holds raft index %d, and this master is further; the leader sends a newer one next", at.index)
+			return fmt.Errorf("the snapshot at raft index %d is older than this master's state; the leader will send a newer one", at.index)
 		}
 		return nil
 	})
 	return errors.Join(err, db.Close())
 }
 
-// Cancel drops what was received.
-func (k *sink) Cancel() error {
+// Cancel deletes the partly received snapshot.
+func (k *snapshotSink) Cancel() error {
 	if k.file == nil {
 		return nil
 	}
-	return errors.Join(k.file.Close(), os.Remove(k.store.path()))
+	return errors.Join(k.file.Close(), os.Remove(k.store.incomingPath()))
 }
 
-// incoming is the reader of a received file. Restore takes the file itself.
+// incoming is the reader of a received snapshot. Restore moves the file into place instead of reading it.
 type incoming struct{ *os.File }
 
-// Snapshot makes sure that everything evaluated is in the file.
+// Snapshot commits all evaluated entries to the database.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.failed != nil {
+	if f.haltErr != nil {
 		return nil, errHalted
 	}
-	return ownState{}, f.commit()
+	return localSnapshot{}, f.commit()
 }
 
-// ownState is the FSM's file as a snapshot: there is nothing to copy.
-type ownState struct{}
+// localSnapshot is the FSM's database as a raft.FSMSnapshot. There is nothing to copy.
+type localSnapshot struct{}
 
-func (ownState) Persist(raft.SnapshotSink) error { return nil }
-func (ownState) Release()                        {}
+func (localSnapshot) Persist(raft.SnapshotSink) error { return nil }
+func (localSnapshot) Release()                        {}
 
-// witness notes that entries up to the snapshot's index are in the file. The
-// last of them may be Raft's own, which the FSM never sees: without the note a
-// restart would look for them in a log that is truncated by then.
-func (f *fsm) witness(m raft.SnapshotMeta) error {
+// recordSnapshot advances the applied position to the snapshot's index. The last entries may be Raft's
+// internal ones, which the FSM never sees. Without this, a restart would look for them in a log that has
+// since been truncated.
+func (f *fsm) recordSnapshot(m raft.SnapshotMeta) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.failed != nil {
+	if f.haltErr != nil {
 		return errHalted
 	}
 	if m.ConfigurationIndex > f.servers.index {
 		f.servers = servers{m.ConfigurationIndex, m.Configuration}
 	}
-	if m.Index <= f.at.index {
+	if m.Index <= f.lastEvaluated.index {
 		return nil
 	}
-	f.at = position{m.Index, m.Term}
+	f.lastEvaluated = position{m.Index, m.Term}
 	if err := f.begin(); err != nil {
 		return err
 	}
 	return f.commit()
 }
 
-// Restore swaps in the file that the leader sent.
+// Restore replaces the database with the snapshot that the leader sent.
 func (f *fsm) Restore(r io.ReadCloser) error {
 	for {
 		w, ok := r.(raft.ReadCloserWrapper)
@@ -247,16 +246,16 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.failed != nil {
+	if f.haltErr != nil {
 		return errHalted
 	}
-	if err := f.commit(); err != nil { // frees the file; the old state stays whole if the new one fails
-		f.fail(err)
+	if err := f.commit(); err != nil { // ends the open write transaction, and keeps the old state complete if the swap fails
+		f.halt(err)
 		return err
 	}
 	if err := f.data.Replace(in.Name()); err != nil {
 		return fmt.Errorf("install snapshot: %w", err)
 	}
-	f.marks = nil
+	f.checkpoints = nil
 	return f.load()
 }

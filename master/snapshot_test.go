@@ -11,8 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// snapshotsOf returns the snapshot store of a bench whose state is committed.
-func snapshotsOf(b *bench) *snapshots {
+// snapshotsOf commits a testFSM and returns its snapshot store.
+func snapshotsOf(b *testFSM) *snapshots {
 	b.t.Helper()
 	if err := b.close(); err != nil {
 		b.t.Fatal(err)
@@ -20,17 +20,17 @@ func snapshotsOf(b *bench) *snapshots {
 	return &snapshots{fsm: b.fsm, dir: b.t.TempDir()}
 }
 
-// mustRead returns the state as a leader would send it.
+// mustRead returns the local snapshot's metadata and bytes, as a leader would send them.
 func mustRead(t *testing.T, s *snapshots) (*raft.SnapshotMeta, []byte) {
 	t.Helper()
-	meta, r, err := s.Open(snapshotState)
+	meta, r, err := s.Open(localSnapshotID)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
 	sent, err := io.ReadAll(r)
 	if err != nil || int64(len(sent)) != meta.Size {
-		t.Fatalf("%d bytes of %d, %v", len(sent), meta.Size, err)
+		t.Fatalf("read %d bytes, want %d; error %v", len(sent), meta.Size, err)
 	}
 	return meta, sent
 }
@@ -48,9 +48,9 @@ func receive(s *snapshots, meta *raft.SnapshotMeta, sent []byte) (raft.SnapshotS
 }
 
 func TestSnapshots_CarryTheState(t *testing.T) {
-	from, to := newBench(t), newBench(t)
-	c := first()
-	from.accept(c, territoryOp("a"))
+	from, to := newTestFSM(t), newTestFSM(t)
+	c := firstWriter()
+	from.mustAccept(c, territoryOp("a"))
 	meta, sent := mustRead(t, snapshotsOf(from))
 	s := snapshotsOf(to)
 	sink, err := receive(s, meta, sent)
@@ -65,18 +65,18 @@ func TestSnapshots_CarryTheState(t *testing.T) {
 	if err := to.Restore(r); err != nil {
 		t.Fatal(err)
 	}
-	if to.sum() != from.sum() || to.published().at != from.published().at || to.evaluated.Load() != 2 {
-		t.Errorf("installed %+v of %+v", to.published(), from.published())
+	if to.stateHash() != from.stateHash() || to.published().at != from.published().at || to.evaluated.Load() != 2 {
+		t.Errorf("installed state = %+v, want %+v", to.published(), from.published())
 	}
 	to.index = from.index
-	to.accept(c, territoryOp("b"))
+	to.mustAccept(c, territoryOp("b"))
 }
 
 func TestSnapshots_RefuseABadFile(t *testing.T) {
-	from, to := newBench(t), newBench(t)
-	from.accept(first(), territoryOp("a"))
+	from, to := newTestFSM(t), newTestFSM(t)
+	from.mustAccept(firstWriter(), territoryOp("a"))
 	meta, sent := mustRead(t, snapshotsOf(from))
-	s, before := snapshotsOf(to), to.sum()
+	s, before := snapshotsOf(to), to.stateHash()
 	if err := to.close(); err != nil {
 		t.Fatal(err)
 	}
@@ -86,24 +86,24 @@ func TestSnapshots_RefuseABadFile(t *testing.T) {
 		meta *raft.SnapshotMeta
 		sent []byte
 	}{
-		"cut off":       {meta, sent[:len(sent)/2]},
-		"another file":  {meta, bytes.Repeat([]byte("no bbolt"), 4096)},
-		"another index": {&other, sent},
+		"truncated":      {meta, sent[:len(sent)/2]},
+		"not a database": {meta, bytes.Repeat([]byte("no bbolt"), 4096)},
+		"wrong index":    {&other, sent},
 	} {
 		if _, err := receive(s, x.meta, x.sent); err == nil {
-			t.Errorf("%s: it was taken", name)
+			t.Errorf("%s: the snapshot was accepted", name)
 		}
-		if _, err := os.Stat(s.path()); !os.IsNotExist(err) {
+		if _, err := os.Stat(s.incomingPath()); !os.IsNotExist(err) {
 			t.Errorf("%s: the file is left behind, %v", name, err)
 		}
 	}
-	if to.sum() != before {
+	if to.stateHash() != before {
 		t.Error("the state has changed")
 	}
 }
 
 func TestSnapshots_CancelLeavesNothing(t *testing.T) {
-	b := newBench(t)
+	b := newTestFSM(t)
 	s := snapshotsOf(b)
 	sink, err := s.Create(1, 9, 1, raft.Configuration{}, 1, nil)
 	if err != nil {
@@ -115,15 +115,14 @@ func TestSnapshots_CancelLeavesNothing(t *testing.T) {
 	if err := sink.Cancel(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := os.Stat(s.path()); !os.IsNotExist(err) {
+	if _, err := os.Stat(s.incomingPath()); !os.IsNotExist(err) {
 		t.Errorf("the file is left behind, %v", err)
 	}
 }
 
-// TestSnapshots_WitnessRaftsOwnEntries: a snapshot may end with an entry that
-// the FSM never sees, and a restart must not look for it in the log.
-func TestSnapshots_WitnessRaftsOwnEntries(t *testing.T) {
-	b := newBench(t)
+// A snapshot may end with an entry that the FSM never sees, and a restart must not look for it in the log.
+func TestSnapshots_CoverRaftInternalEntries(t *testing.T) {
+	b := newTestFSM(t)
 	s := snapshotsOf(b)
 	conf := raft.Configuration{Servers: []raft.Server{{ID: "node-1", Address: "m1:7400"}}}
 	sink, err := s.Create(1, 5, 2, conf, 4, nil)
@@ -146,20 +145,19 @@ func TestSnapshots_ANewFileHasNone(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer data.Close()
-	f, err := newFSM(ledgerConfig{}.withDefaults(), data, nil, nil)
+	f, err := newFSM(raftNodeConfig{}.withDefaults(), data, nil, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if list, err := (&snapshots{fsm: f}).List(); err != nil || len(list) != 0 {
-		t.Errorf("listed %v, %v", list, err)
+		t.Errorf("List() = %v, %v; want no snapshots", list, err)
 	}
 }
 
-// TestSnapshots_CloseStopsTheCopy: a follower that goes away must not keep a
-// read transaction open.
+// A follower that disconnects must not leave a read transaction open.
 func TestSnapshots_CloseStopsTheCopy(t *testing.T) {
-	b := newBench(t)
-	_, r, err := snapshotsOf(b).Open(snapshotState)
+	b := newTestFSM(t)
+	_, r, err := snapshotsOf(b).Open(localSnapshotID)
 	if err != nil {
 		t.Fatal(err)
 	}

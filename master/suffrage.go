@@ -14,82 +14,86 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// suffrageWait bounds how long Promote and Demote wait for Raft; it ends before a client's usual patience does.
-const suffrageWait = 20 * time.Second
+// suffrageTimeout limits how long Promote and Demote wait for Raft. It is shorter than the default client
+// timeout.
+const suffrageTimeout = 20 * time.Second
 
-// Promote gives a master a vote, and returns once it has it. It may be called at any master, and again. Errors:
-// not_found, invalid for a replica, no_leader, and timeout if the master is not healthy yet: it votes when it is.
+// Promote makes a master a voter and returns once the change has taken effect. It is idempotent and works
+// on any master. The error has code not_found, invalid for a replica, no_leader, or timeout if the master
+// is not healthy yet. After a timeout, the master is promoted as soon as it is healthy.
 func (m *Master) Promote(ctx context.Context, actor string, n crm.NodeID) error {
 	return m.setSuffrage(ctx, "promote", actor, n, true)
 }
 
-// Demote takes a master's vote: it goes on as a relay. A leader hands over first. It is otherwise as Promote, and
-// returns an error of code guard_failed if no healthy majority would be left.
+// Demote makes a master a non-voting master, which still serves replicas. A leader transfers leadership first.
+// Demote otherwise behaves like Promote, and returns an error with code guard_failed if no healthy quorum
+// would remain.
 func (m *Master) Demote(ctx context.Context, actor string, n crm.NodeID) error {
 	health, err := m.Health(ctx)
 	if err != nil {
 		return err
 	}
-	if err := health.MayLeave(n); err != nil {
+	if err := health.CheckDemotion(n); err != nil {
 		return err
 	}
 	return m.setSuffrage(ctx, "demote", actor, n, false)
 }
 
-// setSuffrage changes the master's record only: whoever leads makes Raft follow, see seat.
-func (m *Master) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID, votes bool) error {
-	ctx, cancel := context.WithTimeout(ctx, suffrageWait)
+// setSuffrage records in the master's node record whether it should be a voter. It then waits for the
+// leader to update the Raft configuration to match; see reconcilePeer.
+func (m *Master) setSuffrage(ctx context.Context, op, actor string, n crm.NodeID, wantVoter bool) error {
+	ctx, cancel := context.WithTimeout(ctx, suffrageTimeout)
 	defer cancel()
-	facts, err := m.activeMaster(ctx, op, n)
+	info, err := m.activeMaster(ctx, op, n)
 	if err != nil {
 		return err
 	}
 	suffrage := "nonvoter"
-	if votes {
+	if wantVoter {
 		suffrage = "voter"
 	}
-	if facts.Votes != votes {
-		if err := m.setChoice(ctx, op, actor, facts, crm.NodeSuffrage, suffrage); err != nil {
+	if info.Voter != wantVoter {
+		if err := m.setChoice(ctx, op, actor, info, crm.NodeSuffrage, suffrage); err != nil {
 			return err
 		}
 	}
 	err = m.awaitPeers(ctx, func(peers []Peer) bool {
-		return votes == slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(n)) && p.Suffrage == "voter" })
+		return wantVoter == slices.ContainsFunc(peers, func(p Peer) bool { return p.ID == string(serverID(n)) && p.Suffrage == "voter" })
 	})
 	if err != nil {
 		return &crm.Error{Code: crm.CodeTimeout, Op: op, Item: fmt.Sprintf("node %d", n),
-			Message: "it becomes a " + suffrage + " by itself as soon as that is safe; `tradepost operator autopilot state` shows what is in the way"}
+			Message: "the node will become a " + suffrage + " automatically as soon as that is safe; run `tradepost operator autopilot state` to see what is blocking it"}
 	}
 	return nil
 }
 
-// activeMaster returns the record of a master by all that is decided.
-func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (syncserver.NodeFacts, error) {
+// activeMaster catches up with the leader and returns the node record of an active master.
+func (m *Master) activeMaster(ctx context.Context, op string, n crm.NodeID) (syncserver.NodeInfo, error) {
 	rev, err := m.leaderRev(ctx)
 	if err == nil {
-		err = m.ledger.waitRev(ctx, rev)
+		err = m.raftNode.waitRev(ctx, rev)
 	}
-	facts, listed := m.facts(n)
+	info, listed := m.nodeInfo(n)
 	switch item := fmt.Sprintf("node %d", n); {
 	case err != nil:
-	case !listed || !facts.Active:
-		err = &crm.Error{Code: crm.CodeNotFound, Op: op, Item: item, Message: "the cluster has no such node; `tradepost node list` shows them"}
-	case facts.Role != auth.RoleMaster:
-		err = &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: "it is a replica; only a master can vote"}
+	case !listed || !info.Active:
+		err = &crm.Error{Code: crm.CodeNotFound, Op: op, Item: item, Message: "the cluster has no such node; run `tradepost node list`"}
+	case info.Role != auth.RoleMaster:
+		err = &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: "the node is a replica; only a master can vote"}
 	}
-	return facts, err
+	return info, err
 }
 
-// setChoice has a field of a node's record decided.
-func (m *Master) setChoice(ctx context.Context, verb, actor string, n syncserver.NodeFacts, f crm.FieldID, value string) error {
-	_, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, Seen: n.Token,
+// setChoice commits a new value for a choice field of a node record.
+func (m *Master) setChoice(ctx context.Context, verb, actor string, n syncserver.NodeInfo, f crm.FieldID, value string) error {
+	_, err := m.Commit(ctx, crm.Request{Actor: actor, Intent: "node." + verb, Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion,
 		Cells: []crm.Input{{Field: f, Value: crm.ChoiceValue(value)}}}}})
 	return err
 }
 
-// awaitPeers returns once ok holds of Raft's configuration.
+// awaitPeers blocks until ok is true for the Raft configuration.
 func (m *Master) awaitPeers(ctx context.Context, ok func([]Peer) bool) error {
-	tick := time.NewTicker(memberEvery / 4)
+	tick := time.NewTicker(reconcileInterval / 4)
 	defer tick.Stop()
 	for {
 		if peers, err := m.ListPeers(ctx); err != nil || ok(peers) {
@@ -103,26 +107,27 @@ func (m *Master) awaitPeers(ctx context.Context, ok func([]Peer) bool) error {
 	}
 }
 
-// unseat takes the vote of a master whose record says so. A leader lets another one do that to it.
-func (m *Master) unseat(ctx context.Context, n crm.NodeID) error {
-	// A new leader may not have applied yet that the master was promoted.
-	if facts, err := m.activeMaster(ctx, "demote", n); err != nil || facts.Votes {
+// demoteVoter demotes a voter whose node record says nonvoter. To demote itself, the leader transfers
+// leadership and leaves the change to its successor.
+func (m *Master) demoteVoter(ctx context.Context, n crm.NodeID) error {
+	// A new leader may not have applied the master's promotion yet.
+	if info, err := m.activeMaster(ctx, "demote", n); err != nil || info.Voter {
 		return err
 	}
 	if n == m.node {
-		return m.ledger.transfer(ctx, "")
+		return m.raftNode.transferLeadership(ctx, "")
 	}
-	m.log.Info("a master votes no more", "node", n)
-	l := m.ledger
-	return l.change(ctx, "demote", l.seated(ctx, allSeats, func() raft.Future { return l.raft.DemoteVoter(serverID(n), 0, proposeTimeout) }))
+	m.log.Info("demoting master to nonvoter", "node", n)
+	l := m.raftNode
+	return l.awaitRaftCall(ctx, "demote", l.withPermits(ctx, allPermits, func() raft.Future { return l.raft.DemoteVoter(serverID(n), 0, proposeTimeout) }))
 }
 
-// reap marks a dead voter as removed, once another has taken its place.
-func (m *Master) reap(ctx context.Context, health api.AutopilotState, r *syncserver.Roster) error {
-	n := health.Replaced()
-	if !r.Nodes[n].Active {
+// removeDeadVoter marks a dead voter as removed once another master has replaced it.
+func (m *Master) removeDeadVoter(ctx context.Context, health api.AutopilotState, membership *syncserver.Membership) error {
+	n := health.RemovableVoter()
+	if !membership.Nodes[n].Active {
 		return nil
 	}
-	m.log.Warn("a dead master was replaced, and is removed", "node", n, "silent", health.Server(n).LastContact)
-	return m.setChoice(ctx, "remove", "cluster", r.Nodes[n], crm.NodeStatus, "removed")
+	m.log.Warn("removing a dead master that has been replaced", "node", n, "last_contact", health.Server(n).LastContact)
+	return m.setChoice(ctx, "remove", "cluster", membership.Nodes[n], crm.NodeStatus, "removed")
 }

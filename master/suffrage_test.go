@@ -13,11 +13,11 @@ import (
 	"github.com/tradepost-crm/tradepost/master/autopilot"
 )
 
-// health waits until a follower hears from the leader that ok holds.
-func (r *rig) health(what string, ok func(api.AutopilotState) bool) (s api.AutopilotState) {
+// awaitHealth waits until ok is true for the state that both the leader and a follower report.
+func (r *testCluster) awaitHealth(what string, ok func(api.AutopilotState) bool) (s api.AutopilotState) {
 	r.t.Helper()
 	r.waitFor(what, func() bool {
-		own, err := r.leader().OwnHealth(r.t.Context())
+		own, err := r.leader().LocalHealth(r.t.Context())
 		if err != nil || !ok(own) {
 			return false
 		}
@@ -32,53 +32,54 @@ func tolerates(n int) func(api.AutopilotState) bool {
 }
 
 func TestSuffrage_NeverBelowQuorum(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
 		ctx := t.Context()
-		first, asked := r.leader(), r.follower()
-		s := r.health("a round trip", func(s api.AutopilotState) bool { return tolerates(1)(s) && s.Server(asked.node).RoundTrip > 0 })
-		if rtt := s.Server(asked.node).RoundTrip; s.ContactLimit < s.Policy.LastContact+autopilot.RoundTrips*rtt {
-			t.Errorf("a limit of %v with a round trip of %v", s.ContactLimit, rtt)
+		first, follower := r.leader(), r.follower()
+		s := r.awaitHealth("a round trip", func(s api.AutopilotState) bool { return tolerates(1)(s) && s.Server(follower.node).RoundTrip > 0 })
+		if rtt := s.Server(follower.node).RoundTrip; s.ContactLimit < s.Policy.LastContact+autopilot.ContactRoundTrips*rtt {
+			t.Errorf("contact limit %v is too short for a round trip of %v", s.ContactLimit, rtt)
 		}
-		wantCode(t, asked.Promote(ctx, "boss", 9), crm.CodeNotFound)
+		wantCode(t, follower.Promote(ctx, "boss", 9), crm.CodeNotFound)
 		for range 2 {
-			wantCode(t, asked.Demote(ctx, "boss", first.node), "")
+			wantCode(t, follower.Demote(ctx, "boss", first.node), "")
 		}
 		time.Sleep(5 * time.Second)
-		if s := r.health("two voters", tolerates(0)); s.Leader == first.node || s.Server(first.node).Voter {
+		if s := r.awaitHealth("two voters", tolerates(0)); s.Leader == first.node || s.Server(first.node).Voter {
 			t.Errorf("after the leader was demoted: %+v", s)
 		}
-		r.commit(first, createAccount(newID(), "at the relay", "north"))
+		r.commit(first, createAccount(newID(), "at the nonvoter", "north"))
 		wantCode(t, first.Promote(ctx, "boss", first.node), "")
-		r.health("three voters", tolerates(1))
+		r.awaitHealth("three voters", tolerates(1))
 
 		r.kill(first)
-		r.health("the loss to show", func(s api.AutopilotState) bool { return !s.Healthy && s.FailureTolerance == 0 })
+		r.awaitHealth("the failure to be detected", func(s api.AutopilotState) bool { return !s.Healthy && s.FailureTolerance == 0 })
 		other := r.follower()
 		wantCode(t, other.Demote(ctx, "boss", other.node), crm.CodeGuard)
 		wantCode(t, other.RemovePeer(ctx, string(serverID(other.node))), crm.CodeGuard)
 
-		facts, _ := other.facts(other.node)
-		r.commit(other, patch(crm.EntityNode, facts.Record, crm.NodeSuffrage, crm.ChoiceValue("nonvoter")))
+		info, _ := other.nodeInfo(other.node)
+		r.commit(other, patch(crm.EntityNode, info.Record, crm.NodeSuffrage, crm.ChoiceValue("nonvoter")))
 		time.Sleep(5 * time.Second)
 		r.commit(other, createAccount(newID(), "a record edited by hand has not cost the quorum", "north"))
 		wantCode(t, other.Demote(ctx, "boss", first.node), "")
 	})
 }
 
-// While the masters elect, nobody tells their health: that is no leave to remove one of the two that are left.
+// No health report is available during an election. That must not allow removing one of the two remaining
+// masters.
 func TestRemovePeer_DuringAnElection(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
-		r.health("three voters", tolerates(1))
-		asked := r.follower()
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
+		r.awaitHealth("three voters", tolerates(1))
+		follower := r.follower()
 		r.kill(r.leader())
-		wantCode(t, asked.RemovePeer(t.Context(), string(serverID(asked.node))), crm.CodeGuard)
-		r.commit(asked, createAccount(newID(), "the quorum stands", "north"))
+		wantCode(t, follower.RemovePeer(t.Context(), string(serverID(follower.node))), crm.CodeGuard)
+		r.commit(follower, createAccount(newID(), "the quorum stands", "north"))
 	})
 }
 
 func TestAutopilot_RemovesADeadVoterOnceReplaced(t *testing.T) {
-	inRig(t, 3, func(t *testing.T, r *rig) {
-		r.health("three voters", tolerates(1))
+	withCluster(t, 3, func(t *testing.T, r *testCluster) {
+		r.awaitHealth("three voters", tolerates(1))
 		p, dead := autopilot.DefaultPolicy(), r.follower()
 		p.DeadAfter, p.Stabilization = api.Duration(time.Minute), api.Duration(15*time.Second)
 		wantCode(t, dead.SetPolicy(t.Context(), api.AutopilotPolicy{}), crm.CodeInvalid)
@@ -90,45 +91,45 @@ func TestAutopilot_RemovesADeadVoterOnceReplaced(t *testing.T) {
 		time.Sleep(70 * time.Second)
 		r.joinMaster(4)
 		time.Sleep(10 * time.Second)
-		s := r.health("the new master", func(s api.AutopilotState) bool { return s.Server(4).Healthy })
+		s := r.awaitHealth("the new master", func(s api.AutopilotState) bool { return s.Server(4).Healthy })
 		if !s.Server(dead.node).Voter || s.Server(4).Voter {
 			t.Errorf("before the new master is stable: %+v", s)
 		}
-		if s = r.health("the replacement", tolerates(1)); len(s.Servers) != 3 || !s.Server(4).Voter {
-			t.Errorf("after it: %+v", s)
+		if s = r.awaitHealth("the replacement", tolerates(1)); len(s.Servers) != 3 || !s.Server(4).Voter {
+			t.Errorf("after the replacement: got %+v, want 3 servers with master 4 as a voter", s)
 		}
 	})
 }
 
-// One master's hold is enough, whoever leads, and keeps the way back open.
+// A hold file on any one master prevents automatic finalization, so a downgrade stays possible.
 func TestUpgrade_HeldUntilFinalized(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		speaks := map[int]uint16{1: current, 2: current, 3: current}
-		r := newRig(t, 3, func(n int, c *Config) { c.LogStore, c.Protocol = "bbolt", speaks[n] })
+		versions := map[int]uint16{1: currentVersion, 2: currentVersion, 3: currentVersion}
+		r := newTestCluster(t, 3, func(n int, c *Config) { c.LogStore, c.Protocol = "bbolt", versions[n] })
 		step := func(n int, version uint16, want upgrade.Phase) {
 			t.Helper()
 			r.kill(r.masters[n-1])
-			speaks[n] = version
+			versions[n] = version
 			r.start(r.masters[n-1], n)
 			r.leader()
 			time.Sleep(15 * time.Second)
-			if s, err := r.masters[0].Upgrade(t.Context()); err != nil || s.Phase() != want || s.Active != current {
+			if s, err := r.masters[0].UpgradeStatus(t.Context()); err != nil || s.Phase() != want || s.Active != currentVersion {
 				t.Fatalf("with master %d at %d: %+v, %v", n, version, s, err)
 			}
 		}
 		wantCode(t, os.WriteFile(filepath.Join(r.masters[2].dir, HoldFile), nil, 0o600), "")
-		step(1, next, upgrade.Rolling)
+		step(1, nextVersion, upgrade.Rolling)
 		wantCode(t, r.masters[0].Finalize(t.Context()), crm.CodeGuard)
-		step(2, next, upgrade.Rolling)
-		step(3, next, upgrade.Ready)
-		step(2, current, upgrade.Rolling)
+		step(2, nextVersion, upgrade.Rolling)
+		step(3, nextVersion, upgrade.Ready)
+		step(2, currentVersion, upgrade.Rolling)
 		r.commit(r.masters[1], createAccount(newID(), "at a master that went back", "north"))
-		step(2, next, upgrade.Ready)
+		step(2, nextVersion, upgrade.Ready)
 		m := r.follower()
 		for range 2 {
 			wantCode(t, m.Finalize(t.Context()), "")
-			if got := m.Status().Level; got != next {
-				t.Errorf("level %d after the upgrade was finalized", got)
+			if got := m.Status().ClusterVersion; got != nextVersion {
+				t.Errorf("cluster version %d after the upgrade was finalized", got)
 			}
 		}
 	})

@@ -8,8 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
-// traceDecisions returns the hook that reports the way of an edit through Raft to its outcome at
-// this master; nil without a tracer.
+// traceDecisions returns a hook that records a span for each edit, from its arrival at the leader to its
+// outcome on this master. It returns nil if t is nil.
 func traceDecisions(t *tracing.Tracer) func(crm.Outcome, time.Time) {
 	if t == nil {
 		return nil
@@ -19,6 +19,6 @@ func traceDecisions(t *tracing.Tracer) func(crm.Outcome, time.Time) {
 		if o.Code != "" {
 			attrs = append(attrs, slog.String("tradepost.code", string(o.Code)))
 		}
-		t.Step("decide", tracing.Edit{Node: o.Node, Seq: o.Seq}, received, attrs...)
+		t.ReportStep("decide", tracing.Edit{Node: o.Node, Seq: o.Seq}, received, attrs...)
 	}
 }

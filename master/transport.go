@@ -18,69 +18,70 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// The first byte on a connection between ledgers says what it is for. Before it
-// a restored cluster's masters say which timeline they are of.
+// The first byte on a connection between masters identifies its purpose. In a restored cluster it is
+// preceded by connTimeline and the sender's timeline.
 const (
-	connRaft      = 'R' // hashicorp/raft's own calls follow
-	connVote      = 'V' // one vote follows: see sendVote
-	connSeed      = 'S' // a master that joins asks for records: see seed.go
-	connEntry     = 'E' // one entry to be logged follows: see sendEntry
-	connStanding  = 'M' // a master asks whether it still is one: see askStanding
-	connOperation = 'O' // an operation follows: see sendOperation
-	connTimeline  = 'T' // a timeline follows, 8 bytes big-endian, and then one of the above
+	connRaft       = 'R' // hashicorp/raft RPCs follow
+	connVote       = 'V' // one state hash vote follows: see sendVote
+	connSeed       = 'S' // a joining master requests the database: see seed.go
+	connEntry      = 'E' // an entry for the leader to append to the Raft log follows: see sendEntry
+	connAskRemoved = 'M' // a master asks whether it was removed: see askRemoved
+	connOperation  = 'O' // an operation follows: see sendOperation
+	connTimeline   = 'T' // a timeline follows (8 bytes, big-endian), then one of the bytes above
 )
 
-// handshakeTimeout bounds the time from accepting a connection to its first byte.
+// handshakeTimeout limits the time from accepting a connection to the end of its TLS handshake and
+// preamble.
 const handshakeTimeout = 10 * time.Second
 
-// A stream connects masters with each other. It is the raft.StreamLayer: Raft
-// gets the connections that are its own, each after its handshake, so that a
-// stranger's costs it nothing. Masters that were removed are kept out, see door.go.
+// A stream manages the connections between masters and implements raft.StreamLayer. Raft receives only
+// Raft connections, and only after the handshake, so unauthenticated clients cannot tie it up. Removed
+// masters are rejected; see peerfilter.go.
 type stream struct {
-	addr   string
-	lis    net.Listener
-	dial   func(ctx context.Context, addr string) (net.Conn, error)
-	server *tls.Config
-	client *tls.Config
-	logger *slog.Logger
-	calls  *calls
+	addr        string
+	lis         net.Listener
+	dial        func(ctx context.Context, addr string) (net.Conn, error)
+	serverTLS   *tls.Config
+	clientTLS   *tls.Config
+	logger      *slog.Logger
+	streamHooks *streamHooks
 
 	accepted chan net.Conn
-	life     context.Context // ends with the stream, and with it every dial and handshake
-	end      context.CancelFunc
+	ctx      context.Context // canceled when the stream closes, which aborts all dials and handshakes
+	cancel   context.CancelFunc
 	tasks    sync.WaitGroup // the accept loop and the handshakes
 
-	mu    sync.Mutex // protects conns, and life from ending between a look and a use
-	conns map[*tracked]struct{}
+	mu    sync.Mutex // protects conns, and keeps ctx from being canceled between a check and a use
+	conns map[*trackedConn]struct{}
 }
 
-// calls are what a stream asks of its ledger.
-type calls struct {
-	vote     func(voteCast)                           // takes a vote of another master
-	seed     func(*tracked) error                     // gives records to one that joins
-	log      func(ctx context.Context, e Entry) error // logs an entry of another master, while this one leads
-	timeline func() (restored uint64, empty bool)     // the timeline, 0 if the masters were never restored; whether there is no data yet
-	left     func(restored uint64) bool               // whether a restore has left the timeline that a master names so
-	admit    func(crm.NodeID) error                   // judges who calls
-	answers  func(addr string, n crm.NodeID) error    // judges who answers at an address
+// streamHooks are the callbacks from a stream to its raftNode.
+type streamHooks struct {
+	recordVote    func(voteMessage)                        // records another master's vote
+	serveSeed     func(*trackedConn) error                 // sends the database to a joining master
+	logForwarded  func(ctx context.Context, e Entry) error // appends a forwarded entry to the Raft log
+	timeline      func() (restored uint64, empty bool)     // see raftNode.timeline
+	isAbandoned   func(restored uint64) bool               // reports whether a restore abandoned the given timeline
+	authorizePeer func(crm.NodeID) error                   // authorizes an incoming peer
+	verifyPeer    func(addr string, n crm.NodeID) error    // verifies the peer that responds at an address
 
-	operate func(context.Context, operation) (operated, error)
+	runOperation func(context.Context, operation) (operationResult, error)
 }
 
-// newStream starts to accept. The caller calls closeAll. Without calls it takes
-// connections of Raft only.
-func newStream(cfg ledgerConfig, lis net.Listener, c *calls) *stream {
+// newStream starts accepting connections. The caller must call closeAll. If c is nil, the stream serves
+// only Raft connections.
+func newStream(cfg raftNodeConfig, lis net.Listener, c *streamHooks) *stream {
 	if c == nil {
-		c = &calls{timeline: func() (uint64, bool) { return 0, true }, left: func(uint64) bool { return false }, admit: func(crm.NodeID) error { return nil }, answers: func(string, crm.NodeID) error { return nil }}
+		c = &streamHooks{timeline: func() (uint64, bool) { return 0, true }, isAbandoned: func(uint64) bool { return false }, authorizePeer: func(crm.NodeID) error { return nil }, verifyPeer: func(string, crm.NodeID) error { return nil }}
 	}
-	s := &stream{addr: cfg.Address, lis: lis, dial: cfg.Dial, server: cfg.Server, client: cfg.Client, logger: cfg.Logger, calls: c,
-		accepted: make(chan net.Conn), conns: map[*tracked]struct{}{}}
-	s.life, s.end = context.WithCancel(context.Background())
+	s := &stream{addr: cfg.Address, lis: lis, dial: cfg.Dial, serverTLS: cfg.ServerTLS, clientTLS: cfg.ClientTLS, logger: cfg.Logger, streamHooks: c,
+		accepted: make(chan net.Conn), conns: map[*trackedConn]struct{}{}}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.tasks.Go(s.acceptLoop)
 	return s
 }
 
-// Addr returns the address under which other masters know this one.
+// Addr returns the address that this master advertises to the others.
 func (s *stream) Addr() net.Addr { return address(s.addr) }
 
 type address string
@@ -93,19 +94,19 @@ func (s *stream) Accept() (net.Conn, error) {
 	select {
 	case c := <-s.accepted:
 		return c, nil
-	case <-s.life.Done():
+	case <-s.ctx.Done():
 		return nil, net.ErrClosed
 	}
 }
 
-// Close is Raft's way to close; it never waits.
+// Close is called by Raft. It does not wait for the stream's goroutines.
 func (s *stream) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.life.Err() != nil {
+	if s.ctx.Err() != nil {
 		return nil
 	}
-	s.end()
+	s.cancel()
 	err := s.lis.Close()
 	for c := range s.conns {
 		err = errors.Join(err, c.raw.Close())
@@ -116,21 +117,21 @@ func (s *stream) Close() error {
 // closeAll closes every connection and waits for the stream's goroutines.
 func (s *stream) closeAll() {
 	if err := s.Close(); err != nil {
-		s.logger.Debug("closing the connections between masters", "error", err)
+		s.logger.Debug("failed to close connections to other masters", "error", err)
 	}
 	s.tasks.Wait()
 }
 
 // Dial connects Raft to another master.
-func (s *stream) Dial(to raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(s.life, timeout)
+func (s *stream) Dial(addr raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
-	return s.open(ctx, string(to), connRaft)
+	return s.open(ctx, string(addr), connRaft)
 }
 
-// open dials, shakes hands and says what the connection is for.
-func (s *stream) open(ctx context.Context, to string, purpose byte) (net.Conn, error) {
-	raw, err := s.dial(ctx, to)
+// open dials a master, performs the TLS handshake and sends the connection's purpose.
+func (s *stream) open(ctx context.Context, addr string, purpose byte) (net.Conn, error) {
+	raw, err := s.dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -138,17 +139,17 @@ func (s *stream) open(ctx context.Context, to string, purpose byte) (net.Conn, e
 	if c == nil {
 		return nil, net.ErrClosed
 	}
-	greet := func() error {
+	sendPreamble := func() error {
 		if c.peer != 0 {
-			if err := s.calls.answers(to, c.peer); err != nil {
+			if err := s.streamHooks.verifyPeer(addr, c.peer); err != nil {
 				return err
 			}
 		}
-		_, err := c.Write(s.greeting(purpose))
+		_, err := c.Write(s.preamble(purpose))
 		return err
 	}
-	if err := c.begin(ctx, s.client, tls.Client, greet); err != nil {
-		return nil, errors.Join(fmt.Errorf("connect to master %s: %w", to, err), c.Close())
+	if err := c.handshake(ctx, s.clientTLS, tls.Client, sendPreamble); err != nil {
+		return nil, errors.Join(fmt.Errorf("connect to master %s: %w", addr, err), c.Close())
 	}
 	return c, nil
 }
@@ -160,75 +161,75 @@ func (s *stream) acceptLoop() {
 			return
 		}
 		if err != nil {
-			s.logger.Warn("accept a master's connection", "error", err)
+			s.logger.Warn("failed to accept a connection on the raft port", "error", err)
 			select {
-			case <-time.After(100 * time.Millisecond): // out of file descriptors, most likely
+			case <-time.After(100 * time.Millisecond): // most likely out of file descriptors
 				continue
-			case <-s.life.Done():
+			case <-s.ctx.Done():
 				return
 			}
 		}
 		if c := s.track(raw); c != nil {
-			s.tasks.Go(func() { s.welcome(c) })
+			s.tasks.Go(func() { s.handleConn(c) })
 		}
 	}
 }
 
-// welcome shakes hands and does what the connection is for.
-func (s *stream) welcome(c *tracked) {
-	ctx, cancel := context.WithTimeout(s.life, handshakeTimeout)
+// handleConn performs the handshake on an incoming connection and serves it.
+func (s *stream) handleConn(c *trackedConn) {
+	ctx, cancel := context.WithTimeout(s.ctx, handshakeTimeout)
 	defer cancel()
 	var purpose byte
-	err := c.begin(ctx, s.server, tls.Server, func() (err error) {
-		purpose, err = s.hear(c)
+	err := c.handshake(ctx, s.serverTLS, tls.Server, func() (err error) {
+		purpose, err = s.readPreamble(c)
 		return err
 	})
-	passed := false
+	handedOff := false
 	if err == nil {
-		passed, err = s.serve(ctx, c, purpose)
+		handedOff, err = s.serve(ctx, c, purpose)
 	}
 	if err != nil {
-		s.logger.Debug("a connection to the raft port was refused", "from", c.raw.RemoteAddr(), "node", c.peer, "error", err)
+		s.logger.Debug("rejected a connection on the raft port", "from", c.raw.RemoteAddr(), "node", c.peer, "error", err)
 	}
-	if !passed {
+	if !handedOff {
 		c.Close()
 	}
 }
 
-// serve reports whether Raft has the connection now.
-func (s *stream) serve(ctx context.Context, c *tracked, purpose byte) (passed bool, err error) {
-	if purpose == connSeed && s.calls.seed != nil {
-		return false, s.calls.seed(c) // which says no in its own way
+// serve dispatches a connection by purpose, and reports whether it was handed to Raft.
+func (s *stream) serve(ctx context.Context, c *trackedConn, purpose byte) (handedOff bool, err error) {
+	if purpose == connSeed && s.streamHooks.serveSeed != nil {
+		return false, s.streamHooks.serveSeed(c) // it does its own authorization
 	}
 	if c.peer != 0 {
-		err = s.calls.admit(c.peer)
+		err = s.streamHooks.authorizePeer(c.peer)
 	}
 	switch {
-	case purpose == connStanding:
-		return false, answer(ctx, c, err)
+	case purpose == connAskRemoved:
+		return false, writeResponse(ctx, c, err)
 	case err != nil:
 		return false, err
-	case purpose == connVote && s.calls.vote != nil:
-		return false, s.takeVote(ctx, c)
-	case purpose == connEntry && s.calls.log != nil:
-		return false, s.takeEntry(ctx, c)
-	case purpose == connOperation && s.calls.operate != nil:
-		return false, s.takeOperation(ctx, c)
+	case purpose == connVote && s.streamHooks.recordVote != nil:
+		return false, s.handleVote(ctx, c)
+	case purpose == connEntry && s.streamHooks.logForwarded != nil:
+		return false, s.handleEntry(ctx, c)
+	case purpose == connOperation && s.streamHooks.runOperation != nil:
+		return false, s.handleOperation(ctx, c)
 	case purpose != connRaft:
 		return false, nil
 	}
 	select {
 	case s.accepted <- c:
 		return true, nil
-	case <-s.life.Done():
+	case <-s.ctx.Done():
 		return false, net.ErrClosed
 	}
 }
 
-// hangUp closes the connections of masters that are not to be admitted any more.
-func (s *stream) hangUp(admit func(crm.NodeID) error) {
+// disconnectRemoved closes the connections of every master for which authorize returns code node_removed.
+func (s *stream) disconnectRemoved(authorize func(crm.NodeID) error) {
 	s.mu.Lock()
-	open := map[crm.NodeID][]*tracked{}
+	open := map[crm.NodeID][]*trackedConn{}
 	for c := range s.conns {
 		if c.peer != 0 {
 			open[c.peer] = append(open[c.peer], c)
@@ -236,89 +237,87 @@ func (s *stream) hangUp(admit func(crm.NodeID) error) {
 	}
 	s.mu.Unlock()
 	for n, conns := range open {
-		err := admit(n)
+		err := authorize(n)
 		if crm.CodeOf(err) != crm.CodeRemoved {
 			continue
 		}
-		s.logger.Info("the connections of a removed master are closed", "node", n, "connections", len(conns))
+		s.logger.Info("closing connections to a removed master", "node", n, "connections", len(conns))
 		for _, c := range conns {
 			c.Close()
 		}
 	}
 }
 
-// track takes a connection into s.conns, or closes it and returns nil if the
-// stream is closed.
-func (s *stream) track(raw net.Conn) *tracked {
+// track adds a connection to s.conns. If the stream is closed, it closes the connection and returns nil.
+func (s *stream) track(raw net.Conn) *trackedConn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.life.Err() != nil {
+	if s.ctx.Err() != nil {
 		raw.Close()
 		return nil
 	}
-	c := &tracked{Conn: raw, raw: raw, stream: s}
+	c := &trackedConn{Conn: raw, raw: raw, stream: s}
 	s.conns[c] = struct{}{}
 	return c
 }
 
-// A tracked connection is closed with its stream.
-type tracked struct {
-	net.Conn // what is read and written: raw, or TLS over it
+// A trackedConn is a connection that is closed with its stream.
+type trackedConn struct {
+	net.Conn // raw, or TLS over raw
 	raw      net.Conn
 	stream   *stream
-	peer     crm.NodeID // whose certificate it shows, set under stream.mu; 0: plain, in tests, or in its handshake
+	peer     crm.NodeID // from the peer's certificate, set under stream.mu; 0 during the handshake and without TLS
 }
 
-// Close closes the connection without the farewell of TLS, which could block.
-func (c *tracked) Close() error {
+// Close closes the connection without sending a TLS close_notify, which could block.
+func (c *trackedConn) Close() error {
 	c.stream.mu.Lock()
 	delete(c.stream.conns, c)
 	c.stream.mu.Unlock()
 	return c.raw.Close()
 }
 
-// begin puts TLS over the connection, if config is not nil, and runs the first
-// exchange, all until ctx's deadline.
-func (c *tracked) begin(ctx context.Context, config *tls.Config, layer func(net.Conn, *tls.Config) *tls.Conn, first func() error) error {
+// handshake performs the TLS handshake, unless config is nil, and then calls afterHandshake. Both must
+// finish by ctx's deadline.
+func (c *trackedConn) handshake(ctx context.Context, config *tls.Config, wrapTLS func(net.Conn, *tls.Config) *tls.Conn, afterHandshake func() error) error {
 	if deadline, ok := ctx.Deadline(); ok {
 		if err := c.raw.SetDeadline(deadline); err != nil {
 			return err
 		}
 	}
 	if config != nil {
-		secured := layer(c.raw, config)
-		if err := secured.HandshakeContext(ctx); err != nil {
+		tlsConn := wrapTLS(c.raw, config)
+		if err := tlsConn.HandshakeContext(ctx); err != nil {
 			return err
 		}
-		id, err := auth.PeerIdentity(secured.ConnectionState())
+		id, err := auth.PeerIdentity(tlsConn.ConnectionState())
 		if err != nil {
 			return err
 		}
 		c.stream.mu.Lock()
-		c.Conn, c.peer = secured, crm.NodeID(id.Node)
+		c.Conn, c.peer = tlsConn, crm.NodeID(id.Node)
 		c.stream.mu.Unlock()
 	}
-	if err := first(); err != nil {
+	if err := afterHandshake(); err != nil {
 		return err
 	}
 	return c.raw.SetDeadline(time.Time{})
 }
 
-// greeting is what a connection begins with.
-func (s *stream) greeting(purpose byte) []byte {
-	timeline, _ := s.calls.timeline()
+// preamble returns the first bytes to send on a connection.
+func (s *stream) preamble(purpose byte) []byte {
+	timeline, _ := s.streamHooks.timeline()
 	if timeline == 0 {
 		return []byte{purpose}
 	}
 	return append(binary.BigEndian.AppendUint64([]byte{connTimeline}, timeline), purpose)
 }
 
-// hear reads a greeting. Masters of a timeline that was left by a restore bear
-// the same names and may still run: they and those of the new one must not hear
-// each other, except that one which was left may ask whether it was removed. A
-// master that has no data yet joins whoever leads it, so one that asks for records
-// names no timeline.
-func (s *stream) hear(c *tracked) (purpose byte, err error) {
+// readPreamble reads the preamble and returns the connection's purpose. Masters on a timeline that a
+// restore abandoned have the same IDs and may still be running, so connections between timelines are
+// rejected. There are three exceptions: a master on an abandoned timeline may ask whether it was removed,
+// a master without data accepts any leader, and a seed request carries no timeline.
+func (s *stream) readPreamble(c *trackedConn) (purpose byte, err error) {
 	var b [8]byte
 	if _, err := io.ReadFull(c, b[:1]); err != nil {
 		return 0, err
@@ -335,26 +334,26 @@ func (s *stream) hear(c *tracked) (purpose byte, err error) {
 		}
 		purpose = b[0]
 	}
-	ours, empty := s.calls.timeline()
-	apart := ours != theirs && !empty && purpose != connSeed
-	if apart && (purpose != connStanding || !s.calls.left(theirs)) {
-		return 0, fmt.Errorf("the other master is of timeline %d, this one of %d: one of them was left by a restore and must be stopped (0: never restored)", theirs, ours)
+	ours, empty := s.streamHooks.timeline()
+	timelinesDiffer := ours != theirs && !empty && purpose != connSeed
+	if timelinesDiffer && (purpose != connAskRemoved || !s.streamHooks.isAbandoned(theirs)) {
+		return 0, fmt.Errorf("the other master is on timeline %d and this one is on %d (0 means never restored); stop the master whose timeline was abandoned by a restore", theirs, ours)
 	}
 	return purpose, nil
 }
 
-// A voteCast is a master's accumulator at a mark, on its way to the leader.
-type voteCast struct {
+// A voteMessage is a master's state hash at a checkpoint, as sent to the leader.
+type voteMessage struct {
 	StateVote
 	raftIndex uint64
 }
 
 const voteSize = 8 + 4 + 32
 
-// sendVote carries a vote as raft index 8 ‖ node 4 ‖ accumulator 32 bytes, and
-// waits until the other side has read it.
-func (s *stream) sendVote(ctx context.Context, to string, v voteCast) error {
-	c, err := s.open(ctx, to, connVote)
+// sendVote sends a vote and waits for the acknowledgment. The message is the Raft index (8 bytes), the
+// node ID (4 bytes) and the state hash (32 bytes).
+func (s *stream) sendVote(ctx context.Context, addr string, v voteMessage) error {
+	c, err := s.open(ctx, addr, connVote)
 	if err != nil {
 		return err
 	}
@@ -365,7 +364,7 @@ func (s *stream) sendVote(ctx context.Context, to string, v voteCast) error {
 		}
 	}
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, voteSize), v.raftIndex)
-	b = append(binary.BigEndian.AppendUint32(b, uint32(v.Node)), v.Accumulator[:]...)
+	b = append(binary.BigEndian.AppendUint32(b, uint32(v.Node)), v.StateHash[:]...)
 	if _, err := c.Write(b); err != nil {
 		return err
 	}
@@ -374,8 +373,8 @@ func (s *stream) sendVote(ctx context.Context, to string, v voteCast) error {
 	return err
 }
 
-// takeVote reads what sendVote wrote. A master votes in its own name only.
-func (s *stream) takeVote(ctx context.Context, c *tracked) error {
+// handleVote reads a vote from sendVote. A master may vote only for itself.
+func (s *stream) handleVote(ctx context.Context, c *trackedConn) error {
 	deadline, _ := ctx.Deadline()
 	if err := c.SetDeadline(deadline); err != nil {
 		return err
@@ -384,13 +383,13 @@ func (s *stream) takeVote(ctx context.Context, c *tracked) error {
 	if _, err := io.ReadFull(c, b[:]); err != nil {
 		return err
 	}
-	v := voteCast{raftIndex: binary.BigEndian.Uint64(b[:])}
+	v := voteMessage{raftIndex: binary.BigEndian.Uint64(b[:])}
 	v.Node = crm.NodeID(binary.BigEndian.Uint32(b[8:]))
-	copy(v.Accumulator[:], b[12:])
+	copy(v.StateHash[:], b[12:])
 	if c.peer != 0 && c.peer != v.Node {
-		return fmt.Errorf("vote of node %d from node %d", v.Node, c.peer)
+		return fmt.Errorf("vote for node %d was sent by node %d", v.Node, c.peer)
 	}
-	s.calls.vote(v)
+	s.streamHooks.recordVote(v)
 	_, err := c.Write([]byte{1})
 	return err
 }

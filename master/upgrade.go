@@ -15,14 +15,15 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// HoldFile is the name of the file in a master's directory that keeps upgrades from being finalized unasked. It is
-// neither a setting nor an entry of the log, because the earlier program would refuse both.
+// HoldFile is the name of a file in a master's directory that prevents upgrades from being finalized
+// automatically. It is a file rather than a setting or a log entry, because an older binary would reject
+// both.
 const HoldFile = "upgrade.hold"
 
-// versionTimeout bounds how long a master may take to say which version it knows.
+// versionTimeout limits how long a master may take to report its supported version.
 const versionTimeout = 5 * time.Second
 
-func holds(dir string) (bool, error) {
+func hasHoldFile(dir string) (bool, error) {
 	_, err := os.Stat(filepath.Join(dir, HoldFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -30,88 +31,91 @@ func holds(dir string) (bool, error) {
 	return err == nil, err
 }
 
-// Upgrade returns which versions the nodes know, but for their Programs. All masters that Raft lists are asked, not
-// only voters: each applies the log. None is seen to know more than this one. It works without a leader.
-func (m *Master) Upgrade(ctx context.Context) (s upgrade.Status, err error) {
-	servers, _, err := m.ledger.servers()
+// UpgradeStatus returns the highest protocol version that each node supports, without the nodes' binary
+// versions. It asks every master in the Raft configuration, including nonvoters, because each one applies
+// the log. Reported versions are capped at this master's own. It works without a leader.
+func (m *Master) UpgradeStatus(ctx context.Context) (s upgrade.Status, err error) {
+	servers, _, err := m.raftNode.servers()
 	if err != nil {
 		return s, err
 	}
-	own, err := m.standing(m.node)
+	status, err := m.nodeStatus(m.node)
 	if err != nil {
 		return s, err
 	}
 	s.Nodes = make([]upgrade.Node, len(servers))
-	leader, _, _ := m.ledger.leader()
-	var asking sync.WaitGroup
+	leader, _, _ := m.raftNode.leader()
+	var wg sync.WaitGroup
 	for i, srv := range servers {
-		asking.Go(func() {
+		wg.Go(func() {
 			n, err := m.versionOf(ctx, srv)
 			if err != nil {
-				m.log.Debug("a master did not say which version it knows", "master", srv.ID, "error", err)
-				n.Knows = 0
+				m.log.Debug("failed to get a master's supported version", "master", srv.ID, "error", err)
+				n.MaxProtocol = 0
 			}
-			n.Site, n.Leader = own.Roster.Nodes[n.Node].Site, srv.ID == leader
+			n.Site, n.Leader = status.Membership.Nodes[n.Node].Site, srv.ID == leader
 			s.Nodes[i] = n
 		})
 	}
-	asking.Wait()
-	for _, id := range sortedKeys(own.Roster.Nodes) {
-		if n := own.Roster.Nodes[id]; n.Active && n.Role == auth.RoleReplica {
-			s.Nodes = append(s.Nodes, upgrade.Node{Node: id, Site: n.Site, Knows: n.Protocol})
+	wg.Wait()
+	for _, id := range sortedKeys(status.Membership.Nodes) {
+		if n := status.Membership.Nodes[id]; n.Active && n.Role == auth.RoleReplica {
+			s.Nodes = append(s.Nodes, upgrade.Node{Node: id, Site: n.Site, MaxProtocol: n.MaxProtocol})
 		}
 	}
-	s.Active, err = m.level()
+	s.Active, err = m.clusterVersion()
 	return s, err
 }
 
-// versionOf goes by what a master says on a connection of now.
+// versionOf asks a master, over a live connection, which version it supports.
 func (m *Master) versionOf(ctx context.Context, srv raft.Server) (n upgrade.Node, err error) {
-	n = upgrade.Node{Node: nodeOf(srv.ID), Master: true, Knows: m.cfg.Protocol}
+	n = upgrade.Node{Node: nodeOf(srv.ID), Master: true, MaxProtocol: m.cfg.Protocol}
 	if n.Node == m.node {
-		n.Holds, err = holds(m.cfg.Dir)
+		n.ManualFinalize, err = hasHoldFile(m.cfg.Dir)
 		return n, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, versionTimeout)
 	defer cancel()
-	if n.Knows, err = m.links.to(n.Node).Knows(ctx); err != nil {
+	if n.MaxProtocol, err = m.links.to(n.Node).CommonVersion(ctx); err != nil {
 		return n, err
 	}
-	r, err := m.ledger.stream.sendOperation(ctx, string(srv.Address), operation{Op: opHolds})
-	n.Holds = r.Holds
+	r, err := m.raftNode.stream.sendOperation(ctx, string(srv.Address), operation{Op: opManualFinalize})
+	n.ManualFinalize = r.ManualFinalize
 	return n, err
 }
 
-// Finalize activates the version that all masters know, held or not; there is no way back. It does nothing if that is
-// active. Errors: those of Health and of [upgrade.Status.MayFinalize].
+// Finalize activates the highest version that all masters support, even if a HoldFile exists. This cannot
+// be undone. It does nothing if that version is already active. It returns the errors of Health and
+// [upgrade.Status.CheckFinalize].
 func (m *Master) Finalize(ctx context.Context) error {
-	s, err := m.Upgrade(ctx) // a leader of the earlier release would see nothing to do
+	s, err := m.UpgradeStatus(ctx) // check locally first: a leader on the older release would find nothing to do
 	if err == nil {
-		err = s.MayFinalize()
+		err = s.CheckFinalize()
 	}
 	if err == nil {
-		_, err = m.atLeader(ctx, operation{Op: opFinalize})
+		_, err = m.runOnLeader(ctx, operation{Op: opFinalize})
 	}
 	return err
 }
 
-// finalize returns the raft index of the activation, 0 if none was needed.
+// finalize is the part of Finalize that runs on the leader. It returns the Raft index of the entry that
+// activates the new version, or 0 if that version was already active.
 func (m *Master) finalize(ctx context.Context) (uint64, error) {
-	s, err := m.Upgrade(ctx)
+	s, err := m.UpgradeStatus(ctx)
 	if err == nil {
-		err = s.MayFinalize()
+		err = s.CheckFinalize()
 	}
 	if err != nil {
 		return 0, err
 	}
-	return m.activateCommon(ctx, s)
+	return m.activateCommonVersion(ctx, s)
 }
 
-func (m *Master) activateCommon(ctx context.Context, s upgrade.Status) (uint64, error) {
-	if s.Common() <= s.Active {
+func (m *Master) activateCommonVersion(ctx context.Context, s upgrade.Status) (uint64, error) {
+	if s.CommonVersion() <= s.Active {
 		return 0, nil
 	}
-	m.log.Info("every master knows a newer version; it is activated", "version", s.Common(), "was", s.Active)
-	_, index, err := m.ledger.propose(ctx, ActivateEntry{Level: uint64(s.Common())})
+	m.log.Info("activating a new cluster version that all masters support", "version", s.CommonVersion(), "previous", s.Active)
+	_, index, err := m.raftNode.propose(ctx, ActivateEntry{Version: uint64(s.CommonVersion())})
 	return index, err
 }

@@ -16,82 +16,82 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A lead answers what only the master that leads can, from its own ledger. It is
-// what other masters reach over a link: a question is not passed on twice.
-type lead struct{ m *Master }
+// A leaderHandler serves leader-only requests from the local Raft node. Requests that other masters
+// forward arrive here, so they are never forwarded twice.
+type leaderHandler struct{ m *Master }
 
-// Greet judges a Hello by the newest decided state. The error says that this
-// master does not lead, or cannot tell.
-func (l lead) Greet(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
-	turn := l.m.greets[h.Node%greetTurns]
+// Handshake validates a Hello against the latest committed state. An error means that this master is not the
+// leader or cannot confirm that it is.
+func (l leaderHandler) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
+	lock := l.m.helloLocks[h.Node%helloShards]
 	select {
-	case turn <- struct{}{}:
-		defer func() { <-turn }()
+	case lock <- struct{}{}:
+		defer func() { <-lock }()
 	case <-ctx.Done():
-		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "greet", Item: fmt.Sprintf("node %d", h.Node), Message: "another one of its introductions was still being judged; nothing was changed", Err: ctx.Err()}
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "handshake", Item: fmt.Sprintf("node %d", h.Node), Message: "another handshake from this node is still in progress; nothing was changed", Err: ctx.Err()}
 	}
-	if err := l.m.ledger.verify(ctx); err != nil {
+	if err := l.m.raftNode.awaitReadIndex(ctx); err != nil {
 		return nil, err
 	}
-	s, j, err := l.m.server.Judge(h)
+	s, result, err := l.m.server.Evaluate(h)
 	if err != nil {
 		return nil, err
 	}
-	if j.Freeze != "" {
-		return j.Answer, l.m.Freeze(ctx, h.Node, j.Freeze)
+	if result.FreezeReason != "" {
+		return result.Answer, l.m.Freeze(ctx, h.Node, result.FreezeReason)
 	}
-	if j.Admit != "" {
-		trail := s.Trail
-		// Masters that were restored may have forgotten admissions. The disk gets back
-		// at least the rank it had, or an older copy that they fenced would pass it.
-		for n := 1; n < mostForgotten && s.State.Incarnation+1 < h.Incarnation; n++ {
-			if s, err = l.m.admit(ctx, h.Node, j.Admit, syncserver.Admission{}); err != nil {
+	if result.AdmitReason != "" {
+		chainHistory := s.ChainHistory
+		// A restore may have lost some of the node's admissions. Repeat them, so that the disk gets at least the
+		// incarnation that it had before. Otherwise an older copy that was fenced could have a higher incarnation
+		// than this disk.
+		for n := 1; n < maxReadmissions && s.State.Incarnation+1 < h.Incarnation; n++ {
+			if s, err = l.m.admit(ctx, h.Node, result.AdmitReason, syncserver.Admission{}); err != nil {
 				return nil, err
 			}
 		}
-		if s, err = l.m.admit(ctx, h.Node, j.Admit, j.As); err != nil {
+		if s, err = l.m.admit(ctx, h.Node, result.AdmitReason, result.Admission); err != nil {
 			return nil, err
 		}
-		s.Trail = trail
-		j.Answer = s.Welcome()
+		s.ChainHistory = chainHistory
+		result.Answer = s.Welcome()
 	}
-	if _, ok := j.Answer.(*syncproto.Welcome); ok && s.Facts.Role == auth.RoleReplica {
-		l.m.reports.note(h.Node, s.Cursor(h), h.LowBase, l.m.millis())
+	if _, ok := result.Answer.(*syncproto.Welcome); ok && s.Info.Role == auth.RoleReplica {
+		l.m.reports.add(h.Node, s.Cursor(h), h.MinPendingSeenRev, l.m.nowMillis())
 	}
-	return j.Answer, nil
+	return result.Answer, nil
 }
 
-// greetTurns is how many Hellos are judged at once, of different nodes: two disks of
-// one node that come together would both be admitted by the same Standing.
-const greetTurns = 1024
+// helloShards is the number of locks that serialize the handshakes of each node. Without them, two disks
+// of one node that connect at the same time could both be admitted from the same state.
+const helloShards = 1024
 
-// mostForgotten bounds how many admissions of a node are made good at once.
-const mostForgotten = 16
+// maxReadmissions limits how many lost admissions of a node are replayed at once.
+const maxReadmissions = 16
 
-// maxFlight bounds the bytes of Mutations that the leader has on their way through
-// its log, whoever brings them: each master and each relay has a backlog of its
-// own, and Raft counts entries only.
-const maxFlight = 32 << 20
+// maxInFlightBytes limits the total bytes of mutations that the leader has in flight from all sources.
+// Each master and relay has its own backlog, and Raft limits only the number of entries.
+const maxInFlightBytes = 32 << 20
 
-// Submit logs the Mutations, in as many entries as there is poison among them. A
-// master that does not lead, or has too many on their way, says so. If some are
-// decided before one that is refused, the Reply is of those.
-func (l lead) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
+// Submit appends the mutations to the Raft log, starting a new entry after each poison mutation. It
+// returns an error if this master is not the leader or has too many mutations in flight. If some mutations
+// are applied before one is rejected, the Reply covers those.
+func (l leaderHandler) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
 	size := int64(0)
 	for _, raw := range s.Mutations {
 		size += int64(len(raw))
 	}
-	defer l.m.flight.Add(-size)
-	if l.m.flight.Add(size) > maxFlight {
+	defer l.m.inFlightBytes.Add(-size)
+	if l.m.inFlightBytes.Add(size) > maxInFlightBytes {
 		return syncserver.Reply{}, &crm.Error{Code: crm.CodeUnavailable, Op: "push", Message: "the leader is overloaded; nothing was changed"}
 	}
-	r, err := l.submitFirst(ctx, &s)
-	for err == nil && r.Taken() && len(s.Mutations) > 0 && r.Last+1 == s.First {
-		next, failure := l.submitFirst(ctx, &s)
+	r, err := l.submitNextEntry(ctx, &s)
+	for err == nil && r.Logged() && len(s.Mutations) > 0 && r.LastSeq+1 == s.FirstSeq {
+		next, submitErr := l.submitNextEntry(ctx, &s)
 		switch {
-		case errors.Is(failure, errUnknown):
-			return syncserver.Reply{}, failure
-		case failure != nil:
+		case errors.Is(submitErr, errUnknownOutcome):
+			return syncserver.Reply{}, submitErr
+		case submitErr != nil:
 			return r, nil
 		}
 		next.Outcomes = append(r.Outcomes, next.Outcomes...)
@@ -100,14 +100,14 @@ func (l lead) Submit(ctx context.Context, s syncserver.Submission) (syncserver.R
 	return r, err
 }
 
-// submitFirst logs what goes into one entry, and leaves the rest in s.
-func (l lead) submitFirst(ctx context.Context, s *syncserver.Submission) (syncserver.Reply, error) {
-	now := l.m.millis()
-	part, rest, err := l.m.rehearsal.first(*s, now)
+// submitNextEntry appends one Raft entry with as many mutations as it can hold, and leaves the rest in s.
+func (l leaderHandler) submitNextEntry(ctx context.Context, s *syncserver.Submission) (syncserver.Reply, error) {
+	now := l.m.nowMillis()
+	part, rest, err := l.m.dryRunner.nextEntry(*s, now)
 	if err != nil {
 		return syncserver.Reply{}, err
 	}
-	results, index, err := l.m.ledger.propose(ctx, PushOf(part, now))
+	results, index, err := l.m.raftNode.propose(ctx, PushOf(part, now))
 	if err != nil && len(results) == 0 {
 		return syncserver.Reply{}, err
 	}
@@ -115,50 +115,49 @@ func (l lead) submitFirst(ctx context.Context, s *syncserver.Submission) (syncse
 	return ReplyOf(part, index, results), nil
 }
 
-// Ask says what a linearizable read must have reached. A master that does not
-// lead answers with code no_leader and says how far it is itself.
-func (l lead) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answer, error) {
-	err := l.m.ledger.verify(ctx)
-	a := &syncproto.Answer{Index: l.m.ledger.fsm.Applied(), Rev: l.m.ledger.head()}
+// Ask returns the revision that a linearizable read must wait for. A follower responds with code no_leader
+// and its own applied Raft index and revision.
+func (l leaderHandler) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answer, error) {
+	err := l.m.raftNode.awaitReadIndex(ctx)
+	a := &syncproto.Answer{Index: l.m.raftNode.fsm.Applied(), Rev: l.m.raftNode.head()}
 	if err != nil {
 		a.Code, a.Message = crm.CodeOf(err), err.Error()
 	}
 	return a, nil
 }
 
-// PushOf is the entry of a Submission that the leader received at a time in Unix
+// PushOf returns the entry for a submission that the leader received at receivedMillis, in Unix
 // milliseconds.
 func PushOf(s syncserver.Submission, receivedMillis int64) PushEntry {
 	return PushEntry{Node: s.Node, Incarnation: s.Incarnation, ReceivedMillis: receivedMillis, OffsetMillis: s.OffsetMillis, Mutations: s.Mutations}
 }
 
-// ReplyOf is what the leader replies to a Submission whose entry at the index
-// came to the results.
-func ReplyOf(s syncserver.Submission, index uint64, results []Decided) syncserver.Reply {
-	r := syncserver.Reply{Last: s.First - 1, Index: index}
+// ReplyOf returns the leader's reply to a submission, given the index and results of its entry.
+func ReplyOf(s syncserver.Submission, index uint64, results []MutationResult) syncserver.Reply {
+	r := syncserver.Reply{LastSeq: s.FirstSeq - 1, RaftIndex: index}
 	for _, d := range results {
 		if d.Gap != 0 || d.Fork || d.Fenced != 0 {
-			r.Gap, r.Fork, r.Fenced = d.Gap, d.Fork, d.Fenced
+			r.ExpectedSeq, r.Frozen, r.Fenced = d.Gap, d.Fork, d.Fenced
 			return r
 		}
 		r.Outcomes = append(r.Outcomes, d.Outcome)
-		r.Last++
+		r.LastSeq++
 	}
 	return r
 }
 
-// An upstream is whom this master asks: itself while it leads, else the leader.
+// An upstream routes requests to the leader, which may be this master.
 type upstream struct{ m *Master }
 
-func (u upstream) Greet(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
+func (u upstream) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
 	to, err := u.leader("connect")
 	if err != nil {
 		return nil, err
 	}
-	return to.Greet(ctx, h)
+	return to.Handshake(ctx, h)
 }
 
-// Submit has the leader decide, here or on another master.
+// Submit sends the submission to the leader.
 func (u upstream) Submit(ctx context.Context, s syncserver.Submission) (syncserver.Reply, error) {
 	to, err := u.leader("submit edits")
 	if err != nil {
@@ -166,66 +165,66 @@ func (u upstream) Submit(ctx context.Context, s syncserver.Submission) (syncserv
 	}
 	r, err := to.Submit(ctx, s)
 	if r.Fenced != 0 {
-		r.Fenced = max(r.Fenced, u.m.incarnation(s.Node)) // a link cannot tell it
+		r.Fenced = max(r.Fenced, u.m.incarnation(s.Node)) // a reply from a remote leader does not include the incarnation
 	}
 	return r, err
 }
 
-// Ask waits for a leader that answers, as long as ctx lasts.
+// Ask returns the leader's revision, retrying until ctx ends.
 func (u upstream) Ask(ctx context.Context, _ syncproto.AskKind) (*syncproto.Answer, error) {
 	rev, err := u.m.leaderRev(ctx)
 	return &syncproto.Answer{Rev: rev}, err
 }
 
-// leader returns who decides now. The error has code no_leader.
+// leader returns the current leader. The error has code no_leader.
 func (u upstream) leader(op string) (syncserver.Upstream, error) {
-	id, _, self := u.m.ledger.leader()
+	id, _, self := u.m.raftNode.leader()
 	switch {
 	case self:
-		return lead(u), nil
+		return leaderHandler(u), nil
 	case id == "":
-		return nil, syncserver.NoLeader(op)
+		return nil, syncserver.NoLeaderError(op)
 	}
 	return u.m.links.to(nodeOf(id)), nil
 }
 
-// incarnation returns a node's as far as this master knows.
+// incarnation returns a node's incarnation according to this master's state.
 func (m *Master) incarnation(n crm.NodeID) crm.Incarnation {
-	s, err := m.standing(n)
+	s, err := m.nodeStatus(n)
 	if err != nil {
 		return 0
 	}
 	return s.State.Incarnation
 }
 
-// admit gives a node's disk the next incarnation and returns where the node stands then.
-// An admission of unknown outcome is not proposed again: it could come after that of
-// another disk, and fence that one. The disk says Hello again, and is known by it.
-func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, as syncserver.Admission) (s syncserver.Standing, err error) {
-	e := AdmitEntry{Node: n, Nonce: as, Reason: reason}
-	if as == (syncserver.Admission{}) {
-		m.random(e.Nonce[:])
+// admit assigns the next incarnation to a node's disk and returns the node's new state. An admission with
+// an unknown outcome is not proposed again, because it could land after another disk's admission and fence
+// that disk. Instead the disk sends another Hello, which identifies it.
+func (m *Master) admit(ctx context.Context, n crm.NodeID, reason string, admission syncserver.Admission) (s syncserver.NodeStatus, err error) {
+	e := AdmitEntry{Node: n, Nonce: admission, Reason: reason}
+	if admission == (syncserver.Admission{}) {
+		m.fillRandom(e.Nonce[:])
 	}
-	results, _, err := m.ledger.propose(ctx, e)
+	results, _, err := m.raftNode.propose(ctx, e)
 	if err != nil {
 		return s, err
 	}
-	given := results[0].Admitted
-	err = m.waitFor(ctx, "the admission of a node", func(tx *store.Tx) (bool, error) {
-		s, err = m.server.Rosters().Standing(tx, n)
-		return s.State.Incarnation >= given, err
+	incarnation := results[0].Admitted
+	err = m.waitFor(ctx, "the node to be admitted", func(tx *store.Tx) (bool, error) {
+		s, err = m.server.MembershipCache().NodeStatus(tx, n)
+		return s.State.Incarnation >= incarnation, err
 	})
 	if err == nil {
-		err = s.Newest(given)
+		err = s.CheckIncarnation(incarnation)
 	}
 	return s, err
 }
 
-// links are this master's links to other masters, made when needed.
+// links holds this master's links to other masters, which are created on demand.
 type links struct {
 	m *Master
 
-	mu     sync.Mutex // protects the rest
+	mu     sync.Mutex // protects the fields below
 	byNode map[crm.NodeID]*syncserver.Link
 	closed bool
 }
@@ -236,15 +235,15 @@ func newLinks(m *Master) *links { return &links{m: m, byNode: map[crm.NodeID]*sy
 func (ls *links) to(n crm.NodeID) *syncserver.Link {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	k := ls.byNode[n]
-	if k == nil {
-		k = &syncserver.Link{Name: string(serverID(n)), Logger: ls.m.log, Dial: func(ctx context.Context) (*syncproto.Conn, error) { return ls.m.dialMaster(ctx, n) }}
-		ls.byNode[n] = k
+	link := ls.byNode[n]
+	if link == nil {
+		link = &syncserver.Link{Name: string(serverID(n)), Logger: ls.m.log, Dial: func(ctx context.Context) (*syncproto.Conn, error) { return ls.m.dialMaster(ctx, n) }}
+		ls.byNode[n] = link
 		if ls.closed {
-			k.Close()
+			link.Close()
 		}
 	}
-	return k
+	return link
 }
 
 // close ends every link and waits for their goroutines.
@@ -253,24 +252,24 @@ func (ls *links) close() {
 	ls.closed = true
 	open := slices.Collect(maps.Values(ls.byNode))
 	ls.mu.Unlock()
-	for _, k := range open {
-		k.Close()
+	for _, link := range open {
+		link.Close()
 	}
 }
 
 // dialMaster opens a connection to another master's sync port.
 func (m *Master) dialMaster(ctx context.Context, to crm.NodeID) (*syncproto.Conn, error) {
-	n, ok := m.facts(to)
-	if !ok || n.Sync == "" {
+	n, ok := m.nodeInfo(to)
+	if !ok || n.SyncAddr == "" {
 		return nil, fmt.Errorf("node %d has no sync address", to)
 	}
-	raw, err := m.cfg.Dial(ctx, n.Sync)
+	raw, err := m.cfg.Dial(ctx, n.SyncAddr)
 	if err != nil {
 		return nil, err
 	}
 	expect := func(id auth.Identity) error {
 		if crm.NodeID(id.Node) != to {
-			return fmt.Errorf("%s answers at the address of node %d", id, to)
+			return fmt.Errorf("%s responded at the address of node %d", id, to)
 		}
 		return auth.ExpectMaster(id)
 	}

@@ -5,20 +5,19 @@ import (
 	"time"
 )
 
-// A watchdog ends the process when the disk stalls. An error instead would do
-// harm: the late write still lands, and Raft, told that it failed, writes other
-// entries at the same indices. Meanwhile heartbeats go on, so no other master
-// would take over from a leader that cannot write.
+// A watchdog ends the process when the disk stalls. Returning an error instead would be unsafe: the late
+// write could still land after Raft has written other entries at the same indexes. Waiting is no better,
+// because heartbeats continue and no other master would replace a leader that cannot write.
 type watchdog struct {
-	after time.Duration
-	fatal func(error)
+	timeout time.Duration
+	fatal   func(error)
 }
 
-// watch starts the clock on an operation; the caller calls the result when the
-// operation returns, however it does.
+// watch starts a timer for an operation. The caller must call done when the operation returns, even if it
+// fails.
 func (w *watchdog) watch(op string) (done func()) {
-	t := time.AfterFunc(w.after, func() {
-		w.fatal(fmt.Errorf("%s has taken %v: the disk has stalled", op, w.after))
+	t := time.AfterFunc(w.timeout, func() {
+		w.fatal(fmt.Errorf("%s has taken %v: the disk has stalled", op, w.timeout))
 	})
 	return func() { t.Stop() }
 }

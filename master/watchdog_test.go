@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/master/raftlog"
 )
 
-// A stuckDisk is a log on a disk whose writes do not return until released.
+// A stuckDisk is a log whose writes block until released.
 type stuckDisk struct {
 	raftlog.MemoryStore
 	released chan struct{}
@@ -27,7 +27,7 @@ func TestWatchdog_EndsAProcessWhoseDiskStalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var fatal []error
-		w := &watchdog{after: 10 * time.Second, fatal: func(err error) {
+		w := &watchdog{timeout: 10 * time.Second, fatal: func(err error) {
 			mu.Lock()
 			defer mu.Unlock()
 			fatal = append(fatal, err)
@@ -39,7 +39,7 @@ func TestWatchdog_EndsAProcessWhoseDiskStalls(t *testing.T) {
 			return len(fatal)
 		}
 		disk := stuckDisk{raftlog.MemoryStore{InmemStore: raft.NewInmemStore()}, make(chan struct{})}
-		log := &guardedLog{Store: disk, watch: w, cfg: ledgerConfig{}.withDefaults(), applied: func() position { return position{} }, leads: func() bool { return false }, fatal: w.fatal}
+		log := &guardedLog{Store: disk, watch: w, cfg: raftNodeConfig{}.withDefaults(), applied: func() position { return position{} }, isLeader: func() bool { return false }, fatal: w.fatal}
 		var writing sync.WaitGroup
 		writing.Go(func() {
 			if err := log.StoreLog(&raft.Log{Index: 1, Type: raft.LogNoop}); err != nil {

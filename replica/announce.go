@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -10,55 +11,58 @@ import (
 )
 
 const (
-	// announceEvery is the time between two looks at the node's own record.
-	announceEvery = 10 * time.Second
-	// witnessEvery is the least time between two heads: every branch hears of each.
-	witnessEvery = time.Hour
+	// announceInterval is how often the node checks whether its own node record is up to date.
+	announceInterval = 10 * time.Second
+	// auditHeadInterval is the minimum time between two announcements of the audit log head. Each one is
+	// replicated to every branch.
+	auditHeadInterval = time.Hour
 )
 
-// An announcement is an edit of the node's own record that is made once a session at most.
+// An announcement is an edit of the node's own record that is made at most once per session.
 type announcement struct {
-	edit func(context.Context) (done bool, err error)
-	in   *Talk // in which it was made
+	edit    func(context.Context) (done bool, err error)
+	session *SessionState // the session in which the edit was made
 }
 
-// say makes the edit unless it was made in t. One that has failed does not count: a session may last for weeks,
-// and a relay's branches or the cluster's upgrade would wait as long.
-func (a *announcement) say(ctx context.Context, t *Talk) error {
-	if t == nil || t == a.in {
+// publish makes the edit unless it was already made in the given session. A failed edit is retried on the
+// next call. Waiting for the next session could take weeks, and would block a relay's downstream nodes or
+// a cluster upgrade.
+func (a *announcement) publish(ctx context.Context, state *SessionState) error {
+	if state == nil || state == a.session {
 		return nil
 	}
 	done, err := a.edit(ctx)
 	if done && err == nil {
-		a.in = t
+		a.session = state
 	}
 	return err
 }
 
-// keepAnnounced makes the node's record say where it serves others, or that it
-// does not, once a session in case the masters do not agree, and how far the node's log is.
-func (r *Replica) keepAnnounced(ctx context.Context) error {
-	tick := time.NewTicker(announceEvery)
+// announceLoop keeps the node's record up to date. It announces the relay address and the protocol version
+// at most once per session, so that an edit which the masters reject is not repeated endlessly. It
+// announces the audit log head periodically.
+func (r *Replica) announceLoop(ctx context.Context) error {
+	tick := time.NewTicker(announceInterval)
 	defer tick.Stop()
-	address, version := announcement{edit: r.Announce}, announcement{edit: r.TellProtocol}
-	var told time.Time
+	address, version := announcement{edit: r.AnnounceRelayAddress}, announcement{edit: r.AnnounceProtocol}
+	var auditHeadAnnouncedAt time.Time
 	for {
 		r.mu.Lock()
-		t := r.link.talk
+		state := r.link.state
 		r.mu.Unlock()
-		if err := address.say(ctx, t); err != nil {
-			r.cfg.Logger.Warn("the node's record was not brought up to date", "error", err)
+		if err := address.publish(ctx, state); err != nil {
+			r.cfg.Logger.Warn("failed to announce the relay address", "error", err)
 		}
-		if err := version.say(ctx, t); err != nil {
-			r.cfg.Logger.Warn("the masters were not told which version this node speaks", "error", err)
+		if err := version.publish(ctx, state); err != nil {
+			r.cfg.Logger.Warn("failed to announce the protocol version", "error", err)
 		}
-		if now := r.cfg.Now(); now.Sub(told) >= witnessEvery {
-			done, err := r.TellWitness(ctx)
+		if now := r.cfg.Now(); now.Sub(auditHeadAnnouncedAt) >= auditHeadInterval {
+			done, err := r.AnnounceAuditHead(ctx)
 			if err != nil {
-				r.cfg.Logger.Warn("the masters were not told how far the log of who saw what is", "error", err)
+				r.cfg.Logger.Warn("failed to announce the audit log head", "error", err)
 			}
 			if done || err != nil {
-				told = now
+				auditHeadAnnouncedAt = now
 			}
 		}
 		select {
@@ -69,73 +73,77 @@ func (r *Replica) keepAnnounced(ctx context.Context) error {
 	}
 }
 
-// Announce makes the edit by which the node says where it serves others, or that
-// it does not, and reports whether it had anything to say to the masters with
-// whom it is in session. Run asks for it.
-func (r *Replica) Announce(ctx context.Context) (done bool, err error) {
-	own, err := r.announces()
+// AnnounceRelayAddress writes the node's relay address to its record, or clears the address if the node is
+// not a relay. It reports whether an edit was needed, and does nothing without a session. Run calls it.
+func (r *Replica) AnnounceRelayAddress(ctx context.Context) (done bool, err error) {
+	self, err := r.ownNode()
 	want := ""
 	if r.cfg.Relay != nil {
 		want = r.cfg.Relay.Address
 	}
-	if err != nil || !own.Active || own.Sync == want {
+	if err != nil || !self.Active || self.SyncAddr == want {
 		return false, err
 	}
-	r.cfg.Logger.Info("the node says where it serves others", "address", want)
-	return true, r.announce(ctx, own, crm.NodeSync, crm.TextValue(want))
+	r.cfg.Logger.Info("announcing the relay address", "address", want)
+	return true, r.commitAnnouncement(ctx, self, crm.NodeSyncAddr, crm.TextValue(want))
 }
 
-// TellProtocol makes the edit by which the masters learn the newest version that the node
-// speaks, and reports whether they did not know. Run asks for it.
-func (r *Replica) TellProtocol(ctx context.Context) (done bool, err error) {
-	own, err := r.announces()
-	if err != nil || !own.Active || own.Protocol == r.cfg.Protocol {
+// AnnounceProtocol writes the newest protocol version that the node supports to its record, and reports
+// whether an edit was needed. Run calls it.
+func (r *Replica) AnnounceProtocol(ctx context.Context) (done bool, err error) {
+	self, err := r.ownNode()
+	if err != nil || !self.Active || self.MaxProtocol == r.cfg.Protocol {
 		return false, err
 	}
-	return true, r.announce(ctx, own, crm.NodeProtocol, crm.IntegerValue(int64(r.cfg.Protocol)))
+	return true, r.commitAnnouncement(ctx, self, crm.NodeProtocol, crm.IntegerValue(int64(r.cfg.Protocol)))
 }
 
-// TellWitness makes the edit by which the masters learn the head of the node's log, and
-// reports whether there was one to tell. Run asks for it.
-func (r *Replica) TellWitness(ctx context.Context) (done bool, err error) {
-	if r.cfg.Witness == nil {
+// AnnounceAuditHead writes the head of the node's audit log to its record, at most once per
+// auditHeadInterval, and reports whether an edit was needed. Run calls it.
+func (r *Replica) AnnounceAuditHead(ctx context.Context) (done bool, err error) {
+	if r.cfg.AuditHead == nil {
 		return false, nil
 	}
-	own, err := r.announces()
-	head := r.cfg.Witness()
-	if err != nil || !own.Active || own.Witness == head || r.cfg.Now().Sub(own.Told) < witnessEvery {
+	self, err := r.ownNode()
+	head := r.cfg.AuditHead()
+	if err != nil || !self.Active || self.AuditHead == head || r.cfg.Now().Sub(self.AuditReportedAt) < auditHeadInterval {
 		return false, err
 	}
-	return true, r.announce(ctx, own, crm.NodeWitness, crm.TextValue(head))
+	return true, r.commitAnnouncement(ctx, self, crm.NodeAuditHead, crm.TextValue(head))
 }
 
-// Roster returns who belongs to the cluster as far as this node knows.
-func (r *Replica) Roster() (ros *serving.Roster, err error) {
+// Membership returns the cluster membership as this node knows it.
+func (r *Replica) Membership() (membership *serving.Membership, err error) {
 	err = r.base.View(func(tx *store.Tx) error {
-		ros, err = r.rosters.At(tx)
+		membership, err = r.membership.At(tx)
 		return err
 	})
-	return ros, err
+	return membership, err
 }
 
-// announces returns the node's record as it is here. It is not Active unless the node is
-// in session.
-func (r *Replica) announces() (own serving.NodeFacts, err error) {
+// ownNode returns the local copy of this node's record. Active is false unless the node has a session.
+func (r *Replica) ownNode() (self serving.NodeInfo, err error) {
 	r.mu.Lock()
-	t := r.link.talk
+	state := r.link.state
 	r.mu.Unlock()
-	if t == nil || r.Ready() != nil {
-		return own, nil
+	if state == nil || r.Ready() != nil {
+		return self, nil
 	}
-	ros, err := r.Roster()
+	membership, err := r.Membership()
 	if err == nil {
-		own = ros.Nodes[r.cfg.ID.Node]
+		self = membership.Nodes[r.cfg.ID.Node]
 	}
-	return own, err
+	return self, err
 }
 
-func (r *Replica) announce(ctx context.Context, own serving.NodeFacts, f crm.FieldID, v crm.Value) error {
-	_, err := r.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: own.Record,
-		Seen: own.Token, Cells: []crm.Input{{Field: f, Value: v}}}}})
-	return err
+func (r *Replica) commitAnnouncement(ctx context.Context, self serving.NodeInfo, f crm.FieldID, v crm.Value) error {
+	receipt, err := r.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: self.Record,
+		BaseVersion: self.RecordVersion, Cells: []crm.Input{{Field: f, Value: v}}}}})
+	if err != nil {
+		return err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.announcementSeqs = append(slices.DeleteFunc(r.announcementSeqs, func(seq crm.Seq) bool { return seq <= r.pos.decidedSeq }), receipt.Seq)
+	return nil
 }

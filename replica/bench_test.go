@@ -16,13 +16,13 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// benchReplica returns a filled replica that has lost its master. Unless sync is
-// set its journal is not synced, so that what is measured is the processor's work.
+// benchReplica returns a bootstrapped, offline replica. Unless sync is set, its journal is not fsynced, so
+// that benchmarks measure CPU time.
 func benchReplica(b *testing.B, sync bool) *Replica {
 	b.Helper()
-	m := newScripted(b)
+	m := newScriptedMaster(b)
 	m.edit(account("acme", text(accTerritory, "north")))
-	r, err := Open(Config{Dir: b.TempDir(), ID: ID{Cluster: "acme", Site: lisbon, Node: replicaN}, Dial: m.dial, Masters: func() []string { return []string{"master:1"} }})
+	r, err := Open(Config{Dir: b.TempDir(), ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Dial: m.dial, Masters: func() []string { return []string{"master:1"} }})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -31,14 +31,14 @@ func benchReplica(b *testing.B, sync bool) *Replica {
 	done := make(chan error)
 	go func() { done <- r.Run(ctx) }()
 	head := m.head()
-	if err := r.until(ctx, func() bool { return r.pos.rev >= head }); err != nil {
+	if err := r.waitUntil(ctx, func() bool { return r.pos.rev >= head }); err != nil {
 		b.Fatal(err)
 	}
 	cancel()
 	if err := <-done; err != nil {
 		b.Fatal(err)
 	}
-	m.cut()
+	m.disconnect()
 	if sync {
 		return r
 	}
@@ -51,7 +51,7 @@ func benchReplica(b *testing.B, sync bool) *Replica {
 	return r
 }
 
-// commitMany has clients commit the edits from..to, each creating an account.
+// commitMany commits the edits from..to, each creating an account, from concurrent clients.
 func commitMany(b *testing.B, r *Replica, clients, from, to int) {
 	var wg sync.WaitGroup
 	for c := range clients {
@@ -68,7 +68,7 @@ func commitMany(b *testing.B, r *Replica, clients, from, to int) {
 	wg.Wait()
 }
 
-// BenchmarkCommit measures an edit with so many pending before it, without fsync.
+// BenchmarkCommit measures a commit, without fsync, at several outbox sizes.
 func BenchmarkCommit(b *testing.B) {
 	for _, pending := range []int{0, 50_000} {
 		for _, clients := range []int{1, 64} {
@@ -98,15 +98,15 @@ func BenchmarkCommitSynced(b *testing.B) {
 	}
 }
 
-// BenchmarkImport measures rows of an import: new contacts, a hundred to a Mutation,
-// so many Mutations at a time, fsynced.
+// BenchmarkImport measures an import of new contacts with fsync, at 100 rows per mutation and several
+// levels of concurrency.
 func BenchmarkImport(b *testing.B) {
 	const rows = 100
 	for _, senders := range []int{1, 8, 32} {
 		b.Run(fmt.Sprint(senders), func(b *testing.B) {
 			r := benchReplica(b, true)
 			var e *crm.Entity
-			if _, err := r.Read(b.Context(), crm.Demand{}, func(rd *store.Reader) error { e = rd.Schema().Entity("contact"); return nil }); err != nil {
+			if _, err := r.Read(b.Context(), crm.Consistency{}, func(rd *store.Reader) error { e = rd.Schema().Entity("contact"); return nil }); err != nil {
 				b.Fatal(err)
 			}
 			b.ReportAllocs()
@@ -133,7 +133,7 @@ func BenchmarkImport(b *testing.B) {
 }
 
 func importedContact(e *crm.Entity, n int) crm.Op {
-	var id crm.RecordID // as an import makes it of the key: in no order
+	var id crm.RecordID // random, like the IDs that an import derives from keys
 	rnd := rand.New(rand.NewPCG(7, uint64(n)))
 	for i := range id {
 		id[i] = byte(rnd.Uint32())
@@ -153,12 +153,12 @@ func importedContact(e *crm.Entity, n int) crm.Op {
 	return op
 }
 
-// BenchmarkRead measures one record by one demand.
+// BenchmarkRead measures a local read of one record.
 func BenchmarkRead(b *testing.B) {
 	r := benchReplica(b, false)
 	b.ReportAllocs()
 	for b.Loop() {
-		_, err := r.Read(b.Context(), crm.Demand{}, func(rd *store.Reader) error {
+		_, err := r.Read(b.Context(), crm.Consistency{}, func(rd *store.Reader) error {
 			rec, err := rd.Record(catalog.Account, id("acme"))
 			if err == nil && rec == nil {
 				err = fmt.Errorf("no record")
@@ -171,17 +171,16 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-// BenchmarkBootstrap applies the feed of an empty base, parts of so many items;
-// ns/op is per record, with the fsyncs. The records are activities of 1,000
-// accounts, with ten index rows and five words each.
+// BenchmarkBootstrap measures a bootstrap at several part sizes, including fsyncs. The records are
+// activities of 1,000 accounts, with ten index rows and five words each.
 func BenchmarkBootstrap(b *testing.B) {
 	const records = 100_000
 	definitions, items := bootstrapItems(b, records)
-	for _, part := range []int{5_000, 20_000, 50_000, 100_000} {
-		b.Run(fmt.Sprint(part), func(b *testing.B) {
+	for _, itemsPerPart := range []int{5_000, 20_000, 50_000, 100_000} {
+		b.Run(fmt.Sprint(itemsPerPart), func(b *testing.B) {
 			var took time.Duration
 			for b.Loop() {
-				took += bootstrap(b, definitions, items, part)
+				took += bootstrap(b, definitions, items, itemsPerPart)
 			}
 			b.ReportMetric(float64(took.Nanoseconds())/float64(b.N*records), "ns/record")
 			b.ReportMetric(float64(b.N*records)/took.Seconds(), "records/s")
@@ -189,37 +188,37 @@ func BenchmarkBootstrap(b *testing.B) {
 	}
 }
 
-// bootstrap writes all parts but the final one, which the scripted feed cannot
-// be asked for.
-func bootstrap(b *testing.B, definitions, items []syncproto.Item, part int) time.Duration {
+// bootstrap applies the items to a new replica and returns how long that took. It omits the final batch,
+// which the scripted feed cannot produce.
+func bootstrap(b *testing.B, definitions, items []syncproto.Item, itemsPerPart int) time.Duration {
 	b.Helper()
-	m := newScripted(b)
-	r, err := Open(Config{Dir: b.TempDir(), ID: ID{Cluster: "acme", Site: lisbon, Node: replicaN}, Dial: m.dial, Masters: func() []string { return nil }})
+	m := newScriptedMaster(b)
+	r, err := Open(Config{Dir: b.TempDir(), ID: ID{Cluster: "acme", Site: lisbon, Node: replicaNode}, Dial: m.dial, Masters: func() []string { return nil }})
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer r.Close()
-	r.cfg.PartItems = part
+	r.cfg.PartItems = itemsPerPart
 	p := &pull{r: r}
-	take := func(upto crm.Rev, items []syncproto.Item) {
-		if err := p.take(&syncproto.Batch{To: 1 << 40, Upto: upto, Items: items}); err != nil {
+	deliver := func(upto crm.Rev, items []syncproto.Item) {
+		if err := p.handleBatch(&syncproto.Batch{To: 1 << 40, Upto: upto, Items: items}); err != nil {
 			b.Fatal(err)
 		}
 	}
 	r.cfg.PartItems = 1
-	take(1, slices.Clone(definitions))
-	r.cfg.PartItems = part
+	deliver(1, slices.Clone(definitions))
+	r.cfg.PartItems = itemsPerPart
 	start := time.Now()
 	for n := 0; n < len(items); n += 1000 {
-		take(crm.Rev(n+2), items[n:min(n+1000, len(items))])
+		deliver(crm.Rev(n+2), items[n:min(n+1000, len(items))])
 	}
 	return time.Since(start)
 }
 
-// bootstrapItems returns the items of the stock definitions and of n activities.
+// bootstrapItems returns the items for the built-in definitions and for n activities.
 func bootstrapItems(b *testing.B, n int) (definitions, items []syncproto.Item) {
 	b.Helper()
-	m := newScripted(b)
+	m := newScriptedMaster(b)
 	m.view(func(tx *store.Tx) {
 		for _, e := range []crm.EntityID{crm.EntityEntity, crm.EntityField} {
 			for rec, err := range tx.Scan(e) {

@@ -11,81 +11,81 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A change is the step from one prefix of the master's order to another: the
-// items that came, and once applied what they changed here.
+// A change moves the base from one revision to a later one. It holds the received items and, once they are
+// applied, their local effects.
 type change struct {
-	r       *Replica
-	batch   *syncproto.Batch
-	items   []syncproto.Item
-	whole   []crm.TerritoryID
-	notes   []crm.Outcome
-	version uint16 // of the protocol
-	told    bool   // see pull
+	r                *Replica
+	batch            *syncproto.Batch
+	items            []syncproto.Item
+	fullTerritories  []crm.TerritoryID
+	outcomes         []crm.Outcome
+	protocolVersion  uint16 // negotiated for the session
+	tracksDownstream bool   // see pull.tracksDownstream
 
-	buckets buckets // that come whole
-	wants   buckets // of the repair that a final batch answers
+	resentBuckets    buckets // digest buckets that are sent in full
+	requestedBuckets buckets // buckets of the repair request that this final batch responds to
 
-	tx      *store.Tx
-	touched []store.RecordKey // traces of the changes
-	all     bool              // anything may have changed: schema, site, territories
-	changed []crm.Change
-	merged  []store.RecordKey           // tombstones of merged records that came
-	dropped map[store.RecordKey]dropped // with what comes whole or was lost, and not put again
-	mended  map[crm.TerritoryID]int     // records that a repair has changed
-	cured   []suspicion
-	unfit   buckets // of items that could not be written
-	parts   bool    // what came before was written already
-	left    bool    // records left, or what they told: their bytes are in free pages
-	erased  bool    // an erasure came, or an acknowledgement of one
-	moved   bool    // the base is of another timeline now
-	lost    *lost   // what was decided in the timeline that is left; nil: the base does not move
-	newest  crm.HLC
-	traced  map[tracing.Edit]crm.Rev
+	tx                *store.Tx
+	changedKeys       []store.RecordKey // dependency keys of the changed records
+	fullRebase        bool              // anything may have changed (schema, site, territories), so rebase everything
+	changed           []crm.Change
+	mergedTombstones  []store.RecordKey           // received tombstones of merged records
+	dropped           map[store.RecordKey]dropped // records dropped for a full resend or a revoked territory, and not written again
+	repairedRecords   map[crm.TerritoryID]int     // number of records that a repair changed, by territory
+	resolvedRepairs   []pendingRepair
+	unwritableBuckets buckets     // buckets of items that could not be written
+	hasEarlierParts   bool        // earlier parts of this catch-up were already written
+	needsCompaction   bool        // records or values were removed, and their bytes remain in free pages
+	receivedErasure   bool        // an erasure, or an acknowledgment of one, was received
+	switchedTimeline  bool        // the base switched to another timeline
+	losses            *lossReport // edits decided in the abandoned timeline; nil unless the base is switching
+	newestHLC         crm.HLC
+	tracedEditRevs    map[tracing.Edit]crm.Rev
 }
 
-// A dropped record was in the territory.
+// dropped holds the territory and the hash of a record that was dropped.
 type dropped struct {
 	territory crm.TerritoryID
-	was       body
+	hash      recordHash
 }
 
-// finish applies everything up to a final batch in one base transaction, and
-// settles and re-folds the journal.
+// finish applies everything up to a final batch in one base transaction. It then removes the decided
+// mutations from the outbox and rebases the rest.
 func (c *change) finish() error {
 	start := c.r.cfg.Now()
 	var err error
-	if c.r.position().isMoving() {
-		err = c.turn()
+	if c.r.position().isSwitching() {
+		err = c.switchTimeline()
 	} else if err = c.r.base.Update(c.apply); err == nil {
-		err = c.settle()
+		err = c.syncJournal()
 	}
 	if err != nil {
-		err = fmt.Errorf("apply up to %d, settle up to %d: %w", c.batch.To, c.batch.Decided, err)
-		if !errors.Is(err, errHalfway) {
+		err = fmt.Errorf("apply up to revision %d and confirm edits up to %d: %w", c.batch.To, c.batch.DecidedSeq, err)
+		if !errors.Is(err, errJournalBehind) {
 			return err
 		}
 	}
 	c.traceApplied(start)
-	return errors.Join(err, c.r.applied(c))
+	return errors.Join(err, c.r.publishChange(c))
 }
 
-// apply does the work of the base transaction, in tx.
+// apply writes the change to the base in tx.
 func (c *change) apply(tx *store.Tx) error {
 	c.tx = tx
-	return c.located(c.commit())
+	return c.asDivergence(c.applySteps())
 }
 
-// commit makes the steps of apply. Whatever fails, nothing of it is kept.
-func (c *change) commit() error {
+// applySteps runs the steps of apply. If one fails, nothing is kept.
+func (c *change) applySteps() error {
 	p, err := readPosition(c.tx)
 	if err != nil {
 		return err
 	}
 	if p.rev != c.batch.From || c.batch.To < p.rev {
-		return badBatch("(%d, %d] does not continue %d", c.batch.From, c.batch.To, p.rev)
+		return badBatch("revision range (%d, %d] does not continue from cursor %d", c.batch.From, c.batch.To, p.rev)
 	}
-	c.parts = p.target > 0
-	for _, step := range []func(position) error{c.noteLost, c.dropWhole, c.dropBuckets, c.applyItems, c.trim, c.dropForeign, c.survivorsLeft, c.keepCircle, c.record, c.verify, c.cure, c.judgeLost} {
+	c.hasEarlierParts = p.targetRev > 0
+	for _, step := range []func(position) error{c.collectPostForkRecords, c.dropFullTerritories, c.dropBuckets, c.applyItems, c.trimTombstones, c.dropRevoked, c.checkMergeSurvivors, c.saveDownstream, c.savePosition, c.verifyDigests, c.resolveRepairs, c.saveLosses} {
 		if err := step(p); err != nil {
 			return err
 		}
@@ -93,18 +93,18 @@ func (c *change) commit() error {
 	return nil
 }
 
-// dropWhole empties the territories that come whole, but on a bootstrap, which
-// began with an empty base.
-func (c *change) dropWhole(p position) error {
-	whole, err := stagedWhole(c.tx)
+// dropFullTerritories empties the territories that are sent in full. A bootstrap skips this, because it
+// starts with an empty base.
+func (c *change) dropFullTerritories(p position) error {
+	staged, err := stagedFullTerritories(c.tx)
 	if err != nil {
 		return err
 	}
-	c.whole = slices.Compact(slices.Sorted(slices.Values(slices.Concat(whole, c.whole))))
+	c.fullTerritories = slices.Compact(slices.Sorted(slices.Values(slices.Concat(staged, c.fullTerritories))))
 	if p.rev == 0 {
 		return nil
 	}
-	for _, t := range c.whole {
+	for _, t := range c.fullTerritories {
 		if _, err := c.dropTerritory(t); err != nil {
 			return err
 		}
@@ -112,31 +112,32 @@ func (c *change) dropWhole(p position) error {
 	return nil
 }
 
-// dropTerritory drops the territory's records and remembers which they were.
+// dropTerritory drops the territory's records and adds them to c.dropped. It returns the count from
+// clearTerritory.
 func (c *change) dropTerritory(t crm.TerritoryID) (int, error) {
-	c.remember()
+	c.beginDrop()
 	for e, err := range c.tx.Feed(t, 0) {
 		if err != nil {
 			return 0, err
 		}
 		k := store.RecordKey{Entity: e.Entity, ID: e.ID}
 		switch {
-		case e.Left:
-		case c.lost != nil && e.Rev <= c.lost.Fork:
-			if err := c.drops(t, k); err != nil {
+		case e.MovedOut:
+		case c.losses != nil && e.Rev <= c.losses.Fork:
+			if err := c.rememberDropped(t, k); err != nil {
 				return 0, err
 			}
 		default:
 			c.dropped[k] = dropped{territory: t}
 		}
 	}
-	return c.empty(t)
+	return c.clearTerritory(t)
 }
 
-// empty drops all that the territory has, whatever state it is in.
-func (c *change) empty(t crm.TerritoryID) (int, error) {
+// clearTerritory drops everything in the territory, even if it is corrupt.
+func (c *change) clearTerritory(t crm.TerritoryID) (int, error) {
 	n, err := c.tx.DropTerritory(t)
-	if crm.CodeOf(err) == crm.CodeCorrupt { // rows that lead nowhere
+	if crm.CodeOf(err) == crm.CodeCorrupt { // dangling index rows
 		for b := range syncproto.AllBuckets().All() {
 			if _, err := c.tx.DropBucket(t, b); err != nil {
 				return 0, err
@@ -147,47 +148,49 @@ func (c *change) empty(t crm.TerritoryID) (int, error) {
 	if err != nil {
 		return n, err
 	}
-	return n, c.tx.RecomputeDigests(t) // of nothing: what was dropped may not have been what was summed up
+	return n, c.tx.RecomputeDigests(t) // the stored digests may not have matched the dropped records
 }
 
-// remember prepares for records to be dropped: which pending Mutations depend on
-// them is not looked up one by one.
-func (c *change) remember() {
+// beginDrop prepares for dropping records. It forces a full rebase instead of looking up the pending
+// mutations that depend on each record.
+func (c *change) beginDrop() {
 	if c.dropped == nil {
 		c.dropped = map[store.RecordKey]dropped{}
 	}
-	c.all = true
+	c.fullRebase = true
 }
 
-// record writes where the base stands now. A record that restored masters send again
-// may lack what it told before them, such as the note of an edit that was purged
-// since: nothing has left then, and yet those bytes may not stay.
-func (c *change) record(p position) error {
-	for _, o := range c.notes {
+// savePosition writes the new position of the base.
+//
+// A timeline switch always requires compaction, even if it removes no record. A record that restored
+// masters resend may lack values that it had before, such as the review item of an edit that was purged
+// since, and those values must not remain in free pages.
+func (c *change) savePosition(p position) error {
+	for _, o := range c.outcomes {
 		if err := c.tx.PutOutcome(o); err != nil {
 			return err
 		}
 	}
-	if err := setNumber(c.tx, metaDecided, uint64(c.batch.Decided)); err != nil {
+	if err := setNumber(c.tx, metaDecided, uint64(c.batch.DecidedSeq)); err != nil {
 		return err
 	}
-	for _, name := range []string{metaStaged, metaWhole, metaBuckets} {
+	for _, name := range []string{metaStaged, metaFullTerritories, metaBuckets} {
 		if err := c.tx.SetMeta(name, nil); err != nil {
 			return err
 		}
 	}
-	c.left = c.left || len(c.dropped) > 0 || p.isMoving()
-	if c.left {
+	c.needsCompaction = c.needsCompaction || len(c.dropped) > 0 || p.isSwitching()
+	if c.needsCompaction {
 		if err := setNumber(c.tx, metaCompact, uint64(c.batch.To)); err != nil {
 			return err
 		}
 	}
-	if err := c.settleTimeline(); err != nil {
+	if err := c.saveTimeline(); err != nil {
 		return err
 	}
 	return c.tx.SetRev(c.batch.To)
 }
 
-// begins reports whether the journal must ask the base anew what is decided: the
-// base was filled, or is of another timeline now.
-func (c *change) begins() bool { return c.moved || c.batch.From == 0 }
+// replacesBase reports whether the change bootstraps the base or switches its timeline. The journal must
+// then check again which mutations are decided.
+func (c *change) replacesBase() bool { return c.switchedTimeline || c.batch.From == 0 }

@@ -10,33 +10,36 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Finding is something that [Replica.Check] found wrong in a file.
+// A Finding is a problem that [Replica.Check] found in a file.
 type Finding struct {
 	File string // "journal" or "base"
 	store.Finding
 }
 
-// Check reads both files whole and compares what can be computed from something
-// else: checksums, digests, index rows and counters of the store; that each
-// Mutation of the outbox is chained to the one before; that the overlay is what
-// the outbox makes of the base; and that the files are not behind what this
-// process has already shown. It finds nothing in a sound node. What it finds in
-// the records of the base becomes suspect, as what a scrub finds.
+// Check reads both files in full and verifies that:
+//
+//   - the store's checksums, digests, index rows and counters are correct;
+//   - each mutation in the outbox is chained to the previous one;
+//   - the overlay equals the outbox applied to the base;
+//   - the files are not behind what this process has already served.
+//
+// A healthy node has no findings. As with a scrub, findings in the records of the base are scheduled for
+// repair.
 func (r *Replica) Check(ctx context.Context) ([]Finding, error) {
 	for {
-		moved := r.moved.wait()
-		findings, settled, err := r.checkOnce(ctx)
+		stateChanged := r.stateChanged.wait()
+		findings, caughtUp, err := r.checkOnce(ctx)
 		if err != nil {
 			return findings, err
 		}
-		if settled {
-			return findings, r.found(inBase(findings))
+		if caughtUp {
+			return findings, r.scheduleBucketRepair(baseFindings(findings))
 		}
 		select {
-		case <-moved:
+		case <-stateChanged:
 		case <-ctx.Done():
 			return nil, ctx.Err()
-		case <-time.After(settleTime):
+		case <-time.After(reconcileAfter):
 			if err := r.reconcile(); err != nil {
 				return nil, err
 			}
@@ -44,7 +47,7 @@ func (r *Replica) Check(ctx context.Context) ([]Finding, error) {
 	}
 }
 
-func inBase(list []Finding) (out []store.Finding) {
+func baseFindings(list []Finding) (out []store.Finding) {
 	for _, f := range list {
 		if f.File == "base" {
 			out = append(out, f.Finding)
@@ -53,25 +56,26 @@ func inBase(list []Finding) (out []store.Finding) {
 	return out
 }
 
-// settleTime is how long a check waits for the journal to follow the base
-// before it has it done.
-const settleTime = time.Second
+// reconcileAfter is how long a check waits for the journal to catch up with the base before it reconciles
+// them itself.
+const reconcileAfter = time.Second
 
-// checkOnce checks, unless the journal has not followed the base yet.
-func (r *Replica) checkOnce(ctx context.Context) (findings []Finding, settled bool, err error) {
-	j, err := r.journal.Begin(true) // writable so that the overlay can be folded anew in it; never committed
+// checkOnce runs the check. If the journal has not caught up with the base yet, it checks nothing and
+// caughtUp is false.
+func (r *Replica) checkOnce(ctx context.Context) (findings []Finding, caughtUp bool, err error) {
+	j, err := r.journal.Begin(true) // writable so that the overlay can be rebuilt in it; never committed
 	if err != nil {
 		return nil, false, err
 	}
 	defer j.Rollback()
 	err = r.base.View(func(tx *store.Tx) error {
-		k := &check{r: r, j: j, tx: tx, shown: r.position()}
+		k := &check{r: r, j: j, tx: tx, served: r.position()}
 		p, err := readPosition(tx)
-		if err != nil || p.timeline == k.shown.timeline && p.rev > k.shown.rev || r.gate.isHalfway() {
+		if err != nil || p.timeline == k.served.timeline && p.rev > k.served.rev || r.barrier.isJournalBehind() {
 			return err
 		}
-		settled = true
-		for _, step := range []func(context.Context) error{k.files, k.position, k.territories, k.chain, k.overlay} {
+		caughtUp = true
+		for _, step := range []func(context.Context) error{k.checkFiles, k.checkPosition, k.checkTerritories, k.checkChain, k.checkOverlay} {
 			if err := step(ctx); err != nil {
 				return err
 			}
@@ -79,23 +83,23 @@ func (r *Replica) checkOnce(ctx context.Context) (findings []Finding, settled bo
 		findings = k.findings
 		return nil
 	})
-	return findings, settled, err
+	return findings, caughtUp, err
 }
 
-// A check collects findings about one state of the two files.
+// A check collects the findings for one consistent view of the journal and the base.
 type check struct {
 	r        *Replica
-	j        *store.JTx
+	j        *store.JournalTx
 	tx       *store.Tx
-	shown    position
+	served   position
 	findings []Finding
 }
 
-func (k *check) found(file, bucket, item, format string, args ...any) {
+func (k *check) addFinding(file, bucket, item, format string, args ...any) {
 	k.findings = append(k.findings, Finding{file, store.Finding{Bucket: bucket, Item: item, Detail: fmt.Sprintf(format, args...)}})
 }
 
-func (k *check) files(ctx context.Context) error {
+func (k *check) checkFiles(ctx context.Context) error {
 	base, err := k.tx.Check(ctx)
 	if err != nil {
 		return err
@@ -110,42 +114,43 @@ func (k *check) files(ctx context.Context) error {
 	return err
 }
 
-// position compares the files with what was shown from them.
-func (k *check) position(context.Context) error {
+// checkPosition verifies that the files are not behind the position that was already served.
+func (k *check) checkPosition(context.Context) error {
 	p, err := readPosition(k.tx)
 	if err != nil {
 		return err
 	}
-	if p.timeline == k.shown.timeline && p.rev < k.shown.rev {
-		k.found("base", "state", "rev", "the cursor went back from %d to %d", k.shown.rev, p.rev)
+	if p.timeline == k.served.timeline && p.rev < k.served.rev {
+		k.addFinding("base", "state", "rev", "the cursor went back from %d to %d", k.served.rev, p.rev)
 	}
-	if p.timeline == k.shown.timeline && p.decided < k.shown.decided {
-		k.found("base", "meta", metaDecided, "decided went back from %d to %d", k.shown.decided, p.decided)
+	if p.timeline == k.served.timeline && p.decidedSeq < k.served.decidedSeq {
+		k.addFinding("base", "meta", metaDecided, "the last decided sequence number went back from %d to %d", k.served.decidedSeq, p.decidedSeq)
 	}
 	return nil
 }
 
-// territories looks for records of territories that the site was not granted.
-func (k *check) territories(context.Context) error {
-	a, err := authorOf(k.tx, k.r.cfg.ID.Site)
+// checkTerritories looks for records of territories that the site was not granted.
+func (k *check) checkTerritories(context.Context) error {
+	granted, err := grantsOf(k.tx, k.r.cfg.ID.Site)
 	if err != nil {
 		return err
 	}
 	for t := range k.tx.Territories() {
-		if a.writable(t) {
+		if granted.writable(t) {
 			continue
 		}
 		code, err := territoryCode(k.tx, t)
 		if err != nil {
 			return err
 		}
-		k.found("base", "live", code, "records of a territory that was not granted to this site are held here")
+		k.addFinding("base", "live", code, "the base has records of a territory that is not granted to this site")
 	}
 	return nil
 }
 
-// chain follows the outbox from entry to entry up to the identity.
-func (k *check) chain(ctx context.Context) error {
+// checkChain verifies the hash chain from the first outbox entry to the last, and that the last one
+// matches the sequence number and chain hash in the journal's identity.
+func (k *check) checkChain(ctx context.Context) error {
 	id, err := k.j.Identity()
 	if err != nil {
 		return err
@@ -158,38 +163,39 @@ func (k *check) chain(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		k.link(prev, e, id)
+		k.checkEntry(prev, e, id)
 		prev = &e
 	}
 	if prev != nil && (prev.Seq+1 != id.NextSeq || prev.Chain != id.Chain) {
-		k.found("journal", "outbox", fmt.Sprint(prev.Seq), "the identity goes on from %d", id.NextSeq-1)
+		k.addFinding("journal", "outbox", fmt.Sprint(prev.Seq), "the last outbox entry does not match the journal identity, which ends at %d", id.NextSeq-1)
 	}
 	return nil
 }
 
-func (k *check) link(prev *store.Entry, e store.Entry, id store.Identity) {
+func (k *check) checkEntry(prev *store.Entry, e store.Entry, id store.Identity) {
 	item := fmt.Sprint(e.Seq)
-	if e.Withheld { // its content, and the hash that it was chained to, are gone
+	if e.Redacted { // its content and its previous hash are gone
 		if prev != nil && e.Seq != prev.Seq+1 {
-			k.found("journal", "outbox", item, "it does not follow %d", prev.Seq)
+			k.addFinding("journal", "outbox", item, "entry does not follow entry %d", prev.Seq)
 		}
 		return
 	}
 	m, err := crm.DecodeMutation(e.Bytes)
 	switch {
 	case err != nil:
-		k.found("journal", "outbox", item, "%v", err)
+		k.addFinding("journal", "outbox", item, "%v", err)
 	case m.Node != id.Node || m.Seq != e.Seq:
-		k.found("journal", "outbox", item, "it holds mutation %d of node %d", m.Seq, m.Node)
+		k.addFinding("journal", "outbox", item, "entry holds mutation %d of node %d", m.Seq, m.Node)
 	case crm.Chain(m.Prev, e.Bytes) != e.Chain:
-		k.found("journal", "outbox", item, "its chain hash does not match")
+		k.addFinding("journal", "outbox", item, "chain hash mismatch")
 	case prev != nil && m.Prev != prev.Chain:
-		k.found("journal", "outbox", item, "it does not follow %d", prev.Seq)
+		k.addFinding("journal", "outbox", item, "entry does not follow entry %d", prev.Seq)
 	}
 }
 
-// overlay folds the outbox anew and compares. The transaction is rolled back.
-func (k *check) overlay(context.Context) error {
+// checkOverlay rebuilds the overlay from the outbox and compares it with the stored one. The transaction
+// is rolled back.
+func (k *check) checkOverlay(context.Context) error {
 	if rev, err := k.tx.Rev(); err != nil || rev == 0 {
 		return err
 	}
@@ -197,14 +203,14 @@ func (k *check) overlay(context.Context) error {
 	if err != nil {
 		return err
 	}
-	f, err := k.r.newFolder(k.j, k.tx)
+	f, err := k.r.newRebaser(k.j, k.tx)
 	if err != nil {
 		return err
 	}
-	if _, err := f.settle(k.shown.decided, k.shown.rev); err != nil {
+	if _, err := f.confirm(k.served.decidedSeq, k.served.rev); err != nil {
 		return err
 	}
-	if err := f.all(); err != nil {
+	if err := f.rebaseAll(); err != nil {
 		return err
 	}
 	after, err := overlayBytes(k.j)
@@ -213,19 +219,19 @@ func (k *check) overlay(context.Context) error {
 	}
 	for key, b := range before {
 		if !bytes.Equal(b, after[key]) {
-			k.found("journal", "overlay", key.String(), "it is not what the outbox makes of the base")
+			k.addFinding("journal", "overlay", key.String(), "record differs from the result of applying the outbox to the base")
 		}
 		delete(after, key)
 	}
 	for key := range after {
-		k.found("journal", "overlay", key.String(), "it is missing")
+		k.addFinding("journal", "overlay", key.String(), "record is missing")
 	}
 	return nil
 }
 
-func overlayBytes(j *store.JTx) (map[store.RecordKey][]byte, error) {
+func overlayBytes(j *store.JournalTx) (map[store.RecordKey][]byte, error) {
 	out := map[store.RecordKey][]byte{}
-	for key := range j.Overlaid() {
+	for key := range j.OverlayKeys() {
 		rec, err := j.Overlay(key.Entity, key.ID)
 		if err != nil {
 			return nil, err

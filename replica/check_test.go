@@ -8,14 +8,13 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// TestCheck_FindsAForeignTerritory: a record of a territory that the site was
-// not granted is a finding, whatever brought it here.
+// Check reports a record in a territory that is not granted to the site, however it got there.
 func TestCheck_FindsAForeignTerritory(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScripted(t)
+		m := newScriptedMaster(t)
 		m.edit(account("acme", text(accTerritory, "north")))
 		b := start(t, m, t.TempDir())
-		b.sound()
+		b.wantConsistent()
 		err := b.base.Update(func(tx *store.Tx) error {
 			for rec, err := range tx.Scan(catalog.Account) {
 				if err != nil {
@@ -37,7 +36,7 @@ func TestCheck_FindsAForeignTerritory(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !slices.ContainsFunc(findings, func(f Finding) bool { return f.Bucket == "live" && f.File == "base" }) {
-			t.Fatalf("findings: %v", findings)
+			t.Fatalf("got findings %v, want one for the live bucket of the base", findings)
 		}
 	})
 }

@@ -16,52 +16,52 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// maxGroup bounds the requests of one journal transaction.
-const maxGroup = 512
+// maxGroupSize is the maximum number of requests in one journal transaction.
+const maxGroupSize = 512
 
-// A commit is one request on its way into the journal.
+// A commit is one request that is waiting to be written to the journal.
 type commit struct {
-	req     crm.Request
-	also    func(*store.JTx) error // written with the Mutation; nil: nothing
-	at      time.Time              // when it was asked for
-	receipt crm.Receipt
-	err     error
-	done    chan struct{} // closed when receipt or err is set
+	req         crm.Request
+	extraWrite  func(*store.JournalTx) error // optional extra write in the mutation's transaction
+	requestedAt time.Time                    // time of the request
+	receipt     crm.Receipt
+	err         error
+	done        chan struct{} // closed when receipt or err is set
 }
 
-// commits is the queue of a group commit. Whoever holds the turn writes what is
-// queued, for all: while one caller waits for the disk the others queue up, so
-// the groups grow with the load and nobody waits for company.
-type commits struct {
-	turn  chan struct{} // holds one token
-	mu    sync.Mutex    // protects queue
-	queue []*commit
+// commitQueue implements group commit. The caller that receives from writerToken writes the queued
+// requests. Others queue up while it waits for the disk, so groups grow with the load and no request is
+// delayed to fill a group.
+type commitQueue struct {
+	writerToken chan struct{} // a lock with one token; the goroutine that receives it may write
+	mu          sync.Mutex    // protects queue
+	queue       []*commit
 }
 
-func newCommits() *commits {
-	c := &commits{turn: make(chan struct{}, 1)}
-	c.turn <- struct{}{}
+func newCommitQueue() *commitQueue {
+	c := &commitQueue{writerToken: make(chan struct{}, 1)}
+	c.writerToken <- struct{}{}
 	return c
 }
 
-func (q *commits) add(c *commit) {
+func (q *commitQueue) add(c *commit) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.queue = append(q.queue, c)
 }
 
-// take removes the next group.
-func (q *commits) take() []*commit {
+// take removes and returns the oldest requests, up to maxGroupSize.
+func (q *commitQueue) take() []*commit {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	n := min(len(q.queue), maxGroup)
+	n := min(len(q.queue), maxGroupSize)
 	group := slices.Clone(q.queue[:n])
 	q.queue = slices.Delete(q.queue, 0, n)
 	return group
 }
 
 // withdraw removes c and reports whether it was still queued.
-func (q *commits) withdraw(c *commit) bool {
+func (q *commitQueue) withdraw(c *commit) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	i := slices.Index(q.queue, c)
@@ -71,49 +71,52 @@ func (q *commits) withdraw(c *commit) bool {
 	return i >= 0
 }
 
-// Commit takes an edit. When it returns a Receipt the edit is fsynced here, is
-// seen by readers of this node, and will be decided by a master exactly once.
+// Commit saves an edit. When it returns a Receipt, the edit is fsynced locally, is visible to readers of
+// this node, and will be decided by a master exactly once. A document number left empty in a new record is
+// assigned here, from the site's series.
 //
-// The error is a *crm.Error with the code of the rule that the edit breaks,
-// judged as the master will, on what this node knows; disk_full or another code
-// of the store; too_large over crm.MaxMutation; or unavailable while the node
-// has no data yet, or if ctx ends before the edit is taken. After any error nothing was taken, but for unsynced, where the
-// disk has not said whether it keeps the edit: readers see it, and a crash may
-// take it back until a later edit is acknowledged. A document number left empty in
-// a creation is given here, from the site's series.
+// The error is a *crm.Error with one of these codes:
+//
+//   - the code of the rule that the edit violates, validated as the master will but against local data;
+//   - disk_full or another store code;
+//   - too_large if the edit exceeds crm.MaxMutation;
+//   - unavailable if the node has no data yet, or if ctx ends before the edit is written.
+//
+// After an error nothing was saved, with one exception. Code unsynced means that fsync failed: readers see
+// the edit, but a crash may lose it until a later edit is acknowledged.
 func (r *Replica) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
 	return r.commit(ctx, &commit{req: req})
 }
 
 func (r *Replica) commit(ctx context.Context, c *commit) (crm.Receipt, error) {
-	if err := errors.Join(r.Ready(), r.journalSound()); err != nil {
+	if err := errors.Join(r.Ready(), r.journalErr()); err != nil {
 		return crm.Receipt{}, err
 	}
-	c.at, c.done = r.cfg.Now(), make(chan struct{})
+	c.requestedAt, c.done = r.cfg.Now(), make(chan struct{})
 	r.commits.add(c)
 	select {
 	case <-c.done:
-	case <-r.commits.turn:
-		r.lead(c)
+	case <-r.commits.writerToken:
+		r.writeUntilDone(c)
 	case <-ctx.Done():
 		if r.commits.withdraw(c) {
 			return crm.Receipt{}, &crm.Error{Code: crm.CodeUnavailable, Op: c.req.Intent, Message: "nothing was changed", Err: ctx.Err()}
 		}
 		<-c.done
 	}
-	c.err = r.met(c.err)
+	c.err = r.handleCorruption(c.err)
 	if c.err == nil {
-		trace := r.cfg.Tracer.Saved(ctx, tracing.Edit{Node: c.receipt.Node, Seq: c.receipt.Seq}, c.at)
-		meter.Observe(r.cfg.Metrics.ackTime.WithLabelValues("local"), r.cfg.Now().Sub(c.at), trace)
+		trace := r.cfg.Tracer.ReportSave(ctx, tracing.Edit{Node: c.receipt.Node, Seq: c.receipt.Seq}, c.requestedAt)
+		meter.Observe(r.cfg.Metrics.ackTime.WithLabelValues("local"), r.cfg.Now().Sub(c.requestedAt), trace)
 	}
 	return c.receipt, c.err
 }
 
-// lead writes what is queued until c is written, and passes the turn on.
-func (r *Replica) lead(c *commit) {
-	defer func() { r.commits.turn <- struct{}{} }()
+// writeUntilDone writes queued groups until c is written, and then releases the writer token.
+func (r *Replica) writeUntilDone(c *commit) {
+	defer func() { r.commits.writerToken <- struct{}{} }()
 	for !c.finished() {
-		r.write(r.commits.take())
+		r.writeGroup(r.commits.take())
 	}
 }
 
@@ -126,23 +129,23 @@ func (c *commit) finished() bool {
 	}
 }
 
-// write puts a group into the journal with one fsync and then answers it.
-func (r *Replica) write(group []*commit) {
+// writeGroup saves a group to the journal with one fsync and then completes its requests.
+func (r *Replica) writeGroup(group []*commit) {
 	for _, c := range group {
-		c.err = errLost
+		c.err = errWritePanicked
 		defer close(c.done)
 	}
 	var w *writer
-	err := r.edit(func(j *store.JTx, tx *store.Tx) (err error) {
+	err := r.editJournal(func(j *store.JournalTx, tx *store.Tx) (err error) {
 		if w, err = r.newWriter(j, tx); err != nil {
 			return err
 		}
-		return w.takeAll(group)
+		return w.processAll(group)
 	})
-	if errors.Is(err, errNothing) {
+	if errors.Is(err, errNothingToWrite) {
 		err = nil
 	} else if err == nil || isUnsynced(err) {
-		r.written(w)
+		r.publishWrite(w)
 	}
 	for _, c := range group {
 		if err != nil {
@@ -151,43 +154,44 @@ func (r *Replica) write(group []*commit) {
 	}
 }
 
-// errLost is what the others of a group see if writing it panicked.
-var errLost = &crm.Error{Code: crm.CodeInternal, Op: "save edit", Message: "the edit was not taken because of a bug"}
+// errWritePanicked is returned to the other requests of a group if writing it panics.
+var errWritePanicked = &crm.Error{Code: crm.CodeInternal, Op: "save edit", Message: "the edit was not saved because of an internal error"}
 
-// written makes a group known that can be seen in the journal.
-func (r *Replica) written(w *writer) {
-	r.cfg.Metrics.batchSize.WithLabelValues("journal").Observe(float64(w.taken))
-	r.lowerBase(w.low)
-	if err := r.measureOutbox(); err != nil {
-		r.cfg.Logger.Warn("the outbox could not be measured", "error", err)
+// publishWrite updates metrics and the position, and notifies subscribers, once a group is visible in the
+// journal.
+func (r *Replica) publishWrite(w *writer) {
+	r.cfg.Metrics.batchSize.WithLabelValues("journal").Observe(float64(w.savedCount))
+	r.lowerMinPendingSeenRev(w.lowestSeenRev)
+	if err := r.refreshOutboxDepth(); err != nil {
+		r.cfg.Logger.Warn("failed to read the outbox size", "error", err)
 	}
-	r.advance(func(p *position) { p.last = w.id.NextSeq - 1 })
+	r.updatePosition(func(p *position) { p.lastSeq = w.identity.NextSeq - 1 })
 	r.changes.Publish(w.changed)
-	nudge(r.kick)
+	notify(r.sendNeeded)
 }
 
-// errNothing rolls back a group of which nothing was taken.
-var errNothing = errors.New("nothing to write")
+// errNothingToWrite rolls back a transaction that has nothing to write.
+var errNothingToWrite = errors.New("nothing to write")
 
-// A writer takes one group in a journal transaction.
+// A writer saves one group in a journal transaction.
 type writer struct {
-	*folder
-	r       *Replica
-	id      store.Identity
-	knew    crm.Rev // up to which the base knows the records
-	taken   int
-	low     crm.Rev // the lowest Seen.Rev of what was taken; 0: none
-	changed []crm.Change
+	*rebaser
+	r             *Replica
+	identity      store.Identity
+	baseRev       crm.Rev // revision of the base
+	savedCount    int
+	lowestSeenRev crm.Rev // lowest BaseVersion.Rev of the saved mutations; 0 if there is none
+	changed       []crm.Change
 }
 
-func (r *Replica) newWriter(j *store.JTx, tx *store.Tx) (*writer, error) {
-	if err := notWhole(tx); err != nil {
+func (r *Replica) newWriter(j *store.JournalTx, tx *store.Tx) (*writer, error) {
+	if err := checkHasData(tx); err != nil {
 		return nil, err
 	}
-	if r.chainLost() {
-		return nil, notReady("the journal is older than the base: this disk was rolled back; edits are taken again once a master was reached")
+	if r.isJournalRolledBack() {
+		return nil, notReadyError("the journal is older than the base because this disk was rolled back; retry after the node has reconnected to a master")
 	}
-	f, err := r.newFolder(j, tx)
+	rb, err := r.newRebaser(j, tx)
 	if err != nil {
 		return nil, err
 	}
@@ -195,74 +199,75 @@ func (r *Replica) newWriter(j *store.JTx, tx *store.Tx) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	knew, err := tx.Rev()
-	return &writer{folder: f, r: r, id: id, knew: knew}, err
+	baseRev, err := tx.Rev()
+	return &writer{rebaser: rb, r: r, identity: id, baseRev: baseRev}, err
 }
 
-// takeAll takes each request, judged on the state that the ones before it leave.
-// An error is the store's; a request that breaks a rule fails alone.
-func (w *writer) takeAll(group []*commit) (err error) {
+// processAll saves each request, validating it against the state left by the previous ones. An invalid
+// request does not affect the others. The returned error is a store failure.
+func (w *writer) processAll(group []*commit) (err error) {
 	for _, c := range group {
-		if c.err, err = w.take(c); err != nil {
+		if c.err, err = w.process(c); err != nil {
 			return err
 		}
 	}
-	if w.taken == 0 {
-		return errNothing
+	if w.savedCount == 0 {
+		return errNothingToWrite
 	}
-	if err := w.j.ExpireKeys(group[0].at.UnixMilli()); err != nil {
+	if err := w.j.ExpireKeys(group[0].requestedAt.UnixMilli()); err != nil {
 		return err
 	}
-	return w.j.SetIdentity(w.id)
+	return w.j.SetIdentity(w.identity)
 }
 
-// A judged is what a request would come to.
-type judged struct {
-	m       *crm.Mutation
-	encoded []byte
-	dec     crm.Decision
+// An evaluation is the local result of a request, before it is saved.
+type evaluation struct {
+	mutation *crm.Mutation
+	encoded  []byte
+	decision crm.Decision
 }
 
-// judge returns what is wrong with the request, and apart from that the failures of the store.
-func (w *writer) judge(req crm.Request) (j judged, refusal, failure error) {
-	m := req.Mutation(w.id.Node, w.lineage)
-	m.Incarnation, m.Seq, m.Prev = w.id.Incarnation, w.id.NextSeq, w.id.Chain
+// evaluate decides the request locally. A refusal, such as a validation error, fails only this request. A
+// failure is a store error and fails the whole group.
+func (w *writer) evaluate(req crm.Request) (j evaluation, refusal, failure error) {
+	m := req.Mutation(w.identity.Node, w.lineage)
+	m.Incarnation, m.Seq, m.Prev = w.identity.Incarnation, w.identity.NextSeq, w.identity.Chain
 	m.HLC, m.Schema = w.r.clock.Tick(), w.view.Schema().Version
-	if m.Ops, failure = derive.Priced(w.view, m.Ops, m.HLC); failure != nil {
-		refusal, failure = failed(failure)
+	if m.Ops, failure = derive.FillPrices(w.view, m.Ops, m.HLC); failure != nil {
+		refusal, failure = splitError(failure)
 		return j, refusal, failure
 	}
-	if err := w.vouch(m); err != nil {
-		refusal, failure = failed(err)
+	if err := w.resolveSeen(m); err != nil {
+		refusal, failure = splitError(err)
 		return j, refusal, failure
 	}
-	m.Knew(w.knew)
+	m.SetKnownRev(w.baseRev)
 	encoded := crm.AppendMutation(nil, m)
-	if refusal := readable(m, encoded); refusal != nil {
+	if refusal := checkDecodable(m, encoded); refusal != nil {
 		return j, refusal, nil
 	}
 	dec, err := w.decide(m)
 	if err != nil {
-		refusal, failure = failed(err)
+		refusal, failure = splitError(err)
 		return j, refusal, failure
 	}
-	return judged{m, encoded, dec}, dec.Outcome.Refusal(m.Intent), nil
+	return evaluation{m, encoded, dec}, dec.Outcome.TrialErr(m.Intent), nil
 }
 
-// take returns what is wrong with the request, as judge does, or keeps it.
-func (w *writer) take(c *commit) (refusal, failure error) {
-	if err := w.checkKey(c); err != nil {
+// process validates the request and saves it. refusal and failure have the same meaning as for evaluate.
+func (w *writer) process(c *commit) (refusal, failure error) {
+	if err := w.checkIdempotencyKey(c); err != nil {
 		return err, nil
 	}
-	j, refusal, failure := w.judge(c.req)
+	result, refusal, failure := w.evaluate(c.req)
 	if refusal != nil || failure != nil {
 		return refusal, failure
 	}
-	m, encoded, dec := j.m, j.encoded, j.dec
-	if size := w.withNumbers(m, encoded); size > crm.MaxMutation {
-		return &crm.Error{Code: crm.CodeTooLarge, Op: m.Intent, Message: fmt.Sprintf("the edit takes %d bytes and %d are allowed; save it in parts", size, crm.MaxMutation)}, nil
+	m, encoded, dec := result.mutation, result.encoded, result.decision
+	if size := w.sizeWithNumbers(m, encoded); size > crm.MaxMutation {
+		return &crm.Error{Code: crm.CodeTooLarge, Op: m.Intent, Message: fmt.Sprintf("the edit is %d bytes, over the limit of %d; split it into smaller edits", size, crm.MaxMutation)}, nil
 	}
-	numbered, err := w.number(m)
+	numbered, err := w.assignNumbers(m)
 	if err != nil {
 		return nil, err
 	}
@@ -270,26 +275,26 @@ func (w *writer) take(c *commit) (refusal, failure error) {
 		if dec, err = w.decide(m); err != nil {
 			return nil, err
 		}
-		if err := dec.Outcome.Refusal(m.Intent); err != nil {
-			return nil, fmt.Errorf("with its number: %w", err)
+		if err := dec.Outcome.TrialErr(m.Intent); err != nil {
+			return nil, fmt.Errorf("validate with the assigned document number: %w", err)
 		}
 		encoded = crm.AppendMutation(encoded[:0], m)
 	}
-	return nil, w.keep(c, m, encoded, dec)
+	return nil, w.save(c, m, encoded, dec)
 }
 
-// failed returns err as take does: damage fails one request, for what the others
-// of the group touch can be read.
-func failed(err error) (refusal, failure error) {
-	if _, damaged := errors.AsType[*store.Damage](err); damaged {
+// splitError classifies err as a refusal, which fails one request, or a failure, which fails the whole
+// group. A corrupt record is a refusal, because the other requests can still read their records.
+func splitError(err error) (refusal, failure error) {
+	if _, corrupt := errors.AsType[*store.CorruptRecordError](err); corrupt {
 		return err, nil
 	}
 	return nil, err
 }
 
-// readable refuses what no master could decode: one such edit would block all
-// that come after it. One that is too large is judged elsewhere.
-func readable(m *crm.Mutation, encoded []byte) error {
+// checkDecodable rejects a mutation that a master could not decode, because it would block all later ones.
+// The size limit is checked elsewhere.
+func checkDecodable(m *crm.Mutation, encoded []byte) error {
 	if len(encoded) > crm.MaxMutation {
 		return nil
 	}
@@ -299,26 +304,26 @@ func readable(m *crm.Mutation, encoded []byte) error {
 	return nil
 }
 
-// keep writes the Mutation and what it makes of the records.
-func (w *writer) keep(c *commit, m *crm.Mutation, encoded []byte, dec crm.Decision) error {
+// save appends the mutation to the outbox and writes its results to the overlay.
+func (w *writer) save(c *commit, m *crm.Mutation, encoded []byte, dec crm.Decision) error {
 	chain := crm.Chain(m.Prev, encoded)
-	if err := w.j.Append(store.Entry{Seq: m.Seq, At: c.at.UnixMilli(), Chain: chain, Bytes: encoded}); err != nil {
+	if err := w.j.Append(store.Entry{Seq: m.Seq, SavedAtMillis: c.requestedAt.UnixMilli(), Chain: chain, Bytes: encoded}); err != nil {
 		return err
 	}
-	if err := w.overlay(m.Seq, dec); err != nil {
+	if err := w.writeOverlay(m.Seq, dec); err != nil {
 		return err
 	}
-	if err := putKey(w.j, m, c.at.UnixMilli()); err != nil {
+	if err := putIdempotencyKey(w.j, m, c.requestedAt.UnixMilli()); err != nil {
 		return err
 	}
-	if c.also != nil {
-		if err := c.also(w.j); err != nil {
+	if c.extraWrite != nil {
+		if err := c.extraWrite(w.j); err != nil {
 			return err
 		}
 	}
-	w.id.NextSeq, w.id.Chain, w.id.HLC = m.Seq+1, chain, m.HLC
-	w.taken++
-	w.low = lowestSeen(w.low, m)
+	w.identity.NextSeq, w.identity.Chain, w.identity.HLC = m.Seq+1, chain, m.HLC
+	w.savedCount++
+	w.lowestSeenRev = lowestSeenRevWith(w.lowestSeenRev, m)
 	for _, rec := range dec.Writes {
 		w.changed = append(w.changed, crm.Change{Entity: rec.Entity, Record: rec.ID, Rev: crm.Pending, Deleted: rec.Deleted})
 	}

@@ -17,48 +17,48 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// An ID says which node this is.
+// An ID identifies a node.
 type ID struct {
 	Cluster string
 	Site    string // name of the site record
 	Node    crm.NodeID
 }
 
-// A Config is what a Replica needs. Dir, ID, Dial and Masters must be set.
+// A Config configures a Replica. Dir, ID, Dial and Masters are required.
 type Config struct {
 	Dir string // holds journal.db and base.db; must exist
 	ID  ID
 
-	TLS     *tls.Config                                              // client side of the session; nil speaks plainly, for tests
+	TLS     *tls.Config                                              // client TLS configuration; nil disables TLS, for tests
 	Dial    func(ctx context.Context, addr string) (net.Conn, error) // opens a transport to host:port
-	Masters func() []string                                          // host:port of masters to try, nearest first; those a master named come after
+	Masters func() []string                                          // host:port of the masters to try, nearest first; addresses learned from a master are tried after these
 
-	Protocol uint16 // the newest version to speak; default syncproto.MaxVersion, which only tests exceed
+	Protocol uint16 // newest protocol version to offer; default syncproto.MaxVersion, which only tests exceed
 
-	Relay *Relay // nil: this node serves no other
+	Relay *Relay // nil if this node is not a relay
 
-	// Witness returns the head of the node's log of who saw and did what, as SIZE:ROOT
-	// or "" while it is empty, of which the masters are told. Nil: there is no such log.
-	Witness func() string
+	// AuditHead returns the head of the node's audit log as SIZE:ROOT, or "" if the log is empty. The head is
+	// reported to the masters. Nil means that there is no audit log.
+	AuditHead func() string
 
-	// Purge removes what else this node keeps of records that it does not hold any more,
-	// before the proof of a purge is sent. Nil: nothing.
+	// Purge, if set, removes data stored outside the journal and the base for records that this node no longer
+	// holds. It runs before the purge receipt is sent.
 	Purge func(context.Context) error
 
 	Now     func() time.Time // default time.Now
-	Rand    io.Reader        // of the jitter; default crypto/rand
+	Rand    io.Reader        // source of jitter; default crypto/rand
 	Logger  *slog.Logger     // default: silent
 	Metrics *Metrics         // default: not registered anywhere
-	Tracer  *tracing.Tracer  // nil: nothing is traced
-	Store   store.Options    // of both files; Logger, OnCommit and OnDoubt are the Replica's
+	Tracer  *tracing.Tracer  // nil disables tracing
+	Store   store.Options    // for the journal and the base; the Replica overrides the logger and the commit and sync-failure callbacks
 
-	HeartbeatEvery time.Duration // between questions to the master; three without any frame end a session. Default 10 s
-	BackoffMin     time.Duration // first bound of the wait before another session. Default 1 s
-	BackoffMax     time.Duration // last bound. Default 60 s
-	DialTimeout    time.Duration // of dialing, TLS and handshake together. Default 10 s
-	CompactEvery   time.Duration // least time between two compactions after single records left. Default 1 minute
-	PartItems      int           // of a catch-up that wait in memory and go into one transaction of the base, at most. Default 20,000
-	KeepTail       time.Duration // how long a Mutation is kept, once it is decided, for masters that lost it. Default 14 days
+	HeartbeatEvery time.Duration // heartbeat interval; a session ends after three intervals without a frame. Default 10 s
+	BackoffMin     time.Duration // initial limit of the reconnect delay. Default 1 s
+	BackoffMax     time.Duration // maximum reconnect delay. Default 60 s
+	DialTimeout    time.Duration // covers dialing, TLS and the handshake. Default 10 s
+	CompactEvery   time.Duration // minimum time between compactions after individual records were removed. Default 1 minute
+	PartItems      int           // maximum catch-up items buffered in memory and written in one base transaction. Default 20,000
+	KeepTail       time.Duration // how long a decided mutation is kept in case restored masters need it. Default 14 days
 }
 
 func (c Config) withDefaults() Config {
@@ -69,7 +69,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.CompactEvery, time.Minute)
 	setDefault(&c.KeepTail, 14*24*time.Hour)
 	c.Protocol = cmp.Or(c.Protocol, syncproto.MaxVersion)
-	c.PartItems = cmp.Or(c.PartItems, maxPart)
+	c.PartItems = cmp.Or(c.PartItems, defaultPartItems)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -100,7 +100,7 @@ func (c Config) validate() error {
 	case c.Dial == nil || c.Masters == nil:
 		return errors.New("config: Dial and Masters must be set")
 	case c.Protocol != 0 && c.Protocol < syncproto.MinVersion:
-		return errors.New("config: Protocol is older than any that this program speaks")
+		return errors.New("config: Protocol is older than the oldest version that this binary supports")
 	case c.PartItems < 0:
 		return errors.New("config: PartItems is negative")
 	case c.HeartbeatEvery < 0 || c.BackoffMin < 0 || c.BackoffMax < c.BackoffMin || c.DialTimeout < 0 || c.CompactEvery < 0 || c.KeepTail < 0:

@@ -18,34 +18,34 @@ import (
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// keepConnected runs one session after another until ctx ends.
-func (r *Replica) keepConnected(ctx context.Context) error {
-	bound := r.cfg.BackoffMin
+// connectLoop runs one session after another until ctx ends.
+func (r *Replica) connectLoop(ctx context.Context) error {
+	maxDelay := r.cfg.BackoffMin
 	for ctx.Err() == nil {
-		lived, err := r.connectOnce(ctx)
+		connected, err := r.connectOnce(ctx)
 		if ctx.Err() != nil {
 			return nil
 		}
-		if lived && !isDivergence(err) {
-			bound = r.cfg.BackoffMin
+		if connected && !isDivergence(err) {
+			maxDelay = r.cfg.BackoffMin
 		}
-		if final(err) {
-			bound = r.cfg.BackoffMax
+		if isPermanent(err) {
+			maxDelay = r.cfg.BackoffMax
 		}
-		if errors.Is(err, errMoved) {
+		if errors.Is(err, errSwitchingUpstream) {
 			continue
 		}
-		r.change(func(l *link) { l.trouble = err })
-		r.backOff(ctx, bound, err)
-		bound = min(2*bound, r.cfg.BackoffMax)
+		r.updateLink(func(l *link) { l.lastError = err })
+		r.backOff(ctx, maxDelay, err)
+		maxDelay = min(2*maxDelay, r.cfg.BackoffMax)
 	}
 	return nil
 }
 
-// final reports whether trying again soon is useless: a person must act first.
-// A master that refuses because of a state of its own may be better next time.
-func final(err error) bool {
-	_, refused := errors.AsType[*refusedBy](err)
+// isPermanent reports whether a retry cannot succeed until an operator acts. A refusal caused by the
+// master's own state is temporary.
+func isPermanent(err error) bool {
+	_, refused := errors.AsType[*refusedError](err)
 	switch crm.CodeOf(err) {
 	case crm.CodeFenced, crm.CodeFrozen:
 		return true
@@ -55,77 +55,77 @@ func final(err error) bool {
 	return refused
 }
 
-// backOff waits a random part of bound, so that many branches that lost one
-// master do not come back at once (full jitter).
-func (r *Replica) backOff(ctx context.Context, bound time.Duration, cause error) {
-	wait := r.jitter(bound)
-	r.cfg.Logger.Log(ctx, severity(cause), "no session with a master", "retry_in", wait, "error", cause)
+// backOff waits for a random time up to maxDelay (full jitter), so that branches that lost the same master
+// do not all reconnect at once.
+func (r *Replica) backOff(ctx context.Context, maxDelay time.Duration, cause error) {
+	wait := r.randomDelay(maxDelay)
+	r.cfg.Logger.Log(ctx, logLevel(cause), "no session with a master", "retry_in", wait, "error", cause)
 	select {
 	case <-ctx.Done():
 	case <-time.After(wait):
 	}
 }
 
-func (r *Replica) jitter(bound time.Duration) time.Duration {
+func (r *Replica) randomDelay(maxDelay time.Duration) time.Duration {
 	var b [8]byte
 	if _, err := r.cfg.Rand.Read(b[:]); err != nil {
-		return bound
+		return maxDelay
 	}
-	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(bound+1))
+	return time.Duration(binary.BigEndian.Uint64(b[:]) % uint64(maxDelay+1))
 }
 
-// connectOnce tries who may serve this node in turn and lives one session with the
-// first that accepts. It reports whether there was one.
-func (r *Replica) connectOnce(ctx context.Context) (lived bool, err error) {
+// connectOnce tries each candidate in turn and runs one session with the first that accepts. It reports
+// whether a session was established.
+func (r *Replica) connectOnce(ctx context.Context) (connected bool, err error) {
 	var errs []error
-	for _, addr := range r.addresses(ctx) {
+	for _, addr := range r.rankedAddresses(ctx) {
 		s, err := r.connect(ctx, addr)
-		if Again(err) {
+		if NeedsNewHello(err) {
 			s, err = r.connect(ctx, addr)
 		}
 		if err == nil {
-			return true, r.live(ctx, s)
+			return true, r.runSession(ctx, s)
 		}
-		r.choose(func(c *choice) { c.failed(addr, r.cfg.Now()) })
+		r.withSelector(func(c *selector) { c.penalize(addr, r.cfg.Now()) })
 		errs = append(errs, fmt.Errorf("master %s: %w", addr, err))
-		if ctx.Err() != nil || final(err) {
+		if ctx.Err() != nil || isPermanent(err) {
 			break
 		}
 	}
 	if len(errs) == 0 {
-		return false, errors.New("no address of a master is known")
+		return false, errors.New("no master address is known")
 	}
 	return false, errors.Join(errs...)
 }
 
-// live lives a session. A peer that hung up may be there again at once; one that
-// fell silent is not tried first.
-func (r *Replica) live(ctx context.Context, s *session) error {
-	began := r.cfg.Now()
-	r.choose(func(c *choice) {
-		c.begun(s.addr, began)
-		c.measured(s.addr, r.link.rtt, began)
+// runSession runs a session until it ends. A peer that closed the connection may be retried at once, but
+// one that timed out is penalized.
+func (r *Replica) runSession(ctx context.Context, s *session) error {
+	startedAt := r.cfg.Now()
+	r.withSelector(func(c *selector) {
+		c.sessionStarted(s.addr, startedAt)
+		c.recordRTT(s.addr, r.link.rtt, startedAt)
 	})
 	err := s.run(ctx)
 	now := r.cfg.Now()
 	if reason := "lost"; ctx.Err() == nil {
-		if errors.Is(err, errMoved) {
+		if errors.Is(err, errSwitchingUpstream) {
 			reason = "nearer"
 		}
 		r.cfg.Metrics.upstreamChanges.WithLabelValues(reason).Inc()
 	}
-	r.choose(func(c *choice) {
-		if now.Sub(began) >= lastingFor {
-			c.lasted()
+	r.withSelector(func(c *selector) {
+		if now.Sub(startedAt) >= stableAfter {
+			c.clearPenalty()
 		}
-		if c.using = ""; errors.Is(err, errSilent) || errors.Is(err, errStranded) || isDivergence(err) {
-			c.failed(s.addr, now)
+		if c.current = ""; errors.Is(err, errIdleTimeout) || errors.Is(err, errIsolated) || isDivergence(err) {
+			c.penalize(s.addr, now)
 		}
 	})
 	return err
 }
 
-// connect opens a transport to addr and shakes hands on it.
+// connect dials addr and performs the handshake.
 func (r *Replica) connect(ctx context.Context, addr string) (*session, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.cfg.DialTimeout)
 	defer cancel()
@@ -134,7 +134,7 @@ func (r *Replica) connect(ctx context.Context, addr string) (*session, error) {
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = transport.Close() })
-	s, err := r.shakeHands(transport, addr)
+	s, err := r.handshake(transport, addr)
 	if !stop() && err == nil {
 		s.finish()
 		err = context.Cause(ctx)
@@ -156,47 +156,47 @@ func (r *Replica) dial(ctx context.Context, addr string, config *tls.Config) (ne
 	if err := c.HandshakeContext(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("tls: %w", err), raw.Close())
 	}
-	if err := r.expect(c, addr); err != nil {
+	if err := r.verifyPeer(c, addr); err != nil {
 		return nil, errors.Join(err, raw.Close())
 	}
 	return c, nil
 }
 
-// expect accepts a master, and a relay that may serve this node by its records.
-// While there are none it accepts a relay whose address an admin has given.
-func (r *Replica) expect(c *tls.Conn, addr string) error {
+// verifyPeer accepts a master, or a relay that the membership records allow to serve this node. Until the
+// node has those records, it accepts a relay at a configured address.
+func (r *Replica) verifyPeer(c *tls.Conn, addr string) error {
 	id, err := auth.PeerIdentity(c.ConnectionState())
 	if err != nil || id.Role == auth.RoleMaster {
 		return err
 	}
 	trusted := false
 	err = r.base.View(func(tx *store.Tx) error {
-		ros, err := r.rosters.At(tx)
+		membership, err := r.membership.At(tx)
 		if err != nil {
 			return err
 		}
-		if _, known := ros.Nodes[r.cfg.ID.Node]; !known {
+		if _, known := membership.Nodes[r.cfg.ID.Node]; !known {
 			trusted = slices.Contains(r.cfg.Masters(), addr)
 			return nil
 		}
-		trusted = ros.Serves(crm.NodeID(id.Node), r.cfg.ID.Node) && ros.Nodes[crm.NodeID(id.Node)].Site == id.Site
+		trusted = membership.MayServe(crm.NodeID(id.Node), r.cfg.ID.Node) && membership.Nodes[crm.NodeID(id.Node)].Site == id.Site
 		return nil
 	})
 	if err == nil && !trusted {
-		err = &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: addr, Message: fmt.Sprintf("%s answers, which is no master and no relay that may serve this node", id)}
+		err = &crm.Error{Code: crm.CodeForbidden, Op: "connect", Item: addr, Message: fmt.Sprintf("peer %s is neither a master nor a relay that is allowed to serve this node", id)}
 	}
 	return err
 }
 
-// shakeHands introduces the node on a transport and takes the answer.
-func (r *Replica) shakeHands(transport net.Conn, addr string) (*session, error) {
+// handshake sends Hello on a transport and processes the reply.
+func (r *Replica) handshake(transport net.Conn, addr string) (*session, error) {
 	hello, err := r.Hello()
 	if err != nil {
 		return nil, err
 	}
 	conn := syncproto.NewConn(transport)
-	conn.Limit(r.cfg.Protocol)
-	asked := r.cfg.Now()
+	conn.SetMaxVersion(r.cfg.Protocol)
+	sentAt := r.cfg.Now()
 	if err := conn.Send(hello); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
@@ -204,21 +204,21 @@ func (r *Replica) shakeHands(transport net.Conn, addr string) (*session, error) 
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	t, err := r.Greeted(hello, f, asked)
+	state, err := r.StartSession(hello, f, sentAt)
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	s := newSession(t, conn, transport, addr)
+	s := newSession(state, conn, transport, addr)
 	var l link
-	r.change(func(now *link) { now.session, now.addr, l = s, addr, *now })
-	r.cfg.Logger.Info("session with a master", "address", addr, "head", l.head, "rtt", l.rtt, "offset", l.offset)
+	r.updateLink(func(now *link) { now.session, now.addr, l = s, addr, *now })
+	r.cfg.Logger.Info("session with a master", "address", addr, "head", l.head, "rtt", l.rtt, "offset", l.clockOffset)
 	return s, nil
 }
 
-// severity says how loudly the end of a session is logged: a cut WAN is
-// ordinary, what a person must settle is not.
-func severity(err error) slog.Level {
-	if final(err) {
+// logLevel returns the log level for the end of a session. A WAN outage is routine; an error that needs an
+// operator is not.
+func logLevel(err error) slog.Level {
+	if isPermanent(err) {
 		return slog.LevelError
 	}
 	return slog.LevelInfo

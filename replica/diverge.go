@@ -12,233 +12,234 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// CodeDiverged is the code of a territory that repairs did not make the master's.
+// CodeDiverged is the error code for a territory that still differs from the master's after repairs.
 const CodeDiverged crm.Code = "diverged"
 
-// A divergence says that the base is not what the master believes it to be.
+// A divergence is an error that reports where the base differs from the master's state.
 type divergence struct {
-	found  buckets
-	what   string
-	proven bool // by digest
+	buckets  buckets
+	cause    string
+	byDigest bool // detected by a digest mismatch
 }
 
 func (d *divergence) Error() string {
-	return fmt.Sprintf("this node does not hold what the masters do in territories %v: %s", d.territories(), d.what)
+	return fmt.Sprintf("this node's data differs from the masters' in territories %v: %s", d.territories(), d.cause)
 }
 
-func (d *divergence) territories() []crm.TerritoryID { return slices.Sorted(maps.Keys(d.found)) }
+func (d *divergence) territories() []crm.TerritoryID { return slices.Sorted(maps.Keys(d.buckets)) }
 
 func isDivergence(err error) bool {
 	_, ok := errors.AsType[*divergence](err)
 	return ok
 }
 
-// diverged makes what was found suspect, and raises the alarm for what was not
-// suspect before: once for a territory, until it is cured.
-func (r *Replica) diverged(d *divergence) error {
-	fresh, err := r.suspect(d.found)
-	if err != nil || len(fresh) == 0 {
+// handleDivergence schedules a repair of the differing buckets. It logs an error only for territories that
+// had no pending repair yet.
+func (r *Replica) handleDivergence(d *divergence) error {
+	newTerritories, err := r.scheduleRepair(d.buckets)
+	if err != nil || len(newTerritories) == 0 {
 		return err
 	}
 	reason := "missing"
-	if d.proven {
+	if d.byDigest {
 		reason = "digest"
-		r.cfg.Metrics.mismatch.Add(float64(len(fresh)))
+		r.cfg.Metrics.digestMismatches.Add(float64(len(newTerritories)))
 	}
 	r.cfg.Metrics.resync.WithLabelValues(reason).Inc()
-	r.dismiss("this relay's base differs from the masters'")
-	r.cfg.Logger.Error("ALARM: the base differs from the masters; what differs is fetched again", "territories", fresh, "cause", d.what, "cursor", r.position().rev)
+	r.disconnectDownstream("this relay's base differs from the masters'")
+	r.cfg.Logger.Error("ALARM: the base differs from the masters; fetching the differing records again", "territories", newTerritories, "cause", d.cause, "cursor", r.position().rev)
 	return nil
 }
 
-// incurable raises the second alarm, about territories that repairs have not
-// cured. It returns the error that ends the session: another master may be right.
-func (r *Replica) incurable(d *divergence) error {
-	told, addr := true, ""
-	r.change(func(l *link) { l.avoid, addr = l.addr, l.addr })
-	err := r.changeSuspicions(func(list []suspicion) []suspicion {
+// handleFailedRepair marks the repairs of territories that still differ as stuck, and logs an error the
+// first time. It returns an error that ends the session, because another master may have the correct data.
+func (r *Replica) handleFailedRepair(d *divergence) error {
+	alreadyReported, addr := true, ""
+	r.updateLink(func(l *link) { l.avoidAddr, addr = l.addr, l.addr })
+	err := r.updatePendingRepairs(func(list []pendingRepair) []pendingRepair {
 		for i := range list {
-			if _, ok := d.found[list[i].territory]; ok {
-				told = told && list[i].stuck
+			if _, ok := d.buckets[list[i].territory]; ok {
+				alreadyReported = alreadyReported && list[i].stuck
 				list[i].stuck = true
 			}
 		}
 		return list
 	})
 	e := &crm.Error{Code: CodeDiverged, Op: "repair", Item: fmt.Sprintf("territories %v", d.territories()), Err: d,
-		Message: fmt.Sprintf("fetching them again does not make them what master %s says they are, so nothing of it is kept and this node stays at rev %d; run `tradepost check` at that master, it may be the one that is wrong; if it finds nothing, stop this node, move its base.db away and start it", addr, r.position().rev)}
-	if !told {
-		r.cfg.Metrics.incurable.Inc()
-		r.cfg.Logger.Error("ALARM: a repair does not cure", "territories", d.territories(), "master", addr, "cause", d.what, "advice", e.Message)
+		Message: fmt.Sprintf("the refetched records still do not match the digests of master %s, so they were discarded and this node stays at revision %d; run `tradepost node check` at that master, whose data may be wrong; if it finds nothing, stop this node, move its base.db away and restart it", addr, r.position().rev)}
+	if !alreadyReported {
+		r.cfg.Metrics.repairFailures.Inc()
+		r.cfg.Logger.Error("ALARM: repair failed", "territories", d.territories(), "master", addr, "cause", d.cause, "advice", e.Message)
 	}
 	return errors.Join(e, err)
 }
 
-// met looks at the error of somebody who read the files: what is damaged in the
-// base is fetched again from the masters. It returns the error to be shown.
-func (r *Replica) met(err error) error {
+// handleCorruption inspects an error from reading the files and schedules the repair of any corruption. It
+// returns the error to show to the caller.
+func (r *Replica) handleCorruption(err error) error {
 	e, ok := errors.AsType[*crm.Error](err)
 	if !ok || e.Code != crm.CodeCorrupt {
 		return err
 	}
-	d, ok := errors.AsType[*store.Damage](err)
+	d, ok := errors.AsType[*store.CorruptRecordError](err)
 	switch {
 	case ok:
-		r.cfg.Metrics.damage.WithLabelValues("base").Inc()
-		if err := r.damaged(d); err != nil {
-			r.cfg.Logger.Error("a damaged record could not be made suspect", "record", d.Record, "error", err)
+		r.cfg.Metrics.corruption.WithLabelValues("base").Inc()
+		if err := r.handleCorruptRecord(d); err != nil {
+			r.cfg.Logger.Error("failed to schedule the repair of a damaged record", "record", d.Record, "error", err)
 		}
 		return &crm.Error{Code: crm.CodeCorrupt, Op: "read", Item: d.Record.String(),
-			Message: "it is damaged on this node; it is fetched again as soon as a master can be reached, all else can be read", Err: err}
-	case errors.Is(err, store.ErrStage):
-		return errors.Join(err, r.restage(err))
+			Message: "the record is damaged on this node and will be fetched again once a master is reachable; other records are still readable", Err: err}
+	case errors.Is(err, store.ErrStagingCorrupt):
+		return errors.Join(err, r.discardCorruptStaged(err))
 	case e.Item == r.journal.Path():
-		r.doubtJournal(err.Error())
+		r.markJournalCorrupt(err.Error())
 	case e.Item == r.base.Path():
-		r.spoil(err.Error())
+		r.markBaseCorrupt(err.Error())
 	}
 	return err
 }
 
-// damaged makes the bucket of a damaged record suspect. What is in none is
-// dropped: a tombstone, which a branch that was filled later has not either.
-func (r *Replica) damaged(d *store.Damage) error {
-	if r.knownDamaged(d.Record) {
+// handleCorruptRecord schedules a repair of the record's bucket. A record that is in no bucket is a
+// tombstone and is dropped; a branch that was bootstrapped later would not have it either.
+func (r *Replica) handleCorruptRecord(d *store.CorruptRecordError) error {
+	if r.hasPendingRepair(d.Record) {
 		return nil
 	}
 	var found buckets
 	var ok bool
 	err := r.base.View(func(tx *store.Tx) (err error) {
-		found, ok, err = locate(tx, d.Record)
+		found, ok, err = locateBucket(tx, d.Record)
 		return err
 	})
 	switch {
 	case err != nil:
 		return err
 	case ok:
-		return r.diverged(&divergence{found: found, what: fmt.Sprintf("%s: %v", d.Record, d)})
+		return r.handleDivergence(&divergence{buckets: found, cause: fmt.Sprintf("%s: %v", d.Record, d)})
 	}
-	return r.dropDamaged(d.Record, d.Error())
+	return r.dropCorruptRecord(d.Record, d.Error())
 }
 
-// dropDamaged drops a tombstone that cannot be read, or what is left of a record.
-func (r *Replica) dropDamaged(k store.RecordKey, what string) error {
+// dropCorruptRecord drops a corrupt record that is in no digest bucket: an unreadable tombstone, or
+// leftover rows of a record.
+func (r *Replica) dropCorruptRecord(k store.RecordKey, cause string) error {
 	err := r.base.Update(func(tx *store.Tx) error {
 		if _, err := tx.Record(k.Entity, k.ID); crm.CodeOf(err) != crm.CodeCorrupt {
-			return errors.Join(err, errNothing)
+			return errors.Join(err, errNothingToWrite)
 		}
 		_, err := tx.Drop(k.Entity, k.ID)
 		return err
 	})
-	if errors.Is(err, errNothing) {
-		return nil // it was mended meanwhile
+	if errors.Is(err, errNothingToWrite) {
+		return nil // repaired in the meantime
 	}
 	if err != nil {
-		return fmt.Errorf("drop damaged %s (%s): %w", k, what, err)
+		return fmt.Errorf("drop damaged %s (%s): %w", k, cause, err)
 	}
-	r.setUnfolded()
-	return nil // overwrote has told of it
+	r.markOverlayStale()
+	return nil // reportDiscardedCorruptRecords has logged it
 }
 
-// overwrote raises the alarm about damaged records of a file that are replaced or
-// dropped already: nothing is to be mended, but a disk that spoils one record
-// spoils others.
-func (r *Replica) overwrote(db string, list []store.RecordKey, what string) {
+// reportDiscardedCorruptRecords logs an error and updates the metrics for corrupt records that were
+// already replaced or dropped. Nothing needs repair, but a disk that corrupts one record may corrupt
+// others.
+func (r *Replica) reportDiscardedCorruptRecords(db string, list []store.RecordKey, cause string) {
 	if len(list) == 0 {
 		return
 	}
-	r.cfg.Metrics.damage.WithLabelValues(db).Add(float64(len(list)))
-	r.change(func(l *link) { l.overwritten += len(list) })
-	r.cfg.Logger.Error("ALARM: damaged records were replaced or dropped", "file", db, "records", len(list), "first", list[0], "cause", what, "advice", "check the disk")
+	r.cfg.Metrics.corruption.WithLabelValues(db).Add(float64(len(list)))
+	r.updateLink(func(l *link) { l.discardedCorruptRecords += len(list) })
+	r.cfg.Logger.Error("ALARM: damaged records were replaced or dropped", "file", db, "records", len(list), "first", list[0], "cause", cause, "advice", "check the disk")
 }
 
-// spoil notes damage to the base that is in no territory's records: it can only
-// be fetched whole. That waits for a master: until then what can be read is of use.
-func (r *Replica) spoil(what string) {
+// markBaseCorrupt marks the base as corrupt when the corruption is not confined to one territory. Only a
+// new bootstrap can fix that. Until a master is reachable, the readable data stays in use.
+func (r *Replica) markBaseCorrupt(cause string) {
 	r.mu.Lock()
-	known := r.spoiled != ""
-	r.spoiled = what
+	alreadyMarked := r.baseCorruptionCause != ""
+	r.baseCorruptionCause = cause
 	r.mu.Unlock()
-	if known {
+	if alreadyMarked {
 		return
 	}
 	r.cfg.Metrics.resync.WithLabelValues("corrupt").Inc()
-	r.cfg.Logger.Error("ALARM: the base is damaged; it is fetched anew from the masters when one can be reached, edits are safe in the journal", "cause", what, "file", r.base.Path())
-	r.moved.fire()
-	nudge(r.doubt)
+	r.cfg.Logger.Error("ALARM: the base is damaged; it will be fetched again once a master is reachable, and local edits are safe in the journal", "cause", cause, "file", r.base.Path())
+	r.stateChanged.fire()
+	notify(r.repairNeeded)
 }
 
-// isSpoiled returns what is wrong with the base as a whole, or "".
-func (r *Replica) isSpoiled() string {
+// baseCorruption returns the cause recorded by markBaseCorrupt, or "".
+func (r *Replica) baseCorruption() string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.spoiled
+	return r.baseCorruptionCause
 }
 
-// doubtJournal notes damage to the journal. No more edits are taken: a disk that
-// spoils what was acknowledged must not be trusted with more. What can be read is
-// pushed, and the feed goes on.
-func (r *Replica) doubtJournal(what string) {
+// markJournalCorrupt marks the journal as corrupt. The node stops accepting edits, because a disk that
+// corrupts acknowledged edits cannot be trusted with more. Readable edits are still pushed, and the feed
+// is still applied.
+func (r *Replica) markJournalCorrupt(cause string) {
 	r.mu.Lock()
-	known := r.journalDamage != ""
-	r.journalDamage = what
+	alreadyMarked := r.journalCorruptionCause != ""
+	r.journalCorruptionCause = cause
 	r.mu.Unlock()
-	if known {
+	if alreadyMarked {
 		return
 	}
-	r.cfg.Logger.Error("ALARM: the journal is damaged; this node takes no more edits", "cause", what, "file", r.journal.Path(),
-		"advice", "keep a copy of the directory; what can be read is brought back to use; if that takes long, restore the journal from a backup or let the node join anew on another disk")
-	r.moved.fire()
-	nudge(r.dirty)
+	r.cfg.Logger.Error("ALARM: the journal is damaged; this node no longer accepts edits", "cause", cause, "file", r.journal.Path(),
+		"advice", "copy the data directory; readable entries are recovered automatically; if recovery does not finish, restore the journal from a backup or rejoin the node on another disk")
+	r.stateChanged.fire()
+	notify(r.compactionNeeded)
 }
 
-// trustJournal takes edits again: all of the journal was read, and nothing found.
-func (r *Replica) trustJournal() {
+// markJournalHealthy resumes accepting edits after a full scan of the journal found no corruption.
+func (r *Replica) markJournalHealthy() {
 	r.mu.Lock()
-	doubted := r.journalDamage != ""
-	r.journalDamage = ""
+	wasCorrupt := r.journalCorruptionCause != ""
+	r.journalCorruptionCause = ""
 	r.mu.Unlock()
-	if doubted {
-		r.cfg.Logger.Warn("the journal was read whole and is sound; this node takes edits again", "file", r.journal.Path())
-		r.moved.fire()
+	if wasCorrupt {
+		r.cfg.Logger.Warn("the journal passed a full scan; this node accepts edits again", "file", r.journal.Path())
+		r.stateChanged.fire()
 	}
 }
 
-// journalSound returns nil unless the journal is known to be damaged.
-func (r *Replica) journalSound() error {
+// journalErr returns an error if the journal is known to be corrupt.
+func (r *Replica) journalErr() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.journalDamage == "" {
+	if r.journalCorruptionCause == "" {
 		return nil
 	}
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "save", Item: r.journal.Path(),
-		Message: "this node takes no more edits, because its journal is damaged (" + r.journalDamage + "); reading goes on, and what can be read is pushed; restore the journal from a backup or let the node join anew on another disk"}
+		Message: "this node does not accept edits because its journal is damaged (" + r.journalCorruptionCause + "); reads still work and readable edits are still pushed; restore the journal from a backup or rejoin the node on another disk"}
 }
 
-// resetBase puts an empty base in place of the one that cannot be carried on.
+// resetBase replaces the base with an empty one, which forces a bootstrap.
 func (r *Replica) resetBase() error {
 	path := r.base.Path() + ".empty"
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	empty, err := store.Open(path, r.options("base"))
+	empty, err := store.Open(path, r.storeOptions("base"))
 	if err != nil {
 		return err
 	}
 	if err := empty.Close(); err != nil {
 		return err
 	}
-	if err := r.journal.Update(r.markTail); err != nil {
+	if err := r.journal.Update(r.scheduleTailScan); err != nil {
 		return err
 	}
 	if err := r.base.Replace(path); err != nil {
 		return err
 	}
-	r.dismiss("this relay's base begins anew")
-	r.change(func(l *link) { l.heads, l.head, l.asOf = nil, 0, time.Time{} })
-	r.advance(func(p *position) { *p = position{last: p.last} })
+	r.disconnectDownstream("this relay's base was reset")
+	r.updateLink(func(l *link) { l.heads, l.head, l.asOf = nil, 0, time.Time{} })
+	r.updatePosition(func(p *position) { *p = position{lastSeq: p.lastSeq} })
 	r.mu.Lock()
-	r.spoiled = ""
+	r.baseCorruptionCause = ""
 	r.mu.Unlock()
-	return r.readSuspicions()
+	return r.loadPendingRepairs()
 }

@@ -1,33 +1,30 @@
-// Package replica is the node of a branch. It answers reads from its own two
-// files, takes edits while the WAN is up or down, and keeps one session with a
-// master that carries edits out and decisions in.
+// Package replica implements a branch node. It serves reads from its own two files, accepts edits online
+// and offline, and keeps one session with a master to send edits and receive decisions.
 //
-// An edit goes one way round:
+// An edit takes this path:
 //
 //	Commit → journal (outbox, overlay) → push → master … feed → pull → base → rebase → readers
 //
-// [Open] opens the files; from then on [Replica.Read] and [Replica.Commit] work.
-// [Replica.Run] owns every goroutine and ends with its context. What it does can
-// also be done by one goroutine alone: [Replica.Hello], [Replica.Greeted] and
-// [Talk] are a session without a connection, [Replica.Tidy] is the purge and mends a
-// damaged journal. A Talk is made of independent parts, a pull (batches into the
-// base), an upflow (what goes up) and its questions, which Run's goroutines share out.
+// [Open] opens the files, after which [Replica.Read] and [Replica.Commit] work. [Replica.Run] owns every
+// goroutine and returns when its context ends. A single goroutine can do the same work without Run:
+// [Replica.Hello], [Replica.StartSession] and [SessionState] implement a session without a connection, and
+// [Replica.Maintain] purges data and recovers a corrupt journal. A SessionState has three independent
+// parts, which Run divides among its goroutines: a pull applies batches to the base, a sender produces
+// outgoing frames, and requests tracks unanswered requests.
 //
 // # Invariants
 //
-//   - A Receipt means that the Mutation is in the journal and fsynced.
-//   - A Mutation leaves the outbox only when the feed says that it is decided.
-//     What a master has merely taken (Pushed) is known in memory only, so a new
-//     session begins at what the master says it has.
-//   - The base moves from one prefix of the master's order to the next in one
-//     transaction that also holds the Cursor and the highest decided Seq, and
-//     only if every territory's digest is the master's.
-//   - The overlay is derived: it is what [decide.Decide] makes of the outbox over
-//     the base, in order of Seq. A crash between the base's transaction and the
-//     journal's is repaired by Open.
-//   - The Cursor never goes back within a timeline.
+//   - A Receipt means that the mutation is in the journal and fsynced.
+//   - A mutation leaves the outbox only when the feed reports it as decided. A master's acknowledgement
+//     (Pushed) is kept only in memory, so a new session resumes from the position that the master reports.
+//   - The base advances from one prefix of the master's order to the next in one transaction, which also
+//     stores the cursor and the highest decided Seq. It commits only if every territory's digest matches
+//     the master's.
+//   - The overlay is derived by running [decide.Decide] on the outbox over the base, in Seq order. Open
+//     recovers from a crash between the base transaction and the journal transaction.
+//   - The cursor never decreases within a timeline.
 //
-// Lock order: commits.turn, then the journal's transaction, then the base's,
-// then Replica.mu; Replica.measuring before the journal's. Nothing waits for a
-// file while it holds Replica.mu.
+// Lock order: commitQueue.writerToken, the journal transaction, the base transaction, Replica.mu.
+// Replica.outboxDepthMu is locked before the journal transaction. No code waits for a file while it holds
+// Replica.mu.
 package replica

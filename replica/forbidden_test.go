@@ -12,27 +12,27 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// forbidden makes an edit of a record whose territory the site then loses.
-func forbidden(m *scripted, b *branch) crm.Seq {
-	m.set(func() { m.busy = 1 << 20 })
-	seq := b.commit(patch(catalog.Account, "secret 2", b.token("secret 2"), text(accDescription, "TYPED-in vain")))
-	m.edit(crm.Op{Kind: crm.OpSetRemove, Entity: crm.EntitySite, Record: id("site lisbon"), Seen: crm.Token{Rev: m.head()},
+// editThenRevoke edits a record and then revokes the site's grant for its territory.
+func editThenRevoke(m *scriptedMaster, b *branch) crm.Seq {
+	m.set(func() { m.busyReplies = 1 << 20 })
+	seq := b.commit(patch(catalog.Account, "secret 2", b.version("secret 2"), text(accDescription, "TYPED-in vain")))
+	m.edit(crm.Op{Kind: crm.OpSetRemove, Entity: crm.EntitySite, Record: id("site lisbon"), BaseVersion: crm.Version{Rev: m.head()},
 		Cells: []crm.Input{{Field: crm.SiteTerritories, Value: crm.ChoicesValue("south")}}})
-	time.Sleep(10 * time.Minute) // purged and compacted; the edit waits in the outbox
+	time.Sleep(10 * time.Minute) // the territory is purged and the files are compacted; the edit is still in the outbox
 	synctest.Wait()
 	return seq
 }
 
-// An edit that is rejected because its territory was lost leaves no byte in the
-// journal, also where the process ends after the base knows and before the journal does.
-func TestForbidden_LeavesNoByteInTheJournalOverACrash(t *testing.T) {
+// An edit that is rejected because its territory was revoked leaves no bytes in the journal, even after a
+// crash between the base commit and the journal commit.
+func TestForbidden_EditIsPurgedAfterCrash(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScripted(t)
+		m := newScriptedMaster(t)
 		m.edit(account("secret 2", text(accTerritory, "south")))
 		b := start(t, m, t.TempDir())
-		seq := forbidden(m, b)
+		seq := editThenRevoke(m, b)
 		before := copyFiles(t, b.dir)
-		m.set(func() { m.busy = 0 })
+		m.set(func() { m.busyReplies = 0 })
 		time.Sleep(10 * time.Minute)
 		synctest.Wait()
 		b.want(b.outcome(seq), "rejected territory")
@@ -42,10 +42,10 @@ func TestForbidden_LeavesNoByteInTheJournalOverACrash(t *testing.T) {
 		time.Sleep(24 * time.Hour)
 		synctest.Wait()
 		c.want(c.outcome(seq), "rejected territory")
-		c.want(tailEntry(t, c, seq).Withheld, true)
+		c.want(tailEntry(t, c, seq).Redacted, true)
 		raw, err := os.ReadFile(filepath.Join(c.dir, "journal.db"))
 		c.want(err, nil)
 		c.want(bytes.Contains(raw, []byte("TYPED")), false)
-		c.sound()
+		c.wantConsistent()
 	})
 }

@@ -10,32 +10,32 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// errAgain ends a handshake after which the node has something else to say.
-var errAgain = errors.New("the node must introduce itself anew")
+// errRetryHandshake ends a handshake that changed the state which the node reports in Hello.
+var errRetryHandshake = errors.New("the handshake must be repeated")
 
-// Hello says who the node is and where its files stand, after it has repaired
-// what an error between their transactions may have left. It is to be sent at
-// once.
+// Hello returns the frame that identifies the node and reports its replication position. It first makes
+// the journal consistent with the base, in case an error left only one of them updated. Send the frame
+// immediately.
 func (r *Replica) Hello() (*syncproto.Hello, error) {
-	if err := errors.Join(r.journal.Mend(), r.base.Mend()); err != nil {
-		return nil, err // what it would tell may not last
+	if err := errors.Join(r.journal.RecoverSync(), r.base.RecoverSync()); err != nil {
+		return nil, err // the position to report may not be durable
 	}
 	if err := r.reconcile(); err != nil {
 		return nil, err
 	}
-	r.tellLost()
-	if err := r.journalSound(); err != nil && r.gate.barred.Load() {
-		return nil, fmt.Errorf("stay with what the masters had before they were restored: %w", err) // what they would send could not be kept
+	r.reportLosses()
+	if err := r.journalErr(); err != nil && r.barrier.switchBlocked.Load() {
+		return nil, fmt.Errorf("cannot switch to the restored masters' timeline: %w", err) // batches from the restored masters could not be saved
 	}
-	if len(r.suspected()) > 0 || r.position().isIdle() {
-		// What is staged may be part of a repair that cannot be finished as it began,
-		// or help nobody.
-		if err := r.unstage(); err != nil {
+	if len(r.currentRepairs()) > 0 || r.position().mustDiscardStaged() {
+		// The staged items cannot be used. Either they may belong to a repair, which cannot be resumed, or the
+		// next upstream cannot continue from them.
+		if err := r.discardStaged(); err != nil {
 			return nil, err
 		}
 	}
 	h := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: r.cfg.Protocol, Cluster: r.cfg.ID.Cluster, Node: r.cfg.ID.Node}
-	err := r.journal.View(func(j *store.JTx) error {
+	err := r.journal.View(func(j *store.JournalTx) error {
 		return r.base.View(func(tx *store.Tx) error {
 			id, err := j.Identity()
 			if err != nil {
@@ -43,121 +43,122 @@ func (r *Replica) Hello() (*syncproto.Hello, error) {
 			}
 			p, err := readPosition(tx)
 			if err == nil {
-				h.Resend, err = resend(tx, p)
+				h.Resend, err = territoriesToResend(tx, p)
 			}
 			h.Incarnation, h.NextSeq, h.Chain = id.Incarnation, id.NextSeq, id.Chain
-			err = errors.Join(err, r.showFork(j, &id, h))
-			h.Timeline, h.Cursor, h.Staged, h.Schema = p.timeline, p.rev, p.staged, tx.Schema().Version
-			h.Bootstrap = p.rev == 0 && p.staged == 0
+			err = errors.Join(err, r.truncateHelloAtFork(j, &id, h))
+			h.Timeline, h.Cursor, h.Staged, h.SchemaVersion = p.timeline, p.rev, p.stagedRev, tx.Schema().Version
+			h.Bootstrap = p.rev == 0 && p.stagedRev == 0
 			return err
 		})
 	})
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h.LowBase = r.low
+	h.MinPendingSeenRev = r.minPendingSeenRev
 	h.Sent = r.cfg.Now().UnixMilli()
 	return h, err
 }
 
-// showFork has one Hello end where the masters do, if this disk was seen to have gone
-// further from another edit there: by that they see that its history forked.
-func (r *Replica) showFork(j *store.JTx, id *store.Identity, h *syncproto.Hello) error {
+// truncateHelloAtFork makes h report the local history only up to r.forkSeq, if that is set, and then
+// clears it. It is set when the previous handshake found a fork at the masters' last Seq on a disk that
+// has later edits too. The masters can detect the fork only by comparing chain hashes at that Seq.
+func (r *Replica) truncateHelloAtFork(j *store.JournalTx, id *store.Identity, h *syncproto.Hello) error {
 	r.mu.Lock()
-	at := r.forked
-	r.forked = 0
+	forkSeq := r.forkSeq
+	r.forkSeq = 0
 	r.mu.Unlock()
-	if at == 0 {
+	if forkSeq == 0 {
 		return nil
 	}
-	hash, known, err := chainAt(j, id, at)
+	hash, known, err := chainAt(j, id, forkSeq)
 	if known {
-		h.NextSeq, h.Chain = at+1, hash
+		h.NextSeq, h.Chain = forkSeq+1, hash
 	}
 	return err
 }
 
-// resend returns the territories to be asked for whole: all of them while the base
-// is moved to another timeline, or those that are staged as such, because who goes on
-// with them might have sent less.
-func resend(tx *store.Tx, p position) ([]crm.TerritoryID, error) {
+// territoriesToResend returns the territories to request in full. During a timeline switch that is all of
+// them. Otherwise it is those staged as full resends, because the upstream that resumes the catch-up might
+// send less.
+func territoriesToResend(tx *store.Tx, p position) ([]crm.TerritoryID, error) {
 	switch {
-	case p.isMoving():
-		return everywhere(tx)
-	case p.rev > 0 && p.staged > 0:
-		return stagedWhole(tx)
+	case p.isSwitching():
+		return allTerritories(tx)
+	case p.rev > 0 && p.stagedRev > 0:
+		return stagedFullTerritories(tx)
 	}
 	return nil, nil
 }
 
-// refusal is the error for a frame that is no Welcome, or that ends a session.
-func refusal(f syncproto.Frame) error {
+// refusalError returns the error for a frame that rejects a handshake or ends a session.
+func refusalError(f syncproto.Frame) error {
 	switch f := f.(type) {
 	case *syncproto.Refused:
-		return &refusedBy{&crm.Error{Code: f.Code, Op: "connect", Message: f.Message}}
+		return &refusedError{&crm.Error{Code: f.Code, Op: "connect", Message: f.Message}}
 	case *syncproto.Fenced:
 		return &crm.Error{Code: crm.CodeFenced, Op: "connect",
-			Message: fmt.Sprintf("the masters know incarnation %d of this node: %s", f.Incarnation, f.Reason)}
+			Message: fmt.Sprintf("this node is fenced; the masters are at incarnation %d: %s", f.Incarnation, f.Reason)}
 	case *syncproto.Frozen:
-		return &crm.Error{Code: crm.CodeFrozen, Op: "connect", Message: "the masters take no edits of this node: " + f.Reason}
+		return &crm.Error{Code: crm.CodeFrozen, Op: "connect", Message: "the masters do not accept edits from this node: " + f.Reason}
 	case *syncproto.Busy:
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "connect", Message: "the master is busy: " + f.Reason}
 	}
-	return &crm.Error{Code: syncproto.CodeFrame, Op: "connect", Message: fmt.Sprintf("a %s was not expected here", f.Kind())}
+	return &crm.Error{Code: syncproto.CodeFrame, Op: "connect", Message: fmt.Sprintf("unexpected %s frame", f.Kind())}
 }
 
-// A refusedBy is what a master said in a Refused.
-type refusedBy struct{ cause *crm.Error }
+// A refusedError is the error from a master's Refused frame.
+type refusedError struct{ cause *crm.Error }
 
-func (r *refusedBy) Error() string { return r.cause.Error() }
-func (r *refusedBy) Unwrap() error { return r.cause }
+func (r *refusedError) Error() string { return r.cause.Error() }
+func (r *refusedError) Unwrap() error { return r.cause }
 
-// judge compares what the masters have of this node with its own files, and
-// mends what a restore on either side has put out of step.
-func (r *Replica) judge(h *syncproto.Hello, w *syncproto.Welcome) error {
-	if err := r.keepTimeline(h, w); err != nil {
+// reconcileHistory compares the masters' history of this node with the local files, and repairs
+// differences caused by a restore on either side.
+func (r *Replica) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome) error {
+	if err := r.checkTimeline(h, w); err != nil {
 		return err
 	}
-	if what := r.isSpoiled(); what != "" && h.Cursor > 0 {
-		r.cfg.Logger.Error("the base is damaged and is fetched anew; edits stay", "cause", what)
-		return errors.Join(errAgain, r.resetBase())
+	if cause := r.baseCorruption(); cause != "" && h.Cursor > 0 {
+		r.cfg.Logger.Error("the base is damaged; fetching it again and keeping local edits", "cause", cause)
+		return errors.Join(errRetryHandshake, r.resetBase())
 	}
-	var moved *renumbering
-	err := r.journal.Update(func(j *store.JTx) error {
+	var renumbered *renumbering
+	err := r.journal.Update(func(j *store.JournalTx) error {
 		id, err := j.Identity()
 		if err != nil {
 			return err
 		}
-		if moved, err = r.compare(j, &id, h, w); err != nil {
+		if renumbered, err = r.compareHistory(j, &id, h, w); err != nil {
 			return err
 		}
-		if moved != nil {
-			id.Incarnation = 0 // the next one is of the new numbers alone
-			return errors.Join(j.SetIdentity(id), setNumber(j, metaParted, uint64(w.LastSeq)))
+		if renumbered != nil {
+			id.Incarnation = 0 // request a new incarnation for the new sequence numbers
+			return errors.Join(j.SetIdentity(id), setNumber(j, metaRenumbered, uint64(w.LastSeq)))
 		}
 		id.Incarnation, id.Timeline = w.Incarnation, w.Timeline
-		if err := r.tolerate(r.keepTail(j, w)); err != nil {
+		if err := r.tolerateCorruption(r.pruneTail(j, w)); err != nil {
 			return err
 		}
 		return j.SetIdentity(id)
 	})
-	if moved != nil && (err == nil || crm.CodeOf(err) == crm.CodeUnsynced) { // then it is seen already
-		r.renumbered(moved)
-		r.setUnfolded()
+	if renumbered != nil && (err == nil || crm.CodeOf(err) == crm.CodeUnsynced) { // an unsynced write is already visible
+		r.publishRenumbering(renumbered)
+		r.markOverlayStale()
 	}
-	if err != nil || moved == nil {
+	if err != nil || renumbered == nil {
 		return err
 	}
-	if err := r.refoldAll(); err != nil {
+	if err := r.rebuildOverlay(); err != nil {
 		return err
 	}
-	return errAgain
+	return errRetryHandshake
 }
 
-// compare tells a history that goes on where the masters' one ends from an old
-// copy of it, or one that a thaw has let in, which it renumbers, and from a fork,
-// which the next Hello shows to the masters.
-func (r *Replica) compare(j *store.JTx, id *store.Identity, h *syncproto.Hello, w *syncproto.Welcome) (*renumbering, error) {
-	if w.LastSeq >= id.NextSeq || r.chainLost() {
+// compareHistory compares this node's edits with the masters' record of them. If the local history
+// continues theirs, it does nothing. If the disk is an old copy, or was admitted by a thaw, it renumbers
+// the unsent edits and returns the renumbering. A fork is reported to the masters in the next Hello.
+func (r *Replica) compareHistory(j *store.JournalTx, id *store.Identity, h *syncproto.Hello, w *syncproto.Welcome) (*renumbering, error) {
+	if w.LastSeq >= id.NextSeq || r.isJournalRolledBack() {
 		return renumber(j, id, w, r.position())
 	}
 	if w.LastSeq == 0 {
@@ -165,27 +166,27 @@ func (r *Replica) compare(j *store.JTx, id *store.Identity, h *syncproto.Hello, 
 	}
 	hash, known, err := chainAt(j, id, w.LastSeq)
 	if crm.CodeOf(err) == crm.CodeCorrupt && w.Incarnation == h.Incarnation {
-		return nil, r.tolerate(err) // the masters compare the hash with that in the edit behind it
+		return nil, r.tolerateCorruption(err) // the masters verify the hash against the next edit
 	}
 	if err != nil || !known || hash == w.LastHash {
 		return nil, err
 	}
-	further := w.LastSeq+1 < id.NextSeq
+	hasLaterEdits := w.LastSeq+1 < id.NextSeq
 	switch {
 	case w.Incarnation != h.Incarnation:
 		return renumber(j, id, w, r.position())
-	case further && h.NextSeq != w.LastSeq+1: // this Hello did not show the fork
+	case hasLaterEdits && h.NextSeq != w.LastSeq+1: // the masters could not detect the fork from this Hello
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.forked = w.LastSeq
-		return nil, errAgain
+		r.forkSeq = w.LastSeq
+		return nil, errRetryHandshake
 	}
 	return nil, &crm.Error{Code: crm.CodeFrozen, Op: "connect", Item: fmt.Sprintf("node %d", id.Node),
-		Message: fmt.Sprintf("edit %d of this disk is not the one that the masters have under that number: it was rolled back or copied; an admin must choose one history", w.LastSeq)}
+		Message: fmt.Sprintf("edit %d on this disk differs from the masters' edit with that number because the disk was rolled back or copied; an admin must choose which history to keep", w.LastSeq)}
 }
 
-// chainAt returns the chain hash after an own Mutation, and whether it is known.
-func chainAt(j *store.JTx, id *store.Identity, seq crm.Seq) (crm.ChainHash, bool, error) {
+// chainAt returns the chain hash after the local mutation seq, and whether it is known.
+func chainAt(j *store.JournalTx, id *store.Identity, seq crm.Seq) (crm.ChainHash, bool, error) {
 	if seq+1 == id.NextSeq {
 		return id.Chain, true, nil
 	}
@@ -193,20 +194,20 @@ func chainAt(j *store.JTx, id *store.Identity, seq crm.Seq) (crm.ChainHash, bool
 	return e.Chain, where != store.Nowhere, err
 }
 
-// welcomed makes a session known.
-func (r *Replica) welcomed(t *Talk, w *syncproto.Welcome, asked time.Time) {
+// recordWelcome records the start of a session and the state reported in its Welcome.
+func (r *Replica) recordWelcome(state *SessionState, w *syncproto.Welcome, sentAt time.Time) {
 	offset, rtt := syncproto.Offset(w.HelloSent, w.Received, w.Sent, r.cfg.Now().UnixMilli())
 	r.mu.Lock()
 	r.pos.timeline = w.Timeline
 	r.mu.Unlock()
-	r.change(func(l *link) {
-		l.talk, l.trouble, l.backup, l.version = t, nil, w.Backup, w.Proto
-		if told, err := lineageOf(w); err == nil {
-			l.lineage = told
+	r.updateLink(func(l *link) {
+		l.state, l.lastError, l.backupRev, l.protocolVersion = state, nil, w.BackupRev, w.Proto
+		if lineage, err := lineageOf(w); err == nil {
+			l.lineage = lineage
 		}
 		l.masters = w.Masters
 		l.heads = nil
 	})
-	r.heard(w.Head, asked, w.AgeMillis, offset, rtt)
-	nudge(r.dirty) // the tail may have become shorter
+	r.recordUpstream(w.Head, sentAt, w.AgeMillis, offset, rtt)
+	notify(r.compactionNeeded) // the tail may have been trimmed
 }

@@ -8,16 +8,16 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Recall returns the record of an idempotency key, or nil if this node has taken no edit with that
-// key in the last [crm.KeyTTL]. The edit is durable, and the record has its outcome if the masters
-// have decided it. The answer is always the latest, so the last parameter is ignored.
-func (r *Replica) Recall(ctx context.Context, id crm.KeyID, _ bool) (k *crm.KeyRecord, err error) {
-	err = r.journal.View(func(j *store.JTx) error {
-		k, err = j.KeyRecord(id, r.cfg.Now().UnixMilli())
+// Recall returns the record of an idempotency key, or nil if this node has saved no edit with that key in
+// the last [crm.IdempotencyKeyTTL]. The edit is durable, and the record has its outcome if the masters have decided
+// it. The result is always current, so the last parameter is ignored.
+func (r *Replica) Recall(ctx context.Context, id crm.KeyID, _ bool) (k *crm.IdempotencyEntry, err error) {
+	err = r.journal.View(func(j *store.JournalTx) error {
+		k, err = j.IdempotencyEntry(id, r.cfg.Now().UnixMilli())
 		return err
 	})
 	if k == nil {
-		return nil, r.met(err)
+		return nil, r.handleCorruption(err)
 	}
 	if err := r.awaitDurable(ctx); err != nil {
 		return nil, err
@@ -29,39 +29,39 @@ func (r *Replica) Recall(ctx context.Context, id crm.KeyID, _ bool) (k *crm.KeyR
 	return k, err
 }
 
-// awaitDurable returns nil once everything that the journal shows is durable. Readers see an edit
-// while its fsync is under way, and after the fsync has failed.
+// awaitDurable returns nil once everything visible in the journal is durable. Readers see an edit while
+// its fsync is in progress, and after the fsync has failed.
 func (r *Replica) awaitDurable(ctx context.Context) error {
 	select {
-	case <-r.commits.turn:
-		defer func() { r.commits.turn <- struct{}{} }()
+	case <-r.commits.writerToken:
+		defer func() { r.commits.writerToken <- struct{}{} }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	// Beginning a writable transaction repeats a failed sync.
-	err := r.journal.Update(func(*store.JTx) error { return errNothing })
-	if errors.Is(err, errNothing) {
+	// Beginning a writable transaction retries an fsync that failed earlier.
+	err := r.journal.Update(func(*store.JournalTx) error { return errNothingToWrite })
+	if errors.Is(err, errNothingToWrite) {
 		return nil
 	}
 	return &crm.Error{Code: crm.CodeUnsynced, Op: "replay edit", Message: "the disk has not confirmed the first attempt; retry with the same idempotency key", Err: err}
 }
 
-// checkKey refuses a request whose idempotency key an earlier edit holds.
-func (w *writer) checkKey(c *commit) error {
+// checkIdempotencyKey refuses a request whose idempotency key was already used by an earlier edit.
+func (w *writer) checkIdempotencyKey(c *commit) error {
 	if c.req.Key == nil {
 		return nil
 	}
-	first, err := w.j.KeyRecord(c.req.Key.ID, c.at.UnixMilli())
+	first, err := w.j.IdempotencyEntry(c.req.Key.ID, c.requestedAt.UnixMilli())
 	if first != nil {
-		return crm.KeyInUse(c.req.Intent)
+		return crm.KeyInUseError(c.req.Intent)
 	}
-	return err // only damage fails a lookup, and it concerns this request alone
+	return err // a lookup fails only on corruption, which affects only this request
 }
 
-// putKey stores the idempotency key of m, if it has one.
-func putKey(j *store.JTx, m *crm.Mutation, atMillis int64) error {
+// putIdempotencyKey stores the idempotency key of m, if it has one.
+func putIdempotencyKey(j *store.JournalTx, m *crm.Mutation, atMillis int64) error {
 	if m.Key == nil {
 		return nil
 	}
-	return j.PutKeyRecord(m.KeyRecord(0, atMillis))
+	return j.PutIdempotencyEntry(m.IdempotencyEntry(0, atMillis))
 }

@@ -12,8 +12,8 @@ func (b *branch) commitKeyed(name string) error {
 	return err
 }
 
-// recalled returns the Seq of the edit that holds the key of commitKeyed, 0 if none does.
-func (b *branch) recalled() crm.Seq {
+// recalledSeq returns the Seq of the edit that holds the key of commitKeyed, or 0 if none does.
+func (b *branch) recalledSeq() crm.Seq {
 	b.t.Helper()
 	k, err := b.Recall(b.t.Context(), crm.KeyID{1}, false)
 	if err != nil {
@@ -27,7 +27,7 @@ func (b *branch) recalled() crm.Seq {
 
 func TestKey_LastsADay(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScripted(t)
+		m := newScriptedMaster(t)
 		m.edit(account("acme", text(accTerritory, "north")))
 		b := start(t, m, t.TempDir())
 		b.want(b.commitKeyed("first"), nil)
@@ -35,44 +35,44 @@ func TestKey_LastsADay(t *testing.T) {
 		dir := b.cfg.Dir
 		b.stop()
 		b.want(b.Close(), nil)
-		time.Sleep(crm.KeyTTL - time.Minute) // virtual time
+		time.Sleep(crm.IdempotencyKeyTTL - time.Minute) // virtual time
 		b = start(t, m, dir)
-		b.want(b.recalled(), first)
+		b.want(b.recalledSeq(), first)
 		b.want(crm.CodeOf(b.commitKeyed("second")), crm.CodeKeyInUse)
 		time.Sleep(time.Minute)
-		b.want(b.recalled(), crm.Seq(0))
+		b.want(b.recalledSeq(), crm.Seq(0))
 		b.want(b.commitKeyed("second"), nil)
-		b.sound()
+		b.wantConsistent()
 	})
 }
 
-// A retry must not acknowledge an edit that a crash could still take back.
+// A retry must not acknowledge an edit that a crash could still lose.
 func TestKey_IsNotReplayedBeforeItIsDurable(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScripted(t)
+		m := newScriptedMaster(t)
 		m.edit(account("acme", text(accTerritory, "north")))
-		disk := &unsure{file: "journal.db"}
-		b := start(t, m, t.TempDir(), disk.disk)
+		disk := &faultyDisk{file: "journal.db"}
+		b := start(t, m, t.TempDir(), disk.install)
 		last := b.Status().Seq
-		disk.sick.Store(true)
+		disk.failing.Store(true)
 		b.want(crm.CodeOf(b.commitKeyed("doubtful")), crm.CodeUnsynced)
 		_, err := b.Recall(t.Context(), crm.KeyID{1}, false)
 		b.want(crm.CodeOf(err), crm.CodeUnsynced)
-		disk.sick.Store(false)
-		b.want(b.recalled(), last+1)
+		disk.failing.Store(false)
+		b.want(b.recalledSeq(), last+1)
 	})
 }
 
 func TestKey_FollowsARenumberedEdit(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScripted(t)
-		old := putBack(t, m)
-		m.cut()
+		m := newScriptedMaster(t)
+		old := rolledBackDir(t, m)
+		m.disconnect()
 		b := open(t, m, old)
 		b.want(b.commitKeyed("new"), nil)
-		b.want(b.recalled(), crm.Seq(2))
+		b.want(b.recalledSeq(), crm.Seq(2))
 		m.heal()
 		b.run(m)
-		b.want(b.recalled(), crm.Seq(5))
+		b.want(b.recalledSeq(), crm.Seq(5))
 	})
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// applyItems writes the items, those that were staged first.
+// applyItems writes the staged items and then the new ones.
 func (c *change) applyItems(p position) error {
-	if p.staged == 0 || p.rev == 0 {
+	if p.stagedRev == 0 || p.rev == 0 {
 		if err := c.putStagedMetadata(); err != nil {
 			return err
 		}
@@ -26,69 +26,71 @@ func (c *change) applyItems(p position) error {
 	if _, err := c.putStaged(); err != nil {
 		return err
 	}
-	return c.tx.ClearStage()
+	return c.tx.ClearStaged()
 }
 
-// put writes one item. One that does not fit what is here, because that is damaged,
-// does not stop an answer with sums: only they tell of all else that is to be mended.
-func (c *change) put(it *syncproto.Item) error {
-	err := c.write(it)
+// writeItemOrDeferCorruption calls writeItem. If the batch has bucket sums and local corruption prevents
+// the write, it adds the item's bucket to unwritableBuckets instead of failing. The batch must get as far
+// as comparing the sums, which is the only way to find all buckets that need repair.
+func (c *change) writeItemOrDeferCorruption(it *syncproto.Item) error {
+	err := c.writeItem(it)
 	if err == nil || len(c.batch.Sums) == 0 {
 		return err
 	}
-	err = c.located(err)
+	err = c.asDivergence(err)
 	d, ok := errors.AsType[*divergence](err)
 	if !ok {
 		return err
 	}
-	if c.unfit == nil {
-		c.unfit = buckets{}
+	if c.unwritableBuckets == nil {
+		c.unwritableBuckets = buckets{}
 	}
-	for t, set := range d.found {
-		c.unfit.add(t, set)
+	for t, set := range d.buckets {
+		c.unwritableBuckets.add(t, set)
 	}
 	return nil
 }
 
-// write writes one item. What was there before matters to nobody while an empty
-// base is filled.
-func (c *change) write(it *syncproto.Item) error {
+// writeItem writes one item. During a bootstrap it skips reading the previous state where it can.
+func (c *change) writeItem(it *syncproto.Item) error {
 	var old *crm.Record
 	if c.batch.From > 0 || it.Partial || it.Kind == syncproto.ItemLeft {
 		var err error
 		old, err = c.tx.Record(it.Entity, it.ID)
-		if _, damaged := errors.AsType[*store.Damage](err); damaged && !it.Partial {
-			err, c.all = nil, true // what comes takes its place, whatever it was
+		if _, corrupt := errors.AsType[*store.CorruptRecordError](err); corrupt && !it.Partial {
+			err, c.fullRebase = nil, true // the item replaces the corrupt record
 		}
 		if err != nil {
 			return err
 		}
 	}
-	now, err := c.stateOf(it, old)
+	updated, err := c.recordAfter(it, old)
 	if err != nil {
 		return err
 	}
 	if it.Territory != 0 && c.r.relay != nil {
-		if err := c.tx.MarkLeft(store.RecordKey{Entity: it.Entity, ID: it.ID}, it.Territory, it.Rev); err != nil {
+		if err := c.tx.MarkMovedOut(store.RecordKey{Entity: it.Entity, ID: it.ID}, it.Territory, it.Rev); err != nil {
 			return err
 		}
 	}
-	if left := it.Kind == syncproto.ItemLeft; left != (now == nil) {
+	if movedOut := it.Kind == syncproto.ItemLeft; movedOut != (updated == nil) {
 		return nil
 	}
-	c.note(it, old, now)
-	if now == nil {
+	c.recordEffects(it, old, updated)
+	if updated == nil {
 		_, err := c.tx.Drop(it.Entity, it.ID)
 		return err
 	}
-	return c.tx.Put(now)
+	return c.tx.Put(updated)
 }
 
-// stateOf returns the record as the item leaves it, nil if it left. What lives in
-// another territory than the one it left, or came back, stays. A delta of a
-// territory that comes whole was sent before that began: what the territory still
-// has came whole after it, in its place, so the record has left.
-func (c *change) stateOf(it *syncproto.Item, old *crm.Record) (*crm.Record, error) {
+// recordAfter returns the record after the item is applied, or nil if it moved out. A move-out item does
+// not remove a record that is now in another territory or has since returned.
+//
+// A delta without a local record, in a territory that is sent in full, was sent before the full resend
+// began. The resend would have replaced the delta if the record were still in the territory, so the record
+// has moved out.
+func (c *change) recordAfter(it *syncproto.Item, old *crm.Record) (*crm.Record, error) {
 	if it.Kind == syncproto.ItemLeft {
 		if it.Territory != 0 && old != nil && (old.Territory != it.Territory || old.Stamp.Rev > it.Rev) {
 			return old, nil
@@ -100,77 +102,78 @@ func (c *change) stateOf(it *syncproto.Item, old *crm.Record) (*crm.Record, erro
 		return nil, badBatch("%v", err)
 	}
 	if rec.Deleted != (it.Kind == syncproto.ItemDeleted) {
-		return nil, badBatch("record %s is deleted: %v, and comes as %s", rec.ID, rec.Deleted, it.Kind)
+		return nil, badBatch("record %s has deleted=%v but was sent as %s", rec.ID, rec.Deleted, it.Kind)
 	}
 	if it.Partial {
-		part := rec
-		if rec = syncproto.MergePartial(old, part); rec == nil {
-			if slices.Contains(c.whole, part.Territory) {
+		delta := rec
+		if rec = syncproto.MergePartial(old, delta); rec == nil {
+			if slices.Contains(c.fullTerritories, delta.Territory) {
 				return nil, nil
 			}
-			missing := &divergence{found: buckets{}, what: fmt.Sprintf("record %s is not here", it.ID)}
-			missing.found.addBucket(part.Territory, c.tx.BucketOf(it.ID))
+			missing := &divergence{buckets: buckets{}, cause: fmt.Sprintf("record %s is missing", it.ID)}
+			missing.buckets.addBucket(delta.Territory, c.tx.BucketOf(it.ID))
 			return nil, missing
 		}
 	}
-	if len(c.wants) > 0 || len(c.whole) > 0 {
-		old = nil // what is here may be what is to be mended
+	if len(c.requestedBuckets) > 0 || len(c.fullTerritories) > 0 {
+		old = nil // the local record may be the one under repair
 	}
-	return rec, plausibleRecord(old, rec, c.batch.To)
+	return rec, validateRecord(old, rec, c.batch.To)
 }
 
-// note remembers what the item changes for pending Mutations and readers.
-func (c *change) note(it *syncproto.Item, old, now *crm.Record) {
+// recordEffects records the item's effects on pending mutations and subscribers.
+func (c *change) recordEffects(it *syncproto.Item, old, updated *crm.Record) {
 	k := store.RecordKey{Entity: it.Entity, ID: it.ID}
-	d, was := c.dropped[k]
+	d, wasDropped := c.dropped[k]
 	delete(c.dropped, k)
-	if old == nil && now == nil && !was {
+	if old == nil && updated == nil && !wasDropped {
 		return
 	}
-	if c.lost != nil && now != nil {
-		c.lost.match(k, d.was, now)
+	if c.losses != nil && updated != nil {
+		c.losses.verifyPreFork(k, d.hash, updated)
 	}
-	if now != nil && !now.Deleted && c.mends(now) {
-		if d.was == bodyOf(now) {
+	if updated != nil && !updated.Deleted && c.inResentBucket(updated) {
+		if d.hash == hashRecord(updated) {
 			return
 		}
-		c.mend(now.Territory, now.Stamp.Rev)
+		c.countRepaired(updated.Territory, updated.Stamp.Rev)
 	}
-	ch := crm.Change{Entity: it.Entity, Record: it.ID, Rev: it.Rev, Left: now == nil}
-	// An undone merge takes the merged record's values away. This node may have had them
-	// only in the merge record, without a tombstone that would leave now.
-	c.left = c.left || now == nil || max(now.Forgotten(), now.MergeUndone()) > c.batch.From
-	c.erased = c.erased || it.Entity == crm.EntityErasure
-	if now != nil {
-		ch.Rev, ch.Deleted = now.Stamp.Rev, now.Deleted
-		c.newest = max(c.newest, now.Stamp.HLC)
+	ch := crm.Change{Entity: it.Entity, Record: it.ID, Rev: it.Rev, MovedOut: updated == nil}
+	// An undone merge removes the merged record's values. This node may have had them only in the merge
+	// record, with no tombstone whose removal would trigger compaction.
+	c.needsCompaction = c.needsCompaction || updated == nil || max(updated.ErasureRev(), updated.MergeUndoneRev()) > c.batch.From
+	c.receivedErasure = c.receivedErasure || it.Entity == crm.EntityErasure
+	if updated != nil {
+		ch.Rev, ch.Deleted = updated.Stamp.Rev, updated.Deleted
+		c.newestHLC = max(c.newestHLC, updated.Stamp.HLC)
 	}
 	if c.batch.From == 0 {
 		return
 	}
 	c.changed = append(c.changed, ch)
-	if now != nil {
-		c.r.sawEdit(now.Stamp)
-		c.noteTraced(now)
-		if now.Merged() {
-			c.merged = append(c.merged, k)
+	if updated != nil {
+		c.r.observeVisibility(updated.Stamp)
+		c.collectTraced(updated)
+		if updated.Merged() {
+			c.mergedTombstones = append(c.mergedTombstones, k)
 		}
 	}
-	if it.Entity < crm.FirstEntity && it.Entity != crm.EntityAttention && it.Entity != crm.EntityPurge {
-		c.all = true
+	if it.Entity < crm.FirstEntity && it.Entity != crm.EntityReview && it.Entity != crm.EntityPurge {
+		c.fullRebase = true
 	}
-	if !c.all && (old != nil || now != nil) {
-		c.touched = changes(c.touched, c.tx.Schema(), old, now)
+	if !c.fullRebase && (old != nil || updated != nil) {
+		c.changedKeys = appendChangeKeys(c.changedKeys, c.tx.Schema(), old, updated)
 	}
 }
 
-// mend counts a record that a repair has changed: not one that was decided since.
-func (c *change) mend(t crm.TerritoryID, rev crm.Rev) {
+// countRepaired counts a record that a repair changed. A record whose revision is above the cursor is not
+// counted, because it is an ordinary update.
+func (c *change) countRepaired(t crm.TerritoryID, rev crm.Rev) {
 	if rev > c.batch.From {
 		return
 	}
-	if c.mended == nil {
-		c.mended = map[crm.TerritoryID]int{}
+	if c.repairedRecords == nil {
+		c.repairedRecords = map[crm.TerritoryID]int{}
 	}
-	c.mended[t]++
+	c.repairedRecords[t]++
 }

@@ -7,44 +7,44 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A link is what the node knows of the masters. Replica.mu protects it.
+// A link holds the state of the connection to the masters. Replica.mu protects it.
 type link struct {
-	talk                      *Talk     // nil while there is no session
-	session                   *session  // the goroutines around talk; nil if it is driven without
-	addr                      string    // of the master in session, or the last one
-	masters                   []string  // addresses a master named
-	left                      time.Time // when the last session ended; zero: there was none
-	trouble                   error     // why there is no session, or why the outbox does not move
-	rtt                       time.Duration
-	offset                    time.Duration // how far the master's clock is ahead
-	head                      crm.Rev       // the highest one heard of
-	asOf                      time.Time     // when the base was known to be the leader's head; zero: never
-	second                    bool          // who serves this node has its head from another one: it says how old that is
-	heads                     []headAt      // heads above the Cursor, ascending
-	backup                    crm.Rev       // what the masters' backup covers
-	lineage                   crm.Lineage   // that the masters told last
-	version                   uint16        // version of the protocol; 0: there was no session yet
-	choice                    choice        // among who may serve this node
-	moves                     int           // how often the node went to a nearer one, since Open
-	avoid                     string        // address of a master that did not cure a divergence: tried last
-	repaired, repairedRecords int           // territories, and records that their repairs changed, since Open
-	overwritten               int           // damaged records that were replaced or dropped before a repair, since Open
-	givenUp                   int           // edits whose bytes were damaged, since Open
-	verified                  crm.Rev       // the last Rev at which digests were compared and equal
+	state                                *SessionState // nil while there is no session
+	session                              *session      // the connection and goroutines that serve state; nil if the caller drives state without Run
+	addr                                 string        // address of the current or last master
+	masters                              []string      // master addresses from the last Welcome
+	endedAt                              time.Time     // when the last session ended; zero if there was none
+	lastError                            error         // why there is no session, or why the outbox is stalled
+	rtt                                  time.Duration
+	clockOffset                          time.Duration // how far the master's clock is ahead
+	head                                 crm.Rev       // highest head (latest revision) that an upstream has reported
+	asOf                                 time.Time     // when the base was last known to match the leader's head; zero if never
+	upstreamIsNotLeader                  bool          // the upstream is not the leader, and reports the age of its head
+	heads                                []headSample  // reported heads that the cursor has not reached yet, ascending
+	backupRev                            crm.Rev       // last revision in the masters' backup
+	lineage                              crm.Lineage   // from the last Welcome
+	protocolVersion                      uint16        // negotiated in the last handshake; 0 before the first session
+	selector                             selector      // chooses the upstream
+	upstreamSwitches                     int           // switches to a nearer upstream since Open
+	avoidAddr                            string        // address of a master whose repair failed; tried last
+	repairedTerritories, repairedRecords int           // territories repaired and records changed by repairs since Open
+	discardedCorruptRecords              int           // corrupt records replaced or dropped without a repair since Open
+	abandonedEdits                       int           // edits abandoned as corrupt since Open
+	verifiedRev                          crm.Rev       // last revision at which the digests matched
 }
 
-// A headAt says that a master's head was rev at a time not before at.
-type headAt struct {
+// A headSample records that a master's latest revision was rev at the given time or later.
+type headSample struct {
 	rev crm.Rev
 	at  time.Time
 }
 
-// maxHeads bounds the heads remembered while the Cursor catches up.
-const maxHeads = 64
+// maxHeadSamples is the maximum number of heads remembered while the cursor catches up.
+const maxHeadSamples = 64
 
-// heardHead notes that the leader's head was rev at the time at, by this node's
-// clock; zero: nobody knows when. Whom this node asks may know less than it does.
-func (l *link) heardHead(rev, cursor crm.Rev, at time.Time) {
+// recordHead records that the leader's head was rev at the local time at, which is zero if unknown. The
+// upstream may be behind this node, so rev may be below the cursor.
+func (l *link) recordHead(rev, cursor crm.Rev, at time.Time) {
 	l.head = max(l.head, rev)
 	if rev <= cursor && at.After(l.asOf) {
 		l.asOf = at
@@ -55,16 +55,16 @@ func (l *link) heardHead(rev, cursor crm.Rev, at time.Time) {
 		if at.After(l.heads[n-1].at) {
 			l.heads[n-1].at = at
 		}
-	case n == maxHeads:
-		l.heads = append(l.heads[1:], headAt{rev, at})
+	case n == maxHeadSamples:
+		l.heads = append(l.heads[1:], headSample{rev, at})
 	default:
-		l.heads = append(l.heads, headAt{rev, at})
+		l.heads = append(l.heads, headSample{rev, at})
 	}
-	l.settleAsOf(cursor)
+	l.advanceAsOf(cursor)
 }
 
-// settleAsOf moves asOf on to the newest head that the Cursor has reached.
-func (l *link) settleAsOf(cursor crm.Rev) {
+// advanceAsOf advances asOf to the time of the newest head that the cursor has reached.
+func (l *link) advanceAsOf(cursor crm.Rev) {
 	for len(l.heads) > 0 && l.heads[0].rev <= cursor {
 		if at := l.heads[0].at; at.After(l.asOf) {
 			l.asOf = at
@@ -74,41 +74,40 @@ func (l *link) settleAsOf(cursor crm.Rev) {
 	l.head = max(l.head, cursor)
 }
 
-// ageUnknown is the age of a head of which who tells it does not know when it was
-// the leader's.
+// ageUnknown is the age that an upstream reports when it does not know how old its head is.
 const ageUnknown = math.MaxUint32
 
-// told returns when a head was the leader's that was asked for at the time asked
-// and told with that age; zero: nobody knows.
-func told(asked time.Time, ageMillis uint32) time.Time {
+// headTime returns when a head was current at the leader, given the time of the request and the reported
+// age. It returns zero if the age is unknown.
+func headTime(sentAt time.Time, ageMillis uint32) time.Time {
 	if ageMillis == ageUnknown {
 		return time.Time{}
 	}
-	return asked.Add(-time.Duration(ageMillis) * time.Millisecond)
+	return sentAt.Add(-time.Duration(ageMillis) * time.Millisecond)
 }
 
-// change edits the link and wakes those who wait for it.
-func (r *Replica) change(edit func(*link)) {
+// updateLink modifies the link and wakes its waiters.
+func (r *Replica) updateLink(edit func(*link)) {
 	r.mu.Lock()
 	edit(&r.link)
 	r.mu.Unlock()
-	r.moved.fire()
+	r.stateChanged.fire()
 }
 
-// heard notes a head that was told in answer to what was asked, and how the clock
-// of who told it compares.
-func (r *Replica) heard(head crm.Rev, asked time.Time, ageMillis uint32, offset, rtt time.Duration) {
+// recordUpstream records the head, clock offset and RTT from an upstream's reply to a request sent at
+// sentAt.
+func (r *Replica) recordUpstream(head crm.Rev, sentAt time.Time, ageMillis uint32, offset, rtt time.Duration) {
 	r.mu.Lock()
 	l := &r.link
-	l.offset, l.rtt, l.second = offset, rtt, ageMillis > 0
-	l.choice.measured(l.choice.using, rtt, r.cfg.Now())
-	l.heardHead(head, r.pos.rev, told(asked, ageMillis))
+	l.clockOffset, l.rtt, l.upstreamIsNotLeader = offset, rtt, ageMillis > 0
+	l.selector.recordRTT(l.selector.current, rtt, r.cfg.Now())
+	l.recordHead(head, r.pos.rev, headTime(sentAt, ageMillis))
 	r.mu.Unlock()
-	r.moved.fire()
-	r.cfg.Metrics.rtt.Observe(rtt.Seconds())
+	r.stateChanged.fire()
+	r.cfg.Metrics.mastersRTT.Observe(rtt.Seconds())
 }
 
-// heardLeader notes what the leader has answered.
-func (r *Replica) heardLeader(head crm.Rev, asked time.Time) {
-	r.change(func(l *link) { l.heardHead(head, r.pos.rev, asked) })
+// recordLeaderHead records a head reported by the leader.
+func (r *Replica) recordLeaderHead(head crm.Rev, sentAt time.Time) {
+	r.updateLink(func(l *link) { l.recordHead(head, r.pos.rev, sentAt) })
 }

@@ -14,60 +14,57 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// What head office edited itself after the backup is nowhere but in the bases of
-// branches, which are about to follow the restored masters. A person must make
-// those edits anew, so a branch writes down which they were: not what was written,
-// because that could not be taken back when the branch loses the territory.
+// After a restore, edits made at the masters since the backup exist only in the bases of branches, which
+// are about to switch to the restored timeline. Users must enter those edits again, so each branch lists
+// them. The list omits the values, which could not be purged from it if the territory were revoked.
 //
-// The transaction that lets go of them keeps the list in the base, and only then is
-// it written to its file and told. Whatever ends in between, it is done again from
-// the base, to the same file.
+// The transaction that discards the edits stores the list in the base. Only then is the list written to
+// its file and reported. After a crash in between, the same file is written again from the base.
 
-// metaLost is the name in the base of what is not told yet: a lost for each timeline
-// that was left, as a JSON array.
+// metaLost is the base key of the unreported losses: a JSON array with one lossReport per abandoned
+// timeline.
 const metaLost = "replica/lost"
 
-// maxLost bounds the edits that are written down one by one.
-const maxLost = 10_000
+// maxListedLosses is the maximum number of losses that are listed individually.
+const maxListedLosses = 10_000
 
-// A Loss is an edit that nobody will send to the restored masters again.
+// A Loss is an edit that no node will resend to the restored masters.
 type Loss struct {
 	Kind   string     `json:"kind"` // edit, creation or deletion
 	Entity string     `json:"entity"`
-	Record string     `json:"record"`           // its id, as people write it
-	Fields []string   `json:"fields,omitempty"` // that were set
-	Actor  string     `json:"actor"`            // of the last of them
+	Record string     `json:"record"`           // record ID in text form
+	Fields []string   `json:"fields,omitempty"` // fields that were set
+	Actor  string     `json:"actor"`            // author of the most recently set field
 	Node   crm.NodeID `json:"node"`
 	At     time.Time  `json:"at"`
 }
 
-// lost is what the base held that was decided in the timeline that is left.
-type lost struct {
-	Timeline uint64  // that is left
-	Fork     crm.Rev // its last Rev that the restored masters have
-	Losses   []Loss  // at most maxLost
-	Count    int     // of all
+// A lossReport lists the edits in the base that were decided only in an abandoned timeline.
+type lossReport struct {
+	Timeline uint64  // the abandoned timeline
+	Fork     crm.Rev // the last revision that both timelines share
+	Losses   []Loss  // at most maxListedLosses
+	Count    int     // total, including unlisted losses
 
-	records []*crm.Record
-	wrong   []store.RecordKey // that were not what the masters of both timelines had decided
+	postForkRecords []*crm.Record
+	mismatched      []store.RecordKey // local records that differed from the history that both timelines share
 }
 
-// match compares a record with what was here in its place. Up to the fork both
-// timelines are one, so what was last decided there must be the same in both. A
-// record that was missing here is not told from one that was deleted above the fork.
-func (l *lost) match(k store.RecordKey, was body, now *crm.Record) {
-	if was != (body{}) && now.Stamp.Rev <= l.Fork && was != bodyOf(now) {
-		l.wrong = append(l.wrong, k)
+// verifyPreFork compares a received record with the hash of the local one. The timelines are identical up
+// to the fork, so a record last decided before it must be the same in both. A record that was missing
+// locally cannot be distinguished from one deleted after the fork.
+func (l *lossReport) verifyPreFork(k store.RecordKey, localHash recordHash, current *crm.Record) {
+	if localHash != (recordHash{}) && current.Stamp.Rev <= l.Fork && localHash != hashRecord(current) {
+		l.mismatched = append(l.mismatched, k)
 	}
 }
 
-// noteLost remembers the records that were decided on above the fork, before they
-// are replaced.
-func (c *change) noteLost(p position) error {
-	if !p.isMoving() {
+// collectPostForkRecords remembers the records that changed after the fork, before they are replaced.
+func (c *change) collectPostForkRecords(p position) error {
+	if !p.isSwitching() {
 		return nil
 	}
-	c.lost = &lost{Timeline: p.shown.timeline, Fork: p.rev}
+	c.losses = &lossReport{Timeline: p.readPoint.timeline, Fork: p.rev}
 	for t := range c.tx.Territories() {
 		for e, err := range c.tx.Feed(t, p.rev) {
 			if err != nil {
@@ -77,77 +74,77 @@ func (c *change) noteLost(p position) error {
 			if err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
 				return err
 			}
-			if err == nil && rec != nil && !e.Left {
-				c.lost.records = append(c.lost.records, rec)
+			if err == nil && rec != nil && !e.MovedOut {
+				c.losses.postForkRecords = append(c.losses.postForkRecords, rec)
 			}
 		}
 	}
 	return nil
 }
 
-// judgeLost keeps of what was noted the edits that are not there any more and that
-// no node will send again, in the base until they are told. Of its own edits the node
-// knows which it still has.
-func (c *change) judgeLost(position) error {
-	if c.lost == nil {
+// saveLosses goes through the records that collectPostForkRecords remembered. It finds the edits that are
+// missing from the new timeline and that no node will resend, and stores them in the base until they are
+// reported. This node resends one of its own edits only if the journal still has it.
+func (c *change) saveLosses(position) error {
+	if c.losses == nil {
 		return nil
 	}
-	replicas, err := returning(c.tx)
+	replicas, err := resendingNodes(c.tx)
 	if err != nil {
 		return err
 	}
-	err = c.r.journal.View(func(j *store.JTx) error {
-		back := func(s crm.Stamp) bool {
+	err = c.r.journal.View(func(j *store.JournalTx) error {
+		willBeResent := func(s crm.Stamp) bool {
 			if s.Node != c.r.cfg.ID.Node {
 				return replicas[s.Node]
 			}
 			e, where, err := j.Entry(s.Seq)
-			return err == nil && where != store.Nowhere && !e.Withheld
+			return err == nil && where != store.Nowhere && !e.Redacted
 		}
-		for _, old := range c.lost.records {
-			now, err := c.tx.Record(old.Entity, old.ID)
+		for _, old := range c.losses.postForkRecords {
+			current, err := c.tx.Record(old.Entity, old.ID)
 			if err != nil {
 				return err
 			}
-			c.lost.compare(c.tx.Schema(), old, now, back)
+			c.losses.recordLoss(c.tx.Schema(), old, current, willBeResent)
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	slices.SortFunc(c.lost.Losses, func(a, b Loss) int {
+	slices.SortFunc(c.losses.Losses, func(a, b Loss) int {
 		return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Record, b.Record))
 	})
-	untold, err := untoldLost(c.tx)
+	unreported, err := unreportedLosses(c.tx)
 	if err != nil {
 		return err
 	}
-	return setUntoldLost(c.tx, append(untold, c.lost))
+	return setUnreportedLosses(c.tx, append(unreported, c.losses))
 }
 
-func untoldLost(tx *store.Tx) (untold []*lost, err error) {
-	list, err := tx.Meta(metaLost)
-	if err != nil || list == nil {
+func unreportedLosses(tx *store.Tx) (unreported []*lossReport, err error) {
+	encoded, err := tx.Meta(metaLost)
+	if err != nil || encoded == nil {
 		return nil, err
 	}
-	return untold, json.Unmarshal(list, &untold)
+	return unreported, json.Unmarshal(encoded, &unreported)
 }
 
-func setUntoldLost(tx *store.Tx, untold []*lost) error {
-	if len(untold) == 0 {
+func setUnreportedLosses(tx *store.Tx, unreported []*lossReport) error {
+	if len(unreported) == 0 {
 		return tx.SetMeta(metaLost, nil)
 	}
-	list, err := json.Marshal(untold)
+	encoded, err := json.Marshal(unreported)
 	if err != nil {
 		return err
 	}
-	return tx.SetMeta(metaLost, list)
+	return tx.SetMeta(metaLost, encoded)
 }
 
-// returning returns the nodes that send their edits again: the replicas that are
-// part of the cluster.
-func returning(tx *store.Tx) (map[crm.NodeID]bool, error) {
+// resendingNodes returns the nodes that will resend their edits: the replicas that are still cluster
+// members.
+func resendingNodes(tx *store.Tx) (map[crm.NodeID]bool, error) {
 	out := map[crm.NodeID]bool{}
 	for rec, err := range tx.Scan(crm.EntityNode) {
 		if err != nil {
@@ -160,30 +157,31 @@ func returning(tx *store.Tx) (map[crm.NodeID]bool, error) {
 	return out, nil
 }
 
-// compare notes what of old was decided above the fork, is not so in now, and will
-// not come back.
-func (l *lost) compare(schema *crm.Schema, old, now *crm.Record, back func(crm.Stamp) bool) {
-	gone := func(s crm.Stamp) bool { return s.Rev > l.Fork && !back(s) }
+// recordLoss compares a record in the abandoned timeline (old) with the same record in the new one
+// (current, nil if absent). It adds a loss for changes that were decided after the fork, are missing from
+// current, and will not be resent.
+func (l *lossReport) recordLoss(schema *crm.Schema, old, current *crm.Record, willBeResent func(crm.Stamp) bool) {
+	isLost := func(s crm.Stamp) bool { return s.Rev > l.Fork && !willBeResent(s) }
 	e := schema.EntityByID(old.Entity)
-	if e == nil || old.Entity == crm.EntityAttention || old.Entity == crm.EntityPurge {
+	if e == nil || old.Entity == crm.EntityReview || old.Entity == crm.EntityPurge {
 		return
 	}
 	loss := Loss{Kind: "edit", Entity: e.Name, Record: old.ID.String(), Actor: old.Stamp.Actor, Node: old.Stamp.Node, At: old.Stamp.HLC.Time().UTC()}
 	if old.Deleted {
-		if gone(old.Stamp) && now != nil && !now.Deleted {
+		if isLost(old.Stamp) && current != nil && !current.Deleted {
 			loss.Kind = "deletion"
 			l.add(loss)
 		}
 		return
 	}
-	if now == nil {
+	if current == nil {
 		loss.Kind = "creation"
 	}
 	var last crm.HLC
 	for _, c := range old.Cells {
 		f := e.FieldByID(c.Field)
-		again := e.ID == crm.EntityNode && c.Field == crm.NodeWitness // its node tells it anew
-		if f == nil || again || c.Stamp.Derived() || !gone(c.Stamp) || now != nil && now.Value(c.Field).Equal(c.Value) {
+		reannounced := e.ID == crm.EntityNode && c.Field == crm.NodeAuditHead // the node announces it again
+		if f == nil || reannounced || c.Stamp.Derived() || !isLost(c.Stamp) || current != nil && current.Value(c.Field).Equal(c.Value) {
 			continue
 		}
 		loss.Fields = append(loss.Fields, f.Name)
@@ -197,55 +195,53 @@ func (l *lost) compare(schema *crm.Schema, old, now *crm.Record, back func(crm.S
 	}
 }
 
-func (l *lost) add(loss Loss) {
-	if l.Count++; len(l.Losses) < maxLost {
+func (l *lossReport) add(loss Loss) {
+	if l.Count++; len(l.Losses) < maxListedLosses {
 		l.Losses = append(l.Losses, loss)
 	}
 }
 
-// tellLost says what was lost and has not been told: in a file for the person who
-// makes it good, in the log, and as a metric. What fails is tried again before the
-// next session.
-func (r *Replica) tellLost() {
-	var untold []*lost
+// reportLosses writes the unreported losses to a file for the person who will enter them again, to the log
+// and to a metric. After a failure it is retried before the next session.
+func (r *Replica) reportLosses() {
+	var unreported []*lossReport
 	err := r.base.View(func(tx *store.Tx) (err error) {
-		untold, err = untoldLost(tx)
+		unreported, err = unreportedLosses(tx)
 		return err
 	})
-	for err == nil && len(untold) > 0 {
-		l := untold[0]
-		untold = untold[1:]
+	for err == nil && len(unreported) > 0 {
+		l := unreported[0]
+		unreported = unreported[1:]
 		path := ""
 		if path, err = l.write(r.cfg.Dir); err == nil {
-			err = r.base.Update(func(tx *store.Tx) error { return setUntoldLost(tx, untold) })
+			err = r.base.Update(func(tx *store.Tx) error { return setUnreportedLosses(tx, unreported) })
 		}
 		if err == nil {
-			r.told(l, path)
+			r.logLosses(l, path)
 		}
 	}
 	if err != nil {
-		r.cfg.Logger.Error("the list of edits that the restored masters lack could not be written; it will be tried again", "error", err)
+		r.cfg.Logger.Error("failed to write the list of edits lost in the restore; will retry", "error", err)
 	}
 }
 
-func (r *Replica) told(l *lost, path string) {
+func (r *Replica) logLosses(l *lossReport, path string) {
 	r.cfg.Metrics.lostEdits.Add(float64(l.Count))
 	log := r.cfg.Logger.Info
 	if l.Count > 0 {
 		log = r.cfg.Logger.Error
 	}
-	log("the base follows the restored masters", "left", l.Timeline, "fork", l.Fork, "lost_for_good", l.Count, "list", path)
+	log("switched to the restored masters' timeline", "old_timeline", l.Timeline, "fork", l.Fork, "lost_edits", l.Count, "list", path)
 }
 
-// LostPath returns the file in a replica's directory that lists what was lost when
-// it left the timeline: a Loss a line, as JSON.
+// LostPath returns the path of the file, in a replica's directory, that lists the edits lost with the
+// given timeline. The file has one JSON-encoded Loss per line.
 func LostPath(dir string, timeline uint64) string {
 	return filepath.Join(dir, "lost-"+strconv.FormatUint(timeline, 36)+".jsonl")
 }
 
-// write writes the list to its file, whole or not at all, and returns its path, ""
-// if nothing was lost.
-func (l *lost) write(dir string) (path string, err error) {
+// write atomically writes the list to its file and returns the path, or "" if nothing was lost.
+func (l *lossReport) write(dir string) (path string, err error) {
 	if len(l.Losses) == 0 {
 		return "", nil
 	}

@@ -19,52 +19,52 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// The scripted master: it speaks real frames over net.Pipe, decides with
-// decide.Decide into a real base file, and can be told to misbehave.
-type scripted struct {
-	tb       testing.TB
-	db       *store.DB
-	timeline uint64
-	headNode crm.NodeID // makes the edits of head office
+// A scriptedMaster is a master for tests. It exchanges real frames over net.Pipe, runs decide.Decide on a
+// real base file, and can be configured to misbehave.
+type scriptedMaster struct {
+	tb         testing.TB
+	db         *store.DB
+	timeline   uint64
+	masterNode crm.NodeID // author of the edits made at the master
 
-	mu       sync.Mutex // protects what follows
-	down     bool
-	conns    []net.Conn
-	hellos   []*syncproto.Hello
-	applied  []crm.Rev
-	pushes   int     // frames
-	seq      crm.Seq // of headNode
-	states   map[crm.NodeID]*store.NodeState
-	site     map[crm.NodeID]string
-	changed  chan struct{}
-	part     int // items in a batch that is not final; 0: all in one
-	stopAt   int // say no more after so many parts; 0: never
-	holdFeed bool
-	busy     int             // pushes to answer with Busy
-	gaps     int             // pushes to answer with Gap although nothing is missing
-	answer   syncproto.Frame // instead of Welcome
-	damage   func(*syncproto.Batch)
-	mute     bool // says nothing after Welcome
-	backup   crm.Rev
-	now      func() time.Time
-	slow     int64 // milliseconds that the masters add to the clock of a branch
+	mu              sync.Mutex // protects the fields below
+	down            bool
+	conns           []net.Conn
+	hellos          []*syncproto.Hello
+	appliedCursors  []crm.Rev
+	pushes          int     // number of Push frames received
+	seq             crm.Seq // last Seq of masterNode
+	states          map[crm.NodeID]*store.NodeState
+	site            map[crm.NodeID]string
+	changed         chan struct{}
+	partItems       int // items per non-final batch; 0 sends a single batch
+	stopAfterParts  int // stop the feed after this many parts; 0 means never
+	holdFeed        bool
+	busyReplies     int             // number of further pushes to answer with Busy
+	gapReplies      int             // number of further pushes to answer with a spurious Gap
+	helloReply      syncproto.Frame // sent instead of Welcome
+	corruptBatch    func(*syncproto.Batch)
+	mute            bool // send nothing after Welcome
+	backupRev       crm.Rev
+	now             func() time.Time
+	clockCorrection int64 // milliseconds that the masters add to a branch's timestamps
 }
 
 const (
-	lisbon   = "lisbon"
-	replicaN = crm.NodeID(7)
+	lisbon      = "lisbon"
+	replicaNode = crm.NodeID(7)
 )
 
-// newScripted returns a master with the stock catalogue, the territories north
-// and south, and the site lisbon that holds both.
-func newScripted(tb testing.TB) *scripted {
+// newScriptedMaster returns a master with the built-in catalog, the territories north and south, and the
+// site lisbon, which is granted both.
+func newScriptedMaster(tb testing.TB) *scriptedMaster {
 	tb.Helper()
 	db, err := store.Open(filepath.Join(tb.TempDir(), "master.db"), store.Options{NoSync: true})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { _ = db.Close() })
-	m := &scripted{tb: tb, db: db, timeline: 1, headNode: 1, states: map[crm.NodeID]*store.NodeState{}, site: map[crm.NodeID]string{replicaN: lisbon},
+	m := &scriptedMaster{tb: tb, db: db, timeline: 1, masterNode: 1, states: map[crm.NodeID]*store.NodeState{}, site: map[crm.NodeID]string{replicaNode: lisbon},
 		changed: make(chan struct{}), now: time.Now}
 	if err := db.Update(func(tx *store.Tx) error { return tx.SetTimeline(m.timeline) }); err != nil {
 		tb.Fatal(err)
@@ -79,60 +79,60 @@ func newScripted(tb testing.TB) *scripted {
 	return m
 }
 
-func (m *scripted) head() (rev crm.Rev) {
+func (m *scriptedMaster) head() (rev crm.Rev) {
 	m.view(func(tx *store.Tx) { rev, _ = tx.Rev() })
 	return rev
 }
 
-func (m *scripted) view(fn func(*store.Tx)) {
+func (m *scriptedMaster) view(fn func(*store.Tx)) {
 	m.tb.Helper()
 	if err := m.db.View(func(tx *store.Tx) error { fn(tx); return nil }); err != nil {
 		m.tb.Fatal(err)
 	}
 }
 
-// edit has head office make an edit, which must be accepted.
-func (m *scripted) edit(ops ...crm.Op) crm.Rev {
+// edit makes an edit at the master and fails the test if it is rejected.
+func (m *scriptedMaster) edit(ops ...crm.Op) crm.Rev {
 	m.tb.Helper()
-	o := m.headOffice(m.now().UnixMilli(), ops...)
+	o := m.editAt(m.now().UnixMilli(), ops...)
 	if o.Kind == crm.Rejected {
-		m.tb.Fatalf("head office's edit: %s", o.Message)
+		m.tb.Fatalf("edit at the master was rejected: %s", o.Message)
 	}
 	return o.Rev
 }
 
-func (m *scripted) headOffice(at int64, ops ...crm.Op) crm.Outcome {
+func (m *scriptedMaster) editAt(at int64, ops ...crm.Op) crm.Outcome {
 	m.tb.Helper()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.seq++
 	var lineage crm.Lineage
 	m.view(func(tx *store.Tx) { lineage, _ = tx.Lineage() })
-	mut := crm.Request{Actor: "ana", Intent: "test", Ops: ops}.Mutation(m.headNode, lineage)
+	mut := crm.Request{Actor: "ana", Intent: "test", Ops: ops}.Mutation(m.masterNode, lineage)
 	mut.Seq, mut.HLC = m.seq, crm.NewHLC(at)
 	return m.decide(mut, crm.AppendMutation(nil, mut), true)
 }
 
-// decide judges one Mutation in its own transaction. It needs m.mu.
-func (m *scripted) decide(mut *crm.Mutation, raw []byte, admin bool) (o crm.Outcome) {
+// decide decides one mutation in its own transaction. The caller must hold m.mu.
+func (m *scriptedMaster) decide(mut *crm.Mutation, raw []byte, atMaster bool) (o crm.Outcome) {
 	m.tb.Helper()
 	err := m.db.Update(func(tx *store.Tx) error {
 		rev, err := tx.Rev()
 		if err != nil {
 			return err
 		}
-		env := decide.Env{Rev: rev + 1, HLC: mut.HLC, Home: crm.HeadOffice, Admin: admin, Business: rule.Business{}}
+		env := decide.Env{Rev: rev + 1, HLC: mut.HLC, Home: crm.HeadOffice, AtMaster: atMaster, Business: rule.Business{}}
 		if env.Lineage, err = tx.Lineage(); err != nil {
 			return err
 		}
-		if !admin {
-			a, err := authorOf(tx, m.site[mut.Node])
+		if !atMaster {
+			a, err := grantsOf(tx, m.site[mut.Node])
 			if err != nil {
 				return err
 			}
-			env.Home, env.Writable, env.HLC = a.home, a.writable, crm.NewHLC(mut.HLC.Millis()+m.slow)
+			env.Home, env.Writable, env.HLC = a.home, a.writable, crm.NewHLC(mut.HLC.Millis()+m.clockCorrection)
 		}
-		dec, after, err := judge(tx, mut, raw, env)
+		dec, after, err := decidePushed(tx, mut, raw, env)
 		if err != nil {
 			return err
 		}
@@ -142,7 +142,7 @@ func (m *scripted) decide(mut *crm.Mutation, raw []byte, admin bool) (o crm.Outc
 			}
 		}
 		for _, r := range dec.Refused {
-			if err := tx.SetRefused(r.Record, r.Attention); err != nil {
+			if err := tx.SetRefused(r.Record, r.ReviewItem); err != nil {
 				return err
 			}
 		}
@@ -165,44 +165,44 @@ func (m *scripted) decide(mut *crm.Mutation, raw []byte, admin bool) (o crm.Outc
 	return o
 }
 
-// readPushed decodes a Mutation, and of a withheld one what is known of it.
+// readPushed decodes a mutation. For a redacted one it returns only the node, Seq and previous hash.
 func readPushed(raw []byte) (*crm.Mutation, error) {
-	if !crm.IsWithheld(raw) {
+	if !crm.IsRedacted(raw) {
 		return crm.DecodeMutation(raw)
 	}
-	w, err := crm.DecodeWithheld(raw)
+	w, err := crm.DecodeRedacted(raw)
 	return &crm.Mutation{Node: w.Node, Seq: w.Seq, Prev: w.Prev}, err
 }
 
-// judge decides a Mutation and returns the chain hash after it.
-func judge(tx *store.Tx, mut *crm.Mutation, raw []byte, env decide.Env) (crm.Decision, crm.ChainHash, error) {
-	if !crm.IsWithheld(raw) {
+// decidePushed decides a mutation and returns the chain hash after it.
+func decidePushed(tx *store.Tx, mut *crm.Mutation, raw []byte, env decide.Env) (crm.Decision, crm.ChainHash, error) {
+	if !crm.IsRedacted(raw) {
 		dec, err := decide.Decide(tx, mut, env)
 		return dec, crm.Chain(mut.Prev, raw), err
 	}
-	w, err := crm.DecodeWithheld(raw)
+	w, err := crm.DecodeRedacted(raw)
 	if err != nil {
 		return crm.Decision{}, crm.ChainHash{}, err
 	}
-	dec, err := decide.DecideWithheld(tx, w, env)
+	dec, err := decide.DecideRedacted(tx, w, env)
 	return dec, w.After, err
 }
 
 // dial is the replica's Config.Dial.
-func (m *scripted) dial(context.Context, string) (net.Conn, error) {
+func (m *scriptedMaster) dial(context.Context, string) (net.Conn, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.down {
-		return nil, errors.New("the line is cut")
+		return nil, errors.New("network is unreachable")
 	}
-	near, far := net.Pipe()
-	m.conns = append(m.conns, far)
-	go m.serve(far)
-	return near, nil
+	client, server := net.Pipe()
+	m.conns = append(m.conns, server)
+	go m.serve(server)
+	return client, nil
 }
 
-// cut ends all sessions and lets none begin until heal.
-func (m *scripted) cut() {
+// disconnect ends all sessions and refuses new ones until heal is called.
+func (m *scriptedMaster) disconnect() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.down = true
@@ -212,7 +212,7 @@ func (m *scripted) cut() {
 	m.conns = nil
 }
 
-func (m *scripted) set(edit func()) {
+func (m *scriptedMaster) set(edit func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	edit()
@@ -220,9 +220,9 @@ func (m *scripted) set(edit func()) {
 	m.changed = make(chan struct{})
 }
 
-func (m *scripted) heal() { m.set(func() { m.down = false }) }
+func (m *scriptedMaster) heal() { m.set(func() { m.down = false }) }
 
-func (m *scripted) lastHello() *syncproto.Hello {
+func (m *scriptedMaster) lastHello() *syncproto.Hello {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.hellos) == 0 {
@@ -231,8 +231,8 @@ func (m *scripted) lastHello() *syncproto.Hello {
 	return m.hellos[len(m.hellos)-1]
 }
 
-// serve is one session. The pipe's end ends it.
-func (m *scripted) serve(c net.Conn) {
+// serve runs one session until the pipe is closed.
+func (m *scriptedMaster) serve(c net.Conn) {
 	conn := syncproto.NewConn(c)
 	defer conn.Close()
 	f, err := conn.Receive()
@@ -242,7 +242,7 @@ func (m *scripted) serve(c net.Conn) {
 	h := f.(*syncproto.Hello)
 	m.mu.Lock()
 	m.hellos = append(m.hellos, h)
-	first, mute := m.answer, m.mute
+	first, mute := m.helloReply, m.mute
 	if first == nil {
 		first = m.welcome(h)
 	}
@@ -282,14 +282,14 @@ func (m *scripted) serve(c net.Conn) {
 		if repair, ok := f.(*syncproto.Repair); ok {
 			repairs <- repair
 		}
-		if reply := m.react(h.Node, f); reply != nil && !mute {
+		if reply := m.handleFrame(h.Node, f); reply != nil && !mute {
 			out <- reply
 		}
 	}
 }
 
-// welcome admits a node. It needs m.mu.
-func (m *scripted) welcome(h *syncproto.Hello) *syncproto.Welcome {
+// welcome admits a node. The caller must hold m.mu.
+func (m *scriptedMaster) welcome(h *syncproto.Hello) *syncproto.Welcome {
 	s := m.states[h.Node]
 	if s == nil {
 		s = &store.NodeState{Node: h.Node}
@@ -300,7 +300,7 @@ func (m *scripted) welcome(h *syncproto.Hello) *syncproto.Welcome {
 	}
 	now := m.now().UnixMilli()
 	w := &syncproto.Welcome{Proto: syncproto.MaxVersion, Timeline: m.timeline, Incarnation: s.Incarnation, LastSeq: s.LastSeq, LastHash: s.LastHash, Head: m.head(),
-		Backup: m.backup, HelloSent: h.Sent, Received: now, Sent: now, Leader: true, Masters: []string{"master:1"}}
+		BackupRev: m.backupRev, HelloSent: h.Sent, Received: now, Sent: now, IsLeader: true, Masters: []string{"master:1"}}
 	var l crm.Lineage
 	m.view(func(tx *store.Tx) { l, _ = tx.Lineage() })
 	for _, f := range l.Forks {
@@ -309,14 +309,14 @@ func (m *scripted) welcome(h *syncproto.Hello) *syncproto.Welcome {
 	return w
 }
 
-func (m *scripted) react(node crm.NodeID, f syncproto.Frame) syncproto.Frame {
+func (m *scriptedMaster) handleFrame(node crm.NodeID, f syncproto.Frame) syncproto.Frame {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch f := f.(type) {
 	case *syncproto.Push:
 		return m.push(node, f)
 	case *syncproto.Applied:
-		m.applied = append(m.applied, f.Cursor)
+		m.appliedCursors = append(m.appliedCursors, f.Cursor)
 	case *syncproto.Heartbeat:
 		if !f.Reply {
 			f.Reply, f.T2, f.T3, f.Head = true, m.now().UnixMilli(), m.now().UnixMilli(), m.head()
@@ -328,15 +328,15 @@ func (m *scripted) react(node crm.NodeID, f syncproto.Frame) syncproto.Frame {
 	return nil
 }
 
-func (m *scripted) push(node crm.NodeID, f *syncproto.Push) syncproto.Frame {
+func (m *scriptedMaster) push(node crm.NodeID, f *syncproto.Push) syncproto.Frame {
 	m.pushes++
 	s := m.states[node]
 	switch {
-	case m.busy > 0:
-		m.busy--
+	case m.busyReplies > 0:
+		m.busyReplies--
 		return &syncproto.Busy{RetryAfterMillis: 200, Reason: "test"}
-	case m.gaps > 0:
-		m.gaps--
+	case m.gapReplies > 0:
+		m.gapReplies--
 		return &syncproto.Gap{Expected: s.LastSeq + 1}
 	case f.First > s.LastSeq+1:
 		return &syncproto.Gap{Expected: s.LastSeq + 1}
@@ -358,8 +358,8 @@ func (m *scripted) push(node crm.NodeID, f *syncproto.Push) syncproto.Frame {
 }
 
 // feed sends batches until the session ends.
-func (m *scripted) feed(conn *syncproto.Conn, h *syncproto.Hello, repairs <-chan *syncproto.Repair, done <-chan struct{}) {
-	f := &scriptedFeed{m: m, node: h.Node, cursor: h.Cursor, at: max(h.Cursor, h.Staged), resend: h.Resend, fresh: h.Staged == 0 && h.Cursor == 0}
+func (m *scriptedMaster) feed(conn *syncproto.Conn, h *syncproto.Hello, repairs <-chan *syncproto.Repair, done <-chan struct{}) {
+	f := &scriptedFeed{m: m, node: h.Node, cursor: h.Cursor, sentRev: max(h.Cursor, h.Staged), resend: h.Resend, bootstrap: h.Staged == 0 && h.Cursor == 0}
 	for {
 		m.mu.Lock()
 		changed, hold := m.changed, m.holdFeed
@@ -375,7 +375,7 @@ func (m *scripted) feed(conn *syncproto.Conn, h *syncproto.Hello, repairs <-chan
 			if !b.Final {
 				f.parts++
 				m.mu.Lock()
-				stop := m.stopAt > 0 && f.parts >= m.stopAt
+				stop := m.stopAfterParts > 0 && f.parts >= m.stopAfterParts
 				m.mu.Unlock()
 				if stop {
 					return
@@ -385,9 +385,9 @@ func (m *scripted) feed(conn *syncproto.Conn, h *syncproto.Hello, repairs <-chan
 		}
 		select {
 		case <-changed:
-		case r := <-repairs: // answered with whole territories
-			f = &scriptedFeed{m: m, node: h.Node, cursor: r.Cursor, at: r.Cursor, repair: r.Number}
-			for _, w := range r.Wants {
+		case r := <-repairs: // answered by resending whole territories
+			f = &scriptedFeed{m: m, node: h.Node, cursor: r.Cursor, sentRev: r.Cursor, repairNumber: r.Number}
+			for _, w := range r.Territories {
 				f.resend = append(f.resend, w.Territory)
 			}
 		case <-done:
@@ -396,21 +396,21 @@ func (m *scripted) feed(conn *syncproto.Conn, h *syncproto.Hello, repairs <-chan
 	}
 }
 
-// A scriptedFeed is a small, slow feed: a batch lists all that changed and is
-// cut at a whole Rev, but for a territory that comes whole to a base in use.
+// A scriptedFeed is a simple, unoptimized feed. A batch lists all changes and is split only between
+// revisions. It is not split if it resends a full territory to a bootstrapped base.
 type scriptedFeed struct {
-	m      *scripted
-	node   crm.NodeID
-	cursor crm.Rev
-	at     crm.Rev // all up to here was sent
-	resend []crm.TerritoryID
-	repair uint32 // Number of the last Repair
-	fresh  bool
-	parts  int
-	began  bool
+	m            *scriptedMaster
+	node         crm.NodeID
+	cursor       crm.Rev
+	sentRev      crm.Rev // highest revision sent so far
+	resend       []crm.TerritoryID
+	repairNumber uint32 // Number of the last Repair
+	bootstrap    bool
+	parts        int
+	started      bool
 }
 
-type positioned struct {
+type itemAtRev struct {
 	rev crm.Rev
 	it  syncproto.Item
 }
@@ -424,32 +424,32 @@ func (f *scriptedFeed) next() (b *syncproto.Batch) {
 
 func (f *scriptedFeed) read(tx *store.Tx) *syncproto.Batch {
 	head, _ := tx.Rev()
-	if head == f.cursor && f.began {
+	if head == f.cursor && f.started {
 		return nil
 	}
-	granted, whole := f.grants(tx)
-	b := &syncproto.Batch{Timeline: f.m.timeline, From: f.cursor, To: head, Final: true, Whole: whole, Repair: f.repair}
-	b.Decided, b.Upto = f.m.states[f.node].LastSeq, head
-	part, damage := f.m.part, f.m.damage
-	var list []positioned
+	granted, full := f.grants(tx)
+	b := &syncproto.Batch{Timeline: f.m.timeline, From: f.cursor, To: head, Final: true, FullTerritories: full, Repair: f.repairNumber}
+	b.DecidedSeq, b.Upto = f.m.states[f.node].LastSeq, head
+	part, corruptBatch := f.m.partItems, f.m.corruptBatch
+	var list []itemAtRev
 	for _, t := range granted {
-		since := f.at
-		if slices.Contains(whole, t) && !(f.cursor == 0 && f.at > 0) {
+		since := f.sentRev
+		if slices.Contains(full, t) && !(f.cursor == 0 && f.sentRev > 0) {
 			since = 0
 		}
-		list = append(list, f.items(tx, t, since, granted, slices.Contains(whole, t))...)
+		list = append(list, f.items(tx, t, since, granted, slices.Contains(full, t))...)
 	}
-	slices.SortStableFunc(list, func(a, b positioned) int { return int(a.rev) - int(b.rev) })
+	slices.SortStableFunc(list, func(a, b itemAtRev) int { return int(a.rev) - int(b.rev) })
 	for i, p := range list {
-		if part > 0 && (len(whole) == 0 || b.From == 0) && len(b.Items) >= part && p.rev != list[i-1].rev {
+		if part > 0 && (len(full) == 0 || b.From == 0) && len(b.Items) >= part && p.rev != list[i-1].rev {
 			b.Final, b.Upto = false, p.rev-1
 			break
 		}
 		b.Items = append(b.Items, p.it)
 	}
 	if !b.Final {
-		b.Decided = 0
-		f.at = b.Upto
+		b.DecidedSeq = 0
+		f.sentRev = b.Upto
 		return b
 	}
 	for o, err := range tx.Outcomes(f.node, 0) {
@@ -463,21 +463,21 @@ func (f *scriptedFeed) read(tx *store.Tx) *syncproto.Batch {
 		copy(td.Sum[:], d[:])
 		b.Digests = append(b.Digests, td)
 	}
-	f.cursor, f.at, f.resend, f.fresh, f.began = head, head, nil, false, true
-	if damage != nil {
-		damage(b)
+	f.cursor, f.sentRev, f.resend, f.bootstrap, f.started = head, head, nil, false, true
+	if corruptBatch != nil {
+		corruptBatch(b)
 	}
 	return b
 }
 
-func (f *scriptedFeed) grants(tx *store.Tx) (granted, whole []crm.TerritoryID) {
-	a, _ := authorOf(tx, f.m.site[f.node])
+func (f *scriptedFeed) grants(tx *store.Tx) (granted, full []crm.TerritoryID) {
+	a, _ := grantsOf(tx, f.m.site[f.node])
 	e := tx.Schema().EntityByID(crm.EntitySite)
 	id, _, _ := tx.Lookup(e, e.FieldByID(crm.SiteName), crm.TextValue(f.m.site[f.node]))
 	rec, _ := tx.Record(crm.EntitySite, id)
 	since := map[crm.TerritoryID]crm.Rev{}
 	if rec == nil || rec.Deleted {
-		return a.holds, nil
+		return a.territories, nil
 	}
 	if c := rec.Cell(crm.SiteTerritories); c != nil {
 		for i, code := range c.Value.Set() {
@@ -485,16 +485,16 @@ func (f *scriptedFeed) grants(tx *store.Tx) (granted, whole []crm.TerritoryID) {
 			since[t] = c.Elems[i].Rev
 		}
 	}
-	for _, t := range a.holds {
+	for _, t := range a.territories {
 		granted = append(granted, t)
 		if f.cursor == 0 || since[t] > f.cursor || slices.Contains(f.resend, t) {
-			whole = append(whole, t)
+			full = append(full, t)
 		}
 	}
-	return granted, whole
+	return granted, full
 }
 
-func (f *scriptedFeed) items(tx *store.Tx, t crm.TerritoryID, since crm.Rev, granted []crm.TerritoryID, whole bool) (out []positioned) {
+func (f *scriptedFeed) items(tx *store.Tx, t crm.TerritoryID, since crm.Rev, granted []crm.TerritoryID, sendInFull bool) (out []itemAtRev) {
 	for e, err := range tx.Feed(t, since) {
 		if err != nil {
 			f.m.tb.Error(err)
@@ -503,35 +503,35 @@ func (f *scriptedFeed) items(tx *store.Tx, t crm.TerritoryID, since crm.Rev, gra
 		rec, _ := tx.Record(e.Entity, e.ID)
 		it := syncproto.Item{Kind: syncproto.ItemRecord, Entity: e.Entity, ID: e.ID}
 		switch {
-		case e.Left && (f.fresh || rec != nil && slices.Contains(granted, rec.Territory)):
+		case e.MovedOut && (f.bootstrap || rec != nil && slices.Contains(granted, rec.Territory)):
 			continue
-		case e.Left:
+		case e.MovedOut:
 			it.Kind, it.Rev = syncproto.ItemLeft, e.Rev
-		case rec.Deleted && f.fresh:
+		case rec.Deleted && f.bootstrap:
 			continue
 		case rec.Deleted:
 			it.Kind = syncproto.ItemDeleted
 		}
 		if it.Kind != syncproto.ItemLeft {
 			part, partial := rec, false
-			if !whole {
+			if !sendInFull {
 				part, partial = syncproto.Delta(rec, f.cursor)
 			}
 			it.Partial, it.Body = partial, crm.AppendRecord(nil, part)
 		}
-		out = append(out, positioned{e.Rev, it})
+		out = append(out, itemAtRev{e.Rev, it})
 	}
 	return out
 }
 
-// ids gives names to records, so that tests can speak of them.
+// idsMu protects ids, which maps names to record IDs so that tests can refer to records by name.
 var idsMu sync.Mutex
 var ids = map[string]crm.RecordID{}
 var idStart = time.UnixMilli(1_700_000_000_000)
 
-type zeros struct{ n byte }
+type deterministicReader struct{ n byte }
 
-func (z *zeros) Read(p []byte) (int, error) {
+func (z *deterministicReader) Read(p []byte) (int, error) {
 	for i := range p {
 		z.n = z.n*37 + 11
 		p[i] = z.n
@@ -539,7 +539,7 @@ func (z *zeros) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-var idSource io.Reader = &zeros{}
+var idSource io.Reader = &deterministicReader{}
 
 func id(name string) crm.RecordID {
 	idsMu.Lock()
@@ -555,7 +555,7 @@ func create(e crm.EntityID, name string, cells ...crm.Input) crm.Op {
 	return crm.Op{Kind: crm.OpCreate, Entity: e, Record: id(name), Cells: cells}
 }
 
-// Fields of an account, by their numbers in the catalogue.
+// Field IDs of an account in the built-in catalog.
 const (
 	accName        = crm.FieldID(18)
 	accLegal       = crm.FieldID(20)
@@ -571,6 +571,6 @@ func account(name string, cells ...crm.Input) crm.Op {
 
 func text(f crm.FieldID, s string) crm.Input { return crm.Input{Field: f, Value: crm.TextValue(s)} }
 
-func patch(e crm.EntityID, name string, seen crm.Token, cells ...crm.Input) crm.Op {
-	return crm.Op{Kind: crm.OpPatch, Entity: e, Record: id(name), Seen: seen, Cells: cells}
+func patch(e crm.EntityID, name string, seen crm.Version, cells ...crm.Input) crm.Op {
+	return crm.Op{Kind: crm.OpPatch, Entity: e, Record: id(name), BaseVersion: seen, Cells: cells}
 }

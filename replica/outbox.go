@@ -10,17 +10,17 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// An Entry is a Mutation of this node that no master has decided.
+// An Entry is a pending mutation: one made at this node that no master has decided yet.
 type Entry struct {
 	At       time.Time // when it was acknowledged here
 	Mutation *crm.Mutation
-	Bytes    int // encoded
+	Bytes    int // encoded size
 }
 
-// Outbox returns the Mutations that no master has decided, by Seq.
+// Outbox returns the pending mutations in Seq order.
 func (r *Replica) Outbox(ctx context.Context) ([]Entry, error) {
 	var out []Entry
-	err := r.journal.View(func(j *store.JTx) error {
+	err := r.journal.View(func(j *store.JournalTx) error {
 		for e, err := range j.Outbox(0) {
 			if err == nil {
 				err = ctx.Err()
@@ -28,56 +28,54 @@ func (r *Replica) Outbox(ctx context.Context) ([]Entry, error) {
 			if err != nil {
 				return err
 			}
-			if e.Withheld {
-				continue // it is sent as a number only
+			if e.Redacted {
+				continue // only its sequence number is sent
 			}
 			m, err := crm.DecodeMutation(e.Bytes)
 			if err != nil {
 				return err
 			}
-			out = append(out, Entry{time.UnixMilli(e.At).UTC(), m, len(e.Bytes)})
+			out = append(out, Entry{time.UnixMilli(e.SavedAtMillis).UTC(), m, len(e.Bytes)})
 		}
 		return nil
 	})
 	return out, err
 }
 
-// Await returns the outcome of this node's Mutation once it is decided and the
-// decision shows in reads. If ctx ends first the error has CodeTimeout: the
-// edit is safe here and will be decided.
+// Await returns the outcome of a local mutation once it is decided and visible in reads. If ctx ends
+// first, the error has CodeTimeout; the edit is still saved locally and will be decided.
 func (r *Replica) Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error) {
 	for {
-		moved := r.moved.wait()
+		stateChanged := r.stateChanged.wait()
 		o, ok, err := r.Outcome(seq)
 		if ok || err != nil {
 			return o, err
 		}
 		select {
-		case <-moved:
+		case <-stateChanged:
 		case <-ctx.Done():
-			return o, &crm.Error{Code: crm.CodeTimeout, Op: "wait for the decision", Message: "the edit is saved here and waits for head office", Err: ctx.Err()}
+			return o, &crm.Error{Code: crm.CodeTimeout, Op: "wait for the commit", Message: "the edit is saved locally, but the masters have not committed it yet", Err: ctx.Err()}
 		}
 	}
 }
 
-// Outcome returns what became of this node's Mutation, and whether it is
-// decided. Of a plainly accepted one Rev is not when it was decided but a Rev at
-// which it was decided already, or 0 if that is not known any more. The error
-// has CodeNotFound for a number that was never given. A number that an earlier
-// process gave may be another edit's now, if the disk was put back.
+// Outcome returns the outcome of a local mutation, and whether it is decided. If the outcome is Accepted,
+// Rev is only an upper bound on the revision of the decision, or 0 if that is no longer known. The error
+// has CodeNotFound if seq was never assigned. After a disk rollback, a seq from an earlier process may
+// refer to a different edit.
 func (r *Replica) Outcome(seq crm.Seq) (crm.Outcome, bool, error) {
-	seq = r.renamed(seq)
+	seq = r.currentSeq(seq)
 	o := crm.Outcome{Node: r.cfg.ID.Node, Seq: seq, Kind: crm.Accepted}
 	p := r.position()
-	if seq == 0 || seq > p.last {
-		return crm.Outcome{}, false, &crm.Error{Code: crm.CodeNotFound, Op: "read outcome", Message: "this node has not given that number to an edit"}
+	if seq == 0 || seq > p.lastSeq {
+		return crm.Outcome{}, false, &crm.Error{Code: crm.CodeNotFound, Op: "read outcome", Message: "this node has no edit with that sequence number"}
 	}
-	if seq > p.decided {
+	if seq > p.decidedSeq {
 		return crm.Outcome{}, false, nil
 	}
-	err := r.journal.View(func(j *store.JTx) error {
+	err := r.journal.View(func(j *store.JournalTx) error {
 		e, _, err := j.Entry(seq)
-		if o.Rev = e.Rev; e.Rev == undated {
+		if o.Rev = e.Rev; e.Rev == unknownRev {
 			o.Rev = 0
 		}
 		return err
@@ -86,21 +84,21 @@ func (r *Replica) Outcome(seq crm.Seq) (crm.Outcome, bool, error) {
 		return crm.Outcome{}, false, err
 	}
 	err = r.base.View(func(tx *store.Tx) error {
-		kept, ok, err := tx.Outcome(o.Node, seq)
+		stored, ok, err := tx.Outcome(o.Node, seq)
 		if ok {
-			o = kept
+			o = stored
 		}
 		return err
 	})
 	return o, err == nil, err
 }
 
-// measureOutbox notes how much waits.
-func (r *Replica) measureOutbox() error {
-	r.measuring.Lock()
-	defer r.measuring.Unlock()
+// refreshOutboxDepth refreshes the cached size of the outbox.
+func (r *Replica) refreshOutboxDepth() error {
+	r.outboxDepthMu.Lock()
+	defer r.outboxDepthMu.Unlock()
 	var d store.Depth
-	err := r.journal.View(func(j *store.JTx) (err error) {
+	err := r.journal.View(func(j *store.JournalTx) (err error) {
 		d, err = j.Depth()
 		return err
 	})
@@ -108,59 +106,59 @@ func (r *Replica) measureOutbox() error {
 		return err
 	}
 	r.mu.Lock()
-	r.outbox = d
+	r.outboxDepth = d
 	if d.Entries == 0 {
-		r.low = 0
+		r.minPendingSeenRev = 0
 	}
 	r.mu.Unlock()
 	return nil
 }
 
-// sawEdit measures how long an edit of another site took to get here, by the
-// master's clock.
-func (r *Replica) sawEdit(s crm.Stamp) {
+// observeVisibility measures, by the master's clock, how long an edit from another site took to arrive.
+func (r *Replica) observeVisibility(s crm.Stamp) {
 	if s.Node == r.cfg.ID.Node {
 		return
 	}
 	r.mu.Lock()
-	offset := r.link.offset
+	offset := r.link.clockOffset
 	r.mu.Unlock()
-	meter.Observe(r.cfg.Metrics.visible, r.cfg.Now().Add(offset).Sub(s.HLC.Time()), r.cfg.Tracer.TraceID(tracing.Edit{Node: s.Node, Seq: s.Seq}))
+	meter.Observe(r.cfg.Metrics.visibilityDelay, r.cfg.Now().Add(offset).Sub(s.HLC.Time()), r.cfg.Tracer.TraceID(tracing.Edit{Node: s.Node, Seq: s.Seq}))
 }
 
-// lowestSeen returns the lower of low and the Revs that m's author saw; 0 stands
-// for none, in both.
-func lowestSeen(low crm.Rev, m *crm.Mutation) crm.Rev {
+// lowestSeenRevWith returns the minimum of low and the revisions that m's author saw. In both low and the
+// result, 0 means none.
+func lowestSeenRevWith(low crm.Rev, m *crm.Mutation) crm.Rev {
 	for _, op := range m.Ops {
-		if rev := op.Seen.Rev; op.Kind != crm.OpCreate && rev > 0 && (low == 0 || rev < low) {
+		if rev := op.BaseVersion.Rev; op.Kind != crm.OpCreate && rev > 0 && (low == 0 || rev < low) {
 			low = rev
 		}
 	}
 	return low
 }
 
-// lowerBase notes that a pending op may refer to low; 0 refers to nothing.
-func (r *Replica) lowerBase(low crm.Rev) {
-	r.measuring.Lock()
-	defer r.measuring.Unlock()
+// lowerMinPendingSeenRev lowers minPendingSeenRev to low, a revision that a pending op may refer to. It
+// ignores 0.
+func (r *Replica) lowerMinPendingSeenRev(low crm.Rev) {
+	r.outboxDepthMu.Lock()
+	defer r.outboxDepthMu.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if low > 0 && (r.low == 0 || low < r.low) {
-		r.low = low
+	if low > 0 && (r.minPendingSeenRev == 0 || low < r.minPendingSeenRev) {
+		r.minPendingSeenRev = low
 	}
 }
 
-// readOutbox measures the outbox of a journal that was just opened, or mended.
-func (r *Replica) readOutbox() error {
+// loadOutboxStats initializes the outbox statistics after the journal was opened or repaired.
+func (r *Replica) loadOutboxStats() error {
 	entries, err := r.Outbox(context.Background())
 	low := crm.Rev(0)
 	for _, e := range entries {
-		low = lowestSeen(low, e.Mutation)
+		low = lowestSeenRevWith(low, e.Mutation)
 	}
 	if err != nil {
-		r.lowerBase(1) // who knows what those refer to that cannot be read
-		return r.tolerate(err)
+		r.lowerMinPendingSeenRev(1) // unreadable entries may refer to any revision
+		return r.tolerateCorruption(err)
 	}
-	r.lowerBase(low)
-	return r.measureOutbox()
+	r.lowerMinPendingSeenRev(low)
+	return r.refreshOutboxDepth()
 }

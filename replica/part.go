@@ -9,79 +9,79 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// writePart keeps a part of a catch-up: in the stage, so that readers see the
-// old prefix until the new one is whole, or at once in a base that nobody reads
-// because it is being filled.
+// writePart stores one part of a catch-up. It normally writes to the staging area, so that readers see the
+// old revision until the catch-up is complete. During a bootstrap there are no readers, so it writes
+// directly to the base.
 func (c *change) writePart() error {
 	direct := c.batch.From == 0
 	err := c.tryPart(direct, direct)
-	if direct && errIsSchema(err) {
+	if direct && isIncompleteSchema(err) {
 		err = c.tryPart(true, false)
 	}
 	if err != nil {
-		return fmt.Errorf("keep items up to %d: %w", c.batch.Upto, err)
+		return fmt.Errorf("store items up to revision %d: %w", c.batch.Upto, err)
 	}
 	c.r.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
-	c.r.advance(func(p *position) { p.staged, p.target = c.batch.Upto, c.batch.To })
+	c.r.updatePosition(func(p *position) { p.stagedRev, p.targetRev = c.batch.Upto, c.batch.To })
 	return nil
 }
 
-// tryPart writes the items into the base if direct is set, else into the stage.
-// Definitions of entities and fields go there too unless metadata is set:
-// half of a catalogue may be no schema.
-func (c *change) tryPart(direct, metadata bool) error {
+// tryPart writes the items to the base if direct is set, and otherwise to the staging area. Entity and
+// field definitions are always staged unless applyMetadata is set, because a partial catalog may not be a
+// valid schema.
+func (c *change) tryPart(direct, applyMetadata bool) error {
 	return c.r.base.Update(func(tx *store.Tx) error {
-		c.tx, c.changed, c.touched = tx, nil, nil
-		if metadata {
+		c.tx, c.changed, c.changedKeys = tx, nil, nil
+		if applyMetadata {
 			if err := c.putStagedMetadata(); err != nil {
 				return err
 			}
 		}
-		if err := c.writeItems(direct, metadata); err != nil {
+		if err := c.writeItems(direct, applyMetadata); err != nil {
 			return err
 		}
-		if metadata {
-			if err := c.schemaNow(); err != nil {
+		if applyMetadata {
+			if err := c.activateSchema(); err != nil {
 				return err
 			}
 		}
-		for _, o := range c.notes {
+		for _, o := range c.outcomes {
 			if err := tx.PutOutcome(o); err != nil {
 				return err
 			}
 		}
-		at := binary.BigEndian.AppendUint64(nil, uint64(c.batch.Upto))
-		if err := tx.SetMeta(metaStaged, binary.BigEndian.AppendUint64(at, uint64(c.batch.To))); err != nil {
+		progress := binary.BigEndian.AppendUint64(nil, uint64(c.batch.Upto))
+		if err := tx.SetMeta(metaStaged, binary.BigEndian.AppendUint64(progress, uint64(c.batch.To))); err != nil {
 			return err
 		}
-		if err := errors.Join(addStagedWhole(tx, c.whole), addStagedBuckets(tx, c.buckets)); err != nil {
+		if err := errors.Join(addStagedFullTerritories(tx, c.fullTerritories), addStagedBuckets(tx, c.resentBuckets)); err != nil {
 			return err
 		}
 		if !direct {
-			return nil // the stage is not the base yet
+			return nil // staged items are not part of the base yet
 		}
 		return tx.SetTimeline(c.batch.Timeline)
 	})
 }
 
-// writeItems writes in the order of the keys, so that pages are filled one after
-// the other. Of two items that concern the same the later one counts.
-func (c *change) writeItems(direct, metadata bool) error {
+// writeItems writes the items in key order, so that pages fill sequentially. Of two items with the same
+// key, the later one wins.
+func (c *change) writeItems(direct, applyMetadata bool) error {
 	sortItems(c.items)
 	for i := range c.items {
 		it := &c.items[i]
-		if i+1 < len(c.items) && sameConcern(it, &c.items[i+1]) {
+		if i+1 < len(c.items) && sameKey(it, &c.items[i+1]) {
 			continue
 		}
 		write := stageItem
-		if direct && (metadata || !isMetadata(it.Entity)) {
-			write = func(_ *store.Tx, it *syncproto.Item) error { return c.put(it) }
+		if direct && (applyMetadata || !isMetadata(it.Entity)) {
+			write = func(_ *store.Tx, it *syncproto.Item) error { return c.writeItemOrDeferCorruption(it) }
 		}
 		if err := write(c.tx, it); err != nil {
 			return err
 		}
-		if metadata && isMetadata(it.Entity) && (i+1 == len(c.items) || !isMetadata(c.items[i+1].Entity)) {
-			if err := c.schemaNow(); err != nil {
+		if applyMetadata && isMetadata(it.Entity) && (i+1 == len(c.items) || !isMetadata(c.items[i+1].Entity)) {
+			if err := c.activateSchema(); err != nil {
 				return err
 			}
 		}

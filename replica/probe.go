@@ -11,59 +11,58 @@ import (
 )
 
 const (
-	// probeEvery is the time between two rounds of measurements of the nodes that
-	// are not in session, give or take half. A measurement is the opening of a
-	// connection, about 400 bytes, of one or two nodes a round.
-	probeEvery = 2 * time.Minute
-	// probeTimeout bounds a measurement.
+	// probeInterval is the time between rounds of probes of the other candidates, with ±50% jitter. A probe
+	// opens a connection, which costs about 400 bytes, and a round probes one or two nodes.
+	probeInterval = 2 * time.Minute
+	// probeTimeout is the timeout of a periodic probe.
 	probeTimeout = 3 * time.Second
-	// surveyTimeout bounds the measurements before a session.
-	surveyTimeout = time.Second
-	// lastingFor is how long a session must last to make up for failures before it.
-	lastingFor = 5 * time.Minute
+	// initialProbeTimeout is the timeout of the probes that rank the candidates before connecting.
+	initialProbeTimeout = time.Second
+	// stableAfter is how long a session must last to clear the upstream's penalty.
+	stableAfter = 5 * time.Minute
 )
 
-// errMoved ends a session because another node is nearer.
-var errMoved = errors.New("another node that serves this one is clearly nearer")
+// errSwitchingUpstream ends a session because another node is nearer.
+var errSwitchingUpstream = errors.New("switching to a nearer upstream")
 
-// errStranded ends a session with a master that is itself cut off.
-var errStranded = errors.New("the master has not heard from the leader for a while; another one may have")
+// errIsolated ends a session with a master that has lost contact with the leader.
+var errIsolated = errors.New("the master has lost contact with the leader; trying another one")
 
-// stranded reports whether the node should go elsewhere after it was told a head of
-// that age. A catch-up under way is not interrupted. Where to go may have to be
-// measured first: keepNear does that at once.
-func (r *Replica) stranded(ageMillis uint32, now time.Time) bool {
+// shouldLeaveIsolated reports whether to disconnect from a master whose last contact with the leader was
+// ageMillis ago. It never interrupts a catch-up. If alternatives must be probed first, it asks probeLoop
+// to do so at once.
+func (r *Replica) shouldLeaveIsolated(ageMillis uint32, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	leave, ask := r.link.choice.stranded(time.Duration(ageMillis)*time.Millisecond, now)
-	if len(ask) > 0 {
+	leave, toProbe := r.link.selector.checkIsolated(time.Duration(ageMillis)*time.Millisecond, now)
+	if len(toProbe) > 0 {
 		select {
-		case r.ask <- ask:
-		default: // it measures already
+		case r.probeNow <- toProbe:
+		default: // a probe is already queued
 		}
 	}
-	return leave && r.pos.staged == 0
+	return leave && r.pos.stagedRev == 0
 }
 
-// candidates returns where to try, without repeats: the configured order, then
-// those that the node in session named, then those in the records of the base.
+// candidates returns the upstream addresses without duplicates: the configured ones, then those from the
+// last Welcome, then those in the membership records.
 func (r *Replica) candidates() []string {
 	r.mu.Lock()
-	named := r.link.masters
+	fromWelcome := r.link.masters
 	r.mu.Unlock()
-	var listed []string
+	var fromMembership []string
 	err := r.base.View(func(tx *store.Tx) error {
-		ros, err := r.rosters.At(tx)
+		membership, err := r.membership.At(tx)
 		if err == nil {
-			listed = ros.Hosts(0, r.cfg.ID.Node)
+			fromMembership = membership.CandidateAddresses(0, r.cfg.ID.Node)
 		}
 		return err
 	})
 	if err != nil {
-		r.cfg.Logger.Debug("the base does not tell who serves this node", "error", err)
+		r.cfg.Logger.Debug("failed to read upstream addresses from the base", "error", err)
 	}
 	var out []string
-	for _, addr := range slices.Concat(r.cfg.Masters(), named, listed) {
+	for _, addr := range slices.Concat(r.cfg.Masters(), fromWelcome, fromMembership) {
 		if addr != "" && !slices.Contains(out, addr) {
 			out = append(out, addr)
 		}
@@ -71,56 +70,56 @@ func (r *Replica) candidates() []string {
 	return out
 }
 
-// choose changes the choice, of the candidates there are now.
-func (r *Replica) choose(edit func(*choice)) {
-	known := r.candidates()
+// withSelector refreshes the selector's candidates and calls edit with it, holding r.mu.
+func (r *Replica) withSelector(edit func(*selector)) {
+	addrs := r.candidates()
 	r.mu.Lock()
-	c := &r.link.choice
-	c.know(known)
-	c.avoid = r.link.avoid
+	c := &r.link.selector
+	c.setCandidates(addrs)
+	c.avoidAddr = r.link.avoidAddr
 	edit(c)
 	r.mu.Unlock()
 }
 
-// addresses returns where to try, the best first. It measures those that were
-// never asked, if there is a choice.
-func (r *Replica) addresses(ctx context.Context) (out []string) {
-	var strange []string
-	r.choose(func(c *choice) { strange = c.strangers() })
-	r.measure(ctx, strange, surveyTimeout)
-	r.choose(func(c *choice) { out = c.order(r.cfg.Now()) })
+// rankedAddresses returns the addresses to try, best first. If there are several, it first probes those
+// that were never probed.
+func (r *Replica) rankedAddresses(ctx context.Context) (out []string) {
+	var unprobed []string
+	r.withSelector(func(c *selector) { unprobed = c.unprobed() })
+	r.probeAll(ctx, unprobed, initialProbeTimeout)
+	r.withSelector(func(c *selector) { out = c.order(r.cfg.Now()) })
 	return out
 }
 
-// keepNear measures the nodes that may serve this one, and ends the session when
-// one of them is clearly nearer than the one in session.
-func (r *Replica) keepNear(ctx context.Context) error {
+// probeLoop probes the candidates, and ends the session when one is clearly nearer than the current
+// upstream.
+func (r *Replica) probeLoop(ctx context.Context) error {
 	for {
 		var due []string
 		select {
 		case <-ctx.Done():
 			return nil
-		case due = <-r.ask:
-		case <-time.After(probeEvery/2 + r.jitter(probeEvery)):
-			r.choose(func(c *choice) { due = c.due() })
+		case due = <-r.probeNow:
+		case <-time.After(probeInterval/2 + r.randomDelay(probeInterval)):
+			r.withSelector(func(c *selector) { due = c.dueForProbe() })
 		}
-		r.measure(ctx, due, probeTimeout)
-		r.moveNearer()
+		r.probeAll(ctx, due, probeTimeout)
+		r.switchIfNearer()
 	}
 }
 
-// moveNearer ends the session if the node would be better off elsewhere. A
-// catch-up under way is not interrupted.
-func (r *Replica) moveNearer() {
+// switchIfNearer ends the session if the selector prefers another upstream. It never interrupts a
+// catch-up.
+func (r *Replica) switchIfNearer() {
 	now := r.cfg.Now()
 	to := ""
-	r.choose(func(c *choice) {
-		if r.link.talk != nil && r.pos.staged == 0 && r.pos.rev > 0 {
-			to = c.look(now)
+	r.withSelector(func(c *selector) {
+		if r.link.state != nil && r.pos.stagedRev == 0 && r.pos.rev > 0 {
+			to = c.switchTarget(now)
 		}
 		if to != "" {
-			c.moved = now
-			r.link.moves++
+			c.switchedAt = now
+			r.link.upstreamSwitches++
 		}
 	})
 	r.mu.Lock()
@@ -129,48 +128,48 @@ func (r *Replica) moveNearer() {
 	if to == "" || s == nil {
 		return
 	}
-	r.cfg.Logger.Info("another node is nearer; the session goes on there", "from", s.addr, "to", to)
-	s.end(errMoved)
+	r.cfg.Logger.Info("switching to a nearer upstream", "from", s.addr, "to", to)
+	s.requestClose(errSwitchingUpstream)
 }
 
-// measure opens a connection to each address at the same time, and closes it.
-func (r *Replica) measure(ctx context.Context, addrs []string, timeout time.Duration) {
+// probeAll probes the addresses concurrently by opening and closing a connection to each.
+func (r *Replica) probeAll(ctx context.Context, addrs []string, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var wg sync.WaitGroup
 	for _, addr := range addrs {
 		wg.Go(func() {
-			asked := r.cfg.Now()
+			startedAt := r.cfg.Now()
 			c, err := r.cfg.Dial(ctx, addr)
 			now := r.cfg.Now()
 			if err == nil {
 				_ = c.Close()
 			}
-			r.choose(func(c *choice) {
+			r.withSelector(func(c *selector) {
 				if err != nil {
-					c.unreachable(addr, now)
+					c.markUnreachable(addr, now)
 					return
 				}
-				c.measured(addr, now.Sub(asked), now)
+				c.recordRTT(addr, now.Sub(startedAt), now)
 			})
 		})
 	}
 	wg.Wait()
 }
 
-// A Candidate is a node that may serve this one.
+// A Candidate is a possible upstream: a master or relay that may serve this node.
 type Candidate struct {
 	Address string        `json:"address"`
-	RTT     time.Duration `json:"rtt_ns,omitempty"` // smoothed; 0: not measured yet
+	RTT     time.Duration `json:"rtt_ns,omitempty"` // smoothed; 0 if not measured yet
 	InUse   bool          `json:"in_use,omitempty"`
-	Down    bool          `json:"down,omitempty"` // it did not answer when it was last asked
+	Down    bool          `json:"down,omitempty"` // the last probe failed
 }
 
-// candidates returns them in the order in which they are known.
-func (c *choice) candidates() []Candidate {
+// candidates returns the status of each candidate, in the order given to setCandidates.
+func (c *selector) candidates() []Candidate {
 	var out []Candidate
 	for _, k := range c.list {
-		out = append(out, Candidate{k.addr, k.rtt, k.addr == c.using, k.down})
+		out = append(out, Candidate{k.addr, k.rtt, k.addr == c.current, k.down})
 	}
 	return out
 }

@@ -7,27 +7,27 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A branch whose catch-up breaks off may go on at a relay that has not come as far as who
-// sent the beginning: what that one had yet to send would then be missing.
-func TestPull_NobodyWhoIsBehindGoesOnWithACatchUp(t *testing.T) {
-	x := newTangleFiles(t).open(t, t)
+// An interrupted catch-up must not resume at a relay that is behind the original sender, because some
+// changes would be missing.
+func TestPull_LaggingUpstreamCannotResumeCatchUp(t *testing.T) {
+	x := newModelFiles(t).open(t, t)
 	defer x.close()
 	for i := range 30 {
 		x.m.edit(account(fmt.Sprint("more ", i), text(accTerritory, "north")))
 	}
-	x.m.part, x.r.cfg.PartItems = 5, 5
+	x.m.partItems, x.r.cfg.PartItems = 5, 5
 	part := x.feed.next()
-	if err := (&pull{r: x.r}).take(part); err != nil || part.Final || x.r.position().staged == 0 {
-		t.Fatalf("staged %d, final %t, %v", x.r.position().staged, part.Final, err)
+	if err := (&pull{r: x.r}).handleBatch(part); err != nil || part.Final || x.r.position().stagedRev == 0 {
+		t.Fatalf("first part: got staged revision %d, final %t, error %v; want a staged, non-final part", x.r.position().stagedRev, part.Final, err)
 	}
 	behind := *part
 	behind.To, behind.Upto, behind.Final, behind.Items = part.To-1, part.To-1, true, nil
-	if err := (&pull{r: x.r}).take(&behind); crm.CodeOf(err) != crm.CodeStale {
-		t.Errorf("from one who is behind: %v", err)
+	if err := (&pull{r: x.r}).handleBatch(&behind); crm.CodeOf(err) != crm.CodeStale {
+		t.Errorf("batch from a lagging upstream: got %v, want code stale", err)
 	}
-	x.m.part = 0
-	if err := (&pull{r: x.r}).take(x.feed.next()); err != nil {
+	x.m.partItems = 0
+	if err := (&pull{r: x.r}).handleBatch(x.feed.next()); err != nil {
 		t.Fatal(err)
 	}
-	x.same(t)
+	x.wantSameAsFullRebase(t)
 }

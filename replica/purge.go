@@ -13,35 +13,36 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A purge is a territory that this node had to give up and has dropped.
+// A purge records that this node dropped a territory after the site's grant was revoked.
 type purge struct {
 	Territory crm.TerritoryID
 	Code      string
-	Rev       crm.Rev // at which it left
-	Timeline  uint64  // in which Rev counts; 0 before purges named it
+	Rev       crm.Rev // revision at which it was dropped
+	Timeline  uint64  // timeline of Rev; 0 in purges that predate this field
 	Count     int     // records dropped
 }
 
-// dropForeign drops the territories that the site may not hold any more, and
-// notes that each is to be proven. A site without a record holds none.
-func (c *change) dropForeign(position) error {
-	a, err := authorOf(c.tx, c.r.cfg.ID.Site)
+// dropRevoked drops the territories that are no longer granted to the site, and queues a purge receipt for
+// each. A site without a record has no grants.
+func (c *change) dropRevoked(position) error {
+	granted, err := grantsOf(c.tx, c.r.cfg.ID.Site)
 	if err != nil {
 		return err
 	}
 	for _, t := range slices.Collect(c.tx.Territories()) {
-		if a.writable(t) || c.compared(t) {
+		if granted.writable(t) || c.hasDigest(t) {
 			continue
 		}
-		if err := c.giveUp(t); err != nil {
+		if err := c.purgeTerritory(t); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// compared reports whether the master counts t among those of this node.
-func (c *change) compared(t crm.TerritoryID) bool {
+// hasDigest reports whether the batch has a digest for t, which means that the master considers t granted
+// to this node.
+func (c *change) hasDigest(t crm.TerritoryID) bool {
 	for _, d := range c.batch.Digests {
 		if d.Territory == t {
 			return true
@@ -50,7 +51,7 @@ func (c *change) compared(t crm.TerritoryID) bool {
 	return false
 }
 
-func (c *change) giveUp(t crm.TerritoryID) error {
+func (c *change) purgeTerritory(t crm.TerritoryID) error {
 	code, err := territoryCode(c.tx, t)
 	if err != nil {
 		return err
@@ -59,9 +60,9 @@ func (c *change) giveUp(t crm.TerritoryID) error {
 	if err != nil {
 		return err
 	}
-	c.left = true
-	c.r.cfg.Logger.Warn("the site lost a territory; its records are purged", "territory", code, "records", n, "rev", c.batch.To)
-	list, err := purges(c.tx)
+	c.needsCompaction = true
+	c.r.cfg.Logger.Warn("the site lost a territory; purging its records", "territory", code, "records", n, "rev", c.batch.To)
+	list, err := readPurges(c.tx)
 	if err != nil {
 		return err
 	}
@@ -80,7 +81,7 @@ func territoryCode(tx *store.Tx, t crm.TerritoryID) (string, error) {
 	return fmt.Sprint(t), nil
 }
 
-func purges(tx *store.Tx) (list []purge, err error) {
+func readPurges(tx *store.Tx) (list []purge, err error) {
 	v, err := tx.Meta(metaPurge)
 	if err != nil || len(v) == 0 {
 		return nil, err
@@ -99,112 +100,115 @@ func setPurges(tx *store.Tx, list []purge) error {
 	return tx.SetMeta(metaPurge, v)
 }
 
-// keepPurged tidies whenever there may be something to tidy.
-func (r *Replica) keepPurged(ctx context.Context) error {
+// maintenanceLoop calls Maintain whenever there may be work to do.
+func (r *Replica) maintenanceLoop(ctx context.Context) error {
 	for ctx.Err() == nil {
-		again, err := r.Tidy(ctx)
+		nextRun, err := r.Maintain(ctx)
 		if err != nil && ctx.Err() == nil {
-			r.cfg.Logger.Error("the files could not be tidied; will be tried again", "error", err)
+			r.cfg.Logger.Error("file maintenance failed; will retry", "error", err)
 		}
-		if again != 0 {
-			r.awaitDirty(ctx, again, err != nil)
+		if nextRun != 0 {
+			r.waitForMaintenance(ctx, nextRun, err != nil)
 		}
 	}
 	return nil
 }
 
-// Tidy brings a damaged journal back to use where that can be done, and takes the
-// bytes of purged records out of the files: at once after a territory was lost,
-// else at most every Config.CompactEvery. A journal that has become mostly free space
-// shrinks. What is to be done
-// is read from the files each time, so nothing is forgotten over a crash. Run
-// calls it; without Run, call it after what Hear has brought, and again after the
-// time that it returns, if that is not negative. One goroutine at a time.
-func (r *Replica) Tidy(ctx context.Context) (again time.Duration, err error) {
-	if err := r.salvage(ctx); err != nil {
+// Maintain recovers a corrupt journal where possible, removes purged data from the files' free pages,
+// and shrinks a journal that is mostly free space. It compacts immediately after a territory is revoked,
+// and otherwise at most once per Config.CompactEvery. The pending work is read from the files each time,
+// so it survives a crash.
+//
+// Run calls Maintain. Without Run, call it after [SessionState.Receive], and again after the returned
+// duration unless that is negative. It must not be called concurrently.
+func (r *Replica) Maintain(ctx context.Context) (nextRun time.Duration, err error) {
+	if err := r.salvageJournal(ctx); err != nil {
 		return r.cfg.CompactEvery, err
 	}
-	todo, err := r.unpurged()
-	if err == nil && !todo.any() {
-		if r.journalSound() != nil {
+	work, err := r.purgeWork()
+	if err == nil && !work.isPending() {
+		if r.journalErr() != nil {
 			return r.cfg.CompactEvery, nil
 		}
-		if err := r.shrink(); err != nil {
+		if err := r.shrinkJournal(); err != nil {
 			return r.cfg.CompactEvery, err
 		}
 		return -1, nil
 	}
-	wait := r.cfg.CompactEvery - r.cfg.Now().Sub(r.tidied)
-	if err == nil && len(todo.lost)+len(todo.owed) == 0 && wait > 0 {
+	wait := r.cfg.CompactEvery - r.cfg.Now().Sub(r.lastCompactionAttempt)
+	if err == nil && len(work.revoked)+len(work.erasures) == 0 && wait > 0 {
 		return wait, nil
 	}
 	if err == nil {
-		err = r.purge(ctx, todo)
+		err = r.purge(ctx, work)
 	}
-	r.tidied = r.cfg.Now()
+	r.lastCompactionAttempt = r.cfg.Now()
 	if err != nil {
 		return r.cfg.CompactEvery, err
 	}
 	return 0, nil
 }
 
-// awaitDirty waits for more to purge, for wait if that is not negative, or, after
-// a failure, for wait only.
-func (r *Replica) awaitDirty(ctx context.Context, wait time.Duration, failed bool) {
-	var after <-chan time.Time
+// waitForMaintenance waits until there is more to purge or, unless wait is negative, until wait has
+// elapsed. After a failure it always waits the full time.
+func (r *Replica) waitForMaintenance(ctx context.Context, wait time.Duration, failed bool) {
+	var timeout <-chan time.Time
 	if wait >= 0 {
 		t := time.NewTimer(wait)
 		defer t.Stop()
-		after = t.C
+		timeout = t.C
 	}
-	dirty := r.dirty
+	compactionNeeded := r.compactionNeeded
 	if failed {
-		dirty = nil
+		compactionNeeded = nil
 	}
 	select {
 	case <-ctx.Done():
-	case <-dirty:
-	case <-after:
+	case <-compactionNeeded:
+	case <-timeout:
 	}
 }
 
-// An unpurged says what is to be removed.
-type unpurged struct {
-	lost    []purge
-	base    []byte         // mark of the base: purged bytes may be in it; nil: none are
-	journal []byte         // the same of the journal
-	owed    []crm.RecordID // erasures that are to be acknowledged
+// purgeWork describes what remains to be purged.
+type purgeWork struct {
+	revoked       []purge
+	baseMarker    []byte         // compaction marker of the base; nil if its free pages have no purged data
+	journalMarker []byte         // compaction marker of the journal
+	erasures      []crm.RecordID // erasures to acknowledge
 }
 
-func (u unpurged) any() bool { return u.dirty() || len(u.owed) > 0 }
+func (work purgeWork) isPending() bool { return work.needsRewrite() || len(work.erasures) > 0 }
 
-// dirty reports whether the files are to be rewritten.
-func (u unpurged) dirty() bool { return len(u.lost) > 0 || u.base != nil || u.journal != nil }
+// needsRewrite reports whether the files must be rewritten.
+func (work purgeWork) needsRewrite() bool {
+	return len(work.revoked) > 0 || work.baseMarker != nil || work.journalMarker != nil
+}
 
-func (r *Replica) unpurged() (u unpurged, err error) {
-	err = r.journal.View(func(j *store.JTx) error {
+func (r *Replica) purgeWork() (work purgeWork, err error) {
+	err = r.journal.View(func(j *store.JournalTx) error {
 		return r.base.View(func(tx *store.Tx) (err error) {
 			if rev, err := tx.Rev(); err != nil || rev == 0 {
 				return err
 			}
-			if u.lost, err = purges(tx); err != nil {
+			if work.revoked, err = readPurges(tx); err != nil {
 				return err
 			}
-			if u.base, err = mark(tx); err != nil {
+			if work.baseMarker, err = compactionMarker(tx); err != nil {
 				return err
 			}
-			if u.journal, err = mark(j); err != nil {
+			if work.journalMarker, err = compactionMarker(j); err != nil {
 				return err
 			}
-			u.owed, err = r.owed(j, tx)
+			work.erasures, err = r.pendingErasures(j, tx)
 			return err
 		})
 	})
-	return u, err
+	return work, err
 }
 
-// mark returns the mark that purged bytes are in a file, nil if there is none.
-func mark(b blobs) ([]byte, error) {
+// compactionMarker returns a file's compaction marker, or nil if it has none. The marker is set while
+// purged data may still be in the file's free pages.
+func compactionMarker(b metaTx) ([]byte, error) {
 	v, err := b.Meta(metaCompact)
 	if len(v) == 0 {
 		v = nil
@@ -212,21 +216,21 @@ func mark(b blobs) ([]byte, error) {
 	return v, err
 }
 
-// purge rewrites the files without what was dropped, and then proves it. A mark
-// that was renewed meanwhile stays.
-func (r *Replica) purge(ctx context.Context, u unpurged) error {
-	if r.cfg.Purge != nil { // also if no record of it is here: the keys may be
+// purge rewrites the files without the dropped data and then commits the receipts. A compaction marker
+// that changed in the meantime is kept.
+func (r *Replica) purge(ctx context.Context, work purgeWork) error {
+	if r.cfg.Purge != nil { // the node may have a record's encryption keys without the record
 		if err := r.cfg.Purge(ctx); err != nil {
-			return fmt.Errorf("purge what is beside the records: %w", err)
+			return fmt.Errorf("purge data stored outside the records: %w", err)
 		}
 	}
-	if !u.dirty() {
-		return r.acknowledge(ctx, u.owed)
+	if !work.needsRewrite() {
+		return r.acknowledgeErasures(ctx, work.erasures)
 	}
-	if err := r.dropOrphans(); err != nil {
+	if err := r.redactOrphans(); err != nil {
 		return err
 	}
-	if err := r.dropWords(); err != nil {
+	if err := r.dropOutcomeMessages(); err != nil {
 		return err
 	}
 	if err := r.dropMergedHistory(); err != nil {
@@ -235,37 +239,38 @@ func (r *Replica) purge(ctx context.Context, u unpurged) error {
 	if err := r.compact(); err != nil {
 		return err
 	}
-	for _, p := range u.lost {
-		if err := r.prove(ctx, p); err != nil {
-			return fmt.Errorf("prove the purge of territory %s: %w", p.Code, err)
+	for _, p := range work.revoked {
+		if err := r.commitPurgeReceipt(ctx, p); err != nil {
+			return fmt.Errorf("commit the purge receipt for territory %s: %w", p.Code, err)
 		}
 	}
 	err := r.base.Update(func(tx *store.Tx) error {
-		list, err := purges(tx)
+		list, err := readPurges(tx)
 		if err != nil {
 			return err
 		}
-		list = slices.DeleteFunc(list, func(p purge) bool { return slices.Contains(u.lost, p) })
+		list = slices.DeleteFunc(list, func(p purge) bool { return slices.Contains(work.revoked, p) })
 		if err := setPurges(tx, list); err != nil {
 			return err
 		}
-		return unmark(tx, u.base)
+		return clearCompactionMarker(tx, work.baseMarker)
 	})
-	if err == nil && u.journal != nil {
-		err = r.journal.Update(func(j *store.JTx) error { return unmark(j, u.journal) })
+	if err == nil && work.journalMarker != nil {
+		err = r.journal.Update(func(j *store.JournalTx) error { return clearCompactionMarker(j, work.journalMarker) })
 	}
 	if err != nil {
 		return err
 	}
-	return r.acknowledge(ctx, u.owed)
+	return r.acknowledgeErasures(ctx, work.erasures)
 }
 
-// worthShrinking is how much free space a journal keeps for the next outage at least.
-const worthShrinking = 16 << 20
+// minShrinkBytes is the amount of free space below which the journal is not shrunk. That space is reused
+// during the next outage.
+const minShrinkBytes = 16 << 20
 
-// shrink gives the disk back what an outage has left of free space in the journal.
-func (r *Replica) shrink() error {
-	if s := r.journal.Stats(); s.FreeBytes < worthShrinking || s.FreeBytes < s.Bytes/2 {
+// shrinkJournal releases the free space that an outage left in the journal.
+func (r *Replica) shrinkJournal() error {
+	if s := r.journal.Stats(); s.FreeBytes < minShrinkBytes || s.FreeBytes < s.Bytes/2 {
 		return nil
 	}
 	return r.journal.Compact()
@@ -279,19 +284,19 @@ func (r *Replica) compact() error {
 	return r.journal.Compact()
 }
 
-func unmark(b blobs, was []byte) error {
-	now, err := mark(b)
-	if err != nil || now == nil || !bytes.Equal(now, was) {
+func clearCompactionMarker(b metaTx, expected []byte) error {
+	current, err := compactionMarker(b)
+	if err != nil || current == nil || !bytes.Equal(current, expected) {
 		return err
 	}
 	return b.SetMeta(metaCompact, nil)
 }
 
-// markTail has the tail looked through once the base is whole again: what its
-// Mutations are about may not come back with it.
-func (r *Replica) markTail(j *store.JTx) error {
+// scheduleTailScan sets the journal's compaction marker if the tail is not empty, so that redactOrphans
+// runs once the base is complete again. The new base may lack records that the tail's mutations refer to.
+func (r *Replica) scheduleTailScan(j *store.JournalTx) error {
 	for _, err := range j.Tail(0) {
-		if err := r.tolerate(err); err != nil {
+		if err := r.tolerateCorruption(err); err != nil {
 			return err
 		}
 		return setNumber(j, metaCompact, 0)
@@ -299,12 +304,12 @@ func (r *Replica) markTail(j *store.JTx) error {
 	return nil
 }
 
-// dropOrphans withholds the Mutations of the tail that the masters have decided
-// and whose records are not here any more: they hold the records' values. Their
-// numbers stay, so that masters restored from a backup that lacks them can go on.
-// What restored masters have lost is still to be sent.
-func (r *Replica) dropOrphans() error {
-	return r.journal.Update(func(j *store.JTx) error {
+// redactOrphans redacts the decided mutations in the tail that contain erased data or are orphans. An
+// orphan changes a record that is no longer on this node, and contains that record's values. Sequence
+// numbers are kept, so that masters restored from an older backup can continue the chain. Mutations that
+// restored masters have lost are not redacted, because they must still be resent.
+func (r *Replica) redactOrphans() error {
+	return r.journal.Update(func(j *store.JournalTx) error {
 		return r.base.View(func(tx *store.Tx) error {
 			p, err := readPosition(tx)
 			if err != nil {
@@ -315,19 +320,19 @@ func (r *Replica) dropOrphans() error {
 				if err != nil {
 					return err
 				}
-				if e.Seq > p.decided {
+				if e.Seq > p.decidedSeq {
 					break
 				}
-				orphan, forgotten, err := fate(tx, e)
+				orphan, hasErasedData, err := redactionReasons(tx, e)
 				if err != nil {
 					return err
 				}
-				if orphan || forgotten {
+				if orphan || hasErasedData {
 					orphans = append(orphans, e.Seq)
 				}
 			}
 			for _, seq := range orphans {
-				if _, err := j.Withhold(seq); err != nil {
+				if _, err := j.Redact(seq); err != nil {
 					return err
 				}
 			}
@@ -336,10 +341,10 @@ func (r *Replica) dropOrphans() error {
 	})
 }
 
-// fate reports whether a record that the Mutation is about is not here, and whether it tells
-// what an erasure has every node forget.
-func fate(tx *store.Tx, e store.Entry) (orphan, forgotten bool, err error) {
-	if e.Withheld {
+// redactionReasons reports whether the mutation is an orphan, meaning that it refers to a record that is
+// not on this node, and whether it contains erased data.
+func redactionReasons(tx *store.Tx, e store.Entry) (orphan, hasErasedData bool, err error) {
+	if e.Redacted {
 		return false, false, nil
 	}
 	m, err := crm.DecodeMutation(e.Bytes)
@@ -349,107 +354,107 @@ func fate(tx *store.Tx, e store.Entry) (orphan, forgotten bool, err error) {
 	for i := range m.Ops {
 		op := &m.Ops[i]
 		rec, err := tx.Record(op.Entity, op.Record)
-		if err == nil && (rec == nil || rec.Merged()) { // merged: what it had is the other one's
+		if err == nil && (rec == nil || rec.Merged()) { // the survivor of a merge has its values
 			rec, err = crm.Survivor(tx.Record, op.Entity, op.Record)
 		}
 		if err != nil {
 			return false, false, err
 		}
-		if forgotten, err = isForgotten(tx, op, rec, e.At); forgotten || err != nil {
-			return false, forgotten, err
+		if hasErasedData, err = containsErasedData(tx, op, rec, e.SavedAtMillis); hasErasedData || err != nil {
+			return false, hasErasedData, err
 		}
 		orphan = orphan || rec == nil && op.Entity != crm.EntityPurge
 	}
 	return orphan, false, nil
 }
 
-// dropWords takes the sentence out of outcomes whose note on the attention list is
-// not here any more: it names the record. A relay has those of the nodes below too.
-func (r *Replica) dropWords() error {
+// dropOutcomeMessages clears the message of each outcome whose review item is no longer on this node,
+// because the message names the record. On a relay this includes the outcomes of downstream nodes.
+func (r *Replica) dropOutcomeMessages() error {
 	err := r.base.Update(func(tx *store.Tx) error {
-		noted, err := noted(tx)
+		editsInReview, err := editsInReview(tx)
 		if err != nil {
 			return err
 		}
-		var bare []crm.Outcome
+		var cleared []crm.Outcome
 		for o, err := range tx.AllOutcomes() {
 			if err != nil {
 				return err
 			}
-			if o.Message != "" && !noted[editNumber{o.Node, o.Seq}] {
+			if o.Message != "" && !editsInReview[mutationID{o.Node, o.Seq}] {
 				o.Message = ""
-				bare = append(bare, o)
+				cleared = append(cleared, o)
 			}
 		}
-		if len(bare) == 0 {
-			return errNothing
+		if len(cleared) == 0 {
+			return errNothingToWrite
 		}
-		for _, o := range bare {
+		for _, o := range cleared {
 			if err := tx.PutOutcome(o); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	if errors.Is(err, errNothing) {
+	if errors.Is(err, errNothingToWrite) {
 		return nil
 	}
 	return err
 }
 
-// dropMergedHistory drops the history of merged records whose survivor has left.
+// dropMergedHistory drops the history of merged records whose survivor is no longer on this node.
 func (r *Replica) dropMergedHistory() error {
 	err := r.base.Update(func(tx *store.Tx) error {
-		n, err := tx.ForgetMerged()
+		n, err := tx.EraseMergedHistory()
 		if n == 0 && err == nil {
-			return errNothing
+			return errNothingToWrite
 		}
 		return err
 	})
-	if errors.Is(err, errNothing) {
+	if errors.Is(err, errNothingToWrite) {
 		return nil
 	}
 	return err
 }
 
-// survivorsLeft notes that values have left if a record was merged into one that is not
-// here. The survivor may have come and gone within the batch, so that nothing else left.
-func (c *change) survivorsLeft(position) error {
-	for _, k := range c.merged {
-		kept, err := crm.Survivor(c.tx.Record, k.Entity, k.ID)
+// checkMergeSurvivors requests a compaction if a record was merged into one that is not on this node. The
+// survivor may have arrived and moved out within the batch, in which case nothing else requests one.
+func (c *change) checkMergeSurvivors(position) error {
+	for _, k := range c.mergedTombstones {
+		survivor, err := crm.Survivor(c.tx.Record, k.Entity, k.ID)
 		if err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
 			return err
 		}
-		c.left = c.left || kept == nil
+		c.needsCompaction = c.needsCompaction || survivor == nil
 	}
 	return nil
 }
 
-type editNumber struct {
+type mutationID struct {
 	node crm.NodeID
 	seq  crm.Seq
 }
 
-// noted returns which Mutations are on the attention list here.
-func noted(tx *store.Tx) (map[editNumber]bool, error) {
-	out := map[editNumber]bool{}
-	for rec, err := range tx.Scan(crm.EntityAttention) {
+// editsInReview returns the mutations that have a review item on this node.
+func editsInReview(tx *store.Tx) (map[mutationID]bool, error) {
+	out := map[mutationID]bool{}
+	for rec, err := range tx.Scan(crm.EntityReview) {
 		if err != nil {
 			return nil, err
 		}
-		out[editNumber{crm.NodeID(rec.Value(crm.AttentionNode).Int()), crm.Seq(rec.Value(crm.AttentionSeq).Int())}] = true
+		out[mutationID{crm.NodeID(rec.Value(crm.ReviewNode).Int()), crm.Seq(rec.Value(crm.ReviewSeq).Int())}] = true
 	}
 	return out, nil
 }
 
-// dropForbidden withholds the Mutations that were rejected because the site has lost
-// the territory: nothing of it may stay, not even what was asked for in vain.
-func dropForbidden(j *store.JTx, notes []crm.Outcome) error {
-	for _, o := range notes {
+// redactTerritoryRejections redacts the mutations that were rejected because the site's territory was
+// revoked. No data of that territory may remain, even in a rejected edit.
+func redactTerritoryRejections(j *store.JournalTx, outcomes []crm.Outcome) error {
+	for _, o := range outcomes {
 		if o.Code != crm.CodeTerritory {
 			continue
 		}
-		if _, err := j.Withhold(o.Seq); err != nil {
+		if _, err := j.Redact(o.Seq); err != nil {
 			return err
 		}
 		if err := setNumber(j, metaCompact, uint64(o.Rev)); err != nil {
@@ -459,21 +464,21 @@ func dropForbidden(j *store.JTx, notes []crm.Outcome) error {
 	return nil
 }
 
-// withholdForbidden does the same for Mutations that were just settled, by what
-// the base has of their outcomes.
-func (r *Replica) withholdForbidden(j *store.JTx, tx *store.Tx, settled []crm.Seq) error {
-	if len(settled) == 0 {
+// redactConfirmedRejections calls redactTerritoryRejections for newly confirmed mutations, using their
+// outcomes in the base.
+func (r *Replica) redactConfirmedRejections(j *store.JournalTx, tx *store.Tx, confirmed []crm.Seq) error {
+	if len(confirmed) == 0 {
 		return nil
 	}
-	var notes []crm.Outcome
-	for o, err := range tx.Outcomes(r.cfg.ID.Node, settled[0]-1) {
+	var outcomes []crm.Outcome
+	for o, err := range tx.Outcomes(r.cfg.ID.Node, confirmed[0]-1) {
 		if err != nil {
 			return err
 		}
-		if o.Seq > settled[len(settled)-1] {
+		if o.Seq > confirmed[len(confirmed)-1] {
 			break
 		}
-		notes = append(notes, o)
+		outcomes = append(outcomes, o)
 	}
-	return dropForbidden(j, notes)
+	return redactTerritoryRejections(j, outcomes)
 }

@@ -15,198 +15,195 @@ import (
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// maxFlights bounds the pushes that a master has not answered yet.
-const maxFlights = 4
+// maxInFlightPushes is the maximum number of unacknowledged pushes.
+const maxInFlightPushes = 4
 
-// A push sends the outbox, several frames ahead of the answers. It removes
-// nothing from the outbox: only the feed does.
+// A push sends the outbox, with several frames in flight. It never removes entries from the outbox; only
+// the feed does.
 type push struct {
-	r       *Replica
-	began   time.Time     // the session
-	start   crm.Seq       // what the masters had at the Welcome
-	hash    crm.ChainHash // after it
-	taken   crm.Seq       // the masters have everything up to here
-	next    crm.Seq       // to be sent next
-	sent    crm.Seq       // everything sent was up to here
-	flights []flight
-	notNow  time.Time // of a Busy master: when it may be asked again; zero: at once
+	r              *Replica
+	sessionStart   time.Time     // start of the session
+	startSeq       crm.Seq       // the masters' last Seq in the Welcome
+	startHash      crm.ChainHash // chain hash after startSeq
+	ackedSeq       crm.Seq       // highest Seq that the masters have acknowledged
+	nextSeq        crm.Seq       // next Seq to send
+	highestSentSeq crm.Seq       // highest Seq sent
+	inFlight       []inFlightPush
+	retryAt        time.Time // earliest retry after a Busy frame; zero means now
 }
 
-// A flight is a Push that was not answered yet.
-type flight struct {
-	last crm.Seq
-	at   []int64 // when its Mutations were acknowledged here, Unix milliseconds
-	sent time.Time
+// An inFlightPush is a Push that was sent and is not acknowledged yet.
+type inFlightPush struct {
+	lastSeq       crm.Seq
+	savedAtMillis []int64 // when each mutation was saved locally, in Unix milliseconds
+	sentAt        time.Time
 }
 
-// pushes returns what the outbox holds and the master has room for. It counts as
-// sent.
-func (p *push) pushes(now time.Time) (out []syncproto.Frame, err error) {
-	if late := p.overdue(); !late.IsZero() && !now.Before(late) {
-		p.rewind(p.taken + 1)
+// nextPushes returns new Push frames until maxInFlightPushes are unacknowledged, and treats them as sent.
+func (p *push) nextPushes(now time.Time) (out []syncproto.Frame, err error) {
+	if deadline := p.ackDeadline(); !deadline.IsZero() && !now.Before(deadline) {
+		p.rewind(p.ackedSeq + 1)
 	}
-	if !now.Before(p.notNow) {
-		p.notNow = time.Time{}
+	if !now.Before(p.retryAt) {
+		p.retryAt = time.Time{}
 	}
-	for p.notNow.IsZero() && len(p.flights) < maxFlights && p.next <= p.r.position().last {
-		f, fl, err := p.read()
+	for p.retryAt.IsZero() && len(p.inFlight) < maxInFlightPushes && p.nextSeq <= p.r.position().lastSeq {
+		f, fl, err := p.buildPush()
 		if crm.CodeOf(err) == crm.CodeCorrupt {
-			return out, p.r.tolerate(err) // what comes behind is chained to what cannot be read
+			return out, p.r.tolerateCorruption(err) // later entries are chained to the unreadable one
 		}
 		if err != nil {
 			return out, err
 		}
-		fl.sent = now
-		p.flights = append(p.flights, fl)
-		p.next, p.sent = fl.last+1, max(p.sent, fl.last)
+		fl.sentAt = now
+		p.inFlight = append(p.inFlight, fl)
+		p.nextSeq, p.highestSentSeq = fl.lastSeq+1, max(p.highestSentSeq, fl.lastSeq)
 		out = append(out, f)
 	}
 	return out, nil
 }
 
-// overdue is when the oldest flight counts as lost; zero if there is none.
-func (p *push) overdue() time.Time {
-	if len(p.flights) == 0 {
+// ackDeadline returns when the oldest unacknowledged Push times out, or zero if there is none.
+func (p *push) ackDeadline() time.Time {
+	if len(p.inFlight) == 0 {
 		return time.Time{}
 	}
-	return p.flights[0].sent.Add(3*p.r.cfg.HeartbeatEvery + 1)
+	return p.inFlight[0].sentAt.Add(3*p.r.cfg.HeartbeatEvery + 1)
 }
 
-// read takes the next Mutations from the journal: of the outbox, and of the tail
-// what masters that were restored from a backup have lost. It takes what one entry
-// of the masters' log holds, so that none is made for a few that are left over.
-func (p *push) read() (*syncproto.Push, flight, error) {
-	f, fl, size := &syncproto.Push{}, flight{}, 0
-	if err := p.r.journal.Mend(); err != nil {
-		return nil, fl, err // a master must not hear of what a crash may take back
+// buildPush builds the next Push from the outbox, or from the tail if restored masters have lost
+// mutations. It sizes the frame to fit one Raft entry, so that a small remainder does not need an entry of
+// its own.
+func (p *push) buildPush() (*syncproto.Push, inFlightPush, error) {
+	f, fl, size := &syncproto.Push{}, inFlightPush{}, 0
+	if err := p.r.journal.RecoverSync(); err != nil {
+		return nil, fl, err // never send a mutation that a crash could still lose
 	}
-	err := p.r.journal.View(func(j *store.JTx) error {
-		first, before, err := p.following(j)
+	err := p.r.journal.View(func(j *store.JournalTx) error {
+		first, prevHash, err := p.nextToSend(j)
 		if err != nil {
 			return err
 		}
-		f.First, fl.last = first, first-1
+		f.First, fl.lastSeq = first, first-1
 		for {
-			e, where, err := j.Entry(fl.last + 1)
-			if err == nil && e.Withheld {
-				e.Bytes, err = standIn(j, e, before)
+			e, where, err := j.Entry(fl.lastSeq + 1)
+			if err == nil && e.Redacted {
+				e.Bytes, err = redactedPlaceholder(j, e, prevHash)
 			}
 			if crm.CodeOf(err) == crm.CodeCorrupt && len(f.Mutations) > 0 {
 				return nil
 			}
-			if size += len(e.Bytes) + serving.RoomHead; err != nil || where == store.Nowhere || size > serving.Room {
+			if size += len(e.Bytes) + serving.MutationOverhead; err != nil || where == store.Nowhere || size > serving.MaxSubmissionBytes {
 				return err
 			}
 			f.Mutations = append(f.Mutations, e.Bytes)
-			fl.last, before = e.Seq, e.Chain
-			fl.at = append(fl.at, e.At)
+			fl.lastSeq, prevHash = e.Seq, e.Chain
+			fl.savedAtMillis = append(fl.savedAtMillis, e.SavedAtMillis)
 		}
 	})
 	if err != nil {
 		return nil, fl, err
 	}
 	if len(f.Mutations) == 0 {
-		return nil, fl, lacking(p.next)
+		return nil, fl, missingEditError(p.nextSeq)
 	}
 	return f, fl, nil
 }
 
-// following returns the number that comes next: p.next, or where a renumbering has
-// left out some, that of the Mutation which is chained to the one before. It also
-// returns the chain hash before it, unless the Mutation itself says that.
-func (p *push) following(j *store.JTx) (next crm.Seq, before crm.ChainHash, err error) {
-	e, where, err := j.Entry(p.next)
-	if err != nil || where != store.Nowhere && !e.Withheld {
-		return p.next, before, err
+// nextToSend returns the next Seq to send. That is p.nextSeq or, if renumbering skipped some numbers, the
+// Seq of the mutation that continues the chain. It also returns the previous chain hash, unless the
+// mutation itself contains it.
+func (p *push) nextToSend(j *store.JournalTx) (next crm.Seq, prevHash crm.ChainHash, err error) {
+	e, where, err := j.Entry(p.nextSeq)
+	if err != nil || where != store.Nowhere && !e.Redacted {
+		return p.nextSeq, prevHash, err
 	}
-	before = p.hash
-	if p.next != p.start+1 {
-		last, where, err := j.Entry(p.next - 1)
+	prevHash = p.startHash
+	if p.nextSeq != p.startSeq+1 {
+		last, where, err := j.Entry(p.nextSeq - 1)
 		if err != nil || where == store.Nowhere {
-			return 0, before, errors.Join(err, lacking(p.next-1))
+			return 0, prevHash, errors.Join(err, missingEditError(p.nextSeq-1))
 		}
-		before = last.Chain
+		prevHash = last.Chain
 	}
 	if where != store.Nowhere {
-		return p.next, before, nil
+		return p.nextSeq, prevHash, nil
 	}
-	for _, part := range []iter.Seq2[store.Entry, error]{j.Tail(p.next), j.Outbox(p.next)} {
-		for e, err := range part {
-			if err != nil || !p.follows(e, before) {
-				return 0, before, errors.Join(err, lacking(p.next))
+	for _, entries := range []iter.Seq2[store.Entry, error]{j.Tail(p.nextSeq), j.Outbox(p.nextSeq)} {
+		for e, err := range entries {
+			if err != nil || !p.follows(e, prevHash) {
+				return 0, prevHash, errors.Join(err, missingEditError(p.nextSeq))
 			}
-			return e.Seq, before, nil
+			return e.Seq, prevHash, nil
 		}
 	}
-	return 0, before, lacking(p.next)
+	return 0, prevHash, missingEditError(p.nextSeq)
 }
 
-// follows reports whether a Mutation is chained to the one that left the hash.
-func (p *push) follows(e store.Entry, before crm.ChainHash) bool {
-	if e.Withheld {
-		return e.Chain == crm.Withheld{Node: p.r.cfg.ID.Node, Seq: e.Seq, Prev: before}.Renumbered().After
+// follows reports whether e is chained to prevHash.
+func (p *push) follows(e store.Entry, prevHash crm.ChainHash) bool {
+	if e.Redacted {
+		return e.Chain == crm.Redacted{Node: p.r.cfg.ID.Node, Seq: e.Seq, Prev: prevHash}.Renumbered().After
 	}
 	m, err := crm.DecodeMutation(e.Bytes)
-	return err == nil && m.Prev == before
+	return err == nil && m.Prev == prevHash
 }
 
-// standIn returns what is sent in place of a Mutation that this node may not hold
-// any more, or that was damaged.
-func standIn(j *store.JTx, e store.Entry, before crm.ChainHash) ([]byte, error) {
+// redactedPlaceholder returns the bytes that are sent in place of a purged or corrupt mutation.
+func redactedPlaceholder(j *store.JournalTx, e store.Entry, prevHash crm.ChainHash) ([]byte, error) {
 	id, err := j.Identity()
 	if err != nil {
 		return nil, err
 	}
-	return crm.AppendWithheld(nil, crm.Withheld{Node: id.Node, Incarnation: id.Incarnation, Seq: e.Seq, Prev: before, After: e.Chain}), nil
+	return crm.AppendRedacted(nil, crm.Redacted{Node: id.Node, Incarnation: id.Incarnation, Seq: e.Seq, Prev: prevHash, After: e.Chain}), nil
 }
 
-// lacking is the error for an edit that the masters ask for in vain.
-func lacking(seq crm.Seq) error {
+// missingEditError returns the error for an edit that the masters need and this node no longer has.
+func missingEditError(seq crm.Seq) error {
 	return &crm.Error{Code: crm.CodeFrozen, Op: "push", Item: fmt.Sprintf("edit %d", seq),
-		Message: "the masters ask for an edit that this node has not kept: they were restored from an older backup than the last one; restore the newest, or let the node join anew"}
+		Message: "the masters need an edit that this node no longer has because they were not restored from the latest backup; restore the latest backup or rejoin this node"}
 }
 
-// heard takes the master's answer to a Push.
-func (p *push) heard(f syncproto.Frame, now time.Time) {
+// handleReply processes the master's reply to a Push.
+func (p *push) handleReply(f syncproto.Frame, now time.Time) {
 	switch f := f.(type) {
 	case *syncproto.Pushed:
-		p.landed(min(f.Seq, max(p.sent, p.taken)), now)
+		p.recordAck(min(f.Seq, max(p.highestSentSeq, p.ackedSeq)), now)
 	case *syncproto.Gap:
-		if f.Expected > p.taken && f.Expected <= p.sent+1 {
+		if f.Expected > p.ackedSeq && f.Expected <= p.highestSentSeq+1 {
 			p.rewind(f.Expected)
 		}
 	case *syncproto.Busy:
-		p.rewind(p.taken + 1)
+		p.rewind(p.ackedSeq + 1)
 		wait := min(time.Duration(f.RetryAfterMillis)*time.Millisecond, p.r.cfg.BackoffMax)
-		p.notNow = now.Add(wait + p.r.jitter(wait/2))
+		p.retryAt = now.Add(wait + p.r.randomDelay(wait/2))
 	}
 }
 
-// landed notes that the Mutations up to seq are durable in the masters' log.
-func (p *push) landed(seq crm.Seq, now time.Time) {
-	for len(p.flights) > 0 && p.flights[0].last <= seq {
-		p.measure(p.flights[0], now)
-		p.flights = p.flights[1:]
+// recordAck records that the mutations up to seq are durable in the masters' log.
+func (p *push) recordAck(seq crm.Seq, now time.Time) {
+	for len(p.inFlight) > 0 && p.inFlight[0].lastSeq <= seq {
+		p.observeAck(p.inFlight[0], now)
+		p.inFlight = p.inFlight[1:]
 	}
-	p.taken = max(p.taken, seq)
-	p.next = max(p.next, p.taken+1)
+	p.ackedSeq = max(p.ackedSeq, seq)
+	p.nextSeq = max(p.nextSeq, p.ackedSeq+1)
 }
 
-// measure tells metrics and traces of a flight that has landed.
-func (p *push) measure(fl flight, now time.Time) {
+// observeAck records metrics and traces for an acknowledged Push.
+func (p *push) observeAck(fl inFlightPush, now time.Time) {
 	cfg := &p.r.cfg
-	for i, millis := range fl.at {
-		at, line := time.UnixMilli(millis), "up"
-		if at.Before(p.began) {
-			line = "down"
+	for i, millis := range fl.savedAtMillis {
+		at, wan := time.UnixMilli(millis), "online"
+		if at.Before(p.sessionStart) {
+			wan = "offline"
 		}
-		edit := tracing.Edit{Node: cfg.ID.Node, Seq: fl.last - crm.Seq(len(fl.at)-1-i)}
-		trace := cfg.Tracer.Step("push", edit, fl.sent, slog.String("tradepost.line", line))
-		meter.Observe(cfg.Metrics.shipTime.WithLabelValues(line), now.Sub(at), trace)
-		cfg.Metrics.shipped.Inc()
+		edit := tracing.Edit{Node: cfg.ID.Node, Seq: fl.lastSeq - crm.Seq(len(fl.savedAtMillis)-1-i)}
+		trace := cfg.Tracer.ReportStep("push", edit, fl.sentAt, slog.String("tradepost.wan", wan))
+		meter.Observe(cfg.Metrics.pushTime.WithLabelValues(wan), now.Sub(at), trace)
+		cfg.Metrics.pushedEdits.Inc()
 	}
 }
 
-// rewind sends again from seq on. What the master has already taken it knows by
-// number and hash.
-func (p *push) rewind(seq crm.Seq) { p.next, p.flights = seq, nil }
+// rewind resends from seq. The master detects duplicates by Seq and chain hash.
+func (p *push) rewind(seq crm.Seq) { p.nextSeq, p.inFlight = seq, nil }

@@ -11,10 +11,9 @@ import (
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// TestPush_FillsOneEntry: what one push carries goes into one entry of the
-// masters' log, and one Mutation more would not.
+// Each push fits in one Raft entry, and one more mutation would not fit.
 func TestPush_FillsOneEntry(t *testing.T) {
-	r, err := Open(tangleConfig(newTangleFiles(t).dir, time.Now))
+	r, err := Open(modelConfig(newModelFiles(t).dir, time.Now))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,23 +25,23 @@ func TestPush_FillsOneEntry(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p := push{r: r, next: 1}
-	out, err := p.pushes(time.Now())
+	p := push{r: r, nextSeq: 1}
+	out, err := p.nextPushes(time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
-	left, next := 0, crm.Seq(1)
+	freeBytes, next := 0, crm.Seq(1)
 	for _, f := range out {
 		f := f.(*syncproto.Push)
-		if first := len(f.Mutations[0]) + serving.RoomHead; f.First != next || next > 1 && first <= left {
-			t.Errorf("push from %d, want %d; its first takes %d bytes and the one before has %d left", f.First, next, first, left)
+		if first := len(f.Mutations[0]) + serving.MutationOverhead; f.First != next || next > 1 && first <= freeBytes {
+			t.Errorf("push from %d, want %d; its first mutation is %d bytes and the previous push has %d bytes free", f.First, next, first, freeBytes)
 		}
-		left = serving.Room
+		freeBytes = serving.MaxSubmissionBytes
 		for _, m := range f.Mutations {
-			left -= len(m) + serving.RoomHead
+			freeBytes -= len(m) + serving.MutationOverhead
 		}
-		if left < 0 {
-			t.Errorf("the push from %d takes %d bytes too many for one entry", f.First, -left)
+		if freeBytes < 0 {
+			t.Errorf("the push from %d exceeds one entry by %d bytes", f.First, -freeBytes)
 		}
 		next += crm.Seq(len(f.Mutations))
 	}

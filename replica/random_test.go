@@ -13,25 +13,24 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A story is a random history of one branch and its master: edits on both
-// sides, cuts, crashes, lost grants. At its end nothing acknowledged is missing
-// and both sides are equal.
-type story struct {
-	t     *testing.T
-	rnd   *rand.Rand
-	m     *scripted
-	b     *branch
-	n     int                // accounts made
-	made  map[crm.Seq]string // accounts whose creation was acknowledged at the branch
-	seqs  int
-	south bool // the branch holds it
+// A scenario is a random history of one branch and its master, with edits on both sides, outages, crashes
+// and revoked grants. At the end no acknowledged edit may be missing, and both sides must be equal.
+type scenario struct {
+	t                 *testing.T
+	rnd               *rand.Rand
+	m                 *scriptedMaster
+	b                 *branch
+	accountCount      int                // number of accounts created
+	created           map[crm.Seq]string // accounts whose creation was acknowledged at the branch
+	acknowledgedEdits int
+	southGranted      bool // whether the branch is granted the territory south
 }
 
-func TestReplica_RandomStories(t *testing.T) {
+func TestReplica_RandomScenarios(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			bubble(t, func(t *testing.T) {
-				s := &story{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), m: newScripted(t), made: map[crm.Seq]string{}, south: true}
+				s := &scenario{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), m: newScriptedMaster(t), created: map[crm.Seq]string{}, southGranted: true}
 				s.b = start(t, s.m, t.TempDir())
 				for range 80 {
 					s.step()
@@ -42,26 +41,26 @@ func TestReplica_RandomStories(t *testing.T) {
 	}
 }
 
-func (s *story) step() {
+func (s *scenario) step() {
 	switch k := s.rnd.IntN(100); {
 	case k < 20:
 		s.create()
 	case k < 45:
 		s.patch()
 	case k < 65:
-		s.elsewhere()
+		s.editAtMaster()
 	case k < 72:
 		s.m.set(func() { s.m.holdFeed = !s.m.holdFeed })
 	case k < 78:
-		s.m.set(func() { s.m.busy, s.m.gaps, s.m.part = s.rnd.IntN(3), s.rnd.IntN(2), s.rnd.IntN(2)*7 })
+		s.m.set(func() { s.m.busyReplies, s.m.gapReplies, s.m.partItems = s.rnd.IntN(3), s.rnd.IntN(2), s.rnd.IntN(2)*7 })
 	case k < 84:
-		s.m.cut()
+		s.m.disconnect()
 	case k < 92:
 		s.m.heal()
 	case k < 94:
 		s.crash()
 	case k < 96:
-		s.regrant()
+		s.toggleGrant()
 	default:
 		time.Sleep(time.Duration(s.rnd.IntN(20)) * time.Second)
 	}
@@ -69,100 +68,100 @@ func (s *story) step() {
 		synctest.Wait()
 	}
 	if s.rnd.IntN(10) == 0 {
-		s.b.sound()
+		s.b.wantConsistent()
 	}
 }
 
-func (s *story) name(i int) string { return "story " + strconv.Itoa(i) }
+func (s *scenario) name(i int) string { return "story " + strconv.Itoa(i) }
 
-func (s *story) territory() crm.Input {
-	if s.south && s.rnd.IntN(2) == 0 {
+func (s *scenario) territory() crm.Input {
+	if s.southGranted && s.rnd.IntN(2) == 0 {
 		return text(accTerritory, "south")
 	}
 	return text(accTerritory, "north")
 }
 
-func (s *story) create() {
-	s.n++
-	name := s.name(s.n)
+func (s *scenario) create() {
+	s.accountCount++
+	name := s.name(s.accountCount)
 	cells := []crm.Input{s.territory()}
 	if s.rnd.IntN(3) == 0 {
 		cells = append(cells, text(16, strconv.Itoa(s.rnd.IntN(8))))
 	}
 	r, err := s.b.Commit(s.t.Context(), crm.Request{Actor: "bea", Ops: []crm.Op{account(name, cells...)}})
 	if err != nil {
-		s.expect(err, crm.CodeDuplicateKey, crm.CodeTerritory, crm.CodeExists)
+		s.wantCode(err, crm.CodeDuplicateKey, crm.CodeTerritory, crm.CodeExists)
 		return
 	}
-	s.made[r.Seq] = name
-	s.seqs++
+	s.created[r.Seq] = name
+	s.acknowledgedEdits++
 }
 
-// patch edits what the screen shows now, or a while ago.
-func (s *story) patch() {
-	if s.n == 0 {
+// patch edits a random account at the branch.
+func (s *scenario) patch() {
+	if s.accountCount == 0 {
 		return
 	}
-	name := s.name(1 + s.rnd.IntN(s.n))
+	name := s.name(1 + s.rnd.IntN(s.accountCount))
 	rec := s.b.record(catalog.Account, name)
 	if rec == nil {
 		return
 	}
-	seen := s.b.token(name)
+	seen := s.b.version(name)
 	op := patch(catalog.Account, name, seen, text(accDescription, strconv.Itoa(s.rnd.IntN(1000))))
 	switch s.rnd.IntN(6) {
 	case 0:
 		op.Cells = append(op.Cells, s.territory())
 	case 1:
-		op = crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: id(name), Seen: seen}
+		op = crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: id(name), BaseVersion: seen}
 	case 2:
-		op = crm.Op{Kind: crm.OpSetAdd, Entity: catalog.Account, Record: id(name), Seen: seen, Cells: []crm.Input{{Field: accTags, Value: crm.ChoicesValue(strconv.Itoa(s.rnd.IntN(5)))}}}
+		op = crm.Op{Kind: crm.OpSetAdd, Entity: catalog.Account, Record: id(name), BaseVersion: seen, Cells: []crm.Input{{Field: accTags, Value: crm.ChoicesValue(strconv.Itoa(s.rnd.IntN(5)))}}}
 	}
 	if _, err := s.b.Commit(s.t.Context(), crm.Request{Actor: "bea", Ops: []crm.Op{op}}); err != nil {
-		s.expect(err, crm.CodeDeleted, crm.CodeTerritory)
+		s.wantCode(err, crm.CodeDeleted, crm.CodeTerritory)
 		return
 	}
-	s.seqs++
+	s.acknowledgedEdits++
 }
 
-// elsewhere is an edit of head office.
-func (s *story) elsewhere() {
-	if s.n == 0 || s.rnd.IntN(3) == 0 {
-		s.n++
-		s.m.headOffice(time.Now().UnixMilli(), account(s.name(s.n), s.territory()))
+// editAtMaster makes a random edit at the master.
+func (s *scenario) editAtMaster() {
+	if s.accountCount == 0 || s.rnd.IntN(3) == 0 {
+		s.accountCount++
+		s.m.editAt(time.Now().UnixMilli(), account(s.name(s.accountCount), s.territory()))
 		return
 	}
-	name := s.name(1 + s.rnd.IntN(s.n))
-	op := patch(catalog.Account, name, crm.Token{Rev: s.m.head() - crm.Rev(s.rnd.IntN(5))}, text(accDescription, "head "+strconv.Itoa(s.rnd.IntN(1000))))
+	name := s.name(1 + s.rnd.IntN(s.accountCount))
+	op := patch(catalog.Account, name, crm.Version{Rev: s.m.head() - crm.Rev(s.rnd.IntN(5))}, text(accDescription, "head "+strconv.Itoa(s.rnd.IntN(1000))))
 	switch s.rnd.IntN(8) {
 	case 0:
 		op.Cells = []crm.Input{text(accTerritory, []string{"north", "south"}[s.rnd.IntN(2)])}
 	case 1:
-		op = crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: id(name), Seen: op.Seen}
+		op = crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: id(name), BaseVersion: op.BaseVersion}
 	case 2:
 		op = crm.Op{Kind: crm.OpRestore, Entity: catalog.Account, Record: id(name)}
 	}
-	s.m.headOffice(time.Now().UnixMilli(), op)
+	s.m.editAt(time.Now().UnixMilli(), op)
 }
 
-// crash goes on from copies of the files as they are.
-func (s *story) crash() {
+// crash restarts the branch from a copy of its current files.
+func (s *scenario) crash() {
 	dir := copyFiles(s.t, s.b.dir)
 	s.b.stop()
 	s.b = start(s.t, s.m, dir)
 }
 
-func (s *story) regrant() {
+func (s *scenario) toggleGrant() {
 	kind := crm.OpSetRemove
-	if !s.south {
+	if !s.southGranted {
 		kind = crm.OpSetAdd
 	}
-	s.south = !s.south
-	s.m.edit(crm.Op{Kind: kind, Entity: crm.EntitySite, Record: id("site lisbon"), Seen: crm.Token{Rev: s.m.head()},
+	s.southGranted = !s.southGranted
+	s.m.edit(crm.Op{Kind: kind, Entity: crm.EntitySite, Record: id("site lisbon"), BaseVersion: crm.Version{Rev: s.m.head()},
 		Cells: []crm.Input{{Field: crm.SiteTerritories, Value: crm.ChoicesValue("south")}}})
 }
 
-func (s *story) expect(err error, codes ...crm.Code) {
+func (s *scenario) wantCode(err error, codes ...crm.Code) {
 	s.t.Helper()
 	for _, c := range codes {
 		if crm.CodeOf(err) == c {
@@ -172,24 +171,24 @@ func (s *story) expect(err error, codes ...crm.Code) {
 	s.t.Errorf("commit: %v", err)
 }
 
-// end heals everything and compares.
-func (s *story) end() {
-	s.m.set(func() { s.m.down, s.m.holdFeed, s.m.busy, s.m.gaps, s.m.part = false, false, 0, 0, 0 })
+// end clears all faults and compares both sides.
+func (s *scenario) end() {
+	s.m.set(func() { s.m.down, s.m.holdFeed, s.m.busyReplies, s.m.gapReplies, s.m.partItems = false, false, 0, 0, 0 })
 	time.Sleep(5 * time.Minute)
 	synctest.Wait()
 	s.b.want(s.b.Status().Outbox.Entries, 0)
 	s.b.want(s.b.Status().Cursor, s.m.head())
-	s.b.same(s.m)
-	s.b.sound()
+	s.b.wantSameAs(s.m)
+	s.b.wantConsistent()
 	s.m.view(func(tx *store.Tx) {
-		for seq, name := range s.made {
+		for seq, name := range s.created {
 			rec, err := tx.Record(catalog.Account, id(name))
 			if err != nil {
 				s.t.Error(err)
 			}
 			accepted := s.b.outcome(seq) == "accepted"
 			if accepted != (rec != nil && rec.Cell(accName).Stamp.Seq == seq) {
-				s.t.Errorf("%s, made by edit %d: %s, and the master has %v", name, seq, s.b.outcome(seq), rec)
+				s.t.Errorf("account %s from edit %d: outcome %s contradicts the master's record %v", name, seq, s.b.outcome(seq), rec)
 			}
 		}
 	})

@@ -10,44 +10,43 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Read calls fn once with a state that meets the demand, and says which state
-// that was. The Reader and what hangs on it are fn's only until it returns; fn
-// must not call the Replica, whose files may wait for fn's transactions to end.
+// Read calls fn once with a snapshot that meets the consistency requirement, and returns the snapshot's
+// freshness. The Reader and anything obtained from it are valid only until fn returns. fn must not call
+// the Replica, which may be waiting for fn's transactions to end.
 //
-// What a demand waits for it waits for as long as ctx lasts. The error is fn's,
-// or has CodeStale if the demand could not be met in time or cannot be met at
-// all, CodeUnavailable while the node has no data yet, or the store's code.
-func (r *Replica) Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
-	if err := r.filled(); err != nil {
+// Read waits until the requirement is met or ctx ends. It returns fn's error, a store error, CodeStale if
+// the requirement cannot be met in time or at all, or CodeUnavailable if the node has no data yet.
+func (r *Replica) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	if err := r.checkBootstrapped(); err != nil {
 		return crm.Freshness{}, err
 	}
-	if err := r.meet(ctx, d); err != nil {
+	if err := r.awaitConsistency(ctx, consistency); err != nil {
 		return crm.Freshness{}, err
 	}
 	var f crm.Freshness
-	err := r.both(func(j *store.JTx, tx *store.Tx) error {
+	err := r.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
 		rd, err := store.NewReader(tx, j)
 		if err != nil {
 			return err
 		}
-		hidden, err := hidesOwn(j, tx)
+		missingEdits, err := missingOwnEdits(j, tx)
 		if err != nil {
 			return err
 		}
-		if hidden {
-			rd.VouchForNone()
+		if missingEdits {
+			rd.OmitIncarnation()
 		}
 		if f, err = r.freshness(j, tx); err != nil {
 			return err
 		}
 		return fn(rd)
 	})
-	return f, r.met(err)
+	return f, r.handleCorruption(err)
 }
 
-// freshness describes what the two transactions show.
-func (r *Replica) freshness(j *store.JTx, tx *store.Tx) (f crm.Freshness, err error) {
-	if err := notWhole(tx); err != nil {
+// freshness describes the snapshot that the two transactions see.
+func (r *Replica) freshness(j *store.JournalTx, tx *store.Tx) (f crm.Freshness, err error) {
+	if err := checkHasData(tx); err != nil {
 		return f, err
 	}
 	if f.Rev, err = tx.Rev(); err != nil {
@@ -63,39 +62,39 @@ func (r *Replica) freshness(j *store.JTx, tx *store.Tx) (f crm.Freshness, err er
 	depth, err := j.Depth()
 	f.Node, f.Seq, f.Pending = id.Node, id.NextSeq-1, depth.Entries
 	r.mu.Lock()
-	f.AsOf, f.Connected = r.link.asOf, r.link.talk != nil
+	f.AsOf, f.Connected = r.link.asOf, r.link.state != nil
 	r.mu.Unlock()
 	return f, err
 }
 
-// meet waits until the files meet the demand.
-func (r *Replica) meet(ctx context.Context, d crm.Demand) error {
+// awaitConsistency waits until the files meet the consistency requirement.
+func (r *Replica) awaitConsistency(ctx context.Context, consistency crm.Consistency) error {
 	var err error
-	switch d.Level {
+	switch consistency.Level {
 	case "", crm.Local:
 	case crm.Session:
-		err = r.meetMark(ctx, d.Session)
+		err = r.awaitSession(ctx, consistency.Session)
 	case crm.Bounded:
-		err = r.meetBound(ctx, d.MaxStale)
+		err = r.awaitBounded(ctx, consistency.MaxStale)
 	case crm.Leader:
-		err = r.meetLeader(ctx)
+		err = r.awaitLeader(ctx)
 	default:
-		return &crm.Error{Code: crm.CodeInvalid, Op: "read", Item: string(d.Level), Message: "no such consistency level; there are local, session, bounded and leader"}
+		return &crm.Error{Code: crm.CodeInvalid, Op: "read", Item: string(consistency.Level), Message: "unknown consistency level; use local, session, bounded or leader"}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return stale(string(d.Level)+": not reached in time", err)
+		return staleError(string(consistency.Level)+": not reached in time", err)
 	}
 	return err
 }
 
-func stale(message string, cause error) error {
+func staleError(message string, cause error) error {
 	return &crm.Error{Code: crm.CodeStale, Op: "read", Message: message, Err: cause}
 }
 
-// until waits for ok, which is asked under r.mu at every change.
-func (r *Replica) until(ctx context.Context, ok func() bool) error {
+// waitUntil waits for ok to return true. It calls ok after every state change, holding r.mu.
+func (r *Replica) waitUntil(ctx context.Context, ok func() bool) error {
 	for {
-		moved := r.moved.wait()
+		stateChanged := r.stateChanged.wait()
 		r.mu.Lock()
 		met := ok()
 		r.mu.Unlock()
@@ -103,59 +102,58 @@ func (r *Replica) until(ctx context.Context, ok func() bool) error {
 			return nil
 		}
 		select {
-		case <-moved:
+		case <-stateChanged:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 }
 
-// meetMark waits for what a session has seen or written. Edits of this node are
-// visible here from their acknowledgement on; those of another node are covered
-// by the mark's Rev.
-func (r *Replica) meetMark(ctx context.Context, m crm.Mark) error {
+// awaitSession waits until everything that a session has read or written is visible. Local edits are
+// visible once acknowledged. Edits at other nodes are covered by the token's revision.
+func (r *Replica) awaitSession(ctx context.Context, token crm.SessionToken) error {
 	p := r.position()
-	if m.Timeline != 0 && m.Timeline != p.timeline && m.Timeline != p.reads().timeline {
-		return stale("the masters were restored from a backup since the session token was given; read without it", nil)
+	if token.Timeline != 0 && token.Timeline != p.timeline && token.Timeline != p.visiblePoint().timeline {
+		return staleError("the masters were restored from a backup after the session token was issued; retry without the token", nil)
 	}
-	if m.Node == r.cfg.ID.Node && r.renamed(m.Seq) > p.last {
-		return stale(fmt.Sprintf("edit %d is not on this disk: it was rolled back", m.Seq), nil)
+	if token.Node == r.cfg.ID.Node && r.currentSeq(token.Seq) > p.lastSeq {
+		return staleError(fmt.Sprintf("edit %d is not on this disk: it was rolled back", token.Seq), nil)
 	}
-	return r.until(ctx, func() bool {
-		at := r.pos.reads()
-		return (m.Timeline == 0 || m.Timeline == at.timeline) && at.rev >= m.Rev
+	return r.waitUntil(ctx, func() bool {
+		at := r.pos.visiblePoint()
+		return (token.Timeline == 0 || token.Timeline == at.timeline) && at.rev >= token.Rev
 	})
 }
 
-// meetBound waits until the base is known to be at most age behind the leader.
-// Where what was heard last does not prove it, it asks.
-func (r *Replica) meetBound(ctx context.Context, age time.Duration) error {
-	since := r.cfg.Now().Add(-age)
-	fresh := func() bool { return !r.link.asOf.Before(since) }
-	var asked *session
-	return r.until(ctx, func() bool {
-		if fresh() {
+// awaitBounded waits until the base is known to be at most maxStale behind the leader. If the last known
+// head is too old, it requests a new one.
+func (r *Replica) awaitBounded(ctx context.Context, maxStale time.Duration) error {
+	since := r.cfg.Now().Add(-maxStale)
+	isFresh := func() bool { return !r.link.asOf.Before(since) }
+	var probedSession *session
+	return r.waitUntil(ctx, func() bool {
+		if isFresh() {
 			return true
 		}
-		if s := r.link.session; s != nil && s != asked {
-			asked = s
-			nudge(s.probe)
+		if s := r.link.session; s != nil && s != probedSession {
+			probedSession = s
+			notify(s.headNeeded)
 		}
 		return false
 	})
 }
 
-// meetLeader asks the leader how far a linearizable read must see, and waits to
-// be there.
-func (r *Replica) meetLeader(ctx context.Context) error {
+// awaitLeader asks the leader for the revision that a linearizable read must see, and waits until the base
+// reaches it.
+func (r *Replica) awaitLeader(ctx context.Context) error {
 	for {
 		var s *session
-		if err := r.until(ctx, func() bool { s = r.link.session; return s != nil }); err != nil {
+		if err := r.waitUntil(ctx, func() bool { s = r.link.session; return s != nil }); err != nil {
 			return err
 		}
 		rev, err := s.leaderRev(ctx)
-		if errors.Is(err, errEnded) {
-			if err := r.until(ctx, func() bool { return r.link.session != s }); err != nil {
+		if errors.Is(err, errSessionEnded) {
+			if err := r.waitUntil(ctx, func() bool { return r.link.session != s }); err != nil {
 				return err
 			}
 			continue
@@ -163,41 +161,41 @@ func (r *Replica) meetLeader(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return r.until(ctx, func() bool { return !r.pos.isMoving() && r.pos.rev >= rev })
+		return r.waitUntil(ctx, func() bool { return !r.pos.isSwitching() && r.pos.rev >= rev })
 	}
 }
 
-// Ready returns nil if the node can read and write, else an error with
-// CodeUnavailable that says what it waits for, or with CodeRemoved.
+// Ready returns nil if the node can serve reads and writes. Otherwise the error has CodeRemoved, or has
+// CodeUnavailable and says what the node is waiting for.
 func (r *Replica) Ready() error {
-	if r.isExpelled() {
-		return errExpelled
+	if r.isRemoved() {
+		return errRemoved
 	}
-	return r.filled()
+	return r.checkBootstrapped()
 }
 
-// filled returns nil if the node can read.
-func (r *Replica) filled() error {
+// checkBootstrapped returns nil if the node can serve reads.
+func (r *Replica) checkBootstrapped() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case r.pos.rev == 0 && r.pos.target > 0:
-		return notReady(fmt.Sprintf("this node is being filled: %d of %d", r.pos.staged, r.pos.target))
+	case r.pos.rev == 0 && r.pos.targetRev > 0:
+		return notReadyError(fmt.Sprintf("this node is bootstrapping: at revision %d of %d", r.pos.stagedRev, r.pos.targetRev))
 	case r.pos.rev == 0:
-		return notReady("this node has no data yet; it waits for a master")
+		return notReadyError("this node has no data yet and is waiting for a master")
 	}
 	return nil
 }
 
-func notReady(message string) error {
+func notReadyError(message string) error {
 	return &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: message}
 }
 
-// notWhole is Ready of a transaction.
-func notWhole(tx *store.Tx) error {
+// checkHasData returns an error if the base in tx has not been bootstrapped.
+func checkHasData(tx *store.Tx) error {
 	rev, err := tx.Rev()
 	if err == nil && rev == 0 {
-		err = notReady("this node has no data yet; it waits for a master")
+		err = notReadyError("this node has no data yet and is waiting for a master")
 	}
 	return err
 }

@@ -10,86 +10,86 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A folder folds pending Mutations over the base into the overlay, in one
-// journal transaction. It runs the function that the master decides with.
-type folder struct {
-	j       *store.JTx
-	tx      *store.Tx
-	view    *footprint
-	node    crm.NodeID
-	author  author
-	lineage crm.Lineage // of the base
-	left    bool        // a Mutation was settled whose record is not here
+// A rebaser applies pending mutations on top of the base and writes the results to the overlay, in one
+// journal transaction. It uses the same Decide function as the master.
+type rebaser struct {
+	j               *store.JournalTx
+	tx              *store.Tx
+	view            *trackingView
+	node            crm.NodeID
+	grants          siteGrants
+	lineage         crm.Lineage // lineage of the base
+	needsCompaction bool        // a confirmed mutation must be redacted; see hasOrphans
 }
 
-func (r *Replica) newFolder(j *store.JTx, tx *store.Tx) (*folder, error) {
+func (r *Replica) newRebaser(j *store.JournalTx, tx *store.Tx) (*rebaser, error) {
 	rd, err := store.NewReader(tx, j)
 	if err != nil {
 		return nil, err
 	}
-	f := &folder{j: j, tx: tx, view: newFootprint(rd), node: r.cfg.ID.Node}
-	if f.author, err = authorOf(f.view, r.cfg.ID.Site); err != nil {
+	f := &rebaser{j: j, tx: tx, view: newTrackingView(rd), node: r.cfg.ID.Node}
+	if f.grants, err = grantsOf(f.view, r.cfg.ID.Site); err != nil {
 		return nil, err
 	}
 	f.lineage, err = tx.Lineage()
 	return f, err
 }
 
-// decide judges m on base and overlay as they are.
-func (f *folder) decide(m *crm.Mutation) (crm.Decision, error) {
-	f.view.forget()
+// decide evaluates m against the current base and overlay.
+func (f *rebaser) decide(m *crm.Mutation) (crm.Decision, error) {
+	f.view.reset()
 	if slices.ContainsFunc(m.Guards, func(g crm.Guard) bool { return g.Field == crm.FieldCreatedAt || g.Field == crm.FieldUpdatedAt }) {
-		f.view.traces[saw(anyLink)] = true // see hoped: the masters correct these times
+		f.view.deps[readKey(catchAllSubject)] = true // the masters correct these timestamps; see matchesOverlay
 	}
-	env := f.author.env(m.HLC)
+	env := f.grants.decideEnv(m.HLC)
 	env.Lineage, env.Business = f.lineage, rule.Business{}
 	return decide.Decide(f.view, m, env)
 }
 
-// overlay keeps what the Mutation makes of the records, and the traces of the
-// decision. It must follow decide.
-func (f *folder) overlay(seq crm.Seq, dec crm.Decision) error {
+// writeOverlay stores the records that the decision wrote, and its dependency keys. Call it right after
+// decide.
+func (f *rebaser) writeOverlay(seq crm.Seq, dec crm.Decision) error {
 	for _, rec := range dec.Writes {
 		if err := f.j.PutOverlay(f.view.Schema(), rec); err != nil {
 			return err
 		}
-		f.view.wrote(rec)
+		f.view.trackWrite(rec)
 	}
-	return f.j.Retouch(seq, f.view.left())
+	return f.j.Retouch(seq, f.view.dependencyKeys())
 }
 
-// settle takes the Mutations up to seq out of the outbox, as decided at rev or
-// before, and returns the traces of each.
-func (f *folder) settle(seq crm.Seq, rev crm.Rev) ([][]store.RecordKey, error) {
+// confirm removes the mutations up to seq from the outbox, marks them as decided at or before rev, and
+// returns the dependency keys of each.
+func (f *rebaser) confirm(seq crm.Seq, rev crm.Rev) ([][]store.RecordKey, error) {
 	var keys [][]store.RecordKey
-	settled, err := f.pending(seq)
+	confirmed, err := f.pendingSeqs(seq)
 	if err != nil {
 		return nil, err
 	}
-	if f.left, err = f.orphans(seq); err != nil {
+	if f.needsCompaction, err = f.hasOrphans(seq); err != nil {
 		return nil, err
 	}
-	if f.left {
+	if f.needsCompaction {
 		if err := setNumber(f.j, metaCompact, uint64(rev)); err != nil {
 			return nil, err
 		}
 	}
-	for _, s := range settled {
+	for _, s := range confirmed {
 		touched, err := f.j.Untouch(s)
 		if err != nil {
 			return nil, err
 		}
 		keys = append(keys, touched)
 	}
-	_, err = f.j.Settle(seq, rev)
+	_, err = f.j.Confirm(seq, rev)
 	return keys, err
 }
 
-// orphans reports whether the outbox has a Mutation up to last that tells of what was
-// erased, or that was not rejected and whose record is not here: it left before this node
-// heard that it was made, so nothing has left the base, and nothing else has the tail
-// looked through.
-func (f *folder) orphans(last crm.Seq) (bool, error) {
+// hasOrphans reports whether any outbox mutation up to last must be redacted: it contains erased data, or
+// it was applied and refers to a record that is not on this node. The second case happens when a record
+// moves out before its creation is confirmed. The base never had the record, so nothing else triggers a
+// scan of the tail.
+func (f *rebaser) hasOrphans(last crm.Seq) (bool, error) {
 	for e, err := range f.j.Outbox(0) {
 		if err != nil || e.Seq > last {
 			return false, err
@@ -98,19 +98,19 @@ func (f *folder) orphans(last crm.Seq) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		orphan, forgotten, err := fate(f.tx, e)
+		orphan, hasErasedData, err := redactionReasons(f.tx, e)
 		if crm.CodeOf(err) == crm.CodeCorrupt {
-			continue // it is here, and will be mended
+			continue // the record exists and will be repaired
 		}
-		if stands := o.Kind == 0 || o.Stands(); forgotten || orphan && stands || err != nil {
+		if applied := o.Kind == 0 || o.Applied(); hasErasedData || orphan && applied || err != nil {
 			return err == nil, err
 		}
 	}
 	return false, nil
 }
 
-// pending returns the numbers in the outbox up to last.
-func (f *folder) pending(last crm.Seq) (out []crm.Seq, err error) {
+// pendingSeqs returns the sequence numbers in the outbox up to last.
+func (f *rebaser) pendingSeqs(last crm.Seq) (out []crm.Seq, err error) {
 	for e, err := range f.j.Outbox(0) {
 		if err != nil || e.Seq > last {
 			return out, err
@@ -120,19 +120,19 @@ func (f *folder) pending(last crm.Seq) (out []crm.Seq, err error) {
 	return out, nil
 }
 
-// all folds the whole outbox anew.
-func (f *folder) all() error {
-	for _, k := range slices.Collect(f.j.Overlaid()) {
+// rebaseAll rebuilds the overlay from the whole outbox.
+func (f *rebaser) rebaseAll() error {
+	for _, k := range slices.Collect(f.j.OverlayKeys()) {
 		if err := f.j.DropOverlay(f.view.Schema(), k.Entity, k.ID); err != nil {
 			return err
 		}
 	}
-	seqs, err := f.pending(maxSeq)
+	seqs, err := f.pendingSeqs(maxSeq)
 	if err != nil {
 		return err
 	}
 	for _, seq := range seqs {
-		if err := f.refold(seq); err != nil {
+		if err := f.reapply(seq); err != nil {
 			return err
 		}
 	}
@@ -141,14 +141,14 @@ func (f *folder) all() error {
 
 const maxSeq = ^crm.Seq(0)
 
-// refold decides a pending Mutation anew. Whatever its outcome would be, what it
-// would write is shown: also the note that tells why it would not stand.
-func (f *folder) refold(seq crm.Seq) error {
+// reapply decides a pending mutation again. Its writes go to the overlay whatever the outcome, including
+// the review item that explains a conflict or rejection.
+func (f *rebaser) reapply(seq crm.Seq) error {
 	e, where, err := f.j.Entry(seq)
 	if err != nil {
 		return err
 	}
-	if where != store.InOutbox || e.Withheld {
+	if where != store.InOutbox || e.Redacted {
 		_, err := f.j.Untouch(seq)
 		return err
 	}
@@ -160,5 +160,5 @@ func (f *folder) refold(seq crm.Seq) error {
 	if err != nil {
 		return err
 	}
-	return f.overlay(seq, dec)
+	return f.writeOverlay(seq, dec)
 }

@@ -9,47 +9,46 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Names of the blobs in the base file.
+// Metadata keys in the base file.
 const (
-	metaDecided = "replica/decided" // own Mutations up to this Seq are decided: 8 bytes
-	metaStaged  = "replica/staged"  // how far a catch-up has come, and where it leads: 16 bytes
-	metaWhole   = "replica/whole"   // the territories that come whole in it: 4 bytes each
-	metaBuckets = "replica/buckets" // the buckets that come whole in it: territory:4 and 32 bytes each
-	metaSuspect = "replica/suspect" // what is not the masters': see suspicion
-	metaPurge   = "replica/purge"   // JSON: the purges that are not proven yet
-	metaCompact = "replica/compact" // present: purged bytes may be in free pages
+	metaDecided         = "replica/decided"         // highest decided local Seq: 8 bytes
+	metaStaged          = "replica/staged"          // staged revision and target revision of a catch-up: 8 bytes each
+	metaFullTerritories = "replica/full"            // territories that the catch-up sends in full: 4 bytes each
+	metaBuckets         = "replica/buckets"         // buckets that the catch-up sends in full: territory (4 bytes) and set (32 bytes) each
+	metaPendingRepairs  = "replica/pending_repairs" // pending repairs: see pendingRepair
+	metaPurge           = "replica/purge"           // JSON: purges that have no receipt yet
+	metaCompact         = "replica/compact"         // present if purged data may still be in free pages
 )
 
-// Names of the blobs in the journal file.
+// Metadata keys in the journal file.
 const (
-	metaProven   = "replica/proven"   // JSON: Rev of the last proven purge of each series
-	metaSettled  = "replica/settled"  // which Mutations were decided by when: see settled
-	metaCompactJ = "replica/compact"  // present: purged bytes may be in free pages
-	metaExpelled = "replica/expelled" // present: the cluster has removed this node
+	metaReceipts       = "replica/proven"  // JSON: revision of the last purge receipt for each purge.receiptKey
+	metaRetentionMarks = "replica/settled" // when mutations were decided: see retentionMark
+	metaCompactJournal = "replica/compact" // present if purged data may still be in free pages
+	metaRemoved        = "replica/removed" // present if the cluster has removed this node
 )
 
-// recover brings journal and base together after a crash and reads the
-// position.
+// recover makes the journal consistent with the base after a crash, and reads the position.
 func (r *Replica) recover() error {
 	var p position
-	err := r.journal.Update(func(j *store.JTx) error {
+	err := r.journal.Update(func(j *store.JournalTx) error {
 		return r.base.View(func(tx *store.Tx) (err error) {
 			if p, err = readPosition(tx); err != nil {
 				return err
 			}
-			id, err := r.identify(j, p)
+			id, err := r.loadIdentity(j, p)
 			if err != nil {
 				return err
 			}
-			p.last = id.NextSeq - 1
-			mark, err := j.Meta(metaExpelled)
+			p.lastSeq = id.NextSeq - 1
+			removedMarker, err := j.Meta(metaRemoved)
 			if err != nil {
 				return err
 			}
-			r.expelled = len(mark) > 0
+			r.removed = len(removedMarker) > 0
 			r.clock.Restore(id.HLC)
 			if p.rev == 0 {
-				return r.markTail(j)
+				return r.scheduleTailScan(j)
 			}
 			return nil
 		})
@@ -58,47 +57,47 @@ func (r *Replica) recover() error {
 		return err
 	}
 	r.pos = p
-	refold, err := r.refold(nil)
+	rebased, err := r.rebase(nil)
 	if crm.CodeOf(err) == crm.CodeDiskFull {
-		r.cfg.Logger.Error("the journal has no room to follow the base; reading goes on, and edits once there is", "error", r.halfway(err))
+		r.cfg.Logger.Error("no disk space to update the journal; reads still work, and edits resume once space is freed", "error", r.markJournalBehind(err))
 		err = nil
 	}
-	if err := r.tolerate(err); err != nil {
+	if err := r.tolerateCorruption(err); err != nil {
 		return err
 	}
-	if err := r.readSuspicions(); err != nil {
+	if err := r.loadPendingRepairs(); err != nil {
 		return err
 	}
 	if p.rev == 0 {
-		r.cfg.Logger.Info("the base is empty; it is filled when a master answers", "dir", r.cfg.Dir)
+		r.cfg.Logger.Info("the base is empty; it will be bootstrapped once a master is reachable", "dir", r.cfg.Dir)
 	}
-	r.cfg.Logger.Info("replica opened", "site", r.cfg.ID.Site, "node", r.cfg.ID.Node, "cursor", p.rev, "refolded", refold)
-	nudge(r.dirty)
-	return r.readOutbox()
+	r.cfg.Logger.Info("replica opened", "site", r.cfg.ID.Site, "node", r.cfg.ID.Node, "cursor", p.rev, "rebased", rebased)
+	notify(r.compactionNeeded)
+	return r.loadOutboxStats()
 }
 
-// reconcile repairs what an error between the base's transaction and the
-// journal's, or in the latter, has left, as recover does after a crash.
+// reconcile makes the journal consistent with the base after a failed or missing journal transaction, as
+// recover does after a crash.
 func (r *Replica) reconcile() error {
-	shown := r.position()
+	served := r.position()
 	var p position
 	err := r.base.View(func(tx *store.Tx) (err error) {
 		p, err = readPosition(tx)
 		return err
 	})
-	if err != nil || p.rev == shown.rev && p.decided == shown.decided && p.isMoving() == shown.isMoving() && !r.isUnfolded() && !r.gate.isHalfway() {
+	if err != nil || p.rev == served.rev && p.decidedSeq == served.decidedSeq && p.isSwitching() == served.isSwitching() && !r.isOverlayStale() && !r.barrier.isJournalBehind() {
 		return err
 	}
-	_, err = r.refold(nil)
-	if err := r.tolerate(err); err != nil {
+	_, err = r.rebase(nil)
+	if err := r.tolerateCorruption(err); err != nil {
 		return err
 	}
-	r.advance(func(q *position) {
-		if p.last = q.last; p.timeline != q.timeline || p.rev > q.rev || p.isMoving() != q.isMoving() {
-			*q = p
+	r.updatePosition(func(current *position) {
+		if p.lastSeq = current.lastSeq; p.timeline != current.timeline || p.rev > current.rev || p.isSwitching() != current.isSwitching() {
+			*current = p
 		}
 	})
-	return r.tolerate(r.measureOutbox())
+	return r.tolerateCorruption(r.refreshOutboxDepth())
 }
 
 func readPosition(tx *store.Tx) (p position, err error) {
@@ -108,29 +107,29 @@ func readPosition(tx *store.Tx) (p position, err error) {
 	if p.rev, err = tx.Rev(); err != nil {
 		return p, err
 	}
-	decided, err := number(tx, metaDecided)
+	decided, err := getNumber(tx, metaDecided)
 	if err != nil {
 		return p, err
 	}
-	p.decided = crm.Seq(decided)
+	p.decidedSeq = crm.Seq(decided)
 	v, err := tx.Meta(metaStaged)
 	if len(v) == 16 {
-		p.staged, p.target = crm.Rev(binary.BigEndian.Uint64(v)), crm.Rev(binary.BigEndian.Uint64(v[8:]))
+		p.stagedRev, p.targetRev = crm.Rev(binary.BigEndian.Uint64(v)), crm.Rev(binary.BigEndian.Uint64(v[8:]))
 	}
 	if err != nil {
 		return p, err
 	}
-	next, moving, err := moveIn(tx)
-	if err != nil || !moving {
+	next, switching, err := nextLineage(tx)
+	if err != nil || !switching {
 		return p, err
 	}
-	return p, p.moved(tx, next)
+	return p, p.setSwitching(tx, next)
 }
 
-// identify reads who the journal is, and makes a new journal this node's. A
-// journal of another node is refused. One whose next number is decided already
-// is an old copy: it goes on above and must be admitted again.
-func (r *Replica) identify(j *store.JTx, p position) (store.Identity, error) {
+// loadIdentity reads the journal's identity, or initializes it in a new journal. It rejects a journal of
+// another node. A journal whose next Seq is already decided is an old copy: it continues after the decided
+// Seq and must be readmitted by the masters.
+func (r *Replica) loadIdentity(j *store.JournalTx, p position) (store.Identity, error) {
 	id, err := j.Identity()
 	if err != nil {
 		return id, err
@@ -140,59 +139,58 @@ func (r *Replica) identify(j *store.JTx, p position) (store.Identity, error) {
 	}
 	if id.Cluster != r.cfg.ID.Cluster || id.Node != r.cfg.ID.Node {
 		return id, &crm.Error{Code: crm.CodeFormat, Op: "read journal", Item: r.journal.Path(),
-			Message: fmt.Sprintf("it belongs to node %d of cluster %q, not to node %d of %q; give the directory of this node", id.Node, id.Cluster, r.cfg.ID.Node, r.cfg.ID.Cluster)}
+			Message: fmt.Sprintf("the journal belongs to node %d of cluster %q, not to node %d of %q; use this node's data directory", id.Node, id.Cluster, r.cfg.ID.Node, r.cfg.ID.Cluster)}
 	}
 	id.Site = r.cfg.ID.Site
-	if id.NextSeq <= p.decided {
-		r.cfg.Logger.Error("the journal is older than the base: this disk was rolled back", "next_seq", id.NextSeq, "decided", p.decided)
-		id.NextSeq, id.Incarnation, id.Chain = p.decided+1, 0, crm.ChainHash{}
+	if id.NextSeq <= p.decidedSeq {
+		r.cfg.Logger.Error("the journal is older than the base: this disk was rolled back", "next_seq", id.NextSeq, "decided", p.decidedSeq)
+		id.NextSeq, id.Incarnation, id.Chain = p.decidedSeq+1, 0, crm.ChainHash{}
 	}
 	r.rolledBack = id.NextSeq > 1 && id.Chain == crm.ChainHash{}
 	return id, j.SetIdentity(id)
 }
 
-// refold settles what the base says is decided, makes pending again what it says
-// is not, and folds the overlay anew. It reports whether there was anything to do.
-// Then, unless it is nil, is called with the transactions before the journal's is
-// committed.
-func (r *Replica) refold(then func(*store.JTx, *store.Tx)) (bool, error) {
-	var halfway *error
-	err := r.folding(func(bool) error {
-		return r.journal.Update(func(j *store.JTx) error {
-			halfway = r.gate.halfway.Load()
+// rebase confirms the mutations that the base reports as decided, makes the others pending again, and
+// rebuilds the overlay. It reports whether there was anything to do. If beforeCommit is not nil, it is
+// called with both transactions before the journal commits.
+func (r *Replica) rebase(beforeCommit func(*store.JournalTx, *store.Tx)) (bool, error) {
+	var behindCause *error
+	err := r.withStaleOverlayFlag(func(bool) error {
+		return r.journal.Update(func(j *store.JournalTx) error {
+			behindCause = r.barrier.journalBehindCause.Load()
 			return r.base.View(func(tx *store.Tx) error {
-				err := r.refoldIn(j, tx)
-				if then != nil && (err == nil || errors.Is(err, errNothing)) {
-					then(j, tx)
+				err := r.rebaseIn(j, tx)
+				if beforeCommit != nil && (err == nil || errors.Is(err, errNothingToWrite)) {
+					beforeCommit(j, tx)
 				}
 				return err
 			})
 		})
 	})
-	nothing := errors.Is(err, errNothing)
-	if err == nil || nothing || isUnsynced(err) {
-		r.gate.halfway.CompareAndSwap(halfway, nil) // another change may have come
+	noChange := errors.Is(err, errNothingToWrite)
+	if err == nil || noChange || isUnsynced(err) {
+		r.barrier.journalBehindCause.CompareAndSwap(behindCause, nil) // another change may have failed in the meantime
 	}
-	if nothing {
+	if noChange {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// refoldIn does the work of both transactions, errNothing if there is none. Where
-// the base stands is read in them: another batch may have been settled since
-// anybody looked.
-func (r *Replica) refoldIn(j *store.JTx, tx *store.Tx) error {
+// rebaseIn does the work of rebase in the given transactions, and returns errNothingToWrite if there is
+// none. It reads the position from tx, because another batch may have been applied since the caller last
+// checked.
+func (r *Replica) rebaseIn(j *store.JournalTx, tx *store.Tx) error {
 	p, err := readPosition(tx)
 	if err != nil {
 		return err
 	}
 	if p.rev == 0 {
-		return errNothing
+		return errNothingToWrite
 	}
 	reopened := false
-	if !p.isMoving() {
-		if reopened, err = reopen(j, p.decided, p.rev); err != nil {
+	if !p.isSwitching() {
+		if reopened, err = reopenUndecided(j, p.decidedSeq, p.rev); err != nil {
 			return err
 		}
 	}
@@ -201,33 +199,33 @@ func (r *Replica) refoldIn(j *store.JTx, tx *store.Tx) error {
 		return err
 	}
 	if !reopened && d.Entries == 0 && !j.HasOverlay() {
-		return errNothing
+		return errNothingToWrite
 	}
-	f, err := r.newFolder(j, tx)
+	f, err := r.newRebaser(j, tx)
 	if err != nil {
 		return err
 	}
-	settled, err := f.pending(p.decided)
+	confirmed, err := f.pendingSeqs(p.decidedSeq)
 	if err != nil {
 		return err
 	}
-	if _, err := f.settle(p.decided, p.rev); err != nil {
+	if _, err := f.confirm(p.decidedSeq, p.rev); err != nil {
 		return err
 	}
-	if err := r.withholdForbidden(j, tx, settled); err != nil {
+	if err := r.redactConfirmedRejections(j, tx, confirmed); err != nil {
 		return err
 	}
-	return f.all()
+	return f.rebaseAll()
 }
 
-// A blobs is either file's transaction.
-type blobs interface {
+// A metaTx is a transaction on either file.
+type metaTx interface {
 	Meta(string) ([]byte, error)
 	SetMeta(string, []byte) error
 }
 
-// number returns the number kept under the name, 0 if there is none.
-func number(b blobs, name string) (uint64, error) {
+// getNumber returns the number stored under name, or 0 if there is none.
+func getNumber(b metaTx, name string) (uint64, error) {
 	v, err := b.Meta(name)
 	if err != nil || len(v) != 8 {
 		return 0, err
@@ -235,6 +233,6 @@ func number(b blobs, name string) (uint64, error) {
 	return binary.BigEndian.Uint64(v), nil
 }
 
-func setNumber(b blobs, name string, n uint64) error {
+func setNumber(b metaTx, name string, n uint64) error {
 	return b.SetMeta(name, binary.BigEndian.AppendUint64(nil, n))
 }

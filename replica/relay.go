@@ -17,19 +17,19 @@ import (
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A Relay says how a replica serves other nodes from its base. All fields but
-// Keys, Fleet and PartSize must be set.
+// A Relay configures a replica to serve downstream nodes from its base. All fields except ServeKeys,
+// ServeFleet and PartSize are required.
 type Relay struct {
 	Listen  func() (net.Listener, error) // opens the sync port, without TLS
-	Address string                       // host:port under which other nodes reach it
-	TLS     *tls.Config                  // of the port: for auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet and auth.ALPNProbe
-	Link    *tls.Config                  // client side of the link to the node above
+	Address string                       // host:port at which other nodes reach the sync port
+	TLS     *tls.Config                  // server configuration for auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet and auth.ALPNProbe
+	Link    *tls.Config                  // client TLS configuration for the link that forwards requests upstream
 
-	// Keys answers who may have the keys of sealed fields, of the territories; nil: this node
-	// gives none.
-	Keys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
-	// Fleet answers a node that tells how it is, or probes the line; nil: this node does not hear of that.
-	Fleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
+	// ServeKeys sends the field encryption keys of the given territories to an authorized node. If it is nil,
+	// this node serves no keys.
+	ServeKeys func(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error
+	// ServeFleet handles a downstream node's status report or network probe. If it is nil, these are ignored.
+	ServeFleet func(ctx context.Context, c net.Conn, from crm.NodeID) error
 
 	PartSize int // as in syncserver.Config
 }
@@ -41,21 +41,21 @@ func (c *Relay) validate() error {
 	return nil
 }
 
-// reportEvery is the time between two reports of how far the nodes below are.
-const reportEvery = 10 * time.Second
+// reportInterval is the time between reports of the downstream nodes' progress.
+const reportInterval = 10 * time.Second
 
-// A relay is the serving half of a replica. It decides nothing: what the nodes
-// below ask goes up over a link to the node that this one is in session with.
+// A relay is the serving half of a replica. It decides nothing: it forwards requests from downstream nodes
+// over a link to its own upstream.
 type relay struct {
-	r       *Replica
-	cfg     *Relay
-	lis     net.Listener
-	server  *serving.Server
-	renewed signal // fires when the link changes
+	r           *Replica
+	cfg         *Relay
+	lis         net.Listener
+	server      *serving.Server
+	linkChanged signal // fires when the link changes
 
-	mu      sync.Mutex // protects what follows
+	mu      sync.Mutex // protects the fields below
 	link    *serving.Link
-	reports map[crm.NodeID]syncproto.Report // of the nodes below, not passed on yet
+	reports map[crm.NodeID]syncproto.Report // downstream progress that is not forwarded yet
 }
 
 func (r *Replica) openRelay() (err error) {
@@ -67,18 +67,18 @@ func (r *Replica) openRelay() (err error) {
 		return fmt.Errorf("listen for replicas at %s: %w", l.cfg.Address, err)
 	}
 	l.server = serving.New(serving.Config{
-		Cluster: r.cfg.ID.Cluster, DB: r.base, Protocol: r.cfg.Protocol, Relay: r.cfg.ID.Node, PartSize: l.cfg.PartSize, Upstream: above{l}, Ready: l.ready, Age: l.age,
-		Head: func() crm.Rev { return r.position().rev }, Changed: r.moved.wait,
-		Leader: func() (crm.NodeID, bool) { return 0, false }, LeaderChanged: l.renewed.wait,
-		Reported: l.note, Damaged: func(err error) { _ = r.met(err) }, Now: r.cfg.Now, Jitter: r.jitter, Logger: r.cfg.Logger, Observe: r.cfg.Metrics.below(),
+		Cluster: r.cfg.ID.Cluster, DB: r.base, Protocol: r.cfg.Protocol, Relay: r.cfg.ID.Node, PartSize: l.cfg.PartSize, Upstream: forwarder{l}, Ready: l.ready, HeadAge: l.headAge,
+		Head: func() crm.Rev { return r.position().rev }, Changed: r.stateChanged.wait,
+		Leader: func() (crm.NodeID, bool) { return 0, false }, LeaderChanged: l.linkChanged.wait,
+		OnProgress: l.recordProgress, OnCorruption: func(err error) { _ = r.handleCorruption(err) }, Now: r.cfg.Now, Jitter: r.randomDelay, Logger: r.cfg.Logger, Observe: r.cfg.Metrics.relayObserver(),
 	})
 	r.relay = l
 	return nil
 }
 
-// Server returns what serves the nodes below, nil if this node is no relay. Run
-// drives it; without Run, what its Talks submit and ask goes to the node above as
-// [Replica.OnBehalf] says.
+// Server returns the server for downstream nodes, or nil if this node is not a relay. Run drives it.
+// Without Run, the caller must forward its sessions' submissions and requests upstream; see
+// [Replica.PrepareForwardedSubmission].
 func (r *Replica) Server() *serving.Server {
 	if r.relay == nil {
 		return nil
@@ -86,20 +86,20 @@ func (r *Replica) Server() *serving.Server {
 	return r.relay.server
 }
 
-// OnBehalf returns a Submission of a node below as it is to be passed on: this
-// node has measured that node's clock by its own.
-func (r *Replica) OnBehalf(s serving.Submission) serving.Submission {
+// PrepareForwardedSubmission prepares a downstream node's Submission for forwarding. It adds this node's
+// clock offset, because the downstream offset was measured against this node's clock.
+func (r *Replica) PrepareForwardedSubmission(s serving.Submission) serving.Submission {
 	s.OffsetMillis += r.clockOffset().Milliseconds()
 	return s
 }
 
-// run serves the nodes below until ctx ends.
+// run serves downstream nodes until ctx ends.
 func (l *relay) run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { l.reportLoop(ctx) })
-	err := serving.Door{TLS: l.cfg.TLS, Protocol: l.r.cfg.Protocol, Serve: l.serve, Failed: func(from net.Addr, err error) {
-		l.r.cfg.Logger.Debug("a handshake failed", "from", from, "error", err)
+	err := serving.Acceptor{TLS: l.cfg.TLS, Protocol: l.r.cfg.Protocol, Serve: l.serve, OnError: func(from net.Addr, err error) {
+		l.r.cfg.Logger.Debug("handshake failed", "from", from, "error", err)
 	}}.Accept(ctx, l.lis)
 	if ctx.Err() != nil {
 		return nil
@@ -107,101 +107,101 @@ func (l *relay) run(ctx context.Context) error {
 	return err
 }
 
-// serve gives a connection to a replica's session or a relay's link.
+// serve dispatches a connection by its negotiated protocol.
 func (l *relay) serve(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) {
 	state := c.ConnectionState()
 	id, err := auth.PeerIdentity(state)
 	switch {
 	case err != nil || id.Role != auth.RoleReplica:
-		l.r.cfg.Logger.Debug("a relay serves replicas only", "from", c.RemoteAddr(), "peer", id, "error", err)
+		l.r.cfg.Logger.Debug("rejected a peer that is not a replica", "from", c.RemoteAddr(), "peer", id, "error", err)
 	case state.NegotiatedProtocol == auth.ALPNKeys:
-		l.giveKeys(c, id)
+		l.serveKeys(c, id)
 	case state.NegotiatedProtocol == auth.ALPNFleet, state.NegotiatedProtocol == auth.ALPNProbe:
-		l.answerFleet(ctx, c, id)
+		l.serveFleet(ctx, c, id)
 	case state.NegotiatedProtocol == auth.ALPNLink:
-		err := l.server.ServeRelay(ctx, conn, id, above{l})
-		l.r.cfg.Logger.Debug("a relay hung up", "node", id.Node, "error", err)
+		err := l.server.ServeRelay(ctx, conn, id, forwarder{l})
+		l.r.cfg.Logger.Debug("downstream relay disconnected", "node", id.Node, "error", err)
 	default:
 		l.server.Serve(ctx, c, conn, id)
 	}
 }
 
-// giveKeys gives a node below the keys of sealed fields that it may have.
-func (l *relay) giveKeys(c *tls.Conn, id auth.Identity) {
-	if l.cfg.Keys == nil {
+// serveKeys sends a downstream node the field encryption keys that it is entitled to.
+func (l *relay) serveKeys(c *tls.Conn, id auth.Identity) {
+	if l.cfg.ServeKeys == nil {
 		return
 	}
-	territories, err := l.server.Entitled(id)
+	territories, err := l.server.KeyTerritories(id)
 	if err == nil {
-		err = l.cfg.Keys(c, crm.NodeID(id.Node), territories)
+		err = l.cfg.ServeKeys(c, crm.NodeID(id.Node), territories)
 	}
 	if err != nil {
-		l.r.cfg.Logger.Warn("a node below was given no keys of sealed fields", "node", id.Node, "error", err)
+		l.r.cfg.Logger.Warn("failed to send field encryption keys to a downstream node", "node", id.Node, "error", err)
 	}
 }
 
-// answerFleet hears how a node below is, and tells it how the others are.
-func (l *relay) answerFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
-	if l.cfg.Fleet == nil {
+// serveFleet receives a downstream node's status and replies with the status of the other nodes.
+func (l *relay) serveFleet(ctx context.Context, c *tls.Conn, id auth.Identity) {
+	if l.cfg.ServeFleet == nil {
 		return
 	}
-	_, err := l.server.Entitled(id)
+	_, err := l.server.KeyTerritories(id)
 	if err == nil {
-		err = l.cfg.Fleet(ctx, c, crm.NodeID(id.Node))
+		err = l.cfg.ServeFleet(ctx, c, crm.NodeID(id.Node))
 	}
 	if err != nil {
-		l.r.cfg.Logger.Debug("a node below did not tell how it is", "node", id.Node, "error", err)
+		l.r.cfg.Logger.Debug("failed to receive the status of a downstream node", "node", id.Node, "error", err)
 	}
 }
 
-// begin opens the way up to the node at addr, and returns how to close it.
-func (l *relay) begin(addr string) (end func()) {
-	k := &serving.Link{Name: addr, Logger: l.r.cfg.Logger, Dial: func(ctx context.Context) (*syncproto.Conn, error) {
+// openLink opens the upstream link to addr and returns a function that closes it.
+func (l *relay) openLink(addr string) (closeLink func()) {
+	link := &serving.Link{Name: addr, Logger: l.r.cfg.Logger, Dial: func(ctx context.Context) (*syncproto.Conn, error) {
 		c, err := l.r.dial(ctx, addr, l.cfg.Link)
 		if err != nil {
 			return nil, err
 		}
 		conn := syncproto.NewConn(c)
-		conn.Limit(l.r.cfg.Protocol)
+		conn.SetMaxVersion(l.r.cfg.Protocol)
 		return conn, nil
 	}}
-	l.set(k)
+	l.setLink(link)
 	return func() {
-		l.set(nil)
-		k.Close()
+		l.setLink(nil)
+		link.Close()
 	}
 }
 
-func (l *relay) set(k *serving.Link) {
+func (l *relay) setLink(link *serving.Link) {
 	l.mu.Lock()
-	l.link = k
+	l.link = link
 	l.mu.Unlock()
-	l.renewed.fire()
+	l.linkChanged.fire()
 }
 
-// to returns the link to the node above. The error has code no_leader.
-func (l *relay) to(op string) (*serving.Link, error) {
+// upstreamLink returns the link to the upstream, or an error with code no_leader.
+func (l *relay) upstreamLink(op string) (*serving.Link, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.link == nil {
-		return nil, &crm.Error{Code: crm.CodeNoLeader, Op: op, Message: "this relay has no session with a node above; try again, or ask a master"}
+		return nil, &crm.Error{Code: crm.CodeNoLeader, Op: op, Message: "this relay has no upstream session; retry, or connect to a master"}
 	}
 	return l.link, nil
 }
 
-// note keeps how far a node below is, by the masters' clock.
-func (l *relay) note(n crm.NodeID, cursor, lowBase crm.Rev, seenMillis int64) {
+// recordProgress stores a downstream node's progress, converting seenMillis to the masters' clock.
+func (l *relay) recordProgress(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64) {
 	seenMillis += l.r.clockOffset().Milliseconds()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.reports[n].SeenMillis <= seenMillis {
-		l.reports[n] = syncproto.Report{Node: n, Cursor: cursor, LowBase: lowBase, SeenMillis: seenMillis}
+		l.reports[n] = syncproto.Report{Node: n, Cursor: cursor, MinPendingSeenRev: minPendingSeenRev, SeenMillis: seenMillis}
 	}
 }
 
-// reportLoop passes on how far the nodes below are.
+// reportLoop periodically forwards the progress of the downstream nodes.
 func (l *relay) reportLoop(ctx context.Context) {
-	tick := time.NewTicker(reportEvery)
+	tick := time.NewTicker(reportInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -209,30 +209,28 @@ func (l *relay) reportLoop(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		if err := l.report(ctx, l.r.Below()); err != nil {
-			l.r.cfg.Logger.Debug("reports were not passed on", "error", err)
+		if err := l.report(ctx, l.r.DownstreamReports()); err != nil {
+			l.r.cfg.Logger.Debug("failed to forward progress reports", "error", err)
 		}
 	}
 }
 
-// maxReports is how many nodes one frame tells of. The others are told of by the
-// next one.
+// maxReports is the maximum number of nodes in one report frame. The rest go in the next frame.
 const maxReports = 4096
 
-// Below looks after the nodes below, those included that have nothing to say but
-// live, and returns how far they are for the node above: each report once, and
-// none while there is no session. A relay that has been alone sends them away. Run
-// asks for it every reportEvery.
-func (r *Replica) Below() (list []syncproto.Report) {
+// DownstreamReports returns the progress of the downstream nodes, including idle ones, for forwarding
+// upstream. Each report is returned once, and none while there is no upstream session. If the relay has
+// been disconnected for too long, it also ends the downstream sessions. Run calls it every reportInterval.
+func (r *Replica) DownstreamReports() (list []syncproto.Report) {
 	l := r.relay
 	if l == nil {
 		return nil
 	}
-	if l.alone() {
-		l.server.EndAll(errAlone)
+	if l.disconnectedTooLong() {
+		l.server.EndAll(errNoUpstream)
 	}
 	for _, s := range l.server.Sessions() {
-		l.note(s.Node, s.Applied, s.LowBase, s.Heard.UnixMilli())
+		l.recordProgress(s.Node, s.Applied, s.MinPendingSeenRev, s.LastSeen.UnixMilli())
 	}
 	if !r.connected() {
 		return nil
@@ -252,95 +250,94 @@ func (r *Replica) Below() (list []syncproto.Report) {
 func (r *Replica) connected() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.link.talk != nil
+	return r.link.state != nil
 }
 
 func (l *relay) report(ctx context.Context, list []syncproto.Report) error {
 	if len(list) == 0 {
 		return nil
 	}
-	k, err := l.to("report")
+	link, err := l.upstreamLink("report")
 	if err != nil {
 		return err
 	}
-	return k.Report(ctx, list)
+	return link.Report(ctx, list)
 }
 
-// above is the Upstream of the nodes below: the link.
-type above struct{ *relay }
+// forwarder is the Upstream of the downstream nodes. It forwards their requests over the link.
+type forwarder struct{ *relay }
 
-func (a above) Greet(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
-	k, err := a.to("connect")
+func (f forwarder) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
+	link, err := f.upstreamLink("connect")
 	if err != nil {
 		return nil, err
 	}
-	return k.Greet(ctx, h)
+	return link.Handshake(ctx, h)
 }
 
-func (a above) Submit(ctx context.Context, s serving.Submission) (serving.Reply, error) {
-	k, err := a.to("submit edits")
+func (f forwarder) Submit(ctx context.Context, s serving.Submission) (serving.Reply, error) {
+	link, err := f.upstreamLink("submit edits")
 	if err != nil {
 		return serving.Reply{}, err
 	}
-	return k.Submit(ctx, a.r.OnBehalf(s))
+	return link.Submit(ctx, f.r.PrepareForwardedSubmission(s))
 }
 
-func (a above) Ask(ctx context.Context, what syncproto.AskKind) (*syncproto.Answer, error) {
-	k, err := a.to("ask the leader")
+func (f forwarder) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
+	link, err := f.upstreamLink("ask the leader")
 	if err != nil {
 		return nil, err
 	}
-	return k.Ask(ctx, what)
+	return link.Ask(ctx, kind)
 }
 
-// aloneFor is how long a relay without a session above keeps the nodes below:
-// they may know another way up.
-const aloneFor = 30 * time.Second
+// maxTimeWithoutUpstream is how long a relay without an upstream keeps its downstream sessions. After that
+// it ends them, because those nodes may have another route.
+const maxTimeWithoutUpstream = 30 * time.Second
 
-var errAlone = &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: "this relay has no session with a node above"}
+var errNoUpstream = &crm.Error{Code: crm.CodeUnavailable, Op: "serve", Message: "this relay has no upstream session"}
 
-// ready returns nil if the nodes below can be served: the base is believed to be
-// the masters', and there is a way up, or was a little while ago.
+// ready returns nil if downstream nodes can be served: the base is believed to match the masters', and the
+// relay has an upstream or had one recently.
 func (l *relay) ready() error {
-	if err := l.r.filled(); err != nil {
+	if err := l.r.checkBootstrapped(); err != nil {
 		return err
 	}
-	if len(l.r.suspected()) > 0 || l.r.isSpoiled() != "" {
-		return notReady("this relay's base differs from the masters' and is being repaired")
+	if len(l.r.currentRepairs()) > 0 || l.r.baseCorruption() != "" {
+		return notReadyError("this relay's base differs from the masters' and is being repaired")
 	}
-	if l.r.position().isMoving() {
-		return notReady("this relay goes over to the restored masters")
+	if l.r.position().isSwitching() {
+		return notReadyError("this relay is switching to the restored masters' timeline")
 	}
-	if l.alone() {
-		return errAlone
+	if l.disconnectedTooLong() {
+		return errNoUpstream
 	}
 	return nil
 }
 
-func (l *relay) alone() bool {
+func (l *relay) disconnectedTooLong() bool {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
-	return l.r.link.talk == nil && l.r.cfg.Now().Sub(l.r.link.left) > aloneFor
+	return l.r.link.state == nil && l.r.cfg.Now().Sub(l.r.link.endedAt) > maxTimeWithoutUpstream
 }
 
-// age is how long ago the base was known to be what the masters had decided: at
-// least a millisecond, because a relay does not lead.
-func (l *relay) age() time.Duration {
+// headAge returns the time since the base was last known to be up to date. It is at least a millisecond,
+// because an age of zero identifies the leader.
+func (l *relay) headAge() time.Duration {
 	l.r.mu.Lock()
 	defer l.r.mu.Unlock()
 	return max(time.Millisecond, l.r.cfg.Now().Sub(l.r.link.asOf))
 }
 
-// A RelayStatus says how a relay serves.
+// A RelayStatus describes the state of a relay.
 type RelayStatus struct {
-	Address string `json:"address"`
-	Nodes   int    `json:"nodes"`             // in session
-	Trouble string `json:"trouble,omitempty"` // why nobody is served
+	Address   string `json:"address"`
+	Nodes     int    `json:"nodes"`                // connected downstream nodes
+	LastError string `json:"last_error,omitempty"` // why the relay cannot serve
 }
 
-// Served returns the sessions of the nodes that this relay serves; none if it is no
-// relay.
-func (r *Replica) Served() []serving.Status {
+// DownstreamSessions returns the relay's downstream sessions, or nil if this node is not a relay.
+func (r *Replica) DownstreamSessions() []serving.SessionStatus {
 	if r.relay == nil {
 		return nil
 	}
@@ -353,21 +350,21 @@ func (r *Replica) relayStatus() *RelayStatus {
 	}
 	s := &RelayStatus{Address: r.relay.cfg.Address, Nodes: len(r.relay.server.Sessions())}
 	if err := r.relay.ready(); err != nil {
-		s.Trouble = err.Error()
+		s.LastError = err.Error()
 	}
 	return s
 }
 
-// dismiss ends the sessions of the nodes below: what was sent to them may not be
-// what the base holds now. They compare digests when they come back.
-func (r *Replica) dismiss(why string) {
+// disconnectDownstream ends all downstream sessions, because the data sent on them may no longer match the
+// base. The nodes compare digests when they reconnect.
+func (r *Replica) disconnectDownstream(reason string) {
 	if r.relay != nil {
-		r.relay.server.EndAll(&crm.Error{Code: crm.CodeStale, Op: "serve", Message: why})
+		r.relay.server.EndAll(&crm.Error{Code: crm.CodeStale, Op: "serve", Message: reason})
 	}
 }
 
 func (r *Replica) clockOffset() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.link.offset
+	return r.link.clockOffset
 }

@@ -10,271 +10,270 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// renumber puts the edits that an old copy of the disk has taken behind the ones
-// that the masters have of this node.
+// renumber moves the edits made on a rolled-back disk after the edits that the masters already have from
+// this node.
 //
-// Simple version: each unsent Mutation gets the next number after w.LastSeq and
-// is chained to the one before. What complicates it:
+// Each unsent mutation gets the next Seq after w.LastSeq and is chained to the previous one. There are
+// four special cases:
 //
-//   - A number that this disk has given already names nothing else. Where it has
-//     gone further than the masters, the numbers up to there are left out.
-//   - The outbox of a copy may hold Mutations that were sent after the copy was made.
-//     They stay, and the feed will settle them; the masters' chain hashes say which
-//     they are. If they do not tell, or do not remember so far back, all are sent
-//     again: a repeated edit is seen and a lost one is not.
-//   - While two disks were in session at once, a batch may have said of
-//     a number that it was decided, and it was the other disk's. What this one had under
-//     it is in the tail, and pending after all.
-//   - While the base is moved to restored masters it shows what they have lost. That is
-//     sent again, and stays in the tail until the base has moved.
-func renumber(j *store.JTx, id *store.Identity, w *syncproto.Welcome, at position) (*renumbering, error) {
-	own, err := parting(j, id, w)
+//   - A Seq that this disk has already assigned is never reused. If the disk is ahead of the masters, the
+//     numbers in between are skipped.
+//   - The outbox of a disk copy may hold mutations that were sent after the copy was made. The masters'
+//     chain hashes identify them; they keep their numbers, and the feed confirms them. If the hashes are
+//     missing or do not go back far enough, all mutations are resent, because a repeated edit is visible
+//     and a lost one is not.
+//   - If two disks had sessions at the same time, a batch may have reported a Seq as decided that belonged
+//     to the other disk. This disk's mutation with that Seq is in the tail and becomes pending again.
+//   - During a timeline switch the base still shows edits that the restored masters lost. They are resent,
+//     but stay in the tail until the switch completes.
+func renumber(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome, at position) (*renumbering, error) {
+	firstUnsent, err := firstUnsentSeq(j, id, w)
 	if err != nil {
 		return nil, err
 	}
-	var shown []movable
-	if at.isMoving() {
-		shown, err = lostBy(j, id.Node, own, at.rev)
-	} else if own > 0 {
-		_, err = j.Reopen(own - 1)
+	var lostEdits []unsentEdit
+	if at.isSwitching() {
+		lostEdits, err = lostInRestore(j, id.Node, firstUnsent, at.rev)
+	} else if firstUnsent > 0 {
+		_, err = j.MoveBackToOutbox(firstUnsent - 1)
 	}
 	if err != nil {
 		return nil, err
 	}
-	moved, known, err := unsent(j, id.Node, own)
+	renumbered, alreadySent, err := takeUnsent(j, id.Node, firstUnsent)
 	if err != nil {
 		return nil, err
 	}
-	moved = append(shown, moved...)
+	renumbered = append(lostEdits, renumbered...)
 	next, chain := max(w.LastSeq+1, id.NextSeq), w.LastHash
-	out := &renumbering{had: id.NextSeq - 1, masters: w.LastSeq, known: known, names: map[crm.Seq]crm.Seq{}}
-	s := screens{names: out.names, shared: max(own, 1) - 1, made: map[crm.RecordID]bool{}}
-	for i, m := range moved {
-		out.names[m.Seq] = next + crm.Seq(i)
-		s.note(&m.Mutation)
+	out := &renumbering{oldLastSeq: id.NextSeq - 1, mastersLastSeq: w.LastSeq, alreadySent: alreadySent, newSeqs: map[crm.Seq]crm.Seq{}}
+	s := seqMapper{newSeqs: out.newSeqs, lastSharedSeq: max(firstUnsent, 1) - 1, created: map[crm.RecordID]bool{}}
+	for i, m := range renumbered {
+		out.newSeqs[m.Seq] = next + crm.Seq(i)
+		s.trackCreatedRecords(&m.Mutation)
 	}
-	for i := range moved {
-		if chain, err = move(j, &moved[i], s, chain); err != nil {
+	for i := range renumbered {
+		if chain, err = appendRenumbered(j, &renumbered[i], s, chain); err != nil {
 			return nil, err
 		}
 	}
-	if len(shown) > 0 {
-		if _, err := j.Settle(next+crm.Seq(len(shown))-1, undated); err != nil {
+	if len(lostEdits) > 0 {
+		if _, err := j.Confirm(next+crm.Seq(len(lostEdits))-1, unknownRev); err != nil {
 			return nil, err
 		}
 	}
-	id.NextSeq, id.Chain = next+crm.Seq(len(moved)), chain
-	out.last = id.NextSeq - 1
+	id.NextSeq, id.Chain = next+crm.Seq(len(renumbered)), chain
+	out.newLastSeq = id.NextSeq - 1
 	return out, nil
 }
 
-// metaParted is the name in the journal of the last Seq that the masters had of this
-// node when its edits were renumbered: 8 bytes.
-const metaParted = "parted"
+// metaRenumbered is the journal key of the masters' last Seq for this node at the time of renumbering: 8
+// bytes.
+const metaRenumbered = "replica/renumbered"
 
-// hidesOwn reports whether the masters may have edits of this node, from before its
-// edits were renumbered, that are neither in the base yet nor pending. The Seq of
-// whoever reads meanwhile would take them in.
-func hidesOwn(j *store.JTx, tx *store.Tx) (bool, error) {
-	parted, err := number(j, metaParted)
-	if err != nil || parted == 0 {
+// missingOwnEdits reports whether the masters may have edits from this node, made before renumbering, that
+// are neither in the base nor pending. A record version that includes this node's Seq would then wrongly
+// claim that the reader saw them.
+func missingOwnEdits(j *store.JournalTx, tx *store.Tx) (bool, error) {
+	renumberedAt, err := getNumber(j, metaRenumbered)
+	if err != nil || renumberedAt == 0 {
 		return false, err
 	}
-	decided, err := number(tx, metaDecided)
-	return decided < parted, err
+	decided, err := getNumber(tx, metaDecided)
+	return decided < renumberedAt, err
 }
 
-// parting returns the number of the first edit of this disk that is not among those
-// that the masters have, 0 if w does not tell. A chain hash stands for all edits up
-// to its own.
-func parting(j *store.JTx, id *store.Identity, w *syncproto.Welcome) (own crm.Seq, err error) {
-	if slices.Contains(w.Trail, id.Chain) {
+// firstUnsentSeq returns the Seq of the first local edit that the masters do not have, or 0 if the chain
+// hashes in w do not identify it. A matching chain hash proves that the masters have all earlier edits
+// too.
+func firstUnsentSeq(j *store.JournalTx, id *store.Identity, w *syncproto.Welcome) (firstUnsent crm.Seq, err error) {
+	if slices.Contains(w.ChainHistory, id.Chain) {
 		return id.NextSeq, nil
 	}
-	theirs := make(map[crm.ChainHash]bool, len(w.Trail))
-	for _, hash := range w.Trail {
-		theirs[hash] = true
+	mastersHashes := make(map[crm.ChainHash]bool, len(w.ChainHistory))
+	for _, hash := range w.ChainHistory {
+		mastersHashes[hash] = true
 	}
-	for _, part := range []iter.Seq2[store.Entry, error]{j.Tail(0), j.Outbox(0)} {
-		for e, err := range part {
+	for _, entries := range []iter.Seq2[store.Entry, error]{j.Tail(0), j.Outbox(0)} {
+		for e, err := range entries {
 			if err != nil {
 				return 0, err
 			}
-			if theirs[e.Chain] {
-				own = max(own, e.Seq+1)
+			if mastersHashes[e.Chain] {
+				firstUnsent = max(firstUnsent, e.Seq+1)
 			}
 		}
 	}
-	return own, nil
+	return firstUnsent, nil
 }
 
-// A renumbering says what renumber did.
+// A renumbering is the result of renumber.
 type renumbering struct {
-	had, masters, last crm.Seq             // the newest Seq before, of the masters, and now
-	known              []crm.Seq           // of the outbox, taken to be what the masters have
-	names              map[crm.Seq]crm.Seq // old number → new one
+	oldLastSeq, mastersLastSeq, newLastSeq crm.Seq             // the newest Seq before renumbering, at the masters, and after renumbering
+	alreadySent                            []crm.Seq           // outbox entries that the masters are assumed to have
+	newSeqs                                map[crm.Seq]crm.Seq // old Seq → new Seq
 }
 
-// move appends m under its new number and returns the chain hash after it.
-func move(j *store.JTx, m *movable, s screens, prev crm.ChainHash) (crm.ChainHash, error) {
+// appendRenumbered appends m under its new number and returns the chain hash after it.
+func appendRenumbered(j *store.JournalTx, m *unsentEdit, s seqMapper, prev crm.ChainHash) (crm.ChainHash, error) {
 	if err := j.DropTail(m.Seq); err != nil {
 		return prev, err
 	}
-	s.rename(&m.Mutation, prev)
-	if m.withheld {
-		chain := crm.Withheld{Node: m.Node, Seq: m.Seq, Prev: prev}.Renumbered().After
-		return chain, j.Append(store.Entry{Seq: m.Seq, At: m.at, Chain: chain, Rev: crm.Pending, Withheld: true})
+	s.remap(&m.Mutation, prev)
+	if m.redacted {
+		chain := crm.Redacted{Node: m.Node, Seq: m.Seq, Prev: prev}.Renumbered().After
+		return chain, j.Append(store.Entry{Seq: m.Seq, SavedAtMillis: m.savedAtMillis, Chain: chain, Rev: crm.Pending, Redacted: true})
 	}
-	if err := putKey(j, &m.Mutation, m.at); err != nil { // it names the edit by its number
+	if err := putIdempotencyKey(j, &m.Mutation, m.savedAtMillis); err != nil { // the key record refers to the edit by Seq
 		return prev, err
 	}
 	encoded := crm.AppendMutation(nil, &m.Mutation)
 	chain := crm.Chain(prev, encoded)
-	return chain, j.Append(store.Entry{Seq: m.Seq, At: m.at, Chain: chain, Bytes: encoded})
+	return chain, j.Append(store.Entry{Seq: m.Seq, SavedAtMillis: m.savedAtMillis, Chain: chain, Bytes: encoded})
 }
 
-// A movable is a Mutation of the outbox under its old number.
-type movable struct {
+// An unsentEdit is a mutation to renumber, still under its old Seq.
+type unsentEdit struct {
 	crm.Mutation
-	at       int64
-	withheld bool // only node and number are known
+	savedAtMillis int64
+	redacted      bool // if set, only Node and Seq are known
 }
 
-// lostBy returns the Mutations of the tail that restored masters lack: from own on, or
-// if that is not known those that were not decided up to the fork.
-func lostBy(j *store.JTx, node crm.NodeID, own crm.Seq, fork crm.Rev) ([]movable, error) {
-	if own > 0 {
-		return movables(j.Tail(own-1), node)
+// lostInRestore returns the mutations in the tail that the restored masters lack: those from firstUnsent
+// on or, if firstUnsent is 0, those decided after the fork.
+func lostInRestore(j *store.JournalTx, node crm.NodeID, firstUnsent crm.Seq, fork crm.Rev) ([]unsentEdit, error) {
+	if firstUnsent > 0 {
+		return decodeEdits(j.Tail(firstUnsent-1), node)
 	}
 	for e, err := range j.Tail(0) {
 		if err != nil || e.Rev > fork {
-			return movables(j.Tail(max(e.Seq, 1)-1), node)
+			return decodeEdits(j.Tail(max(e.Seq, 1)-1), node)
 		}
 	}
 	return nil, nil
 }
 
-// movables returns the Mutations of entries.
-func movables(entries iter.Seq2[store.Entry, error], node crm.NodeID) (out []movable, err error) {
+// decodeEdits decodes the mutations in entries.
+func decodeEdits(entries iter.Seq2[store.Entry, error], node crm.NodeID) (out []unsentEdit, err error) {
 	for e, err := range entries {
 		if err != nil {
 			return nil, err
 		}
-		if e.Withheld {
-			out = append(out, movable{crm.Mutation{Node: node, Seq: e.Seq}, e.At, true})
+		if e.Redacted {
+			out = append(out, unsentEdit{crm.Mutation{Node: node, Seq: e.Seq}, e.SavedAtMillis, true})
 			continue
 		}
 		m, err := crm.DecodeMutation(e.Bytes)
 		if err != nil {
 			return nil, fmt.Errorf("journal entry %d: %w", e.Seq, err)
 		}
-		out = append(out, movable{*m, e.At, false})
+		out = append(out, unsentEdit{*m, e.SavedAtMillis, false})
 	}
 	return out, nil
 }
 
-// unsent takes the Mutations from own on out of the outbox into the tail,
-// and with them, since the queue is settled from its front, those before, which
-// the masters have.
-func unsent(j *store.JTx, node crm.NodeID, own crm.Seq) (moved []movable, known []crm.Seq, err error) {
-	all, err := movables(j.Outbox(0), node)
+// takeUnsent moves the whole outbox to the tail, because entries can be removed only from the front. It
+// returns the mutations from firstUnsent on, and the Seqs of the earlier ones, which the masters have.
+func takeUnsent(j *store.JournalTx, node crm.NodeID, firstUnsent crm.Seq) (renumbered []unsentEdit, alreadySent []crm.Seq, err error) {
+	all, err := decodeEdits(j.Outbox(0), node)
 	if err != nil || len(all) == 0 {
 		return nil, nil, err
 	}
 	for _, m := range all {
-		if m.Seq < own {
-			known = append(known, m.Seq)
+		if m.Seq < firstUnsent {
+			alreadySent = append(alreadySent, m.Seq)
 		}
 		if _, err := j.Untouch(m.Seq); err != nil {
 			return nil, nil, err
 		}
 	}
-	_, err = j.Settle(all[len(all)-1].Seq, undated)
-	return all[len(known):], known, err
+	_, err = j.Confirm(all[len(all)-1].Seq, unknownRev)
+	return all[len(alreadySent):], alreadySent, err
 }
 
-// screens is what the authors of the moved edits had seen.
-type screens struct {
-	names  map[crm.Seq]crm.Seq
-	shared crm.Seq               // up to here this disk and the masters have the same edits
-	made   map[crm.RecordID]bool // records that the moved edits make
+// A seqMapper rewrites the sequence numbers in renumbered edits, including those that record what their
+// authors saw.
+type seqMapper struct {
+	newSeqs       map[crm.Seq]crm.Seq
+	lastSharedSeq crm.Seq               // last Seq that this disk and the masters have in common
+	created       map[crm.RecordID]bool // records created by the renumbered edits
 }
 
-func (s screens) note(m *crm.Mutation) {
+func (s seqMapper) trackCreatedRecords(m *crm.Mutation) {
 	for _, op := range m.Ops {
 		if op.Kind.MayCreate() {
-			s.made[op.Record] = true
+			s.created[op.Record] = true
 		}
 	}
 }
 
-// rename gives m its new number. Its author's screen showed moved edits, whose
-// new numbers are above those of edits that it did not show and that the masters
-// have from the other copy. A Seq cannot name the ones without the others, so
-// only for a record made here does it follow; else the moved edits count as
-// unseen too, and a master keeps what they overwrite.
-func (s screens) rename(m *crm.Mutation, prev crm.ChainHash) {
-	m.Seq, m.Prev = s.names[m.Seq], prev
+// remap gives m its new Seq and adjusts each op's BaseVersion, which records what the author saw. The
+// author saw the earlier renumbered edits, but not the edits from the other disk copy, which now have
+// lower numbers. BaseVersion.Seq means "every edit up to this one", so it cannot express that. It is
+// therefore remapped only for records created on this disk. For other records the renumbered edits count
+// as unseen too, and the master keeps the overwritten values as conflicts.
+func (s seqMapper) remap(m *crm.Mutation, prev crm.ChainHash) {
+	m.Seq, m.Prev = s.newSeqs[m.Seq], prev
 	for i := range m.Ops {
-		seen := &m.Ops[i].Seen
-		seq, moved := s.names[seen.Seq]
+		seen := &m.Ops[i].BaseVersion
+		seq, renumbered := s.newSeqs[seen.Seq]
 		switch {
-		case moved && s.made[m.Ops[i].Record]:
+		case renumbered && s.created[m.Ops[i].Record]:
 			seen.Seq = seq
-		case moved:
-			seen.Seq = s.shared
+		case renumbered:
+			seen.Seq = s.lastSharedSeq
 		}
 	}
 }
 
-// renumbered makes a renumbering known, also to those who wait for an old number.
-func (r *Replica) renumbered(n *renumbering) {
-	r.cfg.Logger.Error("this disk was rolled back: its new edits were renumbered", "had", n.had, "masters_have", n.masters, "renumbered", len(n.names), "taken_to_be_sent", n.known)
+// publishRenumbering logs a renumbering and records the mapping for callers that wait on an old Seq.
+func (r *Replica) publishRenumbering(n *renumbering) {
+	r.cfg.Logger.Error("this disk was rolled back: its new edits were renumbered", "local_seq", n.oldLastSeq, "masters_seq", n.mastersLastSeq, "renumbered", len(n.newSeqs), "assumed_sent", n.alreadySent)
 	r.cfg.Metrics.resync.WithLabelValues("rollback").Inc()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for old, seq := range n.names {
-		r.moves[old] = seq
+	for old, seq := range n.newSeqs {
+		r.renumberedSeqs[old] = seq
 	}
 	r.rolledBack = false
-	r.pos.last = max(r.pos.last, n.last)
+	r.pos.lastSeq = max(r.pos.lastSeq, n.newLastSeq)
 }
 
-// renamed returns the number under which a Mutation of this node goes now.
-func (r *Replica) renamed(seq crm.Seq) crm.Seq {
+// currentSeq returns the Seq that a local mutation has after any renumbering.
+func (r *Replica) currentSeq(seq crm.Seq) crm.Seq {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for {
-		now, ok := r.moves[seq]
-		if !ok || now == seq {
+		newSeq, ok := r.renumberedSeqs[seq]
+		if !ok || newSeq == seq {
 			return seq
 		}
-		seq = now
+		seq = newSeq
 	}
 }
 
-// chainLost reports whether this node cannot chain an edit to the one before,
-// because its journal is older than its base.
-func (r *Replica) chainLost() bool {
+// isJournalRolledBack reports whether the journal is older than the base, so that a new edit cannot be
+// chained to the previous one.
+func (r *Replica) isJournalRolledBack() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.rolledBack
 }
 
-// refoldAll folds the overlay anew from the outbox.
-func (r *Replica) refoldAll() error {
-	r.setUnfolded()
-	return r.folding(func(bool) error {
-		return r.journal.Update(func(j *store.JTx) error {
+// rebuildOverlay rebuilds the overlay from the outbox.
+func (r *Replica) rebuildOverlay() error {
+	r.markOverlayStale()
+	return r.withStaleOverlayFlag(func(bool) error {
+		return r.journal.Update(func(j *store.JournalTx) error {
 			return r.base.View(func(tx *store.Tx) error {
 				if rev, err := tx.Rev(); err != nil || rev == 0 {
 					return err
 				}
-				f, err := r.newFolder(j, tx)
+				f, err := r.newRebaser(j, tx)
 				if err != nil {
 					return err
 				}
-				return f.all()
+				return f.rebaseAll()
 			})
 		})
 	})

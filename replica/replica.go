@@ -17,89 +17,89 @@ import (
 	serving "github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A Replica is the node of a branch. Its methods may be called by any goroutine.
+// A Replica is a branch node. Its methods are safe for concurrent use.
 type Replica struct {
-	cfg      Config
-	journal  *store.Journal
-	base     *store.DB
-	gate     gate // to both
-	clock    *syncproto.Clock
-	commits  *commits
-	changes  store.Subscribers
-	rosters  serving.Rosters
-	relay    *relay        // nil: this node serves no other
-	moved    signal        // fires when anything under mu changes
-	kick     chan struct{} // holds a token when the session may have something to send
-	ask      chan []string // holds whom keepNear is to measure out of turn
-	doubt    chan struct{} // holds a token when something may be suspect that the session has not asked for
-	dirty    chan struct{} // holds a token when purged bytes may have to be removed from the files
-	scrubbed int           // findings of this round in the journal; of ScrubJournal's caller
-	tidied   time.Time     // when Tidy last compacted or failed; of its caller
+	cfg                   Config
+	journal               *store.Journal
+	base                  *store.DB
+	barrier               readBarrier // guards reads that span both files
+	clock                 *syncproto.Clock
+	commits               *commitQueue
+	changes               store.Subscribers
+	membership            serving.MembershipCache
+	relay                 *relay        // nil if this node is not a relay
+	stateChanged          signal        // fires when anything under mu changes
+	sendNeeded            chan struct{} // signaled when the session may have something to send
+	probeNow              chan []string // addresses that probeLoop must probe immediately
+	repairNeeded          chan struct{} // signaled when the session may need to request a repair
+	compactionNeeded      chan struct{} // signaled when purged data may still be in the files' free pages
+	scrubFindings         int           // journal findings in the current scrub round; owned by ScrubJournal's caller
+	lastCompactionAttempt time.Time     // time of the last compaction attempt; owned by Maintain's caller
 
-	suspecting sync.Mutex // held while suspicions are read, so that the newest state stays
-	measuring  sync.Mutex // held while outbox is measured, so that the newest figure stays
+	repairLoadMu  sync.Mutex // serializes loads of pendingRepairs, so that the newest state wins
+	outboxDepthMu sync.Mutex // serializes updates of outboxDepth, so that the newest value wins
 
-	mu            sync.Mutex // protects what follows
-	pos           position
-	expelled      bool // the cluster has removed this node
-	link          link
-	suspicions    []suspicion         // as the base has them
-	spoiled       string              // what is wrong with the base as a whole; "": nothing
-	journalDamage string              // what is wrong with the journal; "": nothing
-	moves         map[crm.Seq]crm.Seq // renumbered since Open: a Mutation's old number → its new one
-	outbox        store.Depth
-	low           crm.Rev // no pending op's Seen.Rev is below, but for 0; 0: none is pending
-	unfolded      bool    // the base changed and the overlay could not follow: all of it is to be folded anew
-	rolledBack    bool    // the journal is older than the base: an edit could not be chained
-	forked        crm.Seq // the masters' last edit, if this disk has another one there and the next Hello is to show it; else 0
+	mu                     sync.Mutex // protects the fields below
+	pos                    position
+	removed                bool // the cluster has removed this node
+	link                   link
+	announcementSeqs       []crm.Seq           // Seqs of the latest edits of the node's own record; used only by Status
+	pendingRepairs         []pendingRepair     // cached from the base
+	baseCorruptionCause    string              // corruption that affects the whole base; empty if none
+	journalCorruptionCause string              // corruption in the journal; empty if none
+	renumberedSeqs         map[crm.Seq]crm.Seq // old Seq → new Seq of the mutations renumbered since Open
+	outboxDepth            store.Depth
+	minPendingSeenRev      crm.Rev // lower bound on the nonzero BaseVersion.Rev of pending ops; 0 if none is pending
+	overlayStale           bool    // the overlay was not updated after a base change and needs a full rebase
+	rolledBack             bool    // the journal is older than the base, so new edits cannot be chained
+	forkSeq                crm.Seq // Seq at which the next Hello must report a fork; 0 if none
 }
 
-// A position says how far the files are.
+// A position is the replication position of the journal and the base.
 type position struct {
-	timeline uint64
-	rev      crm.Rev // the Cursor
-	decided  crm.Seq // own Mutations up to here are decided
-	last     crm.Seq // the newest own Mutation
-	staged   crm.Rev // a catch-up has come this far; 0: none is under way
-	target   crm.Rev // where it leads
-	shown    shown   // what readers see, while the base is moved to another timeline; zero: the above
+	timeline   uint64
+	rev        crm.Rev   // the cursor
+	decidedSeq crm.Seq   // highest decided local Seq
+	lastSeq    crm.Seq   // newest local Seq
+	stagedRev  crm.Rev   // revision up to which the current catch-up is staged; 0 if there is none
+	targetRev  crm.Rev   // revision at which the catch-up ends
+	readPoint  readPoint // what readers see during a timeline switch; zero otherwise
 }
 
-// A shown is a state that readers see.
-type shown struct {
+// A readPoint identifies the state that readers see.
+type readPoint struct {
 	timeline uint64
 	rev      crm.Rev
 }
 
-// isMoving reports whether the base is moved to another timeline.
-func (p position) isMoving() bool { return p.shown != (shown{}) }
+// isSwitching reports whether the base is switching to another timeline.
+func (p position) isSwitching() bool { return p.readPoint != (readPoint{}) }
 
-// isIdle reports whether nobody can go on with what is staged: it is of territories
-// that come whole, and all of it is as old as the Cursor. Who sends next begins them
-// anew, or has less to send.
-func (p position) isIdle() bool {
-	return p.rev > 0 && p.target > 0 && p.staged <= p.rev && !p.isMoving()
+// mustDiscardStaged reports whether the staged catch-up cannot be resumed: it covers only territories sent
+// in full, and nothing in it is newer than the cursor. The next upstream will either send those
+// territories from the beginning or not need to send them in full.
+func (p position) mustDiscardStaged() bool {
+	return p.rev > 0 && p.targetRev > 0 && p.stagedRev <= p.rev && !p.isSwitching()
 }
 
-// reads returns the state that readers see.
-func (p position) reads() shown {
-	if p.isMoving() {
-		return p.shown
+// visiblePoint returns the state that readers see.
+func (p position) visiblePoint() readPoint {
+	if p.isSwitching() {
+		return p.readPoint
 	}
-	return shown{p.timeline, p.rev}
+	return readPoint{p.timeline, p.rev}
 }
 
-// Open opens the node's files in c.Dir, creates those that are missing, and
-// repairs what a crash between two transactions left. A damaged base is thrown
-// away, because the masters send it again; a damaged journal is refused with an
-// error that names the remedy, because it holds what exists nowhere else.
+// Open opens the node's files in c.Dir, creates missing ones, and recovers from a crash between their
+// transactions. A corrupt base is discarded, because the masters can resend it. A corrupt journal causes
+// an error that names the remedy, because its edits may exist nowhere else.
 func Open(c Config) (*Replica, error) {
 	if err := c.validate(); err != nil {
 		return nil, fmt.Errorf("open replica: %w", err)
 	}
 	c = c.withDefaults()
-	r := &Replica{cfg: c, clock: &syncproto.Clock{Now: c.Now}, commits: newCommits(),
-		kick: make(chan struct{}, 1), ask: make(chan []string, 1), doubt: make(chan struct{}, 1), dirty: make(chan struct{}, 1), moves: map[crm.Seq]crm.Seq{}}
+	r := &Replica{cfg: c, clock: &syncproto.Clock{Now: c.Now}, commits: newCommitQueue(),
+		sendNeeded: make(chan struct{}, 1), probeNow: make(chan []string, 1), repairNeeded: make(chan struct{}, 1), compactionNeeded: make(chan struct{}, 1), renumberedSeqs: map[crm.Seq]crm.Seq{}}
 	if err := r.open(); err != nil {
 		return nil, fmt.Errorf("open replica: %w", err)
 	}
@@ -107,12 +107,12 @@ func Open(c Config) (*Replica, error) {
 		return nil, fmt.Errorf("open replica: %w", errors.Join(err, r.Close()))
 	}
 	c.Metrics.protocol.Set(float64(c.Protocol))
-	c.Metrics.scrape.Measure(func() { c.Metrics.show(r.Status(), c.Now()) })
+	c.Metrics.scrape.SetCallback(func() { c.Metrics.setGauges(r.Status(), c.Now()) })
 	return r, nil
 }
 
-// open opens the files and brings them together. Unless it succeeds they are
-// closed: nobody else can, also after the panic of a store.Disk.
+// open opens and recovers the files. On failure, including a panic in a store.Disk hook, it closes them,
+// because the caller cannot.
 func (r *Replica) open() (err error) {
 	done := false
 	defer func() {
@@ -130,32 +130,32 @@ func (r *Replica) open() (err error) {
 	return nil
 }
 
-// journalThere refuses a base without its journal: edits that were acknowledged
-// and not sent may have been in it, and going on would hide that.
-func (r *Replica) journalThere() error {
+// checkJournalExists rejects a base without a journal. The journal may have held acknowledged but unsent
+// edits, and starting without it would hide their loss.
+func (r *Replica) checkJournalExists() error {
 	journal := filepath.Join(r.cfg.Dir, "journal.db")
-	_, lost := os.Stat(journal)
-	if _, err := os.Stat(filepath.Join(r.cfg.Dir, "base.db")); err != nil || !errors.Is(lost, os.ErrNotExist) {
+	_, journalErr := os.Stat(journal)
+	if _, err := os.Stat(filepath.Join(r.cfg.Dir, "base.db")); err != nil || !errors.Is(journalErr, os.ErrNotExist) {
 		return nil
 	}
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "open", Item: journal,
-		Message: "the journal is missing beside base.db: restore it, it may hold edits that no master has; if it is lost for good, move base.db away too and start again"}
+		Message: "base.db exists but the journal is missing; restore the journal, which may hold unsent edits; if it is permanently lost, move base.db away and restart"}
 }
 
 func (r *Replica) openFiles() (err error) {
-	if err := r.journalThere(); err != nil {
+	if err := r.checkJournalExists(); err != nil {
 		return err
 	}
-	if r.journal, err = store.OpenJournal(filepath.Join(r.cfg.Dir, "journal.db"), r.options("journal")); err != nil {
+	if r.journal, err = store.OpenJournal(filepath.Join(r.cfg.Dir, "journal.db"), r.storeOptions("journal")); err != nil {
 		return err
 	}
-	o := r.options("base")
+	o := r.storeOptions("base")
 	path := filepath.Join(r.cfg.Dir, "base.db")
 	r.base, err = store.Open(path, o)
 	if crm.CodeOf(err) != crm.CodeCorrupt {
 		return err
 	}
-	r.cfg.Logger.Error("the base is damaged; it will be rebuilt from the masters, edits are safe in the journal", "file", path, "error", err)
+	r.cfg.Logger.Error("the base is damaged; it will be rebuilt from the masters, and local edits are safe in the journal", "file", path, "error", err)
 	r.cfg.Metrics.resync.WithLabelValues("corrupt").Inc()
 	if err := os.Remove(path); err != nil {
 		return err
@@ -164,31 +164,31 @@ func (r *Replica) openFiles() (err error) {
 	return err
 }
 
-// options are those of one of the files.
-func (r *Replica) options(db string) store.Options {
+// storeOptions returns the store options for the file db, which is "journal" or "base".
+func (r *Replica) storeOptions(db string) store.Options {
 	o := r.cfg.Store
-	took, synced := r.cfg.Metrics.commitTime.WithLabelValues(db), r.cfg.Metrics.fsyncTime.WithLabelValues(db)
+	commitTime, fsyncTime := r.cfg.Metrics.commitTime.WithLabelValues(db), r.cfg.Metrics.fsyncTime.WithLabelValues(db)
 	o.Logger, o.OnCommit = r.cfg.Logger, func(c store.CommitStats) {
-		took.Observe(c.Duration.Seconds())
-		synced.Observe(c.Write.Seconds())
-		r.overwrote(db, slices.DeleteFunc(c.Lost, func(k store.RecordKey) bool {
-			return db == "base" && r.knownDamaged(k) || db == "journal" && r.journalSound() != nil
-		}), "it could not be read")
+		commitTime.Observe(c.Duration.Seconds())
+		fsyncTime.Observe(c.Write.Seconds())
+		r.reportDiscardedCorruptRecords(db, slices.DeleteFunc(c.DiscardedCorrupt, func(k store.RecordKey) bool {
+			return db == "base" && r.hasPendingRepair(k) || db == "journal" && r.journalErr() != nil
+		}), "the record was unreadable")
 	}
-	o.OnDoubt = func(err error) {
-		r.cfg.Metrics.doubted(db, err)
-		nudge(r.kick) // what was held back is sent
+	o.OnSyncFailure = func(err error) {
+		r.cfg.Metrics.recordSync(db, err)
+		notify(r.sendNeeded) // send the edits that were held back
 	}
 	return o
 }
 
-// Files returns the node's files, for reading beside it what Read does not show.
-// Who needs both begins the journal's transaction first.
+// Files returns the node's files, for reading data that Read does not expose. A caller that needs both
+// must begin the journal transaction first.
 func (r *Replica) Files() (*store.Journal, *store.DB) { return r.journal, r.base }
 
 // Close closes the files. It must be called after Run has returned.
 func (r *Replica) Close() error {
-	r.cfg.Metrics.scrape.Measure(nil)
+	r.cfg.Metrics.scrape.SetCallback(nil)
 	var errs []error
 	if r.relay != nil {
 		if err := r.relay.lis.Close(); !errors.Is(err, net.ErrClosed) {
@@ -204,13 +204,14 @@ func (r *Replica) Close() error {
 	return errors.Join(errs...)
 }
 
-// Run keeps a session with a master or relay, serves others if it is a relay, and
-// removes purged bytes until ctx ends. It returns when all its goroutines have. The error is nil if ctx ended it.
+// Run maintains a session with a master or relay, serves downstream nodes if this node is a relay, and
+// removes purged data from the files. It returns after all its goroutines have ended. The error is nil if
+// it stopped because ctx ended.
 func (r *Replica) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	loops := []func(context.Context) error{r.keepConnected, r.keepNear, r.keepPurged, r.keepAnnounced}
+	loops := []func(context.Context) error{r.connectLoop, r.probeLoop, r.maintenanceLoop, r.announceLoop}
 	if r.relay != nil {
 		loops = append(loops, r.relay.run)
 	}
@@ -228,26 +229,27 @@ func (r *Replica) Run(ctx context.Context) error {
 	return nil
 }
 
-// nudge puts a token in a channel that holds one.
-func nudge(c chan struct{}) {
+// notify signals a channel of capacity 1 without blocking.
+func notify(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
 	default:
 	}
 }
 
-// position returns how far the files are.
+// position returns the current replication position.
 func (r *Replica) position() position {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.pos
 }
 
-// advance changes the position and wakes those who wait for it.
-func (r *Replica) advance(edit func(*position)) {
+// updatePosition calls edit with the position, holding r.mu, and wakes the goroutines that wait for a
+// change.
+func (r *Replica) updatePosition(edit func(*position)) {
 	r.mu.Lock()
 	edit(&r.pos)
-	r.link.settleAsOf(r.pos.rev)
+	r.link.advanceAsOf(r.pos.rev)
 	r.mu.Unlock()
-	r.moved.fire()
+	r.stateChanged.fire()
 }

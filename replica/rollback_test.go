@@ -11,7 +11,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// withJournal returns the files of one directory with the journal of another.
+// withJournal returns a copy of dir whose journal comes from another directory.
 func withJournal(t *testing.T, dir, journal string) string {
 	t.Helper()
 	raw, err := os.ReadFile(filepath.Join(journal, "journal.db"))
@@ -25,21 +25,21 @@ func withJournal(t *testing.T, dir, journal string) string {
 	return out
 }
 
-// A node whose journal is older than its base takes no edit before a master has
-// told it where its chain ends, however often it is started.
-func TestRollback_TakesNothingUnchainedAfterARestart(t *testing.T) {
+// A node whose journal is older than its base rejects edits, across any number of restarts, until a master
+// reports where its chain ends.
+func TestRollback_RejectsUnchainedEditsAfterRestart(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScripted(t)
+		m := newScriptedMaster(t)
 		b := start(t, m, t.TempDir())
 		old := copyFiles(t, b.dir)
 		b.commit(account("one", text(accTerritory, "north")))
 		synctest.Wait()
 		dir := withJournal(t, b.dir, old)
 		b.stop()
-		m.cut()
+		m.disconnect()
 		for range 2 {
 			c := open(t, m, dir)
-			c.refuse(crm.CodeUnavailable, account("unchained", text(accTerritory, "north")))
+			c.wantRefused(crm.CodeUnavailable, account("unchained", text(accTerritory, "north")))
 			b.want(c.Close(), nil)
 		}
 		m.heal()
@@ -49,57 +49,57 @@ func TestRollback_TakesNothingUnchainedAfterARestart(t *testing.T) {
 		seq := c.commit(account("chained", text(accTerritory, "north")))
 		synctest.Wait()
 		c.want(c.outcome(seq), "accepted")
-		c.same(m)
-		c.sound()
+		c.wantSameAs(m)
+		c.wantConsistent()
 	})
 }
 
-// A renumbering that the disk does not confirm is seen. It counts once, and the
-// node goes on when the disk works.
-func TestRollback_RenumbersOnceOnADiskThatDoesNotConfirm(t *testing.T) {
+// A renumbering whose fsync fails is still visible. It is applied only once, and the node recovers when
+// the disk does.
+func TestRollback_RenumbersOnceWhenSyncFails(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScripted(t)
-		old := putBack(t, m)
-		m.cut()
-		disk := &unsure{file: "journal.db"}
-		c := open(t, m, old, disk.disk)
+		m := newScriptedMaster(t)
+		old := rolledBackDir(t, m)
+		m.disconnect()
+		disk := &faultyDisk{file: "journal.db"}
+		c := open(t, m, old, disk.install)
 		seq := c.commit(account("new", text(accTerritory, "north")))
 		m.heal()
-		disk.sick.Store(true)
+		disk.failing.Store(true)
 		c.run(m)
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		disk.sick.Store(false)
+		disk.failing.Store(false)
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		c.want(c.outcome(seq), "accepted")
-		c.want(m.states[replicaN].LastSeq, crm.Seq(5))
+		c.want(m.states[replicaNode].LastSeq, crm.Seq(5))
 		c.want(c.field("new", accName), "new")
-		c.same(m)
-		c.sound()
+		c.wantSameAs(m)
+		c.wantConsistent()
 	})
 }
 
-// A disk that was put back lacks edits that the masters have of its node. Who reads
-// there before these have come back has not seen them, though their own pending edit
-// has a higher number, and replaces none of them silently.
-func TestRollback_VouchesForNoEditThatHasNotComeBack(t *testing.T) {
+// A rolled-back disk lacks some of its node's edits that the masters have. A user who reads before they
+// are synced back has not seen them, even if that user's pending edit has a higher Seq, and must not
+// overwrite them silently.
+func TestRollback_MissingOwnEditsCountAsUnseen(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		m := newScripted(t)
+		m := newScriptedMaster(t)
 		m.edit(account("acme", text(accTerritory, "north"), text(accDescription, "start")))
 		b := start(t, m, t.TempDir())
 		old := copyFiles(t, b.dir)
-		b.commit(patch(catalog.Account, "acme", b.token("acme"), text(accDescription, "hidden")))
+		b.commit(patch(catalog.Account, "acme", b.version("acme"), text(accDescription, "hidden")))
 		synctest.Wait()
 		b.stop()
 
-		m.set(func() { m.holdFeed, m.busy = true, 1<<20 })
+		m.set(func() { m.holdFeed, m.busyReplies = true, 1<<20 })
 		c := start(t, m, old)
 		time.Sleep(time.Minute)
-		c.commit(patch(catalog.Account, "acme", c.token("acme"), text(accName, "Acme")))
-		seen := c.token("acme")
+		c.commit(patch(catalog.Account, "acme", c.version("acme"), text(accName, "Acme")))
+		seen := c.version("acme")
 		c.want(c.field("acme", accDescription), "start")
-		m.set(func() { m.holdFeed, m.busy = false, 0 })
+		m.set(func() { m.holdFeed, m.busyReplies = false, 0 })
 		time.Sleep(time.Hour)
 		synctest.Wait()
 		c.want(c.field("acme", accDescription), "hidden")
@@ -107,14 +107,14 @@ func TestRollback_VouchesForNoEditThatHasNotComeBack(t *testing.T) {
 		synctest.Wait()
 		c.want(c.outcome(seq), "merged")
 		c.want(c.conflicts(), 1)
-		c.same(m)
-		c.sound()
+		c.wantSameAs(m)
+		c.wantConsistent()
 	})
 }
 
-// putBack returns a directory as of one edit of a node that has had three more decided
-// since, and has ended: what an old backup of its disk brings back.
-func putBack(t *testing.T, m *scripted) (dir string) {
+// rolledBackDir simulates restoring an old disk backup. It returns a copy of a node's directory after one
+// edit; the node then had three more edits decided and stopped.
+func rolledBackDir(t *testing.T, m *scriptedMaster) (dir string) {
 	t.Helper()
 	b := start(t, m, t.TempDir())
 	b.commit(account("one", text(accTerritory, "north")))

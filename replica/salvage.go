@@ -10,101 +10,96 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// salvage brings a journal in which something is damaged back to use, as far as that
-// takes no guess. The journal holds what exists nowhere else, so what cannot be read
-// is told of by name and never replaced by something like it.
+// salvageJournal makes a corrupt journal usable again, as far as that is possible without guessing. The journal's
+// edits may exist nowhere else, so each unreadable one is reported and never approximated.
 //
-// Simple version: the overlay is made anew from the outbox, and an edit that cannot
-// be read is given up: its number goes to the masters with the chain hash that it
-// left, they reject it, and what is behind it goes on. What complicates it:
+// The overlay is rebuilt from the outbox, and an unreadable edit is abandoned: only its Seq and chain hash
+// are sent, the masters reject it, and later edits proceed. There are three special cases:
 //
-//   - The chain hash is a second checksum, over the Mutation alone. Where it is
-//     right only what stands beside the Mutation was hit, and nothing is lost.
-//   - The hash after a Mutation that is given up must be the one that was made of it:
-//     the masters may have it already. It is believed where it stands a second time,
-//     in the Mutation behind it or in the identity.
-//   - A decided edit is only asked for by masters that were restored from a backup.
-//     One whose hash is not known is dropped. The base knows of some in the outbox
-//     that they are decided.
+//   - The chain hash acts as a second checksum of the mutation alone. If it matches, only the entry's
+//     metadata is corrupt, and nothing is lost.
+//   - An abandoned mutation must keep its original chain hash, because the masters may already have it.
+//     The hash is trusted only if the next mutation or the journal's identity confirms it.
+//   - Only masters restored from a backup need a decided edit, so one with an unknown hash is dropped. The
+//     base may show that entries still in the outbox are decided.
 //
-// A journal of which that makes no sound one stays in doubt: a person must decide.
-func (r *Replica) salvage(ctx context.Context) error {
-	if r.journalSound() == nil {
+// If the journal is still corrupt afterwards, it stays marked as corrupt until an operator acts.
+func (r *Replica) salvageJournal(ctx context.Context) error {
+	if r.journalErr() == nil {
 		return nil
 	}
 	s := &salvager{r: r}
-	if err := r.folding(func(bool) error { return r.journal.Update(s.all) }); err != nil {
+	if err := r.withStaleOverlayFlag(func(bool) error { return r.journal.Update(s.run) }); err != nil {
 		return err
 	}
-	s.tell()
+	s.report()
 	if err := r.reconcile(); err != nil {
 		return err
 	}
 	if err := r.verifyJournal(ctx); err != nil {
 		return err
 	}
-	nudge(r.kick) // what waited behind it is sent
-	return r.readOutbox()
+	notify(r.sendNeeded) // send the edits that were blocked
+	return r.loadOutboxStats()
 }
 
-// verifyJournal reads all of the journal, and takes edits again if it is sound.
+// verifyJournal scans the whole journal, and resumes accepting edits if it finds no corruption.
 func (r *Replica) verifyJournal(ctx context.Context) error {
-	const budget = 10_000 // entries
-	for at, first := []byte(nil), true; first || at != nil; first = false {
-		next, n, err := r.journal.Scrub(ctx, at, budget)
-		if err != nil || len(n) > 0 {
+	const budget = 10_000 // entries per call to Scrub
+	for cursor, first := []byte(nil), true; first || cursor != nil; first = false {
+		next, findings, err := r.journal.Scrub(ctx, cursor, budget)
+		if err != nil || len(findings) > 0 {
 			return err
 		}
-		at = next
+		cursor = next
 	}
-	r.trustJournal()
+	r.markJournalHealthy()
 	return nil
 }
 
-// A salvager goes through the entries of a journal that cannot be read.
+// A salvager repairs the unreadable entries of a journal.
 type salvager struct {
-	r     *Replica
-	j     *store.JTx
-	id    store.Identity
-	upTo  crm.Seq // decided, as the base says
-	list  []store.Unreadable
-	whole []crm.Seq // nothing of them is lost
-	gone  []crm.Seq // decided
-	lost  []givenUp
-	keys  int // idempotency keys that were dropped
+	r           *Replica
+	j           *store.JournalTx
+	id          store.Identity
+	decidedSeq  crm.Seq // highest decided Seq, according to the base
+	unreadable  []store.Unreadable
+	recovered   []crm.Seq // entries recovered without loss
+	dropped     []crm.Seq // decided entries whose content was dropped
+	abandoned   []abandonedEdit
+	droppedKeys int // idempotency keys that were dropped
 }
 
-// A givenUp is an edit whose bytes are damaged, as far as the overlay shows what it
-// was.
-type givenUp struct {
+// An abandonedEdit is a corrupt edit, with its changes as far as the overlay shows them.
+type abandonedEdit struct {
 	seq     crm.Seq
 	changes []Loss
 }
 
-// all mends what can be mended, in one transaction: nobody sees the overlay without
-// what is pending.
-func (s *salvager) all(j *store.JTx) error {
+// run repairs what it can in one transaction, so that readers never see the overlay without the pending
+// edits.
+func (s *salvager) run(j *store.JournalTx) error {
 	*s = salvager{r: s.r, j: j}
-	if err := s.entries(); err != nil {
+	if err := s.repairEntries(); err != nil {
 		return err
 	}
 	var err error
-	if s.keys, err = j.DropDamagedKeys(); err != nil {
+	if s.droppedKeys, err = j.DropCorruptIdempotencyKeys(); err != nil {
 		return err
 	}
 	if err := j.ClearOverlay(); err != nil {
 		return err
 	}
-	err = s.r.base.View(func(tx *store.Tx) error { return s.r.refoldIn(j, tx) })
-	if errors.Is(err, errNothing) {
+	err = s.r.base.View(func(tx *store.Tx) error { return s.r.rebaseIn(j, tx) })
+	if errors.Is(err, errNothingToWrite) {
 		return nil
 	}
 	return err
 }
 
-// entries amends what cannot be read of outbox and tail.
-func (s *salvager) entries() (err error) {
-	if s.list, err = s.j.Unreadable(); err != nil || len(s.list) == 0 {
+// repairEntries repairs the unreadable entries of the outbox and the tail.
+func (s *salvager) repairEntries() (err error) {
+	if s.unreadable, err = s.j.UnreadableEntries(); err != nil || len(s.unreadable) == 0 {
 		return err
 	}
 	if s.id, err = s.j.Identity(); err != nil {
@@ -112,68 +107,69 @@ func (s *salvager) entries() (err error) {
 	}
 	err = s.r.base.View(func(tx *store.Tx) error {
 		p, err := readPosition(tx)
-		s.upTo = p.decided
+		s.decidedSeq = p.decidedSeq
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	for _, u := range s.list {
-		if err := s.entry(u); err != nil {
+	for _, u := range s.unreadable {
+		if err := s.repairEntry(u); err != nil {
 			return err
 		}
 	}
-	// No purge looks for an edit that is not kept: its bytes go at once.
+	// A later purge would not find a dropped edit, so compact its bytes away now.
 	return setNumber(s.j, metaCompact, 0)
 }
 
-// entry amends one.
-func (s *salvager) entry(u store.Unreadable) error {
-	after, known := s.after(u)
-	e := store.Entry{Seq: u.Seq, At: u.At, Chain: after}
-	decided := u.Where == store.InTail || u.Seq <= s.upTo
+// repairEntry repairs one unreadable entry.
+func (s *salvager) repairEntry(u store.Unreadable) error {
+	chain, known := s.chainHashAfter(u)
+	e := store.Entry{Seq: u.Seq, SavedAtMillis: u.SavedAtMillis, Chain: chain}
+	decided := u.Location == store.InTail || u.Seq <= s.decidedSeq
 	if decided {
-		e.Rev = undated
+		e.Rev = unknownRev
 	}
 	m, err := crm.DecodeMutation(u.Bytes)
 	switch {
-	case known && err == nil && m.Seq == u.Seq && crm.Chain(m.Prev, u.Bytes) == after:
-		e.At, e.Bytes = m.HLC.Millis(), u.Bytes
-		s.whole = append(s.whole, u.Seq)
+	case known && err == nil && m.Seq == u.Seq && crm.Chain(m.Prev, u.Bytes) == chain:
+		e.SavedAtMillis, e.Bytes = m.HLC.Millis(), u.Bytes
+		s.recovered = append(s.recovered, u.Seq)
 	case decided && !known:
-		s.gone = append(s.gone, u.Seq)
-		return s.j.Discard(u)
+		s.dropped = append(s.dropped, u.Seq)
+		return s.j.DiscardUnreadable(u)
 	case decided:
-		s.gone = append(s.gone, u.Seq)
+		s.dropped = append(s.dropped, u.Seq)
 	case !known:
 		return &crm.Error{Code: crm.CodeCorrupt, Op: "salvage", Item: s.r.journal.Path(),
-			Message: fmt.Sprintf("edit %d cannot be read, and those behind it cannot be sent without it: the edit behind it is damaged too", u.Seq)}
+			Message: fmt.Sprintf("edit %d and the next edit are both damaged, so later edits cannot be sent", u.Seq)}
 	default:
-		changes, err := s.shown(u.Seq)
+		changes, err := s.visibleChanges(u.Seq)
 		if err != nil {
 			return err
 		}
-		e.Rev = crm.Pending // withheld, and never decided as far as is known here
-		s.lost = append(s.lost, givenUp{u.Seq, changes})
+		e.Rev = crm.Pending // redacted, and not known to be decided
+		s.abandoned = append(s.abandoned, abandonedEdit{u.Seq, changes})
 	}
-	return s.j.Amend(u, e)
+	return s.j.ReplaceUnreadable(u, e)
 }
 
-// after returns the chain hash that the Mutation left, and whether that is certain.
-func (s *salvager) after(u store.Unreadable) (crm.ChainHash, bool) {
+// chainHashAfter returns the chain hash after the unreadable mutation, and whether that hash could be
+// confirmed.
+func (s *salvager) chainHashAfter(u store.Unreadable) (crm.ChainHash, bool) {
 	if u.Seq+1 == s.id.NextSeq {
 		return s.id.Chain, true
 	}
 	if m, err := crm.DecodeMutation(u.Bytes); err == nil && m.Seq == u.Seq && crm.Chain(m.Prev, u.Bytes) == u.Chain {
 		return u.Chain, true
 	}
-	for _, next := range s.list {
+	for _, next := range s.unreadable {
 		if next.Seq == u.Seq+1 {
 			return u.Chain, bytes.Contains(next.Bytes, u.Chain[:])
 		}
 	}
 	next, where, err := s.j.Entry(u.Seq + 1)
-	if err != nil || where == store.Nowhere || next.Withheld {
+	if err != nil || where == store.Nowhere || next.Redacted {
 		return crm.ChainHash{}, false
 	}
 	m, err := crm.DecodeMutation(next.Bytes)
@@ -183,9 +179,9 @@ func (s *salvager) after(u store.Unreadable) (crm.ChainHash, bool) {
 	return m.Prev, true
 }
 
-// shown returns what readers were shown of a pending edit: of each record that it was
-// the last to change, the fields that it set.
-func (s *salvager) shown(seq crm.Seq) ([]Loss, error) {
+// visibleChanges returns what readers saw of a pending edit: the fields that it set in each record that it
+// was the last to change.
+func (s *salvager) visibleChanges(seq crm.Seq) ([]Loss, error) {
 	touched, err := s.j.Touched(seq)
 	if err != nil {
 		return nil, err
@@ -195,7 +191,7 @@ func (s *salvager) shown(seq crm.Seq) ([]Loss, error) {
 		for _, k := range touched {
 			e := tx.Schema().EntityByID(k.Entity)
 			if e == nil {
-				continue // a trace of something else than a record
+				continue // a dependency key that is not a record
 			}
 			l := Loss{Kind: "edit", Entity: e.Name, Record: k.ID.String(), Node: s.id.Node}
 			rec, err := s.j.Overlay(k.Entity, k.ID)
@@ -203,7 +199,7 @@ func (s *salvager) shown(seq crm.Seq) ([]Loss, error) {
 				return err
 			}
 			if err == nil && rec != nil {
-				l.of(e, rec, seq)
+				l.fillFrom(e, rec, seq)
 			}
 			out = append(out, l)
 		}
@@ -212,31 +208,31 @@ func (s *salvager) shown(seq crm.Seq) ([]Loss, error) {
 	return out, err
 }
 
-// of completes a Loss by the cells that the edit set.
-func (l *Loss) of(e *crm.Entity, rec *crm.Record, seq crm.Seq) {
-	mine := func(s crm.Stamp) bool { return s.Node == l.Node && s.Seq == seq }
-	if mine(rec.Stamp) {
+// fillFrom completes a Loss from the cells that the edit set.
+func (l *Loss) fillFrom(e *crm.Entity, rec *crm.Record, seq crm.Seq) {
+	fromEdit := func(s crm.Stamp) bool { return s.Node == l.Node && s.Seq == seq }
+	if fromEdit(rec.Stamp) {
 		l.Actor, l.At = rec.Stamp.Actor, rec.Stamp.HLC.Time().UTC()
 	}
 	for _, c := range rec.Cells {
-		if f := e.FieldByID(c.Field); f != nil && f.ID >= crm.FirstField && mine(c.Stamp) {
+		if f := e.FieldByID(c.Field); f != nil && f.ID >= crm.FirstField && fromEdit(c.Stamp) {
 			l.Fields = append(l.Fields, f.Name)
 			l.Actor, l.At = c.Stamp.Actor, c.Stamp.HLC.Time().UTC()
 		}
 	}
 }
 
-// tell says what became of what could not be read.
-func (s *salvager) tell() {
+// report logs what happened to the unreadable entries.
+func (s *salvager) report() {
 	log := s.r.cfg.Logger
-	for _, g := range s.lost {
-		log.Error("ALARM: the bytes of an edit are damaged; unless a master has it already it is rejected with code withheld, and is to be made anew", "edit", g.seq, "changes", g.changes)
+	for _, edit := range s.abandoned {
+		log.Error("ALARM: an edit is damaged; unless a master already has it, it will be rejected with code redacted and must be entered again", "edit", edit.seq, "changes", edit.changes)
 	}
-	if len(s.whole)+len(s.gone) > 0 {
-		log.Warn("entries of the journal were damaged", "edits_whole", s.whole, "decided_edits_not_kept_for_a_restore", s.gone)
+	if len(s.recovered)+len(s.dropped) > 0 {
+		log.Warn("journal entries were damaged", "recovered_edits", s.recovered, "dropped_decided_edits", s.dropped)
 	}
-	if s.keys > 0 {
-		log.Warn("damaged idempotency keys were dropped; a retry with one of them counts as a new request", "keys", s.keys)
+	if s.droppedKeys > 0 {
+		log.Warn("damaged idempotency keys were dropped; a retry with one of them counts as a new request", "keys", s.droppedKeys)
 	}
-	s.r.change(func(l *link) { l.givenUp += len(s.lost) })
+	s.r.updateLink(func(l *link) { l.abandonedEdits += len(s.abandoned) })
 }

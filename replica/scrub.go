@@ -7,68 +7,70 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// ScrubBase is one step of a background verification of the base, as
-// [store.DB.Scrub] describes it. What is damaged in a territory's records is made
-// suspect, and fetched again from a master; a damaged tombstone is dropped; damage
-// elsewhere means that the base is fetched anew. It returns how many findings there were.
+// ScrubBase runs one step of the background verification of the base. It resumes at the position from
+// (nil to start a pass), and budget limits its work as in [store.DB.Scrub]. It returns the position for the
+// next step (nil when the pass is complete) and the number of findings. Corrupt records in a territory are
+// fetched again from a master, a corrupt tombstone is dropped, and any other corruption triggers a new
+// bootstrap.
 func (r *Replica) ScrubBase(ctx context.Context, from []byte, budget int) (next []byte, n int, err error) {
-	next, found, err := r.base.Scrub(ctx, from, budget)
-	if len(found) == 0 {
+	next, findings, err := r.base.Scrub(ctx, from, budget)
+	if len(findings) == 0 {
 		return next, 0, err
 	}
-	r.cfg.Metrics.damage.WithLabelValues("base").Add(float64(len(found)))
-	for _, f := range found {
+	r.cfg.Metrics.corruption.WithLabelValues("base").Add(float64(len(findings)))
+	for _, f := range findings {
 		switch {
-		case f.Territory != 0 || f.Bucket == "stage": // that is met when the catch-up is complete
+		case f.Territory != 0 || f.Bucket == "stage": // repaired below, or, for staged items, handled when the catch-up completes
 		case f.Record != store.RecordKey{}:
-			if lost := r.dropDamaged(f.Record, "scrub: "+f.Detail); lost != nil {
-				return from, len(found), lost
+			if repairErr := r.dropCorruptRecord(f.Record, "scrub: "+f.Detail); repairErr != nil {
+				return from, len(findings), repairErr
 			}
 		default:
-			r.spoil("scrub: " + f.String())
+			r.markBaseCorrupt("scrub: " + f.String())
 		}
 	}
-	if lost := r.found(found); lost != nil {
-		return from, len(found), lost
+	if repairErr := r.scheduleBucketRepair(findings); repairErr != nil {
+		return from, len(findings), repairErr
 	}
-	return next, len(found), err
+	return next, len(findings), err
 }
 
-// found makes the buckets suspect that findings in the base concern.
-func (r *Replica) found(list []store.Finding) error {
-	in := &divergence{found: buckets{}}
+// scheduleBucketRepair schedules a repair of the digest buckets that the findings name. It ignores
+// findings that belong to no territory.
+func (r *Replica) scheduleBucketRepair(list []store.Finding) error {
+	div := &divergence{buckets: buckets{}}
 	for _, f := range list {
 		if f.Territory != 0 {
-			in.found.addBucket(f.Territory, f.DigestBucket)
-			in.what = cmp.Or(in.what, f.String())
+			div.buckets.addBucket(f.Territory, f.DigestBucket)
+			div.cause = cmp.Or(div.cause, f.String())
 		}
 	}
-	if len(in.found) == 0 {
+	if len(div.buckets) == 0 {
 		return nil
 	}
-	return r.diverged(in)
+	return r.handleDivergence(div)
 }
 
-// ScrubJournal is the same for the journal. A journal in which something was
-// found takes no more edits; a round without findings lifts that.
+// ScrubJournal is like ScrubBase for the journal. After a finding, the node rejects edits until a scrub of
+// the entire journal finds nothing.
 func (r *Replica) ScrubJournal(ctx context.Context, from []byte, budget int) (next []byte, n int, err error) {
-	next, found, err := r.journal.Scrub(ctx, from, budget)
+	next, findings, err := r.journal.Scrub(ctx, from, budget)
 	if from == nil {
-		r.scrubbed = 0
+		r.scrubFindings = 0
 	}
-	r.scrubbed += len(found)
-	if len(found) > 0 {
-		r.cfg.Metrics.damage.WithLabelValues("journal").Add(float64(len(found)))
-		r.doubtJournal("scrub: " + found[0].String())
+	r.scrubFindings += len(findings)
+	if len(findings) > 0 {
+		r.cfg.Metrics.corruption.WithLabelValues("journal").Add(float64(len(findings)))
+		r.markJournalCorrupt("scrub: " + findings[0].String())
 	}
-	if next == nil && err == nil && r.scrubbed == 0 {
-		r.trustJournal()
-		if r.isUnfolded() {
+	if next == nil && err == nil && r.scrubFindings == 0 {
+		r.markJournalHealthy()
+		if r.isOverlayStale() {
 			err = r.reconcile()
 		}
 	}
-	return next, len(found), err
+	return next, len(findings), err
 }
 
-// FileStats describes the journal and the base.
+// FileStats returns statistics for the journal and the base.
 func (r *Replica) FileStats() (journal, base store.Stats) { return r.journal.Stats(), r.base.Stats() }

@@ -8,26 +8,25 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// numberRoom is what a document number may add to an encoded op, in bytes.
-const numberRoom = 128
+// maxNumberSize is the maximum number of bytes that a document number adds to an encoded op.
+const maxNumberSize = 128
 
-// withNumbers returns how many bytes an encoded Mutation may take once its documents have
-// their numbers.
-func (w *writer) withNumbers(m *crm.Mutation, encoded []byte) int {
+// sizeWithNumbers returns the maximum encoded size of the mutation after document numbers are assigned.
+func (w *writer) sizeWithNumbers(m *crm.Mutation, encoded []byte) int {
 	size := len(encoded)
 	for i := range m.Ops {
 		e := w.view.Schema().EntityByID(m.Ops[i].Entity)
 		if e != nil && m.Ops[i].Kind.MayCreate() && slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.Series != "" }) {
-			size += numberRoom
+			size += maxNumberSize
 		}
 	}
 	return size
 }
 
-// number gives the documents that m creates their numbers, ORD-LIS-000001, and
-// reports whether there were any. The numbers are taken in the transaction that
-// keeps m, and only after m was found good, so the series has no gaps.
-func (w *writer) number(m *crm.Mutation) (bool, error) {
+// assignNumbers assigns numbers such as ORD-LIS-000001 to the documents that m creates, and reports
+// whether it assigned any. Numbers are allocated after m is validated, in the transaction that saves it,
+// so the series has no gaps.
+func (w *writer) assignNumbers(m *crm.Mutation) (bool, error) {
 	numbered := false
 	for i := range m.Ops {
 		op := &m.Ops[i]
@@ -43,11 +42,11 @@ func (w *writer) number(m *crm.Mutation) (bool, error) {
 			if f.Series == "" || f.Retired || hasValue(op, f.ID) {
 				continue
 			}
-			v, err := w.next(e, f)
+			v, err := w.nextNumber(e, f)
 			if err != nil {
 				return false, err
 			}
-			op.Cells = append(without(op.Cells, f.ID), crm.Input{Field: f.ID, Value: v})
+			op.Cells = append(withoutField(op.Cells, f.ID), crm.Input{Field: f.ID, Value: v})
 			numbered = true
 		}
 	}
@@ -63,7 +62,7 @@ func hasValue(op *crm.Op, f crm.FieldID) bool {
 	return false
 }
 
-func without(cells []crm.Input, f crm.FieldID) []crm.Input {
+func withoutField(cells []crm.Input, f crm.FieldID) []crm.Input {
 	out := cells[:0]
 	for _, c := range cells {
 		if c.Field != f {
@@ -73,12 +72,12 @@ func without(cells []crm.Input, f crm.FieldID) []crm.Input {
 	return out
 }
 
-// next takes the next free number. One that somebody typed by hand is skipped.
-func (w *writer) next(e *crm.Entity, f *crm.Field) (crm.Value, error) {
-	series := f.Series + "-" + strings.ToUpper(w.id.Site)
+// nextNumber allocates the next free number, skipping any that a user entered manually.
+func (w *writer) nextNumber(e *crm.Entity, f *crm.Field) (crm.Value, error) {
+	series := f.Series + "-" + strings.ToUpper(w.identity.Site)
 	n, err := w.j.NextInSeries(series)
 	if err == nil && n == 1 {
-		n, err = w.seed(e, f, series)
+		n, err = w.seedSeries(e, f, series)
 	}
 	for ; err == nil; n, err = w.j.NextInSeries(series) {
 		v := crm.DocumentNumber(series, n)
@@ -90,9 +89,9 @@ func (w *writer) next(e *crm.Entity, f *crm.Field) (crm.Value, error) {
 	return crm.Value{}, err
 }
 
-// seed starts a series in a journal that does not know it: after the highest
-// number among the records, which an earlier journal of the site may have given.
-func (w *writer) seed(e *crm.Entity, f *crm.Field, series string) (int64, error) {
+// seedSeries initializes a series that is new to this journal and returns its next number. It continues
+// after the highest number in the records, which an earlier journal of the site may have assigned.
+func (w *writer) seedSeries(e *crm.Entity, f *crm.Field, series string) (int64, error) {
 	highest := int64(0)
 	for rec, err := range w.tx.Scan(e.ID) {
 		if err != nil {

@@ -17,42 +17,41 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A session is one conversation with a master over a connection: goroutines
-// around the parts of a Talk. Receive reads frames, apply writes batches into the
-// base, send writes frames. Only send writes, so that two full transports cannot
-// wait for each other.
+// A session drives a SessionState over a connection, with three goroutines: receive reads frames, apply
+// writes batches to the base, and send writes frames. Only send writes to the connection, so that two
+// peers with full buffers cannot deadlock.
 type session struct {
 	r         *Replica
-	talk      *Talk // its pull is apply's, its upflow is send's, mu protects its questions
+	state     *SessionState // apply owns its pull, send owns its sender, and mu protects its requests
 	conn      *syncproto.Conn
 	transport net.Conn
 	addr      string
 
-	batches chan *syncproto.Batch     // receive → apply
-	verdict chan syncproto.Frame      // receive → send: Pushed, Busy, Gap
-	beats   chan *syncproto.Heartbeat // receive → send: questions to answer; dropped when full
-	asks    chan *syncproto.Ask       // readers → send
-	repairs chan *syncproto.Repair    // apply → send
-	probe   chan struct{}             // readers → send: the head must be heard of now
-	silent  atomic.Bool               // the master said nothing for three heartbeats
-	leave   chan error                // holds why this node ends the session by its own will
-	ended   chan struct{}             // closed when run has returned
+	batches     chan *syncproto.Batch     // receive → apply
+	pushReplies chan syncproto.Frame      // receive → send: Pushed, Busy, Gap
+	heartbeats  chan *syncproto.Heartbeat // receive → send: heartbeats to answer; dropped when full
+	asks        chan *syncproto.Ask       // leaderRev → send
+	repairs     chan *syncproto.Repair    // apply → send
+	headNeeded  chan struct{}             // callers of Read → send: request the masters' latest revision now
+	timedOut    atomic.Bool               // no frame arrived for three heartbeat intervals
+	closeReason chan error                // reason for a locally initiated close
+	ended       chan struct{}             // closed when run has returned
 
-	mu sync.Mutex // protects talk.questions
+	mu sync.Mutex // protects state.requests
 
-	in, out int64 // bytes counted so far; of send and of run after it
+	bytesIn, bytesOut int64 // bytes already added to the metrics; owned by send, then by run
 }
 
-func newSession(t *Talk, conn *syncproto.Conn, transport net.Conn, addr string) *session {
-	return &session{r: t.r, talk: t, conn: conn, transport: transport, addr: addr,
-		batches: make(chan *syncproto.Batch, 4), verdict: make(chan syncproto.Frame, 4*maxFlights), beats: make(chan *syncproto.Heartbeat, 4),
-		asks: make(chan *syncproto.Ask, 64), repairs: make(chan *syncproto.Repair, 1), probe: make(chan struct{}, 1), leave: make(chan error, 1), ended: make(chan struct{})}
+func newSession(state *SessionState, conn *syncproto.Conn, transport net.Conn, addr string) *session {
+	return &session{r: state.r, state: state, conn: conn, transport: transport, addr: addr,
+		batches: make(chan *syncproto.Batch, 4), pushReplies: make(chan syncproto.Frame, 4*maxInFlightPushes), heartbeats: make(chan *syncproto.Heartbeat, 4),
+		asks: make(chan *syncproto.Ask, 64), repairs: make(chan *syncproto.Repair, 1), headNeeded: make(chan struct{}, 1), closeReason: make(chan error, 1), ended: make(chan struct{})}
 }
 
-// run lives the session. It returns why it ended, after all its goroutines.
+// run runs the session. After all its goroutines have ended, it returns the reason why the session ended.
 func (s *session) run(ctx context.Context) error {
 	if s.r.relay != nil {
-		defer s.r.relay.begin(s.addr)()
+		defer s.r.relay.openLink(s.addr)()
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	stop := context.AfterFunc(ctx, func() { _ = s.transport.Close() })
@@ -64,7 +63,7 @@ func (s *session) run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case err := <-s.leave:
+		case err := <-s.closeReason:
 			return err
 		}
 	})
@@ -73,66 +72,66 @@ func (s *session) run(ctx context.Context) error {
 	return fmt.Errorf("session with %s: %w", s.addr, err)
 }
 
-// end ends the session.
-func (s *session) end(why error) {
+// requestClose makes run stop with the given reason. It does not wait.
+func (s *session) requestClose(reason error) {
 	select {
-	case s.leave <- why:
-	default: // it ends already
+	case s.closeReason <- reason:
+	default: // already ending
 	}
 }
 
-// finish closes the connection and makes known that the session has ended.
+// finish closes the connection and signals the end of the session.
 func (s *session) finish() {
 	_ = s.conn.Close()
 	s.countBytes()
-	s.talk.End()
+	s.state.End()
 	close(s.ended)
 }
 
-// receive reads frames until the transport ends or the master falls silent.
-// Only waiting for the master counts as silence, not waiting for the disk.
+// receive reads frames until the transport closes or the idle timeout expires. Time spent waiting for the
+// disk does not count as idle.
 func (s *session) receive(ctx context.Context) error {
-	silence := time.AfterFunc(s.r.patience(), func() {
-		s.silent.Store(true)
+	idleTimer := time.AfterFunc(s.r.idleTimeout(), func() {
+		s.timedOut.Store(true)
 		_ = s.transport.Close()
 	})
-	defer silence.Stop()
+	defer idleTimer.Stop()
 	for {
 		f, err := s.conn.Receive()
-		silence.Stop()
-		if s.silent.Load() {
-			return errSilent
+		idleTimer.Stop()
+		if s.timedOut.Load() {
+			return errIdleTimeout
 		}
 		if err != nil {
-			return s.r.count(err)
+			return s.r.countRejectedFrame(err)
 		}
 		if err := s.handle(ctx, f); err != nil {
 			return err
 		}
-		silence.Reset(s.r.patience())
+		idleTimer.Reset(s.r.idleTimeout())
 	}
 }
 
 func (s *session) handle(ctx context.Context, f syncproto.Frame) error {
 	switch f := f.(type) {
 	case *syncproto.Batch:
-		return give(ctx, s.batches, f)
+		return enqueue(ctx, s.batches, f)
 	case *syncproto.Pushed, *syncproto.Gap, *syncproto.Busy:
-		return give(ctx, s.verdict, f)
+		return enqueue(ctx, s.pushReplies, f)
 	case *syncproto.Heartbeat:
-		s.heartbeat(f)
+		s.handleHeartbeat(f)
 		return nil
 	case *syncproto.Answer:
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.talk.questions.answered(f)
+		s.state.requests.handleAnswer(f)
 		return nil
 	}
-	return s.r.count(s.r.refused(f))
+	return s.r.countRejectedFrame(s.r.handleRefusal(f))
 }
 
-// give waits for room in c.
-func give[T any](ctx context.Context, c chan<- T, v T) error {
+// enqueue sends v on c, unless ctx ends first.
+func enqueue[T any](ctx context.Context, c chan<- T, v T) error {
 	select {
 	case c <- v:
 		return nil
@@ -141,49 +140,49 @@ func give[T any](ctx context.Context, c chan<- T, v T) error {
 	}
 }
 
-// apply writes the batches that receive reads, and asks for repairs.
+// apply writes the received batches to the base and requests repairs.
 func (s *session) apply(ctx context.Context) error {
 	for {
-		f, err := s.talk.pull.ask()
+		f, err := s.state.pull.nextRepair()
 		if err != nil {
 			return err
 		}
 		if f != nil {
-			if err := give(ctx, s.repairs, f); err != nil {
+			if err := enqueue(ctx, s.repairs, f); err != nil {
 				return err
 			}
 		}
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-s.r.doubt:
+		case <-s.r.repairNeeded:
 		case b := <-s.batches:
-			if err := s.talk.pull.take(b); err != nil {
-				return s.r.count(err)
+			if err := s.state.pull.handleBatch(b); err != nil {
+				return s.r.countRejectedFrame(err)
 			}
 		}
 	}
 }
 
-// send writes whatever is due, whenever something may be.
+// send writes the frames that are due each time it is woken.
 func (s *session) send(ctx context.Context) error {
-	up := &s.talk.up
+	snd := &s.state.sender
 	wake := time.NewTimer(0)
 	defer wake.Stop()
 	for {
-		if err := s.sendDue(up); err != nil {
+		if err := s.sendDue(snd); err != nil {
 			return err
 		}
-		wake.Reset(up.wakeAt().Sub(s.r.cfg.Now()))
+		wake.Reset(snd.wakeAt().Sub(s.r.cfg.Now()))
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-s.r.kick:
+		case <-s.r.sendNeeded:
 		case <-wake.C:
-		case f := <-s.verdict:
-			up.heard(f, s.r.cfg.Now())
-		case f := <-s.beats:
-			if err := s.conn.Send(s.r.answerBeat(f)); err != nil {
+		case f := <-s.pushReplies:
+			snd.handleReply(f, s.r.cfg.Now())
+		case f := <-s.heartbeats:
+			if err := s.conn.Send(s.r.heartbeatReply(f)); err != nil {
 				return err
 			}
 		case f := <-s.repairs:
@@ -194,84 +193,84 @@ func (s *session) send(ctx context.Context) error {
 			if err := s.conn.Send(f); err != nil {
 				return err
 			}
-		case <-s.probe:
-			if err := s.askHead(); err != nil {
+		case <-s.headNeeded:
+			if err := s.requestHead(); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-func (s *session) sendDue(up *upflow) error {
-	out, err := up.due(s.r.cfg.Now())
+func (s *session) sendDue(snd *sender) error {
+	out, err := snd.due(s.r.cfg.Now())
 	for _, f := range out {
 		if err := s.conn.Send(f); err != nil {
 			return err
 		}
 	}
-	if err != nil || !up.beatDue(s.r.cfg.Now()) {
+	if err != nil || !snd.heartbeatDue(s.r.cfg.Now()) {
 		return err
 	}
 	s.countBytes()
-	return s.question()
+	return s.sendHeartbeat()
 }
 
-func (s *session) question() error {
+func (s *session) sendHeartbeat() error {
 	s.mu.Lock()
-	f := s.talk.questions.nextBeat(s.r.cfg.Now(), s.r.position().rev)
+	f := s.state.requests.nextHeartbeat(s.r.cfg.Now(), s.r.position().rev)
 	s.mu.Unlock()
 	return s.conn.Send(f)
 }
 
-// askHead asks how far the leader is: who serves this node, and beyond it the
-// leader, if it is another one.
-func (s *session) askHead() error {
-	if err := s.question(); err != nil {
+// requestHead requests the head (the latest revision) from the upstream, and also from the leader if the
+// upstream is not the leader.
+func (s *session) requestHead() error {
+	if err := s.sendHeartbeat(); err != nil {
 		return err
 	}
 	s.r.mu.Lock()
-	second := s.r.link.second
+	indirect := s.r.link.upstreamIsNotLeader
 	s.r.mu.Unlock()
-	if !second {
+	if !indirect {
 		return nil
 	}
-	asked := s.r.cfg.Now()
+	sentAt := s.r.cfg.Now()
 	s.mu.Lock()
-	f := s.talk.questions.nextAsk(syncproto.AskLeader, func(a *syncproto.Answer) {
+	f := s.state.requests.nextAsk(syncproto.AskLeader, func(a *syncproto.Answer) {
 		if a.Code == "" {
-			s.r.heardLeader(a.Rev, asked)
+			s.r.recordLeaderHead(a.Rev, sentAt)
 		}
 	})
 	s.mu.Unlock()
 	return s.conn.Send(f)
 }
 
-// heartbeat takes the answer to a question, or leaves a question to answer.
-func (s *session) heartbeat(f *syncproto.Heartbeat) {
+// handleHeartbeat processes a heartbeat reply, or queues a heartbeat request for send to answer.
+func (s *session) handleHeartbeat(f *syncproto.Heartbeat) {
 	now := s.r.cfg.Now()
 	if !f.Reply {
 		f.T2 = now.UnixMilli()
 		select {
-		case s.beats <- f:
+		case s.heartbeats <- f:
 		default:
 		}
 		return
 	}
 	s.mu.Lock()
-	asked, ok := s.talk.questions.beatAnswered(f.ID)
+	sentAt, ok := s.state.requests.completeHeartbeat(f.ID)
 	s.mu.Unlock()
 	if !ok {
 		return
 	}
-	s.r.beatAnswered(f, asked, now)
-	if s.withMaster() && s.r.stranded(f.AgeMillis, now) {
-		s.end(errStranded)
+	s.r.handleHeartbeatReply(f, sentAt, now)
+	if s.peerIsMaster() && s.r.shouldLeaveIsolated(f.AgeMillis, now) {
+		s.requestClose(errIsolated)
 	}
 }
 
-// withMaster reports whether the peer is no relay. A relay sees to its own way up,
-// and sends away those below when there is none.
-func (s *session) withMaster() bool {
+// peerIsMaster reports whether the upstream is a master. Only a master is checked for isolation from the
+// leader, because a relay manages its own upstream, and disconnects its downstream nodes when it has none.
+func (s *session) peerIsMaster() bool {
 	c, ok := s.transport.(*tls.Conn)
 	if !ok {
 		return true
@@ -282,22 +281,22 @@ func (s *session) withMaster() bool {
 
 func (s *session) countBytes() {
 	in, out := s.conn.BytesIn(), s.conn.BytesOut()
-	s.r.cfg.Metrics.bytes.WithLabelValues("in").Add(float64(in - s.in))
-	s.r.cfg.Metrics.bytes.WithLabelValues("out").Add(float64(out - s.out))
-	s.in, s.out = in, out
+	s.r.cfg.Metrics.sessionBytes.WithLabelValues("in").Add(float64(in - s.bytesIn))
+	s.r.cfg.Metrics.sessionBytes.WithLabelValues("out").Add(float64(out - s.bytesOut))
+	s.bytesIn, s.bytesOut = in, out
 }
 
-// leaderRev asks the leader for a Rev that a read must have reached.
+// leaderRev asks the leader for the revision that a linearizable read must see.
 func (s *session) leaderRev(ctx context.Context) (crm.Rev, error) {
 	answer := make(chan *syncproto.Answer, 1)
 	s.mu.Lock()
-	ask := s.talk.questions.nextAsk(syncproto.AskLeader, func(a *syncproto.Answer) { answer <- a })
+	ask := s.state.requests.nextAsk(syncproto.AskLeader, func(a *syncproto.Answer) { answer <- a })
 	s.mu.Unlock()
-	defer s.forget(ask.ID)
+	defer s.cancelAsk(ask.ID)
 	select {
 	case s.asks <- ask:
 	case <-s.ended:
-		return 0, errEnded
+		return 0, errSessionEnded
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
@@ -308,16 +307,16 @@ func (s *session) leaderRev(ctx context.Context) (crm.Rev, error) {
 		}
 		return a.Rev, nil
 	case <-s.ended:
-		return 0, errEnded
+		return 0, errSessionEnded
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
 }
 
-var errEnded = errors.New("the session has ended")
+var errSessionEnded = errors.New("the session has ended")
 
-func (s *session) forget(id uint64) {
+func (s *session) cancelAsk(id uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.talk.questions.forget(id)
+	s.state.requests.cancelAsk(id)
 }

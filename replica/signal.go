@@ -2,9 +2,8 @@ package replica
 
 import "sync"
 
-// A signal wakes everyone who waits for a state to change. A waiter takes the
-// channel first, looks at the state, and waits only if it is not content: no
-// change is missed, however many come at once.
+// A signal wakes all goroutines that wait for a state change. To avoid missing a change, a waiter first
+// gets the channel, then checks the state, and only then waits.
 type signal struct {
 	mu sync.Mutex    // protects ch
 	ch chan struct{} // closed by fire; nil until someone waits

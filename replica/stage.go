@@ -13,12 +13,13 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A staged item is stored under entity:2 id:16, so that of two items of one
-// record the later one stays, as kind:1 partial:1 rev:8 body. One that says which
-// territory the record left concerns that alone: territory:4 is part of its key.
+// A staged item has the following layout, with sizes in bytes. The key is the entity (2) and the record ID
+// (16), so a later item for a record replaces an earlier one. The value is the kind (1), the partial flag
+// (1), the revision (8) and the body. A move-out item that names a territory applies only to that
+// territory, so the territory (4) is appended to its key.
 const (
-	stagedKey   = 2 + 16
-	stagedFixed = 1 + 1 + 8
+	stagedKeySize    = 2 + 16
+	stagedHeaderSize = 1 + 1 + 8
 )
 
 func stageItem(tx *store.Tx, it *syncproto.Item) error {
@@ -34,59 +35,58 @@ func stageItem(tx *store.Tx, it *syncproto.Item) error {
 	return tx.Stage(key, append(v, it.Body...))
 }
 
-func unstageItem(s store.StagedItem) (syncproto.Item, error) {
-	if n := len(s.Key); n != stagedKey && n != stagedKey+4 || len(s.Item) < stagedFixed {
+func decodeStagedItem(s store.StagedItem) (syncproto.Item, error) {
+	if n := len(s.Key); n != stagedKeySize && n != stagedKeySize+4 || len(s.Item) < stagedHeaderSize {
 		return syncproto.Item{}, &crm.Error{Code: crm.CodeCorrupt, Op: "read stage", Message: fmt.Sprintf("item %x is damaged", s.Key)}
 	}
 	t := crm.TerritoryID(0)
-	if len(s.Key) > stagedKey {
-		t = crm.TerritoryID(binary.BigEndian.Uint32(s.Key[stagedKey:]))
+	if len(s.Key) > stagedKeySize {
+		t = crm.TerritoryID(binary.BigEndian.Uint32(s.Key[stagedKeySize:]))
 	}
 	return syncproto.Item{Territory: t, Kind: syncproto.ItemKind(s.Item[0]), Partial: s.Item[1] == 1, Rev: crm.Rev(binary.BigEndian.Uint64(s.Item[2:])),
-		Entity: crm.EntityID(binary.BigEndian.Uint16(s.Key)), ID: crm.RecordID(s.Key[2:stagedKey]), Body: s.Item[stagedFixed:]}, nil
+		Entity: crm.EntityID(binary.BigEndian.Uint16(s.Key)), ID: crm.RecordID(s.Key[2:stagedKeySize]), Body: s.Item[stagedHeaderSize:]}, nil
 }
 
-// sortItems orders items by what they concern; those that concern the same keep
-// their order.
+// sortItems sorts items by key. Items with the same key keep their order.
 func sortItems(items []syncproto.Item) {
 	slices.SortStableFunc(items, func(a, b syncproto.Item) int {
 		return cmp.Or(cmp.Compare(a.Entity, b.Entity), bytes.Compare(a.ID[:], b.ID[:]), cmp.Compare(a.Territory, b.Territory))
 	})
 }
 
-// sameConcern reports whether two items are about the same record, or its leaving
-// the same territory.
-func sameConcern(a, b *syncproto.Item) bool {
+// sameKey reports whether two items refer to the same record, or to its move out of the same territory.
+func sameKey(a, b *syncproto.Item) bool {
 	return a.Entity == b.Entity && a.ID == b.ID && a.Territory == b.Territory
 }
 
 func isMetadata(e crm.EntityID) bool { return e == crm.EntityEntity || e == crm.EntityField }
 
-// errSchema says that the definitions that have come do not form a schema yet.
-var errSchema = errors.New("the definitions are not complete")
+// errIncompleteSchema means that the entity and field definitions received so far do not form a valid
+// schema.
+var errIncompleteSchema = errors.New("the definitions are not complete")
 
-func errIsSchema(err error) bool { return errors.Is(err, errSchema) }
+func isIncompleteSchema(err error) bool { return errors.Is(err, errIncompleteSchema) }
 
-// schemaNow makes the definitions written so far take effect, so that the
-// records that follow get their index rows at once.
-func (c *change) schemaNow() error {
+// activateSchema makes the entity and field definitions written so far take effect, so that the records
+// written after them are indexed immediately.
+func (c *change) activateSchema() error {
 	if err := c.tx.SchemaErr(); err != nil {
-		return errors.Join(errSchema, err)
+		return errors.Join(errIncompleteSchema, err)
 	}
 	return nil
 }
 
-// putStaged writes the items that were put aside and says how many they were.
+// putStaged applies the staged items to the base and returns their number.
 func (c *change) putStaged() (n int, err error) {
 	for s, err := range c.tx.Staged() {
 		if err != nil {
 			return n, err
 		}
-		it, err := unstageItem(s)
+		it, err := decodeStagedItem(s)
 		if err != nil {
 			return n, err
 		}
-		if err := c.put(&it); err != nil {
+		if err := c.writeItemOrDeferCorruption(&it); err != nil {
 			return n, err
 		}
 		n++
@@ -94,8 +94,8 @@ func (c *change) putStaged() (n int, err error) {
 	return n, nil
 }
 
-// putStagedMetadata writes the definitions that a bootstrap had to put aside.
-// An item of this part about the same definition is newer and comes after.
+// putStagedMetadata applies the entity and field definitions that a bootstrap had to stage, and clears the
+// stage. Items for the same definitions in the current batch are newer and are applied afterwards.
 func (c *change) putStagedMetadata() error {
 	n, err := c.putStaged()
 	if err != nil {
@@ -104,12 +104,12 @@ func (c *change) putStagedMetadata() error {
 	if n == 0 {
 		return nil
 	}
-	return c.tx.ClearStage()
+	return c.tx.ClearStaged()
 }
 
-// stagedWhole returns the territories that come whole in the catch-up under way.
-func stagedWhole(tx *store.Tx) ([]crm.TerritoryID, error) {
-	v, err := tx.Meta(metaWhole)
+// stagedFullTerritories returns the territories that the current catch-up sends in full.
+func stagedFullTerritories(tx *store.Tx) ([]crm.TerritoryID, error) {
+	v, err := tx.Meta(metaFullTerritories)
 	var out []crm.TerritoryID
 	for ; len(v) >= 4; v = v[4:] {
 		out = append(out, crm.TerritoryID(binary.BigEndian.Uint32(v)))
@@ -117,49 +117,49 @@ func stagedWhole(tx *store.Tx) ([]crm.TerritoryID, error) {
 	return out, err
 }
 
-func addStagedWhole(tx *store.Tx, whole []crm.TerritoryID) error {
-	known, err := stagedWhole(tx)
-	if err != nil || len(whole) == 0 {
+func addStagedFullTerritories(tx *store.Tx, territories []crm.TerritoryID) error {
+	known, err := stagedFullTerritories(tx)
+	if err != nil || len(territories) == 0 {
 		return err
 	}
-	all := slices.Concat(known, whole)
+	all := slices.Concat(known, territories)
 	slices.Sort(all)
 	var v []byte
 	for _, t := range slices.Compact(all) {
 		v = binary.BigEndian.AppendUint32(v, uint32(t))
 	}
-	return tx.SetMeta(metaWhole, v)
+	return tx.SetMeta(metaFullTerritories, v)
 }
 
-// goesOn returns an error if who sends the batch cannot go on with what is staged,
-// which is forgotten then: the next session begins without.
-func (r *Replica) goesOn(b *syncproto.Batch) error {
-	if !slices.ContainsFunc(b.Buckets, func(w syncproto.WholeBuckets) bool { return slices.Contains(b.Whole, w.Territory) }) {
+// checkResumable returns an error if the sender of the batch cannot resume the staged catch-up. It then
+// discards the stage, so that the next session starts over.
+func (r *Replica) checkResumable(b *syncproto.Batch) error {
+	if !slices.ContainsFunc(b.Buckets, func(w syncproto.FullBuckets) bool { return slices.Contains(b.FullTerritories, w.Territory) }) {
 		return nil
 	}
-	forget := r.unstage
+	discard := r.discardStaged
 	if r.position().rev == 0 {
-		forget = r.resetBase
+		discard = r.resetBase
 	}
-	return errors.Join(&crm.Error{Code: crm.CodeStale, Op: "go on with a catch-up", Message: "who sends it does not know what has changed since it broke off; it begins anew"}, forget())
+	return errors.Join(&crm.Error{Code: crm.CodeStale, Op: "resume catch-up", Message: "the upstream does not know what changed since the interruption; restarting the catch-up"}, discard())
 }
 
-// unstage forgets a catch-up that cannot be finished as it began.
-func (r *Replica) unstage() error {
+// discardStaged discards the staged items of a catch-up that cannot be resumed.
+func (r *Replica) discardStaged() error {
 	err := r.base.Update(func(tx *store.Tx) error {
-		return errors.Join(tx.ClearStage(), tx.SetMeta(metaStaged, nil), tx.SetMeta(metaWhole, nil), tx.SetMeta(metaBuckets, nil))
+		return errors.Join(tx.ClearStaged(), tx.SetMeta(metaStaged, nil), tx.SetMeta(metaFullTerritories, nil), tx.SetMeta(metaBuckets, nil))
 	})
 	if err == nil {
-		r.advance(func(p *position) { p.staged, p.target = 0, 0 })
+		r.updatePosition(func(p *position) { p.stagedRev, p.targetRev = 0, 0 })
 	}
 	return err
 }
 
-// restage has a catch-up fetched from its beginning of which something that was put
-// aside is damaged. What the base holds is as it was.
-func (r *Replica) restage(cause error) error {
-	r.cfg.Metrics.damage.WithLabelValues("base").Inc()
-	r.change(func(l *link) { l.overwritten++ })
-	r.cfg.Logger.Error("ALARM: a part of a catch-up was damaged before it was complete; it is fetched again", "cause", cause, "advice", "check the disk")
-	return r.unstage()
+// discardCorruptStaged logs that a staged item is corrupt and discards the catch-up, so that it starts
+// over. The records in the base are unchanged.
+func (r *Replica) discardCorruptStaged(cause error) error {
+	r.cfg.Metrics.corruption.WithLabelValues("base").Inc()
+	r.updateLink(func(l *link) { l.discardedCorruptRecords++ })
+	r.cfg.Logger.Error("ALARM: staged catch-up data is damaged; fetching it again", "cause", cause, "advice", "check the disk")
+	return r.discardStaged()
 }

@@ -10,90 +10,96 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Status says how the node is. Times are UTC; zero times and Revs mean never.
+// A Status describes the state of the node. Times are UTC. A zero time or revision means never.
 type Status struct {
 	Site      string     `json:"site"`
 	Node      crm.NodeID `json:"node"`
 	Ready     bool       `json:"ready"`
 	Connected bool       `json:"connected"`
-	Master    string     `json:"master,omitempty"`  // address of the master in session, or of the last one
-	Trouble   string     `json:"trouble,omitempty"` // why there is no session
-	Code      crm.Code   `json:"code,omitempty"`    // of Trouble: fenced and frozen need a person
+	Master    string     `json:"master,omitempty"`     // address of the current or last master
+	LastError string     `json:"last_error,omitempty"` // why there is no session
+	Code      crm.Code   `json:"code,omitempty"`       // code of the last error; fenced and frozen need an operator
 
-	Candidates []Candidate  `json:"candidates,omitempty"` // who may serve this node
-	Moves      int          `json:"moves,omitempty"`      // sessions left for a nearer node, since Open
-	Relay      *RelayStatus `json:"relay,omitempty"`      // nil: it serves no other
+	Candidates      []Candidate  `json:"candidates,omitempty"`       // possible upstreams
+	UpstreamChanges int          `json:"upstream_changes,omitempty"` // switches to a nearer upstream since Open
+	Relay           *RelayStatus `json:"relay,omitempty"`            // nil if this node is not a relay
 
-	RTT    time.Duration `json:"rtt_ns"`
-	Offset time.Duration `json:"offset_ns"` // how far the master's clock is ahead
+	RTT         time.Duration `json:"rtt_ns"`
+	ClockOffset time.Duration `json:"offset_ns"` // how far the master's clock is ahead
 
-	Protocol   uint16    `json:"protocol"` // the version spoken with the masters last
-	Timeline   uint64    `json:"timeline"`
-	Cursor     crm.Rev   `json:"cursor"`
-	Moving     bool      `json:"moving,omitempty"` // the base goes over to Timeline: readers are still shown the one that is left
-	Head       crm.Rev   `json:"head"`             // of the masters, as far as heard
-	AsOf       time.Time `json:"as_of,omitzero"`
-	LagSeconds float64   `json:"lag_seconds"` // since AsOf
+	Protocol          uint16    `json:"protocol"` // last negotiated protocol version
+	Timeline          uint64    `json:"timeline"`
+	Cursor            crm.Rev   `json:"cursor"`
+	SwitchingTimeline bool      `json:"switching_timeline,omitempty"` // the base is switching to Timeline; readers still see the old timeline
+	Revision          crm.Rev   `json:"revision"`                     // latest known revision of the masters
+	AsOf              time.Time `json:"as_of,omitzero"`
+	LagSeconds        float64   `json:"lag_seconds"` // seconds since AsOf
 
-	Seq     crm.Seq `json:"seq"`     // of the newest edit of this node
-	Decided crm.Seq `json:"decided"` // edits up to here are decided
-	Outbox  struct {
-		Entries int       `json:"entries"`
-		Bytes   int       `json:"bytes"`
-		Oldest  time.Time `json:"oldest,omitzero"`
+	Seq          crm.Seq `json:"seq"`           // newest local edit
+	CommittedSeq crm.Seq `json:"committed_seq"` // highest decided local edit
+	Outbox       struct {
+		Entries  int       `json:"entries"`
+		Internal int       `json:"internal,omitempty"` // how many entries are the node's own announcements; counts only those made since Open
+		Bytes    int       `json:"bytes"`
+		Oldest   time.Time `json:"oldest,omitzero"`
 	} `json:"outbox"`
 
-	Verified        crm.Rev           `json:"verified"`                   // the last Rev at which digests were compared and equal
-	Suspect         []crm.TerritoryID `json:"suspect,omitempty"`          // territories found to differ, not repaired yet
-	SuspectSince    time.Time         `json:"suspect_since,omitzero"`     // the first of them
-	SuspectBuckets  int               `json:"suspect_buckets,omitempty"`  // of them known to be wrong
-	Stuck           bool              `json:"stuck,omitempty"`            // repairs do not cure them: see the log
-	Repaired        int               `json:"repaired,omitempty"`         // territories repaired since Open
-	RepairedRecords int               `json:"repaired_records,omitempty"` // that these repairs changed
-	Overwritten     int               `json:"overwritten,omitempty"`      // damaged records that were replaced or dropped before a repair, since Open
-	GivenUp         int               `json:"given_up,omitempty"`         // own edits whose bytes were damaged before it was known that a master has them, since Open
-	Damage          string            `json:"damage,omitempty"`           // of the journal, or of the base as a whole
-	Staged          crm.Rev           `json:"staged,omitempty"`           // a catch-up or bootstrap has come this far
-	Target          crm.Rev           `json:"target,omitempty"`           // where it leads
+	VerifiedRev             crm.Rev           `json:"verified"`                   // last revision at which the digests matched those of the masters
+	Diverged                []crm.TerritoryID `json:"diverged,omitempty"`         // territories with a pending repair
+	DivergedSince           time.Time         `json:"diverged_since,omitzero"`    // start of the oldest pending repair
+	DivergedBuckets         int               `json:"diverged_buckets,omitempty"` // buckets known to differ in those territories
+	RepairStuck             bool              `json:"repair_stuck,omitempty"`     // repairs have failed; see the log
+	RepairedTerritories     int               `json:"repaired,omitempty"`         // territories repaired since Open
+	RepairedRecords         int               `json:"repaired_records,omitempty"` // records changed by those repairs
+	DiscardedCorruptRecords int               `json:"overwritten,omitempty"`      // corrupt records replaced or dropped without a repair since Open
+	AbandonedEdits          int               `json:"abandoned,omitempty"`        // local edits abandoned as corrupt since Open, before a master was known to have them
+	Corruption              string            `json:"damage,omitempty"`           // describes corruption of the journal or of the whole base; empty if there is none
+	StagedRev               crm.Rev           `json:"staged,omitempty"`           // revision that the current catch-up or bootstrap has reached
+	TargetRev               crm.Rev           `json:"target,omitempty"`           // revision at which that catch-up or bootstrap ends
 }
 
-// Status returns how the node is now.
+// Status returns the current state of the node.
 func (r *Replica) Status() Status {
 	ready := r.Ready() == nil
 	relay := r.relayStatus()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	l, p := &r.link, r.pos
-	s := Status{Site: r.cfg.ID.Site, Node: r.cfg.ID.Node, Ready: ready, Connected: l.talk != nil, Master: l.addr, Candidates: l.choice.candidates(), Moves: l.moves, Relay: relay, RTT: l.rtt, Offset: l.offset,
-		Protocol: l.version, Timeline: p.timeline, Cursor: p.rev, Moving: p.isMoving(), Head: max(l.head, p.rev), AsOf: l.asOf, Seq: p.last, Decided: p.decided,
-		Verified: l.verified, Repaired: l.repaired, RepairedRecords: l.repairedRecords, Overwritten: l.overwritten, GivenUp: l.givenUp, Damage: cmp.Or(r.journalDamage, r.spoiled), Staged: p.staged, Target: p.target}
-	for _, at := range r.suspicions {
-		s.Suspect = append(s.Suspect, at.territory)
-		s.SuspectBuckets += at.buckets.Len()
-		s.Stuck = s.Stuck || at.stuck
-		if since := time.UnixMilli(at.since).UTC(); s.SuspectSince.IsZero() || since.Before(s.SuspectSince) {
-			s.SuspectSince = since
+	s := Status{Site: r.cfg.ID.Site, Node: r.cfg.ID.Node, Ready: ready, Connected: l.state != nil, Master: l.addr, Candidates: l.selector.candidates(), UpstreamChanges: l.upstreamSwitches, Relay: relay, RTT: l.rtt, ClockOffset: l.clockOffset,
+		Protocol: l.protocolVersion, Timeline: p.timeline, Cursor: p.rev, SwitchingTimeline: p.isSwitching(), Revision: max(l.head, p.rev), AsOf: l.asOf, Seq: p.lastSeq, CommittedSeq: p.decidedSeq,
+		VerifiedRev: l.verifiedRev, RepairedTerritories: l.repairedTerritories, RepairedRecords: l.repairedRecords, DiscardedCorruptRecords: l.discardedCorruptRecords, AbandonedEdits: l.abandonedEdits, Corruption: cmp.Or(r.journalCorruptionCause, r.baseCorruptionCause), StagedRev: p.stagedRev, TargetRev: p.targetRev}
+	for _, repair := range r.pendingRepairs {
+		s.Diverged = append(s.Diverged, repair.territory)
+		s.DivergedBuckets += repair.buckets.Len()
+		s.RepairStuck = s.RepairStuck || repair.stuck
+		if since := time.UnixMilli(repair.detectedAtMillis).UTC(); s.DivergedSince.IsZero() || since.Before(s.DivergedSince) {
+			s.DivergedSince = since
 		}
 	}
-	if l.trouble != nil {
-		s.Trouble, s.Code = l.trouble.Error(), troubleCode(l.trouble)
+	if l.lastError != nil {
+		s.LastError, s.Code = l.lastError.Error(), sessionErrorCode(l.lastError)
 	}
 	if !l.asOf.IsZero() {
 		s.LagSeconds = max(0, r.cfg.Now().Sub(l.asOf).Seconds())
 	}
-	s.Outbox.Entries, s.Outbox.Bytes = r.outbox.Entries, r.outbox.Bytes
-	if r.outbox.Oldest != 0 {
-		s.Outbox.Oldest = time.UnixMilli(r.outbox.Oldest).UTC()
+	s.Outbox.Entries, s.Outbox.Bytes = r.outboxDepth.Entries, r.outboxDepth.Bytes
+	for _, seq := range r.announcementSeqs {
+		if seq > p.decidedSeq && s.Outbox.Internal < s.Outbox.Entries {
+			s.Outbox.Internal++
+		}
+	}
+	if r.outboxDepth.OldestSavedAtMillis != 0 {
+		s.Outbox.Oldest = time.UnixMilli(r.outboxDepth.OldestSavedAtMillis).UTC()
 	}
 	return s
 }
 
-// troubleCode is the code of why there is no session: a line that fails is not a
-// bug.
-func troubleCode(err error) crm.Code {
+// sessionErrorCode returns the code for an error that ended or prevented a session. Network errors map to
+// unavailable instead of internal.
+func sessionErrorCode(err error) crm.Code {
 	code := crm.CodeOf(err)
-	_, line := errors.AsType[net.Error](err)
-	if code == crm.CodeInternal && (line || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed)) {
+	_, isNetErr := errors.AsType[net.Error](err)
+	if code == crm.CodeInternal && (isNetErr || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed)) {
 		return crm.CodeUnavailable
 	}
 	return code

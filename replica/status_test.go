@@ -11,13 +11,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A line that fails is no bug of this node; what a master said keeps its code.
-func TestStatus_CodeOfTrouble(t *testing.T) {
-	r := open(t, newScripted(t), t.TempDir())
+// A network error is reported as unavailable, not as internal. An error from a master keeps its code.
+func TestStatus_ErrorCode(t *testing.T) {
+	r := open(t, newScriptedMaster(t), t.TempDir())
 	refused := &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
 	for _, c := range []struct {
-		trouble error
-		want    crm.Code
+		lastError error
+		want      crm.Code
 	}{
 		{fmt.Errorf("session with hq1:7400: %w", refused), crm.CodeUnavailable},
 		{errors.Join(errors.New("hq1:7400"), net.ErrClosed), crm.CodeUnavailable},
@@ -27,10 +27,10 @@ func TestStatus_CodeOfTrouble(t *testing.T) {
 		{errors.New("a bug"), crm.CodeInternal},
 	} {
 		r.mu.Lock()
-		r.link.trouble = c.trouble
+		r.link.lastError = c.lastError
 		r.mu.Unlock()
 		if got := r.Status().Code; got != c.want {
-			t.Errorf("%v: code %s, want %s", c.trouble, got, c.want)
+			t.Errorf("%v: code %s, want %s", c.lastError, got, c.want)
 		}
 	}
 }

@@ -8,84 +8,85 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// maxSettled is about how many of them a journal has.
-const maxSettled = 16
+// maxRetentionMarks is the approximate number of retention marks that a journal keeps.
+const maxRetentionMarks = 16
 
-// A settled says that Mutations up to seq were decided at a time. How long one was
-// kept since then cannot be told from when it was made: a branch may have been
-// offline for weeks.
-type settled struct {
-	at  int64 // of the masters' clock, Unix milliseconds
-	seq crm.Seq
+// A retentionMark records that the mutations up to seq were decided by a given time, which starts their
+// retention period. Retention cannot be counted from when a mutation was made, because a branch may have
+// been offline for weeks.
+type retentionMark struct {
+	decidedByMillis int64 // by the masters' clock, in Unix milliseconds
+	seq             crm.Seq
 }
 
-// marked returns the marks after masters that have this node's Mutations up to
-// last said at now that those up to decided are decided, and the highest Seq that
-// was decided for keep milliseconds. What was decided and was lost counts anew.
-func marked(marks []settled, now, keep int64, decided, last crm.Seq) (left []settled, old crm.Seq) {
-	decided = min(decided, last)
+// advanceRetentionMarks updates the marks at time now, and returns those that have not expired. The
+// masters have this node's mutations up to mastersLastSeq, and have decided those up to decided. expired
+// is the highest Seq that has been decided for at least retention milliseconds. Retention restarts for
+// mutations that the masters lost.
+func advanceRetentionMarks(marks []retentionMark, now, retention int64, decided, mastersLastSeq crm.Seq) (remaining []retentionMark, expired crm.Seq) {
+	decided = min(decided, mastersLastSeq)
 	for _, m := range marks {
 		m.seq = min(m.seq, decided)
-		if m.at <= now-keep {
-			old = max(old, m.seq)
+		if m.decidedByMillis <= now-retention {
+			expired = max(expired, m.seq)
 			continue
 		}
-		left = append(left, m)
+		remaining = append(remaining, m)
 	}
-	if n := len(left); n == 0 && decided > 0 || n > 0 && left[n-1].seq < decided && now-left[n-1].at >= keep/maxSettled {
-		left = append(left, settled{now, decided})
+	if n := len(remaining); n == 0 && decided > 0 || n > 0 && remaining[n-1].seq < decided && now-remaining[n-1].decidedByMillis >= retention/maxRetentionMarks {
+		remaining = append(remaining, retentionMark{now, decided})
 	}
-	return left, old
+	return remaining, expired
 }
 
-// keepTail drops of the tail what the masters will not ask for. While the base is
-// moved to their timeline it is not known what they still lack.
-func (r *Replica) keepTail(j *store.JTx, w *syncproto.Welcome) error {
+// pruneTail drops the tail entries that the masters will not need. It drops none during a timeline switch,
+// when it is unknown which ones they lack.
+func (r *Replica) pruneTail(j *store.JournalTx, w *syncproto.Welcome) error {
 	p := r.position()
-	marks, err := settledIn(j)
+	marks, err := readRetentionMarks(j)
 	if err != nil {
 		return err
 	}
-	marks, old := marked(marks, w.Sent, r.cfg.KeepTail.Milliseconds(), p.decided, w.LastSeq)
-	if err := setSettled(j, marks); err != nil {
+	marks, expired := advanceRetentionMarks(marks, w.Sent, r.cfg.KeepTail.Milliseconds(), p.decidedSeq, w.LastSeq)
+	if err := setRetentionMarks(j, marks); err != nil {
 		return err
 	}
-	if p.isMoving() {
-		_, err := j.Redate(p.rev, undated)
+	if p.isSwitching() {
+		_, err := j.ResetTailRevs(p.rev, unknownRev)
 		return err
 	}
-	return trimTail(j, w.Backup, w.LastSeq, old)
+	return trimTail(j, w.BackupRev, w.LastSeq, expired)
 }
 
-// trimTail drops decided Mutations that a backup of the masters covers, or that
-// are too old to be asked for: not above last, which restored masters lack. What
-// they have backed up since is of another timeline than the Revs of those.
-func trimTail(j *store.JTx, backup crm.Rev, last, old crm.Seq) error {
-	if backup > 0 {
-		if _, err := j.TrimTail(last, backup); err != nil {
+// trimTail drops decided mutations that are in a backup of the masters or are past retention. It keeps
+// those above mastersLastSeq, which the masters lost in a restore. A backup made since the restore does
+// not contain them, even if its revision is higher than theirs.
+func trimTail(j *store.JournalTx, backupRev crm.Rev, mastersLastSeq, expired crm.Seq) error {
+	if backupRev > 0 {
+		if _, err := j.TrimTail(mastersLastSeq, backupRev); err != nil {
 			return err
 		}
 	}
-	_, err := j.TrimTail(old, crm.Pending)
+	_, err := j.TrimTail(expired, crm.Pending)
 	return err
 }
 
-// settledSize is the size of a time:8 and a Seq:8.
-const settledSize = 16
+// retentionMarkSize is the size of a stored retentionMark: time (8 bytes) and Seq (8 bytes).
+const retentionMarkSize = 16
 
-func settledIn(j *store.JTx) (out []settled, err error) {
-	v, err := j.Meta(metaSettled)
-	for ; len(v) >= settledSize; v = v[settledSize:] {
-		out = append(out, settled{int64(binary.BigEndian.Uint64(v)), crm.Seq(binary.BigEndian.Uint64(v[8:]))})
+func readRetentionMarks(j *store.JournalTx) (out []retentionMark, err error) {
+	v, err := j.Meta(metaRetentionMarks)
+	for ; len(v) >= retentionMarkSize; v = v[retentionMarkSize:] {
+		out = append(out, retentionMark{int64(binary.BigEndian.Uint64(v)), crm.Seq(binary.BigEndian.Uint64(v[8:]))})
 	}
 	return out, err
 }
 
-func setSettled(j *store.JTx, marks []settled) error {
+func setRetentionMarks(j *store.JournalTx, marks []retentionMark) error {
 	var v []byte
 	for _, m := range marks {
-		v = binary.BigEndian.AppendUint64(v, uint64(m.at))
+		v = binary.BigEndian.AppendUint64(v, uint64(m.decidedByMillis))
 		v = binary.BigEndian.AppendUint64(v, uint64(m.seq))
 	}
-	return j.SetMeta(metaSettled, v)
+	return j.SetMeta(metaRetentionMarks, v)
 }

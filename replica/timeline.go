@@ -11,42 +11,41 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// The masters may be restored from a backup, or one that followed may be promoted:
-// their timeline is another one then, and what was decided above the fork is not.
+// When the masters are restored from a backup, or a standby is promoted, they start a new timeline, and
+// decisions after the fork are void.
 //
-// Simple version: the base is fetched anew, and the journal sends again what the
-// masters lack. What complicates it is that readers are served all along, that a
-// base which was not above the fork is right as it is, and that tokens and edits
-// which were made on the old content must go on to say so:
+// In principle the replica fetches the base again and resends the mutations that the masters lack. But
+// readers must be served throughout, a base that is not past the fork needs no change, and record versions
+// and edits based on the old content must remain identifiable. Therefore:
 //
-//   - While metaMove stands in the base, its content, Timeline and Rev are still
-//     those of the old timeline. The Cursor is the fork, in the new one, and every
-//     territory is asked for whole. The first final batch replaces all of it in
-//     one transaction and clears metaMove.
-//   - Only then are edits that the masters have lost pending again: the old
-//     content shows what they did. Nobody reads in between (see gate).
-//   - A node never goes back to a timeline that it has left, so that masters of
-//     two, where both live, do not toss it to and fro.
+//   - While the base has metaNextLineage, its content, timeline and revision are still those of the old
+//     timeline. The cursor is the fork, in the new timeline, and every territory is requested in full. The
+//     first final batch replaces everything in one transaction and clears metaNextLineage.
+//   - Edits that the masters lost become pending again only then, because the old content already shows
+//     their effects. No read starts in between (see readBarrier).
+//   - A node never returns to a timeline that it has left, so it cannot flap between live masters of two
+//     timelines.
 const (
-	// metaMove is the name in the base of the lineage that it is moved to.
-	metaMove = "replica/move"
-	// metaLeft is the name in the journal of the timelines that were left: 8 bytes each.
-	metaLeft = "replica/left"
+	// metaNextLineage is the base key of the lineage that the base is switching to.
+	metaNextLineage = "replica/move"
+	// metaAbandonedTimelines is the journal key of the list of timelines that this node has left. Each takes 8
+	// bytes.
+	metaAbandonedTimelines = "replica/left"
 )
 
-// CodeLeft says that a master is of a timeline that this node has left.
-const CodeLeft crm.Code = "timeline_left"
+// CodeLeft is the error code for a master on a timeline that this node has left.
+const CodeLeft crm.Code = "timeline_abandoned"
 
-// maxLeft bounds the timelines that a node remembers to have left.
-const maxLeft = 4 * crm.MaxForks
+// maxAbandonedTimelines is the maximum number of abandoned timelines that a node remembers.
+const maxAbandonedTimelines = 4 * crm.MaxForks
 
-// undated is the Rev in the tail of a decision that is not of the masters'
-// timeline: no backup covers it.
-const undated = crm.Pending - 1
+// unknownRev is stored as the revision of a tail entry whose revision in the masters' timeline is not
+// known, for example because it was decided in another timeline. No backup covers it.
+const unknownRev = crm.Pending - 1
 
-// moveIn returns the lineage that the base is moved to; ok is false if it is not.
-func moveIn(tx *store.Tx) (l crm.Lineage, ok bool, err error) {
-	b, err := tx.Meta(metaMove)
+// nextLineage returns the lineage that the base is switching to. ok is false if no switch is in progress.
+func nextLineage(tx *store.Tx) (l crm.Lineage, ok bool, err error) {
+	b, err := tx.Meta(metaNextLineage)
 	if err != nil || b == nil {
 		return l, false, err
 	}
@@ -54,7 +53,7 @@ func moveIn(tx *store.Tx) (l crm.Lineage, ok bool, err error) {
 	return l, err == nil, err
 }
 
-// lineageOf returns the lineage that a Welcome tells of.
+// lineageOf returns the lineage in a Welcome.
 func lineageOf(w *syncproto.Welcome) (crm.Lineage, error) {
 	var forks []crm.Fork
 	for _, f := range w.Lineage {
@@ -63,52 +62,51 @@ func lineageOf(w *syncproto.Welcome) (crm.Lineage, error) {
 	return crm.NewLineage(w.Timeline, forks)
 }
 
-// keepTimeline compares the base's timeline with the masters' and makes it move
-// if it must. errAgain is in the error's chain if the node stands elsewhere then.
-func (r *Replica) keepTimeline(h *syncproto.Hello, w *syncproto.Welcome) error {
+// checkTimeline compares the base's timeline with the masters' and starts a switch if necessary. The error
+// wraps errRetryHandshake if the node's position changed.
+func (r *Replica) checkTimeline(h *syncproto.Hello, w *syncproto.Welcome) error {
 	next, err := lineageOf(w)
 	if err != nil {
 		return err
 	}
 	if w.Timeline == h.Timeline {
-		return r.learn(next)
+		return r.saveLineage(next)
 	}
-	if err := r.leave(h.Timeline, next); err != nil {
+	if err := r.leaveTimeline(h.Timeline, next); err != nil {
 		return err
 	}
-	if h.Cursor == 0 && h.Staged == 0 || h.Cursor > 0 && r.isSpoiled() != "" {
-		return nil // there is nothing to move, or nothing that can be
+	if h.Cursor == 0 && h.Staged == 0 || h.Cursor > 0 && r.baseCorruption() != "" {
+		return nil // the base is empty, or is corrupt and will be reset
 	}
 	r.cfg.Metrics.resync.WithLabelValues("timeline").Inc()
-	return errors.Join(errAgain, r.move(h, w, next))
+	return errors.Join(errRetryHandshake, r.startTimelineSwitch(h, w, next))
 }
 
-// leave notes that the node goes from one timeline to another, and refuses one
-// that it has left before.
-func (r *Replica) leave(from uint64, next crm.Lineage) error {
-	return r.journal.Update(func(j *store.JTx) error {
-		b, err := j.Meta(metaLeft)
+// leaveTimeline records a switch between timelines. It refuses to return to one that the node has left.
+func (r *Replica) leaveTimeline(from uint64, next crm.Lineage) error {
+	return r.journal.Update(func(j *store.JournalTx) error {
+		b, err := j.Meta(metaAbandonedTimelines)
 		if err != nil {
 			return err
 		}
-		var left []uint64
+		var abandoned []uint64
 		for ; len(b) >= 8; b = b[8:] {
-			left = append(left, binary.BigEndian.Uint64(b))
+			abandoned = append(abandoned, binary.BigEndian.Uint64(b))
 		}
-		if slices.Contains(left, next.Timeline) {
+		if slices.Contains(abandoned, next.Timeline) {
 			return &crm.Error{Code: CodeLeft, Op: "connect", Item: fmt.Sprint(next.Timeline),
-				Message: fmt.Sprintf("this master decides in timeline %d, which this node has left for one that a restore began: stop the master, and let it join the restored ones anew", next.Timeline)}
+				Message: fmt.Sprintf("this master is on timeline %d, which this node left after a restore; stop the master and rejoin it to the restored cluster", next.Timeline)}
 		}
 		for _, t := range append(ancestors(next), from) {
-			if t != 0 && !slices.Contains(left, t) {
-				left = append(left, t)
+			if t != 0 && !slices.Contains(abandoned, t) {
+				abandoned = append(abandoned, t)
 			}
 		}
 		b = nil
-		for _, t := range left[max(0, len(left)-maxLeft):] {
+		for _, t := range abandoned[max(0, len(abandoned)-maxAbandonedTimelines):] {
 			b = binary.BigEndian.AppendUint64(b, t)
 		}
-		return j.SetMeta(metaLeft, b)
+		return j.SetMeta(metaAbandonedTimelines, b)
 	})
 }
 
@@ -119,45 +117,45 @@ func ancestors(l crm.Lineage) (out []uint64) {
 	return out
 }
 
-// learn notes the lineage of the base's own timeline, where the base was fetched
-// before it could be told.
-func (r *Replica) learn(l crm.Lineage) error {
-	known := false
+// saveLineage stores the lineage of the current timeline, if the base was fetched before the lineage was
+// available.
+func (r *Replica) saveLineage(l crm.Lineage) error {
+	upToDate := false
 	err := r.base.View(func(tx *store.Tx) error {
-		have, err := tx.Lineage()
-		_, moving, err2 := moveIn(tx)
-		known = moving || have.Timeline != l.Timeline || slices.Equal(have.Forks, l.Forks) || len(l.Forks) == 0
+		stored, err := tx.Lineage()
+		_, switching, err2 := nextLineage(tx)
+		upToDate = switching || stored.Timeline != l.Timeline || slices.Equal(stored.Forks, l.Forks) || len(l.Forks) == 0
 		return errors.Join(err, err2)
 	})
-	if err != nil || known {
+	if err != nil || upToDate {
 		return err
 	}
 	if err := r.base.Update(func(tx *store.Tx) error { return tx.SetLineage(l) }); err != nil {
 		return err
 	}
-	return r.refoldAll()
+	return r.rebuildOverlay()
 }
 
-// move makes the base go over to the masters' timeline. What it has in common
-// with them stays; a base that has nothing is fetched anew.
-func (r *Replica) move(h *syncproto.Hello, w *syncproto.Welcome, next crm.Lineage) error {
+// startTimelineSwitch starts switching the base to the masters' timeline. The history that both timelines
+// share is kept. If they share none, the base is reset.
+func (r *Replica) startTimelineSwitch(h *syncproto.Hello, w *syncproto.Welcome, next crm.Lineage) error {
 	var common crm.Rev
 	err := r.base.View(func(tx *store.Tx) error {
 		own, err := tx.Lineage()
-		common = own.Common(next)
+		common = own.LastCommonRev(next)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	log := r.cfg.Logger.With("timeline", w.Timeline, "was", h.Timeline)
+	log := r.cfg.Logger.With("timeline", w.Timeline, "old_timeline", h.Timeline)
 	if h.Cursor == 0 || common == 0 {
-		log.Error("the masters were restored from a backup that is not known here; the base is fetched anew, edits stay")
+		log.Error("the masters were restored from an unknown backup; fetching the base again and keeping local edits")
 		return r.resetBase()
 	}
 	var p position
 	err = r.base.Update(func(tx *store.Tx) (err error) {
-		if err := r.aim(tx, next, common, w.LastSeq); err != nil {
+		if err := r.setTargetTimeline(tx, next, common, w.LastSeq); err != nil {
 			return err
 		}
 		p, err = readPosition(tx)
@@ -166,42 +164,41 @@ func (r *Replica) move(h *syncproto.Hello, w *syncproto.Welcome, next crm.Lineag
 	if err != nil {
 		return err
 	}
-	log.Error("the masters were restored from a backup; what differs is fetched, edits stay", "fork", common, "cursor", h.Cursor, "at_once", !p.isMoving())
-	r.change(func(l *link) { l.heads, l.head = nil, 0 })
-	r.advance(func(q *position) { p.last = q.last; *q = p })
-	r.dismiss("this relay goes over to the restored masters")
-	return errors.Join(r.readSuspicions(), r.refoldAll())
+	log.Error("the masters were restored from a backup; fetching the differences and keeping local edits", "fork", common, "cursor", h.Cursor, "immediate", !p.isSwitching())
+	r.updateLink(func(l *link) { l.heads, l.head = nil, 0 })
+	r.updatePosition(func(q *position) { p.lastSeq = q.lastSeq; *q = p })
+	r.disconnectDownstream("this relay is switching to the restored masters' timeline")
+	return errors.Join(r.loadPendingRepairs(), r.rebuildOverlay())
 }
 
-// aim makes the base one of next's timeline: at once if it is not above the
-// fork, else from the next final batch on. Edits above last are to be decided
-// anew.
-func (r *Replica) aim(tx *store.Tx, next crm.Lineage, fork crm.Rev, last crm.Seq) error {
+// setTargetTimeline makes the base switch to the timeline of next. The switch is immediate if the base is
+// not past the fork, and otherwise completes with the next final batch. Edits above mastersLastSeq must be
+// decided again.
+func (r *Replica) setTargetTimeline(tx *store.Tx, next crm.Lineage, fork crm.Rev, mastersLastSeq crm.Seq) error {
 	rev, err := tx.Rev()
 	if err != nil {
 		return err
 	}
-	decided, err := number(tx, metaDecided)
+	decided, err := getNumber(tx, metaDecided)
 	if err != nil {
 		return err
 	}
-	err = errors.Join(tx.ClearStage(), tx.SetMeta(metaStaged, nil), tx.SetMeta(metaWhole, nil), tx.SetMeta(metaMove, nil),
-		tx.SetMeta(metaBuckets, nil), setNumber(tx, metaDecided, min(decided, uint64(last))), forgetAbove(tx, fork))
+	err = errors.Join(tx.ClearStaged(), tx.SetMeta(metaStaged, nil), tx.SetMeta(metaFullTerritories, nil), tx.SetMeta(metaNextLineage, nil),
+		tx.SetMeta(metaBuckets, nil), setNumber(tx, metaDecided, min(decided, uint64(mastersLastSeq))), dropOutcomesAfter(tx, fork))
 	switch {
 	case err != nil:
 		return err
 	case rev <= fork:
 		return tx.SetLineage(next)
 	}
-	// What is suspect is replaced with all else.
-	return errors.Join(setSuspicions(tx, nil), tx.SetMeta(metaMove, crm.AppendLineage(nil, next)))
+	// The switch replaces all records, so pending repairs are obsolete.
+	return errors.Join(setPendingRepairs(tx, nil), tx.SetMeta(metaNextLineage, crm.AppendLineage(nil, next)))
 }
 
-// forgetAbove drops the outcomes of Mutations that were decided above the fork: they
-// are decided anew, and another disk of this node may have seen to that already. A
-// node that is no relay may have outcomes of others from when it was one.
-func forgetAbove(tx *store.Tx, fork crm.Rev) error {
-	var first []crm.Outcome // above the fork, of each node
+// dropOutcomesAfter drops the outcomes decided after the fork. Those mutations will be decided again, or
+// already were through another disk of this node. A former relay may also have outcomes of other nodes.
+func dropOutcomesAfter(tx *store.Tx, fork crm.Rev) error {
+	var first []crm.Outcome // each node's first outcome after the fork
 	for o, err := range tx.AllOutcomes() {
 		if err != nil {
 			return err
@@ -218,16 +215,17 @@ func forgetAbove(tx *store.Tx, fork crm.Rev) error {
 	return nil
 }
 
-// moved makes p where a base stands that is moved to l.
-func (p *position) moved(tx *store.Tx, l crm.Lineage) error {
+// setSwitching adjusts p for a base that is switching to lineage l. Readers keep the old timeline and
+// revision, while the cursor moves back to the fork, in the new timeline.
+func (p *position) setSwitching(tx *store.Tx, l crm.Lineage) error {
 	own, err := tx.Lineage()
-	p.shown = shown{p.timeline, p.rev}
-	p.timeline, p.rev = l.Timeline, min(p.rev, own.Common(l))
+	p.readPoint = readPoint{p.timeline, p.rev}
+	p.timeline, p.rev = l.Timeline, min(p.rev, own.LastCommonRev(l))
 	return err
 }
 
-// everywhere returns every territory that there is, as far as the base knows.
-func everywhere(tx *store.Tx) ([]crm.TerritoryID, error) {
+// allTerritories returns every territory that the base knows of.
+func allTerritories(tx *store.Tx) ([]crm.TerritoryID, error) {
 	all := []crm.TerritoryID{crm.Shared}
 	for t := range tx.Territories() {
 		all = append(all, t)
@@ -242,41 +240,40 @@ func everywhere(tx *store.Tx) ([]crm.TerritoryID, error) {
 	return slices.Compact(all), nil
 }
 
-// settleTimeline writes which timeline the base is of, after a final batch.
-func (c *change) settleTimeline() error {
-	next, moving, err := moveIn(c.tx)
+// saveTimeline stores the base's timeline after a final batch.
+func (c *change) saveTimeline() error {
+	next, switching, err := nextLineage(c.tx)
 	switch {
 	case err != nil:
 		return err
-	case moving:
-		c.moved, c.all = true, true
-		return errors.Join(c.tx.SetLineage(next), c.tx.SetMeta(metaMove, nil))
+	case switching:
+		c.switchedTimeline, c.fullRebase = true, true
+		return errors.Join(c.tx.SetLineage(next), c.tx.SetMeta(metaNextLineage, nil))
 	}
-	have, err := c.tx.Timeline()
-	if err != nil || have == c.batch.Timeline {
+	stored, err := c.tx.Timeline()
+	if err != nil || stored == c.batch.Timeline {
 		return err
 	}
-	if told := c.r.toldLineage(); told.Timeline == c.batch.Timeline {
-		return c.tx.SetLineage(told)
+	if lineage := c.r.mastersLineage(); lineage.Timeline == c.batch.Timeline {
+		return c.tx.SetLineage(lineage)
 	}
 	return c.tx.SetTimeline(c.batch.Timeline)
 }
 
-// toldLineage returns the lineage that the masters told last.
-func (r *Replica) toldLineage() crm.Lineage {
+// mastersLineage returns the lineage from the last Welcome.
+func (r *Replica) mastersLineage() crm.Lineage {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.link.lineage
 }
 
-// reopen makes the edits pending again that the journal takes for decided and the
-// base does not, and reports whether it changed anything. The base must not be
-// moving, nor empty.
-func reopen(j *store.JTx, decided crm.Seq, at crm.Rev) (bool, error) {
-	n, err := j.Reopen(decided)
+// reopenUndecided makes edits pending again if the journal considers them decided and the base does not.
+// It reports whether it changed anything. The base must not be empty or switching timeline.
+func reopenUndecided(j *store.JournalTx, decided crm.Seq, cursor crm.Rev) (bool, error) {
+	n, err := j.MoveBackToOutbox(decided)
 	if err != nil {
 		return n > 0, err
 	}
-	m, err := j.Redate(undated-1, at)
+	m, err := j.ResetTailRevs(unknownRev-1, cursor)
 	return n+m > 0, err
 }

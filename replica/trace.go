@@ -8,31 +8,31 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
-// noteTraced remembers the sampled edits that a record brings. The feed has only its newest state,
-// so an edit of which every value was overwritten on the way does not arrive.
-func (c *change) noteTraced(rec *crm.Record) {
+// collectTraced remembers the sampled edits in a received record. The feed carries only the newest state,
+// so an edit whose values were all overwritten is not traced.
+func (c *change) collectTraced(rec *crm.Record) {
 	if c.r.cfg.Tracer == nil {
 		return
 	}
-	if c.traced == nil {
-		c.traced = map[tracing.Edit]crm.Rev{}
+	if c.tracedEditRevs == nil {
+		c.tracedEditRevs = map[tracing.Edit]crm.Rev{}
 	}
-	note := func(s crm.Stamp) {
+	collect := func(s crm.Stamp) {
 		if e := (tracing.Edit{Node: s.Node, Seq: s.Seq}); s.Rev > c.batch.From && !s.Derived() && c.r.cfg.Tracer.TraceID(e) != "" {
-			c.traced[e] = s.Rev
+			c.tracedEditRevs[e] = s.Rev
 		}
 	}
-	note(rec.Stamp)
+	collect(rec.Stamp)
 	for _, cell := range rec.Cells {
 		if cell.Stamp.Rev != rec.Stamp.Rev {
-			note(cell.Stamp)
+			collect(cell.Stamp)
 		}
 	}
 }
 
-// traceApplied reports that the edits of the change are on the disk.
+// traceApplied records an "apply" span for each sampled edit in the change.
 func (c *change) traceApplied(start time.Time) {
-	for e, rev := range c.traced {
-		c.r.cfg.Tracer.Step("apply", e, start, slog.Int64("tradepost.rev", int64(rev)), slog.Int("tradepost.batch.records", len(c.changed)))
+	for e, rev := range c.tracedEditRevs {
+		c.r.cfg.Tracer.ReportStep("apply", e, start, slog.Int64("tradepost.rev", int64(rev)), slog.Int("tradepost.batch.records", len(c.changed)))
 	}
 }

@@ -8,20 +8,20 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Try returns what Commit would make of the edit now. Nothing is taken, and what is new has no
-// document number yet. The errors are those of Commit.
+// Try is a dry run of Commit. It returns the decision without saving anything or assigning document
+// numbers. It returns the same errors as Commit.
 func (r *Replica) Try(_ context.Context, req crm.Request) (dec crm.Decision, err error) {
 	if err := r.Ready(); err != nil {
 		return dec, err
 	}
-	err = r.both(func(j *store.JTx, tx *store.Tx) error {
+	err = r.viewBoth(func(j *store.JournalTx, tx *store.Tx) error {
 		w, err := r.newWriter(j, tx)
 		if err != nil {
 			return err
 		}
-		judged, refusal, failure := w.judge(req)
-		dec = judged.dec
+		result, refusal, failure := w.evaluate(req)
+		dec = result.decision
 		return cmp.Or(failure, refusal)
 	})
-	return dec, r.met(err)
+	return dec, r.handleCorruption(err)
 }

@@ -28,10 +28,10 @@ import (
 )
 
 func (n *Node) appConfig() app.Config {
-	c := app.Config{Node: n.bare(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators(), appfleet.Validators()),
-		Keys: n.keys, Audit: n.audit, Watch: n.watch, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand}
+	c := app.Config{Node: n.backend(), Self: n.id.Node, Site: n.id.Site, Master: n.master != nil, Validators: slices.Concat(records.Validators(), reports.Validators(), appfleet.Validators()),
+		Keys: n.keys, Audit: n.audit, Anomalies: n.anomalyDetector, Mail: n.mailer(), Logger: n.env.Logger, Now: n.env.Now, Rand: n.env.Rand}
 	if n.replica != nil {
-		c.Lease = func() error { return n.lease.allow(auth.ReadOnly) }
+		c.CheckLease = func() error { return n.lease.checkAccess(auth.LeaseReadOnly) }
 	}
 	return c
 }
@@ -39,19 +39,19 @@ func (n *Node) appConfig() app.Config {
 // apiConfig returns the configuration of this node's HTTP server.
 func (n *Node) apiConfig() httpapi.Config {
 	c := httpapi.Config{
-		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Fleet: appfleet.Service{Members: n.members, Hints: n.hints},
-		Status: n.Status, Authenticate: n.authenticate, Check: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, Wan: n.env.Wan, Prober: n.prober,
-		Web: web.Files(), Colour: n.set.Company.Colour, Registry: n.registry, Tracer: n.tracer, Load: n.set.Load, MaxFile: int64(n.set.FileMB) << 20, Proxies: config.Prefixes(n.set.WebProxies), OpenMetrics: n.set.OpenMetrics,
+		App: n.app, Reports: n.reports, Accounts: n.accounts, Jobs: n.jobs, Fleet: appfleet.Service{Members: n.members, Hints: n.discoveryHints},
+		Status: n.Status, Authenticate: n.authenticate, CheckIntegrity: n.check, VerifyAudit: n.verifyAudit, Peering: peering{n}, WAN: n.env.WAN, Prober: n.prober,
+		Web: web.Files(), PortalColor: n.settings.Company.Color, Registry: n.registry, Tracer: n.tracer, RateLimit: n.settings.RateLimit, MaxFileBytes: int64(n.settings.FileMB) << 20, TrustedProxies: config.Prefixes(n.settings.TrustedProxies), PublicMetrics: n.settings.PublicMetrics,
 		Demo: n.env.Demo, CookieSuffix: n.cookieSuffix(),
 	}
 	if n.replica != nil {
-		c.Outbox, c.Locked = n.outbox, func() error { return n.lease.allow(auth.Locked) }
+		c.Outbox, c.CheckUnlocked = n.outbox, func() error { return n.lease.checkAccess(auth.LeaseLocked) }
 		return c
 	}
 	c.Masters = operator{n.master, n}
-	c.CreateToken, c.Thaw = n.createToken, n.master.Thaw
+	c.CreateJoinToken, c.Thaw = n.createToken, n.master.Thaw
 	c.Backups = &httpapi.Backups{Write: n.writeBackup, Announce: n.announceBackup, Scheduler: n.backups}
-	c.Peers = &httpapi.Peers{List: n.peers, Remove: n.master.RemovePeer, Transfer: n.master.TransferLeader}
+	c.Peers = &httpapi.Peers{List: n.peers, Remove: n.master.RemovePeer, TransferLeadership: n.master.TransferLeader}
 	return c
 }
 
@@ -61,71 +61,71 @@ func (n *Node) cookieSuffix() string {
 }
 
 func (n *Node) jobsConfig() jobs.Config {
-	return jobs.Config{Dir: n.set.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, Sealing: n.keys.Sealing, Now: n.env.Now, Logger: n.log(),
-		Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
+	return jobs.Config{Dir: n.settings.DataPath("jobs"), App: n.app, Site: n.id.Site, Keys: n.keys, CheckEncryption: n.keys.CheckCanEncrypt, Now: n.env.Now, Logger: n.log(),
+		WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 }
 
 func (n *Node) retention() *privacy.Retention {
-	return &privacy.Retention{Node: n.API(), Self: n.id.Node, Leading: n.master.Leading, Purge: n.purge, Forget: n.master.Forget, Now: n.env.Now, Rand: n.env.Rand, Logger: n.log()}
+	return &privacy.Retention{Node: n.API(), Self: n.id.Node, IsLeader: n.master.Leading, Purge: n.purgeOutsideStore, Compact: n.master.CompactAndScrub, Now: n.env.Now, Rand: n.env.Rand, Logger: n.log()}
 }
 
-func (n *Node) resealer() *privacy.Resealer {
-	return &privacy.Resealer{Node: n.API(), Site: n.id.Site, Keys: n.keys, Leading: func() bool { return n.master.Status().Leads }, Now: n.env.Now, Logger: n.log()}
+func (n *Node) reencryptor() *privacy.Reencryptor {
+	return &privacy.Reencryptor{Node: n.API(), Site: n.id.Site, Keys: n.keys, IsLeader: func() bool { return n.master.Status().IsLeader }, Now: n.env.Now, Logger: n.log()}
 }
 
 func (n *Node) authenticate(header string) (string, error) {
 	t, err := n.tokens.Find(header)
 	if err == nil {
-		err = n.standing(t)
+		err = n.checkNotRevoked(t)
 	}
 	return t.Actor, err
 }
 
-// members returns this node's view of the cluster. It combines gossip and health reports with the Raft log
-// and sessions at a master, or with the node's own sessions at a replica.
+// members returns this node's view of the cluster. Every node uses gossip and health reports. A master
+// adds what it knows from the Raft log and sync sessions, and a replica adds its own sync sessions.
 func (n *Node) members(ctx context.Context) ([]appfleet.Member, error) {
-	others := n.inSession
+	listMembers := n.connectedMembers
 	if n.master != nil {
-		others = n.byMaster
+		listMembers = n.membersFromMaster
 	}
-	list, err := others(ctx)
-	known := withGossip(list, n.gossiped())
+	list, err := listMembers(ctx)
+	byNode := withGossip(list, n.gossipMembers())
 	now := n.env.Now()
-	for _, t := range n.fleet.known(now, false) {
-		m := known[t.Node]
-		m.Node, m.Vitals, m.Told = t.Node, &t.Vitals, t.heard
-		if m.Told.After(m.Heard) {
-			m.Heard = m.Told
+	for _, report := range n.nodeReports.list(now, false) {
+		m := byNode[report.Node]
+		m.Node, m.Status, m.LastReport = report.Node, &report.Health, report.reportedAt
+		if m.LastReport.After(m.LastSeen) {
+			m.LastSeen = m.LastReport
 		}
-		m.Silent = now.Sub(m.Heard) > n.fleet.silence(n.master == nil || t.Vitals.Above != "" || t.Vitals.Trouble != "")
-		known[t.Node] = m
+		m.Offline = now.Sub(m.LastSeen) > n.nodeReports.offlineAfter(n.master == nil || report.Health.Upstream != "" || report.Health.LastError != "")
+		byNode[report.Node] = m
 	}
-	own, failed := n.vitals(ctx)
-	self := known[n.id.Node]
-	self.Node, self.Vitals, self.Told = n.id.Node, &own, now
-	known[n.id.Node] = self
-	return slices.Collect(maps.Values(known)), errors.Join(err, failed)
+	ownHealth, healthErr := n.health(ctx)
+	self := byNode[n.id.Node]
+	self.Node, self.Status, self.LastReport = n.id.Node, &ownHealth, now
+	byNode[n.id.Node] = self
+	return slices.Collect(maps.Values(byNode)), errors.Join(err, healthErr)
 }
 
 // withGossip merges gossip state into the members. Gossip does not update the last-seen time: it uses a
 // separate port and may work while sync traffic is blocked.
-func withGossip(list []appfleet.Member, gossiped []gossip.Member) map[crm.NodeID]appfleet.Member {
-	known := map[crm.NodeID]appfleet.Member{}
+func withGossip(list []appfleet.Member, gossipMembers []gossip.Member) map[crm.NodeID]appfleet.Member {
+	byNode := map[crm.NodeID]appfleet.Member{}
 	for _, m := range list {
-		known[m.Node] = m
+		byNode[m.Node] = m
 	}
-	for _, g := range gossiped {
-		m := known[crm.NodeID(g.Node)]
+	for _, g := range gossipMembers {
+		m := byNode[crm.NodeID(g.Node)]
 		m.Node, m.State, m.Since = crm.NodeID(g.Node), g.State.String(), g.Since
 		if g.RTTKnown {
 			m.RTT = cmp.Or(g.RTT, m.RTT)
 		}
-		known[m.Node] = m
+		byNode[m.Node] = m
 	}
-	return known
+	return byNode
 }
 
-func (n *Node) gossiped() []gossip.Member {
+func (n *Node) gossipMembers() []gossip.Member {
 	if n.gossip != nil {
 		return n.gossip.Members()
 	}
@@ -135,33 +135,33 @@ func (n *Node) gossiped() []gossip.Member {
 	return nil
 }
 
-// membersFromMaster returns the members as the masters see them.
-func (n *Node) byMaster(ctx context.Context) (out []appfleet.Member, err error) {
+// membersFromMaster returns the cluster's members as this master sees them.
+func (n *Node) membersFromMaster(ctx context.Context) (out []appfleet.Member, err error) {
 	list, err := n.master.Members(ctx)
 	for _, m := range list {
-		out = append(out, appfleet.Member{Node: m.Node, RTT: m.RTT, Heard: m.Seen, Frozen: m.Frozen, FrozenSince: m.FrozenSince, Thawed: m.Thawed})
+		out = append(out, appfleet.Member{Node: m.Node, RTT: m.RTT, LastSeen: m.LastSeen, FrozenReason: m.Frozen, FrozenSince: m.FrozenSince, ThawPendingSince: m.Thawed})
 	}
 	return out, err
 }
 
 // connectedMembers returns this replica's downstream nodes, if it is a relay, and its upstream master or
 // relay.
-func (n *Node) inSession(ctx context.Context) (out []appfleet.Member, err error) {
-	for _, below := range n.replica.Served() {
-		out = append(out, appfleet.Member{Node: below.Node, RTT: below.RTT, Heard: below.Heard})
+func (n *Node) connectedMembers(ctx context.Context) (out []appfleet.Member, err error) {
+	for _, downstream := range n.replica.DownstreamSessions() {
+		out = append(out, appfleet.Member{Node: downstream.Node, RTT: downstream.RTT, LastSeen: downstream.LastSeen})
 	}
-	s, served := n.replica.Status(), len(out)
+	s, downstreamCount := n.replica.Status(), len(out)
 	if !s.Connected {
 		return out, nil
 	}
-	_, err = n.replica.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
-		out = out[:served]
+	_, err = n.replica.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+		out = out[:downstreamCount]
 		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityNode)) {
 			if err != nil {
 				return err
 			}
-			if rec.Value(crm.NodeSync).Str() == s.Master {
-				out = append(out, appfleet.Member{Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), RTT: s.RTT, Heard: n.env.Now()})
+			if rec.Value(crm.NodeSyncAddr).Str() == s.Master {
+				out = append(out, appfleet.Member{Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), RTT: s.RTT, LastSeen: n.env.Now()})
 			}
 		}
 		return nil
@@ -171,11 +171,11 @@ func (n *Node) inSession(ctx context.Context) (out []appfleet.Member, err error)
 
 func (n *Node) check(ctx context.Context) ([]api.Finding, error) {
 	if n.master != nil {
-		found, err := n.master.Check(ctx)
-		return masterFindings(found), err
+		findings, err := n.master.Check(ctx)
+		return masterFindings(findings), err
 	}
-	found, err := n.replica.Check(ctx)
-	return replicaFindings(found), err
+	findings, err := n.replica.Check(ctx)
+	return replicaFindings(findings), err
 }
 
 func (n *Node) outbox(ctx context.Context) ([]api.OutboxEntry, error) {
@@ -184,7 +184,7 @@ func (n *Node) outbox(ctx context.Context) ([]api.OutboxEntry, error) {
 		return nil, err
 	}
 	var schema *crm.Schema
-	_, err = n.replica.Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+	_, err = n.replica.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
 		schema = r.Schema()
 		return nil
 	})
@@ -197,12 +197,12 @@ func (n *Node) outbox(ctx context.Context) ([]api.OutboxEntry, error) {
 }
 
 func (n *Node) createToken(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error) {
-	js, err := n.master.CreateToken(ctx, "admin", site, auth.Role(role), ttl)
+	joinString, err := n.master.CreateToken(ctx, "admin", site, auth.Role(role), ttl)
 	if err != nil {
 		return api.JoinToken{}, err
 	}
-	text, err := js.Encode()
-	return api.JoinToken{ID: js.Token.ID, Token: text, Site: site, Role: role, Expires: n.env.Now().Add(ttl).UTC()}, err
+	text, err := joinString.Encode()
+	return api.JoinToken{ID: joinString.Token.ID, Token: text, Site: site, Role: role, ExpiresAt: n.env.Now().Add(ttl).UTC()}, err
 }
 
 func (n *Node) peers(ctx context.Context) ([]api.Peer, error) {

@@ -18,26 +18,27 @@ import (
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
-// backupWork is where a master assembles a backup, in its directory.
-const backupWork = "backing-up"
+// backupWorkDir is the subdirectory of the data directory in which a master assembles a backup.
+const backupWorkDir = "backing-up"
 
-// openBackups makes the scheduler of a master whose settings name a target.
+// openBackups creates the backup scheduler if the master's settings specify a target.
 func (n *Node) openBackups() (err error) {
 	metrics := backup.NewMetrics(n.registry)
-	if err := removeStraySnapshots(n.set); err != nil { // root's, perhaps: no reason to stay down
-		n.log().Warn("a snapshot in clear is left in the node's directory; remove it", "error", err)
+	if err := removeLeftoverSnapshots(n.settings); err != nil { // the files may belong to root, which should not prevent startup
+		n.log().Warn("failed to remove an unencrypted snapshot from the data directory; remove it manually", "error", err)
 	}
-	if n.set.Backup.Target == "" {
+	if n.settings.Backup.Target == "" {
 		return nil
 	}
-	n.backups, err = backup.NewScheduler(n.backupConfig(n.set.Backup, metrics))
+	n.backups, err = backup.NewScheduler(n.backupConfig(n.settings.Backup, metrics))
 	return err
 }
 
-// removeStraySnapshots removes what a backup or restore has left that was killed: no erasure would reach it.
-func removeStraySnapshots(s config.Settings) error {
-	stray, err := fs.Glob(os.DirFS(s.Dir), recovery.UnpackPattern)
-	for _, name := range append(stray, backupWork) {
+// removeLeftoverSnapshots removes the unencrypted snapshots left behind by a killed backup or restore.
+// They would otherwise keep the data of persons who are erased later.
+func removeLeftoverSnapshots(s config.Settings) error {
+	leftoverNames, err := fs.Glob(os.DirFS(s.Dir), recovery.UnpackPattern)
+	for _, name := range append(leftoverNames, backupWorkDir) {
 		err = errors.Join(err, os.RemoveAll(s.Path(name)))
 	}
 	return err
@@ -45,34 +46,34 @@ func removeStraySnapshots(s config.Settings) error {
 
 func (n *Node) backupConfig(s backup.Settings, metrics *backup.Metrics) backup.Config {
 	return backup.Config{
-		Settings: s, Allowed: config.Prefixes(n.set.EgressAllow), Cluster: n.id.Cluster, Node: n.id.Node, Work: n.set.Path(backupWork),
-		Ready: n.master.Ready, Take: n.takeBackup, Now: n.env.Now, Logger: n.log(), Metrics: metrics,
+		Settings: s, AllowedNetworks: config.Prefixes(n.settings.EgressAllow), Cluster: n.id.Cluster, Node: n.id.Node, WorkDir: n.settings.Path(backupWorkDir),
+		CheckReady: n.master.Ready, TakeSnapshot: n.takeBackup, Now: n.env.Now, Logger: n.log(), Metrics: metrics,
 		Timeline: func() uint64 { return n.master.Status().Timeline },
 	}
 }
 
 func (n *Node) takeBackup(ctx context.Context, dir string) (backup.Snapshot, error) {
-	if err := roomForBackup(n.set.Dir, n.master.Status().Store.Bytes); err != nil {
+	if err := checkBackupSpace(n.settings.Dir, n.master.Status().Store.Bytes); err != nil {
 		return backup.Snapshot{}, err
 	}
-	if err := datadir.CopyIdentity(n.set.Dir, dir); err != nil {
-		return backup.Snapshot{}, datadir.NoRoom("back up", dir, err)
+	if err := datadir.CopyIdentity(n.settings.Dir, dir); err != nil {
+		return backup.Snapshot{}, datadir.WrapDiskFull("back up", dir, err)
 	}
 	b, err := SaveBackup(ctx, filepath.Join(dir, recovery.SnapshotFile), func(w io.Writer) error { return n.writeBackup(ctx, w) })
 	return backup.Snapshot{
-		Position: backupset.Position{Cluster: b.Cluster, Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, Taken: b.Taken, State: b.State},
-		Announce: func(ctx context.Context) error { return n.master.Announce(ctx, b) },
+		Position: backupset.Position{Cluster: b.Cluster, Timeline: b.Timeline, Rev: b.Rev, RaftIndex: b.RaftIndex, CreatedAt: b.CreatedAt, StateHash: b.StateHash},
+		Announce: func(ctx context.Context) error { return n.master.AnnounceBackup(ctx, b) },
 	}, err
 }
 
-// roomForBackup refuses a backup of a database of so many bytes that could fill the disk under Raft's log.
-// Masters have disks alike, and each would try after the other: all would stop.
-func roomForBackup(dir string, database int64) error {
-	const spare = 128 << 20 // for what is decided meanwhile
-	need := 2*database + spare
-	if free, err := jobs.FreeBytes(dir); err != nil || free >= need {
+// checkBackupSpace rejects a backup that could fill the disk that holds the Raft log. Masters have similar
+// disks and attempt a backup one after another, so without this check every master could run out of space.
+func checkBackupSpace(dir string, databaseBytes int64) error {
+	const headroom = 128 << 20 // for edits committed during the backup
+	requiredBytes := 2*databaseBytes + headroom
+	if free, err := jobs.FreeBytes(dir); err != nil || free >= requiredBytes {
 		return err
 	}
 	return &crm.Error{Code: crm.CodeDiskFull, Op: "back up", Item: dir,
-		Message: fmt.Sprintf("it takes %d MiB free on the master's disk; make room, and meanwhile run `tradepost snapshot save` on another machine", need>>20)}
+		Message: fmt.Sprintf("a backup needs %d MiB of free space on the master's disk; free up space, and until then run `tradepost operator snapshot save` on another machine", requiredBytes>>20)}
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// newStubbornProvider starts an OpenID provider that vouches for nobody.
-func newStubbornProvider(t *testing.T) (issuer string) {
+// newRejectingProvider starts an OpenID provider that rejects every sign-in.
+func newRejectingProvider(t *testing.T) (issuer string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/.well-known/openid-configuration" {
@@ -38,26 +38,26 @@ func newStubbornProvider(t *testing.T) (issuer string) {
 	return issuer
 }
 
-// TestCanaries: what people and programs prove themselves with, and what is sealed, is in no log, no
-// metric, no status, no answer to a mistake, and in no file that is not its place.
+// TestCanaries checks that credentials and the plaintext of encrypted fields never appear in logs,
+// metrics, status responses, error responses or files that are not meant to hold them.
 func TestCanaries(t *testing.T) {
-	logs := keepLog(t)
+	logs := captureLog(t)
 	master, branch := newPair(t)
 	ctx := t.Context()
-	const password, mistyped, sealed, oauthSecret = "gravel umbrella sonata", "gravel umbrela sonata", "X7Q-55019-CANARY", "client-secret-of-the-canary"
+	const password, mistyped, nationalID, oauthSecret = "gravel umbrella sonata", "gravel umbrela sonata", "X7Q-55019-CANARY", "client-secret-of-the-canary"
 	branch.stop()
 	secret := filepath.Join(t.TempDir(), "client.secret")
 	must(t, os.WriteFile(secret, []byte(oauthSecret+"\n"), 0o600))
-	set := branch.set
-	set.EgressAllow = []string{"127.0.0.1"}
-	set.SignIn.OpenID = []config.OpenID{{Name: "there", Issuer: newStubbornProvider(t), ClientID: "tradepost", SecretFile: secret}}
-	branch = run(t, set)
+	branchSettings := branch.settings
+	branchSettings.EgressAllow = []string{"127.0.0.1"}
+	branchSettings.SignIn.OpenID = []config.OpenID{{Name: "there", Issuer: newRejectingProvider(t), ClientID: "tradepost", SecretFile: secret}}
+	branch = startNode(t, branchSettings)
 
-	var told bytes.Buffer // what nobody should find a secret in
+	var responses bytes.Buffer // responses that must not contain a secret
 	jar, err := cookiejar.New(nil)
 	must(t, err)
 	browser := http.Client{Jar: jar, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	ask := func(status int, method, path, body, token string) *http.Response {
+	request := func(status int, method, path, body, token string) *http.Response {
 		t.Helper()
 		r, err := http.NewRequestWithContext(ctx, method, branch.api.BaseURL+path, strings.NewReader(body))
 		must(t, err)
@@ -76,90 +76,90 @@ func TestCanaries(t *testing.T) {
 			t.Fatalf("%s %s: %d %s, want %d", method, path, resp.StatusCode, text, status)
 		}
 		if status >= 400 || path == "/metrics" || path == "/api/v1/status" {
-			fmt.Fprintf(&told, "%s %s: %v %s\n", method, path, resp.Header, text)
+			fmt.Fprintf(&responses, "%s %s: %v %s\n", method, path, resp.Header, text)
 		}
 		resp.Body = io.NopCloser(bytes.NewReader(text))
 		return resp
 	}
 
-	made, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}, 0)
+	user, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"sales"}, "site": "lisbon"}, 0)
 	must(t, err)
 	eventually(t, func() error {
-		_, _, err := branch.api.Get(ctx, "user", made.Item.ID, client.Asked{})
+		_, _, err := branch.api.Get(ctx, "user", user.Item.ID, client.ReadOptions{})
 		return err
 	})
-	must(t, branch.api.SetPassword(ctx, made.Item.ID, password))
-	invited, err := branch.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, 0)
+	must(t, branch.api.SetPassword(ctx, user.Item.ID, password))
+	invitee, err := branch.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com", "site": "lisbon"}, 0)
 	must(t, err)
-	invitation, err := branch.api.Invite(ctx, invited.Item.ID, false, false)
+	invitation, err := branch.api.Invite(ctx, invitee.Item.ID, false, false)
 	must(t, err)
-	_, link, _ := strings.Cut(invitation.Path, "=")
-	given, err := branch.api.GiveToken(ctx, "user", made.Item.ID)
+	_, invitationToken, _ := strings.Cut(invitation.Path, "=")
+	userToken, err := branch.api.CreateUserToken(ctx, "user", user.Item.ID)
 	must(t, err)
 	_, err = master.api.Create(ctx, "site", api.Fields{"name": "porto", "territories": []string{"iberia"}, "home_territory": "iberia"}, 0)
 	must(t, err)
-	joining, err := master.api.CreateToken(ctx, "porto", "replica", time.Hour)
+	joinToken, err := master.api.CreateJoinToken(ctx, "porto", "replica", time.Hour)
 	must(t, err)
-	join, err := auth.ParseJoinString(joining.Token)
+	join, err := auth.ParseJoinString(joinToken.Token)
 	must(t, err)
 	bearer, err := auth.NewBearer(master.env.WithDefaults().Rand)
 	must(t, err)
 	hash, now := auth.HashBearer(bearer), time.Now().UTC()
-	_, err = master.api.Create(ctx, "connector", api.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
+	_, err = master.api.Create(ctx, "service_account", api.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
 	must(t, err)
 	eventually(t, func() error {
 		_, _, err := (&client.Client{BaseURL: branch.api.BaseURL, Token: bearer}).Page(ctx, "account", client.Query{})
 		return err
 	})
 	eventually(t, func() error {
-		_, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": "Silva", "national_id": sealed}, 0)
+		_, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": "Silva", "national_id": nationalID}, 0)
 		return err
 	})
 
-	ask(201, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+password+`"}`, "")
-	var totp api.PicturedTOTP
-	must(t, json.NewDecoder(ask(200, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, "").Body).Decode(&totp))
-	ask(400, "POST", "/api/v1/credentials", `{"kind":"totp","code":"000000"}`, "")
-	ask(201, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(totp.Secret).Code(time.Now())+`"}`, "")
-	at, err := url.Parse(branch.api.BaseURL)
+	request(201, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+password+`"}`, "")
+	var totp api.TOTPEnrollment
+	must(t, json.NewDecoder(request(200, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, "").Body).Decode(&totp))
+	request(400, "POST", "/api/v1/credentials", `{"kind":"totp","code":"000000"}`, "")
+	request(201, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(totp.Secret).Code(time.Now())+`"}`, "")
+	baseURL, err := url.Parse(branch.api.BaseURL)
 	must(t, err)
-	session := jar.Cookies(at)[0].Value
+	session := jar.Cookies(baseURL)[0].Value
 
-	// What people get wrong.
-	ask(401, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+mistyped+`"}`, "")
-	ask(401, "POST", "/api/v1/session", `{"email":"`+password+`","password":"ana@example.com"}`, "")
-	ask(401, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+password+`"}`, "") // no code
-	ask(400, "POST", "/api/v1/session", `{"email":"ana@example.com","password":["`+password+`"]}`, "")
-	ask(400, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+password+`"`, "")
-	ask(400, "POST", "/api/v1/session", `{"invitation":["`+link+`"]}`, "")
-	ask(400, "POST", "/api/v1/contact", `{"national_id":["`+sealed+`"],"last_name":"Silva"}`, branch.api.Token)
-	ask(422, "POST", "/api/v1/contact", `{"national_id":"`+sealed+`"}`, branch.api.Token)
-	for _, token := range []string{given.Token, bearer, branch.api.Token, session} {
-		ask(401, "GET", "/api/v1/account", "", token+"x")
-		ask(401, "GET", "/api/v1/account", "", "Bearer "+token)
+	// Common user mistakes.
+	request(401, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+mistyped+`"}`, "")
+	request(401, "POST", "/api/v1/session", `{"email":"`+password+`","password":"ana@example.com"}`, "")
+	request(401, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+password+`"}`, "") // the TOTP code is missing
+	request(400, "POST", "/api/v1/session", `{"email":"ana@example.com","password":["`+password+`"]}`, "")
+	request(400, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+password+`"`, "")
+	request(400, "POST", "/api/v1/session", `{"invitation":["`+invitationToken+`"]}`, "")
+	request(400, "POST", "/api/v1/contact", `{"national_id":["`+nationalID+`"],"last_name":"Silva"}`, branch.api.Token)
+	request(422, "POST", "/api/v1/contact", `{"national_id":"`+nationalID+`"}`, branch.api.Token)
+	for _, token := range []string{userToken.Token, bearer, branch.api.Token, session} {
+		request(401, "GET", "/api/v1/account", "", token+"x")
+		request(401, "GET", "/api/v1/account", "", "Bearer "+token)
 	}
-	question, err := ask(303, "GET", "/signin/openid/there", "", "").Location()
+	authURL, err := request(303, "GET", "/signin/openid/there", "", "").Location()
 	must(t, err)
-	ask(303, "GET", "/signin/openid/there/callback?code=1&state="+question.Query().Get("state"), "", "")
+	request(303, "GET", "/signin/openid/there/callback?code=1&state="+authURL.Query().Get("state"), "", "")
 
-	ask(200, "GET", "/metrics", "", branch.api.Token)
-	ask(200, "GET", "/api/v1/status", "", branch.api.Token)
-	must(t, os.WriteFile(filepath.Join(logs, "told"), told.Bytes(), 0o600))
-	eventually(t, func() error { // the masters have all of it
+	request(200, "GET", "/metrics", "", branch.api.Token)
+	request(200, "GET", "/api/v1/status", "", branch.api.Token)
+	must(t, os.WriteFile(filepath.Join(logs, "responses"), responses.Bytes(), 0o600))
+	eventually(t, func() error { // wait until the masters have every edit
 		var s api.Status
 		if err := branch.api.Status(ctx, &s); err != nil || s.Outbox.Entries > 0 {
-			return fmt.Errorf("%d edits wait, %v", s.Outbox.Entries, err)
+			return fmt.Errorf("%d edits pending, %v", s.Outbox.Entries, err)
 		}
 		return nil
 	})
 	branch.stop()
 	master.stop()
 
-	for _, dir := range []string{logs, master.set.Dir, branch.set.Dir} {
-		nowhere(t, dir, password, mistyped, sealed, oauthSecret, link, given.Token, bearer, session, joining.Token, hex.EncodeToString(join.Token.Secret[:]))
+	for _, dir := range []string{logs, master.settings.Dir, branch.settings.Dir} {
+		wantNoLeaks(t, dir, password, mistyped, nationalID, oauthSecret, invitationToken, userToken.Token, bearer, session, joinToken.Token, hex.EncodeToString(join.Token.Secret[:]))
 	}
-	nowhere(t, logs, totp.Secret, branch.api.Token)
-	for _, dir := range []string{master.set.Dir, branch.set.Dir} {
-		nowhere(t, filepath.Join(dir, "audit"), totp.Secret, branch.api.Token) // the first is in the databases: see docs/sign-in.md
+	wantNoLeaks(t, logs, totp.Secret, branch.api.Token)
+	for _, dir := range []string{master.settings.Dir, branch.settings.Dir} {
+		wantNoLeaks(t, filepath.Join(dir, "audit"), totp.Secret, branch.api.Token) // the TOTP secret is stored in the databases; see docs/administration/authentication.md
 	}
 }

@@ -1,11 +1,11 @@
-// Package server is one Tradepost process: a directory with an identity, a master
-// or a replica over it, the HTTP server in front and gossip beside. It ties the
-// packages below together and decides nothing itself.
+// Package server assembles one Tradepost process: a data directory with an identity, a master or a
+// replica, the HTTP server and gossip. It wires the lower packages together and contains no business
+// logic.
 //
-// A directory is made by [Init] (the first master of a cluster) or [Join] (every
-// other node) and run by [Open] and [Node.Run]. Package datadir describes its files,
-// and package recovery restores it.
+// [Init] creates the data directory of a cluster's first master, and [Join] creates that of every other
+// node. [Open] and [Node.Run] run the node. Package datadir describes the files, and package recovery
+// restores them.
 //
-// Time, randomness, dialling and listening are fields of [config.Env], so that a whole
-// cluster runs in one process over a simulated WAN.
+// Time, randomness, dialing and listening are fields of [config.Env], so that a whole cluster can run in
+// one process over a simulated WAN.
 package server

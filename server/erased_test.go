@@ -17,71 +17,71 @@ import (
 	"github.com/tradepost-crm/tradepost/server/recovery"
 )
 
-// TestRestore_ErasesAgain: who was erased after the backup is gone before the restored master
-// serves anybody; who was not is there.
+// A person who was erased after the backup is erased again before the restored master serves any request.
+// Other records are kept.
 func TestRestore_ErasesAgain(t *testing.T) { inVirtualTime(t, testRestoreErasesAgain) }
 
 func testRestoreErasesAgain(t *testing.T) {
-	s, _ := newStopped(t)
-	m, ctx := run(t, s), t.Context()
-	var made []string
+	s, _ := newStoppedMaster(t)
+	m, ctx := startNode(t, s), t.Context()
+	var contactIDs []string
 	for _, name := range []string{"Xylandersson", "Silva"} {
-		var c client.Edited
+		var c client.EditResult
 		eventually(t, func() (err error) {
 			c, err = m.api.Create(ctx, "contact", api.Fields{"last_name": name}, client.Wait(10*time.Second))
 			return err
 		})
-		made = append(made, c.Item.ID)
+		contactIDs = append(contactIDs, c.Item.ID)
 	}
 	backup := filepath.Join(t.TempDir(), "before.db")
 	_, err := SaveBackup(ctx, backup, func(w io.Writer) error { return m.writeBackup(ctx, w) })
 	must(t, err)
-	_, err = m.api.ErasePerson(ctx, api.Forgetting{Of: []string{"contact:" + made[0]}, Reason: "asked"})
+	_, err = m.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contactIDs[0]}, Reason: "asked"})
 	must(t, err)
 	eventually(t, func() error {
-		if noted, err := datadir.ReadErased(s); err != nil || len(noted) != 1 {
-			return errors.Join(err, errors.New("the erasure is not noted"))
+		if recorded, err := datadir.ReadErased(s); err != nil || len(recorded) != 1 {
+			return errors.Join(err, errors.New("the erasure is not recorded yet"))
 		}
 		return nil
 	})
 	m.stop()
-	for again := range 2 {
-		done, err := recovery.Restore(ctx, s, backup, config.Env{Logger: quiet.Logger, Now: time.Now})
-		if err != nil || done.Again != 1-again {
-			t.Fatalf("restore: %+v, %v", done, err)
+	for round := range 2 {
+		result, err := recovery.Restore(ctx, s, backup, config.Env{Logger: testEnv.Logger, Now: time.Now})
+		if err != nil || result.ErasedAgain != 1-round {
+			t.Fatalf("Restore = %+v, %v, want ErasedAgain %d", result, err, 1-round)
 		}
-		m = run(t, s)
-		if rec := m.record(t, "contact", made[0]); !rec.Erased() {
-			t.Errorf("after a restore she is there: %v", rec)
+		m = startNode(t, s)
+		if rec := m.record(t, "contact", contactIDs[0]); !rec.Erased() {
+			t.Errorf("the erased contact is back after the restore: %v", rec)
 		}
-		if _, _, err := m.api.Get(ctx, "contact", made[1], client.Asked{}); err != nil {
-			t.Errorf("who was not erased: %v", err)
+		if _, _, err := m.api.Get(ctx, "contact", contactIDs[1], client.ReadOptions{}); err != nil {
+			t.Errorf("get the contact that was not erased: %v", err)
 		}
 		backup = filepath.Join(t.TempDir(), "after.db")
 		_, err = SaveBackup(ctx, backup, func(w io.Writer) error { return m.writeBackup(ctx, w) })
 		must(t, err)
 		m.stop()
 	}
-	if noted, err := datadir.ReadErased(s); err != nil || strings.Join(noted, " ") != "contact:"+made[0] {
-		t.Errorf("the list is %v, %v", noted, err)
+	if recorded, err := datadir.ReadErased(s); err != nil || strings.Join(recorded, " ") != "contact:"+contactIDs[0] {
+		t.Errorf("erased list: got %v, %v", recorded, err)
 	}
 }
 
-// TestNoteErased: the keys of sealed fields and the files of jobs are tended side by side, and both note
-// who was erased.
-func TestNoteErased(t *testing.T) {
-	n := &Node{set: config.Settings{Dir: t.TempDir()}}
+// Key maintenance and the purging of job files run concurrently, and both update the list of erased
+// persons.
+func TestRecordErased_Concurrent(t *testing.T) {
+	n := &Node{settings: config.Settings{Dir: t.TempDir()}}
 	keys := keySync{node: n}
-	var noting sync.WaitGroup
+	var wg sync.WaitGroup
 	for i := range 20 {
-		noting.Go(func() {
-			if err := keys.noteErased([]string{fmt.Sprint("contact:", i)}); err != nil {
+		wg.Go(func() {
+			if err := keys.recordErased([]string{fmt.Sprint("contact:", i)}); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	noting.Wait()
-	if noted, err := datadir.ReadErased(n.set); err != nil || len(noted) != 20 {
-		t.Errorf("%d of 20 persons are noted, %v", len(noted), err)
+	wg.Wait()
+	if recorded, err := datadir.ReadErased(n.settings); err != nil || len(recorded) != 20 {
+		t.Errorf("recorded %d of 20 persons, %v", len(recorded), err)
 	}
 }

@@ -18,139 +18,146 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Gossip has a ring of keys of its own. The master that leads makes a new key once a month, and at
-// once when a node was removed; nodes fetch it as they do those of sealed fields. A replica has them
-// in memory only, and begins with the key that it was given when it joined.
+// Gossip has its own keyring. The leader creates a new key once a month, and immediately after a node is
+// removed. Nodes fetch it along with the field encryption keys. A replica keeps the keyring in memory
+// only, and starts with the key that it received when it joined.
 //
-// A key takes three steps, by its age: every node knows it, every node seals with it, and then the
-// one before is dropped. Each step takes longer than nodes need to hear of it.
+// A rotation has three phases, determined by the age of the new key: every node installs it, every node
+// encrypts with it, and finally the previous key is dropped. Each phase lasts longer than nodes need to
+// fetch the key.
 const (
-	gossipKeyLife  = 30 * 24 * time.Hour
-	gossipKeyKnown = 2 * time.Minute // until it is in force
-	gossipKeyGrace = 3 * time.Minute // from then on until the one before is dropped
+	gossipKeyLifetime        = 30 * 24 * time.Hour
+	gossipKeyActivationDelay = 2 * time.Minute // from creation until the key becomes the primary
+	gossipKeyGracePeriod     = 3 * time.Minute // from activation until the previous key is dropped
 )
 
-// A gossipKeyring holds a node's gossip keys and installs them as they come into force.
+// A gossipKeyring holds a node's gossip keys and installs them as they become active.
 type gossipKeyring struct {
-	node       *Node
-	keys       *keyring.Keeper
-	joinedWith []byte // the key that the node received when it joined; nil: it does not gossip
+	node    *Node
+	keys    *keyring.Keeper
+	joinKey []byte // the key that the node received when it joined; nil if gossip is disabled
 }
 
 // Run installs the current keys once a second until ctx ends.
 func (g *gossipKeyring) Run(ctx context.Context) error {
 	for {
-		if err := g.use(); err != nil {
-			g.node.log().Warn("gossip goes on with the keys that it had", "error", err)
+		if err := g.install(); err != nil {
+			g.node.log().Warn("failed to install gossip keys; keeping the previous ones", "error", err)
 		}
-		if !sleep(ctx, keysEvery) {
+		if !sleep(ctx, keyPollInterval) {
 			return nil
 		}
 	}
 }
 
 func (g *gossipKeyring) registerMetrics() {
-	g.node.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "gossip_key_age_seconds", Help: "How long the key of gossip is in force. A new one comes once a month; 0: it is that with which the node joined."}, func() float64 {
-		if since := g.since(); !since.IsZero() {
+	g.node.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "gossip_key_age_seconds", Help: "Time since the primary gossip key became active. The key is rotated monthly. 0 while the node uses the key that it joined with."}, func() float64 {
+		if since := g.activeSince(); !since.IsZero() {
 			return g.node.env.Now().Sub(since).Seconds()
 		}
 		return 0
 	}))
 }
 
-// since returns from when on the key is in force that gossip is sealed with; zero if the
-// node was given none since it joined.
-func (g *gossipKeyring) since() time.Time {
-	if x := g.keys.Ring().Current(g.node.env.Now()); x != nil {
-		return time.UnixMilli(x.From).UTC()
+// activeSince returns when the primary gossip key became active. It returns the zero time if the node
+// still uses the key that it joined with.
+func (g *gossipKeyring) activeSince() time.Time {
+	if root := g.keys.Ring().ActiveRoot(g.node.env.Now()); root != nil {
+		return time.UnixMilli(root.ActiveFrom).UTC()
 	}
 	return time.Time{}
 }
 
-// give answers a node that asks for them after those of sealed fields.
-func (g *gossipKeyring) give(c net.Conn, whole bool) error {
-	err := g.keys.Give(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
-		if whole {
+// serve answers a request for the gossip keys, which follows the request for the field encryption keys on
+// the same connection.
+func (g *gossipKeyring) serve(c net.Conn, allKeys bool) error {
+	err := g.keys.Serve(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
+		if allKeys {
 			return r
 		}
 		return r.Restrict(0, []crm.TerritoryID{crm.Shared})
 	})
 	if errors.Is(err, io.EOF) {
-		return nil // it does not ask
+		return nil // the peer did not request gossip keys
 	}
 	return err
 }
 
-// use has gossip go by the keys as they are now.
-func (g *gossipKeyring) use() error {
+// install passes the current keys to gossip.
+func (g *gossipKeyring) install() error {
 	n := g.node
-	if g.joinedWith == nil {
-		return nil // it does not gossip
+	if g.joinKey == nil {
+		return nil // gossip is disabled
 	}
-	keys := gossipKeys(g.keys.Ring(), g.joinedWith, n.env.Now())
+	keys := gossipKeys(g.keys.Ring(), g.joinKey, n.env.Now())
 	if n.master != nil {
 		return n.master.UseGossipKeys(keys...)
 	}
-	return n.gossip.UseKeys(keys...)
+	return n.gossip.SetKeys(keys...)
 }
 
-// gossipKeys returns the keys that a node knows, that with which it seals first.
-func gossipKeys(r *fieldcrypt.Ring, joinedWith []byte, now time.Time) (keys [][]byte) {
-	current := r.Current(now)
-	for _, x := range r.Roots() {
-		_, key, ok := r.FileKey(x.ID, now)
+// gossipKeys returns the keys that a node accepts, with the primary (encryption) key first.
+func gossipKeys(r *fieldcrypt.Ring, joinKey []byte, now time.Time) (keys [][]byte) {
+	current := r.ActiveRoot(now)
+	for _, root := range r.Roots() {
+		_, key, ok := r.FileKey(root.ID, now)
 		switch {
-		case ok && x == current:
+		case ok && root == current:
 			keys = slices.Insert(keys, 0, key[:])
 		case ok:
 			keys = append(keys, key[:])
 		}
 	}
 	if current == nil {
-		return slices.Insert(keys, 0, joinedWith)
+		return slices.Insert(keys, 0, joinKey)
 	}
-	if now.Sub(time.UnixMilli(current.From)) < gossipKeyGrace {
-		keys = append(keys, joinedWith)
+	if now.Sub(time.UnixMilli(current.ActiveFrom)) < gossipKeyGracePeriod {
+		keys = append(keys, joinKey)
 	}
 	return keys
 }
 
-// tend has the master that leads make a new key when it is time, and drop old ones.
-func (g *gossipKeyring) tend(ctx context.Context) error {
+// rotate creates a new key when one is due, and drops old keys. It does nothing unless this master is the
+// leader.
+func (g *gossipKeyring) rotate(ctx context.Context) error {
 	n := g.node
-	if !n.master.Status().Leads || n.master.Ready() != nil {
+	if !n.master.Status().IsLeader || n.master.Ready() != nil {
 		return nil
 	}
 	now := n.env.Now()
-	due, err := g.due(ctx, now)
+	due, err := g.rotationDue(ctx, now)
 	if err != nil {
 		return err
 	}
 	if !due {
-		return g.keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Retire(now.Add(-gossipKeyGrace)), nil })
+		return g.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+			return r.DropSuperseded(now.Add(-gossipKeyGracePeriod)), nil
+		})
 	}
-	n.log().Info("gossip gets a new key")
-	return g.keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Grow(n.env.Rand, now.Add(gossipKeyKnown)) })
+	n.log().Info("rotating the gossip key")
+	return g.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+		return r.AddRoot(n.env.Rand, now.Add(gossipKeyActivationDelay))
+	})
 }
 
-func (g *gossipKeyring) due(ctx context.Context, now time.Time) (bool, error) {
+func (g *gossipKeyring) rotationDue(ctx context.Context, now time.Time) (bool, error) {
 	roots := g.keys.Ring().Roots()
 	if len(roots) == 0 {
 		return true, nil
 	}
-	switch newest := time.UnixMilli(roots[len(roots)-1].From); {
+	switch newest := time.UnixMilli(roots[len(roots)-1].ActiveFrom); {
 	case newest.After(now):
-		return false, nil // one at a time
-	case now.Sub(newest) > gossipKeyLife:
+		return false, nil // a rotation is already in progress
+	case now.Sub(newest) > gossipKeyLifetime:
 		return true, nil
 	default:
-		return g.removedSince(ctx, newest.Add(-gossipKeyKnown))
+		return g.nodeRemovedSince(ctx, newest.Add(-gossipKeyActivationDelay))
 	}
 }
 
-// removedSince reports whether a node was removed from the cluster since a time.
-func (g *gossipKeyring) removedSince(ctx context.Context, since time.Time) (removed bool, err error) {
-	_, err = g.node.master.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+// nodeRemovedSince reports whether any node was removed from the cluster after since.
+func (g *gossipKeyring) nodeRemovedSince(ctx context.Context, since time.Time) (removed bool, err error) {
+	_, err = g.node.master.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		removed = false
 		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
 			if err != nil {
@@ -165,8 +172,8 @@ func (g *gossipKeyring) removedSince(ctx context.Context, since time.Time) (remo
 	return removed, err
 }
 
-func openGossipKeys(s config.Settings, master bool, now func() time.Time) (*keyring.Keeper, error) {
-	if master {
+func openGossipKeys(s config.Settings, isMaster bool, now func() time.Time) (*keyring.Keeper, error) {
+	if isMaster {
 		return openMasterKeys(s.Dir, "gossip.ring", now)
 	}
 	return keyring.Open(keyring.Config{Now: now})

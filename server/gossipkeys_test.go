@@ -15,73 +15,73 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
 )
 
-// TestGossipKeys: at every moment of an exchange a master and a replica which hears of keys a minute
-// later open what the other one seals, and afterwards nobody opens what is sealed with the old key.
+// At every point of a rotation, a master and a replica that receives keys a minute late can decrypt each
+// other's messages. Afterward, neither accepts the old key.
 func TestGossipKeys(t *testing.T) {
-	begin := time.UnixMilli(1_800_000_000_000)
-	joined := bytes.Repeat([]byte{1}, 32)
+	start := time.UnixMilli(1_800_000_000_000)
+	joinKey := bytes.Repeat([]byte{1}, 32)
 	var ring *fieldcrypt.Ring
-	history := map[int]*fieldcrypt.Ring{} // by second
-	var before []byte
+	history := map[int]*fieldcrypt.Ring{} // the master's keyring at each second
+	var previousKey []byte
 	for s := range 1200 {
-		now := begin.Add(time.Duration(s) * time.Second)
+		now := start.Add(time.Duration(s) * time.Second)
 		if s == 60 || s == 600 {
 			var err error
-			if ring, err = ring.Grow(rand.Reader, now.Add(gossipKeyKnown)); err != nil {
+			if ring, err = ring.AddRoot(rand.Reader, now.Add(gossipKeyActivationDelay)); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if ring != nil {
-			ring = ring.Retire(now.Add(-gossipKeyGrace))
+			ring = ring.DropSuperseded(now.Add(-gossipKeyGracePeriod))
 		}
 		history[s] = ring
-		master := gossipKeys(ring, joined, now)
-		replica := gossipKeys(history[max(0, s-60)].Restrict(0, []crm.TerritoryID{crm.Shared}), joined, now)
-		knows := func(keys [][]byte, key []byte) bool {
+		master := gossipKeys(ring, joinKey, now)
+		replica := gossipKeys(history[max(0, s-60)].Restrict(0, []crm.TerritoryID{crm.Shared}), joinKey, now)
+		hasKey := func(keys [][]byte, key []byte) bool {
 			return slices.ContainsFunc(keys, func(k []byte) bool { return bytes.Equal(k, key) })
 		}
-		if !knows(master, replica[0]) || !knows(replica, master[0]) {
-			t.Fatalf("after %d s they do not understand each other", s)
+		if !hasKey(master, replica[0]) || !hasKey(replica, master[0]) {
+			t.Fatalf("after %d s the nodes cannot decrypt each other's messages", s)
 		}
 		switch s {
 		case 599:
-			if before = master[0]; bytes.Equal(before, joined) || knows(replica, joined) {
-				t.Error("the key with which nodes joined is in use after the first exchange")
+			if previousKey = master[0]; bytes.Equal(previousKey, joinKey) || hasKey(replica, joinKey) {
+				t.Error("the join key is still in use after the first rotation")
 			}
 		case 1199:
-			if len(master) != 1 || len(replica) != 1 || knows(master, before) {
-				t.Errorf("%d and %d keys are known after the second exchange", len(master), len(replica))
+			if len(master) != 1 || len(replica) != 1 || hasKey(master, previousKey) {
+				t.Errorf("got %d and %d keys after the second rotation, want only the new one", len(master), len(replica))
 			}
 		}
 	}
 }
 
-// TestGossipConfig: a node that starts again is understood at once, not only when it has asked others.
+// A restarted node gossips with the current key immediately, before it has contacted other nodes.
 func TestGossipConfig(t *testing.T) {
-	n := &Node{set: settings(t, t.TempDir()), env: quiet.WithDefaults()}
-	n.set.Listen.Gossip = "127.0.0.1:0"
-	must(t, os.WriteFile(n.set.Path("gossip.key"), bytes.Repeat([]byte{1}, 32), 0o600))
+	n := &Node{settings: newTestSettings(t, t.TempDir()), env: testEnv.WithDefaults()}
+	n.settings.Listen.Gossip = "127.0.0.1:0"
+	must(t, os.WriteFile(n.settings.Path("gossip.key"), bytes.Repeat([]byte{1}, 32), 0o600))
 	var err error
 	n.gossipKeys.keys, err = keyring.Open(keyring.Config{Now: n.env.Now})
-	must(t, errors.Join(err, n.gossipKeys.keys.Grow()))
-	_, now, err := n.gossipKeys.keys.FileKey(0)
+	must(t, errors.Join(err, n.gossipKeys.keys.AddRoot()))
+	_, currentKey, err := n.gossipKeys.keys.FileKey(0)
 	must(t, err)
-	if c, err := n.gossipConfig(); err != nil || !bytes.Equal(c.Key, now[:]) {
-		t.Errorf("gossip begins with a key that is not in use any more; %v", err)
+	if c, err := n.gossipConfig(); err != nil || !bytes.Equal(c.Key, currentKey[:]) {
+		t.Errorf("gossip starts with a retired key; %v", err)
 	}
 }
 
-// TestTendGossipKeys: the leader replaces the key that the cluster was founded with.
-func TestTendGossipKeys(t *testing.T) { inVirtualTime(t, testTendGossipKeys) }
+// The leader replaces the cluster's initial gossip key.
+func TestGossipKeys_LeaderRotates(t *testing.T) { inVirtualTime(t, testGossipKeysLeaderRotates) }
 
-func testTendGossipKeys(t *testing.T) {
-	s := settings(t, filepath.Join(t.TempDir(), "hq"))
-	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, quiet)
+func testGossipKeysLeaderRotates(t *testing.T) {
+	s := newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
+	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, testEnv)
 	must(t, err)
-	m := run(t, s)
+	m := startNode(t, s)
 	eventually(t, func() error {
-		if m.master.Ready() != nil || !m.master.Status().Leads || m.keys.Ring().Empty() {
-			return errors.New("the master does not tend keys yet")
+		if m.master.Ready() != nil || !m.master.Status().IsLeader || m.keys.Ring().Empty() {
+			return errors.New("the master has not created its keys yet")
 		}
 		return nil
 	})

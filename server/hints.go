@@ -10,45 +10,47 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/gossip"
 )
 
-// cities stands in for lines that nobody has measured.
-var cities = sync.OnceValue(wan.World)
+// cityRTTEstimates provides estimated round-trip times between cities, for links that have not been
+// measured.
+var cityRTTEstimates = sync.OnceValue(wan.World)
 
-// hints returns what this node hears of the others, for a client at the site. It asks nobody.
-func (n *Node) hints(fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint {
-	troubles, measured, from := n.troubles(), n.Matrix(), cmp.Or(fleet.Sites[site].City, site)
+// discoveryHints returns the round-trip time and last error of each node, for a client at the site. It
+// uses only local information.
+func (n *Node) discoveryHints(fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint {
+	nodeProblems, measured, fromCity := n.nodeProblems(), n.Matrix(), cmp.Or(fleet.Sites[site].City, site)
 	out := map[crm.NodeID]discovery.Hint{}
 	for _, node := range fleet.Nodes {
-		to := cmp.Or(node.City, fleet.Sites[node.Site].City, node.Site)
+		toCity := cmp.Or(node.City, fleet.Sites[node.Site].City, node.Site)
 		rtt, known := measured.Between(site, cmp.Or(node.City, node.Site))
-		for _, m := range []*wan.Matrix{measured, cities()} {
+		for _, m := range []*wan.Matrix{measured, cityRTTEstimates()} {
 			if !known {
-				rtt, known = m.Between(from, to)
+				rtt, known = m.Between(fromCity, toCity)
 			}
 		}
 		if !known {
 			rtt = 0
 		}
-		out[node.Node] = discovery.Hint{RTT: rtt, Trouble: troubles[node.Node]}
+		out[node.Node] = discovery.Hint{RTT: rtt, LastError: nodeProblems[node.Node]}
 	}
 	return out
 }
 
-// troubles returns why nodes may not answer. That another one was not ready is old news by the
-// time it is here; a client hears that from the node itself.
-func (n *Node) troubles() map[crm.NodeID]string {
+// nodeProblems returns the reasons why nodes may be unavailable. It ignores other nodes' reports that they
+// are not ready, because these are stale on arrival; a client learns that from the node itself.
+func (n *Node) nodeProblems() map[crm.NodeID]string {
 	out, now := map[crm.NodeID]string{}, n.env.Now()
-	for _, t := range n.fleet.known(now, false) {
-		if now.Sub(t.heard) > n.fleet.silence(n.master == nil || t.Vitals.Above != "" || t.Vitals.Trouble != "") {
-			out[t.Node] = "nothing is heard of it"
+	for _, report := range n.nodeReports.list(now, false) {
+		if now.Sub(report.reportedAt) > n.nodeReports.offlineAfter(n.master == nil || report.Health.Upstream != "" || report.Health.LastError != "") {
+			out[report.Node] = "no recent status report"
 		}
 	}
-	for _, g := range n.gossiped() {
+	for _, g := range n.gossipMembers() {
 		if g.State != gossip.Alive {
-			out[crm.NodeID(g.Node)] = "gossip says: " + g.State.String()
+			out[crm.NodeID(g.Node)] = "gossip state: " + g.State.String()
 		}
 	}
-	if delete(out, n.id.Node); n.bare().Ready() != nil {
-		out[n.id.Node] = "it is not ready"
+	if delete(out, n.id.Node); n.backend().Ready() != nil {
+		out[n.id.Node] = "not ready"
 	}
 	return out
 }

@@ -21,15 +21,15 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// TestIdempotency covers the use cases and the header. TestContract in test/clustertest covers
-// the kinds of node.
+// TestIdempotency checks idempotency keys in each use case, and the parsing of their HTTP header.
+// TestContract in test/clustertest checks them on each kind of node.
 func TestIdempotency(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		for _, step := range []func(*testing.T, *running){keyHeader, keyUseCases, keyScope, keySeveralEdits, keyEncryptedField} {
+		for _, step := range []func(*testing.T, *testNode){testKeyHeader, testKeyUseCases, testKeyScope, testKeySeveralEdits, testKeyEncryptedField} {
 			step(t, master)
 		}
-		keyJobs(t, branch)
+		testKeyJobs(t, branch)
 	})
 }
 
@@ -40,7 +40,7 @@ func countAccounts(t *testing.T, c *client.Client, name string) int {
 	return len(page.Items)
 }
 
-func keyHeader(t *testing.T, n *running) {
+func testKeyHeader(t *testing.T, n *testNode) {
 	for _, c := range []struct {
 		query    string
 		values   []string
@@ -49,7 +49,7 @@ func keyHeader(t *testing.T, n *running) {
 	}{
 		{"", []string{`"abc"`}, 201, ""},
 		{"", []string{`abc`}, 201, "true"},
-		{"?wait=decided", []string{`"abc"`}, 201, "true"},
+		{"?wait=committed", []string{`"abc"`}, 201, "true"},
 		{"", []string{`"a \"b\\, c"`}, 201, ""},
 		{"", []string{strings.Repeat("k", 255)}, 201, ""},
 		{"", []string{strings.Repeat("k", 256)}, 400, ""},
@@ -69,28 +69,29 @@ func keyHeader(t *testing.T, n *running) {
 		}
 	}
 	if got := countAccounts(t, n.api, "Header"); got != 3 {
-		t.Errorf("three valid keys made %d accounts", got)
+		t.Errorf("three valid keys: got %d accounts, want 3", got)
 	}
 }
 
-// twice makes a call and retries it with the same key, and returns what both attempts say.
-func twice(t *testing.T, n *running, key string, call func(*client.Client) (any, error)) string {
+// callTwice makes a call, retries it with the same key, checks that both results match, and returns the
+// result.
+func callTwice(t *testing.T, n *testNode, key string, call func(*client.Client) (any, error)) string {
 	t.Helper()
-	var said [2]string
-	for i := range said {
+	var results [2]string
+	for i := range results {
 		v, err := call(n.api.WithIdempotencyKey(key))
 		if err != nil {
 			t.Fatalf("%s, attempt %d: %v", key, i+1, err)
 		}
-		said[i] = fmt.Sprint(v)
+		results[i] = fmt.Sprint(v)
 	}
-	if said[0] != said[1] {
-		t.Errorf("%s: first %s, then %s", key, said[0], said[1])
+	if results[0] != results[1] {
+		t.Errorf("%s: the first attempt returned %s, but the retry returned %s", key, results[0], results[1])
 	}
-	return said[0]
+	return results[0]
 }
 
-func itemIDs(m client.Mutated, err error) (any, error) {
+func itemIDs(m client.MutationResult, err error) (any, error) {
 	ids := []any{m.Seq}
 	for _, it := range m.Items {
 		ids = append(ids, it.ID)
@@ -99,143 +100,145 @@ func itemIDs(m client.Mutated, err error) (any, error) {
 }
 
 // Without a key, each of these retries would fail or take effect again.
-func keyUseCases(t *testing.T, n *running) {
+func testKeyUseCases(t *testing.T, n *testNode) {
 	ctx := t.Context()
 	create := func(entity string, fields api.Fields) string {
-		made, err := n.api.Create(ctx, entity, fields, 0)
+		created, err := n.api.Create(ctx, entity, fields, 0)
 		must(t, err)
-		return made.Item.ID
+		return created.Item.ID
 	}
 	lead := create("lead", api.Fields{"last_name": "Quist", "company": "Quist Rigging"})
-	twice(t, n, "convert", func(c *client.Client) (any, error) { return itemIDs(c.Convert(ctx, lead, api.ConversionText{}, 0)) })
+	callTwice(t, n, "convert", func(c *client.Client) (any, error) { return itemIDs(c.Convert(ctx, lead, api.ConvertLeadRequest{}, 0)) })
 
-	kept, gone := create("account", api.Fields{"name": "Kept"}), create("account", api.Fields{"name": "Gone"})
-	twice(t, n, "merge", func(c *client.Client) (any, error) {
-		merged, err := c.Merge(ctx, "account", gone, kept, nil, 0)
+	survivorID, duplicateID := create("account", api.Fields{"name": "Kept"}), create("account", api.Fields{"name": "Gone"})
+	callTwice(t, n, "merge", func(c *client.Client) (any, error) {
+		merged, err := c.Merge(ctx, "account", duplicateID, survivorID, nil, 0)
 		return []any{merged.Seq, string(merged.Record)}, err
 	})
-	twice(t, n, "attach", func(c *client.Client) (any, error) {
-		var stored api.Stored
-		err := c.Do(ctx, "POST", "/api/v1/account/"+kept+"/files", map[string]any{"name": "a.txt", "size": 1}, &stored)
+	callTwice(t, n, "attach", func(c *client.Client) (any, error) {
+		var stored api.UploadStatus
+		err := c.Do(ctx, "POST", "/api/v1/account/"+survivorID+"/files", map[string]any{"name": "a.txt", "size": 1}, &stored)
 		return stored, err
 	})
 
-	twice(t, n, "schema", func(c *client.Client) (any, error) {
-		var out api.Designed
+	callTwice(t, n, "schema", func(c *client.Client) (any, error) {
+		var out api.SchemaChangeResult
 		err := c.Do(ctx, "POST", "/api/v1/schema", json.RawMessage(`{"entities":[{"name":"machine"}]}`), &out)
 		return out.Version, err
 	})
 
 	create("account", api.Fields{"name": "Undone"})
-	twice(t, n, "undo", func(c *client.Client) (any, error) {
-		done, err := c.Undo(ctx, api.UndoText{}, 0)
+	callTwice(t, n, "undo", func(c *client.Client) (any, error) {
+		result, err := c.Undo(ctx, api.UndoRequest{}, 0)
 		if err != nil {
 			return nil, err
 		}
-		return []any{done.Edits[0].Seq, done.Back[0].Record}, nil
+		return []any{result.Edits[0].Seq, result.Reverted[0].Record}, nil
 	})
 	if got := countAccounts(t, n.api, "Undone"); got != 0 {
-		t.Error("the retry of an undo undid the undo")
+		t.Error("retrying an undo restored the account")
 	}
 
 	contact := create("contact", api.Fields{"last_name": "Erased"})
-	if ids := twice(t, n, "erase", func(c *client.Client) (any, error) {
-		var out api.Forgotten
-		err := c.Do(ctx, "POST", "/api/v1/person/erase", map[string]any{"of": []string{"contact/" + contact}, "reason": "asked"}, &out)
+	if ids := callTwice(t, n, "erase", func(c *client.Client) (any, error) {
+		var out api.ErasureResult
+		err := c.Do(ctx, "POST", "/api/v1/privacy/erase", map[string]any{"records": []string{"contact/" + contact}, "reason": "asked"}, &out)
 		return out.Erasures, err
 	}); ids == "[]" {
-		t.Error("an erasure has no id")
+		t.Error("the erase request returned no erasure ID")
 	}
 
-	// This order takes several edits.
-	quote := create("quote", api.Fields{"account": kept, "quote_date": "2026-11-01"})
+	// Converting this large quote to an order takes several edits.
+	quote := create("quote", api.Fields{"account": survivorID, "quote_date": "2026-11-01"})
 	for i := range 15 {
 		create("quote_line", api.Fields{"quote": quote, "line_number": i + 1, "description": strings.Repeat("net ", 1000), "quantity": "1", "unit_price": "1 EUR"})
 	}
-	twice(t, n, "order", func(c *client.Client) (any, error) { return itemIDs(c.Order(ctx, quote, api.FollowUpText{}, 0)) })
-	if earlier, err := n.app.Replay(ctx, keyedCaller(t, "admin", "order", "POST", "/api/v1/quote/"+quote+"/order", "", "", "{}")); len(earlier) < 2 || earlier[len(earlier)-1].Result.More {
-		t.Errorf("the order was made by %d edits: %v", len(earlier), err)
+	callTwice(t, n, "order", func(c *client.Client) (any, error) {
+		return itemIDs(c.Order(ctx, quote, api.ConvertDocumentRequest{}, 0))
+	})
+	if earlier, err := n.app.Replay(ctx, callerWithIdempotencyKey(t, "admin", "order", "POST", "/api/v1/quote/"+quote+"/order", "", "", "{}")); len(earlier) < 2 || earlier[len(earlier)-1].Result.HasMoreEdits {
+		t.Errorf("replay of the order: got %d edits, %v, want a complete sequence of at least 2", len(earlier), err)
 	}
 }
 
-func keyedCaller(t *testing.T, actor, text string, request ...string) app.Caller {
+func callerWithIdempotencyKey(t *testing.T, actor, text string, request ...string) app.Caller {
 	var parts [][]byte
 	for _, part := range request {
 		parts = append(parts, []byte(part))
 	}
 	key, err := app.NewIdempotencyKey(text, parts...)
 	must(t, err)
-	return app.Caller{Actor: actor, Channel: app.System, Key: key}
+	return app.Caller{Actor: actor, Channel: app.System, IdempotencyKey: key}
 }
 
 // createAccount writes an account with the given text fields.
-func createAccount(t *testing.T, n *running, c app.Caller, more bool, fields map[string]string) (crm.Receipt, error) {
-	return n.app.Write(t.Context(), c, crm.Demand{Level: crm.Local}, func(rd *store.Reader, req *crm.Request) error {
+func createAccount(t *testing.T, n *testNode, c app.Caller, more bool, fields map[string]string) (crm.Receipt, error) {
+	return n.app.Write(t.Context(), c, crm.Consistency{Level: crm.Local}, func(rd *store.Reader, req *crm.Request) error {
 		e := rd.Schema().Entity("account")
 		op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.NewRecordID(time.Now(), n.env.Rand)}
 		for name, text := range fields {
 			op.Cells = append(op.Cells, crm.Input{Field: e.Field(name).ID, Value: crm.TextValue(text)})
 		}
 		slices.SortFunc(op.Cells, func(a, b crm.Input) int { return int(a.Field) - int(b.Field) })
-		req.Intent, req.Ops, req.Result.More = "test", []crm.Op{op}, more
+		req.Intent, req.Ops, req.Result.HasMoreEdits = "test", []crm.Op{op}, more
 		return nil
 	})
 }
 
-func keyScope(t *testing.T, n *running) {
+func testKeyScope(t *testing.T, n *testNode) {
 	for _, actor := range []string{"one", "other"} {
-		if receipt, err := createAccount(t, n, keyedCaller(t, actor, "shared"), false, map[string]string{"name": "Scoped"}); err != nil || receipt.Replayed {
-			t.Errorf("%s: %+v, %v", actor, receipt, err)
+		if receipt, err := createAccount(t, n, callerWithIdempotencyKey(t, actor, "shared"), false, map[string]string{"name": "Scoped"}); err != nil || receipt.Replayed {
+			t.Errorf("actor %s: got %+v, %v, want a new edit", actor, receipt, err)
 		}
 	}
 	// A refused request stores nothing, so it can be corrected.
 	_, err := n.api.WithIdempotencyKey("refused").Create(t.Context(), "account", api.Fields{"description": "no name"}, 0)
-	endsWith(t, err, crm.CodeRequired)
+	wantCode(t, err, crm.CodeRequired)
 	_, err = n.api.WithIdempotencyKey("refused").Create(t.Context(), "account", api.Fields{"name": "Corrected"}, 0)
 	must(t, err)
 }
 
-func keySeveralEdits(t *testing.T, n *running) {
+func testKeySeveralEdits(t *testing.T, n *testNode) {
 	fields := map[string]string{"name": "Part"}
-	_, err := createAccount(t, n, keyedCaller(t, "one", "parts"), true, fields) // the first attempt ends here
+	_, err := createAccount(t, n, callerWithIdempotencyKey(t, "one", "parts"), true, fields) // the first attempt ends here
 	must(t, err)
-	overtaken := keyedCaller(t, "one", "parts")
-	if earlier, err := n.app.Replay(t.Context(), overtaken); len(earlier) != 1 || !earlier[0].Result.More || err != nil {
-		t.Errorf("after one of two edits: %+v, %v", earlier, err)
+	staleCaller := callerWithIdempotencyKey(t, "one", "parts")
+	if earlier, err := n.app.Replay(t.Context(), staleCaller); len(earlier) != 1 || !earlier[0].Result.HasMoreEdits || err != nil {
+		t.Errorf("replay after the first of two edits: got %+v, %v, want one edit with More set", earlier, err)
 	}
-	retry := keyedCaller(t, "one", "parts")
+	retry := callerWithIdempotencyKey(t, "one", "parts")
 	for _, first := range []bool{true, false} {
 		if receipt, err := createAccount(t, n, retry, first, fields); err != nil || receipt.Replayed != first {
-			t.Errorf("first is %v: %+v, %v", first, receipt, err)
+			t.Errorf("retry: got %+v, %v, want Replayed %v", receipt, err, first)
 		}
 	}
-	_, err = createAccount(t, n, overtaken, false, fields)
-	endsWith(t, err, crm.CodeKeyInUse)
+	_, err = createAccount(t, n, staleCaller, false, fields)
+	wantCode(t, err, crm.CodeKeyInUse)
 	if got := countAccounts(t, n.api, "Part"); got != 2 {
-		t.Errorf("two edits made %d accounts", got)
+		t.Errorf("two edits: got %d accounts, want 2", got)
 	}
 }
 
 // The stored fingerprint of an encrypted value cannot be computed from the key and the request.
-func keyEncryptedField(t *testing.T, n *running) {
+func testKeyEncryptedField(t *testing.T, n *testNode) {
 	fields := map[string]string{"name": "Encrypted", "tax_id": taxID}
 	eventually(t, func() error {
-		_, err := createAccount(t, n, keyedCaller(t, "one", "guessable", taxID), false, fields)
+		_, err := createAccount(t, n, callerWithIdempotencyKey(t, "one", "guessable", taxID), false, fields)
 		return err
 	})
-	guess := keyedCaller(t, "one", "guessable", taxID).RequestKey()
+	guess := callerWithIdempotencyKey(t, "one", "guessable", taxID).RequestKey()
 	stored, err := n.API().Recall(t.Context(), guess.ID, false)
-	if must(t, err); stored.Fingerprint == guess.Fingerprint || bytes.Contains(crm.AppendKeyRecord(nil, stored), []byte("guessable")) {
-		t.Errorf("stored: %+v", stored)
+	if must(t, err); stored.Fingerprint == guess.Fingerprint || bytes.Contains(crm.AppendIdempotencyEntry(nil, stored), []byte("guessable")) {
+		t.Errorf("the stored record reveals the key or has a guessable fingerprint: %+v", stored)
 	}
-	if receipt, err := createAccount(t, n, keyedCaller(t, "one", "guessable", taxID), false, fields); err != nil || !receipt.Replayed {
-		t.Errorf("retry: %+v, %v", receipt, err)
+	if receipt, err := createAccount(t, n, callerWithIdempotencyKey(t, "one", "guessable", taxID), false, fields); err != nil || !receipt.Replayed {
+		t.Errorf("retry: got %+v, %v, want a replay", receipt, err)
 	}
-	_, err = createAccount(t, n, keyedCaller(t, "one", "guessable", "another"), false, fields)
-	endsWith(t, err, crm.CodeKeyReused)
+	_, err = createAccount(t, n, callerWithIdempotencyKey(t, "one", "guessable", "another"), false, fields)
+	wantCode(t, err, crm.CodeKeyReused)
 }
 
-func keyJobs(t *testing.T, n *running) {
+func testKeyJobs(t *testing.T, n *testNode) {
 	ctx := t.Context()
 	upload := func(c *client.Client, content string) (api.Job, error) {
 		return c.Upload(ctx, "a.csv", strings.NewReader(content))
@@ -250,12 +253,12 @@ func keyJobs(t *testing.T, n *running) {
 		{"start", func(c *client.Client) (api.Job, error) {
 			return c.Import(ctx, id, api.ImportSpec{Entity: "account"}, false)
 		}},
-		{"undo", func(c *client.Client) (api.Job, error) { return c.TurnJob(ctx, id, "undo") }},
+		{"undo", func(c *client.Client) (api.Job, error) { return c.ControlJob(ctx, id, "undo") }},
 	}
 	attempt := func(i int) {
 		job, err := steps[i].call(n.api.WithIdempotencyKey(steps[i].key))
 		if err != nil || job.ID != id {
-			t.Errorf("%s: job %d, %v", steps[i].key, job.ID, err)
+			t.Errorf("%s: got job %d, %v, want job %d", steps[i].key, job.ID, err, id)
 		}
 	}
 	for i := range steps {
@@ -271,55 +274,55 @@ func keyJobs(t *testing.T, n *running) {
 	}
 	n.stop()
 	http.DefaultClient.CloseIdleConnections()
-	n = run(t, n.set)
+	n = startNode(t, n.settings)
 	eventually(t, n.app.Ready)
 	for i := range steps {
 		attempt(i)
 	}
 	_, err := upload(n.api.WithIdempotencyKey("upload"), file+"K2,Other\n")
-	endsWith(t, err, crm.CodeKeyReused)
+	wantCode(t, err, crm.CodeKeyReused)
 	_, err = n.api.WithIdempotencyKey("start").Import(ctx, id, api.ImportSpec{Entity: "lead"}, false)
-	endsWith(t, err, crm.CodeKeyReused)
+	wantCode(t, err, crm.CodeKeyReused)
 	if list := n.jobs.List(); len(list) != 1 || list[0].State != api.JobUndone {
-		t.Errorf("jobs: %+v", list)
+		t.Errorf("got jobs %+v, want one undone job", list)
 	}
-	twice(t, n, "mass", func(c *client.Client) (any, error) {
+	callTwice(t, n, "mass", func(c *client.Client) (any, error) {
 		job, err := c.StartMassUpdate(ctx, api.MassUpdate{Verb: "delete", Entity: "account", Filter: `name == "Acme"`})
 		return job.ID, err
 	})
 }
 
-// retriedWrite loses the response to the first attempt of a write, on a connection that was used before.
+// retriedWrite drops the response to the first attempt of a write, on a reused connection.
 func (p *servingPair) retriedWrite(t *testing.T) {
-	to, err := url.Parse(p.branch.api.BaseURL)
+	target, err := url.Parse(p.branch.api.BaseURL)
 	must(t, err)
-	proxy := httputil.NewSingleHostReverseProxy(to)
-	for name, after := range map[string]func(*httptest.Server){
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	for name, afterDrop := range map[string]func(*httptest.Server){
 		"Retried":  func(*httptest.Server) {},
-		"NodeDied": func(line *httptest.Server) { line.Listener.Close() },
+		"NodeDied": func(proxyServer *httptest.Server) { proxyServer.Listener.Close() },
 	} {
-		var line *httptest.Server
-		var lose sync.Once
-		line = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var proxyServer *httptest.Server
+		var dropOnce sync.Once
+		proxyServer = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == "POST" {
-				lose.Do(func() {
+				dropOnce.Do(func() {
 					proxy.ServeHTTP(httptest.NewRecorder(), r)
-					after(line)
+					afterDrop(proxyServer)
 					panic(http.ErrAbortHandler)
 				})
 			}
 			proxy.ServeHTTP(w, r)
 		}))
-		defer line.Close()
-		c := &client.Client{BaseURL: line.URL, Token: p.connector, Failover: &client.Failover{}}
+		defer proxyServer.Close()
+		c := &client.Client{BaseURL: proxyServer.URL, Token: p.apiKey, Failover: &client.Failover{}}
 		_, err := c.Create(t.Context(), "account", api.Fields{"name": name}, 0)
 		if name == "NodeDied" {
-			endsWith(t, err, api.CodeOutcomeUnknown) // and not at the master, which serves
+			wantCode(t, err, api.CodeOutcomeUnknown) // the client must not retry on the master, although it is available
 		} else {
 			must(t, err)
 		}
 		if got := countAccounts(t, p.branch.api, name); got != 1 {
-			t.Errorf("%s is there %d times", name, got)
+			t.Errorf("%s: got %d accounts, want 1", name, got)
 		}
 	}
 }

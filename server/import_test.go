@@ -21,7 +21,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-var accountRows = api.ImportSpec{Entity: "account"}
+var accountImport = api.ImportSpec{Entity: "account"}
 
 // importCSV runs an import until it is no longer active.
 func importCSV(t *testing.T, j *jobs.Jobs, spec api.ImportSpec, content string) api.Job {
@@ -40,8 +40,8 @@ func importAs(t *testing.T, j *jobs.Jobs, actor string, spec api.ImportSpec, con
 	return job
 }
 
-// finished waits for the end of a job, also of a pending one.
-func finished(t *testing.T, j *jobs.Jobs, id int) (job api.Job) {
+// awaitJob waits until a job has finished, which includes leaving the pending state.
+func awaitJob(t *testing.T, j *jobs.Jobs, id int) (job api.Job) {
 	t.Helper()
 	eventually(t, func() (err error) {
 		if job, err = j.Get(t.Context(), id, 0); err == nil && job.State.Unfinished() {
@@ -52,14 +52,15 @@ func finished(t *testing.T, j *jobs.Jobs, id int) (job api.Job) {
 	return job
 }
 
-// wantJob checks the state and counts of a job, and its file of failed rows, each as "line code".
-func wantJob(t *testing.T, j *jobs.Jobs, job api.Job, state api.JobState, counts api.Counts, failed ...string) {
+// wantJob checks the state and counts of a job, and its failed rows. Each element of failed is a line
+// number and an error code, such as "3 not_found".
+func wantJob(t *testing.T, j *jobs.Jobs, job api.Job, state api.JobState, counts api.JobCounts, failed ...string) {
 	t.Helper()
-	job.Counts.Alike = 0
+	job.Counts.PossibleDuplicates = 0
 	if job.State != state || job.Counts != counts {
 		t.Errorf("job %d is %s with %+v (error %+v), want %s with %+v", job.ID, job.State, job.Counts, job.Error, state, counts)
 	}
-	_, rows, err := j.Wrong(job.ID, 0, 1000)
+	_, rows, err := j.InvalidRows(job.ID, 0, 1000)
 	must(t, err)
 	var got []string
 	for _, row := range rows {
@@ -71,10 +72,10 @@ func wantJob(t *testing.T, j *jobs.Jobs, job api.Job, state api.JobState, counts
 }
 
 // accountNames returns the names of the accounts whose external_id has the prefix, by external_id.
-func (r *running) accountNames(t *testing.T, prefix string) map[string]string {
+func (r *testNode) accountNames(t *testing.T, prefix string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	_, err := r.bare().Read(t.Context(), crm.Demand{Level: crm.Leader}, func(rd *store.Reader) error {
+	_, err := r.backend().Read(t.Context(), crm.Consistency{Level: crm.Leader}, func(rd *store.Reader) error {
 		e := rd.Schema().Entity("account")
 		for rec, err := range rd.Scan(e) {
 			if err != nil {
@@ -90,25 +91,27 @@ func (r *running) accountNames(t *testing.T, prefix string) map[string]string {
 	return out
 }
 
-// createAtHQ gives an external_id to an account of a territory that the branch does not hold.
-func createAtHQ(t *testing.T, master *running, key string) {
+// createAtHQ creates an account with the given external_id in a territory that the branch does not hold.
+func createAtHQ(t *testing.T, master *testNode, key string) {
 	t.Helper()
-	eventually(t, master.bare().Ready)
+	eventually(t, master.backend().Ready)
 	_, err := master.api.Create(t.Context(), "account", api.Fields{"external_id": key, "name": "Held " + key}, client.Wait(api.MaxWait))
 	must(t, err)
 }
 
-// importAtHQ is createAtHQ by an import, so that the account has the id that the branch would give it.
-func importAtHQ(t *testing.T, master *running, key string) {
+// importAtHQ is like createAtHQ but uses an import, so the account gets the same ID as it would at the
+// branch.
+func importAtHQ(t *testing.T, master *testNode, key string) {
 	t.Helper()
-	wantJob(t, master.jobs, importCSV(t, master.jobs, accountRows, "external_id,name\n"+key+",Held "+key+"\n"), api.JobDone, api.Counts{Created: 1})
+	wantJob(t, master.jobs, importCSV(t, master.jobs, accountImport, "external_id,name\n"+key+",Held "+key+"\n"), api.JobDone, api.JobCounts{Created: 1})
 }
 
-// takeKey has the master reject the branch's next import of the key.
-func takeKey(t *testing.T, master, branch *running, key string) {
+// occupyKeyAtMaster imports the key at the master, so that the master rejects the branch's next import of
+// it.
+func occupyKeyAtMaster(t *testing.T, master, branch *testNode, key string) {
 	t.Helper()
 	importAtHQ(t, master, key)
-	_, err := branch.bare().Read(t.Context(), crm.Demand{Level: crm.Leader}, func(*store.Reader) error { return nil })
+	_, err := branch.backend().Read(t.Context(), crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
 	must(t, err)
 }
 
@@ -123,10 +126,10 @@ func numberedAccounts(prefix string, n int) (string, map[string]string) {
 	return rows, names
 }
 
-func waitConnected(t *testing.T, branch *running, want bool) {
+func waitConnected(t *testing.T, branch *testNode, want bool) {
 	t.Helper()
 	eventually(t, func() error {
-		f, err := branch.bare().Read(t.Context(), crm.Demand{}, func(*store.Reader) error { return nil })
+		f, err := branch.backend().Read(t.Context(), crm.Consistency{}, func(*store.Reader) error { return nil })
 		if err == nil && f.Connected != want {
 			err = fmt.Errorf("connected: %t", f.Connected)
 		}
@@ -139,19 +142,19 @@ func waitConnected(t *testing.T, branch *running, want bool) {
 func TestImport_OfflineThenOnline(t *testing.T) {
 	master, branch := newPair(t)
 	ctx := t.Context()
-	eventually(t, branch.keys.Sealing) // a file that is uploaded earlier does not survive a restart
-	takeKey(t, master, branch, "A40")
+	eventually(t, branch.keys.CheckCanEncrypt) // a file that is uploaded before the branch has keys does not survive a restart
+	occupyKeyAtMaster(t, master, branch, "A40")
 	createAtHQ(t, master, "C2")
-	wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, "external_id,name\nC0,Old\nC1,Older\nC3,Oldest\n"), api.JobDone, api.Counts{Created: 3})
+	wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, "external_id,name\nC0,Old\nC1,Older\nC3,Oldest\n"), api.JobDone, api.JobCounts{Created: 3})
 	master.stop()
 	waitConnected(t, branch, false)
 
 	rows, want := numberedAccounts("A", 150)
-	accounts := importCSV(t, branch.jobs, accountRows, rows+"A7,Renamed\nA40,Firm A40\n")
-	wantJob(t, branch.jobs, accounts, api.JobPending, api.Counts{Created: 150, Updated: 1, Unchanged: 1, Pending: 152})
+	accounts := importCSV(t, branch.jobs, accountImport, rows+"A7,Renamed\nA40,Firm A40\n")
+	wantJob(t, branch.jobs, accounts, api.JobPending, api.JobCounts{Created: 150, Updated: 1, Unchanged: 1, Pending: 152})
 	contacts := importCSV(t, branch.jobs, api.ImportSpec{Entity: "contact"}, "external_id,last_name,account\nP1,Berg,A1\nP2,Dahl,A40\nP3,Lund,A120\n")
-	wantJob(t, branch.jobs, contacts, api.JobPending, api.Counts{Created: 3, Pending: 3})
-	parked := importCSV(t, branch.jobs, accountRows, "external_id,name\nB0,Birch\nB1,Beech\nB2,Box\n")
+	wantJob(t, branch.jobs, contacts, api.JobPending, api.JobCounts{Created: 3, Pending: 3})
+	parked := importCSV(t, branch.jobs, accountImport, "external_id,name\nB0,Birch\nB1,Beech\nB2,Box\n")
 	page, _, err := branch.api.Page(ctx, "account", client.Query{Filter: `external_id.startsWith("C")`, Sort: "external_id"})
 	must(t, err)
 	changes := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"},
@@ -161,18 +164,18 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 	}
 	branch.stop()
 
-	master = run(t, master.set)
+	master = startNode(t, master.settings)
 	createAtHQ(t, master, "D")
 	importAtHQ(t, master, "B1")
 	_, err = master.api.Patch(ctx, "account", page.Items[0].ID, "", api.Fields{"name": "Edited meanwhile"}, client.Wait(api.MaxWait))
 	must(t, err)
-	branch = run(t, branch.set)
+	branch = startNode(t, branch.settings)
 	j := branch.jobs
 
-	wantJob(t, j, finished(t, j, accounts.ID), api.JobDone, api.Counts{Created: 149, Updated: 1, Failed: 2}, "42 already_exists", "153 already_exists")
-	wantJob(t, j, finished(t, j, contacts.ID), api.JobDone, api.Counts{Created: 2, Failed: 1}, "3 not_found")
-	wantJob(t, j, finished(t, j, parked.ID), api.JobDone, api.Counts{Created: 2, Failed: 1}, "3 already_exists")
-	wantJob(t, j, finished(t, j, changes.ID), api.JobDone, api.Counts{Updated: 1, Failed: 2}, "2 conflict", "4 duplicate_key")
+	wantJob(t, j, awaitJob(t, j, accounts.ID), api.JobDone, api.JobCounts{Created: 149, Updated: 1, Failed: 2}, "42 already_exists", "153 already_exists")
+	wantJob(t, j, awaitJob(t, j, contacts.ID), api.JobDone, api.JobCounts{Created: 2, Failed: 1}, "3 not_found")
+	wantJob(t, j, awaitJob(t, j, parked.ID), api.JobDone, api.JobCounts{Created: 2, Failed: 1}, "3 already_exists")
+	wantJob(t, j, awaitJob(t, j, changes.ID), api.JobDone, api.JobCounts{Updated: 1, Failed: 2}, "2 conflict", "4 duplicate_key")
 	want["A7"], want["A40"], want["D"] = "Renamed", "Held A40", "Held D"
 	want["B0"], want["B1"], want["B2"] = "Birch", "Held B1", "Box"
 	want["C0"], want["C1"], want["C2"], want["C3"] = "Edited meanwhile", "Imported too", "Held C2", "Oldest"
@@ -184,29 +187,29 @@ func TestImport_OfflineThenOnline(t *testing.T) {
 
 	for _, c := range []struct {
 		id   int
-		want api.ImportUndone
-	}{{contacts.ID, api.ImportUndone{Deleted: 2}}, {accounts.ID, api.ImportUndone{Deleted: 149, Restored: 1}}} {
+		want api.ImportUndoResult
+	}{{contacts.ID, api.ImportUndoResult{Deleted: 2}}, {accounts.ID, api.ImportUndoResult{Deleted: 149, Restored: 1}}} {
 		_, err = j.Undo(c.id, app.Caller{Actor: "test"})
 		must(t, err)
-		if job := finished(t, j, c.id); job.State != api.JobUndone || *job.Undo != c.want {
-			t.Errorf("undo of job %d: %s %+v %+v, want %+v", c.id, job.State, *job.Undo, job.Left, c.want)
+		if job := awaitJob(t, j, c.id); job.State != api.JobUndone || *job.Undo != c.want {
+			t.Errorf("undo of job %d: %s %+v %+v, want %+v", c.id, job.State, *job.Undo, job.Skipped, c.want)
 		}
 	}
 }
 
-// addSalesUser returns the id of a new user of the branch, once the branch knows it.
-func addSalesUser(t *testing.T, master, branch *running, email string) string {
+// addSalesUser creates a user at the branch's site, waits until it has replicated, and returns its ID.
+func addSalesUser(t *testing.T, master, branch *testNode, email string) string {
 	t.Helper()
-	user, err := master.api.Create(t.Context(), "user", api.Fields{"name": email, "email": email, "roles": []string{"sales"}, "site": "lisbon"}, decided)
+	user, err := master.api.Create(t.Context(), "user", api.Fields{"name": email, "email": email, "roles": []string{"sales"}, "site": "lisbon"}, waitCommitted)
 	must(t, err)
 	catchUp(t, branch)
 	return user.Item.ID
 }
 
-func catchUp(t *testing.T, branch *running) {
+func catchUp(t *testing.T, branch *testNode) {
 	t.Helper()
 	eventually(t, func() error {
-		_, err := branch.bare().Read(t.Context(), crm.Demand{Level: crm.Leader}, func(*store.Reader) error { return nil })
+		_, err := branch.backend().Read(t.Context(), crm.Consistency{Level: crm.Leader}, func(*store.Reader) error { return nil })
 		return err
 	})
 }
@@ -216,50 +219,51 @@ func catchUp(t *testing.T, branch *running) {
 func TestImport_MasterChangedMeanwhile(t *testing.T) {
 	inVirtualTime(t, func(t *testing.T) {
 		master, branch := newPair(t)
-		eventually(t, branch.keys.Sealing)
+		eventually(t, branch.keys.CheckCanEncrypt)
 		bob := addSalesUser(t, master, branch, "bob@example.com")
 		master.stop()
 		waitConnected(t, branch, false)
-		revoked := importAs(t, branch.jobs, "bob@example.com", accountRows, "external_id,name\nB0,Birch\nB1,Beech\n")
+		revoked := importAs(t, branch.jobs, "bob@example.com", accountImport, "external_id,name\nB0,Birch\nB1,Beech\n")
 		rows := "external_id,name,email\nBR9,Gemini Ltd,g@gemini.example\nSAME,Sapling,\nNEW,Nutmeg,\n"
-		merged := importCSV(t, branch.jobs, accountRows, rows)
-		wantJob(t, branch.jobs, merged, api.JobPending, api.Counts{Created: 3, Pending: 3})
+		merged := importCSV(t, branch.jobs, accountImport, rows)
+		wantJob(t, branch.jobs, merged, api.JobPending, api.JobCounts{Created: 3, Pending: 3})
 		branch.stop()
 
-		master = run(t, master.set)
-		eventually(t, master.bare().Ready)
-		_, err := master.api.Patch(t.Context(), "user", bob, "", api.Fields{"roles": []string{"service"}}, decided)
+		master = startNode(t, master.settings)
+		eventually(t, master.backend().Ready)
+		_, err := master.api.Patch(t.Context(), "user", bob, "", api.Fields{"roles": []string{"service"}}, waitCommitted)
 		must(t, err)
 		for _, f := range []api.Fields{{"external_id": "HQ9", "name": "Gemini Ltd", "email": "g@gemini.example"}, {"external_id": "SAME", "name": "Sapling"}} {
 			f["territory"] = "iberia"
-			_, err = master.api.Create(t.Context(), "account", f, decided)
+			_, err = master.api.Create(t.Context(), "account", f, waitCommitted)
 			must(t, err)
 		}
-		j := run(t, branch.set).jobs
-		wantJob(t, j, finished(t, j, revoked.ID), api.JobDone, api.Counts{Failed: 2}, "2 forbidden", "3 forbidden")
-		wantJob(t, j, finished(t, j, merged.ID), api.JobDone, api.Counts{Created: 1, Updated: 2, Partial: 1}, "2 duplicate_key")
+		j := startNode(t, branch.settings).jobs
+		wantJob(t, j, awaitJob(t, j, revoked.ID), api.JobDone, api.JobCounts{Failed: 2}, "2 forbidden", "3 forbidden")
+		wantJob(t, j, awaitJob(t, j, merged.ID), api.JobDone, api.JobCounts{Created: 1, Updated: 2, Partial: 1}, "2 duplicate_key")
 		got := master.accountNames(t, "")
-		delete(got, "") // the account of newPair
+		delete(got, "") // the account that newPair creates has no external_id
 		if diff := cmp.Diff(map[string]string{"HQ9": "Gemini Ltd", "SAME": "Sapling", "NEW": "Nutmeg"}, got); diff != "" {
 			t.Error(diff)
 		}
-		again := importCSV(t, j, accountRows, rows)
-		wantJob(t, j, again, api.JobDone, api.Counts{Unchanged: 2, Failed: 1}, "2 deleted")
-		if len(again.First) != 1 || !strings.Contains(again.First[0].Error, "was merged") {
-			t.Errorf("second import: %+v", again.First)
+		secondImport := importCSV(t, j, accountImport, rows)
+		wantJob(t, j, secondImport, api.JobDone, api.JobCounts{Unchanged: 2, Failed: 1}, "2 deleted")
+		if len(secondImport.Failures) != 1 || !strings.Contains(secondImport.Failures[0].Error, "was merged") {
+			t.Errorf("second import: got failures %+v, want one about the merged account", secondImport.Failures)
 		}
 	})
 }
 
-// A lockstep node learns each outcome before Commit returns, as a branch near its master may.
-type lockstep struct {
+// A lockstepNode waits for each outcome before Commit returns. This can happen at a branch that is close
+// to its master.
+type lockstepNode struct {
 	app.Node
-	before func(crm.Request) error
+	beforeCommit func(crm.Request) error
 }
 
-func (n lockstep) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	if n.before != nil {
-		if err := n.before(req); err != nil {
+func (n lockstepNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+	if n.beforeCommit != nil {
+		if err := n.beforeCommit(req); err != nil {
 			return crm.Receipt{}, err
 		}
 	}
@@ -270,12 +274,13 @@ func (n lockstep) Commit(ctx context.Context, req crm.Request) (crm.Receipt, err
 	return receipt, err
 }
 
-// lockstepJobs runs another job service on the branch. before, unless nil, is called before each commit.
-func lockstepJobs(t *testing.T, branch *running, before func(crm.Request) error) *jobs.Jobs {
+// lockstepJobs runs another job service on the branch, through a lockstepNode. beforeCommit, unless nil,
+// is called before each commit.
+func lockstepJobs(t *testing.T, branch *testNode, beforeCommit func(crm.Request) error) *jobs.Jobs {
 	t.Helper()
-	cfg, core := branch.jobsConfig(), branch.appConfig()
-	core.Node = lockstep{core.Node, before}
-	cfg.Dir, cfg.App = t.TempDir(), app.New(core)
+	cfg, appCfg := branch.jobsConfig(), branch.appConfig()
+	appCfg.Node = lockstepNode{appCfg.Node, beforeCommit}
+	cfg.Dir, cfg.App = t.TempDir(), app.New(appCfg)
 	j, err := jobs.Open(cfg)
 	must(t, err)
 	var running sync.WaitGroup
@@ -298,62 +303,62 @@ func TestImport_Online(t *testing.T) {
 			rows += fmt.Sprintf("K%d,K-%[1]d,Bolt\n", i)
 		}
 		job := importCSV(t, master.jobs, api.ImportSpec{Entity: "product"}, strings.Replace(rows, "K-40,", "K-7,", 1))
-		wantJob(t, master.jobs, job, api.JobDone, api.Counts{Created: 149, Failed: 1}, "42 duplicate_key")
+		wantJob(t, master.jobs, job, api.JobDone, api.JobCounts{Created: 149, Failed: 1}, "42 duplicate_key")
 	})
 	t.Run("ConnectedBranchWaitsForOutcomes", func(t *testing.T) {
-		takeKey(t, master, branch, "E40")
+		occupyKeyAtMaster(t, master, branch, "E40")
 		rows, want := numberedAccounts("E", 150)
-		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, rows), api.JobDone, api.Counts{Created: 149, Failed: 1}, "42 already_exists")
+		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, rows), api.JobDone, api.JobCounts{Created: 149, Failed: 1}, "42 already_exists")
 		want["E40"] = "Held E40"
 		wantNames(t, "E", want)
 	})
 	t.Run("LaterRowWinsOverRetriedRow", func(t *testing.T) {
-		takeKey(t, master, branch, "F1")
+		occupyKeyAtMaster(t, master, branch, "F1")
 		j := lockstepJobs(t, branch, nil)
-		job := importCSV(t, j, accountRows, "external_id,name\nF0,First\nF1,Taken\nF0,Second\n")
-		wantJob(t, j, job, api.JobDone, api.Counts{Created: 1, Updated: 1, Failed: 1}, "3 already_exists")
+		job := importCSV(t, j, accountImport, "external_id,name\nF0,First\nF1,Taken\nF0,Second\n")
+		wantJob(t, j, job, api.JobDone, api.JobCounts{Created: 1, Updated: 1, Failed: 1}, "3 already_exists")
 		wantNames(t, "F", map[string]string{"F0": "Second", "F1": "Held F1"})
 	})
 	t.Run("ChildOfRetriedRow", func(t *testing.T) {
-		takeKey(t, master, branch, "G1")
+		occupyKeyAtMaster(t, master, branch, "G1")
 		j := lockstepJobs(t, branch, nil)
-		job := importCSV(t, j, accountRows, "external_id,name,parent\nG0,Gum,\nG1,Taken,\nG2,Ginkgo,G0\nG3,Guava,G1\n")
-		wantJob(t, j, job, api.JobDone, api.Counts{Created: 2, Failed: 2}, "3 already_exists", "5 not_found")
+		job := importCSV(t, j, accountImport, "external_id,name,parent\nG0,Gum,\nG1,Taken,\nG2,Ginkgo,G0\nG3,Guava,G1\n")
+		wantJob(t, j, job, api.JobDone, api.JobCounts{Created: 2, Failed: 2}, "3 already_exists", "5 not_found")
 		wantNames(t, "G", map[string]string{"G0": "Gum", "G1": "Held G1", "G2": "Ginkgo"})
 	})
 	t.Run("RejectedLink", func(t *testing.T) {
 		createAtHQ(t, master, "H1")
 		spec := api.ImportSpec{Entity: "contact", Map: []string{"firm=account.external_id", "firm=account.name"}, CreateLinks: []string{"account"}}
 		job := importCSV(t, branch.jobs, spec, "external_id,last_name,firm\nQ0,Berg,H0\nQ1,Dahl,H1\nQ2,Lund,H2\n")
-		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 2, Failed: 1, Linked: 2}, "3 duplicate_key")
+		wantJob(t, branch.jobs, job, api.JobDone, api.JobCounts{Created: 2, Failed: 1, Linked: 2}, "3 duplicate_key")
 		wantNames(t, "H", map[string]string{"H0": "H0", "H1": "Held H1", "H2": "H2"})
 	})
 	t.Run("FailedRowCreatesNoLink", func(t *testing.T) {
 		spec := api.ImportSpec{Entity: "contact", Map: []string{"firm=account.external_id", "firm=account.name"}, CreateLinks: []string{"account"}}
 		rows := "external_id,last_name,firm,reports_to\nR0,,M0,\nR1,Dahl,M1,nobody\nR2,,M2,\nR3,Lund,M2,\n"
-		wantJob(t, master.jobs, importCSV(t, master.jobs, spec, rows), api.JobDone, api.Counts{Created: 1, Failed: 3, Linked: 1}, "2 required", "3 not_found", "4 required")
+		wantJob(t, master.jobs, importCSV(t, master.jobs, spec, rows), api.JobDone, api.JobCounts{Created: 1, Failed: 3, Linked: 1}, "2 required", "3 not_found", "4 required")
 		wantNames(t, "M", map[string]string{"M2": "M2"})
 	})
 	t.Run("ForbiddenRowFailsAlone", func(t *testing.T) {
 		addSalesUser(t, master, branch, "ana@example.com")
-		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountRows, "external_id,name\nN,Not hers\n"), api.JobDone, api.Counts{Created: 1})
-		for _, at := range []*running{branch, master} {
-			rows := strings.ReplaceAll("external_id,name,territory,credit_limit\nN#0,Nut,iberia,\nN,Hers,iberia,\nN#1,Neem,iberia,5 EUR\nN#2,Nyssa,iberia,\n", "#", at.id.Site)
-			wantJob(t, at.jobs, importAs(t, at.jobs, "ana@example.com", accountRows, rows), api.JobDone, api.Counts{Created: 2, Failed: 2}, "3 forbidden", "4 forbidden")
+		wantJob(t, branch.jobs, importCSV(t, branch.jobs, accountImport, "external_id,name\nN,Not hers\n"), api.JobDone, api.JobCounts{Created: 1})
+		for _, node := range []*testNode{branch, master} {
+			rows := strings.ReplaceAll("external_id,name,territory,credit_limit\nN#0,Nut,iberia,\nN,Hers,iberia,\nN#1,Neem,iberia,5 EUR\nN#2,Nyssa,iberia,\n", "#", node.id.Site)
+			wantJob(t, node.jobs, importAs(t, node.jobs, "ana@example.com", accountImport, rows), api.JobDone, api.JobCounts{Created: 2, Failed: 2}, "3 forbidden", "4 forbidden")
 		}
 		wantNames(t, "N", map[string]string{"N": "Not hers", "Nlisbon0": "Nut", "Nlisbon2": "Nyssa", "Nhq0": "Nut", "Nhq2": "Nyssa"})
 	})
 	t.Run("RowStoredWithoutItsKey", func(t *testing.T) {
 		createAtHQ(t, master, "L1")
-		job := importCSV(t, branch.jobs, accountRows, "external_id,name\nL0,Larch\nL1,Linden\n")
-		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 2, Partial: 1}, "3 duplicate_key")
+		job := importCSV(t, branch.jobs, accountImport, "external_id,name\nL0,Larch\nL1,Linden\n")
+		wantJob(t, branch.jobs, job, api.JobDone, api.JobCounts{Created: 2, Partial: 1}, "3 duplicate_key")
 		createAtHQ(t, master, "L2")
-		takeKey(t, master, branch, "L3")
-		job = importCSV(t, branch.jobs, accountRows, "external_id,name\nL2,Lime\nL3,Laurel\n")
-		wantJob(t, branch.jobs, job, api.JobDone, api.Counts{Created: 1, Partial: 1, Failed: 1}, "2 duplicate_key", "3 already_exists")
+		occupyKeyAtMaster(t, master, branch, "L3")
+		job = importCSV(t, branch.jobs, accountImport, "external_id,name\nL2,Lime\nL3,Laurel\n")
+		wantJob(t, branch.jobs, job, api.JobDone, api.JobCounts{Created: 1, Partial: 1, Failed: 1}, "2 duplicate_key", "3 already_exists")
 	})
 	t.Run("InterruptedRetry", func(t *testing.T) {
-		takeKey(t, master, branch, "I2")
+		occupyKeyAtMaster(t, master, branch, "I2")
 		var commits atomic.Int32
 		j := lockstepJobs(t, branch, func(crm.Request) error {
 			if commits.Add(1) == 6 {
@@ -362,24 +367,24 @@ func TestImport_Online(t *testing.T) {
 			return nil
 		})
 		rows, want := numberedAccounts("I", 10)
-		job := importCSV(t, j, accountRows, rows)
-		wantJob(t, j, job, api.JobStopped, api.Counts{Created: 10, Pending: 10})
+		job := importCSV(t, j, accountImport, rows)
+		wantJob(t, j, job, api.JobStopped, api.JobCounts{Created: 10, Pending: 10})
 		_, err := j.Resume(job.ID, app.Caller{Actor: "test"})
 		must(t, err)
-		wantJob(t, j, finished(t, j, job.ID), api.JobDone, api.Counts{Created: 9, Failed: 1}, "4 already_exists")
+		wantJob(t, j, awaitJob(t, j, job.ID), api.JobDone, api.JobCounts{Created: 9, Failed: 1}, "4 already_exists")
 		want["I2"] = "Held I2"
 		wantNames(t, "I", want)
 	})
-	t.Run("UndoCountsWhatTheMasterTook", func(t *testing.T) {
-		importCSV(t, branch.jobs, accountRows, "external_id,name\nJ0,Juniper\nJ1,Jarrah\n")
+	t.Run("UndoCountsOnlyAcceptedEdits", func(t *testing.T) {
+		importCSV(t, branch.jobs, accountImport, "external_id,name\nJ0,Juniper\nJ1,Jarrah\n")
 		page, _, err := branch.api.Page(t.Context(), "account", client.Query{Filter: `external_id.startsWith("J")`, Sort: "external_id"})
 		must(t, err)
 		job := importCSV(t, branch.jobs, api.ImportSpec{Entity: "account", Key: "id"}, fmt.Sprintf("id,external_id\n%s,J2\n%s,J3\n", page.Items[0].ID, page.Items[1].ID))
 		createAtHQ(t, master, "J0")
 		_, err = branch.jobs.Undo(job.ID, app.Caller{Actor: "test"})
 		must(t, err)
-		if job = finished(t, branch.jobs, job.ID); job.State != api.JobUndone || *job.Undo != (api.ImportUndone{Restored: 1, Left: 1}) || len(job.Left) != 1 {
-			t.Errorf("%s %+v %+v", job.State, *job.Undo, job.Left)
+		if job = awaitJob(t, branch.jobs, job.ID); job.State != api.JobUndone || *job.Undo != (api.ImportUndoResult{Restored: 1, Skipped: 1}) || len(job.Skipped) != 1 {
+			t.Errorf("undo: got state %s, result %+v, skipped %+v, want 1 restored and 1 skipped", job.State, *job.Undo, job.Skipped)
 		}
 		wantNames(t, "J", map[string]string{"J0": "Held J0", "J1": "Jarrah", "J2": "Juniper"})
 	})

@@ -28,7 +28,7 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 	if err := o.Settings.Validate(); err != nil {
 		return datadir.Identity{}, err
 	}
-	if err := auth.ValidSite(o.Site); err != nil {
+	if err := auth.ValidateSite(o.Site); err != nil {
 		return datadir.Identity{}, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "site", Message: err.Error()}
 	}
 	if o.Cluster == "" {
@@ -40,7 +40,7 @@ func Init(_ context.Context, o InitOptions, env config.Env) (datadir.Identity, e
 	}
 	id := datadir.Identity{Cluster: o.Cluster, Role: auth.RoleMaster, Site: o.Site, Node: 1, Bootstrap: true, City: o.Settings.City, Country: o.Settings.Country,
 		Network: datadir.NetworkOf(o.Settings)}
-	if err := writeFirst(dir, id, env); err != nil {
+	if err := writeInitialFiles(dir, id, env); err != nil {
 		return datadir.Identity{}, fmt.Errorf("%s: %w", op, err)
 	}
 	return id, datadir.WriteIdentity(dir, id)
@@ -54,8 +54,9 @@ func newClusterID(env config.Env) string {
 	return "tp-" + hex.EncodeToString(b[:])
 }
 
-// writeInitialFiles generates the credentials that other nodes receive when they join.
-func writeFirst(dir string, id datadir.Identity, env config.Env) error {
+// writeInitialFiles generates the cluster's CA and gossip key, and this node's certificate and admin
+// token.
+func writeInitialFiles(dir string, id datadir.Identity, env config.Env) error {
 	ca, err := auth.NewCA(id.Cluster, env.Now(), env.Rand)
 	if err != nil {
 		return err
@@ -67,7 +68,7 @@ func writeFirst(dir string, id datadir.Identity, env config.Env) error {
 	if err != nil {
 		return err
 	}
-	csr, err := auth.NewRequest(key)
+	csr, err := auth.NewCSR(key)
 	if err != nil {
 		return err
 	}
@@ -75,11 +76,11 @@ func writeFirst(dir string, id datadir.Identity, env config.Env) error {
 	if err != nil {
 		return err
 	}
-	n, err := auth.NewNode(cert, key)
+	nodeCert, err := auth.NewNodeCert(cert, key)
 	if err != nil {
 		return err
 	}
-	if err := auth.WriteNode(dir, n); err != nil {
+	if err := auth.WriteNodeCert(dir, nodeCert); err != nil {
 		return err
 	}
 	if err := atomicfile.Write(dir+"/gossip.key", newGossipKey(), 0o600); err != nil {

@@ -17,13 +17,13 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// Join creates a node in s.Dir using a single-use join string. It tries the masters listed in the string
+// Join creates a node in s.Dir using a single-use join token. It tries the masters listed in the token
 // in order, trusting only the pinned cluster CA, and writes the identity that it receives. The role
-// [auth.RoleRelay] creates a non-voting master. If the directory already contains a node, Join fails
+// [auth.RoleNonvoter] creates a non-voting master. If the directory already contains a node, Join fails
 // without consuming the token.
 func Join(ctx context.Context, s config.Settings, role auth.Role, joinString string, env config.Env) (datadir.Identity, error) {
 	env = env.WithDefaults()
-	js, err := auth.ParseJoinString(joinString)
+	parsed, err := auth.ParseJoinString(joinString)
 	if err != nil {
 		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
@@ -34,48 +34,48 @@ func Join(ctx context.Context, s config.Settings, role auth.Role, joinString str
 	if err != nil {
 		return datadir.Identity{}, err
 	}
-	csr, err := auth.NewRequest(key)
+	csr, err := auth.NewCSR(key)
 	if err != nil {
 		return datadir.Identity{}, err
 	}
-	ask := &syncproto.Join{TokenID: js.Token.ID, Secret: js.Token.Secret, CSR: csr, Role: string(role), City: s.City,
+	req := &syncproto.Join{TokenID: parsed.Token.ID, Secret: parsed.Token.Secret, CSR: csr, Role: string(role), City: s.City,
 		HTTP: config.Advertised(s.Advertise.HTTP, s.Listen.HTTP)}
-	if role.Joined() == auth.RoleMaster || s.Relay {
-		ask.Sync = config.Advertised(s.Advertise.Sync, s.Listen.Sync)
+	if role.AssignedRole() == auth.RoleMaster || s.Relay {
+		req.Sync = config.Advertised(s.Advertise.Sync, s.Listen.Sync)
 	}
-	if role.Joined() == auth.RoleMaster {
-		ask.Raft = config.Advertised(s.Advertise.Raft, s.Listen.Raft)
+	if role.AssignedRole() == auth.RoleMaster {
+		req.Raft = config.Advertised(s.Advertise.Raft, s.Listen.Raft)
 	}
-	got, err := askAny(ctx, js, ask, env)
+	resp, err := joinAnyMaster(ctx, parsed, req, env)
 	if err != nil {
 		return datadir.Identity{}, err
 	}
-	n, err := auth.NewNode(got.Cert, key)
+	nodeCert, err := auth.NewNodeCert(resp.Cert, key)
 	if err != nil {
 		return datadir.Identity{}, fmt.Errorf("join: invalid certificate from the master: %w", err)
 	}
-	return writeJoined(s, role.Joined(), got, n, env)
+	return writeJoinedNodeFiles(s, role.AssignedRole(), resp, nodeCert, env)
 }
 
-// joinAny tries the endpoints until one responds. It stops at the first rejection, because every master
-// would reject the request too.
-func askAny(ctx context.Context, js auth.JoinString, ask *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
+// joinAnyMaster tries the token's endpoints until one responds. It stops at the first rejection, because
+// every master would reject the request too.
+func joinAnyMaster(ctx context.Context, parsed auth.JoinString, req *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
 	var unreachable []string
-	for _, addr := range js.Endpoints {
-		got, err := askAt(ctx, addr, auth.PinnedTLS(js.CAPin, env.Now, auth.ALPNJoin), ask, env)
+	for _, addr := range parsed.Endpoints {
+		resp, err := sendJoin(ctx, addr, auth.PinnedTLS(parsed.CAPin, env.Now, auth.ALPNJoin), req, env)
 		if err == nil {
-			return got, nil
+			return resp, nil
 		}
-		if refused := new(crm.Error); errors.As(err, &refused) && refused.Code != crm.CodeNoLeader && refused.Code != crm.CodeUnavailable {
+		if crmErr := new(crm.Error); errors.As(err, &crmErr) && crmErr.Code != crm.CodeNoLeader && crmErr.Code != crm.CodeUnavailable {
 			return nil, err
 		}
-		unreachable = append(unreachable, fmt.Sprintf("%s: %v", addr, err))
+		unreachable = append(unreachable, addr+": "+strings.TrimPrefix(err.Error(), "join: "))
 	}
 	return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "join", Message: "no master is available; check the network and that a master is running: " + strings.Join(unreachable, "; ")}
 }
 
 // sendJoin sends the request to the master at addr, which cfg authenticates.
-func askAt(ctx context.Context, addr string, cfg *tls.Config, ask *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
+func sendJoin(ctx context.Context, addr string, cfg *tls.Config, req *syncproto.Join, env config.Env) (*syncproto.Joined, error) {
 	raw, err := env.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func askAt(ctx context.Context, addr string, cfg *tls.Config, ask *syncproto.Joi
 	}
 	conn := syncproto.NewConn(tc)
 	defer conn.Close()
-	if err := conn.Send(ask); err != nil {
+	if err := conn.Send(req); err != nil {
 		return nil, err
 	}
 	f, err := conn.Receive()
@@ -100,25 +100,26 @@ func askAt(ctx context.Context, addr string, cfg *tls.Config, ask *syncproto.Joi
 	case *syncproto.Joined:
 		return f, nil
 	case *syncproto.Refused:
-		return nil, &crm.Error{Code: crm.Code(f.Code), Op: "join", Item: ask.TokenID, Message: f.Message}
+		// Most of the master's messages already name the operation.
+		return nil, &crm.Error{Code: crm.Code(f.Code), Op: "join", Message: strings.TrimPrefix(f.Message, "join: ")}
 	}
 	return nil, fmt.Errorf("unexpected %s frame from the master", f.Kind())
 }
 
-func writeJoined(s config.Settings, role auth.Role, got *syncproto.Joined, n *auth.Node, env config.Env) (datadir.Identity, error) {
+func writeJoinedNodeFiles(s config.Settings, role auth.Role, resp *syncproto.Joined, nodeCert *auth.NodeCert, env config.Env) (datadir.Identity, error) {
 	dir := s.Dir
-	id := datadir.Identity{Cluster: got.Cluster, Role: role, Site: got.Site, Node: got.Node, Masters: got.Masters, City: s.City, Country: s.Country, Network: datadir.NetworkOf(s)}
-	for _, p := range got.RaftPeers {
+	id := datadir.Identity{Cluster: resp.Cluster, Role: role, Site: resp.Site, Node: resp.Node, Masters: resp.Masters, City: s.City, Country: s.Country, Network: datadir.NetworkOf(s)}
+	for _, p := range resp.RaftPeers {
 		id.RaftPeers = append(id.RaftPeers, p.Address)
 	}
-	if err := writeTrust(dir, got); err != nil {
+	if err := writeCA(dir, resp); err != nil {
 		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
-	if err := auth.WriteNode(dir, n); err != nil {
+	if err := auth.WriteNodeCert(dir, nodeCert); err != nil {
 		return datadir.Identity{}, fmt.Errorf("join: %w", err)
 	}
-	if len(got.GossipKey) > 0 {
-		if err := atomicfile.Write(filepath.Join(dir, "gossip.key"), got.GossipKey, 0o600); err != nil {
+	if len(resp.GossipKey) > 0 {
+		if err := atomicfile.Write(filepath.Join(dir, "gossip.key"), resp.GossipKey, 0o600); err != nil {
 			return datadir.Identity{}, fmt.Errorf("join: %w", err)
 		}
 	}
@@ -130,15 +131,15 @@ func writeJoined(s config.Settings, role auth.Role, got *syncproto.Joined, n *au
 
 // writeCA stores the cluster's CA certificate. A master also stores the CA key, so that it can admit other
 // nodes.
-func writeTrust(dir string, got *syncproto.Joined) error {
-	if len(got.CAKey) > 0 {
-		ca, err := auth.RestoreCA(got.CACert, got.CAKey)
+func writeCA(dir string, resp *syncproto.Joined) error {
+	if len(resp.CAKey) > 0 {
+		ca, err := auth.RestoreCA(resp.CACert, resp.CAKey)
 		if err != nil {
 			return err
 		}
 		return ca.WriteFiles(dir)
 	}
-	cert, err := x509.ParseCertificate(got.CACert)
+	cert, err := x509.ParseCertificate(resp.CACert)
 	if err != nil {
 		return fmt.Errorf("parse the cluster's CA certificate: %w", err)
 	}

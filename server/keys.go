@@ -27,77 +27,78 @@ import (
 
 // A keySync exchanges encryption keys with other nodes and destroys those of erased records.
 type keySync struct {
-	node   *Node
-	tls    *tls.Config // client side of a request for keys
-	noting sync.Mutex  // held while the list of erased persons is updated
+	node      *Node
+	clientTLS *tls.Config // used to request keys from other nodes
+	erasedMu  sync.Mutex  // held while the list of erased persons is updated
 }
 
-// openKeys opens the keyring. A master keeps it in a file; a replica has it from the node above,
-// in memory only, so that a disk that is carried off opens nothing.
-func (n *Node) openKeys(cert *auth.Node, ca *x509.Certificate) (err error) {
-	if n.gossipKeys.keys, err = openGossipKeys(n.set, n.id.Role == auth.RoleMaster, n.env.Now); err != nil {
+// openKeys opens the keyrings. A master stores them in files. A replica fetches them from its upstream
+// node and keeps them in memory only, so that a stolen disk cannot be decrypted.
+func (n *Node) openKeys(cert *auth.NodeCert, ca *x509.Certificate) (err error) {
+	if n.gossipKeys.keys, err = openGossipKeys(n.settings, n.id.Role == auth.RoleMaster, n.env.Now); err != nil {
 		return err
 	}
 	if n.id.Role == auth.RoleMaster {
-		n.keySync.tls = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
-		n.keys, err = openMasterKeys(n.set.Dir, sealRing, n.env.Now)
+		n.keySync.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, auth.ExpectMaster, auth.ALPNKeys)
+		n.keys, err = openMasterKeys(n.settings.Dir, fieldKeyringFile, n.env.Now)
 		return err
 	}
-	n.keySync.tls = auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNKeys)
+	n.keySync.clientTLS = auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNKeys)
 	n.keys, err = keyring.Open(keyring.Config{Now: n.env.Now})
 	return err
 }
 
-// give answers another node that may have the keys of the territories, nil: of all, and of its own vault.
-func (k *keySync) give(c net.Conn, to crm.NodeID, territories []crm.TerritoryID) error {
-	err := k.node.keys.Give(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
+// serve sends another node its disk key and the keys of the given territories. If territories is nil, it
+// sends all keys.
+func (k *keySync) serve(c net.Conn, peerID crm.NodeID, territories []crm.TerritoryID) error {
+	err := k.node.keys.Serve(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring {
 		if territories == nil {
 			return r
 		}
-		return r.Restrict(to, territories)
+		return r.Restrict(peerID, territories)
 	})
 	if err != nil {
 		return err
 	}
-	return k.node.gossipKeys.give(c, territories == nil)
+	return k.node.gossipKeys.serve(c, territories == nil)
 }
 
 const (
-	// keysEvery is the time between two looks whether there is something to do about keys.
-	keysEvery = time.Second
-	// askEvery is the time between two questions whether there are other keys.
-	askEvery = 30 * time.Second
-	// askTime bounds a question, with its answer.
-	askTime = 20 * time.Second
+	// keyPollInterval is the interval between checks for key maintenance work.
+	keyPollInterval = time.Second
+	// keyFetchInterval is the interval between requests for new keys.
+	keyFetchInterval = 30 * time.Second
+	// keyFetchTimeout bounds one request for keys, including the response.
+	keyFetchTimeout = 20 * time.Second
 )
 
-// Run keeps the keyring up to date until ctx ends: erasures are carried out, new keys are
-// fetched, and the first master makes the first ones.
+// Run keeps the keyring up to date until ctx ends. It applies erasures and fetches new keys. On the leader
+// of a new cluster, it creates the first keys.
 func (k *keySync) Run(ctx context.Context) error {
 	n := k.node
-	tick := time.NewTicker(keysEvery)
+	tick := time.NewTicker(keyPollInterval)
 	defer tick.Stop()
 	var changes <-chan crm.Change
-	var asked time.Time
-	var of string
-	erasures := true // may be new ones
+	var fetchedAt time.Time
+	var lastUpstream string
+	erasuresPending := true // there may be unapplied erasures
 	for {
 		if changes == nil {
-			changes, erasures = n.bare().Subscribe(ctx), true
+			changes, erasuresPending = n.backend().Subscribe(ctx), true
 		}
-		if erasures && n.bare().Ready() == nil {
-			if err := k.forget(ctx); err != nil {
-				n.log().Warn("an erasure is not carried out yet", "error", err)
+		if erasuresPending && n.backend().Ready() == nil {
+			if err := k.applyErasures(ctx); err != nil {
+				n.log().Warn("failed to apply erasures; will retry", "error", err)
 			} else {
-				erasures = false
+				erasuresPending = false
 			}
 		}
-		if above := n.above(); above != of || n.keys.Ring().Empty() || n.env.Now().Sub(asked) >= askEvery {
-			if err := k.fetch(ctx, above); err != nil {
-				n.log().Debug("no keys of sealed fields were fetched", "error", err)
+		if upstream := n.upstreamAddr(); upstream != lastUpstream || n.keys.Ring().Empty() || n.env.Now().Sub(fetchedAt) >= keyFetchInterval {
+			if err := k.fetch(ctx, upstream); err != nil {
+				n.log().Debug("failed to fetch field encryption keys", "error", err)
 			} else {
-				of, asked = above, n.env.Now()
-				n.changeLock()
+				lastUpstream, fetchedAt = upstream, n.env.Now()
+				n.rotateDiskKey()
 			}
 		}
 		for waiting := true; waiting; {
@@ -110,15 +111,15 @@ func (k *keySync) Run(ctx context.Context) error {
 				if !open {
 					changes, waiting = nil, false
 				} else if c.Entity == crm.EntityErasure {
-					erasures, waiting = true, false
+					erasuresPending, waiting = true, false
 				}
 			}
 		}
 	}
 }
 
-// above returns the address of the node that a replica is in session with, "" if there is none.
-func (n *Node) above() string {
+// upstreamAddr returns the address of the node that this replica is connected to, or "" if there is none.
+func (n *Node) upstreamAddr() string {
 	if n.replica == nil {
 		return ""
 	}
@@ -128,43 +129,43 @@ func (n *Node) above() string {
 	return ""
 }
 
-// fetch asks the node above, or the other masters. The master that leads makes the first root
-// if none of them has any.
-func (k *keySync) fetch(ctx context.Context, above string) error {
+// fetch requests keys from the upstream node or, on a master, from the other masters. The leader creates
+// the first root key if no master has one.
+func (k *keySync) fetch(ctx context.Context, upstream string) error {
 	n := k.node
 	if n.master == nil {
-		if above == "" {
+		if upstream == "" {
 			return nil
 		}
-		return k.ask(ctx, above)
+		return k.fetchFrom(ctx, upstream)
 	}
-	var missed error
-	for _, addr := range n.otherMasters(ctx) {
-		if err := k.ask(ctx, addr); err != nil {
-			missed = err
+	var fetchErr error
+	for _, addr := range n.otherMasterAddrs(ctx) {
+		if err := k.fetchFrom(ctx, addr); err != nil {
+			fetchErr = err
 		}
 	}
-	if missed == nil || !n.gossipKeys.keys.Ring().Empty() {
-		if err := n.gossipKeys.tend(ctx); err != nil {
+	if fetchErr == nil || !n.gossipKeys.keys.Ring().Empty() {
+		if err := n.gossipKeys.rotate(ctx); err != nil {
 			return err
 		}
 	}
-	if !n.keys.Ring().Empty() || missed != nil || !n.master.Status().Leads || n.master.Ready() != nil {
-		return missed
+	if !n.keys.Ring().Empty() || fetchErr != nil || !n.master.Status().IsLeader || n.master.Ready() != nil {
+		return fetchErr
 	}
-	n.log().Info("the first keys of sealed fields are made")
-	return n.keys.Grow()
+	n.log().Info("creating the first field encryption keys")
+	return n.keys.AddRoot()
 }
 
-func (n *Node) otherMasters(ctx context.Context) (out []string) {
-	_, err := n.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+func (n *Node) otherMasterAddrs(ctx context.Context) (out []string) {
+	_, err := n.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
 		out = out[:0]
 		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityNode)) {
 			if err != nil {
 				return err
 			}
-			other := rec.Value(crm.NodeRole).Str() == string(auth.RoleMaster) && rec.Value(crm.NodeStatus).Str() != "removed" && crm.NodeID(rec.Value(crm.NodeNumber).Int()) != n.id.Node
-			if addr := rec.Value(crm.NodeSync).Str(); other && addr != "" {
+			isOtherMaster := rec.Value(crm.NodeRole).Str() == string(auth.RoleMaster) && rec.Value(crm.NodeStatus).Str() != "removed" && crm.NodeID(rec.Value(crm.NodeNumber).Int()) != n.id.Node
+			if addr := rec.Value(crm.NodeSyncAddr).Str(); isOtherMaster && addr != "" {
 				out = append(out, addr)
 			}
 		}
@@ -176,19 +177,19 @@ func (n *Node) otherMasters(ctx context.Context) (out []string) {
 	return out
 }
 
-func (k *keySync) ask(ctx context.Context, addr string) error {
+func (k *keySync) fetchFrom(ctx context.Context, addr string) error {
 	n := k.node
-	return takeKeys(ctx, addr, k.tls, n.env, n.keys, n.gossipKeys.keys)
+	return fetchKeys(ctx, addr, k.clientTLS, n.env, n.keys, n.gossipKeys.keys)
 }
 
-// takeKeys asks the node at an address, whom config makes sure of, for the keys that this one may
-// have: those of its territories and vault, and then those of gossip.
-func takeKeys(ctx context.Context, addr string, cfg *tls.Config, env config.Env, into ...*keyring.Keeper) error {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
+// fetchKeys requests this node's keys from the node at addr, which cfg authenticates: first the territory
+// and disk keys, then the gossip keys.
+func fetchKeys(ctx context.Context, addr string, cfg *tls.Config, env config.Env, keyrings ...*keyring.Keeper) error {
+	ctx, cancel := context.WithTimeout(ctx, keyFetchTimeout)
 	defer cancel()
-	return converse(ctx, addr, cfg, env, func(c *tls.Conn) error {
-		for _, k := range into {
-			if err := k.Take(c); err != nil {
+	return withTLSConn(ctx, addr, cfg, env, func(c *tls.Conn) error {
+		for _, k := range keyrings {
+			if err := k.Fetch(c); err != nil {
 				return err
 			}
 		}
@@ -196,8 +197,9 @@ func takeKeys(ctx context.Context, addr string, cfg *tls.Config, env config.Env,
 	})
 }
 
-// converse calls the node at an address, whom config makes sure of, and has fn speak with it until ctx ends.
-func converse(ctx context.Context, addr string, cfg *tls.Config, env config.Env, fn func(*tls.Conn) error) error {
+// withTLSConn connects to the node at addr, authenticates it with cfg, and calls fn with the connection.
+// The connection is closed when fn returns or ctx ends.
+func withTLSConn(ctx context.Context, addr string, cfg *tls.Config, env config.Env, fn func(*tls.Conn) error) error {
 	raw, err := env.Dial(ctx, addr)
 	if err != nil {
 		return err
@@ -212,48 +214,48 @@ func converse(ctx context.Context, addr string, cfg *tls.Config, env config.Env,
 	return fn(c)
 }
 
-// forget destroys the keys of the records that erasures name, and notes who was erased. The
-// node must serve.
-func (k *keySync) forget(ctx context.Context) error {
-	var forgotten []crm.RecordID
+// applyErasures destroys the keys of erased records and updates the list of erased persons. The node must
+// be ready.
+func (k *keySync) applyErasures(ctx context.Context) error {
+	var erased []crm.RecordID
 	var persons []string
-	_, err := k.node.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
-		forgotten, persons = forgotten[:0], persons[:0]
+	_, err := k.node.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+		erased, persons = erased[:0], persons[:0]
 		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityErasure)) {
 			if err != nil {
 				return err
 			}
-			forgotten = append(forgotten, r.Schema().Forgotten(rec)...)
-			persons = append(persons, privacy.PersonsOf(r.Schema(), rec)...)
+			erased = append(erased, r.Schema().KeysToDestroy(rec)...)
+			persons = append(persons, privacy.ErasedPersons(r.Schema(), rec)...)
 		}
 		return nil
 	})
 	if err == nil {
-		err = k.noteErased(persons)
+		err = k.recordErased(persons)
 	}
 	if err != nil {
 		return err
 	}
-	return k.node.keys.Forget(forgotten)
+	return k.node.keys.DestroyRecordKeys(erased)
 }
 
-// noteErased adds persons to the node's list of erased persons.
-func (k *keySync) noteErased(persons []string) error {
-	k.noting.Lock()
-	defer k.noting.Unlock()
-	noted, err := datadir.ReadErased(k.node.set)
+// recordErased adds persons to the node's list of erased persons.
+func (k *keySync) recordErased(persons []string) error {
+	k.erasedMu.Lock()
+	defer k.erasedMu.Unlock()
+	recorded, err := datadir.ReadErased(k.node.settings)
 	if err != nil {
 		return err
 	}
-	all := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(noted), persons...))))
-	if len(all) == len(noted) {
+	all := slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(recorded), persons...))))
+	if len(all) == len(recorded) {
 		return nil
 	}
-	return atomicfile.Write(k.node.set.Path(datadir.ErasedFile), []byte(strings.Join(all, "\n")+"\n"), 0o600)
+	return atomicfile.Write(k.node.settings.Path(datadir.ErasedFile), []byte(strings.Join(all, "\n")+"\n"), 0o600)
 }
 
-// ImportKeys brings exported keys to the master in dir, which must be stopped: without those of the
-// records that its data say were erased. See [keyring.Keeper.Bring].
+// ImportKeys imports exported keys into the master in dir, which must be stopped. It omits the keys of
+// records that the master's database lists as erased. See [keyring.Keeper.ImportEscrow].
 func ImportKeys(dir string, escrow, identity io.Reader) error {
 	const op = "import keys"
 	id, err := datadir.ReadIdentity(dir)
@@ -261,7 +263,7 @@ func ImportKeys(dir string, escrow, identity io.Reader) error {
 		return err
 	}
 	if id.Role != auth.RoleMaster {
-		return datadir.Errorf(op, dir, "a replica keeps no keys; import them at a master")
+		return datadir.Errorf(op, dir, "a replica does not store keys; import them on a master")
 	}
 	release, err := datadir.Lock(op, dir)
 	if err != nil {
@@ -279,7 +281,7 @@ func ImportKeys(dir string, escrow, identity io.Reader) error {
 				if err != nil {
 					return err
 				}
-				erased = append(erased, tx.Schema().Forgotten(rec)...)
+				erased = append(erased, tx.Schema().KeysToDestroy(rec)...)
 			}
 			return nil
 		})
@@ -287,20 +289,20 @@ func ImportKeys(dir string, escrow, identity io.Reader) error {
 			return err
 		}
 	}
-	k, err := openMasterKeys(dir, sealRing, time.Now)
+	k, err := openMasterKeys(dir, fieldKeyringFile, time.Now)
 	if err != nil {
 		return err
 	}
-	return errors.Join(k.Bring(escrow, identity, erased), datadir.ChownExisting(dir, sealRing, keyring.KeyFile))
+	return errors.Join(k.ImportEscrow(escrow, identity, erased), datadir.ChownExisting(dir, fieldKeyringFile, keyring.KeyFile))
 }
 
-// sealRing is the file of the keys of sealed fields.
-const sealRing = "keyring"
+// fieldKeyringFile is the file that holds the field encryption keys.
+const fieldKeyringFile = "keyring"
 
 func openMasterKeys(dir, name string, now func() time.Time) (*keyring.Keeper, error) {
-	c := keyring.Config{Path: filepath.Join(dir, name), Now: now, Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
+	c := keyring.Config{Path: filepath.Join(dir, name), Now: now, WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }}
 	var err error
-	if c.Wrapper, err = keyring.LoadWrapper(dir, os.Getenv("CREDENTIALS_DIRECTORY"), c.Replace); err != nil {
+	if c.Wrapper, err = keyring.LoadWrapper(dir, os.Getenv("CREDENTIALS_DIRECTORY"), c.WriteFileAtomic); err != nil {
 		return nil, err
 	}
 	return keyring.Open(c)

@@ -28,61 +28,62 @@ import (
 )
 
 const (
-	// leaseEvery is the time between two looks at the masters' leases.
-	leaseEvery = 10 * time.Second
-	// leaseNoted is the time after which it is noted how old the lease is: somebody who ends
-	// the process and sets the clock back gains no more than that.
-	leaseNoted = 5 * time.Minute
+	// leasePollInterval is the interval between checks for new leases from the masters.
+	leasePollInterval = 10 * time.Second
+	// leaseSaveInterval is how often the age of the lease is saved. It bounds the time that an attacker gains
+	// by killing the process and setting the clock back.
+	leaseSaveInterval = 5 * time.Minute
 )
 
-// A lease is how a replica keeps the lease that the masters have signed, in lease.json of its
-// directory: {"lease": the signed text, "age_ms": …, "at": RFC 3339}.
+// A lease tracks a replica's offline lease: a statement, signed by a master, that lets the replica rely on
+// its copy of the permissions for a limited time. It is stored in lease.json in the data directory:
+// {"lease": the signed text, "age_ms": …, "at": RFC 3339}.
 type lease struct {
-	path    string
-	site    string
-	ca      *x509.Certificate
-	replica *replica.Replica
-	witness *audit.Log // nil: none
-	now     func() time.Time
-	log     *slog.Logger
-	refused *prometheus.CounterVec
+	path           string
+	site           string
+	ca             *x509.Certificate
+	replica        *replica.Replica
+	auditLog       *audit.Log // may be nil
+	now            func() time.Time
+	log            *slog.Logger
+	rejectedLeases *prometheus.CounterVec
 
-	standing atomic.Uint32 // an auth.Standing
+	lastState atomic.Uint32 // an auth.LeaseState
 
-	mu    sync.Mutex // protects the rest
-	held  auth.Tenure
-	text  string                // of held
-	noted time.Time             // when the file was written
-	read  map[crm.NodeID]string // what each master has signed last
+	mu                sync.Mutex // protects the fields below
+	timer             auth.LeaseTimer
+	signedText        string                // the current lease, as the master signed it
+	savedAt           time.Time             // when the file was last written
+	lastLeaseByMaster map[crm.NodeID]string // the last lease seen in each master's record
 }
 
 type leaseFile struct {
-	Lease  string    `json:"lease"`
-	Millis int64     `json:"age_ms"`
-	At     time.Time `json:"at"`
+	Lease     string    `json:"lease"`
+	AgeMillis int64     `json:"age_ms"`
+	At        time.Time `json:"at"`
 }
 
 func (n *Node) openLease(ca *x509.Certificate) error {
-	l := &lease{path: n.set.DataPath("lease.json"), site: n.id.Site, ca: ca, replica: n.replica, witness: n.audit, now: n.env.Now, log: n.log(), read: map[crm.NodeID]string{},
-		refused: meter.Known(meter.Counters("leases_refused_total", "Leases that this node did not take: forged, old or ended.", "code"), auth.CodeLeaseInvalid, auth.CodeLeaseReplayed, auth.CodeLeaseExpired)}
+	l := &lease{path: n.settings.DataPath("lease.json"), site: n.id.Site, ca: ca, replica: n.replica, auditLog: n.audit, now: n.env.Now, log: n.log(), lastLeaseByMaster: map[crm.NodeID]string{},
+		rejectedLeases: meter.InitSeries(meter.Counters("leases_refused_total", "Leases that this node rejected as forged, replayed or expired.", "code"), auth.CodeLeaseInvalid, auth.CodeLeaseReplayed, auth.CodeLeaseExpired)}
 	if err := l.load(); err != nil {
 		return err
 	}
-	n.registry.MustRegister(l.refused, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "lease_seconds",
-		Help: "How long this node's people may be judged by the rights it has without news from a master. Below 0 it is read-only."},
+	n.registry.MustRegister(l.rejectedLeases, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: "lease_seconds",
+		Help: "Time for which this node can keep using its cached permissions without contact with a master. Below 0, the node is read-only."},
 		func() float64 {
-			if s := l.status(); s.known {
-				return s.left.Seconds()
+			if s := l.status(); s.hasLease {
+				return s.remaining.Seconds()
 			}
 			return math.Inf(1)
 		}))
 	n.lease = l
-	l.look()
+	l.refresh()
 	return nil
 }
 
-// load reads the file. One that is damaged is worth as much as none: the masters' records have
-// the lease too, and its age goes by the clock then.
+// load reads the lease file. A corrupt file is treated as missing: the masters' node records also contain
+// the lease, and its age is then derived from the clock.
 func (l *lease) load() error {
 	b, err := os.ReadFile(l.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -93,170 +94,172 @@ func (l *lease) load() error {
 	}
 	var f leaseFile
 	if err = json.Unmarshal(b, &f); err == nil {
-		var known auth.Lease
-		if known, err = auth.ReadLease(f.Lease, l.ca); err == nil {
-			l.text, l.held = f.Lease, auth.Tenure{Lease: known, Age: time.Duration(f.Millis) * time.Millisecond, At: f.At}
+		var saved auth.Lease
+		if saved, err = auth.ReadLease(f.Lease, l.ca); err == nil {
+			l.signedText, l.timer = f.Lease, auth.LeaseTimer{Lease: saved, Age: time.Duration(f.AgeMillis) * time.Millisecond, UpdatedAt: f.At}
 		}
 	}
 	if err != nil {
-		l.log.Warn("the kept lease is damaged, and the masters' records are asked", "file", l.path, "error", err)
+		l.log.Warn("the lease file is corrupt; using the lease from the masters' node records", "file", l.path, "error", err)
 	}
 	return nil
 }
 
-// Run keeps the lease until ctx ends.
+// Run refreshes the lease until ctx ends.
 func (l *lease) Run(ctx context.Context) error {
-	tick := time.NewTicker(leaseEvery)
+	tick := time.NewTicker(leasePollInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-tick.C:
-			l.look()
+			l.refresh()
 		}
 	}
 }
 
-// A leaseState is what people may do at the node by its lease.
-type leaseState struct {
-	auth.Standing
-	known bool          // there is or was a lease
-	left  time.Duration // that it holds; negative once it is over
-	old   time.Duration // since it was signed
+// A leaseStatus describes the lease and what it currently allows users to do on this node.
+type leaseStatus struct {
+	auth.LeaseState
+	hasLease  bool          // the node has received a lease, which may have expired
+	remaining time.Duration // time until expiry; negative after expiry
+	age       time.Duration // time since the lease was signed
 }
 
-// look takes the newest lease that the masters have signed, and brings the age of the one it has up to date.
-func (l *lease) look() leaseState {
+// refresh updates the age of the current lease and adopts the newest lease that the masters have signed.
+func (l *lease) refresh() leaseStatus {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	was := l.held.Number
-	now, masters := l.clocks()
-	l.held.Pass(now, masters)
-	for _, c := range l.news(now) {
-		if !c.changed && c.Number < l.held.Number {
-			continue // this master has led before
+	previousNumber := l.timer.Number
+	now, masterTime := l.localAndMasterTime()
+	l.timer.Advance(now, masterTime)
+	for _, update := range l.collectUpdates(now) {
+		if !update.replacesSeenLease && update.Number < l.timer.Number {
+			continue // an old lease from a former leader
 		}
-		if err := l.held.Renew(c.Lease, l.site, now, masters); err != nil {
-			l.refuse(c.by, now, err)
+		if err := l.timer.Renew(update.Lease, l.site, now, masterTime); err != nil {
+			l.recordRejection(update.masterID, now, err)
 			continue
 		}
-		l.text = c.text
+		l.signedText = update.signedText
 	}
-	if l.held.Number != 0 && (l.held.Number != was || now.Sub(l.noted).Abs() >= leaseNoted) {
-		l.note(now)
+	if l.timer.Number != 0 && (l.timer.Number != previousNumber || now.Sub(l.savedAt).Abs() >= leaseSaveInterval) {
+		l.save(now)
 	}
-	return l.state()
+	return l.statusLocked()
 }
 
-// clocks returns the time by this node's clock, and by the one above it if that is known.
-func (l *lease) clocks() (now, masters time.Time) {
+// localAndMasterTime returns the current time by this node's clock and by the upstream node's clock.
+// masterTime is zero while the replica is offline.
+func (l *lease) localAndMasterTime() (now, masterTime time.Time) {
 	now = l.now()
 	if s := l.replica.Status(); s.Connected {
-		masters = now.Add(s.Offset)
+		masterTime = now.Add(s.ClockOffset)
 	}
-	return now, masters
+	return now, masterTime
 }
 
-// A told is a lease in a master's record that this node has not looked at yet.
-type told struct {
+// A leaseUpdate is a lease in a master's node record that this node has not processed yet.
+type leaseUpdate struct {
 	auth.Lease
-	by      crm.NodeID
-	text    string
-	changed bool // the record had another one before
+	masterID          crm.NodeID
+	signedText        string
+	replacesSeenLease bool // this node has previously seen a different lease in the same master's record
 }
 
-// news returns the leases that the masters' records have got since it was asked last, the newest
-// first. Those that nobody of them has signed it refuses.
-func (l *lease) news(now time.Time) (out []told) {
-	ros, err := l.replica.Roster()
+// collectUpdates returns the leases that have appeared in the masters' node records since the last call,
+// newest first. It rejects any lease that was not signed by the master whose record contains it.
+func (l *lease) collectUpdates(now time.Time) (out []leaseUpdate) {
+	membership, err := l.replica.Membership()
 	if err != nil {
-		l.log.Debug("the masters' leases cannot be read", "error", err)
+		l.log.Debug("failed to read the masters' leases", "error", err)
 		return nil
 	}
-	for _, n := range ros.Nodes {
-		before, known := l.read[n.Node]
-		if !n.Active || n.Role != auth.RoleMaster || n.Lease == "" || n.Lease == before {
+	for _, n := range membership.Nodes {
+		previous, known := l.lastLeaseByMaster[n.Node]
+		if !n.Active || n.Role != auth.RoleMaster || n.Lease == "" || n.Lease == previous {
 			continue
 		}
-		if l.read[n.Node] = n.Lease; n.Lease == l.text {
+		if l.lastLeaseByMaster[n.Node] = n.Lease; n.Lease == l.signedText {
 			continue
 		}
 		signed, err := auth.ReadLease(n.Lease, l.ca)
-		if err == nil && crm.NodeID(signed.By.Node) != n.Node {
-			err = &auth.Error{Code: auth.CodeLeaseInvalid, Msg: fmt.Sprintf("the record of master %d has a lease that %s has signed", n.Node, signed.By)}
+		if err == nil && crm.NodeID(signed.Signer.Node) != n.Node {
+			err = &auth.Error{Code: auth.CodeLeaseInvalid, Msg: fmt.Sprintf("the record of master %d contains a lease signed by %s", n.Node, signed.Signer)}
 		}
 		if err != nil {
-			l.refuse(n.Node, now, err)
+			l.recordRejection(n.Node, now, err)
 			continue
 		}
-		out = append(out, told{signed, n.Node, n.Lease, known})
+		out = append(out, leaseUpdate{signed, n.Node, n.Lease, known})
 	}
-	slices.SortFunc(out, func(a, b told) int { return cmp.Compare(b.Number, a.Number) })
+	slices.SortFunc(out, func(a, b leaseUpdate) int { return cmp.Compare(b.Number, a.Number) })
 	return out
 }
 
-// refuse puts on record that a lease was not taken.
-func (l *lease) refuse(by crm.NodeID, now time.Time, why error) {
-	code := auth.CodeOf(why)
-	l.refused.WithLabelValues(code).Inc()
-	l.log.Warn("a lease was refused", "master", by, "code", code, "error", why)
-	if l.witness == nil {
+// recordRejection records a rejected lease in the metrics, the log and the audit log.
+func (l *lease) recordRejection(masterID crm.NodeID, now time.Time, reason error) {
+	code := auth.CodeOf(reason)
+	l.rejectedLeases.WithLabelValues(code).Inc()
+	l.log.Warn("rejected a lease", "master", masterID, "code", code, "error", reason)
+	if l.auditLog == nil {
 		return
 	}
-	if err := l.witness.Add(audit.Entry{Time: now, Actor: fmt.Sprintf("node:%d", by), Action: "lease", Way: "feed", Outcome: code}); err != nil {
-		l.log.Warn("the refused lease is not on record", "error", err)
+	if err := l.auditLog.Add(audit.Entry{Time: now, Actor: fmt.Sprintf("node:%d", masterID), Action: "lease", Route: "feed", Outcome: code}); err != nil {
+		l.log.Warn("failed to write the rejected lease to the audit log", "error", err)
 	}
 }
 
-func (l *lease) note(now time.Time) {
-	b, err := json.Marshal(leaseFile{l.text, l.held.Age.Milliseconds(), now.UTC().Round(0)})
+func (l *lease) save(now time.Time) {
+	b, err := json.Marshal(leaseFile{l.signedText, l.timer.Age.Milliseconds(), now.UTC().Round(0)})
 	if err == nil {
 		err = atomicfile.Write(l.path, append(b, '\n'), 0o600)
 	}
 	if err != nil {
-		l.log.Warn("the lease is not on the disk", "error", err)
+		l.log.Warn("failed to save the lease", "error", err)
 		return
 	}
-	l.noted = now
+	l.savedAt = now
 }
 
-// state is the state as of the last look. The caller holds mu.
-func (l *lease) state() leaseState {
-	s := leaseState{known: l.held.Number != 0, old: l.held.Age}
-	s.Standing, s.left = l.held.Standing(l.site)
-	if was := auth.Standing(l.standing.Swap(uint32(s.Standing))); was != s.Standing {
-		l.log.Warn("what people may do here has changed with the lease", "now", s.Standing, "was", was)
+// statusLocked returns the status without advancing the lease's age, and logs a change of state. The
+// caller must hold mu.
+func (l *lease) statusLocked() leaseStatus {
+	s := leaseStatus{hasLease: l.timer.Number != 0, age: l.timer.Age}
+	s.LeaseState, s.remaining = l.timer.State(l.site)
+	if previous := auth.LeaseState(l.lastState.Swap(uint32(s.LeaseState))); previous != s.LeaseState {
+		l.log.Warn("lease state changed", "state", s.LeaseState, "previous", previous)
 	}
 	return s
 }
 
-// status is the state now.
-func (l *lease) status() leaseState {
+// status advances the lease's age to the current time and returns the status.
+func (l *lease) status() leaseStatus {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.held.Pass(l.clocks())
-	return l.state()
+	l.timer.Advance(l.localAndMasterTime())
+	return l.statusLocked()
 }
 
-// allow returns an error if people may do here only what a standing allows, or less. Who would
-// be refused is looked at again: the line may be back.
-func (l *lease) allow(worst auth.Standing) error {
-	if l == nil || auth.Standing(l.standing.Load()) < worst {
+// checkAccess returns an error if the lease state is deniedState or more restrictive. It refreshes the
+// lease before it denies access, because the replica may be back online.
+func (l *lease) checkAccess(deniedState auth.LeaseState) error {
+	if l == nil || auth.LeaseState(l.lastState.Load()) < deniedState {
 		return nil
 	}
-	s := l.look()
-	if s.Standing < worst {
+	s := l.refresh()
+	if s.LeaseState < deniedState {
 		return nil
 	}
-	since := fmt.Sprintf("this branch has had no news from head office for over %s", hours(s.old))
-	if s.Standing == auth.Locked {
-		return &crm.Error{Code: crm.CodeLeaseLocked, Item: l.site, Message: since + ", so that it cannot know who may still see these records: they are shown again once the line is back, and nothing that was saved is lost"}
+	reason := fmt.Sprintf("this branch has had no contact with head office for over %s", formatHours(s.age))
+	if s.LeaseState == auth.LeaseLocked {
+		return &crm.Error{Code: crm.CodeLeaseLocked, Item: l.site, Message: reason + " and cannot verify your permissions: records are hidden until it is back online, and no saved changes are lost"}
 	}
-	return &crm.Error{Code: crm.CodeLeaseOver, Item: l.site, Message: since + ", so that it cannot know who may still change these records: you can read, and save again once the line is back; what was saved before is kept and will be sent"}
+	return &crm.Error{Code: crm.CodeLeaseExpired, Item: l.site, Message: reason + " and cannot verify your permissions: records are read-only until it is back online; changes saved earlier are kept and will be synced"}
 }
 
-func hours(d time.Duration) string {
+func formatHours(d time.Duration) string {
 	if n := int(d.Hours()); n != 1 {
 		return fmt.Sprintf("%d hours", n)
 	}

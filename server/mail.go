@@ -8,11 +8,11 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// mailer returns how the node sends e-mail.
+// mailer returns the node's configuration for sending email.
 func (n *Node) mailer() app.Mailer {
-	m := app.Mailer{Address: strings.TrimRight(n.set.WebAddress, "/"), Company: n.set.Company.Name}
-	if n.set.Mail.Server != "" {
-		m.Sender = &mail.Sender{Settings: n.set.Mail, Allowed: config.Prefixes(n.set.EgressAllow)}
+	m := app.Mailer{BaseURL: strings.TrimRight(n.settings.WebAddress, "/"), Company: n.settings.Company.Name}
+	if n.settings.Mail.Server != "" {
+		m.Sender = &mail.Sender{Settings: n.settings.Mail, AllowedNetworks: config.Prefixes(n.settings.EgressAllow)}
 	}
 	return m
 }

@@ -14,45 +14,44 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A backup does not replace records that go on where it ends, unless these cannot
-// be trusted.
-func TestNoNewer(t *testing.T) { inVirtualTime(t, testNoNewer) }
+// A restore must not replace data that is newer than the backup, unless that data is quarantined.
+func TestCheckNoNewerData(t *testing.T) { inVirtualTime(t, testCheckNoNewerData) }
 
-func testNoNewer(t *testing.T) {
-	s, backup := newStopped(t)
-	// A starting node makes edits of its own, possibly after the backup. Only the backup's
-	// own contents are certain to end at its revision.
-	same := s
-	same.Dir = clone(t, s.Dir)
+func testCheckNoNewerData(t *testing.T) {
+	s, backup := newStoppedMaster(t)
+	// A starting node makes edits of its own, so its database may already be newer than the backup. To get a
+	// database at exactly the backup's revision, copy the backup.
+	atBackupRev := s
+	atBackupRev.Dir = cloneDir(t, s.Dir)
 	contents, err := os.ReadFile(backup)
 	must(t, err)
-	must(t, os.WriteFile(same.Path("master.db"), contents, 0o600))
-	db, err := store.Open(same.Path("master.db"), store.Options{ReadOnly: true}) // NoNewer accepts any file it cannot open
+	must(t, os.WriteFile(atBackupRev.Path("master.db"), contents, 0o600))
+	db, err := store.Open(atBackupRev.Path("master.db"), store.Options{ReadOnly: true}) // make sure that it opens, because CheckNoNewerData accepts any file that it cannot open
 	must(t, err)
 	must(t, db.Close())
-	must(t, recovery.NoNewer(same, backup))
+	must(t, recovery.CheckNoNewerData(atBackupRev, backup))
 
-	m := run(t, s)
+	m := startNode(t, s)
 	eventually(t, func() error {
 		_, err := m.api.Create(t.Context(), "territory", api.Fields{"code": "north", "name": "North"}, 0)
 		return err
 	})
-	later, err := SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), func(w io.Writer) error { return m.writeBackup(t.Context(), w) })
+	laterBackup, err := SaveBackup(t.Context(), filepath.Join(t.TempDir(), "later.db"), func(w io.Writer) error { return m.writeBackup(t.Context(), w) })
 	must(t, err)
-	must(t, m.Master().Announce(t.Context(), later))
+	must(t, m.Master().AnnounceBackup(t.Context(), laterBackup))
 	m.stop()
-	err = recovery.NoNewer(s, backup)
-	if crm.CodeOf(err) != recovery.CodeNewerHere || !strings.Contains(err.Error(), "`tradepost operator raft recover` keeps them") || !strings.Contains(err.Error(), fmt.Sprintf("ends at rev %d, as", later.Rev)) {
-		t.Errorf("newer records: %v", err)
+	err = recovery.CheckNoNewerData(s, backup)
+	if crm.CodeOf(err) != recovery.CodeNewerData || !strings.Contains(err.Error(), "`tradepost operator raft recover` to keep them") || !strings.Contains(err.Error(), fmt.Sprintf("ends at rev %d, as", laterBackup.Rev)) {
+		t.Errorf("newer records: got %v, want newer_data with advice to recover or restore the later backup", err)
 	}
-	must(t, os.WriteFile(s.Path("distrusted"), nil, 0o600))
-	if err := recovery.NoNewer(s, backup); err != nil {
-		t.Errorf("newer records that are distrusted: %v", err)
+	must(t, os.WriteFile(s.Path("quarantined"), nil, 0o600))
+	if err := recovery.CheckNoNewerData(s, backup); err != nil {
+		t.Errorf("quarantined newer records: got %v, want nil", err)
 	}
-	must(t, os.Remove(s.Path("distrusted")))
-	_, err = recovery.Restore(t.Context(), s, backup, quiet)
+	must(t, os.Remove(s.Path("quarantined")))
+	_, err = recovery.Restore(t.Context(), s, backup, testEnv)
 	must(t, err)
-	if err := recovery.NoNewer(s, backup); crm.CodeOf(err) != recovery.CodeNewerHere || !strings.Contains(err.Error(), "`tradepost serve` runs it") {
-		t.Errorf("it was restored from there: %v", err)
+	if err := recovery.CheckNoNewerData(s, backup); crm.CodeOf(err) != recovery.CodeNewerData || !strings.Contains(err.Error(), "start it with `tradepost serve`") {
+		t.Errorf("already restored from this backup: got %v, want newer_data with advice to start the node", err)
 	}
 }

@@ -43,50 +43,50 @@ var (
 	_ app.Node = (*master.Master)(nil)
 )
 
-// A Node is one running process: exactly one of master and replica is set.
+// A Node is one running Tradepost process. Exactly one of master and replica is set.
 type Node struct {
-	id         datadir.Identity
-	set        config.Settings
-	env        config.Env
-	master     *master.Master
-	replica    *replica.Replica
-	gossip     *gossip.Gossip // a replica's; a master runs its own
-	registry   *prometheus.Registry
-	tracer     *tracing.Tracer // nil: no collector is named
-	tokens     *auth.Tokens
-	uses       *auth.Uses
-	audit      *audit.Log     // nil without HTTP
-	watch      *anomaly.Watch // of what people see; nil without HTTP
-	cert       *auth.Node     // shown to other nodes
-	ca         *x509.Certificate
-	lease      *lease // a replica's
-	prober     *probe.Prober
-	jobs       *jobs.Jobs
-	reports    *reports.Service
-	accounts   *accounts.Service
-	gate       *identity.Gate   // nil without HTTP
-	portal     *identity.Portal // nil without HTTP
-	keys       *keyring.Keeper
-	keySync    keySync
-	gossipKeys gossipKeyring
-	backups    *backup.Scheduler
-	rollouts   rollouts
-	fleet      fleet
-	fleetSync  fleetSync
-	orders     orders
-	app        *app.App
-	http       *httpapi.Server
-	lis        net.Listener
+	id                 datadir.Identity
+	settings           config.Settings
+	env                config.Env
+	master             *master.Master
+	replica            *replica.Replica
+	gossip             *gossip.Gossip // replicas only; a master runs its own
+	registry           *prometheus.Registry
+	tracer             *tracing.Tracer // nil if no collector is configured
+	tokens             *auth.Tokens
+	serviceAccountUses *auth.UsageLog
+	audit              *audit.Log        // nil without HTTP
+	anomalyDetector    *anomaly.Detector // access anomaly detection; nil without HTTP
+	cert               *auth.NodeCert    // this node's certificate and key, for connections with other nodes
+	ca                 *x509.Certificate
+	lease              *lease // replicas only
+	prober             *probe.Prober
+	jobs               *jobs.Jobs
+	reports            *reports.Service
+	accounts           *accounts.Service
+	authenticator      *identity.Authenticator // nil without HTTP
+	portal             *identity.Portal        // nil without HTTP
+	keys               *keyring.Keeper
+	keySync            keySync
+	gossipKeys         gossipKeyring
+	backups            *backup.Scheduler
+	rollouts           rolloutAgent
+	nodeReports        reportCache
+	fleetSync          fleetSync
+	commands           commandRunner
+	app                *app.App
+	http               *httpapi.Server
+	listener           net.Listener
 }
 
-// Open opens the node that lives in s.Dir and its ports; nothing is answered
-// before Run. If it fails nothing stays open.
+// Open opens the node in s.Dir and its ports. The node serves no requests until Run is called. On error,
+// nothing is left open.
 func Open(s config.Settings, env config.Env) (*Node, error) {
 	env = env.WithDefaults()
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
-	id, release, err := datadir.Enter(s, env)
+	id, release, err := datadir.Acquire(s, env)
 	if err != nil {
 		return nil, err
 	}
@@ -94,26 +94,26 @@ func Open(s config.Settings, env config.Env) (*Node, error) {
 	if s.City == "" {
 		s.City, s.Country = id.City, cmp.Or(s.Country, id.Country)
 	}
-	n := &Node{id: id, set: s, env: env, registry: prometheus.NewRegistry()}
+	n := &Node{id: id, settings: s, env: env, registry: prometheus.NewRegistry()}
 	n.keySync.node, n.gossipKeys.node, n.fleetSync.node = n, n, n
 	n.env.Logger = env.Logger.With("node", id.Node, "site", id.Site)
 	n.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	build := meter.Gauges("build_info", "Which build this is; always 1.", "version", "goversion")
+	build := meter.Gauges("build_info", "Build information; always 1.", "version", "goversion")
 	build.WithLabelValues(env.Version, runtime.Version()).Set(1)
 	n.registry.MustRegister(build)
 	if err := n.open(); err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	readings{n}.register()
+	nodeMetrics{n}.register()
 	return n, nil
 }
 
 func (n *Node) open() error {
-	ca, err := auth.LoadCACert(n.set.Dir)
+	ca, err := auth.LoadCACert(n.settings.Dir)
 	if err != nil {
 		return err
 	}
-	cert, err := auth.LoadNode(n.set.Dir, ca, n.env.Now())
+	cert, err := auth.LoadNodeCert(n.settings.Dir, ca, n.env.Now())
 	if err != nil {
 		return err
 	}
@@ -125,20 +125,20 @@ func (n *Node) open() error {
 	if err := n.openTracer(); err != nil {
 		return err
 	}
-	if err := fscrypt.MustBeOpen(n.set.Dir); err != nil {
+	if err := fscrypt.CheckUnlocked(n.settings.Dir); err != nil {
 		return err
 	}
-	if n.tokens, err = auth.LoadTokens(n.set.DataPath()); err != nil {
+	if n.tokens, err = auth.LoadTokens(n.settings.DataPath()); err != nil {
 		return err
 	}
-	if n.uses, err = auth.LoadUses(n.set.DataPath()); err != nil {
+	if n.serviceAccountUses, err = auth.LoadUsageLog(n.settings.DataPath()); err != nil {
 		return err
 	}
 	if !n.env.NoHTTP {
 		if err := n.openAudit(cert); err != nil {
 			return err
 		}
-		n.watch = anomaly.New(n.set.Watch)
+		n.anomalyDetector = anomaly.New(n.settings.ReadQuota)
 	}
 	if err := n.openKeys(cert, ca); err != nil {
 		return err
@@ -162,37 +162,36 @@ func (n *Node) open() error {
 	if n.jobs, err = jobs.Open(n.jobsConfig()); err != nil {
 		return err
 	}
-	if err := n.openGate(); err != nil {
+	if err := n.openSignIn(); err != nil {
 		return err
 	}
-	if n.lis, err = n.env.ListenHTTP(n.set.Listen.HTTP); err != nil {
-		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: n.set.Listen.HTTP, Message: "the HTTP address cannot be used; choose another with --http", Err: err}
+	if n.listener, err = n.env.ListenHTTP(n.settings.Listen.HTTP); err != nil {
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: n.settings.Listen.HTTP, Message: "cannot listen on the HTTP address; choose another with --http", Err: err}
 	}
-	if n.lis, err = n.secured(n.lis); err != nil {
+	if n.listener, err = n.withTLS(n.listener); err != nil {
 		return err
 	}
 	n.reports = reports.New(n.app, 0)
-	n.accounts = accounts.New(accounts.Service{App: n.app, Gate: n.gate, Portal: n.portal, Tokens: n.tokens, Uses: n.uses})
+	n.accounts = accounts.New(accounts.Service{App: n.app, Authenticator: n.authenticator, Portal: n.portal, Tokens: n.tokens, ServiceAccountUses: n.serviceAccountUses})
 	api := n.apiConfig()
 	api.Rollouts = n.rollouts.open(n)
-	api.Sign = cert.State
+	api.Sign = cert.SignStatement
 	n.http, err = httpapi.New(api)
 	return err
 }
 
-// Run serves until ctx ends or a part fails, and returns when all have ended.
-// The HTTP server stops taking requests first, so that no request meets a
-// closed store.
+// Run serves until ctx ends or a component fails, and returns when all components have stopped. The HTTP
+// server stops accepting requests first, so that no request reaches a closed store.
 func (n *Node) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	if n.http != nil {
-		n.orders.begin(ctx, n)
+		n.commands.prepare(ctx, n)
 	}
 	loops := n.loops()
-	n.announce()
-	stopped := context.AfterFunc(ctx, func() { n.log().Info("the node is stopping") })
-	defer stopped()
+	n.logStartup()
+	stopLogging := context.AfterFunc(ctx, func() { n.log().Info("node stopping") })
+	defer stopLogging()
 	done := make(chan error, len(loops))
 	for _, loop := range loops {
 		go func() {
@@ -212,10 +211,10 @@ func (n *Node) Run(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// loops lists what runs in the background, each in a goroutine of its own.
+// loops returns the background tasks. Run starts a goroutine for each.
 func (n *Node) loops() (loops []func(context.Context) error) {
 	if n.master != nil {
-		loops = append(loops, n.master.Run, n.retention().Run, n.resealer().Run)
+		loops = append(loops, n.master.Run, n.retention().Run, n.reencryptor().Run)
 		if n.id.Bootstrap {
 			loops = append(loops, n.bootstrap)
 		}
@@ -237,32 +236,32 @@ func (n *Node) loops() (loops []func(context.Context) error) {
 		loops = append(loops, n.jobs.Run)
 	}
 	if n.http != nil {
-		loops = append(loops, n.orders.Run, n.rollouts.Run, n.app.Run, n.accounts.Run, n.reports.Run)
-		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.lis) }, n.recall, n.fleetSync.Run, n.prober.Run)
+		loops = append(loops, n.commands.Run, n.rollouts.Run, n.app.Run, n.accounts.Run, n.reports.Run)
+		loops = append(loops, func(ctx context.Context) error { return n.http.Run(ctx, n.listener) }, n.loadAccessHistory, n.fleetSync.Run, n.prober.Run)
 	}
 	return loops
 }
 
-// announce logs where the node can be reached.
-func (n *Node) announce() {
-	at := []any{"role", n.id.Role, "cluster", n.id.Cluster, "version", n.env.Version, "dir", n.set.Dir, "http", n.HTTPAddr()}
+// logStartup logs the node's role, version and addresses.
+func (n *Node) logStartup() {
+	attrs := []any{"role", n.id.Role, "cluster", n.id.Cluster, "version", n.env.Version, "dir", n.settings.Dir, "http", n.HTTPAddr()}
 	if n.master != nil {
-		at = append(at, "sync", n.set.Listen.Sync, "raft", n.set.Listen.Raft)
+		attrs = append(attrs, "sync", n.settings.Listen.Sync, "raft", n.settings.Listen.Raft)
 	}
-	if n.serves() && n.master == nil {
-		at = append(at, "sync", n.set.Listen.Sync)
+	if n.servesReplicas() && n.master == nil {
+		attrs = append(attrs, "sync", n.settings.Listen.Sync)
 	}
-	if n.gossip != nil || n.master != nil && n.set.Listen.Gossip != "" {
-		at = append(at, "gossip", n.set.Listen.Gossip)
+	if n.gossip != nil || n.master != nil && n.settings.Listen.Gossip != "" {
+		attrs = append(attrs, "gossip", n.settings.Listen.Gossip)
 	}
-	n.log().Info("the node runs", at...)
+	n.log().Info("node started", attrs...)
 }
 
 // Close closes the files and ports. Call it after Run has returned.
 func (n *Node) Close() error {
 	var errs []error
-	if n.lis != nil {
-		if err := n.lis.Close(); !errors.Is(err, net.ErrClosed) {
+	if n.listener != nil {
+		if err := n.listener.Close(); !errors.Is(err, net.ErrClosed) {
 			errs = append(errs, err)
 		}
 	}
@@ -274,7 +273,7 @@ func (n *Node) Close() error {
 	}
 	if n.replica != nil {
 		errs = append(errs, n.replica.Close())
-		n.shutVault()
+		n.lockDisk()
 	}
 	if n.master != nil {
 		errs = append(errs, n.master.Close())
@@ -282,40 +281,41 @@ func (n *Node) Close() error {
 	return errors.Join(errs...)
 }
 
-// Identity says who the node is.
+// Identity returns the node's identity.
 func (n *Node) Identity() datadir.Identity { return n.id }
 
-// API returns the node for callers in this process. Edits pass every check of [app.App.Write].
-func (n *Node) API() app.Node { return n.app.Trusted(app.System) }
+// API returns the interface through which callers in this process read and write records. Edits pass every
+// check of [app.App.Write].
+func (n *Node) API() app.Node { return n.app.TrustedNode(app.System) }
 
-func (n *Node) bare() app.Node {
+func (n *Node) backend() app.Node {
 	if n.master != nil {
 		return n.master
 	}
 	return n.replica
 }
 
-// Master returns the master, nil at a replica.
+// Master returns the master, or nil on a replica.
 func (n *Node) Master() *master.Master { return n.master }
 
-// Replica returns the replica, nil at a master.
+// Replica returns the replica, or nil on a master.
 func (n *Node) Replica() *replica.Replica { return n.replica }
 
-// Registry holds the node's metrics.
+// Registry returns the registry of the node's metrics.
 func (n *Node) Registry() *prometheus.Registry { return n.registry }
 
-// HTTPAddr returns the address of the HTTP port, "" without one.
+// HTTPAddr returns the address of the HTTP listener, or "" if there is none.
 func (n *Node) HTTPAddr() string {
-	if n.lis == nil {
+	if n.listener == nil {
 		return ""
 	}
-	return n.lis.Addr().String()
+	return n.listener.Addr().String()
 }
 
-// AdminToken returns the node's first bearer token.
-func (n *Node) AdminToken() (string, error) { return ReadAdminToken(n.set.Dir) }
+// AdminToken returns the bearer token in admin.token, which was created with the node.
+func (n *Node) AdminToken() (string, error) { return ReadAdminToken(n.settings.Dir) }
 
-// ReadAdminToken reads the first bearer token of the node in dir.
+// ReadAdminToken reads the bearer token in admin.token of the node in dir.
 func ReadAdminToken(dir string) (string, error) {
 	b, err := os.ReadFile(filepath.Join(dir, "admin.token"))
 	if err != nil {

@@ -18,39 +18,39 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// An operator is a master with what its node knows and keeps: the httpapi.Masters.
+// An operator implements httpapi.Masters. It extends a master with state that belongs to the node.
 type operator struct {
 	*master.Master
 	n *Node
 }
 
-// Upgrade adds the programs that the nodes have told of.
-func (o operator) Upgrade(ctx context.Context) (upgrade.Status, error) {
-	programs := map[crm.NodeID]string{o.n.id.Node: o.n.env.Version}
-	for _, p := range o.n.fleet.known(o.n.env.Now(), false) {
-		programs[p.Node] = p.Vitals.Version
+// UpgradeStatus returns the upgrade status, with the binary version that each node has reported.
+func (o operator) UpgradeStatus(ctx context.Context) (upgrade.Status, error) {
+	versions := map[crm.NodeID]string{o.n.id.Node: o.n.env.Version}
+	for _, report := range o.n.nodeReports.list(o.n.env.Now(), false) {
+		versions[report.Node] = report.Health.Version
 	}
-	s, err := o.Master.Upgrade(ctx)
-	for i, x := range s.Nodes {
-		s.Nodes[i].Program = programs[x.Node]
+	s, err := o.Master.UpgradeStatus(ctx)
+	for i, node := range s.Nodes {
+		s.Nodes[i].Version = versions[node.Node]
 	}
 	return s, err
 }
 
-func (o operator) Hold(on bool) error { return HoldUpgrade(o.n.set.Dir, on) }
+func (o operator) Hold(hold bool) error { return HoldUpgrade(o.n.settings.Dir, hold) }
 
-// HoldUpgrade says whether the master in dir wants upgrades finalized by hand only. The master may run meanwhile,
-// also with an earlier program. The error is of code invalid if dir is not a master's.
-func HoldUpgrade(dir string, on bool) error {
+// HoldUpgrade sets whether the master in dir requires upgrades to be finalized manually. The master may be
+// running, even with an older binary. The error has code invalid if dir does not belong to a master.
+func HoldUpgrade(dir string, hold bool) error {
 	id, err := datadir.ReadIdentity(dir)
 	if err != nil {
 		return err
 	}
 	if id.Role != auth.RoleMaster {
-		return datadir.Errorf("hold upgrade", dir, "the directory is of a replica; only masters finalize upgrades")
+		return datadir.Errorf("hold upgrade", dir, "the directory belongs to a replica; only masters finalize upgrades")
 	}
 	path := filepath.Join(dir, master.HoldFile)
-	if on {
+	if hold {
 		return atomicfile.Write(path, nil, 0o644)
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -59,37 +59,39 @@ func HoldUpgrade(dir string, on bool) error {
 	return atomicfile.SyncDir(dir)
 }
 
-// RotateGossipKey makes a new key now, which then takes the same steps as the monthly one.
+// RotateGossipKey creates a new gossip key now. The key goes through the same phases as in a monthly
+// rotation.
 func (o operator) RotateGossipKey() error {
 	const op = "rotate gossip key"
-	// A master that is cut off would begin to seal with a key that nobody could fetch.
+	// A partitioned master would start to encrypt with a key that no other node could fetch.
 	if err := o.Ready(); err != nil {
 		return err
 	}
 	now := o.n.env.Now()
-	return o.n.gossipKeys.keys.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
-		for _, x := range r.Roots() {
-			if wait := time.UnixMilli(x.From).Sub(now); wait > 0 {
-				return r, &crm.Error{Code: crm.CodeGuard, Op: op, Message: "a new key is on its way already, and becomes the primary in " + wait.Round(time.Second).String()}
+	return o.n.gossipKeys.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+		for _, root := range r.Roots() {
+			if wait := time.UnixMilli(root.ActiveFrom).Sub(now); wait > 0 {
+				return r, &crm.Error{Code: crm.CodeGuard, Op: op, Message: "a rotation is already in progress; the new key becomes the primary in " + wait.Round(time.Second).String()}
 			}
 		}
-		return r.Grow(o.n.env.Rand, now.Add(gossipKeyKnown))
+		return r.AddRoot(o.n.env.Rand, now.Add(gossipKeyActivationDelay))
 	})
 }
 
-// watchAutopilot has the leader tell how the masters are. Followers do not know, and say nothing rather than 0.
-func (n *Node) watchAutopilot() {
-	healthy := meter.Gauges("autopilot_healthy", "1 if every master keeps up with the leader; only the leader tells.")
-	tolerance := meter.Gauges("autopilot_failure_tolerance", "Voters that may still fail before nothing is decided; only the leader tells.")
+// registerAutopilotMetrics exports the health of the masters. Only the leader knows it, so followers omit
+// the metrics instead of reporting 0.
+func (n *Node) registerAutopilotMetrics() {
+	healthy := meter.Gauges("autopilot_healthy", "1 if every master keeps up with the leader. Reported by the leader only.")
+	tolerance := meter.Gauges("autopilot_failure_tolerance", "Number of voters that can fail without loss of quorum. Reported by the leader only.")
 	scrape := meter.NewScrape(healthy, tolerance)
-	scrape.Measure(func() {
-		s, err := n.master.OwnHealth(context.Background())
+	scrape.SetCallback(func() {
+		s, err := n.master.LocalHealth(context.Background())
 		if err != nil {
 			healthy.Reset()
 			tolerance.Reset()
 			return
 		}
-		healthy.WithLabelValues().Set(meter.Flag(s.Healthy))
+		healthy.WithLabelValues().Set(meter.BoolValue(s.Healthy))
 		tolerance.WithLabelValues().Set(float64(s.FailureTolerance))
 	})
 	n.registry.MustRegister(scrape)

@@ -33,21 +33,21 @@ func must(tb testing.TB, err error) {
 	}
 }
 
-var quiet = config.Env{Logger: slog.New(slog.DiscardHandler), Version: "v1-test"}
+var testEnv = config.Env{Logger: slog.New(slog.DiscardHandler), Version: "v1-test"}
 
-// A running is a node that runs until stop.
-type running struct {
+// A testNode is a node that runs until stop is called.
+type testNode struct {
 	*Node
 	api  *client.Client
 	stop func()
 }
 
-func run(t *testing.T, s config.Settings) *running {
+func startNode(t *testing.T, s config.Settings) *testNode {
 	t.Helper()
-	return runIn(t, s, quiet)
+	return startNodeWithEnv(t, s, testEnv)
 }
 
-func runIn(t *testing.T, s config.Settings, env config.Env) *running {
+func startNodeWithEnv(t *testing.T, s config.Settings, env config.Env) *testNode {
 	t.Helper()
 	n, err := Open(s, env)
 	must(t, err)
@@ -56,7 +56,7 @@ func runIn(t *testing.T, s config.Settings, env config.Env) *running {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- errors.Join(n.Run(ctx), n.Close()) }()
-	r := &running{Node: n, api: &client.Client{BaseURL: "http://" + n.HTTPAddr(), Token: token}}
+	r := &testNode{Node: n, api: &client.Client{BaseURL: "http://" + n.HTTPAddr(), Token: token}}
 	var stopped bool
 	r.stop = func() {
 		if cancel(); !stopped {
@@ -68,7 +68,7 @@ func runIn(t *testing.T, s config.Settings, env config.Env) *running {
 	return r
 }
 
-// eventually tries until fn returns nil.
+// eventually polls until fn returns nil, and fails the test after a minute.
 func eventually(t *testing.T, fn func() error) {
 	t.Helper()
 	tick, limit := time.NewTicker(20*time.Millisecond), time.After(time.Minute)
@@ -86,7 +86,7 @@ func eventually(t *testing.T, fn func() error) {
 	}
 }
 
-func settings(t *testing.T, dir string) config.Settings {
+func newTestSettings(t *testing.T, dir string) config.Settings {
 	t.Helper()
 	s := config.Default()
 	s.Dir = dir
@@ -94,26 +94,26 @@ func settings(t *testing.T, dir string) config.Settings {
 	return s
 }
 
-// newPair runs a master and a branch's replica that is connected to it.
-func newPair(t *testing.T) (master, replica *running) {
+// newPair starts a master and a replica that is connected to it.
+func newPair(t *testing.T) (master, replica *testNode) {
 	t.Helper()
 	ctx := t.Context()
-	ms := settings(t, filepath.Join(t.TempDir(), "hq"))
-	_, err := Init(ctx, InitOptions{Settings: ms, Site: "hq"}, quiet)
+	masterSettings := newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
+	_, err := Init(ctx, InitOptions{Settings: masterSettings, Site: "hq"}, testEnv)
 	must(t, err)
-	master = run(t, ms)
+	master = startNode(t, masterSettings)
 	eventually(t, func() error {
 		_, err := master.api.Create(ctx, "territory", api.Fields{"code": "iberia", "name": "Iberia"}, 0)
 		return err
 	})
 	_, err = master.api.Create(ctx, "site", api.Fields{"name": "lisbon", "territories": []string{"iberia"}, "home_territory": "iberia"}, 0)
 	must(t, err)
-	token, err := master.api.CreateToken(ctx, "lisbon", "replica", time.Hour)
+	token, err := master.api.CreateJoinToken(ctx, "lisbon", "replica", time.Hour)
 	must(t, err)
-	rs := settings(t, filepath.Join(t.TempDir(), "lisbon"))
-	_, err = Join(ctx, rs, auth.RoleReplica, token.Token, quiet)
+	replicaSettings := newTestSettings(t, filepath.Join(t.TempDir(), "lisbon"))
+	_, err = Join(ctx, replicaSettings, auth.RoleReplica, token.Token, testEnv)
 	must(t, err)
-	replica = run(t, rs)
+	replica = startNode(t, replicaSettings)
 	eventually(t, func() error {
 		_, err := replica.api.Create(ctx, "account", api.Fields{"name": "Acme"}, 0)
 		return err
@@ -121,10 +121,10 @@ func newPair(t *testing.T) (master, replica *running) {
 	eventually(t, func() error {
 		var s api.Status
 		if err := replica.api.Status(ctx, &s); err != nil || !s.Connected || s.Outbox.Entries > 0 || s.Verified == 0 {
-			return errors.Join(err, errors.New("the replica's edit is not decided and verified"))
+			return errors.Join(err, errors.New("the replica's edit is not committed and verified"))
 		}
 		if err := master.api.Status(ctx, &s); err != nil || !s.Ready {
-			return errors.Join(err, errors.New("the cluster is still being made"))
+			return errors.Join(err, errors.New("the cluster is still bootstrapping"))
 		}
 		return nil
 	})
@@ -135,62 +135,61 @@ func TestPair(t *testing.T) {
 	t.Parallel()
 	master, replica := newPair(t)
 	t.Run("Metrics", func(t *testing.T) {
-		lintMetrics(t, master, "tradepost_raft_is_leader", "tradepost_raft_commit_duration_seconds", "tradepost_replication_sessions", "tradepost_conflict_unresolved", "tradepost_store_size_bytes")
+		lintMetrics(t, master, "tradepost_raft_is_leader", "tradepost_raft_commit_duration_seconds", "tradepost_replication_sessions", "tradepost_review_items_open", "tradepost_store_size_bytes")
 		lintMetrics(t, replica, "tradepost_outbox_depth", "tradepost_outbox_oldest_age_seconds", "tradepost_replication_lag_seconds", "tradepost_replication_lag_entries",
 			"tradepost_write_visible_seconds", "tradepost_wan_rtt_seconds", "tradepost_state_hash_mismatch_total")
 	})
 	t.Run("Status", func(t *testing.T) { testStatus(t, master, replica) })
 	t.Run("Nodes", func(t *testing.T) { testNodes(t, replica) })
 	t.Run("Unauthorized", func(t *testing.T) { testUnauthorized(t, replica) })
-	t.Run("Witness", func(t *testing.T) { testWitness(t, master, replica) })
+	t.Run("AuditHeads", func(t *testing.T) { testAuditHeads(t, master, replica) })
 	replica.stop()
 	master.stop()
-	t.Run("CheckDir", func(t *testing.T) { testCheckDir(t, master.set.Dir, replica.set.Dir) })
-	t.Run("CheckDirFindsForgery", func(t *testing.T) { testForgery(t, replica.set.Dir) })
-	t.Run("WrongFiles", func(t *testing.T) { testWrongFiles(t, master.set, replica.set) })
+	t.Run("CheckDir", func(t *testing.T) { testCheckDir(t, master.settings.Dir, replica.settings.Dir) })
+	t.Run("CheckDirDetectsTampering", func(t *testing.T) { testTamperedAuditLog(t, replica.settings.Dir) })
+	t.Run("WrongFiles", func(t *testing.T) { testWrongFiles(t, master.settings, replica.settings) })
 }
 
-// testWitness: what people do at a node is on record there, and all others know how far that
-// record is.
-func testWitness(t *testing.T, master, replica *running) {
+// testAuditHeads checks that each node has an audit log and that the other node learns its tree head.
+func testAuditHeads(t *testing.T, master, replica *testNode) {
 	eventually(t, func() error {
-		if _, err := replica.replica.TellWitness(t.Context()); err != nil {
+		if _, err := replica.replica.AnnounceAuditHead(t.Context()); err != nil {
 			return err
 		}
-		return errors.Join(hasHead(t, master, replica), hasHead(t, replica, master))
+		return errors.Join(checkAuditHead(t, master, replica), checkAuditHead(t, replica, master))
 	})
 }
 
-// hasHead returns an error if one node does not have a head of the other's witness.
-func hasHead(t *testing.T, one, other *running) error {
-	nodes, _, err := one.api.Page(t.Context(), "node", client.Query{Filter: `role == "` + string(other.id.Role) + `"`})
-	if err != nil || len(nodes.Items) != 1 || nodes.Items[0].Text("witness") == "" {
-		return errors.Join(err, fmt.Errorf("the %s has no head of the %s's witness", one.id.Role, other.id.Role))
+// checkAuditHead returns an error if observer does not have a tree head of other's audit log.
+func checkAuditHead(t *testing.T, observer, other *testNode) error {
+	nodes, _, err := observer.api.Page(t.Context(), "node", client.Query{Filter: `role == "` + string(other.id.Role) + `"`})
+	if err != nil || len(nodes.Items) != 1 || nodes.Items[0].Text("audit_head") == "" {
+		return errors.Join(err, fmt.Errorf("the %s has no tree head of the %s's audit log", observer.id.Role, other.id.Role))
 	}
-	h, err := audit.ParseHead(nodes.Items[0].Text("witness"))
+	h, err := audit.ParseHead(nodes.Items[0].Text("audit_head"))
 	if err == nil && (h.Size == 0 || h.Size > other.audit.Head().Size) {
-		t.Errorf("the %s was told of %s, the %s has %s", one.id.Role, h, other.id.Role, other.audit.Head())
+		t.Errorf("the %s received tree head %s, but the %s has %s", observer.id.Role, h, other.id.Role, other.audit.Head())
 	}
 	return err
 }
 
-// testForgery changes a byte of what is on record.
-func testForgery(t *testing.T, dir string) {
+// testTamperedAuditLog checks that CheckDir detects a modified byte in the audit log.
+func testTamperedAuditLog(t *testing.T, dir string) {
 	path := filepath.Join(dir, "audit", "0000000000000000.log")
-	whole, err := os.ReadFile(path)
+	original, err := os.ReadFile(path)
 	must(t, err)
-	forged := slices.Clone(whole)
+	forged := slices.Clone(original)
 	forged[len(forged)/2] ^= 1
 	must(t, os.WriteFile(path, forged, 0o600))
 	found, err := CheckDir(t.Context(), dir, t.TempDir())
 	if err != nil || len(found) != 1 || found[0].Kind != "audit" {
-		t.Errorf("got %+v, %v", found, err)
+		t.Errorf("CheckDir = %+v, %v, want one audit finding", found, err)
 	}
-	must(t, os.WriteFile(path, whole, 0o600))
+	must(t, os.WriteFile(path, original, 0o600))
 }
 
-// lintMetrics scrapes a node and judges the names of its metrics.
-func lintMetrics(t *testing.T, n *running, names ...string) {
+// lintMetrics scrapes a node, lints its metrics, and checks that the named ones are present.
+func lintMetrics(t *testing.T, n *testNode, names ...string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), "GET", n.api.BaseURL+"/metrics", nil)
 	must(t, err)
@@ -205,57 +204,57 @@ func lintMetrics(t *testing.T, n *running, names ...string) {
 	for _, p := range problems {
 		t.Errorf("%s: %s: %s", n.id.Role, p.Metric, p.Text)
 	}
-	var seen []string
+	var exported []string
 	for line := range strings.Lines(string(body)) {
 		name, ok := strings.CutPrefix(line, "# TYPE ")
 		if !ok {
 			continue
 		}
 		name, _, _ = strings.Cut(name, " ")
-		seen = append(seen, name)
+		exported = append(exported, name)
 		if !strings.HasPrefix(name, "tradepost_") && !strings.HasPrefix(name, "go_") && !strings.HasPrefix(name, "process_") {
-			t.Errorf("%s: %s has not the prefix tradepost_", n.id.Role, name)
+			t.Errorf("%s: %s lacks the prefix tradepost_", n.id.Role, name)
 		}
 	}
 	names = append(names, "tradepost_build_info", "tradepost_http_request_duration_seconds", "tradepost_query_duration_seconds", "tradepost_write_ack_duration_seconds",
 		"tradepost_store_commit_duration_seconds", "tradepost_replication_applied_index")
 	for _, name := range names {
-		if !slices.Contains(seen, name) {
-			t.Errorf("%s: no %s", n.id.Role, name)
+		if !slices.Contains(exported, name) {
+			t.Errorf("%s: metric %s is missing", n.id.Role, name)
 		}
 	}
 }
 
-func testStatus(t *testing.T, master, replica *running) {
+func testStatus(t *testing.T, master, replica *testNode) {
 	var m, r api.Status
 	must(t, master.api.Status(t.Context(), &m))
 	must(t, replica.api.Status(t.Context(), &r))
-	if m.Role != "master" || m.ReplicaStatus != nil || !m.Ready || !m.Leads || m.Store.Bytes == 0 || m.Version != "v1-test" {
-		t.Errorf("master %+v", m)
+	if m.Role != "master" || m.ReplicaStatus != nil || !m.Ready || !m.IsLeader || m.Store.Bytes == 0 || m.Version != "v1-test" {
+		t.Errorf("unexpected master status: %+v", m)
 	}
-	if r.Role != "replica" || r.MasterStatus != nil || !r.Ready || r.Seq == 0 || r.Decided == 0 || r.Site != "lisbon" || r.Cluster != m.Cluster || r.Cursor == 0 {
-		t.Errorf("replica %+v", r)
+	if r.Role != "replica" || r.MasterStatus != nil || !r.Ready || r.Seq == 0 || r.CommittedSeq == 0 || r.Site != "lisbon" || r.Cluster != m.Cluster || r.Cursor == 0 {
+		t.Errorf("unexpected replica status: %+v", r)
 	}
 }
 
-// testNodes: without gossip a replica knows its own master, and says what it does
-// not know.
-func testNodes(t *testing.T, replica *running) {
+// testNodes checks that, without gossip, a replica lists its upstream master and itself, and leaves
+// unknown values empty.
+func testNodes(t *testing.T, replica *testNode) {
 	list, err := replica.api.Nodes(t.Context())
 	must(t, err)
-	if len(list) != 2 || list[0].Self || list[0].HeardSeconds == nil || *list[0].HeardSeconds > 60 || list[0].Since != nil || !list[1].Self || list[1].RTTMillis != 0 || list[1].HeardSeconds != nil {
-		t.Errorf("%+v", list)
+	if len(list) != 2 || list[0].Self || list[0].LastSeenSeconds == nil || *list[0].LastSeenSeconds > 60 || list[0].Since != nil || !list[1].Self || list[1].RTTMillis != 0 || list[1].LastSeenSeconds != nil {
+		t.Errorf("got nodes %+v, want the recently seen master and the replica itself", list)
 	}
 }
 
-// testUnauthorized: whoever is refused is told what is wrong with the token.
-func testUnauthorized(t *testing.T, n *running) {
+// testUnauthorized checks that an authentication error says what is wrong with the token.
+func testUnauthorized(t *testing.T, n *testNode) {
 	for token, want := range map[string]string{"": auth.CodeTokenMissing, "nonsense": auth.CodeTokenMalformed, "tp_" + strings.Repeat("A", 43): auth.CodeTokenUnknown} {
 		api := &client.Client{BaseURL: n.api.BaseURL, Token: token}
 		_, err := api.Nodes(t.Context())
 		e, ok := errors.AsType[*crm.Error](err)
 		if !ok || e.Code != crm.CodeUnauthorized || e.Item != want {
-			t.Errorf("token %q: %v", token, err)
+			t.Errorf("token %q: got %v, want unauthorized with item %s", token, err, want)
 		}
 	}
 }
@@ -264,42 +263,42 @@ func testCheckDir(t *testing.T, master, replica string) {
 	for _, dir := range []string{master, replica} {
 		found, err := CheckDir(t.Context(), dir, t.TempDir())
 		if err != nil || len(found) > 0 {
-			t.Errorf("%s: %v, %v", dir, found, err)
+			t.Errorf("CheckDir(%s) = %v, %v, want no findings", dir, found, err)
 		}
 	}
-	before := files(t, replica)
-	// The site's name in node.json decides which territories may lie here: a
-	// check of the store alone would not notice.
-	other := clone(t, replica)
+	before := fileSizes(t, replica)
+	// The site name in node.json determines which territories the node may hold. A check of the store alone
+	// would miss a mismatch.
+	other := cloneDir(t, replica)
 	must(t, datadir.WriteIdentity(other, datadir.Identity{Cluster: mustIdentity(t, replica).Cluster, Role: auth.RoleReplica, Site: "hq", Node: mustIdentity(t, replica).Node}))
 	found, err := CheckDir(t.Context(), other, t.TempDir())
 	if err != nil || !slices.ContainsFunc(found, func(f api.Finding) bool { return f.Kind == "base/live" && f.Item == "iberia" }) {
-		t.Errorf("a territory that is not the site's: %v, %v", found, err)
+		t.Errorf("territory not granted to the site: got %v, %v, want a base/live finding for iberia", found, err)
 	}
 	for _, name := range []string{"base.db", "journal.db"} {
-		gone := clone(t, replica)
-		must(t, os.Remove(filepath.Join(gone, name)))
-		if _, err := CheckDir(t.Context(), gone, t.TempDir()); crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), name) {
-			t.Errorf("%s missing: %v", name, err)
+		incompleteDir := cloneDir(t, replica)
+		must(t, os.Remove(filepath.Join(incompleteDir, name)))
+		if _, err := CheckDir(t.Context(), incompleteDir, t.TempDir()); crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), name) {
+			t.Errorf("%s missing: got %v, want a corrupt error that names the file", name, err)
 		}
-		cut := clone(t, replica)
-		must(t, os.Truncate(filepath.Join(cut, name), 20_000))
-		if _, err := CheckDir(t.Context(), cut, t.TempDir()); crm.CodeOf(err) != crm.CodeCorrupt {
-			t.Errorf("%s cut off: %v", name, err)
+		truncatedDir := cloneDir(t, replica)
+		must(t, os.Truncate(filepath.Join(truncatedDir, name), 20_000))
+		if _, err := CheckDir(t.Context(), truncatedDir, t.TempDir()); crm.CodeOf(err) != crm.CodeCorrupt {
+			t.Errorf("%s truncated: got %v, want corrupt", name, err)
 		}
-		if after := files(t, cut); after[name] != 20_000 {
-			t.Errorf("a check changed %s", name)
+		if after := fileSizes(t, truncatedDir); after[name] != 20_000 {
+			t.Errorf("CheckDir modified %s", name)
 		}
 	}
-	if after := files(t, replica); len(after) != len(before) || after["base.db"] != before["base.db"] {
-		t.Errorf("a check changed files: %v, before %v", after, before)
+	if after := fileSizes(t, replica); len(after) != len(before) || after["base.db"] != before["base.db"] {
+		t.Errorf("CheckDir modified files: got sizes %v, want %v", after, before)
 	}
 }
 
-// testWrongFiles: a directory whose files do not belong together is refused.
+// testWrongFiles checks that Open rejects a directory with inconsistent files.
 func testWrongFiles(t *testing.T, master, replica config.Settings) {
 	for name, c := range map[string]struct {
-		of   config.Settings
+		base config.Settings
 		edit func(dir string) error
 		code crm.Code
 		want string
@@ -312,29 +311,29 @@ func testWrongFiles(t *testing.T, master, replica config.Settings) {
 		"IdentityWithoutRole": {replica, func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":1,"cluster":"c","site":"s","node":1}`), 0o600)
 		}, crm.CodeCorrupt, "neither master nor replica"},
-		"IdentityCutOff": {replica, func(dir string) error { return os.Truncate(filepath.Join(dir, "node.json"), 10) }, crm.CodeCorrupt, "restore it from your saved copy"},
+		"IdentityTruncated": {replica, func(dir string) error { return os.Truncate(filepath.Join(dir, "node.json"), 10) }, crm.CodeCorrupt, "restore it from your saved copy"},
 		"FormatZero": {replica, func(dir string) error {
 			return os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":0}`), 0o600)
 		}, crm.CodeCorrupt, "format 0 does not exist"},
 		"OtherRaftLog": {master, func(string) error { return nil }, crm.CodeInvalid, "--raft-log wal"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := c.of
-			s.Dir = clone(t, s.Dir)
+			s := c.base
+			s.Dir = cloneDir(t, s.Dir)
 			if name == "OtherRaftLog" {
 				s.RaftLog = "bbolt"
 			}
 			must(t, c.edit(s.Dir))
-			before := files(t, s.Dir)
-			n, err := Open(s, quiet)
+			before := fileSizes(t, s.Dir)
+			n, err := Open(s, testEnv)
 			if err == nil {
 				must(t, n.Close())
 			}
 			if crm.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.want) {
 				t.Fatalf("got %v, want %q [%s]", err, c.want, c.code)
 			}
-			if after := files(t, s.Dir); len(after) != len(before) {
-				t.Errorf("refused, and yet files were made: %v", after)
+			if after := fileSizes(t, s.Dir); len(after) != len(before) {
+				t.Errorf("Open failed but created files: %v", after)
 			}
 		})
 	}
@@ -347,11 +346,11 @@ func mustIdentity(t *testing.T, dir string) datadir.Identity {
 	return id
 }
 
-func clone(t *testing.T, dir string) string {
+func cloneDir(t *testing.T, dir string) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), "clone")
 	must(t, os.CopyFS(to, os.DirFS(dir)))
-	for _, name := range []string{"node.key", "ca.key", "tokens.json", "admin.token"} { // CopyFS keeps no modes
+	for _, name := range []string{"node.key", "ca.key", "tokens.json", "admin.token"} { // CopyFS does not preserve modes
 		if path := filepath.Join(to, name); !datadir.Missing(path) {
 			must(t, os.Chmod(path, 0o600))
 		}
@@ -359,8 +358,8 @@ func clone(t *testing.T, dir string) string {
 	return to
 }
 
-// files returns the sizes of a directory's files.
-func files(t *testing.T, dir string) map[string]int64 {
+// fileSizes returns the sizes of a directory's files.
+func fileSizes(t *testing.T, dir string) map[string]int64 {
 	t.Helper()
 	out := map[string]int64{}
 	must(t, filepath.Walk(dir, func(path string, info os.FileInfo, err error) error {

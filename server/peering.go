@@ -14,21 +14,21 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// peering is the httpapi.Peering of a node.
+// peering implements httpapi.Peering for a node.
 type peering struct{ n *Node }
 
 func (p peering) Certificates() ([]api.Certificate, error) {
 	n := p.n
-	describe := func(kind string, of datadir.Identity, c *x509.Certificate) api.Certificate {
-		return api.Certificate{Kind: kind, Node: of.Node, Site: of.Site, Serial: c.SerialNumber.Text(16), Ends: c.NotAfter.UTC()}
+	describe := func(kind string, owner datadir.Identity, c *x509.Certificate) api.Certificate {
+		return api.Certificate{Kind: kind, Node: owner.Node, Site: owner.Site, Serial: c.SerialNumber.Text(16), ExpiresAt: c.NotAfter.UTC()}
 	}
-	list := []api.Certificate{describe("ca", datadir.Identity{}, n.ca), describe("node", n.id, n.cert.Shown())}
-	if n.set.WebCert == "" {
+	list := []api.Certificate{describe("ca", datadir.Identity{}, n.ca), describe("node", n.id, n.cert.CurrentCert())}
+	if n.settings.WebCert == "" {
 		return list, nil
 	}
-	web, err := tls.LoadX509KeyPair(n.set.WebCert, n.set.WebKey)
+	web, err := tls.LoadX509KeyPair(n.settings.WebCert, n.settings.WebKey)
 	if err != nil {
-		return nil, config.Invalid("web_cert", "%v; the node goes on with the pair that it had, and would not start with this one", err)
+		return nil, config.Invalid("web_cert", "%v; the node keeps using the previous certificate and key, but would fail to start with these files", err)
 	}
 	return append(list, describe("web", n.id, web.Leaf)), nil
 }
@@ -39,35 +39,35 @@ func (p peering) RotateCertificate(ctx context.Context) error {
 		return err
 	}
 	return &crm.Error{Code: crm.CodeUnavailable, Op: "rotate certificate", Err: err,
-		Message: "no master has signed a new one; the old one holds until " + p.n.cert.Ends().Format(time.DateOnly) + ": try again when `tradepost doctor` finds line and clock good"}
+		Message: "no master signed a new certificate; the current one is valid until " + p.n.cert.ExpiresAt().Format(time.DateOnly) + ": check the network and the clock with `tradepost doctor`, then try again"}
 }
 
-func (p peering) Gossip() api.Gossip {
-	g := api.Gossip{On: p.n.gossipKeys.joinedWith != nil, Members: []api.GossipMember{}, Keys: nameGossipKeys(p.n.gossipKeys.keys.Ring(), p.n.env.Now())}
-	for _, m := range p.n.gossiped() {
-		x := api.GossipMember{Node: crm.NodeID(m.Node), Site: m.Site, Role: m.Role, State: m.State.String(), Since: m.Since.UTC()}
+func (p peering) Gossip() api.GossipStatus {
+	g := api.GossipStatus{Enabled: p.n.gossipKeys.joinKey != nil, Members: []api.GossipMember{}, Keys: describeGossipKeys(p.n.gossipKeys.keys.Ring(), p.n.env.Now())}
+	for _, m := range p.n.gossipMembers() {
+		member := api.GossipMember{Node: crm.NodeID(m.Node), Site: m.Site, Role: m.Role, State: m.State.String(), Since: m.Since.UTC()}
 		if m.RTTKnown {
-			x.RTTMillis = milliseconds(m.RTT)
+			member.RTTMillis = milliseconds(m.RTT)
 		}
-		g.Members = append(g.Members, x)
+		g.Members = append(g.Members, member)
 	}
 	return g
 }
 
-// nameGossipKeys describes what gossipKeys returns.
-func nameGossipKeys(r *fieldcrypt.Ring, now time.Time) (keys []api.GossipKey) {
-	current := r.Current(now)
+// describeGossipKeys returns the ID and state of each key that gossipKeys returns.
+func describeGossipKeys(r *fieldcrypt.Ring, now time.Time) (keys []api.GossipKey) {
+	current := r.ActiveRoot(now)
 	if current == nil {
 		keys = append(keys, api.GossipKey{ID: "joined", State: "primary"})
-	} else if now.Sub(time.UnixMilli(current.From)) < gossipKeyGrace {
+	} else if now.Sub(time.UnixMilli(current.ActiveFrom)) < gossipKeyGracePeriod {
 		keys = append(keys, api.GossipKey{ID: "joined", State: "retiring"})
 	}
-	for _, x := range r.Roots() {
-		k := api.GossipKey{ID: fmt.Sprintf("%08x", uint32(x.ID)), State: "retiring", From: time.UnixMilli(x.From).UTC()}
+	for _, root := range r.Roots() {
+		k := api.GossipKey{ID: fmt.Sprintf("%08x", uint32(root.ID)), State: "retiring", From: time.UnixMilli(root.ActiveFrom).UTC()}
 		switch {
-		case x.Dropped():
+		case root.Dropped():
 			continue
-		case x == current:
+		case root == current:
 			k.State = "primary"
 		case k.From.After(now):
 			k.State = "installed"

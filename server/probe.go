@@ -16,14 +16,14 @@ import (
 )
 
 func (n *Node) openProber() (err error) {
-	c := probe.Config{Settings: n.set.WAN, Node: uint32(n.id.Node), Directory: n.locations, Uplinks: n.uplinks, Dial: n.dialProbe,
-		File: n.set.Path("wan.json.gz"), Replace: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) },
+	c := probe.Config{Settings: n.settings.WAN, Node: uint32(n.id.Node), LoadDirectory: n.locations, Uplinks: n.uplinkAddrs, Dial: n.dialProbe,
+		StateFile: n.settings.Path("wan.json.gz"), WriteFileAtomic: func(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) },
 		Registry: n.registry, Now: n.env.Now, Logger: n.log()}
 	g := n.gossip
 	if n.master != nil {
-		g, c.RTT = n.master.Gossip(), n.master.RoundTrips()
+		g, c.RTTHistogram = n.master.Gossip(), n.master.RoundTrips()
 	} else {
-		c.RTT = n.replica.RoundTrips()
+		c.RTTHistogram = n.replica.RoundTrips()
 	}
 	if g != nil {
 		c.Gossip = g
@@ -32,22 +32,22 @@ func (n *Node) openProber() (err error) {
 	return err
 }
 
-// Matrix returns the round trips that the node knows, by site or city: a master those of all nodes, a branch at least
-// its own. It asks nobody, and is never nil.
+// Matrix returns the known round-trip times by site or city. A master knows those of all nodes, and a
+// replica at least its own. Matrix uses only local information and never returns nil.
 func (n *Node) Matrix() *wan.Matrix { return n.prober.Matrix() }
 
-// ProbeWAN measures the lines to all nodes that this one can reach, and passes the results on.
+// ProbeWAN measures the links to all nodes that this one can reach, and shares the results.
 func (n *Node) ProbeWAN(ctx context.Context) error {
 	_, err := n.prober.Probe(ctx, false)
 	return err
 }
 
-func (n *Node) uplinks(ctx context.Context) []string {
+func (n *Node) uplinkAddrs(ctx context.Context) []string {
 	if n.master != nil {
-		return n.otherMasters(ctx)
+		return n.otherMasterAddrs(ctx)
 	}
-	if above := n.above(); above != "" {
-		return []string{above}
+	if upstream := n.upstreamAddr(); upstream != "" {
+		return []string{upstream}
 	}
 	return nil
 }
@@ -64,24 +64,25 @@ func (n *Node) dialProbe(ctx context.Context, addr string) (net.Conn, error) {
 	return c, nil
 }
 
-// answerPeer serves a node of the cluster that calls under auth.ALPNFleet or auth.ALPNProbe.
-func (n *Node) answerPeer(ctx context.Context, c net.Conn, from crm.NodeID) error {
+// servePeer serves a connection from another node that negotiated auth.ALPNFleet or auth.ALPNProbe.
+func (n *Node) servePeer(ctx context.Context, c net.Conn, from crm.NodeID) error {
 	if t, ok := c.(*tls.Conn); ok && t.ConnectionState().NegotiatedProtocol == auth.ALPNProbe {
-		return n.prober.Answer(ctx, c, uint32(from))
+		return n.prober.Serve(ctx, c, uint32(from))
 	}
-	return n.fleetSync.answer(ctx, c, from)
+	return n.fleetSync.serve(ctx, c, from)
 }
 
-// locations reads where nodes and sites are. A node is in its own city, else in that of its site, else at its site.
+// locations returns the locations of nodes and sites. A node's location is its own city, or else its
+// site's city, or else its site's name.
 func (n *Node) locations(ctx context.Context) (dir probe.Directory, err error) {
-	_, err = n.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(r *store.Reader) error {
+	_, err = n.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
 		dir = probe.Directory{Nodes: map[uint32]probe.Peer{}, Sites: map[string]string{}}
-		granted := map[string][]string{}
+		territoriesBySite := map[string][]string{}
 		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntitySite)) {
 			if err != nil {
 				return err
 			}
-			granted[rec.Value(crm.SiteName).Str()] = rec.Value(crm.SiteTerritories).Set()
+			territoriesBySite[rec.Value(crm.SiteName).Str()] = rec.Value(crm.SiteTerritories).Set()
 			if city := rec.Value(crm.SiteCity).Str(); city != "" {
 				dir.Sites[rec.Value(crm.SiteName).Str()] = city
 			}
@@ -91,12 +92,12 @@ func (n *Node) locations(ctx context.Context) (dir probe.Directory, err error) {
 				return err
 			}
 			if site := rec.Value(crm.NodeSite).Str(); rec.Value(crm.NodeStatus).Str() != "removed" {
-				peer := probe.Peer{Location: cmp.Or(rec.Value(crm.NodeCity).Str(), dir.Sites[site], site), Territories: granted[site],
-					Master: rec.Value(crm.NodeRole).Str() == string(auth.RoleMaster), Sync: rec.Value(crm.NodeSync).Str()}
+				peer := probe.Peer{Location: cmp.Or(rec.Value(crm.NodeCity).Str(), dir.Sites[site], site), Territories: territoriesBySite[site],
+					Master: rec.Value(crm.NodeRole).Str() == string(auth.RoleMaster), SyncAddr: rec.Value(crm.NodeSyncAddr).Str()}
 				dir.Nodes[uint32(rec.Value(crm.NodeNumber).Int())], dir.Sites[site] = peer, cmp.Or(dir.Sites[site], peer.Location)
 			}
 		}
-		for site := range granted {
+		for site := range territoriesBySite {
 			dir.Sites[site] = cmp.Or(dir.Sites[site], site)
 		}
 		return nil

@@ -12,33 +12,33 @@ import (
 )
 
 const (
-	// renewEvery is the time between two looks at how old the node's certificate is.
-	renewEvery = time.Hour
-	// renewTimeout bounds what a renewal may take.
+	// renewCheckInterval is the interval between checks of whether the node's certificate is due for renewal.
+	renewCheckInterval = time.Hour
+	// renewTimeout bounds one renewal attempt.
 	renewTimeout = time.Minute
 )
 
 // A certRenewer renews the node's certificate before it expires.
 type certRenewer struct {
-	cert    *auth.Node
-	ca      *x509.Certificate
-	dir     string
-	masters func() []string // sync addresses, for a replica
-	env     config.Env
+	cert        *auth.NodeCert
+	ca          *x509.Certificate
+	dir         string
+	masterAddrs func() []string // returns the masters' sync addresses; used only by a replica
+	env         config.Env
 }
 
 func (n *Node) certRenewer() *certRenewer {
-	return &certRenewer{cert: n.cert, ca: n.ca, dir: n.set.Dir, masters: n.masters, env: n.env}
+	return &certRenewer{cert: n.cert, ca: n.ca, dir: n.settings.Dir, masterAddrs: n.masterAddrs, env: n.env}
 }
 
-// Run renews the node's certificate in time, until ctx ends.
+// Run renews the node's certificate whenever it is due, until ctx ends.
 func (r *certRenewer) Run(ctx context.Context) error {
-	tick := time.NewTicker(renewEvery)
+	tick := time.NewTicker(renewCheckInterval)
 	defer tick.Stop()
 	for {
-		if r.cert.Due(r.env.Now()) {
+		if r.cert.RenewalDue(r.env.Now()) {
 			if err := r.renew(ctx); err != nil {
-				r.env.Logger.Warn("the node's certificate was not renewed; it will be tried again", "ends", r.cert.Ends(), "error", err)
+				r.env.Logger.Warn("failed to renew the node certificate; will retry", "expires_at", r.cert.ExpiresAt(), "error", err)
 			}
 		}
 		select {
@@ -49,30 +49,31 @@ func (r *certRenewer) Run(ctx context.Context) error {
 	}
 }
 
-// renew gets the node a new certificate for its key: a master signs its own, and a replica asks one.
+// renew obtains a new certificate for the node's existing key. A master signs its own, and a replica
+// requests one from a master.
 func (r *certRenewer) renew(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, renewTimeout)
 	defer cancel()
-	csr, err := auth.NewRequest(r.cert.Key)
+	csr, err := auth.NewCSR(r.cert.Key)
 	if err != nil {
 		return err
 	}
-	der, err := r.signed(ctx, csr)
+	der, err := r.sign(ctx, csr)
 	if err != nil {
 		return err
 	}
-	next, err := r.cert.Renewed(der, r.ca, r.env.Now())
+	renewed, err := r.cert.WithRenewedCert(der, r.ca, r.env.Now())
 	if err != nil {
 		return err
 	}
-	if err := auth.WriteNode(r.dir, next); err != nil { // first: one that is shown is not due any more
+	if err := auth.WriteNodeCert(r.dir, renewed); err != nil { // save it before using it, because once it is in use, renewal is no longer due and would not be retried
 		return err
 	}
-	r.env.Logger.Info("the node's certificate was renewed", "ends", next.Ends())
+	r.env.Logger.Info("renewed the node certificate", "expires_at", renewed.ExpiresAt())
 	return r.cert.Renew(der, r.ca, r.env.Now())
 }
 
-func (r *certRenewer) signed(ctx context.Context, csr []byte) ([]byte, error) {
+func (r *certRenewer) sign(ctx context.Context, csr []byte) ([]byte, error) {
 	if r.cert.Identity.Role == auth.RoleMaster {
 		ca, err := auth.LoadCA(r.dir)
 		if err != nil {
@@ -82,10 +83,10 @@ func (r *certRenewer) signed(ctx context.Context, csr []byte) ([]byte, error) {
 	}
 	config := auth.ClientTLS(r.cert, r.ca, r.env.Now, auth.ExpectMaster, auth.ALPNJoin)
 	errs := []error{errors.New("no master could sign the node's certificate")}
-	for _, addr := range r.masters() {
-		got, err := askAt(ctx, addr, config, &syncproto.Join{CSR: csr, Role: syncproto.RoleRenew}, r.env)
+	for _, addr := range r.masterAddrs() {
+		resp, err := sendJoin(ctx, addr, config, &syncproto.Join{CSR: csr, Role: syncproto.RoleRenew}, r.env)
 		if err == nil {
-			return got.Cert, nil
+			return resp.Cert, nil
 		}
 		errs = append(errs, err)
 	}

@@ -9,29 +9,30 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// Nodes get new certificates without a person, and one that was removed gets none.
+// Nodes renew their certificates automatically. A removed node cannot.
 func TestRenew(t *testing.T) { inVirtualTime(t, testRenew) }
 
 func testRenew(t *testing.T) {
 	master, replica := newPair(t)
-	for _, n := range []*running{master, replica} {
-		before := n.cert.Ends()
+	for _, n := range []*testNode{master, replica} {
+		oldExpiry := n.cert.ExpiresAt()
 		serial := n.cert.Cert.SerialNumber
 		must(t, n.certRenewer().renew(t.Context()))
-		kept, err := auth.LoadNode(n.set.Dir, n.ca, n.env.Now())
+		saved, err := auth.LoadNodeCert(n.settings.Dir, n.ca, n.env.Now())
 		must(t, err)
-		if kept.Cert.SerialNumber.Cmp(serial) == 0 || n.cert.Ends().Before(before) {
-			t.Errorf("node %d has its old certificate", n.id.Node)
+		if saved.Cert.SerialNumber.Cmp(serial) == 0 || n.cert.ExpiresAt().Before(oldExpiry) {
+			t.Errorf("node %d still has its old certificate", n.id.Node)
 		}
 	}
-	// One that is shown and not on the disk would never be due again, and the next start would find the old one ended.
-	shown, file := replica.cert.Shown(), replica.set.Path("node.crt")
+	// A new certificate that cannot be saved must not be used. Otherwise renewal would no longer be due, and
+	// the next start would find the old certificate expired.
+	activeCert, file := replica.cert.CurrentCert(), replica.settings.Path("node.crt")
 	must(t, errors.Join(os.Remove(file), os.Mkdir(file, 0o700)))
-	if err := replica.certRenewer().renew(t.Context()); err == nil || replica.cert.Shown() != shown {
-		t.Errorf("a certificate that cannot be written is shown: %v", err)
+	if err := replica.certRenewer().renew(t.Context()); err == nil || replica.cert.CurrentCert() != activeCert {
+		t.Errorf("a certificate that could not be saved is in use: %v", err)
 	}
 	must(t, master.master.RemoveNode(t.Context(), "admin", replica.id.Node))
 	if err := replica.certRenewer().renew(t.Context()); err == nil || crm.CodeOf(err) != crm.CodeRemoved {
-		t.Errorf("a node that was removed: %v", err)
+		t.Errorf("renewal by a removed node: got %v, want removed", err)
 	}
 }

@@ -15,9 +15,9 @@ import (
 func TestRetention_ErasesAndAudits(t *testing.T) { inVirtualTime(t, testRetentionErasesAndAudits) }
 
 func testRetentionErasesAndAudits(t *testing.T) {
-	s, _ := newStopped(t)
-	m, wait := run(t, s), client.Wait(10*time.Second)
-	var contact client.Edited
+	s, _ := newStoppedMaster(t)
+	m, wait := startNode(t, s), client.Wait(10*time.Second)
+	var contact client.EditResult
 	eventually(t, func() (err error) {
 		contact, err = m.api.Create(t.Context(), "contact", api.Fields{"last_name": "Silva"}, wait)
 		return err
@@ -25,18 +25,18 @@ func testRetentionErasesAndAudits(t *testing.T) {
 	_, err := m.api.Create(t.Context(), "retention_rule", api.Fields{"name": "old contacts", "entity": "contact", "months": 1, "action": "delete", "active": true}, wait)
 	must(t, err)
 
-	later := m.retention()
-	later.Now = func() time.Time { return time.Now().AddDate(0, 2, 0) }
-	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second) // one pass
+	retention := m.retention()
+	retention.Now = func() time.Time { return time.Now().AddDate(0, 2, 0) }
+	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second) // long enough for one retention pass
 	defer cancel()
-	must(t, later.Run(ctx))
+	must(t, retention.Run(ctx))
 
 	if rec := m.record(t, "contact", contact.Item.ID); !rec.Erased() {
 		t.Errorf("the contact is not erased: %v", rec)
 	}
 	err = errors.New("the audit log has no entry for the retention rule")
-	for e, failed := range audit.Read(s.DataPath("audit"), audit.Query{}) {
-		if must(t, failed); e.Action == "retention" && e.Way == string(app.System) && e.Outcome == "" {
+	for e, readErr := range audit.Read(s.DataPath("audit"), audit.Query{}) {
+		if must(t, readErr); e.Action == "retention" && e.Route == string(app.System) && e.Outcome == "" {
 			err = nil
 		}
 	}

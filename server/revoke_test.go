@@ -12,8 +12,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// TestRevocation: what head office takes away is gone at a branch in session within seconds. It
-// prints how long that took since the masters had decided it.
+// Access that is revoked on the master ends on a connected replica within seconds. The test logs the delay
+// since the commit.
 func TestRevocation(t *testing.T) { inVirtualTime(t, testRevocation) }
 
 func testRevocation(t *testing.T) {
@@ -21,37 +21,37 @@ func testRevocation(t *testing.T) {
 	ctx := t.Context()
 	user, err := master.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "roles": []string{"manager"}, "site": "lisbon"}, 0)
 	must(t, err)
-	given := func() (token api.UserToken) {
-		eventually(t, func() (err error) { token, err = replica.api.GiveToken(ctx, "user", user.Item.ID); return err })
+	userToken := func() (token api.UserToken) {
+		eventually(t, func() (err error) { token, err = replica.api.CreateUserToken(ctx, "user", user.Item.ID); return err })
 		return token
 	}().Token
 	bearer, err := auth.NewBearer(master.env.WithDefaults().Rand)
 	must(t, err)
 	hash := auth.HashBearer(bearer)
 	now := time.Now().UTC()
-	erp, err := master.api.Create(ctx, "connector", api.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
+	erp, err := master.api.Create(ctx, "service_account", api.Fields{"name": "erp", "roles": []string{"manager"}, "token_hash": hex.EncodeToString(hash[:]), "started": now, "until": now.AddDate(0, 0, 90)}, 0)
 	must(t, err)
 
 	for name, c := range map[string]struct {
 		token, entity string
-		record        api.Item
-	}{"user": {given, "user", *user.Item}, "connector": {bearer, "connector", *erp.Item}} {
+		record        api.Record
+	}{"user": {userToken, "user", *user.Item}, "service_account": {bearer, "service_account", *erp.Item}} {
 		cl := &client.Client{BaseURL: replica.api.BaseURL, Token: c.token}
-		see := func() error { _, _, err := cl.Page(ctx, "account", client.Query{}); return err }
-		eventually(t, see)
+		listAccounts := func() error { _, _, err := cl.Page(ctx, "account", client.Query{}); return err }
+		eventually(t, listAccounts)
 		_, err := master.api.Patch(ctx, c.entity, c.record.ID, "", api.Fields{"active": false}, 0)
 		must(t, err)
 		start := time.Now()
 		eventually(t, func() error {
-			if see() == nil {
-				return errors.New("still served")
+			if listAccounts() == nil {
+				return errors.New("the replica still accepts the revoked token")
 			}
 			return nil
 		})
-		took := time.Since(start)
-		t.Logf("a %s that was ended at head office is out at the branch after %s: %s", name, took.Round(time.Millisecond), crm.CodeOf(see()))
-		if took > 5*time.Second {
-			t.Errorf("%s: it took %s", name, took)
+		elapsed := time.Since(start)
+		t.Logf("a %s deactivated on the master was rejected by the replica after %s: %s", name, elapsed.Round(time.Millisecond), crm.CodeOf(listAccounts()))
+		if elapsed > 5*time.Second {
+			t.Errorf("%s: revocation took %s, want at most 5s", name, elapsed)
 		}
 	}
 }

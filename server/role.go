@@ -19,8 +19,8 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-func (n *Node) openMaster(cert *auth.Node) error {
-	ca, err := auth.LoadCA(n.set.Dir)
+func (n *Node) openMaster(cert *auth.NodeCert) error {
+	ca, err := auth.LoadCA(n.settings.Dir)
 	if err != nil {
 		return err
 	}
@@ -28,30 +28,30 @@ func (n *Node) openMaster(cert *auth.Node) error {
 	if err != nil {
 		return err
 	}
-	if err := n.set.CheckRaftLog(); err != nil {
+	if err := n.settings.CheckRaftLog(); err != nil {
 		return err
 	}
 	g, err := n.gossipConfig()
 	if err != nil {
 		return err
 	}
-	listen := map[string]string{master.ListenSync: n.set.Listen.Sync, master.ListenRaft: n.set.Listen.Raft}
-	joinedAt := ""
+	listen := map[string]string{master.ListenSync: n.settings.Listen.Sync, master.ListenRaft: n.settings.Listen.Raft}
+	joinedAddr := ""
 	if !n.id.Bootstrap { // the first master has not published an address yet
-		joinedAt = config.Advertised(n.id.Network.Advertise.Raft, n.id.Network.Listen.Raft)
+		joinedAddr = config.Advertised(n.id.Network.Advertise.Raft, n.id.Network.Listen.Raft)
 	}
 	n.master, err = master.Open(master.Config{
-		JoinedRaftAddress: joinedAt,
+		JoinedRaftAddress: joinedAddr,
 
-		Dir: n.set.Dir, Node: cert, CA: ca, CAKey: key, City: n.set.City, Country: n.set.Country,
+		Dir: n.settings.Dir, Node: cert, CA: ca, CAKey: key, City: n.settings.City, Country: n.settings.Country,
 		Listen: func(kind string) (net.Listener, error) { return n.env.Listen(listen[kind]) }, Dial: n.env.Dial,
-		SyncAddress: config.Advertised(n.set.Advertise.Sync, n.set.Listen.Sync), RaftAddress: config.Advertised(n.set.Advertise.Raft, n.set.Listen.Raft),
-		HTTPAddress: config.Advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP),
-		Preset:      n.set.Preset, LogStore: n.set.RaftLog, Protocol: n.env.Protocol, Gossip: g, Witness: n.witness(),
-		Stock: catalog.Missing, Keys: n.keySync.give, Fleet: n.answerPeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
+		SyncAddress: config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync), RaftAddress: config.Advertised(n.settings.Advertise.Raft, n.settings.Listen.Raft),
+		HTTPAddress: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP),
+		Preset:      n.settings.RaftTiming, LogStore: n.settings.RaftLog, Protocol: n.env.Protocol, Gossip: g, AuditHead: n.auditHeadFunc(),
+		MissingBuiltins: catalog.UpgradeRequests, SendKeys: n.keySync.serve, ServeFleet: n.servePeer, Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: master.NewMetrics(n.registry), Tracer: n.tracer, Fatal: n.env.Fatal,
 	})
 	if err == nil {
-		n.watchAutopilot()
+		n.registerAutopilotMetrics()
 	}
 	return err
 }
@@ -59,8 +59,8 @@ func (n *Node) openMaster(cert *auth.Node) error {
 // bootstrap initializes the cluster when its first master first runs, and then clears the bootstrap flag
 // in node.json.
 func (n *Node) bootstrap(ctx context.Context) error {
-	stock := slices.Concat(catalog.Requests("cluster"), []crm.Request{catalog.Records("cluster"), catalog.PrivacyRecords("cluster")}, catalog.Dashboards("cluster"), catalog.Roles("cluster"))
-	if err := n.master.Bootstrap(ctx, master.Initial{Catalogue: stock}); err != nil {
+	builtin := slices.Concat(catalog.Requests("cluster"), []crm.Request{catalog.PipelineRequest("cluster"), catalog.PrivacyRequest("cluster")}, catalog.DashboardRequests("cluster"), catalog.RoleRequests("cluster"))
+	if err := n.master.Bootstrap(ctx, master.Initial{Catalog: builtin}); err != nil {
 		if ctx.Err() != nil {
 			return nil // the next start resumes the bootstrap
 		}
@@ -69,28 +69,28 @@ func (n *Node) bootstrap(ctx context.Context) error {
 	n.log().Info("cluster bootstrapped", "cluster", n.id.Cluster)
 	id := n.id
 	id.Bootstrap = false
-	return datadir.WriteIdentity(n.set.Dir, id)
+	return datadir.WriteIdentity(n.settings.Dir, id)
 }
 
 // servesReplicas reports whether the node is a master or a relay.
-func (n *Node) serves() bool { return n.id.Role == auth.RoleMaster || n.set.Relay }
+func (n *Node) servesReplicas() bool { return n.id.Role == auth.RoleMaster || n.settings.Relay }
 
-// relay returns the replica's relay configuration, or nil if it is not a relay.
-func (n *Node) relay(cert *auth.Node, ca *x509.Certificate) *replica.Relay {
-	if !n.serves() {
+// relayConfig returns the replica's relay configuration, or nil if it is not a relay.
+func (n *Node) relayConfig(cert *auth.NodeCert, ca *x509.Certificate) *replica.Relay {
+	if !n.servesReplicas() {
 		return nil
 	}
 	return &replica.Relay{
-		Listen:  func() (net.Listener, error) { return n.env.Listen(n.set.Listen.Sync) },
-		Address: config.Advertised(n.set.Advertise.Sync, n.set.Listen.Sync),
-		TLS:     auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe),
-		Link:    auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
-		Keys:    n.keySync.give,
-		Fleet:   n.answerPeer,
+		Listen:     func() (net.Listener, error) { return n.env.Listen(n.settings.Listen.Sync) },
+		Address:    config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync),
+		TLS:        auth.ServerTLS(cert, ca, n.env.Now, auth.ALPNSync, auth.ALPNLink, auth.ALPNKeys, auth.ALPNFleet, auth.ALPNProbe),
+		Link:       auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNLink),
+		ServeKeys:  n.keySync.serve,
+		ServeFleet: n.servePeer,
 	}
 }
 
-func (n *Node) openReplica(cert *auth.Node, ca *x509.Certificate) error {
+func (n *Node) openReplica(cert *auth.NodeCert, ca *x509.Certificate) error {
 	g, err := n.gossipConfig()
 	if err != nil {
 		return err
@@ -101,24 +101,24 @@ func (n *Node) openReplica(cert *auth.Node, ca *x509.Certificate) error {
 		}
 	}
 	n.replica, err = replica.Open(replica.Config{
-		Dir: n.set.DataPath(), ID: replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
-		TLS: auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync), Dial: n.env.Dial, Masters: n.masters, Protocol: n.env.Protocol, Relay: n.relay(cert, ca), BackoffMax: n.env.MaxBackoff,
-		Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: replica.NewMetrics(n.registry), Tracer: n.tracer, Purge: n.purge, Witness: n.witness(),
+		Dir: n.settings.DataPath(), ID: replica.ID{Cluster: n.id.Cluster, Site: n.id.Site, Node: n.id.Node},
+		TLS: auth.ClientTLS(cert, ca, n.env.Now, nil, auth.ALPNSync), Dial: n.env.Dial, Masters: n.masterAddrs, Protocol: n.env.Protocol, Relay: n.relayConfig(cert, ca), BackoffMax: n.env.MaxBackoff,
+		Now: n.env.Now, Rand: n.env.Rand, Logger: n.env.Logger, Metrics: replica.NewMetrics(n.registry), Tracer: n.tracer, Purge: n.purgeOutsideStore, AuditHead: n.auditHeadFunc(),
 	})
 	return err
 }
 
-// purge removes the data of purged or erased records that is kept outside the store: job files and field
-// encryption keys. A node that is not ready yet skips the keys. It removes them before it acknowledges an
-// erasure, which it can only do once it is ready.
-func (n *Node) purge(ctx context.Context) error {
-	if n.replica != nil && n.keys.Ring().Empty() { // just started; the keys are needed to decrypt job files
-		if err := n.keySync.fetch(ctx, n.above()); err != nil { // not fatal: the node may have no job files
+// purgeOutsideStore removes the data of purged or erased records that is kept outside the store: job files
+// and field encryption keys. A node that is not ready yet skips the keys. That is safe, because it
+// acknowledges an erasure only once it is ready, and removes the keys before it does.
+func (n *Node) purgeOutsideStore(ctx context.Context) error {
+	if n.replica != nil && n.keys.Ring().Empty() { // the replica has just started, and needs the keys to decrypt job files
+		if err := n.keySync.fetch(ctx, n.upstreamAddr()); err != nil { // not fatal: the node may have no job files
 			n.log().Debug("failed to fetch field encryption keys", "error", err)
 		}
 	}
-	if n.keys != nil && n.bare().Ready() == nil {
-		if err := n.keySync.forget(ctx); err != nil {
+	if n.keys != nil && n.backend().Ready() == nil {
+		if err := n.keySync.applyErasures(ctx); err != nil {
 			return err
 		}
 	}
@@ -128,20 +128,20 @@ func (n *Node) purge(ctx context.Context) error {
 	return n.jobs.Purge(ctx)
 }
 
-// masters returns the sync addresses to try: first the masters that gossip has measured, nearest first,
-// and then those from the settings and from the join response.
-func (n *Node) masters() []string {
+// masterAddrs returns the sync addresses to try: first the masters whose round-trip time gossip has
+// measured, nearest first, and then those from the settings and from the join response.
+func (n *Node) masterAddrs() []string {
 	var out []string
 	if n.gossip != nil {
 		live := slices.DeleteFunc(n.gossip.Members(), func(m gossip.Member) bool {
-			return m.State != gossip.Alive || m.Role != string(auth.RoleMaster) || m.Sync == "" || !m.RTTKnown
+			return m.State != gossip.Alive || m.Role != string(auth.RoleMaster) || m.SyncAddr == "" || !m.RTTKnown
 		})
 		slices.SortStableFunc(live, func(a, b gossip.Member) int { return int(a.RTT - b.RTT) })
 		for _, m := range live {
-			out = append(out, m.Sync)
+			out = append(out, m.SyncAddr)
 		}
 	}
-	for _, addr := range slices.Concat(n.set.Masters, n.id.Masters) {
+	for _, addr := range slices.Concat(n.settings.Masters, n.id.Masters) {
 		if !slices.Contains(out, addr) {
 			out = append(out, addr)
 		}
@@ -152,55 +152,56 @@ func (n *Node) masters() []string {
 // gossipConfig returns the gossip configuration, or nil if gossip is disabled or the node has no gossip
 // key.
 func (n *Node) gossipConfig() (*gossip.Config, error) {
-	if n.set.Listen.Gossip == "" {
+	if n.settings.Listen.Gossip == "" {
 		return nil, nil
 	}
-	key, err := os.ReadFile(n.set.Path("gossip.key"))
+	key, err := os.ReadFile(n.settings.Path("gossip.key"))
 	if errors.Is(err, fs.ErrNotExist) {
 		n.log().Warn("gossip is disabled: this node has no gossip key")
 		return nil, nil
 	}
 	if err != nil {
-		return nil, datadir.Errorf("open node", n.set.Path("gossip.key"), "%v", err)
+		return nil, datadir.Errorf("open node", n.settings.Path("gossip.key"), "%v", err)
 	}
-	n.gossipKeys.joinedWith = key
+	n.gossipKeys.joinKey = key
 	c := &gossip.Config{
-		Key: gossipKeys(n.gossipKeys.keys.Ring(), key, n.env.Now())[0], Label: n.id.Cluster, Preset: gossip.WAN, Logger: n.env.Logger, Bind: n.set.Listen.Gossip, Advertise: n.set.Advertise.Gossip, NoDrain: !n.env.Drain,
-		Meta:  gossip.Meta{Node: uint32(n.id.Node), Role: string(n.id.Role), Site: n.id.Site, HTTP: config.Advertised(n.set.Advertise.HTTP, n.set.Listen.HTTP)},
+		Key: gossipKeys(n.gossipKeys.keys.Ring(), key, n.env.Now())[0], Label: n.id.Cluster, Preset: gossip.WAN, Logger: n.env.Logger, Bind: n.settings.Listen.Gossip, Advertise: n.settings.Advertise.Gossip, SkipProbeWait: !n.env.WaitForGossipTimers,
+		Meta:  gossip.Meta{Node: uint32(n.id.Node), Role: string(n.id.Role), Site: n.id.Site, HTTPAddr: config.Advertised(n.settings.Advertise.HTTP, n.settings.Listen.HTTP)},
 		Seeds: func(context.Context) []string { return n.gossipSeeds() },
 	}
-	if n.serves() {
-		c.Meta.Sync = config.Advertised(n.set.Advertise.Sync, n.set.Listen.Sync)
+	if n.servesReplicas() {
+		c.Meta.SyncAddr = config.Advertised(n.settings.Advertise.Sync, n.settings.Listen.Sync)
 	}
 	if n.env.ListenPacket == nil {
 		return c, nil
 	}
-	return c, n.simulateGossip(c)
+	return c, n.useInjectedGossipTransport(c)
 }
 
-// simulateGossip routes gossip over the injected network.
-func (n *Node) simulateGossip(c *gossip.Config) error {
-	pc, err := n.env.ListenPacket(n.set.Listen.Gossip)
+// useInjectedGossipTransport routes gossip over the network functions in the node's Env, such as those of
+// a simulated WAN.
+func (n *Node) useInjectedGossipTransport(c *gossip.Config) error {
+	pc, err := n.env.ListenPacket(n.settings.Listen.Gossip)
 	if err != nil {
 		return err
 	}
-	l, err := n.env.Listen(n.set.Listen.Gossip)
+	l, err := n.env.Listen(n.settings.Listen.Gossip)
 	if err != nil {
 		return errors.Join(err, pc.Close())
 	}
-	c.Transport = gossip.NewPacketTransport(pc, l, n.env.Dial, config.Advertised(n.set.Advertise.Gossip, n.set.Listen.Gossip))
+	c.Transport = gossip.NewPacketTransport(pc, l, n.env.Dial, config.Advertised(n.settings.Advertise.Gossip, n.settings.Listen.Gossip))
 	return nil
 }
 
 // gossipSeeds returns the masters' hosts combined with this node's gossip port. All nodes of a cluster use
 // the same gossip port.
 func (n *Node) gossipSeeds() []string {
-	_, port, err := net.SplitHostPort(n.set.Listen.Gossip)
+	_, port, err := net.SplitHostPort(n.settings.Listen.Gossip)
 	if err != nil {
 		return nil
 	}
 	var out []string
-	for _, addr := range slices.Concat(n.set.Masters, n.id.Masters) {
+	for _, addr := range slices.Concat(n.settings.Masters, n.id.Masters) {
 		if host, _, err := net.SplitHostPort(addr); err == nil {
 			out = append(out, net.JoinHostPort(host, port))
 		}

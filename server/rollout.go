@@ -15,30 +15,32 @@ import (
 )
 
 const (
-	// rolloutEvery is the time between two looks at a rollout that is under way, and rolloutIdle while none is and no
-	// node's record changes.
-	rolloutEvery = 500 * time.Millisecond
-	rolloutIdle  = time.Minute
-	// stepTime bounds one look.
-	stepTime = 30 * time.Second
-	// newsEvery is how often a node that a rollout watches tells how it is, and newsLife how long that is believed.
-	newsEvery = 2 * time.Second
-	newsLife  = 15 * time.Second
+	// rolloutPollInterval is the polling interval during a rollout. rolloutIdleInterval applies while no
+	// rollout is active and no node record changes.
+	rolloutPollInterval = 500 * time.Millisecond
+	rolloutIdleInterval = time.Minute
+	// rolloutPollTimeout bounds one poll.
+	rolloutPollTimeout = 30 * time.Second
+	// rolloutReportInterval is how often a node that a rollout monitors reports its status. rolloutReportTTL
+	// is how long such a report is valid.
+	rolloutReportInterval = 2 * time.Second
+	rolloutReportTTL      = 15 * time.Second
 )
 
-// rollouts is a node's part in applying plans: the leader advances them, and the others tell it how they are.
-type rollouts struct {
+// A rolloutAgent does one node's part in executing placement plans. The leader advances the rollout, and
+// the other nodes report their status to the leader.
+type rolloutAgent struct {
 	node    *Node
-	runner  *rollout.Runner  // nil at a replica
-	metrics *rollout.Metrics // too
+	runner  *rollout.Runner  // nil on a replica
+	metrics *rollout.Metrics // nil on a replica
 
-	// Of the goroutine that runs it:
-	told, measured time.Time
-	progress       api.Progress // when it was measured
+	// Owned by the goroutine that calls Run:
+	reportedAt, metricsUpdatedAt time.Time
+	progress                     api.RolloutProgress // as of metricsUpdatedAt
 }
 
-// open returns what the HTTP server offers of it, nil at a replica.
-func (r *rollouts) open(n *Node) *httpapi.Rollouts {
+// open initializes r and returns its HTTP API. It returns nil on a replica, which has no such API.
+func (r *rolloutAgent) open(n *Node) *httpapi.Rollouts {
 	if r.node = n; n.master == nil {
 		return nil
 	}
@@ -48,29 +50,30 @@ func (r *rollouts) open(n *Node) *httpapi.Rollouts {
 	return &httpapi.Rollouts{Runner: r.runner, Verify: r.verify}
 }
 
-func (r *rollouts) verify(s *rollout.State) api.RolloutReport {
-	return s.Verify(r.node.prober.Links(), r.node.hints)
+func (r *rolloutAgent) verify(s *rollout.State) api.RolloutReport {
+	return s.Verify(r.node.prober.Links(), r.node.discoveryHints)
 }
 
-// Run returns when ctx ends.
-func (r *rollouts) Run(ctx context.Context) error {
-	changes := r.node.bare().Subscribe(ctx)
+// Run takes part in rollouts until ctx ends.
+func (r *rolloutAgent) Run(ctx context.Context) error {
+	changes := r.node.backend().Subscribe(ctx)
 	for ctx.Err() == nil {
-		pause, err := r.look(ctx)
+		pause, err := r.poll(ctx)
 		if err != nil {
-			pause = newsEvery
-			r.node.log().Debug("no rollout was looked after", "error", err)
+			pause = rolloutReportInterval
+			r.node.log().Debug("rollout poll failed", "error", err)
 		}
-		if !awaitNodes(ctx, changes, pause) {
-			awaitNodes(ctx, nil, rolloutEvery)
-			changes = r.node.bare().Subscribe(ctx)
+		if !awaitNodeChange(ctx, changes, pause) {
+			awaitNodeChange(ctx, nil, rolloutPollInterval)
+			changes = r.node.backend().Subscribe(ctx)
 		}
 	}
 	return nil
 }
 
-// awaitNodes waits until a node's record changes, at most for the pause. It reports whether changes is still open.
-func awaitNodes(ctx context.Context, changes <-chan crm.Change, pause time.Duration) bool {
+// awaitNodeChange waits until a node record changes or pause elapses. It reports whether changes is still
+// open.
+func awaitNodeChange(ctx context.Context, changes <-chan crm.Change, pause time.Duration) bool {
 	timer := time.NewTimer(pause)
 	defer timer.Stop()
 	for {
@@ -87,52 +90,53 @@ func awaitNodes(ctx context.Context, changes <-chan crm.Change, pause time.Durat
 	}
 }
 
-// look does this node's part once, and returns when to do it again.
-func (r *rollouts) look(ctx context.Context) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, stepTime)
+// poll does this node's rollout work once, and returns the delay until the next poll.
+func (r *rolloutAgent) poll(ctx context.Context) (time.Duration, error) {
+	ctx, cancel := context.WithTimeout(ctx, rolloutPollTimeout)
 	defer cancel()
 	n := r.node
-	if n.bare().Ready() != nil {
-		return newsEvery, nil
+	if n.backend().Ready() != nil {
+		return rolloutReportInterval, nil
 	}
 	var s *rollout.State
-	_, err := n.bare().Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) (err error) {
+	_, err := n.backend().Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) (err error) {
 		s, err = rollout.Read(rd)
 		return err
 	})
 	if err != nil || s.Plan == nil {
-		return rolloutIdle, err
+		return rolloutIdleInterval, err
 	}
-	r.measure(s)
+	r.updateMetrics(s)
 	switch {
 	case !s.State.Active():
-		return rolloutIdle, nil
+		return rolloutIdleInterval, nil
 	case n.master != nil && n.master.Leading():
-		if again, err := r.runner.Advance(ctx); again || err != nil {
+		if advanceAgain, err := r.runner.Advance(ctx); advanceAgain || err != nil {
 			return 0, err
 		}
-	case n.env.Now().Sub(r.told).Abs() >= newsEvery && s.Watches(n.id.Node, n.serves()):
-		r.told = n.env.Now()
-		err = r.tellLeader(ctx)
+	case n.env.Now().Sub(r.reportedAt).Abs() >= rolloutReportInterval && s.NeedsStatusFrom(n.id.Node, n.servesReplicas()):
+		r.reportedAt = n.env.Now()
+		err = r.reportToLeader(ctx)
 	}
-	return rolloutEvery, err
+	return rolloutPollInterval, err
 }
 
-// measure brings the metrics up to date, but not at each step: that takes a look at every line.
-func (r *rollouts) measure(s *rollout.State) {
+// updateMetrics updates the rollout metrics if the rollout or its state has changed, or rolloutReportTTL
+// has passed. It skips the other polls, because an update has to evaluate every link.
+func (r *rolloutAgent) updateMetrics(s *rollout.State) {
 	now := r.node.env.Now()
-	if r.metrics != nil && (s.Serial != r.progress.Serial || s.State != r.progress.State || now.Sub(r.measured).Abs() >= newsLife) {
-		r.progress, r.measured = s.Progress, now
+	if r.metrics != nil && (s.Serial != r.progress.Serial || s.State != r.progress.State || now.Sub(r.metricsUpdatedAt).Abs() >= rolloutReportTTL) {
+		r.progress, r.metricsUpdatedAt = s.RolloutProgress, now
 		r.metrics.Set(r.verify(s), s.Plan.Gap)
 	}
 }
 
-// tellLeader tells the next node on the way to the leader how this one is, and those that it serves.
-func (r *rollouts) tellLeader(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, newsLife/2)
+// reportToLeader sends the status of this node and its downstream nodes to the next hop toward the leader.
+func (r *rolloutAgent) reportToLeader(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, rolloutReportTTL/2)
 	defer cancel()
 	n := r.node
-	addr := n.above()
+	addr := n.upstreamAddr()
 	if n.master != nil {
 		members, err := n.master.Members(ctx)
 		if err != nil {
@@ -145,35 +149,36 @@ func (r *rollouts) tellLeader(ctx context.Context) error {
 	if addr == "" {
 		return nil
 	}
-	return n.fleetSync.tell(ctx, addr, auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet))
+	return n.fleetSync.exchange(ctx, addr, auth.ClientTLS(n.cert, n.ca, n.env.Now, nil, auth.ALPNFleet))
 }
 
-func (r *rollouts) health(ctx context.Context) (rollout.Health, error) {
+func (r *rolloutAgent) health(ctx context.Context) (rollout.Health, error) {
 	n := r.node
 	raft, err := n.master.Health(ctx)
 	if err != nil {
 		return rollout.Health{}, err
 	}
-	h := rollout.Health{Leader: raft.Leader, Masters: map[crm.NodeID]rollout.Seat{}, News: map[crm.NodeID]rollout.News{}}
+	h := rollout.Health{Leader: raft.Leader, Masters: map[crm.NodeID]rollout.RaftPeer{}, NodeStatus: map[crm.NodeID]rollout.NodeStatus{}}
 	for _, s := range raft.Servers {
-		h.Masters[s.Node] = rollout.Seat{Votes: s.Voter, Healthy: s.Healthy}
+		h.Masters[s.Node] = rollout.RaftPeer{IsVoter: s.Voter, Healthy: s.Healthy}
 	}
-	own, err := n.vitals(ctx)
-	marks := n.master.Marks()
-	for _, p := range append(n.fleet.known(n.env.Now(), false), pulse{Node: n.id.Node, Vitals: own, heard: own.Clock}) {
-		if p.Age <= newsLife.Milliseconds() {
-			h.News[p.Node] = newsOf(p.Vitals, p.heard, marks)
+	ownHealth, err := n.health(ctx)
+	hashes := n.master.Checkpoints()
+	for _, report := range append(n.nodeReports.list(n.env.Now(), false), statusReport{Node: n.id.Node, Health: ownHealth, reportedAt: ownHealth.Clock}) {
+		if report.AgeMillis <= rolloutReportTTL.Milliseconds() {
+			h.NodeStatus[report.Node] = rolloutStatusOf(report.Health, report.reportedAt, hashes)
 		}
 	}
 	return h, err
 }
 
-// newsOf reads vitals. A replica compares its digests itself; a master's are compared here, with this one's marks.
-func newsOf(v api.Vitals, heard time.Time, marks []master.Mark) rollout.News {
-	news := rollout.News{Ready: v.NotReady == "", DiskFree: v.DiskFree, Verified: v.Verified, Differs: v.Differs, Unsent: v.Unsent,
-		CertificateEnds: v.CertificateEnds, Clock: v.Clock, Heard: heard}
-	if i := slices.IndexFunc(marks, func(m master.Mark) bool { return m.RaftIndex == v.MarkIndex }); i >= 0 {
-		news.Verified, news.Differs = marks[i].Rev, marks[i].Sum != v.MarkSum
+// rolloutStatusOf converts a health report for the rollout runner. A replica verifies its own digests. A
+// master's state hash is compared here with this master's hashes.
+func rolloutStatusOf(health api.NodeHealth, reportedAt time.Time, hashes []master.Checkpoint) rollout.NodeStatus {
+	status := rollout.NodeStatus{Ready: health.NotReady == "", DiskFree: health.DiskFree, VerifiedRev: health.Verified, DigestMismatch: health.Diverged, UnsentEdits: health.Pending,
+		CertificateExpiry: health.CertificateExpiresAt, Clock: health.Clock, ReceivedAt: reportedAt}
+	if i := slices.IndexFunc(hashes, func(m master.Checkpoint) bool { return m.RaftIndex == health.StateHashIndex }); i >= 0 {
+		status.VerifiedRev, status.DigestMismatch = hashes[i].Rev, hashes[i].Sum != health.StateHash
 	}
-	return news
+	return status
 }

@@ -15,92 +15,91 @@ import (
 )
 
 const (
-	// scrubBudget is how many entries a step verifies, in about a millisecond.
-	scrubBudget = 1000
-	// entrySize is about how many bytes of a file an entry takes, for the first
-	// round's guess at how many steps it will have.
-	entrySize = 128
-	// busyCommits is how many commits a second are a load under which a step is put
-	// off, and scrubPatience for how long at most.
-	busyCommits   = 50
-	scrubPatience = time.Hour
-	// noteEvery is the time after which the place in the round is noted.
-	noteEvery = 5 * time.Minute
+	// scrubEntriesPerStep is the number of entries that one step verifies. That takes about a millisecond.
+	scrubEntriesPerStep = 1000
+	// estimatedEntryBytes is the approximate size of an entry. It is used to estimate the number of steps in
+	// the first round.
+	estimatedEntryBytes = 128
+	// A step is postponed while the store's commit rate is at least busyCommitsPerSecond, but for no longer
+	// than maxScrubDelay.
+	busyCommitsPerSecond = 50
+	maxScrubDelay        = time.Hour
+	// scrubSaveInterval is how often the position in the current round is saved.
+	scrubSaveInterval = 5 * time.Minute
 )
 
-// A scrubber verifies one file, round after round, in small steps spread over the
-// time of a round, so that damage is found before somebody needs what is damaged.
+// A scrubber verifies one file in repeated rounds, so that corruption is found before the data is needed.
+// It spreads each round over many small steps.
 type scrubber struct {
-	name  string
-	step  func(ctx context.Context, from []byte, budget int) (next []byte, found int, err error)
-	stats func() store.Stats // of the file
-	every time.Duration      // of a round
-	rate  int64              // bytes a second at most
-	place string             // file that keeps the place in a round over a restart
-	log   *slog.Logger
-	ended prometheus.Gauge // when the last round ended
+	fileName          string
+	step              func(ctx context.Context, from []byte, budget int) (next []byte, findings int, err error)
+	stats             func() store.Stats // returns the file's statistics
+	roundDuration     time.Duration      // target duration of a round
+	maxBytesPerSecond int64              // read rate limit
+	positionFile      string             // file that preserves the position in a round across restarts
+	log               *slog.Logger
+	roundEndGauge     prometheus.Gauge // when the last round ended
 }
 
-// Run scrubs until ctx ends. A step that fails is tried again in its turn.
+// Run scrubs until ctx ends. A failed step is retried after the usual pause.
 func (s *scrubber) Run(ctx context.Context) error {
-	at, err := os.ReadFile(s.place)
+	position, err := os.ReadFile(s.positionFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.log.Warn("the scrub begins anew", "file", s.name, "error", err)
+		s.log.Warn("failed to read the scrub position; starting a new round", "file", s.fileName, "error", err)
 	}
-	noted, found, steps, taken := time.Now(), 0, 0, 0
-	s.ended.Set(float64(noted.Unix())) // so that a round which never ends is old one day
-	whole := len(at) == 0              // this round is seen from its beginning
-	for s.wait(ctx, s.pause(steps)) {
-		next, n, err := s.step(ctx, at, scrubBudget)
+	savedAt, findings, stepsPerRound, stepsTaken := time.Now(), 0, 0, 0
+	s.roundEndGauge.Set(float64(savedAt.Unix())) // start at the current time, so that the metric's age shows if the first round never finishes
+	ranFromStart := len(position) == 0           // this process has run the round from its start
+	for s.wait(ctx, s.stepInterval(stepsPerRound)) {
+		next, n, err := s.step(ctx, position, scrubEntriesPerStep)
 		if err != nil {
 			if ctx.Err() == nil {
-				s.log.Warn("a step of the scrub failed", "file", s.name, "error", err)
+				s.log.Warn("scrub step failed", "file", s.fileName, "error", err)
 			}
 			continue
 		}
-		at, found, taken = next, found+n, taken+1
-		if len(at) == 0 {
-			if whole {
-				steps = taken
+		position, findings, stepsTaken = next, findings+n, stepsTaken+1
+		if len(position) == 0 {
+			if ranFromStart {
+				stepsPerRound = stepsTaken
 			}
-			s.ended.Set(float64(time.Now().Unix()))
-			s.log.Info("the scrub has read the whole file", "file", s.name, "findings", found, "steps", taken)
-			found, taken, whole = 0, 0, true
+			s.roundEndGauge.Set(float64(time.Now().Unix()))
+			s.log.Info("scrub round completed", "file", s.fileName, "findings", findings, "steps", stepsTaken)
+			findings, stepsTaken, ranFromStart = 0, 0, true
 		}
-		if len(at) == 0 || time.Since(noted) > noteEvery {
-			noted = time.Now()
-			s.note(at)
+		if len(position) == 0 || time.Since(savedAt) > scrubSaveInterval {
+			savedAt = time.Now()
+			s.savePosition(position)
 		}
 	}
-	s.note(at)
+	s.savePosition(position)
 	return nil
 }
 
-// pause is the time between two steps of a round of so many; 0: it is not known
-// how many.
-func (s *scrubber) pause(steps int) time.Duration {
+// stepInterval returns the time between steps. If stepsPerRound is 0, it is estimated from the file size.
+func (s *scrubber) stepInterval(stepsPerRound int) time.Duration {
 	size := s.stats().Bytes
-	if steps == 0 {
-		steps = int(size / (scrubBudget * entrySize))
+	if stepsPerRound == 0 {
+		stepsPerRound = int(size / (scrubEntriesPerStep * estimatedEntryBytes))
 	}
-	steps = max(steps, 1)
-	return max(s.every/time.Duration(steps), time.Duration(float64(size)/float64(steps)/float64(s.rate)*float64(time.Second)))
+	stepsPerRound = max(stepsPerRound, 1)
+	return max(s.roundDuration/time.Duration(stepsPerRound), time.Duration(float64(size)/float64(stepsPerRound)/float64(s.maxBytesPerSecond)*float64(time.Second)))
 }
 
-// wait waits for the pause to end, and then for the load to, but not for ever. It
-// returns false when ctx ends.
+// wait sleeps for pause, and then until the store is no longer busy, for at most maxScrubDelay. It returns
+// false when ctx ends.
 func (s *scrubber) wait(ctx context.Context, pause time.Duration) bool {
-	const look = time.Second
-	begun := time.Now()
-	if !sleep(ctx, pause-look) {
+	const sampleInterval = time.Second
+	start := time.Now()
+	if !sleep(ctx, pause-sampleInterval) {
 		return false
 	}
 	for {
 		before := s.stats().Commits
-		if !sleep(ctx, look) {
+		if !sleep(ctx, sampleInterval) {
 			return false
 		}
-		if s.stats().Commits-before < busyCommits || time.Since(begun) > pause+scrubPatience {
+		if s.stats().Commits-before < busyCommitsPerSecond || time.Since(start) > pause+maxScrubDelay {
 			return true
 		}
 	}
@@ -117,27 +116,27 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// note keeps the place. Losing it costs time only.
-func (s *scrubber) note(at []byte) {
-	err := os.WriteFile(s.place, at, 0o600)
-	if len(at) == 0 {
-		err = os.Remove(s.place)
+// savePosition saves the position in the round. If it is lost, some work is repeated.
+func (s *scrubber) savePosition(position []byte) {
+	err := os.WriteFile(s.positionFile, position, 0o600)
+	if len(position) == 0 {
+		err = os.Remove(s.positionFile)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		s.log.Warn("the place of the scrub could not be noted", "file", s.name, "error", err)
+		s.log.Warn("failed to save the scrub position", "file", s.fileName, "error", err)
 	}
 }
 
-// scrubbers returns the loops that scrub the node's files; none if that is off.
+// scrubbers returns the loops that scrub the node's files, or nil if scrubbing is disabled.
 func (n *Node) scrubbers() (loops []func(context.Context) error) {
-	if n.set.Scrub.Every == 0 {
+	if n.settings.Scrub.Every == 0 {
 		return nil
 	}
-	ended := scrubEnded()
-	n.registry.MustRegister(ended)
+	roundEnd := newScrubRoundGauge()
+	n.registry.MustRegister(roundEnd)
 	add := func(name string, step func(context.Context, []byte, int) ([]byte, int, error), stats func() store.Stats) {
-		s := &scrubber{name: name, step: step, stats: stats, every: n.set.Scrub.Every, rate: int64(n.set.Scrub.MBPerSecond) << 20,
-			place: n.set.DataPath(name + ".scrub"), log: n.log(), ended: ended.WithLabelValues(name)}
+		s := &scrubber{fileName: name, step: step, stats: stats, roundDuration: n.settings.Scrub.Every, maxBytesPerSecond: int64(n.settings.Scrub.MBPerSecond) << 20,
+			positionFile: n.settings.DataPath(name + ".scrub"), log: n.log(), roundEndGauge: roundEnd.WithLabelValues(name)}
 		loops = append(loops, s.Run)
 	}
 	if n.master != nil {
@@ -149,6 +148,6 @@ func (n *Node) scrubbers() (loops []func(context.Context) error) {
 	return loops
 }
 
-func scrubEnded() *prometheus.GaugeVec {
-	return meter.Gauges("scrub_round_timestamp_seconds", "When the scrub had last read the whole file, or began to, Unix time.", "db")
+func newScrubRoundGauge() *prometheus.GaugeVec {
+	return meter.Gauges("scrub_round_timestamp_seconds", "Unix time when the last scrub round completed, or when scrubbing started if none has.", "db")
 }

@@ -10,13 +10,14 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// Seed fetches the decided records for a master that has joined and not run yet;
-// for any other node it does nothing. It comes before Open, and goes on where it
-// was interrupted. If nobody gives them Raft will; only a master that must not
-// run gets an error, and one that is told to stop.
+// Seed downloads the committed records for a master that has joined but not yet run. For any other node it
+// does nothing. Call it before Open; it resumes an interrupted download.
+//
+// A failed download is not an error, because Raft then replicates the records. Seed fails only if the
+// master must not run or ctx ends.
 func Seed(ctx context.Context, s config.Settings, env config.Env) error {
 	env = env.WithDefaults()
-	id, release, err := datadir.Enter(s, env)
+	id, release, err := datadir.Acquire(s, env)
 	if err != nil {
 		return err
 	}
@@ -29,9 +30,9 @@ func Seed(ctx context.Context, s config.Settings, env config.Env) error {
 		return err
 	}
 	err = master.Seed(ctx, master.Config{Dir: s.Dir, Node: cert, CA: ca, Dial: env.Dial, Now: env.Now, Logger: env.Logger}, id.RaftPeers)
-	if err == nil || ctx.Err() != nil || crm.CodeOf(err) == master.CodeDistrusted {
+	if err == nil || ctx.Err() != nil || crm.CodeOf(err) == master.CodeQuarantined {
 		return err
 	}
-	env.Logger.Warn("the records will come through Raft", "error", err)
+	env.Logger.Warn("seeding failed; Raft will replicate the records instead", "error", err)
 	return nil
 }

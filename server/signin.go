@@ -12,38 +12,39 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// openGate opens the way in for people.
-func (n *Node) openGate() error {
-	sessions, err := auth.LoadSessions(n.set.DataPath(), n.set.SignIn.Idle, n.set.SignIn.Most)
+// openSignIn sets up authentication for users and for portal customers.
+func (n *Node) openSignIn() error {
+	sessions, err := auth.LoadSessions(n.settings.DataPath(), n.settings.SignIn.IdleTimeout, n.settings.SignIn.MaxAge)
 	if err != nil {
 		return err
 	}
-	c := identity.Config{Node: n.app.Trusted(app.SignIn), Sessions: sessions, Domain: n.set.SignIn.Domain, Registry: n.registry, Now: n.env.Now}
-	outside := egress.Client(config.Prefixes(n.set.EgressAllow))
-	for _, p := range n.set.SignIn.OpenID {
+	c := identity.Config{Node: n.app.TrustedNode(app.SignIn), Sessions: sessions, Domain: n.settings.SignIn.Domain, Registry: n.registry, Now: n.env.Now}
+	httpClient := egress.Client(config.Prefixes(n.settings.EgressAllow))
+	for _, p := range n.settings.SignIn.OpenID {
 		secret, err := config.OpenIDSecret(p.Name, p.SecretFile)
 		if err != nil {
 			return err
 		}
-		c.Providers = append(c.Providers, &identity.Provider{Name: p.Name, Label: cmp.Or(p.Label, p.Name), Issuer: p.Issuer, ClientID: p.ClientID, ClientSecret: secret, HTTP: outside})
+		c.Providers = append(c.Providers, &identity.Provider{Name: p.Name, Label: cmp.Or(p.Label, p.Name), Issuer: p.Issuer, ClientID: p.ClientID, ClientSecret: secret, HTTP: httpClient})
 	}
-	n.gate = identity.New(c)
-	customers, err := auth.LoadSessions(n.set.DataPath("portal"), n.set.SignIn.Idle, n.set.SignIn.Most)
+	n.authenticator = identity.New(c)
+	customerSessions, err := auth.LoadSessions(n.settings.DataPath("portal"), n.settings.SignIn.IdleTimeout, n.settings.SignIn.MaxAge)
 	if err != nil {
 		return err
 	}
-	n.portal = identity.NewPortal(identity.PortalConfig{Node: c.Node, Sessions: customers, Keys: &auth.CustomerKeys{Dir: n.set.DataPath("portal", "customers")}, Registry: n.registry, Now: n.env.Now})
+	n.portal = identity.NewPortal(identity.PortalConfig{Node: c.Node, Sessions: customerSessions, Keys: &auth.CustomerKeys{Dir: n.settings.DataPath("portal", "customers")}, Registry: n.registry, Now: n.env.Now})
 	return nil
 }
 
-// standing returns the error of a user's token that is from before he was signed out everywhere.
-func (n *Node) standing(t auth.TokenEntry) error {
-	if n.gate == nil || !access.Asks(t.Actor) || access.IsCustomer(t.Actor) {
+// checkNotRevoked returns an error if a user's token was created before the user was last signed out
+// everywhere.
+func (n *Node) checkNotRevoked(t auth.TokenEntry) error {
+	if n.authenticator == nil || !access.NeedsAuthorization(t.Actor) || access.IsCustomer(t.Actor) {
 		return nil
 	}
-	at, err := n.gate.SignedOut(context.Background(), t.Actor)
-	if err == nil && t.Created.Before(at) {
-		err = &auth.Error{Code: auth.CodeTokenUnknown, Msg: "this token is from before its user was signed out everywhere, or was somebody else's who had the same address: ask an administrator for a new one"}
+	signedOutAt, err := n.authenticator.SignedOutAt(context.Background(), t.Actor)
+	if err == nil && t.Created.Before(signedOutAt) {
+		err = &auth.Error{Code: auth.CodeTokenUnknown, Msg: "this token was revoked when its user was signed out everywhere, or belongs to a previous user with the same email address: ask an administrator for a new one"}
 	}
 	return err
 }

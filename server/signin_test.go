@@ -14,16 +14,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A password that was set at head office lets somebody in at a branch. Signed out at head
-// office, he is out there, and so is his token of before.
+// A password set on the master works on a replica. Signing the user out on the master ends their session
+// on the replica and revokes their existing token.
 func TestSignIn_AcrossNodes(t *testing.T) { inVirtualTime(t, testSignInAcrossNodes) }
 
 func testSignInAcrossNodes(t *testing.T) {
 	hq, lisbon := newPair(t)
 	ctx := t.Context()
-	made, err := hq.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com"}, 0)
+	user, err := hq.api.Create(ctx, "user", api.Fields{"name": "Ana", "email": "ana@example.com"}, 0)
 	must(t, err)
-	must(t, hq.api.SetPassword(ctx, made.Item.ID, "gravel umbrella sonata"))
+	must(t, hq.api.SetPassword(ctx, user.Item.ID, "gravel umbrella sonata"))
 
 	jar, err := cookiejar.New(nil)
 	must(t, err)
@@ -37,67 +37,67 @@ func testSignInAcrossNodes(t *testing.T) {
 		must(t, resp.Body.Close())
 		return resp.StatusCode
 	}
-	after, err := hq.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com"}, 0)
+	laterUser, err := hq.api.Create(ctx, "user", api.Fields{"name": "Rui", "email": "rui@example.com"}, 0)
 	must(t, err)
-	eventually(t, func() error { // the branch knows of what came after the password
-		_, _, err := lisbon.api.Get(ctx, "user", after.Item.ID, client.Asked{})
+	eventually(t, func() error { // once this later edit has replicated, so has the password
+		_, _, err := lisbon.api.Get(ctx, "user", laterUser.Item.ID, client.ReadOptions{})
 		return err
 	})
 	if got := status("POST", "/api/v1/session", `{"email":"ana@example.com","password":"gravel umbrella sonata"}`); got != http.StatusCreated {
-		t.Fatalf("sign in at the branch: %d", got)
+		t.Fatalf("sign in at the branch: got status %d, want 201", got)
 	}
-	token, err := lisbon.api.GiveToken(ctx, "user", made.Item.ID)
+	token, err := lisbon.api.CreateUserToken(ctx, "user", user.Item.ID)
 	must(t, err)
-	byToken := client.Client{BaseURL: lisbon.api.BaseURL, Token: token.Token}
-	if _, err := byToken.Schema(ctx); err != nil || status("GET", "/api/v1/session", "") != http.StatusOK {
-		t.Fatalf("before the sign-out: %v", err)
+	tokenClient := client.Client{BaseURL: lisbon.api.BaseURL, Token: token.Token}
+	if _, err := tokenClient.Schema(ctx); err != nil || status("GET", "/api/v1/session", "") != http.StatusOK {
+		t.Fatalf("the token or session was rejected before the sign-out: %v", err)
 	}
 
-	begun := time.Now()
-	must(t, hq.api.SignOut(ctx, made.Item.ID))
+	start := time.Now()
+	must(t, hq.api.SignOut(ctx, user.Item.ID))
 	eventually(t, func() error {
 		if got := status("GET", "/api/v1/session", ""); got != http.StatusUnauthorized {
-			return fmt.Errorf("the session at the branch: %d", got)
+			return fmt.Errorf("session at the branch: got status %d, want 401", got)
 		}
 		return nil
 	})
-	t.Logf("signed out at the branch after %v", time.Since(begun))
-	if _, err := byToken.Schema(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
-		t.Errorf("the token of before: %v", err)
+	t.Logf("signed out at the branch after %v", time.Since(start))
+	if _, err := tokenClient.Schema(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
+		t.Errorf("token issued before the sign-out: got %v, want unauthorized", err)
 	}
-	token, err = lisbon.api.GiveToken(ctx, "user", made.Item.ID)
+	token, err = lisbon.api.CreateUserToken(ctx, "user", user.Item.ID)
 	must(t, err)
-	byToken.Token = token.Token
-	_, err = byToken.Schema(ctx)
+	tokenClient.Token = token.Token
+	_, err = tokenClient.Schema(ctx)
 	must(t, err)
 }
 
-// Who gets the e-mail address of somebody who has left does not get his tokens with it.
-func TestSignIn_AddressOfBefore(t *testing.T) { inVirtualTime(t, testSignInAddressOfBefore) }
+// A new user who is given another user's former email address does not inherit that user's tokens.
+func TestSignIn_ReusedEmailAddress(t *testing.T) { inVirtualTime(t, testSignInReusedEmailAddress) }
 
-func testSignInAddressOfBefore(t *testing.T) {
-	s := settings(t, filepath.Join(t.TempDir(), "hq"))
-	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, quiet)
+func testSignInReusedEmailAddress(t *testing.T) {
+	s := newTestSettings(t, filepath.Join(t.TempDir(), "hq"))
+	_, err := Init(t.Context(), InitOptions{Settings: s, Site: "hq"}, testEnv)
 	must(t, err)
-	hq, ctx := run(t, s), t.Context()
+	hq, ctx := startNode(t, s), t.Context()
 	ana := api.Fields{"name": "Ana", "email": "ana@example.com"}
-	var left client.Edited
-	eventually(t, func() (err error) { left, err = hq.api.Create(ctx, "user", ana, 0); return err })
-	token, err := hq.api.GiveToken(ctx, "user", left.Item.ID)
+	var former client.EditResult
+	eventually(t, func() (err error) { former, err = hq.api.Create(ctx, "user", ana, 0); return err })
+	token, err := hq.api.CreateUserToken(ctx, "user", former.Item.ID)
 	must(t, err)
-	old := &client.Client{BaseURL: hq.api.BaseURL, Token: token.Token}
-	_, err = old.Schema(ctx)
+	tokenClient := &client.Client{BaseURL: hq.api.BaseURL, Token: token.Token}
+	_, err = tokenClient.Schema(ctx)
 	must(t, err)
-	_, err = hq.api.Patch(ctx, "user", left.Item.ID, "", api.Fields{"email": "ana.reis@example.com"}, 0)
+	_, err = hq.api.Patch(ctx, "user", former.Item.ID, "", api.Fields{"email": "ana.reis@example.com"}, 0)
 	must(t, err)
-	come, err := hq.api.Create(ctx, "user", ana, 0)
+	successor, err := hq.api.Create(ctx, "user", ana, 0)
 	must(t, err)
-	if _, err := old.Schema(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
-		t.Errorf("with the token of who has left: %v", err)
+	if _, err := tokenClient.Schema(ctx); crm.CodeOf(err) != crm.CodeUnauthorized {
+		t.Errorf("token of the address's previous owner: got %v, want unauthorized", err)
 	}
-	token, err = hq.api.GiveToken(ctx, "user", come.Item.ID)
+	token, err = hq.api.CreateUserToken(ctx, "user", successor.Item.ID)
 	must(t, err)
-	old.Token = token.Token
-	_, err = old.Schema(ctx)
+	tokenClient.Token = token.Token
+	_, err = tokenClient.Schema(ctx)
 	must(t, err)
 }

@@ -21,35 +21,35 @@ func (n *Node) writeBackup(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-func (n *Node) announceBackup(ctx context.Context, trailer api.BackupInfo) error {
-	return n.master.Announce(ctx, master.BackupInfo(trailer))
+func (n *Node) announceBackup(ctx context.Context, info api.BackupInfo) error {
+	return n.master.AnnounceBackup(ctx, master.BackupInfo(info))
 }
 
-// SaveBackup makes a backup file at path of what write writes: under another name
-// first, synced, checked whole, and only then renamed, so that what bears the
-// name is a backup. A file that is there already is not replaced.
+// SaveBackup creates a backup file at path from the output of write. It writes a temporary file, syncs and
+// verifies it, and only then renames it, so a file at path is always a complete backup. It does not
+// overwrite an existing file.
 func SaveBackup(ctx context.Context, path string, write func(io.Writer) error) (b master.BackupInfo, err error) {
 	const op = "save snapshot"
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-		return b, &crm.Error{Code: crm.CodeExists, Op: op, Item: path, Message: "the file exists, and a snapshot replaces none; give another name", Err: err}
+		return b, &crm.Error{Code: crm.CodeExists, Op: op, Item: path, Message: "the file already exists and will not be overwritten; choose another name", Err: err}
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), ".backup-*")
 	if err != nil {
-		return b, datadir.Errorf(op, path, "no file can be made there: %v", err)
+		return b, datadir.Errorf(op, path, "cannot create the file: %v", err)
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, datadir.Remove(f.Name()))
+			err = errors.Join(err, datadir.RemoveIfExists(f.Name()))
 		}
 	}()
 	if err := write(f); err != nil {
-		return b, errors.Join(datadir.NoRoom(op, path, err), f.Close())
+		return b, errors.Join(datadir.WrapDiskFull(op, path, err), f.Close())
 	}
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return b, datadir.NoRoom(op, path, err)
+		return b, datadir.WrapDiskFull(op, path, err)
 	}
 	if b, err = master.VerifyBackup(ctx, f.Name()); err != nil {
-		return b, fmt.Errorf("%s: what was written is not sound: %w", op, err)
+		return b, fmt.Errorf("%s: the written file failed verification: %w", op, err)
 	}
 	if err := os.Rename(f.Name(), path); err != nil {
 		return b, datadir.Errorf(op, path, "%v", err)
@@ -57,7 +57,7 @@ func SaveBackup(ctx context.Context, path string, write func(io.Writer) error) (
 	return b, atomicfile.SyncDir(filepath.Dir(path))
 }
 
-// VerifyBackup reads a backup file whole; see [master.VerifyBackup].
+// VerifyBackup reads and verifies an entire backup file; see [master.VerifyBackup].
 func VerifyBackup(ctx context.Context, path string) (master.BackupInfo, error) {
 	return master.VerifyBackup(ctx, path)
 }

@@ -11,13 +11,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// What bears a backup's name is a backup: nothing is left of one that could not
-// be written whole, and one that is there is not replaced.
-func TestSaveBackup_KeepsNothingHalfDone(t *testing.T) {
-	inVirtualTime(t, testSaveBackupKeepsNothingHalfDone)
+// SaveBackup leaves no file behind if the backup is incomplete, and never overwrites an existing file.
+func TestSaveBackup_LeavesNoPartialFile(t *testing.T) {
+	inVirtualTime(t, testSaveBackupLeavesNoPartialFile)
 }
 
-func testSaveBackupKeepsNothingHalfDone(t *testing.T) {
+func testSaveBackupLeavesNoPartialFile(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "b.db")
 	for name, c := range map[string]struct {
@@ -35,20 +34,20 @@ func testSaveBackupKeepsNothingHalfDone(t *testing.T) {
 		if _, err := SaveBackup(t.Context(), path, c.write); crm.CodeOf(err) != c.want {
 			t.Errorf("%s: %v, want code %s", name, err, c.want)
 		}
-		if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
-			t.Errorf("%s: %v is left, %v", name, left, err)
+		if leftovers, err := os.ReadDir(dir); err != nil || len(leftovers) != 0 {
+			t.Errorf("%s: left files %v, %v", name, leftovers, err)
 		}
 	}
 	if err := os.WriteFile(path, []byte("the last good one"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := SaveBackup(t.Context(), path, func(io.Writer) error { return nil }); crm.CodeOf(err) != crm.CodeExists {
-		t.Errorf("over a file: %v", err)
+		t.Errorf("existing file: got %v, want already_exists", err)
 	}
 	if b, err := os.ReadFile(path); err != nil || string(b) != "the last good one" {
-		t.Errorf("the file is %q now, %v", b, err)
+		t.Errorf("existing file: got content %q, %v, want it unchanged", b, err)
 	}
 	if _, err := SaveBackup(t.Context(), filepath.Join(dir, "none", "b.db"), func(io.Writer) error { return nil }); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("in no directory: %v", err)
+		t.Errorf("missing directory: got %v, want invalid", err)
 	}
 }

@@ -9,20 +9,20 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// openTracer leaves the node without one unless a collector is named.
+// openTracer creates the tracer if a collector is configured.
 func (n *Node) openTracer() error {
-	set := n.set.Traces
-	if set.Endpoint == "" {
+	settings := n.settings.Traces
+	if settings.Endpoint == "" {
 		return nil
 	}
-	authorization, err := set.Authorization()
+	authorization, err := settings.Authorization()
 	if err != nil {
 		return err
 	}
-	allowed := append([]string{"127.0.0.0/8", "::1"}, n.set.EgressAllow...) // most collectors run beside the node
+	allowed := append([]string{"127.0.0.0/8", "::1"}, n.settings.EgressAllow...) // most collectors run on the same machine
 	n.env.Logger = tracing.Logger(n.env.Logger)
-	n.tracer = tracing.New(tracing.Config{Endpoint: set.Endpoint, Authorization: authorization, Client: egress.Client(config.Prefixes(allowed)),
-		Sample: set.Sample, Cluster: n.id.Cluster, Now: n.env.Now, Logger: n.env.Logger,
+	n.tracer = tracing.New(tracing.Config{Endpoint: settings.Endpoint, Authorization: authorization, Client: egress.Client(config.Prefixes(allowed)),
+		Sample: settings.Sample, Cluster: n.id.Cluster, Now: n.env.Now, Logger: n.env.Logger,
 		Resource: []slog.Attr{slog.String("service.name", "tradepost-"+string(n.id.Role)), slog.String("service.namespace", n.id.Cluster), slog.String("service.version", n.env.Version),
 			slog.String("service.instance.id", fmt.Sprintf("node-%d", n.id.Node)), slog.String("tradepost.site", n.id.Site)}})
 	return n.registry.Register(n.tracer.Metrics())

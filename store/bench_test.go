@@ -12,9 +12,9 @@ import (
 
 const benchDeals = 20_000
 
-// benchBase holds benchDeals deals of 100 accounts.
+// benchBase returns a base with benchDeals deals across 100 accounts.
 func benchBase(b *testing.B) *DB {
-	db := openCatalog(b)
+	db := openBaseWithSchema(b)
 	for n := 0; n < benchDeals; n += 5000 {
 		var all []*crm.Record
 		for i := range 5000 {
@@ -101,11 +101,11 @@ func BenchmarkSearch(b *testing.B) {
 	})
 }
 
-// BenchmarkSearchMany searches half a million accounts with names of a few thousand
-// words, as a person types; of the last texts nothing is found as it is written.
+// BenchmarkSearchMany runs search-as-you-type queries over 500,000 accounts named from a few thousand
+// words. The last queries have no exact match.
 func BenchmarkSearchMany(b *testing.B) {
 	const accounts = 500_000
-	db := openCatalog(b)
+	db := openBaseWithSchema(b)
 	rnd := rand.New(rand.NewPCG(1, 3))
 	syllables := strings.Fields("ba be bi bo bu da de di do du ga ge ka ke ko la le li lo lu ma me mi mo na ne ni no ra re ri ro ru sa se si so ta te ti to va ve vi")
 	word := func() (w string) {
@@ -141,13 +141,14 @@ func BenchmarkSearchMany(b *testing.B) {
 	}
 }
 
-// BenchmarkScrub is a round; ns/step is how long a read transaction is open.
+// BenchmarkScrub measures one scrub of the whole file. ns/step is how long each read transaction stays
+// open.
 func BenchmarkScrub(b *testing.B) {
 	db := benchBase(b)
 	steps := 0
 	b.SetBytes(fileSize(db.Path()))
 	for b.Loop() {
-		findings, n := scrubbed(b, db.file, 2000)
+		findings, n := scrubRound(b, db.file, 2000)
 		if len(findings) > 0 {
 			b.Fatal(findings)
 		}
@@ -156,17 +157,16 @@ func BenchmarkScrub(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(steps), "ns/step")
 }
 
-// BenchmarkPut commits batches without fsync; ns/op is per record. A batch of one
-// is what a local edit is to a base, one of 64 what a feed applies, one of 1024 a
-// bootstrap. digest=off is the same without the upkeep of the digest.
+// BenchmarkPut commits batches without fsync; ns/op is per record. Batch sizes 1, 64 and 1024 model a
+// local edit, a feed batch and a bootstrap. digest=off disables digest updates.
 func BenchmarkPut(b *testing.B) {
 	for _, kind := range []string{"insert", "update"} {
 		for _, size := range []int{1, 64, 1024} {
 			for _, digest := range []string{"on", "off"} {
 				b.Run(fmt.Sprintf("%s/%d/digest=%s", kind, size, digest), func(b *testing.B) {
 					db := benchBase(b)
-					digestOff = digest == "off"
-					defer func() { digestOff = false }()
+					digestUpdatesDisabled = digest == "off"
+					defer func() { digestUpdatesDisabled = false }()
 					benchmarkPut(b, db, kind == "update", size)
 				})
 			}

@@ -6,21 +6,21 @@ import (
 	"sync"
 )
 
-// maxChanges bounds what a changeLog remembers, 32 bytes each.
+// maxChanges is the number of entries that a changeLog keeps when it is trimmed, which happens when it
+// exceeds twice that number. Each entry takes 32 bytes.
 const maxChanges = 1 << 16
 
-// A changeLog remembers which records the last commits of a file changed: in the
-// base records and tombstones, in the journal the overlay. It is a hint kept in
-// memory, for those who keep something derived from the records and would rather
-// read few of them again than all; who comes too late reads all.
+// A changeLog tracks in memory which records a file's recent commits changed: records and tombstones for
+// the base, overlay records for the journal. Caches of derived data use it to reread only those records. A
+// cache that falls too far behind must reread everything.
 //
-// A commit is entered before it is durable, so that whoever can see it finds it
-// here. One that fails stays, and names records that did not change.
+// A commit is logged before it is durable, so any transaction that sees the commit also finds it here. A
+// failed commit stays in the log, which may therefore list unchanged records.
 type changeLog struct {
-	mu      sync.Mutex // protects the rest
-	epoch   int        // of the numbers below: another file in place counts anew
-	since   int        // every later commit is in changes
-	changes []change   // by commit
+	mu            sync.Mutex // protects the rest
+	epoch         int        // incremented when the file is replaced, because commit numbers restart
+	completeAfter int        // the log has all changes of the commits after this one
+	changes       []change   // ordered by commit
 }
 
 type change struct {
@@ -28,72 +28,73 @@ type change struct {
 	key    RecordKey
 }
 
-// A version names a committed state of a file. The zero version is no file.
-type version struct {
+// A fileVersion identifies a committed state of a file. The zero value means no file.
+type fileVersion struct {
 	file          *file
 	epoch, commit int
 }
 
-// note remembers that the transaction changes the record.
-func (t *transaction) note(k RecordKey) {
+// noteChange records that the transaction changes the record k.
+func (t *transaction) noteChange(k RecordKey) {
 	if len(t.changed) <= maxChanges {
 		t.changed = append(t.changed, k)
 	}
 }
 
-// version returns which state a read transaction shows.
-func (t *transaction) version() version {
+// fileVersion returns the committed state of the file that a read transaction sees.
+func (t *transaction) fileVersion() fileVersion {
 	l := &t.f.changes
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return version{t.f, l.epoch, t.bolt.ID()}
+	return fileVersion{t.f, l.epoch, t.bolt.ID()}
 }
 
 func (l *changeLog) add(commit int, keys []RecordKey) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(keys) > maxChanges {
-		l.since, l.changes = commit, nil
+		l.completeAfter, l.changes = commit, nil
 		return
 	}
 	for _, k := range keys {
 		l.changes = append(l.changes, change{commit, k})
 	}
 	if drop := len(l.changes) - maxChanges; drop > maxChanges {
-		l.since = l.changes[drop-1].commit
+		l.completeAfter = l.changes[drop-1].commit
 		l.changes = slices.Clone(l.changes[drop:])
 	}
 }
 
-// restart forgets everything, because another file takes this one's place.
-func (l *changeLog) restart() {
+// reset clears the log when the file is replaced.
+func (l *changeLog) reset() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.epoch++
-	l.since, l.changes = 0, nil
+	l.completeAfter, l.changes = 0, nil
 }
 
-// between returns the records that may differ between two states, whichever is
-// the older, with repeats; ok is false if the log does not know.
-func (v version) between(w version) (changes []change, ok bool) {
+// changesBetween returns the records that may differ between v and w, which can be in either order. The
+// result may contain duplicates. ok is false if the log does not cover the range.
+func (v fileVersion) changesBetween(w fileVersion) (changes []change, ok bool) {
 	if v.file != w.file || v.epoch != w.epoch {
 		return nil, false
 	}
 	if v.commit == w.commit {
 		return nil, true
 	}
-	return v.file.changes.span(min(v.commit, w.commit), max(v.commit, w.commit))
+	return v.file.changes.changesInRange(min(v.commit, w.commit), max(v.commit, w.commit))
 }
 
-// span returns the changes of the commits above low, up to and with high.
-func (l *changeLog) span(low, high int) ([]change, bool) {
+// changesInRange returns the changes of the commits in (low, high], or false if the log does not reach
+// back that far.
+func (l *changeLog) changesInRange(low, high int) ([]change, bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if low < l.since {
+	if low < l.completeAfter {
 		return nil, false
 	}
-	above := func(commit int) int {
+	indexAfter := func(commit int) int {
 		return sort.Search(len(l.changes), func(i int) bool { return l.changes[i].commit > commit })
 	}
-	return slices.Clone(l.changes[above(low):above(high)]), true
+	return slices.Clone(l.changes[indexAfter(low):indexAfter(high)]), true
 }

@@ -9,18 +9,18 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Check is [Tx.Check] for the journal: page structure, checksums, the queue's
-// counters, the notes of Touch both ways, and the overlay's rows as s, the
-// schema of the base, asks for them; nil leaves the rows out.
-func (tx *JTx) Check(ctx context.Context, s *crm.Schema) ([]Finding, error) {
+// Check is the journal's equivalent of [Tx.Check]. It verifies the page structure, checksums, outbox
+// counters and both directions of the Touch index. It also checks the overlay's rows against s, the schema
+// of the base, unless s is nil.
+func (tx *JournalTx) Check(ctx context.Context, s *crm.Schema) ([]Finding, error) {
 	c := &journalCheck{checker{ctx: ctx, t: tx.transaction}, tx, s}
-	return c.done(tx.f.guard(c.run))
+	return c.finish(tx.f.recoverCorruption(c.run))
 }
 
 // A journalCheck is a check of the journal file.
 type journalCheck struct {
 	checker
-	tx     *JTx
+	tx     *JournalTx
 	schema *crm.Schema
 }
 
@@ -28,7 +28,7 @@ func (c *journalCheck) run() error {
 	if err := c.tx.rows.flush(); err != nil {
 		return err
 	}
-	for _, step := range []func() error{c.t.checkPages, c.entries, c.queue, c.touched, c.overlay} {
+	for _, step := range []func() error{c.t.checkPages, c.checkEntries, c.checkOutbox, c.checkTouchIndex, c.checkOverlay} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -36,13 +36,14 @@ func (c *journalCheck) run() error {
 	return nil
 }
 
-func (c *journalCheck) entries() error {
-	return c.values(bucketSelf, bucketMeta, bucketSeries, bucketOutbox, bucketTail, bucketOverlay, bucketKeys)
+func (c *journalCheck) checkEntries() error {
+	return c.checkValues(bucketJournalState, bucketMeta, bucketSeries, bucketOutbox, bucketTail, bucketOverlay, bucketIdempotency)
 }
 
-// queue compares the counters with the outbox.
-func (c *journalCheck) queue() error {
-	want, err := c.tx.depth()
+// checkOutbox compares the stored entry count, byte count and highest sequence number with the outbox's
+// entries.
+func (c *journalCheck) checkOutbox() error {
+	want, err := c.tx.depthCounters()
 	if err != nil {
 		return err
 	}
@@ -57,39 +58,39 @@ func (c *journalCheck) queue() error {
 		}
 		d.Entries, d.Bytes = d.Entries+1, d.Bytes+len(e.Bytes)
 		if e.Seq > highest {
-			if err := c.found(bucketOutbox, fmt.Sprint(e.Seq), "above the highest Seq, %d", highest); err != nil {
+			if err := c.reportf(bucketOutbox, fmt.Sprint(e.Seq), "above the highest Seq, %d", highest); err != nil {
 				return err
 			}
 		}
 	}
 	if d != want {
-		return c.found(bucketOutbox, "depth", "%d entries of %d bytes, but %d of %d are there", want.Entries, want.Bytes, d.Entries, d.Bytes)
+		return c.reportf(bucketOutbox, "depth", "counters say %d entries and %d bytes, but found %d entries and %d bytes", want.Entries, want.Bytes, d.Entries, d.Bytes)
 	}
 	return nil
 }
 
-func (c *journalCheck) touched() error {
-	flip := func(b, other bucket, cut int) error {
-		return c.each(b, keySize+8, func(k, _ []byte) error {
-			if !c.has(other, bytes.Join([][]byte{k[cut:], k[:cut]}, nil)) {
-				return c.found(b, fmt.Sprintf("%x", k), "not in %s", other.name)
+func (c *journalCheck) checkTouchIndex() error {
+	checkReverseIndex := func(b, other bucket, splitAt int) error {
+		return c.forEachEntry(b, recordKeySize+8, func(k, _ []byte) error {
+			if !c.hasKey(other, bytes.Join([][]byte{k[splitAt:], k[:splitAt]}, nil)) {
+				return c.reportf(b, fmt.Sprintf("%x", k), "not in %s", other.name)
 			}
 			return nil
 		})
 	}
-	return errors.Join(flip(bucketTouch, bucketTouched, keySize), flip(bucketTouched, bucketTouch, 8))
+	return errors.Join(checkReverseIndex(bucketTouch, bucketTouched, recordKeySize), checkReverseIndex(bucketTouched, bucketTouch, 8))
 }
 
-// overlay compares the rows with the records. Rows of another schema are not
-// in use, and their records get new ones at the next write.
-func (c *journalCheck) overlay() error {
+// checkOverlay compares the overlay's rows with its records. It skips rows built for another schema, which
+// are unused and are rebuilt on the next write.
+func (c *journalCheck) checkOverlay() error {
 	if c.schema == nil {
 		return nil
 	}
-	if ok, err := c.tx.rowsFollow(c.schema); err != nil || !ok {
+	if ok, err := c.tx.rowsCurrent(c.schema); err != nil || !ok {
 		return err
 	}
-	return c.rows(&c.tx.rows, c.schema, func(fn func(*crm.Record) error) error {
+	return c.checkRows(&c.tx.rows, c.schema, func(fn func(*crm.Record) error) error {
 		for r, err := range c.tx.overlayRecords(nil) {
 			if err != nil {
 				return err

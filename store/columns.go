@@ -9,125 +9,118 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
 
-// DefaultColumnBytes is the memory that Columns may hold if not told otherwise.
+// DefaultColumnBytes is the default memory limit of Columns.
 const DefaultColumnBytes = 256 << 20
 
-// Columns answer reports from columns in memory, so that a report reads the
-// files once and from then on only the records that changed since. They are
-// derived, and made anew whenever that is simpler: after a change of the schema,
-// after another file took the place of the base or the journal, or when more
-// changed than is remembered. Columns may be called by any goroutine.
+// Columns is an in-memory column cache for reports. A report reads the files once, and later runs read
+// only the records that changed. The cache is rebuilt after a schema change, after the base or journal
+// file is replaced, and when the change log does not reach back far enough. Columns is safe for concurrent
+// use.
 //
 // # Consistency
 //
-// A report is of exactly the state that its Reader shows. For each entity that
-// reports are about there is one set of columns, which is at one state of base
-// and journal. A run whose Reader is at the same state shares the set with
-// others. One at another state has the set to itself: it reads the records that
-// differ between the two states, through its Reader, and then runs. It makes no
-// difference which state is the newer one: the set goes back as well as forth.
+// A report reflects exactly the state that its Reader sees. Each entity that is reported on has one column
+// set, which reflects one state of the base and journal. Report runs that see that state share the set. A
+// run that sees any other state, older or newer, first locks the set and rereads the records that differ
+// through its Reader.
 //
-// Whoever does not see all records shares the set too. Which of them he sees is worked out once
-// for each state, and kept for the last [maxSights] of them.
+// Users with restricted access share the same set. The records visible to each are computed once per state
+// and cached for the last [maxVisibilityEntries] users.
 //
 // # Memory
 //
-// Between runs all sets together hold no more than the limit, as estimated by
-// [report.Tables.Bytes]: the sets used least recently are dropped. A set that
-// alone is too large is made anew with what the report at hand needs; if that is
-// too large as well it serves the one run and is dropped. During a run a set
-// may be larger, because what a report needs is only known once it is there.
+// Between runs, the total size of all sets, as estimated by [report.Tables.Bytes], is kept within the
+// limit by evicting the least recently used. A set that exceeds the limit by itself is rebuilt with only
+// the columns of the current report. If it is still too large, it serves that run and is dropped. A set
+// may exceed the limit during a run, because its size is known only after loading.
 type Columns struct {
-	limit int64
-	runs  atomic.Int64 // also the clock that tells which set was used last
-	scans atomic.Int64
-	reads atomic.Int64
+	limitBytes    int64
+	runs          atomic.Int64 // number of reports run; also the logical clock for LRU eviction
+	scans         atomic.Int64
+	recordsReread atomic.Int64
 
 	mu   sync.Mutex // protects sets
 	sets map[crm.EntityID]*columnSet
 }
 
-// NewColumns returns Columns without contents that hold up to limit bytes; 0 is
-// DefaultColumnBytes.
+// NewColumns returns an empty cache that holds up to limit bytes. A limit of 0 means DefaultColumnBytes.
 func NewColumns(limit int64) *Columns {
 	if limit == 0 {
 		limit = DefaultColumnBytes
 	}
-	return &Columns{limit: limit, sets: map[crm.EntityID]*columnSet{}}
+	return &Columns{limitBytes: limit, sets: map[crm.EntityID]*columnSet{}}
 }
 
-// ColumnStats describe Columns.
+// ColumnStats holds the statistics of a Columns cache.
 type ColumnStats struct {
-	Bytes   int64 // held now
-	Runs    int64 // reports answered or failed
-	Scans   int64 // times that all records of an entity were read
-	Changes int64 // single records read because they had changed
+	Bytes         int64 // current size
+	Runs          int64 // reports run, including failed ones
+	Scans         int64 // full scans of an entity
+	RecordsReread int64 // records reread because they changed
 }
 
-// Stats returns the state of the columns now.
+// Stats returns the current cache statistics.
 func (c *Columns) Stats() ColumnStats {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	st := ColumnStats{Runs: c.runs.Load(), Scans: c.scans.Load(), Changes: c.reads.Load()}
+	st := ColumnStats{Runs: c.runs.Load(), Scans: c.scans.Load(), RecordsReread: c.recordsReread.Load()}
 	for _, s := range c.sets {
 		st.Bytes += s.bytes.Load()
 	}
 	return st
 }
 
-// Run computes def, which must have been parsed with rd.Schema(), over the
-// records that rd shows. The first run of an entity, and one that needs columns
-// that no run before needed, reads all records concerned; others of that entity
-// wait. The error is ctx's if ctx ends meanwhile, one of the files', or one of
-// [report.Tables.Run].
+// Run computes def over the records that rd shows. def must have been parsed with rd.Schema(). A run that
+// needs uncached columns scans all records involved, and other runs for that entity wait. The error comes
+// from ctx, the files or [report.Tables.Run].
 func (c *Columns) Run(ctx context.Context, rd *Reader, def *report.Report) (*report.Result, error) {
-	now := c.runs.Add(1)
-	if rd.writes() {
-		return (&columnSet{owner: c}).update(ctx, rd, state{}, def)
+	runNumber := c.runs.Add(1)
+	if rd.isWritable() {
+		return (&columnSet{owner: c}).refreshAndRun(ctx, rd, readerState{}, def)
 	}
-	s := c.set(def.Entity.ID)
-	s.used.Store(now)
-	at := rd.state()
-	if result, done, err := s.run(ctx, rd, at, def); done {
+	s := c.setFor(def.Entity.ID)
+	s.lastUsed.Store(runNumber)
+	state := rd.readerState()
+	if result, done, err := s.runIfCurrent(ctx, rd, state, def); done {
 		return result, err
 	}
-	result, err := s.update(ctx, rd, at, def)
+	result, err := s.refreshAndRun(ctx, rd, state, def)
 	c.shrink()
 	return result, err
 }
 
-// A state is what a Reader of read transactions shows.
-type state struct {
-	base, over version
-	schema     uint64 // generation of the base's schema
+// A readerState identifies the snapshot that a read-only Reader sees.
+type readerState struct {
+	base, overlay    fileVersion
+	schemaGeneration uint64 // generation of the base's schema
 }
 
-// writes reports whether what the Reader shows may change under it, so that no
-// state names it.
-func (r *Reader) writes() bool {
+// isWritable reports whether the Reader uses a writable transaction. Its data can then change, so no
+// readerState identifies it.
+func (r *Reader) isWritable() bool {
 	return r.base.Writable() || r.journal != nil && r.journal.Writable()
 }
 
-func (r *Reader) state() state {
-	at := state{base: r.base.version(), schema: r.base.generation}
+func (r *Reader) readerState() readerState {
+	state := readerState{base: r.base.fileVersion(), schemaGeneration: r.base.schemaGeneration}
 	if r.journal != nil {
-		at.over = r.journal.version()
+		state.overlay = r.journal.fileVersion()
 	}
-	return at
+	return state
 }
 
-// between returns the records that may differ between two states; ok is false if
-// that is not known, or they have not the same schema.
-func (a state) between(b state) (changes []change, ok bool) {
-	base, ok := a.base.between(b.base)
-	if !ok || a.schema != b.schema {
+// changesBetween returns the records that may differ between two states. ok is false if they are unknown
+// or the schemas differ.
+func (a readerState) changesBetween(b readerState) (changes []change, ok bool) {
+	base, ok := a.base.changesBetween(b.base)
+	if !ok || a.schemaGeneration != b.schemaGeneration {
 		return nil, false
 	}
-	over, ok := a.over.between(b.over)
-	return append(base, over...), ok
+	overlay, ok := a.overlay.changesBetween(b.overlay)
+	return append(base, overlay...), ok
 }
 
-func (c *Columns) set(e crm.EntityID) *columnSet {
+func (c *Columns) setFor(e crm.EntityID) *columnSet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.sets[e]
@@ -138,15 +131,15 @@ func (c *Columns) set(e crm.EntityID) *columnSet {
 	return s
 }
 
-// shrink drops the sets used least recently until the limit is kept.
+// shrink evicts the least recently used sets until the cache is within its limit.
 func (c *Columns) shrink() {
-	for s := c.surplus(); s != nil; s = c.surplus() {
-		s.drop()
+	for s := c.nextToEvict(); s != nil; s = c.nextToEvict() {
+		s.evict()
 	}
 }
 
-// surplus returns the set to be dropped next, nil if the limit is kept.
-func (c *Columns) surplus() *columnSet {
+// nextToEvict returns the least recently used set, or nil if the cache is within its limit.
+func (c *Columns) nextToEvict() *columnSet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var oldest *columnSet
@@ -154,142 +147,143 @@ func (c *Columns) surplus() *columnSet {
 	for _, s := range c.sets {
 		n := s.bytes.Load()
 		sum += n
-		if n > 0 && (oldest == nil || s.used.Load() < oldest.used.Load()) {
+		if n > 0 && (oldest == nil || s.lastUsed.Load() < oldest.lastUsed.Load()) {
 			oldest = s
 		}
 	}
-	if sum <= c.limit {
+	if sum <= c.limitBytes {
 		return nil
 	}
 	return oldest
 }
 
-// A columnSet holds the columns of the reports about one entity, those of the
-// entities its links lead to among them.
+// A columnSet holds the columns for reports on one entity, including columns of linked entities.
 //
-// Lock order: file.swap of both files, held shared by the Reader, then
-// columnSet.mu, then Columns.mu and changeLog.mu.
+// Lock order: file.swapMu of both files (read-locked by the Reader), then columnSet.mu, then Columns.mu
+// and changeLog.mu.
 type columnSet struct {
-	owner *Columns
-	used  atomic.Int64 // Columns.runs of the last run
-	bytes atomic.Int64 // held: size, or 0 without tables
+	owner    *Columns
+	lastUsed atomic.Int64 // value of Columns.runs when the set was last used
+	bytes    atomic.Int64 // size of tables, readable without mu; 0 if tables is nil
 
-	mu       sync.RWMutex   // protects the rest; runs hold it shared
-	tables   *report.Tables // nil: none
-	at       state          // of tables
-	needs    map[need]bool  // what tables have columns for
-	entities map[crm.EntityID]bool
-	size     int64 // of tables, as last measured
-	unsized  int   // records put since then
-	sights   sights
+	mu                  sync.RWMutex       // protects the fields below; runs hold the read lock
+	tables              *report.Tables     // nil if not loaded
+	loadedState         readerState        // the state that tables reflects
+	loadedColumns       map[columnKey]bool // the columns that tables has
+	entities            map[crm.EntityID]bool
+	measuredBytes       int64 // last measured size of tables, in bytes
+	writesSinceMeasured int   // records written since measuredBytes was updated
+	visibility          visibilityCache
 }
 
-// A need is a report.Need of any schema of one generation.
-type need struct {
+// A columnKey is a report.Need expressed with IDs instead of pointers, so that it compares equal across
+// Schema values of one generation.
+type columnKey struct {
 	entity crm.EntityID
-	field  crm.FieldID // 0: only which records there are
+	field  crm.FieldID // 0 if only the record IDs are needed
 	part   string
 }
 
-func needOf(n report.Need) need {
+func columnKeyOf(n report.Need) columnKey {
 	if n.Field == nil {
-		return need{entity: n.Entity.ID}
+		return columnKey{entity: n.Entity.ID}
 	}
-	return need{n.Entity.ID, n.Field.ID, n.Part}
+	return columnKey{n.Entity.ID, n.Field.ID, n.Part}
 }
 
-// sizeEvery is how many records are put between two measurements of a set.
-const sizeEvery = 4096
+// writesPerSizeCheck is the number of record writes between size measurements of a set.
+const writesPerSizeCheck = 4096
 
-// run computes the report if the set is ready for it, together with others.
-func (s *columnSet) run(ctx context.Context, rd *Reader, at state, def *report.Report) (result *report.Result, done bool, err error) {
+// runIfCurrent computes the report under the read lock. done is false if the set must be refreshed first.
+func (s *columnSet) runIfCurrent(ctx context.Context, rd *Reader, state readerState, def *report.Report) (result *report.Result, done bool, err error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if s.tables == nil || s.at != at || !s.has(def.Needs()) {
+	if s.tables == nil || s.loadedState != state || !s.hasColumns(def.Needs()) {
 		return nil, false, nil
 	}
-	result, err = s.answer(ctx, rd, def)
+	result, err = s.runReport(ctx, rd, def)
 	return result, true, err
 }
 
-// answer computes the report of what rd shows, which is at the state of the tables.
-func (s *columnSet) answer(ctx context.Context, rd *Reader, def *report.Report) (*report.Result, error) {
+// runReport computes the report over the records visible to rd. rd must be at the same state as the
+// tables.
+func (s *columnSet) runReport(ctx context.Context, rd *Reader, def *report.Report) (*report.Result, error) {
 	ts := s.tables
-	if shown, err := s.sights.of(ctx, rd, ts, s.at, def.Needs()); err != nil {
+	if visible, err := s.visibility.visibleRecords(ctx, rd, ts, s.loadedState, def.Needs()); err != nil {
 		return nil, err
-	} else if len(shown) > 0 {
-		ts = ts.Only(shown, def.Entity.ID)
+	} else if len(visible) > 0 {
+		ts = ts.VisibleOnly(visible, def.Entity.ID)
 	}
 	return ts.Run(def)
 }
 
-func (s *columnSet) has(needs []report.Need) bool {
+func (s *columnSet) hasColumns(needs []report.Need) bool {
 	for _, n := range needs {
-		if !s.needs[needOf(n)] {
+		if !s.loadedColumns[columnKeyOf(n)] {
 			return false
 		}
 	}
 	return true
 }
 
-// update brings the set to the state of the Reader and computes the report.
-func (s *columnSet) update(ctx context.Context, rd *Reader, at state, def *report.Report) (*report.Result, error) {
+// refreshAndRun brings the set to the state of the Reader and computes the report.
+func (s *columnSet) refreshAndRun(ctx context.Context, rd *Reader, state readerState, def *report.Report) (*report.Result, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	had := s.tables != nil
-	if err := s.bring(ctx, rd.whole(), at, def); err != nil {
+	wasLoaded := s.tables != nil
+	if err := s.refresh(ctx, rd.unrestricted(), state, def); err != nil {
 		return nil, err
 	}
-	if had && s.bytes.Load() > s.owner.limit {
-		s.forget()
-		if err := s.bring(ctx, rd.whole(), at, def); err != nil {
+	if wasLoaded && s.bytes.Load() > s.owner.limitBytes {
+		s.releaseTables()
+		if err := s.refresh(ctx, rd.unrestricted(), state, def); err != nil {
 			return nil, err
 		}
 	}
-	return s.answer(ctx, rd, def)
+	return s.runReport(ctx, rd, def)
 }
 
-// bring makes the tables show the state of the Reader, with the columns that the
-// report needs. While it works the set has no tables, so that an error, or a
-// panic on a damaged page, leaves none that are half of one state.
-func (s *columnSet) bring(ctx context.Context, rd *Reader, at state, def *report.Report) error {
+// refresh updates the tables to the Reader's state and adds the columns that the report needs. It detaches
+// the tables while it works, so that an error or a panic on a corrupt page cannot leave them partly
+// updated.
+func (s *columnSet) refresh(ctx context.Context, rd *Reader, state readerState, def *report.Report) error {
 	ts := s.tables
-	changes, ok := s.at.between(at)
-	s.forget()
+	changes, ok := s.loadedState.changesBetween(state)
+	s.releaseTables()
 	if ts == nil || !ok {
 		ts, changes = report.NewTables(rd.Schema()), nil
-		s.needs, s.entities = map[need]bool{}, map[crm.EntityID]bool{}
-		s.sights.forget()
+		s.loadedColumns, s.entities = map[columnKey]bool{}, map[crm.EntityID]bool{}
+		s.visibility.reset()
 	}
 	if err := s.reread(ctx, rd, ts, changes); err != nil {
 		return err
 	}
-	if err := s.extend(ctx, rd, ts, def.Needs()); err != nil {
+	if err := s.addColumns(ctx, rd, ts, def.Needs()); err != nil {
 		return err
 	}
-	s.tables, s.at = ts, at
-	if s.unsized >= sizeEvery {
-		s.size = int64(ts.Bytes())
-		s.unsized = 0
+	s.tables, s.loadedState = ts, state
+	if s.writesSinceMeasured >= writesPerSizeCheck {
+		s.measuredBytes = int64(ts.Bytes())
+		s.writesSinceMeasured = 0
 	}
-	s.bytes.Store(s.size)
+	s.bytes.Store(s.measuredBytes)
 	return nil
 }
 
-// forget lets go of the tables.
-func (s *columnSet) forget() {
+// releaseTables drops the tables and sets the size to 0.
+func (s *columnSet) releaseTables() {
 	s.tables = nil
 	s.bytes.Store(0)
 }
 
-func (s *columnSet) drop() {
+func (s *columnSet) evict() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forget()
-	s.sights.forget()
+	s.releaseTables()
+	s.visibility.reset()
 }
 
-// reread puts the records that changed as the Reader shows them.
+// reread loads the changed records from the Reader into the tables.
 func (s *columnSet) reread(ctx context.Context, rd *Reader, ts *report.Tables, changes []change) error {
 	done := map[RecordKey]bool{}
 	for _, ch := range changes {
@@ -305,46 +299,46 @@ func (s *columnSet) reread(ctx context.Context, rd *Reader, ts *report.Tables, c
 		if err != nil {
 			return err
 		}
-		if present(rec) == 0 {
-			ts.Kill(k.Entity, k.ID)
+		if liveCount(rec) == 0 {
+			ts.Delete(k.Entity, k.ID)
 			continue
 		}
 		ts.Put(k.Entity, k.ID, rec.Value)
 	}
-	s.unsized += len(done)
-	s.owner.reads.Add(int64(len(done)))
+	s.writesSinceMeasured += len(done)
+	s.owner.recordsReread.Add(int64(len(done)))
 	return nil
 }
 
-// extend adds the columns that are needed and fills them.
-func (s *columnSet) extend(ctx context.Context, rd *Reader, ts *report.Tables, needs []report.Need) error {
+// addColumns adds the needed columns that ts lacks and loads their values.
+func (s *columnSet) addColumns(ctx context.Context, rd *Reader, ts *report.Tables, needs []report.Need) error {
 	for _, e := range ts.Extend(needs) {
 		s.entities[e.ID] = true
-		s.unsized = sizeEvery
+		s.writesSinceMeasured = writesPerSizeCheck
 		s.owner.scans.Add(1)
-		if err := rd.fill(ctx, ts, e); err != nil {
+		if err := rd.fillTables(ctx, ts, e); err != nil {
 			return err
 		}
 	}
 	for _, n := range needs {
-		s.needs[needOf(n)] = true
+		s.loadedColumns[columnKeyOf(n)] = true
 	}
 	return nil
 }
 
-// fill puts all live records of the entity.
-func (r *Reader) fill(ctx context.Context, ts *report.Tables, e *crm.Entity) error {
+// fillTables loads all live records of the entity into ts.
+func (r *Reader) fillTables(ctx context.Context, ts *report.Tables, e *crm.Entity) error {
 	var raw crm.Raw
 	get := raw.Value
-	return r.eachRaw(ctx, e.ID, &raw, func(id crm.RecordID) error {
+	return r.forEachRawRecord(ctx, e.ID, &raw, func(id crm.RecordID) error {
 		ts.Put(e.ID, id, get)
 		return nil
 	})
 }
 
-// eachRaw calls fn with the live records of the entity, each of which raw reads meanwhile.
-func (r *Reader) eachRaw(ctx context.Context, e crm.EntityID, raw *crm.Raw, fn func(crm.RecordID) error) error {
-	m := r.primary(e, false, nil)
+// forEachRawRecord loads each live record of the entity into raw and calls fn with its ID.
+func (r *Reader) forEachRawRecord(ctx context.Context, e crm.EntityID, raw *crm.Raw, fn func(crm.RecordID) error) error {
+	m := r.mergeRecords(e, false, nil)
 	for n := 0; m.next(); n++ {
 		if n%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
@@ -353,11 +347,11 @@ func (r *Reader) eachRaw(ctx context.Context, e crm.EntityID, raw *crm.Raw, fn f
 			return err
 		}
 		if raw.Deleted() {
-			continue // by the overlay
+			continue // deleted in the overlay
 		}
 		err := fn(m.key.ID)
-		if damage := raw.Err(); damage != nil {
-			return r.unreadable(m.key, m.over, damage)
+		if decodeErr := raw.Err(); decodeErr != nil {
+			return r.corruptRecordError(m.key, m.inOverlay, decodeErr)
 		}
 		if err != nil {
 			return err
@@ -366,17 +360,17 @@ func (r *Reader) eachRaw(ctx context.Context, e crm.EntityID, raw *crm.Raw, fn f
 	return nil
 }
 
-// readRaw makes raw read the record that a merge of primary has found.
+// readRaw loads the current record of m into raw. m must come from mergeRecords.
 func (r *Reader) readRaw(m *merge, raw *crm.Raw) error {
-	body, err := unseal(r.base.recordKey(m.key), m.value)
+	body, err := verifyChecksum(r.base.recordKey(m.key), m.value)
 	if err == nil {
 		err = raw.Reset(m.key.Entity, m.key.ID, body)
 	}
-	if err == nil && raw.Deleted() && !m.over {
-		err = errRow
+	if err == nil && raw.Deleted() && !m.inOverlay {
+		err = errDanglingRow
 	}
 	if err != nil {
-		return r.unreadable(m.key, m.over, err)
+		return r.corruptRecordError(m.key, m.inOverlay, err)
 	}
 	return nil
 }

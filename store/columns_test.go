@@ -18,8 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/report"
 )
 
-// The reports of these tests: of two entities, over a link, of fields that are
-// no cells, with a filter.
+// columnReports covers two entities, links, system fields and filters.
 var columnReports = []struct{ entity, groups, measures, where string }{
 	{"deal", "stage", "count,sum(amount)", ""},
 	{"deal", "account.name,stage", "count,max(amount)", `stage != "lost"`},
@@ -29,14 +28,14 @@ var columnReports = []struct{ entity, groups, measures, where string }{
 	{"account", "id", "count", `"vip" in tags`},
 }
 
-// parseReport returns one of columnReports.
+// parseReport parses the entry of columnReports at index n.
 func parseReport(s *crm.Schema, n int) (*report.Report, error) {
 	c := columnReports[n]
 	return report.Parse(s, s.Entity(c.entity), c.groups, c.measures, c.where, "", 0)
 }
 
-// scanned computes the report the plain way: decode all, keep nothing.
-func scanned(rd *Reader, def *report.Report) (*report.Result, error) {
+// runReportByScan computes the report with an uncached full scan.
+func runReportByScan(rd *Reader, def *report.Report) (*report.Result, error) {
 	ts := report.NewTables(rd.Schema())
 	for _, e := range ts.Extend(def.Needs()) {
 		for rec, err := range rd.Scan(e) {
@@ -49,45 +48,43 @@ func scanned(rd *Reader, def *report.Report) (*report.Result, error) {
 	return ts.Run(def)
 }
 
-// compareReport returns an error unless the columns tell of report n what a
-// plain scan tells.
+// compareReport returns an error if the cached result of report n differs from a full scan.
 func compareReport(c *Columns, rd *Reader, n int) error {
 	def, err := parseReport(rd.Schema(), n)
 	if err != nil {
 		return err
 	}
-	want, err := scanned(rd, def)
+	want, err := runReportByScan(rd, def)
 	if err != nil {
 		return err
 	}
 	got, err := c.Run(context.Background(), rd, def)
 	if err == nil && !sameResult(got, want) {
-		err = fmt.Errorf("report %d: the columns tell %v, the records %v", n, got, want)
+		err = fmt.Errorf("report %d: got %v from the cache, want %v", n, got, want)
 	}
 	return err
 }
 
 func sameResult(a, b *report.Result) bool {
 	sameRow := func(a, b []crm.Value) bool { return slices.EqualFunc(a, b, crm.Value.Equal) }
-	return a.Scanned == b.Scanned && a.Mixed == b.Mixed && slices.Equal(a.Columns, b.Columns) && sameRow(a.Totals, b.Totals) &&
+	return a.Scanned == b.Scanned && a.MixedCurrencies == b.MixedCurrencies && slices.Equal(a.Columns, b.Columns) && sameRow(a.Totals, b.Totals) &&
 		slices.EqualFunc(a.Rows, b.Rows, sameRow)
 }
 
-// TestColumns_RandomChanges reports after each of many changes of every kind, to
-// base, overlay, schema and the files themselves, from the newest state and from
-// older ones that are still being read.
+// TestColumns_RandomChanges applies random changes to the base, overlay, schema and files. After each one
+// it checks reports on the latest snapshot and on an older one that is still open.
 func TestColumns_RandomChanges(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 2))
-			db, j, m, c := openCatalog(t), openJournal(t), newModel(), NewColumns(0)
+			db, j, m, c := openBaseWithSchema(t), openJournal(t), newModel(), NewColumns(0)
 			for range 150 {
 				switch rnd.IntN(12) {
 				case 0:
 					changeFile(t, rnd, db, j)
 				case 1:
 					m.rev++
-					put(t, db, metadata(m.rev, dealWith(rnd.IntN(4)))...)
+					put(t, db, metadataRecords(m.rev, dealEntityWithExtraFields(rnd.IntN(4)))...)
 				case 2, 3, 4:
 					changeOverlay(t, rnd, db, j)
 				default:
@@ -103,16 +100,16 @@ func TestColumns_RandomChanges(t *testing.T) {
 					return compareReport(c, older, rnd.IntN(len(columnReports)))
 				})
 			}
-			if st := c.Stats(); st.Runs != 300 || st.Changes == 0 || st.Scans > st.Runs {
-				t.Errorf("%+v: the columns were not kept up to date, but made anew", st)
+			if st := c.Stats(); st.Runs != 300 || st.RecordsReread == 0 || st.Scans > st.Runs {
+				t.Errorf("%+v: the columns were rebuilt, want incremental updates", st)
 			}
 		})
 	}
 }
 
-// dealWith is the deal with n more fields. Of an odd number, its stage is of
-// another kind, and those that are set are none of it.
-func dealWith(n int) *crm.Entity {
+// dealEntityWithExtraFields returns the deal entity with n extra fields. If n is odd, stage has a
+// different kind, which the stored values do not match.
+func dealEntityWithExtraFields(n int) *crm.Entity {
 	e := dealEntity()
 	if n%2 == 1 {
 		i := slices.IndexFunc(e.Fields, func(f *crm.Field) bool { return f.ID == dealStage })
@@ -128,11 +125,11 @@ func changeOverlay(t *testing.T, rnd *rand.Rand, db *DB, j *Journal) {
 	t.Helper()
 	var s *crm.Schema
 	view(t, db, func(tx *Tx) error { s = tx.Schema(); return nil })
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		if rnd.IntN(3) > 0 {
 			return tx.PutOverlay(s, randomRecord(rnd, crm.Pending, 20))
 		}
-		for _, k := range slices.Collect(tx.Overlaid()) {
+		for _, k := range slices.Collect(tx.OverlayKeys()) {
 			if rnd.IntN(2) == 0 {
 				if err := tx.DropOverlay(s, k.Entity, k.ID); err != nil {
 					return err
@@ -152,15 +149,15 @@ func changeFile(t *testing.T, rnd *rand.Rand, db *DB, j *Journal) {
 	case 1:
 		err = j.Compact()
 	default:
-		err = db.Replace(copyOf(t, db))
+		err = db.Replace(copyDB(t, db))
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// copyOf returns the path of a copy of the file.
-func copyOf(t *testing.T, db *DB) string {
+// copyDB returns the path of a copy of the file.
+func copyDB(t *testing.T, db *DB) string {
 	t.Helper()
 	var b bytes.Buffer
 	view(t, db, func(tx *Tx) error { _, err := tx.WriteTo(&b); return err })
@@ -171,8 +168,8 @@ func copyOf(t *testing.T, db *DB) string {
 	return path
 }
 
-// someDeals puts an account with n deals.
-func someDeals(t testing.TB, db *DB, n int) *crm.Record {
+// putDeals puts an account with n deals.
+func putDeals(t testing.TB, db *DB, n int) *crm.Record {
 	t.Helper()
 	a := account(1, 16, 2, "Acme")
 	all := []*crm.Record{a}
@@ -183,8 +180,8 @@ func someDeals(t testing.TB, db *DB, n int) *crm.Record {
 	return a
 }
 
-// base runs fn with a Reader of the base alone.
-func base(t testing.TB, db *DB, fn func(*Reader) error) {
+// readBase runs fn with a Reader that has no overlay.
+func readBase(t testing.TB, db *DB, fn func(*Reader) error) {
 	t.Helper()
 	view(t, db, func(tx *Tx) error {
 		rd, err := NewReader(tx, nil)
@@ -196,13 +193,13 @@ func base(t testing.TB, db *DB, fn func(*Reader) error) {
 }
 
 func TestColumns_ReadOnlyWhatChanged(t *testing.T) {
-	db, c := openCatalog(t), NewColumns(0)
-	a := someDeals(t, db, 50)
+	db, c := openBaseWithSchema(t), NewColumns(0)
+	a := putDeals(t, db, 50)
 	check := func(wantScans, wantChanges int64) {
 		t.Helper()
-		base(t, db, func(rd *Reader) error { return compareReport(c, rd, 1) })
-		if st := c.Stats(); st.Scans != wantScans || st.Changes != wantChanges {
-			t.Fatalf("%d scans and %d changes, want %d and %d", st.Scans, st.Changes, wantScans, wantChanges)
+		readBase(t, db, func(rd *Reader) error { return compareReport(c, rd, 1) })
+		if st := c.Stats(); st.Scans != wantScans || st.RecordsReread != wantChanges {
+			t.Fatalf("%d scans and %d changes, want %d and %d", st.Scans, st.RecordsReread, wantScans, wantChanges)
 		}
 	}
 	check(2, 0)
@@ -210,17 +207,17 @@ func TestColumns_ReadOnlyWhatChanged(t *testing.T) {
 	put(t, db, deal(100, a, 3, "Deal", 7000), deal(101, a, 3, "Deal", 7000))
 	put(t, db, deal(101, a, 4, "Deal", 7500))
 	check(2, 2)
-	base(t, db, func(older *Reader) error {
+	readBase(t, db, func(older *Reader) error {
 		update(t, db, func(tx *Tx) error { _, err := tx.Drop(entityAccount, a.ID); return err })
 		check(2, 3)
-		if err := compareReport(c, older, 1); err != nil { // goes back
+		if err := compareReport(c, older, 1); err != nil { // moves the cache to the older state
 			return err
 		}
-		check(2, 5) // and forth
+		check(2, 5) // moves the cache back to the latest state
 		return nil
 	})
-	undone := errors.New("undone")
-	if err := db.Update(func(tx *Tx) error { return errors.Join(tx.Put(deal(100, a, 5, "Deal", 1)), undone) }); !errors.Is(err, undone) {
+	errRollback := errors.New("undone")
+	if err := db.Update(func(tx *Tx) error { return errors.Join(tx.Put(deal(100, a, 5, "Deal", 1)), errRollback) }); !errors.Is(err, errRollback) {
 		t.Fatal(err)
 	}
 	check(2, 5)
@@ -230,15 +227,15 @@ func TestColumns_ReadOnlyWhatChanged(t *testing.T) {
 	check(4, 5)
 }
 
-// TestColumns_ReplacedFile puts a file with other records and the same number of
-// commits in place.
+// TestColumns_ReplacedFile replaces the file with one that has different records but the same number of
+// commits.
 func TestColumns_ReplacedFile(t *testing.T) {
-	db, other, c := openCatalog(t), openCatalog(t), NewColumns(0)
-	someDeals(t, db, 10)
-	someDeals(t, other, 20)
+	db, other, c := openBaseWithSchema(t), openBaseWithSchema(t), NewColumns(0)
+	putDeals(t, db, 10)
+	putDeals(t, other, 20)
 	check := func() {
 		t.Helper()
-		base(t, db, func(rd *Reader) error { return compareReport(c, rd, 0) })
+		readBase(t, db, func(rd *Reader) error { return compareReport(c, rd, 0) })
 	}
 	check()
 	if err := other.Close(); err != nil {
@@ -250,16 +247,17 @@ func TestColumns_ReplacedFile(t *testing.T) {
 	check()
 }
 
-// TestColumns_OfSeveralFiles reports over one base, over another and over one
-// with a journal, from the same columns.
+// TestColumns_OfSeveralFiles uses one cache for two bases, with and without a journal.
 func TestColumns_OfSeveralFiles(t *testing.T) {
-	db, other, j, c := openCatalog(t), openCatalog(t), openJournal(t), NewColumns(0)
-	someDeals(t, db, 10)
-	a := someDeals(t, other, 20)
-	updateJournal(t, j, func(tx *JTx) error { return tx.PutOverlay(schemaOf(t, other), deal(900, a, crm.Pending, "New", 5)) })
+	db, other, j, c := openBaseWithSchema(t), openBaseWithSchema(t), openJournal(t), NewColumns(0)
+	putDeals(t, db, 10)
+	a := putDeals(t, other, 20)
+	updateJournal(t, j, func(tx *JournalTx) error {
+		return tx.PutOverlay(schemaOf(t, other), deal(900, a, crm.Pending, "New", 5))
+	})
 	for range 2 {
-		for _, in := range []*DB{db, other} {
-			base(t, in, func(rd *Reader) error { return compareReport(c, rd, 0) })
+		for _, source := range []*DB{db, other} {
+			readBase(t, source, func(rd *Reader) error { return compareReport(c, rd, 0) })
 		}
 		read(t, other, j, func(rd *Reader) error {
 			return compareReport(c, rd, 0)
@@ -273,12 +271,12 @@ func schemaOf(t testing.TB, db *DB) (s *crm.Schema) {
 	return s
 }
 
-// TestColumns_InAWritableTransaction sees the transaction's own writes, which
-// nobody else may be told.
+// TestColumns_InAWritableTransaction checks that a report sees its transaction's uncommitted writes and
+// that other readers do not.
 func TestColumns_InAWritableTransaction(t *testing.T) {
-	db, c := openCatalog(t), NewColumns(0)
-	a := someDeals(t, db, 10)
-	base(t, db, func(rd *Reader) error {
+	db, c := openBaseWithSchema(t), NewColumns(0)
+	a := putDeals(t, db, 10)
+	readBase(t, db, func(rd *Reader) error {
 		return compareReport(c, rd, 0)
 	})
 	update(t, db, func(tx *Tx) error {
@@ -293,32 +291,32 @@ func TestColumns_InAWritableTransaction(t *testing.T) {
 			if err := compareReport(c, rd, 0); err != nil {
 				return err
 			}
-			base(t, db, func(rd *Reader) error { return compareReport(c, rd, 0) })
+			readBase(t, db, func(rd *Reader) error { return compareReport(c, rd, 0) })
 		}
 		return nil
 	})
 }
 
-// TestColumns_Limit keeps to the limit by dropping what was used least recently.
+// TestColumns_Limit checks that LRU eviction enforces the memory limit.
 func TestColumns_Limit(t *testing.T) {
-	db := openCatalog(t)
-	someDeals(t, db, 500)
+	db := openBaseWithSchema(t)
+	putDeals(t, db, 500)
 	sizes, unlimited := make([]int64, len(columnReports)), NewColumns(0)
 	run := func(c *Columns, n int) ColumnStats {
 		t.Helper()
-		base(t, db, func(rd *Reader) error { return compareReport(c, rd, n) })
+		readBase(t, db, func(rd *Reader) error { return compareReport(c, rd, n) })
 		return c.Stats()
 	}
 	for n := range columnReports {
 		sizes[n] = run(NewColumns(0), n).Bytes
 		run(unlimited, n)
 	}
-	const deals, named, times, accounts = 0, 1, 2, 4
+	const deals, byName, byTime, accounts = 0, 1, 2, 4
 
 	c := NewColumns(sizes[deals])
 	run(c, deals)
 	if st := run(c, accounts); st.Bytes != sizes[accounts] {
-		t.Errorf("%d bytes after a report that left no room, want its %d", st.Bytes, sizes[accounts])
+		t.Errorf("got %d bytes after eviction, want %d", st.Bytes, sizes[accounts])
 	}
 	before := c.Stats().Scans
 	run(c, accounts)
@@ -326,38 +324,38 @@ func TestColumns_Limit(t *testing.T) {
 		t.Errorf("%d bytes, want %d; %d scans, want %d", st.Bytes, sizes[deals], st.Scans, before+1)
 	}
 
-	c = NewColumns(max(sizes[named], sizes[times]))
-	run(c, named)
-	if st := run(c, times); st.Bytes != sizes[times] {
-		t.Errorf("%d bytes, want %d: columns of another report about deals are in the way", st.Bytes, sizes[times])
+	c = NewColumns(max(sizes[byName], sizes[byTime]))
+	run(c, byName)
+	if st := run(c, byTime); st.Bytes != sizes[byTime] {
+		t.Errorf("%d bytes, want %d: the columns of the previous deal report were not evicted", st.Bytes, sizes[byTime])
 	}
 
 	c = NewColumns(sizes[deals] - 1)
 	for range 2 {
 		if st := run(c, deals); st.Bytes != 0 {
-			t.Errorf("%d bytes of a report that is too large were kept", st.Bytes)
+			t.Errorf("got %d bytes cached for an oversized report, want 0", st.Bytes)
 		}
 	}
 	if st := unlimited.Stats(); st.Bytes <= slices.Max(sizes) {
-		t.Errorf("%d bytes of several reports", st.Bytes)
+		t.Errorf("got %d bytes for all reports, want more than for any one", st.Bytes)
 	}
 }
 
-// TestColumns_NeverHalf ends a run in the middle and runs again.
-func TestColumns_NeverHalf(t *testing.T) {
-	db, c := openCatalog(t), NewColumns(0)
-	a := someDeals(t, db, 10)
-	base(t, db, func(rd *Reader) error { return compareReport(c, rd, 0) })
-	ended, end := context.WithCancel(context.Background())
-	end()
-	for _, n := range []int{2, 0, 4} { // more columns, what changed, and another entity
-		base(t, db, func(rd *Reader) error {
+// TestColumns_CanceledRunLeavesNoPartialState cancels a run and checks that the next one is correct.
+func TestColumns_CanceledRunLeavesNoPartialState(t *testing.T) {
+	db, c := openBaseWithSchema(t), NewColumns(0)
+	a := putDeals(t, db, 10)
+	readBase(t, db, func(rd *Reader) error { return compareReport(c, rd, 0) })
+	canceledCtx, cancel := context.WithCancel(context.Background())
+	cancel()
+	for _, n := range []int{2, 0, 4} { // new columns, changed records, another entity
+		readBase(t, db, func(rd *Reader) error {
 			def, err := parseReport(rd.Schema(), n)
 			if err != nil {
 				return err
 			}
-			if _, err := c.Run(ended, rd, def); !errors.Is(err, context.Canceled) {
-				t.Errorf("report %d ends with %v", n, err)
+			if _, err := c.Run(canceledCtx, rd, def); !errors.Is(err, context.Canceled) {
+				t.Errorf("report %d: got %v, want context.Canceled", n, err)
 			}
 			return compareReport(c, rd, n)
 		})
@@ -366,9 +364,9 @@ func TestColumns_NeverHalf(t *testing.T) {
 }
 
 func TestColumns_Damage(t *testing.T) {
-	db, c := openCatalog(t), NewColumns(0)
-	a := someDeals(t, db, 10)
-	damage := func(value func(old []byte) []byte) {
+	db, c := openBaseWithSchema(t), NewColumns(0)
+	a := putDeals(t, db, 10)
+	overwriteRecord := func(value func(old []byte) []byte) {
 		update(t, db, func(tx *Tx) error {
 			k := RecordKey{entityDeal, recordID(105)}
 			b := tx.liveBucket(k.Entity)
@@ -376,35 +374,39 @@ func TestColumns_Damage(t *testing.T) {
 		})
 	}
 	key := RecordKey{entityDeal, recordID(105)}.bytes()
-	whole := deal(105, a, 2, "Deal 5", 5)
+	intact := deal(105, a, 2, "Deal 5", 5)
 	for name, value := range map[string]func([]byte) []byte{
-		"seal":    func(v []byte) []byte { v[len(v)-1]++; return v },
-		"short":   func([]byte) []byte { return seal(key, []byte{1, 0, 16}) },
-		"value":   func(v []byte) []byte { v[len(v)-6] = 0xff; return closeSeal(key, v) },
-		"dead":    func([]byte) []byte { d := whole.Clone(); d.Deleted = true; return seal(key, crm.AppendRecord(nil, d)) },
+		"checksum": func(v []byte) []byte { v[len(v)-1]++; return v },
+		"short":    func([]byte) []byte { return addChecksum(key, []byte{1, 0, 16}) },
+		"value":    func(v []byte) []byte { v[len(v)-6] = 0xff; return fillChecksum(key, v) },
+		"dead": func([]byte) []byte {
+			d := intact.Clone()
+			d.Deleted = true
+			return addChecksum(key, crm.AppendRecord(nil, d))
+		},
 		"nothing": func([]byte) []byte { return nil },
 	} {
-		damage(value)
-		base(t, db, func(rd *Reader) error {
+		overwriteRecord(value)
+		readBase(t, db, func(rd *Reader) error {
 			def, err := parseReport(rd.Schema(), 0)
 			if err != nil {
 				return err
 			}
 			if _, err := c.Run(context.Background(), rd, def); crm.CodeOf(err) != crm.CodeCorrupt {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: got %v, want code corrupt", name, err)
 			}
 			return nil
 		})
-		damage(func([]byte) []byte { return seal(key, crm.AppendRecord(nil, whole)) })
-		base(t, db, func(rd *Reader) error { return compareReport(c, rd, 0) })
+		overwriteRecord(func([]byte) []byte { return addChecksum(key, crm.AppendRecord(nil, intact)) })
+		readBase(t, db, func(rd *Reader) error { return compareReport(c, rd, 0) })
 		c = NewColumns(0)
 	}
 }
 
-// TestColumns_Concurrent has many readers report while the records change.
+// TestColumns_Concurrent runs reports concurrently while records change.
 func TestColumns_Concurrent(t *testing.T) {
-	db, j, c := openCatalog(t), openJournal(t), NewColumns(200_000)
-	a := someDeals(t, db, 300)
+	db, j, c := openBaseWithSchema(t), openJournal(t), NewColumns(200_000)
+	a := putDeals(t, db, 300)
 	s := schemaOf(t, db)
 	var writing atomic.Bool
 	writing.Store(true)
@@ -424,7 +426,7 @@ func TestColumns_Concurrent(t *testing.T) {
 	writers.Go(func() {
 		for n := range 60 {
 			r := deal(100+n%50, a, crm.Pending, "Deal", int64(-n))
-			if err := j.Update(func(tx *JTx) error { return tx.PutOverlay(s, r) }); err != nil {
+			if err := j.Update(func(tx *JournalTx) error { return tx.PutOverlay(s, r) }); err != nil {
 				t.Error(err)
 			}
 		}
@@ -432,7 +434,7 @@ func TestColumns_Concurrent(t *testing.T) {
 	for n := range 4 {
 		readers.Go(func() {
 			for i := n; writing.Load() || i < n+len(columnReports); i++ {
-				err := j.View(func(jtx *JTx) error {
+				err := j.View(func(jtx *JournalTx) error {
 					return db.View(func(tx *Tx) error {
 						rd, err := NewReader(tx, jtx)
 						if err != nil {
@@ -451,7 +453,7 @@ func TestColumns_Concurrent(t *testing.T) {
 	writing.Store(false)
 	readers.Wait()
 	if st := c.Stats(); st.Bytes > 200_000 {
-		t.Errorf("%d bytes are held", st.Bytes)
+		t.Errorf("got %d bytes cached, want at most 200000", st.Bytes)
 	}
 }
 
@@ -463,28 +465,28 @@ func TestChangeLog_Bounds(t *testing.T) {
 		l.add(commit, nil)
 	}
 	if len(l.changes) > 2*maxChanges {
-		t.Errorf("%d changes are remembered", len(l.changes))
+		t.Errorf("the log holds %d changes, over its limit", len(l.changes))
 	}
 	for _, c := range []struct {
 		low, high, want int
 		ok              bool
-	}{{199, 200, 1000, true}, {150, 199, 49_000, true}, {140, 140, 0, true}, {1, 200, 0, false}, {l.since, 200, (200 - l.since) * 1000, true}, {l.since - 1, 200, 0, false}} {
-		got, ok := l.span(c.low, c.high)
+	}{{199, 200, 1000, true}, {150, 199, 49_000, true}, {140, 140, 0, true}, {1, 200, 0, false}, {l.completeAfter, 200, (200 - l.completeAfter) * 1000, true}, {l.completeAfter - 1, 200, 0, false}} {
+		got, ok := l.changesInRange(c.low, c.high)
 		if len(got) != c.want || ok != c.ok {
-			t.Errorf("span(%d, %d) = %d changes, %v; want %d, %v", c.low, c.high, len(got), ok, c.want, c.ok)
+			t.Errorf("changesInRange(%d, %d) = %d changes, %v; want %d, %v", c.low, c.high, len(got), ok, c.want, c.ok)
 		}
 	}
 	l.add(201, make([]RecordKey, maxChanges+1))
-	if _, ok := l.span(200, 201); ok || len(l.changes) > 0 {
-		t.Errorf("a huge commit is remembered: %d changes", len(l.changes))
+	if _, ok := l.changesInRange(200, 201); ok || len(l.changes) > 0 {
+		t.Errorf("an oversized commit was logged: %d changes", len(l.changes))
 	}
-	if got, ok := l.span(201, 202); !ok || len(got) != 0 {
-		t.Errorf("what follows a huge commit is %v, %v", got, ok)
+	if got, ok := l.changesInRange(201, 202); !ok || len(got) != 0 {
+		t.Errorf("changesInRange after an oversized commit = %v, %v; want empty, true", got, ok)
 	}
 }
 
-// The columns' benchmarks are over the stock catalogue: benchLines lines, three
-// an order.
+// benchLines is the number of order lines in the column benchmarks, which use the built-in catalog. Each
+// order has three.
 const benchLines = 300_000
 
 func benchLine(n int, rev crm.Rev) *crm.Record {
@@ -521,11 +523,11 @@ func benchSales(b *testing.B) *DB {
 	b.Helper()
 	db := openBase(b)
 	for _, e := range catalog.Entities() {
-		put(b, db, metadata(1, e)...)
+		put(b, db, metadataRecords(1, e)...)
 	}
 	for n := 0; n < benchLines; {
 		update(b, db, func(tx *Tx) error {
-			for end := n + 30_000; n < end; n++ {
+			for batchEnd := n + 30_000; n < batchEnd; n++ {
 				if err := tx.Put(benchLine(n, 2)); err != nil {
 					return err
 				}
@@ -541,8 +543,8 @@ func benchSales(b *testing.B) *DB {
 	return db
 }
 
-// BenchmarkColumns reports the revenue of 36 months by region: with the columns
-// there, after one record changed, and from nothing, also the plain way.
+// BenchmarkColumns reports 36 months of revenue by region: with a warm cache, after one change, with a
+// cold cache, and with a plain scan.
 func BenchmarkColumns(b *testing.B) {
 	db := benchSales(b)
 	s := schemaOf(b, db)
@@ -552,7 +554,7 @@ func BenchmarkColumns(b *testing.B) {
 		b.Fatal(err)
 	}
 	run := func(b *testing.B, c *Columns) {
-		base(b, db, func(rd *Reader) error { _, err := c.Run(context.Background(), rd, def); return err })
+		readBase(b, db, func(rd *Reader) error { _, err := c.Run(context.Background(), rd, def); return err })
 	}
 	c := NewColumns(0)
 	run(b, c)
@@ -577,7 +579,7 @@ func BenchmarkColumns(b *testing.B) {
 	})
 	b.Run("plain", func(b *testing.B) {
 		for b.Loop() {
-			base(b, db, func(rd *Reader) error { _, err := scanned(rd, def); return err })
+			readBase(b, db, func(rd *Reader) error { _, err := runReportByScan(rd, def); return err })
 		}
 	})
 }

@@ -6,14 +6,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Count returns how many live records the entity has. It looks at each pending
-// one, which takes about 0.1 µs; where not all are shown, at each of them.
+// Count returns the number of live records of the entity. It adjusts the base's stored count for each
+// record with pending edits, at about 0.1 µs each. If the Reader hides some records, it checks every
+// record instead.
 func (r *Reader) Count(e crm.EntityID) (int, error) {
-	if !r.Whole(e) {
-		return r.count(r.primary(e, false, nil), 0)
+	if !r.ShowsAll(e) {
+		return r.countVisible(r.mergeRecords(e, false, nil), 0)
 	}
 	n, err := r.base.Count(e)
-	if r.over == nil || err != nil {
+	if r.overlay == nil || err != nil {
 		return n, err
 	}
 	live := r.base.liveBucket(e)
@@ -21,7 +22,7 @@ func (r *Reader) Count(e crm.EntityID) (int, error) {
 	if live != nil {
 		newest, _ = live.Cursor().Last()
 	}
-	for k, deleted := range r.over.overlaid(entityKey(e)) {
+	for k, deleted := range r.overlay.overlayKeysWithPrefix(entityKey(e)) {
 		if !deleted {
 			n++
 		}
@@ -32,19 +33,19 @@ func (r *Reader) Count(e crm.EntityID) (int, error) {
 	return n, nil
 }
 
-// CountChildren returns how many live records of c.Entity have parent in the link c.Field,
-// counted up to most. Where all are shown it reads no record, so it takes about 0.1 µs each.
-func (r *Reader) CountChildren(c crm.Child, parent crm.RecordID, most int) (int, error) {
+// CountChildren counts, up to limit, the live records of c.Entity whose link c.Field is parent. If all
+// records are visible it reads only the index, at about 0.1 µs per row.
+func (r *Reader) CountChildren(c crm.Child, parent crm.RecordID, limit int) (int, error) {
 	x := indexOn(c.Entity, c.Field)
 	if x == nil {
 		return 0, nil
 	}
-	m := r.rows(spaceIndex, c.Entity.ID, x.ID, prefixRange(crm.AppendKey(nil, crm.LinkValue(parent))))
-	if !r.Whole(c.Entity.ID) {
-		return r.count(m, most)
+	m := r.mergeRows(spaceIndex, c.Entity.ID, x.ID, prefixRange(crm.AppendKey(nil, crm.LinkValue(parent))))
+	if !r.ShowsAll(c.Entity.ID) {
+		return r.countVisible(m, limit)
 	}
 	n := 0
-	for n < most && m.next() {
+	for n < limit && m.next() {
 		n++
 	}
 	return n, nil

@@ -7,58 +7,58 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// A keyRange is the keys from lo on and below hi; nil is no bound.
+// A keyRange is the keys in [lo, hi). A nil lo or hi leaves that end unbounded.
 type keyRange struct{ lo, hi []byte }
 
-func prefixRange(p []byte) keyRange { return keyRange{p, after(p)} }
+func prefixRange(p []byte) keyRange { return keyRange{p, prefixEnd(p)} }
 
-func (r keyRange) holds(k []byte) bool {
+func (r keyRange) contains(k []byte) bool {
 	return bytes.Compare(k, r.lo) >= 0 && (r.hi == nil || bytes.Compare(k, r.hi) < 0)
 }
 
-// A source is keys in order: those of a bucket, or sorted rows in memory.
-type source struct {
+// A rowSource is an ordered set of keys: a bucket, or sorted rows in memory.
+type rowSource struct {
 	bucket *table
 	rows   []row
 }
 
-// A rowCursor walks the keys of a source inside a range, up or down. key is nil
-// at the end; key and value are valid until next.
+// A rowCursor iterates over a range of a rowSource in either direction. key is nil at the end. key and
+// value are valid until the next call to next.
 type rowCursor struct {
 	keyRange
 	desc       bool
 	key, value []byte
 
-	bolt *bolt.Cursor
-	rows []row
-	at   int
+	bolt     *bolt.Cursor
+	rows     []row
+	rowIndex int
 }
 
-func newRowCursor(s source, r keyRange, desc bool) *rowCursor {
+func newRowCursor(s rowSource, r keyRange, desc bool) *rowCursor {
 	c := &rowCursor{keyRange: r, desc: desc, rows: s.rows}
 	if s.bucket != nil {
 		c.bolt = s.bucket.Cursor()
 	}
 	if c.bolt != nil {
-		c.stop(c.seek())
+		c.moveTo(c.seekStart())
 		return c
 	}
 	bound := r.lo
 	if desc {
 		bound = r.hi
 	}
-	c.at = len(c.rows)
+	c.rowIndex = len(c.rows)
 	if bound != nil || !desc {
-		c.at = sort.Search(len(c.rows), func(i int) bool { return bytes.Compare(c.rows[i].key, bound) >= 0 })
+		c.rowIndex = sort.Search(len(c.rows), func(i int) bool { return bytes.Compare(c.rows[i].key, bound) >= 0 })
 	}
 	if desc {
-		c.at--
+		c.rowIndex--
 	}
-	c.stop(c.row())
+	c.moveTo(c.currentRow())
 	return c
 }
 
-func (c *rowCursor) seek() (k, v []byte) {
+func (c *rowCursor) seekStart() (k, v []byte) {
 	if !c.desc {
 		return c.bolt.Seek(c.lo)
 	}
@@ -70,31 +70,31 @@ func (c *rowCursor) seek() (k, v []byte) {
 	return c.bolt.Last()
 }
 
-func (c *rowCursor) row() (k, v []byte) {
-	if c.at < 0 || c.at >= len(c.rows) {
+func (c *rowCursor) currentRow() (k, v []byte) {
+	if c.rowIndex < 0 || c.rowIndex >= len(c.rows) {
 		return nil, nil
 	}
-	return c.rows[c.at].key, c.rows[c.at].value
+	return c.rows[c.rowIndex].key, c.rows[c.rowIndex].value
 }
 
 func (c *rowCursor) next() {
 	switch {
 	case c.bolt != nil && c.desc:
-		c.stop(c.bolt.Prev())
+		c.moveTo(c.bolt.Prev())
 	case c.bolt != nil:
-		c.stop(c.bolt.Next())
+		c.moveTo(c.bolt.Next())
 	case c.desc:
-		c.at--
-		c.stop(c.row())
+		c.rowIndex--
+		c.moveTo(c.currentRow())
 	default:
-		c.at++
-		c.stop(c.row())
+		c.rowIndex++
+		c.moveTo(c.currentRow())
 	}
 }
 
-// stop takes the key, or ends the walk where it leaves the range.
-func (c *rowCursor) stop(k, v []byte) {
-	if k == nil || !c.holds(k) {
+// moveTo makes k the current key, or ends the iteration if k is out of range.
+func (c *rowCursor) moveTo(k, v []byte) {
+	if k == nil || !c.contains(k) {
 		k, v = nil, nil
 	}
 	c.key, c.value = k, v

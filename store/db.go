@@ -7,28 +7,28 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A DB is an open base file. Its methods may be called by any goroutine.
+// A DB is an open base file. It is safe for concurrent use.
 type DB struct {
 	*file
 	schemas schemaCache
 	digests digestCache
 }
 
-// Open opens the base file at path and creates it if there is none. Errors are
-// of code locked (another process has it), format (not a base file, or of
-// another format version), corrupt (damaged or cut off), disk_full, forbidden or
-// not_found (no such directory), and name the file and the remedy. Rows that
-// another version of the program wrote are rebuilt, unless the file is opened
-// for reading only: lists and searches may then miss records.
+// Open opens the base file at path, creating it if needed. Errors include the path and a suggested fix.
+// The error code is one of: locked (open in another process), format (not a base file, or another format
+// version), corrupt (corrupt or truncated), disk_full, forbidden and not_found (no such directory).
+//
+// Indexes and other derived data that another Tradepost version wrote are rebuilt. A read-only open skips
+// the rebuild, so lists and searches may miss records.
 func Open(path string, o Options) (*DB, error) {
 	f, err := openFile(path, baseFile, o)
 	if err != nil {
 		return nil, err
 	}
 	db := &DB{file: f}
-	f.swapped = db.forget
+	f.onSwap = db.resetCaches
 	if !o.ReadOnly {
-		if err := db.complete(db.upgradeRows); err != nil {
+		if err := db.finishOpen(db.upgradeRows); err != nil {
 			return nil, err
 		}
 	}
@@ -42,18 +42,18 @@ func (db *DB) View(fn func(*Tx) error) error {
 		return err
 	}
 	defer tx.Rollback()
-	return tx.guard(func() error { return fn(tx) })
+	return tx.recoverCorruption(func() error { return fn(tx) })
 }
 
-// Update runs fn in a writable transaction and commits it if fn returns nil and has
-// not committed it itself. When Update returns nil the writes are durable.
+// Update runs fn in a writable transaction. If fn returns nil and has not ended the transaction itself,
+// Update commits it. When Update returns nil, the committed writes are durable.
 func (db *DB) Update(fn func(*Tx) error) error {
 	tx, err := db.Begin(true)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	return tx.guard(func() error {
+	return tx.recoverCorruption(func() error {
 		if err := fn(tx); err != nil || tx.done {
 			return err
 		}
@@ -61,8 +61,8 @@ func (db *DB) Update(fn func(*Tx) error) error {
 	})
 }
 
-// Begin starts a transaction that the caller ends with Commit or Rollback. A
-// writable one waits for the writable one before it.
+// Begin starts a transaction, which the caller must end with Commit or Rollback. A writable transaction
+// waits for the previous one to end.
 func (db *DB) Begin(writable bool) (*Tx, error) {
 	t, err := db.begin(writable)
 	if err != nil {
@@ -70,21 +70,20 @@ func (db *DB) Begin(writable bool) (*Tx, error) {
 	}
 	tx := &Tx{transaction: t, db: db}
 	tx.reader = Reader{base: tx}
-	if err := db.guard(tx.loadSchema); err != nil {
+	if err := db.recoverCorruption(tx.loadSchema); err != nil {
 		_ = tx.Rollback()
 		return nil, err
 	}
 	return tx, nil
 }
 
-// Replace puts the file at newPath, which must be a closed file of the same
-// kind on the same volume, in place of this one. It waits for open
-// transactions and holds new ones back meanwhile. A crash leaves the old file
-// or the new one. If newPath is not usable the old file stays. Rows that
-// another version of the program wrote are rebuilt first.
+// Replace replaces this file with the one at newPath, which must be a closed base file on the same volume.
+// It waits for open transactions and blocks new ones until it is done. A crash leaves either the old file
+// or the new one. If newPath is unusable, the old file stays. Derived rows written by another version are
+// rebuilt first.
 func (db *DB) Replace(newPath string) error {
 	if _, err := os.Stat(newPath); err != nil {
-		return db.failure("replace", err)
+		return db.wrapError("replace", err)
 	}
 	o := db.opts
 	o.OnCommit = nil
@@ -98,11 +97,11 @@ func (db *DB) Replace(newPath string) error {
 	return db.replace(newPath)
 }
 
-// forget drops what was cached of the file that was replaced. Transaction
-// numbers start anew in another file.
-func (db *DB) forget() {
-	db.schemas.forget()
-	db.digests.forget()
+// resetCaches clears the caches after the file is replaced, because transaction IDs restart in the new
+// file.
+func (db *DB) resetCaches() {
+	db.schemas.reset()
+	db.digests.reset()
 }
 
 // A schemaCache keeps the schema of the newest committed generation.
@@ -129,7 +128,7 @@ func (c *schemaCache) put(generation uint64, s *crm.Schema) {
 	}
 }
 
-func (c *schemaCache) forget() {
+func (c *schemaCache) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.generation, c.schema = 0, nil

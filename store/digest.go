@@ -12,16 +12,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Digest stands for all live records of a territory: two files with equal
-// digests hold the same records, byte for byte. The digest of no records is
-// that of 256 empty buckets.
+// A Digest is a hash of all live records of a territory. Two files with equal digests hold the same
+// records, byte for byte. An empty territory has the digest of 256 empty buckets.
 type Digest [sha256.Size]byte
 
-// DigestBuckets is the number of buckets of a territory. A record is in the one
-// that the last byte of its id names.
+// DigestBuckets is the number of digest buckets per territory. The last byte of a record's ID selects its
+// bucket.
 const DigestBuckets = 256
 
-// A Bucket sums up the records of one bucket, in any order.
+// A Bucket is the order-independent sum of the records in one digest bucket.
 type Bucket struct {
 	Sum   [4]uint64 // Σ SHA-256(entity ‖ id ‖ record) mod 2²⁵⁶, least significant word first
 	Count uint64
@@ -29,10 +28,11 @@ type Bucket struct {
 
 const bucketSize = 40
 
-func (b *Bucket) add(h [4]uint64) { b.plus(Bucket{h, 1}) }
+func (b *Bucket) add(h [4]uint64) { b.addBucket(Bucket{h, 1}) }
 
-// plus adds modulo 2²⁵⁶ and 2⁶⁴, so that c may be what subtract made of nothing.
-func (b *Bucket) plus(c Bucket) {
+// addBucket adds c to b. Sum wraps modulo 2²⁵⁶ and Count modulo 2⁶⁴, so c may be a negative delta produced
+// by subtract.
+func (b *Bucket) addBucket(c Bucket) {
 	var carry uint64
 	for i := range b.Sum {
 		b.Sum[i], carry = bits.Add64(b.Sum[i], c.Sum[i], carry)
@@ -76,68 +76,69 @@ func DigestOf(buckets *[DigestBuckets]Bucket) Digest {
 	return sha256.Sum256(all)
 }
 
-// recordHash returns the addend of a record: the SHA-256 of its key and
-// canonical encoding as a little-endian number.
+// recordHash returns the value that a record adds to its bucket's sum: the SHA-256 of its key and
+// canonical encoding, as a little-endian number.
 func recordHash(k RecordKey, body []byte) (h [4]uint64) {
-	var room [1024]byte
-	s := sha256.Sum256(append(appendRecordKey(room[:0], k), body...))
+	var buf [1024]byte
+	s := sha256.Sum256(append(appendRecordKey(buf[:0], k), body...))
 	for i := range h {
 		h[i] = binary.LittleEndian.Uint64(s[8*i:])
 	}
 	return h
 }
 
-// digestBucket returns the bucket of its territory that the record is in.
+// digestBucket returns the number of the record's digest bucket within its territory.
 func (k RecordKey) digestBucket() byte { return k.ID[idSize-1] }
 
-type sumKey struct {
+type digestBucketKey struct {
 	territory crm.TerritoryID
 	bucket    byte
 }
 
-func (k sumKey) String() string { return fmt.Sprintf("territory %d bucket %d", k.territory, k.bucket) }
+func (k digestBucketKey) String() string {
+	return fmt.Sprintf("territory %d bucket %d", k.territory, k.bucket)
+}
 
-func (k sumKey) bytes() []byte {
+func (k digestBucketKey) bytes() []byte {
 	return append(appendTerritory(make([]byte, 0, 5), k.territory), k.bucket)
 }
 
-// A territorySums is what a transaction changes of the digest of a territory. It
-// waits in memory until the transaction commits, so that each bucket is read and
-// written once, in the order of the keys.
+// A territorySums buffers a transaction's changes to the digest of a territory until commit, so that each
+// digest bucket is read and written once, in key order.
 type territorySums struct {
 	change [DigestBuckets]sumChange
-	delta  [DigestBuckets]Bucket // of those that are not kept
+	delta  [DigestBuckets]Bucket // valid only where change is not sumUnchanged
 }
 
-// A sumChange says what a delta does.
+// A sumChange says how a delta is applied.
 type sumChange uint8
 
 const (
-	sumKept  sumChange = iota
-	sumMoved           // the delta is added to the bucket
-	sumSet             // the delta takes the bucket's place
+	sumUnchanged sumChange = iota
+	sumAdded               // the delta is added to the bucket
+	sumSet                 // the delta replaces the bucket
 )
 
-// apply changes a bucket.
+// apply applies the buffered change of a bucket to b.
 func (s *territorySums) apply(bucket byte, b *Bucket) {
 	switch s.change[bucket] {
-	case sumMoved:
-		b.plus(s.delta[bucket])
+	case sumAdded:
+		b.addBucket(s.delta[bucket])
 	case sumSet:
 		*b = s.delta[bucket]
 	}
 }
 
-// moved returns the delta of a bucket for change.
-func (tx *Tx) moved(k sumKey) *Bucket {
+// sumDelta returns the buffered delta of a bucket for the caller to modify.
+func (tx *Tx) sumDelta(k digestBucketKey) *Bucket {
 	s := tx.sumsOf(k.territory)
-	if s.change[k.bucket] == sumKept {
-		s.change[k.bucket], s.delta[k.bucket] = sumMoved, Bucket{}
+	if s.change[k.bucket] == sumUnchanged {
+		s.change[k.bucket], s.delta[k.bucket] = sumAdded, Bucket{}
 	}
 	return &s.delta[k.bucket]
 }
 
-func (tx *Tx) setSum(k sumKey, b Bucket) {
+func (tx *Tx) setSum(k digestBucketKey, b Bucket) {
 	s := tx.sumsOf(k.territory)
 	s.change[k.bucket], s.delta[k.bucket] = sumSet, b
 }
@@ -154,48 +155,47 @@ func (tx *Tx) sumsOf(t crm.TerritoryID) *territorySums {
 	return s
 }
 
-func (tx *Tx) storedSum(k sumKey) (Bucket, error) {
+func (tx *Tx) storedSum(k digestBucketKey) (Bucket, error) {
 	v := tx.get(bucketDigest, k.bytes())
 	if v == nil {
 		return Bucket{}, nil
 	}
 	s, ok := decodeBucket(v)
 	if !ok {
-		return s, tx.f.corrupt(fmt.Sprintf("digest of territory %d", k.territory), errShort)
+		return s, tx.f.corruptError(fmt.Sprintf("digest of territory %d", k.territory), errWrongLength)
 	}
 	return s, nil
 }
 
-// digestOff leaves digests as they are. Only a benchmark sets it, to measure what
-// their upkeep costs.
-var digestOff bool
+// digestUpdatesDisabled is set only by a benchmark, to measure the cost of digest updates.
+var digestUpdatesDisabled bool
 
 func (tx *Tx) addSum(k RecordKey, t crm.TerritoryID, body []byte) {
-	if !digestOff {
-		tx.moved(sumKey{t, k.digestBucket()}).add(recordHash(k, body))
+	if !digestUpdatesDisabled {
+		tx.sumDelta(digestBucketKey{t, k.digestBucket()}).add(recordHash(k, body))
 	}
 }
 
 func (tx *Tx) subtractSum(k RecordKey, t crm.TerritoryID, body []byte) {
-	if !digestOff {
-		tx.moved(sumKey{t, k.digestBucket()}).subtract(recordHash(k, body))
+	if !digestUpdatesDisabled {
+		tx.sumDelta(digestBucketKey{t, k.digestBucket()}).subtract(recordHash(k, body))
 	}
 }
 
-// writeSums writes what waits.
+// writeSums writes the buffered digest changes.
 func (tx *Tx) writeSums() error {
 	for t, s := range tx.sums {
-		tx.top(bucketDigest).FillPercent = fullPages // rows of one size, that are replaced in place
-		if err := tx.settleSums(t, s); err != nil {
+		tx.topBucket(bucketDigest).FillPercent = sequentialFillPercent // the rows have a fixed size and are replaced in place
+		if err := tx.addStoredSums(t, s); err != nil {
 			return err
 		}
-		values := make([]byte, 0, s.changed()*bucketSize)
+		values := make([]byte, 0, s.changedCount()*bucketSize)
 		for b := range DigestBuckets {
-			if s.change[b] == sumKept {
+			if s.change[b] == sumUnchanged {
 				continue
 			}
 			var err error
-			if k := (sumKey{t, byte(b)}); s.delta[b].Count == 0 {
+			if k := (digestBucketKey{t, byte(b)}); s.delta[b].Count == 0 {
 				err = tx.delete(bucketDigest, k.bytes())
 			} else {
 				at := len(values)
@@ -211,30 +211,30 @@ func (tx *Tx) writeSums() error {
 	return nil
 }
 
-func (s *territorySums) changed() int {
+func (s *territorySums) changedCount() int {
 	n := 0
 	for _, c := range s.change {
-		if c != sumKept {
+		if c != sumUnchanged {
 			n++
 		}
 	}
 	return n
 }
 
-// nearby is the number of rows that are walked rather than sought.
-const nearby = 16
+// minSeekDistance is the minimum gap, in rows, at which the cursor seeks instead of stepping row by row.
+const minSeekDistance = 16
 
-// settleSums adds to each delta what the file has, so that it is the bucket.
-func (tx *Tx) settleSums(t crm.TerritoryID, s *territorySums) error {
-	c := tx.top(bucketDigest).Cursor()
+// addStoredSums adds the stored sum to each delta, turning it into the bucket's new value.
+func (tx *Tx) addStoredSums(t crm.TerritoryID, s *territorySums) error {
+	c := tx.topBucket(bucketDigest).Cursor()
 	var k, v []byte
-	last := -nearby // bucket that k was sought or walked to
+	last := -minSeekDistance // the bucket that the cursor last moved to
 	for b := range DigestBuckets {
-		if s.change[b] != sumMoved {
+		if s.change[b] != sumAdded {
 			continue
 		}
-		key := sumKey{t, byte(b)}.bytes()
-		if b-last >= nearby {
+		key := digestBucketKey{t, byte(b)}.bytes()
+		if b-last >= minSeekDistance {
 			k, v = c.Seek(key)
 		}
 		for k != nil && bytes.Compare(k, key) < 0 {
@@ -246,22 +246,22 @@ func (tx *Tx) settleSums(t crm.TerritoryID, s *territorySums) error {
 		}
 		stored, ok := decodeBucket(v)
 		if !ok {
-			return tx.f.corrupt(fmt.Sprintf("digest of territory %d", t), errShort)
+			return tx.f.corruptError(fmt.Sprintf("digest of territory %d", t), errWrongLength)
 		}
-		s.delta[b].plus(stored)
+		s.delta[b].addBucket(stored)
 	}
 	return nil
 }
 
-// Buckets returns the 256 buckets of the territory.
+// Buckets returns the 256 digest buckets of the territory.
 func (tx *Tx) Buckets(t crm.TerritoryID) (*[DigestBuckets]Bucket, error) {
 	out := new([DigestBuckets]Bucket)
 	prefix := appendTerritory(nil, t)
-	c := tx.top(bucketDigest).Cursor()
+	c := tx.topBucket(bucketDigest).Cursor()
 	for k, v := c.Seek(prefix); len(k) == 5 && string(k[:4]) == string(prefix); k, v = c.Next() {
 		b, ok := decodeBucket(v)
 		if !ok {
-			return nil, tx.f.corrupt(fmt.Sprintf("digest of territory %d", t), errShort)
+			return nil, tx.f.corruptError(fmt.Sprintf("digest of territory %d", t), errWrongLength)
 		}
 		out[k[4]] = b
 	}
@@ -273,12 +273,12 @@ func (tx *Tx) Buckets(t crm.TerritoryID) (*[DigestBuckets]Bucket, error) {
 	return out, nil
 }
 
-// Digest returns the digest of the territory's live records. Committed ones are
-// computed once, in about 20 µs.
+// Digest returns the digest of the territory's live records. Computing it takes about 20 µs, and digests
+// of committed states are cached.
 func (tx *Tx) Digest(t crm.TerritoryID) (Digest, error) {
-	cached := tx.sums[t] == nil
-	if cached {
-		if d, ok := tx.db.digests.get(t, tx.snapshot()); ok {
+	cacheable := tx.sums[t] == nil
+	if cacheable {
+		if d, ok := tx.db.digests.get(t, tx.snapshotID()); ok {
 			return d, nil
 		}
 	}
@@ -287,14 +287,14 @@ func (tx *Tx) Digest(t crm.TerritoryID) (Digest, error) {
 		return Digest{}, err
 	}
 	d := DigestOf(b)
-	if cached {
-		tx.db.digests.put(t, tx.snapshot(), d)
+	if cacheable {
+		tx.db.digests.put(t, tx.snapshotID(), d)
 	}
 	return d, nil
 }
 
-// snapshot returns the number of the committed transaction that this one sees.
-func (tx *Tx) snapshot() int {
+// snapshotID returns the ID of the last committed transaction that this one sees.
+func (tx *Tx) snapshotID() int {
 	if tx.Writable() {
 		return tx.bolt.ID() - 1
 	}
@@ -304,41 +304,41 @@ func (tx *Tx) snapshot() int {
 // Territories yields, in order, the territories that have a record, live or
 // deleted.
 func (tx *Tx) Territories() iter.Seq[crm.TerritoryID] {
-	return tx.territoriesIn(spaceFeed, spaceGone)
+	return tx.territoriesIn(spaceFeed, spaceTombstoneFeed)
 }
 
-// A digestCache keeps digests of committed states. changed must be called
-// before the commit that it announces becomes visible.
+// A digestCache caches digests of committed states. noteChanged must be called before the corresponding
+// commit becomes visible.
 type digestCache struct {
-	mu      sync.Mutex // protects the rest
-	last    map[crm.TerritoryID]int
-	digests map[crm.TerritoryID]cachedDigest
+	mu            sync.Mutex // protects the rest
+	lastChangedTx map[crm.TerritoryID]int
+	digests       map[crm.TerritoryID]cachedDigest
 }
 
 type cachedDigest struct {
-	at     int // transaction that saw it
-	digest Digest
+	snapshotID int // ID of the snapshot it was computed at
+	digest     Digest
 }
 
-// changed notes that transaction at, if it commits, changes the territories.
-func (c *digestCache) changed(ts iter.Seq[crm.TerritoryID], at int) {
+// noteChanged records that the transaction with ID txID changes the territories if it commits.
+func (c *digestCache) noteChanged(ts iter.Seq[crm.TerritoryID], txID int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.last == nil {
-		c.last = map[crm.TerritoryID]int{}
+	if c.lastChangedTx == nil {
+		c.lastChangedTx = map[crm.TerritoryID]int{}
 	}
 	for t := range ts {
-		c.last[t] = at
+		c.lastChangedTx[t] = txID
 	}
 }
 
-// get returns the digest at a snapshot if no change lies between the one it
-// was computed at and this.
+// get returns the cached digest if the territory is the same in the given snapshot as in the snapshot at
+// which the digest was computed.
 func (c *digestCache) get(t crm.TerritoryID, snapshot int) (Digest, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	d, ok := c.digests[t]
-	return d.digest, ok && d.at >= c.last[t] && snapshot >= c.last[t]
+	return d.digest, ok && d.snapshotID >= c.lastChangedTx[t] && snapshot >= c.lastChangedTx[t]
 }
 
 func (c *digestCache) put(t crm.TerritoryID, snapshot int, d Digest) {
@@ -347,13 +347,13 @@ func (c *digestCache) put(t crm.TerritoryID, snapshot int, d Digest) {
 	if c.digests == nil {
 		c.digests = map[crm.TerritoryID]cachedDigest{}
 	}
-	if old, ok := c.digests[t]; !ok || snapshot > old.at {
+	if old, ok := c.digests[t]; !ok || snapshot > old.snapshotID {
 		c.digests[t] = cachedDigest{snapshot, d}
 	}
 }
 
-func (c *digestCache) forget() {
+func (c *digestCache) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.last, c.digests = nil, nil
+	c.lastChangedTx, c.digests = nil, nil
 }

@@ -17,39 +17,39 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A tape records the calls of a Disk and can fail one of them.
-type tape struct {
-	calls []string
-	each  func(call string) error // nil: all succeed
+// A diskRecorder records the calls to a Disk and can make them fail.
+type diskRecorder struct {
+	calls  []string
+	onCall func(call string) error // returns the result of each call; if nil, all calls succeed
 }
 
-func (p *tape) call(call string) error {
-	p.calls = append(p.calls, call)
-	if p.each == nil {
+func (recorder *diskRecorder) call(call string) error {
+	recorder.calls = append(recorder.calls, call)
+	if recorder.onCall == nil {
 		return nil
 	}
-	return p.each(call)
+	return recorder.onCall(call)
 }
 
-func (p *tape) disk() *Disk {
+func (recorder *diskRecorder) disk() *Disk {
 	return &Disk{
 		Before: func(op DiskOp, path string) error {
-			return p.call(fmt.Sprintf("before %s %s", op, filepath.Base(path)))
+			return recorder.call(fmt.Sprintf("before %s %s", op, filepath.Base(path)))
 		},
-		Sync:  func(path string) error { return p.call("sync " + filepath.Base(path)) },
-		After: func(op DiskOp, path string) { _ = p.call(fmt.Sprintf("after %s %s", op, filepath.Base(path))) },
+		Sync:  func(path string) error { return recorder.call("sync " + filepath.Base(path)) },
+		After: func(op DiskOp, path string) { _ = recorder.call(fmt.Sprintf("after %s %s", op, filepath.Base(path))) },
 	}
 }
 
-// take returns the calls since the last take.
-func (p *tape) take() []string {
-	out := p.calls
-	p.calls = nil
+// take returns the recorded calls and clears the list.
+func (recorder *diskRecorder) take() []string {
+	out := recorder.calls
+	recorder.calls = nil
 	return out
 }
 
-// onDisk makes a directory "d" for files of a Disk's.
-func onDisk(t *testing.T) string {
+// makeDiskDir creates a temporary directory named "d".
+func makeDiskDir(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "d")
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -58,7 +58,7 @@ func onDisk(t *testing.T) string {
 	return dir
 }
 
-func openOn(t *testing.T, path string, d *Disk) *DB {
+func openWithDisk(t *testing.T, path string, d *Disk) *DB {
 	t.Helper()
 	db, err := Open(path, Options{InitialMmap: 1 << 20, Disk: d})
 	if err != nil {
@@ -68,22 +68,21 @@ func openOn(t *testing.T, path string, d *Disk) *DB {
 	return db
 }
 
-// TestDiskSeesEachStep lists what a Disk sees of each operation, and that bbolt
-// leaves syncing to it.
+// TestDiskSeesEachStep checks the Disk calls of each operation, and that bbolt does not sync by itself.
 func TestDiskSeesEachStep(t *testing.T) {
-	var p tape
-	path := filepath.Join(onDisk(t), "b")
-	db := openOn(t, path, p.disk())
-	want := func(what string, calls ...string) {
+	var recorder diskRecorder
+	path := filepath.Join(makeDiskDir(t), "b")
+	db := openWithDisk(t, path, recorder.disk())
+	want := func(label string, calls ...string) {
 		t.Helper()
-		if diff := cmp.Diff(calls, p.take()); diff != "" {
-			t.Errorf("%s (-want +got):\n%s", what, diff)
+		if diff := cmp.Diff(calls, recorder.take()); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", label, diff)
 		}
 	}
 	commit := []string{"before commit b", "sync b", "after commit b"}
 	want("Open of no file", append([]string{"before create b", "sync b.new", "sync d", "after create b"}, commit...)...)
 	if !db.bolt.NoSync || !db.bolt.NoGrowSync {
-		t.Error("bbolt syncs too")
+		t.Error("bbolt's own sync is not disabled")
 	}
 	put(t, db, account(1, 16, 1, "A"))
 	want("Update", commit...)
@@ -101,44 +100,44 @@ func TestDiskSeesEachStep(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("View and Close")
-	openOn(t, path, p.disk()).Close()
+	openWithDisk(t, path, recorder.disk()).Close()
 	want("Open", "sync b", "sync d")
 
-	j, err := OpenJournal(filepath.Join(filepath.Dir(path), "j"), Options{Disk: p.disk(), NoSync: true})
+	j, err := OpenJournal(filepath.Join(filepath.Dir(path), "j"), Options{Disk: recorder.disk(), NoSync: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer j.Close()
-	if err := errors.Join(j.Update(func(tx *JTx) error { return tx.SetMeta("a", []byte("b")) }), j.Compact()); err != nil {
+	if err := errors.Join(j.Update(func(tx *JournalTx) error { return tx.SetMeta("a", []byte("b")) }), j.Compact()); err != nil {
 		t.Fatal(err)
 	}
 	want("a journal with NoSync", "before create j", "after create j", "before commit j", "after commit j", "before compact j", "after compact j")
 }
 
-// TestDiskErrors fails each operation before it starts: nothing of it is in the
-// file, which can be used on.
+// TestDiskErrors fails each operation before it takes effect and checks that the file is unchanged and
+// still usable.
 func TestDiskErrors(t *testing.T) {
-	var p tape
-	path := filepath.Join(onDisk(t), "b")
+	var recorder diskRecorder
+	path := filepath.Join(makeDiskDir(t), "b")
 	fail := func(call string, err error) {
-		p.each = func(c string) error {
+		recorder.onCall = func(c string) error {
 			if c == call {
 				return err
 			}
 			return nil
 		}
 	}
-	full := &os.PathError{Op: "write", Path: path, Err: syscall.ENOSPC}
-	broken := &os.PathError{Op: "write", Path: path, Err: syscall.EIO}
-	fail("before create b", full)
-	if db, err := Open(path, Options{Disk: p.disk()}); crm.CodeOf(err) != crm.CodeDiskFull || db != nil {
+	errDiskFull := &os.PathError{Op: "write", Path: path, Err: syscall.ENOSPC}
+	errIO := &os.PathError{Op: "write", Path: path, Err: syscall.EIO}
+	fail("before create b", errDiskFull)
+	if db, err := Open(path, Options{Disk: recorder.disk()}); crm.CodeOf(err) != crm.CodeDiskFull || db != nil {
 		t.Fatalf("Open: %v", err)
 	}
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("a file that could not be created: %v", err)
+		t.Errorf("Stat after a failed create = %v, want ErrNotExist", err)
 	}
-	p.each = nil
-	db := openOn(t, path, p.disk())
+	recorder.onCall = nil
+	db := openWithDisk(t, path, recorder.disk())
 	put(t, db, account(1, 16, 1, "A"))
 	before, err := dump(db)
 	if err != nil {
@@ -146,7 +145,7 @@ func TestDiskErrors(t *testing.T) {
 	}
 	copyFile(t, path, path+"2")
 	write := func() error { return db.Update(func(tx *Tx) error { return tx.Put(account(2, 16, 2, "B")) }) }
-	begun := func() error {
+	writeWithBegin := func() error {
 		tx, err := db.Begin(true)
 		if err != nil {
 			return err
@@ -159,19 +158,19 @@ func TestDiskErrors(t *testing.T) {
 		err  error
 		code crm.Code
 	}{
-		{"before commit b", write, full, crm.CodeDiskFull},
-		{"before commit b", write, broken, crm.CodeInternal},
-		{"before commit b", begun, broken, crm.CodeInternal},
-		{"before compact b", db.Compact, full, crm.CodeDiskFull},
-		{"sync b.compact", db.Compact, broken, crm.CodeInternal},
-		{"before replace b", func() error { return db.Replace(path + "2") }, broken, crm.CodeInternal},
-		{"sync b2", func() error { return db.Replace(path + "2") }, broken, crm.CodeInternal},
+		{"before commit b", write, errDiskFull, crm.CodeDiskFull},
+		{"before commit b", write, errIO, crm.CodeInternal},
+		{"before commit b", writeWithBegin, errIO, crm.CodeInternal},
+		{"before compact b", db.Compact, errDiskFull, crm.CodeDiskFull},
+		{"sync b.compact", db.Compact, errIO, crm.CodeInternal},
+		{"before replace b", func() error { return db.Replace(path + "2") }, errIO, crm.CodeInternal},
+		{"sync b2", func() error { return db.Replace(path + "2") }, errIO, crm.CodeInternal},
 	} {
 		fail(c.call, c.err)
 		if err := c.run(); crm.CodeOf(err) != c.code || !errors.Is(err, c.err) || !strings.Contains(err.Error(), path) {
-			t.Errorf("%s fails with %v, code %q: %v", c.call, c.err, crm.CodeOf(err), err)
+			t.Errorf("%s failed with %v: got wrong code %q or wrong error: %v", c.call, c.err, crm.CodeOf(err), err)
 		}
-		p.each = nil
+		recorder.onCall = nil
 		if after, err := dump(db); err != nil || after != before {
 			t.Errorf("%s failed and left %v\n%s\nwant\n%s", c.call, err, after, before)
 		}
@@ -183,85 +182,84 @@ func TestDiskErrors(t *testing.T) {
 	}
 }
 
-// TestUnsyncedWrite fails the last sync of each operation: nobody can promise
-// any more that a write lasts, so the file takes none until what it shows was
-// synced after all. It can be read meanwhile.
+// TestUnsyncedWrite fails the last sync of each operation. The file must stay readable but reject writes
+// until a later sync succeeds.
 func TestUnsyncedWrite(t *testing.T) {
 	cause := &os.PathError{Op: "sync", Path: "disk", Err: syscall.EIO}
 	for _, c := range []struct {
-		start, call string // the call that fails, once the operation has started
+		start, call string // call is the Disk call that fails, but only after the call named by start
 		run         func(db *DB) error
 	}{
 		{"before commit b", "sync b", func(db *DB) error { return db.Update(func(tx *Tx) error { return tx.Put(account(2, 16, 2, "B")) }) }},
 		{"before compact b", "sync d", func(db *DB) error { return db.Compact() }},
 		{"before replace b", "sync d", func(db *DB) error { return db.Replace(db.Path() + "2") }},
 	} {
-		var p tape
-		path := filepath.Join(onDisk(t), "b")
-		db := openOn(t, path, p.disk())
-		var told []error
-		db.opts.OnDoubt = func(err error) { told = append(told, err) }
+		var recorder diskRecorder
+		path := filepath.Join(makeDiskDir(t), "b")
+		db := openWithDisk(t, path, recorder.disk())
+		var reported []error
+		db.opts.OnSyncFailure = func(err error) { reported = append(reported, err) }
 		put(t, db, account(1, 16, 1, "A"))
 		copyFile(t, path, path+"2")
-		p.take()
-		p.each = func(call string) error {
-			if call == c.call && slices.Contains(p.calls, c.start) {
+		recorder.take()
+		recorder.onCall = func(call string) error {
+			if call == c.call && slices.Contains(recorder.calls, c.start) {
 				return cause
 			}
 			return nil
 		}
 		if err := c.run(db); crm.CodeOf(err) != crm.CodeUnsynced || !errors.Is(err, cause) {
-			t.Errorf("%s fails: %v", c.call, err)
+			t.Errorf("%s failed: got %v, want code unsynced", c.call, err)
 		}
-		shown := accounts(t, db)
+		visibleAccounts := accountNames(t, db)
 		copyFile(t, path, path+"2")
-		for what, err := range map[string]error{
-			"Update":  db.Update(func(tx *Tx) error { return tx.Put(account(3, 16, 3, "C")) }),
-			"Compact": db.Compact(),
-			"Replace": db.replace(path + "2"),
-			"Mend":    db.Mend(),
+		for label, err := range map[string]error{
+			"Update":      db.Update(func(tx *Tx) error { return tx.Put(account(3, 16, 3, "C")) }),
+			"Compact":     db.Compact(),
+			"Replace":     db.replace(path + "2"),
+			"RecoverSync": db.RecoverSync(),
 		} {
 			if crm.CodeOf(err) != crm.CodeUnavailable || !errors.Is(err, cause) {
-				t.Errorf("%s after a failed %s: %v", what, c.call, err)
+				t.Errorf("%s after a failed %s: %v", label, c.call, err)
 			}
 		}
-		if got := accounts(t, db); got != shown {
-			t.Errorf("after a failed %s it shows %q, then %q", c.call, shown, got)
+		if got := accountNames(t, db); got != visibleAccounts {
+			t.Errorf("after a failed %s, the accounts changed from %q to %q", c.call, visibleAccounts, got)
 		}
-		p.take()
-		p.each = nil
-		if err := errors.Join(db.Mend(), db.Mend()); err != nil {
-			t.Errorf("Mend once %s succeeds: %v", c.call, err)
+		recorder.take()
+		recorder.onCall = nil
+		if err := errors.Join(db.RecoverSync(), db.RecoverSync()); err != nil {
+			t.Errorf("RecoverSync once %s succeeds: %v", c.call, err)
 		}
-		if diff := cmp.Diff([]string{"sync b", "sync d"}, p.take()); diff != "" {
-			t.Errorf("Mend (-want +got):\n%s", diff)
+		if diff := cmp.Diff([]string{"sync b", "sync d"}, recorder.take()); diff != "" {
+			t.Errorf("RecoverSync (-want +got):\n%s", diff)
 		}
-		if len(told) != 2 || !errors.Is(told[0], cause) || told[1] != nil {
-			t.Errorf("told of %v, want of the doubt and of its end", told)
+		if len(reported) != 2 || !errors.Is(reported[0], cause) || reported[1] != nil {
+			t.Errorf("OnSyncFailure got %v, want the cause and then nil", reported)
 		}
 		put(t, db, account(4, 16, 4, "D"))
 		checkBase(t, db)
 		if err := db.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if got := accounts(t, openOn(t, path, p.disk())); got != shown+" D" {
-			t.Errorf("after a failed %s: %q, want what was shown and D", c.call, got)
+		if got := accountNames(t, openWithDisk(t, path, recorder.disk())); got != visibleAccounts+" D" {
+			t.Errorf("after a failed %s: %q, want the previously visible accounts and D", c.call, got)
 		}
 	}
 }
 
-// TestUnsyncedWrite_NextWriterMends: a writer needs not know of the failure, and
-// waits for the readers who see the state before it.
-func TestUnsyncedWrite_NextWriterMends(t *testing.T) {
-	var p tape
-	path := filepath.Join(onDisk(t), "b")
-	db := openOn(t, path, p.disk())
+// TestUnsyncedWrite_NextWriterRecovers checks that the next writer recovers automatically, after waiting
+// for readers of the previous state.
+func TestUnsyncedWrite_NextWriterRecovers(t *testing.T) {
+	var recorder diskRecorder
+	path := filepath.Join(makeDiskDir(t), "b")
+	db := openWithDisk(t, path, recorder.disk())
 	put(t, db, account(1, 16, 1, "A"))
 	old, err := db.Begin(false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.each = func(call string) error {
+	recorder.onCall = func(call string) error {
 		if call == "sync b" {
 			return syscall.EIO
 		}
@@ -270,49 +268,49 @@ func TestUnsyncedWrite_NextWriterMends(t *testing.T) {
 	if err := db.Update(func(tx *Tx) error { return tx.Put(account(2, 16, 2, "B")) }); crm.CodeOf(err) != crm.CodeUnsynced {
 		t.Fatal(err)
 	}
-	p.each = nil
+	recorder.onCall = nil
 	written := make(chan error, 1)
 	go func() { written <- db.Update(func(tx *Tx) error { return tx.Put(account(3, 16, 3, "C")) }) }()
 	if rec, err := old.Record(1, account(2, 16, 2, "B").ID); rec != nil || err != nil {
-		t.Errorf("the reader of the state before sees %v, %v", rec, err)
+		t.Errorf("the older snapshot got %v, %v; want no record", rec, err)
 	}
 	if err := errors.Join(old.Rollback(), <-written); err != nil {
 		t.Fatal(err)
 	}
-	if got := accounts(t, db); got != "A B C" {
-		t.Errorf("the file holds %q", got)
+	if got := accountNames(t, db); got != "A B C" {
+		t.Errorf("got accounts %q, want A B C", got)
 	}
 	checkBase(t, db)
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if err := db.Update(func(*Tx) error { return nil }); crm.CodeOf(err) != crm.CodeUnavailable {
-		t.Errorf("a closed file: %v", err)
+		t.Errorf("Update of a closed file = %v, want code unavailable", err)
 	}
 }
 
-// TestDiskPanics ends a run of all operations with a panic at each call of a
-// Disk in turn: it passes through, and leaves nothing locked.
+// TestDiskPanics panics at each Disk call in turn and checks that the panic propagates and leaves nothing
+// locked.
 func TestDiskPanics(t *testing.T) {
 	for n := 0; ; n++ {
-		path := filepath.Join(onDisk(t), "b")
-		var p tape
-		p.each = func(call string) error {
-			if len(p.calls) == n+1 {
+		path := filepath.Join(makeDiskDir(t), "b")
+		var recorder diskRecorder
+		recorder.onCall = func(call string) error {
+			if len(recorder.calls) == n+1 {
 				panic(crash(call))
 			}
 			return nil
 		}
-		at := crashes(t, path, p.disk())
+		at := runUntilCrash(t, path, recorder.disk())
 		if at == "" {
 			if n < 20 {
-				t.Errorf("only %d calls", n)
+				t.Errorf("got %d Disk calls, want at least 20", n)
 			}
 			return
 		}
-		db := openOn(t, path, nil)
+		db := openWithDisk(t, path, nil)
 		checkBase(t, db)
-		if r := accounts(t, db); !slices.Contains([]string{"", "A", "A B", "A B C"}, r) {
+		if r := accountNames(t, db); !slices.Contains([]string{"", "A", "A B", "A B C"}, r) {
 			t.Errorf("after a panic at %s the file holds %q", at, r)
 		}
 		put(t, db, account(9, 16, 9, "Z"))
@@ -322,8 +320,8 @@ func TestDiskPanics(t *testing.T) {
 
 type crash string
 
-// crashes runs all operations until a crash, and returns where that was.
-func crashes(t *testing.T, path string, d *Disk) (at crash) {
+// runUntilCrash runs all operations until one panics, and returns the call that did.
+func runUntilCrash(t *testing.T, path string, d *Disk) (at crash) {
 	t.Helper()
 	var db *DB
 	defer func() {
@@ -359,8 +357,8 @@ func crashes(t *testing.T, path string, d *Disk) (at crash) {
 	return ""
 }
 
-// accounts returns the names of all accounts, by id.
-func accounts(t *testing.T, db *DB) string {
+// accountNames returns the names of all accounts in ID order.
+func accountNames(t *testing.T, db *DB) string {
 	t.Helper()
 	var out []string
 	view(t, db, func(tx *Tx) error {
@@ -375,14 +373,13 @@ func accounts(t *testing.T, db *DB) string {
 	return strings.Join(out, " ")
 }
 
-// TestPowerLoss computes what a loss of power may leave of each commit, as the
-// documentation of Disk says, and opens it: it holds the state before or after,
-// and once Sync has returned the state after. Images that a crash cannot leave
-// are noticed.
+// TestPowerLoss opens crash images of each commit, built as documented on Disk. Each must hold the state
+// before or after the commit, and the state after it once Sync has returned. Images that no crash can
+// produce must be detected.
 func TestPowerLoss(t *testing.T) {
-	path := filepath.Join(onDisk(t), "b")
+	path := filepath.Join(makeDiskDir(t), "b")
 	rnd := rand.New(rand.NewPCG(1, 6))
-	var durable, written []byte // at the last sync, and at the one to come
+	var durable, written []byte // file contents at the previous sync and at the current one
 	d := &Disk{Sync: func(path string) (err error) {
 		if info, err := os.Stat(path); err != nil || info.IsDir() {
 			return err
@@ -391,9 +388,9 @@ func TestPowerLoss(t *testing.T) {
 		written, err = os.ReadFile(path)
 		return err
 	}}
-	db := openOn(t, path, d)
-	put(t, db, append(metadata(1, accountEntity()), metadata(1, dealEntity())...)...)
-	commits, noticed, torn := 0, 0, 0
+	db := openWithDisk(t, path, d)
+	put(t, db, append(metadataRecords(1, accountEntity()), metadataRecords(1, dealEntity())...)...)
+	commits, detected, torn := 0, 0, 0
 	before, err := dump(db)
 	if err != nil {
 		t.Fatal(err)
@@ -415,26 +412,26 @@ func TestPowerLoss(t *testing.T) {
 		loss := powerLoss{rnd: rnd, old: durable, new: written}
 		image := path + ".image"
 		for range 2 {
-			loss.write(t, image, loss.withoutHead())
-			sameState(t, image, before)
-			loss.write(t, image, loss.withPartOfHead())
+			loss.write(t, image, loss.withoutMetaPage())
+			checkFileState(t, image, before)
+			loss.write(t, image, loss.withPartOfMetaPage())
 			if got := contents(t, image); got != before && got != after {
-				t.Fatalf("a torn head left\n%s\nwant\n%s\nor\n%s", got, before, after)
+				t.Fatalf("a torn meta page left\n%s\nwant\n%s\nor\n%s", got, before, after)
 			} else if got == before {
 				torn++
 			}
 		}
 		loss.write(t, image, loss.new)
-		sameState(t, image, after)
+		checkFileState(t, image, after)
 		loss.write(t, image, loss.withoutAPage())
 		if got, ok := tryContents(t, image); !ok || got != after {
-			noticed++
+			detected++
 		}
 		commits++
 		before = after
 	}
-	if noticed != commits || torn == 0 {
-		t.Errorf("%d of %d images with a lost page were noticed; %d heads were torn", noticed, commits, torn)
+	if detected != commits || torn == 0 {
+		t.Errorf("%d of %d images with a lost page were noticed; %d meta pages were torn", detected, commits, torn)
 	}
 }
 
@@ -446,7 +443,7 @@ type powerLoss struct {
 
 const sector, page = 512, 4096
 
-// changed returns the pages that differ, without the head.
+// changed returns the offsets of the changed pages, excluding meta pages.
 func (l powerLoss) changed() []int {
 	var out []int
 	for at := 2 * page; at < len(l.new); at += page {
@@ -457,7 +454,7 @@ func (l powerLoss) changed() []int {
 	return out
 }
 
-// tear copies some sectors of a page of l.new into the image.
+// tear simulates a torn write: it copies random sectors of the page at offset at from l.new into image.
 func (l powerLoss) tear(image []byte, at int) []byte {
 	for s := at; s < at+page; s += sector {
 		if l.rnd.IntN(2) == 0 {
@@ -470,7 +467,7 @@ func (l powerLoss) tear(image []byte, at int) []byte {
 	return image
 }
 
-func (l powerLoss) withoutHead() []byte {
+func (l powerLoss) withoutMetaPage() []byte {
 	image := bytes.Clone(l.old)
 	for _, at := range l.changed() {
 		image = l.tear(image, at)
@@ -478,13 +475,13 @@ func (l powerLoss) withoutHead() []byte {
 	return image
 }
 
-func (l powerLoss) withPartOfHead() []byte {
+func (l powerLoss) withPartOfMetaPage() []byte {
 	image := bytes.Clone(l.new)
 	copy(image[:2*page], l.old)
 	return l.tear(l.tear(image, 0), page)
 }
 
-// withoutAPage is what no crash leaves: the head without one of the pages.
+// withoutAPage returns an image that no crash can produce: the new meta page with one data page missing.
 func (l powerLoss) withoutAPage() []byte {
 	image := bytes.Clone(l.new)
 	changed := l.changed()
@@ -501,11 +498,10 @@ func (l powerLoss) write(t *testing.T, path string, image []byte) {
 	}
 }
 
-// TestOpenSettles kills a process between the writing and the syncing of a
-// commit. Whoever opens the file next sees that commit, and a loss of power must
-// not take it away from then on.
-func TestOpenSettles(t *testing.T) {
-	path := filepath.Join(onDisk(t), "b")
+// TestOpenSyncsVisibleCommit kills a process between writing and syncing a commit. The next Open sees that
+// commit, so it must also make it durable.
+func TestOpenSyncsVisibleCommit(t *testing.T) {
+	path := filepath.Join(makeDiskDir(t), "b")
 	kill := false
 	d := &Disk{Sync: func(string) error {
 		if kill {
@@ -513,7 +509,7 @@ func TestOpenSettles(t *testing.T) {
 		}
 		return nil
 	}}
-	db := openOn(t, path, d)
+	db := openWithDisk(t, path, d)
 	kill = true
 	func() {
 		defer func() { recover() }()
@@ -523,55 +519,55 @@ func TestOpenSettles(t *testing.T) {
 		t.Fatal(err)
 	}
 	var durable []byte
-	db = openOn(t, path, &Disk{Sync: func(synced string) (err error) {
+	db = openWithDisk(t, path, &Disk{Sync: func(synced string) (err error) {
 		if synced == path {
 			durable, err = os.ReadFile(path)
 		}
 		return err
 	}})
-	if got := accounts(t, db); got != "A" {
-		t.Fatalf("the killed process left accounts %q", got)
+	if got := accountNames(t, db); got != "A" {
+		t.Fatalf("got accounts %q after the kill, want A", got)
 	}
 	image := path + ".image"
 	if err := os.WriteFile(image, durable, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if got := accounts(t, openOn(t, image, nil)); got != "A" {
-		t.Errorf("a loss of power left accounts %q of what a reader saw", got)
+	if got := accountNames(t, openWithDisk(t, image, nil)); got != "A" {
+		t.Errorf("got accounts %q after a power loss, want A", got)
 	}
 }
 
-// TestPowerLossOfNames loses the new name of a file that was created or
-// exchanged: the old file is there, whole, or the new one.
-func TestPowerLossOfNames(t *testing.T) {
-	dir := onDisk(t)
+// TestPowerLossDuringRename simulates a power loss before the directory sync of a created or replaced
+// file. Either the old file or the new one must be intact.
+func TestPowerLossDuringRename(t *testing.T) {
+	dir := makeDiskDir(t)
 	path := filepath.Join(dir, "b")
 	var old map[string][]byte // the directory before the operation
 	want := ""
 	d := &Disk{
-		Before: func(op DiskOp, _ string) error { old = files(t, dir); return nil },
+		Before: func(op DiskOp, _ string) error { old = readDirFiles(t, dir); return nil },
 		Sync: func(synced string) error {
 			if synced != dir {
 				return nil
 			}
-			for what, image := range map[string]map[string][]byte{"old": old, "new": files(t, dir)} {
-				crashed := onDisk(t)
+			for label, image := range map[string]map[string][]byte{"old": old, "new": readDirFiles(t, dir)} {
+				crashed := makeDiskDir(t)
 				for name, b := range image {
 					if err := os.WriteFile(filepath.Join(crashed, name), b, 0o600); err != nil {
 						t.Fatal(err)
 					}
 				}
-				db := openOn(t, filepath.Join(crashed, "b"), nil)
+				db := openWithDisk(t, filepath.Join(crashed, "b"), nil)
 				checkBase(t, db)
-				if got := accounts(t, db); got != want {
-					t.Errorf("the %s name leads to accounts %q, want %q", what, got, want)
+				if got := accountNames(t, db); got != want {
+					t.Errorf("%s directory image: got accounts %q, want %q", label, got, want)
 				}
 				db.Close()
 			}
 			return nil
 		},
 	}
-	db := openOn(t, path, d)
+	db := openWithDisk(t, path, d)
 	want = "A"
 	put(t, db, account(1, 16, 1, "A"))
 	if err := db.Compact(); err != nil {
@@ -583,7 +579,7 @@ func TestPowerLossOfNames(t *testing.T) {
 	}
 }
 
-func files(t *testing.T, dir string) map[string][]byte {
+func readDirFiles(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
 	if err != nil {

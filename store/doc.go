@@ -1,38 +1,35 @@
 // Package store keeps records in two bbolt files.
 //
-// The base file ([Open], [DB], [Tx]) holds decided records and everything that
-// is derived from them: index rows, search words, the feed of each territory
-// and its digest. It has one format on masters and replicas. On a replica it
-// can be thrown away: the masters send it again.
+// The base file ([Open], [DB], [Tx]) holds committed records and everything derived from them: index rows,
+// search words, and each territory's feed and digest. Masters and replicas use the same format. A
+// replica's base file can be deleted, because the masters send its contents again.
 //
-// The journal file ([OpenJournal], [Journal], [JTx]) exists on replicas only
-// and is precious: it holds the node's identity, the Mutations that no master
-// has decided (outbox), those that one has (tail), and the records as the
-// pending Mutations would leave them (overlay).
+// The journal file ([OpenJournal], [Journal], [JournalTx]) exists only on replicas and cannot be rebuilt. It
+// holds the node's identity, the mutations that the masters have not yet committed (outbox), those they
+// have (tail), and the records with the pending mutations applied (overlay).
 //
-// A [Reader] shows both as one: base ⊕ overlay. It is what people see.
+// A [Reader] merges the base and the overlay into the view that users see.
 //
 // # Invariants
 //
-// Of the base file, at every commit:
-//   - a record is in live or in dead, never in both, and in the feed or gone
-//     row of its territory at its Stamp.Rev;
-//   - index rows, words and root rows are those that the schema in the same
-//     file asks for, no more and no fewer;
-//   - the digest of a territory is that of its live records.
+// At every commit of the base file:
 //
-// [Tx.Check] verifies all of it in one go; Scrub verifies checksums and digests
-// bit by bit, beside the daily work. Values that cannot be recomputed carry a
-// checksum, verified on each read; a bad one is a [crm.Error] of code corrupt.
+//   - A record is in the live or the dead bucket, never both, and has a row at its Stamp.Rev in its
+//     territory's feed or tombstone_feed bucket.
+//   - The index, word and root rows are exactly those required by the schema in the same file.
+//   - A territory's digest matches its live records.
+//
+// [Tx.Check] verifies all of these in one pass. Scrub verifies checksums and digests incrementally while
+// the file is in use. Values that cannot be recomputed have a checksum that is verified on every read; a
+// mismatch is a [crm.Error] with code corrupt.
 //
 // # Concurrency
 //
-// A file has any number of readers and one writer; readers see the state at
-// which they began and block nobody. A Tx belongs to one goroutine. Close,
-// Replace and Compact wait for open transactions and hold new ones back, so a
-// transaction must not wait for a second one of the same file. Who needs both
-// files opens the journal's transaction first: what leaves the journal is in
-// the base by then.
+// A file has one writer and any number of readers. Readers see a snapshot from the start of their
+// transaction and block no other transaction. A Tx belongs to one goroutine. Close, Replace and Compact
+// wait for open transactions and block new ones, so a transaction must never wait for a second one on the
+// same file. Code that needs both files must begin the journal transaction first, so that any edit that
+// has left the journal is already in the base.
 //
-// Lock order: file.writer, then file.swap, then the locks of bbolt.
+// Lock order: file.writerMu, then file.swapMu, then bbolt's locks.
 package store

@@ -10,63 +10,63 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A FeedEntry says that a record of the territory last changed at Rev: read it
-// with [Tx.Record], it may be a tombstone. If Left is set, the record left the
-// territory at Rev instead; it may live in another one, also one that the
-// reader of the feed holds, or be back in this one at a higher Rev.
+// A FeedEntry says that a record of the territory last changed at Rev. Read the record, which may be a
+// tombstone, with [Tx.Record]. If MovedOut is set, the record moved out of the territory at Rev instead.
+// It may now be in another territory, including one that the feed's reader holds, or back in this one at a
+// higher revision.
 type FeedEntry struct {
-	Rev    crm.Rev
-	Entity crm.EntityID
-	ID     crm.RecordID
-	Left   bool
+	Rev      crm.Rev
+	Entity   crm.EntityID
+	ID       crm.RecordID
+	MovedOut bool
 }
 
-// Feed yields what happened in the territory after the Rev, that Rev excluded,
-// in order of Rev, then entity, then id. Live records and tombstones are there
-// once, at their latest Rev. The transaction must not be written meanwhile.
+// Feed yields the territory's changes after revision since, ordered by revision, entity and ID. Each live
+// record and tombstone appears once, at its latest revision. Do not write to the transaction while
+// iterating.
 func (tx *Tx) Feed(t crm.TerritoryID, since crm.Rev) iter.Seq2[FeedEntry, error] {
 	return func(yield func(FeedEntry, error) bool) {
-		var lists [3]*rowCursor
+		var cursors [3]*rowCursor
 		for i, s := range feedSpaces {
-			lists[i] = newRowCursor(source{bucket: tx.rows.bucket(s, 0, 0)}, keyRange{lo: feedPosition(t, since+1), hi: after(appendTerritory(nil, t))}, false)
+			cursors[i] = newRowCursor(rowSource{bucket: tx.rows.bucket(s, 0, 0)}, keyRange{lo: feedKeyPrefix(t, since+1), hi: prefixEnd(appendTerritory(nil, t))}, false)
 		}
 		for {
-			at := first(lists[:])
+			at := lowestKeyCursor(cursors[:])
 			if at < 0 {
 				return
 			}
-			key := lists[at].key
+			key := cursors[at].key
 			if len(key) != feedKeySize {
-				yield(FeedEntry{}, tx.f.corrupt("feed", errors.New("bad key")))
+				yield(FeedEntry{}, tx.f.corruptError("feed", errors.New("bad key")))
 				return
 			}
 			k := recordKeyAt(key)
 			if !yield(FeedEntry{crm.Rev(binary.BigEndian.Uint64(key[4:])), k.Entity, k.ID, at == 2}, nil) {
 				return
 			}
-			lists[at].next()
+			cursors[at].next()
 		}
 	}
 }
 
-// first returns which cursor has the lowest key, -1 if all have ended.
-func first(lists []*rowCursor) int {
+// lowestKeyCursor returns the index of the cursor with the lowest key, or -1 if all are exhausted.
+func lowestKeyCursor(cursors []*rowCursor) int {
 	at := -1
-	for i, c := range lists {
-		if c.key != nil && (at < 0 || bytes.Compare(c.key, lists[at].key) < 0) {
+	for i, c := range cursors {
+		if c.key != nil && (at < 0 || bytes.Compare(c.key, cursors[at].key) < 0) {
 			at = i
 		}
 	}
 	return at
 }
 
-// TrimBelow drops tombstones and markers of Rev or below and returns how many.
-// Who has a Cursor of Rev or more does not miss them.
+// TrimBelow deletes the tombstones and move-out markers at or below rev and returns their number. Replicas
+// whose cursor is at least rev no longer need them.
 func (tx *Tx) TrimBelow(rev crm.Rev) (int, error) {
 	n := 0
-	for _, s := range []space{spaceGone, spaceLeft} {
+	for _, s := range []space{spaceTombstoneFeed, spaceMovedOut} {
 		for t := range tx.territoriesIn(s) {
-			keys, err := tx.feedKeys(s, keyRange{appendTerritory(nil, t), after(feedPosition(t, rev))})
+			keys, err := tx.feedKeys(s, keyRange{appendTerritory(nil, t), prefixEnd(feedKeyPrefix(t, rev))})
 			if err != nil {
 				return n, err
 			}
@@ -81,17 +81,18 @@ func (tx *Tx) TrimBelow(rev crm.Rev) (int, error) {
 	return n, nil
 }
 
-// FirstDeleted returns the lowest Rev of a tombstone that is from after the time, 0 if
-// there is none. It reads the older ones, which are those that some replica still needs.
-func (tx *Tx) FirstDeleted(after time.Time) (crm.Rev, error) {
+// FirstRevDeletedAfter returns the lowest revision of any tombstone created after the given time, or 0 if
+// there is none. It reads all older tombstones too, which is acceptable because they are kept only while
+// some replica needs them.
+func (tx *Tx) FirstRevDeletedAfter(after time.Time) (crm.Rev, error) {
 	var first crm.Rev
 	since := crm.NewHLC(after.UnixMilli())
-	for t := range tx.territoriesIn(spaceGone) {
+	for t := range tx.territoriesIn(spaceTombstoneFeed) {
 		rng := prefixRange(appendTerritory(nil, t))
-		for c := newRowCursor(source{bucket: tx.rows.bucket(spaceGone, 0, 0)}, rng, false); len(c.key) == feedKeySize; c.next() {
+		for c := newRowCursor(rowSource{bucket: tx.rows.bucket(spaceTombstoneFeed, 0, 0)}, rng, false); len(c.key) == feedKeySize; c.next() {
 			k := recordKeyAt(c.key)
 			r, err := tx.Record(k.Entity, k.ID)
-			if err != nil && crm.CodeOf(err) != crm.CodeCorrupt { // nobody can restore that one
+			if err != nil && crm.CodeOf(err) != crm.CodeCorrupt { // a corrupt tombstone cannot be restored anyway
 				return 0, err
 			}
 			if r != nil && r.Stamp.HLC >= since {
@@ -105,23 +106,23 @@ func (tx *Tx) FirstDeleted(after time.Time) (crm.Rev, error) {
 	return first, nil
 }
 
-// territoriesIn yields the territories that have rows in the buckets, in order.
-// The buckets may be written meanwhile.
+// territoriesIn yields, in order, the territories that have rows in any of the spaces. The caller may
+// write to them while iterating.
 func (tx *Tx) territoriesIn(spaces ...space) iter.Seq[crm.TerritoryID] {
 	return func(yield func(crm.TerritoryID) bool) {
 		for at := []byte{0}; at != nil; {
-			var least []byte
+			var minKey []byte
 			for _, s := range spaces {
 				k, _ := tx.rows.bucket(s, 0, 0).Cursor().Seek(at)
-				if k != nil && (least == nil || bytes.Compare(k, least) < 0) {
-					least = k
+				if k != nil && (minKey == nil || bytes.Compare(k, minKey) < 0) {
+					minKey = k
 				}
 			}
-			if len(least) < 4 {
+			if len(minKey) < 4 {
 				return
 			}
-			next := after(least[:4])
-			if !yield(crm.TerritoryID(binary.BigEndian.Uint32(least))) {
+			next := prefixEnd(minKey[:4])
+			if !yield(crm.TerritoryID(binary.BigEndian.Uint32(minKey))) {
 				return
 			}
 			at = next

@@ -17,45 +17,45 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Options of a file; the zero value is right for a node.
+// Options configures a file. The zero value is suitable for production.
 type Options struct {
-	Logger      *slog.Logger      // nil: silent
-	ReadOnly    bool              // shares the file with other read-only users; the file must exist
-	InitialMmap int               // bytes of address space mapped at once; growing past it waits for readers. 0: 1 GiB base, 64 MiB journal
-	MaxSize     int               // bytes the file may grow to; 0: no limit
-	NoSync      bool              // no fsync: for tests, and for a bulk load into a file that a crash may cost
-	OnCommit    func(CommitStats) // called after each commit, in the committing goroutine
-	OnDoubt     func(error)       // called in the writing goroutine when a sync fails whose write can be seen, and with nil when that is durable
-	History     int               // bytes of replaced values that a base file keeps, the newest ones; 0: DefaultHistory
-	Disk        *Disk             // sees and spoils what is written, for tests; nil in production
+	Logger          *slog.Logger      // nil disables logging
+	ReadOnly        bool              // shares the file with other read-only users; the file must exist
+	InitialMmap     int               // initial mmap size in bytes; growing past it waits for readers. 0 means 1 GiB for a base, 64 MiB for a journal
+	MaxSize         int               // bytes the file may grow to; 0: no limit
+	NoSync          bool              // skip fsync; for tests, and for bulk loads into a file that may be lost in a crash
+	OnCommit        func(CommitStats) // called after each commit, in the committing goroutine
+	OnSyncFailure   func(error)       // called in the writing goroutine when the sync of a visible write fails, and with nil after recovery
+	MaxHistoryBytes int               // bytes of field history that a base file keeps, dropping the oldest first; 0 means DefaultMaxHistoryBytes
+	Disk            *Disk             // fault injection hooks for tests; nil in production
 }
 
-// lockTimeout bounds the wait for another process to let go of the file.
+// lockTimeout limits the wait for another process to release the file lock.
 const lockTimeout = time.Second
 
-// A file is an open bbolt file of either kind.
+// A file is an open base or journal file.
 type file struct {
 	path string
-	kind kind
+	kind fileKind
 	opts Options
 
-	swapped func() // called while the exchanged file is not yet visible; nil: nothing to do
+	onSwap func() // optional; called after the file is replaced, before the new one is visible
 
-	writer sync.Mutex   // held by the writable transaction, and while the file is exchanged
-	broken error        // why no more writes are taken, nil: they are; protected by writer
-	swap   sync.RWMutex // held shared by each transaction, exclusively while bolt changes
-	bolt   *bolt.DB     // nil once closed
+	writerMu sync.Mutex   // held by the writable transaction, and while the file is replaced
+	writeErr error        // non-nil while writes are rejected; protected by writerMu
+	swapMu   sync.RWMutex // read-locked by each transaction, write-locked to replace or close the bolt field
+	bolt     *bolt.DB     // nil once closed
 
-	inDoubt atomic.Bool // broken != nil, but for a Disk that panicked; for who does not hold writer
+	syncFailed atomic.Bool // whether writeErr is set because a sync failed, rather than because a Disk hook panicked; readable without holding writerMu
 
 	statsMu sync.Mutex // protects stats
 	stats   Stats      // the commit counters
 
 	changes changeLog
-	readers readers
+	readers readTxTracker
 }
 
-func openFile(path string, k kind, o Options) (*file, error) {
+func openFile(path string, k fileKind, o Options) (*file, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -66,12 +66,12 @@ func openFile(path string, k kind, o Options) (*file, error) {
 		}
 	}
 	f := &file{path: path, kind: k, opts: o}
-	found := true
+	existed := true
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) && !o.ReadOnly {
-		if err := o.Disk.around(DiskCreate, path, f.create); err != nil {
-			return nil, f.failure("create", err)
+		if err := o.Disk.runWithHooks(DiskCreate, path, f.create); err != nil {
+			return nil, f.wrapError("create", err)
 		}
-		found = false
+		existed = false
 	}
 	if err := f.verify(path); err != nil {
 		return nil, err
@@ -84,18 +84,18 @@ func openFile(path string, k kind, o Options) (*file, error) {
 	if o.ReadOnly {
 		return f, nil
 	}
-	if found {
-		if err := f.complete(f.settle); err != nil {
+	if existed {
+		if err := f.finishOpen(f.makeDurable); err != nil {
 			return nil, err
 		}
 	}
-	f.sweep()
+	f.removeTempFiles()
 	return f, nil
 }
 
-// complete runs a last step of opening. Unless it succeeds the file is closed:
-// nobody else can, also after the panic of a Disk.
-func (f *file) complete(step func() error) (err error) {
+// finishOpen runs a final step of opening the file. If the step fails or a Disk hook panics, it closes the
+// file, because the caller gets no handle to close.
+func (f *file) finishOpen(step func() error) (err error) {
 	done := false
 	defer func() {
 		if !done {
@@ -103,139 +103,136 @@ func (f *file) complete(step func() error) (err error) {
 		}
 	}()
 	if err := step(); err != nil {
-		return f.failure("open", err)
+		return f.wrapError("open", err)
 	}
 	done = true
 	return nil
 }
 
-// settle makes durable what the open file holds. A process that was killed between
-// writing and syncing a commit, or between renaming a file and syncing the
-// directory, and one whose sync failed, left something that can be seen but may
-// not last.
-func (f *file) settle() error {
-	if err := errors.Join(f.rewriteHeads(), f.sync(f.path)); err != nil {
+// makeDurable syncs the open file and its directory. A failed sync, or a process killed between a write or
+// rename and its sync, can leave changes that are visible but not durable.
+func (f *file) makeDurable() error {
+	if err := errors.Join(f.rewriteMetaPages(), f.sync(f.path)); err != nil {
 		return err
 	}
 	return f.sync(filepath.Dir(f.path))
 }
 
-// sweep removes what a crash may have left of create and Compact.
-func (f *file) sweep() {
+// removeTempFiles removes temporary files left by a crash during create or Compact.
+func (f *file) removeTempFiles() {
 	for _, path := range []string{f.path + ".new", f.path + ".compact"} {
 		if err := os.Remove(path); err == nil {
-			f.opts.Logger.Info("left-over file removed", "path", path)
+			f.opts.Logger.Info("removed leftover temporary file", "path", path)
 		}
 	}
 }
 
-// create makes the file under another name first, so that a crash never leaves
-// an empty one that looks like a lost one.
+// create builds the file under a temporary name and renames it, so that a crash never leaves an empty file
+// that looks like data loss.
 func (f *file) create() error {
 	path := f.path + ".new"
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	o := f.options(false)
+	o := f.boltOptions(false)
 	o.NoSync = true
 	db, err := bolt.Open(path, 0o600, o)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(db.Update(f.initialise), db.Close()); err != nil {
+	if err := errors.Join(db.Update(f.initialize), db.Close()); err != nil {
 		return err
 	}
 	if err := f.sync(path); err != nil {
 		return err
 	}
-	return f.publish(path)
+	return f.renameIntoPlace(path)
 }
 
-func (f *file) initialise(tx *bolt.Tx) error {
-	for _, b := range layout[f.kind] {
-		if _, err := tx.CreateBucket(b.top()); err != nil {
+func (f *file) initialize(tx *bolt.Tx) error {
+	for _, b := range bucketsByFileKind[f.kind] {
+		if _, err := tx.CreateBucket(b.topLevelName()); err != nil {
 			return err
 		}
 	}
-	b := tx.Bucket(bucketFormat.top())
+	b := tx.Bucket(bucketFormat.topLevelName())
 	return errors.Join(b.Put([]byte("kind"), []byte(f.kind)), b.Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion)))
 }
 
-func (f *file) options(readOnly bool) *bolt.Options {
+func (f *file) boltOptions(readOnly bool) *bolt.Options {
 	return &bolt.Options{
 		Timeout:         lockTimeout,
 		ReadOnly:        readOnly,
-		NoFreelistSync:  true, // a commit after a large purge costs 0.5 ms instead of 5
+		NoFreelistSync:  true, // not writing the freelist cuts a commit after a large purge from 5 ms to 0.5 ms
 		FreelistType:    bolt.FreelistMapType,
 		InitialMmapSize: f.opts.InitialMmap,
 		MaxSize:         f.opts.MaxSize,
-		NoSync:          f.opts.NoSync || f.opts.syncs(),
-		NoGrowSync:      f.opts.syncs(),
+		NoSync:          f.opts.NoSync || f.opts.usesSyncHook(),
+		NoGrowSync:      f.opts.usesSyncHook(),
 	}
 }
 
-// open opens the file at path, which must have been verified: bbolt trusts
-// every page it maps, and a bad page would end the process.
+// open opens the file at path, which must have passed verify: bbolt does not validate the pages that it
+// maps, so a corrupt page would crash the process.
 func (f *file) open(path string) (*bolt.DB, error) {
 	var db *bolt.DB
-	err := f.guard(func() (err error) {
-		db, err = bolt.Open(path, 0o600, f.options(f.opts.ReadOnly))
+	err := f.recoverCorruption(func() (err error) {
+		db, err = bolt.Open(path, 0o600, f.boltOptions(f.opts.ReadOnly))
 		return err
 	})
 	if err == nil {
 		if info, serr := os.Stat(path); serr == nil {
-			release(db, info.Size())
+			releaseMappedPages(db, info.Size())
 		}
 	}
-	return db, f.failure("open", err)
+	return db, f.wrapError("open", err)
 }
 
-// verify checks the page structure and the format of the file at path while
-// holding its lock shared.
+// verify checks the page structure and the format of the file at path while holding a shared lock on it.
 func (f *file) verify(path string) error {
 	if info, err := os.Stat(path); err == nil && info.Size() == 0 {
-		return f.corrupt("file", errors.New("it is empty"))
+		return f.corruptError("file", errors.New("the file is empty"))
 	}
 	db, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: lockTimeout})
 	switch {
 	case errors.Is(err, berrors.ErrTimeout), errors.Is(err, os.ErrPermission), errors.Is(err, os.ErrNotExist):
-		return f.failure("open", err)
+		return f.wrapError("open", err)
 	case err != nil:
-		return f.corrupt("file", err)
+		return f.corruptError("file", err)
 	}
 	defer db.Close()
-	return f.guard(func() error {
+	return f.recoverCorruption(func() error {
 		if err := checkFile(path); err != nil {
-			return f.corrupt("file", err)
+			return f.corruptError("file", err)
 		}
 		return db.View(f.checkFormat)
 	})
 }
 
 func (f *file) checkFormat(tx *bolt.Tx) error {
-	refuse := func(format string, args ...any) error {
+	formatError := func(format string, args ...any) error {
 		return &crm.Error{Code: crm.CodeFormat, Op: "open", Item: f.path, Message: fmt.Sprintf(format, args...)}
 	}
-	b := tx.Bucket(bucketFormat.top())
+	b := tx.Bucket(bucketFormat.topLevelName())
 	if b == nil {
-		return refuse("this is a bbolt file of another program; give another path")
+		return formatError("this bbolt file belongs to another application; use a different path")
 	}
-	if k := kind(b.Get([]byte("kind"))); k != f.kind {
-		return refuse("this is a %q file, not a %s file; give another path", string(k), f.kind)
+	if k := fileKind(b.Get([]byte("kind"))); k != f.kind {
+		return formatError("this is a %q file, not a %s file; use a different path", string(k), f.kind)
 	}
 	v := b.Get([]byte("format"))
 	if len(v) != 4 {
-		return f.corrupt("format", errors.New("no version"))
+		return f.corruptError("format", errors.New("no version"))
 	}
 	switch n := binary.BigEndian.Uint32(v); {
 	case n < formatVersion:
-		return refuse("its format is version %d and this program reads only %d; export the data with the build that wrote the file, and import it into a new cluster", n, formatVersion)
+		return formatError("the file has format version %d but this binary supports only version %d; export the data with the build that wrote the file, and import it into a new cluster", n, formatVersion)
 	case n > formatVersion:
-		return refuse("its format is version %d and this program knows %d; upgrade tradepost", n, formatVersion)
+		return formatError("the file has format version %d but this binary supports only version %d; upgrade tradepost", n, formatVersion)
 	}
-	for _, want := range layout[f.kind] {
-		if tx.Bucket(want.top()) == nil {
-			return f.corrupt("format", fmt.Errorf("bucket %s is missing", want.top()))
+	for _, want := range bucketsByFileKind[f.kind] {
+		if tx.Bucket(want.topLevelName()) == nil {
+			return f.corruptError("format", fmt.Errorf("bucket %s is missing", want.topLevelName()))
 		}
 	}
 	return nil

@@ -20,12 +20,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// smallBase makes a closed base file with a few records and returns its path.
-func smallBase(t testing.TB) string {
+// createSmallBase creates a closed base file with a few records and returns its path.
+func createSmallBase(t testing.TB) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "base.db")
 	db := openBaseAt(t, path)
-	put(t, db, append(metadata(1, accountEntity()), metadata(1, dealEntity())...)...)
+	put(t, db, append(metadataRecords(1, accountEntity()), metadataRecords(1, dealEntity())...)...)
 	a := account(1, 16, 2, "Häusler")
 	put(t, db, a, deal(2, a, 3, "First", 100), deal(3, a, 4, "Second", 200))
 	if err := errors.Join(db.Compact(), db.Close()); err != nil {
@@ -34,7 +34,7 @@ func smallBase(t testing.TB) string {
 	return path
 }
 
-// usedBytes returns where the last page in use ends.
+// usedBytes returns the offset of the end of the last page in use.
 func usedBytes(t *testing.T, path string) int64 {
 	t.Helper()
 	b, err := os.ReadFile(path)
@@ -59,8 +59,8 @@ func boltEdit(t *testing.T, path string, fn func(*bolt.Tx) error) {
 	}
 }
 
-func olderFormat(tx *bolt.Tx) error {
-	return tx.Bucket(bucketFormat.top()).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion-1))
+func setOlderFormat(tx *bolt.Tx) error {
+	return tx.Bucket(bucketFormat.topLevelName()).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion-1))
 }
 
 func TestOpenJournalRefusesAnOlderFormat(t *testing.T) {
@@ -72,15 +72,15 @@ func TestOpenJournalRefusesAnOlderFormat(t *testing.T) {
 	if err := j.Close(); err != nil {
 		t.Fatal(err)
 	}
-	boltEdit(t, path, olderFormat)
-	if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeFormat || !strings.Contains(err.Error(), "this program reads only 3") {
+	boltEdit(t, path, setOlderFormat)
+	if _, err := OpenJournal(path, Options{NoSync: true}); crm.CodeOf(err) != crm.CodeFormat || !strings.Contains(err.Error(), "this binary supports only version 3") {
 		t.Errorf("OpenJournal: %v", err)
 	}
 }
 
-// TestOpenRefuses opens every kind of file that is not a good one.
+// TestOpenRefuses checks the error for each kind of invalid file.
 func TestOpenRefuses(t *testing.T) {
-	cut := func(n int64) func(*testing.T, string) {
+	truncateTo := func(n int64) func(*testing.T, string) {
 		return func(t *testing.T, path string) {
 			if err := os.Truncate(path, n); err != nil {
 				t.Fatal(err)
@@ -88,14 +88,14 @@ func TestOpenRefuses(t *testing.T) {
 		}
 	}
 	for _, c := range []struct {
-		name   string
-		damage func(*testing.T, string)
-		code   crm.Code
-		says   string
+		name        string
+		corrupt     func(*testing.T, string)
+		code        crm.Code
+		wantMessage string
 	}{
-		{"empty", cut(0), crm.CodeCorrupt, "rebuilt from the masters"},
-		{"first page only", cut(4096), crm.CodeCorrupt, "rebuilt from the masters"},
-		{"last page cut", func(t *testing.T, path string) { cut(usedBytes(t, path)-1)(t, path) }, crm.CodeCorrupt, "cut off"},
+		{"empty", truncateTo(0), crm.CodeCorrupt, "rebuilt from the masters"},
+		{"first page only", truncateTo(4096), crm.CodeCorrupt, "rebuilt from the masters"},
+		{"last page cut", func(t *testing.T, path string) { truncateTo(usedBytes(t, path)-1)(t, path) }, crm.CodeCorrupt, "truncated"},
 		{"garbage", func(t *testing.T, path string) {
 			b := make([]byte, 64<<10)
 			for i := range b {
@@ -106,20 +106,20 @@ func TestOpenRefuses(t *testing.T) {
 			}
 		}, crm.CodeCorrupt, "rebuilt from the masters"},
 		{"foreign", func(t *testing.T, path string) {
-			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.DeleteBucket(bucketFormat.top()) })
-		}, crm.CodeFormat, "another program"},
+			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.DeleteBucket(bucketFormat.topLevelName()) })
+		}, crm.CodeFormat, "another application"},
 		{"newer", func(t *testing.T, path string) {
 			boltEdit(t, path, func(tx *bolt.Tx) error {
-				return tx.Bucket(bucketFormat.top()).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion+1))
+				return tx.Bucket(bucketFormat.topLevelName()).Put([]byte("format"), binary.BigEndian.AppendUint32(nil, formatVersion+1))
 			})
 		}, crm.CodeFormat, "upgrade tradepost"},
-		{"older", func(t *testing.T, path string) { boltEdit(t, path, olderFormat) }, crm.CodeFormat, "its format is version 2 and this program reads only 3"},
+		{"older", func(t *testing.T, path string) { boltEdit(t, path, setOlderFormat) }, crm.CodeFormat, "the file has format version 2 but this binary supports only version 3"},
 		{"no version", func(t *testing.T, path string) {
-			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.Bucket(bucketFormat.top()).Delete([]byte("format")) })
+			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.Bucket(bucketFormat.topLevelName()).Delete([]byte("format")) })
 		}, crm.CodeCorrupt, "no version"},
 		{"a bucket missing", func(t *testing.T, path string) {
-			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.DeleteBucket(bucketLeft.top()) })
-		}, crm.CodeCorrupt, "bucket left is missing"},
+			boltEdit(t, path, func(tx *bolt.Tx) error { return tx.DeleteBucket(bucketMovedOut.topLevelName()) })
+		}, crm.CodeCorrupt, "bucket moved_out is missing"},
 		{"journal", func(t *testing.T, path string) {
 			if err := os.Remove(path); err != nil {
 				t.Fatal(err)
@@ -143,14 +143,14 @@ func TestOpenRefuses(t *testing.T) {
 		}, crm.CodeNotFound, "create it"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			path := smallBase(t)
-			c.damage(t, path)
+			path := createSmallBase(t)
+			c.corrupt(t, path)
 			db, err := Open(path, Options{NoSync: true})
 			if err == nil {
 				db.Close()
 			}
-			if crm.CodeOf(err) != c.code || !strings.Contains(fmt.Sprint(err), c.says) || !strings.Contains(fmt.Sprint(err), path) {
-				t.Fatalf("Open: code %q, %v; want code %q, %q", crm.CodeOf(err), err, c.code, c.says)
+			if crm.CodeOf(err) != c.code || !strings.Contains(fmt.Sprint(err), c.wantMessage) || !strings.Contains(fmt.Sprint(err), path) {
+				t.Fatalf("Open: code %q, %v; want code %q, %q", crm.CodeOf(err), err, c.code, c.wantMessage)
 			}
 		})
 	}
@@ -170,12 +170,11 @@ func TestJournalRemedyKeepsTheFile(t *testing.T) {
 	}
 }
 
-// TestFlippedBytes flips bytes all over a closed file. Opening, checking and
-// reading it must never panic, and unless the file still holds what it held,
-// some of them must say that it is damaged.
+// TestFlippedBytes flips random bits in a closed file. Opening, checking and reading it must never panic,
+// and any change to its contents must be detected.
 func TestFlippedBytes(t *testing.T) {
-	path := smallBase(t)
-	good, err := os.ReadFile(path)
+	path := createSmallBase(t)
+	original, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -184,7 +183,7 @@ func TestFlippedBytes(t *testing.T) {
 	flipped := filepath.Join(t.TempDir(), "flipped.db")
 	detected, used := 0, usedBytes(t, path)
 	for range 600 {
-		b := bytes.Clone(good)
+		b := bytes.Clone(original)
 		b[rnd.Int64N(used)] ^= 1 << rnd.IntN(8)
 		if err := os.WriteFile(flipped, b, 0o600); err != nil {
 			t.Fatal(err)
@@ -200,8 +199,7 @@ func TestFlippedBytes(t *testing.T) {
 	}
 }
 
-// tryContents opens a possibly damaged file and returns all that it holds, and
-// whether everything was well.
+// tryContents opens a possibly corrupt file and returns its contents and whether it is intact.
 func tryContents(t *testing.T, path string) (string, bool) {
 	db, err := Open(path, Options{NoSync: true, InitialMmap: 1 << 20, ReadOnly: true})
 	if err != nil {
@@ -211,7 +209,7 @@ func tryContents(t *testing.T, path string) (string, bool) {
 	var findings []Finding
 	err = db.View(func(tx *Tx) (err error) { findings, err = tx.Check(context.Background()); return err })
 	if err != nil || len(findings) > 0 {
-		// What is left must be readable or refused, but must not panic.
+		// Reading a corrupt file may fail but must not panic.
 		dump(db)
 		return "", false
 	}
@@ -223,19 +221,19 @@ func contents(t *testing.T, path string) string {
 	t.Helper()
 	s, ok := tryContents(t, path)
 	if !ok {
-		t.Fatal("the file is not sound")
+		t.Fatal("the file is corrupt")
 	}
 	return s
 }
 
-// dump writes all records and rows that matter as text.
+// dump returns all records and feed rows as text.
 func dump(db *DB) (string, error) {
 	var b strings.Builder
 	err := db.View(func(tx *Tx) error {
 		rev, err := tx.Rev()
 		fmt.Fprintln(&b, rev, err)
 		for _, e := range tx.entities() {
-			for r, err := range tx.every(e) {
+			for r, err := range tx.scanWithTombstones(e) {
 				if err != nil {
 					return err
 				}
@@ -260,12 +258,11 @@ func dump(db *DB) (string, error) {
 	return b.String(), err
 }
 
-// TestDamageWhileOpen writes over the pages of an open file, as a failing disk
-// does: reads end in an error of code corrupt or in the right answer, not in a
-// panic.
-func TestDamageWhileOpen(t *testing.T) {
-	path := smallBase(t)
-	good, err := os.ReadFile(path)
+// TestCorruptionWhileOpen overwrites pages of an open file, as a failing disk would. Reads must succeed or
+// fail with code corrupt, and never panic.
+func TestCorruptionWhileOpen(t *testing.T) {
+	path := createSmallBase(t)
+	original, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -277,32 +274,32 @@ func TestDamageWhileOpen(t *testing.T) {
 			t.Fatal(err)
 		}
 		for range 30 {
-			at := 2*4096 + rnd.Int64N(int64(len(good))-2*4096)
+			at := 2*4096 + rnd.Int64N(int64(len(original))-2*4096)
 			if _, err := w.WriteAt([]byte{byte(rnd.Uint32()), byte(rnd.Uint32())}, at); err != nil {
 				t.Fatal(err)
 			}
 		}
 		w.Close()
 		if _, err := dump(db); err != nil && crm.CodeOf(err) != crm.CodeCorrupt && crm.CodeOf(err) != crm.CodeInvalid {
-			t.Errorf("read of a damaged file: %v", err)
+			t.Errorf("read of a corrupt file: %v", err)
 		}
 		if err := db.Update(func(tx *Tx) error { return tx.Put(account(9, 16, 9, "New")) }); err != nil && crm.CodeOf(err) == crm.CodeInternal {
-			t.Errorf("write to a damaged file: %v", err)
+			t.Errorf("write to a corrupt file: %v", err)
 		}
 		db.Close()
-		if err := os.WriteFile(path, good, 0o600); err != nil {
+		if err := os.WriteFile(path, original, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// TestCrash copies the file while it is written, as a crash would leave it, and
-// opens the copies: each holds a whole prefix of the commits.
+// TestCrash copies the file during writes to simulate a crash. Each copy must hold a prefix of the
+// commits, with none partly applied.
 func TestCrash(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "base.db")
 	db := openBaseAt(t, path)
-	put(t, db, append(metadata(1, accountEntity()), metadata(1, dealEntity())...)...)
+	put(t, db, append(metadataRecords(1, accountEntity()), metadataRecords(1, dealEntity())...)...)
 	states := map[crm.Rev]string{}
 	for rev := crm.Rev(2); rev < 20; rev++ {
 		a := account(int(rev)%5, 16, rev, fmt.Sprintf("Account %d", rev))
@@ -310,7 +307,7 @@ func TestCrash(t *testing.T) {
 			if err := errors.Join(tx.Put(a), tx.Put(deal(50+int(rev), a, rev, "D", 5)), tx.SetRev(rev)); err != nil {
 				return err
 			}
-			copyFile(t, path, filepath.Join(dir, "before")) // nothing of this transaction may be in it
+			copyFile(t, path, filepath.Join(dir, "before")) // this copy must contain nothing of the open transaction
 			return nil
 		})
 		if err != nil {
@@ -322,9 +319,9 @@ func TestCrash(t *testing.T) {
 		}
 		copyFile(t, path, filepath.Join(dir, "after"))
 		if rev > 2 {
-			sameState(t, filepath.Join(dir, "before"), states[rev-1])
+			checkFileState(t, filepath.Join(dir, "before"), states[rev-1])
 		}
-		sameState(t, filepath.Join(dir, "after"), states[rev])
+		checkFileState(t, filepath.Join(dir, "after"), states[rev])
 	}
 }
 
@@ -339,7 +336,7 @@ func copyFile(t *testing.T, from, to string) {
 	}
 }
 
-func sameState(t *testing.T, path, want string) {
+func checkFileState(t *testing.T, path, want string) {
 	t.Helper()
 	db := openBaseAt(t, path)
 	defer db.Close()
@@ -350,9 +347,9 @@ func sameState(t *testing.T, path, want string) {
 }
 
 func TestReplaceAndCompact(t *testing.T) {
-	db := openBaseAt(t, smallBase(t))
-	copied := filepath.Join(filepath.Dir(db.Path()), "copy")
-	f, err := os.Create(copied)
+	db := openBaseAt(t, createSmallBase(t))
+	copyPath := filepath.Join(filepath.Dir(db.Path()), "copy")
+	f, err := os.Create(copyPath)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -374,15 +371,15 @@ func TestReplaceAndCompact(t *testing.T) {
 		t.Errorf("a compacted file keeps a purged value (%v)", err)
 	}
 	put(t, db, account(8, 16, 9, "Later"))
-	if err := db.Replace(copied); err != nil {
+	if err := db.Replace(copyPath); err != nil {
 		t.Fatal(err)
 	}
 	checkBase(t, db)
 	if after, err := dump(db); err != nil || after != before {
 		t.Errorf("after Replace: %v\n%s\nwant\n%s", err, after, before)
 	}
-	if _, err := os.Stat(copied); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("the replacing file is still there: %v", err)
+	if _, err := os.Stat(copyPath); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("Stat of the replacement file = %v, want ErrNotExist", err)
 	}
 	for name, bad := range map[string][]byte{"missing": nil, "garbage": []byte("garbage")} {
 		path := filepath.Join(filepath.Dir(db.Path()), name)
@@ -400,11 +397,10 @@ func TestReplaceAndCompact(t *testing.T) {
 	}
 }
 
-// TestReplaceWaitsForReaders begins a view, then a Replace, and sees the view
-// keep its file.
+// TestReplaceWaitsForReaders checks that an open read transaction keeps working while Replace waits.
 func TestReplaceWaitsForReaders(t *testing.T) {
-	db := openBaseAt(t, smallBase(t))
-	other := smallBase(t)
+	db := openBaseAt(t, createSmallBase(t))
+	other := createSmallBase(t)
 	var wg sync.WaitGroup
 	view(t, db, func(tx *Tx) error {
 		started := make(chan struct{})
@@ -426,8 +422,8 @@ func TestReplaceWaitsForReaders(t *testing.T) {
 	checkBase(t, db)
 }
 
-func TestReadersBesideWriter(t *testing.T) {
-	db := openBaseAt(t, smallBase(t))
+func TestConcurrentReadersAndWriter(t *testing.T) {
+	db := openBaseAt(t, createSmallBase(t))
 	var wg sync.WaitGroup
 	done := make(chan struct{})
 	for range 3 {
@@ -438,7 +434,7 @@ func TestReadersBesideWriter(t *testing.T) {
 					return
 				default:
 				}
-				if err := db.View(consistent); err != nil {
+				if err := db.View(checkSnapshotConsistent); err != nil {
 					t.Error(err)
 					return
 				}
@@ -458,8 +454,8 @@ func TestReadersBesideWriter(t *testing.T) {
 	wg.Wait()
 }
 
-// consistent reports a snapshot whose parts are of different commits.
-func consistent(tx *Tx) error {
+// checkSnapshotConsistent returns an error if the snapshot mixes data from different commits.
+func checkSnapshotConsistent(tx *Tx) error {
 	rev, err := tx.Rev()
 	if err != nil {
 		return err
@@ -474,13 +470,13 @@ func consistent(tx *Tx) error {
 	}
 	b, err := tx.Buckets(16)
 	if err != nil || DigestOf(b) != d {
-		return fmt.Errorf("a cached digest is not that of the snapshot: %v", err)
+		return fmt.Errorf("the cached digest does not match the snapshot: %v", err)
 	}
 	return nil
 }
 
 func TestDiskFull(t *testing.T) {
-	db := openBaseAt(t, smallBase(t))
+	db := openBaseAt(t, createSmallBase(t))
 	size := fileSize(db.Path())
 	db.Close()
 	db, err := Open(db.Path(), Options{NoSync: true, InitialMmap: 64 << 10, MaxSize: int(size) + 64<<10})
@@ -507,47 +503,47 @@ func TestDiskFull(t *testing.T) {
 		t.Fatalf("Update of a full file: %v", err)
 	}
 	if after, err := dump(db); err != nil || after != before {
-		t.Errorf("a failed commit left traces: %v", err)
+		t.Errorf("a failed commit changed the file: %v", err)
 	}
 	put(t, db, account(1, 16, 10, "Small"))
 	checkBase(t, db)
 	for _, cause := range []error{syscall.ENOSPC, &os.PathError{Op: "write", Path: "x", Err: syscall.EDQUOT}} {
-		if got := crm.CodeOf(db.failure("commit", fmt.Errorf("write: %w", cause))); got != crm.CodeDiskFull {
+		if got := crm.CodeOf(db.wrapError("commit", fmt.Errorf("write: %w", cause))); got != crm.CodeDiskFull {
 			t.Errorf("%v has code %q", cause, got)
 		}
 	}
 }
 
-func TestPanicsOfOthersGoOn(t *testing.T) {
-	db := openBaseAt(t, smallBase(t))
+func TestUnrelatedPanicsPropagate(t *testing.T) {
+	db := openBaseAt(t, createSmallBase(t))
 	defer func() {
 		if r := recover(); r != "mine" {
-			t.Errorf("recovered %v", r)
+			t.Errorf("recovered %v, want the original panic value", r)
 		}
-		put(t, db, account(1, 16, 10, "After")) // the transaction was ended
+		put(t, db, account(1, 16, 10, "After")) // would block if the previous transaction were still open
 	}()
 	_ = db.Update(func(*Tx) error { panic("mine") })
 }
 
 func TestClosed(t *testing.T) {
-	db := openBaseAt(t, smallBase(t))
+	db := openBaseAt(t, createSmallBase(t))
 	if err := errors.Join(db.Close(), db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	for what, err := range map[string]error{
+	for op, err := range map[string]error{
 		"View":    db.View(func(*Tx) error { return nil }),
 		"Update":  db.Update(func(*Tx) error { return nil }),
 		"Compact": db.Compact(),
 	} {
 		if crm.CodeOf(err) != crm.CodeUnavailable {
-			t.Errorf("%s of a closed file: %v", what, err)
+			t.Errorf("%s of a closed file: %v", op, err)
 		}
 	}
 }
 
 func TestStatsAndCommitHook(t *testing.T) {
 	var commits []CommitStats
-	path := smallBase(t)
+	path := createSmallBase(t)
 	db, err := Open(path, Options{InitialMmap: 1 << 20, OnCommit: func(c CommitStats) { commits = append(commits, c) }})
 	if err != nil {
 		t.Fatal(err)
@@ -567,9 +563,9 @@ func TestStatsAndCommitHook(t *testing.T) {
 	})
 }
 
-// TestReadOnlyWrites says that writing through a read transaction is an error.
+// TestReadOnlyWrites checks that writing in a read transaction fails.
 func TestReadOnlyWrites(t *testing.T) {
-	db := openBaseAt(t, smallBase(t))
+	db := openBaseAt(t, createSmallBase(t))
 	view(t, db, func(tx *Tx) error {
 		if err := tx.SetRev(5); err == nil {
 			t.Error("SetRev in a View succeeded")

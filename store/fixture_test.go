@@ -49,8 +49,8 @@ func dealEntity() *crm.Entity {
 		}}
 }
 
-// metadata returns the records that define e.
-func metadata(rev crm.Rev, e *crm.Entity) []*crm.Record {
+// metadataRecords returns the records that define e.
+func metadataRecords(rev crm.Rev, e *crm.Entity) []*crm.Record {
 	var out []*crm.Record
 	for _, op := range crm.MetadataOps(e) {
 		r := newRecord(op.Entity, op.Record, crm.Shared, rev)
@@ -70,8 +70,7 @@ func stampAt(rev crm.Rev) crm.Stamp {
 	return crm.Stamp{Rev: rev, HLC: crm.NewHLC(1_700_000_000_000 + int64(rev&0xffffff)), Node: 7, Seq: crm.Seq(rev), Actor: "ana"}
 }
 
-// setCell sets a field under the record's own stamp. Fields must be set in
-// ascending order or be there already.
+// setCell sets a field with the record's stamp. New fields must be set in ascending ID order.
 func setCell(r *crm.Record, f crm.FieldID, v crm.Value) {
 	c := crm.Cell{Field: f, Value: v, Stamp: r.Stamp}
 	for range v.Set() {
@@ -84,7 +83,8 @@ func setCell(r *crm.Record, f crm.FieldID, v crm.Value) {
 	r.Cells = append(r.Cells, c)
 }
 
-// recordID returns the n-th id of a sequence whose last bytes differ.
+// recordID returns the n-th test ID. The last byte varies with n, which spreads the IDs over the digest
+// buckets.
 func recordID(n int) crm.RecordID {
 	id := crm.RecordID{0: 1, 6: 0x70, 8: 0x80}
 	id[12], id[13], id[14] = byte(n>>16), byte(n>>8), byte(n)
@@ -99,10 +99,10 @@ func account(n int, t crm.TerritoryID, rev crm.Rev, name string) *crm.Record {
 	return r
 }
 
-func deal(n int, of *crm.Record, rev crm.Rev, name string, cents int64) *crm.Record {
-	r := newRecord(entityDeal, recordID(n), of.Territory, rev)
-	r.Root = of.ID
-	setCell(r, dealAccount, crm.LinkValue(of.ID))
+func deal(n int, parent *crm.Record, rev crm.Rev, name string, cents int64) *crm.Record {
+	r := newRecord(entityDeal, recordID(n), parent.Territory, rev)
+	r.Root = parent.ID
+	setCell(r, dealAccount, crm.LinkValue(parent.ID))
 	setCell(r, dealName, crm.TextValue(name))
 	setCell(r, dealAmount, crm.DecimalValue(cents, 2, "EUR"))
 	setCell(r, dealStage, crm.ChoiceValue([]string{"open", "won", "lost"}[n%3]))
@@ -124,11 +124,11 @@ func openBaseAt(t testing.TB, path string) *DB {
 	return db
 }
 
-// openCatalog is openBase with the entities of these tests.
-func openCatalog(t testing.TB) *DB {
+// openBaseWithSchema opens a new base file that defines the account and deal entities.
+func openBaseWithSchema(t testing.TB) *DB {
 	t.Helper()
 	db := openBase(t)
-	put(t, db, append(metadata(1, accountEntity()), metadata(1, dealEntity())...)...)
+	put(t, db, append(metadataRecords(1, accountEntity()), metadataRecords(1, dealEntity())...)...)
 	return db
 }
 
@@ -168,7 +168,7 @@ func view(t testing.TB, db *DB, fn func(*Tx) error) {
 	}
 }
 
-func updateJournal(t testing.TB, j *Journal, fn func(*JTx) error) {
+func updateJournal(t testing.TB, j *Journal, fn func(*JournalTx) error) {
 	t.Helper()
 	if err := j.Update(fn); err != nil {
 		t.Fatal(err)
@@ -178,7 +178,7 @@ func updateJournal(t testing.TB, j *Journal, fn func(*JTx) error) {
 // read runs fn with a Reader of both files.
 func read(t testing.TB, db *DB, j *Journal, fn func(*Reader) error) {
 	t.Helper()
-	err := j.View(func(jtx *JTx) error {
+	err := j.View(func(jtx *JournalTx) error {
 		return db.View(func(tx *Tx) error {
 			r, err := NewReader(tx, jtx)
 			if err != nil {
@@ -209,7 +209,7 @@ func checkBase(t testing.TB, db *DB) {
 func checkJournal(t testing.TB, db *DB, j *Journal) {
 	t.Helper()
 	read(t, db, j, func(r *Reader) error { return nil })
-	err := j.View(func(jtx *JTx) error {
+	err := j.View(func(jtx *JournalTx) error {
 		return db.View(func(tx *Tx) error {
 			findings, err := jtx.Check(context.Background(), tx.Schema())
 			for _, f := range findings {

@@ -9,10 +9,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// FuzzValues feeds the decoders of stored values. None may panic, and what one
-// accepts must encode to the bytes it came from.
+// FuzzValues fuzzes the decoders of stored values. They must not panic, and accepted input must re-encode
+// to the same bytes.
 func FuzzValues(f *testing.F) {
-	f.Add(NodeState{Node: 1, Frozen: "x"}.encode())
+	f.Add(NodeState{Node: 1, FrozenReason: "x"}.encode())
 	f.Add(Identity{Cluster: "c", Site: "s"}.encode())
 	f.Add(Entry{Seq: 1, Bytes: []byte("m")}.encode())
 	f.Add(Bucket{Count: 3}.Append(nil))
@@ -30,16 +30,16 @@ func FuzzValues(f *testing.F) {
 			t.Errorf("bucket %x encodes to %x", b, s.Append(nil))
 		}
 		key := []byte("key")
-		if body, err := unseal(key, b); err == nil && !bytes.Equal(seal(key, body), b) {
-			t.Errorf("sealed value %x", b)
+		if body, err := verifyChecksum(key, b); err == nil && !bytes.Equal(addChecksum(key, body), b) {
+			t.Errorf("checksummed value %x does not round-trip", b)
 		}
 	})
 }
 
-// FuzzFile opens damaged files. Opening and checking may fail but must not
+// FuzzFile opens corrupt files. Opening and checking may fail but must not
 // panic or crash.
 func FuzzFile(f *testing.F) {
-	good, err := os.ReadFile(smallBase(f))
+	original, err := os.ReadFile(createSmallBase(f))
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -47,7 +47,7 @@ func FuzzFile(f *testing.F) {
 	f.Add(4096, []byte{0xff})
 	f.Add(3*4096+8, []byte{1, 0, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, at int, patch []byte) {
-		b := bytes.Clone(good)
+		b := bytes.Clone(original)
 		if at < 0 || at >= len(b) {
 			return
 		}

@@ -18,7 +18,7 @@ import (
 
 var updateGolden = flag.Bool("update", false, "rewrite testdata; raise formatVersion if the format has changed")
 
-// golden compares with a file of testdata, or writes it.
+// golden compares got with a file in testdata. With -update, it rewrites the file first.
 func golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
@@ -36,12 +36,12 @@ func golden(t *testing.T, name, got string) {
 	}
 }
 
-// TestKeys draws the buckets as docs/format.md shows them.
+// TestKeys checks the bucket layout table shown in docs/internals/storage-format.md.
 func TestKeys(t *testing.T) {
 	var b strings.Builder
-	for _, k := range []kind{baseFile, journalFile} {
+	for _, k := range []fileKind{baseFile, journalFile} {
 		fmt.Fprintf(&b, "%s file, format %d\n\n", k, formatVersion)
-		for _, l := range layout[k] {
+		for _, l := range bucketsByFileKind[k] {
 			fmt.Fprintf(&b, "%-24s %s\n%-24s = %s\n", l.name, l.key, "", l.value)
 		}
 		fmt.Fprintln(&b)
@@ -49,12 +49,12 @@ func TestKeys(t *testing.T) {
 	golden(t, "keys.golden", b.String())
 }
 
-// TestLayoutNamesEachBucketOnce guards the table that everything else is derived from.
+// TestLayoutNamesEachBucketOnce checks that top-level bucket names are valid and unique.
 func TestLayoutNamesEachBucketOnce(t *testing.T) {
-	for k, buckets := range layout {
+	for k, buckets := range bucketsByFileKind {
 		seen := map[string]bool{}
 		for _, b := range buckets {
-			if top := string(b.top()); seen[top] || top == "" || strings.Contains(top, "/") {
+			if top := string(b.topLevelName()); seen[top] || top == "" || strings.Contains(top, "/") {
 				t.Errorf("%s file: bucket %q", k, b.name)
 			} else {
 				seen[top] = true
@@ -63,7 +63,7 @@ func TestLayoutNamesEachBucketOnce(t *testing.T) {
 	}
 }
 
-// goldenBase fills a base file with one of everything.
+// goldenBase fills a base file with one entry of each kind.
 func goldenBase(tx *Tx) error {
 	a := account(1, 16, 2, "Häusler & Söhne")
 	setCell(a, accountTags, crm.ChoicesValue("vip", "new"))
@@ -73,8 +73,8 @@ func goldenBase(tx *Tx) error {
 	dead.Deleted = true
 	moved := account(3, 17, 6, "Zebra")
 	var puts []*crm.Record
-	puts = append(puts, metadata(1, accountEntity())...)
-	puts = append(puts, metadata(1, dealEntity())...)
+	puts = append(puts, metadataRecords(1, accountEntity())...)
+	puts = append(puts, metadataRecords(1, dealEntity())...)
 	puts = append(puts, a, b, account(3, 16, 4, "Zebra"), moved, dead, deal(5, a, 7, "First", 12345))
 	for _, r := range puts {
 		if err := tx.Put(r); err != nil {
@@ -82,32 +82,32 @@ func goldenBase(tx *Tx) error {
 		}
 	}
 	return errors.Join(tx.SetRev(7), tx.SetTimeline(1), tx.SetMeta("applied", []byte{1, 2, 3}), tx.SetRefused(recordID(8), recordID(9)),
-		tx.SetNode(NodeState{Node: 3, Incarnation: 1, LastSeq: 9, LastHash: crm.ChainHash{1}, LastHLC: crm.NewHLC(1_700_000_000_000), Cursor: 6, LowBase: 5, SeenMillis: 1_700_000_000_000, Frozen: "forked"}),
+		tx.SetNode(NodeState{Node: 3, Incarnation: 1, LastSeq: 9, LastHash: crm.ChainHash{1}, LastHLC: crm.NewHLC(1_700_000_000_000), Cursor: 6, MinPendingSeenRev: 5, LastContactMillis: 1_700_000_000_000, FrozenReason: "forked"}),
 		tx.PutOutcome(crm.Outcome{Node: 3, Seq: 8, Rev: 6, Kind: crm.Parked, Code: crm.CodeTransition, Message: "a person decides"}),
 		tx.Stage([]byte{1, 2}, []byte("staged")))
 }
 
-// goldenJournal fills a journal file with one of everything.
-func goldenJournal(s *crm.Schema) func(tx *JTx) error {
-	return func(tx *JTx) error {
+// goldenJournal fills a journal file with one entry of each kind.
+func goldenJournal(s *crm.Schema) func(tx *JournalTx) error {
+	return func(tx *JournalTx) error {
 		k := RecordKey{entityAccount, recordID(1)}
 		edited := account(1, 16, crm.Pending, "Häusler GmbH")
-		gone := deal(5, edited, crm.Pending, "First", 1)
-		gone.Deleted = true
+		deleted := deal(5, edited, crm.Pending, "First", 1)
+		deleted.Deleted = true
 		_, err := tx.NextInSeries("INV")
-		err = errors.Join(err, tx.Append(entry(1)), tx.Append(entry(2)), tx.PutOverlay(s, edited), tx.PutOverlay(s, gone), tx.Touch(k, 2),
+		err = errors.Join(err, tx.Append(entry(1)), tx.Append(entry(2)), tx.PutOverlay(s, edited), tx.PutOverlay(s, deleted), tx.Touch(k, 2),
 			tx.SetMeta("name", []byte("blob")),
 			tx.SetIdentity(Identity{Cluster: "acme", Site: "lisbon", Node: 3, Incarnation: 1, NextSeq: 3, Chain: crm.ChainHash{2}, HLC: 7, Timeline: 1}))
 		if err != nil {
 			return err
 		}
-		_, err = tx.Settle(1, 6)
+		_, err = tx.Confirm(1, 6)
 		return err
 	}
 }
 
-// TestFormat writes one of everything and compares each key and value with
-// testdata: a change of the format must be deliberate.
+// TestFormat writes one entry of each kind and compares each key and value with testdata, so that the
+// format cannot change by accident.
 func TestFormat(t *testing.T) {
 	db, j := openBase(t), openJournal(t)
 	update(t, db, goldenBase)
@@ -121,7 +121,7 @@ func TestFormat(t *testing.T) {
 	golden(t, "format/journal.txt", journalText)
 }
 
-// rawDump writes every key and value of the file in hex.
+// rawDump returns the keys and values of the file in hex, except for the history and the row layout.
 func rawDump(t *testing.T, f *file) string {
 	t.Helper()
 	var b strings.Builder
@@ -137,7 +137,7 @@ func rawDump(t *testing.T, f *file) string {
 			if nested := at.Bucket(k); nested != nil {
 				return walk(fmt.Sprintf("%s/%x", name, k), nested)
 			}
-			if string(k) == "layout" { // a fingerprint of the program's own entities
+			if string(k) == "layout" { // a fingerprint that changes with the built-in entities
 				return nil
 			}
 			fmt.Fprintf(&b, "  %x = %x\n", k, v)
@@ -145,7 +145,7 @@ func rawDump(t *testing.T, f *file) string {
 		})
 	}
 	err = tx.bolt.ForEach(func(name []byte, at *bolt.Bucket) error {
-		if string(name) == bucketHistory.name { // of how the file came to be what it is
+		if string(name) == bucketHistory.name { // depends on the sequence of writes, not just the final state
 			return nil
 		}
 		return walk(string(name), at)

@@ -9,45 +9,46 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// DefaultHistory is how many bytes of replaced values a base file keeps: those of
-// about a million changes.
-const DefaultHistory = 128 << 20
+// DefaultMaxHistoryBytes is the default size limit of the field history in a base file, enough for about a
+// million changes.
+const DefaultMaxHistoryBytes = 128 << 20
 
-const historyKeySize = 8 + keySize
+const historyKeySize = 8 + recordKeySize
 
 func historyKey(rev crm.Rev, k RecordKey) []byte {
 	return appendRecordKey(binary.BigEndian.AppendUint64(make([]byte, 0, historyKeySize), uint64(rev)), k)
 }
 
-// history returns the bucket.
+// history returns the history bucket.
 func (tx *Tx) history() *table {
-	if tx.past == nil {
-		tx.past = tx.open(tx.bolt.Bucket(bucketHistory.top()))
+	if tx.historyTable == nil {
+		tx.historyTable = tx.newTable(tx.bolt.Bucket(bucketHistory.topLevelName()))
 	}
-	return tx.past
+	return tx.historyTable
 }
 
-// remember keeps what r replaces. The rows of a record are a chain: the record's Rev
-// leads to the newest one, and the Rev in each to the one before it, so that creations
-// cost nothing, and rows come in order of their keys.
-func (tx *Tx) remember(k RecordKey, old, r *crm.Record) error {
+// recordHistory stores the values of old that r replaces, in a row keyed by r's revision. A record's
+// history rows form a chain: the record's revision locates the newest row, and the revision stored in each
+// row locates the previous one. Creating a record therefore writes no row, and rows are written in key
+// order.
+func (tx *Tx) recordHistory(k RecordKey, old, r *crm.Record) error {
 	switch {
-	case old == nil || old.Stamp == r.Stamp || r.Entity == crm.EntityMerge: // who parts records has their values forgotten
+	case old == nil || old.Stamp == r.Stamp || r.Entity == crm.EntityMerge: // merge records have no history, because an unmerge must erase the values saved in them
 		return nil
-	case old.Stamp.Rev >= r.Stamp.Rev, // of another timeline
-		r.Forgotten() > old.Stamp.Rev:
-		return tx.forget(k, old.Stamp.Rev)
+	case old.Stamp.Rev >= r.Stamp.Rev, // old is from another timeline
+		r.ErasureRev() > old.Stamp.Rev:
+		return tx.eraseHistory(k, old.Stamp.Rev)
 	}
 	b := tx.history()
-	b.FillPercent = fullPages
+	b.FillPercent = sequentialFillPercent
 	key := historyKey(r.Stamp.Rev, k)
-	v := closeSeal(key, crm.AppendRecord(make([]byte, sealSize, 128), old.ReplacedBy(r)))
-	tx.grown += len(key) + len(v)
-	return tx.f.failure("write history", b.Put(key, v))
+	v := fillChecksum(key, crm.AppendRecord(make([]byte, checksumSize, 128), old.PartsReplacedBy(r)))
+	tx.historyGrowth += len(key) + len(v)
+	return tx.f.wrapError("write history", b.Put(key, v))
 }
 
-// forget drops what is known of the record's past up to rev.
-func (tx *Tx) forget(k RecordKey, rev crm.Rev) error {
+// eraseHistory deletes the record's history up to rev.
+func (tx *Tx) eraseHistory(k RecordKey, rev crm.Rev) error {
 	b := tx.history()
 	for {
 		key := historyKey(rev, k)
@@ -55,36 +56,36 @@ func (tx *Tx) forget(k RecordKey, rev crm.Rev) error {
 		if v == nil {
 			return nil
 		}
-		was, err := tx.decodePast(key, v)
-		if err != nil || was.Stamp.Rev >= rev { // nothing leads to the rest
-			return tx.forgetLost(map[RecordKey]bool{k: true})
+		previous, err := tx.decodeHistory(key, v)
+		if err != nil || previous.Stamp.Rev >= rev { // the chain is broken, so scan for the remaining rows
+			return tx.eraseHistoryByScan(map[RecordKey]bool{k: true})
 		}
-		rev = was.Stamp.Rev
-		tx.grown -= len(key) + len(v)
+		rev = previous.Stamp.Rev
+		tx.historyGrowth -= len(key) + len(v)
 		if err := b.Delete(key); err != nil {
-			return tx.f.failure("delete from history", err)
+			return tx.f.wrapError("delete from history", err)
 		}
 	}
 }
 
-// ForgetMerged drops the history of merged records whose survivor is not in this file, and
-// returns how many had one. A tombstone stays behind when its survivor moves to another
-// territory, and its history has all values that the record had. ForgetMerged reads every
-// tombstone, and skips damaged records.
-func (tx *Tx) ForgetMerged() (int, error) {
+// EraseMergedHistory deletes the history of merged records whose survivor is not in this file, and returns
+// the number of records whose history it deleted. This is needed because the tombstone of a merged record
+// stays when its survivor moves to another territory, and its history holds all of the record's former
+// values. It reads every tombstone and skips corrupt records.
+func (tx *Tx) EraseMergedHistory() (int, error) {
 	b := tx.history()
 	if b == nil {
 		return 0, nil
 	}
 	n := 0
-	for c := newRowCursor(source{bucket: tx.top(bucketDead)}, keyRange{}, false); len(c.key) == keySize; c.next() {
+	for c := newRowCursor(rowSource{bucket: tx.topBucket(bucketDead)}, keyRange{}, false); len(c.key) == recordKeySize; c.next() {
 		k := recordKeyAt(c.key)
 		r, err := tx.Record(k.Entity, k.ID)
 		if err == nil && r != nil && r.Merged() && b.Get(historyKey(r.Stamp.Rev, k)) != nil {
-			var kept *crm.Record
-			if kept, err = crm.Survivor(tx.Record, k.Entity, k.ID); kept == nil && err == nil {
+			var survivor *crm.Record
+			if survivor, err = crm.Survivor(tx.Record, k.Entity, k.ID); survivor == nil && err == nil {
 				n++
-				err = tx.forget(k, r.Stamp.Rev)
+				err = tx.eraseHistory(k, r.Stamp.Rev)
 			}
 		}
 		if err != nil && crm.CodeOf(err) != crm.CodeCorrupt {
@@ -94,23 +95,23 @@ func (tx *Tx) ForgetMerged() (int, error) {
 	return n, nil
 }
 
-// forgetLost drops the past of records to which no chain leads. It reads all keys.
-func (tx *Tx) forgetLost(lost map[RecordKey]bool) error {
+// eraseHistoryByScan deletes the history of records whose chain cannot be followed. It scans all keys.
+func (tx *Tx) eraseHistoryByScan(records map[RecordKey]bool) error {
 	return tx.dropHistory(func(key, _ []byte) (drop, more bool) {
-		return len(key) != historyKeySize || lost[recordKeyAt(key)], true
+		return len(key) != historyKeySize || records[recordKeyAt(key)], true
 	})
 }
 
-// trimHistory drops the oldest rows of a history that has grown too large. The size is
-// kept as the bucket's sequence.
+// trimHistory deletes the oldest rows while the history exceeds its size limit. The size is stored as the
+// bucket's sequence number.
 func (tx *Tx) trimHistory() error {
-	if tx.grown == 0 {
+	if tx.historyGrowth == 0 {
 		return nil
 	}
 	b := tx.history()
-	size := int(b.Sequence()) + tx.grown
-	most := cmp.Or(tx.f.opts.History, DefaultHistory)
-	excess := size - most
+	size := int(b.Sequence()) + tx.historyGrowth
+	limit := cmp.Or(tx.f.opts.MaxHistoryBytes, DefaultMaxHistoryBytes)
+	excess := size - limit
 	err := tx.dropHistory(func(key, v []byte) (drop, more bool) {
 		drop = excess > 0
 		excess -= len(key) + len(v)
@@ -119,12 +120,13 @@ func (tx *Tx) trimHistory() error {
 	if err != nil {
 		return err
 	}
-	size = int(b.Sequence()) + tx.grown
-	tx.grown = 0
-	return tx.f.failure("write history", b.SetSequence(uint64(max(size, 0))))
+	size = int(b.Sequence()) + tx.historyGrowth
+	tx.historyGrowth = 0
+	return tx.f.wrapError("write history", b.SetSequence(uint64(max(size, 0))))
 }
 
-// dropHistory drops rows from the oldest on, until pick wants no more.
+// dropHistory passes the history rows to pick, oldest first. It deletes each row for which pick sets drop,
+// and stops when more is false.
 func (tx *Tx) dropHistory(pick func(key, v []byte) (drop, more bool)) error {
 	b := tx.history()
 	var keys [][]byte
@@ -133,7 +135,7 @@ func (tx *Tx) dropHistory(pick func(key, v []byte) (drop, more bool)) error {
 		drop, more := pick(key, v)
 		if drop {
 			keys = append(keys, bytes.Clone(key))
-			tx.grown -= len(key) + len(v)
+			tx.historyGrowth -= len(key) + len(v)
 		}
 		if !more {
 			break
@@ -141,14 +143,14 @@ func (tx *Tx) dropHistory(pick func(key, v []byte) (drop, more bool)) error {
 	}
 	for _, key := range keys {
 		if err := b.Delete(key); err != nil {
-			return tx.f.failure("delete from history", err)
+			return tx.f.wrapError("delete from history", err)
 		}
 	}
 	return nil
 }
 
-func (tx *Tx) decodePast(key, v []byte) (*crm.Record, error) {
-	body, err := unseal(key, v)
+func (tx *Tx) decodeHistory(key, v []byte) (*crm.Record, error) {
+	body, err := verifyChecksum(key, v)
 	if err != nil {
 		return nil, err
 	}
@@ -156,11 +158,11 @@ func (tx *Tx) decodePast(key, v []byte) (*crm.Record, error) {
 	return crm.DecodeRecord(k.Entity, k.ID, body)
 }
 
-// Past yields what each change of r has replaced, the newest first, as
-// [crm.Record.ReplacedBy] makes it. It ends where the record was made, or with what this
-// file has kept: it drops the oldest of all that it has replaced, a replica may get
-// several changes as one, and one that was filled anew begins anew.
-func (tx *Tx) Past(r *crm.Record) iter.Seq2[*crm.Record, error] {
+// History yields the values that each change to r replaced, newest first, in the form built by
+// [crm.Record.PartsReplacedBy]. It goes back to the record's creation at most. The history may be incomplete:
+// the oldest rows are trimmed, a replica may receive several changes as one, and a re-bootstrapped replica
+// starts with none.
+func (tx *Tx) History(r *crm.Record) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		b, k := tx.history(), RecordKey{r.Entity, r.ID}
 		for rev := r.Stamp.Rev; ; {
@@ -169,27 +171,27 @@ func (tx *Tx) Past(r *crm.Record) iter.Seq2[*crm.Record, error] {
 			if v == nil {
 				return
 			}
-			was, err := tx.decodePast(key, v)
-			if err == nil && was.Stamp.Rev >= rev {
-				err = errRow
+			previous, err := tx.decodeHistory(key, v)
+			if err == nil && previous.Stamp.Rev >= rev {
+				err = errDanglingRow
 			}
 			if err != nil {
-				yield(nil, tx.f.corrupt("history of "+k.String(), err))
+				yield(nil, tx.f.corruptError("history of "+k.String(), err))
 				return
 			}
-			if !yield(was, nil) {
+			if !yield(previous, nil) {
 				return
 			}
-			rev = was.Stamp.Rev
+			rev = previous.Stamp.Rev
 		}
 	}
 }
 
-// ChangedAt returns the records of which something was replaced at rev.
+// ChangedAt returns the records that have a history row at rev.
 func (tx *Tx) ChangedAt(rev crm.Rev) []RecordKey {
 	var out []RecordKey
 	prefix := binary.BigEndian.AppendUint64(nil, uint64(rev))
-	for c := newRowCursor(source{bucket: tx.history()}, prefixRange(prefix), false); len(c.key) == historyKeySize; c.next() {
+	for c := newRowCursor(rowSource{bucket: tx.history()}, prefixRange(prefix), false); len(c.key) == historyKeySize; c.next() {
 		out = append(out, recordKeyAt(c.key))
 	}
 	return out

@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// renamed returns r with another name, as the change at rev leaves it.
+// renamed returns a copy of r with its name changed at rev.
 func renamed(r *crm.Record, rev crm.Rev, name string) *crm.Record {
 	r = r.Clone()
 	r.Stamp = stampAt(rev)
@@ -21,17 +21,17 @@ func renamed(r *crm.Record, rev crm.Rev, name string) *crm.Record {
 func pastNames(t *testing.T, tx *Tx, r *crm.Record) []string {
 	t.Helper()
 	var out []string
-	for was, err := range tx.Past(r) {
+	for previous, err := range tx.History(r) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		out = append(out, was.Value(accountName).Str())
+		out = append(out, previous.Value(accountName).Str())
 	}
 	return out
 }
 
 func TestHistory(t *testing.T) {
-	db := openCatalog(t)
+	db := openBaseWithSchema(t)
 	first := account(1, 16, 5, "Acme")
 	setCell(first, accountCity, crm.TextValue("Lisbon"))
 	other := account(2, 16, 6, "Other")
@@ -40,15 +40,15 @@ func TestHistory(t *testing.T) {
 	checkBase(t, db)
 	view(t, db, func(tx *Tx) error {
 		if got := pastNames(t, tx, third); !slices.Equal(got, []string{"Acme Lda", "Acme"}) {
-			t.Errorf("the names were %q", got)
+			t.Errorf("got past names %q, want Acme Lda, Acme", got)
 		}
-		for was := range tx.Past(third) {
-			if was.Cell(accountCity) != nil {
-				t.Error("a city that nobody has changed is kept")
+		for previous := range tx.History(third) {
+			if previous.Cell(accountCity) != nil {
+				t.Error("the history includes the unchanged city")
 			}
 		}
 		if got := tx.ChangedAt(9); !slices.Equal(got, []RecordKey{{entityAccount, third.ID}}) {
-			t.Errorf("changed at 9: %v", got)
+			t.Errorf("ChangedAt(9) = %v, want only the renamed account", got)
 		}
 		return nil
 	})
@@ -57,17 +57,17 @@ func TestHistory(t *testing.T) {
 		put(t, db, third)
 		view(t, db, func(tx *Tx) error {
 			if got := pastNames(t, tx, third); len(got) != 2 {
-				t.Errorf("what came twice has the past %q", got)
+				t.Errorf("history after a repeated Put = %q, want 2 entries", got)
 			}
 			return nil
 		})
 	})
 	t.Run("AnotherTimeline", func(t *testing.T) {
-		back := renamed(other, 7, "Back")
-		put(t, db, back)
+		restored := renamed(other, 7, "Back")
+		put(t, db, restored)
 		view(t, db, func(tx *Tx) error {
-			if got := pastNames(t, tx, back); len(got) != 0 || len(tx.ChangedAt(8)) != 0 {
-				t.Errorf("after a restore the past is %q", got)
+			if got := pastNames(t, tx, restored); len(got) != 0 || len(tx.ChangedAt(8)) != 0 {
+				t.Errorf("history after a restore = %q, want none", got)
 			}
 			return nil
 		})
@@ -82,18 +82,18 @@ func TestHistory(t *testing.T) {
 			t.Fatal(err)
 		}
 		if bytes.Contains(raw, []byte("Acme")) {
-			t.Error("the file still knows what a dropped record was called")
+			t.Error("the file still contains the name of a dropped record")
 		}
 	})
 }
 
-// TestHistory_DroppedOverDamage: what a damaged row led to goes as well.
-func TestHistory_DroppedOverDamage(t *testing.T) {
-	db := openCatalog(t)
+// TestHistory_DropWithCorruptRow checks that Drop also deletes the history rows behind a corrupt one.
+func TestHistory_DropWithCorruptRow(t *testing.T) {
+	db := openBaseWithSchema(t)
 	r := account(1, 16, 5, "Acme")
 	put(t, db, r, renamed(r, 7, "Acme Lda"), renamed(r, 9, "Other"))
 	k := RecordKey{entityAccount, r.ID}
-	stray{bucketHistory, nil, historyKey(9, k)}.flip(t, db.file)
+	valueRef{bucketHistory, nil, historyKey(9, k)}.flip(t, db.file)
 	update(t, db, func(tx *Tx) error { _, err := tx.Drop(k.Entity, k.ID); return err })
 	view(t, db, func(tx *Tx) error {
 		if key, _ := tx.history().Cursor().First(); key != nil || tx.history().Sequence() != 0 {
@@ -103,31 +103,31 @@ func TestHistory_DroppedOverDamage(t *testing.T) {
 	})
 }
 
-// TestHistory_OfMerges: who parts two records has everybody forget what the merge had kept
-// of them, because one of them may go where the other is not.
-func TestHistory_OfMerges(t *testing.T) {
-	db := openCatalog(t)
+// TestHistory_UnmergeErasesValues checks that an unmerge leaves no history of the values saved in the
+// merge record, because the two records may then move to different territories.
+func TestHistory_UnmergeErasesValues(t *testing.T) {
+	db := openBaseWithSchema(t)
 	merged := &crm.Record{Entity: crm.EntityMerge, ID: crm.RecordID{1}, Territory: 16, Stamp: stampAt(5)}
 	setCell(merged, crm.MergeTitle, crm.TextValue("Acme"))
-	parted := merged.Clone()
-	parted.Stamp, parted.Cells = stampAt(6), nil
-	put(t, db, merged, parted)
+	unmerged := merged.Clone()
+	unmerged.Stamp, unmerged.Cells = stampAt(6), nil
+	put(t, db, merged, unmerged)
 	view(t, db, func(tx *Tx) error {
 		if got := tx.ChangedAt(6); len(got) != 0 {
-			t.Errorf("of %v it is still known what it was", got)
+			t.Errorf("history remains for %v, want none", got)
 		}
 		return nil
 	})
 }
 
-// TestHistory_Bounded: of more than fits the newest stays.
+// TestHistory_Bounded checks that only the newest rows are kept when the history exceeds its limit.
 func TestHistory_Bounded(t *testing.T) {
-	db, err := Open(t.TempDir()+"/base.db", Options{NoSync: true, InitialMmap: 1 << 20, History: 2000})
+	db, err := Open(t.TempDir()+"/base.db", Options{NoSync: true, InitialMmap: 1 << 20, MaxHistoryBytes: 2000})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	put(t, db, append(metadata(1, accountEntity()), metadata(1, dealEntity())...)...)
+	put(t, db, append(metadataRecords(1, accountEntity()), metadataRecords(1, dealEntity())...)...)
 	r := account(1, 16, 5, "Acme")
 	put(t, db, r)
 	for rev := crm.Rev(6); rev < 200; rev++ {
@@ -140,19 +140,19 @@ func TestHistory_Bounded(t *testing.T) {
 			return err
 		}
 		if size > 2000 || size < 1500 || size != int(tx.history().Sequence()) {
-			t.Errorf("%d bytes are kept, and %d counted", size, tx.history().Sequence())
+			t.Errorf("history has %d bytes and its counter is %d; want them equal, between 1500 and 2000", size, tx.history().Sequence())
 		}
 		if got := pastNames(t, tx, r); len(got) != rows {
-			t.Errorf("%d of %d rows are found", len(got), rows)
+			t.Errorf("History returned %d rows, want %d", len(got), rows)
 		}
 		return nil
 	})
 	checkBase(t, db)
 }
 
-// TestRecent goes page by page through what was changed last.
+// TestRecent pages through the most recently deleted records.
 func TestRecent(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
+	db, j := openBaseWithSchema(t), openJournal(t)
 	var want []crm.RecordID
 	for n := range 6 {
 		r := account(n+1, crm.TerritoryID(16+n%2), crm.Rev(10+n/2), "Acme")
@@ -163,23 +163,23 @@ func TestRecent(t *testing.T) {
 		}
 	}
 	slices.Reverse(want)
-	gone := account(4, 17, crm.Pending, "Acme")
-	gone.Deleted = true
-	want = append([]crm.RecordID{gone.ID}, want...)
+	deleted := account(4, 17, crm.Pending, "Acme")
+	deleted.Deleted = true
+	want = append([]crm.RecordID{deleted.ID}, want...)
 	view(t, db, func(tx *Tx) error {
-		return j.Update(func(jtx *JTx) error { return jtx.PutOverlay(tx.Schema(), gone) })
+		return j.Update(func(jtx *JournalTx) error { return jtx.PutOverlay(tx.Schema(), deleted) })
 	})
 	read(t, db, j, func(r *Reader) error {
 		var got []crm.RecordID
-		var at *Place
+		var at *RecentPosition
 		for {
 			more := false
 			for rec, err := range r.Recent(true, at) {
 				if err != nil {
 					return err
 				}
-				place := PlaceOf(rec)
-				got, at, more = append(got, rec.ID), &place, true
+				position := RecentPositionOf(rec)
+				got, at, more = append(got, rec.ID), &position, true
 				break
 			}
 			if !more {

@@ -10,24 +10,24 @@ import (
 
 const expiryKeySize = 8 + len(crm.KeyID{})
 
-// maxExpired bounds the keys that one call of ExpireKeys drops. It is above the number of edits
-// in a batch, so expiry keeps up with any load.
-const maxExpired = 8192
+// maxExpiredPerCall limits the keys that one call of ExpireKeys drops. It exceeds the number of edits in a
+// batch, so keys can be dropped faster than they are added.
+const maxExpiredPerCall = 8192
 
-func expiryKey(k *crm.KeyRecord) []byte {
+func expiryKey(k *crm.IdempotencyEntry) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, uint64(k.Expires)), k.ID[:]...)
 }
 
-// KeyRecord returns the record of an idempotency key, or nil if there is none or it has expired
+// IdempotencyEntry returns the entry for an idempotency key, or nil if there is none or it has expired
 // at the given time in Unix milliseconds.
-func (t *transaction) KeyRecord(id crm.KeyID, nowMillis int64) (*crm.KeyRecord, error) {
-	v, err := t.sealed(bucketKeys, id[:])
+func (t *transaction) IdempotencyEntry(id crm.KeyID, nowMillis int64) (*crm.IdempotencyEntry, error) {
+	v, err := t.getChecksummed(bucketIdempotency, id[:])
 	if v == nil || err != nil {
 		return nil, err
 	}
-	k, err := crm.DecodeKeyRecord(v)
+	k, err := crm.DecodeIdempotencyEntry(v)
 	if err != nil {
-		return nil, t.f.corrupt(fmt.Sprintf("%s %x", bucketKeys.name, id), err)
+		return nil, t.f.corruptError(fmt.Sprintf("%s %x", bucketIdempotency.name, id), err)
 	}
 	if k.Expires <= nowMillis {
 		return nil, nil
@@ -35,9 +35,9 @@ func (t *transaction) KeyRecord(id crm.KeyID, nowMillis int64) (*crm.KeyRecord, 
 	return k, nil
 }
 
-// PutKeyRecord stores the record of an idempotency key, replacing one with the same id.
-func (t *transaction) PutKeyRecord(k *crm.KeyRecord) error {
-	old, err := t.KeyRecord(k.ID, 0)
+// PutIdempotencyEntry stores the entry for an idempotency key, replacing one with the same id.
+func (t *transaction) PutIdempotencyEntry(k *crm.IdempotencyEntry) error {
+	old, err := t.IdempotencyEntry(k.ID, 0)
 	if old != nil {
 		err = t.delete(bucketExpiry, expiryKey(old))
 	}
@@ -47,19 +47,19 @@ func (t *transaction) PutKeyRecord(k *crm.KeyRecord) error {
 	if err := t.put(bucketExpiry, expiryKey(k), []byte{}); err != nil {
 		return err
 	}
-	return t.putSealed(bucketKeys, k.ID[:], crm.AppendKeyRecord(nil, k))
+	return t.putChecksummed(bucketIdempotency, k.ID[:], crm.AppendIdempotencyEntry(nil, k))
 }
 
-// ExpireKeys drops up to 8,192 idempotency keys that have expired at the given time in Unix
-// milliseconds, oldest first. If none has, it reads one row and writes nothing.
+// ExpireKeys drops up to 8,192 idempotency keys that have expired by nowMillis (Unix milliseconds), oldest
+// first. If no key has expired, it reads one row and writes nothing.
 func (t *transaction) ExpireKeys(nowMillis int64) error {
 	var rows [][]byte
-	c := t.top(bucketExpiry).Cursor()
-	for k, _ := c.First(); len(k) == expiryKeySize && int64(binary.BigEndian.Uint64(k)) <= nowMillis && len(rows) < maxExpired; k, _ = c.Next() {
+	c := t.topBucket(bucketExpiry).Cursor()
+	for k, _ := c.First(); len(k) == expiryKeySize && int64(binary.BigEndian.Uint64(k)) <= nowMillis && len(rows) < maxExpiredPerCall; k, _ = c.Next() {
 		rows = append(rows, bytes.Clone(k))
 	}
 	for _, row := range rows {
-		if err := t.delete(bucketKeys, row[8:]); err != nil {
+		if err := t.delete(bucketIdempotency, row[8:]); err != nil {
 			return err
 		}
 		if err := t.delete(bucketExpiry, row); err != nil {
@@ -69,24 +69,24 @@ func (t *transaction) ExpireKeys(nowMillis int64) error {
 	return nil
 }
 
-// DropDamagedKeys drops the idempotency keys that cannot be read and returns how many.
-func (tx *JTx) DropDamagedKeys() (int, error) {
-	var damaged [][]byte
-	rule, c := ruleOf(journalFile, bucketKeys.top()), tx.top(bucketKeys).Cursor()
+// DropCorruptIdempotencyKeys deletes the idempotency keys that cannot be read and returns their number.
+func (tx *JournalTx) DropCorruptIdempotencyKeys() (int, error) {
+	var corruptKeys [][]byte
+	rule, c := bucketRuleOf(journalFile, bucketIdempotency.topLevelName()), tx.topBucket(bucketIdempotency).Cursor()
 	for k, v := c.First(); k != nil; k, v = c.Next() {
 		if rule.check(k, v) != nil {
-			damaged = append(damaged, bytes.Clone(k))
+			corruptKeys = append(corruptKeys, bytes.Clone(k))
 		}
 	}
-	for _, k := range damaged {
-		if err := tx.delete(bucketKeys, k); err != nil {
+	for _, k := range corruptKeys {
+		if err := tx.delete(bucketIdempotency, k); err != nil {
 			return 0, err
 		}
 	}
-	return len(damaged), nil
+	return len(corruptKeys), nil
 }
 
-func aKeyRecord(_, v []byte) error {
-	_, err := crm.DecodeKeyRecord(v)
+func checkIdempotencyEntry(_, v []byte) error {
+	_, err := crm.DecodeIdempotencyEntry(v)
 	return err
 }

@@ -8,19 +8,19 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-func TestKeyRecords(t *testing.T) {
+func TestIdempotencyEntries(t *testing.T) {
 	j, err := OpenJournal(filepath.Join(t.TempDir(), "journal.db"), Options{NoSync: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer j.Close()
-	err = j.Update(func(tx *JTx) error {
+	err = j.Update(func(tx *JournalTx) error {
 		put := func(id byte, expires int64) error {
-			return tx.PutKeyRecord(&crm.KeyRecord{RequestKey: crm.RequestKey{ID: crm.KeyID{id}}, Expires: expires})
+			return tx.PutIdempotencyEntry(&crm.IdempotencyEntry{RequestKey: crm.RequestKey{ID: crm.KeyID{id}}, Expires: expires})
 		}
 		want := func(id byte, now int64, want bool) {
 			t.Helper()
-			if k, err := tx.KeyRecord(crm.KeyID{id}, now); err != nil || (k != nil) != want {
+			if k, err := tx.IdempotencyEntry(crm.KeyID{id}, now); err != nil || (k != nil) != want {
 				t.Errorf("key %d at %d: %v, %v", id, now, k, err)
 			}
 		}
@@ -32,16 +32,16 @@ func TestKeyRecords(t *testing.T) {
 		want(3, 20, true)
 		want(3, 21, false)
 
-		damaged := crm.KeyID{3}
-		if err := tx.put(bucketKeys, damaged[:], []byte("damaged")); err != nil {
+		corruptID := crm.KeyID{3}
+		if err := tx.put(bucketIdempotency, corruptID[:], []byte("damaged")); err != nil {
 			return err
 		}
-		if _, err := tx.KeyRecord(damaged, 0); crm.CodeOf(err) != crm.CodeCorrupt {
-			t.Errorf("a damaged key: %v", err)
+		if _, err := tx.IdempotencyEntry(corruptID, 0); crm.CodeOf(err) != crm.CodeCorrupt {
+			t.Errorf("IdempotencyEntry of a corrupt key = %v, want code corrupt", err)
 		}
-		n, err := tx.DropDamagedKeys()
+		n, err := tx.DropCorruptIdempotencyKeys()
 		if n != 1 {
-			t.Errorf("%d keys dropped", n)
+			t.Errorf("dropped %d keys, want 1", n)
 		}
 		want(3, 0, false)
 		want(2, 0, true)

@@ -8,21 +8,21 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Journal is an open journal file: a replica's identity, its queue of
-// Mutations and its overlay. Its methods may be called by any goroutine.
+// A Journal is an open journal file, which holds a replica's identity, mutation queue and overlay. It is
+// safe for concurrent use.
 type Journal struct {
 	*file
 	layouts layoutCache
 }
 
-// A layoutCache keeps the row layout of the schema asked for last.
+// A layoutCache caches the rowLayout fingerprint of the most recently used schema.
 type layoutCache struct {
-	mu     sync.Mutex // protects the rest
+	mu     sync.Mutex // protects the fields below
 	schema *crm.Schema
 	layout uint64
 }
 
-func (c *layoutCache) of(s *crm.Schema) uint64 {
+func (c *layoutCache) get(s *crm.Schema) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.schema != s {
@@ -42,24 +42,24 @@ func OpenJournal(path string, o Options) (*Journal, error) {
 }
 
 // View runs fn in a read transaction.
-func (j *Journal) View(fn func(*JTx) error) error {
+func (j *Journal) View(fn func(*JournalTx) error) error {
 	tx, err := j.Begin(false)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	return tx.guard(func() error { return fn(tx) })
+	return tx.recoverCorruption(func() error { return fn(tx) })
 }
 
 // Update runs fn in a writable transaction and commits it if fn returns nil.
 // When Update returns nil the writes are durable.
-func (j *Journal) Update(fn func(*JTx) error) error {
+func (j *Journal) Update(fn func(*JournalTx) error) error {
 	tx, err := j.Begin(true)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
-	return tx.guard(func() error {
+	return tx.recoverCorruption(func() error {
 		if err := fn(tx); err != nil {
 			return err
 		}
@@ -67,20 +67,19 @@ func (j *Journal) Update(fn func(*JTx) error) error {
 	})
 }
 
-// Begin starts a transaction that the caller ends with Commit or Rollback. A
-// writable one waits for the writable one before it.
-func (j *Journal) Begin(writable bool) (*JTx, error) {
+// Begin starts a transaction, which the caller must end with Commit or Rollback. A writable transaction
+// waits for the previous one to end.
+func (j *Journal) Begin(writable bool) (*JournalTx, error) {
 	t, err := j.begin(writable)
 	if err != nil {
 		return nil, err
 	}
-	return &JTx{transaction: t, layouts: &j.layouts, rows: rowTable{t: t}}, nil
+	return &JournalTx{transaction: t, layouts: &j.layouts, rows: rowTable{t: t}}, nil
 }
 
-// Replace puts the file at newPath, which must be a closed file of the same
-// kind on the same volume, in place of this one. It waits for open
-// transactions and holds new ones back meanwhile. A crash leaves the old file
-// or the new one. If newPath is not usable the old file stays.
+// Replace replaces this file with the one at newPath, which must be a closed journal file on the same
+// volume. It waits for open transactions and blocks new ones until it is done. A crash leaves either the
+// old file or the new one. If newPath is unusable, the old file stays.
 func (j *Journal) Replace(newPath string) error {
 	if err := j.verify(newPath); err != nil {
 		return err
@@ -88,19 +87,19 @@ func (j *Journal) Replace(newPath string) error {
 	return j.replace(newPath)
 }
 
-// A JTx is a transaction of the journal file. It belongs to one goroutine, and
-// what it returns stays valid after it ends.
-type JTx struct {
+// A JournalTx is a transaction on the journal file. It belongs to one goroutine. The values that its methods
+// return stay valid after it ends.
+type JournalTx struct {
 	*transaction
-	layouts *layoutCache
-	layout  uint64 // that the rows of the overlay follow; 0: not read yet
-	written bool   // the overlay was
-	rows    rowTable
+	layouts        *layoutCache
+	layout         uint64 // rowLayout fingerprint of the schema that the overlay's rows were built for; 0 if not read yet
+	overlayChanged bool   // this transaction changed the overlay
+	rows           rowTable
 }
 
-// Commit makes the transaction durable. Whatever it returns, the transaction
-// has ended; after an error nothing of it is in the file.
-func (tx *JTx) Commit() error {
+// Commit makes the transaction durable and always ends it. On error, none of the writes are in the file.
+// The exception is code unsynced: the writes are then visible but may not be durable.
+func (tx *JournalTx) Commit() error {
 	if err := tx.rows.flush(); err != nil {
 		_ = tx.Rollback()
 		return err
@@ -108,22 +107,22 @@ func (tx *JTx) Commit() error {
 	return tx.commit()
 }
 
-// An Identity says which node this disk belongs to and where its history
-// stands. The zero Identity is that of a node that has not joined.
+// An Identity identifies the node that owns this journal and its position in its mutation history. It is
+// zero until the node joins a cluster.
 type Identity struct {
 	Cluster     string // name of the cluster
 	Site        string // name of the site
 	Node        crm.NodeID
 	Incarnation crm.Incarnation
-	NextSeq     crm.Seq       // of the next Mutation
-	Chain       crm.ChainHash // after the last Mutation
-	HLC         crm.HLC       // last reading given to a Mutation
-	Timeline    uint64        // history of the cluster that the base follows
+	NextSeq     crm.Seq       // sequence number of the next mutation
+	Chain       crm.ChainHash // chain hash after the last mutation
+	HLC         crm.HLC       // timestamp of the last mutation
+	Timeline    uint64        // the cluster timeline that the base follows
 }
 
-// identityFixed is node:4 incarnation:4 next_seq:8 chain:16 hlc:8 timeline:8
-// cluster_size:2; cluster and site follow.
-const identityFixed = 4 + 4 + 8 + 16 + 8 + 8 + 2
+// identityFixedSize is the size of the fixed part of an encoded Identity: node:4 incarnation:4 next_seq:8
+// chain:16 hlc:8 timeline:8 cluster_size:2. The cluster and site names follow.
+const identityFixedSize = 4 + 4 + 8 + 16 + 8 + 8 + 2
 
 func (id Identity) encode() []byte {
 	b := binary.BigEndian.AppendUint32(nil, uint32(id.Node))
@@ -137,48 +136,47 @@ func (id Identity) encode() []byte {
 }
 
 func decodeIdentity(b []byte) (Identity, error) {
-	if len(b) < identityFixed {
-		return Identity{}, errShort
+	if len(b) < identityFixedSize {
+		return Identity{}, errWrongLength
 	}
-	n := int(binary.BigEndian.Uint16(b[identityFixed-2:]))
-	if n > len(b)-identityFixed {
-		return Identity{}, errShort
+	n := int(binary.BigEndian.Uint16(b[identityFixedSize-2:]))
+	if n > len(b)-identityFixedSize {
+		return Identity{}, errWrongLength
 	}
-	word := func(at int) uint64 { return binary.BigEndian.Uint64(b[at:]) }
+	uint64At := func(at int) uint64 { return binary.BigEndian.Uint64(b[at:]) }
 	return Identity{
 		Node: crm.NodeID(binary.BigEndian.Uint32(b)), Incarnation: crm.Incarnation(binary.BigEndian.Uint32(b[4:])),
-		NextSeq: crm.Seq(word(8)), Chain: crm.ChainHash(b[16:32]), HLC: crm.HLC(word(32)), Timeline: word(40),
-		Cluster: string(b[identityFixed : identityFixed+n]), Site: string(b[identityFixed+n:]),
+		NextSeq: crm.Seq(uint64At(8)), Chain: crm.ChainHash(b[16:32]), HLC: crm.HLC(uint64At(32)), Timeline: uint64At(40),
+		Cluster: string(b[identityFixedSize : identityFixedSize+n]), Site: string(b[identityFixedSize+n:]),
 	}, nil
 }
 
-const maxClusterName = 1<<16 - 1
+const maxClusterNameBytes = 1<<16 - 1
 
 // Identity returns the node's identity, the zero Identity before SetIdentity.
-func (tx *JTx) Identity() (Identity, error) {
-	v, err := tx.sealed(bucketSelf, []byte("identity"))
+func (tx *JournalTx) Identity() (Identity, error) {
+	v, err := tx.getChecksummed(bucketJournalState, []byte("identity"))
 	if err != nil || v == nil {
 		return Identity{}, err
 	}
 	id, err := decodeIdentity(v)
 	if err != nil {
-		return id, tx.f.corrupt("identity", err)
+		return id, tx.f.corruptError("identity", err)
 	}
 	return id, nil
 }
 
 // SetIdentity replaces the node's identity.
-func (tx *JTx) SetIdentity(id Identity) error {
-	if len(id.Cluster) > maxClusterName {
-		return fmt.Errorf("set identity: cluster name of %d bytes", len(id.Cluster))
+func (tx *JournalTx) SetIdentity(id Identity) error {
+	if len(id.Cluster) > maxClusterNameBytes {
+		return fmt.Errorf("set identity: cluster name is too long (%d bytes)", len(id.Cluster))
 	}
-	return tx.putSealed(bucketSelf, []byte("identity"), id.encode())
+	return tx.putChecksummed(bucketJournalState, []byte("identity"), id.encode())
 }
 
-// NextInSeries takes the next number of a document series; the first is 1. The
-// number is given back if the transaction does not commit, so a series has no
-// gaps.
-func (tx *JTx) NextInSeries(series string) (int64, error) {
+// NextInSeries allocates the next number of a document series, starting at 1. The number is released if
+// the transaction does not commit, so a series has no gaps.
+func (tx *JournalTx) NextInSeries(series string) (int64, error) {
 	n, err := tx.number(bucketSeries, series)
 	if err != nil {
 		return 0, err
@@ -186,9 +184,8 @@ func (tx *JTx) NextInSeries(series string) (int64, error) {
 	return int64(n) + 1, tx.setNumber(bucketSeries, series, n+1)
 }
 
-// SetSeries notes that all numbers of the series up to n are used. It never
-// goes back.
-func (tx *JTx) SetSeries(series string, n int64) error {
+// SetSeries marks all numbers of the series up to n as used. It never lowers the counter.
+func (tx *JournalTx) SetSeries(series string, n int64) error {
 	used, err := tx.number(bucketSeries, series)
 	if err != nil || int64(used) >= n {
 		return err

@@ -18,7 +18,7 @@ import (
 )
 
 func entry(seq crm.Seq) Entry {
-	return Entry{Seq: seq, At: 1000 + int64(seq), Chain: crm.ChainHash{0: byte(seq)}, Bytes: []byte(strings.Repeat("m", int(seq)))}
+	return Entry{Seq: seq, SavedAtMillis: 1000 + int64(seq), Chain: crm.ChainHash{0: byte(seq)}, Bytes: []byte(strings.Repeat("m", int(seq)))}
 }
 
 func seqs(t *testing.T, entries []Entry, err error) (out []crm.Seq) {
@@ -32,10 +32,10 @@ func seqs(t *testing.T, entries []Entry, err error) (out []crm.Seq) {
 	return out
 }
 
-// TestQueue walks an entry through the journal: outbox, tail, gone.
+// TestQueue follows entries from the outbox to the tail until they are trimmed.
 func TestQueue(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
-	updateJournal(t, j, func(tx *JTx) error {
+	db, j := openBaseWithSchema(t), openJournal(t)
+	updateJournal(t, j, func(tx *JournalTx) error {
 		if d, err := tx.Depth(); d != (Depth{}) || err != nil {
 			t.Errorf("Depth of a new journal = %+v, %v", d, err)
 		}
@@ -46,15 +46,15 @@ func TestQueue(t *testing.T) {
 		}
 		return nil
 	})
-	if err := j.Update(func(tx *JTx) error { return tx.Append(entry(5)) }); err == nil {
+	if err := j.Update(func(tx *JournalTx) error { return tx.Append(entry(5)) }); err == nil {
 		t.Error("a Seq was appended twice")
 	}
 	rolledBack := errors.New("rolled back")
-	if err := j.Update(func(tx *JTx) error { return errors.Join(tx.Append(entry(6)), rolledBack) }); !errors.Is(err, rolledBack) {
+	if err := j.Update(func(tx *JournalTx) error { return errors.Join(tx.Append(entry(6)), rolledBack) }); !errors.Is(err, rolledBack) {
 		t.Errorf("Update = %v", err)
 	}
 	checkJournal(t, db, j)
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		if d, err := tx.Depth(); d != (Depth{5, 15, 1001}) || err != nil {
 			t.Errorf("Depth = %+v, %v", d, err)
 		}
@@ -63,18 +63,18 @@ func TestQueue(t *testing.T) {
 			t.Errorf("Outbox(2) = %v", got)
 		}
 		for _, want := range []int{3, 0} { // a repeat moves nothing
-			if n, err := tx.Settle(3, 70); n != want || err != nil {
-				t.Errorf("Settle = %d, %v, want %d", n, err, want)
+			if n, err := tx.Confirm(3, 70); n != want || err != nil {
+				t.Errorf("Confirm = %d, %v, want %d", n, err, want)
 			}
 		}
-		n, err := tx.Settle(4, 90)
+		n, err := tx.Confirm(4, 90)
 		if n != 1 || err != nil {
-			t.Errorf("Settle(4) = %d, %v", n, err)
+			t.Errorf("Confirm(4) = %d, %v", n, err)
 		}
 		return nil
 	})
 	checkJournal(t, db, j)
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		if d, err := tx.Depth(); d != (Depth{1, 5, 1005}) || err != nil {
 			t.Errorf("Depth = %+v, %v", d, err)
 		}
@@ -82,14 +82,14 @@ func TestQueue(t *testing.T) {
 		if got := seqs(t, all, err); !slices.Equal(got, []crm.Seq{1, 2, 3, 4}) || all[0].Rev != 70 || all[3].Rev != 90 {
 			t.Errorf("Tail = %v", all)
 		}
-		for seq, want := range map[crm.Seq]Where{2: InTail, 5: InOutbox, 9: Nowhere} {
+		for seq, want := range map[crm.Seq]EntryLocation{2: InTail, 5: InOutbox, 9: Nowhere} {
 			e, where, err := tx.Entry(seq)
-			if where != want || err != nil || where != Nowhere && (e.At != 1000+int64(seq) || e.Chain != entry(seq).Chain || len(e.Bytes) != int(seq)) {
+			if where != want || err != nil || where != Nowhere && (e.SavedAtMillis != 1000+int64(seq) || e.Chain != entry(seq).Chain || len(e.Bytes) != int(seq)) {
 				t.Errorf("Entry(%d) = %+v, %v, %v", seq, e, where, err)
 			}
 		}
 		if n, err := tx.TrimTail(0, 70); n != 0 || err != nil {
-			t.Errorf("TrimTail up to none = %d, %v", n, err)
+			t.Errorf("TrimTail(0, 70) = %d, %v; want 0", n, err)
 		}
 		if n, err := tx.TrimTail(maxSeq, 70); n != 3 || err != nil {
 			t.Errorf("TrimTail = %d, %v", n, err)
@@ -97,8 +97,8 @@ func TestQueue(t *testing.T) {
 		if err := tx.DropTail(4); err != nil {
 			return err
 		}
-		if n, err := tx.Settle(5, 95); n != 1 || err != nil {
-			t.Errorf("Settle(5) = %d, %v", n, err)
+		if n, err := tx.Confirm(5, 95); n != 1 || err != nil {
+			t.Errorf("Confirm(5) = %d, %v", n, err)
 		}
 		_, err = tx.TrimTail(maxSeq, 1000)
 		return err
@@ -106,7 +106,7 @@ func TestQueue(t *testing.T) {
 	if err := j.Compact(); err != nil {
 		t.Fatal(err)
 	}
-	if err := j.View(func(tx *JTx) error {
+	if err := j.View(func(tx *JournalTx) error {
 		highest, err := tx.HighestSeq()
 		if highest != 5 {
 			t.Errorf("HighestSeq of an emptied journal = %d, %v", highest, err)
@@ -125,7 +125,7 @@ func TestIdentityAndSeries(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := Identity{Cluster: "häusler", Site: "lisbon", Node: 7, Incarnation: 2, NextSeq: 42, Chain: crm.ChainHash{1, 2, 3}, HLC: 99, Timeline: 3}
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		if id, err := tx.Identity(); id != (Identity{}) || err != nil {
 			t.Errorf("identity of a new journal = %+v, %v", id, err)
 		}
@@ -136,7 +136,7 @@ func TestIdentityAndSeries(t *testing.T) {
 		}
 		return errors.Join(tx.SetIdentity(want), tx.SetSeries("INV", 2), tx.SetSeries("ORD", 10), tx.SetMeta("a", []byte("b")))
 	})
-	_ = j.Update(func(tx *JTx) error { _, _ = tx.NextInSeries("INV"); return errors.New("given back") })
+	_ = j.Update(func(tx *JournalTx) error { _, _ = tx.NextInSeries("INV"); return errors.New("rolled back") })
 	if err := j.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +144,7 @@ func TestIdentityAndSeries(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer j.Close()
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		if id, err := tx.Identity(); id != want || err != nil {
 			t.Errorf("Identity = %+v, %v", id, err)
 		}
@@ -167,13 +167,13 @@ func TestIdentityAndSeries(t *testing.T) {
 }
 
 func TestTouch(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
+	db, j := openBaseWithSchema(t), openJournal(t)
 	a, b := RecordKey{entityAccount, recordID(1)}, RecordKey{entityDeal, recordID(2)}
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		return errors.Join(tx.Touch(a, 1), tx.Touch(b, 1), tx.Touch(a, 300), tx.Touch(a, 2), tx.Touch(a, 2))
 	})
 	checkJournal(t, db, j)
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		if got := pendingFor(t, tx, a, 0); !slices.Equal(got, []crm.Seq{1, 2, 300}) {
 			t.Errorf("PendingFor = %v", got)
 		}
@@ -197,10 +197,10 @@ func TestTouch(t *testing.T) {
 		return err
 	})
 	checkJournal(t, db, j)
-	updateJournal(t, j, func(tx *JTx) error {
-		return tx.delete(bucketTouch, append(a.bytes(), seqKey(300)...)) // damage, which the first Retouch mends
+	updateJournal(t, j, func(tx *JournalTx) error {
+		return tx.delete(bucketTouch, append(a.bytes(), seqKey(300)...)) // corruption that the first Retouch repairs
 	})
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		for _, want := range [][]RecordKey{{a}, {a, b}, {b}, {a}, nil} {
 			keys := map[RecordKey]bool{}
 			for _, k := range want {
@@ -223,7 +223,7 @@ func TestTouch(t *testing.T) {
 	checkJournal(t, db, j)
 }
 
-func pendingFor(t *testing.T, tx *JTx, k RecordKey, since crm.Seq) (out []crm.Seq) {
+func pendingFor(t *testing.T, tx *JournalTx, k RecordKey, since crm.Seq) (out []crm.Seq) {
 	t.Helper()
 	for seq, err := range tx.PendingFor(k, since) {
 		if err != nil {
@@ -237,42 +237,42 @@ func pendingFor(t *testing.T, tx *JTx, k RecordKey, since crm.Seq) (out []crm.Se
 // TestOverlayRows applies random overlay writes under schemas that change, and
 // checks the rows after each.
 func TestOverlayRows(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
-	var plain, richer *crm.Schema
-	view(t, db, func(tx *Tx) error { plain = tx.Schema(); return nil })
+	db, j := openBaseWithSchema(t), openJournal(t)
+	var baseSchema, indexedSchema *crm.Schema
+	view(t, db, func(tx *Tx) error { baseSchema = tx.Schema(); return nil })
 	var err error
 	d := dealEntity()
 	d.Fields[4].Indexed, d.Fields[1].Indexed = true, true
-	if richer, err = crm.NewSchema(2, accountEntity(), d); err != nil {
+	if indexedSchema, err = crm.NewSchema(2, accountEntity(), d); err != nil {
 		t.Fatal(err)
 	}
 	rnd := rand.New(rand.NewPCG(1, 6))
-	held := map[RecordKey]bool{}
+	inOverlay := map[RecordKey]bool{}
 	for step := range 80 {
-		s := plain
+		s := baseSchema
 		if step/20%2 == 1 {
-			s = richer
+			s = indexedSchema
 		}
-		updateJournal(t, j, func(tx *JTx) error {
+		updateJournal(t, j, func(tx *JournalTx) error {
 			r := randomRecord(rnd, crm.Pending, 10)
 			k := RecordKey{r.Entity, r.ID}
 			if rnd.IntN(3) == 0 {
-				delete(held, k)
+				delete(inOverlay, k)
 				return tx.DropOverlay(s, k.Entity, k.ID)
 			}
-			held[k] = true
+			inOverlay[k] = true
 			return tx.PutOverlay(s, r)
 		})
-		err := j.View(func(tx *JTx) error {
+		err := j.View(func(tx *JournalTx) error {
 			findings, err := tx.Check(t.Context(), s)
 			if len(findings) > 0 {
 				t.Fatalf("step %d: %v", step, findings)
 			}
-			if ok, ferr := tx.rowsFollow(s); !ok && len(held) > 0 && step%20 > 10 {
-				t.Errorf("step %d: rows do not follow the schema: %v", step, ferr)
+			if ok, ferr := tx.rowsCurrent(s); !ok && len(inOverlay) > 0 && step%20 > 10 {
+				t.Errorf("step %d: rows do not match the schema: %v", step, ferr)
 			}
-			if got := len(slices.Collect(tx.Overlaid())); got != len(held) || tx.HasOverlay() != (got > 0) {
-				t.Errorf("%d records in the overlay, want %d", got, len(held))
+			if got := len(slices.Collect(tx.OverlayKeys())); got != len(inOverlay) || tx.HasOverlay() != (got > 0) {
+				t.Errorf("%d records in the overlay, want %d", got, len(inOverlay))
 			}
 			return err
 		})
@@ -282,38 +282,38 @@ func TestOverlayRows(t *testing.T) {
 	}
 }
 
-// TestJournalCheckFinds damages a journal in the ways a check must tell.
+// TestJournalCheckFinds checks that Check detects each kind of journal corruption.
 func TestJournalCheckFinds(t *testing.T) {
-	for name, damage := range map[string]func(*JTx) error{
-		"outbox":  func(tx *JTx) error { return tx.put(bucketOutbox, seqKey(1), []byte("damaged")) },
-		"depth":   func(tx *JTx) error { return tx.addDepth(1, 0) },
-		"highest": func(tx *JTx) error { return tx.setNumber(bucketSelf, "highest", 1) },
-		"touch": func(tx *JTx) error {
+	for name, corrupt := range map[string]func(*JournalTx) error{
+		"outbox":  func(tx *JournalTx) error { return tx.put(bucketOutbox, seqKey(1), []byte("damaged")) },
+		"depth":   func(tx *JournalTx) error { return tx.addDepth(1, 0) },
+		"highest": func(tx *JournalTx) error { return tx.setNumber(bucketJournalState, "highest", 1) },
+		"touch": func(tx *JournalTx) error {
 			return tx.delete(bucketTouched, appendRecordKey(seqKey(1), RecordKey{entityAccount, recordID(1)}))
 		},
-		"touched": func(tx *JTx) error {
+		"touched": func(tx *JournalTx) error {
 			return tx.delete(bucketTouch, append(RecordKey{entityAccount, recordID(1)}.bytes(), seqKey(1)...))
 		},
-		"overlay": func(tx *JTx) error {
+		"overlay": func(tx *JournalTx) error {
 			return tx.put(bucketOverlay, RecordKey{entityAccount, recordID(1)}.bytes(), []byte("damaged"))
 		},
-		"rows":   func(tx *JTx) error { return tx.empty(bucketWords) },
-		"series": func(tx *JTx) error { return tx.put(bucketSeries, []byte("INV"), []byte("damaged")) },
+		"rows":   func(tx *JournalTx) error { return tx.clearBucket(bucketWords) },
+		"series": func(tx *JournalTx) error { return tx.put(bucketSeries, []byte("INV"), []byte("damaged")) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			db, j := openCatalog(t), openJournal(t)
+			db, j := openBaseWithSchema(t), openJournal(t)
 			var s *crm.Schema
 			view(t, db, func(tx *Tx) error { s = tx.Schema(); return nil })
-			updateJournal(t, j, func(tx *JTx) error {
+			updateJournal(t, j, func(tx *JournalTx) error {
 				return errors.Join(tx.Append(entry(1)), tx.Append(entry(2)), tx.Touch(RecordKey{entityAccount, recordID(1)}, 1), tx.SetSeries("INV", 4),
 					tx.PutOverlay(s, account(1, 16, crm.Pending, "Häusler")))
 			})
 			checkJournal(t, db, j)
-			updateJournal(t, j, damage)
-			if err := j.View(func(tx *JTx) error {
+			updateJournal(t, j, corrupt)
+			if err := j.View(func(tx *JournalTx) error {
 				findings, err := tx.Check(t.Context(), s)
 				if len(findings) == 0 {
-					t.Error("nothing found")
+					t.Error("got no findings, want at least one")
 				}
 				return err
 			}); err != nil {
@@ -323,13 +323,13 @@ func TestJournalCheckFinds(t *testing.T) {
 	}
 }
 
-// TestBaseCheckFinds damages a base file in the ways a check must tell. Where
-// sending a bucket of records again mends it, the finding names that bucket.
+// TestBaseCheckFinds checks that Check detects each kind of base corruption. If resending a digest bucket
+// would repair it, the finding must name that bucket.
 func TestBaseCheckFinds(t *testing.T) {
 	a := account(1, 16, 2, "Häusler")
 	k := RecordKey{a.Entity, a.ID}
-	mended := []string{"record", "feed", "digest", "words", "index"}
-	for name, damage := range map[string]func(*Tx) error{
+	repairable := []string{"record", "feed", "digest", "words", "index"}
+	for name, corrupt := range map[string]func(*Tx) error{
 		"record": func(tx *Tx) error { return tx.liveBucket(k.Entity).Put(k.ID[:], []byte("damaged")) },
 		"moved record": func(tx *Tx) error {
 			v := tx.liveBucket(k.Entity).Get(k.ID[:])
@@ -339,45 +339,47 @@ func TestBaseCheckFinds(t *testing.T) {
 		"live and dead": func(tx *Tx) error {
 			dead := a.Clone()
 			dead.Deleted = true
-			return tx.put(bucketDead, k.bytes(), closeSeal(k.bytes(), crm.AppendRecord(make([]byte, sealSize), dead)))
+			return tx.put(bucketDead, k.bytes(), fillChecksum(k.bytes(), crm.AppendRecord(make([]byte, checksumSize), dead)))
 		},
-		"feed":       func(tx *Tx) error { return tx.delete(bucketFeed, feedKey(16, 2, k)) },
-		"feed twice": func(tx *Tx) error { return tx.put(bucketFeed, feedKey(16, 1, k), nil) },
-		"gone":       func(tx *Tx) error { return tx.put(bucketGone, feedKey(16, 1, k), nil) },
-		"left":       func(tx *Tx) error { return tx.put(bucketLeft, []byte("short"), nil) },
+		"feed":           func(tx *Tx) error { return tx.delete(bucketFeed, feedKey(16, 2, k)) },
+		"feed twice":     func(tx *Tx) error { return tx.put(bucketFeed, feedKey(16, 1, k), nil) },
+		"tombstone_feed": func(tx *Tx) error { return tx.put(bucketTombstoneFeed, feedKey(16, 1, k), nil) },
+		"left":           func(tx *Tx) error { return tx.put(bucketMovedOut, []byte("short"), nil) },
 		"digest": func(tx *Tx) error {
-			return tx.put(bucketDigest, sumKey{16, k.ID[15]}.bytes(), Bucket{Count: 1}.Append(nil))
+			return tx.put(bucketDigest, digestBucketKey{16, k.ID[15]}.bytes(), Bucket{Count: 1}.Append(nil))
 		},
-		"digest extra": func(tx *Tx) error { return tx.put(bucketDigest, sumKey{99, 1}.bytes(), Bucket{Count: 1}.Append(nil)) },
-		"count":        func(tx *Tx) error { return tx.put(bucketCount, entityKey(k.Entity), make([]byte, 8)) },
-		"count extra":  func(tx *Tx) error { return tx.put(bucketCount, entityKey(99), make([]byte, 8)) },
-		"roots":        func(tx *Tx) error { return tx.empty(bucketRoots) },
-		"words":        func(tx *Tx) error { return tx.empty(bucketWords) },
-		"index":        func(tx *Tx) error { return tx.empty(bucketIndex) },
+		"digest extra": func(tx *Tx) error {
+			return tx.put(bucketDigest, digestBucketKey{99, 1}.bytes(), Bucket{Count: 1}.Append(nil))
+		},
+		"count":       func(tx *Tx) error { return tx.put(bucketCount, entityKey(k.Entity), make([]byte, 8)) },
+		"count extra": func(tx *Tx) error { return tx.put(bucketCount, entityKey(99), make([]byte, 8)) },
+		"roots":       func(tx *Tx) error { return tx.clearBucket(bucketRoots) },
+		"words":       func(tx *Tx) error { return tx.clearBucket(bucketWords) },
+		"index":       func(tx *Tx) error { return tx.clearBucket(bucketIndex) },
 		"index extra": func(tx *Tx) error {
 			return tx.rows.put(k.Entity, row{space: spaceIndex, index: 0x4000 + uint16(accountName), key: make([]byte, 20)})
 		},
 		"node":    func(tx *Tx) error { return tx.put(bucketNode, nodeKey(1), []byte("damaged")) },
-		"outcome": func(tx *Tx) error { return tx.putSealed(bucketOutcome, outcomeKey(1, 1), []byte("damaged")) },
-		"refused": func(tx *Tx) error { return tx.putSealed(bucketRefused, k.ID[:], []byte("damaged")) },
+		"outcome": func(tx *Tx) error { return tx.putChecksummed(bucketOutcome, outcomeKey(1, 1), []byte("damaged")) },
+		"refused": func(tx *Tx) error { return tx.putChecksummed(bucketRefused, k.ID[:], []byte("damaged")) },
 		"state":   func(tx *Tx) error { return tx.put(bucketState, []byte("rev"), []byte("damaged")) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			db := openCatalog(t)
+			db := openBaseWithSchema(t)
 			put(t, db, a, deal(2, a, 2, "D", 1))
-			update(t, db, damage)
+			update(t, db, corrupt)
 			if err := db.View(func(tx *Tx) error {
 				findings, err := tx.Check(t.Context())
 				if len(findings) == 0 {
-					t.Error("nothing found")
+					t.Error("got no findings, want at least one")
 				}
 				for _, f := range findings {
 					if f.Bucket == "" || f.Item == "" || f.Detail == "" || f.String() == "" {
 						t.Errorf("an empty finding: %+v", f)
 					}
 				}
-				named := slices.ContainsFunc(findings, func(f Finding) bool { return f.Territory == 16 && f.DigestBucket == tx.BucketOf(a.ID) })
-				if slices.Contains(mended, name) && !named {
+				namesBucket := slices.ContainsFunc(findings, func(f Finding) bool { return f.Territory == 16 && f.DigestBucket == tx.BucketOf(a.ID) })
+				if slices.Contains(repairable, name) && !namesBucket {
 					t.Errorf("no finding names the bucket: %+v", findings)
 				}
 				return err
@@ -388,26 +390,26 @@ func TestBaseCheckFinds(t *testing.T) {
 	}
 }
 
-// TestWithhold takes Mutations out of the tail: number, time, chain hash and Rev
-// stay, and after Compact nothing of the Mutation is in the file.
-func TestWithhold(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
+// TestRedact checks that a redacted entry keeps its Seq, time, chain hash and revision, and that Compact
+// removes the mutation's bytes from the file.
+func TestRedact(t *testing.T) {
+	db, j := openBaseWithSchema(t), openJournal(t)
 	secret := entry(2)
 	secret.Bytes = []byte("TOPSECRET")
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		for _, e := range []Entry{entry(1), secret, entry(3)} {
 			if err := tx.Append(e); err != nil {
 				return err
 			}
 		}
-		_, err := tx.Settle(2, 6)
+		_, err := tx.Confirm(2, 6)
 		return err
 	})
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		for seq, want := range map[crm.Seq]bool{2: true, 3: false, 4: false} {
 			for range 2 { // a repeat does nothing
-				if ok, err := tx.Withhold(seq); ok != want || err != nil {
-					t.Errorf("Withhold(%d) = %v, %v, want %v", seq, ok, err, want)
+				if ok, err := tx.Redact(seq); ok != want || err != nil {
+					t.Errorf("Redact(%d) = %v, %v, want %v", seq, ok, err, want)
 				}
 			}
 		}
@@ -417,15 +419,15 @@ func TestWithhold(t *testing.T) {
 		t.Fatal(err)
 	}
 	if b, err := os.ReadFile(j.Path()); err != nil || bytes.Contains(b, []byte("TOPSECRET")) {
-		t.Errorf("a compacted file keeps a withheld mutation (%v)", err)
+		t.Errorf("a compacted file keeps a redacted mutation (%v)", err)
 	}
 	checkJournal(t, db, j)
-	if findings, _ := scrubbed(t, j.file, 3); len(findings) > 0 {
+	if findings, _ := scrubRound(t, j.file, 3); len(findings) > 0 {
 		t.Error(findings)
 	}
-	want := []Entry{entry(1), {Seq: 2, At: secret.At, Chain: secret.Chain, Withheld: true}}
+	want := []Entry{entry(1), {Seq: 2, SavedAtMillis: secret.SavedAtMillis, Chain: secret.Chain, Redacted: true}}
 	want[0].Rev, want[1].Rev = 6, 6
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		got, err := collect(tx.Tail(0))
 		if diff := cmp.Diff(want, got); diff != "" || err != nil {
 			t.Errorf("Tail: %v %s", err, diff)
@@ -433,9 +435,9 @@ func TestWithhold(t *testing.T) {
 		if e, where, err := tx.Entry(2); !cmp.Equal(e, want[1]) || where != InTail || err != nil {
 			t.Errorf("Entry(2) = %+v, %v, %v", e, where, err)
 		}
-		stored := tx.get(bucketTail, seqKey(2)) // as docs/format.md draws it
-		if drawn := slices.Concat(stored[:4], binary.BigEndian.AppendUint64(nil, 1002), secret.Chain[:], binary.BigEndian.AppendUint64(nil, 6)); !bytes.Equal(stored, drawn) {
-			t.Errorf("stored as %x, want %x", stored, drawn)
+		stored := tx.get(bucketTail, seqKey(2)) // must match the layout in docs/internals/storage-format.md
+		if wantBytes := slices.Concat(stored[:4], binary.BigEndian.AppendUint64(nil, 1002), secret.Chain[:], binary.BigEndian.AppendUint64(nil, 6)); !bytes.Equal(stored, wantBytes) {
+			t.Errorf("stored as %x, want %x", stored, wantBytes)
 		}
 		if err := tx.Append(Entry{Seq: 4}); err == nil {
 			t.Error("an empty mutation was appended")
@@ -447,19 +449,19 @@ func TestWithhold(t *testing.T) {
 		return err
 	})
 	checkJournal(t, db, j)
-	updateJournal(t, j, func(tx *JTx) error { // of an edit that is not decided nothing may be missing
+	updateJournal(t, j, func(tx *JournalTx) error { // an uncommitted entry without its mutation is corrupt
 		e := entry(3)
 		e.Bytes = nil
-		return errors.Join(tx.putSealed(bucketOutbox, seqKey(3), e.encode()), tx.addDepth(0, -3))
+		return errors.Join(tx.putChecksummed(bucketOutbox, seqKey(3), e.encode()), tx.addDepth(0, -3))
 	})
-	if findings, _ := scrubbed(t, j.file, 3); len(findings) != 1 || findings[0].Bucket != "outbox" {
-		t.Errorf("an outbox entry without its mutation: %v", findings)
+	if findings, _ := scrubRound(t, j.file, 3); len(findings) != 1 || findings[0].Bucket != "outbox" {
+		t.Errorf("outbox entry without its mutation: got findings %v, want one in outbox", findings)
 	}
 }
 
 func TestNodesOutcomesStage(t *testing.T) {
 	db := openBase(t)
-	n := NodeState{Node: 7, Incarnation: 2, LastSeq: 40, LastHash: crm.ChainHash{9}, LastHLC: 5, Cursor: 30, LowBase: 20, SeenMillis: -1, Frozen: "its history forked at 38"}
+	n := NodeState{Node: 7, Incarnation: 2, LastSeq: 40, LastHash: crm.ChainHash{9}, LastHLC: 5, Cursor: 30, MinPendingSeenRev: 20, LastContactMillis: -1, FrozenReason: "its history forked at 38"}
 	rejected := crm.Outcome{Node: 7, Seq: 300, Rev: 12, Kind: crm.Rejected, Code: crm.CodeGuard, Message: "no"}
 	update(t, db, func(tx *Tx) error {
 		other := rejected
@@ -476,7 +478,7 @@ func TestNodesOutcomesStage(t *testing.T) {
 			t.Errorf("Node = %+v, %v, %v", got, ok, err)
 		}
 		if _, ok, err := tx.Node(1); ok || err != nil {
-			t.Errorf("Node of nobody: %v, %v", ok, err)
+			t.Errorf("Node of an unknown ID: %v, %v", ok, err)
 		}
 		nodes, err := collect(tx.Nodes())
 		if len(nodes) != 2 || nodes[0] != n || nodes[1].Node != 300 || err != nil {
@@ -499,11 +501,11 @@ func TestNodesOutcomesStage(t *testing.T) {
 		if got := fmt.Sprintf("%s", staged); got != "[{a 1} {b 2}]" || err != nil {
 			t.Errorf("Staged = %s, %v", got, err)
 		}
-		if err := tx.ClearStage(); err != nil {
+		if err := tx.ClearStaged(); err != nil {
 			return err
 		}
 		if staged, err := collect(tx.Staged()); len(staged) != 0 || err != nil {
-			t.Errorf("Staged after ClearStage = %v, %v", staged, err)
+			t.Errorf("Staged after ClearStaged = %v, %v", staged, err)
 		}
 		rev, err := tx.Rev()
 		timeline, err2 := tx.Timeline()

@@ -8,70 +8,71 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// formatVersion numbers the layout below, of both files. A file of any other version is refused.
+// formatVersion is the version of the layout below, for both files. Files of any other version are
+// rejected.
 const formatVersion = 3
 
-// kind names what a file is.
-type kind string
+// fileKind is the type of a file: base or journal.
+type fileKind string
 
 const (
-	baseFile    kind = "base"
-	journalFile kind = "journal"
+	baseFile    fileKind = "base"
+	journalFile fileKind = "journal"
 )
 
-// A bucket declares one bbolt bucket: its name and what its keys and values
-// are, drawn as name:size-in-bytes, integers big-endian where not said
-// otherwise. "live/entity:2" is a bucket per entity inside the bucket live. A
-// crc is CRC-32C of the key and the bytes that follow the crc.
+// A bucket describes one bbolt bucket: its name and the layout of its keys and values. Layouts are written
+// as name:size-in-bytes, with big-endian integers unless noted. "live/entity:2" means that the bucket
+// "live" has one nested bucket per entity. crc is the CRC-32C of the key and the rest of the value.
 type bucket struct {
 	name  string
 	key   string
 	value string
 }
 
-// The buckets. Renaming one or changing a layout is a new formatVersion.
+// The buckets. Renaming one or changing a layout requires a new formatVersion.
 var (
-	bucketFormat  = bucket{"tradepost", `"kind" | "format"`, `"base" or "journal" | version:4`}
-	bucketState   = bucket{"state", `"rev" "timeline" "schema" "layout" "next/"entity:2`, "crc:4 number:8"}
-	bucketMeta    = bucket{"meta", "name", "crc:4 blob"}
-	bucketLive    = bucket{"live/entity:2", "id:16", "crc:4 record (crc over entity:2 id:16 record)"}
-	bucketDead    = bucket{"dead", "entity:2 id:16", "crc:4 record"}
-	bucketFeed    = bucket{"feed", "territory:4 rev:8 entity:2 id:16", "empty; one for each live record"}
-	bucketGone    = bucket{"gone", "territory:4 rev:8 entity:2 id:16", "empty; one for each tombstone"}
-	bucketLeft    = bucket{"left", "territory:4 rev:8 entity:2 id:16", "empty; the record left the territory at rev"}
-	bucketIndex   = bucket{"index/entity:2 index:2", "crm.AppendKey of each field, id:16", "empty"}
-	bucketRoots   = bucket{"roots", "root:16 entity:2 id:16", "empty"}
-	bucketBuried  = bucket{"buried", "parent:16 field:2 entity:2 id:16", "empty; the tombstone's link field holds parent"}
-	bucketWords   = bucket{"words", "word 0x00 entity:2 id:16", "1 if the word is in a title field, else 0: 1 byte; of a telephone number word is also 0x01 and its last 9 digits, the last one first"}
-	bucketDigest  = bucket{"digest", "territory:4 bucket:1", "sum:32 count:8, both little-endian"}
-	bucketCount   = bucket{"count", "entity:2", "live records:8"}
-	bucketRefused = bucket{"refused", "id:16", "crc:4 attention:16"}
-	bucketNode    = bucket{"node", "node:4", "crc:4 incarnation:4 last_seq:8 last_hash:16 last_hlc:8 cursor:8 low_base:8 seen_ms:8 frozen"}
-	bucketOutcome = bucket{"outcome", "node:4 seq:8", "crc:4 outcome"}
-	bucketStage   = bucket{"stage", "any", "crc:4 item"}
-	bucketHistory = bucket{"history", "rev:8 entity:2 id:16", "crc:4 record, with the stamp and the cells that the change at rev has replaced"}
-	bucketKeys    = bucket{"idempotency", "key:16", "crc:4 key record"}
-	bucketExpiry  = bucket{"expiry", "expires_ms:8 key:16", "empty; one for each idempotency key"}
+	bucketFormat         = bucket{"tradepost", `"kind" | "format"`, `"base" or "journal" | version:4`}
+	bucketState          = bucket{"state", `"rev" "timeline" "schema" "layout" "next/"entity:2`, "crc:4 number:8"}
+	bucketMeta           = bucket{"meta", "name", "crc:4 blob"}
+	bucketLive           = bucket{"live/entity:2", "id:16", "crc:4 record (crc over entity:2 id:16 record)"}
+	bucketDead           = bucket{"dead", "entity:2 id:16", "crc:4 record"}
+	bucketFeed           = bucket{"feed", "territory:4 rev:8 entity:2 id:16", "empty; one for each live record"}
+	bucketTombstoneFeed  = bucket{"tombstone_feed", "territory:4 rev:8 entity:2 id:16", "empty; one for each tombstone"}
+	bucketMovedOut       = bucket{"moved_out", "territory:4 rev:8 entity:2 id:16", "empty; the record left the territory at rev"}
+	bucketIndex          = bucket{"index/entity:2 index:2", "crm.AppendKey of each field, id:16", "empty"}
+	bucketRoots          = bucket{"roots", "root:16 entity:2 id:16", "empty"}
+	bucketTombstoneLinks = bucket{"tombstone_links", "parent:16 field:2 entity:2 id:16", "empty; the tombstone's link field holds parent"}
+	bucketWords          = bucket{"words", "word 0x00 entity:2 id:16", "1 if the word is in a title field, else 0: 1 byte; of a phone number word is also 0x01 and its last 9 digits, the last one first"}
+	bucketDigest         = bucket{"digest", "territory:4 bucket:1", "sum:32 count:8, both little-endian"}
+	bucketCount          = bucket{"count", "entity:2", "live records:8"}
+	bucketRefused        = bucket{"refused", "id:16", "crc:4 review:16"}
+	bucketNode           = bucket{"node", "node:4", "crc:4 incarnation:4 last_seq:8 last_hash:16 last_hlc:8 cursor:8 low_base:8 seen_ms:8 frozen"}
+	bucketOutcome        = bucket{"outcome", "node:4 seq:8", "crc:4 outcome"}
+	bucketStage          = bucket{"stage", "any", "crc:4 item"}
+	bucketHistory        = bucket{"history", "rev:8 entity:2 id:16", "crc:4 record, with the stamp and the cells that the change at rev has replaced"}
+	bucketIdempotency    = bucket{"idempotency", "key:16", "crc:4 key record"}
+	bucketExpiry         = bucket{"expiry", "expires_ms:8 key:16", "empty; one for each idempotency key"}
 
-	bucketSelf    = bucket{"state", `"highest" "layout" | "depth" | "identity"`, "crc:4 number:8 | crc:4 entries:8 bytes:8 | crc:4 node:4 incarnation:4 next_seq:8 chain:16 hlc:8 timeline:8 cluster_size:2 cluster site"}
-	bucketOutbox  = bucket{"outbox", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 mutation"}
-	bucketTail    = bucket{"tail", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 mutation; nothing after rev: the mutation is withheld"}
-	bucketOverlay = bucket{"overlay", "entity:2 id:16", "crc:4 record"}
-	bucketTouch   = bucket{"touch", "entity:2 id:16 seq:8", "empty"}
-	bucketTouched = bucket{"touched", "seq:8 entity:2 id:16", "empty"}
-	bucketSeries  = bucket{"series", "name", "crc:4 number:8"}
+	bucketJournalState = bucket{"state", `"highest" "layout" | "depth" | "identity"`, "crc:4 number:8 | crc:4 entries:8 bytes:8 | crc:4 node:4 incarnation:4 next_seq:8 chain:16 hlc:8 timeline:8 cluster_size:2 cluster site"}
+	bucketOutbox       = bucket{"outbox", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 mutation"}
+	bucketTail         = bucket{"tail", "seq:8", "crc:4 at_ms:8 chain:16 rev:8 mutation; nothing after rev: the mutation is redacted"}
+	bucketOverlay      = bucket{"overlay", "entity:2 id:16", "crc:4 record"}
+	bucketTouch        = bucket{"touch", "entity:2 id:16 seq:8", "empty"}
+	bucketTouched      = bucket{"touched", "seq:8 entity:2 id:16", "empty"}
+	bucketSeries       = bucket{"series", "name", "crc:4 number:8"}
 )
 
-// layout lists the buckets of each kind of file, in the order of docs/format.md.
-var layout = map[kind][]bucket{
-	baseFile: {bucketFormat, bucketState, bucketMeta, bucketLive, bucketDead, bucketFeed, bucketGone, bucketLeft, bucketIndex, bucketRoots,
-		bucketBuried, bucketWords, bucketDigest, bucketCount, bucketRefused, bucketNode, bucketOutcome, bucketStage, bucketHistory, bucketKeys, bucketExpiry},
-	journalFile: {bucketFormat, bucketSelf, bucketMeta, bucketOutbox, bucketTail, bucketOverlay, bucketIndex, bucketRoots, bucketBuried, bucketWords,
-		bucketTouch, bucketTouched, bucketSeries, bucketKeys, bucketExpiry},
+// bucketsByFileKind lists the buckets of each kind of file, in the order of
+// docs/internals/storage-format.md.
+var bucketsByFileKind = map[fileKind][]bucket{
+	baseFile: {bucketFormat, bucketState, bucketMeta, bucketLive, bucketDead, bucketFeed, bucketTombstoneFeed, bucketMovedOut, bucketIndex, bucketRoots,
+		bucketTombstoneLinks, bucketWords, bucketDigest, bucketCount, bucketRefused, bucketNode, bucketOutcome, bucketStage, bucketHistory, bucketIdempotency, bucketExpiry},
+	journalFile: {bucketFormat, bucketJournalState, bucketMeta, bucketOutbox, bucketTail, bucketOverlay, bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords,
+		bucketTouch, bucketTouched, bucketSeries, bucketIdempotency, bucketExpiry},
 }
 
-// top returns the name of the bucket at the top of the file.
-func (b bucket) top() []byte {
+// topLevelName returns the name of the top-level bucket.
+func (b bucket) topLevelName() []byte {
 	for i := range len(b.name) {
 		if b.name[i] == '/' {
 			return []byte(b.name[:i])
@@ -80,15 +81,15 @@ func (b bucket) top() []byte {
 	return []byte(b.name)
 }
 
-// A RecordKey names a record.
+// A RecordKey identifies a record.
 type RecordKey struct {
 	Entity crm.EntityID
 	ID     crm.RecordID
 }
 
 const (
-	idSize  = 16
-	keySize = 2 + idSize // entity:2 id:16
+	idSize        = 16
+	recordKeySize = 2 + idSize // entity:2 id:16
 )
 
 func compareRecordKeys(a, b RecordKey) int {
@@ -99,11 +100,11 @@ func appendRecordKey(dst []byte, k RecordKey) []byte {
 	return append(binary.BigEndian.AppendUint16(dst, uint16(k.Entity)), k.ID[:]...)
 }
 
-func (k RecordKey) bytes() []byte { return appendRecordKey(make([]byte, 0, keySize), k) }
+func (k RecordKey) bytes() []byte { return appendRecordKey(make([]byte, 0, recordKeySize), k) }
 
 // recordKeyAt reads entity:2 id:16 from the end of a key.
 func recordKeyAt(b []byte) RecordKey {
-	b = b[len(b)-keySize:]
+	b = b[len(b)-recordKeySize:]
 	return RecordKey{crm.EntityID(binary.BigEndian.Uint16(b)), crm.RecordID(b[2:])}
 }
 
@@ -116,8 +117,8 @@ func indexKey(e crm.EntityID, index uint16) []byte {
 	return binary.BigEndian.AppendUint16(entityKey(e), index)
 }
 
-// feedKeySize is the size of a key of feed, gone and left.
-const feedKeySize = 4 + 8 + keySize
+// feedKeySize is the key size in the feed, tombstone_feed and moved_out buckets.
+const feedKeySize = 4 + 8 + recordKeySize
 
 func appendTerritory(dst []byte, t crm.TerritoryID) []byte {
 	return binary.BigEndian.AppendUint32(dst, uint32(t))
@@ -126,7 +127,7 @@ func appendTerritory(dst []byte, t crm.TerritoryID) []byte {
 // territoryAt reads territory:4 from the start of a key.
 func territoryAt(b []byte) crm.TerritoryID { return crm.TerritoryID(binary.BigEndian.Uint32(b)) }
 
-func feedPosition(t crm.TerritoryID, rev crm.Rev) []byte {
+func feedKeyPrefix(t crm.TerritoryID, rev crm.Rev) []byte {
 	return binary.BigEndian.AppendUint64(appendTerritory(make([]byte, 0, feedKeySize), t), uint64(rev))
 }
 
@@ -146,9 +147,8 @@ func outcomeKey(n crm.NodeID, s crm.Seq) []byte {
 	return binary.BigEndian.AppendUint64(nodeKey(n), uint64(s))
 }
 
-// after returns the least key above all keys that begin with prefix, nil if
-// there is none.
-func after(prefix []byte) []byte {
+// prefixEnd returns the smallest key greater than every key with the prefix, or nil if there is none.
+func prefixEnd(prefix []byte) []byte {
 	for i := len(prefix) - 1; i >= 0; i-- {
 		if prefix[i] < 0xff {
 			out := append([]byte(nil), prefix[:i+1]...)

@@ -2,11 +2,11 @@ package store
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// metaLineage holds crm.AppendLineage.
+// metaLineage names the meta entry that holds the lineage, encoded by crm.AppendLineage.
 const metaLineage = "lineage"
 
-// Lineage returns what a Rev of an earlier timeline means in this file: the
-// lineage of its Timeline, without forks if it was never set.
+// Lineage returns the lineage of the file's timeline, which is needed to interpret revisions of earlier
+// timelines. It has no forks if it was never set.
 func (tx *Tx) Lineage() (crm.Lineage, error) {
 	timeline, err := tx.Timeline()
 	if err != nil {
@@ -18,15 +18,15 @@ func (tx *Tx) Lineage() (crm.Lineage, error) {
 	}
 	l, err := crm.DecodeLineage(b)
 	if err != nil {
-		return l, tx.f.corrupt(metaLineage, err)
+		return l, tx.f.corruptError(metaLineage, err)
 	}
 	if l.Timeline != timeline {
-		return crm.Lineage{Timeline: timeline}, nil // SetTimeline alone says nothing of forks
+		return crm.Lineage{Timeline: timeline}, nil // SetTimeline changed the timeline, so its forks are unknown
 	}
 	return l, nil
 }
 
-// SetLineage sets what Lineage and Timeline return.
+// SetLineage stores the lineage and sets the file's timeline to l.Timeline.
 func (tx *Tx) SetLineage(l crm.Lineage) error {
 	if err := tx.SetTimeline(l.Timeline); err != nil {
 		return err
@@ -37,22 +37,23 @@ func (tx *Tx) SetLineage(l crm.Lineage) error {
 // Lineage returns the lineage of the base.
 func (r *Reader) Lineage() (crm.Lineage, error) { return r.base.Lineage() }
 
-// Token returns what somebody who reads rec here has seen of it. A token is of
-// the timeline of the base, and of this node where it speaks of pending edits.
-func (r *Reader) Token(rec *crm.Record) crm.Token {
-	t := rec.TokenAt(r.timeline)
-	if t.Seq != 0 {
-		t.Incarnation = r.incarnation
+// Version returns the record version of rec as read from this Reader. It includes the base's timeline and,
+// if rec has pending edits, this node's incarnation.
+func (r *Reader) Version(rec *crm.Record) crm.Version {
+	v := rec.VersionAt(r.timeline)
+	if v.Seq != 0 {
+		v.Incarnation = r.incarnation
 	}
-	return t
+	return v
 }
 
-// VouchForNone has tokens not tell the incarnation, so that their Seq vouches for no
-// edit: this node has decided ones that neither file shows.
-func (r *Reader) VouchForNone() { r.incarnation = 0 }
+// OmitIncarnation leaves the incarnation out of record versions, so that the Seq in a version is not taken
+// as proof that the user saw this node's edits. Use it when this node has committed edits that are in
+// neither the base nor the journal.
+func (r *Reader) OmitIncarnation() { r.incarnation = 0 }
 
-// Token returns what somebody who reads the decided rec has seen of it.
-func (tx *Tx) Token(rec *crm.Record) (crm.Token, error) {
+// Version returns the record version of the committed record rec.
+func (tx *Tx) Version(rec *crm.Record) (crm.Version, error) {
 	timeline, err := tx.Timeline()
-	return rec.TokenAt(timeline), err
+	return rec.VersionAt(timeline), err
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestLineage(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
+	db, j := openBaseWithSchema(t), openJournal(t)
 	want := func(l crm.Lineage) {
 		t.Helper()
 		read(t, db, j, func(r *Reader) error {
@@ -24,11 +24,11 @@ func TestLineage(t *testing.T) {
 	want(crm.Lineage{})
 	update(t, db, func(tx *Tx) error { return tx.SetTimeline(7) })
 	want(crm.Lineage{Timeline: 7})
-	past := crm.Lineage{Timeline: 30, Forks: []crm.Fork{{Timeline: 10, Rev: 100}, {Timeline: 20, Rev: 150}}}
-	update(t, db, func(tx *Tx) error { return tx.SetLineage(past) })
-	want(past)
+	lineage := crm.Lineage{Timeline: 30, Forks: []crm.Fork{{Timeline: 10, Rev: 100}, {Timeline: 20, Rev: 150}}}
+	update(t, db, func(tx *Tx) error { return tx.SetLineage(lineage) })
+	want(lineage)
 	update(t, db, func(tx *Tx) error { return tx.SetTimeline(30) })
-	want(past)
+	want(lineage)
 	update(t, db, func(tx *Tx) error { return tx.SetTimeline(40) })
 	want(crm.Lineage{Timeline: 40})
 	checkBase(t, db)
@@ -36,27 +36,27 @@ func TestLineage(t *testing.T) {
 	update(t, db, func(tx *Tx) error { return tx.SetMeta(metaLineage, []byte("damaged")) })
 	view(t, db, func(tx *Tx) error {
 		if _, err := tx.Lineage(); crm.CodeOf(err) != crm.CodeCorrupt {
-			t.Errorf("a damaged lineage: %v", err)
+			t.Errorf("corrupt lineage: got %v, want code corrupt", err)
 		}
 		return nil
 	})
 }
 
-// A token names the timeline of the base it was read from, and the node only
-// while the record shows an edit pending there.
-func TestReader_Token(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
+// A record version includes the timeline of its base. It includes the node only while the record has a
+// pending edit there.
+func TestReader_Version(t *testing.T) {
+	db, j := openBaseWithSchema(t), openJournal(t)
 	put(t, db, account(1, 16, 12, "decided"), account(2, 16, 13, "before"))
 	update(t, db, func(tx *Tx) error { return tx.SetTimeline(1<<40 | 9) })
 	edited := account(2, 16, crm.Pending, "after")
 	edited.Stamp.Node, edited.Stamp.Seq = 3, 7
 	edited.Cells[0].Stamp.Rev = 13
 	view(t, db, func(tx *Tx) error {
-		updateJournal(t, j, func(jtx *JTx) error { return jtx.PutOverlay(tx.Schema(), edited) })
+		updateJournal(t, j, func(jtx *JournalTx) error { return jtx.PutOverlay(tx.Schema(), edited) })
 		return nil
 	})
 	read(t, db, j, func(r *Reader) error {
-		for id, want := range map[crm.RecordID]crm.Token{
+		for id, want := range map[crm.RecordID]crm.Version{
 			recordID(1): {Timeline: 9, Rev: 12},
 			recordID(2): {Timeline: 9, Node: 3, Rev: 13, Seq: 7},
 		} {
@@ -64,8 +64,8 @@ func TestReader_Token(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if got := r.Token(rec); got != want {
-				t.Errorf("token %+v, want %+v", got, want)
+			if got := r.Version(rec); got != want {
+				t.Errorf("got version %+v, want %+v", got, want)
 			}
 		}
 		return nil
@@ -75,8 +75,8 @@ func TestReader_Token(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		if got, err := tx.Token(rec); got != (crm.Token{Timeline: 9, Rev: 13}) || err != nil {
-			t.Errorf("decided: %+v, %v", got, err)
+		if got, err := tx.Version(rec); got != (crm.Version{Timeline: 9, Rev: 13}) || err != nil {
+			t.Errorf("committed version = %+v, %v; want timeline 9, revision 13", got, err)
 		}
 		return nil
 	})

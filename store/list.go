@@ -16,38 +16,36 @@ import (
 type Page struct {
 	Records []*crm.Record
 	Next    string // cursor of the next page; "" if this is the last
-	Scanned int    // records looked at to find these
+	Scanned int    // number of records examined
 }
 
-// List returns one page of the records that q asks for. Records are ordered by
-// the index keys of the sort fields, null first, and then by id in the
-// direction of the last sort field, so the order is total and a cursor exact:
-// records that keep their place are shown once, whatever happens to others. A
-// sort by the field id ends the order.
+// List returns one page of the records that match q. Records are ordered by the index keys of the sort
+// fields, nulls first, and then by ID in the direction of the last sort field. The order is total, so
+// cursors are exact: a record whose sort position does not change appears exactly once. Sort keys after
+// the id field are ignored.
 //
-// A filter or order that an index serves costs time in proportion to the page;
-// others read all records that the best index leaves. An offset costs about 0.1 µs
-// for each record that it leaves out, and what reading it costs where there is a
-// filter. The error is of code invalid for a cursor that is not of this list, and for
-// an offset above MaxOffset in an order that no index serves.
+// If an index serves the filter or order, the cost is proportional to the page size. Otherwise List reads
+// all records that the best index selects. An offset costs about 0.1 µs per skipped record, plus reading
+// the record if there is a filter. The error has code invalid if the cursor belongs to another list, or if
+// the offset exceeds MaxOffset and no index serves the order.
 func (r *Reader) List(q query.List) (Page, error) {
 	o := orderOf(q)
 	from, err := o.parseCursor(q.Cursor)
 	if err != nil {
 		return Page{}, err
 	}
-	if r.writes() {
-		r.linked = nil
+	if r.isWritable() {
+		r.linkTargets = nil
 	}
-	l := lister{r: r, q: q, order: o, from: from, want: q.PageSize()}
-	p := l.plan()
+	l := lister{r: r, q: q, order: o, from: from, pageSize: q.PageSize()}
+	p := l.choosePlan()
 	if !p.ordered && q.Offset > MaxOffset {
-		return Page{}, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset", Message: "no index has this order, so a list of it goes only so far; filter it, or sort by another field"}
+		return Page{}, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "offset", Message: "the offset is too large for a sort order without an index; add a filter or sort by another field"}
 	}
 	if p.ordered {
-		err = l.walk(p)
+		err = l.collectInOrder(p)
 	} else {
-		err = l.sort(p)
+		err = l.collectAndSort(p)
 	}
 	if err != nil {
 		return Page{}, err
@@ -55,15 +53,15 @@ func (r *Reader) List(q query.List) (Page, error) {
 	return l.page()
 }
 
-// MaxOffset is how many records may be left out of a list that is sorted for each page:
-// all of them are held while it is.
+// MaxOffset is the largest offset for an order that no index serves, because the skipped records are held
+// in memory while sorting.
 const MaxOffset = 100_000
 
-// An order is a sort order with its end, the id.
+// An order is a sort order with the ID as the final tiebreaker.
 type order struct {
-	keys   []query.Key
-	idDesc bool
-	tag    uint32 // tells cursors of different lists apart
+	keys     []query.Key
+	idDesc   bool
+	checksum uint32 // checksum of the entity and sort keys, stored in each cursor to detect a cursor from another list
 }
 
 func orderOf(q query.List) order {
@@ -77,19 +75,19 @@ func orderOf(q query.List) order {
 		}
 		o.keys = append(o.keys, k)
 	}
-	o.tag = crc32.Checksum(spec, castagnoli)
+	o.checksum = crc32.Checksum(spec, castagnoli)
 	return o
 }
 
-// uniform reports whether all of the order goes one way.
-func (o order) uniform() bool {
+// hasSingleDirection reports whether all keys sort in the same direction.
+func (o order) hasSingleDirection() bool {
 	return !slices.ContainsFunc(o.keys, func(k query.Key) bool { return k.Desc != o.idDesc })
 }
 
-// place returns the place in the order of a record, of which value returns the
-// fields: bytes that compare as records are sorted. Keys are prefix-free, so the
-// complement of one turns its order around.
-func (o order) place(id crm.RecordID, value func(crm.FieldID) crm.Value) []byte {
+// sortKey returns a key whose byte order matches the sort order of the records. value returns the value of
+// one field of the record. No index key is a prefix of another, so inverting the bits of the keys reverses
+// their order.
+func (o order) sortKey(id crm.RecordID, value func(crm.FieldID) crm.Value) []byte {
 	b := make([]byte, 0, 64)
 	for _, k := range o.keys {
 		at := len(b)
@@ -112,52 +110,52 @@ func invert(b []byte) {
 	}
 }
 
-func (o order) cursor(place []byte) string {
-	return base64.RawURLEncoding.EncodeToString(append(binary.BigEndian.AppendUint32(nil, o.tag), place...))
+func (o order) cursor(sortKey []byte) string {
+	return base64.RawURLEncoding.EncodeToString(append(binary.BigEndian.AppendUint32(nil, o.checksum), sortKey...))
 }
 
-// parseCursor returns the place that the cursor names, nil for none.
+// parseCursor returns the sort key in the cursor, or nil if s is empty.
 func (o order) parseCursor(s string) ([]byte, error) {
 	if s == "" {
 		return nil, nil
 	}
 	b, err := base64.RawURLEncoding.DecodeString(s)
-	if err != nil || len(b) < 4+idSize || binary.BigEndian.Uint32(b) != o.tag {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "cursor", Message: "this cursor is not of this list; start from the first page"}
+	if err != nil || len(b) < 4+idSize || binary.BigEndian.Uint32(b) != o.checksum {
+		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "list", Item: "cursor", Message: "the cursor is not valid for this list; start from the first page"}
 	}
 	return b[4:], nil
 }
 
-// A lister collects one page.
+// A lister collects one page of a list.
 type lister struct {
-	r       *Reader
-	q       query.List
-	order   order
-	from    []byte // place to go on from, excluded; nil: the start
-	want    int
-	hits    []hit // ordered by place; one more than want is kept to know whether there is a next page
-	scanned int
-	missed  int // of those scanned, by the filter
-	raw     crm.Raw
+	r           *Reader
+	q           query.List
+	order       order
+	from        []byte // sort key to resume after; nil on the first page
+	pageSize    int
+	hits        []hit // in sort order; holds up to pageSize+1 hits, to detect whether there is a next page
+	scanned     int
+	filteredOut int // scanned records that the filter rejected
+	raw         crm.Raw
 }
 
-// A hit is a record for the page. It is decoded only if it gets there.
+// A hit is a candidate record for the page. It is decoded lazily.
 type hit struct {
-	place  []byte // of sort
-	key    RecordKey
-	body   []byte      // valid as long as the transactions
-	over   bool        // it is in the overlay
-	record *crm.Record // nil: not decoded yet
+	sortKey   []byte // set only by lister.collectAndSort
+	key       RecordKey
+	body      []byte      // valid until the transactions end
+	inOverlay bool        // the record is in the overlay
+	record    *crm.Record // nil: not decoded yet
 }
 
-// walk takes the first matching records of a plan that yields them in order.
-func (l *lister) walk(p plan) error {
-	l.hits = make([]hit, 0, l.want+1)
-	m := p.merge(l)
-	if err := l.leaveOut(m); err != nil {
+// collectInOrder collects the first matching records of a plan that yields them in order.
+func (l *lister) collectInOrder(p plan) error {
+	l.hits = make([]hit, 0, l.pageSize+1)
+	m := p.newMerge(l)
+	if err := l.skipOffset(m); err != nil {
 		return err
 	}
-	for len(l.hits) <= l.want && m.next() {
+	for len(l.hits) <= l.pageSize && m.next() {
 		h, ok, err := l.match(m)
 		if err != nil {
 			return err
@@ -169,18 +167,19 @@ func (l *lister) walk(p plan) error {
 	return nil
 }
 
-// rowsARecord is how many index rows are passed in the time that one record takes.
-const rowsARecord = 20
+// indexRowsPerRecordRead is the number of index rows that can be skipped in the time it takes to read one
+// record.
+const indexRowsPerRecordRead = 20
 
-// leaveOut passes the records before the page. Where all that there are belong to the
-// list, it reads none of them.
-func (l *lister) leaveOut(m *merge) error {
-	all := l.q.Where == nil && l.r.Whole(l.q.Entity.ID)
-	passed := 0
-	for left := l.q.Offset; left > 0 && m.next(); {
-		if all && !(m.over && m.primary) { // a deleted record stands there too
-			left--
-			passed++
+// skipOffset skips the records before the page. If there is no filter and all records are visible, it does
+// not read them.
+func (l *lister) skipOffset(m *merge) error {
+	matchesAll := l.q.Where == nil && l.r.ShowsAll(l.q.Entity.ID)
+	skipped := 0
+	for remaining := l.q.Offset; remaining > 0 && m.next(); {
+		if matchesAll && !(m.inOverlay && m.holdsRecords) { // the overlay bucket also holds deleted records
+			remaining--
+			skipped++
 			continue
 		}
 		_, ok, err := l.match(m)
@@ -188,16 +187,16 @@ func (l *lister) leaveOut(m *merge) error {
 			return err
 		}
 		if ok {
-			left--
+			remaining--
 		}
 	}
-	l.scanned += passed / rowsARecord
+	l.scanned += skipped / indexRowsPerRecordRead
 	return nil
 }
 
-// sort goes through all records of a plan and keeps the first matching ones.
-func (l *lister) sort(p plan) error {
-	for m := p.merge(l); m.next(); {
+// collectAndSort scans all records of a plan and keeps the matches that sort first.
+func (l *lister) collectAndSort(p plan) error {
+	for m := p.newMerge(l); m.next(); {
 		h, ok, err := l.match(m)
 		if err != nil {
 			return err
@@ -205,136 +204,136 @@ func (l *lister) sort(p plan) error {
 		if !ok {
 			continue
 		}
-		if h.place, err = l.placeOf(&h); err != nil {
+		if h.sortKey, err = l.sortKeyOf(&h); err != nil {
 			return err
 		}
 		if l.q.Offset > 0 {
-			h.record = nil // most are left out, and need not be held decoded
+			h.record = nil // most will be skipped, so free the decoded record
 		}
-		if bytes.Compare(h.place, l.from) > 0 {
-			l.keep(h)
+		if bytes.Compare(h.sortKey, l.from) > 0 {
+			l.addHit(h)
 		}
 	}
-	l.cut()
+	l.sortAndTrim()
 	l.hits = l.hits[min(l.q.Offset, len(l.hits)):]
 	return nil
 }
 
-// placeOf returns the place of the hit that match has found last.
-func (l *lister) placeOf(h *hit) ([]byte, error) {
+// sortKeyOf returns the sort key of h, which must be the latest result of match.
+func (l *lister) sortKeyOf(h *hit) ([]byte, error) {
 	if h.record != nil {
-		return l.order.place(h.key.ID, h.record.Value), nil
+		return l.order.sortKey(h.key.ID, h.record.Value), nil
 	}
-	if err := l.reset(h); err != nil {
+	if err := l.loadRaw(h); err != nil {
 		return nil, err
 	}
-	return l.order.place(h.key.ID, l.raw.Peek), l.damage(h, l.raw.Err())
+	return l.order.sortKey(h.key.ID, l.raw.Peek), l.wrapCorrupt(h, l.raw.Err())
 }
 
-// keep adds a hit and now and then drops those that cannot be on the page, so
-// that memory stays in proportion to the page.
-func (l *lister) keep(h hit) {
-	if l.hits = append(l.hits, h); len(l.hits) > 4*(l.q.Offset+l.want+1) {
-		l.cut()
+// addHit adds a hit and periodically drops those that cannot be on the page, so that memory stays
+// proportional to the offset plus the page size.
+func (l *lister) addHit(h hit) {
+	if l.hits = append(l.hits, h); len(l.hits) > 4*(l.q.Offset+l.pageSize+1) {
+		l.sortAndTrim()
 	}
 }
 
-func (l *lister) cut() {
-	slices.SortFunc(l.hits, func(a, b hit) int { return bytes.Compare(a.place, b.place) })
-	l.hits = slices.CompactFunc(l.hits, func(a, b hit) bool { return bytes.Equal(a.place, b.place) })
-	l.hits = slices.Delete(l.hits, min(len(l.hits), l.q.Offset+l.want+1), len(l.hits))
+func (l *lister) sortAndTrim() {
+	slices.SortFunc(l.hits, func(a, b hit) int { return bytes.Compare(a.sortKey, b.sortKey) })
+	l.hits = slices.CompactFunc(l.hits, func(a, b hit) bool { return bytes.Equal(a.sortKey, b.sortKey) })
+	l.hits = slices.Delete(l.hits, min(len(l.hits), l.q.Offset+l.pageSize+1), len(l.hits))
 }
 
-// match returns the record that m has found, and whether it passes the filter.
+// match returns the current record of m and whether it passes the filter.
 func (l *lister) match(m *merge) (h hit, ok bool, err error) {
 	l.scanned++
 	body, err := l.r.bodyAt(m)
 	if err != nil || body == nil {
 		return h, false, err
 	}
-	h = hit{key: m.key, body: body, over: m.over}
+	h = hit{key: m.key, body: body, inOverlay: m.inOverlay}
 	if l.q.Where == nil {
 		return h, true, nil
 	}
 	value := l.raw.Peek
-	if l.missed <= l.scanned/4 {
-		// Most pass: then it is cheaper to decode at once what will be shown.
+	if l.filteredOut <= l.scanned/4 {
+		// Most records pass the filter, so it is cheaper to decode them right away.
 		if h.record, err = l.decode(&h); err != nil {
 			return h, false, err
 		}
 		value = h.record.Value
-	} else if err := l.reset(&h); err != nil {
+	} else if err := l.loadRaw(&h); err != nil {
 		return h, false, err
 	}
-	ok, err = l.passes(value)
+	ok, err = l.matchesFilter(value)
 	if h.record == nil && err == nil {
-		err = l.damage(&h, l.raw.Err())
+		err = l.wrapCorrupt(&h, l.raw.Err())
 	}
 	if !ok {
-		l.missed++
+		l.filteredOut++
 	}
 	return h, ok, err
 }
 
-// passes reports whether a record with the values passes the filter.
-func (l *lister) passes(value func(crm.FieldID) crm.Value) (ok bool, err error) {
+// matchesFilter reports whether a record with the given field values matches the filter.
+func (l *lister) matchesFilter(value func(crm.FieldID) crm.Value) (ok bool, err error) {
 	ok = l.q.Where.Match(func(p *query.Path) crm.Value {
 		if p.Link == nil {
-			return p.Of(value(p.Field.ID))
+			return p.PartOf(value(p.Field.ID))
 		}
-		far, lerr := l.r.followed(p.Entity.ID, value(p.Link.ID).Link())
+		target, lerr := l.r.linkTarget(p.Entity.ID, value(p.Link.ID).Link())
 		if lerr != nil {
 			err = lerr
 		}
-		return p.Value(far)
+		return p.Value(target)
 	})
 	return ok, err
 }
 
-// reset makes l.raw read the hit.
-func (l *lister) reset(h *hit) error {
-	return l.damage(h, l.raw.Reset(h.key.Entity, h.key.ID, h.body))
+// loadRaw loads the hit into l.raw.
+func (l *lister) loadRaw(h *hit) error {
+	return l.wrapCorrupt(h, l.raw.Reset(h.key.Entity, h.key.ID, h.body))
 }
 
 func (l *lister) decode(h *hit) (*crm.Record, error) {
 	rec, err := crm.DecodeRecord(h.key.Entity, h.key.ID, h.body)
-	return rec, l.damage(h, err)
+	return rec, l.wrapCorrupt(h, err)
 }
 
-func (l *lister) damage(h *hit, err error) error {
+func (l *lister) wrapCorrupt(h *hit, err error) error {
 	if err == nil {
 		return nil
 	}
-	return l.r.unreadable(h.key, h.over, err)
+	return l.r.corruptRecordError(h.key, h.inOverlay, err)
 }
 
-// followed returns the live record that a link leads to, nil if there is none.
-func (r *Reader) followed(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+// linkTarget returns the live record that a link points to, or nil if there is none.
+func (r *Reader) linkTarget(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	k := RecordKey{e, id}
-	if rec, ok := r.linked[k]; ok || id.IsZero() {
+	if rec, ok := r.linkTargets[k]; ok || id.IsZero() {
 		return rec, nil
 	}
 	rec, err := r.Record(e, id)
 	if err != nil {
 		return nil, err
 	}
-	if present(rec) == 0 {
+	if liveCount(rec) == 0 {
 		rec = nil
 	}
-	if r.linked == nil || len(r.linked) >= maxLinked {
-		r.linked = map[RecordKey]*crm.Record{}
+	if r.linkTargets == nil || len(r.linkTargets) >= maxCachedLinkTargets {
+		r.linkTargets = map[RecordKey]*crm.Record{}
 	}
-	r.linked[k] = rec
+	r.linkTargets[k] = rec
 	return rec, nil
 }
 
-// maxLinked bounds the records remembered for filters over a link.
-const maxLinked = 4096
+// maxCachedLinkTargets limits the linked records cached for filters that follow a link.
+const maxCachedLinkTargets = 4096
 
 // page decodes the records of the page.
 func (l *lister) page() (Page, error) {
 	p := Page{Scanned: l.scanned}
-	n := min(len(l.hits), l.want)
+	n := min(len(l.hits), l.pageSize)
 	if n > 0 {
 		p.Records = make([]*crm.Record, n)
 	}
@@ -346,13 +345,13 @@ func (l *lister) page() (Page, error) {
 				return Page{}, err
 			}
 		}
-		if p.Records[i] = h.record; l.r.sight != nil {
-			l.r.sight.Cut(h.record)
+		if p.Records[i] = h.record; l.r.scope != nil {
+			l.r.scope.StripHidden(h.record)
 		}
 	}
 	if len(l.hits) > n && n > 0 {
 		last := p.Records[n-1]
-		p.Next = l.order.cursor(l.order.place(last.ID, last.Value))
+		p.Next = l.order.cursor(l.order.sortKey(last.ID, last.Value))
 	}
 	return p, nil
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// richDeal is a deal with nulls, accents, decimals of two scales and currencies.
-func richDeal(rnd *rand.Rand, n int, accounts []*crm.Record, rev crm.Rev) *crm.Record {
+// randomDeal returns a deal whose values vary over nulls, accents, decimal scales and currencies.
+func randomDeal(rnd *rand.Rand, n int, accounts []*crm.Record, rev crm.Rev) *crm.Record {
 	d := newRecord(entityDeal, recordID(n), 16, rev)
 	if rnd.IntN(5) > 0 {
 		a := accounts[rnd.IntN(len(accounts))]
@@ -41,16 +41,16 @@ func richDeal(rnd *rand.Rand, n int, accounts []*crm.Record, rev crm.Rev) *crm.R
 	return d
 }
 
-// A listWorld is a base and a journal with random records, and what a Reader
-// of both should see.
-type listWorld struct {
+// A listFixture is a base and a journal with random records, plus the records that a Reader of both should
+// see.
+type listFixture struct {
 	db      *DB
 	journal *Journal
-	seen    map[crm.EntityID]map[crm.RecordID]*crm.Record
+	records map[crm.EntityID]map[crm.RecordID]*crm.Record
 }
 
-func newListWorld(t *testing.T, rnd *rand.Rand, overlaid bool) *listWorld {
-	w := &listWorld{openCatalog(t), openJournal(t), map[crm.EntityID]map[crm.RecordID]*crm.Record{entityAccount: {}, entityDeal: {}}}
+func newListFixture(t *testing.T, rnd *rand.Rand, overlaid bool) *listFixture {
+	fx := &listFixture{openBaseWithSchema(t), openJournal(t), map[crm.EntityID]map[crm.RecordID]*crm.Record{entityAccount: {}, entityDeal: {}}}
 	var accounts, all []*crm.Record
 	for n := range 8 {
 		a := account(n, 16, 2, names[n%len(names)])
@@ -59,62 +59,62 @@ func newListWorld(t *testing.T, rnd *rand.Rand, overlaid bool) *listWorld {
 	}
 	all = append(all, accounts...)
 	for n := range 120 {
-		all = append(all, richDeal(rnd, 100+n, accounts, 3))
+		all = append(all, randomDeal(rnd, 100+n, accounts, 3))
 	}
-	put(t, w.db, all...)
+	put(t, fx.db, all...)
 	for _, r := range all {
-		w.seen[r.Entity][r.ID] = r
+		fx.records[r.Entity][r.ID] = r
 	}
 	if overlaid {
-		w.edit(t, rnd, accounts)
+		fx.addPendingEdits(t, rnd, accounts)
 	}
-	return w
+	return fx
 }
 
-// edit puts changed, new and deleted records into the overlay.
-func (w *listWorld) edit(t *testing.T, rnd *rand.Rand, accounts []*crm.Record) {
+// addPendingEdits puts changed, new and deleted records into the overlay.
+func (fx *listFixture) addPendingEdits(t *testing.T, rnd *rand.Rand, accounts []*crm.Record) {
 	var schema *crm.Schema
-	view(t, w.db, func(tx *Tx) error { schema = tx.Schema(); return nil })
-	updateJournal(t, w.journal, func(tx *JTx) error {
+	view(t, fx.db, func(tx *Tx) error { schema = tx.Schema(); return nil })
+	updateJournal(t, fx.journal, func(tx *JournalTx) error {
 		for range 60 {
-			r := richDeal(rnd, 100+rnd.IntN(160), accounts, crm.Pending)
+			r := randomDeal(rnd, 100+rnd.IntN(160), accounts, crm.Pending)
 			if rnd.IntN(10) == 0 {
 				r = account(rnd.IntN(8), 16, crm.Pending, names[rnd.IntN(len(names))])
 			}
 			r.Deleted = rnd.IntN(6) == 0
-			w.seen[r.Entity][r.ID] = r
+			fx.records[r.Entity][r.ID] = r
 			if err := tx.PutOverlay(schema, r); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-	checkJournal(t, w.db, w.journal)
+	checkJournal(t, fx.db, fx.journal)
 }
 
-// unfollow makes r read as if the overlay's rows were of another schema.
-func unfollow(t *testing.T, r *Reader) {
+// useInMemoryRows makes r behave as if the overlay's rows were built for another schema.
+func useInMemoryRows(t *testing.T, r *Reader) {
 	t.Helper()
-	if r.over != nil {
-		if err := r.makeRows(); err != nil {
+	if r.overlay != nil {
+		if err := r.rebuildOverlayRows(); err != nil {
 			t.Fatal(err)
 		}
 	}
 }
 
-// want returns the matching records in order, the obvious way.
-func (w *listWorld) want(q query.List) []*crm.Record {
+// want returns the expected records by filtering and sorting all of them.
+func (fx *listFixture) want(q query.List) []*crm.Record {
 	var out []*crm.Record
-	for _, r := range w.seen[q.Entity.ID] {
+	for _, r := range fx.records[q.Entity.ID] {
 		if !r.Deleted && q.Where.Match(func(p *query.Path) crm.Value {
 			if p.Link == nil {
 				return p.Value(r)
 			}
-			far := w.seen[p.Entity.ID][r.Value(p.Link.ID).Link()]
-			if far == nil || far.Deleted {
+			target := fx.records[p.Entity.ID][r.Value(p.Link.ID).Link()]
+			if target == nil || target.Deleted {
 				return crm.Value{}
 			}
-			return p.Value(far)
+			return p.Value(target)
 		}) {
 			out = append(out, r)
 		}
@@ -123,24 +123,24 @@ func (w *listWorld) want(q query.List) []*crm.Record {
 		desc := false
 		for _, k := range q.Sort {
 			desc = k.Desc
-			if c := plainCompare(a.Value(k.Field.ID), b.Value(k.Field.ID)); c != 0 {
-				return turned(c, desc)
+			if c := compareForSort(a.Value(k.Field.ID), b.Value(k.Field.ID)); c != 0 {
+				return applyDirection(c, desc)
 			}
 		}
-		return turned(bytes.Compare(a.ID[:], b.ID[:]), desc)
+		return applyDirection(bytes.Compare(a.ID[:], b.ID[:]), desc)
 	})
 	return out
 }
 
-func turned(c int, desc bool) int {
+func applyDirection(c int, desc bool) int {
 	if desc {
 		return -c
 	}
 	return c
 }
 
-// plainCompare orders values as lists do: text by its folded form alone.
-func plainCompare(a, b crm.Value) int {
+// compareForSort orders values as lists do, comparing text only by its folded form.
+func compareForSort(a, b crm.Value) int {
 	if a.Kind() == crm.Text && b.Kind() == crm.Text {
 		return cmp.Compare(crm.FoldText(a.Str()), crm.FoldText(b.Str()))
 	}
@@ -157,19 +157,19 @@ var filters = []string{
 var sorts = []string{"", "", "amount", "-amount", "stage,amount", "-stage,-amount", "stage,-amount", "name,-close_date", "-name", "close_date", "-id", "stage,id",
 	"-created_at", "account,amount", "-stage,amount,-id"}
 
-// TestListAgainstSortedSlice pages through random lists over base and overlay
-// and compares with filtering and sorting everything.
+// TestListAgainstSortedSlice pages through random lists of the base and overlay. It compares each result
+// with that of filtering and sorting all records in memory.
 func TestListAgainstSortedSlice(t *testing.T) {
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 2))
-			w := newListWorld(t, rnd, seed > 0)
-			read(t, w.db, w.journal, func(r *Reader) error {
+			fx := newListFixture(t, rnd, seed > 0)
+			read(t, fx.db, fx.journal, func(r *Reader) error {
 				if seed == 5 {
-					unfollow(t, r)
+					useInMemoryRows(t, r)
 				}
 				for range 150 {
-					w.compareList(t, r, filters[rnd.IntN(len(filters))], sorts[rnd.IntN(len(sorts))], 1+rnd.IntN(30))
+					fx.compareList(t, r, filters[rnd.IntN(len(filters))], sorts[rnd.IntN(len(sorts))], 1+rnd.IntN(30))
 				}
 				return nil
 			})
@@ -177,11 +177,11 @@ func TestListAgainstSortedSlice(t *testing.T) {
 	}
 }
 
-func (w *listWorld) compareList(t *testing.T, r *Reader, filter, sort string, limit int) {
+func (fx *listFixture) compareList(t *testing.T, r *Reader, filter, sort string, limit int) {
 	t.Helper()
 	q := parseList(t, r, "deal", filter, sort)
 	q.Limit = limit
-	want := w.want(q)
+	want := fx.want(q)
 	var got []*crm.Record
 	for {
 		p, err := r.List(q)
@@ -197,7 +197,7 @@ func (w *listWorld) compareList(t *testing.T, r *Reader, filter, sort string, li
 		}
 	}
 	if !slices.EqualFunc(got, want, func(a, b *crm.Record) bool { return a.ID == b.ID && a.Stamp == b.Stamp }) {
-		t.Fatalf("%q by %q, limit %d:\n got %s\nwant %s", filter, sort, limit, show(got), show(want))
+		t.Fatalf("%q by %q, limit %d:\n got %s\nwant %s", filter, sort, limit, formatDeals(got), formatDeals(want))
 	}
 	q.Offset = 1 + limit%7
 	p, err := r.List(q)
@@ -206,11 +206,11 @@ func (w *listWorld) compareList(t *testing.T, r *Reader, filter, sort string, li
 	}
 	want = want[min(q.Offset, len(want)):]
 	if want = want[:min(limit, len(want))]; !slices.EqualFunc(p.Records, want, func(a, b *crm.Record) bool { return a.ID == b.ID }) {
-		t.Fatalf("%q by %q, limit %d behind %d:\n got %s\nwant %s", filter, sort, limit, q.Offset, show(p.Records), show(want))
+		t.Fatalf("%q by %q, limit %d, offset %d:\n got %s\nwant %s", filter, sort, limit, q.Offset, formatDeals(p.Records), formatDeals(want))
 	}
 }
 
-func show(records []*crm.Record) (s string) {
+func formatDeals(records []*crm.Record) (s string) {
 	for _, r := range records {
 		s += fmt.Sprintf("\n\t%x %s %q %s %s", r.ID[12:], r.Value(dealStage), r.Value(dealName), r.Value(dealAmount), r.Value(dealClose))
 	}
@@ -232,35 +232,35 @@ func parseList(t *testing.T, r *Reader, entity, filter, sort string) query.List 
 	return q
 }
 
-// TestReaderAgainstModel compares what else a Reader answers.
+// TestReaderAgainstModel compares the Reader methods other than List with the fixture's in-memory records.
 func TestReaderAgainstModel(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 3))
-	w := newListWorld(t, rnd, true)
-	for _, follows := range []bool{true, false} {
-		read(t, w.db, w.journal, func(r *Reader) error {
-			if !follows {
-				unfollow(t, r)
+	fx := newListFixture(t, rnd, true)
+	for _, rowsCurrent := range []bool{true, false} {
+		read(t, fx.db, fx.journal, func(r *Reader) error {
+			if !rowsCurrent {
+				useInMemoryRows(t, r)
 			}
 			e := r.Schema().Entity("deal")
-			live := w.want(query.List{Entity: e})
+			live := fx.want(query.List{Entity: e})
 			if n, err := r.Count(e.ID); n != len(live) || err != nil {
 				t.Errorf("Count = %d, %v, want %d", n, err, len(live))
 			}
 			got, err := collect(r.Scan(e))
-			sameRecords(t, "Scan", got, live, err)
+			checkRecords(t, "Scan", got, live, err)
 			for n := range 8 {
-				kids := slices.DeleteFunc(slices.Clone(live), func(d *crm.Record) bool { return d.Value(dealAccount).Link() != recordID(n) })
+				children := slices.DeleteFunc(slices.Clone(live), func(d *crm.Record) bool { return d.Value(dealAccount).Link() != recordID(n) })
 				got, err := collect(r.Children(crm.Child{Entity: e, Field: e.Field("account")}, recordID(n)))
-				sameRecords(t, "Children", got, kids, err)
-				if n, err := r.CountChildren(crm.Child{Entity: e, Field: e.Field("account")}, recordID(n), 3); n != min(len(kids), 3) || err != nil {
-					t.Errorf("CountChildren up to 3 is %d, %v of %d", n, err, len(kids))
+				checkRecords(t, "Children", got, children, err)
+				if n, err := r.CountChildren(crm.Child{Entity: e, Field: e.Field("account")}, recordID(n), 3); n != min(len(children), 3) || err != nil {
+					t.Errorf("CountChildren with limit 3 = %d, %v; the account has %d children", n, err, len(children))
 				}
 				got, err = collect(r.Under(recordID(n)))
-				sameRecords(t, "Under", got, kids, err)
+				checkRecords(t, "Under", got, children, err)
 				got, err = collect(r.Deleted(crm.Child{Entity: e, Field: e.Field("account")}, recordID(n)))
-				sameRecords(t, "Deleted", got, w.deleted(n), err)
+				checkRecords(t, "Deleted", got, fx.deleted(n), err)
 			}
-			for id, want := range w.seen[entityDeal] {
+			for id, want := range fx.records[entityDeal] {
 				got, err := r.Record(entityDeal, id)
 				if err != nil || got == nil || got.Stamp != want.Stamp || got.Deleted != want.Deleted {
 					t.Errorf("Record(%s) = %v, %v, want %v", id, got, err, want)
@@ -271,9 +271,9 @@ func TestReaderAgainstModel(t *testing.T) {
 	}
 }
 
-func (w *listWorld) deleted(account int) []*crm.Record {
+func (fx *listFixture) deleted(account int) []*crm.Record {
 	var out []*crm.Record
-	for _, d := range w.seen[entityDeal] {
+	for _, d := range fx.records[entityDeal] {
 		if d.Deleted && d.Value(dealAccount).Link() == recordID(account) {
 			out = append(out, d)
 		}
@@ -282,16 +282,16 @@ func (w *listWorld) deleted(account int) []*crm.Record {
 	return out
 }
 
-func sameRecords(t *testing.T, what string, got, want []*crm.Record, err error) {
+func checkRecords(t *testing.T, label string, got, want []*crm.Record, err error) {
 	t.Helper()
 	if err != nil || !slices.EqualFunc(got, want, func(a, b *crm.Record) bool { return a.ID == b.ID && a.Stamp == b.Stamp }) {
-		t.Errorf("%s: %v\n got %s\nwant %s", what, err, show(got), show(want))
+		t.Errorf("%s: %v\n got %s\nwant %s", label, err, formatDeals(got), formatDeals(want))
 	}
 }
 
-// TestListReadsLittle says which lists must not read everything.
+// TestListReadsLittle checks that lists served by an index scan few records.
 func TestListReadsLittle(t *testing.T) {
-	db := openCatalog(t)
+	db := openBaseWithSchema(t)
 	a := account(1, 16, 2, "A")
 	all := []*crm.Record{a}
 	for n := range 3000 {
@@ -305,7 +305,7 @@ func TestListReadsLittle(t *testing.T) {
 		}
 		for _, c := range []struct {
 			filter, sort string
-			most         int
+			maxScanned   int
 		}{
 			{"", "", 11},
 			{"", "-id", 11},
@@ -321,8 +321,8 @@ func TestListReadsLittle(t *testing.T) {
 			q := parseList(t, r, "deal", c.filter, c.sort)
 			q.Limit = 10
 			p, err := r.List(q)
-			if err != nil || len(p.Records) == 0 || p.Scanned > c.most {
-				t.Errorf("%q by %q: %d records of %d read, want at most %d; %v", c.filter, c.sort, len(p.Records), p.Scanned, c.most, err)
+			if err != nil || len(p.Records) == 0 || p.Scanned > c.maxScanned {
+				t.Errorf("%q by %q: %d records of %d read, want at most %d; %v", c.filter, c.sort, len(p.Records), p.Scanned, c.maxScanned, err)
 			}
 		}
 		return nil
@@ -330,7 +330,7 @@ func TestListReadsLittle(t *testing.T) {
 }
 
 func TestBadCursors(t *testing.T) {
-	db := openCatalog(t)
+	db := openBaseWithSchema(t)
 	a := account(1, 16, 2, "A")
 	put(t, db, a, deal(2, a, 2, "x", 1), deal(3, a, 2, "y", 2))
 	view(t, db, func(tx *Tx) error {

@@ -8,18 +8,18 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A NodeState is what a master remembers of a node in order to dedupe, judge
-// and fence it.
+// A NodeState is what a master stores about a node in order to deduplicate and validate its mutations and
+// to fence it.
 type NodeState struct {
-	Node        crm.NodeID
-	Incarnation crm.Incarnation
-	LastSeq     crm.Seq       // highest decided
-	LastHash    crm.ChainHash // chain hash after LastSeq
-	LastHLC     crm.HLC       // effective time of LastSeq: never falls
-	Cursor      crm.Rev       // applied by the node, as far as it said
-	LowBase     crm.Rev       // lowest Rev that a pending op of the node refers to; 0: none
-	SeenMillis  int64         // when it was last heard of, Unix milliseconds
-	Frozen      string        // why its history is not believed; "" while it is
+	Node              crm.NodeID
+	Incarnation       crm.Incarnation
+	LastSeq           crm.Seq       // highest committed sequence number
+	LastHash          crm.ChainHash // chain hash after LastSeq
+	LastHLC           crm.HLC       // effective time of LastSeq; never decreases
+	Cursor            crm.Rev       // last revision that the node reported as applied
+	MinPendingSeenRev crm.Rev       // lowest revision that any pending op of the node refers to; 0 if there is none
+	LastContactMillis int64         // time of last contact, in Unix milliseconds
+	FrozenReason      string        // why the node is frozen and its history not trusted; "" if it is not
 }
 
 const nodeStateSize = 4 + 8 + 16 + 8 + 8 + 8 + 8
@@ -28,50 +28,50 @@ func (n NodeState) encode() []byte {
 	b := binary.BigEndian.AppendUint32(nil, uint32(n.Incarnation))
 	b = binary.BigEndian.AppendUint64(b, uint64(n.LastSeq))
 	b = append(b, n.LastHash[:]...)
-	for _, v := range []uint64{uint64(n.LastHLC), uint64(n.Cursor), uint64(n.LowBase), uint64(n.SeenMillis)} {
+	for _, v := range []uint64{uint64(n.LastHLC), uint64(n.Cursor), uint64(n.MinPendingSeenRev), uint64(n.LastContactMillis)} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
-	return append(b, n.Frozen...)
+	return append(b, n.FrozenReason...)
 }
 
 func decodeNodeState(id crm.NodeID, b []byte) (NodeState, error) {
 	if len(b) < nodeStateSize {
-		return NodeState{}, errShort
+		return NodeState{}, errWrongLength
 	}
-	word := func(at int) uint64 { return binary.BigEndian.Uint64(b[at:]) }
-	return NodeState{Node: id, Incarnation: crm.Incarnation(binary.BigEndian.Uint32(b)), LastSeq: crm.Seq(word(4)),
-		LastHash: crm.ChainHash(b[12:28]), LastHLC: crm.HLC(word(28)), Cursor: crm.Rev(word(36)), LowBase: crm.Rev(word(44)),
-		SeenMillis: int64(word(52)), Frozen: string(b[nodeStateSize:])}, nil
+	uint64At := func(at int) uint64 { return binary.BigEndian.Uint64(b[at:]) }
+	return NodeState{Node: id, Incarnation: crm.Incarnation(binary.BigEndian.Uint32(b)), LastSeq: crm.Seq(uint64At(4)),
+		LastHash: crm.ChainHash(b[12:28]), LastHLC: crm.HLC(uint64At(28)), Cursor: crm.Rev(uint64At(36)), MinPendingSeenRev: crm.Rev(uint64At(44)),
+		LastContactMillis: int64(uint64At(52)), FrozenReason: string(b[nodeStateSize:])}, nil
 }
 
-// Node returns what is known of the node.
+// Node returns the stored state of the node and whether there is any.
 func (tx *Tx) Node(id crm.NodeID) (NodeState, bool, error) {
-	v, err := tx.sealed(bucketNode, nodeKey(id))
+	v, err := tx.getChecksummed(bucketNode, nodeKey(id))
 	if err != nil || v == nil {
 		return NodeState{Node: id}, false, err
 	}
 	n, err := decodeNodeState(id, v)
 	if err != nil {
-		return n, false, tx.f.corrupt(fmt.Sprintf("node %d", id), err)
+		return n, false, tx.f.corruptError(fmt.Sprintf("node %d", id), err)
 	}
 	return n, true, nil
 }
 
-// SetNode replaces what is known of n.Node.
+// SetNode stores the state of n.Node.
 func (tx *Tx) SetNode(n NodeState) error {
-	return tx.putSealed(bucketNode, nodeKey(n.Node), n.encode())
+	return tx.putChecksummed(bucketNode, nodeKey(n.Node), n.encode())
 }
 
-// ClearNodes forgets what is known of every node.
-func (tx *Tx) ClearNodes() error { return tx.empty(bucketNode) }
+// ClearNodes deletes the state of every node.
+func (tx *Tx) ClearNodes() error { return tx.clearBucket(bucketNode) }
 
-// Nodes yields all nodes by number. The transaction must not be written meanwhile.
+// Nodes yields the state of all nodes in ID order. Do not write to the transaction while iterating.
 func (tx *Tx) Nodes() iter.Seq2[NodeState, error] {
 	return func(yield func(NodeState, error) bool) {
-		c := tx.top(bucketNode).Cursor()
+		c := tx.topBucket(bucketNode).Cursor()
 		for k, _ := c.First(); k != nil; k, _ = c.Next() {
 			if len(k) != 4 {
-				yield(NodeState{}, tx.f.corrupt("node", errShort))
+				yield(NodeState{}, tx.f.corruptError("node", errWrongLength))
 				return
 			}
 			n, _, err := tx.Node(crm.NodeID(binary.BigEndian.Uint32(k)))
@@ -82,16 +82,16 @@ func (tx *Tx) Nodes() iter.Seq2[NodeState, error] {
 	}
 }
 
-// PutOutcome keeps the outcome of a Mutation. Plain acceptances need not be
-// kept: a decided Seq without an outcome was accepted.
+// PutOutcome stores the outcome of a mutation. An outcome that only says "accepted" need not be stored: a
+// committed mutation without a stored outcome was accepted.
 func (tx *Tx) PutOutcome(o crm.Outcome) error {
-	return tx.putSealed(bucketOutcome, outcomeKey(o.Node, o.Seq), crm.AppendOutcome(nil, o))
+	return tx.putChecksummed(bucketOutcome, outcomeKey(o.Node, o.Seq), crm.AppendOutcome(nil, o))
 }
 
-// Outcome returns the kept outcome of the node's Mutation.
+// Outcome returns the stored outcome of the node's mutation.
 func (tx *Tx) Outcome(node crm.NodeID, seq crm.Seq) (crm.Outcome, bool, error) {
 	k := outcomeKey(node, seq)
-	v, err := tx.sealed(bucketOutcome, k)
+	v, err := tx.getChecksummed(bucketOutcome, k)
 	if err != nil || v == nil {
 		return crm.Outcome{}, false, err
 	}
@@ -99,10 +99,10 @@ func (tx *Tx) Outcome(node crm.NodeID, seq crm.Seq) (crm.Outcome, bool, error) {
 	return o, err == nil, err
 }
 
-// forgetWords takes the sentence out of the outcome that a note is about: it says what the note
-// does not any more.
-func (tx *Tx) forgetWords(note *crm.Record) error {
-	o, ok, err := tx.Outcome(crm.NodeID(note.Value(crm.AttentionNode).Int()), crm.Seq(note.Value(crm.AttentionSeq).Int()))
+// eraseOutcomeMessage clears the message of the outcome that a review item refers to, because the message
+// repeats data that was erased from the item.
+func (tx *Tx) eraseOutcomeMessage(reviewItem *crm.Record) error {
+	o, ok, err := tx.Outcome(crm.NodeID(reviewItem.Value(crm.ReviewNode).Int()), crm.Seq(reviewItem.Value(crm.ReviewSeq).Int()))
 	if !ok || o.Message == "" || err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (tx *Tx) forgetWords(note *crm.Record) error {
 func (tx *Tx) decodeOutcome(k, v []byte) (crm.Outcome, error) {
 	o, err := decodeOutcome(v)
 	if err != nil {
-		return o, tx.f.corrupt(fmt.Sprintf("outcome %x", k), err)
+		return o, tx.f.corruptError(fmt.Sprintf("outcome %x", k), err)
 	}
 	return o, nil
 }
@@ -121,28 +121,28 @@ func (tx *Tx) decodeOutcome(k, v []byte) (crm.Outcome, error) {
 func decodeOutcome(v []byte) (crm.Outcome, error) {
 	o, rest, err := crm.DecodeOutcome(v)
 	if err == nil && len(rest) > 0 {
-		err = errShort
+		err = errWrongLength
 	}
 	return o, err
 }
 
-// Outcomes yields the kept outcomes of the node's Mutations above since, by Seq.
-// The transaction must not be written meanwhile.
+// Outcomes yields the stored outcomes of the node's mutations after since, in Seq order. Do not write to
+// the transaction while iterating.
 func (tx *Tx) Outcomes(node crm.NodeID, since crm.Seq) iter.Seq2[crm.Outcome, error] {
-	return tx.outcomes(keyRange{lo: outcomeKey(node, since+1), hi: after(nodeKey(node))})
+	return tx.outcomes(keyRange{lo: outcomeKey(node, since+1), hi: prefixEnd(nodeKey(node))})
 }
 
-// AllOutcomes yields the kept outcomes of all nodes, by node and Seq. The
-// transaction must not be written meanwhile.
+// AllOutcomes yields the stored outcomes of all nodes, ordered by node and Seq. Do not write to the
+// transaction while iterating.
 func (tx *Tx) AllOutcomes() iter.Seq2[crm.Outcome, error] { return tx.outcomes(keyRange{}) }
 
 func (tx *Tx) outcomes(rng keyRange) iter.Seq2[crm.Outcome, error] {
 	return func(yield func(crm.Outcome, error) bool) {
-		c := newRowCursor(source{bucket: tx.top(bucketOutcome)}, rng, false)
+		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketOutcome)}, rng, false)
 		for ; c.key != nil; c.next() {
-			v, err := unseal(c.key, c.value)
+			v, err := verifyChecksum(c.key, c.value)
 			if err != nil {
-				yield(crm.Outcome{}, tx.f.corrupt("outcome", err))
+				yield(crm.Outcome{}, tx.f.corruptError("outcome", err))
 				return
 			}
 			o, err := tx.decodeOutcome(c.key, v)
@@ -153,17 +153,17 @@ func (tx *Tx) outcomes(rng keyRange) iter.Seq2[crm.Outcome, error] {
 	}
 }
 
-// DropOutcomes forgets the kept outcomes of the node's Mutations above since:
-// they are to be decided anew.
+// DropOutcomes deletes the stored outcomes of the node's mutations after since, which will be decided
+// again.
 func (tx *Tx) DropOutcomes(node crm.NodeID, since crm.Seq) error {
-	var all []crm.Seq
+	var seqs []crm.Seq
 	for o, err := range tx.Outcomes(node, since) {
 		if err != nil {
 			return err
 		}
-		all = append(all, o.Seq)
+		seqs = append(seqs, o.Seq)
 	}
-	for _, seq := range all {
+	for _, seq := range seqs {
 		if err := tx.delete(bucketOutcome, outcomeKey(node, seq)); err != nil {
 			return err
 		}
@@ -171,19 +171,19 @@ func (tx *Tx) DropOutcomes(node crm.NodeID, since crm.Seq) error {
 	return nil
 }
 
-// Stage keeps an item of a catch-up that is not promoted yet, under a key that
-// orders it. An item of the same key is replaced.
-func (tx *Tx) Stage(key, item []byte) error { return tx.putSealed(bucketStage, key, item) }
+// Stage stores an item of a catch-up that has not been applied yet. Items are ordered by key, and an item
+// with the same key is replaced.
+func (tx *Tx) Stage(key, item []byte) error { return tx.putChecksummed(bucketStage, key, item) }
 
-// Staged yields the staged items in the order of their keys. Key and item stay
-// valid until the transaction ends; it must not be staged into meanwhile.
+// Staged yields the staged items in key order. Keys and items are valid until the transaction ends. Do not
+// call Stage while iterating.
 func (tx *Tx) Staged() iter.Seq2[StagedItem, error] {
 	return func(yield func(StagedItem, error) bool) {
-		c := tx.top(bucketStage).Cursor()
+		c := tx.topBucket(bucketStage).Cursor()
 		for k, v := c.First(); k != nil; k, v = c.Next() {
-			item, err := unseal(k, v)
+			item, err := verifyChecksum(k, v)
 			if err != nil {
-				err = tx.f.corrupt(fmt.Sprintf("stage %x", k), fmt.Errorf("%w: %w", ErrStage, err))
+				err = tx.f.corruptError(fmt.Sprintf("stage %x", k), fmt.Errorf("%w: %w", ErrStagingCorrupt, err))
 			}
 			if !yield(StagedItem{k, item}, err) || err != nil {
 				return
@@ -192,8 +192,8 @@ func (tx *Tx) Staged() iter.Seq2[StagedItem, error] {
 	}
 }
 
-// A StagedItem is one item that Stage kept.
+// A StagedItem is an item stored by Stage.
 type StagedItem struct{ Key, Item []byte }
 
-// ClearStage drops all staged items.
-func (tx *Tx) ClearStage() error { return tx.empty(bucketStage) }
+// ClearStaged drops all staged items.
+func (tx *Tx) ClearStaged() error { return tx.clearBucket(bucketStage) }

@@ -8,159 +8,160 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// An Entry is one Mutation of this node in the journal.
+// An Entry is one of this node's mutations in the journal.
 //
-// The journal is a queue in two parts. Append puts an entry at the end of the
-// outbox; it is durable when the transaction has committed. Reading removes
-// nothing. Settle moves entries from the outbox to the tail once a master has
-// decided them; a repeat of Settle does nothing. Reopen moves them back, if the
-// masters have lost that decision. Withhold takes the Mutation out of an
-// entry of the tail, whose place in the chain stays. TrimTail drops entries of the
-// tail that a backup of the masters covers. The highest Seq ever appended
-// survives all of it, and no Seq is ever appended twice.
+// The journal is a queue in two parts, the outbox and the tail. Reading removes nothing.
+//
+//   - Append adds an entry to the end of the outbox. It is durable once the transaction commits.
+//   - Confirm moves entries to the tail once the masters have committed them. It is idempotent.
+//   - MoveBackToOutbox moves entries back to the outbox if the masters lost that commit.
+//   - Redact removes the mutation from a tail entry but keeps its position in the hash chain.
+//   - TrimTail deletes tail entries that are covered by a backup of the masters.
+//
+// The highest Seq ever appended survives all of these, and no Seq is appended twice.
 type Entry struct {
-	Seq      crm.Seq
-	At       int64         // when the user was told "saved here", Unix milliseconds
-	Chain    crm.ChainHash // after this Mutation
-	Rev      crm.Rev       // in the tail: a Rev at which it was decided already; in the outbox 0, unless it is withheld
-	Bytes    []byte        // the encoded crm.Mutation, never empty; nil if it is withheld
-	Withheld bool          // the Mutation may not be held here any more, or was damaged
+	Seq           crm.Seq
+	SavedAtMillis int64         // when the edit was acknowledged as saved locally, in Unix milliseconds
+	Chain         crm.ChainHash // chain hash after this mutation
+	Rev           crm.Rev       // the masters committed the mutation at or before this revision; 0 in the outbox, unless the entry is redacted
+	Bytes         []byte        // the encoded crm.Mutation, never empty; nil if redacted
+	Redacted      bool          // the mutation was removed because it was corrupt or this node is no longer allowed to hold it
 }
 
-// Where says in which part of the journal an entry is.
-type Where uint8
+// An EntryLocation identifies the part of the journal that holds an entry.
+type EntryLocation uint8
 
-// The parts.
+// The parts of the journal.
 const (
-	Nowhere  Where = iota // never appended, or dropped
-	InOutbox              // not known to be decided
-	InTail                // decided
+	Nowhere  EntryLocation = iota // never appended, or dropped
+	InOutbox                      // not known to be committed
+	InTail                        // committed by the masters
 )
 
-func (w Where) bucket() bucket {
-	if w == InTail {
+func (location EntryLocation) bucket() bucket {
+	if location == InTail {
 		return bucketTail
 	}
 	return bucketOutbox
 }
 
-const entryFixed = 8 + 16 + 8
+const entryFixedSize = 8 + 16 + 8
 
 func (e Entry) encode() []byte {
-	b := make([]byte, 0, entryFixed+len(e.Bytes))
-	b = binary.BigEndian.AppendUint64(b, uint64(e.At))
+	b := make([]byte, 0, entryFixedSize+len(e.Bytes))
+	b = binary.BigEndian.AppendUint64(b, uint64(e.SavedAtMillis))
 	b = append(b, e.Chain[:]...)
 	b = binary.BigEndian.AppendUint64(b, uint64(e.Rev))
 	return append(b, e.Bytes...)
 }
 
 func decodeEntry(seq crm.Seq, b []byte) (Entry, error) {
-	if len(b) < entryFixed {
-		return Entry{}, errShort
+	if len(b) < entryFixedSize {
+		return Entry{}, errWrongLength
 	}
-	return Entry{Seq: seq, At: int64(binary.BigEndian.Uint64(b)), Chain: crm.ChainHash(b[8:24]), Rev: crm.Rev(binary.BigEndian.Uint64(b[24:])),
-		Bytes: append([]byte(nil), b[entryFixed:]...), Withheld: len(b) == entryFixed}, nil
+	return Entry{Seq: seq, SavedAtMillis: int64(binary.BigEndian.Uint64(b)), Chain: crm.ChainHash(b[8:24]), Rev: crm.Rev(binary.BigEndian.Uint64(b[24:])),
+		Bytes: append([]byte(nil), b[entryFixedSize:]...), Redacted: len(b) == entryFixedSize}, nil
 }
 
-func (tx *JTx) decodeEntry(k, v []byte) (Entry, error) {
-	body, err := unseal(k, v)
+func (tx *JournalTx) decodeEntry(k, v []byte) (Entry, error) {
+	body, err := verifyChecksum(k, v)
 	var e Entry
 	if err == nil && len(k) != 8 {
-		err = errShort
+		err = errWrongLength
 	}
 	if err == nil {
 		e, err = decodeEntry(crm.Seq(binary.BigEndian.Uint64(k)), body)
 	}
 	if err != nil {
-		return e, tx.f.corrupt(fmt.Sprintf("mutation %x", k), err)
+		return e, tx.f.corruptError(fmt.Sprintf("mutation %x", k), err)
 	}
 	return e, nil
 }
 
 // HighestSeq returns the highest Seq ever appended, 0 before the first.
-func (tx *JTx) HighestSeq() (crm.Seq, error) {
-	n, err := tx.number(bucketSelf, "highest")
+func (tx *JournalTx) HighestSeq() (crm.Seq, error) {
+	n, err := tx.number(bucketJournalState, "highest")
 	return crm.Seq(n), err
 }
 
-// Append adds e at the end of the outbox. Its Seq must be above HighestSeq and its
-// Bytes must not be empty unless it is withheld; only then is e.Rev kept, which must
-// not be 0.
-func (tx *JTx) Append(e Entry) error {
-	if (len(e.Bytes) == 0) != e.Withheld || e.Withheld && e.Rev == 0 {
-		return fmt.Errorf("append mutation %d: it is empty", e.Seq)
+// Append adds e to the end of the outbox. e.Seq must exceed HighestSeq. A redacted entry must have no
+// Bytes and a nonzero Rev. Any other entry must have Bytes, and its Rev is stored as 0.
+func (tx *JournalTx) Append(e Entry) error {
+	if (len(e.Bytes) == 0) != e.Redacted || e.Redacted && e.Rev == 0 {
+		return fmt.Errorf("append mutation %d: the mutation is empty", e.Seq)
 	}
 	highest, err := tx.HighestSeq()
 	if err != nil {
 		return err
 	}
 	if e.Seq <= highest {
-		return fmt.Errorf("append mutation %d: %d is already taken", e.Seq, highest)
+		return fmt.Errorf("append mutation %d: sequence numbers up to %d are already used", e.Seq, highest)
 	}
-	if !e.Withheld {
+	if !e.Redacted {
 		e.Rev = 0
 	}
-	if err := tx.putSealed(bucketOutbox, seqKey(e.Seq), e.encode()); err != nil {
+	if err := tx.putChecksummed(bucketOutbox, seqKey(e.Seq), e.encode()); err != nil {
 		return err
 	}
-	if err := tx.setNumber(bucketSelf, "highest", uint64(e.Seq)); err != nil {
+	if err := tx.setNumber(bucketJournalState, "highest", uint64(e.Seq)); err != nil {
 		return err
 	}
 	return tx.addDepth(1, len(e.Bytes))
 }
 
-// A Depth is how much waits in the outbox.
+// A Depth describes the size of the outbox.
 type Depth struct {
-	Entries int
-	Bytes   int   // of encoded Mutations
-	Oldest  int64 // At of the first, 0 if there is none
+	Entries             int
+	Bytes               int   // total size of the encoded mutations
+	OldestSavedAtMillis int64 // SavedAtMillis of the oldest entry, or 0 if the outbox is empty
 }
 
-// Depth returns how much waits in the outbox, without walking it.
-func (tx *JTx) Depth() (Depth, error) {
-	d, err := tx.depth()
+// Depth returns the size of the outbox without scanning it.
+func (tx *JournalTx) Depth() (Depth, error) {
+	d, err := tx.depthCounters()
 	if err != nil || d.Entries == 0 {
 		return d, err
 	}
-	e, _, err := tx.oldest(0)
-	d.Oldest = e.At
+	e, _, err := tx.firstOutboxEntry(0)
+	d.OldestSavedAtMillis = e.SavedAtMillis
 	return d, err
 }
 
-// depth returns the counters, without Oldest.
-func (tx *JTx) depth() (Depth, error) {
-	v, err := tx.sealed(bucketSelf, []byte("depth"))
+// depthCounters returns the stored entry and byte counts. It leaves OldestSavedAtMillis unset.
+func (tx *JournalTx) depthCounters() (Depth, error) {
+	v, err := tx.getChecksummed(bucketJournalState, []byte("depth"))
 	if err != nil || v == nil {
 		return Depth{}, err
 	}
 	if len(v) != 16 {
-		return Depth{}, tx.f.corrupt("depth", errShort)
+		return Depth{}, tx.f.corruptError("depth", errWrongLength)
 	}
 	return Depth{Entries: int(binary.BigEndian.Uint64(v)), Bytes: int(binary.BigEndian.Uint64(v[8:]))}, nil
 }
 
-func (tx *JTx) addDepth(entries, size int) error {
-	d, err := tx.depth()
+func (tx *JournalTx) addDepth(entries, size int) error {
+	d, err := tx.depthCounters()
 	if err != nil {
 		return err
 	}
 	v := binary.BigEndian.AppendUint64(nil, uint64(d.Entries+entries))
-	return tx.putSealed(bucketSelf, []byte("depth"), binary.BigEndian.AppendUint64(v, uint64(d.Bytes+size)))
+	return tx.putChecksummed(bucketJournalState, []byte("depth"), binary.BigEndian.AppendUint64(v, uint64(d.Bytes+size)))
 }
 
-// Outbox yields the entries of the outbox above since, by Seq. The transaction
-// must not be written meanwhile.
-func (tx *JTx) Outbox(since crm.Seq) iter.Seq2[Entry, error] {
+// Outbox yields the outbox entries after since, in Seq order. Do not write to the transaction while
+// iterating.
+func (tx *JournalTx) Outbox(since crm.Seq) iter.Seq2[Entry, error] {
 	return tx.entries(bucketOutbox, since)
 }
 
-// Tail yields the entries of the tail above since, by Seq. The transaction must
-// not be written meanwhile.
-func (tx *JTx) Tail(since crm.Seq) iter.Seq2[Entry, error] { return tx.entries(bucketTail, since) }
+// Tail yields the tail entries after since, in Seq order. Do not write to the transaction while iterating.
+func (tx *JournalTx) Tail(since crm.Seq) iter.Seq2[Entry, error] {
+	return tx.entries(bucketTail, since)
+}
 
-func (tx *JTx) entries(b bucket, since crm.Seq) iter.Seq2[Entry, error] {
+func (tx *JournalTx) entries(b bucket, since crm.Seq) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
-		c := tx.top(b).Cursor()
+		c := tx.topBucket(b).Cursor()
 		for k, v := c.Seek(seqKey(since + 1)); k != nil; k, v = c.Next() {
 			e, err := tx.decodeEntry(k, v)
 			if !yield(e, err) || err != nil {
@@ -170,32 +171,32 @@ func (tx *JTx) entries(b bucket, since crm.Seq) iter.Seq2[Entry, error] {
 	}
 }
 
-// Entry returns the entry of that Seq and where it is; Nowhere and the zero
-// Entry if the journal does not have it.
-func (tx *JTx) Entry(seq crm.Seq) (Entry, Where, error) {
+// Entry returns the entry for seq and its location, or the zero Entry and Nowhere if the journal does not
+// have it.
+func (tx *JournalTx) Entry(seq crm.Seq) (Entry, EntryLocation, error) {
 	k := seqKey(seq)
-	for _, w := range []Where{InOutbox, InTail} {
-		if v := tx.get(w.bucket(), k); v != nil {
+	for _, location := range []EntryLocation{InOutbox, InTail} {
+		if v := tx.get(location.bucket(), k); v != nil {
 			e, err := tx.decodeEntry(k, v)
-			return e, w, err
+			return e, location, err
 		}
 	}
 	return Entry{}, Nowhere, nil
 }
 
-// Settle moves all entries up to seq from the outbox to the tail, as decided at
-// rev or before, and returns how many.
-func (tx *JTx) Settle(seq crm.Seq, rev crm.Rev) (int, error) {
+// Confirm moves all entries up to seq from the outbox to the tail, marks them as committed at or before
+// rev, and returns their number.
+func (tx *JournalTx) Confirm(seq crm.Seq, rev crm.Rev) (int, error) {
 	n, size, last := 0, 0, crm.Seq(0)
 	for {
-		e, ok, err := tx.oldest(last) // from the first on, all that were moved would be gone through
+		e, ok, err := tx.firstOutboxEntry(last) // seeking from the start would rescan every entry already moved
 		if err != nil {
 			return n, err
 		}
 		if !ok || e.Seq > seq {
 			break
 		}
-		if err := tx.settle(e, rev); err != nil {
+		if err := tx.moveToTail(e, rev); err != nil {
 			return n, err
 		}
 		n, size, last = n+1, size+len(e.Bytes), e.Seq
@@ -206,99 +207,99 @@ func (tx *JTx) Settle(seq crm.Seq, rev crm.Rev) (int, error) {
 	return n, tx.addDepth(-n, -size)
 }
 
-// oldest returns the first entry of the outbox above since.
-func (tx *JTx) oldest(since crm.Seq) (Entry, bool, error) {
+// firstOutboxEntry returns the first outbox entry after since.
+func (tx *JournalTx) firstOutboxEntry(since crm.Seq) (Entry, bool, error) {
 	for e, err := range tx.Outbox(since) {
 		return e, err == nil, err
 	}
 	return Entry{}, false, nil
 }
 
-func (tx *JTx) settle(e Entry, rev crm.Rev) error {
+func (tx *JournalTx) moveToTail(e Entry, rev crm.Rev) error {
 	if err := tx.delete(bucketOutbox, seqKey(e.Seq)); err != nil {
 		return err
 	}
-	return tx.settleAt(e, rev)
+	return tx.putTail(e, rev)
 }
 
-func (tx *JTx) settleAt(e Entry, rev crm.Rev) error {
+func (tx *JournalTx) putTail(e Entry, rev crm.Rev) error {
 	e.Rev = rev
-	return tx.putSealed(bucketTail, seqKey(e.Seq), e.encode())
+	return tx.putChecksummed(bucketTail, seqKey(e.Seq), e.encode())
 }
 
-// Withhold takes the Mutation out of an entry of the tail, because this node may
-// not hold it any more; Seq, At, Chain and Rev stay, so that the numbers around
-// it can still be proven. It reports whether the entry is there; a repeat does
-// nothing. [Journal.Compact] then takes the bytes out of the file.
-func (tx *JTx) Withhold(seq crm.Seq) (bool, error) {
+// Redact removes the mutation from a tail entry because this node is no longer allowed to hold it. Seq,
+// SavedAtMillis, Chain and Rev stay, so that the hash chain can still be verified. It reports whether the
+// entry is in the tail, and is idempotent. Call [Journal.Compact] afterward to remove the bytes from the
+// file.
+func (tx *JournalTx) Redact(seq crm.Seq) (bool, error) {
 	e, where, err := tx.Entry(seq)
 	if err != nil || where != InTail {
 		return false, err
 	}
 	e.Bytes = nil
-	return true, tx.putSealed(bucketTail, seqKey(seq), e.encode())
+	return true, tx.putChecksummed(bucketTail, seqKey(seq), e.encode())
 }
 
-// Reopen moves all entries above seq from the tail back to the outbox, also those
-// that are withheld: they are not decided after all. It returns how many.
-func (tx *JTx) Reopen(seq crm.Seq) (int, error) {
-	var again []Entry
+// MoveBackToOutbox moves all tail entries after seq, including redacted ones, back to the outbox because
+// they turned out not to be committed. It returns their number.
+func (tx *JournalTx) MoveBackToOutbox(seq crm.Seq) (int, error) {
+	var entries []Entry
 	size := 0
 	for e, err := range tx.Tail(seq) {
 		if err != nil {
 			return 0, err
 		}
-		again, size = append(again, e), size+len(e.Bytes)
+		entries, size = append(entries, e), size+len(e.Bytes)
 	}
-	for _, e := range again {
+	for _, e := range entries {
 		if err := tx.DropTail(e.Seq); err != nil {
 			return 0, err
 		}
-		if !e.Withheld { // its Rev tells that it was decided once, and is not lost
+		if !e.Redacted { // a redacted entry keeps its Rev, to show that it was once committed and is not lost
 			e.Rev = 0
 		}
-		if err := tx.putSealed(bucketOutbox, seqKey(e.Seq), e.encode()); err != nil {
+		if err := tx.putChecksummed(bucketOutbox, seqKey(e.Seq), e.encode()); err != nil {
 			return 0, err
 		}
 	}
-	if len(again) == 0 {
+	if len(entries) == 0 {
 		return 0, nil
 	}
-	return len(again), tx.addDepth(len(again), size)
+	return len(entries), tx.addDepth(len(entries), size)
 }
 
-// Redate says of all entries of the tail that were decided above a Rev that they
-// were decided at another one, and returns how many.
-func (tx *JTx) Redate(above, to crm.Rev) (int, error) {
-	var again []Entry
+// ResetTailRevs sets Rev to newRev in all tail entries whose Rev exceeds threshold, and returns the number
+// changed.
+func (tx *JournalTx) ResetTailRevs(threshold, newRev crm.Rev) (int, error) {
+	var entries []Entry
 	for e, err := range tx.Tail(0) {
 		if err != nil {
 			return 0, err
 		}
-		if e.Rev > above && e.Rev != to {
-			again = append(again, e)
+		if e.Rev > threshold && e.Rev != newRev {
+			entries = append(entries, e)
 		}
 	}
-	for _, e := range again {
-		if err := tx.settleAt(e, to); err != nil {
+	for _, e := range entries {
+		if err := tx.putTail(e, newRev); err != nil {
 			return 0, err
 		}
 	}
-	return len(again), nil
+	return len(entries), nil
 }
 
-// TrimTail drops the entries of the tail up to last that were decided at upTo or
-// before and returns how many.
-func (tx *JTx) TrimTail(last crm.Seq, upTo crm.Rev) (int, error) {
+// TrimTail deletes the tail entries whose Seq is at most lastSeq and whose Rev is at most maxRev, and
+// returns their number.
+func (tx *JournalTx) TrimTail(lastSeq crm.Seq, maxRev crm.Rev) (int, error) {
 	var covered []crm.Seq
 	for e, err := range tx.Tail(0) {
 		if err != nil {
 			return 0, err
 		}
-		if e.Seq > last {
+		if e.Seq > lastSeq {
 			break
 		}
-		if e.Rev <= upTo {
+		if e.Rev <= maxRev {
 			covered = append(covered, e.Seq)
 		}
 	}
@@ -311,4 +312,4 @@ func (tx *JTx) TrimTail(last crm.Seq, upTo crm.Rev) (int, error) {
 }
 
 // DropTail drops one entry of the tail, if it is there.
-func (tx *JTx) DropTail(seq crm.Seq) error { return tx.delete(bucketTail, seqKey(seq)) }
+func (tx *JournalTx) DropTail(seq crm.Seq) error { return tx.delete(bucketTail, seqKey(seq)) }

@@ -11,70 +11,68 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// PutOverlay keeps the record as the pending Mutations would leave it, deleted
-// ones too: a deleted record in the overlay hides the one in the base. s is the
-// schema of the base and decides which rows the record gets. A record that cannot
-// be read is replaced too, as [Tx.Put] does it.
-func (tx *JTx) PutOverlay(s *crm.Schema, r *crm.Record) error {
+// PutOverlay stores a record with its pending mutations applied. A deleted record in the overlay hides the
+// one in the base. s is the schema of the base and determines the record's derived rows, such as index
+// entries. Like [Tx.Put], it also replaces an unreadable record.
+func (tx *JournalTx) PutOverlay(s *crm.Schema, r *crm.Record) error {
 	k := RecordKey{r.Entity, r.ID}
-	old, _, err := tx.replaced(k)
+	old, _, err := tx.loadForReplace(k)
 	if err != nil {
 		return err
 	}
 	key := k.bytes()
-	if err := tx.put(bucketOverlay, key, closeSeal(key, crm.AppendRecord(make([]byte, sealSize, 256), r))); err != nil {
+	if err := tx.put(bucketOverlay, key, fillChecksum(key, crm.AppendRecord(make([]byte, checksumSize, 256), r))); err != nil {
 		return err
 	}
-	return tx.overlayRows(s, k, old, r)
+	return tx.updateOverlayRows(s, k, old, r)
 }
 
 // DropOverlay removes the record from the overlay, if it is there.
-func (tx *JTx) DropOverlay(s *crm.Schema, e crm.EntityID, id crm.RecordID) error {
+func (tx *JournalTx) DropOverlay(s *crm.Schema, e crm.EntityID, id crm.RecordID) error {
 	k := RecordKey{e, id}
-	old, ok, err := tx.replaced(k)
+	old, ok, err := tx.loadForReplace(k)
 	if err != nil || !ok {
 		return err
 	}
 	if err := tx.delete(bucketOverlay, k.bytes()); err != nil {
 		return err
 	}
-	return tx.overlayRows(s, k, old, nil)
+	return tx.updateOverlayRows(s, k, old, nil)
 }
 
-// ClearOverlay empties the overlay, whatever is damaged in it and its rows. Whoever
-// folds the outbox again in the same transaction has mended it.
-func (tx *JTx) ClearOverlay() error {
-	for k := range tx.Overlaid() {
-		tx.note(k)
+// ClearOverlay empties the overlay and its derived rows, even if they are corrupt. To repair a corrupt
+// overlay, call it and then rebase the outbox in the same transaction.
+func (tx *JournalTx) ClearOverlay() error {
+	for k := range tx.OverlayKeys() {
+		tx.noteChange(k)
 	}
-	tx.written = true
+	tx.overlayChanged = true
 	if err := tx.rows.clear(); err != nil {
 		return err
 	}
-	return tx.empty(bucketOverlay)
+	return tx.clearBucket(bucketOverlay)
 }
 
-// replaced returns the record of the overlay that is about to be replaced or
-// dropped, and whether there is one. One that cannot be read is nil, and its rows
-// are deleted.
-func (tx *JTx) replaced(k RecordKey) (old *crm.Record, ok bool, err error) {
+// loadForReplace returns the overlay record that is about to be replaced or dropped, and whether one
+// exists. If the record is unreadable, it deletes the record's rows and returns nil and true.
+func (tx *JournalTx) loadForReplace(k RecordKey) (old *crm.Record, ok bool, err error) {
 	old, err = tx.Overlay(k.Entity, k.ID)
 	if crm.CodeOf(err) != crm.CodeCorrupt {
 		return old, old != nil, err
 	}
-	if err := tx.mendable(); err != nil {
+	if err := tx.checkRepairable(); err != nil {
 		return nil, false, err
 	}
-	tx.lost = append(tx.lost, k)
-	return nil, true, tx.rows.deleteLost(map[RecordKey]bool{k: true})
+	tx.discardedCorrupt = append(tx.discardedCorrupt, k)
+	return nil, true, tx.rows.deleteUnreadableRows(map[RecordKey]bool{k: true})
 }
 
-// overlayRows changes the rows of one record, or rebuilds all rows if the ones
-// in the file were made under another schema.
-func (tx *JTx) overlayRows(s *crm.Schema, k RecordKey, old, now *crm.Record) error {
-	tx.note(k)
-	tx.written = true
-	ok, err := tx.rowsFollow(s)
+// updateOverlayRows updates the derived rows of one record, or rebuilds all rows if those in the file were
+// built for another schema.
+func (tx *JournalTx) updateOverlayRows(s *crm.Schema, k RecordKey, old, updated *crm.Record) error {
+	tx.noteChange(k)
+	tx.overlayChanged = true
+	ok, err := tx.rowsCurrent(s)
 	if err != nil {
 		return err
 	}
@@ -82,21 +80,21 @@ func (tx *JTx) overlayRows(s *crm.Schema, k RecordKey, old, now *crm.Record) err
 		return tx.rebuildRows(s)
 	}
 	e := s.EntityByID(k.Entity)
-	return tx.rows.replace(k.Entity, e, old, e, now)
+	return tx.rows.replace(k.Entity, e, old, e, updated)
 }
 
-// rowsFollow reports whether the overlay's rows are those that s asks for.
-func (tx *JTx) rowsFollow(s *crm.Schema) (bool, error) {
+// rowsCurrent reports whether the overlay's rows were built for the row layout of s.
+func (tx *JournalTx) rowsCurrent(s *crm.Schema) (bool, error) {
 	if tx.layout == 0 {
 		var err error
-		if tx.layout, err = tx.number(bucketSelf, "layout"); err != nil {
+		if tx.layout, err = tx.number(bucketJournalState, "layout"); err != nil {
 			return false, err
 		}
 	}
-	return tx.layout == tx.layouts.of(s), nil
+	return tx.layout == tx.layouts.get(s), nil
 }
 
-func (tx *JTx) rebuildRows(s *crm.Schema) error {
+func (tx *JournalTx) rebuildRows(s *crm.Schema) error {
 	if err := tx.rows.clear(); err != nil {
 		return err
 	}
@@ -108,12 +106,12 @@ func (tx *JTx) rebuildRows(s *crm.Schema) error {
 			return err
 		}
 	}
-	tx.layout = tx.layouts.of(s)
-	return tx.setNumber(bucketSelf, "layout", tx.layout)
+	tx.layout = tx.layouts.get(s)
+	return tx.setNumber(bucketJournalState, "layout", tx.layout)
 }
 
 // Overlay returns the record in the overlay, nil if there is none.
-func (tx *JTx) Overlay(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+func (tx *JournalTx) Overlay(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	k := RecordKey{e, id}
 	v := tx.get(bucketOverlay, tx.recordKey(k))
 	if v == nil {
@@ -122,38 +120,40 @@ func (tx *JTx) Overlay(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	return tx.decodeOverlay(k, v)
 }
 
-func (tx *JTx) decodeOverlay(k RecordKey, v []byte) (*crm.Record, error) {
+func (tx *JournalTx) decodeOverlay(k RecordKey, v []byte) (*crm.Record, error) {
 	r, _, err := tx.decodeRecord(k, v)
 	if err != nil {
-		return nil, tx.f.corrupt("overlay "+k.String(), err)
+		return nil, tx.f.corruptError("overlay "+k.String(), err)
 	}
 	return r, nil
 }
 
 // HasOverlay reports whether any record is in the overlay.
-func (tx *JTx) HasOverlay() bool {
-	k, _ := tx.top(bucketOverlay).Cursor().First()
+func (tx *JournalTx) HasOverlay() bool {
+	k, _ := tx.topBucket(bucketOverlay).Cursor().First()
 	return k != nil
 }
 
-// overlays reports whether any record of the entity is in the overlay; entity 0
-// stands for all.
-func (tx *JTx) overlays(e crm.EntityID) bool {
+// hasOverlayForEntity reports whether the overlay has any record of entity e, or any record at all if e is
+// 0.
+func (tx *JournalTx) hasOverlayForEntity(e crm.EntityID) bool {
 	if e == 0 {
 		return tx.HasOverlay()
 	}
 	key := entityKey(e)
-	k, _ := tx.top(bucketOverlay).seek(key)
+	k, _ := tx.topBucket(bucketOverlay).seek(key)
 	return bytes.HasPrefix(k, key)
 }
 
-func (tx *JTx) hasOverlay(k RecordKey) bool { return tx.top(bucketOverlay).has(tx.recordKey(k)) }
+func (tx *JournalTx) hasOverlay(k RecordKey) bool {
+	return tx.topBucket(bucketOverlay).has(tx.recordKey(k))
+}
 
-// Overlaid yields the keys of all records in the overlay, by entity and id. The
-// transaction must not be written meanwhile.
-func (tx *JTx) Overlaid() iter.Seq[RecordKey] {
+// OverlayKeys yields the keys of all overlay records, ordered by entity and ID. Do not write to the
+// transaction while iterating.
+func (tx *JournalTx) OverlayKeys() iter.Seq[RecordKey] {
 	return func(yield func(RecordKey) bool) {
-		for k := range tx.overlaid(nil) {
+		for k := range tx.overlayKeysWithPrefix(nil) {
 			if !yield(k) {
 				return
 			}
@@ -161,13 +161,13 @@ func (tx *JTx) Overlaid() iter.Seq[RecordKey] {
 	}
 }
 
-// overlaid yields the keys in the overlay that begin with prefix, and whether
-// the record is deleted.
-func (tx *JTx) overlaid(prefix []byte) iter.Seq2[RecordKey, bool] {
+// overlayKeysWithPrefix yields each overlay key that begins with prefix, and whether its record is
+// deleted.
+func (tx *JournalTx) overlayKeysWithPrefix(prefix []byte) iter.Seq2[RecordKey, bool] {
 	return func(yield func(RecordKey, bool) bool) {
-		c := newRowCursor(source{bucket: tx.top(bucketOverlay)}, prefixRange(prefix), false)
-		for ; len(c.key) == keySize; c.next() {
-			deleted := len(c.value) > sealSize && crm.EncodedDeleted(c.value[sealSize:])
+		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketOverlay)}, prefixRange(prefix), false)
+		for ; len(c.key) == recordKeySize; c.next() {
+			deleted := len(c.value) > checksumSize && crm.IsEncodedTombstone(c.value[checksumSize:])
 			if !yield(recordKeyAt(c.key), deleted) {
 				return
 			}
@@ -176,12 +176,12 @@ func (tx *JTx) overlaid(prefix []byte) iter.Seq2[RecordKey, bool] {
 }
 
 // overlayRecords yields the overlay's records whose key begins with prefix.
-func (tx *JTx) overlayRecords(prefix []byte) iter.Seq2[*crm.Record, error] {
+func (tx *JournalTx) overlayRecords(prefix []byte) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
-		c := newRowCursor(source{bucket: tx.top(bucketOverlay)}, prefixRange(prefix), false)
+		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketOverlay)}, prefixRange(prefix), false)
 		for ; c.key != nil; c.next() {
-			if len(c.key) != keySize {
-				yield(nil, tx.f.corrupt("overlay", errShort))
+			if len(c.key) != recordKeySize {
+				yield(nil, tx.f.corruptError("overlay", errWrongLength))
 				return
 			}
 			r, err := tx.decodeOverlay(recordKeyAt(c.key), c.value)
@@ -192,18 +192,17 @@ func (tx *JTx) overlayRecords(prefix []byte) iter.Seq2[*crm.Record, error] {
 	}
 }
 
-// Touch notes that the pending Mutation seq concerns the record.
-func (tx *JTx) Touch(k RecordKey, seq crm.Seq) error {
+// Touch records that the pending mutation seq affects the record.
+func (tx *JournalTx) Touch(k RecordKey, seq crm.Seq) error {
 	if err := tx.put(bucketTouch, append(k.bytes(), seqKey(seq)...), nil); err != nil {
 		return err
 	}
 	return tx.put(bucketTouched, appendRecordKey(seqKey(seq), k), nil)
 }
 
-// Retouch has the pending Mutation seq concern these records and no others, and
-// writes only what differs: a Mutation that is folded anew mostly concerns the
-// same ones.
-func (tx *JTx) Retouch(seq crm.Seq, keys map[RecordKey]bool) error {
+// Retouch sets the records that the pending mutation seq affects to exactly keys. It writes only the
+// difference, because a rebased mutation usually affects the same records.
+func (tx *JournalTx) Retouch(seq crm.Seq, keys map[RecordKey]bool) error {
 	old, err := tx.Touched(seq)
 	if err != nil {
 		return err
@@ -216,8 +215,8 @@ func (tx *JTx) Retouch(seq crm.Seq, keys map[RecordKey]bool) error {
 			return err
 		}
 	}
-	for _, k := range slices.SortedFunc(maps.Keys(keys), compareRecordKeys) { // in order, pages are found faster
-		if len(old) > 0 && tx.touches(k, seq) {
+	for _, k := range slices.SortedFunc(maps.Keys(keys), compareRecordKeys) { // sorted keys make page lookups faster
+		if len(old) > 0 && tx.hasTouchRows(k, seq) {
 			continue
 		}
 		if err := tx.Touch(k, seq); err != nil {
@@ -227,44 +226,45 @@ func (tx *JTx) Retouch(seq crm.Seq, keys map[RecordKey]bool) error {
 	return nil
 }
 
-// touches reports whether both rows of a Touch are there.
-func (tx *JTx) touches(k RecordKey, seq crm.Seq) bool {
-	return tx.top(bucketTouched).has(appendRecordKey(seqKey(seq), k)) && tx.top(bucketTouch).has(append(k.bytes(), seqKey(seq)...))
+// hasTouchRows reports whether both rows written by Touch exist.
+func (tx *JournalTx) hasTouchRows(k RecordKey, seq crm.Seq) bool {
+	return tx.topBucket(bucketTouched).has(appendRecordKey(seqKey(seq), k)) && tx.topBucket(bucketTouch).has(append(k.bytes(), seqKey(seq)...))
 }
 
-// PendingFor yields the pending Mutations above since that concern the record, by
-// Seq. The transaction must not be written meanwhile.
-func (tx *JTx) PendingFor(k RecordKey, since crm.Seq) iter.Seq2[crm.Seq, error] {
+// PendingFor yields the pending mutations after since that affect the record, in Seq order. Do not write
+// to the transaction while iterating.
+func (tx *JournalTx) PendingFor(k RecordKey, since crm.Seq) iter.Seq2[crm.Seq, error] {
 	return func(yield func(crm.Seq, error) bool) {
 		key := k.bytes()
-		rng := keyRange{lo: append(key, seqKey(since+1)...), hi: after(key)}
-		for c := newRowCursor(source{bucket: tx.top(bucketTouch)}, rng, false); c.key != nil; c.next() {
-			if len(c.key) != keySize+8 {
-				yield(0, tx.f.corrupt("touch", errShort))
+		rng := keyRange{lo: append(key, seqKey(since+1)...), hi: prefixEnd(key)}
+		for c := newRowCursor(rowSource{bucket: tx.topBucket(bucketTouch)}, rng, false); c.key != nil; c.next() {
+			if len(c.key) != recordKeySize+8 {
+				yield(0, tx.f.corruptError("touch", errWrongLength))
 				return
 			}
-			if !yield(crm.Seq(binary.BigEndian.Uint64(c.key[keySize:])), nil) {
+			if !yield(crm.Seq(binary.BigEndian.Uint64(c.key[recordKeySize:])), nil) {
 				return
 			}
 		}
 	}
 }
 
-// Touched returns the records that the pending Mutation seq concerns.
-func (tx *JTx) Touched(seq crm.Seq) ([]RecordKey, error) {
+// Touched returns the records that the pending mutation seq affects.
+func (tx *JournalTx) Touched(seq crm.Seq) ([]RecordKey, error) {
 	var out []RecordKey
-	c := newRowCursor(source{bucket: tx.top(bucketTouched)}, prefixRange(seqKey(seq)), false)
+	c := newRowCursor(rowSource{bucket: tx.topBucket(bucketTouched)}, prefixRange(seqKey(seq)), false)
 	for ; c.key != nil; c.next() {
-		if len(c.key) != 8+keySize {
-			return nil, tx.f.corrupt("touched", errShort)
+		if len(c.key) != 8+recordKeySize {
+			return nil, tx.f.corruptError("touched", errWrongLength)
 		}
 		out = append(out, recordKeyAt(c.key))
 	}
 	return out, nil
 }
 
-// Untouch forgets what Touch noted of seq, and returns it.
-func (tx *JTx) Untouch(seq crm.Seq) ([]RecordKey, error) {
+// Untouch reverses all Touch calls for the mutation seq and returns the records that the mutation
+// affected.
+func (tx *JournalTx) Untouch(seq crm.Seq) ([]RecordKey, error) {
 	keys, err := tx.Touched(seq)
 	if err != nil {
 		return nil, err
@@ -277,7 +277,7 @@ func (tx *JTx) Untouch(seq crm.Seq) ([]RecordKey, error) {
 	return keys, nil
 }
 
-func (tx *JTx) untouch(k RecordKey, seq crm.Seq) error {
+func (tx *JournalTx) untouch(k RecordKey, seq crm.Seq) error {
 	if err := tx.delete(bucketTouch, append(k.bytes(), seqKey(seq)...)); err != nil {
 		return fmt.Errorf("untouch %d: %w", seq, err)
 	}

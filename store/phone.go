@@ -6,14 +6,14 @@ import (
 )
 
 const (
-	endMark   = "\x01" // begins the row of a telephone number's last digits, as no word does
-	endDigits = 9      // of a number that tell it apart: what goes before depends on how it is written
-	minDigits = 5      // of a text that may be the end of a telephone number
+	phoneSuffixMarker = "\x01" // prefix of a phone suffix row; no word starts with it
+	phoneSuffixDigits = 9      // number of trailing digits that identify a phone number; the leading digits vary with how it is written
+	minPhoneDigits    = 5      // minimum digits for a text to be treated as a phone suffix
 )
 
-// phoneEnd returns the last digits of a text that can be a telephone number, the
-// last one first, as they are indexed; "" if it can be none.
-func phoneEnd(text string) string {
+// phoneSuffix returns the index key for the last digits of a phone number, in reverse order, or "" if text
+// cannot be a phone number.
+func phoneSuffix(text string) string {
 	var digits []byte
 	for _, c := range text {
 		switch {
@@ -23,9 +23,9 @@ func phoneEnd(text string) string {
 			return ""
 		}
 	}
-	if len(digits) < minDigits {
+	if len(digits) < minPhoneDigits {
 		return ""
 	}
 	slices.Reverse(digits)
-	return endMark + string(digits[:min(len(digits), endDigits)])
+	return phoneSuffixMarker + string(digits[:min(len(digits), phoneSuffixDigits)])
 }

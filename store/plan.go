@@ -8,126 +8,123 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// A plan is a way to find the records of a list: all of them, or the ranges of
-// one index.
+// A plan is a query plan for a list: a full scan, or ranges of one index.
 type plan struct {
-	index   *crm.Index // nil: all records by id
-	ranges  []keyRange
-	skip    []int // bytes of each range's keys that its equality bounds fix
-	ordered bool  // yields the records in the order asked for
-	bound   bool  // the ranges leave records out
+	index         *crm.Index // nil for a full scan in ID order
+	ranges        []keyRange
+	prefixLengths []int // for each range, the length of the key prefix fixed by equality bounds
+	ordered       bool  // yields records in the requested order
+	selective     bool  // the ranges exclude some records
 }
 
-// maxRanges bounds the ranges that `in` lists lead to; beyond it the plan makes
-// no use of the list.
+// maxRanges limits the key ranges generated from the values of `in` conditions. A condition that would
+// exceed it is not used to narrow the index scan.
 const maxRanges = 256
 
-// probe is how many rows are counted to compare plans. Reading 1,000 keys costs
-// about as much as reading 20 records.
-const probe = 1000
+// maxCountedRows is the maximum number of rows counted to compare plans. Reading 1,000 keys costs about as
+// much as reading 20 records.
+const maxCountedRows = 1000
 
-// few is the number of records that are always read rather than hoping for a
-// page to end a walk.
-const few = 100
+// smallScanRows is the row count up to which reading all rows is always preferred to an ordered scan that
+// stops at a full page.
+const smallScanRows = 100
 
-// plan chooses: the index that leaves the fewest records, if those are few;
-// else one that yields the records in order, so that the page ends the walk;
-// else the former. Rows are counted only where there is a choice.
-func (l *lister) plan() plan {
+// choosePlan chooses a query plan. It prefers the most selective index if that selects few records, then
+// an index in the requested order, whose scan can stop once the page is full, and otherwise falls back to
+// the most selective index. Rows are counted only if there is a choice.
+func (l *lister) choosePlan() plan {
 	all := plan{ordered: len(l.order.keys) == 0}
-	inOrder := all
-	var narrowing []plan
+	orderedPlan := all
+	var candidates []plan
 	bounds := l.q.Where.Bounds()
 	for i := range l.q.Entity.Indexes {
 		p := l.indexPlan(&l.q.Entity.Indexes[i], bounds)
-		if p.ordered && (!inOrder.ordered || p.bound && !inOrder.bound) {
-			inOrder = p
+		if p.ordered && (!orderedPlan.ordered || p.selective && !orderedPlan.selective) {
+			orderedPlan = p
 		}
-		if p.bound {
-			narrowing = append(narrowing, p)
-		}
-	}
-	if inOrder.bound && len(narrowing) == 1 {
-		return inOrder
-	}
-	narrow, narrowRows := all, probe+1
-	for _, p := range narrowing {
-		if n := l.count(p, narrowRows); n < narrowRows || narrow.index == nil {
-			narrow, narrowRows = p, n
+		if p.selective {
+			candidates = append(candidates, p)
 		}
 	}
-	if inOrder.ordered && !l.cheap(narrow, narrowRows) {
-		return inOrder
+	if orderedPlan.selective && len(candidates) == 1 {
+		return orderedPlan
 	}
-	return narrow
+	best, bestRows := all, maxCountedRows+1
+	for _, p := range candidates {
+		if n := l.countRows(p, bestRows); n < bestRows || best.index == nil {
+			best, bestRows = p, n
+		}
+	}
+	if orderedPlan.ordered && !l.cheaperThanOrderedScan(best, bestRows) {
+		return orderedPlan
+	}
+	return best
 }
 
-// cheap reports whether reading all rows of the plan costs less than walking
-// the entity in order until a page is full, if the matching records lie evenly:
-// want × all ÷ rows.
-func (l *lister) cheap(p plan, rows int) bool {
-	if p.index == nil || rows > probe {
+// cheaperThanOrderedScan reports whether reading all rows of p costs less than an ordered scan that stops
+// at a full page. With evenly distributed matches, that scan reads pageSize × total ÷ rows records.
+func (l *lister) cheaperThanOrderedScan(p plan, rows int) bool {
+	if p.index == nil || rows > maxCountedRows {
 		return false
 	}
 	all, err := l.r.base.Count(l.q.Entity.ID)
-	return err != nil || rows <= few || rows*rows <= l.want*all
+	return err != nil || rows <= smallScanRows || rows*rows <= l.pageSize*all
 }
 
-// count returns the rows of the plan in the base, at most limit.
-func (l *lister) count(p plan, limit int) int {
+// countRows returns the number of index rows that the plan selects in the base, up to limit.
+func (l *lister) countRows(p plan, limit int) int {
 	n := 0
 	b := l.r.base.rows.bucket(spaceIndex, l.q.Entity.ID, p.index.ID)
 	if b == nil {
 		return 0
 	}
 	for _, rng := range p.ranges {
-		for c := newRowCursor(source{bucket: b}, rng, false); c.key != nil && n < limit; c.next() {
+		for c := newRowCursor(rowSource{bucket: b}, rng, false); c.key != nil && n < limit; c.next() {
 			n++
 		}
 	}
 	return n
 }
 
-// indexPlan returns how the index can serve: equality bounds on its leading
-// fields, then a range on the next.
+// indexPlan returns the plan for index x: equality bounds on its leading fields, then a range on the next
+// field.
 func (l *lister) indexPlan(x *crm.Index, bounds []query.Bound) plan {
 	p := plan{index: x}
 	prefixes := [][]byte{nil}
 	rest := x.Fields
 	for len(rest) > 0 {
-		longer := extend(prefixes, bounds, rest[0])
-		if longer == nil {
+		extended := extendPrefixes(prefixes, bounds, rest[0])
+		if extended == nil {
 			break
 		}
-		prefixes, rest, p.bound = longer, rest[1:], true
+		prefixes, rest, p.selective = extended, rest[1:], true
 	}
-	p.ordered = l.sortedBy(rest) && !l.set(rest)
+	p.ordered = l.sortedBy(rest) && !l.startsWithSet(rest)
 	for _, prefix := range prefixes {
 		rng := prefixRange(prefix)
 		if len(rest) > 0 {
-			cut := narrowed(rng, prefix, bounds, rest[0])
-			p.bound = p.bound || !bytes.Equal(cut.lo, rng.lo) || !bytes.Equal(cut.hi, rng.hi)
-			rng = cut
+			narrowedRange := narrowRange(rng, prefix, bounds, rest[0])
+			p.selective = p.selective || !bytes.Equal(narrowedRange.lo, rng.lo) || !bytes.Equal(narrowedRange.hi, rng.hi)
+			rng = narrowedRange
 		}
-		p.ranges, p.skip = append(p.ranges, rng), append(p.skip, len(prefix))
+		p.ranges, p.prefixLengths = append(p.ranges, rng), append(p.prefixLengths, len(prefix))
 	}
 	return p
 }
 
-// set reports whether the first of the fields is a set: its index has several
-// rows a record, or none.
-func (l *lister) set(fields []string) bool {
+// startsWithSet reports whether the first field is a set, whose index has zero or more rows per record.
+func (l *lister) startsWithSet(fields []string) bool {
 	return len(fields) > 0 && l.q.Entity.Field(fields[0]).Kind == crm.Choices
 }
 
-// sortedBy reports whether rows with these fields left come in the order asked for.
+// sortedBy reports whether rows ordered by the remaining index fields are in the requested order.
 func (l *lister) sortedBy(fields []string) bool {
-	return l.order.uniform() && slices.EqualFunc(fields, l.order.keys, func(name string, k query.Key) bool { return name == k.Field.Name })
+	return l.order.hasSingleDirection() && slices.EqualFunc(fields, l.order.keys, func(name string, k query.Key) bool { return name == k.Field.Name })
 }
 
-// extend appends the values that a field must equal to each prefix; nil if
-// there is no such bound.
-func extend(prefixes [][]byte, bounds []query.Bound, field string) [][]byte {
+// extendPrefixes appends each value of the field's equality bound to each prefix. It returns nil if the
+// field has no such bound.
+func extendPrefixes(prefixes [][]byte, bounds []query.Bound, field string) [][]byte {
 	for _, b := range bounds {
 		if b.Field.Name != field || b.Op != query.Eq && b.Op != query.In || len(prefixes)*len(b.Values) > maxRanges {
 			continue
@@ -146,9 +143,9 @@ func extend(prefixes [][]byte, bounds []query.Bound, field string) [][]byte {
 	return nil
 }
 
-// narrowed cuts a range to what the range bounds on the next field leave. Bounds
-// are kept a little wide where keys are cut: the filter judges again.
-func narrowed(rng keyRange, prefix []byte, bounds []query.Bound, field string) keyRange {
+// narrowRange restricts rng to the range bounds on field. Bounds on truncated keys are slightly too wide,
+// which is safe because the filter is still evaluated.
+func narrowRange(rng keyRange, prefix []byte, bounds []query.Bound, field string) keyRange {
 	for _, b := range bounds {
 		if b.Field.Name != field || b.Field.Kind == crm.Choices {
 			continue
@@ -157,17 +154,17 @@ func narrowed(rng keyRange, prefix []byte, bounds []query.Bound, field string) k
 		switch b.Op {
 		case query.Prefix:
 			start := crm.AppendTextPrefix(slices.Clone(prefix), b.Field.Kind, b.Values[0].Str())
-			rng = rng.from(start).below(after(start))
+			rng = rng.from(start).below(prefixEnd(start))
 		case query.Ge, query.Gt:
 			rng = rng.from(key)
 		case query.Le, query.Lt:
-			rng = rng.from(append(slices.Clone(prefix), 1)).below(after(key))
+			rng = rng.from(append(slices.Clone(prefix), 1)).below(prefixEnd(key))
 		}
 	}
 	return rng
 }
 
-// from and below return the range cut to keys from lo on, or below hi.
+// from restricts the range to keys >= lo. Its counterpart, below, restricts it to keys < hi.
 func (r keyRange) from(lo []byte) keyRange {
 	if bytes.Compare(lo, r.lo) > 0 {
 		r.lo = lo
@@ -182,9 +179,9 @@ func (r keyRange) below(hi []byte) keyRange {
 	return r
 }
 
-// merge starts the plan, where it yields records in order from the list's
-// cursor on.
-func (p plan) merge(l *lister) *merge {
+// newMerge returns a merge that iterates over the plan's rows. An ordered plan resumes at the list's
+// cursor.
+func (p plan) newMerge(l *lister) *merge {
 	desc := p.ordered && l.order.idDesc
 	var from []byte
 	if p.ordered && l.from != nil {
@@ -194,15 +191,15 @@ func (p plan) merge(l *lister) *merge {
 		}
 	}
 	if p.index == nil {
-		return l.r.primary(l.q.Entity.ID, desc, from)
+		return l.r.mergeRecords(l.q.Entity.ID, desc, from)
 	}
 	m := newMerge(l.r, l.q.Entity.ID)
 	m.desc = desc
 	for i, rng := range p.ranges {
 		if from != nil {
-			rng = past(rng, append(slices.Clone(rng.lo[:p.skip[i]]), from...), desc)
+			rng = rangeAfter(rng, append(slices.Clone(rng.lo[:p.prefixLengths[i]]), from...), desc)
 		}
-		m.add(spaceIndex, l.q.Entity.ID, p.index.ID, rng, p.skip[i])
+		m.add(spaceIndex, l.q.Entity.ID, p.index.ID, rng, p.prefixLengths[i])
 	}
 	return m
 }

@@ -13,27 +13,27 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A model is what the base should hold, kept the obvious way.
+// A model is a simple in-memory reference for the contents of the base.
 type model struct {
-	records map[RecordKey]*crm.Record
-	left    map[mark]bool
-	rev     crm.Rev
+	records  map[RecordKey]*crm.Record
+	movedOut map[moveOutMarker]bool
+	rev      crm.Rev
 }
 
-type mark struct {
+type moveOutMarker struct {
 	territory crm.TerritoryID
 	entry     FeedEntry
 }
 
 func newModel() *model {
-	return &model{map[RecordKey]*crm.Record{}, map[mark]bool{}, 1}
+	return &model{map[RecordKey]*crm.Record{}, map[moveOutMarker]bool{}, 1}
 }
 
 func (m *model) put(r *crm.Record) {
 	k := RecordKey{r.Entity, r.ID}
 	if old := m.records[k]; old != nil && old.Territory != r.Territory {
-		m.left[mark{old.Territory, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, true}}] = true
-		delete(m.left, mark{r.Territory, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, true}})
+		m.movedOut[moveOutMarker{old.Territory, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, true}}] = true
+		delete(m.movedOut, moveOutMarker{r.Territory, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, true}})
 	}
 	m.records[k] = r
 }
@@ -45,7 +45,7 @@ func (m *model) feed(t crm.TerritoryID, since crm.Rev) []FeedEntry {
 			out = append(out, FeedEntry{r.Stamp.Rev, k.Entity, k.ID, false})
 		}
 	}
-	for at := range m.left {
+	for at := range m.movedOut {
 		if at.territory == t && at.entry.Rev > since {
 			out = append(out, at.entry)
 		}
@@ -65,20 +65,20 @@ func (m *model) drop(k RecordKey) bool {
 func (m *model) dropTerritory(t crm.TerritoryID) int {
 	n := len(m.records)
 	maps.DeleteFunc(m.records, func(_ RecordKey, r *crm.Record) bool { return r.Territory == t })
-	maps.DeleteFunc(m.left, func(at mark, _ bool) bool { return at.territory == t })
+	maps.DeleteFunc(m.movedOut, func(at moveOutMarker, _ bool) bool { return at.territory == t })
 	return n - len(m.records)
 }
 
 func (m *model) trim(rev crm.Rev) int {
-	n := len(m.records) + len(m.left)
+	n := len(m.records) + len(m.movedOut)
 	maps.DeleteFunc(m.records, func(_ RecordKey, r *crm.Record) bool { return r.Deleted && r.Stamp.Rev <= rev })
-	maps.DeleteFunc(m.left, func(at mark, _ bool) bool { return at.entry.Rev <= rev })
-	return n - len(m.records) - len(m.left)
+	maps.DeleteFunc(m.movedOut, func(at moveOutMarker, _ bool) bool { return at.entry.Rev <= rev })
+	return n - len(m.records) - len(m.movedOut)
 }
 
 var names = []string{"Häusler", "hausler & Co", "Łódź Steel", "Zebra", "apple", "Apple Inc", "Ångström", "", "The Long Name Company of Somewhere"}
 
-// randomRecord makes a record like a master might: any entity, state and place.
+// randomRecord returns a record with a random entity, state and territory.
 func randomRecord(rnd *rand.Rand, rev crm.Rev, n int) *crm.Record {
 	t := crm.TerritoryID(16 + rnd.IntN(3))
 	a := account(rnd.IntN(n), t, rev, names[rnd.IntN(len(names))])
@@ -107,7 +107,7 @@ func TestRandomChanges(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(seed, 1))
-			db, m := openCatalog(t), newModel()
+			db, m := openBaseWithSchema(t), newModel()
 			view(t, db, func(tx *Tx) error {
 				for _, e := range []crm.EntityID{crm.EntityEntity, crm.EntityField} {
 					for r, err := range tx.Scan(e) {
@@ -121,7 +121,7 @@ func TestRandomChanges(t *testing.T) {
 			})
 			for range 120 {
 				update(t, db, func(tx *Tx) error { return randomChange(t, rnd, tx, m) })
-				compare(t, db, m)
+				compareWithModel(t, db, m)
 			}
 			compareRebuilt(t, rnd, db, m)
 		})
@@ -166,7 +166,7 @@ func randomChange(t *testing.T, rnd *rand.Rand, tx *Tx, m *model) error {
 	return nil
 }
 
-func compare(t *testing.T, db *DB, m *model) {
+func compareWithModel(t *testing.T, db *DB, m *model) {
 	t.Helper()
 	checkBase(t, db)
 	view(t, db, func(tx *Tx) error {
@@ -177,7 +177,7 @@ func compare(t *testing.T, db *DB, m *model) {
 			if err != nil || got == nil || string(crm.AppendRecord(nil, got)) != string(crm.AppendRecord(nil, want)) {
 				t.Fatalf("%s: %v, %v, want %v", k, got, err, want)
 			}
-			live[k.Entity] += present(want)
+			live[k.Entity] += liveCount(want)
 			territories[want.Territory] = true
 		}
 		for _, e := range []crm.EntityID{entityAccount, entityDeal} {
@@ -200,8 +200,8 @@ func compare(t *testing.T, db *DB, m *model) {
 	})
 }
 
-// compareRebuilt puts the model's records into a new file in random order, some
-// of them over an older state: equal records, equal digests.
+// compareRebuilt puts the model's records into a new file in random order, some over an older version, and
+// checks that the digests are equal.
 func compareRebuilt(t *testing.T, rnd *rand.Rand, db *DB, m *model) {
 	t.Helper()
 	other := openBaseAt(t, filepath.Join(t.TempDir(), "other.db"))
@@ -236,32 +236,32 @@ func compareRebuilt(t *testing.T, rnd *rand.Rand, db *DB, m *model) {
 	})
 }
 
-// TestDigestTellsEachChange changes one record in each way a digest must see.
-func TestDigestTellsEachChange(t *testing.T) {
-	db := openCatalog(t)
+// TestDigestDetectsEachChange checks that every kind of record change affects the digest.
+func TestDigestDetectsEachChange(t *testing.T) {
+	db := openBaseWithSchema(t)
 	digest := func() (d Digest) {
 		view(t, db, func(tx *Tx) (err error) { d, err = tx.Digest(16); return err })
 		return d
 	}
 	seen := map[Digest]string{digest(): "empty"}
 	if empty := (&[DigestBuckets]Bucket{}); DigestOf(empty) != digest() {
-		t.Error("an empty territory has not the digest of empty buckets")
+		t.Error("the digest of an empty territory differs from that of empty buckets")
 	}
-	step := func(what string, r *crm.Record, again string) {
+	step := func(label string, r *crm.Record, wantSameAs string) {
 		put(t, db, r)
 		d := digest()
-		if was, ok := seen[d]; ok && was != again || !ok && again != "" {
-			t.Errorf("%s: digest is that of %q, want %q", what, was, again)
+		if sameAs, ok := seen[d]; ok && sameAs != wantSameAs || !ok && wantSameAs != "" {
+			t.Errorf("%s: digest is that of %q, want %q", label, sameAs, wantSameAs)
 		}
-		seen[d] = what
+		seen[d] = label
 	}
 	step("a record", account(1, 16, 2, "A"), "")
 	step("another", account(2, 16, 3, "A"), "")
 	step("a value", account(2, 16, 3, "B"), "")
 	step("a rev", account(2, 16, 4, "B"), "")
-	gone := account(2, 16, 5, "B")
-	gone.Deleted = true
-	step("a deletion", gone, "a record")
+	deleted := account(2, 16, 5, "B")
+	deleted.Deleted = true
+	step("a deletion", deleted, "a record")
 	step("a move away", account(1, 17, 6, "A"), "empty")
 
 	if err := db.View(func(tx *Tx) error {
@@ -269,7 +269,7 @@ func TestDigestTellsEachChange(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		put(t, db, account(3, 17, 7, "C")) // a later commit must not reach this snapshot
+		put(t, db, account(3, 17, 7, "C")) // this snapshot must not see a later commit
 		after, err := tx.Digest(17)
 		if before != after {
 			t.Error("a snapshot's digest changed")

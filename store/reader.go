@@ -11,86 +11,85 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
-// A Reader shows the decided records of the base with the overlay of pending
-// edits on top, as one: base ⊕ overlay. It lives as long as its transactions,
-// belongs to one goroutine and implements [crm.View].
+// A Reader presents the committed records of the base with the overlay of pending edits on top. It is
+// valid until its transactions end, belongs to one goroutine and implements [crm.View].
 //
-// It costs nothing to make, however many edits are pending. Over a writable
-// JTx it shows what the JTx shows, also what is put and dropped after the
-// Reader was made, as long as that is done under the schema of the base.
+// Creating a Reader is cheap regardless of the number of pending edits. Over a writable JournalTx it also sees
+// later overlay writes, provided that they use the schema of the base.
 type Reader struct {
 	base        *Tx
-	timeline    uint64          // of base
-	journal     *JTx            // nil: none
-	over        *JTx            // journal, or nil: there are no pending edits
-	incarnation crm.Incarnation // of over; 0: see VouchForNone
+	timeline    uint64          // timeline of base
+	journal     *JournalTx      // nil if there is no journal
+	overlay     *JournalTx      // same as journal, or nil if there are no pending edits
+	incarnation crm.Incarnation // this node's incarnation, read from overlay; 0 after OmitIncarnation
 
-	all   *Reader       // without the sight
-	open  *crm.Schema   // without secret entities; nil: the Reader is for a node, not for people
-	sight *access.Sight // of whom the Reader is for; nil: nothing is kept from him
-	actor string        // whom it is for; "": nobody in particular
+	unrestrictedReader *Reader       // the same Reader without access restrictions
+	publicSchema       *crm.Schema   // the schema without secret entities; nil if the Reader is for the node itself
+	scope              *access.Scope // the actor's access scope; nil if unrestricted
+	actor              string        // the user that the Reader is for, or ""
 
-	emergency *crm.Record // in which he is; nil: none
-	raw       crm.Raw     // of showsBody
+	breakGlass *crm.Record // the actor's active break-glass grant, or nil
+	raw        crm.Raw     // scratch space for isBodyVisible
 
-	linked   map[RecordKey]*crm.Record // records that filters reached over a link
-	overRows map[crm.EntityID][]row    // by makeRows, if the journal's rows follow another schema than the base's
+	linkTargets        map[RecordKey]*crm.Record // cache of records that filters reached through a link
+	rebuiltOverlayRows map[crm.EntityID][]row    // built by rebuildOverlayRows if the journal's rows do not match the base's schema
 }
 
 var _ crm.View = (*Reader)(nil)
 
-// NewReader returns a Reader of base with the overlay of over, which may be nil.
-// Begin over before base: an edit that leaves the overlay is in the base by then.
-func NewReader(base *Tx, over *JTx) (*Reader, error) {
+// NewReader returns a Reader of base with the pending edits of overlay, which may be nil. Begin overlay
+// before base, so that any edit that has left the overlay is already in the base.
+func NewReader(base *Tx, overlay *JournalTx) (*Reader, error) {
 	timeline, err := base.Timeline()
 	if err != nil {
 		return nil, err
 	}
-	r := &Reader{base: base, timeline: timeline, journal: over}
-	if over == nil || !over.Writable() && !over.HasOverlay() {
+	r := &Reader{base: base, timeline: timeline, journal: overlay}
+	if overlay == nil || !overlay.Writable() && !overlay.HasOverlay() {
 		return r, nil
 	}
-	id, err := over.Identity()
+	id, err := overlay.Identity()
 	if err != nil {
 		return nil, err
 	}
-	r.over, r.incarnation = over, id.Incarnation
-	follows, err := over.rowsFollow(base.Schema())
-	if err == nil && !follows {
-		err = r.makeRows()
+	r.overlay, r.incarnation = overlay, id.Incarnation
+	rowsCurrent, err := overlay.rowsCurrent(base.Schema())
+	if err == nil && !rowsCurrent {
+		err = r.rebuildOverlayRows()
 	}
 	return r, err
 }
 
-// Schema returns the schema of the base, as far as it is shown.
+// Schema returns the part of the base's schema that is visible to the Reader.
 func (r *Reader) Schema() *crm.Schema {
-	if r.sight != nil {
-		return r.sight.Schema()
+	if r.scope != nil {
+		return r.scope.Schema()
 	}
-	if r.open != nil {
-		return r.open
+	if r.publicSchema != nil {
+		return r.publicSchema
 	}
 	return r.base.Schema()
 }
 
 // Record returns the record, or its tombstone, or nil if there is neither.
 func (r *Reader) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	if r.over != nil {
-		if rec, err := r.over.Overlay(e, id); rec != nil || err != nil {
-			return r.show(rec, err)
+	if r.overlay != nil {
+		if rec, err := r.overlay.Overlay(e, id); rec != nil || err != nil {
+			return r.applyScope(rec, err)
 		}
 	}
-	return r.show(r.base.Record(e, id))
+	return r.applyScope(r.base.Record(e, id))
 }
 
-func present(r *crm.Record) int {
+// liveCount returns 1 for a live record and 0 for nil or a tombstone.
+func liveCount(r *crm.Record) int {
 	if r == nil || r.Deleted {
 		return 0
 	}
 	return 1
 }
 
-// Refused returns the attention record about the rejected creation of rec.
+// Refused returns the ID of the review item for the rejected creation of rec.
 func (r *Reader) Refused(rec crm.RecordID) (crm.RecordID, bool, error) { return r.base.Refused(rec) }
 
 // NextNumber returns the number that the next territory or node gets.
@@ -117,8 +116,7 @@ func (r *Reader) TerritoryByCode(code string) (crm.TerritoryID, bool, error) {
 	return crm.TerritoryID(t.Value(crm.TerritoryNumber).Int()), true, nil
 }
 
-// Title returns the words that name the record to a person, "" if it does not
-// exist.
+// Title returns the record's display name, or "" if the record does not exist.
 func (r *Reader) Title(e crm.EntityID, id crm.RecordID) (string, error) {
 	rec, err := r.Record(e, id)
 	def := r.Schema().EntityByID(e)
@@ -128,8 +126,8 @@ func (r *Reader) Title(e crm.EntityID, id crm.RecordID) (string, error) {
 	return def.TitleOf(rec), nil
 }
 
-// Lookup returns the live record whose unique field has the value, by its
-// folded form. The field must be indexed.
+// Lookup returns the live record whose unique field equals v, ignoring case and accents. The field must be
+// indexed.
 func (r *Reader) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.RecordID, bool, error) {
 	if v.IsNull() {
 		return crm.RecordID{}, false, nil
@@ -138,24 +136,24 @@ func (r *Reader) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.RecordID,
 	if x == nil {
 		return crm.RecordID{}, false, fmt.Errorf("look up %s.%s: the field has no index", e.Name, f.Name)
 	}
-	for rec, err := range r.records(r.rows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v)))) {
+	for rec, err := range r.records(r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v)))) {
 		if err != nil {
 			return crm.RecordID{}, false, err
 		}
-		if sameKey(rec.Value(f.ID), v) {
+		if sameUniqueKey(rec.Value(f.ID), v) {
 			return rec.ID, true, nil
 		}
 	}
 	return crm.RecordID{}, false, nil
 }
 
-// sameKey reports whether values whose index keys agree, which for long texts
-// are cut, are the same as a unique key.
-func sameKey(a, b crm.Value) bool {
+// sameUniqueKey reports whether two values with equal index keys count as the same value of a unique
+// field. They may not, because the index keys of long texts are truncated.
+func sameUniqueKey(a, b crm.Value) bool {
 	return a.Str() == "" || a.Kind() == crm.Phone || crm.FoldText(a.Str()) == crm.FoldText(b.Str())
 }
 
-// indexOn returns the index on the field alone, nil if there is none.
+// indexOn returns the single-field index on f, or nil if there is none.
 func indexOn(e *crm.Entity, f *crm.Field) *crm.Index {
 	i := slices.IndexFunc(e.Indexes, func(x crm.Index) bool { return len(x.Fields) == 1 && x.Fields[0] == f.Name })
 	if i < 0 {
@@ -164,14 +162,13 @@ func indexOn(e *crm.Entity, f *crm.Field) *crm.Index {
 	return &e.Indexes[i]
 }
 
-// Children yields the live records of c.Entity whose link c.Field is parent, by
-// id.
+// Children yields the live records of c.Entity whose link field c.Field points to parent, in ID order.
 func (r *Reader) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return r.Having(c.Entity, c.Field, crm.LinkValue(parent))
 }
 
-// Having yields the live records of e whose field has the value, by its folded form and
-// then by id. The field must be indexed.
+// Having yields the live records of e whose field equals v, ignoring case and accents, in ID order. The
+// field must be indexed.
 func (r *Reader) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
 	x := indexOn(e, f)
 	if x == nil {
@@ -179,25 +176,24 @@ func (r *Reader) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm
 			yield(nil, fmt.Errorf("records by %s.%s: the field has no index", e.Name, f.Name))
 		}
 	}
-	return r.records(r.rows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v))))
+	return r.records(r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v))))
 }
 
-// Deleted yields the tombstones of c.Entity whose link c.Field is parent, by id.
+// Deleted yields the tombstones of c.Entity whose link field c.Field points to parent, in ID order.
 func (r *Reader) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
-	m := r.rows(spaceBuried, 0, 0, prefixRange(buriedPrefix(parent, c.Field.ID, c.Entity.ID)))
-	m.dead = true
+	m := r.mergeRows(spaceTombstoneLinks, 0, 0, prefixRange(tombstonePrefix(parent, c.Field.ID, c.Entity.ID)))
+	m.tombstones = true
 	return r.records(m)
 }
 
-// Under yields every live record whose Root is root, but not root itself, by
-// entity and id.
+// Under yields every live record whose Root is root, except root itself, ordered by entity and ID.
 func (r *Reader) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
-	return r.records(r.rows(spaceRoots, 0, 0, prefixRange(root[:])))
+	return r.records(r.mergeRows(spaceRoots, 0, 0, prefixRange(root[:])))
 }
 
-// Scan yields all live records of the entity by id.
+// Scan yields all live records of the entity in ID order.
 func (r *Reader) Scan(e *crm.Entity) iter.Seq2[*crm.Record, error] {
-	return r.records(r.primary(e.ID, false, nil))
+	return r.records(r.mergeRecords(e.ID, false, nil))
 }
 
 // records yields the records that a merge finds.
@@ -215,73 +211,73 @@ func (r *Reader) records(m *merge) iter.Seq2[*crm.Record, error] {
 	}
 }
 
-// A merge walks rows of the base and of the overlay as one list, in the order
-// of what follows the first skip bytes of each key, and leaves out base rows of
-// records that the overlay has.
+// A merge iterates over several sorted lists of base and overlay rows as one list. Keys are compared
+// without their list's prefix (mergeList.prefixLen). It omits base rows of records that are in the
+// overlay.
 type merge struct {
-	r       *Reader
-	entity  crm.EntityID // of all rows; 0: it is in the keys
-	primary bool         // the rows are the records themselves
-	dead    bool         // the rows are those of tombstones
-	hides   bool         // the overlay has records of the entity
-	desc    bool
-	lists   []mergeList
+	r            *Reader
+	entity       crm.EntityID // entity of all rows; 0 if each key includes its entity
+	holdsRecords bool         // the rows hold the records themselves, rather than index entries that refer to them
+	tombstones   bool         // the rows refer to tombstones
+	hasOverlay   bool         // the overlay has records of the entity
+	desc         bool
+	lists        []mergeList
 
-	order []byte    // of the row found: its key without the skipped bytes
-	prev  []byte    // order of the row found before
-	key   RecordKey // of its record
-	value []byte
-	over  bool // the record is in the overlay
-	at    int  // list it came from, to be moved on; -1 at first
+	sortKey     []byte    // key of the current row, without its list's prefix
+	prevSortKey []byte    // sortKey of the previous row
+	key         RecordKey // record of the current row
+	value       []byte
+	inOverlay   bool // the record is in the overlay
+	currentList int  // index of the list that holds the current row; initially -1
 }
 
 type mergeList struct {
 	*rowCursor
-	skip int
-	over bool
+	prefixLen int
+	overlay   bool
 }
 
-// rows returns the merge of one range of a space.
-func (r *Reader) rows(s space, e crm.EntityID, index uint16, rng keyRange) *merge {
+// mergeRows returns a merge of the base and overlay rows in one key range of a space.
+func (r *Reader) mergeRows(s space, e crm.EntityID, index uint16, rng keyRange) *merge {
 	m := newMerge(r, e)
 	m.add(s, e, index, rng, 0)
 	return m
 }
 
 func newMerge(r *Reader, e crm.EntityID) *merge {
-	return &merge{r: r, entity: e, hides: r.over != nil && r.over.overlays(e), at: -1}
+	return &merge{r: r, entity: e, hasOverlay: r.overlay != nil && r.overlay.hasOverlayForEntity(e), currentList: -1}
 }
 
-func (m *merge) add(s space, e crm.EntityID, index uint16, rng keyRange, skip int) {
+func (m *merge) add(s space, e crm.EntityID, index uint16, rng keyRange, prefixLen int) {
 	if b := m.r.base.rows.bucket(s, e, index); b != nil {
-		m.lists = append(m.lists, mergeList{newRowCursor(source{bucket: b}, rng, m.desc), skip, false})
+		m.lists = append(m.lists, mergeList{newRowCursor(rowSource{bucket: b}, rng, m.desc), prefixLen, false})
 	}
-	if m.hides {
-		m.lists = append(m.lists, mergeList{newRowCursor(m.r.overlaySource(s, e, index), rng, m.desc), skip, true})
+	if m.hasOverlay {
+		m.lists = append(m.lists, mergeList{newRowCursor(m.r.overlaySource(s, e, index), rng, m.desc), prefixLen, true})
 	}
 }
 
-// primary returns the merge of all records of an entity by id; from, if not
-// nil, is where it starts, itself excluded.
-func (r *Reader) primary(e crm.EntityID, desc bool, from []byte) *merge {
+// mergeRecords returns a merge of all records of an entity in ID order. If from is not nil, it starts
+// after that ID.
+func (r *Reader) mergeRecords(e crm.EntityID, desc bool, from []byte) *merge {
 	m := newMerge(r, e)
-	m.primary, m.desc = true, desc
+	m.holdsRecords, m.desc = true, desc
 	if b := r.base.liveBucket(e); b != nil {
-		m.lists = append(m.lists, mergeList{newRowCursor(source{bucket: b}, past(keyRange{}, from, desc), desc), 0, false})
+		m.lists = append(m.lists, mergeList{newRowCursor(rowSource{bucket: b}, rangeAfter(keyRange{}, from, desc), desc), 0, false})
 	}
-	if m.hides {
+	if m.hasOverlay {
 		prefix := entityKey(e)
 		rng := prefixRange(prefix)
 		if from != nil {
-			rng = past(rng, append(prefix, from...), desc)
+			rng = rangeAfter(rng, append(prefix, from...), desc)
 		}
-		m.lists = append(m.lists, mergeList{newRowCursor(source{bucket: r.over.top(bucketOverlay)}, rng, desc), len(prefix), true})
+		m.lists = append(m.lists, mergeList{newRowCursor(rowSource{bucket: r.overlay.topBucket(bucketOverlay)}, rng, desc), len(prefix), true})
 	}
 	return m
 }
 
-// past cuts the range to what comes after the key in its direction.
-func past(rng keyRange, key []byte, desc bool) keyRange {
+// rangeAfter restricts rng to the keys after key in the direction of iteration.
+func rangeAfter(rng keyRange, key []byte, desc bool) keyRange {
 	switch {
 	case key == nil:
 	case desc:
@@ -296,26 +292,26 @@ func past(rng keyRange, key []byte, desc bool) keyRange {
 	return rng
 }
 
-// overlaySource returns the overlay's rows: the journal's, or those of makeRows
-// if those follow another schema than the base. A write makes them follow it.
-func (r *Reader) overlaySource(s space, e crm.EntityID, index uint16) source {
-	if r.overRows == nil || r.over.written {
-		return source{bucket: r.over.rows.bucket(s, e, index)}
+// overlaySource returns the overlay's rows. They come from the journal, or from rebuildOverlayRows if the
+// journal's rows do not match the base's schema. Any overlay write brings the journal's rows up to date.
+func (r *Reader) overlaySource(s space, e crm.EntityID, index uint16) rowSource {
+	if r.rebuiltOverlayRows == nil || r.overlay.overlayChanged {
+		return rowSource{bucket: r.overlay.rows.bucket(s, e, index)}
 	}
-	all := r.overRows[e]
+	all := r.rebuiltOverlayRows[e]
 	lo, _ := slices.BinarySearchFunc(all, row{space: s, index: index}, compareRows)
 	hi := lo
 	for hi < len(all) && all[hi].space == s && all[hi].index == index {
 		hi++
 	}
-	return source{rows: all[lo:hi]}
+	return rowSource{rows: all[lo:hi]}
 }
 
-// makeRows makes the rows of all overlay records: index rows by entity, the
-// others, whose keys tell the entity, under 0.
-func (r *Reader) makeRows() error {
-	r.overRows = map[crm.EntityID][]row{}
-	for rec, err := range r.over.overlayRecords(nil) {
+// rebuildOverlayRows builds the rows of all overlay records in memory. Index rows are grouped by entity.
+// Other rows include the entity in their key and are grouped under 0.
+func (r *Reader) rebuildOverlayRows() error {
+	r.rebuiltOverlayRows = map[crm.EntityID][]row{}
+	for rec, err := range r.overlay.overlayRecords(nil) {
 		if err != nil {
 			return err
 		}
@@ -324,34 +320,34 @@ func (r *Reader) makeRows() error {
 			if row.space != spaceIndex {
 				e = 0
 			}
-			r.overRows[e] = append(r.overRows[e], row)
+			r.rebuiltOverlayRows[e] = append(r.rebuiltOverlayRows[e], row)
 		}
 	}
-	for _, rows := range r.overRows {
+	for _, rows := range r.rebuiltOverlayRows {
 		slices.SortFunc(rows, compareRows)
 	}
 	return nil
 }
 
-// next finds the next row. A record that several ranges lead to at one place in
-// the order is found once.
+// next advances to the next row. A record that several ranges yield at the same sort position is returned
+// once.
 func (m *merge) next() bool {
-	again := m.at >= 0
-	m.prev, m.order = m.order, m.prev
+	hasPrev := m.currentList >= 0
+	m.prevSortKey, m.sortKey = m.sortKey, m.prevSortKey
 	for {
-		if m.at >= 0 {
-			m.lists[m.at].rowCursor.next()
+		if m.currentList >= 0 {
+			m.lists[m.currentList].rowCursor.next()
 		}
-		if m.at = m.first(); m.at < 0 {
+		if m.currentList = m.nextList(); m.currentList < 0 {
 			return false
 		}
-		if m.take(&m.lists[m.at]) && !(again && bytes.Equal(m.prev, m.order)) {
+		if m.loadRow(&m.lists[m.currentList]) && !(hasPrev && bytes.Equal(m.prevSortKey, m.sortKey)) {
 			return true
 		}
 	}
 }
 
-func (m *merge) first() int {
+func (m *merge) nextList() int {
 	at := -1
 	for i, l := range m.lists {
 		if l.key == nil {
@@ -361,16 +357,16 @@ func (m *merge) first() int {
 			at = i
 			continue
 		}
-		if c := bytes.Compare(l.key[l.skip:], m.lists[at].key[m.lists[at].skip:]); c < 0 && !m.desc || c > 0 && m.desc {
+		if c := bytes.Compare(l.key[l.prefixLen:], m.lists[at].key[m.lists[at].prefixLen:]); c < 0 && !m.desc || c > 0 && m.desc {
 			at = i
 		}
 	}
 	return at
 }
 
-// take reads the row a list stands at and reports whether it counts.
-func (m *merge) take(l *mergeList) bool {
-	size := keySize
+// loadRow loads the current row of l and reports whether the merge should yield it.
+func (m *merge) loadRow(l *mergeList) bool {
+	size := recordKeySize
 	if m.entity != 0 {
 		size = idSize
 	}
@@ -382,89 +378,87 @@ func (m *merge) take(l *mergeList) bool {
 	} else {
 		m.key = recordKeyAt(l.key)
 	}
-	m.order, m.value, m.over = append(m.order[:0], l.key[l.skip:]...), l.value, l.over
-	return m.over || !m.hides || !m.hidden()
+	m.sortKey, m.value, m.inOverlay = append(m.sortKey[:0], l.key[l.prefixLen:]...), l.value, l.overlay
+	return m.inOverlay || !m.hasOverlay || !m.shadowedByOverlay()
 }
 
-// hidden reports whether the overlay has the record of a base row. Where the
-// rows are the records, both lists are in one order, so the overlay's stands at
-// the record now if it has it at all.
-func (m *merge) hidden() bool {
-	if !m.primary {
-		return m.r.over.hasOverlay(m.key)
+// shadowedByOverlay reports whether the record of the current base row is in the overlay. In a merge from
+// mergeRecords both lists have the same order, so it is enough to check the overlay's cursor.
+func (m *merge) shadowedByOverlay() bool {
+	if !m.holdsRecords {
+		return m.r.overlay.hasOverlay(m.key)
 	}
-	over := &m.lists[len(m.lists)-1]
-	return over.key != nil && idAt(over.key) == m.key.ID
+	overlay := &m.lists[len(m.lists)-1]
+	return overlay.key != nil && idAt(overlay.key) == m.key.ID
 }
 
-// recordAt returns the record that the merge has found, nil if the overlay has
-// deleted it or it is not shown.
+// recordAt returns the current record of m, or nil if it is deleted in the overlay or not visible.
 func (r *Reader) recordAt(m *merge) (*crm.Record, error) {
 	rec, err := r.load(m)
 	switch {
 	case err != nil:
 		return nil, err
-	case rec != nil && rec.Deleted == m.dead:
-		return r.show(rec, nil)
-	case m.over && m.primary:
+	case rec != nil && rec.Deleted == m.tombstones:
+		return r.applyScope(rec, nil)
+	case m.inOverlay && m.holdsRecords:
 		return nil, nil
-	case m.over:
-		return nil, r.over.f.corrupt(m.key.String(), errRow)
+	case m.inOverlay:
+		return nil, r.overlay.f.corruptError(m.key.String(), errDanglingRow)
 	}
-	return nil, r.base.f.corrupt(m.key.String(), errRow)
+	return nil, r.base.f.corruptError(m.key.String(), errDanglingRow)
 }
 
-// bodyAt returns the encoding of the live record that the merge has found, nil
-// if the overlay has deleted it or it is not shown. It stays valid as long as the transactions.
+// bodyAt returns the encoding of the current live record of m, or nil if it is deleted in the overlay or
+// not visible. The result is valid until the transactions end.
 func (r *Reader) bodyAt(m *merge) ([]byte, error) {
 	v, f := m.value, r.base.f
 	switch {
-	case m.over && !m.primary:
-		v, f = r.over.top(bucketOverlay).Get(r.over.recordKey(m.key)), r.over.f
-	case m.over:
-		f = r.over.f
-	case !m.primary:
+	case m.inOverlay && !m.holdsRecords:
+		v, f = r.overlay.topBucket(bucketOverlay).Get(r.overlay.recordKey(m.key)), r.overlay.f
+	case m.inOverlay:
+		f = r.overlay.f
+	case !m.holdsRecords:
 		v = nil
 		if live := r.base.liveBucket(m.key.Entity); live != nil {
 			v = live.Get(m.key.ID[:])
 		}
 	}
 	if v == nil {
-		return nil, f.corrupt(m.key.String(), errRow)
+		return nil, f.corruptError(m.key.String(), errDanglingRow)
 	}
-	body, err := unseal(r.base.recordKey(m.key), v)
-	if err == nil && crm.EncodedDeleted(body) {
-		if m.over && m.primary {
+	body, err := verifyChecksum(r.base.recordKey(m.key), v)
+	if err == nil && crm.IsEncodedTombstone(body) {
+		if m.inOverlay && m.holdsRecords {
 			return nil, nil
 		}
-		err = errRow
+		err = errDanglingRow
 	}
 	if err != nil {
-		return nil, r.unreadable(m.key, m.over, err)
+		return nil, r.corruptRecordError(m.key, m.inOverlay, err)
 	}
-	if ok, err := r.showsBody(m, body); !ok {
+	if ok, err := r.isBodyVisible(m, body); !ok {
 		return nil, err
 	}
 	return body, nil
 }
 
-// unreadable is the error about the bytes of a record of the overlay or the base.
-func (r *Reader) unreadable(k RecordKey, over bool, err error) error {
-	if over {
-		return r.over.f.corrupt(k.String(), err)
+// corruptRecordError returns the error for a corrupt record in the overlay or the base.
+func (r *Reader) corruptRecordError(k RecordKey, overlay bool, err error) error {
+	if overlay {
+		return r.overlay.f.corruptError(k.String(), err)
 	}
-	return r.base.f.damaged(k, err)
+	return r.base.f.corruptRecordError(k, err)
 }
 
-var errRow = errors.New("a row leads to it, but it is not there")
+var errDanglingRow = errors.New("a row refers to a record that does not exist")
 
 func (r *Reader) load(m *merge) (*crm.Record, error) {
 	switch {
-	case m.over && m.primary:
-		return r.over.decodeOverlay(m.key, m.value)
-	case m.over:
-		return r.over.Overlay(m.key.Entity, m.key.ID)
-	case m.primary:
+	case m.inOverlay && m.holdsRecords:
+		return r.overlay.decodeOverlay(m.key, m.value)
+	case m.inOverlay:
+		return r.overlay.Overlay(m.key.Entity, m.key.ID)
+	case m.holdsRecords:
 		s, err := r.base.decode(m.key, m.value, false)
 		return s.record, err
 	}

@@ -6,31 +6,31 @@ import (
 	"time"
 )
 
-// readers finds read transactions that stay open, and so keep freed pages from being reused.
-// A point read cannot afford a look at the clock and a place in a list. So transactions are
-// only counted, in two generations, and who asks closes the young one when the old one is empty.
-type readers struct {
-	open  [2]atomic.Int64
-	young atomic.Uint32 // index in open
+// A readTxTracker detects long-running read transactions, which keep freed pages from being reused.
+// Reading the clock and updating a list would be too slow for point reads, so transactions are only
+// counted, in two generations. oldestAge swaps the generations when the old one is empty.
+type readTxTracker struct {
+	open    [2]atomic.Int64
+	current atomic.Uint32 // index in open of the generation that counts new transactions
 
-	mu     sync.Mutex // protects closed, and is held to change young
-	closed time.Time  // since when nobody has entered the old generation
+	mu        sync.Mutex // protects rotatedAt, and is held to change current
+	rotatedAt time.Time  // when the old generation stopped taking new transactions
 }
 
-// enter counts a transaction, which takes 1 off the result when it ends.
-func (r *readers) enter() *atomic.Int64 {
-	generation := &r.open[r.young.Load()]
+// enter counts a new transaction, which must decrement the returned counter when it ends.
+func (r *readTxTracker) enter() *atomic.Int64 {
+	generation := &r.open[r.current.Load()]
 	generation.Add(1)
 	return generation
 }
 
-// oldest returns for how long some transaction has been open at least.
-func (r *readers) oldest(now time.Time) time.Duration {
+// oldestAge returns a lower bound on the age of the oldest open transaction.
+func (r *readTxTracker) oldestAge(now time.Time) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if old := 1 - r.young.Load(); r.open[old].Load() == 0 {
-		r.young.Store(old)
-		r.closed = now
+	if old := 1 - r.current.Load(); r.open[old].Load() == 0 {
+		r.current.Store(old)
+		r.rotatedAt = now
 	}
-	return now.Sub(r.closed)
+	return now.Sub(r.rotatedAt)
 }

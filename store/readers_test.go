@@ -6,10 +6,10 @@ import (
 )
 
 func TestReaders_Oldest(t *testing.T) {
-	var r readers
+	var r readTxTracker
 	want := func(at int64, age time.Duration) {
 		t.Helper()
-		if got := r.oldest(time.Unix(at, 0)); got != age {
+		if got := r.oldestAge(time.Unix(at, 0)); got != age {
 			t.Errorf("at %d s: %v, want %v", at, got, age)
 		}
 	}
@@ -19,7 +19,7 @@ func TestReaders_Oldest(t *testing.T) {
 	want(25, 15*time.Second)
 	long.Add(-1)
 	want(40, 0)
-	r.enter() // readers that overlap are not one that stays
+	r.enter() // overlapping short readers must not look like one long reader
 	short.Add(-1)
 	want(55, 0)
 }

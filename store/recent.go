@@ -10,51 +10,50 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Place is where a record stands among those that [Reader.Recent] yields.
-type Place struct {
+// A RecentPosition is a record's position in the order of [Reader.Recent].
+type RecentPosition struct {
 	Rev crm.Rev
-	Seq crm.Seq // of pending ones
+	Seq crm.Seq // set only for pending records
 	RecordKey
 }
 
-// PlaceOf returns the place of a record.
-func PlaceOf(r *crm.Record) Place {
-	p := Place{Rev: r.Stamp.Rev, RecordKey: RecordKey{r.Entity, r.ID}}
+// RecentPositionOf returns the position of r.
+func RecentPositionOf(r *crm.Record) RecentPosition {
+	p := RecentPosition{Rev: r.Stamp.Rev, RecordKey: RecordKey{r.Entity, r.ID}}
 	if p.Rev == crm.Pending {
 		p.Seq = r.Stamp.Seq
 	}
 	return p
 }
 
-func (p Place) compare(q Place) int {
+func (p RecentPosition) compare(q RecentPosition) int {
 	return cmp.Or(cmp.Compare(p.Rev, q.Rev), cmp.Compare(p.Seq, q.Seq), compareRecordKeys(p.RecordKey, q.RecordKey))
 }
 
-// Recent yields all records and tombstones, or the tombstones alone, those first that
-// were changed last, from behind a place on; nil is the start. Pending edits come before
-// decided ones.
-func (r *Reader) Recent(tombstones bool, from *Place) iter.Seq2[*crm.Record, error] {
+// Recent yields all records and tombstones, or only tombstones, most recently changed first. It starts
+// after from, or at the beginning if from is nil. Pending edits come before committed ones.
+func (r *Reader) Recent(onlyTombstones bool, from *RecentPosition) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
-		pending, err := r.recentOverlay(tombstones, from)
+		pending, err := r.recentOverlay(onlyTombstones, from)
 		if err != nil {
 			yield(nil, err)
 			return
 		}
 		for _, rec := range pending {
-			if rec, err := r.show(rec, nil); (rec != nil || err != nil) && !yield(rec, err) {
+			if rec, err := r.applyScope(rec, nil); (rec != nil || err != nil) && !yield(rec, err) {
 				return
 			}
 		}
-		for key := range r.base.newestFirst(tombstones, from) {
+		for key := range r.base.newestFirst(onlyTombstones, from) {
 			k := recordKeyAt(key)
-			if r.over != nil && r.over.hasOverlay(k) {
+			if r.overlay != nil && r.overlay.hasOverlay(k) {
 				continue
 			}
 			rec, err := r.base.Record(k.Entity, k.ID)
 			if err == nil && rec == nil {
-				err = r.base.f.corrupt(k.String(), errRow)
+				err = r.base.f.corruptError(k.String(), errDanglingRow)
 			}
-			if rec, err = r.show(rec, err); rec == nil && err == nil {
+			if rec, err = r.applyScope(rec, err); rec == nil && err == nil {
 				continue
 			}
 			if !yield(rec, err) || err != nil {
@@ -64,29 +63,29 @@ func (r *Reader) Recent(tombstones bool, from *Place) iter.Seq2[*crm.Record, err
 	}
 }
 
-func (r *Reader) recentOverlay(tombstones bool, from *Place) ([]*crm.Record, error) {
-	if r.over == nil || from != nil && from.Rev < crm.Pending {
+func (r *Reader) recentOverlay(onlyTombstones bool, from *RecentPosition) ([]*crm.Record, error) {
+	if r.overlay == nil || from != nil && from.Rev < crm.Pending {
 		return nil, nil
 	}
 	var out []*crm.Record
-	for rec, err := range r.over.overlayRecords(nil) {
+	for rec, err := range r.overlay.overlayRecords(nil) {
 		if err != nil {
 			return nil, err
 		}
-		if (rec.Deleted || !tombstones) && (from == nil || PlaceOf(rec).compare(*from) < 0) {
+		if (rec.Deleted || !onlyTombstones) && (from == nil || RecentPositionOf(rec).compare(*from) < 0) {
 			out = append(out, rec)
 		}
 	}
-	slices.SortFunc(out, func(a, b *crm.Record) int { return PlaceOf(b).compare(PlaceOf(a)) })
+	slices.SortFunc(out, func(a, b *crm.Record) int { return RecentPositionOf(b).compare(RecentPositionOf(a)) })
 	return out, nil
 }
 
-// newestFirst yields the keys of feed and gone, or of gone alone, by falling Rev and key
-// over all territories.
-func (tx *Tx) newestFirst(tombstones bool, from *Place) iter.Seq[[]byte] {
+// newestFirst yields the keys of the feed and tombstone_feed buckets, or only of tombstone_feed, across
+// all territories in descending order of revision and key.
+func (tx *Tx) newestFirst(onlyTombstones bool, from *RecentPosition) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		spaces := []space{spaceGone, spaceFeed}
-		if tombstones {
+		spaces := []space{spaceTombstoneFeed, spaceFeed}
+		if onlyTombstones {
 			spaces = spaces[:1]
 		}
 		var lists []*rowCursor
@@ -96,7 +95,7 @@ func (tx *Tx) newestFirst(tombstones bool, from *Place) iter.Seq[[]byte] {
 				if from != nil {
 					rng.hi = appendRecordKey(binary.BigEndian.AppendUint64(appendTerritory(nil, t), uint64(from.Rev)), from.RecordKey)
 				}
-				lists = append(lists, newRowCursor(source{bucket: tx.rows.bucket(s, 0, 0)}, rng, true))
+				lists = append(lists, newRowCursor(rowSource{bucket: tx.rows.bucket(s, 0, 0)}, rng, true))
 			}
 		}
 		for {
@@ -114,84 +113,84 @@ func (tx *Tx) newestFirst(tombstones bool, from *Place) iter.Seq[[]byte] {
 	}
 }
 
-// maxPast bounds how far Past goes back, in changes.
-const maxPast = 1000
+// maxHistoryChanges limits the number of changes that History returns.
+const maxHistoryChanges = 1000
 
-// Past returns what the changes of rec, which this Reader has returned, have replaced,
-// the newest first, at most about a thousand; see [Tx.Past]. Those of pending edits are
-// as their authors saw them.
-func (r *Reader) Past(rec *crm.Record) ([]*crm.Record, error) {
-	if r.sight != nil {
-		return r.seenPast(rec)
+// History returns the values that each change to rec replaced, newest first, up to about 1,000 changes;
+// see [Tx.History]. rec must come from this Reader. The history of pending edits is reconstructed by
+// applying the outbox's mutations to the committed record.
+func (r *Reader) History(rec *crm.Record) ([]*crm.Record, error) {
+	if r.scope != nil {
+		return r.visibleHistory(rec)
 	}
 	var out []*crm.Record
-	decided := rec
-	if rec.Stamp.Rev == crm.Pending && r.over != nil {
+	committed := rec
+	if rec.Stamp.Rev == crm.Pending && r.overlay != nil {
 		var err error
-		if out, decided, err = r.pendingPast(rec); decided == nil || err != nil {
+		if out, committed, err = r.pendingHistory(rec); committed == nil || err != nil {
 			return out, err
 		}
 	}
-	for was, err := range r.base.Past(decided) {
-		if err != nil || len(out) >= maxPast {
+	for previous, err := range r.base.History(committed) {
+		if err != nil || len(out) >= maxHistoryChanges {
 			return out, err
 		}
-		out = append(out, was)
+		out = append(out, previous)
 	}
 	return out, nil
 }
 
-// seenPast returns what is shown of the past of a record.
-func (r *Reader) seenPast(rec *crm.Record) ([]*crm.Record, error) {
-	rec, err := r.all.Record(rec.Entity, rec.ID)
+// visibleHistory returns the history of a record without the fields that the actor cannot see.
+func (r *Reader) visibleHistory(rec *crm.Record) ([]*crm.Record, error) {
+	rec, err := r.unrestrictedReader.Record(rec.Entity, rec.ID)
 	if rec == nil || err != nil {
 		return nil, err
 	}
-	past, err := r.all.Past(rec)
-	for _, was := range past {
-		r.sight.Cut(was)
+	history, err := r.unrestrictedReader.History(rec)
+	for _, previous := range history {
+		r.scope.StripHidden(previous)
 	}
-	return past, err
+	return history, err
 }
 
-// pendingPast returns what pending edits have replaced, and the record as it was before
-// them, nil if there was none.
-func (r *Reader) pendingPast(rec *crm.Record) (out []*crm.Record, decided *crm.Record, err error) {
-	decided, err = r.base.Record(rec.Entity, rec.ID)
+// pendingHistory returns the values that pending edits replaced, and the committed record, which is nil if
+// there is none.
+func (r *Reader) pendingHistory(rec *crm.Record) (out []*crm.Record, committed *crm.Record, err error) {
+	committed, err = r.base.Record(rec.Entity, rec.ID)
 	if err != nil {
 		return nil, nil, err
 	}
-	state := decided
+	state := committed
 	if state == nil {
 		state = &crm.Record{Entity: rec.Entity, ID: rec.ID}
 	}
-	for seq, err := range r.over.PendingFor(RecordKey{rec.Entity, rec.ID}, 0) {
+	for seq, err := range r.overlay.PendingFor(RecordKey{rec.Entity, rec.ID}, 0) {
 		if err != nil {
 			return nil, nil, err
 		}
-		e, where, err := r.over.Entry(seq)
+		e, where, err := r.overlay.Entry(seq)
 		if err != nil {
 			return nil, nil, err
 		}
-		if where != InOutbox || e.Withheld {
+		if where != InOutbox || e.Redacted {
 			continue
 		}
 		m, err := crm.DecodeMutation(e.Bytes)
 		if err != nil {
-			return nil, nil, r.over.f.corrupt("outbox", err)
+			return nil, nil, r.overlay.f.corruptError("outbox", err)
 		}
-		next := state.With(m)
+		next := state.WithMutation(m)
 		if state.Stamp != (crm.Stamp{}) && next.Stamp != state.Stamp {
-			out = append(out, state.ReplacedBy(next))
+			out = append(out, state.PartsReplacedBy(next))
 		}
 		state = next
 	}
-	if was := state.ReplacedBy(rec); len(was.Cells) > 0 || was.Deleted != rec.Deleted {
-		out = append(out, was)
+	if previous := state.PartsReplacedBy(rec); len(previous.Cells) > 0 || previous.Deleted != rec.Deleted {
+		out = append(out, previous)
 	}
 	slices.Reverse(out)
-	return out, decided, nil
+	return out, committed, nil
 }
 
-// ChangedAt returns the records of which something was replaced at rev.
+// ChangedAt returns the records that have a history row at rev.
 func (r *Reader) ChangedAt(rev crm.Rev) []RecordKey { return r.base.ChangedAt(rev) }

@@ -12,13 +12,13 @@ import (
 
 const benchContacts = 300_000
 
-// contactEntity returns the stock contact, changed.
+// contactEntity returns the built-in contact entity with change applied.
 func contactEntity(b *testing.B, change func(*crm.Entity)) *crm.Entity {
 	b.Helper()
 	for _, e := range catalog.Entities() {
 		if e.ID == catalog.Contact {
 			for _, f := range e.Fields {
-				f.Target = "" // no other entity is there
+				f.Target = "" // the link targets are not defined here
 			}
 			e.Parent = ""
 			change(e)
@@ -38,8 +38,8 @@ func fieldOf(e *crm.Entity, name string) *crm.Field {
 	panic(name)
 }
 
-// processorTime is what this process has used, which other processes do not add to.
-func processorTime(b *testing.B) time.Duration {
+// cpuTime returns this process's CPU time, which other processes do not affect.
+func cpuTime(b *testing.B) time.Duration {
 	b.Helper()
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -48,17 +48,17 @@ func processorTime(b *testing.B) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkReindex gives a field of 300,000 contacts an index, and takes it away.
+// BenchmarkReindex adds and removes an index on a field of 300,000 contacts.
 func BenchmarkReindex(b *testing.B) {
 	db := openBase(b)
-	plain := contactEntity(b, func(*crm.Entity) {})
-	put(b, db, metadata(2, plain)...)
+	contact := contactEntity(b, func(*crm.Entity) {})
+	put(b, db, metadataRecords(2, contact)...)
 	texts := []string{"first_name", "last_name", "title", "department", "description"}
 	for n := 0; n < benchContacts; n += 10_000 {
 		all := make([]*crm.Record, 0, 10_000)
 		for i := n; i < n+10_000; i++ {
 			r := newRecord(catalog.Contact, recordID(i), 16, 3)
-			for _, f := range plain.Fields {
+			for _, f := range contact.Fields {
 				switch {
 				case f.Name == "email":
 					setCell(r, f.ID, crm.EmailValue(fmt.Sprintf("person%d@example.com", i)))
@@ -86,7 +86,7 @@ func BenchmarkReindex(b *testing.B) {
 	} {
 		for _, undo := range []bool{false, true} {
 			b.Run(fmt.Sprintf("%s/undo=%t", c.name, undo), func(b *testing.B) {
-				used := time.Duration(0)
+				cpuUsed := time.Duration(0)
 				for b.Loop() {
 					e := contactEntity(b, c.change)
 					other := contactEntity(b, func(*crm.Entity) {})
@@ -95,14 +95,14 @@ func BenchmarkReindex(b *testing.B) {
 					}
 					b.StopTimer()
 					rev++
-					put(b, db, metadata(rev, other)...)
+					put(b, db, metadataRecords(rev, other)...)
 					b.StartTimer()
 					rev++
-					before := processorTime(b)
-					put(b, db, metadata(rev, e)...)
-					used += processorTime(b) - before
+					before := cpuTime(b)
+					put(b, db, metadataRecords(rev, e)...)
+					cpuUsed += cpuTime(b) - before
 				}
-				b.ReportMetric(used.Seconds()/float64(b.N), "cpu-s/op")
+				b.ReportMetric(cpuUsed.Seconds()/float64(b.N), "cpu-s/op")
 			})
 		}
 	}

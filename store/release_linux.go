@@ -6,11 +6,10 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// release gives back the memory of the pages that opening looked at: bbolt reads
-// a file whole to find its free pages, and a mapped page that was read once
-// counts as resident until the system needs it. Nothing is lost; what is read
-// again comes from the page cache. It is advice, so a refusal does not matter.
-func release(db *bolt.DB, size int64) {
+// releaseMappedPages frees the resident memory of the pages touched while opening. bbolt reads the whole
+// file to find its free pages, and mapped pages then count as resident until the system needs the memory.
+// Later reads come from the page cache. The call is advisory, so errors are ignored.
+func releaseMappedPages(db *bolt.DB, size int64) {
 	info := db.Info()
 	if info == nil || size <= 0 {
 		return

@@ -4,5 +4,5 @@ package store
 
 import bolt "go.etcd.io/bbolt"
 
-// release has nothing to advise here.
-func release(*bolt.DB, int64) {}
+// releaseMappedPages does nothing on this platform.
+func releaseMappedPages(*bolt.DB, int64) {}

@@ -9,13 +9,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// BucketOf returns which of the [DigestBuckets] buckets of its territory a
-// record is in.
+// BucketOf returns the digest bucket of a record. Each territory has [DigestBuckets] of them.
 func (tx *Tx) BucketOf(id crm.RecordID) byte { return RecordKey{ID: id}.digestBucket() }
 
-// BucketRecords yields the live records of one bucket of the territory, by Rev. It
-// reads no record, but the keys of the territory's feed: about 50 ns for each
-// record of the territory. The transaction must not be written meanwhile.
+// BucketRecords yields the keys of the live records in one digest bucket of the territory, in revision
+// order. It scans only the territory's feed keys, at about 50 ns per record in the territory. Do not write
+// to the transaction while iterating.
 func (tx *Tx) BucketRecords(t crm.TerritoryID, bucket byte) iter.Seq2[RecordKey, error] {
 	return func(yield func(RecordKey, error) bool) {
 		for k, err := range tx.feedRecords(t) {
@@ -29,10 +28,10 @@ func (tx *Tx) BucketRecords(t crm.TerritoryID, bucket byte) iter.Seq2[RecordKey,
 // feedRecords yields the live records of the territory as its feed lists them.
 func (tx *Tx) feedRecords(t crm.TerritoryID) iter.Seq2[RecordKey, error] {
 	return func(yield func(RecordKey, error) bool) {
-		c := newRowCursor(source{bucket: tx.rows.bucket(spaceFeed, 0, 0)}, prefixRange(appendTerritory(nil, t)), false)
+		c := newRowCursor(rowSource{bucket: tx.rows.bucket(spaceFeed, 0, 0)}, prefixRange(appendTerritory(nil, t)), false)
 		for ; c.key != nil; c.next() {
 			if len(c.key) != feedKeySize {
-				yield(RecordKey{}, tx.f.corrupt("feed", errShort))
+				yield(RecordKey{}, tx.f.corruptError("feed", errWrongLength))
 				return
 			}
 			if !yield(recordKeyAt(c.key), nil) {
@@ -42,77 +41,74 @@ func (tx *Tx) feedRecords(t crm.TerritoryID) iter.Seq2[RecordKey, error] {
 	}
 }
 
-// DropBucket drops, without a trace, all live records of one bucket of the
-// territory, and with them what damage may have left of it: records that cannot
-// be read, rows that lead nowhere, records that no feed row leads to. It returns
-// how many records there were; the bucket's digest is then that of no records.
-// Whoever puts the right records in the same transaction has mended the bucket.
-// Tombstones and markers stay.
+// DropBucket removes all live records in one digest bucket of the territory without leaving move-out
+// markers. It also cleans up unreadable records, dangling rows and records without a feed row. It returns
+// the number of records removed and resets the bucket's sum. To repair the bucket, put the correct records
+// in the same transaction. Existing tombstones and move-out markers stay.
 //
-// It reads the keys of the territory's feed and of all live records, about 0.1 µs
-// for each record of the file, and if a record cannot be read those of all rows.
+// It scans the keys of the territory's feed and of all live records, at about 0.1 µs per record in the
+// file. If a record is unreadable, it also scans the keys of all derived rows.
 func (tx *Tx) DropBucket(t crm.TerritoryID, bucket byte) (int, error) {
-	at := sumKey{t, bucket}
-	listed, err := tx.unlistBucket(at)
+	at := digestBucketKey{t, bucket}
+	inFeed, err := tx.deleteBucketFeedRows(at)
 	if err != nil {
 		return 0, err
 	}
-	tx.setSum(at, Bucket{}) // what is subtracted from it does not count
-	var own, lost []RecordKey
-	for _, k := range tx.recountIn(bucket) {
-		s, err := tx.stored(k)
+	tx.setSum(at, Bucket{}) // discard the stored sum; it is reset again after the drops
+	var readable, unreadable []RecordKey
+	for _, k := range tx.recountAndListBucket(bucket) {
+		s, err := tx.storedRecord(k)
 		switch {
-		case crm.CodeOf(err) == crm.CodeCorrupt && listed[k]:
-			lost = append(lost, k)
+		case crm.CodeOf(err) == crm.CodeCorrupt && inFeed[k]:
+			unreadable = append(unreadable, k)
 		case err == nil && s.record.Territory == t:
-			own = append(own, k)
+			readable = append(readable, k)
 		}
 	}
-	n := len(own) + len(lost)
-	for k := range listed {
-		if tx.liveValue(k) == nil && !tx.top(bucketDead).has(tx.recordKey(k)) {
-			lost = append(lost, k)
+	n := len(readable) + len(unreadable)
+	for k := range inFeed {
+		if tx.liveValue(k) == nil && !tx.topBucket(bucketDead).has(tx.recordKey(k)) {
+			unreadable = append(unreadable, k)
 		}
 	}
-	for _, k := range own {
+	for _, k := range readable {
 		if _, err := tx.Drop(k.Entity, k.ID); err != nil {
 			return 0, err
 		}
 	}
-	if _, err := tx.expunge(lost...); err != nil {
+	if _, err := tx.removeUnreadable(unreadable...); err != nil {
 		return 0, err
 	}
 	tx.setSum(at, Bucket{})
 	return n, nil
 }
 
-// unlistBucket deletes all feed rows of a bucket and returns the records that
-// they lead to.
-func (tx *Tx) unlistBucket(at sumKey) (map[RecordKey]bool, error) {
-	listed := map[RecordKey]bool{}
+// deleteBucketFeedRows deletes all feed rows of a digest bucket and returns the records they referred to.
+func (tx *Tx) deleteBucketFeedRows(at digestBucketKey) (map[RecordKey]bool, error) {
+	inFeed := map[RecordKey]bool{}
 	for k, err := range tx.feedRecords(at.territory) {
 		if err != nil {
 			return nil, err
 		}
 		if k.digestBucket() == at.bucket {
-			listed[k] = true
+			inFeed[k] = true
 		}
 	}
-	of := rowBucket{space: spaceFeed}
-	tx.rows.deleteRows(of, prefixRange(appendTerritory(nil, at.territory)), func(key []byte) bool { return listed[recordKeyAt(key)] })
-	return listed, nil
+	rb := rowBucket{space: spaceFeed}
+	tx.rows.deleteRows(rb, prefixRange(appendTerritory(nil, at.territory)), func(key []byte) bool { return inFeed[recordKeyAt(key)] })
+	return inFeed, nil
 }
 
-// recountIn returns the live records of any territory whose id is in the bucket,
-// and sets the counts to what it saw.
-func (tx *Tx) recountIn(bucket byte) []RecordKey {
+// recountAndListBucket recomputes the record count of every entity, and returns the live records in the
+// given digest bucket of any territory.
+func (tx *Tx) recountAndListBucket(bucket byte) []RecordKey {
 	var out []RecordKey
 	tx.counts = map[crm.EntityID]uint64{}
-	counted := tx.top(bucketCount).Cursor()
-	for k, _ := counted.First(); len(k) == 2; k, _ = counted.Next() {
+	countCursor := tx.topBucket(bucketCount).Cursor()
+	for k, _ := countCursor.First(); len(k) == 2; k, _ = countCursor.Next() {
 		tx.counts[crm.EntityID(binary.BigEndian.Uint16(k))] = 0
 	}
-	live := tx.top(bucketLive)
+	live := tx.topBucket(bucketLive)
 	c := live.Cursor()
 	for name, _ := c.First(); len(name) == 2; name, _ = c.Next() {
 		e := crm.EntityID(binary.BigEndian.Uint16(name))
@@ -127,9 +123,8 @@ func (tx *Tx) recountIn(bucket byte) []RecordKey {
 	return out
 }
 
-// RecomputeDigests makes the digest of the territory anew from the live records
-// that its feed lists, in about 0.5 µs each. It is for a file whose records
-// are right and whose digest is not; a record that cannot be read is an error of
+// RecomputeDigests rebuilds the territory's digest from the live records in its feed, at about 0.5 µs
+// each. Use it when the records are correct but the digest is not. An unreadable record is an error with
 // code corrupt.
 func (tx *Tx) RecomputeDigests(t crm.TerritoryID) error {
 	var sums [DigestBuckets]Bucket
@@ -137,49 +132,49 @@ func (tx *Tx) RecomputeDigests(t crm.TerritoryID) error {
 		if err != nil {
 			return err
 		}
-		body, err := unseal(tx.recordKey(k), tx.liveValue(k))
+		body, err := verifyChecksum(tx.recordKey(k), tx.liveValue(k))
 		if err != nil {
-			return tx.f.damaged(k, err)
+			return tx.f.corruptRecordError(k, err)
 		}
 		sums[k.digestBucket()].add(recordHash(k, body))
 	}
 	for b, sum := range sums {
-		tx.setSum(sumKey{t, byte(b)}, sum)
+		tx.setSum(digestBucketKey{t, byte(b)}, sum)
 	}
 	return nil
 }
 
-// expunge removes records and tombstones that cannot be read, with all that was
-// derived from them, and returns in which territories they were as far as that
-// is known. What was derived is found by the record's key, with which all of
-// its rows end; the sum of a bucket that a live one was in is made anew.
-func (tx *Tx) expunge(lost ...RecordKey) (map[RecordKey]crm.TerritoryID, error) {
-	if len(lost) == 0 {
+// removeUnreadable removes unreadable records and tombstones along with all data derived from them, and
+// returns their territories where known. Derived rows are found by the record key, which ends each row's
+// key. The digest bucket of each live record is recomputed.
+func (tx *Tx) removeUnreadable(unreadable ...RecordKey) (map[RecordKey]crm.TerritoryID, error) {
+	if len(unreadable) == 0 {
 		return nil, nil
 	}
-	if err := tx.mendable(); err != nil {
+	if err := tx.checkRepairable(); err != nil {
 		return nil, err
 	}
 	set := map[RecordKey]bool{}
-	for _, k := range lost {
+	for _, k := range unreadable {
 		set[k] = true
 	}
-	from := tx.unlistLost(set)
-	err := errors.Join(tx.rows.deleteLost(set), tx.forgetLost(set))
-	for _, k := range lost {
+	from := tx.deleteUnreadableFeedRows(set)
+	err := errors.Join(tx.rows.deleteUnreadableRows(set), tx.eraseHistoryByScan(set))
+	for _, k := range unreadable {
 		if err == nil {
-			err = tx.removeLost(k, from[k])
+			err = tx.removeUnreadableValue(k, from[k])
 		}
 	}
 	return from, err
 }
 
-// unlistLost deletes the rows of feed and gone that lead to the records.
-func (tx *Tx) unlistLost(lost map[RecordKey]bool) map[RecordKey]crm.TerritoryID {
+// deleteUnreadableFeedRows deletes the feed and tombstone_feed rows of the records and returns their
+// territories.
+func (tx *Tx) deleteUnreadableFeedRows(unreadable map[RecordKey]bool) map[RecordKey]crm.TerritoryID {
 	from := map[RecordKey]crm.TerritoryID{}
-	for _, s := range []space{spaceFeed, spaceGone} {
+	for _, s := range []space{spaceFeed, spaceTombstoneFeed} {
 		tx.rows.deleteRows(rowBucket{space: s}, keyRange{}, func(key []byte) bool {
-			if len(key) != feedKeySize || !lost[recordKeyAt(key)] {
+			if len(key) != feedKeySize || !unreadable[recordKeyAt(key)] {
 				return false
 			}
 			from[recordKeyAt(key)] = territoryAt(key)
@@ -189,13 +184,13 @@ func (tx *Tx) unlistLost(lost map[RecordKey]bool) map[RecordKey]crm.TerritoryID 
 	return from
 }
 
-// removeLost removes the value of a record that cannot be read. t is where it
-// was, 0 if that is not known.
-func (tx *Tx) removeLost(k RecordKey, t crm.TerritoryID) error {
-	tx.note(k)
-	tx.lost = append(tx.lost, k)
-	tx.metadataChanged(k.Entity)
-	if tx.liveValue(k) == nil { // a tombstone, or nothing but rows
+// removeUnreadableValue removes the stored value of an unreadable record and corrects the count and
+// digest. t is its territory, or 0 if unknown.
+func (tx *Tx) removeUnreadableValue(k RecordKey, t crm.TerritoryID) error {
+	tx.noteChange(k)
+	tx.discardedCorrupt = append(tx.discardedCorrupt, k)
+	tx.noteSchemaChange(k.Entity)
+	if tx.liveValue(k) == nil { // a tombstone, or only dangling rows
 		return tx.delete(bucketDead, k.bytes())
 	}
 	if err := tx.remove(k, false); err != nil {
@@ -209,58 +204,58 @@ func (tx *Tx) removeLost(k RecordKey, t crm.TerritoryID) error {
 		if err != nil {
 			return err
 		}
-		if body, err := unseal(tx.recordKey(other), tx.liveValue(other)); err == nil { // who cannot be read is in no sum
+		if body, err := verifyChecksum(tx.recordKey(other), tx.liveValue(other)); err == nil { // unreadable records are left out of the sum
 			sum.add(recordHash(other, body))
 		}
 	}
-	tx.setSum(sumKey{t, k.digestBucket()}, sum)
+	tx.setSum(digestBucketKey{t, k.digestBucket()}, sum)
 	return nil
 }
 
-// mendable returns an error of code corrupt if pages are damaged: bbolt, which has
-// to walk them all to find what is left of a record, may never come back. Such a
-// file is replaced and not mended.
-func (t *transaction) mendable() error {
-	if t.walked {
+// checkRepairable returns an error with code corrupt if any page is corrupt. Removing the rows of an
+// unreadable record makes bbolt traverse all pages, which could hang on a corrupt one. Such a file must be
+// replaced instead of repaired.
+func (t *transaction) checkRepairable() error {
+	if t.pagesChecked {
 		return nil
 	}
 	err := t.checkPages()
-	t.walked = err == nil
+	t.pagesChecked = err == nil
 	return err
 }
 
-// deleteLost deletes all rows of records that cannot be read, but those of the
-// feed. It reads the keys of all rows.
-func (t *rowTable) deleteLost(lost map[RecordKey]bool) error {
+// deleteUnreadableRows deletes all rows of unreadable records except their feed rows. It scans the keys of
+// all rows.
+func (t *rowTable) deleteUnreadableRows(unreadable map[RecordKey]bool) error {
 	entities := map[crm.EntityID]bool{}
-	for k := range lost {
+	for k := range unreadable {
 		entities[k.Entity] = true
 	}
-	for _, s := range []space{spaceRoots, spaceBuried, spaceWords} {
-		t.deleteRows(rowBucket{space: s}, keyRange{}, func(key []byte) bool { return len(key) >= keySize && lost[recordKeyAt(key)] })
+	for _, s := range []space{spaceRoots, spaceTombstoneLinks, spaceWords} {
+		t.deleteRows(rowBucket{space: s}, keyRange{}, func(key []byte) bool { return len(key) >= recordKeySize && unreadable[recordKeyAt(key)] })
 	}
-	return t.t.top(bucketIndex).ForEachBucket(func(name []byte) error {
+	return t.t.topBucket(bucketIndex).ForEachBucket(func(name []byte) error {
 		if len(name) != 4 {
 			return nil
 		}
 		e, index := crm.EntityID(binary.BigEndian.Uint16(name)), binary.BigEndian.Uint16(name[2:])
 		if entities[e] {
-			of := rowBucket{spaceIndex, index, e}
-			t.deleteRows(of, keyRange{}, func(key []byte) bool { return len(key) >= idSize && lost[RecordKey{e, idAt(key)}] })
+			rb := rowBucket{spaceIndex, index, e}
+			t.deleteRows(rb, keyRange{}, func(key []byte) bool { return len(key) >= idSize && unreadable[RecordKey{e, idAt(key)}] })
 		}
 		return nil
 	})
 }
 
-// deleteRows deletes the rows of one bucket in a range whose key is meant.
-func (t *rowTable) deleteRows(of rowBucket, rng keyRange, meant func(key []byte) bool) {
-	b := t.bucket(of.space, of.entity, of.index)
+// deleteRows deletes the rows in a range of one bucket whose key satisfies match.
+func (t *rowTable) deleteRows(rb rowBucket, rng keyRange, match func(key []byte) bool) {
+	b := t.bucket(rb.space, rb.entity, rb.index)
 	if b == nil {
 		return
 	}
-	for c := newRowCursor(source{bucket: b}, rng, false); c.key != nil; c.next() {
-		if meant(c.key) {
-			t.delete(of.entity, row{space: of.space, index: of.index, key: bytes.Clone(c.key)})
+	for c := newRowCursor(rowSource{bucket: b}, rng, false); c.key != nil; c.next() {
+		if match(c.key) {
+			t.delete(rb.entity, row{space: rb.space, index: rb.index, key: bytes.Clone(c.key)})
 		}
 	}
 }

@@ -14,20 +14,20 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-func checked(t *testing.T, db *DB) (out []Finding) {
+func runCheck(t *testing.T, db *DB) (out []Finding) {
 	t.Helper()
 	view(t, db, func(tx *Tx) (err error) { out, err = tx.Check(t.Context()); return err })
 	return out
 }
 
-// spoil flips a bit of the stored record.
-func spoil(t *testing.T, db *DB, r *crm.Record) {
+// corruptStoredRecord flips a bit of the stored record.
+func corruptStoredRecord(t *testing.T, db *DB, r *crm.Record) {
 	t.Helper()
 	if r.Deleted {
-		stray{bucketDead, nil, RecordKey{r.Entity, r.ID}.bytes()}.flip(t, db.file)
+		valueRef{bucketDead, nil, RecordKey{r.Entity, r.ID}.bytes()}.flip(t, db.file)
 		return
 	}
-	stray{bucketLive, entityKey(r.Entity), r.ID[:]}.flip(t, db.file)
+	valueRef{bucketLive, entityKey(r.Entity), r.ID[:]}.flip(t, db.file)
 }
 
 func digestOf(t *testing.T, db *DB, territory crm.TerritoryID) (d Digest) {
@@ -36,30 +36,30 @@ func digestOf(t *testing.T, db *DB, territory crm.TerritoryID) (d Digest) {
 	return d
 }
 
-// TestPutAndDropOverDamage replaces and drops a record that cannot be read, live
-// or deleted, by each kind of successor: nothing of it stays, and it is counted.
-func TestPutAndDropOverDamage(t *testing.T) {
+// TestPutAndDropOverCorruptRecord replaces or drops an unreadable record or tombstone in each possible
+// way. Nothing of it may remain, and the statistics must count it as discarded.
+func TestPutAndDropOverCorruptRecord(t *testing.T) {
 	a := account(1, 16, 2, "Häusler")
 	live := deal(4, a, 3, "Lost", -150)
 	dead := live.Clone()
 	dead.Deleted = true
 	moved := deal(4, account(2, 17, 2, "Other"), 4, "Found", 20)
-	gone := moved.Clone()
-	gone.Deleted = true
+	movedDeleted := moved.Clone()
+	movedDeleted.Deleted = true
 	for _, old := range []*crm.Record{live, dead} {
-		for name, next := range map[string]*crm.Record{"same": live, "moved": moved, "moved and deleted": gone, "dropped": nil} {
+		for name, next := range map[string]*crm.Record{"same": live, "moved": moved, "moved and deleted": movedDeleted, "dropped": nil} {
 			t.Run(fmt.Sprintf("deleted %v %s", old.Deleted, name), func(t *testing.T) {
-				db, want := openCatalog(t), openCatalog(t)
+				db, want := openBaseWithSchema(t), openBaseWithSchema(t)
 				put(t, db, a, deal(5, a, 3, "Beside", 1), old)
 				put(t, want, a, deal(5, a, 3, "Beside", 1), old)
-				spoil(t, db, old)
+				corruptStoredRecord(t, db, old)
 				change := func(tx *Tx) error {
 					if next != nil {
 						return tx.Put(next)
 					}
 					ok, err := tx.Drop(old.Entity, old.ID)
 					if !ok {
-						t.Error("Drop says that there was none")
+						t.Error("Drop = false, want true")
 					}
 					return err
 				}
@@ -67,7 +67,7 @@ func TestPutAndDropOverDamage(t *testing.T) {
 				update(t, want, change)
 				checkBase(t, db)
 				if got, want := rawDump(t, db.file), rawDump(t, want.file); got != want {
-					t.Errorf("over a damaged record:\n%s\nwant\n%s", got, want)
+					t.Errorf("file after replacing a corrupt record:\n%s\nwant\n%s", got, want)
 				}
 				if n := db.Stats().Lost; n != 1 {
 					t.Errorf("%d records are counted as lost", n)
@@ -77,12 +77,12 @@ func TestPutAndDropOverDamage(t *testing.T) {
 	}
 }
 
-// TestReadsNameTheDamagedRecord meets one damaged record on every way of reading:
-// the error says which it is, so that nothing else need be fetched again.
-func TestReadsNameTheDamagedRecord(t *testing.T) {
-	db := openCatalog(t)
-	a := someDeals(t, db, 10)
-	spoil(t, db, deal(105, a, 2, "Deal 5", 5))
+// TestReadsNameTheCorruptRecord checks that every read path identifies the corrupt record, so that only
+// that record needs to be fetched again.
+func TestReadsNameTheCorruptRecord(t *testing.T) {
+	db := openBaseWithSchema(t)
+	a := putDeals(t, db, 10)
+	corruptStoredRecord(t, db, deal(105, a, 2, "Deal 5", 5))
 	e := schemaOf(t, db).EntityByID(entityDeal)
 	reads := map[string]func(*Reader) error{
 		"record": func(r *Reader) error { _, err := r.Record(entityDeal, recordID(105)); return err },
@@ -119,45 +119,45 @@ func TestReadsNameTheDamagedRecord(t *testing.T) {
 			}
 			return read(r)
 		})
-		d, ok := errors.AsType[*Damage](err)
+		d, ok := errors.AsType[*CorruptRecordError](err)
 		if !ok || d.Record != (RecordKey{entityDeal, recordID(105)}) || crm.CodeOf(err) != crm.CodeCorrupt {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want a CorruptRecordError for deal 105", name, err)
 		}
 	}
 }
 
-// TestPutOverTwoDamaged mends two records of one digest bucket, one after the other.
-func TestPutOverTwoDamaged(t *testing.T) {
-	db := openCatalog(t)
+// TestPutOverTwoCorruptRecords repairs two records of one digest bucket in turn.
+func TestPutOverTwoCorruptRecords(t *testing.T) {
+	db := openBaseWithSchema(t)
 	a, b := account(1, 16, 2, "A"), account(257, 16, 3, "B")
 	if a.ID[15] != b.ID[15] {
-		t.Fatal("the fixture's records are not of one bucket")
+		t.Fatal("the fixture's records are in different digest buckets")
 	}
 	put(t, db, a, b)
 	want := digestOf(t, db, 16)
-	spoil(t, db, a)
-	spoil(t, db, b)
+	corruptStoredRecord(t, db, a)
+	corruptStoredRecord(t, db, b)
 	put(t, db, a)
-	if len(checked(t, db)) == 0 {
-		t.Error("the other record cannot be read, and nothing is found")
+	if len(runCheck(t, db)) == 0 {
+		t.Error("Check missed the remaining corrupt record")
 	}
 	put(t, db, b)
 	checkBase(t, db)
 	if digestOf(t, db, 16) != want {
-		t.Error("another digest")
+		t.Error("the digest differs after the repair")
 	}
 }
 
-func TestOverlayOverDamage(t *testing.T) {
-	db := openCatalog(t)
-	j := tradingJournal(t, db)
+func TestOverlayOverCorruptRecord(t *testing.T) {
+	db := openBaseWithSchema(t)
+	j := populatedJournal(t, db)
 	k := RecordKey{entityAccount, recordID(1)}
 	view(t, db, func(tx *Tx) error {
-		for _, change := range []func(*JTx) error{
-			func(j *JTx) error { return j.PutOverlay(tx.Schema(), account(1, 16, crm.Pending, "Mayer")) },
-			func(j *JTx) error { return j.DropOverlay(tx.Schema(), k.Entity, k.ID) },
+		for _, change := range []func(*JournalTx) error{
+			func(j *JournalTx) error { return j.PutOverlay(tx.Schema(), account(1, 16, crm.Pending, "Mayer")) },
+			func(j *JournalTx) error { return j.DropOverlay(tx.Schema(), k.Entity, k.ID) },
 		} {
-			stray{bucketOverlay, nil, k.bytes()}.flip(t, j.file)
+			valueRef{bucketOverlay, nil, k.bytes()}.flip(t, j.file)
 			updateJournal(t, j, change)
 			checkJournal(t, db, j)
 		}
@@ -187,10 +187,10 @@ func liveRecords(t *testing.T, db *DB) map[RecordKey]*crm.Record {
 }
 
 func TestBucketRecords(t *testing.T) {
-	db := tradingBase(t)
-	want := map[sumKey][]RecordKey{}
+	db := populatedBase(t)
+	want := map[digestBucketKey][]RecordKey{}
 	for k, r := range liveRecords(t, db) {
-		at := sumKey{r.Territory, r.ID[15]}
+		at := digestBucketKey{r.Territory, r.ID[15]}
 		want[at] = append(want[at], k)
 	}
 	view(t, db, func(tx *Tx) error {
@@ -207,7 +207,7 @@ func TestBucketRecords(t *testing.T) {
 					got = append(got, k)
 				}
 				byKey := cmpopts.SortSlices(func(a, b RecordKey) bool { return string(a.bytes()) < string(b.bytes()) })
-				if diff := cmp.Diff(want[sumKey{territory, byte(b)}], got, byKey, cmpopts.EquateEmpty()); diff != "" {
+				if diff := cmp.Diff(want[digestBucketKey{territory, byte(b)}], got, byKey, cmpopts.EquateEmpty()); diff != "" {
 					t.Errorf("territory %d bucket %d:\n%s", territory, b, diff)
 				}
 			}
@@ -216,68 +216,66 @@ func TestBucketRecords(t *testing.T) {
 	})
 }
 
-// TestRepairByBuckets damages files in all ways that a bucket of records mends,
-// several at once, and then does what the findings of a scrub say: drop the
-// bucket and put its records as somebody else has them. The file is then what it
-// was.
+// TestRepairByBuckets corrupts several records in each way that a bucket repair can fix. It then drops
+// each bucket named by a scrub and puts the correct records, which must restore the file exactly.
 func TestRepairByBuckets(t *testing.T) {
-	damage := map[string]func(t *testing.T, db *DB, r *crm.Record){
-		"value": func(t *testing.T, db *DB, r *crm.Record) { spoil(t, db, r) },
+	corruptions := map[string]func(t *testing.T, db *DB, r *crm.Record){
+		"value": func(t *testing.T, db *DB, r *crm.Record) { corruptStoredRecord(t, db, r) },
 		"cut value": func(t *testing.T, db *DB, r *crm.Record) {
-			raw(t, db, func(tx *Tx) error { return tx.liveBucket(r.Entity).Put(r.ID[:], []byte{1}) })
+			updateRaw(t, db, func(tx *Tx) error { return tx.liveBucket(r.Entity).Put(r.ID[:], []byte{1}) })
 		},
 		"lost record": func(t *testing.T, db *DB, r *crm.Record) {
-			raw(t, db, func(tx *Tx) error { return tx.liveBucket(r.Entity).Delete(r.ID[:]) })
+			updateRaw(t, db, func(tx *Tx) error { return tx.liveBucket(r.Entity).Delete(r.ID[:]) })
 		},
 		"lost row": func(t *testing.T, db *DB, r *crm.Record) {
-			raw(t, db, func(tx *Tx) error {
+			updateRaw(t, db, func(tx *Tx) error {
 				return tx.delete(bucketFeed, feedKey(r.Territory, r.Stamp.Rev, RecordKey{r.Entity, r.ID}))
 			})
 		},
 		"extra row": func(t *testing.T, db *DB, r *crm.Record) {
-			raw(t, db, func(tx *Tx) error {
+			updateRaw(t, db, func(tx *Tx) error {
 				return tx.put(bucketFeed, feedKey(r.Territory, 1, RecordKey{r.Entity, r.ID}), nil)
 			})
 		},
 		"sum": func(t *testing.T, db *DB, r *crm.Record) {
-			raw(t, db, func(tx *Tx) error {
-				return tx.put(bucketDigest, sumKey{r.Territory, r.ID[15]}.bytes(), Bucket{Count: 9}.Append(nil))
+			updateRaw(t, db, func(tx *Tx) error {
+				return tx.put(bucketDigest, digestBucketKey{r.Territory, r.ID[15]}.bytes(), Bucket{Count: 9}.Append(nil))
 			})
 		},
 		"lost sum": func(t *testing.T, db *DB, r *crm.Record) {
-			raw(t, db, func(tx *Tx) error {
-				return tx.put(bucketDigest, sumKey{r.Territory, r.ID[15]}.bytes(), []byte("short"))
+			updateRaw(t, db, func(tx *Tx) error {
+				return tx.put(bucketDigest, digestBucketKey{r.Territory, r.ID[15]}.bytes(), []byte("short"))
 			})
 		},
-		"lost index rows": func(t *testing.T, db *DB, r *crm.Record) { // which only Check tells
-			raw(t, db, func(tx *Tx) error {
-				return tx.rows.deleteLost(map[RecordKey]bool{{r.Entity, r.ID}: true})
+		"lost index rows": func(t *testing.T, db *DB, r *crm.Record) { // only Check detects this
+			updateRaw(t, db, func(tx *Tx) error {
+				return tx.rows.deleteUnreadableRows(map[RecordKey]bool{{r.Entity, r.ID}: true})
 			})
 		},
 		"lost record and count": func(t *testing.T, db *DB, r *crm.Record) {
-			raw(t, db, func(tx *Tx) error {
+			updateRaw(t, db, func(tx *Tx) error {
 				return errors.Join(tx.liveBucket(r.Entity).Delete(r.ID[:]), tx.put(bucketCount, entityKey(r.Entity), []byte("short")))
 			})
 		},
 		"other content": func(t *testing.T, db *DB, r *crm.Record) {
-			raw(t, db, func(tx *Tx) error {
+			updateRaw(t, db, func(tx *Tx) error {
 				other, key := r.Clone(), RecordKey{r.Entity, r.ID}.bytes()
 				other.Cells[0].Value = crm.TextValue("Somebody else")
 				if r.Entity == entityDeal {
 					other.Cells[1].Value = crm.TextValue("Something else")
 					other.Cells[0].Value = r.Cells[0].Value
 				}
-				return tx.liveBucket(r.Entity).Put(r.ID[:], closeSeal(key, crm.AppendRecord(make([]byte, sealSize), other)))
+				return tx.liveBucket(r.Entity).Put(r.ID[:], fillChecksum(key, crm.AppendRecord(make([]byte, checksumSize), other)))
 			})
 		},
 	}
-	for name, spoil := range damage {
+	for name, corrupt := range corruptions {
 		t.Run(name, func(t *testing.T) {
 			rnd := rand.New(rand.NewPCG(1, 11))
-			db := tradingBase(t)
-			good, want := liveRecords(t, db), rawDump(t, db.file)
+			db := populatedBase(t)
+			originals, want := liveRecords(t, db), rawDump(t, db.file)
 			var keys []RecordKey
-			for k := range good {
+			for k := range originals {
 				if k.Entity >= 16 {
 					keys = append(keys, k)
 				}
@@ -285,17 +283,17 @@ func TestRepairByBuckets(t *testing.T) {
 			slices.SortFunc(keys, func(a, b RecordKey) int { return slices.Compare(a.bytes(), b.bytes()) })
 			for range 5 {
 				i := rnd.IntN(len(keys))
-				spoil(t, db, good[keys[i]])
+				corrupt(t, db, originals[keys[i]])
 				keys = slices.Delete(keys, i, i+1)
 			}
-			if len(checked(t, db)) == 0 {
-				t.Fatal("nothing is damaged")
+			if len(runCheck(t, db)) == 0 {
+				t.Fatal("Check found no corruption")
 			}
-			findings, _ := scrubbed(t, db.file, 100)
+			findings, _ := scrubRound(t, db.file, 100)
 			if name == "lost index rows" {
-				findings = checked(t, db)
+				findings = runCheck(t, db)
 			}
-			mend(t, db, findings, good)
+			repairBuckets(t, db, findings, originals)
 			checkBase(t, db)
 			if got := rawDump(t, db.file); got != want {
 				t.Error(cmp.Diff(want, got))
@@ -304,8 +302,8 @@ func TestRepairByBuckets(t *testing.T) {
 	}
 }
 
-// raw changes buckets of a file behind the back of the digest and of all rows.
-func raw(t *testing.T, db *DB, fn func(*Tx) error) {
+// updateRaw modifies buckets directly, without updating digests or derived rows.
+func updateRaw(t *testing.T, db *DB, fn func(*Tx) error) {
 	t.Helper()
 	tx, err := db.Begin(true)
 	if err == nil {
@@ -316,12 +314,12 @@ func raw(t *testing.T, db *DB, fn func(*Tx) error) {
 	}
 }
 
-// mend drops the buckets that the findings name and puts the good records.
-func mend(t *testing.T, db *DB, findings []Finding, good map[RecordKey]*crm.Record) {
+// repairBuckets drops the buckets that the findings name and puts the original records.
+func repairBuckets(t *testing.T, db *DB, findings []Finding, originals map[RecordKey]*crm.Record) {
 	t.Helper()
-	done := map[sumKey]bool{}
+	done := map[digestBucketKey]bool{}
 	for _, f := range findings {
-		at := sumKey{f.Territory, f.DigestBucket}
+		at := digestBucketKey{f.Territory, f.DigestBucket}
 		if f.Territory == 0 || done[at] {
 			continue
 		}
@@ -333,8 +331,8 @@ func mend(t *testing.T, db *DB, findings []Finding, good map[RecordKey]*crm.Reco
 			for _, err := range tx.BucketRecords(at.territory, at.bucket) {
 				t.Errorf("%s is not empty: %v", at, err)
 			}
-			for k, r := range good {
-				if (sumKey{r.Territory, k.digestBucket()}) == at {
+			for k, r := range originals {
+				if (digestBucketKey{r.Territory, k.digestBucket()}) == at {
 					if err := tx.Put(r); err != nil {
 						return err
 					}
@@ -348,20 +346,20 @@ func mend(t *testing.T, db *DB, findings []Finding, good map[RecordKey]*crm.Reco
 	}
 }
 
-// TestDropBucket drops buckets of a sound file and of one with damaged records:
-// Check finds nothing, and the count is right.
+// TestDropBucket drops buckets from an intact file and from one with corrupt records. The returned counts
+// must be right, and Check must find nothing.
 func TestDropBucket(t *testing.T) {
-	for _, damaged := range []bool{false, true} {
-		db := tradingBase(t)
-		good := liveRecords(t, db)
-		for k, r := range good {
-			if damaged && k.Entity >= 16 {
-				spoil(t, db, r)
+	for _, corrupt := range []bool{false, true} {
+		db := populatedBase(t)
+		originals := liveRecords(t, db)
+		for k, r := range originals {
+			if corrupt && k.Entity >= 16 {
+				corruptStoredRecord(t, db, r)
 			}
 		}
-		want := map[sumKey]int{}
-		for k, r := range good {
-			want[sumKey{r.Territory, k.digestBucket()}]++
+		want := map[digestBucketKey]int{}
+		for k, r := range originals {
+			want[digestBucketKey{r.Territory, k.digestBucket()}]++
 		}
 		for at, n := range want {
 			if at.territory < 16 {
@@ -377,39 +375,39 @@ func TestDropBucket(t *testing.T) {
 		}
 		checkBase(t, db)
 		if empty := DigestOf(new([DigestBuckets]Bucket)); digestOf(t, db, 16) != empty {
-			t.Error("the digest is not that of no records")
+			t.Error("the digest differs from that of an empty territory")
 		}
 	}
 }
 
-// TestMendSchema replaces the records that define an entity, one of which cannot
-// be read, in one transaction.
-func TestMendSchema(t *testing.T) {
-	db := tradingBase(t)
-	good, want := liveRecords(t, db), records(t, db)
+// TestRepairSchema repairs an unreadable metadata record by replacing its digest bucket in one
+// transaction.
+func TestRepairSchema(t *testing.T) {
+	db := populatedBase(t)
+	originals, want := liveRecords(t, db), dumpRecords(t, db)
 	var findings []Finding
-	for k, r := range good {
+	for k, r := range originals {
 		if k.Entity == crm.EntityField {
-			spoil(t, db, r)
-			findings, _ = scrubbed(t, db.file, 1000)
+			corruptStoredRecord(t, db, r)
+			findings, _ = scrubRound(t, db.file, 1000)
 			break
 		}
 	}
-	mend(t, db, findings, good)
+	repairBuckets(t, db, findings, originals)
 	checkBase(t, db)
-	if got := records(t, db); got != want {
+	if got := dumpRecords(t, db); got != want {
 		t.Error(cmp.Diff(want, got))
 	}
 }
 
 func TestRecomputeDigests(t *testing.T) {
-	db := tradingBase(t)
+	db := populatedBase(t)
 	want := rawDump(t, db.file)
-	raw(t, db, func(tx *Tx) error {
-		if err := tx.empty(bucketDigest); err != nil {
+	updateRaw(t, db, func(tx *Tx) error {
+		if err := tx.clearBucket(bucketDigest); err != nil {
 			return err
 		}
-		return errors.Join(tx.put(bucketDigest, sumKey{16, 3}.bytes(), Bucket{Count: 4}.Append(nil)), tx.put(bucketDigest, sumKey{17, 3}.bytes(), []byte("short")))
+		return errors.Join(tx.put(bucketDigest, digestBucketKey{16, 3}.bytes(), Bucket{Count: 4}.Append(nil)), tx.put(bucketDigest, digestBucketKey{17, 3}.bytes(), []byte("short")))
 	})
 	update(t, db, func(tx *Tx) error {
 		for territory := range tx.Territories() {
@@ -425,9 +423,9 @@ func TestRecomputeDigests(t *testing.T) {
 	}
 	for k, r := range liveRecords(t, db) {
 		if k.Entity == entityAccount {
-			spoil(t, db, r)
+			corruptStoredRecord(t, db, r)
 			if err := db.Update(func(tx *Tx) error { return tx.RecomputeDigests(r.Territory) }); crm.CodeOf(err) != crm.CodeCorrupt {
-				t.Errorf("RecomputeDigests over a damaged record: %v", err)
+				t.Errorf("RecomputeDigests with a corrupt record = %v, want code corrupt", err)
 			}
 			return
 		}

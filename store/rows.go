@@ -13,32 +13,32 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A space is one of the kinds of derived rows.
+// A space is a kind of derived row, such as index entries or search words. Each space has its own
+// top-level bucket.
 type space uint8
 
 const (
 	spaceIndex space = iota + 1
 	spaceRoots
-	spaceBuried
+	spaceTombstoneLinks
 	spaceWords
 	spaceFeed
-	spaceGone
-	spaceLeft
+	spaceTombstoneFeed
+	spaceMovedOut
 )
 
-// feedSpaces are the spaces of a territory's feed.
-var feedSpaces = [...]space{spaceFeed, spaceGone, spaceLeft}
+// feedSpaces are the spaces that together make up a territory's feed.
+var feedSpaces = [...]space{spaceFeed, spaceTombstoneFeed, spaceMovedOut}
 
 func (s space) bucket() bucket {
-	return [...]bucket{spaceIndex: bucketIndex, spaceRoots: bucketRoots, spaceBuried: bucketBuried, spaceWords: bucketWords,
-		spaceFeed: bucketFeed, spaceGone: bucketGone, spaceLeft: bucketLeft}[s]
+	return [...]bucket{spaceIndex: bucketIndex, spaceRoots: bucketRoots, spaceTombstoneLinks: bucketTombstoneLinks, spaceWords: bucketWords,
+		spaceFeed: bucketFeed, spaceTombstoneFeed: bucketTombstoneFeed, spaceMovedOut: bucketMovedOut}[s]
 }
 
-// A row is derived from one record and leads back to it: its key ends in
-// the record's id.
+// A row is an entry derived from one record. Its key ends with the record's ID.
 type row struct {
 	space space
-	index uint16 // of spaceIndex
+	index uint16 // index ID, for spaceIndex only
 	key   []byte
 	value []byte
 }
@@ -47,29 +47,28 @@ func compareRows(a, b row) int {
 	return cmp.Or(cmp.Compare(a.space, b.space), cmp.Compare(a.index, b.index), bytes.Compare(a.key, b.key))
 }
 
-// A rowMaker makes rows. The keys that it made stay valid.
+// A rowMaker builds rows. Their keys stay valid when it is reused.
 type rowMaker struct {
 	keys arena
-	seen map[string]bool // words of the record at hand
+	seen map[string]bool // words of the current record
 }
 
-// rowsOf returns the rows of the record under the definition e, sorted and
-// without repeats. A nil record has none, a deleted one only those by which a
-// restore of its parent finds it; without a definition a record has no more
-// than its root row.
+// rowsOf returns the rows of r under the entity definition e, sorted and without duplicates. A nil record
+// has none. A tombstone has only the rows needed to find it when its parent is restored. If e is nil, a
+// record has at most its root row.
 func rowsOf(e *crm.Entity, r *crm.Record) []row {
 	var m rowMaker
 	return m.appendRows(nil, e, r)
 }
 
-// appendRows appends what rowsOf returns.
+// appendRows appends the rows of r to out; see rowsOf.
 func (m *rowMaker) appendRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	start := len(out)
 	switch {
 	case r == nil || r.Deleted && e == nil:
 		return out
 	case r.Deleted:
-		out = m.buriedRows(out, e, r)
+		out = m.tombstoneRows(out, e, r)
 	default:
 		out = m.liveRows(out, e, r)
 	}
@@ -79,7 +78,7 @@ func (m *rowMaker) appendRows(out []row, e *crm.Entity, r *crm.Record) []row {
 
 func (m *rowMaker) liveRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	if !r.Root.IsZero() && r.Root != r.ID {
-		out = append(out, row{space: spaceRoots, key: m.keys.keep(appendRecordKey(append(m.keys.room(), r.Root[:]...), RecordKey{r.Entity, r.ID}))})
+		out = append(out, row{space: spaceRoots, key: m.keys.keep(appendRecordKey(append(m.keys.buffer(), r.Root[:]...), RecordKey{r.Entity, r.ID}))})
 	}
 	if e == nil {
 		return out
@@ -87,17 +86,17 @@ func (m *rowMaker) liveRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	return m.wordRows(m.indexRows(out, e, r), e, r)
 }
 
-func (m *rowMaker) buriedRows(out []row, e *crm.Entity, r *crm.Record) []row {
+func (m *rowMaker) tombstoneRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	for _, f := range e.Fields {
 		if parent := r.Value(f.ID).Link(); f.Kind == crm.Link && !parent.IsZero() {
-			out = append(out, row{space: spaceBuried, key: append(buriedPrefix(parent, f.ID, r.Entity), r.ID[:]...)})
+			out = append(out, row{space: spaceTombstoneLinks, key: append(tombstonePrefix(parent, f.ID, r.Entity), r.ID[:]...)})
 		}
 	}
 	return out
 }
 
-// buriedPrefix is what the rows of the tombstones of one parent begin with.
-func buriedPrefix(parent crm.RecordID, f crm.FieldID, e crm.EntityID) []byte {
+// tombstonePrefix returns the key prefix shared by the rows of one parent's tombstones.
+func tombstonePrefix(parent crm.RecordID, f crm.FieldID, e crm.EntityID) []byte {
 	b := binary.BigEndian.AppendUint16(append(make([]byte, 0, 36), parent[:]...), uint16(f))
 	return binary.BigEndian.AppendUint16(b, uint16(e))
 }
@@ -112,11 +111,11 @@ func (m *rowMaker) indexRows(out []row, e *crm.Entity, r *crm.Record) []row {
 func (m *rowMaker) rowsOfIndex(out []row, e *crm.Entity, x *crm.Index, r *crm.Record) []row {
 	if f := e.Field(x.Fields[0]); len(x.Fields) == 1 && f.Kind == crm.Choices {
 		for _, elem := range r.Value(f.ID).Set() {
-			out = append(out, m.indexRow(x.ID, crm.AppendKey(m.keys.room(), crm.ChoicesValue(elem)), r.ID))
+			out = append(out, m.indexRow(x.ID, crm.AppendKey(m.keys.buffer(), crm.ChoicesValue(elem)), r.ID))
 		}
 		return out
 	}
-	key := m.keys.room()
+	key := m.keys.buffer()
 	for _, name := range x.Fields {
 		key = crm.AppendKey(key, r.Value(e.Field(name).ID))
 	}
@@ -128,8 +127,8 @@ func (m *rowMaker) indexRow(index uint16, key []byte, id crm.RecordID) row {
 }
 
 var (
-	inTitle  = []byte{1}
-	notTitle = []byte{0}
+	inTitle    = []byte{1}
+	notInTitle = []byte{0}
 )
 
 func (m *rowMaker) wordRows(out []row, e *crm.Entity, r *crm.Record) []row {
@@ -148,22 +147,21 @@ func (m *rowMaker) wordRows(out []row, e *crm.Entity, r *crm.Record) []row {
 					continue
 				}
 				m.seen[w] = true
-				key := appendRecordKey(append(append(m.keys.room(), w...), 0), k)
+				key := appendRecordKey(append(append(m.keys.buffer(), w...), 0), k)
 				out = append(out, row{space: spaceWords, key: m.keys.keep(key), value: value})
 			}
 		}
 	}
 	add(true, inTitle)
-	add(false, notTitle)
+	add(false, notInTitle)
 	return out
 }
 
-// maxTextWords bounds the words by which a search finds one value: a long letter
-// is found by its beginning.
+// maxTextWords limits the words indexed per value, so only the beginning of a long email is searchable.
 const maxTextWords = 300
 
-// wordsOf returns the words by which a search finds the value. A telephone
-// number is found by its groups, by all its digits, and by the last ones.
+// wordsOf returns the search words of a value. A phone number is indexed by its digit groups, by the full
+// number and by its last digits.
 func wordsOf(v crm.Value) []string {
 	if v.IsNull() {
 		return nil
@@ -175,65 +173,64 @@ func wordsOf(v crm.Value) []string {
 	if e := v.E164(); e != "" {
 		words = append(words, e[1:])
 	}
-	if end := phoneEnd(v.Str()); end != "" {
-		words = append(words, end)
+	if suffix := phoneSuffix(v.Str()); suffix != "" {
+		words = append(words, suffix)
 	}
 	return words
 }
 
-// A rowTable is the derived rows of one file. What changes of them waits in
-// memory until rows of the same bucket are read or the transaction commits, and
-// then goes into the bucket in the order of the keys: bbolt splits pages only
-// when it commits, and rows that come in no order into a page that grows cost
-// time in proportion to the page each.
+// A rowTable manages the derived rows of one file. Changes are buffered until their bucket is read or the
+// transaction commits, and are then written in key order. bbolt splits pages only at commit, so each
+// out-of-order insert into a growing page would cost time proportional to the page's size.
 type rowTable struct {
 	t     *transaction
 	lists map[rowBucket]*rowList
-	err   error // of a bucket that could not be written before it was read
+	err   error // error from flushing a bucket before a read
 
 	rowMaker
-	old, now []row     // of replace
-	values   [2][]byte // of differs
+	old, updated []row     // scratch space for replace
+	values       [2][]byte // scratch space for fieldDiffers
 }
 
-// A rowBucket names a bucket of rows. entity and index are those of spaceIndex,
-// else 0.
+// A rowBucket identifies a bucket of rows. entity and index are 0 unless space is spaceIndex.
 type rowBucket struct {
 	space  space
 	index  uint16
 	entity crm.EntityID
 }
 
-// A rowList is a bucket of rows with the changes that wait.
+// A rowList is a bucket of rows with its buffered changes.
 type rowList struct {
-	table   *table // nil: not looked for, or not there
-	waiting []rowChange
+	table    *table // nil if the bucket is not open or does not exist
+	buffered []rowChange
 }
 
 // A rowChange puts or deletes a row.
 type rowChange struct {
-	head   uint64 // of key, for a quick comparison
-	at     uint32 // among those that wait: of two changes of a row the later counts
-	delete bool
-	key    []byte
-	value  []byte
+	keyHead  uint64 // first 8 bytes of key, for fast comparison
+	position uint32 // position in the buffer; the last change to a row wins
+	delete   bool
+	key      []byte
+	value    []byte
 }
 
-// sameRow reports whether the changes are of one row.
-func (c rowChange) sameRow(d rowChange) bool { return c.head == d.head && bytes.Equal(c.key, d.key) }
+// sameRow reports whether both changes apply to the same row.
+func (c rowChange) sameRow(d rowChange) bool {
+	return c.keyHead == d.keyHead && bytes.Equal(c.key, d.key)
+}
 
 func compareChanges(a, b rowChange) int {
-	if a.head != b.head {
-		return cmp.Compare(a.head, b.head)
+	if a.keyHead != b.keyHead {
+		return cmp.Compare(a.keyHead, b.keyHead)
 	}
 	if c := bytes.Compare(a.key, b.key); c != 0 {
 		return c
 	}
-	return cmp.Compare(a.at, b.at)
+	return cmp.Compare(a.position, b.position)
 }
 
-// head returns the first eight bytes of a key as a number that compares as they do.
-func head(key []byte) uint64 {
+// keyHead returns the first eight bytes of a key as an integer with the same sort order.
+func keyHead(key []byte) uint64 {
 	if len(key) >= 8 {
 		return binary.BigEndian.Uint64(key)
 	}
@@ -263,125 +260,125 @@ func (t *rowTable) list(s space, e crm.EntityID, index uint16) *rowList {
 
 func (t *rowTable) open(name rowBucket) *table {
 	if name.space != spaceIndex {
-		return t.t.top(name.space.bucket())
+		return t.t.topBucket(name.space.bucket())
 	}
-	return t.t.open(t.t.top(bucketIndex).Bucket(indexKey(name.entity, name.index)))
+	return t.t.newTable(t.t.topBucket(bucketIndex).Bucket(indexKey(name.entity, name.index)))
 }
 
-// bucket returns the bucket of the space for reading, nil if there are no rows.
-// Of spaceIndex it is that of the one index.
+// bucket flushes and returns the bucket of the space for reading, or nil if it does not exist. For
+// spaceIndex, e and index select the bucket.
 func (t *rowTable) bucket(s space, e crm.EntityID, index uint16) *table {
 	l := t.list(s, e, index)
-	if len(l.waiting) > 0 {
+	if len(l.buffered) > 0 {
 		t.err = errors.Join(t.err, t.write(rowBucket{s, index, e}, l))
 	}
 	return l.table
 }
 
-// flush writes all that waits.
+// flush writes all buffered changes.
 func (t *rowTable) flush() error {
 	err := t.err
 	for name, l := range t.lists {
-		if err == nil && len(l.waiting) > 0 {
+		if err == nil && len(l.buffered) > 0 {
 			err = t.write(name, l)
 		}
 	}
 	return err
 }
 
-// bulk is the number of waiting rows from which pages are left fuller: most of
-// them are new and next to each other.
-const bulk = 4096
+// bulkRows is the number of buffered rows from which a write fills pages more tightly, because most rows
+// of such a large write are new and adjacent.
+const bulkRows = 4096
 
-// write brings the changes of one bucket into it.
+// write applies the buffered changes of one bucket.
 func (t *rowTable) write(name rowBucket, l *rowList) (err error) {
 	if l.table == nil {
-		made, err := t.t.top(bucketIndex).CreateBucket(indexKey(name.entity, name.index))
+		created, err := t.t.topBucket(bucketIndex).CreateBucket(indexKey(name.entity, name.index))
 		if err != nil {
-			return t.t.f.failure("write rows", err)
+			return t.t.f.wrapError("write rows", err)
 		}
-		l.table = t.t.open(made)
+		l.table = t.t.newTable(created)
 	}
-	if name.space == spaceFeed || len(l.waiting) >= bulk {
-		l.table.FillPercent = fullPages
+	if name.space == spaceFeed || len(l.buffered) >= bulkRows {
+		l.table.FillPercent = sequentialFillPercent
 	}
-	slices.SortFunc(l.waiting, compareChanges)
-	for i, c := range l.waiting {
+	slices.SortFunc(l.buffered, compareChanges)
+	for i, c := range l.buffered {
 		switch {
-		case i+1 < len(l.waiting) && c.sameRow(l.waiting[i+1]):
-		case i > 0 && c.sameRow(l.waiting[i-1]) && l.table.holds(c):
-			// It was deleted and put again, as when a record is folded anew.
+		case i+1 < len(l.buffered) && c.sameRow(l.buffered[i+1]):
+		case i > 0 && c.sameRow(l.buffered[i-1]) && l.table.hasRow(c):
+			// The row was deleted and put back unchanged, as happens in a rebase.
 		case c.delete:
 			err = l.table.Delete(c.key)
 		default:
 			err = l.table.Put(c.key, c.value)
 		}
 		if err != nil {
-			return t.t.f.failure("write rows", err)
+			return t.t.f.wrapError("write rows", err)
 		}
 	}
-	l.waiting = nil
+	l.buffered = nil
 	return nil
 }
 
-// replace turns the rows of a record of entity e into others: those that was
-// has under the definition old into those that is has under now. Both records
-// may be nil.
-func (t *rowTable) replace(e crm.EntityID, old *crm.Entity, was *crm.Record, now *crm.Entity, is *crm.Record) error {
-	t.old, t.now = t.old[:0], t.now[:0]
-	if old == now && edited(was, is) {
-		t.makeEdited(now, was, is)
+// replace updates the rows of one record of entity e. It replaces the rows of before, built with the
+// entity definition old, by the rows of after, built with the entity definition updated. Either record may
+// be nil.
+func (t *rowTable) replace(e crm.EntityID, old *crm.Entity, before *crm.Record, updated *crm.Entity, after *crm.Record) error {
+	t.old, t.updated = t.old[:0], t.updated[:0]
+	if old == updated && onlyFieldsDiffer(before, after) {
+		t.buildChangedRows(updated, before, after)
 	} else {
-		t.old = t.appendRows(t.old, old, was)
-		t.now = t.appendRows(t.now, now, is)
+		t.old = t.appendRows(t.old, old, before)
+		t.updated = t.appendRows(t.updated, updated, after)
 	}
-	return t.change(e, t.old, t.now)
+	return t.applyRowDiff(e, t.old, t.updated)
 }
 
-// edited reports whether only fields may differ, of a live record.
-func edited(was, is *crm.Record) bool {
-	return was != nil && is != nil && !was.Deleted && !is.Deleted && was.Root == is.Root
+// onlyFieldsDiffer reports whether both records are live and have the same root.
+func onlyFieldsDiffer(before, after *crm.Record) bool {
+	return before != nil && after != nil && !before.Deleted && !after.Deleted && before.Root == after.Root
 }
 
-// makeEdited makes the rows that depend on a field whose value differs: most
-// edits change few fields, and rows cost more to make than values to compare.
-func (t *rowTable) makeEdited(e *crm.Entity, was, is *crm.Record) {
+// buildChangedRows builds only the rows that depend on a changed field. Most edits change few fields, and
+// comparing values is cheaper than building rows.
+func (t *rowTable) buildChangedRows(e *crm.Entity, before, after *crm.Record) {
 	if e == nil {
 		return
 	}
 	for i := range e.Indexes {
 		x := &e.Indexes[i]
-		if slices.ContainsFunc(x.Fields, func(name string) bool { return t.differs(e.Field(name).ID, was, is) }) {
-			t.old, t.now = t.rowsOfIndex(t.old, e, x, was), t.rowsOfIndex(t.now, e, x, is)
+		if slices.ContainsFunc(x.Fields, func(name string) bool { return t.fieldDiffers(e.Field(name).ID, before, after) }) {
+			t.old, t.updated = t.rowsOfIndex(t.old, e, x, before), t.rowsOfIndex(t.updated, e, x, after)
 		}
 	}
-	if slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.Search && t.differs(f.ID, was, is) }) {
-		t.old, t.now = t.wordRows(t.old, e, was), t.wordRows(t.now, e, is)
+	if slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.Search && t.fieldDiffers(f.ID, before, after) }) {
+		t.old, t.updated = t.wordRows(t.old, e, before), t.wordRows(t.updated, e, after)
 	}
 	slices.SortFunc(t.old, compareRows)
-	slices.SortFunc(t.now, compareRows)
+	slices.SortFunc(t.updated, compareRows)
 }
 
-// differs compares the values byte for byte: values that are equal may be spelled
-// in different words.
-func (t *rowTable) differs(f crm.FieldID, was, is *crm.Record) bool {
-	t.values[0] = crm.AppendValue(t.values[0][:0], was.Value(f))
-	t.values[1] = crm.AppendValue(t.values[1][:0], is.Value(f))
+// fieldDiffers reports whether field f differs between the two records. It compares the encodings, because
+// equal values can be spelled differently and so produce different search words.
+func (t *rowTable) fieldDiffers(f crm.FieldID, before, after *crm.Record) bool {
+	t.values[0] = crm.AppendValue(t.values[0][:0], before.Value(f))
+	t.values[1] = crm.AppendValue(t.values[1][:0], after.Value(f))
 	return !bytes.Equal(t.values[0], t.values[1])
 }
 
-// change turns the old rows of a record of entity e into the new ones and
-// writes only what differs. Both are sorted.
-func (t *rowTable) change(e crm.EntityID, old, now []row) error {
-	for len(old) > 0 || len(now) > 0 {
+// applyRowDiff writes the difference between the old and new rows of a record of entity e. Both lists must
+// be sorted.
+func (t *rowTable) applyRowDiff(e crm.EntityID, old, updated []row) error {
+	for len(old) > 0 || len(updated) > 0 {
 		c := 0
 		switch {
 		case len(old) == 0:
 			c = 1
-		case len(now) == 0:
+		case len(updated) == 0:
 			c = -1
 		default:
-			c = compareRows(old[0], now[0])
+			c = compareRows(old[0], updated[0])
 		}
 		var err error
 		switch {
@@ -389,13 +386,13 @@ func (t *rowTable) change(e crm.EntityID, old, now []row) error {
 			t.delete(e, old[0])
 			old = old[1:]
 		case c > 0:
-			err = t.put(e, now[0])
-			now = now[1:]
+			err = t.put(e, updated[0])
+			updated = updated[1:]
 		default:
-			if !bytes.Equal(old[0].value, now[0].value) {
-				err = t.put(e, now[0])
+			if !bytes.Equal(old[0].value, updated[0].value) {
+				err = t.put(e, updated[0])
 			}
-			old, now = old[1:], now[1:]
+			old, updated = old[1:], updated[1:]
 		}
 		if err != nil {
 			return err
@@ -404,67 +401,67 @@ func (t *rowTable) change(e crm.EntityID, old, now []row) error {
 	return nil
 }
 
-// put adds or replaces a row. Its key must not be changed from now on.
+// put adds or replaces a row. The caller must not modify its key afterward.
 func (t *rowTable) put(e crm.EntityID, r row) error {
 	if len(r.key) > bolt.MaxKeySize {
-		return t.t.f.failure("write rows", berrors.ErrKeyTooLarge)
+		return t.t.f.wrapError("write rows", berrors.ErrKeyTooLarge)
 	}
-	t.list(r.space, e, r.index).wait(rowChange{key: r.key, value: r.value})
+	t.list(r.space, e, r.index).enqueue(rowChange{key: r.key, value: r.value})
 	return nil
 }
 
 func (t *rowTable) delete(e crm.EntityID, r row) {
-	t.list(r.space, e, r.index).wait(rowChange{key: r.key, delete: true})
+	t.list(r.space, e, r.index).enqueue(rowChange{key: r.key, delete: true})
 }
 
-func (l *rowList) wait(c rowChange) {
-	c.head, c.at = head(c.key), uint32(len(l.waiting))
-	l.waiting = append(l.waiting, c)
+func (l *rowList) enqueue(c rowChange) {
+	c.keyHead, c.position = keyHead(c.key), uint32(len(l.buffered))
+	l.buffered = append(l.buffered, c)
 }
 
 // feedRow returns a row of one of the feedSpaces.
-func (t *rowTable) feedRow(s space, of crm.TerritoryID, rev crm.Rev, k RecordKey) row {
-	return row{space: s, key: t.keys.keep(appendFeedKey(t.keys.room(), of, rev, k))}
+func (t *rowTable) feedRow(s space, territory crm.TerritoryID, rev crm.Rev, k RecordKey) row {
+	return row{space: s, key: t.keys.keep(appendFeedKey(t.keys.buffer(), territory, rev, k))}
 }
 
-// clear removes all rows but those of the feed.
+// clear removes all rows except feed rows.
 func (t *rowTable) clear() error {
 	for name := range t.lists {
 		if !slices.Contains(feedSpaces[:], name.space) {
 			delete(t.lists, name)
 		}
 	}
-	for _, b := range []bucket{bucketIndex, bucketRoots, bucketBuried, bucketWords} {
-		if err := t.t.empty(b); err != nil {
+	for _, b := range []bucket{bucketIndex, bucketRoots, bucketTombstoneLinks, bucketWords} {
+		if err := t.t.clearBucket(b); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// An arena is memory for many small byte slices that live as long as the arena,
-// or longer.
+// An arena allocates many small byte slices from larger chunks. The slices may outlive the arena.
 type arena struct {
-	free []byte // its capacity is what is left of the chunk
-	size int    // of the chunk
+	free []byte // its capacity is the unused part of the current chunk
+	size int    // size of the current chunk
 }
 
 const (
-	minChunk = 1 << 10
-	maxChunk = 64 << 10
-	fewBytes = 256 // room for most keys
+	minChunk       = 1 << 10
+	maxChunk       = 64 << 10
+	minBufferBytes = 256 // room for most keys
 )
 
-// room returns an empty slice to append to, which keep then keeps.
-func (a *arena) room() []byte {
-	if cap(a.free) < fewBytes {
+// buffer returns an empty slice to append to and then pass to keep.
+func (a *arena) buffer() []byte {
+	if cap(a.free) < minBufferBytes {
 		a.size = min(max(2*a.size, minChunk), maxChunk)
 		a.free = make([]byte, 0, a.size)
 	}
 	return a.free
 }
 
-// keep returns b, which was appended to room and will not be changed.
+// keep marks the bytes of b as used and returns b. b must be the result of appending to the slice from
+// buffer, and must not be modified afterward.
 func (a *arena) keep(b []byte) []byte {
 	if len(b) <= cap(a.free) {
 		a.free = a.free[len(b):len(b)]
@@ -477,7 +474,7 @@ func (a *arena) clone(b []byte) []byte {
 	if len(b) > maxChunk/8 {
 		return bytes.Clone(b)
 	}
-	if len(b) > cap(a.room()) {
+	if len(b) > cap(a.buffer()) {
 		a.free, a.size = make([]byte, 0, maxChunk), maxChunk
 	}
 	return a.keep(append(a.free, b...))

@@ -12,10 +12,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// Rows wait in memory, and whoever reads them in the same transaction must find
-// them as if they did not.
+// Buffered rows must be visible to reads in the same transaction.
 func TestTx_ReadsRowsItWrote(t *testing.T) {
-	db := openCatalog(t)
+	db := openBaseWithSchema(t)
 	one, two := account(1, 16, 2, "One"), account(2, 16, 3, "Two")
 	setCell(one, accountCode, crm.TextValue("c1"))
 	update(t, db, func(tx *Tx) error {
@@ -64,7 +63,7 @@ func TestTx_ReadsRowsItWrote(t *testing.T) {
 				return err
 			}
 			if i%2 == 1 {
-				continue // two changes of a row may wait at once
+				continue // skip the read, so that two changes to a row are buffered together
 			}
 			if code("c1") != step.c1 || code("c2") != step.c2 {
 				t.Errorf("step %d: c1 is %s and c2 is %s", i, code("c1"), code("c2"))
@@ -82,14 +81,13 @@ func TestTx_ReadsRowsItWrote(t *testing.T) {
 	checkBase(t, db)
 }
 
-// Many rows of one bucket in one transaction, in no order, and most of them
-// twice: the last change counts.
+// When one transaction changes many rows repeatedly and in random order, the last change to each row wins.
 func TestTx_LastChangeOfARowCounts(t *testing.T) {
-	db := openCatalog(t)
+	db := openBaseWithSchema(t)
 	update(t, db, func(tx *Tx) error {
-		for n := range 3 * bulk {
-			k := n * 7919 % bulk
-			if err := tx.Put(account(k, 16, crm.Rev(2+n), fmt.Sprintf("Account %d of round %d", k, n/bulk))); err != nil {
+		for n := range 3 * bulkRows {
+			k := n * 7919 % bulkRows
+			if err := tx.Put(account(k, 16, crm.Rev(2+n), fmt.Sprintf("Account %d of round %d", k, n/bulkRows))); err != nil {
 				return err
 			}
 		}
@@ -99,18 +97,18 @@ func TestTx_LastChangeOfARowCounts(t *testing.T) {
 	read(t, db, openJournal(t), func(r *Reader) error {
 		hits, err := r.Search("account 4000", nil, 10)
 		if len(hits) != 1 || hits[0].Title != "Account 4000 of round 2" {
-			t.Errorf("%+v", hits)
+			t.Errorf("Search = %+v, want only the account from round 2", hits)
 		}
 		return err
 	})
 }
 
-// A Reader over a writable journal stays true while the journal is written.
+// A Reader over a writable journal transaction sees later overlay writes.
 func TestReader_FollowsOverlay(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
+	db, j := openBaseWithSchema(t), openJournal(t)
 	base := account(1, 16, 2, "Base")
 	put(t, db, base, deal(10, base, 2, "Old deal", 100))
-	updateJournal(t, j, func(jtx *JTx) error {
+	updateJournal(t, j, func(jtx *JournalTx) error {
 		return db.View(func(tx *Tx) error {
 			r, err := NewReader(tx, jtx)
 			if err != nil {
@@ -130,11 +128,11 @@ func TestReader_FollowsOverlay(t *testing.T) {
 				}
 				n, err := r.Count(entityDeal)
 				if err != nil || n != len(p.Records) {
-					t.Errorf("count %d of %d: %v", n, len(p.Records), err)
+					t.Errorf("Count = %d, want %d; error: %v", n, len(p.Records), err)
 				}
 				for _, rec := range p.Records {
-					far, _ := r.Title(entityAccount, rec.Value(dealAccount).Link())
-					out = append(out, rec.Value(dealName).Str()+" of "+far)
+					accountTitle, _ := r.Title(entityAccount, rec.Value(dealAccount).Link())
+					out = append(out, rec.Value(dealName).Str()+" of "+accountTitle)
 				}
 				slices.Sort(out)
 				return out
@@ -154,13 +152,13 @@ func TestReader_FollowsOverlay(t *testing.T) {
 				return err
 			}
 			want("New deal of Renamed", "Old deal of Renamed")
-			gone := deal(10, base, crm.Pending, "Old deal", 100)
-			gone.Deleted = true
-			if err := jtx.PutOverlay(s, gone); err != nil {
+			deleted := deal(10, base, crm.Pending, "Old deal", 100)
+			deleted.Deleted = true
+			if err := jtx.PutOverlay(s, deleted); err != nil {
 				return err
 			}
 			want("New deal of Renamed")
-			for _, k := range []RecordKey{{entityDeal, gone.ID}, {entityAccount, base.ID}, {entityDeal, recordID(11)}} {
+			for _, k := range []RecordKey{{entityDeal, deleted.ID}, {entityAccount, base.ID}, {entityDeal, recordID(11)}} {
 				if err := jtx.DropOverlay(s, k.Entity, k.ID); err != nil {
 					return err
 				}

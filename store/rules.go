@@ -7,112 +7,111 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A rule says what the entries of a bucket look like, each by itself.
-type rule struct {
-	bucket bucket
-	size   int  // of the key, names of nested buckets included; 0: any
-	sealed bool // the value carries a checksum
-	body   func(k, body []byte) error
+// A bucketRule validates the individual entries of a bucket.
+type bucketRule struct {
+	bucket      bucket
+	keySize     int  // key size, including the names of nested buckets; 0 for any size
+	checksummed bool // the value carries a checksum
+	checkBody   func(k, body []byte) error
 }
 
-// rules lists those of each kind of file. What stands in the index buckets only
-// the records can tell.
-var rules = map[kind][]rule{
+// bucketRules lists the rules for each kind of file. Index buckets have none, because they can be checked
+// only against the records.
+var bucketRules = map[fileKind][]bucketRule{
 	baseFile: {
-		{bucketState, 0, true, ofSize(8)},
-		{bucketMeta, 0, true, anyBody},
-		{bucketLive, keySize, true, isDeleted(false)},
-		{bucketDead, keySize, true, isDeleted(true)},
-		{bucketFeed, feedKeySize, false, empty},
-		{bucketGone, feedKeySize, false, empty},
-		{bucketLeft, feedKeySize, false, empty},
-		{bucketRoots, idSize + keySize, false, empty},
-		{bucketBuried, idSize + 2 + keySize, false, empty},
-		{bucketWords, 0, false, ofSize(1)},
-		{bucketDigest, 5, false, ofSize(bucketSize)},
-		{bucketCount, 2, false, ofSize(8)},
-		{bucketRefused, idSize, true, ofSize(idSize)},
+		{bucketState, 0, true, requireSize(8)},
+		{bucketMeta, 0, true, acceptAnyBody},
+		{bucketLive, recordKeySize, true, requireDeletedFlag(false)},
+		{bucketDead, recordKeySize, true, requireDeletedFlag(true)},
+		{bucketFeed, feedKeySize, false, requireEmptyBody},
+		{bucketTombstoneFeed, feedKeySize, false, requireEmptyBody},
+		{bucketMovedOut, feedKeySize, false, requireEmptyBody},
+		{bucketRoots, idSize + recordKeySize, false, requireEmptyBody},
+		{bucketTombstoneLinks, idSize + 2 + recordKeySize, false, requireEmptyBody},
+		{bucketWords, 0, false, requireSize(1)},
+		{bucketDigest, 5, false, requireSize(bucketSize)},
+		{bucketCount, 2, false, requireSize(8)},
+		{bucketRefused, idSize, true, requireSize(idSize)},
 		{bucketNode, 4, true, func(_, v []byte) error { _, err := decodeNodeState(0, v); return err }},
 		{bucketOutcome, 12, true, func(_, v []byte) error { _, err := decodeOutcome(v); return err }},
-		{bucketStage, 0, true, anyBody},
-		{bucketHistory, historyKeySize, true, aRecord},
-		{bucketKeys, len(crm.KeyID{}), true, aKeyRecord},
-		{bucketExpiry, expiryKeySize, false, empty},
+		{bucketStage, 0, true, acceptAnyBody},
+		{bucketHistory, historyKeySize, true, checkRecordBody},
+		{bucketIdempotency, len(crm.KeyID{}), true, checkIdempotencyEntry},
+		{bucketExpiry, expiryKeySize, false, requireEmptyBody},
 	},
 	journalFile: {
-		{bucketSelf, 0, true, anyBody},
-		{bucketMeta, 0, true, anyBody},
-		{bucketOutbox, 8, true, pending},
+		{bucketJournalState, 0, true, acceptAnyBody},
+		{bucketMeta, 0, true, acceptAnyBody},
+		{bucketOutbox, 8, true, checkOutboxEntry},
 		{bucketTail, 8, true, func(_, v []byte) error { _, err := decodeEntry(0, v); return err }},
-		{bucketOverlay, keySize, true, aRecord},
-		{bucketRoots, idSize + keySize, false, empty},
-		{bucketBuried, idSize + 2 + keySize, false, empty},
-		{bucketWords, 0, false, ofSize(1)},
-		{bucketTouch, keySize + 8, false, empty},
-		{bucketTouched, 8 + keySize, false, empty},
-		{bucketSeries, 0, true, ofSize(8)},
-		{bucketKeys, len(crm.KeyID{}), true, aKeyRecord},
-		{bucketExpiry, expiryKeySize, false, empty},
+		{bucketOverlay, recordKeySize, true, checkRecordBody},
+		{bucketRoots, idSize + recordKeySize, false, requireEmptyBody},
+		{bucketTombstoneLinks, idSize + 2 + recordKeySize, false, requireEmptyBody},
+		{bucketWords, 0, false, requireSize(1)},
+		{bucketTouch, recordKeySize + 8, false, requireEmptyBody},
+		{bucketTouched, 8 + recordKeySize, false, requireEmptyBody},
+		{bucketSeries, 0, true, requireSize(8)},
+		{bucketIdempotency, len(crm.KeyID{}), true, checkIdempotencyEntry},
+		{bucketExpiry, expiryKeySize, false, requireEmptyBody},
 	},
 }
 
-// ruleOf returns the rule for a bucket at the top of the file, nil if there is none.
-func ruleOf(k kind, top []byte) *rule {
-	for i, r := range rules[k] {
-		if string(r.bucket.top()) == string(top) {
-			return &rules[k][i]
+// bucketRuleOf returns the rule for a top-level bucket, or nil if there is none.
+func bucketRuleOf(k fileKind, top []byte) *bucketRule {
+	for i, r := range bucketRules[k] {
+		if string(r.bucket.topLevelName()) == string(top) {
+			return &bucketRules[k][i]
 		}
 	}
 	return nil
 }
 
-// check returns what is wrong with an entry. The key begins with the names of
-// the nested buckets around it.
-func (r *rule) check(k, v []byte) error {
-	if r.size != 0 && len(k) != r.size {
-		return fmt.Errorf("the key has %d bytes, not %d", len(k), r.size)
+// check validates an entry. k must be prefixed with the names of its enclosing nested buckets.
+func (r *bucketRule) check(k, v []byte) error {
+	if r.keySize != 0 && len(k) != r.keySize {
+		return fmt.Errorf("the key has %d bytes, not %d", len(k), r.keySize)
 	}
-	if r.sealed {
-		body, err := unseal(k, v)
+	if r.checksummed {
+		body, err := verifyChecksum(k, v)
 		if err != nil {
 			return err
 		}
 		v = body
 	}
-	return r.body(k, v)
+	return r.checkBody(k, v)
 }
 
-func pending(_, v []byte) error {
+func checkOutboxEntry(_, v []byte) error {
 	e, err := decodeEntry(0, v)
-	if err == nil && e.Withheld && e.Rev == 0 {
-		err = errors.New("the mutation is missing, and nobody else has it")
+	if err == nil && e.Redacted && e.Rev == 0 {
+		err = errors.New("the mutation is missing, and no other node has a copy")
 	}
 	return err
 }
 
-func aRecord(k, v []byte) error {
+func checkRecordBody(k, v []byte) error {
 	at := recordKeyAt(k)
 	_, err := crm.DecodeRecord(at.Entity, at.ID, v)
 	return err
 }
 
-func anyBody(_, _ []byte) error { return nil }
+func acceptAnyBody(_, _ []byte) error { return nil }
 
-func ofSize(n int) func(k, v []byte) error {
+func requireSize(n int) func(k, v []byte) error {
 	return func(_, v []byte) error {
 		if len(v) != n {
-			return errShort
+			return errWrongLength
 		}
 		return nil
 	}
 }
 
-var empty = ofSize(0)
+var requireEmptyBody = requireSize(0)
 
-func isDeleted(deleted bool) func(k, v []byte) error {
+func requireDeletedFlag(deleted bool) func(k, v []byte) error {
 	return func(_, v []byte) error {
-		if crm.EncodedDeleted(v) != deleted {
-			return fmt.Errorf("deleted is %v", !deleted)
+		if crm.IsEncodedTombstone(v) != deleted {
+			return fmt.Errorf("unexpected deleted flag %v", !deleted)
 		}
 		return nil
 	}

@@ -13,10 +13,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Schema returns the live schema. In a writable transaction it takes in the
-// metadata records changed so far and rebuilds the rows whose definition they
-// change, which costs time in proportion to the records concerned. If the
-// metadata does not form a schema the one before stands and Commit will fail.
+// Schema returns the current schema. In a writable transaction it first applies the metadata changes made
+// so far and rebuilds the affected rows, in time proportional to the affected records. If the metadata is
+// not a valid schema, it returns the previous schema and Commit will fail.
 func (tx *Tx) Schema() *crm.Schema {
 	if tx.schemaStale {
 		tx.schemaStale = false
@@ -25,33 +24,33 @@ func (tx *Tx) Schema() *crm.Schema {
 	return tx.schema
 }
 
-// SchemaErr returns why the metadata as changed in this transaction cannot be
-// committed, nil if it can.
+// SchemaErr returns the error that would prevent this transaction's metadata changes from being committed,
+// or nil.
 func (tx *Tx) SchemaErr() error {
 	tx.Schema()
 	return tx.schemaErr
 }
 
-func (tx *Tx) metadataChanged(e crm.EntityID) {
-	if e == crm.EntityEntity || e == crm.EntityField || e == crm.EntityRule || e == crm.EntityRight {
+func (tx *Tx) noteSchemaChange(e crm.EntityID) {
+	if e == crm.EntityEntity || e == crm.EntityField || e == crm.EntityRule || e == crm.EntityPermission {
 		tx.schemaStale = true
 	}
 }
 
-// loadSchema sets the schema of a transaction that begins.
+// loadSchema loads the schema at the start of a transaction.
 func (tx *Tx) loadSchema() (err error) {
 	tx.rows = rowTable{t: tx.transaction}
-	if tx.generation, err = tx.number(bucketState, "schema"); err != nil {
+	if tx.schemaGeneration, err = tx.number(bucketState, "schema"); err != nil {
 		return err
 	}
-	if tx.schema = tx.db.schemas.get(tx.generation); tx.schema != nil {
+	if tx.schema = tx.db.schemas.get(tx.schemaGeneration); tx.schema != nil {
 		return nil
 	}
 	if tx.schema, err = tx.buildSchema(); err != nil {
 		return err
 	}
 	if !tx.Writable() {
-		tx.db.schemas.put(tx.generation, tx.schema)
+		tx.db.schemas.put(tx.schemaGeneration, tx.schema)
 	}
 	return nil
 }
@@ -69,13 +68,13 @@ func (tx *Tx) buildSchema() (*crm.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	rights, err := collect(tx.Scan(crm.EntityRight))
+	permissions, err := collect(tx.Scan(crm.EntityPermission))
 	if err != nil {
 		return nil, err
 	}
-	s, err := crm.SchemaOf(entities, fields, append(rules, rights...)...)
+	s, err := crm.SchemaOf(entities, fields, append(rules, permissions...)...)
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.path, Message: "the metadata records do not form a schema", Err: err}
+		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.path, Message: "the metadata records do not form a valid schema", Err: err}
 	}
 	return s, nil
 }
@@ -92,73 +91,73 @@ func collect[T any](seq iter.Seq2[T, error]) ([]T, error) {
 }
 
 func (tx *Tx) reloadSchema() error {
-	now, err := tx.buildSchema()
+	updated, err := tx.buildSchema()
 	if err != nil {
 		return err
 	}
 	old := tx.schema
-	for _, e := range now.Entities {
+	for _, e := range updated.Entities {
 		if err := tx.reindex(e.ID, old.EntityByID(e.ID), e); err != nil {
 			return err
 		}
 	}
 	for _, e := range old.Entities {
-		if now.EntityByID(e.ID) == nil {
+		if updated.EntityByID(e.ID) == nil {
 			if err := tx.reindex(e.ID, e, nil); err != nil {
 				return err
 			}
 		}
 	}
-	tx.schema = now
-	tx.generation++
-	if err := tx.setNumber(bucketState, "schema", tx.generation); err != nil {
+	tx.schema = updated
+	tx.schemaGeneration++
+	if err := tx.setNumber(bucketState, "schema", tx.schemaGeneration); err != nil {
 		return err
 	}
-	return tx.setNumber(bucketState, "layout", rowLayout(now))
+	return tx.setNumber(bucketState, "layout", rowLayout(updated))
 }
 
 // reindex rewrites the rows of the entity's records from one definition to
 // another, either of which may be nil.
-func (tx *Tx) reindex(id crm.EntityID, old, now *crm.Entity) error {
-	if entityLayout(old) == entityLayout(now) {
+func (tx *Tx) reindex(id crm.EntityID, old, updated *crm.Entity) error {
+	if entityLayout(old) == entityLayout(updated) {
 		return nil
 	}
-	ranked := reranked(old, now)
-	old, now = apart(old, now)
-	for r, err := range tx.every(id) {
+	rerankedFields := fieldsWithChangedRank(old, updated)
+	old, updated = layoutDiff(old, updated)
+	for r, err := range tx.scanWithTombstones(id) {
 		if err != nil {
 			return err
 		}
-		if ranked != nil && !slices.ContainsFunc(ranked, func(f crm.FieldID) bool { return !r.Value(f).IsNull() }) {
+		if rerankedFields != nil && !slices.ContainsFunc(rerankedFields, func(f crm.FieldID) bool { return !r.Value(f).IsNull() }) {
 			continue
 		}
-		if err := tx.rows.replace(id, old, r, now, r); err != nil {
+		if err := tx.rows.replace(id, old, r, updated, r); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// replaceRows keeps the rows of one record right. Either may be nil.
-func (tx *Tx) replaceRows(old, now *crm.Record) error {
+// replaceRows updates the rows of one record. One of old and updated may be nil.
+func (tx *Tx) replaceRows(old, updated *crm.Record) error {
 	id := crm.EntityID(0)
-	if now != nil {
-		id = now.Entity
+	if updated != nil {
+		id = updated.Entity
 	} else {
 		id = old.Entity
 	}
 	e := tx.schema.EntityByID(id)
-	return tx.rows.replace(id, e, old, e, now)
+	return tx.rows.replace(id, e, old, e, updated)
 }
 
-// apart returns the two definitions with only that in which the rows of a record differ,
-// because it takes long to make them all for many records.
-func apart(old, now *crm.Entity) (*crm.Entity, *crm.Entity) {
-	if old == nil || now == nil {
-		return old, now
+// layoutDiff reduces both definitions to the parts that produce different rows, because rebuilding every
+// row of many records is slow.
+func layoutDiff(old, updated *crm.Entity) (*crm.Entity, *crm.Entity) {
+	if old == nil || updated == nil {
+		return old, updated
 	}
-	words := wordLayout(old) != wordLayout(now)
-	part := func(e, other *crm.Entity) *crm.Entity {
+	wordsChanged := wordLayout(old) != wordLayout(updated)
+	changedPart := func(e, other *crm.Entity) *crm.Entity {
 		out := *e
 		out.Indexes = slices.DeleteFunc(slices.Clone(e.Indexes), func(x crm.Index) bool {
 			return slices.ContainsFunc(other.Indexes, func(y crm.Index) bool { return indexLayout(e, x) == indexLayout(other, y) })
@@ -166,19 +165,20 @@ func apart(old, now *crm.Entity) (*crm.Entity, *crm.Entity) {
 		out.Fields = nil
 		for _, f := range e.Fields {
 			f := *f
-			if f.Search = f.Search && words; f.Search || f.Kind == crm.Link {
+			if f.Search = f.Search && wordsChanged; f.Search || f.Kind == crm.Link {
 				out.Fields = append(out.Fields, &f)
 			}
 		}
 		return &out
 	}
-	return part(old, now), part(now, old)
+	return changedPart(old, updated), changedPart(updated, old)
 }
 
-// reranked returns the fields whose words are found otherwise under the one definition
-// than under the other, if that is all in which rows differ, else nil.
-func reranked(old, now *crm.Entity) []crm.FieldID {
-	if old == nil || now == nil || indexesLayout(old) != indexesLayout(now) {
+// fieldsWithChangedRank returns the fields whose search rank (not searchable, searchable, or part of the
+// title) differs between the two definitions. It returns nil if either definition is nil or the indexes
+// differ too.
+func fieldsWithChangedRank(old, updated *crm.Entity) []crm.FieldID {
+	if old == nil || updated == nil || indexesLayout(old) != indexesLayout(updated) {
 		return nil
 	}
 	rank := func(e *crm.Entity, id crm.FieldID) int {
@@ -192,15 +192,15 @@ func reranked(old, now *crm.Entity) []crm.FieldID {
 		return 1
 	}
 	out := []crm.FieldID{}
-	for _, f := range slices.Concat(old.Fields, now.Fields) {
-		if rank(old, f.ID) != rank(now, f.ID) {
+	for _, f := range slices.Concat(old.Fields, updated.Fields) {
+		if rank(old, f.ID) != rank(updated, f.ID) {
 			out = append(out, f.ID)
 		}
 	}
 	return out
 }
 
-// entityLayout spells what of a definition decides which rows a record has.
+// entityLayout encodes the parts of a definition that determine a record's rows.
 func entityLayout(e *crm.Entity) string {
 	if e == nil {
 		return ""
@@ -238,13 +238,12 @@ func wordLayout(e *crm.Entity) string {
 	return string(b)
 }
 
-// rowVersion numbers the derivation of rows in rows.go together with the keys
-// and words of package crm. Raise it when they change: files then rebuild their
-// rows when they are opened. History: 1, the first; 2, the last digits of telephone
-// numbers.
+// rowVersion is the version of the code that derives rows from records: rows.go and the index keys and
+// search words of package crm. Increment it when that code produces different rows, so that files rebuild
+// their rows when opened. Version 2 added phone number suffixes.
 const rowVersion = 2
 
-// rowLayout is a fingerprint of all that decides which rows a file has.
+// rowLayout returns a fingerprint of everything that determines a file's rows.
 func rowLayout(s *crm.Schema) uint64 {
 	h := fnv.New64a()
 	binary.Write(h, binary.BigEndian, uint32(rowVersion))
@@ -254,12 +253,12 @@ func rowLayout(s *crm.Schema) uint64 {
 	return h.Sum64()
 }
 
-// upgradeRows rebuilds all rows if another version of the program, with other
-// indexes on the entities built into it, wrote the file.
+// upgradeRows rebuilds all derived rows if the file was written by a binary with different indexes on the
+// built-in entities.
 func (db *DB) upgradeRows() error {
-	follow := false
-	err := db.View(func(tx *Tx) (err error) { follow, err = tx.rowsFollow(); return err })
-	if err != nil || follow {
+	current := false
+	err := db.View(func(tx *Tx) (err error) { current, err = tx.rowsCurrent(); return err })
+	if err != nil || current {
 		return err
 	}
 	return db.Update(func(tx *Tx) error {
@@ -267,7 +266,7 @@ func (db *DB) upgradeRows() error {
 			return err
 		}
 		for _, e := range tx.entities() {
-			for r, err := range tx.every(e) {
+			for r, err := range tx.scanWithTombstones(e) {
 				if err != nil {
 					return err
 				}
@@ -280,22 +279,21 @@ func (db *DB) upgradeRows() error {
 	})
 }
 
-// rowsFollow reports whether the rows are those that this version of the program
-// derives from the schema.
-func (tx *Tx) rowsFollow() (bool, error) {
+// rowsCurrent reports whether the stored rows match the layout that this binary derives from the schema.
+func (tx *Tx) rowsCurrent() (bool, error) {
 	layout, err := tx.number(bucketState, "layout")
 	return err == nil && layout == rowLayout(tx.schema), err
 }
 
-// entities returns the ids of the entities that have, or had, records.
+// entities returns the IDs of the entities that have, or had, records.
 func (tx *Tx) entities() []crm.EntityID {
 	seen := map[crm.EntityID]bool{}
 	for _, b := range []bucket{bucketLive, bucketDead} {
-		c := tx.top(b).Cursor()
+		c := tx.topBucket(b).Cursor()
 		for k, _ := c.Seek(nil); len(k) >= 2; {
 			e := crm.EntityID(binary.BigEndian.Uint16(k))
 			seen[e] = true
-			next := after(entityKey(e))
+			next := prefixEnd(entityKey(e))
 			if next == nil {
 				break
 			}
@@ -305,16 +303,16 @@ func (tx *Tx) entities() []crm.EntityID {
 	return slices.Sorted(maps.Keys(seen))
 }
 
-// every yields the live records of the entity and then its tombstones.
-func (tx *Tx) every(e crm.EntityID) iter.Seq2[*crm.Record, error] {
+// scanWithTombstones yields the live records of the entity and then its tombstones.
+func (tx *Tx) scanWithTombstones(e crm.EntityID) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		for r, err := range tx.Scan(e) {
 			if !yield(r, err) || err != nil {
 				return
 			}
 		}
-		c := newRowCursor(source{bucket: tx.top(bucketDead)}, prefixRange(entityKey(e)), false)
-		for ; len(c.key) == keySize; c.next() {
+		c := newRowCursor(rowSource{bucket: tx.topBucket(bucketDead)}, prefixRange(entityKey(e)), false)
+		for ; len(c.key) == recordKeySize; c.next() {
 			s, err := tx.decode(recordKeyAt(c.key), c.value, true)
 			if !yield(s.record, err) || err != nil {
 				return

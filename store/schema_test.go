@@ -9,15 +9,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// TestSchemaChangeRebuildsRows defines an entity after its records arrived, then
-// adds indexes, then takes them away.
+// TestSchemaChangeRebuildsRows defines an entity after its records are stored, then adds indexes and
+// removes them again.
 func TestSchemaChangeRebuildsRows(t *testing.T) {
 	db := openBase(t)
 	a := account(1, 16, 2, "Häusler")
 	d := deal(2, a, 2, "First", 100)
 	dead := deal(3, a, 2, "Dead", 100)
 	dead.Deleted = true
-	put(t, db, a, d, dead) // of entities not defined yet
+	put(t, db, a, d, dead) // their entities are not defined yet
 	checkBase(t, db)
 	search := func(text string, want int) {
 		t.Helper()
@@ -35,13 +35,13 @@ func TestSchemaChangeRebuildsRows(t *testing.T) {
 		})
 	}
 	search("hausler", 0)
-	put(t, db, append(metadata(3, accountEntity()), metadata(3, dealEntity())...)...)
+	put(t, db, append(metadataRecords(3, accountEntity()), metadataRecords(3, dealEntity())...)...)
 	search("hausler", 1)
 	view(t, db, func(tx *Tx) error {
 		e := tx.Schema().Entity("deal")
-		tombs, err := collect(tx.Deleted(crm.Child{Entity: e, Field: e.Field("account")}, a.ID))
-		if len(tombs) != 1 || err != nil {
-			t.Errorf("Deleted = %v, %v", tombs, err)
+		tombstones, err := collect(tx.Deleted(crm.Child{Entity: e, Field: e.Field("account")}, a.ID))
+		if len(tombstones) != 1 || err != nil {
+			t.Errorf("Deleted = %v, %v", tombstones, err)
 		}
 		return nil
 	})
@@ -49,7 +49,7 @@ func TestSchemaChangeRebuildsRows(t *testing.T) {
 	changed := accountEntity()
 	changed.Fields[0].Search, changed.Fields[3].Indexed = false, true
 	changed.Indexes = []crm.Index{{ID: 4, Fields: []string{"city", "name"}}}
-	put(t, db, metadata(4, changed)...)
+	put(t, db, metadataRecords(4, changed)...)
 	search("hausler", 0)
 	view(t, db, func(tx *Tx) error {
 		if x := indexOn(tx.Schema().Entity("account"), tx.Schema().Entity("account").Field("city")); x == nil {
@@ -57,14 +57,13 @@ func TestSchemaChangeRebuildsRows(t *testing.T) {
 		}
 		return nil
 	})
-	put(t, db, metadata(5, accountEntity())...)
+	put(t, db, metadataRecords(5, accountEntity())...)
 	search("hausler", 1)
 }
 
-// TestSchemaChangesAtRandom has the rows that a change leaves compared with those that
-// follow from the records.
+// TestSchemaChangesAtRandom checks that the rows match the records after each random schema change.
 func TestSchemaChangesAtRandom(t *testing.T) {
-	db := openCatalog(t)
+	db := openBaseWithSchema(t)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	var all []*crm.Record
 	for n := range 60 {
@@ -95,20 +94,20 @@ func TestSchemaChangesAtRandom(t *testing.T) {
 			e.Indexes = []crm.Index{{ID: 1 + uint16(rnd.IntN(2)), Fields: []string{e.Fields[1+3*rnd.IntN(2)].Name, "name"}}}
 		}
 		if e.ID == entityAccount {
-			e.Indexes = nil // tags cannot be indexed with others
+			e.Indexes = nil // tags cannot be part of a composite index
 		}
-		put(t, db, metadata(rev, e)...)
+		put(t, db, metadataRecords(rev, e)...)
 		checkBase(t, db)
 	}
 }
 
-// TestSchemaWithinTransaction sees a change at once, and none of it after a
+// TestSchemaWithinTransaction checks that a schema change is visible immediately and is undone by a
 // rollback.
 func TestSchemaWithinTransaction(t *testing.T) {
 	db := openBase(t)
-	undone := errors.New("undone")
+	errRollback := errors.New("undone")
 	err := db.Update(func(tx *Tx) error {
-		for _, r := range metadata(2, accountEntity()) {
+		for _, r := range metadataRecords(2, accountEntity()) {
 			if err := tx.Put(r); err != nil {
 				return err
 			}
@@ -116,19 +115,19 @@ func TestSchemaWithinTransaction(t *testing.T) {
 		if tx.Schema().Entity("account") == nil || tx.Schema().Version != 2 {
 			t.Error("the transaction does not see its own schema")
 		}
-		return undone
+		return errRollback
 	})
-	if !errors.Is(err, undone) {
+	if !errors.Is(err, errRollback) {
 		t.Fatal(err)
 	}
 	view(t, db, func(tx *Tx) error {
 		if tx.Schema().Entity("account") != nil {
-			t.Error("a schema outlived its rollback")
+			t.Error("the schema change is still visible after the rollback")
 		}
 		return nil
 	})
 	err = db.Update(func(tx *Tx) error {
-		if err := tx.Put(metadata(2, accountEntity())[1]); err != nil { // a field without its entity
+		if err := tx.Put(metadataRecords(2, accountEntity())[1]); err != nil { // a field without its entity
 			return err
 		}
 		if tx.SchemaErr() == nil {
@@ -137,18 +136,18 @@ func TestSchemaWithinTransaction(t *testing.T) {
 		return nil
 	})
 	if crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("Commit of metadata that is no schema: %v", err)
+		t.Errorf("Commit of invalid metadata: %v", err)
 	}
 	checkBase(t, db)
 }
 
-// TestUpgradeRebuildsRows opens a file whose rows another version wrote. Read-only, as
-// a backup or the files of a stopped master are checked, it is no damage.
+// TestUpgradeRebuildsRows opens a file whose rows were written by another version. A read-only check, as
+// used for backups and stopped masters, must not report them as corrupt.
 func TestUpgradeRebuildsRows(t *testing.T) {
-	path := smallBase(t)
+	path := createSmallBase(t)
 	db := openBaseAt(t, path)
 	update(t, db, func(tx *Tx) error {
-		return errors.Join(tx.empty(bucketWords), tx.empty(bucketIndex), tx.setNumber(bucketState, "layout", 1))
+		return errors.Join(tx.clearBucket(bucketWords), tx.clearBucket(bucketIndex), tx.setNumber(bucketState, "layout", 1))
 	})
 	db.Close()
 	db, err := Open(path, Options{ReadOnly: true})
@@ -183,7 +182,7 @@ func TestNumbersAndCodes(t *testing.T) {
 	put(t, db, territory(1, 16), territory(2, 40), territory(3, 17))
 	next(crm.EntityTerritory, 41)
 	update(t, db, func(tx *Tx) error { _, err := tx.Drop(crm.EntityTerritory, recordID(2)); return err })
-	next(crm.EntityTerritory, 41) // numbers are never given twice
+	next(crm.EntityTerritory, 41) // numbers are never reused
 	view(t, db, func(tx *Tx) error {
 		for code, want := range map[string]crm.TerritoryID{"DE-16": 16, "de-17": 17, "DE-40": 0, "DE-1": 0, "shared": crm.Shared, "headoffice": crm.HeadOffice, "": 0} {
 			got, ok, err := tx.TerritoryByCode(code)
@@ -192,23 +191,23 @@ func TestNumbersAndCodes(t *testing.T) {
 			}
 		}
 		if _, err := tx.NextNumber(entityAccount); err == nil {
-			t.Error("accounts have numbers")
+			t.Error("NextNumber succeeded for accounts, want an error")
 		}
 		return nil
 	})
 }
 
-// TestLookup finds unique values by their folded form, long ones too.
+// TestLookup checks that unique values, including long ones, are found ignoring case and accents.
 func TestLookup(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
-	long := func(end string) string {
+	db, j := openBaseWithSchema(t), openJournal(t)
+	longCode := func(suffix string) string {
 		s := "x"
 		for len(s) < 120 {
 			s += "yz"
 		}
-		return s + end
+		return s + suffix
 	}
-	codes := []string{"Häusler-1", long("a"), long("b"), "taken"}
+	codes := []string{"Häusler-1", longCode("a"), longCode("b"), "taken"}
 	var all []*crm.Record
 	for n, code := range codes {
 		r := account(n, 16, 2, "A")
@@ -218,14 +217,14 @@ func TestLookup(t *testing.T) {
 	put(t, db, all...)
 	moved := account(3, 16, crm.Pending, "A")
 	setCell(moved, accountCode, crm.TextValue("moved"))
-	updateJournal(t, j, func(tx *JTx) error {
+	updateJournal(t, j, func(tx *JournalTx) error {
 		var s *crm.Schema
 		view(t, db, func(tx *Tx) error { s = tx.Schema(); return nil })
 		return tx.PutOverlay(s, moved)
 	})
 	read(t, db, j, func(r *Reader) error {
 		e := r.Schema().Entity("account")
-		for code, want := range map[string]int{"hausler-1": 0, "HÄUSLER-1": 0, long("b"): 2, long("a"): 1, long("c"): -1, "taken": -1, "moved": 3, "": -1} {
+		for code, want := range map[string]int{"hausler-1": 0, "HÄUSLER-1": 0, longCode("b"): 2, longCode("a"): 1, longCode("c"): -1, "taken": -1, "moved": 3, "": -1} {
 			id, ok, err := r.Lookup(e, e.Field("code"), crm.TextValue(code))
 			if err != nil || ok != (want >= 0) || ok && id != recordID(want) {
 				t.Errorf("Lookup(%.20q) = %v, %v, %v, want %d", code, id, ok, err, want)

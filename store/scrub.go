@@ -12,64 +12,61 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Scrub verifies a part of the file, so that damage is found before somebody
-// needs the bytes. from is nil for the first part, then what the call before
-// returned; next is nil when all of the file was seen. The steps of a round may
-// lie as far apart as one likes, and the file may be written and exchanged
-// between them: each step looks at the state of the file as it begins.
+// Scrub verifies part of the file, to find corruption before the data is needed. Each call is one step of
+// a round, which covers the whole file. To start a round, pass nil as from; to continue it, pass the next
+// that the previous call returned. next is nil when the round is complete. Each step uses a new snapshot,
+// so steps may be any time apart and the file may be written or replaced between them.
 //
-// budget, at least 1, bounds a step: it ends after that many entries, which hold
-// a read transaction open for about a microsecond each. Of the digest of a
-// territory a step does at least one bucket, for which it walks the keys of the
-// territory's feed, about 50 ns a record.
+// budget (at least 1) is the number of entries to check in this step. A read transaction stays open for
+// about 1 µs per entry. A step that checks a digest covers at least one digest bucket and scans the
+// territory's feed keys, at about 50 ns per record.
 //
-// A round checks the structure of all pages with the size of keys and the
-// checksum of values in every bucket, and then, in a base file, that each bucket
-// of the digest of each territory is the sum of its records. Damage is a
-// Finding, and what lies behind it is looked at all the same; but after a
-// Finding in "page" the digests are left out, since such a file is replaced and
-// not mended. Index rows, markers and the like have no checksum; whether they fit
-// the records only Check tells. The error is that of ctx or of the file system;
-// next is then where to go on.
+// A round checks the structure of all pages and the key sizes and value checksums in every bucket. In a
+// base file it then checks that each digest bucket matches its records. Corruption is reported as a
+// Finding and the scrub continues past it. After a Finding whose Bucket is "page", digests are skipped,
+// because a file with a corrupt page is replaced instead of repaired. Index rows, move-out markers and
+// similar rows have no checksum, and only Check compares them with the records. An error comes from ctx or
+// the file system; next is then the position to resume from.
 //
-// It reads through the cache of the operating system, as everybody does: a bad
-// sector under a page in the cache is found once the page has left it.
+// Scrub reads through the operating system's page cache, so a bad sector under a cached page is found only
+// after that page is evicted.
 func (f *file) Scrub(ctx context.Context, from []byte, budget int) (next []byte, findings []Finding, err error) {
 	t, err := f.begin(false)
 	if err != nil {
 		return from, nil, err
 	}
 	defer t.Rollback()
-	s := &scrub{checker: checker{ctx: ctx, t: t}, left: max(budget, 1)}
-	at := parsePosition(from)
-	for err == nil && s.left > 0 && at.phase != scrubDone {
-		at, err = s.step(at)
+	s := &scrubStep{checker: checker{ctx: ctx, t: t}, budget: max(budget, 1)}
+	at := parseScrubPosition(from)
+	for err == nil && s.budget > 0 && at.phase != scrubDone {
+		at, err = s.runPhase(at)
 	}
-	if errors.Is(err, errEnough) { // of a file as bad as that the rest does not matter
+	if errors.Is(err, errStopCheck) { // too many findings; the rest of the file no longer matters
 		at.phase = scrubDone
 	}
-	findings, err = s.done(err)
+	findings, err = s.finish(err)
 	return at.append(nil), findings, err
 }
 
 // The phases of a round.
 const (
-	scrubEntries byte = iota + 1
-	scrubTorn         // as scrubEntries, but a page is damaged: bbolt may lose its way in the file
+	scrubEntries        byte = iota + 1
+	scrubEntriesCorrupt      // like scrubEntries, but a corrupt page was found, so bbolt cannot safely read the file
 	scrubDigests
 	scrubDone
 )
 
-// A position is where a step of Scrub begins.
-type position struct {
+// A scrubPosition is where a step of Scrub begins.
+type scrubPosition struct {
 	phase byte
-	path  [][]byte // scrubEntries, scrubTorn: names of nested buckets and a key; nil: the first
-	sum   sumKey   // scrubDigests: the first that is not checked
+	path  [][]byte        // in the entry phases, names of nested buckets and a key; nil for the beginning
+	sum   digestBucketKey // in scrubDigests, the first digest bucket that has not been checked
 }
 
-// append appends the position as Scrub gives it out: phase:1, then size:2 name
-// for each of path, or the territory:4 bucket:1 of sum.
-func (p position) append(dst []byte) []byte {
+// append encodes the position as Scrub returns it. One byte holds the phase. In the entry phases, each
+// element of path follows, prefixed with its 2-byte length. In scrubDigests, the territory (4 bytes) and
+// digest bucket (1 byte) follow.
+func (p scrubPosition) append(dst []byte) []byte {
 	if p.phase == scrubDone {
 		return nil
 	}
@@ -83,16 +80,16 @@ func (p position) append(dst []byte) []byte {
 	return dst
 }
 
-// parsePosition reads what append wrote; anything else is the start of a round.
-func parsePosition(b []byte) position {
-	start := position{phase: scrubEntries}
+// parseScrubPosition decodes the output of append. Invalid input gives the start of a round.
+func parseScrubPosition(b []byte) scrubPosition {
+	start := scrubPosition{phase: scrubEntries}
 	switch {
 	case len(b) == 6 && b[0] == scrubDigests:
-		return position{phase: scrubDigests, sum: sumKey{territoryAt(b[1:]), b[5]}}
-	case len(b) == 0 || b[0] != scrubEntries && b[0] != scrubTorn:
+		return scrubPosition{phase: scrubDigests, sum: digestBucketKey{territoryAt(b[1:]), b[5]}}
+	case len(b) == 0 || b[0] != scrubEntries && b[0] != scrubEntriesCorrupt:
 		return start
 	}
-	p := position{phase: b[0]}
+	p := scrubPosition{phase: b[0]}
 	for b = b[1:]; len(b) >= 2; {
 		n := int(binary.BigEndian.Uint16(b))
 		if b = b[2:]; n > len(b) {
@@ -103,46 +100,46 @@ func parsePosition(b []byte) position {
 	return p
 }
 
-// A scrub is one step of a round.
-type scrub struct {
+// A scrubStep holds the state of one call of Scrub.
+type scrubStep struct {
 	checker
-	left int // of the budget
+	budget int // entries left to check in this step
 }
 
-// step returns where the next one begins, which is at after an error.
-func (s *scrub) step(at position) (position, error) {
+// runPhase continues the phase of the position at and returns the next position. On error it returns at.
+func (s *scrubStep) runPhase(at scrubPosition) (scrubPosition, error) {
 	if at.phase == scrubDigests {
-		return s.digests(at)
+		return s.checkDigests(at)
 	}
-	return s.entries(at)
+	return s.checkEntries(at)
 }
 
-// errPause ends a walk because the budget is used up.
-var errPause = errors.New("pause")
+// errBudgetExhausted ends a page walk because the step's budget is used up.
+var errBudgetExhausted = errors.New("pause")
 
-// entries checks pages and entries from a position on.
-func (s *scrub) entries(at position) (position, error) {
-	f, w, err := s.t.walk()
+// checkEntries checks pages and entries, starting at the position.
+func (s *scrubStep) checkEntries(at scrubPosition) (scrubPosition, error) {
+	f, w, err := s.t.openPageWalk()
 	if err != nil {
 		return at, err
 	}
 	defer f.Close()
 	var top string
-	var rule *rule // of top
+	var rule *bucketRule // the validation rule for the top-level bucket named top
 	var key []byte
 	next := at
 	w.from = at.path
 	w.visit = func(path [][]byte, k, v []byte) error {
-		if s.left == 0 {
+		if s.budget == 0 {
 			next.path = clonePath(path, k)
-			return errPause
+			return errBudgetExhausted
 		}
-		s.left--
-		if len(path) == 0 { // bbolt has only buckets at the top
-			return s.found(bucketFormat, fmt.Sprintf("%x", k), "it is in no bucket")
+		s.budget--
+		if len(path) == 0 { // bbolt allows only buckets at the top level
+			return s.reportf(bucketFormat, fmt.Sprintf("%x", k), "the key is outside any bucket")
 		}
 		if string(path[0]) != top {
-			top, rule = string(path[0]), ruleOf(s.t.f.kind, path[0])
+			top, rule = string(path[0]), bucketRuleOf(s.t.f.kind, path[0])
 		}
 		if rule == nil {
 			return s.ctx.Err()
@@ -151,21 +148,21 @@ func (s *scrub) entries(at position) (position, error) {
 		for _, name := range path[1:] {
 			key = append(key, name...)
 		}
-		return s.entry(rule, append(key, k...), v)
+		return s.checkEntry(rule, append(key, k...), v)
 	}
-	w.damaged = func(path [][]byte, keys span, err error) error {
-		next.phase = scrubTorn
-		return s.page(path, keys, err)
+	w.onCorrupt = func(path [][]byte, keys pageKeyRange, err error) error {
+		next.phase = scrubEntriesCorrupt
+		return s.reportCorruptSubtree(path, keys, err)
 	}
 	switch err := w.run(); {
-	case errors.Is(err, errPause):
+	case errors.Is(err, errBudgetExhausted):
 		return next, nil
 	case err != nil:
 		return at, err
 	case s.t.f.kind == baseFile && next.phase == scrubEntries:
-		return position{phase: scrubDigests}, nil
+		return scrubPosition{phase: scrubDigests}, nil
 	}
-	return position{phase: scrubDone}, nil
+	return scrubPosition{phase: scrubDone}, nil
 }
 
 func clonePath(path [][]byte, key []byte) [][]byte {
@@ -176,19 +173,19 @@ func clonePath(path [][]byte, key []byte) [][]byte {
 	return out
 }
 
-func (s *scrub) entry(r *rule, k, v []byte) error {
+func (s *scrubStep) checkEntry(r *bucketRule, k, v []byte) error {
 	err := r.check(k, v)
 	if err == nil {
 		return s.ctx.Err()
 	}
-	if len(k) == keySize && r.size == keySize {
-		return s.foundIn(0, r.bucket, recordKeyAt(k), "%v", err)
+	if len(k) == recordKeySize && r.keySize == recordKeySize {
+		return s.reportRecordf(0, r.bucket, recordKeyAt(k), "%v", err)
 	}
-	return s.found(r.bucket, fmt.Sprintf("%x", k), "%v", err)
+	return s.reportf(r.bucket, fmt.Sprintf("%x", k), "%v", err)
 }
 
-// page reports a part of the tree that cannot be walked.
-func (s *scrub) page(path [][]byte, keys span, err error) error {
+// reportCorruptSubtree reports a part of the tree that cannot be walked.
+func (s *scrubStep) reportCorruptSubtree(path [][]byte, keys pageKeyRange, err error) error {
 	item := fmt.Sprintf("from key %x", keys.lo)
 	for i := len(path) - 1; i > 0; i-- {
 		item = fmt.Sprintf("%x %s", path[i], item)
@@ -199,11 +196,12 @@ func (s *scrub) page(path [][]byte, keys span, err error) error {
 	return s.report(Finding{Bucket: "page", Item: item, Detail: err.Error()})
 }
 
-// digests checks some of the digest of the first territory from a position on.
-func (s *scrub) digests(at position) (position, error) {
-	next := position{phase: scrubDone}
-	err := s.t.f.guard(func() error {
-		tx := &Tx{transaction: s.t, rows: rowTable{t: s.t}} // without a schema, which may be damaged
+// checkDigests checks as many digest buckets as the budget allows, in the first territory at or after the
+// position.
+func (s *scrubStep) checkDigests(at scrubPosition) (scrubPosition, error) {
+	next := scrubPosition{phase: scrubDone}
+	err := s.t.f.recoverCorruption(func() error {
+		tx := &Tx{transaction: s.t, rows: rowTable{t: s.t}} // skip loading the schema, which may be corrupt
 		t, ok := tx.firstTerritory(at.sum.territory)
 		if !ok {
 			return nil
@@ -212,9 +210,9 @@ func (s *scrub) digests(at position) (position, error) {
 		if t == at.sum.territory {
 			from = int(at.sum.bucket)
 		}
-		to := min(from+max(1, s.left/int(tx.perBucket(t)+1)), DigestBuckets)
-		next = behind(t, to)
-		return s.sums(tx, t, from, to)
+		to := min(from+max(1, s.budget/int(tx.recordsPerBucket(t)+1)), DigestBuckets)
+		next = digestPosition(t, to)
+		return s.checkSums(tx, t, from, to)
 	})
 	if crm.CodeOf(err) == crm.CodeCorrupt {
 		err = s.report(Finding{Bucket: "page", Item: fmt.Sprintf("digest of territory %d", at.sum.territory), Detail: err.Error()})
@@ -225,23 +223,23 @@ func (s *scrub) digests(at position) (position, error) {
 	return next, nil
 }
 
-// behind returns the position behind the buckets of t below to.
-func behind(t crm.TerritoryID, to int) position {
+// digestPosition returns the position of the given digest bucket in territory t, or the start of the next
+// territory if t has no such bucket.
+func digestPosition(t crm.TerritoryID, digestBucket int) scrubPosition {
 	switch {
-	case to < DigestBuckets:
-		return position{phase: scrubDigests, sum: sumKey{t, byte(to)}}
+	case digestBucket < DigestBuckets:
+		return scrubPosition{phase: scrubDigests, sum: digestBucketKey{t, byte(digestBucket)}}
 	case t < math.MaxUint32:
-		return position{phase: scrubDigests, sum: sumKey{t + 1, 0}}
+		return scrubPosition{phase: scrubDigests, sum: digestBucketKey{t + 1, 0}}
 	}
-	return position{phase: scrubDone}
+	return scrubPosition{phase: scrubDone}
 }
 
-// firstTerritory returns the first territory not below t that has live records
-// or a digest.
+// firstTerritory returns the first territory >= t that has live records or a digest.
 func (tx *Tx) firstTerritory(t crm.TerritoryID) (crm.TerritoryID, bool) {
 	var first []byte
 	for _, b := range []bucket{bucketFeed, bucketDigest} {
-		k, _ := tx.top(b).seek(appendTerritory(nil, t))
+		k, _ := tx.topBucket(b).seek(appendTerritory(nil, t))
 		if len(k) >= 4 && (first == nil || bytes.Compare(k[:4], first) < 0) {
 			first = k[:4]
 		}
@@ -252,20 +250,19 @@ func (tx *Tx) firstTerritory(t crm.TerritoryID) (crm.TerritoryID, bool) {
 	return territoryAt(first), true
 }
 
-// perBucket returns about how many records are in each bucket of the territory.
-func (tx *Tx) perBucket(t crm.TerritoryID) uint64 {
+// recordsPerBucket returns the average number of records per digest bucket of the territory.
+func (tx *Tx) recordsPerBucket(t crm.TerritoryID) uint64 {
 	n := uint64(0)
 	for b := range DigestBuckets {
-		if sum, err := tx.storedSum(sumKey{t, byte(b)}); err == nil {
+		if sum, err := tx.storedSum(digestBucketKey{t, byte(b)}); err == nil {
 			n += sum.Count
 		}
 	}
 	return n / DigestBuckets
 }
 
-// sums compares the buckets of t from one up to another, which is excluded, with
-// the records that the feed leads to.
-func (s *scrub) sums(tx *Tx, t crm.TerritoryID, from, to int) error {
+// checkSums compares the digest buckets [from, to) of t with the records listed in its feed.
+func (s *scrubStep) checkSums(tx *Tx, t crm.TerritoryID, from, to int) error {
 	var sums [DigestBuckets]Bucket
 	walked := 0
 	for k, err := range tx.feedRecords(t) {
@@ -279,21 +276,21 @@ func (s *scrub) sums(tx *Tx, t crm.TerritoryID, from, to int) error {
 		if b < from || b >= to {
 			continue
 		}
-		s.left--
+		s.budget--
 		v := tx.liveValue(k)
-		if len(v) < sealSize {
-			if err := s.foundIn(t, bucketFeed, k, "there is no such live record"); err != nil {
+		if len(v) < checksumSize {
+			if err := s.reportRecordf(t, bucketFeed, k, "the feed row has no live record"); err != nil {
 				return err
 			}
 			continue
 		}
-		sums[b].add(recordHash(k, v[sealSize:]))
+		sums[b].add(recordHash(k, v[checksumSize:]))
 	}
-	s.left -= 1 + walked/16
+	s.budget -= 1 + walked/16
 	for b := from; b < to; b++ {
-		at := sumKey{t, byte(b)}
+		at := digestBucketKey{t, byte(b)}
 		if stored, err := tx.storedSum(at); err != nil || sums[b] != stored {
-			if err := s.notItsSum(at); err != nil {
+			if err := s.reportSumMismatch(at); err != nil {
 				return err
 			}
 		}

@@ -16,9 +16,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// scrubbed runs a round of Scrub in steps of a budget and returns what it found
-// and how many steps it took.
-func scrubbed(t testing.TB, f *file, budget int) (all []Finding, steps int) {
+// scrubRound runs a full round of Scrub with the given budget and returns the findings and the number of
+// steps.
+func scrubRound(t testing.TB, f *file, budget int) (all []Finding, steps int) {
 	t.Helper()
 	var from []byte
 	for {
@@ -31,16 +31,16 @@ func scrubbed(t testing.TB, f *file, budget int) (all []Finding, steps int) {
 			return all, steps
 		}
 		if slices.Equal(next, from) {
-			t.Fatalf("Scrub stands still at %x", from)
+			t.Fatalf("Scrub made no progress at %x", from)
 		}
 		from = next
 	}
 }
 
-// tradingBase holds records, tombstones and markers of three territories, and one
-// of everything that stands beside them.
-func tradingBase(t *testing.T) *DB {
-	db := openCatalog(t)
+// populatedBase returns a base with records, tombstones and markers in three territories, plus one of each
+// other kind of entry.
+func populatedBase(t *testing.T) *DB {
+	db := openBaseWithSchema(t)
 	rnd := rand.New(rand.NewPCG(1, 7))
 	for rev := crm.Rev(2); rev < 300; rev++ {
 		put(t, db, randomRecord(rnd, rev, 100))
@@ -52,7 +52,7 @@ func tradingBase(t *testing.T) *DB {
 	return db
 }
 
-func tradingJournal(t *testing.T, db *DB) *Journal {
+func populatedJournal(t *testing.T, db *DB) *Journal {
 	j := openJournal(t)
 	view(t, db, func(tx *Tx) error {
 		updateJournal(t, j, goldenJournal(tx.Schema()))
@@ -61,15 +61,15 @@ func tradingJournal(t *testing.T, db *DB) *Journal {
 	return j
 }
 
-// TestScrubOfSoundFiles finds nothing, whatever the budget, holds no transaction
-// between steps and takes the more steps the smaller they are.
-func TestScrubOfSoundFiles(t *testing.T) {
-	db := tradingBase(t)
-	j := tradingJournal(t, db)
+// TestScrubOfIntactFiles checks that Scrub finds nothing with any budget, leaves no transaction open, and
+// takes more steps with smaller budgets.
+func TestScrubOfIntactFiles(t *testing.T) {
+	db := populatedBase(t)
+	j := populatedJournal(t, db)
 	for _, f := range []*file{db.file, j.file} {
 		last := 0
 		for _, budget := range []int{1 << 20, 100, 7, 1, 0} {
-			findings, steps := scrubbed(t, f, budget)
+			findings, steps := scrubRound(t, f, budget)
 			if len(findings) > 0 {
 				t.Errorf("budget %d: %v", budget, findings)
 			}
@@ -84,10 +84,10 @@ func TestScrubOfSoundFiles(t *testing.T) {
 	}
 }
 
-// TestScrubWhileWritten changes and compacts the file between the steps of a
-// round: damage must not be seen where there is none.
+// TestScrubWhileWritten changes and compacts the file between steps and checks that there are no false
+// positives.
 func TestScrubWhileWritten(t *testing.T) {
-	db, m := tradingBase(t), newModel()
+	db, m := populatedBase(t), newModel()
 	m.rev = 300
 	rnd := rand.New(rand.NewPCG(1, 8))
 	var from []byte
@@ -107,23 +107,23 @@ func TestScrubWhileWritten(t *testing.T) {
 	}
 }
 
-// values lists the keys of all values of a file that carry a checksum.
-func values(t *testing.T, f *file) (out []stray) {
+// checksummedValues returns a reference to every value in the file that has a checksum.
+func checksummedValues(t *testing.T, f *file) (out []valueRef) {
 	t.Helper()
 	tx, err := f.begin(false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer tx.Rollback()
-	for _, r := range rules[f.kind] {
-		if !r.sealed {
+	for _, r := range bucketRules[f.kind] {
+		if !r.checksummed {
 			continue
 		}
-		top := tx.bolt.Bucket(r.bucket.top())
+		top := tx.bolt.Bucket(r.bucket.topLevelName())
 		at := func(b *bolt.Bucket, nested []byte) {
 			_ = b.ForEach(func(k, v []byte) error {
 				if v != nil {
-					out = append(out, stray{r.bucket, nested, slices.Clone(k)})
+					out = append(out, valueRef{r.bucket, nested, slices.Clone(k)})
 				}
 				return nil
 			})
@@ -134,20 +134,20 @@ func values(t *testing.T, f *file) (out []stray) {
 	return out
 }
 
-// A stray is a value that goes bad.
-type stray struct {
+// A valueRef locates a stored value to corrupt.
+type valueRef struct {
 	bucket      bucket
 	nested, key []byte
 }
 
-// flip flips the last bit of the value, or back.
-func (s stray) flip(t *testing.T, f *file) {
+// flip flips the last bit of the value. A second call restores it.
+func (s valueRef) flip(t *testing.T, f *file) {
 	t.Helper()
 	tx, err := f.begin(true)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := tx.bolt.Bucket(s.bucket.top())
+	b := tx.bolt.Bucket(s.bucket.topLevelName())
 	if s.nested != nil {
 		b = b.Bucket(s.nested)
 	}
@@ -158,17 +158,17 @@ func (s stray) flip(t *testing.T, f *file) {
 	}
 }
 
-// TestScrubFindsEachValue spoils each value that has a checksum in turn, and the
-// finding says which, and for a live record where it belongs.
+// TestScrubFindsEachValue corrupts each checksummed value in turn. The finding must identify the value
+// and, for a live record, its territory and digest bucket.
 func TestScrubFindsEachValue(t *testing.T) {
-	db := tradingBase(t)
-	j := tradingJournal(t, db)
-	key := &crm.KeyRecord{Expires: 1}
-	if err := errors.Join(db.Update(func(tx *Tx) error { return tx.PutKeyRecord(key) }), j.Update(func(tx *JTx) error { return tx.PutKeyRecord(key) })); err != nil {
+	db := populatedBase(t)
+	j := populatedJournal(t, db)
+	key := &crm.IdempotencyEntry{Expires: 1}
+	if err := errors.Join(db.Update(func(tx *Tx) error { return tx.PutIdempotencyEntry(key) }), j.Update(func(tx *JournalTx) error { return tx.PutIdempotencyEntry(key) })); err != nil {
 		t.Fatal(err)
 	}
 	for _, f := range []*file{db.file, j.file} {
-		all := values(t, f)
+		all := checksummedValues(t, f)
 		seen := map[string]int{}
 		for _, s := range all {
 			if name := s.bucket.name; seen[name] > 5 {
@@ -176,26 +176,26 @@ func TestScrubFindsEachValue(t *testing.T) {
 			}
 			seen[s.bucket.name]++
 			s.flip(t, f)
-			findings, _ := scrubbed(t, f, 50)
+			findings, _ := scrubRound(t, f, 50)
 			s.flip(t, f)
-			if !slices.ContainsFunc(findings, func(found Finding) bool { return s.isIn(t, db, found) }) {
+			if !slices.ContainsFunc(findings, func(found Finding) bool { return s.identifiedBy(t, db, found) }) {
 				t.Errorf("%s %x: findings %v", s.bucket.name, s.key, findings)
 			}
-			if more := len(findings); more > 1 && (s.bucket != bucketLive || more > 2) {
+			if count := len(findings); count > 1 && (s.bucket != bucketLive || count > 2) {
 				t.Errorf("%s %x: too many findings: %v", s.bucket.name, s.key, findings)
 			}
 		}
-		for _, r := range rules[f.kind] {
-			if r.sealed && seen[r.bucket.name] == 0 {
+		for _, r := range bucketRules[f.kind] {
+			if r.checksummed && seen[r.bucket.name] == 0 {
 				t.Errorf("the fixture has no %s", r.bucket.name)
 			}
 		}
 	}
 }
 
-// isIn reports whether the finding is about the value, in full.
-func (s stray) isIn(t *testing.T, db *DB, f Finding) bool {
-	if f.Bucket != string(s.bucket.top()) || f.Item == "" || f.Detail == "" {
+// identifiedBy reports whether the finding fully identifies the value.
+func (s valueRef) identifiedBy(t *testing.T, db *DB, f Finding) bool {
+	if f.Bucket != string(s.bucket.topLevelName()) || f.Item == "" || f.Detail == "" {
 		return false
 	}
 	switch s.bucket {
@@ -215,12 +215,13 @@ func (s stray) isIn(t *testing.T, db *DB, f Finding) bool {
 	return f.Record == RecordKey{} && f.Territory == 0
 }
 
-// TestScrubComparesDigests takes away what ties a digest to its records.
+// TestScrubComparesDigests checks that Scrub detects each kind of mismatch between a digest and its
+// records.
 func TestScrubComparesDigests(t *testing.T) {
 	a := account(1, 16, 2, "Häusler")
 	k := RecordKey{a.Entity, a.ID}
-	at := sumKey{16, k.digestBucket()}
-	for name, damage := range map[string]func(*Tx) error{
+	at := digestBucketKey{16, k.digestBucket()}
+	for name, corrupt := range map[string]func(*Tx) error{
 		"sum":       func(tx *Tx) error { return tx.put(bucketDigest, at.bytes(), Bucket{Count: 1}.Append(nil)) },
 		"no sum":    func(tx *Tx) error { return tx.delete(bucketDigest, at.bytes()) },
 		"short sum": func(tx *Tx) error { return tx.put(bucketDigest, at.bytes(), []byte("short")) },
@@ -229,38 +230,37 @@ func TestScrubComparesDigests(t *testing.T) {
 		"two rows":  func(tx *Tx) error { return tx.put(bucketFeed, feedKey(16, 1, k), nil) },
 		"other record": func(tx *Tx) error {
 			other := account(1, 16, 2, "Mayer")
-			return tx.liveBucket(k.Entity).Put(k.ID[:], closeSeal(k.bytes(), crm.AppendRecord(make([]byte, sealSize), other)))
+			return tx.liveBucket(k.Entity).Put(k.ID[:], fillChecksum(k.bytes(), crm.AppendRecord(make([]byte, checksumSize), other)))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			db := openCatalog(t)
+			db := openBaseWithSchema(t)
 			put(t, db, a, deal(2, a, 2, "D", 1), account(3, 17, 2, "Other"))
-			update(t, db, damage)
+			update(t, db, corrupt)
 			for _, budget := range []int{1, 1000} {
-				findings, _ := scrubbed(t, db.file, budget)
+				findings, _ := scrubRound(t, db.file, budget)
 				if !slices.ContainsFunc(findings, func(f Finding) bool { return f.Territory == 16 && f.DigestBucket == at.bucket }) {
 					t.Errorf("findings: %v", findings)
 				}
 				if slices.ContainsFunc(findings, func(f Finding) bool { return f.Territory == 17 || f.Territory == 16 && f.DigestBucket != at.bucket }) {
-					t.Errorf("findings elsewhere: %v", findings)
+					t.Errorf("got findings for intact buckets: %v", findings)
 				}
 			}
 		})
 	}
 }
 
-// TestScrubOfDamagedPages spoils bits in pages of an open file, as a failing disk
-// does. A round ends, and if it finds nothing all records and feeds are what
-// they were.
-func TestScrubOfDamagedPages(t *testing.T) {
+// TestScrubOfCorruptPages flips bits in the pages of an open file, as a failing disk would. The round must
+// finish, and if it finds nothing, all records and feeds must be unchanged.
+func TestScrubOfCorruptPages(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "base.db")
-	db := tradingBase(t)
+	db := populatedBase(t)
 	if err := db.Compact(); err != nil {
 		t.Fatal(err)
 	}
-	want := records(t, db)
+	want := dumpRecords(t, db)
 	copyFile(t, db.Path(), path)
-	good, err := os.ReadFile(path)
+	original, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -274,39 +274,39 @@ func TestScrubOfDamagedPages(t *testing.T) {
 			t.Fatal(err)
 		}
 		at := 2*page + rnd.Int64N(used-2*page)
-		if rnd.IntN(2) == 0 { // the head of a page, where its structure is
+		if rnd.IntN(2) == 0 { // the start of a page, which holds its structure
 			at = at/page*page + rnd.Int64N(64)
 		}
-		if _, err := w.WriteAt([]byte{good[at] ^ 1<<rnd.IntN(8)}, at); err != nil {
+		if _, err := w.WriteAt([]byte{original[at] ^ 1<<rnd.IntN(8)}, at); err != nil {
 			t.Fatal(err)
 		}
 		w.Close()
-		findings, _ := scrubbed(t, db.file, 500)
+		findings, _ := scrubRound(t, db.file, 500)
 		if len(findings) > 0 {
 			found++
-		} else if got := records(t, db); got != want {
+		} else if got := dumpRecords(t, db); got != want {
 			t.Errorf("a flip at %d went unnoticed", at)
 		}
 		if slices.ContainsFunc(findings, func(f Finding) bool { return f.Bucket == "page" }) {
 			pages++
 		}
 		db.Close()
-		if err := os.WriteFile(path, good, 0o600); err != nil {
+		if err := os.WriteFile(path, original, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if found < 100 || pages < 50 {
-		t.Errorf("of 300 flips %d were found, %d in pages", found, pages)
+		t.Errorf("detected %d of 300 bit flips, %d as page corruption; want at least 100 and 50", found, pages)
 	}
 }
 
-// records returns all records and tombstones, and the feeds of the live ones.
-func records(t *testing.T, db *DB) string {
+// dumpRecords returns all records and tombstones, and the feed rows of live records, as text.
+func dumpRecords(t *testing.T, db *DB) string {
 	t.Helper()
 	var b strings.Builder
 	view(t, db, func(tx *Tx) error {
 		for _, e := range tx.entities() {
-			for r, err := range tx.every(e) {
+			for r, err := range tx.scanWithTombstones(e) {
 				if err != nil {
 					return err
 				}
@@ -326,10 +326,10 @@ func records(t *testing.T, db *DB) string {
 	return b.String()
 }
 
-// TestScrubGoesOnBehindDamage spoils a whole page among many: what is not on it
-// is looked at all the same.
-func TestScrubGoesOnBehindDamage(t *testing.T) {
-	db := openCatalog(t)
+// TestScrubContinuesPastCorruptPage corrupts one whole page and checks that later pages are still
+// scrubbed.
+func TestScrubContinuesPastCorruptPage(t *testing.T) {
+	db := openBaseWithSchema(t)
 	var all []*crm.Record
 	for n := range 2000 {
 		all = append(all, account(n, 16, 2, fmt.Sprintf("Account %d", n)))
@@ -347,19 +347,19 @@ func TestScrubGoesOnBehindDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, budget := range []int{10, 1 << 20} {
-		findings, _ := scrubbed(t, db.file, budget)
-		inPage := slices.IndexFunc(findings, func(f Finding) bool { return f.Bucket == "page" })
-		behind := slices.IndexFunc(findings, func(f Finding) bool { return f.Bucket == "live" && f.Record == last })
-		if inPage < 0 || behind < inPage {
+		findings, _ := scrubRound(t, db.file, budget)
+		pageFinding := slices.IndexFunc(findings, func(f Finding) bool { return f.Bucket == "page" })
+		recordFinding := slices.IndexFunc(findings, func(f Finding) bool { return f.Bucket == "live" && f.Record == last })
+		if pageFinding < 0 || recordFinding < pageFinding {
 			t.Errorf("findings: %v", findings)
 		}
 	}
-	if err := db.Update(func(tx *Tx) error { return tx.Put(account(1999, 16, 3, "Mended")) }); crm.CodeOf(err) != crm.CodeCorrupt {
-		t.Errorf("Put over a damaged record in a file with a damaged page: %v", err)
+	if err := db.Update(func(tx *Tx) error { return tx.Put(account(1999, 16, 3, "Repaired")) }); crm.CodeOf(err) != crm.CodeCorrupt {
+		t.Errorf("Put over a corrupt record in a file with a corrupt page = %v, want code corrupt", err)
 	}
 }
 
-// leafOf returns where in the file the page with the record is.
+// leafOf returns the file offset of the page that holds the record.
 func leafOf(t *testing.T, db *DB, k RecordKey) (at int64) {
 	t.Helper()
 	b, err := os.ReadFile(db.Path())
@@ -369,8 +369,8 @@ func leafOf(t *testing.T, db *DB, k RecordKey) (at int64) {
 	view(t, db, func(tx *Tx) error {
 		v := tx.liveValue(k)
 		for at = page; at+page <= int64(len(b)); at += page {
-			leaf := native.Uint16(b[at+8:]) == flagLeaf && native.Uint64(b[at:]) == uint64(at/page)
-			if leaf && slices.Contains(chunks(b[at:at+page], len(v)), string(v)) && reachable(tx, uint64(at/page)) {
+			leaf := nativeEndian.Uint16(b[at+8:]) == flagLeaf && nativeEndian.Uint64(b[at:]) == uint64(at/page)
+			if leaf && slices.Contains(substrings(b[at:at+page], len(v)), string(v)) && reachable(tx, uint64(at/page)) {
 				return nil
 			}
 		}
@@ -380,8 +380,8 @@ func leafOf(t *testing.T, db *DB, k RecordKey) (at int64) {
 	return at
 }
 
-// chunks returns all substrings of a size.
-func chunks(b []byte, size int) (out []string) {
+// substrings returns all substrings of the given size.
+func substrings(b []byte, size int) (out []string) {
 	for i := 0; i+size <= len(b); i++ {
 		out = append(out, string(b[i:i+size]))
 	}
@@ -390,7 +390,7 @@ func chunks(b []byte, size int) (out []string) {
 
 // reachable reports whether the page is part of the snapshot.
 func reachable(tx *Tx, id uint64) bool {
-	f, w, err := tx.walk()
+	f, w, err := tx.openPageWalk()
 	if err != nil {
 		return false
 	}
@@ -399,7 +399,7 @@ func reachable(tx *Tx, id uint64) bool {
 }
 
 func TestScrubEndsWithItsContext(t *testing.T) {
-	db := tradingBase(t)
+	db := populatedBase(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	from, _, err := db.Scrub(ctx, nil, 10)
 	if err != nil {
@@ -415,16 +415,16 @@ func TestScrubEndsWithItsContext(t *testing.T) {
 	}
 }
 
-// FuzzPosition feeds Scrub positions that it never gave out.
+// FuzzPosition checks that arbitrary Scrub positions parse and round-trip.
 func FuzzPosition(f *testing.F) {
 	f.Add([]byte(nil))
 	f.Add([]byte{scrubEntries, 0, 4, 'l', 'i', 'v', 'e', 0, 2, 0, 16})
 	f.Add([]byte{scrubDigests, 0, 0, 0, 16, 7})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		p := parsePosition(b)
-		again := parsePosition(p.append(nil))
-		if again.phase != p.phase || again.sum != p.sum || !slices.EqualFunc(again.path, p.path, slices.Equal) {
-			t.Errorf("%x is %+v, again %+v", b, p, again)
+		p := parseScrubPosition(b)
+		reparsed := parseScrubPosition(p.append(nil))
+		if reparsed.phase != p.phase || reparsed.sum != p.sum || !slices.EqualFunc(reparsed.path, p.path, slices.Equal) {
+			t.Errorf("%x parses to %+v, but to %+v after a round trip", b, p, reparsed)
 		}
 	})
 }

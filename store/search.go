@@ -14,11 +14,11 @@ type Hit struct {
 	Entity *crm.Entity
 	Record *crm.Record
 	Title  string
-	Score  int // the higher the better; comparable within one search only
+	Score  int // higher is better; comparable only within one search
 }
 
-// What one word of the text adds to a record's score. A word of the title
-// beats any other, and within each a whole word beats the beginning of one.
+// The score that one query word adds to a record. Title matches rank above other matches, and within each
+// group a whole word ranks above a prefix.
 const (
 	scoreOther      = 1
 	scoreOtherWhole = 2
@@ -27,49 +27,49 @@ const (
 )
 
 const (
-	maxSearchWords = 8     // words of a text that are searched for
-	maxSearchRows  = 8_000 // rows read of the rarest word; whole words come first
-	fewHits        = 200   // records whose own words are compared, instead of reading the rows of a further word
+	maxSearchWords        = 8     // query words used; the rest are ignored
+	maxSearchRows         = 8_000 // index rows read for the query word with the fewest matches; whole-word matches come first
+	maxDirectMatchRecords = 200   // with this many candidates or fewer, further words are matched against the records instead of the index
 )
 
-// Search returns the best limit records of the entities, all entities for none,
-// in which every word of the text begins some word of a searchable field. Equal
-// scores are ordered by entity and then by id, newest first. A telephone number
-// is found by its last digits, however either is written. Where nothing else is found,
-// one letter in each word may be wrong, missing, too many, or swapped with the next; but
-// another number is somebody else's.
-// Of a text whose rarest word begins more than 8,000 words of the index only the
-// first are considered: the user has to type on.
+// Search returns the best limit records in which every word of text is a prefix of a word in a searchable
+// field. If entities is empty, it searches all entities. Ties are ordered by entity and then by ID, newest
+// first. Phone numbers match by their last digits, regardless of formatting.
+//
+// If nothing matches, Search retries allowing one typo per word: a wrong, missing, extra or transposed
+// letter. Phone numbers are never matched this way, since a different number belongs to a different
+// person. If the rarest word matches more than 8,000 index rows, only the first 8,000 are considered, and
+// the user must type more.
 func (r *Reader) Search(text string, entities []*crm.Entity, limit int) ([]Hit, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
-	wanted := r.wanted(entities)
+	wanted := r.entitySet(entities)
 	var words []term
 	for _, w := range crm.Words(text) {
 		words = append(words, term{w})
 	}
 	words = words[:min(len(words), maxSearchWords)]
-	ways := [][]term{words}
-	end := phoneEnd(text)
-	if end != "" {
-		ways = append(ways, []term{{end}})
+	alternatives := [][]term{words}
+	suffix := phoneSuffix(text)
+	if suffix != "" {
+		alternatives = append(alternatives, []term{{suffix}})
 	}
-	found, err := r.find(ways, wanted, limit)
-	if len(found) > 0 || end != "" || err != nil {
+	found, err := r.searchAlternatives(alternatives, wanted, limit)
+	if len(found) > 0 || suffix != "" || err != nil {
 		return found, err
 	}
 	for i, w := range words {
-		words[i] = append(w, r.near(w[0])...)
+		words[i] = append(w, r.fuzzyVariants(w[0])...)
 	}
-	return r.find(ways[:1], wanted, limit)
+	return r.searchAlternatives(alternatives[:1], wanted, limit)
 }
 
-// find returns the best records that have all terms of one of the ways.
-func (r *Reader) find(ways [][]term, wanted map[crm.EntityID]bool, limit int) ([]Hit, error) {
+// searchAlternatives returns the best records that match all terms of at least one alternative.
+func (r *Reader) searchAlternatives(alternatives [][]term, wanted map[crm.EntityID]bool, limit int) ([]Hit, error) {
 	scores := map[RecordKey]int{}
-	for _, words := range ways {
-		found, err := r.match(words, wanted)
+	for _, words := range alternatives {
+		found, err := r.matchAllTerms(words, wanted)
 		if err != nil {
 			return nil, err
 		}
@@ -77,39 +77,39 @@ func (r *Reader) find(ways [][]term, wanted map[crm.EntityID]bool, limit int) ([
 			scores[k] = max(scores[k], n)
 		}
 	}
-	if r.sight != nil {
-		if err := r.confirm(scores, ways, limit); err != nil {
+	if r.scope != nil {
+		if err := r.rescoreVisible(scores, alternatives, limit); err != nil {
 			return nil, err
 		}
 	}
-	return r.hits(scores, limit)
+	return r.topHits(scores, limit)
 }
 
-// confirm leaves the best records that are found by what is shown of them, with the scores
-// that they have by that: the words in the index are those of hidden fields too. None is above
-// the score that it has by the index, so it ends where the others can be no better.
-func (r *Reader) confirm(scores map[RecordKey]int, ways [][]term, limit int) error {
+// rescoreVisible keeps the best records that match on their visible fields and rescores them on those
+// fields, because the index also contains words from hidden fields. Rescoring never raises a score, so it
+// stops once no remaining record can rank among the best limit records.
+func (r *Reader) rescoreVisible(scores map[RecordKey]int, alternatives [][]term, limit int) error {
 	keys := bestFirst(scores)
-	byIndex := maps.Clone(scores)
+	indexScores := maps.Clone(scores)
 	clear(scores)
 	for _, k := range keys {
-		better := 0
+		betterCount := 0
 		for other, n := range scores {
-			if ahead(other, n, k, byIndex[k]) < 0 {
-				better++
+			if compareRank(other, n, k, indexScores[k]) < 0 {
+				betterCount++
 			}
 		}
-		if better >= limit {
+		if betterCount >= limit {
 			break
 		}
-		for _, words := range ways {
-			one := map[RecordKey]int{k: 0}
+		for _, words := range alternatives {
+			rescored := map[RecordKey]int{k: 0}
 			for _, w := range words {
-				if err := r.searchRecords(w, one); err != nil {
+				if err := r.searchRecords(w, rescored); err != nil {
 					return err
 				}
 			}
-			if n := one[k]; n > 0 {
+			if n := rescored[k]; n > 0 {
 				scores[k] = max(scores[k], n)
 			}
 		}
@@ -117,19 +117,18 @@ func (r *Reader) confirm(scores map[RecordKey]int, ways [][]term, limit int) err
 	return nil
 }
 
-// A term is a word of the text, and what else may stand for it: each begins the
-// words that it is found by.
+// A term is a query word followed by its fuzzy variants. Each is matched as a prefix.
 type term []string
 
-// match returns the records that have every term, with their scores.
-func (r *Reader) match(words []term, wanted map[crm.EntityID]bool) (map[RecordKey]int, error) {
+// matchAllTerms returns the records that match every term, with their scores.
+func (r *Reader) matchAllTerms(words []term, wanted map[crm.EntityID]bool) (map[RecordKey]int, error) {
 	if len(words) == 0 {
 		return map[RecordKey]int{}, nil
 	}
 	words = r.rarestFirst(words)
 	scores := r.searchTerm(words[0], wanted, nil)
 	for _, w := range words[1:] {
-		if len(scores) > fewHits {
+		if len(scores) > maxDirectMatchRecords {
 			scores = r.searchTerm(w, wanted, scores)
 		} else if err := r.searchRecords(w, scores); err != nil {
 			return nil, err
@@ -138,15 +137,15 @@ func (r *Reader) match(words []term, wanted map[crm.EntityID]bool) (map[RecordKe
 	return scores, nil
 }
 
-// rarestFirst orders terms by how many rows begin with them.
+// rarestFirst sorts terms by the number of word index rows that they match, fewest first.
 func (r *Reader) rarestFirst(terms []term) []term {
 	if len(terms) == 1 {
 		return terms
 	}
-	rows := map[string]int{} // by the word itself
+	rows := map[string]int{} // keyed by the original word
 	for _, t := range terms {
 		for _, w := range t {
-			for m := r.rows(spaceWords, 0, 0, prefixRange([]byte(w))); rows[t[0]] < probe && m.next(); {
+			for m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(w))); rows[t[0]] < maxCountedRows && m.next(); {
 				rows[t[0]]++
 			}
 		}
@@ -156,7 +155,7 @@ func (r *Reader) rarestFirst(terms []term) []term {
 	})
 }
 
-func (r *Reader) wanted(entities []*crm.Entity) map[crm.EntityID]bool {
+func (r *Reader) entitySet(entities []*crm.Entity) map[crm.EntityID]bool {
 	if len(entities) == 0 {
 		entities = r.Schema().Entities
 	}
@@ -167,30 +166,30 @@ func (r *Reader) wanted(entities []*crm.Entity) map[crm.EntityID]bool {
 	return out
 }
 
-// searchTerm returns the records that have the term and, unless before is nil,
-// are in before, with their scores added up.
-func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, before map[RecordKey]int) map[RecordKey]int {
+// searchTerm returns the records that match the term, with their scores. If prevScores is not nil, it
+// returns only records in prevScores and adds their previous scores.
+func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, prevScores map[RecordKey]int) map[RecordKey]int {
 	best := map[RecordKey]int{}
 	n := 0
 	for _, word := range t {
-		for m := r.rows(spaceWords, 0, 0, prefixRange([]byte(word))); m.next(); {
-			if n++; before == nil && n > maxSearchRows {
+		for m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word))); m.next(); {
+			if n++; prevScores == nil && n > maxSearchRows {
 				break
 			}
-			if _, ok := before[m.key]; !wanted[m.key.Entity] || before != nil && !ok {
+			if _, ok := prevScores[m.key]; !wanted[m.key.Entity] || prevScores != nil && !ok {
 				continue
 			}
-			best[m.key] = max(best[m.key], rowScore(word, m.order, m.value))
+			best[m.key] = max(best[m.key], rowScore(word, m.sortKey, m.value))
 		}
 	}
 	for k := range best {
-		best[k] += before[k]
+		best[k] += prevScores[k]
 	}
 	return best
 }
 
-// searchRecords adds to each score what the term is worth in the record, and
-// drops the records that do not have it.
+// searchRecords adds the term's score to each record in scores and removes the records that do not match
+// it.
 func (r *Reader) searchRecords(t term, scores map[RecordKey]int) error {
 	for k := range scores {
 		rec, err := r.Record(k.Entity, k.ID)
@@ -215,9 +214,9 @@ func (r *Reader) searchRecords(t term, scores map[RecordKey]int) error {
 	return nil
 }
 
-// rowScore is what a word of a text is worth that a row's word begins with.
+// rowScore returns the score of a query word that is a prefix of the row's word.
 func rowScore(word string, key, value []byte) int {
-	return score(bytes.Equal(value, inTitle), len(key) == len(word)+1+keySize)
+	return score(bytes.Equal(value, inTitle), len(key) == len(word)+1+recordKeySize)
 }
 
 func score(title, whole bool) int {
@@ -232,18 +231,18 @@ func score(title, whole bool) int {
 	return scoreOther
 }
 
-// bestFirst orders the records of a search.
+// bestFirst returns the records sorted by rank, best first.
 func bestFirst(scores map[RecordKey]int) []RecordKey {
-	return slices.SortedFunc(maps.Keys(scores), func(a, b RecordKey) int { return ahead(a, scores[a], b, scores[b]) })
+	return slices.SortedFunc(maps.Keys(scores), func(a, b RecordKey) int { return compareRank(a, scores[a], b, scores[b]) })
 }
 
-// ahead compares two records with their scores: below 0 if the first comes first.
-func ahead(a RecordKey, n int, b RecordKey, m int) int {
-	return cmp.Or(cmp.Compare(m, n), cmp.Compare(a.Entity, b.Entity), bytes.Compare(b.ID[:], a.ID[:]))
+// compareRank compares two records with their scores. The result is negative if a ranks before b.
+func compareRank(a RecordKey, aScore int, b RecordKey, bScore int) int {
+	return cmp.Or(cmp.Compare(bScore, aScore), cmp.Compare(a.Entity, b.Entity), bytes.Compare(b.ID[:], a.ID[:]))
 }
 
-func (r *Reader) hits(scores map[RecordKey]int, limit int) ([]Hit, error) {
-	compare := func(a, b RecordKey) int { return ahead(a, scores[a], b, scores[b]) }
+func (r *Reader) topHits(scores map[RecordKey]int, limit int) ([]Hit, error) {
+	compare := func(a, b RecordKey) int { return compareRank(a, scores[a], b, scores[b]) }
 	var best []RecordKey
 	for k := range scores {
 		if len(best) == limit && compare(k, best[limit-1]) > 0 {
@@ -256,8 +255,8 @@ func (r *Reader) hits(scores map[RecordKey]int, limit int) ([]Hit, error) {
 	var out []Hit
 	for _, k := range best {
 		rec, err := r.Record(k.Entity, k.ID)
-		if err == nil && present(rec) == 0 {
-			err = r.base.f.corrupt(k.String(), errRow)
+		if err == nil && liveCount(rec) == 0 {
+			err = r.base.f.corruptError(k.String(), errDanglingRow)
 		}
 		if err != nil {
 			return out, err

@@ -11,26 +11,26 @@ import (
 )
 
 func TestSearchRanks(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
-	with := func(n int, name, city, phone string) *crm.Record {
+	db, j := openBaseWithSchema(t), openJournal(t)
+	newAccount := func(n int, name, city, phone string) *crm.Record {
 		r := account(n, 16, 2, name)
 		setCell(r, accountPhone, crm.PhoneValue(phone))
 		setCell(r, accountCity, crm.TextValue(city))
 		return r
 	}
 	put(t, db,
-		with(1, "Stahlwerk Łódź", "Łódź", "+48 42 555 0101"),
-		with(2, "Lodzkie Mleko", "Warszawa", ""),
-		with(3, "Bakery", "Lodz", ""),
-		with(4, "Other", "Lodzwest", ""),
-		with(5, "Hidden Lodz", "", ""),
+		newAccount(1, "Stahlwerk Łódź", "Łódź", "+48 42 555 0101"),
+		newAccount(2, "Lodzkie Mleko", "Warszawa", ""),
+		newAccount(3, "Bakery", "Lodz", ""),
+		newAccount(4, "Other", "Lodzwest", ""),
+		newAccount(5, "Hidden Lodz", "", ""),
 	)
 	var schema *crm.Schema
 	view(t, db, func(tx *Tx) error { schema = tx.Schema(); return nil })
-	hidden := with(5, "Hidden Lodz", "", "")
+	hidden := newAccount(5, "Hidden Lodz", "", "")
 	hidden.Deleted = true
-	updateJournal(t, j, func(tx *JTx) error {
-		if err := tx.PutOverlay(schema, with(6, "New Lodz", "", "")); err != nil {
+	updateJournal(t, j, func(tx *JournalTx) error {
+		if err := tx.PutOverlay(schema, newAccount(6, "New Lodz", "", "")); err != nil {
 			return err
 		}
 		return tx.PutOverlay(schema, hidden)
@@ -46,10 +46,10 @@ func TestSearchRanks(t *testing.T) {
 		"lodz zzz":    nil,
 		" !":          nil,
 	} {
-		for _, follows := range []bool{true, false} {
+		for _, rowsCurrent := range []bool{true, false} {
 			read(t, db, j, func(r *Reader) error {
-				if !follows {
-					unfollow(t, r)
+				if !rowsCurrent {
+					useInMemoryRows(t, r)
 				}
 				hits, err := r.Search(text, nil, 10)
 				var got []int
@@ -65,18 +65,18 @@ func TestSearchRanks(t *testing.T) {
 	}
 	read(t, db, j, func(r *Reader) error {
 		if hits, err := r.Search("lodz", []*crm.Entity{r.Schema().Entity("deal")}, 10); len(hits) != 0 || err != nil {
-			t.Errorf("among deals: %v, %v", hits, err)
+			t.Errorf("Search in deals = %v, %v; want no hits", hits, err)
 		}
 		if hits, err := r.Search("lodz", nil, 2); len(hits) != 2 || err != nil {
-			t.Errorf("limit 2: %v, %v", hits, err)
+			t.Errorf("Search with limit 2 = %v, %v; want 2 hits", hits, err)
 		}
 		return nil
 	})
 }
 
-// TestSearchAsPeopleType has telephone numbers as they are written, and slips.
-func TestSearchAsPeopleType(t *testing.T) {
-	db, j := openCatalog(t), openJournal(t)
+// TestSearchPhoneFormatsAndTypos searches with differently formatted phone numbers and with typos.
+func TestSearchPhoneFormatsAndTypos(t *testing.T) {
+	db, j := openBaseWithSchema(t), openJournal(t)
 	var all []*crm.Record
 	for n, c := range []struct{ name, phone string }{
 		{"Smith & Daughters", "+44 20 7946 0199"}, {"Müller Stahlbau", "020 7946 0123"}, {"Müllner", "+49 (0)30 5550 199"}, {"Иванов и сыновья", ""}, {"Ann", "0199"},
@@ -96,7 +96,7 @@ func TestSearchAsPeopleType(t *testing.T) {
 		"+44 20 7946 0123":   {2},
 		"442079":             {1},
 		"0305550199":         {3},
-		"020 7946 0198":      nil, // somebody else
+		"020 7946 0198":      nil, // phone numbers are not matched fuzzily
 		"smiht":              {1},
 		"smth daughters":     {1},
 		"smitth":             {1},
@@ -105,7 +105,7 @@ func TestSearchAsPeopleType(t *testing.T) {
 		"müllr":              {2, 3},
 		"иванав":             {4},
 		"smyyth":             nil,
-		"amn":                nil, // too short to guess
+		"amn":                nil, // too short for fuzzy matching
 	} {
 		read(t, db, j, func(r *Reader) error {
 			hits, err := r.Search(text, nil, 10)
@@ -121,8 +121,7 @@ func TestSearchAsPeopleType(t *testing.T) {
 	}
 }
 
-// TestSearchAgainstModel compares searches of one to three words with looking
-// into every record.
+// TestSearchAgainstModel compares searches of one to three words with a full scan.
 func TestSearchAgainstModel(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 7))
 	vocabulary := []string{"acme", "ac", "steel", "steelworks", "berlin", "bern", "ltd", "łódź", "lod"}
@@ -132,7 +131,7 @@ func TestSearchAgainstModel(t *testing.T) {
 		}
 		return s
 	}
-	db := openCatalog(t)
+	db := openBaseWithSchema(t)
 	var all []*crm.Record
 	for n := range 700 {
 		r := account(n, 16, 2, phrase(2))
@@ -175,14 +174,14 @@ func naiveSearch(all []*crm.Record, text string) map[crm.RecordID]int {
 		sum := 0
 		for _, w := range crm.Words(text) {
 			best := 0
-			for _, have := range title {
-				if strings.HasPrefix(have, w) {
-					best = max(best, score(true, have == w))
+			for _, word := range title {
+				if strings.HasPrefix(word, w) {
+					best = max(best, score(true, word == w))
 				}
 			}
-			for _, have := range city {
-				if strings.HasPrefix(have, w) && !slices.Contains(title, have) {
-					best = max(best, score(false, have == w))
+			for _, word := range city {
+				if strings.HasPrefix(word, w) && !slices.Contains(title, word) {
+					best = max(best, score(false, word == w))
 				}
 			}
 			if best == 0 {

@@ -7,21 +7,21 @@ import (
 
 // CommitStats describes one commit.
 type CommitStats struct {
-	Duration time.Duration // all of it
-	Write    time.Duration // writing and syncing pages
-	Pages    int           // pages written
-	Lost     []RecordKey   // that could not be read and were replaced or dropped: what they held is lost to this file
+	Duration         time.Duration // total duration
+	Write            time.Duration // writing and syncing pages
+	Pages            int           // pages written
+	DiscardedCorrupt []RecordKey   // unreadable records that were replaced or dropped; their contents are lost from this file
 }
 
 // Stats describes a file.
 type Stats struct {
-	Bytes       int64         // of the file
-	FreePages   int           // reusable now
-	HeldPages   int           // freed, but some open read transaction may see them
-	FreeBytes   int64         // of both: what Compact takes out of the file
-	OpenReads   int           // read transactions
-	OldestRead  time.Duration // one of them has been open since a call of Stats so long ago
-	Freelist    int           // bytes that the list of free pages takes
+	Bytes       int64         // file size
+	FreePages   int           // pages that can be reused now
+	HeldPages   int           // pages that are freed but cannot be reused yet, because an open read transaction may see them
+	FreeBytes   int64         // size of free and held pages, which Compact reclaims
+	OpenReads   int           // number of open read transactions
+	OldestRead  time.Duration // lower bound on the age of the oldest read transaction, measured between calls to Stats
+	Freelist    int           // size of the freelist in bytes
 	Commits     uint64
 	LastCommit  time.Duration
 	MaxCommit   time.Duration
@@ -29,35 +29,35 @@ type Stats struct {
 	Lost        uint64 // records that could not be read and were replaced or dropped since the file was opened
 }
 
-func (f *file) committed(c CommitStats) {
+func (f *file) recordCommit(c CommitStats) {
 	f.statsMu.Lock()
 	f.stats.Commits++
 	f.stats.LastCommit = c.Duration
 	f.stats.MaxCommit = max(f.stats.MaxCommit, c.Duration)
 	f.stats.TotalCommit += c.Duration
-	f.stats.Lost += uint64(len(c.Lost))
+	f.stats.Lost += uint64(len(c.DiscardedCorrupt))
 	f.statsMu.Unlock()
-	for _, k := range c.Lost {
-		f.opts.Logger.Warn("a record that cannot be read was replaced or dropped", "path", f.path, "record", k.String())
+	for _, k := range c.DiscardedCorrupt {
+		f.opts.Logger.Warn("replaced or dropped an unreadable record", "path", f.path, "record", k.String())
 	}
 	if f.opts.OnCommit != nil {
 		f.opts.OnCommit(c)
 	}
 }
 
-// Stats returns the state of the file now.
+// Stats returns the file's current statistics.
 func (f *file) Stats() Stats {
 	f.statsMu.Lock()
 	s := f.stats
 	f.statsMu.Unlock()
-	f.swap.RLock()
-	defer f.swap.RUnlock()
+	f.swapMu.RLock()
+	defer f.swapMu.RUnlock()
 	if f.bolt == nil {
 		return s
 	}
 	b := f.bolt.Stats()
 	s.FreePages, s.HeldPages, s.OpenReads = b.FreePageN, b.PendingPageN, b.OpenTxN
-	s.OldestRead, s.Freelist = f.readers.oldest(time.Now()), b.FreelistInuse
+	s.OldestRead, s.Freelist = f.readers.oldestAge(time.Now()), b.FreelistInuse
 	s.FreeBytes = int64(b.FreePageN+b.PendingPageN) * int64(f.bolt.Info().PageSize)
 	if info, err := os.Stat(f.path); err == nil {
 		s.Bytes = info.Size()

@@ -7,21 +7,21 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// MaxUnread bounds the changes that wait for one subscriber.
-const MaxUnread = 1024
+// MaxUnreadChanges limits the changes buffered for one subscriber.
+const MaxUnreadChanges = 1024
 
-// Subscribers are those who want to know what changes at a node. The zero value
-// has none. Its methods may be called by any goroutine.
+// Subscribers broadcasts a node's changes to its subscribers. The zero value is ready to use, and it is
+// safe for concurrent use.
 type Subscribers struct {
-	mu   sync.Mutex               // protects subs; a leaf: nothing waits while it is held
+	mu   sync.Mutex               // protects subs; nothing blocks while it is held
 	subs map[chan crm.Change]bool // open channels
 }
 
-// Subscribe returns the changes from now on. The channel is closed when ctx
-// ends, or earlier if more than MaxUnread changes wait in it: the subscriber has
-// then missed some and must read again what it shows.
+// Subscribe returns a channel of future changes. It is closed when ctx ends, or earlier if more than
+// MaxUnreadChanges changes are unread. In that case the subscriber has missed changes and must reload its
+// data.
 func (s *Subscribers) Subscribe(ctx context.Context) <-chan crm.Change {
-	c := make(chan crm.Change, MaxUnread)
+	c := make(chan crm.Change, MaxUnreadChanges)
 	s.mu.Lock()
 	if s.subs == nil {
 		s.subs = map[chan crm.Change]bool{}
@@ -36,7 +36,7 @@ func (s *Subscribers) Subscribe(ctx context.Context) <-chan crm.Change {
 	return c
 }
 
-// drop closes c, once.
+// drop unsubscribes and closes c, unless that was already done. The caller must hold s.mu.
 func (s *Subscribers) drop(c chan crm.Change) {
 	if s.subs[c] {
 		delete(s.subs, c)
@@ -44,8 +44,8 @@ func (s *Subscribers) drop(c chan crm.Change) {
 	}
 }
 
-// Publish hands out changes in order. Who has no room for all of them is
-// disconnected, never skipped.
+// Publish sends the changes to every subscriber in order. A subscriber without buffer space for all of
+// them is disconnected, so none misses a change silently.
 func (s *Subscribers) Publish(list []crm.Change) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -10,39 +10,40 @@ import (
 
 // Close waits for open transactions and closes the file. Later calls do nothing.
 func (f *file) Close() error {
-	f.writer.Lock()
-	defer f.writer.Unlock()
-	f.swap.Lock()
-	defer f.swap.Unlock()
-	f.broken = nil
-	f.inDoubt.Store(false)
+	f.writerMu.Lock()
+	defer f.writerMu.Unlock()
+	f.swapMu.Lock()
+	defer f.swapMu.Unlock()
+	f.writeErr = nil
+	f.syncFailed.Store(false)
 	if f.bolt == nil {
 		return nil
 	}
 	err := f.bolt.Close()
 	f.bolt = nil
-	return f.failure("close", err)
+	return f.wrapError("close", err)
 }
 
 // replace puts the verified file at newPath in place of this one.
 func (f *file) replace(newPath string) error {
-	return f.failure("replace", f.opts.Disk.around(DiskReplace, f.path, func() error {
+	return f.wrapError("replace", f.opts.Disk.runWithHooks(DiskReplace, f.path, func() error {
 		if err := f.sync(newPath); err != nil {
 			return err
 		}
-		f.writer.Lock()
-		defer f.writer.Unlock()
-		if err := f.sound("replace"); err != nil {
+		f.writerMu.Lock()
+		defer f.writerMu.Unlock()
+		if err := f.ensureWritable("replace"); err != nil {
 			return err
 		}
-		return f.exchange(newPath)
+		return f.swapFile(newPath)
 	}))
 }
 
-// exchange needs f.writer held and newPath verified and synced.
-func (f *file) exchange(newPath string) error {
-	f.swap.Lock()
-	defer f.swap.Unlock()
+// swapFile replaces the open file with the one at newPath, which must be verified and synced. The caller
+// must hold f.writerMu.
+func (f *file) swapFile(newPath string) error {
+	f.swapMu.Lock()
+	defer f.swapMu.Unlock()
 	if f.bolt == nil {
 		return berrors.ErrDatabaseNotOpen
 	}
@@ -50,55 +51,54 @@ func (f *file) exchange(newPath string) error {
 		return err
 	}
 	f.bolt = nil
-	renamed := f.publish(newPath)
-	f.changes.restart()
-	if f.swapped != nil {
-		f.swapped()
+	renameErr := f.renameIntoPlace(newPath)
+	f.changes.reset()
+	if f.onSwap != nil {
+		f.onSwap()
 	}
 	db, err := f.open(f.path)
 	if err != nil {
-		return errors.Join(renamed, f.unsynced(err)) // mend opens it
+		return errors.Join(renameErr, f.markUnsynced(err)) // syncAndReopen will reopen the file
 	}
 	f.bolt = db
 	f.opts.Logger.Info("file replaced", "path", f.path, "bytes", fileSize(f.path))
-	return renamed
+	return renameErr
 }
 
-// Compact rewrites the file without free pages and puts it in place, so that
-// no freed page keeps bytes of purged records. Writers wait from the start,
-// readers only while the files are exchanged.
+// Compact rewrites the file without its free pages, so that no bytes of purged records remain. It blocks
+// writers throughout, and readers only while the files are swapped.
 func (f *file) Compact() error {
-	f.writer.Lock()
-	defer f.writer.Unlock()
-	if err := f.sound("compact"); err != nil {
+	f.writerMu.Lock()
+	defer f.writerMu.Unlock()
+	if err := f.ensureWritable("compact"); err != nil {
 		return err
 	}
-	return f.failure("compact", f.opts.Disk.around(DiskCompact, f.path, func() error {
+	return f.wrapError("compact", f.opts.Disk.runWithHooks(DiskCompact, f.path, func() error {
 		path := f.path + ".compact"
 		if err := f.copyTo(path); err != nil {
 			return errors.Join(err, os.Remove(path))
 		}
-		return f.exchange(path)
+		return f.swapFile(path)
 	}))
 }
 
 func (f *file) copyTo(path string) error {
-	f.swap.RLock()
-	defer f.swap.RUnlock()
+	f.swapMu.RLock()
+	defer f.swapMu.RUnlock()
 	if f.bolt == nil {
 		return berrors.ErrDatabaseNotOpen
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	o := f.options(false)
+	o := f.boltOptions(false)
 	o.NoSync = true
 	dst, err := bolt.Open(path, 0o600, o)
 	if err != nil {
 		return err
 	}
 	const txBytes = 16 << 20
-	err = f.guard(func() error { return bolt.Compact(dst, f.bolt, txBytes) })
+	err = f.recoverCorruption(func() error { return bolt.Compact(dst, f.bolt, txBytes) })
 	if err := errors.Join(err, dst.Close()); err != nil {
 		return err
 	}

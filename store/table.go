@@ -9,8 +9,8 @@ import (
 // A table is an opened bucket.
 type table struct {
 	*boltBucket
-	name   string       // at the top of the file; else ""
-	cursor *bolt.Cursor // of Get, which bbolt's would make anew each time
+	name   string       // set only for top-level buckets
+	cursor *bolt.Cursor // reused by Get; bbolt's Get creates a cursor per call
 }
 
 // Get returns the value of the key, nil if there is none.
@@ -22,19 +22,19 @@ func (t *table) Get(key []byte) []byte {
 	return v
 }
 
-// has reports whether the key is there, with whatever value.
+// has reports whether the key exists.
 func (t *table) has(key []byte) bool {
 	k, _ := t.seek(key)
 	return bytes.Equal(k, key)
 }
 
-// holds reports whether the row that c puts is there already.
-func (t *table) holds(c rowChange) bool {
+// hasRow reports whether the table already contains the row that c puts.
+func (t *table) hasRow(c rowChange) bool {
 	k, v := t.seek(c.key)
 	return !c.delete && bytes.Equal(k, c.key) && bytes.Equal(v, c.value)
 }
 
-// seek returns the first key that is not below, and its value.
+// seek returns the first key >= key and its value.
 func (t *table) seek(key []byte) (k, v []byte) {
 	if t.cursor == nil {
 		t.cursor = t.Cursor()
@@ -42,4 +42,4 @@ func (t *table) seek(key []byte) (k, v []byte) {
 	return t.cursor.Seek(key)
 }
 
-type boltBucket = bolt.Bucket // so that Bucket is its method
+type boltBucket = bolt.Bucket // embedded under an alias, so that the field name does not hide the Bucket method

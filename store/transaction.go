@@ -12,48 +12,48 @@ import (
 	berrors "go.etcd.io/bbolt/errors"
 )
 
-// A transaction is what Tx and JTx have in common.
+// A transaction holds the state and methods that Tx and JournalTx share.
 type transaction struct {
-	f    *file
-	bolt *bolt.Tx
-	tops []*table // opened buckets at the top of the file, few
-	room [4]table // for the first opened; most transactions open no more
-	used int      // of room
-	done bool
-	key  [keySize]byte // of recordKey
+	f            *file
+	bolt         *bolt.Tx
+	topBuckets   []*table // the few top-level buckets opened so far
+	prealloc     [4]table // preallocated tables, enough for most transactions
+	preallocUsed int      // number of preallocated tables in use
+	done         bool
+	key          [recordKeySize]byte // scratch space for recordKey
 
-	among *atomic.Int64 // counts a read transaction; see readers
+	readerCount *atomic.Int64 // the counter that includes this read transaction; see readTxTracker
 
-	changed []RecordKey // for the changeLog, with repeats
-	lost    []RecordKey // that could not be read and were replaced or dropped
-	walked  bool        // the pages were found to be sound
+	changed          []RecordKey // records changed by this transaction, added to the changeLog at commit; may contain duplicates
+	discardedCorrupt []RecordKey // unreadable records that were replaced or dropped
+	pagesChecked     bool        // the page structure has been verified
 }
 
 func (f *file) begin(writable bool) (*transaction, error) {
 	if writable {
-		f.writer.Lock()
-		if err := f.sound("begin"); err != nil {
-			f.writer.Unlock()
+		f.writerMu.Lock()
+		if err := f.ensureWritable("begin"); err != nil {
+			f.writerMu.Unlock()
 			return nil, err
 		}
 	}
-	f.swap.RLock()
+	f.swapMu.RLock()
 	b, err := f.beginBolt(writable)
 	if err != nil {
-		f.swap.RUnlock()
+		f.swapMu.RUnlock()
 		if writable {
-			f.writer.Unlock()
+			f.writerMu.Unlock()
 		}
-		return nil, f.failure("begin", err)
+		return nil, f.wrapError("begin", err)
 	}
-	t := &transaction{f: f, bolt: b, tops: make([]*table, 0, 4)}
+	t := &transaction{f: f, bolt: b, topBuckets: make([]*table, 0, 4)}
 	if !writable {
-		t.among = f.readers.enter()
+		t.readerCount = f.readers.enter()
 	}
 	return t, nil
 }
 
-// beginBolt needs f.swap held, and f.writer if writable.
+// beginBolt begins a bbolt transaction. The caller must hold f.swapMu, and also f.writerMu if writable.
 func (f *file) beginBolt(writable bool) (*bolt.Tx, error) {
 	if f.bolt == nil {
 		return nil, berrors.ErrDatabaseNotOpen
@@ -63,12 +63,12 @@ func (f *file) beginBolt(writable bool) (*bolt.Tx, error) {
 
 func (t *transaction) end(writable bool) {
 	t.done = true
-	if t.among != nil {
-		t.among.Add(-1)
+	if t.readerCount != nil {
+		t.readerCount.Add(-1)
 	}
-	t.f.swap.RUnlock()
+	t.f.swapMu.RUnlock()
 	if writable {
-		t.f.writer.Unlock()
+		t.f.writerMu.Unlock()
 	}
 }
 
@@ -83,52 +83,52 @@ func (t *transaction) Rollback() error {
 	writable := t.bolt.Writable()
 	err := t.bolt.Rollback()
 	t.end(writable)
-	return t.f.failure("roll back", err)
+	return t.f.wrapError("roll back", err)
 }
 
-// commit makes the transaction durable and ends it, whatever it returns.
+// commit makes the transaction durable. It ends the transaction even on error.
 func (t *transaction) commit() error {
 	if t.done || !t.bolt.Writable() {
-		return t.f.failure("commit", berrors.ErrTxNotWritable)
+		return t.f.wrapError("commit", berrors.ErrTxNotWritable)
 	}
 	t.f.changes.add(t.bolt.ID(), t.changed)
-	stats, err := t.finish()
+	stats, err := t.commitAndEnd()
 	if err != nil {
-		return t.f.failure("commit", err)
+		return t.f.wrapError("commit", err)
 	}
-	t.f.committed(stats)
+	t.f.recordCommit(stats)
 	return nil
 }
 
-// finish commits the bbolt transaction and ends this one, even if a Disk panics.
-func (t *transaction) finish() (CommitStats, error) {
+// commitAndEnd commits the bbolt transaction and ends this one, even if a Disk hook panics.
+func (t *transaction) commitAndEnd() (CommitStats, error) {
 	defer func() {
-		_ = t.bolt.Rollback() // of a failure that bbolt has not undone itself; else it refuses
+		_ = t.bolt.Rollback() // cleans up after a failure that bbolt did not roll back; otherwise a no-op
 		t.end(true)
 	}()
 	before, start := t.bolt.Stats(), time.Now()
-	err := t.f.opts.Disk.around(DiskCommit, t.f.path, t.write)
+	err := t.f.opts.Disk.runWithHooks(DiskCommit, t.f.path, t.writeAndSync)
 	after := t.bolt.Stats()
-	return CommitStats{Duration: time.Since(start), Write: after.GetWriteTime() - before.GetWriteTime(), Pages: int(after.GetWrite() - before.GetWrite()), Lost: t.lost}, err
+	return CommitStats{Duration: time.Since(start), Write: after.GetWriteTime() - before.GetWriteTime(), Pages: int(after.GetWrite() - before.GetWrite()), DiscardedCorrupt: t.discardedCorrupt}, err
 }
 
-// write writes and syncs the pages of the transaction.
-func (t *transaction) write() error {
+// writeAndSync writes and syncs the pages of the transaction.
+func (t *transaction) writeAndSync() error {
 	f, id := t.f, t.bolt.ID()
 	if err := t.bolt.Commit(); err != nil {
-		if f.shows(id) {
-			return f.unsynced(err)
+		if f.commitVisible(id) {
+			return f.markUnsynced(err)
 		}
 		return err
 	}
-	if !f.opts.syncs() {
+	if !f.opts.usesSyncHook() {
 		return nil
 	}
-	return f.doubt(func() error { return f.sync(f.path) })
+	return f.finalSync(func() error { return f.sync(f.path) })
 }
 
-// shows reports whether transactions that begin now see commit id.
-func (f *file) shows(id int) bool {
+// commitVisible reports whether new transactions see the commit with the given bbolt transaction ID.
+func (f *file) commitVisible(id int) bool {
 	b, err := f.bolt.Begin(false)
 	if err != nil {
 		return false
@@ -137,112 +137,114 @@ func (f *file) shows(id int) bool {
 	return b.ID() == id
 }
 
-// recordKey returns the key's bytes, valid until the next call, for reading only.
+// recordKey encodes k into a reused buffer. The result must not be modified and is valid until the next
+// call.
 func (t *transaction) recordKey(k RecordKey) []byte { return appendRecordKey(t.key[:0], k) }
 
-// top returns a bucket at the top of the file.
-func (t *transaction) top(b bucket) *table {
-	for _, open := range t.tops {
+// topBucket opens a top-level bucket. It panics with missingBucket if the bucket does not exist.
+func (t *transaction) topBucket(b bucket) *table {
+	for _, open := range t.topBuckets {
 		if open.name == b.name {
 			return open
 		}
 	}
-	open := t.open(t.bolt.Bucket(b.top()))
+	open := t.newTable(t.bolt.Bucket(b.topLevelName()))
 	if open == nil {
-		panic(lostBucket(b.name))
+		panic(missingBucket(b.name))
 	}
 	open.name = b.name
-	t.tops = append(t.tops, open)
+	t.topBuckets = append(t.topBuckets, open)
 	return open
 }
 
-// open returns the table of a bucket, nil for nil.
-func (t *transaction) open(b *bolt.Bucket) *table {
+// newTable wraps b in a table. It returns nil if b is nil.
+func (t *transaction) newTable(b *bolt.Bucket) *table {
 	if b == nil {
 		return nil
 	}
 	open := new(table)
-	if t.used < len(t.room) {
-		open = &t.room[t.used]
-		t.used++
+	if t.preallocUsed < len(t.prealloc) {
+		open = &t.prealloc[t.preallocUsed]
+		t.preallocUsed++
 	}
 	open.boltBucket = b
 	return open
 }
 
-// empty removes all of a bucket at the top of the file.
-func (t *transaction) empty(b bucket) error {
-	t.tops = slices.DeleteFunc(t.tops, func(open *table) bool { return open.name == b.name })
-	err := t.bolt.DeleteBucket(b.top())
+// clearBucket deletes the contents of a top-level bucket.
+func (t *transaction) clearBucket(b bucket) error {
+	t.topBuckets = slices.DeleteFunc(t.topBuckets, func(open *table) bool { return open.name == b.name })
+	err := t.bolt.DeleteBucket(b.topLevelName())
 	if err == nil {
-		_, err = t.bolt.CreateBucket(b.top())
+		_, err = t.bolt.CreateBucket(b.topLevelName())
 	}
-	return t.f.failure("clear "+b.name, err)
+	return t.f.wrapError("clear "+b.name, err)
 }
 
-// put writes into a bucket at the top of the file. bbolt keeps v until the end
-// of the transaction, so the caller must not change it.
+// put writes to a top-level bucket. bbolt retains v until the transaction ends, so the caller must not
+// modify it.
 func (t *transaction) put(b bucket, k, v []byte) error {
-	return t.f.failure("write "+b.name, t.top(b).Put(k, v))
+	return t.f.wrapError("write "+b.name, t.topBucket(b).Put(k, v))
 }
 
 func (t *transaction) delete(b bucket, k []byte) error {
-	return t.f.failure("delete from "+b.name, t.top(b).Delete(k))
+	return t.f.wrapError("delete from "+b.name, t.topBucket(b).Delete(k))
 }
 
-func (t *transaction) get(b bucket, k []byte) []byte { return t.top(b).Get(k) }
+func (t *transaction) get(b bucket, k []byte) []byte { return t.topBucket(b).Get(k) }
 
-// sealed returns the body of a sealed value, nil if there is none.
-func (t *transaction) sealed(b bucket, k []byte) ([]byte, error) {
+// getChecksummed returns the verified body of a checksummed value, or nil if there is none.
+func (t *transaction) getChecksummed(b bucket, k []byte) ([]byte, error) {
 	v := t.get(b, k)
 	if v == nil {
 		return nil, nil
 	}
-	body, err := unseal(k, v)
+	body, err := verifyChecksum(k, v)
 	if err != nil {
-		return nil, t.f.corrupt(fmt.Sprintf("%s %x", b.name, k), err)
+		return nil, t.f.corruptError(fmt.Sprintf("%s %x", b.name, k), err)
 	}
 	return body, nil
 }
 
-func (t *transaction) putSealed(b bucket, k, body []byte) error { return t.put(b, k, seal(k, body)) }
+func (t *transaction) putChecksummed(b bucket, k, body []byte) error {
+	return t.put(b, k, addChecksum(k, body))
+}
 
-// number returns a sealed uint64 of the bucket, 0 if there is none.
+// number returns a checksummed uint64 from the bucket, or 0 if there is none.
 func (t *transaction) number(b bucket, name string) (uint64, error) {
-	v, err := t.sealed(b, []byte(name))
+	v, err := t.getChecksummed(b, []byte(name))
 	if err != nil || v == nil {
 		return 0, err
 	}
 	if len(v) != 8 {
-		return 0, t.f.corrupt(b.name+" "+name, errShort)
+		return 0, t.f.corruptError(b.name+" "+name, errWrongLength)
 	}
 	return binary.BigEndian.Uint64(v), nil
 }
 
 func (t *transaction) setNumber(b bucket, name string, n uint64) error {
-	return t.putSealed(b, []byte(name), binary.BigEndian.AppendUint64(nil, n))
+	return t.putChecksummed(b, []byte(name), binary.BigEndian.AppendUint64(nil, n))
 }
 
-// Meta returns the small blob of that name, nil if there is none. It is the
-// caller's to keep.
+// Meta returns a copy of the small named blob, or nil if there is none.
 func (t *transaction) Meta(name string) ([]byte, error) {
-	v, err := t.sealed(bucketMeta, []byte(name))
+	v, err := t.getChecksummed(bucketMeta, []byte(name))
 	return append([]byte(nil), v...), err
 }
 
-// SetMeta sets the blob of that name; nil removes it.
+// SetMeta stores v under the given name. A nil v deletes the entry.
 func (t *transaction) SetMeta(name string, v []byte) error {
 	if v == nil {
 		return t.delete(bucketMeta, []byte(name))
 	}
-	return t.putSealed(bucketMeta, []byte(name), v)
+	return t.putChecksummed(bucketMeta, []byte(name), v)
 }
 
-// WriteTo writes the file as the transaction sees it, which is a valid file of
-// the same kind. It holds freed pages too, with what they held.
+// WriteTo writes the transaction's snapshot to w as a valid file of the same kind. The copy includes freed
+// pages with their old contents.
 func (t *transaction) WriteTo(w io.Writer) (int64, error) {
 	n, err := t.bolt.WriteTo(w)
-	return n, t.f.failure("copy", err)
+	return n, t.f.wrapError("copy", err)
 }
 
 // Size returns the size of the file as the transaction sees it, in bytes.

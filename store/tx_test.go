@@ -7,7 +7,7 @@ import (
 )
 
 func TestPutIsSeenEverywhere(t *testing.T) {
-	db := openCatalog(t)
+	db := openBaseWithSchema(t)
 	a := account(1, 16, 2, "Häusler & Söhne")
 	d := deal(2, a, 2, "First order", 150_00)
 	put(t, db, a, d)
@@ -17,13 +17,13 @@ func TestPutIsSeenEverywhere(t *testing.T) {
 			t.Errorf("Count = %d, %v", n, err)
 		}
 		e := tx.Schema().Entity("deal")
-		kids, err := collect(tx.Children(crm.Child{Entity: e, Field: e.Field("account")}, a.ID))
-		if err != nil || len(kids) != 1 || kids[0].ID != d.ID {
-			t.Errorf("Children = %v, %v", kids, err)
+		children, err := collect(tx.Children(crm.Child{Entity: e, Field: e.Field("account")}, a.ID))
+		if err != nil || len(children) != 1 || children[0].ID != d.ID {
+			t.Errorf("Children = %v, %v", children, err)
 		}
-		under, err := collect(tx.Under(a.ID))
-		if err != nil || len(under) != 1 || under[0].ID != d.ID {
-			t.Errorf("Under = %v, %v", under, err)
+		descendants, err := collect(tx.Under(a.ID))
+		if err != nil || len(descendants) != 1 || descendants[0].ID != d.ID {
+			t.Errorf("Under = %v, %v", descendants, err)
 		}
 		r, err := NewReader(tx, nil)
 		if err != nil {

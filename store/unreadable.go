@@ -6,48 +6,47 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// An Unreadable is an entry of the journal whose checksum is wrong, with what its
-// bytes say. Any of that may be what is wrong but Seq, which is its key.
+// An Unreadable is a journal entry with a bad checksum, decoded as far as possible. Only Seq is
+// reliable, because it comes from the key.
 type Unreadable struct {
 	Entry
-	Where Where
+	Location EntryLocation
 }
 
-// Unreadable returns the entries of outbox and tail that cannot be read, by Seq in
-// each.
-func (tx *JTx) Unreadable() ([]Unreadable, error) {
+// UnreadableEntries returns the unreadable entries of the outbox and then of the tail, each in Seq order.
+func (tx *JournalTx) UnreadableEntries() ([]Unreadable, error) {
 	var out []Unreadable
-	for _, w := range []Where{InOutbox, InTail} {
-		c := tx.top(w.bucket()).Cursor()
+	for _, location := range []EntryLocation{InOutbox, InTail} {
+		c := tx.topBucket(location.bucket()).Cursor()
 		for k, v := c.First(); k != nil; k, v = c.Next() {
 			if len(k) != 8 {
-				return nil, tx.f.corrupt(w.bucket().name, errShort)
+				return nil, tx.f.corruptError(location.bucket().name, errWrongLength)
 			}
-			if _, err := unseal(k, v); err == nil {
+			if _, err := verifyChecksum(k, v); err == nil {
 				continue
 			}
 			seq := crm.Seq(binary.BigEndian.Uint64(k))
-			e, err := decodeEntry(seq, v[min(sealSize, len(v)):])
+			e, err := decodeEntry(seq, v[min(checksumSize, len(v)):])
 			if err != nil {
 				e = Entry{Seq: seq}
 			}
-			out = append(out, Unreadable{e, w})
+			out = append(out, Unreadable{e, location})
 		}
 	}
 	return out, nil
 }
 
-// Amend puts e in place of an entry of its Seq that cannot be read.
-func (tx *JTx) Amend(u Unreadable, e Entry) error {
-	if err := tx.putSealed(u.Where.bucket(), seqKey(u.Seq), e.encode()); err != nil || u.Where != InOutbox {
+// ReplaceUnreadable replaces the unreadable entry u with e.
+func (tx *JournalTx) ReplaceUnreadable(u Unreadable, e Entry) error {
+	if err := tx.putChecksummed(u.Location.bucket(), seqKey(u.Seq), e.encode()); err != nil || u.Location != InOutbox {
 		return err
 	}
 	return tx.addDepth(0, len(e.Bytes)-len(u.Bytes))
 }
 
-// Discard drops an entry that cannot be read.
-func (tx *JTx) Discard(u Unreadable) error {
-	if err := tx.delete(u.Where.bucket(), seqKey(u.Seq)); err != nil || u.Where != InOutbox {
+// DiscardUnreadable deletes the unreadable entry u.
+func (tx *JournalTx) DiscardUnreadable(u Unreadable) error {
+	if err := tx.delete(u.Location.bucket(), seqKey(u.Seq)); err != nil || u.Location != InOutbox {
 		return err
 	}
 	return tx.addDepth(-1, -len(u.Bytes))

@@ -11,38 +11,39 @@ import (
 )
 
 const (
-	// wiped is how many pages one step looks at, while writers wait.
-	wiped = 8 << 10
-	// wipePatience is how long a step waits for readers of what was there before.
-	wipePatience = 100 * time.Millisecond
+	// wipeStepPages is the number of pages examined per step. Writers are blocked during a step.
+	wipeStepPages = 8 << 10
+	// wipeReaderTimeout limits how long a step waits for readers of older snapshots.
+	wipeReaderTimeout = 100 * time.Millisecond
 )
 
-// Wipe overwrites the free pages of the file with zeros, so that none keeps bytes of what was
-// removed before the call. It is for files that are too large to [file.Compact] while people
-// work: writers wait for one short step at a time, readers do not. The error is of code
-// unavailable, and it is to be called again, if somebody still reads what was there before.
+// Wipe overwrites the file's free pages with zeros, so that no bytes of previously deleted data remain.
+// Use it for files that are too large to compact (see [file.Compact]) while they are in use: it blocks
+// writers for one short step at a time and never blocks readers. If a reader still holds an older
+// snapshot, it fails with code unavailable and should be retried.
 func (f *file) Wipe(ctx context.Context) error {
-	for at, more := 0, true; more; at += wiped {
+	for at, more := 0, true; more; at += wipeStepPages {
 		err := ctx.Err()
 		if err == nil {
-			more, err = f.wipe(at)
+			more, err = f.wipeStep(at)
 		}
 		if err != nil {
-			return f.failure("wipe", err)
+			return f.wrapError("wipe", err)
 		}
 	}
-	return f.failure("wipe", f.sync(f.path))
+	return f.wrapError("wipe", f.sync(f.path))
 }
 
-// wipe does one step, and reports whether there are pages behind it.
-func (f *file) wipe(from int) (more bool, err error) {
-	f.writer.Lock()
-	defer f.writer.Unlock()
-	if err := f.sound("wipe"); err != nil {
+// wipeStep zeroes the free pages among the wipeStepPages pages that start at from, and reports whether
+// more pages remain.
+func (f *file) wipeStep(from int) (more bool, err error) {
+	f.writerMu.Lock()
+	defer f.writerMu.Unlock()
+	if err := f.ensureWritable("wipe"); err != nil {
 		return false, err
 	}
-	f.swap.RLock()
-	defer f.swap.RUnlock()
+	f.swapMu.RLock()
+	defer f.swapMu.RUnlock()
 	if err := f.awaitReaders(); err != nil {
 		return false, err
 	}
@@ -63,12 +64,12 @@ func (f *file) wipe(from int) (more bool, err error) {
 	size := f.bolt.Info().PageSize
 	pages := int(info.Size()) / size
 	page, zero := make([]byte, size), make([]byte, size)
-	for id := from; id < min(from+wiped, pages); id++ {
+	for id := from; id < min(from+wipeStepPages, pages); id++ {
 		p, err := b.Page(id)
 		if err != nil {
 			return false, err
 		}
-		if p != nil && p.Type != "free" { // nil: behind the last page in use
+		if p != nil && p.Type != "free" { // p is nil past the last page in use
 			continue
 		}
 		if _, err := file.ReadAt(page, int64(id)*int64(size)); err != nil {
@@ -81,22 +82,22 @@ func (f *file) wipe(from int) (more bool, err error) {
 			return false, err
 		}
 	}
-	return from+wiped < pages, nil
+	return from+wipeStepPages < pages, nil
 }
 
-// awaitReaders returns when nobody reads a page that is free. It needs f.writer held: then none
-// becomes free meanwhile, and who begins to read sees none of them.
+// awaitReaders waits until no transaction can read a freed page. The caller must hold f.writerMu, so that
+// no more pages are freed and new readers cannot see the freed ones.
 func (f *file) awaitReaders() error {
-	for end := time.Now().Add(wipePatience); ; time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(wipeReaderTimeout); ; time.Sleep(time.Millisecond) {
 		b, err := f.beginBolt(true)
 		if err == nil {
-			err = b.Rollback() // counts the pages that readers still keep from being used
+			err = b.Rollback() // updates the count of freed pages still held by readers
 		}
 		if err != nil || f.bolt.Stats().PendingPageN == 0 {
 			return err
 		}
-		if time.Now().After(end) {
-			return &crm.Error{Code: crm.CodeUnavailable, Op: "wipe", Item: f.path, Message: "somebody still reads what was there before; try again"}
+		if time.Now().After(deadline) {
+			return &crm.Error{Code: crm.CodeUnavailable, Op: "wipe", Item: f.path, Message: "a read transaction is still using the deleted data; try again"}
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// TestWipe: no byte of what was removed is left, and who reads what was there before loses nothing.
+// TestWipe checks that no deleted bytes remain and that readers of older snapshots are unaffected.
 func TestWipe(t *testing.T) {
 	db, name := openBase(t), bytes.Repeat([]byte("Xylander "), 200)
 	write := func(v []byte) {
@@ -29,10 +29,10 @@ func TestWipe(t *testing.T) {
 	}
 	write(nil)
 	if err := db.Wipe(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
-		t.Errorf("overwritten while somebody reads: %v", err)
+		t.Errorf("Wipe with an open reader = %v, want code unavailable", err)
 	}
 	if v, err := reader.Meta("note 99"); err != nil || !bytes.Equal(v, name) {
-		t.Errorf("who has begun to read finds %q, %v", v, err)
+		t.Errorf("the open reader got %q, %v; want the old value", v, err)
 	}
 	if err := reader.Rollback(); err != nil {
 		t.Fatal(err)

@@ -10,60 +10,57 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// BatchBudget is the Size, in bytes, at which a sender adds no more to a Batch.
-// The item that goes over it still fits the frame, with 3,000 digests.
+// BatchBudget is the Size, in bytes, at which a sender stops adding to a Batch. A frame has enough
+// additional room for the item that crosses this limit, and for 3,000 digests.
 const BatchBudget = 1 << 20
 
-// MaxBody bounds the encoding of one record in an Item, in bytes. Masters decide on
-// none that is larger.
-const MaxBody = crm.MaxEncoded
+// MaxBody is the maximum size of an encoded record in an Item, in bytes. Masters reject larger records.
+const MaxBody = crm.MaxEncodedRecord
 
-// A Batch over its budget by the largest record must fit a frame.
+// Compile-time check that a full Batch plus the largest record fits in a frame.
 const _ uint = MaxFrame - BatchBudget - MaxBody
 
-// A Batch is a step of the feed. Applied in one transaction, a final Batch moves
-// the base, together with what was staged for it, from the prefix From to the
-// prefix To. A Batch that is not final is staged.
+// A Batch is one step of the feed. A non-final Batch is staged. A final Batch is applied in one
+// transaction with everything staged before it, and advances the base from revision From to To.
 type Batch struct {
-	Timeline uint64
-	From, To crm.Rev // (From, To]
-	Final    bool
-	Upto     crm.Rev           // of one that is not final: all changes up to here have been sent; <= To
-	Decided  crm.Seq           // the replica's Mutations up to here are decided at To
-	Outcomes []crm.Outcome     // of these, the ones that are not plainly accepted
-	Whole    []crm.TerritoryID // territories whose records come whole: drop what is not among them
-	Items    []Item
-	Digests  []TerritoryDigest // at To; of a final Batch
+	Timeline        uint64
+	From, To        crm.Rev // the batch covers the revisions after From, up to and including To
+	Final           bool
+	Upto            crm.Rev           // in a non-final batch, all changes up to this revision have been sent; at most To
+	DecidedSeq      crm.Seq           // as of To, the masters have decided the replica's mutations up to this sequence number
+	Outcomes        []crm.Outcome     // outcomes of those mutations, other than plain acceptance
+	FullTerritories []crm.TerritoryID // territories sent in full: the receiver drops any other records in them
+	Items           []Item
+	Digests         []TerritoryDigest // as of To; final batches only
 
-	Repair  uint32         // Number of the last Repair of the session that the feed went back for; 0: none
-	Sums    []BucketSums   // at To, of the territories that the Repair wants them of; of a final Batch
-	Buckets []WholeBuckets // that the Repair wants: their records come whole, drop what is not among them; of a territory in Whole: drop all that is staged
-	Nodes   []NodeState    // of the receiver and of those that it may serve, where they moved since From
-	Trimmed crm.Rev        // tombstones and markers up to here are needed by nobody any more
+	Repair     uint32        // Repair.Number of the last Repair that rewound the feed in this session; 0 if none
+	Sums       []BucketSums  // as of To, for the territories that the Repair requested; final batches only
+	Buckets    []FullBuckets // digest buckets sent in full for the Repair: the receiver drops any other records in them; if the territory is in FullTerritories, it drops everything staged for it instead
+	Nodes      []NodeState   // states of the receiver and its downstream nodes that changed since From
+	TrimmedRev crm.Rev       // no node needs the tombstones and move-out markers up to this revision
 }
 
-// BucketSums are the digests of a territory's 256 buckets, cut short.
+// BucketSums holds the truncated digests of a territory's 256 buckets.
 type BucketSums struct {
 	Territory crm.TerritoryID
-	Sums      [256 * BucketSum]byte // bucket 0 first
+	Sums      [256 * BucketSumSize]byte // bucket 0 first
 }
 
-// BucketSum is the size of one of BucketSums, in bytes. Two buckets that differ
-// have equal sums once in 2^64 times; the territory's digest then still differs.
-const BucketSum = 8
+// BucketSumSize is the size of one bucket's sum, in bytes. Sums collide with a probability of 2^-64, and
+// the territory's digest still differs if they do.
+const BucketSumSize = 8
 
 // Of returns the sum of bucket b.
-func (s *BucketSums) Of(b byte) []byte { return s.Sums[int(b)*BucketSum:][:BucketSum] }
+func (s *BucketSums) Of(b byte) []byte { return s.Sums[int(b)*BucketSumSize:][:BucketSumSize] }
 
-// Set sets the sum of bucket b: the first bytes of the SHA-256 of the bucket as
-// it is stored (docs/format.md).
+// Set computes the sum of bucket b from the bucket's stored encoding (docs/internals/storage-format.md).
+// The sum is the first BucketSumSize bytes of its SHA-256.
 func (s *BucketSums) Set(b byte, stored []byte) {
 	sum := sha256.Sum256(stored)
 	copy(s.Of(b), sum[:])
 }
 
-// SumsOf returns the sums of a territory with these buckets, as store.Tx.Buckets
-// returns them.
+// SumsOf computes a territory's sums from the buckets that store.Tx.Buckets returns.
 func SumsOf[B interface{ Append([]byte) []byte }](t crm.TerritoryID, buckets *[256]B) *BucketSums {
 	s := &BucketSums{Territory: t}
 	for i, b := range buckets {
@@ -72,8 +69,8 @@ func SumsOf[B interface{ Append([]byte) []byte }](t crm.TerritoryID, buckets *[2
 	return s
 }
 
-// Differ returns the buckets whose sums are not those of u.
-func (s *BucketSums) Differ(u *BucketSums) (set BucketSet) {
+// DifferingBuckets returns the buckets whose sums differ between s and u.
+func (s *BucketSums) DifferingBuckets(u *BucketSums) (set BucketSet) {
 	for b := range 256 {
 		if !bytes.Equal(s.Of(byte(b)), u.Of(byte(b))) {
 			set.Add(byte(b))
@@ -82,8 +79,8 @@ func (s *BucketSums) Differ(u *BucketSums) (set BucketSet) {
 	return set
 }
 
-// WholeBuckets names buckets of a territory.
-type WholeBuckets struct {
+// FullBuckets lists the buckets of a territory that are sent in full.
+type FullBuckets struct {
 	Territory crm.TerritoryID
 	Set       BucketSet
 }
@@ -94,7 +91,7 @@ type BucketSet [32]byte
 // Add adds a bucket.
 func (s *BucketSet) Add(b byte) { s[b/8] |= 1 << (b % 8) }
 
-// AllBuckets is the set of all buckets of a territory.
+// AllBuckets returns the set of all buckets of a territory.
 func AllBuckets() (s BucketSet) {
 	for i := range s {
 		s[i] = 0xff
@@ -102,8 +99,8 @@ func AllBuckets() (s BucketSet) {
 	return s
 }
 
-// Or returns the buckets that are in either set.
-func (s BucketSet) Or(u BucketSet) BucketSet {
+// Union returns the buckets that are in either set.
+func (s BucketSet) Union(u BucketSet) BucketSet {
 	for i := range s {
 		s[i] |= u[i]
 	}
@@ -111,7 +108,7 @@ func (s BucketSet) Or(u BucketSet) BucketSet {
 }
 
 // Covers reports whether all buckets of u are in s.
-func (s BucketSet) Covers(u BucketSet) bool { return s.Or(u) == s }
+func (s BucketSet) Covers(u BucketSet) bool { return s.Union(u) == s }
 
 // IsEmpty reports whether no bucket is in the set.
 func (s BucketSet) IsEmpty() bool { return s == BucketSet{} }
@@ -138,8 +135,8 @@ func (s BucketSet) Len() (n int) {
 	return n
 }
 
-// A NodeState is where the masters' history of a node stands at Batch.To, for a
-// relay that serves it.
+// A NodeState is the position of a node's mutation history on the masters as of Batch.To. A relay needs it
+// to serve the node.
 type NodeState struct {
 	Node        crm.NodeID
 	Incarnation crm.Incarnation
@@ -147,20 +144,20 @@ type NodeState struct {
 	LastHash    crm.ChainHash
 }
 
-// A TerritoryDigest is the start of the store's digest of a territory.
+// A TerritoryDigest holds the first 16 bytes of the store's digest of a territory.
 type TerritoryDigest struct {
 	Territory crm.TerritoryID
 	Sum       [16]byte
 }
 
-// ItemKind says what became of a record. Numbers are sent: never renumber.
+// ItemKind is the type of change to a record. The values are part of the wire format: never renumber them.
 type ItemKind uint8
 
 // The kinds of item.
 const (
-	ItemRecord  ItemKind = 1 // the record lives: Body
-	ItemDeleted ItemKind = 2 // a tombstone: Body
-	ItemLeft    ItemKind = 3 // it left Territory at Rev: drop it, unless it came back or lives in another one
+	ItemRecord  ItemKind = 1 // a live record, in Body
+	ItemDeleted ItemKind = 2 // a tombstone, in Body
+	ItemLeft    ItemKind = 3 // moved out of Territory at Rev: drop it, unless it has returned or is held in another territory
 )
 
 // String returns the kind's name.
@@ -179,13 +176,13 @@ func (k ItemKind) String() string {
 // An Item is one changed record of a Batch.
 type Item struct {
 	Kind    ItemKind
-	Partial bool // Body holds only the cells set after Batch.From; never of ItemLeft
+	Partial bool // Body holds only the cells set after Batch.From; never set for ItemLeft
 	Entity  crm.EntityID
 	ID      crm.RecordID
-	Body    []byte  // crm.AppendRecord's bytes; empty of ItemLeft
-	Rev     crm.Rev // of ItemLeft, else 0
+	Body    []byte  // encoded by crm.AppendRecord; empty for ItemLeft
+	Rev     crm.Rev // ItemLeft only, otherwise 0
 
-	Territory crm.TerritoryID // of ItemLeft: the one it left; 0: not told
+	Territory crm.TerritoryID // ItemLeft only: the territory that it left; 0 if unspecified
 }
 
 // Kind returns KindBatch.
@@ -197,74 +194,74 @@ func (f *Batch) fields(c *codec) {
 	c.rev("to", &f.To)
 	c.flag("final", &f.Final)
 	c.rev("upto", &f.Upto)
-	number(c, "decided", &f.Decided)
-	each(c, "outcomes", &f.Outcomes, maxList, minOutcome, func(o *crm.Outcome) { c.outcome("outcome", o) })
-	each(c, "whole", &f.Whole, maxList, 1, func(t *crm.TerritoryID) { number(c, "territory", t) })
-	each(c, "items", &f.Items, maxList, minItem, func(it *Item) { it.fields(c) })
-	each(c, "digests", &f.Digests, maxList, 1+16, func(d *TerritoryDigest) {
+	number(c, "decided", &f.DecidedSeq)
+	walkList(c, "outcomes", &f.Outcomes, maxList, minOutcomeSize, func(o *crm.Outcome) { c.outcome("outcome", o) })
+	walkList(c, "full", &f.FullTerritories, maxList, 1, func(t *crm.TerritoryID) { number(c, "territory", t) })
+	walkList(c, "items", &f.Items, maxList, minItemSize, func(it *Item) { it.fields(c) })
+	walkList(c, "digests", &f.Digests, maxList, 1+16, func(d *TerritoryDigest) {
 		number(c, "territory", &d.Territory)
 		c.fixed("sum", d.Sum[:])
 	})
-	f.repairFields(c)
+	f.repairAndRelayFields(c)
 	if f.From > f.To || f.Upto > f.To {
 		c.fail("to", "%d is below from %d or upto %d", f.To, f.From, f.Upto)
 	}
 }
 
-// repairFields walks the fields that answer a Repair, and those that a relay needs.
-func (f *Batch) repairFields(c *codec) {
+// repairAndRelayFields walks the fields that answer a Repair, and those that a relay needs.
+func (f *Batch) repairAndRelayFields(c *codec) {
 	number(c, "repair", &f.Repair)
-	each(c, "sums", &f.Sums, maxList, 1+256*BucketSum, func(s *BucketSums) {
+	walkList(c, "sums", &f.Sums, maxList, 1+256*BucketSumSize, func(s *BucketSums) {
 		number(c, "territory", &s.Territory)
 		c.fixed("sums", s.Sums[:])
 	})
-	each(c, "buckets", &f.Buckets, maxList, 1+32, func(w *WholeBuckets) {
+	walkList(c, "buckets", &f.Buckets, maxList, 1+32, func(w *FullBuckets) {
 		number(c, "territory", &w.Territory)
 		c.fixed("set", w.Set[:])
 	})
-	each(c, "nodes", &f.Nodes, maxList, 3+16, func(n *NodeState) {
+	walkList(c, "nodes", &f.Nodes, maxList, 3+16, func(n *NodeState) {
 		number(c, "node", &n.Node)
 		number(c, "incarnation", &n.Incarnation)
 		number(c, "last_seq", &n.LastSeq)
 		c.fixed("last_hash", n.LastHash[:])
 	})
-	c.rev("trimmed", &f.Trimmed)
+	c.rev("trimmed", &f.TrimmedRev)
 }
 
-// The least that an element takes, in bytes.
+// Minimum encoded sizes of list elements, in bytes.
 const (
-	minOutcome = 6
-	minItem    = 1 + 1 + 1 + 16 + 1
+	minOutcomeSize = 6
+	minItemSize    = 1 + 1 + 1 + 16 + 1
 )
 
 func (it *Item) fields(c *codec) {
-	choice(c, "kind", &it.Kind, ItemLeft)
+	enum(c, "kind", &it.Kind, ItemLeft)
 	c.flag("partial", &it.Partial)
 	number(c, "entity", &it.Entity)
 	c.fixed("id", it.ID[:])
-	left := it.Kind == ItemLeft
-	if left || c.mode == describing {
+	isMoveOut := it.Kind == ItemLeft
+	if isMoveOut || c.mode == describing {
 		c.rev("rev (left)", &it.Rev)
 		number(c, "territory (left)", &it.Territory)
 	}
-	if !left {
+	if !isMoveOut {
 		c.bytes("body (record, deleted)", &it.Body, 1, MaxBody)
 	}
-	if !left && it.Territory != 0 {
-		c.fail("territory", "only a record that left names the territory")
+	if !isMoveOut && it.Territory != 0 {
+		c.fail("territory", "only a move-out marker may have a territory")
 	}
-	if left && it.Partial {
-		c.fail("partial", "a record that left cannot be partial")
+	if isMoveOut && it.Partial {
+		c.fail("partial", "a move-out marker cannot be partial")
 	}
 }
 
-// Size returns what the item adds to a Batch at most, in bytes.
-func (it *Item) Size() int { return minItem + 12 + len(it.Body) }
+// Size returns an upper bound on the item's encoded size, in bytes.
+func (it *Item) Size() int { return minItemSize + 12 + len(it.Body) }
 
-// Size returns the encoded size of the Batch at most, in bytes: senders end a
-// Batch when it reaches BatchBudget.
+// Size returns an upper bound on the Batch's encoded size, in bytes. Senders end a Batch when it reaches
+// BatchBudget.
 func (f *Batch) Size() int {
-	n := 85 + 5*len(f.Whole) + (5+16)*len(f.Digests) + (5+256*BucketSum)*len(f.Sums) + (5+32)*len(f.Buckets) + (20+16)*len(f.Nodes)
+	n := 85 + 5*len(f.FullTerritories) + (5+16)*len(f.Digests) + (5+256*BucketSumSize)*len(f.Sums) + (5+32)*len(f.Buckets) + (20+16)*len(f.Nodes)
 	for _, o := range f.Outcomes {
 		n += OutcomeSize(o)
 	}
@@ -274,14 +271,14 @@ func (f *Batch) Size() int {
 	return n
 }
 
-// OutcomeSize returns what the outcome adds to a Batch at most, in bytes.
+// OutcomeSize returns an upper bound on the outcome's encoded size, in bytes.
 func OutcomeSize(o crm.Outcome) int { return 32 + len(o.Code) + len(o.Message) }
 
-// An Applied tells the master how far the replica has come, so that it may drop
-// tombstones and markers that nobody needs. It is a hint, sent after fsync.
+// Applied reports the replica's cursor, so that the master can garbage-collect tombstones and move-out
+// markers. It is a hint, sent after fsync.
 type Applied struct {
-	Cursor  crm.Rev
-	LowBase crm.Rev // as in Hello
+	Cursor            crm.Rev
+	MinPendingSeenRev crm.Rev // see Hello.MinPendingSeenRev
 }
 
 // Kind returns KindApplied.
@@ -289,5 +286,5 @@ func (*Applied) Kind() Kind { return KindApplied }
 
 func (f *Applied) fields(c *codec) {
 	c.rev("cursor", &f.Cursor)
-	c.rev("low_base", &f.LowBase)
+	c.rev("low_base", &f.MinPendingSeenRev)
 }

@@ -37,11 +37,11 @@ func TestClock_Ticks(t *testing.T) {
 	c.Observe(crm.NewHLC(1_000_005 + 501))
 	want("observed beyond the drift", crm.NewHLC(1_000_405)+3)
 	c.Observe(math.MaxUint64)
-	want("observed nonsense", crm.NewHLC(1_000_405)+4)
+	want("observed the maximum timestamp", crm.NewHLC(1_000_405)+4)
 	c.Restore(crm.NewHLC(2_000_000))
 	want("restored", crm.NewHLC(2_000_000)+1)
 	c.Restore(1)
-	want("restored less", crm.NewHLC(2_000_000)+2)
+	want("restored an older timestamp", crm.NewHLC(2_000_000)+2)
 }
 
 func TestClock_ConcurrentTicksDiffer(t *testing.T) {
@@ -61,7 +61,7 @@ func TestClock_ConcurrentTicksDiffer(t *testing.T) {
 	for _, list := range readings {
 		for _, h := range list {
 			if seen[h] {
-				t.Fatalf("%d was given twice", h)
+				t.Fatalf("%d was issued twice", h)
 			}
 			seen[h] = true
 		}
@@ -76,11 +76,11 @@ func TestOffset(t *testing.T) {
 		offset, rtt    time.Duration
 	}{
 		{"equal clocks", 100, 140, 150, 190, 0, 80 * ms},
-		{"answerer ahead", 100, 1140, 1150, 190, 1000 * ms, 80 * ms},
-		{"answerer behind", 5000, 40, 50, 5090, -5000 * ms, 80 * ms},
+		{"responder ahead", 100, 1140, 1150, 190, 1000 * ms, 80 * ms},
+		{"responder behind", 5000, 40, 50, 5090, -5000 * ms, 80 * ms},
 		{"one way only", 100, 180, 180, 180, 40 * ms, 80 * ms},
 		{"clock set back", 100, 140, 900, 190, 375 * ms, 0},
-		{"nonsense", 0, maxMillis, maxMillis, 0, (1 << 43) * ms, 0},
+		{"extreme timestamps", 0, maxMillis, maxMillis, 0, (1 << 43) * ms, 0},
 	}
 	for _, tt := range tests {
 		if offset, rtt := Offset(tt.t1, tt.t2, tt.t3, tt.t4); offset != tt.offset || rtt != tt.rtt {

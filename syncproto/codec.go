@@ -10,17 +10,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A codec walks the fields of a frame. Each frame names its fields once, in
-// order, in its fields method; the mode decides whether the walk writes, reads
-// or draws them, so that the three cannot disagree. The bounds hold in both
-// directions. The first failure sticks; reading after it yields zeros.
+// A codec walks the fields of a frame. Each frame lists its fields once, in order, in its fields method.
+// The mode selects whether the walk encodes, decodes or documents them, so the three cannot diverge.
+// Limits apply to both encoding and decoding. The first error is kept, and later reads return zeros.
 type codec struct {
 	mode  mode
 	kind  Kind
-	b     []byte // encoding: what is written; decoding: what is left to read
-	list  string // the list being walked, "" outside of one; lists do not nest
-	index int    // the element being walked
-	rows  []row  // describing: the table so far
+	b     []byte   // the output when encoding, the remaining input when decoding
+	list  string   // name of the list being walked, or "" outside a list; lists do not nest
+	index int      // index of the list element being walked
+	rows  []docRow // the table built so far, when describing
 	err   error
 }
 
@@ -32,10 +31,11 @@ const (
 	describing
 )
 
-// A row of a frame's table in docs/protocol.md.
-type row struct{ field, form, bound string }
+// A docRow is a row of a frame's table in docs/internals/protocol.md.
+type docRow struct{ field, form, bound string }
 
-// fail names frame and field; it never costs anything while all is well.
+// fail records the first error, with the names of the frame and field. The names are formatted only on
+// failure.
 func (c *codec) fail(name, format string, args ...any) {
 	if c.err != nil || c.mode == describing {
 		return
@@ -51,17 +51,17 @@ func (c *codec) fail(name, format string, args ...any) {
 	c.err = badFrame(op, item, fmt.Sprintf(format, args...), nil)
 }
 
-func (c *codec) draw(name, form, bound string) {
+func (c *codec) describe(name, form, bound string) {
 	if c.list != "" {
 		name = c.list + "[]." + name
 	}
-	c.rows = append(c.rows, row{name, form, bound})
+	c.rows = append(c.rows, docRow{name, form, bound})
 }
 
 // take returns the next n bytes of the input, nil if it has fewer.
 func (c *codec) take(name string, n int) []byte {
 	if n > len(c.b) {
-		c.fail(name, "%d bytes wanted, %d there", n, len(c.b))
+		c.fail(name, "need %d bytes, have %d", n, len(c.b))
 		return nil
 	}
 	b := c.b[:n:n]
@@ -79,13 +79,13 @@ func (c *codec) readUvarint(name string) uint64 {
 	return v
 }
 
-// uvarint writes v, or reads a number in its place, of at most the given size.
-func (c *codec) uvarint(name string, v, most uint64) uint64 {
+// uvarint encodes v or decodes a number, and returns the value. It fails if the value exceeds limit.
+func (c *codec) uvarint(name string, v, limit uint64) uint64 {
 	if c.mode == decoding {
 		v = c.readUvarint(name)
 	}
-	if v > most {
-		c.fail(name, "%d is over %d", v, most)
+	if v > limit {
+		c.fail(name, "%d exceeds the maximum of %d", v, limit)
 		return 0
 	}
 	if c.mode == encoding {
@@ -94,43 +94,43 @@ func (c *codec) uvarint(name string, v, most uint64) uint64 {
 	return v
 }
 
-// number is a field of a count, an id or a position, in its whole range.
+// number walks a count, ID or position that may use the full range of its type.
 func number[T ~uint16 | ~uint32 | ~uint64](c *codec, name string, v *T) {
-	atMost(c, name, v, ^T(0))
+	numberAtMost(c, name, v, ^T(0))
 }
 
-func atMost[T ~uint16 | ~uint32 | ~uint64](c *codec, name string, v *T, most T) {
+func numberAtMost[T ~uint16 | ~uint32 | ~uint64](c *codec, name string, v *T, limit T) {
 	if c.mode == describing {
-		c.draw(name, "uvarint", numbers(uint64(most)))
+		c.describe(name, "uvarint", describeLimit(uint64(limit)))
 		return
 	}
-	n := c.uvarint(name, uint64(*v), uint64(most))
+	n := c.uvarint(name, uint64(*v), uint64(limit))
 	if c.mode == decoding {
 		*v = T(n)
 	}
 }
 
-// numbers draws the bound of a number.
-func numbers(most uint64) string {
+// describeLimit formats the limit of a number for the documentation.
+func describeLimit(limit uint64) string {
 	switch {
-	case most == uint64(crm.Pending-1):
+	case limit == uint64(crm.Pending-1):
 		return "a decided Rev, below 2^63 - 1"
-	case most&(most+1) == 0:
-		return fmt.Sprintf("%d bits", bits.Len64(most))
+	case limit&(limit+1) == 0:
+		return fmt.Sprintf("%d bits", bits.Len64(limit))
 	}
-	return fmt.Sprintf("at most %d", most)
+	return fmt.Sprintf("at most %d", limit)
 }
 
-// rev is a Rev that a master decided: never Pending.
-func (c *codec) rev(name string, v *crm.Rev) { atMost(c, name, v, crm.Pending-1) }
+// rev walks a committed revision, which is never crm.Pending.
+func (c *codec) rev(name string, v *crm.Rev) { numberAtMost(c, name, v, crm.Pending-1) }
 
 // maxMillis bounds times to what an HLC can hold.
 const maxMillis = 1<<48 - 1
 
-// time is a field of Unix milliseconds.
+// time walks a timestamp field, in Unix milliseconds.
 func (c *codec) time(name string, v *int64) {
 	if c.mode == describing {
-		c.draw(name, "uvarint", "Unix milliseconds, below 2^48")
+		c.describe(name, "uvarint", "Unix milliseconds, below 2^48")
 		return
 	}
 	n := c.uvarint(name, uint64(*v), maxMillis)
@@ -142,7 +142,7 @@ func (c *codec) time(name string, v *int64) {
 func (c *codec) signed(name string, v *int64) {
 	switch c.mode {
 	case describing:
-		c.draw(name, "zigzag uvarint", "")
+		c.describe(name, "zigzag uvarint", "")
 	case encoding:
 		c.b = binary.AppendVarint(c.b, *v)
 	case decoding:
@@ -151,7 +151,7 @@ func (c *codec) signed(name string, v *int64) {
 	}
 }
 
-// octet writes v, or reads one byte in its place.
+// octet encodes v or decodes one byte, and returns the value.
 func (c *codec) octet(name string, v byte) byte {
 	if c.mode == encoding {
 		c.b = append(c.b, v)
@@ -161,15 +161,15 @@ func (c *codec) octet(name string, v byte) byte {
 	return v
 }
 
-// choice is a one-byte field with the values 1 to last.
-func choice[T ~uint8](c *codec, name string, v *T, last T) {
+// enum walks a one-byte field with the values 1 to last.
+func enum[T ~uint8](c *codec, name string, v *T, last T) {
 	if c.mode == describing {
-		c.draw(name, "1 byte", fmt.Sprintf("1 to %d", last))
+		c.describe(name, "1 byte", fmt.Sprintf("1 to %d", last))
 		return
 	}
 	n := T(c.octet(name, byte(*v)))
 	if n < 1 || n > last {
-		c.fail(name, "%d is not 1 to %d", n, last)
+		c.fail(name, "%d is not in the range 1 to %d", n, last)
 	}
 	if c.mode == decoding {
 		*v = n
@@ -178,7 +178,7 @@ func choice[T ~uint8](c *codec, name string, v *T, last T) {
 
 func (c *codec) flag(name string, v *bool) {
 	if c.mode == describing {
-		c.draw(name, "1 byte", "0 or 1")
+		c.describe(name, "1 byte", "0 or 1")
 		return
 	}
 	n := byte(0)
@@ -193,11 +193,11 @@ func (c *codec) flag(name string, v *bool) {
 	}
 }
 
-// fixed is a field of exactly len(v) bytes.
+// fixed walks a field of exactly len(v) bytes.
 func (c *codec) fixed(name string, v []byte) {
 	switch c.mode {
 	case describing:
-		c.draw(name, fmt.Sprintf("%d bytes", len(v)), "")
+		c.describe(name, fmt.Sprintf("%d bytes", len(v)), "")
 	case encoding:
 		c.b = append(c.b, v...)
 	case decoding:
@@ -205,15 +205,15 @@ func (c *codec) fixed(name string, v []byte) {
 	}
 }
 
-// bytes is a field of least to most bytes. Decoded, it shares the input's array.
-func (c *codec) bytes(name string, v *[]byte, least, most int) {
+// bytes walks a field of minLen to limit bytes. The decoded slice aliases the input.
+func (c *codec) bytes(name string, v *[]byte, minLen, limit int) {
 	if c.mode == describing {
-		c.draw(name, "uvarint length, bytes", sizes(least, most))
+		c.describe(name, "uvarint length, bytes", describeSize(minLen, limit))
 		return
 	}
-	n := int(c.uvarint(name, uint64(len(*v)), uint64(most)))
-	if n < least {
-		c.fail(name, "%d bytes is under %d", n, least)
+	n := int(c.uvarint(name, uint64(len(*v)), uint64(limit)))
+	if n < minLen {
+		c.fail(name, "%d bytes is below the minimum of %d", n, minLen)
 	}
 	if c.mode == encoding {
 		c.b = append(c.b, *v...)
@@ -222,20 +222,20 @@ func (c *codec) bytes(name string, v *[]byte, least, most int) {
 	}
 }
 
-func sizes(least, most int) string {
-	if least > 0 {
-		return fmt.Sprintf("%d to %d bytes", least, most)
+func describeSize(minLen, limit int) string {
+	if minLen > 0 {
+		return fmt.Sprintf("%d to %d bytes", minLen, limit)
 	}
-	return fmt.Sprintf("at most %d bytes", most)
+	return fmt.Sprintf("at most %d bytes", limit)
 }
 
-// text is a field of UTF-8.
-func (c *codec) text(name string, v *string, most int) {
+// text walks a UTF-8 field.
+func (c *codec) text(name string, v *string, limit int) {
 	if c.mode == describing {
-		c.draw(name, "uvarint length, UTF-8", sizes(0, most))
+		c.describe(name, "uvarint length, UTF-8", describeSize(0, limit))
 		return
 	}
-	n := int(c.uvarint(name, uint64(len(*v)), uint64(most)))
+	n := int(c.uvarint(name, uint64(len(*v)), uint64(limit)))
 	if c.mode == encoding {
 		c.b = append(c.b, *v...)
 	} else {
@@ -246,8 +246,8 @@ func (c *codec) text(name string, v *string, most int) {
 	}
 }
 
-// message is a text for people. One that is too long or no UTF-8 is cut or
-// mended when written: a session must not fail over how an error is worded.
+// message walks a human-readable string. Encoding truncates it and strips invalid UTF-8, so that the text
+// of an error cannot break a session.
 func (c *codec) message(name string, v *string) {
 	if c.mode == encoding {
 		s := *v
@@ -260,7 +260,7 @@ func (c *codec) message(name string, v *string) {
 	c.text(name, v, maxMessage)
 }
 
-// code is the stable name of an error.
+// code walks an error code.
 func (c *codec) code(name string, v *crm.Code) {
 	s := string(*v)
 	c.text(name, &s, maxName)
@@ -269,17 +269,17 @@ func (c *codec) code(name string, v *crm.Code) {
 	}
 }
 
-// each is a field of a list: its count, then the fields of every element. size
-// is the least an element can take, in bytes, and bounds the count by the input.
-func each[T any](c *codec, name string, v *[]T, most, size int, element func(*T)) {
+// walkList walks a list: its count, then the fields of every element. size is the minimum encoded size of
+// an element, in bytes, and is used to check the count against the remaining input.
+func walkList[T any](c *codec, name string, v *[]T, limit, size int, element func(*T)) {
 	if c.mode == describing {
-		c.draw(name, "uvarint count, elements", fmt.Sprintf("at most %d", most))
+		c.describe(name, "uvarint count, elements", fmt.Sprintf("at most %d", limit))
 		c.list = name
 		element(new(T))
 		c.list = ""
 		return
 	}
-	n := int(c.uvarint(name, uint64(len(*v)), uint64(most)))
+	n := int(c.uvarint(name, uint64(len(*v)), uint64(limit)))
 	if c.mode == decoding {
 		if n > len(c.b)/size {
 			c.fail(name, "count %d is more than %d bytes can hold", n, len(c.b))
@@ -297,11 +297,11 @@ func each[T any](c *codec, name string, v *[]T, most, size int, element func(*T)
 	c.list = ""
 }
 
-// outcome is a crm.Outcome in crm's own encoding, which bounds it.
+// outcome walks a crm.Outcome, using the encoding and limits of package crm.
 func (c *codec) outcome(name string, v *crm.Outcome) {
 	switch c.mode {
 	case describing:
-		c.draw(name, "outcome", "docs/format.md")
+		c.describe(name, "outcome", "docs/internals/storage-format.md")
 	case encoding:
 		c.b = crm.AppendOutcome(c.b, *v)
 	case decoding:

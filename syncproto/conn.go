@@ -13,96 +13,94 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// Window is how far back a compressed frame may refer, in bytes. A peer that
-// asks for more is refused; it bounds the memory of a connection.
-const Window = 128 << 10
+// MaxCompressionWindow is the largest accepted compression window, in bytes. It bounds the memory of a
+// connection; a peer that needs a larger one is rejected.
+const MaxCompressionWindow = 128 << 10
 
-// sendWindow is how far back this side refers. Each end keeps three times as much
-// for it: a node that serves hundreds feels it, and no batch of edits compresses
-// worse than with Window.
+// sendWindow is the compression window used for sending. Each end allocates three times this size, which
+// adds up on a node with hundreds of sessions. Batches of edits compress as well with it as with
+// MaxCompressionWindow.
 const sendWindow = 64 << 10
 
-// keepScratch is the most that a Conn keeps for encoding between sends, in
-// bytes.
-const keepScratch = 64 << 10
+// maxScratch is the largest encoding buffer that a Conn keeps between sends, in bytes.
+const maxScratch = 64 << 10
 
-// A Conn carries frames over a byte stream, in both directions. Any number of
-// goroutines may Send; one at a time may Receive. After an error a direction
-// stays broken and returns that error again.
+// A Conn carries frames over a byte stream, in both directions. Any number of goroutines may Send; one at
+// a time may Receive. After an error, that direction keeps returning the same error.
 //
-// Conn writes its preamble with the first Send and reads the peer's with the
-// first Receive, so neither waits for the other.
+// Conn writes its preamble with the first Send and reads the peer's with the first Receive, so neither
+// waits for the other.
 type Conn struct {
-	rw      io.ReadWriter
-	in      source
-	out     sink
-	highest uint16        // the newest version to offer
-	version atomic.Uint32 // agreed on by the preambles
-	closed  atomic.Bool
+	rw         io.ReadWriter
+	in         countingReader
+	out        countingWriter
+	maxVersion uint16        // the newest version to offer
+	version    atomic.Uint32 // negotiated from the preambles
+	closed     atomic.Bool
 
-	sendMu  sync.Mutex // protects what follows; may be held while writing
+	sendMu  sync.Mutex // protects w, enc, scratch and sendErr; may be held while writing
 	w       *bufio.Writer
 	enc     *zstd.Encoder // nil before the first write and after Close
 	scratch []byte
 	sendErr error
 
-	recvMu  sync.Mutex    // protects what follows and in.err; held while reading
+	recvMu  sync.Mutex    // protects dec, recvErr and in.err; held while reading
 	dec     *zstd.Decoder // nil before the preamble was read and after Close
 	recvErr error
 }
 
 // NewConn returns a Conn over rw. It does no I/O yet.
 func NewConn(rw io.ReadWriter) *Conn {
-	c := &Conn{rw: rw, highest: MaxVersion}
+	c := &Conn{rw: rw, maxVersion: MaxVersion}
 	c.in.r = bufio.NewReaderSize(rw, 8<<10)
 	c.out.w = rw
 	c.w = bufio.NewWriterSize(&c.out, 16<<10)
 	return c
 }
 
-// A source reads a transport: it counts, and remembers why reading ended, which
-// a decompressor on top of it may hide.
-type source struct {
+// A countingReader wraps the transport's reader. It counts bytes and keeps the last read error, which the
+// decompressor may hide.
+type countingReader struct {
 	r   io.Reader
 	n   atomic.Int64
 	err error
 }
 
-func (s *source) Read(p []byte) (int, error) {
+func (s *countingReader) Read(p []byte) (int, error) {
 	n, err := s.r.Read(p)
 	s.n.Add(int64(n))
 	s.err = err
 	return n, err
 }
 
-// A sink writes to a transport and counts.
-type sink struct {
+// A countingWriter wraps the transport's writer and counts bytes.
+type countingWriter struct {
 	w io.Writer
 	n atomic.Int64
 }
 
-func (s *sink) Write(p []byte) (int, error) {
+func (s *countingWriter) Write(p []byte) (int, error) {
 	n, err := s.w.Write(p)
 	s.n.Add(int64(n))
 	return n, err
 }
 
-// BytesIn returns the bytes that received frames took on the wire: compressed,
-// with the preamble, without TLS.
+// BytesIn returns the number of bytes received: compressed, including the preamble and excluding TLS
+// overhead.
 func (c *Conn) BytesIn() int64 { return c.in.n.Load() }
 
 // BytesOut returns the bytes written, as BytesIn counts them.
 func (c *Conn) BytesOut() int64 { return c.out.n.Load() }
 
-// Limit sets the newest version to offer, by default MaxVersion. Call it before Send and Receive.
-func (c *Conn) Limit(highest uint16) { c.highest = highest }
+// SetMaxVersion sets the newest protocol version to offer, by default MaxVersion. Call it before Send and
+// Receive.
+func (c *Conn) SetMaxVersion(highest uint16) { c.maxVersion = highest }
 
 // Version returns the version agreed with the peer, 0 before the first Receive.
 func (c *Conn) Version() uint16 { return uint16(c.version.Load()) }
 
-// Send writes the frames, in order and as one compressed group, and flushes. If
-// a frame is out of bounds it writes nothing and returns an error with
-// CodeFrame; the Conn stays usable.
+// Send writes the frames, in order and as one compressed group, and flushes. If a frame exceeds a protocol
+// limit, it writes nothing and returns an error with CodeFrame; the Conn stays usable.
 func (c *Conn) Send(frames ...Frame) error {
 	c.sendMu.Lock()
 	defer c.sendMu.Unlock()
@@ -114,33 +112,34 @@ func (c *Conn) Send(frames ...Frame) error {
 		return err
 	}
 	if err := c.write(group); err != nil {
-		c.sendErr = fmt.Errorf("send %s: %w", names(frames), err)
+		c.sendErr = fmt.Errorf("send %s: %w", describeFrames(frames), err)
 	}
 	return c.sendErr
 }
 
-func names(frames []Frame) string {
+func describeFrames(frames []Frame) string {
 	if len(frames) == 1 {
 		return frames[0].Kind().String()
 	}
 	return fmt.Sprintf("%d frames", len(frames))
 }
 
-// encode returns the frames with their lengths, valid until the next encode.
+// encode returns the encoded frames, each prefixed with its length. The result is valid until the next
+// call.
 func (c *Conn) encode(frames []Frame) ([]byte, error) {
 	group := c.scratch[:0]
 	for _, f := range frames {
-		const room = binary.MaxVarintLen32
+		const prefixSize = binary.MaxVarintLen32
 		start := len(group)
-		group = append(group, make([]byte, room)...)
+		group = append(group, make([]byte, prefixSize)...)
 		framed, err := AppendFrame(group, f)
 		if err != nil {
 			return nil, err
 		}
-		head := binary.AppendUvarint(framed[start:start], uint64(len(framed)-start-room))
-		group = append(framed[:start+len(head)], framed[start+room:]...)
+		head := binary.AppendUvarint(framed[start:start], uint64(len(framed)-start-prefixSize))
+		group = append(framed[:start+len(head)], framed[start+prefixSize:]...)
 	}
-	if c.scratch = group; cap(group) > keepScratch {
+	if c.scratch = group; cap(group) > maxScratch {
 		c.scratch = nil
 	}
 	return group, nil
@@ -162,7 +161,7 @@ func (c *Conn) write(group []byte) error {
 }
 
 func (c *Conn) startWriting() (err error) {
-	if _, err := c.w.Write(preamble(c.highest)); err != nil {
+	if _, err := c.w.Write(preamble(c.maxVersion)); err != nil {
 		return err
 	}
 	c.enc, err = zstd.NewWriter(c.w, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(sendWindow),
@@ -170,10 +169,9 @@ func (c *Conn) startWriting() (err error) {
 	return err
 }
 
-// Receive returns the next frame. Its slices are the caller's. The error is
-// io.EOF if the peer's stream ended between frames and wraps
-// io.ErrUnexpectedEOF if it ended inside one; it has CodeFrame if the bytes are
-// no frame and CodeVersion if the peer speaks no common version.
+// Receive returns the next frame. The caller owns its slices. The error is io.EOF if the stream ended
+// between frames, and wraps io.ErrUnexpectedEOF if it ended inside one. It has CodeFrame for malformed
+// input and CodeVersion if there is no common protocol version.
 func (c *Conn) Receive() (Frame, error) {
 	c.recvMu.Lock()
 	defer c.recvMu.Unlock()
@@ -197,7 +195,7 @@ func (c *Conn) read() (Frame, error) {
 		return nil, c.readError("length", err, c.BytesIn() == before)
 	}
 	if n == 0 || n > MaxFrame {
-		return nil, badFrame("receive frame", "length", fmt.Sprintf("%d is not 1 to %d", n, MaxFrame), nil)
+		return nil, badFrame("receive frame", "length", fmt.Sprintf("%d is not in the range 1 to %d", n, MaxFrame), nil)
 	}
 	b, err := readFrame(c.dec, int(n))
 	if err != nil {
@@ -206,20 +204,21 @@ func (c *Conn) read() (Frame, error) {
 	return DecodeFrame(b)
 }
 
-// readError says why reading ended: the transport, else the bytes it brought.
-func (c *Conn) readError(item string, err error, between bool) error {
+// readError returns the cause of a failed read: the transport's error if there is one, and otherwise a
+// corrupt stream.
+func (c *Conn) readError(item string, err error, betweenFrames bool) error {
 	switch {
-	case c.in.err == io.EOF && between:
+	case c.in.err == io.EOF && betweenFrames:
 		return io.EOF
 	case c.in.err == io.EOF:
 		return fmt.Errorf("receive %s: %w", item, io.ErrUnexpectedEOF)
 	case c.in.err != nil:
 		return fmt.Errorf("receive %s: %w", item, c.in.err)
 	}
-	return badFrame("receive frame", item, "the stream is damaged", err)
+	return badFrame("receive frame", item, "the stream is corrupt", err)
 }
 
-// A byteReader reads no further than it is asked to.
+// A byteReader is an io.ByteReader that does not read ahead.
 type byteReader struct{ io.Reader }
 
 func (r byteReader) ReadByte() (byte, error) {
@@ -228,8 +227,8 @@ func (r byteReader) ReadByte() (byte, error) {
 	return b[0], err
 }
 
-// readFrame reads n bytes into a new slice that grows as they arrive: a length
-// alone reserves little.
+// readFrame reads n bytes into a new slice that grows as they arrive, so a length prefix alone cannot
+// force a large allocation.
 func readFrame(r io.Reader, n int) ([]byte, error) {
 	const step = 16 << 10
 	b := make([]byte, 0, min(n, step))
@@ -248,18 +247,18 @@ func (c *Conn) startReading() (err error) {
 	if err != nil {
 		return err
 	}
-	version, err := Negotiate(MinVersion, c.highest, lowest, highest)
+	version, err := Negotiate(MinVersion, c.maxVersion, lowest, highest)
 	if err != nil {
 		return err
 	}
 	c.version.Store(uint32(version))
 	c.dec, err = zstd.NewReader(&c.in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
-		zstd.WithDecoderMaxWindow(Window), zstd.WithDecoderMaxMemory(Window))
+		zstd.WithDecoderMaxWindow(MaxCompressionWindow), zstd.WithDecoderMaxMemory(MaxCompressionWindow))
 	return err
 }
 
-// magic begins every direction of a connection, so that a foreign peer is known
-// before its bytes are decompressed.
+// magic starts each direction of a connection, so that a peer with another protocol is detected before
+// decompression.
 const magic = "TPS1"
 
 func preamble(highest uint16) []byte {
@@ -271,7 +270,7 @@ func (c *Conn) readPreamble() (lowest, highest uint16, err error) {
 	var b [len(magic) + 4]byte
 	n, err := io.ReadFull(&c.in, b[:])
 	if got := min(n, len(magic)); string(b[:got]) != magic[:got] {
-		return 0, 0, badFrame("receive preamble", "", fmt.Sprintf("the peer is no Tradepost node: it begins with %q", b[:n]), nil)
+		return 0, 0, badFrame("receive preamble", "", fmt.Sprintf("the peer is not a Tradepost node: its stream starts with %q", b[:n]), nil)
 	}
 	if err != nil {
 		return 0, 0, c.readError("preamble", err, n == 0)
@@ -279,10 +278,9 @@ func (c *Conn) readPreamble() (lowest, highest uint16, err error) {
 	return binary.BigEndian.Uint16(b[4:]), binary.BigEndian.Uint16(b[6:]), nil
 }
 
-// Close closes the transport if that is an io.Closer, which ends a Send or a
-// Receive in progress, waits for both, and releases the compression state. With
-// another transport the caller must end them first. After Close both return
-// net.ErrClosed. Closing again does nothing.
+// Close closes the transport if it is an io.Closer, which interrupts any Send or Receive in progress. It
+// waits for both and releases the compression state. With any other transport, the caller must interrupt
+// them first. After Close, both return net.ErrClosed. Close is idempotent.
 func (c *Conn) Close() error {
 	var err error
 	if closer, ok := c.rw.(io.Closer); ok && c.closed.CompareAndSwap(false, true) {

@@ -22,13 +22,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A stream is the bytes of one direction as a transport whose writes go nowhere.
-type stream struct{ io.Reader }
+// A readOnlyTransport reads from the given reader and discards writes.
+type readOnlyTransport struct{ io.Reader }
 
-func (stream) Write(p []byte) (int, error) { return len(p), nil }
+func (readOnlyTransport) Write(p []byte) (int, error) { return len(p), nil }
 
-// sent returns the bytes of a direction that carries the frames, each sent alone.
-func sent(tb testing.TB, frames ...Frame) []byte {
+// wireBytes returns the wire bytes of the frames, each sent separately.
+func wireBytes(tb testing.TB, frames ...Frame) []byte {
 	tb.Helper()
 	var b bytes.Buffer
 	c := NewConn(&b)
@@ -38,15 +38,15 @@ func sent(tb testing.TB, frames ...Frame) []byte {
 	return b.Bytes()
 }
 
-// compressed returns a direction whose decompressed bytes are plain.
-func compressed(tb testing.TB, plain []byte, options ...zstd.EOption) []byte {
+// compressed returns a preamble followed by the compressed payload.
+func compressed(tb testing.TB, payload []byte, options ...zstd.EOption) []byte {
 	tb.Helper()
 	b := bytes.NewBuffer(preamble(MaxVersion))
-	enc, err := zstd.NewWriter(b, append([]zstd.EOption{zstd.WithWindowSize(Window)}, options...)...)
+	enc, err := zstd.NewWriter(b, append([]zstd.EOption{zstd.WithWindowSize(MaxCompressionWindow)}, options...)...)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	if _, err := enc.Write(plain); err != nil {
+	if _, err := enc.Write(payload); err != nil {
 		tb.Fatal(err)
 	}
 	if err := enc.Flush(); err != nil {
@@ -81,14 +81,14 @@ func TestConn_CarriesEveryFrame(t *testing.T) {
 	}
 }
 
-// The preambles agree on the newest version that both sides offer.
+// The preambles negotiate the newest version that both sides offer.
 func TestConn_AgreesOnAVersion(t *testing.T) {
 	const next = MaxVersion + 1
 	for _, c := range []struct{ ours, theirs, want uint16 }{{next, MaxVersion, MaxVersion}, {MaxVersion, next, MaxVersion}, {next, next, next}} {
 		var ours, theirs bytes.Buffer
 		a, b := NewConn(&duplex{&theirs, &ours}), NewConn(&duplex{&ours, &theirs})
-		a.Limit(c.ours)
-		b.Limit(c.theirs)
+		a.SetMaxVersion(c.ours)
+		b.SetMaxVersion(c.theirs)
 		mustSend(t, a, &Hello{NextSeq: 1})
 		mustSend(t, b, &Welcome{})
 		for _, side := range []*Conn{a, b} {
@@ -114,7 +114,7 @@ func TestConn_FlushesEachSend(t *testing.T) {
 			t.Fatalf("got %v, %v", f, err)
 		}
 		if transport.Len() != 0 {
-			t.Fatalf("%d bytes wait in the transport", transport.Len())
+			t.Fatalf("got %d unread bytes in the transport, want 0", transport.Len())
 		}
 	}
 }
@@ -145,11 +145,11 @@ func TestConn_ManySenders(t *testing.T) {
 	a, b := net.Pipe()
 	left, right := NewConn(a), NewConn(b)
 	shared := &Forward{Mutations: [][]byte{bytes.Repeat([]byte{1}, 5000)}}
-	const each = 200
+	const perSender = 200
 	var wg sync.WaitGroup
 	for id := range uint32(2) {
 		wg.Go(func() {
-			for n := range int64(each) {
+			for n := range int64(perSender) {
 				if err := left.Send(&Heartbeat{ID: id, T1: n}, shared); err != nil {
 					t.Error(err)
 					return
@@ -158,18 +158,18 @@ func TestConn_ManySenders(t *testing.T) {
 		})
 	}
 	next := map[uint32]int64{}
-	for range 2 * each {
+	for range 2 * perSender {
 		f, err := right.Receive()
 		if err != nil {
 			t.Fatal(err)
 		}
 		h := f.(*Heartbeat)
 		if h.T1 != next[h.ID] {
-			t.Fatalf("sender %d: frame %d came where %d was due", h.ID, h.T1, next[h.ID])
+			t.Fatalf("sender %d: got frame %d, want %d", h.ID, h.T1, next[h.ID])
 		}
 		next[h.ID]++
 		if f, err := right.Receive(); err != nil || !reflect.DeepEqual(f, shared) {
-			t.Fatalf("a group was torn: %v, %v", f, err)
+			t.Fatalf("a group was interleaved with other frames: %v, %v", f, err)
 		}
 	}
 	wg.Wait()
@@ -181,8 +181,8 @@ func TestConn_ManySenders(t *testing.T) {
 func TestConn_SlowPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := net.Pipe()
-		left, right := NewConn(a), NewConn(slow{b})
-		push, _ := newEdits().group(100)
+		left, right := NewConn(a), NewConn(slowConn{b})
+		push, _ := newEditGenerator().group(100)
 		var wg sync.WaitGroup
 		wg.Go(func() {
 			if err := left.Send(push, &Pushed{Seq: 5}); err != nil {
@@ -200,15 +200,15 @@ func TestConn_SlowPeer(t *testing.T) {
 	})
 }
 
-// slow passes at most 7 bytes a second.
-type slow struct{ net.Conn }
+// slowConn reads at most 7 bytes per second.
+type slowConn struct{ net.Conn }
 
-func (s slow) Read(p []byte) (int, error) {
+func (s slowConn) Read(p []byte) (int, error) {
 	<-time.After(time.Second)
 	return s.Conn.Read(p[:min(len(p), 7)])
 }
 
-func TestConn_DeadlineIsTheCause(t *testing.T) {
+func TestConn_ReportsDeadlineError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := net.Pipe()
 		defer b.Close()
@@ -223,7 +223,7 @@ func TestConn_DeadlineIsTheCause(t *testing.T) {
 		}
 		a.SetDeadline(time.Time{})
 		if err := c.Send(&Pushed{}); err != first {
-			t.Errorf("the broken direction was used again: %v", err)
+			t.Errorf("Send after a failure: got %v, want the first error", err)
 		}
 		c.Close()
 	})
@@ -242,7 +242,7 @@ func TestConn_CloseEndsBothDirections(t *testing.T) {
 		})
 		wg.Go(func() {
 			if err := c.Send(&Pushed{}); err == nil {
-				t.Error("sent into a pipe that nobody reads")
+				t.Error("Send without a reader succeeded, want an error")
 			}
 		})
 		synctest.Wait()
@@ -278,20 +278,20 @@ func TestConn_RefusesForeignPeers(t *testing.T) {
 		code       crm.Code
 		b          []byte
 	}{
-		{"HTTP", `the peer is no Tradepost node: it begins with "GET / HT"`, CodeFrame, []byte("GET / HTTP/1.1\r\n")},
-		{"short", `it begins with "SSH"`, CodeFrame, []byte("SSH")},
-		{"newer", "the peer speaks 5 to 6, this node 4 to 4: upgrade this node", CodeVersion, []byte("TPS1\x00\x05\x00\x06")},
-		{"older", "the peer speaks 1 to 3, this node 4 to 4: upgrade the peer", CodeVersion, []byte("TPS1\x00\x01\x00\x03")},
-		{"no range", "the peer speaks 0 to 0", CodeVersion, []byte("TPS1\x00\x00\x00\x00")},
-		{"not compressed", "the stream is damaged", CodeFrame, append(preamble(MaxVersion), "plain text here"...)},
+		{"HTTP", `the peer is not a Tradepost node: its stream starts with "GET / HT"`, CodeFrame, []byte("GET / HTTP/1.1\r\n")},
+		{"short", `its stream starts with "SSH"`, CodeFrame, []byte("SSH")},
+		{"newer", "the peer supports versions 5 to 6, this node 4 to 4: upgrade this node", CodeVersion, []byte("TPS1\x00\x05\x00\x06")},
+		{"older", "the peer supports versions 1 to 3, this node 4 to 4: upgrade the peer", CodeVersion, []byte("TPS1\x00\x01\x00\x03")},
+		{"no range", "the peer supports versions 0 to 0", CodeVersion, []byte("TPS1\x00\x00\x00\x00")},
+		{"not compressed", "the stream is corrupt", CodeFrame, append(preamble(MaxVersion), "plain text here"...)},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			c := NewConn(stream{bytes.NewReader(tt.b)})
+			c := NewConn(readOnlyTransport{bytes.NewReader(tt.b)})
 			_, err := c.Receive()
 			wantError(t, err, tt.code, tt.want)
-			if _, again := c.Receive(); again != err {
-				t.Errorf("then %v", again)
+			if _, secondErr := c.Receive(); secondErr != err {
+				t.Errorf("second Receive: got %v, want the first error", secondErr)
 			}
 		})
 	}
@@ -302,30 +302,30 @@ func TestConn_RefusesBadStreams(t *testing.T) {
 	tests := []struct {
 		name, want string
 		code       crm.Code
-		plain      []byte
+		payload    []byte
 	}{
 		{"no length", "length: 0 is not", CodeFrame, []byte{0, 0}},
-		{"long", "length: 2097153 is not 1 to 2097152", CodeFrame, length(MaxFrame + 1)},
+		{"long", "length: 2097153 is not in the range 1 to 2097152", CodeFrame, length(MaxFrame + 1)},
 		{"huge", "length: 18446744073709551615 is not", CodeFrame, length(1<<64 - 1)},
-		{"overflow", "the stream is damaged", CodeFrame, bytes.Repeat([]byte{0xff}, 20)},
+		{"overflow", "the stream is corrupt", CodeFrame, bytes.Repeat([]byte{0xff}, 20)},
 		{"unknown", "frame kind 42 is unknown", CodeVersion, []byte{1, 42}},
-		{"field", "ask.what: 9 is not 1 to 2", CodeFrame, []byte{3, 17, 1, 9}},
+		{"field", "ask.what: 9 is not in the range 1 to 2", CodeFrame, []byte{3, 17, 1, 9}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			_, err := NewConn(stream{bytes.NewReader(compressed(t, tt.plain))}).Receive()
+			_, err := NewConn(readOnlyTransport{bytes.NewReader(compressed(t, tt.payload))}).Receive()
 			wantError(t, err, tt.code, tt.want)
 		})
 	}
 }
 
-// The end of the stream is clean between frames only.
+// The stream ends cleanly only between frames.
 func TestConn_Truncations(t *testing.T) {
-	push, _ := newEdits().group(2)
-	whole := sent(t, push, &Gap{Expected: 3})
-	first := len(sent(t, push))
-	for n := range whole {
-		c := NewConn(stream{iotest.HalfReader(bytes.NewReader(whole[:n]))})
+	push, _ := newEditGenerator().group(2)
+	data := wireBytes(t, push, &Gap{Expected: 3})
+	first := len(wireBytes(t, push))
+	for n := range data {
+		c := NewConn(readOnlyTransport{iotest.HalfReader(bytes.NewReader(data[:n]))})
 		f, err := c.Receive()
 		switch {
 		case n >= first && err == nil:
@@ -336,25 +336,26 @@ func TestConn_Truncations(t *testing.T) {
 				t.Fatalf("between frames: %v", err)
 			}
 		case n == 0 && err != io.EOF:
-			t.Fatalf("nothing: %v", err)
+			t.Fatalf("empty stream: got %v, want io.EOF", err)
 		}
 		if n > 0 && n != first && !errors.Is(err, io.ErrUnexpectedEOF) && !(n == len(preamble(MaxVersion)) && err == io.EOF) {
-			t.Fatalf("%d of %d bytes: %v", n, len(whole), err)
+			t.Fatalf("%d of %d bytes: %v", n, len(data), err)
 		}
 	}
 }
 
-// Damage in transit is TLS's to find; here it must only do no harm.
-func TestConn_GarbageDoesNoHarm(t *testing.T) {
-	push, batch := newEdits().group(16)
-	whole := sent(t, push, batch, &Gap{Expected: 3})
+// TLS detects corruption in transit, so the test only requires that corrupt input does not crash the
+// receiver.
+func TestConn_SurvivesCorruptInput(t *testing.T) {
+	push, batch := newEditGenerator().group(16)
+	data := wireBytes(t, push, batch, &Gap{Expected: 3})
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 300 {
-		b := bytes.Clone(whole)
+		b := bytes.Clone(data)
 		for range 1 + rng.IntN(4) {
 			b[rng.IntN(len(b))] ^= 1 << rng.IntN(8)
 		}
-		receiveAll(NewConn(stream{bytes.NewReader(b)}))
+		receiveAll(NewConn(readOnlyTransport{bytes.NewReader(b)}))
 	}
 }
 
@@ -369,29 +370,28 @@ func receiveAll(c *Conn) (frames []Frame, err error) {
 }
 
 func TestConn_RefusesWiderWindow(t *testing.T) {
-	plain := bytes.Repeat([]byte{1, 42}, 200<<10)
-	for _, options := range [][]zstd.EOption{{zstd.WithWindowSize(2 * Window)}, {zstd.WithWindowSize(8 << 20)}} {
-		_, err := NewConn(stream{bytes.NewReader(compressed(t, plain, options...))}).Receive()
-		wantError(t, err, CodeFrame, "the stream is damaged")
+	payload := bytes.Repeat([]byte{1, 42}, 200<<10)
+	for _, options := range [][]zstd.EOption{{zstd.WithWindowSize(2 * MaxCompressionWindow)}, {zstd.WithWindowSize(8 << 20)}} {
+		_, err := NewConn(readOnlyTransport{bytes.NewReader(compressed(t, payload, options...))}).Receive()
+		wantError(t, err, CodeFrame, "the stream is corrupt")
 		if !errors.Is(err, zstd.ErrWindowSizeExceeded) {
 			t.Errorf("cause: %v", err)
 		}
 	}
 	single := append(preamble(MaxVersion), 0x28, 0xb5, 0x2f, 0xfd, 0xa0, 0, 0, 0x10, 0) // one segment of 1 MiB
-	_, err := NewConn(stream{bytes.NewReader(single)}).Receive()
-	wantError(t, err, CodeFrame, "the stream is damaged")
+	_, err := NewConn(readOnlyTransport{bytes.NewReader(single)}).Receive()
+	wantError(t, err, CodeFrame, "the stream is corrupt")
 }
 
-// A length of 2 MiB with nothing behind it, and a bomb that a few hundred bytes
-// unpack to gigabytes, both cost little memory.
+// Neither a 2 MiB length prefix without data nor a decompression bomb allocates much memory.
 func TestConn_BoundsMemory(t *testing.T) {
-	lone := compressed(t, binary.AppendUvarint(nil, MaxFrame))
-	if got := allocated(func() { receiveAll(NewConn(stream{bytes.NewReader(lone)})) }); got > 2<<20 {
-		t.Errorf("a lone length allocated %d bytes", got)
+	prefixOnly := compressed(t, binary.AppendUvarint(nil, MaxFrame))
+	if got := allocated(func() { receiveAll(NewConn(readOnlyTransport{bytes.NewReader(prefixOnly)})) }); got > 2<<20 {
+		t.Errorf("a length prefix without data allocated %d bytes", got)
 	}
 	bomb := compressed(t, make([]byte, 64<<20))
-	if got := allocated(func() { receiveAll(NewConn(stream{bytes.NewReader(bomb)})) }); got > 4<<20 {
-		t.Errorf("%d bytes allocated %d", len(bomb), got)
+	if got := allocated(func() { receiveAll(NewConn(readOnlyTransport{bytes.NewReader(bomb)})) }); got > 4<<20 {
+		t.Errorf("a %d-byte decompression bomb allocated %d bytes", len(bomb), got)
 	}
 }
 
@@ -404,19 +404,19 @@ func allocated(f func()) uint64 {
 }
 
 func FuzzReceive(f *testing.F) {
-	push, batch := newEdits().group(3)
-	f.Add(sent(f, samples()...))
-	f.Add(sent(f, push, batch))
+	push, batch := newEditGenerator().group(3)
+	f.Add(wireBytes(f, samples()...))
+	f.Add(wireBytes(f, push, batch))
 	f.Add(compressed(f, binary.AppendUvarint(nil, MaxFrame)))
 	f.Add([]byte("GET / HTTP/1.1\r\n"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		frames, err := receiveAll(NewConn(stream{bytes.NewReader(b)}))
+		frames, err := receiveAll(NewConn(readOnlyTransport{bytes.NewReader(b)}))
 		if err == nil {
-			t.Fatal("the stream has no end")
+			t.Fatal("got no error at the end of the stream")
 		}
 		for _, frame := range frames {
 			if _, err := AppendFrame(nil, frame); err != nil {
-				t.Fatalf("received what cannot be sent: %v", err)
+				t.Fatalf("received a frame that cannot be encoded: %v", err)
 			}
 		}
 	})

@@ -6,20 +6,19 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Delta returns what a replica at the Cursor after lacks of the decided record
-// r: its header and the cells set later. partial is false, and part is r itself,
-// when the replica may not hold the record, because it entered its territory
-// later, or when every cell is new. Whoever brings a record back that replicas
-// may have dropped (a restore after the tombstone was collected) must set
-// Entered anew.
-func Delta(r *crm.Record, after crm.Rev) (part *crm.Record, partial bool) {
-	if r.Entered > after {
+// Delta returns the part of the committed record r that a replica with the given cursor is missing: the
+// header and the cells set after the cursor. It returns r itself and false if every cell is new, or if the
+// record entered its territory after the cursor, because the replica may then not have it. Code that
+// brings back a record that replicas may have dropped (a restore after the tombstone was trimmed) must
+// update Record.Entered.
+func Delta(r *crm.Record, cursor crm.Rev) (delta *crm.Record, partial bool) {
+	if r.Entered > cursor {
 		return r, false
 	}
 	p := *r
 	p.Cells = nil
 	for _, c := range r.Cells {
-		if newer(c, after) {
+		if changedAfter(c, cursor) {
 			p.Cells = append(p.Cells, c)
 		}
 	}
@@ -29,22 +28,21 @@ func Delta(r *crm.Record, after crm.Rev) (part *crm.Record, partial bool) {
 	return &p, true
 }
 
-func newer(c crm.Cell, after crm.Rev) bool {
-	return c.Stamp.Rev > after || slices.ContainsFunc(c.Elems, func(s crm.Stamp) bool { return s.Rev > after })
+func changedAfter(c crm.Cell, cursor crm.Rev) bool {
+	return c.Stamp.Rev > cursor || slices.ContainsFunc(c.Elems, func(s crm.Stamp) bool { return s.Rev > cursor })
 }
 
-// MergePartial returns base with the header and the cells of part, which Delta
-// made for a replica that holds base. It changes neither and shares cells' inner
-// slices with both. Without base it returns nil: the replica is not where the
-// sender believed, and must ask for the territory whole.
-func MergePartial(base, part *crm.Record) *crm.Record {
+// MergePartial applies delta, a result of Delta, to base and returns the merged record. It modifies
+// neither, but shares the cells' inner slices with both. It returns nil if base is nil: the replica is
+// then out of sync with the sender and must request the full territory.
+func MergePartial(base, delta *crm.Record) *crm.Record {
 	if base == nil {
 		return nil
 	}
-	r := *part
-	r.Cells = make([]crm.Cell, 0, max(len(base.Cells), len(part.Cells)))
+	r := *delta
+	r.Cells = make([]crm.Cell, 0, max(len(base.Cells), len(delta.Cells)))
 	old := base.Cells
-	for _, c := range part.Cells {
+	for _, c := range delta.Cells {
 		for len(old) > 0 && old[0].Field < c.Field {
 			r.Cells, old = append(r.Cells, old[0]), old[1:]
 		}

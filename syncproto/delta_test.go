@@ -34,49 +34,49 @@ func TestDelta(t *testing.T) {
 		{30, true, nil},
 	}
 	for _, tt := range tests {
-		part, partial := Delta(r, tt.after)
+		delta, partial := Delta(r, tt.after)
 		var fields []crm.FieldID
-		for _, c := range part.Cells {
+		for _, c := range delta.Cells {
 			fields = append(fields, c.Field)
 		}
-		if partial != tt.partial || !slices.Equal(fields, tt.fields) || part.Stamp != r.Stamp || part.Entered != r.Entered {
+		if partial != tt.partial || !slices.Equal(fields, tt.fields) || delta.Stamp != r.Stamp || delta.Entered != r.Entered {
 			t.Errorf("after %d: partial %t, fields %v", tt.after, partial, fields)
 		}
 	}
-	young := &crm.Record{Entered: 5, Cells: []crm.Cell{textCell(16, "a", 10)}}
-	if part, partial := Delta(young, 5); partial || part != young {
-		t.Error("a record whose every cell is new was called partial")
+	allNew := &crm.Record{Entered: 5, Cells: []crm.Cell{textCell(16, "a", 10)}}
+	if delta, partial := Delta(allNew, 5); partial || delta != allNew {
+		t.Error("Delta returned a partial record although every cell is new")
 	}
 }
 
 func TestMergePartial_WithoutBase(t *testing.T) {
 	if got := MergePartial(nil, &crm.Record{}); got != nil {
-		t.Errorf("merged onto nothing: %+v", got)
+		t.Errorf("MergePartial with a nil base = %+v, want nil", got)
 	}
 }
 
-// What a replica at any Cursor makes of the delta is the master's record, byte
-// for byte, and what it held is not changed.
+// Merging the delta at any cursor reproduces the master's record byte for byte, and does not modify the
+// base.
 func TestDelta_MergesToTheMastersRecord(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := &crm.Record{Entity: 20, ID: crm.RecordID{1}, Territory: 17, Stamp: stampAt(1), Entered: 1}
-		var prefixes [][]byte // prefixes[i] is the record at Rev i+1
+		var versions [][]byte // versions[i] is the encoded record at revision i+1
 		for rev := crm.Rev(1); rev <= crm.Rev(rapid.IntRange(1, 12).Draw(t, "revs")); rev++ {
-			change(t, r, rev)
-			prefixes = append(prefixes, crm.AppendRecord(nil, r))
+			applyRandomChange(t, r, rev)
+			versions = append(versions, crm.AppendRecord(nil, r))
 		}
-		want := prefixes[len(prefixes)-1]
-		cursor := crm.Rev(rapid.IntRange(1, len(prefixes)).Draw(t, "cursor"))
-		base := mustRecord(t, prefixes[cursor-1])
-		part, partial := Delta(r, cursor)
-		part = mustRecord(t, crm.AppendRecord(nil, part))
+		want := versions[len(versions)-1]
+		cursor := crm.Rev(rapid.IntRange(1, len(versions)).Draw(t, "cursor"))
+		base := mustRecord(t, versions[cursor-1])
+		delta, partial := Delta(r, cursor)
+		delta = mustRecord(t, crm.AppendRecord(nil, delta))
 		if partial {
-			part = MergePartial(base, part)
+			delta = MergePartial(base, delta)
 		}
-		if got := crm.AppendRecord(nil, part); !bytes.Equal(got, want) {
+		if got := crm.AppendRecord(nil, delta); !bytes.Equal(got, want) {
 			t.Fatalf("at cursor %d, partial %t:\n got %x\nwant %x", cursor, partial, got, want)
 		}
-		if !bytes.Equal(crm.AppendRecord(nil, base), prefixes[cursor-1]) {
+		if !bytes.Equal(crm.AppendRecord(nil, base), versions[cursor-1]) {
 			t.Fatal("the base was changed")
 		}
 	})
@@ -90,8 +90,8 @@ func mustRecord(t *rapid.T, b []byte) *crm.Record {
 	return r
 }
 
-// change edits one to three fields, deletes, restores or moves the record.
-func change(t *rapid.T, r *crm.Record, rev crm.Rev) {
+// applyRandomChange edits one to three fields, and may also delete, restore or move the record.
+func applyRandomChange(t *rapid.T, r *crm.Record, rev crm.Rev) {
 	r.Stamp, r.Schema = stampAt(rev), rev/3
 	switch rapid.IntRange(0, 9).Draw(t, "change") {
 	case 0:

@@ -2,10 +2,10 @@ package syncproto
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// The codes of this package, beside those of crm.
+// Error codes of this package, in addition to those of crm.
 const (
-	CodeVersion crm.Code = "protocol_version" // the peers speak no common version
-	CodeFrame   crm.Code = "bad_frame"        // the peer sent bytes that are no frame
+	CodeVersion crm.Code = "protocol_version" // the peers have no protocol version in common
+	CodeFrame   crm.Code = "bad_frame"        // the peer sent a malformed frame
 )
 
 func badFrame(op, item, message string, cause error) error {

@@ -6,22 +6,22 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// MaxFrame bounds kind and fields of a frame, in bytes before compression.
+// MaxFrame is the maximum size of a frame's kind and fields, in bytes before compression.
 const MaxFrame = 2 << 20
 
-// Bounds of the fields of frames. Sizes are in bytes.
+// Limits on frame fields. Sizes are in bytes.
 const (
-	maxName      = 255     // of a cluster, site, role, code, or the id of a token
-	maxAddress   = 255     // of a host and port
-	maxMessage   = 4 << 10 // of a sentence for people
-	maxSecret    = 255     // of a gossip key
-	maxDER       = 16 << 10
-	maxAddresses = 64        // masters, peers
-	maxList      = 1 << 17   // territories, digests, items, outcomes: MaxFrame bounds them too
-	maxBusy      = 3_600_000 // milliseconds
+	maxName             = 255     // cluster, site, role, error code or token ID
+	maxAddress          = 255     // host:port
+	maxMessage          = 4 << 10 // human-readable message
+	maxSecret           = 255     // gossip key
+	maxDER              = 16 << 10
+	maxAddressCount     = 64        // entries in a list of masters or Raft peers
+	maxList             = 1 << 17   // territories, digests, items, outcomes: MaxFrame bounds them too
+	maxRetryAfterMillis = 3_600_000 // Busy.RetryAfterMillis: one hour
 )
 
-// Kind numbers the frames. Numbers are sent: never renumber.
+// Kind is the type of a frame. The values are part of the wire format: never renumber them.
 type Kind uint8
 
 // The kinds of frame.
@@ -51,7 +51,7 @@ const (
 var kindNames = [...]string{"", "hello", "welcome", "push", "pushed", "batch", "applied", "busy", "gap", "fenced", "frozen",
 	"heartbeat", "refused", "join", "joined", "forward", "forwarded", "ask", "answer", "repair", "reports"}
 
-// String returns the kind's name in errors, metrics and docs/protocol.md.
+// String returns the kind's name in errors, metrics and docs/internals/protocol.md.
 func (k Kind) String() string {
 	if k > 0 && int(k) < len(kindNames) {
 		return kindNames[k]
@@ -59,8 +59,7 @@ func (k Kind) String() string {
 	return fmt.Sprintf("kind %d", k)
 }
 
-// A Frame is one of the pointers to the structs of this package: *Hello,
-// *Welcome and so on.
+// A Frame is a pointer to one of this package's frame types, such as *Hello or *Welcome.
 type Frame interface {
 	Kind() Kind
 	fields(*codec)
@@ -113,8 +112,8 @@ func newFrame(k Kind) Frame {
 	return nil
 }
 
-// AppendFrame appends kind and fields of f, without the length. Its error has
-// CodeFrame and names the field that is out of bounds.
+// AppendFrame appends the kind and fields of f, without the length prefix. Its error has CodeFrame and
+// names the field that is out of bounds.
 func AppendFrame(dst []byte, f Frame) ([]byte, error) {
 	c := codec{mode: encoding, kind: f.Kind(), b: append(dst, byte(f.Kind()))}
 	f.fields(&c)
@@ -127,12 +126,11 @@ func AppendFrame(dst []byte, f Frame) ([]byte, error) {
 	return c.b, nil
 }
 
-// DecodeFrame decodes what AppendFrame wrote. The frame's
-// byte slices share b's array. Its error has CodeFrame and names frame and
-// field, or CodeVersion for an unknown kind.
+// DecodeFrame decodes the output of AppendFrame. The frame's byte slices alias b. The error has CodeFrame
+// and names the frame and field, or has CodeVersion if the kind is unknown.
 func DecodeFrame(b []byte) (Frame, error) {
 	if len(b) == 0 || len(b) > MaxFrame {
-		return nil, badFrame("decode frame", "length", fmt.Sprintf("%d is not 1 to %d", len(b), MaxFrame), nil)
+		return nil, badFrame("decode frame", "length", fmt.Sprintf("%d is not in the range 1 to %d", len(b), MaxFrame), nil)
 	}
 	f := newFrame(Kind(b[0]))
 	if f == nil {
@@ -141,7 +139,7 @@ func DecodeFrame(b []byte) (Frame, error) {
 	c := codec{mode: decoding, kind: f.Kind(), b: b[1:]}
 	f.fields(&c)
 	if c.err == nil && len(c.b) > 0 {
-		c.err = badFrame("decode frame", c.kind.String(), fmt.Sprintf("%d bytes left over", len(c.b)), nil)
+		c.err = badFrame("decode frame", c.kind.String(), fmt.Sprintf("%d trailing bytes", len(c.b)), nil)
 	}
 	if c.err != nil {
 		return nil, c.err

@@ -19,35 +19,35 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "regenerate the golden files")
 
-// samples returns one frame of each kind, with no field zero where that is allowed,
-// and the shapes that a field decides.
+// samples returns a frame of each kind, with nonzero fields where allowed, plus variants whose layout
+// depends on a field.
 func samples() []Frame {
-	m := bytes.Repeat([]byte{7}, minMutation)
+	m := bytes.Repeat([]byte{7}, minMutationSize)
 	chain := crm.ChainHash{1, 2, 3, 15: 16}
 	id := crm.RecordID{0x01, 0x99, 15: 0xff}
 	return []Frame{
 		&Hello{ProtoMin: 1, ProtoMax: 2, Cluster: "acme", Node: 12, Incarnation: 3, NextSeq: 4001, Chain: chain, Timeline: 1,
-			Cursor: 1 << 40, Staged: 1<<40 + 5, LowBase: 900, Schema: 40, Resend: []crm.TerritoryID{17, 300}, Bootstrap: true, Sent: 1_760_000_000_123},
+			Cursor: 1 << 40, Staged: 1<<40 + 5, MinPendingSeenRev: 900, SchemaVersion: 40, Resend: []crm.TerritoryID{17, 300}, Bootstrap: true, Sent: 1_760_000_000_123},
 		&Hello{NextSeq: 1},
 		&Welcome{Proto: 4, Timeline: 1, Incarnation: 3, LastSeq: 4000, LastHash: chain, Head: 1 << 41, HelloSent: 1_760_000_000_123,
-			Received: 1_760_000_000_223, Sent: 1_760_000_000_224, Backup: 77, Leader: true, Masters: []string{"oslo:7100", "[::1]:7100"},
-			Lineage: []Fork{{Timeline: 7, Rev: 4000}, {Timeline: 1 << 63, Rev: 1 << 40}}, AgeMillis: 1500, Trail: []crm.ChainHash{{1}, {2, 15: 3}}},
+			Received: 1_760_000_000_223, Sent: 1_760_000_000_224, BackupRev: 77, IsLeader: true, Masters: []string{"oslo:7100", "[::1]:7100"},
+			Lineage: []Fork{{Timeline: 7, Rev: 4000}, {Timeline: 1 << 63, Rev: 1 << 40}}, AgeMillis: 1500, ChainHistory: []crm.ChainHash{{1}, {2, 15: 3}}},
 		&Push{First: 4001, Mutations: [][]byte{m, append(m, 1)}},
 		&Pushed{Seq: 4002},
-		&Batch{Timeline: 1, From: 5, To: 300, Final: true, Upto: 300, Decided: 4002,
-			Outcomes: []crm.Outcome{{Node: 12, Seq: 4001, Rev: 299, Kind: crm.Rejected, Code: crm.CodeGuard, Message: "credit limit"}},
-			Whole:    []crm.TerritoryID{17},
+		&Batch{Timeline: 1, From: 5, To: 300, Final: true, Upto: 300, DecidedSeq: 4002,
+			Outcomes:        []crm.Outcome{{Node: 12, Seq: 4001, Rev: 299, Kind: crm.Rejected, Code: crm.CodeGuard, Message: "credit limit"}},
+			FullTerritories: []crm.TerritoryID{17},
 			Items: []Item{{Kind: ItemRecord, Partial: true, Entity: 20, ID: id, Body: []byte{1, 0}},
 				{Kind: ItemDeleted, Entity: 20, ID: id, Body: []byte{1, 1}}, {Kind: ItemLeft, Entity: 300, ID: id, Rev: 299, Territory: 18}},
 			Digests: []TerritoryDigest{{17, [16]byte{9, 15: 9}}},
-			Repair:  3, Trimmed: 200,
-			Sums:    []BucketSums{{Territory: 17, Sums: [256 * BucketSum]byte{1, 255: 2, 2047: 3}}},
-			Buckets: []WholeBuckets{{Territory: 17, Set: BucketSet{1, 31: 0x80}}},
+			Repair:  3, TrimmedRev: 200,
+			Sums:    []BucketSums{{Territory: 17, Sums: [256 * BucketSumSize]byte{1, 255: 2, 2047: 3}}},
+			Buckets: []FullBuckets{{Territory: 17, Set: BucketSet{1, 31: 0x80}}},
 			Nodes:   []NodeState{{Node: 13, Incarnation: 2, LastSeq: 900, LastHash: crm.ChainHash{4, 15: 5}}}},
 		&Batch{},
-		&Applied{Cursor: 300, LowBase: 5},
+		&Applied{Cursor: 300, MinPendingSeenRev: 5},
 		&Busy{RetryAfterMillis: 1500, Reason: "the leader is behind"},
 		&Gap{Expected: 4001},
 		&Fenced{Incarnation: 4, Reason: "restored from an old image"},
@@ -61,8 +61,8 @@ func samples() []Frame {
 		&Forwarded{ID: 9, LastSeq: 4002, RaftIndex: 1 << 33, Code: crm.CodeFrozen, Message: "two histories"},
 		&Ask{ID: 10, What: AskBarrier},
 		&Answer{ID: 10, Index: 1 << 33, Rev: 300, Code: crm.CodeNoLeader, Message: "try later"},
-		&Repair{Number: 3, Cursor: 299, Wants: []Want{{Territory: 17, Buckets: BucketSet{1, 31: 0x80}}}},
-		&Reports{Reports: []Report{{Node: 13, Cursor: 250, LowBase: 200, SeenMillis: 1_760_000_000_123}}},
+		&Repair{Number: 3, Cursor: 299, Territories: []TerritoryRepair{{Territory: 17, Buckets: BucketSet{1, 31: 0x80}}}},
+		&Reports{Reports: []Report{{Node: 13, Cursor: 250, MinPendingSeenRev: 200, SeenMillis: 1_760_000_000_123}}},
 	}
 }
 
@@ -80,7 +80,7 @@ func TestFrame_RoundTrip(t *testing.T) {
 	for _, f := range samples() {
 		seen[f.Kind()] = true
 		got := mustDecode(t, mustAppend(t, f))
-		if diff := cmp.Diff(f, got, cmp.Transformer("plain", plain)); diff != "" {
+		if diff := cmp.Diff(f, got, cmp.Transformer("plain", deref)); diff != "" {
 			t.Errorf("%s (-sent +received):\n%s", f.Kind(), diff)
 		}
 	}
@@ -91,10 +91,10 @@ func TestFrame_RoundTrip(t *testing.T) {
 	}
 }
 
-// plain keeps cmp from calling the String of frames with secrets.
-func plain(f Frame) any { return reflect.ValueOf(f).Elem().Interface() }
+// deref dereferences a frame, so that cmp does not call the String method that hides secrets.
+func deref(f Frame) any { return reflect.ValueOf(f).Elem().Interface() }
 
-func TestFrame_EncodingIsSame(t *testing.T) {
+func TestFrame_EncodingMatchesGolden(t *testing.T) {
 	var b strings.Builder
 	for _, f := range samples() {
 		fmt.Fprintf(&b, "%s %x\n", f.Kind(), mustAppend(t, f))
@@ -114,7 +114,7 @@ func TestFrame_DecodesGolden(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := mustDecode(t, b); !reflect.DeepEqual(got, f) {
-			t.Errorf("line %d: got %+v, want %+v", i+1, plain(got), plain(f))
+			t.Errorf("line %d: got %+v, want %+v", i+1, deref(got), deref(f))
 		}
 	}
 }
@@ -125,14 +125,14 @@ func TestBucketSet(t *testing.T) {
 		s.Add(b)
 	}
 	if s.Len() != 3 || !s.Has(0) || !s.Has(9) || !s.Has(255) || s.Has(1) || s[1] != 2 || s.IsEmpty() {
-		t.Errorf("%v", s)
+		t.Errorf("set = %v, want buckets 0, 9 and 255", s)
 	}
 	if got := slices.Collect(s.All()); !slices.Equal(got, []byte{0, 9, 255}) {
-		t.Errorf("yields %v", got)
+		t.Errorf("All() = %v, want [0 9 255]", got)
 	}
 	u := BucketSet{2}
-	if s.Covers(u) || !s.Or(u).Covers(s) || s.Or(u).Len() != 4 || AllBuckets().Len() != 256 || !AllBuckets().Covers(s) || !s.Covers(BucketSet{}) {
-		t.Error("or, covers")
+	if s.Covers(u) || !s.Union(u).Covers(s) || s.Union(u).Len() != 4 || AllBuckets().Len() != 256 || !AllBuckets().Covers(s) || !s.Covers(BucketSet{}) {
+		t.Error("Union or Covers returned a wrong result")
 	}
 }
 
@@ -142,20 +142,20 @@ func TestBucketSums(t *testing.T) {
 		a.Set(byte(i), []byte("bucket"))
 		b.Set(byte(i), []byte("bucket"))
 	}
-	if d := a.Differ(&b); !d.IsEmpty() {
-		t.Errorf("equal ones differ in %v", d)
+	if d := a.DifferingBuckets(&b); !d.IsEmpty() {
+		t.Errorf("DifferingBuckets of equal sums = %v, want an empty set", d)
 	}
 	b.Set(7, []byte("Bucket"))
 	b.Set(255, nil)
-	if got := slices.Collect(a.Differ(&b).All()); !slices.Equal(got, []byte{7, 255}) {
-		t.Errorf("they differ in %v", got)
+	if got := slices.Collect(a.DifferingBuckets(&b).All()); !slices.Equal(got, []byte{7, 255}) {
+		t.Errorf("DifferingBuckets = %v, want [7 255]", got)
 	}
 	if got := hex.EncodeToString(b.Of(255)); got != "e3b0c44298fc1c14" { // SHA-256 of nothing
-		t.Errorf("cut to %s", got)
+		t.Errorf("sum of an empty bucket = %s, want the SHA-256 prefix", got)
 	}
 }
 
-func TestTables(t *testing.T) { golden(t, "frames.golden", Tables()) }
+func TestTables(t *testing.T) { golden(t, "frames.golden", DocTables()) }
 
 func golden(t *testing.T, name, got string) {
 	t.Helper()
@@ -188,24 +188,24 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 		code       crm.Code
 		b          []byte
 	}{
-		{"nothing", "length: 0 is not 1 to 2097152", CodeFrame, nil},
+		{"empty", "length: 0 is not in the range 1 to 2097152", CodeFrame, nil},
 		{"too long", "length: 2097153 is not", CodeFrame, make([]byte, MaxFrame+1)},
 		{"kind 0", "frame kind 0 is unknown", CodeVersion, []byte{0}},
 		{"kind 21", "frame kind 21 is unknown", CodeVersion, []byte{21}},
 		{"kind 42", "frame kind 42 is unknown", CodeVersion, []byte{42, 1}},
-		{"rest", "pushed: 1 bytes left over", CodeFrame, append(valid, 0)},
+		{"trailing bytes", "pushed: 1 trailing bytes", CodeFrame, append(valid, 0)},
 		{"long number", "pushed.seq: bad number", CodeFrame, []byte{4, 0x81, 0}},
 		{"huge number", "pushed.seq: bad number", CodeFrame, append([]byte{4}, bytes.Repeat([]byte{0xff}, 11)...)},
-		{"pending rev", "applied.cursor: 9223372036854775807 is over", CodeFrame, append([]byte{6}, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0)},
-		{"retry", "busy.retry_after_ms: 3600001 is over 3600000", CodeFrame, []byte{7, 0x81, 0xdd, 0xdb, 0x01, 0}},
-		{"short text", "busy.reason: 9 bytes wanted, 1 there", CodeFrame, []byte{7, 1, 9, 'x'}},
-		{"long text", "frozen.reason: 4097 is over 4096", CodeFrame, []byte{10, 0x81, 0x20}},
+		{"pending rev", "applied.cursor: 9223372036854775807 exceeds the maximum of", CodeFrame, append([]byte{6}, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f, 0)},
+		{"retry", "busy.retry_after_ms: 3600001 exceeds the maximum of 3600000", CodeFrame, []byte{7, 0x81, 0xdd, 0xdb, 0x01, 0}},
+		{"short text", "busy.reason: need 9 bytes, have 1", CodeFrame, []byte{7, 1, 9, 'x'}},
+		{"long text", "frozen.reason: 4097 exceeds the maximum of 4096", CodeFrame, []byte{10, 0x81, 0x20}},
 		{"not UTF-8", "frozen.reason: text is not UTF-8", CodeFrame, []byte{10, 1, 0xff}},
 		{"bool", "heartbeat.reply: 2 is neither 0 nor 1", CodeFrame, []byte{11, 1, 0, 0, 0, 0, 2}},
-		{"question", "ask.what: 3 is not 1 to 2", CodeFrame, []byte{17, 1, 3}},
+		{"ask kind", "ask.what: 3 is not in the range 1 to 2", CodeFrame, []byte{17, 1, 3}},
 		{"count", "push.mutations: count 2 is more than 35 bytes can hold", CodeFrame, append([]byte{3, 1, 2}, make([]byte, 35)...)},
-		{"huge count", "push.mutations: 1048576 is over", CodeFrame, []byte{3, 1, 0x80, 0x80, 0x40}},
-		{"short mutation", "push.mutations[0].encoding: 1 bytes is under 33", CodeFrame, append([]byte{3, 1, 1, 1}, make([]byte, 40)...)},
+		{"huge count", "push.mutations: 1048576 exceeds the maximum of", CodeFrame, []byte{3, 1, 0x80, 0x80, 0x40}},
+		{"short mutation", "push.mutations[0].encoding: 1 bytes is below the minimum of 33", CodeFrame, append([]byte{3, 1, 1, 1}, make([]byte, 40)...)},
 		{"outcome", "batch.outcomes[0].outcome: damaged encoding", CodeFrame, append([]byte{5, 1, 0, 9, 1, 9, 0, 1}, make([]byte, 6)...)},
 	}
 	for _, tt := range tests {
@@ -216,28 +216,28 @@ func TestDecodeFrame_Refuses(t *testing.T) {
 	}
 }
 
-// What a peer would refuse is refused by the sender, in the same words.
+// The sender rejects any frame that a peer would reject, with the same message.
 func TestAppendFrame_Refuses(t *testing.T) {
 	big := make([]byte, crm.MaxMutation)
 	tests := []struct {
 		want string
 		f    Frame
 	}{
-		{"hello.next_seq: 0 is no number", &Hello{}},
-		{"hello.cluster: 256 is over 255", &Hello{Cluster: strings.Repeat("x", 256), NextSeq: 1}},
+		{"hello.next_seq: mutation numbers start at 1", &Hello{}},
+		{"hello.cluster: 256 exceeds the maximum of 255", &Hello{Cluster: strings.Repeat("x", 256), NextSeq: 1}},
 		{"hello.cluster: text is not UTF-8", &Hello{Cluster: "\xff", NextSeq: 1}},
-		{"hello.sent: 18446744073709551615 is over", &Hello{NextSeq: 1, Sent: -1}},
-		{"hello.cursor: 9223372036854775807 is over", &Hello{NextSeq: 1, Cursor: crm.Pending}},
-		{"welcome.masters: 65 is over 64", &Welcome{Masters: make([]string, 65)}},
+		{"hello.sent: 18446744073709551615 exceeds the maximum of", &Hello{NextSeq: 1, Sent: -1}},
+		{"hello.cursor: 9223372036854775807 exceeds the maximum of", &Hello{NextSeq: 1, Cursor: crm.Pending}},
+		{"welcome.masters: 65 exceeds the maximum of 64", &Welcome{Masters: make([]string, 65)}},
 		{"push.mutations: no mutation", &Push{First: 1}},
-		{"push.mutations[0].encoding: 65537 is over 65536", &Push{Mutations: [][]byte{append(big, 0)}}},
-		{"push.mutations[4].encoding: 327680 bytes of mutations are over 262144", &Push{Mutations: [][]byte{big, big, big, big, big}}},
+		{"push.mutations[0].encoding: 65537 exceeds the maximum of 65536", &Push{Mutations: [][]byte{append(big, 0)}}},
+		{"push.mutations[4].encoding: 327680 bytes of mutations exceed the maximum of 262144", &Push{Mutations: [][]byte{big, big, big, big, big}}},
 		{"batch.to: 1 is below from 2", &Batch{From: 2, To: 1}},
 		{"batch.to: 1 is below from 0 or upto 2", &Batch{Upto: 2, To: 1}},
-		{"batch.items[0].kind: 4 is not 1 to 3", &Batch{Items: []Item{{Kind: 4}}}},
-		{"batch.items[0].body (record, deleted): 0 bytes is under 1", &Batch{Items: []Item{{Kind: ItemRecord}}}},
-		{"batch.items[0].territory: only a record that left", &Batch{Items: []Item{{Kind: ItemRecord, Body: []byte{1}, Territory: 1}}}},
-		{"batch.items[1].partial: a record that left", &Batch{Items: []Item{{Kind: ItemLeft}, {Kind: ItemLeft, Partial: true}}}},
+		{"batch.items[0].kind: 4 is not in the range 1 to 3", &Batch{Items: []Item{{Kind: 4}}}},
+		{"batch.items[0].body (record, deleted): 0 bytes is below the minimum of 1", &Batch{Items: []Item{{Kind: ItemRecord}}}},
+		{"batch.items[0].territory: only a move-out marker", &Batch{Items: []Item{{Kind: ItemRecord, Body: []byte{1}, Territory: 1}}}},
+		{"batch.items[1].partial: a move-out marker", &Batch{Items: []Item{{Kind: ItemLeft}, {Kind: ItemLeft, Partial: true}}}},
 		{"batch: 2949202 bytes is more than 2097152", &Batch{Items: []Item{{Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}, {Kind: 1, Body: make([]byte, MaxBody)}}}},
 		{"forward.offset_ms: -281474976710656 is beyond", &Forward{OffsetMillis: -1 << 48}},
 		{"ask.what: 0 is not", &Ask{}},
@@ -246,13 +246,13 @@ func TestAppendFrame_Refuses(t *testing.T) {
 		dst, err := AppendFrame([]byte("kept"), tt.f)
 		wantError(t, err, CodeFrame, tt.want)
 		if string(dst) != "kept" {
-			t.Errorf("%s: %d bytes stand after the failure", tt.want, len(dst))
+			t.Errorf("%s: %d bytes in dst after the failure, want it unchanged", tt.want, len(dst))
 		}
 	}
 }
 
-func TestMessage_IsCutNotRefused(t *testing.T) {
-	long := strings.Repeat("é", maxMessage) // the cut falls inside no rune
+func TestMessage_IsTruncatedNotRejected(t *testing.T) {
+	long := strings.Repeat("é", maxMessage) // two bytes per rune
 	got := mustDecode(t, mustAppend(t, &Frozen{Reason: "x" + long + "\xff"})).(*Frozen).Reason
 	if want := "x" + long[:maxMessage-2]; got != want {
 		t.Errorf("got %d bytes, want %d", len(got), len(want))
@@ -279,12 +279,12 @@ func TestSecretsStayOutOfLogs(t *testing.T) {
 }
 
 func TestBatch_SizeBoundsEncoding(t *testing.T) {
-	e := newEdits()
+	e := newEditGenerator()
 	_, b := e.group(300)
 	b.Outcomes = []crm.Outcome{{Node: 1<<32 - 1, Seq: 1<<64 - 1, Rev: crm.Pending - 1, Kind: crm.Parked, Code: crm.CodeGuard, Message: strings.Repeat("m", 300)}}
-	b.Whole = []crm.TerritoryID{1<<32 - 1}
-	if got, most := len(mustAppend(t, b)), b.Size(); got > most || most > got+300*16+200 {
-		t.Errorf("%d bytes, Size says %d", got, most)
+	b.FullTerritories = []crm.TerritoryID{1<<32 - 1}
+	if got, bound := len(mustAppend(t, b)), b.Size(); got > bound || bound > got+300*16+200 {
+		t.Errorf("encoded %d bytes, want Size() = %d to be a tight upper bound", got, bound)
 	}
 	full := &Batch{Items: []Item{{Kind: ItemRecord, Body: make([]byte, MaxBody)}}, Digests: make([]TerritoryDigest, 3000)}
 	for full.Size() < BatchBudget {
@@ -306,7 +306,7 @@ func TestFrame_EncodeDecodeIsIdentity(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !reflect.DeepEqual(got, f) {
-			t.Fatalf("sent %+v, received %+v", plain(f), plain(got))
+			t.Fatalf("sent %+v, received %+v", deref(f), deref(got))
 		}
 	})
 }
@@ -321,7 +321,7 @@ func anyFrame(t *rapid.T) Frame {
 	case *Batch:
 		f.To = max(f.From, f.Upto, f.To)
 	case *Busy:
-		f.RetryAfterMillis %= maxBusy
+		f.RetryAfterMillis %= maxRetryAfterMillis
 	case *Ask:
 		f.What = f.What%2 + 1
 	case *Repair:
@@ -368,18 +368,18 @@ func fill(t *rapid.T, v reflect.Value, name string) {
 }
 
 func fillSlice(t *rapid.T, v reflect.Value, name string) {
-	least, most := 0, 3
+	minLen, maxLen := 0, 3
 	switch name {
 	case "Mutations":
-		least = 1
+		minLen = 1
 	case "Mutation":
-		least, most = minMutation, 100
+		minLen, maxLen = minMutationSize, 100
 	case "CSR", "Cert", "CACert":
-		least, most = 1, 100
+		minLen, maxLen = 1, 100
 	}
-	n := rapid.IntRange(least, most).Draw(t, name)
+	n := rapid.IntRange(minLen, maxLen).Draw(t, name)
 	if n == 0 {
-		return // decoded, an empty list is nil
+		return // an empty list decodes to nil
 	}
 	v.Set(reflect.MakeSlice(v.Type(), n, n))
 	for i := range n {
@@ -400,9 +400,9 @@ func FuzzDecodeFrame(f *testing.F) {
 			}
 			return
 		}
-		again, err := AppendFrame(nil, frame)
-		if err != nil || !bytes.Equal(again, b) {
-			t.Fatalf("%x was decoded and encoded to %x, %v", b, again, err)
+		reencoded, err := AppendFrame(nil, frame)
+		if err != nil || !bytes.Equal(reencoded, b) {
+			t.Fatalf("%x was decoded and encoded to %x, %v", b, reencoded, err)
 		}
 	})
 }

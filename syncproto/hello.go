@@ -2,21 +2,21 @@ package syncproto
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// A Hello is a replica's first frame: who it is and where it stands. It is the
-// same in every version, so that any node can greet any other. The territories of
-// Resend are to be sent whole, and are staged as such if anything is.
+// A Hello is a replica's first frame, with its identity and replication position. Its encoding is the same
+// in every protocol version, so any two nodes can start a handshake. Resend lists the territories to send
+// in full. Any data that the replica has already staged for those territories is part of such a full copy.
 type Hello struct {
-	ProtoMin, ProtoMax uint16 // versions spoken, inclusive
+	ProtoMin, ProtoMax uint16 // supported protocol versions, inclusive
 	Cluster            string
 	Node               crm.NodeID
 	Incarnation        crm.Incarnation
-	NextSeq            crm.Seq       // the number its next new Mutation gets; >= 1
-	Chain              crm.ChainHash // of Mutation NextSeq-1
-	Timeline           uint64        // of Cursor
+	NextSeq            crm.Seq       // sequence number of its next mutation; >= 1
+	Chain              crm.ChainHash // chain hash of mutation NextSeq-1
+	Timeline           uint64        // the timeline that Cursor belongs to
 	Cursor             crm.Rev       // everything decided up to here is in the base
-	Staged             crm.Rev       // everything above Cursor and up to here is staged; 0: nothing is
-	LowBase            crm.Rev       // lowest Seen.Rev of a pending op; 0: none pending
-	Schema             crm.Rev       // version of the schema it works under
+	Staged             crm.Rev       // changes after Cursor and up to this revision are staged; 0 if nothing is staged
+	MinPendingSeenRev  crm.Rev       // lowest revision that any pending op is based on; 0 if none is pending
+	SchemaVersion      crm.Rev       // version of the replica's schema
 	Resend             []crm.TerritoryID
 	Bootstrap          bool  // the base is empty: send no tombstones
 	Sent               int64 // Unix milliseconds by the replica's clock
@@ -36,52 +36,51 @@ func (f *Hello) fields(c *codec) {
 	number(c, "timeline", &f.Timeline)
 	c.rev("cursor", &f.Cursor)
 	c.rev("staged", &f.Staged)
-	c.rev("low_base", &f.LowBase)
-	c.rev("schema", &f.Schema)
-	each(c, "resend", &f.Resend, maxList, 1, func(t *crm.TerritoryID) { number(c, "territory", t) })
+	c.rev("low_base", &f.MinPendingSeenRev)
+	c.rev("schema", &f.SchemaVersion)
+	walkList(c, "resend", &f.Resend, maxList, 1, func(t *crm.TerritoryID) { number(c, "territory", t) })
 	c.flag("bootstrap", &f.Bootstrap)
 	c.time("sent", &f.Sent)
 	if f.NextSeq == 0 {
-		c.fail("next_seq", "0 is no number of a mutation")
+		c.fail("next_seq", "mutation numbers start at 1")
 	}
 }
 
-// A Welcome accepts a Hello: where the master stands, as the replica needs it.
+// A Welcome accepts a Hello and carries the master's state for that replica.
 type Welcome struct {
-	Proto       uint16 // the version both speak from here on
+	Proto       uint16 // the negotiated protocol version
 	Timeline    uint64
 	Incarnation crm.Incarnation
-	LastSeq     crm.Seq       // last Mutation of the replica in the master's log
-	LastHash    crm.ChainHash // chain hash after it
+	LastSeq     crm.Seq       // sequence number of the replica's last mutation in the master's log
+	LastHash    crm.ChainHash // chain hash after LastSeq
 	Head        crm.Rev
 	HelloSent   int64    // Hello.Sent, echoed
-	Received    int64    // when the Hello came, Unix milliseconds by the master's clock
+	Received    int64    // when the Hello arrived, in Unix milliseconds by the master's clock
 	Sent        int64    // when this was sent, by the same clock
-	Backup      crm.Rev  // what a backup of the masters covers; 0: there is none
-	Leader      bool     // the answering master leads
-	Masters     []string // host:port of each, to dial next time
-	Lineage     []Fork   // of Timeline, oldest first: the timelines that it came from
-	AgeMillis   uint32   // how long ago Head was known to be the leader's; 0 at the leader, the highest if nobody knows
+	BackupRev   crm.Rev  // last revision covered by a backup of the masters; 0 if there is none
+	IsLeader    bool     // the responding master is the leader
+	Masters     []string // host:port of each master, for the replica's next connection
+	Lineage     []Fork   // the ancestors of Timeline, oldest first
+	AgeMillis   uint32   // milliseconds since Head was last known to match the leader's latest revision; 0 on the leader, the largest uint32 if unknown
 
-	// Trail is for a disk whose history may have parted from theirs: the chain
-	// hashes after theirs, oldest first, as far back as they are kept and up to the
-	// lower of LastSeq and Hello.NextSeq-1. The last one that the disk has too is
-	// where the two histories part.
-	Trail []crm.ChainHash
+	// ChainHistory is set if the replica's history may have diverged from the masters'. It holds the masters'
+	// retained chain hashes for the node, oldest first, up to the lower of LastSeq and Hello.NextSeq-1. The
+	// last hash that the replica also has is the point of divergence.
+	ChainHistory []crm.ChainHash
 }
 
-// MaxTrail bounds the chain hashes of a Trail, which is how many the masters keep
-// of a node.
-const MaxTrail = 1024
+// MaxChainHistory is how many chain hashes the masters keep per node, and the maximum length of
+// Welcome.ChainHistory.
+const MaxChainHistory = 1024
 
-// A Fork says that a timeline was left at Rev for the next one of its lineage:
-// what it decided up to there holds, what came after was lost.
+// A Fork records that the next timeline in the lineage branched from Timeline at Rev. Decisions up to Rev
+// remain valid; later ones were lost.
 type Fork struct {
 	Timeline uint64
 	Rev      crm.Rev
 }
 
-// maxLineage bounds the restores that a cluster remembers.
+// maxLineage is the maximum number of forks, one per restore, in Welcome.Lineage.
 const maxLineage = 256
 
 // Kind returns KindWelcome.
@@ -97,32 +96,32 @@ func (f *Welcome) fields(c *codec) {
 	c.time("hello_sent", &f.HelloSent)
 	c.time("received", &f.Received)
 	c.time("sent", &f.Sent)
-	c.rev("backup", &f.Backup)
-	c.flag("leader", &f.Leader)
+	c.rev("backup", &f.BackupRev)
+	c.flag("leader", &f.IsLeader)
 	c.addresses("masters", &f.Masters)
-	each(c, "lineage", &f.Lineage, maxLineage, 2, func(a *Fork) {
+	walkList(c, "lineage", &f.Lineage, maxLineage, 2, func(a *Fork) {
 		number(c, "timeline", &a.Timeline)
 		c.rev("rev", &a.Rev)
 	})
 	number(c, "age_ms", &f.AgeMillis)
-	each(c, "trail", &f.Trail, MaxTrail, len(crm.ChainHash{}), func(h *crm.ChainHash) { c.fixed("hash", h[:]) })
+	walkList(c, "chain_history", &f.ChainHistory, MaxChainHistory, len(crm.ChainHash{}), func(h *crm.ChainHash) { c.fixed("hash", h[:]) })
 }
 
 func (c *codec) addresses(name string, v *[]string) {
-	each(c, name, v, maxAddresses, 1, func(s *string) { c.text("address", s, maxAddress) })
+	walkList(c, name, v, maxAddressCount, 1, func(s *string) { c.text("address", s, maxAddress) })
 }
 
-// A Heartbeat measures round trip and clock offset and carries the head, so
-// that an idle replica knows it is current. The answer repeats ID and T1.
+// A Heartbeat measures round-trip time and clock offset. It carries the latest revision, so that an idle
+// replica knows that it is current. The reply echoes ID and T1.
 type Heartbeat struct {
 	ID    uint32
-	T1    int64 // when the question was sent, Unix milliseconds by the asking clock
-	T2    int64 // when it came, by the answering clock; 0 in a question
-	T3    int64 // when the answer was sent, by the answering clock; 0 in a question
+	T1    int64 // when the request was sent, in Unix milliseconds by the requester's clock
+	T2    int64 // when the request arrived, by the responder's clock; 0 in a request
+	T3    int64 // when the reply was sent, by the responder's clock; 0 in a request
 	Head  crm.Rev
-	Reply bool // this is the answer
+	Reply bool // false in a request
 
-	AgeMillis uint32 // of an answer, as in Welcome
+	AgeMillis uint32 // set only in a reply; see Welcome.AgeMillis
 }
 
 // Kind returns KindHeartbeat.
@@ -138,11 +137,11 @@ func (f *Heartbeat) fields(c *codec) {
 	number(c, "age_ms", &f.AgeMillis)
 }
 
-// A Refused ends the conversation for a cause that trying again does not cure:
-// another cluster, a node number that the certificate does not bear, a version.
+// Refused ends the session with a permanent error, such as the wrong cluster, a node ID that does not
+// match the certificate, or an unsupported version.
 type Refused struct {
 	Code    crm.Code
-	Message string // cut to 4 KiB
+	Message string // truncated to 4 KiB
 }
 
 // Kind returns KindRefused.

@@ -7,21 +7,21 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// RoleRenew is the role in a Join of a node that shows its certificate and wants a new one for the
-// same identity. It needs no token, and gets a Joined of which only Cert is news.
+// RoleRenew is the Join role with which a node presents its certificate to renew it for the same identity.
+// It needs no token. Only Cert is new in the Joined reply.
 const RoleRenew = "renew"
 
-// A Join asks for admission with a one-time token. It is the first and only
-// frame of a new node on a connection of its own.
+// A Join requests admission with a one-time token. A new node sends it as the only frame on a dedicated
+// connection.
 type Join struct {
 	TokenID string
 	Secret  [16]byte
 	CSR     []byte // certificate request, DER
-	Role    string // master or replica; must be the token's
+	Role    string // master or replica; must match the token's role
 	City    string
-	Sync    string // host:port at which others reach the node; "" if none can
+	Sync    string // host:port at which other nodes reach this one; "" if unreachable
 	HTTP    string
-	Raft    string // of a master
+	Raft    string // masters only
 }
 
 // Kind returns KindJoin.
@@ -30,7 +30,7 @@ func (*Join) Kind() Kind { return KindJoin }
 // String keeps the secret out of logs.
 func (f *Join) String() string { return "join with token " + f.TokenID }
 
-// LogValue returns String.
+// LogValue returns the result of String, so that secrets are not logged.
 func (f *Join) LogValue() slog.Value { return slog.StringValue(f.String()) }
 
 func (f *Join) fields(c *codec) {
@@ -44,7 +44,7 @@ func (f *Join) fields(c *codec) {
 	c.text("raft", &f.Raft, maxAddress)
 }
 
-// A Joined admits a node.
+// Joined is the reply that admits a node.
 type Joined struct {
 	Cluster   string
 	Node      crm.NodeID
@@ -70,7 +70,7 @@ func (*Joined) Kind() Kind { return KindJoined }
 // String keeps the keys out of logs.
 func (f *Joined) String() string { return fmt.Sprintf("joined %s as node %d", f.Cluster, f.Node) }
 
-// LogValue returns String.
+// LogValue returns the result of String, so that secrets are not logged.
 func (f *Joined) LogValue() slog.Value { return slog.StringValue(f.String()) }
 
 func (f *Joined) fields(c *codec) {
@@ -83,7 +83,7 @@ func (f *Joined) fields(c *codec) {
 	c.addresses("masters", &f.Masters)
 	c.text("site", &f.Site, maxName)
 	number(c, "timeline", &f.Timeline)
-	each(c, "raft_peers", &f.RaftPeers, maxAddresses, 2, func(p *RaftPeer) {
+	walkList(c, "raft_peers", &f.RaftPeers, maxAddressCount, 2, func(p *RaftPeer) {
 		number(c, "node", &p.Node)
 		c.text("address", &p.Address, maxAddress)
 	})

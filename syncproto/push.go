@@ -6,13 +6,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// MaxPush bounds the Mutations of one Push or Forward together, in bytes of
-// their canonical encoding.
+// MaxPush is the maximum total size of the mutations in one Push or Forward, in bytes of their canonical
+// encoding.
 const MaxPush = 256 << 10
 
-// A Push carries consecutive Mutations of the sending replica.
+// A Push carries consecutive mutations of the sending replica.
 type Push struct {
-	First     crm.Seq  // number of Mutations[0]
+	First     crm.Seq  // sequence number of Mutations[0]
 	Mutations [][]byte // canonical encodings, at least one, at most MaxPush together
 }
 
@@ -26,10 +26,10 @@ func (f *Push) fields(c *codec) {
 
 func (c *codec) mutations(name string, v *[][]byte) {
 	total := 0
-	each(c, name, v, MaxPush/minMutation, 1+minMutation, func(m *[]byte) {
-		c.bytes("encoding", m, minMutation, crm.MaxMutation)
+	walkList(c, name, v, MaxPush/minMutationSize, 1+minMutationSize, func(m *[]byte) {
+		c.bytes("encoding", m, minMutationSize, crm.MaxMutation)
 		if total += len(*m); total > MaxPush {
-			c.fail("encoding", "%d bytes of mutations are over %d", total, MaxPush)
+			c.fail("encoding", "%d bytes of mutations exceed the maximum of %d", total, MaxPush)
 		}
 	})
 	if len(*v) == 0 {
@@ -37,12 +37,12 @@ func (c *codec) mutations(name string, v *[][]byte) {
 	}
 }
 
-// minMutation is the least a canonical encoding can take: version, node,
-// incarnation, seq, chain hash, time, three empty fields and two empty lists.
-const minMutation = 4 + 16 + 8 + 3 + 2
+// minMutationSize is the minimum size of a canonical encoding: version, node, incarnation, seq, chain hash,
+// time, three empty fields and two empty lists.
+const minMutationSize = 4 + 16 + 8 + 3 + 2
 
-// A Pushed says that the Mutations up to Seq are durable in the masters' log.
-// It is not an outcome: those come in the feed.
+// Pushed acknowledges that the mutations up to Seq are durable in the masters' log. Their outcomes arrive
+// separately, in the feed.
 type Pushed struct {
 	Seq crm.Seq
 }
@@ -52,7 +52,7 @@ func (*Pushed) Kind() Kind { return KindPushed }
 
 func (f *Pushed) fields(c *codec) { number(c, "seq", &f.Seq) }
 
-// A Busy asks to push again later, from the last Pushed on.
+// Busy asks the replica to retry later, starting with the first mutation that no Pushed has acknowledged.
 type Busy struct {
 	RetryAfterMillis uint32 // at most an hour
 	Reason           string
@@ -62,11 +62,11 @@ type Busy struct {
 func (*Busy) Kind() Kind { return KindBusy }
 
 func (f *Busy) fields(c *codec) {
-	atMost(c, "retry_after_ms", &f.RetryAfterMillis, maxBusy)
+	numberAtMost(c, "retry_after_ms", &f.RetryAfterMillis, maxRetryAfterMillis)
 	c.message("reason", &f.Reason)
 }
 
-// A Gap says that a Push began after the number the master expects.
+// Gap reports that a Push started after the sequence number that the master expects.
 type Gap struct {
 	Expected crm.Seq
 }
@@ -76,10 +76,10 @@ func (*Gap) Kind() Kind { return KindGap }
 
 func (f *Gap) fields(c *codec) { number(c, "expected", &f.Expected) }
 
-// A Fenced tells a node that its disk is an old copy: the cluster knows a newer
-// incarnation of it. The node must be admitted again before it writes.
+// Fenced notifies a node that its disk is a stale copy: the cluster knows a newer incarnation. The node
+// must be readmitted before it writes.
 type Fenced struct {
-	Incarnation crm.Incarnation // the one the cluster knows
+	Incarnation crm.Incarnation // the current incarnation
 	Reason      string
 }
 
@@ -91,8 +91,7 @@ func (f *Fenced) fields(c *codec) {
 	c.message("reason", &f.Reason)
 }
 
-// A Frozen tells a node that two histories bear its number: an admin must
-// choose one.
+// Frozen notifies a node that two diverging histories use its node ID. An admin must choose one.
 type Frozen struct {
 	Reason string
 }
@@ -102,13 +101,12 @@ func (*Frozen) Kind() Kind { return KindFrozen }
 
 func (f *Frozen) fields(c *codec) { c.message("reason", &f.Reason) }
 
-// A Forward carries a replica's Mutations from a following master to the
-// leader.
+// A Forward carries a replica's mutations from a follower to the leader.
 type Forward struct {
 	ID           uint64 // echoed in the answer
 	Node         crm.NodeID
 	Incarnation  crm.Incarnation
-	OffsetMillis int64    // how far the master is ahead of the node's clock, as measured
+	OffsetMillis int64    // measured offset by which the master's clock is ahead of the node's
 	Mutations    [][]byte // as in Push
 }
 
@@ -126,12 +124,12 @@ func (f *Forward) fields(c *codec) {
 	c.mutations("mutations", &f.Mutations)
 }
 
-// A Forwarded answers a Forward.
+// Forwarded is the reply to a Forward.
 type Forwarded struct {
 	ID        uint64
-	LastSeq   crm.Seq  // of the node, durable in the log
-	RaftIndex uint64   // of the entry that holds it
-	Code      crm.Code // "" if all were taken
+	LastSeq   crm.Seq  // sequence number of the node's last mutation that is durable in the log
+	RaftIndex uint64   // index of the entry that holds it
+	Code      crm.Code // "" if all mutations were accepted into the log
 	Message   string
 }
 
@@ -146,16 +144,17 @@ func (f *Forwarded) fields(c *codec) {
 	c.message("message", &f.Message)
 }
 
-// AskKind says what a node asks the leader. Numbers are sent: never renumber.
+// AskKind is the type of a query to the leader. The values are part of the wire format: never renumber
+// them.
 type AskKind uint8
 
-// The questions.
+// The kinds of query.
 const (
-	AskLeader  AskKind = 1 // are you still the leader, and what is committed?
-	AskBarrier AskKind = 2 // apply everything before now, then what is applied?
+	AskLeader  AskKind = 1 // verify leadership and return the committed position
+	AskBarrier AskKind = 2 // apply all earlier entries and return the applied position
 )
 
-// String returns the question's name.
+// String returns the kind's name.
 func (k AskKind) String() string {
 	switch k {
 	case AskLeader:
@@ -166,7 +165,7 @@ func (k AskKind) String() string {
 	return fmt.Sprintf("ask %d", uint8(k))
 }
 
-// An Ask is a question whose answer lets a node read what the leader would.
+// An Ask queries the leader for the position that a node must reach to serve a consistent read.
 type Ask struct {
 	ID   uint64 // echoed in the answer
 	What AskKind
@@ -177,15 +176,15 @@ func (*Ask) Kind() Kind { return KindAsk }
 
 func (f *Ask) fields(c *codec) {
 	number(c, "id", &f.ID)
-	choice(c, "what", &f.What, AskBarrier)
+	enum(c, "what", &f.What, AskBarrier)
 }
 
-// An Answer answers an Ask.
+// An Answer is the reply to an Ask.
 type Answer struct {
 	ID      uint64
-	Index   uint64   // Raft index that a read must have applied
-	Rev     crm.Rev  // Rev that a replica's read must have reached
-	Code    crm.Code // "" if it could be answered
+	Index   uint64   // Raft index that a master must apply before the read
+	Rev     crm.Rev  // revision that a replica must reach before the read
+	Code    crm.Code // "" on success
 	Message string
 }
 

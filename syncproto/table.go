@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// Tables returns the Markdown of docs/protocol.md that draws the fields of every
-// frame, in the order they are sent, from the code that sends them.
-func Tables() string {
+// DocTables generates the Markdown tables in docs/internals/protocol.md from the codec. They list the
+// fields of every frame in wire order.
+func DocTables() string {
 	var b strings.Builder
 	for k := Kind(1); int(k) < len(kindNames); k++ {
 		c := codec{mode: describing, kind: k}

@@ -6,8 +6,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// The versions of the protocol this program speaks, both inclusive. Versions 1 to 3
-// were never released. docs/protocol.md says how to add one.
+// The range of protocol versions that this binary supports, inclusive. Versions 1 to 3 were never
+// released. docs/internals/protocol.md explains how to add one.
 const (
 	MinVersion uint16 = 4
 	MaxVersion uint16 = 4
@@ -23,10 +23,10 @@ func Negotiate(ourMin, ourMax, theirMin, theirMax uint16) (uint16, error) {
 	advice := "upgrade this node"
 	switch {
 	case theirMin > theirMax || theirMax == 0:
-		advice = "the peer's range is damaged"
+		advice = "the peer's range is invalid"
 	case theirMax < ourMin:
 		advice = "upgrade the peer"
 	}
 	return 0, &crm.Error{Code: CodeVersion, Op: "negotiate version",
-		Message: fmt.Sprintf("the peer speaks %d to %d, this node %d to %d: %s", theirMin, theirMax, ourMin, ourMax, advice)}
+		Message: fmt.Sprintf("the peer supports versions %d to %d, this node %d to %d: %s", theirMin, theirMax, ourMin, ourMax, advice)}
 }

@@ -2,11 +2,12 @@ import { defineConfig } from "@lingui/cli";
 import { extractor } from "@lingui/cli/api";
 import { formatter } from "@lingui/format-po";
 
-// The pages for signing in are the node's own, and plain: {{.Say "…"}} in their templates, t("…") in their script.
-const signIn: typeof extractor = {
+// The sign-in pages are rendered by the server. Their messages are {{.Say "…"}} in templates and t("…") in
+// the script.
+const signInExtractor: typeof extractor = {
   match: (file) => file.includes("server/httpapi/page/"),
-  extract(file, code, found) {
-    for (const [, id = ""] of code.matchAll(/(?:\.Say |\bt\()"([^"]+)"/g)) found({ id, origin: [file, 0] });
+  extract(file, code, onMessage) {
+    for (const [, id = ""] of code.matchAll(/(?:\.Say |\bt\()"([^"]+)"/g)) onMessage({ id, origin: [file, 0] });
   },
 };
 
@@ -15,10 +16,10 @@ export default defineConfig({
   locales: ["en", "fr", "es", "sk"],
   catalogs: [
     { path: "src/locales/{locale}", include: ["src"], exclude: ["src/portal/**"] },
-    { path: "src/portal/locales/{locale}", include: ["src/portal"] }, // customers are sent no others
+    { path: "src/portal/locales/{locale}", include: ["src/portal"] }, // the only messages sent to customers
     { path: "src/signin/locales/{locale}", include: ["../server/httpapi/page"] },
   ],
-  extractors: [signIn, extractor],
+  extractors: [signInExtractor, extractor],
   format: formatter({ lineNumbers: false }),
   orderBy: "messageId",
 });

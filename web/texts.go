@@ -9,7 +9,7 @@ import (
 )
 
 //go:embed src/locales/*.po src/signin/locales/*.po
-var catalogues embed.FS
+var catalogFiles embed.FS
 
 // Languages lists the languages that the app is translated into.
 var Languages = []string{"en", "fr", "es", "sk"}
@@ -21,38 +21,38 @@ type Texts struct {
 	texts    map[string]string
 }
 
-var app, signIn = catalogue("src/locales/"), catalogue("src/signin/locales/")
+var appCatalogs, signInCatalogs = lazyCatalogs("src/locales/"), lazyCatalogs("src/signin/locales/")
 
-// loadCatalogs returns a function that returns the message catalogs in dir, by language. They are parsed
+// lazyCatalogs returns a function that returns the message catalogs in dir, by language. They are parsed
 // on first use.
-func catalogue(dir string) func() map[string]*Texts {
+func lazyCatalogs(dir string) func() map[string]*Texts {
 	return sync.OnceValue(func() map[string]*Texts {
 		out := map[string]*Texts{}
 		for _, language := range Languages {
-			b, err := catalogues.ReadFile(dir + language + ".po")
+			b, err := catalogFiles.ReadFile(dir + language + ".po")
 			if err != nil {
-				panic("web: " + err.Error()) // the file is embedded
+				panic("web: " + err.Error()) // cannot happen: the file is embedded
 			}
-			out[language] = &Texts{language, parse(string(b))}
+			out[language] = &Texts{language, parsePO(string(b))}
 		}
 		return out
 	})
 }
 
-// In returns the texts in the first supported language of wanted, or in English if there is none.
-// Languages are tags such as "sk" or "fr-CA".
-func In(wanted ...string) *Texts { return first(app(), wanted) }
+// AppTexts returns the web app's texts in the first supported language of preferred, or in English if
+// there is none. Languages are tags such as "sk" or "fr-CA".
+func AppTexts(preferred ...string) *Texts { return firstSupported(appCatalogs(), preferred) }
 
-// SignIn is like In, for the sign-in pages.
-func SignIn(wanted ...string) *Texts { return first(signIn(), wanted) }
+// SignInTexts is like AppTexts, for the sign-in pages.
+func SignInTexts(preferred ...string) *Texts { return firstSupported(signInCatalogs(), preferred) }
 
-func first(by map[string]*Texts, wanted []string) *Texts {
-	for _, tag := range wanted {
-		if base, _, _ := strings.Cut(strings.ToLower(tag), "-"); by[base] != nil {
-			return by[base]
+func firstSupported(byLanguage map[string]*Texts, preferred []string) *Texts {
+	for _, tag := range preferred {
+		if base, _, _ := strings.Cut(strings.ToLower(tag), "-"); byLanguage[base] != nil {
+			return byLanguage[base]
 		}
 	}
-	return by["en"]
+	return byLanguage["en"]
 }
 
 // JSON returns all texts as one JSON object, for use in a script.
@@ -63,51 +63,52 @@ func (t *Texts) JSON() (string, error) {
 
 // Say translates text and fills in its placeholders, such as {time}. The remaining arguments are pairs of
 // a placeholder name and its value.
-func (t *Texts) Say(text string, places ...string) string {
-	said := text
-	if known := t.texts[text]; known != "" {
-		said = known
+func (t *Texts) Say(text string, placeholders ...string) string {
+	translated := text
+	if translation := t.texts[text]; translation != "" {
+		translated = translation
 	}
-	for i := 0; i+1 < len(places); i += 2 {
-		said = strings.ReplaceAll(said, "{"+places[i]+"}", places[i+1])
+	for i := 0; i+1 < len(placeholders); i += 2 {
+		translated = strings.ReplaceAll(translated, "{"+placeholders[i]+"}", placeholders[i+1])
 	}
-	return said
+	return translated
 }
 
 // Label translates a built-in schema label. It returns a custom label unchanged.
-func (t *Texts) Label(text string) string { return t.stock("label/", text) }
+func (t *Texts) Label(text string) string { return t.translateBuiltIn("label/", text) }
 
 // Choice is like Label, for the label of an option.
-func (t *Texts) Choice(text string) string { return t.stock("choice/", text) }
+func (t *Texts) Choice(text string) string { return t.translateBuiltIn("choice/", text) }
 
-func (t *Texts) stock(kind, text string) string {
-	if known := t.texts[kind+text]; known != "" {
-		return known
+func (t *Texts) translateBuiltIn(kind, text string) string {
+	if translation := t.texts[kind+text]; translation != "" {
+		return translation
 	}
 	return text
 }
 
-// parse parses a gettext PO file. It does not support contexts or plurals, which the app does not use.
-func parse(text string) map[string]string {
+// parsePO parses a gettext PO file into translations by message ID. It does not support contexts or
+// plurals, which the app does not use.
+func parsePO(text string) map[string]string {
 	out := map[string]string{}
 	var id string
-	var into *string
-	said := ""
+	var target *string
+	translated := ""
 	for line := range strings.Lines(text + "\n\n") {
 		line = strings.TrimSpace(line)
 		switch {
 		case strings.HasPrefix(line, "msgid "):
-			id, into, line = "", &id, strings.TrimPrefix(line, "msgid ")
+			id, target, line = "", &id, strings.TrimPrefix(line, "msgid ")
 		case strings.HasPrefix(line, "msgstr "):
-			said, into, line = "", &said, strings.TrimPrefix(line, "msgstr ")
+			translated, target, line = "", &translated, strings.TrimPrefix(line, "msgstr ")
 		case line == "":
-			if id != "" && said != "" {
-				out[id] = said
+			if id != "" && translated != "" {
+				out[id] = translated
 			}
-			id, said, into = "", "", nil
+			id, translated, target = "", "", nil
 		}
-		if part, err := strconv.Unquote(line); err == nil && into != nil {
-			*into += part
+		if part, err := strconv.Unquote(line); err == nil && target != nil {
+			*target += part
 		}
 	}
 	return out

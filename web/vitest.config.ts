@@ -1,19 +1,19 @@
 import { defineConfig } from "vitest/config";
 import { gazetteer } from "./vite.config.ts";
 
-const withoutBrowser = ["test/size.test.ts", "test/texts.test.ts"];
+const nonBrowserTests = ["test/size.test.ts", "test/texts.test.ts"];
 
 export default defineConfig({
   test: {
-    maxWorkers: 3, // they wait for the cluster and the browser most of the time
+    maxWorkers: 3, // workers mostly wait for the cluster and the browser
     tags: [{ name: "smoke", description: "The browser flows that CI runs." }],
     projects: [
-      { plugins: [gazetteer], test: { name: "unit", include: ["src/**/*.test.ts", ...withoutBrowser] } },
+      { plugins: [gazetteer], test: { name: "unit", include: ["src/**/*.test.ts", ...nonBrowserTests] } },
       {
         test: {
           name: "browser",
           include: ["test/**/*.test.ts"],
-          exclude: withoutBrowser,
+          exclude: nonBrowserTests,
           globalSetup: "test/setup.ts",
           expect: { poll: { timeout: 30_000 } },
           testTimeout: 240_000,

@@ -7,14 +7,14 @@ import (
 )
 
 //go:embed all:dist
-var built embed.FS
+var distFiles embed.FS
 
 // Files returns the app's files: index.html and assets/. They are missing if the binary was built without
 // the app.
 func Files() fs.FS {
-	sub, err := fs.Sub(built, "dist")
+	sub, err := fs.Sub(distFiles, "dist")
 	if err != nil {
-		panic("web: " + err.Error()) // the directory is embedded
+		panic("web: " + err.Error()) // cannot happen: the directory is embedded
 	}
 	return sub
 }

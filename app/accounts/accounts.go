@@ -14,41 +14,41 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/mail"
 )
 
-// A Service manages how users, customers and service accounts reach one node. Package identity
-// verifies credentials; this package decides who may manage them. Set the fields before use; a use
-// case fails with crm.CodeNotFound if the node lacks what it needs. It is safe for concurrent use.
+// A Service manages the access of users, customers and service accounts to one node. Package identity
+// verifies credentials; this package decides who may manage them. Set the fields before use; a use case
+// fails with crm.CodeNotFound if a field that it needs is nil. It is safe for concurrent use.
 type Service struct {
-	App    *app.App
-	Gate   *identity.Gate   // signs users in; may be nil
-	Portal *identity.Portal // signs customers in; may be nil
-	Tokens *auth.Tokens     // of users and customers; may be nil
-	Uses   *auth.Uses       // when each service account was last served; nil: none is idle
+	App                *app.App
+	Authenticator      *identity.Authenticator // signs users in; may be nil
+	Portal             *identity.Portal        // signs customers in; may be nil
+	Tokens             *auth.Tokens            // API tokens of users and customers; may be nil
+	ServiceAccountUses *auth.UsageLog          // when each service account was last used; nil: idle accounts are not rejected
 
-	links chan api.LinkRequest // sign-in links that Run has yet to send
+	linkRequests chan api.SignInLinkRequest // sign-in links that Run has yet to send
 }
 
 // New returns a Service with the exported fields of s.
 func New(s Service) *Service {
-	s.links = make(chan api.LinkRequest, maxLinks)
+	s.linkRequests = make(chan api.SignInLinkRequest, maxQueuedLinks)
 	return &s
 }
 
-// ErrNoGate is the error of a use case that needs a Gate at a node without one.
-var ErrNoGate = app.NotOffered("sign in", "a node where people work")
+// ErrNoAuthenticator is returned by a use case that needs an Authenticator on a node that has none.
+var ErrNoAuthenticator = app.NotSupported("sign in", "a node that serves users")
 
-// user returns the user with that id, if the caller sees the record.
-func (s *Service) user(ctx context.Context, c *app.Call, id crm.RecordID) (_ crm.RecordID, to app.Recipient, err error) {
-	if s.Gate == nil {
-		return id, to, ErrNoGate
+// loadUser returns the ID and email recipient of a user whose record the caller can see.
+func (s *Service) loadUser(ctx context.Context, c *app.Call, id crm.RecordID) (_ crm.RecordID, recipient app.Recipient, err error) {
+	if s.Authenticator == nil {
+		return id, recipient, ErrNoAuthenticator
 	}
 	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) error {
 		e, rec, err := app.LiveRecord(rd.Reader, "user", id)
 		if err == nil {
-			id, to = rec.ID, app.RecipientOf(e, rec)
+			id, recipient = rec.ID, app.RecipientOf(e, rec)
 		}
 		return err
 	})
-	return id, to, err
+	return id, recipient, err
 }
 
 // Input is the input of a use case about one user, with a request body.
@@ -59,91 +59,91 @@ type Input[B any] struct {
 
 // SetPassword gives a user a new password.
 func (s *Service) SetPassword(ctx context.Context, c *app.Call, in Input[api.PasswordRequest]) (app.None, error) {
-	id, _, err := s.user(ctx, c, in.ID)
+	id, _, err := s.loadUser(ctx, c, in.ID)
 	if err != nil {
 		return app.None{}, err
 	}
-	return app.None{}, s.Gate.SetPassword(ctx, c.Actor, id, in.Body.Password)
+	return app.None{}, s.Authenticator.SetPassword(ctx, c.Actor, id, in.Body.Password)
 }
 
 // Invite creates a link with which a user can set a password once.
 func (s *Service) Invite(ctx context.Context, c *app.Call, in Input[api.InviteRequest]) (out api.Invitation, err error) {
 	mailer := c.App.Env().Mail
-	id, to, err := s.user(ctx, c, in.ID)
-	if err == nil && in.Body.Mail {
+	id, recipient, err := s.loadUser(ctx, c, in.ID)
+	if err == nil && in.Body.SendEmail {
 		err = mailer.Ready()
 	}
 	if err != nil {
 		return out, err
 	}
-	secret, until, err := s.Gate.Invite(ctx, c.Actor, id, in.Body.Afresh)
+	secret, expiresAt, err := s.Authenticator.Invite(ctx, c.Actor, id, in.Body.ResetCredentials)
 	path := "/signin#invitation=" + secret
-	if err != nil || !in.Body.Mail {
-		return api.Invitation{Path: path, Until: until}, err
+	if err != nil || !in.Body.SendEmail {
+		return api.Invitation{Path: path, ExpiresAt: expiresAt}, err
 	}
-	return api.Invitation{SentTo: to.Email, Until: until}, mailer.SendLink(ctx, mail.Invitation, to, path)
+	return api.Invitation{SentTo: recipient.Email, ExpiresAt: expiresAt}, mailer.SendLink(ctx, mail.Invitation, recipient, path)
 }
 
 // SignOut ends a user's sessions and tokens at every node.
 func (s *Service) SignOut(ctx context.Context, c *app.Call, in app.ByID) (app.None, error) {
-	id, _, err := s.user(ctx, c, in.ID)
+	id, _, err := s.loadUser(ctx, c, in.ID)
 	if err != nil {
 		return app.None{}, err
 	}
-	return app.None{}, s.Gate.SignOut(ctx, c.Actor, id)
+	return app.None{}, s.Authenticator.SignOut(ctx, c.Actor, id)
 }
 
-// SignIns returns how each user signs in, and when each was last seen at this node.
-func (s *Service) SignIns(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.SignIn], err error) {
-	if s.Gate == nil {
-		return out, ErrNoGate
+// SignIns returns each user's sign-in methods and when the user was last seen on this node.
+func (s *Service) SignIns(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.SignInStatus], err error) {
+	if s.Authenticator == nil {
+		return out, ErrNoAuthenticator
 	}
-	ways, err := s.Gate.Ways(ctx)
+	credentials, err := s.Authenticator.CredentialsByUser(ctx)
 	if err != nil {
 		return out, err
 	}
-	users, err := app.Query(ctx, c, usersByEmail)
+	users, err := app.Query(ctx, c, userIDsByEmail)
 	if err != nil {
 		return out, err
 	}
-	found := map[string]*api.SignIn{}
-	of := func(user string) *api.SignIn {
-		if found[user] == nil {
-			found[user] = &api.SignIn{User: user, Ways: []string{}}
+	statuses := map[string]*api.SignInStatus{}
+	statusOf := func(user string) *api.SignInStatus {
+		if statuses[user] == nil {
+			statuses[user] = &api.SignInStatus{User: user, Methods: []string{}}
 		}
-		return found[user]
+		return statuses[user]
 	}
-	for user, list := range ways {
-		in := of(user)
+	for user, list := range credentials {
+		status := statusOf(user)
 		for _, cred := range list {
 			switch {
 			case cred.Kind == "invitation":
-				in.Invited = &cred.Until
-			case cred.Kind != "recovery" && !slices.Contains(in.Ways, cred.Kind):
-				in.Ways = append(in.Ways, cred.Kind)
+				status.InvitationExpiresAt = &cred.ExpiresAt
+			case cred.Kind != "recovery" && !slices.Contains(status.Methods, cred.Kind):
+				status.Methods = append(status.Methods, cred.Kind)
 			}
 		}
 	}
-	if watch := c.App.Env().Watch; watch != nil {
-		for actor, at := range watch.Seen() {
+	if detector := c.App.Env().Anomalies; detector != nil {
+		for actor, at := range detector.LastActive() {
 			if user := users[crm.FoldText(actor)]; user != "" {
-				of(user).Seen = &at
+				statusOf(user).LastSeenAt = &at
 			}
 		}
 	}
-	for _, x := range s.Gate.Sessions(crm.RecordID{}) {
-		if in := of(x.User); !in.Now || in.Seen.Before(x.Seen) {
-			in.Now, in.Seen = true, &x.Seen
+	for _, session := range s.Authenticator.Sessions(crm.RecordID{}) {
+		if status := statusOf(session.User); !status.SignedIn || status.LastSeenAt.Before(session.LastSeenAt) {
+			status.SignedIn, status.LastSeenAt = true, &session.LastSeenAt
 		}
 	}
-	for _, user := range slices.Sorted(maps.Keys(found)) {
-		out.Items = append(out.Items, *found[user])
+	for _, user := range slices.Sorted(maps.Keys(statuses)) {
+		out.Items = append(out.Items, *statuses[user])
 	}
 	return out, nil
 }
 
-// usersByEmail maps folded e-mail addresses to the ids of users.
-func usersByEmail(rd *app.Reader) (map[string]string, error) {
+// userIDsByEmail maps case-folded email addresses to user IDs.
+func userIDsByEmail(rd *app.Reader) (map[string]string, error) {
 	e, err := app.EntityOf(rd.Schema(), "user")
 	if err != nil {
 		return nil, err
@@ -165,9 +165,9 @@ type ExplainInput struct {
 	Record crm.RecordID `query:"record" required:"true"`
 }
 
-// Explain returns what a user may do with a record, and which permissions say so.
+// Explain returns what a user may do with a record, and which permissions grant it.
 func Explain(rd *app.Reader, in ExplainInput) (out access.Explanation, err error) {
-	who, err := actorOf(rd, "user", in.ID)
+	actor, err := actorOf(rd, "user", in.ID)
 	if err != nil {
 		return out, err
 	}
@@ -176,5 +176,5 @@ func Explain(rd *app.Reader, in ExplainInput) (out access.Explanation, err error
 		return out, err
 	}
 	rd.Disclose(rec.ID)
-	return access.Explain(rd.Reader, who, rd.App.Now(), rec)
+	return access.Explain(rd.Reader, actor, rd.App.Now(), rec)
 }

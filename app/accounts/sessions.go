@@ -12,61 +12,61 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// Describe returns a session as the API shows it. current is the id of the caller's session.
-func Describe(x auth.Session, current string) api.SessionText {
-	t := api.SessionText{ID: x.ID, Actor: x.Actor, Way: x.Way, Address: x.Address, Agent: x.Agent, Made: x.Made, Seen: x.Seen, Current: x.ID == current}
-	if !x.Confirmed.IsZero() {
-		t.Confirmed = &x.Confirmed
+// ToAPISession converts a session to its API form. currentID is the ID of the caller's session.
+func ToAPISession(x auth.Session, currentID string) api.Session {
+	out := api.Session{ID: x.ID, Actor: x.Actor, Method: x.Method, Address: x.Address, UserAgent: x.UserAgent, CreatedAt: x.CreatedAt, LastSeenAt: x.LastSeenAt, Current: x.ID == currentID}
+	if !x.AuthenticatedAt.IsZero() {
+		out.AuthenticatedAt = &x.AuthenticatedAt
 	}
-	return t
+	return out
 }
 
-// Own returns the caller's session and the id of its user. The error has crm.CodeForbidden if the
-// caller uses a token.
-func (s *Service) Own(c *app.Call) (auth.Session, crm.RecordID, error) {
+// CallerSession returns the caller's session and the ID of its user. The error has crm.CodeForbidden if
+// the caller uses a token.
+func (s *Service) CallerSession(c *app.Call) (auth.Session, crm.RecordID, error) {
 	if c.Session != "" {
-		for _, x := range s.Gate.Sessions(crm.RecordID{}) {
+		for _, x := range s.Authenticator.Sessions(crm.RecordID{}) {
 			if x.ID == c.Session {
 				user, err := crm.ParseRecordID(x.User)
 				return x, user, err
 			}
 		}
 	}
-	return auth.Session{}, crm.RecordID{}, &crm.Error{Code: crm.CodeForbidden, Item: "session", Message: "this is for people who are signed in: a token cannot prove who uses it"}
+	return auth.Session{}, crm.RecordID{}, &crm.Error{Code: crm.CodeForbidden, Item: "session", Message: "this operation requires a browser session and cannot be used with an API token: sign in first"}
 }
 
-// Session returns the caller's session, with the administrative work that its user may do.
-func (s *Service) Session(ctx context.Context, c *app.Call) (api.SessionText, error) {
-	x, _, err := s.Own(c)
+// Session returns the caller's session, with the user's administrative privileges.
+func (s *Service) Session(ctx context.Context, c *app.Call) (api.Session, error) {
+	x, _, err := s.CallerSession(c)
 	if err != nil {
-		return api.SessionText{}, err
+		return api.Session{}, err
 	}
-	out := Describe(x, c.Session)
-	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) { out.May, err = powersOf(rd); return err })
+	out := ToAPISession(x, c.Session)
+	err = c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) { out.Privileges, err = privilegesOf(rd); return err })
 	return out, err
 }
 
-// powersOf says what of an administrator's work is for whom the Reader is.
-func powersOf(rd *app.Reader) (out []string, err error) {
-	if !rd.Limited() {
+// privilegesOf returns the administrative privileges of the reader's user.
+func privilegesOf(rd *app.Reader) (out []string, err error) {
+	if !rd.Restricted() {
 		out = append(out, "administer")
 	}
-	for _, power := range []struct {
-		name string
-		may  func() (bool, error)
+	for _, privilege := range []struct {
+		name  string
+		check func() (bool, error)
 	}{
 		{"audit", func() (bool, error) { return privacy.MayAudit(rd) }},
 		{"approve", func() (bool, error) {
-			return rd.May(access.Edit, &crm.Record{Entity: crm.EntityEmergency, Territory: crm.HeadOffice})
+			return rd.May(access.Edit, &crm.Record{Entity: crm.EntityBreakGlass, Territory: crm.HeadOffice})
 		}},
 		{"erase", func() (bool, error) { return privacy.MayErase(rd) }},
 	} {
-		ok, err := power.may()
+		ok, err := privilege.check()
 		if err != nil {
 			return nil, err
 		}
 		if ok {
-			out = append(out, power.name)
+			out = append(out, privilege.name)
 		}
 	}
 	return out, nil
@@ -74,22 +74,22 @@ func powersOf(rd *app.Reader) (out []string, err error) {
 
 // SessionsInput is the input of Sessions.
 type SessionsInput struct {
-	Actor string `query:"actor" doc:"Only sessions of this e-mail address"`
+	Actor string `query:"actor" doc:"Only sessions of the user with this email address"`
 }
 
 // Sessions returns the sessions at this node: all for an administrator, otherwise the caller's own.
-func (s *Service) Sessions(ctx context.Context, c *app.Call, in SessionsInput) (out api.Items[api.SessionText], err error) {
-	if s.Gate == nil {
-		return out, ErrNoGate
+func (s *Service) Sessions(ctx context.Context, c *app.Call, in SessionsInput) (out api.Items[api.Session], err error) {
+	if s.Authenticator == nil {
+		return out, ErrNoAuthenticator
 	}
-	limited, err := c.App.Limited(ctx, c.Actor)
+	restricted, err := c.App.IsRestricted(ctx, c.Actor)
 	if err != nil {
 		return out, err
 	}
-	for _, x := range s.Gate.Sessions(crm.RecordID{}) {
-		who := crm.FoldText(x.Actor)
-		if (!limited || who == crm.FoldText(c.Actor)) && (in.Actor == "" || who == crm.FoldText(in.Actor)) {
-			out.Items = append(out.Items, Describe(x, c.Session))
+	for _, x := range s.Authenticator.Sessions(crm.RecordID{}) {
+		actor := crm.FoldText(x.Actor)
+		if (!restricted || actor == crm.FoldText(c.Actor)) && (in.Actor == "" || actor == crm.FoldText(in.Actor)) {
+			out.Items = append(out.Items, ToAPISession(x, c.Session))
 		}
 	}
 	return out, nil
@@ -97,7 +97,7 @@ func (s *Service) Sessions(ctx context.Context, c *app.Call, in SessionsInput) (
 
 // SessionID is the input of EndSession.
 type SessionID struct {
-	ID string `path:"id" doc:"Id of the session"`
+	ID string `path:"id" doc:"ID of the session"`
 }
 
 // EndSession ends one of the sessions that Sessions returns.
@@ -106,22 +106,22 @@ func (s *Service) EndSession(ctx context.Context, c *app.Call, in SessionID) (ap
 	if err != nil {
 		return app.None{}, err
 	}
-	if !slices.ContainsFunc(visible.Items, func(x api.SessionText) bool { return x.ID == in.ID }) {
-		return app.None{}, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.ID), Message: "there is no such session at this node, or not any more"}
+	if !slices.ContainsFunc(visible.Items, func(x api.Session) bool { return x.ID == in.ID }) {
+		return app.None{}, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.ID), Message: "the session does not exist on this node or has already ended"}
 	}
-	_, err = s.Gate.Leave(in.ID)
+	_, err = s.Authenticator.EndSession(in.ID)
 	return app.None{}, err
 }
 
 // Credentials returns the caller's passwords, passkeys and authenticator apps, without secrets.
-func (s *Service) Credentials(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.CredentialText], err error) {
-	_, user, err := s.Own(c)
+func (s *Service) Credentials(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Credential], err error) {
+	_, user, err := s.CallerSession(c)
 	if err != nil {
 		return out, err
 	}
-	list, err := s.Gate.Credentials(ctx, user)
+	list, err := s.Authenticator.Credentials(ctx, user)
 	for _, x := range list {
-		out.Items = append(out.Items, api.CredentialText{ID: c.Disclose(x.ID), Kind: x.Kind, Name: x.Name, Made: x.Made})
+		out.Items = append(out.Items, api.Credential{ID: c.Disclose(x.ID), Kind: x.Kind, Name: x.Name, CreatedAt: x.CreatedAt})
 	}
 	return out, err
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// actorOf returns the actor that a user or a contact is.
+// actorOf returns the actor name of a user or contact.
 func actorOf(rd *app.Reader, entity string, id crm.RecordID) (string, error) {
 	e, rec, err := app.LiveRecord(rd.Reader, entity, id)
 	if err != nil {
@@ -26,17 +26,17 @@ func actorOf(rd *app.Reader, entity string, id crm.RecordID) (string, error) {
 }
 
 // removeToken removes the token of a user or contact, and reports whether there was one.
-func (s *Service) removeToken(ctx context.Context, c *app.Call, entity string, id crm.RecordID) (who string, found bool, err error) {
+func (s *Service) removeToken(ctx context.Context, c *app.Call, entity string, id crm.RecordID) (actor string, found bool, err error) {
 	if s.Tokens == nil {
-		return "", false, app.NotOffered("token of a person", "a node that keeps tokens")
+		return "", false, app.NotSupported("manage user tokens", "a node that stores API tokens")
 	}
-	if who, err = app.Query(ctx, c, func(rd *app.Reader) (string, error) { return actorOf(rd, entity, id) }); err != nil {
+	if actor, err = app.Query(ctx, c, func(rd *app.Reader) (string, error) { return actorOf(rd, entity, id) }); err != nil {
 		return "", false, err
 	}
-	if err = s.Tokens.Remove(who); auth.CodeOf(err) == auth.CodeTokenInvalid {
-		return who, false, nil
+	if err = s.Tokens.Remove(actor); auth.CodeOf(err) == auth.CodeTokenInvalid {
+		return actor, false, nil
 	}
-	return who, true, err
+	return actor, true, err
 }
 
 // CreateToken returns the use case that gives a user or contact a new token for this node, which
@@ -49,47 +49,48 @@ func (s *Service) CreateToken(entity string) func(context.Context, *app.Call, ap
 		if out.Actor, _, err = s.removeToken(ctx, c, entity, in.ID); err != nil {
 			return out, err
 		}
-		at := c.App.Now()
-		if s.Gate != nil {
-			signedOut, err := s.Gate.SignedOut(ctx, out.Actor)
+		issuedAt := c.App.Now()
+		if s.Authenticator != nil {
+			signedOutAt, err := s.Authenticator.SignedOutAt(ctx, out.Actor)
 			if err != nil {
 				return out, err
 			}
-			if signedOut.After(at) { // by the clock of another node
-				at = signedOut
+			if signedOutAt.After(issuedAt) { // the sign-out was recorded by a node whose clock is ahead, and would revoke the new token
+				issuedAt = signedOutAt
 			}
 		}
-		return out, s.Tokens.Add(out.Actor, out.Actor, out.Token, at)
+		return out, s.Tokens.Add(out.Actor, out.Actor, out.Token, issuedAt)
 	}
 }
 
 // RevokeToken returns the use case that revokes the token of a user or contact at this node.
 func (s *Service) RevokeToken(entity string) func(context.Context, *app.Call, app.ByID) (app.None, error) {
 	return func(ctx context.Context, c *app.Call, in app.ByID) (app.None, error) {
-		who, found, err := s.removeToken(ctx, c, entity, in.ID)
+		actor, found, err := s.removeToken(ctx, c, entity, in.ID)
 		if err == nil && !found {
-			err = &crm.Error{Code: crm.CodeNotFound, Item: who, Message: "there is no token of this person for this node"}
+			err = &crm.Error{Code: crm.CodeNotFound, Item: actor, Message: "this user has no API token on this node"}
 		}
 		return app.None{}, err
 	}
 }
 
-// whyRefused says what a connector's owner is to do.
-var whyRefused = map[access.Refusal]string{
-	access.Stopped:   "the connector was stopped; an administrator can start it",
-	access.Ended:     "the connector has come to its end; an administrator can extend it",
-	access.Idle:      "the connector was not used here for so long that this node refuses it; an administrator can start it again",
-	access.Elsewhere: "the connector may not be used from this address; an administrator can add the address",
-	access.Replaced:  "the connector has a newer token: use that",
+// refusalMessages explains to the owner of a service account why it was rejected and how to fix that.
+var refusalMessages = map[access.Refusal]string{
+	access.RefusalDisabled:     "the service account is disabled; ask an administrator to enable it",
+	access.RefusalExpired:      "the service account has expired; ask an administrator to extend it",
+	access.RefusalIdle:         "the service account has been idle for too long on this node; ask an administrator to enable it again",
+	access.RefusalWrongAddress: "the service account is not allowed from this IP address; ask an administrator to add the address",
+	access.RefusalKeyRotated:   "this API key has been rotated; use the service account's new key",
 }
 
-// Connector returns the actor of the service account whose token has that hash, "" if there is
-// none. If the account may not be used now from addr, it also returns the reason and an *auth.Error.
-func (s *Service) Connector(ctx context.Context, hash, addr string) (actor string, why access.Refusal, err error) {
-	var c access.Connector
+// AuthenticateServiceAccount returns the actor of the service account whose API key has that hash, or ""
+// if there is none. If the account may not be used from addr now, it also returns the reason and an
+// *auth.Error.
+func (s *Service) AuthenticateServiceAccount(ctx context.Context, hash, addr string) (actor string, refusal access.Refusal, err error) {
+	var c access.ServiceAccount
 	_, err = s.App.Read(ctx, app.Caller{Actor: "sign-in"}, app.Local, func(rd *store.Reader) error {
-		e := rd.Schema().EntityByID(crm.EntityConnector)
-		for _, f := range []crm.FieldID{crm.ConnectorToken, crm.ConnectorOldToken} {
+		e := rd.Schema().EntityByID(crm.EntityServiceAccount)
+		for _, f := range []crm.FieldID{crm.ServiceAccountKeyHash, crm.ServiceAccountOldKeyHash} {
 			for rec, err := range rd.Having(e, e.FieldByID(f), crm.TextValue(hash)) {
 				if err != nil {
 					return err
@@ -102,17 +103,17 @@ func (s *Service) Connector(ctx context.Context, hash, addr string) (actor strin
 	if err != nil || c.Record == nil {
 		return "", "", err
 	}
-	from, _ := netip.ParseAddr(addr) // an unknown address is the zero one, which no range contains
+	ip, _ := netip.ParseAddr(addr) // an unparsable address becomes the zero address, which no range contains
 	now := s.App.Now()
-	used := now
-	if s.Uses != nil {
-		used = s.Uses.Last(c.Actor())
+	lastUsed := now
+	if s.ServiceAccountUses != nil {
+		lastUsed = s.ServiceAccountUses.LastUsed(c.Actor())
 	}
-	if why := c.Refuses(now, hash, from, used); why != "" {
-		return c.Actor(), why, &auth.Error{Code: auth.CodeConnector, Msg: whyRefused[why]}
+	if refusal := c.RefusalReason(now, hash, ip, lastUsed); refusal != "" {
+		return c.Actor(), refusal, &auth.Error{Code: auth.CodeServiceAccount, Msg: refusalMessages[refusal]}
 	}
-	if s.Uses != nil {
-		err = s.Uses.Note(c.Actor(), now)
+	if s.ServiceAccountUses != nil {
+		err = s.ServiceAccountUses.Record(c.Actor(), now)
 	}
 	return c.Actor(), "", err
 }

@@ -13,57 +13,58 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
-// settleWait bounds how long Discover waits for the decision on the caller's last edit.
-const settleWait = 2 * time.Second
+// commitWaitTimeout limits how long Discover waits for the masters to commit the caller's last edit.
+const commitWaitTimeout = 2 * time.Second
 
 // DiscoverInput is the input of Discover.
 type DiscoverInput struct {
-	Role  string  `query:"role" doc:"application, or platform, which is the default"`
-	Site  string  `query:"site" doc:"The client's site; by default this node's"`
-	Key   string  `query:"key" doc:"Decides when a traffic shift moves the client; by default the caller's name"`
-	After crm.Seq `query:"after" minimum:"0" doc:"Sequence number of an edit at this node that the mark of the response must cover"`
+	Role  string  `query:"role" doc:"Role to look up: application or platform (default)"`
+	Site  string  `query:"site" doc:"The client's site. Defaults to this node's site"`
+	Key   string  `query:"key" doc:"Stable key that determines when a traffic shift moves the client. Defaults to the caller's name"`
+	After crm.Seq `query:"after" minimum:"0" doc:"Sequence number of an edit at this node that the session token in the response must cover"`
 }
 
 // Discover returns the nodes that serve a role and hold a site's territories, the nearest healthy
 // one first.
-func (s Service) Discover(ctx context.Context, c *app.Call, in DiscoverInput) (out api.Directory, err error) {
+func (s Service) Discover(ctx context.Context, c *app.Call, in DiscoverInput) (out api.DiscoveryResponse, err error) {
 	role, ok := discovery.RoleOf(cmp.Or(in.Role, string(discovery.Platform)))
 	if !ok {
 		return out, app.Invalid("role", "%q is not application or platform", app.Truncate(in.Role))
 	}
-	if err := awaitOwn(ctx, c.App, in.After); err != nil {
+	if err := awaitCommit(ctx, c.App, in.After); err != nil {
 		return out, err
 	}
-	fleet, f, err := c.App.Fleet(ctx, c.Demand)
+	fleet, f, err := c.App.Fleet(ctx, c.Consistency)
 	if err != nil {
 		return out, err
 	}
 	c.Freshness = &f
 	if _, known := fleet.Sites[in.Site]; in.Site != "" && !known {
-		return out, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.Site), Message: "no such site; tradepost site list shows them"}
+		return out, &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(in.Site), Message: "no such site; run `tradepost site list` to see all sites"}
 	}
 	env := c.App.Env()
-	own, _ := fleet.Node(env.Self)
-	q := discovery.Query{Role: role, Site: cmp.Or(in.Site, own.ClientSite()), Key: cmp.Or(in.Key, c.Actor), Asked: env.Self}
+	self, _ := fleet.Node(env.Self)
+	q := discovery.Query{Role: role, Site: cmp.Or(in.Site, self.ClientSite()), Key: cmp.Or(in.Key, c.Actor), QueriedNode: env.Self}
 	var hints map[crm.NodeID]discovery.Hint
 	if s.Hints != nil {
-		hints = s.Hints(fleet, cmp.Or(q.Site, own.Site))
+		hints = s.Hints(fleet, cmp.Or(q.Site, self.Site))
 	}
-	return api.Directory{Organisation: env.Mail.Company, Node: env.Self, Role: role, Site: q.Site, Portable: access.IsConnector(c.Actor),
+	return api.DiscoveryResponse{Organization: env.Mail.Company, Node: env.Self, Role: role, Site: q.Site, Portable: access.IsServiceAccount(c.Actor),
 		Nodes: append([]discovery.Endpoint{}, fleet.Nearest(q, hints)...)}, nil
 }
 
-// awaitOwn waits for the decision on an edit of this node, so that the revision of the next read
-// covers it at every node. 0 waits for nothing.
-func awaitOwn(ctx context.Context, a *app.App, seq crm.Seq) error {
+// awaitCommit waits until the masters have committed this node's edit with sequence number seq. The
+// revision of the next read then includes the edit, so any node that has reached that revision shows it.
+// It returns at once if seq is 0.
+func awaitCommit(ctx context.Context, a *app.App, seq crm.Seq) error {
 	if seq == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, settleWait)
+	ctx, cancel := context.WithTimeout(ctx, commitWaitTimeout)
 	defer cancel()
 	_, err := a.Await(ctx, seq)
 	if err != nil && ctx.Err() != nil {
-		return &crm.Error{Code: crm.CodeStale, Item: fmt.Sprint("edit ", seq), Message: "it is saved at this node only, so no other shows it yet"}
+		return &crm.Error{Code: crm.CodeStale, Item: fmt.Sprint("edit ", seq), Message: "the edit is saved only on this node and is not yet visible on other nodes"}
 	}
 	return err
 }

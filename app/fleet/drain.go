@@ -11,8 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
-func serviceText(n discovery.Node) api.ServiceText {
-	return api.ServiceText{URL: n.URL, Services: n.Services, Drain: n.Drain, Restart: n.Restart, Program: n.Program}
+func toAPINodeServices(n discovery.Node) api.NodeServices {
+	return api.NodeServices{URL: n.URL, Services: n.Services, Drain: n.Drain, Restart: n.Restart, Version: n.Version}
 }
 
 // Input is the input of a use case about one node, with a request body.
@@ -21,63 +21,63 @@ type Input[B any] struct {
 	Body B
 }
 
-// Serve sets a node's address for clients, and its roles.
-func Serve(ctx context.Context, c *app.Call, in Input[api.NodeChange]) (api.ServiceText, error) {
-	return change(ctx, c, in.Node, "serve", discovery.Change{URL: in.Body.URL, Services: in.Body.Services, Forced: in.Body.Force})
+// SetServices sets a node's client URL and roles.
+func SetServices(ctx context.Context, c *app.Call, in Input[api.NodeChange]) (api.NodeServices, error) {
+	return applyNodeChange(ctx, c, in.Node, "serve", discovery.Change{URL: in.Body.URL, Services: in.Body.Services, Forced: in.Body.Force})
 }
 
-// Drain orders a node to send its clients elsewhere. Like the other orders, it returns at once; the
-// node acts when the order reaches it, and confirms that in its record.
-func Drain(ctx context.Context, c *app.Call, in Input[api.NodeOrder]) (api.ServiceText, error) {
-	return change(ctx, c, in.Node, "drain", discovery.Change{Drain: new(true), Forced: in.Body.Force})
+// Drain commands a node to redirect its clients. Like the other node commands, it returns immediately. The
+// node acts when it receives the command and acknowledges it in its node record.
+func Drain(ctx context.Context, c *app.Call, in Input[api.NodeCommandRequest]) (api.NodeServices, error) {
+	return applyNodeChange(ctx, c, in.Node, "drain", discovery.Change{Drain: new(true), Forced: in.Body.Force})
 }
 
-// Restart orders a node to run the program that is on its disk.
-func Restart(ctx context.Context, c *app.Call, in Input[api.NodeOrder]) (api.ServiceText, error) {
-	return change(ctx, c, in.Node, "restart", discovery.Change{Restart: new(c.App.Now()), Forced: in.Body.Force})
+// Restart commands a node to restart with the binary that is on its disk.
+func Restart(ctx context.Context, c *app.Call, in Input[api.NodeCommandRequest]) (api.NodeServices, error) {
+	return applyNodeChange(ctx, c, in.Node, "restart", discovery.Change{Restart: new(c.App.Now()), Forced: in.Body.Force})
 }
 
-// Resume ends a drain and withdraws a restart. A drained branch can resume itself, even offline.
-func Resume(ctx context.Context, c *app.Call, in Input[api.NodeOrder]) (out api.ServiceText, err error) {
+// Resume ends a drain and cancels a pending restart. A drained branch can resume itself, even offline.
+func Resume(ctx context.Context, c *app.Call, in Input[api.NodeCommandRequest]) (out api.NodeServices, err error) {
 	env := c.App.Env()
 	if env.Master {
-		return change(ctx, c, in.Node, "resume", discovery.Change{Drain: new(false), Restart: new(time.Time), Forced: in.Body.Force})
+		return applyNodeChange(ctx, c, in.Node, "resume", discovery.Change{Drain: new(false), Restart: new(time.Time), Forced: in.Body.Force})
 	}
 	if _, err := c.Replay(ctx); err != nil {
 		return out, err
 	}
-	_, n, seen, err := readNode(ctx, c, in.Node, app.Local)
+	_, n, version, err := readNode(ctx, c, in.Node, app.Local)
 	if err != nil || c.Replayed {
-		return serviceText(n), err
+		return toAPINodeServices(n), err
 	}
-	if n.Node != env.Self || !n.Drain.Given() {
-		return out, app.NotOffered("node resume", "a master")
+	if n.Node != env.Self || !n.Drain.Issued() {
+		return out, app.NotSupported("node resume", "a master")
 	}
-	// This edit is in the outbox before any client's, so the masters see none of those while they
+	// This edit enters the outbox before any client edit, so the masters never receive client edits while they
 	// consider the node drained.
-	if _, err := c.Commit(ctx, crm.Request{Intent: "node.resume", Ops: []crm.Op{n.Resumed(seen)}}); err != nil {
+	if _, err := c.Commit(ctx, crm.Request{Intent: "node.resume", Ops: []crm.Op{n.ResumeOp(version)}}); err != nil {
 		return out, err
 	}
 	_, n, _, err = readNode(ctx, c, in.Node, app.Local)
-	return serviceText(n), err
+	return toAPINodeServices(n), err
 }
 
-func change(ctx context.Context, c *app.Call, node Node, verb string, change discovery.Change) (out api.ServiceText, err error) {
+func applyNodeChange(ctx context.Context, c *app.Call, node Node, verb string, update discovery.Change) (out api.NodeServices, err error) {
 	if !c.App.Env().Master {
-		return out, app.NotOffered("node "+verb, "a master")
+		return out, app.NotSupported("node "+verb, "a master")
 	}
 	if _, err := c.Replay(ctx); err != nil {
 		return out, err
 	}
-	fleet, n, seen, err := readNode(ctx, c, node, crm.Demand{Level: crm.Leader})
+	fleet, n, version, err := readNode(ctx, c, node, crm.Consistency{Level: crm.Leader})
 	if err != nil || c.Replayed {
-		return serviceText(n), err
+		return toAPINodeServices(n), err
 	}
-	op, err := change.Op(n.Record, seen)
+	op, err := update.Op(n.Record, version)
 	if err != nil {
 		return out, err
 	}
-	if err := fleet.Allows(n, change); err != nil {
+	if err := fleet.CheckChange(n, update); err != nil {
 		return out, err
 	}
 	receipt, err := c.Commit(ctx, crm.Request{Intent: "node." + verb, Ops: []crm.Op{op}})
@@ -88,21 +88,21 @@ func change(ctx context.Context, c *app.Call, node Node, verb string, change dis
 		return out, &crm.Error{Code: o.Code, Op: "node " + verb, Message: o.Message}
 	}
 	_, n, _, err = readNode(ctx, c, node, app.Local)
-	return serviceText(n), err
+	return toAPINodeServices(n), err
 }
 
-// readNode returns the fleet, one of its nodes, and the token of that node's record.
-func readNode(ctx context.Context, c *app.Call, node Node, d crm.Demand) (fleet discovery.Fleet, n discovery.Node, seen crm.Token, err error) {
-	err = c.ReadAt(ctx, d, func(rd *app.Reader) (err error) {
+// readNode returns the fleet, one of its nodes, and the version of that node's record.
+func readNode(ctx context.Context, c *app.Call, node Node, consistency crm.Consistency) (fleet discovery.Fleet, n discovery.Node, version crm.Version, err error) {
+	err = c.ReadAt(ctx, consistency, func(rd *app.Reader) (err error) {
 		if fleet, err = discovery.Read(rd.Reader); err != nil {
 			return err
 		}
 		var known bool
 		if n, known = fleet.Node(node.Node); !known {
-			return &crm.Error{Code: crm.CodeNotFound, Item: fmt.Sprint(node.Node), Message: "no such node, or it is removed; tradepost node list shows them"}
+			return &crm.Error{Code: crm.CodeNotFound, Item: fmt.Sprint(node.Node), Message: "no such node, or it was removed; run `tradepost node list` to see all nodes"}
 		}
-		seen, err = app.SeenNow(rd, rd.Schema().EntityByID(crm.EntityNode), n.Record)
+		version, err = app.CurrentVersion(rd, rd.Schema().EntityByID(crm.EntityNode), n.Record)
 		return err
 	})
-	return fleet, n, seen, err
+	return fleet, n, version, err
 }

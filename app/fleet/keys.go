@@ -13,83 +13,85 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fscrypt"
 )
 
-// KeysOf describes a keyring.
-func KeysOf(r *fieldcrypt.Ring, now time.Time) api.KeysText {
-	out := api.KeysText{Ready: r.Current(now) != nil, Forgotten: r.Forgotten()}
-	for i, x := range r.Roots() {
-		current := !x.Dropped() && x.From <= now.UnixMilli() && !slices.ContainsFunc(r.Roots()[i+1:], func(y *fieldcrypt.Root) bool { return y.Only == nil && y.From <= now.UnixMilli() })
-		out.Roots = append(out.Roots, api.RootText{ID: uint32(x.ID), From: time.UnixMilli(x.From).UTC(), Current: current, Part: len(x.Only), Dropped: x.Dropped()})
+// KeyringStatusOf returns the status of a keyring and its root keys, without any key material.
+func KeyringStatusOf(r *fieldcrypt.Ring, now time.Time) api.KeyringStatus {
+	out := api.KeyringStatus{Ready: r.ActiveRoot(now) != nil, Destroyed: r.DestroyedCount()}
+	for i, root := range r.Roots() {
+		current := !root.Dropped() && root.ActiveFrom <= now.UnixMilli() && !slices.ContainsFunc(r.Roots()[i+1:], func(newer *fieldcrypt.Root) bool {
+			return newer.OnlyTerritories == nil && newer.ActiveFrom <= now.UnixMilli()
+		})
+		out.Roots = append(out.Roots, api.RootKey{ID: uint32(root.ID), From: time.UnixMilli(root.ActiveFrom).UTC(), Current: current, Territories: len(root.OnlyTerritories), Dropped: root.Dropped()})
 	}
 	return out
 }
 
-// Keys returns which keys of encrypted fields this node has.
-func Keys(_ context.Context, c *app.Call, _ app.None) (api.KeysText, error) {
-	return KeysOf(c.App.Env().Keys.Ring(), c.App.Now()), nil
+// Keys lists the field encryption keys on this node.
+func Keys(_ context.Context, c *app.Call, _ app.None) (api.KeyringStatus, error) {
+	return KeyringStatusOf(c.App.Env().Keys.Ring(), c.App.Now()), nil
 }
 
 // RotateInput is the input of RotateKeys.
 type RotateInput struct {
-	Node crm.NodeID `query:"node" minimum:"1" doc:"Number of a replica: rotate only the keys that it held"`
+	Node crm.NodeID `query:"node" minimum:"1" doc:"Rotate only the keys held by the replica with this node number"`
 }
 
-// RotateKeys creates new keys at a master. The values are then encrypted again in the background.
-func RotateKeys(ctx context.Context, c *app.Call, in RotateInput) (out api.KeysText, err error) {
+// RotateKeys creates new keys on a master. Values are then re-encrypted in the background.
+func RotateKeys(ctx context.Context, c *app.Call, in RotateInput) (out api.KeyringStatus, err error) {
 	keys := c.App.Env().Keys
-	if !keys.Ring().Whole() {
-		return out, app.NotOffered("rotate keys", "a master")
+	if !keys.Ring().HasAllKeys() {
+		return out, app.NotSupported("rotate keys", "a master")
 	}
-	var only []crm.TerritoryID
+	var territories []crm.TerritoryID
 	if in.Node != 0 {
-		if err := c.Read(ctx, func(rd *app.Reader) (err error) { _, only, _, err = territoriesOf(rd, in.Node); return err }); err != nil {
+		if err := c.Read(ctx, func(rd *app.Reader) (err error) { _, territories, _, err = territoriesOf(rd, in.Node); return err }); err != nil {
 			return out, err
 		}
 	}
-	if err := keys.Grow(only...); err != nil {
+	if err := keys.AddRoot(territories...); err != nil {
 		return out, err
 	}
-	return KeysOf(keys.Ring(), c.App.Now()), nil
+	return KeyringStatusOf(keys.Ring(), c.App.Now()), nil
 }
 
 // ExportKeys returns the keyring, encrypted for a recipient.
-func ExportKeys(_ context.Context, c *app.Call, in api.EscrowRequest) (out api.Escrow, err error) {
+func ExportKeys(_ context.Context, c *app.Call, in api.KeyExportRequest) (out api.KeyExport, err error) {
 	out.Recipient = in.Recipient
-	out.Keys, err = c.App.Env().Keys.Escrow(in.Recipient)
+	out.Keys, err = c.App.Env().Keys.ExportEscrow(in.Recipient)
 	return out, err
 }
 
 // RecoveryInput is the input of RecoveryKey.
 type RecoveryInput struct {
 	app.ByID
-	Body api.RecoveryRequest
+	Body api.RecoveryKeyRequest
 }
 
-// RecoveryKey returns the key that unlocks the disk of a branch that reaches no master. It runs at
-// a master, and needs a reason for the audit log.
-func RecoveryKey(ctx context.Context, c *app.Call, in RecoveryInput) (out api.Recovery, err error) {
+// RecoveryKey returns the key that unlocks the disk of a branch that cannot reach a master. It runs on a
+// master and requires a reason for the audit log.
+func RecoveryKey(ctx context.Context, c *app.Call, in RecoveryInput) (out api.RecoveryKey, err error) {
 	const op = "make recovery key"
-	lock, err := fscrypt.ParseLock(in.Body.Lock)
+	lock, err := fscrypt.ParseKeyID(in.Body.Lock)
 	if err != nil {
 		return out, err
 	}
 	if strings.TrimSpace(c.Reason) == "" {
-		return out, app.Invalid(api.HeaderReason, "say who has asked for the key, and why; it is kept with your name")
+		return out, app.Invalid(api.HeaderReason, "a reason is required: state who requested the key and why; it is recorded in the audit log with your name")
 	}
 	ring := c.App.Env().Keys.Ring()
-	if !ring.Whole() {
-		return out, app.NotOffered(op, "a master")
+	if !ring.HasAllKeys() {
+		return out, app.NotSupported(op, "a master")
 	}
 	var node *crm.Record
 	if err := c.Read(ctx, func(rd *app.Reader) (err error) { _, node, err = app.LiveRecord(rd.Reader, "node", in.ID); return err }); err != nil {
 		return out, err
 	}
-	out = api.Recovery{Node: crm.NodeID(node.Value(crm.NodeNumber).Int()), Lock: lock.String()}
+	out = api.RecoveryKey{Node: crm.NodeID(node.Value(crm.NodeNumber).Int()), Lock: lock.String()}
 	if node.Value(crm.NodeStatus).Str() == "removed" {
-		return out, &crm.Error{Code: crm.CodeRemoved, Op: op, Item: node.Value(crm.NodeSite).Str(), Message: "the node was removed, so its vault stays shut"}
+		return out, &crm.Error{Code: crm.CodeRemoved, Op: op, Item: node.Value(crm.NodeSite).Str(), Message: "the node was removed, so its disk cannot be unlocked"}
 	}
-	key, ok := ring.VaultKey(out.Node, fieldcrypt.RootID(lock.Root), lock.Turn)
+	key, ok := ring.DiskKey(out.Node, fieldcrypt.RootID(lock.Root), lock.Generation)
 	if !ok {
-		return out, &crm.Error{Code: crm.CodeNotFound, Op: op, Item: out.Lock, Message: "there is no such lock: have the branch read its two numbers to you again"}
+		return out, &crm.Error{Code: crm.CodeNotFound, Op: op, Item: out.Lock, Message: "no such lock: ask the branch to confirm the two numbers of its lock"}
 	}
 	out.Key = fscrypt.Key(key).String()
 	return out, nil

@@ -13,27 +13,27 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
-// A Member is a node as this one knows it, apart from its record. Zero values mean
-// unknown.
+// A Member is the runtime state of another node, as observed by this one. Zero values mean unknown.
 type Member struct {
-	Node  crm.NodeID
-	State string        // by gossip: alive, suspect, dead or left
-	Since time.Time     // when State last changed
-	RTT   time.Duration // smoothed round trip from here
-	Heard time.Time     // when a sign of life came last, by whatever way but gossip
+	Node     crm.NodeID
+	State    string        // gossip state: alive, suspect, dead or left
+	Since    time.Time     // when State last changed
+	RTT      time.Duration // smoothed round-trip time from this node
+	LastSeen time.Time     // last contact by any channel other than gossip
 
-	Vitals *api.Vitals // what it said of itself last; nil: this node has not heard it
-	Told   time.Time   // when it said so
-	Silent bool        // nothing was heard for longer than it would take if its line were up
+	Status     *api.NodeHealth // its last status report; nil if none was received
+	LastReport time.Time       // time of that report
+	Offline    bool            // the node has been out of contact for longer than an online node would be
 
-	Frozen      string    // why the masters refuse its edits
-	FrozenSince time.Time //
-	Thawed      time.Time // since when a thaw waits for one of its disks
+	FrozenReason     string    // why the masters reject its edits
+	FrozenSince      time.Time //
+	ThawPendingSince time.Time // when a thaw began; the masters admit the next disk that connects as this node
 }
 
-// A Service knows the other nodes of the cluster. The zero value knows only their records.
+// A Service provides the use cases that need live information about other nodes. The zero value uses only
+// the node records.
 type Service struct {
-	// Members returns what this node has heard of the others. It may be nil.
+	// Members returns the observed state of the other nodes. It may be nil.
 	Members func(ctx context.Context) ([]Member, error)
 	// Hints returns the health and distance of the nodes for a client at a site. It may be nil.
 	Hints func(fleet discovery.Fleet, site string) map[crm.NodeID]discovery.Hint
@@ -41,15 +41,15 @@ type Service struct {
 
 // A Node is the input of a use case about one node.
 type Node struct {
-	Node crm.NodeID `path:"node" doc:"Number of the node"`
+	Node crm.NodeID `path:"node" doc:"Node number"`
 }
 
-// Nodes returns the nodes of the cluster, by number.
-func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.NodeText], err error) {
-	c.Routine()
-	var live []Member
+// Nodes lists the nodes of the cluster, sorted by number.
+func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Node], err error) {
+	c.MarkRoutine()
+	var members []Member
 	if s.Members != nil {
-		if live, err = s.Members(ctx); err != nil {
+		if members, err = s.Members(ctx); err != nil {
 			return out, err
 		}
 	}
@@ -59,35 +59,35 @@ func (s Service) Nodes(ctx context.Context, c *app.Call, _ app.None) (out api.It
 				return err
 			}
 			rd.Disclose(rec.ID)
-			n := nodeText(rec, live, c.App.Now())
+			n := toAPINode(rec, members, c.App.Now())
 			n.Self = n.Node == c.App.Env().Self && n.Node != 0
 			out.Items = append(out.Items, n)
 		}
 		return nil
 	})
-	c.Scanned += len(out.Items)
-	slices.SortFunc(out.Items, func(a, b api.NodeText) int { return cmp.Compare(a.Node, b.Node) })
+	c.RecordsScanned += len(out.Items)
+	slices.SortFunc(out.Items, func(a, b api.Node) int { return cmp.Compare(a.Node, b.Node) })
 	return out, err
 }
 
-func nodeText(rec *crm.Record, live []Member, now time.Time) api.NodeText {
+func toAPINode(rec *crm.Record, members []Member, now time.Time) api.Node {
 	text := func(f crm.FieldID) string { return rec.Value(f).String() }
-	n := api.NodeText{ID: rec.ID.String(), Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), Site: text(crm.NodeSite), Role: text(crm.NodeRole),
-		Status: text(crm.NodeStatus), City: text(crm.NodeCity), Sync: text(crm.NodeSync), HTTP: text(crm.NodeHTTP), Raft: text(crm.NodeRaft), Protocol: uint16(rec.Value(crm.NodeProtocol).Int())}
-	n.ServiceText = serviceText(discovery.NodeOf(rec))
-	for _, m := range live {
+	n := api.Node{ID: rec.ID.String(), Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), Site: text(crm.NodeSite), Role: text(crm.NodeRole),
+		Status: text(crm.NodeStatus), City: text(crm.NodeCity), Sync: text(crm.NodeSyncAddr), HTTP: text(crm.NodeHTTPAddr), Raft: text(crm.NodeRaftAddr), Protocol: uint16(rec.Value(crm.NodeProtocol).Int())}
+	n.NodeServices = toAPINodeServices(discovery.NodeOf(rec))
+	for _, m := range members {
 		if m.Node == n.Node {
-			n.State, n.RTTMillis, n.Frozen = m.State, milliseconds(m.RTT), m.Frozen
-			n.Since, n.FrozenSince, n.Thawed = known(m.Since), known(m.FrozenSince), known(m.Thawed)
-			n.HeardSeconds, n.ToldSeconds = since(m.Heard, now), since(m.Told, now)
-			n.Vitals, n.Silent = m.Vitals, m.Silent
+			n.State, n.RTTMillis, n.FrozenReason = m.State, milliseconds(m.RTT), m.FrozenReason
+			n.Since, n.FrozenSince, n.ThawedAt = timeOrNil(m.Since), timeOrNil(m.FrozenSince), timeOrNil(m.ThawPendingSince)
+			n.LastSeenSeconds, n.LastReportSeconds = secondsSince(m.LastSeen, now), secondsSince(m.LastReport, now)
+			n.Health, n.Offline = m.Status, m.Offline
 		}
 	}
 	return n
 }
 
-// since returns the seconds from t to now, nil if t is unknown.
-func since(t, now time.Time) *float64 {
+// secondsSince returns the seconds from t to now, or nil if t is zero.
+func secondsSince(t, now time.Time) *float64 {
 	if t.IsZero() {
 		return nil
 	}
@@ -95,7 +95,7 @@ func since(t, now time.Time) *float64 {
 	return &ago
 }
 
-func known(t time.Time) *time.Time {
+func timeOrNil(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
 	}
@@ -104,25 +104,25 @@ func known(t time.Time) *time.Time {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
-// Outbox removes from a replica's pending edits what the caller may not see: other users' edits,
-// unless the caller has all permissions, and encrypted values.
-func Outbox(ctx context.Context, c *app.Call, all []api.OutboxEntry) ([]api.OutboxEntry, error) {
-	limited, err := c.App.Limited(ctx, c.Actor)
+// FilterOutbox filters a replica's pending edits for the caller. It hides encrypted values and, unless the
+// caller has all permissions, other users' edits.
+func FilterOutbox(ctx context.Context, c *app.Call, entries []api.OutboxEntry) ([]api.OutboxEntry, error) {
+	restricted, err := c.App.IsRestricted(ctx, c.Actor)
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(e api.OutboxEntry) bool { return limited && e.Actor != c.Actor })
-	for _, e := range all {
-		app.HideOps(e.Ops)
+	entries = slices.DeleteFunc(entries, func(e api.OutboxEntry) bool { return restricted && e.Actor != c.Actor })
+	for _, e := range entries {
+		app.RedactOps(e.Ops)
 	}
-	return all, nil
+	return entries, nil
 }
 
-// Placement returns the plan that was applied last, and its progress.
+// Placement returns the most recently applied plan and its progress.
 func Placement(rd *app.Reader, _ app.None) (api.Placement, error) {
 	state, err := rollout.Read(rd.Reader)
 	if err != nil {
 		return api.Placement{}, err
 	}
-	return api.Placement{Plan: state.Plan, Progress: state.Progress, Vacancies: state.Vacancies(), Leaves: state.Removes(rd.App.Env().Self), History: state.History}, nil
+	return api.Placement{Plan: state.Plan, RolloutProgress: state.RolloutProgress, PendingNodes: state.PendingNodes(), RemovesSelf: state.Removes(rd.App.Env().Self), History: state.History}, nil
 }

@@ -1,13 +1,13 @@
-// Package identity lets people in. A [Gate] knows a user by what he proves: a password, with a code
-// of his telephone if he has that, a passkey, or the word of an OpenID provider. It makes the
-// session by which this node knows him from then on, and changes his credentials.
+// Package identity authenticates users and portal customers. An [Authenticator] verifies a password (with
+// a TOTP code if the user has enrolled an authenticator app), a passkey, or an OpenID Connect sign-in. It
+// creates the user's session on this node and manages their credentials.
 //
-// Credentials are records of the territory that every node has. So a branch that is cut off lets
-// its people in, and a password that was changed there reaches the others as any edit does. This
-// package alone reads them: no Reader that is made for people shows them.
+// Credentials are records in the shared territory, which every node holds. So users can sign in at an
+// offline branch, and a password changed there replicates like any other edit. Only this package reads
+// credentials: a Reader that is scoped to a user never shows them.
 //
-// What was begun and not finished, as a passkey's challenge, and how often somebody has guessed
-// are in memory, at this node.
+// Flows in progress, such as passkey challenges, and the counts of failed attempts are kept in memory on
+// each node.
 //
-// A Gate may be used by several goroutines at once and starts none.
+// An Authenticator is safe for concurrent use and starts no goroutines.
 package identity

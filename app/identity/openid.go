@@ -16,119 +16,119 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/egress"
 )
 
-// A Provider is an OpenID provider that vouches for people.
+// A Provider is an OpenID Connect identity provider.
 type Provider struct {
-	Name         string // in addresses: google
-	Label        string // on its button
-	Issuer       string // https://accounts.google.com
+	Name         string // used in URLs, such as "google"
+	Label        string // text of the sign-in button
+	Issuer       string // issuer URL, such as https://accounts.google.com
 	ClientID     string
 	ClientSecret string
-	HTTP         *http.Client // to call it; see package egress
+	HTTP         *http.Client // for requests to the provider; see package egress
 
 	mu   sync.Mutex
-	oidc *oidc.Provider // nil: not asked yet, as it may be out of reach when the node starts
+	oidc *oidc.Provider // discovered lazily, because the provider may be unreachable at startup
 }
 
-// discover returns what the provider tells of itself.
+// discover fetches and caches the provider's discovery document.
 func (p *Provider) discover(ctx context.Context) (*oidc.Provider, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.oidc != nil {
 		return p.oidc, nil
 	}
-	// Its keys are fetched later, when this request has ended.
-	known, err := oidc.NewProvider(oidc.ClientContext(context.WithoutCancel(ctx), p.HTTP), p.Issuer)
+	// The provider keeps this context to fetch signing keys after the request has ended.
+	discovery, err := oidc.NewProvider(oidc.ClientContext(context.WithoutCancel(ctx), p.HTTP), p.Issuer)
 	if crm.CodeOf(err) == egress.CodeRefused {
-		return nil, &crm.Error{Code: egress.CodeRefused, Item: p.Name, Message: "this node may not call " + p.Label + ", which is in a private network: sign in with your password or passkey; an administrator can name the network in egress_allow", Err: err}
+		return nil, &crm.Error{Code: egress.CodeRefused, Item: p.Name, Message: "this node is not allowed to connect to " + p.Label + " because it is on a private network: sign in with your password or passkey, or ask an administrator to add the network to egress_allow", Err: err}
 	}
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeUnavailable, Item: p.Name, Message: "this node does not reach " + p.Label + ": sign in with your password or passkey, or try again later", Err: err}
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Item: p.Name, Message: "this node cannot reach " + p.Label + ": sign in with your password or passkey, or try again later", Err: err}
 	}
-	p.oidc = known
-	return known, nil
+	p.oidc = discovery
+	return discovery, nil
 }
 
-func (p *Provider) config(known *oidc.Provider, origin string) oauth2.Config {
-	return oauth2.Config{ClientID: p.ClientID, ClientSecret: p.ClientSecret, Endpoint: known.Endpoint(), RedirectURL: origin + "/signin/openid/" + p.Name + "/callback",
+func (p *Provider) config(discovery *oidc.Provider, origin string) oauth2.Config {
+	return oauth2.Config{ClientID: p.ClientID, ClientSecret: p.ClientSecret, Endpoint: discovery.Endpoint(), RedirectURL: origin + "/signin/openid/" + p.Name + "/callback",
 		Scopes: []string{oidc.ScopeOpenID, "email", "profile"}}
 }
 
-// Providers returns the providers that people can choose.
-func (g *Gate) Providers() []*Provider { return g.cfg.Providers }
+// Providers returns the configured OpenID providers.
+func (a *Authenticator) Providers() []*Provider { return a.cfg.Providers }
 
-func (g *Gate) provider(name string) (*Provider, error) {
-	for _, p := range g.cfg.Providers {
+func (a *Authenticator) provider(name string) (*Provider, error) {
+	for _, p := range a.cfg.Providers {
 		if p.Name == name {
 			return p, nil
 		}
 	}
-	return nil, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "this node knows no such OpenID provider"}
+	return nil, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such OpenID provider is configured on this node"}
 }
 
-// A question is what a provider was asked and waits for an answer.
-type question struct{ provider, state, nonce, verifier string }
+// An authRequest is an authorization request that is waiting for the provider's callback.
+type authRequest struct{ provider, state, nonce, verifier string }
 
-// BeginOpenID returns the page of a provider where somebody signs in, and what FinishOpenID is to be
-// given. If again is set, he has to prove there anew who he is.
-func (g *Gate) BeginOpenID(ctx context.Context, v Visitor, name string, again bool) (url, secret string, err error) {
-	if err := throttled(&g.begins, Block(v.Address), g.cfg.Now()); err != nil {
+// BeginOpenID returns the URL of the provider's sign-in page and the secret to pass to FinishOpenID. If
+// forceLogin is set, the provider must reauthenticate the user.
+func (a *Authenticator) BeginOpenID(ctx context.Context, client Client, name string, forceLogin bool) (url, secret string, err error) {
+	if err := checkThrottle(&a.flowStartThrottle, Subnet(client.Address), a.cfg.Now()); err != nil {
 		return "", "", err
 	}
-	p, err := g.provider(name)
+	p, err := a.provider(name)
 	if err != nil {
 		return "", "", err
 	}
-	known, err := p.discover(ctx)
+	discovery, err := p.discover(ctx)
 	if err != nil {
 		return "", "", err
 	}
-	q := question{name, rand.Text(), rand.Text(), oauth2.GenerateVerifier()}
-	opts := []oauth2.AuthCodeOption{oidc.Nonce(q.nonce), oauth2.S256ChallengeOption(q.verifier)}
-	if again {
+	req := authRequest{name, rand.Text(), rand.Text(), oauth2.GenerateVerifier()}
+	opts := []oauth2.AuthCodeOption{oidc.Nonce(req.nonce), oauth2.S256ChallengeOption(req.verifier)}
+	if forceLogin {
 		opts = append(opts, oauth2.SetAuthURLParam("prompt", "login"), oauth2.SetAuthURLParam("max_age", "0"))
 	}
-	config := p.config(known, v.Origin)
-	secret, err = g.begun.begin(q, g.cfg.Now())
-	return config.AuthCodeURL(q.state, opts...), secret, err
+	config := p.config(discovery, client.Origin)
+	secret, err = a.flows.begin(req, a.cfg.Now())
+	return config.AuthCodeURL(req.state, opts...), secret, err
 }
 
-// FinishOpenID lets in whom the provider vouches for: at first by the e-mail address that it has
-// verified, and from then on by its own name for him.
-func (g *Gate) FinishOpenID(ctx context.Context, v Visitor, name, secret, state, code string) (e Entered, err error) {
-	defer func() { g.count("openid", err) }()
-	q, err := finish[question](&g.begun, secret, g.cfg.Now())
+// FinishOpenID handles the provider's callback and creates a session. The first sign-in matches the user
+// by verified email address. Later sign-ins match by the provider's subject identifier.
+func (a *Authenticator) FinishOpenID(ctx context.Context, client Client, name, secret, state, code string) (result SignInResult, err error) {
+	defer func() { a.countAttempt("openid", err) }()
+	req, err := takeFlow[authRequest](&a.flows, secret, a.cfg.Now())
 	if err != nil {
-		return e, err
+		return result, err
 	}
-	if q.provider != name || subtle.ConstantTimeCompare([]byte(q.state), []byte(state)) != 1 {
-		return e, refusedOpenID(nil)
+	if req.provider != name || subtle.ConstantTimeCompare([]byte(req.state), []byte(state)) != 1 {
+		return result, openIDError(nil)
 	}
-	p, err := g.provider(name)
+	p, err := a.provider(name)
 	if err != nil {
-		return e, err
+		return result, err
 	}
-	claims, err := p.exchange(ctx, v, q, code, g.cfg.Now)
+	claims, err := p.exchange(ctx, client, req, code, a.cfg.Now)
 	if err != nil {
-		return e, err
+		return result, err
 	}
 	key := p.Issuer + " " + claims.Subject
-	who, _, err := g.owner(ctx, "identity", key)
+	usr, _, err := a.findByCredential(ctx, "identity", key)
 	if err != nil {
-		return e, err
+		return result, err
 	}
-	if who.ID.IsZero() {
-		if who, err = g.link(ctx, p, claims, key); err != nil {
-			return Entered{Person: who}, err
+	if usr.ID.IsZero() {
+		if usr, err = a.linkIdentity(ctx, p, claims, key); err != nil {
+			return SignInResult{User: usr}, err
 		}
 	}
-	var confirmed time.Time
+	var authenticatedAt time.Time
 	if claims.AuthTime > 0 {
-		confirmed = time.Unix(claims.AuthTime, 0)
+		authenticatedAt = time.Unix(claims.AuthTime, 0)
 	}
-	return g.admit(v, who, "openid "+p.Name, confirmed)
+	return a.startSession(client, usr, "openid "+p.Name, authenticatedAt)
 }
 
-// claims are what a provider says of somebody.
+// claims are the ID token claims that this package uses.
 type claims struct {
 	Subject       string `json:"sub"`
 	Email         string `json:"email"`
@@ -137,56 +137,56 @@ type claims struct {
 	Nonce         string `json:"nonce"`
 }
 
-// exchange turns the code that the browser has brought into what the provider says.
-func (p *Provider) exchange(ctx context.Context, v Visitor, q question, code string, now func() time.Time) (c claims, err error) {
-	known, err := p.discover(ctx)
+// exchange exchanges an authorization code for verified claims.
+func (p *Provider) exchange(ctx context.Context, client Client, req authRequest, code string, now func() time.Time) (c claims, err error) {
+	discovery, err := p.discover(ctx)
 	if err != nil {
 		return c, err
 	}
 	ctx = oidc.ClientContext(ctx, p.HTTP)
-	config := p.config(known, v.Origin)
-	token, err := config.Exchange(ctx, code, oauth2.VerifierOption(q.verifier))
+	config := p.config(discovery, client.Origin)
+	token, err := config.Exchange(ctx, code, oauth2.VerifierOption(req.verifier))
 	if err != nil {
-		return c, refusedOpenID(err)
+		return c, openIDError(err)
 	}
 	raw, _ := token.Extra("id_token").(string)
-	said, err := known.Verifier(&oidc.Config{ClientID: p.ClientID, Now: now}).Verify(ctx, raw)
-	if err != nil || subtle.ConstantTimeCompare([]byte(said.Nonce), []byte(q.nonce)) != 1 {
-		return c, refusedOpenID(err)
+	idToken, err := discovery.Verifier(&oidc.Config{ClientID: p.ClientID, Now: now}).Verify(ctx, raw)
+	if err != nil || subtle.ConstantTimeCompare([]byte(idToken.Nonce), []byte(req.nonce)) != 1 {
+		return c, openIDError(err)
 	}
-	if err := said.Claims(&c); err != nil {
-		return c, refusedOpenID(err)
+	if err := idToken.Claims(&c); err != nil {
+		return c, openIDError(err)
 	}
-	if c.Email == "" { // some tell it only when asked for it
-		info, err := known.UserInfo(ctx, oauth2.StaticTokenSource(token))
+	if c.Email == "" { // some providers return it only from the UserInfo endpoint
+		info, err := discovery.UserInfo(ctx, oauth2.StaticTokenSource(token))
 		if err != nil || info.Subject != c.Subject {
-			return c, refusedOpenID(err)
+			return c, openIDError(err)
 		}
 		c.Email, c.EmailVerified = info.Email, info.EmailVerified
 	}
 	return c, nil
 }
 
-// link notes that what the provider calls claims.Subject is the user with that e-mail address.
-func (g *Gate) link(ctx context.Context, p *Provider, c claims, key string) (who Person, err error) {
-	if who, err = g.find(ctx, c.Email, crm.RecordID{}); err != nil {
-		return who, err
+// linkIdentity links the provider's subject to the user with the email address in the claims.
+func (a *Authenticator) linkIdentity(ctx context.Context, p *Provider, c claims, key string) (usr User, err error) {
+	if usr, err = a.findUser(ctx, c.Email, crm.RecordID{}); err != nil {
+		return usr, err
 	}
-	linked := false
-	for _, x := range who.of("identity") {
-		linked = linked || strings.HasPrefix(x.key, p.Issuer+" ")
+	alreadyLinked := false
+	for _, cred := range usr.credentialsOfKind("identity") {
+		alreadyLinked = alreadyLinked || strings.HasPrefix(cred.key, p.Issuer+" ")
 	}
 	switch {
-	case !c.EmailVerified || who.ID.IsZero():
-		return Person{}, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: p.Label + " vouches for no e-mail address of somebody who works here: ask an administrator"}
-	case linked: // whoever has the address there now is somebody else
-		return who, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: "your account belongs to another identity at " + p.Label + ": sign in another way and remove that one first"}
+	case !c.EmailVerified || usr.ID.IsZero():
+		return User{}, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: p.Label + " did not return the verified email address of an active user: contact an administrator"}
+	case alreadyLinked: // the user is linked to a different subject, so the provider has reassigned the email address to someone else
+		return usr, &crm.Error{Code: crm.CodeUnauthorized, Item: p.Name, Message: "your account is linked to a different identity at " + p.Label + ": sign in with another method and unlink it first"}
 	}
-	change := g.change(who.Email, "identity", who.ID)
+	change := a.newCredentialChange(usr.Email, "identity", usr.ID)
 	change.add(Credential{Kind: "identity", Name: p.Label, key: key})
-	return who, g.commit(ctx, change)
+	return usr, a.commit(ctx, change)
 }
 
-func refusedOpenID(err error) error {
-	return &crm.Error{Code: crm.CodeUnauthorized, Item: "openid", Message: "the provider's answer is not to this question: begin again", Err: err}
+func openIDError(err error) error {
+	return &crm.Error{Code: crm.CodeUnauthorized, Item: "openid", Message: "the provider's response could not be verified for this sign-in request: start again", Err: err}
 }

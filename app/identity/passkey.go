@@ -15,31 +15,31 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// relyingParty is what passkeys are made for: the parent domain of all nodes, so that one passkey
-// opens each of them. Their pages are at the address by which this one was asked.
-func (g *Gate) relyingParty(v Visitor) (*webauthn.WebAuthn, error) {
-	domain := cmp.Or(g.cfg.Domain, v.host())
-	if host := v.host(); host != domain && !strings.HasSuffix(host, "."+domain) {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "sign_in.domain", Message: "this node is asked as " + host + ", which is not under " + domain + ", for which passkeys are made: use its right name, or ask an administrator to look at the setting sign_in.domain"}
+// relyingParty returns the WebAuthn relying party. Its ID is the parent domain of all nodes, so that one
+// passkey works on every node. The only allowed origin is that of the request.
+func (a *Authenticator) relyingParty(client Client) (*webauthn.WebAuthn, error) {
+	domain := cmp.Or(a.cfg.Domain, client.host())
+	if host := client.host(); host != domain && !strings.HasSuffix(host, "."+domain) {
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "sign_in.domain", Message: "host " + host + " is not under the passkey domain " + domain + ": use the node's correct host name, or ask an administrator to check the sign_in.domain setting"}
 	}
 	if _, err := netip.ParseAddr(strings.Trim(domain, "[]")); err == nil {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "passkey", Message: "browsers know no passkeys of " + domain + ", which is a number: open the node by its name, on its own machine as localhost"}
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "passkey", Message: "browsers do not support passkeys for the IP address " + domain + ": open the node by its host name, or as localhost on the same machine"}
 	}
-	return webauthn.New(&webauthn.Config{RPID: domain, RPDisplayName: "Tradepost", RPOrigins: []string{v.Origin},
+	return webauthn.New(&webauthn.Config{RPID: domain, RPDisplayName: "Tradepost", RPOrigins: []string{client.Origin},
 		AttestationPreference: protocol.PreferNoAttestation,
 		AuthenticatorSelection: protocol.AuthenticatorSelection{ResidentKey: protocol.ResidentKeyRequirementRequired, RequireResidentKey: protocol.ResidentKeyRequired(),
 			UserVerification: protocol.VerificationRequired}})
 }
 
-// owner is a Person as package webauthn sees him.
-type owner struct{ Person }
+// webauthnUser adapts a User to the webauthn.User interface.
+type webauthnUser struct{ User }
 
-func (o owner) WebAuthnID() []byte          { return o.ID[:] }
-func (o owner) WebAuthnName() string        { return o.Email }
-func (o owner) WebAuthnDisplayName() string { return cmp.Or(o.Name, o.Email) }
+func (u webauthnUser) WebAuthnID() []byte          { return u.ID[:] }
+func (u webauthnUser) WebAuthnName() string        { return u.Email }
+func (u webauthnUser) WebAuthnDisplayName() string { return cmp.Or(u.Name, u.Email) }
 
-func (o owner) WebAuthnCredentials() (out []webauthn.Credential) {
-	for _, c := range o.of("passkey") {
+func (u webauthnUser) WebAuthnCredentials() (out []webauthn.Credential) {
+	for _, c := range u.credentialsOfKind("passkey") {
 		var key webauthn.Credential
 		if json.Unmarshal([]byte(c.secret), &key) == nil {
 			out = append(out, key)
@@ -48,123 +48,124 @@ func (o owner) WebAuthnCredentials() (out []webauthn.Credential) {
 	return out
 }
 
-// A challenge is a passkey's question that waits for its answer.
+// A challenge is a WebAuthn challenge that is waiting for the browser's response.
 type challenge struct {
 	webauthn.SessionData
-	by crm.RecordID // who makes a new passkey; zero: somebody signs in
+	user crm.RecordID // the user registering a passkey; zero for a sign-in
 }
 
-// BeginPasskey returns what the browser is to ask a passkey, as JSON, and what Enter is to be given.
-func (g *Gate) BeginPasskey(v Visitor) (options *protocol.CredentialAssertion, secret string, err error) {
-	if err := throttled(&g.begins, Block(v.Address), g.cfg.Now()); err != nil {
+// BeginPasskeySignIn starts a passkey sign-in. It returns the WebAuthn options for the browser and the
+// secret to pass to SignIn.
+func (a *Authenticator) BeginPasskeySignIn(client Client) (options *protocol.CredentialAssertion, secret string, err error) {
+	if err := checkThrottle(&a.flowStartThrottle, Subnet(client.Address), a.cfg.Now()); err != nil {
 		return nil, "", err
 	}
-	rp, err := g.relyingParty(v)
+	rp, err := a.relyingParty(client)
 	if err != nil {
 		return nil, "", err
 	}
-	asked, data, err := rp.BeginDiscoverableLogin(webauthn.WithUserVerification(protocol.VerificationRequired))
+	ceremony, data, err := rp.BeginDiscoverableLogin(webauthn.WithUserVerification(protocol.VerificationRequired))
 	if err != nil {
 		return nil, "", err
 	}
-	secret, err = g.begun.begin(challenge{SessionData: *data}, g.cfg.Now())
-	return asked, secret, err
+	secret, err = a.flows.begin(challenge{SessionData: *data}, a.cfg.Now())
+	return ceremony, secret, err
 }
 
-// provePasskey returns whose passkey has answered. It was unlocked by a finger, a face or a
-// number, so it counts as two factors.
-func (g *Gate) provePasskey(ctx context.Context, v Visitor, p Proof) (who Person, err error) {
-	asked, err := finish[challenge](&g.begun, p.Begun, g.cfg.Now())
+// verifyPasskey verifies a passkey response and returns its user. A passkey is unlocked by biometrics or a
+// PIN, so it counts as two factors.
+func (a *Authenticator) verifyPasskey(ctx context.Context, client Client, login Login) (usr User, err error) {
+	ceremony, err := takeFlow[challenge](&a.flows, login.FlowSecret, a.cfg.Now())
 	if err != nil {
-		return who, err
+		return usr, err
 	}
-	rp, err := g.relyingParty(v)
+	rp, err := a.relyingParty(client)
 	if err != nil {
-		return who, err
+		return usr, err
 	}
-	answer, err := protocol.ParseCredentialRequestResponseBytes(p.Passkey)
-	if err != nil || !asked.by.IsZero() {
-		return who, refusedPasskey(err)
+	response, err := protocol.ParseCredentialRequestResponseBytes(login.Passkey)
+	if err != nil || !ceremony.user.IsZero() {
+		return usr, passkeyError(err)
 	}
 	_, key, err := rp.ValidatePasskeyLogin(func(_, handle []byte) (webauthn.User, error) {
-		if len(handle) != len(who.ID) {
-			return nil, errors.New("no user's handle")
+		if len(handle) != len(usr.ID) {
+			return nil, errors.New("invalid user handle")
 		}
-		who, err = g.find(ctx, "", crm.RecordID(handle))
-		return owner{who}, err
-	}, asked.SessionData, answer)
-	if err != nil || who.ID.IsZero() {
-		return who, refusedPasskey(err)
+		usr, err = a.findUser(ctx, "", crm.RecordID(handle))
+		return webauthnUser{usr}, err
+	}, ceremony.SessionData, response)
+	if err != nil || usr.ID.IsZero() {
+		return usr, passkeyError(err)
 	}
-	for _, c := range who.of("passkey") {
+	for _, c := range usr.credentialsOfKind("passkey") {
 		if c.key != passkeyID(key.ID) {
 			continue
 		}
 		count := int64(key.Authenticator.SignCount)
-		if key.Authenticator.CloneWarning || count > 0 && !g.once(c.ID, count) {
-			return who, &crm.Error{Code: crm.CodeUnauthorized, Item: "passkey", Message: "somebody may have a copy of this passkey, because it counts less uses than before: sign in another way and make a new one"}
+		if key.Authenticator.CloneWarning || count > 0 && !a.advanceCounter(c.ID, count) {
+			return usr, &crm.Error{Code: crm.CodeUnauthorized, Item: "passkey", Message: "this passkey may have been cloned because its signature counter did not increase: sign in with another method and create a new passkey"}
 		}
 	}
-	return who, nil
+	return usr, nil
 }
 
-func refusedPasskey(err error) error {
-	return &crm.Error{Code: crm.CodeUnauthorized, Item: "passkey", Message: "this passkey is not known here, or its answer is not to this question: try again, or sign in with your password", Err: err}
+func passkeyError(err error) error {
+	return &crm.Error{Code: crm.CodeUnauthorized, Item: "passkey", Message: "the passkey is not registered or could not be verified: try again, or sign in with your password", Err: err}
 }
 
 func passkeyID(id []byte) string { return base64.RawURLEncoding.EncodeToString(id) }
 
-// BeginNewPasskey returns what the browser is to make a passkey of, as JSON, and what AddPasskey is
-// to be given.
-func (g *Gate) BeginNewPasskey(ctx context.Context, v Visitor, user crm.RecordID) (options *protocol.CredentialCreation, secret string, err error) {
-	who, err := g.user(ctx, user)
+// BeginPasskeyRegistration starts a passkey registration. It returns the WebAuthn options for the browser
+// and the secret to pass to AddPasskey.
+func (a *Authenticator) BeginPasskeyRegistration(ctx context.Context, client Client, user crm.RecordID) (options *protocol.CredentialCreation, secret string, err error) {
+	usr, err := a.requireUser(ctx, user)
 	if err != nil {
 		return nil, "", err
 	}
-	rp, err := g.relyingParty(v)
+	rp, err := a.relyingParty(client)
 	if err != nil {
 		return nil, "", err
 	}
-	known := webauthn.Credentials(owner{who}.WebAuthnCredentials())
-	if len(known) >= maxOfKind {
-		return nil, "", &crm.Error{Code: crm.CodeTooLarge, Item: "passkey", Message: "you have many passkeys: remove one that you do not use any more"}
+	existing := webauthn.Credentials(webauthnUser{usr}.WebAuthnCredentials())
+	if len(existing) >= maxPasskeys {
+		return nil, "", &crm.Error{Code: crm.CodeTooLarge, Item: "passkey", Message: "you have reached the maximum number of passkeys: remove one that you no longer use"}
 	}
-	asked, data, err := rp.BeginRegistration(owner{who}, webauthn.WithExclusions(known.CredentialDescriptors()))
+	ceremony, data, err := rp.BeginRegistration(webauthnUser{usr}, webauthn.WithExclusions(existing.CredentialDescriptors()))
 	if err != nil {
 		return nil, "", err
 	}
-	secret, err = g.begun.begin(challenge{*data, user}, g.cfg.Now())
-	return asked, secret, err
+	secret, err = a.flows.begin(challenge{*data, user}, a.cfg.Now())
+	return ceremony, secret, err
 }
 
-// AddPasskey keeps a passkey that the browser has made for the user.
-func (g *Gate) AddPasskey(ctx context.Context, v Visitor, user crm.RecordID, secret string, made []byte, name string) error {
-	asked, err := finish[challenge](&g.begun, secret, g.cfg.Now())
+// AddPasskey verifies and stores a passkey that the browser has created for the user.
+func (a *Authenticator) AddPasskey(ctx context.Context, client Client, user crm.RecordID, secret string, responseJSON []byte, name string) error {
+	ceremony, err := takeFlow[challenge](&a.flows, secret, a.cfg.Now())
 	if err != nil {
 		return err
 	}
-	who, err := g.user(ctx, user)
+	usr, err := a.requireUser(ctx, user)
 	if err != nil {
 		return err
 	}
-	rp, err := g.relyingParty(v)
+	rp, err := a.relyingParty(client)
 	if err != nil {
 		return err
 	}
-	answer, err := protocol.ParseCredentialCreationResponseBytes(made)
-	if err != nil || asked.by != user {
-		return refusedPasskey(err)
+	response, err := protocol.ParseCredentialCreationResponseBytes(responseJSON)
+	if err != nil || ceremony.user != user {
+		return passkeyError(err)
 	}
-	key, err := rp.CreateCredential(owner{who}, asked.SessionData, answer)
+	key, err := rp.CreateCredential(webauthnUser{usr}, ceremony.SessionData, response)
 	if err != nil {
-		return refusedPasskey(err)
+		return passkeyError(err)
 	}
-	key.Attestation = webauthn.CredentialAttestation{} // which maker's it is nobody asks
+	key.Attestation = webauthn.CredentialAttestation{} // attestation is not checked, so do not store it
 	text, err := json.Marshal(key)
 	if err != nil {
 		return err
 	}
-	c := g.change(who.Email, "passkey", user)
+	c := a.newCredentialChange(usr.Email, "passkey", user)
 	c.add(Credential{Kind: "passkey", Name: name, key: passkeyID(key.ID), secret: string(text)})
-	return g.commit(ctx, c)
+	return a.commit(ctx, c)
 }

@@ -17,46 +17,47 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// How long a link lets a customer in.
+// Limits on portal sign-in links.
 const (
-	WelcomeFor = 3 * 24 * time.Hour // that of an invitation
-	LinkFor    = 15 * time.Minute   // one that he has asked for
-	maxLinks   = 5                  // that wait at once
-	maxNamed   = 5                  // customers with one e-mail address who are written to
+	PortalInvitationTTL  = 3 * 24 * time.Hour // lifetime of an invitation link
+	LinkTTL              = 15 * time.Minute   // lifetime of a link that the customer requested
+	maxUnusedLinks       = 5                  // unused links per customer
+	maxCustomersPerEmail = 5                  // customers with the same email address who receive a link
 )
 
-// PortalConfig says which customers a Portal lets in.
+// PortalConfig configures a Portal.
 type PortalConfig struct {
 	Node     Node
-	Sessions *auth.Sessions // of customers alone
+	Sessions *auth.Sessions // separate from the sessions of users
 	Keys     *auth.CustomerKeys
 
 	Passwords *auth.Passwords      // nil: auth.NewPasswords()
-	Registry  *prometheus.Registry // nil: nothing is counted
+	Registry  *prometheus.Registry // nil: no metrics
 	Now       func() time.Time
 }
 
-// A Portal is the way for customers into one node. A customer is a contact that may use it. His sessions
-// are none of a [Gate], and how he gets in is known to the node where he was invited, and to no other.
+// A Portal signs customers in to one node. A customer is a contact with portal access. Customer sessions
+// are separate from those of an [Authenticator], and customer credentials are stored only on the node that
+// issued the invitation.
 type Portal struct {
 	cfg       PortalConfig
 	passwords *auth.Passwords
-	tries     *prometheus.CounterVec // way, outcome
+	attempts  *prometheus.CounterVec // by method and outcome
 
-	addresses, accounts, asks, letters auth.Throttle
+	addressThrottle, accountThrottle, linkRequestThrottle, emailThrottle auth.Throttle
 }
 
 // NewPortal returns a Portal.
 func NewPortal(cfg PortalConfig) *Portal {
 	p := &Portal{cfg: cfg, passwords: cmp.Or(cfg.Passwords, auth.NewPasswords()),
-		tries:     meter.Counters("portal_sign_ins_total", "Tries of customers to sign in.", "way", "outcome"),
-		addresses: auth.Throttle{Burst: 30, Every: 10 * time.Second},
-		accounts:  auth.Throttle{Burst: 5, Every: 15 * time.Second},
-		asks:      auth.Throttle{Burst: 10, Every: time.Minute},
-		letters:   auth.Throttle{Burst: 3, Every: 5 * time.Minute},
+		attempts:            meter.Counters("portal_sign_ins_total", "Customer portal sign-in attempts.", "method", "outcome"),
+		addressThrottle:     auth.Throttle{Burst: 30, Every: 10 * time.Second},
+		accountThrottle:     auth.Throttle{Burst: 5, Every: 15 * time.Second},
+		linkRequestThrottle: auth.Throttle{Burst: 10, Every: time.Minute},
+		emailThrottle:       auth.Throttle{Burst: 3, Every: 5 * time.Minute},
 	}
 	if cfg.Registry != nil {
-		cfg.Registry.MustRegister(p.tries)
+		cfg.Registry.MustRegister(p.attempts)
 	}
 	return p
 }
@@ -65,20 +66,20 @@ func NewPortal(cfg PortalConfig) *Portal {
 type Customer struct {
 	ID       crm.RecordID
 	Email    string
-	Name     string // with that of the account, if he has one
-	Language string // that he wants to be written to in; "": unknown
+	Name     string // includes the account name, if any
+	Language string // preferred language for email; "" if unknown
 }
 
-// A Key lets a customer in once.
-type Key struct {
+// A Link is a single-use sign-in link for a customer.
+type Link struct {
 	Customer
-	Secret string
-	Until  time.Time
+	Secret    string
+	ExpiresAt time.Time
 }
 
-var errNoCustomer = &auth.Error{Code: auth.CodeSessionUnknown, Msg: "you are not signed in here, or not any more: sign in"}
+var errNotSignedIn = &auth.Error{Code: auth.CodeSessionUnknown, Msg: "you are not signed in, or your session has ended: sign in"}
 
-// customerOf returns who the record is, nobody if he may not use the portal.
+// customerOf converts a contact record. It returns the zero Customer if the contact has no portal access.
 func customerOf(rd *store.Reader, e *crm.Entity, r *crm.Record) (c Customer, err error) {
 	value := func(name string) crm.Value {
 		if f := e.Field(name); f != nil {
@@ -90,8 +91,8 @@ func customerOf(rd *store.Reader, e *crm.Entity, r *crm.Record) (c Customer, err
 		return c, nil
 	}
 	c = Customer{ID: r.ID, Email: value("email").Str(), Name: e.TitleOf(r), Language: value("locale").Str()}
-	if at := value("account"); !at.IsNull() {
-		account, err := rd.Title(rd.Schema().Entity("account").ID, at.Link())
+	if link := value("account"); !link.IsNull() {
+		account, err := rd.Title(rd.Schema().Entity("account").ID, link.Link())
 		if err != nil {
 			return c, err
 		}
@@ -103,18 +104,18 @@ func customerOf(rd *store.Reader, e *crm.Entity, r *crm.Record) (c Customer, err
 }
 
 func (p *Portal) read(ctx context.Context, fn func(rd *store.Reader, contacts *crm.Entity) error) error {
-	_, err := p.cfg.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err := p.cfg.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		e := rd.Schema().Entity("contact")
 		if e == nil || e.Field("portal") == nil {
-			return &crm.Error{Code: crm.CodeUnavailable, Item: "portal", Message: "not every node knows yet how customers sign in: upgrade them all"}
+			return &crm.Error{Code: crm.CodeUnavailable, Item: "portal", Message: "the customer portal is not supported by every node yet: upgrade all nodes"}
 		}
 		return fn(rd, e)
 	})
 	return err
 }
 
-// with returns the customer with the id, nobody if there is none here.
-func (p *Portal) with(ctx context.Context, id crm.RecordID) (c Customer, err error) {
+// customerByID returns the customer with that ID, or the zero Customer if this node has none.
+func (p *Portal) customerByID(ctx context.Context, id crm.RecordID) (c Customer, err error) {
 	err = p.read(ctx, func(rd *store.Reader, e *crm.Entity) error {
 		r, err := rd.Record(e.ID, id)
 		if r == nil || err != nil {
@@ -126,8 +127,8 @@ func (p *Portal) with(ctx context.Context, id crm.RecordID) (c Customer, err err
 	return c, err
 }
 
-// called returns the customers with the e-mail address, a few at most.
-func (p *Portal) called(ctx context.Context, email string) (out []Customer, err error) {
+// customersByEmail returns up to maxCustomersPerEmail customers with that email address.
+func (p *Portal) customersByEmail(ctx context.Context, email string) (out []Customer, err error) {
 	err = p.read(ctx, func(rd *store.Reader, e *crm.Entity) error {
 		for r, err := range rd.Having(e, e.Field("email"), crm.EmailValue(email)) {
 			if err != nil {
@@ -140,7 +141,7 @@ func (p *Portal) called(ctx context.Context, email string) (out []Customer, err 
 			if !c.ID.IsZero() && crm.FoldText(c.Email) == crm.FoldText(email) {
 				out = append(out, c)
 			}
-			if len(out) == maxNamed {
+			if len(out) == maxCustomersPerEmail {
 				break
 			}
 		}
@@ -149,45 +150,48 @@ func (p *Portal) called(ctx context.Context, email string) (out []Customer, err 
 	return out, err
 }
 
-// Invite returns a key for a contact who may use the portal.
-func (p *Portal) Invite(ctx context.Context, contact crm.RecordID) (Key, error) {
-	c, err := p.with(ctx, contact)
+// Invite creates an invitation link for a contact with portal access.
+func (p *Portal) Invite(ctx context.Context, contact crm.RecordID) (Link, error) {
+	c, err := p.customerByID(ctx, contact)
 	if err != nil {
-		return Key{}, err
+		return Link{}, err
 	}
 	if c.ID.IsZero() {
-		return Key{}, &crm.Error{Code: crm.CodeInvalid, Item: contact.String(), Message: "only a contact with an e-mail address who may use the portal can be invited"}
+		return Link{}, &crm.Error{Code: crm.CodeInvalid, Item: contact.String(), Message: "only a contact with an email address and portal access can be invited"}
 	}
-	return p.cut(c, WelcomeFor)
+	return p.newLink(c, PortalInvitationTTL)
 }
 
-// cut makes a key.
-func (p *Portal) cut(c Customer, good time.Duration) (Key, error) {
+// newLink creates and stores a link that is valid for ttl.
+func (p *Portal) newLink(c Customer, ttl time.Duration) (Link, error) {
 	now, secret := p.cfg.Now().UTC(), rand.Text()
-	k := Key{Customer: c, Secret: strings.ReplaceAll(c.ID.String(), "-", "") + secret, Until: now.Add(good).Truncate(time.Second)}
-	return k, p.cfg.Keys.Change(c.ID.String(), func(at *auth.CustomerKey) error {
-		at.For(c.Email)
-		maps.DeleteFunc(at.Links, func(_ string, until time.Time) bool { return !now.Before(until) })
-		for len(at.Links) >= maxLinks { // the one that ends first
-			delete(at.Links, slices.MinFunc(slices.Collect(maps.Keys(at.Links)), func(a, b string) int { return at.Links[a].Compare(at.Links[b]) }))
+	k := Link{Customer: c, Secret: strings.ReplaceAll(c.ID.String(), "-", "") + secret, ExpiresAt: now.Add(ttl).Truncate(time.Second)}
+	return k, p.cfg.Keys.Update(c.ID.String(), func(stored *auth.CustomerKey) error {
+		stored.BindEmail(c.Email)
+		maps.DeleteFunc(stored.SignInLinks, func(_ string, expiresAt time.Time) bool { return !now.Before(expiresAt) })
+		for len(stored.SignInLinks) >= maxUnusedLinks { // evict the link that expires first
+			delete(stored.SignInLinks, slices.MinFunc(slices.Collect(maps.Keys(stored.SignInLinks)), func(x, y string) int { return stored.SignInLinks[x].Compare(stored.SignInLinks[y]) }))
 		}
-		at.Links[hashSecret(secret)] = k.Until
+		stored.SignInLinks[hashSecret(secret)] = k.ExpiresAt
 		return nil
 	})
 }
 
-// Admits reports whether somebody may ask for a link from that address now.
-func (p *Portal) Admits(v Visitor) error { return throttled(&p.asks, Block(v.Address), p.cfg.Now()) }
+// ThrottleLinkRequest returns an error if the client's address has requested too many links.
+func (p *Portal) ThrottleLinkRequest(client Client) error {
+	return checkThrottle(&p.linkRequestThrottle, Subnet(client.Address), p.cfg.Now())
+}
 
-// Ask returns a key for each customer with the e-mail address: none for a stranger, nor for whom too
-// many were asked for. What it takes tells the two apart, so whoever asks must not wait for it.
-func (p *Portal) Ask(ctx context.Context, email string) (out []Key, err error) {
-	found, err := p.called(ctx, email)
-	if err != nil || len(found) == 0 || p.letters.Take(crm.FoldText(email), p.cfg.Now()) > 0 {
+// CreateLinks returns a link for each customer with that email address. It returns none if the address is
+// unknown or too many links were requested for it. Its timing reveals whether the address is known, so the
+// requester must not wait for it.
+func (p *Portal) CreateLinks(ctx context.Context, email string) (out []Link, err error) {
+	customers, err := p.customersByEmail(ctx, email)
+	if err != nil || len(customers) == 0 || p.emailThrottle.Take(crm.FoldText(email), p.cfg.Now()) > 0 {
 		return nil, err
 	}
-	for _, c := range found {
-		k, err := p.cut(c, LinkFor)
+	for _, c := range customers {
+		k, err := p.newLink(c, LinkTTL)
 		if err != nil {
 			return out, err
 		}
@@ -196,120 +200,120 @@ func (p *Portal) Ask(ctx context.Context, email string) (out []Key, err error) {
 	return out, nil
 }
 
-// An Admitted is a customer who was let in.
-type Admitted struct {
+// A PortalSignInResult is a signed-in customer with their session.
+type PortalSignInResult struct {
 	Customer
-	Secret  string // of the session: for the cookie
+	Secret  string // session secret for the cookie
 	Session auth.Session
 }
 
-// Open lets in who has a key, which is void then.
-func (p *Portal) Open(ctx context.Context, v Visitor, secret string) (a Admitted, err error) {
-	defer func() { p.count("link", err) }()
-	if err := throttled(&p.addresses, Block(v.Address), p.cfg.Now()); err != nil {
-		return a, err
+// SignInWithLink signs a customer in with the secret of a link and invalidates the link.
+func (p *Portal) SignInWithLink(ctx context.Context, client Client, secret string) (result PortalSignInResult, err error) {
+	defer func() { p.countAttempt("link", err) }()
+	if err := checkThrottle(&p.addressThrottle, Subnet(client.Address), p.cfg.Now()); err != nil {
+		return result, err
 	}
-	worn := &crm.Error{Code: crm.CodeUnauthorized, Item: "link", Message: "this link was used, or is too old: ask for a new one"}
-	const digits = 32
-	if len(secret) <= digits {
-		return a, worn
+	errInvalidLink := &crm.Error{Code: crm.CodeUnauthorized, Item: "link", Message: "this link has expired or was already used: request a new one"}
+	const idLength = 32
+	if len(secret) <= idLength {
+		return result, errInvalidLink
 	}
-	id, wrong := crm.ParseRecordID(secret[:8] + "-" + secret[8:12] + "-" + secret[12:16] + "-" + secret[16:20] + "-" + secret[20:digits])
-	if wrong != nil {
-		return a, worn
+	id, parseErr := crm.ParseRecordID(secret[:8] + "-" + secret[8:12] + "-" + secret[12:16] + "-" + secret[16:20] + "-" + secret[20:idLength])
+	if parseErr != nil {
+		return result, errInvalidLink
 	}
-	if a.Customer, err = p.with(ctx, id); err != nil || a.ID.IsZero() {
-		return Admitted{}, orElse(err, worn)
+	if result.Customer, err = p.customerByID(ctx, id); err != nil || result.ID.IsZero() {
+		return PortalSignInResult{}, errOr(err, errInvalidLink)
 	}
-	if k, err := p.cfg.Keys.Get(id.String()); err != nil || len(k.Links) == 0 { // strangers make no files
-		return Admitted{}, orElse(err, worn)
+	if k, err := p.cfg.Keys.Get(id.String()); err != nil || len(k.SignInLinks) == 0 { // check first, so that Keys.Update does not create a file for an invalid link
+		return PortalSignInResult{}, errOr(err, errInvalidLink)
 	}
-	err = p.cfg.Keys.Change(id.String(), func(at *auth.CustomerKey) error {
-		until, ok := at.Links[hashSecret(secret[digits:])]
-		if !ok || !p.cfg.Now().Before(until) || at.Email != a.Email {
-			return worn
+	err = p.cfg.Keys.Update(id.String(), func(stored *auth.CustomerKey) error {
+		expiresAt, ok := stored.SignInLinks[hashSecret(secret[idLength:])]
+		if !ok || !p.cfg.Now().Before(expiresAt) || stored.Email != result.Email {
+			return errInvalidLink
 		}
-		delete(at.Links, hashSecret(secret[digits:]))
+		delete(stored.SignInLinks, hashSecret(secret[idLength:]))
 		return nil
 	})
 	if err != nil {
-		return Admitted{Customer: a.Customer}, err
+		return PortalSignInResult{Customer: result.Customer}, err
 	}
-	p.addresses.Return(Block(v.Address), p.cfg.Now())
-	return p.admit(v, a.Customer, "link")
+	p.addressThrottle.Refund(Subnet(client.Address), p.cfg.Now())
+	return p.startSession(client, result.Customer, "link")
 }
 
-func orElse(err error, other *crm.Error) error {
+func errOr(err error, fallback *crm.Error) error {
 	if err != nil {
 		return err
 	}
-	return other
+	return fallback
 }
 
-// Enter lets in who knows the e-mail address and the password of a customer. Of several with one address
-// it is who has set his last.
-func (p *Portal) Enter(ctx context.Context, v Visitor, email, password string) (a Admitted, err error) {
-	defer func() { p.count("password", err) }()
+// SignIn signs a customer in with an email address and password. If several customers share the address,
+// it uses the one whose password was set most recently.
+func (p *Portal) SignIn(ctx context.Context, client Client, email, password string) (result PortalSignInResult, err error) {
+	defer func() { p.countAttempt("password", err) }()
 	now := p.cfg.Now()
-	here, account := Block(v.Address), crm.FoldText(email)
-	if err := throttled(&p.addresses, here, now); err != nil {
-		return a, err
+	subnet, account := Subnet(client.Address), crm.FoldText(email)
+	if err := checkThrottle(&p.addressThrottle, subnet, now); err != nil {
+		return result, err
 	}
-	if err := throttled(&p.accounts, account, now); err != nil { // a link lets in all the same
-		return a, err
+	if err := checkThrottle(&p.accountThrottle, account, now); err != nil { // sign-in links still work while the account is throttled
+		return result, err
 	}
-	found, err := p.called(ctx, email)
+	customers, err := p.customersByEmail(ctx, email)
 	if err != nil {
-		return a, err
+		return result, err
 	}
 	var key auth.CustomerKey
-	for _, c := range found {
+	for _, c := range customers {
 		k, err := p.cfg.Keys.Get(c.ID.String())
 		if err != nil {
-			return a, err
+			return result, err
 		}
-		if k.Password != "" && k.Email == c.Email && !k.Set.Before(key.Set) {
-			a.Customer, key = c, k
+		if k.Password != "" && k.Email == c.Email && !k.PasswordSetAt.Before(key.PasswordSetAt) {
+			result.Customer, key = c, k
 		}
 	}
 	ok, _, err := p.passwords.Check(ctx, password, key.Password)
 	if err != nil {
-		return a, err
+		return result, err
 	}
 	if !ok {
-		return a, &crm.Error{Code: crm.CodeUnauthorized, Item: "sign in", Message: "the e-mail address or the password is wrong"}
+		return result, &crm.Error{Code: crm.CodeUnauthorized, Item: "sign in", Message: "incorrect email address or password"}
 	}
-	p.addresses.Return(here, p.cfg.Now())
-	p.accounts.Forget(account)
-	return p.admit(v, a.Customer, "password")
+	p.addressThrottle.Refund(subnet, p.cfg.Now())
+	p.accountThrottle.Reset(account)
+	return p.startSession(client, result.Customer, "password")
 }
 
-func (p *Portal) admit(v Visitor, c Customer, way string) (a Admitted, err error) {
-	a.Customer = c
-	a.Secret, a.Session, err = p.cfg.Sessions.Begin(auth.Session{User: c.ID.String(), Actor: c.Email, Way: way, Address: v.Address,
-		Agent: strings.ToValidUTF8(v.Agent, ""), Confirmed: p.cfg.Now().UTC()}, p.cfg.Now())
-	return a, err
+func (p *Portal) startSession(client Client, c Customer, method string) (result PortalSignInResult, err error) {
+	result.Customer = c
+	result.Secret, result.Session, err = p.cfg.Sessions.Begin(auth.Session{User: c.ID.String(), Actor: c.Email, Method: method, Address: client.Address,
+		UserAgent: strings.ToValidUTF8(client.UserAgent, ""), AuthenticatedAt: p.cfg.Now().UTC()}, p.cfg.Now())
+	return result, err
 }
 
-// SetPassword gives a customer who is signed in another password, and signs him out everywhere else.
+// SetPassword changes the password of a signed-in customer and ends their other sessions.
 func (p *Portal) SetPassword(ctx context.Context, s auth.Session, password string) error {
 	id, err := crm.ParseRecordID(s.User)
 	if err != nil {
 		return err
 	}
-	c, err := p.with(ctx, id)
+	c, err := p.customerByID(ctx, id)
 	if err != nil || c.ID.IsZero() {
-		return orElse(err, &crm.Error{Code: crm.CodeNotFound, Item: s.User, Message: "there is no such customer any more"})
+		return errOr(err, &crm.Error{Code: crm.CodeNotFound, Item: s.User, Message: "the customer no longer exists"})
 	}
-	if err := auth.CheckPassword(password, c.Name, c.Email); err != nil {
+	if err := auth.ValidateNewPassword(password, c.Name, c.Email); err != nil {
 		return err
 	}
 	hash, err := p.passwords.Hash(ctx, password)
 	if err != nil {
 		return err
 	}
-	if err := p.cfg.Keys.Change(s.User, func(at *auth.CustomerKey) error {
-		at.Email, at.Password, at.Set, at.Links = c.Email, hash, p.cfg.Now().UTC(), nil
+	if err := p.cfg.Keys.Update(s.User, func(stored *auth.CustomerKey) error {
+		stored.Email, stored.Password, stored.PasswordSetAt, stored.SignInLinks = c.Email, hash, p.cfg.Now().UTC(), nil
 		return nil
 	}); err != nil {
 		return err
@@ -318,10 +322,11 @@ func (p *Portal) SetPassword(ctx context.Context, s auth.Session, password strin
 	return err
 }
 
-// Who returns the customer of a session, who has done something or only listens. The error says why
-// there is none: a contact that was deleted or merged, or may not use the portal any more, is out at once.
-func (p *Portal) Who(ctx context.Context, secret string, done bool) (Customer, auth.Session, error) {
-	s, err := p.cfg.Sessions.Find(secret, done, p.cfg.Now())
+// LookupSession returns the customer and the session for a session secret. active is true for user
+// activity and false for background requests. The error explains why there is no valid session. A contact
+// who is deleted, merged or loses portal access is signed out immediately.
+func (p *Portal) LookupSession(ctx context.Context, secret string, active bool) (Customer, auth.Session, error) {
+	s, err := p.cfg.Sessions.Find(secret, active, p.cfg.Now())
 	if err != nil {
 		return Customer{}, s, err
 	}
@@ -329,49 +334,49 @@ func (p *Portal) Who(ctx context.Context, secret string, done bool) (Customer, a
 	if err != nil {
 		return Customer{}, s, err
 	}
-	c, err := p.with(ctx, id)
+	c, err := p.customerByID(ctx, id)
 	if err == nil && c.ID.IsZero() {
-		if err = p.Forget(s.User); err == nil {
-			err = errNoCustomer
+		if err = p.Revoke(s.User); err == nil {
+			err = errNotSignedIn
 		}
 	}
-	if err == nil && c.Email != s.Actor { // an address that was mended may have let in a stranger
-		if err = p.Leave(s.ID); err == nil {
-			err = errNoCustomer
+	if err == nil && c.Email != s.Actor { // the email address has changed; the old one may have been a mistake and belong to someone else
+		if err = p.EndSession(s.ID); err == nil {
+			err = errNotSignedIn
 		}
 	}
 	return c, s, err
 }
 
-// Forget takes away all by which somebody got in.
-func (p *Portal) Forget(id string) error {
+// Revoke ends a customer's sessions and deletes their password and links.
+func (p *Portal) Revoke(id string) error {
 	if _, err := p.cfg.Sessions.End(func(s auth.Session) bool { return s.User == id }, p.cfg.Now()); err != nil {
 		return err
 	}
-	return p.cfg.Keys.Drop(id)
+	return p.cfg.Keys.Delete(id)
 }
 
-// Leave ends a session.
-func (p *Portal) Leave(id string) error {
+// EndSession ends a session.
+func (p *Portal) EndSession(id string) error {
 	_, err := p.cfg.Sessions.End(func(s auth.Session) bool { return s.ID == id }, p.cfg.Now())
 	return err
 }
 
-// Sweep forgets who is no customer any more.
-func (p *Portal) Sweep(ctx context.Context) error {
+// RevokeFormerCustomers revokes the credentials of contacts who are no longer customers.
+func (p *Portal) RevokeFormerCustomers(ctx context.Context) error {
 	ids, err := p.cfg.Keys.Customers()
 	if err != nil {
 		return err
 	}
 	for _, text := range ids {
 		var c Customer
-		if id, wrong := crm.ParseRecordID(text); wrong == nil {
-			if c, err = p.with(ctx, id); err != nil {
+		if id, parseErr := crm.ParseRecordID(text); parseErr == nil {
+			if c, err = p.customerByID(ctx, id); err != nil {
 				return err
 			}
 		}
 		if c.ID.IsZero() {
-			if err := p.Forget(text); err != nil {
+			if err := p.Revoke(text); err != nil {
 				return err
 			}
 		}
@@ -379,10 +384,10 @@ func (p *Portal) Sweep(ctx context.Context) error {
 	return nil
 }
 
-func (p *Portal) count(way string, err error) {
-	outcome := "in"
+func (p *Portal) countAttempt(method string, err error) {
+	outcome := "success"
 	if err != nil {
 		outcome = string(crm.CodeOf(err))
 	}
-	p.tries.WithLabelValues(way, outcome).Inc()
+	p.attempts.WithLabelValues(method, outcome).Inc()
 }

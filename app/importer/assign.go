@@ -7,70 +7,70 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Assignments are fields of one record as people type them: "name=Acme",
+// Assignments are field values for one record in command-line form: "name=Acme",
 // "billing_address.city=Oslo", "tags=a,b", "account.external_id=ACME".
 type Assignments struct {
-	d *draft
+	draft *draft
 }
 
-// ParseAssignments reads assignments of an entity.
+// ParseAssignments parses FIELD=VALUE arguments for an entity.
 func ParseAssignments(schema *crm.Schema, e *crm.Entity, args []string) (*Assignments, error) {
 	m := &mapping{schema: schema, entity: e}
-	given := map[string]bool{}
+	assigned := map[string]bool{}
 	for _, arg := range args {
 		path, text, ok := strings.Cut(arg, "=")
 		if !ok {
-			return nil, misuse(arg, "want FIELD=VALUE")
+			return nil, usageError(arg, "want FIELD=VALUE")
 		}
-		if given[path] {
-			return nil, misuse(arg, "%s is given twice", path)
+		if assigned[path] {
+			return nil, usageError(arg, "%s is given twice", path)
 		}
-		given[path] = true
+		assigned[path] = true
 		if f := e.Field(path); f != nil && f.Kind == crm.Choices {
 			text = strings.ReplaceAll(text, ",", ";")
 		}
-		if err := m.addSet(api.ImportSpec{Set: []string{path + "=" + text}}); err != nil {
+		if err := m.addConstants(api.ImportSpec{Set: []string{path + "=" + text}}); err != nil {
 			return nil, err
 		}
 	}
-	if err := m.settleBranches(); err != nil {
+	if err := m.chooseLinkKeys(); err != nil {
 		return nil, err
 	}
 	d := &draft{values: map[*crm.Field]crm.Value{}}
-	for _, c := range m.set {
-		if err := d.put(c.target, c.text, importForm{}); err != nil {
+	for _, c := range m.constants {
+		if err := d.put(c.target, c.text, cellOptions{}); err != nil {
 			return nil, err
 		}
 	}
 	return &Assignments{d}, nil
 }
 
-// EachLink calls find for each link that names its record by another field than the id:
-// link.by is value. What find returns is assigned.
-func (a *Assignments) EachLink(find func(link, by *crm.Field, value crm.Value) (crm.RecordID, error)) error {
-	for _, l := range a.d.links {
-		id, err := find(l.field, l.by, l.value)
+// ResolveLinks resolves the links that identify their target by a field other than the id. find must
+// return the id of the target whose lookupField has the given value.
+func (a *Assignments) ResolveLinks(find func(link, lookupField *crm.Field, value crm.Value) (crm.RecordID, error)) error {
+	for _, l := range a.draft.links {
+		id, err := find(l.field, l.lookupField, l.value)
 		if err != nil {
 			return err
 		}
-		a.d.values[l.field] = crm.LinkValue(id)
+		a.draft.values[l.field] = crm.LinkValue(id)
 	}
 	return nil
 }
 
-// Values returns what is assigned. The parts of an address are laid over the address
-// that the record has, of which was returns the values.
-func (a *Assignments) Values(was func(*crm.Field) (crm.Value, error)) (map[*crm.Field]crm.Value, error) {
-	for f, list := range a.d.address {
-		v, err := was(f)
+// Values returns the assigned values. Address parts are merged into the record's current address, which is
+// obtained by calling currentValue.
+func (a *Assignments) Values(currentValue func(*crm.Field) (crm.Value, error)) (map[*crm.Field]crm.Value, error) {
+	for f, list := range a.draft.address {
+		v, err := currentValue(f)
 		if err != nil {
 			return nil, err
 		}
-		is := crm.AddressValue(merge(v.Address(), list))
-		if err := f.CheckEntered(is); err != nil {
+		address := crm.AddressValue(mergeAddress(v.Address(), list))
+		if err := f.CheckInput(address); err != nil {
 			return nil, err
 		}
-		a.d.values[f] = is
+		a.draft.values[f] = address
 	}
-	return a.d.values, nil
+	return a.draft.values, nil
 }

@@ -11,57 +11,57 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Bounds of one Mutation of an import. crm.MaxMutation is never met but by a single row.
+// Limits on one mutation of an import. Only a single oversized row can reach crm.MaxMutation.
 const (
-	mutationRows  = 100 // or a few more, not to part the lines of an order
+	mutationRows  = 100 // may be exceeded to keep an order's lines together
 	mutationBytes = 40 << 10
-	inFlight      = 10 // Mutations; while the node writes them others wait with their edits
+	maxInFlight   = 10 // concurrent mutations; limited because they delay users' edits
 )
 
-// A step is the op that a row, or a link of rows, comes to.
+// A step is the op for one row, or for one record created for a link.
 type step struct {
-	it    *item // nil: of a link
-	made  *made
-	edit  Edit
-	seen  crm.Token   // of a change
-	cells []crm.Input // of a creation
-	seq   crm.Seq     // of its Mutation, once that is committed and while it is unconfirmed
+	item      *item // nil if the step creates a link target
+	newTarget *newTarget
+	edit      Edit
+	version   crm.Version // for an update
+	cells     []crm.Input // for a create
+	seq       crm.Seq     // sequence number of its mutation if the masters have not confirmed it; otherwise 0
 }
 
 func (s *step) op() crm.Op {
 	op := crm.Op{Kind: crm.OpCreate, Entity: s.edit.Entity, Record: s.edit.Record, Cells: s.cells}
 	if s.edit.Changes != nil {
-		op.Kind, op.Seen = crm.OpPatch, s.seen
+		op.Kind, op.BaseVersion = crm.OpPatch, s.version
 		for _, c := range s.edit.Changes {
-			op.Cells = append(op.Cells, crm.Input{Field: c.Field, Value: c.Is})
+			op.Cells = append(op.Cells, crm.Input{Field: c.Field, Value: c.New})
 		}
 	}
 	return op
 }
 
-// size is about how many bytes the op takes.
+// size estimates the encoded size of the op in bytes.
 func (s *step) size() int {
-	var room [256]byte
+	var scratch [256]byte
 	n := 24
 	for _, c := range s.cells {
-		n += 2 + len(crm.AppendValue(room[:0], c.Value))
+		n += 2 + len(crm.AppendValue(scratch[:0], c.Value))
 	}
 	for _, c := range s.edit.Changes {
-		n += 2 + len(crm.AppendValue(room[:0], c.Is))
+		n += 2 + len(crm.AppendValue(scratch[:0], c.New))
 	}
 	return n
 }
 
-// commit makes the edits, in Mutations of bounded size that are under way at once, so
-// that the node writes them together. Where it numbers the records itself they go one
-// after the other, because people expect numbers in the order of the file.
+// commit applies the steps in concurrent mutations of bounded size, so that the node can group their
+// writes. Records that the node numbers automatically are committed sequentially, because users expect the
+// numbers to follow the file's order.
 func (r *runner) commit(ctx context.Context, steps []*step) error {
 	if len(steps) == 0 {
 		return nil
 	}
-	if r.Dry {
+	if r.DryRun {
 		for _, s := range steps {
-			r.took(s)
+			r.markAccepted(s)
 		}
 		return nil
 	}
@@ -71,19 +71,19 @@ func (r *runner) commit(ctx context.Context, steps []*step) error {
 			edits = append(edits, s.edit)
 		}
 	}
-	if err := r.log(edits); err != nil {
+	if err := r.logEdits(edits); err != nil {
 		return err
 	}
 	rows := mutationRows
 	if r.Retry != nil {
 		rows = 1
 	}
-	g, sending := errgroup.WithContext(ctx)
-	g.SetLimit(inFlight)
-	for _, some := range r.bundles(steps) {
+	g, groupCtx := errgroup.WithContext(ctx)
+	g.SetLimit(maxInFlight)
+	for _, group := range r.groupSteps(steps) {
 		g.Go(func() error {
-			for part := range slices.Chunk(some, rows) {
-				if err := r.sendAll(sending, part); err != nil {
+			for chunk := range slices.Chunk(group, rows) {
+				if err := r.sendAll(groupCtx, chunk); err != nil {
 					return err
 				}
 			}
@@ -93,18 +93,19 @@ func (r *runner) commit(ctx context.Context, steps []*step) error {
 	if err := g.Wait(); err != nil || r.Retry == nil {
 		return err
 	}
-	return r.confirm(ctx, steps)
+	return r.awaitOutcomes(ctx, steps)
 }
 
-// confirm waits for the outcomes of steps that each have a Mutation of their own.
-func (r *runner) confirm(ctx context.Context, steps []*step) error {
+// awaitOutcomes waits for the masters' outcomes of steps that were each sent in a separate mutation, and
+// handles the steps that they rejected or parked.
+func (r *runner) awaitOutcomes(ctx context.Context, steps []*step) error {
 	for _, s := range steps {
 		if s.seq == 0 {
 			continue
 		}
-		o, err := Outcome(ctx, r.Node, s.seq)
-		if why := outcomeError(o); err == nil && why != nil {
-			err = r.refused(ctx, s, why)
+		o, err := AwaitOutcome(ctx, r.Node, s.seq)
+		if refusalErr := outcomeError(o); err == nil && refusalErr != nil {
+			err = r.handleRefusal(ctx, s, refusalErr)
 		}
 		if err != nil {
 			return err
@@ -113,17 +114,17 @@ func (r *runner) confirm(ctx context.Context, steps []*step) error {
 	return nil
 }
 
-// bundles cuts the steps into what may be under way at once: those of one entity, in
-// their order, that make one Mutation, or more if the node numbers their records. The
-// lines of an order stay together where they can: Mutations that share a record have to
-// be folded together at the branch, until the masters have decided them.
-func (r *runner) bundles(steps []*step) (out [][]*step) {
+// groupSteps splits the steps into groups that can be sent concurrently. Each group holds consecutive
+// steps of one entity. It is sized for one mutation, except that records that need a document number all
+// go into one group. An order's lines stay in one group where possible, because pending mutations that
+// change the same record must be rebased together.
+func (r *runner) groupSteps(steps []*step) (out [][]*step) {
 	for len(steps) > 0 {
-		e := r.m.schema.EntityByID(steps[0].edit.Entity)
-		ordered, n, size, end := numbered(e, steps), 0, 0, 0
+		e := r.mapping.schema.EntityByID(steps[0].edit.Entity)
+		ordered, n, size, end := needsNumbering(e, steps), 0, 0, 0
 		for n < len(steps) && steps[n].edit.Entity == e.ID && (ordered || n < 3*mutationRows && size < mutationBytes) {
 			size += steps[n].size()
-			if n++; n == len(steps) || steps[n-1].parent(e) != steps[n].parent(e) {
+			if n++; n == len(steps) || steps[n-1].ownerID(e) != steps[n].ownerID(e) {
 				end = n
 			}
 			if !ordered && end >= mutationRows {
@@ -138,8 +139,9 @@ func (r *runner) bundles(steps []*step) (out [][]*step) {
 	return out
 }
 
-// parent returns the record that a new one belongs to, zero if it has none.
-func (s *step) parent(e *crm.Entity) crm.RecordID {
+// ownerID returns the id of the parent that owns the record being created, such as the order of an order
+// line. If there is no such parent, it returns the id of the step's own record.
+func (s *step) ownerID(e *crm.Entity) crm.RecordID {
 	f := e.Field(e.Parent)
 	i := slices.IndexFunc(s.cells, func(c crm.Input) bool { return f != nil && e.Owned && c.Field == f.ID })
 	if i < 0 {
@@ -148,17 +150,17 @@ func (s *step) parent(e *crm.Entity) crm.RecordID {
 	return s.cells[i].Value.Link()
 }
 
-func (r *runner) log(edits []Edit) error {
+func (r *runner) logEdits(edits []Edit) error {
 	if len(edits) == 0 {
 		return nil
 	}
-	r.logging.Lock()
-	defer r.logging.Unlock()
+	r.logMu.Lock()
+	defer r.logMu.Unlock()
 	return r.Log(edits)
 }
 
-// numbered reports whether the node gives one of the records its number.
-func numbered(e *crm.Entity, steps []*step) bool {
+// needsNumbering reports whether the node will assign a document number to any of the records.
+func needsNumbering(e *crm.Entity, steps []*step) bool {
 	return slices.ContainsFunc(e.Fields, func(f *crm.Field) bool {
 		return f.Series != "" && slices.ContainsFunc(steps, func(s *step) bool {
 			return s.edit.Entity == e.ID && s.edit.Changes == nil && !slices.ContainsFunc(s.cells, func(c crm.Input) bool { return c.Field == f.ID })
@@ -166,10 +168,11 @@ func numbered(e *crm.Entity, steps []*step) bool {
 	})
 }
 
-// sendAll sends the steps as one Mutation, or in parts if some are refused.
+// sendAll sends the steps as one mutation. If that is refused, it retries each half to isolate the steps
+// at fault.
 func (r *runner) sendAll(ctx context.Context, steps []*step) error {
-	return settle(steps, func(steps []*step) error {
-		req := crm.Request{Actor: r.Actor, Intent: r.m.schema.EntityByID(steps[0].edit.Entity).Name + ".import", Ops: make([]crm.Op, len(steps))}
+	return bisect(steps, func(steps []*step) error {
+		req := crm.Request{Actor: r.Actor, Intent: r.mapping.schema.EntityByID(steps[0].edit.Entity).Name + ".import", Ops: make([]crm.Op, len(steps))}
 		for i, s := range steps {
 			req.Ops[i] = s.op()
 		}
@@ -177,71 +180,70 @@ func (r *runner) sendAll(ctx context.Context, steps []*step) error {
 		if err == nil {
 			for _, s := range steps {
 				s.seq = seq
-				r.took(s)
+				r.markAccepted(s)
 			}
 		}
 		return err
-	}, func(s *step, err error) error { return r.refused(ctx, s, err) })
+	}, func(s *step, err error) error { return r.handleRefusal(ctx, s, err) })
 }
 
-// took records that the node has taken a step.
-func (r *runner) took(s *step) {
+// markAccepted records that the node accepted a step.
+func (r *runner) markAccepted(s *step) {
 	var seqs []crm.Seq
 	if s.seq != 0 {
 		seqs = []crm.Seq{s.seq}
 	}
-	if s.made != nil {
-		s.made.err, s.made.seqs = nil, seqs
+	if s.newTarget != nil {
+		s.newTarget.err, s.newTarget.seqs = nil, seqs
 		return
 	}
-	s.it.fate, s.it.record, s.it.seqs = Updated, s.edit.Record, append(s.it.seqs, seqs...)
+	s.item.outcome, s.item.record, s.item.seqs = Updated, s.edit.Record, append(s.item.seqs, seqs...)
 	if s.edit.Changes == nil {
-		s.it.fate = Created
+		s.item.outcome = Created
 	}
 }
 
-// refused settles a step that was refused alone. A creation that somebody else has
-// made meanwhile is looked at once more.
-func (r *runner) refused(ctx context.Context, s *step, why error) error {
-	if s.made != nil {
-		s.made.err = why
+// handleRefusal handles a step that was refused on its own. If a create failed because the record was
+// created concurrently, the row is planned again as an update.
+func (r *runner) handleRefusal(ctx context.Context, s *step, refusalErr error) error {
+	if s.newTarget != nil {
+		s.newTarget.err = refusalErr
 		return nil
 	}
-	bad := r.m.rowError(s.it.d.row, -1, why)
-	if crm.CodeOf(why) != crm.CodeExists || s.edit.Changes != nil || s.it.have != nil {
-		s.it.bad = bad
+	rowErr := r.mapping.rowError(s.item.draft.row, -1, refusalErr)
+	if crm.CodeOf(refusalErr) != crm.CodeExists || s.edit.Changes != nil || s.item.existing != nil {
+		s.item.err = rowErr
 		return nil
 	}
-	_, err := r.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err := r.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		rec, err := rd.Record(s.edit.Entity, s.edit.Record)
 		if rec != nil && !rec.Deleted {
-			s.it.have = newCurrent(rd, rec)
+			s.item.existing = newExistingRecord(rd, rec)
 		} else if rec != nil {
-			bad = r.m.rowError(s.it.d.row, -1, gone(r.m.entity, rec))
+			rowErr = r.mapping.rowError(s.item.draft.row, -1, deletedError(r.mapping.entity, rec))
 		} else {
-			bad = &rowError{line: bad.line, code: crm.CodeExists, of: r.keyName(), text: "a record with this key exists where you cannot see it, such as in another territory; use another key, or ask an administrator"}
+			rowErr = &rowError{line: rowErr.line, code: crm.CodeExists, subject: r.keyName(), text: "a record with this key exists where you cannot see it, such as in another territory; use another key, or ask an administrator"}
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if s.it.have == nil {
-		s.it.bad = bad
+	if s.item.existing == nil {
+		s.item.err = rowErr
 		return nil
 	}
-	if again := r.plan(s.it); again != nil {
-		return r.commit(ctx, []*step{again})
+	if updateStep := r.planStep(s.item); updateStep != nil {
+		return r.commit(ctx, []*step{updateStep})
 	}
 	return nil
 }
 
-// ofOneRow reports whether an error says something of a row, rather than of the node
-// or the way to it.
-func ofOneRow(code crm.Code) bool {
+// isRowError reports whether an error is about a row, rather than about the node or the connection.
+func isRowError(code crm.Code) bool {
 	switch code {
 	case "", crm.CodeUnavailable, crm.CodeTimeout, crm.CodeUnauthorized, crm.CodeNoLeader, crm.CodeStale, crm.CodeDiskFull, crm.CodeUnsynced,
-		crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved, crm.CodeCorrupt, crm.CodeFormat, crm.CodeLocked, crm.CodeInternal, crm.CodeLeaseOver, crm.CodeLeaseLocked, audit.CodeUnavailable:
+		crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved, crm.CodeCorrupt, crm.CodeFormat, crm.CodeLocked, crm.CodeInternal, crm.CodeLeaseExpired, crm.CodeLeaseLocked, audit.CodeUnavailable:
 		return false
 	}
 	return true

@@ -17,17 +17,18 @@ var ErrOffline = errors.New("the node is offline")
 // A Tentative is the result of a row, or of a record created for a link, that the masters have
 // yet to confirm.
 type Tentative struct {
-	Line   int // of the row; 0: a record created for a link
+	Line   int // the row's line; 0 for a record created for a link
 	Entity crm.EntityID
 	Record crm.RecordID
-	Key    crm.FieldID // that identifies the row; 0: none
-	Counts api.Counts  // what it added to the counts of the import, apart from Pending
-	Seqs   []crm.Seq   // the Mutations that it depends on; none: the row was deferred, and is always retried
-	Merged bool        // set by Unconfirmed: the masters merged the new record into a duplicate
+	Key    crm.FieldID   // the field that identifies the row; 0 if there is none
+	Counts api.JobCounts // its contribution to the import's counts, excluding Pending
+	Seqs   []crm.Seq     // the mutations that it depends on; empty for a deferred row, which is always retried
+	Merged bool          // set by Unconfirmed: the masters merged the new record into a duplicate
 }
 
-// Unconfirmed returns the results that the outcomes of their Mutations do not confirm. It waits for
-// outcomes while the node is connected, and returns ErrOffline otherwise.
+// Unconfirmed returns the results in list that the second pass must revisit: rows that were deferred,
+// rejected, parked or merged into a duplicate, and records that were created without their key. It waits
+// for outcomes while the node is connected, and returns ErrOffline otherwise.
 func Unconfirmed(ctx context.Context, n Node, list []Tentative) (out []Tentative, err error) {
 	outcomes := map[crm.Seq]crm.Outcome{}
 	for _, t := range list {
@@ -35,28 +36,28 @@ func Unconfirmed(ctx context.Context, n Node, list []Tentative) (out []Tentative
 			if _, ok := outcomes[seq]; ok {
 				continue
 			}
-			if outcomes[seq], err = Outcome(ctx, n, seq); err != nil {
+			if outcomes[seq], err = AwaitOutcome(ctx, n, seq); err != nil {
 				return nil, err
 			}
 		}
 	}
-	_, err = n.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err = n.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		for _, t := range list {
 			rejected, parked := len(t.Seqs) == 0, false
 			for _, seq := range t.Seqs {
-				rejected, parked = rejected || !outcomes[seq].Stands(), parked || outcomes[seq].Kind == crm.Parked
+				rejected, parked = rejected || !outcomes[seq].Applied(), parked || outcomes[seq].Kind == crm.Parked
 			}
-			// An outcome does not say what became of each op, but the record of a creation does.
+			// An outcome has no per-op results, so check the created record instead.
 			if !rejected && t.Counts.Created+t.Counts.Linked > 0 {
 				rec, err := rd.Record(t.Entity, t.Record)
 				if err != nil {
 					return err
 				}
-				into, err := mergedInto(rd, t.Entity, t.Record, rec)
+				survivor, err := mergedInto(rd, t.Entity, t.Record, rec)
 				if err != nil {
 					return err
 				}
-				rejected, parked, t.Merged = parked && rec == nil || lostKey(rec, t.Key), false, into != nil
+				rejected, parked, t.Merged = parked && rec == nil || keyWasDropped(rec, t.Key), false, survivor != nil
 			}
 			if rejected || parked || t.Merged {
 				out = append(out, t)
@@ -67,8 +68,8 @@ func Unconfirmed(ctx context.Context, n Node, list []Tentative) (out []Tentative
 	return out, err
 }
 
-// mergedInto returns the record into which the one with that id was merged, or nil. rec is what
-// the reader shows for the id, and may be nil.
+// mergedInto returns the record that id was merged into, or nil. rec is the result of reading id from rd,
+// and may be nil.
 func mergedInto(rd *store.Reader, e crm.EntityID, id crm.RecordID, rec *crm.Record) (*crm.Record, error) {
 	if rec != nil && !rec.Deleted {
 		return nil, nil
@@ -76,9 +77,9 @@ func mergedInto(rd *store.Reader, e crm.EntityID, id crm.RecordID, rec *crm.Reco
 	return crm.Survivor(rd.Record, e, id)
 }
 
-// lostKey reports whether the masters created a record without its key, as they do if a record in
+// keyWasDropped reports whether the masters created a record without its key, as they do if a record in
 // another territory has that key. rec may be nil.
-func lostKey(rec *crm.Record, key crm.FieldID) bool {
+func keyWasDropped(rec *crm.Record, key crm.FieldID) bool {
 	if rec == nil || rec.Deleted {
 		return false
 	}
@@ -86,23 +87,23 @@ func lostKey(rec *crm.Record, key crm.FieldID) bool {
 	return cell != nil && created != nil && cell.Value.IsNull() && cell.Stamp == created.Stamp
 }
 
-// connectionCheck is how often a wait for an outcome checks that the node is still connected.
-const connectionCheck = 250 * time.Millisecond
+// connectionCheckInterval is how often a wait for an outcome checks that the node is still connected.
+const connectionCheckInterval = 250 * time.Millisecond
 
-// Outcome returns the outcome of one of the node's Mutations. It waits while the node is
-// connected, and returns ErrOffline otherwise.
-func Outcome(ctx context.Context, n Node, seq crm.Seq) (crm.Outcome, error) {
+// AwaitOutcome returns the outcome of one of the node's mutations. It waits while the node is connected,
+// and returns ErrOffline if the node is offline and the outcome is not known.
+func AwaitOutcome(ctx context.Context, n Node, seq crm.Seq) (crm.Outcome, error) {
 	for {
 		f, err := freshness(ctx, n)
 		if err != nil {
 			return crm.Outcome{}, err
 		}
-		timeout := connectionCheck
+		timeout := connectionCheckInterval
 		if !f.Connected {
 			timeout = 0
 		}
-		wait, cancel := context.WithTimeout(ctx, timeout)
-		o, err := n.Await(wait, seq)
+		waitCtx, cancel := context.WithTimeout(ctx, timeout)
+		o, err := n.Await(waitCtx, seq)
 		cancel()
 		switch {
 		case crm.CodeOf(err) != crm.CodeTimeout || ctx.Err() != nil:
@@ -114,17 +115,17 @@ func Outcome(ctx context.Context, n Node, seq crm.Seq) (crm.Outcome, error) {
 }
 
 func freshness(ctx context.Context, n Node) (crm.Freshness, error) {
-	return n.Read(ctx, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
+	return n.Read(ctx, crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil })
 }
 
-// submit commits a request. It returns the number of the Mutation if its outcome is open, parked
-// or merged, and 0 if it is known to be stored as sent.
+// submit commits a request. It returns 0 if the masters have already accepted the mutation unchanged. If
+// the outcome is pending, parked or merged, it returns the mutation's sequence number.
 func submit(ctx context.Context, n Node, req crm.Request) (crm.Seq, error) {
 	receipt, err := n.Commit(ctx, req)
 	switch o := receipt.Outcome; {
 	case err != nil:
 		return 0, err
-	case o != nil && !o.Stands():
+	case o != nil && !o.Applied():
 		return 0, outcomeError(*o)
 	case o != nil && o.Kind == crm.Accepted:
 		return 0, nil
@@ -132,7 +133,7 @@ func submit(ctx context.Context, n Node, req crm.Request) (crm.Seq, error) {
 	return receipt.Seq, nil
 }
 
-// outcomeError returns why a Mutation is not stored in full, nil if it is.
+// outcomeError returns why a mutation was not fully applied, or nil if it was.
 func outcomeError(o crm.Outcome) error {
 	if o.Kind != crm.Rejected && o.Kind != crm.Parked {
 		return nil
@@ -140,12 +141,13 @@ func outcomeError(o crm.Outcome) error {
 	return &crm.Error{Code: o.Code, Message: o.Message}
 }
 
-// pendingSeqs returns the undecided Mutations that have set values of a record, which may be nil.
-func (c *current) pendingSeqs() (seqs []crm.Seq) {
-	if c == nil {
+// pendingSeqs returns the sequence numbers of the pending mutations that set values of the record. The
+// receiver may be nil.
+func (existing *existingRecord) pendingSeqs() (seqs []crm.Seq) {
+	if existing == nil {
 		return nil
 	}
-	for _, cell := range c.Cells {
+	for _, cell := range existing.Cells {
 		if s := cell.Stamp; s.Rev == crm.Pending && !s.Derived() && !slices.Contains(seqs, s.Seq) {
 			seqs = append(seqs, s.Seq)
 		}

@@ -1,15 +1,14 @@
-// Package importer brings records out of files and into them.
+// Package importer imports records from files and exports them to files.
 //
-// A file is a table: rows below a header, whether it is CSV, a spreadsheet, or vCards
-// and calendars, of which package vobject makes rows. A [Spec] says in words what
-// becomes of the columns. [Survey] reads the file once, finds out what the Spec leaves
-// open, and refuses what cannot be read. [Plan.Run] then goes through the rows in
-// waves: it reads what the node holds, decides what each row comes to, and commits
-// that as few Mutations, while the rows of the next wave are read.
+// Every file is read as a table of rows below a header, whether it is CSV, a spreadsheet, or a vCard or
+// calendar file, which package vobject converts to rows. An [api.ImportSpec] maps the columns to fields.
+// [Analyze] reads the file once, detects the settings that the spec omits, and rejects unreadable files.
+// [Plan.Run] then processes the rows in batches: it looks up existing records, determines each row's
+// outcome, and commits the changes in a few mutations while the next batch is being read.
 //
-// Every record that is made has an id that follows from its key, or from file and
-// line, so that a row which is imported again makes nothing twice.
+// The id of a new record is derived from its key, or from the file and line, so importing a row again
+// never creates a duplicate.
 //
-// At a branch the results are [Tentative] until the masters have decided the Mutations. The rows
-// that they do not confirm are imported again in a second pass, a [Retry].
+// At a branch the results are [Tentative] until the masters have decided the mutations. The rows that they
+// do not confirm are imported again in a second pass, a [Retry].
 package importer

@@ -15,47 +15,48 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A draft is the record that one row of a file asks for.
+// A draft is the record described by one row of a file.
 type draft struct {
 	row     fileRow
 	key     crm.Value
-	id      crm.RecordID                 // that a creation gives the record
-	values  map[*crm.Field]crm.Value     // null clears
-	address map[*crm.Field][]addressPart // the parts that the file knows
-	links   []linkText                   // still to be looked up
+	id      crm.RecordID                 // the id to use if the record is created
+	values  map[*crm.Field]crm.Value     // a null value clears the field
+	address map[*crm.Field][]addressPart // the address parts present in the file
+	links   []linkRef                    // links that still need a lookup
 }
 
 type addressPart struct {
-	part     catalog.Part
+	part     catalog.AddressPart
 	text     string
 	optional bool
 }
 
-// A linkText is a link that the row names by a field of the linked record.
-type linkText struct {
-	*branch
-	value    crm.Value
-	column   int
-	optional bool
-	unmade   *rowError // why the row cannot make the record
+// A linkRef is a link that identifies its target by a field value, such as the account's name, rather than
+// by id.
+type linkRef struct {
+	*linkMapping
+	value     crm.Value
+	column    int
+	optional  bool
+	createErr *rowError // why the missing target cannot be created from this row; nil if it can
 }
 
-// A rowError is why a row cannot be imported.
+// A rowError says why a row cannot be imported.
 type rowError struct {
-	line int
-	code crm.Code
-	of   string // the column or field that is wrong, "" if that cannot be said
-	text string
+	line    int
+	code    crm.Code
+	subject string // the invalid column or field; "" if unknown
+	text    string
 
-	columns []string // headers of the cells that are wrong, as far as that can be said
+	columns []string // headers of the invalid cells, if known
 }
 
-// and joins what is wrong with a row; either may be nil.
-func (e *rowError) and(more *rowError) *rowError {
-	if e == nil || more == nil {
-		return cmp.Or(e, more)
+// join combines two errors of one row. Either may be nil.
+func (e *rowError) join(other *rowError) *rowError {
+	if e == nil || other == nil {
+		return cmp.Or(e, other)
 	}
-	return &rowError{e.line, e.code, e.of, e.text + "; " + more.text, slices.Concat(e.columns, more.columns)}
+	return &rowError{e.line, e.code, e.subject, e.text + "; " + other.text, slices.Concat(e.columns, other.columns)}
 }
 
 func (m *mapping) rowError(row fileRow, column int, err error) *rowError {
@@ -63,75 +64,75 @@ func (m *mapping) rowError(row fileRow, column int, err error) *rowError {
 	if !ok {
 		e = &crm.Error{Code: crm.CodeInternal, Message: err.Error()}
 	}
-	text, of := e.Message, e.Item
+	text, subject := e.Message, e.Item
 	var columns []string
 	if column >= 0 {
 		columns = []string{m.header[column]}
 	}
 	switch {
-	case column >= 0 && m.cards:
-		of = strings.TrimSuffix(m.header[column], "?")
-		text = of + ": " + text
+	case column >= 0 && m.isVObject:
+		subject = strings.TrimSuffix(m.header[column], "?")
+		text = subject + ": " + text
 	case column >= 0:
-		of = m.header[column]
-		text = fmt.Sprintf("column %d (%s): %s", column+1, of, text)
-	case of != "":
-		text = of + ": " + text
+		subject = m.header[column]
+		text = fmt.Sprintf("column %d (%s): %s", column+1, subject, text)
+	case subject != "":
+		text = subject + ": " + text
 	}
-	if _, err := crm.ParseRecordID(of); err == nil { // tells the rows apart, not the reasons
-		of = ""
+	if _, err := crm.ParseRecordID(subject); err == nil { // failures are grouped by subject, and a record id would make every row its own group
+		subject = ""
 	}
-	return &rowError{row.line, e.Code, of, text, columns}
+	return &rowError{row.line, e.Code, subject, text, columns}
 }
 
-// cell returns what a cell says: without blanks around it, with the values that
-// flags replace, and nothing where the file says NULL.
+// cell returns a cell's trimmed text with value mappings applied. NULL is treated as empty.
 func (m *mapping) cell(row fileRow, i int) string {
 	s := strings.TrimSpace(row.cells[i])
 	if s == "NULL" {
 		s = ""
 	}
-	if to, ok := m.values[i][crm.FoldText(s)]; ok {
-		return to
+	if mapped, ok := m.cellReplacements[i][crm.FoldText(s)]; ok {
+		return mapped
 	}
-	return unguard(s)
+	return unescapeFormula(s)
 }
 
-// An importForm is how cells are read that do not say all themselves.
-type importForm struct {
-	currency string // of amounts without one
-	fileHash string // tells the rows of files without keys apart
-	numerals
+// cellOptions holds the file-wide settings needed to parse cells.
+type cellOptions struct {
+	currency string // for amounts without a currency
+	fileHash string // used to derive ids for rows without a key
+	valueFormats
 }
 
-// draft reads a row. The draft of one that is refused tells what was left out before.
-func (m *mapping) draft(row fileRow, form importForm) (*draft, *rowError) {
+// parseRow converts a row to a draft. Even on error it returns a draft, which lists the values dropped so
+// far.
+func (m *mapping) parseRow(row fileRow, opts cellOptions) (*draft, *rowError) {
 	if len(row.cells) != len(m.header) {
-		return &draft{row: row}, &rowError{row.line, crm.CodeInvalid, "cells", fmt.Sprintf("the row has %d cells, the header %d", len(row.cells), len(m.header)), nil}
+		return &draft{row: row}, &rowError{row.line, crm.CodeInvalid, "cells", fmt.Sprintf("the row has %d cells, but the header has %d", len(row.cells), len(m.header)), nil}
 	}
-	d, bad := m.contents(row, form)
-	if bad == nil {
-		bad = m.identify(d, form)
+	d, rowErr := m.parseValues(row, opts)
+	if rowErr == nil {
+		rowErr = m.setKeyAndID(d, opts)
 	}
-	return d, bad
+	return d, rowErr
 }
 
-// contents reads the values of a row.
-func (m *mapping) contents(row fileRow, form importForm) (*draft, *rowError) {
-	d := &draft{row: row, values: make(map[*crm.Field]crm.Value, len(m.targets)+len(m.set))}
-	var bad *rowError // all of it, so that a person can correct the row at once
+// parseValues parses the values of a row.
+func (m *mapping) parseValues(row fileRow, opts cellOptions) (*draft, *rowError) {
+	d := &draft{row: row, values: make(map[*crm.Field]crm.Value, len(m.targets)+len(m.constants))}
+	var rowErr *rowError // collect all errors, so that the user can fix the row in one go
 	for _, t := range m.targets {
-		if err := d.put(t, m.cell(row, t.column), form); err != nil {
-			if wrong := m.rowError(row, t.column, err); !m.leaveOut(d, t.optional, wrong) {
-				bad = bad.and(wrong)
+		if err := d.put(t, m.cell(row, t.column), opts); err != nil {
+			if cellErr := m.rowError(row, t.column, err); !m.tryDropValue(d, t.optional, cellErr) {
+				rowErr = rowErr.join(cellErr)
 			}
 		}
 	}
-	if bad != nil {
-		return d, bad
+	if rowErr != nil {
+		return d, rowErr
 	}
-	for _, c := range m.set {
-		if err := d.put(c.target, c.text, form); err != nil {
+	for _, c := range m.constants {
+		if err := d.put(c.target, c.text, opts); err != nil {
 			return d, m.rowError(row, -1, err)
 		}
 	}
@@ -139,25 +140,25 @@ func (m *mapping) contents(row fileRow, form importForm) (*draft, *rowError) {
 		if slices.ContainsFunc(list, func(p addressPart) bool { return !p.optional }) {
 			return false
 		}
-		a := merge(crm.PostalAddress{}, list)
+		a := mergeAddress(crm.PostalAddress{}, list)
 		err := f.Check(crm.AddressValue(a))
-		return a == crm.PostalAddress{} || err != nil && m.leaveOut(d, true, m.rowError(row, -1, err))
+		return a == crm.PostalAddress{} || err != nil && m.tryDropValue(d, true, m.rowError(row, -1, err))
 	})
 	return d, nil
 }
 
-// leaveOut has the draft go without a value that cannot be used, and reports
-// whether it may. A row without a key may not: once corrected, it would make a
-// second record.
-func (m *mapping) leaveOut(d *draft, optional bool, bad *rowError) bool {
+// tryDropValue records that an invalid value is left out of the draft, and returns true. It returns false
+// if the value is not optional, or if rows have no key, because importing the corrected row would then
+// create a second record.
+func (m *mapping) tryDropValue(d *draft, optional bool, rowErr *rowError) bool {
 	if !optional || m.key == nil {
 		return false
 	}
-	d.row.left = d.row.left.and(bad)
+	d.row.dropped = d.row.dropped.join(rowErr)
 	return true
 }
 
-func (d *draft) put(t target, text string, form importForm) error {
+func (d *draft) put(t target, text string, opts cellOptions) error {
 	switch {
 	case t.field.Kind == crm.Address:
 		if d.address == nil {
@@ -167,57 +168,56 @@ func (d *draft) put(t target, text string, form importForm) error {
 		return nil
 	case t.optional && text == "":
 		return nil
-	case t.branch != nil && text != "":
+	case t.link != nil && text != "":
 		return d.putLink(t, text)
-	case t.last != nil:
+	case t.lastWordField != nil:
 		first, last, ok := cutLast(text, " ")
 		if !ok {
 			first, last = "", text
 		}
-		if err := d.put(target{field: t.field}, first, form); err != nil {
+		if err := d.put(target{field: t.field}, first, opts); err != nil {
 			return err
 		}
-		return d.put(target{field: t.last}, last, form)
+		return d.put(target{field: t.lastWordField}, last, opts)
 	}
-	v, err := t.field.ParseText(form.plain(t.field.Kind, text))
+	v, err := t.field.ParseText(opts.normalize(t.field.Kind, text))
 	if err != nil {
 		return err
 	}
 	if t.field.Money && !v.IsNull() && v.Currency() == "" {
-		v = crm.DecimalValue(v.Int(), v.Scale(), form.currency)
+		v = crm.DecimalValue(v.Int(), v.Scale(), opts.currency)
 	}
-	if was := d.values[t.field]; t.optional && t.field.Kind == crm.Text && !was.IsNull() {
-		v = crm.TextValue(was.Str() + "\n" + v.Str())
+	if oldValue := d.values[t.field]; t.optional && t.field.Kind == crm.Text && !oldValue.IsNull() {
+		v = crm.TextValue(oldValue.Str() + "\n" + v.Str())
 	}
-	if err := t.field.CheckEntered(v); err != nil {
+	if err := t.field.CheckInput(v); err != nil {
 		return err
 	}
 	d.values[t.field] = v
 	return nil
 }
 
-// putLink keeps a link for the look-up; a record id needs none.
+// putLink queues a link for lookup. A record id needs no lookup.
 func (d *draft) putLink(t target, text string) error {
 	if id, err := crm.ParseRecordID(text); err == nil {
 		d.values[t.field] = crm.LinkValue(id)
 		return nil
 	}
-	v, err := t.branch.by.ParseText(text)
+	v, err := t.link.lookupField.ParseText(text)
 	if err != nil {
 		return err
 	}
-	d.links = append(d.links, linkText{branch: t.branch, value: v, column: t.column, optional: t.optional})
+	d.links = append(d.links, linkRef{linkMapping: t.link, value: v, column: t.column, optional: t.optional})
 	return nil
 }
 
-// identify gives the draft its key and the id that a creation would have. The id
-// follows from the key, or from the file and line where rows have no key, so
-// that importing a row again can never make a second record. Of some entities it
-// follows from other values.
-func (m *mapping) identify(d *draft, form importForm) *rowError {
+// setKeyAndID sets the draft's key and the id to use if the record is created. The id is derived from the
+// key, or from the file and line if rows have no key, so that importing a row again never creates a
+// duplicate. Some entities derive it from their field values instead; see derive.FixedID.
+func (m *mapping) setKeyAndID(d *draft, opts cellOptions) *rowError {
 	if m.key == nil {
-		d.id = rowID(form.fileHash, d.row.line)
-		if _, follows := derive.FixedID(m.entity, nil); follows && d.links == nil {
+		d.id = rowID(opts.fileHash, d.row.line)
+		if _, hasFixedID := derive.FixedID(m.entity, nil); hasFixedID && d.links == nil {
 			d.id, _ = derive.FixedID(m.entity, d.inputs())
 		}
 		return nil
@@ -259,8 +259,8 @@ func (d *draft) inputs() (out []crm.Input) {
 	return out
 }
 
-// rowID returns the id of a row without a key. Those of a file follow each other, because
-// the store is fastest with records whose ids do.
+// rowID returns the id for a row without a key. A file's ids are sequential, because the store writes
+// sequential ids fastest.
 func rowID(fileHash string, line int) crm.RecordID {
 	id := crm.ImportedID("file", fileHash)
 	binary.BigEndian.PutUint32(id[10:], uint32(line>>16))
@@ -268,53 +268,55 @@ func rowID(fileHash string, line int) crm.RecordID {
 	return id
 }
 
-// A current record is one that a node holds already.
-type current struct {
+// An existingRecord is a record that already exists at the node, with its version.
+type existingRecord struct {
 	*crm.Record
-	seen crm.Token
+	version crm.Version
 }
 
-func newCurrent(rd *store.Reader, r *crm.Record) *current { return &current{r, rd.Token(r)} }
+func newExistingRecord(rd *store.Reader, r *crm.Record) *existingRecord {
+	return &existingRecord{r, rd.Version(r)}
+}
 
 // value returns the record's value of a field.
-func (c *current) value(f *crm.Field) crm.Value {
+func (c *existingRecord) value(f *crm.Field) crm.Value {
 	if c == nil {
 		return crm.Value{}
 	}
 	return c.Value(f.ID)
 }
 
-// A change is a field that a draft sets, and what it had.
+// A change is a field that a draft sets, with its old and new values.
 type change struct {
-	field   crm.FieldID
-	was, is crm.Value
+	field              crm.FieldID
+	oldValue, newValue crm.Value
 }
 
-// changes returns what of the draft differs from the record, or, if there is
-// none, what has a value, by field.
-func (d *draft) changes(c *current) ([]change, error) {
+// changes returns the draft's values that differ from the record, sorted by field. If c is nil, it returns
+// all non-null values.
+func (d *draft) changes(c *existingRecord) ([]change, error) {
 	out := make([]change, 0, len(d.values)+len(d.address))
-	add := func(f *crm.Field, is crm.Value) {
-		if was := c.value(f); !is.Equal(was) {
-			out = append(out, change{f.ID, was, is})
+	add := func(f *crm.Field, newValue crm.Value) {
+		if oldValue := c.value(f); !newValue.Equal(oldValue) {
+			out = append(out, change{f.ID, oldValue, newValue})
 		}
 	}
-	for f, is := range d.values {
-		add(f, is)
+	for f, newValue := range d.values {
+		add(f, newValue)
 	}
-	for f, list := range d.address { // the parts that the file knows over those that the record has
-		is := crm.AddressValue(merge(c.value(f).Address(), list))
-		if err := f.CheckEntered(is); err != nil {
+	for f, list := range d.address { // overlay the file's address parts on the record's
+		newValue := crm.AddressValue(mergeAddress(c.value(f).Address(), list))
+		if err := f.CheckInput(newValue); err != nil {
 			return nil, err
 		}
-		add(f, is)
+		add(f, newValue)
 	}
 	slices.SortFunc(out, func(a, b change) int { return cmp.Compare(a.field, b.field) })
 	return out, nil
 }
 
-// merge lays the parts that a file knows over an address.
-func merge(a crm.PostalAddress, list []addressPart) crm.PostalAddress {
+// mergeAddress overlays address parts from the file on an address.
+func mergeAddress(a crm.PostalAddress, list []addressPart) crm.PostalAddress {
 	for _, p := range list {
 		if p.part == catalog.Street {
 			a.Street = ""
@@ -326,14 +328,14 @@ func merge(a crm.PostalAddress, list []addressPart) crm.PostalAddress {
 	return a
 }
 
-// missing returns a required field that a creation from d would leave empty. The links
-// that are still to be looked up count as filled.
-func (m *mapping) missing(d *draft, pending ...linkText) *crm.Field {
+// missingRequiredField returns a required field that would be empty in a record created from d, or nil if
+// there is none. The links in pending are not resolved yet, but count as filled.
+func (m *mapping) missingRequiredField(d *draft, pending ...linkRef) *crm.Field {
 	for _, f := range m.entity.Fields {
 		if !f.Required || f.Default != "" || f.Series != "" || f.ReadOnly {
 			continue
 		}
-		if v, ok := d.values[f]; (!ok || v.IsNull()) && len(d.address[f]) == 0 && !slices.ContainsFunc(pending, func(l linkText) bool { return l.field == f }) {
+		if v, ok := d.values[f]; (!ok || v.IsNull()) && len(d.address[f]) == 0 && !slices.ContainsFunc(pending, func(l linkRef) bool { return l.field == f }) {
 			return f
 		}
 	}

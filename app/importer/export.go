@@ -14,71 +14,70 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// The formats of an export.
+// The export formats.
 const (
 	CSV      = "csv"
 	XLSX     = "xlsx"
-	Card     = "vcard"
-	Card3    = "vcard3"
+	VCard4   = "vcard"
+	VCard3   = "vcard3"
 	Calendar = "ical"
 )
 
-// Formats are all formats of an export that this package writes.
-var Formats = []string{CSV, XLSX, Card, Card3, Calendar}
+// Formats lists the export formats that this package writes.
+var Formats = []string{CSV, XLSX, VCard4, VCard3, Calendar}
 
-// An Order says what an export writes.
-type Order struct {
-	Format string
-	Fields []string // names; nil: all that an import may write. Cards and calendars have theirs
-	Sealed bool     // records come with the texts of sealed fields; else these are left out
-	Titles bool     // of CSV and workbooks: with a column beside each link for what people call the record
-	Raw    bool     // of CSV: texts that a spreadsheet would take for formulas go as they are
-	Zone   string   // of calendars: whose days are written as whole days; "" is UTC
+// ExportOptions configures an export.
+type ExportOptions struct {
+	Format            string
+	Fields            []string // field names; nil selects all importable fields. vCards and calendars have a fixed set
+	Decrypted         bool     // the records contain decrypted values; otherwise encrypted fields are omitted
+	IncludeLinkTitles bool     // CSV and XLSX: add a column with the target's title after each link
+	Raw               bool     // CSV only: do not escape text that a spreadsheet would treat as a formula
+	Zone              string   // calendars only: the time zone for all-day events; "" is UTC
 }
 
-// A Writer writes records into a file.
+// A Writer writes records to a file.
 type Writer interface {
 	Add(*crm.Record) error
-	// Close writes what is left to write. Of a workbook that is all of it.
+	// Close flushes the remaining output. A workbook is written only at this point.
 	Close(io.Writer) error
 }
 
-// NewWriter returns the Writer of an Order, which writes to w. The titles of what records
-// link to are read from what reader returns.
-func NewWriter(w io.Writer, e *crm.Entity, o Order, reader func() *store.Reader) (Writer, error) {
+// NewWriter returns a Writer that exports to w. reader provides the titles of linked records.
+func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store.Reader) (Writer, error) {
 	if err := (api.ImportSpec{Zone: o.Zone}).Validate(); err != nil {
 		return nil, err
 	}
 	switch o.Format {
 	case CSV, XLSX:
-	case Card, Card3, Calendar:
-		return newCards(w, e, o, reader)
+	case VCard4, VCard3, Calendar:
+		return newVObjectWriter(w, e, o, reader)
 	default:
-		return nil, misuse("--format", "%q is none of %s", o.Format, strings.Join(append(slices.Clone(Formats), "jsonl"), ", "))
+		return nil, usageError("--format", "%q is not one of %s", o.Format, strings.Join(append(slices.Clone(Formats), "jsonl"), ", "))
 	}
-	c, err := columnsOf(e, o.Fields, o.Sealed)
+	c, err := columnsOf(e, o.Fields, o.Decrypted)
 	if err != nil {
 		return nil, err
 	}
-	if o.Titles {
+	if o.IncludeLinkTitles {
 		c.reader = reader
 	}
 	if o.Format == XLSX {
-		return newWorkbook(c)
+		return newWorkbookWriter(c)
 	}
 	out := &csvWriter{columns: c, w: csv.NewWriter(w), raw: o.Raw}
 	return out, out.w.Write(c.header())
 }
 
-// Columns are the fields that a table has, in its order.
+// columns holds the fields of an exported table, in order.
 type columns struct {
 	fields []*crm.Field
-	reader func() *store.Reader // of the titles of links; nil: they are left out
+	reader func() *store.Reader // provides link titles; nil omits them
 }
 
-// titled ends the header of a column that tells people where the link beside it leads. An
-// import goes by the link.
-const titled = "_title"
+// titleSuffix ends the header of a column that shows a link target's title. Imports ignore such columns
+// and use the link.
+const titleSuffix = "_title"
 
 func (c columns) hasTitle(f *crm.Field) bool { return c.reader != nil && f.Kind == crm.Link }
 
@@ -90,41 +89,43 @@ func (c columns) title(f *crm.Field, v crm.Value) (string, error) {
 	return c.reader().Title(target.ID, v.Link())
 }
 
-func columnsOf(e *crm.Entity, names []string, sealed bool) (c columns, err error) {
+func columnsOf(e *crm.Entity, names []string, decrypted bool) (c columns, err error) {
 	for _, name := range names {
 		f := e.Field(name)
 		if f == nil {
 			return c, &crm.Error{Code: crm.CodeUnknownField, Item: name, Message: e.Name + " has no such field" + query.Suggest(name, fieldNames(e))}
 		}
-		if f.Kind == crm.Sealed && !sealed {
-			return c, misuse("--fields", "%s is sealed; --reveal writes it, with a reason, if your role lets you", name)
+		if f.Kind == crm.Encrypted && !decrypted {
+			return c, usageError("--fields", "%s is encrypted; to export it, pass --reveal with a reason, if your role allows that", name)
 		}
 		c.fields = append(c.fields, f)
 	}
 	if names == nil {
-		c.fields = slices.DeleteFunc(e.Shown(), func(f *crm.Field) bool { return f.ReadOnly || f.Kind == crm.File || f.Kind == crm.Sealed && !sealed })
+		c.fields = slices.DeleteFunc(e.ActiveFields(), func(f *crm.Field) bool {
+			return f.ReadOnly || f.Kind == crm.File || f.Kind == crm.Encrypted && !decrypted
+		})
 	}
 	return c, nil
 }
 
-// header has the names of the fields, so that an import takes the file back.
+// header returns the field names, so that the file can be imported again.
 func (c columns) header() (out []string) {
 	for _, f := range c.fields {
 		if f.Kind != crm.Address {
 			out = append(out, f.Name)
 			if c.hasTitle(f) {
-				out = append(out, f.Name+titled)
+				out = append(out, f.Name+titleSuffix)
 			}
 			continue
 		}
-		for _, part := range parts {
+		for _, part := range addressPartNames {
 			out = append(out, f.Name+"."+part)
 		}
 	}
 	return out
 }
 
-func partsOf(v crm.Value) []string {
+func addressValues(v crm.Value) []string {
 	a := v.Address()
 	return []string{a.Street, a.City, a.State, a.PostalCode, a.Country}
 }
@@ -142,11 +143,11 @@ func (w *csvWriter) Add(rec *crm.Record) error {
 		v := rec.Value(f.ID)
 		switch {
 		case f.Kind == crm.Address:
-			for _, s := range partsOf(v) {
-				w.cells = append(w.cells, w.guarded(s, f.Kind))
+			for _, s := range addressValues(v) {
+				w.cells = append(w.cells, w.escape(s, f.Kind))
 			}
 		case isText(f.Kind):
-			w.cells = append(w.cells, w.guarded(v.String(), f.Kind))
+			w.cells = append(w.cells, w.escape(v.String(), f.Kind))
 		default:
 			w.cells = append(w.cells, v.String())
 		}
@@ -155,22 +156,22 @@ func (w *csvWriter) Add(rec *crm.Record) error {
 			if err != nil {
 				return err
 			}
-			w.cells = append(w.cells, w.guarded(title, crm.Text))
+			w.cells = append(w.cells, w.escape(title, crm.Text))
 		}
 	}
 	return w.w.Write(w.cells)
 }
 
-func (w *csvWriter) guarded(s string, k crm.Kind) string {
+func (w *csvWriter) escape(s string, k crm.Kind) string {
 	if w.raw {
-		return marked(s)
+		return escapeForImport(s)
 	}
-	return Guard(s, k)
+	return EscapeFormula(s, k)
 }
 
 func isText(k crm.Kind) bool {
 	switch k {
-	case crm.Text, crm.Choice, crm.Choices, crm.Email, crm.Phone, crm.URL, crm.Sealed:
+	case crm.Text, crm.Choice, crm.Choices, crm.Email, crm.Phone, crm.URL, crm.Encrypted:
 		return true
 	}
 	return false
@@ -181,39 +182,39 @@ func (w *csvWriter) Close(io.Writer) error {
 	return w.w.Error()
 }
 
-// A cardWriter writes records for address books and calendars.
-type cardWriter struct {
+// A vobjectWriter writes records as vCards or calendar entries.
+type vobjectWriter struct {
 	w       *vobject.Writer
-	columns []cardColumn
+	columns []vobjectColumn
 	reader  func() *store.Reader
 }
 
-// A cardColumn is what a column of a contact file takes of a record.
-type cardColumn struct {
-	field  *crm.Field // nil: the entity has no such field
-	part   catalog.Part
-	target crm.EntityID // of a link
+// A vobjectColumn maps a vCard or calendar column to a field.
+type vobjectColumn struct {
+	field  *crm.Field // nil if the entity has no such field
+	part   catalog.AddressPart
+	target crm.EntityID // the entity that a link field refers to
 }
 
-func newCards(w io.Writer, e *crm.Entity, o Order, reader func() *store.Reader) (Writer, error) {
+func newVObjectWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store.Reader) (Writer, error) {
 	if o.Fields != nil {
-		return nil, misuse("--fields", "what a card or an entry has is settled; leave it out, or export csv")
+		return nil, usageError("--fields", "vCard and calendar exports have a fixed set of fields; omit the flag, or export csv")
 	}
 	t := vobject.Table(e.Name)
 	if t.Columns() == nil || (t == vobject.Activities) != (o.Format == Calendar) {
-		return nil, misuse("--format", "vcard takes contacts and accounts, ical takes activities; neither suits %s, which csv does", e.Name)
+		return nil, usageError("--format", "vcard supports contacts and accounts, and ical supports activities; use csv for %s", e.Name)
 	}
 	version := "4.0"
-	if o.Format == Card3 {
+	if o.Format == VCard3 {
 		version = "3.0"
 	}
-	out := &cardWriter{w: vobject.NewWriter(w, t, version, zoneOf(api.ImportSpec{Zone: o.Zone})), reader: reader}
+	out := &vobjectWriter{w: vobject.NewWriter(w, t, version, zoneOf(api.ImportSpec{Zone: o.Zone})), reader: reader}
 	for _, column := range t.Columns() {
 		name, part, _ := strings.Cut(strings.TrimSuffix(column, "?"), ".")
-		c := cardColumn{field: e.Field(name), part: catalog.Part(part)}
+		c := vobjectColumn{field: e.Field(name), part: catalog.AddressPart(part)}
 		if c.field != nil && c.field.Kind == crm.Link {
-			if to := reader().Schema().Entity(c.field.Target); to != nil {
-				c.target = to.ID
+			if targetEntity := reader().Schema().Entity(c.field.Target); targetEntity != nil {
+				c.target = targetEntity.ID
 			}
 		}
 		out.columns = append(out.columns, c)
@@ -221,8 +222,8 @@ func newCards(w io.Writer, e *crm.Entity, o Order, reader func() *store.Reader) 
 	return out, nil
 }
 
-// Add writes a record. One that has no key of its own goes by its id.
-func (w *cardWriter) Add(rec *crm.Record) (err error) {
+// Add writes a record. A record without an external_id is identified by its id.
+func (w *vobjectWriter) Add(rec *crm.Record) (err error) {
 	cells := make([]string, len(w.columns))
 	for i, c := range w.columns {
 		if c.field == nil {
@@ -243,10 +244,10 @@ func (w *cardWriter) Add(rec *crm.Record) (err error) {
 			return err
 		}
 	}
-	if cells[0] == "" { // external_id
+	if cells[0] == "" { // the first column is external_id
 		cells[0] = rec.ID.String()
 	}
 	return w.w.Write(cells)
 }
 
-func (w *cardWriter) Close(io.Writer) error { return w.w.Close() }
+func (w *vobjectWriter) Close(io.Writer) error { return w.w.Close() }

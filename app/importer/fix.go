@@ -1,13 +1,14 @@
 package importer
 
-// Fixes are cells that somebody has corrected: by the line of the row, as a Problem has it, and by
-// the header of the column. They stand instead of those of the file.
+// Fixes are user corrections that replace cells of the file. They are keyed by line, as reported in a
+// Problem, and then by column header.
 type Fixes map[int]map[string]string
 
-// of returns the fixes of a row. What is wrong with a card may be said of a line within it.
-func (f Fixes) of(row fileRow) map[string]string {
+// forRow returns the fixes for a row. An error in a vCard may refer to a line inside the card, so those
+// lines are tried too.
+func (f Fixes) forRow(row fileRow) map[string]string {
 	cells := f[row.line]
-	for _, e := range []*rowError{row.bad, row.left} {
+	for _, e := range []*rowError{row.err, row.dropped} {
 		if cells == nil && e != nil {
 			cells = f[e.line]
 		}
@@ -15,9 +16,9 @@ func (f Fixes) of(row fileRow) map[string]string {
 	return cells
 }
 
-// fix lays corrected cells over the rows that are read from here on. A row that had too few cells, or
-// too many, has as many as the header then.
-func (t *fileTable) fix(fixes Fixes) {
+// applyFixes applies corrections to all rows read from now on. A corrected row is padded or truncated to the
+// length of the header.
+func (t *fileTable) applyFixes(fixes Fixes) {
 	if len(fixes) == 0 {
 		return
 	}
@@ -27,18 +28,18 @@ func (t *fileTable) fix(fixes Fixes) {
 		if err != nil {
 			return row, err
 		}
-		fixed := fixes.of(row)
-		if fixed == nil {
+		rowFixes := fixes.forRow(row)
+		if rowFixes == nil {
 			return row, nil
 		}
 		cells := make([]string, len(t.header))
 		copy(cells, row.cells)
 		for i, h := range t.header {
-			if text, ok := fixed[h]; ok {
+			if text, ok := rowFixes[h]; ok {
 				cells[i] = text
 			}
 		}
-		row.cells, row.bad, row.left = cells, nil, nil
+		row.cells, row.err, row.dropped = cells, nil, nil
 		return row, nil
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// findKey settles which field tells rows apart: the one named, else external_id
-// if a column fills it.
-func (m *mapping) findKey(name string) error {
+// chooseKey chooses the field that identifies rows: the named one, or else external_id if a column maps to
+// it.
+func (m *mapping) chooseKey(name string) error {
 	explicit := name != ""
 	if !explicit {
 		name = "external_id"
@@ -23,12 +23,12 @@ func (m *mapping) findKey(name string) error {
 	case f == nil:
 		return &crm.Error{Code: crm.CodeUnknownField, Item: name, Message: m.entity.Name + " has no such field" + query.Suggest(name, fieldNames(m.entity))}
 	case !f.Unique && f.ID != crm.FieldIDField:
-		return misuse("--key", "%s is not unique, so it does not tell records apart; these do: %s", name, strings.Join(uniqueNames(m.entity), ", "))
+		return usageError("--key", "%s is not unique, so it cannot be the key; use one of: %s", name, strings.Join(uniqueFieldNames(m.entity), ", "))
 	case m.keyFrom != nil:
 		m.targets = slices.DeleteFunc(m.targets, func(t target) bool { return t.field == f })
 	case !slices.ContainsFunc(m.targets, func(t target) bool { return t.field == f }):
 		if explicit {
-			return misuse("--key", `no column fills %s; say --map "Header=%s" or --key-from`, name, name)
+			return usageError("--key", `no column maps to %s; pass --map "Header=%s" or --key-from`, name, name)
 		}
 		return nil
 	}
@@ -36,7 +36,7 @@ func (m *mapping) findKey(name string) error {
 	return nil
 }
 
-func uniqueNames(e *crm.Entity) []string {
+func uniqueFieldNames(e *crm.Entity) []string {
 	names := []string{"id"}
 	for _, f := range e.Fields {
 		if f.Unique {
@@ -46,29 +46,29 @@ func uniqueNames(e *crm.Entity) []string {
 	return names
 }
 
-// distinct refuses two columns for one value. Lines of a street are the
-// exception, and texts that may be silent: they are put below each other.
-func (m *mapping) distinct() error {
+// checkDistinctTargets returns an error if two columns map to the same field or address part. Street lines
+// and optional text columns are exempt, because they are joined with newlines.
+func (m *mapping) checkDistinctTargets() error {
 	for i, t := range m.targets {
 		for _, o := range m.targets[:i] {
-			if t.same(o) {
-				return misuse("--map", `the columns %q and %q both mean %s; leave one out with --map "%s="`, m.header[o.column], m.header[t.column], m.path+t.field.Name, m.header[t.column])
+			if t.conflictsWith(o) {
+				return usageError("--map", `the columns %q and %q both map to %s; ignore one with --map "%s="`, m.header[o.column], m.header[t.column], m.pathPrefix+t.field.Name, m.header[t.column])
 			}
 		}
 	}
 	return nil
 }
 
-// same reports whether two columns give one value, so that one of them is too much.
-func (t target) same(o target) bool {
+// conflictsWith reports whether two columns map to the same field or address part and cannot be joined.
+func (t target) conflictsWith(o target) bool {
 	return t.field == o.field && !(t.optional && o.optional && t.field.Kind == crm.Text) && (t.field.Kind != crm.Address || t.part == o.part && t.part != catalog.Street)
 }
 
-// taken reports whether another column gives what t would.
-func (m *mapping) taken(t target) bool {
-	if t.branch != nil {
-		b := m.branchOf(t.field)
-		return b != nil && !b.makes
+// isTargetMapped reports whether another column already maps to t's field or address part.
+func (m *mapping) isTargetMapped(t target) bool {
+	if t.link != nil {
+		lm := m.linkMappingOf(t.field)
+		return lm != nil && !lm.create
 	}
-	return slices.ContainsFunc(m.targets, t.same)
+	return slices.ContainsFunc(m.targets, t.conflictsWith)
 }

@@ -10,89 +10,91 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// CodeFileType means that a file holds nothing that is imported.
+// CodeFileType means that a file's type cannot be imported.
 const CodeFileType crm.Code = "file_type"
 
-// HeadBytes is how much of a file's beginning tells what it is.
+// HeadBytes is how many leading bytes are needed to detect a file's type.
 const HeadBytes = 64 << 10
 
 // A kind says how a file is read.
 type kind uint8
 
 const (
-	kindRows     kind = iota // of text: CSV
+	kindCSV      kind = iota // CSV
 	kindWorkbook             // .xlsx
-	kindCards                // and calendars
+	kindVObject              // vCards and calendars
 )
 
-// A sign is how files of one kind, which are no table, begin.
-type sign struct {
-	what   string // and what to do with it
-	begins []string
+// A signature holds the magic prefixes of an unsupported file type.
+type signature struct {
+	description string // names the file type in the error message, and may add advice
+	prefixes    []string
 }
 
-var foreign = []sign{
+var binarySignatures = []signature{
 	{"an old Excel workbook, or one with a password: open it in Excel and save it as .xlsx without a password", []string{"\xd0\xcf\x11\xe0"}},
 	{"a PDF", []string{"%PDF-"}},
-	{"a picture", []string{"\x89PNG", "\xff\xd8\xff", "GIF8"}},
-	{"a packed file: unpack it first", []string{"\x1f\x8b", "7z\xbc\xaf", "Rar!\x1a", "\x28\xb5\x2f\xfd"}},
-	{"a program", []string{"MZ\x90\x00", "\x7fELF"}},
+	{"an image", []string{"\x89PNG", "\xff\xd8\xff", "GIF8"}},
+	{"a compressed file: extract it first", []string{"\x1f\x8b", "7z\xbc\xaf", "Rar!\x1a", "\x28\xb5\x2f\xfd"}},
+	{"an executable", []string{"MZ\x90\x00", "\x7fELF"}},
 	{"a database", []string{"SQLite format 3\x00"}},
 	{"a text document", []string{`{\rtf`}},
 }
 
-// markup are texts, in small letters.
-var markup = []sign{
+// textSignatures holds the signatures of unsupported text formats, in lower case.
+var textSignatures = []signature{
 	{"a web page: open it in a spreadsheet program and save it as .xlsx", []string{"<!doctype html", "<html", "<table"}},
 	{"XML", []string{"<?xml", "<svg"}},
 	{"JSON", []string{`{"`, "[{"}},
 }
 
-// archives are names in a ZIP archive that tell what it is. The first that is there counts.
-var archives = []struct{ has, what string }{
+// archiveTypes lists the strings that identify the type of a ZIP archive. The first match wins. An empty
+// description means a workbook, the only supported type.
+var archiveTypes = []struct{ marker, description string }{
 	{"xl/", ""}, {"word/", "a Word document"}, {"ppt/", "a presentation"},
-	{"application/vnd.oasis.opendocument", "an OpenDocument file: open it in its program and save it as .xlsx"},
-	{"[Content_Types].xml", ""}, // the sheets may come later
-	{"", "a ZIP archive: unpack it first"},
+	{"application/vnd.oasis.opendocument", "an OpenDocument file: open it and save it as .xlsx"},
+	{"[Content_Types].xml", ""}, // probably a workbook whose sheets come after the bytes examined
+	{"", "a ZIP archive: extract it first"},
 }
 
-// Judge returns an error with [CodeFileType] if a file that begins with head is none that is
-// imported. At most [HeadBytes] of it are needed.
-func Judge(name string, head []byte) error {
+// CheckFileType returns a [CodeFileType] error if a file that starts with head cannot be imported. It
+// needs at most [HeadBytes] bytes.
+func CheckFileType(name string, head []byte) error {
 	_, err := kindOf(name, head)
 	return err
 }
 
-// kindOf tells what a file is by what it holds. The name counts only for a text that may be either.
+// kindOf detects a file's type from its content. The name only decides between CSV and vCard or calendar
+// text.
 func kindOf(name string, head []byte) (kind, error) {
 	if bytes.HasPrefix(head, []byte("PK\x03\x04")) {
-		i := slices.IndexFunc(archives, func(a struct{ has, what string }) bool { return bytes.Contains(head, []byte(a.has)) })
-		return kindWorkbook, refuseKind(name, archives[i].what)
+		i := slices.IndexFunc(archiveTypes, func(a struct{ marker, description string }) bool { return bytes.Contains(head, []byte(a.marker)) })
+		return kindWorkbook, fileTypeError(name, archiveTypes[i].description)
 	}
-	begin := bytes.ReplaceAll(head[:min(len(head), 512)], []byte{0}, nil) // UTF-16, too
-	begin = bytes.ToLower(bytes.TrimSpace(bytes.TrimLeft(begin, "\xef\xbb\xbf\xfe\xff")))
-	what := cmp.Or(whose(foreign, head), whose(markup, begin))
-	if what == "" && bytes.Contains(head, []byte{0, 0, 0}) { // which no text has, however it is encoded
-		what = "no text"
+	prefix := bytes.ReplaceAll(head[:min(len(head), 512)], []byte{0}, nil) // remove NUL bytes, so that UTF-16 text matches too
+	prefix = bytes.ToLower(bytes.TrimSpace(bytes.TrimLeft(prefix, "\xef\xbb\xbf\xfe\xff")))
+	description := cmp.Or(matchSignature(binarySignatures, head), matchSignature(textSignatures, prefix))
+	if description == "" && bytes.Contains(head, []byte{0, 0, 0}) { // text never contains this, in any supported encoding
+		description = "a binary file"
 	}
-	if bytes.HasPrefix(begin, []byte("begin:v")) || slices.Contains([]string{".vcf", ".vcard", ".ics", ".ical", ".ifb", ".vcs"}, strings.ToLower(filepath.Ext(name))) {
-		return kindCards, refuseKind(name, what)
+	if bytes.HasPrefix(prefix, []byte("begin:v")) || slices.Contains([]string{".vcf", ".vcard", ".ics", ".ical", ".ifb", ".vcs"}, strings.ToLower(filepath.Ext(name))) {
+		return kindVObject, fileTypeError(name, description)
 	}
-	return kindRows, refuseKind(name, what)
+	return kindCSV, fileTypeError(name, description)
 }
 
-func whose(signs []sign, head []byte) string {
-	for _, s := range signs {
-		if slices.ContainsFunc(s.begins, func(b string) bool { return bytes.HasPrefix(head, []byte(b)) }) {
-			return s.what
+func matchSignature(signatures []signature, head []byte) string {
+	for _, s := range signatures {
+		if slices.ContainsFunc(s.prefixes, func(b string) bool { return bytes.HasPrefix(head, []byte(b)) }) {
+			return s.description
 		}
 	}
 	return ""
 }
 
-func refuseKind(name, what string) error {
-	if what == "" {
+func fileTypeError(name, description string) error {
+	if description == "" {
 		return nil
 	}
-	return &crm.Error{Code: CodeFileType, Op: "read", Item: name, Message: "this is " + what + ". What is taken are CSV files, workbooks (.xlsx), vCards and calendars"}
+	return &crm.Error{Code: CodeFileType, Op: "read", Item: name, Message: "this is " + description + ". Supported formats are CSV files, workbooks (.xlsx), vCards and calendars"}
 }

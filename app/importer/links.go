@@ -13,124 +13,124 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A linkKey is what a link is looked up by.
+// A linkKey is the lookup key of a link.
 type linkKey struct {
-	by     *crm.Field
-	folded string
+	field       *crm.Field
+	foldedValue string
 }
 
-func (l linkText) key() linkKey { return linkKey{l.by, crm.FoldText(l.value.String())} }
+func (l linkRef) key() linkKey { return linkKey{l.lookupField, crm.FoldText(l.value.String())} }
 
-// A made record is one that a run makes because rows link to it and nobody has it.
-type made struct {
-	linkText
-	d     *draft
+// A newTarget is a record that the import creates because rows link to it and it does not exist.
+type newTarget struct {
+	linkRef
+	draft *draft
 	id    crm.RecordID
-	round int       // 1: it links to nothing that is made; else one more than what it links to
-	err   error     // why it could not be made; errUnmade until it is
-	seqs  []crm.Seq // the Mutation that creates it, if that is unconfirmed
+	round int       // creation round: 1 if it links to no other new target, otherwise one more than the highest round among those
+	err   error     // why it could not be created; errNotCreated until it is created
+	seqs  []crm.Seq // the mutation that creates it, if that is unconfirmed
 }
 
-var errUnmade = &crm.Error{Code: crm.CodeInternal, Message: "a record was to be made and was not"}
+var errNotCreated = &crm.Error{Code: crm.CodeInternal, Message: "a linked record was not created"}
 
-// follow looks up what the items link to, and drafts what is missing and may be made;
-// then the same for what those link to, until nothing is unknown.
-func (r *runner) follow(rd *store.Reader, items []*item) error {
+// resolveLinks looks up the items' link targets and drafts the missing ones that may be created. It
+// repeats this for the new drafts until all links are handled.
+func (r *runner) resolveLinks(rd *store.Reader, items []*item) error {
 	drafts := make([]*draft, 0, len(items))
 	for _, it := range items {
-		drafts = append(drafts, it.d)
+		drafts = append(drafts, it.draft)
 	}
 	for len(drafts) > 0 {
-		ask := map[*crm.Field][]linkText{}
-		seen := map[linkKey]bool{}
+		lookups := map[*crm.Field][]linkRef{}
+		queued := map[linkKey]bool{}
 		for _, d := range drafts {
 			for _, l := range d.links {
-				if k := l.key(); len(r.links[k]) == 0 && r.making[k] == nil && !seen[k] {
-					seen[k] = true
-					ask[l.by] = append(ask[l.by], l)
+				if k := l.key(); len(r.linkTargetIDs[k]) == 0 && r.newTargets[k] == nil && !queued[k] {
+					queued[k] = true
+					lookups[l.lookupField] = append(lookups[l.lookupField], l)
 				}
 			}
 		}
-		for by, list := range ask {
-			if err := r.lookUp(rd, by, list); err != nil {
+		for lookupField, list := range lookups {
+			if err := r.lookUpLinkTargets(rd, lookupField, list); err != nil {
 				return err
 			}
 		}
-		drafts = r.draftMissing(drafts)
+		drafts = r.draftMissingTargets(drafts)
 	}
 	return nil
 }
 
-func (r *runner) lookUp(rd *store.Reader, by *crm.Field, list []linkText) error {
+func (r *runner) lookUpLinkTargets(rd *store.Reader, lookupField *crm.Field, list []linkRef) error {
 	values := make([]crm.Value, len(list))
 	for i, l := range list {
 		values[i] = l.value
 	}
-	return find(rd, list[0].m.entity, by, values, func(rec *crm.Record) {
-		k := linkKey{by, crm.FoldText(rec.Value(by.ID).String())}
-		if !slices.Contains(r.links[k], rec.ID) {
-			r.links[k] = append(r.links[k], rec.ID)
+	return findByValues(rd, list[0].mapping.entity, lookupField, values, func(rec *crm.Record) {
+		k := linkKey{lookupField, crm.FoldText(rec.Value(lookupField.ID).String())}
+		if !slices.Contains(r.linkTargetIDs[k], rec.ID) {
+			r.linkTargetIDs[k] = append(r.linkTargetIDs[k], rec.ID)
 		}
-		if r.begun[rec.ID] { // by this import, before it was interrupted
-			delete(r.begun, rec.ID)
-			r.countLink(Edit{Entity: rec.Entity, Record: rec.ID}, newCurrent(rd, rec).pendingSeqs())
+		if r.priorEdits[rec.ID] { // created by this import before it was interrupted
+			delete(r.priorEdits, rec.ID)
+			r.countLinkTarget(Edit{Entity: rec.Entity, Record: rec.ID}, newExistingRecord(rd, rec).pendingSeqs())
 		}
 	})
 }
 
-// countLink counts a record that was created for a link, by Mutations that may be unconfirmed.
-func (r *runner) countLink(e Edit, seqs []crm.Seq) {
+// countLinkTarget counts a record that was created for a link. seqs are its unconfirmed mutations.
+func (r *runner) countLinkTarget(e Edit, seqs []crm.Seq) {
 	if r.Retry.hasLogged(e) {
 		return
 	}
-	r.fates.Linked++
+	r.results.Linked++
 	if seqs != nil {
-		r.tentative(Tentative{Entity: e.Entity, Record: e.Record, Counts: api.Counts{Linked: 1}, Seqs: seqs})
+		r.addTentative(Tentative{Entity: e.Entity, Record: e.Record, Counts: api.JobCounts{Linked: 1}, Seqs: seqs})
 	}
 }
 
-// draftMissing drafts the records that links of the drafts name, that nobody has, and
-// that may be made. Of the rows that name one, the first that tells enough makes it.
-func (r *runner) draftMissing(drafts []*draft) (out []*draft) {
+// draftMissingTargets drafts the missing link targets that may be created. If several rows name one
+// target, the first row with enough data creates it.
+func (r *runner) draftMissingTargets(drafts []*draft) (out []*draft) {
 	for _, d := range drafts {
 		for i, l := range d.links {
 			k := l.key()
-			if len(r.links[k]) > 0 || r.making[k] != nil || !l.makes {
+			if len(r.linkTargetIDs[k]) > 0 || r.newTargets[k] != nil || !l.create {
 				continue
 			}
-			to, bad := l.m.contents(d.row, r.form)
-			if bad == nil {
-				if f := l.m.missing(to, to.links...); f != nil && len(l.m.targets) == 1 {
-					continue // nobody has it, and a name alone does not make it
+			linkTarget, rowErr := l.mapping.parseValues(d.row, r.cellOpts)
+			if rowErr == nil {
+				if f := l.mapping.missingRequiredField(linkTarget, linkTarget.links...); f != nil && len(l.mapping.targets) == 1 {
+					continue // the lookup value alone is not enough to create it
 				} else if f != nil {
-					bad = &rowError{d.row.line, crm.CodeRequired, l.m.path + f.Name, l.m.path + f.Name + ": a new " + l.m.entity.Name + " needs it", nil}
+					rowErr = &rowError{d.row.line, crm.CodeRequired, l.mapping.pathPrefix + f.Name, l.mapping.pathPrefix + f.Name + ": required for a new " + l.mapping.entity.Name, nil}
 				}
 			}
-			if d.links[i].unmade = bad; bad != nil {
+			if d.links[i].createErr = rowErr; rowErr != nil {
 				continue
 			}
-			r.making[k] = &made{linkText: l, d: to, id: r.madeID(l), err: errUnmade}
-			out = append(out, to)
+			r.newTargets[k] = &newTarget{linkRef: l, draft: linkTarget, id: r.targetID(l), err: errNotCreated}
+			out = append(out, linkTarget)
 		}
 	}
 	return out
 }
 
-// madeID returns the id of a record that a link makes. It follows from what it is named
-// by, so that it is made once, and found again under another name; and from the site,
-// because another one may have a company of that name that is not held here.
-func (r *runner) madeID(l linkText) crm.RecordID {
-	return crm.ImportedID("link", r.site, l.m.entity.Name, l.by.Name, crm.FoldText(l.value.String()))
+// targetID returns the id for a new link target. It is derived from the lookup value, so that the record
+// is created only once and is still found after a rename. It also depends on the site, because another
+// site may have a company with that name that this node does not hold.
+func (r *runner) targetID(l linkRef) crm.RecordID {
+	return crm.ImportedID("link", r.site, l.mapping.entity.Name, l.lookupField.Name, crm.FoldText(l.value.String()))
 }
 
-// make creates the records that links miss, those first that others link to.
-func (r *runner) make(ctx context.Context) error {
-	all := slices.Collect(maps.Values(r.making))
-	for _, m := range all {
-		r.rank(m)
+// createTargets creates the missing link targets in dependency order.
+func (r *runner) createTargets(ctx context.Context) error {
+	all := slices.Collect(maps.Values(r.newTargets))
+	for _, nt := range all {
+		r.computeRound(nt)
 	}
-	slices.SortFunc(all, func(a, b *made) int {
-		return cmp.Or(a.round-b.round, cmp.Compare(a.m.entity.ID, b.m.entity.ID), a.d.row.line-b.d.row.line)
+	slices.SortFunc(all, func(a, b *newTarget) int {
+		return cmp.Or(a.round-b.round, cmp.Compare(a.mapping.entity.ID, b.mapping.entity.ID), a.draft.row.line-b.draft.row.line)
 	})
 	for len(all) > 0 {
 		n := 0
@@ -138,24 +138,24 @@ func (r *runner) make(ctx context.Context) error {
 			n++
 		}
 		var steps []*step
-		for _, m := range all[:n] {
-			st, err := r.creation(m)
-			if m.err = err; err == nil {
-				m.err = errUnmade
+		for _, nt := range all[:n] {
+			st, err := r.createStep(nt)
+			if nt.err = err; err == nil {
+				nt.err = errNotCreated
 				steps = append(steps, st)
 			}
 		}
 		if err := r.commit(ctx, steps); err != nil {
 			return err
 		}
-		for _, m := range all[:n] {
-			if m.err == nil {
-				r.countLink(Edit{Entity: m.m.entity.ID, Record: m.id}, m.seqs)
-			} else if crm.CodeOf(m.err) == crm.CodeExists { // it was renamed since, or deleted
-				m.err = r.still(ctx, m)
+		for _, nt := range all[:n] {
+			if nt.err == nil {
+				r.countLinkTarget(Edit{Entity: nt.mapping.entity.ID, Record: nt.id}, nt.seqs)
+			} else if crm.CodeOf(nt.err) == crm.CodeExists { // the derived id is taken, so the record was created earlier and then renamed or deleted
+				nt.err = r.checkNotDeleted(ctx, nt)
 			}
-			if m.err == nil {
-				r.links[m.key()] = []crm.RecordID{m.id}
+			if nt.err == nil {
+				r.linkTargetIDs[nt.key()] = []crm.RecordID{nt.id}
 			}
 		}
 		all = all[n:]
@@ -163,108 +163,108 @@ func (r *runner) make(ctx context.Context) error {
 	return nil
 }
 
-// rank finds the round in which a record is made.
-func (r *runner) rank(m *made) int {
-	if m.round > 0 {
-		return m.round
+// computeRound sets and returns the round in which a link target is created.
+func (r *runner) computeRound(nt *newTarget) int {
+	if nt.round > 0 {
+		return nt.round
 	}
-	m.round = 1 // also ends a circle, as of companies that own each other
-	for _, l := range m.d.links {
-		if to := r.making[l.key()]; to != nil {
-			m.round = max(m.round, r.rank(to)+1)
+	nt.round = 1 // also breaks cycles, such as companies that own each other
+	for _, l := range nt.draft.links {
+		if linkTarget := r.newTargets[l.key()]; linkTarget != nil {
+			nt.round = max(nt.round, r.computeRound(linkTarget)+1)
 		}
 	}
-	return m.round
+	return nt.round
 }
 
-func (r *runner) creation(m *made) (*step, error) {
-	if bad := r.link(m.d, nil); bad != nil {
-		return nil, &crm.Error{Code: bad.code, Message: bad.text}
+func (r *runner) createStep(nt *newTarget) (*step, error) {
+	if rowErr := r.fillLinks(nt.draft, nil); rowErr != nil {
+		return nil, &crm.Error{Code: rowErr.code, Message: rowErr.text}
 	}
-	changes, err := m.d.changes(nil)
+	changes, err := nt.draft.changes(nil)
 	if err != nil {
 		return nil, err
 	}
-	return &step{made: m, edit: Edit{Entity: m.m.entity.ID, Record: m.id}, cells: inputs(changes)}, nil
+	return &step{newTarget: nt, edit: Edit{Entity: nt.mapping.entity.ID, Record: nt.id}, cells: inputs(changes)}, nil
 }
 
 func inputs(changes []change) []crm.Input {
 	out := make([]crm.Input, len(changes))
 	for i, c := range changes {
-		out[i] = crm.Input{Field: c.field, Value: c.is}
+		out[i] = crm.Input{Field: c.field, Value: c.newValue}
 	}
 	return out
 }
 
-// still returns nil if the record is there under another name.
-func (r *runner) still(ctx context.Context, m *made) error {
-	_, err := r.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-		rec, err := rd.Record(m.m.entity.ID, m.id)
+// checkNotDeleted returns an error if the record with the link target's id was deleted.
+func (r *runner) checkNotDeleted(ctx context.Context, nt *newTarget) error {
+	_, err := r.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+		rec, err := rd.Record(nt.mapping.entity.ID, nt.id)
 		if err == nil && rec != nil && rec.Deleted {
-			err = gone(m.m.entity, rec)
+			err = deletedError(nt.mapping.entity, rec)
 		}
 		return err
 	})
 	return err
 }
 
-// link fills in the draft's links, and returns what is wrong if one that must be was
-// not found.
-func (r *runner) link(d *draft, have *current) *rowError {
+// fillLinks sets the draft's link fields to the ids of their targets. It returns an error if a link cannot
+// be resolved and cannot be dropped.
+func (r *runner) fillLinks(d *draft, existing *existingRecord) *rowError {
 	for _, l := range d.links {
-		to, err := r.linked(l, have.value(l.field))
+		linkTarget, err := r.linkValue(l, existing.value(l.field))
 		if err == nil {
-			d.values[l.field] = to
+			d.values[l.field] = linkTarget
 			continue
 		}
-		bad := l.unmade
-		if bad == nil {
-			bad = r.m.rowError(d.row, l.column, err)
+		rowErr := l.createErr
+		if rowErr == nil {
+			rowErr = r.mapping.rowError(d.row, l.column, err)
 		}
-		if !r.m.leaveOut(d, l.optional, bad) {
-			return bad
+		if !r.mapping.tryDropValue(d, l.optional, rowErr) {
+			return rowErr
 		}
 	}
 	return nil
 }
 
-// linked returns the record that a link names. Where several have the name, the one
-// that was linked to already is meant.
-func (r *runner) linked(l linkText, was crm.Value) (crm.Value, error) {
+// linkValue returns the target of a link. If several records match, it keeps the current target if that is
+// one of them.
+func (r *runner) linkValue(l linkRef, oldValue crm.Value) (crm.Value, error) {
 	k := l.key()
-	ids := r.links[k]
+	ids := r.linkTargetIDs[k]
 	switch {
-	case slices.Contains(ids, was.Link()):
-		return was, nil
+	case slices.Contains(ids, oldValue.Link()):
+		return oldValue, nil
 	case len(ids) == 1:
 		return crm.LinkValue(ids[0]), nil
-	case len(ids) == 0 && r.making[k] != nil:
-		return was, r.making[k].err
+	case len(ids) == 0 && r.newTargets[k] != nil:
+		return oldValue, r.newTargets[k].err
 	case len(ids) == 0:
-		return was, &crm.Error{Code: crm.CodeNotFound, Message: r.noLink(l)}
+		return oldValue, &crm.Error{Code: crm.CodeNotFound, Message: r.linkNotFoundMessage(l)}
 	}
-	return was, &crm.Error{
+	return oldValue, &crm.Error{
 		Code:    crm.CodeInvalid,
-		Message: fmt.Sprintf("more than one %s has the %s %q; look them up by a field that tells them apart, or name the one by its id", l.m.entity.Name, l.by.Name, l.value),
+		Message: fmt.Sprintf("more than one %s has the %s %q; look it up by a unique field, or use its id", l.mapping.entity.Name, l.lookupField.Name, l.value),
 	}
 }
 
-// noLink says that nobody has what a link names, and what to do.
-func (r *runner) noLink(l linkText) string {
-	s := fmt.Sprintf("this node holds no %s whose %s is %q", l.m.entity.Name, l.by.Name, l.value)
-	title, link := l.m.entity.Title, l.m.path[:len(l.m.path)-1]
-	if l.column < 0 { // of a record that a person enters
-		if len(title) == 1 && title[0] != l.by.Name {
-			s += fmt.Sprintf("; to name it by its %s write %s.%s=%s", title[0], link, title[0], query.Literal(l.value))
+// linkNotFoundMessage returns the message for a link target that was not found, with advice.
+func (r *runner) linkNotFoundMessage(l linkRef) string {
+	s := fmt.Sprintf("this node holds no %s whose %s is %q", l.mapping.entity.Name, l.lookupField.Name, l.value)
+	title, link := l.mapping.entity.Title, l.mapping.pathPrefix[:len(l.mapping.pathPrefix)-1]
+	if l.column < 0 { // the value is a constant from the command line, not a cell of a file
+		if len(title) == 1 && title[0] != l.lookupField.Name {
+			s += fmt.Sprintf("; to look it up by %s, write %s.%s=%s", title[0], link, title[0], query.Literal(l.value))
 		}
 		return s
 	}
 	s += "; import those first"
 	switch {
-	case !l.makes && l.m.missing(&draft{values: map[*crm.Field]crm.Value{l.by: l.value}}) == nil:
-		return s + ", or have them made with --create-links " + link
-	case len(title) == 1 && title[0] != l.by.Name && l.column < len(r.m.header):
-		return s + fmt.Sprintf(`, or look them up by what the file has of them, such as --map "%s=%s.%s"`, r.m.header[l.column], link, title[0])
+	case !l.create && l.mapping.missingRequiredField(&draft{values: map[*crm.Field]crm.Value{l.lookupField: l.value}}) == nil:
+		return s + ", or create them with --create-links " + link
+	case len(title) == 1 && title[0] != l.lookupField.Name && l.column < len(r.mapping.header):
+		return s + fmt.Sprintf(`, or look them up by another field, such as --map "%s=%s.%s"`, r.mapping.header[l.column], link, title[0])
 	}
 	return s
 }

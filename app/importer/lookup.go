@@ -8,33 +8,33 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// existing finds the records that the items' drafts mean: by their key, else by the id
-// that a creation would give them, which they keep when somebody changes their key.
-func (r *runner) existing(rd *store.Reader, items []*item) error {
+// findExisting finds the record for each draft by its key. It falls back to the derived id, which a record
+// keeps when its key is changed.
+func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 	for _, it := range items {
-		rec, err := r.meant(rd, it.d)
+		rec, err := r.findRecord(rd, it.draft)
 		if err != nil {
 			return err
 		}
 		switch {
 		case rec == nil:
 		case rec.Deleted, rec.Erased():
-			it.bad = r.m.rowError(it.d.row, -1, gone(r.m.entity, rec))
+			it.err = r.mapping.rowError(it.draft.row, -1, deletedError(r.mapping.entity, rec))
 		default:
-			it.have = newCurrent(rd, rec)
-			if r.Retry != nil && r.m.key != nil && lostKey(rec, r.m.key.ID) {
-				delete(it.d.values, r.m.key) // see reportDuplicates
+			it.existing = newExistingRecord(rd, rec)
+			if r.Retry != nil && r.mapping.key != nil && keyWasDropped(rec, r.mapping.key.ID) {
+				delete(it.draft.values, r.mapping.key) // the masters dropped this key as a duplicate, so do not set it again; see reportDuplicates
 			}
 		}
 	}
 	return nil
 }
 
-// gone says why a row cannot be entered in a record.
-func gone(e *crm.Entity, rec *crm.Record) error {
+// deletedError returns why a row cannot be imported into an erased, merged or deleted record.
+func deletedError(e *crm.Entity, rec *crm.Record) error {
 	name := strings.ToLower(e.Label)
 	if rec.Erased() {
-		return &crm.Error{Code: crm.CodeErased, Item: rec.ID.String(), Message: "the " + name + " was erased, because the person asked for that; leave the row out, or give it another key if it is new"}
+		return &crm.Error{Code: crm.CodeErased, Item: rec.ID.String(), Message: "the " + name + " was erased at the person's request; remove the row, or give it another key if it is new"}
 	}
 	if rec.Merged() {
 		return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: "the " + name + " was merged into another; use the key of that one, or undo the merge"}
@@ -42,35 +42,35 @@ func gone(e *crm.Entity, rec *crm.Record) error {
 	return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: "the " + name + " was deleted; restore it first"}
 }
 
-func (r *runner) meant(rd *store.Reader, d *draft) (*crm.Record, error) {
-	e := r.m.entity
-	if r.m.key == nil || r.m.key.ID == crm.FieldIDField {
+func (r *runner) findRecord(rd *store.Reader, d *draft) (*crm.Record, error) {
+	e := r.mapping.entity
+	if r.mapping.key == nil || r.mapping.key.ID == crm.FieldIDField {
 		return rd.Record(e.ID, d.id)
 	}
-	id, ok, err := rd.Lookup(e, r.m.key, d.key)
+	id, ok, err := rd.Lookup(e, r.mapping.key, d.key)
 	if err != nil {
 		return nil, err
 	}
 	if ok {
 		return rd.Record(e.ID, id)
 	}
-	if id, err := crm.ParseRecordID(d.key.Str()); r.m.cards && err == nil { // an export names so a record that has no external_id
+	if id, err := crm.ParseRecordID(d.key.Str()); r.mapping.isVObject && err == nil { // an export uses the id for a record without an external_id
 		if rec, err := rd.Record(e.ID, id); rec != nil || err != nil {
-			delete(d.values, r.m.key)
+			delete(d.values, r.mapping.key)
 			return rec, err
 		}
 	}
 	return rd.Record(e.ID, d.id)
 }
 
-// filterBytes bounds a filter that asks for many values; see query.MaxLength.
-const filterBytes = 6000
+// maxFilterBytes limits the size of a filter with many values; see query.MaxLength.
+const maxFilterBytes = 6000
 
-// find calls fn with each live record of the entity whose field has one of the values.
-func find(rd *store.Reader, e *crm.Entity, by *crm.Field, values []crm.Value, fn func(*crm.Record)) error {
-	if by.Unique {
+// findByValues calls fn with each live record of the entity whose field has one of the values.
+func findByValues(rd *store.Reader, e *crm.Entity, field *crm.Field, values []crm.Value, fn func(*crm.Record)) error {
+	if field.Unique {
 		for _, v := range values {
-			id, ok, err := rd.Lookup(e, by, v)
+			id, ok, err := rd.Lookup(e, field, v)
 			if err != nil {
 				return err
 			}
@@ -87,12 +87,12 @@ func find(rd *store.Reader, e *crm.Entity, by *crm.Field, values []crm.Value, fn
 	}
 	for len(values) > 0 {
 		literals, size := []string{}, 0
-		for len(values) > 0 && (size == 0 || size < filterBytes) && len(literals) < 100 {
+		for len(values) > 0 && (size == 0 || size < maxFilterBytes) && len(literals) < 100 {
 			lit := query.Literal(values[0])
 			literals, values = append(literals, lit), values[1:]
 			size += len(lit) + 2
 		}
-		where, err := query.Parse(rd.Schema(), e, by.Name+" in ["+strings.Join(literals, ", ")+"]")
+		where, err := query.Parse(rd.Schema(), e, field.Name+" in ["+strings.Join(literals, ", ")+"]")
 		if err != nil {
 			return err
 		}

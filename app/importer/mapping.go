@@ -12,35 +12,35 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// A target is where the cells of one column of a file go.
+// A target is the destination of one column's cells.
 type target struct {
-	column   int          // index into the header
-	field    *crm.Field   //
-	part     catalog.Part // of an address
-	branch   *branch      // of a link that the cells do not name by its record's id
-	last     *crm.Field   // of a name to split: the field that takes the last word
-	optional bool         // a cell that is empty or cannot be used leaves the field as it is
+	column        int                 // index into the header
+	field         *crm.Field          //
+	part          catalog.AddressPart // for an address
+	link          *linkMapping        // for a link that is not given by record id
+	lastWordField *crm.Field          // for a full name that is split: the field that gets the last word
+	optional      bool                // an empty or invalid cell leaves the field unchanged
 }
 
-// A mapping says what becomes of the columns of a file.
+// A mapping maps the columns of a file to fields.
 type mapping struct {
-	schema   *crm.Schema
-	entity   *crm.Entity
-	header   []string
-	cards    bool // the columns are none that a person sees
-	targets  []target
-	unmapped []string // columns nobody spoke for
-	ignored  map[int]bool
-	values   map[int]map[string]string // column → folded cell → what stands for it
-	set      []constant
-	key      *crm.Field // nil: rows have no key
-	keyFrom  []int      // columns whose cells, joined by a hyphen, are the key
-	skips    []skip     // rows that are left out
-	makes    []string   // paths of links whose records are made where they are missing
-	branches []*branch
-	path     string         // of the link that leads here, with a point behind it
-	known    map[int]string // column → how it is known where it goes: see Column
-	preset   *preset        // of the program that has written the file; nil: none is known
+	schema           *crm.Schema
+	entity           *crm.Entity
+	header           []string
+	isVObject        bool // a vCard or calendar file, whose columns the user never sees
+	targets          []target
+	unmapped         []string // columns without a field
+	ignored          map[int]bool
+	cellReplacements map[int]map[string]string // column → folded cell → replacement
+	constants        []constant
+	key              *crm.Field // nil: rows have no key
+	keyFrom          []int      // columns whose cells, joined by a hyphen, are the key
+	skips            []skipRule // rules for skipping rows
+	createLinks      []string   // paths of links whose missing targets are created
+	links            []*linkMapping
+	pathPrefix       string         // in a link's nested mapping, the path of that link with a trailing dot; otherwise ""
+	matchedBy        map[int]string // column → how it was matched; see api.ImportColumn
+	preset           *preset        // for the system that exported the file; nil if unknown
 }
 
 // A constant is a value that every row gets.
@@ -49,21 +49,21 @@ type constant struct {
 	text string
 }
 
-// OwnColumns are those that a file of failed rows has more than its original.
-var OwnColumns = []string{"error_line", "error_code", "error", "error_columns"}
+// ErrorColumns are the columns that a file of failed rows adds to the original ones.
+var ErrorColumns = []string{"error_line", "error_code", "error", "error_columns"}
 
-// own reports whether an export, or a report of failed rows, has put the column beside the others,
-// for people.
-func own(header []string, h string) bool {
-	link, ok := strings.CutSuffix(h, titled)
-	return slices.Contains(OwnColumns, h) || ok && slices.Contains(header, link)
+// isGenerated reports whether a column is informational and was added by an export or a file of failed
+// rows.
+func isGenerated(header []string, h string) bool {
+	link, ok := strings.CutSuffix(h, titleSuffix)
+	return slices.Contains(ErrorColumns, h) || ok && slices.Contains(header, link)
 }
 
-// newMapping matches the header with the entity's fields: what the Spec says
-// first, then the names, labels and aliases that the schema knows.
+// newMapping maps the header to the entity's fields. The spec takes precedence over the names, labels and
+// aliases in the schema.
 func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.ImportSpec) (*mapping, error) {
-	m := &mapping{schema: schema, entity: e, header: t.header, cards: t.cards != nil, ignored: map[int]bool{}, values: map[int]map[string]string{}, known: map[int]string{}, makes: spec.CreateLinks}
-	for _, step := range []func(api.ImportSpec) error{m.checkMakes, m.addMaps, m.addValues, m.addSet, m.addKey, m.addSkips} {
+	m := &mapping{schema: schema, entity: e, header: t.header, isVObject: t.vobjectStats != nil, ignored: map[int]bool{}, cellReplacements: map[int]map[string]string{}, matchedBy: map[int]string{}, createLinks: spec.CreateLinks}
+	for _, step := range []func(api.ImportSpec) error{m.checkCreateLinks, m.addExplicitMappings, m.addCellReplacements, m.addConstants, m.addKeyColumns, m.addSkips} {
 		if err := step(spec); err != nil {
 			return nil, err
 		}
@@ -74,55 +74,57 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 		}
 	}
 	m.addMatches(spec)
-	for i, t := range m.targets { // other columns, such as "Vegetarian?", ask something
+	for i, t := range m.targets { // a trailing ? means optional only in vobject columns; in a header such as "Vegetarian?" it is part of the name
 		h := m.header[t.column]
 		m.targets[i].optional = t.optional || strings.HasSuffix(h, "?") && slices.Contains(vobject.Table(e.Name).Columns(), h)
 	}
-	slices.SortStableFunc(m.targets, func(a, b target) int { return a.column - b.column }) // as lines are put below each other
-	if err := m.findKey(spec.Key); err != nil {
+	slices.SortStableFunc(m.targets, func(a, b target) int { return a.column - b.column }) // multi-line values are joined in column order
+	if err := m.chooseKey(spec.Key); err != nil {
 		return nil, err
 	}
-	if err := m.distinct(); err != nil {
+	if err := m.checkDistinctTargets(); err != nil {
 		return nil, err
 	}
-	if len(m.unmapped) > 0 && !spec.IgnoreUnmapped && !m.cards && m.preset == nil {
+	if len(m.unmapped) > 0 && !spec.IgnoreUnmapped && !m.isVObject && m.preset == nil {
 		return nil, m.unmappedError()
 	}
 	if m.key == nil && spec.Mode == api.ImportUpdate {
-		return nil, misuse("--key", "an update must tell which record a row means; map a column to external_id or name a key")
+		return nil, usageError("--key", "an update needs a key to identify each record; map a column to external_id or pass --key")
 	}
-	return m, m.settleBranches()
+	return m, m.chooseLinkKeys()
 }
 
-// unmappedError refuses the columns that have no field, with the code that the API has for the first.
+// unmappedError returns the error for columns without a field. It has the code that the API would return
+// for the first one.
 func (m *mapping) unmappedError() error {
 	first := m.unmapped[0]
-	if _, err := m.field(first); crm.CodeOf(err) == crm.CodeReadOnly {
-		return &crm.Error{Code: crm.CodeReadOnly, Item: first, Message: fmt.Sprintf(`the field is set by the system; pass --map "%s=" to leave the column out, or --ignore-unmapped`, first)}
+	if _, err := m.writableField(first); crm.CodeOf(err) == crm.CodeReadOnly {
+		return &crm.Error{Code: crm.CodeReadOnly, Item: first, Message: fmt.Sprintf(`the field is set by the system; pass --map "%s=" to ignore the column, or --ignore-unmapped`, first)}
 	}
 	return &crm.Error{Code: crm.CodeUnknownField, Item: strings.Join(m.unmapped, ", "),
-		Message: fmt.Sprintf(`no field of %s is known by this header; say --map "%s=field", --map "%[2]s=" to leave the column out, or --ignore-unmapped`, m.entity.Name, first)}
+		Message: fmt.Sprintf(`no field of %s matches this header; pass --map "%s=field", --map "%[2]s=" to ignore the column, or --ignore-unmapped`, m.entity.Name, first)}
 }
 
-// column finds a column by its header, in any case.
-func (m *mapping) column(flag, header string) (int, error) {
+// findColumn returns the index of the column with that header, ignoring case. flag is named in the error
+// if there is none.
+func (m *mapping) findColumn(flag, header string) (int, error) {
 	if i := slices.Index(m.header, header); i >= 0 {
 		return i, nil
 	}
-	plain := func(s string) string { return strings.TrimSuffix(crm.FoldText(strings.TrimSpace(s)), "?") }
-	if i := slices.IndexFunc(m.header, func(h string) bool { return plain(h) == plain(header) }); i >= 0 {
+	normalize := func(s string) string { return strings.TrimSuffix(crm.FoldText(strings.TrimSpace(s)), "?") }
+	if i := slices.IndexFunc(m.header, func(h string) bool { return normalize(h) == normalize(header) }); i >= 0 {
 		return i, nil
 	}
-	return 0, misuse(flag, "the file has no column %q%s", header, query.Suggest(header, m.header))
+	return 0, usageError(flag, "the file has no column %q%s", header, query.Suggest(header, m.header))
 }
 
-func (m *mapping) addMaps(spec api.ImportSpec) error {
+func (m *mapping) addExplicitMappings(spec api.ImportSpec) error {
 	for _, text := range spec.Map {
 		header, path, ok := cutLast(text, "=")
 		if !ok {
-			return misuse("--map", `%q is not "Header=field"`, text)
+			return usageError("--map", `%q is not "Header=field"`, text)
 		}
-		i, err := m.column("--map", header)
+		i, err := m.findColumn("--map", header)
 		if err != nil {
 			return err
 		}
@@ -133,26 +135,26 @@ func (m *mapping) addMaps(spec api.ImportSpec) error {
 		if err := m.addTarget(i, path); err != nil {
 			return err
 		}
-		m.known[i] = "asked"
+		m.matchedBy[i] = "explicit"
 	}
 	return nil
 }
 
-// addTarget has the column go where the path leads.
+// addTarget maps a column to a field path.
 func (m *mapping) addTarget(column int, path string) error {
 	t, err := m.parseTarget(path)
 	if err != nil {
 		return err
 	}
 	t.column = column
-	if t.branch == nil {
+	if t.link == nil {
 		m.targets = append(m.targets, t)
 		return nil
 	}
-	return m.grow(t)
+	return m.addLinkColumn(t)
 }
 
-// cutLast cuts at the last separator: headers contain anything, paths do not.
+// cutLast cuts s at the last separator, because a header may contain the separator but a path may not.
 func cutLast(s, sep string) (before, after string, ok bool) {
 	i := strings.LastIndex(s, sep)
 	if i < 0 {
@@ -161,8 +163,8 @@ func cutLast(s, sep string) (before, after string, ok bool) {
 	return s[:i], s[i+len(sep):], true
 }
 
-// parseTarget reads "name", "billing_address.city", "account.external_id" and
-// "first_name+last_name", each with a "?" behind it where a cell may say nothing.
+// parseTarget parses paths such as "name", "billing_address.city", "account.external_id" and
+// "first_name+last_name". A trailing "?" makes the column optional.
 func (m *mapping) parseTarget(path string) (target, error) {
 	path, optional := strings.CutSuffix(path, "?")
 	t, err := m.parsePath(path)
@@ -172,40 +174,40 @@ func (m *mapping) parseTarget(path string) (target, error) {
 
 func (m *mapping) parsePath(path string) (target, error) {
 	if first, last, ok := strings.Cut(path, "+"); ok {
-		f, err := m.field(first)
+		f, err := m.writableField(first)
 		if err != nil {
 			return target{}, err
 		}
-		l, err := m.field(last)
+		l, err := m.writableField(last)
 		if err == nil && (f.Kind != crm.Text || l.Kind != crm.Text) {
-			err = misuse("--map", "%s: only two text fields share a cell", path)
+			err = usageError("--map", "%s: a cell can be split only between two text fields", path)
 		}
-		return target{field: f, last: l}, err
+		return target{field: f, lastWordField: l}, err
 	}
 	name, rest, dotted := strings.Cut(path, ".")
-	f, err := m.field(name)
+	f, err := m.writableField(name)
 	if err != nil {
 		return target{}, err
 	}
 	t := target{field: f, part: catalog.Street}
 	switch {
 	case f.Kind == crm.Link:
-		t.branch, err = m.parseBranch(f, rest)
+		t.link, err = m.parseLinkMapping(f, rest)
 		return t, err
 	case dotted && f.Kind == crm.Address:
-		if t.part = catalog.Part(rest); !slices.Contains(parts, rest) {
-			return t, misuse("--map", "an address has no part %q, only %s", rest, strings.Join(parts, ", "))
+		if t.part = catalog.AddressPart(rest); !slices.Contains(addressPartNames, rest) {
+			return t, usageError("--map", "an address has no part %q, only %s", rest, strings.Join(addressPartNames, ", "))
 		}
 	case dotted:
-		return t, misuse("--map", "%s has no parts", name)
+		return t, usageError("--map", "%s has no parts", name)
 	}
 	return t, nil
 }
 
-var parts = []string{string(catalog.Street), string(catalog.City), string(catalog.State), string(catalog.PostalCode), string(catalog.Country)}
+var addressPartNames = []string{string(catalog.Street), string(catalog.City), string(catalog.State), string(catalog.PostalCode), string(catalog.Country)}
 
-// field returns a field that an import may write.
-func (m *mapping) field(name string) (*crm.Field, error) {
+// writableField returns the named field, or an error if it does not exist or an import may not write it.
+func (m *mapping) writableField(name string) (*crm.Field, error) {
 	name = strings.TrimSpace(name)
 	f := m.entity.Field(name)
 	switch {
@@ -225,51 +227,51 @@ func fieldNames(e *crm.Entity) []string {
 	return names
 }
 
-func (m *mapping) addValues(spec api.ImportSpec) error {
+func (m *mapping) addCellReplacements(spec api.ImportSpec) error {
 	for _, text := range spec.MapValue {
 		before, value, ok := cutLast(text, "=")
 		header, cell, ok2 := strings.Cut(before, ":")
 		if !ok || !ok2 {
-			return misuse("--map-value", `%q is not "Header:cell=value"`, text)
+			return usageError("--map-value", `%q is not "Header:cell=value"`, text)
 		}
-		i, err := m.column("--map-value", header)
+		i, err := m.findColumn("--map-value", header)
 		if err != nil {
 			return err
 		}
-		if m.values[i] == nil {
-			m.values[i] = map[string]string{}
+		if m.cellReplacements[i] == nil {
+			m.cellReplacements[i] = map[string]string{}
 		}
-		m.values[i][crm.FoldText(strings.TrimSpace(cell))] = value
+		m.cellReplacements[i][crm.FoldText(strings.TrimSpace(cell))] = value
 	}
 	return nil
 }
 
-func (m *mapping) addSet(spec api.ImportSpec) error {
+func (m *mapping) addConstants(spec api.ImportSpec) error {
 	for _, text := range spec.Set {
 		path, value, ok := strings.Cut(text, "=")
 		if !ok {
-			return misuse("--set", `%q is not "field=value"`, text)
+			return usageError("--set", `%q is not "field=value"`, text)
 		}
 		t, err := m.parseTarget(strings.TrimSpace(path))
 		if err != nil {
 			return err
 		}
-		if t.last != nil {
-			return misuse("--set", "%s: set the two fields one by one", path)
+		if t.lastWordField != nil {
+			return usageError("--set", "%s: set the two fields separately", path)
 		}
 		t.column = -1
-		if t.branch == nil {
-			m.set = append(m.set, constant{t, value})
-		} else if err := m.growConstant(t, value); err != nil {
+		if t.link == nil {
+			m.constants = append(m.constants, constant{t, value})
+		} else if err := m.addLinkConstant(t, value); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (m *mapping) addKey(spec api.ImportSpec) error {
+func (m *mapping) addKeyColumns(spec api.ImportSpec) error {
 	for _, header := range spec.KeyFrom {
-		i, err := m.column("--key-from", header)
+		i, err := m.findColumn("--key-from", header)
 		if err != nil {
 			return err
 		}
@@ -278,64 +280,64 @@ func (m *mapping) addKey(spec api.ImportSpec) error {
 	return nil
 }
 
-// addMatches maps the columns that no flag speaks for. Where columns without a field may be left out,
-// so is the second of two that mean the same.
+// addMatches maps the columns that no flag covers by matching their headers to fields. With
+// IgnoreUnmapped, a column is also ignored if an earlier one maps to the same field or address part.
 func (m *mapping) addMatches(spec api.ImportSpec) {
 	for i, h := range m.header {
-		if m.ignored[i] || own(m.header, h) || m.speaksFor(i) {
+		if m.ignored[i] || isGenerated(m.header, h) || m.isMapped(i) {
 			continue
 		}
-		t, by := m.match(h, spec.Key)
-		ok := by != ""
-		if spec.IgnoreUnmapped && ok && m.taken(t) {
+		t, matchedBy := m.match(h, spec.Key)
+		ok := matchedBy != ""
+		if spec.IgnoreUnmapped && ok && m.isTargetMapped(t) {
 			m.unmapped = append(m.unmapped, h)
 			continue
 		}
-		if t.column = i; ok && !m.constant(t) && (t.branch == nil || m.grow(t) == nil) {
-			if t.branch == nil {
+		if t.column = i; ok && !m.hasConstant(t) && (t.link == nil || m.addLinkColumn(t) == nil) {
+			if t.link == nil {
 				m.targets = append(m.targets, t)
 			}
-			m.known[i] = by
+			m.matchedBy[i] = matchedBy
 			continue
 		}
-		if !ok && !slices.Contains(m.keyFrom, i) && !slices.ContainsFunc(m.skips, func(s skip) bool { return s.column == i }) {
+		if !ok && !slices.Contains(m.keyFrom, i) && !slices.ContainsFunc(m.skips, func(s skipRule) bool { return s.column == i }) {
 			m.unmapped = append(m.unmapped, h)
 		}
 	}
 }
 
-// constant reports whether --set speaks for the whole of what t fills.
-func (m *mapping) constant(t target) bool {
-	return slices.ContainsFunc(m.set, func(c constant) bool { return c.field == t.field && (c.part == t.part || t.field.Kind != crm.Address) })
+// hasConstant reports whether --set already provides a value for t's field or address part.
+func (m *mapping) hasConstant(t target) bool {
+	return slices.ContainsFunc(m.constants, func(c constant) bool { return c.field == t.field && (c.part == t.part || t.field.Kind != crm.Address) })
 }
 
-// match returns what a header means by itself: a path, as an export writes it,
-// or a name, label or alias of a field. By says which, "" if it means nothing.
-func (m *mapping) match(header, key string) (t target, by string) {
-	if header != "id" || key == "id" { // else it is another program's key
+// match maps a header without the help of flags: as a path, like those in an export, or as a field's name,
+// label or alias. matchedBy says how it matched, and is "" if it did not.
+func (m *mapping) match(header, key string) (t target, matchedBy string) {
+	if header != "id" || key == "id" { // otherwise "id" is another system's key
 		if t, err := m.parseTarget(header); err == nil {
 			return t, "name"
 		}
 	}
-	t, ok := m.aliased(header)
+	t, ok := m.matchAlias(header)
 	switch {
 	case !ok:
 		return t, ""
-	case slices.Contains([]string{letters(t.field.Name), letters(t.field.Label), letters(string(t.part))}, letters(header)):
+	case slices.Contains([]string{normalizeName(t.field.Name), normalizeName(t.field.Label), normalizeName(string(t.part))}, normalizeName(header)):
 		return t, "name"
 	}
 	return t, "alias"
 }
 
-// letters is a name without what parts its words.
-func letters(name string) string {
+// normalizeName folds a name and removes its word separators.
+func normalizeName(name string) string {
 	return strings.NewReplacer(" ", "", "_", "", "-", "").Replace(crm.FoldText(name))
 }
 
-func (m *mapping) aliased(header string) (target, bool) {
+func (m *mapping) matchAlias(header string) (target, bool) {
 	f, ok := catalog.MatchHeader(m.entity, header)
 	if !ok || f.Kind == crm.Address {
-		f, part, ok := catalog.MatchPart(m.entity, header)
+		f, part, ok := catalog.MatchAddressPart(m.entity, header)
 		return target{field: f, part: part}, ok
 	}
 	if f.ReadOnly {
@@ -345,19 +347,19 @@ func (m *mapping) aliased(header string) (target, bool) {
 	return t, err == nil
 }
 
-// sealed returns the path of the first sealed field that a column or a constant goes to.
-func (m *mapping) sealed() string {
+// encryptedField returns the path of the first encrypted field that a column or constant maps to.
+func (m *mapping) encryptedField() string {
 	targets := slices.Clone(m.targets)
-	for _, c := range m.set {
+	for _, c := range m.constants {
 		targets = append(targets, c.target)
 	}
 	for _, t := range targets {
-		if t.branch == nil && t.field != nil && t.field.Kind == crm.Sealed {
-			return m.path + t.field.Name
+		if t.link == nil && t.field != nil && t.field.Kind == crm.Encrypted {
+			return m.pathPrefix + t.field.Name
 		}
 	}
-	for _, b := range m.branches {
-		if path := b.m.sealed(); path != "" {
+	for _, lm := range m.links {
+		if path := lm.mapping.encryptedField(); path != "" {
 			return path
 		}
 	}

@@ -11,36 +11,35 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A File is the name by whose ending a file's format is known, how it is read from its start, and a
-// directory for what does not fit into memory.
+// A File is an input file. The extension of Name is a hint for the format, Open reads the file from the
+// start, and Dir is for temporary files.
 type File struct {
-	Name  string
-	Dir   string
-	Open  func() (io.ReadCloser, error)
-	Fixes Fixes
-	Most  int // rows by which a survey judges the file; 0: all
+	Name    string
+	Dir     string
+	Open    func() (io.ReadCloser, error)
+	Fixes   Fixes
+	MaxRows int // maximum number of rows to analyze; 0 analyzes all
 }
 
-// A Plan is what a file was found to hold, and what becomes of its rows.
+// A Plan is an analyzed file with its column mapping.
 type Plan struct {
 	api.FileProfile
-	file    File
-	spec    api.ImportSpec
-	site    string
-	form    importForm
-	seen    *cardsSeen
-	m       *mapping
-	columns []int // that go anywhere
+	file          File
+	spec          api.ImportSpec
+	site          string
+	cellOpts      cellOptions
+	vobjectStats  *vobjectStats
+	mapping       *mapping
+	mappedColumns []int // indexes of the mapped columns
 }
 
-// Sealed returns the path of a sealed field that the import fills, "" if it fills none.
-func (p *Plan) Sealed() string { return p.m.sealed() }
+// EncryptedField returns the path of an encrypted field that the import sets, or "" if there is none.
+func (p *Plan) EncryptedField() string { return p.mapping.encryptedField() }
 
-// Survey reads a file once. It finds out how the file is written where the Spec does not
-// say, and matches its columns with the fields of the schema. A file that cannot be cut
-// into rows, or of which a column has nowhere to go, is refused with an error that says
-// what to do. The site is that which imports.
-func Survey(ctx context.Context, f File, spec api.ImportSpec, schema *crm.Schema, site string) (*Plan, error) {
+// Analyze reads a file once, detects the formats that the spec omits, and maps the columns to fields of
+// the schema. If the file cannot be parsed or has an unmapped column, the error says what to do. site is
+// the importing site.
+func Analyze(ctx context.Context, f File, spec api.ImportSpec, schema *crm.Schema, site string) (*Plan, error) {
 	if err := spec.Validate(); err != nil {
 		return nil, err
 	}
@@ -49,12 +48,12 @@ func Survey(ctx context.Context, f File, spec api.ImportSpec, schema *crm.Schema
 		return nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: spec.Entity, Message: "no such entity"}
 	}
 	p := &Plan{file: f, spec: spec, site: site}
-	err := p.survey(ctx, schema, e)
-	if _, foreign := errors.AsType[*notUTF8](err); foreign && spec.Encoding == "" {
+	err := p.analyze(ctx, schema, e)
+	if _, badEncoding := errors.AsType[*encodingError](err); badEncoding && spec.Encoding == "" {
 		p = &Plan{file: f, spec: spec, site: site}
-		p.spec.Encoding = westernEurope
-		p.Guesses = []string{"the file is not UTF-8, and is read as " + westernEurope + "; --encoding reads it otherwise"}
-		err = p.survey(ctx, schema, e)
+		p.spec.Encoding = fallbackEncoding
+		p.Warnings = []string{"the file is not UTF-8, and is read as " + fallbackEncoding + "; pass --encoding to override"}
+		err = p.analyze(ctx, schema, e)
 	}
 	if err != nil {
 		return nil, err
@@ -62,21 +61,21 @@ func Survey(ctx context.Context, f File, spec api.ImportSpec, schema *crm.Schema
 	return p, nil
 }
 
-// westernEurope is the encoding of most files that are not UTF-8.
-const westernEurope = "windows-1252"
+// fallbackEncoding is the most common encoding of files that are not UTF-8.
+const fallbackEncoding = "windows-1252"
 
-func (p *Plan) survey(ctx context.Context, schema *crm.Schema, e *crm.Entity) error {
+func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) error {
 	f, err := p.file.Open()
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	var look looker
-	v, err := surveyFile(p.file.Name, e.Name, f, p.fileForm(), func(t *fileTable) (err error) {
-		if p.m, err = newMapping(schema, e, t, p.spec); err != nil {
+	var prof profiler
+	result, err := analyzeFile(p.file.Name, e.Name, f, p.fileOptions(), func(t *fileTable) (err error) {
+		if p.mapping, err = newMapping(schema, e, t, p.spec); err != nil {
 			return err
 		}
-		look, p.Delimiter = newLooker(p.m), string(t.comma)
+		prof, p.Delimiter = newProfiler(p.mapping), string(t.comma)
 		next := t.next
 		t.next = func() (fileRow, error) {
 			if err := ctx.Err(); err != nil {
@@ -85,58 +84,58 @@ func (p *Plan) survey(ctx context.Context, schema *crm.Schema, e *crm.Entity) er
 			return next()
 		}
 		return nil
-	}, func(row fileRow) { look.see(row) })
+	}, func(row fileRow) { prof.observeRow(row) })
 	if err != nil {
 		return err
 	}
-	p.seen = v.cards
-	if v.cards != nil && v.rows == 0 {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "import", Item: p.file.Name, Message: v.cards.instead(e.Name)}
+	p.vobjectStats = result.vobjectStats
+	if result.vobjectStats != nil && result.rows == 0 {
+		return &crm.Error{Code: crm.CodeInvalid, Op: "import", Item: p.file.Name, Message: result.vobjectStats.noRowsMessage(e.Name)}
 	}
-	p.describe(v, look)
+	p.fillProfile(result, prof)
 	return nil
 }
 
-// describe says what was found.
-func (p *Plan) describe(v survey, look looker) {
-	p.Guesses = append(p.Guesses, p.m.guesses()...)
-	n, sure := look.settle(numerals{p.spec.Dates, p.spec.Decimals})
-	if p.Doubtful = !sure; !sure {
-		p.Guesses = append(p.Guesses, "dates such as 3/4/2026 are read with the day first; --dates mdy reads them otherwise")
+// fillProfile fills in the file profile and the cell options from the results of the analysis.
+func (p *Plan) fillProfile(result analysis, prof profiler) {
+	p.Warnings = append(p.Warnings, p.mapping.presetWarnings()...)
+	formats, unambiguous := prof.infer(valueFormats{p.spec.Dates, p.spec.Decimals})
+	if p.DatesAmbiguous = !unambiguous; !unambiguous {
+		p.Warnings = append(p.Warnings, "dates such as 3/4/2026 are read with the day first; pass --dates mdy to read the month first")
 	}
-	p.form = importForm{currency: p.spec.Currency, fileHash: v.hash, numerals: n}
-	p.Rows, p.SHA256, p.Encoding, p.Dates, p.Decimals = v.rows, v.hash, p.spec.Encoding, n.dates, n.decimals
-	if p.m.preset != nil {
-		p.Program = p.m.preset.program
+	p.cellOpts = cellOptions{currency: p.spec.Currency, fileHash: result.hash, valueFormats: formats}
+	p.Rows, p.SHA256, p.Encoding, p.Dates, p.Decimals = result.rows, result.hash, p.spec.Encoding, formats.dates, formats.decimals
+	if p.mapping.preset != nil {
+		p.SourceSystem = p.mapping.preset.system
 	}
-	if p.m.key != nil {
-		p.Key = p.m.key.Name
+	if p.mapping.key != nil {
+		p.Key = p.mapping.key.Name
 	}
-	paths := make([][]string, len(p.m.header))
-	p.m.eachColumn(func(i int, path string) { paths[i] = append(paths[i], path) })
-	for i, h := range p.m.header {
+	paths := make([][]string, len(p.mapping.header))
+	p.mapping.eachColumn(func(i int, path string) { paths[i] = append(paths[i], path) })
+	for i, h := range p.mapping.header {
 		if paths[i] != nil {
-			p.columns = append(p.columns, i)
+			p.mappedColumns = append(p.mappedColumns, i)
 		}
-		p.Columns = append(p.Columns, api.ImportColumn{Header: h, Paths: paths[i], By: p.m.known[i], Sample: look.samples[i]})
+		p.Columns = append(p.Columns, api.ImportColumn{Header: h, Paths: paths[i], MatchedBy: p.mapping.matchedBy[i], Sample: prof.samples[i]})
 	}
-	if v.cards != nil {
-		p.Delimiter, p.LeftOut, p.Homeless = "", v.cards.leftOut(), v.cards.homeless(p.m)
+	if result.vobjectStats != nil {
+		p.Delimiter, p.SkippedItems, p.UnmappedColumns = "", result.vobjectStats.skippedItems(), result.vobjectStats.unmappedColumns(p.mapping)
 	}
 }
 
-// eachColumn yields the columns that go somewhere, and where.
+// eachColumn yields each mapped column and its field path.
 func (m *mapping) eachColumn(yield func(i int, path string)) {
 	for _, t := range m.targets {
 		switch {
-		case t.branch != nil:
-			t.branch.m.eachColumn(yield)
-		case t.last != nil:
-			yield(t.column, m.path+t.field.Name+"+"+t.last.Name)
+		case t.link != nil:
+			t.link.mapping.eachColumn(yield)
+		case t.lastWordField != nil:
+			yield(t.column, m.pathPrefix+t.field.Name+"+"+t.lastWordField.Name)
 		case t.field.Kind == crm.Address:
-			yield(t.column, m.path+t.field.Name+"."+string(t.part))
+			yield(t.column, m.pathPrefix+t.field.Name+"."+string(t.part))
 		default:
-			yield(t.column, m.path+t.field.Name)
+			yield(t.column, m.pathPrefix+t.field.Name)
 		}
 	}
 	for _, i := range m.keyFrom {
@@ -144,69 +143,69 @@ func (m *mapping) eachColumn(yield func(i int, path string)) {
 	}
 }
 
-// A looker looks at the cells of all rows.
-type looker struct {
-	habit
+// A profiler collects samples and format statistics from all rows.
+type profiler struct {
+	formatStats
 	samples []string
-	kinds   map[int]crm.Kind // of the columns that hold dates and numbers
+	kinds   map[int]crm.Kind // field kind by column index, for date and number columns only
 }
 
-func newLooker(m *mapping) looker {
-	l := looker{samples: make([]string, len(m.header)), kinds: map[int]crm.Kind{}}
-	l.addKinds(m)
-	return l
+func newProfiler(m *mapping) profiler {
+	p := profiler{samples: make([]string, len(m.header)), kinds: map[int]crm.Kind{}}
+	p.addKinds(m)
+	return p
 }
 
-func (l *looker) addKinds(m *mapping) {
+func (p *profiler) addKinds(m *mapping) {
 	for _, t := range m.targets {
 		switch t.field.Kind {
 		case crm.Date, crm.Instant, crm.Decimal, crm.Integer:
-			l.kinds[t.column] = t.field.Kind
+			p.kinds[t.column] = t.field.Kind
 		}
 	}
-	for _, b := range m.branches {
-		l.addKinds(b.m)
+	for _, lm := range m.links {
+		p.addKinds(lm.mapping)
 	}
 }
 
 const sampleBytes = 60
 
-func (l *looker) see(row fileRow) {
-	for i, s := range l.samples {
+func (p *profiler) observeRow(row fileRow) {
+	for i, s := range p.samples {
 		if s == "" && i < len(row.cells) {
-			l.samples[i] = strings.ToValidUTF8(row.cells[i][:min(len(row.cells[i]), sampleBytes)], "")
+			p.samples[i] = strings.ToValidUTF8(row.cells[i][:min(len(row.cells[i]), sampleBytes)], "")
 		}
 	}
-	for i, k := range l.kinds {
+	for i, k := range p.kinds {
 		if i < len(row.cells) {
-			l.habit.see(k, row.cells[i])
+			p.formatStats.observe(k, row.cells[i])
 		}
 	}
 }
 
-// open opens the file at its first row.
+// open opens the file at its first row. The returned function closes it.
 func (p *Plan) open() (*fileTable, func() error, error) {
 	f, err := p.file.Open()
 	if err != nil {
 		return nil, nil, err
 	}
-	t, err := openTable(p.file.Name, p.m.entity.Name, f, p.fileForm(), p.seen)
+	t, err := openTable(p.file.Name, p.mapping.entity.Name, f, p.fileOptions(), p.vobjectStats)
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
 	}
-	t.fix(p.file.Fixes)
-	return t, func() error { return errors.Join(t.done(), f.Close()) }, nil
+	t.applyFixes(p.file.Fixes)
+	return t, func() error { return errors.Join(t.release(), f.Close()) }, nil
 }
 
-func (p *Plan) fileForm() fileForm {
-	return fileForm{csvForm: csvForm{p.spec.Encoding, p.spec.Delimiter}, zone: zoneOf(p.spec), site: p.site, room: p.file.Dir, fixes: p.file.Fixes, most: p.file.Most}
+func (p *Plan) fileOptions() fileOptions {
+	return fileOptions{csvOptions: csvOptions{p.spec.Encoding, p.spec.Delimiter}, zone: zoneOf(p.spec), site: p.site, tempDir: p.file.Dir, fixes: p.file.Fixes, maxRows: p.file.MaxRows}
 }
 
-// Repeated returns the columns that a file of failed rows has of the original: all but
-// the reasons of an earlier import, and of cards only those that are imported.
-func (p *Plan) Repeated() (header []string, columns []int) {
-	for i, h := range p.m.header {
-		if !own(p.m.header, h) && !(p.m.cards && slices.Contains(p.m.unmapped, h)) {
+// FailedRowColumns returns the original columns to copy into a file of failed rows. It omits generated
+// columns, such as an earlier import's errors, and the unmapped columns of a vCard or calendar file.
+func (p *Plan) FailedRowColumns() (header []string, columns []int) {
+	for i, h := range p.mapping.header {
+		if !isGenerated(p.mapping.header, h) && !(p.mapping.isVObject && slices.Contains(p.mapping.unmapped, h)) {
 			header, columns = append(header, h), append(columns, i)
 		}
 	}

@@ -10,28 +10,29 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// authorize fails the rows that the user may not store. The commit checks again, with the links;
-// checking here lets a dry run report them, and keeps their linked records from being created.
+// authorize fails the rows that the user has no permission to store. The commit checks permissions again
+// once the links are resolved. Checking early lets a dry run report these rows, and prevents link targets
+// from being created for them.
 func (r *runner) authorize(rd *store.Reader, items []*item) error {
-	if !rd.Limited() {
+	if !rd.Restricted() {
 		return nil
 	}
 	for _, it := range items {
 		if !it.viable() {
 			continue
 		}
-		changes, err := it.d.changes(it.have)
-		if err != nil || it.have != nil && len(changes) == 0 {
-			continue // see plan
+		changes, err := it.draft.changes(it.existing)
+		if err != nil || it.existing != nil && len(changes) == 0 {
+			continue // planStep reports the row as failed or unchanged
 		}
-		op := crm.Op{Kind: crm.OpCreate, Entity: r.m.entity.ID, Record: it.d.id, Cells: inputs(changes)}
-		if it.have != nil {
-			op.Kind, op.Record = crm.OpPatch, it.have.ID
+		op := crm.Op{Kind: crm.OpCreate, Entity: r.mapping.entity.ID, Record: it.draft.id, Cells: inputs(changes)}
+		if it.existing != nil {
+			op.Kind, op.Record = crm.OpPatch, it.existing.ID
 		}
-		switch err := rd.Permit([]crm.Op{op}); {
+		switch err := rd.PrecheckOps([]crm.Op{op}); {
 		case crm.CodeOf(err) == crm.CodeForbidden:
-			it.bad = r.m.rowError(it.d.row, -1, err)
-		case err != nil && !ofOneRow(crm.CodeOf(err)):
+			it.err = r.mapping.rowError(it.draft.row, -1, err)
+		case err != nil && !isRowError(crm.CodeOf(err)):
 			return err
 		}
 	}
@@ -39,69 +40,70 @@ func (r *runner) authorize(rd *store.Reader, items []*item) error {
 }
 
 // viable reports whether the row has neither failed nor been skipped.
-func (it *item) viable() bool { return it.bad == nil && it.skip == "" }
+func (it *item) viable() bool { return it.err == nil && it.skipReason == "" }
 
-// dropUnusedLinks fails the rows that cannot be stored even once their linked records exist, and
-// cancels the creation of the records that no other row needs.
-func (r *runner) dropUnusedLinks(items []*item) {
-	if len(r.making) == 0 {
+// precheckAndPruneTargets fails the rows that cannot be stored even once their linked records exist. It
+// then cancels the creation of the link targets that no remaining row needs.
+func (r *runner) precheckAndPruneTargets(items []*item) {
+	if len(r.newTargets) == 0 {
 		return
 	}
 	used := map[linkKey]bool{}
-	var use func(*draft)
-	use = func(d *draft) {
+	var markUsed func(*draft)
+	markUsed = func(d *draft) {
 		for _, l := range d.links {
-			if m := r.making[l.key()]; m != nil && !used[l.key()] {
+			if nt := r.newTargets[l.key()]; nt != nil && !used[l.key()] {
 				used[l.key()] = true
-				use(m.d)
+				markUsed(nt.draft)
 			}
 		}
 	}
 	for _, it := range items {
 		if it.viable() {
-			it.bad = r.precheck(it)
+			it.err = r.precheck(it)
 		}
 		if it.viable() {
-			use(it.d)
+			markUsed(it.draft)
 		}
 	}
-	maps.DeleteFunc(r.making, func(k linkKey, _ *made) bool { return !used[k] })
+	maps.DeleteFunc(r.newTargets, func(k linkKey, _ *newTarget) bool { return !used[k] })
 }
 
 // precheck returns why a row will fail, as far as that is known before its linked records exist.
 func (r *runner) precheck(it *item) *rowError {
-	d, createsLink := it.d, false
+	d, createsLink := it.draft, false
 	for _, l := range d.links {
-		switch _, err := r.linked(l, it.have.value(l.field)); {
-		case errors.Is(err, errUnmade):
+		switch _, err := r.linkValue(l, it.existing.value(l.field)); {
+		case errors.Is(err, errNotCreated):
 			createsLink = true
 		case err != nil && !l.optional:
-			return cmp.Or(l.unmade, r.m.rowError(d.row, l.column, err))
+			return cmp.Or(l.createErr, r.mapping.rowError(d.row, l.column, err))
 		}
 	}
 	if !createsLink {
 		return nil
 	}
-	if _, err := d.changes(it.have); err != nil {
-		return r.m.rowError(d.row, -1, err)
+	if _, err := d.changes(it.existing); err != nil {
+		return r.mapping.rowError(d.row, -1, err)
 	}
-	return r.checkMode(it, d.links...)
+	return r.checkModeAndRequired(it, d.links...)
 }
 
-// checkMode returns why a row that differs from its record, or has none, does not fit the import's
-// mode or lacks a required value. The pending links count as filled.
-func (r *runner) checkMode(it *item, pending ...linkText) *rowError {
-	d := it.d
+// checkModeAndRequired validates a row that is new or differs from its record. It returns an error if the
+// import's mode does not allow the row, or if a required value is missing. The links in pending are not
+// resolved yet, but count as filled.
+func (r *runner) checkModeAndRequired(it *item, pending ...linkRef) *rowError {
+	d := it.draft
 	switch {
-	case it.have != nil && r.spec.Mode == api.ImportCreate && !r.begun[d.id]:
-		return &rowError{line: d.row.line, code: crm.CodeExists, of: r.keyName(), text: "a record with this key exists and differs; --mode upsert would update it"}
-	case it.have != nil:
+	case it.existing != nil && r.spec.Mode == api.ImportCreate && !r.priorEdits[d.id]:
+		return &rowError{line: d.row.line, code: crm.CodeExists, subject: r.keyName(), text: "a record with this key exists and differs; --mode upsert would update it"}
+	case it.existing != nil:
 		return nil
 	case r.spec.Mode == api.ImportUpdate:
-		return r.noSuch(d)
+		return r.notFoundError(d)
 	}
-	if f := r.m.missing(d, pending...); f != nil {
-		return &rowError{line: d.row.line, code: crm.CodeRequired, of: f.Name, text: f.Name + ": a new " + r.m.entity.Name + " needs it"}
+	if f := r.mapping.missingRequiredField(d, pending...); f != nil {
+		return &rowError{line: d.row.line, code: crm.CodeRequired, subject: f.Name, text: f.Name + ": required for a new " + r.mapping.entity.Name}
 	}
 	return nil
 }

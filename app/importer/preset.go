@@ -8,27 +8,27 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A preset knows how another program names the columns that it exports, where that is no
-// name, label or alias of a field. What no field is known for is left out, and told of.
+// A preset maps the columns of another system's export that match no field name, label or alias. Columns
+// that remain unmapped are ignored with a warning.
 type preset struct {
-	program string
-	marks   []string // headers that tell the program; all are there, in this case
-	columns []presetColumn
-	values  map[string]string // "Header:cell" → value
+	system           string
+	signatureHeaders []string // headers that identify the system; all must be present, case-sensitively
+	columns          []presetColumn
+	cellReplacements map[string]string // "Header:cell" → value
 }
 
-// A presetColumn says where a column goes, in the order of preference: of two that tell
-// which record a link leads to, the first counts.
+// A presetColumn maps one column. Order matters: if two columns identify the same link target, the first
+// wins.
 type presetColumn struct {
-	entity string // "" is any
+	entity string // "" matches any entity
 	header string
-	path   string // "" leaves the column out; ADDRESS is the entity's first address
+	path   string // "" ignores the column; ADDRESS is the entity's first address field
 }
 
-// The first that fits counts.
+// presets are tried in order, and the first match wins.
 var presets = []preset{
 	{
-		program: "Dynamics 365", marks: []string{"(Do Not Modify) Row Checksum"},
+		system: "Dynamics 365", signatureHeaders: []string{"(Do Not Modify) Row Checksum"},
 		columns: []presetColumn{
 			{"account", "(Do Not Modify) Account", "external_id"}, {"contact", "(Do Not Modify) Contact", "external_id"}, {"lead", "(Do Not Modify) Lead", "external_id"},
 			{"opportunity", "(Do Not Modify) Opportunity", "external_id"}, {"case", "(Do Not Modify) Case", "external_id"}, {"product", "(Do Not Modify) Product", "external_id"},
@@ -41,7 +41,7 @@ var presets = []preset{
 		},
 	},
 	{
-		program: "Zoho CRM", marks: []string{"Record Id"},
+		system: "Zoho CRM", signatureHeaders: []string{"Record Id"},
 		columns: []presetColumn{
 			{"", "Record Id", "external_id"},
 			{"", "Account Name.id", "account.external_id?"}, {"", "Parent Account.id", "parent.external_id?"}, {"", "Contact Name.id", "contact.external_id?"},
@@ -50,10 +50,10 @@ var presets = []preset{
 			{"", "Account Owner", ""}, {"", "Contact Owner", ""}, {"", "Lead Owner", ""}, {"", "Deal Owner", ""}, {"", "Owner", ""},
 			{"", "Billing Code", "billing_address.postal_code"}, {"", "Shipping Code", "shipping_address.postal_code"},
 		},
-		values: map[string]string{"Stage:Identify Decision Makers": "Id. Decision Makers", "Stage:Closed Lost to Competition": "Closed Lost", "Stage:Closed-Lost to Competition": "Closed Lost"},
+		cellReplacements: map[string]string{"Stage:Identify Decision Makers": "Id. Decision Makers", "Stage:Closed Lost to Competition": "Closed Lost", "Stage:Closed-Lost to Competition": "Closed Lost"},
 	},
 	{
-		program: "HubSpot", marks: []string{"Record ID"},
+		system: "HubSpot", signatureHeaders: []string{"Record ID"},
 		columns: []presetColumn{
 			{"", "Record ID", "external_id"},
 			{"", "Associated Company IDs (Primary)", "account.external_id?"}, {"", "Associated Company IDs", "account.external_id?"},
@@ -61,13 +61,13 @@ var presets = []preset{
 			{"", "Associated Contact IDs", "contact.external_id?"}, {"", "Associated Contact", ""},
 			{"", "Contact owner", ""}, {"", "Company owner", ""}, {"", "Deal owner", ""}, {"", "Lead Status", ""},
 		},
-		values: map[string]string{
+		cellReplacements: map[string]string{
 			"Deal Stage:Appointment Scheduled": "Qualification", "Deal Stage:Qualified To Buy": "Needs Analysis", "Deal Stage:Presentation Scheduled": "Value Proposition",
 			"Deal Stage:Decision Maker Bought-In": "Perception Analysis", "Deal Stage:Contract Sent": "Proposal/Price Quote",
 		},
 	},
 	{
-		program: "Salesforce", marks: []string{"Id", "SystemModstamp"},
+		system: "Salesforce", signatureHeaders: []string{"Id", "SystemModstamp"},
 		columns: []presetColumn{
 			{"", "Id", "external_id"}, {"contact", "Name", ""}, {"lead", "Name", ""}, {"", "OwnerId", ""}, {"", "MasterRecordId", ""},
 			{"", "AccountId", "account.external_id?"}, {"", "ParentId", "parent.external_id?"}, {"", "ReportsToId", "reports_to.external_id?"}, {"", "ContactId", "contact.external_id?"},
@@ -76,22 +76,21 @@ var presets = []preset{
 	},
 }
 
-// presetOf returns the preset of the program that has written the header, nil if none is
-// known.
+// presetOf returns the preset that matches the header, or nil.
 func presetOf(header []string) *preset {
 	for i, p := range presets {
-		if !slices.ContainsFunc(p.marks, func(mark string) bool { return !slices.Contains(header, mark) }) {
+		if !slices.ContainsFunc(p.signatureHeaders, func(name string) bool { return !slices.Contains(header, name) }) {
 			return &presets[i]
 		}
 	}
 	return nil
 }
 
-// addPreset maps the columns that the preset knows and no flag speaks for.
+// addPreset maps the preset's columns that no flag covers.
 func (m *mapping) addPreset(p *preset) error {
 	for _, c := range p.columns {
 		i := slices.Index(m.header, c.header)
-		if i < 0 || c.entity != "" && c.entity != m.entity.Name || m.ignored[i] || m.speaksFor(i) {
+		if i < 0 || c.entity != "" && c.entity != m.entity.Name || m.ignored[i] || m.isMapped(i) {
 			continue
 		}
 		path := c.path
@@ -109,43 +108,44 @@ func (m *mapping) addPreset(p *preset) error {
 		if err != nil { // the schema has no such field
 			continue
 		}
-		if m.constant(t) || t.last != nil && (m.hasTarget(t.field) || m.hasTarget(t.last)) || t.branch != nil && m.branchOf(t.field) != nil && !t.branch.makes {
+		if m.hasConstant(t) || t.lastWordField != nil && (m.hasTarget(t.field) || m.hasTarget(t.lastWordField)) || t.link != nil && m.linkMappingOf(t.field) != nil && !t.link.create {
 			m.ignored[i] = true
 			continue
 		}
 		if err := m.addTarget(i, path); err != nil {
 			return err
 		}
-		m.known[i] = "program"
+		m.matchedBy[i] = "preset"
 	}
-	for what, value := range p.values {
-		header, cell, _ := strings.Cut(what, ":")
+	for key, value := range p.cellReplacements {
+		header, cell, _ := strings.Cut(key, ":")
 		i := slices.Index(m.header, header)
 		if i < 0 {
 			continue
 		}
-		if m.values[i] == nil {
-			m.values[i] = map[string]string{}
+		if m.cellReplacements[i] == nil {
+			m.cellReplacements[i] = map[string]string{}
 		}
-		if folded := crm.FoldText(cell); m.values[i][folded] == "" {
-			m.values[i][folded] = value
+		if folded := crm.FoldText(cell); m.cellReplacements[i][folded] == "" {
+			m.cellReplacements[i][folded] = value
 		}
 	}
 	return nil
 }
 
 func (m *mapping) hasTarget(f *crm.Field) bool {
-	return slices.ContainsFunc(m.targets, func(t target) bool { return t.field == f || t.last == f })
+	return slices.ContainsFunc(m.targets, func(t target) bool { return t.field == f || t.lastWordField == f })
 }
 
-// guesses says what a preset has done without being asked.
-func (m *mapping) guesses() []string {
+// presetWarnings returns a warning that names the detected source system and the ignored columns, or nil
+// if no preset matched.
+func (m *mapping) presetWarnings() []string {
 	if m.preset == nil {
 		return nil
 	}
-	text := fmt.Sprintf("the columns are those of an export of %s", m.preset.program)
+	text := fmt.Sprintf("the columns match an export from %s", m.preset.system)
 	if len(m.unmapped) > 0 {
-		text += fmt.Sprintf(`; left out, because no field is known for them: %s (--map "%s=FIELD" gives one a field)`, strings.Join(m.unmapped, ", "), m.unmapped[0])
+		text += fmt.Sprintf(`; ignored because no field matches: %s (map one with --map "%s=FIELD")`, strings.Join(m.unmapped, ", "), m.unmapped[0])
 	}
 	return []string{text}
 }

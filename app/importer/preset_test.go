@@ -14,11 +14,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// Exports of other programs are read without a flag.
+// Exports from other systems are mapped without any flags.
 func TestPresets(t *testing.T) {
 	schema, err := crm.NewSchema(1, catalog.Entities()...)
 	must(t, err)
-	for _, c := range []struct{ program, entity, header, want, leftOut string }{
+	for _, c := range []struct{ system, entity, header, want, ignored string }{
 		{"Salesforce", "contact", "Id,IsDeleted,MasterRecordId,AccountId,LastName,FirstName,Salutation,Name,MailingStreet,MailingCity,MailingState,MailingPostalCode,MailingCountry,MailingLatitude,Phone,MobilePhone,ReportsToId,Email,Title,LeadSource,Birthdate,OwnerId,CreatedDate,SystemModstamp",
 			"external_id account.external_id last_name first_name salutation mailing_address.street mailing_address.city mailing_address.state mailing_address.postal_code mailing_address.country phone mobile_phone reports_to.external_id email title lead_source birthdate",
 			"IsDeleted, MailingLatitude, CreatedDate, SystemModstamp"},
@@ -41,9 +41,9 @@ func TestPresets(t *testing.T) {
 	} {
 		name := filepath.Join(t.TempDir(), "export.csv")
 		must(t, os.WriteFile(name, []byte(c.header+"\n"), 0o600))
-		p, err := Survey(t.Context(), File{Name: name, Open: func() (io.ReadCloser, error) { return os.Open(name) }}, api.ImportSpec{Entity: c.entity}, schema, "lisbon")
+		p, err := Analyze(t.Context(), File{Name: name, Open: func() (io.ReadCloser, error) { return os.Open(name) }}, api.ImportSpec{Entity: c.entity}, schema, "lisbon")
 		if err != nil {
-			t.Errorf("%s, %s: %v", c.program, c.entity, err)
+			t.Errorf("%s, %s: %v", c.system, c.entity, err)
 			continue
 		}
 		var got []string
@@ -51,10 +51,10 @@ func TestPresets(t *testing.T) {
 			got = append(got, column.Paths...)
 		}
 		if diff := cmp.Diff(c.want, strings.Join(got, " ")); diff != "" {
-			t.Errorf("%s, %s: %s", c.program, c.entity, diff)
+			t.Errorf("%s, %s: %s", c.system, c.entity, diff)
 		}
-		if told := strings.Join(p.Guesses, ""); !strings.Contains(told, c.program) || !strings.Contains(told, c.leftOut) {
-			t.Errorf("%s, %s: %s", c.program, c.entity, told)
+		if warnings := strings.Join(p.Warnings, ""); !strings.Contains(warnings, c.system) || !strings.Contains(warnings, c.ignored) {
+			t.Errorf("%s, %s: got warnings %q, want the system name and the ignored columns %q", c.system, c.entity, warnings, c.ignored)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// The fates of a row.
+// The outcomes of a row.
 const (
 	Created   = "created"
 	Updated   = "updated"
@@ -18,7 +18,7 @@ const (
 	Skipped   = "skipped"
 )
 
-// Preview says what the first n rows would come to. It edits nothing.
+// Preview returns the expected outcome of the first n rows. It changes nothing.
 func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]api.PreviewRow, error) {
 	t, close, err := p.open()
 	if err != nil {
@@ -26,8 +26,8 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 	}
 	defer close()
 	out := []api.PreviewRow{}
-	r := p.runner(Run{Node: node, Actor: actor, Dry: true, Done: func(int64, Fates) error { return nil }})
-	r.told = func(it *item, p *Problem) { out = append(out, r.preview(it, p)) }
+	r := p.newRunner(Run{Node: node, Actor: actor, DryRun: true, OnBatchDone: func(int64, Results) error { return nil }})
+	r.onResult = func(it *item, p *Problem) { out = append(out, r.preview(it, p)) }
 	for range n {
 		row, err := t.next()
 		if errors.Is(err, io.EOF) {
@@ -36,8 +36,8 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 		if err != nil {
 			return nil, err
 		}
-		it := p.item(row)
-		if r.repeats(it) || r.follows(it) {
+		it := p.newItem(row)
+		if r.conflictsWithBatch(it) || r.dependsOnBatch(it) {
 			if err := r.flush(ctx); err != nil {
 				return nil, err
 			}
@@ -48,55 +48,55 @@ func (p *Plan) Preview(ctx context.Context, node Node, actor string, n int) ([]a
 }
 
 func (r *runner) preview(it *item, p *Problem) api.PreviewRow {
-	row := api.PreviewRow{Line: it.row.line, Cells: it.row.cells, Fate: fateOf(it)}
+	row := api.PreviewRow{Line: it.row.line, Cells: it.row.cells, Outcome: outcomeOf(it)}
 	if p != nil {
 		row.Columns, row.Message = p.Columns, p.Message
 	}
-	if it.d == nil {
+	if it.draft == nil {
 		return row
 	}
 	row.Fields = map[string]any{}
-	changes, err := it.d.changes(nil)
+	changes, err := it.draft.changes(nil)
 	if err != nil {
 		return row
 	}
 	for _, c := range changes {
-		row.Fields[r.m.entity.FieldByID(c.field).Name] = c.is
+		row.Fields[r.mapping.entity.FieldByID(c.field).Name] = c.newValue
 	}
-	for _, l := range it.d.links {
-		row.Fields[l.field.Name] = api.Titled{Title: l.value.String()}
+	for _, l := range it.draft.links {
+		row.Fields[l.field.Name] = api.RecordRef{Title: l.value.String()}
 	}
-	if row.Fate == Updated {
-		changes, _ = it.d.changes(it.have) // which had no error before
+	if row.Outcome == Updated {
+		changes, _ = it.draft.changes(it.existing) // the same call succeeded during planning
 		for _, c := range changes {
-			row.Changed = append(row.Changed, r.m.entity.FieldByID(c.field).Name)
+			row.Changed = append(row.Changed, r.mapping.entity.FieldByID(c.field).Name)
 		}
 	}
 	return row
 }
 
-func fateOf(it *item) string {
+func outcomeOf(it *item) string {
 	switch {
-	case it.skip != "":
+	case it.skipReason != "":
 		return Skipped
-	case it.bad != nil:
+	case it.err != nil:
 		return Failed
 	}
-	return it.fate
+	return it.outcome
 }
 
-// filling returns the columns that go to a field, or to a part of it.
-func (p *Plan) filling(field string) (headers []string) {
+// columnsFor returns the headers of the columns that map to a field or to a part of it.
+func (p *Plan) columnsFor(field string) (headers []string) {
 	for _, c := range p.Columns {
-		if field != "" && slices.ContainsFunc(c.Paths, func(path string) bool { return headOf(path) == field }) {
+		if field != "" && slices.ContainsFunc(c.Paths, func(path string) bool { return firstField(path) == field }) {
 			headers = append(headers, c.Header)
 		}
 	}
 	return headers
 }
 
-// headOf is the field that a path begins with.
-func headOf(path string) string {
+// firstField returns the first field of a path.
+func firstField(path string) string {
 	for i, c := range path {
 		if c == '.' || c == '+' {
 			return path[:i]

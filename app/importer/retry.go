@@ -8,18 +8,19 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Retry makes a Run the second pass of an import. It imports only the rows that the masters did
-// not confirm, each in a Mutation of its own so that it fails alone, and waits for the outcomes of
-// each wave. Its Fates are corrections to those of the first pass, so counts may be negative.
+// A Retry turns a Run into the second pass of an import. That pass imports only the rows that the masters
+// did not confirm, and waits for the outcomes of each batch. Each row gets its own mutation, so that a
+// rejection affects no other row. The Results are corrections to those of the first pass, so counts may be
+// negative.
 //
-// No Mutation of the import may be undecided when the pass starts. A Retry serves one Run.
+// No mutation of the import may be pending when the pass starts. Use a Retry for only one Run.
 type Retry struct {
-	rows   map[int]api.Counts // by line: what the first pass counted
-	merged map[int]bool       // by line: the masters merged the row's record into a duplicate
-	links  []Tentative
-	logged map[editKey]bool      // of the unconfirmed records only
-	keys   map[crm.RecordID]bool // of the rows read so far that are retried
-	known  func(crm.Stamp) bool
+	firstPassCounts map[int]api.JobCounts // by line: what the first pass counted
+	merged          map[int]bool          // by line: the masters merged the row's record into a duplicate
+	linkTargets     []Tentative
+	logged          map[editKey]bool      // whether an edit is already in the edit log; tracked only for unconfirmed records
+	retriedIDs      map[crm.RecordID]bool // ids of the retried rows read so far
+	mayOverwrite    func(crm.Stamp) bool
 }
 
 type editKey struct {
@@ -27,24 +28,25 @@ type editKey struct {
 	creates bool
 }
 
-// NewRetry returns the second pass for the results of Unconfirmed. known reports whether a value is
-// older than the import or was set by it: a row that would overwrite any other value fails.
-func NewRetry(unconfirmed []Tentative, known func(crm.Stamp) bool) *Retry {
-	r := &Retry{rows: map[int]api.Counts{}, merged: map[int]bool{}, logged: map[editKey]bool{}, keys: map[crm.RecordID]bool{}, known: known}
+// NewRetry returns the second pass for the results of Unconfirmed. mayOverwrite must report whether the
+// value with that stamp is older than the import or was set by it. A row that would overwrite any other
+// value fails.
+func NewRetry(unconfirmed []Tentative, mayOverwrite func(crm.Stamp) bool) *Retry {
+	r := &Retry{firstPassCounts: map[int]api.JobCounts{}, merged: map[int]bool{}, logged: map[editKey]bool{}, retriedIDs: map[crm.RecordID]bool{}, mayOverwrite: mayOverwrite}
 	for _, t := range unconfirmed {
 		if t.Line == 0 {
-			r.links = append(r.links, t)
+			r.linkTargets = append(r.linkTargets, t)
 		} else {
-			r.rows[t.Line], r.merged[t.Line] = t.Counts, t.Merged
+			r.firstPassCounts[t.Line], r.merged[t.Line] = t.Counts, t.Merged
 		}
 		r.logged[editKey{t.Record, true}], r.logged[editKey{t.Record, false}] = false, false
 	}
 	return r
 }
 
-// Logged tells the pass of edits that are in the import's log. It does not log edits of the same kind and record again,
-// because an undo would count them twice.
-func (r *Retry) Logged(edits []Edit) {
+// MarkLogged registers edits that are already in the import's log. The pass does not log an edit of the same
+// kind and record again, because an undo would count it twice.
+func (r *Retry) MarkLogged(edits []Edit) {
 	for _, e := range edits {
 		k := editKey{e.Record, e.Changes == nil}
 		if _, ok := r.logged[k]; ok {
@@ -54,23 +56,23 @@ func (r *Retry) Logged(edits []Edit) {
 }
 
 // Rows returns how many rows are retried.
-func (r *Retry) Rows() int { return len(r.rows) }
+func (r *Retry) Rows() int { return len(r.firstPassCounts) }
 
 // includes reports whether a row is part of the pass. It is called with every row, in order. Later
 // rows with the key of a retried row are applied again, so that the last one still wins.
 func (r *Retry) includes(it *item) bool {
-	_, retried := r.rows[it.row.line]
-	if it.d == nil {
+	_, retried := r.firstPassCounts[it.row.line]
+	if it.draft == nil {
 		return retried
 	}
 	if retried {
-		r.keys[it.d.id] = true
+		r.retriedIDs[it.draft.id] = true
 	}
-	return r.keys[it.d.id]
+	return r.retriedIDs[it.draft.id]
 }
 
-// wasMerged reports whether the row is stored as part of another record, so that only its result
-// has to be corrected. r may be nil.
+// wasMerged reports whether the masters merged the row's record into a duplicate. Such a row is not
+// imported again; only its result is corrected. r may be nil.
 func (r *Retry) wasMerged(it *item) bool { return r != nil && r.merged[it.row.line] }
 
 // hasLogged reports whether the first pass has logged the edit. r may be nil.
@@ -78,64 +80,64 @@ func (r *Retry) hasLogged(e Edit) bool {
 	return r != nil && r.logged[editKey{e.Record, e.Changes == nil}]
 }
 
-// overwritten returns who set a value that the changes would overwrite unseen, "" if nobody did.
-// r and have may be nil.
-func (r *Retry) overwritten(have *current, changes []change) string {
-	if r == nil || have == nil {
+// conflictingAuthor returns the author of a concurrent edit that the changes would overwrite, or "" if
+// there is none. r and existing may be nil.
+func (r *Retry) conflictingAuthor(existing *existingRecord, changes []change) string {
+	if r == nil || existing == nil {
 		return ""
 	}
 	for _, c := range changes {
-		if cell := have.Cell(c.field); cell != nil {
-			if who := changedBy(*cell, r.known); who != "" {
-				return who
+		if cell := existing.Cell(c.field); cell != nil {
+			if author := changedBy(*cell, r.mayOverwrite); author != "" {
+				return author
 			}
 		}
 	}
 	return ""
 }
 
-// correct turns the result of a row into the difference from its result in the first pass.
-func (r *Retry) correct(line int, n api.Counts, p *Problem) (api.Counts, *Problem) {
-	was, retried := r.rows[line]
+// diffFromFirstPass returns the difference between a row's result and its result in the first pass.
+func (r *Retry) diffFromFirstPass(line int, n api.JobCounts, p *Problem) (api.JobCounts, *Problem) {
+	firstPass, retried := r.firstPassCounts[line]
 	if !retried {
-		return api.Counts{}, nil
+		return api.JobCounts{}, nil
 	}
-	if n.Unchanged > 0 && was.Rows() > 0 { // it was stored after all
-		partial := max(n.Partial, was.Partial)
-		n = was
+	if n.Unchanged > 0 && firstPass.Rows() > 0 { // the first pass did store the row, so keep its counts
+		partial := max(n.Partial, firstPass.Partial)
+		n = firstPass
 		n.Partial = partial
 	}
-	if n.Partial > 0 && was.Partial > 0 {
+	if n.Partial > 0 && firstPass.Partial > 0 {
 		p = nil
 	}
-	n.Subtract(was)
+	n.Subtract(firstPass)
 	n.Pending--
 	return n, p
 }
 
-// reportDuplicates corrects the results of the rows that the masters took for duplicates. They merge
-// such a record into the existing one, or create it without its key.
+// reportDuplicates corrects the results of the rows that the masters treated as duplicates. The masters
+// merge such a record into the existing one, or create it without its key.
 func (r *runner) reportDuplicates(ctx context.Context, items []*item) error {
-	_, err := r.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err := r.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		for _, it := range items {
-			rec, err := rd.Record(r.m.entity.ID, it.d.id)
+			rec, err := rd.Record(r.mapping.entity.ID, it.draft.id)
 			if err != nil {
 				return err
 			}
-			into, err := mergedInto(rd, r.m.entity.ID, it.d.id, rec)
+			survivor, err := mergedInto(rd, r.mapping.entity.ID, it.draft.id, rec)
 			if err != nil {
 				return err
 			}
-			merged := r.Retry.wasMerged(it) || into != nil && it.fate == Created
+			merged := r.Retry.wasMerged(it) || survivor != nil && it.outcome == Created
 			if merged {
-				it.fate = Updated
+				it.outcome = Updated
 			}
 			switch {
-			case r.m.key == nil:
-			case lostKey(rec, r.m.key.ID):
-				r.reportLostKey(it, "a record in another territory has this key; the row was stored without it, and head office reviews the two as duplicates")
-			case merged && into != nil && crm.FoldText(into.Value(r.m.key.ID).String()) != crm.FoldText(it.d.key.String()):
-				r.reportLostKey(it, "the row was merged into the duplicate record "+into.ID.String()+", which keeps its own key; undo the merge if they are different")
+			case r.mapping.key == nil:
+			case keyWasDropped(rec, r.mapping.key.ID):
+				r.reportDroppedKey(it, "a record in another territory has this key; the row was stored without it, and head office reviews the two as duplicates")
+			case merged && survivor != nil && crm.FoldText(survivor.Value(r.mapping.key.ID).String()) != crm.FoldText(it.draft.key.String()):
+				r.reportDroppedKey(it, "the row was merged into the duplicate record "+survivor.ID.String()+", which keeps its own key; undo the merge if they are different")
 			}
 		}
 		return nil
@@ -143,15 +145,15 @@ func (r *runner) reportDuplicates(ctx context.Context, items []*item) error {
 	return err
 }
 
-func (r *runner) reportLostKey(it *item, why string) {
-	it.d.row.left = it.d.row.left.and(&rowError{line: it.row.line, code: crm.CodeDuplicateKey, of: r.keyName(), text: r.keyName() + ": " + why})
+func (r *runner) reportDroppedKey(it *item, reason string) {
+	it.draft.row.dropped = it.draft.row.dropped.join(&rowError{line: it.row.line, code: crm.CodeDuplicateKey, subject: r.keyName(), text: r.keyName() + ": " + reason})
 }
 
-// MissingLinks returns how many of the records that the first pass counted in Counts.Linked do not
-// exist. Call it after the second pass.
-func (r *Retry) MissingLinks(ctx context.Context, node Node) (n int, err error) {
-	_, err = node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-		for _, t := range r.links {
+// CountMissingLinkTargets returns how many of the records that the first pass counted in Counts.Linked do
+// not exist. Call it after the second pass.
+func (r *Retry) CountMissingLinkTargets(ctx context.Context, node Node) (n int, err error) {
+	_, err = node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+		for _, t := range r.linkTargets {
 			rec, err := rd.Record(t.Entity, t.Record)
 			if err != nil {
 				return err

@@ -14,118 +14,118 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Node is what an import needs of a replica or a master; app.Node says what
-// its methods promise.
+// A Node is the part of a replica or master that an import needs. app.Node documents the methods.
 type Node interface {
-	Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error)
+	Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error)
 	Commit(ctx context.Context, req crm.Request) (crm.Receipt, error)
 	Await(ctx context.Context, seq crm.Seq) (crm.Outcome, error)
 }
 
-// Bounds of a run. Memory goes with them, and not with the file.
+// Limits on a run. Memory use depends on these, not on the file size.
 const (
-	waveRows  = 2000     // rows that are looked up and committed together
-	waveBytes = 16 << 20 // of their cells, or one row more
-	maxKnown  = 100_000  // links, and keys, that a run remembers
+	batchRows  = 2000     // rows that are looked up and committed together
+	batchBytes = 16 << 20 // total cell size; may be exceeded by one row
+	maxCached  = 100_000  // entries in each of the caches runner.linkTargetIDs and runner.lastRows
 
-	// maxPending is how many edits of a node in session the masters may have to decide yet
-	// when the next wave is committed: those of its people wait behind them.
+	// maxPending is how many pending edits a connected node may have before the next batch is committed. It is
+	// limited because users' edits queue behind them.
 	maxPending = 200
 )
 
-// A Run is what an import needs beside its Plan.
+// A Run holds the dependencies and options of [Plan.Run].
 type Run struct {
-	Node  Node
-	Actor string
-	Dry   bool  // look everything up, and edit nothing
-	From  int64 // offset in the file that an interrupted run came to; 0: the start
+	Node   Node
+	Actor  string
+	DryRun bool  // do all lookups but change nothing
+	From   int64 // file offset at which to resume an interrupted run; 0 is the start
 
-	// Pending is at most the number of the first Mutation that an interrupted run left unconfirmed; 0: it left none.
-	Pending crm.Seq
-	// Retry makes this run the second pass; nil: it is the first.
+	// FirstPendingSeq is a lower bound on the sequence number of the first mutation that an interrupted run
+	// left unconfirmed, or 0 if there is none.
+	FirstPendingSeq crm.Seq
+	// Retry makes this run the second pass. It is nil for the first.
 	Retry *Retry
 
-	// Begun are the edits that an interrupted run was about to make beyond From: some
-	// were made. Those are counted as of this run.
-	Begun []Edit
-	// Log makes edits known durably, before they are made. They need not come to be.
+	// PriorEdits holds the edits after From that an interrupted run logged. Those that were applied count
+	// toward this run.
+	PriorEdits []Edit
+	// Log durably records edits before they are applied. An edit can be logged and then not applied.
 	Log func([]Edit) error
-	// Done is called when every row up to the offset has its fate.
-	Done func(offset int64, fates Fates) error
+	// OnBatchDone is called with the results of each batch. By then, every row up to offset has an outcome.
+	OnBatchDone func(offset int64, results Results) error
 }
 
-// An Edit is a record that a run creates, or fields that it sets.
+// An Edit is the creation or update of one record.
 type Edit struct {
 	Entity  crm.EntityID
 	Record  crm.RecordID
-	Changes []Change // by field; none: the record is created
+	Changes []Change // sorted by field; nil if the record is created
 }
 
 // A Change is a field that an Edit sets.
 type Change struct {
-	Field   crm.FieldID
-	Was, Is crm.Value
+	Field    crm.FieldID
+	Old, New crm.Value
 }
 
-// Fates are what became of some rows that follow each other.
-type Fates struct {
-	api.Counts
-	Problems  []Problem   // by row
+// Results holds the outcomes of consecutive rows.
+type Results struct {
+	api.JobCounts
+	Problems  []Problem   // in row order
 	Tentative []Tentative // the results that the masters have yet to confirm
 }
 
-// A Problem is a row that failed, was left out, or came in without a value that
-// cannot be used.
+// A Problem is a row that failed, was skipped, or had an invalid value dropped.
 type Problem struct {
-	Line    int      // at which it stands in the file
-	Row     int      // at which its row begins
-	Code    crm.Code // "": the row was left out as asked
-	Of      string   // the column or field; of a row that was left out, why
+	Line    int      // line of the error
+	Row     int      // line at which the row starts
+	Code    crm.Code // "" if the row was skipped on request
+	Subject string   // the column or field; for a skipped row, the reason
 	Message string
-	Columns []string // headers of the cells that are wrong; none: that cannot be said
-	Cells   []string // as the file has them; those of Plan.Repeated are to be written down
+	Columns []string // headers of the invalid cells; empty if unknown
+	Cells   []string // the original cells; Plan.FailedRowColumns selects those to report
 }
 
-// A runner is a Run under way.
+// A runner is the state of a Run in progress.
 type runner struct {
 	Run
 	*Plan
-	links map[linkKey][]crm.RecordID // what links lead to, as far as it is known
-	said  map[crm.RecordID]lastRow   // by key
-	begun map[crm.RecordID]bool      // by an interrupted run: whether it was to create the record
-	seed  maphash.Seed
+	linkTargetIDs map[linkKey][]crm.RecordID // cache of resolved links
+	lastRows      map[crm.RecordID]lastRow   // the most recent row for each key, by the record id derived from that key
+	priorEdits    map[crm.RecordID]bool      // records logged by an interrupted run; true for a create
+	seed          maphash.Seed
 
-	told func(*item, *Problem) // called with each row that has its fate, unless nil
+	onResult func(*item, *Problem) // if not nil, called with each row's outcome
 
-	logging sync.Mutex // held while Log is called
-	wave
+	logMu sync.Mutex // held while Log is called
+	batch
 }
 
-// A lastRow is the most recent row with some key.
+// A lastRow summarizes the most recent row with a given key, so that an identical later row needs no
+// lookup.
 type lastRow struct {
 	hash uint64
-	seqs []crm.Seq // see item
+	seqs []crm.Seq // see item.seqs
 }
 
-// Run imports the rows of the file. It returns when all have their fate, when ctx
-// ends, or when the node cannot take more; Done has told how far it came by then.
-// A second pass returns ErrOffline if it cannot learn an outcome.
+// Run imports the rows of the file. It returns when every row has an outcome, when ctx is done, or when
+// the node fails. By then, OnBatchDone has reported the progress. A second pass returns ErrOffline if an
+// outcome is unavailable.
 func (p *Plan) Run(ctx context.Context, run Run) error {
 	t, close, err := p.open()
 	if err != nil {
 		return err
 	}
 	defer close()
-	r := p.runner(run)
+	r := p.newRunner(run)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	rows := r.read(ctx, t)
 	for c := range rows {
 		for _, it := range c.items {
-			if r.repeats(it) || r.follows(it) || len(r.items) == waveRows || r.bytes >= waveBytes {
+			if r.conflictsWithBatch(it) || r.dependsOnBatch(it) || len(r.items) == batchRows || r.cellBytes >= batchBytes {
 				if err := r.flush(ctx); err != nil {
 					cancel()
-					for range rows { // its reader must not outlive the file
+					for range rows { // drain the channel, so that the reader stops before the file is closed
 					}
 					return err
 				}
@@ -142,44 +142,44 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 	return r.flush(ctx)
 }
 
-func (p *Plan) runner(run Run) *runner {
-	r := &runner{Run: run, Plan: p, links: map[linkKey][]crm.RecordID{}, said: map[crm.RecordID]lastRow{}, begun: map[crm.RecordID]bool{}, seed: maphash.MakeSeed()}
-	for _, e := range run.Begun {
-		r.begun[e.Record] = r.begun[e.Record] || e.Changes == nil
+func (p *Plan) newRunner(run Run) *runner {
+	r := &runner{Run: run, Plan: p, linkTargetIDs: map[linkKey][]crm.RecordID{}, lastRows: map[crm.RecordID]lastRow{}, priorEdits: map[crm.RecordID]bool{}, seed: maphash.MakeSeed()}
+	for _, e := range run.PriorEdits {
+		r.priorEdits[e.Record] = r.priorEdits[e.Record] || e.Changes == nil
 	}
-	r.clear()
+	r.resetBatch()
 	return r
 }
 
-// An item is a row on its way.
+// An item is a row being processed.
 type item struct {
-	row    fileRow
-	d      *draft       // nil: it has its fate
-	first  *item        // the row before it that says the same of the same key
-	have   *current     // the record that has its key
-	fate   string       // Created, Updated or Unchanged; "": not known
-	record crm.RecordID // that it edits
-	seqs   []crm.Seq    // the unconfirmed Mutations that its fate depends on
-	bad    *rowError    // why it failed
-	skip   string       // the pattern that leaves it out
-	like   bool         // what it creates may be there under another key
+	row               fileRow
+	draft             *draft          // nil if the outcome is already known
+	repeatOf          *item           // an earlier row in the batch with the same key and values
+	existing          *existingRecord // the existing record with its key
+	outcome           string          // Created, Updated or Unchanged; "" until known
+	record            crm.RecordID    // the record that it edits
+	seqs              []crm.Seq       // the unconfirmed mutations that its outcome depends on
+	err               *rowError       // why it failed
+	skipReason        string          // why the row is skipped: a skip pattern or duplicateSkipReason
+	possibleDuplicate bool            // the new record may duplicate one with another key
 }
 
-// A chunk is some rows that were read, and why there are no more; nil if they are the last.
+// A chunk is a group of rows that were read, and the read error that followed them, if any.
 type chunk struct {
 	items []*item
 	err   error
 }
 
-// read reads the rows of the run, and makes drafts of them, ahead of those who
-// range over the channel. They must do so until it is closed.
+// read reads and parses rows in the background. The caller must receive from the channel until it is
+// closed.
 func (r *runner) read(ctx context.Context, t *fileTable) <-chan chunk {
 	out := make(chan chunk, 2)
 	go func() {
 		defer close(out)
 		for last := false; !last; {
 			c, size := chunk{}, 0
-			for len(c.items) < waveRows/4 && size < waveBytes/4 {
+			for len(c.items) < batchRows/4 && size < batchBytes/4 {
 				row, err := t.next()
 				last = err != nil
 				if err != nil && !errors.Is(err, io.EOF) {
@@ -188,8 +188,8 @@ func (r *runner) read(ctx context.Context, t *fileTable) <-chan chunk {
 				if last {
 					break
 				}
-				if it := r.selected(row); it != nil {
-					c.items, size = append(c.items, it), size+it.row.bytes()
+				if it := r.selectRow(row); it != nil {
+					c.items, size = append(c.items, it), size+it.row.memoryBytes()
 				}
 			}
 			select {
@@ -202,105 +202,106 @@ func (r *runner) read(ctx context.Context, t *fileTable) <-chan chunk {
 	return out
 }
 
-// selected returns the item of a row, nil if the row is not part of the run.
-func (r *runner) selected(row fileRow) *item {
+// selectRow returns the item for a row, or nil if the row is not part of the run.
+func (r *runner) selectRow(row fileRow) *item {
 	if r.Retry != nil {
-		if it := r.item(row); r.Retry.includes(it) && row.end > r.From {
+		if it := r.newItem(row); r.Retry.includes(it) && row.end > r.From {
 			return it
 		}
 	} else if row.end > r.From {
-		return r.item(row)
+		return r.newItem(row)
 	}
 	return nil
 }
 
-func (p *Plan) item(row fileRow) *item {
-	it := &item{row: row, bad: row.bad}
-	if it.bad != nil {
+func (p *Plan) newItem(row fileRow) *item {
+	it := &item{row: row, err: row.err}
+	if it.err != nil {
 		return it
 	}
-	if it.skip = p.m.skipped(row); it.skip != "" {
+	if it.skipReason = p.mapping.skipPattern(row); it.skipReason != "" {
 		return it
 	}
-	if it.d, it.bad = p.m.draft(row, p.form); it.bad != nil {
-		it.row, it.d = it.d.row, nil
+	if it.draft, it.err = p.mapping.parseRow(row, p.cellOpts); it.err != nil {
+		it.row, it.draft = it.draft.row, nil
 	}
 	return it
 }
 
-// repeats reports whether the item is of a key that the wave has, and says something
-// else of it: it must see what comes of the row before it.
-func (r *runner) repeats(it *item) bool {
-	if it.d == nil || r.m.key == nil {
+// conflictsWithBatch reports whether the batch already has a row with the same key and different values.
+// The item must then wait for that row's result.
+func (r *runner) conflictsWithBatch(it *item) bool {
+	if it.draft == nil || r.mapping.key == nil {
 		return false
 	}
-	first := r.byID[it.d.id]
+	first := r.itemsByID[it.draft.id]
 	return first != nil && r.hash(first.row) != r.hash(it.row)
 }
 
-// follows reports whether the item links to a record that a row of the wave makes, as a
-// company does to its parent.
-func (r *runner) follows(it *item) bool {
-	return it.d != nil && slices.ContainsFunc(it.d.links, func(l linkText) bool { return l.m.entity == r.m.entity && r.names[l.key()] })
+// dependsOnBatch reports whether the item links to a record that the current batch creates, such as a
+// company's parent.
+func (r *runner) dependsOnBatch(it *item) bool {
+	return it.draft != nil && slices.ContainsFunc(it.draft.links, func(l linkRef) bool { return l.mapping.entity == r.mapping.entity && r.linkKeys[l.key()] })
 }
 
-// add puts an item into the wave. One that says nothing new of its key costs no more
-// than this.
+// add adds an item to the batch. A row that repeats the last values for its key is marked unchanged
+// without a lookup.
 func (r *runner) add(it *item) {
 	r.items = append(r.items, it)
-	r.bytes += it.row.bytes()
-	for _, b := range r.m.branches {
-		if b.m.entity == r.m.entity && it.d != nil {
-			r.names[linkKey{b.by, crm.FoldText(it.d.values[b.by].String())}] = true
+	r.cellBytes += it.row.memoryBytes()
+	for _, lm := range r.mapping.links {
+		if lm.mapping.entity == r.mapping.entity && it.draft != nil {
+			r.linkKeys[linkKey{lm.lookupField, crm.FoldText(it.draft.values[lm.lookupField].String())}] = true
 		}
 	}
-	if it.d == nil || r.m.key == nil {
+	if it.draft == nil || r.mapping.key == nil {
 		return
 	}
 	hash := r.hash(it.row)
-	if was, ok := r.said[it.d.id]; ok && was.hash == hash && it.d.row.left == nil {
-		it.fate, it.seqs, it.d = Unchanged, was.seqs, nil
+	if previous, ok := r.lastRows[it.draft.id]; ok && previous.hash == hash && it.draft.row.dropped == nil {
+		it.outcome, it.seqs, it.draft = Unchanged, previous.seqs, nil
 		return
 	}
-	if it.first = r.byID[it.d.id]; it.first == nil {
-		r.byID[it.d.id] = it
+	if it.repeatOf = r.itemsByID[it.draft.id]; it.repeatOf == nil {
+		r.itemsByID[it.draft.id] = it
 	}
 }
 
-// hash tells apart what rows say, in the columns that go anywhere.
+// hash hashes the mapped cells of a row.
 func (r *runner) hash(row fileRow) uint64 {
 	var h maphash.Hash
 	h.SetSeed(r.seed)
-	for _, i := range r.columns {
+	for _, i := range r.mappedColumns {
 		h.WriteString(row.cells[i])
 		h.WriteByte(0)
 	}
 	return h.Sum64()
 }
 
-// remember notes what the rows of the wave have said, once it stands.
-func (r *runner) remember() {
-	if len(r.said) > maxKnown {
-		clear(r.said)
+// updateCaches clears the caches that have grown too large, and caches the hashes of the batch's rows. It
+// is called after the batch is committed.
+func (r *runner) updateCaches() {
+	if len(r.lastRows) > maxCached {
+		clear(r.lastRows)
 	}
-	if len(r.links) > maxKnown {
-		clear(r.links)
+	if len(r.linkTargetIDs) > maxCached {
+		clear(r.linkTargetIDs)
 	}
-	for id, it := range r.byID {
-		if it.bad == nil {
-			r.said[id] = lastRow{r.hash(it.row), it.seqs}
+	for id, it := range r.itemsByID {
+		if it.err == nil {
+			r.lastRows[id] = lastRow{r.hash(it.row), it.seqs}
 		}
 	}
 }
 
-// keyName is the field that tells rows apart, for people.
+// keyName returns the name of the key field, for messages.
 func (p *Plan) keyName() string {
-	if p.m.key == nil {
+	if p.mapping.key == nil {
 		return "key"
 	}
-	return p.m.key.Name
+	return p.mapping.key.Name
 }
 
-func (p *Plan) noSuch(d *draft) *rowError {
-	return &rowError{d.row.line, crm.CodeNotFound, p.keyName(), fmt.Sprintf("no %s has the %s %q", p.m.entity.Name, p.keyName(), d.key), nil}
+func (p *Plan) notFoundError(d *draft) *rowError {
+	return &rowError{d.row.line, crm.CodeNotFound, p.keyName(), fmt.Sprintf("no %s has the %s %q", p.mapping.entity.Name, p.keyName(), d.key), nil}
 }

@@ -7,11 +7,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A skip leaves out the rows in which a column has a certain cell.
-type skip struct {
+// A skipRule skips the rows in which a column matches a pattern.
+type skipRule struct {
 	column  int
-	pattern string   // as the flag has it, for the summary
-	parts   []string // folded, between the stars
+	pattern string   // as given in the flag, for the summary
+	parts   []string // the folded text between the wildcards
 }
 
 func (m *mapping) addSkips(spec api.ImportSpec) error {
@@ -23,7 +23,7 @@ func (m *mapping) addSkips(spec api.ImportSpec) error {
 	for _, text := range spec.Skip {
 		header, cell, ok := cutLast(text, "=")
 		if !ok {
-			return misuse("--skip", `%q is not "Header=cell"`, text)
+			return usageError("--skip", `%q is not "Header=cell"`, text)
 		}
 		if err := m.addSkip("--skip", header, cell); err != nil {
 			return err
@@ -33,16 +33,16 @@ func (m *mapping) addSkips(spec api.ImportSpec) error {
 }
 
 func (m *mapping) addSkip(flag, header, cell string) error {
-	i, err := m.column(flag, header)
+	i, err := m.findColumn(flag, header)
 	if err != nil {
 		return err
 	}
-	m.skips = append(m.skips, skip{i, m.header[i] + "=" + cell, strings.Split(crm.FoldText(strings.TrimSpace(cell)), "*")})
+	m.skips = append(m.skips, skipRule{i, m.header[i] + "=" + cell, strings.Split(crm.FoldText(strings.TrimSpace(cell)), "*")})
 	return nil
 }
 
-// skipped returns the pattern that leaves the row out, "" if none does.
-func (m *mapping) skipped(row fileRow) string {
+// skipPattern returns the pattern that skips the row, or "" if none does.
+func (m *mapping) skipPattern(row fileRow) string {
 	for _, s := range m.skips {
 		cell := ""
 		if s.column < len(row.cells) {
@@ -55,10 +55,10 @@ func (m *mapping) skipped(row fileRow) string {
 	return ""
 }
 
-func (s skip) matches(cell string) bool {
-	if want, ok := crm.ParseDecimal(s.parts[0]); ok && len(s.parts) == 1 { // 0 is 0.00
-		is, ok := crm.ParseDecimal(cell)
-		return ok && is.Equal(want)
+func (s skipRule) matches(cell string) bool {
+	if want, ok := crm.ParseDecimal(s.parts[0]); ok && len(s.parts) == 1 { // compare numerically, so that 0 matches 0.00
+		got, ok := crm.ParseDecimal(cell)
+		return ok && got.Equal(want)
 	}
 	rest, ok := strings.CutPrefix(cell, s.parts[0])
 	if !ok || len(s.parts) == 1 {

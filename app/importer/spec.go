@@ -12,18 +12,18 @@ import (
 func zoneOf(s api.ImportSpec) *time.Location {
 	zone, err := time.LoadLocation(s.Zone)
 	if err != nil {
-		panic("a Spec that Validate refuses: " + err.Error())
+		panic("import spec was not validated: " + err.Error())
 	}
 	return zone
 }
 
-// misuse is the error of a Spec that does not fit itself, the file or the schema.
-func misuse(item, format string, args ...any) error {
+// usageError returns the error for a spec that is inconsistent, or does not fit the file or the schema.
+func usageError(item, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
-// unreadable is the error of a file that gives no more bytes.
-func unreadable(op, name string, err error) error {
+// readError returns the error for a failed read of a file.
+func readError(op, name string, err error) error {
 	s := err.Error()
 	if i := strings.LastIndex(s, ": "); i >= 0 {
 		s = s[i+2:]

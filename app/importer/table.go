@@ -17,16 +17,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A fileTable is a file as an import sees it: rows below a header.
+// A fileTable presents a file as rows below a header.
 type fileTable struct {
-	header []string
-	comma  rune                    // between the cells of the file of failed rows
-	next   func() (fileRow, error) // io.EOF after the last
-	cards  *cardsSeen              // of a file of cards or calendar entries, else nil
-	close  func() error            // nil: nothing is to be closed
+	header       []string
+	comma        rune                    // the delimiter to use in the file of failed rows
+	next         func() (fileRow, error) // returns io.EOF after the last row
+	vobjectStats *vobjectStats           // nil unless this is a vCard or calendar file
+	close        func() error            // nil if there is nothing to close
 }
 
-func (t *fileTable) done() error {
+func (t *fileTable) release() error {
 	if t.close == nil {
 		return nil
 	}
@@ -35,15 +35,15 @@ func (t *fileTable) done() error {
 
 // A fileRow is one row of a fileTable.
 type fileRow struct {
-	line  int   // at which it starts; the first is 1
-	end   int64 // offset in the decoded text of what follows it
-	cells []string
-	bad   *rowError // why the row cannot be imported
-	left  *rowError // what of it cannot be used, and is left out
+	line    int   // line at which the row starts, from 1
+	end     int64 // offset just past the row in the decoded text
+	cells   []string
+	err     *rowError // why the row cannot be imported
+	dropped *rowError // errors for the invalid values that were dropped
 }
 
-// filled returns the next row that is not empty: spreadsheets have them at their end.
-func filled(next func() (fileRow, error)) (fileRow, error) {
+// nextNonEmpty returns the next non-empty row. Spreadsheets often end with empty rows.
+func nextNonEmpty(next func() (fileRow, error)) (fileRow, error) {
 	for {
 		if row, err := next(); err != nil || strings.TrimSpace(strings.Join(row.cells, "")) != "" {
 			return row, err
@@ -51,167 +51,166 @@ func filled(next func() (fileRow, error)) (fileRow, error) {
 	}
 }
 
-// bytes is about how much memory the cells take.
-func (r fileRow) bytes() (n int) {
+// memoryBytes estimates the memory used by the cells.
+func (r fileRow) memoryBytes() (n int) {
 	for _, c := range r.cells {
 		n += len(c) + 16
 	}
 	return n
 }
 
-// A fileForm says what a file leaves open about itself.
-type fileForm struct {
-	csvForm
-	zone *time.Location // of calendar times that name none
-	site string         // that imports it
-	room string         // directory for what does not fit into memory; "": that of the system
+// fileOptions holds the settings that a file does not specify itself.
+type fileOptions struct {
+	csvOptions
+	zone    *time.Location // for calendar times without a time zone
+	site    string         // the importing site
+	tempDir string         // directory for temporary files; "" is the system default
 
-	fixes Fixes
-	most  int // rows that a survey looks at; 0: all
+	fixes   Fixes
+	maxRows int // maximum number of rows to analyze; 0 analyzes all
 }
 
-// cardsSeen is what the rows read so far do not tell of a file of cards.
-type cardsSeen struct {
-	others map[string]int // items that are no rows of this table, by what they are
-	filled []int          // rows by column that have something in it
-	zones  vobject.Zones
+// vobjectStats holds the counts and time zones that are collected while a vCard or calendar file is read.
+type vobjectStats struct {
+	skippedByType  map[string]int // counts of the items that do not belong in this table, by type
+	nonEmptyCounts []int          // number of non-empty cells per column
+	zones          vobject.Zones
 }
 
-// openTable reads a file as rows of an entity. Of a file of cards that was read
-// before, seen says what it was found to hold.
-func openTable(name, entity string, r io.Reader, form fileForm, seen *cardsSeen) (*fileTable, error) {
-	begun := bufio.NewReaderSize(r, HeadBytes)
-	head, err := begun.Peek(HeadBytes)
+// openTable opens a file as rows of an entity. For a vCard or calendar file, prior holds the results of an
+// earlier pass, if any.
+func openTable(name, entity string, r io.Reader, opts fileOptions, prior *vobjectStats) (*fileTable, error) {
+	buffered := bufio.NewReaderSize(r, HeadBytes)
+	head, err := buffered.Peek(HeadBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, unreadable("read", name, err)
+		return nil, readError("read", name, err)
 	}
-	is, err := kindOf(name, head)
+	fileKind, err := kindOf(name, head)
 	if err != nil {
 		return nil, err
 	}
-	r = begun
-	switch is {
+	r = buffered
+	switch fileKind {
 	case kindWorkbook:
-		return openWorkbook(name, r, form.room)
-	case kindRows:
-		s, err := openSheet(name, r, form.csvForm)
+		return openWorkbook(name, r, opts.tempDir)
+	case kindCSV:
+		s, err := openCSV(name, r, opts.csvOptions)
 		if err != nil {
 			return nil, err
 		}
-		return &fileTable{header: s.header, comma: s.rows.Comma, next: func() (fileRow, error) { return filled(s.next) }}, nil
+		return &fileTable{header: s.header, comma: s.rows.Comma, next: func() (fileRow, error) { return nextNonEmpty(s.next) }}, nil
 	}
 	columns := vobject.Table(entity).Columns()
 	if columns == nil {
-		return nil, misuse(name, "a vCard file holds contacts and accounts, a calendar holds activities; neither holds records of %s", entity)
+		return nil, usageError(name, "a vCard file holds contacts and accounts, a calendar holds activities; neither holds records of %s", entity)
 	}
-	decoded, err := decode(name, r, form.encoding)
-	if err == nil && !strings.HasPrefix(strings.ToLower(form.encoding), "utf-16") { // then it is that of the texts that name none
+	decoded, err := decode(name, r, opts.encoding)
+	if err == nil && !strings.HasPrefix(strings.ToLower(opts.encoding), "utf-16") { // only UTF-16 applies to the whole file; any other encoding is the default for values without a CHARSET
 		decoded, err = decode(name, r, "")
 	}
 	if err != nil {
 		return nil, err
 	}
-	opt := vobject.Options{Charset: form.encoding, Zone: form.zone, Site: form.site}
-	if seen != nil {
-		opt.Zones = seen.zones
+	opt := vobject.Options{Charset: opts.encoding, Zone: opts.zone, Site: opts.site}
+	if prior != nil {
+		opt.Zones = prior.zones
 	}
 	cards := vobject.NewReader(decoded, vobject.Table(entity), opt)
-	t := &fileTable{header: columns, comma: ',', cards: &cardsSeen{others: map[string]int{}, filled: make([]int, len(columns)), zones: cards.Zones()}}
-	t.next = func() (fileRow, error) { return t.cards.next(name, cards) }
+	t := &fileTable{header: columns, comma: ',', vobjectStats: &vobjectStats{skippedByType: map[string]int{}, nonEmptyCounts: make([]int, len(columns)), zones: cards.Zones()}}
+	t.next = func() (fileRow, error) { return t.vobjectStats.next(name, cards) }
 	return t, nil
 }
 
-// next returns the next item that is a row. Its cells are as a CSV file has them,
-// so that what fails can be corrected in one.
-func (s *cardsSeen) next(name string, cards *vobject.Reader) (fileRow, error) {
+// next returns the next item that belongs in the table. Its cells are escaped as in a CSV file, so that
+// failed rows can be corrected as CSV.
+func (s *vobjectStats) next(name string, cards *vobject.Reader) (fileRow, error) {
 	for {
 		it, err := cards.Next()
 		if err != nil && !errors.Is(err, io.EOF) {
-			err = unreadable("read", name, err)
+			err = readError("read", name, err)
 		}
 		if err != nil {
 			return fileRow{}, err
 		}
 		row := fileRow{line: it.Line, end: it.End, cells: slices.Clone(it.Cells)}
 		switch {
-		case it.Other != "":
-			s.others[it.Other]++
+		case it.SkippedType != "":
+			s.skippedByType[it.SkippedType]++
 			continue
 		case it.Err != nil:
-			row.bad = &rowError{it.Err.Line, crm.CodeInvalid, "", it.Err.Text, nil}
+			row.err = &rowError{it.Err.Line, crm.CodeInvalid, "", it.Err.Text, nil}
 		}
-		for _, e := range it.Left {
-			row.left = row.left.and(&rowError{e.Line, crm.CodeInvalid, "", e.Text, nil})
+		for _, e := range it.Dropped {
+			row.dropped = row.dropped.join(&rowError{e.Line, crm.CodeInvalid, "", e.Text, nil})
 		}
 		for i, c := range row.cells {
-			if row.cells[i] = Guard(c, crm.Phone); c != "" {
-				s.filled[i]++
+			if row.cells[i] = EscapeFormula(c, crm.Phone); c != "" {
+				s.nonEmptyCounts[i]++
 			}
 		}
 		return row, nil
 	}
 }
 
-// leftOut says how many items of the file are no rows, and what takes them.
-func (s *cardsSeen) leftOut() []api.ImportOther {
-	var out []api.ImportOther
-	for _, what := range slices.SortedFunc(maps.Keys(s.others), func(a, b string) int { return cmp.Or(s.others[b]-s.others[a], strings.Compare(a, b)) }) {
-		out = append(out, api.ImportOther{What: what, Count: s.others[what], Taker: takers[what]})
+// skippedItems counts the skipped items by type, and names the entity that each type can be imported into.
+func (s *vobjectStats) skippedItems() []api.SkippedContent {
+	var out []api.SkippedContent
+	for _, itemType := range slices.SortedFunc(maps.Keys(s.skippedByType), func(a, b string) int { return cmp.Or(s.skippedByType[b]-s.skippedByType[a], strings.Compare(a, b)) }) {
+		out = append(out, api.SkippedContent{Name: itemType, Count: s.skippedByType[itemType], Entity: entityForItem[itemType]})
 	}
 	return out
 }
 
-// instead says what a file without a row of the entity holds.
-func (s *cardsSeen) instead(entity string) string {
-	if len(s.others) == 0 {
-		return "the file holds no card and no calendar entry"
+// noRowsMessage describes a file that has no rows for the entity.
+func (s *vobjectStats) noRowsMessage(entity string) string {
+	if len(s.skippedByType) == 0 {
+		return "the file contains no vCards or calendar entries"
 	}
 	var out []string
-	for _, o := range s.leftOut() {
+	for _, o := range s.skippedItems() {
 		out = append(out, o.Text("FILE"))
 	}
-	return "the file holds nothing to import as " + entity + ", but " + strings.Join(out, "; ")
+	return "the file contains no " + entity + " records; it contains only " + strings.Join(out, "; ")
 }
 
-// homeless returns the columns that have something in them and no field to go to.
-func (s *cardsSeen) homeless(m *mapping) []api.ImportOther {
-	var out []api.ImportOther
-	for i, n := range s.filled {
+// unmappedColumns returns the non-empty columns that have no field.
+func (s *vobjectStats) unmappedColumns(m *mapping) []api.SkippedContent {
+	var out []api.SkippedContent
+	for i, n := range s.nonEmptyCounts {
 		if n > 0 && slices.Contains(m.unmapped, m.header[i]) {
-			out = append(out, api.ImportOther{What: strings.TrimSuffix(m.header[i], "?"), Count: n})
+			out = append(out, api.SkippedContent{Name: strings.TrimSuffix(m.header[i], "?"), Count: n})
 		}
 	}
 	return out
 }
 
-// takers are the entities that take what others leave out.
-var takers = map[string]string{
+// entityForItem maps each type of skipped item to the entity that it can be imported into.
+var entityForItem = map[string]string{
 	"cards": "contact", "cards of people": "contact", "cards of companies": "account",
 	"events": "activity", "tasks": "activity", "journal entries": "activity",
 }
 
-// A survey is what one reading of a whole file tells before anything is done
-// with it.
-type survey struct {
-	hash  string // hex SHA-256 of the file's bytes
-	rows  int
-	cards *cardsSeen
+// An analysis is the result of reading a whole file once before the import.
+type analysis struct {
+	hash         string // hex SHA-256 of the file's bytes
+	rows         int
+	vobjectStats *vobjectStats
 }
 
-// surveyFile reads the file once: it calls begin below the header, and see with each
-// row. A file that cannot be cut into rows is refused here, before any of it is imported.
-func surveyFile(name, entity string, r io.Reader, form fileForm, begin func(*fileTable) error, see func(fileRow)) (survey, error) {
+// analyzeFile reads the file once. It calls onHeader after the header and onRow for each row. A file that
+// cannot be parsed is rejected here, before anything is imported.
+func analyzeFile(name, entity string, r io.Reader, opts fileOptions, onHeader func(*fileTable) error, onRow func(fileRow)) (analysis, error) {
 	h := sha256.New()
-	all := io.TeeReader(r, h)
-	t, err := openTable(name, entity, all, form, nil)
+	tee := io.TeeReader(r, h)
+	t, err := openTable(name, entity, tee, opts, nil)
 	if err != nil {
-		return survey{}, err
+		return analysis{}, err
 	}
-	defer t.done()
-	t.fix(form.fixes)
-	v := survey{cards: t.cards}
-	if err := begin(t); err != nil {
-		return v, err
+	defer t.release()
+	t.applyFixes(opts.fixes)
+	result := analysis{vobjectStats: t.vobjectStats}
+	if err := onHeader(t); err != nil {
+		return result, err
 	}
 	for {
 		row, err := t.next()
@@ -219,17 +218,17 @@ func surveyFile(name, entity string, r io.Reader, form fileForm, begin func(*fil
 			break
 		}
 		if err != nil {
-			return v, err
+			return result, err
 		}
-		if v.rows == form.most && form.most > 0 {
-			return v, nil
+		if result.rows == opts.maxRows && opts.maxRows > 0 {
+			return result, nil
 		}
-		v.rows++
-		see(row)
+		result.rows++
+		onRow(row)
 	}
-	if _, err := io.Copy(io.Discard, all); err != nil {
-		return v, unreadable("read", name, err)
+	if _, err := io.Copy(io.Discard, tee); err != nil {
+		return result, readError("read", name, err)
 	}
-	v.hash = hex.EncodeToString(h.Sum(nil))
-	return v, nil
+	result.hash = hex.EncodeToString(h.Sum(nil))
+	return result, nil
 }

@@ -12,35 +12,34 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// An Undo takes back what a Run has done: it deletes what the Run created, and gives
-// back the values that it set. A record that somebody else has changed since, or to which
-// something new links, is left as it is.
+// An Undo reverts a Run: it deletes the records that the Run created and restores the values that it
+// overwrote. It skips records that have been changed or newly linked to since.
 type Undo struct {
 	Node  Node
 	Actor string
-	// Own reports whether a value may have been set by the Run, or by this Undo: its actor may
-	// have edited by hand meanwhile.
-	Own func(crm.Stamp) bool
-	// Back reports that of this Undo alone.
-	Back func(crm.Stamp) bool
-	// Left is called with each record that stays, and why.
-	Left func(entity string, id crm.RecordID, title, why string)
+	// IsOwn reports whether a value may have been set by the Run or by this Undo. The actor alone does not show
+	// that, because the same user may have made manual edits.
+	IsOwn func(crm.Stamp) bool
+	// IsByUndo reports whether a value was set by this Undo.
+	IsByUndo func(crm.Stamp) bool
+	// OnSkip is called with each skipped record and the reason.
+	OnSkip func(entity string, id crm.RecordID, title, reason string)
 }
 
-// Take takes back edits that were logged together. Those that were logged last are to be
-// taken back first. What never came to be is passed over. After an error nothing counts: what
-// was taken back by then is counted when the edits are taken once more.
+// Revert reverts edits that were logged together. Call it for the most recently logged edits first. Edits
+// that were never applied are ignored. After an error, discard the counts: a retry with the same edits
+// also counts what was already reverted.
 //
-// A connected node waits for the masters. If they refuse anything, the rest is taken back one record
-// at a time. An offline node counts what it has stored.
-func (u Undo) Take(ctx context.Context, edits []Edit) (api.ImportUndone, error) {
-	var left []func()
-	report := u.Left
-	u.Left = func(entity string, id crm.RecordID, title, why string) {
-		left = append(left, func() { report(entity, id, title, why) })
+// A connected node waits for the masters. If they refuse a mutation, the remaining edits are reverted one
+// record at a time. An offline node does not wait, and counts the mutations that it has committed locally.
+func (u Undo) Revert(ctx context.Context, edits []Edit) (api.ImportUndoResult, error) {
+	var skipReports []func()
+	report := u.OnSkip
+	u.OnSkip = func(entity string, id crm.RecordID, title, reason string) {
+		skipReports = append(skipReports, func() { report(entity, id, title, reason) })
 	}
 	var seqs []crm.Seq
-	n, err := u.take(ctx, edits, mutationRows, func(req crm.Request) error {
+	n, err := u.revert(ctx, edits, mutationRows, func(req crm.Request) error {
 		seq, err := submit(ctx, u.Node, req)
 		if seq != 0 {
 			seqs = append(seqs, seq)
@@ -52,63 +51,64 @@ func (u Undo) Take(ctx context.Context, edits []Edit) (api.ImportUndone, error) 
 	}
 	refused := false
 	for _, seq := range seqs {
-		why, err := u.refusal(ctx, seq)
+		reason, err := u.awaitRefusal(ctx, seq)
 		if errors.Is(err, ErrOffline) {
 			break
 		}
 		if err != nil {
 			return n, err
 		}
-		refused = refused || why != nil
+		refused = refused || reason != nil
 	}
 	if refused {
-		left = nil
-		n, err = u.take(ctx, edits, 1, func(req crm.Request) error {
+		skipReports = nil
+		n, err = u.revert(ctx, edits, 1, func(req crm.Request) error {
 			seq, err := submit(ctx, u.Node, req)
 			if seq == 0 {
 				return err
 			}
-			why, err := u.refusal(ctx, seq)
+			reason, err := u.awaitRefusal(ctx, seq)
 			if errors.Is(err, ErrOffline) {
 				return nil
 			}
-			return cmp.Or(err, why)
+			return cmp.Or(err, reason)
 		})
 	}
-	for _, tell := range left {
-		tell()
+	for _, notify := range skipReports {
+		notify()
 	}
 	return n, err
 }
 
-// refusal waits for the outcome of a Mutation, and returns why it is not stored in full, nil if it is.
-func (u Undo) refusal(ctx context.Context, seq crm.Seq) (why, err error) {
-	o, err := Outcome(ctx, u.Node, seq)
+// awaitRefusal waits for a mutation's outcome. reason says why it was not fully applied, and is nil if it
+// was.
+func (u Undo) awaitRefusal(ctx context.Context, seq crm.Seq) (reason, err error) {
+	o, err := AwaitOutcome(ctx, u.Node, seq)
 	return outcomeError(o), err
 }
 
-// take takes back the edits with commit, in Mutations of at most size ops.
-func (u Undo) take(ctx context.Context, edits []Edit, size int, commit func(crm.Request) error) (n api.ImportUndone, err error) {
+// revert reverts the edits through commit, in mutations of at most size ops.
+func (u Undo) revert(ctx context.Context, edits []Edit, size int, commit func(crm.Request) error) (n api.ImportUndoResult, err error) {
 	var ops []crm.Op
-	if err := await(ctx, u.Node); err != nil {
+	if err := throttle(ctx, u.Node); err != nil {
 		return n, err
 	}
-	_, err = u.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err = u.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		for _, e := range slices.Backward(edits) {
 			rec, err := rd.Record(e.Entity, e.Record)
 			if err != nil {
 				return err
 			}
-			if rec == nil || u.countDone(rec, e, &n) {
+			if rec == nil || u.checkAlreadyReverted(rec, e, &n) {
 				continue
 			}
-			op, why, err := u.op(rd, rec, e)
+			op, reason, err := u.revertOp(rd, rec, e)
 			if err != nil {
 				return err
 			}
-			if why != "" {
-				n.Left++
-				if err := u.leave(rd, e, why); err != nil {
+			if reason != "" {
+				n.Skipped++
+				if err := u.reportSkipped(rd, e, reason); err != nil {
 					return err
 				}
 			}
@@ -118,31 +118,31 @@ func (u Undo) take(ctx context.Context, edits []Edit, size int, commit func(crm.
 		}
 		return nil
 	})
-	for part := range slices.Chunk(ops, size) {
+	for chunk := range slices.Chunk(ops, size) {
 		if err == nil {
-			err = u.send(ctx, part, commit, &n)
+			err = u.send(ctx, chunk, commit, &n)
 		}
 	}
 	return n, err
 }
 
-func (u Undo) leave(rd *store.Reader, e Edit, why string) error {
+func (u Undo) reportSkipped(rd *store.Reader, e Edit, reason string) error {
 	title, err := rd.Title(e.Entity, e.Record)
 	if def := rd.Schema().EntityByID(e.Entity); def != nil {
-		u.Left(def.Name, e.Record, title, why)
+		u.OnSkip(def.Name, e.Record, title, reason)
 	}
 	return err
 }
 
-// countDone reports whether nothing is left to take back, and counts what this Undo has
-// done before it was interrupted.
-func (u Undo) countDone(rec *crm.Record, e Edit, n *api.ImportUndone) bool {
+// checkAlreadyReverted reports whether nothing is left to revert for an edit. If this Undo reverted the
+// edit before it was interrupted, the edit is counted in n.
+func (u Undo) checkAlreadyReverted(rec *crm.Record, e Edit, n *api.ImportUndoResult) bool {
 	switch {
-	case rec.Deleted && e.Changes == nil && u.Back(rec.Stamp):
+	case rec.Deleted && e.Changes == nil && u.IsByUndo(rec.Stamp):
 		n.Deleted++
 	case !rec.Deleted && slices.ContainsFunc(e.Changes, func(c Change) bool {
 		cell := rec.Cell(c.Field)
-		return cell != nil && cell.Value.Equal(c.Was) && u.Back(cell.Stamp)
+		return cell != nil && cell.Value.Equal(c.Old) && u.IsByUndo(cell.Stamp)
 	}):
 		n.Restored++
 	default:
@@ -151,23 +151,26 @@ func (u Undo) countDone(rec *crm.Record, e Edit, n *api.ImportUndone) bool {
 	return true
 }
 
-// op returns what takes the edit back, nil if there is nothing to do, or why it cannot be.
-func (u Undo) op(rd *store.Reader, rec *crm.Record, e Edit) (op *crm.Op, why string, err error) {
-	op = &crm.Op{Kind: crm.OpDelete, Entity: e.Entity, Record: e.Record, Seen: rd.Token(rec)}
+// revertOp returns the op that reverts the edit, or the reason why it cannot be reverted. Both are empty
+// if there is nothing to do.
+func (u Undo) revertOp(rd *store.Reader, rec *crm.Record, e Edit) (op *crm.Op, reason string, err error) {
+	op = &crm.Op{Kind: crm.OpDelete, Entity: e.Entity, Record: e.Record, BaseVersion: rd.Version(rec)}
 	if e.Changes == nil {
-		made := rec.Cell(crm.FieldCreatedAt)
-		if made == nil || !u.Own(made.Stamp) {
-			return nil, "", nil // somebody else made it at the same time
+		createdAt := rec.Cell(crm.FieldCreatedAt)
+		if createdAt == nil || !u.IsOwn(createdAt.Stamp) {
+			return nil, "", nil // another user created it concurrently
 		}
-		asMade := func(s crm.Stamp) bool { return s.Node == made.Stamp.Node && s.Seq == made.Stamp.Seq || u.Back(s) }
+		isOriginal := func(s crm.Stamp) bool {
+			return s.Node == createdAt.Stamp.Node && s.Seq == createdAt.Stamp.Seq || u.IsByUndo(s)
+		}
 		for _, c := range rec.Cells {
-			if who := changedBy(c, asMade); who != "" {
-				return nil, "changed since by " + who, nil
+			if author := changedBy(c, isOriginal); author != "" {
+				return nil, "changed since by " + author, nil
 			}
 		}
-		why, err := linked(rd, rec)
-		if why != "" || err != nil {
-			return nil, why, err
+		reason, err := incomingLinkReason(rd, rec)
+		if reason != "" || err != nil {
+			return nil, reason, err
 		}
 		return op, "", nil
 	}
@@ -177,11 +180,11 @@ func (u Undo) op(rd *store.Reader, rec *crm.Record, e Edit) (op *crm.Op, why str
 		switch {
 		case cell == nil:
 			continue
-		case changedBy(*cell, u.Own) != "":
-			return nil, "changed since by " + changedBy(*cell, u.Own), nil
-		case cell.Value.Equal(c.Is):
-			op.Cells = append(op.Cells, crm.Input{Field: c.Field, Value: c.Was})
-		case !cell.Value.Equal(c.Was) && !cell.Stamp.Derived():
+		case changedBy(*cell, u.IsOwn) != "":
+			return nil, "changed since by " + changedBy(*cell, u.IsOwn), nil
+		case cell.Value.Equal(c.New):
+			op.Cells = append(op.Cells, crm.Input{Field: c.Field, Value: c.Old})
+		case !cell.Value.Equal(c.Old) && !cell.Stamp.Derived():
 			return nil, "changed since by " + cell.Stamp.Actor, nil
 		}
 	}
@@ -191,20 +194,20 @@ func (u Undo) op(rd *store.Reader, rec *crm.Record, e Edit) (op *crm.Op, why str
 	return op, "", nil
 }
 
-// changedBy returns who has changed a value that is not own, "" if nobody has.
-func changedBy(c crm.Cell, own func(crm.Stamp) bool) string {
-	if c.Stamp.Derived() || own(c.Stamp) {
+// changedBy returns the author of a value, or "" if the value is derived or isOwn accepts its stamp.
+func changedBy(c crm.Cell, isOwn func(crm.Stamp) bool) string {
+	if c.Stamp.Derived() || isOwn(c.Stamp) {
 		return ""
 	}
 	if c.Stamp.Actor == "" {
-		return "somebody"
+		return "unknown user"
 	}
 	return c.Stamp.Actor
 }
 
-// linked says what links to the record, "" if nothing does. What belongs to it goes with
-// it, and is looked at for itself where the Run made it.
-func linked(rd *store.Reader, rec *crm.Record) (string, error) {
+// incomingLinkReason describes a record that links to rec, or returns "" if there is none. Child records that the Run
+// created are undone by their own edits.
+func incomingLinkReason(rd *store.Reader, rec *crm.Record) (string, error) {
 	schema := rd.Schema()
 	target := schema.EntityByID(rec.Entity).Name
 	for _, e := range schema.Entities {
@@ -225,9 +228,10 @@ func linked(rd *store.Reader, rec *crm.Record) (string, error) {
 	return "", nil
 }
 
-// send commits the ops, in parts if some are refused: those records stay.
-func (u Undo) send(ctx context.Context, ops []crm.Op, commit func(crm.Request) error, n *api.ImportUndone) error {
-	return settle(ops, func(ops []crm.Op) error {
+// send commits the ops. If they are refused, it retries them in smaller groups, and skips each record
+// whose op is refused on its own.
+func (u Undo) send(ctx context.Context, ops []crm.Op, commit func(crm.Request) error, n *api.ImportUndoResult) error {
+	return bisect(ops, func(ops []crm.Op) error {
 		err := commit(crm.Request{Actor: u.Actor, Intent: "import.undo", Ops: ops})
 		for _, op := range ops {
 			switch {
@@ -239,28 +243,28 @@ func (u Undo) send(ctx context.Context, ops []crm.Op, commit func(crm.Request) e
 			}
 		}
 		return err
-	}, func(op crm.Op, why error) error {
-		n.Left++
-		_, err := u.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-			return u.leave(rd, Edit{Entity: op.Entity, Record: op.Record}, why.Error())
+	}, func(op crm.Op, reason error) error {
+		n.Skipped++
+		_, err := u.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+			return u.reportSkipped(rd, Edit{Entity: op.Entity, Record: op.Record}, reason.Error())
 		})
 		return err
 	})
 }
 
-// settle sends the items at once. If that is refused it sends each half, so that of any
-// number of items only the wrong ones are refused.
-func settle[T any](items []T, send func([]T) error, refused func(T, error) error) error {
+// bisect sends the items together. If they are refused it retries each half, so that only the offending
+// items fail.
+func bisect[T any](items []T, send func([]T) error, refused func(T, error) error) error {
 	err := send(items)
 	switch {
-	case err == nil || !ofOneRow(crm.CodeOf(err)):
+	case err == nil || !isRowError(crm.CodeOf(err)):
 		return err
 	case len(items) == 1:
 		return refused(items[0], err)
 	}
 	half := len(items) / 2
-	if err := settle(items[:half], send, refused); err != nil {
+	if err := bisect(items[:half], send, refused); err != nil {
 		return err
 	}
-	return settle(items[half:], send, refused)
+	return bisect(items[half:], send, refused)
 }

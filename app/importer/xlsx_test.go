@@ -12,8 +12,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A workbook as people make them: a title above the header, dates in any format, numbers
-// that are shown rounded, a column without cells.
+// The workbook is realistic: empty rows above the header, dates in various formats, numbers that are
+// displayed rounded, and an empty column.
 func TestWorkbook(t *testing.T) {
 	f := excelize.NewFile()
 	defer f.Close()
@@ -41,7 +41,7 @@ func TestWorkbook(t *testing.T) {
 	_, err := f.WriteTo(&b)
 	must(t, err)
 	var got [][]string
-	_, err = surveyFile("a.xlsx", "", &b, fileForm{}, func(t *fileTable) error { got = append(got, t.header); return nil },
+	_, err = analyzeFile("a.xlsx", "", &b, fileOptions{}, func(t *fileTable) error { got = append(got, t.header); return nil },
 		func(row fileRow) { got = append(got, row.cells) })
 	must(t, err)
 	want := [][]string{
@@ -54,13 +54,13 @@ func TestWorkbook(t *testing.T) {
 	}
 }
 
-// A workbook of a few bytes may say that it holds gigabytes.
+// A tiny workbook may claim to decompress to gigabytes.
 func TestWorkbook_TooLarge(t *testing.T) {
 	for _, c := range []struct {
 		part  string
 		size  uint64
 		parts int
-	}{{"xl/media/image1.png", 1 << 30, 1}, {"xl/worksheets/sheet%d.xml", workbookRoom, 20}} {
+	}{{"xl/media/image1.png", 1 << 30, 1}, {"xl/worksheets/sheet%d.xml", maxXMLInMemory, 20}} {
 		var b bytes.Buffer
 		z := zip.NewWriter(&b)
 		for range c.parts {
@@ -69,7 +69,7 @@ func TestWorkbook_TooLarge(t *testing.T) {
 		}
 		must(t, z.Close())
 		if _, err := openWorkbook("a.xlsx", &b, t.TempDir()); crm.CodeOf(err) != crm.CodeTooLarge {
-			t.Errorf("%s: %v", c.part, err)
+			t.Errorf("%s: got %v, want code too_large", c.part, err)
 		}
 	}
 }

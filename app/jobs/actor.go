@@ -14,14 +14,14 @@ type actorNode struct {
 	actor string
 }
 
-func (j *Jobs) as(actor string) actorNode { return actorNode{j.cfg.App, actor} }
+func (j *Jobs) nodeFor(actor string) actorNode { return actorNode{j.cfg.App, actor} }
 
 func (n actorNode) caller() app.Caller { return app.Caller{Actor: n.actor, Channel: app.Job} }
 
-func (n actorNode) Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
-	return n.app.Read(ctx, n.caller(), d, func(rd *store.Reader) error {
+func (n actorNode) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	return n.app.Read(ctx, n.caller(), consistency, func(rd *store.Reader) error {
 		if len(rd.Schema().Entities) == 0 {
-			return &crm.Error{Code: crm.CodeForbidden, Item: n.actor, Message: "this account may see nothing any more: have somebody else resume the job, or ask an administrator"}
+			return &crm.Error{Code: crm.CodeForbidden, Item: n.actor, Message: "this user no longer has access to any records; have another user resume the job, or ask an administrator"}
 		}
 		return fn(rd)
 	})

@@ -16,93 +16,95 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// addTentative appends a block of results to the job's file "pending" durably, and returns the
-// new size of the file.
-func (j *Jobs) addTentative(w *work, list []importer.Tentative) (size int64, err error) {
+// appendTentativeResults durably appends a block of row results that the masters have not confirmed yet to
+// tentativeResultsFile, and returns the new size of the file.
+func (j *Jobs) appendTentativeResults(entry *jobEntry, list []importer.Tentative) (size int64, err error) {
 	if len(list) == 0 {
-		return w.Tentative, nil
+		return entry.TentativeResultsBytes, nil
 	}
 	block := bytes.NewBuffer(make([]byte, 8))
 	if err := gob.NewEncoder(block).Encode(list); err != nil {
 		return 0, err
 	}
-	seal(block.Bytes())
-	f, err := j.openAt(j.path(w.ID, pendingName), w.Tentative)
+	writeBlockHeader(block.Bytes())
+	f, err := j.openForAppend(j.path(entry.ID, tentativeResultsFile), entry.TentativeResultsBytes)
 	if err != nil {
 		return 0, err
 	}
 	_, err = f.Write(block.Bytes())
-	return w.Tentative + int64(block.Len()), errors.Join(err, f.Sync(), f.Close())
+	return entry.TentativeResultsBytes + int64(block.Len()), errors.Join(err, f.Sync(), f.Close())
 }
 
-// confirm makes the results of the first pass final: it runs the second pass if the masters did not
-// confirm them all. The error is importer.ErrOffline if that has to wait.
-func (j *Jobs) confirm(ctx context.Context, w *work, run importer.Run, edits *editLog) (err error) {
+// confirmImport checks the tentative results of an import's first pass against the masters' outcomes, and
+// runs a second pass over the rows that they did not confirm. It returns importer.ErrOffline if the job
+// must wait for the masters or for an older pending job.
+func (j *Jobs) confirmImport(ctx context.Context, entry *jobEntry, run importer.Run, edits *editLog) (err error) {
 	j.mu.Lock()
-	err = j.save(w) // the first pass must not be repeated once the second has begun
+	err = j.save(entry) // the first pass must not be repeated once the second has begun
 	j.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	if run.Retry, err = j.unconfirmed(ctx, w, run.Node); err != nil {
+	if run.Retry, err = j.planRetry(ctx, entry, run.Node); err != nil {
 		return err
 	}
 	j.mu.Lock()
-	if w.Retried == 0 {
-		w.Counts.Pending = run.Retry.Rows()
+	if entry.RetryOffset == 0 {
+		entry.Counts.Pending = run.Retry.Rows()
 	}
-	behind := slices.ContainsFunc(j.list, func(o *work) bool { return o.ID < w.ID && o.State == api.JobPending })
+	olderPending := slices.ContainsFunc(j.entries, func(o *jobEntry) bool { return o.ID < entry.ID && o.State == api.JobPending })
 	j.mu.Unlock()
 	if run.Retry.Rows() > 0 {
-		if behind { // see watch
+		if olderPending { // this job's rows may link to records of the older job
 			return importer.ErrOffline
 		}
-		if err := edits.each(func(list []importer.Edit, _ int64) error { run.Retry.Logged(list); return nil }); err != nil {
-			return ofDisk("import", err)
+		if err := edits.forEachBlock(func(list []importer.Edit, _ int64) error { run.Retry.MarkLogged(list); return nil }); err != nil {
+			return diskError("import", err)
 		}
-		if err := w.plan.Run(ctx, run); err != nil {
+		if err := entry.plan.Run(ctx, run); err != nil {
 			return err
 		}
 	}
-	missing, err := run.Retry.MissingLinks(ctx, run.Node)
+	missing, err := run.Retry.CountMissingLinkTargets(ctx, run.Node)
 	if err != nil {
 		return err
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	w.Counts.Linked -= missing
-	w.Counts.Pending, w.Tentative = 0, 0
+	entry.Counts.Linked -= missing
+	entry.Counts.Pending, entry.TentativeResultsBytes = 0, 0
 	return nil
 }
 
-// unconfirmed waits for the outcomes of the job's Mutations, and returns the second pass that they
-// call for. The error is importer.ErrOffline if they cannot be known now.
-func (j *Jobs) unconfirmed(ctx context.Context, w *work, node importer.Node) (*importer.Retry, error) {
-	// Mutations are decided in order, so the newest covers those of an interrupted second pass too.
-	at, err := j.seq(ctx)
+// planRetry waits for the outcomes of the job's mutations, and returns the second pass that they
+// require. It returns importer.ErrOffline if the outcomes are not available yet.
+func (j *Jobs) planRetry(ctx context.Context, entry *jobEntry, node importer.Node) (*importer.Retry, error) {
+	// Mutations are decided in order, so waiting for the newest one also waits for those of an interrupted
+	// second pass.
+	pos, err := j.position(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := importer.Outcome(ctx, node, at.Seq); err != nil {
+	if _, err := importer.AwaitOutcome(ctx, node, pos.Seq); err != nil {
 		return nil, err
 	}
-	f, err := j.open(j.path(w.ID, pendingName), os.O_RDONLY)
+	f, err := j.openFile(j.path(entry.ID, tentativeResultsFile), os.O_RDONLY)
 	if err != nil {
-		return nil, ofDisk("import", err)
+		return nil, diskError("import", err)
 	}
 	defer f.Close()
 	var all []importer.Tentative
-	for r := bufio.NewReader(io.LimitReader(f, w.Tentative)); ; {
+	for r := bufio.NewReader(io.LimitReader(f, entry.TentativeResultsBytes)); ; {
 		var list []importer.Tentative
 		body, err := readBlock(r)
 		if errors.Is(err, io.EOF) {
-			return importer.NewRetry(all, w.Windows.know), nil
+			return importer.NewRetry(all, entry.Windows.predatesOrBelongsToJob), nil
 		}
 		if err == nil {
 			err = gob.NewDecoder(bytes.NewReader(body)).Decode(&list)
 		}
 		if err != nil {
-			return nil, ofDisk("import", err)
+			return nil, diskError("import", err)
 		}
 		if list, err = importer.Unconfirmed(ctx, node, list); err != nil {
 			return nil, err
@@ -111,60 +113,62 @@ func (j *Jobs) unconfirmed(ctx context.Context, w *work, node importer.Node) (*i
 	}
 }
 
-// know reports whether a value is older than the job or was set by it.
-func (w windows) know(s crm.Stamp) bool {
-	if s.Node == w[0].Node {
-		return s.Seq < w[0].First || w.have(s)
+// predatesOrBelongsToJob reports whether the value with stamp s was set before the job started, or by the
+// job itself.
+func (ws seqWindows) predatesOrBelongsToJob(s crm.Stamp) bool {
+	if s.Node == ws[0].Node {
+		return s.Seq < ws[0].First || ws.contains(s)
 	}
-	return s.Rev <= w[0].Rev
+	return s.Rev <= ws[0].Rev
 }
 
-// keysCheck is how often a pending job checks whether the node has received its keys.
-const keysCheck = 250 * time.Millisecond
+// keysCheckInterval is how often a pending job checks whether the node has received its keys.
+const keysCheckInterval = 250 * time.Millisecond
 
-// awaitsKeys reports whether the job's file cannot be read until the masters send the keys. A branch
-// keeps them in memory only, so it has none after a restart.
-func (j *Jobs) awaitsKeys(w *work) bool {
-	if j.cfg.Sealing == nil || w.Mass != nil {
+// isWaitingForKeys reports whether the job's uploaded file cannot be read until the masters send the
+// encryption keys. A branch keeps the keys in memory only, so it has none after a restart.
+func (j *Jobs) isWaitingForKeys(entry *jobEntry) bool {
+	if j.cfg.CheckEncryption == nil || entry.Mass != nil {
 		return false
 	}
-	missing := j.cfg.Sealing()
+	missing := j.cfg.CheckEncryption()
 	if missing == nil {
 		return false
 	}
-	f, err := j.open(j.path(w.ID, fileName), os.O_RDONLY)
+	f, err := j.openFile(j.path(entry.ID, uploadFile), os.O_RDONLY)
 	if err == nil {
 		f.Close()
 	}
 	return crm.CodeOf(err) == crm.CodeOf(missing)
 }
 
-// watch queues the oldest pending job once the masters have decided its Mutations. It returns then,
-// or when ctx ends. Newer jobs wait their turn, because their rows may link to its records.
-func (j *Jobs) watch(ctx context.Context) {
+// requeueOldestPending waits until the masters have decided the mutations of the oldest pending job, and
+// then queues that job again. It returns early if ctx is done. Newer pending jobs must wait, because their
+// rows may link to that job's records.
+func (j *Jobs) requeueOldestPending(ctx context.Context) {
 	j.mu.Lock()
-	i := slices.IndexFunc(j.list, func(w *work) bool { return w.State == api.JobPending })
+	i := slices.IndexFunc(j.entries, func(entry *jobEntry) bool { return entry.State == api.JobPending })
 	if i < 0 {
 		j.mu.Unlock()
 		return
 	}
-	w, seq := j.list[i], j.list[i].Awaits
+	entry, seq := j.entries[i], j.entries[i].AwaitedSeq
 	j.mu.Unlock()
-	if _, err := j.node.Await(ctx, seq); err != nil && ctx.Err() != nil {
-		return // the job meets any other error itself, and reports it
+	if _, err := j.trustedNode.Await(ctx, seq); err != nil && ctx.Err() != nil {
+		return // stop only if ctx is done; the job reports any other error when it runs
 	}
-	for j.awaitsKeys(w) {
+	for j.isWaitingForKeys(entry) {
 		select {
-		case <-time.After(keysCheck):
+		case <-time.After(keysCheckInterval):
 		case <-ctx.Done():
 			return
 		}
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if w.State == api.JobPending {
-		w.State = api.JobWaiting
-		j.changed()
-		j.nudge()
+	if entry.State == api.JobPending {
+		entry.State = api.JobWaiting
+		j.notifyChanged()
+		j.wakeScheduler()
 	}
 }

@@ -13,22 +13,22 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// The file edits is a list of blocks, each written and fsynced before the edits in it are
-// made. docs/format.md draws them.
+// The edit log is a sequence of blocks. Each is written and fsynced before its edits are applied.
+// docs/internals/storage-format.md describes the layout.
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Bounds of a block, in bytes. A full one takes no further edit.
+// Size limits of a block, in bytes. No more edits are added once a block reaches targetBlockSize.
 const (
-	maxBlock  = 64 << 20
-	fullBlock = 4 << 20
+	maxBlockSize    = 64 << 20
+	targetBlockSize = 4 << 20
 )
 
-// appendBlock appends a block of the first edits, and returns those that it does not hold.
+// appendBlock appends a block with as many edits as fit, and returns the remaining edits.
 func appendBlock(dst []byte, edits []importer.Edit) ([]byte, []importer.Edit) {
 	at := len(dst)
 	dst = append(dst, make([]byte, 8)...)
-	for len(edits) > 0 && len(dst)-at < fullBlock {
+	for len(edits) > 0 && len(dst)-at < targetBlockSize {
 		e := edits[0]
 		edits = edits[1:]
 		dst = binary.AppendUvarint(dst, uint64(e.Entity))
@@ -39,72 +39,72 @@ func appendBlock(dst []byte, edits []importer.Edit) ([]byte, []importer.Edit) {
 		}
 		dst = binary.AppendUvarint(dst, uint64(len(e.Changes))+1)
 		for _, c := range e.Changes {
-			dst = crm.AppendValue(crm.AppendValue(binary.AppendUvarint(dst, uint64(c.Field)), c.Was), c.Is)
+			dst = crm.AppendValue(crm.AppendValue(binary.AppendUvarint(dst, uint64(c.Field)), c.Old), c.New)
 		}
 	}
-	seal(dst[at:])
+	writeBlockHeader(dst[at:])
 	return dst, edits
 }
 
-// seal writes the head of a block.
-func seal(block []byte) {
+// writeBlockHeader fills in a block's length and checksum.
+func writeBlockHeader(block []byte) {
 	body := block[8:]
 	binary.BigEndian.PutUint32(block, uint32(len(body)))
 	binary.BigEndian.PutUint32(block[4:], crc32.Checksum(body, castagnoli))
 }
 
-var errTorn = errors.New("a block is torn")
+var errTornBlock = errors.New("a block is torn")
 
-// readBlock reads the next block. The error is io.EOF behind the last, or errTorn for one
-// that a crash has left unfinished, of which nothing was done.
+// readBlock reads the next block. It returns io.EOF after the last one, and errTornBlock for a block that
+// a crash left incomplete. None of a torn block's edits were applied.
 func readBlock(r io.Reader) ([]byte, error) {
 	var head [8]byte
 	if _, err := io.ReadFull(r, head[:]); errors.Is(err, io.ErrUnexpectedEOF) {
-		return nil, errTorn
+		return nil, errTornBlock
 	} else if err != nil {
 		return nil, err
 	}
 	size := binary.BigEndian.Uint32(head[:])
-	if size > maxBlock {
-		return nil, errTorn
+	if size > maxBlockSize {
+		return nil, errTornBlock
 	}
 	body := make([]byte, size)
 	if _, err := io.ReadFull(r, body); err != nil || crc32.Checksum(body, castagnoli) != binary.BigEndian.Uint32(head[4:]) {
-		return nil, errTorn
+		return nil, errTornBlock
 	}
 	return body, nil
 }
 
 func decodeBlock(b []byte) (out []importer.Edit, err error) {
-	number := func() uint64 {
+	readUvarint := func() uint64 {
 		n, size := binary.Uvarint(b)
 		if size <= 0 {
-			err, b = errTorn, nil
+			err, b = errTornBlock, nil
 			return 0
 		}
 		b = b[size:]
 		return n
 	}
-	value := func() (v crm.Value) {
+	readValue := func() (v crm.Value) {
 		if err == nil {
 			v, b, err = crm.DecodeValue(b)
 		}
 		return v
 	}
 	for len(b) > 0 && err == nil {
-		e := importer.Edit{Entity: crm.EntityID(number())}
-		if e.Entity == 0 { // what was here is purged
+		e := importer.Edit{Entity: crm.EntityID(readUvarint())}
+		if e.Entity == 0 { // padding left by a purge
 			break
 		}
 		if len(b) < len(e.Record) {
-			return nil, errTorn
+			return nil, errTornBlock
 		}
 		b = b[copy(e.Record[:], b):]
-		if n := number(); n > 0 {
+		if n := readUvarint(); n > 0 {
 			e.Changes = []importer.Change{}
 			for range n - 1 {
 				if err == nil {
-					e.Changes = append(e.Changes, importer.Change{Field: crm.FieldID(number()), Was: value(), Is: value()})
+					e.Changes = append(e.Changes, importer.Change{Field: crm.FieldID(readUvarint()), Old: readValue(), New: readValue()})
 				}
 			}
 		}
@@ -113,22 +113,22 @@ func decodeBlock(b []byte) (out []importer.Edit, err error) {
 	return out, err
 }
 
-// An editLog is the file edits, open to write at its end.
+// An editLog is a job's edits file, open for appending.
 type editLog struct {
-	f    *vault
+	f    *encryptedFile
 	size int64
 	buf  []byte
 }
 
-// openEdits opens the file and cuts off what a crash has left unfinished. It returns the
-// edits that begin at or behind from.
-func (j *Jobs) openEdits(path string, from int64) (*editLog, []importer.Edit, error) {
-	f, err := j.open(path, os.O_RDWR|os.O_CREATE)
+// openEditLog opens the edit log and truncates a torn last block. It also returns the logged edits that
+// start at or after the byte offset from.
+func (j *Jobs) openEditLog(path string, from int64) (*editLog, []importer.Edit, error) {
+	f, err := j.openFile(path, os.O_RDWR|os.O_CREATE)
 	if err != nil {
 		return nil, nil, err
 	}
 	l := &editLog{f: f, size: from}
-	begun, err := l.rest()
+	priorEdits, err := l.readRemaining()
 	if err == nil {
 		err = f.Truncate(l.size)
 	}
@@ -138,16 +138,16 @@ func (j *Jobs) openEdits(path string, from int64) (*editLog, []importer.Edit, er
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
 	}
-	return l, begun, nil
+	return l, priorEdits, nil
 }
 
-func (l *editLog) rest() (out []importer.Edit, err error) {
+func (l *editLog) readRemaining() (out []importer.Edit, err error) {
 	if _, err := l.f.Seek(l.size, io.SeekStart); err != nil {
 		return nil, err
 	}
 	for r := bufio.NewReader(l.f); ; {
 		body, err := readBlock(r)
-		if errors.Is(err, io.EOF) || errors.Is(err, errTorn) {
+		if errors.Is(err, io.EOF) || errors.Is(err, errTornBlock) {
 			return out, nil
 		}
 		if err != nil {
@@ -174,8 +174,8 @@ func (l *editLog) add(edits []importer.Edit) error {
 	return l.f.Sync()
 }
 
-// blocks returns where the blocks of the file begin, up to its end or a torn one.
-func (l *editLog) blocks() (out []int64, err error) {
+// blockOffsets returns the offsets of the complete blocks.
+func (l *editLog) blockOffsets() (out []int64, err error) {
 	var head [8]byte
 	for at := int64(0); at+8 <= l.size; {
 		if _, err := l.f.ReadAt(head[:], at); err != nil {
@@ -187,7 +187,7 @@ func (l *editLog) blocks() (out []int64, err error) {
 	return out, nil
 }
 
-func (l *editLog) at(offset int64) ([]importer.Edit, error) {
+func (l *editLog) readAt(offset int64) ([]importer.Edit, error) {
 	body, err := readBlock(io.NewSectionReader(l.f, offset, l.size-offset))
 	if err != nil {
 		return nil, fmt.Errorf("%s at %d: %w", l.f.Name(), offset, err)

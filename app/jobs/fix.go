@@ -19,35 +19,36 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
-// previewed is how many rows tell how a file is written where only its beginning is shown.
-const previewed = 1000
+// previewSampleRows is how many rows a preview analyzes to detect the file's formats.
+const previewSampleRows = 1000
 
-// Preview says what the first n rows of a job's file would come to. Of the file only the beginning is read.
+// Preview returns the expected outcome of the first n rows of a job's file. It reads only the start of the
+// file.
 func (j *Jobs) Preview(ctx context.Context, id int, spec api.ImportSpec, n int) (api.FileProfile, []api.PreviewRow, error) {
-	plan, who, err := j.survey(ctx, id, spec, previewed)
+	plan, node, err := j.analyze(ctx, id, spec, previewSampleRows)
 	if err != nil {
 		return api.FileProfile{}, nil, err
 	}
-	rows, err := plan.Preview(ctx, who, who.actor, n)
+	rows, err := plan.Preview(ctx, node, node.actor, n)
 	return plan.FileProfile, rows, err
 }
 
-// Wrong returns the rows that failed from the skip-th on, at most n, and the header of their cells.
-func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []api.InvalidRow, err error) {
+// InvalidRows returns the header and up to n failed rows, after skipping the first skip rows.
+func (j *Jobs) InvalidRows(id, skip, n int) (header []string, rows []api.InvalidRow, err error) {
 	j.mu.Lock()
-	w, err := j.find(id)
-	if err == nil && w.Mass != nil {
-		err = misfit(w, "this job is a mass update and has no file")
+	entry, err := j.find(id)
+	if err == nil && entry.Mass != nil {
+		err = stateError(entry, "this job is a mass update and has no file")
 	}
 	comma := ','
-	if err == nil && w.Found != nil && w.Found.Delimiter != "" {
-		comma = []rune(w.Found.Delimiter)[0]
+	if err == nil && entry.Profile != nil && entry.Profile.Delimiter != "" {
+		comma = []rune(entry.Profile.Delimiter)[0]
 	}
 	j.mu.Unlock()
 	if err != nil {
 		return nil, nil, err
 	}
-	f, err := j.Rejected(id, crm.RecordID.String)
+	f, err := j.FailedRows(id, crm.RecordID.String)
 	if crm.CodeOf(err) == crm.CodeNotFound {
 		return []string{}, []api.InvalidRow{}, nil
 	}
@@ -55,52 +56,52 @@ func (j *Jobs) Wrong(id, skip, n int) (header []string, rows []api.InvalidRow, e
 		return nil, nil, err
 	}
 	defer f.Close()
-	read := csv.NewReader(f)
-	read.Comma, read.FieldsPerRecord = comma, -1
-	header, err = read.Read()
+	reader := csv.NewReader(f)
+	reader.Comma, reader.FieldsPerRecord = comma, -1
+	header, err = reader.Read()
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, nil, ofDisk("read failed rows", err)
+		return nil, nil, diskError("read failed rows", err)
 	}
-	own := slices.Index(header, importer.OwnColumns[0])
-	if own < 0 || len(header) < own+3 { // the job has only begun to write it
+	errorColumn := slices.Index(header, importer.ErrorColumns[0])
+	if errorColumn < 0 || len(header) < errorColumn+3 { // the job is still writing the header
 		return []string{}, []api.InvalidRow{}, nil
 	}
 	rows = []api.InvalidRow{}
 	for len(rows) < n {
-		cells, err := read.Read()
-		if errors.Is(err, io.EOF) || errors.Is(err, csv.ErrQuote) || err == nil && len(cells) < len(header) { // the job writes on
+		cells, err := reader.Read()
+		if errors.Is(err, io.EOF) || errors.Is(err, csv.ErrQuote) || err == nil && len(cells) < len(header) { // the job is still writing this row
 			break
 		}
 		if err != nil {
-			return nil, nil, ofDisk("read failed rows", err)
+			return nil, nil, diskError("read failed rows", err)
 		}
 		if skip--; skip >= 0 {
 			continue
 		}
-		row := api.InvalidRow{Code: crm.Code(cells[own+1]), Message: cells[own+2], Columns: []string{}, Cells: cells[:own]}
-		row.Line, _ = strconv.Atoi(cells[own])
-		if len(cells) > own+3 && cells[own+3] != "" {
-			row.Columns = strings.Split(cells[own+3], "\n")
+		row := api.InvalidRow{Code: crm.Code(cells[errorColumn+1]), Message: cells[errorColumn+2], Columns: []string{}, Cells: cells[:errorColumn]}
+		row.Line, _ = strconv.Atoi(cells[errorColumn])
+		if len(cells) > errorColumn+3 && cells[errorColumn+3] != "" {
+			row.Columns = strings.Split(cells[errorColumn+3], "\n")
 		}
 		rows = append(rows, row)
 	}
-	return header[:own], rows, nil
+	return header[:errorColumn], rows, nil
 }
 
-const maxFixes = 20_000 // cells that are corrected one by one
+const maxFixes = 20_000 // limit on corrected cells per job
 
-// Fix has cells stand instead of those of the file of a job that has edited nothing yet.
+// Fix replaces cells of a job's file. The job must not have changed any records yet.
 func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	w, err := j.find(id)
+	entry, err := j.find(id)
 	if err != nil {
 		return api.Job{}, err
 	}
-	if w.State != api.JobUploaded && !w.DryRun || w.State.Active() {
-		return api.Job{}, misfit(w, "cells are corrected before the import; this job is %s. Import the file of its failed rows", w.State)
+	if entry.State != api.JobUploaded && !entry.DryRun || entry.State.Active() {
+		return api.Job{}, stateError(entry, "cells can be corrected only before the import, and this job is %s; correct and import its file of failed rows instead", entry.State)
 	}
-	fixes, err := j.fixes(id)
+	fixes, err := j.loadFixes(id)
 	if err != nil {
 		return api.Job{}, err
 	}
@@ -109,7 +110,7 @@ func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 		n += len(row)
 	}
 	if n > maxFixes {
-		return api.Job{}, misfit(w, "at most %d cells are corrected one by one; correct the file, and upload it again", maxFixes)
+		return api.Job{}, stateError(entry, "at most %d cells can be corrected individually; correct the file, and upload it again", maxFixes)
 	}
 	for _, c := range cells {
 		if fixes[c.Line] == nil {
@@ -117,27 +118,27 @@ func (j *Jobs) Fix(id int, cells []api.Correction) (api.Job, error) {
 		}
 		fixes[c.Line][c.Column] = c.Cell
 	}
-	w.plan = nil
-	return cloneJob(&w.Job), ofDisk("correct cells", j.keepFixes(id, fixes))
+	entry.plan = nil
+	return cloneJob(&entry.Job), diskError("correct cells", j.saveFixes(id, fixes))
 }
 
-// fixes reads the cells that were corrected.
-func (j *Jobs) fixes(id int) (importer.Fixes, error) {
+// loadFixes returns the cells of a job's file that the user has corrected.
+func (j *Jobs) loadFixes(id int) (importer.Fixes, error) {
 	fixes := importer.Fixes{}
-	f, err := j.open(j.path(id, fixesName), os.O_RDONLY)
+	f, err := j.openFile(j.path(id, fixesFile), os.O_RDONLY)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fixes, nil
 	}
 	if err != nil {
-		return nil, ofDisk("read corrected cells", err)
+		return nil, diskError("read corrected cells", err)
 	}
 	defer f.Close()
-	return fixes, ofDisk("read corrected cells", json.NewDecoder(f).Decode(&fixes))
+	return fixes, diskError("read corrected cells", json.NewDecoder(f).Decode(&fixes))
 }
 
-func (j *Jobs) keepFixes(id int, fixes importer.Fixes) error {
-	path := j.path(id, fixesName)
-	f, err := j.open(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+func (j *Jobs) saveFixes(id int, fixes importer.Fixes) error {
+	path := j.path(id, fixesFile)
+	f, err := j.openFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return err
 	}

@@ -13,83 +13,83 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-const untidy = "external_id,name,employees,email,town\nA,Acme,7,a@acme.example,Oslo\nB,Bolt,many,bolt,Bergen\nC,,3,,\n"
+const invalidRowsCSV = "external_id,name,employees,email,town\nA,Acme,7,a@acme.example,Oslo\nB,Bolt,many,bolt,Bergen\nC,,3,,\n"
 
-var tidy = api.ImportSpec{Entity: "account", IgnoreUnmapped: true}
+var lenientSpec = api.ImportSpec{Entity: "account", IgnoreUnmapped: true}
 
-// Somebody looks at a file, corrects its cells where they stand, and imports it: nothing is
-// edited before, and the corrections outlive the node.
+// A user previews a file, corrects cells in place and imports it. No record changes before the import, and
+// the corrections survive a restart.
 func TestJobs_FixCells(t *testing.T) {
-	o := newOffice(t)
+	node := newTestNode(t)
 	dir := t.TempDir()
-	j, stop := o.service(dir)
-	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader(untidy))
+	j, stop := node.startJobs(dir)
+	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader(invalidRowsCSV))
 	must(t, err)
-	found, rows, err := j.Preview(t.Context(), job.ID, tidy, 2)
+	profile, rows, err := j.Preview(t.Context(), job.ID, lenientSpec, 2)
 	must(t, err)
-	if got := []string{found.Columns[0].By, found.Columns[4].By, rows[0].Fate, rows[1].Fate}; !cmp.Equal(got, []string{"name", "alias", "created", "failed"}) {
-		t.Errorf("the preview says %q of %+v", got, found.Columns)
+	if got := []string{profile.Columns[0].MatchedBy, profile.Columns[4].MatchedBy, rows[0].Outcome, rows[1].Outcome}; !cmp.Equal(got, []string{"name", "alias", "created", "failed"}) {
+		t.Errorf("preview: got %q for columns %+v", got, profile.Columns)
 	}
 	if len(rows) != 2 || rows[0].Fields["name"].(crm.Value).Str() != "Acme" || !cmp.Equal(rows[1].Columns, []string{"employees", "email"}) {
 		t.Errorf("the preview shows %+v", rows)
 	}
 
-	try := func() []api.InvalidRow {
+	dryRun := func() []api.InvalidRow {
 		t.Helper()
-		_, err := j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, tidy, true)
+		_, err := j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, lenientSpec, true)
 		must(t, err)
-		ended(t, j, job.ID)
-		_, wrong, err := j.Wrong(job.ID, 0, 10)
+		waitForJob(t, j, job.ID)
+		_, invalid, err := j.InvalidRows(job.ID, 0, 10)
 		must(t, err)
-		return wrong
+		return invalid
 	}
-	wrong := try()
-	if len(wrong) != 2 || wrong[1].Line != 4 || !cmp.Equal(wrong[1].Columns, []string{"name"}) {
-		t.Fatalf("wrong are %+v", wrong)
+	invalid := dryRun()
+	if len(invalid) != 2 || invalid[1].Line != 4 || !cmp.Equal(invalid[1].Columns, []string{"name"}) {
+		t.Fatalf("invalid rows = %+v", invalid)
 	}
 	_, err = j.Fix(job.ID, []api.Correction{{Line: 3, Column: "employees", Cell: "12"}, {Line: 3, Column: "email", Cell: "b@bolt.example"}})
 	must(t, err)
-	if wrong := try(); len(wrong) != 1 || wrong[0].Line != 4 {
-		t.Fatalf("wrong stay %+v", wrong)
+	if invalid := dryRun(); len(invalid) != 1 || invalid[0].Line != 4 {
+		t.Fatalf("invalid rows after the fix = %+v", invalid)
 	}
 	stop()
-	j, _ = o.service(dir)
+	j, _ = node.startJobs(dir)
 	_, err = j.Fix(job.ID, []api.Correction{{Line: 4, Column: "name", Cell: "Crane"}})
 	must(t, err)
-	if n := len(o.accounts()); n != 0 {
-		t.Fatalf("%d accounts are there before the import", n)
+	if n := len(node.accounts()); n != 0 {
+		t.Fatalf("%d accounts exist before the import", n)
 	}
-	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, tidy, false)
+	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, lenientSpec, false)
 	must(t, err)
-	if job := ended(t, j, job.ID); job.Counts != (api.Counts{Created: 3}) {
-		t.Errorf("the import came to %+v", job)
+	if job := waitForJob(t, j, job.ID); job.Counts != (api.JobCounts{Created: 3}) {
+		t.Errorf("job = %+v, want 3 created", job)
 	}
-	if got := o.accounts(); got["Bolt"] == nil || got["Crane"] == nil {
-		t.Errorf("there are %v", got)
+	if got := node.accounts(); got["Bolt"] == nil || got["Crane"] == nil {
+		t.Errorf("accounts = %v, want Bolt and Crane", got)
 	}
 	if _, err := j.Fix(job.ID, []api.Correction{{Line: 4, Column: "name", Cell: "Crane"}}); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("cells of what was imported are corrected: %v", err)
+		t.Errorf("Fix after the import: got %v, want code invalid", err)
 	}
 }
 
-// Somebody looks at the failed rows while the job writes them: what is half there is not shown yet.
-func TestJobs_WrongWhileWritten(t *testing.T) {
-	o := newOffice(t)
-	j, _ := o.service(t.TempDir())
-	id := begin(t, j, untidy, tidy)
-	ended(t, j, id)
-	f, err := j.open(j.path(id, failedName), os.O_RDWR)
+// Reading failed rows while the job writes them must not return a partial row.
+func TestJobs_InvalidRowsOmitsPartialRow(t *testing.T) {
+	node := newTestNode(t)
+	j, _ := node.startJobs(t.TempDir())
+	id := startImport(t, j, invalidRowsCSV, lenientSpec)
+	waitForJob(t, j, id)
+	f, err := j.openFile(j.path(id, failedRowsFile), os.O_RDWR)
 	must(t, err)
 	defer f.Close()
 	size, err := f.Seek(0, io.SeekEnd)
 	must(t, err)
 	for ; size >= 0; size-- {
 		must(t, f.Truncate(size))
-		_, rows, err := j.Wrong(id, 0, 10)
+		_, rows, err := j.InvalidRows(id, 0, 10)
 		must(t, err)
 		for _, r := range rows {
 			if r.Line != 3 && r.Line != 4 {
-				t.Fatalf("of %d bytes the rows are %+v", size, rows)
+				t.Fatalf("truncated to %d bytes: got rows %+v", size, rows)
 			}
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// FreeBytes returns how much room people have on the disk of dir.
+// FreeBytes returns the space available to unprivileged users on the file system of dir.
 func FreeBytes(dir string) (int64, error) {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {

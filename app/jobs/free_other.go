@@ -4,7 +4,7 @@ package jobs
 
 import "math"
 
-// FreeBytes is not known here: the disk itself refuses what does not fit.
+// FreeBytes reports unlimited space on this platform. Writes fail when the disk is full.
 func FreeBytes(string) (int64, error) { return math.MaxInt64, nil }
 
 func isFull(error) bool { return false }

@@ -16,59 +16,60 @@ type usedKey struct {
 	Expires time.Time
 }
 
-// replay returns the job that an earlier attempt of the caller's request created or started, as it
-// is now. If done is set, the request must end with these results.
-func (j *Jobs) replay(c app.Caller) (job api.Job, done bool, err error) {
+// replay returns the current state of the job that an earlier attempt of the caller's request created or
+// started. If replayed is true, the caller must return job and err without executing the request again.
+func (j *Jobs) replay(c app.Caller) (job api.Job, replayed bool, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.replayLocked(c)
 }
 
-func (j *Jobs) replayLocked(c app.Caller) (job api.Job, done bool, err error) {
+func (j *Jobs) replayLocked(c app.Caller) (job api.Job, replayed bool, err error) {
 	key, now := c.RequestKey(), j.cfg.Now()
 	if key == nil {
 		return job, false, nil
 	}
-	for _, w := range j.list {
-		for _, used := range w.keys {
+	for _, entry := range j.entries {
+		for _, used := range entry.idempotencyKeys {
 			if used.ID != key.ID || !now.Before(used.Expires) {
 				continue
 			}
 			if used.Fingerprint != key.Fingerprint {
-				return job, true, app.KeyReused()
+				return job, true, app.KeyReusedError()
 			}
-			return cloneJob(&w.Job), true, nil
+			return cloneJob(&entry.Job), true, nil
 		}
 	}
 	return job, false, nil
 }
 
-// remember adds the caller's key to a job that is about to be saved, and drops its expired keys.
-func (j *Jobs) remember(w *work, c app.Caller) {
+// recordIdempotencyKey adds the caller's key to a job that is about to be saved, and drops its expired keys.
+func (j *Jobs) recordIdempotencyKey(entry *jobEntry, c app.Caller) {
 	now := j.cfg.Now()
-	w.keys = slices.DeleteFunc(slices.Clone(w.keys), func(used usedKey) bool { return !now.Before(used.Expires) })
+	entry.idempotencyKeys = slices.DeleteFunc(slices.Clone(entry.idempotencyKeys), func(used usedKey) bool { return !now.Before(used.Expires) })
 	if key := c.RequestKey(); key != nil {
-		w.keys = append(w.keys, usedKey{*key, now.Add(crm.KeyTTL).UTC()})
+		entry.idempotencyKeys = append(entry.idempotencyKeys, usedKey{*key, now.Add(crm.IdempotencyKeyTTL).UTC()})
 	}
 }
 
-// add saves and lists a new job whose files are written. If an earlier or concurrent attempt of the
-// request has created one, add returns that instead, and the caller must remove the files.
-func (j *Jobs) add(w *work, c app.Caller) (api.Job, error) {
+// add saves a new job, whose files are already written, and adds it to the list. If an earlier or
+// concurrent attempt of the request has created a job, add returns that job instead, and the caller must
+// remove the new files.
+func (j *Jobs) add(entry *jobEntry, c app.Caller) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if first, done, err := j.replayLocked(c); done {
-		if err == nil && first.File.SHA256 != w.File.SHA256 { // the fingerprint omits an uploaded file
-			return api.Job{}, app.KeyReused()
+	if existing, replayed, err := j.replayLocked(c); replayed {
+		if err == nil && existing.File.SHA256 != entry.File.SHA256 { // the request fingerprint does not cover the uploaded file
+			return api.Job{}, app.KeyReusedError()
 		}
-		return first, err
+		return existing, err
 	}
-	j.remember(w, c)
-	if err := j.save(w); err != nil {
+	j.recordIdempotencyKey(entry, c)
+	if err := j.save(entry); err != nil {
 		return api.Job{}, err
 	}
-	j.list = append(j.list, w)
-	sortByID(j.list)
-	j.nudge()
-	return cloneJob(&w.Job), nil
+	j.entries = append(j.entries, entry)
+	sortByID(j.entries)
+	j.wakeScheduler()
+	return cloneJob(&entry.Job), nil
 }

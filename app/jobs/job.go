@@ -8,7 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-func errorOf(err error) *api.JobError {
+func toJobError(err error) *api.JobError {
 	out := &api.JobError{Code: crm.CodeOf(err), Message: err.Error()}
 	if e, ok := asError(err); ok {
 		out.Item, out.Message = e.Item, e.Message
@@ -16,51 +16,51 @@ func errorOf(err error) *api.JobError {
 	return out
 }
 
-// Bounds of what a job says of single rows and records, and of reasons.
+// Limits on the failed rows, skipped records and reasons that a job reports.
 const (
-	maxFirst   = 10
-	maxLeft    = 100
-	maxReasons = 50 // the rest is counted together
+	maxFailures = 10
+	maxSkipped  = 100
+	maxReasons  = 50 // further reasons are counted as "other"
 )
 
-// countRows adds what became of some rows.
-func countRows(j *api.Job, f importer.Fates) {
-	j.Counts.Add(f.Counts)
-	for _, p := range f.Problems {
-		countReason(j, p.Code, p.Of)
-		if p.Code != "" && len(j.First) < maxFirst {
-			j.First = append(j.First, api.RowProblem{Line: p.Line, Code: p.Code, Error: p.Message})
+// countRows adds the results of a batch of rows to the job's counts, reasons and failures.
+func countRows(j *api.Job, results importer.Results) {
+	j.Counts.Add(results.JobCounts)
+	for _, p := range results.Problems {
+		countReason(j, p.Code, p.Subject)
+		if p.Code != "" && len(j.Failures) < maxFailures {
+			j.Failures = append(j.Failures, api.RowProblem{Line: p.Line, Code: p.Code, Error: p.Message})
 		}
 	}
 	slices.SortStableFunc(j.Reasons, func(a, b api.JobReason) int { return b.Rows - a.Rows })
 }
 
-func countReason(j *api.Job, code crm.Code, of string) {
-	find := func(of string) int {
-		return slices.IndexFunc(j.Reasons, func(r api.JobReason) bool { return r.Code == code && r.Of == of })
+func countReason(j *api.Job, code crm.Code, subject string) {
+	find := func(subject string) int {
+		return slices.IndexFunc(j.Reasons, func(r api.JobReason) bool { return r.Code == code && r.Subject == subject })
 	}
-	i := find(of)
+	i := find(subject)
 	if i < 0 && len(j.Reasons) >= maxReasons {
-		of = "other"
-		i = find(of)
+		subject = "other"
+		i = find(subject)
 	}
 	if i < 0 {
-		i, j.Reasons = len(j.Reasons), append(j.Reasons, api.JobReason{Code: code, Of: of})
+		i, j.Reasons = len(j.Reasons), append(j.Reasons, api.JobReason{Code: code, Subject: subject})
 	}
 	j.Reasons[i].Rows++
 }
 
-// cloneJob returns a copy that shares nothing that changes.
+// cloneJob returns a copy that shares no mutable state.
 func cloneJob(j *api.Job) api.Job {
 	c := *j
-	c.Reasons, c.First, c.Left = slices.Clone(j.Reasons), slices.Clone(j.First), slices.Clone(j.Left)
+	c.Reasons, c.Failures, c.Skipped = slices.Clone(j.Reasons), slices.Clone(j.Failures), slices.Clone(j.Skipped)
 	if j.Mass != nil {
 		mass := *j.Mass
 		c.Mass = &mass
 	}
 	if j.Undo != nil {
-		undone := *j.Undo
-		c.Undo = &undone
+		undoResult := *j.Undo
+		c.Undo = &undoResult
 	}
 	return c
 }

@@ -23,306 +23,308 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Config says where jobs live and what they work on.
+// Config configures a node's jobs.
 type Config struct {
-	Dir  string // is made when the first file comes
+	Dir  string // created on the first upload
 	App  *app.App
-	Site string // that imports
-	Keys Keys   // of the files; nil: they lie open
-	// Sealing returns why no sealed field can be filled here now. Nil: they can be.
-	Sealing func() error
-	// Replace replaces a file whole and durably.
-	Replace func(path string, content []byte) error
-	Now     func() time.Time // nil: time.Now
-	Logger  *slog.Logger     // nil: slog.Default
-	Keep    time.Duration    // how long a job is kept after its end; 0: 14 days
-	MaxFile int64            // bytes of a file; 0: 4 GiB
-	MinFree int64            // bytes that an upload leaves free on the disk; 0: 1 GiB
+	Site string // name of this node's site
+	Keys Keys   // encrypts the job files; nil stores them as plaintext
+	// CheckEncryption returns an error if the node cannot encrypt field values right now. It may be nil.
+	CheckEncryption func() error
+	// WriteFileAtomic creates or replaces a file atomically and durably.
+	WriteFileAtomic func(path string, content []byte) error
+	Now             func() time.Time // nil: time.Now
+	Logger          *slog.Logger     // nil: slog.Default
+	Retention       time.Duration    // how long a finished job is kept; default 14 days
+	MaxFileBytes    int64            // maximum upload size in bytes; default 4 GiB
+	MinFreeBytes    int64            // bytes that an upload must leave free on the disk; default 1 GiB
 }
 
-// Jobs are the jobs of a node. Its methods may be called by any goroutine.
+// Jobs manages the jobs of a node. It is safe for concurrent use.
 type Jobs struct {
-	cfg  Config
-	node app.Node      // not scoped to a user; for bookkeeping
-	wake chan struct{} // holds a token when a job may wait
-	took *prometheus.HistogramVec
+	cfg         Config
+	trustedNode app.Node      // not scoped to a user; for bookkeeping
+	wake        chan struct{} // signaled when a job may be ready to run
+	durations   *prometheus.HistogramVec
 
-	files sync.Mutex // held by the job that runs, or by Purge: who writes the files. Locked before mu
+	filesMu sync.Mutex // held while the running job or Purge writes job files; lock before mu
 
-	mu     sync.Mutex // protects what follows
-	list   []*work    // by ID
-	next   int        // the next ID
-	moved  chan struct{}
-	purges int // that are under way: no job runs
+	mu           sync.Mutex  // protects the fields below
+	entries      []*jobEntry // sorted by ID
+	nextID       int         // ID of the next job to be created
+	stateChanged chan struct{}
+	activePurges int // purges in progress; no job runs while there are any
 }
 
-// A work is a job with what only this package knows of it.
-type work struct {
+// A jobEntry is a job with its internal state.
+type jobEntry struct {
 	api.Job
-	place
-	keys   []usedKey
-	plan   *importer.Plan          // nil: the file is to be read again
-	cancel context.CancelCauseFunc // nil: it does not run
+	checkpoint
+	idempotencyKeys []usedKey
+	plan            *importer.Plan          // nil if the file must be analyzed again
+	cancel          context.CancelCauseFunc // nil unless the job is running
 }
 
-// A place is how far a job is. What it speaks of is durable.
-type place struct {
-	Offset  int64   `json:"offset"`       // in the file; rows that end at or below it have their fate
-	Rejects int64   `json:"failed_bytes"` // length of failed.csv
-	Edits   int64   `json:"edits_bytes"`  // length of edits
-	Windows windows `json:"windows"`      // of the edits of this job
-	Back    int     `json:"back"`         // blocks of edits that an undo has taken back
+// A checkpoint is a job's progress. It refers only to durable data.
+type checkpoint struct {
+	Offset          int64      `json:"offset"`        // bytes of the uploaded file that the first pass has processed
+	FailedRowsBytes int64      `json:"failed_bytes"`  // length of failed.csv
+	EditLogBytes    int64      `json:"edits_bytes"`   // length of the edit log
+	Windows         seqWindows `json:"windows"`       // the sequence number ranges that identify this job's edits
+	UndoneBlocks    int        `json:"undone_blocks"` // blocks of the edit log that an undo has reverted
 
-	Tentative int64   `json:"pending_bytes"` // length of pending
-	Retried   int64   `json:"retried"`       // the Offset of the second pass
-	Awaits    crm.Seq `json:"awaits"`        // the newest Mutation of the node when the job last stopped running
+	TentativeResultsBytes int64   `json:"pending_bytes"` // length of the file "pending"
+	RetryOffset           int64   `json:"retried"`       // like Offset, but for the second pass
+	AwaitedSeq            crm.Seq `json:"awaits"`        // the node's newest mutation when the job last ran; a pending job waits for its outcome
 }
 
-// A window holds the numbers that a node gave its edits while a job ran. Those in it
-// that have the job's actor are the job's.
-type window struct {
+// A seqWindow is the range of sequence numbers that a node assigned while a job ran. Edits in the range by
+// the job's actor belong to the job.
+type seqWindow struct {
 	Node  crm.NodeID `json:"node"`
 	Actor string     `json:"actor"`
 	First crm.Seq    `json:"first"`
-	Last  crm.Seq    `json:"last"` // 0: it is open
-	Rev   crm.Rev    `json:"rev"`  // of the node when it was opened
+	Last  crm.Seq    `json:"last"` // 0 while the window is open
+	Rev   crm.Rev    `json:"rev"`  // the node's revision when the window was opened
 	Undo  bool       `json:"undo,omitempty"`
 }
 
-func (w window) has(s crm.Stamp) bool {
-	return s.Node == w.Node && s.Actor == w.Actor && s.Seq >= w.First && (w.Last == 0 || s.Seq <= w.Last)
+func (win seqWindow) contains(s crm.Stamp) bool {
+	return s.Node == win.Node && s.Actor == win.Actor && s.Seq >= win.First && (win.Last == 0 || s.Seq <= win.Last)
 }
 
-type windows []window
+type seqWindows []seqWindow
 
-func (w windows) have(s crm.Stamp) bool {
-	return slices.ContainsFunc(w, func(win window) bool { return win.has(s) })
+func (ws seqWindows) contains(s crm.Stamp) bool {
+	return slices.ContainsFunc(ws, func(win seqWindow) bool { return win.contains(s) })
 }
 
-// Open reads the jobs in c.Dir. Those that ran when the node ended go on with Run.
+// Open loads the jobs in c.Dir. Run resumes those that were running when the node stopped.
 func Open(c Config) (*Jobs, error) {
-	c.Keep, c.MaxFile, c.MinFree = cmp.Or(c.Keep, 14*24*time.Hour), cmp.Or(c.MaxFile, 4<<30), cmp.Or(c.MinFree, 1<<30)
+	c.Retention, c.MaxFileBytes, c.MinFreeBytes = cmp.Or(c.Retention, 14*24*time.Hour), cmp.Or(c.MaxFileBytes, 4<<30), cmp.Or(c.MinFreeBytes, 1<<30)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	j := &Jobs{cfg: c, node: c.App.Trusted(app.Job), took: newDurations(), wake: make(chan struct{}, 1), next: 1, moved: make(chan struct{})}
-	return j, j.load()
+	j := &Jobs{cfg: c, trustedNode: c.App.TrustedNode(app.Job), durations: newDurations(), wake: make(chan struct{}, 1), nextID: 1, stateChanged: make(chan struct{})}
+	return j, j.loadAll()
 }
 
 func (j *Jobs) path(id int, name string) string {
 	return filepath.Join(j.cfg.Dir, strconv.Itoa(id), name)
 }
 
-// changed wakes those who wait for a job. It is called under mu.
-func (j *Jobs) changed() {
-	close(j.moved)
-	j.moved = make(chan struct{})
+// notifyChanged wakes the callers that are waiting for a job. The caller must hold mu.
+func (j *Jobs) notifyChanged() {
+	close(j.stateChanged)
+	j.stateChanged = make(chan struct{})
 }
 
-func (j *Jobs) find(id int) (*work, error) {
-	i := slices.IndexFunc(j.list, func(w *work) bool { return w.ID == id })
+func (j *Jobs) find(id int) (*jobEntry, error) {
+	i := slices.IndexFunc(j.entries, func(entry *jobEntry) bool { return entry.ID == id })
 	if i < 0 {
-		return nil, &crm.Error{Code: crm.CodeNotFound, Item: strconv.Itoa(id), Message: "this node has no such job; `tradepost job list` shows those it has"}
+		return nil, &crm.Error{Code: crm.CodeNotFound, Item: strconv.Itoa(id), Message: "this node has no such job; run `tradepost job list` to see its jobs"}
 	}
-	return j.list[i], nil
+	return j.entries[i], nil
 }
 
 // List returns the jobs, newest first.
 func (j *Jobs) List() []api.Job {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	out := make([]api.Job, 0, len(j.list))
-	for _, w := range slices.Backward(j.list) {
-		out = append(out, cloneJob(&w.Job))
+	out := make([]api.Job, 0, len(j.entries))
+	for _, entry := range slices.Backward(j.entries) {
+		out = append(out, cloneJob(&entry.Job))
 	}
 	return out
 }
 
-// Get returns a job: at once if patience is 0, else when it no longer goes on by itself,
-// or patience ends.
-func (j *Jobs) Get(ctx context.Context, id int, patience time.Duration) (api.Job, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// Get waits until a job is no longer active or the timeout expires, and returns the job. A timeout of 0
+// returns immediately.
+func (j *Jobs) Get(ctx context.Context, id int, timeout time.Duration) (api.Job, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
 		j.mu.Lock()
-		w, err := j.find(id)
+		entry, err := j.find(id)
 		if err != nil {
 			j.mu.Unlock()
 			return api.Job{}, err
 		}
-		job, moved := cloneJob(&w.Job), j.moved
+		job, stateChanged := cloneJob(&entry.Job), j.stateChanged
 		j.mu.Unlock()
 		if !job.State.Active() || ctx.Err() != nil {
 			return job, nil
 		}
 		select {
-		case <-moved:
+		case <-stateChanged:
 		case <-ctx.Done():
 		}
 	}
 }
 
-// A misfit is the error of an action that does not suit the job's state.
-func misfit(w *work, format string, args ...any) error {
-	return &crm.Error{Code: crm.CodeInvalid, Item: "job " + strconv.Itoa(w.ID), Message: fmt.Sprintf(format, args...)}
+// stateError returns the error for an action that the job's state does not allow.
+func stateError(entry *jobEntry, format string, args ...any) error {
+	return &crm.Error{Code: crm.CodeInvalid, Item: "job " + strconv.Itoa(entry.ID), Message: fmt.Sprintf(format, args...)}
 }
 
-// Survey reads the file of a job as an import by the Spec would.
-func (j *Jobs) Survey(ctx context.Context, id int, spec api.ImportSpec) (*importer.Plan, error) {
-	plan, _, err := j.survey(ctx, id, spec, 0)
+// Analyze reads a job's file and returns the plan for importing it with the given spec.
+func (j *Jobs) Analyze(ctx context.Context, id int, spec api.ImportSpec) (*importer.Plan, error) {
+	plan, _, err := j.analyze(ctx, id, spec, 0)
 	return plan, err
 }
 
-// survey reads at most so many rows of the file, all of them if most is 0. It returns as whom.
-func (j *Jobs) survey(ctx context.Context, id int, spec api.ImportSpec, most int) (*importer.Plan, actorNode, error) {
-	who := j.as("")
+// analyze analyzes up to maxRows rows of the file, or all rows if maxRows is 0. It also returns the node
+// scoped to the job's actor.
+func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows int) (*importer.Plan, actorNode, error) {
+	node := j.nodeFor("")
 	j.mu.Lock()
-	w, err := j.find(id)
+	entry, err := j.find(id)
 	var name string
-	if err == nil && w.Mass != nil {
-		err = misfit(w, "this job is a mass update and has no file")
+	if err == nil && entry.Mass != nil {
+		err = stateError(entry, "this job is a mass update and has no file")
 	}
 	if err == nil {
-		who.actor, name = w.Actor, w.File.Name
+		node.actor, name = entry.Actor, entry.File.Name
 	}
 	j.mu.Unlock()
 	if err != nil {
-		return nil, who, err
+		return nil, node, err
 	}
-	fixes, err := j.fixes(id)
+	fixes, err := j.loadFixes(id)
 	if err != nil {
-		return nil, who, err
+		return nil, node, err
 	}
-	file := importer.File{Name: name, Dir: j.path(id, ""), Fixes: fixes, Most: most, Open: func() (io.ReadCloser, error) { return j.open(j.path(id, fileName), os.O_RDONLY) }}
+	file := importer.File{Name: name, Dir: j.path(id, ""), Fixes: fixes, MaxRows: maxRows, Open: func() (io.ReadCloser, error) { return j.openFile(j.path(id, uploadFile), os.O_RDONLY) }}
 	var schema *crm.Schema
-	if _, err := who.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	if _, err := node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		schema = rd.Schema()
 		return nil
 	}); err != nil {
-		return nil, who, err
+		return nil, node, err
 	}
-	plan, err := importer.Survey(ctx, file, spec, schema, j.cfg.Site)
-	return plan, who, err
+	plan, err := importer.Analyze(ctx, file, spec, schema, j.cfg.Site)
+	return plan, node, err
 }
 
-// Start has the file of a job imported, or only looks what an import would do.
-func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportSpec, dry bool) (api.Job, error) {
-	if job, done, err := j.replay(c); done { // before the survey: a finished job has no file
+// Start queues the import of a job's file, or a dry run of it.
+func (j *Jobs) Start(ctx context.Context, id int, c app.Caller, spec api.ImportSpec, dryRun bool) (api.Job, error) {
+	if job, done, err := j.replay(c); done { // check before analyzing, because a finished job has no file
 		return job, err
 	}
-	plan, err := j.Survey(ctx, id, spec)
-	if err == nil && !dry {
-		err = j.mayFill(plan)
+	plan, err := j.Analyze(ctx, id, spec)
+	if err == nil && !dryRun {
+		err = j.checkEncryptionKeys(plan)
 	}
 	if err != nil {
 		return api.Job{}, err
 	}
-	return j.turn(id, c, func(w *work) error {
-		if w.State != api.JobUploaded && !(w.DryRun && w.State == api.JobDone) {
-			return misfit(w, "the file was imported already; `tradepost job resume` continues what was stopped")
+	return j.update(id, c, func(entry *jobEntry) error {
+		if entry.State != api.JobUploaded && !(entry.DryRun && entry.State == api.JobDone) {
+			return stateError(entry, "the import was already started; use `tradepost job resume` to continue a stopped job")
 		}
-		w.place, w.Counts, w.Reasons, w.First, w.Failed, w.Error = place{}, api.Counts{}, nil, nil, false, nil
-		w.Actor, w.Spec, w.DryRun, w.plan, w.Found = c.Actor, spec, dry, plan, &plan.FileProfile
-		w.State = api.JobWaiting
+		entry.checkpoint, entry.Counts, entry.Reasons, entry.Failures, entry.HasFailedRows, entry.Error = checkpoint{}, api.JobCounts{}, nil, nil, false, nil
+		entry.Actor, entry.Spec, entry.DryRun, entry.plan, entry.Profile = c.Actor, spec, dryRun, plan, &plan.FileProfile
+		entry.State = api.JobWaiting
 		return nil
 	})
 }
 
-// mayFill refuses an import of which every row would fail for want of keys.
-func (j *Jobs) mayFill(plan *importer.Plan) error {
-	field := plan.Sealed()
-	if field == "" || j.cfg.Sealing == nil {
+// checkEncryptionKeys rejects an import that sets an encrypted field while the node has no keys, because
+// every row would fail.
+func (j *Jobs) checkEncryptionKeys(plan *importer.Plan) error {
+	field := plan.EncryptedField()
+	if field == "" || j.cfg.CheckEncryption == nil {
 		return nil
 	}
-	err := j.cfg.Sealing()
+	err := j.cfg.CheckEncryption()
 	if err == nil {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeOf(err), Op: "import", Item: field, Message: "the field is sealed, and this node has no keys until the line is up: import the file then, or leave the column out now", Err: err}
+	return &crm.Error{Code: crm.CodeOf(err), Op: "import", Item: field, Message: "the field is encrypted, and this node has no keys until it is online; import the file then, or ignore the column", Err: err}
 }
 
-// Resume continues a job that was stopped. From here on its edits are the actor's.
+// Resume continues a stopped job. Its remaining edits are made as the caller.
 func (j *Jobs) Resume(id int, c app.Caller) (api.Job, error) {
-	return j.turn(id, c, func(w *work) error {
-		if w.State != api.JobStopped {
-			return misfit(w, "only a job that was stopped can be continued; this one is %s", w.State)
+	return j.update(id, c, func(entry *jobEntry) error {
+		if entry.State != api.JobStopped {
+			return stateError(entry, "only a stopped job can be resumed; this one is %s", entry.State)
 		}
-		w.State, w.Error, w.Actor = api.JobWaiting, nil, c.Actor
-		if w.Undo != nil {
-			w.State = api.JobUndoing
+		entry.State, entry.Error, entry.Actor = api.JobWaiting, nil, c.Actor
+		if entry.Undo != nil {
+			entry.State = api.JobUndoing
 		}
 		return nil
 	})
 }
 
-// Undo reverts an import. A mass update is reverted by a job of its own: see [Jobs.StartMass].
+// Undo queues the undo of an import. To undo a mass update, start a separate job with [Jobs.StartMass].
 func (j *Jobs) Undo(id int, c app.Caller) (api.Job, error) {
-	return j.turn(id, c, func(w *work) error {
-		if w.Mass != nil {
-			return misfit(w, "this job is not an import; undo a mass update with `tradepost mass undo %s`", cmp.Or(w.Mass.MassUpdate, "ID"))
+	return j.update(id, c, func(entry *jobEntry) error {
+		if entry.Mass != nil {
+			return stateError(entry, "this job is not an import; undo a mass update with `tradepost record mass undo %s`", cmp.Or(entry.Mass.MassUpdate, "ID"))
 		}
-		if w.State != api.JobStopped && w.State != api.JobPending && w.State != api.JobDone || w.DryRun {
-			return misfit(w, "only what was done and has ended can be taken back; this job is %s", w.State)
+		if entry.State != api.JobStopped && entry.State != api.JobPending && entry.State != api.JobDone || entry.DryRun {
+			return stateError(entry, "only a finished or stopped import that was not a dry run can be undone; this job is %s", entry.State)
 		}
-		if w.Undo == nil {
-			w.Undo = &api.ImportUndone{}
+		if entry.Undo == nil {
+			entry.Undo = &api.ImportUndoResult{}
 		}
-		w.State, w.Error, w.Actor, w.Counts.Pending = api.JobUndoing, nil, c.Actor, 0
+		entry.State, entry.Error, entry.Actor, entry.Counts.Pending = api.JobUndoing, nil, c.Actor, 0
 		return nil
 	})
 }
 
-var errCancelled = errors.New("cancelled")
+var errCanceled = errors.New("canceled")
 
-// Cancel stops a job. What it did stays, until somebody has it taken back.
+// Cancel stops a job. Its changes remain until it is undone.
 func (j *Jobs) Cancel(id int) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	w, err := j.find(id)
+	entry, err := j.find(id)
 	switch {
 	case err != nil:
 		return api.Job{}, err
-	case !w.State.Unfinished():
-		return api.Job{}, misfit(w, "the job does not run; it is %s", w.State)
-	case w.cancel != nil:
-		w.cancel(errCancelled)
-		return cloneJob(&w.Job), nil
+	case !entry.State.Unfinished():
+		return api.Job{}, stateError(entry, "the job is not running; it is %s", entry.State)
+	case entry.cancel != nil:
+		entry.cancel(errCanceled)
+		return cloneJob(&entry.Job), nil
 	}
-	w.State, w.Changed = api.JobStopped, j.cfg.Now().UTC()
-	j.changed()
-	j.nudge() // another pending job may be the oldest now
-	return cloneJob(&w.Job), j.save(w)
+	entry.State, entry.UpdatedAt = api.JobStopped, j.cfg.Now().UTC()
+	j.notifyChanged()
+	j.wakeScheduler() // another pending job may be the oldest now
+	return cloneJob(&entry.Job), j.save(entry)
 }
 
-// turn edits a job durably, and has it done.
-func (j *Jobs) turn(id int, c app.Caller, edit func(*work) error) (api.Job, error) {
+// update applies edit to a job, saves it, and wakes the scheduler.
+func (j *Jobs) update(id int, c app.Caller, edit func(*jobEntry) error) (api.Job, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if job, done, err := j.replayLocked(c); done {
 		return job, err
 	}
-	w, err := j.find(id)
+	entry, err := j.find(id)
 	if err != nil {
 		return api.Job{}, err
 	}
-	was := *w
-	if err := edit(w); err != nil {
+	original := *entry
+	if err := edit(entry); err != nil {
 		return api.Job{}, err
 	}
-	w.Changed = j.cfg.Now().UTC()
-	j.remember(w, c)
-	if err := j.save(w); err != nil {
-		*w = was
+	entry.UpdatedAt = j.cfg.Now().UTC()
+	j.recordIdempotencyKey(entry, c)
+	if err := j.save(entry); err != nil {
+		*entry = original
 		return api.Job{}, err
 	}
-	j.changed()
-	j.nudge()
-	return cloneJob(&w.Job), nil
+	j.notifyChanged()
+	j.wakeScheduler()
+	return cloneJob(&entry.Job), nil
 }
 
-// nudge has Run look for a job.
-func (j *Jobs) nudge() {
+// wakeScheduler wakes Run to look for a job.
+func (j *Jobs) wakeScheduler() {
 	select {
 	case j.wake <- struct{}{}:
 	default:

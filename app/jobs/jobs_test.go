@@ -23,19 +23,19 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// ended waits for the end of a job.
-func ended(tb testing.TB, j *Jobs, id int) api.Job {
+// waitForJob waits for a job to end.
+func waitForJob(tb testing.TB, j *Jobs, id int) api.Job {
 	tb.Helper()
 	job, err := j.Get(tb.Context(), id, time.Minute)
 	must(tb, err)
 	if job.State.Active() {
-		tb.Fatalf("job %d still is %s", id, job.State)
+		tb.Fatalf("job %d is still %s after the timeout", id, job.State)
 	}
 	return job
 }
 
-// begin uploads a file and has it imported.
-func begin(tb testing.TB, j *Jobs, content string, spec api.ImportSpec) int {
+// startImport uploads a file and starts its import.
+func startImport(tb testing.TB, j *Jobs, content string, spec api.ImportSpec) int {
 	tb.Helper()
 	job, err := j.Upload(tb.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader(content))
 	must(tb, err)
@@ -44,14 +44,13 @@ func begin(tb testing.TB, j *Jobs, content string, spec api.ImportSpec) int {
 	return job.ID
 }
 
-var accounts = api.ImportSpec{Entity: "account"}
+var accountSpec = api.ImportSpec{Entity: "account"}
 
-// A node that is killed at any edit of an import goes on with it when it is started
-// again: nothing is made twice, and what was done is counted once.
-func TestJobs_GoOnAfterKill(t *testing.T) {
+// An import resumes after the node is killed at any edit. No record is created or counted twice.
+func TestJobs_ResumeAfterKill(t *testing.T) {
 	var b strings.Builder
 	b.WriteString("external_id,name,employees,parent\n")
-	for i := range 2500 { // two waves
+	for i := range 2500 { // two batches
 		employees := "7"
 		if i%1000 == 50 {
 			employees = "many"
@@ -59,326 +58,324 @@ func TestJobs_GoOnAfterKill(t *testing.T) {
 		fmt.Fprintf(&b, "K%d,Account %d,%s,Group %d\n", i, i, employees, i%7)
 	}
 	spec := api.ImportSpec{Entity: "account", Map: []string{"parent=parent.name"}, CreateLinks: []string{"parent"}}
-	for kill := 1; kill <= 25; kill += 4 {
-		o := newOffice(t)
-		dir, left := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
-		j, stop := o.service(dir)
+	for killAt := 1; killAt <= 25; killAt += 4 {
+		node := newTestNode(t)
+		dir, crashDir := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
+		j, stop := node.startJobs(dir)
 		edits := 0
-		o.before = func() error {
-			if edits++; edits == kill {
-				must(t, os.CopyFS(left, os.DirFS(dir)))
+		node.beforeCommit = func() error {
+			if edits++; edits == killAt {
+				must(t, os.CopyFS(crashDir, os.DirFS(dir)))
 			}
-			if edits >= kill {
+			if edits >= killAt {
 				return errors.New("killed")
 			}
 			return nil
 		}
-		id := begin(t, j, b.String(), spec)
-		if job := ended(t, j, id); job.State != api.JobStopped {
-			t.Fatalf("killed at edit %d of %d: %+v", kill, edits, job)
+		id := startImport(t, j, b.String(), spec)
+		if job := waitForJob(t, j, id); job.State != api.JobStopped {
+			t.Fatalf("killed at edit %d of %d: job = %+v, want it stopped", killAt, edits, job)
 		}
 		stop()
-		o.before = nil
-		j, _ = o.service(left)
-		got := ended(t, j, id)
-		if want := (api.Counts{Created: 2497, Failed: 3, Linked: 7}); got.State != api.JobDone || got.Counts != want {
-			t.Errorf("killed at edit %d: %s %+v, want %+v", kill, got.State, got.Counts, want)
+		node.beforeCommit = nil
+		j, _ = node.startJobs(crashDir)
+		got := waitForJob(t, j, id)
+		if want := (api.JobCounts{Created: 2497, Failed: 3, Linked: 7}); got.State != api.JobDone || got.Counts != want {
+			t.Errorf("killed at edit %d: %s %+v, want %+v", killAt, got.State, got.Counts, want)
 		}
-		if n := len(o.accounts()); n != 2504 {
-			t.Errorf("killed at edit %d: %d accounts", kill, n)
+		if n := len(node.accounts()); n != 2504 {
+			t.Errorf("killed at edit %d: got %d accounts, want 2504", killAt, n)
 		}
-		f := plain(t, j, filepath.Join(left, fmt.Sprint(id), failedName))
+		f := readJobFile(t, j, filepath.Join(crashDir, fmt.Sprint(id), failedRowsFile))
 		if n := strings.Count(string(f), "\n"); n != 4 {
-			t.Errorf("killed at edit %d: %d lines of failed rows", kill, n)
+			t.Errorf("killed at edit %d: failed rows file has %d lines, want 4", killAt, n)
 		}
 	}
 }
 
-// An undo takes back creations and changes, but not what people have done since.
+// An undo reverts creates and updates, but keeps later edits by users.
 func TestJobs_Undo(t *testing.T) {
-	o := newOffice(t)
-	j, _ := o.service(t.TempDir())
-	ended(t, j, begin(t, j, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,+47 22 12 34 57\n", accounts))
-	before := o.accounts()
-	id := begin(t, j, "external_id,name,phone\nA,Acme,\nB,Bolt,+47 11 11 11 11\nC,Cog,\nD,Dock,\nE,Ember,\nC,Cog,+47 33 33 33 33\n", accounts)
-	if got := ended(t, j, id); got.Counts != (api.Counts{Created: 3, Updated: 3}) {
-		t.Fatalf("%+v", got)
+	node := newTestNode(t)
+	j, _ := node.startJobs(t.TempDir())
+	waitForJob(t, j, startImport(t, j, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,+47 22 12 34 57\n", accountSpec))
+	before := node.accounts()
+	id := startImport(t, j, "external_id,name,phone\nA,Acme,\nB,Bolt,+47 11 11 11 11\nC,Cog,\nD,Dock,\nE,Ember,\nC,Cog,+47 33 33 33 33\n", accountSpec)
+	if got := waitForJob(t, j, id); got.Counts != (api.JobCounts{Created: 3, Updated: 3}) {
+		t.Fatalf("job = %+v, want 3 created and 3 updated", got)
 	}
-	now := o.accounts()
-	phone, email := field(o, "phone"), field(o, "email")
-	o.edit(crm.Request{Actor: "bo", Ops: []crm.Op{
-		{Kind: crm.OpPatch, Entity: now["Dock"].Entity, Record: now["Dock"].ID, Cells: []crm.Input{{Field: email, Value: crm.EmailValue("dock@example.com")}}},
-		{Kind: crm.OpPatch, Entity: now["Bolt"].Entity, Record: now["Bolt"].ID, Cells: []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}},
+	after := node.accounts()
+	phone, email := accountFieldID(node, "phone"), accountFieldID(node, "email")
+	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{
+		{Kind: crm.OpPatch, Entity: after["Dock"].Entity, Record: after["Dock"].ID, Cells: []crm.Input{{Field: email, Value: crm.EmailValue("dock@example.com")}}},
+		{Kind: crm.OpPatch, Entity: after["Bolt"].Entity, Record: after["Bolt"].ID, Cells: []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}},
 	}})
-	linked := begin(t, j, "external_id,last_name,account\n1,Berg,E\n", api.ImportSpec{Entity: "contact"})
-	ended(t, j, linked)
+	contactJob := startImport(t, j, "external_id,last_name,account\n1,Berg,E\n", api.ImportSpec{Entity: "contact"})
+	waitForJob(t, j, contactJob)
 	_, err := j.Undo(id, app.Caller{Actor: "ana"})
 	must(t, err)
-	got := ended(t, j, id)
-	if want := (api.ImportUndone{Deleted: 1, Restored: 2, Left: 3}); got.State != api.JobUndone || *got.Undo != want {
-		t.Errorf("%s %+v, want %+v", got.State, *got.Undo, want)
+	got := waitForJob(t, j, id)
+	if want := (api.ImportUndoResult{Deleted: 1, Restored: 2, Skipped: 3}); got.State != api.JobUndone || *got.Undo != want {
+		t.Errorf("undo: got state %s and result %+v, want undone and %+v", got.State, *got.Undo, want)
 	}
-	why := map[string]string{}
-	for _, l := range got.Left {
-		why[l.Title] = l.Why
+	reasons := map[string]string{}
+	for _, l := range got.Skipped {
+		reasons[l.Title] = l.Reason
 	}
-	if diff := cmp.Diff(map[string]string{"Dock": "changed since by bo", "Bolt": "changed since by bo", "Ember": "a newer contact links to it"}, why); diff != "" {
+	if diff := cmp.Diff(map[string]string{"Dock": "changed since by bo", "Bolt": "changed since by bo", "Ember": "a newer contact links to it"}, reasons); diff != "" {
 		t.Error(diff)
 	}
-	now = o.accounts()
-	if now["Cog"] != nil || now["Dock"] == nil || now["Ember"] == nil || !now["Acme"].Value(phone).Equal(before["Acme"].Value(phone)) || now["Bolt"].Value(phone).Str() != "+47 99 99 99 99" {
-		t.Errorf("%v", now)
+	after = node.accounts()
+	if after["Cog"] != nil || after["Dock"] == nil || after["Ember"] == nil || !after["Acme"].Value(phone).Equal(before["Acme"].Value(phone)) || after["Bolt"].Value(phone).Str() != "+47 99 99 99 99" {
+		t.Errorf("unexpected accounts after the undo: %v", after)
 	}
 	if _, err := j.Undo(id, app.Caller{Actor: "ana"}); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("undone twice: %v", err)
+		t.Errorf("second undo: got %v, want code invalid", err)
 	}
 }
 
-// A busy node is one at which something else happens after the first edit of an import.
-type busy struct {
-	*office
-	once sync.Once
-	then func()
+// A hookNode runs a callback after the first edit of an import.
+type hookNode struct {
+	*testNode
+	once             sync.Once
+	afterFirstCommit func()
 }
 
-func (b *busy) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
-	r, err := b.office.Commit(ctx, req)
-	b.once.Do(b.then)
+func (n *hookNode) Commit(ctx context.Context, req crm.Request) (crm.Receipt, error) {
+	r, err := n.testNode.Commit(ctx, req)
+	n.once.Do(n.afterFirstCommit)
 	return r, err
 }
 
-// Who imports a file may go on working meanwhile: an undo takes back what the import did,
-// and not what its author has entered.
-func TestJobs_UndoLeavesWhatItsActorEntered(t *testing.T) {
-	o := newOffice(t)
-	o.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: 16, Record: crm.RecordID{1}, Cells: []crm.Input{
-		{Field: field(o, "external_id"), Value: crm.TextValue("A")}, {Field: field(o, "name"), Value: crm.TextValue("Acme")}}}}})
-	j, _ := o.service(t.TempDir())
-	phone := field(o, "phone")
-	j.use(&busy{office: o, then: func() {
+// A user may keep working during their import. An undo reverts the import, but not their manual edits.
+func TestJobs_UndoKeepsActorsManualEdits(t *testing.T) {
+	node := newTestNode(t)
+	node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: 16, Record: crm.RecordID{1}, Cells: []crm.Input{
+		{Field: accountFieldID(node, "external_id"), Value: crm.TextValue("A")}, {Field: accountFieldID(node, "name"), Value: crm.TextValue("Acme")}}}}})
+	j, _ := node.startJobs(t.TempDir())
+	phone := accountFieldID(node, "phone")
+	j.setNode(&hookNode{testNode: node, afterFirstCommit: func() {
 		for _, name := range []string{"Acme", "Bolt"} {
-			rec := o.accounts()[name]
-			o.edit(crm.Request{Actor: "ana", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, Cells: []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}}}})
+			rec := node.accounts()[name]
+			node.edit(crm.Request{Actor: "ana", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, Cells: []crm.Input{{Field: phone, Value: crm.PhoneValue("+47 99 99 99 99")}}}}})
 		}
 	}})
-	id := begin(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\nB,Bolt,\nC,Cog,\n", accounts)
-	ended(t, j, id)
+	id := startImport(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\nB,Bolt,\nC,Cog,\n", accountSpec)
+	waitForJob(t, j, id)
 	_, err := j.Undo(id, app.Caller{Actor: "ana"})
 	must(t, err)
-	if got := ended(t, j, id); *got.Undo != (api.ImportUndone{Deleted: 1, Left: 2}) {
-		t.Errorf("%+v %+v", *got.Undo, got.Left)
+	if got := waitForJob(t, j, id); *got.Undo != (api.ImportUndoResult{Deleted: 1, Skipped: 2}) {
+		t.Errorf("undo result = %+v with skipped %+v, want 1 deleted and 2 skipped", *got.Undo, got.Skipped)
 	}
-	now := o.accounts()
+	after := node.accounts()
 	for _, name := range []string{"Acme", "Bolt"} {
-		if now[name] == nil || now[name].Value(phone).Str() != "+47 99 99 99 99" {
-			t.Errorf("%s: %v", name, now[name])
+		if after[name] == nil || after[name].Value(phone).Str() != "+47 99 99 99 99" {
+			t.Errorf("%s = %v, want the manual edit preserved", name, after[name])
 		}
 	}
 }
 
-func field(o *office, name string) (id crm.FieldID) {
-	_, err := o.Read(context.Background(), crm.Demand{}, func(rd *store.Reader) error {
+func accountFieldID(node *testNode, name string) (id crm.FieldID) {
+	_, err := node.Read(context.Background(), crm.Consistency{}, func(rd *store.Reader) error {
 		id = rd.Schema().Entity("account").Field(name).ID
 		return nil
 	})
-	must(o.tb, err)
+	must(node.tb, err)
 	return id
 }
 
 func TestJobs_CancelAndResume(t *testing.T) {
-	o := newOffice(t)
-	j, _ := o.service(t.TempDir())
+	node := newTestNode(t)
+	j, _ := node.startJobs(t.TempDir())
 	var b strings.Builder
 	b.WriteString("external_id,name\n")
 	for i := range 5000 {
 		fmt.Fprintf(&b, "K%d,Account %d\n", i, i)
 	}
-	reached, goOn := make(chan struct{}), make(chan struct{})
+	reached, proceed := make(chan struct{}), make(chan struct{})
 	edits := 0
-	o.before = func() error {
+	node.beforeCommit = func() error {
 		if edits++; edits == 25 {
 			close(reached)
-			<-goOn
+			<-proceed
 		}
 		return nil
 	}
-	id := begin(t, j, b.String(), accounts)
+	id := startImport(t, j, b.String(), accountSpec)
 	<-reached
 	_, err := j.Cancel(id)
 	must(t, err)
-	close(goOn)
-	got := ended(t, j, id)
+	close(proceed)
+	got := waitForJob(t, j, id)
 	if got.State != api.JobStopped || got.Error != nil || got.Counts.Created == 0 || got.Counts.Created == 5000 {
-		t.Fatalf("cancelled: %s %v %+v", got.State, got.Error, got.Counts)
+		t.Fatalf("after Cancel: got state %s, error %v, counts %+v; want stopped partway without an error", got.State, got.Error, got.Counts)
 	}
 	_, err = j.Resume(id, app.Caller{Actor: "ana"})
 	must(t, err)
-	if got := ended(t, j, id); got.State != api.JobDone || got.Counts != (api.Counts{Created: 5000}) {
-		t.Errorf("resumed: %s %v %+v", got.State, got.Error, got.Counts)
+	if got := waitForJob(t, j, id); got.State != api.JobDone || got.Counts != (api.JobCounts{Created: 5000}) {
+		t.Errorf("after Resume: got state %s, error %v, counts %+v; want done with 5000 created", got.State, got.Error, got.Counts)
 	}
 }
 
-// An undo that is interrupted, or killed, goes on, and counts each record once.
-func TestJobs_UndoGoesOn(t *testing.T) {
+// An interrupted or killed undo resumes, and counts each record once.
+func TestJobs_UndoResumes(t *testing.T) {
 	for _, killed := range []bool{false, true} {
-		o := newOffice(t)
-		dir, left := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
-		j, stop := o.service(dir)
-		ended(t, j, begin(t, j, "external_id,name,phone\nK1,Account 1,+47 11 11 11 11\nK2,Account 2,\n", accounts))
+		node := newTestNode(t)
+		dir, crashDir := t.TempDir(), filepath.Join(t.TempDir(), "jobs")
+		j, stop := node.startJobs(dir)
+		waitForJob(t, j, startImport(t, j, "external_id,name,phone\nK1,Account 1,+47 11 11 11 11\nK2,Account 2,\n", accountSpec))
 		var b strings.Builder
 		b.WriteString("external_id,name,phone\n")
 		for i := range 500 {
 			fmt.Fprintf(&b, "K%d,Account %d,+47 22 22 22 22\n", i, i)
 		}
-		id := begin(t, j, b.String(), accounts)
-		ended(t, j, id)
-		k2 := o.accounts()["Account 2"]
-		o.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: k2.Entity, Record: k2.ID, Cells: []crm.Input{{Field: field(o, "phone"), Value: crm.Value{}}}}}})
+		id := startImport(t, j, b.String(), accountSpec)
+		waitForJob(t, j, id)
+		k2 := node.accounts()["Account 2"]
+		node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: k2.Entity, Record: k2.ID, Cells: []crm.Input{{Field: accountFieldID(node, "phone"), Value: crm.Value{}}}}}})
 		edits := 0
-		o.before = func() error {
+		node.beforeCommit = func() error {
 			if edits++; edits < 3 {
 				return nil
 			}
 			if edits == 3 {
-				must(t, os.CopyFS(left, os.DirFS(dir)))
+				must(t, os.CopyFS(crashDir, os.DirFS(dir)))
 			}
 			return errors.New("killed")
 		}
 		_, err := j.Undo(id, app.Caller{Actor: "ana"})
 		must(t, err)
-		if got := ended(t, j, id); got.State != api.JobStopped {
-			t.Fatalf("%+v", got)
+		if got := waitForJob(t, j, id); got.State != api.JobStopped {
+			t.Fatalf("job = %+v, want the undo stopped", got)
 		}
-		o.before = nil
+		node.beforeCommit = nil
 		if killed {
 			stop()
-			j, _ = o.service(left)
+			j, _ = node.startJobs(crashDir)
 		} else {
 			_, err = j.Resume(id, app.Caller{Actor: "ana"})
 			must(t, err)
 		}
-		if got := ended(t, j, id); got.State != api.JobUndone || *got.Undo != (api.ImportUndone{Deleted: 498, Restored: 1, Left: 1}) || len(got.Left) != 1 {
-			t.Errorf("killed %v: %s %+v %v", killed, got.State, *got.Undo, got.Left)
+		if got := waitForJob(t, j, id); got.State != api.JobUndone || *got.Undo != (api.ImportUndoResult{Deleted: 498, Restored: 1, Skipped: 1}) || len(got.Skipped) != 1 {
+			t.Errorf("killed=%v: got state %s, result %+v, skipped %v; want undone with 498 deleted, 1 restored, 1 skipped", killed, got.State, *got.Undo, got.Skipped)
 		}
-		if n := len(o.accounts()); n != 2 {
-			t.Errorf("killed %v: %d accounts stay", killed, n)
+		if n := len(node.accounts()); n != 2 {
+			t.Errorf("killed %v: %d accounts remain, want 2", killed, n)
 		}
 	}
 }
 
-// What records had that have left the node is in no file of a job any more, and the rest can
-// be taken back.
+// A purge removes the old values of records that left the node from the job files. The other records can
+// still be undone.
 func TestJobs_Purge(t *testing.T) {
-	leaves := func(o *office, acme *crm.Record) {
-		must(t, o.base.Update(func(tx *store.Tx) error {
+	dropRecord := func(node *testNode, acme *crm.Record) {
+		must(t, node.base.Update(func(tx *store.Tx) error {
 			_, err := tx.Drop(acme.Entity, acme.ID)
 			return err
 		}))
 	}
-	isErased := func(o *office, acme *crm.Record) {
-		o.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityErasure, Record: crm.RecordID{9},
+	eraseRecord := func(node *testNode, acme *crm.Record) {
+		node.edit(crm.Request{Actor: "bo", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityErasure, Record: crm.RecordID{9},
 			Cells: []crm.Input{{Field: crm.ErasureRecords, Value: crm.ChoicesValue("account:" + acme.ID.String())}, {Field: crm.ErasureRequestedAt, Value: crm.InstantMillis(1)}}}}})
 	}
-	for i, goes := range []func(*office, *crm.Record){leaves, isErased} {
+	for i, remove := range []func(*testNode, *crm.Record){dropRecord, eraseRecord} {
 		erased := i == 1
-		o := newOffice(t)
+		node := newTestNode(t)
 		dir := t.TempDir()
-		j, _ := o.service(dir)
-		ended(t, j, begin(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\nB,Bolt,+47 22 22 22 22\n", accounts))
-		id := begin(t, j, "external_id,name,phone\nA,Acme,\nB,Bolt,\nC,Cog,\n", accounts)
-		ended(t, j, id)
-		goes(o, o.accounts()["Acme"])
+		j, _ := node.startJobs(dir)
+		waitForJob(t, j, startImport(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\nB,Bolt,+47 22 22 22 22\n", accountSpec))
+		id := startImport(t, j, "external_id,name,phone\nA,Acme,\nB,Bolt,\nC,Cog,\n", accountSpec)
+		waitForJob(t, j, id)
+		remove(node, node.accounts()["Acme"])
 		must(t, j.Purge(t.Context()))
-		b := plain(t, j, filepath.Join(dir, fmt.Sprint(id), editsName))
+		b := readJobFile(t, j, filepath.Join(dir, fmt.Sprint(id), editLogFile))
 		if bytes.Contains(b, []byte("11 11 11 11")) || !bytes.Contains(b, []byte("22 22 22 22")) {
-			t.Errorf("the file of edits has %q", b)
+			t.Errorf("edit log = %q", b)
 		}
 		_, err := j.Undo(id, app.Caller{Actor: "ana"})
 		must(t, err)
-		if got := ended(t, j, id); *got.Undo != (api.ImportUndone{Deleted: 1, Restored: 1}) {
-			t.Errorf("%+v", *got.Undo)
+		if got := waitForJob(t, j, id); *got.Undo != (api.ImportUndoResult{Deleted: 1, Restored: 1}) {
+			t.Errorf("undo result = %+v, want 1 deleted and 1 restored", *got.Undo)
 		}
-		again := ended(t, j, begin(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\n", accounts))
-		if back := again.Counts.Created == 1; back == erased || erased && again.First[0].Code != crm.CodeErased {
-			t.Errorf("after it was erased (%v) the old file makes %+v %+v", erased, again.Counts, again.First)
+		reimport := waitForJob(t, j, startImport(t, j, "external_id,name,phone\nA,Acme,+47 11 11 11 11\n", accountSpec))
+		if recreated := reimport.Counts.Created == 1; recreated == erased || erased && reimport.Failures[0].Code != crm.CodeErased {
+			t.Errorf("reimport with erased=%v: got %+v %+v", erased, reimport.Counts, reimport.Failures)
 		}
 	}
 }
 
-// A job stands still while others are purged, and goes on.
-func TestJobs_PurgeMeetsJob(t *testing.T) {
-	o := newOffice(t)
-	j, _ := o.service(t.TempDir())
+// A running job pauses during a purge and then resumes.
+func TestJobs_PurgePausesRunningJob(t *testing.T) {
+	node := newTestNode(t)
+	j, _ := node.startJobs(t.TempDir())
 	purged := make(chan error, 1)
-	b := &busy{office: o, then: func() {
+	b := &hookNode{testNode: node, afterFirstCommit: func() {
 		go func() { purged <- j.Purge(context.Background()) }()
-		for j.waiting() != nil {
+		for j.nextRunnable() != nil {
 			runtime.Gosched()
 		}
 	}}
-	j.use(b)
-	id := begin(t, j, "external_id,name\n"+strings.Repeat("A,Acme\nB,Bolt\nA,Ajax\n", 50), accounts)
-	if got := ended(t, j, id); got.State != api.JobDone || got.Counts.Rows() != 150 {
-		t.Errorf("%s %+v %v", got.State, got.Counts, got.Error)
+	j.setNode(b)
+	id := startImport(t, j, "external_id,name\n"+strings.Repeat("A,Acme\nB,Bolt\nA,Ajax\n", 50), accountSpec)
+	if got := waitForJob(t, j, id); got.State != api.JobDone || got.Counts.Rows() != 150 {
+		t.Errorf("got state %s, counts %+v, error %v; want done with 150 rows", got.State, got.Counts, got.Error)
 	}
 	must(t, <-purged)
 }
 
-// A deaf node cannot be read yet, as one whose replica is being filled.
-type deaf struct {
-	*office
-	asked chan struct{}
-	once  sync.Once
-	hears atomic.Bool
+// An unreadyNode refuses reads until it is ready, like a replica that is bootstrapping.
+type unreadyNode struct {
+	*testNode
+	readAttempted chan struct{}
+	once          sync.Once
+	ready         atomic.Bool
 }
 
-func (d *deaf) Read(ctx context.Context, demand crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
-	if d.hears.Load() {
-		return d.office.Read(ctx, demand, fn)
+func (unready *unreadyNode) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	if unready.ready.Load() {
+		return unready.testNode.Read(ctx, consistency, fn)
 	}
-	d.once.Do(func() { close(d.asked) })
+	unready.once.Do(func() { close(unready.readAttempted) })
 	return crm.Freshness{}, &crm.Error{Code: crm.CodeUnavailable}
 }
 
-// A job that is cancelled while the node gets ready does not begin then.
+// A job that is canceled while waiting for the node never starts.
 func TestJobs_CancelBeforeTheNodeIsReady(t *testing.T) {
-	o := newOffice(t)
-	d := &deaf{office: o, asked: make(chan struct{})}
-	d.hears.Store(true)
-	j, _ := o.service(t.TempDir())
-	j.use(d)
+	node := newTestNode(t)
+	unready := &unreadyNode{testNode: node, readAttempted: make(chan struct{})}
+	unready.ready.Store(true)
+	j, _ := node.startJobs(t.TempDir())
+	j.setNode(unready)
 	job, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\nA,Acme\n"))
 	must(t, err)
-	plan, err := j.Survey(t.Context(), job.ID, accounts)
+	plan, err := j.Analyze(t.Context(), job.ID, accountSpec)
 	must(t, err)
-	d.hears.Store(false)
-	_, err = j.turn(job.ID, app.Caller{}, func(w *work) error {
-		w.State, w.Spec, w.plan = api.JobWaiting, accounts, plan
+	unready.ready.Store(false)
+	_, err = j.update(job.ID, app.Caller{}, func(entry *jobEntry) error {
+		entry.State, entry.Spec, entry.plan = api.JobWaiting, accountSpec, plan
 		return nil
 	})
 	must(t, err)
-	<-d.asked
+	<-unready.readAttempted
 	_, err = j.Cancel(job.ID)
 	must(t, err)
-	d.hears.Store(true)
-	ended(t, j, begin(t, j, "external_id,name\nB,Bolt\n", accounts))
-	if got, err := j.Get(t.Context(), job.ID, 0); err != nil || got.State != api.JobStopped || len(o.accounts()) != 1 {
-		t.Errorf("%s, %d accounts, %v", got.State, len(o.accounts()), err)
+	unready.ready.Store(true)
+	waitForJob(t, j, startImport(t, j, "external_id,name\nB,Bolt\n", accountSpec))
+	if got, err := j.Get(t.Context(), job.ID, 0); err != nil || got.State != api.JobStopped || len(node.accounts()) != 1 {
+		t.Errorf("got state %s, %d accounts, error %v; want stopped and 1 account", got.State, len(node.accounts()), err)
 	}
 }
 
-// Memory goes with what is looked up together, and not with the file, however long its rows
-// are, and however many cells they have.
+// Memory use depends on the batch size and not on the file, however long or wide its rows are.
 func TestImport_LongRows(t *testing.T) {
-	o := newOffice(t)
-	j, _ := o.service(t.TempDir())
+	node := newTestNode(t)
+	j, _ := node.startJobs(t.TempDir())
 	for name, row := range map[string]string{"long": "A," + strings.Repeat("x", 900<<10) + "\n", "wide": "A" + strings.Repeat(",", 300<<10) + "\n"} {
 		job, err := j.Upload(t.Context(), name+".csv", app.Caller{Actor: "ana"}, strings.NewReader("external_id,name\n"+strings.Repeat(row, 30)))
 		must(t, err)
-		plan, err := j.Survey(t.Context(), job.ID, accounts)
+		plan, err := j.Analyze(t.Context(), job.ID, accountSpec)
 		must(t, err)
-		waves, most := 0, 0
-		must(t, plan.Run(t.Context(), importer.Run{Node: o, Dry: true, Done: func(_ int64, f importer.Fates) error {
+		batches, maxSize := 0, 0
+		must(t, plan.Run(t.Context(), importer.Run{Node: node, DryRun: true, OnBatchDone: func(_ int64, f importer.Results) error {
 			size := 0
 			for _, p := range f.Problems {
 				size += 16 * len(p.Cells)
@@ -386,159 +383,161 @@ func TestImport_LongRows(t *testing.T) {
 					size += len(c)
 				}
 			}
-			waves, most = waves+1, max(most, size)
+			batches, maxSize = batches+1, max(maxSize, size)
 			return nil
 		}}))
-		if waves == 0 || most > 22<<20 {
-			t.Errorf("%s rows: %d bytes are held in one of %d waves", name, most, waves)
+		if batches == 0 || maxSize > 22<<20 {
+			t.Errorf("%s rows: %d bytes in the largest of %d batches", name, maxSize, batches)
 		}
 	}
 }
 
 func TestJobs_UploadsAreBounded(t *testing.T) {
-	o := newOffice(t)
+	node := newTestNode(t)
 	dir := t.TempDir()
-	j, _ := o.service(dir)
-	j.cfg.MaxFile = 10
+	j, _ := node.startJobs(dir)
+	j.cfg.MaxFileBytes = 10
 	if _, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\nAcme AS\n")); crm.CodeOf(err) != crm.CodeTooLarge {
-		t.Errorf("a large file: %v", err)
+		t.Errorf("oversized upload: got %v, want code too_large", err)
 	}
-	j.cfg.MinFree = 1 << 60
+	j.cfg.MinFreeBytes = 1 << 60
 	if _, err := j.Upload(t.Context(), "a.csv", app.Caller{Actor: "ana"}, strings.NewReader("name\n")); crm.CodeOf(err) != crm.CodeDiskFull {
-		t.Errorf("a full disk: %v", err)
+		t.Errorf("upload to a full disk: got %v, want code disk_full", err)
 	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("refused uploads leave %v, %v", left, err)
+	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
+		t.Errorf("after refused uploads: got files %v and error %v, want none", files, err)
 	}
 }
 
-func TestJobs_AreForgotten(t *testing.T) {
-	o := newOffice(t)
+func TestJobs_OldFilesAreCleanedUp(t *testing.T) {
+	node := newTestNode(t)
 	dir := t.TempDir()
-	j, stop := o.service(dir)
-	id := begin(t, j, "external_id,name\nA,Acme\n", accounts)
-	ended(t, j, id)
+	j, stop := node.startJobs(dir)
+	id := startImport(t, j, "external_id,name\nA,Acme\n", accountSpec)
+	waitForJob(t, j, id)
 	stop()
-	must(t, os.Mkdir(filepath.Join(dir, "7"), 0o700)) // an upload that broke off
-	left := filepath.Join(dir, fmt.Sprint(id), fileName)
-	must(t, os.WriteFile(left, nil, 0o600)) // as by a crash at the end of the import
+	must(t, os.Mkdir(filepath.Join(dir, "7"), 0o700)) // an interrupted upload
+	uploadPath := filepath.Join(dir, fmt.Sprint(id), uploadFile)
+	must(t, os.WriteFile(uploadPath, nil, 0o600)) // as if the node crashed at the end of the import
 	j, err := Open(j.cfg)
 	must(t, err)
 	if list := j.List(); len(list) != 1 || list[0].Counts.Created != 1 {
-		t.Errorf("after a restart: %+v", list)
+		t.Errorf("jobs after a restart = %+v, want one job with 1 created", list)
 	}
-	if _, err := os.Stat(left); err == nil {
-		t.Error("the file of an import that is done stays")
+	if _, err := os.Stat(uploadPath); err == nil {
+		t.Error("the uploaded file of a finished import was not removed")
 	}
 	j.cfg.Now = func() time.Time { return noon.Add(15 * 24 * time.Hour) }
-	j.clean()
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 || len(j.List()) > 0 {
-		t.Errorf("after 15 days there are %v, %v", left, err)
+	j.removeExpired()
+	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 || len(j.List()) > 0 {
+		t.Errorf("after 15 days: got files %v and error %v, want no files or jobs", files, err)
 	}
 }
 
 func TestEdits_TornBlock(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "edits")
 	j := &Jobs{cfg: Config{Keys: &keys}}
-	l, _, err := j.openEdits(path, 0)
+	l, _, err := j.openEditLog(path, 0)
 	must(t, err)
-	first := []importer.Edit{{Entity: 16, Record: crm.RecordID{1}}, {Entity: 17, Record: crm.RecordID{2}, Changes: []importer.Change{{Field: 20, Was: crm.Value{}, Is: crm.TextValue("x")}}}}
+	first := []importer.Edit{{Entity: 16, Record: crm.RecordID{1}}, {Entity: 17, Record: crm.RecordID{2}, Changes: []importer.Change{{Field: 20, Old: crm.Value{}, New: crm.TextValue("x")}}}}
 	second := []importer.Edit{{Entity: 16, Record: crm.RecordID{3}}}
 	must(t, l.add(first))
-	whole := l.size
+	firstBlockSize := l.size
 	must(t, l.add(second))
 	must(t, l.f.Close())
 	b, err := os.ReadFile(path)
 	must(t, err)
-	for end := vaultHead + whole; end <= int64(len(b)); end++ {
+	for end := fileHeaderSize + firstBlockSize; end <= int64(len(b)); end++ {
 		must(t, os.WriteFile(path, b[:end], 0o600))
-		l, begun, err := j.openEdits(path, 0)
+		l, got, err := j.openEditLog(path, 0)
 		must(t, err)
 		want := first
 		if end == int64(len(b)) {
 			want = append(want[:2:2], second...)
 		}
-		if diff := cmp.Diff(want, begun, cmp.Comparer(crm.Value.Equal)); diff != "" {
-			t.Errorf("cut at %d: %s", end, diff)
+		if diff := cmp.Diff(want, got, cmp.Comparer(crm.Value.Equal)); diff != "" {
+			t.Errorf("truncated at %d: %s", end, diff)
 		}
 		must(t, l.f.Close())
 	}
 }
 
-// What records had before may be much longer than what they get.
+// The edit log can store a batch whose old values together exceed the maximum size of one block.
 func TestEdits_LongValues(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "edits")
 	j := &Jobs{cfg: Config{Keys: &keys}}
-	l, _, err := j.openEdits(path, 0)
+	l, _, err := j.openEditLog(path, 0)
 	must(t, err)
-	long := crm.TextValue(strings.Repeat("x", 1<<20))
-	edits := make([]importer.Edit, maxBlock>>20+1)
+	longValue := crm.TextValue(strings.Repeat("x", 1<<20))
+	edits := make([]importer.Edit, maxBlockSize>>20+1)
 	for i := range edits {
-		edits[i] = importer.Edit{Entity: 16, Record: crm.RecordID{byte(i)}, Changes: []importer.Change{{Field: 20, Was: long}}}
+		edits[i] = importer.Edit{Entity: 16, Record: crm.RecordID{byte(i)}, Changes: []importer.Change{{Field: 20, Old: longValue}}}
 	}
 	must(t, l.add(edits))
 	must(t, l.f.Close())
-	l, begun, err := j.openEdits(path, 0)
+	l, got, err := j.openEditLog(path, 0)
 	must(t, err)
-	if len(begun) != len(edits) {
-		t.Errorf("%d of %d edits are found again", len(begun), len(edits))
+	if len(got) != len(edits) {
+		t.Errorf("read back %d edits, want %d", len(got), len(edits))
 	}
 	must(t, l.f.Close())
 }
 
-// A file with a sealed column is refused whole where no row of it could be sealed; it goes in
-// without that column, and with it once there are keys.
+// A file with a column for an encrypted field is rejected while the node has no keys. It is accepted
+// without that column, or once the keys are available.
 func TestJobs_WithoutKeys(t *testing.T) {
-	o := newOffice(t)
-	missing := error(&crm.Error{Code: "keys_missing", Message: "no keys"})
-	o.sealing = func() error { return missing }
-	j, _ := o.service(t.TempDir())
+	node := newTestNode(t)
+	keysErr := error(&crm.Error{Code: "keys_missing", Message: "no keys"})
+	node.checkEncryption = func() error { return keysErr }
+	j, _ := node.startJobs(t.TempDir())
 	job, err := j.Upload(t.Context(), "file.csv", app.Caller{Actor: "ana"}, strings.NewReader("name,vat\nAcme,PT500000000\n"))
 	must(t, err)
 	spec := api.ImportSpec{Entity: "account", Map: []string{"vat=tax_id"}}
 	if _, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, spec, false); crm.CodeOf(err) != "keys_missing" || !strings.Contains(err.Error(), "tax_id") {
-		t.Errorf("an import without keys: %v", err)
+		t.Errorf("import without keys: got %v, want keys_missing for tax_id", err)
 	}
-	missing = nil
-	if plan, err := j.Survey(t.Context(), job.ID, spec); err != nil || j.mayFill(plan) != nil {
-		t.Errorf("with keys: %v, %v", err, j.mayFill(plan))
+	keysErr = nil
+	if plan, err := j.Analyze(t.Context(), job.ID, spec); err != nil || j.checkEncryptionKeys(plan) != nil {
+		t.Errorf("with keys: got errors %v and %v, want none", err, j.checkEncryptionKeys(plan))
 	}
-	missing = errors.New("no keys")
+	keysErr = errors.New("no keys")
 	spec.Map = []string{"vat="}
 	_, err = j.Start(t.Context(), job.ID, app.Caller{Actor: "ana"}, spec, false)
 	must(t, err)
-	if job = ended(t, j, job.ID); job.State != api.JobDone || job.Counts.Created != 1 {
-		t.Errorf("without the column: %+v", job)
+	if job = waitForJob(t, j, job.ID); job.State != api.JobDone || job.Counts.Created != 1 {
+		t.Errorf("without the encrypted column: job = %+v, want done with 1 created", job)
 	}
 }
 
-// A restarted is a master with an edit in its log that only a leader read waits for.
-type restarted struct {
-	*office
+// A restartedMaster simulates a master with an unapplied edit in its Raft log. The edit is applied by the
+// first read at leader consistency.
+type restartedMaster struct {
+	*testNode
 	apply func()
 }
 
-func (r restarted) Read(ctx context.Context, d crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
-	if d.Level == crm.Leader {
+func (r restartedMaster) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	if consistency.Level == crm.Leader {
 		r.apply()
 	}
-	return r.office.Read(ctx, d, fn)
+	return r.testNode.Read(ctx, consistency, fn)
 }
 
-// After a crash, a job at a master must see the edits that it had sent, or it repeats them.
+// After a crash, a job at a master must see the edits that it had already sent. Otherwise it would repeat
+// them.
 func TestJobs_MasterAppliesItsLogFirst(t *testing.T) {
 	const rows = "external_id,name\nA,Acme\n"
-	o := newOffice(t)
-	earlier, _ := o.service(t.TempDir())
-	apply := sync.OnceFunc(func() { ended(t, earlier, begin(t, earlier, rows, accounts)) })
-	cfg := earlier.cfg
-	cfg.Dir, cfg.App = t.TempDir(), app.New(app.Config{Node: restarted{o, apply}, Master: true})
+	node := newTestNode(t)
+	previousJobs, _ := node.startJobs(t.TempDir())
+	apply := sync.OnceFunc(func() { waitForJob(t, previousJobs, startImport(t, previousJobs, rows, accountSpec)) })
+	cfg := previousJobs.cfg
+	cfg.Dir, cfg.App = t.TempDir(), app.New(app.Config{Node: restartedMaster{node, apply}, Master: true})
 	j, err := Open(cfg)
 	must(t, err)
 	var running sync.WaitGroup
 	running.Go(func() { j.Run(t.Context()) })
 	t.Cleanup(running.Wait)
-	if got := ended(t, j, begin(t, j, rows, accounts)); got.Counts != (api.Counts{Unchanged: 1}) {
+	if got := waitForJob(t, j, startImport(t, j, rows, accountSpec)); got.Counts != (api.JobCounts{Unchanged: 1}) {
 		t.Errorf("counts are %+v, want the row unchanged", got.Counts)
 	}
 }

@@ -8,16 +8,16 @@ import (
 )
 
 func newDurations() *prometheus.HistogramVec {
-	took := meter.Histograms("async_job_duration_seconds", "How long jobs had run when they came to rest, by their state then.", "result")
+	durations := meter.Histograms("async_job_duration_seconds", "Run time of jobs when they stopped running, by resulting state.", "result")
 	for _, s := range []api.JobState{api.JobDone, api.JobPending, api.JobStopped, api.JobUndone} {
-		took.WithLabelValues(string(s))
+		durations.WithLabelValues(string(s))
 	}
-	return took
+	return durations
 }
 
-// Metrics returns the collector of how many jobs there are and how long they take.
+// Metrics returns a collector for job counts and durations.
 func (j *Jobs) Metrics() prometheus.Collector {
-	return meter.NewScrape(j.took, meter.Reading("async_jobs", "Jobs that this node keeps.", func(report meter.Report) {
+	return meter.NewScrape(j.durations, meter.NewFuncCollector("async_jobs", "Number of jobs stored on this node.", func(report meter.ReportFunc) {
 		n := map[api.JobState]int{}
 		for _, job := range j.List() {
 			n[job.State]++

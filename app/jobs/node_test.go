@@ -32,56 +32,56 @@ var (
 	noon    = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 )
 
-// An office is the smallest node: the real store and the real decision.
-type office struct {
+// A testNode is a minimal node with the real store and the real decision logic.
+type testNode struct {
 	app.Node // nil: jobs call only the methods below
 
-	sealing func() error // see Config
-	tb      testing.TB
-	base    *store.DB
+	checkEncryption func() error // see Config.CheckEncryption
+	tb              testing.TB
+	base            *store.DB
 
-	mu     sync.Mutex // protects what follows
-	seq    crm.Seq
-	before func() error // called before each edit is taken, unless nil
+	mu           sync.Mutex // protects the fields below
+	seq          crm.Seq
+	beforeCommit func() error // if not nil, called before each edit is applied
 
-	audit *audit.Log // of its jobs
+	audit *audit.Log // audit log that startJobs passes to the app; may be nil
 }
 
-func newOffice(tb testing.TB) *office {
+func newTestNode(tb testing.TB) *testNode {
 	tb.Helper()
 	base, err := store.Open(filepath.Join(tb.TempDir(), "base.db"), store.Options{NoSync: true})
 	must(tb, err)
 	tb.Cleanup(func() { must(tb, base.Close()) })
-	o := &office{tb: tb, base: base}
+	n := &testNode{tb: tb, base: base}
 	must(tb, base.Update(func(tx *store.Tx) error { return tx.SetLineage(lineage) }))
 	for _, req := range catalog.Requests("system") {
-		o.edit(req)
+		n.edit(req)
 	}
-	return o
+	return n
 }
 
-func (o *office) edit(req crm.Request) {
-	o.tb.Helper()
-	_, err := o.Commit(context.Background(), req)
-	must(o.tb, err)
+func (n *testNode) edit(req crm.Request) {
+	n.tb.Helper()
+	_, err := n.Commit(context.Background(), req)
+	must(n.tb, err)
 }
 
-func (o *office) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.before != nil {
-		if err := o.before(); err != nil {
+func (n *testNode) Commit(_ context.Context, req crm.Request) (crm.Receipt, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.beforeCommit != nil {
+		if err := n.beforeCommit(); err != nil {
 			return crm.Receipt{}, err
 		}
 	}
 	m := req.Mutation(2, lineage)
-	m.Seq, m.HLC = o.seq+1, crm.NewHLC(noon.UnixMilli()+int64(o.seq))
-	err := o.base.Update(func(tx *store.Tx) error {
+	m.Seq, m.HLC = n.seq+1, crm.NewHLC(noon.UnixMilli()+int64(n.seq))
+	err := n.base.Update(func(tx *store.Tx) error {
 		rev, err := tx.Rev()
 		if err != nil {
 			return err
 		}
-		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, Admin: true, Lineage: lineage})
+		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, AtMaster: true, Lineage: lineage})
 		if err != nil {
 			return err
 		}
@@ -96,20 +96,20 @@ func (o *office) Commit(_ context.Context, req crm.Request) (crm.Receipt, error)
 		return tx.SetRev(rev + 1)
 	})
 	if err == nil {
-		o.seq = m.Seq
+		n.seq = m.Seq
 	}
-	return crm.Receipt{Node: 2, Seq: o.seq, Outcome: &crm.Outcome{Kind: crm.Accepted}}, err
+	return crm.Receipt{Node: 2, Seq: n.seq, Outcome: &crm.Outcome{Kind: crm.Accepted}}, err
 }
 
-func (o *office) Await(context.Context, crm.Seq) (crm.Outcome, error) {
-	panic("an office decides before Commit returns")
+func (n *testNode) Await(context.Context, crm.Seq) (crm.Outcome, error) {
+	panic("unexpected Await: a testNode decides before Commit returns")
 }
 
-func (o *office) Read(_ context.Context, _ crm.Demand, fn func(*store.Reader) error) (crm.Freshness, error) {
-	o.mu.Lock()
-	f := crm.Freshness{Mark: crm.Mark{Timeline: 1, Node: 2, Seq: o.seq}}
-	o.mu.Unlock()
-	return f, o.base.View(func(tx *store.Tx) error {
+func (n *testNode) Read(_ context.Context, _ crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
+	n.mu.Lock()
+	f := crm.Freshness{SessionToken: crm.SessionToken{Timeline: 1, Node: 2, Seq: n.seq}}
+	n.mu.Unlock()
+	return f, n.base.View(func(tx *store.Tx) error {
 		rd, err := store.NewReader(tx, nil)
 		if err != nil {
 			return err
@@ -119,10 +119,10 @@ func (o *office) Read(_ context.Context, _ crm.Demand, fn func(*store.Reader) er
 }
 
 // accounts returns the live accounts by name.
-func (o *office) accounts() map[string]*crm.Record {
-	o.tb.Helper()
+func (n *testNode) accounts() map[string]*crm.Record {
+	n.tb.Helper()
 	out := map[string]*crm.Record{}
-	_, err := o.Read(context.Background(), crm.Demand{}, func(rd *store.Reader) error {
+	_, err := n.Read(context.Background(), crm.Consistency{}, func(rd *store.Reader) error {
 		e := rd.Schema().Entity("account")
 		for rec, err := range rd.Scan(e) {
 			if err != nil {
@@ -132,17 +132,17 @@ func (o *office) accounts() map[string]*crm.Record {
 		}
 		return nil
 	})
-	must(o.tb, err)
+	must(n.tb, err)
 	return out
 }
 
-// keys are those of all nodes of these tests.
+// keys is the keyring shared by all test nodes.
 var keys keyring.Keeper
 
-// plain returns what a file of a job holds. Its bytes on the disk are others.
-func plain(tb testing.TB, j *Jobs, path string) []byte {
+// readJobFile returns the plaintext of a job file, and checks that it is encrypted on disk.
+func readJobFile(tb testing.TB, j *Jobs, path string) []byte {
 	tb.Helper()
-	f, err := j.open(path, os.O_RDONLY)
+	f, err := j.openFile(path, os.O_RDONLY)
 	must(tb, err)
 	defer f.Close()
 	b, err := io.ReadAll(f)
@@ -150,28 +150,28 @@ func plain(tb testing.TB, j *Jobs, path string) []byte {
 	raw, err := os.ReadFile(path)
 	must(tb, err)
 	if len(b) > 16 && bytes.Contains(raw, b[:16]) {
-		tb.Errorf("%s lies open", path)
+		tb.Errorf("%s is not encrypted", path)
 	}
 	return b
 }
 
-// service returns the jobs in dir, which run until the test ends or stop is called.
-func (o *office) service(dir string) (j *Jobs, stop func()) {
-	o.tb.Helper()
-	j, err := Open(Config{Dir: dir, App: app.New(app.Config{Node: o, Audit: o.audit}), Site: "lisbon", Keys: &keys, Sealing: o.sealing, Logger: slog.New(slog.DiscardHandler), MinFree: 1,
-		Now:     func() time.Time { return noon },
-		Replace: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})
-	must(o.tb, err)
+// startJobs opens the jobs in dir and runs them until the test ends or stop is called.
+func (n *testNode) startJobs(dir string) (j *Jobs, stop func()) {
+	n.tb.Helper()
+	j, err := Open(Config{Dir: dir, App: app.New(app.Config{Node: n, Audit: n.audit}), Site: "lisbon", Keys: &keys, CheckEncryption: n.checkEncryption, Logger: slog.New(slog.DiscardHandler), MinFreeBytes: 1,
+		Now:             func() time.Time { return noon },
+		WriteFileAtomic: func(path string, b []byte) error { return os.WriteFile(path, b, 0o600) }})
+	must(n.tb, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { j.Run(ctx) })
 	stop = func() { cancel(); running.Wait() }
-	o.tb.Cleanup(stop)
+	n.tb.Cleanup(stop)
 	return j, stop
 }
 
-// use replaces the node of a service that has no job yet.
-func (j *Jobs) use(n app.Node) {
+// setNode replaces the node that j uses. Call it before creating any job.
+func (j *Jobs) setNode(n app.Node) {
 	j.cfg.App = app.New(app.Config{Node: n})
-	j.node = j.cfg.App.Trusted(app.Job)
+	j.trustedNode = j.cfg.App.TrustedNode(app.Job)
 }

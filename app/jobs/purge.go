@@ -15,112 +15,113 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-var errPurge = errors.New("what has left the node is purged")
+var errPausedForPurge = errors.New("paused for a purge")
 
-// Purge takes out of the jobs what records had that the node does not hold any more. The job
-// that runs stands still meanwhile.
+// Purge removes the data of records that the node no longer holds from all jobs. The running job is paused
+// meanwhile.
 func (j *Jobs) Purge(ctx context.Context) error {
 	j.mu.Lock()
-	j.purges++
-	list := slices.Clone(j.list)
-	for _, w := range list {
-		if w.cancel != nil {
-			w.cancel(errPurge)
-			w.cancel = nil // from now on it is cancelled as one that does not run
+	j.activePurges++
+	list := slices.Clone(j.entries)
+	for _, entry := range list {
+		if entry.cancel != nil {
+			entry.cancel(errPausedForPurge)
+			entry.cancel = nil // from now on, Cancel treats it as not running
 		}
 	}
 	j.mu.Unlock()
-	j.files.Lock()
+	j.filesMu.Lock()
 	var errs []error
-	for _, w := range list {
-		if err := j.purge(ctx, w); !errors.Is(err, fs.ErrNotExist) { // it was removed
+	for _, entry := range list {
+		if err := j.purgeJob(ctx, entry); !errors.Is(err, fs.ErrNotExist) { // a missing file means that the job was removed
 			errs = append(errs, err)
 		}
 	}
-	j.files.Unlock()
+	j.filesMu.Unlock()
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.purges--
-	j.nudge()
+	j.activePurges--
+	j.wakeScheduler()
 	return errors.Join(errs...)
 }
 
-func (j *Jobs) purge(ctx context.Context, w *work) error {
-	if err := j.purgeTitles(ctx, w); err != nil {
+func (j *Jobs) purgeJob(ctx context.Context, entry *jobEntry) error {
+	if err := j.purgeSkippedList(ctx, entry); err != nil {
 		return err
 	}
-	if w.Mass != nil {
-		return j.purgePlan(ctx, w.ID)
+	if entry.Mass != nil {
+		return j.purgeMassPlan(ctx, entry.ID)
 	}
-	path := j.path(w.ID, editsName)
+	path := j.path(entry.ID, editLogFile)
 	if _, err := os.Stat(path); err != nil {
 		return err
 	}
-	l, _, err := j.openEdits(path, w.Edits)
+	l, _, err := j.openEditLog(path, entry.EditLogBytes)
 	if err != nil {
 		return err
 	}
 	defer l.f.Close()
-	gone := map[store.RecordKey]bool{}
-	err = l.each(func(edits []importer.Edit, _ int64) error {
-		return j.look(ctx, func(rd *store.Reader) error {
+	purged := map[store.RecordKey]bool{}
+	err = l.forEachBlock(func(edits []importer.Edit, _ int64) error {
+		return j.readLocal(ctx, func(rd *store.Reader) error {
 			for _, e := range edits {
-				if k := (store.RecordKey{Entity: e.Entity, ID: e.Record}); e.Changes != nil && !gone[k] {
-					held, err := holds(rd, e.Entity, e.Record)
+				if k := (store.RecordKey{Entity: e.Entity, ID: e.Record}); e.Changes != nil && !purged[k] {
+					held, err := holdsRecord(rd, e.Entity, e.Record)
 					if err != nil {
 						return err
 					}
 					if !held {
-						gone[k] = true
+						purged[k] = true
 					}
 				}
 			}
 			return nil
 		})
 	})
-	if err != nil || len(gone) == 0 {
+	if err != nil || len(purged) == 0 {
 		return err
 	}
-	return j.without(l, path, gone)
+	return j.rewriteWithout(l, path, purged)
 }
 
-func (j *Jobs) look(ctx context.Context, fn func(*store.Reader) error) error {
-	_, err := j.node.Read(ctx, crm.Demand{Level: crm.Local}, fn)
+func (j *Jobs) readLocal(ctx context.Context, fn func(*store.Reader) error) error {
+	_, err := j.trustedNode.Read(ctx, crm.Consistency{Level: crm.Local}, fn)
 	return err
 }
 
-// holds reports whether the node has the record, or the one that it was merged into, and may know
-// what it was before.
-func holds(rd *store.Reader, e crm.EntityID, id crm.RecordID) (bool, error) {
+// holdsRecord reports whether the node has the record, or the one that it was merged into, and that record
+// was never erased. Only then may a job keep the record's previous values.
+func holdsRecord(rd *store.Reader, e crm.EntityID, id crm.RecordID) (bool, error) {
 	rec, err := rd.Record(e, id)
 	if err == nil && (rec == nil || rec.Merged()) {
 		rec, err = crm.Survivor(rd.Record, e, id)
 	}
-	return rec != nil && rec.Forgotten() == 0, err
+	return rec != nil && rec.ErasureRev() == 0, err
 }
 
 // purgedMessage replaces a message about a record that was purged.
 const purgedMessage = "the record is no longer at this node"
 
-// purgeTitles removes the titles of, and messages about, purged records that a job left unchanged.
-func (j *Jobs) purgeTitles(ctx context.Context, w *work) error {
+// purgeSkippedList removes the title and reason from each entry of a job's Skipped list whose record the
+// node no longer holds.
+func (j *Jobs) purgeSkippedList(ctx context.Context, entry *jobEntry) error {
 	j.mu.Lock()
-	left := slices.Clone(w.Left)
+	skipped := slices.Clone(entry.Skipped)
 	j.mu.Unlock()
 	changed := false
-	err := j.look(ctx, func(rd *store.Reader) error {
-		for i, l := range left {
+	err := j.readLocal(ctx, func(rd *store.Reader) error {
+		for i, l := range skipped {
 			id, err := crm.ParseRecordID(l.ID)
 			e := rd.Schema().Entity(l.Entity)
-			if err != nil || e == nil || l.Why == purgedMessage {
+			if err != nil || e == nil || l.Reason == purgedMessage {
 				continue
 			}
-			held, err := holds(rd, e.ID, id)
+			held, err := holdsRecord(rd, e.ID, id)
 			if err != nil {
 				return err
 			}
 			if !held {
-				left[i].Title, left[i].Why, changed = "", purgedMessage, true
+				skipped[i].Title, skipped[i].Reason, changed = "", purgedMessage, true
 			}
 		}
 		return nil
@@ -130,14 +131,14 @@ func (j *Jobs) purgeTitles(ctx context.Context, w *work) error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	w.Left = left
-	return j.save(w)
+	entry.Skipped = skipped
+	return j.save(entry)
 }
 
-// each calls fn with the edits of each block, and its length.
-func (l *editLog) each(fn func([]importer.Edit, int64) error) error {
-	blocks, err := l.blocks()
-	for i, at := range blocks {
+// forEachBlock calls fn with the edits of each block and the block's size in bytes.
+func (l *editLog) forEachBlock(fn func([]importer.Edit, int64) error) error {
+	blocks, err := l.blockOffsets()
+	for i, offset := range blocks {
 		if err != nil {
 			break
 		}
@@ -146,34 +147,34 @@ func (l *editLog) each(fn func([]importer.Edit, int64) error) error {
 			end = blocks[i+1]
 		}
 		var edits []importer.Edit
-		if edits, err = l.at(at); err == nil {
-			err = fn(edits, end-at)
+		if edits, err = l.readAt(offset); err == nil {
+			err = fn(edits, end-offset)
 		}
 	}
 	return err
 }
 
-// without replaces the file at path by one that lacks the changes of some records. The
-// blocks stay where they are, because job.json names places in the file.
-func (j *Jobs) without(l *editLog, path string, gone map[store.RecordKey]bool) (err error) {
-	f, err := j.open(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+// rewriteWithout rewrites the edit log without the changes to the given records. Blocks keep their
+// offsets, because job.json refers to them.
+func (j *Jobs) rewriteWithout(l *editLog, path string, purged map[store.RecordKey]bool) (err error) {
+	f, err := j.openFile(path+".new", os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	to := bufio.NewWriter(f)
-	err = l.each(func(edits []importer.Edit, size int64) error {
+	dst := bufio.NewWriter(f)
+	err = l.forEachBlock(func(edits []importer.Edit, size int64) error {
 		edits = slices.DeleteFunc(edits, func(e importer.Edit) bool {
-			return e.Changes != nil && gone[store.RecordKey{Entity: e.Entity, ID: e.Record}]
+			return e.Changes != nil && purged[store.RecordKey{Entity: e.Entity, ID: e.Record}]
 		})
 		block, _ := appendBlock(nil, edits)
 		block = append(block, make([]byte, int(size)-len(block))...)
-		seal(block)
-		_, err := to.Write(block)
+		writeBlockHeader(block)
+		_, err := dst.Write(block)
 		return err
 	})
 	if err == nil {
-		err = to.Flush()
+		err = dst.Flush()
 	}
 	if err == nil {
 		err = f.Sync()

@@ -18,59 +18,60 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-func sortByID(list []*work) { slices.SortFunc(list, func(a, b *work) int { return a.ID - b.ID }) }
-
-func without(list []*work, w *work) []*work {
-	return slices.DeleteFunc(list, func(o *work) bool { return o == w })
+func sortByID(list []*jobEntry) {
+	slices.SortFunc(list, func(a, b *jobEntry) int { return a.ID - b.ID })
 }
 
-// Run does the jobs, one after the other, until ctx ends. What runs then goes on with the
-// next Run.
+func deleteEntry(list []*jobEntry, entry *jobEntry) []*jobEntry {
+	return slices.DeleteFunc(list, func(o *jobEntry) bool { return o == entry })
+}
+
+// Run runs the jobs one at a time until ctx is done. An interrupted job resumes on the next Run.
 func (j *Jobs) Run(ctx context.Context) error {
-	clean := time.NewTicker(cleanEvery)
-	defer clean.Stop()
-	j.clean()
+	cleanupTicker := time.NewTicker(cleanupInterval)
+	defer cleanupTicker.Stop()
+	j.removeExpired()
 	for ctx.Err() == nil {
-		if w := j.waiting(); w != nil && j.ready(ctx) {
-			j.do(ctx, w)
+		if entry := j.nextRunnable(); entry != nil && j.waitReady(ctx) {
+			j.runJob(ctx, entry)
 			continue
 		}
-		idle, stop := context.WithCancel(ctx)
-		var watching sync.WaitGroup
-		watching.Go(func() { j.watch(idle) })
+		watchCtx, stop := context.WithCancel(ctx)
+		var watcher sync.WaitGroup
+		watcher.Go(func() { j.requeueOldestPending(watchCtx) })
 		select {
 		case <-j.wake:
-		case <-clean.C:
-			j.clean()
+		case <-cleanupTicker.C:
+			j.removeExpired()
 		case <-ctx.Done():
 		}
 		stop()
-		watching.Wait()
+		watcher.Wait()
 	}
 	return ctx.Err()
 }
 
-// waiting returns the oldest job that is to go on.
-func (j *Jobs) waiting() *work {
+// nextRunnable returns the oldest job that is ready to run.
+func (j *Jobs) nextRunnable() *jobEntry {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	i := slices.IndexFunc(j.list, func(w *work) bool { return w.State.Active() })
-	if i < 0 || j.purges > 0 {
+	i := slices.IndexFunc(j.entries, func(entry *jobEntry) bool { return entry.State.Active() })
+	if i < 0 || j.activePurges > 0 {
 		return nil
 	}
-	return j.list[i]
+	return j.entries[i]
 }
 
-// ready waits until a job can see everything that its earlier runs did. After its start, a replica
-// may have to be filled. A master may have edits in its Raft log that it has not applied yet, and a
-// job that missed them would repeat them.
-func (j *Jobs) ready(ctx context.Context) bool {
-	d := app.Local
+// waitReady waits until a job can see everything that its earlier runs did. After startup, a replica may still
+// be bootstrapping. A master may have edits in its Raft log that it has not applied yet, and a job that
+// missed them would repeat them.
+func (j *Jobs) waitReady(ctx context.Context) bool {
+	consistency := app.Local
 	if j.cfg.App.Env().Master {
-		d = crm.Demand{Level: crm.Leader}
+		consistency = crm.Consistency{Level: crm.Leader}
 	}
 	for ctx.Err() == nil {
-		_, err := j.node.Read(ctx, d, func(*store.Reader) error { return nil })
+		_, err := j.trustedNode.Read(ctx, consistency, func(*store.Reader) error { return nil })
 		if !slices.Contains([]crm.Code{crm.CodeUnavailable, crm.CodeNoLeader, crm.CodeStale, crm.CodeTimeout}, app.ErrorOf(err).Code) {
 			return ctx.Err() == nil
 		}
@@ -82,228 +83,228 @@ func (j *Jobs) ready(ctx context.Context) bool {
 	return false
 }
 
-// seq returns the node, and the number of its newest edit.
-func (j *Jobs) seq(ctx context.Context) (crm.Mark, error) {
-	f, err := j.node.Read(ctx, crm.Demand{Level: crm.Local}, func(*store.Reader) error { return nil })
-	return f.Mark, err
+// position returns the node's current position, including the sequence number of its newest edit.
+func (j *Jobs) position(ctx context.Context) (crm.SessionToken, error) {
+	f, err := j.trustedNode.Read(ctx, crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil })
+	return f.SessionToken, err
 }
 
-// do does a job until it ends or cannot go on.
-func (j *Jobs) do(ctx context.Context, w *work) {
-	inner, cancel := context.WithCancelCause(ctx)
+// runJob runs a job until it finishes or cannot continue.
+func (j *Jobs) runJob(ctx context.Context, entry *jobEntry) {
+	jobCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	j.files.Lock()
-	defer j.files.Unlock()
+	j.filesMu.Lock()
+	defer j.filesMu.Unlock()
 	j.mu.Lock()
-	if !w.State.Active() || j.purges > 0 { // it was cancelled, or even removed, while the node got ready
+	if !entry.State.Active() || j.activePurges > 0 { // the job was canceled or removed, or a purge began, during waitReady
 		j.mu.Unlock()
 		return
 	}
-	act, end := j.doImport, api.JobDone
-	if w.Mass != nil {
-		act = j.doMass
+	runFn, finalState := j.runImport, api.JobDone
+	if entry.Mass != nil {
+		runFn = j.runMassUpdate
 	}
-	switch w.State {
+	switch entry.State {
 	case api.JobUndoing:
-		act, end = j.doUndo, api.JobUndone
+		runFn, finalState = j.runUndo, api.JobUndone
 	case api.JobWaiting:
-		w.State = api.JobRunning
+		entry.State = api.JobRunning
 	}
-	w.cancel = cancel
-	j.changed()
+	entry.cancel = cancel
+	j.notifyChanged()
 	j.mu.Unlock()
-	began := time.Now()
-	err := j.openWindow(inner, w)
+	start := time.Now()
+	err := j.openWindow(jobCtx, entry)
 	if err == nil {
-		err = act(inner, w)
+		err = runFn(jobCtx, entry)
 	}
-	if cerr := j.closeWindow(context.WithoutCancel(ctx), w); err == nil {
+	if cerr := j.closeWindow(context.WithoutCancel(ctx), entry); err == nil {
 		err = cerr
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	w.cancel, w.Millis = nil, w.Millis+time.Since(began).Milliseconds()
+	entry.cancel, entry.DurationMillis = nil, entry.DurationMillis+time.Since(start).Milliseconds()
 	switch {
 	case err == nil:
-		w.State, w.plan = end, nil
-	case context.Cause(inner) == errPurge, ctx.Err() != nil && context.Cause(inner) != errCancelled: // it goes on soon, or with the next start
-		if err := j.save(w); err != nil {
-			j.cfg.Logger.Warn("a job will go on from where it was saved last", "job", w.ID, "error", err)
+		entry.State, entry.plan = finalState, nil
+	case context.Cause(jobCtx) == errPausedForPurge, ctx.Err() != nil && context.Cause(jobCtx) != errCanceled: // it resumes after the purge, or on the next start
+		if err := j.save(entry); err != nil {
+			j.cfg.Logger.Warn("cannot save job; it will resume from its last checkpoint", "job", entry.ID, "error", err)
 		}
 		return
-	case errors.Is(err, importer.ErrOffline) && context.Cause(inner) != errCancelled:
-		w.State = api.JobPending
+	case errors.Is(err, importer.ErrOffline) && context.Cause(jobCtx) != errCanceled:
+		entry.State = api.JobPending
 	default:
-		w.State = api.JobStopped
-		if context.Cause(inner) != errCancelled {
-			w.Error = errorOf(err)
+		entry.State = api.JobStopped
+		if context.Cause(jobCtx) != errCanceled {
+			entry.Error = toJobError(err)
 		}
 	}
-	j.took.WithLabelValues(string(w.State)).Observe(w.Took().Seconds())
-	w.Changed = j.cfg.Now().UTC()
-	j.cfg.Logger.Info("a job has ended", "job", w.ID, "state", w.State, "file", w.File.Name, "rows", w.Counts.Rows(), "failed", w.Counts.Failed, "pending", w.Counts.Pending, "took", w.Took(), "error", err)
-	if err = j.save(w); err == nil {
-		err = j.shed(w)
+	j.durations.WithLabelValues(string(entry.State)).Observe(entry.Duration().Seconds())
+	entry.UpdatedAt = j.cfg.Now().UTC()
+	j.cfg.Logger.Info("job ended", "job", entry.ID, "state", entry.State, "file", entry.File.Name, "rows", entry.Counts.Rows(), "failed", entry.Counts.Failed, "pending", entry.Counts.Pending, "took", entry.Duration(), "error", err)
+	if err = j.save(entry); err == nil {
+		err = j.removeUnusedFiles(entry)
 	}
 	if err != nil {
-		j.cfg.Logger.Error("the files of a job could not be brought up to date", "job", w.ID, "error", err)
+		j.cfg.Logger.Error("cannot update job files", "job", entry.ID, "error", err)
 	}
-	j.changed()
+	j.notifyChanged()
 }
 
-// openWindow begins to note which edits are the job's.
-func (j *Jobs) openWindow(ctx context.Context, w *work) error {
-	if err := j.closeWindow(ctx, w); err != nil { // a crash has left it open
+// openWindow starts a new seqWindow, so that the actor's following edits are attributed to the job.
+func (j *Jobs) openWindow(ctx context.Context, entry *jobEntry) error {
+	if err := j.closeWindow(ctx, entry); err != nil { // a crash may have left one open
 		return err
 	}
-	at, err := j.seq(ctx)
+	pos, err := j.position(ctx)
 	if err != nil {
 		return err
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	w.Windows = append(w.Windows, window{Node: at.Node, Actor: w.Actor, First: at.Seq + 1, Rev: at.Rev, Undo: w.State == api.JobUndoing})
-	return j.save(w)
+	entry.Windows = append(entry.Windows, seqWindow{Node: pos.Node, Actor: entry.Actor, First: pos.Seq + 1, Rev: pos.Rev, Undo: entry.State == api.JobUndoing})
+	return j.save(entry)
 }
 
-func (j *Jobs) closeWindow(ctx context.Context, w *work) error {
-	if len(w.Windows) == 0 || w.Windows[len(w.Windows)-1].Last != 0 {
+func (j *Jobs) closeWindow(ctx context.Context, entry *jobEntry) error {
+	if len(entry.Windows) == 0 || entry.Windows[len(entry.Windows)-1].Last != 0 {
 		return nil
 	}
-	at, err := j.seq(ctx)
+	pos, err := j.position(ctx)
 	if err != nil {
 		return err
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	last := &w.Windows[len(w.Windows)-1]
-	last.Last, w.Awaits = max(at.Seq, last.First), at.Seq
+	last := &entry.Windows[len(entry.Windows)-1]
+	last.Last, entry.AwaitedSeq = max(pos.Seq, last.First), pos.Seq
 	return nil
 }
 
-// saveEvery is the time after which the state of a running job is written anew. What
-// a crash loses of it is found in the file of edits.
-const saveEvery = time.Second
+// checkpointInterval is the interval between checkpoints of a running job. After a crash, later progress is
+// recovered from the edit log.
+const checkpointInterval = time.Second
 
-// doImport imports the file from where the job stands, and then retries the rows that the masters
-// did not confirm.
-func (j *Jobs) doImport(ctx context.Context, w *work) error {
-	if w.Tentative > 0 && j.awaitsKeys(w) {
+// runImport imports the file from the job's checkpoint, and then retries the rows that the masters did not
+// confirm.
+func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
+	if entry.TentativeResultsBytes > 0 && j.isWaitingForKeys(entry) {
 		return importer.ErrOffline
 	}
-	if w.plan == nil {
-		plan, err := j.Survey(ctx, w.ID, w.Spec)
+	if entry.plan == nil {
+		plan, err := j.Analyze(ctx, entry.ID, entry.Spec)
 		if err != nil {
 			return err
 		}
-		w.plan = plan
+		entry.plan = plan
 	}
-	if !w.DryRun {
-		if err := j.mayFill(w.plan); err != nil {
+	if !entry.DryRun {
+		if err := j.checkEncryptionKeys(entry.plan); err != nil {
 			return err
 		}
 	}
-	run := importer.Run{Node: j.as(w.Actor), Actor: w.Actor, Dry: w.DryRun, From: w.Offset, Log: func([]importer.Edit) error { return nil }}
+	run := importer.Run{Node: j.nodeFor(entry.Actor), Actor: entry.Actor, DryRun: entry.DryRun, From: entry.Offset, Log: func([]importer.Edit) error { return nil }}
 	var edits *editLog
-	if !w.DryRun {
+	if !entry.DryRun {
 		var err error
-		if edits, run.Begun, err = j.openEdits(j.path(w.ID, editsName), w.Edits); err != nil {
-			return ofDisk("import", err)
+		if edits, run.PriorEdits, err = j.openEditLog(j.path(entry.ID, editLogFile), entry.EditLogBytes); err != nil {
+			return diskError("import", err)
 		}
 		defer edits.f.Close()
-		run.Log = func(list []importer.Edit) error { return ofDisk("import", edits.add(list)) }
+		run.Log = func(list []importer.Edit) error { return diskError("import", edits.add(list)) }
 	}
-	out, err := j.openRejects(j.path(w.ID, failedName), w.plan, w.Rejects)
+	out, err := j.openFailedRows(j.path(entry.ID, failedRowsFile), entry.plan, entry.FailedRowsBytes)
 	if err != nil {
-		return ofDisk("import", err)
+		return diskError("import", err)
 	}
 	defer out.f.Close()
-	saved, begun := time.Now(), w.Edits
-	progress := &w.Offset
-	run.Done = func(offset int64, fates importer.Fates) error {
-		tentative, err := j.addTentative(w, fates.Tentative)
+	lastSave, initialLogSize := time.Now(), entry.EditLogBytes
+	progress := &entry.Offset
+	run.OnBatchDone = func(offset int64, results importer.Results) error {
+		pendingBytes, err := j.appendTentativeResults(entry, results.Tentative)
 		if err != nil {
-			return ofDisk("import", err)
+			return diskError("import", err)
 		}
-		rejects, err := out.add(fates.Problems)
+		failedBytes, err := out.add(results.Problems)
 		if err != nil {
-			return ofDisk("import", err)
+			return diskError("import", err)
 		}
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		*progress, w.Rejects, w.Tentative = offset, rejects, tentative
+		*progress, entry.FailedRowsBytes, entry.TentativeResultsBytes = offset, failedBytes, pendingBytes
 		if edits != nil {
-			w.Edits = edits.size
+			entry.EditLogBytes = edits.size
 		}
-		countRows(&w.Job, fates)
-		w.Failed = w.Counts.Failed+w.Counts.Partial > 0
-		if time.Since(saved) < saveEvery {
+		countRows(&entry.Job, results)
+		entry.HasFailedRows = entry.Counts.Failed+entry.Counts.Partial > 0
+		if time.Since(lastSave) < checkpointInterval {
 			return nil
 		}
-		saved = time.Now()
-		return j.save(w)
+		lastSave = time.Now()
+		return j.save(entry)
 	}
-	if w.Tentative > 0 {
-		run.Pending = w.Windows[0].First
+	if entry.TentativeResultsBytes > 0 {
+		run.FirstPendingSeq = entry.Windows[0].First
 	}
-	if err := w.plan.Run(ctx, run); err != nil || w.Tentative == 0 {
-		return err // do saves what it came to
+	if err := entry.plan.Run(ctx, run); err != nil || entry.TentativeResultsBytes == 0 {
+		return err // runJob saves the progress
 	}
-	if w.Edits != begun { // they were the first pass's
-		run.Begun = nil
+	if entry.EditLogBytes != initialLogSize { // run.PriorEdits belonged to the first pass, so the second must not use them
+		run.PriorEdits = nil
 	}
-	run.From, progress = w.Retried, &w.Retried
-	return j.confirm(ctx, w, run, edits)
+	run.From, progress = entry.RetryOffset, &entry.RetryOffset
+	return j.confirmImport(ctx, entry, run, edits)
 }
 
-// Rejects are the rows that failed, as a CSV file that can be corrected and imported.
-type rejects struct {
-	f       *vault
-	w       *csv.Writer
-	columns []int
-	begun   bool
-	header  []string
-	size    int64 // that is durable
+// A failedRowsWriter writes failed rows to a CSV file that can be corrected and imported.
+type failedRowsWriter struct {
+	f             *encryptedFile
+	csv           *csv.Writer
+	columns       []int
+	headerWritten bool
+	header        []string
+	size          int64 // bytes that are durable
 }
 
-// openRejects opens the file as it was when it had that size.
-func (j *Jobs) openRejects(path string, p *importer.Plan, size int64) (*rejects, error) {
-	f, err := j.openAt(path, size)
+// openFailedRows truncates the file of failed rows to size bytes, and returns a writer that appends to it.
+func (j *Jobs) openFailedRows(path string, p *importer.Plan, size int64) (*failedRowsWriter, error) {
+	f, err := j.openForAppend(path, size)
 	if err != nil {
 		return nil, err
 	}
-	r := &rejects{f: f, w: csv.NewWriter(f), begun: size > 0, size: size}
-	r.header, r.columns = p.Repeated()
+	r := &failedRowsWriter{f: f, csv: csv.NewWriter(f), headerWritten: size > 0, size: size}
+	r.header, r.columns = p.FailedRowColumns()
 	if p.Delimiter != "" {
-		r.w.Comma = []rune(p.Delimiter)[0]
+		r.csv.Comma = []rune(p.Delimiter)[0]
 	}
 	return r, nil
 }
 
-// add writes the rows that failed durably, and returns the file's size.
-func (r *rejects) add(list []importer.Problem) (size int64, err error) {
+// add durably writes the failed rows, and returns the file's size.
+func (r *failedRowsWriter) add(list []importer.Problem) (size int64, err error) {
 	for _, p := range list {
 		if p.Code == "" {
 			continue
 		}
-		if !r.begun {
-			r.begun = true
-			if err := r.w.Write(append(slices.Clone(r.header), importer.OwnColumns...)); err != nil {
+		if !r.headerWritten {
+			r.headerWritten = true
+			if err := r.csv.Write(append(slices.Clone(r.header), importer.ErrorColumns...)); err != nil {
 				return 0, err
 			}
 		}
-		cells := make([]string, len(r.columns), len(r.columns)+len(importer.OwnColumns))
+		cells := make([]string, len(r.columns), len(r.columns)+len(importer.ErrorColumns))
 		for to, from := range r.columns {
 			if from < len(p.Cells) {
 				cells[to] = p.Cells[from]
 			}
 		}
-		if err := r.w.Write(append(cells, strconv.Itoa(p.Line), string(p.Code), p.Message, strings.Join(p.Columns, "\n"))); err != nil {
+		if err := r.csv.Write(append(cells, strconv.Itoa(p.Line), string(p.Code), p.Message, strings.Join(p.Columns, "\n"))); err != nil {
 			return 0, err
 		}
 	}
-	if r.w.Flush(); r.w.Error() != nil {
-		return 0, r.w.Error()
+	if r.csv.Flush(); r.csv.Error() != nil {
+		return 0, r.csv.Error()
 	}
 	if size, err = r.f.Seek(0, io.SeekCurrent); err == nil && size > r.size {
 		r.size, err = size, r.f.Sync()
@@ -311,43 +312,43 @@ func (r *rejects) add(list []importer.Problem) (size int64, err error) {
 	return size, err
 }
 
-// doUndo takes back what the job did, the last first.
-func (j *Jobs) doUndo(ctx context.Context, w *work) error {
-	edits, _, err := j.openEdits(j.path(w.ID, editsName), w.Edits)
+// runUndo reverts the job's edits, newest first.
+func (j *Jobs) runUndo(ctx context.Context, entry *jobEntry) error {
+	edits, _, err := j.openEditLog(j.path(entry.ID, editLogFile), entry.EditLogBytes)
 	if err != nil {
-		return ofDisk("undo", err)
+		return diskError("undo", err)
 	}
 	defer edits.f.Close()
-	blocks, err := edits.blocks()
+	blocks, err := edits.blockOffsets()
 	if err != nil {
-		return ofDisk("undo", err)
+		return diskError("undo", err)
 	}
-	back := slices.DeleteFunc(slices.Clone(w.Windows), func(win window) bool { return !win.Undo })
-	var left []api.JobLeft
-	u := importer.Undo{Node: j.as(w.Actor), Actor: w.Actor, Own: w.Windows.have, Back: back.have,
-		Left: func(entity string, id crm.RecordID, title, why string) {
-			left = append(left, api.JobLeft{Entity: entity, ID: id.String(), Title: title, Why: why})
+	undoWindows := slices.DeleteFunc(slices.Clone(entry.Windows), func(win seqWindow) bool { return !win.Undo })
+	var skipped []api.SkippedRecord
+	u := importer.Undo{Node: j.nodeFor(entry.Actor), Actor: entry.Actor, IsOwn: entry.Windows.contains, IsByUndo: undoWindows.contains,
+		OnSkip: func(entity string, id crm.RecordID, title, reason string) {
+			skipped = append(skipped, api.SkippedRecord{Entity: entity, ID: id.String(), Title: title, Reason: reason})
 		}}
-	saved := time.Now()
-	for w.Back < len(blocks) {
-		list, err := edits.at(blocks[len(blocks)-1-w.Back])
+	lastSave := time.Now()
+	for entry.UndoneBlocks < len(blocks) {
+		list, err := edits.readAt(blocks[len(blocks)-1-entry.UndoneBlocks])
 		if err != nil {
-			return ofDisk("undo", err)
+			return diskError("undo", err)
 		}
-		left = nil
-		n, err := u.Take(ctx, list)
+		skipped = nil
+		n, err := u.Revert(ctx, list)
 		if err != nil {
 			return err
 		}
 		j.mu.Lock()
-		w.Undo.Deleted += n.Deleted
-		w.Undo.Restored += n.Restored
-		w.Undo.Left += n.Left
-		w.Left = append(w.Left, left[:min(len(left), maxLeft-len(w.Left))]...)
-		w.Back++
-		if time.Since(saved) > saveEvery {
-			saved = time.Now()
-			err = j.save(w)
+		entry.Undo.Deleted += n.Deleted
+		entry.Undo.Restored += n.Restored
+		entry.Undo.Skipped += n.Skipped
+		entry.Skipped = append(entry.Skipped, skipped[:min(len(skipped), maxSkipped-len(entry.Skipped))]...)
+		entry.UndoneBlocks++
+		if time.Since(lastSave) > checkpointInterval {
+			lastSave = time.Now()
+			err = j.save(entry)
 		}
 		j.mu.Unlock()
 		if err != nil {

@@ -14,11 +14,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Service offers the jobs of a node to callers. A caller who lacks any permission sees only their
-// own jobs, because a file and its failed rows may hold anything.
+// A Service exposes a node's jobs to callers. A caller with restricted permissions sees only their own
+// jobs, because a file and its failed rows may contain any data.
 type Service struct{ Jobs *Jobs }
 
-// An ID is the input of a use case about one job.
+// An ID identifies a job. It is the input of the use cases that act on one job.
 type ID struct {
 	Job int `path:"id" doc:"Number of the job"`
 }
@@ -35,18 +35,18 @@ func (s Service) authorize(ctx context.Context, c *app.Call, id ID) error {
 	if err != nil || job.Actor == c.Actor {
 		return err
 	}
-	limited, err := c.App.Limited(ctx, c.Actor)
-	if limited {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: strconv.Itoa(id.Job), Message: "you have no such job; `tradepost job list` shows those you have"}
+	restricted, err := c.App.IsRestricted(ctx, c.Actor)
+	if restricted {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: strconv.Itoa(id.Job), Message: "you have no such job; run `tradepost job list` to see your jobs"}
 	}
 	return err
 }
 
-// authorizeEdits is authorize for running a job. An administrator needs a recent sign-in for that,
-// because the job may change permissions.
+// authorizeEdits is like authorize, for requests that make a job edit records. It also requires an
+// administrator to have signed in recently, because the job may change permissions.
 func (s Service) authorizeEdits(ctx context.Context, c *app.Call, id ID) error {
-	limited, err := c.App.Limited(ctx, c.Actor)
-	if err == nil && !limited {
+	restricted, err := c.App.IsRestricted(ctx, c.Actor)
+	if err == nil && !restricted {
 		err = c.RequireRecentSession(c.App.Now())
 	}
 	if err != nil {
@@ -55,14 +55,14 @@ func (s Service) authorizeEdits(ctx context.Context, c *app.Call, id ID) error {
 	return s.authorize(ctx, c, id)
 }
 
-// List returns the jobs, the newest first.
+// List returns the jobs, newest first.
 func (s Service) List(ctx context.Context, c *app.Call, _ app.None) (out api.Items[api.Job], err error) {
-	limited, err := c.App.Limited(ctx, c.Actor)
+	restricted, err := c.App.IsRestricted(ctx, c.Actor)
 	if err == nil {
-		out.Items = slices.DeleteFunc(s.Jobs.List(), func(j api.Job) bool { return limited && j.Actor != c.Actor })
+		out.Items = slices.DeleteFunc(s.Jobs.List(), func(j api.Job) bool { return restricted && j.Actor != c.Actor })
 	}
 	for _, job := range out.Items {
-		disclose(c, job.Left)
+		auditDisclosedRecords(c, job.Skipped)
 	}
 	return out, err
 }
@@ -81,26 +81,26 @@ func (s Service) Upload(ctx context.Context, c *app.Call, in UploadInput) (api.J
 // GetInput is the input of Get.
 type GetInput struct {
 	ID
-	Timeout api.Duration `query:"timeout" doc:"How long to wait for the end of the job, as 5s; at most 30s"`
+	Timeout api.Duration `query:"timeout" doc:"How long to wait for the job to finish, such as 5s; at most 30s"`
 }
 
 // Get returns a job.
 func (s Service) Get(ctx context.Context, c *app.Call, in GetInput) (api.Job, error) {
 	if in.Timeout < 0 || time.Duration(in.Timeout) > api.MaxWait {
-		return api.Job{}, app.Invalid("timeout", "%q is not a time such as 5s, and at most %s", in.Timeout, api.MaxWait)
+		return api.Job{}, app.Invalid("timeout", "%q is not a duration between 0s and %s", in.Timeout, api.MaxWait)
 	}
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return api.Job{}, err
 	}
 	job, err := s.Jobs.Get(ctx, in.Job, time.Duration(in.Timeout))
-	disclose(c, job.Left)
+	auditDisclosedRecords(c, job.Skipped)
 	return job, err
 }
 
-// disclose notes for the audit log that a result names the records.
-func disclose(c *app.Call, list []api.JobLeft) {
-	for _, left := range list {
-		if id, err := crm.ParseRecordID(left.ID); err == nil {
+// auditDisclosedRecords records in the audit log that the response names these records.
+func auditDisclosedRecords(c *app.Call, list []api.SkippedRecord) {
+	for _, skipped := range list {
+		if id, err := crm.ParseRecordID(skipped.ID); err == nil {
 			c.Disclose(id)
 		}
 	}
@@ -114,12 +114,12 @@ func (s Service) Remove(ctx context.Context, c *app.Call, in ID) (app.None, erro
 	return app.None{}, s.Jobs.Remove(in.Job)
 }
 
-// Survey reads the file of an import and maps its columns to fields.
-func (s Service) Survey(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (api.FileProfile, error) {
+// Analyze reads the file of an import and maps its columns to fields.
+func (s Service) Analyze(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (api.FileProfile, error) {
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return api.FileProfile{}, err
 	}
-	plan, err := s.Jobs.Survey(ctx, in.Job, in.Body.ImportSpec)
+	plan, err := s.Jobs.Analyze(ctx, in.Job, in.Body.ImportSpec)
 	if err != nil {
 		return api.FileProfile{}, err
 	}
@@ -128,16 +128,16 @@ func (s Service) Survey(ctx context.Context, c *app.Call, in Input[api.ImportReq
 
 // Limits on the rows of a file that one call returns.
 const (
-	previewRows = 20
-	invalidRows = 500
+	previewRows    = 20
+	maxInvalidRows = 500
 )
 
-// Preview returns what the first rows of an import would do.
+// Preview returns the expected outcome of the first rows of an import.
 func (s Service) Preview(ctx context.Context, c *app.Call, in Input[api.ImportRequest]) (out api.ImportPreview, err error) {
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return out, err
 	}
-	out.Found, out.Items, err = s.Jobs.Preview(ctx, in.Job, in.Body.ImportSpec, previewRows)
+	out.Profile, out.Items, err = s.Jobs.Preview(ctx, in.Job, in.Body.ImportSpec, previewRows)
 	return out, err
 }
 
@@ -153,7 +153,7 @@ func (s Service) InvalidRows(ctx context.Context, c *app.Call, in InvalidRowsInp
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return out, err
 	}
-	out.Header, out.Items, err = s.Jobs.Wrong(in.Job, max(in.From-1, 0), cmp.Or(in.Limit, invalidRows))
+	out.Header, out.Items, err = s.Jobs.InvalidRows(in.Job, max(in.From-1, 0), cmp.Or(in.Limit, maxInvalidRows))
 	return out, err
 }
 
@@ -180,9 +180,9 @@ func (s Service) PreviewMass(ctx context.Context, c *app.Call, in api.MassUpdate
 		if err != nil {
 			return api.MassPreview{}, err
 		}
-		c.Cost(len(plan.Targets))
+		c.AddCost(len(plan.Targets))
 		preview, err := plan.Preview(rd)
-		disclose(c, preview.Left)
+		auditDisclosedRecords(c, preview.Skipped)
 		return preview, err
 	})
 }
@@ -191,7 +191,7 @@ func (s Service) PreviewMass(ctx context.Context, c *app.Call, in api.MassUpdate
 func (s Service) StartMass(ctx context.Context, c *app.Call, in api.MassUpdate) (api.Job, error) {
 	job, err := s.Jobs.StartMass(ctx, c.Caller, in)
 	if err == nil {
-		c.Cost(job.Mass.Matched)
+		c.AddCost(job.Mass.Matched)
 	}
 	return job, err
 }
@@ -225,7 +225,7 @@ func (s Service) FailedRows(ctx context.Context, c *app.Call, in ID, w io.Writer
 	if err := s.authorize(ctx, c, in); err != nil {
 		return err
 	}
-	f, err := s.Jobs.Rejected(in.Job, c.Disclose)
+	f, err := s.Jobs.FailedRows(in.Job, c.Disclose)
 	if err != nil {
 		return err
 	}

@@ -12,51 +12,52 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// The entities that record a mass update.
+// The names of the entities in which a mass update and its parts are stored.
 const (
-	headEntity = "mass_update"
-	partEntity = "mass_update_part"
+	massUpdateEntity = "mass_update"
+	partEntity       = "mass_update_part"
 )
 
 // An editor builds the ops of one batch.
 type editor interface {
-	// ops returns the ops on a target. If it returns none, it has set the target's status.
+	// ops returns the ops that change a target's record. If there are none, it sets the target's final status
+	// instead.
 	ops(rd *store.Reader, t *Target) ([]crm.Op, error)
-	// partOps returns the ops on parts that go into one edit with the ops of the targets. last says
-	// that no target of the batch comes after them.
+	// partOps returns the ops that create or update a mass_update_part record in the same edit as the targets'
+	// ops. last is true if these are the batch's final targets.
 	partOps(targets []*Target, last bool, newID func() crm.RecordID) []crm.Op
 }
 
-func (p *Plan) editor(rd *store.Reader, batch []*Target) (editor, error) {
+func (p *Plan) newEditor(rd *store.Reader, batch []*Target) (editor, error) {
 	parts, err := app.EntityOf(rd.Schema(), partEntity)
 	if err != nil {
 		return nil, err
 	}
 	if p.Request.Verb == api.MassUndo {
-		u := reverter{parts: parts}
+		u := reverter{partDef: parts}
 		if u.entity, err = app.EntityOf(rd.Schema(), p.Request.Entity); err != nil {
 			return nil, err
 		}
 		if u.part, err = rd.Record(parts.ID, batch[0].Part); u.part != nil {
-			u.seen = rd.Token(u.part)
+			u.partVersion = rd.Version(u.part)
 		}
 		return u, err
 	}
-	u := updater{id: p.ID, parts: parts}
-	if u.change, err = parse(rd.Schema(), p.Request); err != nil {
+	u := updater{id: p.ID, partDef: parts}
+	if u.change, err = parseChange(rd.Schema(), p.Request); err != nil {
 		return nil, err
 	}
-	head, err := rd.Record(catalog.MassUpdate, p.ID)
-	u.undone = head != nil && value(rd, head, "status").Str() == "undone"
+	massUpdate, err := rd.Record(catalog.MassUpdate, p.ID)
+	u.undone = massUpdate != nil && fieldValue(rd, massUpdate, "status").Str() == "undone"
 	return u, err
 }
 
 // An updater patches, deletes or restores records.
 type updater struct {
 	change
-	id     crm.RecordID
-	parts  *crm.Entity
-	undone bool // the mass update was undone before it finished
+	id      crm.RecordID
+	partDef *crm.Entity
+	undone  bool // the mass update was undone before it finished
 }
 
 func (u updater) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
@@ -74,7 +75,7 @@ func (u updater) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 	}
 	ops := slices.Clone(u.change.ops)
 	for i := range ops {
-		ops[i].Record, ops[i].Seen = t.Record, t.Seen
+		ops[i].Record, ops[i].BaseVersion = t.Record, t.Seen
 	}
 	return ops, nil
 }
@@ -87,18 +88,18 @@ func (u updater) partOps(targets []*Target, _ bool, newID func() crm.RecordID) [
 	for _, t := range targets {
 		words = append(words, t.Record.String())
 	}
-	return []crm.Op{{Kind: crm.OpCreate, Entity: u.parts.ID, Record: newID(),
-		Cells: cells(u.parts, map[string]crm.Value{headEntity: crm.LinkValue(u.id), "records": crm.TextValue(strings.Join(words, " "))})}}
+	return []crm.Op{{Kind: crm.OpCreate, Entity: u.partDef.ID, Record: newID(),
+		Cells: toInputs(u.partDef, map[string]crm.Value{massUpdateEntity: crm.LinkValue(u.id), "records": crm.TextValue(strings.Join(words, " "))})}}
 }
 
 // A reverter undoes the edit that created one part.
 type reverter struct {
-	entity, parts *crm.Entity
-	part          *crm.Record // nil: the masters rejected that edit
-	seen          crm.Token   // of part
+	entity, partDef *crm.Entity
+	part            *crm.Record // nil if the masters rejected the edit that created it
+	partVersion     crm.Version // version of part
 }
 
-func (u reverter) undone() bool { return u.part.Value(u.parts.Field("undone").ID).Bool() }
+func (u reverter) undone() bool { return u.part.Value(u.partDef.Field("undone").ID).Bool() }
 
 func (u reverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 	if t.Problems = nil; u.part == nil {
@@ -113,7 +114,7 @@ func (u reverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 		t.fail(notFound(t.Record))
 		return nil, nil
 	}
-	past, err := rd.Past(rec)
+	history, err := rd.History(rec)
 	if err != nil {
 		return nil, err
 	}
@@ -122,16 +123,16 @@ func (u reverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 		return nil, err
 	}
 	edit := u.part.Cell(crm.FieldCreatedAt).Stamp
-	ops, left := rec.Undo(u.entity, past, merge, edit.Node, edit.Seq)
-	for _, l := range left {
-		problem := Problem{Code: crm.CodeConflict, Message: cmp.Or(l.Why, "changed since by "+l.By.Actor)}
-		if f := u.entity.FieldByID(l.Field); f != nil {
+	ops, skipped := rec.Undo(u.entity, history, merge, edit.Node, edit.Seq)
+	for _, skip := range skipped {
+		problem := Problem{Code: crm.CodeConflict, Message: cmp.Or(skip.Reason, "changed since by "+skip.BlockedBy.Actor)}
+		if f := u.entity.FieldByID(skip.Field); f != nil {
 			problem.Field = f.Name
 		}
 		t.Problems = append(t.Problems, problem)
 	}
 	switch {
-	case u.undone() && t.Status == Queued: // by a run that crashed; a counter must not count back twice
+	case u.undone() && t.Status == Queued: // an earlier run reverted this part and then crashed; do not revert a counter twice
 		t.Status = Changed
 		return nil, nil
 	case len(ops) == 0:
@@ -139,7 +140,7 @@ func (u reverter) ops(rd *store.Reader, t *Target) ([]crm.Op, error) {
 		return nil, nil
 	}
 	for i := range ops {
-		ops[i].Seen = rd.Token(rec)
+		ops[i].BaseVersion = rd.Version(rec)
 	}
 	return ops, nil
 }
@@ -148,10 +149,11 @@ func (u reverter) partOps(_ []*Target, last bool, _ func() crm.RecordID) []crm.O
 	if !last || u.part == nil || u.undone() {
 		return nil
 	}
-	return []crm.Op{{Kind: crm.OpPatch, Entity: u.parts.ID, Record: u.part.ID, Seen: u.seen, Cells: cells(u.parts, map[string]crm.Value{"undone": crm.BoolValue(true)})}}
+	return []crm.Op{{Kind: crm.OpPatch, Entity: u.partDef.ID, Record: u.part.ID, BaseVersion: u.partVersion, Cells: toInputs(u.partDef, map[string]crm.Value{"undone": crm.BoolValue(true)})}}
 }
 
-// selectUndo selects the records of the parts that are not undone yet.
+// selectUndo returns the plan that undoes a mass update. Its targets are the records of the parts that are
+// not undone yet.
 func selectUndo(rd *store.Reader, req api.MassUpdate) (*Plan, error) {
 	if req.Name+req.Entity+req.Filter != "" || len(req.Records)+len(req.Set)+len(req.Add)+len(req.Remove) > 0 {
 		return nil, app.Invalid("verb", "an undo takes only the id of a mass update")
@@ -160,13 +162,13 @@ func selectUndo(rd *store.Reader, req api.MassUpdate) (*Plan, error) {
 	if err != nil {
 		return nil, app.Invalid("id", "%s", err.Error())
 	}
-	_, head, err := app.LiveRecord(rd, headEntity, id)
+	_, massUpdate, err := app.LiveRecord(rd, massUpdateEntity, id)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{ID: id, Request: api.MassUpdate{Verb: api.MassUndo, Entity: value(rd, head, "entity").Str()}}
+	p := &Plan{ID: id, Request: api.MassUpdate{Verb: api.MassUndo, Entity: fieldValue(rd, massUpdate, "entity").Str()}}
 	return p, eachPart(rd, id, func(part *crm.Record, records []crm.RecordID) error {
-		if !value(rd, part, "undone").Bool() {
+		if !fieldValue(rd, part, "undone").Bool() {
 			for _, id := range records {
 				p.Targets = append(p.Targets, &Target{Record: id, Part: part.ID})
 			}
@@ -176,17 +178,17 @@ func selectUndo(rd *store.Reader, req api.MassUpdate) (*Plan, error) {
 }
 
 // eachPart calls fn with each part of a mass update and the records that it lists.
-func eachPart(rd *store.Reader, head crm.RecordID, fn func(part *crm.Record, records []crm.RecordID) error) error {
+func eachPart(rd *store.Reader, massUpdate crm.RecordID, fn func(part *crm.Record, records []crm.RecordID) error) error {
 	e, err := app.EntityOf(rd.Schema(), partEntity)
 	if err != nil {
 		return err
 	}
-	for part, err := range rd.Children(crm.Child{Entity: e, Field: e.Field(headEntity)}, head) {
+	for part, err := range rd.Children(crm.Child{Entity: e, Field: e.Field(massUpdateEntity)}, massUpdate) {
 		if err != nil {
 			return err
 		}
 		var records []crm.RecordID
-		_, ids, _ := strings.Cut(value(rd, part, "records").Str(), " ") // the entity comes first
+		_, ids, _ := strings.Cut(fieldValue(rd, part, "records").Str(), " ") // the first word is the entity name
 		for word := range strings.FieldsSeq(ids) {
 			id, err := crm.ParseRecordID(word)
 			if err != nil {
@@ -201,16 +203,16 @@ func eachPart(rd *store.Reader, head crm.RecordID, fn func(part *crm.Record, rec
 	return nil
 }
 
-// value returns a field of a record that rd has returned, null if rd does not show the field.
-func value(rd *store.Reader, rec *crm.Record, field string) crm.Value {
+// fieldValue returns a field of a record read from rd, or null if the field is not visible to rd.
+func fieldValue(rd *store.Reader, rec *crm.Record, field string) crm.Value {
 	if f := rd.Schema().EntityByID(rec.Entity).Field(field); f != nil {
 		return rec.Value(f.ID)
 	}
 	return crm.Value{}
 }
 
-// cells returns the values that are not null, by field id.
-func cells(e *crm.Entity, values map[string]crm.Value) (out []crm.Input) {
+// toInputs converts the non-null values, keyed by field name, to the inputs of an op.
+func toInputs(e *crm.Entity, values map[string]crm.Value) (out []crm.Input) {
 	for _, f := range e.Fields {
 		if v := values[f.Name]; !v.IsNull() {
 			out = append(out, crm.Input{Field: f.ID, Value: v})

@@ -16,33 +16,33 @@ import (
 
 // A Plan is a mass update and its progress. It can be encoded with encoding/gob.
 type Plan struct {
-	ID      crm.RecordID   // of the mass_update record
-	Request api.MassUpdate // without Records; Entity is set for an undo too
+	ID      crm.RecordID   // ID of the mass_update record
+	Request api.MassUpdate // the request, with Records cleared; Entity is set even for an undo
 	Targets []*Target
 }
 
 // A Target is one record of a Plan.
 type Target struct {
 	Record   crm.RecordID
-	Seen     crm.Token    // its version when it was selected, so that later edits conflict instead of being overwritten
-	Part     crm.RecordID // of an undo: the part that lists the record
+	Seen     crm.Version  // its version when it was selected, so that later edits conflict instead of being overwritten
+	Part     crm.RecordID // for an undo: the part that lists the record
 	Status   Status
-	Node     crm.NodeID // with Seq, the edit that changed it
+	Node     crm.NodeID // Node and Seq identify the edit that changed the record
 	Seq      crm.Seq
-	Problems []Problem // why it failed, or the values that an undo left
+	Problems []Problem // why it failed, or the values that an undo skipped
 }
 
 // A Status says what has happened to a Target.
 type Status uint8
 
-// The statuses.
+// The statuses of a Target.
 const (
 	Queued    Status = iota
-	Requeued         // the masters rejected the edit of its batch
+	Requeued         // queued again because the masters rejected the edit of its batch
 	Pending          // changed at this node; the masters have not decided yet
 	Changed          //
 	Unchanged        // an undo found nothing to revert
-	Skipped          // it no longer matches
+	Skipped          // not changed, for example because it no longer matches the filter
 	Failed           //
 )
 
@@ -55,8 +55,8 @@ type Problem struct {
 	Message string
 }
 
-// Count returns the counts of the targets, and how many values an undo has left.
-func Count(targets []*Target) (n api.Counts, kept int) {
+// Count returns the number of targets in each status, and the number of values that an undo skipped.
+func Count(targets []*Target) (n api.JobCounts, skippedValues int) {
 	for _, t := range targets {
 		switch t.Status {
 		case Pending:
@@ -72,14 +72,14 @@ func Count(targets []*Target) (n api.Counts, kept int) {
 			n.Failed++
 			continue
 		}
-		kept += len(t.Problems)
+		skippedValues += len(t.Problems)
 	}
-	return n, kept
+	return n, skippedValues
 }
 
-// Select validates a request against what rd shows, and selects its records. id is the id for a new
-// mass_update record. The error is a *crm.Error for an unknown entity or field, a value that does
-// not fit its field, or a filter that does not parse.
+// Select validates a request against the data visible to rd, and selects its records. id is the id for a
+// new mass_update record. The error is a *crm.Error for an unknown entity or field, a value that does not
+// fit its field, or a filter that does not parse.
 func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID) (*Plan, error) {
 	if req.Verb == api.MassUndo {
 		return selectUndo(rd, req)
@@ -87,13 +87,13 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID) (*Plan, error
 	if req.ID != "" {
 		return nil, app.Invalid("id", "only an undo names a mass update")
 	}
-	c, err := parse(rd.Schema(), req)
+	c, err := parseChange(rd.Schema(), req)
 	if err != nil {
 		return nil, err
 	}
-	if head := rd.Schema().Entity(headEntity); head != nil { // which stores these texts
+	if massUpdateDef := rd.Schema().Entity(massUpdateEntity); massUpdateDef != nil { // the mass_update record stores these strings
 		for _, text := range [][2]string{{"name", req.Name}, {"filter", req.Filter}} {
-			if f := head.Field(text[0]); f != nil {
+			if f := massUpdateDef.Field(text[0]); f != nil {
 				if _, err := f.ParseText(text[1]); err != nil {
 					return nil, err
 				}
@@ -107,7 +107,7 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID) (*Plan, error
 		err = app.Invalid("records", "pass either records or a filter")
 	case req.Records != nil:
 		err = p.addRecords(rd, c.entity, req.Records)
-	case c.restores:
+	case c.isRestore:
 		err = p.addDeleted(rd, c)
 	default:
 		err = p.addMatching(rd, c)
@@ -116,7 +116,7 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID) (*Plan, error
 }
 
 func (p *Plan) add(rd *store.Reader, rec *crm.Record) {
-	p.Targets = append(p.Targets, &Target{Record: rec.ID, Seen: rd.Token(rec)})
+	p.Targets = append(p.Targets, &Target{Record: rec.ID, Seen: rd.Version(rec)})
 }
 
 func (p *Plan) addRecords(rd *store.Reader, e *crm.Entity, records []api.MassRecord) error {
@@ -133,11 +133,11 @@ func (p *Plan) addRecords(rd *store.Reader, e *crm.Entity, records []api.MassRec
 			return err
 		case rec == nil:
 			t.fail(notFound(id))
-		case r.Seen == "":
-			t.Seen = rd.Token(rec)
+		case r.ETag == "":
+			t.Seen = rd.Version(rec)
 		default:
-			if t.Seen, err = crm.ParseToken(r.Seen); err != nil {
-				return app.InParam("records", err)
+			if t.Seen, err = crm.ParseVersion(r.ETag); err != nil {
+				return app.WithParam("records", err)
 			}
 		}
 		if !added[id] {
@@ -184,13 +184,13 @@ func (p *Plan) addDeleted(rd *store.Reader, c change) error {
 
 // A change is a request that was parsed against a schema.
 type change struct {
-	entity   *crm.Entity
-	where    *query.Expr
-	ops      []crm.Op // for each record; Record and Seen are not set
-	restores bool
+	entity    *crm.Entity
+	where     *query.Expr
+	ops       []crm.Op // the ops to apply to each record; Record and BaseVersion are not set
+	isRestore bool
 }
 
-func parse(schema *crm.Schema, req api.MassUpdate) (c change, err error) {
+func parseChange(schema *crm.Schema, req api.MassUpdate) (c change, err error) {
 	kind, ok := map[api.MassVerb]crm.OpKind{api.MassPatch: crm.OpPatch, api.MassDelete: crm.OpDelete, api.MassRestore: crm.OpRestore}[req.Verb]
 	if !ok {
 		return c, app.Invalid("verb", "unknown verb %q; use patch, delete, restore or undo", app.Truncate(string(req.Verb)))
@@ -198,9 +198,9 @@ func parse(schema *crm.Schema, req api.MassUpdate) (c change, err error) {
 	if c.entity, err = app.EntityOf(schema, req.Entity); err != nil {
 		return c, err
 	}
-	// Parse refuses conditions on encrypted fields. The filter is stored as plain text.
+	// The filter is stored as plaintext. That is safe because Parse rejects conditions on encrypted fields.
 	if c.where, err = query.Parse(schema, c.entity, req.Filter); err != nil {
-		return c, app.InParam("filter", err)
+		return c, app.WithParam("filter", err)
 	}
 	switch fields := len(req.Set) + len(req.Add) + len(req.Remove); {
 	case kind == crm.OpPatch && fields == 0:
@@ -210,7 +210,7 @@ func parse(schema *crm.Schema, req api.MassUpdate) (c change, err error) {
 	case fields > 0:
 		err = app.Invalid("set", "a %s changes no fields; omit set, add and remove", req.Verb)
 	default:
-		c.ops, c.restores = []crm.Op{{Kind: kind, Entity: c.entity.ID}}, kind == crm.OpRestore
+		c.ops, c.isRestore = []crm.Op{{Kind: kind, Entity: c.entity.ID}}, kind == crm.OpRestore
 	}
 	return c, err
 }
@@ -222,13 +222,13 @@ func patchOps(e *crm.Entity, req api.MassUpdate) (ops []crm.Op, err error) {
 	}{{crm.OpSetAdd, req.Add}, {crm.OpSetRemove, req.Remove}} {
 		for _, name := range slices.Sorted(maps.Keys(delta.sets)) {
 			if f := e.Field(name); f != nil && (f.Kind != crm.Choices || len(delta.sets[name]) == 0) {
-				return nil, app.Invalid(name, "add and remove need a set field, such as tags, and at least one element")
+				return nil, app.Invalid(name, "add and remove need a multi-value field, such as tags, and at least one element")
 			}
 			raw, err := json.Marshal(delta.sets[name])
 			if err != nil {
 				return nil, err
 			}
-			cell, err := input(e, name, raw)
+			cell, err := parseInput(e, name, raw)
 			if err != nil {
 				return nil, err
 			}
@@ -237,7 +237,7 @@ func patchOps(e *crm.Entity, req api.MassUpdate) (ops []crm.Op, err error) {
 	}
 	var cells []crm.Input
 	for _, name := range slices.Sorted(maps.Keys(req.Set)) {
-		cell, err := input(e, name, req.Set[name])
+		cell, err := parseInput(e, name, req.Set[name])
 		if err != nil {
 			return nil, err
 		}
@@ -250,13 +250,13 @@ func patchOps(e *crm.Entity, req api.MassUpdate) (ops []crm.Op, err error) {
 	return ops, nil
 }
 
-func input(e *crm.Entity, name string, raw json.RawMessage) (crm.Input, error) {
+func parseInput(e *crm.Entity, name string, raw json.RawMessage) (crm.Input, error) {
 	f, err := app.WritableField(e, name)
 	if err != nil {
 		return crm.Input{}, err
 	}
 	v, err := f.ParseJSON(raw)
-	if err == nil && f.Kind == crm.Sealed && !v.IsNull() { // the request is stored as plain text
+	if err == nil && f.Kind == crm.Encrypted && !v.IsNull() { // the request is stored as plain text
 		err = app.Invalid(name, "the field is encrypted; edit the records one at a time")
 	}
 	return crm.Input{Field: f.ID, Value: v}, err
@@ -265,52 +265,52 @@ func input(e *crm.Entity, name string, raw json.RawMessage) (crm.Input, error) {
 // matches reports whether the change applies to a record as it is now.
 func (c change) matches(rd *store.Reader, rec *crm.Record) (bool, error) {
 	switch {
-	case rec.Deleted != c.restores || rec.Merged() || rec.Erased():
+	case rec.Deleted != c.isRestore || rec.Merged() || rec.Erased():
 		return false, nil
-	case c.restores:
-		if along, err := app.DeletedWithParent(rd, c.entity, rec); along || err != nil {
+	case c.isRestore:
+		if withParent, err := app.DeletedWithParent(rd, c.entity, rec); withParent || err != nil {
 			return false, err
 		}
 	}
 	return app.Matches(rd, c.where, rec)
 }
 
-// ChangesPrivileges reports whether the plan changes who may do what, so that it requires step-up
-// authentication.
+// ChangesPrivileges reports whether the plan changes permissions, and so requires step-up authentication.
 func (p *Plan) ChangesPrivileges(rd *store.Reader) (found bool, err error) {
 	scratch := &Plan{ID: p.ID, Request: p.Request}
 	for _, t := range p.Targets {
 		scratch.Targets = append(scratch.Targets, new(*t))
 	}
 	err = scratch.dryRun(rd, func(_ *Target, ops []crm.Op) bool {
-		found = access.Empowers(rd.Schema(), ops)
-		return !found && (ops == nil || p.Request.Verb == api.MassUndo) // other verbs do the same to every record
+		found = access.ChangesPrivileges(rd.Schema(), ops)
+		return !found && (ops == nil || p.Request.Verb == api.MassUndo) // except in an undo, all records get the same ops, so checking one is enough
 	})
 	return found, err
 }
 
-// Secrets returns the secrets that the plan puts into text fields. Every record gets the same values,
-// so they are listed for the first record only.
+// Secrets returns the secrets that app.FindSecrets detects in the text values that the plan sets. Every
+// record gets the same values, so they are listed for the first record only.
 func (p *Plan) Secrets(schema *crm.Schema) ([]app.Secret, error) {
 	if p.Request.Verb != api.MassPatch || len(p.Targets) == 0 {
 		return nil, nil
 	}
-	c, err := parse(schema, p.Request)
+	c, err := parseChange(schema, p.Request)
 	for i := range c.ops {
 		c.ops[i].Record = p.Targets[0].Record
 	}
 	return app.FindSecrets(schema, c.ops), err
 }
 
-// Bounds of what is reported about single records.
+// Limits on the records that are reported individually.
 const (
 	maxExamples = 5
 	maxProblems = 100
 )
 
-// Preview says what Run would do. The plan must not be run afterwards.
+// Preview reports what Run would do. It changes the statuses of the targets, so the plan must not be run
+// afterwards.
 func (p *Plan) Preview(rd *app.Reader) (api.MassPreview, error) {
-	out := api.MassPreview{Examples: []api.Hit{}}
+	out := api.MassPreview{Examples: []api.SearchHit{}}
 	e, err := app.EntityOf(rd.Schema(), p.Request.Entity)
 	if err != nil {
 		return out, err
@@ -332,18 +332,18 @@ func (p *Plan) Preview(rd *app.Reader) (api.MassPreview, error) {
 		if err != nil {
 			return out, err
 		}
-		out.Examples = append(out.Examples, rd.Hit(e, rec))
+		out.Examples = append(out.Examples, rd.SearchHit(e, rec))
 	}
-	_, out.Kept = Count(p.Targets)
-	out.Left, err = p.Problems(rd.Reader)
+	_, out.SkippedValues = Count(p.Targets)
+	out.Skipped, err = p.Problems(rd.Reader)
 	return out, err
 }
 
-// dryRun calls fn with each queued target and its ops, nil if it has none, until fn returns false.
-// It sets the status of targets that have none.
+// dryRun calls fn with each queued target and its ops until fn returns false. For a target that needs no
+// ops, it sets the status and passes nil.
 func (p *Plan) dryRun(rd *store.Reader, fn func(*Target, []crm.Op) bool) error {
 	for _, batch := range p.batches() {
-		ed, err := p.editor(rd, batch)
+		ed, err := p.newEditor(rd, batch)
 		if err != nil {
 			return err
 		}
@@ -357,23 +357,23 @@ func (p *Plan) dryRun(rd *store.Reader, fn func(*Target, []crm.Op) bool) error {
 	return nil
 }
 
-// Problems returns the first 100 problems, with the titles of their records as rd shows them.
-func (p *Plan) Problems(rd *store.Reader) ([]api.JobLeft, error) {
+// Problems returns the first maxProblems problems, with the record titles that are visible to rd.
+func (p *Plan) Problems(rd *store.Reader) ([]api.SkippedRecord, error) {
 	e := rd.Schema().Entity(p.Request.Entity)
-	out := []api.JobLeft{}
+	out := []api.SkippedRecord{}
 	for _, t := range p.Targets {
 		for _, problem := range t.Problems {
-			left := api.JobLeft{ID: t.Record.String(), Entity: p.Request.Entity, Field: problem.Field, Code: problem.Code, Why: problem.Message}
+			skipped := api.SkippedRecord{ID: t.Record.String(), Entity: p.Request.Entity, Field: problem.Field, Code: problem.Code, Reason: problem.Message}
 			if e != nil {
 				rec, err := rd.Record(e.ID, t.Record)
 				if err != nil {
 					return nil, err
 				}
 				if rec != nil {
-					left.Title = e.TitleOf(rec)
+					skipped.Title = e.TitleOf(rec)
 				}
 			}
-			if out = append(out, left); len(out) == maxProblems {
+			if out = append(out, skipped); len(out) == maxProblems {
 				return out, nil
 			}
 		}

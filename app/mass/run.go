@@ -16,19 +16,20 @@ import (
 )
 
 const (
-	batchSize = 100 // records in one edit
-	inFlight  = 8   // batches that wait for the masters at once
+	batchSize   = 100 // maximum number of records in one edit
+	maxInFlight = 8   // maximum number of batches that await the masters' decision at the same time
 )
 
 // A Run holds the dependencies of [Plan.Run].
 type Run struct {
 	Node importer.Node // reads and writes as the user
-	// Unscoped reads parts and review items, which decide the counts whether or not the user may see them.
+	// Unscoped reads without the user's permissions. The counts depend on parts and review items that the user
+	// may not be allowed to see.
 	Unscoped importer.Node
 	NewID    func() crm.RecordID
 	// Progress is called with the counts of the targets that are already done, and then with those of
 	// each batch. Calls may be concurrent.
-	Progress func(api.Counts)
+	Progress func(api.JobCounts)
 }
 
 type runner struct {
@@ -36,10 +37,11 @@ type runner struct {
 	run Run
 }
 
-// Run changes the queued targets. A record that is refused fails alone. While the node is connected,
-// Run waits for the masters to decide each edit. It returns importer.ErrOffline if targets remain
-// pending: call it again once the masters have decided them, and it retries the batches that they
-// rejected. After any other error, or a crash, calling it again continues and repeats no change.
+// Run changes the queued targets. If one record is refused, the others are still changed. While the node
+// is connected, Run waits for the masters to decide each edit. It returns importer.ErrOffline if targets
+// remain pending: call it again once the masters have decided them, and it retries the batches that they
+// rejected. After any other error, or a crash, calling it again resumes the run without repeating any
+// change.
 func (p *Plan) Run(ctx context.Context, run Run) error {
 	r := runner{p, run}
 	undo := p.Request.Verb == api.MassUndo
@@ -47,7 +49,7 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 		return nil
 	}
 	if !undo {
-		if err := r.recoverParts(ctx); err != nil {
+		if err := r.recoverStatusFromParts(ctx); err != nil {
 			return err
 		}
 	}
@@ -57,30 +59,30 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 	counts, _ := Count(p.Targets)
 	run.Progress(counts)
 	if !undo {
-		if err := r.writeHead(ctx, nil); err != nil {
+		if err := r.writeMassUpdateRecord(ctx, nil); err != nil {
 			return err
 		}
 	}
-	g, sending := errgroup.WithContext(ctx)
-	g.SetLimit(inFlight)
+	g, groupCtx := errgroup.WithContext(ctx)
+	g.SetLimit(maxInFlight)
 	for _, batch := range p.batches() {
-		g.Go(func() error { return r.send(sending, batch) })
+		g.Go(func() error { return r.processBatch(groupCtx, batch) })
 	}
 	if err := g.Wait(); err != nil {
 		return err
 	}
 	counts, _ = Count(p.Targets)
-	end := map[string]crm.Value{"status": crm.ChoiceValue("undone")}
+	finalValues := map[string]crm.Value{"status": crm.ChoiceValue("undone")}
 	if !undo {
-		end = map[string]crm.Value{"status": crm.ChoiceValue("done"), "changed": crm.IntegerValue(int64(counts.Updated)), "refused": crm.IntegerValue(int64(counts.Failed))}
+		finalValues = map[string]crm.Value{"status": crm.ChoiceValue("done"), "changed": crm.IntegerValue(int64(counts.Updated)), "refused": crm.IntegerValue(int64(counts.Failed))}
 	}
-	if err := r.writeHead(ctx, end); err != nil || counts.Pending == 0 {
+	if err := r.writeMassUpdateRecord(ctx, finalValues); err != nil || counts.Pending == 0 {
 		return err
 	}
 	return importer.ErrOffline
 }
 
-// batches groups the queued targets. A batch of an undo is one part.
+// batches groups the queued targets. In an undo, each batch holds the records of one part.
 func (p *Plan) batches() (out [][]*Target) {
 	for _, t := range p.Targets {
 		switch last := len(out) - 1; {
@@ -94,14 +96,15 @@ func (p *Plan) batches() (out [][]*Target) {
 	return out
 }
 
-func read(ctx context.Context, n importer.Node, fn func(*store.Reader) error) error {
-	_, err := n.Read(ctx, crm.Demand{Level: crm.Local}, fn)
+func readLocal(ctx context.Context, n importer.Node, fn func(*store.Reader) error) error {
+	_, err := n.Read(ctx, crm.Consistency{Level: crm.Local}, fn)
 	return err
 }
 
-// recoverParts finds the queued targets that were changed after the plan was last saved.
-func (r runner) recoverParts(ctx context.Context) error {
-	return read(ctx, r.run.Unscoped, func(rd *store.Reader) error {
+// recoverStatusFromParts reads the mass_update_part records to update the status of the targets that were
+// changed after the plan was last saved.
+func (r runner) recoverStatusFromParts(ctx context.Context) error {
+	return readLocal(ctx, r.run.Unscoped, func(rd *store.Reader) error {
 		edits := map[crm.RecordID]*crm.Stamp{}
 		err := eachPart(rd, r.ID, func(part *crm.Record, records []crm.RecordID) error {
 			edit := part.Cell(crm.FieldCreatedAt).Stamp
@@ -113,7 +116,7 @@ func (r runner) recoverParts(ctx context.Context) error {
 		for _, t := range r.Targets {
 			if edit := edits[t.Record]; err == nil && edit != nil && t.Status.queued() {
 				if t.Status, t.Node, t.Seq = Pending, edit.Node, edit.Seq; edit.Rev != crm.Pending {
-					err = r.verify(rd, t)
+					err = r.setStatusAfterApply(rd, t)
 				}
 			}
 		}
@@ -121,7 +124,8 @@ func (r runner) recoverParts(ctx context.Context) error {
 	})
 }
 
-// confirmPending applies the outcomes of earlier runs, as far as they are known.
+// confirmPending updates the targets that earlier runs left pending, if the masters have decided their
+// edits since.
 func (r runner) confirmPending(ctx context.Context) error {
 	edits := map[crm.Seq][]*Target{}
 	for _, t := range r.Targets {
@@ -130,12 +134,12 @@ func (r runner) confirmPending(ctx context.Context) error {
 		}
 	}
 	for _, seq := range slices.Sorted(maps.Keys(edits)) {
-		o, err := importer.Outcome(ctx, r.run.Node, seq)
+		o, err := importer.AwaitOutcome(ctx, r.run.Node, seq)
 		if errors.Is(err, importer.ErrOffline) {
-			return nil // edits are decided in order
+			return nil // edits are decided in order, so the later ones have no outcome either
 		}
 		if err == nil {
-			err = r.apply(ctx, edits[seq], o)
+			err = r.applyOutcome(ctx, edits[seq], o)
 		}
 		if err != nil {
 			return err
@@ -144,12 +148,12 @@ func (r runner) confirmPending(ctx context.Context) error {
 	return nil
 }
 
-// apply sets the status of pending targets from the outcome of their edit.
-func (r runner) apply(ctx context.Context, targets []*Target, o crm.Outcome) error {
-	if o.Stands() && o.Kind != crm.Accepted {
-		return read(ctx, r.run.Unscoped, func(rd *store.Reader) error {
+// applyOutcome sets the status of pending targets from the outcome of their edit.
+func (r runner) applyOutcome(ctx context.Context, targets []*Target, o crm.Outcome) error {
+	if o.Applied() && o.Kind != crm.Accepted {
+		return readLocal(ctx, r.run.Unscoped, func(rd *store.Reader) error {
 			for _, t := range targets {
-				if err := r.verify(rd, t); err != nil {
+				if err := r.setStatusAfterApply(rd, t); err != nil {
 					return err
 				}
 			}
@@ -157,40 +161,41 @@ func (r runner) apply(ctx context.Context, targets []*Target, o crm.Outcome) err
 		})
 	}
 	for _, t := range targets {
-		if t.Status = Changed; !o.Stands() {
+		if t.Status = Changed; !o.Applied() {
 			t.Status, t.Problems = Requeued, nil
 		}
 	}
 	return nil
 }
 
-// verify sets the status of a target whose edit was applied, though perhaps not to every record. The
-// target has failed if its change awaits review, or lost entirely to a concurrent edit.
-func (r runner) verify(rd *store.Reader, t *Target) error {
+// setStatusAfterApply sets the status of a target whose edit the masters applied, though perhaps not to
+// every record. The status is Failed if the change to this record awaits review or lost entirely to a
+// concurrent edit, and Changed otherwise.
+func (r runner) setStatusAfterApply(rd *store.Reader, t *Target) error {
 	e, err := app.EntityOf(rd.Schema(), r.Request.Entity)
 	if err != nil {
 		return err
 	}
-	reviews := rd.Schema().EntityByID(crm.EntityAttention)
-	for item, err := range rd.Having(reviews, reviews.FieldByID(crm.AttentionRecord), crm.TextValue(t.Record.String())) {
+	reviews := rd.Schema().EntityByID(crm.EntityReview)
+	for item, err := range rd.Having(reviews, reviews.FieldByID(crm.ReviewRecord), crm.TextValue(t.Record.String())) {
 		if err != nil {
 			return err
 		}
-		kind, by := item.Value(crm.AttentionKind).Str(), item.Cell(crm.FieldCreatedAt).Stamp
-		if by.Node != t.Node || by.Seq != t.Seq || kind != "parked" && kind != "conflict" {
+		kind, stamp := item.Value(crm.ReviewKind).Str(), item.Cell(crm.FieldCreatedAt).Stamp
+		if stamp.Node != t.Node || stamp.Seq != t.Seq || kind != "parked" && kind != "conflict" {
 			continue
 		}
 		rec, err := rd.Record(e.ID, t.Record)
-		var past []*crm.Record
+		var history []*crm.Record
 		if rec != nil {
-			past, err = rd.Past(rec)
+			history, err = rd.History(rec)
 		}
 		if err != nil {
 			return err
 		}
-		applied := rec != nil && slices.ContainsFunc(crm.History(rec, past), func(s crm.Step) bool { return s.By(t.Node, t.Seq) })
+		applied := rec != nil && slices.ContainsFunc(crm.History(rec, history), func(s crm.Step) bool { return s.IsFromMutation(t.Node, t.Seq) })
 		if !applied || kind == "parked" && !rec.Deleted {
-			t.fail(&crm.Error{Code: crm.Code(item.Value(crm.AttentionCode).Str()), Message: item.Value(crm.AttentionMessage).Str()})
+			t.fail(&crm.Error{Code: crm.Code(item.Value(crm.ReviewCode).Str()), Message: item.Value(crm.ReviewMessage).Str()})
 			return nil
 		}
 	}
@@ -198,19 +203,19 @@ func (r runner) verify(rd *store.Reader, t *Target) error {
 	return nil
 }
 
-// send changes the targets of one batch.
-func (r runner) send(ctx context.Context, batch []*Target) error {
+// processBatch builds and commits the ops of one batch, and reports its progress.
+func (r runner) processBatch(ctx context.Context, batch []*Target) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	var ed editor
 	var targets []*Target
 	ops := map[*Target][]crm.Op{}
-	err := read(ctx, r.run.Node, func(rd *store.Reader) (err error) {
-		if _, _, err = app.LiveRecord(rd, headEntity, r.ID); err != nil { // or every part would be refused
+	err := readLocal(ctx, r.run.Node, func(rd *store.Reader) (err error) {
+		if _, _, err = app.LiveRecord(rd, massUpdateEntity, r.ID); err != nil { // without the mass_update record, every part would be refused
 			return err
 		}
-		if ed, err = r.editor(rd, batch); err != nil {
+		if ed, err = r.newEditor(rd, batch); err != nil {
 			return err
 		}
 		for _, t := range batch {
@@ -224,16 +229,16 @@ func (r runner) send(ctx context.Context, batch []*Target) error {
 		return nil
 	})
 	if err == nil {
-		err = r.bisect(ctx, ed, ops, targets, true)
+		err = r.commitBisect(ctx, ed, ops, targets, true)
 	}
 	counts, _ := Count(batch)
 	r.run.Progress(counts)
 	return err
 }
 
-// bisect commits the targets in one edit. If that is refused it tries each half, so that only the
-// records that are the reason fail. last says that the batch has no targets after these.
-func (r runner) bisect(ctx context.Context, ed editor, ops map[*Target][]crm.Op, targets []*Target, last bool) error {
+// commitBisect commits the targets in one edit. If that is refused it tries each half, so that only the
+// offending records fail. last is true if these are the batch's final targets.
+func (r runner) commitBisect(ctx context.Context, ed editor, ops map[*Target][]crm.Op, targets []*Target, last bool) error {
 	var all []crm.Op
 	for _, t := range targets {
 		all = append(all, ops[t]...)
@@ -243,17 +248,17 @@ func (r runner) bisect(ctx context.Context, ed editor, ops map[*Target][]crm.Op,
 	}
 	err := r.commit(ctx, all, targets)
 	switch code := crm.CodeOf(err); {
-	case len(targets) == 0, !api.RecordError(code) && code != crm.CodeForbidden && code != crm.CodeTerritory:
+	case len(targets) == 0, !api.IsRecordError(code) && code != crm.CodeForbidden && code != crm.CodeTerritory:
 		return err
 	case len(targets) == 1:
 		targets[0].fail(err)
-		return r.bisect(ctx, ed, ops, nil, last)
+		return r.commitBisect(ctx, ed, ops, nil, last)
 	}
 	half := len(targets) / 2
-	if err := r.bisect(ctx, ed, ops, targets[:half], false); err != nil {
+	if err := r.commitBisect(ctx, ed, ops, targets[:half], false); err != nil {
 		return err
 	}
-	return r.bisect(ctx, ed, ops, targets[half:], last)
+	return r.commitBisect(ctx, ed, ops, targets[half:], last)
 }
 
 // commit makes one edit, and sets the status of its targets unless it is refused. While the node is
@@ -263,19 +268,20 @@ func (r runner) commit(ctx context.Context, ops []crm.Op, targets []*Target) err
 		return err
 	}
 	intent := "mass." + string(r.Request.Verb)
-	// An edit that is interrupted may still be applied, and would be missing from the counts.
+	// Do not let ctx cancel the commit: an interrupted edit may still be applied, and would be missing from
+	// the counts.
 	receipt, err := r.run.Node.Commit(context.WithoutCancel(ctx), crm.Request{Intent: intent, Ops: ops})
 	if err != nil {
 		return err
 	}
 	o := receipt.Outcome
 	if o == nil {
-		var decided crm.Outcome
-		if decided, err = importer.Outcome(ctx, r.run.Node, receipt.Seq); err == nil {
-			o = &decided
+		var outcome crm.Outcome
+		if outcome, err = importer.AwaitOutcome(ctx, r.run.Node, receipt.Seq); err == nil {
+			o = &outcome
 		}
 	}
-	if err := app.Rejected(intent, o); err != nil {
+	if err := app.RejectionError(intent, o); err != nil {
 		return err
 	}
 	for _, t := range targets {
@@ -283,35 +289,35 @@ func (r runner) commit(ctx context.Context, ops []crm.Op, targets []*Target) err
 	}
 	switch {
 	case o != nil:
-		return r.apply(context.WithoutCancel(ctx), targets, *o)
+		return r.applyOutcome(context.WithoutCancel(ctx), targets, *o)
 	case errors.Is(err, importer.ErrOffline):
 		return nil
 	}
 	return err
 }
 
-// writeHead creates the mass_update record if it is missing, or else gives it the values. The status
-// "undone" is final.
-func (r runner) writeHead(ctx context.Context, values map[string]crm.Value) error {
+// writeMassUpdateRecord updates the mass_update record with the values. If values is nil, it creates the
+// record unless it exists. Once the record's status is "undone", the status is never overwritten.
+func (r runner) writeMassUpdateRecord(ctx context.Context, values map[string]crm.Value) error {
 	var op crm.Op
-	err := read(ctx, r.run.Node, func(rd *store.Reader) error {
-		e, head, err := app.LiveRecord(rd, headEntity, r.ID)
+	err := readLocal(ctx, r.run.Node, func(rd *store.Reader) error {
+		e, massUpdate, err := app.LiveRecord(rd, massUpdateEntity, r.ID)
 		if crm.CodeOf(err) == crm.CodeNotFound && values == nil {
 			values := map[string]crm.Value{"name": crm.TextValue(r.Request.Name), "entity": crm.TextValue(r.Request.Entity)}
 			if r.Request.Filter != "" {
 				values["filter"] = crm.TextValue(r.Request.Filter)
 			}
-			op = crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: r.ID, Cells: cells(e, values)}
+			op = crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: r.ID, Cells: toInputs(e, values)}
 			return nil
 		}
 		if err != nil {
 			return err
 		}
 		maps.DeleteFunc(values, func(field string, v crm.Value) bool {
-			old := value(rd, head, field)
+			old := fieldValue(rd, massUpdate, field)
 			return old.Equal(v) || field == "status" && old.Str() == "undone"
 		})
-		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, Seen: rd.Token(head), Cells: cells(e, values)}
+		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: r.ID, BaseVersion: rd.Version(massUpdate), Cells: toInputs(e, values)}
 		return nil
 	})
 	if err != nil || op.Cells == nil {

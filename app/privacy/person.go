@@ -14,11 +14,12 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/audit"
 )
 
-// mayForget refuses who may not make erasures: what he sees of a person does not matter then.
-func mayForget(rd *app.Reader) error {
+// requireErasePermission returns an error unless the user has permission to erase persons, regardless of
+// which records they can see.
+func requireErasePermission(rd *app.Reader) error {
 	ok, err := MayErase(rd)
 	if !ok && err == nil {
-		err = &crm.Error{Code: crm.CodeForbidden, Item: "person", Message: "this is for the data protection officer, whose role may make erasures"}
+		err = &crm.Error{Code: crm.CodeForbidden, Item: "person", Message: "this operation requires permission to erase personal data; contact your data protection officer"}
 	}
 	return err
 }
@@ -29,72 +30,74 @@ func MayErase(rd *app.Reader) (bool, error) {
 }
 
 func recordsOf(rd *app.Reader) privacy.Records {
-	return privacy.Records{View: rd.Reader, All: rd.Recent(false, nil), Past: rd.Past, Scan: rd.Scan}
+	return privacy.Records{View: rd.Reader, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan}
 }
 
-func somebody(rd *app.Reader, e *crm.Entity, r *crm.Record) api.Somebody {
-	s := api.Somebody{ID: rd.Disclose(r.ID), Entity: e.Name, Title: e.TitleOf(r), Since: r.Value(crm.FieldCreatedAt).Time(), Deleted: r.Deleted, Erased: r.Erased()}
+func personSummary(rd *app.Reader, e *crm.Entity, r *crm.Record) api.Person {
+	s := api.Person{ID: rd.Disclose(r.ID), Entity: e.Name, Title: e.TitleOf(r), CreatedAt: r.Value(crm.FieldCreatedAt).Time(), Deleted: r.Deleted, Erased: r.Erased()}
 	if f := e.Field("email"); f != nil {
 		s.Email = r.Value(f.ID).Str()
 	}
 	return s
 }
 
-// FindInput is the input of Find.
-type FindInput struct {
-	Text string `query:"q" required:"true" doc:"An e-mail address, a telephone number, a full name or an id"`
+// FindPersonInput is the input of FindPerson.
+type FindPersonInput struct {
+	Text string `query:"q" required:"true" doc:"An email address, phone number, full name or ID"`
 }
 
-// Find returns the contacts and leads that may be a person, including deleted ones.
-func Find(rd *app.Reader, in FindInput) (api.People, error) {
-	out := api.People{Items: []api.Somebody{}}
-	if err := mayForget(rd); err != nil {
+// FindPerson returns the contacts and leads that match an email address, phone number, full name or ID,
+// including deleted ones.
+func FindPerson(rd *app.Reader, in FindPersonInput) (api.PersonList, error) {
+	out := api.PersonList{Items: []api.Person{}}
+	if err := requireErasePermission(rd); err != nil {
 		return out, err
 	}
 	found, err := privacy.Find(recordsOf(rd), in.Text)
 	for _, rec := range found {
-		out.Items = append(out.Items, somebody(rd, rd.Schema().EntityByID(rec.Entity), rec))
+		out.Items = append(out.Items, personSummary(rd, rd.Schema().EntityByID(rec.Entity), rec))
 	}
-	rd.Scanned += len(found)
+	rd.RecordsScanned += len(found)
 	return out, err
 }
 
-// personOf gathers what is about the contacts and leads that are named.
-func personOf(rd *app.Reader, names []string) (*privacy.Person, error) {
-	var who []*crm.Record
+// collectPerson collects all records about the contacts and leads in names, each given as "entity:id" or
+// "entity/id".
+func collectPerson(rd *app.Reader, names []string) (*privacy.Person, error) {
+	var subjects []*crm.Record
 	for _, name := range names {
 		e, id, err := rd.Schema().ParseSubject(strings.Replace(strings.TrimSpace(name), "/", ":", 1))
 		if err != nil {
-			return nil, app.InParam("of", err)
+			return nil, app.WithParam("records", err)
 		}
 		if e.Name != "contact" && e.Name != "lead" {
-			return nil, app.Invalid("of", "%s: a person is a contact or a lead", e.Name)
+			return nil, app.Invalid("records", "%s: a person must be a contact or a lead", e.Name)
 		}
 		rec, err := rd.Record(e.ID, id)
 		if err != nil {
 			return nil, err
 		}
 		if rec != nil {
-			who = append(who, rec)
+			subjects = append(subjects, rec)
 		}
 	}
-	return privacy.About(recordsOf(rd), who...)
+	return privacy.CollectPersonData(recordsOf(rd), subjects...)
 }
 
 // ExportInput is the input of Export.
 type ExportInput struct {
-	Of string `query:"of" required:"true" doc:"The contacts and leads that are the person, as entity:id, separated by commas"`
+	Records string `query:"records" required:"true" doc:"The person's contact and lead records, as a comma-separated list of entity:id"`
 }
 
 // Export returns all records about a person, and who has read them at this node.
 func Export(rd *app.Reader, in ExportInput) (out privacy.Export, err error) {
-	if err := mayForget(rd); err != nil {
+	if err := requireErasePermission(rd); err != nil {
 		return out, err
 	}
 	if err := rd.RequireRecentLogin(rd.App.Now()); err != nil {
 		return out, err
 	}
-	person, err := personOf(rd, strings.Split(in.Of, ","))
+	person, err := collectPerson(rd, strings.Split(in.Records, ","))
 	if err != nil {
 		return out, err
 	}
@@ -104,12 +107,12 @@ func Export(rd *app.Reader, in ExportInput) (out privacy.Export, err error) {
 	for _, i := range person.Items {
 		rd.Disclose(i.Record.ID)
 	}
-	rd.Scanned += len(out.Records)
-	err = addLooks(rd.App.Env().Audit, &out, person)
+	rd.RecordsScanned += len(out.Records)
+	err = addAccesses(rd.App.Env().Audit, &out, person)
 	return out, err
 }
 
-// nodeName says which node this is, as people call it.
+// nodeName returns the display name of this node.
 func nodeName(rd *app.Reader) string {
 	for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
 		if err == nil && crm.NodeID(rec.Value(crm.NodeNumber).Int()) == rd.App.Env().Self {
@@ -119,39 +122,39 @@ func nodeName(rd *app.Reader) string {
 	return "this node"
 }
 
-// addLooks adds who has seen the person's records at this node.
-func addLooks(log *audit.Log, out *privacy.Export, p *privacy.Person) error {
+// addAccesses adds to the export the users who have read the person's records on this node.
+func addAccesses(log *audit.Log, out *privacy.Export, p *privacy.Person) error {
 	if log == nil {
 		return nil
 	}
-	about := map[crm.RecordID]bool{}
+	isPersonal := map[crm.RecordID]bool{}
 	for _, i := range p.Items {
-		about[i.Record.ID] = i.Part == privacy.Self || i.Part == privacy.Note
+		isPersonal[i.Record.ID] = i.Relation == privacy.Self || i.Relation == privacy.Related
 	}
 	for f, err := range log.Read(audit.Query{}) {
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(f.Records, func(id crm.RecordID) bool { return about[id] }) {
-			out.Saw(f.Actor, f.Action, f.Time)
+		if slices.ContainsFunc(f.Records, func(id crm.RecordID) bool { return isPersonal[id] }) {
+			out.AddAccess(f.Actor, f.Action, f.Time)
 		}
 	}
 	return nil
 }
 
-// Erase erases a person at every node, or with Preview only says what that would do. It runs at a
-// master, which has all records. The error has crm.CodeGuard if business with the person is still
-// open and Force is not set.
-func Erase(ctx context.Context, c *app.Call, in api.Forgetting) (out api.Forgotten, err error) {
+// Erase erases a person on all nodes. With Preview it only reports what would be erased. It runs on a
+// master, which has all records. The error has crm.CodeGuard if the person has open cases, open orders or
+// unpaid invoices and Force is not set.
+func Erase(ctx context.Context, c *app.Call, in api.ErasureRequest) (out api.ErasureResult, err error) {
 	if !in.Preview && strings.TrimSpace(in.Reason) == "" {
-		return out, &crm.Error{Code: crm.CodeRequired, Item: "reason", Message: "say why the person is erased, without a name: it is on the receipt"}
+		return out, &crm.Error{Code: crm.CodeRequired, Item: "reason", Message: "a reason is required; do not include the person's name, because the reason appears on the receipt"}
 	}
 	if !in.Preview && !c.App.Env().Master {
-		return out, app.NotOffered("erasure", "a master, which has all records")
+		return out, app.NotSupported("erasure", "a master, which has all records")
 	}
-	earlier, err := c.Replay(ctx)
+	receipts, err := c.Replay(ctx)
 	if err != nil || c.Replayed {
-		return api.Forgotten{Records: []api.Fate{}, Blocks: []api.Fate{}, Alike: []api.Somebody{}, Erasures: erasuresIn(c, earlier)}, err
+		return api.ErasureResult{Records: []api.ErasureOutcome{}, Blockers: []api.ErasureOutcome{}, PossibleMatches: []api.Person{}, Erasures: erasuresIn(c, receipts)}, err
 	}
 	var edits []crm.Request
 	err = c.Read(ctx, func(rd *app.Reader) (err error) {
@@ -162,11 +165,11 @@ func Erase(ctx context.Context, c *app.Call, in api.Forgetting) (out api.Forgott
 		return out, err
 	}
 	if !in.Preview && len(edits) == 0 {
-		return out, &crm.Error{Code: crm.CodeGuard, Op: "erase", Item: out.Blocks[0].Entity + " " + out.Blocks[0].Title, Message: out.Blocks[0].Why + "; end that first, or say force with a reason. A preview lists all that is under way"}
+		return out, &crm.Error{Code: crm.CodeGuard, Op: "erase", Item: out.Blockers[0].Entity + " " + out.Blockers[0].Title, Message: out.Blockers[0].Reason + "; close it first, or set force and give a reason. A preview lists all blockers"}
 	}
-	out.Erasures = append(erasuresIn(c, earlier), out.Erasures...)
+	out.Erasures = append(erasuresIn(c, receipts), out.Erasures...)
 	for i, req := range edits {
-		req.Result.More = i+1 < len(edits)
+		req.Result.HasMoreEdits = i+1 < len(edits)
 		if _, err := c.Commit(ctx, req); err != nil {
 			return out, err
 		}
@@ -174,7 +177,7 @@ func Erase(ctx context.Context, c *app.Call, in api.Forgetting) (out api.Forgott
 	return out, nil
 }
 
-// erasuresIn returns the ids of the erasure records that edits created.
+// erasuresIn returns the IDs of the erasure records that the edits with these receipts created.
 func erasuresIn(c *app.Call, receipts []crm.Receipt) []string {
 	ids := []string{}
 	for _, receipt := range receipts {
@@ -187,10 +190,11 @@ func erasuresIn(c *app.Call, receipts []crm.Receipt) []string {
 	return ids
 }
 
-// planErasure returns no edits for a preview, or if something blocks the erasure.
-func planErasure(rd *app.Reader, in api.Forgetting) (out api.Forgotten, edits []crm.Request, err error) {
+// planErasure returns the result of an erasure and the edits that carry it out. There are no edits for a
+// preview, or if something blocks the erasure.
+func planErasure(rd *app.Reader, in api.ErasureRequest) (out api.ErasureResult, edits []crm.Request, err error) {
 	now := rd.App.Now()
-	if err := mayForget(rd); err != nil {
+	if err := requireErasePermission(rd); err != nil {
 		return out, nil, err
 	}
 	if err := rd.RequireRecentLogin(now); err != nil {
@@ -201,7 +205,7 @@ func planErasure(rd *app.Reader, in api.Forgetting) (out api.Forgotten, edits []
 		return out, nil, err
 	}
 	rd = &app.Reader{Reader: all, Call: rd.Call}
-	person, err := personOf(rd, in.Of)
+	person, err := collectPerson(rd, in.Records)
 	if err != nil {
 		return out, nil, err
 	}
@@ -209,15 +213,15 @@ func planErasure(rd *app.Reader, in api.Forgetting) (out api.Forgotten, edits []
 	if err != nil {
 		return out, nil, err
 	}
-	plan, err := privacy.PlanOf(person, privacy.Holds(rules), now)
+	plan, err := privacy.PlanErasure(person, privacy.KeepRules(rules), now)
 	if err != nil {
 		return out, nil, err
 	}
-	out = forgotten(rd, plan)
-	if in.Preview || len(plan.Blocks) > 0 && !in.Force {
+	out = erasureResult(rd, plan)
+	if in.Preview || len(plan.Blockers) > 0 && !in.Force {
 		return out, nil, nil
 	}
-	edits, err = plan.Requests(rd.Actor, in.Reason, now, rd.Token, func() crm.RecordID {
+	edits, err = plan.Requests(rd.Actor, in.Reason, now, rd.Version, func() crm.RecordID {
 		id := rd.App.NewID()
 		out.Erasures = append(out.Erasures, id.String())
 		return id
@@ -225,45 +229,45 @@ func planErasure(rd *app.Reader, in api.Forgetting) (out api.Forgotten, edits []
 	return out, edits, err
 }
 
-func forgotten(rd *app.Reader, plan *privacy.Plan) api.Forgotten {
-	out := api.Forgotten{Records: []api.Fate{}, Blocks: []api.Fate{}, Alike: []api.Somebody{}, Erasures: []string{}}
-	fate := func(s privacy.Step) api.Fate {
-		f := api.Fate{ID: rd.Disclose(s.Record.ID), Entity: s.Entity.Name, Title: s.Entity.TitleOf(s.Record), Part: string(s.Part), Fate: string(s.Fate), Why: s.Why}
+func erasureResult(rd *app.Reader, plan *privacy.Plan) api.ErasureResult {
+	out := api.ErasureResult{Records: []api.ErasureOutcome{}, Blockers: []api.ErasureOutcome{}, PossibleMatches: []api.Person{}, Erasures: []string{}}
+	outcomeOf := func(s privacy.Step) api.ErasureOutcome {
+		f := api.ErasureOutcome{ID: rd.Disclose(s.Record.ID), Entity: s.Entity.Name, Title: s.Entity.TitleOf(s.Record), Part: string(s.Relation), Outcome: string(s.Outcome), Reason: s.Reason}
 		if !s.Until.IsZero() {
 			f.Until = s.Until.Format(time.DateOnly)
 		}
 		return f
 	}
 	for _, s := range plan.Steps {
-		out.Records = append(out.Records, fate(s))
+		out.Records = append(out.Records, outcomeOf(s))
 	}
-	for _, s := range plan.Blocks {
-		out.Blocks = append(out.Blocks, fate(s))
+	for _, s := range plan.Blockers {
+		out.Blockers = append(out.Blockers, outcomeOf(s))
 	}
-	for _, i := range plan.Person.Alike {
-		out.Alike = append(out.Alike, somebody(rd, i.Entity, i.Record))
+	for _, i := range plan.Person.PossibleDuplicates {
+		out.PossibleMatches = append(out.PossibleMatches, personSummary(rd, i.Entity, i.Record))
 	}
-	if !plan.Due.IsZero() {
-		out.Due = plan.Due.Format(time.DateOnly)
+	if !plan.RetainedUntil.IsZero() {
+		out.Due = plan.RetainedUntil.Format(time.DateOnly)
 	}
 	return out
 }
 
-// ReceiptInput is the input of a Receipt.
+// ReceiptInput is the input of the use case that Receipt returns.
 type ReceiptInput struct {
-	ID crm.RecordID `query:"id" required:"true" doc:"Id of the erasure"`
+	ID crm.RecordID `query:"id" required:"true" doc:"ID of the erasure"`
 }
 
 // Receipt returns the use case that lists the nodes that have carried out an erasure. sign signs
 // the receipt as this node; it may be nil.
-func Receipt(sign func(text string) ([]byte, error)) func(*app.Reader, ReceiptInput) (api.PersonReceipt, error) {
-	return func(rd *app.Reader, in ReceiptInput) (out api.PersonReceipt, err error) {
-		if err := mayForget(rd); err != nil {
+func Receipt(sign func(text string) ([]byte, error)) func(*app.Reader, ReceiptInput) (api.ErasureReceipt, error) {
+	return func(rd *app.Reader, in ReceiptInput) (out api.ErasureReceipt, err error) {
+		if err := requireErasePermission(rd); err != nil {
 			return out, err
 		}
 		_, erasure, err := app.LiveRecord(rd.Reader, "erasure", in.ID)
 		if crm.CodeOf(err) == crm.CodeNotFound {
-			err = &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "this is no erasure: name the one that `tradepost person erase` has printed, not the person; `tradepost record list erasure` shows them all"}
+			err = &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "no such erasure: pass the erasure ID printed by `tradepost privacy erase`, not the person's ID; `tradepost record list erasure` lists all erasures"}
 		}
 		if err != nil {
 			return out, err
@@ -285,31 +289,31 @@ func Receipt(sign func(text string) ([]byte, error)) func(*app.Reader, ReceiptIn
 	}
 }
 
-// retentionSamples is how many records a preview shows of each rule.
+// retentionSamples is how many example records a preview shows for each rule.
 const retentionSamples = 5
 
 // PreviewRetention returns what each retention rule would do now, whether it is active or not.
 func PreviewRetention(rd *app.Reader, _ app.None) (out api.RetentionPreview, err error) {
-	if err := mayForget(rd); err != nil {
+	if err := requireErasePermission(rd); err != nil {
 		return out, err
 	}
 	all := recordsOf(rd)
-	rules, broken, err := privacy.Rules(all)
+	rules, invalidRules, err := privacy.Rules(all)
 	if err != nil {
 		return out, err
 	}
-	out = api.RetentionPreview{Items: []api.RetentionDue{}, Broken: append([]string{}, broken...)}
+	out = api.RetentionPreview{Items: []api.RetentionRulePreview{}, InvalidRules: append([]string{}, invalidRules...)}
 	for _, rule := range rules {
 		if rule.Action == privacy.Keep {
 			continue
 		}
-		due, err := privacy.DueOf(all, rule, privacy.Holds(rules), rd.App.Now(), retentionSamples)
+		expired, err := privacy.FindExpired(all, rule, privacy.KeepRules(rules), rd.App.Now(), retentionSamples)
 		if err != nil {
 			return out, err
 		}
-		item := api.RetentionDue{Rule: rule.Name, Entity: rule.Entity.Name, Action: string(rule.Action), Active: rule.Active, Count: due.Count, Held: due.Held, First: []api.Somebody{}}
-		for _, rec := range due.Records {
-			item.First = append(item.First, somebody(rd, rule.Entity, rec))
+		item := api.RetentionRulePreview{Rule: rule.Name, Entity: rule.Entity.Name, Action: string(rule.Action), Active: rule.Active, Count: expired.Count, Retained: expired.Retained, Examples: []api.Person{}}
+		for _, rec := range expired.Records {
+			item.Examples = append(item.Examples, personSummary(rd, rule.Entity, rec))
 		}
 		out.Items = append(out.Items, item)
 	}

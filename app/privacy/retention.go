@@ -14,38 +14,40 @@ import (
 )
 
 const (
-	// acknowledgeEvery is how often a master checks for erasures to acknowledge.
-	acknowledgeEvery = 10 * time.Second
-	// restAfter is the pause after purging erased data, as a multiple of the time that it took.
-	// Whatever is erased during the pause is purged in one pass.
-	restAfter = 20
-	// retainEvery is how often the leader applies the retention rules.
-	retainEvery = time.Hour
-	// retained is the maximum number of records in one step of a retention rule.
-	retained = 250
+	// acknowledgeInterval is how often a master checks for erasures to acknowledge.
+	acknowledgeInterval = 10 * time.Second
+	// purgePauseFactor is the pause after purging erased data, as a multiple of the time that the purge took.
+	// Everything erased during the pause is purged in one pass.
+	purgePauseFactor = 20
+	// retentionInterval is how often the leader applies the retention rules.
+	retentionInterval = time.Hour
+	// retentionBatchSize is the maximum number of records that a retention rule processes per
+	// retentionInterval.
+	retentionBatchSize = 250
 )
 
-// Retention is the background task of a master that acknowledges erasures. At the leader it also
-// applies the retention rules, and erases what was on hold once the hold has ended. All fields
-// are required.
+// Retention is the background task of a master that acknowledges erasures. At the leader it also applies
+// the retention rules, and erases records whose hold has ended. All fields are required.
 type Retention struct {
-	Node    app.Node   // from [app.App.Trusted]
-	Self    crm.NodeID // this master
-	Leading func() bool
-	// Purge removes what the node keeps of erased records outside its store: keys and job files.
+	Node     app.Node   // from [app.App.TrustedNode]
+	Self     crm.NodeID // this master
+	IsLeader func() bool
+	// Purge removes the encryption keys and job files of erased records, which the node keeps outside its
+	// store.
 	Purge func(context.Context) error
-	// Forget removes what was erased up to a revision from the master's files and Raft log.
-	Forget func(context.Context, crm.Rev) error
-	Now    func() time.Time
-	Rand   io.Reader
-	Logger *slog.Logger
+	// Compact removes data erased up to a revision from the master's files and Raft log.
+	Compact func(context.Context, crm.Rev) error
+	Now     func() time.Time
+	Rand    io.Reader
+	Logger  *slog.Logger
 }
 
-// Run works until ctx ends and then returns nil. A step that fails is logged and retried.
-func (t *Retention) Run(ctx context.Context) error {
-	tick := time.NewTicker(acknowledgeEvery)
+// Run processes erasures and retention rules until ctx ends, and then returns nil. A step that fails is
+// logged and retried.
+func (ret *Retention) Run(ctx context.Context) error {
+	tick := time.NewTicker(acknowledgeInterval)
 	defer tick.Stop()
-	var looked, rested time.Time
+	var lastRetention, nextPurge time.Time
 	for {
 		select {
 		case <-ctx.Done():
@@ -53,27 +55,28 @@ func (t *Retention) Run(ctx context.Context) error {
 		case <-tick.C:
 		}
 		var err error
-		if start := time.Now(); start.After(rested) {
-			err = t.acknowledge(ctx)
-			rested = time.Now().Add(restAfter * time.Since(start))
+		if start := time.Now(); start.After(nextPurge) {
+			err = ret.acknowledgeErasures(ctx)
+			nextPurge = time.Now().Add(purgePauseFactor * time.Since(start))
 		}
-		if now := t.Now(); err == nil && t.Leading() && now.Sub(looked) >= retainEvery {
-			looked = now
-			err = t.retain(ctx, now)
+		if now := ret.Now(); err == nil && ret.IsLeader() && now.Sub(lastRetention) >= retentionInterval {
+			lastRetention = now
+			err = ret.applyRules(ctx, now)
 		}
 		if err != nil && ctx.Err() == nil {
-			t.Logger.Warn("what is to be forgotten is not carried out; it will be tried again", "error", err)
+			ret.Logger.Warn("failed to process erasures or retention rules; will retry", "error", err)
 		}
 	}
 }
 
-// acknowledge has this master forget what was erased, and says so of each erasure which no branch
-// owes any more: what a branch has yet to send of a person comes through the masters' log.
-func (t *Retention) acknowledge(ctx context.Context) error {
-	var owed []crm.RecordID
-	var last crm.Rev
-	_, err := t.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
-		owed, last = nil, 0
+// acknowledgeErasures purges erased data from this master and acknowledges each erasure that all replicas
+// have already acknowledged. It waits for the replicas because their unsent edits about the person still
+// pass through the Raft log.
+func (ret *Retention) acknowledgeErasures(ctx context.Context) error {
+	var pending []crm.RecordID
+	var compactRev crm.Rev
+	_, err := ret.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+		pending, compactRev = nil, 0
 		var nodes []*crm.Record
 		for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
 			if err != nil {
@@ -85,67 +88,67 @@ func (t *Retention) acknowledge(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			since, owes := crm.Forgettable(rec, nodes, t.Self)
-			last = max(last, since)
-			if owes && len(owed) < crm.MaxOps {
-				owed = append(owed, rec.ID)
+			since, needsAck := crm.ReadyToErase(rec, nodes, ret.Self)
+			compactRev = max(compactRev, since)
+			if needsAck && len(pending) < crm.MaxOps {
+				pending = append(pending, rec.ID)
 			}
 		}
 		return nil
 	})
-	if err != nil || last == 0 {
+	if err != nil || compactRev == 0 {
 		return err
 	}
-	if len(owed) > 0 {
-		if err := t.Purge(ctx); err != nil {
+	if len(pending) > 0 {
+		if err := ret.Purge(ctx); err != nil {
 			return err
 		}
 	}
-	if err := t.Forget(ctx, last); err != nil || len(owed) == 0 {
+	if err := ret.Compact(ctx, compactRev); err != nil || len(pending) == 0 {
 		return err
 	}
-	_, err = t.Node.Commit(ctx, crm.Acknowledgement(t.Self, owed))
+	_, err = ret.Node.Commit(ctx, crm.ErasureAckRequest(ret.Self, pending))
 	return err
 }
 
 func allRecords(rd *store.Reader) privacy.Records {
-	return privacy.Records{View: rd, All: rd.Recent(false, nil), Past: rd.Past, Scan: rd.Scan}
+	return privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan}
 }
 
-// retain takes one bounded step of each retention rule, and of each hold that has ended.
-func (t *Retention) retain(ctx context.Context, now time.Time) error {
+// applyRules processes one batch for each retention rule and for each hold that has ended.
+func (ret *Retention) applyRules(ctx context.Context, now time.Time) error {
 	var edits []crm.Request
-	_, err := t.Node.Read(ctx, crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+	_, err := ret.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		edits = nil
-		all := allRecords(rd)
-		rules, broken, err := privacy.Rules(all)
+		records := allRecords(rd)
+		rules, invalidRules, err := privacy.Rules(records)
 		if err != nil {
 			return err
 		}
-		for _, name := range broken {
-			t.Logger.Warn("a retention rule names what there is not, and is left out", "rule", name)
+		for _, name := range invalidRules {
+			ret.Logger.Warn("skipping retention rule that refers to an unknown entity or field", "rule", name)
 		}
-		newID := func() crm.RecordID { return crm.NewRecordID(now, t.Rand) }
+		newID := func() crm.RecordID { return crm.NewRecordID(now, ret.Rand) }
 		for _, r := range rules {
-			if !r.Active || r.Action != privacy.Delete && r.Action != privacy.Anonymise {
+			if !r.Active || r.Action != privacy.Delete && r.Action != privacy.Anonymize {
 				continue
 			}
-			due, err := privacy.DueOf(all, r, privacy.Holds(rules), now, retained)
+			due, err := privacy.FindExpired(records, r, privacy.KeepRules(rules), now, retentionBatchSize)
 			if err != nil {
 				return err
 			}
 			if len(due.Records) > 0 {
-				t.Logger.Info("a retention rule is carried out", "rule", r.Name, "records", len(due.Records), "left", due.Count-len(due.Records))
+				ret.Logger.Info("applying retention rule", "rule", r.Name, "records", len(due.Records), "remaining", due.Count-len(due.Records))
 				edits = append(edits, due.Request(now, newID()))
 			}
 		}
-		ended, err := privacy.Ended(all, privacy.Holds(rules), now, rd.Token, newID)
-		edits = append(edits, ended...)
+		expired, err := privacy.EraseExpired(records, privacy.KeepRules(rules), now, rd.Version, newID)
+		edits = append(edits, expired...)
 		return err
 	})
 	for _, req := range edits {
 		if err == nil {
-			_, err = t.Node.Commit(ctx, req)
+			_, err = ret.Node.Commit(ctx, req)
 		}
 	}
 	if err != nil {
@@ -154,19 +157,20 @@ func (t *Retention) retain(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// EraseAgain erases those of the persons, each given as "entity:id", whom a restored master still
-// has, and returns how many there were. node is from [app.App.Trusted] and must be the leader.
+// EraseAgain repeats erasures after a restore. persons lists the erased persons as "entity:id". EraseAgain
+// erases those that the restored master still has, and returns their number. node comes from
+// [app.App.TrustedNode] and must be the leader.
 func EraseAgain(ctx context.Context, node app.Node, persons []string, clock func() time.Time, rand io.Reader) (erased int, err error) {
-	for _, who := range persons {
+	for _, subject := range persons {
 		var edits []crm.Request
 		now := clock()
-		_, err := node.Read(ctx, crm.Demand{Level: crm.Leader}, func(rd *store.Reader) error {
-			all := allRecords(rd)
-			rules, _, err := privacy.Rules(all)
+		_, err := node.Read(ctx, crm.Consistency{Level: crm.Leader}, func(rd *store.Reader) error {
+			records := allRecords(rd)
+			rules, _, err := privacy.Rules(records)
 			if err != nil {
 				return err
 			}
-			edits, err = privacy.Again(all, who, privacy.Holds(rules), now, rd.Token, func() crm.RecordID { return crm.NewRecordID(now, rand) })
+			edits, err = privacy.Reerase(records, subject, privacy.KeepRules(rules), now, rd.Version, func() crm.RecordID { return crm.NewRecordID(now, rand) })
 			return err
 		})
 		if err != nil {

@@ -14,58 +14,60 @@ import (
 
 // ChangesInput is the input of Subscribe.
 type ChangesInput struct {
-	Entity string `query:"entity" doc:"Only changes of these entities, as account,contact"`
+	Entity string `query:"entity" doc:"Only changes of these entities, such as account,contact"`
 }
 
 // A Subscription delivers the changes of the records that a caller may see.
 type Subscription struct {
-	// Mark is the position of the node at the start. Every later change arrives on Changes.
-	Mark crm.Mark
+	// SessionToken is the node's position when the subscription started. Every later change arrives on
+	// Changes.
+	SessionToken crm.SessionToken
 	// Changes is not filtered: pass each change to Event. It is closed when the context ends, or
 	// earlier if the receiver is too slow.
 	Changes <-chan crm.Change
 
-	call *app.Call
-	only []*crm.Entity // nil: every entity
+	call     *app.Call
+	entities []*crm.Entity // nil: every entity
 }
 
-// ErrReload means that the caller's permissions have changed, so it must read its records again.
-var ErrReload = errors.New("what you may see has changed")
+// ErrPermissionsChanged means that the caller's permissions have changed, so it must read its records
+// again.
+var ErrPermissionsChanged = errors.New("your permissions have changed")
 
 // Subscribe starts a subscription that lasts until ctx ends.
 func Subscribe(ctx context.Context, c *app.Call, in ChangesInput) (*Subscription, error) {
-	s := &Subscription{call: c, Changes: c.App.Subscribe(ctx)} // before the mark is read, so that nothing falls between
+	s := &Subscription{call: c, Changes: c.App.Subscribe(ctx)} // subscribe before reading the position, so that no change is missed
 	err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
 		if in.Entity != "" {
-			s.only, err = searched(rd.Schema(), in.Entity)
+			s.entities, err = parseEntities(rd.Schema(), in.Entity)
 		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	s.Mark = c.Freshness.Mark
+	s.SessionToken = c.Freshness.SessionToken
 	return s, nil
 }
 
-// Event returns what the caller may learn of a change, or nil for nothing. Its error is
-// [ErrReload] or that of the read.
+// Event converts a change to an event for the caller, or returns nil if the caller may not see it. The
+// error is [ErrPermissionsChanged] or a read error.
 func (s *Subscription) Event(ctx context.Context, c crm.Change) (ev *api.ChangeEvent, err error) {
-	if s.only != nil && !slices.ContainsFunc(s.only, func(e *crm.Entity) bool { return e.ID == c.Entity }) {
+	if s.entities != nil && !slices.ContainsFunc(s.entities, func(e *crm.Entity) bool { return e.ID == c.Entity }) {
 		return nil, nil
 	}
 	err = s.call.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
-		fate := store.Seen
-		if access.Asks(rd.Actor) {
-			fate, err = rd.Fate(c.Entity, c.Record)
+		visibility := store.Visible
+		if access.NeedsAuthorization(rd.Actor) {
+			visibility, err = rd.VisibilityChange(c.Entity, c.Record)
 		}
 		switch {
-		case err != nil || fate == store.Unseen:
+		case err != nil || visibility == store.NotVisible:
 			return err
-		case fate == store.Other || fate == store.Unknown:
-			return ErrReload
+		case visibility == store.ScopeChanged || visibility == store.VisibilityUnknown:
+			return ErrPermissionsChanged
 		}
-		ev = &api.ChangeEvent{ID: c.Record.String(), Deleted: c.Deleted && fate != store.Lost, Left: c.Left || fate == store.Lost}
+		ev = &api.ChangeEvent{ID: c.Record.String(), Deleted: c.Deleted && visibility != store.NoLongerVisible, MovedOut: c.MovedOut || visibility == store.NoLongerVisible}
 		if e := rd.Schema().EntityByID(c.Entity); e != nil {
 			ev.Entity = e.Name
 		}

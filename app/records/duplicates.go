@@ -14,16 +14,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// DuplicatesInput is the input of Duplicates.
+// DuplicatesInput is the input of ListDuplicates.
 type DuplicatesInput struct {
 	Entity string `query:"entity" required:"true" doc:"account, contact or lead"`
 	Limit  int    `query:"limit" minimum:"1" maximum:"1000" doc:"Maximum number of pairs; 50 by default"`
 }
 
-// Duplicates compares all records of an entity and returns the likeliest pairs of duplicates.
-func Duplicates(ctx context.Context, c *app.Call, in DuplicatesInput) (api.Duplicates, error) {
-	return app.Query(ctx, c, func(rd *app.Reader) (out api.Duplicates, err error) {
-		e, err := matched(rd.Schema(), in.Entity)
+// ListDuplicates compares all records of an entity and returns the most likely duplicate pairs.
+func ListDuplicates(ctx context.Context, c *app.Call, in DuplicatesInput) (api.DuplicateList, error) {
+	return app.Query(ctx, c, func(rd *app.Reader) (out api.DuplicateList, err error) {
+		e, err := entityForDedupe(rd.Schema(), in.Entity)
 		if err != nil {
 			return out, err
 		}
@@ -31,19 +31,19 @@ func Duplicates(ctx context.Context, c *app.Call, in DuplicatesInput) (api.Dupli
 		if err != nil {
 			return out, err
 		}
-		rd.Scanned += n
-		pairs := dedupe.Scan(dedupe.Source{Entity: e, Count: n, Scan: until(ctx, rd.Scan(e)), Record: rd.Record, Distinction: rd.Schema().Entity("distinction")})
-		best, count, err := likeliest(pairs, cmp.Or(in.Limit, query.DefaultLimit))
-		out = api.Duplicates{Items: []api.Duplicate{}, Count: count}
+		rd.RecordsScanned += n
+		pairs := dedupe.Scan(dedupe.Source{Entity: e, Count: n, Scan: untilCanceled(ctx, rd.Scan(e)), Record: rd.Record, DismissalEntity: rd.Schema().Entity("dismissed_duplicate")})
+		best, count, err := topPairs(pairs, cmp.Or(in.Limit, query.DefaultLimit))
+		out = api.DuplicateList{Items: []api.Duplicate{}, Count: count}
 		for _, d := range best {
-			out.Items = append(out.Items, duplicateOf(rd, e, d.Likeness, d.A, d.B))
+			out.Items = append(out.Items, duplicateOf(rd, e, d.Similarity, d.A, d.B))
 		}
 		return out, err
 	})
 }
 
-// until yields what records does, but ends with an error once nobody waits any more.
-func until(ctx context.Context, records iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
+// untilCanceled yields from records, and stops with the context's error when ctx is canceled.
+func untilCanceled(ctx context.Context, records iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		for r, err := range records {
 			if err == nil {
@@ -56,9 +56,9 @@ func until(ctx context.Context, records iter.Seq2[*crm.Record, error]) iter.Seq2
 	}
 }
 
-// likeliest keeps the best pairs, limit of them at most, and counts all.
-func likeliest(pairs func(func(dedupe.Pair, error) bool), limit int) (best []dedupe.Pair, count int, err error) {
-	sort := func() {
+// topPairs returns up to limit of the highest-ranked pairs, and the total number of pairs.
+func topPairs(pairs func(func(dedupe.Pair, error) bool), limit int) (best []dedupe.Pair, count int, err error) {
+	sortAndTrim := func() {
 		slices.SortFunc(best, func(a, b dedupe.Pair) int {
 			return cmp.Or(cmp.Compare(b.Rank(), a.Rank()), slices.Compare(a.A.ID[:], b.A.ID[:]), slices.Compare(a.B.ID[:], b.B.ID[:]))
 		})
@@ -70,50 +70,52 @@ func likeliest(pairs func(func(dedupe.Pair, error) bool), limit int) (best []ded
 		}
 		count++
 		if best = append(best, p); len(best) >= 2*limit {
-			sort()
+			sortAndTrim()
 		}
 	}
-	sort()
+	sortAndTrim()
 	return best, count, nil
 }
 
-// matched returns the entity whose records may be duplicates.
-func matched(schema *crm.Schema, name string) (*crm.Entity, error) {
+// entityForDedupe returns the entity with that name, or an error if it does not support duplicate
+// detection.
+func entityForDedupe(schema *crm.Schema, name string) (*crm.Entity, error) {
 	e, err := app.EntityOf(schema, name)
 	if err == nil && !slices.Contains(dedupe.Entities, e.Name) {
-		err = app.Invalid("entity", "duplicates are looked for among %s", strings.Join(dedupe.Entities, ", "))
+		err = app.Invalid("entity", "duplicate detection is available only for %s", strings.Join(dedupe.Entities, ", "))
 	}
 	return e, err
 }
 
-func duplicateOf(rd *app.Reader, e *crm.Entity, l dedupe.Likeness, records ...*crm.Record) api.Duplicate {
-	d := api.Duplicate{Score: l.Score, Sure: l.Sure, Reasons: l.Reasons}
+func duplicateOf(rd *app.Reader, e *crm.Entity, similarity dedupe.Similarity, records ...*crm.Record) api.Duplicate {
+	d := api.Duplicate{Score: similarity.Score, Certain: similarity.Certain, Reasons: similarity.Reasons}
 	for _, r := range records {
-		d.Records = append(d.Records, rd.Hit(e, r))
+		d.Records = append(d.Records, rd.SearchHit(e, r))
 	}
 	return d
 }
 
-// maxAlike bounds how many records with the words of a name Alike compares.
-const maxAlike = 50
+// maxNameMatches limits how many results of the name search FindMatches compares.
+const maxNameMatches = 50
 
-// Alike returns the records that a draft of e may repeat, the likeliest first.
-func Alike(rd *app.Reader, e *crm.Entity, draft *crm.Record) ([]dedupe.Found, error) {
-	var named []*crm.Record
+// FindMatches returns the existing records that draft, an unsaved record of entity e, may duplicate, most
+// likely first.
+func FindMatches(rd *app.Reader, e *crm.Entity, draft *crm.Record) ([]dedupe.Candidate, error) {
+	var nameMatches []*crm.Record
 	if name := dedupe.NameOf(e, draft); name != "" {
-		hits, err := rd.Search(name, []*crm.Entity{e}, maxAlike)
+		hits, err := rd.Search(name, []*crm.Entity{e}, maxNameMatches)
 		if err != nil {
 			return nil, err
 		}
 		for _, h := range hits {
-			named = append(named, h.Record)
+			nameMatches = append(nameMatches, h.Record)
 		}
 	}
-	return dedupe.Find(rd, draft, named...)
+	return dedupe.Find(rd, draft, nameMatches...)
 }
 
-// FindDuplicates returns the records that a new record would duplicate. It creates nothing.
-func FindDuplicates(rd *app.Reader, in CreateInput) (out api.Duplicates, err error) {
+// FindDraftDuplicates returns the records that a new record would duplicate. It creates nothing.
+func FindDraftDuplicates(rd *app.Reader, in CreateInput) (out api.DuplicateList, err error) {
 	e, err := app.EntityOf(rd.Schema(), in.Entity)
 	if err != nil {
 		return out, err
@@ -122,17 +124,18 @@ func FindDuplicates(rd *app.Reader, in CreateInput) (out api.Duplicates, err err
 	if err != nil {
 		return out, err
 	}
-	found, err := Alike(rd, e, op.Draft())
-	rd.Scanned += len(found)
-	out = api.Duplicates{Items: []api.Duplicate{}, Count: len(found)}
-	for _, f := range found {
-		out.Items = append(out.Items, duplicateOf(rd, e, f.Likeness, f.Record))
+	matches, err := FindMatches(rd, e, op.Draft())
+	rd.RecordsScanned += len(matches)
+	out = api.DuplicateList{Items: []api.Duplicate{}, Count: len(matches)}
+	for _, f := range matches {
+		out.Items = append(out.Items, duplicateOf(rd, e, f.Similarity, f.Record))
 	}
 	return out, err
 }
 
-// pair returns two different live records of one entity. item names the second id in errors.
-func pair(rd *app.Reader, first app.Ref, item, second string) (e *crm.Entity, a, b *crm.Record, err error) {
+// loadPair returns two different live records of one entity. second is the ID of the second record, and
+// item is the name of its parameter, for error messages.
+func loadPair(rd *app.Reader, first app.Ref, item, second string) (e *crm.Entity, a, b *crm.Record, err error) {
 	id, err := app.ParseID(item, second)
 	if err != nil {
 		return nil, nil, nil, err
@@ -141,53 +144,53 @@ func pair(rd *app.Reader, first app.Ref, item, second string) (e *crm.Entity, a,
 		return nil, nil, nil, err
 	}
 	if _, b, err = app.LiveRecord(rd.Reader, e.Name, id); err == nil && a.ID == b.ID {
-		err = app.Invalid(item, "the two are one record already")
+		err = app.Invalid(item, "both IDs refer to the same record")
 	}
 	return e, a, b, err
 }
 
-// Merge merges a record into another, and returns the one that remains.
+// Merge merges a record into another, and returns the survivor.
 func Merge(ctx context.Context, c *app.Call, in Input[api.MergeRequest]) (app.Written, error) {
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
-		e, gone, kept, err := pair(rd, in.Ref, "into", in.Body.Into)
+		e, source, survivor, err := loadPair(rd, in.Ref, "into", in.Body.Into)
 		if err != nil {
 			return err
 		}
-		choice := crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: kept.ID, Seen: rd.Token(kept)}
+		patch := crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: survivor.ID, BaseVersion: rd.Version(survivor)}
 		for _, name := range in.Body.Take {
 			f, err := app.WritableField(e, name)
 			if err != nil {
-				return app.InParam("take", err)
+				return app.WithParam("take", err)
 			}
-			choice.Cells = append(choice.Cells, crm.Input{Field: f.ID, Value: gone.Value(f.ID)})
+			patch.Cells = append(patch.Cells, crm.Input{Field: f.ID, Value: source.Value(f.ID)})
 		}
-		if len(choice.Cells) > 0 {
-			ed.Ops = append(ed.Ops, choice)
+		if len(patch.Cells) > 0 {
+			ed.Ops = append(ed.Ops, patch)
 		}
-		ed.Intent, ed.Ops = e.Name+".merge", append(ed.Ops, crm.MergeOp(e.ID, gone.ID, kept.ID, rd.Token(gone)))
-		ed.Show(e, kept.ID)
+		ed.Intent, ed.Ops = e.Name+".merge", append(ed.Ops, crm.MergeOp(e.ID, source.ID, survivor.ID, rd.Version(source)))
+		ed.AddToResult(e, survivor.ID)
 		return nil
 	})
 }
 
-// Distinguish records that two records are not duplicates, so that they are no longer listed as such.
-func Distinguish(ctx context.Context, c *app.Call, in Input[api.DistinguishRequest]) (app.Written, error) {
+// DismissDuplicate records that two records are not duplicates, so that they are no longer listed as such.
+func DismissDuplicate(ctx context.Context, c *app.Call, in Input[api.DismissDuplicateRequest]) (app.Written, error) {
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
-		if _, err := matched(rd.Schema(), in.Entity); err != nil {
+		if _, err := entityForDedupe(rd.Schema(), in.Entity); err != nil {
 			return err
 		}
-		of, a, b, err := pair(rd, in.Ref, "from", in.Body.From)
+		e, a, b, err := loadPair(rd, in.Ref, "from", in.Body.From)
 		if err != nil {
 			return err
 		}
-		ed.Intent = of.Name + ".distinguish"
-		return ensure(rd, ed, "distinction", dedupe.DistinctionID(a.ID, b.ID), api.Fields{"entity": of.Name, "record": a.ID.String(), "other": b.ID.String()})
+		ed.Intent = e.Name + ".dismiss_duplicate"
+		return ensureRecord(rd, ed, "dismissed_duplicate", dedupe.DismissalID(a.ID, b.ID), api.Fields{"entity": e.Name, "record": a.ID.String(), "other": b.ID.String()})
 	})
 }
 
-// ensure fills an edit that makes a record with a derived id exist, whether it is missing or
-// deleted. Two nodes can do so at once without a conflict.
-func ensure(rd *app.Reader, ed *app.Edit, entity string, id crm.RecordID, fields api.Fields) error {
+// ensureRecord builds an edit that creates or restores a record with a deterministic ID. Two nodes can do
+// this concurrently without a conflict.
+func ensureRecord(rd *app.Reader, ed *app.Edit, entity string, id crm.RecordID, fields api.Fields) error {
 	e, err := app.EntityOf(rd.Schema(), entity)
 	if err != nil {
 		return err
@@ -198,11 +201,11 @@ func ensure(rd *app.Reader, ed *app.Edit, entity string, id crm.RecordID, fields
 	}
 	op := crm.Op{Kind: crm.OpFill, Entity: e.ID, Record: id}
 	if old != nil && old.Deleted {
-		op.Kind, op.Seen = crm.OpRestore, rd.Token(old)
-	} else if op.Cells, err = app.Inputs(e, fields); err != nil {
+		op.Kind, op.BaseVersion = crm.OpRestore, rd.Version(old)
+	} else if op.Cells, err = app.ParseFields(e, fields); err != nil {
 		return err
 	}
 	ed.Ops = []crm.Op{op}
-	ed.Show(e, id)
+	ed.AddToResult(e, id)
 	return nil
 }

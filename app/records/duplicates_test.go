@@ -8,21 +8,22 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A comparison of all records takes long, and holds the pages that it reads.
-func TestUntil_EndsWhenNobodyWaits(t *testing.T) {
+// Comparing all records is slow and holds a read transaction open, so it must stop when the request is
+// canceled.
+func TestUntilCanceled_StopsOnCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	read := 0
-	all := func(yield func(*crm.Record, error) bool) {
+	readCount := 0
+	endlessRecords := func(yield func(*crm.Record, error) bool) {
 		for yield(&crm.Record{}, nil) {
-			read++
+			readCount++
 		}
 	}
 	var err error
-	for _, err = range until(ctx, all) {
+	for _, err = range untilCanceled(ctx, endlessRecords) {
 		cancel()
 	}
-	if read != 1 || !errors.Is(err, context.Canceled) {
-		t.Errorf("%d records after the first, %v", read, err)
+	if readCount != 1 || !errors.Is(err, context.Canceled) {
+		t.Errorf("read %d more records with error %v, want 1 and context.Canceled", readCount, err)
 	}
 }

@@ -19,16 +19,16 @@ import (
 
 // MediaTypes maps the formats of an export to their media types.
 var MediaTypes = map[string]string{
-	formatLines: "application/jsonl", importer.CSV: "text/csv; charset=utf-8", importer.Card: "text/vcard; charset=utf-8", importer.Card3: "text/vcard; charset=utf-8",
+	formatJSONL: "application/jsonl", importer.CSV: "text/csv; charset=utf-8", importer.VCard4: "text/vcard; charset=utf-8", importer.VCard3: "text/vcard; charset=utf-8",
 	importer.Calendar: "text/calendar; charset=utf-8", importer.XLSX: "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
 }
 
-// formatLines is the format that this package writes itself: each record on a line, as
-// the API shows it.
-const formatLines = "jsonl"
+// formatJSONL is the JSON Lines format, which this package writes itself: one record per line, in the
+// API's representation.
+const formatJSONL = "jsonl"
 
-// costExported is the cost of writing one record to a file, in records examined.
-const costExported = 5
+// costPerExportedRecord is the cost of writing one record to a file, in records examined.
+const costPerExportedRecord = 5
 
 // ExportInput is the input of NewExport.
 type ExportInput struct {
@@ -36,48 +36,50 @@ type ExportInput struct {
 	Format string `query:"format" doc:"csv (the default), xlsx, jsonl, vcard, vcard3 or ical"`
 	Fields string `query:"fields" doc:"Columns; by default all that an import may write"`
 	Selection
-	Titles bool   `query:"titles" doc:"In csv and xlsx, add a column with the title beside each link"`
-	Raw    bool   `query:"raw" doc:"In csv, do not escape texts that a spreadsheet would run as formulas"`
+	Titles bool   `query:"titles" doc:"In csv and xlsx, add a column with the title next to each link"`
+	Raw    bool   `query:"raw" doc:"In csv, do not escape text that a spreadsheet would run as formulas"`
 	Zone   string `query:"zone" doc:"Time zone of a calendar"`
 	Reveal bool   `query:"reveal" doc:"Include encrypted values where the caller may reveal them; needs the header Tradepost-Reason"`
 }
 
-// An Export writes records to a file. It reads one page at a time, so that a slow receiver does not
-// hold a transaction open. A record that changes meanwhile appears once, old or new.
+// An Export writes records to a file. It reads one page at a time, so that a slow receiver does not hold a
+// transaction open. A record that changes during the export appears once, with either its old or its new
+// values.
 type Export struct {
-	MediaType  string
-	Unreadable int // encrypted values written so far that are damaged, or whose keys are not here
+	MediaType        string
+	UnreadableValues int // number of encrypted values so far that were corrupt or whose keys this node lacks
 
 	call   *app.Call
 	reveal bool
 	list   query.List
 	out    importer.Writer
 	buf    bytes.Buffer
-	rd     *app.Reader // of the page that is being written
+	rd     *app.Reader // reader for the page that is being written
 }
 
-// NewExport validates an export.
+// NewExport validates the input and the caller's permissions, and returns an Export that is ready to
+// write.
 func NewExport(ctx context.Context, c *app.Call, in ExportInput) (*Export, error) {
 	if in.Reveal {
 		if err := c.RequireRecentLogin(c.App.Now()); err != nil {
 			return nil, err
 		}
 		if strings.TrimSpace(c.Reason) == "" {
-			return nil, app.Invalid(api.HeaderReason, "say in this header why you have to see what is sealed; it is kept with your name")
+			return nil, app.Invalid(api.HeaderReason, "set this header to your reason for viewing encrypted fields; it is recorded in the audit log with your name")
 		}
 	}
 	in.Format = cmp.Or(in.Format, importer.CSV)
 	x := &Export{MediaType: MediaTypes[in.Format], call: c, reveal: in.Reveal}
-	return x, c.Read(ctx, func(rd *app.Reader) error { return x.begin(rd, in) })
+	return x, c.Read(ctx, func(rd *app.Reader) error { return x.prepare(rd, in) })
 }
 
-func (x *Export) begin(rd *app.Reader, in ExportInput) error {
+func (x *Export) prepare(rd *app.Reader, in ExportInput) error {
 	x.rd = rd
 	e, err := app.EntityOf(rd.Schema(), in.Entity)
 	if err != nil {
 		return err
 	}
-	if _, err := app.Exportable(rd.Reader, e); err != nil {
+	if _, err := app.ExportReader(rd.Reader, e); err != nil {
 		return err
 	}
 	if x.list, err = in.parse(rd.Schema(), e, nil); err != nil {
@@ -86,31 +88,31 @@ func (x *Export) begin(rd *app.Reader, in ExportInput) error {
 	x.list.Limit = query.MaxLimit
 	fields, err := query.ParseFields(e, in.Fields)
 	if err != nil {
-		return app.InParam("fields", err)
+		return app.WithParam("fields", err)
 	}
-	if in.Format == formatLines {
-		x.out = &lineWriter{x: x, fields: fields}
+	if in.Format == formatJSONL {
+		x.out = &jsonLinesWriter{x: x, fields: fields}
 		return nil
 	}
-	order := importer.Order{Format: in.Format, Sealed: in.Reveal, Titles: in.Titles, Raw: in.Raw, Zone: in.Zone}
+	opts := importer.ExportOptions{Format: in.Format, Decrypted: in.Reveal, IncludeLinkTitles: in.Titles, Raw: in.Raw, Zone: in.Zone}
 	for _, f := range fields {
-		order.Fields = append(order.Fields, f.Name)
+		opts.Fields = append(opts.Fields, f.Name)
 	}
-	x.out, err = importer.NewWriter(&x.buf, e, order, func() *store.Reader { return x.rd.Reader })
+	x.out, err = importer.NewWriter(&x.buf, e, opts, func() *store.Reader { return x.rd.Reader })
 	return err
 }
 
-// Write writes the file. Each page is in the audit log before it is written, and the caller's
-// access is checked again for each. More than one page needs a recent sign-in of a browser session.
-// After an error, what was written is not a whole file.
+// Write writes the file. Before each page is written, the caller's access is checked again and the page is
+// recorded in the audit log. In a browser session, an export of more than one page requires a recent
+// sign-in. After an error, the output is incomplete.
 func (x *Export) Write(ctx context.Context, w io.Writer) error {
 	c := x.call
 	for first := true; first || x.list.Cursor != ""; first = false {
-		if err := c.Admitted(); err != nil {
+		if err := c.CheckAccess(); err != nil {
 			return err
 		}
 		var page store.Page
-		if err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) { page, err = x.page(rd); return err }); err != nil {
+		if err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) { page, err = x.writePage(rd); return err }); err != nil {
 			return err
 		}
 		if x.list.Cursor = page.Next; first && page.Next != "" {
@@ -118,11 +120,11 @@ func (x *Export) Write(ctx context.Context, w io.Writer) error {
 				return err
 			}
 		}
-		c.Cost(costExported * len(page.Records))
-		if first { // later pages may examine the same records again, which is not the caller's doing
-			c.Cost(page.Scanned)
+		c.AddCost(costPerExportedRecord * len(page.Records))
+		if first { // later pages may rescan the same records, which is not charged to the caller
+			c.AddCost(page.Scanned)
 		}
-		if err := c.Exporting(page.Records); err != nil {
+		if err := c.AuditExport(page.Records); err != nil {
 			return err
 		}
 		if page.Next == "" {
@@ -137,52 +139,52 @@ func (x *Export) Write(ctx context.Context, w io.Writer) error {
 	return nil
 }
 
-// page writes the next page into buf.
-func (x *Export) page(rd *app.Reader) (store.Page, error) {
-	exportable, err := rd.To(access.Export)
+// writePage writes the next page into buf.
+func (x *Export) writePage(rd *app.Reader) (store.Page, error) {
+	exportable, err := rd.ForAction(access.Export)
 	if err != nil {
 		return store.Page{}, err
 	}
 	x.rd = &app.Reader{Reader: exportable, Call: rd.Call}
-	found, err := exportable.List(x.list)
+	page, err := exportable.List(x.list)
 	if err != nil {
-		return found, err
+		return page, err
 	}
-	for _, rec := range found.Records {
+	for _, rec := range page.Records {
 		if x.reveal {
-			if rec, err = x.revealed(exportable, rec); err != nil {
-				return found, err
+			if rec, err = x.decrypted(exportable, rec); err != nil {
+				return page, err
 			}
 		}
 		if err := x.out.Add(rec); err != nil {
-			return found, err
+			return page, err
 		}
 	}
-	return found, nil
+	return page, nil
 }
 
-// revealed returns the record with the texts of what is sealed, or without that if its reader may not
-// reveal it.
-func (x *Export) revealed(rd *store.Reader, rec *crm.Record) (*crm.Record, error) {
+// decrypted returns a copy of the record with its encrypted values decrypted, or cleared if the user may
+// not reveal them.
+func (x *Export) decrypted(rd *store.Reader, rec *crm.Record) (*crm.Record, error) {
 	allowed, err := app.May(rd, access.Reveal, x.list.Entity, rec.ID)
 	if err != nil {
 		return nil, err
 	}
 	out, keys := rec.Clone(), x.call.App.Env().Keys
 	for i, c := range out.Cells {
-		if c.Value.Kind() != crm.Sealed {
+		if c.Value.Kind() != crm.Encrypted {
 			continue
 		}
 		out.Cells[i].Value = crm.Value{}
 		if !allowed {
 			continue
 		}
-		text, err := keys.Edge(rd, "").Open(rec, c.Field, c.Value)
+		text, err := keys.Encryptor(rd, "").Decrypt(rec, c.Field, c.Value)
 		switch code := crm.CodeOf(err); {
-		case err == nil || code == fieldcrypt.CodeForgotten:
-		case code == fieldcrypt.CodeForeign || code == fieldcrypt.CodeNoKeys && keys.Sealing() == nil: // the others can be read
+		case err == nil || code == fieldcrypt.CodeKeyDestroyed:
+		case code == fieldcrypt.CodeDecryptionFailed || code == fieldcrypt.CodeNoKeys && keys.CheckCanEncrypt() == nil: // only this value is unreadable, so continue
 			text = api.UnreadableCell
-			x.Unreadable++
+			x.UnreadableValues++
 		default:
 			return nil, err
 		}
@@ -191,16 +193,16 @@ func (x *Export) revealed(rd *store.Reader, rec *crm.Record) (*crm.Record, error
 	return out, nil
 }
 
-// A lineWriter writes JSON lines.
-type lineWriter struct {
+// A jsonLinesWriter writes one record per line, as JSON.
+type jsonLinesWriter struct {
 	x      *Export
 	fields []*crm.Field
 }
 
-func (l *lineWriter) Add(rec *crm.Record) error {
+func (l *jsonLinesWriter) Add(rec *crm.Record) error {
 	v := app.Encoder{Reader: l.x.rd, Fields: l.fields}
 	l.x.buf.Write(append(v.Record(l.x.buf.AvailableBuffer(), l.x.list.Entity, rec), '\n'))
 	return v.Err
 }
 
-func (l *lineWriter) Close(io.Writer) error { return nil }
+func (l *jsonLinesWriter) Close(io.Writer) error { return nil }

@@ -23,19 +23,19 @@ import (
 const DefaultMaxFile = 10 << 20
 
 const (
-	resumable   = 24 * time.Hour   // how long a partial upload can be continued
-	ahead       = 4                // parts that may wait for the masters, so that other edits wait for no more
-	partTimeout = 20 * time.Second // for the masters' decision on one part
+	resumeWindow    = 24 * time.Hour   // how long a partial upload can be resumed
+	maxPendingParts = 4                // unconfirmed parts allowed in the outbox, which limits the delay for other edits
+	partTimeout     = 20 * time.Second // how long to wait for the masters' decision on one part
 )
 
 // Files attaches files to records. A file is stored and replicated in parts.
 type Files struct {
-	MaxSize int64 // in bytes; 0: DefaultMaxFile
-	// DetectType returns the media type of content, by its first bytes.
+	MaxSize int64 // maximum file size in bytes; 0 means DefaultMaxFile
+	// DetectType detects the media type of content from its first bytes.
 	DetectType func(content []byte) string
 }
 
-// A file reads the fields of a record of the entity "file".
+// A file wraps a record of the entity "file" to access its fields by name.
 type file struct {
 	e *crm.Entity
 	*crm.Record
@@ -45,14 +45,14 @@ func (f file) value(name string) crm.Value { return f.Value(f.e.Field(name).ID) 
 
 func (f file) size() int64 { return f.value("size").Int() }
 
-func (f file) whole() bool { return !f.value("sha256").IsNull() }
+func (f file) isComplete() bool { return !f.value("sha256").IsNull() }
 
-// put returns the cell that gives a field a value.
-func (f file) put(name string, v crm.Value) crm.Input {
+// input returns an input that sets the named field to v.
+func (f file) input(name string, v crm.Value) crm.Input {
 	return crm.Input{Field: f.e.Field(name).ID, Value: v}
 }
 
-// filesOf returns the files of a record, and of those that were merged into it, also half ones.
+// filesOf returns the files of a record and of the records merged into it, including partial uploads.
 func filesOf(rd *app.Reader, id crm.RecordID) (out []file, err error) {
 	e, err := app.EntityOf(rd.Schema(), "file")
 	if err != nil {
@@ -74,8 +74,8 @@ func filesOf(rd *app.Reader, id crm.RecordID) (out []file, err error) {
 			if err != nil {
 				return nil, err
 			}
-			if gone := m.Value(crm.MergeRecord).Str(); !slices.Contains(ids, gone) {
-				ids = append(ids, gone)
+			if mergedID := m.Value(crm.MergeRecord).Str(); !slices.Contains(ids, mergedID) {
+				ids = append(ids, mergedID)
 			}
 		}
 	}
@@ -83,128 +83,129 @@ func filesOf(rd *app.Reader, id crm.RecordID) (out []file, err error) {
 }
 
 // ListFiles returns the files of a record, the newest first.
-func ListFiles(rd *app.Reader, in app.Ref) (out api.Items[api.FileText], err error) {
+func ListFiles(rd *app.Reader, in app.Ref) (out api.Items[api.Attachment], err error) {
 	_, rec, err := app.LiveRecord(rd.Reader, in.Entity, in.ID)
 	if err == nil {
-		out.Items, err = attached(rd, rec.ID)
+		out.Items, err = listAttachments(rd, rec.ID)
 	}
 	return out, err
 }
 
-// attached returns the files of a record that are whole, the last one first.
-func attached(rd *app.Reader, record crm.RecordID) ([]api.FileText, error) {
+// listAttachments returns the fully uploaded files of a record, newest first.
+func listAttachments(rd *app.Reader, record crm.RecordID) ([]api.Attachment, error) {
 	files, err := filesOf(rd, record)
 	if err != nil {
 		return nil, err
 	}
-	rd.Scanned += 1 + len(files)
-	out := []api.FileText{}
+	rd.RecordsScanned += 1 + len(files)
+	out := []api.Attachment{}
 	for _, f := range files {
-		if f.whole() {
-			out = append(out, api.FileText{ID: rd.Disclose(f.ID), Name: f.value("name").Str(), Type: f.value("type").Str(), Size: f.size(), SHA256: f.value("sha256").Str(),
-				AttachedAt: f.Value(crm.FieldCreatedAt).Time(), AttachedBy: f.Value(crm.FieldCreatedBy).Str(), Token: rd.Token(f.Record).String()})
+		if f.isComplete() {
+			out = append(out, api.Attachment{ID: rd.Disclose(f.ID), Name: f.value("name").Str(), Type: f.value("type").Str(), Size: f.size(), SHA256: f.value("sha256").Str(),
+				AttachedAt: f.Value(crm.FieldCreatedAt).Time(), AttachedBy: f.Value(crm.FieldCreatedBy).Str(), ETag: rd.Version(f.Record).String()})
 		}
 	}
-	slices.SortStableFunc(out, func(a, b api.FileText) int { return b.AttachedAt.Compare(a.AttachedAt) })
+	slices.SortStableFunc(out, func(a, b api.Attachment) int { return b.AttachedAt.Compare(a.AttachedAt) })
 	return out, nil
 }
 
-// An Upload is the state of an upload.
+// An Upload is the result of Attach: the status of a new or resumed upload.
 type Upload struct {
-	api.Stored
-	Created bool `json:"-"` // false: an earlier upload continues
+	api.UploadStatus
+	Created bool `json:"-"` // false if an earlier upload is resumed
 }
 
 // Attach starts the upload of a file, or finds the caller's partial upload of it. Send the bytes
 // with Store.
 func (fs Files) Attach(ctx context.Context, c *app.Call, in Input[api.AttachRequest]) (Upload, error) {
 	if in.Body.Size < 1 {
-		return Upload{}, app.Invalid("size", "a file needs at least one byte")
+		return Upload{}, app.Invalid("size", "the file must not be empty")
 	}
-	if most := cmp.Or(fs.MaxSize, DefaultMaxFile); in.Body.Size > most {
-		return Upload{}, &crm.Error{Code: crm.CodeTooLarge, Item: in.Body.Name, Message: fmt.Sprintf("a file has 1 to %d bytes here, and this one has %d: make it smaller, or keep it elsewhere and attach a note with its address", most, in.Body.Size)}
+	if maxSize := cmp.Or(fs.MaxSize, DefaultMaxFile); in.Body.Size > maxSize {
+		return Upload{}, &crm.Error{Code: crm.CodeTooLarge, Item: in.Body.Name, Message: fmt.Sprintf("the maximum file size is %d bytes, but this file has %d: reduce its size, or store it elsewhere and add a note with a link", maxSize, in.Body.Size)}
 	}
-	if earlier, err := c.Replay(ctx); err != nil {
+	if receipts, err := c.Replay(ctx); err != nil {
 		return Upload{}, err
 	} else if c.Replayed {
-		return attachedBy(c, earlier[0]), nil
+		return uploadFromReceipt(c, receipts[0]), nil
 	}
-	var partial crm.RecordID
+	var partialID crm.RecordID
 	ed, err := c.Plan(ctx, func(rd *app.Reader, ed *app.Edit) (err error) {
-		partial, err = fillAttach(rd, in, ed)
+		partialID, err = buildAttachEdit(rd, in, ed)
 		return err
 	})
 	if err != nil {
 		return Upload{}, err
 	}
-	if !partial.IsZero() {
-		out, err := stored(ctx, c, partial)
-		return Upload{Stored: out}, err
+	if !partialID.IsZero() {
+		out, err := uploadStatus(ctx, c, partialID)
+		return Upload{UploadStatus: out}, err
 	}
 	receipt, err := c.Commit(ctx, ed.Request)
 	if err != nil {
 		return Upload{}, err
 	}
-	return attachedBy(c, receipt), nil
+	return uploadFromReceipt(c, receipt), nil
 }
 
-// attachedBy returns the upload that an edit of fillAttach began, whose last op creates the file.
-func attachedBy(c *app.Call, receipt crm.Receipt) Upload {
+// uploadFromReceipt returns the upload started by an edit from buildAttachEdit, whose last op creates the
+// file.
+func uploadFromReceipt(c *app.Call, receipt crm.Receipt) Upload {
 	records := receipt.Result.Records
-	return Upload{api.Stored{ID: c.Disclose(records[len(records)-1].ID)}, true}
+	return Upload{api.UploadStatus{ID: c.Disclose(records[len(records)-1].ID)}, true}
 }
 
-// fillAttach fills the edit that creates a file and deletes abandoned uploads. It returns the id
-// of the caller's partial upload of the same file, if there is one.
-func fillAttach(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) (partial crm.RecordID, err error) {
-	of, rec, err := app.LiveRecord(rd.Reader, in.Entity, in.ID)
+// buildAttachEdit builds the edit that creates a file and deletes abandoned uploads. It returns the ID of
+// the caller's partial upload of the same file, if there is one.
+func buildAttachEdit(rd *app.Reader, in Input[api.AttachRequest], ed *app.Edit) (partialID crm.RecordID, err error) {
+	entity, rec, err := app.LiveRecord(rd.Reader, in.Entity, in.ID)
 	if err != nil {
-		return partial, err
+		return partialID, err
 	}
-	if ok, err := app.May(rd.Reader, access.Edit, of, rec.ID); !ok {
-		return partial, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: of.Name, Message: "who attaches a file to a record must be able to edit it; ask its owner"}))
+	if ok, err := app.May(rd.Reader, access.Edit, entity, rec.ID); !ok {
+		return partialID, cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: entity.Name, Message: "you need permission to edit the record to attach a file; contact the record's owner"}))
 	}
 	files, err := filesOf(rd, rec.ID)
 	if err != nil {
-		return partial, err
+		return partialID, err
 	}
 	f, name, size := file{e: rd.Schema().Entity("file")}, in.Body.Name, in.Body.Size
 	op := crm.Op{Kind: crm.OpCreate, Entity: f.e.ID, Record: rd.App.NewID(), Cells: []crm.Input{
-		f.put("entity", crm.TextValue(of.Name)), f.put("record", crm.TextValue(rec.ID.String())), f.put("name", crm.TextValue(name)), f.put("size", crm.IntegerValue(size))}}
-	var modified crm.Value // without it, nothing shows that a file is still the same
+		f.input("entity", crm.TextValue(entity.Name)), f.input("record", crm.TextValue(rec.ID.String())), f.input("name", crm.TextValue(name)), f.input("size", crm.IntegerValue(size))}}
+	var modified crm.Value // resuming requires an equal modification time, which shows that the file has not changed
 	if in.Body.ModifiedAt != "" {
 		if modified, err = f.e.Field("modified_at").ParseText(in.Body.ModifiedAt); err != nil {
-			return partial, err
+			return partialID, err
 		}
-		op.Cells = append(op.Cells, f.put("modified_at", modified))
+		op.Cells = append(op.Cells, f.input("modified_at", modified))
 	}
 	for _, old := range files {
 		switch {
-		case old.whole():
-		case rd.App.Now().Sub(old.Value(crm.FieldCreatedAt).Time()) > resumable:
-			ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpDelete, Entity: f.e.ID, Record: old.ID, Seen: rd.Token(old.Record)})
+		case old.isComplete():
+		case rd.App.Now().Sub(old.Value(crm.FieldCreatedAt).Time()) > resumeWindow:
+			ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpDelete, Entity: f.e.ID, Record: old.ID, BaseVersion: rd.Version(old.Record)})
 		case !modified.IsNull() && old.Value(crm.FieldCreatedBy).Str() == rd.Actor && old.value("name").Str() == name && old.size() == size && old.value("modified_at").Equal(modified):
-			partial = old.ID
+			partialID = old.ID
 		}
 	}
 	ed.Intent, ed.Ops = "file.attach", append(ed.Ops, op)
-	return partial, nil
+	return partialID, nil
 }
 
-// fileOf returns a file that the actor sees, with the number of its parts that are here.
-func fileOf(ctx context.Context, c *app.Call, id crm.RecordID) (f file, parts int, err error) {
+// loadFile returns a file that the caller can see, and the number of its parts on this node.
+func loadFile(ctx context.Context, c *app.Call, id crm.RecordID) (f file, parts int, err error) {
 	err = c.Read(ctx, func(rd *app.Reader) error {
 		e, rec, err := app.LiveRecord(rd.Reader, "file", id)
 		if err != nil {
 			return err
 		}
 		f, parts = file{e, rec}, 0
-		if f.whole() {
-			parts = partsOf(f.size())
+		if f.isComplete() {
+			parts = partCount(f.size())
 			return nil
 		}
 		part, err := app.EntityOf(rd.Schema(), "file_part")
-		for err == nil && parts < partsOf(f.size()) {
+		for err == nil && parts < partCount(f.size()) {
 			var p *crm.Record
 			if p, err = rd.Record(part.ID, catalog.PartID(id, parts)); p == nil || err != nil {
 				break
@@ -216,48 +217,48 @@ func fileOf(ctx context.Context, c *app.Call, id crm.RecordID) (f file, parts in
 	return f, parts, err
 }
 
-func partsOf(size int64) int { return int((size + catalog.PartSize - 1) / catalog.PartSize) }
+func partCount(size int64) int { return int((size + catalog.PartSize - 1) / catalog.PartSize) }
 
-func (f file) stored(parts int) int64 { return min(int64(parts)*catalog.PartSize, f.size()) }
+func (f file) storedBytes(parts int) int64 { return min(int64(parts)*catalog.PartSize, f.size()) }
 
-func stored(ctx context.Context, c *app.Call, id crm.RecordID) (api.Stored, error) {
-	f, parts, err := fileOf(ctx, c, id)
+func uploadStatus(ctx context.Context, c *app.Call, id crm.RecordID) (api.UploadStatus, error) {
+	f, parts, err := loadFile(ctx, c, id)
 	if err != nil {
-		return api.Stored{}, err
+		return api.UploadStatus{}, err
 	}
-	return api.Stored{ID: c.Disclose(id), At: f.stored(parts), Done: f.whole()}, nil
+	return api.UploadStatus{ID: c.Disclose(id), Offset: f.storedBytes(parts), Done: f.isComplete()}, nil
 }
 
 // StoreInput is the input of Store.
 type StoreInput struct {
 	app.ByID
-	At   int64     `query:"at" minimum:"0" required:"true" doc:"Offset of the first byte of the body. If it is not where the upload continues, nothing is stored."`
-	Body io.Reader `contentType:"application/octet-stream"`
+	Offset int64     `query:"offset" minimum:"0" required:"true" doc:"Offset of the first byte of the body. If it differs from the upload's current offset, nothing is stored."`
+	Body   io.Reader `contentType:"application/octet-stream"`
 }
 
-// Store stores bytes of a file and returns how many are durable. If the body ends early, the whole
-// parts that arrived are kept.
-func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.Stored, err error) {
+// Store appends the request body to an upload, and returns the upload's status, including how many bytes
+// are durable. If the body ends early, the complete parts received so far are kept.
+func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.UploadStatus, err error) {
 	id := in.ID
-	f, parts, err := fileOf(ctx, c, id)
+	f, parts, err := loadFile(ctx, c, id)
 	if err != nil {
 		return out, err
 	}
 	if f.Value(crm.FieldCreatedBy).Str() != c.Actor {
-		return out, &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "somebody else has begun to attach this file; attach yours"}
+		return out, &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "this upload was started by another user; start your own upload"}
 	}
-	if f.whole() || in.At != f.stored(parts) {
-		return stored(ctx, c, id)
+	if f.isComplete() || in.Offset != f.storedBytes(parts) {
+		return uploadStatus(ctx, c, id)
 	}
-	var taken []crm.Seq
-	for ; parts < partsOf(f.size()); parts++ {
-		b := make([]byte, f.stored(parts+1)-f.stored(parts))
+	var partSeqs []crm.Seq
+	for ; parts < partCount(f.size()); parts++ {
+		b := make([]byte, f.storedBytes(parts+1)-f.storedBytes(parts))
 		if _, err := io.ReadFull(in.Body, b); err != nil {
-			return stored(ctx, c, id)
+			return uploadStatus(ctx, c, id)
 		}
-		if parts == partsOf(f.size())-1 {
+		if parts == partCount(f.size())-1 {
 			if extra, _ := io.ReadFull(in.Body, make([]byte, 1)); extra > 0 {
-				return out, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("the file was announced with %d bytes, and more arrived; attach it again with its real size", f.size())}
+				return out, &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("the upload exceeds the declared size of %d bytes; attach the file again with the correct size", f.size())}
 			}
 		}
 		receipt, err := c.Commit(ctx, crm.Request{Intent: "file.part", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: catalog.FilePart, Record: catalog.PartID(id, parts), Cells: []crm.Input{
@@ -265,8 +266,8 @@ func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.
 		if err != nil {
 			return out, err
 		}
-		if taken = append(taken, receipt.Seq); len(taken) > ahead {
-			if err := pace(ctx, c, taken[len(taken)-1-ahead]); err != nil {
+		if partSeqs = append(partSeqs, receipt.Seq); len(partSeqs) > maxPendingParts {
+			if err := throttleUpload(ctx, c, partSeqs[len(partSeqs)-1-maxPendingParts]); err != nil {
 				return out, err
 			}
 		}
@@ -274,36 +275,36 @@ func (fs Files) Store(ctx context.Context, c *app.Call, in StoreInput) (out api.
 	if err := fs.finish(ctx, c, f); err != nil {
 		return out, err
 	}
-	return stored(ctx, c, id)
+	return uploadStatus(ctx, c, id)
 }
 
-// pace waits for the masters' decision on a part while the node is online, so that other users'
+// throttleUpload waits for the masters' decision on a part while the node is online, so that other users'
 // edits queue behind only a few parts.
-func pace(ctx context.Context, c *app.Call, seq crm.Seq) error {
-	if err := c.Admitted(); err != nil {
+func throttleUpload(ctx context.Context, c *app.Call, seq crm.Seq) error {
+	if err := c.CheckAccess(); err != nil {
 		return err
 	}
-	if online, err := c.Online(ctx); err != nil || !online || c.Freshness.Pending <= ahead {
+	if online, err := c.Online(ctx); err != nil || !online || c.Freshness.Pending <= maxPendingParts {
 		return err
 	}
-	wait, cancel := context.WithTimeout(ctx, partTimeout)
+	waitCtx, cancel := context.WithTimeout(ctx, partTimeout)
 	defer cancel()
-	_, _ = c.App.Await(wait, seq) // the part is durable here, whatever ends the wait
+	_, _ = c.App.Await(waitCtx, seq) // the part is already durable on this node, so ignore the result
 	return ctx.Err()
 }
 
 // finish sets the type and checksum of a complete file, which makes it visible.
 func (fs Files) finish(ctx context.Context, c *app.Call, f file) error {
-	content, err := contentOf(ctx, c, f)
+	content, err := readContent(ctx, c, f)
 	if err != nil {
 		return err
 	}
-	kind, _, _ := strings.Cut(fs.DetectType(content), ";")
-	if outer := containers[strings.ToLower(filepath.Ext(f.value("name").Str()))]; outer[0] == kind {
-		kind = outer[1]
+	mediaType, _, _ := strings.Cut(fs.DetectType(content), ";")
+	if types := containerTypes[strings.ToLower(filepath.Ext(f.value("name").Str()))]; types[0] == mediaType {
+		mediaType = types[1]
 	}
-	_, err = c.Commit(ctx, crm.Request{Intent: "file.whole", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID,
-		Cells: []crm.Input{f.put("type", crm.TextValue(kind)), f.put("sha256", crm.TextValue(checksum(content)))}}}})
+	_, err = c.Commit(ctx, crm.Request{Intent: "file.complete", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: f.e.ID, Record: f.ID,
+		Cells: []crm.Input{f.input("type", crm.TextValue(mediaType)), f.input("sha256", crm.TextValue(checksum(content)))}}}})
 	return err
 }
 
@@ -312,9 +313,10 @@ func checksum(content []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// containers are formats that look like another one from outside, by the ends of their names. A name
-// only tells them apart: what is no ZIP file is no .docx either.
-var containers = map[string][2]string{
+// containerTypes maps a file extension to the media type detected from the content and the more specific
+// type to use instead. The extension only refines the detected type: a .docx file that is not a ZIP
+// archive keeps its detected type.
+var containerTypes = map[string][2]string{
 	".docx": {"application/zip", "application/vnd.openxmlformats-officedocument.wordprocessingml.document"},
 	".xlsx": {"application/zip", "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"},
 	".pptx": {"application/zip", "application/vnd.openxmlformats-officedocument.presentationml.presentation"},
@@ -326,22 +328,22 @@ var containers = map[string][2]string{
 	".eml":  {"text/plain", "message/rfc822"},
 }
 
-// contentOf returns the bytes of a file that is here whole. They are gathered before any leaves, so
-// that no slow reader keeps the store from using its pages again.
-func contentOf(ctx context.Context, c *app.Call, f file) (content []byte, err error) {
+// readContent returns the content of a fully uploaded file. It is buffered in memory before it is sent, so
+// that a slow client does not hold a read transaction open and prevent the store from reusing pages.
+func readContent(ctx context.Context, c *app.Call, f file) (content []byte, err error) {
 	err = c.Read(ctx, func(rd *app.Reader) error {
 		e, err := app.EntityOf(rd.Schema(), "file_part")
 		if err != nil {
 			return err
 		}
 		content = make([]byte, 0, f.size())
-		for n := range partsOf(f.size()) {
+		for n := range partCount(f.size()) {
 			p, err := rd.Record(e.ID, catalog.PartID(f.ID, n))
 			if err != nil {
 				return err
 			}
 			if p == nil || p.Deleted {
-				return &crm.Error{Code: crm.CodeUnavailable, Op: "read file", Item: f.value("name").Str(), Message: "a part of it has not come to this node yet; try again in a moment"}
+				return &crm.Error{Code: crm.CodeUnavailable, Op: "read file", Item: f.value("name").Str(), Message: "part of the file has not synced to this node yet; try again in a moment"}
 			}
 			content = append(content, p.Value(catalog.PartContent).File()...)
 		}
@@ -350,23 +352,23 @@ func contentOf(ctx context.Context, c *app.Call, f file) (content []byte, err er
 	return content, err
 }
 
-// Content returns a complete file. The error has crm.CodeCorrupt if its checksum does not match.
-func Content(ctx context.Context, c *app.Call, in app.ByID) (app.File, error) {
-	f, _, err := fileOf(ctx, c, in.ID)
-	if err == nil && !f.whole() {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "the file has not come whole yet"}
+// FileContent returns a fully uploaded file. The error has crm.CodeCorrupt if its checksum does not match.
+func FileContent(ctx context.Context, c *app.Call, in app.ByID) (app.File, error) {
+	f, _, err := loadFile(ctx, c, in.ID)
+	if err == nil && !f.isComplete() {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: in.ID.String(), Message: "the file has not finished uploading"}
 	}
 	if err != nil {
 		return app.File{}, err
 	}
 	out := app.File{Name: f.value("name").Str(), Type: f.value("type").Str()}
-	if out.Content, err = contentOf(ctx, c, f); err != nil {
+	if out.Content, err = readContent(ctx, c, f); err != nil {
 		return out, err
 	}
 	if checksum(out.Content) != f.value("sha256").Str() {
-		return out, &crm.Error{Code: crm.CodeCorrupt, Op: "read file", Item: out.Name, Message: "its bytes do not fit its checksum; ask for it at another node, and run `tradepost check` at this one"}
+		return out, &crm.Error{Code: crm.CodeCorrupt, Op: "read file", Item: out.Name, Message: "the content does not match its checksum; download the file from another node, and run `tradepost node check` on this one"}
 	}
-	c.DiscloseText(f.value("record").Str()) // a file discloses something about its record
-	c.Cost(len(out.Content) / catalog.PartSize)
+	c.DiscloseIDString(f.value("record").Str()) // downloading a file counts as reading the record that it is attached to
+	c.AddCost(len(out.Content) / catalog.PartSize)
 	return out, nil
 }

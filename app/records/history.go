@@ -10,64 +10,64 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// History returns the changes of a record, also of a deleted one, the newest first.
+// History returns the changes of a record, newest first. The record may be deleted.
 func History(rd *app.Reader, in app.Ref) (api.RecordHistory, error) {
 	e, rec, err := app.AnyRecord(rd.Reader, in.Entity, in.ID)
 	if err != nil {
 		return api.RecordHistory{}, err
 	}
-	past, err := rd.Past(rec)
+	versions, err := rd.History(rec)
 	if err != nil {
 		return api.RecordHistory{}, err
 	}
 	rd.Disclose(rec.ID)
-	out, err := historyOf(rd, e, rec, past)
-	rd.Scanned += len(out.Items)
+	out, err := historyOf(rd, e, rec, versions)
+	rd.RecordsScanned += len(out.Items)
 	return out, err
 }
 
-func stepOf(kind string, s crm.Stamp) api.Step {
-	return api.Step{Kind: kind, At: s.HLC.Time(), By: s.Actor, Node: s.Node, Seq: s.Seq, Pending: s.Rev == crm.Pending}
+func newHistoryEntry(kind string, s crm.Stamp) api.HistoryEntry {
+	return api.HistoryEntry{Kind: kind, At: s.HLC.Time(), By: s.Actor, Node: s.Node, Seq: s.Seq, Pending: s.Rev == crm.Pending}
 }
 
-func historyOf(rd *app.Reader, e *crm.Entity, rec *crm.Record, past []*crm.Record) (api.RecordHistory, error) {
-	out := api.RecordHistory{Items: []api.Step{}}
-	v := &app.Encoder{Reader: rd, ExpandAll: true}
-	for _, st := range crm.History(rec, past) {
-		item := stepOf(string(st.Kind), st.Stamp)
+func historyOf(rd *app.Reader, e *crm.Entity, rec *crm.Record, versions []*crm.Record) (api.RecordHistory, error) {
+	out := api.RecordHistory{Items: []api.HistoryEntry{}}
+	enc := &app.Encoder{Reader: rd, ExpandAll: true}
+	for _, st := range crm.History(rec, versions) {
+		item := newHistoryEntry(string(st.Kind), st.Stamp)
 		if st.Kind == crm.StepChanged {
 			f := e.FieldByID(st.Field)
 			if f == nil {
 				continue
 			}
-			item.Field, item.Label, item.To = f.Name, f.Label, v.Value(nil, f, st.To)
-			if st.Known {
-				item.From = v.Value(nil, f, st.From)
+			item.Field, item.Label, item.To = f.Name, f.Label, enc.Value(nil, f, st.To)
+			if st.FromKnown {
+				item.From = enc.Value(nil, f, st.From)
 			}
 		}
 		out.Items = append(out.Items, item)
 	}
 	oldest := rec
-	if len(past) > 0 {
-		oldest = past[len(past)-1]
+	if len(versions) > 0 {
+		oldest = versions[len(versions)-1]
 	}
-	if made := rec.Cell(crm.FieldCreatedAt); made == nil || made.Stamp.Node != oldest.Stamp.Node || made.Stamp.Seq != oldest.Stamp.Seq {
+	if createdAt := rec.Cell(crm.FieldCreatedAt); createdAt == nil || createdAt.Stamp.Node != oldest.Stamp.Node || createdAt.Stamp.Seq != oldest.Stamp.Seq {
 		at := oldest.Stamp.HLC.Time()
 		out.Since = &at
 	}
 	if err := addMerges(&out, rd, e, rec); err != nil {
 		return out, err
 	}
-	if err := addAttention(&out, rd, rec); err != nil {
+	if err := addReviews(&out, rd, rec); err != nil {
 		return out, err
 	}
-	slices.SortStableFunc(out.Items, func(a, b api.Step) int { return b.At.Compare(a.At) })
-	return out, v.Err
+	slices.SortStableFunc(out.Items, func(a, b api.HistoryEntry) int { return b.At.Compare(a.At) })
+	return out, enc.Err
 }
 
-// addMerges adds what was merged into the record, which explains values that nobody has
-// entered there, and what was parted from it again.
-func addMerges(h *api.RecordHistory, rd *app.Reader, of *crm.Entity, rec *crm.Record) error {
+// addMerges adds the merges into the record, and any unmerges, to its history. They explain values that
+// were never entered on this record.
+func addMerges(h *api.RecordHistory, rd *app.Reader, entity *crm.Entity, rec *crm.Record) error {
 	e := rd.Schema().EntityByID(crm.EntityMerge)
 	for m, err := range rd.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(rec.ID.String())) {
 		if err != nil {
@@ -77,25 +77,26 @@ func addMerges(h *api.RecordHistory, rd *app.Reader, of *crm.Entity, rec *crm.Re
 		if err != nil {
 			return err
 		}
-		gone, err := rd.Record(of.ID, id)
+		source, err := rd.Record(entity.ID, id)
 		if err != nil {
 			return err
 		}
-		title, err := json.Marshal(titleOf(of, gone, m))
+		title, err := json.Marshal(titleOf(entity, source, m))
 		if err != nil {
 			return err
 		}
-		merged, last := stepOf("merged", m.Cell(crm.FieldCreatedAt).Stamp), stepOf("parted", m.Cell(crm.MergeStatus).Stamp)
-		merged.To, last.To = title, title
+		merged, unmerged := newHistoryEntry("merged", m.Cell(crm.FieldCreatedAt).Stamp), newHistoryEntry("unmerged", m.Cell(crm.MergeStatus).Stamp)
+		merged.To, unmerged.To = title, title
 		h.Items = append(h.Items, merged)
-		if last.Node != merged.Node || last.Seq != merged.Seq {
-			h.Items = append(h.Items, last)
+		if unmerged.Node != merged.Node || unmerged.Seq != merged.Seq {
+			h.Items = append(h.Items, unmerged)
 		}
 	}
 	return nil
 }
 
-// titleOf returns the title of a record, also of one that a merge has left nothing of.
+// titleOf returns the title of a record. For a record that was merged away, it uses the title saved in the
+// merge record.
 func titleOf(e *crm.Entity, rec, merge *crm.Record) string {
 	if merge != nil && (rec == nil || rec.Merged()) {
 		return merge.Value(crm.MergeTitle).Str()
@@ -103,25 +104,26 @@ func titleOf(e *crm.Entity, rec, merge *crm.Record) string {
 	return e.TitleOf(rec)
 }
 
-// addAttention adds what was not to be, or not at once.
-func addAttention(h *api.RecordHistory, rd *app.Reader, rec *crm.Record) error {
-	e := rd.Schema().EntityByID(crm.EntityAttention)
-	for note, err := range rd.Having(e, e.FieldByID(crm.AttentionRecord), crm.TextValue(rec.ID.String())) {
+// addReviews adds the record's review items, such as conflicts and rejected or parked edits, to its
+// history.
+func addReviews(h *api.RecordHistory, rd *app.Reader, rec *crm.Record) error {
+	e := rd.Schema().EntityByID(crm.EntityReview)
+	for reviewRecord, err := range rd.Having(e, e.FieldByID(crm.ReviewRecord), crm.TextValue(rec.ID.String())) {
 		if err != nil {
 			return err
 		}
-		a, err := attentionOf(rd, note)
+		review, err := reviewOf(rd, reviewRecord)
 		if err != nil {
 			return err
 		}
-		if a.Kind == "duplicate" {
+		if review.Kind == "duplicate" {
 			continue
 		}
-		item := api.Step{Kind: a.Kind, At: a.CreatedAt, By: a.Actor, Node: a.Node, Seq: a.Seq, Field: a.Field, Label: a.Label, Status: a.Status, Item: a.ID}
-		if a.Lost != nil {
-			item.To, item.By = a.Lost.Value, cmp.Or(a.Lost.Actor, a.Actor)
-			if a.Lost.At != nil {
-				item.At = *a.Lost.At
+		item := api.HistoryEntry{Kind: review.Kind, At: review.CreatedAt, By: review.Actor, Node: review.Node, Seq: review.Seq, Field: review.Field, Label: review.Label, Status: review.Status, Review: review.ID}
+		if review.Lost != nil {
+			item.To, item.By = review.Lost.Value, cmp.Or(review.Lost.Actor, review.Actor)
+			if review.Lost.At != nil {
+				item.At = *review.Lost.At
 			}
 		}
 		h.Items = append(h.Items, item)

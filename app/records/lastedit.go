@@ -8,11 +8,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// maxBack is how many records an edit is looked for among, those changed last first:
-// about a second's work.
-const maxBack = 500_000
+// maxRecentScan limits how many recently changed records are searched for an edit. Scanning that many
+// takes about a second.
+const maxRecentScan = 500_000
 
-// stampsOf yields who has set what stands in a record.
+// stampsOf yields the stamps of a record, its fields and their set elements.
 func stampsOf(r *crm.Record) iter.Seq[crm.Stamp] {
 	return func(yield func(crm.Stamp) bool) {
 		if !yield(r.Stamp) {
@@ -31,9 +31,9 @@ func stampsOf(r *crm.Record) iter.Seq[crm.Stamp] {
 	}
 }
 
-// brought reports whether a merge, or its end, has brought what the stamp is of into the
-// record: the stamp names who entered it, but has the Rev of the merge.
-func brought(rd *app.Reader, rec *crm.Record, s crm.Stamp) (bool, error) {
+// copiedByMerge reports whether a merge or unmerge copied the value with stamp s into the record. Such a
+// stamp keeps the original author but has the revision of the merge.
+func copiedByMerge(rd *app.Reader, rec *crm.Record, s crm.Stamp) (bool, error) {
 	e := rd.Schema().EntityByID(crm.EntityMerge)
 	for m, err := range rd.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(rec.ID.String())) {
 		if err != nil {
@@ -48,22 +48,22 @@ func brought(rd *app.Reader, rec *crm.Record, s crm.Stamp) (bool, error) {
 	return false, nil
 }
 
-// recent yields the records, those changed last first.
-func recent(rd *app.Reader) iter.Seq2[*crm.Record, error] {
+// recentRecords yields up to maxRecentScan records, most recently changed first.
+func recentRecords(rd *app.Reader) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		n := 0
 		for rec, err := range rd.Recent(false, nil) {
-			if n++; n > maxBack || !yield(rec, err) {
+			if n++; n > maxRecentScan || !yield(rec, err) {
 				return
 			}
 		}
 	}
 }
 
-// lastEditOf returns the stamp of the last edit of a user of which something stands.
+// lastEditOf returns the stamp of the user's most recent edit that has not been completely overwritten.
 func lastEditOf(rd *app.Reader, actor string) (crm.Stamp, error) {
 	var last crm.Stamp
-	for rec, err := range recent(rd) {
+	for rec, err := range recentRecords(rd) {
 		if err != nil {
 			return last, err
 		}
@@ -74,60 +74,60 @@ func lastEditOf(rd *app.Reader, actor string) (crm.Stamp, error) {
 			if s.Actor != actor || s.Derived() || s.Rev < last.Rev || s.Rev == last.Rev && s.Seq <= last.Seq {
 				continue
 			}
-			if old, err := brought(rd, rec, s); err != nil {
+			if copied, err := copiedByMerge(rd, rec, s); err != nil {
 				return last, err
-			} else if !old {
+			} else if !copied {
 				last = s
 			}
 		}
 	}
 	if last.Seq == 0 {
-		return last, &crm.Error{Code: crm.CodeNotFound, Item: actor, Message: "nothing that you have done lately stands here"}
+		return last, &crm.Error{Code: crm.CodeNotFound, Item: actor, Message: "you have no recent edit to undo on this node"}
 	}
 	return last, nil
 }
 
-// touchedBy returns the records of people's work that an edit has changed, and fills in what its stamp
-// lacks beside node and seq. A record comes before those that were changed earlier, and a
-// node's edits are decided in their order, so the search ends early.
-func touchedBy(rd *app.Reader, edit *crm.Stamp) ([]*crm.Record, error) {
+// recordsChangedBy returns the business records that an edit changed. The edit is identified by its node
+// and sequence number, and recordsChangedBy fills in the rest of its stamp. Records are scanned newest
+// first and a node's edits are committed in order, so the scan can stop early.
+func recordsChangedBy(rd *app.Reader, edit *crm.Stamp) ([]*crm.Record, error) {
 	var out []*crm.Record
-	var floor crm.Rev
+	var minRev crm.Rev
 	found := map[crm.RecordID]bool{}
-	for rec, err := range recent(rd) {
+	for rec, err := range recentRecords(rd) {
 		if err != nil {
 			return nil, err
 		}
-		if rec.Stamp.Rev < floor {
+		if rec.Stamp.Rev < minRev {
 			break
 		}
 		for s := range stampsOf(rec) {
-			if s.Node != edit.Node || s.Seq == 0 || s.Seq > edit.Seq || s.Rev < floor || s.Rev == crm.Pending && s.Seq < edit.Seq {
+			if s.Node != edit.Node || s.Seq == 0 || s.Seq > edit.Seq || s.Rev < minRev || s.Rev == crm.Pending && s.Seq < edit.Seq {
 				continue
 			}
-			old, err := brought(rd, rec, s)
+			copied, err := copiedByMerge(rd, rec, s)
 			switch {
 			case err != nil:
 				return nil, err
-			case old:
+			case copied:
 			case s.Seq == edit.Seq:
-				floor, *edit = s.Rev, s
+				minRev, *edit = s.Rev, s
 				if !found[rec.ID] && rec.Entity >= crm.FirstEntity {
 					found[rec.ID], out = true, append(out, rec)
 				}
 			default:
-				floor = s.Rev + 1
+				minRev = s.Rev + 1
 			}
 		}
 	}
 	if len(out) == 0 {
-		msg := "nothing of this edit stands here"
+		msg := "no changes from this edit remain on this node"
 		if edit.Rev > 0 {
-			msg = "this edit was of rules, conflicts or other records of the cluster itself, which are changed back by hand"
+			msg = "this edit changed rules, review items or other system records, which must be reverted manually"
 		}
-		return nil, &crm.Error{Code: crm.CodeNotFound, Item: fmt.Sprintf("%d/%d", edit.Node, edit.Seq), Message: msg + "; the history of a record shows its edits with node and seq"}
+		return nil, &crm.Error{Code: crm.CodeNotFound, Item: fmt.Sprintf("%d/%d", edit.Node, edit.Seq), Message: msg + "; a record's history shows the node and seq of each edit"}
 	}
-	for _, k := range rd.ChangedAt(edit.Rev) { // where others have replaced all of it since
+	for _, k := range rd.ChangedAt(edit.Rev) { // records in which later edits have overwritten all of this edit's values
 		rec, err := rd.Record(k.Entity, k.ID)
 		if err != nil {
 			return nil, err

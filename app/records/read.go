@@ -13,30 +13,30 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Projection says which fields of a record a result has.
+// A Projection selects the fields of a record to return.
 type Projection struct {
-	Fields string `query:"fields" doc:"Fields to return, as name,stage; by default all that have a value"`
-	Expand string `query:"expand" doc:"Links to return with the title of their target, as account,owner; * for all"`
+	Fields string `query:"fields" doc:"Fields to return, such as name,stage; by default all that have a value"`
+	Expand string `query:"expand" doc:"Links to return with the title of their target, such as account,owner; * for all"`
 }
 
 func (p Projection) encoder(rd *app.Reader, e *crm.Entity) (*app.Encoder, error) {
-	v := &app.Encoder{Reader: rd, ExpandAll: p.Expand == "*"}
+	enc := &app.Encoder{Reader: rd, ExpandAll: p.Expand == "*"}
 	var err error
-	if v.Fields, err = query.ParseFields(e, p.Fields); err != nil {
-		return nil, app.InParam("fields", err)
+	if enc.Fields, err = query.ParseFields(e, p.Fields); err != nil {
+		return nil, app.WithParam("fields", err)
 	}
-	if v.ExpandAll {
-		return v, nil
+	if enc.ExpandAll {
+		return enc, nil
 	}
-	if v.Expand, err = query.ParseFields(e, p.Expand); err != nil {
-		return nil, app.InParam("expand", err)
+	if enc.Expand, err = query.ParseFields(e, p.Expand); err != nil {
+		return nil, app.WithParam("expand", err)
 	}
-	for _, f := range v.Expand {
+	for _, f := range enc.Expand {
 		if f.Kind != crm.Link {
-			return nil, app.Invalid("expand", "%s is no link but of kind %s", f.Name, f.Kind)
+			return nil, app.Invalid("expand", "%s is a %s field, not a link", f.Name, f.Kind)
 		}
 	}
-	return v, nil
+	return enc, nil
 }
 
 // GetInput is the input of Get.
@@ -46,36 +46,36 @@ type GetInput struct {
 }
 
 // Get returns a record, or the record that it was merged into.
-func Get(rd *app.Reader, in GetInput) (app.JSON[api.Item], error) {
-	rd.Scanned++
+func Get(rd *app.Reader, in GetInput) (app.JSON[api.Record], error) {
+	rd.RecordsScanned++
 	e, rec, err := app.LiveRecord(rd.Reader, in.Entity, in.ID)
 	if err != nil {
 		return nil, err
 	}
-	v, err := in.encoder(rd, e)
+	enc, err := in.encoder(rd, e)
 	if err != nil {
 		return nil, err
 	}
-	if in.Expand == "" { // titles change without the record
-		rd.Version = rd.Token(rec).String()
+	if in.Expand == "" { // no ETag with expand, because linked titles can change while the record's version does not
+		rd.ETag = rd.Version(rec).String()
 	}
-	out := v.Record(rd.Buffer, e, rec)
-	return out, cmp.Or(v.Err, rd.Opened(e, rec))
+	out := enc.Record(rd.Buffer, e, rec)
+	return out, cmp.Or(enc.Err, rd.NotifyOwnerIfVIP(e, rec))
 }
 
-// A Selection says which records a list has, and in which order.
+// A Selection filters and sorts a list.
 type Selection struct {
-	Filter string `query:"filter" doc:"Condition, as stage == \"won\" && amount >= 1000"`
+	Filter string `query:"filter" doc:"Filter expression, such as stage == \"won\" && amount >= 1000"`
 	Sort   string `query:"sort" doc:"Fields to sort by, with a minus for descending order: -close_date,name"`
 }
 
 func (s Selection) parse(schema *crm.Schema, e *crm.Entity, find query.Finder) (l query.List, err error) {
 	l.Entity = e
-	if l.Where, err = query.ParseSealed(schema, e, s.Filter, find); err != nil {
-		return l, app.InParam("filter", err)
+	if l.Where, err = query.ParseWithFinder(schema, e, s.Filter, find); err != nil {
+		return l, app.WithParam("filter", err)
 	}
 	if l.Sort, err = query.ParseSort(e, s.Sort); err != nil {
-		return l, app.InParam("sort", err)
+		return l, app.WithParam("sort", err)
 	}
 	return l, nil
 }
@@ -83,7 +83,7 @@ func (s Selection) parse(schema *crm.Schema, e *crm.Entity, find query.Finder) (
 // Paging selects a page of a list.
 type Paging struct {
 	Limit  int    `query:"limit" minimum:"1" maximum:"1000" doc:"Maximum number of items; 50 by default"`
-	Cursor string `query:"cursor" doc:"next of the previous page"`
+	Cursor string `query:"cursor" doc:"The next value from the previous page"`
 }
 
 // ListInput is the input of List.
@@ -93,12 +93,12 @@ type ListInput struct {
 	Selection
 	Paging
 	Offset int    `query:"offset" minimum:"1" maximum:"2147483647" doc:"Number of records to skip; a cursor is faster"`
-	Each   string `query:"each" doc:"A choice field: return the first limit records for each of its values, without further pages"`
+	Per    string `query:"per" doc:"A choice field: return the first limit records for each of its values, without further pages"`
 	Projection
 }
 
 // List returns a page of the records of an entity.
-func List(rd *app.Reader, in ListInput) (app.JSON[api.Page], error) {
+func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 	e, err := app.EntityOf(rd.Schema(), in.Entity)
 	if err != nil {
 		return nil, err
@@ -106,9 +106,9 @@ func List(rd *app.Reader, in ListInput) (app.JSON[api.Page], error) {
 	if in, err = withView(rd, e, in); err != nil {
 		return nil, err
 	}
-	sealed := false
+	filtersOnEncrypted := false
 	find := func(f *crm.Field, e *crm.Entity, text string) func(crm.Value) bool {
-		sealed = true
+		filtersOnEncrypted = true
 		return rd.App.Env().Keys.Ring().Search(e.ID, f.ID, text).Matches
 	}
 	l, err := in.parse(rd.Schema(), e, find)
@@ -116,116 +116,116 @@ func List(rd *app.Reader, in ListInput) (app.JSON[api.Page], error) {
 		return nil, err
 	}
 	l.Cursor, l.Offset, l.Limit = in.Cursor, in.Offset, in.Limit
-	if sealed { // a match discloses the value, so the list has only what the user may reveal
-		if rd, err = revealable(rd, e); err != nil {
+	if filtersOnEncrypted { // a match discloses the encrypted value, so list only the records whose values the user may reveal
+		if rd, err = revealableReader(rd, e); err != nil {
 			return nil, err
 		}
 	}
-	v, err := in.encoder(rd, e)
+	enc, err := in.encoder(rd, e)
 	if err != nil {
 		return nil, err
 	}
-	if in.Each != "" {
-		found, err := listEach(rd, l, in.Each, in.Filter, find)
-		rd.Scanned += found.Scanned
-		out := append(appendItems(rd.Buffer, e, found.Records, v), '}')
-		return out, cmp.Or(err, v.Err)
+	if in.Per != "" {
+		page, err := listPerChoice(rd, l, in.Per, in.Filter, find)
+		rd.RecordsScanned += page.Scanned
+		out := append(appendItems(rd.Buffer, e, page.Records, enc), '}')
+		return out, cmp.Or(err, enc.Err)
 	}
-	found, err := rd.List(l)
+	page, err := rd.List(l)
 	if err != nil {
 		return nil, err
 	}
-	rd.Scanned += found.Scanned
-	out := appendItems(rd.Buffer, e, found.Records, v)
-	if found.Next != "" {
-		out = app.AppendString(append(out, `,"next":`...), found.Next)
+	rd.RecordsScanned += page.Scanned
+	out := appendItems(rd.Buffer, e, page.Records, enc)
+	if page.Next != "" {
+		out = app.AppendString(append(out, `,"next":`...), page.Next)
 	}
-	n, known, err := count(rd, l, found)
+	n, known, err := totalCount(rd, l, page)
 	if known {
 		out = strconv.AppendInt(append(out, `,"count":`...), int64(n), 10)
 	}
-	return append(out, '}'), cmp.Or(err, v.Err)
+	return append(out, '}'), cmp.Or(err, enc.Err)
 }
 
-// count returns the length of a list where that costs nothing: for a whole entity, and for a list
-// that fits one page.
-func count(rd *app.Reader, l query.List, found store.Page) (n int, known bool, err error) {
+// totalCount returns the total length of a list if it is cheap to compute: for an unfiltered entity, or
+// for a list that fits on one page.
+func totalCount(rd *app.Reader, l query.List, page store.Page) (n int, known bool, err error) {
 	switch {
-	case found.Next == "" && l.Cursor == "" && (l.Offset == 0 || len(found.Records) > 0):
-		return l.Offset + len(found.Records), true, nil
-	case l.Where == nil && rd.Whole(l.Entity.ID):
+	case page.Next == "" && l.Cursor == "" && (l.Offset == 0 || len(page.Records) > 0):
+		return l.Offset + len(page.Records), true, nil
+	case l.Where == nil && rd.ShowsAll(l.Entity.ID):
 		n, err = rd.Count(l.Entity.ID)
 		return n, true, err
 	}
 	return 0, false, nil
 }
 
-// listEach returns the first records with each value of a choice field, and with none: what a board
-// shows at first.
-func listEach(rd *app.Reader, l query.List, by, filter string, find query.Finder) (all store.Page, err error) {
-	f := l.Entity.Field(by)
+// listPerChoice returns the first page of records for each value of a choice field, including the empty
+// value. A board view loads its columns this way.
+func listPerChoice(rd *app.Reader, l query.List, fieldName, filter string, find query.Finder) (all store.Page, err error) {
+	f := l.Entity.Field(fieldName)
 	if f == nil || f.Kind != crm.Choice {
-		return all, app.Invalid("each", "%q is no choice field of %s", app.Truncate(by), l.Entity.Name)
+		return all, app.Invalid("per", "%q is not a choice field of %s", app.Truncate(fieldName), l.Entity.Name)
 	}
-	conditions := []string{by + " == null"}
+	conditions := []string{fieldName + " == null"}
 	for _, o := range f.Options {
-		conditions = append(conditions, by+" == "+strconv.Quote(o.Value))
+		conditions = append(conditions, fieldName+" == "+strconv.Quote(o.Value))
 	}
 	for _, condition := range conditions {
 		if filter != "" {
 			condition = "(" + filter + ") && " + condition
 		}
-		if l.Where, err = query.ParseSealed(rd.Schema(), l.Entity, condition, find); err != nil {
-			return all, app.InParam("filter", err)
+		if l.Where, err = query.ParseWithFinder(rd.Schema(), l.Entity, condition, find); err != nil {
+			return all, app.WithParam("filter", err)
 		}
-		found, err := rd.List(l)
+		page, err := rd.List(l)
 		if err != nil {
 			return all, err
 		}
-		all.Records, all.Scanned = append(all.Records, found.Records...), all.Scanned+found.Scanned
+		all.Records, all.Scanned = append(all.Records, page.Records...), all.Scanned+page.Scanned
 	}
 	return all, nil
 }
 
-func appendItems(dst []byte, e *crm.Entity, records []*crm.Record, v *app.Encoder) []byte {
+func appendItems(dst []byte, e *crm.Entity, records []*crm.Record, enc *app.Encoder) []byte {
 	dst = append(dst, `{"items":[`...)
 	for i, rec := range records {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = v.Record(dst, e, rec)
+		dst = enc.Record(dst, e, rec)
 	}
 	return append(dst, ']')
 }
 
 // SearchInput is the input of Search.
 type SearchInput struct {
-	Text   string `query:"q" required:"true" doc:"Words or a telephone number; at most 200 bytes"`
-	Entity string `query:"entity" doc:"Entities to search, as account,contact; by default all business entities"`
+	Text   string `query:"q" required:"true" doc:"Words or a phone number; at most 200 bytes"`
+	Entity string `query:"entity" doc:"Entities to search, such as account,contact; by default all business entities"`
 	Limit  int    `query:"limit" minimum:"1" maximum:"100" doc:"Maximum number of items; 20 by default"`
 }
 
-// Search finds records by words or by a telephone number, the best match first.
-func Search(rd *app.Reader, in SearchInput) (out api.Items[api.Hit], err error) {
+// Search finds records by words or by phone number, best match first.
+func Search(rd *app.Reader, in SearchInput) (out api.Items[api.SearchHit], err error) {
 	if len(in.Text) > 200 || len(crm.Words(in.Text)) == 0 {
-		return out, app.Invalid("q", "want at least one letter or digit to search for, and at most 200 bytes")
+		return out, app.Invalid("q", "the search text must contain a letter or digit and be at most 200 bytes long")
 	}
-	within, err := searched(rd.Schema(), in.Entity)
+	entities, err := parseEntities(rd.Schema(), in.Entity)
 	if err != nil {
 		return out, err
 	}
-	hits, err := rd.Search(in.Text, within, cmp.Or(in.Limit, 20))
-	rd.Scanned += len(hits)
-	out.Items = make([]api.Hit, len(hits))
+	hits, err := rd.Search(in.Text, entities, cmp.Or(in.Limit, 20))
+	rd.RecordsScanned += len(hits)
+	out.Items = make([]api.SearchHit, len(hits))
 	for i, h := range hits {
-		out.Items[i] = api.Hit{ID: rd.Disclose(h.Record.ID), Entity: h.Entity.Name, Title: h.Title, Token: rd.Token(h.Record).String()}
+		out.Items[i] = api.SearchHit{ID: rd.Disclose(h.Record.ID), Entity: h.Entity.Name, Title: h.Title, ETag: rd.Version(h.Record).String()}
 	}
 	return out, err
 }
 
-// searched reads entity=account,contact; none named means all that people work with.
-func searched(schema *crm.Schema, text string) ([]*crm.Entity, error) {
-	list := schema.Names()
+// parseEntities parses a comma-separated list of entity names. An empty list means all business entities.
+func parseEntities(schema *crm.Schema, text string) ([]*crm.Entity, error) {
+	list := schema.EntityNames()
 	if text != "" {
 		list = strings.Split(text, ",")
 	}
@@ -243,10 +243,10 @@ func searched(schema *crm.Schema, text string) ([]*crm.Entity, error) {
 // TagsInput is the input of Tags.
 type TagsInput struct {
 	Entity string `query:"entity" required:"true"`
-	Field  string `query:"field" doc:"A set field; tags by default"`
+	Field  string `query:"field" doc:"A multi-value field; tags by default"`
 }
 
-// Tags counts the values of a set field, the most frequent first.
+// Tags counts the values of a multi-value field, the most frequent first.
 func Tags(rd *app.Reader, in TagsInput) (out api.Items[api.TagCount], err error) {
 	e, err := app.EntityOf(rd.Schema(), in.Entity)
 	if err != nil {
@@ -258,27 +258,27 @@ func Tags(rd *app.Reader, in TagsInput) (out api.Items[api.TagCount], err error)
 	case f == nil:
 		return out, app.UnknownField(e, name)
 	case f.Kind != crm.Choices:
-		return out, app.Invalid("field", "%s is no set but of kind %s", f.Name, f.Kind)
+		return out, app.Invalid("field", "%s is a %s field, not a set", f.Name, f.Kind)
 	}
 	counts, err := rd.Elements(e, f)
 	for tag, n := range counts {
 		out.Items = append(out.Items, api.TagCount{Tag: tag, Count: n})
 	}
 	slices.SortFunc(out.Items, func(a, b api.TagCount) int { return cmp.Or(cmp.Compare(b.Count, a.Count), cmp.Compare(a.Tag, b.Tag)) })
-	rd.Scanned += len(out.Items)
+	rd.RecordsScanned += len(out.Items)
 	return out, err
 }
 
-// Annex returns the files of a record and its open review items.
-func Annex(rd *app.Reader, in app.Ref) (api.Annex, error) {
+// Sidebar returns the files and open review items of a record.
+func Sidebar(rd *app.Reader, in app.Ref) (api.RecordSidebar, error) {
 	_, rec, err := app.LiveRecord(rd.Reader, in.Entity, in.ID)
 	if err != nil {
-		return api.Annex{}, err
+		return api.RecordSidebar{}, err
 	}
-	files, err := attached(rd, rec.ID)
+	files, err := listAttachments(rd, rec.ID)
 	if err != nil {
-		return api.Annex{}, err
+		return api.RecordSidebar{}, err
 	}
-	open, err := ListAttention(rd, AttentionInput{Record: rec.ID})
-	return api.Annex{Files: files, Attention: open.Items}, err
+	reviews, err := ListReviews(rd, ReviewsInput{Record: rec.ID})
+	return api.RecordSidebar{Files: files, Reviews: reviews.Items}, err
 }

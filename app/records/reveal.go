@@ -11,15 +11,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
-// maxReason bounds the reason for a reveal, in bytes.
-const maxReason = 500
+// maxReasonBytes limits the length of the reason for a reveal.
+const maxReasonBytes = 500
 
 // Reveal returns the plaintext of an encrypted field. The audit entry with the caller's reason is
 // durable before the value is decrypted.
-func Reveal(ctx context.Context, c *app.Call, in Input[api.RevealRequest]) (out api.Revealed, err error) {
+func Reveal(ctx context.Context, c *app.Call, in Input[api.RevealRequest]) (out api.RevealResponse, err error) {
 	name, reason, keys := in.Body.Field, strings.TrimSpace(in.Body.Reason), c.App.Env().Keys
-	if reason == "" || len(reason) > maxReason {
-		return out, app.Invalid("reason", "say in 1 to %d bytes why you have to see it; it is kept with your name", maxReason)
+	if reason == "" || len(reason) > maxReasonBytes {
+		return out, app.Invalid("reason", "give a reason of 1 to %d bytes for viewing this value; it is recorded in the audit log with your name", maxReasonBytes)
 	}
 	var e *crm.Entity
 	var f *crm.Field
@@ -31,35 +31,36 @@ func Reveal(ctx context.Context, c *app.Call, in Input[api.RevealRequest]) (out 
 		if f = e.Field(name); f == nil {
 			return app.UnknownField(e, name)
 		}
-		if f.Kind != crm.Sealed {
-			return app.Invalid("field", "%s is not sealed; it is shown with the record", app.Truncate(name))
+		if f.Kind != crm.Encrypted {
+			return app.Invalid("field", "%s is not encrypted; its value is returned with the record", app.Truncate(name))
 		}
 		if ok, err := app.May(rd.Reader, access.Reveal, e, rec.ID); !ok {
-			return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you see what is sealed in this record; ask who may, or an administrator"}))
+			return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "you do not have permission to reveal encrypted fields of this record; contact an administrator"}))
 		}
 		if err := c.RequireRecentLogin(c.App.Now()); err != nil || rec.Value(f.ID).IsNull() {
 			return err
 		}
-		return keys.Edge(rd.Reader, "").Belongs(e.ID, rec.ID, rec.Value(f.ID))
+		return keys.Encryptor(rd.Reader, "").CheckBelongsTo(e.ID, rec.ID, rec.Value(f.ID))
 	})
 	if err != nil {
 		return out, err
 	}
-	out = api.Revealed{ID: c.Disclose(rec.ID), Field: f.Name}
-	if err := c.Revealing(f.Name, reason); err != nil {
+	out = api.RevealResponse{ID: c.Disclose(rec.ID), Field: f.Name}
+	if err := c.AuditReveal(f.Name, reason); err != nil {
 		return out, err
 	}
 	if v := rec.Value(f.ID); !v.IsNull() {
-		out.Value, err = keys.Ring().Open(e.ID, f.ID, v)
+		out.Value, err = keys.Ring().Decrypt(e.ID, f.ID, v)
 	}
 	return out, err
 }
 
-// revealable returns a reader of the records whose encrypted values the user may reveal.
-func revealable(rd *app.Reader, e *crm.Entity) (*app.Reader, error) {
-	may, err := rd.To(access.Reveal)
-	if err == nil && may.Schema().Entity(e.Name) == nil {
-		err = &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you look for what is sealed; ask who may, or an administrator"}
+// revealableReader returns a reader that shows only the records whose encrypted values the user may
+// reveal.
+func revealableReader(rd *app.Reader, e *crm.Entity) (*app.Reader, error) {
+	scoped, err := rd.ForAction(access.Reveal)
+	if err == nil && scoped.Schema().Entity(e.Name) == nil {
+		err = &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "you do not have permission to filter by encrypted fields; contact an administrator"}
 	}
-	return &app.Reader{Reader: may, Call: rd.Call}, err
+	return &app.Reader{Reader: scoped, Call: rd.Call}, err
 }

@@ -10,72 +10,74 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
-// Describe returns a schema as the API shows it.
-func Describe(schema *crm.Schema) api.SchemaText {
-	out := api.SchemaText{Version: schema.Version, Entities: []api.EntityText{}}
+// ToAPISchema converts a schema to its API form.
+func ToAPISchema(schema *crm.Schema) api.Schema {
+	out := api.Schema{Version: schema.Version, Entities: []api.EntitySchema{}}
 	for _, e := range schema.Entities {
-		t := api.EntityText{ID: e.ID, Name: e.Name, Entity: *e, Shown: crm.LayoutOf(e), Fields: []api.FieldText{}}
+		entity := api.EntitySchema{ID: e.ID, Name: e.Name, Entity: *e, EffectiveLayout: crm.LayoutOf(e), Fields: []api.FieldSchema{}}
 		for _, f := range e.Fields {
-			ft := api.FieldText{ID: f.ID, Name: f.Name, Field: *f}
-			ft.KindName = f.Kind.String()
-			t.Fields = append(t.Fields, ft)
+			field := api.FieldSchema{ID: f.ID, Name: f.Name, Field: *f}
+			field.KindName = f.Kind.String()
+			entity.Fields = append(entity.Fields, field)
 		}
-		out.Entities = append(out.Entities, t)
+		out.Entities = append(out.Entities, entity)
 	}
 	return out
 }
 
-// planTries bounds how often a design is planned anew because somebody else has
-// taken a number meanwhile.
-const planTries = 3
+// maxPlanAttempts is the maximum number of times that a schema change is planned. It is planned again if a
+// concurrent change has taken an ID that the plan assigned.
+const maxPlanAttempts = 3
 
-// DesignInput is the input of Design.
-type DesignInput struct {
+// ApplySchemaInput is the input of ApplySchema.
+type ApplySchemaInput struct {
 	DryRun bool `query:"dry_run" doc:"Only report what would change"`
-	Body   schemadiff.Design
+	Body   schemadiff.Spec
 }
 
-// Design changes entities and fields to what the design says. What it does not name stays.
-func Design(ctx context.Context, c *app.Call, in DesignInput) (api.Designed, error) {
+// ApplySchema changes entities and fields to match a schema spec. Anything that the spec does not mention
+// stays unchanged.
+func ApplySchema(ctx context.Context, c *app.Call, in ApplySchemaInput) (api.SchemaChangeResult, error) {
 	if in.Body.Entities == nil {
-		return api.Designed{}, app.Invalid("entities", `want a list, as [{"name": "machine"}]`)
+		return api.SchemaChangeResult{}, app.Invalid("entities", `must be a list, such as [{"name": "machine"}]`)
 	}
 	if _, err := c.Replay(ctx); err != nil {
-		return api.Designed{}, err
+		return api.SchemaChangeResult{}, err
 	}
 	if c.Replayed {
-		in.Body = schemadiff.Design{} // nothing is left to change
+		in.Body = schemadiff.Spec{} // an earlier attempt applied the whole spec
 	}
-	for try := 1; ; try++ {
-		out, err := makeTrue(ctx, c, in.Body, in.DryRun)
-		if crm.CodeOf(err) != crm.CodeExists || try == planTries {
+	for attempt := 1; ; attempt++ {
+		out, err := planAndCommit(ctx, c, in.Body, in.DryRun)
+		if crm.CodeOf(err) != crm.CodeExists || attempt == maxPlanAttempts {
 			return out, err
 		}
 	}
 }
 
-// makeTrue plans the design by what this node shows and has the plan decided.
-func makeTrue(ctx context.Context, c *app.Call, d schemadiff.Design, dry bool) (api.Designed, error) {
-	out := api.Designed{DryRun: dry}
+// planAndCommit plans a schema change against this node's current schema and, unless dryRun is set,
+// commits it.
+func planAndCommit(ctx context.Context, c *app.Call, spec schemadiff.Spec, dryRun bool) (api.SchemaChangeResult, error) {
+	out := api.SchemaChangeResult{DryRun: dryRun}
 	var p *schemadiff.Plan
 	err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
 		out.Version = rd.Schema().Version
-		if p, err = schemadiff.New(rd.Schema(), d); err != nil {
+		if p, err = schemadiff.New(rd.Schema(), spec); err != nil {
 			return err
 		}
-		for _, demand := range p.Demands {
-			if err := meets(rd, demand); err != nil {
+		for _, precondition := range p.Preconditions {
+			if err := checkPrecondition(rd, precondition); err != nil {
 				return err
 			}
 		}
 		for i, c := range p.Changes {
-			if e := rd.Schema().Entity(c.Entity); c.Lists && e != nil {
+			if e := rd.Schema().Entity(c.Entity); c.NeedsReindex && e != nil {
 				if p.Changes[i].Records, err = rd.Count(e.ID); err != nil {
 					return err
 				}
 			}
 		}
-		return vouch(rd, p.Steps)
+		return setBaseVersions(rd, p.Steps)
 	})
 	if err != nil {
 		return out, err
@@ -83,11 +85,11 @@ func makeTrue(ctx context.Context, c *app.Call, d schemadiff.Design, dry bool) (
 	if out.Changes = p.Changes; out.Changes == nil {
 		out.Changes = []schemadiff.Change{}
 	}
-	if dry {
+	if dryRun {
 		return out, nil
 	}
 	for i, ops := range p.Steps {
-		if _, err := c.Commit(ctx, crm.Request{Intent: "schema.design", Ops: ops, Result: crm.Result{More: i+1 < len(p.Steps)}}); err != nil {
+		if _, err := c.Commit(ctx, crm.Request{Intent: "schema.apply", Ops: ops, Result: crm.Result{HasMoreEdits: i+1 < len(p.Steps)}}); err != nil {
 			return out, err
 		}
 		if err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) error { out.Version = rd.Schema().Version; return nil }); err != nil {
@@ -97,8 +99,8 @@ func makeTrue(ctx context.Context, c *app.Call, d schemadiff.Design, dry bool) (
 	return out, nil
 }
 
-// vouch tells each op that changes a definition which one it was made for.
-func vouch(rd *app.Reader, steps [][]crm.Op) error {
+// setBaseVersions sets the base version of each op that changes an existing definition.
+func setBaseVersions(rd *app.Reader, steps [][]crm.Op) error {
 	for _, ops := range steps {
 		for i := range ops {
 			if ops[i].Kind == crm.OpCreate {
@@ -109,35 +111,35 @@ func vouch(rd *app.Reader, steps [][]crm.Op) error {
 				return err
 			}
 			if rec == nil {
-				return &crm.Error{Code: crm.CodeNotFound, Item: ops[i].Record.String(), Message: "the definition was made by other means, and no record holds it"}
+				return &crm.Error{Code: crm.CodeNotFound, Item: ops[i].Record.String(), Message: "the definition cannot be changed because it is not stored as a record"}
 			}
-			ops[i].Seen = rd.Token(rec)
+			ops[i].BaseVersion = rd.Version(rec)
 		}
 	}
 	return nil
 }
 
-// meets judges what a plan demands of the records.
-func meets(rd *app.Reader, d schemadiff.Demand) error {
-	if d.Field == nil {
-		n, err := rd.Count(d.Entity.ID)
+// checkPrecondition checks that the existing records meet a precondition of the plan.
+func checkPrecondition(rd *app.Reader, precondition schemadiff.Precondition) error {
+	if precondition.Field == nil {
+		n, err := rd.Count(precondition.Entity.ID)
 		if err == nil && n > 0 {
-			err = app.Invalid(d.Entity.Name, "%s, and there are %d", d.Why, n)
+			err = app.Invalid(precondition.Entity.Name, "%s, and there are %d", precondition.Reason, n)
 		}
 		return err
 	}
 	seen := map[string]bool{}
-	for rec, err := range rd.Scan(d.Entity) {
+	for rec, err := range rd.Scan(precondition.Entity) {
 		if err != nil {
 			return err
 		}
-		v := rec.Value(d.Field.ID)
+		v := rec.Value(precondition.Field.ID)
 		if v.IsNull() {
 			continue
 		}
 		key := string(crm.AppendKey(nil, v))
 		if seen[key] {
-			return &crm.Error{Code: crm.CodeDuplicateKey, Item: d.Entity.Name + "." + d.Field.Name, Message: d.Why + ": more than one record has " + strconv.Quote(app.Truncate(v.String())) + "; mend them first"}
+			return &crm.Error{Code: crm.CodeDuplicateKey, Item: precondition.Entity.Name + "." + precondition.Field.Name, Message: precondition.Reason + ": more than one record has " + strconv.Quote(app.Truncate(v.String())) + "; fix the duplicates first"}
 		}
 		seen[key] = true
 	}

@@ -10,15 +10,16 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// How many years of UTC offset changes a record stores, before and after the edit.
+// A record stores its time zone's UTC offset changes from yearsBefore years before the edit until
+// yearsAfter years after it.
 const (
 	yearsBefore = 1
 	yearsAfter  = 20
 )
 
-// normalizeTimeZones validates the time zone of a calendar or user and stores the zone's offset
-// changes beside it. Decisions use the stored changes, because nodes may have different time
-// zone databases, or none.
+// normalizeTimeZones validates the time zone of a calendar or user and stores the zone's UTC offset
+// changes in the clock_changes field. Decisions use the stored changes, because nodes may have different
+// time zone databases, or none.
 func normalizeTimeZones(rd *store.Reader, req *crm.Request, now time.Time) error {
 	for i, op := range req.Ops {
 		e := rd.Schema().EntityByID(op.Entity)

@@ -10,81 +10,80 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 )
 
-// Undo reverts an edit, except for the values that have changed since. If it fails after some
-// parts, calling it again continues with the rest.
-func Undo(ctx context.Context, c *app.Call, t api.UndoText) (api.Undone, error) {
-	if (t.Node == 0) != (t.Seq == 0) {
-		return api.Undone{}, app.Invalid("seq", "name an edit by node and seq, or neither for your last edit")
+// Undo reverts an edit, except for the values that have changed since. A large undo takes several
+// mutations. If it fails after some of them, calling it again continues with the rest.
+func Undo(ctx context.Context, c *app.Call, in api.UndoRequest) (api.UndoResult, error) {
+	if (in.Node == 0) != (in.Seq == 0) {
+		return api.UndoResult{}, app.Invalid("seq", "specify both node and seq, or omit both to undo your last edit")
 	}
-	earlier, err := c.Replay(ctx)
+	previous, err := c.Replay(ctx)
 	switch {
 	case err != nil:
-		return api.Undone{}, err
+		return api.UndoResult{}, err
 	case c.Replayed:
-		return app.Query(ctx, c, func(rd *app.Reader) (api.Undone, error) { return undoneBy(rd, t, earlier) })
-	case len(earlier) > 0 && t.Seq == 0: // the caller's last edit is now a part of this undo
-		return api.Undone{}, &crm.Error{Code: crm.CodeConflict, Op: "undo", Message: "an earlier attempt undid only part of the edit; to finish, name the edit by node and seq in a new request"}
+		return app.Query(ctx, c, func(rd *app.Reader) (api.UndoResult, error) { return replayedUndoResult(rd, in, previous) })
+	case len(previous) > 0 && in.Seq == 0: // an earlier attempt committed part of this undo, and that part is now the caller's last edit
+		return api.UndoResult{}, &crm.Error{Code: crm.CodeConflict, Op: "undo", Message: "an earlier attempt undid only part of the edit; to finish, specify the edit's node and seq in a new request"}
 	}
-	var u *undoing
+	var u *undoPlan
 	err = c.Read(ctx, func(rd *app.Reader) (err error) {
-		u, err = planUndo(t, rd, c.Actor)
-		if err == nil && access.Empowers(rd.Schema(), slices.Concat(u.groups...)) {
-			err = c.RequireRecentSession(c.App.Now()) // before the first part, so that none is undone alone
+		u, err = planUndo(in, rd, c.Actor)
+		if err == nil && access.ChangesPrivileges(rd.Schema(), slices.Concat(u.opsByRecord...)) {
+			err = c.RequireRecentSession(c.App.Now()) // check before the first mutation, to avoid a partial undo
 		}
 		return err
 	})
 	if err != nil {
-		return api.Undone{}, err
+		return api.UndoResult{}, err
 	}
-	if !t.DryRun {
-		err = takeBack(ctx, c, u)
+	if !in.DryRun {
+		err = commitUndo(ctx, c, u)
 	}
-	return u.done, err
+	return u.result, err
 }
 
-// undoneBy answers the retry of an undo with its edits and their records. The values that it
-// restored are not stored with an idempotency key.
-func undoneBy(rd *app.Reader, t api.UndoText, receipts []crm.Receipt) (api.Undone, error) {
-	done := api.Undone{Node: t.Node, Seq: t.Seq, Back: []api.PutBack{}, Left: []api.LeftAlone{}}
+// replayedUndoResult builds the response to a retried undo from the receipts of the earlier attempt. It
+// omits the restored values, which are not stored with the idempotency key.
+func replayedUndoResult(rd *app.Reader, in api.UndoRequest, receipts []crm.Receipt) (api.UndoResult, error) {
+	result := api.UndoResult{Node: in.Node, Seq: in.Seq, Reverted: []api.RevertedRecord{}, Skipped: []api.SkippedChange{}}
 	for _, receipt := range receipts {
-		done.Edits = append(done.Edits, app.Receipt(receipt))
+		result.Edits = append(result.Edits, app.ToWriteResult(receipt))
 		for _, ref := range receipt.Result.Records {
 			rec, err := rd.Record(ref.Entity, ref.ID)
 			if err != nil {
-				return done, err
+				return result, err
 			}
 			if e := rd.Schema().EntityByID(ref.Entity); e != nil && rec != nil {
-				done.Back = append(done.Back, api.PutBack{Entity: e.Name, Record: rd.Disclose(ref.ID), Title: e.TitleOf(rec), Ops: []crm.OpText{}})
+				result.Reverted = append(result.Reverted, api.RevertedRecord{Entity: e.Name, Record: rd.Disclose(ref.ID), Title: e.TitleOf(rec), Ops: []crm.OpJSON{}})
 			}
 		}
 	}
-	return done, nil
+	return result, nil
 }
 
-// undoBytes is what the ops of one edit that takes something back may take, encoded.
-const undoBytes = 48 << 10
+// maxUndoBytes is the maximum encoded size of the ops in one undo edit.
+const maxUndoBytes = 48 << 10
 
-// takeBack commits the groups. An edit is taken back whole, unless it does not fit one
-// Mutation.
-func takeBack(ctx context.Context, c *app.Call, u *undoing) error {
-	for len(u.groups) > 0 {
+// commitUndo commits the plan's ops. The undo is atomic unless it does not fit in one mutation.
+func commitUndo(ctx context.Context, c *app.Call, u *undoPlan) error {
+	for len(u.opsByRecord) > 0 {
 		n, size := 0, 0
-		for n < len(u.groups) && (n == 0 || size+sizeOf(u.groups[n]) <= undoBytes && n < crm.MaxOps/4 && !merges(u.groups[n-1])) {
-			size += sizeOf(u.groups[n])
+		for n < len(u.opsByRecord) && (n == 0 || size+encodedSize(u.opsByRecord[n]) <= maxUndoBytes && n < crm.MaxOps/4 && !endsInMerge(u.opsByRecord[n-1])) {
+			size += encodedSize(u.opsByRecord[n])
 			n++
 		}
-		receipt, err := c.Commit(ctx, crm.Request{Intent: "undo", Ops: slices.Concat(u.groups[:n]...), Result: crm.Result{More: n < len(u.groups)}})
+		receipt, err := c.Commit(ctx, crm.Request{Intent: "undo", Ops: slices.Concat(u.opsByRecord[:n]...), Result: crm.Result{HasMoreEdits: n < len(u.opsByRecord)}})
 		if err != nil {
 			return err
 		}
 		c.Await(ctx, &receipt)
-		u.done.Edits = append(u.done.Edits, app.Receipt(receipt))
-		u.groups = u.groups[n:]
+		u.result.Edits = append(u.result.Edits, app.ToWriteResult(receipt))
+		u.opsByRecord = u.opsByRecord[n:]
 	}
 	return nil
 }
 
-// merges reports whether the ops end in a merge, which is the last op of its Mutation.
-func merges(ops []crm.Op) bool { return (&crm.Mutation{Ops: ops}).Merges() }
+// endsInMerge reports whether the ops end in a merge, which must be the last op of its mutation.
+func endsInMerge(ops []crm.Op) bool { return (&crm.Mutation{Ops: ops}).HasMerge() }
 
-func sizeOf(ops []crm.Op) int { return len(crm.AppendMutation(nil, &crm.Mutation{Ops: ops})) }
+func encodedSize(ops []crm.Op) int { return len(crm.AppendMutation(nil, &crm.Mutation{Ops: ops})) }

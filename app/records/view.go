@@ -14,14 +14,14 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// viewOf converts a saved_view record.
+// viewOf converts a saved_view record to its API form.
 func viewOf(e *crm.Entity, r *crm.Record) api.View {
 	text := func(name string) string { return r.Value(e.Field(name).ID).Str() }
 	return api.View{ID: r.ID.String(), Name: text("name"), Entity: text("entity"), Filter: text("filter"), Fields: text("fields"), Sort: text("sort"), Group: text("group"),
-		Shared: r.Value(e.Field("shared").ID).Bool(), By: r.Value(crm.FieldCreatedBy).Str()}
+		Shared: r.Value(e.Field("shared").ID).Bool(), Owner: r.Value(crm.FieldCreatedBy).Str()}
 }
 
-// validateView parses the texts of a view as a list would.
+// validateView checks that the filter, fields, sort and group of a view parse.
 func validateView(v api.View, schema *crm.Schema) error {
 	if strings.TrimSpace(v.Name) == "" {
 		return &crm.Error{Code: crm.CodeRequired, Item: "name", Message: "a view needs a name"}
@@ -31,31 +31,31 @@ func validateView(v api.View, schema *crm.Schema) error {
 		return err
 	}
 	if _, err = query.Parse(schema, e, v.Filter); err != nil {
-		return app.InParam("filter", err)
+		return app.WithParam("filter", err)
 	}
 	if _, err = query.ParseFields(e, v.Fields); err != nil {
-		return app.InParam("fields", err)
+		return app.WithParam("fields", err)
 	}
 	if _, err = query.ParseSort(e, v.Sort); err != nil {
-		return app.InParam("sort", err)
+		return app.WithParam("sort", err)
 	}
 	group, err := query.ParseSort(e, v.Group)
 	if err == nil && len(group) > 1 {
-		err = app.Invalid("", "name one field")
+		err = app.Invalid("", "specify only one field")
 	}
 	if err != nil {
-		return app.InParam("group", err)
+		return app.WithParam("group", err)
 	}
 	return nil
 }
 
-// validateViews refuses a saved view that a list could not run.
+// validateViews rejects a request that creates or changes a saved view so that it is invalid.
 func validateViews(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	e := rd.Schema().Entity("saved_view")
 	if e == nil || e.Field("shared") == nil {
 		return nil
 	}
-	for r, err := range app.Edited(rd, e, req.Ops) {
+	for r, err := range app.EditedRecords(rd, e, req.Ops) {
 		if err != nil {
 			return err
 		}
@@ -66,8 +66,8 @@ func validateViews(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	return nil
 }
 
-// viewsOf returns the actor's own and the shared views of an entity, or of all entities for "".
-// They are sorted by entity and name, the actor's own first.
+// viewsOf returns the actor's own views and the shared views of an entity, or of all entities if entity is
+// "". They are sorted by entity and name. Among views with the same name, the actor's own comes first.
 func viewsOf(rd *store.Reader, actor, entity string) ([]api.View, error) {
 	e := rd.Schema().Entity("saved_view")
 	if e == nil {
@@ -78,12 +78,12 @@ func viewsOf(rd *store.Reader, actor, entity string) ([]api.View, error) {
 		if err != nil {
 			return nil, err
 		}
-		if v := viewOf(e, r); (v.Shared || v.By == actor) && (entity == "" || v.Entity == entity) {
+		if v := viewOf(e, r); (v.Shared || v.Owner == actor) && (entity == "" || v.Entity == entity) {
 			out = append(out, v)
 		}
 	}
 	slices.SortStableFunc(out, func(a, b api.View) int {
-		return cmp.Or(cmp.Compare(a.Entity, b.Entity), cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), CompareBool(b.By == actor, a.By == actor), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(a.Entity, b.Entity), cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), CompareBool(b.Owner == actor, a.Owner == actor), cmp.Compare(a.ID, b.ID))
 	})
 	return out, nil
 }
@@ -99,8 +99,8 @@ func CompareBool(a, b bool) int {
 	return -1
 }
 
-// withView applies the saved view that a list names. The list's own parameters take precedence,
-// and its filter narrows that of the view.
+// withView returns the input with the saved view that in.View names applied to it, if any. The request's
+// fields and sort order take precedence over the view's. If both have a filter, records must match both.
 func withView(rd *app.Reader, e *crm.Entity, in ListInput) (ListInput, error) {
 	if in.View == "" {
 		return in, nil
@@ -120,7 +120,7 @@ func withView(rd *app.Reader, e *crm.Entity, in ListInput) (ListInput, error) {
 	v := views[i]
 	if in.Filter != "" && v.Filter != "" {
 		if _, err := query.Parse(rd.Schema(), e, in.Filter); err != nil {
-			return in, app.InParam("filter", err) // at the column in the caller's own text
+			return in, app.WithParam("filter", err) // parse it separately, so that the error position refers to the caller's filter
 		}
 		in.Filter = "(" + in.Filter + ") && (" + v.Filter + ")"
 	}
@@ -128,7 +128,7 @@ func withView(rd *app.Reader, e *crm.Entity, in ListInput) (ListInput, error) {
 	return in, nil
 }
 
-// viewOrder returns the sort of the view, by its group first.
+// viewOrder returns the view's sort keys, with its group field first.
 func viewOrder(v api.View) string {
 	keys := []string{}
 	for key := range strings.SplitSeq(v.Group+","+v.Sort, ",") {
@@ -155,17 +155,17 @@ func Views(rd *app.Reader, in ViewsInput) (out api.Items[api.View], err error) {
 	}
 	out.Items, err = viewsOf(rd.Reader, rd.Actor, in.Entity)
 	for _, v := range out.Items {
-		rd.DiscloseText(v.ID)
+		rd.DiscloseIDString(v.ID)
 	}
-	rd.Scanned += len(out.Items)
+	rd.RecordsScanned += len(out.Items)
 	return out, err
 }
 
-// SaveView saves a view. It replaces one with the same name and entity that is the caller's, or
-// that is shared if this one is.
+// SaveView saves a view. It replaces a view with the same name and entity if the caller owns that view or
+// if both views are shared.
 func SaveView(ctx context.Context, c *app.Call, v api.View) (app.Written, error) {
-	if v.ID != "" || v.By != "" {
-		return app.Written{}, &crm.Error{Code: crm.CodeReadOnly, Item: "id, by", Message: "the field is set by the system"}
+	if v.ID != "" || v.Owner != "" {
+		return app.Written{}, &crm.Error{Code: crm.CodeReadOnly, Item: "id, owner", Message: "the field is set by the system"}
 	}
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
 		e, err := app.EntityOf(rd.Schema(), "saved_view")
@@ -178,21 +178,21 @@ func SaveView(ctx context.Context, c *app.Call, v api.View) (app.Written, error)
 		}
 		op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: c.App.NewID()}
 		i := slices.IndexFunc(views, func(old api.View) bool {
-			return crm.FoldText(old.Name) == crm.FoldText(v.Name) && (old.By == c.Actor || old.Shared && v.Shared)
+			return crm.FoldText(old.Name) == crm.FoldText(v.Name) && (old.Owner == c.Actor || old.Shared && v.Shared)
 		})
 		if i >= 0 {
-			if op, err = replacing(rd, e, views[i].ID); err != nil {
+			if op, err = patchOp(rd, e, views[i].ID); err != nil {
 				return err
 			}
 		}
-		ed.Intent, ed.Ops, ed.Result.Created = "view.save", []crm.Op{fillView(v, e, op)}, i < 0
-		ed.Show(e, op.Record)
+		ed.Intent, ed.Ops, ed.Result.Created = "view.save", []crm.Op{withViewCells(v, e, op)}, i < 0
+		ed.AddToResult(e, op.Record)
 		return nil
 	})
 }
 
-// replacing returns an op on a record as this node shows it.
-func replacing(rd *app.Reader, e *crm.Entity, text string) (crm.Op, error) {
+// patchOp returns an empty patch op based on the record's current version.
+func patchOp(rd *app.Reader, e *crm.Entity, text string) (crm.Op, error) {
 	id, err := crm.ParseRecordID(text)
 	if err != nil {
 		return crm.Op{}, err
@@ -201,11 +201,11 @@ func replacing(rd *app.Reader, e *crm.Entity, text string) (crm.Op, error) {
 	if err != nil {
 		return crm.Op{}, err
 	}
-	return crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: id, Seen: rd.Token(old)}, nil
+	return crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: id, BaseVersion: rd.Version(old)}, nil
 }
 
-// fillView adds the cells of the view to the op.
-func fillView(v api.View, e *crm.Entity, op crm.Op) crm.Op {
+// withViewCells returns op with the view's values added as cells.
+func withViewCells(v api.View, e *crm.Entity, op crm.Op) crm.Op {
 	texts := map[string]string{"name": v.Name, "filter": v.Filter, "fields": v.Fields, "sort": v.Sort, "group": v.Group}
 	if op.Kind == crm.OpCreate {
 		texts["entity"] = v.Entity

@@ -39,12 +39,12 @@ func Create(ctx context.Context, c *app.Call, in CreateInput) (app.Written, erro
 			return err
 		}
 		if access.IsCustomer(c.Actor) {
-			if err := refuseAssigned(e, in.Body); err != nil {
+			if err := rejectAutoAssignedFields(e, in.Body); err != nil {
 				return err
 			}
 		}
 		ed.Intent, ed.Ops, ed.Result.Created = e.Name+".create", []crm.Op{op}, true
-		ed.Show(e, op.Record)
+		ed.AddToResult(e, op.Record)
 		return nil
 	})
 }
@@ -59,7 +59,7 @@ func createOp(rd *app.Reader, e *crm.Entity, fields api.Fields) (op crm.Op, err 
 		}
 		var text string
 		if json.Unmarshal(raw, &text) != nil {
-			return op, app.Invalid("id", "want a text")
+			return op, app.Invalid("id", "must be a string")
 		}
 		if op.Record, err = app.ParseID("id", text); err != nil {
 			return op, err
@@ -68,13 +68,13 @@ func createOp(rd *app.Reader, e *crm.Entity, fields api.Fields) (op crm.Op, err 
 	if len(values) == len(fields) {
 		op.Record = rd.App.NewID()
 	}
-	op.Cells, err = app.Inputs(e, values)
-	return creation(e, op), err
+	op.Cells, err = app.ParseFields(e, values)
+	return normalizeCreate(e, op), err
 }
 
-// creation drops the empty values of a create op. If the entity derives its ids from values, it
-// sets that id, whatever the caller asked for.
-func creation(e *crm.Entity, op crm.Op) crm.Op {
+// normalizeCreate drops the empty values of a create op. If the entity derives its IDs from field values,
+// it replaces the op's ID with the derived one.
+func normalizeCreate(e *crm.Entity, op crm.Op) crm.Op {
 	op.Cells = slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Value.IsNull() })
 	if id, ok := derive.FixedID(e, op.Cells); ok {
 		op.Record = id
@@ -82,22 +82,23 @@ func creation(e *crm.Entity, op crm.Op) crm.Op {
 	return op
 }
 
-// refuseAssigned refuses a customer's new record that has an id or a number. Permissions cannot
-// express this: the node numbers records before it checks them, and a record with the id of a
-// contact would belong to that contact.
-func refuseAssigned(e *crm.Entity, fields api.Fields) error {
+// rejectAutoAssignedFields rejects a record that a portal customer creates if it sets an ID or a document
+// number. Permissions cannot express either restriction, because the node assigns document numbers before
+// it checks permissions. The ID is restricted because a record with the same ID as a contact would count
+// as belonging to that contact.
+func rejectAutoAssignedFields(e *crm.Entity, fields api.Fields) error {
 	for name := range fields.JSON() {
 		if f := e.Field(name); name == "id" || f != nil && f.Series != "" {
-			return &crm.Error{Code: crm.CodeForbidden, Item: name, Message: "this is given by us: leave it out"}
+			return &crm.Error{Code: crm.CodeForbidden, Item: name, Message: "this field is assigned automatically: omit it"}
 		}
 	}
 	return nil
 }
 
-// A Target is the record that an edit changes, and the state of it that the user saw.
+// A Target is the record that an edit changes, and the version of it that the user saw.
 type Target struct {
 	app.Ref
-	Seen *crm.Token `header:"If-Match" doc:"Token of the record as the user saw it, from any node; by default what this node shows now. An old token is not an error."`
+	SeenVersion *crm.Version `header:"If-Match" doc:"ETag of the record version that the user saw, from any node. Defaults to this node's current version. An outdated ETag is not an error."`
 }
 
 // PatchInput is the input of Patch.
@@ -113,41 +114,42 @@ func Patch(ctx context.Context, c *app.Call, in PatchInput) (app.Written, error)
 
 // Delete moves a record to the recycle bin.
 func Delete(ctx context.Context, c *app.Call, in Target) (app.Written, error) {
-	return in.edit(ctx, c, crm.OpDelete, only)
+	return in.edit(ctx, c, crm.OpDelete, singleOp)
 }
 
 // Restore brings back a deleted record, or undoes its merge.
 func Restore(ctx context.Context, c *app.Call, in Target) (app.Written, error) {
-	return in.edit(ctx, c, crm.OpRestore, only)
+	return in.edit(ctx, c, crm.OpRestore, singleOp)
 }
 
-func only(_ *crm.Entity, op crm.Op) ([]crm.Op, error) { return []crm.Op{op}, nil }
+func singleOp(_ *crm.Entity, op crm.Op) ([]crm.Op, error) { return []crm.Op{op}, nil }
 
-// edit commits the ops that expand makes of an op on the target.
-func (t Target) edit(ctx context.Context, c *app.Call, kind crm.OpKind, expand func(*crm.Entity, crm.Op) ([]crm.Op, error)) (app.Written, error) {
+// edit builds an op of the given kind for the target, passes it to buildOps, and commits the resulting
+// ops.
+func (t Target) edit(ctx context.Context, c *app.Call, kind crm.OpKind, buildOps func(*crm.Entity, crm.Op) ([]crm.Op, error)) (app.Written, error) {
 	return c.WriteOne(ctx, func(rd *app.Reader, ed *app.Edit) error {
 		e, rec, err := app.AnyRecord(rd.Reader, t.Entity, t.ID)
 		if err != nil {
 			return err
 		}
-		op, shown := crm.Op{Kind: kind, Entity: e.ID, Record: rec.ID, Seen: rd.Token(rec)}, rec.ID
-		if t.Seen != nil { // the token is of the record that the user had open, even if it is merged now
-			op.Record, op.Seen = t.ID, *t.Seen
+		op, resultID := crm.Op{Kind: kind, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec)}, rec.ID
+		if t.SeenVersion != nil { // the version belongs to the record that the user had open, even if it has since been merged
+			op.Record, op.BaseVersion = t.ID, *t.SeenVersion
 		}
 		if kind == crm.OpRestore {
-			op.Record, shown = t.ID, t.ID
+			op.Record, resultID = t.ID, t.ID
 		}
 		ed.Intent = e.Name + "." + kind.String()
-		ed.Show(e, shown)
-		ed.Ops, err = expand(e, op)
+		ed.AddToResult(e, resultID)
+		ed.Ops, err = buildOps(e, op)
 		return err
 	})
 }
 
-// PatchOps returns one patch for the plain values of fields, and one op for each part of an
-// {"add":…,"remove":…} of a set or a counter. op names the record and its token.
+// PatchOps returns one patch for the plain values in fields, and one op for each part of an
+// {"add":…,"remove":…} change to a set or a counter. op supplies the record and its base version.
 func PatchOps(e *crm.Entity, op crm.Op, fields api.Fields) ([]crm.Op, error) {
-	plain := api.Fields{}
+	plainFields := api.Fields{}
 	var ops []crm.Op
 	for name, raw := range fields.JSON() {
 		f, err := app.WritableField(e, name)
@@ -156,16 +158,16 @@ func PatchOps(e *crm.Entity, op crm.Op, fields api.Fields) ([]crm.Op, error) {
 		}
 		delta := deltaOf(f, raw)
 		if delta == nil {
-			plain[name] = raw
+			plainFields[name] = raw
 			continue
 		}
-		more, err := deltaOps(f, op, delta)
+		fieldOps, err := deltaOps(f, op, delta)
 		if err != nil {
 			return nil, err
 		}
-		ops = append(ops, more...)
+		ops = append(ops, fieldOps...)
 	}
-	cells, err := app.Inputs(e, plain)
+	cells, err := app.ParseFields(e, plainFields)
 	if err != nil {
 		return nil, err
 	}
@@ -180,9 +182,10 @@ func PatchOps(e *crm.Entity, op crm.Op, fields api.Fields) ([]crm.Op, error) {
 	return ops, nil
 }
 
-// deltaOf returns the members of a change to a set or a counter, or nil if raw is a plain value.
+// deltaOf returns the members of the JSON object that describes a change to a set or a counter, such as
+// {"add": 1}. It returns nil if raw is a plain value.
 func deltaOf(f *crm.Field, raw json.RawMessage) (delta map[string]json.RawMessage) {
-	if f.Kind != crm.Choices && f.Rule() != crm.Counter || json.Unmarshal(raw, &delta) != nil || f.Kind == crm.Decimal && delta["amount"] != nil {
+	if f.Kind != crm.Choices && f.ConflictPolicy() != crm.Counter || json.Unmarshal(raw, &delta) != nil || f.Kind == crm.Decimal && delta["amount"] != nil {
 		return nil
 	}
 	return delta

@@ -21,11 +21,11 @@ var MediaTypes = map[string]string{formatPDF: "application/pdf", "csv": "text/cs
 
 const formatPDF = "pdf"
 
-// A Format says how a file is written.
+// A Format selects the format and language of a file.
 type Format struct {
-	Format   string `query:"format" required:"true" enum:"csv,pdf"`
-	Language string `query:"language" doc:"en, fr, es or sk; by default from Accept-Language"`
-	Accepted string `header:"Accept-Language"`
+	Format         string `query:"format" required:"true" enum:"csv,pdf"`
+	Language       string `query:"language" doc:"en, fr, es or sk; by default from Accept-Language"`
+	AcceptLanguage string `header:"Accept-Language"`
 }
 
 // FileInput is the input of ReportFile.
@@ -35,10 +35,11 @@ type FileInput struct {
 	Input
 }
 
-// ReportFile returns a report as a file. The caller must be allowed to export every record that it counts.
+// ReportFile returns a report as a file. The caller must have permission to export every record that the
+// report includes.
 func (s *Service) ReportFile(ctx context.Context, c *app.Call, in FileInput) (app.File, error) {
-	return s.file(ctx, c, in.Format, func(*app.Reader, *web.Texts) (printout, error) {
-		return printout{title: in.Title, parts: []printoutPart{{asked: in.summary()}}}, nil
+	return s.exportFile(ctx, c, in.Format, func(*app.Reader, *web.Texts) (document, error) {
+		return document{title: in.Title, parts: []documentPart{{query: in.reportQuery()}}}, nil
 	})
 }
 
@@ -50,155 +51,158 @@ type DashboardFileInput struct {
 
 // DashboardFile returns all cards of a dashboard as one file.
 func (s *Service) DashboardFile(ctx context.Context, c *app.Call, in DashboardFileInput) (app.File, error) {
-	return s.file(ctx, c, in.Format, func(rd *app.Reader, texts *web.Texts) (printout, error) {
-		return dashboardPrintout(rd, in.ID, texts)
+	return s.exportFile(ctx, c, in.Format, func(rd *app.Reader, texts *web.Texts) (document, error) {
+		return dashboardDocument(rd, in.ID, texts)
 	})
 }
 
-func (s *Service) file(ctx context.Context, c *app.Call, f Format, find printoutFinder) (out app.File, err error) {
+func (s *Service) exportFile(ctx context.Context, c *app.Call, f Format, load documentLoader) (out app.File, err error) {
 	if out.Type = MediaTypes[f.Format]; out.Type == "" {
 		return out, app.Invalid("format", "%q is not csv or pdf", app.Truncate(f.Format))
 	}
-	err = c.While(ctx, func(ctx context.Context) (err error) {
-		_, out.Content, err = s.printed(ctx, c, find, f.Format, web.In(web.Preferred(f.Language, f.Accepted)...))
+	err = c.WhileAuthorized(ctx, func(ctx context.Context) (err error) {
+		_, out.Content, err = s.renderDocument(ctx, c, load, f.Format, web.AppTexts(web.PreferredLanguages(f.Language, f.AcceptLanguage)...))
 		return err
 	})
 	return out, err
 }
 
-// A printout is what goes into one file: a report, or the cards of a dashboard.
-type printout struct {
-	title   string
-	page    string // its path in the app
-	parts   []printoutPart
-	sources []*crm.Record // which say what it shows
+// A document is the content of one exported file: a report, or the cards of a dashboard.
+type document struct {
+	title    string
+	pagePath string // path of its page in the web app
+	parts    []documentPart
+	sources  []*crm.Record // the records that define its content
 }
 
-// A printoutPart is one table. Without a title it goes by that of the printout.
-type printoutPart struct {
+// A documentPart is one table. If it has no title, the document's title applies.
+type documentPart struct {
 	title string
-	asked api.Summary
+	query api.ReportQuery
 }
 
-// A printoutFinder reads what is to be printed, in the state of the records that is then counted.
-type printoutFinder func(*app.Reader, *web.Texts) (printout, error)
+// A documentLoader loads the definition of a document, in the same read transaction that runs its reports.
+type documentLoader func(*app.Reader, *web.Texts) (document, error)
 
-func reportPrintout(rd *app.Reader, id crm.RecordID, texts *web.Texts) (printout, error) {
+func reportDocument(rd *app.Reader, id crm.RecordID, texts *web.Texts) (document, error) {
 	e, rec, err := app.LiveRecord(rd.Reader, "saved_report", id)
 	if err != nil {
-		return printout{}, err
+		return document{}, err
 	}
-	v := savedOf(e, rec)
-	return printout{title: stockName(v.Name, v.By, texts), page: "/app/reports/" + v.ID, parts: []printoutPart{{asked: v.Summary()}}, sources: []*crm.Record{rec}}, nil
+	v := toSavedReport(e, rec)
+	return document{title: displayName(v.Name, v.Owner, texts), pagePath: "/app/reports/" + v.ID, parts: []documentPart{{query: v.Query()}}, sources: []*crm.Record{rec}}, nil
 }
 
-func dashboardPrintout(rd *app.Reader, id crm.RecordID, texts *web.Texts) (printout, error) {
+func dashboardDocument(rd *app.Reader, id crm.RecordID, texts *web.Texts) (document, error) {
 	e, rec, err := app.LiveRecord(rd.Reader, "dashboard", id)
 	if err != nil {
-		return printout{}, err
+		return document{}, err
 	}
-	d := dashboardText(e, rec)
-	out := printout{title: stockName(d.Name, d.By, texts), page: "/app/dashboards/" + d.ID}
+	d := toDashboardSummary(e, rec)
+	out := document{title: displayName(d.Name, d.Owner, texts), pagePath: "/app/dashboards/" + d.ID}
 	cards, err := cardsOf(rd, rec.ID)
 	for _, c := range cards {
-		out.parts = append(out.parts, printoutPart{stockName(c.Report.Name, c.Report.By, texts), c.Report.Summary()})
+		out.parts = append(out.parts, documentPart{displayName(c.Report.Name, c.Report.Owner, texts), c.Report.Query()})
 		out.sources = append(out.sources, c.sources...)
 	}
 	return out, err
 }
 
-// stockName translates the names of what a cluster begins with, and none that people gave.
-func stockName(name, by string, texts *web.Texts) string {
-	if by == "cluster" {
+// displayName translates the names of built-in reports and dashboards. Names chosen by users are returned
+// unchanged.
+func displayName(name, owner string, texts *web.Texts) string {
+	if owner == "cluster" {
 		return texts.Say(name)
 	}
 	return name
 }
 
-// printed returns a printout and its file, as the actor may have it.
-func (s *Service) printed(ctx context.Context, c *app.Call, find printoutFinder, format string, texts *web.Texts) (printout, []byte, error) {
-	var p printout
+// renderDocument loads a document and renders it as a file, with the caller's permissions.
+func (s *Service) renderDocument(ctx context.Context, c *app.Call, load documentLoader, format string, texts *web.Texts) (document, []byte, error) {
+	var doc document
 	var zone *time.Location
 	var sheets []*render.Sheet
 	err := c.ReadAt(ctx, app.Local, func(rd *app.Reader) (err error) {
-		if p, err = find(rd, texts); err != nil {
+		if doc, err = load(rd, texts); err != nil {
 			return err
 		}
 		if zone, err = userZone(rd.Reader, c.Actor); err != nil {
 			return err
 		}
-		sheets, err = s.sheets(ctx, rd, p.parts, texts)
+		sheets, err = s.sheets(ctx, rd, doc.parts, texts)
 		return err
 	})
 	if err != nil {
-		return p, nil, err
+		return doc, nil, err
 	}
-	file := render.File{Title: p.title, Foot: render.Foot(c.Freshness.Rev, c.Freshness.AsOf.In(zone), texts), Sheets: sheets}
+	file := render.File{Title: doc.title, Footer: render.Footer(c.Freshness.Rev, c.Freshness.AsOf.In(zone), texts), Sheets: sheets}
 	write := file.CSV
 	if format == formatPDF {
 		write = file.PDF
 	}
 	var out bytes.Buffer
 	err = write(&out)
-	return p, out.Bytes(), err
+	return doc, out.Bytes(), err
 }
 
-// sheets has the reason in place of a part that cannot be given. It is an error if none can.
-func (s *Service) sheets(ctx context.Context, rd *app.Reader, parts []printoutPart, texts *web.Texts) ([]*render.Sheet, error) {
+// sheets returns a sheet for each part. A part that fails becomes a sheet with the error message. If all
+// parts fail, sheets returns an error.
+func (s *Service) sheets(ctx context.Context, rd *app.Reader, parts []documentPart, texts *web.Texts) ([]*render.Sheet, error) {
 	var out []*render.Sheet
-	missing := 0
+	failures := 0
 	for _, part := range parts {
 		sheet, err := s.sheet(ctx, rd, part, texts)
 		if err != nil {
-			if missing++; missing == len(parts) || ctx.Err() != nil {
+			if failures++; failures == len(parts) || ctx.Err() != nil {
 				return nil, err
 			}
-			sheet = render.Missing(part.title, app.Problem(err).Detail)
+			sheet = render.ErrorSheet(part.title, app.Problem(err).Detail)
 		}
 		out = append(out, sheet)
 	}
 	return out, nil
 }
 
-func (s *Service) sheet(ctx context.Context, rd *app.Reader, part printoutPart, texts *web.Texts) (*render.Sheet, error) {
-	e, err := app.EntityOf(rd.Schema(), part.asked.Entity)
+func (s *Service) sheet(ctx context.Context, rd *app.Reader, part documentPart, texts *web.Texts) (*render.Sheet, error) {
+	e, err := app.EntityOf(rd.Schema(), part.query.Entity)
 	if err != nil {
 		return nil, err
 	}
-	may, err := app.Exportable(rd.Reader, e)
+	exportable, err := app.ExportReader(rd.Reader, e)
 	if err != nil {
 		return nil, err
 	}
-	done, err := s.run(ctx, rd, part.asked)
+	result, err := s.run(ctx, rd, part.query)
 	if err != nil {
 		return nil, err
 	}
-	if err := exportable(ctx, rd, may, done.Def); err != nil {
+	if err := checkExportable(ctx, rd, exportable, result.Def); err != nil {
 		return nil, err
 	}
 	v := &app.Encoder{Reader: rd}
-	sheet := render.New(part.title, done.Def, done.Result, texts, v.Title)
+	sheet := render.New(part.title, result.Def, result.Result, texts, v.Title)
 	return sheet, v.Err
 }
 
-// exportable refuses a report that counts a record which rd shows and may does not: grouped by name it is a list of them.
-func exportable(ctx context.Context, rd *app.Reader, may *store.Reader, def *report.Report) error {
-	if may.Whole(def.Entity.ID) {
+// checkExportable rejects a report that includes a record that the user can read but cannot export.
+// Otherwise, the user could export such records by grouping the report by their names.
+func checkExportable(ctx context.Context, rd *app.Reader, exportable *store.Reader, def *report.Report) error {
+	if exportable.ShowsAll(def.Entity.ID) {
 		return nil
 	}
 	l := query.List{Entity: def.Entity, Where: def.Where, Limit: query.MaxLimit}
 	for ctx.Err() == nil {
-		found, err := rd.List(l)
+		page, err := rd.List(l)
 		if err != nil {
 			return err
 		}
-		for _, rec := range found.Records {
-			if his, err := may.Record(rec.Entity, rec.ID); his == nil {
+		for _, rec := range page.Records {
+			if allowed, err := exportable.Record(rec.Entity, rec.ID); allowed == nil {
 				return cmp.Or(err, error(&crm.Error{Code: crm.CodeForbidden, Item: def.Entity.Name,
-					Message: "the report counts records that your role does not let you write into a file; keep it to your own by a filter, or ask who may"}))
+					Message: "the report includes records that you do not have permission to export; filter it to your own records, or contact an administrator"}))
 			}
 		}
-		if l.Cursor = found.Next; l.Cursor == "" {
+		if l.Cursor = page.Next; l.Cursor == "" {
 			return nil
 		}
 	}

@@ -19,34 +19,35 @@ import (
 )
 
 const (
-	lookEvery  = time.Minute      // for reports whose time has come
-	againAfter = 15 * time.Minute // a report that did not leave is tried again
+	pollInterval = time.Minute      // how often to check for due reports
+	retryAfter   = 15 * time.Minute // delay before a failed report is retried
 )
 
-// A schedule has one node send a report or a dashboard. Simple version: the date for which it is sent is noted with
-// the record before a letter leaves, so that no restart and no second look sends it twice. If none leaves, the note
-// is taken back. A node that dies in between leaves the note and the trouble that it began with.
+// A schedule makes one node email a report or a dashboard. Delivery is at most once: the run date is saved
+// in the record before any email is sent, so that neither a restart nor the next poll sends it twice. If
+// no email could be sent, the date is reset. If the node crashes in between, the record keeps the date and
+// an error saying that the run was interrupted.
 type schedule struct {
-	id        crm.RecordID
-	report    crm.RecordID
-	dashboard crm.RecordID // if there is no report
-	author    string
-	every     string // day, week or month
-	hour      int
-	zone      *time.Location
-	to        []string
-	format    string
-	language  string
-	node      crm.NodeID
-	last      crm.Value // date
-	made      time.Time
+	id         crm.RecordID
+	report     crm.RecordID
+	dashboard  crm.RecordID // set if report is zero
+	author     string
+	frequency  string // day, week or month
+	hour       int
+	zone       *time.Location
+	recipients []string
+	format     string
+	language   string
+	node       crm.NodeID
+	lastRun    crm.Value // date of the last run
+	createdAt  time.Time
 }
 
 func scheduleOf(e *crm.Entity, r *crm.Record) schedule {
 	value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
-	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), author: r.Value(crm.FieldCreatedBy).Str(), every: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
-		to: recipients(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), last: value("last_run"),
-		made: r.Value(crm.FieldCreatedAt).Time()}
+	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), author: r.Value(crm.FieldCreatedBy).Str(), frequency: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
+		recipients: splitRecipients(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), lastRun: value("last_run"),
+		createdAt: r.Value(crm.FieldCreatedAt).Time()}
 	var err error
 	if out.zone, err = time.LoadLocation(value("time_zone").Str()); err != nil {
 		out.zone = time.UTC
@@ -54,33 +55,34 @@ func scheduleOf(e *crm.Entity, r *crm.Record) schedule {
 	return out
 }
 
-// due returns the last date whose time has come, if the report was not sent for it. Of several that were
-// missed that is one.
-func (c schedule) due(now time.Time) (crm.Value, bool) {
-	y, m, d := now.In(c.zone).Date()
-	at := func(back int) time.Time {
-		switch c.every {
+// latestRunDate returns the most recent scheduled date and reports whether that run is still due. If
+// several runs were missed, only the latest is sent.
+func (sched schedule) latestRunDate(now time.Time) (crm.Value, bool) {
+	y, m, d := now.In(sched.zone).Date()
+	runTime := func(periodsAgo int) time.Time {
+		switch sched.frequency {
 		case "week":
-			return time.Date(y, m, d-(int(now.In(c.zone).Weekday())+6)%7-7*back, c.hour, 0, 0, 0, c.zone)
+			return time.Date(y, m, d-(int(now.In(sched.zone).Weekday())+6)%7-7*periodsAgo, sched.hour, 0, 0, 0, sched.zone)
 		case "month":
-			return time.Date(y, m-time.Month(back), 1, c.hour, 0, 0, 0, c.zone)
+			return time.Date(y, m-time.Month(periodsAgo), 1, sched.hour, 0, 0, 0, sched.zone)
 		}
-		return time.Date(y, m, d-back, c.hour, 0, 0, 0, c.zone)
+		return time.Date(y, m, d-periodsAgo, sched.hour, 0, 0, 0, sched.zone)
 	}
-	when := at(0)
-	if when.After(now) {
-		when = at(1)
+	scheduledAt := runTime(0)
+	if scheduledAt.After(now) {
+		scheduledAt = runTime(1)
 	}
-	date := crm.DateDays(time.Date(when.Year(), when.Month(), when.Day(), 0, 0, 0, 0, time.UTC).Unix() / 86400)
-	return date, !when.Before(c.made) && (c.last.IsNull() || crm.Compare(c.last, date) < 0)
+	date := crm.DateDays(time.Date(scheduledAt.Year(), scheduledAt.Month(), scheduledAt.Day(), 0, 0, 0, 0, time.UTC).Unix() / 86400)
+	return date, !scheduledAt.Before(sched.createdAt) && (sched.lastRun.IsNull() || crm.Compare(sched.lastRun, date) < 0)
 }
 
-// sender returns the node that sends the reports of a schedule: the one that it names, else the first of its
-// author's site, else the first of all. Nodes that do not serve the role platform are passed over.
-func (c schedule) sender(rd *app.Reader) (crm.NodeID, error) {
+// senderNode returns the node that sends a schedule's reports: the node set in the schedule, otherwise the
+// lowest-numbered node at the author's site, otherwise the lowest-numbered node overall. Nodes that do not
+// serve the platform role are skipped.
+func (sched schedule) senderNode(rd *app.Reader) (crm.NodeID, error) {
 	site := ""
 	if e := rd.Schema().Entity("user"); e != nil {
-		id, ok, err := rd.Lookup(e, e.Field("email"), crm.TextValue(c.author))
+		id, ok, err := rd.Lookup(e, e.Field("email"), crm.TextValue(sched.author))
 		if err != nil {
 			return 0, err
 		}
@@ -88,27 +90,27 @@ func (c schedule) sender(rd *app.Reader) (crm.NodeID, error) {
 			site = user.Value(e.Field("site").ID).Str()
 		}
 	}
-	var here, all, idle []crm.NodeID
+	var preferredNodes, serving, notServing []crm.NodeID
 	for rec, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityNode)) {
 		if err != nil {
 			return 0, err
 		}
 		n := crm.NodeID(rec.Value(crm.NodeNumber).Int())
 		if !discovery.NodeOf(rec).Serves(discovery.Platform) {
-			idle = append(idle, n)
+			notServing = append(notServing, n)
 			continue
 		}
-		if all = append(all, n); rec.Value(crm.NodeSite).Str() == site {
-			here = append(here, n)
+		if serving = append(serving, n); rec.Value(crm.NodeSite).Str() == site {
+			preferredNodes = append(preferredNodes, n)
 		}
 	}
-	if c.node != 0 && !slices.Contains(idle, c.node) {
-		return c.node, nil
+	if sched.node != 0 && !slices.Contains(notServing, sched.node) {
+		return sched.node, nil
 	}
-	if len(here) == 0 {
-		here = all
+	if len(preferredNodes) == 0 {
+		preferredNodes = serving
 	}
-	return slices.Min(append(here, ^crm.NodeID(0))), nil
+	return slices.Min(append(preferredNodes, ^crm.NodeID(0))), nil
 }
 
 // Run sends scheduled reports when they are due. It returns nil when ctx ends.
@@ -117,12 +119,12 @@ func (s *Service) Run(ctx context.Context) error {
 		<-ctx.Done()
 		return nil
 	}
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	tried := map[crm.RecordID]time.Time{}
+	lastFailure := map[crm.RecordID]time.Time{}
 	for {
-		if err := s.SendDue(ctx, tried); err != nil && ctx.Err() == nil {
-			s.app.Env().Logger.Warn("reports are not sent; it will be tried again", "error", err)
+		if err := s.SendDue(ctx, lastFailure); err != nil && ctx.Err() == nil {
+			s.app.Env().Logger.Warn("failed to send scheduled reports; will retry", "error", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -132,15 +134,16 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 }
 
-// mailer reads which reports are to be sent. Each of them is made with what its author may see.
-const mailer = "report mailer"
+// mailerActor is the actor that reads the schedules. Each report is run with the permissions of its
+// schedule's author.
+const mailerActor = "report mailer"
 
-// SendDue sends the reports that are due. tried holds when each schedule last failed; it is not
-// retried for 15 minutes.
-func (s *Service) SendDue(ctx context.Context, tried map[crm.RecordID]time.Time) error {
+// SendDue sends the reports that are due. lastFailure holds when each schedule last failed; a failed
+// schedule is not retried for 15 minutes.
+func (s *Service) SendDue(ctx context.Context, lastFailure map[crm.RecordID]time.Time) error {
 	var due []schedule
 	now := s.app.Now()
-	err := s.as(mailer).Read(ctx, func(rd *app.Reader) error {
+	err := s.callAs(mailerActor).Read(ctx, func(rd *app.Reader) error {
 		due = nil
 		e := rd.Schema().Entity("report_schedule")
 		if e == nil || e.Field("dashboard") == nil {
@@ -150,121 +153,122 @@ func (s *Service) SendDue(ctx context.Context, tried map[crm.RecordID]time.Time)
 			if err != nil {
 				return err
 			}
-			c := scheduleOf(e, rec)
-			if _, is := c.due(now); !is || now.Sub(tried[c.id]) < againAfter {
+			sched := scheduleOf(e, rec)
+			if _, isDue := sched.latestRunDate(now); !isDue || now.Sub(lastFailure[sched.id]) < retryAfter {
 				continue
 			}
-			if node, err := c.sender(rd); err != nil {
+			if node, err := sched.senderNode(rd); err != nil {
 				return err
 			} else if node == s.app.Env().Self {
-				due = append(due, c)
+				due = append(due, sched)
 			}
 		}
 		return nil
 	})
-	for _, c := range due {
-		if failed := s.mailReport(ctx, c, tried); failed != nil { // one whose author may not edit it any more keeps no other back
-			tried[c.id] = now
-			err = errors.Join(err, fmt.Errorf("schedule %s: %w", c.id, failed))
+	for _, sched := range due {
+		if sendErr := s.mailReport(ctx, sched, lastFailure); sendErr != nil { // a failed schedule, such as one that its author may no longer edit, must not block the others
+			lastFailure[sched.id] = now
+			err = errors.Join(err, fmt.Errorf("schedule %s: %w", sched.id, sendErr))
 		}
 	}
 	return err
 }
 
-// mailReport sends one report to all who shall have it, as its author may see it.
-func (s *Service) mailReport(ctx context.Context, c schedule, tried map[crm.RecordID]time.Time) error {
-	date, _ := c.due(s.app.Now())
-	if err := s.note(ctx, c, date, "It was being sent when the node stopped. It may have arrived."); err != nil {
+// mailReport runs one report with its author's permissions and sends it to all recipients.
+func (s *Service) mailReport(ctx context.Context, sched schedule, lastFailure map[crm.RecordID]time.Time) error {
+	date, _ := sched.latestRunDate(s.app.Now())
+	if err := s.recordRun(ctx, sched, date, "The node stopped while sending this report. It may have been delivered."); err != nil {
 		return err
 	}
-	sent, err := s.letters(ctx, c)
-	trouble := ""
+	sent, err := s.sendEmails(ctx, sched)
+	lastError := ""
 	if err != nil {
-		trouble = app.ErrorOf(err).Message
-		s.app.Env().Logger.Warn("a report was not sent", "schedule", c.id, "sent", sent, "of", len(c.to), "error", err)
+		lastError = app.ErrorOf(err).Message
+		s.app.Env().Logger.Warn("failed to send scheduled report", "schedule", sched.id, "sent", sent, "recipients", len(sched.recipients), "error", err)
 	}
 	if err != nil && sent == 0 {
-		date, tried[c.id] = c.last, s.app.Now()
+		date, lastFailure[sched.id] = sched.lastRun, s.app.Now()
 	}
-	return s.note(context.WithoutCancel(ctx), c, date, trouble)
+	return s.recordRun(context.WithoutCancel(ctx), sched, date, lastError)
 }
 
-// printout returns what is sent. It is counted with the rights of the schedule's author: nobody else may say
-// what it shows them.
-func (c schedule) printout(rd *app.Reader, texts *web.Texts) (printout, error) {
-	find, id := reportPrintout, c.report
+// loadDocument loads the document to send. It fails if another user has changed the report or dashboard
+// since the schedule was created, because the changed definition would run with the permissions of the
+// schedule's author.
+func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (document, error) {
+	load, id := reportDocument, sched.report
 	if id.IsZero() {
-		find, id = dashboardPrintout, c.dashboard
+		load, id = dashboardDocument, sched.dashboard
 	}
-	p, err := find(rd, id, texts)
-	for _, rec := range p.sources {
-		if by := rec.Value(crm.FieldUpdatedBy).Str(); crm.FoldText(by) != crm.FoldText(c.author) && rec.Value(crm.FieldUpdatedAt).Time().After(c.made) {
-			return p, &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "somebody else has changed what it shows since you had it sent: look at it, and have it sent anew"}
+	doc, err := load(rd, id, texts)
+	for _, rec := range doc.sources {
+		if updatedBy := rec.Value(crm.FieldUpdatedBy).Str(); crm.FoldText(updatedBy) != crm.FoldText(sched.author) && rec.Value(crm.FieldUpdatedAt).Time().After(sched.createdAt) {
+			return doc, &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "another user changed this report or dashboard after you scheduled it: review the changes and create the schedule again"}
 		}
 	}
-	return p, err
+	return doc, err
 }
 
-// letters returns how many letters have left.
-func (s *Service) letters(ctx context.Context, c schedule) (int, error) {
-	format, env := cmp.Or(c.format, formatPDF), s.app.Env()
-	p, file, err := s.printed(ctx, s.as(c.author), c.printout, format, web.In(c.language))
+// sendEmails sends the report to each recipient and returns the number of emails sent.
+func (s *Service) sendEmails(ctx context.Context, sched schedule) (int, error) {
+	format, env := cmp.Or(sched.format, formatPDF), s.app.Env()
+	doc, file, err := s.renderDocument(ctx, s.callAs(sched.author), sched.loadDocument, format, web.AppTexts(sched.language))
 	if err != nil {
 		return 0, err
 	}
 	if env.Audit != nil {
-		for _, part := range p.parts {
-			if err := env.Audit.Write(audit.Entry{Time: s.app.Now(), Actor: c.author, Kind: app.KindExport, Action: "reports.mail", Way: "report_schedule " + c.id.String(), Entity: part.asked.Entity, Reason: app.Truncate(strings.Join(c.to, " "))}); err != nil {
+		for _, part := range doc.parts {
+			if err := env.Audit.Write(audit.Entry{Time: s.app.Now(), Actor: sched.author, Kind: app.KindExport, Action: "reports.mail", Route: "report_schedule " + sched.id.String(), Entity: part.query.Entity, Reason: app.Truncate(strings.Join(sched.recipients, " "))}); err != nil {
 				return 0, err
 			}
 		}
 	}
 	sent := 0
-	var failed error
-	for _, to := range c.to {
-		l, err := mail.Write(mail.Report, to, mail.Words{Company: env.Mail.Company, Name: c.author, Report: p.title, Link: env.Mail.Address + p.page}, c.language)
+	var sendErr error
+	for _, to := range sched.recipients {
+		msg, err := mail.Compose(mail.Report, to, mail.TemplateData{Company: env.Mail.Company, Name: sched.author, Report: doc.title, Link: env.Mail.BaseURL + doc.pagePath}, sched.language)
 		if err != nil {
 			return sent, err
 		}
-		l.Files = []mail.File{{Name: p.title + "." + format, Type: MediaTypes[format], Data: file}}
-		if err := env.Mail.Sender.Send(ctx, l); err != nil {
-			failed = err
+		msg.Attachments = []mail.Attachment{{Name: doc.title + "." + format, Type: MediaTypes[format], Data: file}}
+		if err := env.Mail.Sender.Send(ctx, msg); err != nil {
+			sendErr = err
 			continue
 		}
 		sent++
 	}
-	return sent, failed
+	return sent, sendErr
 }
 
-// note keeps with the schedule for which date its report was sent last, and what went wrong.
-func (s *Service) note(ctx context.Context, c schedule, date crm.Value, trouble string) error {
+// recordRun saves the date of the last run and its error message, if any, in the schedule.
+func (s *Service) recordRun(ctx context.Context, sched schedule, date crm.Value, lastError string) error {
 	var op crm.Op
-	err := s.as(mailer).Read(ctx, func(rd *app.Reader) error {
-		e, rec, err := app.LiveRecord(rd.Reader, "report_schedule", c.id)
+	err := s.callAs(mailerActor).Read(ctx, func(rd *app.Reader) error {
+		e, rec, err := app.LiveRecord(rd.Reader, "report_schedule", sched.id)
 		if err != nil {
 			return err
 		}
-		said := crm.Value{}
-		if trouble != "" {
-			said = crm.TextValue(trouble)
+		errorValue := crm.Value{}
+		if lastError != "" {
+			errorValue = crm.TextValue(lastError)
 		}
-		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, Seen: rd.Token(rec), Cells: []crm.Input{{Field: e.Field("last_run").ID, Value: date}, {Field: e.Field("trouble").ID, Value: said}}}
+		op = crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: []crm.Input{{Field: e.Field("last_run").ID, Value: date}, {Field: e.Field("last_error").ID, Value: errorValue}}}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	_, err = s.as(c.author).Commit(ctx, crm.Request{Intent: "report.mail", Ops: []crm.Op{op}})
+	_, err = s.callAs(sched.author).Commit(ctx, crm.Request{Intent: "report.mail", Ops: []crm.Op{op}})
 	return err
 }
 
-// as returns a call for scheduled work with the permissions of actor.
-func (s *Service) as(actor string) *app.Call {
-	return &app.Call{App: s.app, Caller: app.Caller{Actor: actor, Channel: app.System}, Demand: app.Local}
+// callAs returns a call for scheduled work with the permissions of actor.
+func (s *Service) callAs(actor string) *app.Call {
+	return &app.Call{App: s.app, Caller: app.Caller{Actor: actor, Channel: app.System}, Consistency: app.Local}
 }
 
-// MailStatus says whether this node can send scheduled reports.
-func MailStatus(_ context.Context, c *app.Call, _ app.None) (api.MailStatus, error) {
-	env := c.App.Env()
+// MailStatus reports whether this node can send scheduled reports.
+func MailStatus(_ context.Context, call *app.Call, _ app.None) (api.MailStatus, error) {
+	env := call.App.Env()
 	return api.MailStatus{Mail: env.Mail.Ready() == nil, Node: env.Self}, nil
 }

@@ -13,97 +13,97 @@ import (
 
 // Input is the input of Report.
 type Input struct {
-	Entity   string `query:"entity" required:"true" doc:"Whose records are counted"`
-	Group    string `query:"group" doc:"Paths to group by, as account.name,order_date:month"`
-	Measure  string `query:"measure" doc:"Aggregates, as count,sum(amount) as total"`
+	Entity   string `query:"entity" required:"true" doc:"Entity to report on"`
+	Group    string `query:"group" doc:"Paths to group by, such as account.name,order_date:month"`
+	Measure  string `query:"measure" doc:"Aggregates, such as count,sum(amount) as total"`
 	Filter   string `query:"filter" doc:"Condition on the records"`
-	Period   string `query:"period" doc:"A date field and a period, as close_date:this_month"`
+	Period   string `query:"period" doc:"A date field and a period, such as close_date:this_month"`
 	Sort     string `query:"sort" doc:"Columns to sort by"`
 	Limit    int    `query:"limit" minimum:"1" maximum:"10000" doc:"Maximum number of rows"`
 	Expand   string `query:"expand" enum:"*" doc:"Return links with the title of their target"`
-	Currency string `query:"currency" doc:"Convert all amounts to this currency, such as EUR; own for the organization's"`
+	Currency string `query:"currency" doc:"Convert all amounts to this currency, such as EUR; use own for the organization's currency"`
 	RateDate string `query:"rate_date" doc:"Path to the date whose exchange rate applies"`
 }
 
-func (in Input) summary() api.Summary {
-	return api.Summary{Entity: in.Entity, Group: in.Group, Measure: in.Measure, Filter: in.Filter, Period: in.Period, Sort: in.Sort, Limit: in.Limit,
+func (in Input) reportQuery() api.ReportQuery {
+	return api.ReportQuery{Entity: in.Entity, Group: in.Group, Measure: in.Measure, Filter: in.Filter, Period: in.Period, Sort: in.Sort, Limit: in.Limit,
 		Titles: in.Expand == "*", Currency: in.Currency, RateDate: in.RateDate}
 }
 
 // Report groups, counts and sums the records that the caller may see.
-func (s *Service) Report(ctx context.Context, c *app.Call, in Input) (app.JSON[api.ReportText], error) {
-	if in.Entity == "attention" { // the web app counts the open review items all the time
-		c.Routine()
+func (s *Service) Report(ctx context.Context, c *app.Call, in Input) (app.JSON[api.ReportResult], error) {
+	if in.Entity == "review" { // the web app polls the number of open review items
+		c.MarkRoutine()
 	}
-	return slowQuery(ctx, c, func(ctx context.Context, rd *app.Reader) (app.JSON[api.ReportText], error) {
-		done, err := s.run(ctx, rd, in.summary())
+	return queryWhileAuthorized(ctx, c, func(ctx context.Context, rd *app.Reader) (app.JSON[api.ReportResult], error) {
+		result, err := s.run(ctx, rd, in.reportQuery())
 		if err != nil {
 			return nil, err
 		}
-		v := &app.Encoder{Reader: rd, ExpandAll: in.summary().Titles}
-		out := appendReport(rd.Buffer, done, v)
-		return out, v.Err
+		enc := &app.Encoder{Reader: rd, ExpandAll: in.reportQuery().Titles}
+		out := appendReport(rd.Buffer, result, enc)
+		return out, enc.Err
 	})
 }
 
-// appendReport writes a ReportText, with its links as v shows them.
-func appendReport(dst []byte, result computed, v *app.Encoder) []byte {
+// appendReport appends a result as an api.ReportResult, using enc to encode links.
+func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 	groups := result.Def.Groups
-	columns := make([]api.ColumnText, 0, len(result.Columns))
+	columns := make([]api.ReportColumn, 0, len(result.Columns))
 	for _, c := range result.Columns {
-		text := api.ColumnText{Name: c.Name, Kind: c.Kind.String()}
+		column := api.ReportColumn{Name: c.Name, Kind: c.Kind.String()}
 		if c.Bucket != report.Exact {
-			text.Bucket = c.Bucket.String()
+			column.Bucket = c.Bucket.String()
 		}
-		columns = append(columns, text)
+		columns = append(columns, column)
 	}
-	head, err := json.Marshal(columns)
+	columnsJSON, err := json.Marshal(columns)
 	if err != nil {
-		panic("reports: columns do not encode: " + err.Error())
+		panic("reports: encode columns: " + err.Error())
 	}
-	dst = append(append(dst, `{"columns":`...), head...)
+	dst = append(append(dst, `{"columns":`...), columnsJSON...)
 	dst = append(dst, `,"rows":[`...)
 	for i, row := range result.Rows {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendRow(dst, row, groups, v)
+		dst = appendRow(dst, row, groups, enc)
 	}
-	dst = appendRow(append(dst, `],"totals":`...), result.Totals, groups, v)
+	dst = appendRow(append(dst, `],"totals":`...), result.Totals, groups, enc)
 	dst = strconv.AppendInt(append(dst, `,"scanned":`...), int64(result.Scanned), 10)
-	dst = strconv.AppendInt(append(dst, `,"mixed":`...), int64(result.Mixed), 10)
+	dst = strconv.AppendInt(append(dst, `,"mixed":`...), int64(result.MixedCurrencies), 10)
 	if result.Omitted > 0 {
 		dst = strconv.AppendInt(append(dst, `,"omitted":`...), int64(result.Omitted), 10)
 	}
 	if result.Filter != "" {
 		dst = app.AppendString(append(dst, `,"filter":`...), result.Filter)
 	}
-	if result.Before != nil {
-		dst = appendRow(append(dst, `,"before":`...), result.Before, groups, v)
+	if result.PreviousTotals != nil {
+		dst = appendRow(append(dst, `,"previous_totals":`...), result.PreviousTotals, groups, enc)
 	}
-	if in := result.Def.In; in != nil {
+	if in := result.Def.Conversion; in != nil {
 		dst = app.AppendString(append(dst, `,"rate_date":`...), in.Date.String())
-		dst = appendUnrated(dst, result.Unrated)
+		dst = appendMissingRates(dst, result.Unrated)
 	}
 	return append(dst, '}')
 }
 
-func appendUnrated(dst []byte, left []report.Unrated) []byte {
-	if len(left) == 0 {
+func appendMissingRates(dst []byte, unrated []report.Unrated) []byte {
+	if len(unrated) == 0 {
 		return dst
 	}
-	var out []api.UnratedText
-	for _, u := range left {
-		out = append(out, api.UnratedText{Currency: u.Currency, Records: u.Records, First: u.First.String(), Last: u.Last.String()})
+	var out []api.MissingRate
+	for _, u := range unrated {
+		out = append(out, api.MissingRate{Currency: u.Currency, Records: u.Records, First: u.First.String(), Last: u.Last.String()})
 	}
 	list, err := json.Marshal(out)
 	if err != nil {
-		panic("reports: texts and numbers do not encode: " + err.Error())
+		panic("reports: encode missing rates: " + err.Error())
 	}
-	return append(append(dst, `,"unrated":`...), list...)
+	return append(append(dst, `,"missing_rates":`...), list...)
 }
 
-func appendRow(dst []byte, row []crm.Value, groups []report.Group, v *app.Encoder) []byte {
+func appendRow(dst []byte, row []crm.Value, groups []report.Group, enc *app.Encoder) []byte {
 	dst = append(dst, '[')
 	for i, value := range row {
 		if i > 0 {
@@ -111,9 +111,9 @@ func appendRow(dst []byte, row []crm.Value, groups []report.Group, v *app.Encode
 		}
 		if i < len(groups) {
 			if f := groups[i].Path.Field; f.Kind == crm.Link || f.ID == crm.FieldIDField {
-				v.Reader.DiscloseText(value.String())
+				enc.Reader.DiscloseIDString(value.String())
 			}
-			dst = v.Value(dst, groups[i].Path.Field, value)
+			dst = enc.Value(dst, groups[i].Path.Field, value)
 		} else {
 			dst = app.AppendValue(dst, value)
 		}

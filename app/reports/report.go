@@ -13,36 +13,36 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// MaxRows bounds the rows of an answer.
+// MaxRows is the maximum number of rows in a report.
 const MaxRows = 10_000
 
-// computed is the result of a report.
-type computed struct {
+// A computedReport is a report's definition together with its result.
+type computedReport struct {
 	*report.Result
-	Def    *report.Report
-	Filter string      // with the period
-	Before []crm.Value // totals of the period before, if there is one and nothing is grouped
+	Def            *report.Report
+	Filter         string      // includes the period's condition
+	PreviousTotals []crm.Value // totals of the previous period, if there is one and the report is not grouped
 }
 
-// reportTexts are the parameters whose texts package report reads, by what it says it did.
-var reportTexts = map[string]string{"parse groups": "group", "parse measures": "measure", "parse sort": "sort", "parse period": "period", "parse path": "rate_date"}
+// paramByOp maps the Op of a parse error from package report to the query parameter that caused it.
+var paramByOp = map[string]string{"parse groups": "group", "parse measures": "measure", "parse sort": "sort", "parse period": "period", "parse path": "rate_date"}
 
-// parse compiles a report against what the actor may see. before is the filter of the
-// previous period, or "" if there is nothing to compare. Periods are relative to now, in the
-// actor's time zone.
-func parse(rd *store.Reader, actor string, q api.Summary, now time.Time) (out computed, before string, err error) {
+// parse compiles a report query against the schema that the actor can see. previousFilter is the filter
+// for the previous period, or "" if the report is not compared with one. Periods are relative to now, in
+// the actor's time zone.
+func parse(rd *store.Reader, actor string, q api.ReportQuery, now time.Time) (out computedReport, previousFilter string, err error) {
 	if q.Entity == "" {
-		return out, "", app.Invalid("entity", "name the entity whose records are counted")
+		return out, "", app.Invalid("entity", "specify the entity to report on")
 	}
 	if q.RateDate != "" && q.Currency == "" {
-		return out, "", app.Invalid("rate_date", "name the currency that amounts are to be shown in")
+		return out, "", app.Invalid("rate_date", "rate_date requires a currency to convert amounts to")
 	}
 	e, err := app.EntityOf(rd.Schema(), q.Entity)
 	if err != nil {
 		return out, "", err
 	}
 	if _, err := query.Parse(rd.Schema(), e, q.Filter); err != nil {
-		return out, "", app.InParam("filter", err) // at the column that its author counts
+		return out, "", app.WithParam("filter", err) // parse it separately, so that the error position refers to the caller's filter
 	}
 	zone, err := userZone(rd, actor)
 	if err != nil {
@@ -50,32 +50,32 @@ func parse(rd *store.Reader, actor string, q api.Summary, now time.Time) (out co
 	}
 	period, err := report.ParsePeriod(rd.Schema(), e, q.Period, now.In(zone))
 	if err != nil {
-		return out, "", atParam(err)
+		return out, "", withParam(err)
 	}
-	out.Filter = report.Both(q.Filter, period.Now)
+	out.Filter = report.AndFilters(q.Filter, period.Current)
 	if out.Def, err = report.Parse(rd.Schema(), e, q.Group, q.Measure, out.Filter, q.Sort, cmp.Or(q.Limit, MaxRows)); err != nil {
-		return out, "", atParam(err)
+		return out, "", withParam(err)
 	}
 	if q.Currency != "" {
 		if err := out.Def.Convert(rd.Schema(), q.Currency, q.RateDate); err != nil {
-			return out, "", atParam(err)
+			return out, "", withParam(err)
 		}
 	}
-	if period.Before == "" || len(out.Def.Groups) > 0 {
+	if period.Previous == "" || len(out.Def.Groups) > 0 {
 		return out, "", nil
 	}
-	return out, report.Both(q.Filter, period.Before), nil
+	return out, report.AndFilters(q.Filter, period.Previous), nil
 }
 
-// atParam puts the parameter before the place that an error of package report names.
-func atParam(err error) error {
-	if param := reportTexts[app.ErrorOf(err).Op]; param != "" {
-		return app.InParam(param, err)
+// withParam prefixes the position in an error from package report with the name of the query parameter.
+func withParam(err error) error {
+	if param := paramByOp[app.ErrorOf(err).Op]; param != "" {
+		return app.WithParam(param, err)
 	}
 	return err
 }
 
-// userZone returns the time zone of a user, UTC if it is not known.
+// userZone returns the actor's time zone, or UTC if it is not known.
 func userZone(rd *store.Reader, actor string) (*time.Location, error) {
 	e := rd.Schema().Entity("user")
 	if e == nil || e.Field("email") == nil || e.Field("time_zone") == nil {
@@ -96,30 +96,30 @@ func userZone(rd *store.Reader, actor string) (*time.Location, error) {
 	return zone, nil
 }
 
-// run computes a report from what the caller sees.
-func (s *Service) run(ctx context.Context, rd *app.Reader, q api.Summary) (computed, error) {
-	out, before, err := parse(rd.Reader, rd.Actor, q, s.app.Now())
+// run computes a report from the records that the caller can see.
+func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (computedReport, error) {
+	out, previousFilter, err := parse(rd.Reader, rd.Actor, q, s.app.Now())
 	if err != nil {
 		return out, err
 	}
-	if out.Result, err = s.columns.Run(ctx, rd.Reader, out.Def); err != nil {
+	if out.Result, err = s.columnCache.Run(ctx, rd.Reader, out.Def); err != nil {
 		return out, err
 	}
-	rd.Scanned += out.Scanned
+	rd.RecordsScanned += out.Scanned
 	if q.Limit > 0 {
-		out.Omitted = 0 // who asks for the first ten misses nothing
+		out.Omitted = 0 // rows beyond an explicit limit are not reported as omitted
 	}
-	if before == "" {
+	if previousFilter == "" {
 		return out, nil
 	}
-	past := *out.Def
-	if past.Where, err = query.Parse(rd.Schema(), past.Entity, before); err != nil {
+	previous := *out.Def
+	if previous.Where, err = query.Parse(rd.Schema(), previous.Entity, previousFilter); err != nil {
 		return out, err
 	}
-	result, err := s.columns.Run(ctx, rd.Reader, &past)
+	result, err := s.columnCache.Run(ctx, rd.Reader, &previous)
 	if err != nil {
 		return out, err
 	}
-	out.Before = result.Totals
+	out.PreviousTotals = result.Totals
 	return out, nil
 }

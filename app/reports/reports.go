@@ -9,22 +9,22 @@ import (
 )
 
 // Validators returns the validators of this package, for [app.Config].
-func Validators() []app.Validator { return []app.Validator{validateSaved, validateSchedules} }
+func Validators() []app.Validator { return []app.Validator{validateSavedReports, validateSchedules} }
 
 // A Service runs reports and dashboards, and sends those that are scheduled. It is safe for
 // concurrent use.
 type Service struct {
-	app     *app.App
-	columns *store.Columns
+	app         *app.App
+	columnCache *store.Columns
 }
 
-// New returns a Service. memory bounds the bytes of the columns that it caches between reports;
-// 0 means store.DefaultColumnBytes.
-func New(a *app.App, memory int64) *Service { return &Service{a, store.NewColumns(memory)} }
+// New returns a Service. cacheBytes limits the size of the columns that it caches between reports; 0 means
+// store.DefaultColumnBytes.
+func New(a *app.App, cacheBytes int64) *Service { return &Service{a, store.NewColumns(cacheBytes)} }
 
-// slowQuery is app.Query for work that must stop if the caller loses access.
-func slowQuery[T any](ctx context.Context, c *app.Call, fn func(context.Context, *app.Reader) (T, error)) (out T, err error) {
-	err = c.While(ctx, func(ctx context.Context) error {
+// queryWhileAuthorized is app.Query for slow work that must stop if the caller loses access.
+func queryWhileAuthorized[T any](ctx context.Context, c *app.Call, fn func(context.Context, *app.Reader) (T, error)) (out T, err error) {
+	err = c.WhileAuthorized(ctx, func(ctx context.Context) error {
 		out, err = app.Query(ctx, c, func(rd *app.Reader) (T, error) { return fn(ctx, rd) })
 		return err
 	})

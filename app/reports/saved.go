@@ -11,51 +11,52 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// savedOf converts a saved_report record.
-func savedOf(e *crm.Entity, r *crm.Record) api.SavedReport {
+// toSavedReport converts a saved_report record to its API form.
+func toSavedReport(e *crm.Entity, r *crm.Record) api.SavedReport {
 	text := func(name string) string { return r.Value(e.Field(name).ID).Str() }
 	return api.SavedReport{ID: r.ID.String(), Name: text("name"), Entity: text("entity"), Group: text("group"), Measure: text("measure"), Filter: text("filter"), Period: text("period"),
-		Sort: text("sort"), Limit: int(r.Value(e.Field("limit").ID).Int()), Currency: text("currency"), RateDate: text("rate_date"), Shown: text("shown"),
-		Shared: r.Value(e.Field("shared").ID).Bool(), Description: text("description"), By: r.Value(crm.FieldCreatedBy).Str()}
+		Sort: text("sort"), Limit: int(r.Value(e.Field("limit").ID).Int()), Currency: text("currency"), RateDate: text("rate_date"), Chart: text("chart"),
+		Shared: r.Value(e.Field("shared").ID).Bool(), Description: text("description"), Owner: r.Value(crm.FieldCreatedBy).Str()}
 }
 
-// savedEntity returns the entity of saved reports or dashboards, or nil if the schema hides it.
-func savedEntity(schema *crm.Schema, name string) *crm.Entity {
+// shareableEntity returns the named entity (saved_report or dashboard). It returns nil if the caller's
+// schema lacks the entity or its "shared" field.
+func shareableEntity(schema *crm.Schema, name string) *crm.Entity {
 	if e := schema.Entity(name); e != nil && e.Field("shared") != nil {
 		return e
 	}
 	return nil
 }
 
-// validateSaved refuses a saved report that could not be run.
-func validateSaved(rd *store.Reader, req *crm.Request, now time.Time) error {
-	e := savedEntity(rd.Schema(), "saved_report")
+// validateSavedReports rejects a saved report that could not be run.
+func validateSavedReports(rd *store.Reader, req *crm.Request, now time.Time) error {
+	e := shareableEntity(rd.Schema(), "saved_report")
 	if e == nil {
 		return nil
 	}
-	for r, err := range app.Edited(rd, e, req.Ops) {
+	for r, err := range app.EditedRecords(rd, e, req.Ops) {
 		if err != nil {
 			return err
 		}
-		v := savedOf(e, r)
-		if v.Limit < 0 || v.Limit > MaxRows {
-			return app.Invalid("limit", "a report has 1 to %d rows", MaxRows)
+		saved := toSavedReport(e, r)
+		if saved.Limit < 0 || saved.Limit > MaxRows {
+			return app.Invalid("limit", "the row limit must be between 1 and %d", MaxRows)
 		}
-		if _, _, err := parse(rd, req.Actor, v.Summary(), now); err != nil {
+		if _, _, err := parse(rd, req.Actor, saved.Query(), now); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// SavedInput is the input of Saved.
-type SavedInput struct {
+// ListSavedReportsInput is the input of ListSavedReports.
+type ListSavedReportsInput struct {
 	Mine bool `query:"mine" doc:"Only the caller's own reports"`
 }
 
-// Saved returns the caller's own and the shared reports, sorted by name.
-func Saved(rd *app.Reader, in SavedInput) (out api.Items[api.SavedReport], err error) {
-	e := savedEntity(rd.Schema(), "saved_report")
+// ListSavedReports returns the caller's own and the shared reports, sorted by name.
+func ListSavedReports(rd *app.Reader, in ListSavedReportsInput) (out api.Items[api.SavedReport], err error) {
+	e := shareableEntity(rd.Schema(), "saved_report")
 	if e == nil {
 		return out, nil
 	}
@@ -63,14 +64,14 @@ func Saved(rd *app.Reader, in SavedInput) (out api.Items[api.SavedReport], err e
 		if err != nil {
 			return out, err
 		}
-		if v := savedOf(e, r); v.Shared && !in.Mine || v.By == rd.Actor {
+		if saved := toSavedReport(e, r); saved.Shared && !in.Mine || saved.Owner == rd.Actor {
 			rd.Disclose(r.ID)
-			out.Items = append(out.Items, v)
+			out.Items = append(out.Items, saved)
 		}
 	}
 	slices.SortFunc(out.Items, func(a, b api.SavedReport) int {
 		return cmp.Or(cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), cmp.Compare(a.ID, b.ID))
 	})
-	rd.Scanned += len(out.Items)
+	rd.RecordsScanned += len(out.Items)
 	return out, nil
 }

@@ -14,27 +14,27 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/sales"
 )
 
-// Likenesses returns the accounts and contacts that a lead may already be, the likeliest first.
-func Likenesses(rd *app.Reader, in app.ByID) (api.Likenesses, error) {
+// LeadMatches returns the existing accounts and contacts that may match a lead, most likely first.
+func LeadMatches(rd *app.Reader, in app.ByID) (api.LeadMatches, error) {
 	_, lead, err := app.LiveRecord(rd.Reader, "lead", in.ID)
 	if err != nil {
-		return api.Likenesses{}, err
+		return api.LeadMatches{}, err
 	}
-	found, err := likenesses(rd, lead)
-	for _, l := range slices.Concat(found.Accounts, found.Contacts) {
-		rd.DiscloseText(l.ID)
-		rd.Scanned++
+	matches, err := findMatches(rd, lead)
+	for _, match := range slices.Concat(matches.Accounts, matches.Contacts) {
+		rd.DiscloseIDString(match.ID)
+		rd.RecordsScanned++
 	}
-	return found, err
+	return matches, err
 }
 
-// maxLikenesses bounds the accounts, and the contacts, that Likenesses returns.
-const maxLikenesses = 10
+// maxMatches limits the number of accounts, and separately of contacts, that LeadMatches returns.
+const maxMatches = 10
 
-// likenesses finds the accounts and contacts that resemble what a conversion would make of
-// the lead, and the accounts of those contacts.
-func likenesses(rd *app.Reader, lead *crm.Record) (api.Likenesses, error) {
-	out := api.Likenesses{Accounts: []api.Likeness{}, Contacts: []api.Likeness{}}
+// findMatches finds the possible duplicates of the account and contact that converting the lead would
+// create. It also includes the accounts of the matching contacts.
+func findMatches(rd *app.Reader, lead *crm.Record) (api.LeadMatches, error) {
+	out := api.LeadMatches{Accounts: []api.LeadMatch{}, Contacts: []api.LeadMatch{}}
 	c := sales.Conversion{Lead: lead}
 	ops, parts, err := c.Ops(rd.Schema())
 	if err != nil {
@@ -46,42 +46,42 @@ func likenesses(rd *app.Reader, lead *crm.Record) (api.Likenesses, error) {
 			continue
 		}
 		e := rd.Schema().EntityByID(op.Entity)
-		if at := contact.Field("account"); e == contact && at != nil && len(out.Accounts) > 0 {
-			there, err := crm.ParseRecordID(out.Accounts[0].ID)
+		if accountField := contact.Field("account"); e == contact && accountField != nil && len(out.Accounts) > 0 {
+			accountID, err := crm.ParseRecordID(out.Accounts[0].ID)
 			if err != nil {
 				return out, err
 			}
-			op.Cells = append(slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Field == at.ID }), crm.Input{Field: at.ID, Value: crm.LinkValue(there)})
+			op.Cells = append(slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Field == accountField.ID }), crm.Input{Field: accountField.ID, Value: crm.LinkValue(accountID)})
 		}
-		found, err := records.Alike(rd, e, op.Draft())
+		matches, err := records.FindMatches(rd, e, op.Draft())
 		if err != nil {
 			return out, err
 		}
-		for _, f := range found {
+		for _, f := range matches {
 			if e == account {
-				out.Accounts = add(out.Accounts, e, f.Record, f.Reasons...)
+				out.Accounts = addMatch(out.Accounts, e, f.Record, f.Reasons...)
 				continue
 			}
-			out.Contacts = add(out.Contacts, e, f.Record, f.Reasons...)
-			at, err := app.Linked(rd.Reader, contact, f.Record, "account")
+			out.Contacts = addMatch(out.Contacts, e, f.Record, f.Reasons...)
+			linkedAccount, err := app.LinkedRecord(rd.Reader, contact, f.Record, "account")
 			if err != nil {
 				return out, err
 			}
-			if at != nil {
-				out.Accounts = add(out.Accounts, account, at, e.TitleOf(f.Record)+" is there")
+			if linkedAccount != nil {
+				out.Accounts = addMatch(out.Accounts, account, linkedAccount, e.TitleOf(f.Record)+" is a contact of this account")
 			}
 		}
 	}
 	return out, nil
 }
 
-func add(list []api.Likeness, e *crm.Entity, r *crm.Record, reasons ...string) []api.Likeness {
-	i := slices.IndexFunc(list, func(l api.Likeness) bool { return l.ID == r.ID.String() })
+func addMatch(list []api.LeadMatch, e *crm.Entity, r *crm.Record, reasons ...string) []api.LeadMatch {
+	i := slices.IndexFunc(list, func(match api.LeadMatch) bool { return match.ID == r.ID.String() })
 	switch {
 	case i >= 0:
 		list[i].Reasons = append(list[i].Reasons, reasons...)
-	case len(list) < maxLikenesses:
-		list = append(list, api.Likeness{ID: r.ID.String(), Title: e.TitleOf(r), Reasons: reasons})
+	case len(list) < maxMatches:
+		list = append(list, api.LeadMatch{ID: r.ID.String(), Title: e.TitleOf(r), Reasons: reasons})
 	}
 	return list
 }
@@ -89,19 +89,19 @@ func add(list []api.Likeness, e *crm.Entity, r *crm.Record, reasons ...string) [
 // ConvertInput is the input of Convert.
 type ConvertInput struct {
 	app.ByID
-	Body api.ConversionText
+	Body api.ConvertLeadRequest
 }
 
-// Convert turns a lead into an account, a contact and an opportunity. It returns those, and then
-// the lead. The error has crm.CodeResembles if the lead may already be a customer and the request
-// does not say which one.
+// Convert converts a lead into an account, a contact and an opportunity. It returns those records,
+// followed by the lead. The error has crm.CodePossibleDuplicate if the lead may match an existing customer and the
+// request does not choose one.
 func Convert(ctx context.Context, c *app.Call, in ConvertInput) (app.Written, error) {
 	return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) error {
 		conv, err := conversionOf(rd, in.ID, in.Body)
 		if err != nil {
 			return err
 		}
-		if conv.Deal, err = fieldsOfNew(rd.Schema(), "opportunity", "opportunity", in.Body.Opportunity); err != nil {
+		if conv.OpportunityInputs, err = parseNewFields(rd.Schema(), "opportunity", "opportunity", in.Body.Opportunity); err != nil {
 			return err
 		}
 		ops, parts, err := conv.Ops(rd.Schema())
@@ -109,15 +109,16 @@ func Convert(ctx context.Context, c *app.Call, in ConvertInput) (app.Written, er
 			return err
 		}
 		for _, p := range parts {
-			ed.Show(p.Entity, p.ID)
+			ed.AddToResult(p.Entity, p.ID)
 		}
-		ed.Show(rd.Schema().EntityByID(conv.Lead.Entity), conv.Lead.ID)
-		return ed.Set(rd, "lead.convert", ops)
+		ed.AddToResult(rd.Schema().EntityByID(conv.Lead.Entity), conv.Lead.ID)
+		return ed.SetOps(rd, "lead.convert", ops)
 	})
 }
 
-// fieldsOfNew parses the fields of a new record of the entity. item names them in errors.
-func fieldsOfNew(schema *crm.Schema, item, entity string, fields api.Fields) ([]crm.Input, error) {
+// parseNewFields parses the fields of a new record of the entity. param is the name of the request
+// parameter that holds them, for use in errors.
+func parseNewFields(schema *crm.Schema, param, entity string, fields api.Fields) ([]crm.Input, error) {
 	if fields == nil {
 		return nil, nil
 	}
@@ -125,62 +126,62 @@ func fieldsOfNew(schema *crm.Schema, item, entity string, fields api.Fields) ([]
 	if err != nil {
 		return nil, err
 	}
-	out, err := app.Inputs(e, fields)
+	out, err := app.ParseFields(e, fields)
 	if err != nil {
-		return nil, app.InParam(item, err)
+		return nil, app.WithParam(param, err)
 	}
 	return out, nil
 }
 
-// conversionOf reads the lead and the records that were chosen.
-func conversionOf(rd *app.Reader, id crm.RecordID, asked api.ConversionText) (*sales.Conversion, error) {
+// conversionOf loads the lead and the existing records that the request selects.
+func conversionOf(rd *app.Reader, id crm.RecordID, req api.ConvertLeadRequest) (*sales.Conversion, error) {
 	e, lead, err := app.LiveRecord(rd.Reader, "lead", id)
 	if err != nil {
 		return nil, err
 	}
-	if err := convertible(rd, e, lead); err != nil {
+	if err := checkConvertible(rd, e, lead); err != nil {
 		return nil, err
 	}
-	c := &sales.Conversion{Lead: lead, Opportunity: !asked.NoDeal}
-	if c.Contact, err = chosen(rd, "contact", asked.Contact); err != nil {
+	c := &sales.Conversion{Lead: lead, CreateOpportunity: !req.NoOpportunity}
+	if c.Contact, err = selectedRecord(rd, "contact", req.Contact); err != nil {
 		return nil, err
 	}
-	if c.Account, err = chosen(rd, "account", asked.Account); err != nil {
+	if c.Account, err = selectedRecord(rd, "account", req.Account); err != nil {
 		return nil, err
 	}
-	if c.Contact != nil && asked.Account == "" { // the person's own
+	if c.Contact != nil && req.Account == "" { // default to the contact's account
 		f := rd.Schema().Entity("contact").Field("account")
-		if at := c.Contact.Value(f.ID); !at.IsNull() {
-			asked.Account = at.String()
-			if c.Account, err = chosen(rd, "account", asked.Account); err != nil {
+		if link := c.Contact.Value(f.ID); !link.IsNull() {
+			req.Account = link.String()
+			if c.Account, err = selectedRecord(rd, "account", req.Account); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if asked.Account == "" || asked.Contact == "" {
-		found, err := likenesses(rd, lead)
+	if req.Account == "" || req.Contact == "" {
+		matches, err := findMatches(rd, lead)
 		if err != nil {
 			return nil, err
 		}
-		if asked.Account == "" && len(found.Accounts) > 0 {
-			return nil, undecided(rd, "account", found.Accounts[0])
+		if req.Account == "" && len(matches.Accounts) > 0 {
+			return nil, duplicateError(rd, "account", matches.Accounts[0])
 		}
-		if asked.Contact == "" && len(found.Contacts) > 0 {
-			return nil, undecided(rd, "contact", found.Contacts[0])
+		if req.Contact == "" && len(matches.Contacts) > 0 {
+			return nil, duplicateError(rd, "contact", matches.Contacts[0])
 		}
 	}
-	c.Territory, err = codeOf(rd, lead.Territory)
+	c.Territory, err = territoryCode(rd, lead.Territory)
 	return c, err
 }
 
-func undecided(rd *app.Reader, entity string, l api.Likeness) error {
-	rd.DiscloseText(l.ID)
-	return &crm.Error{Code: crm.CodeResembles, Op: "lead.convert", Item: entity, Message: fmt.Sprintf(
-		`the lead may be %s already (%s). Choose it by its id, %s, or another that resembles the lead, or "new" for a new %s`, l.Title, strings.Join(l.Reasons, ", "), l.ID, entity)}
+func duplicateError(rd *app.Reader, entity string, match api.LeadMatch) error {
+	rd.DiscloseIDString(match.ID)
+	return &crm.Error{Code: crm.CodePossibleDuplicate, Op: "lead.convert", Item: entity, Message: fmt.Sprintf(
+		`the lead may be a duplicate of %s (%s). Pass its ID, %s, the ID of another match, or "new" to create a new %s`, match.Title, strings.Join(match.Reasons, ", "), match.ID, entity)}
 }
 
-// convertible refuses a lead that has become a customer, and says which.
-func convertible(rd *app.Reader, e *crm.Entity, lead *crm.Record) error {
+// checkConvertible rejects a lead that is already converted. The error names its account.
+func checkConvertible(rd *app.Reader, e *crm.Entity, lead *crm.Record) error {
 	f := e.Field("converted_account")
 	if f == nil || lead.Value(f.ID).IsNull() {
 		return nil
@@ -190,11 +191,11 @@ func convertible(rd *app.Reader, e *crm.Entity, lead *crm.Record) error {
 	if err != nil {
 		return err
 	}
-	return &crm.Error{Code: crm.CodeExists, Op: "lead.convert", Item: e.TitleOf(lead), Message: "the lead has become the customer " + cmp.Or(title, "that this node does not hold") + " (account " + id.String() + "); go on there"}
+	return &crm.Error{Code: crm.CodeExists, Op: "lead.convert", Item: e.TitleOf(lead), Message: "the lead was already converted to " + cmp.Or(title, "a customer that is not on this node") + " (account " + id.String() + "); use that account instead"}
 }
 
-// chosen returns the record of an id, nil for a new one.
-func chosen(rd *app.Reader, entity, text string) (*crm.Record, error) {
+// selectedRecord returns the record with the ID in text, or nil if text asks for a new record or is empty.
+func selectedRecord(rd *app.Reader, entity, text string) (*crm.Record, error) {
 	if text == "" || text == api.NewRecord {
 		return nil, nil
 	}
@@ -206,8 +207,8 @@ func chosen(rd *app.Reader, entity, text string) (*crm.Record, error) {
 	return rec, err
 }
 
-// codeOf returns the code of a territory, "" if it is not known here.
-func codeOf(rd *app.Reader, t crm.TerritoryID) (string, error) {
+// territoryCode returns the code of a territory, or "" if this node does not know it.
+func territoryCode(rd *app.Reader, t crm.TerritoryID) (string, error) {
 	switch t {
 	case crm.Shared:
 		return string(crm.HomeShared), nil

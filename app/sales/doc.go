@@ -1,3 +1,3 @@
-// Package sales holds the use cases of selling: lead conversion, follow-up documents, the customer
-// overview and the agenda. Their pure parts are in crm/sales.
+// Package sales holds the sales use cases: lead conversion, document conversion (such as order to
+// invoice), the customer overview and the agenda. Their pure parts are in crm/sales.
 package sales

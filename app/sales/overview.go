@@ -16,40 +16,41 @@ import (
 
 // Sizes of the sections of an overview.
 const (
-	defaultSection = 10
-	maxMore        = 10_000 // to which what is not shown is counted
+	defaultSectionSize = 10
+	maxRemainingCount  = 10_000 // cap on the count of records that are not shown
 )
 
-// A section is one list of an overview: which records, in which order, and what of them
-// is shown. Fields that the schema lacks are left out.
+// A section is one list in an overview, with its filter, sort order and fields. Fields that the schema
+// lacks are omitted.
 type section struct {
 	name, entity, where, sort, fields string
-	expand                            string // links shown with a title
+	expand                            string // link fields that are shown with the title of their target
 }
 
-// ofCustomer are the sections of an account; a contact has no people.
-var ofCustomer = []section{
-	{name: "people", entity: "contact", sort: "last_name,first_name", fields: "first_name last_name title email phone mobile_phone"},
+// customerSections are the sections of an account's overview. A contact's overview omits the list of
+// contacts.
+var customerSections = []section{
+	{name: "contacts", entity: "contact", sort: "last_name,first_name", fields: "first_name last_name title email phone mobile_phone"},
 	{name: "opportunities", entity: "opportunity", sort: "close_date", fields: "name stage probability amount close_date next_step owner contact", expand: "owner contact"},
 	{name: "orders", entity: "order", sort: "-order_date", fields: "number status order_date required_date shipped_date shipment_status invoice_status total purchase_order created_at"},
 	{name: "invoices", entity: "invoice", sort: "-invoice_date", fields: "number status invoice_date due_date total balance payment_status"},
 	{name: "cases", entity: "case", sort: "-created_at", fields: "number subject status priority created_at closed_at owner", expand: "owner"},
-	{name: "feedback", entity: "feedback", sort: "-given_at", fields: "kind score standing comment given_at contact case order", expand: "contact case order"},
+	{name: "feedback", entity: "feedback", sort: "-given_at", fields: "kind score sentiment comment given_at contact case order", expand: "contact case order"},
 	{name: "activities", entity: "activity", sort: "-at", fields: "kind subject at direction duration_minutes done due_date contact owner lead opportunity case order number result location form channel", expand: "contact owner"},
 }
 
-// An overview is being written for one customer. Its first error sticks.
-type overview struct {
-	rd    *app.Reader
-	out   []byte
-	v     app.Encoder
-	by    string // the link that leads to the customer: account or contact
-	id    crm.RecordID
-	limit int
-	today int64 // days since 1970
-	err   error
+// An overviewWriter writes the JSON overview of one customer. It keeps the first error in err.
+type overviewWriter struct {
+	rd        *app.Reader
+	out       []byte
+	enc       app.Encoder
+	linkField string // the link field that points to the customer: account or contact
+	id        crm.RecordID
+	limit     int
+	today     int64 // days since 1970
+	err       error
 
-	currency string // of the account, "" if it has none
+	currency string // the account's currency, or "" if it has none
 }
 
 // OverviewInput is the input of an Overview.
@@ -67,31 +68,31 @@ func Overview(entity string) func(*app.Reader, OverviewInput) (app.JSON[api.Over
 			return nil, err
 		}
 		today := rd.App.Now().Unix() / int64(24*time.Hour/time.Second)
-		o := overview{rd: rd, out: rd.Buffer, v: app.Encoder{Reader: rd}, by: entity, id: in.ID, limit: cmp.Or(in.Limit, defaultSection), today: today}
+		o := overviewWriter{rd: rd, out: rd.Buffer, enc: app.Encoder{Reader: rd}, linkField: entity, id: in.ID, limit: cmp.Or(in.Limit, defaultSectionSize), today: today}
 		o.write(e, rec)
-		return o.out, cmp.Or(o.err, o.v.Err, rd.Opened(e, rec))
+		return o.out, cmp.Or(o.err, o.enc.Err, rd.NotifyOwnerIfVIP(e, rec))
 	}
 }
 
-func (o *overview) write(e *crm.Entity, rec *crm.Record) {
-	o.out = o.v.Record(append(o.out, `{"record":`...), e, rec)
-	if f := e.Field("account"); o.by == "contact" && f != nil {
-		o.account(f, rec.Value(f.ID).Link())
+func (o *overviewWriter) write(e *crm.Entity, rec *crm.Record) {
+	o.out = o.enc.Record(append(o.out, `{"record":`...), e, rec)
+	if f := e.Field("account"); o.linkField == "contact" && f != nil {
+		o.writeAccount(f, rec.Value(f.ID).Link())
 	} else {
-		o.pays(e, rec)
+		o.setCurrency(e, rec)
 	}
-	for _, s := range ofCustomer {
-		if s.name == "people" && o.by == "contact" {
+	for _, s := range customerSections {
+		if s.name == "contacts" && o.linkField == "contact" {
 			continue
 		}
-		o.section(s)
+		o.writeSection(s)
 	}
-	o.balance()
+	o.writeBalance()
 	o.out = append(o.out, '}')
 }
 
-// account writes the account that a person belongs to.
-func (o *overview) account(f *crm.Field, id crm.RecordID) {
+// writeAccount writes the account that a contact belongs to.
+func (o *overviewWriter) writeAccount(f *crm.Field, id crm.RecordID) {
 	e := o.rd.Schema().Entity(f.Target)
 	if e == nil || id.IsZero() {
 		return
@@ -99,82 +100,84 @@ func (o *overview) account(f *crm.Field, id crm.RecordID) {
 	rec, err := o.rd.Record(e.ID, id)
 	o.err = cmp.Or(o.err, err)
 	if rec != nil && !rec.Deleted {
-		o.out = o.v.Record(append(o.out, `,"account":`...), e, rec)
-		o.pays(e, rec)
+		o.out = o.enc.Record(append(o.out, `,"account":`...), e, rec)
+		o.setCurrency(e, rec)
 	}
 }
 
-// pays notes the currency of the account.
-func (o *overview) pays(e *crm.Entity, account *crm.Record) {
+// setCurrency stores the account's currency.
+func (o *overviewWriter) setCurrency(e *crm.Entity, account *crm.Record) {
 	if f := e.Field("currency"); f != nil && derive.IsCurrency(account.Value(f.ID).Str()) {
 		o.currency = account.Value(f.ID).Str()
 	}
 }
 
-// listOf asks for the section's records.
-func (o *overview) listOf(s section) (l query.List, ok bool) {
+// sectionQuery returns the query for a section's records. ok is false if the schema lacks the entity or
+// fields that the section needs.
+func (o *overviewWriter) sectionQuery(s section) (l query.List, ok bool) {
 	e := o.rd.Schema().Entity(s.entity)
-	if e == nil || e.Field(o.by) == nil {
+	if e == nil || e.Field(o.linkField) == nil {
 		return l, false
 	}
-	where := o.by + " == " + query.Literal(crm.TextValue(o.id.String()))
+	where := o.linkField + " == " + query.Literal(crm.TextValue(o.id.String()))
 	if s.where != "" {
 		where += " && " + s.where
 	}
 	l = query.List{Entity: e, Limit: o.limit}
-	if s.where != "" { // there is no count of those but to read them
+	if s.where != "" { // filtered records can only be counted by reading them
 		l.Limit = query.MaxLimit
 	}
 	var err error
 	if l.Where, err = query.Parse(o.rd.Schema(), e, where); err == nil {
 		l.Sort, err = query.ParseSort(e, s.sort)
 	}
-	return l, err == nil // else an admin has made another entity of that name
+	return l, err == nil // parsing fails only if a custom entity has the same name as the built-in one
 }
 
-// section writes {"items":[…],"more":n}, and for activities "next".
-func (o *overview) section(s section) {
+// writeSection writes a section as {"items":[…],"more":n}, where n is the number of records not shown. The
+// activities section also gets "next", the cursor of its next page.
+func (o *overviewWriter) writeSection(s section) {
 	if s.entity == "opportunity" {
-		s.where = o.openStages()
+		s.where = o.openStageFilter()
 	}
 	o.out = append(append(append(o.out, `,"`...), s.name...), `":{"items":[`...)
-	l, ok := o.listOf(s)
+	l, ok := o.sectionQuery(s)
 	if !ok || o.err != nil {
 		o.out = append(o.out, `],"more":0}`...)
 		return
 	}
-	found, err := o.rd.List(l)
+	page, err := o.rd.List(l)
 	if o.err = err; err != nil {
 		return
 	}
-	o.rd.Scanned += found.Scanned
-	o.v.Expand = fieldsOf(l.Entity, s.expand)
+	o.rd.RecordsScanned += page.Scanned
+	o.enc.Expand = fieldsOf(l.Entity, s.expand)
 	fields := fieldsOf(l.Entity, s.fields)
-	shown := found.Records[:min(len(found.Records), o.limit)]
-	for i, rec := range shown {
+	items := page.Records[:min(len(page.Records), o.limit)]
+	for i, rec := range items {
 		if i > 0 {
 			o.out = append(o.out, ',')
 		}
 		if s.entity == "order" {
-			o.order(l.Entity, rec, fields)
+			o.writeOrder(l.Entity, rec, fields)
 		} else {
-			o.record(l.Entity, rec, fields)
+			o.writeRecord(l.Entity, rec, fields)
 		}
 	}
-	more := len(found.Records) - len(shown)
-	if found.Next != "" && s.where == "" {
-		all, err := o.rd.CountChildren(crm.Child{Entity: l.Entity, Field: l.Entity.Field(o.by)}, o.id, maxMore)
-		o.err, more = err, all-len(shown)
+	more := len(page.Records) - len(items)
+	if page.Next != "" && s.where == "" {
+		total, err := o.rd.CountChildren(crm.Child{Entity: l.Entity, Field: l.Entity.Field(o.linkField)}, o.id, maxRemainingCount)
+		o.err, more = err, total-len(items)
 	}
 	o.out = strconv.AppendInt(append(o.out, `],"more":`...), int64(more), 10)
-	if found.Next != "" && s.entity == "activity" {
-		o.out = app.AppendString(append(o.out, `,"next":`...), found.Next)
+	if page.Next != "" && s.entity == "activity" {
+		o.out = app.AppendString(append(o.out, `,"next":`...), page.Next)
 	}
 	o.out = append(o.out, '}')
 }
 
-// openStages is the condition that leaves out what is won or lost.
-func (o *overview) openStages() string {
+// openStageFilter returns a filter that excludes won and lost opportunities.
+func (o *overviewWriter) openStageFilter() string {
 	e := o.rd.Schema().Entity("stage")
 	if e == nil || e.Field("result") == nil || e.Field("name") == nil {
 		return ""
@@ -186,15 +189,15 @@ func (o *overview) openStages() string {
 			break
 		}
 		if rec.Value(e.Field("result").ID).Str() != "open" {
-			if is := "stage != " + query.Literal(rec.Value(e.Field("name").ID)); !slices.Contains(out, is) { // pipelines share names
-				out = append(out, is)
+			if condition := "stage != " + query.Literal(rec.Value(e.Field("name").ID)); !slices.Contains(out, condition) { // different pipelines can use the same stage name
+				out = append(out, condition)
 			}
 		}
 	}
 	return strings.Join(out, " && ")
 }
 
-// fieldsOf returns the fields of e among the names.
+// fieldsOf returns the fields of e with the given space-separated names, and skips unknown names.
 func fieldsOf(e *crm.Entity, names string) []*crm.Field {
 	out := []*crm.Field{}
 	for name := range strings.FieldsSeq(names) {
@@ -205,14 +208,14 @@ func fieldsOf(e *crm.Entity, names string) []*crm.Field {
 	return out
 }
 
-// record writes those of the fields that have a value.
-func (o *overview) record(e *crm.Entity, rec *crm.Record, fields []*crm.Field) {
-	var room [16]*crm.Field
-	o.v.Fields = room[:0]
+// writeRecord writes a record with only those of the given fields that have a value.
+func (o *overviewWriter) writeRecord(e *crm.Entity, rec *crm.Record, fields []*crm.Field) {
+	var buf [16]*crm.Field
+	o.enc.Fields = buf[:0]
 	for _, f := range fields {
 		if !rec.Value(f.ID).IsNull() {
-			o.v.Fields = append(o.v.Fields, f)
+			o.enc.Fields = append(o.enc.Fields, f)
 		}
 	}
-	o.out = o.v.Record(o.out, e, rec)
+	o.out = o.enc.Record(o.out, e, rec)
 }

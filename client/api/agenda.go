@@ -1,12 +1,12 @@
 package api
 
-// A Duty is something that is to be done by some time.
-type Duty struct {
-	What    string `json:"what" enum:"task,reminder,answer,solve"`
-	By      string `json:"by"` // a date of a task, else RFC 3339 in the time zone of whom it is for
-	Late    bool   `json:"late"`
+// An AgendaItem is a task, a reminder or a case deadline.
+type AgendaItem struct {
+	Kind    string `json:"kind" enum:"task,reminder,respond,resolve"`
+	Due     string `json:"due"` // a date for a task; otherwise RFC 3339 in the assignee's time zone
+	Overdue bool   `json:"overdue"`
 	Entity  string `json:"entity"`
 	ID      string `json:"id"`
 	Title   string `json:"title"`
-	Account string `json:"account,omitempty"` // its title
+	Account string `json:"account,omitempty"` // the account's title
 }

@@ -6,22 +6,22 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A BackupInfo is the trailer of a backup file: what the database before it holds.
+// A BackupInfo is the trailer of a backup file. It describes the database that precedes it.
 //
 //	backup file   database <size> ‖ JSON of BackupInfo <n> ‖ crc32c of the JSON <4> ‖ n <4> ‖ "TPBACKUP" <8>
 //
-// The database is a base file as a read transaction of a master saw it, so the
-// file can be opened as one. Numbers are big-endian.
+// The database is a snapshot of a master's base file, so the backup can be opened as a base file. Numbers
+// are big-endian.
 type BackupInfo struct {
-	Format    int       `json:"format"`
-	Cluster   string    `json:"cluster"`
-	Timeline  uint64    `json:"timeline,string"`
-	Rev       crm.Rev   `json:"rev"` // everything decided up to here is in it
-	RaftIndex uint64    `json:"raft_index"`
-	RaftTerm  uint64    `json:"raft_term"`
-	Level     uint16    `json:"level"` // that the log had activated
-	Taken     time.Time `json:"taken"`
-	Size      int64     `json:"size"`   // bytes of the database
-	SHA256    string    `json:"sha256"` // of the database, in hex
-	State     string    `json:"state"`  // accumulator of the masters' comparison, in hex
+	Format         int       `json:"format"`
+	Cluster        string    `json:"cluster"`
+	Timeline       uint64    `json:"timeline,string"`
+	Rev            crm.Rev   `json:"rev"` // the backup includes everything committed up to this revision
+	RaftIndex      uint64    `json:"raft_index"`
+	RaftTerm       uint64    `json:"raft_term"`
+	ClusterVersion uint16    `json:"cluster_version"` // the active cluster version
+	CreatedAt      time.Time `json:"created_at"`
+	Size           int64     `json:"size"`       // size of the database in bytes
+	SHA256         string    `json:"sha256"`     // hash of the database, in hex
+	StateHash      string    `json:"state_hash"` // the state hash that masters compare, in hex
 }

@@ -1,12 +1,13 @@
 package api
 
-// A ConversionText says what a lead is to become.
-type ConversionText struct {
-	Account     string `json:"account,omitempty"`     // id of one that there is, or NewRecord; "": a new one, unless there may be one
-	Contact     string `json:"contact,omitempty"`     // the same
-	Opportunity Fields `json:"opportunity,omitempty"` // what is known of it
-	NoDeal      bool   `json:"no_opportunity,omitempty"`
+// A ConvertLeadRequest converts a lead into an account, a contact and optionally an opportunity.
+type ConvertLeadRequest struct {
+	Account       string `json:"account,omitempty"`     // id of an existing account, or NewRecord; "" creates an account only if no existing one may match the lead
+	Contact       string `json:"contact,omitempty"`     // like Account
+	Opportunity   Fields `json:"opportunity,omitempty"` // field values for the new opportunity
+	NoOpportunity bool   `json:"no_opportunity,omitempty"`
 }
 
-// NewRecord, in place of an id in a ConversionText, asks for a new record.
+// NewRecord is the value of ConvertLeadRequest.Account or Contact that asks for a new record instead of
+// naming an existing one.
 const NewRecord = "new"

@@ -2,12 +2,12 @@ package api
 
 import "time"
 
-// CredentialText is a way in which a user proves who he is, without what proves it.
-type CredentialText struct {
-	ID   string    `json:"id"`
-	Kind string    `json:"kind"`
-	Name string    `json:"name,omitempty"`
-	Made time.Time `json:"made"`
+// A Credential describes one of a user's sign-in methods. It contains no secret.
+type Credential struct {
+	ID        string    `json:"id"`
+	Kind      string    `json:"kind"`
+	Name      string    `json:"name,omitempty"`
+	CreatedAt time.Time `json:"created_at"`
 }
 
 // A BeginCredentialRequest starts the registration of a second factor.
@@ -17,7 +17,7 @@ type BeginCredentialRequest struct {
 
 // A CredentialRequest adds a password, or completes the registration of a second factor.
 type CredentialRequest struct {
-	Proof
+	Authentication
 	Kind string `json:"kind" enum:"password,passkey,totp"`
 	Name string `json:"name,omitempty"`
 }
@@ -25,5 +25,5 @@ type CredentialRequest struct {
 // An AddedCredential is the response to a CredentialRequest.
 type AddedCredential struct {
 	Kind          string   `json:"kind"`
-	RecoveryCodes []string `json:"recovery_codes,omitempty"` // of totp; they are shown only once
+	RecoveryCodes []string `json:"recovery_codes,omitempty"` // for totp; shown only once
 }

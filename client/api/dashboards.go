@@ -2,28 +2,29 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// A DashboardText is a page of reports.
-type DashboardText struct {
+// A DashboardSummary describes a dashboard without its cards.
+type DashboardSummary struct {
 	ID     string `json:"id"`
 	Name   string `json:"name"`
 	Shared bool   `json:"shared,omitempty"`
-	By     string `json:"by,omitempty"` // whose dashboard it is
+	Owner  string `json:"owner,omitempty"` // the user who owns the dashboard
 }
 
 // A Dashboard is a dashboard with the current results of its reports.
 type Dashboard struct {
-	DashboardText
-	Cards []Card `json:"cards"` // in their order
+	DashboardSummary
+	Cards []DashboardCard `json:"cards"` // in display order
 }
 
-// A Card is the place of a report on a dashboard. It has either a result or a problem.
-type Card struct {
-	ID      string      `json:"id"`
-	Place   string      `json:"place"`
-	Width   int64       `json:"width"` // in columns, of which there are four
-	Report  SavedReport `json:"report"`
-	Result  *ReportText `json:"result,omitempty"`
-	Problem *Problem    `json:"problem,omitempty"`
+// A DashboardCard is a widget: one report on a dashboard. Result is set if the report ran, and Problem if
+// it failed.
+type DashboardCard struct {
+	ID       string        `json:"id"`
+	Position string        `json:"position"`
+	Width    int64         `json:"width"` // in grid columns, out of four
+	Report   SavedReport   `json:"report"`
+	Result   *ReportResult `json:"result,omitempty"`
+	Problem  *Problem      `json:"problem,omitempty"`
 }
 
 // MailStatus says whether a node can send scheduled reports.

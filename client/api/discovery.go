@@ -5,13 +5,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
-// A Directory is the answer of the discovery service.
-type Directory struct {
-	Organisation string               `json:"organisation"`
-	Node         crm.NodeID           `json:"node"` // that answers
+// A DiscoveryResponse lists the nodes that can serve a client.
+type DiscoveryResponse struct {
+	Organization string               `json:"organization"`
+	Node         crm.NodeID           `json:"node"` // the responding node
 	Role         discovery.Role       `json:"role"`
-	Site         string               `json:"site"`              // of the client; "": head office
-	Portable     bool                 `json:"portable"`          // the caller's credentials hold at every node, as a connector's do
-	Refuses      crm.Code             `json:"refuses,omitempty"` // with which the node that answers would refuse the caller now
-	Nodes        []discovery.Endpoint `json:"nodes"`             // in the order in which to try them
+	Site         string               `json:"site"`              // the client's site; "" is head office
+	Portable     bool                 `json:"portable"`          // the caller's credentials are valid at every node, like a service account's
+	Refusal      crm.Code             `json:"refusal,omitempty"` // the error code with which the responding node would refuse the caller now
+	Nodes        []discovery.Endpoint `json:"nodes"`             // in order of preference
 }

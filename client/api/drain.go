@@ -2,23 +2,23 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 
-// A ServiceText is what a node does for clients, as the masters have decided it.
-type ServiceText struct {
+// NodeServices is a node's client-facing configuration, as committed by the masters.
+type NodeServices struct {
 	URL      string                               `json:"url,omitempty"`
 	Services map[discovery.Role]discovery.Service `json:"services,omitempty"`
-	Drain    discovery.Order                      `json:"drain,omitzero"`
-	Restart  discovery.Order                      `json:"restart,omitzero"`
-	Program  string                               `json:"program,omitempty"` // its version when it answered Restart
+	Drain    discovery.Command                    `json:"drain,omitzero"`
+	Restart  discovery.Command                    `json:"restart,omitzero"`
+	Version  string                               `json:"version,omitempty"` // the binary's version when the node acknowledged Restart
 }
 
-// A NodeChange sets where clients reach a node and what it serves. What is nil stays.
+// A NodeChange sets a node's client URL and the roles it serves. Nil fields are left unchanged.
 type NodeChange struct {
 	URL      *string                              `json:"url,omitempty"`
 	Services map[discovery.Role]discovery.Service `json:"services,omitempty"`
-	Force    bool                                 `json:"force,omitempty"` // also if clients are left without a node
+	Force    bool                                 `json:"force,omitempty"` // apply the change even if it leaves clients without a node
 }
 
-// A NodeOrder drains, resumes or restarts a node.
-type NodeOrder struct {
-	Force bool `json:"force,omitempty" doc:"Even if clients are left without a node, or the masters lose their quorum"`
+// A NodeCommandRequest drains, resumes or restarts a node.
+type NodeCommandRequest struct {
+	Force bool `json:"force,omitempty" doc:"Proceed even if clients are left without a node, or the masters lose their quorum"`
 }

@@ -1,26 +1,27 @@
 package api
 
-// A Duplicate is two records that may stand for the same, or one that a draft may repeat.
+// A Duplicate is a pair of records that may be duplicates, or one existing record that an unsaved record
+// may duplicate.
 type Duplicate struct {
-	Records []Hit    `json:"records"` // the older one first; of a draft only the other
-	Score   int      `json:"score"`   // 60 is worth a look, 100 hardly by chance
-	Sure    bool     `json:"sure"`    // beyond doubt
-	Reasons []string `json:"reasons"` // "same e-mail"
+	Records []SearchHit `json:"records"` // oldest first; for an unsaved record, only the existing one
+	Score   int         `json:"score"`   // strength of the match: 60 is a possible match, and 100 is unlikely to be a coincidence
+	Certain bool        `json:"certain"` // the name and an email address, phone number or registration number match, and nothing differs
+	Reasons []string    `json:"reasons"` // such as "same email"
 }
 
-// Duplicates are what was found, the likeliest first.
-type Duplicates struct {
+// A DuplicateList holds possible duplicates, most likely first.
+type DuplicateList struct {
 	Items []Duplicate `json:"items"`
-	Count int         `json:"count"` // of all pairs, also those over the limit
+	Count int         `json:"count"` // total number of pairs, including those beyond the limit
 }
 
 // A MergeRequest merges a record into another. Restoring the record undoes the merge.
 type MergeRequest struct {
-	Into string   `json:"into" format:"uuid" doc:"The record that remains"`
-	Take []string `json:"take,omitempty" doc:"Fields whose values it takes from the other record. It also takes the values that it lacks."`
+	Into string   `json:"into" format:"uuid" doc:"The surviving record"`
+	Take []string `json:"take,omitempty" doc:"Fields to copy from the merged record. Fields that are empty in the surviving record are always copied."`
 }
 
-// A DistinguishRequest states that two similar records are not duplicates.
-type DistinguishRequest struct {
+// A DismissDuplicateRequest marks two similar records as not duplicates.
+type DismissDuplicateRequest struct {
 	From string `json:"from" format:"uuid" doc:"The similar record"`
 }

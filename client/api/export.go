@@ -2,8 +2,9 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// UnreadableCell stands in a file for a sealed value that cannot be revealed.
+// UnreadableCell is the text that an export shows in place of an encrypted value that could not be
+// decrypted.
 const UnreadableCell = "(unreadable)"
 
 // CodeUnreadable means that an export contains encrypted values that the node could not decrypt.
-const CodeUnreadable crm.Code = "seal_broken"
+const CodeUnreadable crm.Code = "decryption_failed"

@@ -2,5 +2,5 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// CodeOutcomeUnknown is the code of a write that was sent and not answered.
+// CodeOutcomeUnknown means that a write was sent but no response arrived.
 const CodeOutcomeUnknown crm.Code = "outcome_unknown"

@@ -7,25 +7,24 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Step is something that was done to a record, or that somebody wanted to do to it and
-// that waits for a person or has lost.
-type Step struct {
-	Kind    string          `json:"kind"` // created, changed, deleted, restored; merged, parted; conflict, parked, rejected
-	At      time.Time       `json:"at"`   // when its author did it
+// A HistoryEntry is a change to a record, or an attempted change that awaits review or lost a conflict.
+type HistoryEntry struct {
+	Kind    string          `json:"kind"` // created, changed, deleted, restored; merged, unmerged; conflict, parked, rejected
+	At      time.Time       `json:"at"`   // when the author made the change
 	By      string          `json:"by"`
-	Node    crm.NodeID      `json:"node,omitempty"` // where; with Seq it names the edit
+	Node    crm.NodeID      `json:"node,omitempty"` // where the edit was made; with Seq, it identifies the edit
 	Seq     crm.Seq         `json:"seq,omitempty"`
-	Pending bool            `json:"pending,omitempty"` // no master has decided it
+	Pending bool            `json:"pending,omitempty"` // the masters have not committed it yet
 	Field   string          `json:"field,omitempty"`
-	Label   string          `json:"label,omitempty"` // what people call the field
-	From    json.RawMessage `json:"from,omitempty"`  // links with a title; left out if it is not known any more
-	To      json.RawMessage `json:"to,omitempty"`    // of a conflict: the value that lost; of a merge: the other record's title
+	Label   string          `json:"label,omitempty"` // the field's display name
+	From    json.RawMessage `json:"from,omitempty"`  // the old value, with titles for links; omitted if no longer known
+	To      json.RawMessage `json:"to,omitempty"`    // the new value; for a conflict, the losing value; for a merge, the other record's title
 	Status  string          `json:"status,omitempty"`
-	Item    string          `json:"item,omitempty"` // of the attention list
+	Review  string          `json:"review,omitempty"` // id of the review item
 }
 
-// A RecordHistory is what this node knows of a record's past.
+// A RecordHistory is the part of a record's change history that this node has.
 type RecordHistory struct {
-	Items []Step     `json:"items"`           // the newest first
-	Since *time.Time `json:"since,omitempty"` // what is older than this is not kept here; nil: all is
+	Items []HistoryEntry `json:"items"`           // newest first
+	Since *time.Time     `json:"since,omitempty"` // older entries are not kept at this node; nil if the history is complete
 }

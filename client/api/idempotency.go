@@ -2,7 +2,7 @@ package api
 
 import "net/http"
 
-// The headers of idempotent requests. See docs/idempotency.md.
+// The headers of idempotent requests. See docs/api/README.md.
 const (
 	HeaderIdempotencyKey = "Idempotency-Key"
 	HeaderReplayed       = "Idempotent-Replayed" // "true" if an earlier attempt committed the edit

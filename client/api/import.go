@@ -8,61 +8,61 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A FileProfile is what a survey tells people of a file.
+// A FileProfile is the result of analyzing an import file.
 type FileProfile struct {
-	Rows      int            `json:"rows"`
-	SHA256    string         `json:"sha256"`
-	Encoding  string         `json:"encoding,omitempty"`
-	Delimiter string         `json:"delimiter,omitempty"`
-	Dates     string         `json:"dates,omitempty"`
-	Decimals  string         `json:"decimals,omitempty"`
-	Doubtful  bool           `json:"dates_doubtful,omitempty"` // nothing in the file shows whether its dates have the day or the month first
-	Program   string         `json:"program,omitempty"`        // that has written the file
-	Key       string         `json:"key,omitempty"`            // that tells the rows apart; "": their place in the file does
-	Columns   []ImportColumn `json:"columns"`
-	Guesses   []string       `json:"guesses,omitempty"`  // sentences about what may be wrong
-	LeftOut   []ImportOther  `json:"left_out,omitempty"` // items of a file of cards that are no rows
-	Homeless  []ImportOther  `json:"homeless,omitempty"` // columns of one that have something in them and no field
+	Rows            int              `json:"rows"`
+	SHA256          string           `json:"sha256"`
+	Encoding        string           `json:"encoding,omitempty"`
+	Delimiter       string           `json:"delimiter,omitempty"`
+	Dates           string           `json:"dates,omitempty"`
+	Decimals        string           `json:"decimals,omitempty"`
+	DatesAmbiguous  bool             `json:"dates_ambiguous,omitempty"` // the file does not show whether dates have the day or the month first
+	SourceSystem    string           `json:"source_system,omitempty"`   // the system that exported the file
+	Key             string           `json:"key,omitempty"`             // the field that identifies rows; "" if rows are identified by line number
+	Columns         []ImportColumn   `json:"columns"`
+	Warnings        []string         `json:"warnings,omitempty"`         // warnings about settings that were guessed
+	SkippedItems    []SkippedContent `json:"skipped_items,omitempty"`    // items of a vCard or calendar file that are not imported
+	UnmappedColumns []SkippedContent `json:"unmapped_columns,omitempty"` // non-empty columns of a vCard or calendar file that have no matching field
 }
 
-// A ImportColumn is a column of the file, and the paths of the fields that it fills.
+// An ImportColumn is a column of the file and the paths of the fields that it maps to.
 type ImportColumn struct {
-	Header string   `json:"header"`
-	Paths  []string `json:"paths"`                                        // none: the column is left out
-	By     string   `json:"by,omitempty" enum:"asked,program,name,alias"` // how that is known: asked, program, name (of the field), or alias
-	Sample string   `json:"sample,omitempty"`                             // the first cell that has something in it
+	Header    string   `json:"header"`
+	Paths     []string `json:"paths"`                                                  // empty if the column is ignored
+	MatchedBy string   `json:"matched_by,omitempty" enum:"explicit,preset,name,alias"` // how it was matched: by an explicit mapping, a preset, the field's name or an alias
+	Sample    string   `json:"sample,omitempty"`                                       // the first non-empty cell
 }
 
-// An ImportOther is something that an import leaves out.
-type ImportOther struct {
-	What  string `json:"what"`
-	Count int    `json:"count"`
-	Taker string `json:"taker,omitempty"` // the entity whose import takes it
+// SkippedContent counts one kind of content that an import skips.
+type SkippedContent struct {
+	Name   string `json:"name"`
+	Count  int    `json:"count"`
+	Entity string `json:"entity,omitempty"` // the entity that it can be imported into
 }
 
-// Counts says what became of rows.
-type Counts struct {
-	Created   int `json:"created"`
-	Updated   int `json:"updated"`
-	Unchanged int `json:"unchanged"`
-	Failed    int `json:"failed"`
-	Skipped   int `json:"skipped"`                 // left out by --skip and --skip-empty
-	Partial   int `json:"partial,omitempty"`       // of the first three: without a value that cannot be used
-	Linked    int `json:"created_links,omitempty"` // further records, made because rows link to them
-	Alike     int `json:"alike,omitempty"`         // of Created: may be there twice now
-	Pending   int `json:"pending"`                 // rows that await the masters; the other counts include them, and may still change
+// JobCounts counts rows by outcome.
+type JobCounts struct {
+	Created            int `json:"created"`
+	Updated            int `json:"updated"`
+	Unchanged          int `json:"unchanged"`
+	Failed             int `json:"failed"`
+	Skipped            int `json:"skipped"`                       // excluded by --skip or --skip-empty
+	Partial            int `json:"partial,omitempty"`             // created, updated or unchanged rows from which an invalid value was dropped
+	Linked             int `json:"created_links,omitempty"`       // additional records created because rows link to them
+	PossibleDuplicates int `json:"possible_duplicates,omitempty"` // created rows that may duplicate an existing record
+	Pending            int `json:"pending"`                       // rows that the masters have not committed yet; they are included in the other counts, which may therefore still change
 }
 
-// Rows returns how many rows are counted.
-func (n Counts) Rows() int { return n.Created + n.Updated + n.Unchanged + n.Failed + n.Skipped }
+// Rows returns the total number of rows.
+func (n JobCounts) Rows() int { return n.Created + n.Updated + n.Unchanged + n.Failed + n.Skipped }
 
 // Add adds the counts of m.
-func (n *Counts) Add(m Counts) { n.add(m, 1) }
+func (n *JobCounts) Add(m JobCounts) { n.add(m, 1) }
 
 // Subtract subtracts the counts of m.
-func (n *Counts) Subtract(m Counts) { n.add(m, -1) }
+func (n *JobCounts) Subtract(m JobCounts) { n.add(m, -1) }
 
-func (n *Counts) add(m Counts, sign int) {
+func (n *JobCounts) add(m JobCounts, sign int) {
 	n.Created += sign * m.Created
 	n.Updated += sign * m.Updated
 	n.Unchanged += sign * m.Unchanged
@@ -70,61 +70,61 @@ func (n *Counts) add(m Counts, sign int) {
 	n.Skipped += sign * m.Skipped
 	n.Partial += sign * m.Partial
 	n.Linked += sign * m.Linked
-	n.Alike += sign * m.Alike
+	n.PossibleDuplicates += sign * m.PossibleDuplicates
 	n.Pending += sign * m.Pending
 }
 
 // The modes of an import.
 const (
-	ImportCreate = "create" // a row whose key exists fails, unless it says nothing else
+	ImportCreate = "create" // a row whose key already exists fails, unless its values equal those of the existing record
 	ImportUpsert = "upsert"
 	ImportUpdate = "update" // a row whose key does not exist fails
 )
 
-// The orders in which a date may name day, month and year.
+// The orders of day, month and year in a date.
 const (
 	DayFirst   = "dmy"
 	MonthFirst = "mdy"
 	YearFirst  = "ymd"
 )
 
-// The marks before the decimals of a number.
+// The decimal separators.
 const (
 	DecimalPoint = "point"
 	DecimalComma = "comma"
 )
 
-// A ImportSpec says what becomes of the rows of a file, as the flags of `tradepost import`
-// do. What is empty is found out from the file, or is the default.
+// An ImportSpec configures an import, like the flags of `tradepost import`. Empty settings are detected
+// from the file or take their default.
 type ImportSpec struct {
 	Entity         string   `json:"entity"`
-	Map            []string `json:"map,omitempty"`       // Header=path; the path "" leaves the column out
-	MapValue       []string `json:"map_value,omitempty"` // Header:cell=value
-	Set            []string `json:"set,omitempty"`       // path=value
+	Map            []string `json:"map,omitempty"`       // column mappings, each as "Header=path" with a field path; an empty path ignores the column
+	MapValue       []string `json:"map_value,omitempty"` // replacements for cell values, each as "Header:cell=value"
+	Set            []string `json:"set,omitempty"`       // field values for every row, each as "path=value"
 	IgnoreUnmapped bool     `json:"ignore_unmapped,omitempty"`
 	Key            string   `json:"key,omitempty"`
-	KeyFrom        []string `json:"key_from,omitempty"`     // headers
-	SkipEmpty      []string `json:"skip_empty,omitempty"`   // headers
-	Skip           []string `json:"skip,omitempty"`         // Header=cell, where * stands for anything
-	SkipDoubles    bool     `json:"skip_doubles,omitempty"` // rows whose customer is there under another key, beyond doubt
-	CreateLinks    []string `json:"create_links,omitempty"` // paths of links
+	KeyFrom        []string `json:"key_from,omitempty"`        // headers of the columns whose cells are joined to form the key
+	SkipEmpty      []string `json:"skip_empty,omitempty"`      // headers; a row is skipped if one of these cells is empty
+	Skip           []string `json:"skip,omitempty"`            // conditions for skipping a row, each as "Header=cell", where * is a wildcard
+	SkipDuplicates bool     `json:"skip_duplicates,omitempty"` // skip rows that definitely duplicate a record with another key
+	CreateLinks    []string `json:"create_links,omitempty"`    // paths of links whose missing targets are created
 
-	Mode      string `json:"mode,omitempty"`      // "" is Upsert
-	Currency  string `json:"currency,omitempty"`  // ISO 4217, of amounts that name none
-	Encoding  string `json:"encoding,omitempty"`  // as IANA names it
+	Mode      string `json:"mode,omitempty"`      // "" means ImportUpsert
+	Currency  string `json:"currency,omitempty"`  // ISO 4217 code for amounts without a currency
+	Encoding  string `json:"encoding,omitempty"`  // IANA name
 	Delimiter string `json:"delimiter,omitempty"` // one character, or tab
 	Dates     string `json:"dates,omitempty"`     // dmy, mdy or ymd
 	Decimals  string `json:"decimals,omitempty"`  // point or comma
-	Zone      string `json:"zone,omitempty"`      // of calendar times that name none; "" is UTC
+	Zone      string `json:"zone,omitempty"`      // for calendar times without a time zone; "" is UTC
 }
 
-// Validate judges what needs no file. Errors name the flag.
+// Validate checks the settings that do not depend on the file. Errors name the flag.
 func (s ImportSpec) Validate() error {
 	if !slices.Contains([]string{"", ImportCreate, ImportUpsert, ImportUpdate}, s.Mode) {
 		return invalidFlag("--mode", "%q is not create, upsert or update", s.Mode)
 	}
-	probe := crm.Field{Name: "--currency", Kind: crm.Decimal, Money: true}
-	if s.Currency != "" && probe.Check(crm.DecimalValue(1, 0, s.Currency)) != nil {
+	moneyField := crm.Field{Name: "--currency", Kind: crm.Decimal, Money: true}
+	if s.Currency != "" && moneyField.Check(crm.DecimalValue(1, 0, s.Currency)) != nil {
 		return invalidFlag("--currency", "%q is not an ISO 4217 code such as EUR", s.Currency)
 	}
 	if !slices.Contains([]string{"", DayFirst, MonthFirst, YearFirst}, s.Dates) {
@@ -134,7 +134,7 @@ func (s ImportSpec) Validate() error {
 		return invalidFlag("--decimals", "%q is not point or comma", s.Decimals)
 	}
 	if _, err := time.LoadLocation(s.Zone); err != nil {
-		return invalidFlag("--zone", "%q is no time zone known here, such as Europe/Oslo", s.Zone)
+		return invalidFlag("--zone", "%q is not a known time zone; use a name such as Europe/Oslo", s.Zone)
 	}
 	return nil
 }
@@ -143,54 +143,54 @@ func invalidFlag(flag, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Item: flag, Message: fmt.Sprintf(format, args...)}
 }
 
-// Text says what was left out of the named file, and what takes it.
-func (o ImportOther) Text(file string) string {
-	text := fmt.Sprintf("%s: %d", o.What, o.Count)
-	if o.Taker != "" {
-		text += fmt.Sprintf(" (tradepost import %s %s takes them)", o.Taker, file)
+// Text describes what was skipped in the named file, and the command that imports it.
+func (s SkippedContent) Text(file string) string {
+	text := fmt.Sprintf("%s: %d", s.Name, s.Count)
+	if s.Entity != "" {
+		text += fmt.Sprintf(" (import them with: tradepost import %s %s)", s.Entity, file)
 	}
 	return text
 }
 
-// ImportUndone says what an Undo has done.
-type ImportUndone struct {
+// An ImportUndoResult counts the records affected by undoing an import.
+type ImportUndoResult struct {
 	Deleted  int `json:"deleted"`
-	Restored int `json:"restored"` // records that have their old values again
-	Left     int `json:"left"`
+	Restored int `json:"restored"` // records whose old values were restored
+	Skipped  int `json:"skipped"`
 }
 
-// An ImportRequest starts, surveys or previews an import.
+// An ImportRequest starts, analyzes or previews an import.
 type ImportRequest struct {
 	ImportSpec
-	DryRun bool `json:"dry_run,omitempty" doc:"Only count what would be done"`
+	DryRun bool `json:"dry_run,omitempty" doc:"Count the outcomes without changing any records"`
 }
 
-// An ImportPreview is what the first rows of a file would do.
+// An ImportPreview shows the expected outcome of the first rows of a file.
 type ImportPreview struct {
-	Found FileProfile  `json:"found"`
-	Items []PreviewRow `json:"items"`
+	Profile FileProfile  `json:"profile"`
+	Items   []PreviewRow `json:"items"`
 }
 
-// InvalidRows are rows of a file that failed, or would fail.
+// InvalidRows lists the rows of an import file that failed, or would fail.
 type InvalidRows struct {
 	Header []string     `json:"header"`
 	Items  []InvalidRow `json:"items"`
 }
 
-// Corrections replace cells of a file.
+// Corrections holds replacement values for cells of an import file.
 type Corrections struct {
 	Cells []Correction `json:"cells"`
 }
 
-// A PreviewRow is what one row of a file would do.
+// A PreviewRow is the expected outcome of one row.
 type PreviewRow struct {
 	Line    int      `json:"line"`
-	Fate    string   `json:"fate" enum:"created,updated,unchanged,failed,skipped"`
-	Cells   []string `json:"cells"`             // by the columns of the FileProfile
-	Fields  Fields   `json:"fields,omitempty"`  // that the row gives its record; a link has only a title
+	Outcome string   `json:"outcome" enum:"created,updated,unchanged,failed,skipped"`
+	Cells   []string `json:"cells"`             // in the order of the FileProfile's columns
+	Fields  Fields   `json:"fields,omitempty"`  // the values that the row sets; a link has only a title
 	Changed []string `json:"changed,omitempty"` // fields that an update changes
-	Columns []string `json:"columns,omitempty"` // headers of the cells that are wrong
-	Message string   `json:"message,omitempty"` // what is wrong
+	Columns []string `json:"columns,omitempty"` // headers of the invalid cells
+	Message string   `json:"message,omitempty"` // the error message
 }
 
 // An InvalidRow is a row that failed, or would fail.
@@ -198,13 +198,13 @@ type InvalidRow struct {
 	Line    int      `json:"line"`
 	Code    crm.Code `json:"code"`
 	Message string   `json:"message"`
-	Columns []string `json:"columns"` // headers of the cells that are wrong, as far as that is known
-	Cells   []string `json:"cells"`   // by the header
+	Columns []string `json:"columns"` // headers of the invalid cells, if known
+	Cells   []string `json:"cells"`   // in the order of the header
 }
 
 // A Correction replaces one cell of a file.
 type Correction struct {
 	Line   int    `json:"line"`
-	Column string `json:"column" doc:"Its header"`
+	Column string `json:"column" doc:"Header of the column"`
 	Cell   string `json:"cell"`
 }

@@ -2,29 +2,30 @@ package api
 
 import "time"
 
-// A KeysText says which keys of sealed fields a node has.
-type KeysText struct {
-	Ready     bool       `json:"ready"`           // values can be sealed and revealed here
-	Forgotten int        `json:"forgotten"`       // records whose keys are destroyed
-	Roots     []RootText `json:"roots,omitempty"` // oldest first
+// A KeyringStatus describes the field encryption keys that a node has.
+type KeyringStatus struct {
+	Ready     bool      `json:"ready"`           // the node can encrypt and decrypt values
+	Destroyed int       `json:"destroyed"`       // number of records whose keys were destroyed
+	Roots     []RootKey `json:"roots,omitempty"` // oldest first
 }
 
-// A RootText is one generation of keys.
-type RootText struct {
-	ID      uint32    `json:"id"`
-	From    time.Time `json:"from"`           // values are sealed under it from then on
-	Current bool      `json:"current"`        // until there is a newer one
-	Part    int       `json:"part,omitempty"` // in how many territories; left out: in all
-	Dropped bool      `json:"dropped,omitempty"`
+// A RootKey describes a root key, from which one generation of field encryption keys is derived. Dropped
+// means that its keys have been discarded.
+type RootKey struct {
+	ID          uint32    `json:"id"`
+	From        time.Time `json:"from"`                  // when it starts being used for encryption
+	Current     bool      `json:"current"`               // true until a newer generation replaces it
+	Territories int       `json:"territories,omitempty"` // number of territories that it covers; omitted if it covers all
+	Dropped     bool      `json:"dropped,omitempty"`
 }
 
-// An Escrow is the keyring, encrypted for one recipient.
-type Escrow struct {
+// A KeyExport is the keyring, encrypted for one recipient.
+type KeyExport struct {
 	Recipient string `json:"recipient"`
 	Keys      string `json:"keys"`
 }
 
-// An EscrowRequest asks for the keyring.
-type EscrowRequest struct {
-	Recipient string `json:"recipient" doc:"A public key of age, age1…"`
+// A KeyExportRequest asks for the keyring.
+type KeyExportRequest struct {
+	Recipient string `json:"recipient" doc:"An age public key (age1…)"`
 }

@@ -16,37 +16,37 @@ const (
 // A MassUpdate is one change to many records. An undo has only Verb and ID.
 type MassUpdate struct {
 	Verb    MassVerb                   `json:"verb" enum:"patch,delete,restore,undo"`
-	ID      string                     `json:"id,omitempty"`     // of the mass_update record to undo
+	ID      string                     `json:"id,omitempty"`     // id of the mass_update record to undo
 	Name    string                     `json:"name,omitempty"`   // shown in the list of mass updates; default: the verb
 	Entity  string                     `json:"entity,omitempty"` //
 	Filter  string                     `json:"filter,omitempty"` // empty: all records, or all deleted ones for a restore
 	Records []MassRecord               `json:"records,omitzero"` // instead of a filter; an empty list selects nothing
 	Set     map[string]json.RawMessage `json:"set,omitempty"`    // new values by field; null clears a field
-	Add     map[string][]string        `json:"add,omitempty"`    // elements to add, by set field
-	Remove  map[string][]string        `json:"remove,omitempty"` // elements to remove, by set field
+	Add     map[string][]string        `json:"add,omitempty"`    // elements to add, by multi-value field
+	Remove  map[string][]string        `json:"remove,omitempty"` // elements to remove, by multi-value field
 }
 
 // A MassRecord is a record that the user has selected.
 type MassRecord struct {
 	ID   string `json:"id"`
-	Seen string `json:"seen,omitempty"` // the record's token when it was selected; default: its current one
+	ETag string `json:"etag,omitempty"` // the record's version when it was selected; default: its current version
 }
 
 // A MassPreview says what a mass update would do. It does not evaluate rules or edit permissions.
 type MassPreview struct {
-	Matched  int       `json:"matched"`  // records to change
-	Examples []Hit     `json:"examples"` // the first 5 of them
-	Kept     int       `json:"kept"`     // of an undo: values that it would leave, because they were changed since
-	Left     []JobLeft `json:"left"`     // the first 100 of them
+	Matched       int             `json:"matched"`  // records to change
+	Examples      []SearchHit     `json:"examples"` // the first 5 of them
+	SkippedValues int             `json:"kept"`     // for an undo: values that it would skip because they have changed since
+	Skipped       []SkippedRecord `json:"skipped"`  // the first 100 skipped values
 }
 
-// A MassJob describes the job of a mass update. In the job's Counts, Updated are the records that
-// were changed, deleted, restored or reverted. Skipped records no longer matched when their turn
-// came. Unchanged ones had nothing to revert.
+// A MassJob describes the job of a mass update. In the job's Counts, Updated counts the records that were
+// changed, deleted, restored or reverted. Skipped counts those that no longer matched when the job reached
+// them, and Unchanged those that had nothing to revert.
 type MassJob struct {
-	MassUpdate string   `json:"mass_update,omitempty"` // id of the mass_update record, for an undo; empty if nothing matched
-	Verb       MassVerb `json:"verb"`
-	Entity     string   `json:"entity"`
-	Matched    int      `json:"matched"` // records selected when the job was created
-	Kept       int      `json:"kept"`    // of an undo: values that it left, because they were changed since
+	MassUpdate    string   `json:"mass_update,omitempty"` // id of the mass_update record, which is needed to undo it; empty if nothing matched
+	Verb          MassVerb `json:"verb"`
+	Entity        string   `json:"entity"`
+	Matched       int      `json:"matched"` // records selected when the job was created
+	SkippedValues int      `json:"kept"`    // for an undo: values that it skipped because they have changed since
 }

@@ -6,15 +6,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A MutationText is an edit of any number of records that stands or falls whole.
-type MutationText struct {
-	Intent string       `json:"intent,omitempty"` // "order.create": for the audit trail
-	Ops    []crm.OpText `json:"ops"`              // Seen absent: what the node shows now; Record absent in a create: a new one
-	Guards []GuardText  `json:"guards,omitempty"`
+// A MutationRequest is an atomic edit of any number of records.
+type MutationRequest struct {
+	Intent string       `json:"intent,omitempty"` // a label for the audit log, such as "order.create"
+	Ops    []crm.OpJSON `json:"ops"`              // an op without an ETag applies to the node's current version; a create without Record gets a new id
+	Guards []Guard      `json:"guards,omitempty"`
 }
 
-// A GuardText is a condition on decided state; see crm.Guard.
-type GuardText struct {
+// A Guard is a precondition on committed state; see crm.Guard.
+type Guard struct {
 	Kind   string          `json:"kind" enum:"equals,exists,absent,at-least,at-most"` // equals, exists, absent, at-least or at-most
 	Entity string          `json:"entity"`
 	Record string          `json:"record"`
@@ -22,8 +22,8 @@ type GuardText struct {
 	Value  json.RawMessage `json:"value,omitempty"`
 }
 
-// A Trial is what an edit would make of the records that it changes, and of those that follow from
-// them, such as the totals of an order. What its author does not see is left out.
-type Trial struct {
+// A MutationPreview shows the records as they would be after an edit, including derived changes such as an
+// order's totals. Data that the author may not read is omitted.
+type MutationPreview struct {
 	Records []json.RawMessage `json:"records"`
 }

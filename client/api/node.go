@@ -7,47 +7,46 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Vitals are how a node is, as it tells the others. Zero values are left out.
-type Vitals struct {
-	Version         string    `json:"version"`                // of the program
-	NotReady        string    `json:"not_ready,omitempty"`    // why it does not serve
-	DrainWaits      string    `json:"drain_waits,omitempty"`  // what keeps it from being drained
-	Requests        float64   `json:"request_rate,omitempty"` // of clients a second, over about half a minute
-	Leads           bool      `json:"leads,omitempty"`        // of a master
-	Connected       bool      `json:"connected,omitempty"`    // of a replica, as all up to Lease: to the node above
-	Above           string    `json:"above,omitempty"`        // sync address of the master or relay in session, or of the last one
-	AboveMillis     float64   `json:"above_ms,omitempty"`     // round trip to it
-	Trouble         string    `json:"trouble,omitempty"`      // code of why there is no session
-	LagSeconds      float64   `json:"lag_seconds,omitempty"`  // how old is what it shows of the masters' order
-	Unsent          int       `json:"unsent,omitempty"`       // edits that no master has decided
-	Oldest          time.Time `json:"oldest_unsent,omitzero"` // when the first of them was made
-	Differs         bool      `json:"differs,omitempty"`      // some of its records are not the masters', and are being repaired
-	Lease           string    `json:"lease,omitempty" enum:"open,read_only,locked"`
-	LeaseSeconds    float64   `json:"lease_seconds,omitempty"`   // until people can only read; negative since then
-	Records         int       `json:"records,omitempty"`         // without those of the cluster itself
-	DiskUsed        int64     `json:"disk_used,omitempty"`       // bytes of its directory
-	DiskFree        int64     `json:"disk_free,omitempty"`       // bytes
-	CertificateEnds time.Time `json:"certificate_ends,omitzero"` //
-	Clock           time.Time `json:"clock,omitzero"`            // what its own showed, to the second
+// NodeHealth is the status that a node reports to the other nodes. Zero values are omitted.
+type NodeHealth struct {
+	Version              string    `json:"version"`                   // version of the binary
+	NotReady             string    `json:"not_ready,omitempty"`       // why the node is not serving
+	DrainBlockers        string    `json:"drain_blockers,omitempty"`  // what is blocking a drain
+	Requests             float64   `json:"request_rate,omitempty"`    // client requests per second, averaged over about 30 seconds
+	IsLeader             bool      `json:"is_leader,omitempty"`       // masters only
+	Connected            bool      `json:"connected,omitempty"`       // connected to its upstream; this field and those through Lease are for replicas only
+	Upstream             string    `json:"upstream,omitempty"`        // sync address of the current or most recent upstream master or relay
+	UpstreamRTTMillis    float64   `json:"upstream_rtt_ms,omitempty"` // round-trip time to the upstream
+	LastError            string    `json:"last_error,omitempty"`      // error code that explains why it has no sync session with an upstream
+	LagSeconds           float64   `json:"lag_seconds,omitempty"`     // how far its data lags behind the masters
+	Pending              int       `json:"pending,omitempty"`         // edits that the masters have not committed
+	OldestPending        time.Time `json:"oldest_pending,omitzero"`   // when the oldest pending edit was made
+	Diverged             bool      `json:"diverged,omitempty"`        // some records differ from the masters' and are being repaired
+	Lease                string    `json:"lease,omitempty" enum:"open,read_only,locked"`
+	LeaseSeconds         float64   `json:"lease_seconds,omitempty"`         // time until the node becomes read-only; negative once it is
+	Records              int       `json:"records,omitempty"`               // excluding the cluster's system records
+	DiskUsed             int64     `json:"disk_used,omitempty"`             // size of the data directory in bytes
+	DiskFree             int64     `json:"disk_free,omitempty"`             // bytes
+	CertificateExpiresAt time.Time `json:"certificate_expires_at,omitzero"` //
+	Clock                time.Time `json:"clock,omitzero"`                  // the node's own clock, to the second
 
-	Verified  crm.Rev `json:"verified,omitempty"`   // of a replica: the last Rev at which its digests were the masters'
-	MarkIndex uint64  `json:"mark_index,omitempty"` // of a master: the raft index at which it has last summed up its state
-	MarkSum   string  `json:"mark_sum,omitempty"`   // and the sum
+	Verified       crm.Rev `json:"verified,omitempty"`         // replicas only: the last revision at which its digests matched the masters'
+	StateHashIndex uint64  `json:"state_hash_index,omitempty"` // masters only: the Raft index of its latest state hash
+	StateHash      string  `json:"state_hash,omitempty"`       // the state hash at that index
 }
 
-// An OutboxEntry is an edit of this node that the master has not decided.
+// An OutboxEntry is a local edit that the masters have not committed yet.
 type OutboxEntry struct {
 	Seq    crm.Seq      `json:"seq"`
 	At     time.Time    `json:"at"`
 	Actor  string       `json:"actor"`
 	Intent string       `json:"intent"`
 	Bytes  int          `json:"bytes"`
-	Ops    []crm.OpText `json:"ops"`
+	Ops    []crm.OpJSON `json:"ops"`
 }
 
-// A Finding is something wrong that a check of the stored files found. Territory
-// and Bucket say which part of the digest it concerns, if it does: at a replica
-// that is what a repair would fetch again.
+// A Finding is a problem found by an integrity check of the stored files. Territory and Bucket identify
+// the affected part of the digest, if any. At a replica, a repair would fetch that part again.
 type Finding struct {
 	Kind      string          `json:"kind"`
 	Item      string          `json:"item"`
@@ -56,62 +55,62 @@ type Finding struct {
 	Bucket    *byte           `json:"bucket,omitempty"`
 }
 
-// A JoinToken is what lets one new node join; Token is a secret until used.
+// A JoinToken lets one new node join the cluster. Token must be kept secret until it is used.
 type JoinToken struct {
-	ID      string    `json:"id"` // not secret; identifies the token in lists and for revocation
-	Token   string    `json:"token"`
-	Site    string    `json:"site"`
-	Role    string    `json:"role"`
-	Expires time.Time `json:"expires"`
+	ID        string    `json:"id"` // not secret; identifies the token in lists and for revocation
+	Token     string    `json:"token"`
+	Site      string    `json:"site"`
+	Role      string    `json:"role"`
+	ExpiresAt time.Time `json:"expires_at"`
 }
 
 // JoinTokenInfo describes a join token without its secret.
 type JoinTokenInfo struct {
-	ID      string    `json:"id"`
-	Site    string    `json:"site"`
-	Role    string    `json:"role" enum:"master,replica"`
-	Status  string    `json:"status" enum:"open,used,revoked,expired"`
-	Expires time.Time `json:"expires"`
+	ID        string    `json:"id"`
+	Site      string    `json:"site"`
+	Role      string    `json:"role" enum:"master,replica"`
+	Status    string    `json:"status" enum:"open,used,revoked,expired"`
+	ExpiresAt time.Time `json:"expires_at"`
 }
 
-// A Peer is a server of the masters' Raft configuration.
+// A Peer is a server in the masters' Raft configuration.
 type Peer struct {
 	ID       string `json:"id"`
 	Address  string `json:"address"`
 	Suffrage string `json:"suffrage"` // voter or nonvoter
 	Leader   bool   `json:"leader"`
-	Stale    bool   `json:"stale,omitempty"` // no leader confirms it: it is what the master that answers knew last
+	Stale    bool   `json:"stale,omitempty"` // no leader confirmed this; it is the responding master's last known state
 }
 
-// A SimulatedLink is a simulated line between two sites.
+// A SimulatedLink is a simulated WAN link between two sites.
 type SimulatedLink struct {
 	A         string  `json:"a"`
 	B         string  `json:"b"`
 	RTTMillis float64 `json:"rtt_ms"`
 	Cut       bool    `json:"cut"`
-	Bytes     int64   `json:"bytes"` // carried both ways
+	Bytes     int64   `json:"bytes"` // total in both directions
 }
 
-// OutcomeText is the master's verdict as the API writes it.
-type OutcomeText struct {
+// An Outcome is the masters' decision on an edit.
+type Outcome struct {
 	Kind    string   `json:"kind" enum:"accepted,merged,parked,rejected"` // accepted, merged, parked or rejected
 	Rev     crm.Rev  `json:"rev"`
 	Code    crm.Code `json:"code,omitempty"`
 	Message string   `json:"message,omitempty"`
 }
 
-// Written is the answer to an edit.
-type Written struct {
-	Saved    string            `json:"saved" enum:"here,everywhere"` // here or everywhere
+// A WriteResult is the response to an edit.
+type WriteResult struct {
+	Saved    string            `json:"saved" enum:"local,committed"` // local until the masters commit the edit
 	Node     crm.NodeID        `json:"node"`
 	Seq      crm.Seq           `json:"seq"`
-	Outcome  *OutcomeText      `json:"outcome"`            // null until the master decided
-	Warnings []Warning         `json:"warnings,omitempty"` // of what the author had better take back
-	Record   json.RawMessage   `json:"record,omitempty"`   // of an edit of one record: as this node shows it now, null if deleted
-	Records  []json.RawMessage `json:"records,omitempty"`  // of a mutation: the same for each of its records, in its order
+	Outcome  *Outcome          `json:"outcome"`            // null until the masters commit the edit
+	Warnings []Warning         `json:"warnings,omitempty"` // warnings about values in the edit that the author should consider removing
+	Record   json.RawMessage   `json:"record,omitempty"`   // for a single-record edit: the record's current state at this node; null if deleted
+	Records  []json.RawMessage `json:"records,omitempty"`  // for a mutation: the current state of each of its records, in order
 }
 
-// Health is the response of a probe that passed.
+// Health is the response to a successful liveness or readiness check.
 type Health struct {
 	Status string `json:"status" enum:"live,ready"`
 }
@@ -120,19 +119,19 @@ type Health struct {
 type JoinTokenRequest struct {
 	Site string    `json:"site"`
 	Role string    `json:"role" enum:"master,replica"`
-	TTL  *Duration `json:"ttl,omitempty" doc:"1h by default, at most 720h"`
+	TTL  *Duration `json:"ttl,omitempty" doc:"How long the token is valid; 1h by default, at most 720h"`
 }
 
-// A TransferRequest hands the leadership over.
-type TransferRequest struct {
+// A TransferLeaderRequest transfers Raft leadership.
+type TransferLeaderRequest struct {
 	To string `json:"to,omitempty" doc:"Raft id of the new leader; by default Raft chooses"`
 }
 
-// A WanChange cuts or heals the simulated WAN.
+// A WanChange disconnects a site from the simulated WAN ("cut") or reconnects it ("heal").
 type WanChange struct {
 	Action string `json:"action" enum:"cut,heal"`
-	Site   string `json:"site,omitempty" doc:"Required for cut; heal without it heals every link"`
+	Site   string `json:"site,omitempty" doc:"Required for cut. If omitted for heal, all links are restored."`
 }
 
-// MaxProfile is the longest CPU profile.
-const MaxProfile = 5 * time.Minute
+// MaxProfileDuration is the maximum duration of a CPU profile.
+const MaxProfileDuration = 5 * time.Minute

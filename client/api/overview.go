@@ -1,39 +1,39 @@
 package api
 
-// An Overview is what a node knows of one customer, at one moment.
+// An Overview is a consistent snapshot of one customer's data at a node.
 type Overview struct {
-	Record        Item               `json:"record"`            // the account or contact, with its addresses
-	Account       *Item              `json:"account,omitempty"` // of a contact
-	People        Section[Item]      `json:"people,omitzero"`   // of an account
-	Opportunities Section[Item]      `json:"opportunities"`     // the open ones
-	Orders        Section[OrderText] `json:"orders"`
-	Invoices      Section[Item]      `json:"invoices"`
-	Balance       []Owed             `json:"balance"`               // one a currency
-	InAll         *Owed              `json:"in_all,omitempty"`      // of several currencies: in that of the account, else the organisation's own, at the newest rates
-	RatesSince    string             `json:"rates_since,omitempty"` // the day of the oldest rate that InAll needs
-	Unrated       []string           `json:"unrated,omitempty"`     // currencies without an exchange rate, so that there is no InAll
-	Cases         Section[Item]      `json:"cases"`
-	Feedback      Section[Item]      `json:"feedback"`
-	Activities    Section[Item]      `json:"activities"` // activities, the latest first
+	Record        Record                `json:"record"`            // the account or contact, with its addresses
+	Account       *Record               `json:"account,omitempty"` // for a contact
+	Contacts      Section[Record]       `json:"contacts,omitzero"` // for an account
+	Opportunities Section[Record]       `json:"opportunities"`     // open opportunities only
+	Orders        Section[OrderDetails] `json:"orders"`
+	Invoices      Section[Record]       `json:"invoices"`
+	Balance       []Balance             `json:"balance"`                 // one entry per currency
+	TotalBalance  *Balance              `json:"total_balance,omitempty"` // if Balance has several currencies: their sum at the latest rates, in the account's currency or, if it has none, the organization's
+	RatesSince    string                `json:"rates_since,omitempty"`   // date of the oldest exchange rate used for TotalBalance
+	MissingRates  []string              `json:"missing_rates,omitempty"` // currencies without an exchange rate; if there are any, TotalBalance is omitted
+	Cases         Section[Record]       `json:"cases"`
+	Feedback      Section[Record]       `json:"feedback"`
+	Activities    Section[Record]       `json:"activities"` // newest first
 }
 
-// A Section is the first records of a list.
+// A Section holds the first records of a list.
 type Section[T any] struct {
 	Items []T    `json:"items"`
-	More  int    `json:"more"`           // that are not shown; counted up to about 10,000
-	Next  string `json:"next,omitempty"` // of the activities: see Client.Activities
+	More  int    `json:"more"`           // number of records not shown; counted up to about 10,000
+	Next  string `json:"next,omitempty"` // cursor, for activities only; see Client.Activities
 }
 
-// An OrderText is an order with its parts, of each 100 at most.
-type OrderText struct {
-	Record    Item   `json:"record"`
-	DaysLate  int    `json:"days_late"` // after the required date; 0: in time
-	Lines     []Item `json:"lines"`
-	Shipments []Item `json:"shipments"`
+// An OrderDetails is an order with up to 100 lines and 100 shipments.
+type OrderDetails struct {
+	Record    Record   `json:"record"`
+	DaysLate  int      `json:"days_late"` // days past the required date; 0 if on time
+	Lines     []Record `json:"lines"`
+	Shipments []Record `json:"shipments"`
 }
 
-// Owed is what is left to pay in one currency, and what of it is past its due date.
-type Owed struct {
+// A Balance is the outstanding amount in one currency, and the overdue part of it.
+type Balance struct {
 	Balance Money `json:"balance"`
 	Overdue Money `json:"overdue"`
 }

@@ -2,12 +2,12 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 
-// A Placement is the plan that was applied last, and how far it has come.
+// A Placement is the most recently applied plan and the progress of its rollout.
 type Placement struct {
-	Plan *planfile.Plan `json:"plan"` // null: none was
-	Progress
-	Vacancies []Vacancy  `json:"vacancies,omitempty"`
-	Simulated bool       `json:"simulated,omitempty"` // this is tradepost dev, which starts those nodes itself
-	Leaves    bool       `json:"leaves,omitempty"`    // the rollout removes the node that answers
-	History   []Progress `json:"history,omitempty"`   // of the rollouts before, the newest first
+	Plan *planfile.Plan `json:"plan"` // null if no plan has been applied
+	RolloutProgress
+	PendingNodes []PendingNode     `json:"pending_nodes,omitempty"`
+	Simulated    bool              `json:"simulated,omitempty"`    // the cluster runs under tradepost dev, which starts the pending nodes itself
+	RemovesSelf  bool              `json:"removes_self,omitempty"` // the rollout removes the responding node
+	History      []RolloutProgress `json:"history,omitempty"`      // earlier rollouts, newest first
 }

@@ -1,27 +1,27 @@
 package api
 
-// About is what the portal shows to anybody.
-type About struct {
+// PortalInfo is the portal's public information, which needs no sign-in.
+type PortalInfo struct {
 	Company string `json:"company"`
-	Colour  string `json:"colour,omitempty"`
-	Mail    bool   `json:"mail"` // links are sent to who asks for one
+	Color   string `json:"color,omitempty"`
+	Mail    bool   `json:"mail"` // sign-in links can be requested by email
 }
 
-// A CustomerText is the customer who is signed in.
-type CustomerText struct {
-	ID   string `json:"id"` // of the contact
+// A PortalCustomer is the signed-in customer.
+type PortalCustomer struct {
+	ID   string `json:"id"` // the contact's id
 	Name string `json:"name"`
 }
 
-// A PortalSignInRequest has the secret of a link, or an e-mail address and a password.
+// A PortalSignInRequest has either the secret from a sign-in link, or an email address and a password.
 type PortalSignInRequest struct {
 	Link     string `json:"link,omitempty"`
 	Email    string `json:"email,omitempty"`
 	Password string `json:"password,omitempty" format:"password"`
 }
 
-// A LinkRequest asks for a sign-in link by e-mail.
-type LinkRequest struct {
+// A SignInLinkRequest asks for a sign-in link by email.
+type SignInLinkRequest struct {
 	Email    string `json:"email"`
 	Language string `json:"language,omitempty"`
 }

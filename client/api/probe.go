@@ -2,33 +2,33 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm/fleet/wan"
 
-// HeaderSite says at which site or in which city a client is.
+// HeaderSite names the client's site or city.
 const HeaderSite = "Tradepost-Site"
 
-// A WanMatrix is the round trips that a node knows.
+// A WanMatrix holds the round-trip times known to a node.
 type WanMatrix struct {
 	wan.Table
-	Partial bool `json:"partial,omitempty"` // no master could be asked, so it may be old or have more holes
+	Partial bool `json:"partial,omitempty"` // no master was reachable, so the data may be stale or incomplete
 }
 
-// WanItems are measurements that a node knows.
+// WanItems are WAN measurements known to a node.
 type WanItems[T any] struct {
 	Items   []T  `json:"items"`
-	Partial bool `json:"partial,omitempty"` // as in WanMatrix
+	Partial bool `json:"partial,omitempty"` // no master was reachable, so the data may be stale or incomplete
 }
 
-// A ProbeRequest measures the node's links now.
+// A ProbeRequest asks the node to measure its links now.
 type ProbeRequest struct {
 	Throughput bool `json:"throughput,omitempty" doc:"Also measure throughput"`
 }
 
-// A Measurement is what a client measured from one location.
-type Measurement struct {
+// A WanMeasurement holds a client's measurements from one location.
+type WanMeasurement struct {
 	From   string      `json:"from"`
 	Trains []wan.Train `json:"trains,omitempty"`
 }
 
-// A Beacon is the round trips that a browser measured to the node.
+// A Beacon holds the round-trip times that a browser measured to the node.
 type Beacon struct {
 	RTTMillis []float64 `json:"rtt_ms"`
 }

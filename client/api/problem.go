@@ -6,17 +6,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Problem is an error answer (RFC 9457).
+// A Problem is an error response (RFC 9457).
 type Problem struct {
-	Type      string       `json:"type"` // a relative reference to the code's documentation
-	Title     string       `json:"title"`
-	Status    int          `json:"status,omitempty"`
-	Detail    string       `json:"detail"` // what is wrong and what to do about it
-	Code      crm.Code     `json:"code"`
-	Op        string       `json:"op,omitempty"`
-	Item      string       `json:"item,omitempty"` // which field, record, header or parameter
-	RequestID string       `json:"request_id,omitempty"`
-	Outcome   *OutcomeText `json:"outcome,omitempty"` // of an edit that the master rejected
+	Type      string   `json:"type"` // a relative reference to the code's documentation
+	Title     string   `json:"title"`
+	Status    int      `json:"status,omitempty"`
+	Detail    string   `json:"detail"` // what is wrong and what to do about it
+	Code      crm.Code `json:"code"`
+	Op        string   `json:"op,omitempty"`
+	Item      string   `json:"item,omitempty"` // the field, record, header or parameter at fault
+	RequestID string   `json:"request_id,omitempty"`
+	Outcome   *Outcome `json:"outcome,omitempty"` // set if the masters rejected an edit
 }
 
 // Err returns the error that the problem describes.
@@ -24,9 +24,10 @@ func (p *Problem) Err() *crm.Error {
 	return &crm.Error{Code: p.Code, Op: p.Op, Item: p.Item, Message: p.Detail}
 }
 
-// RecordError reports whether an error code is about the records of an edit, rather than about
-// the node or the caller. A batch that fails with such a code may succeed in part.
-func RecordError(code crm.Code) bool {
+// IsRecordError reports whether an error code is about the records of an edit, rather than about the node
+// or the caller. If an edit of several records fails with such a code, some of them may succeed when sent
+// separately.
+func IsRecordError(code crm.Code) bool {
 	return slices.Contains([]crm.Code{
 		crm.CodeInvalid,
 		crm.CodeUnknownEntity,
@@ -35,7 +36,7 @@ func RecordError(code crm.Code) bool {
 		crm.CodeNotFound,
 		crm.CodeExists,
 		crm.CodeDuplicateKey,
-		crm.CodeResembles,
+		crm.CodePossibleDuplicate,
 		crm.CodeDeleted,
 		crm.CodeErased,
 		crm.CodeTransition,
@@ -47,15 +48,15 @@ func RecordError(code crm.Code) bool {
 		crm.CodeReadOnly,
 		crm.CodeRetired,
 		crm.CodeTooLarge,
-		crm.CodeWithheld,
+		crm.CodeRedacted,
 		crm.CodePoison,
 		crm.CodeTampered,
 	}, code)
 }
 
-// Codes of errors in the use of HTTP.
+// Error codes for HTTP-level failures.
 const (
-	CodeMethod    crm.Code = "method_not_allowed"     // the path exists, but not with this method
-	CodeMediaType crm.Code = "unsupported_media_type" // the body is not application/json
-	CodeLoad      crm.Code = "too_much_load"          // the caller has exceeded the rate limit
+	CodeMethod      crm.Code = "method_not_allowed"     // the path exists, but not with this method
+	CodeMediaType   crm.Code = "unsupported_media_type" // the body is not application/json
+	CodeRateLimited crm.Code = "rate_limited"           // the caller has exceeded the rate limit
 )

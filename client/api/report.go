@@ -6,19 +6,19 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Summary says what a report computes; see package report for the texts.
-type Summary struct {
-	Demand                               crm.Demand
+// A ReportQuery specifies a report. Package report defines the syntax of the strings.
+type ReportQuery struct {
+	Consistency                          crm.Consistency
 	Entity, Group, Measure, Filter, Sort string
-	Limit                                int  // rows; 0: all that the server allows
+	Limit                                int  // maximum number of rows; 0 is the server's maximum
 	Titles                               bool // show links with the title of their target
 
-	Currency string // show amounts in it, "own" for the organisation's; "": each in its own
-	RateDate string // path to the day whose exchange rate counts; "": the usual one
-	Period   string // time that it is about, as "close_date:this_month"; "": all
+	Currency string // convert amounts to this currency; "own" is the organization's, and "" converts nothing
+	RateDate string // path of the date field that selects the exchange rate; "" is the default
+	Period   string // reporting period, such as "close_date:this_month"; "" is all time
 }
 
-// A SavedReport is a report as somebody wants to see it again. The texts are those of a report.
+// A SavedReport is a stored report definition. Its strings have the same syntax as in a ReportQuery.
 type SavedReport struct {
 	ID          string `json:"id,omitempty"`
 	Name        string `json:"name"`
@@ -31,43 +31,43 @@ type SavedReport struct {
 	Limit       int    `json:"limit,omitempty"`
 	Currency    string `json:"currency,omitempty"`
 	RateDate    string `json:"rate_date,omitempty"`
-	Shown       string `json:"shown,omitempty" enum:"table,pivot,bars,line,funnel,map,number"`
+	Chart       string `json:"chart,omitempty" enum:"table,pivot,bars,line,funnel,map,number"`
 	Shared      bool   `json:"shared,omitempty"`
 	Description string `json:"description,omitempty"`
-	By          string `json:"by,omitempty"` // whose report it is
+	Owner       string `json:"owner,omitempty"` // the user who owns the report
 }
 
-// Summary is what the report computes, with titles.
-func (v SavedReport) Summary() Summary {
-	return Summary{Entity: v.Entity, Group: v.Group, Measure: v.Measure, Filter: v.Filter, Period: v.Period, Sort: v.Sort, Limit: v.Limit, Currency: v.Currency, RateDate: v.RateDate, Titles: true}
+// Query returns the query that runs the report, with link titles.
+func (r SavedReport) Query() ReportQuery {
+	return ReportQuery{Entity: r.Entity, Group: r.Group, Measure: r.Measure, Filter: r.Filter, Period: r.Period, Sort: r.Sort, Limit: r.Limit, Currency: r.Currency, RateDate: r.RateDate, Titles: true}
 }
 
-// A ReportText is a report's result as the API writes it. Values are written as
-// in records, dates of a bucket by its first day.
-type ReportText struct {
-	Columns []ColumnText        `json:"columns"`
-	Rows    [][]json.RawMessage `json:"rows"`
-	Totals  []json.RawMessage   `json:"totals"`            // by column; null for groups
-	Scanned int                 `json:"scanned"`           // records looked at
-	Mixed   int                 `json:"mixed"`             // records left out because their amounts are of different currencies
-	Omitted int                 `json:"omitted,omitempty"` // rows beyond the most that an answer has, if no limit was asked for; totals count them
-	Filter  string              `json:"filter,omitempty"`  // of the records that count, with the period
-	Before  []json.RawMessage   `json:"before,omitempty"`  // totals of the period before, if there is one and nothing is grouped
+// A ReportResult is the result of a report. Values have the same format as in records. A date bucket is
+// represented by its first day.
+type ReportResult struct {
+	Columns        []ReportColumn      `json:"columns"`
+	Rows           [][]json.RawMessage `json:"rows"`
+	Totals         []json.RawMessage   `json:"totals"`                    // one per column; null for the columns that the report groups by
+	Scanned        int                 `json:"scanned"`                   // number of records scanned
+	Mixed          int                 `json:"mixed"`                     // records excluded because their amounts are in different currencies
+	Omitted        int                 `json:"omitted,omitempty"`         // rows beyond the server's maximum when no limit was given; the totals include them
+	Filter         string              `json:"filter,omitempty"`          // the effective filter, including the period
+	PreviousTotals []json.RawMessage   `json:"previous_totals,omitempty"` // totals of the previous period, if the report has a period and no grouping
 
-	RateDate string        `json:"rate_date,omitempty"` // of amounts in one currency: the path to the day whose rate counts
-	Unrated  []UnratedText `json:"unrated,omitempty"`   // records left out because there is no exchange rate for their amounts
+	RateDate     string        `json:"rate_date,omitempty"`     // for converted amounts: path of the date field that selected the rate
+	MissingRates []MissingRate `json:"missing_rates,omitempty"` // records excluded for lack of an exchange rate
 }
 
-// An UnratedText tells of records of one currency that a report left out.
-type UnratedText struct {
-	Currency string `json:"currency"` // empty: their amounts state none
+// A MissingRate counts the records in one currency that a report excluded for lack of an exchange rate.
+type MissingRate struct {
+	Currency string `json:"currency"` // empty if the amounts have no currency
 	Records  int    `json:"records"`
-	First    string `json:"first,omitempty"` // of their days; empty: they have none
+	First    string `json:"first,omitempty"` // their earliest date; empty if they have none
 	Last     string `json:"last,omitempty"`
 }
 
-// A ColumnText is a column of a report.
-type ColumnText struct {
+// A ReportColumn is a column of a report.
+type ReportColumn struct {
 	Name   string `json:"name"`
 	Kind   string `json:"kind"`
 	Bucket string `json:"bucket,omitempty" enum:"day,week,month,quarter,year"`

@@ -1,10 +1,10 @@
 package api
 
-// A Revealed is the answer to a reveal.
-type Revealed struct {
+// A RevealResponse holds the plaintext of an encrypted field.
+type RevealResponse struct {
 	ID    string `json:"id"`
 	Field string `json:"field"`
-	Value string `json:"value"` // "" if the record has none
+	Value string `json:"value"` // "" if the field has no value
 }
 
 // A RevealRequest asks for the plaintext of an encrypted field.

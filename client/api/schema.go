@@ -2,44 +2,44 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// A SchemaText is the live schema as the API writes it.
-type SchemaText struct {
-	Version  crm.Rev      `json:"version"`
-	Entities []EntityText `json:"entities"` // by id
+// A Schema is the live schema in its API form.
+type Schema struct {
+	Version  crm.Rev        `json:"version"`
+	Entities []EntitySchema `json:"entities"` // sorted by id
 }
 
-// An EntityText is an entity with what crm.Entity keeps elsewhere.
-type EntityText struct {
+// An EntitySchema is a crm.Entity plus the members that its JSON form omits.
+type EntitySchema struct {
 	ID   crm.EntityID `json:"id"`
 	Name string       `json:"name"`
 	crm.Entity
-	Shown  crm.Layout  `json:"shown"`  // what people are to see of it: its layout, or one that follows from its fields
-	Fields []FieldText `json:"fields"` // by id, without those of every record
+	EffectiveLayout crm.Layout    `json:"effective_layout"` // the entity's layout, or a default derived from its fields
+	Fields          []FieldSchema `json:"fields"`           // sorted by id; excludes the system fields that every record has
 }
 
-// A FieldText is a field with what crm.Field keeps elsewhere.
-type FieldText struct {
+// A FieldSchema is a crm.Field plus the members that its JSON form omits.
+type FieldSchema struct {
 	ID   crm.FieldID `json:"id"`
 	Name string      `json:"name"`
 	crm.Field
 }
 
-// Schema builds the schema that the text describes.
-func (t SchemaText) Schema() (*crm.Schema, error) {
+// Schema converts the API form to a crm.Schema.
+func (t Schema) Schema() (*crm.Schema, error) {
 	var list []*crm.Entity
 	for i := range t.Entities {
-		text := &t.Entities[i]
-		if text.ID < crm.FirstEntity {
-			continue // every schema has the system's
+		entity := &t.Entities[i]
+		if entity.ID < crm.FirstEntity {
+			continue // crm.NewSchema adds the system entities
 		}
-		e := text.Entity
-		e.ID, e.Name, e.Fields = text.ID, text.Name, nil
-		for _, ft := range text.Fields {
-			f := ft.Field
-			f.ID, f.Name = ft.ID, ft.Name
+		e := entity.Entity
+		e.ID, e.Name, e.Fields = entity.ID, entity.Name, nil
+		for _, field := range entity.Fields {
+			f := field.Field
+			f.ID, f.Name = field.ID, field.Name
 			var ok bool
 			if f.Kind, ok = crm.ParseKind(f.KindName); !ok {
-				return nil, &crm.Error{Code: crm.CodeFormat, Op: "read schema", Item: e.Name + "." + f.Name, Message: "a field of a kind that this program does not know: " + f.KindName}
+				return nil, &crm.Error{Code: crm.CodeFormat, Op: "read schema", Item: e.Name + "." + f.Name, Message: "this client does not support the field kind " + f.KindName}
 			}
 			e.Fields = append(e.Fields, &f)
 		}
@@ -49,5 +49,5 @@ func (t SchemaText) Schema() (*crm.Schema, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Open(), nil
+	return s.Public(), nil
 }

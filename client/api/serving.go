@@ -2,8 +2,8 @@ package api
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// The codes of a node that sends clients elsewhere. Nothing of the request was done.
+// Error codes that tell a client to use another node. The request had no effect.
 const (
-	CodeNotServing crm.Code = "not_serving"     // the node is drained, or the role is off
-	CodeRestarting crm.Code = "node_restarting" // it is back in a moment
+	CodeNotServing crm.Code = "not_serving"     // the node is drained, or the role is disabled
+	CodeRestarting crm.Code = "node_restarting" // the node will be back shortly
 )

@@ -2,11 +2,11 @@ package api
 
 import "time"
 
-// A SignIn is how a user signs in, and when he was last here.
-type SignIn struct {
-	User    string     `json:"user"` // id
-	Ways    []string   `json:"ways" enum:"password,totp,passkey,identity"`
-	Invited *time.Time `json:"invited,omitempty"` // until when an invitation waits for him
-	Seen    *time.Time `json:"seen,omitempty"`    // at this node in the last 28 days, to the hour unless he is signed in
-	Now     bool       `json:"now,omitempty"`     // he is signed in
+// A SignInStatus lists a user's sign-in methods and last activity.
+type SignInStatus struct {
+	User                string     `json:"user"` // user id
+	Methods             []string   `json:"methods" enum:"password,totp,passkey,identity"`
+	InvitationExpiresAt *time.Time `json:"invitation_expires_at,omitempty"` // when the user's open invitation expires
+	LastSeenAt          *time.Time `json:"last_seen_at,omitempty"`          // last activity at this node within 28 days; accurate to the hour unless the user is signed in
+	SignedIn            bool       `json:"signed_in,omitempty"`             // the user is signed in now
 }

@@ -6,39 +6,39 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Status is how a node is now, as /api/v1/status writes it. Exactly one of
-// MasterStatus and ReplicaStatus is there.
+// A Status is a node's current state, as returned by /api/v1/status. Exactly one of MasterStatus and
+// ReplicaStatus is set.
 type Status struct {
-	Role       string     `json:"role" enum:"master,replica"` // master or replica
-	Node       crm.NodeID `json:"node"`
-	Site       string     `json:"site"`
-	City       string     `json:"city,omitempty"`
-	Cluster    string     `json:"cluster"`
-	Version    string     `json:"version"` // of the program
-	Ready      bool       `json:"ready"`
-	Sealing    bool       `json:"sealing"`             // it has the keys of sealed fields
-	GossipKey  time.Time  `json:"gossip_key,omitzero"` // since when the key of gossip is in force; left out while it is that with which the node joined
-	NotReady   string     `json:"not_ready,omitempty"` // why
-	Timeline   uint64     `json:"timeline,omitempty"`
-	Head       crm.Rev    `json:"head"`           // of the masters, as far as known here
-	AsOf       time.Time  `json:"as_of,omitzero"` // everything decided by then is here
-	LagSeconds float64    `json:"lag_seconds"`    // since AsOf
-	Seq        crm.Seq    `json:"seq"`            // of this node's newest edit; at a master, of its newest decided one
+	Role            string     `json:"role" enum:"master,replica"` // master or replica
+	Node            crm.NodeID `json:"node"`
+	Site            string     `json:"site"`
+	City            string     `json:"city,omitempty"`
+	Cluster         string     `json:"cluster"`
+	Version         string     `json:"version"` // version of the binary
+	Ready           bool       `json:"ready"`
+	FieldEncryption bool       `json:"field_encryption"`    // the node has the field encryption keys
+	GossipKey       time.Time  `json:"gossip_key,omitzero"` // when the current gossip key took effect; omitted while the node uses the key it joined with
+	NotReady        string     `json:"not_ready,omitempty"` // why the node is not ready
+	Timeline        uint64     `json:"timeline,omitempty"`
+	Revision        crm.Rev    `json:"revision"`       // the masters' latest revision known to this node
+	AsOf            time.Time  `json:"as_of,omitzero"` // the node has everything committed up to this time
+	LagSeconds      float64    `json:"lag_seconds"`    // time since AsOf
+	Seq             crm.Seq    `json:"seq"`            // sequence number of this node's newest edit; at a master, its newest committed edit
 	*MasterStatus
 	*ReplicaStatus
 }
 
-// A MasterStatus is what only a master has to say.
+// A MasterStatus is the part of Status that only masters report.
 type MasterStatus struct {
-	Leader   crm.NodeID  `json:"leader,omitempty"` // 0: none is known
-	Leads    bool        `json:"leads"`
-	Level    uint16      `json:"level"`    // the version of the protocol that the masters have activated
-	Sessions int         `json:"sessions"` // replicas connected to this master
-	Frozen   []Frozen    `json:"frozen,omitempty"`
-	Backup   crm.Rev     `json:"backup"` // what the last announced backup holds; 0: there is none
-	BackupAt time.Time   `json:"backup_at,omitzero"`
-	Store    StoreStatus `json:"store"`
-	Raft     RaftStatus  `json:"raft"`
+	Leader         crm.NodeID   `json:"leader,omitempty"` // 0 if no leader is known
+	IsLeader       bool         `json:"is_leader"`
+	ClusterVersion uint16       `json:"cluster_version"` // the protocol version that the masters have activated
+	Sessions       int          `json:"sessions"`        // replicas connected to this master
+	Frozen         []FrozenNode `json:"frozen,omitempty"`
+	Backup         crm.Rev      `json:"backup"` // revision of the last announced backup; 0 if there is none
+	BackupAt       time.Time    `json:"backup_at,omitzero"`
+	Store          StoreStatus  `json:"store"`
+	Raft           RaftStatus   `json:"raft"`
 }
 
 // A StoreStatus is the state of a database file and of its commits since the
@@ -53,79 +53,80 @@ type StoreStatus struct {
 	MaxCommitMillis  float64 `json:"max_commit_ms"`
 }
 
-// A ReplicaStatus is what only a replica has to say.
+// A ReplicaStatus is the part of Status that only replicas report.
 type ReplicaStatus struct {
-	Connected       bool              `json:"connected"`
-	Master          string            `json:"master,omitempty"`     // address of the master or relay in session, or of the last one
-	Candidates      []CandidateStatus `json:"candidates,omitempty"` // masters and relays that may serve this node
-	Moves           int               `json:"moves,omitempty"`      // sessions left for a nearer one of them, since the node started
-	Relay           *RelayStatus      `json:"relay,omitempty"`      // nil: it serves no other
-	Trouble         string            `json:"trouble,omitempty"`    // why there is no session
-	Code            crm.Code          `json:"code,omitempty"`       // of Trouble
-	RTTMillis       float64           `json:"rtt_ms,omitempty"`     // to the master; 0: unmeasured
-	OffsetMillis    float64           `json:"offset_ms,omitempty"`  // how far the master's clock is ahead
-	Vault           string            `json:"vault,omitempty"`      // lock of the node's vault; empty: its data lie on the disk as they are
-	Lease           *LeaseStatus      `json:"lease,omitempty"`      // nil: the masters have never signed one
-	Cursor          crm.Rev           `json:"cursor"`               // the base holds everything up to here
-	Protocol        uint16            `json:"protocol,omitempty"`   // the version spoken with the master last
-	Decided         crm.Seq           `json:"decided"`              // this node's edits up to here are decided
-	Outbox          OutboxStatus      `json:"outbox"`
-	Verified        crm.Rev           `json:"verified"`                   // the last Rev at which digests were compared and equal
-	Suspect         []crm.TerritoryID `json:"suspect,omitempty"`          // territories found to differ, not repaired yet
-	SuspectSince    time.Time         `json:"suspect_since,omitzero"`     // the first of them
-	SuspectBuckets  int               `json:"suspect_buckets,omitempty"`  // of them known to be wrong
-	Stuck           bool              `json:"stuck,omitempty"`            // repairs do not cure them
-	Repaired        int               `json:"repaired,omitempty"`         // territories repaired since the node started
-	RepairedRecords int               `json:"repaired_records,omitempty"` // that these repairs changed
-	Overwritten     int               `json:"overwritten,omitempty"`      // damaged records that were replaced or dropped before a repair
-	GivenUp         int               `json:"given_up,omitempty"`         // own edits whose bytes were damaged before it was known that a master has them
-	Damage          string            `json:"damage,omitempty"`           // of the journal, or of the base as a whole
-	Moving          bool              `json:"moving,omitempty"`           // the base goes over to the timeline of restored masters: the one before is shown until it has
-	Staged          crm.Rev           `json:"staged,omitempty"`           // a catch-up or bootstrap has come this far
-	Target          crm.Rev           `json:"target,omitempty"`           // where it leads
+	Connected               bool              `json:"connected"`
+	Master                  string            `json:"master,omitempty"`           // address of the current or most recent upstream master or relay
+	Candidates              []CandidateStatus `json:"candidates,omitempty"`       // masters and relays that may serve this node
+	UpstreamChanges         int               `json:"upstream_changes,omitempty"` // switches to a nearer upstream since the node started
+	Relay                   *RelayStatus      `json:"relay,omitempty"`            // nil if this node is not a relay
+	LastError               string            `json:"last_error,omitempty"`       // why the node has no sync session with an upstream
+	Code                    crm.Code          `json:"code,omitempty"`             // error code of LastError
+	RTTMillis               float64           `json:"rtt_ms,omitempty"`           // to the master; 0 if not measured
+	OffsetMillis            float64           `json:"offset_ms,omitempty"`        // how far the master's clock is ahead of this node's
+	DiskEncryption          string            `json:"disk_encryption,omitempty"`  // lock id of the encrypted disk; empty if disk encryption is off
+	Lease                   *LeaseStatus      `json:"lease,omitempty"`            // nil if the masters have never issued a lease
+	Cursor                  crm.Rev           `json:"cursor"`                     // the base has everything up to this revision
+	Protocol                uint16            `json:"protocol,omitempty"`         // the protocol version last negotiated with the master
+	CommittedSeq            crm.Seq           `json:"committed_seq"`              // this node's edits are committed up to this sequence number
+	Outbox                  OutboxStatus      `json:"outbox"`
+	Verified                crm.Rev           `json:"verified"`                     // the last revision at which the digests matched
+	Diverged                []crm.TerritoryID `json:"diverged,omitempty"`           // territories that have diverged and are not repaired yet
+	DivergedSince           time.Time         `json:"diverged_since,omitzero"`      // when the earliest of them was detected
+	DivergedBuckets         int               `json:"diverged_buckets,omitempty"`   // digest buckets of those territories that are known to differ
+	RepairStuck             bool              `json:"repair_stuck,omitempty"`       // repairs are not fixing the divergence
+	Repaired                int               `json:"repaired,omitempty"`           // territories repaired since the node started
+	RepairedRecords         int               `json:"repaired_records,omitempty"`   // records changed by the repairs counted in Repaired
+	DiscardedCorruptRecords int               `json:"overwritten,omitempty"`        // corrupt records that were replaced or dropped before a repair
+	Abandoned               int               `json:"abandoned,omitempty"`          // local edits that were corrupted before a master confirmed receiving them
+	Corruption              string            `json:"damage,omitempty"`             // corruption of the journal or of the whole base
+	SwitchingTimeline       bool              `json:"switching_timeline,omitempty"` // the masters were restored from a backup and the base is switching to their new timeline; reads use the old timeline until that completes
+	Staged                  crm.Rev           `json:"staged,omitempty"`             // the revision that a catch-up or bootstrap has reached
+	Target                  crm.Rev           `json:"target,omitempty"`             // the revision at which that catch-up or bootstrap will finish
 }
 
-// A LeaseStatus says what people may do at the node by the lease that masters have signed.
+// A LeaseStatus says what the lease signed by the masters currently allows at the node.
 type LeaseStatus struct {
-	State       string  `json:"state" enum:"open,read_only,locked"`
-	LeftSeconds float64 `json:"left_seconds"` // until it is read-only; negative since then
+	State            string  `json:"state" enum:"open,read_only,locked"`
+	RemainingSeconds float64 `json:"remaining_seconds"` // time until the node becomes read-only; negative once it is
 }
 
-// A CandidateStatus is a node that may serve this one.
+// A CandidateStatus is a possible upstream for this node.
 type CandidateStatus struct {
 	Address   string  `json:"address"`
-	RTTMillis float64 `json:"rtt_ms,omitempty"` // smoothed; 0: unmeasured
+	RTTMillis float64 `json:"rtt_ms,omitempty"` // smoothed; 0 if not measured
 	InUse     bool    `json:"in_use,omitempty"`
-	Down      bool    `json:"down,omitempty"` // it did not answer when it was last asked
+	Down      bool    `json:"down,omitempty"` // it did not respond to the last attempt
 }
 
-// A RelayStatus says how a relay serves.
+// A RelayStatus is the state of a relay.
 type RelayStatus struct {
-	Address string `json:"address"`
-	Nodes   int    `json:"nodes"`             // in session
-	Trouble string `json:"trouble,omitempty"` // why nobody is served
+	Address   string `json:"address"`
+	Nodes     int    `json:"nodes"`                // number of connected downstream nodes
+	LastError string `json:"last_error,omitempty"` // why the relay is unavailable
 }
 
-// An OutboxStatus sums up the edits that no master has decided.
+// An OutboxStatus summarizes the edits that the masters have not committed.
 type OutboxStatus struct {
-	Entries int       `json:"entries"`
-	Bytes   int       `json:"bytes"`
-	Oldest  time.Time `json:"oldest,omitzero"`
+	Entries  int       `json:"entries"`
+	Internal int       `json:"internal,omitempty" doc:"How many of the entries the node wrote about itself, rather than for a user"`
+	Bytes    int       `json:"bytes"`
+	Oldest   time.Time `json:"oldest,omitzero"`
 }
 
-// A Frozen is a node whose edits are refused until it is thawed.
-type Frozen struct {
+// A FrozenNode is a node whose edits are refused until it is thawed.
+type FrozenNode struct {
 	Node   crm.NodeID `json:"node"`
 	Site   string     `json:"site"`
 	Reason string     `json:"reason"`
-	Since  time.Time  `json:"since,omitzero"` // zero: unknown
+	Since  time.Time  `json:"since,omitzero"` // zero if unknown
 }
 
-// A RaftStatus is a master's part in Raft.
+// A RaftStatus is a master's Raft state.
 type RaftStatus struct {
-	State   string `json:"state"` // Leader, Follower, Candidate or Shutdown
-	Term    string `json:"term"`
-	Last    string `json:"last_log_index"`
-	Applied string `json:"applied_index"`
-	Contact string `json:"last_contact"` // since the leader was heard
+	State       string `json:"state"` // Leader, Follower, Candidate or Shutdown
+	Term        string `json:"term"`
+	Last        string `json:"last_log_index"`
+	Applied     string `json:"applied_index"`
+	LastContact string `json:"last_contact"` // time since the last contact with the leader
 }

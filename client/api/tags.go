@@ -1,6 +1,6 @@
 package api
 
-// A TagCount is an element of a set field, and how many records have it.
+// A TagCount is an element of a multi-value field, and how many records have it.
 type TagCount struct {
 	Tag   string `json:"tag"`
 	Count int    `json:"count"`

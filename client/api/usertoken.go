@@ -1,7 +1,8 @@
 package api
 
-// A UserToken is what one person shows this node with each request; Token is a secret.
+// A UserToken is a bearer token that authenticates one user or portal customer, only at the node that
+// issued it. Token is a secret.
 type UserToken struct {
 	Token string `json:"token"`
-	Actor string `json:"actor"` // e-mail address of a user, or what a customer is called in the stamps of his edits
+	Actor string `json:"actor"` // a user's email address, or the actor name recorded on a customer's edits
 }

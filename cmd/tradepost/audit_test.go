@@ -22,13 +22,13 @@ import (
 func newAuditDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	see(t, dir, newMember(t, dir))
+	appendReads(t, dir, newNodeCredentials(t, dir))
 	return dir
 }
 
 // appendReads appends ten successful reads and one denied read to the audit log in dir, and returns its
 // tree head.
-func see(t *testing.T, dir string, n *auth.Node) audit.Head {
+func appendReads(t *testing.T, dir string, n *auth.NodeCert) audit.Head {
 	t.Helper()
 	l, err := audit.Open(audit.Config{Dir: filepath.Join(dir, "audit"), Signer: n.NoteSigner(), Now: func() time.Time { return noon }})
 	must(t, err)
@@ -43,46 +43,46 @@ func see(t *testing.T, dir string, n *auth.Node) audit.Head {
 	return l.Head()
 }
 
-// newMember writes node certificates to dir and returns the node.
-func newMember(t *testing.T, dir string) *auth.Node {
+// newNodeCredentials writes node certificates to dir and returns the node.
+func newNodeCredentials(t *testing.T, dir string) *auth.NodeCert {
 	t.Helper()
 	ca, err := auth.NewCA("shop", noon, rand.Reader)
 	must(t, err)
-	return newMemberOf(t, ca, dir, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 4})
+	return issueNodeCredentials(t, ca, dir, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 4})
 }
 
-func newMemberOf(t *testing.T, ca *auth.CA, dir string, id auth.Identity) *auth.Node {
+func issueNodeCredentials(t *testing.T, ca *auth.CA, dir string, id auth.Identity) *auth.NodeCert {
 	t.Helper()
 	key, err := auth.NewKey()
 	must(t, err)
-	request, err := auth.NewRequest(key)
+	request, err := auth.NewCSR(key)
 	must(t, err)
 	cert, err := ca.Sign(request, id, noon, time.Hour)
 	must(t, err)
-	n, err := auth.NewNode(cert, key)
+	n, err := auth.NewNodeCert(cert, key)
 	must(t, err)
 	must(t, auth.WriteCACert(dir, ca.Cert))
-	must(t, auth.WriteNode(dir, n))
+	must(t, auth.WriteNodeCert(dir, n))
 	return n
 }
 
 func TestAudit_Query(t *testing.T) {
 	dir := newAuditDir(t)
-	out := ok(t, nil, "audit", "query", "--dir", dir, "--record", crm.RecordID{7}.String())
-	wants(t, out, "ana", "open", crm.RecordID{7}.String())
+	out := mustRun(t, nil, "audit", "query", "--dir", dir, "--record", crm.RecordID{7}.String())
+	wantContains(t, out, "ana", "open", crm.RecordID{7}.String())
 	if strings.Contains(out, crm.RecordID{6}.String()) {
 		t.Errorf("output includes another record:\n%s", out)
 	}
-	wants(t, ok(t, nil, "audit", "query", "--dir", dir, "--outcome", "any", "-o", "json"), `"number": 10`, "forbidden")
-	if out = ok(t, nil, "audit", "query", "--dir", dir, "--limit", "2"); strings.Count(out, "ana") != 2 || !strings.Contains(out, "forbidden") {
+	wantContains(t, mustRun(t, nil, "audit", "query", "--dir", dir, "--outcome", "any", "-o", "json"), `"number": 10`, "forbidden")
+	if out = mustRun(t, nil, "audit", "query", "--dir", dir, "--limit", "2"); strings.Count(out, "ana") != 2 || !strings.Contains(out, "forbidden") {
 		t.Errorf("--limit 2: want the two newest entries, got\n%s", out)
 	}
 	since := noon.Add(3 * time.Hour).Format(time.RFC3339)
-	if out = ok(t, nil, "audit", "export", "--dir", dir, "--since", since); strings.Count(out, "\n") != 8 || !strings.HasPrefix(out, `{"time":"`) {
+	if out = mustRun(t, nil, "audit", "export", "--dir", dir, "--since", since); strings.Count(out, "\n") != 8 || !strings.HasPrefix(out, `{"time":"`) {
 		t.Errorf("unexpected export:\n%s", out)
 	}
 	if r := tradepost(t, nil, "", "audit", "query", "--dir", dir, "--since", "monday"); r.code != cli.ExitUsage {
-		t.Errorf("exit %d\n%s", r.code, r.stderr)
+		t.Errorf("invalid --since: got exit %d, want a usage error\n%s", r.code, r.stderr)
 	}
 }
 
@@ -91,12 +91,12 @@ func TestAudit_Query(t *testing.T) {
 func TestAudit_Proof(t *testing.T) {
 	dir, auditor := newAuditDir(t), t.TempDir()
 	proof, ca := filepath.Join(auditor, "proof.txt"), filepath.Join(auditor, "shop.crt")
-	text := ok(t, nil, "audit", "prove", "3", "--dir", dir)
+	text := mustRun(t, nil, "audit", "prove", "3", "--dir", dir)
 	must(t, os.WriteFile(proof, []byte(text), 0o600))
 	must(t, os.WriteFile(ca, readFile(t, filepath.Join(dir, "ca.crt")), 0o600))
-	checked := ok(t, nil, "audit", "verify", "--proof", proof, "--ca", ca)
-	wants(t, checked, "spiffe://shop/replica/lisbon/4", crm.RecordID{3}.String())
-	t.Logf("with the proof and ca.crt only:\n%s", checked)
+	verifyOutput := mustRun(t, nil, "audit", "verify", "--proof", proof, "--ca", ca)
+	wantContains(t, verifyOutput, "spiffe://shop/replica/lisbon/4", crm.RecordID{3}.String())
+	t.Logf("with the proof and ca.crt only:\n%s", verifyOutput)
 	must(t, os.WriteFile(proof, []byte(strings.Replace(text, `"ana"`, `"eve"`, 1)), 0o600))
 	if r := tradepost(t, nil, "", "audit", "verify", "--proof", proof, "--ca", ca); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "audit_tampered") {
 		t.Errorf("tampered proof: exit %d\n%s", r.code, r.stderr)
@@ -104,7 +104,7 @@ func TestAudit_Proof(t *testing.T) {
 		t.Logf("with a different actor in the proof:\n%s", r.stderr)
 	}
 
-	wants(t, ok(t, nil, "audit", "verify", "--dir", dir), "0 to 10")
+	wantContains(t, mustRun(t, nil, "audit", "verify", "--dir", dir), "0 to 10")
 	r := tradepost(t, nil, "", "audit", "verify", "--dir", dir, "--head", fmt.Sprintf("20:%s", strings.Repeat("A", 43)+"="))
 	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "entries 11 to 19: cut off") {
 		t.Errorf("truncated log: exit %d\n%s", r.code, r.stderr)
@@ -120,34 +120,35 @@ func TestAudit_Proof(t *testing.T) {
 
 // TestAudit_PublishedHeads checks that a validly signed log is rejected if it contradicts a published tree
 // head, even if a matching head was published later.
-func TestAudit_Told(t *testing.T) {
-	dir, d := newAuditDir(t), newDesk(t) // has one replica, node 1
-	isNodeOne(t, dir)
-	tell := d.tellHead
-	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "told the others of no head") {
+func TestAudit_PublishedHeads(t *testing.T) {
+	dir, d := newAuditDir(t), newTestNode(t) // has one replica, node 1
+	writeNodeOneIdentity(t, dir)
+	publish := d.publishHead
+	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "has not published a tree head") {
 		t.Errorf("no published head: exit %d\n%s", r.code, r.stderr)
 	}
-	now, err := audit.Verify(filepath.Join(dir, "audit"), audit.Known{Signers: signersOf(t, dir)})
+	current, err := audit.Verify(filepath.Join(dir, "audit"), audit.VerifyOptions{Signers: nodeVerifiers(t, dir)})
 	must(t, err)
-	tell(now.Head)
-	wants(t, ok(t, d, "audit", "verify", "--dir", dir, "--published"), "heads that fit  2")
-	tell(audit.Head{Size: 4})
-	tell(now.Head)
+	publish(current.Head)
+	wantContains(t, mustRun(t, d, "audit", "verify", "--dir", dir, "--published"), "checkpoints verified  2")
+	publish(audit.Head{Size: 4})
+	publish(current.Head)
 	if r := tradepost(t, d, "", "audit", "verify", "--dir", dir, "--published"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "entries 0 to 3: changed") {
 		t.Errorf("earlier published head of a different log: exit %d\n%s", r.code, r.stderr)
 	}
 }
 
-// writeNodeOneIdentity makes dir the data directory of node 1, the replica that every testNode knows.
-func isNodeOne(t *testing.T, dir string) {
+// writeNodeOneIdentity makes dir the data directory of node 1, the replica that is registered in every
+// testNode.
+func writeNodeOneIdentity(t *testing.T, dir string) {
 	t.Helper()
 	must(t, os.WriteFile(filepath.Join(dir, "node.json"), []byte(`{"format":1,"cluster":"shop","role":"replica","site":"lisbon","node":1,"masters":["hq:7400"]}`), 0o600))
 }
 
 // publishHead publishes h as the audit log tree head of node 1.
-func (d *desk) tellHead(h audit.Head) {
+func (d *testNode) publishHead(h audit.Head) {
 	d.mustCommit(crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: crm.RecordID{2},
-		Seen: crm.Token{Rev: crm.Pending - 1}, Cells: []crm.Input{{Field: crm.NodeWitness, Value: crm.TextValue(h.String())}}}}})
+		BaseVersion: crm.Version{Rev: crm.Pending - 1}, Cells: []crm.Input{{Field: crm.NodeAuditHead, Value: crm.TextValue(h.String())}}}}})
 }
 
 // TestAudit_Cosign checks that an auditor with ca.crt can see which sites cosigned a proof, and that a
@@ -155,35 +156,35 @@ func (d *desk) tellHead(h audit.Head) {
 func TestAudit_Cosign(t *testing.T) {
 	ca, err := auth.NewCA("shop", noon, rand.Reader)
 	must(t, err)
-	lisbon, beside, hq, auditor := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
-	n := newMemberOf(t, ca, lisbon, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 1})
-	newMemberOf(t, ca, beside, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 2})
-	newMemberOf(t, ca, hq, auth.Identity{Cluster: "shop", Role: auth.RoleMaster, Site: "hq", Node: 3})
-	isNodeOne(t, lisbon)
-	d := newDesk(t)
-	d.tellHead(see(t, lisbon, n))
-	see(t, lisbon, n) // these entries are not published yet
+	lisbon, sameSite, hq, auditor := t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()
+	n := issueNodeCredentials(t, ca, lisbon, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 1})
+	issueNodeCredentials(t, ca, sameSite, auth.Identity{Cluster: "shop", Role: auth.RoleReplica, Site: "lisbon", Node: 2})
+	issueNodeCredentials(t, ca, hq, auth.Identity{Cluster: "shop", Role: auth.RoleMaster, Site: "hq", Node: 3})
+	writeNodeOneIdentity(t, lisbon)
+	d := newTestNode(t)
+	d.publishHead(appendReads(t, lisbon, n))
+	appendReads(t, lisbon, n) // these entries are not published yet
 
 	proof, crt := filepath.Join(auditor, "proof.txt"), filepath.Join(auditor, "shop.crt")
 	must(t, os.WriteFile(crt, readFile(t, filepath.Join(hq, "ca.crt")), 0o600))
 	save := func(text string) { must(t, os.WriteFile(proof, []byte(text), 0o600)) }
-	check := func() string { return ok(t, nil, "audit", "verify", "--proof", proof, "--ca", crt) }
-	save(ok(t, d, "audit", "prove", "15", "--dir", lisbon, "--published"))
-	wants(t, check(), "only the node itself")
-	save(ok(t, d, "audit", "cosign", proof, "--dir", beside))
-	wants(t, check(), "spiffe://shop/replica/lisbon/2, of the same site")
-	save(ok(t, d, "audit", "cosign", proof, "--dir", hq))
-	wants(t, check(), "spiffe://shop/replica/lisbon/2, of the same site; spiffe://shop/master/hq/3, of site hq")
-	t.Logf("with the proof and ca.crt only:\n%s", check())
+	verifyProof := func() string { return mustRun(t, nil, "audit", "verify", "--proof", proof, "--ca", crt) }
+	save(mustRun(t, d, "audit", "prove", "15", "--dir", lisbon, "--published"))
+	wantContains(t, verifyProof(), "signed only by the node itself")
+	save(mustRun(t, d, "audit", "cosign", proof, "--dir", sameSite))
+	wantContains(t, verifyProof(), "spiffe://shop/replica/lisbon/2 (same site)")
+	save(mustRun(t, d, "audit", "cosign", proof, "--dir", hq))
+	wantContains(t, verifyProof(), "spiffe://shop/replica/lisbon/2 (same site); spiffe://shop/master/hq/3 (site hq)")
+	t.Logf("with the proof and ca.crt only:\n%s", verifyProof())
 
-	save(ok(t, d, "audit", "prove", "3", "--dir", lisbon, "--published"))
-	d.tellHead(audit.Head{Size: 11}) // the head of a different log
+	save(mustRun(t, d, "audit", "prove", "3", "--dir", lisbon, "--published"))
+	d.publishHead(audit.Head{Size: 11}) // the head of a different log
 	if r := tradepost(t, d, "", "audit", "cosign", proof, "--dir", hq); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "audit_tampered") {
 		t.Errorf("published head of a different log: exit %d\n%s", r.code, r.stderr)
 	}
 }
 
-func signersOf(t *testing.T, dir string) note.Verifiers {
+func nodeVerifiers(t *testing.T, dir string) note.Verifiers {
 	t.Helper()
 	ca, err := auth.LoadCACert(dir)
 	must(t, err)

@@ -8,8 +8,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// backupSettings writes a new private key, and a config file that encrypts backups to that key.
-func backupSettings(ts *testscript.TestScript, neg bool, args []string) {
+// writeBackupSettings writes a new private key, and a config file that encrypts backups to that key.
+func writeBackupSettings(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 {
 		ts.Fatalf("usage: backup-settings FILE TARGET KEY-FILE")
 	}

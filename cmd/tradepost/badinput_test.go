@@ -41,10 +41,10 @@ import (
 func TestBadInput(t *testing.T) { synctest.Test(t, testBadInput) }
 
 func testBadInput(t *testing.T) {
-	b := newInputRig(t)
+	b := newInputFixture(t)
 	sampled, sent := map[string]bool{}, map[string]int{}
 	for _, e := range b.schema.Entities {
-		b.record(e.Name)
+		b.recordID(e.Name)
 		for _, bad := range b.badValues(e) {
 			kind := bad.fault
 			if path := e.Name + "." + bad.field; path == "case.subject" || path == "contact.phone" {
@@ -55,10 +55,10 @@ func testBadInput(t *testing.T) {
 			}
 			sampled[kind] = true
 			if testing.Short() && kind == bad.fault {
-				bad.only = cmp.Or(bad.only, []string{"create", "update"}[len(sampled)%2])
+				bad.onlyOp = cmp.Or(bad.onlyOp, []string{"create", "update"}[len(sampled)%2])
 			}
 			for _, ch := range b.channels() {
-				if b.check(ch, e, bad) {
+				if b.checkRejected(ch, e, bad) {
 					sent[ch.name]++
 				}
 			}
@@ -77,36 +77,37 @@ type inputRow map[string]string
 
 // A badValue is a value that must be refused.
 type badValue struct {
-	fault       string
-	field, text string
-	want        crm.Code
-	only        string // "create" or "update" if the other operation may accept the value
-	decided     bool   // it is refused only once the rest of the record is valid
+	fault            string
+	field, text      string
+	want             crm.Code
+	onlyOp           string // "create" or "update" if the other operation may accept the value
+	needsValidRecord bool   // the value is rejected only if the rest of the record is valid
 }
 
-// An inputChannel writes a row, to a new record if id is empty, and returns the error.
+// An inputChannel is one way to write records, such as the API or an import. send writes a row to the
+// record with the given id, or to a new record if id is empty.
 type inputChannel struct {
 	name, op string
 	send     func(entity, id string, row inputRow) *crm.Error
 }
 
-// An inputRig is a node with one valid record of each entity.
-type inputRig struct {
+// An inputFixture is a node with one valid record of each entity.
+type inputFixture struct {
 	t             *testing.T
 	node          *server.Node
-	d             *desk // only the address and token, for the CLI
+	cliNode       *testNode // only the address and token, for the CLI
 	staff, portal *client.Client
 	schema        *crm.Schema
-	ids           map[string]string // by entity; "" if callers cannot create it
-	checked       map[string]bool   // results of accepts
+	ids           map[string]string // ID of a valid record, by entity name; "" if callers cannot create one
+	acceptCache   map[string]bool   // cached results of the accepts method
 	serial        int
 }
 
-// newInputRig runs a single master in virtual time, on a simulated loopback interface. It replaces
+// newInputFixture runs a single master in virtual time, on a simulated loopback interface. It replaces
 // http.DefaultTransport, so the test must not be parallel.
-func newInputRig(t *testing.T) *inputRig {
-	network := simnet.New(simnet.Config{Matrix: wan.Uniform(0, "here"), LocalRTT: time.Millisecond})
-	host, transport := network.Host("here", "127.0.0.1"), http.DefaultTransport
+func newInputFixture(t *testing.T) *inputFixture {
+	network := simnet.New(simnet.Config{Matrix: wan.Uniform(0, "local"), LocalRTT: time.Millisecond})
+	host, transport := network.Host("local", "127.0.0.1"), http.DefaultTransport
 	t.Cleanup(func() {
 		http.DefaultTransport = transport
 		network.Close()
@@ -114,7 +115,7 @@ func newInputRig(t *testing.T) *inputRig {
 	http.DefaultTransport = &http.Transport{DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return host.Dial(ctx, addr) }}
 	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
 	listen := func(addr string) (net.Listener, error) { return host.Listen(port(addr)) }
-	env := config.Env{Logger: slog.New(slog.DiscardHandler), Drain: true, Dial: host.Dial, Listen: listen, ListenHTTP: listen,
+	env := config.Env{Logger: slog.New(slog.DiscardHandler), WaitForGossipTimers: true, Dial: host.Dial, Listen: listen, ListenHTTP: listen,
 		ListenPacket: func(addr string) (net.PacketConn, error) { return host.ListenPacket(port(addr)) }}
 	settings := config.Default()
 	settings.Dir = filepath.Join(t.TempDir(), "hq")
@@ -128,9 +129,9 @@ func newInputRig(t *testing.T) *inputRig {
 	t.Cleanup(func() { must(t, <-done) })
 	token, err := node.AdminToken()
 	must(t, err)
-	d := &desk{url: "http://" + node.HTTPAddr(), token: filepath.Join(t.TempDir(), "token")}
-	must(t, os.WriteFile(d.token, []byte(token), 0o600))
-	b := &inputRig{t: t, node: node, d: d, ids: map[string]string{}, checked: map[string]bool{}, staff: &client.Client{BaseURL: d.url, Token: token}}
+	d := &testNode{url: "http://" + node.HTTPAddr(), tokenFile: filepath.Join(t.TempDir(), "token")}
+	must(t, os.WriteFile(d.tokenFile, []byte(token), 0o600))
+	b := &inputFixture{t: t, node: node, cliNode: d, ids: map[string]string{}, acceptCache: map[string]bool{}, staff: &client.Client{BaseURL: d.url, Token: token}}
 	// A new master creates its first encryption keys up to a second after it is ready.
 	for start := time.Now(); ; <-time.After(100 * time.Millisecond) { // in virtual time
 		keys, err := b.staff.Keys(t.Context())
@@ -148,13 +149,13 @@ func newInputRig(t *testing.T) *inputRig {
 	must(t, err)
 	b.portal = &client.Client{BaseURL: d.url + "/portal", HTTP: &http.Client{Jar: jar}}
 	var invitation api.Invitation
-	b.post(b.staff, "contact/"+b.record("contact")+"/invitation", struct{}{}, &invitation)
+	b.post(b.staff, "contact/"+b.recordID("contact")+"/invitation", struct{}{}, &invitation)
 	_, link, _ := strings.Cut(invitation.Path, "#link=")
-	b.post(b.portal, "session", map[string]string{"link": link}, new(api.CustomerText))
+	b.post(b.portal, "session", map[string]string{"link": link}, new(api.PortalCustomer))
 	return b
 }
 
-func (b *inputRig) post(c *client.Client, path string, body, into any) {
+func (b *inputFixture) post(c *client.Client, path string, body, out any) {
 	b.t.Helper()
 	text, err := json.Marshal(body)
 	must(b.t, err)
@@ -170,24 +171,25 @@ func (b *inputRig) post(c *client.Client, path string, body, into any) {
 	if resp.StatusCode != http.StatusCreated {
 		b.t.Fatalf("POST %s: %s", path, resp.Status)
 	}
-	must(b.t, json.NewDecoder(resp.Body).Decode(into))
+	must(b.t, json.NewDecoder(resp.Body).Decode(out))
 }
 
 // systemEntities are the entities whose records only the system or a dedicated command creates. They are
 // tested only with values that are rejected before the record is read.
-var systemMade = []string{"entity", "field", "attention", "erasure"}
+var systemEntities = []string{"entity", "field", "review", "erasure"}
 
-// goodValues are the values that a valid record needs beyond what the schema says. "@entity" stands
-// for the id of a record, "+entity" for that of a new one, and "#" for a serial number.
-var goodValues = map[string]inputRow{
+// validFieldValues holds, by entity, the values that a valid record needs but that cannot be derived from
+// the schema. "@entity" stands for the ID of the fixture's record of that entity, "+entity" for the ID of
+// a new record, and "#" for a serial number.
+var validFieldValues = map[string]inputRow{
 	"contact":         {"email": "contact#@example.com", "account": "@account"},
 	"case":            {"contact": "@contact"},
 	"feedback":        {"contact": "@contact"},
 	"rule":            {"entity": "account", "expression": `name != "forbidden"`, "message": "No"},
-	"right":           {"entity": "account"},
-	"connector":       {"roles": "sales"},
-	"emergency":       {"role": "sales"},
-	"allowance":       {"site": "hq", "product": "+product"},
+	"permission":      {"entity": "account"},
+	"service_account": {"roles": "sales"},
+	"break_glass":     {"role": "sales"},
+	"allocation":      {"site": "hq", "product": "+product"},
 	"credit_limit":    {"site": "hq", "account": "+account"},
 	"stage_change":    {"external_id": "v#"},
 	"saved_view":      {"entity": "account"},
@@ -197,50 +199,50 @@ var goodValues = map[string]inputRow{
 }
 
 // semanticBadValues are invalid values that cannot be derived from the schema's kinds and limits, keyed by
-// "field" or "entity.field".
-var badByMeaning = map[string][]badValue{
+// "field" or "entity.compatibleField".
+var semanticBadValues = map[string][]badValue{
 	"time_zone":            {{fault: "unknown time zone", text: "Mars/Olympus", want: crm.CodeInvalid}, {fault: "local time zone", text: "Local", want: crm.CodeInvalid}},
 	"account.territory":    {{fault: "unknown territory", text: "nowhere", want: crm.CodeNotFound}},
 	"lead.territory":       {{fault: "unknown territory", text: "nowhere", want: crm.CodeNotFound}},
-	"saved_view.entity":    {{fault: "unknown entity", text: "acount", want: crm.CodeUnknownEntity, only: "create"}},
+	"saved_view.entity":    {{fault: "unknown entity", text: "acount", want: crm.CodeUnknownEntity, onlyOp: "create"}},
 	"saved_view.filter":    {{fault: "malformed filter", text: "name ==", want: crm.CodeInvalid}},
-	"saved_report.entity":  {{fault: "unknown entity", text: "acount", want: crm.CodeUnknownEntity, only: "create"}},
+	"saved_report.entity":  {{fault: "unknown entity", text: "acount", want: crm.CodeUnknownEntity, onlyOp: "create"}},
 	"report_schedule.hour": {{fault: "hour out of range", text: "24", want: crm.CodeInvalid}},
 	"report_schedule.to":   {{fault: "not a list of email addresses", text: "ana", want: crm.CodeInvalid}},
 	"feedback.score":       {{fault: "score off the scale", text: "11", want: crm.CodeInvalid}},
 }
 
-// record returns the id of a valid record of the entity, "" if callers cannot create one.
-func (b *inputRig) record(entity string) string {
-	if _, ok := b.ids[entity]; !ok && !slices.Contains(systemMade, entity) {
+// recordID returns the ID of a valid record of the entity, or "" if callers cannot create one.
+func (b *inputFixture) recordID(entity string) string {
+	if _, ok := b.ids[entity]; !ok && !slices.Contains(systemEntities, entity) {
 		b.ids[entity] = b.newRecord(entity)
 	}
 	return b.ids[entity]
 }
 
-func (b *inputRig) newRecord(entity string) string {
-	row := b.goodRow(b.schema.Entity(entity))
-	made, err := b.staff.Create(b.t.Context(), entity, row.fields(), 0)
+func (b *inputFixture) newRecord(entity string) string {
+	row := b.validRow(b.schema.Entity(entity))
+	created, err := b.staff.Create(b.t.Context(), entity, row.fields(), 0)
 	if err != nil {
-		b.t.Errorf("a valid %s cannot be created from %v; add it to goodValues: %v", entity, row, err)
+		b.t.Errorf("a valid %s cannot be created from %v; add it to validFieldValues: %v", entity, row, err)
 		return ""
 	}
-	return made.Item.ID
+	return created.Item.ID
 }
 
-func (b *inputRig) goodRow(e *crm.Entity) inputRow {
+func (b *inputFixture) validRow(e *crm.Entity) inputRow {
 	row := inputRow{}
 	for _, f := range e.Fields {
-		if _, known := goodValues[e.Name][f.Name]; known || f.Required && f.Default == "" && f.Series == "" && !f.ReadOnly {
-			row[f.Name] = b.goodValue(e, f)
+		if _, known := validFieldValues[e.Name][f.Name]; known || f.Required && f.Default == "" && f.Series == "" && !f.ReadOnly {
+			row[f.Name] = b.validValue(e, f)
 		}
 	}
 	return row
 }
 
-func (b *inputRig) goodValue(e *crm.Entity, f *crm.Field) string {
+func (b *inputFixture) validValue(e *crm.Entity, f *crm.Field) string {
 	b.serial++
-	text, known := goodValues[e.Name][f.Name]
+	text, known := validFieldValues[e.Name][f.Name]
 	switch {
 	case known:
 	case f.Kind == crm.Link:
@@ -256,7 +258,7 @@ func (b *inputRig) goodValue(e *crm.Entity, f *crm.Field) string {
 			crm.Email: "user#@example.com", crm.URL: "https://example.com", crm.Phone: "+47 22 00 00 00", crm.File: "Ynl0ZXM="}[f.Kind], "v#")
 	}
 	if entity, ok := strings.CutPrefix(text, "@"); ok {
-		return b.record(entity)
+		return b.recordID(entity)
 	}
 	if entity, ok := strings.CutPrefix(text, "+"); ok && known {
 		return b.newRecord(entity)
@@ -264,17 +266,17 @@ func (b *inputRig) goodValue(e *crm.Entity, f *crm.Field) string {
 	return strings.ReplaceAll(text, "#", fmt.Sprint(b.serial))
 }
 
-// badValues generates the bad values of an entity.
-func (b *inputRig) badValues(e *crm.Entity) []badValue {
+// badValues generates invalid values for every field of an entity.
+func (b *inputFixture) badValues(e *crm.Entity) []badValue {
 	all := []badValue{
 		{fault: "unknown field", field: "no_such_field", text: "x", want: crm.CodeUnknownField},
 		{fault: "system field", field: "created_by", text: "x", want: crm.CodeReadOnly},
 	}
 	for _, f := range e.Fields {
-		for _, bad := range b.badValuesOf(e, f) {
+		for _, bad := range b.badValuesOfField(e, f) {
 			bad.field = f.Name
-			if f.Immut && bad.decided && bad.only == "" { // any update is rejected, regardless of the value
-				bad.only = "create"
+			if f.Immutable && bad.needsValidRecord && bad.onlyOp == "" { // any update is rejected, regardless of the value
+				bad.onlyOp = "create"
 			}
 			all = append(all, bad)
 		}
@@ -282,7 +284,7 @@ func (b *inputRig) badValues(e *crm.Entity) []badValue {
 	return all
 }
 
-func (b *inputRig) badValuesOf(e *crm.Entity, f *crm.Field) (out []badValue) {
+func (b *inputFixture) badValuesOfField(e *crm.Entity, f *crm.Field) (out []badValue) {
 	if f.ReadOnly {
 		return []badValue{{fault: "read-only field", text: "1", want: crm.CodeReadOnly}}
 	}
@@ -290,16 +292,16 @@ func (b *inputRig) badValuesOf(e *crm.Entity, f *crm.Field) (out []badValue) {
 	tooLarge := func(fault, text string) {
 		out = append(out, badValue{fault: fault, text: text, want: crm.CodeTooLarge})
 	}
-	decided := func(fault, text string, want crm.Code, only string) {
-		out = append(out, badValue{fault: fault, text: text, want: want, only: only, decided: true})
+	invalidInValidRecord := func(fault, text string, want crm.Code, onlyOp string) {
+		out = append(out, badValue{fault: fault, text: text, want: want, onlyOp: onlyOp, needsValidRecord: true})
 	}
-	long := strings.Repeat("x", cmp.Or(f.Max, crm.MaxText)+1)
+	overlong := strings.Repeat("x", cmp.Or(f.Max, crm.MaxText)+1)
 	switch f.Kind {
 	case crm.Text, crm.Address:
-		tooLarge("too long", long)
+		tooLarge("too long", overlong)
 		invalid("control character", "a\x01b")
-	case crm.Sealed:
-		tooLarge("too long to encrypt", strings.Repeat("x", f.MaxSealed()+1))
+	case crm.Encrypted:
+		tooLarge("too long to encrypt", strings.Repeat("x", f.MaxPlaintext()+1))
 		if f.Format == crm.FormatIBAN {
 			invalid("wrong check digits", "NO9386011117948")
 		}
@@ -326,7 +328,7 @@ func (b *inputRig) badValuesOf(e *crm.Entity, f *crm.Field) (out []badValue) {
 		}
 	case crm.Email:
 		invalid("not an email address", "ana.example.com")
-		tooLarge("email address too long", "ana@"+long)
+		tooLarge("email address too long", "ana@"+overlong)
 	case crm.URL:
 		invalid("not a web address", "ftp://example.com")
 	case crm.Phone:
@@ -335,51 +337,52 @@ func (b *inputRig) badValuesOf(e *crm.Entity, f *crm.Field) (out []badValue) {
 		invalid("not base64", "***")
 	case crm.Link: // non-ID text is not always invalid: the CLI and imports look it up as a key
 		if e.Name+"."+f.Name != "order.credit_limit" { // derived: any value is replaced
-			decided("dangling link", crm.RecordID{0: 0xff, 15: 1}.String(), crm.CodeNotFound, "")
+			invalidInValidRecord("dangling link", crm.RecordID{0: 0xff, 15: 1}.String(), crm.CodeNotFound, "")
 		}
 	default:
 		b.t.Errorf("%s.%s: no bad values are known for the kind %s", e.Name, f.Name, f.Kind)
 	}
 	switch {
 	case f.Required && f.Default == "" && f.Series == "":
-		decided("required value missing", "", crm.CodeRequired, "")
+		invalidInValidRecord("required value missing", "", crm.CodeRequired, "")
 	case f.Required && len(f.Moves) > 0:
-		decided("status cleared", "", crm.CodeTransition, "update")
-	case f.Required && !f.Immut:
-		decided("required value cleared", "", crm.CodeRequired, "update")
+		invalidInValidRecord("status cleared", "", crm.CodeTransition, "update")
+	case f.Required && !f.Immutable:
+		invalidInValidRecord("required value cleared", "", crm.CodeRequired, "update")
 	}
-	if f.Unique && !f.Immut && f.Series == "" && (f.Kind == crm.Text || f.Kind == crm.Email) { // on create, an import would update the existing record instead
-		decided("duplicate value", "", crm.CodeDuplicateKey, "update")
+	if f.Unique && !f.Immutable && f.Series == "" && (f.Kind == crm.Text || f.Kind == crm.Email) { // on create, an import would update the existing record instead
+		invalidInValidRecord("duplicate value", "", crm.CodeDuplicateKey, "update")
 	}
-	if f.Immut && f.Kind == crm.Text && f.Required {
-		decided("immutable field", cmp.Or(map[string]string{"entity": "contact", "base": "GBP", "currency": "GBP"}[f.Name], "other"), crm.CodeReadOnly, "update")
+	if f.Immutable && f.Kind == crm.Text && f.Required {
+		invalidInValidRecord("immutable field", cmp.Or(map[string]string{"entity": "contact", "base": "GBP", "currency": "GBP"}[f.Name], "other"), crm.CodeReadOnly, "update")
 	}
-	for _, bad := range slices.Concat(badByMeaning[f.Name], badByMeaning[e.Name+"."+f.Name]) {
-		decided(bad.fault, bad.text, bad.want, bad.only)
+	for _, bad := range slices.Concat(semanticBadValues[f.Name], semanticBadValues[e.Name+"."+f.Name]) {
+		invalidInValidRecord(bad.fault, bad.text, bad.want, bad.onlyOp)
 	}
 	return out
 }
 
-// check sends a bad value by a channel, and reports whether the channel can carry it.
-func (b *inputRig) check(ch inputChannel, e *crm.Entity, bad badValue) bool {
-	id := b.record(e.Name)
-	if bad.only != "" && bad.only != ch.op || id == "" && (bad.decided || ch.op == "update") || !b.accepts(ch, e, bad.field) {
+// checkRejected sends a bad value through a channel and verifies that it is rejected. It returns false if
+// the channel cannot send the value.
+func (b *inputFixture) checkRejected(ch inputChannel, e *crm.Entity, bad badValue) bool {
+	id := b.recordID(e.Name)
+	if bad.onlyOp != "" && bad.onlyOp != ch.op || id == "" && (bad.needsValidRecord || ch.op == "update") || !b.accepts(ch, e, bad.field) {
 		return false
 	}
 	row := inputRow{}
 	if ch.op == "create" {
-		row, id = b.goodRow(e), ""
+		row, id = b.validRow(e), ""
 	}
 	if e.Name == "report_schedule" && bad.field == "dashboard" { // a schedule has either a report or a dashboard
 		delete(row, "report")
 	}
 	if row[bad.field] = bad.text; bad.want == crm.CodeDuplicateKey {
-		holder := b.goodRow(e)
-		holder[bad.field] = b.goodValue(e, e.Field(bad.field))
-		if err := b.byAPI(b.staff)(e.Name, "", holder); err != nil {
+		existing := b.validRow(e)
+		existing[bad.field] = b.validValue(e, e.Field(bad.field))
+		if err := b.sendByAPI(b.staff)(e.Name, "", existing); err != nil {
 			b.t.Errorf("a second %s cannot be created: %v", e.Name, err)
 		}
-		row[bad.field] = holder[bad.field]
+		row[bad.field] = existing[bad.field]
 	}
 	before, _ := b.changedSince(crm.Pending, ch, id)
 	got := cmp.Or(ch.send(e.Name, id, row), &crm.Error{})
@@ -392,7 +395,7 @@ func (b *inputRig) check(ch inputChannel, e *crm.Entity, bad badValue) bool {
 
 // removeJobs deletes all jobs after an import. Every import reads the job list, so a long list would slow
 // the test.
-func (b *inputRig) removeJobs(ch inputChannel) {
+func (b *inputFixture) removeJobs(ch inputChannel) {
 	if !strings.HasPrefix(ch.name, "import") {
 		return
 	}
@@ -403,10 +406,10 @@ func (b *inputRig) removeJobs(ch inputChannel) {
 	}
 }
 
-// accepts reports whether a channel can write a field. For the portal that depends on the
-// customer's permissions. Any other channel must store a valid record, so that its errors are
-// known to come from the bad value.
-func (b *inputRig) accepts(ch inputChannel, e *crm.Entity, field string) bool {
+// accepts reports whether a channel can write a field. For the portal that depends on the customer's
+// permissions. For any other channel, it checks that the channel can store a valid record, which shows
+// that later errors come from the bad value.
+func (b *inputFixture) accepts(ch inputChannel, e *crm.Entity, field string) bool {
 	portal, f := strings.HasPrefix(ch.name, "portal"), e.Field(field)
 	if b.ids[e.Name] == "" || !portal && ch.op == "update" {
 		return !portal
@@ -415,38 +418,38 @@ func (b *inputRig) accepts(ch inputChannel, e *crm.Entity, field string) bool {
 	if portal {
 		key += "." + field
 	}
-	ok, checked := b.checked[key]
-	if checked {
-		return ok
+	accepted, cached := b.acceptCache[key]
+	if cached {
+		return accepted
 	}
 	row, id := inputRow{}, b.ids[e.Name]
 	if ch.op == "create" {
-		row, id = b.goodRow(e), ""
+		row, id = b.validRow(e), ""
 	}
-	if portal && f == nil { // an unknown field, of an entity that customers can write
+	if portal && f == nil { // for an unknown field, test the title field to learn whether customers can write the entity
 		f = e.Field(e.Title[0])
 	}
 	if portal && f != nil {
-		row[f.Name] = b.goodValue(e, f)
+		row[f.Name] = b.validValue(e, f)
 	}
 	err := ch.send(e.Name, id, row)
 	if err != nil && !portal {
 		b.t.Errorf("a valid %s is refused by %s: %v", e.Name, ch.name, err)
 	}
-	b.checked[key] = err == nil
+	b.acceptCache[key] = err == nil
 	return err == nil
 }
 
 // changedSince returns the node's revision, and the entities of the records that callers have changed
 // after rev. The record that logs a mass update does not count.
-func (b *inputRig) changedSince(rev crm.Rev, ch inputChannel, target string) (now crm.Rev, entities []string) {
-	f, err := b.node.Master().Read(b.t.Context(), crm.Demand{Level: crm.Local}, func(rd *store.Reader) error {
+func (b *inputFixture) changedSince(rev crm.Rev, ch inputChannel, target string) (now crm.Rev, entities []string) {
+	f, err := b.node.Master().Read(b.t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		for rec, err := range rd.Recent(false, nil) {
 			if err != nil || rec.Stamp.Rev <= rev {
 				return err
 			}
-			log := ch.name == "record mass update" && rec.Entity == catalog.MassUpdate && rec.ID.String() != target
-			if !log && (rec.Stamp.Actor == "admin" || access.IsCustomer(rec.Stamp.Actor)) { // not the node itself
+			isLogRecord := ch.name == "record mass update" && rec.Entity == catalog.MassUpdate && rec.ID.String() != target
+			if !isLogRecord && (rec.Stamp.Actor == "admin" || access.IsCustomer(rec.Stamp.Actor)) { // ignore the node's own background edits
 				entities = append(entities, rd.Schema().EntityByID(rec.Entity).Name)
 			}
 		}
@@ -456,11 +459,11 @@ func (b *inputRig) changedSince(rev crm.Rev, ch inputChannel, target string) (no
 	return f.Rev, entities
 }
 
-func (b *inputRig) channels() []inputChannel {
-	out := []inputChannel{{"record mass update", "update", b.byMassUpdate}}
+func (b *inputFixture) channels() []inputChannel {
+	out := []inputChannel{{"record mass update", "update", b.sendByMassUpdate}}
 	for _, op := range []string{"create", "update"} {
-		out = append(out, inputChannel{"API " + op, op, b.byAPI(b.staff)}, inputChannel{"mutation " + op, op, b.byMutation},
-			inputChannel{"CLI " + op, op, b.byCLI}, inputChannel{"import " + op, op, b.byImport}, inputChannel{"portal " + op, op, b.byAPI(b.portal)})
+		out = append(out, inputChannel{"API " + op, op, b.sendByAPI(b.staff)}, inputChannel{"mutation " + op, op, b.sendByMutation},
+			inputChannel{"CLI " + op, op, b.sendByCLI}, inputChannel{"import " + op, op, b.sendByImport}, inputChannel{"portal " + op, op, b.sendByAPI(b.portal)})
 	}
 	return out
 }
@@ -473,7 +476,7 @@ func (r inputRow) fields() api.Fields {
 	return out
 }
 
-func (b *inputRig) raw(r inputRow) map[string]json.RawMessage {
+func (b *inputFixture) jsonFields(r inputRow) map[string]json.RawMessage {
 	out := map[string]json.RawMessage{}
 	for name, text := range r {
 		var err error
@@ -490,7 +493,7 @@ func inputError(err error) *crm.Error {
 	return &crm.Error{Code: crm.CodeOf(err), Message: err.Error()}
 }
 
-func (b *inputRig) byAPI(c *client.Client) func(entity, id string, row inputRow) *crm.Error {
+func (b *inputFixture) sendByAPI(c *client.Client) func(entity, id string, row inputRow) *crm.Error {
 	return func(entity, id string, row inputRow) *crm.Error {
 		if id == "" {
 			_, err := c.Create(b.t.Context(), entity, row.fields(), 0)
@@ -501,22 +504,22 @@ func (b *inputRig) byAPI(c *client.Client) func(entity, id string, row inputRow)
 	}
 }
 
-func (b *inputRig) byMutation(entity, id string, row inputRow) *crm.Error {
-	op := crm.OpText{Op: "patch", Entity: entity, Record: id, Fields: b.raw(row)}
+func (b *inputFixture) sendByMutation(entity, id string, row inputRow) *crm.Error {
+	op := crm.OpJSON{Op: "patch", Entity: entity, Record: id, Fields: b.jsonFields(row)}
 	if id == "" {
 		op.Op = "create"
 	}
-	_, err := b.staff.Mutate(b.t.Context(), api.MutationText{Ops: []crm.OpText{op}}, 0)
+	_, err := b.staff.Mutate(b.t.Context(), api.MutationRequest{Ops: []crm.OpJSON{op}}, 0)
 	return inputError(err)
 }
 
-func (b *inputRig) byMassUpdate(entity, id string, row inputRow) *crm.Error {
-	job, err := b.staff.StartMassUpdate(b.t.Context(), api.MassUpdate{Verb: api.MassPatch, Entity: entity, Records: []api.MassRecord{{ID: id}}, Set: b.raw(row)})
+func (b *inputFixture) sendByMassUpdate(entity, id string, row inputRow) *crm.Error {
+	job, err := b.staff.StartMassUpdate(b.t.Context(), api.MassUpdate{Verb: api.MassPatch, Entity: entity, Records: []api.MassRecord{{ID: id}}, Set: b.jsonFields(row)})
 	for err == nil && job.State.Active() {
 		job, err = b.staff.Job(b.t.Context(), job.ID, time.Second)
 	}
-	if len(job.Left) > 0 {
-		return &crm.Error{Code: job.Left[0].Code, Message: job.Left[0].Why}
+	if len(job.Skipped) > 0 {
+		return &crm.Error{Code: job.Skipped[0].Code, Message: job.Skipped[0].Reason}
 	}
 	return inputError(cmp.Or(err, job.Error.Err()))
 }
@@ -535,7 +538,7 @@ func printedError(r result) *crm.Error {
 	return e
 }
 
-func (b *inputRig) byCLI(entity, id string, row inputRow) *crm.Error {
+func (b *inputFixture) sendByCLI(entity, id string, row inputRow) *crm.Error {
 	args := []string{"record", "update", entity, id}
 	if id == "" {
 		args = []string{"record", "create", entity}
@@ -543,10 +546,10 @@ func (b *inputRig) byCLI(entity, id string, row inputRow) *crm.Error {
 	for _, name := range slices.Sorted(maps.Keys(row)) {
 		args = append(args, name+"="+row[name])
 	}
-	return printedError(tradepost(b.t, b.d, "", args...))
+	return printedError(tradepost(b.t, b.cliNode, "", args...))
 }
 
-func (b *inputRig) byImport(entity, id string, row inputRow) *crm.Error {
+func (b *inputFixture) sendByImport(entity, id string, row inputRow) *crm.Error {
 	row = maps.Clone(row)
 	args := []string{"import", "-o", "json", entity}
 	if id != "" {
@@ -562,7 +565,7 @@ func (b *inputRig) byImport(entity, id string, row inputRow) *crm.Error {
 	}
 	var file strings.Builder
 	must(b.t, csv.NewWriter(&file).WriteAll([][]string{header, cells}))
-	r := tradepost(b.t, b.d, "", append(args, csvIn(b.t, file.String()))...)
+	r := tradepost(b.t, b.cliNode, "", append(args, tempCSV(b.t, file.String()))...)
 	var out struct{ Failures []api.RowProblem }
 	if r.code != 0 && json.Unmarshal([]byte(r.stdout), &out) == nil && len(out.Failures) > 0 {
 		return &crm.Error{Code: out.Failures[0].Code, Message: out.Failures[0].Error}

@@ -13,45 +13,45 @@ import (
 )
 
 // run executes one command line and returns the exit code.
-func run(ctx context.Context, w *cli.World, args []string) int {
-	c := &cli.Env{World: w, Version: programVersion()}
+func run(ctx context.Context, process *cli.Process, args []string) int {
+	c := &cli.Env{Process: process, Version: buildVersion()}
 	root := rootCommand(c)
 	root.SetArgs(args)
-	root.SetIn(w.Stdin)
-	root.SetOut(w.Stdout)
-	root.SetErr(w.Stderr)
+	root.SetIn(process.Stdin)
+	root.SetOut(process.Stdout)
+	root.SetErr(process.Stderr)
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return cli.ExitOK
 	}
-	c.Complain(cmd, err)
+	c.PrintError(cmd, err)
 	return cli.ExitCode(err)
 }
 
 // rootCommand returns the whole command tree, grouped as --help shows it.
 func rootCommand(c *cli.Env) *cobra.Command {
 	root := c.Root()
-	group := func(id, title string, commands []*cobra.Command) {
+	addGroup := func(id, title string, commands []*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: id, Title: title})
 		for _, cmd := range commands {
 			cmd.GroupID = id
 			root.AddCommand(cmd)
 		}
 	}
-	group("start", "Getting Started:", []*cobra.Command{agent.DevCommand(c), cli.ContextCommand(c)})
+	addGroup("start", "Getting Started:", []*cobra.Command{agent.DevCommand(c), cli.ContextCommand(c)})
 	root.SetCompletionCommandGroupID("start")
-	root.SetHelpCommandGroupID("start") // without a group, it adds an empty section to --help
-	group("data", "Data Commands:", data.Commands(c))
-	group("access", "Access Control Commands:", access.Commands(c))
-	group("cluster", "Cluster Management Commands:", cluster.Commands(c, agent.RaftRecoverCommand(c)))
-	group("agent", "Server Commands:", agent.Commands(c))
+	root.SetHelpCommandGroupID("start") // otherwise the hidden help command adds an empty section to --help
+	addGroup("data", "Data Commands:", data.Commands(c))
+	addGroup("access", "Access Control Commands:", access.Commands(c))
+	addGroup("cluster", "Cluster Management Commands:", cluster.Commands(c, agent.RaftRecoverCommand(c)))
+	addGroup("agent", "Server Commands:", agent.Commands(c))
 	for _, nested := range []map[string][]*cobra.Command{data.Nested(c), access.Nested(c), agent.Nested(c)} {
 		for _, parent := range root.Commands() {
 			parent.AddCommand(nested[parent.Name()]...)
 		}
 	}
 	root.AddCommand(versionCommand(c))
-	root.Version = versionText(cli.BuildInfo(c))
+	root.Version = formatVersion(cli.BuildInfo(c))
 	root.Flags().Bool("version", false, "print the version")
 	root.SetVersionTemplate("{{.Version}}\n")
 	return root

@@ -14,20 +14,20 @@ import (
 func TestConfig_Origins(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte("dir: here\ncity: Porto\nscrub:\n  every: 24h\n"), 0o600))
-	var shown cli.Listing[agent.SettingText]
-	must(t, json.Unmarshal([]byte(ok(t, nil, "node", "config", "show", "--config", file, "--city", "Faro", "-o", "json")), &shown))
-	got := map[string]agent.SettingText{}
-	for _, x := range shown.Items {
+	var listing cli.Listing[agent.SettingOutput]
+	must(t, json.Unmarshal([]byte(mustRun(t, nil, "node", "config", "show", "--config", file, "--city", "Faro", "-o", "json")), &listing))
+	got := map[string]agent.SettingOutput{}
+	for _, x := range listing.Items {
 		got[x.Key] = x
 	}
-	for _, want := range []agent.SettingText{{Key: "dir", Value: "nowhere", Origin: "$TRADEPOST_DIR"}, {Key: "city", Value: "Faro", Origin: "--city"}, {Key: "scrub.every", Value: "24h0m0s", Origin: file + ":4"}, {Key: "scrub.mb_per_second", Value: 4.0, Origin: "default"}} {
+	for _, want := range []agent.SettingOutput{{Key: "dir", Value: "nowhere", Origin: "$TRADEPOST_DIR"}, {Key: "city", Value: "Faro", Origin: "--city"}, {Key: "scrub.every", Value: "24h0m0s", Origin: file + ":4"}, {Key: "scrub.mb_per_second", Value: 4.0, Origin: "default"}} {
 		if got[want.Key] != want {
 			t.Errorf("got %+v, want %+v", got[want.Key], want)
 		}
 	}
-	for text, says := range map[string]string{"\npreset: far": "preset (" + file + ":2)", "\n\npresett: wide": "line 3", "raft_log: memory": "raft_log (" + file + ":1)", "a: &a {b: *a}": "unknown setting a", "[": "line 1"} {
+	for text, wantErr := range map[string]string{"\nraft_timing: far": "raft_timing (" + file + ":2)", "\n\nraft_timingg: multi-region": "line 3", "raft_log: memory": "raft_log (" + file + ":1)", "a: &a {b: *a}": "unknown setting a", "[": "line 1"} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
-		if r := tradepost(t, nil, "", "node", "config", "validate", file); r.code != cli.ExitUsage || !strings.Contains(r.stderr, says) {
+		if r := tradepost(t, nil, "", "node", "config", "validate", file); r.code != cli.ExitUsage || !strings.Contains(r.stderr, wantErr) {
 			t.Errorf("%q: %+v", text, r)
 		}
 	}
@@ -35,14 +35,14 @@ func TestConfig_Origins(t *testing.T) {
 
 // Every default and enum value in the JSON Schema is valid, and a file that lists the defaults changes
 // nothing.
-func TestConfig_SchemaIsTrue(t *testing.T) {
+func TestConfig_SchemaMatchesSettings(t *testing.T) {
 	type schema struct {
 		Default    any
 		Enum       []string
 		Properties map[string]schema
 	}
 	var root schema
-	must(t, json.Unmarshal([]byte(ok(t, nil, "node", "config", "schema")), &root))
+	must(t, json.Unmarshal([]byte(mustRun(t, nil, "node", "config", "schema")), &root))
 	var defaults func(schema) any
 	defaults = func(s schema) any {
 		if s.Properties == nil {
@@ -61,28 +61,28 @@ func TestConfig_SchemaIsTrue(t *testing.T) {
 		must(t, os.WriteFile(file, b, 0o600))
 	}
 	write(defaults(root))
-	if got, want := ok(t, nil, "node", "config", "show", "--config", file), ok(t, nil, "node", "config", "show"); got != want {
+	if got, want := mustRun(t, nil, "node", "config", "show", "--config", file), mustRun(t, nil, "node", "config", "show"); got != want {
 		t.Errorf("with the schema's defaults:\n%s\nwithout a file:\n%s", got, want)
 	}
-	if out := ok(t, nil, "node", "config", "show", "--config", file, "--origin"); strings.Contains(out, " default") {
+	if out := mustRun(t, nil, "node", "config", "show", "--config", file, "--origin"); strings.Contains(out, " default") {
 		t.Errorf("the schema lacks a setting:\n%s", out)
 	}
 	for key, p := range root.Properties {
 		for _, choice := range p.Enum {
 			write(map[string]string{key: choice})
-			ok(t, nil, "node", "config", "validate", file)
+			mustRun(t, nil, "node", "config", "validate", file)
 		}
 	}
 }
 
 // A running node does not reload its configuration, so only the dry run prevents a restart with a broken
 // configuration.
-func TestServe_DryRunRefusesWhatWouldNotStart(t *testing.T) {
+func TestServe_DryRunRejectsInvalidConfig(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tradepost.yaml")
 	must(t, os.Mkdir(filepath.Join(dir, "raft"), 0o700))
 	must(t, os.WriteFile(filepath.Join(dir, "raft", "wal-meta.db"), nil, 0o600))
-	for text, says := range map[string]string{
+	for text, wantErr := range map[string]string{
 		"web_cert: " + file + "\nweb_key: " + file:                           "PEM",
 		"traces: {endpoint: 'http://127.0.0.1:1', authorization_file: gone}": "traces.authorization_file",
 		"listen: {gossip: ':7402'}":                                          "advertise.gossip",
@@ -91,7 +91,7 @@ func TestServe_DryRunRefusesWhatWouldNotStart(t *testing.T) {
 		"listen: {gossip: ':7402'}\nadvertise: {gossip: '10.0.0.1:7402'}": "no node in this directory",
 	} {
 		must(t, os.WriteFile(file, []byte(text), 0o600))
-		if r := tradepost(t, nil, "", "serve", "--config", file, "--dir", dir, "--dry-run"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, says) {
+		if r := tradepost(t, nil, "", "serve", "--config", file, "--dir", dir, "--dry-run"); r.code != cli.ExitUsage || !strings.Contains(r.stderr, wantErr) {
 			t.Errorf("%q: %+v", text, r)
 		}
 	}

@@ -12,18 +12,18 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/contexts"
 )
 
-// runWith runs a command line with only the given environment variables.
-func runWith(t *testing.T, env map[string]string, args ...string) result {
+// runWithEnv runs a command line with only the given environment variables.
+func runWithEnv(t *testing.T, env map[string]string, args ...string) result {
 	t.Helper()
-	return runIn(t, nil, func(w *cli.World) {
-		w.Lookup = func(name string) (string, bool) { v, ok := env[name]; return v, ok }
+	return runWithProcess(t, nil, func(w *cli.Process) {
+		w.LookupEnv = func(name string) (string, bool) { v, ok := env[name]; return v, ok }
 	}, "", args...)
 }
 
 func TestContext_Precedence(t *testing.T) {
 	t.Chdir(t.TempDir())
 	requests := make(chan string, 16)
-	node := func(name string) string {
+	startNode := func(name string) string {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			requests <- name + " " + strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
 			w.Header().Set("Content-Type", "application/json")
@@ -33,14 +33,14 @@ func TestContext_Precedence(t *testing.T) {
 		must(t, os.WriteFile(name+".token", []byte(name+"-token\n"), 0o600))
 		return s.URL
 	}
-	a, b, other := node("a"), node("b"), node("other")
+	a, b, other := startNode("a"), startNode("b"), startNode("other")
 	must(t, os.Mkdir("data", 0o700))
 	must(t, os.WriteFile("data/admin.token", []byte("local-token\n"), 0o600))
 	must(t, os.WriteFile("node.yaml", []byte("dir: data\nlisten: {http: '"+strings.TrimPrefix(other, "http://")+"'}\n"), 0o600))
 	run := func(variable, line string) {
 		t.Helper()
 		name, value, _ := strings.Cut(variable, "=")
-		if r := runWith(t, map[string]string{contexts.PathVariable: "contexts.yaml", name: value}, strings.Fields(line)...); r.code != cli.ExitOK {
+		if r := runWithEnv(t, map[string]string{contexts.PathEnvVar: "contexts.yaml", name: value}, strings.Fields(line)...); r.code != cli.ExitOK {
 			t.Fatalf("%s %s: exit %d\n%s", variable, line, r.code, r.stderr)
 		}
 	}
@@ -88,7 +88,7 @@ func TestContext_Commands(t *testing.T) {
 		{"context remove a", cli.ExitOK, "removed"},
 		{"context remove a", cli.ExitFailed, "no such context"},
 	} {
-		r := runWith(t, map[string]string{contexts.PathVariable: path}, strings.Fields(step.line)...)
+		r := runWithEnv(t, map[string]string{contexts.PathEnvVar: path}, strings.Fields(step.line)...)
 		if r.code != step.exit || !strings.Contains(r.stdout+r.stderr, step.want) {
 			t.Errorf("%s: exit %d, want %d and %q\n%s%s", step.line, r.code, step.exit, step.want, r.stdout, r.stderr)
 		}
@@ -104,15 +104,15 @@ func TestContext_Commands(t *testing.T) {
 
 func TestDataDir_RemembersAddresses(t *testing.T) {
 	t.Chdir(t.TempDir())
-	ok(t, nil, "init", "--site", "hq", "--dir", "hq", "--http", "10.0.0.1:1", "--web-proxy", "--sync", "10.0.0.1:2")
+	mustRun(t, nil, "init", "--site", "hq", "--dir", "hq", "--http", "10.0.0.1:1", "--behind-proxy", "--sync", "10.0.0.1:2")
 	must(t, os.WriteFile("node.yaml", []byte("dir: hq\nlisten: {http: '127.0.0.1:3'}\n"), 0o600))
 	show := func(env map[string]string, flags ...string) string {
-		r := runWith(t, env, append([]string{"node", "config", "show", "--origin"}, flags...)...)
+		r := runWithEnv(t, env, append([]string{"node", "config", "show", "--origin"}, flags...)...)
 		return strings.Join(strings.Fields(r.stdout+r.stderr), " ")
 	}
-	wants(t, show(nil, "--dir", "hq"), "listen.http hq/node.json 10.0.0.1:1", "web_proxy hq/node.json true")
-	wants(t, show(nil, "--dir", "hq", "--http", "10.0.0.1:4"), "listen.http --http 10.0.0.1:4")
-	wants(t, show(map[string]string{"TRADEPOST_DIR": "hq", "TRADEPOST_LISTEN_SYNC": "10.0.0.1:5"}), "$TRADEPOST_LISTEN_SYNC 10.0.0.1:5")
-	wants(t, show(map[string]string{"TRADEPOST_CONFIG": "node.yaml"}),
-		"listen.http node.yaml:2 127.0.0.1:3", "listen.sync hq/node.json 10.0.0.1:2", "web_proxy default false")
+	wantContains(t, show(nil, "--dir", "hq"), "listen.http hq/node.json 10.0.0.1:1", "behind_proxy hq/node.json true")
+	wantContains(t, show(nil, "--dir", "hq", "--http", "10.0.0.1:4"), "listen.http --http 10.0.0.1:4")
+	wantContains(t, show(map[string]string{"TRADEPOST_DIR": "hq", "TRADEPOST_LISTEN_SYNC": "10.0.0.1:5"}), "$TRADEPOST_LISTEN_SYNC 10.0.0.1:5")
+	wantContains(t, show(map[string]string{"TRADEPOST_CONFIG": "node.yaml"}),
+		"listen.http node.yaml:2 127.0.0.1:3", "listen.sync hq/node.json 10.0.0.1:2", "behind_proxy default false")
 }

@@ -18,11 +18,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/schemadiff"
 )
 
-// TestCustomizePage runs docs/customize.md from top to bottom.
+// TestCustomizePage runs docs/administration/customization.md from top to bottom.
 func TestCustomizePage(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "record", "create", "account", "name=Acme", "external_id=ACME")
-	page := string(readFile(t, "../../docs/customize.md"))
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "name=Acme", "external_id=ACME")
+	page := string(readFile(t, "../../docs/administration/customization.md"))
 	file := regexp.MustCompile("(?s)\n```yaml\n(.*?)\n```").FindStringSubmatch(page)[1]
 	dir := t.TempDir()
 	files := map[string]string{"visits.yaml": file, "machines.csv": "Serial no.,account,hours,status\nM-2,ACME,7,Thrown away\n"}
@@ -30,65 +30,65 @@ func TestCustomizePage(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o644))
 	}
 	var out []string
-	for _, args := range commandLines(fenced(page)) {
+	for _, args := range commandLines(shellBlocks(page)) {
 		for i, a := range args {
 			if files[a] != "" {
 				args[i] = filepath.Join(dir, a)
 			}
 		}
-		out = append(out, ok(t, d, args...))
+		out = append(out, mustRun(t, d, args...))
 	}
-	says := func(pieces ...string) {
+	wantOutput := func(substrings ...string) {
 		t.Helper()
-		wants(t, strings.Join(out, "\n"), pieces...)
+		wantContains(t, strings.Join(out, "\n"), substrings...)
 	}
-	says("parent: account", "running | stopped | scrapped", "19", "label: Site visit", "retire  machine  hours", "name: badge")
-	wants(t, ok(t, d, "record", "list", "machine", "--sort", "serial"), "M-2", "scrapped")
+	wantOutput("parent: account", "running | stopped | scrapped", "19", "label: Site visit", "retire  machine  hours", "name: badge")
+	wantContains(t, mustRun(t, d, "record", "list", "machine", "--sort", "serial"), "M-2", "scrapped")
 	if s := strings.TrimSpace(out[slices.IndexFunc(out, func(s string) bool { return strings.Contains(s, "label: Site visit") })+2]); strings.Contains(s, "\n") {
 		t.Errorf("applying the file again made changes:\n%s", s)
 	}
 
-	var ours schemadiff.Design
+	var spec schemadiff.Spec
 	var tree any
-	exported := ok(t, d, "schema", "entity", "export")
+	exported := mustRun(t, d, "schema", "entity", "export")
 	must(t, yaml.Unmarshal([]byte(exported), &tree))
 	text, err := json.Marshal(tree)
 	must(t, err)
-	must(t, json.Unmarshal(text, &ours))
-	if len(ours.Entities) != 3 {
+	must(t, json.Unmarshal(text, &spec))
+	if len(spec.Entities) != 3 {
 		t.Errorf("want 3 exported entities, got\n%s", exported)
 	}
-	other := newDesk(t)
+	other := newTestNode(t)
 	if r := tradepost(t, other, exported, "schema", "entity", "apply", "-"); r.code != cli.ExitOK {
-		t.Fatalf("another cluster: %s", r.stderr)
+		t.Fatalf("applying the export to another cluster failed: %s", r.stderr)
 	}
-	if again := ok(t, other, "schema", "entity", "export"); again != exported {
-		t.Errorf("export from the other cluster:\n%s\nwant\n%s", again, exported)
+	if reexported := mustRun(t, other, "schema", "entity", "export"); reexported != exported {
+		t.Errorf("export from the other cluster:\n%s\nwant\n%s", reexported, exported)
 	}
 }
 
-func TestCustomizeRefusals(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "schema", "entity", "add", "machine", "serial")
+func TestCustomizeErrors(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "schema", "entity", "add", "machine", "serial")
 	for line, want := range map[string]string{
-		"schema entity add machine":                               "machine: it is there already",
-		"schema entity add lead":                                  "lead: it is there already",
-		"schema entity add site":                                  "site: it is there already",
-		"schema entity add Machine":                               "small letters",
-		"schema entity edit machien --label X":                    `did you mean "machine"?`,
-		"schema field add machien x":                              `did you mean "machine"?`,
-		"schema field add machine serial":                         "machine.serial: it is there already",
-		"schema field edit machine seriel --search":               `did you mean "serial"?`,
-		"schema field retire machine serial":                      "in the title",
-		"schema field add machine x --kind number":                "there is no kind",
-		"schema field add machine x --option a --move a:b":        `"b" is no option`,
-		"schema field add machine x --option a --move a":          "want two options",
-		"schema field edit machine serial --remove-option x":      `no option "x"`,
-		"schema field edit machine serial --option a --search":    "a field of kind text cannot have it",
-		"schema entity apply nowhere.yaml":                        "nowhere.yaml",
-		"schema entity export nothing":                            "no such entity",
-		"schema field add machine x --kind link":                  "needs a target",
-		"schema field add machine serial_2 --series MAC --max -1": "max",
+		"schema entity add machine":                                           "machine: already exists",
+		"schema entity add lead":                                              "lead: already exists",
+		"schema entity add site":                                              "site: already exists",
+		"schema entity add Machine":                                           "lower-case letters",
+		"schema entity edit machien --label X":                                `did you mean "machine"?`,
+		"schema field add machien x":                                          `did you mean "machine"?`,
+		"schema field add machine serial":                                     "machine.serial: already exists",
+		"schema field edit machine seriel --search":                           `did you mean "serial"?`,
+		"schema field retire machine serial":                                  "in the title",
+		"schema field add machine x --kind number":                            "unknown kind",
+		"schema field add machine x --option a --transition a:b":              `"b" is not an option`,
+		"schema field add machine x --option a --transition a":                "want two options",
+		"schema field edit machine serial --remove-option x":                  `no option "x"`,
+		"schema field edit machine serial --option a --search":                "not allowed for a field of kind text",
+		"schema entity apply nowhere.yaml":                                    "nowhere.yaml",
+		"schema entity export nothing":                                        "no such entity",
+		"schema field add machine x --kind link":                              "needs a target",
+		"schema field add machine serial_2 --auto-number-prefix MAC --max -1": "max",
 	} {
 		if r := tradepost(t, d, "", strings.Fields(line)...); r.code == cli.ExitOK || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: exit %d, %s; want %s", line, r.code, r.stderr, want)
@@ -96,41 +96,41 @@ func TestCustomizeRefusals(t *testing.T) {
 	}
 	for file, want := range map[string]string{
 		"entities: 7": "must be a list",
-		"entitys: []": "want entities:",
+		"entitys: []": "expected a single top-level key, entities",
 		"entities: [{name: x, fields: [{nam: y}]}]":            "a field needs a name",
-		"entities: [{name: x, fields: [{name: y, knd: z}]}]":   `x.y: nothing called "knd"`,
+		"entities: [{name: x, fields: [{name: y, knd: z}]}]":   `x.y: unknown attribute "knd"`,
 		"entities: [{name: x, fields: {y: text}}]":             "fields: want a list",
 		"entities: [{name: x, name: y}]":                       "already defined",
-		"entities: [{name: x}, {name: x}]":                     "names it twice",
+		"entities: [{name: x}, {name: x}]":                     "appears twice",
 		"entities: [{name: x, fields: [{name: y, max: big}]}]": "want a number of bytes",
 	} {
 		if r := tradepost(t, d, file, "schema", "entity", "apply", "-"); r.code == cli.ExitOK || !strings.Contains(r.stderr, want) {
 			t.Errorf("%s: exit %d, %s; want %s", file, r.code, r.stderr, want)
 		}
 	}
-	ok(t, d, "schema", "field", "add", "machine", "old")
-	ok(t, d, "schema", "field", "retire", "machine", "old")
+	mustRun(t, d, "schema", "field", "add", "machine", "old")
+	mustRun(t, d, "schema", "field", "retire", "machine", "old")
 	if r := tradepost(t, d, "", "schema", "field", "add", "machine", "old"); !strings.Contains(r.stderr, "retire --undo") {
-		t.Errorf("the name of a retired field: %s", r.stderr)
+		t.Errorf("reuse the name of a retired field: want a retire --undo hint, got %s", r.stderr)
 	}
 }
 
 // TestEntityJSONOutput checks the JSON output of the schema commands.
-func TestEntityForms(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "schema", "entity", "add", "machine", "serial")
-	var all cli.Listing[data.EntityText]
-	must(t, json.Unmarshal([]byte(ok(t, d, "schema", "entity", "list", "-o", "json")), &all))
-	i := slices.IndexFunc(all.Items, func(e data.EntityText) bool { return e.Name == "machine" })
-	if i < 0 || !all.Items[i].Own || all.Items[i].Fields != 1 {
-		t.Errorf("%+v", all.Items)
+func TestEntityJSONOutput(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "schema", "entity", "add", "machine", "serial")
+	var all cli.Listing[data.EntityOutput]
+	must(t, json.Unmarshal([]byte(mustRun(t, d, "schema", "entity", "list", "-o", "json")), &all))
+	i := slices.IndexFunc(all.Items, func(e data.EntityOutput) bool { return e.Name == "machine" })
+	if i < 0 || !all.Items[i].Custom || all.Items[i].Fields != 1 {
+		t.Errorf("entity list: got %+v, want a custom entity machine with 1 field", all.Items)
 	}
-	var made cli.Detail[api.Designed]
-	must(t, json.Unmarshal([]byte(ok(t, d, "schema", "field", "add", "machine", "hours", "--kind", "integer", "-o", "json")), &made))
-	if c := made.Item.Changes; len(c) != 1 || c[0].Field != "hours" || made.Item.Version == 0 {
-		t.Errorf("%+v", made)
+	var result cli.Detail[api.SchemaChangeResult]
+	must(t, json.Unmarshal([]byte(mustRun(t, d, "schema", "field", "add", "machine", "hours", "--kind", "integer", "-o", "json")), &result))
+	if c := result.Item.Changes; len(c) != 1 || c[0].Field != "hours" || result.Item.Version == 0 {
+		t.Errorf("field add: got %+v, want one change to hours and a version", result)
 	}
 	if f := d.schema().Entity("machine").Field("hours"); f.Kind != crm.Integer {
-		t.Errorf("%+v", f)
+		t.Errorf("got field %+v, want kind integer", f)
 	}
 }

@@ -20,15 +20,15 @@ import (
 )
 
 // sharedDataDir contains the public data sets, which are not part of the repository.
-const shared = "../../../shared/data"
+const sharedDataDir = "../../../shared/data"
 
-// dataset copies a data set to a temporary directory, where an import can write its own files.
-func dataset(t *testing.T, name string) string {
+// copyDataset copies a data set to a temporary directory, where an import can write its own files.
+func copyDataset(t *testing.T, name string) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("slow: imports a whole data set")
 	}
-	from, to := filepath.Join(shared, name), t.TempDir()
+	from, to := filepath.Join(sharedDataDir, name), t.TempDir()
 	if _, err := os.Stat(from); err != nil {
 		t.Skipf("data set %s is not available", name)
 	}
@@ -37,16 +37,16 @@ func dataset(t *testing.T, name string) string {
 }
 
 // importDocCommands returns the tradepost commands in the first shell block under a heading of
-// docs/import.md, so that tests run exactly what is documented.
-func commands(t *testing.T, heading string) [][]string {
+// docs/user-guide/import.md, so that tests run exactly what is documented.
+func importDocCommands(t *testing.T, heading string) [][]string {
 	t.Helper()
-	b, err := os.ReadFile("../../docs/import.md")
+	b, err := os.ReadFile("../../docs/user-guide/import.md")
 	must(t, err)
 	_, after, found := strings.Cut(string(b), "\n## "+heading+"\n")
 	_, after, found2 := strings.Cut(after, "\n```sh\n")
 	block, _, found3 := strings.Cut(after, "\n```")
 	if !found || !found2 || !found3 {
-		t.Fatalf("docs/import.md has no block of commands under %q", heading)
+		t.Fatalf("docs/user-guide/import.md has no block of commands under %q", heading)
 	}
 	var out [][]string
 	for line := range strings.SplitSeq(strings.ReplaceAll(block, "\\\n", " "), "\n") {
@@ -62,7 +62,7 @@ func commands(t *testing.T, heading string) [][]string {
 func shellWords(line string) []string {
 	var words []string
 	var word strings.Builder
-	quote, begun := rune(0), false
+	quote, inWord := rune(0), false
 	for _, r := range line + " " {
 		switch {
 		case quote != 0 && r == quote:
@@ -70,11 +70,11 @@ func shellWords(line string) []string {
 		case quote != 0:
 			word.WriteRune(r)
 		case r == '"' || r == '\'':
-			quote, begun = r, true
-		case r == ' ' && (begun || word.Len() > 0):
+			quote, inWord = r, true
+		case r == ' ' && (inWord || word.Len() > 0):
 			words = append(words, word.String())
 			word.Reset()
-			begun = false
+			inWord = false
 		case r != ' ':
 			word.WriteRune(r)
 		}
@@ -82,9 +82,9 @@ func shellWords(line string) []string {
 	return words
 }
 
-func runAll(t *testing.T, d *desk, dir string, list [][]string) {
+func runImportCommands(t *testing.T, d *testNode, dir string, commands [][]string) {
 	t.Helper()
-	for _, args := range list {
+	for _, args := range commands {
 		for i, a := range args {
 			if slices.Contains([]string{".csv", ".vcf", ".ics"}, filepath.Ext(a)) {
 				args[i] = filepath.Join(dir, filepath.Base(a))
@@ -93,38 +93,39 @@ func runAll(t *testing.T, d *desk, dir string, list [][]string) {
 		r := tradepost(t, d, "", args...)
 		t.Logf("tradepost %s\n%s", strings.Join(args, " "), r.stdout)
 		if r.code != cli.ExitOK {
-			t.Fatalf("exit %d\n%s", r.code, r.stderr)
+			t.Fatalf("command failed: exit %d\n%s", r.code, r.stderr)
 		}
 	}
 }
 
 func TestNorthwind(t *testing.T) {
-	dir := dataset(t, "northwind")
-	d := newDesk(t)
-	list := commands(t, "Northwind")
-	runAll(t, d, dir, list)
+	dir := copyDataset(t, "northwind")
+	d := newTestNode(t)
+	commands := importDocCommands(t, "Northwind")
+	runImportCommands(t, d, dir, commands)
 	for entity, n := range map[string]string{"account": "91", "contact": "91", "product": "77", "order": "830", "order_line": "2,155", "shipment": "809"} {
-		if got := figures(t, d, "report", entity); got != n {
+		if got := reportRow(t, d, "report", entity); got != n {
 			t.Errorf("%s: %s records, want %s", entity, got, n)
 		}
 	}
-	if got := figures(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount)) as revenue"); got != "USD 1,265,793.04 USD" {
-		t.Errorf("revenue: %s", got)
+	if got := reportRow(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount)) as revenue"); got != "USD 1,265,793.04 USD" {
+		t.Errorf("unexpected revenue: %s", got)
 	}
-	wants(t, ok(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount)) as revenue", "-o", "json"), `"1265793.0395"`)
-	for _, args := range list { // a second import must not create duplicates
-		var again data.ImportText
-		must(t, json.Unmarshal([]byte(ok(t, d, append(args, "-o", "json")...)), &again))
-		if again.Created+again.Updated+again.Failed > 0 {
-			t.Errorf("a second import: %+v", again)
+	wantContains(t, mustRun(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount)) as revenue", "-o", "json"), `"1265793.0395"`)
+	for _, args := range commands { // a second import must not create duplicates
+		var reimport data.ImportOutput
+		must(t, json.Unmarshal([]byte(mustRun(t, d, append(args, "-o", "json")...)), &reimport))
+		if reimport.Created+reimport.Updated+reimport.Failed > 0 {
+			t.Errorf("second import: got %+v, want no created, updated or failed rows", reimport)
 		}
 	}
 }
 
-// reportRow runs a report that has one row and returns its cells.
-func figures(t *testing.T, d *desk, args ...string) string {
+// reportRow runs a report that has one row and returns that row, with its cells separated by single
+// spaces.
+func reportRow(t *testing.T, d *testNode, args ...string) string {
 	t.Helper()
-	lines := strings.Split(strings.TrimSpace(ok(t, d, args...)), "\n")
+	lines := strings.Split(strings.TrimSpace(mustRun(t, d, args...)), "\n")
 	if len(lines) != 2 {
 		t.Fatalf("want one row, got\n%s", strings.Join(lines, "\n"))
 	}
@@ -132,40 +133,40 @@ func figures(t *testing.T, d *desk, args ...string) string {
 }
 
 func TestMaven(t *testing.T) {
-	dir := dataset(t, "maven-crm")
-	d := newDesk(t)
-	runAll(t, d, dir, commands(t, "Maven CRM"))
-	out := ok(t, d, "report", "opportunity", "--group", "stage")
-	for _, piece := range []string{"Closed Won", "4,238", "Closed Lost", "2,473", "Qualification", "1,589", "Prospecting", "500", "8,800"} {
-		if !strings.Contains(out, piece) {
-			t.Errorf("no %s in\n%s", piece, out)
+	dir := copyDataset(t, "maven-crm")
+	d := newTestNode(t)
+	runImportCommands(t, d, dir, importDocCommands(t, "Maven CRM"))
+	out := mustRun(t, d, "report", "opportunity", "--group", "stage")
+	for _, want := range []string{"Closed Won", "4,238", "Closed Lost", "2,473", "Qualification", "1,589", "Prospecting", "500", "8,800"} {
+		if !strings.Contains(out, want) {
+			t.Errorf("report does not contain %s:\n%s", want, out)
 		}
 	}
-	if got := figures(t, d, "report", "opportunity", "--filter", "account == null"); got != "1,425" {
-		t.Errorf("opportunities without an account: %s", got)
+	if got := reportRow(t, d, "report", "opportunity", "--filter", "account == null"); got != "1,425" {
+		t.Errorf("got %s opportunities without an account, want 1,425", got)
 	}
 }
 
 // retailRow is a line of online_retail.csv.
 type retailRow struct{ invoice, price, quantity, country string }
 
-// onlineRetail writes a sample of the data set to a temporary online_retail.csv and returns its rows. The
-// sample has every 50th invoice and all invoices whose number starts with A.
-func onlineRetail(t *testing.T) (dir string, rows []retailRow) {
+// sampleOnlineRetail writes a sample of the data set to a temporary online_retail.csv and returns its
+// rows. The sample has every 50th invoice and all invoices whose number starts with A.
+func sampleOnlineRetail(t *testing.T) (dir string, rows []retailRow) {
 	t.Helper()
-	from, err := os.Open(filepath.Join(shared, "online-retail", "online_retail.csv.zst"))
+	from, err := os.Open(filepath.Join(sharedDataDir, "online-retail", "online_retail.csv.zst"))
 	if err != nil {
 		t.Skip("data set online-retail is not available")
 	}
 	defer from.Close()
-	plain, err := zstd.NewReader(from)
+	decoder, err := zstd.NewReader(from)
 	must(t, err)
-	defer plain.Close()
+	defer decoder.Close()
 	dir = t.TempDir()
 	to, err := os.Create(filepath.Join(dir, "online_retail.csv"))
 	must(t, err)
 	defer to.Close()
-	in, out := csv.NewReader(plain), csv.NewWriter(to)
+	in, out := csv.NewReader(decoder), csv.NewWriter(to)
 	last, invoices := "InvoiceNo", 0
 	for {
 		cells, err := in.Read()
@@ -189,10 +190,10 @@ func onlineRetail(t *testing.T) (dir string, rows []retailRow) {
 
 // One command creates accounts, products, orders and order lines from a flat file.
 func TestOnlineRetail(t *testing.T) {
-	dir, rows := onlineRetail(t)
-	d := newDesk(t)
-	list := commands(t, "Online Retail")
-	runAll(t, d, dir, list)
+	dir, rows := sampleOnlineRetail(t)
+	d := newTestNode(t)
+	commands := importDocCommands(t, "Online Retail")
+	runImportCommands(t, d, dir, commands)
 	revenue, orders, lines := map[string]*big.Rat{}, map[string]bool{}, 0
 	for _, r := range rows {
 		price, _ := new(big.Rat).SetString(r.price)
@@ -207,19 +208,19 @@ func TestOnlineRetail(t *testing.T) {
 		}
 		revenue[r.country].Add(revenue[r.country], price.Mul(price, quantity))
 	}
-	if got, want := strings.ReplaceAll(figures(t, d, "report", "order_line"), ",", ""), strconv.Itoa(lines); got != want || lines < 5000 {
+	if got, want := strings.ReplaceAll(reportRow(t, d, "report", "order_line"), ",", ""), strconv.Itoa(lines); got != want || lines < 5000 {
 		t.Errorf("%s lines, want %s", got, want)
 	}
-	if got, want := figures(t, d, "report", "order"), strconv.Itoa(len(orders)); got != want {
+	if got, want := reportRow(t, d, "report", "order"), strconv.Itoa(len(orders)); got != want {
 		t.Errorf("%s orders, want %s", got, want)
 	}
-	out := ok(t, d, "report", "order_line", "--group", "order.region", "--measure", "sum(quantity*unit_price) as revenue", "-o", "json")
+	out := mustRun(t, d, "report", "order_line", "--group", "order.region", "--measure", "sum(quantity*unit_price) as revenue", "-o", "json")
 	for country, sum := range revenue {
 		if amount := sum.FloatString(2); !strings.Contains(out, `"`+amount+`"`) && !strings.Contains(out, `"`+strings.TrimRight(strings.TrimRight(amount, "0"), ".")+`"`) {
 			t.Errorf("%s: no revenue of %s in\n%s", country, amount, out)
 		}
 	}
-	if got := counted(t, d, cli.ExitOK, append(list[0][1:], "--dry-run")...); got.Created+got.Updated+got.Linked > 0 { // a second import must not create duplicates
-		t.Errorf("imported again: %+v", got)
+	if got := runImport(t, d, cli.ExitOK, append(commands[0][1:], "--dry-run")...); got.Created+got.Updated+got.Linked > 0 { // a second import must not create duplicates
+		t.Errorf("second import: got %+v, want no changes", got)
 	}
 }

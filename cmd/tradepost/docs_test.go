@@ -14,36 +14,58 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// pages are the docs with command blocks that users copy.
-var pages = []string{"../../README.md", "../../docs/operator.md", "../../docs/customize.md", "../../docs/discovery.md", "../../docs/observe.md", "../../docs/import.md", "../../docs/restore.md", "../../docs/backup.md", "../../docs/operate.md", "../../docs/cells.md", "../../docs/relays.md", "../../docs/service.md", "../../docs/rules.md", "../../docs/stock.md", "../../docs/desk.md", "../../docs/currencies.md", "../../docs/sales.md", "../../docs/audit.md", "../../docs/rights.md", "../../docs/insider.md", "../../docs/sign-in.md", "../../docs/security.md", "../../docs/vault.md", "../../docs/apply.md", "../../docs/placement.md", "../../docs/wan.md", "../../docs/top.md"}
+// markdownFiles returns the paths of all Markdown files in the repository root and under docs/.
+func markdownFiles(t *testing.T) []string {
+	t.Helper()
+	paths, err := filepath.Glob("../../*.md")
+	must(t, err)
+	must(t, filepath.WalkDir("../../docs", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".md" {
+			paths = append(paths, path)
+		}
+		return err
+	}))
+	return paths
+}
+
+// docSection returns the text of a page between a second-level heading and the next one.
+func docSection(t *testing.T, page, heading string) string {
+	t.Helper()
+	_, after, found := strings.Cut(string(readFile(t, page)), "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no heading %q", page, heading)
+	}
+	section, _, _ := strings.Cut(after, "\n## ")
+	return section
+}
 
 // TestDocumentedCommands checks that every command line in the docs and in help examples uses existing
 // commands, flags and arguments.
 func TestDocumentedCommands(t *testing.T) {
 	count := 0
-	for _, page := range pages {
-		lines := commandLines(fenced(string(readFile(t, page))))
+	for _, page := range markdownFiles(t) {
+		lines := commandLines(shellBlocks(string(readFile(t, page))))
 		count += len(lines)
 		for _, line := range lines {
-			accepts(t, page, line)
+			checkCommandLine(t, page, line)
 		}
 	}
-	walk(tree(), func(cmd *cobra.Command) {
+	walkCommands(commandTree(), func(cmd *cobra.Command) {
 		lines := commandLines(cmd.Example)
 		if cmd.Example != "" && len(lines) == 0 {
-			t.Errorf("%s: an example without a command", cmd.CommandPath())
+			t.Errorf("%s: the example contains no tradepost command", cmd.CommandPath())
 		}
 		for _, line := range lines {
-			accepts(t, cmd.CommandPath()+" --help", line)
+			checkCommandLine(t, cmd.CommandPath()+" --help", line)
 		}
 	})
 	if count < 25 {
-		t.Errorf("only %d lines were found", count)
+		t.Errorf("found %d command lines, want at least 25", count)
 	}
 }
 
-// fenced returns the blocks of shell commands of a page.
-func fenced(page string) string {
+// shellBlocks returns the contents of a page's sh code blocks.
+func shellBlocks(page string) string {
 	var out strings.Builder
 	for _, m := range regexp.MustCompile("(?s)\n```sh\n(.*?)\n```").FindAllStringSubmatch(page, -1) {
 		out.WriteString(m[1] + "\n")
@@ -51,8 +73,8 @@ func fenced(page string) string {
 	return out.String()
 }
 
-// commandLines returns the words after tradepost of each command in a block,
-// without redirections and comments.
+// commandLines returns the arguments of each tradepost command in a block of shell code, without
+// redirections and comments.
 func commandLines(block string) [][]string {
 	var out [][]string
 	for line := range strings.SplitSeq(strings.ReplaceAll(block, "\\\n", " "), "\n") {
@@ -60,7 +82,7 @@ func commandLines(block string) [][]string {
 		var words []string
 		for _, w := range append(shellWords(line), "|") {
 			switch {
-			case w == "tradepost":
+			case w == "tradepost" || w == "./tradepost":
 				words = []string{}
 			case w != "|" && !strings.HasPrefix(w, ">"):
 				if words != nil {
@@ -76,32 +98,32 @@ func commandLines(block string) [][]string {
 }
 
 // checkCommandLine reports an error unless the command tree accepts the command line.
-func accepts(t *testing.T, where string, words []string) {
+func checkCommandLine(t *testing.T, source string, words []string) {
 	t.Helper()
 	line := "tradepost " + strings.Join(words, " ")
 	if r := tradepost(t, nil, "", append(slices.Clone(words), "--help")...); r.code != cli.ExitOK {
-		t.Errorf("%s: %s: %s", where, line, r.stderr)
+		t.Errorf("%s: %s: %s", source, line, r.stderr)
 		return
 	}
-	cmd, rest, err := tree().Find(words)
-	if err != nil || cmd.HasSubCommands() && !hasAnnotation(cmd) {
-		t.Errorf("%s: %s: no such command, %v", where, line, err)
+	cmd, rest, err := commandTree().Find(words)
+	if err != nil || cmd.HasSubCommands() && !isRunnableGroup(cmd) {
+		t.Errorf("%s: %s: no such command, %v", source, line, err)
 		return
 	}
 	must(t, cmd.ParseFlags(rest)) // cannot fail, because the --help run parsed the same flags
 	if err := cmd.ValidateArgs(cmd.Flags().Args()); err != nil {
-		t.Errorf("%s: %s: %v", where, line, err)
+		t.Errorf("%s: %s: %v", source, line, err)
 	}
 }
 
-// runsAlone reports whether a command is runnable even though it has subcommands.
-func hasAnnotation(cmd *cobra.Command) bool {
-	_, ok := cmd.Annotations[cli.RunsAlone]
+// isRunnableGroup reports whether a command is runnable even though it has subcommands.
+func isRunnableGroup(cmd *cobra.Command) bool {
+	_, ok := cmd.Annotations[cli.RunnableGroupAnnotation]
 	return ok
 }
 
-// mention matches a command in a sentence.
-var mention = regexp.MustCompile("`tradepost ([a-z][^`]*)`")
+// commandMention matches a command in a sentence.
+var commandMention = regexp.MustCompile("`tradepost ([a-z][^`]*)`")
 
 // TestMentionedCommands checks that every command mentioned in a message, comment or doc exists. It does
 // not validate arguments.
@@ -121,10 +143,10 @@ func TestMentionedCommands(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		for _, m := range mention.FindAllStringSubmatch(string(b), -1) {
+		for _, m := range commandMention.FindAllStringSubmatch(string(b), -1) {
 			count++
-			cmd, rest, err := tree().Find(strings.Fields(m[1]))
-			if err != nil || cmd.HasSubCommands() && len(rest) > 0 && !(hasAnnotation(cmd) && (strings.HasPrefix(rest[0], "-") || cmd.Args(cmd, rest[:1]) == nil)) {
+			cmd, rest, err := commandTree().Find(strings.Fields(m[1]))
+			if err != nil || cmd.HasSubCommands() && len(rest) > 0 && !(isRunnableGroup(cmd) && (strings.HasPrefix(rest[0], "-") || cmd.Args(cmd, rest[:1]) == nil)) {
 				t.Errorf("%s: `tradepost %s`: no such command, %v", path, m[1], err)
 			}
 		}

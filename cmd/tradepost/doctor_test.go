@@ -17,29 +17,29 @@ import (
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
-func gradeOf(found []preflight.Finding, check string) preflight.Grade {
-	if i := slices.IndexFunc(found, func(f preflight.Finding) bool { return f.Check == check }); i >= 0 {
-		return found[i].Grade
+func severityOf(findings []preflight.Finding, check string) preflight.Severity {
+	if i := slices.IndexFunc(findings, func(f preflight.Finding) bool { return f.Check == check }); i >= 0 {
+		return findings[i].Severity
 	}
 	return ""
 }
 
 // runChecks runs preflight or doctor with the given config and returns the findings. It ignores the exit
 // code, which depends on the machine.
-func examined(t *testing.T, command, settings string) []preflight.Finding {
+func runChecks(t *testing.T, command, settings string) []preflight.Finding {
 	t.Helper()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "tradepost.yaml")
 	must(t, os.WriteFile(file, []byte(settings), 0o600))
-	var found cli.Listing[preflight.Finding]
-	must(t, json.Unmarshal([]byte(tradepost(t, nil, "", append(strings.Fields(command), "--config", file, "--dir", dir, "-o", "json")...).stdout), &found))
-	return found.Items
+	var findings cli.Listing[preflight.Finding]
+	must(t, json.Unmarshal([]byte(tradepost(t, nil, "", append(strings.Fields(command), "--config", file, "--dir", dir, "-o", "json")...).stdout), &findings))
+	return findings.Items
 }
 
-func TestPreflight_AKeyThatCannotBeRead(t *testing.T) {
-	found := examined(t, "node preflight", "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nweb_cert: gone.crt\nweb_key: gone.key")
-	if gradeOf(found, "settings") != preflight.Failure {
-		t.Errorf("%+v", found)
+func TestPreflight_UnreadableKey(t *testing.T) {
+	findings := runChecks(t, "node preflight", "listen: {http: '127.0.0.1:0', sync: '127.0.0.1:0', raft: '127.0.0.1:0'}\nweb_cert: gone.crt\nweb_key: gone.key")
+	if severityOf(findings, "settings") != preflight.Failure {
+		t.Errorf("got findings %+v, want the settings check to fail", findings)
 	}
 }
 
@@ -50,8 +50,8 @@ func TestDoctor_ReachesANodeWithACertificate(t *testing.T) {
 	defer server.Close()
 	cert := filepath.Join(t.TempDir(), "web.crt")
 	must(t, os.WriteFile(cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
-	found := examined(t, "doctor", fmt.Sprintf("listen: {http: ':%d'}\nweb_cert: %s\nweb_key: %[2]s", server.Listener.Addr().(*net.TCPAddr).Port, cert))
-	if gradeOf(found, "node") != preflight.Good {
-		t.Errorf("%+v", found)
+	findings := runChecks(t, "doctor", fmt.Sprintf("listen: {http: ':%d'}\nweb_cert: %s\nweb_key: %[2]s", server.Listener.Addr().(*net.TCPAddr).Port, cert))
+	if severityOf(findings, "node") != preflight.Good {
+		t.Errorf("got findings %+v, want the node check to pass", findings)
 	}
 }

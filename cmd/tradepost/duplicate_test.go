@@ -9,45 +9,45 @@ import (
 )
 
 func TestDuplicate(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "territory", "add", "iberia")
-	create := func(words ...string) (id, told string) {
+	d := newTestNode(t)
+	mustRun(t, d, "territory", "add", "iberia")
+	create := func(args ...string) (id, stderr string) {
 		t.Helper()
-		r := tradepost(t, d, "", append([]string{"record", "create", "account", "-o", "json"}, words...)...)
-		var made cli.WrittenText
-		must(t, json.Unmarshal([]byte(r.stdout), &made))
-		return made.Record.ID, r.stderr
+		r := tradepost(t, d, "", append([]string{"record", "create", "account", "-o", "json"}, args...)...)
+		var created cli.EditOutput
+		must(t, json.Unmarshal([]byte(r.stdout), &created))
+		return created.Record.ID, r.stderr
 	}
-	old, told := create("name=Acme Lda", "phone=+351 21 000 0100", "territory=iberia")
-	if told != "" {
-		t.Errorf("first record: unexpected warning: %s", told)
+	original, stderr := create("name=Acme Lda", "phone=+351 21 000 0100", "territory=iberia")
+	if stderr != "" {
+		t.Errorf("first record: unexpected warning: %s", stderr)
 	}
-	double, told := create("name=ACME", "phone=+351210000100", "email=a@acme.example", "territory=iberia")
-	if !strings.Contains(told, "tradepost duplicate merge account "+double+" "+old) {
-		t.Errorf("duplicate record: want a merge hint, got %s", told)
+	duplicate, stderr := create("name=ACME", "phone=+351210000100", "email=a@acme.example", "territory=iberia")
+	if !strings.Contains(stderr, "tradepost duplicate merge account "+duplicate+" "+original) {
+		t.Errorf("duplicate record: want a merge hint, got %s", stderr)
 	}
-	if got := ok(t, d, "duplicate", "list", "account"); !strings.Contains(got, "same phone, same name") {
+	if got := mustRun(t, d, "duplicate", "list", "account"); !strings.Contains(got, "same phone, same name") {
 		t.Errorf("duplicate list:\n%s", got)
 	}
-	if r := tradepost(t, d, "", "duplicate", "list", "account", "--detailed-exitcode"); r.code != cli.ExitAttention {
-		t.Errorf("exit %d", r.code)
+	if r := tradepost(t, d, "", "duplicate", "list", "account", "--detailed-exitcode"); r.code != cli.ExitNeedsReview {
+		t.Errorf("--detailed-exitcode with duplicates: got exit %d, want 2", r.code)
 	}
-	ok(t, d, "duplicate", "merge", "account", double, old, "--take", "name")
-	if got := ok(t, d, "record", "get", "account", double); !strings.Contains(got, old) || !strings.Contains(got, "a@acme.example") || !strings.Contains(got, "ACME") {
+	mustRun(t, d, "duplicate", "merge", "account", duplicate, original, "--take", "name")
+	if got := mustRun(t, d, "record", "get", "account", duplicate); !strings.Contains(got, original) || !strings.Contains(got, "a@acme.example") || !strings.Contains(got, "ACME") {
 		t.Errorf("lookup by the merged ID:\n%s", got)
 	}
-	ok(t, d, "duplicate", "undo", "account", double)
-	if got := ok(t, d, "record", "get", "account", old); !strings.Contains(got, "Acme Lda") || strings.Contains(got, "a@acme.example") {
+	mustRun(t, d, "duplicate", "undo", "account", duplicate)
+	if got := mustRun(t, d, "record", "get", "account", original); !strings.Contains(got, "Acme Lda") || strings.Contains(got, "a@acme.example") {
 		t.Errorf("after unmerge:\n%s", got)
 	}
 	create("name=Harbour Hotel")
-	twin, _ := create("name=Harbour Hotel")
-	if got := ok(t, d, "duplicate", "list", "account"); !strings.Contains(got, twin) {
+	sameNameID, _ := create("name=Harbour Hotel")
+	if got := mustRun(t, d, "duplicate", "list", "account"); !strings.Contains(got, sameNameID) {
 		t.Errorf("records with the same name are not listed:\n%s", got)
 	}
-	pair := strings.Fields(strings.Split(ok(t, d, "duplicate", "list", "account", "--limit", "1"), "\n")[1])
-	ok(t, d, "duplicate", "dismiss", "account", pair[3], pair[6])
-	if got := ok(t, d, "duplicate", "list", "account"); strings.Contains(got, twin) {
+	pair := strings.Fields(strings.Split(mustRun(t, d, "duplicate", "list", "account", "--limit", "1"), "\n")[1])
+	mustRun(t, d, "duplicate", "dismiss", "account", pair[3], pair[6])
+	if got := mustRun(t, d, "duplicate", "list", "account"); strings.Contains(got, sameNameID) {
 		t.Errorf("dismissed pair is still listed:\n%s", got)
 	}
 }

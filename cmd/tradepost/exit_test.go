@@ -11,7 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// TestOnlyMainTouchesTheProcess keeps the commands testable in memory.
+// TestOnlyMainTouchesTheProcess checks that only main.go imports os or os/signal, so that tests can run
+// every command in memory.
 func TestOnlyMainTouchesTheProcess(t *testing.T) {
 	var files []string
 	for _, pattern := range []string{"*.go", "cli/*.go", "cli/*/*.go"} {
@@ -27,14 +28,14 @@ func TestOnlyMainTouchesTheProcess(t *testing.T) {
 		must(t, err)
 		for _, imp := range f.Imports {
 			if imp.Path.Value == `"os"` || imp.Path.Value == `"os/signal"` {
-				t.Errorf("%s imports %s; use cli.World instead", name, imp.Path.Value)
+				t.Errorf("%s imports %s; use cli.Process instead", name, imp.Path.Value)
 			}
 		}
 	}
 }
 
 func TestUsageErrors(t *testing.T) {
-	d := newDesk(t)
+	d := newTestNode(t)
 	file := filepath.Join(t.TempDir(), "a.csv")
 	must(t, os.WriteFile(file, []byte("name,nonsense\nAcme,1\n"), 0o600))
 	for _, c := range []struct {
@@ -43,13 +44,13 @@ func TestUsageErrors(t *testing.T) {
 		{"recrod list", "did you mean \"record\"?"},
 		{"record lits account", "did you mean \"list\"?"},
 		{"record list account --fliter x", "did you mean \"--filter\"?"},
-		{"record list", "ENTITY: this argument is missing"},
+		{"record list", "ENTITY: missing required argument"},
 		{"record list acount", "acount: no such entity"},
-		{"record list account extra", "extra: one argument too many"},
-		{"record list account --limit 0", "--limit: 0 is not 1 or more"},
+		{"record list account extra", "extra: unexpected argument"},
+		{"record list account --limit 0", "--limit: must be at least 1, got 0"},
 		{"record list account --limit many", "invalid argument"},
 		{"record list account --filter name=", "filter 1:5"},
-		{"record list account -o xml", `--output: "xml" is not table, json or yaml`},
+		{"record list account -o xml", `--output: invalid format "xml"; use table, json or yaml`},
 		{"record list account --timeout -1s", "--timeout"},
 		{"record list account --token-file /does/not/exist", "--token-file"},
 		{"record get account nonsense", "nonsense"},
@@ -57,8 +58,8 @@ func TestUsageErrors(t *testing.T) {
 		{"record create account name", "want FIELD=VALUE"},
 		{"record create account naem=Acme", "did you mean \"name\"?"},
 		{"record create account name=Acme name=Bolt", "name is given twice"},
-		{`record create account --json {"name":"Acme"}`, "name a file"},
-		{"record list account --token-file " + file, "holds no token"},
+		{`record create account --json {"name":"Acme"}`, "expected a file name"},
+		{"record list account --token-file " + file, "does not contain a valid token"},
 		{"report order --limit -1", "--limit"},
 		{"search acme --limit 0", "--limit"},
 		{"search acme --limit 101", "--limit"},
@@ -68,16 +69,16 @@ func TestUsageErrors(t *testing.T) {
 		{"record create account created_at=2026-01-01", "set by the system"},
 		{"record create account billing_address.town=Oslo", `no part "town"`},
 		{"record create account name=Acme --wait forever", "--wait"},
-		{"record create account name=Acme parent=ACME", "no account whose external_id"},
+		{"record create account name=Acme parent=ACME", "no account with external_id"},
 		{"record create account name=Acme --json -", "not both"},
 		{"record delete account 01890f3e-7c5a-7d2b-8e4f-0123456789ab", "--yes"},
 		{"territory revoke lisbon iberia", "--yes"},
 		{"territory grant nowhere iberia", "iberia: no such territory"},
-		{"review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action losst", "did you mean \"lost\"?"},
+		{"review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action use_othr", "did you mean \"use_other\"?"},
 		{"import account " + file, `--map "nonsense=field"`},
 		{"import account " + file + " --map nonsens=name", "did you mean \"nonsense\"?"},
 		{"import account " + file + " --map nonsense=naem", "did you mean \"name\"?"},
-		{"import account " + file + " --map nonsense=name", "both mean name"},
+		{"import account " + file + " --map nonsense=name", "both map to name"},
 		{"import account " + file + " --map nonsense=parent.naem", "did you mean \"name\"?"},
 		{"import account " + file + " --map nonsense=billing_address.town", "no part"},
 		{"import account " + file + " --map nonsense", "Header=field"},
@@ -85,12 +86,12 @@ func TestUsageErrors(t *testing.T) {
 		{"import account " + file + " --ignore-unmapped --mode update", "--key"},
 		{"import account " + file + " --ignore-unmapped --key name", "not unique"},
 		{"import account " + file + " --ignore-unmapped --currency euro", "ISO 4217"},
-		{"import account " + file + " --ignore-unmapped --encoding klingon", "no encoding known"},
+		{"import account " + file + " --ignore-unmapped --encoding klingon", "unknown encoding"},
 		{"import account " + file + " --ignore-unmapped --delimiter ;;", "--delimiter"},
 		{"import account " + file + " --ignore-unmapped --resume", "--resume"},
 		{"import account " + file + " --ignore-unmapped --resume --dry-run", "--resume"},
 		{"import account /does/not/exist.csv", "no such file"},
-		{"export account -o yaml", "JSON lines"},
+		{"export account -o yaml", "JSON Lines"},
 		{"export account --fields naem", "did you mean \"name\"?"},
 		{"export account --safe --raw", "safe raw"},
 		{"report order --measure sum(nonsense)", "nonsense"},
@@ -99,16 +100,16 @@ func TestUsageErrors(t *testing.T) {
 		{"init", "--site"},
 		{"dev --sites 0", "--sites"},
 		{"init --site Head_Office!", "site"},
-		{"init --site hq --preset lan", "preset"},
+		{"init --site hq --raft-timing lan", "raft_timing"},
 		{"init --site hq --http nonsense", "listen.http"},
 		{"init --site hq --config /does/not/exist.yaml", "exist.yaml"},
-		{"join", "JOINSTRING"},
+		{"join", "TOKEN"},
 		{"join tpj1.nonsense", "join"},
 		{"join x --file y", "twice"},
 		{"join x --role clerk", "--role"},
 		{"serve --dir /does/not/exist", "no node in this directory"},
 		{"node check --dir /does/not/exist", "no node in this directory"},
-		{"wan cut", "SITE: this argument is missing"},
+		{"wan cut", "SITE: missing required argument"},
 	} {
 		r := tradepost(t, d, "", strings.Fields(c.args)...)
 		lines := strings.Split(r.stderr, "\n")
@@ -127,20 +128,20 @@ func TestUsageErrors(t *testing.T) {
 func TestUnreachable(t *testing.T) {
 	r := tradepost(t, nil, "", "status", "--addr", "127.0.0.1:1")
 	if r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "[unavailable]") || !strings.Contains(r.stderr, "TRADEPOST_ADDR") {
-		t.Errorf("exit %d\n%s", r.code, r.stderr)
+		t.Errorf("unreachable node: exit %d\n%s", r.code, r.stderr)
 	}
 	if strings.Count(r.stderr, "is it running") != 1 {
 		t.Errorf("want the hint exactly once:\n%s", r.stderr)
 	}
-	d := newDesk(t)
-	d.failAt = d.commits + 1
+	d := newTestNode(t)
+	d.failAtCommit = d.commits + 1
 	if r := tradepost(t, d, "", "record", "create", "account", "name=Acme"); r.code != cli.ExitUnavailable || strings.Contains(r.stderr, "TRADEPOST_ADDR") {
 		t.Errorf("an error from a reachable node must not include the address hint: exit %d\n%s", r.code, r.stderr)
 	}
 	if r := tradepost(t, d, "", "record", "list", "account", "--filter", strings.Repeat("true || ", 20_000)+"true"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "[too_large]") {
 		t.Errorf("oversized filter: exit %d\n%s", r.code, r.stderr)
 	}
-	r = runIn(t, nil, nil, "", "status", "--addr", d.url)
+	r = runWithProcess(t, nil, nil, "", "status", "--addr", d.url)
 	if r.code != cli.ExitDenied || !strings.Contains(r.stderr, "--token-file") {
 		t.Errorf("without a token: exit %d\n%s", r.code, r.stderr)
 	}

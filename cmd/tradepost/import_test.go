@@ -17,21 +17,21 @@ import (
 )
 
 // tempCSV writes a CSV file to a new temporary directory.
-func csvIn(t *testing.T, content string) string {
+func tempCSV(t *testing.T, content string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "file.csv")
 	must(t, os.WriteFile(name, []byte(content), 0o600))
 	return name
 }
 
-func read(t *testing.T, name string) string {
+func readString(t *testing.T, name string) string {
 	t.Helper()
 	b, err := os.ReadFile(name)
 	must(t, err)
 	return string(b)
 }
 
-func absent(t *testing.T, name string) {
+func wantAbsent(t *testing.T, name string) {
 	t.Helper()
 	if _, err := os.Stat(name); err == nil {
 		t.Errorf("%s exists, want it absent", name)
@@ -39,19 +39,19 @@ func absent(t *testing.T, name string) {
 }
 
 // runImport runs an import, checks its exit code and returns its result.
-func counted(t *testing.T, d *desk, code int, args ...string) data.ImportText {
+func runImport(t *testing.T, d *testNode, code int, args ...string) data.ImportOutput {
 	t.Helper()
 	r := tradepost(t, d, "", append([]string{"import", "-o", "json"}, args...)...)
 	if r.code != code {
 		t.Fatalf("import %s: exit %d, want %d\n%s%s", strings.Join(args, " "), r.code, code, r.stdout, r.stderr)
 	}
-	var out data.ImportText
+	var out data.ImportOutput
 	must(t, json.Unmarshal([]byte(r.stdout), &out))
 	return out
 }
 
-func TestImportOnlyWrongRowsFail(t *testing.T) {
-	d := newDesk(t)
+func TestImportOnlyInvalidRowsFail(t *testing.T) {
+	d := newTestNode(t)
 	var b strings.Builder
 	b.WriteString("external_id,name,employees,rating,email\n")
 	for i := range 250 {
@@ -68,106 +68,106 @@ func TestImportOnlyWrongRowsFail(t *testing.T) {
 		fmt.Fprintf(&b, "K%d,Account %d,%s,%s,%s\n", i, i, employees, rating, email)
 	}
 	b.WriteString("K9,Account 9 again,7,hot,\n,No key,1,,\nK300,Too,many,cells,,\nK301,short\nK302,,1,hot,\n")
-	name := csvIn(t, b.String())
-	got := counted(t, d, cli.ExitFailed, "account", name)
-	want := api.Counts{Created: 247, Updated: 1, Failed: 7}
-	if diff := cmp.Diff(want, got.Counts); diff != "" {
+	name := tempCSV(t, b.String())
+	got := runImport(t, d, cli.ExitFailed, "account", name)
+	want := api.JobCounts{Created: 247, Updated: 1, Failed: 7}
+	if diff := cmp.Diff(want, got.JobCounts); diff != "" {
 		t.Error(diff)
 	}
-	failures := read(t, name+".failed.csv")
-	for _, piece := range []string{
+	failures := readString(t, name+".failed.csv")
+	for _, want := range []string{
 		"external_id,name,employees,rating,email,error_line,error_code,error,error_columns\n",
 		`K40,Account 40,seven,hot,a40@example.com,42,invalid,"column 3 (employees): ""seven"" is not a whole number"`,
 		`K120,Account 120,7,lukewarm,a120@example.com,122,invalid,`,
 		`K121,Account 121,7,hot,nobody,123,invalid,`,
 		",No key,1,,,253,required,", "K300,Too,many,cells,,254,invalid,", "K301,short,,,,255,invalid,", "K302,,1,hot,,256,required,",
 	} {
-		if !strings.Contains(failures, piece) {
-			t.Errorf("no %s in\n%s", piece, failures)
+		if !strings.Contains(failures, want) {
+			t.Errorf("failed rows do not contain %s:\n%s", want, failures)
 		}
 	}
-	absent(t, name+".import-state")
-	again := counted(t, d, cli.ExitFailed, "account", name+".failed.csv") // the short row was padded there, and the error columns are ignored
-	if again.Failed != 6 || again.Created != 1 || strings.Count(read(t, name+".failed.csv.failed.csv"), "error_line") != 1 {
-		t.Errorf("the file of failed rows: %+v", again)
+	wantAbsent(t, name+".import-state")
+	reimport := runImport(t, d, cli.ExitFailed, "account", name+".failed.csv") // the failed-rows file pads the short row, so it now succeeds; the error columns are ignored
+	if reimport.Failed != 6 || reimport.Created != 1 || strings.Count(readString(t, name+".failed.csv.failed.csv"), "error_line") != 1 {
+		t.Errorf("import of the failed rows: got %+v, want 6 failed, 1 created and one error_line column", reimport)
 	}
 }
 
 // A row that only the node can reject must not fail the other rows in its batch.
 func TestImportBisects(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "record", "create", "product", "code=P3", "name=Taken")
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "product", "code=P3", "name=Taken")
 	var b strings.Builder
 	b.WriteString("external_id,code,name\n")
 	for i := range 10 {
 		fmt.Fprintf(&b, "E%d,P%d,Product %d\n", i, i, i)
 	}
-	name := csvIn(t, b.String())
-	got := counted(t, d, cli.ExitFailed, "product", name)
+	name := tempCSV(t, b.String())
+	got := runImport(t, d, cli.ExitFailed, "product", name)
 	if got.Created != 9 || got.Failed != 1 || got.Failures[0].Code != "duplicate_key" || got.Failures[0].Line != 5 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want 9 created and a duplicate_key failure on line 5", got)
 	}
 }
 
 func TestImportOffline(t *testing.T) {
-	d := newDesk(t)
+	d := newTestNode(t)
 	d.offline = true
-	if out := ok(t, d, "import", "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\n")); !strings.Contains(out, "await the masters: 2; `tradepost job show 1`") {
-		t.Errorf("the import:\n%s", out)
+	if out := mustRun(t, d, "import", "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\n")); !strings.Contains(out, "confirmed by the masters): 2; run `tradepost job show 1`") {
+		t.Errorf("offline import: want 2 pending rows, got\n%s", out)
 	}
-	got := counted(t, d, cli.ExitFailed, "account", csvIn(t, "external_id,name,employees\nC,Cog,7\nD,Dock,many\n"))
-	if want := (api.Counts{Created: 1, Failed: 1, Pending: 1}); got.Counts != want {
-		t.Errorf("%+v, want %+v", got.Counts, want)
+	got := runImport(t, d, cli.ExitFailed, "account", tempCSV(t, "external_id,name,employees\nC,Cog,7\nD,Dock,many\n"))
+	if want := (api.JobCounts{Created: 1, Failed: 1, Pending: 1}); got.JobCounts != want {
+		t.Errorf("%+v, want %+v", got.JobCounts, want)
 	}
-	if out := ok(t, d, "job", "show", "2"); !strings.Contains(out, "1 created, 0 updated, 0 unchanged, 1 failed") || !strings.Contains(out, "await the masters: 1") {
-		t.Errorf("the job:\n%s", out)
+	if out := mustRun(t, d, "job", "show", "2"); !strings.Contains(out, "1 created, 0 updated, 0 unchanged, 1 failed") || !strings.Contains(out, "confirmed by the masters): 1") {
+		t.Errorf("job show: want 1 created, 1 failed and 1 pending row, got\n%s", out)
 	}
-	if out := ok(t, d, "job", "failed", "2"); !strings.Contains(out, "D,Dock,many,3,") {
-		t.Errorf("the failed rows:\n%s", out)
+	if out := mustRun(t, d, "job", "failed", "2"); !strings.Contains(out, "D,Dock,many,3,") {
+		t.Errorf("job failed: want row D, got\n%s", out)
 	}
-	if out := ok(t, d, "job", "undo", "1", "--yes"); !strings.Contains(out, "2 deleted") || strings.Contains(out, "await") {
-		t.Errorf("the undo:\n%s", out)
+	if out := mustRun(t, d, "job", "undo", "1", "--yes"); !strings.Contains(out, "2 deleted") || strings.Contains(out, "pending") {
+		t.Errorf("job undo: want 2 deleted and none pending, got\n%s", out)
 	}
-	if out := ok(t, d, "job", "cancel", "2"); !strings.Contains(out, "stopped") {
-		t.Errorf("the canceled job:\n%s", out)
+	if out := mustRun(t, d, "job", "cancel", "2"); !strings.Contains(out, "stopped") {
+		t.Errorf("job cancel: want a stopped job, got\n%s", out)
 	}
 }
 
 func TestImportModes(t *testing.T) {
-	d := newDesk(t)
-	first := csvIn(t, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,\n")
-	second := csvIn(t, "external_id,name,phone\na,Acme,NULL\nB,Bolt,\nC,Cog,\n")
-	if got := counted(t, d, cli.ExitOK, "account", first, "--mode", "create").Counts; got != (api.Counts{Created: 2}) {
+	d := newTestNode(t)
+	first := tempCSV(t, "external_id,name,phone\nA,Acme,+47 22 12 34 56\nB,Bolt,\n")
+	second := tempCSV(t, "external_id,name,phone\na,Acme,NULL\nB,Bolt,\nC,Cog,\n")
+	if got := runImport(t, d, cli.ExitOK, "account", first, "--mode", "create").JobCounts; got != (api.JobCounts{Created: 2}) {
 		t.Errorf("create: %+v", got)
 	}
-	if got := counted(t, d, cli.ExitOK, "account", first, "--mode", "create").Counts; got != (api.Counts{Unchanged: 2}) {
+	if got := runImport(t, d, cli.ExitOK, "account", first, "--mode", "create").JobCounts; got != (api.JobCounts{Unchanged: 2}) {
 		t.Errorf("create again: %+v", got)
 	}
-	if got := counted(t, d, cli.ExitFailed, "account", second, "--mode", "create", "--dry-run").Counts; got != (api.Counts{Created: 1, Unchanged: 1, Failed: 1}) {
-		t.Errorf("create, dry: %+v", got)
+	if got := runImport(t, d, cli.ExitFailed, "account", second, "--mode", "create", "--dry-run").JobCounts; got != (api.JobCounts{Created: 1, Unchanged: 1, Failed: 1}) {
+		t.Errorf("create with --dry-run: %+v", got)
 	}
-	absent(t, second+".failed.csv")
-	if got := counted(t, d, cli.ExitFailed, "account", second, "--mode", "update").Counts; got != (api.Counts{Updated: 1, Unchanged: 1, Failed: 1}) {
+	wantAbsent(t, second+".failed.csv")
+	if got := runImport(t, d, cli.ExitFailed, "account", second, "--mode", "update").JobCounts; got != (api.JobCounts{Updated: 1, Unchanged: 1, Failed: 1}) {
 		t.Errorf("update: %+v", got)
 	}
-	out := ok(t, d, "record", "list", "account", "--fields", "external_id,name,phone", "--sort", "name")
+	out := mustRun(t, d, "record", "list", "account", "--fields", "external_id,name,phone", "--sort", "name")
 	if strings.Contains(out, "+47") || !strings.Contains(out, "a            Acme") {
-		t.Errorf("NULL does not clear, or the key was not found in another case:\n%s", out)
+		t.Errorf("NULL did not clear the phone, or the key was not matched case-insensitively:\n%s", out)
 	}
-	if got := counted(t, d, cli.ExitOK, "account", second).Counts; got != (api.Counts{Created: 1, Unchanged: 2}) {
+	if got := runImport(t, d, cli.ExitOK, "account", second).JobCounts; got != (api.JobCounts{Created: 1, Unchanged: 2}) {
 		t.Errorf("upsert: %+v", got)
 	}
-	absent(t, second+".failed.csv")
+	wantAbsent(t, second+".failed.csv")
 }
 
 func TestImportWithoutKey(t *testing.T) {
-	d := newDesk(t)
-	name := csvIn(t, "name\nAcme\nAcme\n")
-	if got := counted(t, d, cli.ExitOK, "account", name).Counts; got != (api.Counts{Created: 2}) {
-		t.Errorf("%+v", got)
+	d := newTestNode(t)
+	name := tempCSV(t, "name\nAcme\nAcme\n")
+	if got := runImport(t, d, cli.ExitOK, "account", name).JobCounts; got != (api.JobCounts{Created: 2}) {
+		t.Errorf("first import: got %+v, want 2 created", got)
 	}
-	if got := counted(t, d, cli.ExitOK, "account", name).Counts; got != (api.Counts{Unchanged: 2}) {
-		t.Errorf("again: %+v", got)
+	if got := runImport(t, d, cli.ExitOK, "account", name).JobCounts; got != (api.JobCounts{Unchanged: 2}) {
+		t.Errorf("second import: got %+v, want 2 unchanged", got)
 	}
 }
 
@@ -182,155 +182,155 @@ func TestImportResumes(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "K%d,Account %d,%s\n", i, i, employees)
 	}
-	for fail := 1; fail <= 5; fail++ {
-		d := newDesk(t)
-		d.commits, d.failAt = 0, fail
-		name := csvIn(t, b.String())
+	for failAt := 1; failAt <= 5; failAt++ {
+		d := newTestNode(t)
+		d.commits, d.failAtCommit = 0, failAt
+		name := tempCSV(t, b.String())
 		r := tradepost(t, d, "", "import", "account", name)
 		if r.code != cli.ExitUnavailable || !strings.Contains(r.stderr, "--resume") {
-			t.Fatalf("interrupted at commit %d: exit %d\n%s", fail, r.code, r.stderr)
+			t.Fatalf("interrupted at commit %d: exit %d\n%s", failAt, r.code, r.stderr)
 		}
-		if fail > 1 {
+		if failAt > 1 {
 			for _, other := range [][]string{{"--mode", "create"}, {"--encoding", "windows-1252"}, {"--delimiter", ","}} {
 				if r := tradepost(t, d, "", append([]string{"import", "account", name, "--resume"}, other...)...); r.code != cli.ExitUsage {
 					t.Errorf("resumed with %s: exit %d", other, r.code)
 				}
 			}
-			got := counted(t, d, cli.ExitFailed, "account", name, "--resume").Counts
-			if got != (api.Counts{Created: 446, Failed: 4}) {
-				t.Errorf("resumed after commit %d: %+v", fail, got)
+			got := runImport(t, d, cli.ExitFailed, "account", name, "--resume").JobCounts
+			if got != (api.JobCounts{Created: 446, Failed: 4}) {
+				t.Errorf("resumed after commit %d: %+v", failAt, got)
 			}
-			if n := strings.Count(read(t, name+".failed.csv"), "\n"); n != 5 {
+			if n := strings.Count(readString(t, name+".failed.csv"), "\n"); n != 5 {
 				t.Errorf("%d lines of failed rows, want 5", n)
 			}
 		}
-		if got := counted(t, d, cli.ExitFailed, "account", name).Counts; got.Created+got.Unchanged != 446 || fail > 1 && got.Created > 0 {
+		if got := runImport(t, d, cli.ExitFailed, "account", name).JobCounts; got.Created+got.Unchanged != 446 || failAt > 1 && got.Created > 0 {
 			t.Errorf("repeated import: %+v", got)
 		}
-		if got := figures(t, d, "report", "account"); got != "446" {
-			t.Errorf("%s accounts", got)
+		if got := reportRow(t, d, "report", "account"); got != "446" {
+			t.Errorf("got %s accounts, want 446", got)
 		}
 	}
 }
 
 func TestImportResumeRefusesAChangedFile(t *testing.T) {
-	d := newDesk(t)
+	d := newTestNode(t)
 	var b strings.Builder
 	b.WriteString("external_id,name\n")
 	for i := range 150 {
 		fmt.Fprintf(&b, "K%d,Account %d\n", i, i)
 	}
-	name := csvIn(t, b.String())
-	d.commits, d.failAt = 0, 2
+	name := tempCSV(t, b.String())
+	d.commits, d.failAtCommit = 0, 2
 	if r := tradepost(t, d, "", "import", "account", name); r.code != cli.ExitUnavailable {
-		t.Fatalf("exit %d", r.code)
+		t.Fatalf("interrupted import: got exit %d, want 69", r.code)
 	}
 	must(t, os.WriteFile(name, []byte(b.String()+"K151,More\n"), 0o600))
 	r := tradepost(t, d, "", "import", "account", name, "--resume")
 	if r.code != cli.ExitUsage || !strings.Contains(r.stderr, "has changed") {
-		t.Errorf("exit %d\n%s", r.code, r.stderr)
+		t.Errorf("--resume with a changed file: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "import", "account", csvIn(t, "name\nAcme\n"), "--resume"); r.code != cli.ExitOK && !strings.Contains(r.stderr, "has changed") {
-		t.Errorf("another file of that name: exit %d\n%s", r.code, r.stderr)
+	if r := tradepost(t, d, "", "import", "account", tempCSV(t, "name\nAcme\n"), "--resume"); r.code != cli.ExitOK && !strings.Contains(r.stderr, "has changed") {
+		t.Errorf("--resume with a different file of the same name: exit %d\n%s", r.code, r.stderr)
 	}
 }
 
 func TestImportLinks(t *testing.T) {
-	d := newDesk(t)
-	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\nC,Bolt\n"))
-	name := csvIn(t, "external_id,last_name,Company\n1,Nansen,Acme\n2,Amundsen,Bolt\n3,Sverdrup,Nobody\n4,Hansen,\n")
-	got := counted(t, d, cli.ExitFailed, "contact", name, "--map", "Company=account.name")
+	d := newTestNode(t)
+	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\nC,Bolt\n"))
+	name := tempCSV(t, "external_id,last_name,Company\n1,Nansen,Acme\n2,Amundsen,Bolt\n3,Sverdrup,Nobody\n4,Hansen,\n")
+	got := runImport(t, d, cli.ExitFailed, "contact", name, "--map", "Company=account.name")
 	if got.Created != 2 || got.Failed != 2 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want 2 created and 2 failed", got)
 	}
-	failures := read(t, name+".failed.csv")
-	for _, piece := range []string{`more than one account has the name`, `no account whose name is`} {
-		if !strings.Contains(failures, piece) {
-			t.Errorf("no %q in\n%s", piece, failures)
+	failures := readString(t, name+".failed.csv")
+	for _, want := range []string{`more than one account has the name`, `no account whose name is`} {
+		if !strings.Contains(failures, want) {
+			t.Errorf("failed rows do not contain %q:\n%s", want, failures)
 		}
 	}
-	company := csvIn(t, "external_id,last_name,company\nA,Berg,Corner\n")
-	if got := counted(t, d, cli.ExitFailed, "contact", company, "--create-links", "account"); !strings.Contains(got.Failures[0].Error, `--map "company=account.name"`) {
+	company := tempCSV(t, "external_id,last_name,company\nA,Berg,Corner\n")
+	if got := runImport(t, d, cli.ExitFailed, "contact", company, "--create-links", "account"); !strings.Contains(got.Failures[0].Error, `--map "company=account.name"`) {
 		t.Errorf("linking by external ID must not create an account: %+v", got)
 	}
-	if got := counted(t, d, cli.ExitOK, "contact", company, "--create-links", "account", "--map", "company=account.name").Counts; got != (api.Counts{Created: 1, Linked: 1}) {
+	if got := runImport(t, d, cli.ExitOK, "contact", company, "--create-links", "account", "--map", "company=account.name").JobCounts; got != (api.JobCounts{Created: 1, Linked: 1}) {
 		t.Errorf("with the suggested --map: %+v", got)
 	}
 }
 
 // A trade show list contains existing contacts under different external IDs.
-func TestImportFindsWhoIsThere(t *testing.T) {
-	d := newDesk(t)
-	counted(t, d, cli.ExitOK, "contact", csvIn(t, "external_id,first_name,last_name,email\nA,Ana,Silva,ana@example.com\nB,Rui,Costa,rui@example.com\n"))
-	fair := csvIn(t, "external_id,first_name,last_name,email\nF1,ANA,Silva,Ana@example.com\nF2,Eva,Dias,eva@example.com\n")
-	if got := counted(t, d, cli.ExitOK, "contact", fair, "--skip-duplicates"); got.Counts != (api.Counts{Created: 1, Skipped: 1}) {
+func TestImportDetectsDuplicates(t *testing.T) {
+	d := newTestNode(t)
+	runImport(t, d, cli.ExitOK, "contact", tempCSV(t, "external_id,first_name,last_name,email\nA,Ana,Silva,ana@example.com\nB,Rui,Costa,rui@example.com\n"))
+	tradeShow := tempCSV(t, "external_id,first_name,last_name,email\nF1,ANA,Silva,Ana@example.com\nF2,Eva,Dias,eva@example.com\n")
+	if got := runImport(t, d, cli.ExitOK, "contact", tradeShow, "--skip-duplicates"); got.JobCounts != (api.JobCounts{Created: 1, Skipped: 1}) {
 		t.Errorf("with --skip-duplicates: %+v", got)
 	}
-	if got := counted(t, d, cli.ExitOK, "contact", fair); got.Counts != (api.Counts{Created: 1, Unchanged: 1, Alike: 1}) {
+	if got := runImport(t, d, cli.ExitOK, "contact", tradeShow); got.JobCounts != (api.JobCounts{Created: 1, Unchanged: 1, PossibleDuplicates: 1}) {
 		t.Errorf("without --skip-duplicates: %+v", got)
 	}
 }
 
 // A row can link to an earlier row in the same file, even the one directly before it.
 func TestImportLinksWithinAFile(t *testing.T) {
-	d := newDesk(t)
-	name := csvIn(t, "external_id,name,parent,Owned by\nA,Acme,,\nB,Bolt,A,\nC,Cog,B,\nD,Dock,,cog\n")
-	if got := counted(t, d, cli.ExitOK, "account", name, "--map", "Owned by=").Counts; got != (api.Counts{Created: 4}) {
+	d := newTestNode(t)
+	name := tempCSV(t, "external_id,name,parent,Owned by\nA,Acme,,\nB,Bolt,A,\nC,Cog,B,\nD,Dock,,cog\n")
+	if got := runImport(t, d, cli.ExitOK, "account", name, "--map", "Owned by=").JobCounts; got != (api.JobCounts{Created: 4}) {
 		t.Errorf("by key: %+v", got)
 	}
-	if got := counted(t, newDesk(t), cli.ExitOK, "account", name, "--map", "Owned by=parent.name", "--map", "parent=").Counts; got != (api.Counts{Created: 4}) {
+	if got := runImport(t, newTestNode(t), cli.ExitOK, "account", name, "--map", "Owned by=parent.name", "--map", "parent=").JobCounts; got != (api.JobCounts{Created: 4}) {
 		t.Errorf("by name: %+v", got)
 	}
 }
 
 func TestImportAddresses(t *testing.T) {
-	d := newDesk(t)
-	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id;name;Street;City;Zip;Country\nA;Acme;Karl Johans gate 1;Oslo;0154;Norway\n"))
-	counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,City\nA,Bergen\n"))
-	out := ok(t, d, "record", "list", "account", "--fields", "billing_address")
+	d := newTestNode(t)
+	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id;name;Street;City;Zip;Country\nA;Acme;Karl Johans gate 1;Oslo;0154;Norway\n"))
+	runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,City\nA,Bergen\n"))
+	out := mustRun(t, d, "record", "list", "account", "--fields", "billing_address")
 	if !strings.Contains(out, "Karl Johans gate 1, 0154 Bergen, Norway") {
-		t.Errorf("the other parts of the address are gone:\n%s", out)
+		t.Errorf("updating the city cleared the rest of the address:\n%s", out)
 	}
 }
 
 func TestExportRoundTrip(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "record", "create", "account", "external_id=A", "name==1+1 \"quoted\", with comma", "phone=+47 22 12 34 56", "tags=a,b", "account_number=NULL",
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name==1+1 \"quoted\", with comma", "phone=+47 22 12 34 56", "tags=a,b", "account_number=NULL",
 		"billing_address.street=-Street\nsecond line", "billing_address.city=Oslo", "annual_revenue=-12.50 EUR", "description='=x")
-	safe := ok(t, d, "export", "account")
-	for _, piece := range []string{`'=1+1`, "'NULL", `"'-Street`, "+47 22 12 34 56", "-12.50 EUR", "''=x", "billing_address.city"} {
-		if !strings.Contains(safe, piece) {
-			t.Errorf("no %s in\n%s", piece, safe)
+	safe := mustRun(t, d, "export", "account")
+	for _, want := range []string{`'=1+1`, "'NULL", `"'-Street`, "+47 22 12 34 56", "-12.50 EUR", "''=x", "billing_address.city"} {
+		if !strings.Contains(safe, want) {
+			t.Errorf("export does not contain %s:\n%s", want, safe)
 		}
 	}
-	if raw := ok(t, d, "export", "account", "--raw"); strings.Contains(raw, "'=1+1") {
+	if raw := mustRun(t, d, "export", "account", "--raw"); strings.Contains(raw, "'=1+1") {
 		t.Errorf("--raw escaped a formula:\n%s", raw)
 	}
-	if lines := ok(t, d, "export", "account", "-o", "json"); strings.Count(lines, "\n") != 1 || !json.Valid([]byte(lines)) {
-		t.Errorf("no JSON line:\n%s", lines)
+	if lines := mustRun(t, d, "export", "account", "-o", "json"); strings.Count(lines, "\n") != 1 || !json.Valid([]byte(lines)) {
+		t.Errorf("-o json: want one JSON line, got\n%s", lines)
 	}
-	if got := counted(t, d, cli.ExitOK, "account", csvIn(t, safe)).Counts; got != (api.Counts{Unchanged: 1}) {
+	if got := runImport(t, d, cli.ExitOK, "account", tempCSV(t, safe)).JobCounts; got != (api.JobCounts{Unchanged: 1}) {
 		t.Errorf("importing the node's own export changed records: %+v", got)
 	}
-	other := newDesk(t)
-	counted(t, other, cli.ExitOK, "account", csvIn(t, safe))
-	if got := ok(t, other, "export", "account"); got != safe {
-		t.Errorf("another node: %s", cmp.Diff(safe, got))
+	other := newTestNode(t)
+	runImport(t, other, cli.ExitOK, "account", tempCSV(t, safe))
+	if got := mustRun(t, other, "export", "account"); got != safe {
+		t.Errorf("export from another node differs: %s", cmp.Diff(safe, got))
 	}
-	byID := ok(t, d, "export", "account", "--fields", "id,name,phone")
-	if got := counted(t, d, cli.ExitOK, "account", csvIn(t, strings.Replace(byID, "+47 22 12 34 56", "+47 11 11 11 11", 1)), "--key", "id").Counts; got != (api.Counts{Updated: 1}) {
-		t.Errorf("by id: %+v", got)
+	byID := mustRun(t, d, "export", "account", "--fields", "id,name,phone")
+	if got := runImport(t, d, cli.ExitOK, "account", tempCSV(t, strings.Replace(byID, "+47 22 12 34 56", "+47 11 11 11 11", 1)), "--key", "id").JobCounts; got != (api.JobCounts{Updated: 1}) {
+		t.Errorf("--key id: got %+v, want 1 updated", got)
 	}
 }
 
-func TestFormulasAreGuarded(t *testing.T) {
-	b, err := os.ReadFile(filepath.Join(shared, "abuse", "csv-injection", "payloads.json"))
+func TestExportEscapesFormulas(t *testing.T) {
+	b, err := os.ReadFile(filepath.Join(sharedDataDir, "abuse", "csv-injection", "payloads.json"))
 	if err != nil {
 		t.Skip("the CSV injection payloads are not available")
 	}
 	var payloads []any
 	must(t, json.Unmarshal(b, &payloads))
-	d := newDesk(t)
+	d := newTestNode(t)
 	for i, p := range payloads {
 		text, isText := p.(string)
 		if m, isMap := p.(map[string]any); isMap {
@@ -347,7 +347,7 @@ func TestFormulasAreGuarded(t *testing.T) {
 			continue // the payload has a control character, which no field accepts
 		}
 	}
-	out := ok(t, d, "export", "account", "--fields", "name")
+	out := mustRun(t, d, "export", "account", "--fields", "name")
 	rows, err := csv.NewReader(strings.NewReader(out)).ReadAll()
 	must(t, err)
 	if len(rows) < 10 {
@@ -362,35 +362,36 @@ func TestFormulasAreGuarded(t *testing.T) {
 
 // TestJobCommands lists, undoes and removes an import job.
 func TestJobCommands(t *testing.T) {
-	d := newDesk(t)
-	got := counted(t, d, cli.ExitOK, "account", csvIn(t, "external_id,name\nA,Acme\nB,Bolt\n"))
-	if out := ok(t, d, "job", "list"); !strings.Contains(out, "done") || !strings.Contains(out, "file.csv") {
-		t.Errorf("the list:\n%s", out)
+	d := newTestNode(t)
+	got := runImport(t, d, cli.ExitOK, "account", tempCSV(t, "external_id,name\nA,Acme\nB,Bolt\n"))
+	if out := mustRun(t, d, "job", "list"); !strings.Contains(out, "done") || !strings.Contains(out, "file.csv") {
+		t.Errorf("job list: want a finished import of file.csv, got\n%s", out)
 	}
 	if r := tradepost(t, d, "", "job", "undo", "1", "--no-input"); r.code != cli.ExitUsage {
 		t.Errorf("undo without confirmation: exit %d", r.code)
 	}
-	if out := ok(t, d, "job", "undo", fmt.Sprint(got.Job), "--yes"); !strings.Contains(out, "2 deleted") {
-		t.Errorf("the undo:\n%s", out)
+	if out := mustRun(t, d, "job", "undo", fmt.Sprint(got.Job), "--yes"); !strings.Contains(out, "2 deleted") {
+		t.Errorf("job undo: want 2 deleted, got\n%s", out)
 	}
-	if n := figures(t, d, "report", "account", "--measure", "count"); n != "0" {
-		t.Errorf("%s accounts are left", n)
+	if n := reportRow(t, d, "report", "account", "--measure", "count"); n != "0" {
+		t.Errorf("got %s accounts after undo, want 0", n)
 	}
 	for _, args := range [][]string{{"cancel", "1"}, {"resume", "1"}, {"undo", "1", "--yes"}, {"show", "one"}} {
 		if r := tradepost(t, d, "", append([]string{"job"}, args...)...); r.code != cli.ExitUsage {
 			t.Errorf("job %s: exit %d\n%s", strings.Join(args, " "), r.code, r.stderr)
 		}
 	}
-	ok(t, d, "job", "remove", "1")
+	mustRun(t, d, "job", "remove", "1")
 	if r := tradepost(t, d, "", "job", "show", "1"); r.code != cli.ExitFailed {
 		t.Errorf("removed job: exit %d", r.code)
 	}
 }
 
-// An import reports the format that it detected if the guess may be wrong.
-func TestImportGuesses(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "record", "create", "account", "external_id=A", "name=Acme")
+// An import prints a note about the date format or encoding that it detected if the detection may be
+// wrong.
+func TestImportDetectsFormats(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme")
 	for _, c := range []struct {
 		content, date, total, note string
 		args                       []string
@@ -401,11 +402,11 @@ func TestImportGuesses(t *testing.T) {
 		{"external_id,account,Date,Total\n1,A,3/4/26,1\n", "2026-03-04", "1 EUR", "", []string{"--dates", "mdy"}},
 		{"external_id,account,Date,Total,Ship to\n1,A,2026-04-03,1,M\xfcnster\n", "2026-04-03", "1 EUR", "windows-1252", nil},
 	} {
-		r := tradepost(t, d, "", append([]string{"import", "order", csvIn(t, c.content), "--currency", "EUR"}, c.args...)...)
+		r := tradepost(t, d, "", append([]string{"import", "order", tempCSV(t, c.content), "--currency", "EUR"}, c.args...)...)
 		if r.code != cli.ExitOK || (c.note == "") != (r.stderr == "") || !strings.Contains(r.stderr, c.note) {
 			t.Errorf("%q: exit %d\n%s%s", c.content, r.code, r.stdout, r.stderr)
 		}
-		out := ok(t, d, "export", "order", "--fields", "order_date,total", "--filter", `external_id == "1"`)
+		out := mustRun(t, d, "export", "order", "--fields", "order_date,total", "--filter", `external_id == "1"`)
 		if want := c.date + "," + c.total; !strings.Contains(strings.ReplaceAll(out, ".50 ", ".5 "), want) {
 			t.Errorf("%q: no %s in\n%s", c.content, want, out)
 		}
@@ -414,27 +415,27 @@ func TestImportGuesses(t *testing.T) {
 
 // Exporting and importing a workbook changes nothing. The test also covers export as JSON lines.
 func TestWorkbookRoundTrip(t *testing.T) {
-	d, other := newDesk(t), newDesk(t)
-	ok(t, d, "record", "create", "account", "external_id=A", "name==1+1", "annual_revenue=-12.505 EUR", "number_of_employees=1200", "billing_address.city=Oslo", "billing_address.postal_code=0154", "tags=a,b")
-	ok(t, d, "record", "create", "order", "external_id=1", "account.external_id=A", "order_date=2026-04-03", "total=9007199254740993 EUR", "discount=0.125")
-	ok(t, d, "record", "create", "activity", "external_id=x", "kind=call", "at=2026-11-21T09:00:01Z", "done=true")
+	d, other := newTestNode(t), newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name==1+1", "annual_revenue=-12.505 EUR", "number_of_employees=1200", "billing_address.city=Oslo", "billing_address.postal_code=0154", "tags=a,b")
+	mustRun(t, d, "record", "create", "order", "external_id=1", "account.external_id=A", "order_date=2026-04-03", "total=9007199254740993 EUR", "discount=0.125")
+	mustRun(t, d, "record", "create", "activity", "external_id=x", "kind=call", "at=2026-11-21T09:00:01Z", "done=true")
 	for _, entity := range []string{"account", "order", "activity"} {
-		name := fileIn(t, "export.xlsx", ok(t, d, "export", entity, "--format", "xlsx"))
-		if got := counted(t, d, cli.ExitOK, entity, name).Counts; got != (api.Counts{Unchanged: 1}) {
+		name := tempFile(t, "export.xlsx", mustRun(t, d, "export", entity, "--format", "xlsx"))
+		if got := runImport(t, d, cli.ExitOK, entity, name).JobCounts; got != (api.JobCounts{Unchanged: 1}) {
 			t.Errorf("%s: importing the node's own export changed records: %+v", entity, got)
 		}
 		if entity == "order" { // its account has a different ID on the other node
 			continue
 		}
-		counted(t, other, cli.ExitOK, entity, name)
-		if diff := cmp.Diff(ok(t, d, "export", entity), ok(t, other, "export", entity)); diff != "" {
-			t.Errorf("%s at another node: %s", entity, diff)
+		runImport(t, other, cli.ExitOK, entity, name)
+		if diff := cmp.Diff(mustRun(t, d, "export", entity), mustRun(t, other, "export", entity)); diff != "" {
+			t.Errorf("%s: export from another node differs: %s", entity, diff)
 		}
 	}
-	if r := tradepost(t, d, "", "import", "account", fileIn(t, "a.xlsx", "PK\x03\x04 half of xl/workbook.xml")); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "not a workbook") {
-		t.Errorf("no workbook: exit %d\n%s", r.code, r.stderr)
+	if r := tradepost(t, d, "", "import", "account", tempFile(t, "a.xlsx", "PK\x03\x04 half of xl/workbook.xml")); r.code != cli.ExitUsage || !strings.Contains(r.stderr, "the workbook cannot be read") {
+		t.Errorf("truncated workbook: exit %d\n%s", r.code, r.stderr)
 	}
-	if lines := ok(t, d, "export", "account", "--format", "jsonl", "--fields", "name"); !strings.Contains(lines, `"name":"=1+1"`) {
+	if lines := mustRun(t, d, "export", "account", "--format", "jsonl", "--fields", "name"); !strings.Contains(lines, `"name":"=1+1"`) {
 		t.Errorf("JSON lines: %s", lines)
 	}
 }

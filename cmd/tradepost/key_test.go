@@ -13,79 +13,79 @@ import (
 )
 
 func TestKeys(t *testing.T) {
-	d := newDesk(t)
-	wants(t, ok(t, d, "operator", "key", "status"), "in force")
-	wants(t, ok(t, d, "operator", "key", "rotate"), "in force", "not yet in force")
+	d := newTestNode(t)
+	wantContains(t, mustRun(t, d, "operator", "key", "status"), "UTC  active")
+	wantContains(t, mustRun(t, d, "operator", "key", "rotate"), "UTC  active", "UTC  pending")
 	identity, err := age.GenerateX25519Identity()
 	must(t, err)
-	out := ok(t, d, "operator", "key", "export", "--to", identity.Recipient().String())
+	out := mustRun(t, d, "operator", "key", "export", "--to", identity.Recipient().String())
 	ring, err := keyring.Open(keyring.Config{Now: d.clock})
 	must(t, err)
-	must(t, ring.Bring(strings.NewReader(out), strings.NewReader(identity.String()), nil))
+	must(t, ring.ImportEscrow(strings.NewReader(out), strings.NewReader(identity.String()), nil))
 	if n := len(ring.Ring().Roots()); n != 2 {
 		t.Errorf("export contains %d keys, want 2", n)
 	}
 	other, err := age.GenerateX25519Identity()
 	must(t, err)
-	if err := ring.Bring(strings.NewReader(out), strings.NewReader(other.String()), nil); err == nil {
+	if err := ring.ImportEscrow(strings.NewReader(out), strings.NewReader(other.String()), nil); err == nil {
 		t.Error("a different identity decrypted the export")
 	}
 	if r := tradepost(t, d, "", "operator", "key", "export", "--to", "age1nobody"); r.code != cli.ExitFailed && r.code != cli.ExitUsage || !strings.Contains(r.stderr, "age-keygen") {
-		t.Errorf("%d %s", r.code, r.stderr)
+		t.Errorf("export to an invalid recipient: exit %d\n%s", r.code, r.stderr)
 	}
 	if r := tradepost(t, d, "", "operator", "key", "import", filepath.Join(t.TempDir(), "none"), "--identity", "none"); r.code != cli.ExitUsage {
-		t.Errorf("%d %s", r.code, r.stderr)
+		t.Errorf("import of a missing file: exit %d\n%s", r.code, r.stderr)
 	}
 }
 
 func TestNodeDecommission(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "record", "create", "account", "name=Acme", "external_id=A")
-	ok(t, d, "record", "create", "territory", "code=iberia", "name=Iberia")
-	ok(t, d, "record", "create", "territory", "code=nordic", "name=Nordic")
-	ok(t, d, "record", "create", "site", "name=lisbon", "territories=iberia,nordic")
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "name=Acme", "external_id=A")
+	mustRun(t, d, "record", "create", "territory", "code=iberia", "name=Iberia")
+	mustRun(t, d, "record", "create", "territory", "code=nordic", "name=Nordic")
+	mustRun(t, d, "record", "create", "site", "name=lisbon", "territories=iberia,nordic")
 	var sites struct{ Items []struct{ ID string } }
-	must(t, json.Unmarshal([]byte(ok(t, d, "record", "list", "site", "-o", "json")), &sites))
-	ok(t, d, "record", "update", "site", sites.Items[0].ID, "territories=iberia") // the node has not received this change
+	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "list", "site", "-o", "json")), &sites))
+	mustRun(t, d, "record", "update", "site", sites.Items[0].ID, "territories=iberia") // the node has not received this change
 	if r := tradepost(t, d, "", "node", "decommission", "1", "--yes"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "tradepost node drain 1") {
-		t.Errorf("a node that is not drained: %+v", r)
+		t.Errorf("decommission an undrained node: got %+v, want a drain hint", r)
 	}
-	wants(t, ok(t, d, "node", "decommission", "1", "--force", "--yes"), "certificate is no longer accepted")
+	wantContains(t, mustRun(t, d, "node", "decommission", "1", "--force", "--yes"), "certificate is no longer accepted")
 	if r := tradepost(t, d, "", "node", "decommission", "1", "--force", "--yes"); r.code == cli.ExitOK {
-		t.Errorf("removed twice: %s", r.stdout)
+		t.Errorf("second decommission succeeded, want an error: %s", r.stdout)
 	}
-	wants(t, ok(t, d, "node", "decommission", "1", "--stolen", "--yes"), "certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "operator key export") // the theft is discovered after the removal
-	wants(t, ok(t, d, "node", "list"), "removed")
-	wants(t, ok(t, d, "operator", "key", "status"), "not yet in force")
+	wantContains(t, mustRun(t, d, "node", "decommission", "1", "--stolen", "--yes"), "certificate is no longer accepted", "lisbon", "iberia, nordic", "new password", "operator key export") // the theft is discovered after the removal
+	wantContains(t, mustRun(t, d, "node", "list"), "removed")
+	wantContains(t, mustRun(t, d, "operator", "key", "status"), "UTC  pending")
 }
 
 // TestRecordReveal checks that a node without an audit log does not reveal encrypted fields.
 func TestRecordReveal(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "record", "create", "contact", "last_name=Silva")
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "contact", "last_name=Silva")
 	var list struct{ Items []struct{ ID string } }
-	must(t, json.Unmarshal([]byte(ok(t, d, "record", "list", "contact", "-o", "json")), &list))
+	must(t, json.Unmarshal([]byte(mustRun(t, d, "record", "list", "contact", "-o", "json")), &list))
 	contact := list.Items[0].ID
-	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "national_id", "--reason", "curious"); r.code == cli.ExitOK || !strings.Contains(r.stderr, "reveals nothing") {
-		t.Errorf("%d %s%s", r.code, r.stdout, r.stderr)
+	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "national_id", "--reason", "curious"); r.code == cli.ExitOK || !strings.Contains(r.stderr, "cannot be revealed because this node has no audit log") {
+		t.Errorf("reveal without an audit log: exit %d\n%s%s", r.code, r.stdout, r.stderr)
 	}
-	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "last_name", "--reason", "curious"); !strings.Contains(r.stderr, "not sealed") {
-		t.Errorf("%d %s", r.code, r.stderr)
+	if r := tradepost(t, d, "", "record", "reveal", "contact", contact, "last_name", "--reason", "curious"); !strings.Contains(r.stderr, "not encrypted") {
+		t.Errorf("reveal an unencrypted field: exit %d\n%s", r.code, r.stderr)
 	}
 }
 
-func TestFieldAdd_Sealed(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "schema", "field", "add", "contact", "passport", "--kind", "sealed", "--indexed")
-	wants(t, ok(t, d, "schema", "entity", "show", "contact"), "passport", "sealed")
+func TestFieldAdd_Encrypted(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "schema", "field", "add", "contact", "passport", "--kind", "encrypted", "--indexed")
+	wantContains(t, mustRun(t, d, "schema", "entity", "show", "contact"), "passport", "encrypted")
 	for _, flag := range []string{"--unique", "--search"} {
-		if r := tradepost(t, d, "", "schema", "field", "add", "contact", "visa", "--kind", "sealed", flag); r.code == cli.ExitOK || !strings.Contains(r.stderr, "sealed, so it cannot be unique") {
-			t.Errorf("%s: %d %s", flag, r.code, r.stderr)
+		if r := tradepost(t, d, "", "schema", "field", "add", "contact", "visa", "--kind", "encrypted", flag); r.code == cli.ExitOK || !strings.Contains(r.stderr, "encrypted, so it cannot be unique") {
+			t.Errorf("encrypted field with %s: exit %d\n%s", flag, r.code, r.stderr)
 		}
 	}
 	for _, command := range []string{"report contact --group passport", "record list contact --sort passport", `record list contact --filter passport.contains("1")`} {
-		if r := tradepost(t, d, "", strings.Fields(command)...); r.code == cli.ExitOK || !strings.Contains(r.stderr, "sealed") {
-			t.Errorf("%s: %d %s", command, r.code, r.stderr)
+		if r := tradepost(t, d, "", strings.Fields(command)...); r.code == cli.ExitOK || !strings.Contains(r.stderr, "encrypted") {
+			t.Errorf("%s: exit %d\n%s", command, r.code, r.stderr)
 		}
 	}
 }

@@ -9,24 +9,24 @@ import (
 )
 
 // createRecord creates a record and returns it.
-func created(t *testing.T, d *desk, args ...string) api.Item {
+func createRecord(t *testing.T, d *testNode, args ...string) api.Record {
 	t.Helper()
-	var w cli.WrittenText
-	must(t, json.Unmarshal([]byte(ok(t, d, append(append([]string{"record", "create"}, args...), "-o", "json")...)), &w))
-	return *w.Record
+	var created cli.EditOutput
+	must(t, json.Unmarshal([]byte(mustRun(t, d, append(append([]string{"record", "create"}, args...), "-o", "json")...)), &created))
+	return *created.Record
 }
 
 func TestLeadConvert(t *testing.T) {
-	d := newDesk(t)
-	costa := created(t, d, "account", "name=Costa")
-	lead := created(t, d, "lead", "first_name=Rui", "last_name=Costa", "company=Costa Lda")
+	d := newTestNode(t)
+	costa := createRecord(t, d, "account", "name=Costa")
+	lead := createRecord(t, d, "lead", "first_name=Rui", "last_name=Costa", "company=Costa Lda")
 	r := tradepost(t, d, "", "lead", "convert", lead.ID)
 	if r.code != cli.ExitFailed {
 		t.Errorf("lead that matches an account: exit %d", r.code)
 	}
-	wants(t, r.stderr, "--account", costa.ID, "Costa", "name", "[resembles]")
-	out := ok(t, d, "lead", "convert", lead.ID, "--account", costa.ID, "name=Nets", "amount=950 EUR")
-	wants(t, out, "account "+costa.ID+" Costa", "Rui Costa", "Nets", "saved everywhere")
+	wantContains(t, r.stderr, "--account", costa.ID, "Costa", "name", "[possible_duplicate]")
+	out := mustRun(t, d, "lead", "convert", lead.ID, "--account", costa.ID, "name=Nets", "amount=950 EUR")
+	wantContains(t, out, "account "+costa.ID+" Costa", "Rui Costa", "Nets", "committed (node")
 	if r := tradepost(t, d, "", "lead", "convert", lead.ID, "--no-opportunity", "name=Nets"); r.code != cli.ExitUsage {
 		t.Errorf("opportunity fields with --no-opportunity: exit %d", r.code)
 	}

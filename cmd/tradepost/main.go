@@ -22,37 +22,37 @@ import (
 // version is set with -ldflags "-X main.version=…"; see buildVersion.
 var version string
 
-func main() { os.Exit(mainCode()) }
+func main() { os.Exit(runProcess()) }
 
-// mainCode runs the command of this process and returns its exit code.
-func mainCode() int {
+// runProcess runs the command of this process and returns its exit code.
+func runProcess() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	zone := localZone()
-	w := &cli.World{
-		Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
-		Hidden:   func() (string, error) { b, err := term.ReadPassword(int(os.Stdin.Fd())); return string(b), err },
-		StdinTTY: terminal(os.Stdin), StdoutTTY: terminal(os.Stdout), StderrTTY: terminal(os.Stderr),
-		Lookup: os.LookupEnv, Now: func() time.Time { return time.Now().In(zone) },
+	process := &cli.Process{
+		Command: os.Args[0], Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr,
+		ReadPassword: func() (string, error) { b, err := term.ReadPassword(int(os.Stdin.Fd())); return string(b), err },
+		StdinTTY:     isTerminal(os.Stdin), StdoutTTY: isTerminal(os.Stdout), StderrTTY: isTerminal(os.Stderr),
+		LookupEnv: os.LookupEnv, Now: func() time.Time { return time.Now().In(zone) },
 		Open:     func(name string) (cli.File, error) { return os.Open(name) },
 		Create:   func(name string) (cli.File, error) { return os.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600) },
 		ReadFile: os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: os.Exit,
-		Restartable: restartable, Restart: restart, ConfigDir: os.UserConfigDir,
+		CheckRestart: checkRestart, Restart: restart, ConfigDir: os.UserConfigDir,
 	}
-	return run(ctx, w, os.Args[1:])
+	return run(ctx, process, os.Args[1:])
 }
 
-// restartable checks that a restart would succeed, by running the binary now on disk with this process's
-// arguments and --dry-run.
-func restartable(ctx context.Context) error {
+// checkRestart checks that a restart would succeed. It runs the binary that is currently on disk, with
+// this process's arguments plus --dry-run.
+func checkRestart(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	trial := exec.CommandContext(ctx, os.Args[0], os.Args[1:]...)
-	trial.Args = append(trial.Args, "--dry-run")
-	out, err := trial.CombinedOutput()
-	if said, _, _ := strings.Cut(string(out), "\n"); err != nil {
-		return fmt.Errorf("the binary on disk would not start (%w) %s", err, said)
+	dryRun := exec.CommandContext(ctx, os.Args[0], os.Args[1:]...)
+	dryRun.Args = append(dryRun.Args, "--dry-run")
+	out, err := dryRun.CombinedOutput()
+	if firstLine, _, _ := strings.Cut(string(out), "\n"); err != nil {
+		return fmt.Errorf("the binary on disk would not start (%w) %s", err, firstLine)
 	}
 	return nil
 }
@@ -79,4 +79,4 @@ func localZone() *time.Location {
 	return time.Local
 }
 
-func terminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }
+func isTerminal(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }

@@ -29,6 +29,6 @@ func TestMetricsCommands(t *testing.T) {
 		}
 	}
 	if files, err := filepath.Glob(filepath.Join(dir, "*.json")); len(files) != 5 {
-		t.Errorf("wrote %v, %v", files, err)
+		t.Errorf("got files %v, error %v; want 5 dashboards", files, err)
 	}
 }

@@ -28,16 +28,16 @@ import (
 
 // masterOnlyCommands need a real master, which a testNode is not. TestOperator checks their JSON output,
 // and TestEveryListHasJSON checks the rest.
-var ofRealMasters = []string{"operator autopilot get", "operator autopilot state", "operator gossip list", "operator gossip members", "operator cert list", "operator upgrade status", "operator upgrade check"}
+var masterOnlyCommands = []string{"operator autopilot get", "operator autopilot state", "operator gossip list", "operator gossip members", "operator cert list", "operator upgrade status", "operator upgrade check"}
 
 // startSingleMaster runs a single-master cluster. It returns a testNode with only the address and token
 // set, and the data directory.
-func loneMaster(t *testing.T) (*desk, string) {
+func startSingleMaster(t *testing.T) (*testNode, string) {
 	t.Helper()
 	s, env := config.Default(), config.Env{Logger: slog.New(slog.DiscardHandler)}
 	s.Dir, s.RaftLog = t.TempDir(), "memory"
 	s.Listen = config.Addresses{HTTP: "127.0.0.1:0", Sync: "127.0.0.1:0", Raft: "127.0.0.1:0"}
-	s.Advertise.Sync = "127.0.0.1:1" // a join string needs a port; nothing connects to it
+	s.Advertise.Sync = "127.0.0.1:1" // a join token needs a port; nothing connects to it
 	_, err := server.Init(t.Context(), server.InitOptions{Settings: s, Site: "hq"}, env)
 	must(t, err)
 	n, err := server.Open(s, env)
@@ -50,22 +50,22 @@ func loneMaster(t *testing.T) (*desk, string) {
 	for tick := time.Tick(20 * time.Millisecond); ; <-tick {
 		status, err := n.Status(ctx)
 		must(t, errors.Join(err, ctx.Err()))
-		if status.Ready && status.Sealing {
-			return &desk{url: "http://" + n.HTTPAddr(), token: filepath.Join(s.Dir, "admin.token")}, s.Dir
+		if status.Ready && status.FieldEncryption {
+			return &testNode{url: "http://" + n.HTTPAddr(), tokenFile: filepath.Join(s.Dir, "admin.token")}, s.Dir
 		}
 	}
 }
 
 func TestOperator(t *testing.T) {
 	t.Parallel()
-	d, dir := loneMaster(t)
-	for _, line := range ofRealMasters {
-		wants(t, ok(t, d, strings.Fields(line+" -o json")...), `"schema_version": 1`)
+	d, dir := startSingleMaster(t)
+	for _, line := range masterOnlyCommands {
+		wantContains(t, mustRun(t, d, strings.Fields(line+" -o json")...), `"schema_version": 1`)
 	}
 	for _, step := range []struct {
 		line string
 		exit int
-		says string
+		want string
 	}{
 		{"operator autopilot state --detailed-exitcode", cli.ExitOK, "1 of 1 voter healthy, failure tolerance 0"},
 		{"operator autopilot set --stabilization 42s", cli.ExitOK, "42s"},
@@ -79,69 +79,69 @@ func TestOperator(t *testing.T) {
 		{"operator upgrade hold", cli.ExitOK, "held"},
 		{"operator upgrade status", cli.ExitOK, "yes"},
 		{"operator upgrade hold --release --yes", cli.ExitOK, "not held"},
-		{"operator upgrade rollback", cli.ExitFailed, "it is final"},
+		{"operator upgrade rollback", cli.ExitFailed, "the upgrade is finalized"},
 		{"operator upgrade finalize -o json", cli.ExitOK, `"held": false`},
 		{"operator raft recover", cli.ExitUsage, "two clusters"},
 	} {
-		if r := tradepost(t, d, "", strings.Fields(step.line)...); r.code != step.exit || !strings.Contains(r.stdout+r.stderr, step.says) {
-			t.Errorf("%s: want exit %d and %q, got %+v", step.line, step.exit, step.says, r)
+		if r := tradepost(t, d, "", strings.Fields(step.line)...); r.code != step.exit || !strings.Contains(r.stdout+r.stderr, step.want) {
+			t.Errorf("%s: want exit %d and %q, got %+v", step.line, step.exit, step.want, r)
 		}
 	}
 	tradepost(t, d, "", "operator", "gossip", "rotate") // may fail if the cluster's first key rotation is still in progress
-	wants(t, ok(t, d, "operator", "gossip", "list"), "primary", "installed")
-	wants(t, tradepost(t, d, "", "operator", "gossip", "rotate").stderr, "on its way already")
-	before := ok(t, d, "operator", "cert", "list")
+	wantContains(t, mustRun(t, d, "operator", "gossip", "list"), "primary", "installed")
+	wantContains(t, tradepost(t, d, "", "operator", "gossip", "rotate").stderr, "already in progress")
+	before := mustRun(t, d, "operator", "cert", "list")
 	var rotated cli.Listing[api.Certificate]
-	must(t, json.Unmarshal([]byte(ok(t, d, "operator", "cert", "rotate", "-o", "json")), &rotated))
-	if serial := rotated.Items[0].Serial; strings.Contains(before, serial) || !strings.Contains(ok(t, d, "operator", "cert", "list"), serial) {
-		t.Errorf("serial %s after\n%s", serial, before)
+	must(t, json.Unmarshal([]byte(mustRun(t, d, "operator", "cert", "rotate", "-o", "json")), &rotated))
+	if serial := rotated.Items[0].Serial; strings.Contains(before, serial) || !strings.Contains(mustRun(t, d, "operator", "cert", "list"), serial) {
+		t.Errorf("rotated serial %s is not new or not listed; certificates before the rotation:\n%s", serial, before)
 	}
-	late := func(w *cli.World) { w.Now = func() time.Time { return rotated.Items[0].Ends.Add(-time.Hour) } }
-	if r := runIn(t, d, late, "", "operator", "cert", "list", "--detailed-exitcode"); r.code != cli.ExitAttention {
+	nearExpiry := func(w *cli.Process) { w.Now = func() time.Time { return rotated.Items[0].ExpiresAt.Add(-time.Hour) } }
+	if r := runWithProcess(t, d, nearExpiry, "", "operator", "cert", "list", "--detailed-exitcode"); r.code != cli.ExitNeedsReview {
 		t.Errorf("one hour before the certificate expires: %+v", r)
 	}
-	t.Run("debug", func(t *testing.T) { testCanaries(t, d, dir) })
+	t.Run("debug", func(t *testing.T) { checkDebugBundleHasNoSecrets(t, d, dir) })
 }
 
-// testCanaries plants secrets and personal data throughout a node and checks that none appear in its debug
-// bundle.
-func testCanaries(t *testing.T, d *desk, dir string) {
+// checkDebugBundleHasNoSecrets stores secrets and personal data throughout a node and checks that none
+// appear in its debug bundle.
+func checkDebugBundleHasNoSecrets(t *testing.T, d *testNode, dir string) {
 	canaries := []string{"Canary Customer", "canary.user@example.com", "canary-mail-login", "canary-mail-password", "canarysearched"}
-	ok(t, d, "record", "create", "account", "name="+canaries[0])
-	ok(t, d, "record", "create", "user", "name=Bird", "email="+canaries[1])
-	ok(t, d, "search", canaries[4])
+	mustRun(t, d, "record", "create", "account", "name="+canaries[0])
+	mustRun(t, d, "record", "create", "user", "name=Bird", "email="+canaries[1])
+	mustRun(t, d, "search", canaries[4])
 	password, config, bundle := filepath.Join(dir, "mail.password"), filepath.Join(dir, "tradepost.yaml"), filepath.Join(t.TempDir(), "debug.tar.gz")
 	must(t, os.WriteFile(password, []byte(canaries[3]), 0o600))
 	must(t, os.WriteFile(config, fmt.Appendf(nil, "dir: %s\ncity: Allowedville\nweb_address: https://hq.example.com\nmail: {server: 'mail.example.com:587', from: %s, user: %s, password_file: %s}\n", dir, canaries[1], canaries[2], password), 0o600))
-	canaries = append(canaries, strings.TrimSpace(string(readFile(t, d.token))), strings.TrimSpace(ok(t, d, "token", "create", "--site", "hq")))
+	canaries = append(canaries, strings.TrimSpace(string(readFile(t, d.tokenFile))), strings.TrimSpace(mustRun(t, d, "token", "create", "--site", "hq")))
 	for _, key := range []string{"ca.key", "node.key"} {
 		canaries = append(canaries, strings.Split(string(readFile(t, filepath.Join(dir, key))), "\n")[2])
 	}
-	ok(t, d, "operator", "debug", "--config", config, "--out", bundle, "--duration", "10ms")
+	mustRun(t, d, "operator", "debug", "--config", config, "--out", bundle, "--duration", "10ms")
 
 	files, m := unpackBundle(t, bundle)
 	for _, f := range m.Files {
-		if f.Missing != "" || f.SHA256 != fmt.Sprintf("%x", sha256.Sum256(readFile(t, filepath.Join(files, filepath.Base(f.Name))))) {
-			t.Errorf("in the manifest: %+v", f)
+		if f.ErrorCode != "" || f.SHA256 != fmt.Sprintf("%x", sha256.Sum256(readFile(t, filepath.Join(files, filepath.Base(f.Name))))) {
+			t.Errorf("manifest entry is missing or has the wrong checksum: %+v", f)
 		}
 	}
-	if !slices.ContainsFunc(m.Files, func(f debugbundle.File) bool { return slices.Contains(f.Withheld, "mail.user") }) {
+	if !slices.ContainsFunc(m.Files, func(f debugbundle.File) bool { return slices.Contains(f.Redacted, "mail.user") }) {
 		t.Errorf("the manifest does not list the redacted field: %+v", m)
 	}
 	// These strings must be found, which proves that the scan covers documents, metrics and compressed
 	// profiles.
 	allowed := []string{"Allowedville", "tradepost_autopilot_healthy 1", "memberLoop"}
 	for _, text := range slices.Concat(canaries, allowed) {
-		report, err := leakscan.For(text).Dirs(files)
+		report, err := leakscan.NewSearch(text).ScanDirs(files)
 		if err != nil || report.Files != len(m.Files)+1 || (len(report.Found) > 0) != slices.Contains(allowed, text) {
 			t.Errorf("search for %q: %+v, %v", text, report, err)
 		}
 	}
 
-	ok(t, d, "operator", "debug", "--config", config, "--out", bundle, "--addr", "127.0.0.1:1")
+	mustRun(t, d, "operator", "debug", "--config", config, "--out", bundle, "--addr", "127.0.0.1:1")
 	_, m = unpackBundle(t, bundle)
 	for _, f := range m.Files {
-		if (f.Missing != "") != strings.HasPrefix(f.Name, "node/") {
+		if (f.ErrorCode != "") != strings.HasPrefix(f.Name, "node/") {
 			t.Errorf("bundle of an unreachable node: %+v", f)
 		}
 	}

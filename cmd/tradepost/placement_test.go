@@ -9,26 +9,28 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-func TestPlacement_PrintsWhatTheDocsShow(t *testing.T) {
-	page, err := os.ReadFile("../../docs/placement.md")
+func TestPlacement_OutputMatchesDocs(t *testing.T) {
+	page, err := os.ReadFile("../../docs/operations/placement.md")
 	must(t, err)
 	blocks := strings.Split(string(page), "```")
-	wish, captures := strings.TrimPrefix(blocks[1], "yaml"), strings.Split(blocks[len(blocks)-2], "$ tradepost ")[1:]
-	if len(captures) == 0 {
+	_, spec, _ := strings.Cut(string(page), "```yaml\n")
+	spec, _, _ = strings.Cut(spec, "```")
+	samples := strings.Split(blocks[len(blocks)-2], "$ tradepost ")[1:]
+	if len(samples) == 0 {
 		t.Fatal("no sample output at the end of the page")
 	}
-	for _, capture := range captures {
-		line, want, _ := strings.Cut(capture, "\n")
-		r := tradepost(t, nil, wish, strings.Fields(strings.Replace(line, "fleet.yaml", "- --limit 1h", 1))...)
+	for _, sample := range samples {
+		line, want, _ := strings.Cut(sample, "\n")
+		r := tradepost(t, nil, spec, strings.Fields(strings.Replace(line, "fleet.yaml", "- --time-limit 1h", 1))...)
 		if strings.TrimSpace(r.stdout) != strings.TrimSpace(want) {
-			t.Errorf("%s prints\n%s%s", line, r.stdout, r.stderr)
+			t.Errorf("output of %s differs from the docs:\n%s%s", line, r.stdout, r.stderr)
 		}
 	}
 }
 
 func TestPlacement_WarnsOfAnEditedPlan(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "plan.json")
-	ok(t, nil, "plan", "../../docs/fleet.yaml", "--fleet", "file", "--save", name)
+	mustRun(t, nil, "plan", "../../docs/operations/fleet.yaml", "--fleet", "file", "--save", name)
 	text, err := os.ReadFile(name)
 	must(t, err)
 	for _, args := range [][]string{{"plan", "show", "-", "-o", "json"}, {"plan", "diff", name, "-"}} {

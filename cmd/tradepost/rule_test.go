@@ -9,46 +9,46 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-func TestRuleLife(t *testing.T) {
-	d := newDesk(t)
-	ok(t, d, "record", "create", "account", "name=Acme")
-	ok(t, d, "record", "create", "opportunity", "name=Old", "account.name=Acme", "stage=Closed Won")
-	ok(t, d, "record", "create", "opportunity", "name=Next", "account.name=Acme")
+func TestRuleLifecycle(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "name=Acme")
+	mustRun(t, d, "record", "create", "opportunity", "name=Old", "account.name=Acme", "stage=Closed Won")
+	mustRun(t, d, "record", "create", "opportunity", "name=Next", "account.name=Acme")
 
 	expression := `stage != "Closed Won" || amount > 0`
-	wants(t, ok(t, d, "schema", "rule", "test", "--entity", "opportunity", "--expression", expression, "--message", "How much?"), "1 of 2 opportunity records break the rule", "Old", "How much?")
-	ok(t, d, "schema", "rule", "add", "won", "--entity", "opportunity", "--field", "amount", "--expression", expression, "--message", "A sale that is won has an amount")
-	wants(t, ok(t, d, "schema", "rule", "list"), "won", "opportunity", "validation", expression)
-	wants(t, ok(t, d, "schema", "rule", "show", "won"), "A sale that is won has an amount", "active      true")
+	wantContains(t, mustRun(t, d, "schema", "rule", "test", "--entity", "opportunity", "--expression", expression, "--message", "How much?"), "1 of 2 opportunity records violate the rule", "Old", "How much?")
+	mustRun(t, d, "schema", "rule", "add", "won", "--entity", "opportunity", "--field", "amount", "--expression", expression, "--message", "A sale that is won has an amount")
+	wantContains(t, mustRun(t, d, "schema", "rule", "list"), "won", "opportunity", "validation", expression)
+	wantContains(t, mustRun(t, d, "schema", "rule", "show", "won"), "A sale that is won has an amount", "active      true")
 
 	r := tradepost(t, d, "", "record", "create", "opportunity", "name=New", "account.name=Acme", "stage=Closed Won")
 	if r.code != cli.ExitFailed || !strings.Contains(r.stderr, "amount: A sale that is won has an amount") {
-		t.Errorf("exit %d\n%s", r.code, r.stderr)
+		t.Errorf("create a record that violates the rule: exit %d\n%s", r.code, r.stderr)
 	}
-	if r := tradepost(t, d, "", "schema", "rule", "test", "won", "--detailed-exitcode"); r.code != cli.ExitAttention {
+	if r := tradepost(t, d, "", "schema", "rule", "test", "won", "--detailed-exitcode"); r.code != cli.ExitNeedsReview {
 		t.Errorf("violated rule: exit %d", r.code)
 	}
-	wants(t, ok(t, d, "schema", "rule", "test", "--entity", "opportunity", "--kind", "move", "--field", "stage", "--expression", `was.stage != "Closed Won"`), "0 of 2 opportunity records")
-	var out struct{ Item api.RuleTrial }
-	must(t, json.Unmarshal([]byte(ok(t, d, "schema", "rule", "test", "won", "--kind", "computed", "--field", "next_step", "--expression", `"call"`, "-o", "json")), &out))
-	if out.Item.Broken != 2 || out.Item.Checked != 2 || !strings.Contains(out.Item.Examples[0].Message, `would be "call", not ""`) {
-		t.Errorf("%+v", out.Item)
+	wantContains(t, mustRun(t, d, "schema", "rule", "test", "--entity", "opportunity", "--kind", "move", "--field", "stage", "--expression", `was.stage != "Closed Won"`), "0 of 2 opportunity records")
+	var out struct{ Item api.TestRuleResult }
+	must(t, json.Unmarshal([]byte(mustRun(t, d, "schema", "rule", "test", "won", "--kind", "computed", "--field", "next_step", "--expression", `"call"`, "-o", "json")), &out))
+	if out.Item.Violations != 2 || out.Item.Checked != 2 || !strings.Contains(out.Item.Examples[0].Message, `would be "call", not ""`) {
+		t.Errorf("test of a computed rule: got %+v, want 2 violations in 2 records", out.Item)
 	}
 
-	ok(t, d, "schema", "rule", "add", "next", "--entity", "opportunity", "--kind", "computed", "--field", "next_step", "--expression", `"call " + name`)
+	mustRun(t, d, "schema", "rule", "add", "next", "--entity", "opportunity", "--kind", "computed", "--field", "next_step", "--expression", `"call " + name`)
 	for _, want := range []string{"2 of 2 records", "0 of 2 records"} {
-		wants(t, ok(t, d, "schema", "rule", "apply", "next"), want)
+		wantContains(t, mustRun(t, d, "schema", "rule", "apply", "next"), want)
 	}
-	wants(t, ok(t, d, "record", "list", "opportunity", "--fields", "next_step"), "call Old", "call Next")
-	ok(t, d, "schema", "rule", "add", "short", "--entity", "opportunity", "--expression", `size(next_step) <= 9`)
-	ok(t, d, "schema", "rule", "edit", "next", "--expression", `"phone " + name`)
-	wants(t, ok(t, d, "schema", "rule", "apply", "next"), "1 of 2 records", "1 keep theirs")
-	ok(t, d, "schema", "rule", "remove", "short")
+	wantContains(t, mustRun(t, d, "record", "list", "opportunity", "--fields", "next_step"), "call Old", "call Next")
+	mustRun(t, d, "schema", "rule", "add", "short", "--entity", "opportunity", "--expression", `size(next_step) <= 9`)
+	mustRun(t, d, "schema", "rule", "edit", "next", "--expression", `"phone " + name`)
+	wantContains(t, mustRun(t, d, "schema", "rule", "apply", "next"), "1 of 2 records", "skipped 1")
+	mustRun(t, d, "schema", "rule", "remove", "short")
 	if r := tradepost(t, d, "", "schema", "rule", "apply", "won"); r.code != cli.ExitFailed {
 		t.Errorf("apply a validation rule: exit %d", r.code)
 	}
 
-	for expression, want := range map[string]string{`amount >`: "1:9: the end", `amont > 0`: `did you mean "amount"?`, `name.matches("(a+)+$")`: "no function matches"} {
+	for expression, want := range map[string]string{`amount >`: "1:9: unexpected end", `amont > 0`: `did you mean "amount"?`, `name.matches("(a+)+$")`: "unknown function matches"} {
 		for _, args := range [][]string{{"schema", "rule", "edit", "won", "--expression", expression}, {"schema", "rule", "test", "won", "--expression", expression}} {
 			if r := tradepost(t, d, "", args...); r.code != cli.ExitUsage || !strings.Contains(r.stderr, want) {
 				t.Errorf("%v: exit %d\n%s", args, r.code, r.stderr)
@@ -56,12 +56,12 @@ func TestRuleLife(t *testing.T) {
 		}
 	}
 	if r := tradepost(t, d, "", "schema", "rule", "edit", "lost", "--active=false"); r.code != cli.ExitFailed || !strings.Contains(r.stderr, "no such rule") {
-		t.Errorf("exit %d\n%s", r.code, r.stderr)
+		t.Errorf("edit an unknown rule: exit %d\n%s", r.code, r.stderr)
 	}
-	ok(t, d, "schema", "rule", "edit", "won", "--active=false")
-	ok(t, d, "record", "create", "opportunity", "name=New", "account.name=Acme", "stage=Closed Won")
-	ok(t, d, "schema", "rule", "remove", "won")
-	if out := ok(t, d, "schema", "rule", "list"); strings.Contains(out, "won") {
+	mustRun(t, d, "schema", "rule", "edit", "won", "--active=false")
+	mustRun(t, d, "record", "create", "opportunity", "name=New", "account.name=Acme", "stage=Closed Won")
+	mustRun(t, d, "schema", "rule", "remove", "won")
+	if out := mustRun(t, d, "schema", "rule", "list"); strings.Contains(out, "won") {
 		t.Errorf("removed rule is still listed:\n%s", out)
 	}
 }

@@ -11,35 +11,35 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// tradepost runs a command in process against d, which may be nil.
-func tradepost(tb testing.TB, d *desk, stdin string, args ...string) result {
+// tradepost runs a command in the test process against d, which may be nil.
+func tradepost(tb testing.TB, d *testNode, stdin string, args ...string) result {
 	tb.Helper()
-	return runIn(tb, d, nil, stdin, args...)
+	return runWithProcess(tb, d, nil, stdin, args...)
 }
 
-func runIn(tb testing.TB, d *desk, edit func(*cli.World), stdin string, args ...string) result {
+func runWithProcess(tb testing.TB, d *testNode, configure func(*cli.Process), stdin string, args ...string) result {
 	tb.Helper()
-	var out, errs bytes.Buffer
+	var stdout, stderr bytes.Buffer
 	env := map[string]string{"TRADEPOST_DIR": "nowhere"}
 	if d != nil {
-		env["TRADEPOST_ADDR"], env["TRADEPOST_TOKEN_FILE"] = d.url, d.token
+		env["TRADEPOST_ADDR"], env["TRADEPOST_TOKEN_FILE"] = d.url, d.tokenFile
 	}
-	w := &cli.World{
-		Stdin: strings.NewReader(stdin), Stdout: &out, Stderr: &errs, Now: func() time.Time { return noon.Add(time.Minute) },
-		Lookup:   func(name string) (string, bool) { v, ok := env[name]; return v, ok },
-		Open:     func(name string) (cli.File, error) { return os.Open(name) },
-		Create:   func(name string) (cli.File, error) { return os.Create(name) },
-		ReadFile: os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: func(int) { tb.Error("the command called Exit") },
+	process := &cli.Process{
+		Stdin: strings.NewReader(stdin), Stdout: &stdout, Stderr: &stderr, Now: func() time.Time { return noon.Add(time.Minute) },
+		LookupEnv: func(name string) (string, bool) { v, ok := env[name]; return v, ok },
+		Open:      func(name string) (cli.File, error) { return os.Open(name) },
+		Create:    func(name string) (cli.File, error) { return os.Create(name) },
+		ReadFile:  os.ReadFile, Remove: os.Remove, MkdirAll: os.MkdirAll, WriteFile: os.WriteFile, Exit: func(int) { tb.Error("the command called Exit") },
 	}
-	if edit != nil {
-		edit(w)
+	if configure != nil {
+		configure(process)
 	}
-	code := run(context.Background(), w, args)
-	return result{code, out.String(), errs.String()}
+	code := run(context.Background(), process, args)
+	return result{code, stdout.String(), stderr.String()}
 }
 
-// ok runs a command that must succeed, and returns its standard output.
-func ok(tb testing.TB, d *desk, args ...string) string {
+// mustRun runs a command that must succeed, and returns its standard output.
+func mustRun(tb testing.TB, d *testNode, args ...string) string {
 	tb.Helper()
 	r := tradepost(tb, d, "", args...)
 	if r.code != cli.ExitOK {

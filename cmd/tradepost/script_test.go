@@ -17,7 +17,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"tradepost": func() { os.Exit(mainCode()) }})
+	testscript.Main(m, map[string]func(){"tradepost": func() { os.Exit(runProcess()) }})
 }
 
 // TestScripts runs real nodes as processes.
@@ -25,7 +25,7 @@ func TestScripts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("end-to-end: runs real processes")
 	}
-	data, err := filepath.Abs(shared)
+	data, err := filepath.Abs(sharedDataDir)
 	must(t, err)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script", RequireExplicitExec: true, UpdateScripts: *update,
@@ -36,13 +36,13 @@ func TestScripts(t *testing.T) {
 			}
 			return nil
 		},
-		Cmds: map[string]func(*testscript.TestScript, bool, []string){"ready": ready, "backup-settings": backupSettings, "setenv-file": setenvFile},
+		Cmds: map[string]func(*testscript.TestScript, bool, []string){"ready": waitUntilReady, "backup-settings": writeBackupSettings, "setenv-file": setenvFile},
 	})
 }
 
-// ready waits until the node at an address is ready and its schema has an entity. Usage: ready ADDRESS
-// TOKEN-FILE ENTITY.
-func ready(ts *testscript.TestScript, neg bool, args []string) {
+// waitUntilReady waits until the node at an address is ready and its schema has an entity. Usage: ready
+// ADDRESS TOKEN-FILE ENTITY.
+func waitUntilReady(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 3 {
 		ts.Fatalf("usage: ready ADDRESS TOKEN-FILE ENTITY")
 	}

@@ -12,7 +12,7 @@ import (
 
 // buildVersion returns the version set at link time, or else the module version that Go derived from the
 // commit.
-func programVersion() string {
+func buildVersion() string {
 	if version != "" {
 		return version
 	}
@@ -28,14 +28,14 @@ func versionCommand(c *cli.Env) *cobra.Command {
 		Short:   "Print the version",
 		Example: `  tradepost version -o json`,
 		Hidden:  true,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(*cobra.Command, []string) error {
 			v := cli.BuildInfo(c)
-			return c.Print(v, func(w io.Writer) { fmt.Fprintln(w, versionText(v)) })
+			return c.Print(v, func(w io.Writer) { fmt.Fprintln(w, formatVersion(v)) })
 		},
 	}
 }
 
-func versionText(v cli.VersionText) string {
+func formatVersion(v cli.VersionOutput) string {
 	return fmt.Sprintf("tradepost %s (protocol %d, %s, %s)", v.Version, v.Protocol, v.Go, v.Platform)
 }

@@ -9,31 +9,31 @@ import "embed"
 //go:embed *.json
 var files embed.FS
 
-// A Dashboard is one page for Grafana.
+// A Dashboard is one Grafana dashboard.
 type Dashboard struct {
-	Name  string // on the command line, in the file name and in the uid
-	Title string
-	About string
+	Name        string // used on the command line, in the file name and in the UID
+	Title       string
+	Description string
 }
 
 // Dashboards returns the five dashboards: fleet, site, masters, wan and crm.
 func Dashboards() []Dashboard {
 	return []Dashboard{
-		{Name: "fleet", Title: "Fleet", About: "Is every site served and up to date? Begin here."},
-		{Name: "site", Title: "Site", About: "What people at one site meet, and why."},
-		{Name: "masters", Title: "Masters", About: "Quorum, the Raft log, the feed and backups."},
-		{Name: "wan", Title: "WAN and placement", About: "The lines between sites, and whether the plan holds."},
-		{Name: "crm", Title: "CRM work", About: "What people and programs do, what waits for them, and who reads how much."},
+		{Name: "fleet", Title: "Fleet", Description: "Availability and replication status of all sites. Start here."},
+		{Name: "site", Title: "Site", Description: "Request rate, errors, latency and resource usage at one site."},
+		{Name: "masters", Title: "Masters", Description: "Quorum, the Raft log, the feed and backups."},
+		{Name: "wan", Title: "WAN and placement", Description: "WAN link quality between sites, and drift from the placement plan."},
+		{Name: "crm", Title: "CRM activity", Description: "User and API activity, the review queue, and data access."},
 	}
 }
 
-// File returns the name of the dashboard's JSON file.
-func (d Dashboard) File() string { return "tradepost-" + d.Name + ".json" }
+// FileName returns the name of the dashboard's JSON file.
+func (d Dashboard) FileName() string { return "tradepost-" + d.Name + ".json" }
 
-// JSON returns the dashboard for import or provisioning. The data source and the job are selected
-// on the page. It panics if d is not one of [Dashboards].
+// JSON returns the dashboard's definition, for import or provisioning. The user selects the data source
+// and the Prometheus job on the dashboard itself. JSON panics if d is not one of [Dashboards].
 func (d Dashboard) JSON() []byte {
-	b, err := files.ReadFile(d.File())
+	b, err := files.ReadFile(d.FileName())
 	if err != nil {
 		panic(err)
 	}

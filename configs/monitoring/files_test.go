@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "write the catalogue, and the files of configs/ and docs/ that follow from this package")
+var update = flag.Bool("update", false, "regenerate the metric catalog and the derived files in configs/ and docs/")
 
 func must(tb testing.TB, err error) {
 	tb.Helper()
@@ -21,43 +21,43 @@ func must(tb testing.TB, err error) {
 	}
 }
 
-func read(tb testing.TB, path string) []byte {
+func readFile(tb testing.TB, path string) []byte {
 	tb.Helper()
 	b, err := os.ReadFile(path)
 	must(tb, err)
 	return b
 }
 
-func write(tb testing.TB, path string, b []byte) string {
+func writeFile(tb testing.TB, path string, b []byte) string {
 	tb.Helper()
 	must(tb, os.MkdirAll(filepath.Dir(path), 0o755))
 	must(tb, os.WriteFile(path, b, 0o644))
 	return path
 }
 
-func golden(t *testing.T, path string, want []byte) {
+func checkGolden(t *testing.T, path string, want []byte) {
 	t.Helper()
 	if *update {
-		write(t, path, want)
+		writeFile(t, path, want)
 	}
-	if !bytes.Equal(read(t, path), want) {
-		t.Errorf("%s is out of date: run go test ./configs/monitoring -update, twice if the catalogue changes", path)
+	if !bytes.Equal(readFile(t, path), want) {
+		t.Errorf("%s is out of date: run go test ./configs/monitoring -update, twice if the catalog changes", path)
 	}
 }
 
 func TestFiles(t *testing.T) {
-	golden(t, "../prometheus/alerts.yaml", Rules(Options{}).YAML())
-	golden(t, "../prometheus/alerts.test.yaml", ruleTests(t, "alerts.yaml", cases(t)))
-	const mark = "<!-- The rest is written from package monitor. -->\n"
-	for path, rest := range map[string]string{"../../docs/alerts.md": runbooks(), "../../docs/metrics.md": catalogueTable()} {
-		byHand, _, _ := strings.Cut(string(read(t, path)), mark)
-		golden(t, path, []byte(byHand+mark+rest))
+	checkGolden(t, "../prometheus/alerts.yaml", Rules(Options{}).YAML())
+	checkGolden(t, "../prometheus/alerts.test.yaml", promtoolTestFile(t, "alerts.yaml", loadCases(t)))
+	const marker = "<!-- Generated from package monitoring. Do not edit below this line. -->\n"
+	for path, generated := range map[string]string{"../../docs/operations/runbooks.md": renderRunbooks(), "../../docs/reference/metrics.md": renderCatalogTable()} {
+		handwritten, _, _ := strings.Cut(string(readFile(t, path)), marker)
+		checkGolden(t, path, []byte(handwritten+marker+generated))
 	}
 }
 
 var placeholder = regexp.MustCompile(`\{\{ \$(?:labels\.)?(\w+)[^}]*\}\}`)
 
-func runbooks() string {
+func renderRunbooks() string {
 	var b strings.Builder
 	for _, g := range Rules(Options{}).Groups {
 		fmt.Fprintf(&b, "\n## Runbooks: %s\n", strings.TrimPrefix(g.Name, "tradepost-"))
@@ -67,16 +67,16 @@ func runbooks() string {
 			}
 			text := func(name string) string { return placeholder.ReplaceAllString(r.Annotations[name], "*$1*") }
 			fmt.Fprintf(&b, "\n### %s\n**%s**, after %s: %s.\n```promql\n%s\n```\n**Impact.** %s\n\n**What to do.** %s\n",
-				r.Alert, r.Labels["severity"], cmp.Or(r.For, "no wait"), text("summary"), r.Expr, text("impact"), text("description"))
+				r.Alert, r.Labels["severity"], cmp.Or(r.For, "0m"), text("summary"), r.Expr, text("impact"), text("description"))
 		}
 	}
 	return b.String()
 }
 
-func catalogueTable() string {
+func renderCatalogTable() string {
 	var b strings.Builder
-	b.WriteString("\n| `tradepost_`… | type | labels | at | meaning |\n|---|---|---|---|---|\n")
-	for _, m := range Catalogue() {
+	b.WriteString("\n| `tradepost_`… | type | labels | roles | description |\n|---|---|---|---|---|\n")
+	for _, m := range Catalog() {
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s | %s |\n", strings.TrimPrefix(m.Name, "tradepost_"), m.Type, strings.Join(m.Labels, ", "), strings.Join(m.Roles, ", "), m.Help)
 	}
 	return b.String()

@@ -13,14 +13,17 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// A ruleCase is an entry of testdata/cases.yaml.
+// A ruleCase is an entry of testdata/cases.yaml. At minute At, the alert must fire if the series have
+// their Firing values, and must not fire if they have their Silent values.
 type ruleCase struct {
 	Alert  string
 	At     int
 	Series []struct{ Name, Firing, Silent string }
 }
 
-func cases(t *testing.T) []ruleCase { return decode[[]ruleCase](read(t, "testdata/cases.yaml")) }
+func loadCases(t *testing.T) []ruleCase {
+	return mustDecodeYAML[[]ruleCase](readFile(t, "testdata/cases.yaml"))
+}
 
 func allRules() (list []Rule) {
 	for _, g := range Rules(Options{}).Groups {
@@ -29,18 +32,19 @@ func allRules() (list []Rule) {
 	return list
 }
 
-// ruleTests returns a file for promtool test rules.
-func ruleTests(t *testing.T, rules string, list []ruleCase) []byte {
+// promtoolTestFile returns the input for "promtool test rules" that runs the cases in list against the
+// rule file at rulesPath.
+func promtoolTestFile(t *testing.T, rulesPath string, list []ruleCase) []byte {
 	var tests []object
 	for _, c := range list {
-		tests = append(tests, c.test(true), c.test(false))
+		tests = append(tests, c.promtoolTest(true), c.promtoolTest(false))
 	}
-	b, err := yaml.Marshal(object{"rule_files": []string{rules}, "evaluation_interval": "1m", "tests": tests})
+	b, err := yaml.Marshal(object{"rule_files": []string{rulesPath}, "evaluation_interval": "1m", "tests": tests})
 	must(t, err)
-	return append([]byte("# For promtool test rules. Written from configs/monitoring/testdata/cases.yaml.\n"), b...)
+	return append([]byte("# For promtool test rules. Generated from configs/monitoring/testdata/cases.yaml.\n"), b...)
 }
 
-func (c ruleCase) test(fires bool) object {
+func (c ruleCase) promtoolTest(fires bool) object {
 	name, want := c.Alert+" is silent", 0
 	if fires {
 		name, want = c.Alert+" fires", 1
@@ -61,7 +65,7 @@ func (c ruleCase) test(fires bool) object {
 		"expr": fmt.Sprintf(`count(ALERTS{alertname=%q,alertstate="firing"}) or vector(0)`, c.Alert), "eval_time": fmt.Sprint(c.At, "m"), "exp_samples": []object{{"value": want}}}}}
 }
 
-func need(t *testing.T, program string) {
+func requireProgram(t *testing.T, program string) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("end-to-end: needs Prometheus")
@@ -73,7 +77,7 @@ func need(t *testing.T, program string) {
 
 func promtool(t *testing.T, stdin []byte, args ...string) {
 	t.Helper()
-	need(t, "promtool")
+	requireProgram(t, "promtool")
 	cmd := exec.CommandContext(t.Context(), "promtool", args...)
 	cmd.Stdin = bytes.NewReader(stdin)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -89,33 +93,33 @@ func TestRules_Complete(t *testing.T) {
 		}
 		a := r.Annotations
 		if untested[r.Alert] || a["summary"] == "" || a["impact"] == "" || a["description"] == "" || !slices.Contains([]string{"page", "ticket", "security"}, r.Labels["severity"]) {
-			t.Errorf("incomplete or there twice: %+v", r)
+			t.Errorf("alert is incomplete or duplicated: %+v", r)
 		}
 		untested[r.Alert] = true
 	}
-	for _, c := range cases(t) {
+	for _, c := range loadCases(t) {
 		delete(untested, c.Alert)
 	}
 	if len(untested) > 0 {
-		t.Errorf("testdata/cases.yaml lacks %v", untested)
+		t.Errorf("testdata/cases.yaml has no case for alerts %v", untested)
 	}
 }
 
 func TestRules_Options(t *testing.T) {
 	text := string(Rules(Options{Job: "crm", Runbooks: "https://wiki.example/alerts"}).YAML())
 	if !strings.Contains(text, `up{job="crm"}`) || !strings.Contains(text, "https://wiki.example/alerts#nodedown") || strings.Contains(text, DefaultRunbooks) {
-		t.Error(text)
+		t.Errorf("rules do not use the custom job and runbook URL:\n%s", text)
 	}
 }
 
-// Each case is given only the rules that its alert needs: with all of them at every step, as
-// configs/prometheus/alerts.test.yaml has it, promtool takes many times as long.
+// Each case gets only the rules that its alert needs. promtool is many times slower if it evaluates all
+// rules at every step, as it does for configs/prometheus/alerts.test.yaml.
 func TestRules_Promtool(t *testing.T) {
 	t.Parallel()
 	promtool(t, nil, "check", "rules", "--lint-fatal", "../prometheus/alerts.yaml")
 	promtool(t, nil, "check", "config", "--syntax-only", "../prometheus/prometheus.yaml")
 	dir, args, all := t.TempDir(), []string{"test", "rules"}, allRules()
-	for i, c := range cases(t) {
+	for i, c := range loadCases(t) {
 		var needed []Rule
 		for _, r := range slices.Backward(all) {
 			if r.Alert == c.Alert || r.Record != "" && slices.ContainsFunc(needed, func(n Rule) bool {
@@ -125,8 +129,8 @@ func TestRules_Promtool(t *testing.T) {
 			}
 		}
 		name := filepath.Join(dir, fmt.Sprint(i, c.Alert))
-		rules := write(t, name+".yaml", RuleFile{[]Group{{"needed", needed}}}.YAML())
-		args = append(args, write(t, name+".test.yaml", ruleTests(t, rules, []ruleCase{c})))
+		rules := writeFile(t, name+".yaml", RuleFile{[]Group{{"needed", needed}}}.YAML())
+		args = append(args, writeFile(t, name+".test.yaml", promtoolTestFile(t, rules, []ruleCase{c})))
 	}
 	promtool(t, nil, args...)
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/demo"
 )
 
-// A collector takes OTLP/HTTP JSON.
+// A collector receives spans as OTLP/HTTP JSON.
 type collector struct {
 	mu    sync.Mutex
 	spans []span
@@ -53,7 +53,7 @@ func (c *collector) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// tree draws the spans of a trace below a parent, by name. The caller holds mu.
+// tree renders the spans of a trace below a parent, sorted by name. The caller must hold mu.
 func (c *collector) tree(trace, parent, indent string) string {
 	var children []string
 	for _, s := range c.spans {
@@ -65,8 +65,9 @@ func (c *collector) tree(trace, parent, indent string) string {
 	return strings.Join(children, "")
 }
 
-// testTrace: the id that the browser is told leads to the disk of the other branch.
-func (l *live) testTrace(t *testing.T) {
+// testTrace checks that the trace whose ID is returned to the browser follows an edit from the request
+// until the other branch applies it.
+func (l *liveCluster) testTrace(t *testing.T) {
 	const want = `
 POST /api/v1/{entity} at madrid
   save at madrid
@@ -76,11 +77,11 @@ POST /api/v1/{entity} at madrid
     decide at head-office
     decide at head-office
     push at madrid`
-	// A session that breaks before the master's answer leaves no span of the push, so each try
-	// makes an edit, and one whole trace is enough.
+	// If a sync session breaks before the master responds, the push span is missing. Each attempt therefore
+	// makes a new edit, and one complete trace is enough.
 	var traces []string
 	eventually(t, func() (err error) {
-		traces = append(traces, l.edit(t))
+		traces = append(traces, l.createTracedAccount(t))
 		l.collector.mu.Lock()
 		defer l.collector.mu.Unlock()
 		for _, id := range slices.Backward(traces) {
@@ -95,18 +96,19 @@ POST /api/v1/{entity} at madrid
 	})
 }
 
-// edit makes an account that both branches hold, and returns the trace id of the answer.
-func (l *live) edit(t *testing.T) string {
-	api := clientOf(t, l.Branches()[0])
-	req, err := http.NewRequestWithContext(t.Context(), "POST", api.BaseURL+"/api/v1/account", strings.NewReader(`{"name":"Traced","territory":"`+demo.KeyAccounts+`"}`))
+// createTracedAccount creates an account that both branches hold, and returns the trace ID from the
+// response.
+func (l *liveCluster) createTracedAccount(t *testing.T) string {
+	cl := clientOf(t, l.Branches()[0])
+	req, err := http.NewRequestWithContext(t.Context(), "POST", cl.BaseURL+"/api/v1/account", strings.NewReader(`{"name":"Traced","territory":"`+demo.KeyAccountsTerritory+`"}`))
 	must(t, err)
-	req.Header = http.Header{"Authorization": {"Bearer " + api.Token}, "Content-Type": {"application/json"}}
+	req.Header = http.Header{"Authorization": {"Bearer " + cl.Token}, "Content-Type": {"application/json"}}
 	resp, err := http.DefaultClient.Do(req)
 	must(t, err)
 	defer resp.Body.Close()
 	m := regexp.MustCompile(`traceparent;desc="00-(\w{32})-\w{16}-01"`).FindStringSubmatch(strings.Join(resp.Header.Values("Server-Timing"), ","))
 	if m == nil || resp.StatusCode != http.StatusCreated {
-		t.Fatalf("%s %v", resp.Status, resp.Header)
+		t.Fatalf("got status %s and headers %v, want 201 with a traceparent in Server-Timing", resp.Status, resp.Header)
 	}
 	return m[1]
 }

@@ -1,4 +1,4 @@
-# The deb and the rpm. `make packages` runs nfpm with this, from the root of the repository.
+# Defines the deb and rpm packages. `make packages` runs nfpm with this file from the repository root.
 name: tradepost
 version: ${PACKAGE_VERSION}
 version_schema: none
@@ -7,8 +7,8 @@ section: web
 maintainer: Tradepost maintainers
 homepage: https://github.com/tradepost-crm/tradepost
 description: |-
-  CRM with a node in every branch
-  One program that is master, branch replica, browser app and command line.
+  CRM with a replica in every branch office
+  A single binary provides the master, the replica, the web app and the CLI.
 depends: [systemd]
 recommends: [ca-certificates]
 suggests: [age]
@@ -17,7 +17,7 @@ contents:
   - {src: configs/packaging/tradepost.yaml, dst: /etc/tradepost/tradepost.yaml, type: config|noreplace}
   - {src: configs/packaging/tradepost.service, dst: /usr/lib/systemd/system/tradepost.service}
   - {src: configs/packaging/tradepost.sysusers, dst: /usr/lib/sysusers.d/tradepost.conf}
-  - {src: docs/*.md, dst: /usr/share/doc/tradepost/}
+  - {src: docs, dst: /usr/share/doc/tradepost, type: tree}
 umask: 0o022
 scripts:
   postinstall: configs/packaging/scripts/postinstall

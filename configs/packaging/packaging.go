@@ -1,25 +1,25 @@
-// Package packaging holds what installs Tradepost on a machine: the systemd unit, the recipe of the
-// deb and rpm packages, the container file and the Helm chart. What the program itself hands out, in
-// the bundle for a new site, is embedded here, so that a bundle and a package never differ.
+// Package packaging holds the installation files: the systemd unit, the deb and rpm package definition,
+// the container file and the Helm chart. The files that the binary puts into the bundle for a new site are
+// embedded from here, so that bundles and packages never differ.
 package packaging
 
 import _ "embed"
 
-// Where an installed node lives, by package and in the container image alike.
+// Paths and names of an installed node. They are the same in the packages and in the container image.
 const (
-	Program = "/usr/bin/tradepost"
-	Config  = "/etc/tradepost/tradepost.yaml"
-	Dir     = "/var/lib/tradepost"
-	User    = "tradepost" // owns Dir under systemd
-	Image   = "tradepost" // as `make image` names it; the tag is the version
+	Binary = "/usr/bin/tradepost"
+	Config = "/etc/tradepost/tradepost.yaml"
+	Dir    = "/var/lib/tradepost"
+	User   = "tradepost" // owns Dir under systemd
+	Image  = "tradepost" // the name that `make image` uses; the tag is the version
 )
 
-// Unit is the text of tradepost.service. It runs Program with Config as User.
+// Unit is the content of tradepost.service. It runs Binary with Config as User.
 //
 //go:embed tradepost.service
 var Unit string
 
-// Users is the text of a file for systemd-sysusers that makes User.
+// SysusersFile is the content of a systemd-sysusers file that creates User.
 //
 //go:embed tradepost.sysusers
-var Users string
+var SysusersFile string

@@ -8,14 +8,15 @@ import (
 	"testing"
 )
 
-// Bundles are made of the constants and packages of the files; try/ runs the latter.
+// Bundles are built from the constants and packages from the files, so the two must agree. The scripts in
+// try/ test the packages.
 func TestFilesAgreeWithConstants(t *testing.T) {
 	for file, wants := range map[string][]string{
-		"tradepost.service":  {"ExecStart=" + Program + " serve --config " + Config + "\n", "User=" + User + "\n", "StateDirectory=" + filepath.Base(Dir) + "\n"},
+		"tradepost.service":  {"ExecStart=" + Binary + " serve --config " + Config + "\n", "User=" + User + "\n", "StateDirectory=" + filepath.Base(Dir) + "\n"},
 		"tradepost.sysusers": {"u " + User + " ", Dir},
 		"tradepost.yaml":     {"dir: " + Dir + "\n"},
-		"nfpm.yaml":          {"dst: " + Program + ",", "dst: " + Config + ","},
-		"Containerfile":      {`ENTRYPOINT ["` + Program + `"]`, "VOLUME " + Dir + "\n"},
+		"nfpm.yaml":          {"dst: " + Binary + ",", "dst: " + Config + ","},
+		"Containerfile":      {`ENTRYPOINT ["` + Binary + `"]`, "VOLUME " + Dir + "\n"},
 		"../../Makefile":     {"-t " + Image + ":"},
 	} {
 		text, err := os.ReadFile(file)
@@ -27,8 +28,8 @@ func TestFilesAgreeWithConstants(t *testing.T) {
 				t.Errorf("%s lacks %q", file, want)
 			}
 		}
-		for _, named := range regexp.MustCompile(`configs/packaging/([\w./]+)`).FindAllSubmatch(text, -1) {
-			if _, err := os.Stat(string(named[1])); err != nil {
+		for _, match := range regexp.MustCompile(`configs/packaging/([\w./]+)`).FindAllSubmatch(text, -1) {
+			if _, err := os.Stat(string(match[1])); err != nil {
 				t.Errorf("%s: %v", file, err)
 			}
 		}

@@ -1,4 +1,4 @@
-# For promtool test rules. Written from configs/monitoring/testdata/cases.yaml.
+# For promtool test rules. Generated from configs/monitoring/testdata/cases.yaml.
 evaluation_interval: 1m
 rule_files:
     - alerts.yaml
@@ -27,22 +27,22 @@ tests:
         - series: tradepost_cert_expiry_timestamp_seconds{job="tradepost",instance="a",kind="node"}
           values: 5097600+0x1
       interval: 1m
-      name: CertificateEnds fires
+      name: CertRenewalFailing fires
       promql_expr_test:
         - eval_time: 1m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="CertificateEnds",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="CertRenewalFailing",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_cert_expiry_timestamp_seconds{job="tradepost",instance="a",kind="node"}
           values: 5270400+0x1
       interval: 1m
-      name: CertificateEnds is silent
+      name: CertRenewalFailing is silent
       promql_expr_test:
         - eval_time: 1m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="CertificateEnds",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="CertRenewalFailing",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_cert_expiry_timestamp_seconds{job="tradepost",instance="a",kind="web"}
           values: 518400+0x61
@@ -89,44 +89,44 @@ tests:
         - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
           values: 1000+0x6
       interval: 1m
-      name: LeaseRunsOut fires
+      name: LeaseExpiring fires
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="LeaseRunsOut",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="LeaseExpiring",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_lease_seconds{job="tradepost",instance="a"}
           values: 7200+0x6
         - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
           values: 5+0x6
       interval: 1m
-      name: LeaseRunsOut is silent
+      name: LeaseExpiring is silent
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="LeaseRunsOut",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="LeaseExpiring",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_lease_seconds{job="tradepost",instance="a"}
           values: 500+0x6
       interval: 1m
-      name: LeaseRunsOut fires
+      name: LeaseExpiring fires
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="LeaseRunsOut",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="LeaseExpiring",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_lease_seconds{job="tradepost",instance="a"}
           values: 700+0x6
       interval: 1m
-      name: LeaseRunsOut is silent
+      name: LeaseExpiring is silent
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="LeaseRunsOut",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="LeaseExpiring",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_store_fsync_duration_seconds_bucket{job="tradepost",instance="a",db="base",le="0.5"}
           values: 0+90x12
@@ -275,42 +275,42 @@ tests:
         - series: tradepost_node_drained{job="tradepost",instance="a"}
           values: 1+0x361
       interval: 1m
-      name: LeftDrained fires
+      name: NodeDrainedTooLong fires
       promql_expr_test:
         - eval_time: 361m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="LeftDrained",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="NodeDrainedTooLong",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_node_drained{job="tradepost",instance="a"}
           values: 1+0x300 0+0x60
       interval: 1m
-      name: LeftDrained is silent
+      name: NodeDrainedTooLong is silent
       promql_expr_test:
         - eval_time: 361m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="LeftDrained",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="NodeDrainedTooLong",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_clock_offset_seconds{job="tradepost",instance="a"}
           values: -6+0x16
       interval: 1m
-      name: ClockOff fires
+      name: ClockSkew fires
       promql_expr_test:
         - eval_time: 16m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="ClockOff",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ClockSkew",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_clock_offset_seconds{job="tradepost",instance="a"}
           values: 4+0x16
       interval: 1m
-      name: ClockOff is silent
+      name: ClockSkew is silent
       promql_expr_test:
         - eval_time: 16m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="ClockOff",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ClockSkew",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_decisions_panicked_total{job="tradepost",instance="a"}
           values: 0 0 1 1
@@ -503,22 +503,22 @@ tests:
         - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
           values: 1100+0x11
       interval: 1m
-      name: FollowerLags fires
+      name: FollowerLagging fires
       promql_expr_test:
         - eval_time: 11m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="FollowerLags",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="FollowerLagging",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_raft_peer_lag_entries{job="tradepost",instance="a",peer="node-2"}
           values: 900+0x11
       interval: 1m
-      name: FollowerLags is silent
+      name: FollowerLagging is silent
       promql_expr_test:
         - eval_time: 11m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="FollowerLags",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="FollowerLagging",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_node_frozen{job="tradepost",instance="a",peer_site="lisbon"}
           values: 1+0x1
@@ -543,22 +543,22 @@ tests:
         - series: tradepost_replication_blocked{job="tradepost",instance="a",reason="fenced"}
           values: 1+0x6
       interval: 1m
-      name: NodeTurnedAway fires
+      name: NodeRejected fires
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="NodeTurnedAway",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="NodeRejected",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_blocked{job="tradepost",instance="a",reason="fenced"}
           values: 0+0x6
       interval: 1m
-      name: NodeTurnedAway is silent
+      name: NodeRejected is silent
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="NodeTurnedAway",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="NodeRejected",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
           values: 40+0x6
@@ -593,48 +593,48 @@ tests:
         - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
           values: _
       interval: 1m
-      name: ReplicaLags fires
+      name: ReplicaLagging fires
       promql_expr_test:
         - eval_time: 11m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="ReplicaLags",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ReplicaLagging",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
           values: 1000+0x11
         - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
           values: 0+0x11
       interval: 1m
-      name: ReplicaLags is silent
+      name: ReplicaLagging is silent
       promql_expr_test:
         - eval_time: 11m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="ReplicaLags",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ReplicaLagging",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
           values: 4000+0x11
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="b",peer_site="lisbon"}
           values: 4000+0x11
       interval: 1m
-      name: ReplicaSilent fires
+      name: ReplicaUnreachable fires
       promql_expr_test:
         - eval_time: 11m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="ReplicaSilent",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="a",peer_site="lisbon"}
           values: 4000+0x11
         - series: tradepost_replication_peer_age_seconds{job="tradepost",instance="b",peer_site="lisbon"}
           values: 10+0x11
       interval: 1m
-      name: ReplicaSilent is silent
+      name: ReplicaUnreachable is silent
       promql_expr_test:
         - eval_time: 11m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="ReplicaSilent",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ReplicaUnreachable",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_outbox_oldest_age_seconds{job="tradepost",instance="a"}
           values: 400+0x6
@@ -705,24 +705,24 @@ tests:
         - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
           values: 1000000+0x32
       interval: 1m
-      name: OutboxFillsDisk fires
+      name: OutboxFillingDisk fires
       promql_expr_test:
         - eval_time: 32m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="OutboxFillsDisk",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="OutboxFillingDisk",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_outbox_bytes{job="tradepost",instance="a"}
           values: 0+500x32
         - series: tradepost_disk_free_bytes{job="tradepost",instance="a"}
           values: 1000000+0x32
       interval: 1m
-      name: OutboxFillsDisk is silent
+      name: OutboxFillingDisk is silent
       promql_expr_test:
         - eval_time: 32m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="OutboxFillsDisk",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="OutboxFillingDisk",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_conflicts_total{job="tradepost",instance="a",rule="conflict"}
           values: 0+1x200 220+20x99
@@ -793,24 +793,24 @@ tests:
         - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
           values: 1+0x3
       interval: 1m
-      name: MastersDiffer fires
+      name: MastersDiverged fires
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="MastersDiffer",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="MastersDiverged",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
           values: 0 0 1 1
         - series: tradepost_raft_has_leader{job="tradepost",instance="a"}
           values: _
       interval: 1m
-      name: MastersDiffer is silent
+      name: MastersDiverged is silent
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="MastersDiffer",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="MastersDiverged",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_state_hash_mismatch_total{job="tradepost",instance="a"}
           values: 0 0 1 1
@@ -836,65 +836,65 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="StateDiverged",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_state_incurable_total{job="tradepost",instance="a"}
+        - series: tradepost_state_repair_failures_total{job="tradepost",instance="a"}
           values: 0 0 1 1
       interval: 1m
-      name: RepairDoesNotCure fires
+      name: RepairFailing fires
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="RepairDoesNotCure",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="RepairFailing",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_state_incurable_total{job="tradepost",instance="a"}
+        - series: tradepost_state_repair_failures_total{job="tradepost",instance="a"}
           values: 1 1 1 1
       interval: 1m
-      name: RepairDoesNotCure is silent
+      name: RepairFailing is silent
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="RepairDoesNotCure",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="RepairFailing",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_state_suspect_age_seconds{job="tradepost",instance="a"}
+        - series: tradepost_state_diverged_age_seconds{job="tradepost",instance="a"}
           values: 1000+0x6
       interval: 1m
-      name: StateSuspect fires
+      name: RepairPending fires
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="StateSuspect",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="RepairPending",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_state_suspect_age_seconds{job="tradepost",instance="a"}
+        - series: tradepost_state_diverged_age_seconds{job="tradepost",instance="a"}
           values: 800+0x6
       interval: 1m
-      name: StateSuspect is silent
+      name: RepairPending is silent
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="StateSuspect",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="RepairPending",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_store_damage_total{job="tradepost",instance="a",db="base"}
           values: 0 0 1 1
       interval: 1m
-      name: DamageFound fires
+      name: CorruptionDetected fires
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="DamageFound",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="CorruptionDetected",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_store_damage_total{job="tradepost",instance="a",db="base"}
           values: 1 1 1 1
       interval: 1m
-      name: DamageFound is silent
+      name: CorruptionDetected is silent
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="DamageFound",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="CorruptionDetected",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_store_sync_failures_total{job="tradepost",instance="a",db="base"}
           values: 0 0 1 1
@@ -916,7 +916,7 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="SyncFailed",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_store_in_doubt{job="tradepost",instance="a",db="base"}
+        - series: tradepost_store_sync_failed{job="tradepost",instance="a",db="base"}
           values: 1+0x1
       interval: 1m
       name: SyncFailed fires
@@ -926,7 +926,7 @@ tests:
             - value: 1
           expr: count(ALERTS{alertname="SyncFailed",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_store_in_doubt{job="tradepost",instance="a",db="base"}
+        - series: tradepost_store_sync_failed{job="tradepost",instance="a",db="base"}
           values: 0+0x1
       interval: 1m
       name: SyncFailed is silent
@@ -1020,7 +1020,7 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="DrillOld",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_replication_moving{job="tradepost",instance="a"}
+        - series: tradepost_replication_timeline_switch{job="tradepost",instance="a"}
           values: 1+0x31
       interval: 1m
       name: RestoreRunning fires
@@ -1030,7 +1030,7 @@ tests:
             - value: 1
           expr: count(ALERTS{alertname="RestoreRunning",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_replication_moving{job="tradepost",instance="a"}
+        - series: tradepost_replication_timeline_switch{job="tradepost",instance="a"}
           values: 1+0x20 0+0x10
       interval: 1m
       name: RestoreRunning is silent
@@ -1065,44 +1065,44 @@ tests:
         - series: tradepost_relay_sessions{job="tradepost",instance="a"}
           values: 2+0x6
       interval: 1m
-      name: RelayLags fires
+      name: RelayLagging fires
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="RelayLags",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="RelayLagging",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_replication_lag_seconds{job="tradepost",instance="a"}
           values: 70+0x6
         - series: tradepost_relay_sessions{job="tradepost",instance="a"}
           values: 0+0x6
       interval: 1m
-      name: RelayLags is silent
+      name: RelayLagging is silent
       promql_expr_test:
         - eval_time: 6m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="RelayLags",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="RelayLagging",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_relay_trouble{job="tradepost",instance="a"}
+        - series: tradepost_relay_unavailable{job="tradepost",instance="a"}
           values: 1+0x11
       interval: 1m
-      name: RelayServesNobody fires
+      name: RelayUnavailable fires
       promql_expr_test:
         - eval_time: 11m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="RelayServesNobody",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="RelayUnavailable",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_relay_trouble{job="tradepost",instance="a"}
+        - series: tradepost_relay_unavailable{job="tradepost",instance="a"}
           values: 0+0x11
       interval: 1m
-      name: RelayServesNobody is silent
+      name: RelayUnavailable is silent
       promql_expr_test:
         - eval_time: 11m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="RelayServesNobody",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="RelayUnavailable",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_upstream_changes_total{job="tradepost",instance="a",reason="nearer"}
           values: 0+1x6
@@ -1175,42 +1175,42 @@ tests:
         - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
           values: 0.1+0x121
       interval: 1m
-      name: LineLosesPackets fires
+      name: WANPacketLoss fires
       promql_expr_test:
         - eval_time: 121m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="LineLosesPackets",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="WANPacketLoss",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
           values: 0.02+0x121
       interval: 1m
-      name: LineLosesPackets is silent
+      name: WANPacketLoss is silent
       promql_expr_test:
         - eval_time: 121m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="LineLosesPackets",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="WANPacketLoss",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
           values: 0.9+0x121
       interval: 1m
-      name: LineLosesPackets fires
+      name: WANPacketLoss fires
       promql_expr_test:
         - eval_time: 121m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="LineLosesPackets",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="WANPacketLoss",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_wan_loss_ratio{job="tradepost",instance="a",peer_site="lisbon",proto="tcp"}
           values: 1+0x121
       interval: 1m
-      name: LineLosesPackets is silent
+      name: WANPacketLoss is silent
       promql_expr_test:
         - eval_time: 121m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="LineLosesPackets",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="WANPacketLoss",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_placement_paused{job="tradepost",instance="a"}
           values: 1+0x31
@@ -1376,29 +1376,29 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="LeaseRefused",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_insider_findings_total{job="tradepost",instance="a",verdict="block"}
+        - series: tradepost_access_anomalies_total{job="tradepost",instance="a",verdict="block"}
           values: 0+1x3
-        - series: tradepost_insider_findings_total{job="tradepost",instance="a",verdict="alert"}
+        - series: tradepost_access_anomalies_total{job="tradepost",instance="a",verdict="alert"}
           values: 0+1x3
       interval: 1m
-      name: InsiderHeldUp fires
+      name: UserBlockedByReadQuota fires
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="InsiderHeldUp",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="UserBlockedByReadQuota",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_insider_findings_total{job="tradepost",instance="a",verdict="block"}
+        - series: tradepost_access_anomalies_total{job="tradepost",instance="a",verdict="block"}
           values: 0+0x3
-        - series: tradepost_insider_findings_total{job="tradepost",instance="a",verdict="alert"}
+        - series: tradepost_access_anomalies_total{job="tradepost",instance="a",verdict="alert"}
           values: 0+1x3
       interval: 1m
-      name: InsiderHeldUp is silent
+      name: UserBlockedByReadQuota is silent
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="InsiderHeldUp",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="UserBlockedByReadQuota",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_bulk_read_blocked_total{job="tradepost",instance="a",actor_kind="user"}
           values: 0+10x3
@@ -1420,29 +1420,29 @@ tests:
             - value: 0
           expr: count(ALERTS{alertname="BulkRead",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_audit_witness_failures_total{job="tradepost",instance="a"}
+        - series: tradepost_audit_inconsistencies_total{job="tradepost",instance="a"}
           values: 0 0 1 1
       interval: 1m
-      name: AuditContradicted fires
+      name: AuditInconsistent fires
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="AuditContradicted",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AuditInconsistent",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_audit_witness_failures_total{job="tradepost",instance="a"}
+        - series: tradepost_audit_inconsistencies_total{job="tradepost",instance="a"}
           values: 1 1 1 1
       interval: 1m
-      name: AuditContradicted is silent
+      name: AuditInconsistent is silent
       promql_expr_test:
         - eval_time: 3m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="AuditContradicted",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AuditInconsistent",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="unauthorized"}
           values: 0+30x5
-        - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="in"}
+        - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="success"}
           values: 0+100x5
       interval: 1m
       name: PasswordGuessing fires
@@ -1454,7 +1454,7 @@ tests:
     - input_series:
         - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="unauthorized"}
           values: 0+3x5
-        - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="in"}
+        - series: tradepost_sign_ins_total{job="tradepost",instance="a",outcome="success"}
           values: 0+100x5
       interval: 1m
       name: PasswordGuessing is silent
@@ -1469,144 +1469,144 @@ tests:
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
           values: 0+20x10
       interval: 1m
-      name: AvailabilityBurnsFast fires
+      name: AvailabilityFastBurn fires
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AvailabilityFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
           values: 0+1000x10
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
           values: 0+5x10
       interval: 1m
-      name: AvailabilityBurnsFast is silent
+      name: AvailabilityFastBurn is silent
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AvailabilityFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
           values: 0+50x10
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
           values: 0+10x10
       interval: 1m
-      name: AvailabilityBurnsFast fires
+      name: AvailabilityFastBurn fires
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AvailabilityFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
           values: 0+5x10
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
           values: 0+1x10
       interval: 1m
-      name: AvailabilityBurnsFast is silent
+      name: AvailabilityFastBurn is silent
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AvailabilityFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
           values: 0+1000x50
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
           values: 0+8x50
       interval: 1m
-      name: AvailabilityBurnsFast fires
+      name: AvailabilityFastBurn fires
       promql_expr_test:
         - eval_time: 50m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AvailabilityFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
           values: 0+1000x50
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
           values: 0+500x10 5000+0x39
       interval: 1m
-      name: AvailabilityBurnsFast is silent
+      name: AvailabilityFastBurn is silent
       promql_expr_test:
         - eval_time: 50m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="AvailabilityBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AvailabilityFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
           values: 0+1000x62
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
           values: 0+2x62
       interval: 1m
-      name: AvailabilityBurnsSlowly fires
+      name: AvailabilitySlowBurn fires
       promql_expr_test:
         - eval_time: 62m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="AvailabilityBurnsSlowly",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AvailabilitySlowBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="2xx"}
           values: 0+1000x62
         - series: tradepost_http_requests_total{job="tradepost",instance="a",kind="read",code_class="5xx"}
           values: 0+0.5x62
       interval: 1m
-      name: AvailabilityBurnsSlowly is silent
+      name: AvailabilitySlowBurn is silent
       promql_expr_test:
         - eval_time: 62m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="AvailabilityBurnsSlowly",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="AvailabilitySlowBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_query_duration_seconds_bucket{job="tradepost",instance="a",kind="list",le="0.1"}
           values: 0+800x10
         - series: tradepost_query_duration_seconds_count{job="tradepost",instance="a",kind="list"}
           values: 0+1000x10
       interval: 1m
-      name: LatencyBurnsFast fires
+      name: LatencyFastBurn fires
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="LatencyBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="LatencyFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_query_duration_seconds_bucket{job="tradepost",instance="a",kind="list",le="0.1"}
           values: 0+950x10
         - series: tradepost_query_duration_seconds_count{job="tradepost",instance="a",kind="list"}
           values: 0+1000x10
       interval: 1m
-      name: LatencyBurnsFast is silent
+      name: LatencyFastBurn is silent
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="LatencyBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="LatencyFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_query_duration_seconds_bucket{job="tradepost",instance="a",kind="list",le="0.1"}
           values: 0+980x62
         - series: tradepost_query_duration_seconds_count{job="tradepost",instance="a",kind="list"}
           values: 0+1000x62
       interval: 1m
-      name: LatencyBurnsSlowly fires
+      name: LatencySlowBurn fires
       promql_expr_test:
         - eval_time: 62m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="LatencyBurnsSlowly",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="LatencySlowBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_query_duration_seconds_bucket{job="tradepost",instance="a",kind="list",le="0.1"}
           values: 0+995x62
         - series: tradepost_query_duration_seconds_count{job="tradepost",instance="a",kind="list"}
           values: 0+1000x62
       interval: 1m
-      name: LatencyBurnsSlowly is silent
+      name: LatencySlowBurn is silent
       promql_expr_test:
         - eval_time: 62m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="LatencyBurnsSlowly",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="LatencySlowBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_read_staleness_seconds_bucket{job="tradepost",instance="a",consistency="bounded",le="15"}
           values: 0+800x10
@@ -1615,12 +1615,12 @@ tests:
         - series: tradepost_read_bounded_rejected_total{job="tradepost",instance="a"}
           values: 0+1x10
       interval: 1m
-      name: FreshnessBurnsFast fires
+      name: FreshnessFastBurn fires
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="FreshnessBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="FreshnessFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_read_staleness_seconds_bucket{job="tradepost",instance="a",consistency="bounded",le="15"}
           values: 0+950x10
@@ -1629,12 +1629,12 @@ tests:
         - series: tradepost_read_bounded_rejected_total{job="tradepost",instance="a"}
           values: 0+1x10
       interval: 1m
-      name: FreshnessBurnsFast is silent
+      name: FreshnessFastBurn is silent
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="FreshnessBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="FreshnessFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_read_staleness_seconds_bucket{job="tradepost",instance="a",consistency="bounded",le="15.0"}
           values: 0+980x62
@@ -1643,12 +1643,12 @@ tests:
         - series: tradepost_read_bounded_rejected_total{job="tradepost",instance="a"}
           values: 0+1x62
       interval: 1m
-      name: FreshnessBurnsSlowly fires
+      name: FreshnessSlowBurn fires
       promql_expr_test:
         - eval_time: 62m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="FreshnessBurnsSlowly",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="FreshnessSlowBurn",alertstate="firing"}) or vector(0)
     - input_series:
         - series: tradepost_read_staleness_seconds_bucket{job="tradepost",instance="a",consistency="bounded",le="15.0"}
           values: 0+995x62
@@ -1657,65 +1657,65 @@ tests:
         - series: tradepost_read_bounded_rejected_total{job="tradepost",instance="a"}
           values: 0+1x62
       interval: 1m
-      name: FreshnessBurnsSlowly is silent
+      name: FreshnessSlowBurn is silent
       promql_expr_test:
         - eval_time: 62m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="FreshnessBurnsSlowly",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="FreshnessSlowBurn",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",line="up",le="10"}
+        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",wan="online",le="10"}
           values: 0+800x10
-        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="up"}
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",wan="online"}
           values: 0+1000x10
-        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="down"}
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",wan="offline"}
           values: 0+1000x10
       interval: 1m
-      name: ShippingBurnsFast fires
+      name: ShippingFastBurn fires
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="ShippingBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ShippingFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",line="up",le="10"}
+        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",wan="online",le="10"}
           values: 0+950x10
-        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="up"}
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",wan="online"}
           values: 0+1000x10
-        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="down"}
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",wan="offline"}
           values: 0+1000x10
       interval: 1m
-      name: ShippingBurnsFast is silent
+      name: ShippingFastBurn is silent
       promql_expr_test:
         - eval_time: 10m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="ShippingBurnsFast",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ShippingFastBurn",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",line="up",le="10.0"}
+        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",wan="online",le="10.0"}
           values: 0+980x62
-        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="up"}
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",wan="online"}
           values: 0+1000x62
-        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="down"}
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",wan="offline"}
           values: 0+1000x62
       interval: 1m
-      name: ShippingBurnsSlowly fires
+      name: ShippingSlowBurn fires
       promql_expr_test:
         - eval_time: 62m
           exp_samples:
             - value: 1
-          expr: count(ALERTS{alertname="ShippingBurnsSlowly",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ShippingSlowBurn",alertstate="firing"}) or vector(0)
     - input_series:
-        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",line="up",le="10.0"}
+        - series: tradepost_outbox_ship_duration_seconds_bucket{job="tradepost",instance="a",wan="online",le="10.0"}
           values: 0+995x62
-        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="up"}
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",wan="online"}
           values: 0+1000x62
-        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",line="down"}
+        - series: tradepost_outbox_ship_duration_seconds_count{job="tradepost",instance="a",wan="offline"}
           values: 0+1000x62
       interval: 1m
-      name: ShippingBurnsSlowly is silent
+      name: ShippingSlowBurn is silent
       promql_expr_test:
         - eval_time: 62m
           exp_samples:
             - value: 0
-          expr: count(ALERTS{alertname="ShippingBurnsSlowly",alertstate="firing"}) or vector(0)
+          expr: count(ALERTS{alertname="ShippingSlowBurn",alertstate="firing"}) or vector(0)

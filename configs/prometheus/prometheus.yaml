@@ -4,9 +4,9 @@ global:
   evaluation_interval: 1m
 rule_files: [alerts.yaml]
 scrape_configs:
-  - job_name: tradepost   # another name: tradepost metrics rules --job NAME
+  - job_name: tradepost   # for a different name, run: tradepost operator metrics rules --job NAME
     scheme: https         # or http behind a proxy
-    authorization:        # a connector's token, which every node takes; or start the nodes with --open-metrics
+    authorization:        # a service account's API key, valid on every node; or start the nodes with --public-metrics
       credentials_file: /etc/prometheus/tradepost.token
     static_configs:
       - targets: ["hq1.example:8400", "hq2.example:8400", "hq3.example:8400", "lisbon.example:8400"]

@@ -15,9 +15,9 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// An office has the stock roles, two sites that hold a territory each, and a user of every
-// role in Lisbon, called by it.
-type office struct {
+// A fixture has the built-in roles, two sites with one territory each, and one Lisbon user per role, named
+// after the role.
+type fixture struct {
 	testing.TB
 	db  *store.DB
 	seq crm.Seq
@@ -26,59 +26,59 @@ type office struct {
 
 type fields map[string]any
 
-func newOffice(tb testing.TB) *office {
+func newFixture(tb testing.TB) *fixture {
 	tb.Helper()
 	db, err := store.Open(filepath.Join(tb.TempDir(), "master.db"), store.Options{NoSync: true})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { db.Close() })
-	o := &office{TB: tb, db: db, env: decide.Env{Home: crm.FirstTerritory, Admin: true, Business: rule.Business{}}}
-	for _, req := range append(catalog.Requests("cluster"), catalog.Roles("cluster")...) {
-		o.accepted(o.decide("cluster", 0, req.Ops...))
+	fx := &fixture{TB: tb, db: db, env: decide.Env{Home: crm.FirstTerritory, AtMaster: true, Business: rule.Business{}}}
+	for _, req := range append(catalog.Requests("cluster"), catalog.RoleRequests("cluster")...) {
+		fx.assertAccepted(fx.decide("cluster", 0, req.Ops...))
 	}
-	for _, place := range []string{"lisbon", "oslo"} {
-		o.accepted(o.as("cluster", "create", "territory", "t-"+place, fields{"code": place, "name": place}))
-		o.accepted(o.as("cluster", "create", "site", "s-"+place, fields{"name": place, "territories": []string{place}}))
+	for _, city := range []string{"lisbon", "oslo"} {
+		fx.assertAccepted(fx.editAs("cluster", "create", "territory", "t-"+city, fields{"code": city, "name": city}))
+		fx.assertAccepted(fx.editAs("cluster", "create", "site", "s-"+city, fields{"name": city, "territories": []string{city}}))
 	}
 	for _, role := range []string{"admin", "manager", "sales", "service", "billing", "shipping", "auditor", "data_protection"} {
-		o.user(role, fields{"roles": []string{role}})
+		fx.addUser(role, fields{"roles": []string{role}})
 	}
-	o.user("mate", fields{"roles": []string{"sales"}, "team": "north"})
-	o.user("rival", fields{"roles": []string{"sales"}, "team": "south"})
-	o.accepted(o.as("cluster", "patch", "user", "sales", fields{"team": "North"}))
-	return o
+	fx.addUser("mate", fields{"roles": []string{"sales"}, "team": "north"})
+	fx.addUser("rival", fields{"roles": []string{"sales"}, "team": "south"})
+	fx.assertAccepted(fx.editAs("cluster", "patch", "user", "sales", fields{"team": "North"}))
+	return fx
 }
 
-func (o *office) user(name string, in fields) {
-	o.Helper()
+func (fx *fixture) addUser(name string, in fields) {
+	fx.Helper()
 	in["name"], in["email"] = name, name+"@example.com"
 	if in["site"] == nil {
 		in["site"] = "lisbon"
 	}
-	o.accepted(o.as("cluster", "create", "user", name, in))
+	fx.assertAccepted(fx.editAs("cluster", "create", "user", name, in))
 }
 
 func recordID(name string) crm.RecordID { return crm.RecordID{}.Derive(name) }
 
 func link(name string) string { return recordID(name).String() }
 
-// decide has the masters decide the ops of an actor, who has seen the schema of a Rev; 0 is
-// the newest.
-func (o *office) decide(actor string, known crm.Rev, ops ...crm.Op) (out crm.Outcome) {
-	o.Helper()
-	o.seq++
-	err := o.db.Update(func(tx *store.Tx) error {
-		m := &crm.Mutation{Node: 1, Seq: o.seq, Actor: actor, Schema: known, Ops: ops}
-		if known == 0 {
+// decide decides an actor's ops as the masters do. schemaVersion is the version that the actor saw; 0
+// means the newest.
+func (fx *fixture) decide(actor string, schemaVersion crm.Rev, ops ...crm.Op) (out crm.Outcome) {
+	fx.Helper()
+	fx.seq++
+	err := fx.db.Update(func(tx *store.Tx) error {
+		m := &crm.Mutation{Node: 1, Seq: fx.seq, Actor: actor, Schema: schemaVersion, Ops: ops}
+		if schemaVersion == 0 {
 			m.Schema = tx.Schema().Version
 		}
 		rev, err := tx.Rev()
 		if err != nil {
 			return err
 		}
-		env := o.env
-		env.Rev, env.HLC = rev+1, crm.NewHLC(int64(o.seq)*1000)
+		env := fx.env
+		env.Rev, env.HLC = rev+1, crm.NewHLC(int64(fx.seq)*1000)
 		dec, err := decide.Decide(tx, m, env)
 		out = dec.Outcome
 		for _, r := range dec.Writes {
@@ -92,120 +92,120 @@ func (o *office) decide(actor string, known crm.Rev, ops ...crm.Op) (out crm.Out
 		return tx.SetRev(rev + 1)
 	})
 	if err != nil {
-		o.Fatal(err)
+		fx.Fatal(err)
 	}
 	return out
 }
 
-func (o *office) op(verb, entity, name string, in fields) crm.Op {
-	o.Helper()
-	text := crm.OpText{Op: verb, Entity: entity, Record: link(name), Fields: map[string]json.RawMessage{}}
+func (fx *fixture) op(verb, entity, name string, in fields) crm.Op {
+	fx.Helper()
+	text := crm.OpJSON{Op: verb, Entity: entity, Record: link(name), Fields: map[string]json.RawMessage{}}
 	for f, v := range in {
 		raw, err := json.Marshal(v)
 		if err != nil {
-			o.Fatal(err)
+			fx.Fatal(err)
 		}
 		text.Fields[f] = raw
 	}
 	var ops []crm.Op
-	err := o.db.View(func(tx *store.Tx) (err error) { ops, err = crm.ParseOps(tx.Schema(), []crm.OpText{text}); return err })
+	err := fx.db.View(func(tx *store.Tx) (err error) { ops, err = crm.ParseOps(tx.Schema(), []crm.OpJSON{text}); return err })
 	if err != nil {
-		o.Fatal(err)
+		fx.Fatal(err)
 	}
-	ops[0].Seen.Rev = crm.Pending
+	ops[0].BaseVersion.Rev = crm.Pending
 	return ops[0]
 }
 
-// as has somebody edit the record called name, whose actor is an e-mail address unless he is
-// the cluster.
-func (o *office) as(who, verb, entity, name string, in fields) crm.Outcome {
-	o.Helper()
-	if who != "cluster" {
-		who += "@example.com"
+// editAs edits the named record as the given user. The actor is the user's email address, except for
+// "cluster".
+func (fx *fixture) editAs(user, verb, entity, name string, in fields) crm.Outcome {
+	fx.Helper()
+	if user != "cluster" {
+		user += "@example.com"
 	}
-	return o.decide(who, 0, o.op(verb, entity, name, in))
+	return fx.decide(user, 0, fx.op(verb, entity, name, in))
 }
 
-func (o *office) accepted(out crm.Outcome) {
-	o.Helper()
+func (fx *fixture) assertAccepted(out crm.Outcome) {
+	fx.Helper()
 	if out.Kind != crm.Accepted {
-		o.Fatalf("%v %s: %s", out.Kind, out.Code, out.Message)
+		fx.Fatalf("%v %s: %s", out.Kind, out.Code, out.Message)
 	}
 }
 
-func (o *office) refused(out crm.Outcome, verdict, words string) {
-	o.Helper()
-	if got := fmt.Sprint(out.Kind, " ", out.Code); got != verdict || !strings.Contains(out.Message, words) {
-		o.Errorf("%s: %q, want %s with %q", got, out.Message, verdict, words)
+func (fx *fixture) assertRefused(out crm.Outcome, outcome, wantMessage string) {
+	fx.Helper()
+	if got := fmt.Sprint(out.Kind, " ", out.Code); got != outcome || !strings.Contains(out.Message, wantMessage) {
+		fx.Errorf("%s: %q, want %s with %q", got, out.Message, outcome, wantMessage)
 	}
 }
 
-// sight calls fn with what somebody sees.
-func (o *office) sight(who string, fn func(*store.Tx, *access.Sight) error) {
-	o.Helper()
-	err := o.db.View(func(tx *store.Tx) error {
-		s, err := access.Of(tx, who)
+// withScope calls fn with the user's scope, in a read transaction.
+func (fx *fixture) withScope(user string, fn func(*store.Tx, *access.Scope) error) {
+	fx.Helper()
+	err := fx.db.View(func(tx *store.Tx) error {
+		s, err := access.Of(tx, user)
 		if err != nil {
 			return err
 		}
 		return fn(tx, s)
 	})
 	if err != nil {
-		o.Fatal(err)
+		fx.Fatal(err)
 	}
 }
 
 func TestOf(t *testing.T) {
-	o := newOffice(t)
-	o.user("leaver", fields{"active": false, "roles": []string{"admin"}})
-	o.user("novice", fields{})
-	for who, open := range map[string]bool{"admin": true, "backup script": true, "admin@example.com": true, "ADMIN@Example.com": true, "novice@example.com": true,
+	fx := newFixture(t)
+	fx.addUser("leaver", fields{"active": false, "roles": []string{"admin"}})
+	fx.addUser("novice", fields{})
+	for user, wantFullAccess := range map[string]bool{"admin": true, "backup script": true, "admin@example.com": true, "ADMIN@Example.com": true, "novice@example.com": true,
 		"nobody@example.com": false, "sales@example.com": false, "manager@example.com": false, "leaver@example.com": false} {
-		o.sight(who, func(_ *store.Tx, s *access.Sight) error {
-			if (s == nil) != open {
-				t.Errorf("%s: everything is open: %v, want %v", who, s == nil, open)
+		fx.withScope(user, func(_ *store.Tx, s *access.Scope) error {
+			if (s == nil) != wantFullAccess {
+				t.Errorf("%s: full access: %v, want %v", user, s == nil, wantFullAccess)
 			}
 			return nil
 		})
 	}
-	o.sight("leaver@example.com", func(_ *store.Tx, s *access.Sight) error {
-		if names := s.Schema().Names(); len(names) > 0 {
-			t.Errorf("who has left sees %v", names)
+	fx.withScope("leaver@example.com", func(_ *store.Tx, s *access.Scope) error {
+		if names := s.Schema().EntityNames(); len(names) > 0 {
+			t.Errorf("deactivated user sees %v, want nothing", names)
 		}
 		return nil
 	})
-	o.accepted(o.decide("admin@example.com", 0, crm.Op{Kind: crm.OpPatch, Entity: crm.EntityRight, Record: catalog.RightID(access.Unassigned, "*"), Seen: crm.Token{Rev: crm.Pending},
-		Cells: []crm.Input{{Field: crm.RightRead, Value: crm.ChoiceValue("none")}}}))
-	o.sight("novice@example.com", func(_ *store.Tx, s *access.Sight) error {
-		if s == nil || len(s.Schema().Names()) > 0 {
-			t.Error("who has no role sees something after an admin has closed that")
+	fx.assertAccepted(fx.decide("admin@example.com", 0, crm.Op{Kind: crm.OpPatch, Entity: crm.EntityPermission, Record: catalog.PermissionID(access.Unassigned, "*"), BaseVersion: crm.Version{Rev: crm.Pending},
+		Cells: []crm.Input{{Field: crm.PermissionRead, Value: crm.ChoiceValue("none")}}}))
+	fx.withScope("novice@example.com", func(_ *store.Tx, s *access.Scope) error {
+		if s == nil || len(s.Schema().EntityNames()) > 0 {
+			t.Error("a user without a role still has access after it was revoked")
 		}
 		return nil
 	})
 }
 
-// May tells how far each action of a role reaches.
-func TestSight_May(t *testing.T) {
-	o := newOffice(t)
-	customer := func(name, territory, owner string) {
+// May applies each role's access level for each action.
+func TestScope_May(t *testing.T) {
+	fx := newFixture(t)
+	addAccount := func(name, territory, owner string) {
 		in := fields{"name": name, "territory": territory}
 		if owner != "" {
 			in["owner"] = link(owner)
 		}
-		o.accepted(o.as("cluster", "create", "account", name, in))
-		o.accepted(o.as("cluster", "create", "order", "order of "+name, fields{"account": link(name), "order_date": "2026-11-20"}))
+		fx.assertAccepted(fx.editAs("cluster", "create", "account", name, in))
+		fx.assertAccepted(fx.editAs("cluster", "create", "order", "order of "+name, fields{"account": link(name), "order_date": "2026-11-20"}))
 	}
-	customer("mine", "lisbon", "sales")
-	customer("ours", "lisbon", "mate")
-	customer("theirs", "lisbon", "rival")
-	customer("nobody's", "lisbon", "")
-	customer("far", "oslo", "")
-	customer("mine and far", "oslo", "sales")
+	addAccount("mine", "lisbon", "sales")
+	addAccount("ours", "lisbon", "mate")
+	addAccount("theirs", "lisbon", "rival")
+	addAccount("nobody's", "lisbon", "")
+	addAccount("far", "oslo", "")
+	addAccount("mine and far", "oslo", "sales")
 	for _, c := range []struct {
-		who    string
+		user   string
 		action access.Action
 		entity string
-		want   string // names of the accounts
+		want   string // space-separated names of the accounts on which, or on whose orders, the action is allowed
 	}{
 		{"sales", access.Read, "account", "mine ours theirs nobody's mine and far"},
 		{"sales", access.Edit, "account", "mine ours mine and far"},
@@ -217,7 +217,7 @@ func TestSight_May(t *testing.T) {
 		{"auditor", access.Edit, "account", ""},
 		{"service", access.Read, "opportunity", ""},
 	} {
-		o.sight(c.who+"@example.com", func(tx *store.Tx, s *access.Sight) error {
+		fx.withScope(c.user+"@example.com", func(tx *store.Tx, s *access.Scope) error {
 			var got []string
 			for _, name := range []string{"mine", "ours", "theirs", "nobody's", "far", "mine and far"} {
 				id := recordID(name)
@@ -237,83 +237,85 @@ func TestSight_May(t *testing.T) {
 				}
 			}
 			if text := strings.Join(got, " "); text != c.want {
-				t.Errorf("%s may %s the %ss %q, want %q", c.who, c.action, c.entity, text, c.want)
+				t.Errorf("%s may %s the %ss %q, want %q", c.user, c.action, c.entity, text, c.want)
 			}
 			return nil
 		})
 	}
 }
 
-func TestJudge(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
-	o.accepted(o.as("cluster", "create", "account", "theirs", fields{"name": "Theirs", "territory": "lisbon", "owner": link("rival"), "credit_limit": "500 EUR"}))
-	o.accepted(o.as("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo"}))
-	o.accepted(o.as("sales", "patch", "account", "mine", fields{"rating": "hot"}))
-	o.accepted(o.as("mate", "patch", "account", "mine", fields{"rating": "warm"}))
+func TestAuthorize(t *testing.T) {
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "theirs", fields{"name": "Theirs", "territory": "lisbon", "owner": link("rival"), "credit_limit": "500 EUR"}))
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo"}))
+	fx.assertAccepted(fx.editAs("sales", "patch", "account", "mine", fields{"rating": "hot"}))
+	fx.assertAccepted(fx.editAs("mate", "patch", "account", "mine", fields{"rating": "warm"}))
 	for _, c := range []struct {
-		out   crm.Outcome
-		words string
+		out         crm.Outcome
+		wantMessage string
 	}{
-		{o.as("sales", "patch", "account", "mine", fields{"credit_limit": "9000 EUR"}), "credit_limit: your role does not let you set this field"},
-		{o.as("sales", "create", "account", "rich", fields{"name": "Rich", "territory": "lisbon", "credit_limit": "9000 EUR"}), "credit_limit"},
-		{o.as("sales", "patch", "account", "theirs", fields{"rating": "cold"}), `edit this account, which is beyond the level "team"`},
-		{o.as("mate", "delete", "account", "mine", nil), "delete this account"},
-		{o.as("sales", "create", "account", "abroad", fields{"name": "Abroad", "territory": "oslo", "owner": link("rival")}), "create this account"},
-		{o.as("sales", "create", "product", "p", fields{"name": "P", "code": "P"}), "create records of product"},
-		{o.as("auditor", "patch", "account", "theirs", fields{"rating": "cold"}), "edit records of account"},
-		{o.as("sales", "patch", "user", "sales", fields{"roles": []string{"admin"}}), "edit records of user"},
-		{o.as("manager", "create", "territory", "mine too", fields{"code": "mine", "name": "Mine"}), "create records of territory"},
+		{fx.editAs("sales", "patch", "account", "mine", fields{"credit_limit": "9000 EUR"}), "credit_limit: your role does not let you set this field"},
+		{fx.editAs("sales", "create", "account", "rich", fields{"name": "Rich", "territory": "lisbon", "credit_limit": "9000 EUR"}), "credit_limit"},
+		{fx.editAs("sales", "patch", "account", "theirs", fields{"rating": "cold"}), `edit this account, which is outside your access level "team"`},
+		{fx.editAs("mate", "delete", "account", "mine", nil), "delete this account"},
+		{fx.editAs("sales", "create", "account", "abroad", fields{"name": "Abroad", "territory": "oslo", "owner": link("rival")}), "create this account"},
+		{fx.editAs("sales", "create", "product", "p", fields{"name": "P", "code": "P"}), "create records of product"},
+		{fx.editAs("auditor", "patch", "account", "theirs", fields{"rating": "cold"}), "edit records of account"},
+		{fx.editAs("sales", "patch", "user", "sales", fields{"roles": []string{"admin"}}), "edit records of user"},
+		{fx.editAs("manager", "create", "territory", "mine too", fields{"code": "mine", "name": "Mine"}), "create records of territory"},
 	} {
-		o.refused(c.out, "rejected forbidden", c.words)
+		fx.assertRefused(c.out, "rejected forbidden", c.wantMessage)
 	}
-	o.refused(o.as("sales", "patch", "account", "far", fields{"rating": "cold"}), "rejected not_found", "no record "+link("far"))
+	fx.assertRefused(fx.editAs("sales", "patch", "account", "far", fields{"rating": "cold"}), "rejected not_found", "no record "+link("far"))
 
-	// Nobody takes rights that he gives himself with the same edit, or merges away what he may not delete.
-	o.refused(o.decide("sales@example.com", 0, o.op("patch", "user", "sales", fields{"roles": []string{"admin"}}), o.op("delete", "account", "theirs", nil)), "rejected forbidden", "edit records of user")
-	seen := crm.Token{Rev: crm.Pending}
-	o.refused(o.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("theirs"), recordID("mine"), seen)), "rejected forbidden", "delete")
+	// An edit cannot use permissions that it grants itself, and merging a record needs permission to delete
+	// it.
+	fx.assertRefused(fx.decide("sales@example.com", 0, fx.op("patch", "user", "sales", fields{"roles": []string{"admin"}}), fx.op("delete", "account", "theirs", nil)), "rejected forbidden", "edit records of user")
+	version := crm.Version{Rev: crm.Pending}
+	fx.assertRefused(fx.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("theirs"), recordID("mine"), version)), "rejected forbidden", "delete")
 }
 
-// What a branch let pass under older rights waits for a person.
-func TestJudge_RightsThatTheBranchDidNotKnow(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
-	var known crm.Rev
-	o.sight("sales@example.com", func(tx *store.Tx, _ *access.Sight) error { known = tx.Schema().Version; return nil })
-	edit := o.op("patch", "account", "mine", fields{"rating": "hot"})
-	o.accepted(o.decide("admin@example.com", 0, crm.Op{Kind: crm.OpPatch, Entity: crm.EntityRight, Record: catalog.RightID("sales", "account"), Seen: crm.Token{Rev: crm.Pending},
-		Cells: []crm.Input{{Field: crm.RightEdit, Value: crm.ChoiceValue("none")}}}))
-	o.env.Admin = false
-	o.refused(o.decide("sales@example.com", known, edit), "parked forbidden", "edit records of account")
-	o.refused(o.decide("sales@example.com", 0, edit), "rejected forbidden", "edit records of account")
+// An edit that a branch accepted under older permissions is parked for review.
+func TestAuthorize_ParksEditUnderOldPermissions(t *testing.T) {
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
+	var schemaVersion crm.Rev
+	fx.withScope("sales@example.com", func(tx *store.Tx, _ *access.Scope) error { schemaVersion = tx.Schema().Version; return nil })
+	edit := fx.op("patch", "account", "mine", fields{"rating": "hot"})
+	fx.assertAccepted(fx.decide("admin@example.com", 0, crm.Op{Kind: crm.OpPatch, Entity: crm.EntityPermission, Record: catalog.PermissionID("sales", "account"), BaseVersion: crm.Version{Rev: crm.Pending},
+		Cells: []crm.Input{{Field: crm.PermissionEdit, Value: crm.ChoiceValue("none")}}}))
+	fx.env.AtMaster = false
+	fx.assertRefused(fx.decide("sales@example.com", schemaVersion, edit), "parked forbidden", "edit records of account")
+	fx.assertRefused(fx.decide("sales@example.com", 0, edit), "rejected forbidden", "edit records of account")
 }
 
-func TestJudge_WhatIsARight(t *testing.T) {
-	o := newOffice(t)
+func TestAuthorize_ValidatesPermissions(t *testing.T) {
+	fx := newFixture(t)
 	for _, c := range []struct {
 		in            fields
-		verdict, want string
+		outcome, want string
 	}{
-		{fields{"role": "sales", "entity": "account", "read": "all"}, "already_exists", "has a right for account already"},
+		{fields{"role": "sales", "entity": "account", "read": "all"}, "already_exists", "already has a permission for account"},
 		{fields{"role": "sales", "entity": "acount", "read": "all"}, "unknown_entity", "acount"},
 		{fields{"role": "clerk", "entity": "*", "hidden": []string{"name"}}, "unknown_entity", "*"},
 		{fields{"role": "clerk", "entity": "account", "hidden": []string{"nmae"}}, "unknown_field", "nmae"},
-		{fields{"role": "clerk", "entity": "attention", "read": "none"}, "invalid", "everybody needs to see"},
-		{fields{"role": "clerk", "entity": "saved_view", "read": "all", "hidden": []string{"name"}}, "invalid", "everybody needs to see"},
+		{fields{"role": "clerk", "entity": "review", "read": "none"}, "invalid", "cannot be restricted"},
+		{fields{"role": "clerk", "entity": "saved_view", "read": "all", "hidden": []string{"name"}}, "invalid", "cannot be restricted"},
 	} {
-		o.refused(o.as("admin", "create", "right", fmt.Sprint(c.in), c.in), "rejected "+c.verdict, c.want)
+		fx.assertRefused(fx.editAs("admin", "create", "permission", fmt.Sprint(c.in), c.in), "rejected "+c.outcome, c.want)
 	}
 }
 
-// What was shared with somebody he sees with its parts, and edits if he is meant to.
+// A share grants read access to a record and its children. It also grants edit access if its edit field is
+// set.
 func TestShare(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "owner": link("rival")}))
-	o.accepted(o.as("cluster", "create", "order", "order", fields{"account": link("far"), "order_date": "2026-11-20"}))
-	sees := func(who, want string) {
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "owner": link("rival")}))
+	fx.assertAccepted(fx.editAs("cluster", "create", "order", "order", fields{"account": link("far"), "order_date": "2026-11-20"}))
+	assertAccess := func(user, want string) {
 		t.Helper()
-		o.sight(who+"@example.com", func(tx *store.Tx, s *access.Sight) error {
+		fx.withScope(user+"@example.com", func(tx *store.Tx, s *access.Scope) error {
 			got := ""
 			for _, name := range []string{"far", "order"} {
 				e := map[string]crm.EntityID{"far": catalog.Account, "order": catalog.Order}[name]
@@ -330,37 +332,37 @@ func TestShare(t *testing.T) {
 				}
 			}
 			if got != want {
-				t.Errorf("%s may %q, want %q", who, got, want)
+				t.Errorf("%s may %q, want %q", user, got, want)
 			}
 			return nil
 		})
 	}
-	sees("sales", "")
-	o.refused(o.as("sales", "create", "share", "mine", fields{"entity": "account", "record": link("far"), "user": link("sales")}), "rejected forbidden", "share what your role lets you edit")
-	o.accepted(o.as("rival", "create", "share", "one", fields{"entity": "account", "record": link("far"), "user": link("sales")}))
-	sees("sales", "read far, read order, ")
-	sees("mate", "")
-	o.accepted(o.as("rival", "create", "share", "all", fields{"entity": "account", "record": link("far"), "team": "North", "edit": true}))
-	sees("mate", "read far, edit far, read order, edit order, ")
-	o.accepted(o.as("mate", "patch", "account", "far", fields{"rating": "hot"}))
-	o.refused(o.as("auditor", "patch", "account", "far", fields{"rating": "hot"}), "rejected forbidden", "edit records of account")
-	o.accepted(o.as("rival", "delete", "share", "all", nil))
-	sees("mate", "")
+	assertAccess("sales", "")
+	fx.assertRefused(fx.editAs("sales", "create", "share", "mine", fields{"entity": "account", "record": link("far"), "user": link("sales")}), "rejected forbidden", "share what your role lets you edit")
+	fx.assertAccepted(fx.editAs("rival", "create", "share", "one", fields{"entity": "account", "record": link("far"), "user": link("sales")}))
+	assertAccess("sales", "read far, read order, ")
+	assertAccess("mate", "")
+	fx.assertAccepted(fx.editAs("rival", "create", "share", "all", fields{"entity": "account", "record": link("far"), "team": "North", "edit": true}))
+	assertAccess("mate", "read far, edit far, read order, edit order, ")
+	fx.assertAccepted(fx.editAs("mate", "patch", "account", "far", fields{"rating": "hot"}))
+	fx.assertRefused(fx.editAs("auditor", "patch", "account", "far", fields{"rating": "hot"}), "rejected forbidden", "edit records of account")
+	fx.assertAccepted(fx.editAs("rival", "delete", "share", "all", nil))
+	assertAccess("mate", "")
 }
 
-// Who has two roles never sees a field in records in which neither shows it.
-func TestRoles_AddUp(t *testing.T) {
-	o := newOffice(t)
-	right := func(role, read string, hidden ...string) {
-		o.accepted(o.as("admin", "create", "right", role, fields{"role": role, "entity": "account", "read": read, "hidden": hidden}))
+// Combining two roles never exposes a field on records where neither role shows it.
+func TestRoles_Combine(t *testing.T) {
+	fx := newFixture(t)
+	permit := func(role, read string, hidden ...string) {
+		fx.assertAccepted(fx.editAs("admin", "create", "permission", role, fields{"role": role, "entity": "account", "read": read, "hidden": hidden}))
 	}
-	right("wide", "all", "rating", "phone")
-	right("wide too", "all", "phone")
-	right("near", "own")
+	permit("wide", "all", "rating", "phone")
+	permit("wide too", "all", "phone")
+	permit("near", "own")
 	for roles, want := range map[string]string{"wide": "fax", "wide,wide too": "rating fax", "near,wide": "fax", "near": "rating phone fax"} {
 		name := strings.NewReplacer(",", "-", " ", "-").Replace(roles)
-		o.user(name, fields{"roles": strings.Split(roles, ",")})
-		o.sight(name+"@example.com", func(_ *store.Tx, s *access.Sight) error {
+		fx.addUser(name, fields{"roles": strings.Split(roles, ",")})
+		fx.withScope(name+"@example.com", func(_ *store.Tx, s *access.Scope) error {
 			var got []string
 			for _, f := range []string{"rating", "phone", "fax"} {
 				if s.Schema().Entity("account").Field(f) != nil {
@@ -375,30 +377,30 @@ func TestRoles_AddUp(t *testing.T) {
 	}
 }
 
-func TestSight_ThePlanIsForAdmins(t *testing.T) {
-	o := newOffice(t)
-	for _, who := range []string{"sales", "manager", "auditor"} {
-		o.sight(who+"@example.com", func(_ *store.Tx, s *access.Sight) error {
+func TestScope_HidesPlanFromNonAdmins(t *testing.T) {
+	fx := newFixture(t)
+	for _, user := range []string{"sales", "manager", "auditor"} {
+		fx.withScope(user+"@example.com", func(_ *store.Tx, s *access.Scope) error {
 			if e := s.Schema().Entity("node"); e.Field("plan") != nil || e.Field("rollout") == nil {
-				t.Errorf("%s sees the plan, or not its progress", who)
+				t.Errorf("%s: want the plan field hidden and the rollout field visible", user)
 			}
 			return nil
 		})
 	}
 }
 
-// BenchmarkSight_Show is what rights add to a list of 50 contacts, a field of a record at a time.
-func BenchmarkSight_Show(b *testing.B) {
-	o := newOffice(b)
+// BenchmarkScope_Show measures the per-field cost of permission checks on a list of 50 contacts.
+func BenchmarkScope_Show(b *testing.B) {
+	fx := newFixture(b)
 	ids, values := make([]crm.RecordID, 50), 0
 	for i := range ids {
 		name := fmt.Sprint("contact ", i)
 		ids[i] = recordID(name)
-		o.accepted(o.as("mate", "create", "contact", name, fields{"last_name": name, "first_name": "Ana", "title": "Buyer", "phone": "+351 21 000 0001", "email": fmt.Sprint("a", i, "@example.com"), "description": "Likes boats"}))
+		fx.assertAccepted(fx.editAs("mate", "create", "contact", name, fields{"last_name": name, "first_name": "Ana", "title": "Buyer", "phone": "+351 21 000 0001", "email": fmt.Sprint("a", i, "@example.com"), "description": "Likes boats"}))
 	}
-	for _, who := range []string{"sales", "shipping"} {
-		b.Run(who, func(b *testing.B) {
-			o.sight(who+"@example.com", func(tx *store.Tx, _ *access.Sight) error {
+	for _, user := range []string{"sales", "shipping"} {
+		b.Run(user, func(b *testing.B) {
+			fx.withScope(user+"@example.com", func(tx *store.Tx, _ *access.Scope) error {
 				var list []*crm.Record
 				for _, id := range ids {
 					r, err := tx.Record(catalog.Contact, id)
@@ -409,13 +411,13 @@ func BenchmarkSight_Show(b *testing.B) {
 				}
 				b.ReportAllocs()
 				for b.Loop() {
-					s, err := access.Of(tx, who+"@example.com")
+					s, err := access.Of(tx, user+"@example.com")
 					if err != nil {
 						return err
 					}
 					for _, r := range list {
-						if shown, err := s.Show(r); shown == nil || err != nil {
-							b.Fatal(shown, err)
+						if filtered, err := s.Filter(r); filtered == nil || err != nil {
+							b.Fatal(filtered, err)
 						}
 					}
 				}

@@ -10,141 +10,142 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Who has left and is deleted, merged or called otherwise keeps a token by his old address.
-func TestOf_WhoIsNoUserAnyMore(t *testing.T) {
-	o := newOffice(t)
+// A user who was deleted, merged or given a new email address may still hold a token for the old address.
+// That token must grant no access.
+func TestOf_FormerUserHasNoAccess(t *testing.T) {
+	fx := newFixture(t)
 	for _, name := range []string{"leaver", "twin", "bride"} {
-		o.user(name, fields{"roles": []string{"sales"}})
+		fx.addUser(name, fields{"roles": []string{"sales"}})
 	}
-	o.accepted(o.as("cluster", "delete", "user", "leaver", nil))
-	o.accepted(o.decide("cluster", 0, crm.MergeOp(catalog.User, recordID("twin"), recordID("rival"), crm.Token{Rev: crm.Pending})))
-	o.accepted(o.as("cluster", "patch", "user", "bride", fields{"email": "wife@example.com"}))
-	for _, who := range []string{"leaver", "twin", "bride"} {
-		o.sight(who+"@example.com", func(_ *store.Tx, s *access.Sight) error {
-			if s == nil || len(s.Schema().Names()) > 0 {
-				t.Errorf("%s@example.com is no user any more and sees something", who)
+	fx.assertAccepted(fx.editAs("cluster", "delete", "user", "leaver", nil))
+	fx.assertAccepted(fx.decide("cluster", 0, crm.MergeOp(catalog.User, recordID("twin"), recordID("rival"), crm.Version{Rev: crm.Pending})))
+	fx.assertAccepted(fx.editAs("cluster", "patch", "user", "bride", fields{"email": "wife@example.com"}))
+	for _, user := range []string{"leaver", "twin", "bride"} {
+		fx.withScope(user+"@example.com", func(_ *store.Tx, s *access.Scope) error {
+			if s == nil || len(s.Schema().EntityNames()) > 0 {
+				t.Errorf("%s@example.com is no longer a user but still has access", user)
 			}
 			return nil
 		})
-		o.refused(o.as(who, "create", "account", "of "+who, fields{"name": "X", "territory": "lisbon"}), "rejected forbidden", "create")
+		fx.assertRefused(fx.editAs(user, "create", "account", "of "+user, fields{"name": "X", "territory": "lisbon"}), "rejected forbidden", "create")
 	}
 }
 
-// What a role may not enter it does not enter by a second op of the edit that makes the record.
-func TestJudge_SecondOp(t *testing.T) {
-	o := newOffice(t)
-	o.refused(o.decide("sales@example.com", 0, o.op("create", "account", "rich", fields{"name": "Rich", "territory": "lisbon"}), o.op("patch", "account", "rich", fields{"credit_limit": "9000 EUR"})),
+// A second op in the creating edit cannot set a field that the role may not set.
+func TestAuthorize_SecondOp(t *testing.T) {
+	fx := newFixture(t)
+	fx.assertRefused(fx.decide("sales@example.com", 0, fx.op("create", "account", "rich", fields{"name": "Rich", "territory": "lisbon"}), fx.op("patch", "account", "rich", fields{"credit_limit": "9000 EUR"})),
 		"rejected forbidden", "credit_limit")
-	o.accepted(o.as("admin", "create", "right", "hr", fields{"role": "hr", "entity": "user", "read": "all", "create": "all", "edit": "all", "delete": "all"}))
-	o.user("hr", fields{"roles": []string{"hr"}})
-	o.refused(o.as("hr", "patch", "user", "admin", fields{"signed_out": "2020-01-01T00:00:00Z"}), "rejected forbidden", "set this field")
-	o.accepted(o.as("hr", "patch", "user", "hr", fields{"signed_out": "2020-01-01T00:00:00Z"}))
+	fx.assertAccepted(fx.editAs("admin", "create", "permission", "hr", fields{"role": "hr", "entity": "user", "read": "all", "create": "all", "edit": "all", "delete": "all"}))
+	fx.addUser("hr", fields{"roles": []string{"hr"}})
+	fx.assertRefused(fx.editAs("hr", "patch", "user", "admin", fields{"signed_out": "2020-01-01T00:00:00Z"}), "rejected forbidden", "set this field")
+	fx.assertAccepted(fx.editAs("hr", "patch", "user", "hr", fields{"signed_out": "2020-01-01T00:00:00Z"}))
 	newcomer := fields{"name": "mole", "email": "mole@example.com"}
-	o.refused(o.decide("hr@example.com", 0, o.op("create", "user", "mole", newcomer), o.op("set-add", "user", "mole", fields{"roles": []string{"admin"}})), "rejected forbidden", "")
+	fx.assertRefused(fx.decide("hr@example.com", 0, fx.op("create", "user", "mole", newcomer), fx.op("set-add", "user", "mole", fields{"roles": []string{"admin"}})), "rejected forbidden", "")
 }
 
-// A merge brings the roles of one user to the other.
-func TestJudge_MergedUsers(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("admin", "create", "right", "hr", fields{"role": "hr", "entity": "user", "read": "all", "create": "all", "edit": "all", "delete": "all"}))
-	o.user("hr", fields{"roles": []string{"hr"}})
-	o.refused(o.decide("hr@example.com", 0, crm.MergeOp(catalog.User, recordID("admin"), recordID("hr"), crm.Token{Rev: crm.Pending})), "rejected forbidden", "merge users")
+// Merging users is forbidden, because it would transfer roles.
+func TestAuthorize_MergedUsers(t *testing.T) {
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("admin", "create", "permission", "hr", fields{"role": "hr", "entity": "user", "read": "all", "create": "all", "edit": "all", "delete": "all"}))
+	fx.addUser("hr", fields{"roles": []string{"hr"}})
+	fx.assertRefused(fx.decide("hr@example.com", 0, crm.MergeOp(catalog.User, recordID("admin"), recordID("hr"), crm.Version{Rev: crm.Pending})), "rejected forbidden", "merge users")
 }
 
-// Who does not see a customer makes nothing a part of him: an order tells of the account's credit.
-func TestJudge_PartOfWhatIsNotSeen(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "credit_limit": "500 EUR"}))
-	o.accepted(o.as("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
+// A user cannot attach records to a hidden account, because an order would disclose the account's credit.
+func TestAuthorize_HiddenParent(t *testing.T) {
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "credit_limit": "500 EUR"}))
+	fx.assertAccepted(fx.editAs("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
 	order := func(account string) fields {
 		return fields{"account": link(account), "owner": link("sales"), "order_date": "2026-11-20"}
 	}
-	o.refused(o.as("sales", "create", "order", "spy", order("far")), "rejected not_found", "no record "+link("far"))
-	o.accepted(o.as("sales", "create", "order", "order", order("mine")))
-	o.accepted(o.as("sales", "create", "contact", "ana", fields{"last_name": "Reis", "account": link("mine"), "owner": link("sales")}))
-	o.refused(o.as("sales", "patch", "contact", "ana", fields{"account": link("far")}), "rejected not_found", "no record "+link("far"))
+	fx.assertRefused(fx.editAs("sales", "create", "order", "spy", order("far")), "rejected not_found", "no record "+link("far"))
+	fx.assertAccepted(fx.editAs("sales", "create", "order", "order", order("mine")))
+	fx.assertAccepted(fx.editAs("sales", "create", "contact", "ana", fields{"last_name": "Reis", "account": link("mine"), "owner": link("sales")}))
+	fx.assertRefused(fx.editAs("sales", "patch", "contact", "ana", fields{"account": link("far")}), "rejected not_found", "no record "+link("far"))
 }
 
-// Who has lost a record does not get it back by a share that he once gave himself.
+// A user who lost access to a record cannot regain it by restoring an old share.
 func TestShare_Restored(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "owner": link("sales")}))
-	o.accepted(o.as("sales", "create", "share", "mine", fields{"entity": "account", "record": link("far"), "user": link("sales"), "edit": true}))
-	o.accepted(o.as("sales", "delete", "share", "mine", nil))
-	o.accepted(o.as("cluster", "patch", "account", "far", fields{"owner": link("rival")}))
-	if out := o.as("sales", "restore", "share", "mine", nil); out.Kind != crm.Rejected {
-		t.Errorf("restored: %+v", out)
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "owner": link("sales")}))
+	fx.assertAccepted(fx.editAs("sales", "create", "share", "mine", fields{"entity": "account", "record": link("far"), "user": link("sales"), "edit": true}))
+	fx.assertAccepted(fx.editAs("sales", "delete", "share", "mine", nil))
+	fx.assertAccepted(fx.editAs("cluster", "patch", "account", "far", fields{"owner": link("rival")}))
+	if out := fx.editAs("sales", "restore", "share", "mine", nil); out.Kind != crm.Rejected {
+		t.Errorf("restoring the share: got %+v, want it rejected", out)
 	}
 }
 
-// A key that is taken does not tell by whom to those who do not see that record.
-func TestTells(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "external_id": "X-1"}))
-	o.accepted(o.as("cluster", "create", "account", "near", fields{"name": "Near", "territory": "lisbon", "external_id": "X-2"}))
-	double := func(key string) crm.Outcome {
-		return o.as("sales", "create", "account", "of "+key, fields{"name": "Double", "territory": "lisbon", "external_id": key})
+// A duplicate key error does not identify a record that the author cannot read.
+func TestMayDisclose(t *testing.T) {
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "external_id": "X-1"}))
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "near", fields{"name": "Near", "territory": "lisbon", "external_id": "X-2"}))
+	createDuplicate := func(key string) crm.Outcome {
+		return fx.editAs("sales", "create", "account", "of "+key, fields{"name": "Double", "territory": "lisbon", "external_id": key})
 	}
-	o.refused(double("X-1"), "rejected duplicate_key", "a record of account that you do not see")
-	o.refused(double("X-2"), "rejected duplicate_key", link("near"))
+	fx.assertRefused(createDuplicate("X-1"), "rejected duplicate_key", "another account record that you do not have access to")
+	fx.assertRefused(createDuplicate("X-2"), "rejected duplicate_key", link("near"))
 }
 
-// What people keep for themselves others do not see, whatever their roles reach.
-func TestSight_Private(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("sales", "create", "account", "near", fields{"name": "Near", "territory": "lisbon"}))
-	o.accepted(o.as("sales", "create", "saved_view", "private", fields{"name": "Whom to leave with", "entity": "account"}))
-	o.accepted(o.as("sales", "create", "saved_view", "public", fields{"name": "Ours", "entity": "account", "shared": true}))
-	o.accepted(o.as("sales", "create", "favourite", "favourite", fields{"entity": "account", "record": link("near"), "user": "sales@example.com"}))
-	o.accepted(o.as("sales", "create", "mass_update", "mass", fields{"name": "All", "entity": "account"}))
-	o.accepted(o.as("sales", "create", "mass_update_part", "part", fields{"mass_update": link("mass"), "records": "account " + link("near")}))
-	for _, right := range []string{"*", "saved_view", "favourite", "mass_update", "mass_update_part"} {
-		o.accepted(o.as("admin", "create", "right", "curious "+right, fields{"role": "curious", "entity": right, "read": "all"}))
+// Private records are hidden from other users, whatever their access level.
+func TestScope_PrivateRecords(t *testing.T) {
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("sales", "create", "account", "near", fields{"name": "Near", "territory": "lisbon"}))
+	fx.assertAccepted(fx.editAs("sales", "create", "saved_view", "private", fields{"name": "Whom to leave with", "entity": "account"}))
+	fx.assertAccepted(fx.editAs("sales", "create", "saved_view", "public", fields{"name": "Ours", "entity": "account", "shared": true}))
+	fx.assertAccepted(fx.editAs("sales", "create", "favorite", "favorite", fields{"entity": "account", "record": link("near"), "user": "sales@example.com"}))
+	fx.assertAccepted(fx.editAs("sales", "create", "mass_update", "mass", fields{"name": "All", "entity": "account"}))
+	fx.assertAccepted(fx.editAs("sales", "create", "mass_update_part", "part", fields{"mass_update": link("mass"), "records": "account " + link("near")}))
+	for _, entity := range []string{"*", "saved_view", "favorite", "mass_update", "mass_update_part"} {
+		fx.assertAccepted(fx.editAs("admin", "create", "permission", "curious "+entity, fields{"role": "curious", "entity": entity, "read": "all"}))
 	}
-	o.user("curious", fields{"roles": []string{"curious"}})
-	for who, want := range map[string]string{"sales": "private public favourite mass part", "curious": "public"} {
-		o.sight(who+"@example.com", func(tx *store.Tx, s *access.Sight) error {
+	fx.addUser("curious", fields{"roles": []string{"curious"}})
+	for user, want := range map[string]string{"sales": "private public favorite mass part", "curious": "public"} {
+		fx.withScope(user+"@example.com", func(tx *store.Tx, s *access.Scope) error {
 			var got []string
-			for _, c := range [][2]string{{"saved_view", "private"}, {"saved_view", "public"}, {"favourite", "favourite"}, {"mass_update", "mass"}, {"mass_update_part", "part"}} {
+			for _, c := range [][2]string{{"saved_view", "private"}, {"saved_view", "public"}, {"favorite", "favorite"}, {"mass_update", "mass"}, {"mass_update_part", "part"}} {
 				r, err := tx.Record(tx.Schema().Entity(c[0]).ID, recordID(c[1]))
 				if err != nil {
 					return err
 				}
-				if r, err = s.Show(r); err != nil {
+				if r, err = s.Filter(r); err != nil {
 					return err
 				} else if r != nil {
 					got = append(got, c[1])
 				}
 			}
 			if text := strings.Join(got, " "); text != want {
-				t.Errorf("%s sees %q, want %q", who, text, want)
+				t.Errorf("%s sees %q, want %q", user, text, want)
 			}
 			return nil
 		})
 	}
 }
 
-// Who may edit a record could share it with himself, or with a friend who shares it back, and
-// keep it when he has lost the right.
+// Sharing a record with oneself, directly or through a colleague, must not preserve access after the
+// permission is lost.
 func TestShare_WithOneself(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "owner": link("sales")}))
-	o.accepted(o.as("sales", "create", "share", "me", fields{"entity": "account", "record": link("far"), "user": link("sales"), "edit": true}))
-	o.accepted(o.as("sales", "create", "share", "us", fields{"entity": "account", "record": link("far"), "team": "north", "edit": true}))
-	o.accepted(o.as("mate", "create", "share", "back", fields{"entity": "account", "record": link("far"), "user": link("sales")}))
-	o.accepted(o.as("cluster", "patch", "account", "far", fields{"owner": link("rival")}))
-	o.refused(o.as("mate", "create", "share", "back again", fields{"entity": "account", "record": link("far"), "user": link("sales")}), "rejected forbidden", "your role lets you edit")
-	o.accepted(o.as("cluster", "delete", "share", "back", nil))
-	o.refused(o.as("sales", "patch", "account", "far", fields{"rating": "hot"}), "rejected not_found", "")
-	o.accepted(o.as("mate", "patch", "account", "far", fields{"rating": "hot"}))
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "far", fields{"name": "Far", "territory": "oslo", "owner": link("sales")}))
+	fx.assertAccepted(fx.editAs("sales", "create", "share", "me", fields{"entity": "account", "record": link("far"), "user": link("sales"), "edit": true}))
+	fx.assertAccepted(fx.editAs("sales", "create", "share", "us", fields{"entity": "account", "record": link("far"), "team": "north", "edit": true}))
+	fx.assertAccepted(fx.editAs("mate", "create", "share", "back", fields{"entity": "account", "record": link("far"), "user": link("sales")}))
+	fx.assertAccepted(fx.editAs("cluster", "patch", "account", "far", fields{"owner": link("rival")}))
+	fx.assertRefused(fx.editAs("mate", "create", "share", "back again", fields{"entity": "account", "record": link("far"), "user": link("sales")}), "rejected forbidden", "your role lets you edit")
+	fx.assertAccepted(fx.editAs("cluster", "delete", "share", "back", nil))
+	fx.assertRefused(fx.editAs("sales", "patch", "account", "far", fields{"rating": "hot"}), "rejected not_found", "")
+	fx.assertAccepted(fx.editAs("mate", "patch", "account", "far", fields{"rating": "hot"}))
 }
 
-// A merge enters nothing for who may not enter it.
-func TestJudge_MergeCarriesFixedFields(t *testing.T) {
-	o := newOffice(t)
-	o.accepted(o.as("cluster", "create", "account", "rich", fields{"name": "Rich", "territory": "lisbon", "owner": link("sales"), "credit_limit": "9000 EUR"}))
-	o.accepted(o.as("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
-	seen := crm.Token{Rev: crm.Pending}
-	o.refused(o.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("rich"), recordID("mine"), seen)), "rejected forbidden", "credit_limit: the other record has")
-	o.accepted(o.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("mine"), recordID("rich"), seen)))
+// A merge cannot set a field that the author may not edit.
+func TestAuthorize_MergeCannotSetReadOnlyFields(t *testing.T) {
+	fx := newFixture(t)
+	fx.assertAccepted(fx.editAs("cluster", "create", "account", "rich", fields{"name": "Rich", "territory": "lisbon", "owner": link("sales"), "credit_limit": "9000 EUR"}))
+	fx.assertAccepted(fx.editAs("sales", "create", "account", "mine", fields{"name": "Mine", "territory": "lisbon"}))
+	version := crm.Version{Rev: crm.Pending}
+	fx.assertRefused(fx.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("rich"), recordID("mine"), version)), "rejected forbidden", "credit_limit: the other record has")
+	fx.assertAccepted(fx.decide("sales@example.com", 0, crm.MergeOp(catalog.Account, recordID("mine"), recordID("rich"), version)))
 }

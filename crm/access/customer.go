@@ -7,49 +7,50 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Customer is the role of customers who serve themselves. To it a right of level own reaches what
-// names the person, and one of level team what belongs to the same account.
+// Customer is the role of customers who use the portal. For this role, the access level "own" covers
+// records that link to the customer's contact, and "team" covers records of the same account.
 const Customer = "customer"
 
-// CustomerActor returns the actor that the person of a contact is.
+// CustomerActor returns the actor name of the customer with the given contact.
 func CustomerActor(contact crm.RecordID) string { return crm.CustomerPrefix + contact.String() }
 
 // IsCustomer reports whether the actor is a customer.
 func IsCustomer(actor string) bool { return strings.HasPrefix(actor, crm.CustomerPrefix) }
 
-// A person is the customer that an actor is.
-type person struct{ contact, account crm.RecordID }
+// A customerIdentity identifies a customer actor by contact and account.
+type customerIdentity struct{ contact, account crm.RecordID }
 
-// knowCustomer looks the actor up among the contacts, and returns his roles: none if he is not
-// there any more.
-func (s *Sight) knowCustomer() ([]string, error) {
+// loadCustomer looks up the actor's contact record and returns the customer role, or no roles if the
+// contact no longer exists.
+func (s *Scope) loadCustomer() ([]string, error) {
 	e := s.view.Schema().Entity("contact")
-	id, wrong := crm.ParseRecordID(strings.TrimPrefix(s.actor, crm.CustomerPrefix))
-	if e == nil || wrong != nil {
+	id, parseErr := crm.ParseRecordID(strings.TrimPrefix(s.actor, crm.CustomerPrefix))
+	if e == nil || parseErr != nil {
 		return nil, nil
 	}
 	r, err := s.view.Record(e.ID, id)
 	if r == nil || r.Deleted || err != nil {
 		return nil, err
 	}
-	s.person = &person{contact: r.ID}
+	s.customerIdentity = &customerIdentity{contact: r.ID}
 	if f := e.Field("account"); f != nil {
-		s.person.account = r.Value(f.ID).Link()
+		s.customerIdentity.account = r.Value(f.ID).Link()
 	}
-	s.since = r.Stamp.Rev
+	s.changedRev = r.Stamp.Rev
 	return []string{Customer}, nil
 }
 
-// papers are what a customer gets to see only when it is written to its end.
-var papers = []string{"quote", "order", "invoice", "credit_note"}
+// salesDocuments are the entities whose drafts are hidden from customers.
+var salesDocuments = []string{"quote", "order", "invoice", "credit_note"}
 
 func isDraft(e *crm.Entity, r Row) bool {
 	f := e.Field("status")
-	return f != nil && slices.Contains(papers, e.Name) && r.Value(f.ID).Str() == "draft"
+	return f != nil && slices.Contains(salesDocuments, e.Name) && r.Value(f.ID).Str() == "draft"
 }
 
-// of returns how near a record is to the customer; known is false if it names nobody.
-func (p *person) of(e *crm.Entity, r Row) (who standing, known bool) {
+// relationTo returns the record's relation to the customer. known is false if the record links to no contact or
+// account.
+func (c *customerIdentity) relationTo(e *crm.Entity, r Row) (rel relation, known bool) {
 	link := func(name string) crm.RecordID {
 		if f := e.Field(name); f != nil && f.Target == name {
 			return r.Value(f.ID).Link()
@@ -58,10 +59,10 @@ func (p *person) of(e *crm.Entity, r Row) (who standing, known bool) {
 	}
 	contact, account := link("contact"), link("account")
 	switch {
-	case r.ID == p.contact, contact == p.contact:
+	case r.ID == c.contact, contact == c.contact:
 		return self, true
-	case !p.account.IsZero() && (r.ID == p.account || account == p.account):
-		return mate, true
+	case !c.account.IsZero() && (r.ID == c.account || account == c.account):
+		return teammate, true
 	}
-	return stranger, !contact.IsZero() || !account.IsZero()
+	return unrelated, !contact.IsZero() || !account.IsZero()
 }

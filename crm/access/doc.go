@@ -1,12 +1,11 @@
-// Package access says what somebody may see and do: how far a role may read, create, edit,
-// delete, export and reveal the records of an entity, and which of its fields it does not
-// see or does not enter.
+// Package access implements authorization: which records of an entity a role may read, create, edit,
+// delete, export and reveal, and which fields are hidden or read-only.
 //
-// Roles are records, of the entity "right". A user has the roles that the field roles of his
-// record names, and who has two may what either may. [Of] makes of an actor his [Sight]: the
-// schema without what is hidden from him, and a test of each record. A store.Reader with a
-// sight shows nothing else, so what somebody may not see is not there, whichever way he asks.
-// [Judge] judges edits by the same rights, in the branch and again with the masters' decision.
+// A role is a set of permission records. A user has the roles listed in the roles field of the user
+// record, and gets the union of their permissions. [Of] returns an actor's [Scope]: the schema without
+// hidden entities and fields, and a filter for records. A store.Reader with a scope returns nothing
+// outside it, on any query path. [Authorize] checks edits against the same permissions, first at the
+// branch and again when the masters decide.
 //
-// It is a function of the records: no I/O, clock or goroutine of its own.
+// Results depend only on the records. The package has no I/O, clock or goroutines.
 package access

@@ -7,91 +7,91 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Reason says whether somebody may do something with a record, and why.
+// A Reason says whether an actor may perform an action on a record, and why.
 type Reason struct {
-	Action string   `json:"action"`
-	May    bool     `json:"may"`
-	Level  string   `json:"level"` // how far the right reaches that says so
-	Roles  []string `json:"roles"` // that have it, or a farther one
-	Why    string   `json:"why"`   // all, territory, own, team or shared: what makes the record his to act on; beyond: the right does not reach it; none: he has no right
+	Action  string   `json:"action"`
+	Allowed bool     `json:"allowed"`
+	Level   string   `json:"level"` // access level of the deciding permission
+	Roles   []string `json:"roles"` // the actor's roles that grant that level or a wider one
+	Basis   string   `json:"basis"` // what grants access: all, territory, own, team or shared; beyond: the record is outside the access level; none: no permission
 }
 
-// An Explanation says what somebody may do with one record.
+// An Explanation describes an actor's access to one record.
 type Explanation struct {
-	Roles   []string `json:"roles"`          // that he has now, also in an emergency
-	Open    bool     `json:"open,omitempty"` // they keep nothing from him
-	Reasons []Reason `json:"reasons"`        // one for each action
-	Hidden  []string `json:"hidden"`         // names of the fields that he does not see
-	Fixed   []string `json:"fixed"`          // names of those that he sees and does not enter
+	Roles        []string `json:"roles"`                  // current roles, including a break-glass role
+	Unrestricted bool     `json:"unrestricted,omitempty"` // the roles grant full access
+	Reasons      []Reason `json:"reasons"`                // one for each action
+	Hidden       []string `json:"hidden"`                 // names of hidden fields
+	ReadOnly     []string `json:"read_only"`              // names of read-only fields
 }
 
-// Explain says what the actor may do with a record, and which of his rights say so.
+// Explain reports what the actor may do with a record, and which permissions allow it.
 func Explain(v crm.View, actor string, now time.Time, r *crm.Record) (Explanation, error) {
-	emergency, err := EmergencyOf(v, actor, now)
+	breakGlass, err := BreakGlassOf(v, actor, now)
 	if err != nil {
 		return Explanation{}, err
 	}
-	s, err := sightOf(v, actor, Read, emergency)
+	s, err := scopeOf(v, actor, Read, breakGlass)
 	if err != nil {
 		return Explanation{}, err
 	}
 	if s == nil {
-		s = &Sight{roles: &roles{open: true}}
+		s = &Scope{roles: &roles{fullAccess: true}}
 	}
-	out := Explanation{Roles: append([]string{}, s.names...), Open: s.open, Hidden: []string{}, Fixed: []string{}}
-	for a := range actions {
-		why := Reason{Action: a.String(), May: true, Level: All.String(), Roles: out.Roles, Why: All.String()}
-		if !s.open {
-			if why, err = s.reason(a, r); err != nil {
+	out := Explanation{Roles: append([]string{}, s.names...), Unrestricted: s.fullAccess, Hidden: []string{}, ReadOnly: []string{}}
+	for a := range numActions {
+		result := Reason{Action: a.String(), Allowed: true, Level: All.String(), Roles: out.Roles, Basis: All.String()}
+		if !s.fullAccess {
+			if result, err = s.explainAction(a, r); err != nil {
 				return out, err
 			}
 		}
-		out.Reasons = append(out.Reasons, why)
+		out.Reasons = append(out.Reasons, result)
 	}
-	if s.open {
+	if s.fullAccess {
 		return out, nil
 	}
 	for _, f := range v.Schema().EntityByID(r.Entity).Fields {
 		switch g := s.grants[r.Entity]; {
 		case f.ID < crm.FirstField:
-		case slices.Contains(g.closed[Read], f.ID):
+		case slices.Contains(g.denied[Read], f.ID):
 			out.Hidden = append(out.Hidden, f.Name)
-		case slices.Contains(g.closed[Edit], f.ID):
-			out.Fixed = append(out.Fixed, f.Name)
+		case slices.Contains(g.denied[Edit], f.ID):
+			out.ReadOnly = append(out.ReadOnly, f.Name)
 		}
 	}
 	return out, nil
 }
 
-func (s *Sight) reason(a Action, r *crm.Record) (Reason, error) {
-	l := s.reach(a, r.Entity)
-	why := Reason{Action: a.String(), Level: l.String(), Roles: []string{}, Why: "none"}
+func (s *Scope) explainAction(a Action, r *crm.Record) (Reason, error) {
+	l := s.level(a, r.Entity)
+	result := Reason{Action: a.String(), Level: l.String(), Roles: []string{}, Basis: "none"}
 	e := s.view.Schema().EntityByID(r.Entity)
 	for _, name := range s.names {
-		if l != None && rolesOf(s.view.Schema(), []string{name}, Read).grants[e.ID].reach[a] >= l {
-			why.Roles = append(why.Roles, name)
+		if l != None && rolesOf(s.view.Schema(), []string{name}, Read).grants[e.ID].levels[a] >= l {
+			result.Roles = append(result.Roles, name)
 		}
 	}
-	for _, near := range []Level{Own, Team, Territory, All} {
-		if near > l {
+	for _, level := range []Level{Own, Team, Territory, All} {
+		if level > l {
 			break
 		}
-		ok, err := s.within(near, rowOf(r))
+		ok, err := s.levelCovers(level, rowOf(r))
 		if err != nil {
-			return why, err
+			return result, err
 		}
 		if ok {
-			why.May, why.Why = true, near.String()
-			return why, nil
+			result.Allowed, result.Basis = true, level.String()
+			return result, nil
 		}
 	}
 	if l == None {
-		return why, nil
+		return result, nil
 	}
-	why.Why = "beyond"
-	may, err := s.May(a, r)
-	if may {
-		why.May, why.Why = true, "shared"
+	result.Basis = "beyond"
+	allowed, err := s.May(a, r)
+	if allowed {
+		result.Allowed, result.Basis = true, "shared"
 	}
-	return why, err
+	return result, err
 }

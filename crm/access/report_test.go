@@ -12,13 +12,13 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// reader calls fn with what somebody sees.
-func (o *office) reader(who string, fn func(*store.Reader) error) {
-	o.Helper()
-	err := o.db.View(func(tx *store.Tx) error {
+// withReader calls fn with a reader limited to the user's scope.
+func (fx *fixture) withReader(user string, fn func(*store.Reader) error) {
+	fx.Helper()
+	err := fx.db.View(func(tx *store.Tx) error {
 		rd, err := store.NewReader(tx, nil)
 		if err == nil {
-			rd, err = rd.As(who+"@example.com", access.Read, time.Now())
+			rd, err = rd.As(user+"@example.com", access.Read, time.Now())
 		}
 		if err != nil {
 			return err
@@ -26,11 +26,11 @@ func (o *office) reader(who string, fn func(*store.Reader) error) {
 		return fn(rd)
 	})
 	if err != nil {
-		o.Fatal(err)
+		fx.Fatal(err)
 	}
 }
 
-func run(c *store.Columns, rd *store.Reader, entity, group, measure string) (*report.Result, error) {
+func runReport(c *store.Columns, rd *store.Reader, entity, group, measure string) (*report.Result, error) {
 	def, err := report.Parse(rd.Schema(), rd.Schema().Entity(entity), group, measure, "", "", 0)
 	if err != nil {
 		return nil, err
@@ -38,44 +38,44 @@ func run(c *store.Columns, rd *store.Reader, entity, group, measure string) (*re
 	return c.Run(context.Background(), rd, def)
 }
 
-// People of all levels share columns, and each finds in them what he sees, also after changes of
-// what that follows from.
-func TestColumns_OfPeopleWithLimits(t *testing.T) {
-	o := newOffice(t)
+// Users of all access levels share one column cache, and each gets only the rows in scope, even after
+// ownership, teams or shares change.
+func TestColumns_RespectScopes(t *testing.T) {
+	fx := newFixture(t)
 	levels := []string{"own", "team", "territory"}
 	for _, level := range levels {
-		o.accepted(o.as("admin", "create", "right", level, fields{"role": level, "entity": "*", "read": level}))
-		o.user("of-"+level, fields{"roles": []string{level}, "team": "north"})
+		fx.assertAccepted(fx.editAs("admin", "create", "permission", level, fields{"role": level, "entity": "*", "read": level}))
+		fx.addUser("of-"+level, fields{"roles": []string{level}, "team": "north"})
 	}
 	owners := []string{"of-own", "of-team", "of-territory", "mate", "rival"}
 	for i := range 30 {
 		name := fmt.Sprint("account ", i)
-		o.accepted(o.as("cluster", "create", "account", name, fields{"name": name, "territory": []string{"lisbon", "oslo"}[i%2], "owner": link(owners[i%len(owners)])}))
-		o.accepted(o.as("cluster", "create", "order", "of "+name, fields{"account": link(name), "order_date": "2026-11-20"}))
+		fx.assertAccepted(fx.editAs("cluster", "create", "account", name, fields{"name": name, "territory": []string{"lisbon", "oslo"}[i%2], "owner": link(owners[i%len(owners)])}))
+		fx.assertAccepted(fx.editAs("cluster", "create", "order", "of "+name, fields{"account": link(name), "order_date": "2026-11-20"}))
 	}
 	columns := store.NewColumns(0)
 	check := func(when string) {
 		t.Helper()
 		for _, level := range levels {
-			o.reader("of-"+level, func(rd *store.Reader) error {
+			fx.withReader("of-"+level, func(rd *store.Reader) error {
 				want := map[string]int64{}
 				for r, err := range rd.Scan(rd.Schema().Entity("order")) {
 					if err != nil {
 						return err
 					}
 					account := rd.Schema().Entity("account")
-					of, err := rd.Record(account.ID, r.Value(rd.Schema().Entity("order").Field("account").ID).Link())
+					parent, err := rd.Record(account.ID, r.Value(rd.Schema().Entity("order").Field("account").ID).Link())
 					if err != nil {
 						return err
 					}
 					title := ""
-					if of != nil && !of.Deleted {
-						title = account.TitleOf(of)
+					if parent != nil && !parent.Deleted {
+						title = account.TitleOf(parent)
 					}
 					want[title]++
 				}
 				for _, c := range []*store.Columns{columns, store.NewColumns(0)} {
-					res, err := run(c, rd, "order", "account.name", "count")
+					res, err := runReport(c, rd, "order", "account.name", "count")
 					if err != nil {
 						return err
 					}
@@ -84,7 +84,7 @@ func TestColumns_OfPeopleWithLimits(t *testing.T) {
 						got[row[0].Str()] += row[1].Int()
 					}
 					if fmt.Sprint(got) != fmt.Sprint(want) || len(got) == 0 {
-						t.Errorf("%s: who sees %s finds %v, want %v", when, level, got, want)
+						t.Errorf("%s: access level %s: got %v, want %v", when, level, got, want)
 					}
 				}
 				return nil
@@ -93,44 +93,47 @@ func TestColumns_OfPeopleWithLimits(t *testing.T) {
 	}
 	check("at first")
 	check("again")
-	o.accepted(o.as("cluster", "patch", "order", "of account 4", fields{"owner": link("of-own")}))
-	check("one order was given away")
-	o.accepted(o.as("cluster", "patch", "account", "account 3", fields{"owner": link("rival")}))
-	check("one account was given away")
-	o.accepted(o.as("cluster", "patch", "user", "rival", fields{"team": "north"}))
+	fx.assertAccepted(fx.editAs("cluster", "patch", "order", "of account 4", fields{"owner": link("of-own")}))
+	check("one order was reassigned")
+	fx.assertAccepted(fx.editAs("cluster", "patch", "account", "account 3", fields{"owner": link("rival")}))
+	check("one account was reassigned")
+	fx.assertAccepted(fx.editAs("cluster", "patch", "user", "rival", fields{"team": "north"}))
 	check("somebody has joined the team")
-	o.accepted(o.as("cluster", "delete", "account", "account 5", nil))
+	fx.assertAccepted(fx.editAs("cluster", "delete", "account", "account 5", nil))
 	check("an account was deleted")
-	o.accepted(o.as("cluster", "create", "share", "share", fields{"entity": "account", "record": link("account 7"), "user": link("of-own")}))
+	fx.assertAccepted(fx.editAs("cluster", "create", "share", "share", fields{"entity": "account", "record": link("account 7"), "user": link("of-own")}))
 	check("an account was shared")
 }
 
-// BenchmarkColumns is a report about 20,000 accounts for people of several levels: again, and
-// after somebody has changed an account.
+// BenchmarkColumns runs a report over 20,000 accounts at several access levels, with and without an edit
+// of one account before each run.
 func BenchmarkColumns(b *testing.B) {
-	o := newOffice(b)
+	fx := newFixture(b)
 	for _, level := range []string{"own", "team", "all"} {
-		o.accepted(o.as("admin", "create", "right", level, fields{"role": level, "entity": "*", "read": level}))
-		o.user("of-"+level, fields{"roles": []string{level}, "team": "north"})
+		fx.assertAccepted(fx.editAs("admin", "create", "permission", level, fields{"role": level, "entity": "*", "read": level}))
+		fx.addUser("of-"+level, fields{"roles": []string{level}, "team": "north"})
 	}
 	for n := 0; n < 20_000; n += 200 {
 		var ops []crm.Op
 		for i := n; i < n+200; i++ {
-			ops = append(ops, o.op("create", "account", fmt.Sprint("account ", i), fields{"name": fmt.Sprint("account ", i), "territory": "lisbon", "owner": link([]string{"of-own", "mate", "rival"}[i%3])}))
+			ops = append(ops, fx.op("create", "account", fmt.Sprint("account ", i), fields{"name": fmt.Sprint("account ", i), "territory": "lisbon", "owner": link([]string{"of-own", "mate", "rival"}[i%3])}))
 		}
-		o.accepted(o.decide("cluster", 0, ops...))
+		fx.assertAccepted(fx.decide("cluster", 0, ops...))
 	}
 	columns := store.NewColumns(0)
 	for _, changed := range []bool{false, true} {
-		for _, who := range []string{"of-all", "of-own", "of-team"} {
-			b.Run(fmt.Sprintf("%s changed=%v", who, changed), func(b *testing.B) {
+		for _, user := range []string{"of-all", "of-own", "of-team"} {
+			b.Run(fmt.Sprintf("%s changed=%v", user, changed), func(b *testing.B) {
 				for n := 0; b.Loop(); n++ {
 					if changed {
 						b.StopTimer()
-						o.accepted(o.as("cluster", "patch", "account", "account 1", fields{"number_of_employees": n + 1}))
+						fx.assertAccepted(fx.editAs("cluster", "patch", "account", "account 1", fields{"number_of_employees": n + 1}))
 						b.StartTimer()
 					}
-					o.reader(who, func(rd *store.Reader) error { _, err := run(columns, rd, "account", "territory", "count"); return err })
+					fx.withReader(user, func(rd *store.Reader) error {
+						_, err := runReport(columns, rd, "account", "territory", "count")
+						return err
+					})
 				}
 			})
 		}

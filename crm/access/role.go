@@ -7,19 +7,20 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Level is how far a right reaches. Each covers those before it.
+// A Level is an access level: the set of records that a permission covers. Each level includes the lower
+// ones.
 type Level uint8
 
-// The levels.
+// The access levels.
 const (
 	None      Level = iota
-	Own             // records that the user owns: see [Sight.May]
-	Team            // records that people of the user's team own
-	Territory       // records of the territories that the user's site holds, and shared ones
+	Own             // records that the user owns; see [Scope.May]
+	Team            // records owned by members of the user's team
+	Territory       // records in the territories that the user's site holds, including the shared territory
 	All
 )
 
-// An Action is what somebody does with a record.
+// An Action is an operation on a record that needs a permission.
 type Action uint8
 
 // The actions.
@@ -27,43 +28,43 @@ const (
 	Read Action = iota
 	Create
 	Edit
-	Delete // and restore
-	Export // into a file
-	Reveal // what is sealed
-	actions
+	Delete // includes restore
+	Export // export to a file
+	Reveal // decrypt encrypted fields
+	numActions
 )
 
 var (
 	levelNames   = []string{"none", "own", "team", "territory", "all"}
 	actionNames  = []string{"read", "create", "edit", "delete", "export", "reveal"}
-	actionFields = [actions]crm.FieldID{crm.RightRead, crm.RightCreate, crm.RightEdit, crm.RightDelete, crm.RightExport, crm.RightReveal}
+	actionFields = [numActions]crm.FieldID{crm.PermissionRead, crm.PermissionCreate, crm.PermissionEdit, crm.PermissionDelete, crm.PermissionExport, crm.PermissionReveal}
 )
 
-// String returns the level's name in a right.
+// String returns the level's name as stored in a permission.
 func (l Level) String() string { return levelNames[l] }
 
-// String returns the action's name in a right.
+// String returns the action's name as stored in a permission.
 func (a Action) String() string { return actionNames[a] }
 
 // Unassigned is the role of users who have none.
 const Unassigned = "unassigned"
 
-// directory are the cluster's own entities that everybody sees. The others are for who has
-// all rights, unless a right names them.
-var directory = []crm.EntityID{crm.EntityTerritory, crm.EntitySite, crm.EntityNode, crm.EntityAttention, crm.EntityMerge}
+// publicSystemEntities lists the system entities that every user can read. The others need full access or an explicit
+// permission.
+var publicSystemEntities = []crm.EntityID{crm.EntityTerritory, crm.EntitySite, crm.EntityNode, crm.EntityReview, crm.EntityMerge}
 
-// identity are the fields of users that rights and sign-in follow from: who could enter them could
-// give himself any right, or let in a thief again, so only who has all rights can.
-var identity = []string{"email", "roles", "team", "site", "active", "signed_out"}
+// identityFields lists the user fields that determine permissions and sign-in. Editing them needs full access,
+// because it could grant any permission or revive a stolen session.
+var identityFields = []string{"email", "roles", "team", "site", "active", "signed_out"}
 
-// powers are the other entities that rights follow from.
-var powers = []string{"right", "connector", "site"}
+// privilegeEntities lists the entities, other than user, whose records determine permissions.
+var privilegeEntities = []string{"permission", "service_account", "site"}
 
-// Empowers reports whether ops change who may do what.
-func Empowers(s *crm.Schema, ops []crm.Op) bool {
+// ChangesPrivileges reports whether ops change any actor's permissions.
+func ChangesPrivileges(s *crm.Schema, ops []crm.Op) bool {
 	return slices.ContainsFunc(ops, func(op crm.Op) bool {
 		e := s.EntityByID(op.Entity)
-		if e == nil || slices.Contains(powers, e.Name) {
+		if e == nil || slices.Contains(privilegeEntities, e.Name) {
 			return e != nil
 		}
 		if e.Name == "user" && actionOf(&op) == Delete {
@@ -71,134 +72,135 @@ func Empowers(s *crm.Schema, ops []crm.Op) bool {
 		}
 		return slices.ContainsFunc(op.Cells, func(c crm.Input) bool {
 			f := e.FieldByID(c.Field)
-			return f != nil && (e.Name == "user" && slices.Contains(identity, f.Name) || e.ID == crm.EntityEmergency && (f.ID == crm.EmergencyApproved || f.ID == crm.EmergencyAlone))
+			return f != nil && (e.Name == "user" && slices.Contains(identityFields, f.Name) || e.ID == crm.EntityBreakGlass && (f.ID == crm.BreakGlassApprovedBy || f.ID == crm.BreakGlassOffline))
 		})
 	})
 }
 
-// A grant is what some roles together may do with the records of an entity.
+// A grant is the combined access of a set of roles to one entity.
 type grant struct {
-	reach  [actions]Level
-	closed [actions][]crm.FieldID // to Read, Create and Edit
-	speaks *speaker               // nil: its records speak of no others
-	hangs  bool                   // on rights for the records that its own are attached to
+	levels        [numActions]Level
+	denied        [numActions][]crm.FieldID // denied fields, for Read, Create and Edit
+	referenceSpec *referenceSpec            // nil: the entity's records neither refer to other records nor are private
+	inherited     bool                      // each record inherits access from the record that it is attached to
 }
 
-// A part is what one role says of an entity.
-type part struct {
-	reach         [actions]Level
-	hidden, fixed []string
-	only          []string // nil: all
+// A permission is one role's access to one entity.
+type permission struct {
+	levels           [numActions]Level
+	hidden, readOnly []string
+	visibleFields    []string // the only fields visible to the role; nil: all that are not hidden
 }
 
-func partOf(r *crm.Record) part {
-	p := part{hidden: r.Value(crm.RightHidden).Set(), fixed: r.Value(crm.RightFixed).Set(), only: r.Value(crm.RightOnly).Set()}
+func permissionOf(r *crm.Record) permission {
+	p := permission{hidden: r.Value(crm.PermissionHidden).Set(), readOnly: r.Value(crm.PermissionReadOnly).Set(), visibleFields: r.Value(crm.PermissionVisibleFields).Set()}
 	for a, f := range actionFields {
-		p.reach[a] = Level(max(slices.Index(levelNames, r.Value(f).Str()), 0))
+		p.levels[a] = Level(max(slices.Index(levelNames, r.Value(f).Str()), 0))
 	}
 	return p
 }
 
-// open reports whether the part allows everything.
-func (p part) open() bool {
-	return len(p.hidden)+len(p.fixed)+len(p.only) == 0 && !slices.ContainsFunc(p.reach[:], func(l Level) bool { return l != All })
+// allowsEverything reports whether the permission has the level All for every action and restricts no
+// fields.
+func (p permission) allowsEverything() bool {
+	return len(p.hidden)+len(p.readOnly)+len(p.visibleFields) == 0 && !slices.ContainsFunc(p.levels[:], func(l Level) bool { return l != All })
 }
 
-// shuts reports whether the part keeps a field from an action.
-func (p part) shuts(a Action, f *crm.Field) bool {
-	return slices.Contains(p.hidden, f.Name) || len(p.only) > 0 && !slices.Contains(p.only, f.Name) || (a == Create || a == Edit) && slices.Contains(p.fixed, f.Name)
+// denies reports whether the permission denies the action on the field.
+func (p permission) denies(a Action, f *crm.Field) bool {
+	return slices.Contains(p.hidden, f.Name) || len(p.visibleFields) > 0 && !slices.Contains(p.visibleFields, f.Name) || (a == Create || a == Edit) && slices.Contains(p.readOnly, f.Name)
 }
 
-// roles are what a set of roles may, compiled for one schema.
+// A roles value holds the combined permissions of a set of roles, compiled for one schema.
 type roles struct {
-	names  []string
-	schema *crm.Schema // as they see it
-	grants map[crm.EntityID]*grant
-	open   bool   // nothing is kept from them
-	to     Action // see rolesKey
-	since  crm.Rev
+	names      []string
+	schema     *crm.Schema // without hidden entities and fields
+	grants     map[crm.EntityID]*grant
+	fullAccess bool   // one of the roles allows everything
+	action     Action // reads are limited to records on which this action is also allowed
+	changedRev crm.Rev
 }
 
-// rolesKey is what a schema keeps compiled roles under.
+// rolesKey is the schema cache key for compiled roles.
 type rolesKey struct {
-	names string
-	to    Action // what they see of records if they are to do more than to read them
+	names  string
+	action Action // reads are limited to records on which this action is also allowed
 }
 
-// rolesOf compiles roles once for a schema. Their names are sorted.
-func rolesOf(s *crm.Schema, names []string, to Action) *roles {
-	return s.Compiled(rolesKey{strings.Join(names, "\n"), to}, func(s *crm.Schema) any { return compile(s, names, to) }).(*roles)
+// rolesOf returns the compiled roles, cached per schema. names must be sorted.
+func rolesOf(s *crm.Schema, names []string, action Action) *roles {
+	return s.Compiled(rolesKey{strings.Join(names, "\n"), action}, func(s *crm.Schema) any { return compileRoles(s, names, action) }).(*roles)
 }
 
-func compile(s *crm.Schema, names []string, to Action) *roles {
-	out := &roles{names: names, grants: map[crm.EntityID]*grant{}, to: to}
-	rights := make([]map[string]part, len(names)) // by role and entity
+func compileRoles(s *crm.Schema, names []string, action Action) *roles {
+	out := &roles{names: names, grants: map[crm.EntityID]*grant{}, action: action}
+	byRole := make([]map[string]permission, len(names)) // permissions by role index, then by entity name
 	for i, name := range names {
-		rights[i] = map[string]part{}
-		for _, r := range s.Rights {
-			if r.Value(crm.RightRole).Str() == name {
-				rights[i][r.Value(crm.RightEntity).Str()] = partOf(r)
-				out.since = max(out.since, r.Stamp.Rev)
+		byRole[i] = map[string]permission{}
+		for _, r := range s.Permissions {
+			if r.Value(crm.PermissionRole).Str() == name {
+				byRole[i][r.Value(crm.PermissionEntity).Str()] = permissionOf(r)
+				out.changedRev = max(out.changedRev, r.Stamp.Rev)
 			}
 		}
-		out.open = out.open || len(rights[i]) == 1 && rights[i][crm.EveryEntity].open()
+		out.fullAccess = out.fullAccess || len(byRole[i]) == 1 && byRole[i][crm.EveryEntity].allowsEverything()
 	}
 	for _, e := range s.Entities {
 		if e.Secret {
 			out.grants[e.ID] = &grant{}
 			continue
 		}
-		if attached[e.Name] {
-			out.grants[e.ID] = attachments(names, rights, to)
+		if isAttachment[e.Name] {
+			out.grants[e.ID] = attachmentGrant(names, byRole, action)
 			continue
 		}
-		var parts []part
-		for i, of := range rights {
-			p, named := of[e.Name]
+		var permissions []permission
+		for i, byEntity := range byRole {
+			p, explicit := byEntity[e.Name]
 			switch {
-			case named:
+			case explicit:
 			case !e.System:
-				p = of[crm.EveryEntity]
+				p = byEntity[crm.EveryEntity]
 			case names[i] == Customer:
-				if e.ID == crm.EntityAttention || e.ID == crm.EntityMerge {
-					p.reach[Read] = Own
+				if e.ID == crm.EntityReview || e.ID == crm.EntityMerge {
+					p.levels[Read] = Own
 				}
-			case slices.Contains(directory, e.ID):
-				p.reach[Read] = All
-				if e.ID == crm.EntityAttention { // crm lets people only close it
-					p.reach[Edit] = All
+			case slices.Contains(publicSystemEntities, e.ID):
+				p.levels[Read] = All
+				if e.ID == crm.EntityReview { // safe, because package decide allows no edit of a review item other than closing it
+					p.levels[Edit] = All
 				}
-				if e.ID == crm.EntityNode { // a plan has the rents of all sites
+				if e.ID == crm.EntityNode { // the plan contains every site's costs
 					p.hidden = []string{"plan"}
 				}
 			}
-			parts = append(parts, p)
+			permissions = append(permissions, p)
 		}
-		g := together(e, parts)
-		g.reach[Read], g.speaks = min(g.reach[Read], g.reach[to]), speakers[e.Name]
+		g := combinePermissions(e, permissions)
+		g.levels[Read], g.referenceSpec = min(g.levels[Read], g.levels[action]), referenceSpecs[e.Name]
 		out.grants[e.ID] = g
 	}
-	nameless := slices.Equal(names, []string{Customer}) // who works here is nothing that customers are told
-	out.schema = s.Only(func(e *crm.Entity, f *crm.Field) bool {
+	hideAuthors := slices.Equal(names, []string{Customer}) // employee names are hidden from customers
+	out.schema = s.Filter(func(e *crm.Entity, f *crm.Field) bool {
 		g := out.grants[e.ID]
-		return g.reach[Read] != None && (f == nil || !slices.Contains(g.closed[Read], f.ID) && !(nameless && (f.ID == crm.FieldCreatedBy || f.ID == crm.FieldUpdatedBy)))
+		return g.levels[Read] != None && (f == nil || !slices.Contains(g.denied[Read], f.ID) && !(hideAuthors && (f.ID == crm.FieldCreatedBy || f.ID == crm.FieldUpdatedBy)))
 	})
 	return out
 }
 
-// together returns what somebody may who has several roles: as much as the role that reaches
-// farthest. A field is open to him if it is in one of those that reach as far as any, so
-// that he never sees one in records in which no role of his shows it.
-func together(e *crm.Entity, parts []part) *grant {
+// combinePermissions merges the permissions of several roles on e. Each action gets the widest access
+// level. A field is allowed only if a role with that widest level allows it, so that it is never exposed
+// on records where no single role would show it.
+func combinePermissions(e *crm.Entity, permissions []permission) *grant {
 	g := &grant{}
-	for a := range actions {
-		for _, p := range parts {
-			g.reach[a] = max(g.reach[a], p.reach[a])
+	for a := range numActions {
+		for _, p := range permissions {
+			g.levels[a] = max(g.levels[a], p.levels[a])
 		}
 		for _, f := range e.Fields {
-			own := a != Read && e.Name == "user" && slices.Contains(identity, f.Name)
-			if own || !slices.ContainsFunc(parts, func(p part) bool { return p.reach[a] == g.reach[a] && !p.shuts(a, f) }) {
-				g.closed[a] = append(g.closed[a], f.ID)
+			isIdentityField := a != Read && e.Name == "user" && slices.Contains(identityFields, f.Name)
+			if isIdentityField || !slices.ContainsFunc(permissions, func(p permission) bool { return p.levels[a] == g.levels[a] && !p.denies(a, f) }) {
+				g.denied[a] = append(g.denied[a], f.ID)
 			}
 		}
 	}

@@ -4,16 +4,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// shared reports, of a record beyond the level of the actor's right, whether somebody has shared the record, or one that it is a part of, with the
-// actor or his team, to be edited too if he is to edit it.
-func (s *Sight) shared(a Action, r Row) (bool, error) {
-	if a != Read && a != Edit || s.to != Read || s.person != nil {
+// isShared reports whether the record, or one of its ancestors, is shared with the actor or the actor's
+// team. For Edit, the share must allow editing. It is called for records outside the actor's access level.
+func (s *Scope) isShared(a Action, r Row) (bool, error) {
+	if a != Read && a != Edit || s.action != Read || s.customerIdentity != nil {
 		return false, nil
 	}
-	if err := s.findShares(); err != nil || len(s.shares) == 0 {
+	if err := s.loadShares(); err != nil || len(s.shares) == 0 {
 		return false, err
 	}
-	for range maxParents {
+	for range maxAncestors {
 		if edit, ok := s.shares[r.ID]; ok && (edit || a == Read) {
 			return true, nil
 		}
@@ -31,23 +31,23 @@ func (s *Sight) shared(a Action, r Row) (bool, error) {
 	return false, nil
 }
 
-// findShares looks up once what was shared with the actor.
-func (s *Sight) findShares() error {
+// loadShares loads the records shared with the actor, once.
+func (s *Scope) loadShares() error {
 	e := s.view.Schema().Entity("share")
 	if s.shares != nil || e == nil || e.Field("user") == nil || e.Field("team") == nil || e.Field("record") == nil || e.Field("edit") == nil {
 		return nil
 	}
 	found := map[crm.RecordID]bool{}
-	for name, with := range map[string]crm.Value{"user": crm.LinkValue(s.user), "team": crm.TextValue(s.team)} {
-		if with.IsNull() || name == "user" && s.user.IsZero() {
+	for name, grantee := range map[string]crm.Value{"user": crm.LinkValue(s.user), "team": crm.TextValue(s.team)} {
+		if grantee.IsNull() || name == "user" && s.user.IsZero() {
 			continue
 		}
-		for r, err := range s.view.Having(e, e.Field(name), with) {
+		for r, err := range s.view.Having(e, e.Field(name), grantee) {
 			if err != nil {
 				return err
 			}
 			if crm.FoldText(r.Value(crm.FieldCreatedBy).Str()) == crm.FoldText(s.actor) {
-				continue // what he gave himself ends with the right by which he could
+				continue // ignore the actor's own shares, or they would preserve access after the actor's role has lost it
 			}
 			if id, err := crm.ParseRecordID(r.Value(e.Field("record").ID).Str()); err == nil {
 				found[id] = found[id] || r.Value(e.Field("edit").ID).Bool()
@@ -58,18 +58,19 @@ func (s *Sight) findShares() error {
 	return nil
 }
 
-// shareable refuses a share of a record that the actor's role does not let him edit: what was
-// shared with him he does not pass on, or two could keep for each other what both have lost.
-func (s *Sight) shareable(e *crm.Entity, r *crm.Record) *crm.Error {
-	of := s.schema.Entity(r.Value(e.Field("entity").ID).Str())
+// checkShare refuses to share a record that the actor's role cannot edit. Access through a share does not
+// count. Otherwise two users could share a record with each other and keep it after both lost the
+// permission.
+func (s *Scope) checkShare(e *crm.Entity, r *crm.Record) *crm.Error {
+	targetEntity := s.schema.Entity(r.Value(e.Field("entity").ID).Str())
 	id, err := crm.ParseRecordID(r.Value(e.Field("record").ID).Str())
-	if of != nil && err == nil {
+	if targetEntity != nil && err == nil {
 		var found *crm.Record
-		if found, err = s.view.Record(of.ID, id); found != nil && err == nil {
-			if may, err := s.within(s.reach(Edit, of.ID), rowOf(found)); may && err == nil {
+		if found, err = s.view.Record(targetEntity.ID, id); found != nil && err == nil {
+			if allowed, err := s.levelCovers(s.level(Edit, targetEntity.ID), rowOf(found)); allowed && err == nil {
 				return nil
 			}
 		}
 	}
-	return &crm.Error{Code: crm.CodeForbidden, Item: "share", Message: "you can share what your role lets you edit; ask the record's owner"}
+	return &crm.Error{Code: crm.CodeForbidden, Item: "share", Message: "you can only share what your role lets you edit; ask the record's owner"}
 }

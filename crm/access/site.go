@@ -10,13 +10,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// siteReferences lists the entities whose field "site" keeps a site from being deleted, apart from
-// join tokens. Orders and returns are not listed: they keep the name as history.
+// siteReferences lists the entities whose records prevent the deletion of the site named in their "site"
+// field. Join tokens do so too, but siteUses checks them separately. Orders and returns are not listed,
+// because they keep the site name only as history.
 var siteReferences = []struct{ entity, noun, remedy string }{
 	{"node", "node", "`tradepost node remove`, or `tradepost operator raft remove-peer` for a master"},
 	{"user", "user", "`tradepost user edit EMAIL --site OTHER`"},
-	{"connector", "service account", "`tradepost user service-account remove`"},
-	{"allowance", "allocation", "`tradepost record delete allowance ID`"},
+	{"service_account", "service account", "`tradepost user service-account remove`"},
+	{"allocation", "allocation", "`tradepost record delete allocation ID`"},
 	{"credit_limit", "credit limit", "`tradepost record delete credit_limit ID`"},
 	{"letterhead", "letterhead", "`tradepost record delete letterhead ID`"},
 }
@@ -24,11 +25,11 @@ var siteReferences = []struct{ entity, noun, remedy string }{
 // checkSiteRemoval refuses to delete a site that is still in use. Records refer to a site by name,
 // so a later site with the same name would otherwise inherit them.
 func checkSiteRemoval(d *decide.Draft) error {
-	for was, now := range d.Changes() {
-		if now.Entity != crm.EntitySite || !now.Deleted || was == nil || was.Deleted {
+	for before, now := range d.Changes() {
+		if now.Entity != crm.EntitySite || !now.Deleted || before == nil || before.Deleted {
 			continue
 		}
-		name := was.Value(crm.SiteName)
+		name := before.Value(crm.SiteName)
 		uses, err := siteUses(d.Before(), name, d.Now().Time())
 		if err != nil {
 			return err
@@ -40,7 +41,8 @@ func checkSiteRemoval(d *decide.Draft) error {
 	return nil
 }
 
-// siteUses describes each kind of record that refers to the site, with its count and remedy.
+// siteUses returns one line for each kind of record that refers to the site, with the number of records
+// and the command that removes or reassigns them.
 func siteUses(v crm.View, site crm.Value, now time.Time) (uses []string, err error) {
 	add := func(n int, noun, remedy string) {
 		if n > 1 {
@@ -66,8 +68,8 @@ func siteUses(v crm.View, site crm.Value, now time.Time) (uses []string, err err
 	return uses, err
 }
 
-// countHaving counts the live records with the value that match. It returns 0 if the schema lacks
-// the field or its index, because an admin can customize built-in entities.
+// countHaving counts the live records whose field has the value and for which match returns true. It
+// returns 0 if the schema lacks the field or its index, because an admin can customize built-in entities.
 func countHaving(v crm.View, entity, field string, value crm.Value, match func(*crm.Record) bool) (n int, err error) {
 	e := v.Schema().Entity(entity)
 	if e == nil || !slices.ContainsFunc(e.Indexes, func(x crm.Index) bool { return slices.Equal(x.Fields, []string{field}) }) {

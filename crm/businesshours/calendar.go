@@ -8,30 +8,30 @@ import (
 	"time"
 )
 
-// A Calendar says when people work. The zero Calendar is always open, in UTC.
+// A Calendar defines business hours and holidays. The zero Calendar is always open, in UTC.
 type Calendar struct {
 	zone     Zone
-	week     [7][]span      // from Sunday; nil in all: always open
-	holidays map[int64]bool // days since 1970
+	week     [7][]span      // indexed by weekday; all nil means always open
+	holidays map[int64]bool // keyed by days since 1970-01-01
 }
 
-// A span is part of a day, between two times since midnight on the wall.
+// A span is an interval within a day, as wall-clock offsets from midnight.
 type span struct{ from, to time.Duration }
 
 const (
 	day     = 24 * time.Hour
 	dateISO = "2006-01-02"
 
-	maxHolidays = 1000
-	maxSpans    = 4    // of a day
-	maxDays     = 3660 // that are looked through for working time
+	maxHolidays    = 1000
+	maxSpansPerDay = 4    // limit on the intervals of one weekday
+	maxSearchDays  = 3660 // how far ahead to search for business hours
 )
 
-// Parse builds a Calendar:
+// Parse builds a Calendar from its text form:
 //
-//	hours     "Mon-Fri 08:00-12:00 13:00-17:00; Sat 09:00-12:00", "" for always
-//	holidays  a date a line, such as "2026-12-25 Christmas"
-//	zone      what [Zone.String] writes
+//	hours     "Mon-Fri 08:00-12:00 13:00-17:00; Sat 09:00-12:00", or "" for always open
+//	holidays  one date per line, such as "2026-12-25 Christmas"
+//	zone      the output of [Zone.String]
 func Parse(hours, holidays, zone string) (Calendar, error) {
 	c := Calendar{holidays: map[int64]bool{}}
 	var err error
@@ -39,7 +39,7 @@ func Parse(hours, holidays, zone string) (Calendar, error) {
 		return c, fmt.Errorf("time zone: %w", err)
 	}
 	for part := range strings.SplitSeq(hours, ";") {
-		if err := c.open(strings.Fields(part)); err != nil {
+		if err := c.addHours(strings.Fields(part)); err != nil {
 			return c, fmt.Errorf("hours: %w", err)
 		}
 	}
@@ -50,10 +50,10 @@ func Parse(hours, holidays, zone string) (Calendar, error) {
 		}
 		t, err := time.Parse(dateISO, date)
 		if err != nil {
-			return c, fmt.Errorf("holidays: %q does not begin with a date such as 2026-12-25", strings.TrimSpace(line))
+			return c, fmt.Errorf("holidays: %q must start with a date such as 2026-12-25", strings.TrimSpace(line))
 		}
-		if c.holidays[dayOf(t)] = true; len(c.holidays) > maxHolidays {
-			return c, fmt.Errorf("holidays: more than %d", maxHolidays)
+		if c.holidays[unixDay(t)] = true; len(c.holidays) > maxHolidays {
+			return c, fmt.Errorf("holidays: too many dates; the maximum is %d", maxHolidays)
 		}
 	}
 	return c, nil
@@ -61,21 +61,22 @@ func Parse(hours, holidays, zone string) (Calendar, error) {
 
 var weekdays = []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}
 
-// open adds the hours of some days: "Mon-Fri", "08:00-12:00", …
-func (c *Calendar) open(words []string) error {
+// addHours adds one entry of the business hours, split into words: a weekday or a range such as "Mon-Fri",
+// followed by intervals such as "08:00-12:00".
+func (c *Calendar) addHours(words []string) error {
 	if len(words) == 0 {
 		return nil
 	}
-	from, to, several := strings.Cut(strings.ToLower(words[0]), "-")
-	if !several {
+	from, to, isRange := strings.Cut(strings.ToLower(words[0]), "-")
+	if !isRange {
 		to = from
 	}
 	first, last := slices.Index(weekdays, from), slices.Index(weekdays, to)
 	if first < 0 || last < 0 || len(words) < 2 {
-		return fmt.Errorf("%q is not like \"Mon-Fri 08:00-12:00 13:00-17:00\"", strings.Join(words, " "))
+		return fmt.Errorf("invalid entry %q: use the format \"Mon-Fri 08:00-12:00 13:00-17:00\"", strings.Join(words, " "))
 	}
-	if len(words)-1 > maxSpans {
-		return fmt.Errorf("%s is open %d times a day; at most %d fit", words[0], len(words)-1, maxSpans)
+	if len(words)-1 > maxSpansPerDay {
+		return fmt.Errorf("%s has %d intervals per day; the maximum is %d", words[0], len(words)-1, maxSpansPerDay)
 	}
 	var spans []span
 	for _, w := range words[1:] {
@@ -84,13 +85,13 @@ func (c *Calendar) open(words []string) error {
 			return err
 		}
 		if len(spans) > 0 && s.from < spans[len(spans)-1].to {
-			return fmt.Errorf("%q begins before the hours ahead of it end", w)
+			return fmt.Errorf("%q starts before the previous interval ends", w)
 		}
 		spans = append(spans, s)
 	}
 	for d := first; ; d = (d + 1) % 7 {
 		if c.week[d] != nil {
-			return fmt.Errorf("%s has hours twice", weekdays[d])
+			return fmt.Errorf("%s is listed twice", weekdays[d])
 		}
 		c.week[d] = spans
 		if d == last {
@@ -101,15 +102,15 @@ func (c *Calendar) open(words []string) error {
 
 func parseSpan(s string) (span, error) {
 	from, to, ok := strings.Cut(s, "-")
-	a, err1 := timeOfDay(from)
-	b, err2 := timeOfDay(to)
+	a, err1 := parseTimeOfDay(from)
+	b, err2 := parseTimeOfDay(to)
 	if !ok || errors.Join(err1, err2) != nil || a >= b {
-		return span{}, fmt.Errorf("%q is not like 08:00-17:30", s)
+		return span{}, fmt.Errorf("invalid interval %q: use the format 08:00-17:30", s)
 	}
 	return span{a, b}, nil
 }
 
-func timeOfDay(s string) (time.Duration, error) {
+func parseTimeOfDay(s string) (time.Duration, error) {
 	if s == "24:00" {
 		return day, nil
 	}
@@ -117,35 +118,34 @@ func timeOfDay(s string) (time.Duration, error) {
 	return time.Duration(t.Hour())*time.Hour + time.Duration(t.Minute())*time.Minute, err
 }
 
-// dayOf returns the days from 1970 to a time in UTC.
-func dayOf(t time.Time) int64 { return t.Unix() / int64(day/time.Second) }
+// unixDay returns the number of days from 1970-01-01 to t in UTC.
+func unixDay(t time.Time) int64 { return t.Unix() / int64(day/time.Second) }
 
-// always reports whether there are no hours.
-func (c Calendar) always() bool {
+// alwaysOpen reports whether the calendar defines no business hours.
+func (c Calendar) alwaysOpen() bool {
 	return !slices.ContainsFunc(c.week[:], func(s []span) bool { return s != nil })
 }
 
-// opened yields the times of work that end after t, in order, for as long as
-// maxDays.
-func (c Calendar) opened(t time.Time) func(func(from, to time.Time) bool) {
+// openIntervals yields the business intervals that end after t, in order, for up to maxSearchDays days.
+func (c Calendar) openIntervals(t time.Time) func(func(from, to time.Time) bool) {
 	zone, week := c.zone, c.week
 	if zone == nil {
 		zone = Zone{{}}
 	}
-	if c.always() {
+	if c.alwaysOpen() {
 		for d := range week {
 			week[d] = []span{{0, day}}
 		}
 	}
 	return func(yield func(from, to time.Time) bool) {
-		today := zone.wall(t).Truncate(day)
-		for n := range maxDays {
+		today := zone.wallClock(t).Truncate(day)
+		for n := range maxSearchDays {
 			date := today.Add(time.Duration(n) * day)
-			if len(c.holidays) > 0 && c.holidays[dayOf(date)] {
+			if len(c.holidays) > 0 && c.holidays[unixDay(date)] {
 				continue
 			}
 			for _, s := range week[date.Weekday()] {
-				from, to := zone.first(date.Add(s.from)), zone.first(date.Add(s.to))
+				from, to := zone.firstInstant(date.Add(s.from)), zone.firstInstant(date.Add(s.to))
 				if to.After(t) && to.After(from) && !yield(from, to) {
 					return
 				}
@@ -154,13 +154,13 @@ func (c Calendar) opened(t time.Time) func(func(from, to time.Time) bool) {
 	}
 }
 
-// Add returns the moment at which people will have worked for d since t, and false if
-// that is not within ten years. Without d it is t.
+// Add returns the time at which d of business time has elapsed since t, or false if that is more than ten
+// years away. It returns t if d <= 0.
 func (c Calendar) Add(t time.Time, d time.Duration) (time.Time, bool) {
 	if d <= 0 {
 		return t, true
 	}
-	for from, to := range c.opened(t) {
+	for from, to := range c.openIntervals(t) {
 		if from.Before(t) {
 			from = t
 		}
@@ -173,14 +173,14 @@ func (c Calendar) Add(t time.Time, d time.Duration) (time.Time, bool) {
 	return t, false
 }
 
-// Between returns how long people work from one moment to another, negative if that is
-// the earlier one. Of more than ten years only the first count.
+// Between returns the business time between from and to, which is negative if to is earlier. Only the
+// first ten years count.
 func (c Calendar) Between(from, to time.Time) time.Duration {
 	if to.Before(from) {
 		return -c.Between(to, from)
 	}
 	var sum time.Duration
-	for a, b := range c.opened(from) {
+	for a, b := range c.openIntervals(from) {
 		if !a.Before(to) {
 			break
 		}

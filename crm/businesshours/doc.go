@@ -1,8 +1,7 @@
-// Package businesshours counts working time: when is an answer due that was promised within
-// eight working hours, where the office closes at noon on Saturdays and the clocks go
-// forward on Sunday?
+// Package businesshours does arithmetic on business time, such as finding the deadline that is eight
+// business hours from now. It accounts for opening hours, holidays and daylight saving time.
 //
-// A Calendar is built from texts that a record holds, also of how the time zone
-// changes, and never asks the machine for a time zone: branch and masters come to the
-// same moment, whatever their systems know.
+// A Calendar is built from text stored in a record, including the time zone transitions, and never reads
+// the system's time zone database. Replicas and masters therefore compute the same result even if their
+// databases differ.
 package businesshours

@@ -1,12 +1,10 @@
-// Package catalog holds the stock entities as data: what a new cluster knows
-// before anyone adds a field. Numbers of entities and fields are part of the
-// format: they are never changed and never reused.
+// Package catalog defines the built-in entities, which form the initial schema of a new cluster. Entity
+// and field IDs are part of the storage format: never change or reuse them.
 package catalog
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// The numbers of the stock entities. Territories, sites and nodes are entities
-// of package crm itself.
+// IDs of the built-in entities. Territories, sites and nodes are defined in package crm.
 const (
 	Account        crm.EntityID = 16
 	Contact        crm.EntityID = 17
@@ -41,18 +39,18 @@ const (
 	Queue        crm.EntityID = 50
 	Article      crm.EntityID = 51
 
-	Allowance       crm.EntityID = 52
-	CreditLimit     crm.EntityID = 53
-	ReturnOrder     crm.EntityID = 54
-	ReturnOrderLine crm.EntityID = 55
-	SavedView       crm.EntityID = 56
-	Favourite       crm.EntityID = 57
-	MassUpdate      crm.EntityID = 58
-	MassUpdatePart  crm.EntityID = 59
-	ExchangeRate    crm.EntityID = 60
-	ShipmentLine    crm.EntityID = 61
-	Distinction     crm.EntityID = 62
-	Share           crm.EntityID = 63
+	Allocation         crm.EntityID = 52
+	CreditLimit        crm.EntityID = 53
+	ReturnOrder        crm.EntityID = 54
+	ReturnOrderLine    crm.EntityID = 55
+	SavedView          crm.EntityID = 56
+	Favorite           crm.EntityID = 57
+	MassUpdate         crm.EntityID = 58
+	MassUpdatePart     crm.EntityID = 59
+	ExchangeRate       crm.EntityID = 60
+	ShipmentLine       crm.EntityID = 61
+	DuplicateDismissal crm.EntityID = 62
+	Share              crm.EntityID = 63
 
 	Consent       crm.EntityID = 64
 	RetentionRule crm.EntityID = 65
@@ -71,21 +69,21 @@ const (
 	Letterhead crm.EntityID = 76
 )
 
-// Entities returns fresh definitions of the stock entities. An entity comes
-// after those it links to, so that every prefix of the list is a schema.
+// Entities returns new copies of the built-in entity definitions. Each entity comes after the entities
+// that it links to, so every prefix of the list is a valid schema.
 func Entities() []*crm.Entity {
 	return []*crm.Entity{
 		user(), queue(), calendar(), serviceLevel(), article(), product(), price(), account(), contact(), pipeline(), stage(), opportunity(), opportunityLine(), stageChange(), contactRole(), competitor(), lead(),
-		allowance(), creditLimit(),
+		allocation(), creditLimit(),
 		quote(), quoteLine(), order(), orderLine(), shipment(), shipmentLine(),
 		invoice(), invoiceLine(), creditNote(), creditNoteLine(), returnOrder(), returnOrderLine(), payment(), supportCase(), message(), activity(), feedback(),
-		savedView(), favourite(), massUpdate(), massUpdatePart(), distinction(), share(),
-		exchangeRate(), consent(), retentionRule(), processing(),
+		savedView(), favorite(), massUpdate(), massUpdatePart(), duplicateDismissal(), share(),
+		exchangeRate(), consent(), retentionRule(), processingActivity(),
 		savedReport(), dashboard(), dashboardCard(), reportSchedule(), file(), filePart(), letterhead(),
 	}
 }
 
-// Ops returns the ops that define the stock entities, in the order of Entities.
+// Ops returns the ops that define the built-in entities, in the order of Entities.
 func Ops() []crm.Op {
 	var ops []crm.Op
 	for _, e := range Entities() {
@@ -94,15 +92,15 @@ func Ops() []crm.Op {
 	return ops
 }
 
-// Requests returns what defines the stock entities, in the order of Entities. They are as few as fit
-// into Mutations, because every node builds the whole schema anew for each.
+// Requests returns the requests that define the built-in entities, in the order of Entities. It packs the
+// ops into as few mutations as possible, because each mutation makes every node rebuild the schema.
 func Requests(actor string) []crm.Request {
-	var steps [][]crm.Op
+	var opsByEntity [][]crm.Op
 	for _, e := range Entities() {
-		steps = append(steps, crm.MetadataOps(e))
+		opsByEntity = append(opsByEntity, crm.MetadataOps(e))
 	}
 	var out []crm.Request
-	for _, ops := range crm.Pack(steps) {
+	for _, ops := range crm.PackEdits(opsByEntity) {
 		out = append(out, crm.Request{Actor: actor, Intent: "catalog.install", Ops: ops})
 	}
 	return out

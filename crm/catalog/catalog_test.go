@@ -23,14 +23,14 @@ func mustSchema(tb testing.TB) *crm.Schema {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	s.Rights = []*crm.Record{{}}
+	s.Permissions = []*crm.Record{{}}
 	return s
 }
 
-// records is what a store would hold after ops that only create.
-func records(ops []crm.Op) (entities, fields []*crm.Record) {
+// metadataRecords returns the entity and field records that a store would hold after applying ops.
+func metadataRecords(ops []crm.Op) (entities, fields []*crm.Record) {
 	for _, op := range ops {
-		if op.Kind == crm.OpPatch { // of an entity
+		if op.Kind == crm.OpPatch { // only entities are patched
 			i := slices.IndexFunc(entities, func(r *crm.Record) bool { return r.ID == op.Record })
 			for j, c := range entities[i].Cells {
 				if c.Field == op.Cells[0].Field {
@@ -55,16 +55,16 @@ func records(ops []crm.Op) (entities, fields []*crm.Record) {
 }
 
 func TestOps_RoundTripThroughMetadataRecords(t *testing.T) {
-	got, err := crm.SchemaOf(records(Ops()))
+	got, err := crm.SchemaOf(metadataRecords(Ops()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got.Version != 7 {
-		t.Errorf("version %d, want that of the newest record, 7", got.Version)
+		t.Errorf("got version %d, want 7, the revision of the newest record", got.Version)
 	}
 	want := mustSchema(t)
 	skip := cmpopts.IgnoreUnexported(crm.Entity{})
-	for _, name := range want.Names() {
+	for _, name := range want.EntityNames() {
 		if diff := gocmp.Diff(want.Entity(name), got.Entity(name), skip, cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
@@ -75,12 +75,12 @@ func TestRequests_EveryPrefixIsASchemaAndFits(t *testing.T) {
 	var ops []crm.Op
 	for _, req := range Requests("admin") {
 		ops = append(ops, req.Ops...)
-		if _, err := crm.SchemaOf(records(ops)); err != nil {
+		if _, err := crm.SchemaOf(metadataRecords(ops)); err != nil {
 			t.Errorf("after %d ops: %v", len(ops), err)
 		}
 		size := len(crm.AppendMutation(nil, &crm.Mutation{Actor: req.Actor, Intent: req.Intent, Ops: req.Ops}))
 		if size > crm.MaxMutation*3/4 {
-			t.Errorf("%v: %d bytes leave no room in a mutation of %d", req.Ops[0].Cells[1].Value, size, crm.MaxMutation)
+			t.Errorf("%v: request has %d bytes, want at most 3/4 of the %d-byte mutation limit", req.Ops[0].Cells[1].Value, size, crm.MaxMutation)
 		}
 	}
 	if !slices.EqualFunc(ops, Ops(), func(a, b crm.Op) bool { return a.Record == b.Record && a.Kind == b.Kind }) {
@@ -88,14 +88,14 @@ func TestRequests_EveryPrefixIsASchemaAndFits(t *testing.T) {
 	}
 }
 
-// TestEntities_NumbersAreForever compares with a listing that may only grow: a
-// changed or missing line breaks every existing cluster.
-func TestEntities_NumbersAreForever(t *testing.T) {
+// TestEntities_IDsNeverChange compares the IDs with an append-only golden file. A changed or missing line
+// breaks every existing cluster.
+func TestEntities_IDsNeverChange(t *testing.T) {
 	var b strings.Builder
 	for _, e := range Entities() {
 		fmt.Fprintf(&b, "%d %s\n", e.ID, e.Name)
 		for _, f := range e.Fields {
-			fmt.Fprintf(&b, "  %d %s %s%s\n", f.ID, f.Name, f.Kind, traits(f))
+			fmt.Fprintf(&b, "  %d %s %s%s\n", f.ID, f.Name, f.Kind, describeTraits(f))
 		}
 		for _, x := range e.Indexes {
 			fmt.Fprintf(&b, "  index %d %s\n", x.ID, strings.Join(x.Fields, ","))
@@ -112,16 +112,16 @@ func TestEntities_NumbersAreForever(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := gocmp.Diff(string(want), b.String()); diff != "" {
-		t.Errorf("numbers changed (-want +got); -update only after adding a line:\n%s", diff)
+		t.Errorf("IDs changed (-want +got); use -update only after adding a line:\n%s", diff)
 	}
 }
 
-func traits(f *crm.Field) string {
+func describeTraits(f *crm.Field) string {
 	s := ""
 	for _, t := range []struct {
 		word string
 		on   bool
-	}{{"required", f.Required}, {"unique", f.Unique}, {"immutable", f.Immut}, {"money", f.Money}} {
+	}{{"required", f.Required}, {"unique", f.Unique}, {"immutable", f.Immutable}, {"money", f.Money}} {
 		if t.on {
 			s += " " + t.word
 		}
@@ -129,8 +129,8 @@ func traits(f *crm.Field) string {
 	if f.Target != "" {
 		s += " → " + f.Target
 	}
-	if f.Rule() != crm.Latest {
-		s += " " + string(f.Rule())
+	if f.ConflictPolicy() != crm.Latest {
+		s += " " + string(f.ConflictPolicy())
 	}
 	return s
 }
@@ -140,9 +140,9 @@ func TestEntities_EveryOneHasTheCommonFields(t *testing.T) {
 		if e.System {
 			continue
 		}
-		key, own := e.Field("external_id"), e.Field("owner")
-		if key == nil || key.ID != 16 || !key.Unique || own == nil || own.ID != 17 || own.Target != "user" {
-			t.Errorf("%s: external_id is %+v, owner is %+v", e.Name, key, own)
+		key, ownerField := e.Field("external_id"), e.Field("owner")
+		if key == nil || key.ID != 16 || !key.Unique || ownerField == nil || ownerField.ID != 17 || ownerField.Target != "user" {
+			t.Errorf("%s: external_id is %+v, owner is %+v", e.Name, key, ownerField)
 		}
 		if e.Label == "" || e.Plural == "" || len(e.Title) == 0 {
 			t.Errorf("%s has no label, plural or title", e.Name)
@@ -156,17 +156,17 @@ func TestEntities_RootsLeadToAnAccountOrLead(t *testing.T) {
 		if e.System || e.Home != crm.HomeRoot {
 			continue
 		}
-		at := e
-		for at.Parent != "" {
-			at = s.Entity(at.Field(at.Parent).Target)
+		root := e
+		for root.Parent != "" {
+			root = s.Entity(root.Field(root.Parent).Target)
 		}
-		if at.ID != Account && at.ID != Lead && at.ID != MassUpdate { // which stays where it was made
-			t.Errorf("%s leads to %s", e.Name, at.Name)
+		if root.ID != Account && root.ID != Lead && root.ID != MassUpdate { // a mass update stays in the territory where it was created
+			t.Errorf("%s has the root %s, want account, lead or mass_update", e.Name, root.Name)
 		}
 	}
 }
 
-func TestFields_DefaultsOptionsAndMovesAreValid(t *testing.T) {
+func TestFields_DefaultsOptionsAndTransitionsAreValid(t *testing.T) {
 	for _, e := range mustSchema(t).Entities {
 		for _, f := range e.Fields {
 			if v, err := f.ParseText(f.Default); err != nil || f.Default != "" && v.IsNull() {
@@ -180,35 +180,35 @@ func TestFields_DefaultsOptionsAndMovesAreValid(t *testing.T) {
 					}
 				}
 				if seen[o.Value] {
-					t.Errorf("%s.%s: option %q twice", e.Name, f.Name, o.Value)
+					t.Errorf("%s.%s: duplicate option %q", e.Name, f.Name, o.Value)
 				}
 				seen[o.Value] = true
 			}
-			checkMoves(t, e, f, seen)
+			checkTransitions(t, e, f, seen)
 		}
 	}
 }
 
-func checkMoves(t *testing.T, e *crm.Entity, f *crm.Field, options map[string]bool) {
+func checkTransitions(t *testing.T, e *crm.Entity, f *crm.Field, options map[string]bool) {
 	t.Helper()
-	if len(f.Moves) > 0 != (f.Rule() == crm.Transition) {
-		t.Errorf("%s.%s: policy %s with %d moves", e.Name, f.Name, f.Rule(), len(f.Moves))
+	if len(f.Moves) > 0 != (f.ConflictPolicy() == crm.Transition) {
+		t.Errorf("%s.%s: policy %s is inconsistent with %d transitions", e.Name, f.Name, f.ConflictPolicy(), len(f.Moves))
 	}
 	reached := map[string]bool{f.Default: true}
 	for i, m := range f.Moves {
 		if !options[m[0]] || !options[m[1]] || m[0] == m[1] || slices.Contains(f.Moves[:i], m) {
-			t.Errorf("%s.%s: move %q", e.Name, f.Name, m)
+			t.Errorf("%s.%s: invalid or duplicate transition %q", e.Name, f.Name, m)
 		}
 		reached[m[1]] = true
 	}
 	for o := range options {
-		if f.Rule() == crm.Transition && !reached[o] {
-			t.Errorf("%s.%s: no move leads to %q", e.Name, f.Name, o)
+		if f.ConflictPolicy() == crm.Transition && !reached[o] {
+			t.Errorf("%s.%s: no transition leads to %q", e.Name, f.Name, o)
 		}
 	}
 }
 
-func TestOpportunity_Moves(t *testing.T) {
+func TestOpportunity_StageTransitions(t *testing.T) {
 	stage := mustSchema(t).Entity("opportunity").Field("stage")
 	for _, tc := range []struct {
 		from, to string
@@ -223,17 +223,17 @@ func TestOpportunity_Moves(t *testing.T) {
 		{"Closed Won", "Closed Lost", false},
 		{"Closed Won", "Prospecting", false},
 	} {
-		if got := stage.Allows(tc.from, tc.to); got != tc.want {
+		if got := stage.AllowsTransition(tc.from, tc.to); got != tc.want {
 			t.Errorf("%s → %s: %v, want %v", tc.from, tc.to, got, tc.want)
 		}
 	}
 }
 
-func TestEntities_AreFresh(t *testing.T) {
+func TestEntities_ReturnsCopies(t *testing.T) {
 	a := Entities()
 	a[0].Fields[0].Name = "changed"
 	a[0].Fields[0].Aliases[0] = "changed"
 	if f := Entities()[0].Fields[0]; f.Name == "changed" || f.Aliases[0] == "changed" {
-		t.Error("two calls share a field")
+		t.Error("Entities returned a field shared with an earlier call, want a copy")
 	}
 }

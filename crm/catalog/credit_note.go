@@ -2,17 +2,17 @@ package catalog
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// creditNote takes back an invoice or a part of it. Its amounts are positive.
+// creditNote reverses all or part of an invoice. Its amounts are positive.
 func creditNote() *crm.Entity {
 	return &crm.Entity{ID: CreditNote, Name: "credit_note", Label: "Credit note", Plural: "Credit notes", Home: crm.HomeRoot, Parent: "invoice", Title: []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"invoice", "credit_date"}}},
-		Fields: document(
+		Fields: documentFields(
 			externalID("CreditNoteId", "Legacy ID"),
 			owner("Credit note owner"),
-			text(18, "number", "Number", series("CN"), limit(80), alias("CreditNoteNumber", "Credit note no")),
-			link(19, "invoice", "Invoice", "invoice", required, fixed, alias("InvoiceId", "InvoiceNumber", "Invoice.InvoiceNumber")),
+			text(18, "number", "Number", series("CN"), maxBytes(80), alias("CreditNoteNumber", "Credit note no")),
+			link(19, "invoice", "Invoice", "invoice", required, immutable, alias("InvoiceId", "InvoiceNumber", "Invoice.InvoiceNumber")),
 			choice(20, "reason", "Reason", indexed),
-			choice(21, "status", "Status", required, byDefault("draft"), billStatus, alias("CreditNoteStatus")),
+			choice(21, "status", "Status", required, defaultValue("draft"), billingDocumentStatus, alias("CreditNoteStatus")),
 			date(22, "credit_date", "Date", required, indexed, alias("Credit note date", "Credited on")),
 			text(31, "description", "Description", alias("Notes", "Comments", "Remarks")),
 		)}

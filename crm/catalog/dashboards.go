@@ -6,77 +6,77 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A stockReport has the texts of a saved report, and its width on the dashboard.
-type stockReport struct {
-	name, entity, group, measure, filter, period, sort, shown string
+// A builtinReport holds the definition of a saved report and its width on the dashboard.
+type builtinReport struct {
+	name, entity, group, measure, filter, period, sort, chart string
 	width                                                     int64
 }
 
 const (
-	openDeals = `!(stage in ["Closed Won", "Closed Lost"])`
-	wonDeals  = `stage == "Closed Won"`
-	openCases = `status in ["new", "assigned", "pending"]`
-	toShip    = `status in ["open", "confirmed"] && !(shipment_status in ["all", "too_much"])`
-	sold      = `!(status in ["draft", "cancelled"])`
-	unpaid    = `status == "issued" && payment_status != "settled"`
+	openOpportunities = `!(stage in ["Closed Won", "Closed Lost"])`
+	wonOpportunities  = `stage == "Closed Won"`
+	openCases         = `status in ["new", "assigned", "pending"]`
+	unshippedOrders   = `status in ["open", "confirmed"] && !(shipment_status in ["all", "too_much"])`
+	placedOrders      = `!(status in ["draft", "cancelled"])`
+	unpaidInvoices    = `status == "issued" && payment_status != "settled"`
 )
 
-// stockDashboards are what a cluster begins with.
-var stockDashboards = []struct {
+// builtinDashboards are the dashboards of a new cluster.
+var builtinDashboards = []struct {
 	name    string
-	reports []stockReport
+	reports []builtinReport
 }{
-	{"Sales", []stockReport{
-		{"Open opportunities", "opportunity", "", "sum(amount) as amount, count", openDeals, "", "", "number", 1},
-		{"Won this month", "opportunity", "", "sum(amount) as amount, count", wonDeals, "close_date:this_month", "", "number", 1},
-		{"Closing in the next 30 days", "opportunity", "", "sum(amount) as amount, count", openDeals, "close_date:next_30_days", "", "number", 1},
-		{"Past their close date", "opportunity", "", "count, sum(amount) as amount", openDeals, "close_date:past", "", "number", 1},
-		{"Opportunities by stage", "opportunity", "stage", "count, sum(amount) as amount", openDeals, "", "", "funnel", 2},
-		{"Won by month", "opportunity", "close_date:month", "sum(amount) as amount, count", wonDeals, "close_date:last_12_months", "", "line", 2},
-		{"Forecast by month", "opportunity", "close_date:month", "sum(amount*probability*0.01) as forecast", openDeals, "close_date:next_12_months", "", "bars", 2},
-		{"Won by industry", "opportunity", "account.industry", "sum(amount) as amount, count", wonDeals, "close_date:last_12_months", "-amount", "bars", 2}}},
-	{"Service", []stockReport{
+	{"Sales", []builtinReport{
+		{"Open opportunities", "opportunity", "", "sum(amount) as amount, count", openOpportunities, "", "", "number", 1},
+		{"Won this month", "opportunity", "", "sum(amount) as amount, count", wonOpportunities, "close_date:this_month", "", "number", 1},
+		{"Closing in the next 30 days", "opportunity", "", "sum(amount) as amount, count", openOpportunities, "close_date:next_30_days", "", "number", 1},
+		{"Overdue opportunities", "opportunity", "", "count, sum(amount) as amount", openOpportunities, "close_date:past", "", "number", 1},
+		{"Opportunities by stage", "opportunity", "stage", "count, sum(amount) as amount", openOpportunities, "", "", "funnel", 2},
+		{"Won by month", "opportunity", "close_date:month", "sum(amount) as amount, count", wonOpportunities, "close_date:last_12_months", "", "line", 2},
+		{"Forecast by month", "opportunity", "close_date:month", "sum(amount*probability*0.01) as forecast", openOpportunities, "close_date:next_12_months", "", "bars", 2},
+		{"Won by industry", "opportunity", "account.industry", "sum(amount) as amount, count", wonOpportunities, "close_date:last_12_months", "-amount", "bars", 2}}},
+	{"Service", []builtinReport{
 		{"Open cases", "case", "", "count", openCases, "", "", "number", 1},
 		{"Overdue cases", "case", "", "count", openCases, "resolve_by:past", "", "number", 1},
 		{"New cases this week", "case", "", "count", "", "created_at:this_week", "", "number", 1},
-		{"Hours to the first answer", "case", "", "avg((responded_at-created_at)*0.000277778) as hours", "", "responded_at:last_30_days", "", "number", 1},
+		{"First response time (hours)", "case", "", "avg((responded_at-created_at)*0.000277778) as hours", "", "responded_at:last_30_days", "", "number", 1},
 		{"Open cases by priority", "case", "priority", "count", openCases, "", "", "bars", 2},
 		{"Satisfaction by month", "feedback", "given_at:month", "avg(score) as score, count", `kind == "csat"`, "given_at:last_12_months", "", "line", 2},
 		{"Cases by status and priority", "case", "status,priority", "count", "", "", "", "pivot", 2},
 		{"Cases by type", "case", "type", "count", "", "created_at:last_12_months", "-count", "bars", 2}}},
-	{"Shipping", []stockReport{
-		{"Orders to ship", "order", "", "count", toShip, "", "", "number", 1},
-		{"Late orders", "order", "", "count", toShip, "required_date:past", "", "number", 1},
-		{"Shipments on their way", "shipment", "", "count", `status == "in_transit"`, "", "", "number", 1},
+	{"Shipping", []builtinReport{
+		{"Orders to ship", "order", "", "count", unshippedOrders, "", "", "number", 1},
+		{"Late orders", "order", "", "count", unshippedOrders, "required_date:past", "", "number", 1},
+		{"Shipments in transit", "shipment", "", "count", `status == "in_transit"`, "", "", "number", 1},
 		{"Shipped this month", "shipment", "", "count", "", "shipped_date:this_month", "", "number", 1},
 		{"Shipments by carrier", "shipment", "carrier", "count", "", "shipped_date:last_12_months", "-count", "bars", 2},
 		{"Shipments by month", "shipment", "shipped_date:month", "count", "", "shipped_date:last_12_months", "", "line", 2},
-		{"Orders by country", "order", "shipping_address.country", "count", sold, "order_date:last_12_months", "-count", "map", 4}}},
-	{"Marketing", []stockReport{
+		{"Orders by country", "order", "shipping_address.country", "count", placedOrders, "order_date:last_12_months", "-count", "map", 4}}},
+	{"Marketing", []builtinReport{
 		{"New leads this month", "lead", "", "count", "", "created_at:this_month", "", "number", 1},
 		{"Converted this month", "lead", "", "count", "", "converted_at:this_month", "", "number", 1},
-		{"Leads that wait", "lead", "", "count", `status in ["new", "assigned"]`, "", "", "number", 1},
+		{"Uncontacted leads", "lead", "", "count", `status in ["new", "assigned"]`, "", "", "number", 1},
 		{"New accounts this month", "account", "", "count", "", "created_at:this_month", "", "number", 1},
 		{"Leads by source", "lead", "lead_source", "count", "", "created_at:last_12_months", "-count", "bars", 2},
 		{"Leads by status", "lead", "status", "count", "", "created_at:last_12_months", "", "funnel", 2},
 		{"Leads by month", "lead", "created_at:month", "count", "", "created_at:last_12_months", "", "line", 2},
 		{"Opportunities by source", "opportunity", "lead_source", "count, sum(amount) as amount", "", "created_at:last_12_months", "-count", "bars", 2}}},
-	{"Management", []stockReport{
-		{"Revenue this month", "order", "", "sum(total) as revenue, count", sold, "order_date:this_month", "", "number", 1},
-		{"Revenue this year", "order", "", "sum(total) as revenue, count", sold, "order_date:this_year", "", "number", 1},
-		{"Receivables", "invoice", "", "sum(balance) as open, count", unpaid, "", "", "number", 1},
-		{"Overdue receivables", "invoice", "", "sum(balance) as open, count", unpaid, "due_date:past", "", "number", 1},
-		{"Revenue by month", "order", "order_date:month", "sum(total) as revenue, count", sold, "order_date:last_12_months", "", "line", 4},
-		{"Revenue by territory", "order", "account.territory", "sum(total) as revenue, count", sold, "order_date:last_12_months", "-revenue", "bars", 2},
-		{"Revenue by industry", "order", "account.industry", "sum(total) as revenue, count", sold, "order_date:last_12_months", "-revenue", "bars", 2}}},
+	{"Management", []builtinReport{
+		{"Revenue this month", "order", "", "sum(total) as revenue, count", placedOrders, "order_date:this_month", "", "number", 1},
+		{"Revenue this year", "order", "", "sum(total) as revenue, count", placedOrders, "order_date:this_year", "", "number", 1},
+		{"Receivables", "invoice", "", "sum(balance) as open, count", unpaidInvoices, "", "", "number", 1},
+		{"Overdue receivables", "invoice", "", "sum(balance) as open, count", unpaidInvoices, "due_date:past", "", "number", 1},
+		{"Revenue by month", "order", "order_date:month", "sum(total) as revenue, count", placedOrders, "order_date:last_12_months", "", "line", 4},
+		{"Revenue by territory", "order", "account.territory", "sum(total) as revenue, count", placedOrders, "order_date:last_12_months", "-revenue", "bars", 2},
+		{"Revenue by industry", "order", "account.industry", "sum(total) as revenue, count", placedOrders, "order_date:last_12_months", "-revenue", "bars", 2}}},
 }
 
-// Dashboards returns the dashboards that a cluster begins with, and their reports, which are
-// everybody's: a request each. What it makes has fixed ids.
-func Dashboards(actor string) []crm.Request {
+// DashboardRequests returns one request per built-in dashboard, which creates the dashboard and its
+// reports. The dashboards and reports are shared with all users and have deterministic IDs.
+func DashboardRequests(actor string) []crm.Request {
 	var out []crm.Request
-	for _, d := range stockDashboards {
-		page := crm.RecordID{}.Derive("dashboard " + d.name)
+	for _, d := range builtinDashboards {
+		dashboardID := crm.RecordID{}.Derive("dashboard " + d.name)
 		req := crm.Request{Actor: actor, Intent: "catalog.dashboards"}
 		add := func(e crm.EntityID, id crm.RecordID, cells ...crm.Input) {
 			op := crm.Op{Kind: crm.OpCreate, Entity: e, Record: id}
@@ -87,13 +87,13 @@ func Dashboards(actor string) []crm.Request {
 			}
 			req.Ops = append(req.Ops, op)
 		}
-		say := func(f crm.FieldID, text string) crm.Input { return crm.Input{Field: f, Value: crm.TextValue(text)} }
-		add(Dashboard, page, say(18, d.name), crm.Input{Field: 19, Value: crm.BoolValue(true)})
+		textInput := func(f crm.FieldID, text string) crm.Input { return crm.Input{Field: f, Value: crm.TextValue(text)} }
+		add(Dashboard, dashboardID, textInput(18, d.name), crm.Input{Field: 19, Value: crm.BoolValue(true)})
 		for i, r := range d.reports {
-			id := page.Derive("report " + strings.ToLower(r.name))
-			add(SavedReport, id, say(18, r.name), say(19, r.entity), say(20, r.group), say(21, r.measure), say(22, r.filter), say(23, r.period), say(24, r.sort),
-				crm.Input{Field: 28, Value: crm.ChoiceValue(r.shown)}, crm.Input{Field: 29, Value: crm.BoolValue(true)})
-			add(DashboardCard, id.Derive("card"), crm.Input{Field: 18, Value: crm.LinkValue(page)}, crm.Input{Field: 19, Value: crm.LinkValue(id)},
+			id := dashboardID.Derive("report " + strings.ToLower(r.name))
+			add(SavedReport, id, textInput(18, r.name), textInput(19, r.entity), textInput(20, r.group), textInput(21, r.measure), textInput(22, r.filter), textInput(23, r.period), textInput(24, r.sort),
+				crm.Input{Field: 28, Value: crm.ChoiceValue(r.chart)}, crm.Input{Field: 29, Value: crm.BoolValue(true)})
+			add(DashboardCard, id.Derive("card"), crm.Input{Field: 18, Value: crm.LinkValue(dashboardID)}, crm.Input{Field: 19, Value: crm.LinkValue(id)},
 				crm.Input{Field: 20, Value: crm.DecimalValue(int64(i+1), 0, "")}, crm.Input{Field: 21, Value: crm.IntegerValue(r.width)})
 		}
 		out = append(out, req)

@@ -1,135 +1,154 @@
 package catalog
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"cmp"
 
-type edit func(*crm.Field)
+	"github.com/tradepost-crm/tradepost/crm"
+)
 
-func field(id crm.FieldID, name, label string, k crm.Kind, edits []edit) *crm.Field {
+type fieldOption func(*crm.Field)
+
+func field(id crm.FieldID, name, label string, k crm.Kind, opts []fieldOption) *crm.Field {
 	f := &crm.Field{ID: id, Name: name, Label: label, Kind: k, KindName: k.String()}
-	for _, e := range edits {
-		e(f)
+	for _, opt := range opts {
+		opt(f)
 	}
 	return f
 }
 
-func text(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Text, edits)
+func text(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Text, opts)
 }
 
-func integer(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Integer, edits)
+func integer(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Integer, opts)
 }
 
-func decimal(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Decimal, edits)
+func decimal(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Decimal, opts)
 }
 
-func money(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	f := field(id, name, label, crm.Decimal, edits)
+func money(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	f := field(id, name, label, crm.Decimal, opts)
 	f.Money, f.Scale = true, 2
 	return f
 }
 
-func yesNo(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Bool, edits)
+func yesNo(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Bool, opts)
 }
 
-func date(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Date, edits)
+func date(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Date, opts)
 }
 
-func instant(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Instant, edits)
+func instant(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Instant, opts)
 }
 
-func choice(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Choice, edits)
+func choice(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Choice, opts)
 }
 
-func choices(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Choices, edits)
+func choices(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Choices, opts)
 }
 
-func email(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Email, edits)
+func email(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Email, opts)
 }
 
-func phone(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Phone, edits)
+func phone(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Phone, opts)
 }
 
-func webAddress(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.URL, edits)
+func webAddress(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.URL, opts)
 }
 
-func address(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Address, edits)
+func address(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Address, opts)
 }
 
-func link(id crm.FieldID, name, label, target string, edits ...edit) *crm.Field {
-	f := field(id, name, label, crm.Link, edits)
+func link(id crm.FieldID, name, label, target string, opts ...fieldOption) *crm.Field {
+	f := field(id, name, label, crm.Link, opts)
 	f.Target = target
 	return f
 }
 
-// externalID is field 16 of every stock entity: the key the record has in the
-// system it was imported from.
+// externalID is field 16 of every built-in entity: the record's key in the system that it was imported
+// from.
 func externalID(aliases ...string) *crm.Field {
-	return text(16, "external_id", "External id", unique, limit(255), alias("Id", "Record ID", "Key"), alias(aliases...))
+	return text(16, "external_id", "External ID", unique, maxBytes(255), alias("Id", "Record ID", "Key"), alias(aliases...))
 }
 
-// owner is field 17 of every stock entity: the user who answers for the record.
+// owner is field 17 of every built-in entity: the user responsible for the record.
 func owner(aliases ...string) *crm.Field {
 	return link(17, "owner", "Owner", "user", alias("OwnerId", "Owner.Name", "Record owner", "Assigned to", "Assigned user"), alias(aliases...))
 }
 
-// sealed holds what nobody reads on a disk: see package fieldcrypt.
-func sealed(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.Sealed, edits)
+// encrypted defines a field that is stored encrypted. See package fieldcrypt.
+func encrypted(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.Encrypted, opts)
 }
 
-// content holds bytes of a file.
-func content(id crm.FieldID, name, label string, edits ...edit) *crm.Field {
-	return field(id, name, label, crm.File, edits)
+// fileContent defines a field that holds file data.
+func fileContent(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	return field(id, name, label, crm.File, opts)
 }
 
 func iban(f *crm.Field) { f.Format = crm.FormatIBAN }
 
-func required(f *crm.Field) { f.Required = true }
-func unique(f *crm.Field)   { f.Unique = true }
-func indexed(f *crm.Field)  { f.Indexed = true }
-func search(f *crm.Field)   { f.Search = true }
-func fixed(f *crm.Field)    { f.Immut = true }
+func required(f *crm.Field)   { f.Required = true }
+func unique(f *crm.Field)     { f.Unique = true }
+func indexed(f *crm.Field)    { f.Indexed = true }
+func searchable(f *crm.Field) { f.Search = true }
+func immutable(f *crm.Field)  { f.Immutable = true }
 
-func alias(headers ...string) edit {
+func alias(headers ...string) fieldOption {
 	return func(f *crm.Field) { f.Aliases = append(f.Aliases, headers...) }
 }
 
-func policy(p crm.Policy) edit { return func(f *crm.Field) { f.Policy = p } }
+func policy(p crm.Policy) fieldOption { return func(f *crm.Field) { f.Policy = p } }
 
-func limit(bytes int) edit { return func(f *crm.Field) { f.Max = bytes } }
+func maxBytes(bytes int) fieldOption { return func(f *crm.Field) { f.Max = bytes } }
 
-func scale(digits uint8) edit { return func(f *crm.Field) { f.Scale = digits } }
+func scale(digits uint8) fieldOption { return func(f *crm.Field) { f.Scale = digits } }
 
-func byDefault(value string) edit { return func(f *crm.Field) { f.Default = value } }
+func defaultValue(value string) fieldOption { return func(f *crm.Field) { f.Default = value } }
 
-// series numbers documents. Only the creation may set the number.
-func series(name string) edit {
-	return func(f *crm.Field) { f.Series, f.Unique, f.Immut, f.Search = name, true, true, true }
+// series makes the field a document number that is assigned automatically from the named series. The
+// number can be set only when the record is created.
+func series(name string) fieldOption {
+	return func(f *crm.Field) { f.Series, f.Unique, f.Immutable, f.Search = name, true, true, true }
 }
 
-// options allows the values and nothing else. A lower_snake value gets a label.
-func options(values ...string) edit {
+// optionLabels holds the labels of the choice values whose generated label would be unclear.
+var optionLabels = map[string]string{
+	"in": "Inbound", "out": "Outbound", "reached": "Connected", "workdays": "Weekdays",
+	"csat": "CSAT", "nps": "NPS", "sms": "SMS", "pdf": "PDF", "csv": "CSV", "post": "Postal mail",
+	"dead": "Unqualified", "recycled": "Follow up later", "BestCase": "Best case", "MostLikely": "Most likely",
+	"waiting": "Pending approval", "refused": "Rejected", "cancelled": "Canceled",
+	"closed_accepted": "Accepted", "closed_lost": "Lost", "closed_dead": "Abandoned",
+	"partly": "Partial", "all": "Complete", "too_much": "Exceeds order",
+	"partly_paid": "Partially paid", "settled": "Paid", "cheque": "Check",
+	"announced": "Requested", "wrong_goods": "Wrong item", "too_late": "Arrived late", "not_wanted": "No longer needed",
+	"anonymise": "Anonymize", "ask": "Flag for review", "bars": "Bar chart", "line": "Line chart",
+}
+
+// options restricts the field to the given values. A value takes its label from optionLabels; otherwise a
+// lower_snake value gets a generated one.
+func options(values ...string) fieldOption {
 	return func(f *crm.Field) {
 		f.Indexed = true
 		for _, v := range values {
-			f.Options = append(f.Options, crm.Option{Value: v, Label: crm.LabelOf(v)})
+			f.Options = append(f.Options, crm.Option{Value: v, Label: cmp.Or(optionLabels[v], crm.LabelOf(v))})
 		}
 	}
 }
 
-// moves allows the field to go from one value to each of others.
-func moves(from string, to ...string) edit {
+// transitions allows the field to change from the value from to each value in to.
+func transitions(from string, to ...string) fieldOption {
 	return func(f *crm.Field) {
 		f.Policy = crm.Transition
 		for _, t := range to {

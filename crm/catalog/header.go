@@ -7,34 +7,33 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// MatchHeader returns the field of e that a column header means: one whose
-// name, label or alias equals it once case, accents, blanks and punctuation are
-// dropped. System fields are not matched: an "Id" column of another program is
-// its key, the external id. Retired fields are not matched either.
+// MatchHeader returns the field of e whose name, label or alias equals a column header, ignoring case,
+// accents, spaces and punctuation. It skips retired fields and system fields: an "Id" column exported by
+// another system maps to the external ID.
 func MatchHeader(e *crm.Entity, header string) (*crm.Field, bool) {
-	want := squeeze(header)
-	for _, f := range e.Shown() {
-		if want != "" && spells(f, want) {
+	want := normalizeHeader(header)
+	for _, f := range e.ActiveFields() {
+		if want != "" && matchesField(f, want) {
 			return f, true
 		}
 	}
 	return nil, false
 }
 
-func spells(f *crm.Field, squeezed string) bool {
-	if squeeze(f.Name) == squeezed || squeeze(f.Label) == squeezed {
+func matchesField(f *crm.Field, normalized string) bool {
+	if normalizeHeader(f.Name) == normalized || normalizeHeader(f.Label) == normalized {
 		return true
 	}
 	for _, a := range f.Aliases {
-		if squeeze(a) == squeezed {
+		if normalizeHeader(a) == normalized {
 			return true
 		}
 	}
 	return false
 }
 
-// squeeze folds s and keeps its letters and digits only.
-func squeeze(s string) string {
+// normalizeHeader removes case and accent differences from s and keeps only letters and digits.
+func normalizeHeader(s string) string {
 	return strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsDigit(r) {
 			return r
@@ -43,20 +42,20 @@ func squeeze(s string) string {
 	}, crm.FoldText(s))
 }
 
-// A Part names one part of a postal address, spelled as in its JSON.
-type Part string
+// An AddressPart is a component of a postal address, named by its JSON key.
+type AddressPart string
 
 // The parts of an address.
 const (
-	Street     Part = "street"
-	City       Part = "city"
-	State      Part = "state"
-	PostalCode Part = "postal_code"
-	Country    Part = "country"
+	Street     AddressPart = "street"
+	City       AddressPart = "city"
+	State      AddressPart = "state"
+	PostalCode AddressPart = "postal_code"
+	Country    AddressPart = "country"
 )
 
-// Put sets the part of a to s. A second street line is added below the first.
-func (p Part) Put(a *crm.PostalAddress, s string) {
+// Put sets this part of a to s. A second street line is appended to the first.
+func (p AddressPart) Put(a *crm.PostalAddress, s string) {
 	switch p {
 	case Street:
 		a.Street = strings.Trim(a.Street+"\n"+s, "\n")
@@ -71,8 +70,8 @@ func (p Part) Put(a *crm.PostalAddress, s string) {
 	}
 }
 
-// Of returns the part of a.
-func (p Part) Of(a crm.PostalAddress) string {
+// Of returns this part of a.
+func (p AddressPart) Of(a crm.PostalAddress) string {
 	switch p {
 	case Street:
 		return a.Street
@@ -88,11 +87,11 @@ func (p Part) Of(a crm.PostalAddress) string {
 	return ""
 }
 
-// partSpellings are squeezed endings of headers; of two that end a header alike
-// the longer comes first.
-var partSpellings = []struct {
-	ending string
-	part   Part
+// partSuffixes maps normalized header suffixes to address parts. If one suffix ends with another, the
+// longer one comes first.
+var partSuffixes = []struct {
+	suffix string
+	part   AddressPart
 }{
 	{"streetaddress", Street}, {"addressline1", Street}, {"addressline2", Street}, {"addressline", Street}, {"street", Street}, {"line1", Street}, {"line2", Street},
 	{"city", City}, {"town", City}, {"locality", City}, {"ville", City}, {"ort", City},
@@ -101,30 +100,29 @@ var partSpellings = []struct {
 	{"countryregion", Country}, {"countrycode", Country}, {"country", Country}, {"pays", Country},
 }
 
-// MatchPart returns the address field of e and the part of it that a column
-// header means: BillingCity, ship_postal_code, Mailing State/Region. A header
-// without a prefix, such as City, means the entity's first address, and a
-// header that names a whole address means its street.
-func MatchPart(e *crm.Entity, header string) (*crm.Field, Part, bool) {
-	want := squeeze(header)
+// MatchAddressPart returns the address field of e and the address part for a column header such as
+// BillingCity, ship_postal_code or Mailing State/Region. A header without a prefix, such as City, maps to
+// the entity's first address. A header that names a whole address maps to its street.
+func MatchAddressPart(e *crm.Entity, header string) (*crm.Field, AddressPart, bool) {
+	want := normalizeHeader(header)
 	if f, ok := MatchHeader(e, header); ok {
 		return f, Street, f.Kind == crm.Address
 	}
-	for _, s := range partSpellings {
-		rest, ok := strings.CutSuffix(want, s.ending)
+	for _, s := range partSuffixes {
+		rest, ok := strings.CutSuffix(want, s.suffix)
 		if !ok {
 			continue
 		}
-		if f := addressOf(e, rest); f != nil {
+		if f := addressFieldFor(e, rest); f != nil {
 			return f, s.part, true
 		}
 	}
 	return nil, "", false
 }
 
-func addressOf(e *crm.Entity, prefix string) *crm.Field {
+func addressFieldFor(e *crm.Entity, prefix string) *crm.Field {
 	for _, f := range e.Fields {
-		if f.Kind == crm.Address && (prefix == "" || spells(f, prefix)) {
+		if f.Kind == crm.Address && (prefix == "" || matchesField(f, prefix)) {
 			return f
 		}
 	}

@@ -7,21 +7,21 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-func TestMatchHeader_EverySpellingMeansOneField(t *testing.T) {
+func TestMatchHeader_SpellingsAreUnambiguous(t *testing.T) {
 	for _, e := range mustSchema(t).Entities {
 		if e.System {
 			continue
 		}
-		meaning := map[string]*crm.Field{}
+		fieldByHeader := map[string]*crm.Field{}
 		for _, f := range e.Fields {
 			for _, s := range append([]string{f.Name, f.Label}, f.Aliases...) {
-				if squeeze(s) == "" {
+				if normalizeHeader(s) == "" {
 					t.Errorf("%s.%s: spelling %q has no letter", e.Name, f.Name, s)
 				}
-				if other := meaning[squeeze(s)]; other != nil && other != f {
-					t.Errorf("%s: %q means both %s and %s", e.Name, s, other.Name, f.Name)
+				if other := fieldByHeader[normalizeHeader(s)]; other != nil && other != f {
+					t.Errorf("%s: %q matches both %s and %s", e.Name, s, other.Name, f.Name)
 				}
-				meaning[squeeze(s)] = f
+				fieldByHeader[normalizeHeader(s)] = f
 				if got, ok := MatchHeader(e, strings.ToUpper(s)); !ok || got != f {
 					t.Errorf("%s: %q is matched to %+v, want %s", e.Name, s, got, f.Name)
 				}
@@ -30,15 +30,15 @@ func TestMatchHeader_EverySpellingMeansOneField(t *testing.T) {
 	}
 }
 
-func TestMatchHeader_AliasesSayMoreThanNames(t *testing.T) {
+func TestMatchHeader_NoRedundantAliases(t *testing.T) {
 	for _, e := range mustSchema(t).Entities {
 		for _, f := range e.Fields {
-			seen := map[string]bool{squeeze(f.Name): true, squeeze(f.Label): true}
+			seen := map[string]bool{normalizeHeader(f.Name): true, normalizeHeader(f.Label): true}
 			for _, a := range f.Aliases {
-				if seen[squeeze(a)] {
-					t.Errorf("%s.%s: alias %q repeats another", e.Name, f.Name, a)
+				if seen[normalizeHeader(a)] {
+					t.Errorf("%s.%s: alias %q is redundant", e.Name, f.Name, a)
 				}
-				seen[squeeze(a)] = true
+				seen[normalizeHeader(a)] = true
 			}
 		}
 	}
@@ -78,7 +78,7 @@ func TestMatchPart(t *testing.T) {
 	s := mustSchema(t)
 	for _, tc := range []struct {
 		entity, header, field string
-		part                  Part
+		part                  AddressPart
 	}{
 		{"account", "BillingStreet", "billing_address", Street},
 		{"account", "BillingPostalCode", "billing_address", PostalCode},
@@ -99,7 +99,7 @@ func TestMatchPart(t *testing.T) {
 		{"order", "Region", "", ""},
 		{"activity", "City", "", ""},
 	} {
-		f, part, ok := MatchPart(s.Entity(tc.entity), tc.header)
+		f, part, ok := MatchAddressPart(s.Entity(tc.entity), tc.header)
 		got := ""
 		if ok {
 			got = f.Name
@@ -113,7 +113,7 @@ func TestMatchPart(t *testing.T) {
 func TestPart_Put(t *testing.T) {
 	var a crm.PostalAddress
 	for _, in := range []struct {
-		part Part
+		part AddressPart
 		s    string
 	}{{Street, "54, rue Royale"}, {Street, ""}, {Street, "2e étage"}, {City, "Nantes"}, {State, "Loire"}, {PostalCode, "44000"}, {Country, "France"}} {
 		in.part.Put(&a, in.s)

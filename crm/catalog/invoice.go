@@ -2,38 +2,39 @@ package catalog
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// invoice is what a customer owes. Package trade works out what is left of it from its
-// payments and credit notes, where there are some.
+// invoice is a bill to a customer. Package derive computes its balance from its payments and credit notes,
+// if any.
 func invoice() *crm.Entity {
 	return &crm.Entity{ID: Invoice, Name: "invoice", Label: "Invoice", Plural: "Invoices", Home: crm.HomeRoot, Parent: "account", Title: []string{"number"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "invoice_date"}}, {ID: 2, Fields: []string{"payment_status", "due_date"}}},
-		Fields: document(
+		Fields: documentFields(
 			externalID("InvoiceId", "Legacy ID"),
 			owner("Invoice owner", "Sales rep"),
-			text(18, "number", "Number", series("INV"), limit(80), alias("InvoiceNumber", "Invoice no", "Invoice #")),
+			text(18, "number", "Number", series("INV"), maxBytes(80), alias("InvoiceNumber", "Invoice no", "Invoice #")),
 			link(19, "account", "Account", "account", required, alias("AccountId", "AccountName", "billing_account", "Customer", "Company", "Company name")),
 			link(20, "contact", "Contact", "contact", alias("ContactId", "Contact.Name", "billing_contact")),
-			choice(21, "status", "Status", required, byDefault("draft"), billStatus, alias("InvoiceStatus")),
+			choice(21, "status", "Status", required, defaultValue("draft"), billingDocumentStatus, alias("InvoiceStatus")),
 			date(22, "invoice_date", "Invoice date", required, indexed, alias("Date", "Invoiced on")),
 			date(23, "due_date", "Due date", alias("Due", "Payable by")),
 			link(24, "order", "Order", "order", alias("OrderId", "OrderNumber", "Order.OrderNumber")),
 			address(25, "billing_address", "Billing address", alias("Billing", "Bill to", "Invoice address")),
 			address(26, "shipping_address", "Shipping address", alias("Shipping", "Ship to", "Delivery address")),
-			text(30, "payment_terms", "Payment terms", limit(255), alias("Terms", "Term")),
+			text(30, "payment_terms", "Payment terms", maxBytes(255), alias("Terms", "Term")),
 			text(31, "description", "Description", alias("Notes", "Comments", "Remarks")),
-			text(32, "purchase_order", "Customer's reference", search, limit(80), alias("PoNumber", "Purchase order number", "Customer reference")),
+			text(32, "purchase_order", "PO number", searchable, maxBytes(80), alias("Purchase order number", "Customer reference")),
 			money(40, "paid", "Paid", alias("Amount paid", "TotalPaid")),
 			money(41, "credited", "Credited", alias("Amount credited")),
 			money(42, "balance", "Balance", alias("Amount due", "Balance due", "Outstanding", "Open amount")),
-			choice(43, "payment_status", "Payment", options("open", "partly_paid", "settled"), alias("Payment state")),
+			choice(43, "payment_status", "Payment status", options("open", "partly_paid", "settled"), alias("Payment state")),
 		)}
 }
 
-// billStatus: what was issued is never changed back, only made void.
-func billStatus(f *crm.Field) {
+// billingDocumentStatus defines the statuses of invoices and credit notes. An issued document can only be
+// voided.
+func billingDocumentStatus(f *crm.Field) {
 	options("draft", "issued", "void")(f)
-	moves("draft", "issued", "void")(f)
-	moves("issued", "void")(f)
+	transitions("draft", "issued", "void")(f)
+	transitions("issued", "void")(f)
 }
 
 func invoiceLine() *crm.Entity {

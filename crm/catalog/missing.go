@@ -6,76 +6,77 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Missing returns what brings a schema of an earlier release up to this one: a request
-// per stock entity that it lacks, whole or some fields and indexes of it, in the order of
-// Entities; and the stock roles if there are none at all.
-// What is there stays as it is, also where somebody has taken a name or a number for
-// something else: then what links to an entity that is not there is left out too.
-func Missing(s *crm.Schema) []crm.Request {
+// UpgradeRequests returns the requests that bring an older schema up to date. There is one request per
+// built-in entity that is missing or lacks fields or indexes, in the order of Entities, followed by the
+// built-in roles if there are no roles at all.
+//
+// Existing definitions are never changed. If a custom definition uses a built-in name or ID, the built-in
+// one is skipped, along with anything that links to a skipped entity.
+func UpgradeRequests(s *crm.Schema) []crm.Request {
 	var out []crm.Request
 	added := map[string]bool{}
-	astray := func(f *crm.Field) bool { return f.Target != "" && s.Entity(f.Target) == nil && !added[f.Target] }
+	hasMissingTarget := func(f *crm.Field) bool { return f.Target != "" && s.Entity(f.Target) == nil && !added[f.Target] }
 	for _, e := range Entities() {
-		live, ops := s.EntityByID(e.ID), crm.MetadataOps(e)
+		existing, ops := s.EntityByID(e.ID), crm.MetadataOps(e)
 		switch {
-		case live == nil && s.Entity(e.Name) == nil:
+		case existing == nil && s.Entity(e.Name) == nil:
 			added[e.Name] = true
-			if slices.ContainsFunc(e.Fields, astray) {
+			if slices.ContainsFunc(e.Fields, hasMissingTarget) {
 				delete(added, e.Name)
 				continue
 			}
-		case live == nil || live.Name != e.Name:
+		case existing == nil || existing.Name != e.Name:
 			continue
 		default:
 			ops = nil
-			known := map[string]bool{}
-			for _, f := range live.Fields {
-				known[f.Name] = true
+			fieldNames := map[string]bool{}
+			for _, f := range existing.Fields {
+				fieldNames[f.Name] = true
 			}
 			for _, f := range e.Fields {
-				if live.FieldByID(f.ID) == nil && !known[f.Name] && !astray(f) {
-					known[f.Name] = true
+				if existing.FieldByID(f.ID) == nil && !fieldNames[f.Name] && !hasMissingTarget(f) {
+					fieldNames[f.Name] = true
 					ops = append(ops, crm.MetadataOps(&crm.Entity{ID: e.ID, Fields: []*crm.Field{f}})[1])
 				}
 			}
-			ops = append(ops, addIndexes(s, live, e.Indexes, known)...)
+			ops = append(ops, addIndexesOps(s, existing, e.Indexes, fieldNames)...)
 		}
 		if len(ops) > 0 {
 			out = append(out, crm.Request{Actor: "cluster", Intent: "catalog.grow", Ops: ops})
 		}
 	}
 	if added["pipeline"] && added["stage"] {
-		out = append(out, Records("cluster"))
+		out = append(out, PipelineRequest("cluster"))
 	}
 	if added["retention_rule"] && added["processing"] {
-		out = append(out, PrivacyRecords("cluster"))
+		out = append(out, PrivacyRequest("cluster"))
 	}
 	if added["saved_report"] && added["dashboard_card"] {
-		out = append(out, Dashboards("cluster")...)
+		out = append(out, DashboardRequests("cluster")...)
 	}
-	if len(s.Rights) == 0 {
-		out = append(out, Roles("cluster")...)
+	if len(s.Permissions) == 0 {
+		out = append(out, RoleRequests("cluster")...)
 	}
 	return out
 }
 
-// addIndexes returns the op that gives the live entity those of the indexes that it lacks
-// and has the fields for.
-func addIndexes(s *crm.Schema, live *crm.Entity, indexes []crm.Index, known map[string]bool) []crm.Op {
-	var lacking []crm.Index
+// addIndexesOps returns an op that adds the missing indexes to the existing entity, or nil if there are
+// none to add. An index is skipped unless all of its fields are in fieldNames.
+func addIndexesOps(s *crm.Schema, existing *crm.Entity, indexes []crm.Index, fieldNames map[string]bool) []crm.Op {
+	var missing []crm.Index
 	for _, x := range indexes {
-		taken := slices.ContainsFunc(live.Indexes, func(o crm.Index) bool { return o.ID == x.ID })
-		if !taken && !slices.ContainsFunc(x.Fields, func(name string) bool { return !known[name] }) {
-			lacking = append(lacking, x)
+		idInUse := slices.ContainsFunc(existing.Indexes, func(o crm.Index) bool { return o.ID == x.ID })
+		if !idInUse && !slices.ContainsFunc(x.Fields, func(name string) bool { return !fieldNames[name] }) {
+			missing = append(missing, x)
 		}
 	}
-	if lacking == nil {
+	if missing == nil {
 		return nil
 	}
-	grown := *live
-	grown.Fields, grown.Indexes = nil, slices.Concat(lacking, live.Indexes)
-	op := crm.MetadataOps(&grown)[0]
-	op.Kind, op.Seen = crm.OpPatch, crm.Token{Rev: s.Version}
+	updated := *existing
+	updated.Fields, updated.Indexes = nil, slices.Concat(missing, existing.Indexes)
+	op := crm.MetadataOps(&updated)[0]
+	op.Kind, op.BaseVersion = crm.OpPatch, crm.Version{Rev: s.Version}
 	op.Cells = slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Field != crm.MetaDefinition })
 	return []crm.Op{op}
 }

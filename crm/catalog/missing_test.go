@@ -8,14 +8,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A cluster of an earlier release gets what it lacks, once, and keeps what its admin
-// has made of the rest.
+// An older cluster receives the missing definitions once and keeps its customizations.
 func TestMissing(t *testing.T) {
 	var ops []crm.Op
 	for _, e := range Entities() {
 		switch e.ID {
 		case Lead, Quote, QuoteLine, Payment, Consent:
-			continue // came later
+			continue // added in a later version
 		case Order:
 			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return f.ID > 33 })
 			e.Fields[2].Label = "Our number"
@@ -29,25 +28,25 @@ func TestMissing(t *testing.T) {
 	ops = append(ops, crm.MetadataOps(&crm.Entity{ID: 500, Name: "payment", Label: "Own payment", Title: []string{"note"}, Fields: []*crm.Field{{ID: 16, Name: "note", Label: "Note", Kind: crm.Text}}})...)
 	schema := func() *crm.Schema {
 		t.Helper()
-		s, err := crm.SchemaOf(records(ops))
+		s, err := crm.SchemaOf(metadataRecords(ops))
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.Rights = []*crm.Record{{}}
+		s.Permissions = []*crm.Record{{}}
 		return s
 	}
-	for _, req := range Missing(schema()) {
+	for _, req := range UpgradeRequests(schema()) {
 		ops = append(ops, req.Ops...)
 		schema()
 	}
 	s := schema()
-	if left := Missing(s); len(left) > 0 {
-		t.Errorf("%d requests are left, the first %+v", len(left), left[0].Ops[0])
+	if remaining := UpgradeRequests(s); len(remaining) > 0 {
+		t.Errorf("got %d requests after the upgrade, want 0; first op: %+v", len(remaining), remaining[0].Ops[0])
 	}
 	for _, name := range []string{"lead.status", "quote.total", "quote_line.quote", "order.tax_amount", "order.quote", "activity.lead"} {
 		entity, field, _ := strings.Cut(name, ".")
 		if e := s.Entity(entity); e == nil || e.Field(field) == nil {
-			t.Errorf("%s is missing still", name)
+			t.Errorf("%s is still missing", name)
 		}
 	}
 	for _, x := range activity().Indexes {
@@ -57,47 +56,47 @@ func TestMissing(t *testing.T) {
 	}
 	order := s.Entity("order")
 	if order.Field("number").Label != "Our number" || order.Field("subtotal").ID != 900 || s.Entity("payment").ID != 500 || s.EntityByID(Payment) != nil {
-		t.Error("what the admin had made is not as it was")
+		t.Error("the admin's customizations were changed")
 	}
-	if left := Missing(mustSchema(t)); len(left) > 0 {
-		t.Errorf("a new cluster lacks %+v", left[0].Ops[0])
+	if remaining := UpgradeRequests(mustSchema(t)); len(remaining) > 0 {
+		t.Errorf("a new cluster lacks %+v", remaining[0].Ops[0])
 	}
 }
 
-// An admin's own entity may have the number of a new one: the next that was free.
-func TestMissing_ANumberIsTaken(t *testing.T) {
-	later := map[string]bool{}
+// A custom entity may have taken the next free ID, which a later built-in entity also uses.
+func TestMissing_IDAlreadyInUse(t *testing.T) {
+	addedLater := map[string]bool{}
 	for _, e := range Entities() {
-		later[e.Name] = e.ID >= Lead
+		addedLater[e.Name] = e.ID >= Lead
 	}
-	for _, taken := range []crm.EntityID{Lead, Quote, Invoice} {
+	for _, usedID := range []crm.EntityID{Lead, Quote, Invoice} {
 		var ops []crm.Op
 		for _, e := range Entities() {
 			if e.ID >= Lead {
 				continue
 			}
-			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return later[f.Target] })
+			e.Fields = slices.DeleteFunc(e.Fields, func(f *crm.Field) bool { return addedLater[f.Target] })
 			e.Indexes = slices.DeleteFunc(e.Indexes, func(x crm.Index) bool { return slices.Contains(x.Fields, "queue") })
 			ops = append(ops, crm.MetadataOps(e)...)
 		}
-		ops = append(ops, crm.MetadataOps(&crm.Entity{ID: taken, Name: "boat", Label: "Boat", Title: []string{"name"}, Fields: []*crm.Field{{ID: 16, Name: "name", Label: "Name", Kind: crm.Text}}})...)
-		s, err := crm.SchemaOf(records(ops))
+		ops = append(ops, crm.MetadataOps(&crm.Entity{ID: usedID, Name: "boat", Label: "Boat", Title: []string{"name"}, Fields: []*crm.Field{{ID: 16, Name: "name", Label: "Name", Kind: crm.Text}}})...)
+		s, err := crm.SchemaOf(metadataRecords(ops))
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.Rights = []*crm.Record{{}}
-		for _, req := range Missing(s) {
+		s.Permissions = []*crm.Record{{}}
+		for _, req := range UpgradeRequests(s) {
 			ops = append(ops, req.Ops...)
-			if s, err = crm.SchemaOf(records(ops)); err != nil {
-				t.Fatalf("with %d taken: %v", taken, err)
+			if s, err = crm.SchemaOf(metadataRecords(ops)); err != nil {
+				t.Fatalf("entity ID %d in use: %v", usedID, err)
 			}
-			s.Rights = []*crm.Record{{}}
+			s.Permissions = []*crm.Record{{}}
 		}
-		if left := Missing(s); len(left) > 0 {
-			t.Errorf("with %d taken %d requests are left", taken, len(left))
+		if remaining := UpgradeRequests(s); len(remaining) > 0 {
+			t.Errorf("entity ID %d in use: got %d requests after the upgrade, want 0", usedID, len(remaining))
 		}
-		if s.EntityByID(taken).Name != "boat" || (s.Entity("payment") == nil) != (taken == Invoice) {
-			t.Errorf("with %d taken: %s, payments %v", taken, s.EntityByID(taken).Name, s.Entity("payment"))
+		if s.EntityByID(usedID).Name != "boat" || (s.Entity("payment") == nil) != (usedID == Invoice) {
+			t.Errorf("entity ID %d in use: got entity %s and payment entity %v, want boat, and payment unless invoice was skipped", usedID, s.EntityByID(usedID).Name, s.Entity("payment"))
 		}
 	}
 }

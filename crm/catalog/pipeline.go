@@ -6,37 +6,38 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// pipeline is a way that opportunities take. An opportunity names its pipeline; one that
-// names none is in that called Sales.
+// pipeline is a sequence of opportunity stages. An opportunity without a pipeline uses the one named
+// Sales.
 func pipeline() *crm.Entity {
 	return &crm.Entity{ID: Pipeline, Name: "pipeline", Label: "Pipeline", Plural: "Pipelines", Home: crm.HomeShared, Title: []string{"name"},
 		Fields: []*crm.Field{
 			externalID("PipelineId", "Legacy ID"),
 			owner("Pipeline owner"),
-			text(18, "name", "Name", required, unique, search, limit(120), alias("Pipeline name", "Sales process")),
+			text(18, "name", "Name", required, unique, searchable, maxBytes(120), alias("Pipeline name", "Sales process")),
 			text(19, "description", "Description", alias("Notes")),
 		}}
 }
 
-// stage is a step of a pipeline. What it says of the chances of an opportunity goes for
-// each that is there, unless somebody has entered something else.
+// stage is a step in a pipeline. Its probability and forecast category are the defaults for the
+// opportunities in it.
 func stage() *crm.Entity {
 	return &crm.Entity{ID: Stage, Name: "stage", Label: "Stage", Plural: "Stages", Home: crm.HomeShared, Parent: "pipeline", Owned: true, Title: []string{"name"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"pipeline", "position"}}},
 		Fields: []*crm.Field{
 			externalID("StageId", "Legacy ID"),
 			owner("Stage owner"),
-			link(18, "pipeline", "Pipeline", "pipeline", required, fixed, alias("PipelineId", "Pipeline name")),
-			text(19, "name", "Name", required, limit(120), alias("Stage name", "MasterLabel")),
+			link(18, "pipeline", "Pipeline", "pipeline", required, immutable, alias("PipelineId", "Pipeline name")),
+			text(19, "name", "Name", required, maxBytes(120), alias("Stage name", "MasterLabel")),
 			integer(20, "position", "Position", alias("SortOrder", "Display order")),
 			decimal(21, "probability", "Probability (%)", alias("DefaultProbability", "Win probability")),
 			choice(22, "forecast_category", "Forecast category", forecastCategories, alias("ForecastCategoryName")),
-			choice(23, "result", "Result", required, byDefault("open"), options("open", "won", "lost")),
+			choice(23, "result", "Result", required, defaultValue("open"), options("open", "won", "lost")),
 		}}
 }
 
-// stageChange is one move of an opportunity. Package trade makes it with the decision on
-// the move, so created_at is when it was made, also offline, and created_by who made it.
+// stageChange is an entry in an opportunity's stage history. Package derive creates it in the same
+// decision as the stage change, so created_at and created_by record when and by whom the stage was
+// changed, even offline.
 func stageChange() *crm.Entity {
 	return &crm.Entity{ID: StageChange, Name: "stage_change", Label: "Stage change", Plural: "Stage changes", Home: crm.HomeRoot, Parent: "opportunity", Owned: true,
 		Title:   []string{"from_stage", "to_stage"},
@@ -45,24 +46,24 @@ func stageChange() *crm.Entity {
 			externalID(),
 			owner(),
 			link(18, "opportunity", "Opportunity", "opportunity", derived),
-			text(19, "from_stage", "From", derived),
-			text(20, "to_stage", "To", indexed, derived),
-			integer(21, "stayed_seconds", "Time in the stage before (s)", derived),
-			money(22, "amount", "Amount then", derived),
+			text(19, "from_stage", "From stage", derived),
+			text(20, "to_stage", "To stage", indexed, derived),
+			integer(21, "stayed_seconds", "Time in previous stage (s)", derived),
+			money(22, "amount", "Amount", derived),
 		}}
 }
 
-// derived is a field that only follows from others.
+// derived marks a field as computed and read-only.
 func derived(f *crm.Field) { f.ReadOnly = true }
 
 func forecastCategories(f *crm.Field) {
 	options("Pipeline", "BestCase", "MostLikely", "Forecast", "Closed", "Omitted")(f)
 }
 
-// SalesPipeline is the name of the pipeline that a cluster begins with.
+// SalesPipeline is the name of the default pipeline.
 const SalesPipeline = "Sales"
 
-// salesStages have the chances that Salesforce gives its own.
+// salesStages are the stages of the default pipeline, with Salesforce's default probabilities.
 var salesStages = []struct {
 	name, category, result string
 	percent                int64
@@ -72,9 +73,9 @@ var salesStages = []struct {
 	{"Proposal/Price Quote", "BestCase", "open", 75}, {"Negotiation/Review", "Forecast", "open", 90}, {"Closed Won", "Closed", "won", 100}, {"Closed Lost", "Omitted", "lost", 0},
 }
 
-// Records returns the request for the records that a cluster begins with: the sales
-// pipeline. It needs the entities of Requests. What it makes has fixed ids.
-func Records(actor string) crm.Request {
+// PipelineRequest returns the request that creates the default sales pipeline, with deterministic IDs. The
+// built-in entities must already exist; see [Requests].
+func PipelineRequest(actor string) crm.Request {
 	id := crm.RecordID{}.Derive("pipeline " + SalesPipeline)
 	ops := []crm.Op{{Kind: crm.OpCreate, Entity: Pipeline, Record: id, Cells: []crm.Input{{Field: 18, Value: crm.TextValue(SalesPipeline)}}}}
 	for i, s := range salesStages {

@@ -7,17 +7,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// stockRoles are the roles that a cluster begins with. A line is the entities, how far the role
-// may read, create, edit, delete and export them and reveal what is sealed in them, and then the
-// fields that it does not see, with a minus, or the only ones that it sees, with a plus, and those that it
-// does not enter, with "=".
-// Entities that a role does not name it has as its line "*".
-var stockRoles = []struct{ name, rights string }{
+// builtinRoles are the roles of a new cluster. Each line lists entities, then the access levels for read,
+// create, edit, delete, export and reveal (of encrypted fields), then optional field lists: "-" for hidden
+// fields, "+" for the only visible fields and "=" for read-only fields. The "*" line applies to all
+// entities that the role does not list.
+var builtinRoles = []struct{ name, permissions string }{
 	{"admin", `
 		* all all all all all all`},
 	{"manager", `
 		* territory territory territory territory territory none
-		emergency all own all none none none
+		break_glass all own all none none none
 		user all none none none none none`},
 	{"sales", `
 		* territory none none none none none
@@ -46,70 +45,72 @@ var stockRoles = []struct{ name, rights string }{
 		user,product territory none none none none none
 		account territory none none none none none -annual_revenue,credit_limit,payment_terms,rating,description
 		contact territory none none none none none -description,lead_source
-		order territory none none none none none -subtotal,discount,discount_amount,tax_amount,tax_included,freight,freight_tax_rate,total,currency,price_book,credit_limit,credit_used,lacking
+		order territory none none none none none -subtotal,discount,discount_amount,tax_amount,tax_included,freight,freight_tax_rate,total,currency,price_book,credit_limit,credit_used,shortfall
 		order_line territory none none none none none -unit_price,discount,tax_rate,amount,invoiced
 		shipment,shipment_line territory territory territory own territory none
 		return_order,return_order_line territory territory territory none none none`},
 	{"auditor", `
 		* all none none none all none
-		entity,field,rule,right,purge,emergency all none none none all none`},
+		entity,field,rule,permission,purge,break_glass all none none none all none`},
 	{"data_protection", `
 		* all none none none all none
-		emergency all own all none none none
+		break_glass all own all none none none
 		account,contact,lead,activity,feedback,case,consent all none all all all none
 		erasure,retention_rule,processing all all all all all none`},
-	// Customers who serve themselves: own is what names them, team what is of their account. They see
-	// the fields that are named here and no others, so that what somebody adds is not theirs by itself.
+	// Portal customers. "own" means records that refer to the customer, and "team" means records of their
+	// account. They see only the fields listed here, so a new field is hidden by default.
 	{"customer", `
 		contact own none own none none none +account,salutation,first_name,middle_name,last_name,suffix,title,email,phone,mobile_phone,home_phone,fax,mailing_address,do_not_call,has_opted_out_of_email,locale =account,email
 		account team none none none none none +name,account_number,phone,website,billing_address,shipping_address
-		order team none none none none none +number,account,contact,status,order_date,required_date,shipped_date,ship_name,shipping_address,billing_address,purchase_order,payment_terms,shipment_status,` + sums + `
-		invoice team none none none none none +number,account,contact,order,status,invoice_date,due_date,shipping_address,billing_address,purchase_order,payment_terms,paid,credited,balance,payment_status,` + sums + `
-		credit_note team none none none none none +number,invoice,status,credit_date,` + sums + `
-		order_line team none none none none none +order,shipped,` + position + `
-		invoice_line team none none none none none +invoice,` + position + `
-		credit_note_line team none none none none none +credit_note,` + position + `
+		order team none none none none none +number,account,contact,status,order_date,required_date,shipped_date,ship_name,shipping_address,billing_address,purchase_order,payment_terms,shipment_status,` + customerTotalFields + `
+		invoice team none none none none none +number,account,contact,order,status,invoice_date,due_date,shipping_address,billing_address,purchase_order,payment_terms,paid,credited,balance,payment_status,` + customerTotalFields + `
+		credit_note team none none none none none +number,invoice,status,credit_date,` + customerTotalFields + `
+		order_line team none none none none none +order,shipped,` + customerLineFields + `
+		invoice_line team none none none none none +invoice,` + customerLineFields + `
+		credit_note_line team none none none none none +credit_note,` + customerLineFields + `
 		shipment team none none none none none +order,carrier,tracking_number,status,shipped_date,delivered_date,ship_name,shipping_address,packages
 		shipment_line team none none none none none +shipment,order_line,product,line_number,quantity,description
 		product territory none none none none none +code,name,unit,quantity_per_unit,description
 		case own own none none none none +number,subject,status,type,contact,order,product,description,closed_at,resolution =status,closed_at,resolution
 		message own own none none none none +case,body,from
 		feedback own own none none none none +kind,score,comment,given_at,contact,case,order`},
-	// Who has no role yet may what everybody could before there were roles. An admin closes it.
+	// Users without a role have full access until an admin restricts this role.
 	{"unassigned", `
 		* all all all all all all`},
 }
 
-// What customers see of a document, and of a line of one.
+// Fields of a document and of a line item that customers can see.
 const (
-	sums     = "currency,subtotal,discount,discount_amount,tax_amount,tax_included,freight,total"
-	position = "product,line_number,quantity,unit_price,discount,description,tax_rate,amount"
+	customerTotalFields = "currency,subtotal,discount,discount_amount,tax_amount,tax_included,freight,total"
+	customerLineFields  = "product,line_number,quantity,unit_price,discount,description,tax_rate,amount"
 )
 
-// personal is what everybody keeps for himself, who has a role that does not say otherwise.
-const personal = `
+// personalPermissions covers each user's own views, reports and similar records, in the format of
+// builtinRoles. It is added to every role except customer and those with full access. A role's own line
+// for an entity takes precedence.
+const personalPermissions = `
 		saved_view,saved_report,dashboard,dashboard_card all all own own none none
 		report_schedule own own own own none none
 		share all own own own none none
-		emergency own own own none none none
-		favourite,mass_update,mass_update_part own own own own none none`
+		break_glass own own own none none none
+		favorite,mass_update,mass_update_part own own own own none none`
 
-// Roles returns the rights of the stock roles, a request each.
-func Roles(actor string) []crm.Request {
+// RoleRequests returns one request per built-in role, which creates its permissions.
+func RoleRequests(actor string) []crm.Request {
 	var out []crm.Request
-	for _, role := range stockRoles {
-		req, rights := crm.Request{Actor: actor, Intent: "catalog.roles"}, role.rights
-		if role.name != "customer" && strings.TrimSpace(rights) != "* all all all all all all" {
-			rights += personal
+	for _, role := range builtinRoles {
+		req, permissions := crm.Request{Actor: actor, Intent: "catalog.roles"}, role.permissions
+		if role.name != "customer" && strings.TrimSpace(permissions) != "* all all all all all all" {
+			permissions += personalPermissions
 		}
-		named := map[string]bool{}
-		for line := range strings.Lines(rights) {
+		listed := map[string]bool{}
+		for line := range strings.Lines(permissions) {
 			if words := strings.Fields(line); len(words) > 0 {
 				for entity := range strings.SplitSeq(words[0], ",") {
-					if !named[entity] {
-						req.Ops = append(req.Ops, right(role.name, entity, words[1:]))
+					if !listed[entity] {
+						req.Ops = append(req.Ops, permissionOp(role.name, entity, words[1:]))
 					}
-					named[entity] = true
+					listed[entity] = true
 				}
 			}
 		}
@@ -118,19 +119,20 @@ func Roles(actor string) []crm.Request {
 	return out
 }
 
-// RightID is the id of the right that a role has for an entity: made once, wherever that is done.
-func RightID(role, entity string) crm.RecordID {
+// PermissionID returns the ID of a role's permission for an entity. It is deterministic, so different
+// nodes create the same record.
+func PermissionID(role, entity string) crm.RecordID {
 	return crm.RecordID{}.Derive("right " + role + " " + entity)
 }
 
-func right(role, entity string, words []string) crm.Op {
-	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityRight, Record: RightID(role, entity), Cells: []crm.Input{
-		{Field: crm.RightRole, Value: crm.TextValue(role)}, {Field: crm.RightEntity, Value: crm.TextValue(entity)}}}
-	for i, f := range []crm.FieldID{crm.RightRead, crm.RightCreate, crm.RightEdit, crm.RightDelete, crm.RightExport, crm.RightReveal} {
+func permissionOp(role, entity string, words []string) crm.Op {
+	op := crm.Op{Kind: crm.OpCreate, Entity: crm.EntityPermission, Record: PermissionID(role, entity), Cells: []crm.Input{
+		{Field: crm.PermissionRole, Value: crm.TextValue(role)}, {Field: crm.PermissionEntity, Value: crm.TextValue(entity)}}}
+	for i, f := range []crm.FieldID{crm.PermissionRead, crm.PermissionCreate, crm.PermissionEdit, crm.PermissionDelete, crm.PermissionExport, crm.PermissionReveal} {
 		op.Cells = append(op.Cells, crm.Input{Field: f, Value: crm.ChoiceValue(words[i])})
 	}
 	for _, fields := range words[6:] {
-		f := map[byte]crm.FieldID{'-': crm.RightHidden, '+': crm.RightOnly, '=': crm.RightFixed}[fields[0]]
+		f := map[byte]crm.FieldID{'-': crm.PermissionHidden, '+': crm.PermissionVisibleFields, '=': crm.PermissionReadOnly}[fields[0]]
 		op.Cells = append(op.Cells, crm.Input{Field: f, Value: crm.ChoicesValue(strings.Split(fields[1:], ",")...)})
 	}
 	slices.SortFunc(op.Cells, func(a, b crm.Input) int { return int(a.Field) - int(b.Field) })

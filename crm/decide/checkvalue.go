@@ -2,15 +2,15 @@ package decide
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// checkField judges a field after all ops: required, unique, linked.
-func (d *decider) checkField(t touch) error {
-	r := d.work[t.record]
+// checkField checks a field's required, unique and link constraints after all ops.
+func (d *decider) checkField(t touchedField) error {
+	r := d.working[t.record]
 	if r == nil || r.Deleted {
 		return nil
 	}
 	v := r.Value(t.field.ID)
 	if v.IsNull() {
-		if t.field.Required && !d.excused(t.field) {
+		if t.field.Required && !d.mayStayEmpty(t.field) {
 			return reject(crm.CodeRequired, t.field.Name, "the field must not be empty")
 		}
 		return nil
@@ -20,7 +20,7 @@ func (d *decider) checkField(t touch) error {
 			return err
 		}
 	}
-	if t.field.Kind == crm.Link && d.env.Rev != crm.Pending && t.found != v.Link() {
+	if t.field.Kind == crm.Link && d.env.Rev != crm.Pending && t.liveTarget != v.Link() {
 		return d.checkLink(r, t.field, v.Link())
 	}
 	return nil
@@ -31,64 +31,63 @@ func (d *decider) checkUnique(r *crm.Record, f *crm.Field, v crm.Value) error {
 	if err != nil {
 		return err
 	}
-	if ok && id != r.ID && d.work[id] == nil {
-		return d.taken(r.Entity, f, v, id)
+	if ok && id != r.ID && d.working[id] == nil {
+		return d.rejectDuplicateKey(r.Entity, f, v, id)
 	}
-	for _, id := range d.holders(r.Entity, f)[string(crm.AppendKey(nil, v))] {
+	for _, id := range d.recordsByUniqueKey(r.Entity, f)[string(crm.AppendKey(nil, v))] {
 		if id != r.ID {
-			return d.taken(r.Entity, f, v, id)
+			return d.rejectDuplicateKey(r.Entity, f, v, id)
 		}
 	}
 	return nil
 }
 
-// taken returns the error of a unique value that another record has. It names that record if
-// the author may know of it.
-func (d *decider) taken(of crm.EntityID, f *crm.Field, v crm.Value, by crm.RecordID) error {
-	e := d.Schema().EntityByID(of)
+// rejectDuplicateKey returns the error for a duplicate unique value. It identifies the other record only if the author
+// can read it.
+func (d *decider) rejectDuplicateKey(entityID crm.EntityID, f *crm.Field, v crm.Value, holderID crm.RecordID) error {
+	e := d.Schema().EntityByID(entityID)
 	if d.env.Business != nil {
-		r, err := d.record(of, by)
+		r, err := d.record(entityID, holderID)
 		if err != nil {
 			return err
 		}
-		if tells, err := d.env.Business.Tells(&Draft{d}, r); err != nil {
+		if visible, err := d.env.Business.MayDisclose(&Draft{d}, r); err != nil {
 			return err
-		} else if !tells {
-			return reject(crm.CodeDuplicateKey, f.Name, "%q is taken by a record of %s that you do not see; ask an administrator", crm.Clip(v.String()), e.Name)
+		} else if !visible {
+			return reject(crm.CodeDuplicateKey, f.Name, "%q is already used by another %s record that you do not have access to; ask an administrator", crm.Clip(v.String()), e.Name)
 		}
 	}
-	return reject(crm.CodeDuplicateKey, f.Name, "%q is taken by %s %s", crm.Clip(v.String()), e.Name, by)
+	return reject(crm.CodeDuplicateKey, f.Name, "%q is taken by %s %s", crm.Clip(v.String()), e.Name, holderID)
 }
 
-// A column is a field of an entity.
-type column struct {
+// An entityField identifies one field of one entity.
+type entityField struct {
 	entity crm.EntityID
 	field  crm.FieldID
 }
 
-// holders returns which of the Mutation's live records have each value of a unique
-// field, by its key, in order of first touch. All ops must be done.
-func (d *decider) holders(e crm.EntityID, f *crm.Field) map[string][]crm.RecordID {
-	c := column{e, f.ID}
-	if out, ok := d.held[c]; ok {
+// recordsByUniqueKey groups the live records that the mutation wrote by the index key of a unique field,
+// in order of first write. Call it only after all ops are applied.
+func (d *decider) recordsByUniqueKey(e crm.EntityID, f *crm.Field) map[string][]crm.RecordID {
+	c := entityField{e, f.ID}
+	if out, ok := d.uniqueKeyCache[c]; ok {
 		return out
 	}
 	out := map[string][]crm.RecordID{}
-	for _, id := range d.order {
-		if r := d.work[id]; r.Entity == e && !r.Deleted && !r.Value(f.ID).IsNull() {
+	for _, id := range d.writeOrder {
+		if r := d.working[id]; r.Entity == e && !r.Deleted && !r.Value(f.ID).IsNull() {
 			key := string(crm.AppendKey(nil, r.Value(f.ID)))
 			out[key] = append(out[key], id)
 		}
 	}
-	if d.held == nil {
-		d.held = map[column]map[string][]crm.RecordID{}
+	if d.uniqueKeyCache == nil {
+		d.uniqueKeyCache = map[entityField]map[string][]crm.RecordID{}
 	}
-	d.held[c] = out
+	d.uniqueKeyCache[c] = out
 	return out
 }
 
-// checkLink looks whether the record that a link leads to is there. One that was merged
-// has another in its place.
+// checkLink checks that a link's target exists. A link to a merged record is redirected to the survivor.
 func (d *decider) checkLink(r *crm.Record, f *crm.Field, id crm.RecordID) error {
 	target := d.Schema().Entity(f.Target)
 	if target == nil {
@@ -98,9 +97,9 @@ func (d *decider) checkLink(r *crm.Record, f *crm.Field, id crm.RecordID) error 
 	if err != nil || found != nil && !found.Deleted {
 		return err
 	}
-	kept, err := d.lead(r, f)
-	if err != nil || kept != nil || found != nil {
+	survivor, err := d.redirectLink(r, f)
+	if err != nil || survivor != nil || found != nil {
 		return err
 	}
-	return d.missing(target, id)
+	return d.rejectMissing(target, id)
 }

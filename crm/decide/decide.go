@@ -7,33 +7,31 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// An Env is what a decision depends on besides the records: everything in it
-// comes from the Raft entry or from decided state, never from a clock.
+// An Env holds the inputs of a decision other than the records and the mutation. Everything in it comes
+// from the Raft entry or from decided state, never from a clock.
 type Env struct {
-	Rev      crm.Rev                    // the Rev of this decision; Pending on a branch
+	Rev      crm.Rev                    // revision of this decision; Pending at a replica
 	HLC      crm.HLC                    // effective time of the Mutation
 	Site     string                     // name of the author's site
-	Home     crm.TerritoryID            // where records without an account live: the author's site's
-	Writable func(crm.TerritoryID) bool // whether the author's site holds the territory; nil: all
-	Admin    bool                       // whether the author's node may change the cluster's own records
-	Lineage  crm.Lineage                // of the records: what a Rev of the Mutation's Timeline means among them
-	Business Business                   // nil: nothing follows from what people enter
-	Matcher  Matcher                    // nil: nobody looks whether a new record is there already
+	Home     crm.TerritoryID            // default territory of the author's site, for new records that belong to no account
+	Writable func(crm.TerritoryID) bool // reports whether the author's site holds the territory; nil: every territory is writable
+	AtMaster bool                       // whether the edit was made at a master, which may change system records
+	Lineage  crm.Lineage                // relates revisions in the mutation's timeline to those of the records
+	Business Business                   // nil: no derived fields or business rules
+	Matcher  Matcher                    // nil: no duplicate detection
 
-	// LastNumber returns the last number issued in the masters' series of a field. It is nil
-	// unless a master took the Mutation: a replica numbers its documents itself.
+	// LastNumber returns the last number issued in the masters' series of a field. It is nil unless a master
+	// accepted the mutation, because a replica numbers its own documents.
 	LastNumber func(*crm.Entity, *crm.Field) (int64, error)
 }
 
-// Decide judges m against v. It is a function of its arguments: no clock, no
-// randomness, no map order. A Mutation that breaks a rule is rejected whole; a
-// concurrent edit that loses is kept on the attention list. The error is v's
-// only, never the Mutation's.
+// Decide evaluates m against v and returns the outcome and the records to write. It is pure: it uses no
+// clock, randomness or map order. A mutation that breaks a rule is rejected entirely. A concurrent edit
+// that loses is kept in the review queue. An error always comes from v, never from the mutation.
 //
-// Simple version: apply each op to the record it names. What complicates it is
-// that the author may not have seen the current state; [decider.assign] holds
-// that case, field by field. Invariant: every acknowledged value either stands
-// in a record or is in an attention record.
+// In essence, it applies each op to its record. The complication is that the author may not have seen the
+// current state, which [decider.assign] handles field by field. Invariant: every acknowledged value ends
+// up either in a record or in a review item.
 func Decide(v crm.View, m *crm.Mutation, env Env) (crm.Decision, error) {
 	d := newDecider(v, m, env)
 	err := d.checkBounds(m)
@@ -41,11 +39,11 @@ func Decide(v crm.View, m *crm.Mutation, env Env) (crm.Decision, error) {
 		err = d.run()
 	}
 	if rej, ok := asRejection(err); ok {
-		if d.united { // by nobody's wish, so that may not be what the edit fails of
-			env.Matcher = hint{env.Matcher}
+		if d.autoMerged { // an automatic merge must not fail the edit, so retry without it
+			env.Matcher = suggestOnly{env.Matcher}
 			return Decide(v, m, env)
 		}
-		return d.rejected(rej)
+		return d.rejectedDecision(rej)
 	}
 	if err != nil {
 		return crm.Decision{}, fmt.Errorf("decide %d/%d: %w", m.Node, m.Seq, err)
@@ -53,8 +51,9 @@ func Decide(v crm.View, m *crm.Mutation, env Env) (crm.Decision, error) {
 	return d.decision(), nil
 }
 
-// A decider holds the working copies of one decision. Its View methods answer
-// from the store; record answers from the working copies first.
+// A decider holds the state of one decision, including the working copies of the records that it changes.
+// The methods of the embedded View read the stored records, while the method record checks the working
+// copies first.
 type decider struct {
 	crm.View
 	schema *crm.Schema
@@ -62,49 +61,49 @@ type decider struct {
 	env    Env
 	stamp  crm.Stamp
 
-	work    map[crm.RecordID]*crm.Record
-	order   []crm.RecordID
-	was     []*crm.Record // in the same order: as found, nil if it is new
-	created []crm.RecordID
-	touched []touch
-	next    *crm.Schema                          // as the Mutation leaves it; nil: as it is
-	held    map[column]map[string][]crm.RecordID // see holders
-	notes   []*crm.Record                        // attention records
-	noted   int                                  // bytes of the values in them
-	about   []*crm.Record                        // what each note is about, as it was found; nil: no record
-	via     *crm.Record                          // the merge record over which an edit came to the record at hand; nil: it names that one
-	united  bool                                 // whether match has merged a new record
-	numbers map[string]int64                     // see Decision.Numbers
-	outcome crm.Outcome
+	working        map[crm.RecordID]*crm.Record
+	writeOrder     []crm.RecordID
+	originals      []*crm.Record // original state of each record in writeOrder, at the same index; nil for a new record
+	created        []crm.RecordID
+	touched        []touchedField
+	nextSchema     *crm.Schema                               // the schema after the mutation; nil: unchanged
+	uniqueKeyCache map[entityField]map[string][]crm.RecordID // see recordsByUniqueKey
+	reviews        []*crm.Record                             // review items
+	reviewBytes    int                                       // total bytes of their values
+	reviewSubjects []*crm.Record                             // the record that each review item is about; nil: none
+	redirectMerge  *crm.Record                               // the merge record through which the current op was redirected; nil: not redirected
+	autoMerged     bool                                      // whether matchDuplicates has merged a new record
+	numbers        map[string]int64                          // see Decision.Numbers
+	outcome        crm.Outcome
 }
 
 func newDecider(v crm.View, m *crm.Mutation, env Env) *decider {
-	m = withShortNames(m)
-	return &decider{View: v, schema: v.Schema(), m: m, env: env, work: map[crm.RecordID]*crm.Record{},
+	m = withTruncatedNames(m)
+	return &decider{View: v, schema: v.Schema(), m: m, env: env, working: map[crm.RecordID]*crm.Record{},
 		stamp: crm.Stamp{Rev: env.Rev, HLC: env.HLC, Node: m.Node, Seq: m.Seq, Actor: m.Actor}}
 }
 
 // Schema returns the schema as it was when the decision began.
 func (d *decider) Schema() *crm.Schema { return d.schema }
 
-// A touch is a field that an op set, for the checks after all ops.
-type touch struct {
-	record crm.RecordID
-	field  *crm.Field
-	found  crm.RecordID // the live record that a link was seen to lead to
+// A touchedField is a field that an op set. It is checked after all ops are applied.
+type touchedField struct {
+	record     crm.RecordID
+	field      *crm.Field
+	liveTarget crm.RecordID // the link's target, if already known to be live
 }
 
-// A rejection ends the decision: nothing of the Mutation stands.
+// A rejection aborts the decision: no part of the mutation is applied.
 type rejection struct {
-	why   crm.Error
-	under crm.RecordID // the attention record of the rejection it depends on
+	reason    crm.Error
+	dependsOn crm.RecordID // review item of the earlier rejection that caused this one
 
-	rule  *crm.Rule   // that was broken; nil: none
-	known crm.Rev     // version of the schema that the author's node had
-	about *crm.Record // that breaks it
+	rule         *crm.Rule   // the violated rule; nil: none
+	authorSchema crm.Rev     // version of the schema that the author's node had
+	record       *crm.Record // the record that violates the rule
 }
 
-func (r *rejection) Error() string { return r.why.Error() }
+func (r *rejection) Error() string { return r.reason.Error() }
 
 func asRejection(err error) (*rejection, bool) {
 	r, ok := err.(*rejection)
@@ -112,7 +111,7 @@ func asRejection(err error) (*rejection, bool) {
 }
 
 func reject(code crm.Code, item, format string, args ...any) error {
-	return &rejection{why: crm.Error{Code: code, Item: item, Message: fmt.Sprintf(format, args...)}}
+	return &rejection{reason: crm.Error{Code: code, Item: item, Message: fmt.Sprintf(format, args...)}}
 }
 
 func (d *decider) run() error {
@@ -120,19 +119,19 @@ func (d *decider) run() error {
 		return reject(crm.CodeInvalid, "ops", "the mutation changes nothing")
 	}
 	for _, g := range d.m.Guards {
-		if err := d.guard(g); err != nil {
+		if err := d.checkGuard(g); err != nil {
 			return err
 		}
 	}
 	for i := range d.m.Ops {
-		if err := d.op(i, &d.m.Ops[i]); err != nil {
+		if err := d.applyOp(i, &d.m.Ops[i]); err != nil {
 			return err
 		}
 	}
-	if err := d.match(); err != nil {
+	if err := d.matchDuplicates(); err != nil {
 		return err
 	}
-	if err := d.leadTouched(); err != nil {
+	if err := d.redirectTouchedLinks(); err != nil {
 		return err
 	}
 	if err := d.derive(); err != nil {
@@ -143,11 +142,11 @@ func (d *decider) run() error {
 			return err
 		}
 	}
-	d.tellEmergencies()
+	d.alertBreakGlass()
 	if err := d.checkSchema(); err != nil {
 		return err
 	}
-	if err := d.judge(); err != nil {
+	if err := d.validate(); err != nil {
 		return err
 	}
 	if err := d.erase(); err != nil {
@@ -158,40 +157,40 @@ func (d *decider) run() error {
 
 func (d *decider) decision() crm.Decision {
 	dec := crm.Decision{Outcome: d.outcome, Numbers: d.numbers}
-	for _, id := range d.order {
-		dec.Writes = append(dec.Writes, d.work[id])
+	for _, id := range d.writeOrder {
+		dec.Writes = append(dec.Writes, d.working[id])
 	}
-	d.placeNotes()
-	dec.Writes = append(dec.Writes, d.notes...)
+	d.placeReviews()
+	dec.Writes = append(dec.Writes, d.reviews...)
 	dec.Outcome.Node, dec.Outcome.Seq, dec.Outcome.Rev = d.m.Node, d.m.Seq, d.env.Rev
 	dec.Outcome.Kind = max(dec.Outcome.Kind, crm.Accepted)
 	return dec
 }
 
-func (d *decider) rejected(rej *rejection) (crm.Decision, error) {
-	kind, verdict := "rejected", crm.Rejected
-	if rej.parks() {
-		kind, verdict = "parked", crm.Parked
+func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
+	kind, outcome := "rejected", crm.Rejected
+	if rej.shouldPark() {
+		kind, outcome = "parked", crm.Parked
 	}
-	note := d.note(kind, -1, nil)
-	note.Root, note.Territory = crm.RecordID{}, d.env.Home
-	d.tell(note, crm.AttentionCode, crm.TextValue(string(rej.why.Code)))
-	ops, late, err := d.withoutErased(d.m.Ops)
+	item := d.newReview(kind, -1, nil)
+	item.Root, item.Territory = crm.RecordID{}, d.env.Home
+	d.setField(item, crm.ReviewCode, crm.TextValue(string(rej.reason.Code)))
+	ops, hasErased, err := d.withoutErasedValues(d.m.Ops)
 	if err != nil {
 		return crm.Decision{}, err
 	}
-	if late {
-		rej.why.Message = lateEdit
+	if hasErased {
+		rej.reason.Message = erasedMessage
 	}
-	d.tell(note, crm.AttentionMessage, crm.TextValue(rej.Error()))
-	d.tell(note, crm.AttentionOps, d.listed(ops))
-	d.tell(note, crm.AttentionUnder, crm.LinkValue(rej.under))
+	d.setField(item, crm.ReviewMessage, crm.TextValue(rej.Error()))
+	d.setField(item, crm.ReviewOps, d.reviewOpsValue(ops))
+	d.setField(item, crm.ReviewDependsOn, crm.LinkValue(rej.dependsOn))
 	if len(d.m.Ops) > 0 {
-		d.subject(note, d.opOf(rej.about))
+		d.setSubject(item, d.firstOpOn(rej.record))
 	}
-	d.tellRule(note, rej)
-	dec := crm.Decision{Writes: []*crm.Record{note}, Outcome: crm.Outcome{Node: d.m.Node, Seq: d.m.Seq, Rev: d.env.Rev,
-		Kind: verdict, Code: rej.why.Code, Message: rej.Error()}}
+	d.setRuleFields(item, rej)
+	dec := crm.Decision{Writes: []*crm.Record{item}, Outcome: crm.Outcome{Node: d.m.Node, Seq: d.m.Seq, Rev: d.env.Rev,
+		Kind: outcome, Code: rej.reason.Code, Message: rej.Error()}}
 	for _, op := range d.m.Ops {
 		if !op.Kind.MayCreate() {
 			continue
@@ -201,23 +200,24 @@ func (d *decider) rejected(rej *rejection) (crm.Decision, error) {
 			return crm.Decision{}, err
 		}
 		if r == nil {
-			dec.Refused = append(dec.Refused, crm.Refusal{Record: op.Record, Attention: note.ID})
+			dec.Refused = append(dec.Refused, crm.Refusal{Record: op.Record, ReviewItem: item.ID})
 		}
 	}
 	return dec, nil
 }
 
-// opOf returns the op on the record, else the first.
-func (d *decider) opOf(r *crm.Record) *crm.Op {
+// firstOpOn returns the first op on r, or the mutation's first op if there is none.
+func (d *decider) firstOpOn(r *crm.Record) *crm.Op {
 	i := slices.IndexFunc(d.m.Ops, func(op crm.Op) bool { return r != nil && op.Record == r.ID })
 	return &d.m.Ops[max(i, 0)]
 }
 
-// record returns the working copy of a record, or nil if there is none.
+// record returns the working copy of a record if there is one, otherwise the stored record. It returns nil
+// if neither exists.
 func (d *decider) record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-	if r := d.work[id]; r != nil {
+	if r := d.working[id]; r != nil {
 		if r.Entity != e {
-			return nil, reject(crm.CodeInvalid, id.String(), "the record is of another entity")
+			return nil, reject(crm.CodeInvalid, id.String(), "the record belongs to another entity")
 		}
 		return r, nil
 	}
@@ -228,66 +228,67 @@ func (d *decider) record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	return r, nil
 }
 
-// edit returns the working copy of r, stamped. r may have been read before that copy was made.
+// edit returns the working copy of r, creating it if needed, and gives it the mutation's stamp. If a
+// working copy exists, it is used even when r is an older state of the record.
 func (d *decider) edit(r *crm.Record) *crm.Record {
-	if w := d.work[r.ID]; w != nil {
+	if w := d.working[r.ID]; w != nil {
 		r = w
 	} else {
-		d.was = append(d.was, r)
+		d.originals = append(d.originals, r)
 		r = r.Clone()
-		d.work[r.ID] = r
-		d.order = append(d.order, r.ID)
+		d.working[r.ID] = r
+		d.writeOrder = append(d.writeOrder, r.ID)
 	}
 	r.Stamp, r.Schema = d.stamp, d.Schema().Version
 	return r
 }
 
-func (d *decider) op(i int, op *crm.Op) error {
+func (d *decider) applyOp(i int, op *crm.Op) error {
 	e := d.Schema().EntityByID(op.Entity)
 	if e == nil {
 		return reject(crm.CodeUnknownEntity, fmt.Sprint(op.Entity), "no such entity in the schema at this time")
 	}
-	if err := d.permitted(e, op); err != nil {
+	if err := d.checkSystemRecordOp(e, op); err != nil {
 		return err
 	}
 	r, err := d.record(op.Entity, op.Record)
 	if err != nil {
 		return err
 	}
-	if d.sealsAnew() {
-		return d.sealAnew(e, r, op)
+	if d.isReencryption() {
+		return d.reencrypt(e, r, op)
 	}
 	if r != nil && r.Erased() {
-		return d.late(i, e, r, op)
+		return d.editErased(i, e, r, op)
 	}
-	if op.Kind == crm.OpCreate && r != nil && d.unheardOf(r, op) {
-		made := *op
-		made.Kind, op = crm.OpFill, &made
-		if d.writable(e, r.Territory) != nil {
-			d.parkElsewhere(i, e, op)
+	if op.Kind == crm.OpCreate && r != nil && d.createdConcurrently(r, op) {
+		converted := *op
+		converted.Kind, op = crm.OpFill, &converted
+		if d.checkWritable(e, r.Territory) != nil {
+			d.parkCreateInUnheldTerritory(i, e, op)
 			return nil
 		}
 	}
 	switch {
 	case op.Kind == crm.OpFill && d.env.Business == nil:
-		return reject(crm.CodeUnavailable, op.Kind.String(), "not every master knows this op yet; upgrade them all")
+		return reject(crm.CodeUnavailable, op.Kind.String(), "not every master supports this op yet; upgrade all masters")
 	case op.Kind == crm.OpCreate:
 		return d.create(e, r, op)
 	}
 	if r == nil || r.Deleted {
-		if done, err := d.redirect(i, e, op); done || err != nil {
+		if done, err := d.redirectOpToSurvivor(i, e, op); done || err != nil {
 			return err
 		}
 	}
 	switch {
 	case r == nil && op.Kind == crm.OpFill:
-		made := *op
-		made.Kind = crm.OpCreate
-		return d.create(e, r, &made)
+		converted := *op
+		converted.Kind = crm.OpCreate
+		return d.create(e, r, &converted)
 	case r == nil:
-		return d.gone(e, op)
+		return d.rejectExpiredOrMissing(e, op)
 	}
-	if err := d.writable(e, r.Territory); err != nil {
+	if err := d.checkWritable(e, r.Territory); err != nil {
 		return err
 	}
 	switch op.Kind {
@@ -300,118 +301,117 @@ func (d *decider) op(i int, op *crm.Op) error {
 		return d.editDeleted(i, e, r, op)
 	}
 	if e.ID == crm.EntityNode {
-		d.tellShorter(i, e, r, op)
+		d.checkAuditHead(i, e, r, op)
 	}
 	return d.assignAll(i, e, r, op)
 }
 
-// unheardOf reports whether another node has made r, which op is to create, and op's author
-// could not know: the two have imported the same, for ids follow from keys there. What the
-// first has entered stands, and the second fills in the rest.
-func (d *decider) unheardOf(r *crm.Record, op *crm.Op) bool {
+// createdConcurrently reports whether another node created r without op's author knowing. This happens
+// when two nodes import the same row, because imported ids are derived from keys. The first import's
+// values win, and the second fills in the empty fields.
+func (d *decider) createdConcurrently(r *crm.Record, op *crm.Op) bool {
 	if d.env.Business == nil || d.env.Rev == crm.Pending {
 		return false
 	}
-	knew, made := d.env.Lineage.Clamp(op.Seen, d.m.Timeline).Rev, r.Cell(crm.FieldCreatedAt)
-	return knew > 0 && (made == nil || made.Stamp.Rev > knew && made.Stamp.Node != d.m.Node)
+	knownRev, created := d.env.Lineage.Clamp(op.BaseVersion, d.m.Timeline).Rev, r.Cell(crm.FieldCreatedAt)
+	return knownRev > 0 && (created == nil || created.Stamp.Rev > knownRev && created.Stamp.Node != d.m.Node)
 }
 
-// parkElsewhere leaves what a site has entered of a record that another territory has by
-// now to head office, so that the rest of its Mutation stands.
-func (d *decider) parkElsewhere(i int, e *crm.Entity, op *crm.Op) {
-	n := d.note("parked", i, nil)
-	d.subject(n, op)
-	d.park(n, crm.CodeTerritory, fmt.Sprintf("%s was entered elsewhere too, in a territory that your site does not hold; what you have entered waits for head office", e.TitleOf(op.Draft())), crm.Value{}, crm.Value{})
-	waits := *op
-	waits.Seen = crm.Token{Timeline: uint32(d.m.Timeline)}
-	d.tell(n, crm.AttentionOps, opsText(d.Schema(), []crm.Op{waits}))
+// parkCreateInUnheldTerritory parks an op whose record was concurrently created in a territory that the
+// author's site does not hold, so that the rest of the mutation can apply.
+func (d *decider) parkCreateInUnheldTerritory(i int, e *crm.Entity, op *crm.Op) {
+	n := d.newReview("parked", i, nil)
+	d.setSubject(n, op)
+	d.completeReview(n, crm.CodeTerritory, fmt.Sprintf("%s was also created in a territory that your site does not hold; your values need review by head office", e.TitleOf(op.Draft())), crm.Value{}, crm.Value{})
+	parkedOp := *op
+	parkedOp.BaseVersion = crm.Version{Timeline: uint32(d.m.Timeline)}
+	d.setField(n, crm.ReviewOps, opsValue(d.Schema(), []crm.Op{parkedOp}))
 }
 
-// gone explains why there is no record to edit. The masters hold all records: one
-// that the author saw decided and that is not among them was deleted, so long ago
-// that its tombstone is dropped. A branch cannot tell that from a record that left.
-func (d *decider) gone(e *crm.Entity, op *crm.Op) error {
-	seen := d.env.Lineage.Clamp(op.Seen, d.m.Timeline).Rev
-	err := d.missing(e, op.Record)
+// rejectExpiredOrMissing returns the rejection for an edit of a missing record. The masters hold all records, so if the
+// author saw a decided version, the record was deleted and its tombstone has expired. A replica cannot
+// distinguish that from a record that left its territories.
+func (d *decider) rejectExpiredOrMissing(e *crm.Entity, op *crm.Op) error {
+	seenRev := d.env.Lineage.Clamp(op.BaseVersion, d.m.Timeline).Rev
+	err := d.rejectMissing(e, op.Record)
 	r, ok := asRejection(err)
-	if !ok || r.why.Code != crm.CodeNotFound || d.env.Rev == crm.Pending || seen == 0 || seen != op.Seen.Rev {
+	if !ok || r.reason.Code != crm.CodeNotFound || d.env.Rev == crm.Pending || seenRev == 0 || seenRev != op.BaseVersion.Rev {
 		return err
 	}
-	return reject(crm.CodeDeleted, e.Name, "it was deleted so long ago that it cannot be restored; make it anew if your edit still matters")
+	return reject(crm.CodeDeleted, e.Name, "it was deleted too long ago to be restored; create it again if you still need it")
 }
 
-// missing explains why a record is not there.
-func (d *decider) missing(e *crm.Entity, id crm.RecordID) error {
-	under, ok, err := d.Refused(id)
+// rejectMissing returns the rejection for a reference to a record that does not exist.
+func (d *decider) rejectMissing(e *crm.Entity, id crm.RecordID) error {
+	rejectionItemID, ok, err := d.Refused(id)
 	if err != nil {
 		return err
 	}
 	if ok {
-		return &rejection{why: crm.Error{Code: crm.CodeDependsOn, Item: e.Name, Message: "the creation of this " + e.Label + " was rejected; resolve that first"}, under: under}
+		return &rejection{reason: crm.Error{Code: crm.CodeDependsOn, Item: e.Name, Message: "the creation of this " + e.Label + " was rejected; resolve that first"}, dependsOn: rejectionItemID}
 	}
 	return reject(crm.CodeNotFound, e.Name, "no record %s", id)
 }
 
 func (d *decider) create(e *crm.Entity, old *crm.Record, op *crm.Op) error {
 	if old != nil {
-		return reject(crm.CodeExists, e.Name, "record %s exists already", op.Record)
+		return reject(crm.CodeExists, e.Name, "record %s already exists", op.Record)
 	}
-	if d.isRetired(e.Retired) {
-		return reject(crm.CodeRetired, e.Name, "the entity is retired: it takes no new records")
+	if d.retirementApplies(e.Retired) {
+		return reject(crm.CodeRetired, e.Name, "the entity is retired and accepts no new records")
 	}
 	r := d.edit(&crm.Record{Entity: e.ID, ID: op.Record, Entered: d.env.Rev})
-	d.was[len(d.was)-1] = nil
+	d.originals[len(d.originals)-1] = nil
 	d.created = append(d.created, r.ID)
-	d.tellNew(0, e, r, op)
+	d.reportRetiredEntity(0, e, r, op)
 	d.put(r, crm.FieldCreatedAt, crm.InstantMillis(d.env.HLC.Millis()))
 	d.put(r, crm.FieldCreatedBy, crm.TextValue(d.m.Actor))
 	if err := d.assignAll(0, e, r, op); err != nil {
 		return err
 	}
-	if err := d.numberDocument(e, r); err != nil {
+	if err := d.assignSeriesNumbers(e, r); err != nil {
 		return err
 	}
-	if err := d.defaults(e, r); err != nil {
+	if err := d.applyDefaults(e, r); err != nil {
 		return err
 	}
-	if err := d.number(e, r); err != nil {
+	if err := d.assignNumber(e, r); err != nil {
 		return err
 	}
 	for _, f := range e.Fields {
-		d.touched = append(d.touched, touch{record: r.ID, field: f})
+		d.touched = append(d.touched, touchedField{record: r.ID, field: f})
 	}
-	if err := d.settle(e, r); err != nil {
+	if err := d.assignTerritory(e, r); err != nil {
 		return err
 	}
-	if e.ID == crm.EntityAttention {
-		if err := d.placeNoticed(r); err != nil {
+	if e.ID == crm.EntityReview {
+		if err := d.placeNodeAlert(r); err != nil {
 			return err
 		}
 	}
-	return d.writable(e, r.Territory)
+	return d.checkWritable(e, r.Territory)
 }
 
 func (d *decider) put(r *crm.Record, f crm.FieldID, v crm.Value) {
 	r.SetCell(crm.Cell{Field: f, Value: v, Stamp: d.stamp, Elems: crm.ElemStamps(v, d.stamp)})
 }
 
-func (d *decider) defaults(e *crm.Entity, r *crm.Record) error {
+func (d *decider) applyDefaults(e *crm.Entity, r *crm.Record) error {
 	for _, f := range e.Fields {
 		if f.Default == "" || r.Cell(f.ID) != nil || f.Retired {
 			continue
 		}
 		v, err := f.ParseText(f.Default)
 		if err != nil {
-			return reject(crm.CodeInvalid, f.Name, "the field's default does not fit it: %v", err)
+			return reject(crm.CodeInvalid, f.Name, "the field's default is invalid: %v", err)
 		}
 		d.put(r, f.ID, v)
 	}
 	return nil
 }
 
-// number gives a new territory or node its number. Only the master does: a
-// number is a decision.
-func (d *decider) number(e *crm.Entity, r *crm.Record) error {
+// assignNumber assigns the number of a new territory or node. Only the masters assign these numbers.
+func (d *decider) assignNumber(e *crm.Entity, r *crm.Record) error {
 	f := map[crm.EntityID]crm.FieldID{crm.EntityTerritory: crm.TerritoryNumber, crm.EntityNode: crm.NodeNumber}[e.ID]
 	if f == 0 || d.env.Rev == crm.Pending || r.Cell(f) != nil {
 		return nil
@@ -421,7 +421,7 @@ func (d *decider) number(e *crm.Entity, r *crm.Record) error {
 		return err
 	}
 	for _, id := range d.created {
-		if id != r.ID && d.work[id].Entity == e.ID {
+		if id != r.ID && d.working[id].Entity == e.ID {
 			n++
 		}
 	}
@@ -429,12 +429,12 @@ func (d *decider) number(e *crm.Entity, r *crm.Record) error {
 	return nil
 }
 
-func (d *decider) guard(g crm.Guard) error {
+func (d *decider) checkGuard(g crm.Guard) error {
 	r, err := d.Record(g.Entity, g.Record)
 	if err == nil && (r == nil || r.Deleted) && g.Kind != crm.GuardAbsent {
-		var kept *crm.Record
-		if kept, err = d.survivor(g.Entity, g.Record); kept != nil {
-			r = kept
+		var survivor *crm.Record
+		if survivor, err = d.survivor(g.Entity, g.Record); survivor != nil {
+			r = survivor
 		}
 	}
 	if err != nil {
@@ -457,5 +457,5 @@ func (d *decider) guard(g crm.Guard) error {
 	if holds {
 		return nil
 	}
-	return reject(crm.CodeGuard, g.Record.String(), "the condition the edit was made under no longer holds")
+	return reject(crm.CodeGuard, g.Record.String(), "a precondition of the edit no longer holds")
 }

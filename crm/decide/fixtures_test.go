@@ -24,12 +24,12 @@ func testEntities() []*crm.Entity {
 func rid(n int) crm.RecordID { return crm.RecordID{6: 0x70, 8: 0x80, 14: byte(n >> 8), 15: byte(n)} }
 
 func patch(e crm.EntityID, id crm.RecordID, seen crm.Rev, cells ...crm.Input) crm.Op {
-	return crm.Op{Kind: crm.OpPatch, Entity: e, Record: id, Seen: crm.Token{Rev: seen}, Cells: cells}
+	return crm.Op{Kind: crm.OpPatch, Entity: e, Record: id, BaseVersion: crm.Version{Rev: seen}, Cells: cells}
 }
 
 func txt(f crm.FieldID, s string) crm.Input { return crm.Input{Field: f, Value: crm.TextValue(s)} }
 
-func named(e *crm.Entity, name string) *crm.Field {
+func fieldByName(e *crm.Entity, name string) *crm.Field {
 	for _, f := range e.Fields {
 		if f.Name == name {
 			return f
@@ -38,20 +38,20 @@ func named(e *crm.Entity, name string) *crm.Field {
 	return nil
 }
 
-// past is a cluster that was restored twice: timeline 10 up to 100, then 20 up
-// to 150, then 30.
-var past = crm.Lineage{Timeline: 30, Forks: []crm.Fork{{Timeline: 10, Rev: 100}, {Timeline: 20, Rev: 150}}}
+// twiceRestored is the lineage of a cluster that was restored twice: timeline 10 up to revision 100, then 20 up to
+// 150, then 30.
+var twiceRestored = crm.Lineage{Timeline: 30, Forks: []crm.Fork{{Timeline: 10, Rev: 100}, {Timeline: 20, Rev: 150}}}
 
-// sampleMutation has no field zero and one of each shape of op.
+// sampleMutation returns a mutation with non-zero fields and one op of each shape.
 func sampleMutation(timeline uint64) *crm.Mutation {
-	seen := crm.Token{Timeline: uint32(timeline), Node: 12, Rev: 1204, Seq: 4000}
+	seen := crm.Version{Timeline: uint32(timeline), Node: 12, Rev: 1204, Seq: 4000}
 	return &crm.Mutation{Timeline: timeline, Node: 12, Incarnation: 3, Seq: 4001, Prev: crm.ChainHash{1, 2, 3, 15: 16}, HLC: crm.NewHLC(1_760_000_000_123) + 7,
 		Actor: "u-anna", Schema: 40, Intent: "opportunity.update", Ops: []crm.Op{
-			{Kind: crm.OpCreate, Entity: 16, Record: rid(1), Seen: crm.Token{Timeline: uint32(timeline)}, Cells: []crm.Input{txt(16, "Häusler & Söhne"), {Field: 19, Value: crm.ChoicesValue("new", "vip")}}},
-			{Kind: crm.OpPatch, Entity: 16, Record: rid(2), Seen: seen, Cells: []crm.Input{{Field: 18, Value: crm.PhoneValue("+351 21 000 000")}, {Field: 21, Value: crm.Value{}}}},
-			{Kind: crm.OpDelete, Entity: 17, Record: rid(3), Seen: crm.Token{Timeline: uint32(timeline), Rev: 1 << 40}},
-			{Kind: crm.OpTransition, Entity: 19, Record: rid(4), Seen: seen, Cells: []crm.Input{{Field: 17, Value: crm.ChoiceValue("draft")}, {Field: 17, Value: crm.ChoiceValue("open")}}}},
+			{Kind: crm.OpCreate, Entity: 16, Record: rid(1), BaseVersion: crm.Version{Timeline: uint32(timeline)}, Cells: []crm.Input{txt(16, "Häusler & Söhne"), {Field: 19, Value: crm.ChoicesValue("new", "vip")}}},
+			{Kind: crm.OpPatch, Entity: 16, Record: rid(2), BaseVersion: seen, Cells: []crm.Input{{Field: 18, Value: crm.PhoneValue("+351 21 000 000")}, {Field: 21, Value: crm.Value{}}}},
+			{Kind: crm.OpDelete, Entity: 17, Record: rid(3), BaseVersion: crm.Version{Timeline: uint32(timeline), Rev: 1 << 40}},
+			{Kind: crm.OpTransition, Entity: 19, Record: rid(4), BaseVersion: seen, Cells: []crm.Input{{Field: 17, Value: crm.ChoiceValue("draft")}, {Field: 17, Value: crm.ChoiceValue("open")}}}},
 		Guards: []crm.Guard{{Kind: crm.GuardAtLeast, Entity: 16, Record: rid(1), Field: 20, Value: crm.IntegerValue(-5)}, {Kind: crm.GuardAbsent, Entity: 16, Record: rid(9)}}}
 }
 
-var sampleWithheld = crm.Withheld{Node: 12, Incarnation: 3, Seq: 4001, Prev: crm.ChainHash{1, 2, 3, 15: 16}, After: crm.ChainHash{9, 15: 8}}
+var sampleRedacted = crm.Redacted{Node: 12, Incarnation: 3, Seq: 4001, Prev: crm.ChainHash{1, 2, 3, 15: 16}, After: crm.ChainHash{9, 15: 8}}

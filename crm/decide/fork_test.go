@@ -12,225 +12,224 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A town is masters that are restored from backups now and then, and branches
-// that edit one record meanwhile, on- and offline, from screens of any node and
-// any age. Every value is written once, so that each can be followed.
-type town struct {
+// A sim models masters that are occasionally restored from backups, and branches that edit one record
+// online and offline, using versions of any age from any node. Every value is unique, so that it can be
+// traced.
+type sim struct {
 	*rapid.T
-	tb       testing.TB
-	masters  office
-	backups  []office
-	branches []*branch
-	screens  []screen
-	written  int
-	timeline uint64
+	tb            testing.TB
+	masters       clusterState
+	backups       []clusterState
+	branches      []*branch
+	screens       []screen
+	valuesWritten int
+	timeline      uint64
 }
 
-// An office is what masters hold.
-type office struct {
-	*book
+// A clusterState is the state of the masters.
+type clusterState struct {
+	*memView
 	lineage crm.Lineage
-	past    map[string]bool // values that stood in this history or lost in it, which the attention list showed
+	history map[string]bool // values that were ever current, or lost a conflict, in this history
 }
 
-// A branch is a node that masters decide for.
+// A branch is a simulated replica.
 type branch struct {
-	node    crm.NodeID
-	base    office
-	decided crm.Seq  // that its base knows of
-	sent    [][]byte // every Mutation it ever made, by Seq
-	chain   crm.ChainHash
-	hlc     crm.HLC
+	node           crm.NodeID
+	base           clusterState
+	lastDecidedSeq crm.Seq  // Seq of the branch's last mutation that its base includes
+	mutations      [][]byte // all of the branch's encoded mutations, in Seq order
+	chain          crm.ChainHash
+	hlc            crm.HLC
 }
 
-// A screen is what somebody has in front of them. What is not in its past is
-// concurrent with an edit made before it.
+// A screen is what a user saw of the record. An edit made from it is concurrent with every value that is
+// not in the screen's history field.
 type screen struct {
-	token crm.Token
-	shown map[string]bool // values of the record
-	past  map[string]bool // those, and all that stood or lost before
+	version crm.Version
+	values  map[string]bool // values of the record
+	history map[string]bool // those values, plus all earlier winning and losing ones
 }
 
 const (
-	townText = crm.FieldID(16)
-	townTags = crm.FieldID(19)
-	townHome = crm.NodeID(1) // the masters' own node
+	simText   = crm.FieldID(16)
+	simTags   = crm.FieldID(19)
+	simMaster = crm.NodeID(1) // the masters' own node
 )
 
-var townRecord = rid(1)
+var simRecord = rid(1)
 
-func (o office) clone() office {
-	b := *o.book
-	b.records, b.last, b.refused = maps.Clone(b.records), maps.Clone(b.last), maps.Clone(b.refused)
-	return office{&b, o.lineage, maps.Clone(o.past)}
+func (state clusterState) clone() clusterState {
+	b := *state.memView
+	b.records, b.lastSeq, b.refused = maps.Clone(b.records), maps.Clone(b.lastSeq), maps.Clone(b.refused)
+	return clusterState{&b, state.lineage, maps.Clone(state.history)}
 }
 
-// values returns what the record shows.
-func (b *book) values() map[string]bool {
-	r := b.records[townRecord]
-	out := map[string]bool{r.Value(townText).Str(): true}
-	for _, e := range r.Value(townTags).Set() {
+// values returns the record's current values.
+func (b *memView) values() map[string]bool {
+	r := b.records[simRecord]
+	out := map[string]bool{r.Value(simText).Str(): true}
+	for _, e := range r.Value(simTags).Set() {
 		out[e] = true
 	}
 	return out
 }
 
-// kept returns the values on the attention list.
-func (b *book) kept(tb testing.TB) map[string]bool {
+// losingValues returns the losing values in the review queue.
+func (b *memView) losingValues(tb testing.TB) map[string]bool {
 	out := map[string]bool{}
-	for _, n := range slices.Concat(b.attention("conflict"), b.attention("parked")) {
+	for _, n := range slices.Concat(b.reviews("conflict"), b.reviews("parked")) {
 		var s crm.Side
-		mustUnmarshal(tb, n.Value(crm.AttentionLost).Str(), &s)
+		mustUnmarshal(tb, n.Value(crm.ReviewLost).Str(), &s)
 		out[strings.Trim(string(s.Value), `"`)] = true
 	}
 	return out
 }
 
-// show returns the branch's base with its pending edits over it.
-func (w *town) show(br *branch) office {
-	o := br.base.clone()
-	for _, raw := range br.sent[br.decided:] {
-		w.judge(o, raw, crm.Pending)
+// optimisticState returns the branch's base with its pending edits applied.
+func (sm *sim) optimisticState(br *branch) clusterState {
+	state := br.base.clone()
+	for _, raw := range br.mutations[br.lastDecidedSeq:] {
+		sm.apply(state, raw, crm.Pending)
 	}
-	return o
+	return state
 }
 
-// judge decides a Mutation in o.
-func (w *town) judge(o office, raw []byte, rev crm.Rev) crm.Decision {
+// apply decides an encoded mutation against state and stores its writes there.
+func (sm *sim) apply(state clusterState, raw []byte, rev crm.Rev) crm.Decision {
 	m, err := crm.DecodeMutation(raw)
 	if err != nil {
-		w.Fatal(err)
+		sm.Fatal(err)
 	}
-	d, err := Decide(o, m, Env{Rev: rev, HLC: m.HLC, Home: north, Lineage: o.lineage})
+	d, err := Decide(state, m, Env{Rev: rev, HLC: m.HLC, Home: north, Lineage: state.lineage})
 	if err != nil {
-		w.Fatal(err)
+		sm.Fatal(err)
 	}
 	for _, r := range d.Writes {
-		o.records[r.ID] = r
+		state.records[r.ID] = r
 	}
 	for _, c := range m.Ops[0].Cells {
-		o.past[c.Value.Str()] = true
+		state.history[c.Value.Str()] = true
 		for _, v := range c.Value.Set() {
-			o.past[v] = true
+			state.history[v] = true
 		}
 	}
 	return d
 }
 
-// decide has the masters judge a Mutation. What stood before and does not now is
-// in the past of its author's screen, or on the attention list.
-func (w *town) decide(raw []byte, seen screen) {
+// decide applies a mutation at the masters. Every replaced value must be in the history of the author's
+// screen, or in the review queue.
+func (sm *sim) decide(raw []byte, view screen) {
 	m, _ := crm.DecodeMutation(raw)
-	before := w.masters.values()
-	w.masters.rev++
-	d := w.judge(w.masters, raw, w.masters.rev)
-	w.masters.last[m.Node] = m.Seq
+	before := sm.masters.values()
+	sm.masters.rev++
+	d := sm.apply(sm.masters, raw, sm.masters.rev)
+	sm.masters.lastSeq[m.Node] = m.Seq
 	if d.Outcome.Kind == crm.Rejected {
-		w.Fatalf("%+v", d.Outcome)
+		sm.Fatalf("%+v", d.Outcome)
 	}
-	after, kept := w.masters.values(), w.masters.kept(w.tb)
+	after, kept := sm.masters.values(), sm.masters.losingValues(sm.tb)
 	for v := range before {
-		if !after[v] && !seen.past[v] && !kept[v] {
-			w.Fatalf("%q was overwritten silently by edit %d of node %d, whose author had seen %v as %+v, in %+v", v, m.Seq, m.Node, seen.past, m.Ops[0].Seen, w.masters.lineage)
+		if !after[v] && !view.history[v] && !kept[v] {
+			sm.Fatalf("%q was overwritten silently by edit %d of node %d, whose author had seen %v as %+v, in %+v", v, m.Seq, m.Node, view.history, m.Ops[0].BaseVersion, sm.masters.lineage)
 		}
 	}
 	for _, c := range m.Ops[0].Cells {
-		if v := c.Value.Str(); c.Field == townText && !after[v] && !kept[v] {
-			w.Fatalf("%q, edit %d of node %d, is nowhere", v, m.Seq, m.Node)
+		if v := c.Value.Str(); c.Field == simText && !after[v] && !kept[v] {
+			sm.Fatalf("%q, edit %d of node %d, was lost", v, m.Seq, m.Node)
 		}
 	}
 }
 
-// authors keeps the screen behind each Mutation, by its bytes.
-type authors map[string]screen
+// screensByMutation maps each encoded mutation to the screen that it was made from.
+type screensByMutation map[string]screen
 
-func newTown(t *rapid.T, tb testing.TB) *town {
-	w := &town{T: t, tb: tb, timeline: 1, masters: office{newBook(tb), crm.Lineage{Timeline: 1}, map[string]bool{}}}
-	w.masters.decide(tb, townHome, 1, create(16, townRecord, txt(townText, "start"), crm.Input{Field: townTags, Value: crm.ChoicesValue("first")}))
-	maps.Copy(w.masters.past, w.masters.values())
+func newSim(t *rapid.T, tb testing.TB) *sim {
+	sm := &sim{T: t, tb: tb, timeline: 1, masters: clusterState{newMemView(tb), crm.Lineage{Timeline: 1}, map[string]bool{}}}
+	sm.masters.decide(tb, simMaster, 1, create(16, simRecord, txt(simText, "start"), crm.Input{Field: simTags, Value: crm.ChoicesValue("first")}))
+	maps.Copy(sm.masters.history, sm.masters.values())
 	for i := range 3 {
-		w.branches = append(w.branches, &branch{node: crm.NodeID(2 + i), base: w.masters.clone()})
+		sm.branches = append(sm.branches, &branch{node: crm.NodeID(2 + i), base: sm.masters.clone()})
 	}
-	w.backups = []office{w.masters.clone()}
-	return w
+	sm.backups = []clusterState{sm.masters.clone()}
+	return sm
 }
 
-// draw returns the op of somebody who has a screen in front of them.
-func (w *town) draw(seen screen) crm.Op {
-	w.written++
-	v := fmt.Sprintf("v%d", w.written)
-	op := crm.Op{Kind: crm.OpPatch, Entity: 16, Record: townRecord, Seen: seen.token}
-	switch rapid.IntRange(0, 3).Draw(w.T, "kind") {
+// drawOp returns a random op made from the given screen.
+func (sm *sim) drawOp(view screen) crm.Op {
+	sm.valuesWritten++
+	v := fmt.Sprintf("v%d", sm.valuesWritten)
+	op := crm.Op{Kind: crm.OpPatch, Entity: 16, Record: simRecord, BaseVersion: view.version}
+	switch rapid.IntRange(0, 3).Draw(sm.T, "kind") {
 	case 0:
-		op.Kind, op.Cells = crm.OpSetAdd, []crm.Input{{Field: townTags, Value: crm.ChoicesValue("t" + v)}}
-	case 1: // the whole set, as the screen shows it, without one element
-		tags := slices.Sorted(maps.Keys(seen.shown))
+		op.Kind, op.Cells = crm.OpSetAdd, []crm.Input{{Field: simTags, Value: crm.ChoicesValue("t" + v)}}
+	case 1: // replace the whole set: the tags on the screen, with one swapped for a new tag
+		tags := slices.Sorted(maps.Keys(view.values))
 		tags = slices.DeleteFunc(tags, func(s string) bool { return s[0] != 't' })
 		if len(tags) > 0 {
 			tags[0] = "t" + v
 		}
-		op.Cells = []crm.Input{{Field: townTags, Value: crm.ChoicesValue(append(tags, "t"+v)...)}}
+		op.Cells = []crm.Input{{Field: simTags, Value: crm.ChoicesValue(append(tags, "t"+v)...)}}
 	default:
-		op.Cells = []crm.Input{txt(townText, v)}
+		op.Cells = []crm.Input{txt(simText, v)}
 	}
 	return op
 }
 
-// TestFork_NothingIsOverwrittenSilently: whatever the masters forget and in
-// whatever order branches push what they made before and after, a value that its
-// successor's author had not seen is kept.
+// A value that is replaced unseen is always kept, whatever a restore loses and in whatever order the
+// branches push their edits.
 func TestFork_NothingIsOverwrittenSilently(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		w, by := newTown(rt, t), authors{}
-		anyBranch := func() *branch { return rapid.SampledFrom(w.branches).Draw(rt, "branch") }
-		look := func(o office) {
-			w.screens = append(w.screens, screen{o.records[townRecord].TokenAt(o.lineage.Timeline), o.values(), maps.Clone(o.past)})
+		sm, screenOf := newSim(rt, t), screensByMutation{}
+		anyBranch := func() *branch { return rapid.SampledFrom(sm.branches).Draw(rt, "branch") }
+		takeScreen := func(state clusterState) {
+			sm.screens = append(sm.screens, screen{state.records[simRecord].VersionAt(state.lineage.Timeline), state.values(), maps.Clone(state.history)})
 		}
-		look(w.masters)
-		anyScreen := func() screen { return rapid.SampledFrom(w.screens).Draw(rt, "screen") }
+		takeScreen(sm.masters)
+		anyScreen := func() screen { return rapid.SampledFrom(sm.screens).Draw(rt, "screen") }
 		rt.Repeat(map[string]func(*rapid.T){
-			"look":  func(*rapid.T) { look(w.show(anyBranch())) },
-			"visit": func(*rapid.T) { look(w.masters) },
+			"look":  func(*rapid.T) { takeScreen(sm.optimisticState(anyBranch())) },
+			"visit": func(*rapid.T) { takeScreen(sm.masters) },
 			"edit": func(*rapid.T) {
-				br, seen := anyBranch(), anyScreen()
-				req := crm.Request{Actor: "ann", Intent: "x", Ops: []crm.Op{w.draw(seen)}}
+				br, view := anyBranch(), anyScreen()
+				req := crm.Request{Actor: "ann", Intent: "x", Ops: []crm.Op{sm.drawOp(view)}}
 				m := req.Mutation(br.node, br.base.lineage)
 				br.hlc = br.hlc.Next(int64(rapid.IntRange(0, 50).Draw(rt, "clock")))
-				m.Incarnation, m.Seq, m.Prev, m.HLC = 1, crm.Seq(len(br.sent)+1), br.chain, br.hlc
+				m.Incarnation, m.Seq, m.Prev, m.HLC = 1, crm.Seq(len(br.mutations)+1), br.chain, br.hlc
 				raw := crm.AppendMutation(nil, m)
-				br.sent, br.chain, by[string(raw)] = append(br.sent, raw), crm.Chain(br.chain, raw), seen
+				br.mutations, br.chain, screenOf[string(raw)] = append(br.mutations, raw), crm.Chain(br.chain, raw), view
 			},
 			"push": func(*rapid.T) {
 				br := anyBranch()
-				last := w.masters.last[br.node]
-				for _, raw := range br.sent[last:] {
-					w.decide(raw, by[string(raw)])
+				last := sm.masters.lastSeq[br.node]
+				for _, raw := range br.mutations[last:] {
+					sm.decide(raw, screenOf[string(raw)])
 				}
 			},
 			"pull": func(*rapid.T) {
 				br := anyBranch()
-				br.base, br.decided = w.masters.clone(), w.masters.last[br.node]
+				br.base, br.lastDecidedSeq = sm.masters.clone(), sm.masters.lastSeq[br.node]
 			},
 			"headOffice": func(*rapid.T) {
-				seen := anyScreen()
-				req := crm.Request{Actor: "boss", Intent: "x", Ops: []crm.Op{w.draw(seen)}}
-				m := req.Mutation(townHome, w.masters.lineage)
-				m.Incarnation, m.Seq, m.HLC = 1, w.masters.last[townHome]+1, crm.NewHLC(int64(rapid.IntRange(0, 50).Draw(rt, "clock")))
-				w.decide(crm.AppendMutation(nil, m), seen)
+				view := anyScreen()
+				req := crm.Request{Actor: "boss", Intent: "x", Ops: []crm.Op{sm.drawOp(view)}}
+				m := req.Mutation(simMaster, sm.masters.lineage)
+				m.Incarnation, m.Seq, m.HLC = 1, sm.masters.lastSeq[simMaster]+1, crm.NewHLC(int64(rapid.IntRange(0, 50).Draw(rt, "clock")))
+				sm.decide(crm.AppendMutation(nil, m), view)
 			},
-			"backUp": func(*rapid.T) { w.backups = append(w.backups, w.masters.clone()) },
+			"backUp": func(*rapid.T) { sm.backups = append(sm.backups, sm.masters.clone()) },
 			"restore": func(rt *rapid.T) {
-				if w.timeline > 4 {
+				if sm.timeline > 4 {
 					rt.Skip()
 				}
-				w.timeline++
-				from := rapid.SampledFrom(w.backups).Draw(rt, "backup").clone()
-				l, err := from.lineage.Restored(from.rev, w.timeline)
+				sm.timeline++
+				from := rapid.SampledFrom(sm.backups).Draw(rt, "backup").clone()
+				l, err := from.lineage.Restored(from.rev, sm.timeline)
 				if err != nil {
 					rt.Fatal(err)
 				}
 				from.lineage = l
-				w.masters = from
+				sm.masters = from
 			},
 		})
 	})

@@ -7,29 +7,29 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A metaKey names an entity (field 0) or a field of the metadata by number.
+// A metaKey identifies the metadata record of a field by its entity and field numbers. If field is 0, it
+// identifies the entity's own metadata record.
 type metaKey struct {
 	entity int64
 	field  int64
 }
 
-// checkSchema judges a Mutation that changes metadata: what it leaves must be a
-// schema, because no node could work under one that is not. Metadata is never
-// deleted: records decided under it stay.
+// checkSchema rejects a metadata change that would leave an invalid schema, which no node could use.
+// Metadata is never deleted, because existing records depend on it.
 func (d *decider) checkSchema() error {
 	var changed []*crm.Record
-	for _, id := range d.order {
-		if r := d.work[id]; r.Entity == crm.EntityEntity || r.Entity == crm.EntityField {
+	for _, id := range d.writeOrder {
+		if r := d.working[id]; r.Entity == crm.EntityEntity || r.Entity == crm.EntityField {
 			changed = append(changed, r)
 		}
 	}
 	if len(changed) == 0 {
 		return nil
 	}
-	meta := liveMetadata(d.Schema())
+	meta := metadataRecordsOf(d.Schema())
 	for _, r := range changed {
 		if r.Deleted {
-			return reject(crm.CodeInvalid, r.Value(crm.MetaName).Str(), "metadata is never deleted: records made under it remain")
+			return reject(crm.CodeInvalid, r.Value(crm.MetaName).Str(), "metadata cannot be deleted, because existing records depend on it")
 		}
 		meta[metaKeyOf(r)] = r
 	}
@@ -44,18 +44,19 @@ func (d *decider) checkSchema() error {
 		}
 	}
 	var err error
-	if d.next, err = crm.SchemaOf(entities, fields); err != nil {
-		return reject(crm.CodeInvalid, "schema", "the change would leave metadata that no node can use: %v", err)
+	if d.nextSchema, err = crm.SchemaOf(entities, fields); err != nil {
+		return reject(crm.CodeInvalid, "schema", "the change would make the schema invalid: %v", err)
 	}
-	return d.checkKinds(d.next)
+	return d.checkFieldKindsUnchanged(d.nextSchema)
 }
 
-// checkKinds rejects another kind for a field: its records hold values of the first.
-func (d *decider) checkKinds(now *crm.Schema) error {
+// checkFieldKindsUnchanged rejects a change of a field's kind, because existing records hold values of the
+// old kind.
+func (d *decider) checkFieldKindsUnchanged(next *crm.Schema) error {
 	for _, e := range d.Schema().Entities {
 		for _, f := range e.Fields {
-			if n := now.EntityByID(e.ID).FieldByID(f.ID); n != nil && n.Kind != f.Kind {
-				return reject(crm.CodeInvalid, e.Name+"."+f.Name, "the kind of a field never changes, and this one is of kind %s: add another field, and retire this one", f.Kind)
+			if n := next.EntityByID(e.ID).FieldByID(f.ID); n != nil && n.Kind != f.Kind {
+				return reject(crm.CodeInvalid, e.Name+"."+f.Name, "the kind of a field cannot be changed from %s: add a new field and retire this one", f.Kind)
 			}
 		}
 	}
@@ -69,8 +70,8 @@ func metaKeyOf(r *crm.Record) metaKey {
 	return metaKey{r.Value(crm.MetaEntity).Int(), r.Value(crm.MetaNumber).Int()}
 }
 
-// liveMetadata writes the schema's own entities as the records that define them.
-func liveMetadata(s *crm.Schema) map[metaKey]*crm.Record {
+// metadataRecordsOf converts the schema's non-system entities back to their metadata records.
+func metadataRecordsOf(s *crm.Schema) map[metaKey]*crm.Record {
 	out := map[metaKey]*crm.Record{}
 	for _, e := range s.Entities {
 		if e.ID < crm.FirstEntity {

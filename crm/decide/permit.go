@@ -6,47 +6,46 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// permitted judges an op on a record of the cluster itself. A node may tell of
-// its own purges, and where it is reached. An attention record is evidence:
-// people only close it.
-func (d *decider) permitted(e *crm.Entity, op *crm.Op) error {
+// checkSystemRecordOp checks whether an op on a system record is allowed. A replica may report its own
+// purges and its own status. A review item is evidence, so users may only close it.
+func (d *decider) checkSystemRecordOp(e *crm.Entity, op *crm.Op) error {
 	switch {
-	case !e.System, e.ID == crm.EntityCredential: // whose rights are asked for
+	case !e.System, e.ID == crm.EntityCredential: // package access authorizes these
 		return nil
-	case e.ID == crm.EntityAttention:
-		closes := func(c crm.Input) bool { return c.Field == crm.AttentionStatus || c.Field == crm.AttentionResolved }
-		if op.Kind == crm.OpPatch && !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return !closes(c) }) || d.noticed(op) {
+	case e.ID == crm.EntityReview:
+		isClosingField := func(c crm.Input) bool { return c.Field == crm.ReviewStatus || c.Field == crm.ReviewResolution }
+		if op.Kind == crm.OpPatch && !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return !isClosingField(c) }) || d.isNodeAlert(op) {
 			return nil
 		}
-		return reject(crm.CodeForbidden, e.Name, "it tells what happened to an edit: only its status and resolution can change")
+		return reject(crm.CodeForbidden, e.Name, "only the status and resolution of a review item can change")
 	case e.ID == crm.EntityErasure:
-		return d.evident(e, op)
-	case d.env.Admin, e.ID == crm.EntityEmergency: // whoever has a right to it
+		return d.checkErasureOp(e, op)
+	case d.env.AtMaster, e.ID == crm.EntityBreakGlass: // package access authorizes break-glass grants
 		return nil
 	case e.ID == crm.EntityPurge:
-		foreign := func(c crm.Input) bool {
+		namesOtherNode := func(c crm.Input) bool {
 			return c.Field == crm.PurgeNode && !c.Value.Equal(crm.IntegerValue(int64(d.m.Node)))
 		}
-		if op.Kind == crm.OpCreate && !slices.ContainsFunc(op.Cells, foreign) {
+		if op.Kind == crm.OpCreate && !slices.ContainsFunc(op.Cells, namesOtherNode) {
 			return nil
 		}
-		return reject(crm.CodeForbidden, e.Name, "a node proves its own purges, once each")
+		return reject(crm.CodeForbidden, e.Name, "a node can only create purge receipts for itself, and cannot change them")
 	case e.ID == crm.EntityNode:
-		own, err := d.announces(op)
-		if own || err != nil {
+		isOwn, err := d.isSelfReport(op)
+		if isOwn || err != nil {
 			return err
 		}
 	}
-	return reject(crm.CodeForbidden, e.Name, "only a master changes the cluster's own records: run the command against a master")
+	return reject(crm.CodeForbidden, e.Name, "system records can only be changed at a master: run the command against a master")
 }
 
-// announces reports whether the op sets nothing but addresses, the head of its log, the
-// version that it speaks and its answer to a drain or a restart, in the record of the author's node.
-func (d *decider) announces(op *crm.Op) (bool, error) {
-	other := func(c crm.Input) bool {
-		return c.Field != crm.NodeSync && c.Field != crm.NodeHTTP && c.Field != crm.NodeWitness && c.Field != crm.NodeProtocol && !acknowledges(c.Field)
+// isSelfReport reports whether the op patches the record of the author's own node, and sets only its
+// addresses, audit log head, protocol version, or response to a drain or restart.
+func (d *decider) isSelfReport(op *crm.Op) (bool, error) {
+	isOtherField := func(c crm.Input) bool {
+		return c.Field != crm.NodeSyncAddr && c.Field != crm.NodeHTTPAddr && c.Field != crm.NodeAuditHead && c.Field != crm.NodeProtocol && !isDrainOrRestartField(c.Field)
 	}
-	if op.Kind != crm.OpPatch || slices.ContainsFunc(op.Cells, other) {
+	if op.Kind != crm.OpPatch || slices.ContainsFunc(op.Cells, isOtherField) {
 		return false, nil
 	}
 	r, err := d.record(op.Entity, op.Record)
@@ -56,16 +55,16 @@ func (d *decider) announces(op *crm.Op) (bool, error) {
 	return r.Value(crm.NodeNumber).Equal(crm.IntegerValue(int64(d.m.Node))), nil
 }
 
-// writable judges whether the author's site holds the territory. A purge proof
-// goes to head office from every site.
-func (d *decider) writable(e *crm.Entity, t crm.TerritoryID) error {
+// checkWritable returns a rejection unless the author's site holds the territory. Every site may write purge
+// receipts, which are stored in the head office territory.
+func (d *decider) checkWritable(e *crm.Entity, t crm.TerritoryID) error {
 	if d.env.Writable == nil || d.env.Writable(t) || e.ID == crm.EntityPurge {
 		return nil
 	}
 	return reject(crm.CodeTerritory, e.Name, "the site does not hold the record's territory (%d)", t)
 }
 
-// acknowledges reports whether a node answers a drain or a restart in this field of its own record.
-func acknowledges(f crm.FieldID) bool {
-	return f == crm.NodeDrained || f == crm.NodeRestarted || f == crm.NodeRestartRefusal || f == crm.NodeProgram
+// isDrainOrRestartField reports whether f is a field in which a node responds to a drain or restart.
+func isDrainOrRestartField(f crm.FieldID) bool {
+	return f == crm.NodeDrainedRev || f == crm.NodeRestartedRev || f == crm.NodeRestartRefusal || f == crm.NodeBinaryVersion
 }

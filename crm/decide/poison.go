@@ -6,12 +6,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// PoisonAdvice is the message of a rejection with [CodePoison].
-const PoisonAdvice = "judging it brought down the masters, so it was not judged; make the edit anew in another form, and tell the makers"
+// PoisonMessage is the message of a rejection with [crm.CodePoison].
+const PoisonMessage = "the edit was rejected because it crashed the masters; make the change in a different way, and report this bug"
 
-// DecidePoison is [Decide] for a Mutation that a master's process did not survive
-// judging: always a rejection, with a note on the attention list of the author's
-// home that holds what the edit would have changed.
+// DecidePoison replaces [Decide] for a mutation that crashed a master. It always rejects the mutation, and
+// creates a review item with the edit's ops in the author's home territory.
 func DecidePoison(v crm.View, m *crm.Mutation, env Env) (crm.Decision, error) {
-	return newDecider(v, m, env).rejected(&rejection{why: crm.Error{Code: crm.CodePoison, Item: fmt.Sprintf("edit %d of node %d", m.Seq, m.Node), Message: PoisonAdvice}})
+	return newDecider(v, m, env).rejectedDecision(&rejection{reason: crm.Error{Code: crm.CodePoison, Item: fmt.Sprintf("edit %d of node %d", m.Seq, m.Node), Message: PoisonMessage}})
 }

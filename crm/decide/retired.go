@@ -6,60 +6,62 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// outdated reports whether the author worked under another schema than this one, as
-// one does whose branch is cut off while head office changes it.
-func (d *decider) outdated() bool {
+// hasOutdatedSchema reports whether the author worked under a different schema version, for example because the
+// schema changed while the branch was offline.
+func (d *decider) hasOutdatedSchema() bool {
 	return d.m.Schema != 0 && d.m.Schema != d.Schema().Version
 }
 
-// isRetired reports whether an author must take notice that something is retired.
-func (d *decider) isRetired(retired bool) bool {
-	return retired && !d.outdated()
+// retirementApplies reports whether this mutation must treat an entity or field as retired, given its
+// Retired flag. The flag is ignored if the author had an outdated schema.
+func (d *decider) retirementApplies(retired bool) bool {
+	return retired && !d.hasOutdatedSchema()
 }
 
-// excused reports whether the field may stay empty though it is required.
-func (d *decider) excused(f *crm.Field) bool {
-	return f.Retired || d.outdated()
+// mayStayEmpty reports whether a required field may stay empty, because it is retired or the author had an
+// outdated schema.
+func (d *decider) mayStayEmpty(f *crm.Field) bool {
+	return f.Retired || d.hasOutdatedSchema()
 }
 
-// allows is Field.Allows, and lets a record leave a stage that is no option any more.
-func (d *decider) allows(f *crm.Field, from, to string) bool {
-	return f.Allows(from, to) || f.CheckOption(from) != nil
+// allowsTransition is like Field.AllowsTransition, but also lets a record leave a stage that is no longer
+// an option.
+func (d *decider) allowsTransition(f *crm.Field, from, to string) bool {
+	return f.AllowsTransition(from, to) || f.CheckOption(from) != nil
 }
 
-// misfit judges a value that its field does not take, for the reason why. If that may
-// be because the field has changed since its author last heard of it, the value waits
-// on the attention list and the rest of the edit goes on.
-func (d *decider) misfit(i int, r *crm.Record, f *crm.Field, op *crm.Op, in crm.Input, why error) error {
-	rej, ok := asRejection(why)
-	if !ok || f == nil || f.ID < crm.FirstField || !d.outdated() {
-		return why
+// handleInvalidValue handles a value that failed validation; cause is the validation error. If the author
+// had an outdated schema, the value is parked in the review queue and the rest of the edit proceeds.
+func (d *decider) handleInvalidValue(i int, r *crm.Record, f *crm.Field, op *crm.Op, in crm.Input, cause error) error {
+	rej, ok := asRejection(cause)
+	if !ok || f == nil || f.ID < crm.FirstField || !d.hasOutdatedSchema() {
+		return cause
 	}
 	e := d.Schema().EntityByID(r.Entity)
-	again := crm.Op{Kind: op.Kind, Entity: op.Entity, Record: op.Record, Seen: op.Seen, Cells: []crm.Input{in}}
+	retryOp := crm.Op{Kind: op.Kind, Entity: op.Entity, Record: op.Record, BaseVersion: op.BaseVersion, Cells: []crm.Input{in}}
 	switch {
 	case op.Kind == crm.OpTransition:
-		again.Cells = op.Cells
+		retryOp.Cells = op.Cells
 	case op.Kind == crm.OpCreate:
-		again.Kind = crm.OpPatch
+		retryOp.Kind = crm.OpPatch
 	}
-	if fits, rest := sift(f, in.Value); !rest.IsNull() && op.Kind != crm.OpSetRemove {
-		again.Kind, again.Cells = crm.OpSetAdd, []crm.Input{{Field: f.ID, Value: rest}}
-		if !fits.IsNull() {
-			if err := d.assign(i, e, r, op, crm.Input{Field: f.ID, Value: fits}); err != nil {
+	if valid, invalid := splitByOptions(f, in.Value); !invalid.IsNull() && op.Kind != crm.OpSetRemove {
+		retryOp.Kind, retryOp.Cells = crm.OpSetAdd, []crm.Input{{Field: f.ID, Value: invalid}}
+		if !valid.IsNull() {
+			if err := d.assign(i, e, r, op, crm.Input{Field: f.ID, Value: valid}); err != nil {
 				return err
 			}
 		}
 	}
-	n := d.fieldNote("parked", i, e, r, f, op)
-	d.park(n, rej.why.Code, fmt.Sprintf("%s was changed while this edit was on its way, and the value waits: %s", f.Label, rej.why.Message), crm.Value{}, crm.Value{})
-	d.tell(n, crm.AttentionOps, d.listed([]crm.Op{again}))
+	n := d.newFieldReview("parked", i, e, r, f, op)
+	d.completeReview(n, rej.reason.Code, fmt.Sprintf("The definition of %s changed before this edit synced, so the value needs review: %s", f.Label, rej.reason.Message), crm.Value{}, crm.Value{})
+	d.setField(n, crm.ReviewOps, d.reviewOpsValue([]crm.Op{retryOp}))
 	return nil
 }
 
-// sift parts a set into the elements that are options of the field and the others. Of
-// a value that is no set it returns nothing.
-func sift(f *crm.Field, v crm.Value) (fits, rest crm.Value) {
+// splitByOptions splits a set into the elements that are options of the field and the rest. Both results
+// are Null if v is not a set.
+func splitByOptions(f *crm.Field, v crm.Value) (valid, invalid crm.Value) {
 	var good, bad []string
 	for _, s := range v.Set() {
 		if f.CheckOption(s) == nil {
@@ -69,38 +71,38 @@ func sift(f *crm.Field, v crm.Value) (fits, rest crm.Value) {
 		}
 	}
 	if good != nil {
-		fits = crm.ChoicesValue(good...)
+		valid = crm.ChoicesValue(good...)
 	}
 	if bad != nil {
-		rest = crm.ChoicesValue(bad...)
+		invalid = crm.ChoicesValue(bad...)
 	}
-	return fits, rest
+	return valid, invalid
 }
 
-// tellRetired notes that a value goes into a field that its author did not know to be
+// reportRetiredField creates a review item for a value set in a field that the author did not know was
 // retired.
-func (d *decider) tellRetired(i int, e *crm.Entity, r *crm.Record, f *crm.Field, op *crm.Op, v crm.Value) {
-	if f.Retired && d.outdated() && !v.IsNull() && !r.Value(f.ID).Equal(v) {
-		d.keep(d.fieldNote("conflict", i, e, r, f, op), f.Label, side(v, d.stamp))
+func (d *decider) reportRetiredField(i int, e *crm.Entity, r *crm.Record, f *crm.Field, op *crm.Op, v crm.Value) {
+	if f.Retired && d.hasOutdatedSchema() && !v.IsNull() && !r.Value(f.ID).Equal(v) {
+		d.reportRetired(d.newFieldReview("conflict", i, e, r, f, op), f.Label, conflictSide(v, d.stamp))
 	}
 }
 
-// tellNew notes that a new record is of an entity that its author did not know to be
+// reportRetiredEntity creates a review item for a new record of an entity that the author did not know was
 // retired.
-func (d *decider) tellNew(i int, e *crm.Entity, r *crm.Record, op *crm.Op) {
-	if e.Retired && d.outdated() {
-		n := d.note("conflict", i, r)
-		d.subject(n, op)
-		d.keep(n, e.Label, crm.Value{})
+func (d *decider) reportRetiredEntity(i int, e *crm.Entity, r *crm.Record, op *crm.Op) {
+	if e.Retired && d.hasOutdatedSchema() {
+		n := d.newReview("conflict", i, r)
+		d.setSubject(n, op)
+		d.reportRetired(n, e.Label, crm.Value{})
 	}
 }
 
-// keep fills a note about what is kept out of sight. Nothing is left to do, so it is
-// closed.
-func (d *decider) keep(n *crm.Record, label string, kept crm.Value) {
-	msg := label + " went out of use while this edit was on its way; what the edit says there is kept, out of sight until head office brings it back"
-	d.park(n, crm.CodeRetired, msg, kept, crm.Value{})
-	d.tell(n, crm.AttentionStatus, crm.ChoiceValue("resolved"))
-	d.tell(n, crm.AttentionResolved, crm.TextValue("kept"))
-	d.verdict(crm.Merged, crm.CodeRetired, msg)
+// reportRetired completes a review item about data that was saved but is hidden. No action is needed, so
+// the item is created as resolved.
+func (d *decider) reportRetired(n *crm.Record, label string, kept crm.Value) {
+	msg := label + " was retired before this edit synced; the data was saved, but is hidden until an administrator reactivates it"
+	d.completeReview(n, crm.CodeRetired, msg, kept, crm.Value{})
+	d.setField(n, crm.ReviewStatus, crm.ChoiceValue("resolved"))
+	d.setField(n, crm.ReviewResolution, crm.TextValue("keep_current"))
+	d.raiseOutcome(crm.Merged, crm.CodeRetired, msg)
 }

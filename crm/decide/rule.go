@@ -6,28 +6,28 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Break returns the error that ends the Mutation because r, as it would be, breaks the
-// rule. If the author's node knew the rule the Mutation is rejected. If the rule is
-// newer than that the author has done nothing wrong: the whole Mutation is parked, and
-// can be applied again as it is or with what the rule wants.
-func (t *Draft) Break(rule *crm.Rule, r *crm.Record, why *crm.Error) error {
-	known := t.d.env.Lineage.Clamp(crm.Token{Rev: t.d.m.Schema}, t.d.m.Timeline).Rev
-	b := &rejection{why: *why, rule: rule, known: known, about: r}
-	if b.parks() {
-		b.why.Message += fmt.Sprintf(" (the rule %q is of version %d; the edit was made under version %d, and waits)", rule.Name, rule.Version, known)
+// Violation returns the error that aborts the mutation because the new state r violates the rule. If the
+// author's node knew the rule, the mutation is rejected. If the rule is newer, the whole mutation is
+// parked, and can be reapplied unchanged or corrected.
+func (t *Draft) Violation(rule *crm.Rule, r *crm.Record, why *crm.Error) error {
+	authorSchema := t.d.env.Lineage.Clamp(crm.Version{Rev: t.d.m.Schema}, t.d.m.Timeline).Rev
+	rej := &rejection{reason: *why, rule: rule, authorSchema: authorSchema, record: r}
+	if rej.shouldPark() {
+		rej.reason.Message += fmt.Sprintf(" (rule %q has version %d; the edit was made under version %d and needs review)", rule.Name, rule.Version, authorSchema)
 	}
-	return b
+	return rej
 }
 
-// parks reports whether the Mutation waits for a person rather than being refused.
-func (r *rejection) parks() bool { return r.rule != nil && r.rule.Version > r.known }
+// shouldPark reports whether the mutation is parked for review instead of rejected, because the violated
+// rule is newer than the author's schema.
+func (r *rejection) shouldPark() bool { return r.rule != nil && r.rule.Version > r.authorSchema }
 
-// tellRule notes which rule was broken, and what the author's node knew.
-func (d *decider) tellRule(note *crm.Record, r *rejection) {
+// setRuleFields stores the violated rule and the author's schema version in the review item.
+func (d *decider) setRuleFields(item *crm.Record, r *rejection) {
 	if r.rule == nil {
 		return
 	}
-	d.tell(note, crm.AttentionRule, crm.TextValue(r.rule.Name))
-	d.tell(note, crm.AttentionRuleVersion, crm.IntegerValue(int64(r.rule.Version)))
-	d.tell(note, crm.AttentionKnown, crm.IntegerValue(int64(r.known)))
+	d.setField(item, crm.ReviewRule, crm.TextValue(r.rule.Name))
+	d.setField(item, crm.ReviewRuleVersion, crm.IntegerValue(int64(r.rule.Version)))
+	d.setField(item, crm.ReviewAuthorSchema, crm.IntegerValue(int64(r.authorSchema)))
 }

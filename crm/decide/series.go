@@ -6,9 +6,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// numberDocument fills the empty series fields of a new record with the next numbers of the
-// masters' series. It skips numbers that somebody has entered by hand.
-func (d *decider) numberDocument(e *crm.Entity, r *crm.Record) error {
+// assignSeriesNumbers fills the empty series fields of a new record with the next numbers of the masters'
+// series. It skips numbers that were entered manually.
+func (d *decider) assignSeriesNumbers(e *crm.Entity, r *crm.Record) error {
 	if d.env.LastNumber == nil {
 		return nil
 	}
@@ -40,12 +40,12 @@ func (d *decider) lastNumber(e *crm.Entity, f *crm.Field) (int64, error) {
 	return d.env.LastNumber(e, f)
 }
 
-// numberTaken reports whether a record has the number, or an op of this Mutation enters it.
+// numberTaken reports whether a record has the number, or an op of this mutation sets it.
 func (d *decider) numberTaken(e *crm.Entity, f *crm.Field, number crm.Value) (bool, error) {
-	enters := func(op crm.Op) bool {
+	setsNumber := func(op crm.Op) bool {
 		return op.Entity == e.ID && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID && c.Value.Equal(number) })
 	}
-	if slices.ContainsFunc(d.m.Ops, enters) {
+	if slices.ContainsFunc(d.m.Ops, setsNumber) {
 		return true, nil
 	}
 	_, taken, err := d.Lookup(e, f, number)

@@ -2,33 +2,33 @@ package decide
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// maxListed bounds the bytes of a rejected Mutation's ops as text in its note.
-const maxListed = crm.MaxEncoded - 1<<18
+// maxReviewOpsBytes is the maximum size in bytes of a rejected mutation's ops in its review item.
+const maxReviewOpsBytes = crm.MaxEncodedRecord - 1<<18
 
-// checkSizes rejects a Mutation that makes a record too large, or a note.
+// checkSizes rejects a mutation that makes a record or a review item too large.
 func (d *decider) checkSizes() error {
-	for _, id := range d.order {
-		if size := valueSize(d.work[id]); size > crm.MaxRecord {
-			return reject(crm.CodeTooLarge, id.String(), "the record would hold %d bytes; at most %d fit", size, crm.MaxRecord)
+	for _, id := range d.writeOrder {
+		if size := valueSize(d.working[id]); size > crm.MaxRecord {
+			return reject(crm.CodeTooLarge, id.String(), "the record would hold %d bytes; the limit is %d", size, crm.MaxRecord)
 		}
 	}
-	for _, id := range d.order {
-		if size := encodedSize(d.work[id]); size > crm.MaxEncoded {
-			return reject(crm.CodeTooLarge, id.String(), "the record would take %d bytes with the names of all who set its values; at most %d fit: remove elements from its sets", size, crm.MaxEncoded)
+	for _, id := range d.writeOrder {
+		if size := encodedSize(d.working[id]); size > crm.MaxEncodedRecord {
+			return reject(crm.CodeTooLarge, id.String(), "the record would take %d bytes including its authors' names; the limit is %d: remove elements from its sets", size, crm.MaxEncodedRecord)
 		}
 	}
-	for _, n := range d.notes {
-		if size := encodedSize(n) + noteRoom; size > crm.MaxEncoded {
-			return reject(crm.CodeTooLarge, d.m.Intent, "it met an edit that its author had not seen, and a note of both would take %d bytes; at most %d fit", size, crm.MaxEncoded)
+	for _, n := range d.reviews {
+		if size := encodedSize(n) + reviewOverhead; size > crm.MaxEncodedRecord {
+			return reject(crm.CodeTooLarge, d.m.Intent, "it conflicts with another edit, and the review item would take %d bytes; the limit is %d", size, crm.MaxEncodedRecord)
 		}
 	}
 	return nil
 }
 
-// noteRoom is what placeNotes adds to a note at most, in bytes.
-const noteRoom = 64
+// reviewOverhead is the most that placeReviews adds to a review item, in bytes.
+const reviewOverhead = 64
 
-// valueSize is about how much the values of r take, in bytes.
+// valueSize estimates the size of r's values in bytes.
 func valueSize(r *crm.Record) int {
 	size := 0
 	for _, c := range r.Cells {
@@ -40,29 +40,28 @@ func valueSize(r *crm.Record) int {
 	return size
 }
 
-// encodedSize is what AppendRecord makes of r, in bytes, or more if that is far
-// below MaxEncoded: most records need not be encoded to know that they fit.
+// encodedSize returns the size in bytes of r's encoding. If a cheap upper bound is far below
+// MaxEncodedRecord, it returns that instead, so most records are never encoded.
 func encodedSize(r *crm.Record) int {
-	const stamp = 40 // numbers of one, and the cell's own
-	most := stamp + len(r.Stamp.Actor) + valueSize(r)
+	const stampBytes = 40 // upper bound for the encoded numeric fields of one stamp and one cell
+	upperBound := stampBytes + len(r.Stamp.Actor) + valueSize(r)
 	for i := range r.Cells {
 		c := &r.Cells[i]
-		most += stamp + len(c.Stamp.Actor)
+		upperBound += stampBytes + len(c.Stamp.Actor)
 		for j := range c.Elems {
-			most += stamp + len(c.Elems[j].Actor)
+			upperBound += stampBytes + len(c.Elems[j].Actor)
 		}
 	}
-	if most < crm.MaxEncoded/2 {
-		return most
+	if upperBound < crm.MaxEncodedRecord/2 {
+		return upperBound
 	}
 	return len(crm.AppendRecord(nil, r))
 }
 
-// listed is what a rejected Mutation would have done, as text for its note; Null if
-// that is too long for a record.
-func (d *decider) listed(ops []crm.Op) crm.Value {
-	v := opsText(d.Schema(), ops)
-	if v.Len() > maxListed {
+// reviewOpsValue returns the ops as JSON for a review item, or Null if they would not fit in a record.
+func (d *decider) reviewOpsValue(ops []crm.Op) crm.Value {
+	v := opsValue(d.Schema(), ops)
+	if v.Len() > maxReviewOpsBytes {
 		return crm.Value{}
 	}
 	return v

@@ -8,45 +8,45 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Who joins a set leaves a stamp there: a record whose values are small may outgrow
-// a frame by the names of its authors. The edit that would do that is refused.
+// Each set element stores a stamp with its author's name, so a record with small values can still be too
+// large for a protocol frame. The edit that would exceed the limit is rejected.
 func TestDecide_NoRecordOutgrowsAFrame(t *testing.T) {
-	by := func(i int) string { return fmt.Sprintf("%05d", i) + strings.Repeat("x", crm.MaxName-5) }
-	b := newBook(t)
-	want(t, b.decide(t, 1, 1, create(16, rid(1), txt(16, "a"), txt(17, "north"))), crm.Accepted, "")
+	actorName := func(i int) string { return fmt.Sprintf("%05d", i) + strings.Repeat("x", crm.MaxName-5) }
+	view := newMemView(t)
+	wantOutcome(t, view.decide(t, 1, 1, create(16, rid(1), txt(16, "a"), txt(17, "north"))), crm.Accepted, "")
 	tags := crm.Cell{Field: 19}
 	var names []string
 	for i := range 3495 {
 		names = append(names, fmt.Sprintf("tag%05d", i))
-		tags.Elems = append(tags.Elems, crm.Stamp{Rev: 1, HLC: 1, Node: 2, Seq: crm.Seq(i), Actor: by(i)})
+		tags.Elems = append(tags.Elems, crm.Stamp{Rev: 1, HLC: 1, Node: 2, Seq: crm.Seq(i), Actor: actorName(i)})
 	}
 	tags.Value, tags.Stamp = crm.ChoicesValue(names...), tags.Elems[0]
-	b.records[rid(1)].SetCell(tags)
-	refused := 0
+	view.records[rid(1)].SetCell(tags)
+	rejected := 0
 	for i := range 20 {
-		b.rev++
-		m := &crm.Mutation{Node: 2, Incarnation: 1, Seq: crm.Seq(i + 4000), Actor: by(i), Ops: []crm.Op{
+		view.rev++
+		m := &crm.Mutation{Node: 2, Incarnation: 1, Seq: crm.Seq(i + 4000), Actor: actorName(i), Ops: []crm.Op{
 			{Kind: crm.OpSetAdd, Entity: 16, Record: rid(1), Cells: []crm.Input{{Field: 19, Value: crm.ChoicesValue(fmt.Sprint("tag", i))}}}}}
-		d, err := Decide(b, m, Env{Rev: b.rev, HLC: crm.HLC(i), Home: north})
+		d, err := Decide(view, m, Env{Rev: view.rev, HLC: crm.HLC(i), Home: north})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if d.Outcome.Kind == crm.Rejected {
-			want(t, d, crm.Rejected, crm.CodeTooLarge)
-			refused++
+			wantOutcome(t, d, crm.Rejected, crm.CodeTooLarge)
+			rejected++
 			continue
 		}
-		b.records[rid(1)] = d.Writes[0]
+		view.records[rid(1)] = d.Writes[0]
 	}
-	size := len(crm.AppendRecord(nil, b.records[rid(1)]))
-	if size > crm.MaxEncoded || refused == 0 || refused == 20 {
-		t.Errorf("the record takes %d bytes and %d edits are refused", size, refused)
+	size := len(crm.AppendRecord(nil, view.records[rid(1)]))
+	if size > crm.MaxEncodedRecord || rejected == 0 || rejected == 20 {
+		t.Errorf("the record takes %d bytes and %d edits are refused", size, rejected)
 	}
 }
 
-// The note of a rejection has to fit as well, also where names are longer than what
-// is written in their place.
-func TestDecide_NoNoteOutgrowsAFrame(t *testing.T) {
+// The review item of a rejected edit must also fit in a frame, although it stores the ops with field
+// names, which can be much longer than field ids.
+func TestDecide_RejectionItemFitsInFrame(t *testing.T) {
 	e := &crm.Entity{ID: 30, Name: "wide", Label: "Wide", Plural: "Wide", Home: crm.HomeShared, Title: []string{"f00"}}
 	var clear []crm.Input
 	for i := range 60 {
@@ -57,25 +57,25 @@ func TestDecide_NoNoteOutgrowsAFrame(t *testing.T) {
 		e.Fields = append(e.Fields, &crm.Field{ID: crm.FirstField + crm.FieldID(i), Name: name, Label: name, Kind: crm.Text})
 		clear = append(clear, crm.Input{Field: crm.FirstField + crm.FieldID(i)})
 	}
-	b := newBook(t)
+	view := newMemView(t)
 	var err error
-	if b.schema, err = crm.NewSchema(1, append(testEntities(), e)...); err != nil {
+	if view.schema, err = crm.NewSchema(1, append(testEntities(), e)...); err != nil {
 		t.Fatal(err)
 	}
 	var ops []crm.Op
 	for i := range 300 {
 		ops = append(ops, patch(30, rid(i), 0, clear...))
 	}
-	d := b.decideIn(t, 1, Env{Home: north}, ops...)
-	want(t, d, crm.Rejected, crm.CodeNotFound)
-	if size := len(crm.AppendRecord(nil, d.Writes[0])); size > crm.MaxEncoded || d.Writes[0].Value(crm.AttentionMessage).IsNull() {
-		t.Errorf("the note takes %d bytes: %s", size, d.Writes[0].Value(crm.AttentionMessage).Str())
+	d := view.decideIn(t, 1, Env{Home: north}, ops...)
+	wantOutcome(t, d, crm.Rejected, crm.CodeNotFound)
+	if size := len(crm.AppendRecord(nil, d.Writes[0])); size > crm.MaxEncodedRecord || d.Writes[0].Value(crm.ReviewMessage).IsNull() {
+		t.Errorf("the review item takes %d bytes: %s", size, d.Writes[0].Value(crm.ReviewMessage).Str())
 	}
 }
 
-// A note of two edits that met holds both values and what the record is called.
-// Where that is too much the later edit is refused whole, and nothing of it is lost.
-func TestDecide_NoNoteOfAConflictOutgrowsAFrame(t *testing.T) {
+// A conflict's review item holds both values and the record's title. If that is too large, the later edit
+// is rejected entirely, so that nothing is lost.
+func TestDecide_ConflictItemFitsInFrame(t *testing.T) {
 	e := &crm.Entity{ID: 30, Name: "wide", Label: "Wide", Plural: "Wide", Home: crm.HomeShared}
 	text := crm.TextValue(strings.Repeat("&", crm.MaxText))
 	r := &crm.Record{Entity: e.ID, ID: rid(1), Territory: crm.Shared, Stamp: crm.Stamp{Rev: 5, HLC: 5, Node: 1, Seq: 1, Actor: "user1"}}
@@ -84,15 +84,15 @@ func TestDecide_NoNoteOfAConflictOutgrowsAFrame(t *testing.T) {
 		e.Fields, e.Title = append(e.Fields, f), append(e.Title, f.Name)
 		r.Cells = append(r.Cells, crm.Cell{Field: f.ID, Value: text, Stamp: r.Stamp})
 	}
-	b := newBook(t)
+	view := newMemView(t)
 	var err error
-	if b.schema, err = crm.NewSchema(1, append(testEntities(), e)...); err != nil {
+	if view.schema, err = crm.NewSchema(1, append(testEntities(), e)...); err != nil {
 		t.Fatal(err)
 	}
-	b.records[r.ID], b.rev = r, 5
-	meet := func(seen crm.Rev) crm.Decision {
-		return b.decideIn(t, 2, Env{HLC: 9, Home: north}, patch(e.ID, r.ID, seen, crm.Input{Field: crm.FirstField, Value: crm.TextValue(text.Str()[1:])}))
+	view.records[r.ID], view.rev = r, 5
+	editAt := func(baseRev crm.Rev) crm.Decision {
+		return view.decideIn(t, 2, Env{HLC: 9, Home: north}, patch(e.ID, r.ID, baseRev, crm.Input{Field: crm.FirstField, Value: crm.TextValue(text.Str()[1:])}))
 	}
-	want(t, meet(1), crm.Rejected, crm.CodeTooLarge)
-	want(t, meet(5), crm.Accepted, "")
+	wantOutcome(t, editAt(1), crm.Rejected, crm.CodeTooLarge)
+	wantOutcome(t, editAt(5), crm.Accepted, "")
 }

@@ -2,47 +2,48 @@ package decide
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// survivor is [Survivor] with the working copies.
+// survivor returns the record that id was merged into, or nil if it was not merged. It is [crm.Survivor]
+// applied to this decision's working copies.
 func (d *decider) survivor(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	return crm.Survivor(d.record, e, id)
 }
 
-// lead has a link that leads to a merged record lead to the one that stands for it, and
-// returns that one; nil if the target was not merged.
-func (d *decider) lead(r *crm.Record, f *crm.Field) (*crm.Record, error) {
-	target, was := d.Schema().Entity(f.Target), r.Value(f.ID).Link()
+// redirectLink updates r's link field f if its target was merged, so that it points to the survivor. It
+// returns the survivor, or nil if the target was not merged.
+func (d *decider) redirectLink(r *crm.Record, f *crm.Field) (*crm.Record, error) {
+	target, oldID := d.Schema().Entity(f.Target), r.Value(f.ID).Link()
 	if target == nil {
 		return nil, nil
 	}
-	kept, err := d.survivor(target.ID, was)
-	if kept == nil || err != nil {
+	survivor, err := d.survivor(target.ID, oldID)
+	if survivor == nil || err != nil {
 		return nil, err
 	}
-	d.relink(r, f, kept.ID)
-	for id := was; id != kept.ID; { // whoever undoes one of the merges takes it back
+	d.relink(r, f, survivor.ID)
+	for id := oldID; id != survivor.ID; { // record the link in each merge, so that an unmerge moves it back
 		m, err := d.record(crm.EntityMerge, crm.MergeID(target.ID, id))
 		if m == nil || err != nil {
-			return kept, err
+			return survivor, err
 		}
-		if b := movedOf(m); len(b) < maxMoved*movedSize {
-			setMoved(d, d.edit(m), appendMoved(b, r, f))
+		if b := movedLinksOf(m); len(b) < maxMovedLinks*movedLinkBytes {
+			setMovedLinks(d, d.edit(m), appendMovedLink(b, r, f))
 		}
 		if id, err = crm.ParseRecordID(m.Value(crm.MergeInto).Str()); err != nil {
-			return kept, nil
+			return survivor, nil
 		}
 	}
-	return kept, nil
+	return survivor, nil
 }
 
-// leadTouched has the links that the Mutation sets lead to what stands for merged records,
-// before anything follows from them.
-func (d *decider) leadTouched() error {
+// redirectTouchedLinks redirects the links that the mutation sets from merged records to their survivors.
+// It runs before derived values are computed.
+func (d *decider) redirectTouchedLinks() error {
 	if d.env.Rev == crm.Pending {
 		return nil
 	}
 	for i := range d.touched {
 		t := &d.touched[i]
-		r := d.work[t.record]
+		r := d.working[t.record]
 		if t.field.Kind != crm.Link || r == nil || r.Deleted || r.Value(t.field.ID).IsNull() {
 			continue
 		}
@@ -55,11 +56,11 @@ func (d *decider) leadTouched() error {
 		case err != nil:
 			return err
 		case found != nil && found.Erased():
-			d.dropLate(r, found)
+			d.anonymizeIfUnawareOfErasure(r, found)
 		case found != nil && !found.Deleted:
-			t.found = id
+			t.liveTarget = id
 		default:
-			if _, err := d.lead(r, t.field); err != nil {
+			if _, err := d.redirectLink(r, t.field); err != nil {
 				return err
 			}
 		}
@@ -67,9 +68,9 @@ func (d *decider) leadTouched() error {
 	return nil
 }
 
-// relink has a link lead to another record. It stays the link of who has set it, and seen
-// by who has seen it, so its Rev stays too, and replicas need the record whole. A record
-// does not link to itself.
+// relink points r's link field f at another record, or clears it if that record is r itself. The cell
+// keeps its stamp, so that conflict detection is unaffected. Because the stamp does not show the change,
+// the record is sent to replicas in full.
 func (d *decider) relink(r *crm.Record, f *crm.Field, to crm.RecordID) *crm.Record {
 	r = d.edit(r)
 	c := *r.Cell(f.ID)
@@ -81,24 +82,23 @@ func (d *decider) relink(r *crm.Record, f *crm.Field, to crm.RecordID) *crm.Reco
 	return r
 }
 
-// redirect makes an edit of a record that was merged one of the record that stands for
-// it, and reports whether it was. Who edits it elsewhere, and has not heard of the merge,
-// loses nothing.
-func (d *decider) redirect(i int, e *crm.Entity, op *crm.Op) (bool, error) {
+// redirectOpToSurvivor applies an edit of a merged record to the survivor, and reports whether it did.
+// This way, edits made concurrently with the merge are not lost.
+func (d *decider) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, error) {
 	if e.System || op.Kind == crm.OpCreate {
 		return false, nil
 	}
-	kept, err := d.survivor(e.ID, op.Record)
-	if kept == nil || err != nil {
+	survivor, err := d.survivor(e.ID, op.Record)
+	if survivor == nil || err != nil {
 		return false, err
 	}
-	if kept.Erased() {
-		return true, d.late(i, e, kept, op)
+	if survivor.Erased() {
+		return true, d.editErased(i, e, survivor, op)
 	}
 	if op.Kind == crm.OpRestore {
-		return true, d.part(e, op.Record)
+		return true, d.unmerge(e, op.Record)
 	}
-	if err := d.writable(e, kept.Territory); err != nil {
+	if err := d.checkWritable(e, survivor.Territory); err != nil {
 		return true, err
 	}
 	merge, err := d.record(crm.EntityMerge, crm.MergeID(e.ID, op.Record))
@@ -106,29 +106,29 @@ func (d *decider) redirect(i int, e *crm.Entity, op *crm.Op) (bool, error) {
 		return true, err
 	}
 	to := *op
-	to.Record = kept.ID
-	switch into := op.Merges(); {
+	to.Record = survivor.ID
+	switch otherID := op.MergeSurvivorID(); {
 	case op.Kind == crm.OpDelete:
-		d.suggest(i, e, kept, []crm.Op{{Kind: crm.OpDelete, Entity: e.ID, Record: kept.ID, Seen: crm.Token{Timeline: uint32(d.m.Timeline)}}},
-			e.TitleOf(kept)+" stays: it was merged with the record that you deleted. Delete it too if you still want to")
+		d.parkMergeConflict(i, e, survivor, []crm.Op{{Kind: crm.OpDelete, Entity: e.ID, Record: survivor.ID, BaseVersion: crm.Version{Timeline: uint32(d.m.Timeline)}}},
+			e.TitleOf(survivor)+" was not deleted: the record that you deleted had been merged into it. Delete it too if you still want to")
 		return true, nil
-	case !into.IsZero():
-		return true, d.mergeAgain(i, e, kept, into)
+	case !otherID.IsZero():
+		return true, d.handleConcurrentMerge(i, e, survivor, otherID)
 	}
-	d.via = merge
-	defer func() { d.via = nil }()
-	if kept.Deleted {
-		return true, d.editDeleted(i, e, kept, &to)
+	d.redirectMerge = merge
+	defer func() { d.redirectMerge = nil }()
+	if survivor.Deleted {
+		return true, d.editDeleted(i, e, survivor, &to)
 	}
-	return true, d.assignAll(i, e, kept, &to)
+	return true, d.assignAll(i, e, survivor, &to)
 }
 
-// origin returns the stamp that a value had in the record that the author saw, if it has
-// come from there by the merge; else one that nobody can have seen.
-func origin(merge *crm.Record, s crm.Stamp) crm.Stamp {
+// originalStamp returns the stamp that a value had in the merged record, if it came from there. Otherwise it
+// returns a stamp that no author can have seen.
+func originalStamp(merge *crm.Record, s crm.Stamp) crm.Stamp {
 	for i := range merge.Cells {
 		c := &merge.Cells[i]
-		if c.Field < crm.GoneCells || c.Field >= crm.PriorCells {
+		if c.Field < crm.MergedCellsOffset || c.Field >= crm.PriorCellsOffset {
 			continue
 		}
 		if sameEdit(c.Stamp, s) {
@@ -144,14 +144,14 @@ func origin(merge *crm.Record, s crm.Stamp) crm.Stamp {
 	return s
 }
 
-// sameEdit reports whether two stamps are of one edit, whenever it came into the record.
+// sameEdit reports whether two stamps belong to the same edit, ignoring their revisions.
 func sameEdit(a, b crm.Stamp) bool {
 	a.Rev, b.Rev = 0, 0
 	return a == b
 }
 
-// leadAll has the links of a record that comes back lead to what stands for merged ones.
-func (d *decider) leadAll(e *crm.Entity, r *crm.Record) error {
+// redirectAllLinks redirects the links of a restored record from merged records to their survivors.
+func (d *decider) redirectAllLinks(e *crm.Entity, r *crm.Record) error {
 	for _, f := range e.Fields {
 		to := r.Value(f.ID).Link()
 		target := d.Schema().Entity(f.Target)
@@ -160,7 +160,7 @@ func (d *decider) leadAll(e *crm.Entity, r *crm.Record) error {
 		}
 		found, err := d.record(target.ID, to)
 		if err == nil && (found == nil || found.Deleted) {
-			_, err = d.lead(r, f)
+			_, err = d.redirectLink(r, f)
 		}
 		if err != nil {
 			return err

@@ -6,11 +6,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// territoryField is the field of a root entity that says where its tree lives.
+// territoryField is the field of a root entity that sets the territory of the root and all records under
+// it.
 const territoryField = "territory"
 
-// settle sets a record's root and territory from its entity and parent.
-func (d *decider) settle(e *crm.Entity, r *crm.Record) error {
+// assignTerritory sets a record's root and territory from its entity and parent.
+func (d *decider) assignTerritory(e *crm.Entity, r *crm.Record) error {
 	switch {
 	case e.Home == crm.HomeShared:
 		d.place(r, crm.RecordID{}, crm.Shared)
@@ -19,12 +20,13 @@ func (d *decider) settle(e *crm.Entity, r *crm.Record) error {
 		d.place(r, crm.RecordID{}, crm.HeadOffice)
 		return nil
 	case e.Parent == "" && e.Field(territoryField) != nil:
-		return d.settleRoot(e, r)
+		return d.assignRootTerritory(e, r)
 	}
-	return d.settleChild(e, r)
+	return d.assignChildTerritory(e, r)
 }
 
-// place moves r; Entered is the Rev from which the territory's replicas lack it.
+// place sets r's root and territory. If the territory changes, it updates Entered so that the new
+// territory's replicas receive the full record.
 func (d *decider) place(r *crm.Record, root crm.RecordID, t crm.TerritoryID) {
 	r.Root = root
 	if r.Territory != t {
@@ -32,9 +34,9 @@ func (d *decider) place(r *crm.Record, root crm.RecordID, t crm.TerritoryID) {
 	}
 }
 
-// placeAtHome leaves r in its territory. A new record goes where its author is at
-// home; who restores or edits it later, elsewhere, does not take it along.
-func (d *decider) placeAtHome(r *crm.Record, root crm.RecordID) {
+// placeWithDefaultTerritory sets r's root. A new record also goes to its author's home territory. An
+// existing record keeps its territory, so a later edit or restore at another site does not move it.
+func (d *decider) placeWithDefaultTerritory(r *crm.Record, root crm.RecordID) {
 	t := r.Territory
 	if t == 0 {
 		t = d.env.Home
@@ -42,10 +44,10 @@ func (d *decider) placeAtHome(r *crm.Record, root crm.RecordID) {
 	d.place(r, root, t)
 }
 
-func (d *decider) settleRoot(e *crm.Entity, r *crm.Record) error {
+func (d *decider) assignRootTerritory(e *crm.Entity, r *crm.Record) error {
 	code := r.Value(e.Field(territoryField).ID).Str()
 	if code == "" {
-		d.placeAtHome(r, r.ID)
+		d.placeWithDefaultTerritory(r, r.ID)
 		return nil
 	}
 	t, ok, err := d.TerritoryByCode(code)
@@ -59,10 +61,10 @@ func (d *decider) settleRoot(e *crm.Entity, r *crm.Record) error {
 	return nil
 }
 
-func (d *decider) settleChild(e *crm.Entity, r *crm.Record) error {
+func (d *decider) assignChildTerritory(e *crm.Entity, r *crm.Record) error {
 	f := e.Field(e.Parent)
 	if f == nil || r.Value(f.ID).IsNull() {
-		d.placeAtHome(r, crm.RecordID{})
+		d.placeWithDefaultTerritory(r, crm.RecordID{})
 		return nil
 	}
 	target := d.Schema().Entity(f.Target)
@@ -71,12 +73,12 @@ func (d *decider) settleChild(e *crm.Entity, r *crm.Record) error {
 		return err
 	}
 	if parent == nil || parent.Deleted {
-		kept, err := d.lead(r, f)
+		survivor, err := d.redirectLink(r, f)
 		if err != nil {
 			return err
 		}
-		if kept != nil {
-			parent = kept
+		if survivor != nil {
+			parent = survivor
 		}
 	}
 	if parent == nil {
@@ -84,57 +86,57 @@ func (d *decider) settleChild(e *crm.Entity, r *crm.Record) error {
 			d.place(r, crm.RecordID{}, d.env.Home)
 			return nil
 		}
-		return d.missing(target, r.Value(f.ID).Link())
+		return d.rejectMissing(target, r.Value(f.ID).Link())
 	}
 	d.place(r, parent.Root, parent.Territory)
 	return nil
 }
 
-// resettle moves a record and its tree if the edit changed its parent or
-// territory, all at this Rev.
-func (d *decider) resettle(e *crm.Entity, before, r *crm.Record) error {
-	moving := e.Parent
-	if moving == "" {
-		moving = territoryField
+// relocate moves a record and its descendants, in this revision, if the edit changed its parent or
+// territory.
+func (d *decider) relocate(e *crm.Entity, before, r *crm.Record) error {
+	fieldName := e.Parent
+	if fieldName == "" {
+		fieldName = territoryField
 	}
-	f := e.Field(moving)
+	f := e.Field(fieldName)
 	if f == nil || e.Home != crm.HomeRoot || before.Value(f.ID).Equal(r.Value(f.ID)) {
 		return nil
 	}
-	if err := d.settle(e, r); err != nil {
+	if err := d.assignTerritory(e, r); err != nil {
 		return err
 	}
 	if r.Territory == before.Territory && r.Root == before.Root {
 		return nil
 	}
-	if err := d.writable(e, r.Territory); err != nil {
+	if err := d.checkWritable(e, r.Territory); err != nil {
 		return err
 	}
 	if e.Parent == "" {
-		return d.moveAll(r)
+		return d.moveAllUnderRoot(r)
 	}
 	return d.moveTree(e, r, map[crm.RecordID]bool{})
 }
 
-// moveAll takes every record of the account r along.
-func (d *decider) moveAll(r *crm.Record) error {
+// moveAllUnderRoot moves every record whose root is r to r's territory.
+func (d *decider) moveAllUnderRoot(r *crm.Record) error {
 	for child, err := range d.Under(r.ID) {
 		if err != nil {
 			return err
 		}
-		d.take(child, r)
+		d.moveChild(child, r)
 	}
-	for _, id := range d.order {
-		if c := d.work[id]; c.Root == r.ID && c.ID != r.ID {
-			d.take(c, r)
+	for _, id := range d.writeOrder {
+		if c := d.working[id]; c.Root == r.ID && c.ID != r.ID {
+			d.moveChild(c, r)
 		}
 	}
 	return nil
 }
 
-// take puts child where parent is and returns it as it is then.
-func (d *decider) take(child, parent *crm.Record) *crm.Record {
-	if w := d.work[child.ID]; w != nil {
+// moveChild gives child the root and territory of parent, and returns the updated child.
+func (d *decider) moveChild(child, parent *crm.Record) *crm.Record {
+	if w := d.working[child.ID]; w != nil {
 		child = w
 	}
 	if child.Territory != parent.Territory || child.Root != parent.Root {
@@ -144,11 +146,11 @@ func (d *decider) take(child, parent *crm.Record) *crm.Record {
 	return child
 }
 
-// moveTree takes along the records whose parent chain leads to r. Parents may
-// form a ring, so done holds what was visited.
-func (d *decider) moveTree(e *crm.Entity, r *crm.Record, done map[crm.RecordID]bool) error {
-	done[r.ID] = true
-	if err := d.moveMerges(r); err != nil {
+// moveTree moves the descendants of r to r's root and territory. Parent links may form a cycle, so it
+// tracks the visited records.
+func (d *decider) moveTree(e *crm.Entity, r *crm.Record, visited map[crm.RecordID]bool) error {
+	visited[r.ID] = true
+	if err := d.moveMergeRecords(r); err != nil {
 		return err
 	}
 	for _, c := range d.Schema().Entities {
@@ -160,10 +162,10 @@ func (d *decider) moveTree(e *crm.Entity, r *crm.Record, done map[crm.RecordID]b
 			if err != nil {
 				return err
 			}
-			if done[child.ID] {
+			if visited[child.ID] {
 				continue
 			}
-			if err := d.moveTree(c, d.take(child, r), done); err != nil {
+			if err := d.moveTree(c, d.moveChild(child, r), visited); err != nil {
 				return err
 			}
 		}
@@ -171,27 +173,28 @@ func (d *decider) moveTree(e *crm.Entity, r *crm.Record, done map[crm.RecordID]b
 	return nil
 }
 
-// owned deletes or restores what r owns, as r was.
-func (d *decider) owned(e *crm.Entity, r *crm.Record, children func(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error], pick func(*crm.Record) bool, deleted bool) error {
-	for _, c := range d.Schema().Owned(e) {
+// cascade recursively deletes the records that r owns, or restores them if deleted is false. It lists them
+// with children, and skips those for which include returns false.
+func (d *decider) cascade(e *crm.Entity, r *crm.Record, children func(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error], include func(*crm.Record) bool, deleted bool) error {
+	for _, c := range d.Schema().OwnedChildren(e) {
 		for child, err := range children(c, r.ID) {
 			if err != nil {
 				return err
 			}
-			if w := d.work[child.ID]; w != nil {
+			if w := d.working[child.ID]; w != nil {
 				child = w
 			}
-			if !pick(child) {
+			if !include(child) {
 				continue
 			}
 			child = d.edit(child)
 			child.Deleted = deleted
 			if !deleted {
-				d.touchUnique(c.Entity, child)
+				d.scheduleUniqueChecks(c.Entity, child)
 				child.Entered = d.env.Rev
 				d.place(child, r.Root, r.Territory)
 			}
-			if err := d.owned(c.Entity, child, children, pick, deleted); err != nil {
+			if err := d.cascade(c.Entity, child, children, include, deleted); err != nil {
 				return err
 			}
 		}

@@ -1,12 +1,11 @@
-// Package decimal rounds exact decimals: those that do not fit 64 bits on the way
-// to a result that does.
+// Package decimal rounds exact decimals whose intermediate values may exceed 64 bits.
 //
-// A decimal is an integer n and a scale s, and means n × 10^-s.
+// A decimal is an integer n and a scale s, and represents n × 10^-s.
 package decimal
 
 import "math/big"
 
-// powers are those that sums and products of values need; read only.
+// powers caches the powers of ten that sums and products of values need. It is read-only.
 var powers = func() (p [64]*big.Int) {
 	p[0] = big.NewInt(1)
 	for i := 1; i < len(p); i++ {
@@ -15,7 +14,7 @@ var powers = func() (p [64]*big.Int) {
 	return p
 }()
 
-// Pow10 returns 10^n, n >= 0. The caller must not change it.
+// Pow10 returns 10^n for n >= 0. The caller must not modify the result.
 func Pow10(n int) *big.Int {
 	if n < len(powers) {
 		return powers[n]
@@ -23,7 +22,7 @@ func Pow10(n int) *big.Int {
 	return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil)
 }
 
-// HalfEven returns n/d rounded to the nearest integer, ties to the even one; d > 0.
+// HalfEven returns n/d rounded to the nearest integer, with ties to even. d must be positive.
 func HalfEven(n, d *big.Int) *big.Int {
 	q, r := new(big.Int).DivMod(n, d, new(big.Int)) // 0 <= r < d
 	switch c := r.Lsh(r, 1).Cmp(d); {
@@ -33,8 +32,8 @@ func HalfEven(n, d *big.Int) *big.Int {
 	return q
 }
 
-// HalfAway returns n/d rounded to the nearest integer, ties away from zero, as
-// invoices are; d > 0.
+// HalfAway returns n/d rounded to the nearest integer, with ties away from zero, as on invoices. d must be
+// positive.
 func HalfAway(n, d *big.Int) *big.Int {
 	q, r := new(big.Int).QuoRem(n, d, new(big.Int)) // r has the sign of n
 	if r.Lsh(r, 1).CmpAbs(d) >= 0 {

@@ -1,6 +1,6 @@
-// Package dedupe finds records that stand for the same customer: the same account, contact
-// or lead entered twice, in other words. [Compare] says how alike two records are and why,
-// [Find] whom a new one resembles, and [Scan] who resembles whom among all.
+// Package dedupe detects duplicate accounts, contacts and leads. [Compare] scores two records and gives
+// the reasons, [Find] returns the duplicate candidates for one record, and [Scan] finds all candidate
+// pairs.
 //
-// All of it is a function of the records: branches and masters come to the same answers.
+// Results depend only on the records, so replicas and masters agree.
 package dedupe

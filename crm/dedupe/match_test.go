@@ -11,55 +11,55 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-func TestNormal(t *testing.T) {
-	same := func(name string, normal func(string) string, list ...string) {
+func TestNormalize(t *testing.T) {
+	checkSame := func(name string, normalize func(string) string, list ...string) {
 		for _, s := range list[1:] {
-			if a, b := normal(list[0]), normal(s); a != b || a == "" {
-				t.Errorf("%s: %q is %q, %q is %q", name, list[0], a, s, b)
+			if a, b := normalize(list[0]), normalize(s); a != b || a == "" {
+				t.Errorf("%s: %q normalizes to %q and %q to %q, want the same non-empty result", name, list[0], a, s, b)
 			}
 		}
 	}
-	same("company", Name, "Häusler & Söhne G.m.b.H.", "SOHNE, Hausler GmbH", "Häusler Söhne", "Häusler und Söhne GmbH & Co. KG")
-	same("company", Name, "Costa e Filhos, Lda.", "Filhos & Costa", "costa filhos lda")
-	same("company", Name, "Société Générale S.A.", "SOCIETE GENERALE")
-	same("person", Person, "Reis, Ana", "ana  REIS", "Ana Réis")
-	same("phone", Phone, "+351 21 000 01 00", "021 0000100", "00351-21-000-0100", "(21) 000 0100")
-	same("registration", Number, "PT 123-456.789", "pt123456789")
-	same("domain", Domain, "https://www.Acme.example/about", "acme.example")
-	street := func(s string) string { return Address(crm.PostalAddress{Street: s, PostalCode: "1010 Wien"}) }
-	same("address", street, "Ringstraße 5", "Ringstrasse 5", "ringstr. 5")
-	if got := Name("GmbH & Co. KG"); got == "" {
-		t.Error("a name of legal forms only has no words left")
+	checkSame("company", NormalizeName, "Häusler & Söhne G.m.b.H.", "SOHNE, Hausler GmbH", "Häusler Söhne", "Häusler und Söhne GmbH & Co. KG")
+	checkSame("company", NormalizeName, "Costa e Filhos, Lda.", "Filhos & Costa", "costa filhos lda")
+	checkSame("company", NormalizeName, "Société Générale S.A.", "SOCIETE GENERALE")
+	checkSame("person", NormalizePersonName, "Reis, Ana", "ana  REIS", "Ana Réis")
+	checkSame("phone", NormalizePhone, "+351 21 000 01 00", "021 0000100", "00351-21-000-0100", "(21) 000 0100")
+	checkSame("registration", NormalizeIdentifier, "PT 123-456.789", "pt123456789")
+	checkSame("domain", Domain, "https://www.Acme.example/about", "acme.example")
+	street := func(s string) string { return NormalizeAddress(crm.PostalAddress{Street: s, PostalCode: "1010 Wien"}) }
+	checkSame("address", street, "Ringstraße 5", "Ringstrasse 5", "ringstr. 5")
+	if got := NormalizeName("GmbH & Co. KG"); got == "" {
+		t.Error("NormalizeName returned an empty string for a name that has only legal forms")
 	}
 	for _, c := range []struct {
 		a, b string
 		want bool
 	}{{"muller", "mueller", true}, {"reisz", "riesz", true}, {"meier", "mayer", false}, {"costa", "costa", true}, {"ana", "ann", false}, {"porto", "lisboa", false}} {
-		if got := nearly(c.a, c.b); got != c.want {
-			t.Errorf("nearly(%q, %q) is %v", c.a, c.b, got)
+		if got := withinOneEdit(c.a, c.b); got != c.want {
+			t.Errorf("withinOneEdit(%q, %q) = %v", c.a, c.b, got)
 		}
 	}
 }
 
-// A book is records in a slice.
-type book struct {
+// A memIndex is an Index backed by a slice.
+type memIndex struct {
 	schema  *crm.Schema
 	records []*crm.Record
 }
 
-func newBook(tb testing.TB) *book {
+func newMemIndex(tb testing.TB) *memIndex {
 	tb.Helper()
 	s, err := crm.NewSchema(1, catalog.Entities()...)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	return &book{schema: s}
+	return &memIndex{schema: s}
 }
 
-func (b *book) Schema() *crm.Schema { return b.schema }
+func (b *memIndex) Schema() *crm.Schema { return b.schema }
 
-func (b *book) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
-	if f.Kind == crm.Sealed { // a store has no index of it
+func (b *memIndex) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
+	if f.Kind == crm.Encrypted { // a store does not index encrypted fields
 		return func(yield func(*crm.Record, error) bool) { yield(nil, errors.New("records by "+f.Name)) }
 	}
 	key := crm.AppendKey(nil, v)
@@ -68,7 +68,7 @@ func (b *book) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.R
 	})
 }
 
-func (b *book) where(ok func(*crm.Record) bool) iter.Seq2[*crm.Record, error] {
+func (b *memIndex) where(ok func(*crm.Record) bool) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		for _, r := range b.records {
 			if ok(r) && !yield(r, nil) {
@@ -78,8 +78,8 @@ func (b *book) where(ok func(*crm.Record) bool) iter.Seq2[*crm.Record, error] {
 	}
 }
 
-// add makes a record of field, value, field, value …
-func (b *book) add(tb testing.TB, entity string, words ...string) *crm.Record {
+// add creates a record from alternating field names and values.
+func (b *memIndex) add(tb testing.TB, entity string, words ...string) *crm.Record {
 	tb.Helper()
 	e := b.schema.Entity(entity)
 	r := &crm.Record{Entity: e.ID, ID: crm.RecordID{6: 0x70, 8: 0x80, 14: byte(len(b.records) >> 8), 15: byte(len(b.records) + 1)}}
@@ -97,11 +97,11 @@ func (b *book) add(tb testing.TB, entity string, words ...string) *crm.Record {
 }
 
 func TestCompare(t *testing.T) {
-	b := newBook(t)
+	b := newMemIndex(t)
 	for _, c := range []struct {
-		entity       string
-		a, b         []string
-		likely, sure bool
+		entity          string
+		a, b            []string
+		likely, certain bool
 	}{
 		{"account", []string{"name", "Acme Ltd", "email", "a@acme.example"}, []string{"name", "ACME", "email", "A@acme.example"}, true, true},
 		{"account", []string{"name", "Acme Ltd", "phone", "+351 21 000 01 00"}, []string{"name", "ACME", "phone", "021 000 0100"}, true, true},
@@ -113,58 +113,59 @@ func TestCompare(t *testing.T) {
 		{"contact", []string{"last_name", "Reis", "email", "r@x.example", "birthdate", "1990-01-01"}, []string{"last_name", "Reis", "email", "r@x.example", "birthdate", "1960-01-01"}, false, false},
 		{"contact", []string{"last_name", "Reis", "email", "r@x.example"}, []string{"last_name", "Pinto", "email", "r@x.example"}, false, false},
 	} {
-		l := Compare(b.schema.Entity(c.entity), b.add(t, c.entity, c.a...), b.add(t, c.entity, c.b...))
-		if l.Score >= Likely != c.likely || l.Sure != c.sure {
-			t.Errorf("%v and %v: %+v, want likely %v, sure %v", c.a, c.b, l, c.likely, c.sure)
+		sim := Compare(b.schema.Entity(c.entity), b.add(t, c.entity, c.a...), b.add(t, c.entity, c.b...))
+		if sim.Score >= MinLikelyScore != c.likely || sim.Certain != c.certain {
+			t.Errorf("%v and %v: %+v, want likely %v, certain %v", c.a, c.b, sim, c.likely, c.certain)
 		}
 	}
 }
 
-// What masters merge unasked must not be two: each pair here is, or may be.
-func TestCompare_StrangersAreNotSure(t *testing.T) {
-	b := newBook(t)
+// The masters merge certain matches automatically, so a pair that could be two different customers must
+// not be certain.
+func TestCompare_AmbiguousPairsAreNotCertain(t *testing.T) {
+	b := newMemIndex(t)
 	ana := []string{"first_name", "Ana", "last_name", "Reis", "email", "ana.reis@x.example"}
-	with := func(more ...string) []string { return append(slices.Clone(ana), more...) }
-	board := []string{"first_name", "Ana", "last_name", "Reis", "phone", "+351 21 000 01 00"}
+	anaWith := func(more ...string) []string { return append(slices.Clone(ana), more...) }
+	switchboard := []string{"first_name", "Ana", "last_name", "Reis", "phone", "+351 21 000 01 00"}
 	for _, c := range []struct {
-		what, entity string
+		name, entity string
 		a, b         []string
-		sure         bool
+		certain      bool
 	}{
 		{"sister companies at one switchboard", "account", []string{"name", "Muller GmbH", "phone", "+49 30 1234567"}, []string{"name", "Muller GmbH & Co. KG", "phone", "+49 30 1234567"}, false},
 		{"two shops of a chain", "account", []string{"name", "Subs", "email", "info@subs.example", "billing_address", "Main St 1, Dublin, 1"}, []string{"name", "Subs", "email", "info@subs.example", "billing_address", "Quay 9, Cork, 2"}, false},
-		{"two shops with telephones of their own", "account", []string{"name", "Subs", "email", "info@subs.example", "phone", "+353 1 000 0001"}, []string{"name", "Subs", "email", "info@subs.example", "phone", "+353 1 000 0002"}, false},
-		{"two of one name in a large company", "contact", board, board, false},
-		{"and with its address", "contact", append(slices.Clone(board), "email", "info@bank.example"), append(slices.Clone(board), "email", "info@bank.example"), false},
+		{"two shops with different phone numbers", "account", []string{"name", "Subs", "email", "info@subs.example", "phone", "+353 1 000 0001"}, []string{"name", "Subs", "email", "info@subs.example", "phone", "+353 1 000 0002"}, false},
+		{"namesakes in a large company", "contact", switchboard, switchboard, false},
+		{"namesakes with a shared company email", "contact", append(slices.Clone(switchboard), "email", "info@bank.example"), append(slices.Clone(switchboard), "email", "info@bank.example"), false},
 		{"a couple", "contact", []string{"last_name", "Reis", "email", "reis@x.example"}, []string{"last_name", "Reis", "email", "reis@x.example"}, false},
-		{"father and son", "contact", with(), with("suffix", "Jr."), false},
-		{"people of two companies", "contact", with("account", crm.RecordID{1}.String()), with("account", crm.RecordID{2}.String()), false},
-		{"one person", "contact", with("phone", "+351 21 000 01 00"), with("title", "Buyer"), true},
+		{"father and son", "contact", anaWith(), anaWith("suffix", "Jr."), false},
+		{"people at different companies", "contact", anaWith("account", crm.RecordID{1}.String()), anaWith("account", crm.RecordID{2}.String()), false},
+		{"one person", "contact", anaWith("phone", "+351 21 000 01 00"), anaWith("title", "Buyer"), true},
 		{"one company", "account", []string{"name", "Costa e Filhos, Lda.", "phone", "+351 21 000 01 00"}, []string{"name", "Costa & Filhos Lda", "phone", "21 000 01 00"}, true},
 	} {
-		if l := Compare(b.schema.Entity(c.entity), b.add(t, c.entity, c.a...), b.add(t, c.entity, c.b...)); l.Sure != c.sure || l.Score < Likely {
-			t.Errorf("%s: %+v, want sure %v", c.what, l, c.sure)
+		if sim := Compare(b.schema.Entity(c.entity), b.add(t, c.entity, c.a...), b.add(t, c.entity, c.b...)); sim.Certain != c.certain || sim.Score < MinLikelyScore {
+			t.Errorf("%s: %+v, want certain %v", c.name, sim, c.certain)
 		}
 	}
 }
 
 func TestFind_BestFirst(t *testing.T) {
-	b := newBook(t)
+	b := newMemIndex(t)
 	for range 3 {
 		b.add(t, "account", "name", "Harbour")
 	}
 	b.add(t, "account", "name", "ACME")
-	sure := b.add(t, "account", "name", "Acme Ltd", "email", "a@acme.example")
+	certain := b.add(t, "account", "name", "Acme Ltd", "email", "a@acme.example")
 	got, err := Find(b, b.add(t, "account", "name", "Acme", "email", "a@acme.example", "tax_id", "PT 501 964 843"))
-	if err != nil || len(got) != 2 || got[0].Record != sure || !got[0].Sure {
-		t.Fatalf("%+v, %v", got, err)
+	if err != nil || len(got) != 2 || got[0].Record != certain || !got[0].Certain {
+		t.Fatalf("Find = %+v, %v, want 2 candidates with the certain match first", got, err)
 	}
 	if got, err := Find(b, b.add(t, "order", "currency", "EUR")); len(got) > 0 || err != nil {
-		t.Errorf("an order resembles %v, %v", got, err)
+		t.Errorf("Find for an order = %v, %v, want no candidates", got, err)
 	}
 }
 
-func (b *book) source(e *crm.Entity, count int) Source {
+func (b *memIndex) source(e *crm.Entity, count int) Source {
 	return Source{Entity: e, Count: count, Scan: b.where(func(r *crm.Record) bool { return r.Entity == e.ID }),
 		Record: func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 			for r := range b.where(func(r *crm.Record) bool { return r.Entity == e && r.ID == id }) {
@@ -174,12 +175,12 @@ func (b *book) source(e *crm.Entity, count int) Source {
 		}}
 }
 
-// However many passes there are, a Scan finds each pair that comparing all with all does.
+// Scan finds the same pairs as a brute-force comparison, with any number of passes.
 func TestScan_FindsEachPairOnce(t *testing.T) {
-	b := newBook(t)
+	b := newMemIndex(t)
 	e := b.schema.Entity("contact")
 	for i := range 120 {
-		words := []string{"last_name", fmt.Sprintf("Reis%x", (i%50+7)*7919*104729), "email", "info@all.example"} // which says nothing
+		words := []string{"last_name", fmt.Sprintf("Reis%x", (i%50+7)*7919*104729), "email", "info@all.example"} // too many records share this email for Scan to group by it
 		if i%7 == 0 {
 			words = append(words, "phone", fmt.Sprintf("+351 21 000 %04d", i%49))
 		}
@@ -188,20 +189,20 @@ func TestScan_FindsEachPairOnce(t *testing.T) {
 	want := map[string]bool{}
 	for i, x := range b.records {
 		for _, y := range b.records[:i] {
-			if Compare(e, y, x).Score >= Likely {
+			if Compare(e, y, x).Score >= MinLikelyScore {
 				want[y.ID.String()+x.ID.String()] = true
 			}
 		}
 	}
 	if len(want) < 50 {
-		t.Fatalf("only %d pairs to find", len(want))
+		t.Fatalf("test data has %d duplicate pairs, want at least 50", len(want))
 	}
 	for _, count := range []int{len(b.records), maxKeys} {
 		got := map[string]bool{}
 		for p, err := range Scan(b.source(e, count)) {
 			k := p.A.ID.String() + p.B.ID.String()
 			if err != nil || got[k] {
-				t.Fatalf("%s twice, or %v", k, err)
+				t.Fatalf("Scan repeated pair %s or failed: %v", k, err)
 			}
 			got[k] = true
 		}

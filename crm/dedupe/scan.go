@@ -10,24 +10,24 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Pair is two records that may stand for the same; A is the older one.
+// A Pair is two possible duplicates. A is the older record.
 type Pair struct {
 	A, B *crm.Record
-	Likeness
+	Similarity
 }
 
-// A Source is all records of an entity.
+// A Source provides all records of an entity.
 type Source struct {
 	Entity *crm.Entity
-	Count  int                           // about how many there are
-	Scan   iter.Seq2[*crm.Record, error] // the live ones; may be asked for several times
+	Count  int                           // approximate number of records
+	Scan   iter.Seq2[*crm.Record, error] // live records; may be iterated several times
 	Record func(crm.EntityID, crm.RecordID) (*crm.Record, error)
 
-	Distinction *crm.Entity // of the records that say who is not the same; nil: there are none
+	DismissalEntity *crm.Entity // entity of dismissed duplicates, or nil
 }
 
-// DistinctionID returns the id of the record which says that two others are not the same.
-func DistinctionID(a, b crm.RecordID) crm.RecordID {
+// DismissalID returns the ID of the record that marks a and b as not duplicates.
+func DismissalID(a, b crm.RecordID) crm.RecordID {
 	if slices.Compare(a[:], b[:]) > 0 {
 		a, b = b, a
 	}
@@ -35,30 +35,30 @@ func DistinctionID(a, b crm.RecordID) crm.RecordID {
 }
 
 const (
-	// maxKeys is about how many keys a Scan holds at a time, of 24 bytes each. Where there
-	// are more it reads the records several times.
+	// maxKeys is the approximate number of 24-byte keys that Scan holds in memory. With more keys, it makes
+	// several passes over the records.
 	maxKeys = 1 << 20
-	// keysEach is about how many keys a record has.
-	keysEach = 4
-	// maxBlock bounds the records of one key that are compared, each with each: of more the
-	// key says nothing.
-	maxBlock = 30
+	// keysPerRecord is the estimated number of keys per record.
+	keysPerRecord = 4
+	// maxRecordsPerKey limits how many records with the same key are compared pairwise. A key that more
+	// records share is ignored.
+	maxRecordsPerKey = 30
 )
 
-// A key stands for something that a record has, by which it meets others.
-type key struct {
+// A blockingKey pairs a record with the hash of one of its normalized values, such as its email address.
+// Only records that share a hash are compared, a technique known as blocking.
+type blockingKey struct {
 	hash uint64
 	id   crm.RecordID
 }
 
-// Scan yields the pairs of records that are likely the same, each once, in no order.
-// Records are compared if they share their name, an e-mail, a telephone number, a
-// registration or an address, so the time grows with their number and not with its square.
-// Pairs that a person has parted, or said to be two, are left out.
+// Scan yields each pair of likely duplicates once, in no particular order. It compares only records that
+// share a name, email, phone number, registration number or address, so it takes linear time instead of
+// quadratic. It skips pairs that a user has unmerged or dismissed.
 func Scan(s Source) iter.Seq2[Pair, error] {
 	return func(yield func(Pair, error) bool) {
-		c := comparison{Source: s, yield: yield, common: map[uint64]bool{}}
-		passes := uint64(s.Count*keysEach/maxKeys + 1)
+		c := pairScanner{Source: s, yield: yield, overusedKeys: map[uint64]bool{}}
+		passes := uint64(s.Count*keysPerRecord/maxKeys + 1)
 		for pass := range passes {
 			from, to := math.MaxUint64/passes*pass, math.MaxUint64/passes*(pass+1)
 			if pass == passes-1 {
@@ -69,48 +69,51 @@ func Scan(s Source) iter.Seq2[Pair, error] {
 				yield(Pair{}, err)
 				return
 			}
-			if !c.all(keys) {
+			if !c.compareAll(keys) {
 				return
 			}
 		}
 	}
 }
 
-// keys returns the keys above from, up to to, sorted.
-func (s Source) keys(from, to uint64) ([]key, error) {
-	var out []key
+// keys returns the sorted keys whose hash is in (from, to].
+func (s Source) keys(from, to uint64) ([]blockingKey, error) {
+	var out []blockingKey
 	for r, err := range s.Scan {
 		if err != nil {
 			return nil, err
 		}
 		for _, h := range keysOf(featuresOf(s.Entity, r)) {
 			if h > from && h <= to {
-				out = append(out, key{h, r.ID})
+				out = append(out, blockingKey{h, r.ID})
 			}
 		}
 	}
-	slices.SortFunc(out, func(a, b key) int { return cmp.Or(cmp.Compare(a.hash, b.hash), slices.Compare(a.id[:], b.id[:])) })
+	slices.SortFunc(out, func(a, b blockingKey) int {
+		return cmp.Or(cmp.Compare(a.hash, b.hash), slices.Compare(a.id[:], b.id[:]))
+	})
 	return out, nil
 }
 
-// A comparison is a Scan that runs.
-type comparison struct {
+// A pairScanner holds the state of one call to Scan.
+type pairScanner struct {
 	Source
-	yield  func(Pair, error) bool
-	common map[uint64]bool // keys that too many records have
+	yield        func(Pair, error) bool
+	overusedKeys map[uint64]bool // hashes shared by more than maxRecordsPerKey records
 }
 
-// all compares the records of each key, and reports whether to go on.
-func (c *comparison) all(keys []key) bool {
+// compareAll compares the records within each run of equal hashes in the sorted keys. It reports whether
+// the scan should continue.
+func (c *pairScanner) compareAll(keys []blockingKey) bool {
 	for len(keys) > 0 {
 		n := 1
 		for n < len(keys) && keys[n].hash == keys[0].hash {
 			n++
 		}
 		switch {
-		case n > maxBlock:
-			c.common[keys[0].hash] = true
-		case n > 1 && !c.block(keys[:n]):
+		case n > maxRecordsPerKey:
+			c.overusedKeys[keys[0].hash] = true
+		case n > 1 && !c.compareBlock(keys[:n]):
 			return false
 		}
 		keys = keys[n:]
@@ -118,29 +121,29 @@ func (c *comparison) all(keys []key) bool {
 	return true
 }
 
-// block compares the records of one key, but for pairs that an earlier key has brought.
-func (c *comparison) block(keys []key) bool {
-	records, all := make([]*crm.Record, len(keys)), make([]features, len(keys))
+// compareBlock compares the records that share one key, skipping pairs already found under an earlier key.
+func (c *pairScanner) compareBlock(keys []blockingKey) bool {
+	records, feats := make([]*crm.Record, len(keys)), make([]features, len(keys))
 	for i, k := range keys {
 		r, err := c.Record(c.Entity.ID, k.id)
 		if err != nil {
 			c.yield(Pair{}, err)
 			return false
 		}
-		records[i], all[i] = r, featuresOf(c.Entity, r)
+		records[i], feats[i] = r, featuresOf(c.Entity, r)
 	}
 	for i := range keys {
 		for j := range i {
-			l := compare(c.Entity, all[j], all[i])
-			if l.Score < Likely || c.first(keysOf(all[j]), keysOf(all[i])) != keys[0].hash {
+			sim := compare(c.Entity, feats[j], feats[i])
+			if sim.Score < MinLikelyScore || c.firstSharedKey(keysOf(feats[j]), keysOf(feats[i])) != keys[0].hash {
 				continue
 			}
-			parted, err := c.parted(keys[j].id, keys[i].id)
+			dismissed, err := c.isDismissed(keys[j].id, keys[i].id)
 			if err != nil {
 				c.yield(Pair{}, err)
 				return false
 			}
-			if !parted && !c.yield(Pair{records[j], records[i], l}, nil) {
+			if !dismissed && !c.yield(Pair{records[j], records[i], sim}, nil) {
 				return false
 			}
 		}
@@ -148,22 +151,21 @@ func (c *comparison) block(keys []key) bool {
 	return true
 }
 
-// first returns the key by which two records are compared first.
-func (c *comparison) first(a, b []uint64) uint64 {
-	least := uint64(math.MaxUint64)
+// firstSharedKey returns the key under which two records are first compared.
+func (c *pairScanner) firstSharedKey(a, b []uint64) uint64 {
+	minHash := uint64(math.MaxUint64)
 	for _, h := range a {
-		if h < least && !c.common[h] && slices.Contains(b, h) {
-			least = h
+		if h < minHash && !c.overusedKeys[h] && slices.Contains(b, h) {
+			minHash = h
 		}
 	}
-	return least
+	return minHash
 }
 
-// parted reports whether the two were merged and a person has undone it, or has said that
-// they are not the same.
-func (s Source) parted(a, b crm.RecordID) (bool, error) {
-	if s.Distinction != nil {
-		d, err := s.Record(s.Distinction.ID, DistinctionID(a, b))
+// isDismissed reports whether a user has unmerged the two records or marked them as not duplicates.
+func (s Source) isDismissed(a, b crm.RecordID) (bool, error) {
+	if s.DismissalEntity != nil {
+		d, err := s.Record(s.DismissalEntity.ID, DismissalID(a, b))
 		if err != nil || d != nil && !d.Deleted {
 			return d != nil, err
 		}
@@ -180,7 +182,7 @@ func (s Source) parted(a, b crm.RecordID) (bool, error) {
 	return false, nil
 }
 
-// keysOf returns what a record meets others by.
+// keysOf returns the hashes of the values by which a record is grouped for comparison. See blockingKey.
 func keysOf(x features) []uint64 {
 	var out []uint64
 	add := func(kind byte, parts ...string) {
@@ -196,12 +198,12 @@ func keysOf(x features) []uint64 {
 			out = append(out, sum)
 		}
 	}
-	for kind, list := range [][]string{x.emails, x.phones, x.numbers, x.addresses} {
+	for kind, list := range [][]string{x.emails, x.phones, x.registrationNumbers, x.addresses} {
 		for _, s := range list {
 			add(byte(kind), s)
 		}
 	}
 	add('n', x.name)
-	add('c', x.name, x.parent)
+	add('c', x.name, x.company)
 	return out
 }

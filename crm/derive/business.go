@@ -7,45 +7,46 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// Business is what follows from sales documents, their lines, payments and credit
-// notes. Entities and fields are known by their names in package catalog; one that the
-// schema lacks, or that is of another kind there, is left alone.
+// Business computes the derived fields of sales documents, their lines, payments and credit notes. It
+// identifies entities and fields by their names in package catalog, and skips any that the schema lacks or
+// defines with a different kind.
 type Business struct{}
 
 var _ decide.Business = Business{}
 
-// documents are the entities with lines, which are of the entity NAME_line.
-var documents = []string{"opportunity", "quote", "order", "invoice", "credit_note"}
+// documentEntities lists the entities that have line items. The line entity has the same name plus
+// lineSuffix.
+var documentEntities = []string{"opportunity", "quote", "order", "invoice", "credit_note"}
 
 const (
-	// MaxLines is how many lines a document may be given, and how many payments and
-	// credit notes an invoice: each change of one adds up all of them.
+	// MaxLines limits the lines of a document, and the payments and credit notes of an invoice, because every
+	// change to one of them sums them all.
 	MaxLines = 10_000
 
 	lineSuffix = "_line"
 )
 
-// What people enter, and what follows from it.
+// The input fields of documents and lines, and the total and balance fields that are derived from them.
 var (
-	ofTerms  = []string{"currency", "discount", "freight", "freight_tax_rate", "tax_included"}
-	ofLine   = []string{"quantity", "unit_price", "discount", "tax_rate", "amount"}
-	totals   = []string{"subtotal", "discount_amount", "tax_amount", "total"}
-	balances = []string{"paid", "credited", "balance", "payment_status"}
+	documentInputs = []string{"currency", "discount", "freight", "freight_tax_rate", "tax_included"}
+	lineInputs     = []string{"quantity", "unit_price", "discount", "tax_rate", "amount"}
+	documentTotals = []string{"subtotal", "discount_amount", "tax_amount", "total"}
+	balanceFields  = []string{"paid", "credited", "balance", "payment_status"}
 )
 
-// comesTo are the fields that the document's totals go to, the last of them its total.
-func (e entity) comesTo() []string {
+// totalFields returns the fields that hold the document's totals. The last is the grand total.
+func (e entity) totalFields() []string {
 	if e.name() == "opportunity" {
 		return []string{"amount"}
 	}
-	return totals
+	return documentTotals
 }
 
-// Derive has records belong to their customer, notes how opportunities move, and works
-// out the totals of each document of which something has changed, then the balance of each
-// invoice, and how much of each order has gone out and was invoiced.
+// Derive runs all derivations in order. Among other things, it assigns records to accounts, records stage
+// changes, and recomputes document totals, invoice balances and the shipped and invoiced quantities of
+// orders.
 func (Business) Derive(d *decide.Draft) error {
-	for _, step := range []func(*decide.Draft) error{belong, correspond, promise, repeat, addUpAll, advance, judge, settleAll, fulfil, draw, judgeRates, agree} {
+	for _, step := range []func(*decide.Draft) error{assignAccounts, applyMessages, updateSLAs, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents} {
 		if err := step(d); err != nil {
 			return err
 		}
@@ -53,119 +54,119 @@ func (Business) Derive(d *decide.Draft) error {
 	return nil
 }
 
-// addUpAll works out the totals of the documents that what has changed belongs to.
-func addUpAll(d *decide.Draft) error {
-	var changed marked
+// updateTotals recomputes the totals of the documents affected by the mutation.
+func updateTotals(d *decide.Draft) error {
+	var changed recomputeSet
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		switch {
 		case e.isDocument():
-			if e.differs(was, now, ofTerms, e.comesTo()) {
+			if e.fieldsChanged(was, now, documentInputs, e.totalFields()) {
 				changed.add(now.ID, e, 0)
 			}
 		case e.isLine():
-			changed.whole(d, e, was, now, ofLine)
+			changed.addParent(d, e, was, now, lineInputs)
 		}
 	}
-	for _, m := range changed.list {
-		if err := addUp(d, m); err != nil {
+	for _, item := range changed.list {
+		if err := updateDocument(d, item); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Judge allows everything: what cannot be added up Derive has refused.
-func (Business) Judge(*decide.Draft) error { return nil }
+// Validate accepts everything, because Derive has already rejected documents whose totals cannot be computed.
+func (Business) Validate(*decide.Draft) error { return nil }
 
-// Tells reports true: this package knows no rights.
-func (Business) Tells(*decide.Draft, *crm.Record) (bool, error) { return true, nil }
+// MayDisclose always reports true, because this package does not check permissions.
+func (Business) MayDisclose(*decide.Draft, *crm.Record) (bool, error) { return true, nil }
 
-// settleAll works out the balance of the invoices that what has changed belongs to.
-func settleAll(d *decide.Draft) error {
-	var changed marked
+// updateBalances recomputes the balances of the invoices affected by the mutation.
+func updateBalances(d *decide.Draft) error {
+	var changed recomputeSet
 	for was, now := range d.Changes() {
 		switch e := entityOf(d, now); {
 		case e.name() == "invoice":
-			if e.differs(was, now, []string{"status", "total"}, balances) {
+			if e.fieldsChanged(was, now, []string{"status", "total"}, balanceFields) {
 				changed.add(now.ID, e, 0)
 			}
-		case e.name() == "credit_note" && e.isPartOf("invoice"):
-			changed.whole(d, e, was, now, []string{"status", "total"})
-		case e.name() == "payment" && e.isPartOf("invoice"):
-			changed.whole(d, e, was, now, []string{"amount"})
+		case e.name() == "credit_note" && e.isChildOf("invoice"):
+			changed.addParent(d, e, was, now, []string{"status", "total"})
+		case e.name() == "payment" && e.isChildOf("invoice"):
+			changed.addParent(d, e, was, now, []string{"amount"})
 		}
 	}
-	for _, m := range changed.list {
-		if err := settle(d, m); err != nil {
+	for _, item := range changed.list {
+		if err := updateBalance(d, item); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// noted are the fields beside amounts that Derive may set.
-var noted = map[string][]string{
+// otherDerivedFields lists the fields other than amounts that Derive may set.
+var otherDerivedFields = map[string][]string{
 	"opportunity": {"probability", "forecast_category"},
 	"lead":        {"converted_at"},
 	"order":       {"approval", "approval_reason", "shipment_status", "invoice_status"},
 	"order_line":  {"shipped", "invoiced"},
 	"message":     {"from"},
-	"case":        append([]string{"account", "contact", "queue", "closed_at", "responded_at", "status"}, deadlines...),
+	"case":        append([]string{"account", "contact", "queue", "closed_at", "responded_at", "status"}, slaFields...),
 	"activity":    {"account", "contact"},
-	"feedback":    {"account", "contact", "standing"},
+	"feedback":    {"account", "contact", "sentiment"},
 	"file":        {"account"},
 }
 
-// Follows reports whether the field of e is one that Derive may set.
-func Follows(e *crm.Entity, f *crm.Field) bool {
-	of := entity{e}
+// IsOutput reports whether Derive may set field f of e.
+func IsOutput(e *crm.Entity, f *crm.Field) bool {
+	ent := entity{e}
 	switch {
-	case slices.Contains(noted[of.name()], f.Name), slices.Contains(kept[of.name()], f.Name):
+	case slices.Contains(otherDerivedFields[ent.name()], f.Name), slices.Contains(quotaManagedFields[ent.name()], f.Name):
 		return true
-	case of.derived(f.Name) == nil:
+	case ent.derivableField(f.Name) == nil:
 		return false
-	case of.isLine():
+	case ent.isLine():
 		return f.Name == "amount"
 	}
-	return of.isDocument() && slices.Contains(of.comesTo(), f.Name) || of.name() == "invoice" && slices.Contains(balances, f.Name)
+	return ent.isDocument() && slices.Contains(ent.totalFields(), f.Name) || ent.name() == "invoice" && slices.Contains(balanceFields, f.Name)
 }
 
-// Counts reports whether Derive works out amounts from the field of e, which people enter.
-func Counts(e *crm.Entity, f *crm.Field) bool {
-	of := entity{e}
+// IsInput reports whether Derive computes amounts from the user-entered field f of e.
+func IsInput(e *crm.Entity, f *crm.Field) bool {
+	ent := entity{e}
 	switch {
-	case of.isLine():
-		return slices.Contains(ofLine, f.Name)
-	case of.isDocument():
-		return slices.Contains(ofTerms, f.Name) || f.Name == "status"
+	case ent.isLine():
+		return slices.Contains(lineInputs, f.Name)
+	case ent.isDocument():
+		return slices.Contains(documentInputs, f.Name) || f.Name == "status"
 	}
-	return of.name() == "payment" && f.Name == "amount"
+	return ent.name() == "payment" && f.Name == "amount"
 }
 
-// Derives reports whether the field is one that Derive sets: a total of a document whose
-// lines have amounts, the amount of a line with a price, or what is left of an invoice of which
-// something was paid or credited.
+// Derives reports whether the field f of r is currently derived rather than entered by users. Examples are
+// the totals of a document whose lines have amounts, the amount of a line with a price, and the balance of
+// an invoice with payments or credit notes.
 func (Business) Derives(d *decide.Draft, r *crm.Record, f *crm.Field) (bool, error) {
 	e := entityOf(d, r)
 	switch {
-	case slices.Contains(kept[e.name()], f.Name):
+	case slices.Contains(quotaManagedFields[e.name()], f.Name):
 		return true, nil
 	case e.name() == "order_line" && f.Name == "shipped":
-		return flows[0].counts(d, e, r)
-	case e.derived(f.Name) == nil:
+		return fulfillmentKinds[0].isReferenced(d, e, r)
+	case e.derivableField(f.Name) == nil:
 		return false, nil
 	case e.isLine():
 		return f.Name == "amount" && !e.value(r, "unit_price").IsNull(), nil
-	case e.isDocument() && slices.Contains(e.comesTo(), f.Name):
-		line := e.of(d, e.name()+lineSuffix)
+	case e.isDocument() && slices.Contains(e.totalFields(), f.Name):
+		line := e.entityNamed(d, e.name()+lineSuffix)
 		for l, err := range e.children(d, r.ID, e.name()+lineSuffix) {
 			if err != nil || line.hasAmount(l) {
 				return err == nil, err
 			}
 		}
 		return false, nil
-	case e.name() == "invoice" && slices.Contains(balances, f.Name):
+	case e.name() == "invoice" && slices.Contains(balanceFields, f.Name):
 		paid, err := hasChild(d, e, r, "payment")
 		if paid || err != nil {
 			return paid, err
@@ -182,105 +183,104 @@ func hasChild(d *decide.Draft, e entity, r *crm.Record, name string) (bool, erro
 	return false, nil
 }
 
-// A marked is the records whose amounts are to be worked out, in order.
-type marked struct{ list []*mark }
+// A recomputeSet lists the records whose derived fields must be recomputed, in insertion order.
+type recomputeSet struct{ list []*recomputeItem }
 
-type mark struct {
-	id    crm.RecordID
-	e     entity
-	added int // parts that are new
+type recomputeItem struct {
+	id          crm.RecordID
+	e           entity
+	newChildren int // number of new child records
 }
 
-// whole marks what the record is a part of, and what it was a part of, if it has moved
-// or one of the fields has changed.
-func (m *marked) whole(d *decide.Draft, e entity, was, now *crm.Record, names []string) {
-	of, moved := e.of(d, e.Field(e.Parent).Target), was != nil && e.parent(was) != e.parent(now)
+// addParent adds the record's parent if the record is new, has moved or has a change in one of the named
+// fields. If it has moved, the previous parent is added too.
+func (s *recomputeSet) addParent(d *decide.Draft, e entity, was, now *crm.Record, names []string) {
+	parentEntity, moved := e.entityNamed(d, e.Field(e.Parent).Target), was != nil && e.parent(was) != e.parent(now)
 	if moved {
-		m.add(e.parent(was), of, 0)
+		s.add(e.parent(was), parentEntity, 0)
 	}
 	switch {
 	case was == nil:
-		m.add(e.parent(now), of, 1)
-	case moved || e.differs(was, now, names):
-		m.add(e.parent(now), of, 0)
+		s.add(e.parent(now), parentEntity, 1)
+	case moved || e.fieldsChanged(was, now, names):
+		s.add(e.parent(now), parentEntity, 0)
 	}
 }
 
-func (m *marked) add(id crm.RecordID, e entity, added int) {
-	i := slices.IndexFunc(m.list, func(x *mark) bool { return x.id == id })
+func (s *recomputeSet) add(id crm.RecordID, e entity, newChildren int) {
+	i := slices.IndexFunc(s.list, func(x *recomputeItem) bool { return x.id == id })
 	if i < 0 {
-		i, m.list = len(m.list), append(m.list, &mark{id: id, e: e})
+		i, s.list = len(s.list), append(s.list, &recomputeItem{id: id, e: e})
 	}
-	m.list[i].added += added
+	s.list[i].newChildren += newChildren
 }
 
-// live returns the marked record, nil if there is none to work on.
-func (m *mark) live(d *decide.Draft) (*crm.Record, error) {
-	if m.e.Entity == nil || m.id.IsZero() {
+// loadLive returns the record, or nil if it is missing or deleted.
+func (item *recomputeItem) loadLive(d *decide.Draft) (*crm.Record, error) {
+	if item.e.Entity == nil || item.id.IsZero() {
 		return nil, nil
 	}
-	r, err := d.Record(m.e.ID, m.id)
+	r, err := d.Record(item.e.ID, item.id)
 	if r == nil || err != nil || r.Deleted {
 		return nil, err
 	}
 	return r, nil
 }
 
-// addUp sets the totals of a document and the amounts of its lines. Without lines that
-// have a price or an amount what was entered stands, as of an import that has headers
-// only, or says of the lines just what was sold.
-func addUp(d *decide.Draft, m *mark) error {
-	r, err := m.live(d)
+// updateDocument sets a document's totals and its line amounts. If no line has a price or an amount, the
+// entered totals are kept, because an import may contain documents without lines or with unpriced lines.
+func updateDocument(d *decide.Draft, item *recomputeItem) error {
+	r, err := item.loadLive(d)
 	if r == nil || err != nil {
 		return err
 	}
 	var lines []*crm.Record
-	for line, err := range m.e.children(d, r.ID, m.e.name()+lineSuffix) {
+	for line, err := range item.e.children(d, r.ID, item.e.name()+lineSuffix) {
 		if err != nil {
 			return err
 		}
 		lines = append(lines, line)
 	}
-	if len(lines) > MaxLines && m.added > 0 {
-		return d.Refuse(tooMany(m.e, len(lines), "lines"))
+	if len(lines) > MaxLines && item.newChildren > 0 {
+		return d.Refuse(tooManyError(item.e, len(lines), "lines"))
 	}
-	line := m.e.of(d, m.e.name()+lineSuffix)
-	known := slices.ContainsFunc(lines, line.hasAmount)
-	if !known && !m.e.follows(r, m.e.comesTo()) {
+	line := item.e.entityNamed(d, item.e.name()+lineSuffix)
+	hasAmounts := slices.ContainsFunc(lines, line.hasAmount)
+	if !hasAmounts && !item.e.anyDerived(r, item.e.totalFields()) {
 		return nil
 	}
-	t, err := m.e.totals(r, line, lines)
+	t, err := item.e.totals(r, line, lines)
 	if err != nil {
-		if _, before := m.e.totals(m.e.before(d, r, line, lines)); before != nil {
-			return nil // an earlier release let it in: what was entered stands until it is mended
+		if _, prevErr := item.e.totals(item.e.previousState(d, r, line, lines)); prevErr != nil {
+			return nil // already invalid before this mutation: keep the values until it is fixed
 		}
-		return refuse(d, m.e, r, err)
+		return reject(d, item.e, r, err)
 	}
 	for i, l := range lines {
-		if line.entered(l, "amount") && line.value(l, "unit_price").IsNull() {
+		if line.hasEnteredValue(l, "amount") && line.value(l, "unit_price").IsNull() {
 			continue
 		}
 		if line.value(l, "unit_price").IsNull() {
 			t.Amounts[i] = crm.Value{}
 		}
-		line.set(d, l, "amount", t.Amounts[i])
+		line.setDerived(d, l, "amount", t.Amounts[i])
 	}
-	names, values := m.e.comesTo(), []crm.Value{t.Subtotal, t.Discount, t.Tax, t.Total}
+	names, values := item.e.totalFields(), []crm.Value{t.Subtotal, t.Discount, t.Tax, t.Total}
 	for i, v := range values[len(values)-len(names):] {
-		if known || !m.e.entered(r, names[i]) {
-			m.e.set(d, r, names[i], v)
+		if hasAmounts || !item.e.hasEnteredValue(r, names[i]) {
+			item.e.setDerived(d, r, names[i], v)
 		}
 	}
 	return nil
 }
 
-// totals works out a document of records.
+// totals computes the totals of the document r with the given lines.
 func (e entity) totals(r *crm.Record, line entity, lines []*crm.Record) (Totals, error) {
-	doc := Document{Currency: code(e.value(r, "currency").Str()), Discount: e.value(r, "discount"), TaxIncluded: e.value(r, "tax_included").Bool(),
+	doc := Document{Currency: currencyCode(e.value(r, "currency").Str()), Discount: e.value(r, "discount"), TaxIncluded: e.value(r, "tax_included").Bool(),
 		Freight: e.value(r, "freight"), FreightTaxRate: e.value(r, "freight_tax_rate")}
 	for _, l := range lines {
-		doc.Lines = append(doc.Lines, line.read(l))
-		if e.name() == "opportunity" { // what a sale may bring is without tax
+		doc.Lines = append(doc.Lines, line.readLine(l))
+		if e.name() == "opportunity" { // opportunity amounts exclude tax
 			doc.Lines[len(doc.Lines)-1].TaxRate = crm.Value{}
 		}
 	}
@@ -290,8 +290,8 @@ func (e entity) totals(r *crm.Record, line entity, lines []*crm.Record) (Totals,
 	return doc.Totals()
 }
 
-// TotalOf returns what a new document comes to. The first op makes it, and the others its
-// lines. The error is that of [Document.Totals].
+// TotalOf returns the total of a new document. The first op creates the document and the others create its
+// lines. It returns the same errors as [Document.Totals].
 func TotalOf(s *crm.Schema, ops []crm.Op) (crm.Value, error) {
 	records := make([]*crm.Record, len(ops))
 	for i := range ops {
@@ -306,10 +306,11 @@ func TotalOf(s *crm.Schema, ops []crm.Op) (crm.Value, error) {
 	return t.Total, err
 }
 
-// before returns the document r and its lines as the Mutation has found them: those of a
-// deleted one are those that were deleted too. A new one was empty.
-func (e entity) before(d *decide.Draft, r *crm.Record, line entity, lines []*crm.Record) (*crm.Record, entity, []*crm.Record) {
-	changed, found := map[crm.RecordID]bool{}, []*crm.Record(nil)
+// previousState returns the document r and its lines as they were before the mutation. If the document was
+// deleted at that time, it returns the lines that were deleted too. For a new document, it returns an
+// empty record and no lines.
+func (e entity) previousState(d *decide.Draft, r *crm.Record, line entity, lines []*crm.Record) (*crm.Record, entity, []*crm.Record) {
+	changed, previousLines := map[crm.RecordID]bool{}, []*crm.Record(nil)
 	for was, now := range d.Changes() {
 		changed[now.ID] = true
 		switch {
@@ -318,83 +319,82 @@ func (e entity) before(d *decide.Draft, r *crm.Record, line entity, lines []*crm
 		case now.ID == r.ID:
 			r = was
 		case was != nil && now.Entity == line.ID && line.parent(was) == r.ID:
-			found = append(found, was)
+			previousLines = append(previousLines, was)
 		}
 	}
-	found = slices.DeleteFunc(found, func(l *crm.Record) bool { return l.Deleted != r.Deleted })
+	previousLines = slices.DeleteFunc(previousLines, func(l *crm.Record) bool { return l.Deleted != r.Deleted })
 	for _, l := range lines {
 		if !changed[l.ID] {
-			found = append(found, l)
+			previousLines = append(previousLines, l)
 		}
 	}
-	return r, line, found
+	return r, line, previousLines
 }
 
-// hasAmount reports whether the line says what it comes to.
+// hasAmount reports whether the line has a unit price or an entered amount.
 func (e entity) hasAmount(line *crm.Record) bool {
-	return !e.value(line, "unit_price").IsNull() || e.entered(line, "amount")
+	return !e.value(line, "unit_price").IsNull() || e.hasEnteredValue(line, "amount")
 }
 
-// read returns what the line's amount follows from: without a price, the amount that
-// was entered.
-func (e entity) read(r *crm.Record) Line {
+// readLine returns the inputs for the line's amount. A line without a price uses its entered amount.
+func (e entity) readLine(r *crm.Record) Line {
 	l := Line{Quantity: e.value(r, "quantity"), Price: e.value(r, "unit_price"), Discount: e.value(r, "discount"), TaxRate: e.value(r, "tax_rate")}
 	if l.Price.IsNull() {
 		l.Quantity, l.Discount = crm.Value{}, crm.Value{}
-		if e.entered(r, "amount") {
+		if e.hasEnteredValue(r, "amount") {
 			l.Price = e.value(r, "amount")
 		}
 	}
 	return l
 }
 
-// settle sets what is left of an invoice. While nothing was paid or credited here, what
-// was entered stands: as what was paid and credited elsewhere, or as what is left, of
-// which nothing follows.
-func settle(d *decide.Draft, m *mark) error {
-	r, err := m.live(d)
+// updateBalance sets an invoice's balance fields. While the invoice has no payments or credit notes,
+// entered values are kept. Entered paid and credited amounts count toward the balance; if the balance or
+// payment status is entered, nothing is derived.
+func updateBalance(d *decide.Draft, item *recomputeItem) error {
+	r, err := item.loadLive(d)
 	if r == nil || err != nil {
 		return err
 	}
-	b := Bill{Currency: code(m.e.value(r, "currency").Str()), Total: m.e.value(r, "total"), Void: m.e.value(r, "status").Str() == "void"}
-	payment, note := m.e.of(d, "payment"), m.e.of(d, "credit_note")
-	for p, err := range m.e.children(d, r.ID, "payment") {
+	b := BalanceInput{Currency: currencyCode(item.e.value(r, "currency").Str()), Total: item.e.value(r, "total"), Void: item.e.value(r, "status").Str() == "void"}
+	payment, creditNote := item.e.entityNamed(d, "payment"), item.e.entityNamed(d, "credit_note")
+	for p, err := range item.e.children(d, r.ID, "payment") {
 		if err != nil {
 			return err
 		}
 		b.Payments = append(b.Payments, payment.value(p, "amount"))
 	}
-	for c, err := range m.e.children(d, r.ID, "credit_note") {
+	for c, err := range item.e.children(d, r.ID, "credit_note") {
 		if err != nil {
 			return err
 		}
-		if note.value(c, "status").Str() == "issued" {
-			b.Credits = append(b.Credits, note.value(c, "total"))
+		if creditNote.value(c, "status").Str() == "issued" {
+			b.Credits = append(b.Credits, creditNote.value(c, "total"))
 		}
 	}
-	moves := len(b.Payments) + len(b.Credits)
-	if moves > MaxLines && m.added > 0 {
-		return d.Refuse(tooMany(m.e, moves, "payments and credit notes"))
+	transactions := len(b.Payments) + len(b.Credits)
+	if transactions > MaxLines && item.newChildren > 0 {
+		return d.Refuse(tooManyError(item.e, transactions, "payments and credit notes"))
 	}
-	entered := func(name string) bool { return moves == 0 && m.e.entered(r, name) }
-	if moves == 0 && b.Total.IsNull() && !m.e.follows(r, balances) {
+	entered := func(name string) bool { return transactions == 0 && item.e.hasEnteredValue(r, name) }
+	if transactions == 0 && b.Total.IsNull() && !item.e.anyDerived(r, balanceFields) {
 		return nil
 	}
 	if entered("paid") {
-		b.Payments = []crm.Value{m.e.value(r, "paid")}
+		b.Payments = []crm.Value{item.e.value(r, "paid")}
 	}
 	if entered("credited") {
-		b.Credits = []crm.Value{m.e.value(r, "credited")}
+		b.Credits = []crm.Value{item.e.value(r, "credited")}
 	}
-	var left Balance
+	var result Balance
 	if !entered("balance") && !entered("payment_status") {
-		if left, err = b.Balance(); err != nil {
-			return refuse(d, m.e, r, err)
+		if result, err = b.Balance(); err != nil {
+			return reject(d, item.e, r, err)
 		}
 	}
-	for i, v := range []crm.Value{left.Paid, left.Credited, left.Balance, crm.ChoiceValue(left.Status)} {
-		if !entered(balances[i]) {
-			m.e.set(d, r, balances[i], v)
+	for i, v := range []crm.Value{result.Paid, result.Credited, result.Balance, crm.ChoiceValue(result.Status)} {
+		if !entered(balanceFields[i]) {
+			item.e.setDerived(d, r, balanceFields[i], v)
 		}
 	}
 	return nil

@@ -6,18 +6,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// oddUnits are the currencies of ISO 4217 whose minor unit is not a hundredth, by
-// its decimals.
-var oddUnits = [...]string{
+// currenciesByDigits lists the ISO 4217 currencies that do not have two decimal places, indexed by their
+// number of places.
+var currenciesByDigits = [...]string{
 	0: "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX UYI VND VUV XAF XOF XPF",
 	3: "BHD IQD JOD KWD LYD OMR TND",
 	4: "CLF UYW",
 }
 
-// MinorDigits returns the decimals of an amount in the currency: 2 if it is not
-// stated or not known.
+// MinorDigits returns the number of decimal places of the currency, or 2 if it is empty or unknown.
 func MinorDigits(currency string) uint8 {
-	for digits, codes := range oddUnits {
+	for digits, codes := range currenciesByDigits {
 		if currency != "" && strings.Contains(codes, currency) {
 			return uint8(digits)
 		}
@@ -25,9 +24,9 @@ func MinorDigits(currency string) uint8 {
 	return 2
 }
 
-// common returns the one currency of the amounts; those that state none are in it
-// too. The error is of code invalid.
-func common(currency string, amounts ...crm.Value) (string, error) {
+// commonCurrency returns the currency shared by the amounts, ignoring amounts without one. Mixed
+// currencies give an error with code invalid.
+func commonCurrency(currency string, amounts ...crm.Value) (string, error) {
 	for _, v := range amounts {
 		c := v.Currency()
 		switch {
@@ -35,7 +34,7 @@ func common(currency string, amounts ...crm.Value) (string, error) {
 		case currency == "":
 			currency = c
 		default:
-			return "", &crm.Error{Code: crm.CodeInvalid, Item: "currency", Message: "there are amounts in " + currency + " and in " + c + "; a document has one currency"}
+			return "", &crm.Error{Code: crm.CodeInvalid, Item: "currency", Message: "amounts are in both " + currency + " and " + c + "; a document must use one currency"}
 		}
 	}
 	return currency, nil

@@ -1,17 +1,15 @@
-// Package derive is what the business does with its sales documents: quotes,
-// orders, invoices and credit notes with their lines, and payments. [Rates] turn
-// amounts into other currencies.
+// Package derive computes the derived fields of quotes, orders, invoices, credit notes, their lines and
+// payments. [Rates] converts amounts between currencies.
 //
-// [Document.Totals] is the arithmetic, of values alone. [Business] applies it to
-// records, as part of the decision on a Mutation.
+// [Document.Totals] does the arithmetic on plain values. [Business] applies it to records while a mutation
+// is decided.
 //
 // # Rounding
 //
-// Numbers are exact until they become an amount. An amount is rounded to the minor
-// unit of its currency (ISO 4217), half away from zero: that of each line, of the
-// document's discount, and of the tax once a rate, over all that it is on. So the
-// order of the lines does not matter, and the parts add up to the total:
+// Intermediate results are exact. Amounts are rounded half away from zero to the minor unit of the
+// currency (ISO 4217). Each line amount and the document discount are rounded, and tax is rounded once per
+// rate. The order of the lines therefore does not matter, and the parts add up to the total:
 //
-//	subtotal − discount + freight + tax = total     prices without tax
-//	subtotal − discount + freight       = total     prices with tax
+//	subtotal − discount + freight + tax = total     prices exclude tax
+//	subtotal − discount + freight       = total     prices include tax
 package derive

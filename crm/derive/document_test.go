@@ -11,8 +11,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// dec reads "12.50", "12.50 EUR" or "", which is Null.
-func dec(t testing.TB, s string) crm.Value {
+// parseDecimal parses "12.50", "12.50 EUR" or "" (Null).
+func parseDecimal(t testing.TB, s string) crm.Value {
 	t.Helper()
 	f := &crm.Field{Name: "amount", Kind: crm.Decimal, Money: true}
 	v, err := f.ParseText(s)
@@ -22,7 +22,7 @@ func dec(t testing.TB, s string) crm.Value {
 	return v
 }
 
-// lines reads "quantity price discount tax" a line, "-" for what is not stated.
+// lines parses one "quantity price discount tax" string per line item. "-" means not specified.
 func lines(t testing.TB, text ...string) (out []Line) {
 	t.Helper()
 	for _, s := range text {
@@ -31,47 +31,47 @@ func lines(t testing.TB, text ...string) (out []Line) {
 			if i >= len(f) || f[i] == "-" {
 				return crm.Value{}
 			}
-			return dec(t, strings.ReplaceAll(f[i], "_", " "))
+			return parseDecimal(t, strings.ReplaceAll(f[i], "_", " "))
 		}
 		out = append(out, Line{Quantity: at(0), Price: at(1), Discount: at(2), TaxRate: at(3)})
 	}
 	return out
 }
 
-// Each example is worked out by hand.
+// The expected values were calculated by hand.
 func TestDocument_Totals(t *testing.T) {
 	for name, c := range map[string]struct {
 		doc                            Document
-		amounts                        string // of the lines
+		amounts                        string // per line
 		subtotal, discount, tax, total string
 		taxes                          string // "rate: amount"
 	}{
-		"nothing": {Document{}, "", "0.00", "0.00", "0.00", "0.00", ""},
-		"an order of Northwind": { // 10250: 7.70×10, 42.40×35 less 15 %, 16.80×15 less 15 %
-			Document{Lines: lines(t, "10 7.70_USD", "35 42.40_USD 0.15", "15 16.80_USD 0.15"), Freight: dec(t, "65.83 USD")},
+		"empty document": {Document{}, "", "0.00", "0.00", "0.00", "0.00", ""},
+		"Northwind order": { // 10250: 7.70×10, 42.40×35 less 15 %, 16.80×15 less 15 %
+			Document{Lines: lines(t, "10 7.70_USD", "35 42.40_USD 0.15", "15 16.80_USD 0.15"), Freight: parseDecimal(t, "65.83 USD")},
 			"77.00 USD, 1261.40 USD, 214.20 USD", "1552.60 USD", "0.00 USD", "0.00 USD", "1618.43 USD", ""},
 		"two rates and a discount": { // 100 at 20 %, 50 at 5.5 %, all less 10 %: 90×0.2 = 18, 45×0.055 = 2.475
-			Document{Lines: lines(t, "4 25.00_EUR - 20", "1 50_EUR - 5.5"), Discount: dec(t, "0.1")},
+			Document{Lines: lines(t, "4 25.00_EUR - 20", "1 50_EUR - 5.5"), Discount: parseDecimal(t, "0.1")},
 			"100.00 EUR, 50.00 EUR", "150.00 EUR", "15.00 EUR", "20.48 EUR", "155.48 EUR", "5.5: 2.48 EUR, 20: 18.00 EUR"},
-		"tax is rounded once a rate": { // 3 × 0.33 × 0.1 = 0.099, and not 3 × 0.03
+		"tax is rounded once per rate": { // 3 × 0.33 × 0.1 = 0.099, and not 3 × 0.03
 			Document{Lines: lines(t, "1 0.33_EUR - 10", "1 0.33_EUR - 10.0", "1 0.33_EUR - 10.00")},
 			"0.33 EUR, 0.33 EUR, 0.33 EUR", "0.99 EUR", "0.00 EUR", "0.10 EUR", "1.09 EUR", "10: 0.10 EUR"},
-		"prices with tax": { // 119 holds 19, 107 holds 7
+		"prices with tax": { // 119 includes 19, and 107 includes 7
 			Document{Lines: lines(t, "1 119_EUR - 19", "1 107_EUR - 7"), TaxIncluded: true},
 			"119.00 EUR, 107.00 EUR", "226.00 EUR", "0.00 EUR", "26.00 EUR", "226.00 EUR", "7: 7.00 EUR, 19: 19.00 EUR"},
 		"freight with its tax": { // (10 + 5)×0.2 = 3
-			Document{Lines: lines(t, "1 10_EUR - 20"), Freight: dec(t, "5"), FreightTaxRate: dec(t, "20")},
+			Document{Lines: lines(t, "1 10_EUR - 20"), Freight: parseDecimal(t, "5"), FreightTaxRate: parseDecimal(t, "20")},
 			"10.00 EUR", "10.00 EUR", "0.00 EUR", "3.00 EUR", "18.00 EUR", "20: 3.00 EUR"},
-		"half a cent goes away from zero": {
+		"half a cent rounds away from zero": {
 			Document{Currency: "EUR", Lines: lines(t, "0.5 0.01", "-0.5 0.01", "1 1.005", "1 -1.005")},
 			"0.01 EUR, -0.01 EUR, 1.01 EUR, -1.01 EUR", "0.00 EUR", "0.00 EUR", "0.00 EUR", "0.00 EUR", ""},
-		"yen have no hundredths": { // 3×99.5 = 298.5, and 8 % of 299 is 23.92
+		"JPY has no decimal places": { // 3×99.5 = 298.5, and 8 % of 299 is 23.92
 			Document{Lines: lines(t, "3 99.5_JPY - 8")},
 			"299 JPY", "299 JPY", "0 JPY", "24 JPY", "323 JPY", "8: 24 JPY"},
-		"dinars have thousandths": { // 7×1.2345 = 8.6415, and 19 % of 8.642 is 1.64198
+		"TND has three decimal places": { // 7×1.2345 = 8.6415, and 19 % of 8.642 is 1.64198
 			Document{Lines: lines(t, "7 1.2345_TND - 19")},
 			"8.642 TND", "8.642 TND", "0.000 TND", "1.642 TND", "10.284 TND", "19: 1.642 TND"},
-		"a credit": { // a return and a voucher are lines like others
+		"a credit": { // returns and vouchers are ordinary lines
 			Document{Lines: lines(t, "-2 10_EUR - 20", "1 -5_EUR")},
 			"-20.00 EUR, -5.00 EUR", "-25.00 EUR", "0.00 EUR", "-4.00 EUR", "-29.00 EUR", "20: -4.00 EUR"},
 	} {
@@ -84,14 +84,14 @@ func TestDocument_Totals(t *testing.T) {
 		for _, x := range got.Taxes {
 			taxes = append(taxes, x.Rate.String()+": "+x.Amount.String())
 		}
-		have := []string{joined(got.Amounts), got.Subtotal.String(), got.Discount.String(), got.Tax.String(), got.Total.String(), strings.Join(taxes, ", ")}
-		if want := []string{c.amounts, c.subtotal, c.discount, c.tax, c.total, c.taxes}; !slices.Equal(have, want) {
-			t.Errorf("%s:\n got %q\nwant %q", name, have, want)
+		gotValues := []string{joinValues(got.Amounts), got.Subtotal.String(), got.Discount.String(), got.Tax.String(), got.Total.String(), strings.Join(taxes, ", ")}
+		if want := []string{c.amounts, c.subtotal, c.discount, c.tax, c.total, c.taxes}; !slices.Equal(gotValues, want) {
+			t.Errorf("%s:\n got %q\nwant %q", name, gotValues, want)
 		}
 	}
 }
 
-func joined(values []crm.Value) string {
+func joinValues(values []crm.Value) string {
 	var out []string
 	for _, v := range values {
 		out = append(out, v.String())
@@ -99,18 +99,18 @@ func joined(values []crm.Value) string {
 	return strings.Join(out, ", ")
 }
 
-func TestDocument_Refuses(t *testing.T) {
+func TestDocument_RejectsInvalidAmounts(t *testing.T) {
 	large := crm.DecimalValue(math.MaxInt64, 0, "EUR")
 	for name, c := range map[string]struct {
 		doc  Document
 		want string
 	}{
 		"two currencies":                    {Document{Lines: lines(t, "1 1_EUR", "1 1_USD")}, "one currency"},
-		"a line in another than the header": {Document{Currency: "EUR", Lines: lines(t, "1 1_USD")}, "one currency"},
-		"freight in another":                {Document{Freight: dec(t, "1 USD"), Lines: lines(t, "1 1_EUR")}, "one currency"},
-		"a line that does not fit":          {Document{Lines: []Line{{Price: large}}}, "more digits than fit"},
-		"a sum that does not fit":           {Document{Lines: []Line{{Price: crm.DecimalValue(math.MaxInt64, 2, "EUR")}, {Price: dec(t, "0.01 EUR")}}}, "more digits than fit"},
-		"a price that is less than its tax": {Document{TaxIncluded: true, Lines: lines(t, "1 1_EUR - -100")}, "cannot contain"},
+		"line currency differs from header": {Document{Currency: "EUR", Lines: lines(t, "1 1_USD")}, "one currency"},
+		"freight currency differs":          {Document{Freight: parseDecimal(t, "1 USD"), Lines: lines(t, "1 1_EUR")}, "one currency"},
+		"line amount overflows":             {Document{Lines: []Line{{Price: large}}}, "too large"},
+		"sum overflows":                     {Document{Lines: []Line{{Price: crm.DecimalValue(math.MaxInt64, 2, "EUR")}, {Price: parseDecimal(t, "0.01 EUR")}}}, "too large"},
+		"included tax rate of -100%":        {Document{TaxIncluded: true, Lines: lines(t, "1 1_EUR - -100")}, "cannot include"},
 	} {
 		if _, err := c.doc.Totals(); crm.CodeOf(err) != crm.CodeInvalid || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
@@ -118,20 +118,20 @@ func TestDocument_Refuses(t *testing.T) {
 	}
 }
 
-// Whatever the document, its parts add up, the order of its lines does not matter,
-// and each amount is that of exact fractions, rounded.
+// For any document, the parts add up to the total, line order does not matter, and each amount is the
+// exact result, rounded.
 func TestDocument_PartsAddUp(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	value := func(most int64, scale uint8) crm.Value {
+	value := func(limit int64, scale uint8) crm.Value {
 		if r.IntN(8) == 0 {
 			return crm.Value{}
 		}
-		return crm.DecimalValue(r.Int64N(2*most)-most, uint8(r.IntN(int(scale)+1)), "")
+		return crm.DecimalValue(r.Int64N(2*limit)-limit, uint8(r.IntN(int(scale)+1)), "")
 	}
 	for range 5000 {
 		d := Document{Currency: []string{"EUR", "JPY", "TND", "CLF", ""}[r.IntN(5)], Discount: value(100, 4), TaxIncluded: r.IntN(2) == 0, Freight: value(1e6, 4)}
 		for range r.IntN(12) {
-			d.Lines = append(d.Lines, Line{value(1e4, 6), value(1e7, 9), value(100, 4), []crm.Value{{}, dec(t, "20"), dec(t, "5.5"), dec(t, "20.0")}[r.IntN(4)]})
+			d.Lines = append(d.Lines, Line{value(1e4, 6), value(1e7, 9), value(100, 4), []crm.Value{{}, parseDecimal(t, "20"), parseDecimal(t, "5.5"), parseDecimal(t, "20.0")}[r.IntN(4)]})
 		}
 		got, err := d.Totals()
 		if err != nil {
@@ -154,17 +154,17 @@ func TestDocument_PartsAddUp(t *testing.T) {
 			t.Fatalf("%+v\ndoes not add up: %+v", d, got)
 		}
 		r.Shuffle(len(d.Lines), func(i, j int) { d.Lines[i], d.Lines[j] = d.Lines[j], d.Lines[i] })
-		again, err := d.Totals()
-		if err != nil || !again.Total.Equal(got.Total) || !again.Tax.Equal(got.Tax) || !again.Discount.Equal(got.Discount) {
-			t.Fatalf("in another order %+v, %v; first %+v", again, err, got)
+		shuffled, err := d.Totals()
+		if err != nil || !shuffled.Total.Equal(got.Total) || !shuffled.Tax.Equal(got.Tax) || !shuffled.Discount.Equal(got.Discount) {
+			t.Fatalf("after shuffling the lines: got %+v, %v, want %+v", shuffled, err, got)
 		}
 	}
 }
 
 func checkRounded(t *testing.T, got crm.Value, want *big.Rat) {
 	t.Helper()
-	off := new(big.Rat).Sub(got.Rat(), want)
-	if off.Abs(off).Cmp(crm.DecimalValue(5, got.Scale()+1, "").Rat()) > 0 {
+	diff := new(big.Rat).Sub(got.Rat(), want)
+	if diff.Abs(diff).Cmp(crm.DecimalValue(5, got.Scale()+1, "").Rat()) > 0 {
 		t.Fatalf("%v is not %v rounded", got, want.FloatString(12))
 	}
 }
@@ -176,13 +176,13 @@ func ratOr(v crm.Value, null int64) *big.Rat {
 	return v.Rat()
 }
 
-func less(discount crm.Value) *big.Rat {
+func discountFactor(discount crm.Value) *big.Rat {
 	return new(big.Rat).Sub(big.NewRat(1, 1), ratOr(discount, 0))
 }
 
 func amountOf(l Line) *big.Rat {
 	x := new(big.Rat).Mul(ratOr(l.Quantity, 1), ratOr(l.Price, 0))
-	return x.Mul(x, less(l.Discount))
+	return x.Mul(x, discountFactor(l.Discount))
 }
 
 func taxOf(d *Document, got Totals, rate crm.Value) *big.Rat {
@@ -192,12 +192,12 @@ func taxOf(d *Document, got Totals, rate crm.Value) *big.Rat {
 			sum.Add(sum, got.Amounts[i].Rat())
 		}
 	}
-	sum.Mul(sum, less(d.Discount)).Mul(sum, rate.Rat())
-	whole := big.NewRat(100, 1)
+	sum.Mul(sum, discountFactor(d.Discount)).Mul(sum, rate.Rat())
+	divisor := big.NewRat(100, 1)
 	if d.TaxIncluded {
-		whole.Add(whole, rate.Rat())
+		divisor.Add(divisor, rate.Rat())
 	}
-	return sum.Quo(sum, whole)
+	return sum.Quo(sum, divisor)
 }
 
 func BenchmarkDocument_Totals1000(b *testing.B) {

@@ -10,12 +10,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// An entity is one that Derive looks at; nil if the schema does not have it.
+// An entity wraps a schema entity with helpers for Derive. Entity is nil if the schema lacks it.
 type entity struct{ *crm.Entity }
 
 func entityOf(d *decide.Draft, r *crm.Record) entity { return entity{d.Schema().EntityByID(r.Entity)} }
 
-func (e entity) of(d *decide.Draft, name string) entity { return entity{d.Schema().Entity(name)} }
+func (e entity) entityNamed(d *decide.Draft, name string) entity {
+	return entity{d.Schema().Entity(name)}
+}
 
 func (e entity) name() string {
 	if e.Entity == nil {
@@ -24,30 +26,30 @@ func (e entity) name() string {
 	return e.Name
 }
 
-func (e entity) isDocument() bool { return slices.Contains(documents, e.name()) }
+func (e entity) isDocument() bool { return slices.Contains(documentEntities, e.name()) }
 
 func (e entity) isLine() bool {
-	of, ok := strings.CutSuffix(e.name(), lineSuffix)
-	return ok && e.isPartOf(of) && slices.Contains(documents, of)
+	doc, ok := strings.CutSuffix(e.name(), lineSuffix)
+	return ok && e.isChildOf(doc) && slices.Contains(documentEntities, doc)
 }
 
-// isPartOf reports whether records of e have a parent of the entity NAME. An admin may
-// have an entity of the same name that has not.
-func (e entity) isPartOf(name string) bool {
+// isChildOf reports whether the parent of e is the named entity. A custom entity with a built-in name may
+// have a different parent or none.
+func (e entity) isChildOf(name string) bool {
 	return e.Entity != nil && e.Parent != "" && e.Field(e.Parent).Target == name
 }
 
-// kinds are what the fields must be for Derive to know them; else they are numbers.
-var kinds = map[string]crm.Kind{"currency": crm.Text, "tax_included": crm.Bool, "status": crm.Choice, "payment_status": crm.Choice,
+// requiredKinds gives the kind that Derive requires of each field. Unlisted fields must be numeric.
+var requiredKinds = map[string]crm.Kind{"currency": crm.Text, "tax_included": crm.Bool, "status": crm.Choice, "payment_status": crm.Choice,
 	"pipeline": crm.Text, "stage": crm.Choice, "forecast_category": crm.Choice, "result": crm.Choice, "name": crm.Text, "from_stage": crm.Text, "to_stage": crm.Text,
-	"kind": crm.Choice, "standing": crm.Choice, "converted_at": crm.Instant,
+	"kind": crm.Choice, "sentiment": crm.Choice, "converted_at": crm.Instant,
 	"book": crm.Text, "base": crm.Text, "valid_from": crm.Date, "valid_until": crm.Date,
 	"priority": crm.Choice, "service_level": crm.Choice, "code": crm.Text, "hours": crm.Text, "holidays": crm.Text, "clock_changes": crm.Text, "time_zone": crm.Text,
 	"closed_at": crm.Instant, "responded_at": crm.Instant, "respond_by": crm.Instant, "resolve_by": crm.Instant, "paused_at": crm.Instant, "direction": crm.Choice, "from": crm.Choice,
-	"site": crm.Text, "approval": crm.Choice, "lacking": crm.Text, "approval_reason": crm.Text, "condition": crm.Choice, "order_date": crm.Date, "shipped_date": crm.Date, "shipment_status": crm.Choice, "invoice_status": crm.Choice,
+	"site": crm.Text, "approval": crm.Choice, "shortfall": crm.Text, "approval_reason": crm.Text, "condition": crm.Choice, "order_date": crm.Date, "shipped_date": crm.Date, "shipment_status": crm.Choice, "invoice_status": crm.Choice,
 	"escalated": crm.Bool, "done": crm.Bool, "repeat": crm.Choice, "due_date": crm.Date, "repeat_until": crm.Date, "at": crm.Instant}
 
-func (e entity) field(name string) *crm.Field {
+func (e entity) compatibleField(name string) *crm.Field {
 	if e.Entity == nil {
 		return nil
 	}
@@ -55,24 +57,24 @@ func (e entity) field(name string) *crm.Field {
 	if f == nil {
 		return nil
 	}
-	want, other := kinds[name]
-	if f.Kind == want || !other && (f.Kind == crm.Decimal || f.Kind == crm.Integer) {
+	want, listed := requiredKinds[name]
+	if f.Kind == want || !listed && (f.Kind == crm.Decimal || f.Kind == crm.Integer) {
 		return f
 	}
 	return nil
 }
 
 func (e entity) value(r *crm.Record, name string) crm.Value {
-	if f := e.field(name); f != nil {
+	if f := e.compatibleField(name); f != nil {
 		return r.Value(f.ID)
 	}
 	return crm.Value{}
 }
 
-// derived returns the field if it takes whatever may follow: an admin may have another of
-// that name, or other options.
-func (e entity) derived(name string) *crm.Field {
-	f := e.field(name)
+// derivableField returns the named field if it accepts every value that Derive may set, or nil. A custom
+// field with that name may have a different type or options.
+func (e entity) derivableField(name string) *crm.Field {
+	f := e.compatibleField(name)
 	if f == nil {
 		return nil
 	}
@@ -86,23 +88,23 @@ func (e entity) derived(name string) *crm.Field {
 	return f
 }
 
-// set sets what follows.
-func (e entity) set(d *decide.Draft, r *crm.Record, name string, v crm.Value) {
-	if f := e.derived(name); f != nil {
+// setDerived sets the named field to v. It does nothing if derivableField returns nil for the name.
+func (e entity) setDerived(d *decide.Draft, r *crm.Record, name string, v crm.Value) {
+	if f := e.derivableField(name); f != nil {
 		d.Set(r, f.ID, v)
 	}
 }
 
-// put sets a field that only this value has to fit.
-func (e entity) put(d *decide.Draft, r *crm.Record, name string, v crm.Value) {
-	if f := e.field(name); f != nil && f.Check(v) == nil {
+// setIfValid sets the named field if it accepts v.
+func (e entity) setIfValid(d *decide.Draft, r *crm.Record, name string, v crm.Value) {
+	if f := e.compatibleField(name); f != nil && f.Check(v) == nil {
 		d.Set(r, f.ID, v)
 	}
 }
 
-// entered reports whether somebody has set the field.
-func (e entity) entered(r *crm.Record, name string) bool {
-	f := e.field(name)
+// hasEnteredValue reports whether the field has a user-entered value.
+func (e entity) hasEnteredValue(r *crm.Record, name string) bool {
+	f := e.compatibleField(name)
 	if f == nil {
 		return false
 	}
@@ -110,10 +112,10 @@ func (e entity) entered(r *crm.Record, name string) bool {
 	return c != nil && !c.Value.IsNull() && !c.Stamp.Derived()
 }
 
-// follows reports whether one of the fields was worked out before.
-func (e entity) follows(r *crm.Record, names []string) bool {
+// anyDerived reports whether any of the fields holds a derived value.
+func (e entity) anyDerived(r *crm.Record, names []string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
-		f := e.field(name)
+		f := e.compatibleField(name)
 		if f == nil {
 			return false
 		}
@@ -122,9 +124,9 @@ func (e entity) follows(r *crm.Record, names []string) bool {
 	})
 }
 
-// differs reports whether the record is new, was deleted or restored, or has another
-// value in one of the fields.
-func (e entity) differs(was, now *crm.Record, names ...[]string) bool {
+// fieldsChanged reports whether the record was created, deleted or restored, or any of the named fields
+// changed.
+func (e entity) fieldsChanged(was, now *crm.Record, names ...[]string) bool {
 	if was == nil || was.Deleted != now.Deleted {
 		return true
 	}
@@ -138,8 +140,8 @@ func (e entity) differs(was, now *crm.Record, names ...[]string) bool {
 	return false
 }
 
-// led reports whether a merge, and nobody's edit, has the link lead to another record.
-func (e entity) led(was, now *crm.Record, name string) bool {
+// redirectedByMerge reports whether the link was changed by a merge and not by a user's edit.
+func (e entity) redirectedByMerge(was, now *crm.Record, name string) bool {
 	if was == nil || e.link(was, name) == e.link(now, name) {
 		return false
 	}
@@ -147,23 +149,23 @@ func (e entity) led(was, now *crm.Record, name string) bool {
 	return a != nil && b != nil && a.Stamp == b.Stamp
 }
 
-// parent returns the record that r is a part of.
+// parent returns the ID of r's parent.
 func (e entity) parent(r *crm.Record) crm.RecordID { return r.Value(e.Field(e.Parent).ID).Link() }
 
-// children yields the live records of the entity NAME whose parent is the given one of e.
+// children yields the live records of the named entity that belong to parent, a record of e.
 func (e entity) children(d *decide.Draft, parent crm.RecordID, name string) iter.Seq2[*crm.Record, error] {
-	c := e.of(d, name)
-	if !c.isPartOf(e.Name) {
+	c := e.entityNamed(d, name)
+	if !c.isChildOf(e.Name) {
 		return func(func(*crm.Record, error) bool) {}
 	}
 	return d.Children(crm.Child{Entity: c.Entity, Field: c.Field(c.Parent)}, parent)
 }
 
-// IsCurrency reports whether the text looks as the codes of ISO 4217 do.
-func IsCurrency(s string) bool { return s != "" && code(s) == s }
+// IsCurrency reports whether s has the form of an ISO 4217 code.
+func IsCurrency(s string) bool { return s != "" && currencyCode(s) == s }
 
-// code returns the currency that a text field names, "" if it is none.
-func code(s string) string {
+// currencyCode returns s as an upper-case currency code, or "" if it is not three letters.
+func currencyCode(s string) string {
 	s = strings.ToUpper(s)
 	if len(s) != 3 || strings.IndexFunc(s, func(r rune) bool { return r < 'A' || r > 'Z' }) >= 0 {
 		return ""
@@ -171,18 +173,19 @@ func code(s string) string {
 	return s
 }
 
-// refuse says of which document an error is.
-func refuse(d *decide.Draft, e entity, r *crm.Record, err error) error {
+// reject rejects the mutation with err, naming the record r.
+func reject(d *decide.Draft, e entity, r *crm.Record, err error) error {
 	return d.Refuse(&crm.Error{Code: crm.CodeOf(err), Item: strings.TrimSpace(e.Name + " " + e.TitleOf(r)), Message: err.Error()})
 }
 
-func tooMany(e entity, n int, parts string) *crm.Error {
-	return &crm.Error{Code: crm.CodeTooLarge, Item: e.Name, Message: fmt.Sprintf("it would have %d %s; at most %d fit: begin another", n, parts, MaxLines)}
+func tooManyError(e entity, n int, parts string) *crm.Error {
+	return &crm.Error{Code: crm.CodeTooLarge, Item: e.Name, Message: fmt.Sprintf("the document would have %d %s, but the maximum is %d: create another document", n, parts, MaxLines)}
 }
 
-// missing returns the error for the first of the required fields that is empty in r, or nil. The
-// decision checks this only after the derivations, whose own checks would misreport an empty value.
-func (e entity) missing(r *crm.Record, required ...string) *crm.Error {
+// checkRequired returns an error for the first required field that is empty in r, or nil. Decide checks
+// required fields only after the derivations, whose own checks would give a misleading error for an empty
+// value.
+func (e entity) checkRequired(r *crm.Record, required ...string) *crm.Error {
 	for _, name := range required {
 		if e.value(r, name).IsNull() {
 			return &crm.Error{Code: crm.CodeRequired, Item: name, Message: "the field must not be empty"}

@@ -10,124 +10,123 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decimal"
 )
 
-// An ExchangeRate says that from a day on 1 of Base is worth Rate of Currency.
+// An ExchangeRate states that one unit of Base is worth Rate units of Currency, starting on the day From.
 type ExchangeRate struct {
 	Base, Currency string // ISO 4217
-	From           int64  // days since 1970
+	From           int64  // first day on which the rate applies, in days since January 1, 1970
 	Rate           crm.Value
 }
 
-// maxRate bounds the digits of a rate, so that two of them with their scales make a Factor.
-const maxRate = 1_000_000_000
+// rateDigitsLimit is the exclusive upper bound on a rate's digits, read as an integer. It ensures that the
+// product of two rates fits in a Factor.
+const rateDigitsLimit = 1_000_000_000
 
-// usable reports whether amounts can be converted at the rate.
-func usable(v crm.Value) bool { return v.Int() > 0 && rateOf(v).n < maxRate }
+// isValidRate reports whether v is a valid exchange rate.
+func isValidRate(v crm.Value) bool { return v.Int() > 0 && rateOf(v).n < rateDigitsLimit }
 
-// Rates are the exchange rates that are known.
+// Rates is a table of exchange rates.
 type Rates struct {
-	pairs map[[2]string][]quoted // by base and currency, ascending by day
-	names []string               // of all currencies, ascending
+	pairs      map[[2]string][]datedRate // by base and currency, ascending by day
+	currencies []string                  // all currencies, sorted
 }
 
-// A quoted is an ExchangeRate of a known pair.
-type quoted struct {
+// A datedRate is a rate for one currency pair and the day on which it takes effect.
+type datedRate struct {
 	from int64
-	rate rate
+	rate taxRate
 }
 
-// NewRates returns the rates, in whatever order they come. It leaves out those at which
-// nothing can be converted.
+// NewRates builds a table from rates in any order, skipping invalid ones.
 func NewRates(all iter.Seq[ExchangeRate]) *Rates {
-	r := &Rates{pairs: map[[2]string][]quoted{}}
+	r := &Rates{pairs: map[[2]string][]datedRate{}}
 	for x := range all {
-		if usable(x.Rate) && x.Base != x.Currency {
+		if isValidRate(x.Rate) && x.Base != x.Currency {
 			pair := [2]string{x.Base, x.Currency}
-			r.pairs[pair] = append(r.pairs[pair], quoted{x.From, rateOf(x.Rate)})
+			r.pairs[pair] = append(r.pairs[pair], datedRate{x.From, rateOf(x.Rate)})
 		}
 	}
 	for pair, list := range r.pairs {
-		slices.SortFunc(list, func(a, b quoted) int { return cmp.Compare(a.from, b.from) })
-		r.names = append(r.names, pair[:]...)
+		slices.SortFunc(list, func(a, b datedRate) int { return cmp.Compare(a.from, b.from) })
+		r.currencies = append(r.currencies, pair[:]...)
 	}
-	slices.Sort(r.names)
-	r.names = slices.Compact(r.names)
+	slices.Sort(r.currencies)
+	r.currencies = slices.Compact(r.currencies)
 	return r
 }
 
-// A Factor turns an amount into one of another currency: times Num, over Den.
+// A Factor converts an amount to another currency by multiplying by Num/Den.
 type Factor struct{ Num, Den uint64 }
 
-// A leg leads from one currency to another by their own rates.
+// A leg is one step of a conversion route. It holds the direct and inverse rates between two currencies.
 type leg struct {
-	direct, inverse []quoted
+	direct, inverse []datedRate
 }
 
 func (r *Rates) leg(from, to string) leg {
 	return leg{r.pairs[[2]string{from, to}], r.pairs[[2]string{to, from}]}
 }
 
-func (l leg) known() bool { return l.direct != nil || l.inverse != nil }
+func (l leg) hasRates() bool { return l.direct != nil || l.inverse != nil }
 
-// on returns the last rate on or before the day, which is one way round or the other. Of
-// two of one day the direct one counts.
-func (l leg) on(day int64) (f Factor, since int64, ok bool) {
-	direct, ok := last(l.direct, day)
-	if back, too := last(l.inverse, day); too && (!ok || back.from > direct.from) {
-		return Factor{Num: tenTo(back.rate.scale), Den: uint64(back.rate.n)}, back.from, true
+// factorOn returns the latest direct or inverse rate on or before day. The direct rate wins a tie.
+func (l leg) factorOn(day int64) (f Factor, since int64, ok bool) {
+	direct, ok := latestRate(l.direct, day)
+	if inverse, hasInverse := latestRate(l.inverse, day); hasInverse && (!ok || inverse.from > direct.from) {
+		return Factor{Num: pow10(inverse.rate.scale), Den: uint64(inverse.rate.n)}, inverse.from, true
 	}
-	return Factor{Num: uint64(direct.rate.n), Den: tenTo(direct.rate.scale)}, direct.from, ok
+	return Factor{Num: uint64(direct.rate.n), Den: pow10(direct.rate.scale)}, direct.from, ok
 }
 
-func last(list []quoted, day int64) (quoted, bool) {
-	i, _ := slices.BinarySearchFunc(list, day+1, func(x quoted, day int64) int { return cmp.Compare(x.from, day) })
+func latestRate(list []datedRate, day int64) (datedRate, bool) {
+	i, _ := slices.BinarySearchFunc(list, day+1, func(x datedRate, day int64) int { return cmp.Compare(x.from, day) })
 	if i == 0 {
-		return quoted{}, false
+		return datedRate{}, false
 	}
 	return list[i-1], true
 }
 
-// An Exchange leads from one currency to another.
+// An Exchange converts from one currency to another.
 type Exchange struct {
-	same bool
-	ways [][]leg // of one or two legs
+	sameCurrency bool
+	routes       [][]leg // each has one or two legs
 }
 
-// Between returns how amounts in one currency become amounts in another: by the rates of
-// the two, or through a third one that both have rates with.
+// Between returns the conversion between two currencies, either direct or through a third currency that
+// both have rates with.
 func (r *Rates) Between(from, to string) Exchange {
-	x := Exchange{same: from == to}
-	if l := r.leg(from, to); l.known() {
-		x.ways = append(x.ways, []leg{l})
+	x := Exchange{sameCurrency: from == to}
+	if l := r.leg(from, to); l.hasRates() {
+		x.routes = append(x.routes, []leg{l})
 	}
-	for _, via := range r.names {
-		if a, b := r.leg(from, via), r.leg(via, to); a.known() && b.known() {
-			x.ways = append(x.ways, []leg{a, b})
+	for _, via := range r.currencies {
+		if a, b := r.leg(from, via), r.leg(via, to); a.hasRates() && b.hasRates() {
+			x.routes = append(x.routes, []leg{a, b})
 		}
 	}
 	return x
 }
 
-// On returns what amounts of the day are multiplied by, and since when that is so. A rate is valid until the next
-// one. Of several ways the one whose older rate is the latest counts, so that nobody's old
-// rates stand in the way of new ones; the shortest of several that are alike. It is not ok if
-// there is no rate on or before the day.
+// On returns the conversion factor for day and the day on which it took effect. A rate is valid until the
+// next one. Among several routes, On picks the one whose oldest rate is most recent, so that stale rates
+// do not hide newer ones; the shortest route wins a tie. ok is false if there is no rate on or before day.
 func (x Exchange) On(day int64) (f Factor, since int64, ok bool) {
-	if x.same {
+	if x.sameCurrency {
 		return Factor{1, 1}, day, true
 	}
-	for _, way := range x.ways {
-		if g, oldest, known := along(way, day); known && (!ok || oldest > since) {
+	for _, route := range x.routes {
+		if g, oldest, known := routeFactor(route, day); known && (!ok || oldest > since) {
 			f, since, ok = g, oldest, true
 		}
 	}
 	return f, since, ok
 }
 
-// along multiplies the rates of a way.
-func along(way []leg, day int64) (f Factor, oldest int64, ok bool) {
+// routeFactor multiplies the rates along a route. oldest is the day on which the oldest of them took
+// effect.
+func routeFactor(route []leg, day int64) (f Factor, oldest int64, ok bool) {
 	f, oldest = Factor{1, 1}, day
-	for _, l := range way {
-		g, since, ok := l.on(day)
+	for _, l := range route {
+		g, since, ok := l.factorOn(day)
 		if !ok {
 			return f, 0, false
 		}
@@ -136,7 +135,7 @@ func along(way []leg, day int64) (f Factor, oldest int64, ok bool) {
 	return f, oldest, true
 }
 
-func tenTo(n uint8) uint64 {
+func pow10(n uint8) uint64 {
 	p := uint64(1)
 	for range n {
 		p *= 10
@@ -144,17 +143,17 @@ func tenTo(n uint8) uint64 {
 	return p
 }
 
-// Times returns n × 10^-scale in the other currency, in units of 10^-digits, rounded half
-// away from zero.
-func (f Factor) Times(n *big.Int, scale, digits int) *big.Int {
+// ConvertScaled multiplies the amount n × 10^-scale by f. It returns the result in units of 10^-digits,
+// rounded half away from zero.
+func (f Factor) ConvertScaled(n *big.Int, scale, digits int) *big.Int {
 	num, den := new(big.Int).SetUint64(f.Num), new(big.Int).SetUint64(f.Den)
 	return decimal.HalfAway(num.Mul(num, n).Mul(num, decimal.Pow10(digits)), den.Mul(den, decimal.Pow10(scale)))
 }
 
-// Convert returns the amount in the currency that f leads to, rounded once, to its minor
-// unit. It is not ok if that does not fit.
+// Convert converts v to currency, the target of f, rounding once to its minor unit. It reports false on
+// overflow.
 func (f Factor) Convert(v crm.Value, currency string) (crm.Value, bool) {
 	digits := MinorDigits(currency)
-	n := f.Times(big.NewInt(v.Int()), int(v.Scale()), int(digits))
+	n := f.ConvertScaled(big.NewInt(v.Int()), int(v.Scale()), int(digits))
 	return crm.DecimalValue(n.Int64(), digits, currency), n.IsInt64()
 }

@@ -27,15 +27,15 @@ func amountOf(t *testing.T, text string) crm.Value {
 	return crm.DecimalValue(v.Int(), v.Scale(), currency)
 }
 
-// The amounts are worked out by hand.
+// The expected amounts were calculated by hand.
 func TestRates(t *testing.T) {
 	var all []derive.ExchangeRate
 	for _, line := range []string{
-		"EUR USD 2026-01-05 1.25", "EUR USD 2026-01-02 1.6", // a file need not be in order
+		"EUR USD 2026-01-05 1.25", "EUR USD 2026-01-02 1.6", // input may be unsorted
 		"EUR GBP 2026-01-02 0.8", "EUR JPY 2026-01-02 160", "EUR KWD 2026-01-02 0.3333",
-		"CHF USD 2026-01-01 2", // an old way from USD to CHF
+		"CHF USD 2026-01-01 2", // a stale route from USD to CHF
 		"EUR CHF 2026-01-05 0.9375",
-		"NOK EUR 2026-01-05 0.0849", "EUR NOK 2026-01-06 12", // both ways round: the later one counts
+		"NOK EUR 2026-01-05 0.0849", "EUR NOK 2026-01-06 12", // both directions: the later rate wins
 		"XXX EUR 2026-01-02 0", "EUR SEK 2026-01-02 12.34567891",
 	} {
 		w := strings.Fields(line)
@@ -43,7 +43,7 @@ func TestRates(t *testing.T) {
 	}
 	rates := derive.NewRates(slices.Values(all))
 	for _, c := range []struct{ day, amount, to, want string }{
-		{"2026-01-04", "100.00 EUR", "USD", "160.00 USD"}, // of the Friday before
+		{"2026-01-04", "100.00 EUR", "USD", "160.00 USD"}, // uses the previous Friday's rate
 		{"2026-01-05", "100.00 EUR", "USD", "125.00 USD"},
 		{"2030-01-01", "100.00 EUR", "USD", "125.00 USD"},
 		{"2026-01-02", "100.00 USD", "EUR", "62.50 EUR"},      // 100 ÷ 1.6
@@ -54,15 +54,15 @@ func TestRates(t *testing.T) {
 		{"2026-01-02", "1.00 USD", "JPY", "100 JPY"},          // no minor unit
 		{"2026-01-02", "10.00 EUR", "KWD", "3.333 KWD"},       // thousandths
 		{"2026-01-04", "100.00 USD", "CHF", "50.00 CHF"},      // 100 ÷ 2
-		{"2026-01-05", "100.00 USD", "CHF", "75.00 CHF"},      // 100 ÷ 1.25 × 0.9375: both of that day
+		{"2026-01-05", "100.00 USD", "CHF", "75.00 CHF"},      // 100 ÷ 1.25 × 0.9375: both rates are from that day
 		{"2026-01-05", "100.00 NOK", "EUR", "8.49 EUR"},       //
 		{"2026-01-06", "100.00 NOK", "EUR", "8.33 EUR"},       // 100 ÷ 12
 		{"2026-01-01", "7.00 EUR", "EUR", "7.00 EUR"},         //
 		{"2026-01-01", "7.00 EUR", "USD", ""},                 // before the first rate
-		{"2026-01-09", "7.00 EUR", "AUD", ""},                 // nobody has one
-		{"2026-01-09", "7.00 XXX", "EUR", ""},                 // 0 is none
+		{"2026-01-09", "7.00 EUR", "AUD", ""},                 // unknown currency
+		{"2026-01-09", "7.00 XXX", "EUR", ""},                 // a rate of 0 is invalid
 		{"2026-01-09", "7.00 EUR", "SEK", ""},                 // too many digits
-		{"2026-01-05", "92233720368547758.07 EUR", "USD", ""}, // does not fit
+		{"2026-01-05", "92233720368547758.07 EUR", "USD", ""}, // overflow
 	} {
 		v := amountOf(t, c.amount)
 		got := ""
@@ -77,21 +77,21 @@ func TestRates(t *testing.T) {
 	}
 }
 
-func TestExchangeRate_IsKeptByHeadOffice(t *testing.T) {
-	o := newOffice(t)
-	o.must(o.do("create exchange_rate/1 base=EUR currency=USD valid_from=2026-01-02 rate=1.0812"))
-	if again := o.do("create exchange_rate/2 base=EUR currency=USD valid_from=2026-01-02 rate=1.09"); again.Code != crm.CodeExists {
-		t.Errorf("a second rate of the day: %+v", again)
+func TestExchangeRate_Validation(t *testing.T) {
+	fx := newFixture(t)
+	fx.mustAccept(fx.do("create exchange_rate/1 base=EUR currency=USD valid_from=2026-01-02 rate=1.0812"))
+	if duplicate := fx.do("create exchange_rate/2 base=EUR currency=USD valid_from=2026-01-02 rate=1.09"); duplicate.Code != crm.CodeExists {
+		t.Errorf("second rate for the same day: got %+v, want code exists", duplicate)
 	}
-	o.must(o.do("edit exchange_rate/1 rate=1.09"))
+	fx.mustAccept(fx.do("edit exchange_rate/1 rate=1.09"))
 	for _, text := range []string{"base=EUR currency=usd valid_from=2026-01-03 rate=1", "base=EUR currency=EUR valid_from=2026-01-03 rate=1",
 		"base=EUR currency=USD valid_from=2026-01-03 rate=-1", "base=EUR currency=USD valid_from=2026-01-03 rate=1.123456789"} {
-		if out := o.do("create exchange_rate/3 " + text); out.Code != crm.CodeInvalid {
-			t.Errorf("%s: %+v", text, out)
+		if out := fx.do("create exchange_rate/3 " + text); out.Code != crm.CodeInvalid {
+			t.Errorf("%s: got %+v, want code invalid", text, out)
 		}
 	}
-	o.site = "lisbon"
-	if out := o.do("edit exchange_rate/1 rate=2"); out.Code != crm.CodeForbidden {
-		t.Errorf("a branch: %+v", out)
+	fx.site = "lisbon"
+	if out := fx.do("edit exchange_rate/1 rate=2"); out.Code != crm.CodeForbidden {
+		t.Errorf("edit at a branch: got %+v, want code forbidden", out)
 	}
 }

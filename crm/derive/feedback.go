@@ -5,25 +5,25 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// judge says of each answer of a customer what it means.
-func judge(d *decide.Draft) error {
+// classifyFeedback sets the sentiment of each changed survey response.
+func classifyFeedback(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if e.name() != "feedback" || now.Deleted || !e.differs(was, now, []string{"kind", "score", "standing"}) {
+		if e.name() != "feedback" || now.Deleted || !e.fieldsChanged(was, now, []string{"kind", "score", "sentiment"}) {
 			continue
 		}
 		var v crm.Value
-		if s := standing(e.value(now, "kind").Str(), e.value(now, "score")); s != "" {
+		if s := sentiment(e.value(now, "kind").Str(), e.value(now, "score")); s != "" {
 			v = crm.ChoiceValue(s)
 		}
-		e.put(d, now, "standing", v)
+		e.setIfValid(d, now, "sentiment", v)
 	}
 	return nil
 }
 
-// standing follows the usual bounds: who answers 9 or 10 of 10 is a promoter and up to 6
-// a detractor; who gives 4 or 5 of 5 is satisfied.
-func standing(kind string, score crm.Value) string {
+// sentiment applies the standard thresholds. For NPS, 9 or 10 is a promoter and 6 or less is a detractor.
+// For CSAT, 4 or 5 is satisfied.
+func sentiment(kind string, score crm.Value) string {
 	n := score.Int()
 	switch {
 	case score.IsNull():

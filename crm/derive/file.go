@@ -5,46 +5,46 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// isFile reports whether records of e are files, which name the record that they are attached to.
+// isFile reports whether e is the entity of file attachments.
 func (e entity) isFile() bool {
-	return e.name() == "file" && e.isPartOf("account") && e.Field("entity") != nil && e.Field("record") != nil
+	return e.name() == "file" && e.isChildOf("account") && e.Field("entity") != nil && e.Field("record") != nil
 }
 
-// stayBeside has a file be in the territory of its record, and found at that one's account.
-func (e entity) stayBeside(d *decide.Draft, file *crm.Record) error {
-	of := e.of(d, file.Value(e.Field("entity").ID).Str())
-	id, wrong := crm.ParseRecordID(file.Value(e.Field("record").ID).Str())
-	if of.Entity == nil || wrong != nil {
+// placeFile gives a file the territory and account of the record that it is attached to.
+func (e entity) placeFile(d *decide.Draft, file *crm.Record) error {
+	targetEntity := e.entityNamed(d, file.Value(e.Field("entity").ID).Str())
+	id, parseErr := crm.ParseRecordID(file.Value(e.Field("record").ID).Str())
+	if targetEntity.Entity == nil || parseErr != nil {
 		return nil
 	}
-	beside, err := d.Record(of.ID, id)
-	if beside == nil || err != nil {
+	target, err := d.Record(targetEntity.ID, id)
+	if target == nil || err != nil {
 		return err
 	}
-	if joined, err := d.Join(file, beside); !joined || err != nil {
+	if moved, err := d.MoveToRootOf(file, target); !moved || err != nil {
 		return err
 	}
-	account, err := d.Record(e.of(d, "account").ID, beside.Root)
+	account, err := d.Record(e.entityNamed(d, "account").ID, target.Root)
 	if err != nil {
 		return err
 	}
-	at := crm.Value{}
+	accountLink := crm.Value{}
 	if account != nil {
-		at = crm.LinkValue(account.ID)
+		accountLink = crm.LinkValue(account.ID)
 	}
-	d.Set(file, e.Field(e.Parent).ID, at)
+	d.Set(file, e.Field(e.Parent).ID, accountLink)
 	return nil
 }
 
-// bringFiles takes the files of a record along to another account.
-func (e entity) bringFiles(d *decide.Draft, r *crm.Record) error {
-	at := e.of(d, "file")
-	if at.Entity == nil || !at.isFile() {
+// moveFiles moves a record's attachments to its new account.
+func (e entity) moveFiles(d *decide.Draft, r *crm.Record) error {
+	fileEntity := e.entityNamed(d, "file")
+	if fileEntity.Entity == nil || !fileEntity.isFile() {
 		return nil
 	}
-	for file, err := range d.Before().Having(at.Entity, at.Field("record"), crm.TextValue(r.ID.String())) {
+	for file, err := range d.Before().Having(fileEntity.Entity, fileEntity.Field("record"), crm.TextValue(r.ID.String())) {
 		if err == nil {
-			err = at.stayBeside(d, file)
+			err = fileEntity.placeFile(d, file)
 		}
 		if err != nil {
 			return err

@@ -7,20 +7,20 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// correspond notes who has written each message. The first one to the customer answers the case, and one
-// of the customer ends the wait for it.
-func correspond(d *decide.Draft) error {
+// applyMessages sets the sender of each new message. The first message from the company sets the case's
+// first response time, and a message from the customer reopens a pending case.
+func applyMessages(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if was != nil || now.Deleted || e.name() != "message" || !e.isPartOf("case") {
+		if was != nil || now.Deleted || e.name() != "message" || !e.isChildOf("case") {
 			continue
 		}
-		of, from := e.of(d, "case"), "company"
+		caseEntity, from := e.entityNamed(d, "case"), "company"
 		if strings.HasPrefix(now.Value(crm.FieldCreatedBy).Str(), crm.CustomerPrefix) {
 			from = "customer"
 		}
-		e.put(d, now, "from", crm.ChoiceValue(from))
-		c, err := d.Record(of.ID, e.parent(now))
+		e.setIfValid(d, now, "from", crm.ChoiceValue(from))
+		c, err := d.Record(caseEntity.ID, e.parent(now))
 		if err != nil {
 			return err
 		}
@@ -28,10 +28,10 @@ func correspond(d *decide.Draft) error {
 			continue
 		}
 		switch {
-		case from == "company" && of.value(c, "responded_at").IsNull():
-			of.put(d, c, "responded_at", crm.InstantMillis(d.Now().Millis()))
-		case from == "customer" && stands(of.value(c, "status").Str()) == "waits":
-			of.put(d, c, "status", crm.ChoiceValue("assigned"))
+		case from == "company" && caseEntity.value(c, "responded_at").IsNull():
+			caseEntity.setIfValid(d, c, "responded_at", crm.InstantMillis(d.Now().Millis()))
+		case from == "customer" && caseState(caseEntity.value(c, "status").Str()) == "waits":
+			caseEntity.setIfValid(d, c, "status", crm.ChoiceValue("assigned"))
 		}
 	}
 	return nil

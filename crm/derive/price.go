@@ -7,22 +7,22 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Priced returns ops with the prices that new lines leave open: of their product, in the
-// price book and currency of their document, on its date. The node that takes an edit asks
-// for them, so that what its clerk has told the customer stands, whatever head office has
-// changed meanwhile. It returns ops itself if there is nothing to add.
-func Priced(v crm.View, ops []crm.Op, now crm.HLC) ([]crm.Op, error) {
-	out, p := ops, pricing{v: v, ops: ops, today: now.Millis() / (24 * 3600 * 1000)}
+// FillPrices returns ops with unit prices added to new lines that have none. It uses the product's price
+// for the document's price book, currency and date. The node that accepts the edit calls it, so the price
+// quoted to the customer holds even if head office has changed it in the meantime. If there is nothing to
+// add, it returns ops itself.
+func FillPrices(v crm.View, ops []crm.Op, now crm.HLC) ([]crm.Op, error) {
+	out, p := ops, pricing{view: v, ops: ops, today: now.Millis() / (24 * 3600 * 1000)}
 	for i := range ops {
 		line := entity{v.Schema().EntityByID(ops[i].Entity)}
 		if ops[i].Kind != crm.OpCreate || !line.isLine() {
 			continue
 		}
-		price, err := p.of(line, &ops[i])
+		price, err := p.priceOf(line, &ops[i])
 		if err != nil {
 			return nil, err
 		}
-		f := line.field("unit_price")
+		f := line.compatibleField("unit_price")
 		if price.IsNull() || f == nil || f.Check(price) != nil {
 			continue
 		}
@@ -36,30 +36,31 @@ func Priced(v crm.View, ops []crm.Op, now crm.HLC) ([]crm.Op, error) {
 }
 
 type pricing struct {
-	v     crm.View
+	view  crm.View
 	ops   []crm.Op
 	today int64 // days since 1970
 }
 
-// of returns the price of the line's product, Null if the line has one or none is known.
-func (p pricing) of(line entity, op *crm.Op) (crm.Value, error) {
+// priceOf returns the price of the line's product, or Null if the line is already priced or no price
+// applies.
+func (p pricing) priceOf(line entity, op *crm.Op) (crm.Value, error) {
 	get := func(name string) crm.Value { return inputOf(line, op, name) }
-	price := entity{p.v.Schema().Entity("price")}
-	if get("product").IsNull() || !get("unit_price").IsNull() || !get("amount").IsNull() || !price.isPartOf("product") {
+	price := entity{p.view.Schema().Entity("price")}
+	if get("product").IsNull() || !get("unit_price").IsNull() || !get("amount").IsNull() || !price.isChildOf("product") {
 		return crm.Value{}, nil
 	}
-	doc := entity{p.v.Schema().Entity(strings.TrimSuffix(line.Name, lineSuffix))}
-	terms, err := p.terms(doc, get(line.Parent).Link())
+	doc := entity{p.view.Schema().Entity(strings.TrimSuffix(line.Name, lineSuffix))}
+	terms, err := p.termsFor(doc, get(line.Parent).Link())
 	if err != nil {
 		return crm.Value{}, err
 	}
 	terms.quantity = get("quantity")
 	var best *crm.Record
-	for r, err := range p.v.Children(crm.Child{Entity: price.Entity, Field: price.Field(price.Parent)}, get("product").Link()) {
+	for r, err := range p.view.Children(crm.Child{Entity: price.Entity, Field: price.Field(price.Parent)}, get("product").Link()) {
 		if err != nil {
 			return crm.Value{}, err
 		}
-		if terms.allow(price, r) && (best == nil || terms.better(price, r, best)) {
+		if terms.matches(price, r) && (best == nil || terms.takesPrecedence(price, r, best)) {
 			best = r
 		}
 	}
@@ -69,46 +70,48 @@ func (p pricing) of(line entity, op *crm.Op) (crm.Value, error) {
 	return price.value(best, "price"), nil
 }
 
-// terms are what the price of a line depends on.
-type terms struct {
+// priceTerms holds the values that determine which price applies to a line.
+type priceTerms struct {
 	book, currency string
 	date           int64
 	quantity       crm.Value
 }
 
-// terms reads the document, which the same Mutation may make, and what its account says.
-func (p pricing) terms(doc entity, id crm.RecordID) (terms, error) {
-	t := terms{date: p.today}
-	get, err := p.values(doc, id)
+// termsFor reads the pricing terms from the document, which the same mutation may create. If the document
+// has no price book or currency, it uses its account's.
+func (p pricing) termsFor(doc entity, id crm.RecordID) (priceTerms, error) {
+	t := priceTerms{date: p.today}
+	get, err := p.fieldGetter(doc, id)
 	if err != nil {
 		return t, err
 	}
 	if d := get(strings.TrimSuffix(doc.Name, "_note") + "_date"); d.Kind() == crm.Date {
 		t.date = d.Int()
 	}
-	t.book, t.currency = get("price_book").Str(), code(get("currency").Str())
-	account := entity{p.v.Schema().Entity("account")}
-	if at := get("account"); account.Entity != nil && at.Kind() == crm.Link && (t.book == "" || t.currency == "") {
-		if get, err = p.values(account, at.Link()); err != nil {
+	t.book, t.currency = get("price_book").Str(), currencyCode(get("currency").Str())
+	account := entity{p.view.Schema().Entity("account")}
+	if accountLink := get("account"); account.Entity != nil && accountLink.Kind() == crm.Link && (t.book == "" || t.currency == "") {
+		if get, err = p.fieldGetter(account, accountLink.Link()); err != nil {
 			return t, err
 		}
 		if t.book == "" {
 			t.book = get("price_book").Str()
 		}
 		if t.currency == "" {
-			t.currency = code(get("currency").Str())
+			t.currency = currencyCode(get("currency").Str())
 		}
 	}
 	return t, nil
 }
 
-// values reads a record as the ops will have made it, or as it is.
-func (p pricing) values(e entity, id crm.RecordID) (func(name string) crm.Value, error) {
+// fieldGetter returns a function that reads the fields of a record that the ops create or that already
+// exists.
+func (p pricing) fieldGetter(e entity, id crm.RecordID) (func(name string) crm.Value, error) {
 	i := slices.IndexFunc(p.ops, func(op crm.Op) bool { return op.Kind == crm.OpCreate && op.Record == id })
 	if i >= 0 {
 		return func(name string) crm.Value { return inputOf(e, &p.ops[i], name) }, nil
 	}
-	r, err := p.v.Record(e.ID, id)
+	r, err := p.view.Record(e.ID, id)
 	return func(name string) crm.Value {
 		if f := e.Field(name); f != nil && r != nil {
 			return r.Value(f.ID)
@@ -127,26 +130,27 @@ func inputOf(e entity, op *crm.Op, name string) crm.Value {
 	return crm.Value{}
 }
 
-// allow reports whether the price is one for the terms: of their book or of none.
-func (t terms) allow(price entity, r *crm.Record) bool {
-	book, from, until, least := t.bookOf(price, r), price.value(r, "valid_from"), price.value(r, "valid_until"), price.value(r, "min_quantity")
+// matches reports whether the price record r applies under the terms. Its price book must be t.book or
+// empty.
+func (t priceTerms) matches(price entity, r *crm.Record) bool {
+	book, from, until, minQuantity := t.bookOf(price, r), price.value(r, "valid_from"), price.value(r, "valid_until"), price.value(r, "min_quantity")
 	quantity := t.quantity
 	if quantity.IsNull() {
 		quantity = crm.DecimalValue(1, 0, "")
 	}
 	return (book == "" || book == crm.FoldText(t.book)) && (t.currency == "" || price.value(r, "price").Currency() == t.currency) &&
-		(from.IsNull() || from.Int() <= t.date) && (until.IsNull() || until.Int() >= t.date) && crm.Compare(least, quantity) <= 0
+		(from.IsNull() || from.Int() <= t.date) && (until.IsNull() || until.Int() >= t.date) && crm.Compare(minQuantity, quantity) <= 0
 }
 
-func (t terms) bookOf(price entity, r *crm.Record) string {
+func (t priceTerms) bookOf(price entity, r *crm.Record) string {
 	return crm.FoldText(price.value(r, "book").Str())
 }
 
-// better reports whether price a goes before b: one of the customer's own book, then the
-// latest, then that of the greatest quantity.
-func (t terms) better(price entity, a, b *crm.Record) bool {
-	if own, other := t.bookOf(price, a) != "", t.bookOf(price, b) != ""; own != other {
-		return own
+// takesPrecedence reports whether price a takes precedence over b. It prefers the customer's price book,
+// then the latest start date, then the highest minimum quantity.
+func (t priceTerms) takesPrecedence(price entity, a, b *crm.Record) bool {
+	if aInBook, bInBook := t.bookOf(price, a) != "", t.bookOf(price, b) != ""; aInBook != bInBook {
+		return aInBook
 	}
 	if x, y := price.value(a, "valid_from"), price.value(b, "valid_from"); !x.Equal(y) {
 		return y.IsNull() || !x.IsNull() && x.Int() > y.Int()

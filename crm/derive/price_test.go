@@ -9,13 +9,13 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// Each line is made at the price that its customer gets on that day.
-func TestPriced(t *testing.T) {
-	o := newOffice(t)
-	o.must(o.do("create product/net code=NET name=Net unit_price=9_EUR", "create price/1 product=net price=10_EUR valid_from=2026-01-01", "create price/2 product=net price=11_EUR valid_from=2026-06-01",
+// Each new line gets the price that applies to its customer on the document date.
+func TestFillPrices(t *testing.T) {
+	fx := newFixture(t)
+	fx.mustAccept(fx.do("create product/net code=NET name=Net unit_price=9_EUR", "create price/1 product=net price=10_EUR valid_from=2026-01-01", "create price/2 product=net price=11_EUR valid_from=2026-06-01",
 		"create price/3 product=net price=12_USD", "create price/4 product=net book=Dealers price=8_EUR valid_until=2026-12-31", "create price/5 product=net book=Dealers price=7_EUR min_quantity=100",
 		"create account/dealer name=Dealer price_book=dealers currency=EUR", "create order/there account=dealer order_date=2026-03-01"))
-	order := func(of string) string { return "create order/o currency=EUR " + of }
+	order := func(fields string) string { return "create order/o currency=EUR " + fields }
 	for _, c := range []struct{ doc, line, want string }{
 		{order("account=acme order_date=2026-03-01"), "order=o quantity=1 product=net", "10 EUR"},
 		{order("account=acme order_date=2026-07-01"), "order=o quantity=1 product=net", "11 EUR"},
@@ -30,13 +30,13 @@ func TestPriced(t *testing.T) {
 		{order("account=acme order_date=2026-07-01"), "order=o quantity=1", ""},
 		{order("account=acme order_date=2026-07-01"), "order=there quantity=1 product=net", "8 EUR"},
 	} {
-		ops := []crm.Op{o.op("create order_line/1 " + c.line), o.op(c.doc)}
-		o.view(func(tx *store.Tx) {
-			got, err := derive.Priced(tx, ops, crm.NewHLC(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC).UnixMilli()))
+		ops := []crm.Op{fx.op("create order_line/1 " + c.line), fx.op(c.doc)}
+		fx.view(func(tx *store.Tx) {
+			got, err := derive.FillPrices(tx, ops, crm.NewHLC(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC).UnixMilli()))
 			if err != nil {
 				t.Fatal(err)
 			}
-			price, f := "", o.schema.Entity("order_line").Field("unit_price").ID
+			price, f := "", fx.schema.Entity("order_line").Field("unit_price").ID
 			for _, in := range got[0].Cells {
 				if in.Field == f {
 					price = in.Value.String()
@@ -45,8 +45,8 @@ func TestPriced(t *testing.T) {
 			if price != c.want {
 				t.Errorf("%s, %s: price %q, want %q", c.doc, c.line, price, c.want)
 			}
-			if len(ops[0].Cells) != len(o.op("create order_line/1 "+c.line).Cells) {
-				t.Error("the ops that were asked for are changed")
+			if len(ops[0].Cells) != len(fx.op("create order_line/1 "+c.line).Cells) {
+				t.Error("FillPrices modified its input")
 			}
 		})
 	}

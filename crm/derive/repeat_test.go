@@ -7,9 +7,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A task that was due a thousand years ago holds up nobody, and comes on the day on which
-// it would have come had it been ticked off each time.
-func TestFollowing(t *testing.T) {
+// The next occurrence of a long-overdue task is found quickly, and falls on the same day as if every
+// occurrence had been completed.
+func TestNextOccurrence(t *testing.T) {
 	day := func(s string) time.Time {
 		at, err := time.Parse(time.DateOnly, s)
 		if err != nil {
@@ -23,7 +23,7 @@ func TestFollowing(t *testing.T) {
 		{"2026-12-18", "daily", "2026-12-19"}, {"2026-12-18", "workdays", "2026-12-21"}, {"2026-12-11", "weekly", "2026-12-18"}, {"2026-11-30", "monthly", "2026-12-30"},
 		{"2026-12-01", "monthly", "2027-01-01"}, {"2027-03-31", "monthly", "2027-04-30"}, {"2025-12-18", "yearly", "2026-12-18"}, {"9999-12-31", "daily", ""}, {"2026-12-18", "", ""},
 	} {
-		next, ok := following(crm.DateValue(day(c[0])), c[1], now)
+		next, ok := nextOccurrence(crm.DateValue(day(c[0])), c[1], now)
 		if got := next.Format(time.DateOnly); ok != (c[2] != "") || ok && got != c[2] {
 			t.Errorf("due on %s, %s: %s, %v, want %s", c[0], c[1], got, ok, c[2])
 		}
@@ -31,11 +31,11 @@ func TestFollowing(t *testing.T) {
 	if testing.Short() {
 		return // the rest measures wall-clock time
 	}
-	began := time.Now()
+	start := time.Now()
 	for range crm.MaxOps {
-		following(crm.DateValue(day("1001-01-01")), "daily", now)
+		nextOccurrence(crm.DateValue(day("1001-01-01")), "daily", now)
 	}
-	if took := time.Since(began); took > time.Second {
-		t.Errorf("an edit of %d old tasks takes %v", crm.MaxOps, took)
+	if elapsed := time.Since(start); elapsed > time.Second {
+		t.Errorf("%d overdue tasks took %v, want at most 1s", crm.MaxOps, elapsed)
 	}
 }

@@ -7,37 +7,36 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// takeBack gives goods that have come back to the site that has received them, if they
-// can be sold again.
-func (x *escrow) takeBack() error {
-	e, line := x.order.of(x.Draft, "return_order"), x.order.of(x.Draft, "return_order_line")
-	if !e.isPartOf("order") || !line.isPartOf("return_order") || line.field("restocked") == nil {
+// applyReturns adds resalable returned goods to the allocation of the receiving site.
+func (x *quotaTracker) applyReturns() error {
+	returnEntity, lineEntity := x.order.entityNamed(x.Draft, "return_order"), x.order.entityNamed(x.Draft, "return_order_line")
+	if !returnEntity.isChildOf("order") || !lineEntity.isChildOf("return_order") || lineEntity.compatibleField("restocked") == nil {
 		return nil
 	}
-	lines, err := x.returned(e, line)
+	lines, err := x.changedReturnLines(returnEntity, lineEntity)
 	if err != nil {
 		return err
 	}
 	checked := map[crm.RecordID]bool{}
 	for _, l := range lines {
-		to, err := x.Record(e.ID, line.parent(l))
-		if to == nil || err != nil {
+		returnOrder, err := x.Record(returnEntity.ID, lineEntity.parent(l))
+		if returnOrder == nil || err != nil {
 			return err
 		}
-		if err := x.restock(e, line, to, l); err != nil {
+		if err := x.restock(returnEntity, lineEntity, returnOrder, l); err != nil {
 			return err
 		}
-		if order := e.parent(to); !checked[order] && isReceived(e, to) {
+		if order := returnEntity.parent(returnOrder); !checked[order] && isReceived(returnEntity, returnOrder) {
 			checked[order] = true
-			if err := x.checkReturned(e, line, order, false); err != nil {
+			if err := x.checkReturned(returnEntity, lineEntity, order, false); err != nil {
 				return err
 			}
 		}
 	}
-	for _, s := range x.sales {
-		shrinks := slices.ContainsFunc(s.lines, func(h *hold) bool { return x.before(h.now) != nil })
-		if shrinks && !checked[s.id] {
-			if err := x.checkReturned(e, line, s.id, true); err != nil {
+	for _, change := range x.orders {
+		mayShrink := slices.ContainsFunc(change.lines, func(demand *lineDemand) bool { return x.before(demand.line) != nil })
+		if mayShrink && !checked[change.id] {
+			if err := x.checkReturned(returnEntity, lineEntity, change.id, true); err != nil {
 				return err
 			}
 		}
@@ -45,8 +44,8 @@ func (x *escrow) takeBack() error {
 	return nil
 }
 
-// returned returns the lines of returns that have changed, or whose return has.
-func (x *escrow) returned(e, line entity) (lines []*crm.Record, err error) {
+// changedReturnLines returns the return lines that changed or whose return changed.
+func (x *quotaTracker) changedReturnLines(returnEntity, lineEntity entity) (lines []*crm.Record, err error) {
 	seen := map[crm.RecordID]bool{}
 	add := func(l *crm.Record) {
 		if !seen[l.ID] {
@@ -55,16 +54,16 @@ func (x *escrow) returned(e, line entity) (lines []*crm.Record, err error) {
 	}
 	for was, now := range x.Changes() {
 		switch now.Entity {
-		case line.ID:
+		case lineEntity.ID:
 			add(now)
-		case e.ID:
-			if !e.differs(was, now, []string{"status"}) {
+		case returnEntity.ID:
+			if !returnEntity.fieldsChanged(was, now, []string{"status"}) {
 				continue
 			}
-			if e.value(now, "status").Str() == "received" && (was == nil || e.value(was, "status").Str() != "received") {
-				e.put(x.Draft, now, "site", crm.TextValue(x.Site()))
+			if returnEntity.value(now, "status").Str() == "received" && (was == nil || returnEntity.value(was, "status").Str() != "received") {
+				returnEntity.setIfValid(x.Draft, now, "site", crm.TextValue(x.Site()))
 			}
-			for l, err := range e.children(x.Draft, now.ID, line.Name) {
+			for l, err := range returnEntity.children(x.Draft, now.ID, lineEntity.Name) {
 				if err != nil {
 					return nil, err
 				}
@@ -75,120 +74,122 @@ func (x *escrow) returned(e, line entity) (lines []*crm.Record, err error) {
 	return lines, nil
 }
 
-func isReceived(e entity, r *crm.Record) bool {
-	return !r.Deleted && e.value(r, "status").Str() == "received"
+func isReceived(returnEntity entity, r *crm.Record) bool {
+	return !r.Deleted && returnEntity.value(r, "status").Str() == "received"
 }
 
-// restock books what the line of the return brings back, or brought back until now.
-func (x *escrow) restock(e, line entity, to, l *crm.Record) error {
+// restock updates the allocation with the change in the line's restocked quantity.
+func (x *quotaTracker) restock(returnEntity, lineEntity entity, returnOrder, l *crm.Record) error {
 	was := x.before(l)
-	had, before := x.backOf(e, line, x.before(to), was)
-	back := crm.Value{}
+	oldAllocation, oldQuantity := x.restockedAllocation(returnEntity, lineEntity, x.before(returnOrder), was)
+	quantity := crm.Value{}
 	switch {
-	case !isReceived(e, to) || l.Deleted:
-	case line.led(was, l, "product"):
-		back = before
-	case line.value(l, "condition").Str() != "damaged" && line.value(l, "quantity").Int() > 0:
-		a, err := x.Record(x.allowance.ID, AllowanceID(e.value(to, "site").Str(), line.link(l, "product")))
+	case !isReceived(returnEntity, returnOrder) || l.Deleted:
+	case lineEntity.redirectedByMerge(was, l, "product"):
+		quantity = oldQuantity
+	case lineEntity.value(l, "condition").Str() != "damaged" && lineEntity.value(l, "quantity").Int() > 0:
+		a, err := x.Record(x.allocation.ID, AllocationID(returnEntity.value(returnOrder, "site").Str(), lineEntity.link(l, "product")))
 		if err != nil {
 			return err
 		}
 		if a != nil {
-			back = line.value(l, "quantity")
+			quantity = lineEntity.value(l, "quantity")
 		}
 	}
-	if line.value(l, "restocked").Equal(back) && had.IsZero() && back.IsNull() {
+	if lineEntity.value(l, "restocked").Equal(quantity) && oldAllocation.IsZero() && quantity.IsNull() {
 		return nil
 	}
-	line.put(x.Draft, l, "restocked", back)
-	l, err := x.Record(line.ID, l.ID)
+	lineEntity.setIfValid(x.Draft, l, "restocked", quantity)
+	l, err := x.Record(lineEntity.ID, l.ID)
 	if err != nil {
 		return err
 	}
-	has, now := x.backOf(e, line, to, l)
-	return x.shift(x.allowance, "returned", had, before, has, now)
+	newAllocation, newQuantity := x.restockedAllocation(returnEntity, lineEntity, returnOrder, l)
+	return x.moveUsage(x.allocation, "returned", oldAllocation, oldQuantity, newAllocation, newQuantity)
 }
 
-// backOf returns the allowance that a line of a return has added to, and how much.
-func (x *escrow) backOf(e, line entity, to, l *crm.Record) (crm.RecordID, crm.Value) {
-	if to == nil || l == nil || to.Deleted || l.Deleted || line.value(l, "restocked").IsNull() {
+// restockedAllocation returns the ID of the allocation that a return line's goods were added to, and their
+// quantity.
+func (x *quotaTracker) restockedAllocation(returnEntity, lineEntity entity, returnOrder, l *crm.Record) (crm.RecordID, crm.Value) {
+	if returnOrder == nil || l == nil || returnOrder.Deleted || l.Deleted || lineEntity.value(l, "restocked").IsNull() {
 		return crm.RecordID{}, crm.Value{}
 	}
-	return AllowanceID(e.value(to, "site").Str(), line.link(l, "product")), line.value(l, "restocked")
+	return AllocationID(returnEntity.value(returnOrder, "site").Str(), lineEntity.link(l, "product")), lineEntity.value(l, "restocked")
 }
 
-// Goods are what an order has brought to the customer of a product, and what has come back.
-type goods struct {
-	product   crm.RecordID
-	out, back crm.Value
-	restocked bool // some of it can be sold again
+// returnTotals holds the shipped and returned quantities of one product in an order.
+type returnTotals struct {
+	product           crm.RecordID
+	shipped, returned crm.Value
+	restocked         bool // some of the returned quantity was added to an allocation
 }
 
-// checkReturned refuses more pieces of a product than the order has brought to the
-// customer: the escrow would promise what is not there. Of what cannot be sold again an
-// order may be corrected as it likes.
-func (x *escrow) checkReturned(e, line entity, id crm.RecordID, restocked bool) error {
-	order, err := x.Record(x.order.ID, id)
+// checkReturned rejects returning more of a product than the order shipped, which would let sites reserve
+// inventory that does not exist. If onlyRestocked is true, only restocked products are checked, so the
+// order can be corrected freely for the others.
+func (x *quotaTracker) checkReturned(returnEntity, lineEntity entity, orderID crm.RecordID, onlyRestocked bool) error {
+	order, err := x.Record(x.order.ID, orderID)
 	if order == nil || err != nil {
 		return err
 	}
-	all, err := x.comeBack(e, line, order)
+	productTotals, err := x.sumReturns(returnEntity, lineEntity, order)
 	if err != nil {
 		return err
 	}
-	for _, f := range all {
-		if crm.Compare(f.back, f.out) <= 0 || restocked && !f.restocked {
+	for _, total := range productTotals {
+		if crm.Compare(total.returned, total.shipped) <= 0 || onlyRestocked && !total.restocked {
 			continue
 		}
-		what, err := x.title("product", f.product)
+		productName, err := x.recordTitle("product", total.product)
 		if err != nil {
 			return err
 		}
-		return refuse(x.Draft, x.order, order, &crm.Error{Code: crm.CodeInvalid, Message: fmt.Sprintf("%v of %s would have come back, and %v have gone out: correct the return, or say in the order what was shipped", f.back, what, f.out)})
+		return reject(x.Draft, x.order, order, &crm.Error{Code: crm.CodeInvalid, Message: fmt.Sprintf("cannot return %v of %s when %v were shipped: correct the return, or enter the shipped quantity on the order", total.returned, productName, total.shipped)})
 	}
 	return nil
 }
 
-// comeBack returns those of the products that have come back, in the order of the returns.
-func (x *escrow) comeBack(e, line entity, order *crm.Record) (all []*goods, err error) {
-	of := map[crm.RecordID]*goods{}
-	for r, err := range x.order.children(x.Draft, order.ID, e.Name) {
+// sumReturns returns the shipped and returned quantities of each product in the order's received returns.
+// Products are listed by first appearance.
+func (x *quotaTracker) sumReturns(returnEntity, lineEntity entity, order *crm.Record) (productTotals []*returnTotals, err error) {
+	byProduct := map[crm.RecordID]*returnTotals{}
+	for r, err := range x.order.children(x.Draft, order.ID, returnEntity.Name) {
 		if err != nil {
 			return nil, err
 		}
-		if !isReceived(e, r) {
+		if !isReceived(returnEntity, r) {
 			continue
 		}
-		for l, err := range e.children(x.Draft, r.ID, line.Name) {
+		for l, err := range returnEntity.children(x.Draft, r.ID, lineEntity.Name) {
 			if err != nil {
 				return nil, err
 			}
-			product := line.link(l, "product")
-			f := of[product]
-			if f == nil {
-				f = &goods{product: product, out: crm.DecimalValue(0, 0, "")}
-				of[product], all = f, append(all, f)
+			product := lineEntity.link(l, "product")
+			total := byProduct[product]
+			if total == nil {
+				total = &returnTotals{product: product, shipped: crm.DecimalValue(0, 0, "")}
+				byProduct[product], productTotals = total, append(productTotals, total)
 			}
-			f.restocked = f.restocked || !line.value(l, "restocked").IsNull()
-			if n := line.value(l, "quantity"); n.Int() > 0 {
-				f.back, _ = plus(n, f.back)
+			total.restocked = total.restocked || !lineEntity.value(l, "restocked").IsNull()
+			if n := lineEntity.value(l, "quantity"); n.Int() > 0 {
+				total.returned, _ = plus(n, total.returned)
 			}
 		}
 	}
-	if len(all) == 0 {
+	if len(productTotals) == 0 {
 		return nil, nil
 	}
 	for l, err := range x.order.children(x.Draft, order.ID, "order_line") {
 		if err != nil {
 			return nil, err
 		}
-		f, n := of[x.line.link(l, "product")], x.line.value(l, "shipped")
-		if x.phase(order) == "gone" {
-			n = most(n, x.line.value(l, "quantity"))
+		total, n := byProduct[x.line.link(l, "product")], x.line.value(l, "shipped")
+		if x.inventoryPhase(order) == "shipped" {
+			n = maxValue(n, x.line.value(l, "quantity"))
 		}
-		if f != nil && n.Int() > 0 {
-			f.out, _ = plus(f.out, n)
+		if total != nil && n.Int() > 0 {
+			total.shipped, _ = plus(total.shipped, n)
 		}
 	}
-	return all, nil
+	return productTotals, nil
 }

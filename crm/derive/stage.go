@@ -5,25 +5,25 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// SalesPipeline is the name of the pipeline of an opportunity that names none.
+// SalesPipeline is the pipeline of an opportunity that does not specify one.
 const SalesPipeline = "Sales"
 
-// advance notes each move of an opportunity from one stage to another, and has it take
-// over what the stage says of its chances.
-func advance(d *decide.Draft) error {
+// applyStageChanges records each opportunity's stage changes and applies the stage's probability and
+// forecast category.
+func applyStageChanges(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
 		if e.name() != "opportunity" || now.Deleted || e.value(now, "stage").IsNull() {
 			continue
 		}
-		moved := was == nil || !e.value(was, "stage").Equal(e.value(now, "stage"))
-		if moved && was != nil && !e.value(was, "stage").IsNull() {
-			if err := e.noteMove(d, was, now); err != nil {
+		stageChanged := was == nil || !e.value(was, "stage").Equal(e.value(now, "stage"))
+		if stageChanged && was != nil && !e.value(was, "stage").IsNull() {
+			if err := e.recordStageChange(d, was, now); err != nil {
 				return err
 			}
 		}
-		if moved || e.differs(was, now, []string{"pipeline", "probability", "forecast_category"}) {
-			if err := e.takeChances(d, now); err != nil {
+		if stageChanged || e.fieldsChanged(was, now, []string{"pipeline", "probability", "forecast_category"}) {
+			if err := e.applyStageDefaults(d, now); err != nil {
 				return err
 			}
 		}
@@ -31,57 +31,56 @@ func advance(d *decide.Draft) error {
 	return nil
 }
 
-// noteMove makes the record of a move. How long the opportunity stood where it was is
-// told by the times at which people moved it, whenever those moves were decided.
-func (e entity) noteMove(d *decide.Draft, was, now *crm.Record) error {
-	change := e.of(d, "stage_change")
-	if !change.isPartOf("opportunity") {
+// recordStageChange creates a stage history record. The time in the previous stage is based on when users
+// made the changes, not on when the masters decided them.
+func (e entity) recordStageChange(d *decide.Draft, was, now *crm.Record) error {
+	change := e.entityNamed(d, "stage_change")
+	if !change.isChildOf("opportunity") {
 		return nil
 	}
 	cells := []crm.Input{{Field: change.Field(change.Parent).ID, Value: crm.LinkValue(now.ID)}}
-	tell := func(name string, v crm.Value) {
-		if f := change.field(name); f != nil && f.Check(v) == nil {
+	addCell := func(name string, v crm.Value) {
+		if f := change.compatibleField(name); f != nil && f.Check(v) == nil {
 			cells = append(cells, crm.Input{Field: f.ID, Value: v})
 		}
 	}
 	since := was.Cell(e.Field("stage").ID).Stamp.HLC
-	tell("from_stage", crm.TextValue(e.value(was, "stage").Str()))
-	tell("stayed_seconds", crm.IntegerValue(max(0, d.Now().Millis()-since.Millis())/1000))
-	tell("to_stage", crm.TextValue(e.value(now, "stage").Str()))
-	tell("amount", e.value(now, "amount"))
+	addCell("from_stage", crm.TextValue(e.value(was, "stage").Str()))
+	addCell("stayed_seconds", crm.IntegerValue(max(0, d.Now().Millis()-since.Millis())/1000))
+	addCell("to_stage", crm.TextValue(e.value(now, "stage").Str()))
+	addCell("amount", e.value(now, "amount"))
 	return d.Create(change.Entity, d.NewID(now.ID, "stage"), cells...)
 }
 
-// takeChances sets probability and forecast category to those of the stage. What
-// somebody has entered stands while the opportunity is open.
-func (e entity) takeChances(d *decide.Draft, r *crm.Record) error {
-	stage := e.of(d, "stage")
-	at, err := e.stageOf(d, r)
-	if at == nil || err != nil {
+// applyStageDefaults copies the probability and forecast category from the stage. Entered values are kept
+// while the opportunity is open.
+func (e entity) applyStageDefaults(d *decide.Draft, r *crm.Record) error {
+	stage := e.entityNamed(d, "stage")
+	stageRecord, err := e.stageOf(d, r)
+	if stageRecord == nil || err != nil {
 		return err
 	}
-	closed := stage.value(at, "result").Str() != "open"
+	closed := stage.value(stageRecord, "result").Str() != "open"
 	for _, name := range []string{"probability", "forecast_category"} {
-		if v := stage.value(at, name); !v.IsNull() && (closed || !e.entered(r, name)) {
-			e.put(d, r, name, v)
+		if v := stage.value(stageRecord, name); !v.IsNull() && (closed || !e.hasEnteredValue(r, name)) {
+			e.setIfValid(d, r, name, v)
 		}
 	}
 	return nil
 }
 
-// stageOf returns the record of the stage that the opportunity is in, nil if its
-// pipeline has none of that name.
+// stageOf returns the opportunity's stage record, or nil if its pipeline has no stage with that name.
 func (e entity) stageOf(d *decide.Draft, r *crm.Record) (*crm.Record, error) {
-	pipeline, stage := e.of(d, "pipeline"), e.of(d, "stage")
-	name := pipeline.field("name")
-	if name == nil || !name.Unique || !stage.isPartOf("pipeline") {
+	pipeline, stage := e.entityNamed(d, "pipeline"), e.entityNamed(d, "stage")
+	name := pipeline.compatibleField("name")
+	if name == nil || !name.Unique || !stage.isChildOf("pipeline") {
 		return nil, nil
 	}
-	called := e.value(r, "pipeline")
-	if called.IsNull() {
-		called = crm.TextValue(SalesPipeline)
+	pipelineName := e.value(r, "pipeline")
+	if pipelineName.IsNull() {
+		pipelineName = crm.TextValue(SalesPipeline)
 	}
-	p, err := d.Lookup(pipeline.Entity, name, called)
+	p, err := d.Lookup(pipeline.Entity, name, pipelineName)
 	if p == nil || err != nil {
 		return nil, err
 	}

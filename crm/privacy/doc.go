@@ -1,13 +1,14 @@
-// Package privacy answers people who ask what is known of them, or want to be forgotten.
+// Package privacy handles data subject access and erasure requests.
 //
-// A person is a contact or a lead, and all that is about them. [Find] looks for somebody by
-// what they say of themselves, [About] gathers what is about them, [PlanOf] says what of that
-// an erasure takes away and what stays, why and until when, and [Plan.Requests] makes it. The
-// rest follows in package crm with the masters' decision, and in every node that applies it.
+// A person is a contact or a lead, together with all related records. [Find] looks a person up by email
+// address, phone number, name or ID. [CollectPersonData] collects the related records.
+// [PlanErasure] determines what an
+// erasure removes and what it retains, why and until when. [Plan.Requests] turns that plan into edits.
+// Package crm does the rest when the masters commit those edits and each node applies them.
 //
 //	found, err := privacy.Find(records, "anna@example.com")
-//	person, err := privacy.About(records, found...)
-//	plan, err := privacy.PlanOf(person, rules, today)
+//	person, err := privacy.CollectPersonData(records, found...)
+//	plan, err := privacy.PlanErasure(person, rules, today)
 //
-// It is a function of the records: no I/O, clock or goroutine of its own.
+// The package is a pure function of the records: it has no I/O, clock or goroutines of its own.
 package privacy

@@ -6,11 +6,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// mentions looks for the person's traces in all records, and in what was replaced in them.
-func (p *Person) mentions() error {
-	known := map[crm.RecordID]int{}
+// findMentions searches all records and their history for the person's identifiers.
+func (p *Person) findMentions() error {
+	indexByID := map[crm.RecordID]int{}
 	for i, item := range p.Items {
-		known[item.Record.ID] = i
+		indexByID[item.Record.ID] = i
 	}
 	for rec, err := range p.view.All {
 		if err != nil {
@@ -18,54 +18,55 @@ func (p *Person) mentions() error {
 		}
 		e := p.Schema.EntityByID(rec.Entity)
 		if e != nil && e.System {
-			if err := p.spokenOf(rec); err != nil {
+			if err := p.addCopySource(rec); err != nil {
 				return err
 			}
-			for i := len(known); i < len(p.Items); i++ {
-				known[p.Items[i].Record.ID] = i
+			for i := len(indexByID); i < len(p.Items); i++ {
+				indexByID[p.Items[i].Record.ID] = i
 			}
 		}
 		if e == nil || e.System || rec.Erased() {
 			continue
 		}
-		at, there := known[rec.ID]
-		if there && p.Items[at].Part != Paper && p.Items[at].Part != Mention {
+		index, isKnown := indexByID[rec.ID]
+		if isKnown && p.Items[index].Relation != Document && p.Items[index].Relation != Mention {
 			continue
 		}
-		fields := p.traces.in(e, rec)
-		told := len(fields) > 0
-		if !told {
-			past, err := p.view.Past(rec)
+		fields := p.identifiers.matchingFields(e, rec)
+		mentioned := len(fields) > 0
+		if !mentioned {
+			history, err := p.view.History(rec)
 			if err != nil {
 				return err
 			}
-			told = slices.ContainsFunc(past, func(was *crm.Record) bool { return len(p.traces.in(e, was)) > 0 })
+			mentioned = slices.ContainsFunc(history, func(previous *crm.Record) bool { return len(p.identifiers.matchingFields(e, previous)) > 0 })
 		}
 		switch {
-		case there:
-			p.Items[at].Mentions = fields
-		case told:
-			known[rec.ID] = len(p.Items)
-			p.Items = append(p.Items, Item{Entity: e, Record: rec, Part: Mention, Mentions: fields})
+		case isKnown:
+			p.Items[index].Mentions = fields
+		case mentioned:
+			indexByID[rec.ID] = len(p.Items)
+			p.Items = append(p.Items, Item{Entity: e, Record: rec, Relation: Mention, Mentions: fields})
 		}
 	}
 	return nil
 }
 
-// speakers are the entities that keep what other records had: the fields with the name of the
-// record's entity, and its id.
-var speakers = map[crm.EntityID][2]crm.FieldID{
-	crm.EntityAttention: {crm.AttentionEntity, crm.AttentionRecord},
-	crm.EntityMerge:     {crm.MergeEntity, crm.MergeInto},
+// copySourceFields lists the system entities that hold copies of other records' values, with the fields
+// that store the source record's entity name and ID.
+var copySourceFields = map[crm.EntityID][2]crm.FieldID{
+	crm.EntityReview: {crm.ReviewEntity, crm.ReviewRecord},
+	crm.EntityMerge:  {crm.MergeEntity, crm.MergeInto},
 }
 
-// spokenOf takes in the record of which a note or a merge keeps something that names the person.
-func (p *Person) spokenOf(r *crm.Record) error {
-	by, ok := speakers[r.Entity]
-	if !ok || !slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return !p.traces.without(c.Value).Equal(c.Value) }) {
+// addCopySource adds the record that a review item or merge refers to, if the copied values mention the
+// person.
+func (p *Person) addCopySource(r *crm.Record) error {
+	sourceFields, ok := copySourceFields[r.Entity]
+	if !ok || !slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return !p.identifiers.redact(c.Value).Equal(c.Value) }) {
 		return nil
 	}
-	e, id, err := p.Schema.ParseSubject(r.Value(by[0]).Str() + ":" + r.Value(by[1]).Str())
+	e, id, err := p.Schema.ParseSubject(r.Value(sourceFields[0]).Str() + ":" + r.Value(sourceFields[1]).Str())
 	if err != nil || e.System || p.has(id) {
 		return nil
 	}

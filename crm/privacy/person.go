@@ -11,63 +11,63 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/dedupe"
 )
 
-// Records are what a node has. A store.Reader has All as Recent(false, nil).
+// Records provides access to a node's records. For a store.Reader, All is Recent(false, nil).
 type Records struct {
 	crm.View
-	All  iter.Seq2[*crm.Record, error]            // records and tombstones; read several times
-	Past func(*crm.Record) ([]*crm.Record, error) // what was replaced in a record
-	Scan func(*crm.Entity) iter.Seq2[*crm.Record, error]
+	All     iter.Seq2[*crm.Record, error]            // records and tombstones; iterated several times
+	History func(*crm.Record) ([]*crm.Record, error) // returns the earlier values of a record
+	Scan    func(*crm.Entity) iter.Seq2[*crm.Record, error]
 }
 
-// kinds are the entities whose records are persons.
-var kinds = []string{"contact", "lead"}
+// personEntities are the entities whose records represent people.
+var personEntities = []string{"contact", "lead"}
 
-// An Item is a record that has to do with a person.
+// An Item is a record related to a person.
 type Item struct {
 	Entity   *crm.Entity
 	Record   *crm.Record
-	Part     Part
-	Mentions []*crm.Field // that name the person, in another's record
+	Relation Relation
+	Mentions []*crm.Field // fields that mention the person in someone else's record
 }
 
-// A Part is what a record has to do with a person.
-type Part string
+// A Relation says how a record relates to a person.
+type Relation string
 
-// The parts.
+// The relations.
 const (
-	Self    Part = "person"  // it is the person, or the account that is theirs alone
-	Note    Part = "about"   // it tells of them, as an activity, a case or a consent
-	Paper   Part = "paper"   // it is about money or goods, as an order or an invoice
-	Mention Part = "mention" // it is about something else, and names them
+	Self     Relation = "person"   // the person, or an account that belongs only to them
+	Related  Relation = "about"    // a record about them, such as an activity, a case or a consent
+	Document Relation = "document" // a business document, such as an order or an invoice
+	Mention  Relation = "mention"  // a record about something else that mentions them
 )
 
-// A Person is somebody, with all that is about them.
+// A Person is a data subject with all related records.
 type Person struct {
-	Schema *crm.Schema
-	Items  []Item // the person first, then by part, entity and id
-	Alike  []Item // others that may be the same person: nobody is sure
-	traces traces
-	view   Records
+	Schema             *crm.Schema
+	Items              []Item // the person first, then sorted by relation, entity and ID
+	PossibleDuplicates []Item // similar contacts and leads that are not included in Items
+	identifiers        identifiers
+	view               Records
 }
 
-// Find returns the contacts and leads, deleted ones too, that have the e-mail address, the
-// telephone number or the name, or the id.
+// Find returns the contacts and leads, including deleted ones, whose email address, phone number, name or
+// ID matches text.
 func Find(r Records, text string) ([]*crm.Record, error) {
 	text = strings.TrimSpace(text)
 	if text == "" {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "find a person", Message: "say an e-mail address, a telephone number, a name or an id"}
+		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "find a person", Message: "specify an email address, a phone number, a name or an ID"}
 	}
 	id, _ := crm.ParseRecordID(text[strings.LastIndexAny(text, ":/")+1:])
-	email, phone, name := dedupe.Email(text), dedupe.Phone(text), dedupe.Person(text)
+	email, phone, name := dedupe.NormalizeEmail(text), dedupe.NormalizePhone(text), dedupe.NormalizePersonName(text)
 	if strings.ContainsFunc(text, func(c rune) bool { return c >= 'A' && c <= 'Z' || c >= 'a' && c <= 'z' }) {
 		phone = ""
 	}
 	var out []*crm.Record
-	err := r.persons(func(e *crm.Entity, rec *crm.Record) {
+	err := r.forEachPerson(func(e *crm.Entity, rec *crm.Record) {
 		found := rec.ID == id || name != "" && dedupe.NameOf(e, rec) == name
 		for _, f := range e.Fields {
 			v := rec.Value(f.ID)
-			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.Email(v.Str()) == email || f.Kind == crm.Phone && phone != "" && dedupe.Phone(v.Str()) == phone
+			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.NormalizeEmail(v.Str()) == email || f.Kind == crm.Phone && phone != "" && dedupe.NormalizePhone(v.Str()) == phone
 		}
 		if found {
 			out = append(out, rec)
@@ -79,47 +79,48 @@ func Find(r Records, text string) ([]*crm.Record, error) {
 	return out, err
 }
 
-// persons calls fn with each contact and lead that says anything.
-func (r Records) persons(fn func(*crm.Entity, *crm.Record)) error {
+// forEachPerson calls fn for each contact and lead, except empty tombstones.
+func (r Records) forEachPerson(fn func(*crm.Entity, *crm.Record)) error {
 	for rec, err := range r.All {
 		if err != nil {
 			return err
 		}
-		if e := r.Schema().EntityByID(rec.Entity); e != nil && slices.Contains(kinds, e.Name) && !(rec.Deleted && len(rec.Cells) <= 1) {
+		if e := r.Schema().EntityByID(rec.Entity); e != nil && slices.Contains(personEntities, e.Name) && !(rec.Deleted && len(rec.Cells) <= 1) {
 			fn(e, rec)
 		}
 	}
 	return nil
 }
 
-// About gathers what is about the person that the given contacts and leads are. Others that are
-// the same beyond doubt, and what a lead became, belong to them.
-func About(r Records, who ...*crm.Record) (*Person, error) {
+// CollectPersonData collects the records related to the person that the given contacts and leads
+// represent. It includes the duplicates that dedupe.Compare rates as certain, and the contact that a lead
+// was converted to.
+func CollectPersonData(r Records, subjects ...*crm.Record) (*Person, error) {
 	p := &Person{Schema: r.Schema(), view: r}
-	for _, rec := range who {
+	for _, rec := range subjects {
 		p.add(rec, Self)
 	}
 	if len(p.Items) == 0 {
-		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "find a person", Message: "nobody is known by that; try an e-mail address, a telephone number or another spelling of the name"}
+		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "find a person", Message: "no matching person; try an email address, a phone number or another spelling of the name"}
 	}
-	if err := p.gatherSelf(); err != nil {
+	if err := p.addSamePerson(); err != nil {
 		return nil, err
 	}
-	if err := p.ownAccounts(); err != nil {
+	if err := p.addPersonalAccounts(); err != nil {
 		return nil, err
 	}
-	for i := 0; i < len(p.Items); i++ { // it grows
-		if err := p.follow(p.Items[i]); err != nil {
+	for i := 0; i < len(p.Items); i++ { // addReferencing appends to p.Items
+		if err := p.addReferencing(p.Items[i]); err != nil {
 			return nil, err
 		}
 	}
-	p.traces = tracesOf(p.Items)
-	if err := p.mentions(); err != nil {
+	p.identifiers = identifiersOf(p.Items)
+	if err := p.findMentions(); err != nil {
 		return nil, err
 	}
-	order := []Part{Self, Note, Paper, Mention}
+	order := []Relation{Self, Related, Document, Mention}
 	slices.SortStableFunc(p.Items, func(a, b Item) int {
-		return cmp.Or(slices.Index(order, a.Part)-slices.Index(order, b.Part), int(a.Record.Entity)-int(b.Record.Entity), bytes.Compare(a.Record.ID[:], b.Record.ID[:]))
+		return cmp.Or(slices.Index(order, a.Relation)-slices.Index(order, b.Relation), int(a.Record.Entity)-int(b.Record.Entity), bytes.Compare(a.Record.ID[:], b.Record.ID[:]))
 	})
 	return p, nil
 }
@@ -128,53 +129,52 @@ func (p *Person) has(id crm.RecordID) bool {
 	return slices.ContainsFunc(p.Items, func(i Item) bool { return i.Record.ID == id })
 }
 
-// add takes a record in, once.
-func (p *Person) add(rec *crm.Record, part Part) {
+// add adds a record unless it is already present.
+func (p *Person) add(rec *crm.Record, relation Relation) {
 	e := p.Schema.EntityByID(rec.Entity)
 	if e != nil && !p.has(rec.ID) {
-		p.Items = append(p.Items, Item{Entity: e, Record: rec, Part: part})
+		p.Items = append(p.Items, Item{Entity: e, Record: rec, Relation: relation})
 	}
 }
 
-// gatherSelf takes in the other contacts and leads that are the person.
-func (p *Person) gatherSelf() error {
+// addSamePerson adds the other contacts and leads that represent the same person.
+func (p *Person) addSamePerson() error {
 	for known := 0; known < len(p.Items); {
-		fresh := p.Items[known:]
+		newItems := p.Items[known:]
 		known = len(p.Items)
-		err := p.view.persons(func(e *crm.Entity, rec *crm.Record) {
+		err := p.view.forEachPerson(func(e *crm.Entity, rec *crm.Record) {
 			if p.has(rec.ID) {
 				return
 			}
-			alike := false
-			for _, i := range fresh {
-				l := dedupe.Compare(e, i.Record, rec)
-				if becomes(i.Entity, i.Record, rec) || becomes(e, rec, i.Record) || i.Entity == e && l.Sure {
+			isSimilar := false
+			for _, i := range newItems {
+				similarity := dedupe.Compare(e, i.Record, rec)
+				if convertedTo(i.Entity, i.Record, rec) || convertedTo(e, rec, i.Record) || i.Entity == e && similarity.Certain {
 					p.add(rec, Self)
 					return
 				}
-				alike = alike || l.Score >= dedupe.Likely || dedupe.NameOf(i.Entity, i.Record) == dedupe.NameOf(e, rec)
+				isSimilar = isSimilar || similarity.Score >= dedupe.MinLikelyScore || dedupe.NameOf(i.Entity, i.Record) == dedupe.NameOf(e, rec)
 			}
-			if alike && !slices.ContainsFunc(p.Alike, func(i Item) bool { return i.Record.ID == rec.ID }) {
-				p.Alike = append(p.Alike, Item{Entity: e, Record: rec, Part: Self})
+			if isSimilar && !slices.ContainsFunc(p.PossibleDuplicates, func(i Item) bool { return i.Record.ID == rec.ID }) {
+				p.PossibleDuplicates = append(p.PossibleDuplicates, Item{Entity: e, Record: rec, Relation: Self})
 			}
 		})
 		if err != nil {
 			return err
 		}
 	}
-	p.Alike = slices.DeleteFunc(p.Alike, func(i Item) bool { return p.has(i.Record.ID) })
+	p.PossibleDuplicates = slices.DeleteFunc(p.PossibleDuplicates, func(i Item) bool { return p.has(i.Record.ID) })
 	return nil
 }
 
-// becomes reports whether the lead a was converted into the contact b.
-func becomes(e *crm.Entity, a, b *crm.Record) bool {
+// convertedTo reports whether lead a was converted to contact b.
+func convertedTo(e *crm.Entity, a, b *crm.Record) bool {
 	f := e.Field("converted_contact")
 	return f != nil && !a.Value(f.ID).IsNull() && a.Value(f.ID).Link() == b.ID
 }
 
-// ownAccounts takes in accounts that bear the person's name and have no other contact: those
-// of private customers.
-func (p *Person) ownAccounts() error {
+// addPersonalAccounts adds the accounts that have the person's name and no other contact.
+func (p *Person) addPersonalAccounts() error {
 	account, contact := p.Schema.Entity("account"), p.Schema.Entity("contact")
 	if account == nil || contact == nil || contact.Field("account") == nil {
 		return nil
@@ -188,33 +188,33 @@ func (p *Person) ownAccounts() error {
 		if err != nil {
 			return err
 		}
-		if a == nil || dedupe.Person(account.TitleOf(a)) != dedupe.NameOf(i.Entity, i.Record) {
+		if a == nil || dedupe.NormalizePersonName(account.TitleOf(a)) != dedupe.NameOf(i.Entity, i.Record) {
 			continue
 		}
-		alone := true
+		isOnlyContact := true
 		for other, err := range p.view.Children(crm.Child{Entity: contact, Field: contact.Field("account")}, a.ID) {
 			if err != nil {
 				return err
 			}
-			alone = alone && p.has(other.ID)
+			isOnlyContact = isOnlyContact && p.has(other.ID)
 		}
-		if alone {
+		if isOnlyContact {
 			p.add(a, Self)
 		}
 	}
 	return nil
 }
 
-// references are fields that name a record by its id, which is text there.
-var references = map[string][]string{"favourite": {"record"}, "share": {"record"}, "file": {"record"}, "distinction": {"record", "other"}}
+// recordIDFields lists the text fields that hold a record ID, by entity.
+var recordIDFields = map[string][]string{"favorite": {"record"}, "share": {"record"}, "file": {"record"}, "dismissed_duplicate": {"record", "other"}}
 
-// follow takes in what links to an item of the person, and what that has of its own.
-func (p *Person) follow(i Item) error {
+// addReferencing adds the records that refer to an item, including its child records.
+func (p *Person) addReferencing(i Item) error {
 	for _, e := range p.Schema.Entities {
 		if e.System {
 			continue
 		}
-		for _, name := range references[e.Name] {
+		for _, name := range recordIDFields[e.Name] {
 			f := e.Field(name)
 			if f == nil {
 				continue
@@ -223,16 +223,16 @@ func (p *Person) follow(i Item) error {
 				if err != nil {
 					return err
 				}
-				p.add(rec, Note)
+				p.add(rec, Related)
 			}
 		}
 		for _, f := range e.Fields {
-			if f.Kind != crm.Link || f.Target != i.Entity.Name || i.Part == Paper && !(e.Owned && f.Name == e.Parent || e.Name == "payment") || isSomebody(e) {
+			if f.Kind != crm.Link || f.Target != i.Entity.Name || i.Relation == Document && !(e.Owned && f.Name == e.Parent || e.Name == "payment") || isParty(e) {
 				continue
 			}
-			part := Note
+			relation := Related
 			if hasAmounts(e) {
-				part = Paper
+				relation = Document
 			}
 			c := crm.Child{Entity: e, Field: f}
 			for _, list := range []iter.Seq2[*crm.Record, error]{p.view.Children(c, i.Record.ID), p.view.Deleted(c, i.Record.ID)} {
@@ -240,7 +240,7 @@ func (p *Person) follow(i Item) error {
 					if err != nil {
 						return err
 					}
-					p.add(rec, part)
+					p.add(rec, relation)
 				}
 			}
 		}
@@ -248,9 +248,10 @@ func (p *Person) follow(i Item) error {
 	return nil
 }
 
-// isSomebody reports whether the records of e are others, who are not a part of whom they know.
-func isSomebody(e *crm.Entity) bool {
-	return slices.Contains(kinds, e.Name) || e.Name == "account" || e.Name == "user"
+// isParty reports whether records of e represent a person or company in their own right. Linking to a
+// person does not make such a record part of that person's data.
+func isParty(e *crm.Entity) bool {
+	return slices.Contains(personEntities, e.Name) || e.Name == "account" || e.Name == "user"
 }
 
 func hasAmounts(e *crm.Entity) bool {

@@ -10,144 +10,143 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Fate is what an erasure makes of a record.
-type Fate string
+// An Outcome is the effect of an erasure on a record.
+type Outcome string
 
-// The fates.
+// The outcomes.
 const (
-	Erased  Fate = "erased"  // nothing about the person is left; what others lead to stays, empty
-	Named   Fate = "named"   // name and address stay, because a paper needs them
-	Cleaned Fate = "cleaned" // it stays, without what names the person
-	Kept    Fate = "kept"    // it stays as it is
+	Erased       Outcome = "erased"  // no personal data remains; a record that others link to stays as an empty placeholder
+	NameRetained Outcome = "named"   // the name and address are retained because a business document needs them
+	Cleaned      Outcome = "cleaned" // the record is retained without the mentions of the person
+	Kept         Outcome = "kept"    // the record is retained unchanged
 )
 
-// A Step is what an erasure does with one record, and why.
+// A Step says what an erasure does to one record, and why.
 type Step struct {
 	Item
-	Fate  Fate
-	Why   string    // of what stays
-	Until time.Time // how long it stays as it is; zero: it is not known, or for good
+	Outcome Outcome
+	Reason  string    // why the record is retained
+	Until   time.Time // end of the retention period; zero if unknown or indefinite
 }
 
-// A Plan is what an erasure of a person does.
+// A Plan describes the erasure of a person.
 type Plan struct {
-	Person *Person
-	Steps  []Step
-	Blocks []Step    // what is under way with the person, and should end first
-	Due    time.Time // when all that is held may go; zero: nothing is held
+	Person        *Person
+	Steps         []Step
+	Blockers      []Step    // open cases, open orders and unpaid invoices, which should be completed first
+	RetainedUntil time.Time // when the last retention hold expires; zero if there is none
 }
 
-// closed are the statuses in which nothing is under way, by entity.
-var closed = map[string][]string{
+// closedStatuses lists, by entity, the statuses that do not block an erasure.
+var closedStatuses = map[string][]string{
 	"case":    {"closed", "rejected", "duplicate"},
 	"invoice": {"draft", "void"},
 	"order":   {"draft", "cancelled", "delivered", "invoiced", "shipped"},
 }
 
-// underWay says what has not ended, "" if it has.
-func underWay(i Item) string {
-	status := text(i, "status")
+// blockReason returns why the item is still in progress, or "" if it is not.
+func blockReason(i Item) string {
+	status := fieldText(i, "status")
 	switch {
-	case i.Record.Deleted || slices.Contains(closed[i.Entity.Name], status):
+	case i.Record.Deleted || slices.Contains(closedStatuses[i.Entity.Name], status):
 	case i.Entity.Name == "case":
 		return "the case is open"
 	case i.Entity.Name == "order":
-		return "the order is under way"
-	case i.Entity.Name == "invoice" && text(i, "payment_status") != "settled":
+		return "the order is in progress"
+	case i.Entity.Name == "invoice" && fieldText(i, "payment_status") != "settled":
 		return "the invoice is not paid"
 	}
 	return ""
 }
 
-// PlanOf says what becomes of each record if the person is erased at a time. Holds are the rules
-// that keep papers.
-func PlanOf(p *Person, holds []Rule, now time.Time) (*Plan, error) {
+// PlanErasure determines the outcome for each record if the person is erased at now. keepRules are the
+// rules that retain business documents; see [KeepRules].
+func PlanErasure(p *Person, keepRules []Rule, now time.Time) (*Plan, error) {
 	plan := &Plan{Person: p}
-	owed := map[crm.RecordID]bool{} // papers that stay, so that their parts do
+	retained := map[crm.RecordID]bool{} // retained documents, whose child records are retained too
 	for _, i := range p.Items {
-		s := Step{Item: i, Fate: Erased}
-		if !i.Record.Deleted && (i.Part == Paper || i.Part == Mention) { // of what is in the recycle bin nothing is needed
-			s.Fate, s.Why = Cleaned, "it is about business, and does not name the person any more"
-			if len(i.Mentions) == 0 && i.Part == Paper {
-				s.Why = "it is about business, and does not name the person"
+		s := Step{Item: i, Outcome: Erased}
+		if !i.Record.Deleted && (i.Relation == Document || i.Relation == Mention) { // nothing in the recycle bin needs to be retained
+			s.Outcome, s.Reason = Cleaned, "business record, with mentions of the person removed"
+			if len(i.Mentions) == 0 && i.Relation == Document {
+				s.Reason = "business record that does not mention the person"
 			}
 		}
-		if i.Part == Mention && i.Entity.Name == "mass_update" { // whose filter nobody can change
-			s = Step{Item: i, Fate: Erased}
+		if i.Relation == Mention && i.Entity.Name == "mass_update" { // its filter is immutable, so it cannot be cleaned
+			s = Step{Item: i, Outcome: Erased}
 		}
-		for _, h := range holds {
-			ok, err := h.fits(p.view, i.Record)
+		for _, rule := range keepRules {
+			ok, err := rule.matches(p.view, i.Record)
 			if err != nil {
 				return nil, err
 			}
-			if until := h.Until(i.Record); ok && until.After(now) && until.After(s.Until) {
-				s.Fate, s.Why, s.Until = Kept, cmp.Or(h.Why, h.Name), until
-				owed[i.Record.ID] = true
-				if until.After(plan.Due) {
-					plan.Due = until
+			if until := rule.PeriodEnd(i.Record); ok && until.After(now) && until.After(s.Until) {
+				s.Outcome, s.Reason, s.Until = Kept, cmp.Or(rule.Reason, rule.Name), until
+				retained[i.Record.ID] = true
+				if until.After(plan.RetainedUntil) {
+					plan.RetainedUntil = until
 				}
 			}
 		}
-		if f := i.Entity.Field(i.Entity.Parent); i.Entity.Owned && f != nil && owed[i.Record.Value(f.ID).Link()] {
-			s.Fate, s.Why = Kept, "it is a part of a paper that stays"
+		if f := i.Entity.Field(i.Entity.Parent); i.Entity.Owned && f != nil && retained[i.Record.Value(f.ID).Link()] {
+			s.Outcome, s.Reason = Kept, "part of a retained document"
 		}
-		if s.Fate == Cleaned && s.Part == Paper && p.pays(i) {
-			s.Mentions = append(slices.Clone(s.Mentions), sealedIn(i)...)
+		if s.Outcome == Cleaned && s.Relation == Document && p.isCustomerOf(i) {
+			s.Mentions = append(slices.Clone(s.Mentions), encryptedFields(i)...)
 		}
-		if why := underWay(i); why != "" {
-			plan.Blocks = append(plan.Blocks, Step{Item: i, Fate: Kept, Why: why})
+		if reason := blockReason(i); reason != "" {
+			plan.Blockers = append(plan.Blockers, Step{Item: i, Outcome: Kept, Reason: reason})
 		}
 		plan.Steps = append(plan.Steps, s)
 	}
 	for i := range plan.Steps {
-		if s := &plan.Steps[i]; s.Part == Self && !plan.Due.IsZero() && !s.Record.Deleted {
-			s.Fate, s.Why, s.Until = Named, "papers that stay need the name and the address", plan.Due
+		if s := &plan.Steps[i]; s.Relation == Self && !plan.RetainedUntil.IsZero() && !s.Record.Deleted {
+			s.Outcome, s.Reason, s.Until = NameRetained, "retained documents require the name and address", plan.RetainedUntil
 		}
 	}
 	return plan, nil
 }
 
-// pays reports whether a paper is between the business and the person, and not with a company that
-// they work for.
-func (p *Person) pays(i Item) bool {
+// isCustomerOf reports whether the document's customer is the person rather than their employer.
+func (p *Person) isCustomerOf(i Item) bool {
 	for range len(p.Items) {
-		up := i.Entity.Field("account")
-		own := up != nil
-		if !own {
-			up = i.Entity.Field(i.Entity.Parent)
+		parentField := i.Entity.Field("account")
+		hasAccount := parentField != nil
+		if !hasAccount {
+			parentField = i.Entity.Field(i.Entity.Parent)
 		}
-		if up == nil || i.Record.Value(up.ID).IsNull() {
+		if parentField == nil || i.Record.Value(parentField.ID).IsNull() {
 			return true
 		}
-		at := slices.IndexFunc(p.Items, func(x Item) bool { return x.Record.ID == i.Record.Value(up.ID).Link() })
-		if at < 0 || own {
-			return at >= 0 && p.Items[at].Part == Self
+		index := slices.IndexFunc(p.Items, func(x Item) bool { return x.Record.ID == i.Record.Value(parentField.ID).Link() })
+		if index < 0 || hasAccount {
+			return index >= 0 && p.Items[index].Relation == Self
 		}
-		i = p.Items[at]
+		i = p.Items[index]
 	}
 	return false
 }
 
-// sealedIn returns the fields of a record that have a sealed value. Nobody can tell whether that
-// names the person, so that of their own papers all go.
-func sealedIn(i Item) (out []*crm.Field) {
+// encryptedFields returns the record's non-empty encrypted fields. Their values cannot be searched for
+// mentions, so all of them are cleared in the person's own documents.
+func encryptedFields(i Item) (out []*crm.Field) {
 	for _, f := range i.Entity.Fields {
-		if f.Kind == crm.Sealed && !i.Record.Value(f.ID).IsNull() {
+		if f.Kind == crm.Encrypted && !i.Record.Value(f.ID).IsNull() {
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-// A Held is what an erasure keeps on record of what stays.
+// A Held describes one record that an erasure retains.
 type Held struct {
 	Record string `json:"record"` // entity:id
-	Why    string `json:"why"`
-	Until  string `json:"until,omitempty"` // day
+	Reason string `json:"reason"`
+	Until  string `json:"until,omitempty"` // YYYY-MM-DD
 }
 
-// HeldOf reads what an erasure says of what stays.
-func HeldOf(erasure *crm.Record) (out []Held, err error) {
+// RetainedRecords returns the retained records that an erasure lists.
+func RetainedRecords(erasure *crm.Record) (out []Held, err error) {
 	text := erasure.Value(crm.ErasureHolds).Str()
 	if text == "" {
 		return nil, nil
@@ -155,67 +154,68 @@ func HeldOf(erasure *crm.Record) (out []Held, err error) {
 	return out, json.Unmarshal([]byte(text), &out)
 }
 
-// Bounds of one edit of an erasure, well below what a Mutation may have.
+// Limits for one erasure edit, well below the size limits of a mutation.
 const (
-	maxSteps = 250
-	maxBytes = 24 << 10
-	maxHeld  = 200 // that are named one by one
+	maxBatchSteps     = 250
+	maxBatchBytes     = 24 << 10
+	maxListedRetained = 200 // how many retained records an erasure lists at most
 )
 
-// Requests returns the edits that erase the person, each with an erasure of its own: first, for
-// each, what cleans the records of others, which the cluster does, and then the erasure, of the
-// id that newID gives. A token is what the node shows of a record.
-func (p *Plan) Requests(actor, reason string, now time.Time, token func(*crm.Record) crm.Token, newID func() crm.RecordID) ([]crm.Request, error) {
+// Requests returns the edits that erase the person, in batches. If a batch removes mentions from other
+// people's records, it starts with an edit by the actor "cluster" that does so. Every batch ends with an
+// edit that creates an erasure record, whose ID comes from newID. version returns a record's current
+// version on this node.
+func (p *Plan) Requests(actor, reason string, now time.Time, version func(*crm.Record) crm.Version, newID func() crm.RecordID) ([]crm.Request, error) {
 	var out []crm.Request
-	part := erasing{plan: p, actor: actor, reason: reason, now: now}
+	batch := erasureBatch{plan: p, actor: actor, reason: reason, now: now}
 	for _, s := range p.Steps {
-		if s.Fate == Kept {
+		if s.Outcome == Kept {
 			continue
 		}
 		var op *crm.Op
-		if s.Fate == Cleaned && len(s.Mentions) > 0 {
+		if s.Outcome == Cleaned && len(s.Mentions) > 0 {
 			var err error
-			if op, err = p.clean(s, token(s.Record)); err != nil {
+			if op, err = p.redactOp(s, version(s.Record)); err != nil {
 				return nil, err
 			}
 		}
-		if part.full(op) {
-			out = append(out, part.end(newID())...)
+		if batch.full(op) {
+			out = append(out, batch.flush(newID())...)
 		}
-		part.add(s, op)
+		batch.add(s, op)
 	}
-	return append(out, part.end(newID())...), nil
+	return append(out, batch.flush(newID())...), nil
 }
 
-// clean returns the op that takes the person out of somebody else's record.
-func (p *Plan) clean(s Step, seen crm.Token) (*crm.Op, error) {
-	op := &crm.Op{Kind: crm.OpPatch, Entity: s.Entity.ID, Record: s.Record.ID, Seen: seen}
+// redactOp returns the op that removes mentions of the person from someone else's record.
+func (p *Plan) redactOp(s Step, version crm.Version) (*crm.Op, error) {
+	op := &crm.Op{Kind: crm.OpPatch, Entity: s.Entity.ID, Record: s.Record.ID, BaseVersion: version}
 	for _, f := range s.Mentions {
-		v := p.Person.traces.without(s.Record.Value(f.ID))
-		if f.Kind == crm.Sealed {
+		v := p.Person.identifiers.redact(s.Record.Value(f.ID))
+		if f.Kind == crm.Encrypted {
 			v = crm.Value{}
 		}
-		if f.Immut || f.ReadOnly {
-			continue // the preview tells
+		if f.Immutable || f.ReadOnly {
+			continue // the preview reports these fields
 		}
 		if v.IsNull() && f.Required {
-			return nil, &crm.Error{Code: crm.CodeRequired, Op: "erase", Item: crm.SubjectText(s.Entity, s.Record.ID),
-				Message: fmt.Sprintf("its field %s names the person and must not be empty; enter something else there, and erase again", f.Label)}
+			return nil, &crm.Error{Code: crm.CodeRequired, Op: "erase", Item: crm.SubjectRef(s.Entity, s.Record.ID),
+				Message: fmt.Sprintf("the required field %s mentions the person and cannot be cleared; change its value and erase again", f.Label)}
 		}
 		op.Cells = append(op.Cells, crm.Input{Field: f.ID, Value: v})
 	}
 	return op, nil
 }
 
-// An erasing gathers what fits one erasure.
-type erasing struct {
-	plan          *Plan
-	actor, reason string
-	now           time.Time
-	ops           []crm.Op
-	bytes, steps  int
-	lists         [3][]string // of records, named, cleaned
-	told          bool        // what is held: in the first erasure only
+// An erasureBatch collects the steps that fit in one erasure.
+type erasureBatch struct {
+	plan             *Plan
+	actor, reason    string
+	now              time.Time
+	ops              []crm.Op
+	bytes, steps     int
+	recordsByOutcome [3][]string // record references for the outcomes Erased, NameRetained and Cleaned, in that order
+	retainedListed   bool        // only the first erasure lists the retained records
 }
 
 func sizeOf(op *crm.Op) (n int) {
@@ -227,20 +227,20 @@ func sizeOf(op *crm.Op) (n int) {
 	return n
 }
 
-func (x *erasing) full(op *crm.Op) bool {
-	return x.steps > 0 && (x.steps == maxSteps || x.bytes+sizeOf(op) > maxBytes)
+func (x *erasureBatch) full(op *crm.Op) bool {
+	return x.steps > 0 && (x.steps == maxBatchSteps || x.bytes+sizeOf(op) > maxBatchBytes)
 }
 
-func (x *erasing) add(s Step, op *crm.Op) {
-	at := map[Fate]int{Erased: 0, Named: 1, Cleaned: 2}[s.Fate]
-	x.lists[at] = append(x.lists[at], crm.SubjectText(s.Entity, s.Record.ID))
+func (x *erasureBatch) add(s Step, op *crm.Op) {
+	index := map[Outcome]int{Erased: 0, NameRetained: 1, Cleaned: 2}[s.Outcome]
+	x.recordsByOutcome[index] = append(x.recordsByOutcome[index], crm.SubjectRef(s.Entity, s.Record.ID))
 	if x.steps++; op != nil && len(op.Cells) > 0 {
 		x.ops, x.bytes = append(x.ops, *op), x.bytes+sizeOf(op)
 	}
 }
 
-// end returns the edits gathered so far, and begins anew.
-func (x *erasing) end(id crm.RecordID) (out []crm.Request) {
+// flush returns the edits collected so far and starts a new batch.
+func (x *erasureBatch) flush(id crm.RecordID) (out []crm.Request) {
 	if len(x.ops) > 0 {
 		out = append(out, crm.Request{Actor: "cluster", Intent: "person.clean", Ops: x.ops})
 	}
@@ -250,46 +250,46 @@ func (x *erasing) end(id crm.RecordID) (out []crm.Request) {
 			op.Cells = append(op.Cells, crm.Input{Field: f, Value: v})
 		}
 	}
-	put(crm.ErasureRecords, crm.ChoicesValue(x.lists[0]...))
+	put(crm.ErasureRecords, crm.ChoicesValue(x.recordsByOutcome[0]...))
 	put(crm.ErasureReason, crm.TextValue(x.reason))
 	put(crm.ErasureRequestedAt, crm.InstantValue(x.now))
-	if !x.told {
-		put(crm.ErasureHolds, x.plan.held())
+	if !x.retainedListed {
+		put(crm.ErasureHolds, x.plan.encodeRetained())
 	}
-	put(crm.ErasureNamed, crm.ChoicesValue(x.lists[1]...))
-	put(crm.ErasureCleaned, crm.ChoicesValue(x.lists[2]...))
-	if len(x.lists[1]) > 0 && !x.plan.Due.IsZero() {
-		put(crm.ErasureDue, crm.DateValue(x.plan.Due))
+	put(crm.ErasureNameRetained, crm.ChoicesValue(x.recordsByOutcome[1]...))
+	put(crm.ErasureHistoryOnly, crm.ChoicesValue(x.recordsByOutcome[2]...))
+	if len(x.recordsByOutcome[1]) > 0 && !x.plan.RetainedUntil.IsZero() {
+		put(crm.ErasureDue, crm.DateValue(x.plan.RetainedUntil))
 	}
 	out = append(out, crm.Request{Actor: x.actor, Intent: "person.erase", Ops: []crm.Op{op}})
-	*x = erasing{plan: x.plan, actor: x.actor, reason: x.reason, now: x.now, told: true}
+	*x = erasureBatch{plan: x.plan, actor: x.actor, reason: x.reason, now: x.now, retainedListed: true}
 	return out
 }
 
-// held writes what stays, with no word of whom it is about.
-func (p *Plan) held() crm.Value {
+// encodeRetained encodes the list of retained records, without any personal data.
+func (p *Plan) encodeRetained() crm.Value {
 	var out []Held
 	for _, s := range p.Steps {
-		if s.Until.IsZero() || len(out) == maxHeld {
+		if s.Until.IsZero() || len(out) == maxListedRetained {
 			continue
 		}
-		out = append(out, Held{crm.SubjectText(s.Entity, s.Record.ID), s.Why, s.Until.Format(time.DateOnly)})
+		out = append(out, Held{crm.SubjectRef(s.Entity, s.Record.ID), s.Reason, s.Until.Format(time.DateOnly)})
 	}
 	if out == nil {
 		return crm.Value{}
 	}
 	b, err := json.Marshal(out)
 	if err != nil {
-		panic("privacy: a list of texts does not encode: " + err.Error())
+		panic("privacy: encode retained records: " + err.Error())
 	}
 	return crm.TextValue(string(b))
 }
 
-// followed reports whether a later erasure is about the record too.
-func followed(v crm.View, e *crm.Entity, a *crm.Record, text string) (bool, error) {
-	for _, f := range []crm.FieldID{crm.ErasureRecords, crm.ErasureNamed} {
-		for other, err := range v.Having(e, e.FieldByID(f), crm.ChoicesValue(text)) {
-			if err != nil || other.Cell(crm.FieldCreatedAt).Stamp.Rev > a.Cell(crm.FieldCreatedAt).Stamp.Rev {
+// hasLaterErasure reports whether an erasure after the given one also covers the record.
+func hasLaterErasure(v crm.View, e *crm.Entity, erasure *crm.Record, subjectRef string) (bool, error) {
+	for _, f := range []crm.FieldID{crm.ErasureRecords, crm.ErasureNameRetained} {
+		for other, err := range v.Having(e, e.FieldByID(f), crm.ChoicesValue(subjectRef)) {
+			if err != nil || other.Cell(crm.FieldCreatedAt).Stamp.Rev > erasure.Cell(crm.FieldCreatedAt).Stamp.Rev {
 				return err == nil, err
 			}
 		}
@@ -297,47 +297,48 @@ func followed(v crm.View, e *crm.Entity, a *crm.Record, text string) (bool, erro
 	return false, nil
 }
 
-// Ended returns the edits that erase those of whom papers needed the name until now.
-func Ended(v Records, holds []Rule, now time.Time, token func(*crm.Record) crm.Token, newID func() crm.RecordID) ([]crm.Request, error) {
+// EraseExpired returns the edits that finish erasing the people whose names were retained for business
+// documents, once the retention periods of those documents have ended.
+func EraseExpired(v Records, keepRules []Rule, now time.Time, version func(*crm.Record) crm.Version, newID func() crm.RecordID) ([]crm.Request, error) {
 	e := v.Schema().EntityByID(crm.EntityErasure)
 	var out []crm.Request
-	for a, err := range v.Scan(e) {
+	for erasure, err := range v.Scan(e) {
 		if err != nil {
 			return nil, err
 		}
-		if due := a.Value(crm.ErasureDue); due.IsNull() || due.Time().After(now) {
+		if due := erasure.Value(crm.ErasureDue); due.IsNull() || due.Time().After(now) {
 			continue
 		}
-		var who []*crm.Record
-		for _, text := range a.Value(crm.ErasureNamed).Set() {
-			of, id, err := v.Schema().ParseSubject(text)
+		var subjects []*crm.Record
+		for _, subjectRef := range erasure.Value(crm.ErasureNameRetained).Set() {
+			entity, id, err := v.Schema().ParseSubject(subjectRef)
 			if err != nil {
-				continue // the entity is not in use any more
+				continue // the entity is no longer in use
 			}
-			r, err := v.Record(of.ID, id)
+			r, err := v.Record(entity.ID, id)
 			if err != nil {
 				return nil, err
 			}
-			again, err := followed(v, e, a, text)
+			superseded, err := hasLaterErasure(v, e, erasure, subjectRef)
 			if err != nil {
 				return nil, err
 			}
-			if r != nil && !r.Deleted && !again {
-				who = append(who, r)
+			if r != nil && !r.Deleted && !superseded {
+				subjects = append(subjects, r)
 			}
 		}
-		if len(who) == 0 {
+		if len(subjects) == 0 {
 			continue
 		}
-		p, err := About(v, who...)
+		p, err := CollectPersonData(v, subjects...)
 		if err != nil {
 			return nil, err
 		}
-		plan, err := PlanOf(p, holds, now)
+		plan, err := PlanErasure(p, keepRules, now)
 		if err != nil {
 			return nil, err
 		}
-		edits, err := plan.Requests("cluster", "what was held of erasure "+a.ID.String()+" has ended", now, token, newID)
+		edits, err := plan.Requests("cluster", "the retention hold of erasure "+erasure.ID.String()+" has expired", now, version, newID)
 		if err != nil {
 			return nil, err
 		}

@@ -10,90 +10,90 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Receipt says how far an erasure is: which nodes have forgotten, and what stays.
+// A Receipt reports the progress of an erasure: which nodes have erased the data, and what is retained.
 type Receipt struct {
-	Erasure  string         `json:"erasure"` // id
-	Asked    time.Time      `json:"asked"`
-	By       string         `json:"by"`
-	Reason   string         `json:"reason,omitempty"`
-	Records  int            `json:"records"` // that were erased, or left with a name
-	Nodes    []Acknowledged `json:"nodes"`
-	Pending  int            `json:"pending"` // nodes that have yet to say so
-	Held     []Held         `json:"held"`
-	Due      string         `json:"due,omitempty"` // day from which on nothing is held
-	Complete bool           `json:"complete"`
-	Given    time.Time      `json:"given"`
+	Erasure       string       `json:"erasure"` // its ID
+	RequestedAt   time.Time    `json:"requested_at"`
+	By            string       `json:"by"`
+	Reason        string       `json:"reason,omitempty"`
+	Records       int          `json:"records"` // number of records erased, or reduced to name and address
+	Nodes         []NodeStatus `json:"nodes"`
+	Pending       int          `json:"pending"` // number of nodes that have not confirmed yet
+	Retained      []Held       `json:"held"`
+	RetainedUntil string       `json:"due,omitempty"` // date on which the last hold expires
+	Complete      bool         `json:"complete"`
+	IssuedAt      time.Time    `json:"issued_at"`
 }
 
-// An Acknowledged is a node that was there when the erasure was made.
-type Acknowledged struct {
+// A NodeStatus is the erasure status of a node that existed when the erasure was made.
+type NodeStatus struct {
 	Node  int64      `json:"node"`
 	Site  string     `json:"site"`
 	Role  string     `json:"role"`
-	State string     `json:"state"` // forgotten, pending, removed
+	State string     `json:"state"` // erased, pending or removed
 	At    *time.Time `json:"at,omitempty"`
 }
 
-// ReceiptOf reads how far the erasure is. Nodes are the records of all nodes.
+// ReceiptOf returns the receipt for an erasure. nodes holds the records of all nodes.
 func ReceiptOf(erasure *crm.Record, nodes []*crm.Record, now time.Time) (Receipt, error) {
-	held, err := HeldOf(erasure)
-	r := Receipt{Erasure: erasure.ID.String(), Asked: erasure.Value(crm.ErasureRequestedAt).Time(), By: erasure.Value(crm.FieldCreatedBy).Str(), Reason: erasure.Value(crm.ErasureReason).Str(),
-		Records: len(erasure.Value(crm.ErasureRecords).Set()) + len(erasure.Value(crm.ErasureNamed).Set()), Nodes: []Acknowledged{}, Held: append([]Held{}, held...), Due: erasure.Value(crm.ErasureDue).String(), Given: now}
-	said := erasure.Cell(crm.ErasureAcknowledged)
+	retained, err := RetainedRecords(erasure)
+	r := Receipt{Erasure: erasure.ID.String(), RequestedAt: erasure.Value(crm.ErasureRequestedAt).Time(), By: erasure.Value(crm.FieldCreatedBy).Str(), Reason: erasure.Value(crm.ErasureReason).Str(),
+		Records: len(erasure.Value(crm.ErasureRecords).Set()) + len(erasure.Value(crm.ErasureNameRetained).Set()), Nodes: []NodeStatus{}, Retained: append([]Held{}, retained...), RetainedUntil: erasure.Value(crm.ErasureDue).String(), IssuedAt: now}
+	acks := erasure.Cell(crm.ErasureAcknowledged)
 	for _, n := range nodes {
-		a := Acknowledged{Node: n.Value(crm.NodeNumber).Int(), Site: n.Value(crm.NodeSite).Str(), Role: n.Value(crm.NodeRole).Str(), State: "pending"}
+		status := NodeStatus{Node: n.Value(crm.NodeNumber).Int(), Site: n.Value(crm.NodeSite).Str(), Role: n.Value(crm.NodeRole).Str(), State: "pending"}
 		i := -1
-		if said != nil {
-			i = slices.Index(said.Value.Set(), strconv.FormatInt(a.Node, 10))
+		if acks != nil {
+			i = slices.Index(acks.Value.Set(), strconv.FormatInt(status.Node, 10))
 		}
 		switch {
 		case i >= 0:
-			at := said.Elems[i].HLC.Time()
-			a.State, a.At = "forgotten", &at
-		case crm.Owes(erasure, n):
+			at := acks.Elems[i].HLC.Time()
+			status.State, status.At = "erased", &at
+		case crm.ErasurePending(erasure, n):
 			r.Pending++
 		case n.Value(crm.NodeStatus).Str() == "removed" && n.Cell(crm.FieldCreatedAt).Stamp.Rev < erasure.Cell(crm.FieldCreatedAt).Stamp.Rev:
-			a.State = "removed"
+			status.State = "removed"
 		default:
-			continue // it is newer
+			continue // the node joined after the erasure
 		}
-		r.Nodes = append(r.Nodes, a)
+		r.Nodes = append(r.Nodes, status)
 	}
-	slices.SortFunc(r.Nodes, func(a, b Acknowledged) int { return int(a.Node - b.Node) })
-	r.Complete = r.Pending == 0 && r.Due == ""
+	slices.SortFunc(r.Nodes, func(a, b NodeStatus) int { return int(a.Node - b.Node) })
+	r.Complete = r.Pending == 0 && r.RetainedUntil == ""
 	return r, err
 }
 
-// Text is the receipt as it is signed and printed. It names nobody who was erased.
+// Text returns the receipt in the form that is signed and printed. It does not identify the erased person.
 func (r Receipt) Text() string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	clock := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
-	one := strings.NewReplacer("\n", " ", "\r", " ")
+	formatTime := func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+	singleLine := strings.NewReplacer("\n", " ", "\r", " ")
 	line("tradepost receipt of erasure %s", r.Erasure)
-	line("asked for: %s, entered by %s", clock(r.Asked), one.Replace(r.By))
+	line("requested: %s, entered by %s", formatTime(r.RequestedAt), singleLine.Replace(r.By))
 	if r.Reason != "" {
-		line("reason: %s", one.Replace(r.Reason))
+		line("reason: %s", singleLine.Replace(r.Reason))
 	}
 	line("records: %d", r.Records)
 	for _, n := range r.Nodes {
-		state := map[string]string{"pending": "has not said yet that it has forgotten", "removed": "was removed from the cluster; its disk is to be destroyed"}[n.State]
+		state := map[string]string{"pending": "erasure not yet confirmed", "removed": "removed from the cluster; its disk must be destroyed"}[n.State]
 		if n.At != nil {
-			state = "has forgotten, " + clock(*n.At)
+			state = "erased, " + formatTime(*n.At)
 		}
-		line("node %d (%s, %s): %s", n.Node, one.Replace(n.Site), n.Role, state)
+		line("node %d (%s, %s): %s", n.Node, singleLine.Replace(n.Site), n.Role, state)
 	}
-	for _, h := range r.Held {
-		line("stays until %s: %s, %s", h.Until, h.Record, h.Why)
+	for _, record := range r.Retained {
+		line("retained until %s: %s, %s", record.Until, record.Record, record.Reason)
 	}
 	switch {
 	case r.Pending > 0:
 		line("state: pending at %d nodes", r.Pending)
-	case r.Due != "":
-		line("state: complete but for what stays until %s", r.Due)
+	case r.RetainedUntil != "":
+		line("state: complete except for records retained until %s", r.RetainedUntil)
 	default:
 		line("state: complete")
 	}
-	line("given: %s", clock(r.Given))
+	line("issued: %s", formatTime(r.IssuedAt))
 	return b.String()
 }

@@ -7,15 +7,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// An Action is what a retention rule does with records that are older than its months.
+// An Action is what a retention rule does with records older than its retention period.
 type Action string
 
-// The actions. Keep is about the time before: an erasure leaves such a record.
+// The actions. Unlike the others, Keep applies during the period: it protects records from erasure.
 const (
 	Keep      Action = "keep"
-	Delete    Action = "delete"    // for good
-	Anonymise Action = "anonymise" // what can be counted stays
-	Ask       Action = "ask"       // they are listed, and somebody decides
+	Delete    Action = "delete"    // delete permanently
+	Anonymize Action = "anonymise" // keep only the data needed for statistics
+	Ask       Action = "ask"       // list the records for manual review
 )
 
 // A Rule is a retention rule.
@@ -24,16 +24,16 @@ type Rule struct {
 	Record *crm.Record
 	Entity *crm.Entity
 	Where  *query.Expr
-	From   *crm.Field // a date or time; nil: when the record was changed last
+	From   *crm.Field // date or time field that starts the period; nil means the last update
 	Months int
 	Action Action
 	Active bool
-	Why    string
+	Reason string
 }
 
-// Rules returns the retention rules, by id. One that names what there is not any more is left
-// out, and its name is in broken.
-func Rules(v Records) (rules []Rule, broken []string, err error) {
+// Rules returns the retention rules, sorted by ID. Invalid rules, such as those that refer to a removed
+// entity or field, are skipped and listed in invalidNames.
+func Rules(v Records) (rules []Rule, invalidNames []string, err error) {
 	e := v.Schema().Entity("retention_rule")
 	if e == nil {
 		return nil, nil, nil
@@ -44,15 +44,15 @@ func Rules(v Records) (rules []Rule, broken []string, err error) {
 		}
 		r, err := RuleOf(v.Schema(), e, rec)
 		if err != nil {
-			broken = append(broken, r.Name)
+			invalidNames = append(invalidNames, r.Name)
 			continue
 		}
 		rules = append(rules, r)
 	}
-	return rules, broken, nil
+	return rules, invalidNames, nil
 }
 
-// RuleOf reads one retention rule, of the entity e.
+// RuleOf decodes one retention rule record. e is the retention_rule entity.
 func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record) (r Rule, err error) {
 	value := func(name string) crm.Value {
 		if f := e.Field(name); f != nil {
@@ -60,24 +60,24 @@ func RuleOf(s *crm.Schema, e *crm.Entity, rec *crm.Record) (r Rule, err error) {
 		}
 		return crm.Value{}
 	}
-	r = Rule{Name: value("name").Str(), Record: rec, Months: int(value("months").Int()), Action: Action(value("action").Str()), Active: value("active").Bool(), Why: value("reason").Str()}
+	r = Rule{Name: value("name").Str(), Record: rec, Months: int(value("months").Int()), Action: Action(value("action").Str()), Active: value("active").Bool(), Reason: value("reason").Str()}
 	if r.Entity = s.Entity(value("entity").Str()); r.Entity == nil || r.Entity.System {
-		return r, &crm.Error{Code: crm.CodeUnknownEntity, Op: "read retention rule", Item: r.Name, Message: "it is about an entity that there is not"}
+		return r, &crm.Error{Code: crm.CodeUnknownEntity, Op: "read retention rule", Item: r.Name, Message: "the rule refers to an unknown entity"}
 	}
 	if from := value("counted_from").Str(); from != "" && from != "updated_at" {
 		if r.From = r.Entity.Field(from); r.From == nil || r.From.Kind != crm.Date && r.From.Kind != crm.Instant {
-			return r, &crm.Error{Code: crm.CodeUnknownField, Op: "read retention rule", Item: r.Name, Message: "counted_from names a date or time of " + r.Entity.Name + ", or updated_at"}
+			return r, &crm.Error{Code: crm.CodeUnknownField, Op: "read retention rule", Item: r.Name, Message: "counted_from must be a date or time field of " + r.Entity.Name + ", or updated_at"}
 		}
 	}
 	if r.Months < 1 {
-		return r, &crm.Error{Code: crm.CodeInvalid, Op: "read retention rule", Item: r.Name, Message: "months is 1 or more"}
+		return r, &crm.Error{Code: crm.CodeInvalid, Op: "read retention rule", Item: r.Name, Message: "months must be at least 1"}
 	}
 	r.Where, err = query.Parse(s, r.Entity, value("condition").Str())
 	return r, err
 }
 
-// Until returns when the record is as old as the rule says.
-func (r Rule) Until(rec *crm.Record) time.Time {
+// PeriodEnd returns when the rule's retention period ends for the record.
+func (r Rule) PeriodEnd(rec *crm.Record) time.Time {
 	at := rec.Stamp.HLC.Time()
 	if r.From != nil {
 		v := rec.Value(r.From.ID)
@@ -89,8 +89,8 @@ func (r Rule) Until(rec *crm.Record) time.Time {
 	return at.AddDate(0, r.Months, 0)
 }
 
-// Holds are the active rules that keep records.
-func Holds(rules []Rule) (out []Rule) {
+// KeepRules returns the active rules whose action is Keep.
+func KeepRules(rules []Rule) (out []Rule) {
 	for _, r := range rules {
 		if r.Active && r.Action == Keep {
 			out = append(out, r)
@@ -99,75 +99,76 @@ func Holds(rules []Rule) (out []Rule) {
 	return out
 }
 
-// fits reports whether the rule is about the record.
-func (r Rule) fits(v crm.View, rec *crm.Record) (ok bool, err error) {
+// matches reports whether the rule applies to the record.
+func (r Rule) matches(v crm.View, rec *crm.Record) (ok bool, err error) {
 	if rec.Entity != r.Entity.ID || rec.Deleted {
 		return false, nil
 	}
 	ok = r.Where.Match(func(p *query.Path) crm.Value {
 		if p.Link == nil {
-			return p.Of(rec.Value(p.Field.ID))
+			return p.PartOf(rec.Value(p.Field.ID))
 		}
-		far, failed := v.Record(p.Entity.ID, rec.Value(p.Link.ID).Link())
-		if failed != nil {
-			err = failed
+		linked, readErr := v.Record(p.Entity.ID, rec.Value(p.Link.ID).Link())
+		if readErr != nil {
+			err = readErr
 		}
-		return p.Value(far)
+		return p.Value(linked)
 	})
 	return ok && err == nil, err
 }
 
-// A Due is what a retention rule would do now.
-type Due struct {
-	Rule    Rule
-	Count   int
-	Records []*crm.Record // at most the number asked for
-	Held    int           // records that another rule keeps
+// ExpiredRecords lists the records that a retention rule would act on now.
+type ExpiredRecords struct {
+	Rule     Rule
+	Count    int
+	Records  []*crm.Record // the first records, up to the limit passed to FindExpired
+	Retained int           // number of expired records that a Keep rule protects; not included in Count
 }
 
-// DueOf counts the records whose time is over by the rule, and returns the first of them.
-func DueOf(v Records, r Rule, holds []Rule, now time.Time, most int) (d Due, err error) {
+// FindExpired counts the records whose retention period under r has ended, and returns up to limit of
+// them.
+func FindExpired(v Records, r Rule, keepRules []Rule, now time.Time, limit int) (d ExpiredRecords, err error) {
 	d.Rule = r
 	for rec, err := range v.Scan(r.Entity) {
 		if err != nil {
 			return d, err
 		}
-		if ok, err := r.fits(v, rec); !ok || err != nil || rec.Erased() || r.Until(rec).After(now) {
+		if ok, err := r.matches(v, rec); !ok || err != nil || rec.Erased() || r.PeriodEnd(rec).After(now) {
 			if err != nil {
 				return d, err
 			}
 			continue
 		}
-		held, err := isHeld(v, holds, r.Entity, rec, now)
+		retained, err := isRetained(v, keepRules, r.Entity, rec, now)
 		if err != nil {
 			return d, err
 		}
-		if held {
-			d.Held++
+		if retained {
+			d.Retained++
 			continue
 		}
-		if d.Count++; len(d.Records) < most {
+		if d.Count++; len(d.Records) < limit {
 			d.Records = append(d.Records, rec)
 		}
 	}
 	return d, nil
 }
 
-// isHeld reports whether a rule keeps the record, or a paper that links to it.
-func isHeld(v crm.View, holds []Rule, e *crm.Entity, rec *crm.Record, now time.Time) (bool, error) {
-	for _, h := range holds {
-		if ok, err := h.fits(v, rec); err != nil || ok && h.Until(rec).After(now) {
+// isRetained reports whether a rule retains the record or a document that links to it.
+func isRetained(v crm.View, keepRules []Rule, e *crm.Entity, rec *crm.Record, now time.Time) (bool, error) {
+	for _, keepRule := range keepRules {
+		if ok, err := keepRule.matches(v, rec); err != nil || ok && keepRule.PeriodEnd(rec).After(now) {
 			return err == nil, err
 		}
-		for _, f := range h.Entity.Fields {
+		for _, f := range keepRule.Entity.Fields {
 			if f.Kind != crm.Link || f.Target != e.Name {
 				continue
 			}
-			for paper, err := range v.Children(crm.Child{Entity: h.Entity, Field: f}, rec.ID) {
+			for document, err := range v.Children(crm.Child{Entity: keepRule.Entity, Field: f}, rec.ID) {
 				if err != nil {
 					return false, err
 				}
-				if ok, err := h.fits(v, paper); err != nil || ok && h.Until(paper).After(now) {
+				if ok, err := keepRule.matches(v, document); err != nil || ok && keepRule.PeriodEnd(document).After(now) {
 					return err == nil, err
 				}
 			}
@@ -176,16 +177,16 @@ func isHeld(v crm.View, holds []Rule, e *crm.Entity, rec *crm.Record, now time.T
 	return false, nil
 }
 
-// byRule begins the reason of an erasure that a retention rule has made.
-const byRule = "retention rule: "
+// ruleReasonPrefix starts the reason of every erasure made by a retention rule.
+const ruleReasonPrefix = "retention rule: "
 
-// Request returns the edit that carries out the rule on the records of d, at most 250.
-func (d Due) Request(now time.Time, id crm.RecordID) crm.Request {
-	field := map[Action]crm.FieldID{Delete: crm.ErasureRecords, Anonymise: crm.ErasureEmptied}[d.Rule.Action]
-	var all []string
+// Request returns the edit that applies the rule to d.Records, of which there must be at most 250.
+func (d ExpiredRecords) Request(now time.Time, id crm.RecordID) crm.Request {
+	field := map[Action]crm.FieldID{Delete: crm.ErasureRecords, Anonymize: crm.ErasureAnonymized}[d.Rule.Action]
+	var subjects []string
 	for _, rec := range d.Records {
-		all = append(all, crm.SubjectText(d.Rule.Entity, rec.ID))
+		subjects = append(subjects, crm.SubjectRef(d.Rule.Entity, rec.ID))
 	}
 	return crm.Request{Actor: "cluster", Intent: "retention", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityErasure, Record: id, Cells: []crm.Input{
-		{Field: field, Value: crm.ChoicesValue(all...)}, {Field: crm.ErasureReason, Value: crm.TextValue(byRule + d.Rule.Name)}, {Field: crm.ErasureRequestedAt, Value: crm.InstantValue(now)}}}}}
+		{Field: field, Value: crm.ChoicesValue(subjects...)}, {Field: crm.ErasureReason, Value: crm.TextValue(ruleReasonPrefix + d.Rule.Name)}, {Field: crm.ErasureRequestedAt, Value: crm.InstantValue(now)}}}}}
 }

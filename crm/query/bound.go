@@ -2,40 +2,38 @@ package query
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// A Bound is a condition that every matching record meets and that an index on
-// the field can answer. Bounds are necessary, not sufficient: who uses one
-// still asks Match.
+// A Bound is a condition that every matching record meets and that an index on the field can serve. Bounds
+// are necessary but not sufficient, so the caller must still call Match.
 //
-// Op is Eq, In, Lt, Le, Gt, Ge or Prefix. Eq of a field of kind Choices holds
-// one element, whose index key the set has. Prefix holds a value of the field's
-// kind for crm.AppendTextPrefix. Values compare as their index keys do: strict
-// bounds on text, whose keys are cut, are given as Le and Ge. They are not Null, and
-// a null key is outside, but for the In of a Bool that must not have one value: that
-// leaves the other one, and none.
+// Op is Eq, In, Lt, Le, Gt, Ge or Prefix. For a Choices field, Eq holds one element that the set must
+// contain. Prefix holds a value of the field's kind, for use with crm.AppendTextPrefix. Values compare
+// like their index keys. Text keys are truncated, so strict bounds on text are widened to Le and Ge.
+//
+// Values are never Null, and a record whose field is null never meets a bound. The one exception is != on
+// a Bool field, which becomes In with the opposite value and Null.
 type Bound struct {
 	Field  *crm.Field
 	Op     Op
-	Values []crm.Value // one, but any number for In
+	Values []crm.Value // exactly one, or any number for In
 }
 
-// Bounds returns what the filter demands of the entity's own fields: the usable
-// among the conditions that it joins by && at its outermost level.
+// Bounds returns the filter's top-level && conditions that an index on the entity's own fields can serve.
 func (x *Expr) Bounds() []Bound {
 	if x == nil {
 		return nil
 	}
 	if x.root.Op != And {
-		return x.root.bound(nil)
+		return x.root.appendBound(nil)
 	}
 	var out []Bound
-	for _, k := range x.root.Kids {
-		out = k.bound(out)
+	for _, k := range x.root.Children {
+		out = k.appendBound(out)
 	}
 	return out
 }
 
-func (n *Node) bound(out []Bound) []Bound {
-	if n.Path == nil || n.Path.Link != nil || n.Path.Part != "" || n.sealed != nil {
+func (n *Node) appendBound(out []Bound) []Bound {
+	if n.Path == nil || n.Path.Link != nil || n.Path.Part != "" || n.matchEncrypted != nil {
 		return out
 	}
 	f := n.Path.Field
@@ -54,17 +52,17 @@ func (n *Node) bound(out []Bound) []Bound {
 	case Elem:
 		return append(out, Bound{f, Eq, n.Values})
 	case Lt, Gt:
-		return append(out, Bound{f, n.strictness(), n.Values})
+		return append(out, Bound{f, n.indexOp(), n.Values})
 	case Prefix:
 		if f.Kind != crm.Phone {
-			return append(out, Bound{f, Prefix, []crm.Value{ofKind(f.Kind, n.Values[0].Str())}})
+			return append(out, Bound{f, Prefix, []crm.Value{textValueOfKind(f.Kind, n.Values[0].Str())}})
 		}
 	}
 	return out
 }
 
-// strictness widens < and > on kinds whose keys may be equal for different values.
-func (n *Node) strictness() Op {
+// indexOp widens < and > to <= and >= for kinds where different values can have the same index key.
+func (n *Node) indexOp() Op {
 	switch {
 	case n.folded == nil:
 		return n.Op
@@ -74,7 +72,7 @@ func (n *Node) strictness() Op {
 	return Ge
 }
 
-func ofKind(k crm.Kind, s string) crm.Value {
+func textValueOfKind(k crm.Kind, s string) crm.Value {
 	switch k {
 	case crm.Choice:
 		return crm.ChoiceValue(s)

@@ -8,15 +8,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// ErrorAt returns the error of op, with code invalid, that stands at the byte
-// offset at of text. Its Item is "line:column", both from 1, columns in
-// characters.
+// ErrorAt returns an error with code invalid for the byte offset at in text. Its Item is "line:column";
+// both are 1-based, and columns count characters.
 func ErrorAt(op, text string, at int, message string) *crm.Error {
-	return (&mistake{code: crm.CodeInvalid, text: message}).at(op, text, at)
+	return (&parseError{code: crm.CodeInvalid, text: message}).at(op, text, at)
 }
 
-func (m *mistake) at(op, text string, at int) *crm.Error {
-	return &crm.Error{Code: m.code, Op: op, Item: position(text, at), Message: m.text}
+func (e *parseError) at(op, text string, at int) *crm.Error {
+	return &crm.Error{Code: e.code, Op: op, Item: position(text, at), Message: e.text}
 }
 
 func position(text string, at int) string {
@@ -26,32 +25,31 @@ func position(text string, at int) string {
 	return fmt.Sprintf("%d:%d", line+1, column+1)
 }
 
-// Suggest returns `; did you mean "x"?` for the nearest of the names, or "" if
-// none is near: at most two edits and fewer than half of the characters.
+// Suggest returns `; did you mean "x"?` for the closest of names, or "" if none is close. A close name
+// needs at most two edits, affecting fewer than half of its characters.
 func Suggest(name string, names []string) string {
-	best, found := 3, ""
+	bestDistance, closest := 3, ""
 	for _, n := range names {
-		if d := distance(crm.FoldText(clip(name)), crm.FoldText(n), best); d < best && 2*d < utf8.RuneCountInString(n) {
-			best, found = d, n
+		if d := editDistance(crm.FoldText(truncate(name)), crm.FoldText(n), bestDistance); d < bestDistance && 2*d < utf8.RuneCountInString(n) {
+			bestDistance, closest = d, n
 		}
 	}
-	if found == "" {
+	if closest == "" {
 		return ""
 	}
-	return "; did you mean " + quote(found) + "?"
+	return "; did you mean " + quote(closest) + "?"
 }
 
-// distance is the number of insertions, deletions, replacements and swaps of
-// neighbours that make b of a (restricted Damerau-Levenshtein), or limit if the
-// lengths alone need as many.
-func distance(a, b string, limit int) int {
+// editDistance returns the restricted Damerau-Levenshtein distance between a and b, or limit if their
+// lengths differ by at least limit.
+func editDistance(a, b string, limit int) int {
 	s, t := []rune(a), []rune(b)
 	if len(s)-len(t) >= limit || len(t)-len(s) >= limit {
 		return limit
 	}
-	two, one, row := make([]int, len(t)+1), make([]int, len(t)+1), make([]int, len(t)+1)
-	for j := range one {
-		one[j] = j
+	prevPrevRow, prevRow, row := make([]int, len(t)+1), make([]int, len(t)+1), make([]int, len(t)+1)
+	for j := range prevRow {
+		prevRow[j] = j
 	}
 	for i := 1; i <= len(s); i++ {
 		row[0] = i
@@ -60,18 +58,18 @@ func distance(a, b string, limit int) int {
 			if s[i-1] == t[j-1] {
 				cost = 0
 			}
-			row[j] = min(one[j]+1, row[j-1]+1, one[j-1]+cost)
+			row[j] = min(prevRow[j]+1, row[j-1]+1, prevRow[j-1]+cost)
 			if i > 1 && j > 1 && s[i-1] == t[j-2] && s[i-2] == t[j-1] {
-				row[j] = min(row[j], two[j-2]+1)
+				row[j] = min(row[j], prevPrevRow[j-2]+1)
 			}
 		}
-		two, one, row = one, row, two
+		prevPrevRow, prevRow, row = prevRow, row, prevPrevRow
 	}
-	return one[len(t)]
+	return prevRow[len(t)]
 }
 
-// clip shortens what a message quotes.
-func clip(s string) string {
+// truncate shortens s to at most 60 bytes for quoting in an error message.
+func truncate(s string) string {
 	if len(s) <= 60 {
 		return s
 	}

@@ -9,7 +9,7 @@ import (
 // An Op is an operator of a filter.
 type Op uint8
 
-// The operators. Not has one kid, And and Or two or more; the others are leaves.
+// The operators. Not has one child, And and Or have two or more, and the others are leaves.
 const (
 	And Op = iota + 1
 	Or
@@ -22,8 +22,8 @@ const (
 	Le       // one value
 	Gt       // one value
 	Ge       // one value
-	In       // any number of values; none is never true
-	Elem     // one value, a set of one element: the set at the path has it
+	In       // any number of values; an empty list never matches
+	Elem     // one value, a single-element set; true if the set at the path contains the element
 	Contains // one Text
 	Prefix   // one Text
 	Suffix   // one Text
@@ -33,13 +33,13 @@ var opText = [...]string{Eq: "==", Ne: "!=", Lt: "<", Le: "<=", Gt: ">", Ge: ">=
 
 // A Node is one operator of a parsed filter. It must not be changed.
 type Node struct {
-	Op     Op
-	Kids   []*Node
-	Path   *Path
-	Values []crm.Value // of the path's kind, but Text for Contains, Prefix and Suffix
+	Op       Op
+	Children []*Node
+	Path     *Path
+	Values   []crm.Value // of the path's kind, but Text for Contains, Prefix and Suffix
 
-	folded []string             // of Values that are text
-	sealed func(crm.Value) bool // instead of Values, if the path is sealed: whether a value is the one asked for
+	folded         []string             // case- and accent-folded forms of the text Values
+	matchEncrypted func(crm.Value) bool // equality test that replaces Values if the field is encrypted
 }
 
 // An Expr is a parsed filter. The nil Expr matches every record.
@@ -57,8 +57,7 @@ func (x *Expr) Root() *Node {
 	return x.root
 }
 
-// Paths returns the distinct paths the filter reads. Match asks for these and
-// no others.
+// Paths returns the distinct paths that the filter reads. Match calls its get function only with these.
 func (x *Expr) Paths() []*Path {
 	if x == nil {
 		return nil
@@ -75,8 +74,8 @@ func (x *Expr) String() string {
 	return x.text
 }
 
-// Match reports whether a record passes. get returns the record's value at a
-// path (see [Path.Value]), Null where there is none.
+// Match reports whether a record matches the filter. get must return the record's value at a path (see
+// [Path.Value]), or Null if it has none.
 func (x *Expr) Match(get func(p *Path) crm.Value) bool {
 	return x == nil || x.root.match(get)
 }
@@ -84,46 +83,46 @@ func (x *Expr) Match(get func(p *Path) crm.Value) bool {
 func (n *Node) match(get func(p *Path) crm.Value) bool {
 	switch n.Op {
 	case And:
-		for _, k := range n.Kids {
-			if !k.match(get) {
+		for _, child := range n.Children {
+			if !child.match(get) {
 				return false
 			}
 		}
 		return true
 	case Or:
-		for _, k := range n.Kids {
-			if k.match(get) {
+		for _, child := range n.Children {
+			if child.match(get) {
 				return true
 			}
 		}
 		return false
 	case Not:
-		return !n.Kids[0].match(get)
+		return !n.Children[0].match(get)
 	}
 	return n.Test(get(n.Path))
 }
 
-// write appends the canonical text of n; inside is the operator around it.
-func (n *Node) write(b *strings.Builder, inside Op) {
+// write appends the canonical text of n. parentOp is the enclosing operator.
+func (n *Node) write(b *strings.Builder, parentOp Op) {
 	switch n.Op {
 	case And, Or:
-		n.writeKids(b, inside)
+		n.writeChildren(b, parentOp)
 	case Not:
 		b.WriteByte('!')
-		n.Kids[0].write(b, Not)
+		n.Children[0].write(b, Not)
 	case Contains, Prefix, Suffix:
 		b.WriteString(n.Path.String() + "." + opText[n.Op] + "(" + Literal(n.Values[0]) + ")")
 	default:
-		if inside == Not {
-			b.WriteString("(" + n.relation() + ")")
+		if parentOp == Not {
+			b.WriteString("(" + n.comparisonText() + ")")
 			return
 		}
-		b.WriteString(n.relation())
+		b.WriteString(n.comparisonText())
 	}
 }
 
-func (n *Node) writeKids(b *strings.Builder, inside Op) {
-	parens := inside == Not || inside == And
+func (n *Node) writeChildren(b *strings.Builder, parentOp Op) {
+	parens := parentOp == Not || parentOp == And
 	sep := " && "
 	if n.Op == Or {
 		sep = " || "
@@ -131,18 +130,18 @@ func (n *Node) writeKids(b *strings.Builder, inside Op) {
 	if parens {
 		b.WriteByte('(')
 	}
-	for i, k := range n.Kids {
+	for i, child := range n.Children {
 		if i > 0 {
 			b.WriteString(sep)
 		}
-		k.write(b, n.Op)
+		child.write(b, n.Op)
 	}
 	if parens {
 		b.WriteByte(')')
 	}
 }
 
-func (n *Node) relation() string {
+func (n *Node) comparisonText() string {
 	switch n.Op {
 	case Null:
 		return n.Path.String() + " == null"
@@ -160,7 +159,7 @@ func (n *Node) relation() string {
 	return n.Path.String() + " " + opText[n.Op] + " " + Literal(n.Values[0])
 }
 
-// Literal writes v as the language spells it.
+// Literal formats v as a literal of the filter language.
 func Literal(v crm.Value) string {
 	switch v.Kind() {
 	case crm.Integer, crm.Bool:

@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Test reports whether a leaf holds for a record whose value at n.Path is v.
+// Test reports whether the leaf condition n is true for a record whose value at n.Path is v.
 func (n *Node) Test(v crm.Value) bool {
 	if v.IsNull() {
 		return n.Op == Null || n.Op == Ne
@@ -52,8 +52,8 @@ func (n *Node) hasElement(v crm.Value) bool {
 }
 
 func (n *Node) equal(v crm.Value, i int) bool {
-	if n.sealed != nil {
-		return n.sealed(v)
+	if n.matchEncrypted != nil {
+		return n.matchEncrypted(v)
 	}
 	w := n.Values[i]
 	switch {
@@ -68,8 +68,8 @@ func (n *Node) equal(v crm.Value, i int) bool {
 	return ok && c == 0
 }
 
-// compare orders v against the i-th value; false if the two have no order:
-// different kinds, or amounts of different currencies.
+// compare compares v with the i-th value. It returns false if they are not comparable because their kinds
+// or currencies differ.
 func (n *Node) compare(v crm.Value, i int) (int, bool) {
 	w := n.Values[i]
 	if v.Kind() != w.Kind() {
@@ -85,13 +85,13 @@ func (n *Node) compare(v crm.Value, i int) (int, bool) {
 	return cmp.Compare(crm.FoldText(v.Str()), n.folded[i]), true
 }
 
-// compareDecimal compares a·10^-as with b·10^-bs exactly.
-func compareDecimal(a int64, as uint8, b int64, bs uint8) int {
-	if as == bs || a == 0 || b == 0 || (a < 0) != (b < 0) {
+// compareDecimal compares a·10^-aScale with b·10^-bScale exactly.
+func compareDecimal(a int64, aScale uint8, b int64, bScale uint8) int {
+	if aScale == bScale || a == 0 || b == 0 || (a < 0) != (b < 0) {
 		return cmp.Compare(a, b)
 	}
-	ah, al := bits.Mul64(abs(a), pow10[crm.MaxScale-min(as, crm.MaxScale)])
-	bh, bl := bits.Mul64(abs(b), pow10[crm.MaxScale-min(bs, crm.MaxScale)])
+	ah, al := bits.Mul64(abs(a), pow10[crm.MaxScale-min(aScale, crm.MaxScale)])
+	bh, bl := bits.Mul64(abs(b), pow10[crm.MaxScale-min(bScale, crm.MaxScale)])
 	c := cmp.Or(cmp.Compare(ah, bh), cmp.Compare(al, bl))
 	if a < 0 {
 		return -c

@@ -16,8 +16,8 @@ const (
 	symbol
 )
 
-// A token is a piece of the filter. val is the name, digits or symbol, or the
-// text that a text literal stands for.
+// A token is a lexical unit of a filter. val is the name, digits or symbol, or the unescaped content of a
+// text literal.
 type token struct {
 	kind tokenKind
 	val  string
@@ -26,18 +26,19 @@ type token struct {
 
 func (t token) is(s string) bool { return t.kind == symbol && t.val == s }
 
-// shown is the token as an error message names it.
-func (t token) shown() string {
+// describe formats the token for an error message.
+func (t token) describe() string {
 	switch t.kind {
 	case end:
-		return "the end"
+		return "end of filter"
 	case text:
-		return quote(clip(t.val))
+		return quote(truncate(t.val))
 	}
-	return clip(t.val)
+	return truncate(t.val)
 }
 
-// lex splits src; a negative offset means success.
+// lex splits src into tokens. On failure it returns an error message and its byte offset; on success the
+// offset is negative.
 func lex(src string) (tokens []token, message string, at int) {
 	for i := 0; i < len(src); {
 		c := src[i]
@@ -49,19 +50,19 @@ func lex(src string) (tokens []token, message string, at int) {
 		case isDigit(c):
 			tokens, i = lexNumber(tokens, src, i)
 			if i < len(src) && (isLetter(src[i]) || src[i] == '.') {
-				return nil, "a number is digits with an optional point, as 1265.50", i
+				return nil, "invalid number; use digits and an optional decimal point, such as 1265.50", i
 			}
 		case c == '"' || c == '\'':
-			s, next, wrong := lexText(src, i)
-			if wrong != "" {
-				return nil, wrong, next
+			s, next, errMsg := lexText(src, i)
+			if errMsg != "" {
+				return nil, errMsg, next
 			}
 			tokens = append(tokens, token{text, s, i})
 			i = next
 		default:
 			s := lexSymbol(src[i:])
 			if s == "" {
-				return nil, wrongSymbol(src[i:]), i
+				return nil, unexpectedSymbolMessage(src[i:]), i
 			}
 			tokens = append(tokens, token{symbol, s, i})
 			i += len(s)
@@ -73,9 +74,9 @@ func lex(src string) (tokens []token, message string, at int) {
 func isLetter(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' || c == '_' }
 func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
 
-func lexRun(tokens []token, src string, i int, k tokenKind, in func(byte) bool) ([]token, int) {
+func lexRun(tokens []token, src string, i int, k tokenKind, accept func(byte) bool) ([]token, int) {
 	j := i
-	for j < len(src) && in(src[j]) {
+	for j < len(src) && accept(src[j]) {
 		j++
 	}
 	return append(tokens, token{k, src[i:j], i}), j
@@ -104,53 +105,54 @@ func lexSymbol(s string) string {
 	return ""
 }
 
-func wrongSymbol(s string) string {
+func unexpectedSymbolMessage(s string) string {
 	switch s[0] {
 	case '=':
-		return "write == to compare"
+		return "use == to test equality"
 	case '&':
-		return "write && for and"
+		return "use && for logical AND"
 	case '|':
-		return "write || for or"
+		return "use || for logical OR"
 	}
 	r, n := utf8.DecodeRuneInString(s)
 	if r == utf8.RuneError && n <= 1 {
-		return "the filter is not UTF-8"
+		return "the filter is not valid UTF-8"
 	}
-	return quote(string(r)) + " has no meaning here"
+	return "unexpected character " + quote(string(r))
 }
 
-// lexText reads the literal that starts at src[i], a quote character. Escapes
-// are those of CEL that have a use here.
-func lexText(src string, i int) (s string, next int, wrong string) {
+// lexText reads the text literal whose opening quote is src[i]. It supports a subset of CEL's escape
+// sequences.
+func lexText(src string, i int) (s string, next int, errMsg string) {
 	var b strings.Builder
 	for j := i + 1; j < len(src); {
 		switch c := src[j]; {
 		case c == src[i]:
 			return b.String(), j + 1, ""
 		case c == '\n' || c == '\r':
-			return "", i, `the text does not end; a line break inside is written \n`
+			return "", i, `unterminated string; use \n for a line break`
 		case c == '\\':
-			r, n := escape(src[j:])
+			r, n := decodeEscape(src[j:])
 			if n == 0 {
-				return "", j, `unknown escape; write \\ for a backslash`
+				return "", j, `unknown escape sequence; use \\ for a backslash`
 			}
 			b.WriteRune(r)
 			j += n
 		default:
 			r, n := utf8.DecodeRuneInString(src[j:])
 			if r == utf8.RuneError && n <= 1 {
-				return "", j, "the filter is not UTF-8"
+				return "", j, "the filter is not valid UTF-8"
 			}
 			b.WriteRune(r)
 			j += n
 		}
 	}
-	return "", i, "the text does not end"
+	return "", i, "unterminated string; add the closing quote"
 }
 
-// escape reads the escape at the start of s; 0 bytes if it is none.
-func escape(s string) (rune, int) {
+// decodeEscape decodes the escape sequence at the start of s. It returns the character and the length of
+// the sequence, which is 0 if the sequence is invalid.
+func decodeEscape(s string) (rune, int) {
 	if len(s) < 2 {
 		return 0, 0
 	}

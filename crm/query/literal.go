@@ -1,10 +1,10 @@
 package query
 
-// A Literal is a literal as it was written, before the field that it is compared with
-// gives it a kind.
+// A RawLiteral is a literal as written, before it is converted to the kind of the field that it is
+// compared with.
 type RawLiteral struct {
 	Kind LiteralKind
-	Text string // digits, or what a text, date or timestamp says
+	Text string // the digits, or the content of a text, date or timestamp
 	At   int    // byte offset in the whole text
 }
 
@@ -21,10 +21,10 @@ const (
 	TimestampLiteral             // timestamp("2026-01-31T10:00:00Z")
 )
 
-// Relate returns the condition "path op literals", which is a part of text: In takes
-// any number of literals, each other operator one. at is the byte offset of the
-// operator. The error is that of [Parse].
-func Relate(text string, path *Path, op Op, at int, literals ...RawLiteral) (*Node, error) {
+// NewCondition builds the condition "path op literals" for an expression embedded in text. In takes any
+// number of literals, and every other operator takes one. at is the byte offset of the operator. Errors
+// are the same as for [Parse].
+func NewCondition(text string, path *Path, op Op, at int, literals ...RawLiteral) (*Node, error) {
 	p := parser{src: text}
 	switch op {
 	case In:
@@ -32,7 +32,7 @@ func Relate(text string, path *Path, op Op, at int, literals ...RawLiteral) (*No
 	case Elem:
 		return p.element(path, literals[0])
 	case Contains, Prefix, Suffix:
-		return p.ask(path, op, literals[0])
+		return p.textMatch(path, op, literals[0])
 	}
 	return p.compare(path, op, at, literals[0])
 }

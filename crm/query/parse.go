@@ -8,8 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Bounds of a filter: bytes of its text, as given and as String writes it, and
-// parentheses or negations within one another.
+// Limits of a filter. MaxLength is in bytes and applies to both the input and its canonical form. MaxDepth
+// limits nested parentheses and negations.
 const (
 	MaxLength = 8 << 10
 	MaxDepth  = 64
@@ -19,46 +19,47 @@ const (
 // matches everything. The error is a [crm.Error] whose Item is "line:column"
 // and whose code is invalid, unknown_field or too_large.
 func Parse(schema *crm.Schema, e *crm.Entity, text string) (*Expr, error) {
-	return ParseSealed(schema, e, text, nil)
+	return ParseWithFinder(schema, e, text, nil)
 }
 
-// A Finder returns a test of the sealed values of a field: whether one is the text.
+// A Finder makes an encrypted field searchable. It returns a function that reports whether an encrypted
+// value of field f equals the plaintext text.
 type Finder func(f *crm.Field, e *crm.Entity, text string) func(crm.Value) bool
 
-// ParseSealed is Parse for who may look for sealed values, by == and !=. A nil Finder finds none,
-// and such a filter is refused.
-func ParseSealed(schema *crm.Schema, e *crm.Entity, text string, find Finder) (*Expr, error) {
+// ParseWithFinder is like Parse but also allows == and != on encrypted fields, for callers with permission
+// to search them. If find is nil, such filters are rejected.
+func ParseWithFinder(schema *crm.Schema, e *crm.Entity, text string, find Finder) (*Expr, error) {
 	if len(text) > MaxLength {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: operation, Item: "1:1", Message: fmt.Sprintf("the filter has %d bytes; at most %d are read", len(text), MaxLength)}
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseFilterOp, Item: "1:1", Message: fmt.Sprintf("the filter is %d bytes long; the limit is %d", len(text), MaxLength)}
 	}
 	if strings.TrimSpace(text) == "" {
 		return nil, nil
 	}
 	tokens, message, at := lex(text)
 	if at >= 0 {
-		return nil, ErrorAt(operation, text, at, message)
+		return nil, ErrorAt(parseFilterOp, text, at, message)
 	}
 	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: find}
 	return p.parse()
 }
 
-const operation = "parse filter"
+const parseFilterOp = "parse filter"
 
 type parser struct {
-	schema *crm.Schema
-	entity *crm.Entity
-	src    string
-	tokens []token // the last is end
-	depth  int
-	paths  map[string]*Path // by text
-	order  []*Path
-	find   Finder
+	schema    *crm.Schema
+	entity    *crm.Entity
+	src       string
+	tokens    []token // the last token has kind end
+	depth     int
+	paths     map[string]*Path // keyed by the text of the path
+	pathOrder []*Path
+	find      Finder
 }
 
-// An operand is one side of a relation: exactly one field is set, or lit.
+// An operand is one side of a comparison. kind says which of cond, path, list and lit is set.
 type operand struct {
 	at   int
-	cond *Node // a whole condition
+	cond *Node // a complete condition
 	path *Path
 	list []RawLiteral
 	kind operandKind
@@ -80,19 +81,19 @@ func (p *parser) parse() (*Expr, error) {
 		return nil, err
 	}
 	if t := p.peek(); t.kind != end {
-		return nil, p.fail(t.at, "%s is out of place; join conditions with && or ||", t.shown())
+		return nil, p.errorf(t.at, "unexpected %s; join conditions with && or ||", t.describe())
 	}
 	var b strings.Builder
 	root.write(&b, 0)
 	if b.Len() > MaxLength {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: operation, Item: "1:1", Message: fmt.Sprintf("written out the filter has %d bytes; at most %d are read", b.Len(), MaxLength)}
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseFilterOp, Item: "1:1", Message: fmt.Sprintf("the filter is %d bytes long in canonical form; the limit is %d", b.Len(), MaxLength)}
 	}
-	return &Expr{root: root, paths: p.order, text: b.String()}, nil
+	return &Expr{root: root, paths: p.pathOrder, text: b.String()}, nil
 }
 
 func (p *parser) peek() token { return p.tokens[0] }
 
-// next takes a token; the end stays.
+// next consumes and returns a token. It never consumes the end token.
 func (p *parser) next() token {
 	t := p.tokens[0]
 	if t.kind != end {
@@ -103,58 +104,58 @@ func (p *parser) next() token {
 
 func (p *parser) expect(sym string) error {
 	if t := p.next(); !t.is(sym) {
-		return p.fail(t.at, "want %s, not %s", sym, t.shown())
+		return p.errorf(t.at, "expected %s, found %s", sym, t.describe())
 	}
 	return nil
 }
 
-func (p *parser) fail(at int, format string, args ...any) error {
-	return ErrorAt(operation, p.src, at, fmt.Sprintf(format, args...))
+func (p *parser) errorf(at int, format string, args ...any) error {
+	return ErrorAt(parseFilterOp, p.src, at, fmt.Sprintf(format, args...))
 }
 
-// enter counts one level of nesting; the caller leaves by depth--.
-func (p *parser) enter(at int) error {
+// increaseDepth increments the nesting depth and fails if it exceeds MaxDepth. The caller must decrement
+// p.depth afterward.
+func (p *parser) increaseDepth(at int) error {
 	if p.depth++; p.depth > MaxDepth {
-		return p.fail(at, "more than %d levels of nesting", MaxDepth)
+		return p.errorf(at, "more than %d levels of nesting", MaxDepth)
 	}
 	return nil
 }
 
-func (p *parser) or() (*Node, error)  { return p.joined(Or, "||", p.and) }
-func (p *parser) and() (*Node, error) { return p.joined(And, "&&", p.relation) }
+func (p *parser) or() (*Node, error)  { return p.parseJoined(Or, "||", p.and) }
+func (p *parser) and() (*Node, error) { return p.parseJoined(And, "&&", p.parseComparison) }
 
-// joined reads one or more of item between seps. Equal operators within one
-// another are one operator.
-func (p *parser) joined(op Op, sep string, item func() (*Node, error)) (*Node, error) {
-	var kids []*Node
+// parseJoined parses one or more items separated by sep. Nested nodes with the same operator are flattened.
+func (p *parser) parseJoined(op Op, sep string, item func() (*Node, error)) (*Node, error) {
+	var children []*Node
 	for {
 		n, err := item()
 		if err != nil {
 			return nil, err
 		}
 		if n.Op == op {
-			kids = append(kids, n.Kids...)
+			children = append(children, n.Children...)
 		} else {
-			kids = append(kids, n)
+			children = append(children, n)
 		}
 		if !p.peek().is(sep) {
 			break
 		}
 		p.next()
 	}
-	if len(kids) == 1 {
-		return kids[0], nil
+	if len(children) == 1 {
+		return children[0], nil
 	}
-	return &Node{Op: op, Kids: kids}, nil
+	return &Node{Op: op, Children: children}, nil
 }
 
-func (p *parser) relation() (*Node, error) {
+func (p *parser) parseComparison() (*Node, error) {
 	left, err := p.unary()
 	if err != nil {
 		return nil, err
 	}
 	t := p.peek()
-	op := relation(t)
+	op := comparisonOp(t)
 	if op == 0 {
 		return p.condition(left)
 	}
@@ -163,14 +164,14 @@ func (p *parser) relation() (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if again := p.peek(); relation(again) != 0 {
-		return nil, p.fail(again.at, "comparisons do not chain; join two with &&")
+	if nextToken := p.peek(); comparisonOp(nextToken) != 0 {
+		return nil, p.errorf(nextToken.at, "comparisons cannot be chained; join them with &&")
 	}
-	return p.relate(left, op, t.at, right)
+	return p.buildComparison(left, op, t.at, right)
 }
 
-// relation returns the operator a token stands for between two operands, or 0.
-func relation(t token) Op {
+// comparisonOp returns the comparison operator for t, or 0 if t is not one.
+func comparisonOp(t token) Op {
 	if t.kind == name && t.val == "in" {
 		return In
 	}
@@ -188,7 +189,7 @@ func (p *parser) unary() (operand, error) {
 		return p.primary()
 	}
 	p.next()
-	if err := p.enter(t.at); err != nil {
+	if err := p.increaseDepth(t.at); err != nil {
 		return operand{}, err
 	}
 	o, err := p.unary()
@@ -197,27 +198,27 @@ func (p *parser) unary() (operand, error) {
 		return operand{}, err
 	}
 	n, err := p.condition(o)
-	return operand{kind: isCondition, at: t.at, cond: not(n)}, err
+	return operand{kind: isCondition, at: t.at, cond: negate(n)}, err
 }
 
-// not negates n with the shortest text, so that the canonical text nests no
-// deeper than what was parsed.
-func not(n *Node) *Node {
+// negate returns the negation of n. It avoids adding a Not node where it can, so that the canonical text
+// nests no deeper than the input.
+func negate(n *Node) *Node {
 	flip := map[Op]Op{Eq: Ne, Ne: Eq, Null: Present, Present: Null}
 	switch {
 	case n == nil:
 		return nil
 	case n.Op == Not:
-		return n.Kids[0]
+		return n.Children[0]
 	case flip[n.Op] != 0:
 		c := *n
 		c.Op = flip[n.Op]
 		return &c
 	}
-	return &Node{Op: Not, Kids: []*Node{n}}
+	return &Node{Op: Not, Children: []*Node{n}}
 }
 
-// condition makes of an operand that stands alone a condition.
+// condition converts a standalone operand to a condition.
 func (p *parser) condition(o operand) (*Node, error) {
 	switch {
 	case o.kind == isCondition:
@@ -225,9 +226,9 @@ func (p *parser) condition(o operand) (*Node, error) {
 	case o.kind == isPath && o.path.Kind() == crm.Bool:
 		return &Node{Op: Eq, Path: o.path, Values: []crm.Value{crm.BoolValue(true)}}, nil
 	case o.kind == isPath:
-		return nil, p.fail(o.at, "%s alone is no condition; compare it, as %s != null", o.path, o.path)
+		return nil, p.errorf(o.at, "%s is not a condition; use a comparison, such as %s != null", o.path, o.path)
 	}
-	return nil, p.fail(o.at, "a literal alone is no condition; compare a field with it")
+	return nil, p.errorf(o.at, "a literal is not a condition; compare it with a field")
 }
 
 func (p *parser) primary() (operand, error) {
@@ -239,7 +240,7 @@ func (p *parser) primary() (operand, error) {
 	case t.is("-"):
 		n := p.next()
 		if n.kind != number {
-			return operand{}, p.fail(n.at, "want a number after -, not %s", n.shown())
+			return operand{}, p.errorf(n.at, "expected a number after -, found %s", n.describe())
 		}
 		return operand{at: t.at, lit: RawLiteral{NumberLiteral, "-" + n.val, t.at}}, nil
 	case t.kind == number:
@@ -247,14 +248,14 @@ func (p *parser) primary() (operand, error) {
 	case t.kind == text:
 		return operand{at: t.at, lit: RawLiteral{TextLiteral, t.val, t.at}}, nil
 	case t.kind == name:
-		return p.named(t)
+		return p.namedOperand(t)
 	default:
-		return operand{}, p.fail(t.at, "want a field or a literal, not %s", t.shown())
+		return operand{}, p.errorf(t.at, "expected a field or a literal, found %s", t.describe())
 	}
 }
 
 func (p *parser) group(at int) (operand, error) {
-	if err := p.enter(at); err != nil {
+	if err := p.increaseDepth(at); err != nil {
 		return operand{}, err
 	}
 	n, err := p.or()
@@ -268,7 +269,7 @@ func (p *parser) group(at int) (operand, error) {
 func (p *parser) list(at int) (operand, error) {
 	o := operand{kind: isList, at: at}
 	for !p.peek().is("]") {
-		item, err := p.primaryLiteral()
+		item, err := p.listElement()
 		if err != nil {
 			return o, err
 		}
@@ -281,39 +282,39 @@ func (p *parser) list(at int) (operand, error) {
 	return o, p.expect("]")
 }
 
-// primaryLiteral reads an element of a list. A list within it would recurse
-// without a level of nesting, so it is refused first.
-func (p *parser) primaryLiteral() (RawLiteral, error) {
+// listElement parses a list element. It rejects nested lists up front, because they would recurse without
+// counting toward MaxDepth.
+func (p *parser) listElement() (RawLiteral, error) {
 	t := p.peek()
 	if t.is("(") || t.is("[") {
-		return RawLiteral{}, p.fail(t.at, "a list holds literals only")
+		return RawLiteral{}, p.errorf(t.at, "a list can contain only literals")
 	}
 	o, err := p.primary()
 	if err == nil && o.kind != isLiteral {
-		err = p.fail(t.at, "a list holds literals only")
+		err = p.errorf(t.at, "a list can contain only literals")
 	}
 	return o.lit, err
 }
 
-// reserved are the words CEL keeps for itself.
-var reserved = []string{"as", "break", "const", "continue", "else", "for", "function", "if", "import", "in", "let", "loop", "namespace", "package", "return", "var", "void", "while"}
+// reservedWords lists the reserved words of the Common Expression Language (CEL).
+var reservedWords = []string{"as", "break", "const", "continue", "else", "for", "function", "if", "import", "in", "let", "loop", "namespace", "package", "return", "var", "void", "while"}
 
-// Reserved reports whether a field of that name could not be asked for in a filter.
+// Reserved reports whether name is a reserved word, which a filter cannot use as a field name.
 func Reserved(name string) bool {
-	return slices.Contains(reserved, name) || slices.Contains([]string{"true", "false", "null"}, name)
+	return slices.Contains(reservedWords, name) || slices.Contains([]string{"true", "false", "null"}, name)
 }
 
-// named reads what starts with a name: a literal word, a function, a path or
-// a method of a path.
-func (p *parser) named(t token) (operand, error) {
+// namedOperand parses an operand that starts with a name: a keyword literal, a function call, a path or a
+// method call.
+func (p *parser) namedOperand(t token) (operand, error) {
 	switch t.val {
 	case "true", "false":
 		return operand{at: t.at, lit: RawLiteral{BoolLiteral, t.val, t.at}}, nil
 	case "null":
 		return operand{at: t.at, lit: RawLiteral{NullLiteral, t.val, t.at}}, nil
 	}
-	if slices.Contains(reserved, t.val) {
-		return operand{}, p.fail(t.at, "%s is a reserved word", t.val)
+	if slices.Contains(reservedWords, t.val) {
+		return operand{}, p.errorf(t.at, "%s is a reserved word", t.val)
 	}
 	if p.peek().is("(") {
 		return p.function(t)
@@ -327,20 +328,20 @@ func (p *parser) function(t token) (operand, error) {
 	case "has":
 		arg := p.next()
 		if arg.kind != name {
-			return operand{}, p.fail(arg.at, "has asks about a field, as has(email)")
+			return operand{}, p.errorf(arg.at, "has() requires a field, such as has(email)")
 		}
 		o, err := p.path(arg)
 		if err != nil {
 			return o, err
 		}
 		if o.kind != isPath {
-			return o, p.fail(arg.at, "has asks about a field, as has(email)")
+			return o, p.errorf(arg.at, "has() requires a field, such as has(email)")
 		}
 		return operand{kind: isCondition, at: t.at, cond: &Node{Op: Present, Path: o.path}}, p.expect(")")
 	case "date", "timestamp":
 		arg := p.next()
 		if arg.kind != text {
-			return operand{}, p.fail(arg.at, "%s takes a text", t.val)
+			return operand{}, p.errorf(arg.at, "%s requires a quoted string", t.val)
 		}
 		kind := DateLiteral
 		if t.val == "timestamp" {
@@ -349,20 +350,20 @@ func (p *parser) function(t token) (operand, error) {
 		return operand{at: t.at, lit: RawLiteral{kind, arg.val, arg.at}}, p.expect(")")
 	}
 	known := []string{"has", "date", "timestamp"}
-	return operand{}, p.fail(t.at, "there is no function %s, only has, date and timestamp%s", clip(t.val), Suggest(t.val, known))
+	return operand{}, p.errorf(t.at, "unknown function %s; use has, date or timestamp%s", truncate(t.val), Suggest(t.val, known))
 }
 
 var methods = map[string]Op{"contains": Contains, "startsWith": Prefix, "endsWith": Suffix}
 
-// path reads the names that follow the first; a call after the last makes it a
-// method of the path before it.
+// path parses the dotted path that starts with first. If "(" follows, the last name is a method called on
+// the rest of the path.
 func (p *parser) path(first token) (operand, error) {
 	parts := []token{first}
 	for p.peek().is(".") {
 		p.next()
 		t := p.next()
 		if t.kind != name {
-			return operand{}, p.fail(t.at, "want a name after the point, not %s", t.shown())
+			return operand{}, p.errorf(t.at, "expected a name after the dot, found %s", t.describe())
 		}
 		parts = append(parts, t)
 	}
@@ -386,12 +387,12 @@ func (p *parser) resolve(parts []token) (*Path, error) {
 	if known := p.paths[key]; known != nil {
 		return known, nil
 	}
-	path, m := resolvePath(p.schema, p.entity, names)
-	if m != nil {
-		return nil, m.at(operation, p.src, parts[m.part].at)
+	path, perr := resolvePath(p.schema, p.entity, names)
+	if perr != nil {
+		return nil, perr.at(parseFilterOp, p.src, parts[perr.segment].at)
 	}
 	p.paths[key] = path
-	p.order = append(p.order, path)
+	p.pathOrder = append(p.pathOrder, path)
 	return path, nil
 }
 
@@ -399,28 +400,28 @@ func (p *parser) method(path *Path, t token) (operand, error) {
 	op, ok := methods[t.val]
 	if !ok {
 		known := []string{"contains", "startsWith", "endsWith"}
-		return operand{}, p.fail(t.at, "there is no method %s, only contains, startsWith and endsWith%s", clip(t.val), Suggest(t.val, known))
+		return operand{}, p.errorf(t.at, "unknown method %s; use contains, startsWith or endsWith%s", truncate(t.val), Suggest(t.val, known))
 	}
 	if !IsText(path.Kind()) {
-		return operand{}, p.fail(t.at, "%s asks a text; %s is of kind %s", t.val, path, path.Kind())
+		return operand{}, p.errorf(t.at, "%s requires a text field, but %s is of kind %s", t.val, path, path.Kind())
 	}
 	p.next()
 	arg := p.next()
 	if arg.kind != text {
-		return operand{}, p.fail(arg.at, "%s takes a text, not %s", t.val, arg.shown())
+		return operand{}, p.errorf(arg.at, "%s requires a quoted string, found %s", t.val, arg.describe())
 	}
-	n, err := p.ask(path, op, RawLiteral{TextLiteral, arg.val, arg.at})
+	n, err := p.textMatch(path, op, RawLiteral{TextLiteral, arg.val, arg.at})
 	if err != nil {
 		return operand{}, err
 	}
 	return operand{kind: isCondition, at: t.at, cond: n}, p.expect(")")
 }
 
-// ask makes the condition that a text contains, begins or ends with lit.
-func (p *parser) ask(path *Path, op Op, lit RawLiteral) (*Node, error) {
+// textMatch builds a Contains, Prefix or Suffix condition for lit.
+func (p *parser) textMatch(path *Path, op Op, lit RawLiteral) (*Node, error) {
 	folded := crm.FoldText(lit.Text)
 	if folded == "" {
-		return nil, p.fail(lit.At, "an empty text is in every text; write %s != null", path)
+		return nil, p.errorf(lit.At, "an empty string matches any text; use %s != null", path)
 	}
 	return &Node{Op: op, Path: path, Values: []crm.Value{crm.TextValue(lit.Text)}, folded: []string{folded}}, nil
 }

@@ -7,102 +7,102 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Path leads from a record to one value: of its own field, of an address
-// part, or of a field of the record one link away.
+// A Path selects one value from a record: one of its fields, an address part, or a field of a directly
+// linked record.
 type Path struct {
-	Link   *crm.Field  // the field to follow first; nil: Field is the record's own
-	Entity *crm.Entity // owner of Field
+	Link   *crm.Field  // the link field to follow first; nil if Field is on the record itself
+	Entity *crm.Entity // the entity that Field belongs to
 	Field  *crm.Field
-	Part   string // street, city, state, postal_code or country of an Address; "" the whole field
+	Part   string // street, city, state, postal_code or country of an Address; "" for the whole field
 }
 
-// Parts are the names of the parts of an address.
-var Parts = []string{"street", "city", "state", "postal_code", "country"}
+// AddressParts are the names of the parts of an address.
+var AddressParts = []string{"street", "city", "state", "postal_code", "country"}
 
 // ParsePath reads "name", "billing_address.city", "account.name" or
 // "account.billing_address.city", starting at e. The error is a [crm.Error]
 // with code invalid or unknown_field.
 func ParsePath(schema *crm.Schema, e *crm.Entity, text string) (*Path, error) {
-	p, m := resolvePath(schema, e, strings.Split(text, "."))
-	if m != nil {
-		return nil, &crm.Error{Code: m.code, Op: "parse path", Item: text, Message: m.text}
+	p, perr := resolvePath(schema, e, strings.Split(text, "."))
+	if perr != nil {
+		return nil, &crm.Error{Code: perr.code, Op: "parse path", Item: text, Message: perr.text}
 	}
 	return p, nil
 }
 
-// PathAt is ParsePath for a path that stands at byte offset at of a larger text, a report or a
-// rule, which cannot read what is sealed; the error's Item is then "line:column" in that text.
+// PathAt is like ParsePath for a path at byte offset at in the text of a report or rule. It rejects
+// encrypted and file fields. The error's Item is "line:column" in that text.
 func PathAt(schema *crm.Schema, e *crm.Entity, path, op, text string, at int) (*Path, error) {
 	names := strings.Split(path, ".")
-	p, m := resolvePath(schema, e, names)
-	if m == nil && p.Kind() == crm.Sealed {
-		m = &mistake{code: crm.CodeInvalid, text: p.String() + " is sealed: neither reports nor rules read it", part: len(names) - 1}
+	p, perr := resolvePath(schema, e, names)
+	if perr == nil && p.Kind() == crm.Encrypted {
+		perr = &parseError{code: crm.CodeInvalid, text: p.String() + " is encrypted and cannot be used in reports or rules", segment: len(names) - 1}
 	}
-	if m == nil && p.Kind() == crm.File {
-		m = &mistake{code: crm.CodeInvalid, text: p.String() + " is a part of a file: neither reports nor rules read it", part: len(names) - 1}
+	if perr == nil && p.Kind() == crm.File {
+		perr = &parseError{code: crm.CodeInvalid, text: p.String() + " holds file content and cannot be used in reports or rules", segment: len(names) - 1}
 	}
-	if m != nil {
-		lead := strings.Join(names[:m.part], ".")
-		if m.part > 0 {
-			lead += "."
+	if perr != nil {
+		validPrefix := strings.Join(names[:perr.segment], ".")
+		if perr.segment > 0 {
+			validPrefix += "."
 		}
-		return nil, m.at(op, text, at+len(lead))
+		return nil, perr.at(op, text, at+len(validPrefix))
 	}
 	return p, nil
 }
 
-// mistake is an error before the caller says where it stands.
-type mistake struct {
-	code crm.Code
-	text string
-	part int // which name of a path is wrong
+// A parseError is an error whose position the caller has yet to add.
+type parseError struct {
+	code    crm.Code
+	text    string
+	segment int // index of the invalid path segment
 }
 
-func resolvePath(schema *crm.Schema, e *crm.Entity, names []string) (*Path, *mistake) {
-	f, m := fieldOf(e, names[0])
-	if m != nil {
-		return nil, m
+func resolvePath(schema *crm.Schema, e *crm.Entity, names []string) (*Path, *parseError) {
+	f, perr := fieldOf(e, names[0])
+	if perr != nil {
+		return nil, perr
 	}
 	if f.Kind != crm.Link || len(names) == 1 {
 		return resolvePart(&Path{Entity: e, Field: f}, names, 1)
 	}
 	target := schema.Entity(f.Target)
 	if target == nil {
-		return nil, &mistake{crm.CodeInvalid, f.Name + " may link to any entity, so its fields cannot be named", 1}
+		return nil, &parseError{crm.CodeInvalid, f.Name + " can link to any entity, so a path cannot follow it", 1}
 	}
-	g, m := fieldOf(target, names[1])
-	if m != nil {
-		m.part = 1
-		return nil, m
+	g, perr := fieldOf(target, names[1])
+	if perr != nil {
+		perr.segment = 1
+		return nil, perr
 	}
 	return resolvePart(&Path{Link: f, Entity: target, Field: g}, names, 2)
 }
 
-func resolvePart(p *Path, names []string, at int) (*Path, *mistake) {
+func resolvePart(p *Path, names []string, at int) (*Path, *parseError) {
 	switch rest := names[at:]; {
 	case len(rest) == 0:
 		return p, nil
 	case p.Field.Kind == crm.Link:
-		return nil, &mistake{crm.CodeInvalid, "a path follows one link at most", at}
+		return nil, &parseError{crm.CodeInvalid, "a path can follow only one link", at}
 	case p.Field.Kind != crm.Address || len(rest) > 1:
-		return nil, &mistake{crm.CodeInvalid, strings.Join(names[:at], ".") + " has no parts", at}
-	case !slices.Contains(Parts, rest[0]):
-		return nil, &mistake{crm.CodeUnknownField, "an address has no part " + rest[0] + ", only " + strings.Join(Parts, ", ") + Suggest(rest[0], Parts), at}
+		return nil, &parseError{crm.CodeInvalid, strings.Join(names[:at], ".") + " has no parts", at}
+	case !slices.Contains(AddressParts, rest[0]):
+		return nil, &parseError{crm.CodeUnknownField, "an address has no part " + rest[0] + "; valid parts are " + strings.Join(AddressParts, ", ") + Suggest(rest[0], AddressParts), at}
 	default:
 		p.Part = rest[0]
 		return p, nil
 	}
 }
 
-func fieldOf(e *crm.Entity, name string) (*crm.Field, *mistake) {
+func fieldOf(e *crm.Entity, name string) (*crm.Field, *parseError) {
 	if f := e.Field(name); f != nil {
 		return f, nil
 	}
 	names := []string{"created_at", "created_by", "updated_at", "updated_by", "id"}
-	for _, f := range e.Shown() {
+	for _, f := range e.ActiveFields() {
 		names = append(names, f.Name)
 	}
-	return nil, &mistake{code: crm.CodeUnknownField, text: e.Name + " has no field " + quote(clip(name)) + Suggest(name, names)}
+	return nil, &parseError{code: crm.CodeUnknownField, text: e.Name + " has no field " + quote(truncate(name)) + Suggest(name, names)}
 }
 
 // String returns the path as ParsePath reads it. Within one entity it
@@ -126,17 +126,18 @@ func (p *Path) Kind() crm.Kind {
 	return p.Field.Kind
 }
 
-// Value returns the value of the path's field or address part in r, a record
-// of p.Entity: for a path over a link, the linked record. It is Null if r is nil.
+// Value returns the value of the path's field or address part in r, or Null if r is nil. r must be a
+// record of p.Entity, so if the path follows a link, pass the linked record.
 func (p *Path) Value(r *crm.Record) crm.Value {
 	if r == nil {
 		return crm.Value{}
 	}
-	return p.Of(r.Value(p.Field.ID))
+	return p.PartOf(r.Value(p.Field.ID))
 }
 
-// Of returns v, a value of the path's field, or the path's part of it.
-func (p *Path) Of(v crm.Value) crm.Value {
+// PartOf returns the address part of v that the path selects, or v itself if the path selects no part. v
+// is a value of the path's field.
+func (p *Path) PartOf(v crm.Value) crm.Value {
 	if p.Part == "" {
 		return v
 	}
@@ -154,8 +155,8 @@ func (p *Path) Of(v crm.Value) crm.Value {
 	return crm.TextValue(a.Country)
 }
 
-// typed returns a field whose ParseText judges literals at the path.
-func (p *Path) typed() *crm.Field {
+// literalField returns the field whose ParseText validates literals for the path.
+func (p *Path) literalField() *crm.Field {
 	if p.Part != "" {
 		return &crm.Field{Name: p.String(), Kind: crm.Text}
 	}

@@ -43,8 +43,8 @@ var (
 	otherID = crm.RecordID{2}
 )
 
-// sample is a deal with a value in most fields; get also answers for its account.
-func sample(p *Path) crm.Value {
+// sampleValue returns the value at p for a deal that has most fields set, or for its account.
+func sampleValue(p *Path) crm.Value {
 	deal := map[string]crm.Value{
 		"name": crm.TextValue("Häusler  renewal"), "account": crm.LinkValue(acmeID), "stage": crm.ChoiceValue("won"),
 		"amount": crm.DecimalValue(150050, 2, "EUR"), "discount": crm.DecimalValue(15, 2, ""), "close_date": day("2026-01-31"),
@@ -55,9 +55,9 @@ func sample(p *Path) crm.Value {
 	account := map[string]crm.Value{"name": crm.TextValue("ACME Ltd"),
 		"billing_address": crm.AddressValue(crm.PostalAddress{City: "Łódź", Country: "Poland"})}
 	if p.Link != nil {
-		return p.Of(account[p.Field.Name])
+		return p.PartOf(account[p.Field.Name])
 	}
-	return p.Of(deal[p.Field.Name])
+	return p.PartOf(deal[p.Field.Name])
 }
 
 func day(s string) crm.Value {
@@ -97,7 +97,7 @@ func TestMatch(t *testing.T) {
 			t.Errorf("%s: %v", c.text, err)
 			continue
 		}
-		if got := x.Match(sample); got != c.want {
+		if got := x.Match(sampleValue); got != c.want {
 			t.Errorf("%s matches: %v, want %v", c.text, got, c.want)
 		}
 	}
@@ -136,8 +136,8 @@ func TestCanonicalText(t *testing.T) {
 
 func TestParseErrors(t *testing.T) {
 	schema, deal := testSchema(t)
-	deep := func(n int) string { return strings.Repeat("(", n) + "done" + strings.Repeat(")", n) }
-	if _, err := Parse(schema, deal, deep(MaxDepth)); err != nil {
+	nestedFilter := func(n int) string { return strings.Repeat("(", n) + "done" + strings.Repeat(")", n) }
+	if _, err := Parse(schema, deal, nestedFilter(MaxDepth)); err != nil {
 		t.Errorf("%d parentheses: %v", MaxDepth, err)
 	}
 	for _, c := range []struct {
@@ -149,59 +149,59 @@ func TestParseErrors(t *testing.T) {
 		{"done &&\n  account.nmae == 'x'", crm.CodeUnknownField, `2:11: account has no field "nmae"; did you mean "name"?`},
 		{`account.billing_address.town == "x"`, crm.CodeUnknownField, `1:25: an address has no part town`},
 		{`stage == "wno"`, crm.CodeInvalid, `1:10: stage: "wno" is not one of: open, won, lost; did you mean "won"?`},
-		{`äname == "x"`, crm.CodeInvalid, `1:1: "ä" has no meaning here`},
-		{`name == "ä" & done`, crm.CodeInvalid, `1:13: write && for and`},
-		{`name = "x"`, crm.CodeInvalid, `1:6: write ==`},
+		{`äname == "x"`, crm.CodeInvalid, `1:1: unexpected character "ä"`},
+		{`name == "ä" & done`, crm.CodeInvalid, `1:13: use && for logical AND`},
+		{`name = "x"`, crm.CodeInvalid, `1:6: use ==`},
 		{`pieces == 1.5`, crm.CodeInvalid, `1:11: pieces: "1.5" is not a whole number`},
 		{`pieces == "1"`, crm.CodeInvalid, `1:11: pieces is of kind integer; compare it with a whole number`},
-		{`name == 5`, crm.CodeInvalid, `compare it with a text in quotes`},
-		{`close_date > "2026-01-31"`, crm.CodeInvalid, `compare it with a date, as date("2026-01-31")`},
+		{`name == 5`, crm.CodeInvalid, `compare it with a quoted string`},
+		{`close_date > "2026-01-31"`, crm.CodeInvalid, `compare it with a date, such as date("2026-01-31")`},
 		{`close_date > date("31.1.2026")`, crm.CodeInvalid, `"31.1.2026" is not a date`},
-		{`seen_at > timestamp("2026-01-31")`, crm.CodeInvalid, `is not a time`},
+		{`seen_at > timestamp("2026-01-31")`, crm.CodeInvalid, `is not a timestamp`},
 		{`seen_at > timestamp("9999-12-31T23:00:00-10:00")`, crm.CodeInvalid, `the year 10000`},
-		{`amount > "5"`, crm.CodeInvalid, `names its currency`},
+		{`amount > "5"`, crm.CodeInvalid, `needs a currency`},
 		{`discount > "5 EUR"`, crm.CodeInvalid, `kind decimal`},
 		{`discount > 0.1234567890`, crm.CodeInvalid, `at most 9 decimals`},
-		{`phone > "123"`, crm.CodeInvalid, `have no order`},
-		{`name > null`, crm.CodeInvalid, `no value has no order`},
+		{`phone > "123"`, crm.CodeInvalid, `cannot be ordered`},
+		{`name > null`, crm.CodeInvalid, `null cannot be ordered`},
 		{`tags == "red"`, crm.CodeInvalid, `"red" in tags`},
-		{`address == "x"`, crm.CodeInvalid, `name a part, as address.city`},
+		{`address == "x"`, crm.CodeInvalid, `specify a part, such as address.city`},
 		{`"red" in stage`, crm.CodeInvalid, `1:10: stage is not a set`},
-		{`stage in ["won", ""]`, crm.CodeInvalid, `1:18: no value in a list`},
-		{`stage in [["won"]]`, crm.CodeInvalid, `a list holds literals only`},
-		{`stage in [stage]`, crm.CodeInvalid, `a list holds literals only`},
+		{`stage in ["won", ""]`, crm.CodeInvalid, `1:18: a list cannot contain null`},
+		{`stage in [["won"]]`, crm.CodeInvalid, `a list can contain only literals`},
+		{`stage in [stage]`, crm.CodeInvalid, `a list can contain only literals`},
 		{`name == stage`, crm.CodeInvalid, `1:9: two fields`},
 		{`name == won`, crm.CodeUnknownField, `1:9: deal has no field "won"`},
 		{`1 == 1`, crm.CodeInvalid, `two literals`},
-		{`1 < pieces < 3`, crm.CodeInvalid, `do not chain`},
-		{`!stage == "won"`, crm.CodeInvalid, `stage alone is no condition`},
+		{`1 < pieces < 3`, crm.CodeInvalid, `cannot be chained`},
+		{`!stage == "won"`, crm.CodeInvalid, `stage is not a condition`},
 		{`!done == true`, crm.CodeInvalid, `1:7: a condition cannot be compared`},
-		{`true`, crm.CodeInvalid, `a literal alone`},
-		{`name.contains("")`, crm.CodeInvalid, `an empty text`},
+		{`true`, crm.CodeInvalid, `a literal is not a condition`},
+		{`name.contains("")`, crm.CodeInvalid, `an empty string`},
 		{`name.contain("x")`, crm.CodeInvalid, `did you mean "contains"?`},
-		{`pieces.contains("x")`, crm.CodeInvalid, `contains asks a text`},
-		{`name.contains(5)`, crm.CodeInvalid, `contains takes a text`},
+		{`pieces.contains("x")`, crm.CodeInvalid, `contains requires a text field`},
+		{`name.contains(5)`, crm.CodeInvalid, `contains requires a quoted string`},
 		{`hsa(name)`, crm.CodeInvalid, `did you mean "has"?`},
-		{`has("name")`, crm.CodeInvalid, `has asks about a field`},
-		{`has(name.contains("x"))`, crm.CodeInvalid, `has asks about a field`},
-		{`account.parent.name == "x"`, crm.CodeInvalid, `1:16: a path follows one link`},
-		{`about.name == "x"`, crm.CodeInvalid, `may link to any entity`},
+		{`has("name")`, crm.CodeInvalid, `has() requires a field`},
+		{`has(name.contains("x"))`, crm.CodeInvalid, `has() requires a field`},
+		{`account.parent.name == "x"`, crm.CodeInvalid, `1:16: a path can follow only one link`},
+		{`about.name == "x"`, crm.CodeInvalid, `can link to any entity`},
 		{`name.first == "x"`, crm.CodeInvalid, `name has no parts`},
-		{`name == "x`, crm.CodeInvalid, `1:9: the text does not end`},
-		{"name == \"x\ny\"", crm.CodeInvalid, `a line break inside`},
+		{`name == "x`, crm.CodeInvalid, `1:9: unterminated string`},
+		{"name == \"x\ny\"", crm.CodeInvalid, `for a line break`},
 		{`name == "\q"`, crm.CodeInvalid, `1:10: unknown escape`},
-		{"name == \"\xff\"", crm.CodeInvalid, `not UTF-8`},
-		{`(done`, crm.CodeInvalid, `1:6: want ), not the end`},
-		{`done)`, crm.CodeInvalid, `1:5: ) is out of place`},
-		{`done done`, crm.CodeInvalid, `done is out of place`},
-		{`done &&`, crm.CodeInvalid, `want a field or a literal, not the end`},
-		{`pieces == - stage`, crm.CodeInvalid, `want a number after -`},
-		{`pieces == 12abc`, crm.CodeInvalid, `a number is digits`},
+		{"name == \"\xff\"", crm.CodeInvalid, `not valid UTF-8`},
+		{`(done`, crm.CodeInvalid, `1:6: expected ), found end of filter`},
+		{`done)`, crm.CodeInvalid, `1:5: unexpected )`},
+		{`done done`, crm.CodeInvalid, `unexpected done`},
+		{`done &&`, crm.CodeInvalid, `expected a field or a literal, found end of filter`},
+		{`pieces == - stage`, crm.CodeInvalid, `expected a number after -`},
+		{`pieces == 12abc`, crm.CodeInvalid, `invalid number`},
 		{`package == 1`, crm.CodeInvalid, `reserved word`},
-		{deep(MaxDepth + 1), crm.CodeInvalid, `1:65: more than 64 levels`},
+		{nestedFilter(MaxDepth + 1), crm.CodeInvalid, `1:65: more than 64 levels`},
 		{strings.Repeat("!", MaxDepth+1) + "done", crm.CodeInvalid, `more than 64 levels`},
-		{strings.Repeat(" ", MaxLength) + "done", crm.CodeTooLarge, `at most 8192`},
-		{"done" + strings.Repeat("||done", 1300), crm.CodeTooLarge, `written out`},
+		{strings.Repeat(" ", MaxLength) + "done", crm.CodeTooLarge, `the limit is 8192`},
+		{"done" + strings.Repeat("||done", 1300), crm.CodeTooLarge, `in canonical form`},
 	} {
 		_, err := Parse(schema, deal, c.text)
 		if err == nil || crm.CodeOf(err) != c.code || !strings.Contains(err.Error(), c.want) {
@@ -220,7 +220,7 @@ func TestBounds(t *testing.T) {
 		`!(pieces > 1) && pieces <= 5`:    "pieces<=5",
 		`amount > 5 && amount <= "7 EUR"`: "amount<=7 EUR",
 		`"red" in tags && done`:           "tags==red done==true",
-		`done != true`:                    "donein,false", // or nothing
+		`done != true`:                    "donein,false", // null or false
 		`name > "b" && name < "c"`:        "name>=b name<=c",
 		`name.startsWith("Acme") && phone.startsWith("+3") && name.contains("x")`: "nameprefixAcme",
 		`account.name == "x" && address.city == "y" && name != "x"`:               "",
@@ -248,24 +248,24 @@ func TestSortAndFields(t *testing.T) {
 	_, deal := testSchema(t)
 	keys, err := ParseSort(deal, " -close_date, name")
 	if err != nil || len(keys) != 2 || keys[0] != (Key{deal.Field("close_date"), true}) || keys[1] != (Key{deal.Field("name"), false}) {
-		t.Errorf("sort: %v %v", keys, err)
+		t.Errorf("ParseSort = %v, %v; want -close_date, name", keys, err)
 	}
 	if keys, err := ParseSort(deal, " "); err != nil || keys != nil {
-		t.Errorf("no sort: %v %v", keys, err)
+		t.Errorf("ParseSort of blank text = %v, %v; want no keys", keys, err)
 	}
 	fields, err := ParseFields(deal, "stage,name,stage")
 	if err != nil || len(fields) != 2 || fields[0].Name != "stage" || fields[1].Name != "name" {
-		t.Errorf("fields: %v %v", fields, err)
+		t.Errorf("ParseFields = %v, %v; want stage, name", fields, err)
 	}
 	for text, want := range map[string]string{
-		"-close_date,nmae": `1:13: deal has no field "nmae"; did you mean "name"?`, "tags": "has no order", "name,-name": "named twice", "name,,stage": `1:6: deal has no field ""`,
+		"-close_date,nmae": `1:13: deal has no field "nmae"; did you mean "name"?`, "tags": "cannot be sorted", "name,-name": "listed twice", "name,,stage": `1:6: deal has no field ""`,
 	} {
 		if _, err := ParseSort(deal, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("sort %s: %v, want %s", text, err, want)
 		}
 	}
 	if _, err := ParseFields(deal, "name, stag"); err == nil || crm.CodeOf(err) != crm.CodeUnknownField || !strings.Contains(err.Error(), `1:7`) {
-		t.Errorf("fields: %v", err)
+		t.Errorf("ParseFields = %v, want unknown_field at 1:7", err)
 	}
 	for limit, want := range map[int]int{0: 50, -1: 50, 20: 20, 5000: 1000} {
 		if got := (List{Limit: limit}).PageSize(); got != want {
@@ -278,14 +278,14 @@ func TestPath(t *testing.T) {
 	schema, deal := testSchema(t)
 	p, err := ParsePath(schema, deal, "account.billing_address.city")
 	if err != nil || p.Link != deal.Field("account") || p.Entity.Name != "account" || p.Part != "city" || p.Kind() != crm.Text {
-		t.Fatalf("%+v %v", p, err)
+		t.Fatalf("ParsePath = %+v, %v; want the city of the linked account", p, err)
 	}
 	r := &crm.Record{Cells: []crm.Cell{{Field: 17, Value: crm.AddressValue(crm.PostalAddress{City: "Porto", Country: "PT"})}}}
 	if got := p.Value(r); !got.Equal(crm.TextValue("Porto")) {
-		t.Errorf("value %s", got)
+		t.Errorf("Value = %s, want Porto", got)
 	}
 	if !p.Value(nil).IsNull() {
-		t.Error("a path through no record has a value")
+		t.Error("Value(nil) is not null")
 	}
 	if _, err := ParsePath(schema, deal, "acount.name"); crm.CodeOf(err) != crm.CodeUnknownField {
 		t.Errorf("unknown link: %v", err)
@@ -295,9 +295,9 @@ func TestPath(t *testing.T) {
 	}
 }
 
-// records returns a get over random values of every kind, drawn from few so
-// that comparisons hit; literals of the filter are among them.
-func records(x *Expr, r *rand.Rand) func(*Path) crm.Value {
+// randomGetter returns a getter of random values of every kind. It draws from a small pool that includes
+// the filter's literals, so that comparisons often match.
+func randomGetter(x *Expr, r *rand.Rand) func(*Path) crm.Value {
 	pool := map[crm.Kind][]crm.Value{
 		crm.Text: {crm.TextValue("Acme"), crm.TextValue("b"), crm.TextValue("ça va")}, crm.Choice: {crm.ChoiceValue("won"), crm.ChoiceValue("open")},
 		crm.Integer: {crm.IntegerValue(0), crm.IntegerValue(-5), crm.IntegerValue(1 << 62)}, crm.Bool: {crm.BoolValue(true), crm.BoolValue(false)},
@@ -311,7 +311,7 @@ func records(x *Expr, r *rand.Rand) func(*Path) crm.Value {
 		for _, v := range n.Values {
 			pool[v.Kind()] = append(pool[v.Kind()], v)
 		}
-		for _, k := range n.Kids {
+		for _, k := range n.Children {
 			collect(k)
 		}
 	}
@@ -346,17 +346,17 @@ func FuzzParse(f *testing.F) {
 			}
 			return
 		}
-		again, err := Parse(schema, deal, x.String())
+		reparsed, err := Parse(schema, deal, x.String())
 		if err != nil {
 			t.Fatalf("%q: canonical text %q: %v", text, x, err)
 		}
-		if again.String() != x.String() || len(again.Paths()) != len(x.Paths()) || len(again.Bounds()) != len(x.Bounds()) {
-			t.Fatalf("%q: canonical text %q parses to %q", text, x, again)
+		if reparsed.String() != x.String() || len(reparsed.Paths()) != len(x.Paths()) || len(reparsed.Bounds()) != len(x.Bounds()) {
+			t.Fatalf("%q: canonical text %q parses to %q", text, x, reparsed)
 		}
 		r := rand.New(rand.NewPCG(seed, 1))
 		for range 20 {
-			get := records(x, r)
-			if x.Match(get) != again.Match(get) {
+			get := randomGetter(x, r)
+			if x.Match(get) != reparsed.Match(get) {
 				t.Fatalf("%q and %q differ", text, x)
 			}
 			checkBounds(t, x, get)
@@ -364,21 +364,20 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// checkBounds demands that a matching record lies within every bound, by the
-// index keys that a store would compare.
+// checkBounds checks that a matching record is within every bound, comparing index keys as the store does.
 func checkBounds(t *testing.T, x *Expr, get func(*Path) crm.Value) {
 	if !x.Match(get) {
 		return
 	}
 	for _, b := range x.Bounds() {
 		v := get(&Path{Field: b.Field})
-		if !within(b, v) {
+		if !withinBound(b, v) {
 			t.Fatalf("%q matches %s = %q, which is outside the bound %d %v", x, b.Field.Name, v, b.Op, b.Values)
 		}
 	}
 }
 
-func within(b Bound, v crm.Value) bool {
+func withinBound(b Bound, v crm.Value) bool {
 	if b.Op == Prefix {
 		prefix := crm.AppendTextPrefix(nil, b.Field.Kind, b.Values[0].Str())
 		return strings.HasPrefix(string(crm.AppendKey(nil, v)), string(prefix))
@@ -406,7 +405,7 @@ func BenchmarkMatch(b *testing.B) {
 	}
 	values := map[*Path]crm.Value{}
 	for _, p := range x.Paths() {
-		values[p] = sample(p)
+		values[p] = sampleValue(p)
 	}
 	get := func(p *Path) crm.Value { return values[p] }
 	for b.Loop() {

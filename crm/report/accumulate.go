@@ -7,39 +7,38 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decimal"
 )
 
-// An accumulator collects one measure for every slot, a slot being one
-// combination of group values.
+// An accumulator computes one measure for every slot. A slot is one combination of group values.
 type accumulator struct {
 	measure *Measure
-	term    *term // nil: records are counted, by the run
+	term    *term // nil for a record count, which the run computes itself
 	cells   []cell
-	big     map[uint32]*big.Int // beside cells: sums, or the extreme, that 64 bits do not hold
+	big     map[uint32]*big.Int // by slot: the part of the sum, or the minimum or maximum, that does not fit in 64 bits
 }
 
-// A cell is what one slot has so far: of Sum and Avg num is the sum, to which
-// that in big is added, of Min and Max the extreme among the values that fit.
+// A cell is the running state of one slot. For Sum and Avg, the sum is num plus the slot's entry in
+// accumulator.big. For Min and Max, num is the minimum or maximum of the values that fit in 64 bits.
 type cell struct {
-	num  int64
-	n    int64 // values, wide ones included
-	fits int64 // values that num stands for; of Min and Max
+	num        int64
+	n          int64 // number of values, including those wider than 64 bits
+	int64Count int64 // for Min and Max: number of values that fit in 64 bits
 }
 
 func (a *accumulator) grow(slots int) { a.cells = extend(a.cells, slots) }
 
-// add takes the values of the chosen rows of a block: at[i] is a row's place in
-// the block, slots[i] its slot.
-func (a *accumulator) add(from, size int, at, slots []uint32) {
+// add accumulates the selected rows of a block. offsets[i] is a row's offset in the block, and slots[i] is
+// its slot.
+func (a *accumulator) add(from, size int, offsets, slots []uint32) {
 	if a.term == nil {
 		return
 	}
-	v := a.term.block(from, size)
-	if v.ok == nil && v.wide == nil && (a.measure.Fn == Sum || a.measure.Fn == Avg) {
-		a.addAll(v.v, at, slots)
+	v := a.term.evalBlock(from, size)
+	if v.present == nil && v.wide == nil && (a.measure.Fn == Sum || a.measure.Fn == Avg) {
+		a.addSumsFast(v.v, offsets, slots)
 		return
 	}
 	for i, slot := range slots {
-		switch row := at[i]; {
-		case v.ok != nil && !v.ok[row]:
+		switch row := offsets[i]; {
+		case v.present != nil && !v.present[row]:
 		case v.wide != nil && v.wide[row] && a.measure.Fn != Count:
 			a.addBig(slot, a.term.exact(uint32(from)+row))
 		default:
@@ -48,13 +47,13 @@ func (a *accumulator) add(from, size int, at, slots []uint32) {
 	}
 }
 
-// addAll is addOne for sums of values that are all there and fit.
-func (a *accumulator) addAll(v []int64, at, slots []uint32) {
+// addSumsFast is the fast path of addOne for sums whose values are all non-null and fit in 64 bits.
+func (a *accumulator) addSumsFast(v []int64, offsets, slots []uint32) {
 	for i, slot := range slots {
 		c := &a.cells[slot]
-		sum, fits := add(c.num, v[at[i]])
+		sum, fits := add(c.num, v[offsets[i]])
 		if !fits {
-			a.addOne(slot, v[at[i]])
+			a.addOne(slot, v[offsets[i]])
 			continue
 		}
 		c.num = sum
@@ -74,15 +73,15 @@ func (a *accumulator) addOne(slot uint32, v int64) {
 		}
 		c.num = sum
 	case Min:
-		if c.fits == 0 || v < c.num {
+		if c.int64Count == 0 || v < c.num {
 			c.num = v
 		}
-		c.fits++
+		c.int64Count++
 	case Max:
-		if c.fits == 0 || v > c.num {
+		if c.int64Count == 0 || v > c.num {
 			c.num = v
 		}
-		c.fits++
+		c.int64Count++
 	}
 }
 
@@ -106,14 +105,14 @@ func (a *accumulator) spill(slot uint32, v *big.Int) {
 	}
 }
 
-// total returns an accumulator with one slot that holds all of a's.
+// total returns an accumulator that merges all of a's slots into one.
 func (a *accumulator) total() *accumulator {
 	t := &accumulator{measure: a.measure, term: a.term, cells: make([]cell, 1)}
 	for slot, c := range a.cells {
 		if c.n == 0 {
 			continue
 		}
-		if c.fits > 0 || a.measure.Fn == Sum || a.measure.Fn == Avg {
+		if c.int64Count > 0 || a.measure.Fn == Sum || a.measure.Fn == Avg {
 			t.addOne(0, c.num)
 			t.cells[0].n--
 		}
@@ -125,7 +124,8 @@ func (a *accumulator) total() *accumulator {
 	return t
 }
 
-// exact returns the sum or extreme of a slot with at least one value.
+// exact returns the sum, minimum or maximum of a slot, with arbitrary precision. The slot must have at
+// least one value.
 func (a *accumulator) exact(slot uint32) *big.Int {
 	c, wide := a.cells[slot], a.big[slot]
 	n := big.NewInt(c.num)
@@ -134,7 +134,7 @@ func (a *accumulator) exact(slot uint32) *big.Int {
 		return n
 	case a.measure.Fn == Sum || a.measure.Fn == Avg:
 		return n.Add(n, wide)
-	case c.fits == 0, a.measure.Fn == Min && wide.Cmp(n) < 0, a.measure.Fn == Max && wide.Cmp(n) > 0:
+	case c.int64Count == 0, a.measure.Fn == Min && wide.Cmp(n) < 0, a.measure.Fn == Max && wide.Cmp(n) > 0:
 		return wide
 	}
 	return n
@@ -143,7 +143,7 @@ func (a *accumulator) exact(slot uint32) *big.Int {
 // AvgScale is the number of decimals an average is rounded to.
 const AvgScale = 6
 
-// value returns the measure of a slot; false if a Value cannot hold it.
+// value returns the measure for a slot, and false if it does not fit in a Value.
 func (a *accumulator) value(slot uint32, currency string) (crm.Value, bool) {
 	c := a.cells[slot]
 	switch {
@@ -159,7 +159,7 @@ func (a *accumulator) value(slot uint32, currency string) (crm.Value, bool) {
 		return intValue(x.Kind, c.num), true
 	}
 	if len(a.big) == 0 && a.term.scale <= crm.MaxScale {
-		return shorten(c.num, uint8(a.term.scale), x.Digits, currency), true
+		return decimalWithDigits(c.num, uint8(a.term.scale), x.Digits, currency), true
 	}
 	n := a.exact(slot)
 	if x.Kind != crm.Decimal {
@@ -168,7 +168,8 @@ func (a *accumulator) value(slot uint32, currency string) (crm.Value, bool) {
 	return decimalValue(n, a.term.scale, x.Digits, currency)
 }
 
-// average is the sum over the count, rounded half to even once.
+// average returns the slot's sum divided by its count, rounded half to even. It returns false if the
+// result does not fit in a Value.
 func (a *accumulator) average(slot uint32, currency string) (crm.Value, bool) {
 	num := a.exact(slot)
 	num = new(big.Int).Mul(num, decimal.Pow10(AvgScale))

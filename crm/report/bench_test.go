@@ -14,9 +14,9 @@ const (
 	benchAccounts = 20_000
 	benchOrders   = 100_000
 	benchLines    = 300_000
-	benchRates    = 75_000 // of 30 currencies and 10 years of working days
+	benchRates    = 75_000 // 30 currencies for 10 years of working days
 
-	others = "JPY AUD CAD HKD SGD NZD ZAR MXN BRL INR IDR ILS KRW MYR PHP THB TRY CNY HUF RON BGN DKK ISK"
+	otherCurrencies = "JPY AUD CAD HKD SGD NZD ZAR MXN BRL INR IDR ILS KRW MYR PHP THB TRY CNY HUF RON BGN DKK ISK"
 )
 
 func benchID(e crm.EntityID, n int) (id crm.RecordID) {
@@ -25,8 +25,8 @@ func benchID(e crm.EntityID, n int) (id crm.RecordID) {
 	return id
 }
 
-// benchTables hold 100,000 orders of 36 months and 12 regions with 300,000
-// lines, filled for defs.
+// benchTables returns tables filled for defs, with 100,000 orders across 36 months and 12 regions, and
+// 300,000 lines.
 func benchTables(b *testing.B, schema *crm.Schema, defs ...*Report) *Tables {
 	ts := NewTables(schema)
 	for _, def := range defs {
@@ -44,7 +44,7 @@ func benchTables(b *testing.B, schema *crm.Schema, defs ...*Report) *Tables {
 			"region": crm.ChoiceValue(fmt.Sprint("region ", r.IntN(12))), "status": crm.ChoiceValue(statuses[r.IntN(5)]), "freight": crm.DecimalValue(r.Int64N(10_000), 2, "EUR")})
 	}
 	for n := range benchRates {
-		put(rateID, n, map[string]crm.Value{"base": crm.TextValue("EUR"), "currency": crm.TextValue(append([]string{"USD", "GBP", "CHF", "NOK", "SEK", "PLN", "CZK"}, strings.Fields(others)...)[n%30]),
+		put(rateID, n, map[string]crm.Value{"base": crm.TextValue("EUR"), "currency": crm.TextValue(append([]string{"USD", "GBP", "CHF", "NOK", "SEK", "PLN", "CZK"}, strings.Fields(otherCurrencies)...)[n%30]),
 			"valid_from": crm.DateDays(18000 + int64(n)/30), "rate": crm.DecimalValue(10_000+r.Int64N(200_000), 4, "")})
 	}
 	for n := range benchLines {
@@ -57,7 +57,7 @@ func benchTables(b *testing.B, schema *crm.Schema, defs ...*Report) *Tables {
 func BenchmarkRun(b *testing.B) {
 	schema := testSchema(b)
 	const sold = `order.status in ["shipped", "invoiced"]`
-	cases := []struct{ name, entity, groups, measures, where, in string }{
+	cases := []struct{ name, entity, groups, measures, where, currency string }{
 		{"revenue", "line", "order.order_date:month,order.region", "count,sum(unit_price)", sold, ""},
 		{"revenue-plain", "line", "order.order_date:month,order.region", "count,sum(price)", sold, ""},
 		{"revenue-discounted", "line", "order.order_date:month,order.region", "count,sum(quantity*unit_price*(1-discount))", sold, ""},
@@ -69,7 +69,7 @@ func BenchmarkRun(b *testing.B) {
 	cases = append(cases, cases[0], cases[0], cases[2])
 	for i, name := range []string{"currencies", "in-one-currency", "discounted-in-one-currency"} {
 		c := &cases[len(cases)-3+i]
-		c.name, c.measures, c.in = name, strings.Replace(c.measures, "unit_price", "cost", 1), []string{"", "EUR", "EUR"}[i]
+		c.name, c.measures, c.currency = name, strings.Replace(c.measures, "unit_price", "cost", 1), []string{"", "EUR", "EUR"}[i]
 	}
 	var defs []*Report
 	for _, c := range cases {
@@ -77,8 +77,8 @@ func BenchmarkRun(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if c.in != "" {
-			if err := def.Convert(schema, c.in, "order.order_date"); err != nil {
+		if c.currency != "" {
+			if err := def.Convert(schema, c.currency, "order.order_date"); err != nil {
 				b.Fatal(err)
 			}
 		}

@@ -8,15 +8,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Bucket is a span of days that a date or instant is grouped by. Its value in
-// a result is the Date of its first day. Instants are cut in UTC.
+// A Bucket is a calendar period by which dates or instants are grouped. A result represents it by the Date
+// of its first day. Instants are bucketed in UTC.
 type Bucket uint8
 
 // The buckets.
 const (
-	Exact   Bucket = iota // the value itself
+	Exact   Bucket = iota // no bucketing
 	Day                   //
-	Week                  // ISO 8601: from Monday
+	Week                  // ISO 8601: starts on Monday
 	Month                 //
 	Quarter               //
 	Year                  //
@@ -24,7 +24,7 @@ const (
 
 var bucketNames = []string{"", "day", "week", "month", "quarter", "year"}
 
-// String returns the name a report is parsed with, "" for Exact.
+// String returns the bucket's name in report syntax, or "" for Exact.
 func (b Bucket) String() string { return bucketNames[b] }
 
 func parseBucket(name string) (Bucket, bool) {
@@ -32,8 +32,8 @@ func parseBucket(name string) (Bucket, bool) {
 	return Bucket(max(i, 0)), i > 0
 }
 
-// Label returns a result's value of the bucket for people: "2026-W05",
-// "2026-01", "2026-Q1", "2026"; other values as they are.
+// Label formats a bucketed date for display, as in "2026-W05", "2026-01", "2026-Q1" or "2026". Other
+// values use their default format.
 func (b Bucket) Label(v crm.Value) string {
 	if v.Kind() != crm.Date {
 		return v.String()
@@ -53,14 +53,13 @@ func (b Bucket) Label(v crm.Value) string {
 	return v.String()
 }
 
-// farDays bounds the days that have a calendar date here; farther ones, which
-// no parser accepts, are their own bucket.
-const farDays = 1 << 24
+// maxBucketedDays limits how far from 1970 a day may be and still be bucketed. Each day beyond it, which
+// no parser accepts, is its own bucket.
+const maxBucketedDays = 1 << 24
 
-// start returns the first day of the bucket around day, in days since
-// 1970-01-01, which was a Thursday.
+// start returns the first day of the bucket that contains day. Days count from 1970-01-01, a Thursday.
 func (b Bucket) start(day int64) int64 {
-	if day <= -farDays || day >= farDays {
+	if day <= -maxBucketedDays || day >= maxBucketedDays {
 		return day
 	}
 	switch b {

@@ -10,34 +10,34 @@ import (
 type columnKind uint8
 
 const (
-	integers columnKind = iota // integer, date, instant, bool
-	decimals                   // decimal, with its currency where the field is of money
-	coded                      // everything else, through a dictionary
-	links                      // rows of the target's table
+	integers    columnKind = iota // integer, date, instant, bool
+	decimals                      // decimal, with a currency for money fields
+	dictEncoded                   // everything else, dictionary-encoded
+	links                         // link, stored as a row number in the target's table
 )
 
 // A column holds one field, or part of an address, of every row of a table.
 type column struct {
-	path *query.Path // Field and Part
+	path *query.Path // only its Entity, Field and Part are set
 	kind columnKind
 
-	// integers and decimals
-	ints     []int64  // 0 where null; of decimals unscaled, all at the same scale
-	has      []uint64 // bitmap: bit row%64 of word row/64 is set unless null
-	min, max int64    // of integers: of every value there ever was; min > max if none
-	scale    uint8
-	odd      map[uint32]crm.Value // decimals that do not fit 64 bits at scale; 0 in ints
-	currency []uint16             // codes of the Tables, 0 where null; nil if the field is not of money
+	// Used if kind is integers or decimals.
+	ints      []int64  // 0 if null; decimals are stored unscaled, all at the same scale
+	present   []uint64 // bitmap: bit row%64 of word row/64 is set unless null
+	min, max  int64    // for integers: range of all values ever stored; min > max if none
+	scale     uint8
+	oversized map[uint32]crm.Value // decimals that overflow 64 bits at scale; their entry in ints is 0
+	currency  []uint16             // indexes into Tables.currencies, 0 if null; nil unless it is a money field
 
-	// coded
-	codes []uint32 // 0 is null
+	// Used if kind is dictEncoded.
+	codes []uint32 // by row: index into dict; 0 is null
 	dict  []crm.Value
 	index map[string]uint32
 
-	// links
-	links  []uint32 // rows of target, 0 is none
-	target *table
-	shown  []uint32 // links without those to records that are not shown; nil: all are
+	// Used if kind is links.
+	links   []uint32 // by row: the linked row of target, or 0 if there is none
+	target  *table
+	visible []uint32 // a copy of links with 0 for each link to a hidden record; nil if all targets are visible
 
 	owner *Tables
 }
@@ -55,22 +55,22 @@ func (ts *Tables) newColumn(t *table, f *crm.Field, part string) *column {
 	case crm.Link:
 		c.kind, c.target = links, ts.table(ts.schema.Entity(f.Target))
 	default:
-		c.kind, c.dict, c.index = coded, make([]crm.Value, 1), map[string]uint32{}
+		c.kind, c.dict, c.index = dictEncoded, make([]crm.Value, 1), map[string]uint32{}
 	}
 	c.grow(len(t.ids))
 	return c
 }
 
-// grow makes room for n rows, the new ones null.
+// grow extends the column to n rows. The new rows are null.
 func (c *column) grow(n int) {
 	switch c.kind {
 	case integers, decimals:
 		c.ints = extend(c.ints, n)
-		c.has = extend(c.has, (n+63)/64)
+		c.present = extend(c.present, (n+63)/64)
 		if c.currency != nil {
 			c.currency = extend(c.currency, n)
 		}
-	case coded:
+	case dictEncoded:
 		c.codes = extend(c.codes, n)
 	case links:
 		c.links = extend(c.links, n)
@@ -84,7 +84,7 @@ func extend[T any](s []T, n int) []T {
 	return append(s, make([]T, n-len(s))...)
 }
 
-// set stores v, null if it is not of the column's kind.
+// set stores v, or null if v is not of the column's kind.
 func (c *column) set(row uint32, v crm.Value) {
 	if v.Kind() != c.path.Kind() {
 		v = crm.Value{}
@@ -94,7 +94,7 @@ func (c *column) set(row uint32, v crm.Value) {
 		c.setInt(row, v.Int(), !v.IsNull())
 	case decimals:
 		c.setDecimal(row, v)
-	case coded:
+	case dictEncoded:
 		c.codes[row] = c.code(v)
 	case links:
 		target := uint32(0)
@@ -105,20 +105,20 @@ func (c *column) set(row uint32, v crm.Value) {
 	}
 }
 
-func (c *column) setInt(row uint32, n int64, has bool) {
+func (c *column) setInt(row uint32, n int64, present bool) {
 	bit := uint64(1) << (row % 64)
-	if !has {
-		c.has[row/64] &^= bit
+	if !present {
+		c.present[row/64] &^= bit
 		c.ints[row] = 0
 		return
 	}
-	c.has[row/64] |= bit
+	c.present[row/64] |= bit
 	c.ints[row] = n
 	c.min, c.max = min(c.min, n), max(c.max, n)
 }
 
 func (c *column) setDecimal(row uint32, v crm.Value) {
-	delete(c.odd, row)
+	delete(c.oversized, row)
 	if c.currency != nil {
 		c.currency[row] = c.owner.currencyCode(v.Currency())
 	}
@@ -132,25 +132,25 @@ func (c *column) setDecimal(row uint32, v crm.Value) {
 	n, ok := mul(v.Int(), pow10[c.scale-v.Scale()])
 	c.setInt(row, n, true)
 	if !ok {
-		c.putOdd(row, v)
+		c.putOversized(row, v)
 	}
 }
 
-func (c *column) putOdd(row uint32, v crm.Value) {
-	if c.odd == nil {
-		c.odd = map[uint32]crm.Value{}
+func (c *column) putOversized(row uint32, v crm.Value) {
+	if c.oversized == nil {
+		c.oversized = map[uint32]crm.Value{}
 	}
-	c.odd[row] = v
+	c.oversized[row] = v
 	c.ints[row] = 0
 }
 
-// rescale raises the scale of every row; what no longer fits becomes odd.
+// rescale raises the scale of every row. Values that no longer fit move to c.oversized.
 func (c *column) rescale(scale uint8) {
 	f := pow10[scale-c.scale]
 	for row, n := range c.ints {
 		scaled, ok := mul(n, f)
 		if !ok {
-			c.putOdd(uint32(row), crm.DecimalValue(n, c.scale, c.currencyOf(uint32(row))))
+			c.putOversized(uint32(row), crm.DecimalValue(n, c.scale, c.currencyOf(uint32(row))))
 			continue
 		}
 		c.ints[row] = scaled
@@ -166,10 +166,10 @@ func (c *column) currencyOf(row uint32) string {
 }
 
 func (ts *Tables) currencyCode(currency string) uint16 {
-	code, ok := ts.codes[currency]
+	code, ok := ts.currencyCodes[currency]
 	if !ok {
 		code = uint16(len(ts.currencies))
-		ts.codes[currency] = code
+		ts.currencyCodes[currency] = code
 		ts.currencies = append(ts.currencies, currency)
 	}
 	return code
@@ -192,31 +192,31 @@ func (c *column) code(v crm.Value) uint32 {
 	return code
 }
 
-// reached returns the rows of the target whose columns may be read for each row.
-func (c *column) reached() []uint32 {
-	if c.shown != nil {
-		return c.shown
+// visibleLinks returns, for each row, the target row whose columns may be read.
+func (c *column) visibleLinks() []uint32 {
+	if c.visible != nil {
+		return c.visible
 	}
 	return c.links
 }
 
-func (c *column) null(row uint32) bool { return c.has[row/64]>>(row%64)&1 == 0 }
+func (c *column) isNull(row uint32) bool { return c.present[row/64]>>(row%64)&1 == 0 }
 
-// value returns what was set, decimals at the column's scale.
+// value returns the stored value. Decimals are at the column's scale.
 func (c *column) value(row uint32) crm.Value {
 	switch c.kind {
-	case coded:
+	case dictEncoded:
 		return c.dict[c.codes[row]]
 	case links:
 		return crm.LinkValue(c.target.ids[c.links[row]])
 	}
-	if c.null(row) {
+	if c.isNull(row) {
 		return crm.Value{}
 	}
 	if c.kind == integers {
 		return intValue(c.path.Kind(), c.ints[row])
 	}
-	if v, ok := c.odd[row]; ok {
+	if v, ok := c.oversized[row]; ok {
 		return v
 	}
 	return crm.DecimalValue(c.ints[row], c.scale, c.currencyOf(row))
@@ -234,9 +234,9 @@ func intValue(k crm.Kind, n int64) crm.Value {
 	return crm.IntegerValue(n)
 }
 
-// bytes estimates the memory held.
+// bytes estimates the column's memory use.
 func (c *column) bytes() int {
-	n := 8*cap(c.ints) + 8*cap(c.has) + 2*cap(c.currency) + 4*cap(c.codes) + 4*cap(c.links) + 96*len(c.odd) + 120*len(c.dict)
+	n := 8*cap(c.ints) + 8*cap(c.present) + 2*cap(c.currency) + 4*cap(c.codes) + 4*cap(c.links) + 96*len(c.oversized) + 120*len(c.dict)
 	for _, v := range c.dict {
 		n += len(v.Str())
 	}

@@ -9,70 +9,71 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// A Conversion has a report show amounts of several currencies in one.
+// A Conversion makes a report convert all amounts to one currency.
 type Conversion struct {
-	Currency string      // ISO 4217
-	Date     *query.Path // of the day whose rate counts
-	rates    []Need      // base, currency, valid_from and rate of the exchange rates
+	Currency    string      // ISO 4217
+	Date        *query.Path // the date whose exchange rate applies
+	rateColumns []Need      // the base, currency, valid_from and rate columns of exchange_rate, in that order
 }
 
-// Own stands for the organisation's own currency.
-const Own = "own"
+// OwnCurrency can be passed to [Report.Convert] to select the organization's currency.
+const OwnCurrency = "own"
 
-// Convert has the report show all amounts in one currency, each at the exchange rate of
-// the day at the path date: of the record itself or one link away. Without a path it is the
-// first date of the entity or, of a line, of its document; else the day of creation.
+// Convert makes the report convert all amounts to one currency. date is the path of the date field that
+// selects each record's exchange rate: a field of the record or one link away. It defaults to the entity's
+// first date field. If there is none, a line item uses its document's first date field, and any other
+// record uses its creation date.
 func (r *Report) Convert(schema *crm.Schema, currency, date string) error {
 	const op = "convert amounts"
 	fail := func(item, message string) error {
 		return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: message}
 	}
-	if currency == Own {
-		if currency = derive.OwnCurrency(schema); currency == "" {
-			return fail("currency", `no currency is set as the organisation's own; name one, or set it: tradepost field edit exchange_rate base --default EUR`)
+	if currency == OwnCurrency {
+		if currency = derive.CorporateCurrency(schema); currency == "" {
+			return fail("currency", `the organization has no base currency; specify a currency, or set one with: tradepost schema field edit exchange_rate base --default EUR`)
 		}
 	}
 	if !derive.IsCurrency(currency) {
-		return fail("currency", "a currency has three capital letters, such as EUR")
+		return fail("currency", "the currency must be three capital letters, such as EUR")
 	}
 	c := &Conversion{Currency: currency}
 	var err error
-	if c.Date, err = query.ParsePath(schema, r.Entity, cmp.Or(date, usualDate(schema, r.Entity))); err != nil {
+	if c.Date, err = query.ParsePath(schema, r.Entity, cmp.Or(date, defaultDatePath(schema, r.Entity))); err != nil {
 		return err
 	}
 	if k := c.Date.Kind(); k != crm.Date && k != crm.Instant {
-		return fail("rate_date", c.Date.String()+" is no date but of kind "+k.String())
+		return fail("rate_date", c.Date.String()+" is not a date: its kind is "+k.String())
 	}
-	if c.rates = ratesOf(schema); c.rates == nil {
-		return fail("currency", "there are no exchange rates in this cluster yet; they come when its last master is upgraded")
+	if c.rateColumns = exchangeRateColumns(schema); c.rateColumns == nil {
+		return fail("currency", "this cluster does not support exchange rates yet; upgrade all masters first")
 	}
-	r.In = c
+	r.Conversion = c
 	return nil
 }
 
-// usualDate returns the path to the day that a record is of.
-func usualDate(schema *crm.Schema, e *crm.Entity) string {
-	first := func(e *crm.Entity) string {
-		for _, f := range e.Shown() {
+// defaultDatePath returns the path of the date that determines a record's exchange rate by default.
+func defaultDatePath(schema *crm.Schema, e *crm.Entity) string {
+	firstDateField := func(e *crm.Entity) string {
+		for _, f := range e.ActiveFields() {
 			if f.Kind == crm.Date {
 				return f.Name
 			}
 		}
 		return ""
 	}
-	if name := first(e); name != "" {
+	if name := firstDateField(e); name != "" {
 		return name
 	}
 	if document, isLine := strings.CutSuffix(e.Name, "_line"); isLine && e.Parent == document {
-		if name := first(schema.Entity(document)); name != "" {
+		if name := firstDateField(schema.Entity(document)); name != "" {
 			return e.Parent + "." + name
 		}
 	}
 	return "created_at"
 }
 
-// ratesOf returns the fields of the exchange rates; nil if the schema lacks one.
-func ratesOf(schema *crm.Schema) (out []Need) {
+// exchangeRateColumns returns the exchange rate columns, or nil if the schema lacks any of them.
+func exchangeRateColumns(schema *crm.Schema) (out []Need) {
 	e := schema.Entity("exchange_rate")
 	if e == nil {
 		return nil

@@ -42,21 +42,20 @@ func magnitude(n int64) uint64 {
 	return uint64(n)
 }
 
-// decimalValue returns n·10^-scale as shorten does, rounded half to even where a
-// Value cannot hold it exactly. It reports false if the whole part alone does
-// not fit.
+// decimalValue returns n·10^-scale like decimalWithDigits, rounding half to even if a Value cannot hold it
+// exactly. It returns false if the integer part does not fit.
 func decimalValue(n *big.Int, scale int, digits uint8, currency string) (crm.Value, bool) {
 	for keep := min(scale, crm.MaxScale); keep >= 0; keep-- {
 		if q := decimal.HalfEven(n, decimal.Pow10(scale-keep)); q.IsInt64() {
-			return shorten(q.Int64(), uint8(keep), digits, currency), true
+			return decimalWithDigits(q.Int64(), uint8(keep), digits, currency), true
 		}
 	}
 	return crm.Value{}, false
 }
 
-// shorten returns n·10^-scale with digits decimals, more where it needs them,
-// and fewer where they do not fit.
-func shorten(n int64, scale, digits uint8, currency string) crm.Value {
+// decimalWithDigits returns n·10^-scale with digits decimal places. It uses more if the value needs them,
+// and fewer if they would overflow.
+func decimalWithDigits(n int64, scale, digits uint8, currency string) crm.Value {
 	for scale > digits && n%10 == 0 {
 		n, scale = n/10, scale-1
 	}
@@ -70,8 +69,7 @@ func shorten(n int64, scale, digits uint8, currency string) crm.Value {
 	return crm.DecimalValue(n, scale, currency)
 }
 
-// Round returns a Decimal with at most digits decimals, rounded half to even;
-// other values as they are.
+// Round rounds a Decimal half to even to at most digits decimal places. It returns other values unchanged.
 func Round(v crm.Value, digits uint8) crm.Value {
 	if v.Kind() != crm.Decimal || v.Scale() <= digits {
 		return v

@@ -1,43 +1,39 @@
-// Package report groups, counts and adds up records from columns held in
-// memory.
+// Package report groups and aggregates records from in-memory columns.
 //
-// A [Report] says what to compute; [Parse] reads one from text:
+// A [Report] defines what to compute, and [Parse] reads one from text:
 //
 //	groups    account.billing_address.country, order_date:month
 //	measures  count, sum(quantity*unit_price*(1-discount)) as revenue
 //
-// [Tables] hold the columns that reports need, one table an entity. Whoever owns
-// the records fills them once and keeps them up to date:
+// [Tables] holds the columns that reports need, one table per entity. The owner of the records fills them
+// once and keeps them up to date:
 //
 //	for _, e := range tables.Extend(def.Needs()) {
 //		// tables.Put(e.ID, r.ID, r.Value) for every live record r of e
 //	}
 //	result, err := tables.Run(def)
-//	// later, for each change: tables.Put(...) or tables.Kill(...)
+//	// later, for each change: tables.Put(...) or tables.Delete(...)
 //
-// Columns are derived and rebuildable. Text is coded by dictionary, numbers and
-// times are int64, and a link is the row number of its target, so that a field
-// one link away is read without a join table and never copied.
+// Columns are derived data and can be rebuilt. Text is dictionary-encoded, and numbers and times are
+// int64. A link is the row number of its target, so a field one link away is read without a join table or
+// a copy.
 //
 // # Arithmetic
 //
-// Sums and products are exact decimals: scales add on *, and align on + and -.
-// What does not fit 64 bits is computed with math/big. An average is rounded
-// half to even to 6 decimals. A result is shortened, half to even, only where a
-// crm.Value cannot hold it: to 9 decimals, and fewer if its digits do not fit 64
-// bits; a number whose whole part does not fit is an error. A value missing in
-// an expression makes the expression null, and null is left out of every
-// measure.
+// Sums and products are exact decimals: scales are added for * and aligned for + and -. Values that
+// overflow 64 bits are computed with math/big. Averages are rounded half to even to 6 decimal places.
+// Other results are rounded, half to even, only if a crm.Value cannot hold them: to 9 decimal places, or
+// fewer if the digits do not fit in 64 bits. It is an error if the integer part does not fit. A missing
+// value makes its expression null, and every measure ignores nulls.
 //
 // # Currencies
 //
-// Amounts of different currencies never add. A report with a measure of amounts
-// has a group column "currency" after its groups; records without an amount
-// stand in the group without a currency. A record whose amounts are of different
-// currencies is left out and counted in [Result.Mixed].
+// Amounts in different currencies are never added. A report with a money measure gets a "currency" column
+// after its groups, and records without an amount fall in the group with no currency. A record with
+// amounts in several currencies is excluded and counted in [Result.MixedCurrencies].
 //
 // # Concurrency
 //
-// Any number of Run may go on at once; Extend, Put and Kill need the Tables to
-// themselves. The package starts no goroutine.
+// Calls to Run may be concurrent. Extend, Put and Delete need exclusive access to the Tables. The package
+// starts no goroutines.
 package report

@@ -7,36 +7,36 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decimal"
 )
 
-// block is how many rows are computed at once: small enough that what is
-// computed from them stays in the fastest cache.
-const block = 1024
+// blockSize is the number of rows processed at once. It is small enough for intermediate results to stay
+// in the fastest CPU cache.
+const blockSize = 1024
 
 // A vec holds the values of an expression for the rows of a block, unscaled.
 type vec struct {
-	v    []int64
-	ok   []bool // not null; nil: all
-	wide []bool // does not fit 64 bits, ask exact; nil: none
+	v       []int64
+	present []bool // marks non-null values; nil if all are non-null
+	wide    []bool // marks values that overflow 64 bits and need term.exact; nil if none do
 }
 
 // A term is an expression bound to columns. It belongs to one Run.
 type term struct {
 	op    byte // as in Expr
 	l, r  *term
-	col   *column // of a field
-	link  *column // of a field one link away
-	num   int64   // of a number
+	col   *column // for a field
+	link  *column // for a field one link away
+	num   int64   // for a constant
 	scale int
 
-	exchanged *exchanged // of amounts in another currency
+	converter *termConverter // for a currency conversion
 
-	lf, rf   int64 // what the sides are multiplied by to meet scale; 0: more than 10^18
-	v        []int64
-	ok, wide []bool
+	leftFactor, rightFactor int64 // multipliers that align the operands to scale; 0 means more than 10^18
+	v                       []int64
+	present, wide           []bool
 }
 
 // bind compiles x for the rows of t.
 func (t *table) bind(x *Expr) *term {
-	n := &term{op: x.Op, lf: 1, rf: 1, v: make([]int64, block), ok: make([]bool, block), wide: make([]bool, block)}
+	n := &term{op: x.Op, leftFactor: 1, rightFactor: 1, v: make([]int64, blockSize), present: make([]bool, blockSize), wide: make([]bool, blockSize)}
 	switch {
 	case x.Path != nil:
 		n.col = t.column(x.Path.Field, x.Path.Part)
@@ -55,34 +55,34 @@ func (t *table) bind(x *Expr) *term {
 		}
 	default:
 		n.l, n.r = t.bind(x.L), t.bind(x.R)
-		n.align()
+		n.alignScales()
 	}
 	return n
 }
 
-// align gives both sides of + and - the larger scale.
-func (n *term) align() {
+// alignScales sets the scale of an operator's result. For *, it is the sum of the operands' scales. For +
+// and -, it is the larger one, and alignScales also sets the factors that bring each operand to it.
+func (n *term) alignScales() {
 	if n.op == '*' {
 		n.scale = n.l.scale + n.r.scale
 		return
 	}
 	n.scale = max(n.l.scale, n.r.scale)
-	n.lf, n.rf = factor(n.scale-n.l.scale), factor(n.scale-n.r.scale)
+	n.leftFactor, n.rightFactor = scaleFactor(n.scale-n.l.scale), scaleFactor(n.scale-n.r.scale)
 }
 
-func factor(digits int) int64 {
+func scaleFactor(digits int) int64 {
 	if digits >= len(pow10) {
 		return 0
 	}
 	return pow10[digits]
 }
 
-// block computes size rows from row from on. The vec is the term's until the
-// next call.
-func (n *term) block(from, size int) vec {
+// evalBlock evaluates size rows, starting at row from. The result is valid until the next call.
+func (n *term) evalBlock(from, size int) vec {
 	switch {
-	case n.exchanged != nil:
-		return n.exchanged.block(from, size, n.v, n.wide)
+	case n.converter != nil:
+		return n.converter.evalBlock(from, size, n.v, n.wide)
 	case n.link != nil:
 		return n.gather(from, size)
 	case n.col != nil:
@@ -90,11 +90,11 @@ func (n *term) block(from, size int) vec {
 	case n.op == 0:
 		return vec{v: n.v[:size]}
 	}
-	l, r := n.l.block(from, size), n.r.block(from, size)
-	out := vec{v: n.v[:size], ok: n.both(l.ok, r.ok, size)}
+	l, r := n.l.evalBlock(from, size), n.r.evalBlock(from, size)
+	out := vec{v: n.v[:size], present: n.bothPresent(l.present, r.present, size)}
 	overflow := n.compute(l.v, r.v, out.v)
 	if l.wide != nil || r.wide != nil {
-		overflow = n.spread(l.wide, r.wide, overflow, size)
+		overflow = n.propagateWide(l.wide, r.wide, overflow, size)
 	}
 	if overflow {
 		out.wide = n.wide[:size]
@@ -102,28 +102,28 @@ func (n *term) block(from, size int) vec {
 	return out
 }
 
-// load reads rows of an own column.
+// load reads rows from a column of the primary table.
 func (n *term) load(from, size int) vec {
 	out := vec{v: n.col.ints[from : from+size]}
-	if !n.col.full(from, size) {
-		out.ok = n.ok[:size]
-		for i := range out.ok {
-			out.ok[i] = !n.col.null(uint32(from + i))
+	if !n.col.allPresent(from, size) {
+		out.present = n.present[:size]
+		for i := range out.present {
+			out.present[i] = !n.col.isNull(uint32(from + i))
 		}
 	}
-	if len(n.col.odd) > 0 {
+	if len(n.col.oversized) > 0 {
 		out.wide = n.wide[:size]
 		for i := range out.wide {
-			_, out.wide[i] = n.col.odd[uint32(from+i)]
+			_, out.wide[i] = n.col.oversized[uint32(from+i)]
 		}
 	}
 	return out
 }
 
-// full reports whether none of the rows is null.
-func (c *column) full(from, size int) bool {
+// allPresent reports whether none of the rows is null.
+func (c *column) allPresent(from, size int) bool {
 	for row := from; row < from+size; {
-		word := c.has[row/64] >> (row % 64)
+		word := c.present[row/64] >> (row % 64)
 		want := ^uint64(0) >> (row % 64)
 		step := 64 - row%64
 		if rest := from + size - row; rest < step {
@@ -139,40 +139,40 @@ func (c *column) full(from, size int) bool {
 
 // gather reads rows of a column one link away.
 func (n *term) gather(from, size int) vec {
-	out := vec{v: n.v[:size], ok: n.ok[:size]}
-	targets := n.link.reached()[from : from+size]
+	out := vec{v: n.v[:size], present: n.present[:size]}
+	targets := n.link.visibleLinks()[from : from+size]
 	for i, target := range targets {
 		out.v[i] = n.col.ints[target]
-		out.ok[i] = !n.col.null(target)
+		out.present[i] = !n.col.isNull(target)
 	}
-	if len(n.col.odd) > 0 {
+	if len(n.col.oversized) > 0 {
 		out.wide = n.wide[:size]
 		for i, target := range targets {
-			_, out.wide[i] = n.col.odd[target]
+			_, out.wide[i] = n.col.oversized[target]
 		}
 	}
 	return out
 }
 
-func (n *term) both(l, r []bool, size int) []bool {
+func (n *term) bothPresent(l, r []bool, size int) []bool {
 	switch {
 	case l == nil:
 		return r
 	case r == nil:
 		return l
 	}
-	out := n.ok[:size]
+	out := n.present[:size]
 	for i := range out {
 		out[i] = l[i] && r[i]
 	}
 	return out
 }
 
-// compute applies the operator and marks in n.wide what overflowed; false if
-// nothing did, and n.wide is not written then.
+// compute applies the operator and reports whether any row overflowed. It writes n.wide, marking those
+// rows, only in that case.
 func (n *term) compute(l, r, out []int64) bool {
 	overflow := false
-	for i := n.simple(l, r, out); i < len(out); i++ {
+	for i := n.fastPath(l, r, out); i < len(out); i++ {
 		c, fits := n.apply(l[i], r[i])
 		out[i] = c
 		if fits {
@@ -187,9 +187,9 @@ func (n *term) compute(l, r, out []int64) bool {
 	return overflow
 }
 
-// simple computes rows from the first on, without care for alignment and
-// overflow, and returns the first row that needs it.
-func (n *term) simple(l, r, out []int64) int {
+// fastPath computes the leading rows that need no general alignment or overflow handling, and returns the
+// index of the first row that does.
+func (n *term) fastPath(l, r, out []int64) int {
 	l, r = l[:len(out)], r[:len(out)]
 	switch {
 	case n.op == '*':
@@ -201,9 +201,9 @@ func (n *term) simple(l, r, out []int64) int {
 			}
 			out[i] = a * b
 		}
-	case n.op == '-' && n.rf == 1 && n.lf > 0:
+	case n.op == '-' && n.rightFactor == 1 && n.leftFactor > 0:
 		for i := range out {
-			a, fits := mul(l[i], n.lf)
+			a, fits := mul(l[i], n.leftFactor)
 			c := a - r[i]
 			if !fits || (a^r[i])&(a^c) < 0 {
 				return i
@@ -220,8 +220,8 @@ func (n *term) apply(a, b int64) (int64, bool) {
 	if n.op == '*' {
 		return mul(a, b)
 	}
-	a, fa := scaled(a, n.lf)
-	b, fb := scaled(b, n.rf)
+	a, fa := scaled(a, n.leftFactor)
+	b, fb := scaled(b, n.rightFactor)
 	if n.op == '-' {
 		c := a - b
 		return c, fa && fb && (a^b)&(a^c) >= 0
@@ -230,7 +230,8 @@ func (n *term) apply(a, b int64) (int64, bool) {
 	return c, fa && fb && fc
 }
 
-// scaled returns a times what factor has returned.
+// scaled multiplies a by f and reports whether the product fits. As in scaleFactor, an f of 0 means more
+// than 10^18.
 func scaled(a, f int64) (int64, bool) {
 	switch {
 	case f == 1:
@@ -241,8 +242,9 @@ func scaled(a, f int64) (int64, bool) {
 	return mul(a, f)
 }
 
-// spread marks in n.wide what is wide on either side as well.
-func (n *term) spread(l, r []bool, marked bool, size int) bool {
+// propagateWide also marks in n.wide the rows that overflow in either operand. marked says whether n.wide
+// already holds marks for this block. The result is always true.
+func (n *term) propagateWide(l, r []bool, marked bool, size int) bool {
 	if !marked {
 		clear(n.wide)
 	}
@@ -252,14 +254,14 @@ func (n *term) spread(l, r []bool, marked bool, size int) bool {
 	return true
 }
 
-// exact computes one row without bounds, unscaled; nil is null.
+// exact evaluates one row with arbitrary precision. The result is unscaled, or nil for null.
 func (n *term) exact(row uint32) *big.Int {
 	switch {
-	case n.exchanged != nil:
-		return n.exchanged.exact(row)
+	case n.converter != nil:
+		return n.converter.exact(row)
 	case n.col != nil:
 		if n.link != nil {
-			row = n.link.reached()[row]
+			row = n.link.visibleLinks()[row]
 		}
 		return n.col.exact(row)
 	case n.op == 0:
@@ -281,12 +283,12 @@ func (n *term) exact(row uint32) *big.Int {
 }
 
 func (c *column) exact(row uint32) *big.Int {
-	if c.null(row) {
+	if c.isNull(row) {
 		return nil
 	}
 	v := crm.DecimalValue(c.ints[row], c.scale, "")
-	if odd, ok := c.odd[row]; ok {
-		v = odd
+	if oversized, ok := c.oversized[row]; ok {
+		v = oversized
 	}
 	n := big.NewInt(v.Int())
 	return n.Mul(n, decimal.Pow10(int(c.scale-v.Scale())))

@@ -12,70 +12,71 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
-// An Unrated tells of records that a report left out, as there is no rate for their amounts.
+// An Unrated describes the records that a report excluded because their currency has no exchange rate.
 type Unrated struct {
-	Currency    string    // "": their amounts state none
+	Currency    string    // "" if the amounts have no currency
 	Records     int       // at least 1
-	First, Last crm.Value // of their days; Null if they have none
+	First, Last crm.Value // range of their dates; Null if they have none
 }
 
-// A conversion is the exchange of one run. It finds the rate of each record of a block
-// before the measures are computed, and looks it up once for each currency and day.
+// A conversion is the currency conversion state of one run. It resolves the rate for each record in a
+// block before the measures are computed, and caches rates by currency and day.
 type conversion struct {
 	*Conversion
-	own     uint16   // code of the currency; noCode if no amount is in it
-	days    *dim     //
-	link    *column  // that leads to the day; nil: the record has it
-	linked  []uint32 // codes of days by row of the link's target
-	between []derive.Exchange
-	known   []int32 // by code of the day × currencies + code of the currency: index into factors, or one of those below
-	factors []derive.Factor
-	left    map[uint16]*Unrated
+	targetCode        uint16   // code of the target currency; noCode if no amount uses it
+	days              *dim     //
+	link              *column  // link to the record that has the date; nil if the date is in the primary table
+	linkedDayCodes    []uint32 // day codes by row of the link's target
+	exchanges         []derive.Exchange
+	rateCache         []int32 // rate cache, indexed by day code × number of currencies + currency code; each entry is an index into factors or a constant below
+	factors           []derive.Factor
+	unratedByCurrency map[uint16]*Unrated
 
-	from  int      // of the block
-	codes []uint32 // of its days
-	at    []int32  // indices into factors, by place in the block
+	from        int      // first row of the current block
+	codes       []uint32 // day codes of the block's rows
+	factorIndex []int32  // indexes into factors, by offset in the block
 }
 
-// What known says beside indices into factors.
+// Special values. The first three are entries of conversion.rateCache, and noCode is a value of
+// conversion.targetCode.
 const (
-	unknown = 0  // not looked up yet
-	asIs    = 1  // there is nothing to convert
-	unrated = -1 // there is no rate
-	noCode  = math.MaxUint16
+	notLookedUp  = 0  // not looked up yet
+	noConversion = 1  // there is nothing to convert
+	noRate       = -1 // there is no rate
+	noCode       = math.MaxUint16
 )
 
 func (r *run) newConversion(def *Conversion) *conversion {
-	c := &conversion{Conversion: def, own: noCode, left: map[uint16]*Unrated{}, factors: make([]derive.Factor, asIs+1), codes: make([]uint32, block), at: make([]int32, block)}
-	if code, ok := r.ts.codes[def.Currency]; ok {
-		c.own = code
+	c := &conversion{Conversion: def, targetCode: noCode, unratedByCurrency: map[uint16]*Unrated{}, factors: make([]derive.Factor, noConversion+1), codes: make([]uint32, blockSize), factorIndex: make([]int32, blockSize)}
+	if code, ok := r.ts.currencyCodes[def.Currency]; ok {
+		c.targetCode = code
 	}
-	t := r.base
+	t := r.primary
 	if def.Date.Link != nil {
 		c.link = t.column(def.Date.Link, "")
 		t = c.link.target
 	}
 	c.days = newDim(t.column(def.Date.Field, ""), Day)
 	if c.link != nil {
-		c.linked = make([]uint32, len(t.ids))
-		c.days.fill(0, c.linked)
+		c.linkedDayCodes = make([]uint32, len(t.ids))
+		c.days.fill(0, c.linkedDayCodes)
 	}
 	rates := r.ts.exchangeRates(def)
 	for _, currency := range r.ts.currencies {
-		c.between = append(c.between, rates.Between(currency, def.Currency))
+		c.exchanges = append(c.exchanges, rates.Between(currency, def.Currency))
 	}
-	c.known = make([]int32, c.days.card*len(c.between))
+	c.rateCache = make([]int32, c.days.cardinality*len(c.exchanges))
 	return c
 }
 
-// exchangeRates returns what the table of exchange rates says. It is kept until that changes.
+// exchangeRates returns the rates in the exchange rate table. They are cached until the table changes.
 func (ts *Tables) exchangeRates(def *Conversion) *derive.Rates {
-	t := ts.tables[def.rates[0].Entity.ID]
-	if known := t.rates.Load(); known != nil {
-		return known
+	t := ts.tables[def.rateColumns[0].Entity.ID]
+	if cached := t.rates.Load(); cached != nil {
+		return cached
 	}
-	of := func(i int) *column { return t.column(def.rates[i].Field, "") }
-	base, currency, from, rate := of(0), of(1), of(2), of(3)
+	rateColumn := func(i int) *column { return t.column(def.rateColumns[i].Field, "") }
+	base, currency, from, rate := rateColumn(0), rateColumn(1), rateColumn(2), rateColumn(3)
 	rates := derive.NewRates(func(yield func(derive.ExchangeRate) bool) {
 		for row, live := range t.live {
 			if live && !yield(derive.ExchangeRate{Base: base.value(uint32(row)).Str(), Currency: currency.value(uint32(row)).Str(), From: from.ints[row], Rate: rate.value(uint32(row))}) {
@@ -87,56 +88,56 @@ func (ts *Tables) exchangeRates(def *Conversion) *derive.Rates {
 	return rates
 }
 
-// exchange finds the rates of a block, and excludes the rows that have none.
-func (r *run) exchange(from int, slots []int32) {
+// resolveRates finds the exchange rate of each row in a block, and excludes the rows that have none.
+func (r *run) resolveRates(from int, slots []int32) {
 	c := r.conv
 	c.from = from
 	codes := c.codes[:len(slots)]
 	if c.link == nil {
 		c.days.fill(from, codes)
 	} else {
-		for i, target := range c.link.reached()[from : from+len(slots)] {
-			codes[i] = c.linked[target]
+		for i, target := range c.link.visibleLinks()[from : from+len(slots)] {
+			codes[i] = c.linkedDayCodes[target]
 		}
 	}
 	for i := range slots {
-		c.at[i] = asIs
+		c.factorIndex[i] = noConversion
 		if slots[i] < 0 {
 			continue
 		}
-		switch currency, has, mixed := r.currency(uint32(from + i)); {
+		switch currency, hasAmount, mixed := r.rowCurrency(uint32(from + i)); {
 		case mixed:
-			r.mixed++
+			r.mixedCurrencyCount++
 			slots[i] = excluded
-		case has && currency != c.own:
-			at := c.factor(codes[i], currency)
-			if at == unrated {
-				c.leave(codes[i], currency)
-				slots[i], at = excluded, asIs
+		case hasAmount && currency != c.targetCode:
+			factorIndex := c.lookUpFactor(codes[i], currency)
+			if factorIndex == noRate {
+				c.recordUnrated(codes[i], currency)
+				slots[i], factorIndex = excluded, noConversion
 			}
-			c.at[i] = at
+			c.factorIndex[i] = factorIndex
 		}
 	}
 }
 
-// factor returns the index of the factor for an amount, or unrated.
-func (c *conversion) factor(day uint32, currency uint16) int32 {
-	known := &c.known[int(day)*len(c.between)+int(currency)]
-	if *known == unknown {
-		*known = unrated
-		if f, _, ok := c.between[currency].On(c.days.valueOf(day).Int()); ok && day > 0 {
-			*known = int32(len(c.factors))
+// lookUpFactor returns the index in c.factors of the factor for a day code and a currency code, or noRate.
+func (c *conversion) lookUpFactor(day uint32, currency uint16) int32 {
+	cached := &c.rateCache[int(day)*len(c.exchanges)+int(currency)]
+	if *cached == notLookedUp {
+		*cached = noRate
+		if f, _, ok := c.exchanges[currency].On(c.days.valueOf(day).Int()); ok && day > 0 {
+			*cached = int32(len(c.factors))
 			c.factors = append(c.factors, f)
 		}
 	}
-	return *known
+	return *cached
 }
 
-func (c *conversion) leave(day uint32, currency uint16) {
-	u := c.left[currency]
+func (c *conversion) recordUnrated(day uint32, currency uint16) {
+	u := c.unratedByCurrency[currency]
 	if u == nil {
 		u = &Unrated{}
-		c.left[currency] = u
+		c.unratedByCurrency[currency] = u
 	}
 	u.Records++
 	v := c.days.valueOf(day)
@@ -151,12 +152,12 @@ func (c *conversion) leave(day uint32, currency uint16) {
 	}
 }
 
-// unrated returns what was left out, by currency.
+// unrated returns the records excluded for lack of a rate, by currency.
 func (r *run) unrated() (out []Unrated) {
 	if r.conv == nil {
 		return nil
 	}
-	for currency, u := range r.conv.left {
+	for currency, u := range r.conv.unratedByCurrency {
 		u.Currency = r.ts.currencies[currency]
 		out = append(out, *u)
 	}
@@ -164,33 +165,33 @@ func (r *run) unrated() (out []Unrated) {
 	return out
 }
 
-// An exchanged is a term whose amounts are in the currency of a conversion. Those that
-// were not are rounded to its minor unit.
-type exchanged struct {
+// A termConverter wraps a term and converts its amounts to the target currency. Converted amounts are
+// rounded to that currency's minor unit.
+type termConverter struct {
 	*conversion
-	term    *term
-	digits  int             // of the minor unit
-	scale   int             // of the result
-	factors []derive.Factor // by index of the conversion's, from the term's units to minor ones; zero: not worked out yet
-	up, by  int64           // to scale, from that of the term and from minor units
+	term                            *term
+	digits                          int             // decimal places of the minor unit
+	scale                           int             // scale of the result
+	factors                         []derive.Factor // conversion.factors, adjusted from the term's units to minor units; zero until computed
+	termMultiplier, minorMultiplier int64           // multipliers that convert to scale, from the term's scale and from minor units respectively
 }
 
-// exchange returns a term of x's amounts in the currency.
-func (c *conversion) exchange(x *term) *term {
+// convertTerm returns a term that converts x's amounts to the target currency.
+func (c *conversion) convertTerm(x *term) *term {
 	digits := int(derive.MinorDigits(c.Currency))
 	scale := max(x.scale, digits)
-	return &term{scale: scale, v: make([]int64, block), wide: make([]bool, block),
-		exchanged: &exchanged{conversion: c, term: x, digits: digits, scale: scale, up: factor(scale - x.scale), by: factor(scale - digits)}}
+	return &term{scale: scale, v: make([]int64, blockSize), wide: make([]bool, blockSize),
+		converter: &termConverter{conversion: c, term: x, digits: digits, scale: scale, termMultiplier: scaleFactor(scale - x.scale), minorMultiplier: scaleFactor(scale - digits)}}
 }
 
-// block computes size rows from row from on into v and wide.
-func (x *exchanged) block(from, size int, v []int64, wide []bool) vec {
-	in := x.term.block(from, size)
-	out, overflow := vec{v: v[:size], ok: in.ok}, false
+// evalBlock evaluates size rows, starting at row from, into v and wide.
+func (x *termConverter) evalBlock(from, size int, v []int64, wide []bool) vec {
+	in := x.term.evalBlock(from, size)
+	out, overflow := vec{v: v[:size], present: in.present}, false
 	for i, n := range in.v {
 		fits := in.wide == nil || !in.wide[i]
 		if fits {
-			v[i], fits = x.amount(n, x.at[i])
+			v[i], fits = x.convertAmount(n, x.factorIndex[i])
 		}
 		wide[i] = !fits
 		overflow = overflow || !fits
@@ -201,12 +202,12 @@ func (x *exchanged) block(from, size int, v []int64, wide []bool) vec {
 	return out
 }
 
-// amount converts one amount; false if that takes more than 64 bits.
-func (x *exchanged) amount(n int64, at int32) (int64, bool) {
-	if at == asIs {
-		return scaled(n, x.up)
+// convertAmount converts one amount. It returns false if the result overflows 64 bits.
+func (x *termConverter) convertAmount(n int64, factorIndex int32) (int64, bool) {
+	if factorIndex == noConversion {
+		return scaled(n, x.termMultiplier)
 	}
-	f := x.factor(at)
+	f := x.factor(factorIndex)
 	hi, lo := bits.Mul64(magnitude(n), f.Num)
 	if hi >= f.Den {
 		return 0, false
@@ -219,48 +220,48 @@ func (x *exchanged) amount(n int64, at int32) (int64, bool) {
 		return 0, false
 	}
 	if n < 0 {
-		return scaled(-int64(q), x.by)
+		return scaled(-int64(q), x.minorMultiplier)
 	}
-	return scaled(int64(q), x.by)
+	return scaled(int64(q), x.minorMultiplier)
 }
 
-// factor returns the conversion's factor for the units of the term and the minor ones.
-func (x *exchanged) factor(at int32) derive.Factor {
-	x.factors = extend(x.factors, int(at)+1)
-	if x.factors[at] == (derive.Factor{}) {
-		x.factors[at] = shift(x.conversion.factors[at], x.digits-x.term.scale)
+// factor returns the conversion factor from the term's units to minor units.
+func (x *termConverter) factor(factorIndex int32) derive.Factor {
+	x.factors = extend(x.factors, int(factorIndex)+1)
+	if x.factors[factorIndex] == (derive.Factor{}) {
+		x.factors[factorIndex] = shiftDecimal(x.conversion.factors[factorIndex], x.digits-x.term.scale)
 	}
-	return x.factors[at]
+	return x.factors[factorIndex]
 }
 
-// shift returns f × 10^digits, with a Den of 0 if that does not fit.
-func shift(f derive.Factor, digits int) derive.Factor {
+// shiftDecimal returns f × 10^digits, with a Den of 0 if that does not fit.
+func shiftDecimal(f derive.Factor, digits int) derive.Factor {
 	a, b := f.Num, f.Den
 	for b > 0 {
 		a, b = b, a%b
 	}
 	f = derive.Factor{Num: f.Num / a, Den: f.Den / a}
-	grow := &f.Num
+	operand := &f.Num
 	if digits < 0 {
-		grow, digits = &f.Den, -digits
+		operand, digits = &f.Den, -digits
 	}
-	hi, lo := bits.Mul64(*grow, uint64(factor(digits)))
-	if *grow = lo; hi > 0 || lo == 0 {
+	hi, lo := bits.Mul64(*operand, uint64(scaleFactor(digits)))
+	if *operand = lo; hi > 0 || lo == 0 {
 		return derive.Factor{Num: 1}
 	}
 	return f
 }
 
-// exact computes one row of the block without bounds.
-func (x *exchanged) exact(row uint32) *big.Int {
+// exact evaluates one row of the block with arbitrary precision.
+func (x *termConverter) exact(row uint32) *big.Int {
 	n := x.term.exact(row)
-	at := x.at[int(row)-x.from]
+	factorIndex := x.factorIndex[int(row)-x.from]
 	switch {
 	case n == nil:
 		return nil
-	case at == asIs:
+	case factorIndex == noConversion:
 		return n.Mul(n, decimal.Pow10(x.scale-x.term.scale))
 	}
-	n = x.conversion.factors[at].Times(n, x.term.scale, x.digits)
+	n = x.conversion.factors[factorIndex].ConvertScaled(n, x.term.scale, x.digits)
 	return n.Mul(n, decimal.Pow10(x.scale-x.digits))
 }

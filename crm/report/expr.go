@@ -8,17 +8,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// An Expr is an arithmetic expression over the fields of a record: an operator
-// with both sides, a field or a number.
+// An Expr is an arithmetic expression over the fields of a record: a binary operator, a field or a
+// constant.
 type Expr struct {
-	Op    byte        // '+', '-' or '*'; 0 of a field or number
-	L, R  *Expr       // of an operator
-	Path  *query.Path // of a field
-	Value crm.Value   // of a number, Decimal
+	Op    byte        // '+', '-' or '*'; 0 for a field or constant
+	L, R  *Expr       // an operator's operands
+	Path  *query.Path // for a field
+	Value crm.Value   // for a constant; a Decimal
 
-	Kind   crm.Kind // of the result: Integer, Decimal, Date or Instant
-	Money  bool     // the result is an amount of a currency
-	Digits uint8    // decimals that a result shows even where they are 0
+	Kind   crm.Kind // kind of the result: Integer, Decimal, Date or Instant
+	Money  bool     // the result is an amount of money
+	Digits uint8    // minimum number of decimal places in the result
 }
 
 func (x *Expr) paths(out []*query.Path) []*query.Path {
@@ -33,7 +33,7 @@ func (x *Expr) paths(out []*query.Path) []*query.Path {
 	return out
 }
 
-// String returns the expression without blanks and needless parentheses.
+// String returns the expression without spaces or redundant parentheses.
 func (x *Expr) String() string {
 	switch {
 	case x.Path != nil:
@@ -57,7 +57,7 @@ func (x *Expr) additive() bool { return x.Op == '+' || x.Op == '-' }
 func parseMeasures(schema *crm.Schema, e *crm.Entity, text string) ([]Measure, error) {
 	s := scanner{op: "parse measures", src: text}
 	if len(text) > maxLength {
-		return nil, s.fail(0, "%d bytes; at most %d are read", len(text), maxLength)
+		return nil, s.errorf(0, "the text is %d bytes long; the limit is %d", len(text), maxLength)
 	}
 	var out []Measure
 	for p := range s.parts() {
@@ -66,29 +66,29 @@ func parseMeasures(schema *crm.Schema, e *crm.Entity, text string) ([]Measure, e
 			return nil, err
 		}
 		if out = append(out, m); len(out) > MaxMeasures {
-			return nil, s.fail(p.at, "at most %d measures", MaxMeasures)
+			return nil, s.errorf(p.at, "at most %d measures", MaxMeasures)
 		}
 	}
 	return out, nil
 }
 
 func (s *scanner) measure(schema *crm.Schema, e *crm.Entity, p part) (Measure, error) {
-	p, name, err := s.alias(p)
+	p, name, err := s.cutAlias(p)
 	if err != nil {
 		return Measure{}, err
 	}
 	m := Measure{}
-	word, rest, args := strings.Cut(p.text, "(")
+	word, rest, hasArgs := strings.Cut(p.text, "(")
 	fn, ok := parseFn(strings.TrimSpace(word))
 	switch {
 	case !ok:
-		return m, s.fail(p.at, "%q is no measure; write count, sum(…), avg(…), min(…) or max(…)", strings.TrimSpace(word))
-	case !args && fn != Count:
-		return m, s.fail(p.at+len(word), "write %s(field)", fn)
+		return m, s.errorf(p.at, "%q is not a measure; use count, sum(…), avg(…), min(…) or max(…)", strings.TrimSpace(word))
+	case !hasArgs && fn != Count:
+		return m, s.errorf(p.at+len(word), "missing argument; use %s(field)", fn)
 	}
 	m.Fn = fn
-	if args {
-		a := arithmetic{scanner: s, schema: schema, entity: e, at: p.at + len(word) + 1, end: p.at + len(word) + 1 + len(rest)}
+	if hasArgs {
+		a := exprParser{scanner: s, schema: schema, entity: e, pos: p.at + len(word) + 1, end: p.at + len(word) + 1 + len(rest)}
 		if m.Expr, err = a.argument(fn); err != nil {
 			return m, err
 		}
@@ -106,19 +106,19 @@ func parseFn(name string) (Fn, bool) {
 	return 0, false
 }
 
-// arithmetic parses src[at:end].
-type arithmetic struct {
+// An exprParser parses the arithmetic expression in src[pos:end].
+type exprParser struct {
 	*scanner
-	schema  *crm.Schema
-	entity  *crm.Entity
-	at, end int
-	terms   int
-	depth   int
+	schema   *crm.Schema
+	entity   *crm.Entity
+	pos, end int
+	terms    int
+	depth    int
 }
 
-// argument reads "expr)" to the end.
-func (a *arithmetic) argument(fn Fn) (*Expr, error) {
-	start := a.at
+// argument parses a measure's expression and its closing parenthesis, which must end the input.
+func (a *exprParser) argument(fn Fn) (*Expr, error) {
+	start := a.pos
 	x, err := a.sum()
 	if err != nil {
 		return nil, err
@@ -126,71 +126,71 @@ func (a *arithmetic) argument(fn Fn) (*Expr, error) {
 	if a.peek() != ')' {
 		return nil, a.unexpected("+, -, * or )")
 	}
-	if a.at++; a.peek() != 0 {
+	if a.pos++; a.peek() != 0 {
 		return nil, a.unexpected("a comma or the end")
 	}
 	if (x.Kind == crm.Date || x.Kind == crm.Instant) && (fn == Sum || fn == Avg) {
-		return nil, a.fail(start, "%s takes numbers; of a date there are min, max and count", fn)
+		return nil, a.errorf(start, "%s takes numbers; dates support only min, max and count", fn)
 	}
 	return x, nil
 }
 
 // peek skips blanks and returns the next byte, 0 at the end.
-func (a *arithmetic) peek() byte {
-	for a.at < a.end && isBlank(a.src[a.at]) {
-		a.at++
+func (a *exprParser) peek() byte {
+	for a.pos < a.end && isBlank(a.src[a.pos]) {
+		a.pos++
 	}
-	if a.at == a.end {
+	if a.pos == a.end {
 		return 0
 	}
-	return a.src[a.at]
+	return a.src[a.pos]
 }
 
-func (a *arithmetic) unexpected(want string) error {
+func (a *exprParser) unexpected(want string) error {
 	switch c := a.peek(); c {
 	case 0:
-		return a.fail(a.at, "want %s, not the end", want)
+		return a.errorf(a.pos, "want %s, not the end", want)
 	case '/':
-		return a.fail(a.at, "there is no division, which is not exact; multiply by a decimal")
+		return a.errorf(a.pos, "division is not supported because it is inexact; multiply by a decimal instead")
 	default:
-		r := []rune(a.src[a.at:a.end])[0]
-		return a.fail(a.at, "want %s, not %q", want, r)
+		r := []rune(a.src[a.pos:a.end])[0]
+		return a.errorf(a.pos, "want %s, not %q", want, r)
 	}
 }
 
-func (a *arithmetic) sum() (*Expr, error) {
+func (a *exprParser) sum() (*Expr, error) {
 	x, err := a.product()
 	for err == nil && (a.peek() == '+' || a.peek() == '-') {
-		op, at := a.src[a.at], a.at
-		a.at++
+		op, pos := a.src[a.pos], a.pos
+		a.pos++
 		var y *Expr
 		if y, err = a.product(); err == nil {
-			x, err = a.join(op, at, x, y)
+			x, err = a.binaryExpr(op, pos, x, y)
 		}
 	}
 	return x, err
 }
 
-func (a *arithmetic) product() (*Expr, error) {
+func (a *exprParser) product() (*Expr, error) {
 	x, err := a.factor()
 	for err == nil && a.peek() == '*' {
-		at := a.at
-		a.at++
+		pos := a.pos
+		a.pos++
 		var y *Expr
 		if y, err = a.factor(); err == nil {
-			x, err = a.join('*', at, x, y)
+			x, err = a.binaryExpr('*', pos, x, y)
 		}
 	}
 	return x, err
 }
 
-func (a *arithmetic) factor() (*Expr, error) {
+func (a *exprParser) factor() (*Expr, error) {
 	c := a.peek()
 	if c == '(' || c == '-' {
 		return a.nested(c)
 	}
 	if a.terms++; a.terms > maxTerms {
-		return nil, a.fail(a.at, "more than %d fields and numbers", maxTerms)
+		return nil, a.errorf(a.pos, "more than %d fields and numbers", maxTerms)
 	}
 	switch {
 	case c >= '0' && c <= '9':
@@ -201,20 +201,20 @@ func (a *arithmetic) factor() (*Expr, error) {
 	return nil, a.unexpected("a field, a number or (")
 }
 
-// nested reads "(expr)" or "-factor", which is 0-factor.
-func (a *arithmetic) nested(open byte) (*Expr, error) {
+// nested parses a parenthesized expression or a negation. It represents -x as 0-x.
+func (a *exprParser) nested(open byte) (*Expr, error) {
 	if a.depth++; a.depth > maxDepth {
-		return nil, a.fail(a.at, "more than %d levels of parentheses", maxDepth)
+		return nil, a.errorf(a.pos, "more than %d levels of parentheses", maxDepth)
 	}
 	defer func() { a.depth-- }()
-	at := a.at
-	a.at++
+	pos := a.pos
+	a.pos++
 	if open == '-' {
 		x, err := a.factor()
 		if err != nil {
 			return nil, err
 		}
-		return a.join('-', at, numberExpr(crm.DecimalValue(0, 0, "")), x)
+		return a.binaryExpr('-', pos, numberExpr(crm.DecimalValue(0, 0, "")), x)
 	}
 	x, err := a.sum()
 	if err != nil {
@@ -223,7 +223,7 @@ func (a *arithmetic) nested(open byte) (*Expr, error) {
 	if a.peek() != ')' {
 		return nil, a.unexpected("+, -, * or )")
 	}
-	a.at++
+	a.pos++
 	return x, nil
 }
 
@@ -234,24 +234,24 @@ func numberExpr(v crm.Value) *Expr {
 	return &Expr{Value: v, Kind: crm.Decimal}
 }
 
-func (a *arithmetic) number() (*Expr, error) {
-	start := a.at
-	for a.at < a.end && (isNameByte(a.src[a.at]) || a.src[a.at] == '.') {
-		a.at++
+func (a *exprParser) number() (*Expr, error) {
+	start := a.pos
+	for a.pos < a.end && (isNameByte(a.src[a.pos]) || a.src[a.pos] == '.') {
+		a.pos++
 	}
-	v, ok := crm.ParseDecimal(a.src[start:a.at])
+	v, ok := crm.ParseDecimal(a.src[start:a.pos])
 	if !ok {
-		return nil, a.fail(start, "%q is not a number with at most %d decimals", a.src[start:a.at], crm.MaxScale)
+		return nil, a.errorf(start, "%q is not a number with at most %d decimals", a.src[start:a.pos], crm.MaxScale)
 	}
 	return numberExpr(v), nil
 }
 
-func (a *arithmetic) field() (*Expr, error) {
-	start := a.at
-	for a.at < a.end && (isNameByte(a.src[a.at]) || a.src[a.at] == '.') {
-		a.at++
+func (a *exprParser) field() (*Expr, error) {
+	start := a.pos
+	for a.pos < a.end && (isNameByte(a.src[a.pos]) || a.src[a.pos] == '.') {
+		a.pos++
 	}
-	p, err := query.PathAt(a.schema, a.entity, a.src[start:a.at], a.op, a.src, start)
+	p, err := query.PathAt(a.schema, a.entity, a.src[start:a.pos], a.op, a.src, start)
 	if err != nil {
 		return nil, err
 	}
@@ -261,13 +261,13 @@ func (a *arithmetic) field() (*Expr, error) {
 	case crm.Decimal:
 		return &Expr{Path: p, Kind: k, Money: p.Field.Money, Digits: min(p.Field.Scale, crm.MaxScale)}, nil
 	}
-	return nil, a.fail(start, "%s is no number but of kind %s", p, p.Kind())
+	return nil, a.errorf(start, "%s is not a number: its kind is %s", p, p.Kind())
 }
 
-// join types the operation: dates only subtract, from dates to days and from instants to
-// seconds; amounts do not multiply with amounts, and add with amounts only. The number 0 is an
-// amount of any currency.
-func (a *arithmetic) join(op byte, at int, l, r *Expr) (*Expr, error) {
+// binaryExpr type-checks and builds a binary operation. Dates support only subtraction, which yields days
+// for dates and seconds for instants. Amounts cannot be multiplied by amounts, and can be added only to
+// amounts. The constant 0 counts as an amount in any currency.
+func (a *exprParser) binaryExpr(op byte, pos int, l, r *Expr) (*Expr, error) {
 	x := &Expr{Op: op, L: l, R: r, Kind: crm.Decimal, Money: l.Money || r.Money, Digits: max(l.Digits, r.Digits)}
 	if op == '-' && l.Kind == r.Kind && (l.Kind == crm.Date || l.Kind == crm.Instant) {
 		if l.Kind == crm.Date {
@@ -277,14 +277,14 @@ func (a *arithmetic) join(op byte, at int, l, r *Expr) (*Expr, error) {
 	}
 	for _, y := range []*Expr{l, r} {
 		if y.Kind == crm.Date || y.Kind == crm.Instant {
-			return nil, a.fail(at, "%s is a date; all that is computed with dates is the time between two, as end - begin", y)
+			return nil, a.errorf(pos, "%s is a date; dates can only be subtracted from each other, as in end - begin", y)
 		}
 	}
 	switch {
 	case op == '*' && l.Money && r.Money:
-		return nil, a.fail(at, "an amount of money times an amount of money has no meaning")
+		return nil, a.errorf(pos, "two amounts of money cannot be multiplied")
 	case op != '*' && l.Money != r.Money && !l.isZero() && !r.isZero():
-		return nil, a.fail(at, "an amount of money and a plain number cannot be added")
+		return nil, a.errorf(pos, "an amount of money and a plain number cannot be added")
 	}
 	if l.Kind == crm.Integer && r.Kind == crm.Integer {
 		x.Kind = crm.Integer

@@ -7,7 +7,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// A mask evaluates a filter for len(out) rows of a table from row from on.
+// A mask evaluates a filter for len(out) rows of a table, starting at row from.
 type mask func(from int, out []bool)
 
 // conjuncts returns the parts of the filter that must all hold.
@@ -16,39 +16,39 @@ func conjuncts(x *query.Expr) []*query.Node {
 	case root == nil:
 		return nil
 	case root.Op == query.And:
-		return root.Kids
+		return root.Children
 	default:
 		return []*query.Node{root}
 	}
 }
 
-// oneLink reports whether all paths of n start at the same link, or none at
-// any, and returns that link, nil for none.
-func oneLink(n *query.Node) (*crm.Field, bool) {
+// commonLink returns the link field that all paths in n follow, or nil if none of them follows a link. It
+// returns false if the paths differ in this respect.
+func commonLink(n *query.Node) (*crm.Field, bool) {
 	if n.Path != nil {
 		return n.Path.Link, true
 	}
-	first, ok := oneLink(n.Kids[0])
-	for _, k := range n.Kids[1:] {
-		link, one := oneLink(k)
-		ok = ok && one && link == first
+	first, ok := commonLink(n.Children[0])
+	for _, childNode := range n.Children[1:] {
+		link, sameLink := commonLink(childNode)
+		ok = ok && sameLink && link == first
 	}
 	return first, ok
 }
 
-// mask compiles n for the rows of t. Paths are resolved from t itself when
-// inner, which is so for the target of a link, and along their link otherwise.
-func (t *table) mask(n *query.Node, inner bool) mask {
-	link, one := oneLink(n)
+// mask compiles n for the rows of t. If onLinkTarget is set, t is the target of the paths' link and the
+// paths are resolved in t directly. Otherwise they follow their link.
+func (t *table) mask(n *query.Node, onLinkTarget bool) mask {
+	link, sameLink := commonLink(n)
 	switch {
-	case one && link != nil && !inner:
+	case sameLink && link != nil && !onLinkTarget:
 		return t.linkedMask(n, t.column(link, ""))
 	case n.Op == query.And || n.Op == query.Or:
-		return t.joinedMask(n, inner)
+		return t.joinedMask(n, onLinkTarget)
 	case n.Op == query.Not:
-		kid := t.mask(n.Kids[0], inner)
+		child := t.mask(n.Children[0], onLinkTarget)
 		return func(from int, out []bool) {
-			kid(from, out)
+			child(from, out)
 			for i, v := range out {
 				out[i] = !v
 			}
@@ -57,31 +57,31 @@ func (t *table) mask(n *query.Node, inner bool) mask {
 	return t.column(n.Path.Field, n.Path.Part).mask(n)
 }
 
-// linkedMask evaluates n once for every row of the target and looks it up.
+// linkedMask evaluates n once per row of the link's target and looks up the results.
 func (t *table) linkedMask(n *query.Node, link *column) mask {
 	passes := make([]bool, len(link.target.ids))
 	link.target.mask(n, true)(0, passes)
 	return func(from int, out []bool) {
-		for i, target := range link.reached()[from : from+len(out)] {
+		for i, target := range link.visibleLinks()[from : from+len(out)] {
 			out[i] = passes[target]
 		}
 	}
 }
 
-func (t *table) joinedMask(n *query.Node, inner bool) mask {
-	kids := make([]mask, len(n.Kids))
-	for i, k := range n.Kids {
-		kids[i] = t.mask(k, inner)
+func (t *table) joinedMask(n *query.Node, onLinkTarget bool) mask {
+	children := make([]mask, len(n.Children))
+	for i, childNode := range n.Children {
+		children[i] = t.mask(childNode, onLinkTarget)
 	}
 	and := n.Op == query.And
 	var buf []bool
 	return func(from int, out []bool) {
-		kids[0](from, out)
+		children[0](from, out)
 		buf = extend(buf, len(out))
-		for _, kid := range kids[1:] {
-			more := buf[:len(out)]
-			kid(from, more)
-			for i, v := range more {
+		for _, child := range children[1:] {
+			childResult := buf[:len(out)]
+			child(from, childResult)
+			for i, v := range childResult {
 				if and {
 					out[i] = out[i] && v
 				} else {
@@ -92,22 +92,22 @@ func (t *table) joinedMask(n *query.Node, inner bool) mask {
 	}
 }
 
-// mask compiles a leaf.
+// mask compiles a single comparison on the column.
 func (c *column) mask(n *query.Node) mask {
 	switch c.kind {
-	case coded:
-		return c.codedMask(n)
+	case dictEncoded:
+		return c.dictMask(n)
 	case links:
 		return c.linksMask(n)
 	}
 	lo, hi, ok := c.interval(n)
 	if !ok {
-		return c.anyMask(n)
+		return c.fallbackMask(n)
 	}
 	negate, onNull := n.Op == query.Ne, n.Test(crm.Value{})
 	return func(from int, out []bool) {
 		for i, v := range c.ints[from : from+len(out)] {
-			if c.null(uint32(from + i)) {
+			if c.isNull(uint32(from + i)) {
 				out[i] = onNull
 				continue
 			}
@@ -116,8 +116,8 @@ func (c *column) mask(n *query.Node) mask {
 	}
 }
 
-// codedMask asks once for every value of the dictionary.
-func (c *column) codedMask(n *query.Node) mask {
+// dictMask evaluates n once per dictionary value.
+func (c *column) dictMask(n *query.Node) mask {
 	passes := make([]bool, len(c.dict))
 	for code, v := range c.dict {
 		passes[code] = n.Test(v)
@@ -129,17 +129,17 @@ func (c *column) codedMask(n *query.Node) mask {
 	}
 }
 
-// linksMask answers the only leaves a link has: ==, !=, in, and null.
+// linksMask handles the only comparisons that links support: ==, !=, in and null checks.
 func (c *column) linksMask(n *query.Node) mask {
 	passes := make([]bool, len(c.target.ids))
-	others := n.Op == query.Ne || n.Op == query.Present
+	defaultResult := n.Op == query.Ne || n.Op == query.Present
 	for row := range passes {
-		passes[row] = others
+		passes[row] = defaultResult
 	}
 	passes[0] = n.Test(crm.Value{})
 	for _, v := range n.Values {
 		if row, ok := c.target.rows[v.Link()]; ok {
-			passes[row] = !others
+			passes[row] = !defaultResult
 		}
 	}
 	return func(from int, out []bool) {
@@ -149,8 +149,8 @@ func (c *column) linksMask(n *query.Node) mask {
 	}
 }
 
-// anyMask tests value by value.
-func (c *column) anyMask(n *query.Node) mask {
+// fallbackMask tests each value individually.
+func (c *column) fallbackMask(n *query.Node) mask {
 	return func(from int, out []bool) {
 		for i := range out {
 			out[i] = n.Test(c.value(uint32(from + i)))
@@ -158,17 +158,17 @@ func (c *column) anyMask(n *query.Node) mask {
 	}
 }
 
-// interval turns a leaf into lo <= n <= hi, negated for Ne, over the column's
-// numbers; false if it cannot.
+// interval converts the comparison n to an inclusive range of the column's stored numbers. For Ne, the
+// caller must negate the result. It returns false if n cannot be expressed as a range.
 func (c *column) interval(n *query.Node) (lo, hi int64, ok bool) {
 	lo, hi = math.MinInt64, math.MaxInt64
 	if n.Op == query.Present {
 		return lo, hi, true
 	}
-	if n.Op == query.Null || n.Op == query.In || len(c.odd) > 0 {
+	if n.Op == query.Null || n.Op == query.In || len(c.oversized) > 0 {
 		return 0, 0, false
 	}
-	v, ok := c.aligned(n.Values[0])
+	v, ok := c.toStored(n.Values[0])
 	if !ok {
 		return 0, 0, false
 	}
@@ -187,8 +187,8 @@ func (c *column) interval(n *query.Node) (lo, hi int64, ok bool) {
 	return 0, 0, false
 }
 
-// aligned returns v as the column's numbers are kept, if it can be exactly.
-func (c *column) aligned(v crm.Value) (int64, bool) {
+// toStored converts v to the column's stored representation. It returns false if that would be inexact.
+func (c *column) toStored(v crm.Value) (int64, bool) {
 	switch {
 	case c.kind == integers:
 		return v.Int(), true

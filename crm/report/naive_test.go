@@ -12,35 +12,35 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// naive computes a report record by record with maps and big.Rat: the
-// definition that the engine must agree with. Sort and Limit are applied too.
-func (w *world) naive(def *Report) (rows []string, mixed, unrated int) {
+// runNaive is the reference implementation that the engine must agree with. It computes a report record by
+// record, with maps and big.Rat, and sorts the rows by their groups.
+func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 	groups := map[string]*naiveGroup{}
-	for _, r := range w.records[def.Entity.ID] {
-		get := func(p *query.Path) crm.Value { return w.at(p, r) }
+	for _, r := range ds.records[def.Entity.ID] {
+		get := func(p *query.Path) crm.Value { return ds.valueAt(p, r) }
 		if !def.Where.Match(get) {
 			continue
 		}
 		keys := make([]crm.Value, 0, len(def.Groups)+1)
 		for _, g := range def.Groups {
-			keys = append(keys, cut(g.Bucket, get(g.Path)))
+			keys = append(keys, naiveBucketStart(g.Bucket, get(g.Path)))
 		}
 		convert := func(v *big.Rat) *big.Rat { return v }
-		if def.currencies() {
+		if def.splitsByCurrency() {
 			found := currenciesOf(def, get)
 			currency := strings.Join(found, "")
 			if len(found) > 1 {
 				mixed++
 				continue
 			}
-			if def.In != nil {
-				if len(found) == 1 && currency != def.In.Currency {
-					if convert = w.naiveRate(currency, def.In.Currency, get(def.In.Date)); convert == nil {
+			if def.Conversion != nil {
+				if len(found) == 1 && currency != def.Conversion.Currency {
+					if convert = ds.naiveRate(currency, def.Conversion.Currency, get(def.Conversion.Date)); convert == nil {
 						unrated++
 						continue
 					}
 				}
-				currency = def.In.Currency
+				currency = def.Conversion.Currency
 			}
 			keys = append(keys, crm.TextValue(currency))
 		}
@@ -53,24 +53,24 @@ func (w *world) naive(def *Report) (rows []string, mixed, unrated int) {
 	}
 	if len(groups) == 0 && len(def.Groups) == 0 {
 		groups[""] = &naiveGroup{values: make([][]*big.Rat, len(def.Measures))}
-		if def.currencies() {
+		if def.splitsByCurrency() {
 			groups[""].keys = make([]crm.Value, 1)
-			if def.In != nil {
-				groups[""].keys[0] = crm.TextValue(def.In.Currency)
+			if def.Conversion != nil {
+				groups[""].keys[0] = crm.TextValue(def.Conversion.Currency)
 			}
 		}
 	}
 	return naiveRows(def, groups), mixed, unrated
 }
 
-// naiveRate returns what converts amounts between EUR and another currency, nil if there is
+// naiveRate returns a function that converts amounts between EUR and another currency, or nil if there is
 // no rate on or before the day.
-func (w *world) naiveRate(from, to string, day crm.Value) func(*big.Rat) *big.Rat {
+func (ds *dataset) naiveRate(from, to string, day crm.Value) func(*big.Rat) *big.Rat {
 	other, last := from, (*crm.Record)(nil)
 	if other == "EUR" {
 		other = to
 	}
-	for _, r := range w.records[rateID] {
+	for _, r := range ds.records[rateID] {
 		if r.Value(17).Str() == other && !day.IsNull() && !r.Value(18).Time().After(day.Time()) && (last == nil || r.Value(18).Int() > last.Value(18).Int()) {
 			last = r
 		}
@@ -101,7 +101,7 @@ func (g *naiveGroup) add(def *Report, get func(*query.Path) crm.Value, convert f
 			continue
 		}
 		v := ratOf(m.Expr, get)
-		if v != nil && m.money() {
+		if v != nil && m.isMoney() {
 			v = convert(v)
 		}
 		if v != nil {
@@ -110,14 +110,14 @@ func (g *naiveGroup) add(def *Report, get func(*query.Path) crm.Value, convert f
 	}
 }
 
-func (w *world) at(p *query.Path, r *crm.Record) crm.Value {
+func (ds *dataset) valueAt(p *query.Path, r *crm.Record) crm.Value {
 	if p.Link != nil {
-		return p.Value(w.records[p.Entity.ID][r.Value(p.Link.ID).Link()])
+		return p.Value(ds.records[p.Entity.ID][r.Value(p.Link.ID).Link()])
 	}
 	return p.Value(r)
 }
 
-func cut(b Bucket, v crm.Value) crm.Value {
+func naiveBucketStart(b Bucket, v crm.Value) crm.Value {
 	if b == Exact || v.IsNull() {
 		return v
 	}
@@ -169,7 +169,7 @@ func ratOf(x *Expr, get func(*query.Path) crm.Value) *big.Rat {
 // currenciesOf returns the currencies of the amounts that the record has.
 func currenciesOf(def *Report, get func(*query.Path) crm.Value) (found []string) {
 	for _, m := range def.Measures {
-		if !m.money() {
+		if !m.isMoney() {
 			continue
 		}
 		for _, p := range m.Expr.paths(nil) {
@@ -223,12 +223,12 @@ func (g *naiveGroup) measure(i int, m Measure) string {
 	if m.Fn == Sum {
 		return sum.String()
 	}
-	return evenRat(sum.Quo(sum, big.NewRat(int64(len(vals)), 1)), AvgScale).String()
+	return roundHalfEven(sum.Quo(sum, big.NewRat(int64(len(vals)), 1)), AvgScale).String()
 }
 
-// evenRat rounds half to even by its own route: the two neighbours and their
-// distances.
-func evenRat(x *big.Rat, digits int) *big.Rat {
+// roundHalfEven rounds half to even, independently of the code under test, by comparing the distances to
+// the two neighbors.
+func roundHalfEven(x *big.Rat, digits int) *big.Rat {
 	unit := new(big.Rat).SetInt(decimal.Pow10(digits))
 	scaled := new(big.Rat).Mul(x, unit)
 	low := new(big.Int).Div(scaled.Num(), scaled.Denom()) // floor
@@ -250,7 +250,7 @@ func exactText(v crm.Value) string {
 	return v.String()
 }
 
-// measureText is exactText of a measure, of which naive keeps the number only.
+// measureText is exactText for a measure, without the currency, which naive does not track.
 func measureText(v crm.Value) string {
 	switch {
 	case v.IsNull():

@@ -10,8 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// A span is some days, months or years around today: from the start of the bucket that is from
-// away to the start of the one that is to away.
+// A span is a named period relative to today. from and to count units from the one that contains today, so
+// -1 is the previous day, week or month. from is inclusive and to is exclusive.
 type span struct {
 	name     string
 	unit     Bucket
@@ -25,17 +25,17 @@ var spans = []span{
 	{"next_7_days", Day, 0, 7}, {"next_30_days", Day, 0, 30}, {"next_90_days", Day, 0, 90}, {"next_12_months", Month, 0, 12},
 }
 
-// past is all time until now.
+// past is the name of the period that covers all time until now.
 const past = "past"
 
-// A Period says in filters which time a report is about.
+// A Period holds the filter expressions that select a report's time range.
 type Period struct {
-	Now    string
-	Before string // the time of the same length before it; "": there is none to compare with
+	Current  string
+	Previous string // the preceding range of the same length; "" if there is none to compare with
 }
 
-// ParsePeriod reads "close_date:this_month": a path to a date or instant, and a span around now,
-// whose location says when a day begins. Blank text is all time.
+// ParsePeriod parses text such as "close_date:this_month": a path to a date or instant, and a span
+// relative to now. Days begin in now's time zone. Blank text means all time.
 func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, now time.Time) (Period, error) {
 	if strings.TrimSpace(text) == "" {
 		return Period{}, nil
@@ -47,35 +47,35 @@ func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, now time.Time) 
 		return Period{}, err
 	}
 	if k := p.Kind(); k != crm.Date && k != crm.Instant {
-		return Period{}, query.ErrorAt(op, text, 0, p.String()+" is no date but of kind "+k.String())
+		return Period{}, query.ErrorAt(op, text, 0, p.String()+" is not a date: its kind is "+k.String())
 	}
 	name = strings.TrimSpace(name)
 	if name == past && p.Kind() == crm.Instant {
-		return Period{Now: p.String() + " < " + literal(crm.Instant, now)}, nil
+		return Period{Current: p.String() + " < " + literal(crm.Instant, now)}, nil
 	}
 	if name == past {
-		return Period{Now: p.String() + " < " + literal(crm.Date, now)}, nil
+		return Period{Current: p.String() + " < " + literal(crm.Date, now)}, nil
 	}
 	i := slices.IndexFunc(spans, func(s span) bool { return s.name == name })
 	if i < 0 {
-		known := []string{past}
+		validNames := []string{past}
 		for _, s := range spans {
-			known = append(known, s.name)
+			validNames = append(validNames, s.name)
 		}
-		return Period{}, query.ErrorAt(op, text, min(len(path)+1, len(text)), "a period is one of "+strings.Join(known, ", ")+query.Suggest(name, known))
+		return Period{}, query.ErrorAt(op, text, min(len(path)+1, len(text)), "the period must be one of "+strings.Join(validNames, ", ")+query.Suggest(name, validNames))
 	}
 	s := spans[i]
-	within := func(from, to int) string {
-		return p.String() + " >= " + literal(p.Kind(), s.unit.away(now, from)) + " && " + p.String() + " < " + literal(p.Kind(), s.unit.away(now, to))
+	rangeFilter := func(from, to int) string {
+		return p.String() + " >= " + literal(p.Kind(), s.unit.startAfter(now, from)) + " && " + p.String() + " < " + literal(p.Kind(), s.unit.startAfter(now, to))
 	}
 	if s.from == 0 && s.to > 1 {
-		return Period{Now: within(s.from, s.to)}, nil // what lies ahead is not compared with what was
+		return Period{Current: rangeFilter(s.from, s.to)}, nil // future periods are not compared with past ones
 	}
-	return Period{Now: within(s.from, s.to), Before: within(2*s.from-s.to, s.from)}, nil
+	return Period{Current: rangeFilter(s.from, s.to), Previous: rangeFilter(2*s.from-s.to, s.from)}, nil
 }
 
-// away returns when the nth bucket after that of t begins, where t is.
-func (b Bucket) away(t time.Time, n int) time.Time {
+// startAfter returns the start of the nth bucket after the one that contains t, in t's time zone.
+func (b Bucket) startAfter(t time.Time, n int) time.Time {
 	y, m, d := t.Date()
 	switch b {
 	case Week:
@@ -99,8 +99,8 @@ func literal(k crm.Kind, t time.Time) string {
 	return `timestamp("` + t.UTC().Format(time.RFC3339) + `")`
 }
 
-// Both joins two filters that must hold, either of which may be blank.
-func Both(a, b string) string {
+// AndFilters combines two filters with &&. Either may be blank.
+func AndFilters(a, b string) string {
 	if strings.TrimSpace(a) == "" || strings.TrimSpace(b) == "" {
 		return cmp.Or(strings.TrimSpace(a), strings.TrimSpace(b))
 	}

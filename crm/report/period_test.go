@@ -13,7 +13,7 @@ func TestParsePeriod(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	now := time.Date(2026, 1, 1, 7, 30, 0, 0, sydney) // a Thursday; in UTC it is last year still
+	now := time.Date(2026, 1, 1, 7, 30, 0, 0, sydney) // a Thursday; still the previous year in UTC
 	for text, want := range map[string]Period{
 		"":                          {},
 		"order_date:today":          {`order_date >= date("2026-01-01") && order_date < date("2026-01-02")`, `order_date >= date("2025-12-31") && order_date < date("2026-01-01")`},
@@ -22,16 +22,16 @@ func TestParsePeriod(t *testing.T) {
 		"order_date:last_quarter":   {`order_date >= date("2025-10-01") && order_date < date("2026-01-01")`, `order_date >= date("2025-07-01") && order_date < date("2025-10-01")`},
 		"order_date:last_12_months": {`order_date >= date("2025-02-01") && order_date < date("2026-02-01")`, `order_date >= date("2024-02-01") && order_date < date("2025-02-01")`},
 		"placed_at:this_year":       {`placed_at >= timestamp("2025-12-31T13:00:00Z") && placed_at < timestamp("2026-12-31T13:00:00Z")`, `placed_at >= timestamp("2024-12-31T13:00:00Z") && placed_at < timestamp("2025-12-31T13:00:00Z")`},
-		"placed_at:past":            {Now: `placed_at < timestamp("2025-12-31T20:30:00Z")`},
-		"order_date:past":           {Now: `order_date < date("2026-01-01")`},
+		"placed_at:past":            {Current: `placed_at < timestamp("2025-12-31T20:30:00Z")`},
+		"order_date:past":           {Current: `order_date < date("2026-01-01")`},
 	} {
 		got, err := ParsePeriod(schema, schema.Entity("order"), text, now)
 		if err != nil || got != want {
 			t.Errorf("%s:\n%+v, %v, want\n%+v", text, got, err, want)
 		}
-		for _, filter := range []string{got.Now, got.Before} {
+		for _, filter := range []string{got.Current, got.Previous} {
 			if _, err := Parse(schema, schema.Entity("order"), "", "", filter, "", 0); err != nil {
-				t.Errorf("%s makes a filter that cannot be read: %v", text, err)
+				t.Errorf("%s produces an invalid filter: %v", text, err)
 			}
 		}
 	}
@@ -42,7 +42,7 @@ func TestParsePeriod(t *testing.T) {
 	}
 }
 
-// From one instant to another it is seconds.
+// The difference between two instants is in seconds.
 func TestRun_TimeBetween(t *testing.T) {
 	schema := testSchema(t)
 	def, err := Parse(schema, schema.Entity("order"), "", "avg(placed_at-created_at) as seconds, sum((placed_at-created_at)*0.5) as half, max(order_date-order_date) as days", "", "", 0)
@@ -61,6 +61,6 @@ func TestRun_TimeBetween(t *testing.T) {
 		t.Fatal(err)
 	}
 	if row := got.Rows[0]; row[0].String() != "3" || row[1].String() != "4.5" || row[2].String() != "0" {
-		t.Errorf("the times between are %v, want 3, 4.5 and 0", row)
+		t.Errorf("got differences %v, want 3, 4.5 and 0", row)
 	}
 }

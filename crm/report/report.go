@@ -10,45 +10,44 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// Bounds of a report.
+// Limits of a report.
 const (
 	MaxGroups   = 8
 	MaxMeasures = 32
-	maxLength   = 8 << 10 // bytes of each text
+	maxLength   = 8 << 10 // bytes in the groups text and in the measures text
 	maxTerms    = 64      // fields and numbers in one measure
-	maxDepth    = 64      // parentheses within one another
+	maxDepth    = 64      // nesting depth of parentheses
 )
 
-// A Report says how to summarise the records of an entity.
+// A Report defines how to summarize the records of an entity.
 type Report struct {
-	Entity   *crm.Entity
-	Where    *query.Expr // nil: every record
-	Groups   []Group     // none: one row over all
-	Measures []Measure   // at least one
-	Sort     []Key       // ties, and all without it: by the groups, ascending
-	Limit    int         // rows of the result after sorting; 0: all
-	In       *Conversion // nil: amounts stay in their currencies; see Convert
+	Entity     *crm.Entity
+	Where      *query.Expr // nil: every record
+	Groups     []Group     // if empty, the result has one row for all records
+	Measures   []Measure   // at least one
+	Sort       []SortKey   // ties are sorted by the groups, ascending
+	Limit      int         // maximum number of result rows, applied after sorting; 0 means no limit
+	Conversion *Conversion // nil: amounts stay in their currencies; see Convert
 }
 
 // A Group splits the records by the value at a path.
 type Group struct {
-	Name   string // of the result's column
+	Name   string // name of the result column
 	Path   *query.Path
 	Bucket Bucket
 }
 
 // A Measure is a number computed for each group.
 type Measure struct {
-	Name string // of the result's column
+	Name string // name of the result column
 	Fn   Fn
-	Expr *Expr // nil: Count of records
+	Expr *Expr // nil for a count of records
 }
 
-// A Fn is what a measure does with the values of its expression.
+// A Fn is the aggregate function of a measure.
 type Fn uint8
 
-// The functions. Null values are left out; over no value, Count is 0 and the
-// others are null.
+// The aggregate functions. They ignore nulls. If there are no values, Count is 0 and the others are null.
 const (
 	Count Fn = iota
 	Sum
@@ -59,30 +58,30 @@ const (
 
 var fnNames = []string{"count", "sum", "avg", "min", "max"}
 
-// String returns the name a report is parsed with.
+// String returns the function's name in report syntax.
 func (f Fn) String() string { return fnNames[f] }
 
-// A Key is one column of the order of a result.
-type Key struct {
+// A SortKey is a column by which a result is sorted.
+type SortKey struct {
 	Column int // index into Result.Columns
 	Desc   bool
 }
 
-// Parse reads a report over the records of e.
+// Parse parses a report over the records of e.
 //
-//   - groups: paths, each optionally with :day, :week, :month, :quarter or
-//     :year, as "account.name, order_date:month"
-//   - measures: count, or count, sum, avg, min and max of an expression of
-//     number fields, decimals, + - * and parentheses; blank text is "count".
-//     min and max also take a date or instant
-//   - where: a filter, see [query.Parse]
-//   - sort: names of columns, a minus before those that descend
+//   - groups: paths, each with an optional :day, :week, :month, :quarter or :year, as in "account.name,
+//     order_date:month"
+//   - measures: count, or count, sum, avg, min or max of an expression made of number fields, decimals,
+//     parentheses and the operators +, - and *. min and max also accept a date or instant. Blank text
+//     means "count"
+//   - where: a filter; see [query.Parse]
+//   - sort: column names, with a leading minus for descending order
 //
-// A group or measure may end in "as name"; without it its column is named by
-// its text without blanks. Errors are [crm.Error] with "line:column" as Item.
+// A group or measure may end in "as name". Otherwise its column is named after its text, without spaces.
+// Errors are of type [crm.Error], with "line:column" as Item.
 func Parse(schema *crm.Schema, e *crm.Entity, groups, measures, where, sort string, limit int) (*Report, error) {
 	if limit < 0 {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "parse report", Item: "limit", Message: "a limit is 0, for all rows, or more"}
+		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "parse report", Item: "limit", Message: "the limit must not be negative; use 0 for all rows"}
 	}
 	x, err := query.Parse(schema, e, where)
 	if err != nil {
@@ -116,23 +115,23 @@ func (r *Report) checkNames() error {
 	return nil
 }
 
-func (r *Report) parseSort(text string) ([]Key, error) {
+func (r *Report) parseSort(text string) ([]SortKey, error) {
 	const op = "parse sort"
 	columns := r.columns()
-	var keys []Key
+	var keys []SortKey
 	s := scanner{op: op, src: text}
 	for part := range s.parts() {
 		desc := strings.HasPrefix(part.text, "-")
 		name := strings.TrimPrefix(strings.Join(strings.Fields(part.text), ""), "-")
 		i := slices.IndexFunc(columns, func(c Column) bool { return c.Name == name })
 		if i < 0 {
-			known := make([]string, len(columns))
+			columnNames := make([]string, len(columns))
 			for j, c := range columns {
-				known[j] = c.Name
+				columnNames[j] = c.Name
 			}
-			return nil, query.ErrorAt(op, text, part.at, fmt.Sprintf("there is no column %q, only %s", name, strings.Join(known, ", ")))
+			return nil, query.ErrorAt(op, text, part.at, fmt.Sprintf("unknown column %q; the columns are %s", name, strings.Join(columnNames, ", ")))
 		}
-		keys = append(keys, Key{i, desc})
+		keys = append(keys, SortKey{i, desc})
 	}
 	return keys, nil
 }
@@ -140,7 +139,7 @@ func (r *Report) parseSort(text string) ([]Key, error) {
 func parseGroups(schema *crm.Schema, e *crm.Entity, text string) ([]Group, error) {
 	s := scanner{op: "parse groups", src: text}
 	if len(text) > maxLength {
-		return nil, s.fail(0, "%d bytes; at most %d are read", len(text), maxLength)
+		return nil, s.errorf(0, "the text is %d bytes long; the limit is %d", len(text), maxLength)
 	}
 	var groups []Group
 	for part := range s.parts() {
@@ -149,18 +148,18 @@ func parseGroups(schema *crm.Schema, e *crm.Entity, text string) ([]Group, error
 			return nil, err
 		}
 		if groups = append(groups, g); len(groups) > MaxGroups {
-			return nil, s.fail(part.at, "at most %d groups", MaxGroups)
+			return nil, s.errorf(part.at, "at most %d groups", MaxGroups)
 		}
 	}
 	return groups, nil
 }
 
 func (s *scanner) group(schema *crm.Schema, e *crm.Entity, p part) (Group, error) {
-	p, name, err := s.alias(p)
+	p, name, err := s.cutAlias(p)
 	if err != nil {
 		return Group{}, err
 	}
-	path, bucket, cut := strings.Cut(p.text, ":")
+	path, bucket, hasBucket := strings.Cut(p.text, ":")
 	g := Group{}
 	if g.Path, err = query.PathAt(schema, e, strings.TrimSpace(path), s.op, s.src, p.at); err != nil {
 		return g, err
@@ -168,13 +167,13 @@ func (s *scanner) group(schema *crm.Schema, e *crm.Entity, p part) (Group, error
 	kind, at := g.Path.Kind(), p.at+len(path)+1
 	switch {
 	case kind == crm.Choices || kind == crm.Address:
-		return g, s.fail(p.at, "records are not grouped by a field of kind %s", kind)
-	case cut && kind != crm.Date && kind != crm.Instant:
-		return g, s.fail(at, "%s is no date but of kind %s", g.Path, kind)
+		return g, s.errorf(p.at, "cannot group by a field of kind %s", kind)
+	case hasBucket && kind != crm.Date && kind != crm.Instant:
+		return g, s.errorf(at, "%s is not a date: its kind is %s", g.Path, kind)
 	}
-	if cut {
-		if g.Bucket, cut = parseBucket(strings.TrimSpace(bucket)); !cut {
-			return g, s.fail(at, "a date is grouped by day, week, month, quarter or year, not %q", strings.TrimSpace(bucket))
+	if hasBucket {
+		if g.Bucket, hasBucket = parseBucket(strings.TrimSpace(bucket)); !hasBucket {
+			return g, s.errorf(at, "a date can be grouped by day, week, month, quarter or year, not %q", strings.TrimSpace(bucket))
 		}
 	}
 	g.Name = cmp.Or(name, g.String())
@@ -197,22 +196,21 @@ func (m Measure) String() string {
 	return m.Fn.String() + "(" + m.Expr.String() + ")"
 }
 
-// money reports whether the measure's values are amounts of a currency.
-func (m Measure) money() bool { return m.Fn != Count && m.Expr.Money }
+// isMoney reports whether the measure's values are amounts of a currency.
+func (m Measure) isMoney() bool { return m.Fn != Count && m.Expr.Money }
 
-// currencies reports whether the result is split by currency.
-func (r *Report) currencies() bool { return slices.ContainsFunc(r.Measures, Measure.money) }
+// splitsByCurrency reports whether the result is split by currency.
+func (r *Report) splitsByCurrency() bool { return slices.ContainsFunc(r.Measures, Measure.isMoney) }
 
-// A Need is a column that a report reads: a field of an entity or, of an
-// address, one part. A nil Field needs only to know which records there are.
+// A Need is a column that a report reads: a field of an entity, or one part of an address field. If Field
+// is nil, the report needs only the set of records.
 type Need struct {
 	Entity *crm.Entity
 	Field  *crm.Field
 	Part   string
 }
 
-// Needs returns the columns the report reads, for [Tables.Extend]; repeats are
-// possible.
+// Needs returns the columns that the report reads, for [Tables.Extend]. The list may contain duplicates.
 func (r *Report) Needs() []Need {
 	needs := []Need{{Entity: r.Entity}}
 	for _, p := range r.paths() {
@@ -221,8 +219,8 @@ func (r *Report) Needs() []Need {
 		}
 		needs = append(needs, Need{p.Entity, p.Field, p.Part})
 	}
-	if r.In != nil {
-		needs = append(needs, r.In.rates...)
+	if r.Conversion != nil {
+		needs = append(needs, r.Conversion.rateColumns...)
 	}
 	return needs
 }
@@ -235,8 +233,8 @@ func (r *Report) paths() []*query.Path {
 	for _, m := range r.Measures {
 		paths = m.Expr.paths(paths)
 	}
-	if r.In != nil {
-		paths = append(paths, r.In.Date)
+	if r.Conversion != nil {
+		paths = append(paths, r.Conversion.Date)
 	}
 	return paths
 }

@@ -23,7 +23,7 @@ func eur(s string) crm.Value {
 	return crm.DecimalValue(v.Int(), v.Scale(), "EUR")
 }
 
-func plain(s string) crm.Value {
+func plainDecimal(s string) crm.Value {
 	v, ok := crm.ParseDecimal(s)
 	if !ok {
 		panic(s)
@@ -31,20 +31,20 @@ func plain(s string) crm.Value {
 	return v
 }
 
-func smallWorld(t *testing.T) *world {
-	w := newWorld(t)
-	w.put(accountID, 1, map[string]crm.Value{"name": crm.TextValue("Acme"), "billing_address": crm.AddressValue(crm.PostalAddress{City: "Porto", Country: "PT"})})
-	w.put(accountID, 2, map[string]crm.Value{"name": crm.TextValue("Bolt")})
-	w.put(orderID, 1, map[string]crm.Value{"account": crm.LinkValue(id(1)), "order_date": day("2024-12-31"), "status": crm.ChoiceValue("shipped"), "freight": eur("0.10")})
-	w.put(orderID, 2, map[string]crm.Value{"account": crm.LinkValue(id(2)), "order_date": day("2025-01-01"), "status": crm.ChoiceValue("open"), "freight": eur("0.20")})
-	w.put(orderID, 3, map[string]crm.Value{"account": crm.LinkValue(id(9)), "order_date": day("2023-01-01"), "status": crm.ChoiceValue("shipped"),
+func smallDataset(t *testing.T) *dataset {
+	ds := newDataset(t)
+	ds.put(accountID, 1, map[string]crm.Value{"name": crm.TextValue("Acme"), "billing_address": crm.AddressValue(crm.PostalAddress{City: "Porto", Country: "PT"})})
+	ds.put(accountID, 2, map[string]crm.Value{"name": crm.TextValue("Bolt")})
+	ds.put(orderID, 1, map[string]crm.Value{"account": crm.LinkValue(id(1)), "order_date": day("2024-12-31"), "status": crm.ChoiceValue("shipped"), "freight": eur("0.10")})
+	ds.put(orderID, 2, map[string]crm.Value{"account": crm.LinkValue(id(2)), "order_date": day("2025-01-01"), "status": crm.ChoiceValue("open"), "freight": eur("0.20")})
+	ds.put(orderID, 3, map[string]crm.Value{"account": crm.LinkValue(id(9)), "order_date": day("2023-01-01"), "status": crm.ChoiceValue("shipped"),
 		"freight": crm.DecimalValue(5, 0, "USD"), "placed_at": crm.InstantMillis(-1)})
-	w.put(orderID, 4, map[string]crm.Value{"status": crm.ChoiceValue("shipped"), "placed_at": crm.InstantMillis(0)})
-	return w
+	ds.put(orderID, 4, map[string]crm.Value{"status": crm.ChoiceValue("shipped"), "placed_at": crm.InstantMillis(0)})
+	return ds
 }
 
 func TestRun(t *testing.T) {
-	w := smallWorld(t)
+	ds := smallDataset(t)
 	for _, c := range []struct {
 		groups, measures, where, sort string
 		limit                         int
@@ -74,10 +74,10 @@ func TestRun(t *testing.T) {
 		{measures: "min(order_date),max(order_date)", want: []string{"2023-01-01 2025-01-01", "2023-01-01 2025-01-01"}},
 		{groups: "account.name as n", sort: "-n", measures: "count as c, sum(1-2*3) as s", want: []string{"Bolt 1 -5", "Acme 1 -5", "- 2 -10", "- 4 -20"}},
 	} {
-		def := w.parse(t, "order", c.groups, c.measures, c.where, c.sort, c.limit)
-		res := w.run(t, def)
+		def := ds.parse(t, "order", c.groups, c.measures, c.where, c.sort, c.limit)
+		res := ds.run(t, def)
 		got := res.text()
-		for i, row := range got[:len(got)-1] { // the currency column is there; drop it from the amounts
+		for i, row := range got[:len(got)-1] { // the currency has its own column, so drop it from the amounts
 			for j, v := range res.Rows[i] {
 				if v.Currency() != "" && res.Columns[j].Kind == crm.Decimal && j >= len(def.Groups) {
 					row = strings.Replace(row, v.String(), v.Number(), 1)
@@ -89,21 +89,21 @@ func TestRun(t *testing.T) {
 			t.Errorf("%s | %s | %s | %s:\n got %q\nwant %q", c.groups, c.measures, c.where, c.sort, got, c.want)
 		}
 		if res.Scanned != 4 {
-			t.Errorf("scanned %d of 4", res.Scanned)
+			t.Errorf("scanned %d records, want 4", res.Scanned)
 		}
 	}
 }
 
 func TestMixedCurrencies(t *testing.T) {
-	w := newWorld(t)
-	w.put(orderID, 1, map[string]crm.Value{"freight": eur("7")})
-	w.put(lineID, 1, map[string]crm.Value{"unit_price": eur("1"), "cost": crm.DecimalValue(1, 0, "USD"), "order": crm.LinkValue(id(1))})
-	w.put(lineID, 2, map[string]crm.Value{"unit_price": eur("3"), "cost": eur("1"), "order": crm.LinkValue(id(1))})
-	w.put(lineID, 3, map[string]crm.Value{"unit_price": eur("4"), "order": crm.LinkValue(id(1))})
-	res := w.run(t, w.parse(t, "line", "", "sum(unit_price-cost), sum(unit_price), sum(order.freight), count", "", "", 0))
+	ds := newDataset(t)
+	ds.put(orderID, 1, map[string]crm.Value{"freight": eur("7")})
+	ds.put(lineID, 1, map[string]crm.Value{"unit_price": eur("1"), "cost": crm.DecimalValue(1, 0, "USD"), "order": crm.LinkValue(id(1))})
+	ds.put(lineID, 2, map[string]crm.Value{"unit_price": eur("3"), "cost": eur("1"), "order": crm.LinkValue(id(1))})
+	ds.put(lineID, 3, map[string]crm.Value{"unit_price": eur("4"), "order": crm.LinkValue(id(1))})
+	res := ds.run(t, ds.parse(t, "line", "", "sum(unit_price-cost), sum(unit_price), sum(order.freight), count", "", "", 0))
 	want := []string{"EUR 2.00 EUR 7.00 EUR 14.00 EUR 2", "- 2.00 EUR 7.00 EUR 14.00 EUR 2"}
-	if got := res.text(); !slices.Equal(got, want) || res.Mixed != 1 {
-		t.Errorf("%d mixed, %q; want %q", res.Mixed, got, want)
+	if got := res.text(); !slices.Equal(got, want) || res.MixedCurrencies != 1 {
+		t.Errorf("got %d mixed records and rows %q, want 1 and %q", res.MixedCurrencies, got, want)
 	}
 }
 
@@ -111,34 +111,34 @@ func TestParseErrors(t *testing.T) {
 	schema := testSchema(t)
 	for _, c := range []struct{ groups, measures, where, sort, want string }{
 		{groups: "order.regoin", want: `parse groups: 1:7: order has no field "regoin"; did you mean "region"?`},
-		{groups: "note, order.order_date:moth", want: `parse groups: 1:24: a date is grouped by`},
-		{groups: "note:day", want: `1:6: note is no date`},
-		{groups: "tags", want: `not grouped by a field of kind choices`},
-		{groups: "note as Note", want: `1:9: a name is lower-case`},
+		{groups: "note, order.order_date:moth", want: `parse groups: 1:24: a date can be grouped by`},
+		{groups: "note:day", want: `1:6: note is not a date`},
+		{groups: "tags", want: `cannot group by a field of kind choices`},
+		{groups: "note as Note", want: `1:9: a name may contain only lower-case`},
 		{groups: "note,note", want: `note: two columns have this name`},
 		{groups: "note as currency", measures: "sum(cost)", want: `currency: two columns`},
 		{groups: strings.Repeat("note,", 9), want: `at most 8 groups`},
-		{measures: "total(cost)", want: `parse measures: 1:1: "total" is no measure`},
-		{measures: "sum", want: `1:4: write sum(field)`},
+		{measures: "total(cost)", want: `parse measures: 1:1: "total" is not a measure`},
+		{measures: "sum", want: `1:4: missing argument; use sum(field)`},
 		{measures: "count, sum(cots)", want: `1:12: line has no field "cots"; did you mean "cost"?`},
-		{measures: "sum(note)", want: `1:5: note is no number but of kind text`},
-		{measures: "sum(cost/2)", want: `1:9: there is no division`},
+		{measures: "sum(note)", want: `1:5: note is not a number: its kind is text`},
+		{measures: "sum(cost/2)", want: `1:9: division is not supported`},
 		{measures: "sum(cost", want: `1:9: want +, -, * or ), not the end`},
 		{measures: "sum(cost))", want: `1:10: want a comma or the end, not ')'`},
 		{measures: "sum()", want: `1:5: want a field, a number or (, not ')'`},
 		{measures: "sum(cost é)", want: `not 'é'`},
-		{measures: "sum(cost*unit_price)", want: `1:9: an amount of money times`},
+		{measures: "sum(cost*unit_price)", want: `1:9: two amounts of money cannot be multiplied`},
 		{measures: "sum(cost+quantity)", want: `1:9: an amount of money and a plain number`},
 		{measures: "sum(1.0123456789)", want: `"1.0123456789" is not a number`},
 		{measures: "avg(order.order_date)", want: `1:5: avg takes numbers`},
-		{measures: "min(order.order_date+1)", want: `the time between two`},
+		{measures: "min(order.order_date+1)", want: `dates can only be subtracted`},
 		{measures: "sum(" + strings.Repeat("(", 65) + "1" + strings.Repeat(")", 65) + ")", want: `more than 64 levels`},
 		{measures: "sum(" + strings.Repeat("1+", 64) + "1)", want: `more than 64 fields and numbers`},
 		{measures: strings.Repeat("count,", 40), want: `at most`},
 		{measures: strings.Repeat(" ", 9000), want: ``},
-		{measures: "count" + strings.Repeat(" ", 9000), want: `at most 8192 are read`},
+		{measures: "count" + strings.Repeat(" ", 9000), want: `the limit is 8192`},
 		{where: "nope == 1", want: `parse filter: 1:1: line has no field`},
-		{sort: "count,-cost", want: `parse sort: 1:7: there is no column "cost", only count`},
+		{sort: "count,-cost", want: `parse sort: 1:7: unknown column "cost"; the columns are count`},
 	} {
 		_, err := Parse(schema, schema.Entity("line"), c.groups, c.measures, c.where, c.sort, 0)
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
@@ -146,33 +146,33 @@ func TestParseErrors(t *testing.T) {
 		}
 	}
 	if _, err := Parse(schema, schema.Entity("line"), "", "", "", "", -1); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("negative limit: %v", err)
+		t.Errorf("negative limit: got error %v, want code invalid", err)
 	}
 }
 
 func TestExact(t *testing.T) {
-	w := newWorld(t)
+	ds := newDataset(t)
 	for n, v := range []string{"0.1", "0.2", "0.000000001"} {
-		w.put(lineID, n, map[string]crm.Value{"discount": plain(v), "quantity": crm.IntegerValue(int64(n))})
+		ds.put(lineID, n, map[string]crm.Value{"discount": plainDecimal(v), "quantity": crm.IntegerValue(int64(n))})
 	}
-	res := w.run(t, w.parse(t, "line", "", "sum(discount) as s, sum(1-discount) as r, avg(discount) as a, sum(quantity) as q", "", "", 0))
+	res := ds.run(t, ds.parse(t, "line", "", "sum(discount) as s, sum(1-discount) as r, avg(discount) as a, sum(quantity) as q", "", "", 0))
 	if got := res.text()[0]; got != "0.300000001 2.699999999 0.1 3" {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want 0.300000001 2.699999999 0.1 3", got)
 	}
 	for text, want := range map[string]string{"1265793.0395": "1265793.04", "0.125": "0.12", "0.135": "0.14", "-0.125": "-0.12", "-0.135": "-0.14", "1.5": "1.5"} {
-		if got := Round(plain(text), 2).Number(); got != want {
+		if got := Round(plainDecimal(text), 2).Number(); got != want {
 			t.Errorf("%s rounds to %s, want %s", text, got, want)
 		}
 	}
 }
 
 func TestOverflow(t *testing.T) {
-	w := newWorld(t)
+	ds := newDataset(t)
 	for n := range 3 {
-		w.put(lineID, n, map[string]crm.Value{"quantity": crm.IntegerValue(math.MaxInt64), "order": crm.LinkValue(id(1)), "weight": crm.DecimalValue(math.MaxInt64, 0, "")})
+		ds.put(lineID, n, map[string]crm.Value{"quantity": crm.IntegerValue(math.MaxInt64), "order": crm.LinkValue(id(1)), "weight": crm.DecimalValue(math.MaxInt64, 0, "")})
 	}
-	w.put(lineID, 3, map[string]crm.Value{"quantity": crm.IntegerValue(math.MinInt64), "weight": plain("0.000000001")})
-	w.put(lineID, 4, map[string]crm.Value{"quantity": crm.IntegerValue(-math.MaxInt64)})
+	ds.put(lineID, 3, map[string]crm.Value{"quantity": crm.IntegerValue(math.MinInt64), "weight": plainDecimal("0.000000001")})
+	ds.put(lineID, 4, map[string]crm.Value{"quantity": crm.IntegerValue(-math.MaxInt64)})
 	for measures, want := range map[string]string{
 		"sum(quantity)":                            big.NewRat(math.MaxInt64-1, 1).String(),
 		"sum(quantity-quantity)":                   "0",
@@ -181,16 +181,16 @@ func TestOverflow(t *testing.T) {
 		"max(weight)":                              strconv.FormatInt(math.MaxInt64, 10),
 		"min(weight)":                              "1/1000000000",
 	} {
-		res := w.run(t, w.parse(t, "line", "", measures, "", "", 0))
+		res := ds.run(t, ds.parse(t, "line", "", measures, "", "", 0))
 		got := measureText(res.Rows[0][0])
 		if want := strings.TrimSuffix(want, "/1"); strings.TrimSuffix(got, "/1") != want {
 			t.Errorf("%s = %s, want %s", measures, got, want)
 		}
 	}
 	for _, measures := range []string{"sum(quantity)", "min(quantity*quantity)", "avg(weight*2)", "min(0-quantity-quantity)"} {
-		def := w.parse(t, "line", "", measures, "quantity > 0", "", 0)
-		ts := NewTables(w.schema)
-		w.fill(ts, ts.Extend(def.Needs()))
+		def := ds.parse(t, "line", "", measures, "quantity > 0", "", 0)
+		ts := NewTables(ds.schema)
+		ds.fill(ts, ts.Extend(def.Needs()))
 		if _, err := ts.Run(def); crm.CodeOf(err) != crm.CodeTooLarge {
 			t.Errorf("%s: %v, want too_large", measures, err)
 		}
@@ -216,19 +216,19 @@ func TestArithmetic(t *testing.T) {
 func TestBucketStart(t *testing.T) {
 	for _, b := range []Bucket{Day, Week, Month, Quarter, Year} {
 		for days := int64(-20_000); days < 40_000; days++ {
-			if got, want := b.start(days), cut(b, crm.DateDays(days)).Int(); got != want {
+			if got, want := b.start(days), naiveBucketStart(b, crm.DateDays(days)).Int(); got != want {
 				t.Fatalf("%s of %s starts %s, want %s", b, crm.DateDays(days), crm.DateDays(got), crm.DateDays(want))
 			}
 		}
 		if got := b.start(math.MaxInt64); got != math.MaxInt64 {
-			t.Errorf("a day beyond the calendar has the bucket %d", got)
+			t.Errorf("out-of-range day: got bucket %d, want the day itself", got)
 		}
 	}
 }
 
-// randomReport draws a report over lines or orders.
-func randomReport(t *testing.T, w *world, d dice) *Report {
-	entity := d.word("line", "line", "order")
+// randomReport returns a random report over lines or orders.
+func randomReport(t *testing.T, ds *dataset, g generator) *Report {
+	entity := g.word("line", "line", "order")
 	groups := []string{"order", "order.region", "order.order_date:month", "order.order_date:week", "order.account", "note", "quantity", "weight", "unit_price", "order.paid",
 		"order.placed_at:quarter", "order.placed_at", "order.freight", "order.order_date", "order.about"}
 	measures := []string{"count as n", "sum(quantity)", "sum(quantity*unit_price)", "sum(quantity*unit_price*(1-discount))", "avg(unit_price-cost)", "min(weight*weight-discount)",
@@ -241,53 +241,54 @@ func randomReport(t *testing.T, w *world, d dice) *Report {
 		measures = []string{"count as n", "sum(freight)", "max(order_date)", "avg(freight*0.19)", "min(freight)"}
 		leaves = []string{`paid`, `account.name == "acme"`, `account.billing_address.country == "PT"`, `freight > 5`, `status != "open"`, `account.tier == null`, `created_at == null`, `number > "2"`}
 	}
-	var gs, ms []string
-	for range d.IntN(4) {
-		gs = append(gs, groups[d.IntN(len(groups))])
+	var chosenGroups, chosenMeasures []string
+	for range g.IntN(4) {
+		chosenGroups = append(chosenGroups, groups[g.IntN(len(groups))])
 	}
-	slices.Sort(gs)
-	for range 1 + d.IntN(3) {
-		ms = append(ms, measures[d.IntN(len(measures))])
+	slices.Sort(chosenGroups)
+	for range 1 + g.IntN(3) {
+		chosenMeasures = append(chosenMeasures, measures[g.IntN(len(measures))])
 	}
-	slices.Sort(ms)
+	slices.Sort(chosenMeasures)
 	where := ""
-	for i := range d.IntN(4) {
+	for i := range g.IntN(4) {
 		if i > 0 {
-			where += d.word(" && ", " && ", " || ")
+			where += g.word(" && ", " && ", " || ")
 		}
-		where += d.word("", "", "!") + "(" + leaves[d.IntN(len(leaves))] + ")"
+		where += g.word("", "", "!") + "(" + leaves[g.IntN(len(leaves))] + ")"
 	}
-	def := w.parse(t, entity, strings.Join(slices.Compact(gs), ","), strings.Join(slices.Compact(ms), ","), where, "", 0)
-	if d.chance(50) {
-		date := map[string]string{"order": d.word("", "placed_at"), "line": "order.order_date"}[entity]
-		if err := def.Convert(w.schema, d.word("EUR", "USD"), date); err != nil {
+	def := ds.parse(t, entity, strings.Join(slices.Compact(chosenGroups), ","), strings.Join(slices.Compact(chosenMeasures), ","), where, "", 0)
+	if g.chance(50) {
+		date := map[string]string{"order": g.word("", "placed_at"), "line": "order.order_date"}[entity]
+		if err := def.Convert(ds.schema, g.word("EUR", "USD"), date); err != nil {
 			t.Fatal(err)
 		}
 	}
 	return def
 }
 
-func compareWithNaive(t *testing.T, w *world, def *Report, res *Result, err error) {
+func compareWithNaive(t *testing.T, ds *dataset, def *Report, res *Result, err error) {
 	t.Helper()
-	want, mixed, unrated := w.naive(def)
+	want, mixed, unrated := ds.runNaive(def)
 	if err != nil {
-		if crm.CodeOf(err) != crm.CodeTooLarge || !slices.ContainsFunc(want, tooLong) && !tooLong(strings.Join(want, "")) {
+		if crm.CodeOf(err) != crm.CodeTooLarge || !slices.ContainsFunc(want, mayBeRounded) && !mayBeRounded(strings.Join(want, "")) {
 			t.Fatalf("%v: %v", def, err)
 		}
 		return
 	}
 	got := res.exactRows(len(res.Columns) - len(def.Measures))
-	same := slices.EqualFunc(got, want, func(g, w string) bool { return g == w || tooLong(w) })
+	same := slices.EqualFunc(got, want, func(gotRow, wantRow string) bool { return gotRow == wantRow || mayBeRounded(wantRow) })
 	for _, u := range res.Unrated {
 		unrated -= u.Records
 	}
-	if res.Mixed != mixed || unrated != 0 || !same {
-		t.Fatalf("groups %v, measures %v, where %s: %d more without a rate, %d mixed, want %d\n got %s\nwant %s", def.Groups, def.Measures, def.Where, unrated, res.Mixed, mixed, strings.Join(got, "\n     "), strings.Join(want, "\n     "))
+	if res.MixedCurrencies != mixed || unrated != 0 || !same {
+		t.Fatalf("groups %v, measures %v, where %s: unrated count is off by %d; got %d mixed, want %d\n got %s\nwant %s", def.Groups, def.Measures, def.Where, unrated, res.MixedCurrencies, mixed, strings.Join(got, "\n     "), strings.Join(want, "\n     "))
 	}
 }
 
-// tooLong reports whether a row has a number that a Value may not hold exactly.
-func tooLong(row string) bool {
+// mayBeRounded reports whether a row has a number with so many digits that a Value may not hold it
+// exactly.
+func mayBeRounded(row string) bool {
 	for part := range strings.SplitSeq(row, "|") {
 		num, _, _ := strings.Cut(strings.TrimLeft(part, "-"), "/")
 		if len(num) > 16 && !strings.Contains(num, "-") {
@@ -300,15 +301,15 @@ func tooLong(row string) bool {
 func TestRandomReports(t *testing.T) {
 	compared := 0
 	for seed := range uint64(60) {
-		d := dice{rand.New(rand.NewPCG(seed, 7))}
-		w := randomWorld(t, d)
+		g := generator{rand.New(rand.NewPCG(seed, 7))}
+		ds := randomDataset(t, g)
 		for range 10 {
-			def := randomReport(t, w, d)
-			ts := NewTables(w.schema)
-			w.fill(ts, ts.Extend(def.Needs()))
+			def := randomReport(t, ds, g)
+			ts := NewTables(ds.schema)
+			ds.fill(ts, ts.Extend(def.Needs()))
 			res, err := ts.Run(def)
-			compareWithNaive(t, w, def, res, err)
-			if want, _, _ := w.naive(def); err == nil && !slices.ContainsFunc(want, tooLong) {
+			compareWithNaive(t, ds, def, res, err)
+			if want, _, _ := ds.runNaive(def); err == nil && !slices.ContainsFunc(want, mayBeRounded) {
 				compared++
 			}
 		}
@@ -318,22 +319,22 @@ func TestRandomReports(t *testing.T) {
 	}
 }
 
-// Tables kept up to date through random changes answer as rebuilt ones do.
+// Incrementally updated tables give the same results as rebuilt ones.
 func TestUpdatesEqualRebuild(t *testing.T) {
 	for seed := range uint64(40) {
-		d := dice{rand.New(rand.NewPCG(seed, 11))}
-		w := randomWorld(t, d)
-		ts := NewTables(w.schema)
+		g := generator{rand.New(rand.NewPCG(seed, 11))}
+		ds := randomDataset(t, g)
+		ts := NewTables(ds.schema)
 		for range 6 {
-			def := randomReport(t, w, d)
-			w.fill(ts, ts.Extend(def.Needs()))
+			def := randomReport(t, ds, g)
+			ds.fill(ts, ts.Extend(def.Needs()))
 			for range 20 {
-				w.change(ts, d)
+				ds.changeRandomRecord(ts, g)
 			}
 			got, gotErr := ts.Run(def)
-			fresh := NewTables(w.schema)
-			w.fill(fresh, fresh.Extend(def.Needs()))
-			want, wantErr := fresh.Run(def)
+			rebuilt := NewTables(ds.schema)
+			ds.fill(rebuilt, rebuilt.Extend(def.Needs()))
+			want, wantErr := rebuilt.Run(def)
 			if (gotErr == nil) != (wantErr == nil) {
 				t.Fatalf("updated: %v, rebuilt: %v", gotErr, wantErr)
 			}
@@ -344,75 +345,75 @@ func TestUpdatesEqualRebuild(t *testing.T) {
 	}
 }
 
-// change puts or removes one random record, in the map and in the tables.
-func (w *world) change(ts *Tables, d dice) {
-	e := []crm.EntityID{accountID, orderID, lineID}[d.IntN(3)]
-	n := d.IntN(map[crm.EntityID]int{accountID: 16, orderID: 60, lineID: 220}[e])
-	if d.chance(30) {
-		delete(w.records[e], id(n))
-		ts.Kill(e, id(n))
+// changeRandomRecord puts or removes one random record, in both the dataset and the tables.
+func (ds *dataset) changeRandomRecord(ts *Tables, g generator) {
+	e := []crm.EntityID{accountID, orderID, lineID}[g.IntN(3)]
+	n := g.IntN(map[crm.EntityID]int{accountID: 16, orderID: 60, lineID: 220}[e])
+	if g.chance(30) {
+		delete(ds.records[e], id(n))
+		ts.Delete(e, id(n))
 		return
 	}
-	values := map[crm.EntityID]func() map[string]crm.Value{accountID: d.account, orderID: d.order, lineID: d.line}[e]()
-	r := w.put(e, n, values)
+	values := map[crm.EntityID]func() map[string]crm.Value{accountID: g.account, orderID: g.order, lineID: g.line}[e]()
+	r := ds.put(e, n, values)
 	ts.Put(e, r.ID, r.Value)
 }
 
-// Many combinations take the sparse way, which must agree as well.
+// A report with many group combinations uses a sparse space. Its result must also agree with runNaive.
 func TestSparseGroups(t *testing.T) {
-	d := dice{rand.New(rand.NewPCG(3, 3))}
-	w := newWorld(t)
+	g := generator{rand.New(rand.NewPCG(3, 3))}
+	ds := newDataset(t)
 	for n := range 300 {
-		w.put(orderID, n, map[string]crm.Value{"number": crm.TextValue(strconv.Itoa(n % 250)), "region": crm.ChoiceValue(d.word("a", "b")), "freight": d.decimal("EUR", "USD"), "status": crm.ChoiceValue("open")})
+		ds.put(orderID, n, map[string]crm.Value{"number": crm.TextValue(strconv.Itoa(n % 250)), "region": crm.ChoiceValue(g.word("a", "b")), "freight": g.decimal("EUR", "USD"), "status": crm.ChoiceValue("open")})
 	}
 	for n := range 3000 {
-		w.put(lineID, n, map[string]crm.Value{"order": crm.LinkValue(id(d.IntN(310))), "note": crm.TextValue(strconv.Itoa(d.IntN(2000))), "quantity": crm.IntegerValue(d.Int64N(9) << d.IntN(40))})
+		ds.put(lineID, n, map[string]crm.Value{"order": crm.LinkValue(id(g.IntN(310))), "note": crm.TextValue(strconv.Itoa(g.IntN(2000))), "quantity": crm.IntegerValue(g.Int64N(9) << g.IntN(40))})
 	}
-	def := w.parse(t, "line", "note,order.number,quantity", "count as n,sum(order.freight),max(quantity)", `order.region == "a" && quantity > 0`, "", 0)
-	ts := NewTables(w.schema)
-	w.fill(ts, ts.Extend(def.Needs()))
+	def := ds.parse(t, "line", "note,order.number,quantity", "count as n,sum(order.freight),max(quantity)", `order.region == "a" && quantity > 0`, "", 0)
+	ts := NewTables(ds.schema)
+	ds.fill(ts, ts.Extend(def.Needs()))
 	if space := newSpaceOf(ts, def); space.dense {
 		t.Fatal("the space is dense; the test needs more values")
 	}
 	res, err := ts.Run(def)
-	compareWithNaive(t, w, def, res, err)
+	compareWithNaive(t, ds, def, res, err)
 	if len(res.Rows) < 500 {
-		t.Errorf("only %d groups", len(res.Rows))
+		t.Errorf("got %d groups, want at least 500", len(res.Rows))
 	}
 }
 
 func newSpaceOf(ts *Tables, def *Report) *space {
-	r := &run{ts: ts, def: def, base: ts.tables[def.Entity.ID]}
+	r := &run{ts: ts, def: def, primary: ts.tables[def.Entity.ID]}
 	r.plan()
 	return r.space
 }
 
 func TestExtendAndMissing(t *testing.T) {
-	w := smallWorld(t)
-	ts := NewTables(w.schema)
-	count := w.parse(t, "order", "", "count", "", "", 0)
+	ds := smallDataset(t)
+	ts := NewTables(ds.schema)
+	count := ds.parse(t, "order", "", "count", "", "", 0)
 	if _, err := ts.Run(count); crm.CodeOf(err) != crm.CodeInternal {
-		t.Errorf("run without columns: %v", err)
+		t.Errorf("Run without columns: got error %v, want code internal", err)
 	}
 	if scan := ts.Extend(count.Needs()); len(scan) != 1 || scan[0].Name != "order" {
-		t.Fatalf("scan %v", scan)
+		t.Fatalf("Extend() = %v, want only order", scan)
 	}
-	w.fill(ts, []*crm.Entity{w.schema.Entity("order")})
-	byName := w.parse(t, "order", "account.name", "count", "", "", 0)
+	ds.fill(ts, []*crm.Entity{ds.schema.Entity("order")})
+	byName := ds.parse(t, "order", "account.name", "count", "", "", 0)
 	if _, err := ts.Run(byName); crm.CodeOf(err) != crm.CodeInternal {
-		t.Errorf("run with a missing column: %v", err)
+		t.Errorf("Run with a missing column: got error %v, want code internal", err)
 	}
 	if scan := ts.Extend(byName.Needs()); len(scan) != 2 {
-		t.Fatalf("scan %v", scan)
+		t.Fatalf("Extend() = %v, want 2 entities", scan)
 	}
 	if scan := ts.Extend(byName.Needs()); len(scan) != 0 {
-		t.Fatalf("nothing is new, but scan %v", scan)
+		t.Fatalf("repeated Extend() = %v, want no entities", scan)
 	}
-	ts.Kill(orderID, id(77))
-	ts.Kill(crm.EntityID(9999), id(77))
+	ts.Delete(orderID, id(77))
+	ts.Delete(crm.EntityID(9999), id(77))
 	ts.Put(lineID, id(1), func(crm.FieldID) crm.Value { return crm.Value{} })
 	if ts.Bytes() == 0 {
-		t.Error("tables of no size")
+		t.Error("Bytes() = 0, want more")
 	}
 }
 
@@ -420,7 +421,7 @@ const northwind = "../../../shared/data/northwind/"
 
 func TestNorthwind(t *testing.T) {
 	details := readCSV(t, northwind+"order_details.csv")
-	w := newWorld(t)
+	ds := newDataset(t)
 	for n, row := range details {
 		num, err := strconv.Atoi(row["OrderID"])
 		if err != nil {
@@ -430,7 +431,7 @@ func TestNorthwind(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.put(lineID, n, map[string]crm.Value{"order": crm.LinkValue(id(num)), "quantity": crm.IntegerValue(q), "price": plain(row["UnitPrice"]), "discount": plain(row["Discount"])})
+		ds.put(lineID, n, map[string]crm.Value{"order": crm.LinkValue(id(num)), "quantity": crm.IntegerValue(q), "price": plainDecimal(row["UnitPrice"]), "discount": plainDecimal(row["Discount"])})
 	}
 	years := map[string]int{}
 	for _, row := range readCSV(t, northwind+"orders.csv") {
@@ -438,16 +439,16 @@ func TestNorthwind(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.put(orderID, num, map[string]crm.Value{"order_date": day(row["OrderDate"])})
+		ds.put(orderID, num, map[string]crm.Value{"order_date": day(row["OrderDate"])})
 		years[row["OrderDate"][:4]]++
 	}
 	const revenue = "sum(quantity*price*(1-discount))"
-	res := w.run(t, w.parse(t, "line", "order.order_date:year", revenue+", count", "", "", 0))
+	res := ds.run(t, ds.parse(t, "line", "order.order_date:year", revenue+", count", "", "", 0))
 	if got := res.Totals[1]; got.Number() != "1265793.0395" || Round(got, 2).Number() != "1265793.04" {
 		t.Errorf("revenue %s, want 1265793.0395", got)
 	}
 	if len(res.Rows) != len(years) || res.Totals[2].Int() != int64(len(details)) {
-		t.Errorf("%d years of %d, %s lines of %d", len(res.Rows), len(years), res.Totals[2], len(details))
+		t.Errorf("got %d years, want %d; got %s lines, want %d", len(res.Rows), len(years), res.Totals[2], len(details))
 	}
 }
 
@@ -455,7 +456,7 @@ func readCSV(t *testing.T, path string) []map[string]string {
 	t.Helper()
 	f, err := os.Open(path)
 	if err != nil {
-		t.Skipf("the Northwind sample is not here: %v", err)
+		t.Skipf("the Northwind sample is not available: %v", err)
 	}
 	defer f.Close()
 	rows, err := csv.NewReader(f).ReadAll()
@@ -474,17 +475,17 @@ func readCSV(t *testing.T, path string) []map[string]string {
 }
 
 func FuzzParseMeasures(f *testing.F) {
-	w := newWorld(f)
-	d := dice{rand.New(rand.NewPCG(1, 1))}
+	ds := newDataset(f)
+	g := generator{rand.New(rand.NewPCG(1, 1))}
 	for n := range 20 {
-		w.put(orderID, n, d.order())
-		w.put(lineID, n, d.line())
+		ds.put(orderID, n, g.order())
+		ds.put(lineID, n, g.line())
 	}
 	for _, s := range []string{"count", "sum(quantity*unit_price*(1-discount)) as revenue, avg(cost)", "min(-(weight+1.5)*-2)", "max(order.order_date)", "sum(0-cost)", "count(price*price*price*price*price)", "sum((", "sum(1 as x"} {
 		f.Add(s, "order.region, note")
 	}
 	f.Fuzz(func(t *testing.T, measures, groups string) {
-		def, err := Parse(w.schema, w.schema.Entity("line"), groups, measures, "", "", 0)
+		def, err := Parse(ds.schema, ds.schema.Entity("line"), groups, measures, "", "", 0)
 		if err != nil {
 			if crm.CodeOf(err) == crm.CodeInternal {
 				t.Fatalf("%q: %v has no code", measures, err)
@@ -492,14 +493,14 @@ func FuzzParseMeasures(f *testing.F) {
 			return
 		}
 		for _, m := range def.Measures {
-			again, err := Parse(w.schema, def.Entity, "", m.String()+" as again", "", "", 0)
-			if err != nil || again.Measures[0].String() != m.String() {
+			reparsed, err := Parse(ds.schema, def.Entity, "", m.String()+" as again", "", "", 0)
+			if err != nil || reparsed.Measures[0].String() != m.String() {
 				t.Fatalf("%q: canonical %q: %v", measures, m, err)
 			}
 		}
-		ts := NewTables(w.schema)
-		w.fill(ts, ts.Extend(def.Needs()))
+		ts := NewTables(ds.schema)
+		ds.fill(ts, ts.Extend(def.Needs()))
 		res, err := ts.Run(def)
-		compareWithNaive(t, w, def, res, err)
+		compareWithNaive(t, ds, def, res, err)
 	})
 }

@@ -12,19 +12,19 @@ import (
 // currency if there is one, then the measures.
 type Column struct {
 	Name   string
-	Kind   crm.Kind // of its values; each may be Null
-	Bucket Bucket   // of a group: how its dates are cut
+	Kind   crm.Kind // kind of its values, which may also be Null
+	Bucket Bucket   // for a group: how its dates are bucketed
 }
 
 // A Result is the table a report yields.
 type Result struct {
-	Columns []Column
-	Rows    [][]crm.Value
-	Totals  []crm.Value // by column, over all groups, Limit notwithstanding; Null for groups and for amounts of several currencies
-	Omitted int         // rows beyond Limit
-	Scanned int         // live records looked at, before the filter
-	Mixed   int         // records that passed the filter but were left out: their amounts are of different currencies
-	Unrated []Unrated   // records that passed the filter but were left out: there is no rate for their amounts; by currency
+	Columns         []Column
+	Rows            [][]crm.Value
+	Totals          []crm.Value // by column, over all groups regardless of Limit; Null for group columns and mixed currencies
+	Omitted         int         // rows beyond Limit
+	Scanned         int         // live records scanned, before filtering
+	MixedCurrencies int         // matching records excluded because they have amounts in several currencies
+	Unrated         []Unrated   // matching records excluded because no exchange rate was found, by currency
 }
 
 func (r *Report) columns() []Column {
@@ -36,7 +36,7 @@ func (r *Report) columns() []Column {
 		}
 		out = append(out, Column{g.Name, k, g.Bucket})
 	}
-	if r.currencies() {
+	if r.splitsByCurrency() {
 		out = append(out, Column{Name: "currency", Kind: crm.Text})
 	}
 	for _, m := range r.Measures {
@@ -57,20 +57,20 @@ func (m Measure) kind() crm.Kind {
 
 // result turns the accumulated slots into rows.
 func (r *run) result() (*Result, error) {
-	out := &Result{Columns: r.def.columns(), Scanned: r.base.alive, Mixed: r.mixed, Unrated: r.unrated()}
-	slots := r.used()
+	out := &Result{Columns: r.def.columns(), Scanned: r.primary.liveCount, MixedCurrencies: r.mixedCurrencyCount, Unrated: r.unrated()}
+	slots := r.usedSlots()
 	if len(slots) == 0 && len(r.def.Groups) == 0 {
 		r.grow(1)
 		slots = []uint32{0}
 	}
-	r.count()
-	all := r.ordered(slots)
-	shown := all
+	r.copyRecordCounts()
+	all := r.sortSlots(slots)
+	selected := all
 	if limit := r.def.Limit; limit > 0 && limit < len(all) && len(r.def.Sort) == 0 {
-		shown = all[:limit]
+		selected = all[:limit]
 	}
 	var err error
-	if out.Rows, err = r.rows(shown); err != nil {
+	if out.Rows, err = r.rows(selected); err != nil {
 		return nil, err
 	}
 	sortRows(out.Rows, r.def.Sort)
@@ -82,9 +82,9 @@ func (r *run) result() (*Result, error) {
 	return out, err
 }
 
-// count copies the counts of records to the measures that ask for them.
-func (r *run) count() {
-	for _, a := range r.acc {
+// copyRecordCounts copies each slot's number of records to the measures that count records.
+func (r *run) copyRecordCounts() {
+	for _, a := range r.accumulators {
 		if a.term != nil {
 			continue
 		}
@@ -94,8 +94,8 @@ func (r *run) count() {
 	}
 }
 
-// used returns the slots that records fell into.
-func (r *run) used() []uint32 {
+// usedSlots returns the slots that have at least one record.
+func (r *run) usedSlots() []uint32 {
 	var slots []uint32
 	for slot, n := range r.counts {
 		if n > 0 {
@@ -105,16 +105,16 @@ func (r *run) used() []uint32 {
 	return slots
 }
 
-// A slotRow is a slot with the codes of its group values. Their places among
-// all values make key, the most significant first.
+// A slotRow is a slot with the codes of its group values. sortKey packs the sort positions of those values
+// into one number, most significant first.
 type slotRow struct {
-	slot  uint32
-	codes []uint32
-	key   uint64
+	slot    uint32
+	codes   []uint32
+	sortKey uint64
 }
 
-// ordered sorts slots by their group values.
-func (r *run) ordered(slots []uint32) []slotRow {
+// sortSlots decodes the slots and returns them sorted by their group values.
+func (r *run) sortSlots(slots []uint32) []slotRow {
 	width := len(r.dims) + 1 // the currency is last
 	rows := make([]slotRow, len(slots))
 	backing := make([]uint32, len(slots)*width)
@@ -123,13 +123,13 @@ func (r *run) ordered(slots []uint32) []slotRow {
 		r.space.decode(slot, codes)
 		rows[i] = slotRow{slot: slot, codes: codes}
 	}
-	ranks, wide := r.ranks(rows), false
+	ranks, keyOverflowed := r.ranks(rows), false
 	for i := range rows {
-		rows[i].key, wide = r.space.key(rows[i].codes, ranks)
+		rows[i].sortKey, keyOverflowed = r.space.sortKey(rows[i].codes, ranks)
 	}
 	slices.SortFunc(rows, func(a, b slotRow) int {
-		if !wide {
-			return cmp.Compare(a.key, b.key)
+		if !keyOverflowed {
+			return cmp.Compare(a.sortKey, b.sortKey)
 		}
 		for i, rank := range ranks {
 			if c := cmp.Compare(rank[a.codes[i]], rank[b.codes[i]]); c != 0 {
@@ -153,7 +153,7 @@ func (r *run) ranks(rows []slotRow) [][]uint32 {
 	return append(out, rankTexts(r.ts.currencies))
 }
 
-// rankTexts returns the place of each text in ascending order.
+// rankTexts returns the ascending sort position of each string.
 func rankTexts(texts []string) []uint32 {
 	order := make([]uint32, len(texts))
 	for i := range order {
@@ -167,7 +167,8 @@ func rankTexts(texts []string) []uint32 {
 	return rank
 }
 
-// currencyOf returns the currency of the amounts in slots with the code.
+// currencyOf returns the currency of the amounts in a slot that has the given currency code. If the report
+// converts amounts, it is the target currency.
 func (r *run) currencyOf(code uint32) string {
 	if r.conv != nil {
 		return r.conv.Currency
@@ -183,7 +184,7 @@ func (r *run) rows(slots []slotRow) ([][]crm.Value, error) {
 	for i, s := range slots {
 		start := len(backing)
 		var err error
-		if backing, err = r.row(backing, s); err != nil {
+		if backing, err = r.appendRow(backing, s); err != nil {
 			return nil, err
 		}
 		out[i] = backing[start:len(backing):len(backing)]
@@ -191,25 +192,25 @@ func (r *run) rows(slots []slotRow) ([][]crm.Value, error) {
 	return out, nil
 }
 
-func (r *run) row(out []crm.Value, s slotRow) ([]crm.Value, error) {
+func (r *run) appendRow(out []crm.Value, s slotRow) ([]crm.Value, error) {
 	for i, d := range r.dims {
 		out = append(out, d.valueOf(s.codes[i]))
 	}
 	currency := r.currencyOf(s.codes[len(r.dims)])
-	if r.def.currencies() {
+	if r.def.splitsByCurrency() {
 		out = append(out, crm.TextValue(currency))
 	}
-	return r.measures(out, s.slot, currency)
+	return r.appendMeasures(out, s.slot, currency)
 }
 
-// measures appends the value of each measure at slot.
-func (r *run) measures(out []crm.Value, slot uint32, currency string) ([]crm.Value, error) {
-	for _, a := range r.acc {
+// appendMeasures appends the value of each measure at slot.
+func (r *run) appendMeasures(out []crm.Value, slot uint32, currency string) ([]crm.Value, error) {
+	for _, a := range r.accumulators {
 		unit := ""
-		if a.measure.money() {
+		if a.measure.isMoney() {
 			unit = currency
 		}
-		v, err := a.checked(slot, unit)
+		v, err := a.checkedValue(slot, unit)
 		if err != nil {
 			return nil, err
 		}
@@ -218,29 +219,29 @@ func (r *run) measures(out []crm.Value, slot uint32, currency string) ([]crm.Val
 	return out, nil
 }
 
-func (a *accumulator) checked(slot uint32, currency string) (crm.Value, error) {
+func (a *accumulator) checkedValue(slot uint32, currency string) (crm.Value, error) {
 	v, ok := a.value(slot, currency)
 	if !ok {
 		return v, &crm.Error{Code: crm.CodeTooLarge, Op: "run report", Item: a.measure.Name,
-			Message: fmt.Sprintf("a result is beyond ±%d; filter or group more finely", int64(1<<63-1))}
+			Message: fmt.Sprintf("a result exceeds ±%d; add a filter or use finer groups", int64(1<<63-1))}
 	}
 	return v, nil
 }
 
 // totals computes each measure over all rows.
 func (r *run) totals(rows []slotRow) ([]crm.Value, error) {
-	out := make([]crm.Value, len(r.dims), len(r.dims)+1+len(r.acc))
-	if r.def.currencies() {
+	out := make([]crm.Value, len(r.dims), len(r.dims)+1+len(r.accumulators))
+	if r.def.splitsByCurrency() {
 		out = append(out, crm.Value{})
 	}
-	for _, a := range r.acc {
-		currency, one := "", true
-		if a.measure.money() {
-			currency, one = r.oneCurrency(a, rows)
+	for _, a := range r.accumulators {
+		currency, singleCurrency := "", true
+		if a.measure.isMoney() {
+			currency, singleCurrency = r.commonCurrency(a, rows)
 		}
-		v, err := a.total().checked(0, currency)
+		v, err := a.total().checkedValue(0, currency)
 		switch {
-		case !one:
+		case !singleCurrency:
 			v = crm.Value{}
 		case err != nil:
 			return nil, err
@@ -250,30 +251,30 @@ func (r *run) totals(rows []slotRow) ([]crm.Value, error) {
 	return out, nil
 }
 
-// oneCurrency returns the currency of all values of a, if they share one.
-func (r *run) oneCurrency(a *accumulator, rows []slotRow) (string, bool) {
-	found, any := uint32(0), false
+// commonCurrency returns the currency that all values of a share, or false if they have several.
+func (r *run) commonCurrency(a *accumulator, rows []slotRow) (string, bool) {
+	found, hasValue := uint32(0), false
 	for _, row := range rows {
 		if a.cells[row.slot].n == 0 {
 			continue
 		}
 		code := row.codes[len(r.dims)]
-		if any && code != found {
+		if hasValue && code != found {
 			return "", false
 		}
-		found, any = code, true
+		found, hasValue = code, true
 	}
 	return r.currencyOf(found), true
 }
 
-// sortRows orders rows, which stand in the order of their groups, by keys.
-func sortRows(rows [][]crm.Value, keys []Key) {
+// sortRows sorts rows by keys. The sort is stable, so ties stay in group order.
+func sortRows(rows [][]crm.Value, keys []SortKey) {
 	if len(keys) == 0 {
 		return
 	}
 	slices.SortStableFunc(rows, func(a, b []crm.Value) int {
 		for _, k := range keys {
-			c := crm.Compare(number(a[k.Column]), number(b[k.Column]))
+			c := crm.Compare(withoutCurrency(a[k.Column]), withoutCurrency(b[k.Column]))
 			if k.Desc {
 				c = -c
 			}
@@ -285,8 +286,8 @@ func sortRows(rows [][]crm.Value, keys []Key) {
 	})
 }
 
-// number drops the currency of an amount, so that it is ordered by size.
-func number(v crm.Value) crm.Value {
+// withoutCurrency strips the currency from an amount, so that it sorts numerically.
+func withoutCurrency(v crm.Value) crm.Value {
 	if v.Currency() == "" {
 		return v
 	}

@@ -6,57 +6,57 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A run is one execution of a report. It goes over the records of the base
-// table in blocks. For each record it finds the slot of its group values, or
-// that the record does not count, and adds its measures to that slot.
+// A run is one execution of a report. It scans the primary table, which is that of the report's entity, in
+// blocks. For each record that is not excluded, it finds the slot for the record's group values and adds
+// the measures to that slot.
 //
-// What depends on a linked record alone, parts of the filter and groups, is
-// computed first, once for every row of the linked table; see side.
+// Filters and groups that depend only on a linked record are computed first, once per row of the linked
+// table; see side.
 type run struct {
-	ts    *Tables
-	def   *Report
-	base  *table
-	dims  []*dim
-	sides []*side // side 0 is the base itself
-	space *space
-	money []*term     // the fields of money that measures read
-	conv  *conversion // nil: amounts stay in their currencies
-	acc   []*accumulator
+	ts           *Tables
+	def          *Report
+	primary      *table
+	dims         []*dim
+	sides        []*side // side 0 is the primary table
+	space        *space
+	moneyTerms   []*term     // the money fields that the measures read
+	conv         *conversion // nil: amounts stay in their currencies
+	accumulators []*accumulator
 
-	counts []int64 // records by slot
-	mixed  int
+	counts             []int64 // records by slot
+	mixedCurrencyCount int
 }
 
-// A side gathers what is computed from one table: the base, or the target of
-// one link.
+// A side is one side of a join: the primary table or the target table of one link, with the filters and
+// groups that read only that table.
 type side struct {
-	link  *column // nil: the base
-	table *table
-	masks []mask
-	dims  []sideDim
-	sums  []int32 // of a target, by row: the sum of its dims' codes × strides, or excluded
+	link        *column // nil for the primary table
+	table       *table
+	masks       []mask
+	dims        []sideDim
+	slotOffsets []int32 // for a link target, by row: its part of the slot number (the sum of codes × strides), or excluded
 }
 
-// A sideDim is a dim of the report with its number.
+// A sideDim is a dim with its index in the report.
 type sideDim struct {
 	*dim
-	no int
+	index int
 }
 
-// excluded marks a row that does not count. It stays negative when slots, which
-// are below -excluded, are added to it.
+// excluded marks a row that is left out of the report. It stays negative when a slot number is added to
+// it, because slot numbers are below -excluded.
 const excluded = math.MinInt32 / 4
 
-// Run computes the report. The error is a [crm.Error]: internal if Extend was
-// not called with its needs, too_large if a result does not fit a Value.
+// Run computes the report. Errors are of type [crm.Error], with code internal if Extend was not called
+// with the report's needs, or too_large if a result does not fit in a Value.
 func (ts *Tables) Run(def *Report) (*Result, error) {
 	for _, n := range def.Needs() {
 		t := ts.tables[n.Entity.ID]
-		if t == nil || !t.wanted || n.Field != nil && t.column(n.Field, n.Part) == nil {
+		if t == nil || !t.needed || n.Field != nil && t.column(n.Field, n.Part) == nil {
 			return nil, &crm.Error{Code: crm.CodeInternal, Op: "run report", Item: n.Entity.Name, Message: "a column is missing; call Extend first"}
 		}
 	}
-	r := &run{ts: ts, def: def, base: ts.tables[def.Entity.ID]}
+	r := &run{ts: ts, def: def, primary: ts.tables[def.Entity.ID]}
 	r.plan()
 	r.scan()
 	return r.result()
@@ -64,7 +64,7 @@ func (ts *Tables) Run(def *Report) (*Result, error) {
 
 // plan assigns groups and the filter to sides and lays out the slots.
 func (r *run) plan() {
-	r.sides = []*side{{table: r.base}}
+	r.sides = []*side{{table: r.primary}}
 	for i, g := range r.def.Groups {
 		s := r.side(g.Path.Link)
 		d := newDim(s.table.column(g.Path.Field, g.Path.Part), g.Bucket)
@@ -72,46 +72,46 @@ func (r *run) plan() {
 		s.dims = append(s.dims, sideDim{d, i})
 	}
 	for _, n := range conjuncts(r.def.Where) {
-		link, one := oneLink(n)
+		link, single := commonLink(n)
 		s := r.sides[0]
-		if one {
+		if single {
 			s = r.side(link)
 		}
 		s.masks = append(s.masks, s.table.mask(n, s.link != nil))
 	}
 	currencies := 1
 	switch {
-	case r.def.currencies() && r.def.In != nil:
-		r.conv = r.newConversion(r.def.In)
-	case r.def.currencies():
+	case r.def.splitsByCurrency() && r.def.Conversion != nil:
+		r.conv = r.newConversion(r.def.Conversion)
+	case r.def.splitsByCurrency():
 		currencies = len(r.ts.currencies)
 	}
-	r.space = newSpace(r.dims, currencies, len(r.base.ids))
+	r.space = newSpace(r.dims, currencies, len(r.primary.ids))
 	for i := range r.def.Measures {
 		m := &r.def.Measures[i]
 		a := &accumulator{measure: m}
 		if m.Expr != nil {
-			a.term = r.base.bind(m.Expr)
-			if m.money() {
-				r.money = a.term.amounts(r.money)
+			a.term = r.primary.bind(m.Expr)
+			if m.isMoney() {
+				r.moneyTerms = a.term.appendMoneyTerms(r.moneyTerms)
 			}
-			if m.money() && r.conv != nil {
-				a.term = r.conv.exchange(a.term)
+			if m.isMoney() && r.conv != nil {
+				a.term = r.conv.convertTerm(a.term)
 			}
 		}
-		r.acc = append(r.acc, a)
+		r.accumulators = append(r.accumulators, a)
 	}
 	for _, s := range r.sides[1:] {
-		s.prepare(r.space)
+		s.computeSlotOffsets(r.space)
 	}
 }
 
-// side returns the side of a link, nil for the base, and adds it if it is new.
+// side returns the side for a link, adding it if necessary. A nil link means the primary table.
 func (r *run) side(link *crm.Field) *side {
 	if link == nil {
 		return r.sides[0]
 	}
-	col := r.base.column(link, "")
+	col := r.primary.column(link, "")
 	for _, s := range r.sides[1:] {
 		if s.link == col {
 			return s
@@ -122,14 +122,14 @@ func (r *run) side(link *crm.Field) *side {
 	return s
 }
 
-// amounts appends the fields of money of the expression.
-func (n *term) amounts(out []*term) []*term {
+// appendMoneyTerms appends the terms of the expression that read a money field, without duplicates.
+func (n *term) appendMoneyTerms(out []*term) []*term {
 	switch {
 	case n.op != 0:
-		return n.r.amounts(n.l.amounts(out))
+		return n.r.appendMoneyTerms(n.l.appendMoneyTerms(out))
 	case n.col != nil && n.col.currency != nil:
-		for _, known := range out {
-			if known.col == n.col && known.link == n.link {
+		for _, existing := range out {
+			if existing.col == n.col && existing.link == n.link {
 				return out
 			}
 		}
@@ -138,17 +138,17 @@ func (n *term) amounts(out []*term) []*term {
 	return out
 }
 
-// prepare computes sums for every row of a target.
-func (s *side) prepare(sp *space) {
-	s.sums = make([]int32, len(s.table.ids))
-	codes := make([]uint32, block)
-	pass := make([]bool, block)
-	for from := 0; from < len(s.sums); from += block {
-		part := s.sums[from:min(from+block, len(s.sums))]
+// computeSlotOffsets computes slotOffsets for every row of a link's target table.
+func (s *side) computeSlotOffsets(sp *space) {
+	s.slotOffsets = make([]int32, len(s.table.ids))
+	codes := make([]uint32, blockSize)
+	pass := make([]bool, blockSize)
+	for from := 0; from < len(s.slotOffsets); from += blockSize {
+		sums := s.slotOffsets[from:min(from+blockSize, len(s.slotOffsets))]
 		if sp.dense {
-			s.addCodes(sp, from, part, codes)
+			s.addCodes(sp, from, sums, codes)
 		}
-		s.exclude(from, part, pass)
+		s.excludeFiltered(from, sums, pass)
 	}
 }
 
@@ -157,15 +157,15 @@ func (s *side) addCodes(sp *space, from int, slots []int32, codes []uint32) {
 	for _, d := range s.dims {
 		c := codes[:len(slots)]
 		d.fill(from, c)
-		stride := int32(sp.strides[d.no])
+		stride := int32(sp.strides[d.index])
 		for i, code := range c {
 			slots[i] += int32(code) * stride
 		}
 	}
 }
 
-// exclude marks the rows that a mask refuses.
-func (s *side) exclude(from int, slots []int32, pass []bool) {
+// excludeFiltered sets the slot to excluded for each row that fails one of the side's filters.
+func (s *side) excludeFiltered(from int, slots []int32, pass []bool) {
 	for _, m := range s.masks {
 		p := pass[:len(slots)]
 		m(from, p)
@@ -177,69 +177,69 @@ func (s *side) exclude(from int, slots []int32, pass []bool) {
 	}
 }
 
-// A scratch is the memory of one block.
+// A scratch holds the buffers for one block.
 type scratch struct {
-	slots  []int32
-	codes  []uint32
-	pass   []bool
-	at     []uint32   // places in the block of the rows that count
-	chosen []uint32   // their slots
-	byDim  [][]uint32 // of a sparse space: codes by dim, the currency last
+	slots         []int32
+	codes         []uint32
+	pass          []bool
+	offsets       []uint32   // block offsets of the included rows
+	includedSlots []uint32   // their slots
+	byDim         [][]uint32 // for a sparse space: codes by dim, with the currency last
 }
 
 func (r *run) scan() {
-	w := &scratch{slots: make([]int32, block), codes: make([]uint32, block), pass: make([]bool, block), at: make([]uint32, block), chosen: make([]uint32, block)}
+	buf := &scratch{slots: make([]int32, blockSize), codes: make([]uint32, blockSize), pass: make([]bool, blockSize), offsets: make([]uint32, blockSize), includedSlots: make([]uint32, blockSize)}
 	for range len(r.dims) + 1 {
-		w.byDim = append(w.byDim, make([]uint32, block))
+		buf.byDim = append(buf.byDim, make([]uint32, blockSize))
 	}
-	for from := 1; from < len(r.base.ids); from += block {
-		size := min(block, len(r.base.ids)-from)
-		r.locate(w, from, size)
-		r.collect(w, from, size)
+	for from := 1; from < len(r.primary.ids); from += blockSize {
+		size := min(blockSize, len(r.primary.ids)-from)
+		r.computeSlots(buf, from, size)
+		r.accumulateBlock(buf, from, size)
 	}
 }
 
-// locate computes the slots of a block, excluded where a row does not count.
-// In a sparse space the slot is 0 here.
-func (r *run) locate(w *scratch, from, size int) {
-	slots := w.slots[:size]
+// computeSlots computes the slot of each row in a block, or excluded for a row that is left out. In a
+// sparse space all slots are 0 at this stage.
+func (r *run) computeSlots(buf *scratch, from, size int) {
+	slots := buf.slots[:size]
 	clear(slots)
 	base := r.sides[0]
 	if r.space.dense {
-		base.addCodes(r.space, from, slots, w.codes)
+		base.addCodes(r.space, from, slots, buf.codes)
 	}
-	base.exclude(from, slots, w.pass)
-	if r.base.alive < len(r.base.ids)-1 {
-		for i, live := range r.base.live[from : from+size] {
+	base.excludeFiltered(from, slots, buf.pass)
+	if r.primary.liveCount < len(r.primary.ids)-1 {
+		for i, live := range r.primary.live[from : from+size] {
 			if !live {
 				slots[i] = excluded
 			}
 		}
 	}
 	for _, s := range r.sides[1:] {
-		for i, target := range s.link.reached()[from : from+size] {
-			slots[i] = max(slots[i]+s.sums[target], excluded)
+		for i, target := range s.link.visibleLinks()[from : from+size] {
+			slots[i] = max(slots[i]+s.slotOffsets[target], excluded)
 		}
 	}
 	switch {
 	case r.conv != nil:
-		r.exchange(from, slots)
-	case len(r.money) > 0:
-		r.addCurrency(w, from, slots)
+		r.resolveRates(from, slots)
+	case len(r.moneyTerms) > 0:
+		r.addCurrency(buf, from, slots)
 	}
 }
 
-// addCurrency adds the code of each row's currency, the last dim, whose stride
-// is 1, and excludes the rows that have several.
-func (r *run) addCurrency(w *scratch, from int, slots []int32) {
-	if one := r.money[0]; len(r.money) == 1 && one.link == nil && r.space.dense {
-		for i, code := range one.col.currency[from : from+len(slots)] {
+// addCurrency adds each row's currency code to its slot, and excludes the rows that have several
+// currencies. The currency is the last dim, so its stride is 1.
+func (r *run) addCurrency(buf *scratch, from int, slots []int32) {
+	if single := r.moneyTerms[0]; len(r.moneyTerms) == 1 && single.link == nil && r.space.dense {
+		for i, code := range single.col.currency[from : from+len(slots)] {
 			slots[i] += int32(code)
 		}
 		return
 	}
-	codes := w.byDim[len(r.dims)][:len(slots)]
-	r.agree(from, slots, codes)
+	codes := buf.byDim[len(r.dims)][:len(slots)]
+	r.resolveCurrencies(from, slots, codes)
 	if r.space.dense {
 		for i, code := range codes {
 			slots[i] += int32(code)
@@ -247,47 +247,47 @@ func (r *run) addCurrency(w *scratch, from int, slots []int32) {
 	}
 }
 
-// agree finds the currency of each row from all fields of money that are read,
-// and excludes the rows where they do not agree.
-func (r *run) agree(from int, slots []int32, codes []uint32) {
+// resolveCurrencies finds each row's currency from all the money fields read, and excludes rows that have
+// more than one.
+func (r *run) resolveCurrencies(from int, slots []int32, codes []uint32) {
 	for i := range slots {
 		if slots[i] < 0 {
 			continue
 		}
-		code, _, mixed := r.currency(uint32(from + i))
+		code, _, mixed := r.rowCurrency(uint32(from + i))
 		codes[i] = uint32(code)
 		if mixed {
-			r.mixed++
+			r.mixedCurrencyCount++
 			slots[i] = excluded
 		}
 	}
 }
 
-// currency returns the code of the one currency of the row's amounts, 0 if they state
-// none, and whether it has any.
-func (r *run) currency(row uint32) (code uint16, any, mixed bool) {
-	for _, n := range r.money {
+// rowCurrency returns the currency code of the row's amounts (0 if they have no currency), whether the row
+// has any amount, and whether its currencies are mixed.
+func (r *run) rowCurrency(row uint32) (code uint16, hasAmount, mixed bool) {
+	for _, n := range r.moneyTerms {
 		at := row
 		if n.link != nil {
-			at = n.link.reached()[row]
+			at = n.link.visibleLinks()[row]
 		}
-		if n.col.null(at) {
+		if n.col.isNull(at) {
 			continue
 		}
 		c := n.col.currency[at]
-		if any && c != code {
+		if hasAmount && c != code {
 			return 0, true, true
 		}
-		code, any = c, true
+		code, hasAmount = c, true
 	}
-	return code, any, false
+	return code, hasAmount, false
 }
 
-// collect packs the rows that count and adds them up.
-func (r *run) collect(w *scratch, from, size int) {
+// accumulateBlock adds the rows of a block that are not excluded to their slots.
+func (r *run) accumulateBlock(buf *scratch, from, size int) {
 	k := 0
-	for i, slot := range w.slots[:size] {
-		w.at[k], w.chosen[k] = uint32(i), uint32(slot)
+	for i, slot := range buf.slots[:size] {
+		buf.offsets[k], buf.includedSlots[k] = uint32(i), uint32(slot)
 		if slot >= 0 {
 			k++
 		}
@@ -295,30 +295,30 @@ func (r *run) collect(w *scratch, from, size int) {
 	if k == 0 {
 		return
 	}
-	at, chosen := w.at[:k], w.chosen[:k]
+	at, includedSlots := buf.offsets[:k], buf.includedSlots[:k]
 	if !r.space.dense {
-		r.fillCodes(w, from, size)
-		r.space.enter(w.byDim, at, chosen)
+		r.fillCodes(buf, from, size)
+		r.space.assignSlots(buf.byDim, at, includedSlots)
 	}
-	r.grow(r.space.slots())
-	for _, slot := range chosen {
+	r.grow(r.space.slotCount())
+	for _, slot := range includedSlots {
 		r.counts[slot]++
 	}
-	for _, a := range r.acc {
-		a.add(from, size, at, chosen)
+	for _, a := range r.accumulators {
+		a.add(from, size, at, includedSlots)
 	}
 }
 
 // fillCodes writes the codes of every dim for a sparse space.
-func (r *run) fillCodes(w *scratch, from, size int) {
+func (r *run) fillCodes(buf *scratch, from, size int) {
 	for _, s := range r.sides {
 		for _, d := range s.dims {
-			out := w.byDim[d.no][:size]
+			out := buf.byDim[d.index][:size]
 			if s.link == nil {
 				d.fill(from, out)
 				continue
 			}
-			for i, target := range s.link.reached()[from : from+size] {
+			for i, target := range s.link.visibleLinks()[from : from+size] {
 				d.fill(int(target), out[i:i+1])
 			}
 		}
@@ -330,7 +330,7 @@ func (r *run) grow(slots int) {
 		return
 	}
 	r.counts = extend(r.counts, slots)
-	for _, a := range r.acc {
+	for _, a := range r.accumulators {
 		a.grow(slots)
 	}
 }

@@ -8,23 +8,23 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// A scanner cuts a comma-separated text into its parts.
+// A scanner splits comma-separated text into parts.
 type scanner struct {
 	op  string // for errors
 	src string
 }
 
-// A part is a piece of the text without blanks around it, at a byte offset.
+// A part is a trimmed piece of the text, with its byte offset.
 type part struct {
 	text string
 	at   int
 }
 
-func (s *scanner) fail(at int, format string, args ...any) error {
+func (s *scanner) errorf(at int, format string, args ...any) error {
 	return query.ErrorAt(s.op, s.src, at, fmt.Sprintf(format, args...))
 }
 
-// parts yields the parts; text of blanks only has none.
+// parts yields each comma-separated part of the text. Blank text yields nothing.
 func (s *scanner) parts() iter.Seq[part] {
 	return func(yield func(part) bool) {
 		if strings.TrimSpace(s.src) == "" {
@@ -41,8 +41,8 @@ func (s *scanner) parts() iter.Seq[part] {
 	}
 }
 
-// alias cuts "as name" off the end of p.
-func (s *scanner) alias(p part) (rest part, name string, err error) {
+// cutAlias removes a trailing "as name" from p and returns the name, or "" if there is none.
+func (s *scanner) cutAlias(p part) (rest part, name string, err error) {
 	fields := strings.Fields(p.text)
 	n := len(fields)
 	if n < 2 || fields[n-2] != "as" {
@@ -52,7 +52,7 @@ func (s *scanner) alias(p part) (rest part, name string, err error) {
 	at := strings.LastIndex(p.text, name)
 	for i := range len(name) {
 		if !isNameByte(name[i]) || name[i] < 'a' && i == 0 {
-			return p, "", s.fail(p.at+at, "a name is lower-case letters, digits and _, not %q", name)
+			return p, "", s.errorf(p.at+at, "a name may contain only lower-case letters, digits and _, not %q", name)
 		}
 	}
 	body := strings.TrimRight(p.text[:at], " \t\r\n")

@@ -2,70 +2,70 @@ package report
 
 import "math/bits"
 
-// A space numbers the combinations of group values. While all that could occur
-// are few, a slot is the sum of codes × strides (dense); otherwise combinations
-// are numbered as they are met, one dim after the other (sparse).
+// A space assigns a slot number to each combination of group values. If there are few possible
+// combinations (dense), the slot is the sum of codes × strides. Otherwise (sparse), combinations are
+// numbered as they occur, one dim at a time.
 //
-// Codes are those of the dims in order, and of the currency last.
+// Codes are in dim order, with the currency last.
 type space struct {
-	dense   bool
-	cards   []int
-	strides []int
-	size    int // of a dense space
+	dense         bool
+	cardinalities []int
+	strides       []int
+	size          int // number of slots in a dense space
 
-	levels []level // of a sparse one, by dim
+	levels []level // for a sparse space, by dim
 }
 
-// A level numbers the pairs of a slot over the dims before and a code.
+// A level is one dim of a sparse space. It assigns a number to each distinct pair of the previous level's
+// number and a code of its own dim. The last level's numbers are the slots.
 type level struct {
-	known map[uint64]uint32
-	pairs []uint64 // by number: slot<<32 | code
+	numbers map[uint64]uint32
+	pairs   []uint64 // by number: previous level's number<<32 | code
 }
 
-// A space is dense up to denseSlots whatever the table's size, which leaves
-// room for every currency there is, or half the table's rows, up to maxDense.
+// A space is dense if it has at most alwaysDenseSlots slots, which is enough for every currency. It is
+// also dense if it has at most half as many slots as the table has rows, up to maxDenseSlots.
 const (
-	denseSlots = 1 << 15
-	maxDense   = 1 << 24
+	alwaysDenseSlots = 1 << 15
+	maxDenseSlots    = 1 << 24
 )
 
 func newSpace(dims []*dim, currencies, rows int) *space {
 	s := &space{dense: true, size: 1}
 	for _, d := range dims {
-		s.cards = append(s.cards, d.card)
+		s.cardinalities = append(s.cardinalities, d.cardinality)
 	}
-	s.cards = append(s.cards, currencies)
-	limit := min(max(denseSlots, rows/2), maxDense)
-	s.strides = make([]int, len(s.cards))
-	for i := len(s.cards) - 1; i >= 0 && s.dense; i-- {
+	s.cardinalities = append(s.cardinalities, currencies)
+	limit := min(max(alwaysDenseSlots, rows/2), maxDenseSlots)
+	s.strides = make([]int, len(s.cardinalities))
+	for i := len(s.cardinalities) - 1; i >= 0 && s.dense; i-- {
 		s.strides[i] = s.size
-		s.dense = s.cards[i] <= limit/s.size
-		s.size *= s.cards[i]
+		s.dense = s.cardinalities[i] <= limit/s.size
+		s.size *= s.cardinalities[i]
 	}
 	if !s.dense {
-		s.levels = make([]level, len(s.cards))
+		s.levels = make([]level, len(s.cardinalities))
 		for i := range s.levels {
-			s.levels[i].known = map[uint64]uint32{}
+			s.levels[i].numbers = map[uint64]uint32{}
 		}
 	}
 	return s
 }
 
-// slots returns how many there are so far.
-func (s *space) slots() int {
+// slotCount returns the number of slots so far.
+func (s *space) slotCount() int {
 	if s.dense {
 		return s.size
 	}
 	return len(s.levels[len(s.levels)-1].pairs)
 }
 
-// enter sets slots to the numbers of the rows at the places of a block whose
-// codes are given by dim.
-func (s *space) enter(codes [][]uint32, at, slots []uint32) {
-	for i, place := range at {
+// assignSlots sets slots[i] to the slot of the row at offsets[i] in the block, given the codes by dim.
+func (s *space) assignSlots(codes [][]uint32, offsets, slots []uint32) {
+	for i, offset := range offsets {
 		slot := uint32(0)
 		for j := range s.levels {
-			slot = s.levels[j].number(slot, codes[j][place])
+			slot = s.levels[j].number(slot, codes[j][offset])
 		}
 		slots[i] = slot
 	}
@@ -73,20 +73,20 @@ func (s *space) enter(codes [][]uint32, at, slots []uint32) {
 
 func (l *level) number(slot, code uint32) uint32 {
 	pair := uint64(slot)<<32 | uint64(code)
-	n, ok := l.known[pair]
+	n, ok := l.numbers[pair]
 	if !ok {
 		n = uint32(len(l.pairs))
-		l.known[pair] = n
+		l.numbers[pair] = n
 		l.pairs = append(l.pairs, pair)
 	}
 	return n
 }
 
-// decode writes the codes of a slot.
+// decode writes to codes the code of each dim for the given slot.
 func (s *space) decode(slot uint32, codes []uint32) {
 	if s.dense {
 		for i, stride := range s.strides {
-			codes[i] = slot / uint32(stride) % uint32(s.cards[i])
+			codes[i] = slot / uint32(stride) % uint32(s.cardinalities[i])
 		}
 		return
 	}
@@ -96,12 +96,13 @@ func (s *space) decode(slot uint32, codes []uint32) {
 	}
 }
 
-// key packs the ranks of codes into one number; wide if 64 bits may not do.
-func (s *space) key(codes []uint32, ranks [][]uint32) (key uint64, wide bool) {
-	room := uint64(1)
+// sortKey packs the sort positions of codes into one number. overflowed is true if the key may not have
+// fit in 64 bits, in which case it must not be used.
+func (s *space) sortKey(codes []uint32, ranks [][]uint32) (key uint64, overflowed bool) {
+	capacity := uint64(1)
 	for i, code := range codes {
-		hi, lo := bits.Mul64(room, uint64(s.cards[i]))
-		key, room, wide = key*uint64(s.cards[i])+uint64(ranks[i][code]), lo, wide || hi > 0
+		hi, lo := bits.Mul64(capacity, uint64(s.cardinalities[i]))
+		key, capacity, overflowed = key*uint64(s.cardinalities[i])+uint64(ranks[i][code]), lo, overflowed || hi > 0
 	}
-	return key, wide
+	return key, overflowed
 }

@@ -8,35 +8,34 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
-// Tables are the columns of a schema's entities. Make new ones when the schema
-// changes.
+// Tables holds the columns of a schema's entities. Create a new one when the schema changes.
 type Tables struct {
-	schema     *crm.Schema
-	tables     map[crm.EntityID]*table // 0: the targets of links to any entity
-	currencies []string                // by code; code 0 is none
-	codes      map[string]uint16
+	schema        *crm.Schema
+	tables        map[crm.EntityID]*table // key 0 holds the targets of polymorphic links
+	currencies    []string                // by code; code 0 is none
+	currencyCodes map[string]uint16
 }
 
 // NewTables returns Tables without columns.
 func NewTables(schema *crm.Schema) *Tables {
-	return &Tables{schema: schema, tables: map[crm.EntityID]*table{}, currencies: []string{""}, codes: map[string]uint16{"": 0}}
+	return &Tables{schema: schema, tables: map[crm.EntityID]*table{}, currencies: []string{""}, currencyCodes: map[string]uint16{"": 0}}
 }
 
-// A table holds the columns of one entity. A row once given to a record id
-// stays its row, live or dead, so that links need never be mended. A row is
-// given when the record or the first link to it is seen. Row 0 is "no record".
+// A table holds the columns of one entity. A record ID is assigned a row when the record or a link to it
+// is first seen. It keeps that row even after deletion, so links never need updating. Row 0 means "no
+// record".
 //
-// Invariant: rows that are not live, row 0 among them, are null in every column.
+// Invariant: rows that are not live, including row 0, are null in every column.
 type table struct {
-	entity  *crm.Entity
-	wanted  bool // some report reads its records
-	rows    map[crm.RecordID]uint32
-	ids     []crm.RecordID // by row
-	live    []bool         // by row
-	alive   int
-	columns []*column
+	entity    *crm.Entity
+	needed    bool // some report reads its records
+	rows      map[crm.RecordID]uint32
+	ids       []crm.RecordID // by row
+	live      []bool         // by row
+	liveCount int
+	columns   []*column
 
-	rates atomic.Pointer[derive.Rates] // of exchange rates what they say; nil until a report asks
+	rates atomic.Pointer[derive.Rates] // cache for the exchange rate table; nil until a report needs it
 }
 
 func (ts *Tables) table(e *crm.Entity) *table {
@@ -52,26 +51,26 @@ func (ts *Tables) table(e *crm.Entity) *table {
 	return t
 }
 
-// Extend adds the columns that are needed and not there, and returns the
-// entities whose live records must all be Put, again if they were before, until
-// which reports over them are wrong.
+// Extend adds the needed columns that are missing. It returns the entities that got new columns. The
+// caller must pass all of their live records to Put, including those passed earlier. Until then, reports
+// on those entities are wrong.
 func (ts *Tables) Extend(needs []Need) []*crm.Entity {
-	var scan []*crm.Entity
+	var entitiesToLoad []*crm.Entity
 	for _, n := range needs {
 		t := ts.table(n.Entity)
-		known := t.wanted && (n.Field == nil || t.column(n.Field, n.Part) != nil)
+		known := t.needed && (n.Field == nil || t.column(n.Field, n.Part) != nil)
 		if known {
 			continue
 		}
-		t.wanted = true
+		t.needed = true
 		if n.Field != nil {
 			t.columns = append(t.columns, ts.newColumn(t, n.Field, n.Part))
 		}
-		if !slices.Contains(scan, n.Entity) {
-			scan = append(scan, n.Entity)
+		if !slices.Contains(entitiesToLoad, n.Entity) {
+			entitiesToLoad = append(entitiesToLoad, n.Entity)
 		}
 	}
-	return scan
+	return entitiesToLoad
 }
 
 // Put inserts or replaces a live record; get returns its fields, as
@@ -79,23 +78,23 @@ func (ts *Tables) Extend(needs []Need) []*crm.Entity {
 // ignored.
 func (ts *Tables) Put(entity crm.EntityID, id crm.RecordID, get func(crm.FieldID) crm.Value) {
 	t := ts.tables[entity]
-	if t == nil || !t.wanted {
+	if t == nil || !t.needed {
 		return
 	}
-	t.forgetRates()
+	t.invalidateRates()
 	row := t.row(id)
 	if !t.live[row] {
 		t.live[row] = true
-		t.alive++
+		t.liveCount++
 	}
 	for _, c := range t.columns {
-		c.set(row, c.path.Of(get(c.path.Field.ID)))
+		c.set(row, c.path.PartOf(get(c.path.Field.ID)))
 	}
 }
 
-// Kill takes a record out: deleted, or not held any more. Unknown records are
+// Delete removes a record that was deleted or is no longer stored on this node. Unknown records are
 // ignored.
-func (ts *Tables) Kill(entity crm.EntityID, id crm.RecordID) {
+func (ts *Tables) Delete(entity crm.EntityID, id crm.RecordID) {
 	t := ts.tables[entity]
 	if t == nil {
 		return
@@ -104,15 +103,15 @@ func (ts *Tables) Kill(entity crm.EntityID, id crm.RecordID) {
 	if !ok || !t.live[row] {
 		return
 	}
-	t.forgetRates()
+	t.invalidateRates()
 	t.live[row] = false
-	t.alive--
+	t.liveCount--
 	for _, c := range t.columns {
 		c.set(row, crm.Value{})
 	}
 }
 
-func (t *table) forgetRates() {
+func (t *table) invalidateRates() {
 	if t.rates.Load() != nil {
 		t.rates.Store(nil)
 	}
@@ -130,7 +129,7 @@ func (ts *Tables) Bytes() int {
 	return n
 }
 
-// row returns the id's row and gives it one if it has none.
+// row returns the row for id, assigning one if necessary.
 func (t *table) row(id crm.RecordID) uint32 {
 	row, ok := t.rows[id]
 	if !ok {

@@ -11,29 +11,28 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
-// Business is what the rules of the schema add to what the totals of sales documents
-// follow from.
+// Business extends [derive.Business] with the rules in the schema.
 type Business struct{ derive.Business }
 
 var _ decide.Business = Business{}
 
-// Derive gives new records their defaults and works out computed fields: before what
-// package derive derives those that this may follow from, and then those that follow from it.
+// Derive applies default rules to new records and evaluates computed fields. Fields that depend on the
+// results of package derive are computed after it runs, and all others before.
 func (b Business) Derive(d *decide.Draft) error {
-	rules := setOf(d.Schema())
-	known, err := rules.give(d, true, 0)
+	rules := ruleSetOf(d.Schema())
+	firstPassCount, err := rules.assign(d, true, 0)
 	if err == nil {
 		err = b.Business.Derive(d)
 	}
 	if err == nil {
-		_, err = rules.give(d, false, known)
+		_, err = rules.assign(d, false, firstPassCount)
 	}
 	return err
 }
 
-// Derives reports whether the field is computed, or one that follows from a document.
+// Derives reports whether the field is set by a computed rule or by package derive.
 func (b Business) Derives(d *decide.Draft, r *crm.Record, f *crm.Field) (bool, error) {
-	if rules := setOf(d.Schema())[r.Entity]; rules != nil {
+	if rules := ruleSetOf(d.Schema())[r.Entity]; rules != nil {
 		for _, c := range rules.computed {
 			if c.field.ID == f.ID {
 				return true, nil
@@ -43,9 +42,11 @@ func (b Business) Derives(d *decide.Draft, r *crm.Record, f *crm.Field) (bool, e
 	return b.Business.Derives(d, r, f)
 }
 
-// give sets the fields that rules give a value, and returns how many records there were.
-// A new record that was not among the known ones gets all that is computed at once.
-func (s set) give(d *decide.Draft, first bool, known int) (n int, err error) {
+// assign evaluates the default and computed rules and returns the number of records in d.Changes. It runs
+// twice, before and after package derive. firstPassCount is the result of the first pass. New records
+// beyond that count were created by package derive, so the second pass evaluates all of their computed
+// rules.
+func (s ruleSet) assign(d *decide.Draft, firstPass bool, firstPassCount int) (n int, err error) {
 	if len(s) == 0 {
 		return 0, nil
 	}
@@ -55,23 +56,23 @@ func (s set) give(d *decide.Draft, first bool, known int) (n int, err error) {
 		if rules == nil || now.Deleted {
 			continue
 		}
-		linked := remember(d.Record)
-		if first && was == nil {
+		linked := memoize(d.Record)
+		if firstPass && was == nil {
 			for _, c := range rules.defaults {
-				if now.Cell(c.field.ID) != nil && (c.field.Default == "" || d.Entered(now, c.field)) {
+				if now.Cell(c.field.ID) != nil && (c.field.Default == "" || d.SetByOp(now, c.field)) {
 					continue
 				}
-				if err := c.give(d, was, now, linked); err != nil {
+				if err := c.assign(d, was, now, linked); err != nil {
 					return n, err
 				}
 			}
 		}
-		made := !first && was == nil && n > known
+		createdByDerive := !firstPass && was == nil && n > firstPassCount
 		for _, c := range rules.computed {
-			if c.late == first && !made {
+			if c.afterTotals == firstPass && !createdByDerive {
 				continue
 			}
-			if err := c.give(d, was, now, linked); err != nil {
+			if err := c.assign(d, was, now, linked); err != nil {
 				return n, err
 			}
 		}
@@ -79,61 +80,61 @@ func (s set) give(d *decide.Draft, first bool, known int) (n int, err error) {
 	return n, nil
 }
 
-// give sets the rule's field of now, as far as the value fits it.
-func (c *compiled) give(d *decide.Draft, was, now *crm.Record, linked finder) error {
+// assign evaluates the rule and sets its field in the edited record. It clears the field if the value is
+// invalid for it.
+func (c *compiledRule) assign(d *decide.Draft, was, now *crm.Record, linked recordLookup) error {
 	now, err := d.Record(now.Entity, now.ID)
 	if err != nil {
 		return err
 	}
 	v, err := c.expr.Value(Records{Now: now, Was: was, Linked: linked})
-	if errors.Is(err, ErrCost) {
-		return c.tooLong(d, now)
+	if errors.Is(err, ErrCostLimit) {
+		return c.costError(d, now)
 	}
 	if err == nil {
-		d.Set(now, c.field.ID, fit(c.field, v))
+		d.Set(now, c.field.ID, coerce(c.field, v))
 	}
 	return err
 }
 
-// tooLong returns the error of a record that the rule takes too long on.
-func (c *compiled) tooLong(d *decide.Draft, r *crm.Record) error {
-	return d.Break(c.Rule, r, &crm.Error{Code: crm.CodeRule, Item: c.item(), Message: fmt.Sprintf("the rule %q cannot be judged: %s. An administrator can simplify it or switch it off", c.Name, ErrCost.Message)})
+// costError returns the error for a record on which the rule exceeds its cost limit.
+func (c *compiledRule) costError(d *decide.Draft, r *crm.Record) error {
+	return d.Violation(c.Rule, r, &crm.Error{Code: crm.CodeRule, Item: c.errorItem(), Message: fmt.Sprintf("the rule %q cannot be evaluated: %s. An administrator can simplify or deactivate it", c.Name, ErrCostLimit.Message)})
 }
 
-// A finder returns the record that a link leads to, nil if there is none.
-type finder = func(crm.EntityID, crm.RecordID) (*crm.Record, error)
+// A recordLookup returns the target of a link, or nil if there is none.
+type recordLookup = func(crm.EntityID, crm.RecordID) (*crm.Record, error)
 
-// remember returns find, which is then asked for each record once: the rules of an entity
-// follow the same few links.
-func remember(find finder) finder {
-	var seen []*crm.Record
+// memoize caches the results of find, because the rules of an entity follow the same few links.
+func memoize(find recordLookup) recordLookup {
+	var cache []*crm.Record
 	return func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
-		if i := slices.IndexFunc(seen, func(r *crm.Record) bool { return r.Entity == e && r.ID == id }); i >= 0 {
-			return seen[i], nil
+		if i := slices.IndexFunc(cache, func(r *crm.Record) bool { return r.Entity == e && r.ID == id }); i >= 0 {
+			return cache[i], nil
 		}
 		r, err := find(e, id)
 		if r != nil {
-			seen = append(seen, r)
+			cache = append(cache, r)
 		}
 		return r, err
 	}
 }
 
-// fit returns v as a value of the field, Null if it is none.
-func fit(f *crm.Field, v crm.Value) crm.Value {
+// coerce converts v to a valid value for the field, or returns Null.
+func coerce(f *crm.Field, v crm.Value) crm.Value {
 	switch f.Kind {
 	case crm.Text, crm.Choice, crm.Email, crm.Phone, crm.URL:
 		v, _ = f.ParseText(v.Str())
 		return v
 	case crm.Integer:
-		n, ok := whole(v)
+		n, ok := toInt(v)
 		if !ok {
 			return crm.Value{}
 		}
 		return crm.IntegerValue(n)
 	case crm.Decimal:
 		if v.Kind() == crm.Integer {
-			v = plain(v)
+			v = withoutCurrency(v)
 		}
 	}
 	if f.Check(v) != nil {
@@ -142,30 +143,31 @@ func fit(f *crm.Field, v crm.Value) crm.Value {
 	return v
 }
 
-// Judge refuses what its author has no right to, and what breaks a rule. Only a record that the edit made, or of which it
-// changed what the rule reads, is judged: what was there before the rule stays editable.
-func (b Business) Judge(d *decide.Draft) error {
-	if err := access.Judge(d); err != nil {
+// Validate rejects a mutation that its author has no permission for or that violates a rule. A rule is
+// checked only if the mutation created the record or changed a field that the rule reads, so records that
+// predate the rule remain editable.
+func (b Business) Validate(d *decide.Draft) error {
+	if err := access.Authorize(d); err != nil {
 		return err
 	}
-	if err := b.Business.Judge(d); err != nil {
+	if err := b.Business.Validate(d); err != nil {
 		return err
 	}
-	if err := checkSaved(d); err != nil {
+	if err := checkSavedRules(d); err != nil {
 		return err
 	}
-	rules := setOf(d.Schema())
+	rules := ruleSetOf(d.Schema())
 	if len(rules) == 0 {
 		return nil
 	}
 	for was, now := range d.Changes() {
-		of := rules[now.Entity]
-		if of == nil || now.Deleted {
+		applicable := rules[now.Entity]
+		if applicable == nil || now.Deleted {
 			continue
 		}
-		linked := remember(d.Record)
-		for _, c := range of.demands {
-			if err := c.judge(d, was, now, linked); err != nil {
+		linked := memoize(d.Record)
+		for _, c := range applicable.constraints {
+			if err := c.check(d, was, now, linked); err != nil {
 				return err
 			}
 		}
@@ -173,54 +175,56 @@ func (b Business) Judge(d *decide.Draft) error {
 	return nil
 }
 
-// Tells reports whether the author sees the record.
-func (b Business) Tells(d *decide.Draft, r *crm.Record) (bool, error) { return access.Tells(d, r) }
+// MayDisclose reports whether the author can read the record.
+func (b Business) MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {
+	return access.MayDisclose(d, r)
+}
 
-// judge returns the error of a record that breaks the rule. A branch leaves a condition on
-// a record that it does not hold to the masters.
-func (c *compiled) judge(d *decide.Draft, was, now *crm.Record, linked finder) error {
-	if !c.touched(was, now) || c.Kind == crm.RuleRequired && !now.Value(c.field.ID).IsNull() || c.Kind == crm.RuleMove && !c.moves(was, now) {
+// check returns an error if the record violates the rule. If the condition reads a record that a replica
+// does not have, the replica leaves the check to the masters.
+func (c *compiledRule) check(d *decide.Draft, was, now *crm.Record, linked recordLookup) error {
+	if !c.affectedBy(was, now) || c.Kind == crm.RuleRequired && !now.Value(c.field.ID).IsNull() || c.Kind == crm.RuleMove && !c.isTransition(was, now) {
 		return nil
 	}
-	astray := false
+	linkMissing := false
 	holds, err := c.expr.Holds(Records{Now: now, Was: was, Linked: func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		r, err := linked(e, id)
-		astray = astray || r == nil
+		linkMissing = linkMissing || r == nil
 		return r, err
 	}})
 	switch {
-	case errors.Is(err, ErrCost):
-		return c.tooLong(d, now)
-	case err != nil, holds != (c.Kind == crm.RuleRequired), astray && d.Hoped():
+	case errors.Is(err, ErrCostLimit):
+		return c.costError(d, now)
+	case err != nil, holds != (c.Kind == crm.RuleRequired), linkMissing && d.Optimistic():
 		return err
 	}
-	return d.Break(c.Rule, now, &crm.Error{Code: crm.CodeRule, Item: c.item(), Message: c.sentence(was, now)})
+	return d.Violation(c.Rule, now, &crm.Error{Code: crm.CodeRule, Item: c.errorItem(), Message: c.violationMessage(was, now)})
 }
 
-// moves reports whether the rule's field went from one value to another.
-func (c *compiled) moves(was, now *crm.Record) bool {
+// isTransition reports whether the rule's field changed from a non-empty value.
+func (c *compiledRule) isTransition(was, now *crm.Record) bool {
 	return was != nil && !was.Value(c.field.ID).IsNull() && !was.Value(c.field.ID).Equal(now.Value(c.field.ID))
 }
 
-// item names what the rule is about.
-func (c *compiled) item() string {
+// errorItem returns the name of the rule's field, or of its entity if it has no field.
+func (c *compiledRule) errorItem() string {
 	if c.field == nil {
 		return c.entity.Name
 	}
 	return c.field.Name
 }
 
-// sentence says to a clerk what is wrong.
-func (c *compiled) sentence(was, now *crm.Record) string {
+// violationMessage returns the message shown to a user who violates the rule.
+func (c *compiledRule) violationMessage(was, now *crm.Record) string {
 	switch {
 	case c.Message != "":
 		return c.Message
 	case c.Kind == crm.RuleRequired:
-		return c.field.Label + " must not be empty here"
+		return c.field.Label + " is required"
 	case c.Kind == crm.RuleMove:
-		return fmt.Sprintf("%s cannot go from %q to %q now", c.field.Label, was.Value(c.field.ID), now.Value(c.field.ID))
+		return fmt.Sprintf("%s cannot be changed from %q to %q", c.field.Label, was.Value(c.field.ID), now.Value(c.field.ID))
 	case c.Name == "":
-		return "the condition does not hold"
+		return "the condition is not met"
 	}
-	return fmt.Sprintf("the rule %q does not allow it", c.Name)
+	return fmt.Sprintf("the rule %q does not allow this change", c.Name)
 }

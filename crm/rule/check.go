@@ -10,8 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// Check reports what keeps a rule from being in force under the schema. The error is a
-// [crm.Error]; of a mistake in the expression it is that of [Compile].
+// Check validates a rule against the schema and returns a [crm.Error] if it is invalid. Errors in the
+// expression are those of [Compile].
 func Check(s *crm.Schema, r *crm.Rule) error {
 	_, err := compileRule(s, r)
 	return err
@@ -21,16 +21,16 @@ func invalid(item, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
-func compileRule(s *crm.Schema, r *crm.Rule) (*compiled, error) {
-	c := &compiled{Rule: r, entity: s.Entity(r.Entity)}
+func compileRule(s *crm.Schema, r *crm.Rule) (*compiledRule, error) {
+	c := &compiledRule{Rule: r, entity: s.Entity(r.Entity)}
 	if c.entity == nil || c.entity.System {
-		return nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: r.Entity, Message: "a rule is about an entity that people work with" + query.Suggest(r.Entity, s.Names())}
+		return nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: r.Entity, Message: "a rule must apply to an existing non-system entity" + query.Suggest(r.Entity, s.EntityNames())}
 	}
 	if err := c.findField(); err != nil {
 		return nil, err
 	}
 	var err error
-	if c.gives() {
+	if c.assigns() {
 		c.expr, err = Compile(s, c.entity, r.Expression)
 	} else {
 		c.expr, err = CompileCondition(s, c.entity, r.Expression)
@@ -52,72 +52,72 @@ func compileRule(s *crm.Schema, r *crm.Rule) (*compiled, error) {
 	}
 	slices.Sort(c.reads)
 	c.reads = slices.DeleteFunc(slices.Compact(c.reads), func(f crm.FieldID) bool { return f == crm.FieldUpdatedAt || f == crm.FieldUpdatedBy })
-	if c.gives() {
-		return c, c.checkGiven()
+	if c.assigns() {
+		return c, c.checkAssignment()
 	}
 	return c, nil
 }
 
-// gives reports whether the rule gives its field a value.
-func (c *compiled) gives() bool { return c.Kind == crm.RuleDefault || c.Kind == crm.RuleComputed }
+// assigns reports whether the rule assigns a value to its field.
+func (c *compiledRule) assigns() bool { return c.Kind == crm.RuleDefault || c.Kind == crm.RuleComputed }
 
-func (c *compiled) findField() error {
+func (c *compiledRule) findField() error {
 	name := c.Rule.Field
 	if name == "" {
 		if c.Kind == crm.RuleValidation {
 			return nil
 		}
-		return &crm.Error{Code: crm.CodeRequired, Item: "field", Message: fmt.Sprintf("a rule of kind %s is about a field", c.Kind)}
+		return &crm.Error{Code: crm.CodeRequired, Item: "field", Message: fmt.Sprintf("a rule of kind %s needs a field", c.Kind)}
 	}
 	names := []string{}
 	for _, f := range c.entity.Fields {
 		names = append(names, f.Name)
 	}
 	if c.field = c.entity.Field(name); c.field == nil || c.field.ID < crm.FirstField {
-		return &crm.Error{Code: crm.CodeUnknownField, Item: "field", Message: fmt.Sprintf("%s has no field %q that people fill in%s", c.entity.Name, name, query.Suggest(name, names))}
+		return &crm.Error{Code: crm.CodeUnknownField, Item: "field", Message: fmt.Sprintf("%s has no editable field %q%s", c.entity.Name, name, query.Suggest(name, names))}
 	}
 	return nil
 }
 
-// checkGiven judges whether the field can have what the expression gives.
-func (c *compiled) checkGiven() error {
+// checkAssignment checks that the expression's result can be assigned to the field.
+func (c *compiledRule) checkAssignment() error {
 	f := c.field
-	if got, want := c.expr.result, typeOf(f.Kind); !got.IsExactType(want) && got.TypeName() != "null_type" {
-		return invalid("expression", "it gives a %s, and %s takes a %s", got, f.Name, want)
+	if got, want := c.expr.resultType, typeOf(f.Kind); !got.IsExactType(want) && got.TypeName() != "null_type" {
+		return invalid("expression", "the expression returns a %s, but %s needs a %s", got, f.Name, want)
 	}
 	if f.ReadOnly || f.Name == c.entity.Parent || f.Name == "territory" {
-		return invalid("field", "%s says where the record belongs or is set by the system: no rule gives it a value", f.Name)
+		return invalid("field", "a rule cannot set %s: it is the record's parent or territory, or is read-only", f.Name)
 	}
 	for _, s := range c.expr.slots {
-		if s.given && !s.constant.IsNull() && fit(f, s.constant).IsNull() {
+		if s.mayBeResult && !s.constant.IsNull() && coerce(f, s.constant).IsNull() {
 			_, err := f.ParseText(s.constant.String())
-			return invalid("expression", "%s cannot have %q: %v", f.Name, s.constant, err)
+			return invalid("expression", "%s cannot be set to %q: %v", f.Name, s.constant, err)
 		}
 	}
 	if c.Kind == crm.RuleDefault {
 		return nil
 	}
-	if f.Unique || f.Immut || f.Rule() == crm.Transition || f.Rule() == crm.Counter {
-		return invalid("field", "%s is unique, fixed, a counter or moves by steps: it cannot be computed", f.Name)
+	if f.Unique || f.Immutable || f.ConflictPolicy() == crm.Transition || f.ConflictPolicy() == crm.Counter {
+		return invalid("field", "%s cannot be computed: it is unique, immutable, a counter or restricted to transitions", f.Name)
 	}
-	if derive.Follows(c.entity, f) {
-		return invalid("field", "%s follows from other records already, as a total from its lines", f.Name)
+	if derive.IsOutput(c.entity, f) {
+		return invalid("field", "%s is already derived from other records and cannot be computed by a rule", f.Name)
 	}
 	for _, s := range c.expr.slots {
 		switch {
 		case s.path != nil && s.path.Link != nil:
-			return invalid("expression", "%s is of another record, and the field would not follow when that changes: a computed field reads its own record", s.path)
-		case s.path != nil && !s.was && s.path.Field == f:
-			return invalid("expression", "%s would follow from itself", f.Name)
+			return invalid("expression", "%s belongs to another record, whose changes would not update this field: a computed field can only read its own record", s.path)
+		case s.path != nil && !s.readsPrevious && s.path.Field == f:
+			return invalid("expression", "%s would depend on itself", f.Name)
 		}
 	}
 	return nil
 }
 
-// checkSaved judges the rules that the Mutation writes, and those that need the metadata
-// which it changes: no rule is ever in force that does not compile.
-func checkSaved(d *decide.Draft) error {
-	rules, saved, entities, redefined := slices.Clone(d.Schema().Rules), []crm.RecordID(nil), []string(nil), ""
+// checkSavedRules validates the rules that the mutation saves and those that depend on metadata that it
+// changes, so that every active rule compiles.
+func checkSavedRules(d *decide.Draft) error {
+	rules, saved, entities, redefinedName := slices.Clone(d.Schema().Rules), []crm.RecordID(nil), []string(nil), ""
 	for was, now := range d.Changes() {
 		switch now.Entity {
 		case crm.EntityRule:
@@ -127,37 +127,37 @@ func checkSaved(d *decide.Draft) error {
 				rules, saved, entities = append(rules, r), append(saved, r.ID), append(entities, r.Entity)
 			}
 		case crm.EntityEntity, crm.EntityField:
-			if was != nil && redefined == "" {
-				redefined = now.Value(crm.MetaName).Str()
+			if was != nil && redefinedName == "" {
+				redefinedName = now.Value(crm.MetaName).Str()
 			}
 		}
 	}
-	if len(saved) == 0 && redefined == "" {
+	if len(saved) == 0 && redefinedName == "" {
 		return nil
 	}
-	inForce := map[string][]*compiled{}
+	active := map[string][]*compiledRule{}
 	for _, r := range rules {
 		isSaved := slices.Contains(saved, r.ID)
-		if !isSaved && (!r.Active || redefined == "" && !slices.Contains(entities, r.Entity)) {
+		if !isSaved && (!r.Active || redefinedName == "" && !slices.Contains(entities, r.Entity)) {
 			continue
 		}
-		c, err := compileRule(d.Next(), r)
+		c, err := compileRule(d.NextSchema(), r)
 		switch {
 		case err == nil && r.Active:
-			inForce[r.Entity] = append(inForce[r.Entity], c)
-		case err == nil, !r.Active && !newText(d, r):
+			active[r.Entity] = append(active[r.Entity], c)
+		case err == nil, !r.Active && !definitionChanged(d, r):
 		case isSaved:
-			return d.Refuse(refusal(r, err))
+			return d.Refuse(ruleError(r, err))
 		default:
-			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: redefined, Message: fmt.Sprintf("the rule %q needs it as it is: change the rule or switch it off first", r.Name), Err: err})
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: redefinedName, Message: fmt.Sprintf("this change would break the rule %q: edit or deactivate the rule first", r.Name), Err: err})
 		}
 	}
-	return checkTogether(d, inForce)
+	return checkRuleSets(d, active)
 }
 
-// newText reports whether the Mutation brings what the rule says: one that stopped to fit
-// can be switched off as it is.
-func newText(d *decide.Draft, r *crm.Rule) bool {
+// definitionChanged reports whether the mutation creates the rule or changes its definition. A rule that
+// no longer compiles can still be deactivated without other changes.
+func definitionChanged(d *decide.Draft, r *crm.Rule) bool {
 	i := slices.IndexFunc(d.Schema().Rules, func(o *crm.Rule) bool { return o.ID == r.ID })
 	if i < 0 {
 		return true
@@ -166,34 +166,35 @@ func newText(d *decide.Draft, r *crm.Rule) bool {
 	return old.Expression != r.Expression || old.Entity != r.Entity || old.Kind != r.Kind || old.Field != r.Field
 }
 
-// refusal says of which rule an error is.
-func refusal(r *crm.Rule, err error) *crm.Error {
+// ruleError adds the rule's name to err.
+func ruleError(r *crm.Rule, err error) *crm.Error {
 	return &crm.Error{Code: crm.CodeOf(err), Item: "rule " + r.Name, Message: err.Error()}
 }
 
-// checkTogether judges the rules in force of each entity beside one another.
-func checkTogether(d *decide.Draft, inForce map[string][]*compiled) error {
-	for _, e := range d.Next().Entities {
-		rules, total := inForce[e.Name], 0
+// checkRuleSets checks each entity's active rules as a set: size limits, fields computed twice and
+// circular dependencies.
+func checkRuleSets(d *decide.Draft, active map[string][]*compiledRule) error {
+	for _, e := range d.NextSchema().Entities {
+		rules, total := active[e.Name], 0
 		for _, c := range rules {
 			total += len(c.Expression)
 		}
-		if len(rules) > MaxRules || total > MaxTotal {
+		if len(rules) > MaxRules || total > MaxTotalBytes {
 			return d.Refuse(&crm.Error{Code: crm.CodeTooLarge, Item: e.Name,
-				Message: fmt.Sprintf("it would have %d rules of %d bytes in force; at most %d of %d bytes fit", len(rules), total, MaxRules, MaxTotal)})
+				Message: fmt.Sprintf("the entity would have %d active rules totaling %d bytes; the maximum is %d rules and %d bytes", len(rules), total, MaxRules, MaxTotalBytes)})
 		}
-		computed := slices.DeleteFunc(rules, func(c *compiled) bool { return c.Kind != crm.RuleComputed })
+		computed := slices.DeleteFunc(rules, func(c *compiledRule) bool { return c.Kind != crm.RuleComputed })
 		for i, c := range computed {
-			if j := slices.IndexFunc(computed, func(o *compiled) bool { return o.field == c.field }); j != i {
-				return d.Refuse(refusal(c.Rule, invalid("field", "%s is computed by the rule %q already", c.field.Name, computed[j].Name)))
+			if j := slices.IndexFunc(computed, func(o *compiledRule) bool { return o.field == c.field }); j != i {
+				return d.Refuse(ruleError(c.Rule, invalid("field", "%s is already computed by the rule %q", c.field.Name, computed[j].Name)))
 			}
 		}
-		ordered, circular := inOrder(computed)
-		if i := slices.IndexFunc(ordered, func(c *compiled) bool { return c.late && derive.Counts(c.entity, c.field) }); circular == nil && i >= 0 {
+		ordered, circular := sortByDependency(computed)
+		if i := slices.IndexFunc(ordered, func(c *compiledRule) bool { return c.afterTotals && derive.IsInput(c.entity, c.field) }); circular == nil && i >= 0 {
 			circular = ordered[i]
 		}
 		if c := circular; c != nil {
-			return d.Refuse(refusal(c.Rule, invalid("expression", "%s would follow from itself, by way of other computed fields or of totals", c.field.Name)))
+			return d.Refuse(ruleError(c.Rule, invalid("expression", "%s would depend on itself through other computed fields or totals", c.field.Name)))
 		}
 	}
 	return nil

@@ -7,27 +7,27 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// stepBytes is how much text is compared or searched in about the time of one step.
+// stepBytes is the number of bytes that can be compared or searched in about one evaluation step.
 const stepBytes = 64
 
-// byLength has each call in a loop count by the length of what it is given: an element of
-// a list can be a long text.
-type byLength struct{}
+// lengthCost charges each call in a loop by the length of its arguments, because a list element can be a
+// long text.
+type lengthCost struct{}
 
-var _ cost.ActualCostEstimator = byLength{}
+var _ cost.ActualCostEstimator = lengthCost{}
 
-func (byLength) CallCost(_, _ string, args []ref.Val, _ ref.Val) *uint64 {
+func (lengthCost) CallCost(_, _ string, args []ref.Val, _ ref.Val) *uint64 {
 	steps := uint64(1)
 	for _, a := range args {
-		if d, ok := a.(datum); ok {
-			steps += uint64(length(d.v) / stepBytes)
+		if d, ok := a.(celValue); ok {
+			steps += uint64(comparedBytes(d.v) / stepBytes)
 		}
 	}
 	return &steps
 }
 
-// length returns about how many bytes are looked at to compare the value.
-func length(v crm.Value) int {
+// comparedBytes estimates how many bytes are read to compare the value.
+func comparedBytes(v crm.Value) int {
 	n := len(v.Str())
 	for _, e := range v.Set() {
 		n += stepBytes + len(e)

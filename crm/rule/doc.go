@@ -1,18 +1,16 @@
-// Package rule reads what a business demands of its records, and judges edits by it.
+// Package rule compiles business rules and validates edits against them.
 //
-// An expression is of the Common Expression Language over the fields of one entity. Each
-// filter of package crm/query is one and means the same here: names, literals, text
-// compared folded, and a field without a value, which fails every comparison but !=. Beside
-// that an expression can compare two fields, calculate, and ask what the record was
-// before the edit:
+// A rule is an expression in the Common Expression Language (CEL) over the fields of one entity. Every
+// filter of package crm/query is a valid expression with the same meaning: names and literals are the
+// same, text comparisons ignore case and accents, and an empty field fails every comparison except !=. An expression can
+// also compare two fields, do arithmetic, and read the values from before the edit:
 //
 //	amount * (1 - discount) >= 1000 || stage == was.stage
 //
-// Numbers are exact decimals. What cannot be worked out, as a division by zero or the sum
-// of two currencies, has no value.
+// Numbers are exact decimals. An undefined result, such as a division by zero or a sum of different
+// currencies, is null.
 //
-// Nothing in an expression depends on a clock or on chance, there are no regular
-// expressions, and loops do not nest: its cost is bounded by its length, [MaxLength], by
-// that of the values it looks at, [MaxRead], and in a loop by [MaxCost]. So branch and
-// master find the same, and no expression can hold up a node.
+// Expressions cannot use the clock, randomness, regular expressions or nested loops. Their cost is bounded
+// by [MaxLength], [MaxReadBytes] and, in loops, [MaxCost]. Replicas and masters therefore get the same result,
+// and no expression can stall a node.
 package rule

@@ -15,73 +15,73 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// An Expr is a compiled expression. It is immutable and may be used by any goroutine.
+// An Expr is a compiled expression. It is immutable and safe for concurrent use.
 type Expr struct {
-	slots   []slot
-	program cel.Program
-	result  *cel.Type
+	slots      []slot
+	program    cel.Program
+	resultType *cel.Type
 }
 
-const operation = "read expression"
+const parseExpressionOp = "parse expression"
 
-// Compile reads an expression over the records of e. The error is a [crm.Error] whose Item
-// is "line:column" and whose code is invalid, unknown_field or too_large.
+// Compile compiles an expression over the records of e. The error is a [crm.Error] whose Item is
+// "line:column" and whose code is invalid, unknown_field or too_large.
 func Compile(schema *crm.Schema, e *crm.Entity, text string) (*Expr, error) {
-	return compile(schema, e, text, (*reader).value)
+	return compile(schema, e, text, (*binder).bindValue)
 }
 
-// CompileCondition is Compile for an expression that says yes or no.
+// CompileCondition is like Compile, but requires a boolean result.
 func CompileCondition(schema *crm.Schema, e *crm.Entity, text string) (*Expr, error) {
-	x, err := compile(schema, e, text, (*reader).condition)
-	if err == nil && !x.result.IsExactType(cel.BoolType) {
-		return nil, query.ErrorAt(operation, text, 0, fmt.Sprintf("it gives a %s; a condition says yes or no, as amount > 0", x.result))
+	x, err := compile(schema, e, text, (*binder).bindCondition)
+	if err == nil && !x.resultType.IsExactType(cel.BoolType) {
+		return nil, query.ErrorAt(parseExpressionOp, text, 0, fmt.Sprintf("the expression returns a %s, but a condition must be true or false, such as amount > 0", x.resultType))
 	}
 	return x, err
 }
 
-func compile(schema *crm.Schema, e *crm.Entity, text string, read func(*reader, ast.Expr) error) (*Expr, error) {
+func compile(schema *crm.Schema, e *crm.Entity, text string, bind func(*binder, ast.Expr) error) (*Expr, error) {
 	if len(text) > MaxLength {
-		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: operation, Item: "1:1", Message: fmt.Sprintf("it has %d bytes; at most %d are read", len(text), MaxLength)}
+		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseExpressionOp, Item: "1:1", Message: fmt.Sprintf("the expression has %d bytes; the maximum is %d", len(text), MaxLength)}
 	}
-	lang, err := language()
+	lang, err := celEnv()
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", operation, err)
+		return nil, fmt.Errorf("%s: %w", parseExpressionOp, err)
 	}
 	tree, issues := lang.Parse(text)
 	if issues.Err() != nil {
-		return nil, wrong(issues)
+		return nil, compileError(issues)
 	}
-	r := &reader{schema: schema, entity: e, text: text, info: tree.NativeRep().SourceInfo(), make: ast.NewExprFactory()}
-	if err := read(r, tree.NativeRep().Expr()); err != nil {
+	r := &binder{schema: schema, entity: e, text: text, info: tree.NativeRep().SourceInfo(), factory: ast.NewExprFactory()}
+	if err := bind(r, tree.NativeRep().Expr()); err != nil {
 		if e, ok := errors.AsType[*crm.Error](err); ok {
-			return nil, &crm.Error{Code: e.Code, Op: operation, Item: e.Item, Message: e.Message}
+			return nil, &crm.Error{Code: e.Code, Op: parseExpressionOp, Item: e.Item, Message: e.Message}
 		}
 		return nil, err
 	}
-	r.mark(tree.NativeRep().Expr())
+	r.markResults(tree.NativeRep().Expr())
 	if lang, err = lang.Extend(r.variables()...); err != nil {
-		return nil, fmt.Errorf("%s: %w", operation, err)
+		return nil, fmt.Errorf("%s: %w", parseExpressionOp, err)
 	}
 	if tree, issues = lang.Check(tree); issues.Err() != nil {
-		return nil, wrong(issues)
+		return nil, compileError(issues)
 	}
 	var options []cel.ProgramOption
-	if r.looped {
-		options = append(options, cel.CostLimit(MaxCost), cel.CostTracking(byLength{}))
+	if r.hasLoop {
+		options = append(options, cel.CostLimit(MaxCost), cel.CostTracking(lengthCost{}))
 	}
-	x := &Expr{slots: r.slots, result: tree.OutputType()}
+	x := &Expr{slots: r.slots, resultType: tree.OutputType()}
 	if x.program, err = lang.Program(tree, options...); err != nil {
-		return nil, fmt.Errorf("%s: %w", operation, err)
+		return nil, fmt.Errorf("%s: %w", parseExpressionOp, err)
 	}
 	return x, nil
 }
 
-func (r *reader) variables() []cel.EnvOption {
-	out := make([]cel.EnvOption, 0, len(r.slots))
-	for i, s := range r.slots {
+func (b *binder) variables() []cel.EnvOption {
+	out := make([]cel.EnvOption, 0, len(b.slots))
+	for i, s := range b.slots {
 		t := typeOf(s.constant.Kind())
 		switch {
-		case s.leaf != nil:
+		case s.condition != nil:
 			t = cel.BoolType
 		case s.path != nil:
 			t = typeOf(s.path.Kind())
@@ -91,21 +91,21 @@ func (r *reader) variables() []cel.EnvOption {
 	return out
 }
 
-// Records are what an expression is asked about.
+// Records is the input for evaluating an expression.
 type Records struct {
 	Now *crm.Record
-	Was *crm.Record // before the edit; nil: there was none
-	// Linked returns the record that a link leads to, nil if there is none. It is asked
-	// for each name that stands beyond a link.
+	Was *crm.Record // before the edit; nil for a new record
+	// Linked returns the target of a link, or nil if there is none. It is called for each path that follows a
+	// link.
 	Linked func(crm.EntityID, crm.RecordID) (*crm.Record, error)
 }
 
-// ErrCost is what an expression ends with that takes more than MaxCost steps in a loop, or
-// looks at more than MaxRead bytes.
-var ErrCost = &crm.Error{Code: crm.CodeTooLarge, Op: "evaluate", Message: "the expression takes too long on this record, whose texts or sets are long"}
+// ErrCostLimit is returned when an expression takes more than MaxCost steps in a loop or reads more than
+// MaxReadBytes.
+var ErrCostLimit = &crm.Error{Code: crm.CodeTooLarge, Op: "evaluate", Message: "the expression takes too long on this record because it has long text or list values"}
 
-// Value returns what the expression gives for the records, Null if that has no value. The
-// error is ErrCost or that of Linked.
+// Value evaluates the expression and returns Null if the result is undefined. The error is ErrCostLimit or
+// an error from Linked.
 func (x *Expr) Value(r Records) (crm.Value, error) {
 	ev := evaluation{slots: x.slots, Records: r}
 	out, _, err := x.program.Eval(&ev)
@@ -113,25 +113,25 @@ func (x *Expr) Value(r Records) (crm.Value, error) {
 	case ev.err != nil:
 		return crm.Value{}, ev.err
 	case errors.As(err, new(interpreter.EvalCancelledError)):
-		return crm.Value{}, ErrCost
+		return crm.Value{}, ErrCostLimit
 	case err != nil:
 		return crm.Value{}, nil
 	}
 	return fromCEL(out), nil
 }
 
-// Holds reports whether the expression gives yes.
+// Holds reports whether the expression evaluates to true.
 func (x *Expr) Holds(r Records) (bool, error) {
 	v, err := x.Value(r)
 	return v.Bool(), err
 }
 
-// An evaluation answers for the variables of an expression.
+// An evaluation resolves the variables of an expression.
 type evaluation struct {
 	Records
-	slots []slot
-	read  int   // bytes looked at
-	err   error // of Linked, or ErrCost
+	slots     []slot
+	bytesRead int   // total size of the field values read so far
+	err       error // from Linked, or ErrCostLimit
 }
 
 var _ interpreter.Activation = (*evaluation)(nil)
@@ -148,19 +148,19 @@ func (ev *evaluation) ResolveName(name string) (any, bool) {
 		return toCEL(s.constant), true
 	}
 	v := ev.value(s)
-	if ev.read += length(v); ev.read > MaxRead {
-		ev.err = ErrCost
+	if ev.bytesRead += comparedBytes(v); ev.bytesRead > MaxReadBytes {
+		ev.err = ErrCostLimit
 		return nil, false
 	}
-	if s.leaf != nil {
-		return types.Bool(s.leaf.Test(v)), true
+	if s.condition != nil {
+		return types.Bool(s.condition.Test(v)), true
 	}
 	return toCEL(v), true
 }
 
 func (ev *evaluation) value(s *slot) crm.Value {
 	r := ev.Now
-	if s.was {
+	if s.readsPrevious {
 		r = ev.Was
 	}
 	if r == nil || s.path.Link == nil {

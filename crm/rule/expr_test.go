@@ -18,13 +18,13 @@ func field(id crm.FieldID, name string, k crm.Kind, edits ...func(*crm.Field)) *
 
 func money(f *crm.Field) { f.Money = true }
 
-func to(entity string) func(*crm.Field) { return func(f *crm.Field) { f.Target = entity } }
+func linkTo(entity string) func(*crm.Field) { return func(f *crm.Field) { f.Target = entity } }
 
 func testEntities() []*crm.Entity {
 	account := &crm.Entity{ID: 100, Name: "account", Label: "Account", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
 		field(16, "name", crm.Text), field(17, "billing_address", crm.Address), field(18, "employees", crm.Integer), field(19, "credit", crm.Decimal, money)}}
 	deal := &crm.Entity{ID: 101, Name: "deal", Label: "Deal", Home: crm.HomeRoot, Parent: "account", Title: []string{"name"}, Fields: []*crm.Field{
-		field(16, "name", crm.Text), field(17, "account", crm.Link, to("account")),
+		field(16, "name", crm.Text), field(17, "account", crm.Link, linkTo("account")),
 		field(18, "stage", crm.Choice, func(f *crm.Field) {
 			f.Options = []crm.Option{{Value: "open"}, {Value: "won", Label: "Closed won"}, {Value: "lost"}}
 		}),
@@ -56,8 +56,8 @@ func record(e crm.EntityID, id crm.RecordID, values map[crm.FieldID]crm.Value) *
 	return r
 }
 
-// sample is a deal that was open and is won, and its account.
-func sample() Records {
+// sampleRecords returns a deal that changed from open to won, and its account.
+func sampleRecords() Records {
 	day := crm.DateValue(time.Date(2026, 1, 31, 0, 0, 0, 0, time.UTC))
 	values := map[crm.FieldID]crm.Value{16: crm.TextValue("Häusler  renewal"), 17: crm.LinkValue(acmeID), 18: crm.ChoiceValue("won"),
 		19: crm.DecimalValue(150050, 2, "EUR"), 20: crm.DecimalValue(15, 2, ""), 21: day, 22: crm.InstantValue(time.Date(2026, 1, 31, 10, 0, 0, 0, time.UTC)),
@@ -78,7 +78,7 @@ func sample() Records {
 func TestExpr_Value(t *testing.T) {
 	schema, deal := testSchema(t)
 	for text, want := range map[string]string{
-		// what a filter can say
+		// filter syntax
 		`stage == "won" && amount >= 1000 && account.name.contains("acme")`:               "true",
 		`!(stage in ["open", "lost"]) && "blue" in tags`:                                  "true",
 		`amount > "1000 USD" || amount == 1500.5`:                                         "true",
@@ -86,13 +86,13 @@ func TestExpr_Value(t *testing.T) {
 		`phone == "00351211234567" && has(email) && !has(site)`:                           "true",
 		`close_date < date("2026-02-01") && seen_at >= timestamp("2026-01-31T10:00:00Z")`: "true",
 		`done`: "true",
-		// what was, and the record itself
+		// previous values and field comparisons
 		`was.stage == "open" && stage != was.stage && was != null`: "true",
 		`was.account.name == "acme ltd" && was.account == account`: "true",
 		`updated_by == "ana" && date(updated_at) > close_date`:     "true",
 		`phone == mobile && email != name`:                         "true",
 		`tags == was.tags && size(tags) == 2 && size(name) > 3`:    "true",
-		// no value: nothing compares with it, but another that has none
+		// null equals only null and has no order
 		`reason == "x" || reason > "a" || expected < 5 || expected > amount`: "false",
 		`reason != "x" && expected != amount && reason == site`:              "true",
 		`expected`:                       "",
@@ -114,37 +114,37 @@ func TestExpr_Value(t *testing.T) {
 		`amount + 0.50`:                     "1501 EUR",
 		`pieces * 4 - 5.25`:                 "-17.25",
 		`123456789.123456789 * 1`:           "123456789.123456789",
-		// dates, texts, choices of values
+		// dates, text and conditionals
 		`close_date + 30`:                                          "2026-03-02",
 		`close_date - date("2026-01-01")`:                          "30",
 		`was.name + " / " + account.name`:                          "Häusler  renewal / ACME Ltd",
-		`reason + name.startsWith("haus") ? "a" : "b"`:             "!does not go with",
+		`reason + name.startsWith("haus") ? "a" : "b"`:             "!cannot be applied to",
 		`name.startsWith(account.name) ? "a" : "b"`:                "b",
 		`stage == "won" ? amount : amount * 0.5`:                   "1500.50 EUR",
 		`tags.exists(t, t == "blue") && tags.all(t, size(t) <= 4)`: "true",
 		`amount in [was.amount, 1500.50]`:                          "true",
 		`(amount > 5) == done`:                                     "true",
-		// what is refused, and where
+		// errors and their positions; a leading ! marks an expected error message
 		`stage == "wonn"`:                        `!1:10: stage: "wonn" is not one of: open, won, lost; did you mean "won"?`,
 		`was.stage == "wonn"`:                    `!1:14: stage: "wonn" is not one of`,
 		"amount > 0 &&\n  acount.name == 'x'":    `!2:3: deal has no field "acount"; did you mean "account"?`,
-		`name.matches("a+")`:                     `!1:13: there is no function matches`,
-		`amount > name`:                          `!1:8: > does not go with (number, text)`,
-		`amount + `:                              `!1:10: the end is out of place`,
-		`amount > 1 name`:                        `!1:12: 'name' is out of place`,
-		`amount > 1e3`:                           `!1:10: a number is digits`,
-		`[1, 2].map(x, x * 2)`:                   `!there is no function map`,
-		`tags.exists(a, tags.exists(b, a == b))`: `!a loop within a loop`,
-		`{"a": 1}`:                               `!there are only lists`,
-		`b"x"`:                                   `!there are only texts`,
+		`name.matches("a+")`:                     `!1:13: unknown function matches`,
+		`amount > name`:                          `!1:8: > cannot be applied to (number, text)`,
+		`amount + `:                              `!1:10: unexpected end of expression`,
+		`amount > 1 name`:                        `!1:12: unexpected 'name'`,
+		`amount > 1e3`:                           `!1:10: a number must be digits`,
+		`[1, 2].map(x, x * 2)`:                   `!unknown function map`,
+		`tags.exists(a, tags.exists(b, a == b))`: `!nested loops`,
+		`{"a": 1}`:                               `!maps and objects are not supported`,
+		`b"x"`:                                   `!unsupported literal`,
 		`name.first`:                             `!1:6: name has no parts`,
-		`now()`:                                  `!there is no function now`,
-		`name && done`:                           `!1:1: name alone is no condition`,
+		`now()`:                                  `!unknown function now`,
+		`name && done`:                           `!1:1: name is not a condition`,
 		``:                                       `!1:1`,
 	} {
 		t.Run(text, func(t *testing.T) {
 			x, err := Compile(schema, deal, text)
-			if message, refused := strings.CutPrefix(want, "!"); refused {
+			if message, wantErr := strings.CutPrefix(want, "!"); wantErr {
 				if err == nil || !strings.Contains(err.Error(), message) || crm.CodeOf(err) == crm.CodeInternal {
 					t.Fatalf("error %v (%s), want %s", err, crm.CodeOf(err), message)
 				}
@@ -153,7 +153,7 @@ func TestExpr_Value(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if v, err := x.Value(sample()); err != nil || v.String() != want {
+			if v, err := x.Value(sampleRecords()); err != nil || v.String() != want {
 				t.Errorf("%q, %v, want %q", v, err, want)
 			}
 		})

@@ -10,9 +10,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// pool has a few values of each kind, so that comparisons hit, and how a filter spells
-// them.
-var pool = map[crm.Kind][]crm.Value{
+// sampleValues has only a few values of each kind, so that comparisons often match.
+var sampleValues = map[crm.Kind][]crm.Value{
 	crm.Text:   {crm.TextValue("Acme"), crm.TextValue("b"), crm.TextValue("ça  va"), crm.TextValue(`a "b" \c`)},
 	crm.Choice: {crm.ChoiceValue("won"), crm.ChoiceValue("open")}, crm.Bool: {crm.BoolValue(true), crm.BoolValue(false)},
 	crm.Integer: {crm.IntegerValue(0), crm.IntegerValue(-5), crm.IntegerValue(1 << 62)},
@@ -24,11 +23,11 @@ var pool = map[crm.Kind][]crm.Value{
 
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
 
-// randomRecord has a value in most fields; amounts have a currency now and then.
+// randomRecord returns a record with most fields set. Some amounts have a currency.
 func randomRecord(r *rand.Rand, e *crm.Entity, id crm.RecordID) *crm.Record {
 	values := map[crm.FieldID]crm.Value{}
 	for _, f := range e.Fields {
-		if vals := pool[f.Kind]; len(vals) > 0 && r.IntN(5) > 0 {
+		if vals := sampleValues[f.Kind]; len(vals) > 0 && r.IntN(5) > 0 {
 			v := pick(r, vals)
 			if f.Money && r.IntN(2) == 0 {
 				v = crm.DecimalValue(v.Int(), v.Scale(), pick(r, []string{"EUR", "USD"}))
@@ -42,7 +41,7 @@ func randomRecord(r *rand.Rand, e *crm.Entity, id crm.RecordID) *crm.Record {
 	return record(e.ID, id, values)
 }
 
-// randomFilter writes a filter, of which most are valid.
+// randomFilter returns a random filter, which is usually valid.
 func randomFilter(r *rand.Rand, schema *crm.Schema, e *crm.Entity, depth int) string {
 	if depth > 0 && r.IntN(3) > 0 {
 		a, b := randomFilter(r, schema, e, depth-1), randomFilter(r, schema, e, depth-1)
@@ -61,7 +60,7 @@ func randomFilter(r *rand.Rand, schema *crm.Schema, e *crm.Entity, depth int) st
 		}
 	}
 	value := func() string {
-		v := pick(r, pool[f.Kind])
+		v := pick(r, sampleValues[f.Kind])
 		if f.Money && r.IntN(3) == 0 {
 			v = crm.DecimalValue(v.Int(), v.Scale(), "EUR")
 		}
@@ -82,16 +81,16 @@ func randomFilter(r *rand.Rand, schema *crm.Schema, e *crm.Entity, depth int) st
 	return name + pick(r, []string{" == ", " != ", " < ", " <= ", ">", ">="}) + value()
 }
 
-// sameAsFilter demands that an expression which is a filter is a condition here, and
-// that both say the same of random records. It reports whether the text is a filter.
-func sameAsFilter(t *testing.T, schema *crm.Schema, e *crm.Entity, text string, r *rand.Rand) bool {
+// checkAgreesWithFilter checks that a valid filter also compiles as a rule condition and that both agree
+// on random records. It reports whether text is a valid filter.
+func checkAgreesWithFilter(t *testing.T, schema *crm.Schema, e *crm.Entity, text string, r *rand.Rand) bool {
 	filter, err := query.Parse(schema, e, text)
 	if err != nil || filter == nil || len(text) > MaxLength {
 		return false
 	}
 	x, err := CompileCondition(schema, e, text)
 	if err != nil {
-		t.Fatalf("the filter %s is no condition of a rule: %v", text, err)
+		t.Fatalf("the filter %s does not compile as a rule condition: %v", text, err)
 	}
 	account := randomRecord(r, schema.Entity("account"), acmeID)
 	for range 10 {
@@ -106,27 +105,27 @@ func sameAsFilter(t *testing.T, schema *crm.Schema, e *crm.Entity, text string, 
 			if p.Link == nil {
 				return p.Value(rec)
 			}
-			to, _ := linked(0, rec.Value(p.Link.ID).Link())
-			return p.Value(to)
+			target, _ := linked(0, rec.Value(p.Link.ID).Link())
+			return p.Value(target)
 		})
 		if got, err := x.Holds(Records{Now: rec, Linked: linked}); err != nil || got != want {
-			t.Fatalf("%s: a rule says %v (%v), a filter %v, of %v", text, got, err, want, rec.Cells)
+			t.Fatalf("%s: rule returned %v (%v), filter returned %v, for %v", text, got, err, want, rec.Cells)
 		}
 	}
 	return true
 }
 
-func TestExpr_IsOneLanguageWithFilters(t *testing.T) {
+func TestExpr_AgreesWithFilters(t *testing.T) {
 	schema, deal := testSchema(t)
 	filters := 0
 	for seed := range uint64(3000) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		if sameAsFilter(t, schema, deal, randomFilter(r, schema, deal, 3), r) {
+		if checkAgreesWithFilter(t, schema, deal, randomFilter(r, schema, deal, 3), r) {
 			filters++
 		}
 	}
 	if filters < 300 {
-		t.Errorf("only %d of the texts were filters", filters)
+		t.Errorf("generated %d valid filters, want at least 300", filters)
 	}
 }
 
@@ -141,7 +140,7 @@ func FuzzCompile(f *testing.F) {
 		f.Add(s, uint64(1))
 	}
 	f.Fuzz(func(t *testing.T, text string, seed uint64) {
-		sameAsFilter(t, schema, deal, text, rand.New(rand.NewPCG(seed, 1)))
+		checkAgreesWithFilter(t, schema, deal, text, rand.New(rand.NewPCG(seed, 1)))
 		x, err := Compile(schema, deal, text)
 		if err != nil {
 			if crm.CodeOf(err) == crm.CodeInternal {
@@ -149,10 +148,10 @@ func FuzzCompile(f *testing.F) {
 			}
 			return
 		}
-		first, err := x.Value(sample())
-		again, _ := x.Value(sample())
-		if err != nil && err != ErrCost || !first.Equal(again) {
-			t.Fatalf("%q: %v, then %v, %v", text, first, again, err)
+		first, err := x.Value(sampleRecords())
+		second, _ := x.Value(sampleRecords())
+		if err != nil && err != ErrCostLimit || !first.Equal(second) {
+			t.Fatalf("%q: evaluated to %v, then %v (error %v), want equal results", text, first, second, err)
 		}
 	})
 }

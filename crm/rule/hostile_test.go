@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// TestCompile_Hostile: what is written to keep a node busy is refused, or read, at once.
+// TestCompile_Hostile checks that denial-of-service expressions are rejected or compiled quickly.
 func TestCompile_Hostile(t *testing.T) {
 	schema, deal := testSchema(t)
 	half := MaxLength / 2
@@ -21,39 +21,39 @@ func TestCompile_Hostile(t *testing.T) {
 		"loops": strings.Repeat("tags.all(a,", MaxLength/12) + "done" + strings.Repeat(")", 300), "maps": strings.Repeat("{1:", half/2) + "1" + strings.Repeat("}", half/2),
 		"members": strings.Repeat("1 in[", MaxLength/6) + strings.Repeat("]", 600), "garbage": strings.Repeat("a ? b ( [ \x00 ", 300), "long": strings.Repeat("x", 1<<20),
 	} {
-		began := time.Now()
+		start := time.Now()
 		x, err := Compile(schema, deal, text)
 		if err == nil {
-			_, err = x.Value(sample())
+			_, err = x.Value(sampleRecords())
 		}
-		if took := time.Since(began); !testing.Short() && took > 5*time.Second || err != nil && crm.CodeOf(err) == crm.CodeInternal {
-			t.Errorf("%s: %v after %s", name, err, took)
+		if elapsed := time.Since(start); !testing.Short() && elapsed > 5*time.Second || err != nil && crm.CodeOf(err) == crm.CodeInternal {
+			t.Errorf("%s: got error %v after %s, want no internal error and at most 5s", name, err, elapsed)
 		}
 	}
 }
 
-// TestExpr_LongRecords: a record as long as people can make it keeps no rule busy.
+// TestExpr_LongRecords checks that evaluation is fast even on the largest possible records.
 func TestExpr_LongRecords(t *testing.T) {
 	schema, deal := testSchema(t)
 	var tags []string
-	for i := range crm.MaxMembers {
+	for i := range crm.MaxSetElements {
 		tags = append(tags, fmt.Sprint("tag", i))
 	}
-	long := strings.Repeat("Ää", crm.MaxText/4)
-	r := record(deal.ID, otherID, map[crm.FieldID]crm.Value{16: crm.TextValue(long), 24: crm.ChoicesValue(tags...), 33: crm.TextValue(long[2:])})
+	longText := strings.Repeat("Ää", crm.MaxText/4)
+	r := record(deal.ID, otherID, map[crm.FieldID]crm.Value{16: crm.TextValue(longText), 24: crm.ChoicesValue(tags...), 33: crm.TextValue(longText[2:])})
 	for text, want := range map[string]error{
-		`tags.all(t, !name.contains(t))`: ErrCost, `tags.all(t, name != "x")`: ErrCost, `[name].exists(t, ` + strings.Repeat("t == reason || ", 250) + `false)`: ErrCost,
-		strings.Repeat("name == reason || ", 200) + "done": ErrCost, strings.Repeat("tags != was.tags || ", 200) + "done": ErrCost,
+		`tags.all(t, !name.contains(t))`: ErrCostLimit, `tags.all(t, name != "x")`: ErrCostLimit, `[name].exists(t, ` + strings.Repeat("t == reason || ", 250) + `false)`: ErrCostLimit,
+		strings.Repeat("name == reason || ", 200) + "done": ErrCostLimit, strings.Repeat("tags != was.tags || ", 200) + "done": ErrCostLimit,
 		`tags.exists(t, t == "tag1000")`: nil, `name.contains(reason) && size(name) > 10`: nil,
 	} {
 		x, err := Compile(schema, deal, text)
 		if err != nil {
 			t.Fatal(err)
 		}
-		began := time.Now()
+		start := time.Now()
 		v, err := x.Value(Records{Now: r, Was: r})
-		if took := time.Since(began); !testing.Short() && took > time.Second || err != want || err == nil && !v.Bool() {
-			t.Errorf("%.60s: %v, %v after %s", text, v, err, took)
+		if elapsed := time.Since(start); !testing.Short() && elapsed > time.Second || err != want || err == nil && !v.Bool() {
+			t.Errorf("%.60s: got %v, %v after %s, want error %v within 1s", text, v, err, elapsed, want)
 		}
 	}
 }

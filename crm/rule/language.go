@@ -14,18 +14,18 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Bounds of an expression.
+// Limits on an expression.
 const (
-	MaxLength = 4096    // bytes, as of crm.RuleExpression
-	maxDepth  = 100     // parentheses, calls and operators within one another
-	maxNodes  = 2000    // names, literals and operators
-	MaxCost   = 20_000  // steps of an expression with a loop, as cel-go counts them
-	MaxRead   = 1 << 20 // bytes that an expression looks at, each time anew
+	MaxLength    = 4096    // bytes; the same limit as the field crm.RuleExpression
+	maxDepth     = 100     // nesting of parentheses, calls and operators
+	maxNodes     = 2000    // names, literals and operators
+	MaxCost      = 20_000  // cel-go cost units, for an expression with a loop
+	MaxReadBytes = 1 << 20 // bytes read; repeated reads count each time
 )
 
-// language is CEL with the operators of our own types. Of the standard library it has
-// only logic, equality and membership.
-var language = sync.OnceValues(func() (*cel.Env, error) {
+// celEnv returns the CEL environment, with operators for our own types. From the standard library it
+// includes only logic, equality and membership.
+var celEnv = sync.OnceValues(func() (*cel.Env, error) {
 	subset := &env.LibrarySubset{IncludeMacros: []string{operators.Exists, operators.All}}
 	for _, name := range []string{operators.LogicalAnd, operators.LogicalOr, operators.LogicalNot, operators.Conditional, operators.Equals, operators.NotEquals,
 		operators.In, operators.NotStrictlyFalse} {
@@ -36,13 +36,13 @@ var language = sync.OnceValues(func() (*cel.Env, error) {
 	return cel.NewCustomEnv(append(options, functions()...)...)
 })
 
-// hasMacro makes has(field) mean field != null.
+// hasMacro rewrites has(field) to field != null.
 var hasMacro = cel.GlobalMacro(operators.Has, 1, func(f cel.MacroExprFactory, _ ast.Expr, args []ast.Expr) (ast.Expr, *cel.Error) {
 	return f.NewCall(operators.NotEquals, args[0], f.NewLiteral(types.NullValue)), nil
 })
 
-// known are the functions and methods that people can call by name.
-var known = []string{"has", "date", "timestamp", "size", "round", "contains", "startsWith", "endsWith", "exists", "all"}
+// functionNames lists the functions and methods that an expression can call.
+var functionNames = []string{"has", "date", "timestamp", "size", "round", "contains", "startsWith", "endsWith", "exists", "all"}
 
 func functions() []cel.EnvOption {
 	var out []cel.EnvOption
@@ -51,9 +51,9 @@ func functions() []cel.EnvOption {
 		operators.Greater: func(c int) bool { return c > 0 }, operators.GreaterEquals: func(c int) bool { return c >= 0 },
 	} {
 		out = append(out, binary(name, func(v, w crm.Value) ref.Val {
-			c, ok := order(v, w)
+			c, ok := compareValues(v, w)
 			return types.Bool(ok && holds(c))
-		}, same(textType, cel.BoolType), same(numberType, cel.BoolType), same(dateType, cel.BoolType), same(timeType, cel.BoolType)))
+		}, binarySignature(textType, cel.BoolType), binarySignature(numberType, cel.BoolType), binarySignature(dateType, cel.BoolType), binarySignature(timeType, cel.BoolType)))
 	}
 	for name, holds := range map[string]func(s, part string) bool{"contains": strings.Contains, "startsWith": strings.HasPrefix, "endsWith": strings.HasSuffix} {
 		out = append(out, cel.Function(name, cel.MemberOverload(name, []*cel.Type{textType, textType}, cel.BoolType), cel.SingletonBinaryBinding(func(v, w ref.Val) ref.Val {
@@ -61,14 +61,14 @@ func functions() []cel.EnvOption {
 			return types.Bool(part != "" && holds(crm.FoldText(fromCEL(v).Str()), part))
 		})))
 	}
-	number := same(numberType, numberType)
+	number := binarySignature(numberType, numberType)
 	return append(out,
-		binary(operators.Add, plus, number, same(textType, textType), signature{dateType, numberType, dateType}),
-		binary(operators.Subtract, minus, number, signature{dateType, numberType, dateType}, same(dateType, numberType)),
-		binary(operators.Multiply, numeric(multiply), number),
-		binary(operators.Divide, numeric(divide), number),
-		binary("round", numeric(func(v, w crm.Value) crm.Value {
-			if digits, ok := whole(w); ok {
+		binary(operators.Add, plus, number, binarySignature(textType, textType), signature{dateType, numberType, dateType}),
+		binary(operators.Subtract, minus, number, signature{dateType, numberType, dateType}, binarySignature(dateType, numberType)),
+		binary(operators.Multiply, nullSafe(multiply), number),
+		binary(operators.Divide, nullSafe(divide), number),
+		binary("round", nullSafe(func(v, w crm.Value) crm.Value {
+			if digits, ok := toInt(w); ok {
 				return round(v, digits)
 			}
 			return crm.Value{}
@@ -82,7 +82,7 @@ func functions() []cel.EnvOption {
 // A signature is the types of two operands and of the result.
 type signature [3]*cel.Type
 
-func same(t, result *cel.Type) signature { return signature{t, t, result} }
+func binarySignature(t, result *cel.Type) signature { return signature{t, t, result} }
 
 func binary(name string, f func(v, w crm.Value) ref.Val, signatures ...signature) cel.EnvOption {
 	var options []cel.FunctionOpt
@@ -92,7 +92,7 @@ func binary(name string, f func(v, w crm.Value) ref.Val, signatures ...signature
 	return cel.Function(name, append(options, cel.SingletonBinaryBinding(func(v, w ref.Val) ref.Val { return f(fromCEL(v), fromCEL(w)) }))...)
 }
 
-// unary declares a function that nothing has no value of.
+// unary declares a one-argument function that returns null for null.
 func unary(name string, f func(crm.Value) crm.Value, from, to *cel.Type) cel.EnvOption {
 	return cel.Function(name, cel.Overload(name+" "+from.String(), []*cel.Type{from}, to), cel.SingletonUnaryBinding(func(v ref.Val) ref.Val {
 		if v == types.NullValue {
@@ -102,8 +102,8 @@ func unary(name string, f func(crm.Value) crm.Value, from, to *cel.Type) cel.Env
 	}))
 }
 
-// numeric makes of a calculation one that has no value if an operand has none.
-func numeric(f func(v, w crm.Value) crm.Value) func(v, w crm.Value) ref.Val {
+// nullSafe wraps f to return null if either operand is null.
+func nullSafe(f func(v, w crm.Value) crm.Value) func(v, w crm.Value) ref.Val {
 	return func(v, w crm.Value) ref.Val {
 		if v.IsNull() || w.IsNull() {
 			return types.NullValue
@@ -112,7 +112,7 @@ func numeric(f func(v, w crm.Value) crm.Value) func(v, w crm.Value) ref.Val {
 	}
 }
 
-// plus adds numbers, and days to a date, and joins texts, of which one may be empty.
+// plus adds two numbers, adds days to a date, or concatenates two texts, either of which may be empty.
 func plus(v, w crm.Value) ref.Val {
 	if !isNumber(v) && !isNumber(w) && v.Kind() != crm.Date {
 		if len(v.Str())+len(w.Str()) > crm.MaxText {
@@ -120,30 +120,30 @@ func plus(v, w crm.Value) ref.Val {
 		}
 		return toCEL(crm.TextValue(v.Str() + w.Str()))
 	}
-	return numeric(func(v, w crm.Value) crm.Value {
+	return nullSafe(func(v, w crm.Value) crm.Value {
 		if v.Kind() == crm.Date {
-			return later(v, w, 1)
+			return addDays(v, w, 1)
 		}
 		return add(v, w, false)
 	})(v, w)
 }
 
-// minus subtracts numbers, days from a date, and dates from one another.
+// minus subtracts two numbers, days from a date, or two dates.
 func minus(v, w crm.Value) ref.Val {
-	return numeric(func(v, w crm.Value) crm.Value {
+	return nullSafe(func(v, w crm.Value) crm.Value {
 		switch {
 		case v.Kind() == crm.Date && w.Kind() == crm.Date:
 			return crm.IntegerValue(v.Int() - w.Int())
 		case v.Kind() == crm.Date:
-			return later(v, w, -1)
+			return addDays(v, w, -1)
 		}
 		return add(v, w, true)
 	})(v, w)
 }
 
-// later returns the date some days on; Null outside of the years 1000 to 9999.
-func later(date, days crm.Value, sign int64) crm.Value {
-	n, ok := whole(days)
+// addDays adds sign × days to date. It returns Null outside the years 1000 to 9999.
+func addDays(date, days crm.Value, sign int64) crm.Value {
+	n, ok := toInt(days)
 	if !ok || n > 1e7 || n < -1e7 {
 		return crm.Value{}
 	}
@@ -154,11 +154,11 @@ func later(date, days crm.Value, sign int64) crm.Value {
 	return d
 }
 
-// size returns the characters of a text or the elements of a set.
+// size returns the number of characters in a text or elements in a set.
 func size(v ref.Val) ref.Val {
 	w := fromCEL(v)
 	if w.Kind() == crm.Choices {
-		return datum{crm.IntegerValue(int64(len(w.Set())))}
+		return celValue{crm.IntegerValue(int64(len(w.Set())))}
 	}
-	return datum{crm.IntegerValue(int64(len([]rune(w.Str()))))}
+	return celValue{crm.IntegerValue(int64(len([]rune(w.Str()))))}
 }

@@ -7,43 +7,43 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
-// What of one entity may be in force: every edit of a record is judged by all of it.
+// Limits on the active rules of one entity, all of which run on every edit of its records.
 const (
-	MaxRules = 100
-	MaxTotal = 32 << 10 // bytes of the expressions
+	MaxRules      = 100
+	MaxTotalBytes = 32 << 10 // total bytes of the expressions
 )
 
-// A set is the compiled rules of a schema, by entity, in force or not compiled: one that
-// does not fit the schema is left out, as if it was switched off.
-type set map[crm.EntityID]*entityRules
+// A ruleSet holds the compiled active rules of a schema by entity. A rule that does not compile is
+// skipped, as if it were inactive.
+type ruleSet map[crm.EntityID]*entityRules
 
-// entityRules are the rules in force of one entity.
+// entityRules holds the active rules of one entity.
 type entityRules struct {
-	defaults []*compiled
-	computed []*compiled // each after those that it reads
-	demands  []*compiled // of the other kinds
+	defaults    []*compiledRule
+	computed    []*compiledRule // in dependency order
+	constraints []*compiledRule // rules of all other kinds
 }
 
-// A compiled rule.
-type compiled struct {
+// A compiledRule is a rule with its compiled expression and its resolved entity and field.
+type compiledRule struct {
 	*crm.Rule
-	entity *crm.Entity
-	field  *crm.Field // that it is about; nil: none
-	expr   *Expr
-	reads  []crm.FieldID // of the record itself, field included
-	late   bool          // of a computed field: it follows from totals, which come first
+	entity      *crm.Entity
+	field       *crm.Field // target field, or nil
+	expr        *Expr
+	reads       []crm.FieldID // fields of the record itself that the rule reads, plus the target field
+	afterTotals bool          // the rule reads a result of package derive, so it runs after that package
 }
 
-// setKey is what a schema keeps its set under.
-type setKey struct{}
+// ruleSetKey is the key under which a schema caches its ruleSet.
+type ruleSetKey struct{}
 
-// setOf returns the rules of a schema, compiled once.
-func setOf(s *crm.Schema) set {
-	return s.Compiled(setKey{}, func(s *crm.Schema) any { return compileAll(s) }).(set)
+// ruleSetOf returns the schema's compiled rules, which are cached.
+func ruleSetOf(s *crm.Schema) ruleSet {
+	return s.Compiled(ruleSetKey{}, func(s *crm.Schema) any { return compileAll(s) }).(ruleSet)
 }
 
-func compileAll(s *crm.Schema) set {
-	out := set{}
+func compileAll(s *crm.Schema) ruleSet {
+	out := ruleSet{}
 	for _, rule := range s.Rules {
 		if !rule.Active {
 			continue
@@ -60,53 +60,52 @@ func compileAll(s *crm.Schema) set {
 		rules.add(c)
 	}
 	for _, rules := range out {
-		rules.computed, _ = inOrder(rules.computed)
+		rules.computed, _ = sortByDependency(rules.computed)
 	}
 	return out
 }
 
-func (r *entityRules) add(c *compiled) {
+func (r *entityRules) add(c *compiledRule) {
 	switch c.Kind {
 	case crm.RuleDefault:
 		r.defaults = append(r.defaults, c)
 	case crm.RuleComputed:
 		r.computed = append(r.computed, c)
 	default:
-		r.demands = append(r.demands, c)
+		r.constraints = append(r.constraints, c)
 	}
 }
 
-// inOrder puts each computed field after those that it reads, and else keeps the order.
-// It also returns the first rule that waits for itself, and leaves out those that do.
-func inOrder(rules []*compiled) (out []*compiled, circular *compiled) {
+// sortByDependency returns the computed rules in a stable topological order. If there is a cycle, it omits
+// the rules that cannot be ordered and returns the first of them as circular.
+func sortByDependency(rules []*compiledRule) (out []*compiledRule, circular *compiledRule) {
 	for rest := slices.Clone(rules); len(rest) > 0; {
-		i := slices.IndexFunc(rest, func(c *compiled) bool {
-			return !slices.ContainsFunc(rest, func(o *compiled) bool { return slices.Contains(c.expr.own(), o.field.ID) })
+		i := slices.IndexFunc(rest, func(c *compiledRule) bool {
+			return !slices.ContainsFunc(rest, func(o *compiledRule) bool { return slices.Contains(c.expr.ownFields(), o.field.ID) })
 		})
 		if i < 0 {
 			return out, rest[0]
 		}
-		rest[i].late = rest[i].followsTotals(out)
+		rest[i].afterTotals = rest[i].dependsOnTotals(out)
 		out, rest = append(out, rest[i]), slices.Delete(rest, i, i+1)
 	}
 	return out, nil
 }
 
-// followsTotals reports whether the rule reads a total, or one of the fields computed
-// before it that does.
-func (c *compiled) followsTotals(before []*compiled) bool {
-	return slices.ContainsFunc(c.expr.own(), func(f crm.FieldID) bool {
-		return derive.Follows(c.entity, c.entity.FieldByID(f)) || slices.ContainsFunc(before, func(o *compiled) bool { return o.late && o.field.ID == f })
+// dependsOnTotals reports whether the rule reads a total, directly or through one of the rules in before.
+func (c *compiledRule) dependsOnTotals(before []*compiledRule) bool {
+	return slices.ContainsFunc(c.expr.ownFields(), func(f crm.FieldID) bool {
+		return derive.IsOutput(c.entity, c.entity.FieldByID(f)) || slices.ContainsFunc(before, func(o *compiledRule) bool { return o.afterTotals && o.field.ID == f })
 	})
 }
 
-// Dated returns the entities of which a rule in force reads when a record was made or last
-// changed before the edit that is judged.
-func Dated(s *crm.Schema) (out []crm.EntityID) {
-	for _, rules := range setOf(s) {
-		for _, c := range slices.Concat(rules.defaults, rules.computed, rules.demands) {
+// TimestampDependencies returns the entities for which an active rule reads a timestamp that predates the
+// current edit: a record's creation time, its previous update time, or the update time of a linked record.
+func TimestampDependencies(s *crm.Schema) (out []crm.EntityID) {
+	for _, rules := range ruleSetOf(s) {
+		for _, c := range slices.Concat(rules.defaults, rules.computed, rules.constraints) {
 			for _, s := range c.expr.slots {
-				if p := s.path; p != nil && (p.Field.ID == crm.FieldCreatedAt || p.Field.ID == crm.FieldUpdatedAt && (s.was || p.Link != nil)) {
+				if p := s.path; p != nil && (p.Field.ID == crm.FieldCreatedAt || p.Field.ID == crm.FieldUpdatedAt && (s.readsPrevious || p.Link != nil)) {
 					out = append(out, p.Entity.ID)
 				}
 			}
@@ -115,18 +114,18 @@ func Dated(s *crm.Schema) (out []crm.EntityID) {
 	return out
 }
 
-// own returns the fields of the record as it is that the expression reads.
-func (x *Expr) own() (out []crm.FieldID) {
+// ownFields returns the fields whose current values the expression reads from the record itself.
+func (x *Expr) ownFields() (out []crm.FieldID) {
 	for _, s := range x.slots {
-		if s.path != nil && s.path.Link == nil && !s.was {
+		if s.path != nil && s.path.Link == nil && !s.readsPrevious {
 			out = append(out, s.path.Field.ID)
 		}
 	}
 	return out
 }
 
-// touched reports whether the edit made the record, or changed a value that the rule is
-// about or reads: else it is not the edit that breaks the rule.
-func (c *compiled) touched(was, now *crm.Record) bool {
+// affectedBy reports whether the edit created the record or changed a field that the rule reads or
+// targets. If not, the edit cannot be the cause of a violation.
+func (c *compiledRule) affectedBy(was, now *crm.Record) bool {
 	return was == nil || slices.ContainsFunc(c.reads, func(f crm.FieldID) bool { return !was.Value(f).Equal(now.Value(f)) })
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// The types of what a field holds. A Bool is CEL's own, and Choices are a list of text.
+// CEL types of field values. Bool uses CEL's own type, and Choices is a list of text.
 var (
 	textType    = cel.OpaqueType("text")
 	numberType  = cel.OpaqueType("number")
@@ -46,18 +46,17 @@ func typeOf(k crm.Kind) *cel.Type {
 	return textType
 }
 
-// A datum is a value other than Null, a Bool or Choices, while an expression is
-// evaluated.
-type datum struct{ v crm.Value }
+// A celValue wraps a value other than Null, Bool or Choices for CEL evaluation.
+type celValue struct{ v crm.Value }
 
-var _ ref.Val = datum{}
+var _ ref.Val = celValue{}
 
 func toCEL(v crm.Value) ref.Val {
 	switch {
 	case v.Kind() == crm.Choices:
 		elems := make([]ref.Val, 0, len(v.Set()))
 		for _, e := range v.Set() {
-			elems = append(elems, datum{crm.TextValue(e)})
+			elems = append(elems, celValue{crm.TextValue(e)})
 		}
 		return types.NewRefValList(types.DefaultTypeAdapter, elems)
 	case v.IsNull():
@@ -65,12 +64,12 @@ func toCEL(v crm.Value) ref.Val {
 	case v.Kind() == crm.Bool:
 		return types.Bool(v.Bool())
 	}
-	return datum{v}
+	return celValue{v}
 }
 
 func fromCEL(v ref.Val) crm.Value {
 	switch v := v.(type) {
-	case datum:
+	case celValue:
 		return v.v
 	case types.Bool:
 		return crm.BoolValue(bool(v))
@@ -84,34 +83,34 @@ func fromCEL(v ref.Val) crm.Value {
 	return crm.Value{}
 }
 
-func (d datum) ConvertToNative(t reflect.Type) (any, error) {
-	return nil, fmt.Errorf("a %s is no %v", d.v.Kind(), t)
+func (d celValue) ConvertToNative(t reflect.Type) (any, error) {
+	return nil, fmt.Errorf("cannot convert %s to %v", d.v.Kind(), t)
 }
-func (d datum) ConvertToType(t ref.Type) ref.Val { return types.NewErr("no such conversion") }
-func (d datum) Type() ref.Type                   { return typeOf(d.v.Kind()) }
-func (d datum) Value() any                       { return d.v }
+func (d celValue) ConvertToType(t ref.Type) ref.Val { return types.NewErr("no such conversion") }
+func (d celValue) Type() ref.Type                   { return typeOf(d.v.Kind()) }
+func (d celValue) Value() any                       { return d.v }
 
-// Equal compares as a filter does: text folded, telephone numbers by what they dial, and
-// numbers whatever their scale.
-func (d datum) Equal(other ref.Val) ref.Val {
+// Equal compares like a filter: text is folded, phone numbers are normalized, and the scale of numbers is
+// ignored.
+func (d celValue) Equal(other ref.Val) ref.Val {
 	w := fromCEL(other)
 	if d.v.Kind() == crm.Phone && w.Kind() == crm.Phone {
 		return types.Bool(bytes.Equal(crm.AppendKey(nil, d.v), crm.AppendKey(nil, w)))
 	}
-	c, ok := order(d.v, w)
+	c, ok := compareValues(d.v, w)
 	return types.Bool(ok && c == 0)
 }
 
-// order compares two values of one type; false if they have no order: one is Null, or
-// they are amounts of different currencies.
-func order(v, w crm.Value) (int, bool) {
+// compareValues compares two values of the same type. It reports false if either is Null or their
+// currencies differ.
+func compareValues(v, w crm.Value) (int, bool) {
 	switch {
 	case v.IsNull() || w.IsNull():
 		return 0, false
 	case query.IsText(v.Kind()) && query.IsText(w.Kind()):
 		return cmp.Compare(crm.FoldText(v.Str()), crm.FoldText(w.Str())), true
 	case isNumber(v) && isNumber(w):
-		return crm.Compare(plain(v), plain(w)), v.Currency() == "" || w.Currency() == "" || v.Currency() == w.Currency()
+		return crm.Compare(withoutCurrency(v), withoutCurrency(w)), v.Currency() == "" || w.Currency() == "" || v.Currency() == w.Currency()
 	}
 	return crm.Compare(v, w), v.Kind() == w.Kind()
 }

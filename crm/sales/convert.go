@@ -8,97 +8,96 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Conversion is what somebody has decided about a lead.
+// A Conversion is a request to convert a lead.
 type Conversion struct {
 	Lead    *crm.Record
-	Account *crm.Record // that there is already; nil: a new one
-	Contact *crm.Record // that there is already; nil: a new one
+	Account *crm.Record // existing account; nil creates one
+	Contact *crm.Record // existing contact; nil creates one
 
-	Territory   string      // code of where the lead lives: a new account lives there too
-	Opportunity bool        // there is one
-	Deal        []crm.Input // of the opportunity: what is known of it
+	Territory         string      // the lead's territory code, used for a new account
+	CreateOpportunity bool        // in addition to the account and the contact
+	OpportunityInputs []crm.Input // field values for the opportunity
 }
 
-// A Part is one record that the conversion makes or fills.
-type Part struct {
+// A RecordRef identifies a record that a conversion creates or fills.
+type RecordRef struct {
 	Entity *crm.Entity
 	ID     crm.RecordID
 }
 
-// The fields of a lead that go to one of another name, and those that stay with it or
-// say something of the person only.
+// Lead fields that map to a differently named field, and lead fields that are not copied to the contact or
+// to the account.
 var (
-	toAccount = map[string]string{"company": "name", "address": "billing_address"}
-	toContact = map[string]string{"address": "mailing_address"}
-	ofLead    = []string{"external_id", "status", "territory", "rating"}
-	ofPerson  = []string{"email", "description", "tags", "external_id", "status", "territory"}
+	accountFieldNames = map[string]string{"company": "name", "address": "billing_address"}
+	contactFieldNames = map[string]string{"address": "mailing_address"}
+	notForContact     = []string{"external_id", "status", "territory", "rating"}
+	notForAccount     = []string{"email", "description", "tags", "external_id", "status", "territory"}
 )
 
-// Ops returns the ops that convert the lead, and the records that it becomes: account,
-// contact and, if there is one, opportunity. Of records that there are already only empty
-// fields are filled. No op has a Seen yet. The error is of code unavailable
-// if the schema lacks what a conversion needs.
-func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []Part, error) {
-	lead, account, contact, deal := schema.Entity("lead"), schema.Entity("account"), schema.Entity("contact"), schema.Entity("opportunity")
-	if lead == nil || account == nil || contact == nil || deal == nil || lead.Field("converted_account") == nil {
-		return nil, nil, &crm.Error{Code: crm.CodeUnavailable, Op: "lead.convert", Message: "the masters do not know converted leads yet; upgrade them all"}
+// Ops returns the ops that convert the lead, and the resulting account, contact and optional opportunity.
+// In existing records, only empty fields are filled. The caller must set BaseVersion on the ops. The error
+// has code unavailable if the schema does not support conversion.
+func (c *Conversion) Ops(schema *crm.Schema) ([]crm.Op, []RecordRef, error) {
+	lead, account, contact, opportunity := schema.Entity("lead"), schema.Entity("account"), schema.Entity("contact"), schema.Entity("opportunity")
+	if lead == nil || account == nil || contact == nil || opportunity == nil || lead.Field("converted_account") == nil {
+		return nil, nil, &crm.Error{Code: crm.CodeUnavailable, Op: "lead.convert", Message: "the cluster does not support lead conversion yet; upgrade all masters"}
 	}
-	parts := []Part{{account, c.id(account, c.Account)}, {contact, c.id(contact, c.Contact)}}
-	of := crm.LinkValue(parts[0].ID)
+	targets := []RecordRef{{account, c.id(account, c.Account)}, {contact, c.id(contact, c.Contact)}}
+	accountLink := crm.LinkValue(targets[0].ID)
 
-	values := carry(lead, c.Lead, account, toAccount, ofPerson)
+	values := copyFields(lead, c.Lead, account, accountFieldNames, notForAccount)
 	if values.get(account, "name").IsNull() {
 		values.set(account, "name", crm.TextValue(strings.TrimSpace(c.text(lead, "first_name")+" "+c.text(lead, "last_name"))))
 	}
 	if c.Territory != "" && c.Account == nil {
 		values.set(account, "territory", crm.TextValue(c.Territory))
 	}
-	ops := fill(nil, parts[0], c.Account, values)
+	ops := appendFillOp(nil, targets[0], c.Account, values)
 
-	values = carry(lead, c.Lead, contact, toContact, ofLead)
-	values.set(contact, "account", of)
-	ops = fill(ops, parts[1], c.Contact, values)
+	values = copyFields(lead, c.Lead, contact, contactFieldNames, notForContact)
+	values.set(contact, "account", accountLink)
+	ops = appendFillOp(ops, targets[1], c.Contact, values)
 
 	links := inputs{}
-	links.set(lead, "converted_account", of)
-	links.set(lead, "converted_contact", crm.LinkValue(parts[1].ID))
-	if c.Opportunity {
-		parts = append(parts, Part{deal, c.id(deal, nil)})
-		ops = fill(ops, parts[2], nil, c.deal(lead, deal, parts))
-		links.set(lead, "converted_opportunity", crm.LinkValue(parts[2].ID))
+	links.set(lead, "converted_account", accountLink)
+	links.set(lead, "converted_contact", crm.LinkValue(targets[1].ID))
+	if c.CreateOpportunity {
+		targets = append(targets, RecordRef{opportunity, c.id(opportunity, nil)})
+		ops = appendFillOp(ops, targets[2], nil, c.opportunityValues(lead, opportunity, targets))
+		links.set(lead, "converted_opportunity", crm.LinkValue(targets[2].ID))
 	}
 	status := inputs{}
 	status.set(lead, "status", crm.ChoiceValue("converted"))
 	ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: lead.ID, Record: c.Lead.ID, Cells: status.sorted()})
-	return fill(ops, Part{lead, c.Lead.ID}, nil, links), parts, nil
+	return appendFillOp(ops, RecordRef{lead, c.Lead.ID}, nil, links), targets, nil
 }
 
-// id is that of the record that there is, or the one that follows from the lead's.
-func (c *Conversion) id(e *crm.Entity, there *crm.Record) crm.RecordID {
-	if there != nil {
-		return there.ID
+// id returns the ID of the existing record, or one derived from the lead's ID.
+func (c *Conversion) id(e *crm.Entity, existing *crm.Record) crm.RecordID {
+	if existing != nil {
+		return existing.ID
 	}
 	return c.Lead.ID.Derive(e.Name)
 }
 
-// deal returns the values of the opportunity: what was said of it, and what the lead tells.
-func (c *Conversion) deal(lead, deal *crm.Entity, parts []Part) inputs {
+// opportunityValues returns the opportunity's values from the request, with defaults from the lead.
+func (c *Conversion) opportunityValues(lead, opportunity *crm.Entity, targets []RecordRef) inputs {
 	values := inputs{}
 	for _, name := range []string{"lead_source", "owner"} {
-		values.set(deal, name, c.value(lead, name))
+		values.set(opportunity, name, c.value(lead, name))
 	}
 	name := cmp.Or(c.text(lead, "company"), strings.TrimSpace(c.text(lead, "first_name")+" "+c.text(lead, "last_name")))
 	if c.Account != nil {
-		name = cmp.Or(parts[0].Entity.TitleOf(c.Account), name)
+		name = cmp.Or(targets[0].Entity.TitleOf(c.Account), name)
 	}
-	values.set(deal, "name", crm.TextValue(name))
-	for _, in := range c.Deal {
+	values.set(opportunity, "name", crm.TextValue(name))
+	for _, in := range c.OpportunityInputs {
 		if !in.Value.IsNull() {
 			values[in.Field] = in.Value
 		}
 	}
-	values.set(deal, "account", crm.LinkValue(parts[0].ID))
-	values.set(deal, "contact", crm.LinkValue(parts[1].ID))
+	values.set(opportunity, "account", crm.LinkValue(targets[0].ID))
+	values.set(opportunity, "contact", crm.LinkValue(targets[1].ID))
 	return values
 }
 
@@ -111,20 +110,21 @@ func (c *Conversion) value(lead *crm.Entity, name string) crm.Value {
 
 func (c *Conversion) text(lead *crm.Entity, name string) string { return c.value(lead, name).String() }
 
-// carry returns what a record says of one of another entity: the values of fields that have
-// the same name there, also those that an admin has added, or the one that names gives them.
-func carry(from *crm.Entity, r *crm.Record, to *crm.Entity, names map[string]string, but []string) inputs {
+// copyFields returns the values of r for the matching fields of another entity, including custom fields. A
+// field matches the target field with the same name, unless names maps it to a different name. Fields
+// listed in except are skipped.
+func copyFields(from *crm.Entity, r *crm.Record, to *crm.Entity, names map[string]string, except []string) inputs {
 	out := inputs{}
 	for _, f := range from.Fields {
 		name := cmp.Or(names[f.Name], f.Name)
-		if same := to.Field(name); same != nil && same.Kind == f.Kind && same.Target == f.Target && !slices.Contains(but, f.Name) {
+		if target := to.Field(name); target != nil && target.Kind == f.Kind && target.Target == f.Target && !slices.Contains(except, f.Name) {
 			out.set(to, name, r.Value(f.ID))
 		}
 	}
 	return out
 }
 
-// inputs are the values of one op.
+// inputs holds the field values that one op sets.
 type inputs map[crm.FieldID]crm.Value
 
 func (in inputs) get(e *crm.Entity, name string) crm.Value {
@@ -134,10 +134,11 @@ func (in inputs) get(e *crm.Entity, name string) crm.Value {
 	return crm.Value{}
 }
 
-// set leaves out what the field does not take: an admin may have other choices there. What is sealed
-// opens in its own record only, so somebody enters it again.
+// set stores v as the value of the named field. It skips a value that the field does not accept, since an
+// admin may have changed its options. It also skips encrypted values, which can be decrypted only in their
+// own record and must be entered again.
 func (in inputs) set(e *crm.Entity, name string, v crm.Value) {
-	if f := e.Field(name); f != nil && !f.ReadOnly && !v.IsNull() && v.Kind() != crm.Sealed && f.Check(v) == nil {
+	if f := e.Field(name); f != nil && !f.ReadOnly && !v.IsNull() && v.Kind() != crm.Encrypted && f.Check(v) == nil {
 		in[f.ID] = v
 	}
 }
@@ -151,11 +152,11 @@ func (in inputs) sorted() []crm.Input {
 	return out
 }
 
-// fill adds the op that fills what is empty in the record, which there is if it is not nil.
-func fill(ops []crm.Op, p Part, there *crm.Record, values inputs) []crm.Op {
-	if there != nil {
+// appendFillOp appends an op that fills the record's empty fields. existing is nil for a new record.
+func appendFillOp(ops []crm.Op, p RecordRef, existing *crm.Record, values inputs) []crm.Op {
+	if existing != nil {
 		for f := range values {
-			if !there.Value(f).IsNull() {
+			if !existing.Value(f).IsNull() {
 				delete(values, f)
 			}
 		}

@@ -1,11 +1,9 @@
-// Package sales makes one step of a sale out of the one before: of a lead an account, a
-// person there and an opportunity ([Conversion]), of a quote an order, of an order shipments
-// and invoices, of an invoice credit notes ([FollowUp]).
+// Package sales converts records along the sales process. [Conversion] turns a lead into an account, a
+// contact and an opportunity. [DocumentConversion] turns a quote into an order, an order into shipments
+// and invoices, and an invoice into credit notes.
 //
-// What a lead or a quote becomes has ids that follow from its own, and is made by ops that
-// fill ([crm.OpFill]). So two branches that convert one lead while they are apart make one
-// account, one contact and one opportunity, and of one quote one order. Goods that leave and
-// papers that customers get are facts: each shipment, invoice and credit note is a record of
-// its own, unless one person asks for the same twice, and the order tells if they come to
-// too much.
+// Records created from a lead or a quote have IDs derived from the source and use [crm.OpFill]. Two
+// offline branches that convert the same lead or quote therefore create the same records. Shipments,
+// invoices and credit notes record real events, so each is a separate record unless the same user repeats
+// the same request. The order's status shows when they exceed the ordered quantity.
 package sales

@@ -7,83 +7,85 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
-// maxSteps bounds the search for an amount that comes to so many cents after a discount.
-const maxSteps = 100
+// maxRoundingAttempts limits the search for a rounding amount that gives the right total after the
+// discount.
+const maxRoundingAttempts = 100
 
-// evenOut adds a line of some cents to the last invoice of an order, or the last credit note
-// of an invoice: each one is rounded by itself, and together they are to come to what From
-// does. It adds none if somebody has changed a price or a discount: that is not to be undone.
-func (m *making) evenOut(ops []crm.Op) ([]crm.Op, error) {
-	total := value(m.of, m.From, "total")
-	if !m.last || len(m.before) == 0 || m.to.Field("total") == nil || total.IsNull() {
+// adjustRounding adds a rounding line to the last invoice of an order or the last credit note of an
+// invoice. Each document is rounded separately, but together they must equal the total of From. It adds
+// nothing if a user changed a price or a discount, because that difference is intentional.
+func (c *converter) adjustRounding(ops []crm.Op) ([]crm.Op, error) {
+	total := fieldValue(c.source, c.From, "total")
+	if !c.isLast || len(c.earlierDocs) == 0 || c.target.Field("total") == nil || total.IsNull() {
 		return ops, nil
 	}
-	if !m.sameTerms(ops[0].Draft()) {
+	if !c.sameTerms(ops[0].Draft()) {
 		return ops, nil
 	}
 	want, ok := total, true
-	for _, r := range m.before {
-		same, err := m.samePrices(r)
+	for _, r := range c.earlierDocs {
+		same, err := c.samePrices(r)
 		if err != nil {
 			return nil, err
 		}
-		if want, ok = crm.Add(want, negative(value(m.to, r, "total"))); !ok || !same || !m.sameTerms(r) {
+		if want, ok = crm.Add(want, negative(fieldValue(c.target, r, "total"))); !ok || !same || !c.sameTerms(r) {
 			return ops, nil
 		}
 	}
-	cents, most := int64(0), int64((len(m.before)+2)*(m.lines+1)) // half a cent for each amount, tax and discount
-	for range maxSteps {
-		all := m.rounded(ops, crm.DecimalValue(cents, derive.MinorDigits(total.Currency()), total.Currency()))
-		comes, err := derive.TotalOf(m.v.Schema(), all)
-		off, ok := crm.Add(want, negative(comes))
+	cents, maxDiff := int64(0), int64((len(c.earlierDocs)+2)*(c.lineCount+1)) // maxDiff bounds the rounding error: half a cent per line amount, tax and discount
+	for range maxRoundingAttempts {
+		adjusted := c.withRoundingLine(ops, crm.DecimalValue(cents, derive.MinorDigits(total.Currency()), total.Currency()))
+		computed, err := derive.TotalOf(c.view.Schema(), adjusted)
+		diff, ok := crm.Add(want, negative(computed))
 		switch {
-		case err != nil, !ok, off.Scale() != derive.MinorDigits(total.Currency()), max(off.Int(), -off.Int()) > most:
+		case err != nil, !ok, diff.Scale() != derive.MinorDigits(total.Currency()), max(diff.Int(), -diff.Int()) > maxDiff:
 			return ops, nil
-		case off.Int() == 0:
-			return all, nil
+		case diff.Int() == 0:
+			return adjusted, nil
 		}
-		cents += off.Int()
+		cents += diff.Int()
 	}
 	return ops, nil
 }
 
-// sameTerms reports whether a document has the discount and taxes of From, and its freight or none.
-func (m *making) sameTerms(r *crm.Record) bool {
-	freight := value(m.to, r, "freight")
-	return m.same(m.to, r, m.of, m.From, "discount", "tax_included", "freight_tax_rate") && (freight.IsNull() || freight.Equal(value(m.of, m.From, "freight")))
+// sameTerms reports whether a document has the same discount and tax settings as From, and the same
+// freight or none.
+func (c *converter) sameTerms(r *crm.Record) bool {
+	freight := fieldValue(c.target, r, "freight")
+	return c.sameFields(c.target, r, c.source, c.From, "discount", "tax_included", "freight_tax_rate") && (freight.IsNull() || freight.Equal(fieldValue(c.source, c.From, "freight")))
 }
 
-// samePrices reports whether the lines of a document have the prices of those that they are of.
-func (m *making) samePrices(r *crm.Record) (bool, error) {
-	for l, err := range m.v.Children(crm.Child{Entity: m.part, Field: m.part.Field(m.part.Parent)}, r.ID) {
+// samePrices reports whether a document's lines have the same prices as their source lines.
+func (c *converter) samePrices(r *crm.Record) (bool, error) {
+	for l, err := range c.view.Children(crm.Child{Entity: c.targetLine, Field: c.targetLine.Field(c.targetLine.Parent)}, r.ID) {
 		if err != nil {
 			return false, err
 		}
 		if l.ID == r.ID.Derive("rounding") {
 			continue
 		}
-		of, err := m.v.Record(m.line.ID, value(m.part, l, m.link).Link())
-		if of == nil || err != nil || !m.same(m.part, l, m.line, of, "unit_price", "discount", "tax_rate") ||
-			value(m.part, l, "unit_price").IsNull() && !m.same(m.part, l, m.line, of, "amount") {
+		sourceLine, err := c.view.Record(c.sourceLine.ID, fieldValue(c.targetLine, l, c.sourceLineField).Link())
+		if sourceLine == nil || err != nil || !c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, "unit_price", "discount", "tax_rate") ||
+			fieldValue(c.targetLine, l, "unit_price").IsNull() && !c.sameFields(c.targetLine, l, c.sourceLine, sourceLine, "amount") {
 			return false, err
 		}
 	}
 	return true, nil
 }
 
-func (m *making) same(a *crm.Entity, r *crm.Record, b *crm.Entity, s *crm.Record, names ...string) bool {
-	return !slices.ContainsFunc(names, func(name string) bool { return !value(a, r, name).Equal(value(b, s, name)) })
+func (c *converter) sameFields(a *crm.Entity, r *crm.Record, b *crm.Entity, s *crm.Record, names ...string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return !fieldValue(a, r, name).Equal(fieldValue(b, s, name)) })
 }
 
-// rounded returns the ops with a line of the amount.
-func (m *making) rounded(ops []crm.Op, amount crm.Value) []crm.Op {
+// withRoundingLine returns ops plus a rounding line for amount.
+func (c *converter) withRoundingLine(ops []crm.Op, amount crm.Value) []crm.Op {
 	if amount.Int() == 0 {
 		return ops
 	}
 	line := inputs{}
-	line.set(m.part, m.part.Parent, crm.LinkValue(m.id))
-	line.set(m.part, "description", crm.TextValue("Rounding"))
-	line.set(m.part, "quantity", crm.DecimalValue(1, 0, ""))
-	line.set(m.part, "unit_price", amount)
-	return fill(ops[:len(ops):len(ops)], Part{m.part, m.id.Derive("rounding")}, nil, line)
+	line.set(c.targetLine, c.targetLine.Parent, crm.LinkValue(c.id))
+	line.set(c.targetLine, "description", crm.TextValue("Rounding"))
+	line.set(c.targetLine, "quantity", crm.DecimalValue(1, 0, ""))
+	line.set(c.targetLine, "unit_price", amount)
+	return appendFillOp(ops[:len(ops):len(ops)], RecordRef{c.targetLine, c.id.Derive("rounding")}, nil, line)
 }

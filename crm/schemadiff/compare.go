@@ -9,12 +9,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// compare fills in the changes, and the ops that make them.
-func (p *planner) compare(now *crm.Schema) {
+// compare fills in the plan's changes and the ops that apply them.
+func (p *planner) compare(after *crm.Schema) {
 	var added []*crm.Entity
 	var changed []crm.Op
-	for _, e := range now.Entities {
-		old := p.was.EntityByID(e.ID)
+	for _, e := range after.Entities {
+		old := p.oldSchema.EntityByID(e.ID)
 		if old == nil {
 			added = append(added, e)
 			p.plan.Changes = append(p.plan.Changes, changeOf(e.Name, "", Members{}, membersOf(e)))
@@ -27,58 +27,58 @@ func (p *planner) compare(now *crm.Schema) {
 			changed = append(changed, p.compareEntity(old, e)...)
 		}
 	}
-	p.plan.Steps = steps(p.was, added, changed)
+	p.plan.Steps = orderSteps(p.oldSchema, added, changed)
 }
 
 func (p *planner) compareEntity(old, e *crm.Entity) (ops []crm.Op) {
 	for _, f := range e.Fields {
 		op := crm.MetadataOps(&crm.Entity{ID: e.ID, Name: e.Name, Fields: []*crm.Field{f}})[1]
-		was := Members{}
-		if of := old.FieldByID(f.ID); of != nil {
-			was, op = membersOf(of), redefine(op)
-			p.demandField(old, of, f)
+		before := Members{}
+		if oldField := old.FieldByID(f.ID); oldField != nil {
+			before, op = membersOf(oldField), asUpdate(op)
+			p.addFieldPreconditions(old, oldField, f)
 		}
-		if now := membersOf(f); len(differ(was, now)) > 0 {
-			p.plan.Changes = append(p.plan.Changes, changeOf(e.Name, f.Name, was, now))
+		if after := membersOf(f); len(diffMembers(before, after)) > 0 {
+			p.plan.Changes = append(p.plan.Changes, changeOf(e.Name, f.Name, before, after))
 			ops = append(ops, op)
 		}
 	}
-	if was, now := membersOf(old), membersOf(e); len(differ(was, now)) > 0 {
-		p.demandEntity(old, e)
-		p.plan.Changes = append(p.plan.Changes, changeOf(e.Name, "", was, now))
-		bare := *e
-		bare.Fields = nil
-		ops = append(ops, redefine(crm.MetadataOps(&bare)[0]))
+	if before, after := membersOf(old), membersOf(e); len(diffMembers(before, after)) > 0 {
+		p.addEntityPreconditions(old, e)
+		p.plan.Changes = append(p.plan.Changes, changeOf(e.Name, "", before, after))
+		withoutFields := *e
+		withoutFields.Fields = nil
+		ops = append(ops, asUpdate(crm.MetadataOps(&withoutFields)[0]))
 	}
 	return ops
 }
 
-// redefine makes of the op that creates a metadata record the one that changes it.
-func redefine(op crm.Op) crm.Op {
+// asUpdate converts an op that creates a metadata record into one that updates it.
+func asUpdate(op crm.Op) crm.Op {
 	op.Kind = crm.OpPatch
 	op.Cells = slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Field != crm.MetaDefinition })
 	return op
 }
 
-func (p *planner) demandField(e *crm.Entity, was, now *crm.Field) {
-	if now.Unique && !was.Unique {
-		p.plan.Demands = append(p.plan.Demands, Demand{e, was, e.Name + "." + was.Name + " cannot be unique"})
+func (p *planner) addFieldPreconditions(e *crm.Entity, before, after *crm.Field) {
+	if after.Unique && !before.Unique {
+		p.plan.Preconditions = append(p.plan.Preconditions, Precondition{e, before, e.Name + "." + before.Name + " cannot be unique"})
 	}
 }
 
-func (p *planner) demandEntity(was, now *crm.Entity) {
-	if was.Home != now.Home || was.Parent != now.Parent || was.Owned != now.Owned {
-		p.plan.Demands = append(p.plan.Demands, Demand{was, nil, "where records live (home, parent, owned) is settled before the first one"})
+func (p *planner) addEntityPreconditions(before, after *crm.Entity) {
+	if before.Home != after.Home || before.Parent != after.Parent || before.Owned != after.Owned {
+		p.plan.Preconditions = append(p.plan.Preconditions, Precondition{before, nil, "home, parent and owned can be changed only while the entity has no records"})
 	}
 }
 
-// changeOf tells the difference of two definitions.
-func changeOf(entity, field string, was, now Members) Change {
+// changeOf describes the difference between two definitions.
+func changeOf(entity, field string, before, after Members) Change {
 	c := Change{Entity: entity, Field: field, Action: "change"}
-	diff := differ(was, now)
-	c.Lists = string(diff["kind"]) == `"link"` || slices.ContainsFunc([]string{"unique", "indexed", "search"}, func(name string) bool { return string(diff[name]) == "true" })
+	diff := diffMembers(before, after)
+	c.NeedsReindex = string(diff["kind"]) == `"link"` || slices.ContainsFunc([]string{"unique", "indexed", "search"}, func(name string) bool { return string(diff[name]) == "true" })
 	switch {
-	case len(was) == 0:
+	case len(before) == 0:
 		c.Action = "add"
 	case string(diff["retired"]) == "true":
 		c.Action = "retire"
@@ -91,22 +91,22 @@ func changeOf(entity, field string, was, now Members) Change {
 		delete(diff, name) // some names are in both lists
 		switch {
 		case !ok:
-		case was[name] == nil:
-			c.What = append(c.What, name+": "+words(name, raw))
+		case before[name] == nil:
+			c.Details = append(c.Details, name+": "+formatMember(name, raw))
 		default:
-			c.What = append(c.What, name+": "+words(name, was[name])+" → "+words(name, raw))
+			c.Details = append(c.Details, name+": "+formatMember(name, before[name])+" → "+formatMember(name, raw))
 		}
 	}
 	return c
 }
 
-// words writes a member as people say it, and as it is where that would take long.
-func words(name string, raw json.RawMessage) string {
+// formatMember formats a member's value for display. It falls back to the raw JSON.
+func formatMember(name string, raw json.RawMessage) string {
 	var text string
 	var list []string
 	var options []crm.Option
 	var moves [][2]string
-	var other crm.Translations
+	var translations crm.Translations
 	switch {
 	case string(raw) == "null":
 		return "none"
@@ -122,8 +122,8 @@ func words(name string, raw json.RawMessage) string {
 			list = append(list, m[0]+":"+m[1])
 		}
 		return strings.Join(list, " ")
-	case name == "translations" && json.Unmarshal(raw, &other) == nil:
-		return strings.Join(slices.Sorted(maps.Keys(other)), " ")
+	case name == "translations" && json.Unmarshal(raw, &translations) == nil:
+		return strings.Join(slices.Sorted(maps.Keys(translations)), " ")
 	case json.Unmarshal(raw, &list) == nil:
 		return strings.Join(list, " ")
 	}

@@ -9,22 +9,21 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// ownIndexes bounds the ids of indexes that a definition declares; those above follow
-// from the fields.
-const ownIndexes = 0x4000
+// declaredIndexLimit is the exclusive upper bound on the IDs of explicitly declared indexes. Higher IDs
+// belong to indexes derived from the fields.
+const declaredIndexLimit = 0x4000
 
-// membersOf returns the definition of an entity or a field, which has no members that
-// are as they are by default.
+// membersOf returns the definition of an entity or field, without the members that have default values.
 func membersOf(v any) Members {
 	switch d := v.(type) {
 	case *crm.Entity:
-		bare := *d
-		bare.Indexes = slices.DeleteFunc(slices.Clone(d.Indexes), func(x crm.Index) bool { return x.ID >= ownIndexes })
-		v = bare
+		clone := *d
+		clone.Indexes = slices.DeleteFunc(slices.Clone(d.Indexes), func(x crm.Index) bool { return x.ID >= declaredIndexLimit })
+		v = clone
 	case *crm.Field:
-		bare := *d
-		bare.KindName = d.Kind.String()
-		v = bare
+		clone := *d
+		clone.KindName = d.Kind.String()
+		v = clone
 	}
 	b, err := json.Marshal(v)
 	out := Members{}
@@ -32,22 +31,22 @@ func membersOf(v any) Members {
 		err = json.Unmarshal(b, &out)
 	}
 	if err != nil {
-		panic("design: a definition does not encode: " + err.Error())
+		panic("schemadiff: encode definition: " + err.Error())
 	}
 	return out
 }
 
-// over lays what is wanted over a definition and reads the result into a new T.
-func over[T any](have, want Members) (*T, error) {
-	all := maps.Clone(have)
+// merge applies the members in want on top of those in current and decodes the result into a new T.
+func merge[T any](current, want Members) (*T, error) {
+	all := maps.Clone(current)
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		raw := bytes.TrimSpace(want[name])
 		if string(raw) == "null" {
 			delete(all, name)
 			continue
 		}
-		if raw = plain(name, raw, have); decode(Members{name: raw}, new(T)) != nil {
-			return nil, wrong("", "%s: %.60s does not fit; want %s", name, raw, forms[name])
+		if raw = expandShorthand(name, raw, current); decode(Members{name: raw}, new(T)) != nil {
+			return nil, invalid("", "%s: %.60s is not valid; want %s", name, raw, memberFormats[name])
 		}
 		all[name] = raw
 	}
@@ -65,28 +64,28 @@ func decode(m Members, into any) error {
 	return d.Decode(into)
 }
 
-// forms says how members look that are often mistaken.
-var forms = map[string]string{
-	"label": "a text", "plural": "a text", "home": "root, shared or headoffice", "parent": "the name of a link field", "owned": "true or false",
+// memberFormats describes the expected format of members, for error messages.
+var memberFormats = map[string]string{
+	"label": "a string", "plural": "a string", "home": "root, shared or headoffice", "parent": "the name of a link field", "owned": "true or false",
 	"delete": "review, edit-wins or delete-wins", "title": "a list of fields", "retired": "true or false",
 	"translations": `{"fr": {"Site visit": "Visite"}}`,
 	"layout":       `{"list": [fields], "page": [{"label": "…", "fields": [fields]}], "hidden": [fields]}`,
 	"kind":         "the name of a kind", "target": "the name of an entity", "required": "true or false", "unique": "true or false", "indexed": "true or false",
-	"search": "true or false", "default": "a text", "options": `a list such as ["new", {"value": "won", "label": "Closed won", "color": "green"}]`,
-	"moves": `a list of pairs such as [["new", "won"]]`, "series": "a text such as MAC", "scale": "a number of digits", "money": "true or false",
-	"max": "a number of bytes", "policy": "latest, set, counter, transition or review", "immutable": "true or false", "read_only": "true or false", "aliases": "a list of texts", "format": "iban",
+	"search": "true or false", "default": "a string", "options": `a list such as ["new", {"value": "won", "label": "Closed won", "color": "green"}]`,
+	"moves": `a list of pairs such as [["new", "won"]]`, "series": "a string such as MAC", "scale": "a number of digits", "money": "true or false",
+	"max": "a number of bytes", "policy": "latest, set, counter, transition or review", "immutable": "true or false", "read_only": "true or false", "aliases": "a list of strings", "format": "iban",
 }
 
-// plain makes of the short forms that people write the ones that definitions have: an
-// option may be its value alone, and a value a number.
-func plain(name string, raw json.RawMessage, have Members) json.RawMessage {
+// expandShorthand converts shorthand to the canonical form. An option may be given as just its value, and
+// a default or an option value may be given as a JSON number or boolean instead of a string.
+func expandShorthand(name string, raw json.RawMessage, current Members) json.RawMessage {
 	switch name {
 	case "default":
 		return quoted(raw)
 	case "options":
 		var list []json.RawMessage
 		var old []crm.Option
-		if json.Unmarshal(raw, &list) != nil || have["options"] != nil && json.Unmarshal(have["options"], &old) != nil {
+		if json.Unmarshal(raw, &list) != nil || current["options"] != nil && json.Unmarshal(current["options"], &old) != nil {
 			return raw
 		}
 		for i, o := range list {
@@ -98,14 +97,14 @@ func plain(name string, raw json.RawMessage, have Members) json.RawMessage {
 			if j := slices.IndexFunc(old, func(o crm.Option) bool { return o.Value == value }); j >= 0 {
 				option = old[j]
 			}
-			list[i], _ = json.Marshal(option) // two texts
+			list[i], _ = json.Marshal(option) // cannot fail: only strings
 		}
-		raw, _ = json.Marshal(list) // valid, each of them
+		raw, _ = json.Marshal(list) // cannot fail: every element is valid JSON
 	}
 	return raw
 }
 
-// quoted makes a text of a number, true or false.
+// quoted converts a JSON number or boolean to a JSON string.
 func quoted(raw json.RawMessage) json.RawMessage {
 	if len(raw) > 0 && bytes.IndexByte([]byte(`"{[`), raw[0]) < 0 {
 		return json.RawMessage(`"` + string(raw) + `"`)
@@ -113,17 +112,16 @@ func quoted(raw json.RawMessage) json.RawMessage {
 	return raw
 }
 
-// differ returns the members of now that was has not, or has otherwise, and null for
-// those that only was has.
-func differ(was, now Members) Members {
+// diffMembers returns the members that are new or changed in after, and null for those that were removed.
+func diffMembers(before, after Members) Members {
 	out := Members{}
-	for name, raw := range now {
-		if !bytes.Equal(raw, was[name]) {
+	for name, raw := range after {
+		if !bytes.Equal(raw, before[name]) {
 			out[name] = raw
 		}
 	}
-	for name := range was {
-		if _, ok := now[name]; !ok {
+	for name := range before {
+		if _, ok := after[name]; !ok {
 			out[name] = json.RawMessage("null")
 		}
 	}

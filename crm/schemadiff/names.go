@@ -2,14 +2,14 @@ package schemadiff
 
 import "slices"
 
-// taken are the words that begin paths of the API and of the app, beside the names of entities. An
-// entity of that name could not be opened. Some are of pages to come.
-var taken = []string{
-	"admin", "agenda", "app", "attention", "audit", "backup", "bin", "call", "changes", "check", "credentials", "dashboards", "desk", "discovery", "duplicates", "emergencies",
-	"export", "favourites", "fleet", "help", "home", "import", "insider", "jobs", "keys", "mutations", "new", "nodes", "outbox", "person", "placement", "portal",
+// reservedNames lists the first URL path segments that the API and the web app use besides entity names.
+// An entity with such a name would be unreachable. Some are for future pages.
+var reservedNames = []string{
+	"admin", "agenda", "app", "reviews", "audit", "backup", "recycle-bin", "call", "changes", "check", "credentials", "dashboards", "desk", "discovery", "duplicates", "break-glass",
+	"export", "favorites", "fleet", "help", "home", "import", "anomalies", "jobs", "keys", "mutations", "new", "nodes", "outbox", "privacy", "placement", "portal",
 	"mass-updates", "raft", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "status", "tags", "tokens", "undo", "views", "wan",
 }
 
-// Taken reports whether the API or the app has a path that begins with the word, so that no new
-// entity can be called that.
-func Taken(word string) bool { return slices.Contains(taken, word) }
+// Reserved reports whether the API or the app uses word as a first path segment, so that a new entity
+// cannot have that name.
+func Reserved(word string) bool { return slices.Contains(reservedNames, word) }

@@ -8,45 +8,45 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
 
-// A Plan is what makes a design true.
+// A Plan is the migration that applies a spec.
 type Plan struct {
-	Changes []Change
-	Demands []Demand
-	Steps   [][]crm.Op // each leaves a schema and fits a Mutation, if one entity does; their ops vouch for nothing seen
+	Changes       []Change
+	Preconditions []Precondition
+	Steps         [][]crm.Op // each step is one mutation, unless a single entity is too large for one; the schema is valid after each step; the ops have no BaseVersion
 }
 
-// A Change is what happens to one entity or field, for people.
+// A Change is a human-readable description of what happens to one entity or field.
 type Change struct {
-	Entity string   `json:"entity"`
-	Field  string   `json:"field,omitempty"` // empty: the entity itself
-	Action string   `json:"action"`          // add, change, retire or restore
-	What   []string `json:"what,omitempty"`  // "label: Machine → Device"
-	Lists  bool     `json:"-"`               // each node lists the records that are there, if there are any
+	Entity       string   `json:"entity"`
+	Field        string   `json:"field,omitempty"`   // empty: the entity itself
+	Action       string   `json:"action"`            // add, change, retire or restore
+	Details      []string `json:"details,omitempty"` // such as "label: Machine → Device"
+	NeedsReindex bool     `json:"-"`                 // every node has to index the existing records, if there are any
 
-	Records int `json:"records,omitempty"` // that each node lists anew for it; for who has records to fill in
+	Records int `json:"records,omitempty"` // number of records that each node reindexes; set by a caller that can count them
 }
 
-// A Demand is what must hold of the records for the plan to be good.
-type Demand struct {
-	Entity *crm.Entity // as it is
-	Field  *crm.Field  // no two records may share a value of it; nil: there may be no records at all
-	Why    string      // what needs it
+// A Precondition is a condition that the existing records must meet for the plan to be valid.
+type Precondition struct {
+	Entity *crm.Entity // the current definition
+	Field  *crm.Field  // its values must be unique; if nil, the entity must have no records
+	Reason string      // the change that requires it
 }
 
-// A planner holds the entities as the design leaves them.
+// A planner holds the entities as modified by the spec.
 type planner struct {
-	was      *crm.Schema
-	entities []*crm.Entity // of people, copies
-	plan     Plan
+	oldSchema *crm.Schema
+	entities  []*crm.Entity // copies of the non-system entities
+	plan      Plan
 }
 
-// New returns the plan that makes d true where s holds. The error is a *crm.Error for
-// the admin: its Item is the entity or entity.field that cannot be so.
-func New(s *crm.Schema, d Design) (*Plan, error) {
-	p := &planner{was: s}
-	for i, e := range d.Entities {
-		if slices.ContainsFunc(d.Entities[:i], func(o Entity) bool { return o.Name == e.Name }) {
-			return nil, wrong(e.Name, "the design names it twice; say all in one place")
+// New returns the plan that applies spec to s. The error is a *crm.Error meant for the admin, whose Item
+// is the invalid entity or entity.compatibleField.
+func New(s *crm.Schema, spec Spec) (*Plan, error) {
+	p := &planner{oldSchema: s}
+	for i, e := range spec.Entities {
+		if slices.ContainsFunc(spec.Entities[:i], func(o Entity) bool { return o.Name == e.Name }) {
+			return nil, invalid(e.Name, "the entity appears twice in the spec; merge the two entries")
 		}
 	}
 	for _, e := range s.Entities {
@@ -56,25 +56,25 @@ func New(s *crm.Schema, d Design) (*Plan, error) {
 			p.entities = append(p.entities, &e)
 		}
 	}
-	for i := range d.Entities {
-		if err := p.entity(&d.Entities[i]); err != nil {
+	for i := range spec.Entities {
+		if err := p.applyEntity(&spec.Entities[i]); err != nil {
 			return nil, err
 		}
 	}
-	for i := range d.Entities {
-		if err := p.complete(&d.Entities[i]); err != nil {
-			return nil, within(d.Entities[i].Name, err)
+	for i := range spec.Entities {
+		if err := p.completeNewEntity(&spec.Entities[i]); err != nil {
+			return nil, prefixItem(spec.Entities[i].Name, err)
 		}
 	}
-	now, err := crm.NewSchema(s.Version, p.entities...)
+	newSchema, err := crm.NewSchema(s.Version, p.entities...)
 	if err != nil {
-		return nil, wrong("", "%v", err)
+		return nil, invalid("", "%v", err)
 	}
-	now = now.Open()
-	if err := check(s, now); err != nil {
+	newSchema = newSchema.Public()
+	if err := check(s, newSchema); err != nil {
 		return nil, err
 	}
-	p.compare(now)
+	p.compare(newSchema)
 	return &p.plan, nil
 }
 
@@ -85,48 +85,49 @@ func (p *planner) find(name string) *crm.Entity {
 	return nil
 }
 
-// entity makes one entity as wanted; a new one has only its fields yet.
-func (p *planner) entity(want *Entity) error {
+// applyEntity applies the spec for one entity. A new entity gets only its fields here; see
+// completeNewEntity.
+func (p *planner) applyEntity(want *Entity) error {
 	e := p.find(want.Name)
 	if e == nil {
-		if p.was.Entity(want.Name) != nil {
-			return wrong(want.Name, "the name is taken by an entity of the system; choose another")
+		if p.oldSchema.Entity(want.Name) != nil {
+			return invalid(want.Name, "the name is used by a system entity; choose another")
 		}
 		e = p.newEntity(want)
-	} else if err := become(e, membersOf(e), want.Want); err != nil {
-		return within(want.Name, err)
+	} else if err := applyMembers(e, membersOf(e), want.Want); err != nil {
+		return prefixItem(want.Name, err)
 	}
 	for i := range want.Fields {
-		if err := p.field(e, &want.Fields[i]); err != nil {
-			return within(want.Name, err)
+		if err := p.applyField(e, &want.Fields[i]); err != nil {
+			return prefixItem(want.Name, err)
 		}
 	}
 	return nil
 }
 
-// complete defines a new entity, once all are there that it may lead to.
-func (p *planner) complete(want *Entity) error {
-	if p.was.Entity(want.Name) != nil {
+// completeNewEntity finishes the definition of a new entity, once all entities that it may link to exist.
+func (p *planner) completeNewEntity(want *Entity) error {
+	if p.oldSchema.Entity(want.Name) != nil {
 		return nil
 	}
 	e := p.find(want.Name)
-	return become(e, p.usual(e), want.Want)
+	return applyMembers(e, p.entityDefaults(e), want.Want)
 }
 
-// become gives e the definition that is wanted over another.
-func become(e *crm.Entity, have, want Members) error {
-	made, err := over[crm.Entity](have, want)
+// applyMembers sets e's definition to the members in want, merged over those in current.
+func applyMembers(e *crm.Entity, current, want Members) error {
+	merged, err := merge[crm.Entity](current, want)
 	if err != nil {
 		return err
 	}
-	made.ID, made.Name, made.Fields = e.ID, e.Name, e.Fields
-	*e = *made
+	merged.ID, merged.Name, merged.Fields = e.ID, e.Name, e.Fields
+	*e = *merged
 	return nil
 }
 
 func (p *planner) newEntity(want *Entity) *crm.Entity {
-	e := &crm.Entity{ID: crm.FirstOwnEntity, Name: want.Name, Home: crm.HomeRoot}
-	if home, err := over[crm.Entity](Members{}, Members{"home": want.Want["home"]}); want.Want["home"] != nil && err == nil {
+	e := &crm.Entity{ID: crm.FirstCustomEntity, Name: want.Name, Home: crm.HomeRoot}
+	if home, err := merge[crm.Entity](Members{}, Members{"home": want.Want["home"]}); want.Want["home"] != nil && err == nil {
 		e.Home = home.Home
 	}
 	for _, o := range p.entities {
@@ -142,30 +143,30 @@ func (p *planner) newEntity(want *Entity) *crm.Entity {
 	return e
 }
 
-// field makes one field of e as wanted, new or not.
-func (p *planner) field(e *crm.Entity, want *Field) error {
+// applyField applies the spec for one field of e, creating the field if necessary.
+func (p *planner) applyField(e *crm.Entity, want *Field) error {
 	i := slices.IndexFunc(e.Fields, func(f *crm.Field) bool { return f.Name == want.Name })
-	var have Members
+	var current Members
 	id := crm.FirstField
 	if i >= 0 {
-		have, id = membersOf(e.Fields[i]), e.Fields[i].ID
+		current, id = membersOf(e.Fields[i]), e.Fields[i].ID
 	} else {
-		if e.ID < crm.FirstOwnEntity {
-			id = crm.FirstOwnField
+		if e.ID < crm.FirstCustomEntity {
+			id = crm.FirstCustomField
 		}
 		for _, f := range e.Fields {
 			id = max(id, f.ID+1)
 		}
-		have = p.usualField(want)
+		current = p.fieldDefaults(want)
 	}
-	f, err := over[crm.Field](have, implied(want.Want))
+	f, err := merge[crm.Field](current, withImplied(want.Want))
 	if err != nil {
-		return within(want.Name, err)
+		return prefixItem(want.Name, err)
 	}
 	f.ID, f.Name = id, want.Name
 	var ok bool
 	if f.Kind, ok = crm.ParseKind(f.KindName); !ok || f.Kind == 0 {
-		return wrong(want.Name, "there is no kind %.40q; there are %s%s", f.KindName, strings.Join(Kinds(), ", "), query.Suggest(f.KindName, Kinds()))
+		return invalid(want.Name, "unknown kind %.40q; use one of %s%s", f.KindName, strings.Join(Kinds(), ", "), query.Suggest(f.KindName, Kinds()))
 	}
 	if i >= 0 {
 		e.Fields[i] = f
@@ -177,7 +178,7 @@ func (p *planner) field(e *crm.Entity, want *Field) error {
 
 // Kinds returns the names of the kinds that a field can have.
 func Kinds() (out []string) {
-	for k := crm.Text; k <= crm.Sealed; k++ {
+	for k := crm.Text; k <= crm.Encrypted; k++ {
 		out = append(out, k.String())
 	}
 	return out

@@ -1,4 +1,5 @@
-// Package atomicfile writes files so that a crash leaves the old content or the new, never a part.
+// Package atomicfile writes files atomically: a crash leaves either the old or the new content, never a
+// partial file.
 package atomicfile
 
 import (
@@ -16,13 +17,13 @@ func Write(path string, data []byte, mode fs.FileMode) error {
 	return write(path, data, mode, os.Rename)
 }
 
-// Create is Write for a path that must not exist. If it does, the error is fs.ErrExist and the
-// file is unchanged.
+// Create is like Write, but the path must not exist. If it does, the error is fs.ErrExist and the file is
+// unchanged.
 func Create(path string, data []byte, mode fs.FileMode) error {
 	return write(path, data, mode, os.Link) // unlike a rename, a link never replaces a file
 }
 
-func write(path string, data []byte, mode fs.FileMode, place func(temp, path string) error) error {
+func write(path string, data []byte, mode fs.FileMode, install func(temp, path string) error) error {
 	dir := filepath.Dir(path)
 	f, err := os.CreateTemp(dir, ".new-*")
 	if err != nil {
@@ -33,14 +34,14 @@ func write(path string, data []byte, mode fs.FileMode, place func(temp, path str
 	if err := errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	if err := place(f.Name(), path); err != nil {
+	if err := install(f.Name(), path); err != nil {
 		return err
 	}
 	return SyncDir(dir)
 }
 
-// SyncDir makes the names in dir durable. It does nothing on Windows, which cannot sync a
-// directory and journals names itself.
+// SyncDir makes the directory entries of dir durable. It does nothing on Windows, which cannot sync a
+// directory and journals metadata itself.
 func SyncDir(dir string) error {
 	if runtime.GOOS == "windows" {
 		return nil

@@ -16,16 +16,16 @@ import (
 	"golang.org/x/mod/sumdb/tlog"
 )
 
-// A Head stands for the first Size entries of a log and their order.
+// A Head is a Merkle tree head. It commits to the first Size entries of a log and their order.
 type Head struct {
 	Size int64
 	Root tlog.Hash
 }
 
-// String writes the head as SIZE:ROOT.
+// String formats the tree head as SIZE:ROOT.
 func (h Head) String() string { return fmt.Sprintf("%d:%s", h.Size, h.Root) }
 
-// ParseHead reads what String wrote.
+// ParseHead parses the output of [Head.String].
 func ParseHead(text string) (h Head, err error) {
 	size, root, _ := strings.Cut(text, ":")
 	h.Size, err = strconv.ParseInt(size, 10, 64)
@@ -33,33 +33,33 @@ func ParseHead(text string) (h Head, err error) {
 		h.Root, err = parseHash(root)
 	}
 	if err != nil || h.Size < 0 {
-		return h, fmt.Errorf("%.80q is no head, such as 1234:q83vEjRWeJq83vEjRWeJq83vEjRWeJq83vEjRWeJq80=", text)
+		return h, fmt.Errorf("invalid tree head %.80q: use SIZE:ROOT, such as 1234:q83vEjRWeJq83vEjRWeJq83vEjRWeJq83vEjRWeJq80=", text)
 	}
 	return h, nil
 }
 
-// A Checkpoint is a head that its node has signed.
+// A Checkpoint is a tree head signed by the node that owns the log.
 type Checkpoint struct {
 	Head
 	Origin string    // the signer: the node's identity
-	Time   time.Time // by the node's clock
-	Note   []byte    // as signed
+	Time   time.Time // according to the node's clock
+	Note   []byte    // the signed note
 
-	Signers []string // identities of all whose signature was checked, that of the log's node first
+	Signers []string // identities of all verified signers, starting with the node that owns the log
 }
 
-// checkpointsFile has one signed note after the other.
+// checkpointsFile holds a sequence of signed notes.
 const checkpointsFile = "checkpoints"
 
-// sign makes a checkpoint: a note (https://c2sp.org/signed-note) of the name of the
-// log, its size, its root hash and the time.
-func sign(h Head, at time.Time, signer note.Signer) ([]byte, error) {
+// signCheckpoint creates a checkpoint: a signed note (https://c2sp.org/signed-note) with the log's name,
+// size and root hash, and the time.
+func signCheckpoint(h Head, at time.Time, signer note.Signer) ([]byte, error) {
 	return note.Sign(&note.Note{Text: fmt.Sprintf("%s\n%d\n%s\n%s\n", signer.Name(), h.Size, h.Root, at.UTC().Format(time.RFC3339))}, signer)
 }
 
-// openCheckpoint checks the signature and reads what was signed.
-func openCheckpoint(msg []byte, known note.Verifiers) (Checkpoint, error) {
-	n, err := note.Open(msg, known)
+// verifyCheckpoint verifies the signatures and parses the checkpoint.
+func verifyCheckpoint(msg []byte, verifiers note.Verifiers) (Checkpoint, error) {
+	n, err := note.Open(msg, verifiers)
 	if err != nil {
 		return Checkpoint{}, err
 	}
@@ -69,13 +69,13 @@ func openCheckpoint(msg []byte, known note.Verifiers) (Checkpoint, error) {
 		c.Signers = append(c.Signers, s.Name)
 	}
 	if err == nil && c.Origin != n.Sigs[0].Name {
-		err = fmt.Errorf("the checkpoint is of %s, but signed by %s", c.Origin, n.Sigs[0].Name)
+		err = fmt.Errorf("the checkpoint belongs to %s but is signed by %s", c.Origin, n.Sigs[0].Name)
 	}
 	return c, err
 }
 
-// readCheckpoint reads a note without looking at its signatures.
-func readCheckpoint(msg []byte) (Checkpoint, error) {
+// parseUnverifiedCheckpoint parses a checkpoint without verifying its signatures.
+func parseUnverifiedCheckpoint(msg []byte) (Checkpoint, error) {
 	text, _, _ := strings.Cut(string(msg), "\n\n")
 	return parseCheckpoint(text + "\n")
 }
@@ -104,31 +104,30 @@ func parseHash(s string) (h tlog.Hash, err error) {
 	return tlog.Hash(b), nil
 }
 
-// readNotes returns the checkpoints of a log as they were signed, without looking
-// at the signatures. One that was not finished is left out.
+// readNotes returns the signed notes of a log without verifying them. A partially written note is skipped.
 func readNotes(dir string) (notes [][]byte, err error) {
 	b, err := os.ReadFile(filepath.Join(dir, checkpointsFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	for len(b) > 0 {
-		text := bytes.Index(b, []byte("\n\n"))
-		if text < 0 {
+		textLen := bytes.Index(b, []byte("\n\n"))
+		if textLen < 0 {
 			break
 		}
-		signatures := bytes.Index(b[text+2:], []byte("\n\n"))
-		if signatures < 0 {
+		signaturesLen := bytes.Index(b[textLen+2:], []byte("\n\n"))
+		if signaturesLen < 0 {
 			break
 		}
-		end := text + 2 + signatures + 1
+		end := textLen + 2 + signaturesLen + 1
 		notes, b = append(notes, b[:end:end]), b[end+1:]
 	}
 	return notes, err
 }
 
-// lastSigned returns the newest checkpoint of the node's own file, nothing if there
-// is none, and the length of the file without what was not finished.
-func lastSigned(dir string) (c Checkpoint, size int64, err error) {
+// lastCheckpoint returns the node's latest checkpoint (zero if there is none) and the length of the
+// checkpoints file, excluding any partially written note.
+func lastCheckpoint(dir string) (c Checkpoint, size int64, err error) {
 	notes, err := readNotes(dir)
 	if err != nil || len(notes) == 0 {
 		return c, 0, err
@@ -136,6 +135,6 @@ func lastSigned(dir string) (c Checkpoint, size int64, err error) {
 	for _, n := range notes {
 		size += int64(len(n)) + 1
 	}
-	c, err = readCheckpoint(notes[len(notes)-1])
+	c, err = parseUnverifiedCheckpoint(notes[len(notes)-1])
 	return c, size, err
 }

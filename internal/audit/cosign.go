@@ -15,43 +15,43 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Tie adds to the proof, which Prove has made from the log in dir, that its checkpoint is
-// of one log with the heads that the node has told others. Without that no other node
-// co-signs it. If it is not so, the error has crm.CodeTampered.
-func (p *Proof) Tie(dir string, told []Head) error {
-	c, err := readCheckpoint(p.Checkpoint)
+// AddConsistencyProofs extends p, which Prove built from the log in dir, with proofs that its checkpoint
+// is consistent with the tree heads that the node reported to other nodes. Other nodes require these
+// before they co-sign. An inconsistency is reported as crm.CodeTampered.
+func (p *Proof) AddConsistencyProofs(dir string, reported []Head) error {
+	c, err := parseUnverifiedCheckpoint(p.Checkpoint)
 	if err != nil {
 		return err
 	}
-	told = around(c.Size, told)
-	firsts, err := segmentsOf(dir)
-	if err != nil || len(told) == 0 {
+	reported = relevantHeads(c.Size, reported)
+	segmentStarts, err := listSegments(dir)
+	if err != nil || len(reported) == 0 {
 		return err
 	}
-	i := segmentFor(firsts, min(c.Size, told[0].Size))
+	i := segmentFor(segmentStarts, min(c.Size, reported[0].Size))
 	if i < 0 {
-		return &crm.Error{Code: crm.CodeNotFound, Op: "prove audit entry", Item: told[0].String(), Message: "the segment up to this head, which others were told, was taken away"}
+		return &crm.Error{Code: crm.CodeNotFound, Op: "prove audit entry", Item: reported[0].String(), Message: "the segment that contains this reported tree head was deleted"}
 	}
-	p.Told, err = treeProofs(c.Size, told, func(indexes []int64) ([]tlog.Hash, error) {
-		return p.hashes(dir, firsts[i:], max(c.Size, told[len(told)-1].Size), indexes)
+	p.Consistency, err = treeProofs(c.Size, reported, func(indexes []int64) ([]tlog.Hash, error) {
+		return p.subtreeHashes(dir, segmentStarts[i:], max(c.Size, reported[len(reported)-1].Size), indexes)
 	})
 	if err != nil {
 		return err
 	}
-	return p.fits(c.Head, told)
+	return p.checkConsistency(c.Head, reported)
 }
 
-// treeProofs proves for each head that it and a tree of size entries are of one log. It
-// reads once for all, since that may be the whole log.
-func treeProofs(size int64, told []Head, read tlog.HashReaderFunc) (map[int64]tlog.TreeProof, error) {
-	proofs, found := map[int64]tlog.TreeProof{}, map[int64]tlog.Hash{}
+// treeProofs builds a consistency proof between each tree head and the tree of the given size. It calls
+// read only once, because a call may scan the whole log.
+func treeProofs(size int64, reported []Head, read tlog.HashReaderFunc) (map[int64]tlog.TreeProof, error) {
+	proofs, hashByIndex := map[int64]tlog.TreeProof{}, map[int64]tlog.Hash{}
 	prove := func() (err error) {
-		for _, h := range told {
+		for _, h := range reported {
 			proofs[h.Size], err = tlog.ProveTree(max(size, h.Size), min(size, h.Size), tlog.HashReaderFunc(func(indexes []int64) ([]tlog.Hash, error) {
 				out := make([]tlog.Hash, len(indexes))
 				for k, i := range indexes {
-					out[k] = found[i]
-					found[i] = out[k]
+					out[k] = hashByIndex[i]
+					hashByIndex[i] = out[k]
 				}
 				return out, nil
 			}))
@@ -61,25 +61,25 @@ func treeProofs(size int64, told []Head, read tlog.HashReaderFunc) (map[int64]tl
 		}
 		return nil
 	}
-	if err := prove(); err != nil { // now found has each index that it takes, but no hash
+	if err := prove(); err != nil { // the first pass only collects the required indexes as keys of hashByIndex
 		return nil, err
 	}
-	indexes := slices.Collect(maps.Keys(found))
+	indexes := slices.Collect(maps.Keys(hashByIndex))
 	hashes, err := read(indexes)
 	if err != nil {
 		return nil, err
 	}
 	for k, i := range indexes {
-		found[i] = hashes[k]
+		hashByIndex[i] = hashes[k]
 	}
 	return proofs, prove()
 }
 
-// parseTold reads what follows "told" in the text of a proof.
-func (p *Proof) parseTold(text string) error {
+// parseConsistency parses a consistency proof line, without its keyword.
+func (p *Proof) parseConsistency(text string) error {
 	words := strings.Fields(text)
 	if len(words) == 0 {
-		return errors.New("the size of a head is missing")
+		return errors.New("missing tree head size")
 	}
 	size, err := strconv.ParseInt(words[0], 10, 64)
 	if err != nil {
@@ -91,56 +91,57 @@ func (p *Proof) parseTold(text string) error {
 			return err
 		}
 	}
-	p.Told[size] = tree
+	p.Consistency[size] = tree
 	return nil
 }
 
-// around returns the heads that a checkpoint of size entries has to fit, by size: those
-// before it, and the next one, which stands for all after it.
-func around(size int64, told []Head) []Head {
-	told = slices.SortedFunc(slices.Values(told), func(a, b Head) int { return cmp.Compare(a.Size, b.Size) })
-	told = slices.DeleteFunc(told, func(h Head) bool { return h.Size < 1 })
-	if i := slices.IndexFunc(told, func(h Head) bool { return h.Size >= size }); i >= 0 {
-		next := told[i].Size
-		return slices.DeleteFunc(told, func(h Head) bool { return h.Size > next })
+// relevantHeads returns, sorted by size, the reported tree heads that a checkpoint of the given size must
+// be checked against: all smaller ones, and the first one that is at least as large. That one stands in
+// for all later ones.
+func relevantHeads(size int64, reported []Head) []Head {
+	reported = slices.SortedFunc(slices.Values(reported), func(a, b Head) int { return cmp.Compare(a.Size, b.Size) })
+	reported = slices.DeleteFunc(reported, func(h Head) bool { return h.Size < 1 })
+	if i := slices.IndexFunc(reported, func(h Head) bool { return h.Size >= size }); i >= 0 {
+		next := reported[i].Size
+		return slices.DeleteFunc(reported, func(h Head) bool { return h.Size > next })
 	}
-	return told
+	return reported
 }
 
-func (p *Proof) fits(c Head, told []Head) error {
-	for _, h := range around(c.Size, told) {
-		tree, ok := p.Told[h.Size]
+func (p *Proof) checkConsistency(c Head, reported []Head) error {
+	for _, h := range relevantHeads(c.Size, reported) {
+		tree, ok := p.Consistency[h.Size]
 		if !ok {
-			return &crm.Error{Code: crm.CodeInvalid, Op: "co-sign audit proof", Item: h.String(), Message: "the proof does not say how it fits this head, which its node has told; make it again with `tradepost audit prove --told`"}
+			return &crm.Error{Code: crm.CodeInvalid, Op: "co-sign audit proof", Item: h.String(), Message: "the proof has no consistency proof for this reported tree head; regenerate it with `tradepost audit prove --published`"}
 		}
-		old, now := c, h
-		if old.Size > now.Size {
-			old, now = now, old
+		older, newer := c, h
+		if older.Size > newer.Size {
+			older, newer = newer, older
 		}
-		if err := tlog.CheckTree(tree, now.Size, now.Root, old.Size, old.Root); err != nil {
-			return &crm.Error{Code: crm.CodeTampered, Op: "compare audit log", Item: h.String(), Message: "the node has told the others this head, and it is not one of the log that was signed", Err: err}
+		if err := tlog.CheckTree(tree, newer.Size, newer.Root, older.Size, older.Root); err != nil {
+			return &crm.Error{Code: crm.CodeTampered, Op: "compare audit log", Item: h.String(), Message: "the node reported this tree head, but it is inconsistent with the signed log", Err: err}
 		}
 	}
 	return nil
 }
 
-// Cosign adds the signature of another node to the checkpoint, and its certificate, in PEM.
-// known are those who have signed so far; told is what the log's node has told. If the
-// checkpoint is not of one log with all that was told, the error has crm.CodeTampered.
-func (p *Proof) Cosign(known note.Verifiers, told []Head, by note.Signer, certificate []byte) error {
-	c, err := p.Check(known)
+// Cosign adds another node's signature to the checkpoint, along with its PEM certificate. verifiers checks
+// the existing signatures, and reported holds the tree heads that the log's node has reported. If the
+// checkpoint is inconsistent with any of them, the error has code crm.CodeTampered.
+func (p *Proof) Cosign(verifiers note.Verifiers, reported []Head, signer note.Signer, certificate []byte) error {
+	c, err := p.Check(verifiers)
 	if err != nil {
 		return err
 	}
-	if slices.Contains(c.Signers, by.Name()) {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "co-sign audit proof", Item: by.Name(), Message: "this node has signed it already; take it to a node of another site"}
+	if slices.Contains(c.Signers, signer.Name()) {
+		return &crm.Error{Code: crm.CodeInvalid, Op: "co-sign audit proof", Item: signer.Name(), Message: "this node has already signed the proof; co-sign it on a node at another site"}
 	}
-	if err := p.fits(c.Head, told); err != nil {
+	if err := p.checkConsistency(c.Head, reported); err != nil {
 		return err
 	}
-	n, err := note.Open(p.Checkpoint, known)
+	n, err := note.Open(p.Checkpoint, verifiers)
 	if err == nil {
-		p.Checkpoint, err = note.Sign(n, by)
+		p.Checkpoint, err = note.Sign(n, signer)
 	}
 	if err != nil {
 		return fmt.Errorf("co-sign audit proof: %w", err)

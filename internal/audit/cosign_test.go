@@ -9,7 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// headsOf returns the heads that a log of these entries had at some sizes.
+// headsOf returns the tree heads of a log of these entries at the given sizes.
 func headsOf(entries []Entry, sizes ...int64) (heads []Head) {
 	for _, size := range sizes {
 		var t tree
@@ -21,43 +21,43 @@ func headsOf(entries []Entry, sizes ...int64) (heads []Head) {
 	return heads
 }
 
-// TestProof_Cosign: another node signs a checkpoint that is of one log with all that was told,
-// before and after it, and no other.
+// TestProof_Cosign checks that another node co-signs a checkpoint only if it is consistent with all
+// reported tree heads, both earlier and later ones.
 func TestProof_Cosign(t *testing.T) {
-	dir, known := newLog(t) // signed at 50 and 100
+	dir, verifiers := newCheckpointedLog(t) // signed at 50 and 100
 	private, _, err := note.GenerateKey(nil, "node-1.example")
 	must(t, err)
-	other, err := note.NewSigner(private)
+	cosigner, err := note.NewSigner(private)
 	must(t, err)
-	tied := func(number int64, told []Head) *Proof {
+	prove := func(number int64, reported []Head) *Proof {
 		t.Helper()
 		p, err := Prove(dir, number)
 		must(t, err)
-		must(t, p.Tie(dir, told))
+		must(t, p.AddConsistencyProofs(dir, reported))
 		p, err = ParseProof(p.Text())
 		must(t, err)
 		return p
 	}
-	entries := offices(9, 100)
+	entries := typicalEntries(9, 100)
 	for _, sizes := range [][]int64{{7, 37, 50, 80}, {80, 37}, {100}, {1, 99}} {
-		told := headsOf(entries, sizes...)
+		reported := headsOf(entries, sizes...)
 		for _, number := range []int64{0, 49, 50, 99} {
-			if err := tied(number, told).Cosign(known, told, other, nil); err != nil {
-				t.Errorf("entry %d, told at %d: %v", number, sizes, err)
+			if err := prove(number, reported).Cosign(verifiers, reported, cosigner, nil); err != nil {
+				t.Errorf("entry %d, heads reported at %d: %v", number, sizes, err)
 			}
 		}
 	}
-	told := headsOf(entries, 37, 80)
-	if err := tied(99, told[:1]).Cosign(known, told, other, nil); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("a head that was told is not in the proof: got %v", err)
+	reported := headsOf(entries, 37, 80)
+	if err := prove(99, reported[:1]).Cosign(verifiers, reported, cosigner, nil); crm.CodeOf(err) != crm.CodeInvalid {
+		t.Errorf("proof omits a reported tree head: got %v", err)
 	}
-	another := headsOf(offices(8, 100), 37, 80)
-	if err := tied(3, told).Cosign(known, another, other, nil); crm.CodeOf(err) != crm.CodeTampered {
-		t.Errorf("the others were told of another log: got %v", err)
+	otherLogHeads := headsOf(typicalEntries(8, 100), 37, 80)
+	if err := prove(3, reported).Cosign(verifiers, otherLogHeads, cosigner, nil); crm.CodeOf(err) != crm.CodeTampered {
+		t.Errorf("reported tree heads belong to another log: got %v", err)
 	}
 	p, err := Prove(dir, 3)
 	must(t, err)
-	if err := p.Tie(dir, another); crm.CodeOf(err) != crm.CodeTampered {
-		t.Errorf("a log is tied to the heads of another: got %v", err)
+	if err := p.AddConsistencyProofs(dir, otherLogHeads); crm.CodeOf(err) != crm.CodeTampered {
+		t.Errorf("consistency proof against another log's tree heads: got %v", err)
 	}
 }

@@ -1,32 +1,29 @@
-// Package audit is the witness of a node: a log of who looked at, wrote, exported
-// or was refused what, when and by which way, that cannot be changed without a trace.
+// Package audit implements a node's tamper-evident audit log. It records reads, writes, exports and denied
+// requests, with the actor, the time and the route or command.
 //
 // # The log
 //
-// An [Entry] is a line of JSON, and these lines are the leaves of a Merkle tree
-// (RFC 9162 §2.1). The [Head] of the tree, its size and root hash, stands for every
-// entry and their order. The node signs a head every few minutes: a checkpoint.
-// Whoever keeps heads elsewhere finds any entry that was edited, removed, moved or
-// cut off since ([Verify]), and a [Proof] shows to somebody who has nothing but
-// the certificate of the cluster that an entry was in the log. A node that was told heads of
-// the log can co-sign it.
+// Each [Entry] is a line of JSON, and the lines are the leaves of a Merkle tree (RFC 9162 §2.1). The tree
+// [Head] (size and root hash) commits to every entry and their order. Every few minutes the node signs the
+// tree head, which makes a checkpoint. With tree heads stored elsewhere, [Verify] detects entries that
+// were later edited, removed, reordered or truncated. A [Proof] shows that an entry was in the log, and
+// can be checked with only the cluster's CA certificate. A node that has received the log's tree heads can
+// co-sign the proof.
 //
 //	log, err := audit.Open(audit.Config{Dir: dir, Signer: signer})
-//	err = log.Add(entry)   // in the log within a second: lists, searches
-//	err = log.Write(entry) // on the disk when it returns: writes, exports
+//	err = log.Add(entry)   // durable within a second: lists, searches
+//	err = log.Write(entry) // durable on return: writes, exports
 //
-// # Promises
+// # Guarantees
 //
-//   - An entry that [Log.Write] has taken survives a power cut. [Open] cuts off
-//     only what was not finished, and says so in the log. One that is damaged, or shorter
-//     than its last checkpoint, it keeps beside the new log that it begins.
-//   - Who cannot be put on record is not served: if the disk takes nothing, Write
-//     fails at once and Add after [MaxLate].
-//   - After a failure every byte that was not synced is written again, so that the
-//     log goes on when the disk does.
+//   - An entry accepted by [Log.Write] survives a power failure. [Open] truncates only incomplete writes,
+//     and logs that it did. If the log is corrupt or shorter than its last checkpoint, Open quarantines it
+//     and starts a new one.
+//   - A request that cannot be audited is not served. If disk writes fail, Write fails immediately and Add
+//     fails after [MaxFlushDelay].
+//   - After a failure, every unsynced byte is written again, so the log resumes when the disk recovers.
 //
-// The files are described in docs/format.md. A [Log] is safe for concurrent use;
-// those who write at one time share one fsync. [Read], [Verify] and [Prove] only read
-// files, and may do so while the node runs. No goroutine stays between calls, but
-// for the timer of entries that are late, which [Log.Close] ends.
+// docs/internals/storage-format.md describes the files. A [Log] is safe for concurrent use, and concurrent writers share one
+// fsync. [Read], [Verify] and [Prove] only read files and are safe while the node runs. The only
+// background work is the flush timer, which [Log.Close] stops.
 package audit

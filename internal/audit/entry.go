@@ -11,35 +11,34 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// An Entry is one thing that somebody did, or was refused. Empty fields are left out
-// of its line.
+// An Entry records one action, whether performed or denied. Empty fields are omitted from its JSON line.
 type Entry struct {
-	Time    time.Time      // to the millisecond
-	Actor   string         // who; "" if nobody was recognised
-	Kind    string         // category for readers of the log, such as "look" or "edit"; "": routine
-	Action  string         // what: "list", "account.patch"
-	Way     string         // the route or command by which it came
-	Entity  string         // of the records
-	Records []crm.RecordID // that were shown or changed, in the order shown
-	Rows    int            // that were shown, where they are more or other than Records
-	Request string         // id of the request, as in the answer
-	Outcome string         // "" if it was done or begun, else the code of the refusal
+	Time    time.Time      // millisecond precision
+	Actor   string         // "" if unauthenticated
+	Kind    string         // category for readers of the log, such as "read" or "edit"; "" for routine entries
+	Action  string         // such as "list" or "account.patch"
+	Route   string         // the route or command used
+	Entity  string         // the entity that Records belong to
+	Records []crm.RecordID // the records returned or changed, in response order
+	Rows    int            // number of rows returned, if they are not listed in Records
+	Request string         // request ID, as in the response
+	Outcome string         // "" if the action was completed or started, otherwise the error code
 	Reason  string         // as given by the actor
 }
 
 // timeLayout is RFC 3339 with milliseconds, in UTC.
 const timeLayout = "2006-01-02T15:04:05.000Z"
 
-// AppendLine appends the entry's line, without the end of line. The lines are
-// what the tree is made of, so equal entries make equal lines in every release.
+// AppendLine appends the entry's JSON line, without a newline. The lines are the leaves of the Merkle
+// tree, so their encoding must be identical in every release.
 func (e *Entry) AppendLine(dst []byte) []byte {
 	dst = append(dst, `{"time":"`...)
 	dst = append(e.Time.UTC().AppendFormat(dst, timeLayout), '"')
-	dst = appendText(dst, `,"actor":`, e.Actor)
-	dst = appendText(dst, `,"kind":`, e.Kind)
-	dst = appendText(dst, `,"action":`, e.Action)
-	dst = appendText(dst, `,"way":`, e.Way)
-	dst = appendText(dst, `,"entity":`, e.Entity)
+	dst = appendMember(dst, `,"actor":`, e.Actor)
+	dst = appendMember(dst, `,"kind":`, e.Kind)
+	dst = appendMember(dst, `,"action":`, e.Action)
+	dst = appendMember(dst, `,"route":`, e.Route)
+	dst = appendMember(dst, `,"entity":`, e.Entity)
 	for i, id := range e.Records {
 		if i == 0 {
 			dst = append(dst, `,"records":["`...)
@@ -54,9 +53,9 @@ func (e *Entry) AppendLine(dst []byte) []byte {
 	if e.Rows != 0 {
 		dst = strconv.AppendInt(append(dst, `,"rows":`...), int64(e.Rows), 10)
 	}
-	dst = appendText(dst, `,"request":`, e.Request)
-	dst = appendText(dst, `,"outcome":`, e.Outcome)
-	dst = appendText(dst, `,"reason":`, e.Reason)
+	dst = appendMember(dst, `,"request":`, e.Request)
+	dst = appendMember(dst, `,"outcome":`, e.Outcome)
+	dst = appendMember(dst, `,"reason":`, e.Reason)
 	return append(dst, '}')
 }
 
@@ -71,14 +70,14 @@ func appendID(dst []byte, id crm.RecordID) []byte {
 	return append(dst, b[:]...)
 }
 
-// appendText appends a member unless it is empty. It does not leave the escapes to
-// encoding/json, which has changed its mind about them before.
-func appendText(dst []byte, key, s string) []byte {
+// appendMember appends a JSON member unless s is empty. It does its own escaping, because that of
+// encoding/json has changed between Go releases.
+func appendMember(dst []byte, key, s string) []byte {
 	if s == "" {
 		return dst
 	}
 	dst = append(append(dst, key...), '"')
-	for _, c := range s { // a byte that is no UTF-8 comes as U+FFFD
+	for _, c := range s { // invalid UTF-8 becomes U+FFFD
 		switch {
 		case c == '"' || c == '\\':
 			dst = append(dst, '\\', byte(c))
@@ -91,18 +90,18 @@ func appendText(dst []byte, key, s string) []byte {
 	return append(dst, '"')
 }
 
-// ParseLine reads what AppendLine wrote.
+// ParseLine parses the output of [Entry.AppendLine].
 func ParseLine(line []byte) (Entry, error) {
 	var in struct {
-		Time                                                       time.Time
-		Actor, Kind, Action, Way, Entity, Request, Outcome, Reason string
-		Records                                                    []string
-		Rows                                                       int
+		Time                                                         time.Time
+		Actor, Kind, Action, Route, Entity, Request, Outcome, Reason string
+		Records                                                      []string
+		Rows                                                         int
 	}
 	if err := json.Unmarshal(line, &in); err != nil {
 		return Entry{}, fmt.Errorf("read audit entry: %w", err)
 	}
-	e := Entry{Time: in.Time, Actor: in.Actor, Kind: in.Kind, Action: in.Action, Way: in.Way, Entity: in.Entity, Rows: in.Rows, Request: in.Request, Outcome: in.Outcome, Reason: in.Reason}
+	e := Entry{Time: in.Time, Actor: in.Actor, Kind: in.Kind, Action: in.Action, Route: in.Route, Entity: in.Entity, Rows: in.Rows, Request: in.Request, Outcome: in.Outcome, Reason: in.Reason}
 	for _, text := range in.Records {
 		id, err := crm.ParseRecordID(text)
 		if err != nil {

@@ -7,20 +7,20 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// CodeUnavailable means that the log takes no entry, so nothing is shown or done; if that is
-// because the disk is full the code is crm.CodeDiskFull. A damaged log has crm.CodeCorrupt,
-// one that is not what it was crm.CodeTampered.
+// CodeUnavailable means that the log cannot accept entries, so the request was not served. If the cause is
+// a full disk, the code is crm.CodeDiskFull instead. A corrupt log is reported as crm.CodeCorrupt, and a
+// modified one as crm.CodeTampered.
 const CodeUnavailable crm.Code = "audit_unavailable"
 
-func unavailable(err error) error {
+func unavailableError(err error) error {
 	code := CodeUnavailable
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		code = crm.CodeDiskFull
 	}
-	return &crm.Error{Code: code, Op: "keep audit log", Message: "who does what cannot be put on record, so nothing was shown or changed; free space on the disk of this node, or see its log", Err: err}
+	return &crm.Error{Code: code, Op: "write audit log", Message: "the request could not be audited, so no data was returned or changed; free disk space on this node or check its logs", Err: err}
 }
 
-func damaged(path, why string) error {
+func corruptError(path, reason string) error {
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "read audit log", Item: path,
-		Message: why + "; `tradepost audit verify` says more"}
+		Message: reason + "; run `tradepost audit verify` for details"}
 }

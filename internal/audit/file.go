@@ -7,19 +7,19 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
-// A file is appended to. What was not synced is kept and written again, because a
-// disk that has failed an fsync may have forgotten it.
-type file struct {
-	path  string
-	size  int64  // bytes that are on the disk
-	rest  []byte // behind them
-	named bool   // its name is on the disk
-	f     *os.File
+// An appendFile is an append-only file. Unsynced data stays in memory and is written again, because the
+// kernel may drop it after a failed fsync.
+type appendFile struct {
+	path      string
+	size      int64  // bytes synced to disk
+	pending   []byte // data not yet synced
+	dirSynced bool   // the directory entry is durable
+	f         *os.File
 }
 
-// sync writes the rest and returns how many bytes that was.
-func (f *file) sync() (written int64, err error) {
-	if len(f.rest) == 0 {
+// sync writes and syncs the pending data and returns its length.
+func (f *appendFile) sync() (written int64, err error) {
+	if len(f.pending) == 0 {
 		return 0, nil
 	}
 	if f.f == nil {
@@ -27,24 +27,24 @@ func (f *file) sync() (written int64, err error) {
 			return 0, err
 		}
 	}
-	if _, err := f.f.WriteAt(f.rest, f.size); err != nil {
+	if _, err := f.f.WriteAt(f.pending, f.size); err != nil {
 		return 0, err
 	}
 	if err := f.f.Sync(); err != nil {
 		return 0, err
 	}
-	if !f.named {
+	if !f.dirSynced {
 		if err := atomicfile.SyncDir(filepath.Dir(f.path)); err != nil {
 			return 0, err
 		}
-		f.named = true
+		f.dirSynced = true
 	}
-	written = int64(len(f.rest))
-	f.size, f.rest = f.size+written, f.rest[:0]
+	written = int64(len(f.pending))
+	f.size, f.pending = f.size+written, f.pending[:0]
 	return written, nil
 }
 
-func (f *file) close() error {
+func (f *appendFile) close() error {
 	if f.f == nil {
 		return nil
 	}

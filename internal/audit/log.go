@@ -18,96 +18,96 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
-// Limits of a log.
+// Log limits.
 const (
-	Late            = time.Second     // after which an entry of Add is on the disk
-	MaxLate         = time.Minute     // for which Add takes entries while the disk does not
-	CheckpointEvery = 5 * time.Minute // in which there were entries
-	defaultSegment  = 16 << 20        // bytes
-	maxNamed        = 1 << 18         // records that one segment tells apart, about 10 MB of memory
-	maxKinds        = 1 << 14         // of entries, which whoever asks for nonsense can make many of
-	maxWaiting      = 64 << 20        // bytes that are not on the disk
+	FlushDelay         = time.Second     // delay before entries from Add are flushed
+	MaxFlushDelay      = time.Minute     // how long Add keeps accepting entries while disk writes fail
+	CheckpointEvery    = 5 * time.Minute // interval between checkpoints; none is signed without new entries
+	defaultSegmentSize = 16 << 20        // bytes
+	maxRecordIDs       = 1 << 18         // distinct record IDs per segment, about 10 MB of memory
+	maxTemplates       = 1 << 14         // distinct entry templates per segment; invalid requests can create many
+	maxUnflushedBytes  = 64 << 20        // buffered bytes above which new entries are rejected
 )
 
-// Config says where a log is and who vouches for it.
+// Config configures a log's location, signer and retention.
 type Config struct {
-	Dir         string           // made if it is missing, but not those above it
-	Signer      note.Signer      // of the checkpoints: the node
-	Now         func() time.Time // nil: the clock
-	SegmentSize int64            // bytes after which a new file is begun; 0: 16 MiB
-	Keep        int64            // bytes of entries, behind which the oldest are taken away; 0: all are kept
-	Logger      *slog.Logger     // is told of a log that is damaged; nil: the default
+	Dir         string           // created if missing; its parent must exist
+	Signer      note.Signer      // signs checkpoints as the node
+	Now         func() time.Time // nil means time.Now
+	SegmentSize int64            // bytes after which a new segment starts; 0 means 16 MiB
+	MaxBytes    int64            // size limit in bytes, above which the oldest entries are deleted; 0 means unlimited
+	Logger      *slog.Logger     // reports a corrupt log; nil means slog.Default
 }
 
-// A Log is the log of a running node. It is the only one that writes to its directory.
+// A Log is the audit log of a running node. It must be the only writer to its directory.
 type Log struct {
 	cfg Config
 
-	mu      sync.Mutex // held for microseconds; taken after flushing
-	tree    tree
-	packer  *packer
-	batch   []byte    // of the entries since the last flush; empty: there are none
-	waiting int       // bytes that are not on the disk
-	since   time.Time // when the first of them came; zero: there are none
-	ticking *time.Timer
-	stats   Stats
-	closed  bool
+	mu             sync.Mutex // held only for microseconds; lock order is flushMu, then mu
+	tree           tree
+	packer         *packer
+	batch          []byte    // entries encoded since the last flush; empty if none
+	unflushedBytes int       // size of the entries that are not durable yet
+	unflushedSince time.Time // arrival time of the oldest unflushed entry; zero if none
+	timer          *time.Timer
+	stats          Stats
+	closed         bool
 
-	flushing sync.Mutex // held while the disk works
-	files    []*file    // the last one is written to, those before it wait for the disk
-	grown    bool       // by a segment, since the oldest were looked at
-	durable  Head
-	signed   Checkpoint
-	notes    file
+	flushMu          sync.Mutex    // held during disk I/O
+	files            []*appendFile // the last is the active segment; earlier ones still have data to sync
+	segmentAdded     bool          // a segment was added since the last retention check
+	durableHead      Head
+	latestCheckpoint Checkpoint
+	checkpoints      appendFile
 }
 
-// Stats counts since the log was opened.
+// Stats holds statistics since the log was opened.
 type Stats struct {
-	Entries, Bytes int64         // that are on the disk
-	Failures       int64         // writes that the disk did not take
-	Late           time.Duration // how long the oldest entry has been waiting for the disk
-	Signed         int64         // size of the log at its last checkpoint
-	SignedAt       time.Time     // of that checkpoint, or of Open if that is later
-	Damaged        int           // logs that were put aside, by this start or one before, and are still there
+	Entries, Bytes  int64         // written to disk
+	Failures        int64         // failed disk writes
+	FlushLag        time.Duration // age of the oldest unflushed entry
+	SignedEntries   int64         // number of entries that the last checkpoint covers
+	SignedAt        time.Time     // time of that checkpoint, or of Open if later
+	QuarantinedLogs int           // quarantined logs still on disk, including those from earlier runs
 }
 
-// Open opens the log in cfg.Dir. What a crash has left unfinished is cut off, which
-// becomes an entry. A log of which entries are damaged or gone is put aside, and a new one
-// begins with an entry that says so: people have to work while somebody looks into it.
+// Open opens the log in cfg.Dir. It truncates any incomplete write left by a crash and logs an entry about
+// it. A log with corrupt or missing entries is quarantined, and a new log starts with an entry that
+// records this, so that users can keep working during the investigation.
 func Open(cfg Config) (*Log, error) {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
 	if cfg.SegmentSize == 0 {
-		cfg.SegmentSize = defaultSegment
+		cfg.SegmentSize = defaultSegmentSize
 	}
-	l, cut, err := open(cfg)
+	l, truncated, err := open(cfg)
 	if err != nil {
-		aside, failed := putAside(cfg.Dir)
-		if failed != nil {
-			return nil, errors.Join(err, failed)
+		movedTo, quarantineErr := quarantine(cfg.Dir)
+		if quarantineErr != nil {
+			return nil, errors.Join(err, quarantineErr)
 		}
-		cmp.Or(cfg.Logger, slog.Default()).Error("the witness is damaged; it was put aside, and a new one begins: see docs/audit.md", "kept", aside, "error", err)
-		if l, cut, err = open(cfg); err != nil {
+		cmp.Or(cfg.Logger, slog.Default()).Error("audit log is corrupt; quarantined it and started a new one: see docs/administration/audit.md", "path", movedTo, "error", err)
+		if l, truncated, err = open(cfg); err != nil {
 			return nil, err
 		}
 	}
-	damaged := asides(cfg.Dir)
-	l.stats.Damaged = len(damaged)
-	var note Entry
+	quarantined := quarantinedLogs(cfg.Dir)
+	l.stats.QuarantinedLogs = len(quarantined)
+	var startupEntry Entry
 	switch {
-	case cut > 0:
-		note = Entry{Action: "audit.cut", Reason: fmt.Sprintf("the node ended while it wrote: %d bytes were not finished", cut)}
-	case l.tree.size == 0 && len(damaged) > 0:
-		note = follows(damaged[len(damaged)-1])
+	case truncated > 0:
+		startupEntry = Entry{Action: "audit.cut", Reason: fmt.Sprintf("the node stopped during a write: truncated %d incomplete bytes", truncated)}
+	case l.tree.size == 0 && len(quarantined) > 0:
+		startupEntry = quarantineEntry(quarantined[len(quarantined)-1])
 	default:
 		return l, nil
 	}
-	note.Time = cfg.Now()
-	return l, l.Add(note) // a full disk must not keep the node from starting
+	startupEntry.Time = cfg.Now()
+	return l, l.Add(startupEntry) // use Add so that a full disk does not prevent startup
 }
 
-func open(cfg Config) (l *Log, cut int, err error) {
+func open(cfg Config) (l *Log, truncated int, err error) {
 	err = os.Mkdir(cfg.Dir, 0o700)
 	if err == nil {
 		err = atomicfile.SyncDir(filepath.Dir(cfg.Dir))
@@ -115,207 +115,207 @@ func open(cfg Config) (l *Log, cut int, err error) {
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, 0, fmt.Errorf("open audit log: %w", err)
 	}
-	l = &Log{cfg: cfg, grown: true}
-	cut, err = l.resume()
-	return l, cut, err
+	l = &Log{cfg: cfg, segmentAdded: true}
+	truncated, err = l.resume()
+	return l, truncated, err
 }
 
-// resume goes on behind the last whole batch, and says how many bytes were behind it. It
-// changes no file before it knows that the log is whole.
-func (l *Log) resume() (cut int, err error) {
-	firsts, err := segmentsOf(l.cfg.Dir)
+// resume positions the log after the last complete batch and returns the number of bytes that it
+// truncated. It changes no file until it has checked that the log is intact.
+func (l *Log) resume() (truncated int, err error) {
+	segmentStarts, err := listSegments(l.cfg.Dir)
 	if err != nil {
 		return 0, err
 	}
-	var empty []string
-	for ; len(firsts) > 0 && l.files == nil; firsts = firsts[:len(firsts)-1] {
-		path := filepath.Join(l.cfg.Dir, segmentName(firsts[len(firsts)-1]))
-		s, left, err := replay(path)
+	var emptySegments []string
+	for ; len(segmentStarts) > 0 && l.files == nil; segmentStarts = segmentStarts[:len(segmentStarts)-1] {
+		path := filepath.Join(l.cfg.Dir, segmentName(segmentStarts[len(segmentStarts)-1]))
+		s, remaining, err := replay(path)
 		if err != nil {
 			return 0, err
 		}
 		if s == nil {
-			empty = append(empty, path)
+			emptySegments = append(emptySegments, path)
 			continue
 		}
-		l.tree, l.packer, cut = s.tree, s.remember(), left
-		l.files = []*file{{path: path, size: s.size, named: true}}
+		l.tree, l.packer, truncated = s.tree, s.toPacker(), remaining
+		l.files = []*appendFile{{path: path, size: s.bytesRead, dirSynced: true}}
 	}
 	if l.files == nil {
-		l.files, l.packer = []*file{l.begin()}, newPacker()
+		l.files, l.packer = []*appendFile{l.newSegmentFile()}, newPacker()
 	}
-	l.durable = l.tree.head()
+	l.durableHead = l.tree.head()
 	err = l.resumeCheckpoints()
-	for _, path := range empty {
+	for _, path := range emptySegments {
 		if err == nil {
 			err = os.Remove(path)
 		}
 	}
-	if err == nil && cut > 0 {
+	if err == nil && truncated > 0 {
 		err = os.Truncate(l.files[0].path, l.files[0].size)
 	}
-	return cut, err
+	return truncated, err
 }
 
 func (l *Log) resumeCheckpoints() error {
 	path := filepath.Join(l.cfg.Dir, checkpointsFile)
-	last, size, err := lastSigned(l.cfg.Dir)
+	last, size, err := lastCheckpoint(l.cfg.Dir)
 	if err != nil {
-		return damaged(path, err.Error())
+		return corruptError(path, err.Error())
 	}
-	if last.Size > l.durable.Size || last.Size == l.durable.Size && last.Size > 0 && last.Root != l.durable.Root {
-		return damaged(l.cfg.Dir, fmt.Sprintf("the %d entries in the log are not the %d that the node has signed", l.durable.Size, last.Size))
+	if last.Size > l.durableHead.Size || last.Size == l.durableHead.Size && last.Size > 0 && last.Root != l.durableHead.Root {
+		return corruptError(l.cfg.Dir, fmt.Sprintf("the %d entries in the log do not match the %d that the node signed", l.durableHead.Size, last.Size))
 	}
-	l.signed, l.notes = last, file{path: path, size: size, named: size > 0}
-	l.stats.Signed, l.stats.SignedAt = last.Size, l.cfg.Now()
+	l.latestCheckpoint, l.checkpoints = last, appendFile{path: path, size: size, dirSynced: size > 0}
+	l.stats.SignedEntries, l.stats.SignedAt = last.Size, l.cfg.Now()
 	return nil
 }
 
-// replay reads a segment up to where a crash has left it, and says how many bytes
-// are behind that. A segment that was not even begun is nil.
-func replay(path string) (s *segment, left int, err error) {
+// replay reads a segment up to its last complete batch and returns the number of bytes after that, which
+// belong to an incomplete write. It returns a nil segment if the header was never completely written.
+func replay(path string) (s *segmentReader, remaining int, err error) {
 	torn := func(err error) bool {
-		broken, ok := errors.AsType[*batchError](err)
-		return ok && broken.torn
+		batchErr, ok := errors.AsType[*batchError](err)
+		return ok && batchErr.torn
 	}
 	if s, err = openSegment(path); torn(err) {
 		return nil, 0, nil
 	}
 	var e Entry
 	for err == nil {
-		whole := s.size
-		left = len(s.rest)
-		if err = s.batch(); torn(err) || err == io.EOF {
-			s.size = whole
-			return s, left, nil
+		validSize := s.bytesRead
+		remaining = len(s.unreadFile)
+		if err = s.readBatch(); torn(err) || err == io.EOF {
+			s.bytesRead = validSize
+			return s, remaining, nil
 		}
-		for err == nil && len(s.bytes) > 0 {
+		for err == nil && len(s.unreadBatch) > 0 {
 			var h tlog.Hash
 			var number int64
-			if h, number, err = s.entry(&e); err == nil && number != s.at-1 {
-				err = errPacked
+			if h, number, err = s.readAndHashEntry(&e); err == nil && number != s.nextNumber-1 {
+				err = errMalformedEntry
 			}
 			s.tree.add(h, nil)
 		}
 	}
-	return nil, 0, damaged(path, err.Error())
+	return nil, 0, corruptError(path, err.Error())
 }
 
-func (l *Log) begin() *file {
-	return &file{path: filepath.Join(l.cfg.Dir, segmentName(l.tree.size)), rest: beginSegment(&l.tree)}
+func (l *Log) newSegmentFile() *appendFile {
+	return &appendFile{path: filepath.Join(l.cfg.Dir, segmentName(l.tree.size)), pending: segmentHeader(&l.tree)}
 }
 
-// Add puts e on record within a second. It fails, with CodeUnavailable, when the
-// disk has taken nothing for a minute.
+// Add appends e, which becomes durable within a second. It fails with CodeUnavailable once disk writes
+// have failed for a minute.
 func (l *Log) Add(e Entry) error {
 	if _, err := l.append(&e); err != nil {
 		return err
 	}
-	l.later()
+	l.scheduleFlush()
 	return nil
 }
 
-// Write puts e on record before it returns. If it fails, with CodeUnavailable, e
-// may still come into the log, and what e tells of must not be done.
+// Write appends e and makes it durable before returning. If it fails, with CodeUnavailable, e may still
+// reach the log, and the caller must not perform the action that e describes.
 func (l *Log) Write(e Entry) error {
 	n, err := l.append(&e)
 	if err != nil {
 		return err
 	}
-	l.flushing.Lock()
-	defer l.flushing.Unlock()
-	if l.durable.Size >= n {
-		return nil // somebody else's flush took it along
+	l.flushMu.Lock()
+	defer l.flushMu.Unlock()
+	if l.durableHead.Size >= n {
+		return nil // a concurrent flush already wrote it
 	}
 	err = l.flush()
-	l.later() // for the checkpoint, and for what the disk did not take
+	l.scheduleFlush() // to sign a checkpoint and retry a failed write
 	return err
 }
 
-// append returns the size of the log with e.
+// append buffers e and returns the new size of the log.
 func (l *Log) append(e *Entry) (int64, error) {
-	var room [1 << 10]byte
-	h := leafHash(e.AppendLine(append(room[:0], 0)))
+	var buf [1 << 10]byte
+	h := leafHash(e.AppendLine(append(buf[:0], 0)))
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now := time.Now() // which measures a time well also while cfg.Now is set anew
+	now := time.Now() // monotonic, unlike cfg.Now, which may jump
 	switch {
 	case l.closed:
-		return 0, unavailable(errors.New("the node is stopping"))
-	case l.waiting > maxWaiting || !l.since.IsZero() && now.Sub(l.since) > MaxLate:
-		return 0, unavailable(errors.New("the disk has taken nothing for too long"))
-	case l.since.IsZero():
-		l.since = now
+		return 0, unavailableError(errors.New("the node is stopping"))
+	case l.unflushedBytes > maxUnflushedBytes || !l.unflushedSince.IsZero() && now.Sub(l.unflushedSince) > MaxFlushDelay:
+		return 0, unavailableError(errors.New("disk writes have been failing for too long"))
+	case l.unflushedSince.IsZero():
+		l.unflushedSince = now
 	}
 	if len(l.batch) == 0 {
-		l.batch = append(l.batch, make([]byte, batchHeader)...)
+		l.batch = append(l.batch, make([]byte, batchHeaderSize)...)
 	}
 	before := len(l.batch)
-	l.batch = l.packer.append(l.batch, e, printOf(h, l.tree.size))
-	l.waiting += len(l.batch) - before
+	l.batch = l.packer.append(l.batch, e, fingerprintOf(h, l.tree.size))
+	l.unflushedBytes += len(l.batch) - before
 	l.tree.add(h, nil)
 	return l.tree.size, nil
 }
 
-// later has what waits written and signed in a while.
-func (l *Log) later() {
+// scheduleFlush starts the timer that flushes and signs pending entries.
+func (l *Log) scheduleFlush() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.ticking == nil && !l.closed {
-		l.ticking = time.AfterFunc(Late, l.tick)
+	if l.timer == nil && !l.closed {
+		l.timer = time.AfterFunc(FlushDelay, l.tick)
 	}
 }
 
-// tick comes again until all is written and signed.
+// tick flushes and signs the log, and reschedules itself until nothing is pending.
 func (l *Log) tick() {
-	l.flushing.Lock()
-	defer l.flushing.Unlock()
+	l.flushMu.Lock()
+	defer l.flushMu.Unlock()
 	l.mu.Lock()
-	l.ticking = nil
+	l.timer = nil
 	l.mu.Unlock()
-	if l.flush() == nil && l.expire() == nil && l.checkpoint(false) == nil && l.durable.Size == l.signed.Size {
+	if l.flush() == nil && l.expire() == nil && l.checkpointIfDue(false) == nil && l.durableHead.Size == l.latestCheckpoint.Size {
 		return
 	}
-	l.later()
+	l.scheduleFlush()
 }
 
-// flush writes all entries so far to the disk. The caller holds l.flushing.
+// flush writes all buffered entries to disk. The caller must hold l.flushMu.
 func (l *Log) flush() error {
-	head, at := l.seal()
+	head, at := l.finishBatch()
 	written, err := l.sync()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stats.Bytes += written
 	if err != nil {
 		l.stats.Failures++
-		return unavailable(err)
+		return unavailableError(err)
 	}
-	l.stats.Entries += head.Size - l.durable.Size
-	l.durable = head
-	l.waiting, l.since = len(l.batch), at
-	if l.waiting == 0 {
-		l.since = time.Time{}
+	l.stats.Entries += head.Size - l.durableHead.Size
+	l.durableHead = head
+	l.unflushedBytes, l.unflushedSince = len(l.batch), at
+	if l.unflushedBytes == 0 {
+		l.unflushedSince = time.Time{}
 	}
 	return nil
 }
 
-// seal ends the batch, and perhaps the segment. It returns the head that the disk
-// will have, and the time.
-func (l *Log) seal() (Head, time.Time) {
+// finishBatch closes the current batch and starts a new segment if needed. It returns the tree head that
+// will be durable after the next sync, and the current time.
+func (l *Log) finishBatch() (Head, time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f := l.files[len(l.files)-1]
 	if len(l.batch) > 0 {
-		f.rest = append(f.rest, closeBatch(l.batch)...)
+		f.pending = append(f.pending, fillBatchHeader(l.batch)...)
 		l.batch = l.batch[:0]
 	}
-	if f.size+int64(len(f.rest)) > l.cfg.SegmentSize || len(l.packer.ids) > maxNamed || len(l.packer.kinds) > maxKinds {
-		l.files, l.packer, l.grown = append(l.files, l.begin()), newPacker(), true
+	if f.size+int64(len(f.pending)) > l.cfg.SegmentSize || len(l.packer.idIndexes) > maxRecordIDs || len(l.packer.templateIndexes) > maxTemplates {
+		l.files, l.packer, l.segmentAdded = append(l.files, l.newSegmentFile()), newPacker(), true
 	}
 	return l.tree.head(), time.Now()
 }
 
-// sync writes what waits in the files, and closes those that have come to their end.
+// sync writes the pending data of all segment files and closes the finished ones.
 func (l *Log) sync() (written int64, err error) {
 	for {
 		n, err := l.files[0].sync()
@@ -330,17 +330,17 @@ func (l *Log) sync() (written int64, err error) {
 	}
 }
 
-// checkpoint signs the head on the disk, if the last one is long ago or if the log
-// ends. The caller holds l.flushing.
-func (l *Log) checkpoint(last bool) error {
+// checkpointIfDue signs the durable tree head if a checkpoint is due or the log is closing. The caller
+// must hold l.flushMu.
+func (l *Log) checkpointIfDue(closing bool) error {
 	now := l.cfg.Now()
-	if age := now.Sub(l.signed.Time); l.durable.Size == l.signed.Size || !last && age >= 0 && age < CheckpointEvery {
+	if age := now.Sub(l.latestCheckpoint.Time); l.durableHead.Size == l.latestCheckpoint.Size || !closing && age >= 0 && age < CheckpointEvery {
 		return nil
 	}
-	text, err := sign(l.durable, now, l.cfg.Signer)
+	text, err := signCheckpoint(l.durableHead, now, l.cfg.Signer)
 	if err == nil {
-		l.notes.rest = append(append(l.notes.rest[:0], text...), '\n')
-		_, err = l.notes.sync()
+		l.checkpoints.pending = append(append(l.checkpoints.pending[:0], text...), '\n')
+		_, err = l.checkpoints.sync()
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -348,44 +348,44 @@ func (l *Log) checkpoint(last bool) error {
 		l.stats.Failures++
 		return fmt.Errorf("sign audit log: %w", err)
 	}
-	l.signed = Checkpoint{Head: l.durable, Time: now}
-	l.stats.Signed, l.stats.SignedAt = l.durable.Size, now
+	l.latestCheckpoint = Checkpoint{Head: l.durableHead, Time: now}
+	l.stats.SignedEntries, l.stats.SignedAt = l.durableHead.Size, now
 	return nil
 }
 
-// Head returns the head of what is on the disk.
+// Head returns the tree head of the durable entries.
 func (l *Log) Head() Head {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.durable
+	return l.durableHead
 }
 
-// Stats returns how the log does.
+// Stats returns the log's current statistics.
 func (l *Log) Stats() Stats {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s := l.stats
-	if !l.since.IsZero() {
-		s.Late = time.Since(l.since)
+	if !l.unflushedSince.IsZero() {
+		s.FlushLag = time.Since(l.unflushedSince)
 	}
 	return s
 }
 
-// Close writes what waits, signs it, and ends the log.
+// Close flushes pending entries, signs a final checkpoint and closes the log.
 func (l *Log) Close() error {
 	l.mu.Lock()
 	l.closed = true
-	if l.ticking != nil {
-		l.ticking.Stop()
+	if l.timer != nil {
+		l.timer.Stop()
 	}
 	l.mu.Unlock()
-	l.flushing.Lock() // also waits for a tick that has begun
-	defer l.flushing.Unlock()
+	l.flushMu.Lock() // also waits for a running tick
+	defer l.flushMu.Unlock()
 	err := l.flush()
 	if err == nil {
-		err = l.checkpoint(true)
+		err = l.checkpointIfDue(true)
 	}
-	for _, f := range append(l.files, &l.notes) {
+	for _, f := range append(l.files, &l.checkpoints) {
 		err = errors.Join(err, f.close())
 	}
 	return err

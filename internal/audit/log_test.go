@@ -24,7 +24,7 @@ import (
 
 var start = time.Date(2026, 3, 2, 8, 0, 0, 0, time.UTC)
 
-// newKey makes the key of a node.
+// newKey generates a node's signing key.
 func newKey(tb testing.TB) (note.Signer, note.Verifiers) {
 	tb.Helper()
 	private, public, err := note.GenerateKey(nil, "node-4.example")
@@ -51,60 +51,60 @@ func mustOpen(tb testing.TB, cfg Config) *Log {
 	return l
 }
 
-// recordID is the same for the same number.
+// recordID returns a deterministic ID for n.
 func recordID(n uint64) crm.RecordID {
 	r := rand.NewChaCha8([32]byte{byte(n), byte(n >> 8), byte(n >> 16)})
 	return crm.NewRecordID(start.Add(-time.Duration(n)*time.Minute), r)
 }
 
-// office makes what people in a branch of 5,000 customers do in a day: they open records
-// and look at the same few lists again and again.
-func office(r *rand.Rand, n int) Entry {
+// typicalEntry generates the n-th entry of a typical day in a branch with 5,000 customers, where users
+// open records and view the same few lists repeatedly.
+func typicalEntry(r *rand.Rand, n int) Entry {
 	e := Entry{Time: start.Add(time.Duration(n) * 700 * time.Millisecond), Actor: fmt.Sprintf("user%d@example.com", r.IntN(25)),
 		Request: fmt.Sprintf("a1b2c3d4-%d", n), Entity: []string{"account", "contact", "opportunity", "case"}[r.IntN(4)]}
 	customer := uint64(r.ExpFloat64() * 800)
 	switch p := r.IntN(100); {
 	case p < 62:
-		e.Action, e.Way, e.Records = "point", "GET /api/v1/{entity}/{id}", []crm.RecordID{recordID(customer)}
+		e.Action, e.Route, e.Records = "point", "GET /api/v1/{entity}/{id}", []crm.RecordID{recordID(customer)}
 	case p < 82:
-		e.Action, e.Way = "list", "GET /api/v1/{entity}"
+		e.Action, e.Route = "list", "GET /api/v1/{entity}"
 		page := uint64(r.ExpFloat64() * 4)
 		for i := range uint64(50) {
 			e.Records = append(e.Records, recordID(page*50+i))
 		}
 	case p < 90:
-		e.Action, e.Way, e.Entity = "search", "GET /api/v1/search", ""
+		e.Action, e.Route, e.Entity = "search", "GET /api/v1/search", ""
 		for range r.IntN(10) {
 			e.Records = append(e.Records, recordID(customer+uint64(r.IntN(40))))
 		}
 	case p < 98:
-		e.Action, e.Way, e.Records = e.Entity+".patch", "PATCH /api/v1/{entity}/{id}", []crm.RecordID{recordID(customer)}
+		e.Action, e.Route, e.Records = e.Entity+".patch", "PATCH /api/v1/{entity}/{id}", []crm.RecordID{recordID(customer)}
 	case p < 99:
-		e.Action, e.Way, e.Rows = "report", "GET /api/v1/reports", 12
+		e.Action, e.Route, e.Rows = "report", "GET /api/v1/reports", 12
 	default:
-		e.Action, e.Way, e.Outcome, e.Records = "point", "GET /api/v1/{entity}/{id}", "forbidden", []crm.RecordID{recordID(customer)}
+		e.Action, e.Route, e.Outcome, e.Records = "point", "GET /api/v1/{entity}/{id}", "forbidden", []crm.RecordID{recordID(customer)}
 	}
 	return e
 }
 
-func offices(seed uint64, n int) (out []Entry) {
+func typicalEntries(seed uint64, n int) (out []Entry) {
 	r := rand.New(rand.NewPCG(seed, 1))
 	for i := range n {
-		out = append(out, office(r, i))
+		out = append(out, typicalEntry(r, i))
 	}
 	return out
 }
 
-// readAll returns what q asks for.
+// readAll returns the entries that match q.
 func readAll(tb testing.TB, dir string, q Query) (out []Entry) {
 	tb.Helper()
-	next := int64(-1)
+	previousNumber := int64(-1)
 	for f, err := range Read(dir, q) {
 		must(tb, err)
-		if f.Number <= next {
-			tb.Fatalf("entry %d comes after entry %d", f.Number, next)
+		if f.Number <= previousNumber {
+			tb.Fatalf("entry %d comes after entry %d", f.Number, previousNumber)
 		}
-		next = f.Number
+		previousNumber = f.Number
 		e := f.Entry
 		e.Records = slices.Clone(e.Records)
 		out = append(out, e)
@@ -112,15 +112,15 @@ func readAll(tb testing.TB, dir string, q Query) (out []Entry) {
 	return out
 }
 
-// TestLog_KeepsEntries: over many small segments and restarts the log has what was
-// written, and its head is that of the lines by RFC 9162 as tlog has it.
+// TestLog_KeepsEntries checks that the log keeps all entries across many small segments and restarts, and
+// that its tree head matches the RFC 9162 root computed by tlog.
 func TestLog_KeepsEntries(t *testing.T) {
-	signer, known := newKey(t)
+	signer, verifiers := newKey(t)
 	cfg := Config{Dir: t.TempDir(), Signer: signer, SegmentSize: 4 << 10}
-	want := offices(1, 2000)
-	for part := range slices.Chunk(want, 333) {
+	want := typicalEntries(1, 2000)
+	for chunk := range slices.Chunk(want, 333) {
 		l := mustOpen(t, cfg)
-		for i, e := range part {
+		for i, e := range chunk {
 			if i%50 == 0 {
 				must(t, l.Write(e))
 			} else {
@@ -146,14 +146,14 @@ func TestLog_KeepsEntries(t *testing.T) {
 	}
 	root, err := tlog.TreeHash(int64(len(want)), reader)
 	must(t, err)
-	v, err := Verify(cfg.Dir, Known{Signers: known, Heads: []Head{{int64(len(want)), root}}})
+	v, err := Verify(cfg.Dir, VerifyOptions{Signers: verifiers, Heads: []Head{{int64(len(want)), root}}})
 	must(t, err)
 	if v.Finding != nil || v.Head != (Head{int64(len(want)), root}) || v.Checkpoints != 8 {
 		t.Errorf("got %+v", v)
 	}
 }
 
-// TestLog_Bytes holds the budget: 40 bytes an entry.
+// TestLog_Bytes enforces the budget of 40 bytes per entry.
 func TestLog_Bytes(t *testing.T) {
 	signer, _ := newKey(t)
 	dir := t.TempDir()
@@ -161,7 +161,7 @@ func TestLog_Bytes(t *testing.T) {
 	const n = 50_000
 	r := rand.New(rand.NewPCG(7, 1))
 	for i := range n {
-		must(t, l.Add(office(r, i)))
+		must(t, l.Add(typicalEntry(r, i)))
 	}
 	must(t, l.Close())
 	var bytes int64
@@ -172,21 +172,21 @@ func TestLog_Bytes(t *testing.T) {
 		must(t, err)
 		bytes += info.Size()
 	}
-	each := float64(bytes) / n
-	t.Logf("%.1f bytes an entry", each)
-	if each > 40 {
-		t.Errorf("an entry takes %.1f bytes, want at most 40", each)
+	bytesPerEntry := float64(bytes) / n
+	t.Logf("%.1f bytes per entry", bytesPerEntry)
+	if bytesPerEntry > 40 {
+		t.Errorf("an entry takes %.1f bytes, want at most 40", bytesPerEntry)
 	}
 }
 
 func TestLog_ManyWriters(t *testing.T) {
-	signer, known := newKey(t)
+	signer, verifiers := newKey(t)
 	cfg := Config{Dir: t.TempDir(), Signer: signer, SegmentSize: 8 << 10}
 	l := mustOpen(t, cfg)
 	var writers sync.WaitGroup
 	for w := range 8 {
 		writers.Go(func() {
-			for i, e := range offices(uint64(w), 100) {
+			for i, e := range typicalEntries(uint64(w), 100) {
 				e.Actor = fmt.Sprint(w)
 				add := l.Write
 				if i%3 == 0 {
@@ -202,15 +202,15 @@ func TestLog_ManyWriters(t *testing.T) {
 	must(t, l.Close())
 	for w := range 8 {
 		if got := readAll(t, cfg.Dir, Query{Actor: fmt.Sprint(w)}); len(got) != 100 || !slices.IsSortedFunc(got, func(a, b Entry) int { return a.Time.Compare(b.Time) }) {
-			t.Errorf("writer %d left %d entries, or in another order", w, len(got))
+			t.Errorf("writer %d: got %d entries, want 100 in order", w, len(got))
 		}
 	}
-	if v, err := Verify(cfg.Dir, Known{Signers: known}); err != nil || v.Finding != nil || v.Size != 800 {
+	if v, err := Verify(cfg.Dir, VerifyOptions{Signers: verifiers}); err != nil || v.Finding != nil || v.Size != 800 {
 		t.Errorf("got %+v, %v", v, err)
 	}
 }
 
-// copyDir is the disk as a crash would leave it now.
+// copyDir copies dir to simulate the disk state after a crash.
 func copyDir(tb testing.TB, dir string) string {
 	tb.Helper()
 	to := tb.TempDir()
@@ -218,43 +218,43 @@ func copyDir(tb testing.TB, dir string) string {
 	return to
 }
 
-// TestLog_Crash ends the node while it writes, after any byte: what was acknowledged
-// is there, what was cut off is told, and the log goes on.
+// TestLog_Crash simulates a crash at various points during a write. Acknowledged entries must survive,
+// truncation must be logged, and the log must accept new entries.
 func TestLog_Crash(t *testing.T) {
-	signer, known := newKey(t)
+	signer, verifiers := newKey(t)
 	cfg := Config{Dir: t.TempDir(), Signer: signer, SegmentSize: 1 << 10}
 	l := mustOpen(t, cfg)
-	entries := offices(3, 40)
-	var before map[string]int64 // sizes of the files
+	entries := typicalEntries(3, 40)
+	var before map[string]int64 // segment sizes before the current write, by file name
 	for i, e := range entries {
 		must(t, l.Write(e))
-		after := sizes(t, cfg.Dir)
+		after := segmentSizes(t, cfg.Dir)
 		for name, end := range after {
 			for size := before[name]; size < end; size += 1 + (end-before[name])/5 {
 				crashed := cfg
 				crashed.Dir = copyDir(t, cfg.Dir)
 				must(t, os.Truncate(filepath.Join(crashed.Dir, name), size))
-				must(t, os.RemoveAll(filepath.Join(crashed.Dir, checkpointsFile))) // only what is on the disk is signed
-				for later := range after {                                         // a segment is made when the one before is on the disk
-					if later > name && before[later] == 0 {
-						must(t, os.Remove(filepath.Join(crashed.Dir, later)))
+				must(t, os.RemoveAll(filepath.Join(crashed.Dir, checkpointsFile))) // only durable entries are signed
+				for otherSegment := range after {                                  // a segment is created only after the previous one is durable
+					if otherSegment > name && before[otherSegment] == 0 {
+						must(t, os.Remove(filepath.Join(crashed.Dir, otherSegment)))
 					}
 				}
-				again, err := Open(crashed)
+				reopened, err := Open(crashed)
 				if err != nil {
 					t.Fatalf("after %d entries, %s cut to %d bytes: %v", i, name, size, err)
 				}
-				must(t, again.Write(Entry{Time: start, Action: "after"}))
-				must(t, again.Close())
+				must(t, reopened.Write(Entry{Time: start, Action: "after"}))
+				must(t, reopened.Close())
 				got := readAll(t, crashed.Dir, Query{})
-				kept := len(got) - 1
-				if cut := readAll(t, crashed.Dir, Query{Action: "audit.cut"}); len(cut) > 0 {
-					kept--
+				survivors := len(got) - 1
+				if truncations := readAll(t, crashed.Dir, Query{Action: "audit.cut"}); len(truncations) > 0 {
+					survivors--
 				}
-				if kept < i || kept > i+1 || got[len(got)-1].Action != "after" {
-					t.Fatalf("after %d entries, %s cut to %d bytes: %d are there", i, name, size, kept)
+				if survivors < i || survivors > i+1 || got[len(got)-1].Action != "after" {
+					t.Fatalf("after %d entries, %s cut to %d bytes: %d entries survived", i, name, size, survivors)
 				}
-				if v, err := Verify(crashed.Dir, Known{Signers: known}); err != nil || v.Finding != nil {
+				if v, err := Verify(crashed.Dir, VerifyOptions{Signers: verifiers}); err != nil || v.Finding != nil {
 					t.Fatalf("after %d entries, %s cut to %d bytes: %+v, %v", i, name, size, v.Finding, err)
 				}
 			}
@@ -263,7 +263,7 @@ func TestLog_Crash(t *testing.T) {
 	}
 }
 
-func sizes(tb testing.TB, dir string) map[string]int64 {
+func segmentSizes(tb testing.TB, dir string) map[string]int64 {
 	tb.Helper()
 	out := map[string]int64{}
 	files, err := os.ReadDir(dir)
@@ -278,157 +278,157 @@ func sizes(tb testing.TB, dir string) map[string]int64 {
 	return out
 }
 
-// TestOpen_KeepsDamaged: whatever has become of the log, the node starts. The old log is
-// kept as it was found, and the new one says so, also if the first start got no further.
-func TestOpen_KeepsDamaged(t *testing.T) {
-	signer, known := newKey(t)
-	written := filepath.Join(t.TempDir(), "audit")
-	l := mustOpen(t, Config{Dir: written, Signer: signer})
-	for _, e := range offices(4, 30) {
+// TestOpen_QuarantinesCorruptLog checks that the node starts with any kind of corruption. The old log is
+// preserved unchanged and the new log records this, even if the first start was interrupted.
+func TestOpen_QuarantinesCorruptLog(t *testing.T) {
+	signer, verifiers := newKey(t)
+	sourceDir := filepath.Join(t.TempDir(), "audit")
+	l := mustOpen(t, Config{Dir: sourceDir, Signer: signer})
+	for _, e := range typicalEntries(4, 30) {
 		must(t, l.Write(e))
 	}
 	must(t, l.Close())
-	whole, err := os.ReadFile(filepath.Join(written, segmentName(0)))
+	original, err := os.ReadFile(filepath.Join(sourceDir, segmentName(0)))
 	must(t, err)
-	damages := map[string][]byte{"Shorter": whole[:len(whole)-1], "Gone": nil}
-	for at := 0; at < len(whole); at += 97 {
-		flipped := slices.Clone(whole)
+	corruptions := map[string][]byte{"Shorter": original[:len(original)-1], "Gone": nil}
+	for at := 0; at < len(original); at += 97 {
+		flipped := slices.Clone(original)
 		flipped[at] ^= 0x10
-		damages[fmt.Sprintf("Flipped%d", at)] = flipped
+		corruptions[fmt.Sprintf("Flipped%d", at)] = flipped
 	}
-	for name, damage := range damages {
+	for name, corrupted := range corruptions {
 		t.Run(name, func(t *testing.T) {
-			var told bytes.Buffer
-			cfg := Config{Dir: filepath.Join(t.TempDir(), "audit"), Signer: signer, Logger: slog.New(slog.NewTextHandler(&told, nil))}
-			must(t, os.CopyFS(cfg.Dir, os.DirFS(written)))
-			must(t, os.WriteFile(filepath.Join(cfg.Dir, segmentName(0)), damage, 0o600))
+			var logged bytes.Buffer
+			cfg := Config{Dir: filepath.Join(t.TempDir(), "audit"), Signer: signer, Logger: slog.New(slog.NewTextHandler(&logged, nil))}
+			must(t, os.CopyFS(cfg.Dir, os.DirFS(sourceDir)))
+			must(t, os.WriteFile(filepath.Join(cfg.Dir, segmentName(0)), corrupted, 0o600))
 			if name == "Gone" {
 				must(t, os.Remove(filepath.Join(cfg.Dir, segmentName(0))))
 			}
 			l := mustOpen(t, cfg)
-			if name == "Shorter" { // and the power fails before the new log has its first entry
+			if name == "Shorter" { // simulate a power failure before the new log's first entry
 				must(t, os.RemoveAll(cfg.Dir))
 				l = mustOpen(t, cfg)
 			}
 			must(t, l.Write(Entry{Time: start, Action: "after"}))
-			if n := l.Stats().Damaged; n != 1 || !strings.Contains(told.String(), "level=ERROR") {
-				t.Errorf("%d logs are damaged, and the operator was told %q", n, told.String())
+			if n := l.Stats().QuarantinedLogs; n != 1 || !strings.Contains(logged.String(), "level=ERROR") {
+				t.Errorf("got %d quarantined logs and output %q, want 1 and an error", n, logged.String())
 			}
 			must(t, l.Close())
 			got := readAll(t, cfg.Dir, Query{})
-			if len(got) != 2 || got[0].Action != "audit.damaged" || !strings.Contains(got[0].Reason, "audit.damaged-1; its last signed head is 30:") {
+			if len(got) != 2 || got[0].Action != "audit.damaged" || !strings.Contains(got[0].Reason, "audit.damaged-1; its last signed tree head is 30:") {
 				t.Errorf("the new log has %+v", got)
 			}
-			if kept, err := os.ReadFile(filepath.Join(cfg.Dir+".damaged-1", segmentName(0))); name != "Gone" && !bytes.Equal(kept, damage) {
-				t.Errorf("the old log is not what was found: %v", err)
+			if quarantined, err := os.ReadFile(filepath.Join(cfg.Dir+".damaged-1", segmentName(0))); name != "Gone" && !bytes.Equal(quarantined, corrupted) {
+				t.Errorf("the quarantined log was modified: %v", err)
 			}
-			if v, err := Verify(cfg.Dir, Known{Signers: known}); err != nil || v.Finding != nil {
+			if v, err := Verify(cfg.Dir, VerifyOptions{Signers: verifiers}); err != nil || v.Finding != nil {
 				t.Errorf("got %+v, %v", v.Finding, err)
 			}
 		})
 	}
 }
 
-// TestLog_DiskFails: while the disk takes nothing, writes are refused at once and
-// looks after a minute; when it does again, all is there that was shown.
+// TestLog_DiskFails checks that while the disk fails, Write fails immediately and Add fails after a
+// minute. Once the disk recovers, every accepted entry is in the log.
 func TestLog_DiskFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		signer, known := newKey(t)
+		signer, verifiers := newKey(t)
 		cfg := Config{Dir: t.TempDir(), Signer: signer}
 		l := mustOpen(t, cfg)
 		must(t, l.Write(Entry{Action: "first"}))
-		l.flushing.Lock()
+		l.flushMu.Lock()
 		must(t, l.files[0].close())
 		readOnly, err := os.Open(l.files[0].path)
 		must(t, err)
 		l.files[0].f = readOnly
-		l.flushing.Unlock()
+		l.flushMu.Unlock()
 		if err := l.Write(Entry{Action: "write"}); crm.CodeOf(err) != CodeUnavailable {
-			t.Errorf("a write without a disk: got %v", err)
+			t.Errorf("Write with a failed disk: got %v", err)
 		}
-		shown := 0
-		for err = nil; err == nil; shown++ {
+		accepted := 0
+		for err = nil; err == nil; accepted++ {
 			time.Sleep(time.Second)
 			err = l.Add(Entry{Action: "look"})
 		}
-		if shown--; crm.CodeOf(err) != CodeUnavailable || shown < 59 || shown > 61 {
-			t.Errorf("%d looks without a disk, then %v", shown, err)
+		if accepted--; crm.CodeOf(err) != CodeUnavailable || accepted < 59 || accepted > 61 {
+			t.Errorf("Add accepted %d entries with a failed disk, then returned %v", accepted, err)
 		}
-		if s := l.Stats(); s.Failures < 50 || s.Entries != 1 || s.Late < MaxLate {
+		if s := l.Stats(); s.Failures < 50 || s.Entries != 1 || s.FlushLag < MaxFlushDelay {
 			t.Errorf("got %+v", s)
 		}
-		l.flushing.Lock()
+		l.flushMu.Lock()
 		must(t, l.files[0].close())
-		l.flushing.Unlock()
+		l.flushMu.Unlock()
 		time.Sleep(2 * time.Second)
 		must(t, l.Add(Entry{Action: "look"}))
 		must(t, l.Close())
-		if got := readAll(t, cfg.Dir, Query{Action: "look"}); len(got) != shown+1 {
-			t.Errorf("%d of %d looks are there", len(got), shown+1)
+		if got := readAll(t, cfg.Dir, Query{Action: "look"}); len(got) != accepted+1 {
+			t.Errorf("got %d read entries, want %d", len(got), accepted+1)
 		}
-		if v, err := Verify(cfg.Dir, Known{Signers: known}); err != nil || v.Finding != nil {
+		if v, err := Verify(cfg.Dir, VerifyOptions{Signers: verifiers}); err != nil || v.Finding != nil {
 			t.Errorf("got %+v, %v", v.Finding, err)
 		}
 	})
 }
 
-// TestLog_Expires: the log does not outgrow its bound, and what is left still is what was
-// signed. What somebody else takes away is found.
+// TestLog_Expires checks that the log stays within its size limit, that the remaining entries still
+// verify, and that any other deletion is detected.
 func TestLog_Expires(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		signer, known := newKey(t)
-		cfg := Config{Dir: t.TempDir(), Signer: signer, SegmentSize: 4 << 10, Keep: 20 << 10}
+		signer, verifiers := newKey(t)
+		cfg := Config{Dir: t.TempDir(), Signer: signer, SegmentSize: 4 << 10, MaxBytes: 20 << 10}
 		l := mustOpen(t, cfg)
-		for _, e := range offices(9, 4000) {
+		for _, e := range typicalEntries(9, 4000) {
 			must(t, l.Add(e))
 			time.Sleep(100 * time.Millisecond)
 		}
 		must(t, l.Close())
 		total := int64(0)
-		for _, size := range sizes(t, cfg.Dir) {
+		for _, size := range segmentSizes(t, cfg.Dir) {
 			total += size
 		}
-		if total > cfg.Keep+2*cfg.SegmentSize || total < cfg.Keep-2*cfg.SegmentSize {
-			t.Errorf("the log has %d bytes, and may have %d", total, cfg.Keep)
+		if total > cfg.MaxBytes+2*cfg.SegmentSize || total < cfg.MaxBytes-2*cfg.SegmentSize {
+			t.Errorf("the log has %d bytes, want about %d", total, cfg.MaxBytes)
 		}
-		v, err := Verify(cfg.Dir, Known{Signers: known})
+		v, err := Verify(cfg.Dir, VerifyOptions{Signers: verifiers})
 		if err != nil || v.Finding != nil || v.First == 0 || v.Checkpoints == 0 {
 			t.Errorf("got %+v, %+v, %v", v, v.Finding, err)
 		}
 		must(t, os.Remove(filepath.Join(cfg.Dir, segmentName(v.First))))
-		again, err := Verify(cfg.Dir, Known{Signers: known})
-		if err != nil || again.Finding == nil || again.Finding.What != Removed || again.Finding.Entry != v.First {
-			t.Errorf("a removed segment: got %+v, %v", again.Finding, err)
+		afterRemoval, err := Verify(cfg.Dir, VerifyOptions{Signers: verifiers})
+		if err != nil || afterRemoval.Finding == nil || afterRemoval.Finding.Kind != Removed || afterRemoval.Finding.Entry != v.First {
+			t.Errorf("removed segment: got %+v, %v; want a Removed finding", afterRemoval.Finding, err)
 		}
 	})
 }
 
-// TestLog_SignsInTime: what was written is signed five minutes later at the latest,
-// whether or not anything follows, and then nothing runs.
+// TestLog_SignsInTime checks that entries are signed within five minutes even if no more arrive, and that
+// the timer then stops.
 func TestLog_SignsInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		signer, _ := newKey(t)
 		cfg := Config{Dir: t.TempDir(), Signer: signer}
 		l := mustOpen(t, cfg)
-		signed := func() int {
+		checkpointCount := func() int {
 			notes, err := readNotes(cfg.Dir)
 			must(t, err)
 			return len(notes)
 		}
-		for want := 1; want < 4; want++ { // the first is due at once, as none was made before
+		for want := 1; want < 4; want++ { // the first checkpoint is due immediately
 			must(t, l.Add(Entry{Action: "look"}))
 			time.Sleep(2 * time.Second)
 			must(t, l.Write(Entry{Action: "write"}))
-			if got := signed(); got != want {
-				t.Errorf("got %d checkpoints at first, want %d", got, want)
+			if got := checkpointCount(); got != want {
+				t.Errorf("got %d checkpoints before the interval, want %d", got, want)
 			}
-			time.Sleep(CheckpointEvery + Late)
-			if got := signed(); got != want+1 {
-				t.Errorf("got %d checkpoints in the end, want %d", got, want+1)
+			time.Sleep(CheckpointEvery + FlushDelay)
+			if got := checkpointCount(); got != want+1 {
+				t.Errorf("got %d checkpoints after the interval, want %d", got, want+1)
 			}
 			l.mu.Lock()
-			if l.ticking != nil {
-				t.Error("a timer runs although all is signed")
+			if l.timer != nil {
+				t.Error("the timer is still running after everything was signed")
 			}
 			l.mu.Unlock()
 		}
@@ -439,18 +439,18 @@ func TestRead_Query(t *testing.T) {
 	signer, _ := newKey(t)
 	cfg := Config{Dir: t.TempDir(), Signer: signer, SegmentSize: 2 << 10}
 	l := mustOpen(t, cfg)
-	entries := offices(5, 1000)
+	entries := typicalEntries(5, 1000)
 	for _, e := range entries {
 		must(t, l.Add(e))
 	}
 	must(t, l.Close())
-	seen := recordID(60)
+	target := recordID(60)
 	for name, test := range map[string]struct {
 		q    Query
 		want func(Entry) bool
 	}{
 		"Actor":   {Query{Actor: "user3@example.com"}, func(e Entry) bool { return e.Actor == "user3@example.com" }},
-		"Record":  {Query{Record: seen}, func(e Entry) bool { return slices.Contains(e.Records, seen) }},
+		"Record":  {Query{Record: target}, func(e Entry) bool { return slices.Contains(e.Records, target) }},
 		"Entity":  {Query{Entity: "case", Action: "list"}, func(e Entry) bool { return e.Entity == "case" && e.Action == "list" }},
 		"Action":  {Query{Action: "contact"}, func(e Entry) bool { return e.Action == "contact.patch" }},
 		"Refused": {Query{Outcome: "any"}, func(e Entry) bool { return e.Outcome != "" }},
@@ -468,48 +468,47 @@ func TestRead_Query(t *testing.T) {
 }
 
 func TestEntry_Line(t *testing.T) {
-	e := Entry{Time: start.Add(1234567), Actor: "ana@example.com", Action: "reveal", Way: "POST /x", Entity: "account", Records: []crm.RecordID{recordID(1)},
+	e := Entry{Time: start.Add(1234567), Actor: "ana@example.com", Action: "reveal", Route: "POST /x", Entity: "account", Records: []crm.RecordID{recordID(1)},
 		Rows: 3, Request: "a-1", Outcome: "forbidden", Reason: "a \"call\"\n\\ from\x00 Ж \xff"}
-	want := `{"time":"2026-03-02T08:00:00.001Z","actor":"ana@example.com","action":"reveal","way":"POST /x","entity":"account","records":["` + recordID(1).String() +
+	want := `{"time":"2026-03-02T08:00:00.001Z","actor":"ana@example.com","action":"reveal","route":"POST /x","entity":"account","records":["` + recordID(1).String() +
 		`"],"rows":3,"request":"a-1","outcome":"forbidden","reason":"a \"call\"\u000a\\ from\u0000 Ж ` + "\ufffd" + `"}`
 	line := e.AppendLine(nil)
 	if string(line) != want {
 		t.Errorf("got\n%s\nwant\n%s", line, want)
 	}
-	again, err := ParseLine(line)
+	parsed, err := ParseLine(line)
 	must(t, err)
-	if !bytes.Equal(again.AppendLine(nil), line) {
-		t.Errorf("read again it is %s", again.AppendLine(nil))
+	if !bytes.Equal(parsed.AppendLine(nil), line) {
+		t.Errorf("after a round trip: %s", parsed.AppendLine(nil))
 	}
 	if _, err := ParseLine([]byte(`{"records":["x"]}`)); err == nil {
-		t.Error("a wrong id was read")
+		t.Error("ParseLine accepted an invalid ID")
 	}
 }
 
-// FuzzRead: whatever the bytes of a file are, reading ends, and what was read can be
-// written and read again.
+// FuzzRead checks that decoding terminates on any input, and that decoded entries survive a round trip.
 func FuzzRead(f *testing.F) {
 	p := newPacker()
 	var batch []byte
-	for _, e := range offices(6, 12) {
+	for _, e := range typicalEntries(6, 12) {
 		batch = p.append(batch, &e, 7)
 	}
 	f.Add(batch)
 	f.Fuzz(func(t *testing.T, batch []byte) {
-		u, p := unpacker{bytes: batch}, newPacker()
+		u, p := unpacker{unreadBatch: batch}, newPacker()
 		var lines [][]byte
 		var packed []byte
-		for e := (Entry{}); len(u.bytes) > 0; {
-			print, err := u.entry(&e)
+		for e := (Entry{}); len(u.unreadBatch) > 0; {
+			fingerprint, err := u.readEntry(&e)
 			if err != nil {
 				break
 			}
 			lines = append(lines, e.AppendLine(nil))
-			packed = p.append(packed, &e, print)
+			packed = p.append(packed, &e, fingerprint)
 		}
-		u = unpacker{bytes: packed}
-		for i, e := 0, (Entry{}); len(u.bytes) > 0; i++ {
-			if _, err := u.entry(&e); err != nil || !bytes.Equal(e.AppendLine(nil), lines[i]) {
+		u = unpacker{unreadBatch: packed}
+		for i, e := 0, (Entry{}); len(u.unreadBatch) > 0; i++ {
+			if _, err := u.readEntry(&e); err != nil || !bytes.Equal(e.AppendLine(nil), lines[i]) {
 				t.Fatalf("entry %d: got %s, %v, want %s", i, e.AppendLine(nil), err, lines[i])
 			}
 		}
@@ -524,7 +523,7 @@ func FuzzParseProof(f *testing.F) {
 			return
 		}
 		if _, err := p.Check(note.VerifierList()); err == nil {
-			t.Error("a proof that nobody has signed is believed")
+			t.Error("Check accepted an unsigned proof")
 		}
 	})
 }
@@ -532,7 +531,7 @@ func FuzzParseProof(f *testing.F) {
 func BenchmarkAdd(b *testing.B) {
 	signer, _ := newKey(b)
 	l := mustOpen(b, Config{Dir: b.TempDir(), Signer: signer})
-	entries := offices(8, 4096)
+	entries := typicalEntries(8, 4096)
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		if err := l.Add(entries[i%len(entries)]); err != nil && !errors.Is(err, os.ErrClosed) {

@@ -11,64 +11,64 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Entries repeat themselves: few people do few things to the same records. So a
-// segment says each record id once and each kind of entry once, and afterwards by
-// number; ids that followed each other before, as in a list that is looked at
-// again, are one run. An entry of a record that was seen before is about 16 bytes.
+// Entries are repetitive: a few users perform a few actions on the same records. A segment therefore
+// stores each record ID and each entry template once, and refers to them by index afterwards. IDs that
+// appeared consecutively before, as in a list that is viewed again, are encoded as one run. An entry for a
+// known record takes about 16 bytes.
 
-// A kind is what most entries have in common with earlier ones.
-type kind struct{ actor, category, action, way, entity, outcome, reason string }
+// An entryTemplate holds the fields that most entries share with earlier ones.
+type entryTemplate struct{ actor, kind, action, route, entity, outcome, reason string }
 
-func kindOf(e *Entry) kind {
-	return kind{e.Actor, e.Kind, e.Action, e.Way, e.Entity, e.Outcome, e.Reason}
+func templateOf(e *Entry) entryTemplate {
+	return entryTemplate{e.Actor, e.Kind, e.Action, e.Route, e.Entity, e.Outcome, e.Reason}
 }
 
-func (k *kind) fields() [7]*string {
-	return [7]*string{&k.actor, &k.category, &k.action, &k.way, &k.entity, &k.outcome, &k.reason}
+func (k *entryTemplate) fields() [7]*string {
+	return [7]*string{&k.actor, &k.kind, &k.action, &k.route, &k.entity, &k.outcome, &k.reason}
 }
 
-// printSize is the length of a print in bytes.
-const printSize = 4
+// fingerprintSize is the length of a fingerprint in bytes.
+const fingerprintSize = 4
 
-// printOf makes the print that stands behind an entry, of its leaf hash and its number.
-// So who reads the entry learns which number it had, or that it was edited. The print
-// only says where to look: that something was changed, the tree proves.
-func printOf(h tlog.Hash, number int64) uint32 {
+// fingerprintOf computes the fingerprint stored after an entry from its leaf hash and number. A reader can
+// use it to recover the entry's original number or to detect an edit. The fingerprint only locates a
+// change; the Merkle tree proves it.
+func fingerprintOf(h tlog.Hash, number int64) uint32 {
 	return binary.BigEndian.Uint32(h[:]) + uint32(number)
 }
 
-// A packer writes the entries of one segment.
+// A packer encodes the entries of one segment.
 type packer struct {
-	last                    // of the entries so far
-	kinds map[kind]uint64   // to its number
-	texts map[string]uint64 // that stand in kinds
-	ids   map[crm.RecordID]uint64
+	deltaState                               // state after the previous entry
+	templateIndexes map[entryTemplate]uint64 // index of each template
+	stringIndexes   map[string]uint64        // index of each string used in a template
+	idIndexes       map[crm.RecordID]uint64
 }
 
-// last is what the next entry is told as a difference to.
-type last struct {
-	time    int64 // Unix milliseconds
-	request string
-	next    uint64 // number after that of the record that was named last
+// deltaState is the state that the next entry is delta-encoded against.
+type deltaState struct {
+	time        int64 // Unix milliseconds
+	request     string
+	nextIDIndex uint64 // index after that of the most recently encoded record ID
 }
 
 func newPacker() *packer {
-	return &packer{kinds: map[kind]uint64{}, texts: map[string]uint64{}, ids: map[crm.RecordID]uint64{}}
+	return &packer{templateIndexes: map[entryTemplate]uint64{}, stringIndexes: map[string]uint64{}, idIndexes: map[crm.RecordID]uint64{}}
 }
 
-// append appends e and its print.
-func (p *packer) append(dst []byte, e *Entry, print uint32) []byte {
+// append encodes e and its fingerprint.
+func (p *packer) append(dst []byte, e *Entry, fingerprint uint32) []byte {
 	ms := e.Time.UnixMilli()
 	dst = binary.AppendVarint(dst, ms-p.time)
 	p.time = ms
-	dst = p.appendKind(dst, kindOf(e))
+	dst = p.appendTemplate(dst, templateOf(e))
 	dst = binary.AppendVarint(dst, int64(e.Rows))
-	same := 0
-	for same < min(len(e.Request), len(p.request)) && e.Request[same] == p.request[same] {
-		same++
+	prefixLen := 0
+	for prefixLen < min(len(e.Request), len(p.request)) && e.Request[prefixLen] == p.request[prefixLen] {
+		prefixLen++
 	}
-	dst = binary.AppendUvarint(dst, uint64(same))
-	dst = appendString(dst, e.Request[same:])
+	dst = binary.AppendUvarint(dst, uint64(prefixLen))
+	dst = appendString(dst, e.Request[prefixLen:])
 	p.request = e.Request
 	dst = binary.AppendUvarint(dst, uint64(len(e.Records)))
 	for rest := e.Records; len(rest) > 0; {
@@ -76,20 +76,20 @@ func (p *packer) append(dst []byte, e *Entry, print uint32) []byte {
 		dst, n = p.appendRun(dst, rest)
 		rest = rest[n:]
 	}
-	return binary.BigEndian.AppendUint32(dst, print)
+	return binary.BigEndian.AppendUint32(dst, fingerprint)
 }
 
-func (p *packer) appendKind(dst []byte, k kind) []byte {
-	if n, known := p.kinds[k]; known {
+func (p *packer) appendTemplate(dst []byte, k entryTemplate) []byte {
+	if n, known := p.templateIndexes[k]; known {
 		return binary.AppendUvarint(dst, n)
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(p.kinds)))
-	p.kinds[k] = uint64(len(p.kinds))
+	dst = binary.AppendUvarint(dst, uint64(len(p.templateIndexes)))
+	p.templateIndexes[k] = uint64(len(p.templateIndexes))
 	for _, s := range k.fields() {
-		n, known := p.texts[*s]
+		n, known := p.stringIndexes[*s]
 		if !known {
-			n = uint64(len(p.texts))
-			p.texts[*s] = n
+			n = uint64(len(p.stringIndexes))
+			p.stringIndexes[*s] = n
 		}
 		dst = binary.AppendUvarint(dst, n)
 		if !known {
@@ -99,35 +99,35 @@ func (p *packer) appendKind(dst []byte, k kind) []byte {
 	return dst
 }
 
-// appendRun appends as many of ids as go in one run, and says how many: new ones,
-// or such that had numbers in a row.
+// appendRun encodes the longest prefix of ids that forms one run and returns its length. A run consists
+// either of new IDs or of known IDs with consecutive indexes.
 func (p *packer) appendRun(dst []byte, ids []crm.RecordID) ([]byte, int) {
-	first, known := p.ids[ids[0]]
+	first, known := p.idIndexes[ids[0]]
 	n := 1
 	if known {
 		for n < len(ids) {
-			if at, ok := p.ids[ids[n]]; !ok || at != first+uint64(n) {
+			if at, ok := p.idIndexes[ids[n]]; !ok || at != first+uint64(n) {
 				break
 			}
 			n++
 		}
 		dst = binary.AppendUvarint(dst, uint64(n)<<1)
-		dst = binary.AppendVarint(dst, int64(first-p.next))
-		p.next = first + uint64(n)
+		dst = binary.AppendVarint(dst, int64(first-p.nextIDIndex))
+		p.nextIDIndex = first + uint64(n)
 		return dst, n
 	}
-	p.ids[ids[0]] = uint64(len(p.ids))
+	p.idIndexes[ids[0]] = uint64(len(p.idIndexes))
 	for ; n < len(ids); n++ {
-		if _, ok := p.ids[ids[n]]; ok {
+		if _, ok := p.idIndexes[ids[n]]; ok {
 			break
 		}
-		p.ids[ids[n]] = uint64(len(p.ids))
+		p.idIndexes[ids[n]] = uint64(len(p.idIndexes))
 	}
 	dst = binary.AppendUvarint(dst, uint64(n)<<1|1)
 	for _, id := range ids[:n] {
 		dst = append(dst, id[:]...)
 	}
-	p.next = uint64(len(p.ids))
+	p.nextIDIndex = uint64(len(p.idIndexes))
 	return dst, n
 }
 
@@ -135,143 +135,144 @@ func appendString(dst []byte, s string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
 }
 
-// An unpacker reads the entries of one segment.
+// An unpacker decodes the entries of one segment.
 type unpacker struct {
-	last
-	kinds []kind
-	texts []string
-	ids   []crm.RecordID
-	bytes []byte // what is left of the batch
-	bad   bool
+	deltaState
+	templates       []entryTemplate
+	templateStrings []string
+	ids             []crm.RecordID
+	unreadBatch     []byte // unread part of the batch
+	malformed       bool
 }
 
-var errPacked = errors.New("the bytes are no entry")
+var errMalformedEntry = errors.New("malformed entry")
 
-// entry reads the next entry and the print behind it. The records are in e's own
-// memory, which is used again.
-func (u *unpacker) entry(e *Entry) (print uint32, err error) {
+// readEntry decodes the next entry into e and returns its fingerprint. It reuses the memory of e.Records.
+func (u *unpacker) readEntry(e *Entry) (fingerprint uint32, err error) {
 	u.time += u.varint()
-	k := u.kind()
+	k := u.readTemplate()
 	e.Time = time.UnixMilli(u.time).UTC()
-	e.Actor, e.Kind, e.Action, e.Way, e.Entity, e.Outcome, e.Reason = k.actor, k.category, k.action, k.way, k.entity, k.outcome, k.reason
+	e.Actor, e.Kind, e.Action, e.Route, e.Entity, e.Outcome, e.Reason = k.actor, k.kind, k.action, k.route, k.entity, k.outcome, k.reason
 	e.Rows = int(u.varint())
-	same := u.uvarint(uint64(len(u.request)))
+	prefixLen := u.uvarint(uint64(len(u.request)))
 	rest := u.take(u.uvarint(math.MaxInt32))
-	if same < uint64(len(u.request)) || len(rest) > 0 {
-		u.request = u.request[:same] + string(rest)
+	if prefixLen < uint64(len(u.request)) || len(rest) > 0 {
+		u.request = u.request[:prefixLen] + string(rest)
 	}
 	e.Request = u.request
 	e.Records = e.Records[:0]
-	for left := u.uvarint(math.MaxInt32); left > 0 && !u.bad; {
+	for remaining := u.uvarint(math.MaxInt32); remaining > 0 && !u.malformed; {
 		run := u.uvarint(math.MaxInt32)
 		n := run >> 1
-		if n == 0 || n > left {
-			u.bad = true
+		if n == 0 || n > remaining {
+			u.malformed = true
 			break
 		}
-		e.Records = append(e.Records, u.run(n, run&1 == 1)...)
-		left -= n
+		e.Records = append(e.Records, u.readRun(n, run&1 == 1)...)
+		remaining -= n
 	}
-	tail := u.take(printSize)
-	if u.bad || u.time < minTime || u.time > maxTime {
-		return 0, errPacked
+	tail := u.take(fingerprintSize)
+	if u.malformed || u.time < minTime || u.time > maxTime {
+		return 0, errMalformedEntry
 	}
 	return binary.BigEndian.Uint32(tail), nil
 }
 
-// Times that RFC 3339 can write: of the years 0 to 9999.
+// The range that RFC 3339 can represent (years 0 to 9999), in Unix milliseconds.
 const minTime, maxTime = -62167219200000, 253402300799999
 
-func (u *unpacker) run(n uint64, fresh bool) []crm.RecordID {
-	if fresh {
+func (u *unpacker) readRun(n uint64, isNew bool) []crm.RecordID {
+	if isNew {
 		raw := u.take(n * 16)
 		for ; len(raw) > 0; raw = raw[16:] {
 			u.ids = append(u.ids, crm.RecordID(raw[:16]))
 		}
-		u.next = uint64(len(u.ids))
+		u.nextIDIndex = uint64(len(u.ids))
 	} else {
-		u.next += uint64(u.varint()) + n
+		u.nextIDIndex += uint64(u.varint()) + n
 	}
-	if u.bad || u.next > uint64(len(u.ids)) || n > u.next {
-		u.bad = true
+	if u.malformed || u.nextIDIndex > uint64(len(u.ids)) || n > u.nextIDIndex {
+		u.malformed = true
 		return nil
 	}
-	return u.ids[u.next-n : u.next]
+	return u.ids[u.nextIDIndex-n : u.nextIDIndex]
 }
 
-func (u *unpacker) kind() kind {
-	n := u.uvarint(uint64(len(u.kinds)))
-	if n < uint64(len(u.kinds)) || u.bad {
-		return u.kindAt(n)
+func (u *unpacker) readTemplate() entryTemplate {
+	n := u.uvarint(uint64(len(u.templates)))
+	if n < uint64(len(u.templates)) || u.malformed {
+		return u.templateAt(n)
 	}
-	var k kind
+	var k entryTemplate
 	for _, s := range k.fields() {
-		at := u.uvarint(uint64(len(u.texts)))
-		if at == uint64(len(u.texts)) && !u.bad {
-			u.texts = append(u.texts, string(u.take(u.uvarint(math.MaxInt32))))
+		at := u.uvarint(uint64(len(u.templateStrings)))
+		if at == uint64(len(u.templateStrings)) && !u.malformed {
+			u.templateStrings = append(u.templateStrings, string(u.take(u.uvarint(math.MaxInt32))))
 		}
-		if u.bad {
+		if u.malformed {
 			return k
 		}
-		*s = u.texts[at]
+		*s = u.templateStrings[at]
 	}
-	u.kinds = append(u.kinds, k)
+	u.templates = append(u.templates, k)
 	return k
 }
 
-func (u *unpacker) kindAt(n uint64) kind {
-	if u.bad {
-		return kind{}
+func (u *unpacker) templateAt(n uint64) entryTemplate {
+	if u.malformed {
+		return entryTemplate{}
 	}
-	return u.kinds[n]
+	return u.templates[n]
 }
 
 func (u *unpacker) varint() int64 {
-	v, n := binary.Varint(u.bytes)
+	v, n := binary.Varint(u.unreadBatch)
 	return v * int64(u.skip(n))
 }
 
-// uvarint reads a number that is at most most.
-func (u *unpacker) uvarint(most uint64) uint64 {
-	v, n := binary.Uvarint(u.bytes)
-	if v > most {
+// uvarint reads a number that must not exceed limit.
+func (u *unpacker) uvarint(limit uint64) uint64 {
+	v, n := binary.Uvarint(u.unreadBatch)
+	if v > limit {
 		n = 0
 	}
 	return v * u.skip(n)
 }
 
-// skip returns 1, or 0 when there was nothing to read.
+// skip consumes n bytes and returns 1. If n is not positive or decoding has already failed, it marks the
+// input as malformed and returns 0. Callers multiply the decoded value by the result, so that it is 0
+// after a failure.
 func (u *unpacker) skip(n int) uint64 {
-	if n <= 0 || u.bad {
-		u.bad = true
+	if n <= 0 || u.malformed {
+		u.malformed = true
 		return 0
 	}
-	u.bytes = u.bytes[n:]
+	u.unreadBatch = u.unreadBatch[n:]
 	return 1
 }
 
 func (u *unpacker) take(n uint64) []byte {
-	if u.bad || n > uint64(len(u.bytes)) {
-		u.bad = true
+	if u.malformed || n > uint64(len(u.unreadBatch)) {
+		u.malformed = true
 		return nil
 	}
-	out := u.bytes[:n]
-	u.bytes = u.bytes[n:]
+	out := u.unreadBatch[:n]
+	u.unreadBatch = u.unreadBatch[n:]
 	return out
 }
 
-// remember makes a packer that goes on where u has come to.
-func (u *unpacker) remember() *packer {
+// toPacker returns a packer that continues from u's current state.
+func (u *unpacker) toPacker() *packer {
 	p := newPacker()
-	p.last = u.last
-	for i, k := range u.kinds {
-		p.kinds[k] = uint64(i)
+	p.deltaState = u.deltaState
+	for i, k := range u.templates {
+		p.templateIndexes[k] = uint64(i)
 	}
-	for i, s := range u.texts {
-		p.texts[s] = uint64(i)
+	for i, s := range u.templateStrings {
+		p.stringIndexes[s] = uint64(i)
 	}
 	for i, id := range u.ids {
-		p.ids[id] = uint64(i)
+		p.idIndexes[id] = uint64(i)
 	}
 	return p
 }

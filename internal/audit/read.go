@@ -13,61 +13,60 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Query says which entries to read. Empty fields ask for nothing.
+// A Query selects entries. Zero fields match everything.
 type Query struct {
-	From, To time.Time // From is in it, To is not
+	From, To time.Time // From is inclusive, To is exclusive
 	Actor    string
-	Action   string // or its beginning, up to a dot: "account" is also "account.patch"
-	Entity   string // of records that were seen, or "account" of "account.patch"
+	Action   string // exact, or a prefix up to a dot: "account" also matches "account.patch"
+	Entity   string // matches Entry.Entity or, if that is empty, the prefix of Entry.Action, such as "account" in "account.patch"
 	Record   crm.RecordID
-	Outcome  string            // "any" asks for all that were refused
-	Only     func(*Entry) bool // asks for what the others cannot say; nil: for nothing
+	Outcome  string            // exact, or "any" to match every entry that has an outcome, that is, every denied request
+	Filter   func(*Entry) bool // optional additional filter
 }
 
-func (q *Query) takes(e *Entry) bool {
+func (q *Query) matches(e *Entry) bool {
 	return (q.From.IsZero() || !e.Time.Before(q.From)) && (q.To.IsZero() || e.Time.Before(q.To)) &&
 		(q.Actor == "" || q.Actor == e.Actor) && (q.Entity == "" || q.Entity == e.Entity || e.Entity == "" && strings.HasPrefix(e.Action, q.Entity+".")) &&
 		(q.Action == "" || q.Action == e.Action || strings.HasPrefix(e.Action, q.Action+".")) &&
 		(q.Record.IsZero() || slices.Contains(e.Records, q.Record)) &&
 		(q.Outcome == "" || q.Outcome == e.Outcome || q.Outcome == "any" && e.Outcome != "") &&
-		(q.Only == nil || q.Only(e))
+		(q.Filter == nil || q.Filter(e))
 }
 
-// Found is an entry with its number, which counts from 0.
-type Found struct {
+// A NumberedEntry is an entry with its zero-based position in the log.
+type NumberedEntry struct {
 	Number int64
 	Entry
 }
 
-// Read yields the entries of the log in dir that q asks for, the oldest first. It
-// holds one segment in memory. What it yields is good until the next one. An error
-// ends it.
-func Read(dir string, q Query) iter.Seq2[*Found, error] {
-	return func(yield func(*Found, error) bool) {
-		firsts, err := segmentsOf(dir)
+// Read yields the entries of the log in dir that match q, oldest first. It holds one segment in memory.
+// Each value is valid only until the next iteration. The sequence ends after an error.
+func Read(dir string, q Query) iter.Seq2[*NumberedEntry, error] {
+	return func(yield func(*NumberedEntry, error) bool) {
+		segmentStarts, err := listSegments(dir)
 		if err != nil {
 			yield(nil, err)
 			return
 		}
-		read(dir, firsts, q)(yield)
+		readSegments(dir, segmentStarts, q)(yield)
 	}
 }
 
-func read(dir string, firsts []int64, q Query) iter.Seq2[*Found, error] {
-	return func(yield func(*Found, error) bool) {
-		var f Found
-		for s, err := range batches(dir, firsts) {
+func readSegments(dir string, segmentStarts []int64, q Query) iter.Seq2[*NumberedEntry, error] {
+	return func(yield func(*NumberedEntry, error) bool) {
+		var numbered NumberedEntry
+		for s, err := range batches(dir, segmentStarts) {
 			if err != nil {
 				yield(nil, err)
 				return
 			}
-			for ; len(s.bytes) > 0; s.at++ {
-				f.Number = s.at
-				if _, err := s.unpacker.entry(&f.Entry); err != nil {
-					yield(nil, damaged(dir, err.Error()))
+			for ; len(s.unreadBatch) > 0; s.nextNumber++ {
+				numbered.Number = s.nextNumber
+				if _, err := s.unpacker.readEntry(&numbered.Entry); err != nil {
+					yield(nil, corruptError(dir, err.Error()))
 					return
 				}
-				if q.takes(&f.Entry) && !yield(&f, nil) {
+				if q.matches(&numbered.Entry) && !yield(&numbered, nil) {
 					return
 				}
 			}
@@ -75,65 +74,65 @@ func read(dir string, firsts []int64, q Query) iter.Seq2[*Found, error] {
 	}
 }
 
-// Last returns the newest n entries of the log that q asks for, the newest first, and of those only
-// the ones with a number below before, unless that is 0. It reads no segment that it does not need.
-func (l *Log) Last(q Query, before int64, n int) (out []Found, err error) {
-	firsts, err := segmentsOf(l.cfg.Dir)
+// Last returns the newest n entries that match q, newest first. If before is not 0, it returns only
+// entries with a lower number. It reads only the segments that it needs.
+func (l *Log) Last(q Query, before int64, n int) (out []NumberedEntry, err error) {
+	segmentStarts, err := listSegments(l.cfg.Dir)
 	from := q.From
-	q.From = time.Time{} // an entry before it ends the search
-	for i := len(firsts) - 1; i >= 0 && len(out) < n && err == nil; i-- {
-		if before > 0 && firsts[i] >= before {
+	q.From = time.Time{} // checked below, so that an older entry ends the search
+	for i := len(segmentStarts) - 1; i >= 0 && len(out) < n && err == nil; i-- {
+		if before > 0 && segmentStarts[i] >= before {
 			continue
 		}
-		var part []Found
-		older := false
-		for f, wrong := range read(l.cfg.Dir, firsts[i:i+1], q) {
-			if err = wrong; err != nil || before > 0 && f.Number >= before {
+		var segmentEntries []NumberedEntry
+		reachedOlder := false
+		for numbered, readErr := range readSegments(l.cfg.Dir, segmentStarts[i:i+1], q) {
+			if err = readErr; err != nil || before > 0 && numbered.Number >= before {
 				break
 			}
-			if f.Time.Before(from) {
-				older = true
+			if numbered.Time.Before(from) {
+				reachedOlder = true
 				continue
 			}
-			if len(part) >= 2*n {
-				part = slices.Delete(part, 0, n)
+			if len(segmentEntries) >= 2*n {
+				segmentEntries = slices.Delete(segmentEntries, 0, n)
 			}
-			part = append(part, *f)
-			part[len(part)-1].Records = slices.Clone(f.Records)
+			segmentEntries = append(segmentEntries, *numbered)
+			segmentEntries[len(segmentEntries)-1].Records = slices.Clone(numbered.Records)
 		}
-		slices.Reverse(part)
-		if out = append(out, part[:min(len(part), n-len(out))]...); older {
+		slices.Reverse(segmentEntries)
+		if out = append(out, segmentEntries[:min(len(segmentEntries), n-len(out))]...); reachedOlder {
 			break
 		}
 	}
 	return out, err
 }
 
-// batches yields the segments of a log from the one with the number first on, at each of
-// their batches. A batch that is being written ends the log.
-func batches(dir string, firsts []int64) iter.Seq2[*segment, error] {
-	return func(yield func(*segment, error) bool) {
-		begun := false
-		for i, first := range firsts {
+// batches reads the segments listed in segmentStarts and yields the current segment once per batch. An
+// incomplete final batch, whose write may be in progress, ends the sequence.
+func batches(dir string, segmentStarts []int64) iter.Seq2[*segmentReader, error] {
+	return func(yield func(*segmentReader, error) bool) {
+		started := false
+		for i, first := range segmentStarts {
 			path := filepath.Join(dir, segmentName(first))
 			s, err := openSegment(path)
-			if !begun && i < len(firsts)-1 && errors.Is(err, fs.ErrNotExist) {
-				continue // it has just expired
+			if !started && i < len(segmentStarts)-1 && errors.Is(err, fs.ErrNotExist) {
+				continue // just deleted by retention
 			}
-			begun = true
+			started = true
 			for err == nil {
-				if err = s.batch(); err == nil && !yield(s, nil) {
+				if err = s.readBatch(); err == nil && !yield(s, nil) {
 					return
 				}
 			}
-			broken, ok := errors.AsType[*batchError](err)
-			if err != io.EOF && !(ok && broken.torn && i == len(firsts)-1) {
-				yield(nil, damaged(path, err.Error()))
+			batchErr, ok := errors.AsType[*batchError](err)
+			if err != io.EOF && !(ok && batchErr.torn && i == len(segmentStarts)-1) {
+				yield(nil, corruptError(path, err.Error()))
 				return
 			}
 		}
 	}
 }
 
-// Read yields the entries of the log that q asks for, as [Read] does.
-func (l *Log) Read(q Query) iter.Seq2[*Found, error] { return Read(l.cfg.Dir, q) }
+// Read yields the entries that match q. See [Read].
+func (l *Log) Read(q Query) iter.Seq2[*NumberedEntry, error] { return Read(l.cfg.Dir, q) }

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Whatever is asked for, and page by page, the newest entries are those that Read finds last.
+// For any query, paging through Last yields the results of Read in reverse order.
 func TestLog_Last(t *testing.T) {
 	signer, _ := newKey(t)
 	l := mustOpen(t, Config{Dir: t.TempDir(), Signer: signer, SegmentSize: 4 << 10})
@@ -19,24 +19,24 @@ func TestLog_Last(t *testing.T) {
 		if i%100 == 99 {
 			add = l.Write // a segment may end here
 		}
-		must(t, add(office(r, i)))
+		must(t, add(typicalEntry(r, i)))
 	}
-	if firsts, err := segmentsOf(l.cfg.Dir); err != nil || len(firsts) < 5 {
-		t.Fatalf("%d segments, %v", len(firsts), err)
+	if segmentStarts, err := listSegments(l.cfg.Dir); err != nil || len(segmentStarts) < 5 {
+		t.Fatalf("got %d segments, %v; want at least 5", len(segmentStarts), err)
 	}
-	for name, q := range map[string]Query{"all": {}, "somebody": {Actor: "user3@example.com"}, "lists of an hour": {Action: "list", From: start.Add(10 * time.Minute), To: start.Add(30 * time.Minute)},
-		"nobody": {Actor: "none"}, "many": {Only: func(e *Entry) bool { return len(e.Records) > 20 }}} {
+	for name, q := range map[string]Query{"all": {}, "one actor": {Actor: "user3@example.com"}, "lists in a time range": {Action: "list", From: start.Add(10 * time.Minute), To: start.Add(30 * time.Minute)},
+		"no match": {Actor: "none"}, "many": {Filter: func(e *Entry) bool { return len(e.Records) > 20 }}} {
 		var want, got []int64
-		for f, err := range l.Read(q) {
+		for e, err := range l.Read(q) {
 			must(t, err)
-			want = append(want, f.Number)
+			want = append(want, e.Number)
 		}
 		slices.Reverse(want)
 		for before := int64(0); ; before = got[len(got)-1] {
 			page, err := l.Last(q, before, 70)
 			must(t, err)
-			for _, f := range page {
-				got = append(got, f.Number)
+			for _, e := range page {
+				got = append(got, e.Number)
 			}
 			if len(page) < 70 {
 				break

@@ -8,19 +8,19 @@ import (
 	"golang.org/x/mod/sumdb/tlog"
 )
 
-// A tree is what has to be known of the entries so far to go on hashing: the
-// roots of the complete subtrees that they fall into, the widest first.
+// A tree is the state needed to extend the Merkle tree: the roots of its complete subtrees (peaks),
+// largest first.
 type tree struct {
 	size  int64
-	peaks []tlog.Hash // as many as size has bits set
+	peaks []tlog.Hash // one per set bit in size
 }
 
-// add appends a leaf. made, if it is not nil, is told of each complete subtree.
-func (t *tree) add(h tlog.Hash, made func(level int, n int64, h tlog.Hash)) {
+// add appends a leaf. If visit is not nil, it is called for each subtree that the leaf completes.
+func (t *tree) add(h tlog.Hash, visit func(level int, n int64, h tlog.Hash)) {
 	level, n := 0, t.size
 	for ; ; level, n = level+1, n>>1 {
-		if made != nil {
-			made(level, n, h)
+		if visit != nil {
+			visit(level, n, h)
 		}
 		if n&1 == 0 {
 			break
@@ -32,12 +32,12 @@ func (t *tree) add(h tlog.Hash, made func(level int, n int64, h tlog.Hash)) {
 	t.size++
 }
 
-// each tells of the peaks.
-func (t *tree) each(made func(level int, n int64, h tlog.Hash)) {
+// visitPeaks calls visit for each peak.
+func (t *tree) visitPeaks(visit func(level int, n int64, h tlog.Hash)) {
 	from := int64(0)
 	for _, h := range t.peaks {
 		level := bits.Len64(uint64(t.size-from)) - 1
-		made(level, from>>level, h)
+		visit(level, from>>level, h)
 		from += 1 << level
 	}
 }
@@ -55,8 +55,8 @@ func (t *tree) root() tlog.Hash {
 
 func (t *tree) head() Head { return Head{t.size, t.root()} }
 
-// leafHash is tlog.RecordHash without allocating: line has a zero byte in front.
+// leafHash is tlog.RecordHash without the allocation. line must start with a zero byte.
 func leafHash(line []byte) tlog.Hash { return sha256.Sum256(line) }
 
-// whole reports whether there are as many peaks as the size asks for.
-func (t *tree) whole() bool { return t.size >= 0 && bits.OnesCount64(uint64(t.size)) == len(t.peaks) }
+// valid reports whether the number of peaks matches the size.
+func (t *tree) valid() bool { return t.size >= 0 && bits.OnesCount64(uint64(t.size)) == len(t.peaks) }

@@ -14,207 +14,207 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// What can have been done to a log.
+// Kinds of tampering.
 const (
 	Edited    = "edited"
 	Removed   = "removed"
 	Reordered = "reordered"
-	CutOff    = "cut off" // at the end
-	Changed   = "changed" // one of these, by somebody who hid which
+	Truncated = "cut off" // entries are missing at the end
+	Changed   = "changed" // the log was tampered with, but the kind of tampering cannot be determined
 )
 
-// A Finding is the first entry that is not what it was.
+// A Finding describes the first entry that fails verification.
 type Finding struct {
-	Entry int64 // its number
-	End   int64 // after the last one that may be concerned
-	What  string
-	How   string // it shows
+	Entry    int64 // entry number
+	End      int64 // exclusive end of the range that may be affected
+	Kind     string
+	Evidence string // how the tampering was detected
 }
 
-// Err returns the finding as an error for people.
+// Err returns the finding as a user-facing error.
 func (f *Finding) Err() *crm.Error {
 	item := fmt.Sprintf("entry %d", f.Entry)
 	if f.End > f.Entry+1 {
 		item = fmt.Sprintf("entries %d to %d", f.Entry, f.End-1)
 	}
 	return &crm.Error{Code: crm.CodeTampered, Op: "verify audit log", Item: item,
-		Message: f.What + ": " + f.How + ". Keep a copy of the directory, and ask who could write to it"}
+		Message: f.Kind + ": " + f.Evidence + ". Keep a copy of the directory and investigate who had write access to it"}
 }
 
-// Known is what a log is checked against beside its own files.
-type Known struct {
+// VerifyOptions holds the trusted information, from outside the log, that the log is verified against.
+type VerifyOptions struct {
 	Signers note.Verifiers
-	Heads   []Head // that others were told of
-	First   int64  // the first entry that must be there; those before were taken away on purpose
+	Heads   []Head // tree heads reported to other nodes
+	First   int64  // the first entry that must exist; earlier ones were deleted on purpose
 }
 
-// Verified says what was checked.
-type Verified struct {
-	First       int64    // number of the first entry that is there
-	Head                 // of all of them
-	Checkpoints int      // and heads, against which the entries were held
-	Finding     *Finding // nil: the log is what it was
+// VerifyResult is the result of [Verify].
+type VerifyResult struct {
+	First       int64    // number of the oldest entry present
+	Head                 // tree head of the whole log
+	Checkpoints int      // number of checkpoints and reported tree heads checked
+	Finding     *Finding // nil if the log is intact
 }
 
-// Verify hashes the whole log in dir again. It finds any entry that was edited,
-// removed, moved or cut off since a head was signed or told to others. An error
-// means that the log could not be read.
-func Verify(dir string, known Known) (Verified, error) {
+// Verify rehashes the whole log in dir. It detects any entry that was edited, removed, reordered or
+// truncated after a tree head was signed or reported. An error means that the log could not be read.
+func Verify(dir string, known VerifyOptions) (VerifyResult, error) {
 	v := verifier{dir: dir}
-	notes, err := readNotes(dir) // before the entries, which go on
+	notes, err := readNotes(dir) // read these first, because the log may keep growing
 	if err != nil {
-		return v.Verified, err
+		return v.VerifyResult, err
 	}
 	for i, text := range notes {
-		c, err := openCheckpoint(text, known.Signers)
+		c, err := verifyCheckpoint(text, known.Signers)
 		if err != nil {
-			v.found(0, 0, Changed, "checkpoint %d of the file %s is not signed by the node: %v", i+1, checkpointsFile, err)
-			return v.Verified, nil
+			v.setFinding(0, 0, Changed, "checkpoint %d of the file %s is not signed by the node: %v", i+1, checkpointsFile, err)
+			return v.VerifyResult, nil
 		}
-		v.heads = append(v.heads, witnessed{c.Head, "signed on " + c.Time.Format("2006-01-02 15:04 UTC")})
+		v.heads = append(v.heads, trustedHead{c.Head, "signed on " + c.Time.Format("2006-01-02 15:04 UTC")})
 	}
 	for _, h := range known.Heads {
-		v.heads = append(v.heads, witnessed{h, "told to the masters"})
+		v.heads = append(v.heads, trustedHead{h, "reported to the masters"})
 	}
-	slices.SortStableFunc(v.heads, func(a, b witnessed) int { return cmp.Compare(a.Size, b.Size) })
-	firsts, err := segmentsOf(dir)
-	for i, first := range firsts {
+	slices.SortStableFunc(v.heads, func(a, b trustedHead) int { return cmp.Compare(a.Size, b.Size) })
+	segmentStarts, err := listSegments(dir)
+	for i, first := range segmentStarts {
 		if err == nil && v.Finding == nil {
-			err = v.segment(first, i == len(firsts)-1)
+			err = v.verifySegment(first, i == len(segmentStarts)-1)
 		}
 	}
-	if err == nil && v.Finding == nil && v.First > max(known.First, v.expired) {
-		v.found(v.expired, v.First, Removed, "the entries before %s are not there, and the log did not take them away itself", segmentName(v.First))
+	if err == nil && v.Finding == nil && v.First > max(known.First, v.expiredCount) {
+		v.setFinding(v.expiredCount, v.First, Removed, "the entries before %s are missing and were not deleted by retention", segmentName(v.First))
 	}
 	if err != nil || v.Finding != nil {
-		return v.Verified, err
+		return v.VerifyResult, err
 	}
-	v.hold()
+	v.checkHeads()
 	v.Head = v.tree.head()
 	if len(v.heads) > 0 && v.Finding == nil {
 		last := v.heads[len(v.heads)-1]
-		v.found(v.Size, last.Size, CutOff, "the log had %d entries when its head was %s; the first %d are as they were", last.Size, last.how, v.good)
+		v.setFinding(v.Size, last.Size, Truncated, "the log had %d entries when its tree head was %s; the first %d are intact", last.Size, last.origin, v.verifiedSize)
 	}
-	return v.Verified, nil
+	return v.VerifyResult, nil
 }
 
-// A witnessed head is one that cannot be taken back.
-type witnessed struct {
+// A trustedHead is a tree head that the node has signed or reported, and so cannot retract. Its origin,
+// such as "reported to the masters", is quoted in findings.
+type trustedHead struct {
 	Head
-	how string
+	origin string
 }
 
 // A verifier hashes a log from its first segment to its last.
 type verifier struct {
-	Verified
-	dir     string
-	begun   bool        // a segment was found
-	tree    tree        // of the entries so far
-	heads   []witnessed // that the tree has yet to come to
-	good    int64       // size at which the tree was last as it was witnessed
-	expired int64       // entries that the log has taken away, as it says
+	VerifyResult
+	dir          string
+	started      bool          // a segment was found
+	tree         tree          // Merkle tree of the entries so far
+	heads        []trustedHead // trusted heads that remain to be checked, smallest first
+	verifiedSize int64         // the last size at which the tree matched a trusted head
+	expiredCount int64         // entries that the log records as deleted by retention
 }
 
-func (v *verifier) found(entry, end int64, what, how string, args ...any) {
-	v.Finding = &Finding{entry, max(end, entry+1), what, fmt.Sprintf(how, args...)}
+func (v *verifier) setFinding(entry, end int64, kind, evidence string, args ...any) {
+	v.Finding = &Finding{entry, max(end, entry+1), kind, fmt.Sprintf(evidence, args...)}
 }
 
-// segment goes through the file that begins with the entry first.
-func (v *verifier) segment(first int64, newest bool) error {
+// verifySegment verifies the segment whose first entry has the number first.
+func (v *verifier) verifySegment(first int64, newest bool) error {
 	path := filepath.Join(v.dir, segmentName(first))
-	unfinished := func(err error) bool {
-		broken, ok := errors.AsType[*batchError](err)
-		return ok && broken.torn && newest
+	isTornTail := func(err error) bool {
+		batchErr, ok := errors.AsType[*batchError](err)
+		return ok && batchErr.torn && newest
 	}
 	s, err := openSegment(path)
-	broken, isBroken := errors.AsType[*batchError](err)
+	batchErr, isBatchErr := errors.AsType[*batchError](err)
 	switch {
-	case unfinished(err), !v.begun && !newest && errors.Is(err, fs.ErrNotExist): // it has just expired
+	case isTornTail(err), !v.started && !newest && errors.Is(err, fs.ErrNotExist): // still being written, or just deleted by retention
 		return nil
-	case isBroken:
-		v.found(first, 0, Edited, "%s: %s", path, broken.why)
+	case isBatchErr:
+		v.setFinding(first, 0, Edited, "%s: %s", path, batchErr.reason)
 		return nil
 	case err != nil:
 		return err
-	case !v.begun:
-		v.begun, v.First, v.good = true, first, first
-		v.heads = slices.DeleteFunc(v.heads, func(h witnessed) bool { return h.Size < first })
+	case !v.started:
+		v.started, v.First, v.verifiedSize = true, first, first
+		v.heads = slices.DeleteFunc(v.heads, func(h trustedHead) bool { return h.Size < first })
 	case first > v.tree.size:
-		v.found(v.tree.size, first, Removed, "the entries before %s are not there", path)
+		v.setFinding(v.tree.size, first, Removed, "the entries before %s are missing", path)
 		return nil
 	case first < v.tree.size || !slices.Equal(v.tree.peaks, s.tree.peaks):
-		v.found(v.good, first, Changed, "%s was begun after other entries", path)
+		v.setFinding(v.verifiedSize, first, Changed, "the header of %s does not match the preceding entries", path)
 		return nil
 	}
 	v.tree = s.tree
 	for v.Finding == nil {
-		err := s.batch()
-		if err == io.EOF || unfinished(err) {
+		err := s.readBatch()
+		if err == io.EOF || isTornTail(err) {
 			return nil
 		}
-		v.batch(s)
+		v.verifyBatch(s)
 		if err != nil && v.Finding == nil {
-			v.found(v.tree.size, 0, Edited, "%s: %v", path, err)
+			v.setFinding(v.tree.size, 0, Edited, "%s: %v", path, err)
 		}
 	}
 	return nil
 }
 
-// batch goes through the entries of one batch.
-func (v *verifier) batch(s *segment) {
+// verifyBatch verifies the entries of one batch.
+func (v *verifier) verifyBatch(s *segmentReader) {
 	var e Entry
-	for len(s.bytes) > 0 && v.Finding == nil {
-		h, number, err := s.entry(&e)
+	for len(s.unreadBatch) > 0 && v.Finding == nil {
+		h, number, err := s.readAndHashEntry(&e)
 		if err != nil || number != v.tree.size {
-			v.blame(s, number, err)
+			v.diagnose(s, number, err)
 			return
 		}
-		v.hold()
+		v.checkHeads()
 		v.tree.add(h, nil)
 		if e.Action == actionExpired {
-			v.expired = max(v.expired, int64(e.Rows))
+			v.expiredCount = max(v.expiredCount, int64(e.Rows))
 		}
 	}
 }
 
-// hold holds the tree against the heads of its size.
-func (v *verifier) hold() {
+// checkHeads compares the tree with the trusted heads of the same size.
+func (v *verifier) checkHeads() {
 	for ; len(v.heads) > 0 && v.heads[0].Size == v.tree.size && v.Finding == nil; v.heads = v.heads[1:] {
 		if v.heads[0].Root != v.tree.root() {
-			v.found(v.good, v.tree.size, Changed, "they are not those whose head was %s", v.heads[0].how)
+			v.setFinding(v.verifiedSize, v.tree.size, Changed, "the entries do not match the tree head %s", v.heads[0].origin)
 			return
 		}
-		v.good = v.tree.size
+		v.verifiedSize = v.tree.size
 		v.Checkpoints++
 	}
 }
 
-// farthest is how far an entry is thought to have been moved: as many as a segment may
-// hold. A print that says more is one of an entry that was edited.
-const farthest = 1 << 22
+// maxDisplacement is the farthest that an entry is assumed to have been moved: the capacity of a segment.
+// If a fingerprint implies a larger distance, the entry is reported as edited instead of moved.
+const maxDisplacement = 1 << 22
 
-// blame says what happened where the log goes wrong: in the place of the next entry
-// there is one that had the given number, or one that cannot be read.
-func (v *verifier) blame(s *segment, number int64, err error) {
+// diagnose classifies the tampering when the next entry is unreadable or was originally written under a
+// different number.
+func (v *verifier) diagnose(s *segmentReader, number int64, err error) {
 	at := v.tree.size
 	switch {
 	case err != nil:
-		v.found(at, 0, Edited, "its bytes are no entry")
-	case number < at-farthest || number > at+farthest:
-		v.found(at, 0, Edited, "it is not the entry that was written")
-	case number < at || s.has(at):
-		v.found(at, 0, Reordered, "entry %d stands in its place", number)
+		v.setFinding(at, 0, Edited, "the entry is malformed")
+	case number < at-maxDisplacement || number > at+maxDisplacement:
+		v.setFinding(at, 0, Edited, "the entry does not match its fingerprint")
+	case number < at || s.containsEntry(at):
+		v.setFinding(at, 0, Reordered, "found entry %d in its place", number)
 	default:
-		v.found(at, number, Removed, "entry %d stands in its place", number)
+		v.setFinding(at, number, Removed, "found entry %d in its place", number)
 	}
 }
 
-// has looks in the rest of the segment for the entry that had a number.
-func (s *segment) has(number int64) bool {
+// containsEntry searches the rest of the segment for the entry originally written under number.
+func (s *segmentReader) containsEntry(number int64) bool {
 	var e Entry
 	for {
-		for len(s.bytes) > 0 {
-			_, n, err := s.entry(&e)
+		for len(s.unreadBatch) > 0 {
+			_, n, err := s.readAndHashEntry(&e)
 			if err != nil {
 				return false
 			}
@@ -222,7 +222,7 @@ func (s *segment) has(number int64) bool {
 				return true
 			}
 		}
-		if s.batch(); len(s.bytes) == 0 {
+		if s.readBatch(); len(s.unreadBatch) == 0 {
 			return false
 		}
 	}

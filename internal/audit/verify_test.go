@@ -12,101 +12,100 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A forged entry is one that is put into a log again, with the print that it had
-// or a new one.
+// A forged entry is written back to a log with its original or a recomputed fingerprint.
 type forged struct {
 	Entry
-	print uint32
+	fingerprint uint32
 }
 
-// forge rewrites the log as somebody would who knows the format but has not the node's
-// key. Who does not know of the prints leaves them.
-func forge(t *testing.T, dir string, prints bool, change func([]forged) []forged) {
+// forge rewrites the log like an attacker who knows the format but does not have the node's key. It
+// recomputes the fingerprints only if recompute is true.
+func forge(t *testing.T, dir string, recompute bool, change func([]forged) []forged) {
 	t.Helper()
 	path := filepath.Join(dir, segmentName(0))
 	s, err := openSegment(path)
 	must(t, err)
-	var all []forged
-	for s.batch() == nil {
-		for len(s.bytes) > 0 {
+	var forgedEntries []forged
+	for s.readBatch() == nil {
+		for len(s.unreadBatch) > 0 {
 			var f forged
-			f.print, err = s.unpacker.entry(&f.Entry)
+			f.fingerprint, err = s.unpacker.readEntry(&f.Entry)
 			must(t, err)
-			all = append(all, f)
+			forgedEntries = append(forgedEntries, f)
 		}
 	}
-	out, p := beginSegment(&tree{}), newPacker()
-	for i, f := range change(all) {
-		if prints {
-			f.print = printOf(leafHash(f.AppendLine([]byte{0})), int64(i))
+	out, p := segmentHeader(&tree{}), newPacker()
+	for i, f := range change(forgedEntries) {
+		if recompute {
+			f.fingerprint = fingerprintOf(leafHash(f.AppendLine([]byte{0})), int64(i))
 		}
-		out = append(out, closeBatch(p.append(make([]byte, batchHeader), &f.Entry, f.print))...)
+		out = append(out, fillBatchHeader(p.append(make([]byte, batchHeaderSize), &f.Entry, f.fingerprint))...)
 	}
 	must(t, os.WriteFile(path, out, 0o600))
 }
 
-// newLog has 100 entries, signed when there were 50 and all.
-func newLog(t *testing.T) (string, note.Verifiers) {
+// newCheckpointedLog creates a log of 100 entries, with checkpoints at 50 and 100.
+func newCheckpointedLog(t *testing.T) (string, note.Verifiers) {
 	t.Helper()
-	signer, known := newKey(t)
+	signer, verifiers := newKey(t)
 	cfg := Config{Dir: t.TempDir(), Signer: signer}
-	for part := range slices.Chunk(offices(9, 100), 50) {
+	for chunk := range slices.Chunk(typicalEntries(9, 100), 50) {
 		l := mustOpen(t, cfg)
-		for _, e := range part {
+		for _, e := range chunk {
 			must(t, l.Add(e))
 		}
 		must(t, l.Close())
 	}
-	return cfg.Dir, known
+	return cfg.Dir, verifiers
 }
 
 func TestVerify_Finds(t *testing.T) {
 	tests := map[string]struct {
 		change     func([]forged) []forged
 		entry, end int64
-		what       string
+		kind       string
 	}{
-		"Edited": {func(all []forged) []forged {
-			all[60].Actor = "nobody@example.com"
-			return all
+		"Edited": {func(forgedEntries []forged) []forged {
+			forgedEntries[60].Actor = "nobody@example.com"
+			return forgedEntries
 		}, 60, 61, Edited},
-		"Removed":     {func(all []forged) []forged { return slices.Delete(all, 60, 61) }, 60, 61, Removed},
-		"RemovedMany": {func(all []forged) []forged { return slices.Delete(all, 20, 70) }, 20, 70, Removed},
-		"Reordered": {func(all []forged) []forged {
-			all[60], all[61] = all[61], all[60]
-			return all
+		"Removed":     {func(forgedEntries []forged) []forged { return slices.Delete(forgedEntries, 60, 61) }, 60, 61, Removed},
+		"RemovedMany": {func(forgedEntries []forged) []forged { return slices.Delete(forgedEntries, 20, 70) }, 20, 70, Removed},
+		"Reordered": {func(forgedEntries []forged) []forged {
+			forgedEntries[60], forgedEntries[61] = forgedEntries[61], forgedEntries[60]
+			return forgedEntries
 		}, 60, 61, Reordered},
-		"CutOff": {func(all []forged) []forged { return all[:80] }, 80, 100, CutOff},
+		"CutOff": {func(forgedEntries []forged) []forged { return forgedEntries[:80] }, 80, 100, Truncated},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			dir, known := newLog(t)
+			dir, verifiers := newCheckpointedLog(t)
 			forge(t, dir, false, test.change)
-			v, err := Verify(dir, Known{Signers: known})
+			v, err := Verify(dir, VerifyOptions{Signers: verifiers})
 			must(t, err)
-			if f := v.Finding; f == nil || f.Entry != test.entry || f.End != test.end || f.What != test.what {
+			if f := v.Finding; f == nil || f.Entry != test.entry || f.End != test.end || f.Kind != test.kind {
 				t.Fatalf("got %+v", f)
 			}
 			t.Log(v.Finding.Err())
 		})
-		t.Run(name+"/Hidden", func(t *testing.T) {
-			dir, known := newLog(t)
+		t.Run(name+"/FingerprintsRecomputed", func(t *testing.T) {
+			dir, verifiers := newCheckpointedLog(t)
 			forge(t, dir, true, test.change)
-			v, err := Verify(dir, Known{Signers: known})
+			v, err := Verify(dir, VerifyOptions{Signers: verifiers})
 			must(t, err)
 			f := v.Finding
-			among := f != nil && f.What == Changed && f.Entry <= test.entry && test.entry < f.End
-			if short := f != nil && f.What == CutOff && f.End == 100; !among && !short { // whether those missing were the last, nobody can tell
+			inRange := f != nil && f.Kind == Changed && f.Entry <= test.entry && test.entry < f.End
+			if truncated := f != nil && f.Kind == Truncated && f.End == 100; !inRange && !truncated { // the position of the missing entries cannot be determined
 				t.Errorf("got %+v", f)
 			}
 		})
 	}
 }
 
-// TestVerify_Heads: who has the node's key can sign a log of lies, but not against what
-// others were told.
+// TestVerify_Heads checks that an attacker with the node's key can sign a forged log, but cannot make it
+// match tree heads that were already reported.
 func TestVerify_Heads(t *testing.T) {
-	signer, known := newKey(t)
+	signer, verifiers := newKey(t)
 	cfg := Config{Dir: t.TempDir(), Signer: signer}
 	write := func(entries []Entry) Head {
 		l := mustOpen(t, cfg)
@@ -116,128 +115,128 @@ func TestVerify_Heads(t *testing.T) {
 		must(t, l.Close())
 		return l.Head()
 	}
-	told := write(offices(10, 30))
+	reported := write(typicalEntries(10, 30))
 	must(t, os.RemoveAll(cfg.Dir))
-	write(offices(11, 40))
-	for heads, want := range map[*[]Head]string{{}: "", {told}: Changed, {{Size: 50}}: CutOff} {
-		v, err := Verify(cfg.Dir, Known{Signers: known, Heads: *heads})
+	write(typicalEntries(11, 40))
+	for heads, want := range map[*[]Head]string{{}: "", {reported}: Changed, {{Size: 50}}: Truncated} {
+		v, err := Verify(cfg.Dir, VerifyOptions{Signers: verifiers, Heads: *heads})
 		must(t, err)
-		if got := v.Finding; got == nil != (want == "") || got != nil && got.What != want {
-			t.Errorf("held against %v: got %+v, want %q", *heads, got, want)
+		if got := v.Finding; got == nil != (want == "") || got != nil && got.Kind != want {
+			t.Errorf("verified against %v: got %+v, want %q", *heads, got, want)
 		}
 	}
-	_, others := newKey(t)
-	if v, err := Verify(cfg.Dir, Known{Signers: others}); err != nil || v.Finding == nil {
-		t.Errorf("checkpoints of another key are believed: %v", err)
+	_, otherVerifiers := newKey(t)
+	if v, err := Verify(cfg.Dir, VerifyOptions{Signers: otherVerifiers}); err != nil || v.Finding == nil {
+		t.Errorf("Verify accepted checkpoints signed with another key: %v", err)
 	}
 }
 
-// TestVerify_Flips: no byte of the log can be changed without a finding.
+// TestVerify_Flips checks that Verify detects a bit flip anywhere in the log.
 func TestVerify_Flips(t *testing.T) {
-	dir, known := newLog(t)
+	dir, verifiers := newCheckpointedLog(t)
 	path := filepath.Join(dir, segmentName(0))
-	whole, err := os.ReadFile(path)
+	original, err := os.ReadFile(path)
 	must(t, err)
-	for at := 0; at < len(whole); at += 17 {
-		flipped := slices.Clone(whole)
+	for at := 0; at < len(original); at += 17 {
+		flipped := slices.Clone(original)
 		flipped[at] ^= 1 << (at % 8)
 		must(t, os.WriteFile(path, flipped, 0o600))
-		if v, err := Verify(dir, Known{Signers: known}); err != nil || v.Finding == nil {
+		if v, err := Verify(dir, VerifyOptions{Signers: verifiers}); err != nil || v.Finding == nil {
 			t.Fatalf("byte %d: no finding, %v", at, err)
 		}
 	}
 }
 
-// TestVerify_OldSegmentsTakenAway: what is left still has the signed heads, and
-// a gap that nobody has announced is found.
-func TestVerify_OldSegmentsTakenAway(t *testing.T) {
-	signer, known := newKey(t)
+// TestVerify_OldSegmentsDeleted checks that the remaining segments still verify against the signed tree
+// heads, and that an unexpected gap is detected.
+func TestVerify_OldSegmentsDeleted(t *testing.T) {
+	signer, verifiers := newKey(t)
 	cfg := Config{Dir: t.TempDir(), Signer: signer, SegmentSize: 2 << 10}
 	l := mustOpen(t, cfg)
-	for _, e := range offices(12, 400) {
+	for _, e := range typicalEntries(12, 400) {
 		must(t, l.Write(e))
 	}
 	must(t, l.Close())
-	firsts, err := segmentsOf(cfg.Dir)
+	segmentStarts, err := listSegments(cfg.Dir)
 	must(t, err)
-	if len(firsts) < 4 {
-		t.Fatalf("there are only %d segments", len(firsts))
+	if len(segmentStarts) < 4 {
+		t.Fatalf("there are only %d segments", len(segmentStarts))
 	}
 	remove := func(first int64) { must(t, os.Remove(filepath.Join(cfg.Dir, segmentName(first)))) }
 	find := func(first int64) *Finding {
-		v, err := Verify(cfg.Dir, Known{Signers: known, First: first})
+		v, err := Verify(cfg.Dir, VerifyOptions{Signers: verifiers, First: first})
 		must(t, err)
 		if v.Finding == nil && (v.Checkpoints == 0 || v.Size != 400) {
 			t.Errorf("got %+v", v)
 		}
 		return v.Finding
 	}
-	remove(firsts[0])
-	if f := find(0); f == nil || f.What != Removed || f.Entry != 0 || f.End != firsts[1] {
-		t.Errorf("the first segment is gone: got %+v", f)
+	remove(segmentStarts[0])
+	if f := find(0); f == nil || f.Kind != Removed || f.Entry != 0 || f.End != segmentStarts[1] {
+		t.Errorf("first segment missing: got %+v, want a Removed finding", f)
 	}
-	if f := find(firsts[1]); f != nil {
-		t.Errorf("it was taken away on purpose: got %+v", f)
+	if f := find(segmentStarts[1]); f != nil {
+		t.Errorf("first segment deleted on purpose: got %+v, want no finding", f)
 	}
 	if _, err := Prove(cfg.Dir, 0); crm.CodeOf(err) != crm.CodeNotFound {
-		t.Errorf("proof of an entry that is gone: %v", err)
+		t.Errorf("Prove of a deleted entry: got %v, want not_found", err)
 	}
-	if _, err := Prove(cfg.Dir, firsts[1]+3); err != nil {
+	if _, err := Prove(cfg.Dir, segmentStarts[1]+3); err != nil {
 		t.Error(err)
 	}
-	remove(firsts[2])
-	if f := find(firsts[1]); f == nil || f.What != Removed || f.Entry != firsts[2] || f.End != firsts[3] {
-		t.Errorf("a segment is gone: got %+v", f)
+	remove(segmentStarts[2])
+	if f := find(segmentStarts[1]); f == nil || f.Kind != Removed || f.Entry != segmentStarts[2] || f.End != segmentStarts[3] {
+		t.Errorf("middle segment missing: got %+v, want a Removed finding", f)
 	}
 }
 
 func TestProof(t *testing.T) {
-	dir, known := newLog(t)
-	entries := offices(9, 100)
+	dir, verifiers := newCheckpointedLog(t)
+	entries := typicalEntries(9, 100)
 	for i, e := range entries {
 		p, err := Prove(dir, int64(i))
 		must(t, err)
 		p.Certificates = []byte("-----BEGIN CERTIFICATE-----\nxyz\n")
 		text := p.Text()
-		there, err := ParseProof(text)
+		parsed, err := ParseProof(text)
 		must(t, err)
-		c, err := there.Check(known)
-		if err != nil || there.Line != string(e.AppendLine(nil)) || c.Size != int64(50+i/50*50) || string(there.Certificates) != string(p.Certificates) {
-			t.Fatalf("entry %d: got %+v, %v", i, there, err)
+		c, err := parsed.Check(verifiers)
+		if err != nil || parsed.Line != string(e.AppendLine(nil)) || c.Size != int64(50+i/50*50) || string(parsed.Certificates) != string(p.Certificates) {
+			t.Fatalf("entry %d: got %+v, %v", i, parsed, err)
 		}
 		for old, changed := range map[string]string{e.Actor: "eve@example.com", "\nentry ": "\nentry 1", "\n50\n": "\n51\n", "\n100\n": "\n101\n"} {
 			forged := strings.Replace(string(text), old, changed, 1)
-			if there, err = ParseProof([]byte(forged)); err != nil || forged == string(text) {
+			if parsed, err = ParseProof([]byte(forged)); err != nil || forged == string(text) {
 				continue
 			}
-			if _, err := there.Check(known); crm.CodeOf(err) != crm.CodeTampered {
+			if _, err := parsed.Check(verifiers); crm.CodeOf(err) != crm.CodeTampered {
 				t.Errorf("entry %d with %q for %q: got %v", i, changed, old, err)
 			}
 		}
 	}
 	if _, err := Prove(dir, 100); crm.CodeOf(err) != crm.CodeNotFound {
-		t.Errorf("got %v", err)
+		t.Errorf("Prove past the end of the log: got %v, want not_found", err)
 	}
-	forge(t, dir, true, func(all []forged) []forged {
-		all[3].Rows++
-		return all
+	forge(t, dir, true, func(forgedEntries []forged) []forged {
+		forgedEntries[3].Rows++
+		return forgedEntries
 	})
 	if _, err := Prove(dir, 7); err == nil {
-		t.Error("a log that was changed proves something")
+		t.Error("Prove succeeded on a modified log")
 	}
 }
 
 func BenchmarkVerify(b *testing.B) {
-	signer, known := newKey(b)
+	signer, verifiers := newKey(b)
 	cfg := Config{Dir: b.TempDir(), Signer: signer}
 	l := mustOpen(b, cfg)
 	const n = 200_000
-	for _, e := range offices(13, n) {
+	for _, e := range typicalEntries(13, n) {
 		must(b, l.Add(e))
 	}
 	must(b, l.Close())
 	for b.Loop() {
-		if v, err := Verify(cfg.Dir, Known{Signers: known}); err != nil || v.Finding != nil {
+		if v, err := Verify(cfg.Dir, VerifyOptions{Signers: verifiers}); err != nil || v.Finding != nil {
 			b.Fatal(v.Finding, err)
 		}
 	}

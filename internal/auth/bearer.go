@@ -25,14 +25,14 @@ func NewBearer(rand io.Reader) (string, error) {
 	return bearerPrefix + bearerBase64.EncodeToString(secret[:]), nil
 }
 
-// HashBearer returns SHA-256("tradepost bearer v1" ‖ token), all that is kept of a
-// token. Tokens are 256 random bits, so a fast hash without salt is safe.
+// HashBearer returns SHA-256("tradepost bearer v1" ‖ token), the only form in which a token is stored.
+// Tokens are 256 random bits, so a fast unsalted hash is safe.
 func HashBearer(token string) [sha256.Size]byte {
 	return sha256.Sum256([]byte("tradepost bearer v1" + token))
 }
 
-// HashAuthorization returns [HashBearer] of the token in an Authorization header's value. Its
-// error is that of [Tokens.Check].
+// HashAuthorization returns [HashBearer] of the token in an Authorization header value. It returns the
+// same errors as [Tokens.Check] for a missing or malformed header.
 func HashAuthorization(header string) ([sha256.Size]byte, error) {
 	token, err := parseAuthorization(header)
 	if err != nil {
@@ -41,19 +41,19 @@ func HashAuthorization(header string) ([sha256.Size]byte, error) {
 	return HashBearer(token), nil
 }
 
-// parseAuthorization returns the token in an Authorization header's value. The
-// scheme's case is free (RFC 9110, 11.1); the token must have NewBearer's form.
+// parseAuthorization returns the token in an Authorization header value. The scheme is case-insensitive
+// (RFC 9110, 11.1), and the token must be in NewBearer's format.
 func parseAuthorization(header string) (token string, err error) {
 	if header == "" {
-		return "", refuse(CodeTokenMissing, "this request needs a token: send the header Authorization: Bearer tp_…")
+		return "", newError(CodeTokenMissing, "this request needs a token: send the header Authorization: Bearer tp_…")
 	}
 	scheme, token, _ := strings.Cut(header, " ")
 	if !strings.EqualFold(scheme, "Bearer") {
-		return "", refuse(CodeTokenNotBearer, "the Authorization header is not of the Bearer scheme: send Authorization: Bearer tp_…")
+		return "", newError(CodeTokenNotBearer, "the Authorization header does not use the Bearer scheme: send Authorization: Bearer tp_…")
 	}
 	token = strings.TrimLeft(token, " ")
 	if !validBearer(token) {
-		return "", refuse(CodeTokenMalformed, "the bearer token is not one of tradepost's: send the whole token, %s and 43 characters, with nothing around it", bearerPrefix)
+		return "", newError(CodeTokenMalformed, "malformed bearer token: send only the complete token, which is %s followed by 43 characters", bearerPrefix)
 	}
 	return token, nil
 }
@@ -64,5 +64,5 @@ func validBearer(token string) bool {
 		return false
 	}
 	data, err := bearerBase64.DecodeString(secret)
-	return err == nil && len(data) == bearerBytes // the decoder skips line ends, then bytes are missing
+	return err == nil && len(data) == bearerBytes // the decoder skips newlines, which shortens the result
 }

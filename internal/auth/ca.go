@@ -19,20 +19,20 @@ import (
 	"time"
 )
 
-// Lifetimes of certificates.
+// Certificate lifetimes.
 const (
-	CATTL       = 10 * 365 * 24 * time.Hour // of the cluster CA
-	NodeCertTTL = 365 * 24 * time.Hour      // of a node's certificate unless the caller says otherwise
+	CATTL       = 10 * 365 * 24 * time.Hour // the cluster CA
+	NodeCertTTL = 365 * 24 * time.Hour      // default for node certificates
 )
 
 const (
 	caNamePrefix = "tradepost cluster "
-	clockSkew    = 5 * time.Minute // certificates start this much early, for peers whose clocks run behind
+	clockSkew    = 5 * time.Minute // certificates are backdated by this much, for peers with slow clocks
 )
 
-// A CA is a cluster's certificate authority: an ECDSA P-256 key and a self-signed
-// certificate that may sign node certificates but no further authorities.
-// Whoever holds ca.key can be any node of the cluster.
+// A CA is a cluster's certificate authority: an ECDSA P-256 key and a self-signed certificate that can
+// sign node certificates but not intermediate CAs. Anyone with ca.key can impersonate any node of the
+// cluster.
 type CA struct {
 	Cluster string            // the cluster id, part of every identity the CA signs
 	Cert    *x509.Certificate // self-signed
@@ -41,11 +41,11 @@ type CA struct {
 	rand io.Reader // for serial numbers
 }
 
-// NewCA makes the authority of a new cluster, valid for [CATTL] from now. Serial
-// numbers come from rand, keys and signatures from the system's own generator:
-// since Go 1.26 crypto/ecdsa takes no other. NewCA writes nothing; see WriteFiles.
+// NewCA creates the CA of a new cluster, valid for [CATTL] from now. Serial numbers come from rand. Keys
+// and signatures use the system's generator, the only one that crypto/ecdsa accepts since Go 1.26. NewCA
+// writes no files; see WriteFiles.
 func NewCA(cluster string, now time.Time, rand io.Reader) (*CA, error) {
-	if err := ValidCluster(cluster); err != nil {
+	if err := ValidateCluster(cluster); err != nil {
 		return nil, err
 	}
 	key, err := NewKey()
@@ -72,20 +72,19 @@ func NewCA(cluster string, now time.Time, rand io.Reader) (*CA, error) {
 	return ca, nil
 }
 
-// Sign answers a certificate request with a certificate for id, in DER, valid from
-// five minutes before now until ttl after it, or until the CA itself ends.
-// The request only proves that its sender holds the key: names it asks for are
-// ignored, so the caller decides who the sender is before calling Sign.
+// Sign issues a DER certificate for id from a certificate request. It is valid from five minutes before
+// now until now+ttl, or until the CA expires if that is earlier. The request only proves possession of the
+// key. Names in it are ignored, so the caller must authenticate the sender before calling Sign.
 //
-// The certificate serves both ends of a connection. Its URI is id.String(), its DNS
-// name id.ServerName(). Sign returns an [*Error] for a request that is damaged,
-// not self-signed or not for an ECDSA P-256 key, for an identity that is invalid
-// or of another cluster, for ttl <= 0, and when the CA has expired.
+// The certificate is valid for both client and server authentication. Its URI is id.String() and its DNS
+// name is id.ServerName(). Sign returns an [*Error] if the request is malformed, not self-signed or not
+// for an ECDSA P-256 key, if the identity is invalid or belongs to another cluster, if ttl <= 0, or if the
+// CA has expired.
 func (ca *CA) Sign(csrDER []byte, id Identity, now time.Time, ttl time.Duration) (certDER []byte, err error) {
-	if err := ca.permit(id, now, ttl); err != nil {
+	if err := ca.validateSigning(id, now, ttl); err != nil {
 		return nil, err
 	}
-	public, err := requestKey(csrDER)
+	public, err := verifiedCSRKey(csrDER)
 	if err != nil {
 		return nil, err
 	}
@@ -109,17 +108,17 @@ func (ca *CA) Sign(csrDER []byte, id Identity, now time.Time, ttl time.Duration)
 	return certDER, nil
 }
 
-func (ca *CA) permit(id Identity, now time.Time, ttl time.Duration) error {
+func (ca *CA) validateSigning(id Identity, now time.Time, ttl time.Duration) error {
 	if err := id.Validate(); err != nil {
 		return err
 	}
 	if id.Cluster != ca.Cluster {
-		return refuse(CodeWrongCluster, "the CA of cluster %s does not sign for %s: ask a master of cluster %s", ca.Cluster, id, id.Cluster)
+		return newError(CodeWrongCluster, "the CA of cluster %s does not sign for %s: ask a master of cluster %s", ca.Cluster, id, id.Cluster)
 	}
 	if ttl <= 0 {
-		return refuse(CodeNotPermitted, "a certificate for %s cannot last %s: ask for a positive lifetime", id, ttl)
+		return newError(CodeNotPermitted, "a certificate for %s cannot have a lifetime of %s: request a positive lifetime", id, ttl)
 	}
-	return checkCATime(ca.Cert, now)
+	return checkCAValidAt(ca.Cert, now)
 }
 
 func (ca *CA) issue(template, parent *x509.Certificate, public *ecdsa.PublicKey) ([]byte, error) {
@@ -136,25 +135,25 @@ func NewKey() (*ecdsa.PrivateKey, error) {
 	return ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 }
 
-// NewRequest returns a certificate request for key in DER. It names nobody: the
-// cluster decides who the node is. To renew a certificate use the key at hand, so
-// that only node.crt changes on disk.
-func NewRequest(key *ecdsa.PrivateKey) (csrDER []byte, err error) {
+// NewCSR returns a DER certificate signing request for key. It has no subject, because the cluster assigns
+// the node's identity. To renew a certificate, reuse the current key so that only node.crt changes on
+// disk.
+func NewCSR(key *ecdsa.PrivateKey) (csrDER []byte, err error) {
 	return x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, key)
 }
 
-func requestKey(csrDER []byte) (*ecdsa.PublicKey, error) {
+func verifiedCSRKey(csrDER []byte) (*ecdsa.PublicKey, error) {
 	request, err := x509.ParseCertificateRequest(csrDER)
 	if err != nil {
-		return nil, refuseFor(CodeNotPermitted, err, "the certificate request cannot be read: let the node make a new one")
+		return nil, wrapError(CodeNotPermitted, err, "cannot parse the certificate request: generate a new one on the node")
 	}
-	// The kind of key is checked before the signature: verifying a hostile RSA key is costly.
+	// Check the key type before the signature, because verifying a malicious RSA key is expensive.
 	public, ok := request.PublicKey.(*ecdsa.PublicKey)
 	if !ok || public.Curve != elliptic.P256() {
-		return nil, refuse(CodeNotPermitted, "the certificate request is not for an ECDSA P-256 key: let the node make a new one")
+		return nil, newError(CodeNotPermitted, "the certificate request is not for an ECDSA P-256 key: generate a new one on the node")
 	}
 	if err := request.CheckSignature(); err != nil {
-		return nil, refuseFor(CodeNotPermitted, err, "the certificate request was changed on its way or its sender lacks the key: let the node make a new one")
+		return nil, wrapError(CodeNotPermitted, err, "the certificate request was modified in transit or its sender does not have the key: generate a new one on the node")
 	}
 	return public, nil
 }
@@ -165,36 +164,34 @@ func Pin(cert *x509.Certificate) [sha256.Size]byte {
 	return sha256.Sum256(cert.RawSubjectPublicKeyInfo)
 }
 
-// WriteFiles writes ca.key and ca.crt to dir, which it creates if need be. It never
-// overwrites: if either file is there it returns an [*Error] with [CodeCAExists],
-// because replacing a CA locks every node out of its cluster.
+// WriteFiles writes ca.key and ca.crt to dir, creating dir if necessary. If either file exists, it returns
+// an [*Error] with [CodeCAExists], because replacing a CA locks every node out of its cluster.
 func (ca *CA) WriteFiles(dir string) error {
 	for _, name := range []string{caKeyFile, caCertFile} {
 		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
-			return caExists(dir, name)
+			return caExistsError(dir, name)
 		}
 	}
 	data, err := keyPEM(ca.key)
 	if err != nil {
 		return fmt.Errorf("encode key of cluster %s: %w", ca.Cluster, err)
 	}
-	// The key comes first: of two processes that got here, one loses at the key and
-	// writes no certificate.
+	// Write the key first. If two processes race, the loser fails here and writes no certificate.
 	if err := createCAFile(dir, caKeyFile, data, secretMode); err != nil {
 		return err
 	}
 	return createCAFile(dir, caCertFile, certPEM(ca.Cert), publicMode)
 }
 
-// WriteCACert writes cert to ca.crt in dir, for a node that has joined. The same
-// certificate being there already is no error; another one is, [CodeCAExists].
+// WriteCACert writes cert to ca.crt in dir, for a node that has joined. It succeeds if the same
+// certificate is already there, and returns [CodeCAExists] if a different one is.
 func WriteCACert(dir string, cert *x509.Certificate) error {
 	old, err := LoadCACert(dir)
 	switch {
 	case err == nil && old.Equal(cert):
 		return nil
 	case err == nil:
-		return caExists(dir, caCertFile)
+		return caExistsError(dir, caCertFile)
 	case CodeOf(err) != CodeCAMissing:
 		return err
 	}
@@ -204,18 +201,17 @@ func WriteCACert(dir string, cert *x509.Certificate) error {
 func createCAFile(dir, name string, data []byte, mode fs.FileMode) error {
 	err := createFile(filepath.Join(dir, name), data, mode)
 	if errors.Is(err, fs.ErrExist) {
-		return caExists(dir, name)
+		return caExistsError(dir, name)
 	}
 	return err
 }
 
-func caExists(dir, name string) error {
-	return refuse(CodeCAExists,
-		"%s exists: this node belongs to a cluster already; use another directory, or move this one away if that cluster is gone for good", filepath.Join(dir, name))
+func caExistsError(dir, name string) error {
+	return newError(CodeCAExists,
+		"%s exists: this node already belongs to a cluster; use another directory, or move this one if that cluster no longer exists", filepath.Join(dir, name))
 }
 
-// LoadCA reads the CA that WriteFiles wrote to dir. It does not look at the clock;
-// Sign does.
+// LoadCA reads the CA that WriteFiles wrote to dir. It does not check expiry; Sign does.
 func LoadCA(dir string) (*CA, error) {
 	cert, err := LoadCACert(dir)
 	if err != nil {
@@ -231,7 +227,7 @@ func LoadCA(dir string) (*CA, error) {
 		return nil, caFileError(path, err)
 	}
 	if !key.PublicKey.Equal(cert.PublicKey) {
-		return nil, refuse(CodeCAInvalid, "%s does not belong to %s beside it: restore both from the same backup", path, caCertFile)
+		return nil, newError(CodeCAInvalid, "%s does not match %s in the same directory: restore both from the same backup", path, caCertFile)
 	}
 	return &CA{Cluster: caCluster(cert), Cert: cert, key: key, rand: rand.Reader}, nil
 }
@@ -241,7 +237,7 @@ func LoadCACert(dir string) (*x509.Certificate, error) {
 	return ReadCACert(filepath.Join(dir, caCertFile))
 }
 
-// ReadCACert is LoadCACert of a file that lies anywhere.
+// ReadCACert is like LoadCACert but takes the path of the file.
 func ReadCACert(path string) (*x509.Certificate, error) {
 	data, err := readPublic(path)
 	if err != nil {
@@ -262,14 +258,13 @@ func caFileError(path string, err error) error {
 	case CodeOf(err) == CodeFileExposed:
 		return err
 	case errors.Is(err, fs.ErrNotExist):
-		return refuseFor(CodeCAMissing, err, "%s is missing: create the cluster, join it with a join string, or put back the saved copy of the file; a backup of the data holds no keys", path)
+		return wrapError(CodeCAMissing, err, "%s is missing: create the cluster, join it with a join token, or restore your saved copy of the file; data backups do not include keys", path)
 	}
-	return refuseFor(CodeCAInvalid, err, "%s is not usable as the cluster's CA: put back the saved copy; a backup of the data holds no keys", path)
+	return wrapError(CodeCAInvalid, err, "%s is not usable as the cluster's CA: restore your saved copy; data backups do not include keys", path)
 }
 
-// checkCA reports whether cert has the shape NewCA gives it. The self-signature
-// matters when cert came from a peer: a pinned key says nothing about the other
-// fields unless that key signed them.
+// checkCA checks that cert has the form that NewCA produces. The self-signature matters when cert comes
+// from a peer: a pinned key authenticates the other fields only if it signed them.
 func checkCA(cert *x509.Certificate) error {
 	if public, ok := cert.PublicKey.(*ecdsa.PublicKey); !ok || public.Curve != elliptic.P256() {
 		return errors.New("not an ECDSA P-256 certificate")
@@ -277,7 +272,7 @@ func checkCA(cert *x509.Certificate) error {
 	if !cert.BasicConstraintsValid || !cert.IsCA || !cert.MaxPathLenZero {
 		return errors.New("not a certificate authority of path length 0")
 	}
-	if err := ValidCluster(caCluster(cert)); err != nil {
+	if err := ValidateCluster(caCluster(cert)); err != nil {
 		return err
 	}
 	return cert.CheckSignatureFrom(cert)
@@ -292,14 +287,14 @@ func caCluster(cert *x509.Certificate) string {
 	return cluster
 }
 
-func checkCATime(cert *x509.Certificate, at time.Time) error {
+func checkCAValidAt(cert *x509.Certificate, at time.Time) error {
 	switch {
 	case at.After(cert.NotAfter):
-		return refuse(CodeCAExpired, "the CA of cluster %s expired on %s: check this machine's clock; if it is right the cluster needs a new CA", caCluster(cert), day(cert.NotAfter))
+		return newError(CodeCAExpired, "the CA of cluster %s expired on %s: check this machine's clock; if it is correct, the cluster needs a new CA", caCluster(cert), formatTime(cert.NotAfter))
 	case at.Before(cert.NotBefore):
-		return refuse(CodeCertNotYetValid, "the CA of cluster %s starts on %s, in the future: set this machine's clock, it says %s", caCluster(cert), day(cert.NotBefore), day(at))
+		return newError(CodeCertNotYetValid, "the CA of cluster %s is not valid until %s: check this machine's clock, which shows %s", caCluster(cert), formatTime(cert.NotBefore), formatTime(at))
 	}
 	return nil
 }
 
-func day(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }

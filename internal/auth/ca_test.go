@@ -30,35 +30,35 @@ func mustCA(tb testing.TB, cluster string) *CA {
 	return ca
 }
 
-func mustNode(tb testing.TB, ca *CA, role Role, node uint32) *Node {
+func mustNodeCert(tb testing.TB, ca *CA, role Role, node uint32) *NodeCert {
 	tb.Helper()
-	key, csr := mustRequest(tb)
+	key, csr := mustKeyAndCSR(tb)
 	id := Identity{Cluster: ca.Cluster, Role: role, Site: "porto", Node: node}
 	der, err := ca.Sign(csr, id, epoch, NodeCertTTL)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	n, err := NewNode(der, key)
+	n, err := NewNodeCert(der, key)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	return n
 }
 
-func mustRequest(tb testing.TB) (*ecdsa.PrivateKey, []byte) {
+func mustKeyAndCSR(tb testing.TB) (*ecdsa.PrivateKey, []byte) {
 	tb.Helper()
 	key, err := NewKey()
 	if err != nil {
 		tb.Fatal(err)
 	}
-	csr, err := NewRequest(key)
+	csr, err := NewCSR(key)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	return key, csr
 }
 
-// wantCode fails unless err has code and, for people, says more than the cause.
+// wantCode fails unless err has code and its message includes a remedy.
 func wantCode(tb testing.TB, err error, code string) {
 	tb.Helper()
 	if got := CodeOf(err); got != code {
@@ -69,7 +69,7 @@ func wantCode(tb testing.TB, err error, code string) {
 	}
 }
 
-func at(t time.Time) func() time.Time { return func() time.Time { return t } }
+func fixedClock(t time.Time) func() time.Time { return func() time.Time { return t } }
 
 func TestCA_Shape(t *testing.T) {
 	cert := mustCA(t, cluster).Cert
@@ -88,7 +88,7 @@ func TestCA_RefusesBadClusterAndBrokenRand(t *testing.T) {
 	_, err := NewCA("Acme!", epoch, rand.Reader)
 	wantCode(t, err, CodeIdentityInvalid)
 	if _, err := NewCA(cluster, epoch, strings.NewReader("short")); err == nil {
-		t.Error("made a CA without 16 random bytes for its serial number")
+		t.Error("NewCA succeeded with too few random bytes for a serial number")
 	}
 }
 
@@ -98,15 +98,15 @@ func TestCA_FilesRoundTrip(t *testing.T) {
 	if err := ca.WriteFiles(dir); err != nil {
 		t.Fatal(err)
 	}
-	back, err := LoadCA(dir)
+	loaded, err := LoadCA(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if back.Cluster != cluster || !back.Cert.Equal(ca.Cert) || !back.key.Equal(ca.key) {
-		t.Error("the CA read back is another one")
+	if loaded.Cluster != cluster || !loaded.Cert.Equal(ca.Cert) || !loaded.key.Equal(ca.key) {
+		t.Error("the loaded CA differs from the saved one")
 	}
-	if err := mustNode(t, back, RoleMaster, 1).Verify(ca.Cert, epoch); err != nil {
-		t.Errorf("a certificate of the CA read back: %v", err)
+	if err := mustNodeCert(t, loaded, RoleMaster, 1).Verify(ca.Cert, epoch); err != nil {
+		t.Errorf("certificate signed by the loaded CA: %v", err)
 	}
 	names, err := os.ReadDir(dir)
 	if err != nil || len(names) != 2 {
@@ -136,10 +136,10 @@ func TestCA_NeverOverwrites(t *testing.T) {
 		}
 		wantCode(t, mustCA(t, cluster).WriteFiles(dir), CodeCAExists)
 		if got, _ := os.ReadFile(path); string(got) != "precious" {
-			t.Errorf("%s is now %q", name, got)
+			t.Errorf("%s was overwritten with %q", name, got)
 		}
 	}
-	// The guard against a second process that passed the check at the same time.
+	// createCAFile must also refuse, because a second process may pass the existence check concurrently.
 	dir := t.TempDir()
 	for _, want := range []string{"", CodeCAExists} {
 		if got := CodeOf(createCAFile(dir, "ca.key", []byte("x"), secretMode)); got != want {
@@ -154,14 +154,14 @@ func TestLoadCA_Errors(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	node := mustNode(t, mustCA(t, cluster), RoleMaster, 1)
+	node := mustNodeCert(t, mustCA(t, cluster), RoleMaster, 1)
 	otherKey, err := keyPEM(mustCA(t, cluster).key)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
 		name, code, file string
-		damage           func(t *testing.T, dir string)
+		corrupt          func(t *testing.T, dir string)
 	}{
 		{"NoCert", CodeCAMissing, "ca.crt", func(t *testing.T, dir string) { os.Remove(filepath.Join(dir, "ca.crt")) }},
 		{"NoKey", CodeCAMissing, "ca.key", func(t *testing.T, dir string) { os.Remove(filepath.Join(dir, "ca.key")) }},
@@ -176,7 +176,7 @@ func TestLoadCA_Errors(t *testing.T) {
 			if err := mustCA(t, cluster).WriteFiles(dir); err != nil {
 				t.Fatal(err)
 			}
-			c.damage(t, dir)
+			c.corrupt(t, dir)
 			_, err := LoadCA(dir)
 			wantCode(t, err, c.code)
 			if !strings.Contains(err.Error(), filepath.Join(dir, c.file)) {
@@ -188,7 +188,7 @@ func TestLoadCA_Errors(t *testing.T) {
 
 func TestLoadCA_ExposedKey(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("modes are a Unix matter")
+		t.Skip("file modes are Unix-only")
 	}
 	dir := t.TempDir()
 	if err := mustCA(t, cluster).WriteFiles(dir); err != nil {
@@ -216,16 +216,16 @@ func TestWriteCACert(t *testing.T) {
 	}
 }
 
-func TestSign_IgnoresNamesAskedFor(t *testing.T) {
+func TestSign_IgnoresRequestedNames(t *testing.T) {
 	key, err := NewKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	wish := Identity{Cluster: cluster, Role: RoleMaster, Site: "lisbon", Node: 1}
+	requested := Identity{Cluster: cluster, Role: RoleMaster, Site: "lisbon", Node: 1}
 	csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
 		Subject:  pkix.Name{CommonName: "root"},
 		DNSNames: []string{"evil.example"},
-		URIs:     append(mustNode(t, mustCA(t, cluster), RoleMaster, 9).Cert.URIs, wish.url()),
+		URIs:     append(mustNodeCert(t, mustCA(t, cluster), RoleMaster, 9).Cert.URIs, requested.url()),
 	}, key)
 	if err != nil {
 		t.Fatal(err)
@@ -235,7 +235,7 @@ func TestSign_IgnoresNamesAskedFor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := NewNode(der, key)
+	n, err := NewNodeCert(der, key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -246,7 +246,7 @@ func TestSign_IgnoresNamesAskedFor(t *testing.T) {
 		t.Errorf("DNS names %q", got)
 	}
 	if got, want := n.Cert.NotBefore, epoch.Add(-5*time.Minute); !got.Equal(want) {
-		t.Errorf("starts %s, want %s", got, want)
+		t.Errorf("NotBefore = %s, want %s", got, want)
 	}
 	if got, want := n.Cert.NotAfter, epoch.Add(time.Hour); !got.Equal(want) {
 		t.Errorf("ends %s, want %s", got, want)
@@ -254,7 +254,7 @@ func TestSign_IgnoresNamesAskedFor(t *testing.T) {
 }
 
 func TestSign_SerialsAre128RandomBits(t *testing.T) {
-	key, csr := mustRequest(t)
+	key, csr := mustKeyAndCSR(t)
 	serial := bytes.Repeat([]byte{0xfe}, 16)
 	ca := mustCA(t, cluster)
 	ca.rand = bytes.NewReader(serial)
@@ -263,18 +263,18 @@ func TestSign_SerialsAre128RandomBits(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := NewNode(der, key)
+	n, err := NewNodeCert(der, key)
 	if err != nil || !bytes.Equal(n.Cert.SerialNumber.Bytes(), serial) {
 		t.Errorf("serial %x (%v), want %x", n.Cert.SerialNumber, err, serial)
 	}
 	if _, err := ca.Sign(csr, id, epoch, time.Hour); err == nil {
-		t.Error("signed without random bytes for a serial number")
+		t.Error("Sign succeeded with an exhausted random source")
 	}
 }
 
 func TestSign_NeverOutlivesTheCA(t *testing.T) {
 	ca := mustCA(t, cluster)
-	_, csr := mustRequest(t)
+	_, csr := mustKeyAndCSR(t)
 	id := Identity{Cluster: cluster, Role: RoleMaster, Site: "porto", Node: 1}
 	der, err := ca.Sign(csr, id, epoch, 2*CATTL)
 	if err != nil {
@@ -282,13 +282,13 @@ func TestSign_NeverOutlivesTheCA(t *testing.T) {
 	}
 	cert, err := x509.ParseCertificate(der)
 	if err != nil || !cert.NotAfter.Equal(ca.Cert.NotAfter) {
-		t.Errorf("ends %s (%v), want with the CA on %s", cert.NotAfter, err, ca.Cert.NotAfter)
+		t.Errorf("NotAfter = %s (%v), want the CA's expiry %s", cert.NotAfter, err, ca.Cert.NotAfter)
 	}
 }
 
 func TestSign_Refuses(t *testing.T) {
 	ca := mustCA(t, cluster)
-	_, csr := mustRequest(t)
+	_, csr := mustKeyAndCSR(t)
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
 	if err != nil {
 		t.Fatal(err)
@@ -302,9 +302,9 @@ func TestSign_Refuses(t *testing.T) {
 	if err := errors.Join(err1, err2); err != nil {
 		t.Fatal(err)
 	}
-	ok := Identity{Cluster: cluster, Role: RoleMaster, Site: "porto", Node: 1}
-	other, nobody := ok, ok
-	other.Cluster, nobody.Node = "globex", 0
+	validID := Identity{Cluster: cluster, Role: RoleMaster, Site: "porto", Node: 1}
+	otherCluster, zeroNode := validID, validID
+	otherCluster.Cluster, zeroNode.Node = "globex", 0
 	for _, c := range []struct {
 		name, code string
 		csr        []byte
@@ -312,14 +312,14 @@ func TestSign_Refuses(t *testing.T) {
 		now        time.Time
 		ttl        time.Duration
 	}{
-		{"Junk", CodeNotPermitted, []byte("junk"), ok, epoch, time.Hour},
-		{"RSA", CodeNotPermitted, rsaCSR, ok, epoch, time.Hour},
-		{"P384", CodeNotPermitted, p384CSR, ok, epoch, time.Hour},
-		{"NoTTL", CodeNotPermitted, csr, ok, epoch, 0},
-		{"OtherCluster", CodeWrongCluster, csr, other, epoch, time.Hour},
-		{"NodeZero", CodeIdentityInvalid, csr, nobody, epoch, time.Hour},
-		{"ExpiredCA", CodeCAExpired, csr, ok, epoch.Add(CATTL + time.Second), time.Hour},
-		{"CAFromTheFuture", CodeCertNotYetValid, csr, ok, epoch.Add(-time.Hour), time.Hour},
+		{"Junk", CodeNotPermitted, []byte("junk"), validID, epoch, time.Hour},
+		{"RSA", CodeNotPermitted, rsaCSR, validID, epoch, time.Hour},
+		{"P384", CodeNotPermitted, p384CSR, validID, epoch, time.Hour},
+		{"NoTTL", CodeNotPermitted, csr, validID, epoch, 0},
+		{"OtherCluster", CodeWrongCluster, csr, otherCluster, epoch, time.Hour},
+		{"NodeZero", CodeIdentityInvalid, csr, zeroNode, epoch, time.Hour},
+		{"ExpiredCA", CodeCAExpired, csr, validID, epoch.Add(CATTL + time.Second), time.Hour},
+		{"CAFromTheFuture", CodeCertNotYetValid, csr, validID, epoch.Add(-time.Hour), time.Hour},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := ca.Sign(c.csr, c.id, c.now, c.ttl)
@@ -328,10 +328,10 @@ func TestSign_Refuses(t *testing.T) {
 	}
 }
 
-// A request changed in any one byte is refused, whatever the byte means.
+// Changing any single byte of a request makes it invalid.
 func TestSign_RefusesTamperedRequest(t *testing.T) {
 	ca := mustCA(t, cluster)
-	_, csr := mustRequest(t)
+	_, csr := mustKeyAndCSR(t)
 	id := Identity{Cluster: cluster, Role: RoleMaster, Site: "porto", Node: 1}
 	for i := range csr {
 		bad := bytes.Clone(csr)

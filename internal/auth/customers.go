@@ -12,35 +12,35 @@ import (
 	"time"
 )
 
-// A CustomerKey is how a customer gets in at one node: nobody else's disk has it.
+// A CustomerKey holds a customer's portal credentials. It is stored on one node only.
 type CustomerKey struct {
-	Email    string               `json:"email"`              // as it was then: with another address it is void
-	Password string               `json:"password,omitempty"` // hash of [Passwords]; "": none
-	Set      time.Time            `json:"set,omitzero"`       // when the password was
-	Links    map[string]time.Time `json:"links,omitempty"`    // SHA-256 of the secret of each link as hex, and when it ends
+	Email         string               `json:"email"`              // address at the time of issue; the key is invalid once the address changes
+	Password      string               `json:"password,omitempty"` // hash from [Passwords]; "" if there is no password
+	PasswordSetAt time.Time            `json:"set,omitzero"`       // when the password was set
+	SignInLinks   map[string]time.Time `json:"links,omitempty"`    // expiry of each sign-in link, by the hex SHA-256 of its secret
 }
 
-// For makes the key one for who has the e-mail address: nothing of who had it with another one lets in.
-func (k *CustomerKey) For(email string) {
+// BindEmail ties the key to an email address. Credentials issued for a different address are discarded.
+func (k *CustomerKey) BindEmail(email string) {
 	if k.Email != email {
 		*k = CustomerKey{Email: email}
 	}
-	if k.Links == nil {
-		k.Links = map[string]time.Time{}
+	if k.SignInLinks == nil {
+		k.SignInLinks = map[string]time.Time{}
 	}
 }
 
-// CustomerKeys are the files ID.json of a directory, one for each customer who was let in. They may be
-// used by several goroutines at once, but by one process.
+// CustomerKeys stores one ID.json file per portal customer in a directory. It is safe for concurrent use
+// within one process.
 type CustomerKeys struct {
 	Dir string
 
-	mu sync.Mutex // is held while a file changes
+	mu sync.Mutex // held while a file is modified
 }
 
 func (c *CustomerKeys) path(id string) string { return filepath.Join(c.Dir, id+".json") }
 
-// Get returns the key of a customer, an empty one if there is none.
+// Get returns a customer's key, or an empty key if there is none.
 func (c *CustomerKeys) Get(id string) (k CustomerKey, err error) {
 	data, err := readSecret(c.path(id))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -50,14 +50,14 @@ func (c *CustomerKeys) Get(id string) (k CustomerKey, err error) {
 		err = json.Unmarshal(data, &k)
 	}
 	if err != nil {
-		return k, fmt.Errorf("key of the customer %s: %w", id, err)
+		return k, fmt.Errorf("read key of customer %s: %w", id, err)
 	}
 	return k, nil
 }
 
-// Change has edit change a customer's key and writes it before it returns. An error of edit leaves it as
-// it was.
-func (c *CustomerKeys) Change(id string, edit func(*CustomerKey) error) error {
+// Update applies edit to a customer's key and saves it before returning. If edit fails, the key is
+// unchanged.
+func (c *CustomerKeys) Update(id string, edit func(*CustomerKey) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	k, err := c.Get(id)
@@ -74,8 +74,8 @@ func (c *CustomerKeys) Change(id string, edit func(*CustomerKey) error) error {
 	return replaceFile(c.path(id), append(data, '\n'), secretMode)
 }
 
-// Drop removes a customer's key, if there is one.
-func (c *CustomerKeys) Drop(id string) error {
+// Delete removes a customer's key, if there is one.
+func (c *CustomerKeys) Delete(id string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := os.Remove(c.path(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -84,7 +84,7 @@ func (c *CustomerKeys) Drop(id string) error {
 	return nil
 }
 
-// Customers returns who has a key, in no order.
+// Customers returns the IDs of the customers who have a key, in no particular order.
 func (c *CustomerKeys) Customers() (ids []string, err error) {
 	files, err := os.ReadDir(c.Dir)
 	if errors.Is(err, fs.ErrNotExist) {

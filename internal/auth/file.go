@@ -28,10 +28,10 @@ const (
 	secretMode fs.FileMode = 0o600
 	publicMode fs.FileMode = 0o644
 
-	maxFileSize = 1 << 20 // bytes; far above any file of this package
+	maxFileSize = 1 << 20 // bytes; far larger than any file that this package writes
 )
 
-// replaceFile is atomicfile.Write, and creates the directory if it is missing.
+// replaceFile is like atomicfile.Write, but first creates the directory if it is missing.
 func replaceFile(path string, data []byte, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -39,7 +39,7 @@ func replaceFile(path string, data []byte, mode fs.FileMode) error {
 	return atomicfile.Write(path, data, mode)
 }
 
-// createFile is atomicfile.Create, and creates the directory if it is missing.
+// createFile is like atomicfile.Create, but first creates the directory if it is missing.
 func createFile(path string, data []byte, mode fs.FileMode) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
@@ -56,7 +56,8 @@ func readPublic(path string) ([]byte, error) {
 	return readBounded(f)
 }
 
-// readSecret reads a file that only its owner may read or write.
+// readSecret reads a file that contains a secret. On Unix, it returns [CodeFileExposed] if anyone but the
+// owner has access to the file.
 func readSecret(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -68,8 +69,8 @@ func readSecret(path string) ([]byte, error) {
 		return nil, err
 	}
 	if mode := info.Mode().Perm(); runtime.GOOS != "windows" && mode&0o077 != 0 {
-		return nil, refuse(CodeFileExposed,
-			"%s has mode %04o, so others on this machine may use the secret in it: replace the secret if they are not trusted, then run chmod 600 on the file", path, mode)
+		return nil, newError(CodeFileExposed,
+			"%s has mode %04o, so other users on this machine can access the secret in it: rotate the secret if they are not trusted, then run chmod 600 on the file", path, mode)
 	}
 	return readBounded(f)
 }
@@ -95,7 +96,7 @@ func keyPEM(key *ecdsa.PrivateKey) ([]byte, error) {
 }
 
 func parseCertPEM(data []byte) (*x509.Certificate, error) {
-	der, err := onlyBlock(data, "CERTIFICATE")
+	der, err := decodeSinglePEMBlock(data, "CERTIFICATE")
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +104,7 @@ func parseCertPEM(data []byte) (*x509.Certificate, error) {
 }
 
 func parseKeyPEM(data []byte) (*ecdsa.PrivateKey, error) {
-	der, err := onlyBlock(data, "PRIVATE KEY")
+	der, err := decodeSinglePEMBlock(data, "PRIVATE KEY")
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +119,7 @@ func parseKeyPEM(data []byte) (*ecdsa.PrivateKey, error) {
 	return key, nil
 }
 
-func onlyBlock(data []byte, kind string) ([]byte, error) {
+func decodeSinglePEMBlock(data []byte, kind string) ([]byte, error) {
 	block, rest := pem.Decode(data)
 	if block == nil || block.Type != kind || len(bytes.TrimSpace(rest)) != 0 {
 		return nil, fmt.Errorf("not exactly one PEM block of type %s", kind)

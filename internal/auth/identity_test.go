@@ -8,10 +8,10 @@ import (
 
 func TestIdentity_Golden(t *testing.T) {
 	for uri, want := range map[string]Identity{
-		"spiffe://acme/master/porto/7":                    {cluster, RoleMaster, "porto", 7},
-		"spiffe://4-2/replica/s-2-west/4294967295":        {"4-2", RoleReplica, "s-2-west", 1<<32 - 1},
-		"spiffe://acme/replica/" + long(63) + "/1":        {cluster, RoleReplica, long(63), 1},
-		"spiffe://" + long(maxClusterLen) + "/master/a/1": {long(maxClusterLen), RoleMaster, "a", 1},
+		"spiffe://acme/master/porto/7":                              {cluster, RoleMaster, "porto", 7},
+		"spiffe://4-2/replica/s-2-west/4294967295":                  {"4-2", RoleReplica, "s-2-west", 1<<32 - 1},
+		"spiffe://acme/replica/" + stringOfLength(63) + "/1":        {cluster, RoleReplica, stringOfLength(63), 1},
+		"spiffe://" + stringOfLength(maxClusterLen) + "/master/a/1": {stringOfLength(maxClusterLen), RoleMaster, "a", 1},
 	} {
 		got, err := ParseIdentity(uri)
 		if err != nil || got != want {
@@ -26,7 +26,7 @@ func TestIdentity_Golden(t *testing.T) {
 	}
 }
 
-func long(n int) string { return strings.Repeat("a", n) }
+func stringOfLength(n int) string { return strings.Repeat("a", n) }
 
 func TestParseIdentity_Strict(t *testing.T) {
 	for _, uri := range []string{
@@ -46,18 +46,18 @@ func TestParseIdentity_Strict(t *testing.T) {
 		"spiffe://acme/master/porto/4294967296",
 		"spiffe://acme/master/porto/",
 		"spiffe://acme/Master/porto/7",
-		"spiffe://acme/witness/porto/7",
+		"spiffe://acme/observer/porto/7",
 		"spiffe://acme/master//7",
 		"spiffe://acme/master/Porto/7",
 		"spiffe://acme/master/p%6frto/7",
 		"spiffe://acme/master/1st/7",
-		"spiffe://acme/master/" + long(64) + "/7",
+		"spiffe://acme/master/" + stringOfLength(64) + "/7",
 		"spiffe:///master/porto/7",
 		"spiffe://-acme/master/porto/7",
 		"spiffe://acme-/master/porto/7",
 		"spiffe://acme.example/master/porto/7",
 		"spiffe://acme:80/master/porto/7",
-		"spiffe://" + long(maxClusterLen+1) + "/master/porto/7",
+		"spiffe://" + stringOfLength(maxClusterLen+1) + "/master/porto/7",
 	} {
 		got, err := ParseIdentity(uri)
 		if CodeOf(err) != CodeIdentityInvalid || got != (Identity{}) {
@@ -68,16 +68,16 @@ func TestParseIdentity_Strict(t *testing.T) {
 
 func TestValidSite(t *testing.T) {
 	for name, want := range map[string]bool{
-		"porto": true, "a": true, "sao-paulo-2": true, long(63): true,
-		"": false, "2porto": false, "-porto": false, "Porto": false, "são-paulo": false, "a_b": false, "a.b": false, "a b": false, long(64): false,
+		"porto": true, "a": true, "sao-paulo-2": true, stringOfLength(63): true,
+		"": false, "2porto": false, "-porto": false, "Porto": false, "são-paulo": false, "a_b": false, "a.b": false, "a b": false, stringOfLength(64): false,
 	} {
-		if err := ValidSite(name); (err == nil) != want {
-			t.Errorf("ValidSite(%q) = %v, want valid %v", name, err, want)
+		if err := ValidateSite(name); (err == nil) != want {
+			t.Errorf("ValidateSite(%q) = %v, want valid %v", name, err, want)
 		}
 	}
 }
 
-func TestPeerIdentity_Nobody(t *testing.T) {
+func TestPeerIdentity_NoNodeCertificate(t *testing.T) {
 	_, err := PeerIdentity(tls.ConnectionState{})
 	wantCode(t, err, CodeCertMissing)
 	_, err = certIdentity(mustCA(t, cluster).Cert)

@@ -14,8 +14,8 @@ import (
 	"strings"
 )
 
-// A JoinToken lets one node join, once. The cluster keeps its ID and Hash with the
-// site it is for and the time it ends, and deletes them when it is used.
+// A JoinToken is a single-use token that lets one node join. The cluster stores its ID and Hash along with
+// its site and expiry, and deletes them when it is used.
 type JoinToken struct {
 	ID     string // 8 lower-case hexadecimal digits; not secret
 	Secret [16]byte
@@ -35,16 +35,16 @@ func NewJoinToken(rand io.Reader) (JoinToken, error) {
 	return t, nil
 }
 
-// Hash returns SHA-256("tradepost join v1" ‖ ID ‖ Secret), what the cluster keeps.
-// The secret has 128 random bits, so a fast hash is safe.
+// Hash returns SHA-256("tradepost join v1" ‖ ID ‖ Secret), which is what the cluster stores. The secret
+// has 128 random bits, so a fast hash is safe.
 func (t JoinToken) Hash() [sha256.Size]byte {
 	return sha256.Sum256(append([]byte("tradepost join v1"+t.ID), t.Secret[:]...))
 }
 
-// Matches reports whether hash is t's, in a time that does not depend on the answer.
+// Matches reports, in constant time, whether hash is the hash of t.
 func (t JoinToken) Matches(hash [sha256.Size]byte) bool {
-	own := t.Hash()
-	return subtle.ConstantTimeCompare(own[:], hash[:]) == 1
+	tokenHash := t.Hash()
+	return subtle.ConstantTimeCompare(tokenHash[:], hash[:]) == 1
 }
 
 // String returns t without its secret.
@@ -53,9 +53,9 @@ func (t JoinToken) String() string { return "join token " + t.ID }
 // LogValue keeps the secret out of structured logs.
 func (t JoinToken) LogValue() slog.Value { return slog.StringValue(t.String()) }
 
-// A JoinString is what a person carries to a new node. It is a secret until used.
+// A JoinString is what an operator copies to a new node. It is secret until used.
 //
-// Encoded it is one word of letters, digits, '-', '_' and one '.':
+// Its encoding is a single word of letters, digits, '-', '_' and one '.':
 //
 //	"tpj" version "." base64url( payload ‖ checksum )
 //
@@ -66,7 +66,7 @@ func (t JoinToken) LogValue() slog.Value { return slog.StringValue(t.String()) }
 //
 //	checksum: the first 4 bytes of SHA-256("tpj" version "." ‖ payload)
 //
-// All versions share the outer form, so a later one is told apart from a damaged one.
+// All versions share the outer format, so a newer string can be distinguished from a corrupt one.
 type JoinString struct {
 	Endpoints []string // host:port of masters, in the order to try; 1 to 16, each at most 255 bytes of printable ASCII
 	Token     JoinToken
@@ -74,19 +74,19 @@ type JoinString struct {
 }
 
 const (
-	joinScheme    = "tpj"
-	joinVersion   = 1
-	joinChecksum  = 4  // bytes
-	joinFixed     = 53 // bytes of payload before the endpoints
-	maxEndpoints  = 16
-	maxEndpoint   = 255
-	maxJoinLength = 8 << 10 // characters, with white space; the longest possible is 5,543 without
+	joinScheme       = "tpj"
+	joinVersion      = 1
+	joinChecksumSize = 4  // bytes
+	joinFixedSize    = 53 // bytes of payload before the endpoints
+	maxEndpoints     = 16
+	maxEndpointLen   = 255
+	maxJoinLength    = 8 << 10 // characters, including white space; the longest valid string has 5,543 without it
 )
 
 var joinBase64 = base64.RawURLEncoding.Strict()
 
-// Encode returns the text of j. It returns an [*Error] with
-// [CodeJoinStringInvalid] if a field is out of its bounds.
+// Encode returns the text form of j. It returns an [*Error] with [CodeJoinStringInvalid] if a field is
+// invalid.
 func (j JoinString) Encode() (string, error) {
 	if err := j.validate(); err != nil {
 		return "", err
@@ -103,62 +103,61 @@ func (j JoinString) Encode() (string, error) {
 		payload = append(payload, endpoint...)
 	}
 	prefix := joinScheme + strconv.Itoa(joinVersion) + "."
-	return prefix + joinBase64.EncodeToString(append(payload, joinSum(prefix, payload)...)), nil
+	return prefix + joinBase64.EncodeToString(append(payload, joinChecksum(prefix, payload)...)), nil
 }
 
-// ParseJoinString reads the text that Encode returned. White space anywhere in it,
-// as mail programs add, is ignored. The code of its [*Error] says what is wrong:
-// [CodeJoinStringForeign], [CodeJoinStringDamaged], [CodeJoinStringNewer] or
+// ParseJoinString parses the output of Encode. It ignores white space, which email clients may insert. Its
+// [*Error] has code [CodeJoinStringUnrecognized], [CodeJoinStringChecksum], [CodeJoinStringNewer] or
 // [CodeJoinStringInvalid].
 func ParseJoinString(text string) (JoinString, error) {
 	if len(text) > maxJoinLength {
-		return JoinString{}, refuse(CodeJoinStringForeign, "this is not a join string, it is too long: paste only the text that starts with %s%d.", joinScheme, joinVersion)
+		return JoinString{}, newError(CodeJoinStringUnrecognized, "this is not a join token (too long): paste only the text that starts with %s%d.", joinScheme, joinVersion)
 	}
 	version, payload, err := unwrapJoin(strings.Join(strings.Fields(text), ""))
 	if err != nil {
 		return JoinString{}, err
 	}
 	if version != joinVersion {
-		return JoinString{}, refuse(CodeJoinStringNewer, "this join string has version %d, and this release reads version %d: install the release that the masters run", version, joinVersion)
+		return JoinString{}, newError(CodeJoinStringNewer, "this join token has version %d, and this release reads version %d: install the release that the masters run", version, joinVersion)
 	}
 	j, ok := parseJoinPayload(payload)
 	if !ok {
-		return JoinString{}, refuse(CodeJoinStringInvalid, "this join string arrived whole but was made wrongly: get a new one from a master")
+		return JoinString{}, newError(CodeJoinStringInvalid, "the join token has a valid checksum but a malformed payload: get a new one from a master")
 	}
 	return j, j.validate()
 }
 
-// unwrapJoin undoes the form that all versions share.
+// unwrapJoin decodes the outer format that all versions share.
 func unwrapJoin(text string) (version uint64, payload []byte, err error) {
-	head, body, dotted := strings.Cut(text, ".")
-	digits, ours := strings.CutPrefix(head, joinScheme)
+	head, body, hasDot := strings.Cut(text, ".")
+	digits, hasScheme := strings.CutPrefix(head, joinScheme)
 	version, err = strconv.ParseUint(digits, 10, 16)
-	if !dotted || !ours || err != nil || digits != strconv.FormatUint(version, 10) {
-		return 0, nil, refuse(CodeJoinStringForeign, "this is not a join string: paste the whole text that starts with %s%d.", joinScheme, joinVersion)
+	if !hasDot || !hasScheme || err != nil || digits != strconv.FormatUint(version, 10) {
+		return 0, nil, newError(CodeJoinStringUnrecognized, "this is not a join token: paste the whole text that starts with %s%d.", joinScheme, joinVersion)
 	}
 	data, err := joinBase64.DecodeString(body)
-	if err == nil && len(data) >= joinChecksum {
-		payload, sum := data[:len(data)-joinChecksum], data[len(data)-joinChecksum:]
-		if bytes.Equal(sum, joinSum(head+".", payload)) {
+	if err == nil && len(data) >= joinChecksumSize {
+		payload, sum := data[:len(data)-joinChecksumSize], data[len(data)-joinChecksumSize:]
+		if bytes.Equal(sum, joinChecksum(head+".", payload)) {
 			return version, payload, nil
 		}
 	}
-	return 0, nil, refuse(CodeJoinStringDamaged, "join string is damaged (checksum): copy it again, whole, rather than typing it")
+	return 0, nil, newError(CodeJoinStringChecksum, "join token is damaged (checksum): copy and paste the entire token instead of typing it")
 }
 
-func joinSum(prefix string, payload []byte) []byte {
+func joinChecksum(prefix string, payload []byte) []byte {
 	sum := sha256.Sum256(append([]byte(prefix), payload...))
-	return sum[:joinChecksum]
+	return sum[:joinChecksumSize]
 }
 
 func parseJoinPayload(p []byte) (j JoinString, ok bool) {
-	if len(p) < joinFixed {
+	if len(p) < joinFixedSize {
 		return JoinString{}, false
 	}
 	j.Token.ID = hex.EncodeToString(p[:4])
 	copy(j.Token.Secret[:], p[4:20])
 	copy(j.CAPin[:], p[20:52])
-	count, rest := int(p[52]), p[joinFixed:]
+	count, rest := int(p[52]), p[joinFixedSize:]
 	for range count {
 		if len(rest) == 0 || len(rest) < 1+int(rest[0]) {
 			return JoinString{}, false
@@ -172,14 +171,14 @@ func parseJoinPayload(p []byte) (j JoinString, ok bool) {
 
 func (j JoinString) validate() error {
 	if id, err := hex.DecodeString(j.Token.ID); err != nil || len(id) != 4 || hex.EncodeToString(id) != j.Token.ID {
-		return refuse(CodeJoinStringInvalid, "join token id %.20q is not 8 lower-case hexadecimal digits: get a new join string", j.Token.ID)
+		return newError(CodeJoinStringInvalid, "token ID %.20q is not 8 lower-case hexadecimal digits: get a new join token", j.Token.ID)
 	}
 	if n := len(j.Endpoints); n < 1 || n > maxEndpoints {
-		return refuse(CodeJoinStringInvalid, "a join string names 1 to %d endpoints, not %d: list other masters", maxEndpoints, n)
+		return newError(CodeJoinStringInvalid, "a join token needs 1 to %d endpoints, got %d: change the list of masters", maxEndpoints, n)
 	}
 	for _, endpoint := range j.Endpoints {
 		if !validEndpoint(endpoint) {
-			return refuse(CodeJoinStringInvalid, "endpoint %.300q is not host:port: write for example master.example.com:7400", endpoint)
+			return newError(CodeJoinStringInvalid, "endpoint %.300q is not host:port: use an address such as master.example.com:7400", endpoint)
 		}
 	}
 	return nil
@@ -192,7 +191,7 @@ func validEndpoint(s string) bool {
 		}
 	}
 	host, port, err := net.SplitHostPort(s)
-	if err != nil || host == "" || len(s) > maxEndpoint {
+	if err != nil || host == "" || len(s) > maxEndpointLen {
 		return false
 	}
 	n, err := strconv.ParseUint(port, 10, 16)

@@ -24,7 +24,7 @@ func sampleJoin() JoinString {
 	return j
 }
 
-// Joins in progress survive an upgrade, so these never change.
+// A join that is in progress must survive an upgrade, so these values must never change.
 const (
 	goldenJoin = "tpj1.AMD_7gABAgMEBQYHCAkKCwwNDg___v38-_r5-Pf29fTz8vHw7-7t7Ovq6ejn5uXk4-Lh4AITaHEuZXhhbXBsZS5jb206NzQwMBJbMjAwMTpkYjg6OjFdOjc0MDBL3WeP"
 	goldenHash = "ce4ec4f8c4d4ef6b89ef9194d20dd71dfa18f499e5e39904ad6987e7389f1057"
@@ -39,9 +39,9 @@ func TestJoinString_Golden(t *testing.T) {
 	if got := hex.EncodeToString(hash[:]); got != goldenHash {
 		t.Errorf("Hash() = %s", got)
 	}
-	back, err := ParseJoinString(goldenJoin)
-	if err != nil || !reflect.DeepEqual(back, sampleJoin()) {
-		t.Errorf("ParseJoinString = %+v, %v", back, err)
+	parsed, err := ParseJoinString(goldenJoin)
+	if err != nil || !reflect.DeepEqual(parsed, sampleJoin()) {
+		t.Errorf("ParseJoinString = %+v, %v", parsed, err)
 	}
 }
 
@@ -49,31 +49,31 @@ func TestJoinString_Limits(t *testing.T) {
 	j := sampleJoin()
 	j.Endpoints = nil
 	for range maxEndpoints {
-		j.Endpoints = append(j.Endpoints, long(maxEndpoint-3)+":80")
+		j.Endpoints = append(j.Endpoints, stringOfLength(maxEndpointLen-3)+":80")
 	}
 	text, err := j.Encode()
 	if err != nil {
 		t.Fatal(err)
 	}
 	if got, want := len(text), 5543; got != want {
-		t.Errorf("the longest join string has %d characters, its comment says %d", got, want)
+		t.Errorf("the longest join token has %d characters, its comment says %d", got, want)
 	}
-	if back, err := ParseJoinString(text); err != nil || !reflect.DeepEqual(back, j) {
-		t.Errorf("the longest join string came back as %+v, %v", back, err)
+	if parsed, err := ParseJoinString(text); err != nil || !reflect.DeepEqual(parsed, j) {
+		t.Errorf("the longest join token came back as %+v, %v", parsed, err)
 	}
 	_, err = ParseJoinString(strings.Repeat(" ", maxJoinLength) + text)
-	wantCode(t, err, CodeJoinStringForeign)
+	wantCode(t, err, CodeJoinStringUnrecognized)
 }
 
 func TestJoinString_IgnoresWhiteSpace(t *testing.T) {
 	wrapped := " " + goldenJoin[:3] + "\r\n" + goldenJoin[3:40] + "\n\t" + goldenJoin[40:] + "\n"
-	if back, err := ParseJoinString(wrapped); err != nil || !reflect.DeepEqual(back, sampleJoin()) {
-		t.Errorf("got %+v, %v", back, err)
+	if parsed, err := ParseJoinString(wrapped); err != nil || !reflect.DeepEqual(parsed, sampleJoin()) {
+		t.Errorf("got %+v, %v", parsed, err)
 	}
 }
 
-// Each single mistyped, missing or doubled character, and each swap of neighbours,
-// is noticed; past the prefix it is called damage.
+// Every single mistyped, missing or doubled character and every transposition is detected. After the
+// prefix, it is reported as a checksum error.
 func TestJoinString_Mistyped(t *testing.T) {
 	for i := range goldenJoin {
 		swapped := []byte(goldenJoin)
@@ -91,8 +91,8 @@ func TestJoinString_Mistyped(t *testing.T) {
 			_, err := ParseJoinString(text)
 			switch code := CodeOf(err); {
 			case text == goldenJoin:
-			case code == CodeJoinStringDamaged:
-			case code == CodeJoinStringForeign && i <= len("tpj1."):
+			case code == CodeJoinStringChecksum:
+			case code == CodeJoinStringUnrecognized && i <= len("tpj1."):
 			default:
 				t.Errorf("change at %d: got %v", i, err)
 			}
@@ -102,28 +102,28 @@ func TestJoinString_Mistyped(t *testing.T) {
 
 func TestParseJoinString_Errors(t *testing.T) {
 	wrap := func(prefix string, payload []byte) string {
-		return prefix + joinBase64.EncodeToString(append(payload, joinSum(prefix, payload)...))
+		return prefix + joinBase64.EncodeToString(append(payload, joinChecksum(prefix, payload)...))
 	}
-	fixed := make([]byte, joinFixed)
-	with := func(tail ...byte) []byte { // the last fixed byte, the count, is tail[0]
-		return append(bytes.Clone(fixed[:joinFixed-1]), tail...)
+	fixed := make([]byte, joinFixedSize)
+	payloadWith := func(tail ...byte) []byte { // the last fixed byte, the count, is tail[0]
+		return append(bytes.Clone(fixed[:joinFixedSize-1]), tail...)
 	}
 	for _, c := range []struct{ name, code, text string }{
-		{"Empty", CodeJoinStringForeign, ""},
-		{"Word", CodeJoinStringForeign, "hello"},
-		{"Bearer", CodeJoinStringForeign, "tp_" + long(43)},
-		{"UpperCase", CodeJoinStringForeign, "TPJ1." + goldenJoin[5:]},
-		{"NoVersion", CodeJoinStringForeign, "tpj." + goldenJoin[5:]},
-		{"PaddedVersion", CodeJoinStringForeign, "tpj01." + goldenJoin[5:]},
-		{"CutOff", CodeJoinStringDamaged, "tpj1."},
-		{"MistypedVersion", CodeJoinStringDamaged, "tpj2." + goldenJoin[5:]},
+		{"Empty", CodeJoinStringUnrecognized, ""},
+		{"Word", CodeJoinStringUnrecognized, "hello"},
+		{"Bearer", CodeJoinStringUnrecognized, "tp_" + stringOfLength(43)},
+		{"UpperCase", CodeJoinStringUnrecognized, "TPJ1." + goldenJoin[5:]},
+		{"NoVersion", CodeJoinStringUnrecognized, "tpj." + goldenJoin[5:]},
+		{"PaddedVersion", CodeJoinStringUnrecognized, "tpj01." + goldenJoin[5:]},
+		{"CutOff", CodeJoinStringChecksum, "tpj1."},
+		{"MistypedVersion", CodeJoinStringChecksum, "tpj2." + goldenJoin[5:]},
 		{"Newer", CodeJoinStringNewer, wrap("tpj2.", []byte("whatever it will be"))},
 		{"Short", CodeJoinStringInvalid, wrap("tpj1.", []byte("short"))},
-		{"NoEndpoint", CodeJoinStringInvalid, wrap("tpj1.", with(0))},
-		{"EndpointCutOff", CodeJoinStringInvalid, wrap("tpj1.", with(1, 9, 'a'))},
-		{"EndpointMissing", CodeJoinStringInvalid, wrap("tpj1.", with(255))},
-		{"EndpointWithoutPort", CodeJoinStringInvalid, wrap("tpj1.", with(1, 1, 'a'))},
-		{"Trailing", CodeJoinStringInvalid, wrap("tpj1.", with(1, 3, 'a', ':', '1', 'x'))},
+		{"NoEndpoint", CodeJoinStringInvalid, wrap("tpj1.", payloadWith(0))},
+		{"EndpointCutOff", CodeJoinStringInvalid, wrap("tpj1.", payloadWith(1, 9, 'a'))},
+		{"EndpointMissing", CodeJoinStringInvalid, wrap("tpj1.", payloadWith(255))},
+		{"EndpointWithoutPort", CodeJoinStringInvalid, wrap("tpj1.", payloadWith(1, 1, 'a'))},
+		{"Trailing", CodeJoinStringInvalid, wrap("tpj1.", payloadWith(1, 3, 'a', ':', '1', 'x'))},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, err := ParseJoinString(c.text)
@@ -131,13 +131,13 @@ func TestParseJoinString_Errors(t *testing.T) {
 		})
 	}
 	_, err := ParseJoinString("tpj1.")
-	if !strings.Contains(err.Error(), "join string is damaged (checksum)") {
+	if !strings.Contains(err.Error(), "join token is damaged (checksum)") {
 		t.Errorf("damage is reported as %q", err)
 	}
 }
 
 func TestJoinString_EncodeRefuses(t *testing.T) {
-	for _, endpoint := range []string{"", "hq", "hq:", ":7400", "hq:0", "hq:65536", "hq:http", "h q:80", "hé:80", "hq:80\n", "a:b:80", long(253) + ":80"} {
+	for _, endpoint := range []string{"", "hq", "hq:", ":7400", "hq:0", "hq:65536", "hq:http", "h q:80", "hé:80", "hq:80\n", "a:b:80", stringOfLength(253) + ":80"} {
 		j := sampleJoin()
 		j.Endpoints[1] = endpoint
 		if _, err := j.Encode(); CodeOf(err) != CodeJoinStringInvalid {
@@ -175,8 +175,8 @@ func TestJoinToken(t *testing.T) {
 		t.Error("a token matches another one's hash")
 	}
 	for n := range 20 {
-		if _, err := NewJoinToken(strings.NewReader(long(n))); err == nil {
-			t.Errorf("made a token of %d random bytes", n)
+		if _, err := NewJoinToken(strings.NewReader(stringOfLength(n))); err == nil {
+			t.Errorf("NewJoinToken succeeded with only %d random bytes", n)
 		}
 	}
 }
@@ -196,12 +196,12 @@ func FuzzParseJoinString(f *testing.F) {
 	f.Add(goldenJoin)
 	f.Add("tpj2." + goldenJoin[5:])
 	f.Add("tpj1.")
-	// The checksum would stop nearly every change the fuzzer makes, so the same
-	// bytes are also tried as a payload that arrived whole.
+	// The checksum would reject nearly all fuzzed input, so the same bytes are also tried as a payload with a
+	// valid checksum.
 	f.Fuzz(func(t *testing.T, text string) {
 		checkJoinRoundTrip(t, text)
 		const prefix = "tpj1."
-		checkJoinRoundTrip(t, prefix+joinBase64.EncodeToString(append([]byte(text), joinSum(prefix, []byte(text))...)))
+		checkJoinRoundTrip(t, prefix+joinBase64.EncodeToString(append([]byte(text), joinChecksum(prefix, []byte(text))...)))
 	})
 }
 
@@ -213,8 +213,8 @@ func checkJoinRoundTrip(t *testing.T, text string) {
 		}
 		return
 	}
-	again, err := j.Encode()
-	if err != nil || again != strings.Join(strings.Fields(text), "") {
-		t.Fatalf("%q was read as %q (%v)", text, again, err)
+	encoded, err := j.Encode()
+	if err != nil || encoded != strings.Join(strings.Fields(text), "") {
+		t.Fatalf("%q was read as %q (%v)", text, encoded, err)
 	}
 }

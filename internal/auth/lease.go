@@ -11,52 +11,52 @@ import (
 	"golang.org/x/mod/sumdb/note"
 )
 
-// Bounds of what a lease gives a site, in hours.
+// Limits of a site's lease duration, in hours.
 const (
 	MinLeaseHours     = 1
 	DefaultLeaseHours = 24
 	MaxLeaseHours     = 72
 )
 
-// A Lease is what a master signs so that branches may rely on the rights that they have:
-// those that were decided before it. It travels with them, in the same order, so that who
-// has it has them too, through whichever relay they came.
+// A Lease is a master's signed statement that replicas may rely on the permissions committed before it.
+// Leases are replicated in order with permission changes, so a node that has a lease also has those
+// changes, whichever relay delivered them.
 type Lease struct {
-	Number int64          // see [Lease.Next]
-	From   time.Time      // when it was signed, UTC, in whole seconds
-	Hours  map[string]int // how long it holds, by site; of all others [DefaultLeaseHours]
-	By     Identity       // who has signed it: of one that was read
+	Number      int64          // see [Lease.NextNumber]
+	SignedAt    time.Time      // when it was signed, UTC, in whole seconds
+	HoursBySite map[string]int // duration by site; other sites get [DefaultLeaseHours]
+	Signer      Identity       // the signer; set by ReadLease
 }
 
-// Next returns the number of the lease that follows l at a time. Numbers rise, also when a master's
-// clock has been ahead, or when masters were restored and do not know the last leases.
-func (l Lease) Next(at time.Time) int64 { return max(at.Unix(), l.Number+1) }
+// NextNumber returns the number of the lease that follows l at the given time. Numbers always increase,
+// even if a master's clock was ahead or the masters were restored and have lost the latest leases.
+func (l Lease) NextNumber(at time.Time) int64 { return max(at.Unix(), l.Number+1) }
 
-// Term returns how long the people of a site may rely on their rights without a newer lease.
-// After that the site is read-only for as long again, and then locked.
+// Term returns how long a site may rely on its permissions without a newer lease. After the first term the
+// site is read-only, and after a second term it is locked.
 func (l Lease) Term(site string) time.Duration {
-	hours := l.Hours[site]
+	hours := l.HoursBySite[site]
 	if hours == 0 {
 		hours = DefaultLeaseHours
 	}
 	return time.Duration(min(max(hours, MinLeaseHours), MaxLeaseHours)) * time.Hour
 }
 
-// leaseText is the text of a lease, a line of JSON that its master signs as a note.
-type leaseText struct {
+// leaseJSON is the encoded form of a lease: one line of JSON, which a master signs as a note.
+type leaseJSON struct {
 	Version     int            `json:"lease"`
 	Cluster     string         `json:"cluster"`
 	Number      int64          `json:"number"`
 	From        time.Time      `json:"from"`
 	Hours       map[string]int `json:"hours,omitempty"`
-	Certificate []byte         `json:"certificate"` // of who signs, DER
+	Certificate []byte         `json:"certificate"` // the signer's certificate, DER
 }
 
 const leaseVersion = 1
 
 // SignLease returns the lease as text, signed by n.
-func (n *Node) SignLease(l Lease) (string, error) {
-	line, err := json.Marshal(leaseText{leaseVersion, n.Identity.Cluster, l.Number, l.From.UTC().Truncate(time.Second), l.Hours, n.Shown().Raw})
+func (n *NodeCert) SignLease(l Lease) (string, error) {
+	line, err := json.Marshal(leaseJSON{leaseVersion, n.Identity.Cluster, l.Number, l.SignedAt.UTC().Truncate(time.Second), l.HoursBySite, n.CurrentCert().Raw})
 	if err != nil {
 		return "", err
 	}
@@ -64,111 +64,112 @@ func (n *Node) SignLease(l Lease) (string, error) {
 	return string(signed), err
 }
 
-// ReadLease returns the lease that a master of ca's cluster has signed. The [*Error] of
-// any other text has [CodeLeaseInvalid], or says what is wrong with who signed it.
+// ReadLease verifies that a master of ca's cluster signed the lease, and returns it. Otherwise it returns
+// an [*Error] with [CodeLeaseInvalid] or with the code for the problem with the signer.
 func ReadLease(signed string, ca *x509.Certificate) (Lease, error) {
 	line, _, _ := strings.Cut(signed, "\n")
-	var text leaseText
+	var payload leaseJSON
 	d := json.NewDecoder(bytes.NewReader([]byte(line)))
 	d.DisallowUnknownFields()
-	err := d.Decode(&text)
-	if err == nil && text.Version != leaseVersion {
-		err = errors.New("of another version")
+	err := d.Decode(&payload)
+	if err == nil && payload.Version != leaseVersion {
+		err = errors.New("unsupported version")
 	}
 	if err != nil {
-		return Lease{}, badLease(err)
+		return Lease{}, invalidLeaseError(err)
 	}
-	cert, err := x509.ParseCertificate(text.Certificate)
+	cert, err := x509.ParseCertificate(payload.Certificate)
 	if err != nil {
-		return Lease{}, badLease(err)
+		return Lease{}, invalidLeaseError(err)
 	}
-	if err := verifyChain("the certificate of who signed the lease", cert, ca, text.From, x509.ExtKeyUsageServerAuth); err != nil {
+	if err := verifyChain("the lease signer's certificate", cert, ca, payload.From, x509.ExtKeyUsageServerAuth); err != nil {
 		return Lease{}, err
 	}
-	by, err := certIdentity(cert)
+	signer, err := certIdentity(cert)
 	if err == nil {
-		err = checkCluster(by, ca)
+		err = checkCluster(signer, ca)
 	}
 	if err == nil {
-		err = ExpectMaster(by)
+		err = ExpectMaster(signer)
 	}
 	if err != nil {
 		return Lease{}, err
 	}
-	n, err := note.Open([]byte(signed), note.VerifierList(newNoteKey(by, cert)))
-	if err == nil && (n.Text != line+"\n" || text.Cluster != by.Cluster) {
-		err = errors.New("it says more than a lease does")
+	n, err := note.Open([]byte(signed), note.VerifierList(newNoteKey(signer, cert)))
+	if err == nil && (n.Text != line+"\n" || payload.Cluster != signer.Cluster) {
+		err = errors.New("unexpected content in the signed note")
 	}
 	if err != nil {
-		return Lease{}, badLease(err)
+		return Lease{}, invalidLeaseError(err)
 	}
-	return Lease{Number: text.Number, From: text.From.UTC(), Hours: text.Hours, By: by}, nil
+	return Lease{Number: payload.Number, SignedAt: payload.From.UTC(), HoursBySite: payload.Hours, Signer: signer}, nil
 }
 
-func badLease(err error) error {
-	return refuseFor(CodeLeaseInvalid, err, "this is no lease that a master has signed: somebody has forged or damaged it")
+func invalidLeaseError(err error) error {
+	return wrapError(CodeLeaseInvalid, err, "the lease is not validly signed by a master: it is forged or corrupt")
 }
 
-// A Tenure is how much of its lease a node has used up. The clock that counts is the node's
-// own, and only forwards, so that setting it back gains nothing.
-type Tenure struct {
-	Lease               // without From: there was none yet
-	Age   time.Duration // of the lease
-	At    time.Time     // when Age was right, by the node's clock
+// A LeaseTimer tracks how much of its lease a node has used. It follows the node's own clock and only
+// counts forward, so setting the clock back does not extend the lease.
+type LeaseTimer struct {
+	Lease                   // SignedAt is zero until the first lease arrives
+	Age       time.Duration // time since the lease was signed
+	UpdatedAt time.Time     // when Age was last updated, on the node's clock
 }
 
-// Pass brings the tenure up to now, by the node's clock. While the node is in session, masters
-// is the time by the clock above it, which corrects a clock that has run ahead; else it is zero.
-func (t *Tenure) Pass(now, masters time.Time) {
-	if t.From.IsZero() {
+// Advance updates the lease's age to now, on the node's clock. While the node is connected, masterTime is
+// the upstream node's current time. It caps the age, in case the local clock ran ahead. While the node is
+// offline, masterTime is zero.
+func (t *LeaseTimer) Advance(now, masterTime time.Time) {
+	if t.SignedAt.IsZero() {
 		return
 	}
-	// A clock that was set shows another time than has passed.
-	passed, shown := now.Sub(t.At), now.Round(0).Sub(t.At.Round(0))
-	t.Age, t.At = t.Age+max(passed, shown, 0), now
-	if !masters.IsZero() {
-		t.Age = min(t.Age, max(0, masters.Sub(t.From)))
+	// Monotonic and wall time differ if the clock was changed. Count whichever has advanced more.
+	elapsed, wall := now.Sub(t.UpdatedAt), now.Round(0).Sub(t.UpdatedAt.Round(0))
+	t.Age, t.UpdatedAt = t.Age+max(elapsed, wall, 0), now
+	if !masterTime.IsZero() {
+		t.Age = min(t.Age, max(0, masterTime.Sub(t.SignedAt)))
 	}
 }
 
-// Renew puts l in place of the lease. It refuses one that is not newer, with [CodeLeaseReplayed],
-// and one that is of no use at the site any more, with [CodeLeaseExpired]. The times are those of Pass.
-func (t *Tenure) Renew(l Lease, site string, now, masters time.Time) error {
+// Renew replaces the lease with l. It returns [CodeLeaseReplayed] if l is not newer, and
+// [CodeLeaseExpired] if l is so old that the site would be locked. See Advance for now and masterTime.
+func (t *LeaseTimer) Renew(l Lease, site string, now, masterTime time.Time) error {
 	if l.Number <= t.Number {
-		return refuse(CodeLeaseReplayed, "the lease of %s is older than the one of %s that this node has: somebody has put back an old record", day(l.From), day(t.From))
+		return newError(CodeLeaseReplayed, "the lease of %s is not newer than this node's lease of %s: an old record was replayed", formatTime(l.SignedAt), formatTime(t.SignedAt))
 	}
-	next := Tenure{Lease: l, Age: max(0, now.Sub(l.From)), At: now}
-	next.Pass(now, masters)
+	next := LeaseTimer{Lease: l, Age: max(0, now.Sub(l.SignedAt)), UpdatedAt: now}
+	next.Advance(now, masterTime)
 	if next.Age >= 2*l.Term(site) {
-		return refuse(CodeLeaseExpired, "the lease of %s has ended: check that the masters run and that a leader is known", day(l.From))
+		return newError(CodeLeaseExpired, "the lease of %s has expired: check that the masters are running and have a leader", formatTime(l.SignedAt))
 	}
 	*t = next
 	return nil
 }
 
-// A Standing is what people may do at a node by its lease.
-type Standing uint8
+// A LeaseState is the access that a node's lease allows.
+type LeaseState uint8
 
-// The standings.
+// Lease states.
 const (
-	Open     Standing = iota
-	ReadOnly          // the lease is over
-	Locked            // and has been for as long again
+	LeaseOpen     LeaseState = iota
+	LeaseReadOnly            // the lease has expired
+	LeaseLocked              // the lease expired at least one full term ago
 )
 
-// String returns the standing's name in the API.
-func (s Standing) String() string { return [...]string{"open", "read_only", "locked"}[s] }
+// String returns the state's name in the API.
+func (s LeaseState) String() string { return [...]string{"open", "read_only", "locked"}[s] }
 
-// Standing returns what the people of a site may do, and how long the lease still holds,
-// which is negative once it is over. Where there has never been a lease all is open.
-func (t *Tenure) Standing(site string) (Standing, time.Duration) {
+// State returns the site's lease state and the time remaining, which is negative after expiry. A node that
+// has never had a lease is in state LeaseOpen.
+func (t *LeaseTimer) State(site string) (LeaseState, time.Duration) {
 	term := t.Term(site)
-	left := term - t.Age
+	remaining := term - t.Age
 	switch {
-	case t.From.IsZero() || left > 0:
-		return Open, left
-	case left > -term:
-		return ReadOnly, left
+	case t.SignedAt.IsZero() || remaining > 0:
+		return LeaseOpen, remaining
+	case remaining > -term:
+		return LeaseReadOnly, remaining
 	}
-	return Locked, left
+	return LeaseLocked, remaining
 }

@@ -12,50 +12,49 @@ import (
 	"time"
 )
 
-// A Node is a node's certificate with its private key.
-type Node struct {
+// A NodeCert is a node's certificate with its private key.
+type NodeCert struct {
 	Identity Identity // from Cert
 	Cert     *x509.Certificate
 	Key      *ecdsa.PrivateKey
 
-	renewed atomic.Pointer[x509.Certificate] // see Renew
+	renewed atomic.Pointer[x509.Certificate] // the certificate from the last Renew, which replaces Cert in handshakes; nil if there was none
 }
 
-// NewNode returns the node of a certificate that [CA.Sign] made for key. It checks
-// that they belong together, but neither chain nor time; see Verify.
-func NewNode(certDER []byte, key *ecdsa.PrivateKey) (*Node, error) {
+// NewNodeCert returns a NodeCert for a certificate that [CA.Sign] issued for key. It checks that the two
+// match, but not the chain or validity period; see Verify.
+func NewNodeCert(certDER []byte, key *ecdsa.PrivateKey) (*NodeCert, error) {
 	cert, err := x509.ParseCertificate(certDER)
 	if err != nil {
-		return nil, refuseFor(CodeCertInvalid, err, "the node certificate cannot be read: ask the cluster for a new one")
+		return nil, wrapError(CodeCertInvalid, err, "cannot parse the node certificate: request a new one from the cluster")
 	}
 	id, err := certIdentity(cert)
 	if err != nil {
 		return nil, err
 	}
 	if !key.PublicKey.Equal(cert.PublicKey) {
-		return nil, refuse(CodeCertKeyMismatch, "the certificate of %s is for another key: ask the cluster for a new one", id)
+		return nil, newError(CodeCertKeyMismatch, "the certificate of %s is for another key: request a new one from the cluster", id)
 	}
-	return &Node{Identity: id, Cert: cert, Key: key}, nil
+	return &NodeCert{Identity: id, Cert: cert, Key: key}, nil
 }
 
 // Verify returns an [*Error] unless ca signed n's certificate and it is valid at
 // the given time.
-func (n *Node) Verify(ca *x509.Certificate, at time.Time) error {
+func (n *NodeCert) Verify(ca *x509.Certificate, at time.Time) error {
 	return n.verify(ca, at, "the certificate of "+n.Identity.String())
 }
 
-func (n *Node) verify(ca *x509.Certificate, at time.Time, what string) error {
-	if err := verifyChain(what, n.Cert, ca, at, x509.ExtKeyUsageClientAuth); err != nil {
+func (n *NodeCert) verify(ca *x509.Certificate, at time.Time, subject string) error {
+	if err := verifyChain(subject, n.Cert, ca, at, x509.ExtKeyUsageClientAuth); err != nil {
 		return err
 	}
 	return checkCluster(n.Identity, ca)
 }
 
-// WriteNode writes node.key and node.crt to dir, which it creates if need be, over
-// what is there. A crash between the two is harmless when the key is the old one,
-// as in a renewal; with a new key it may leave a pair that LoadNode refuses, and
-// the node joins again.
-func WriteNode(dir string, n *Node) error {
+// WriteNodeCert writes node.key and node.crt to dir, creating dir if necessary and replacing existing
+// files. A crash between the two writes is harmless if the key is unchanged, as in a renewal. With a new
+// key it may leave a pair that LoadNodeCert rejects, and the node must join again.
+func WriteNodeCert(dir string, n *NodeCert) error {
 	data, err := keyPEM(n.Key)
 	if err != nil {
 		return fmt.Errorf("encode key of %s: %w", n.Identity, err)
@@ -63,12 +62,12 @@ func WriteNode(dir string, n *Node) error {
 	if err := replaceFile(filepath.Join(dir, nodeKeyFile), data, secretMode); err != nil {
 		return err
 	}
-	return replaceFile(filepath.Join(dir, nodeCertFile), certPEM(n.Shown()), publicMode)
+	return replaceFile(filepath.Join(dir, nodeCertFile), certPEM(n.CurrentCert()), publicMode)
 }
 
-// LoadNode reads the node that WriteNode wrote to dir and checks it against ca at
-// the time now. Its errors name the file and the remedy.
-func LoadNode(dir string, ca *x509.Certificate, now time.Time) (*Node, error) {
+// LoadNodeCert reads the certificate and key that WriteNodeCert wrote to dir, and verifies them against ca
+// at the time now. Its errors name the file and the remedy.
+func LoadNodeCert(dir string, ca *x509.Certificate, now time.Time) (*NodeCert, error) {
 	certPath, keyPath := filepath.Join(dir, nodeCertFile), filepath.Join(dir, nodeKeyFile)
 	data, err := readPublic(certPath)
 	if err != nil {
@@ -85,9 +84,9 @@ func LoadNode(dir string, ca *x509.Certificate, now time.Time) (*Node, error) {
 	if err != nil {
 		return nil, nodeFileError(keyPath, err)
 	}
-	n, err := NewNode(cert.Raw, key)
+	n, err := NewNodeCert(cert.Raw, key)
 	if CodeOf(err) == CodeCertKeyMismatch {
-		return nil, refuse(CodeCertKeyMismatch, "%s does not belong to %s: restore both from the same backup, or join the node again with a new join string", keyPath, certPath)
+		return nil, newError(CodeCertKeyMismatch, "%s does not match %s: restore both from the same backup, or join the node again with a new join token", keyPath, certPath)
 	}
 	if err != nil {
 		return nil, nodeFileError(certPath, err)
@@ -103,46 +102,46 @@ func nodeFileError(path string, err error) error {
 	case CodeOf(err) == CodeFileExposed:
 		return err
 	case errors.Is(err, fs.ErrNotExist):
-		return refuseFor(CodeCertMissing, err, "%s is missing: join the cluster with a join string, or put back the saved copy of the file; a snapshot holds no keys", path)
+		return wrapError(CodeCertMissing, err, "%s is missing: join the cluster with a join token, or restore your saved copy of the file; snapshots do not include keys", path)
 	}
-	return refuseFor(CodeCertInvalid, err, "%s is not usable: put back the saved copy, or join the node again with a new join string", path)
+	return wrapError(CodeCertInvalid, err, "%s is not usable: restore your saved copy, or join the node again with a new join token", path)
 }
 
-// verifyChain checks that ca signed leaf and that both are valid at the given time
-// for the given use. what names the certificate in errors: a file or a peer.
-func verifyChain(what string, leaf, ca *x509.Certificate, at time.Time, use x509.ExtKeyUsage) error {
+// verifyChain checks that ca signed leaf and that both are valid at the given time for the given use.
+// subject names the certificate in errors: a file or a peer.
+func verifyChain(subject string, leaf, ca *x509.Certificate, at time.Time, use x509.ExtKeyUsage) error {
 	if err := leaf.CheckSignatureFrom(ca); err != nil {
-		return refuseFor(CodeCertWrongCA, err, "%s was not signed by the CA of cluster %s: join the node to this cluster with a join string from one of its masters", what, caCluster(ca))
+		return wrapError(CodeCertWrongCA, err, "%s was not signed by the CA of cluster %s: join the node to this cluster with a join token from one of its masters", subject, caCluster(ca))
 	}
-	if err := checkCATime(ca, at); err != nil {
+	if err := checkCAValidAt(ca, at); err != nil {
 		return err
 	}
 	switch {
 	case at.After(leaf.NotAfter):
-		return refuse(CodeCertExpired, "%s expired on %s: join the node again with a new join string; if it should be valid, check the clock, it says %s", what, day(leaf.NotAfter), day(at))
+		return newError(CodeCertExpired, "%s expired on %s: join the node again with a new join token; if it should be valid, check the clock, which shows %s", subject, formatTime(leaf.NotAfter), formatTime(at))
 	case at.Before(leaf.NotBefore):
-		return refuse(CodeCertNotYetValid, "%s starts on %s, in the future: set the clock of this machine, it says %s, or of the master that signed it", what, day(leaf.NotBefore), day(at))
+		return newError(CodeCertNotYetValid, "%s is not valid until %s: check this machine's clock, which shows %s, and the clock of the master that signed it", subject, formatTime(leaf.NotBefore), formatTime(at))
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(ca)
 	_, err := leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: at, KeyUsages: []x509.ExtKeyUsage{use}})
 	if err != nil {
-		return refuseFor(CodeCertInvalid, err, "%s is not a node certificate: join the node again with a new join string", what)
+		return wrapError(CodeCertInvalid, err, "%s is not a node certificate: join the node again with a new join token", subject)
 	}
 	return nil
 }
 
 func checkCluster(id Identity, ca *x509.Certificate) error {
 	if id.Cluster != caCluster(ca) {
-		return refuse(CodeWrongCluster, "%s is not of cluster %s: check the address, or join the node to this cluster", id, caCluster(ca))
+		return newError(CodeWrongCluster, "%s does not belong to cluster %s: check the address, or join the node to this cluster", id, caCluster(ca))
 	}
 	return nil
 }
 
-// tlsCertificate is n's certificate followed by the CA's. TLS peers have the CA
-// already; a node that is joining knows only its pin and learns it from here.
-func (n *Node) tlsCertificate(ca *x509.Certificate) *tls.Certificate {
-	cert := n.Shown()
+// tlsCertificate returns n's certificate followed by the CA's. Cluster members already have the CA, but a
+// joining node knows only its pin and gets it from this chain.
+func (n *NodeCert) tlsCertificate(ca *x509.Certificate) *tls.Certificate {
+	cert := n.CurrentCert()
 	return &tls.Certificate{
 		Certificate: [][]byte{cert.Raw, ca.Raw},
 		PrivateKey:  n.Key,

@@ -12,12 +12,12 @@ import (
 func TestNode_FilesRoundTrip(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new")
 	ca := mustCA(t, cluster)
-	for node := range uint32(2) { // the second over the first
-		n := mustNode(t, ca, RoleReplica, node+1)
-		if err := WriteNode(dir, n); err != nil {
+	for node := range uint32(2) { // the second write replaces the first
+		n := mustNodeCert(t, ca, RoleReplica, node+1)
+		if err := WriteNodeCert(dir, n); err != nil {
 			t.Fatal(err)
 		}
-		got, err := LoadNode(dir, ca.Cert, epoch)
+		got, err := LoadNodeCert(dir, ca.Cert, epoch)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,8 +34,8 @@ func TestNode_FilesRoundTrip(t *testing.T) {
 
 func TestLoadNode_Errors(t *testing.T) {
 	ca := mustCA(t, cluster)
-	n := mustNode(t, ca, RoleReplica, 7)
-	otherKey, err := keyPEM(mustNode(t, ca, RoleReplica, 8).Key)
+	n := mustNodeCert(t, ca, RoleReplica, 7)
+	otherKey, err := keyPEM(mustNodeCert(t, ca, RoleReplica, 8).Key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,10 +45,10 @@ func TestLoadNode_Errors(t *testing.T) {
 	remove := func(name string) func(string) error {
 		return func(dir string) error { return os.Remove(filepath.Join(dir, name)) }
 	}
-	nothing := func(string) error { return nil }
+	noChange := func(string) error { return nil }
 	for _, c := range []struct {
 		name, code, file string
-		damage           func(dir string) error
+		corrupt          func(dir string) error
 		ca               *CA
 		now              time.Time
 	}{
@@ -58,19 +58,19 @@ func TestLoadNode_Errors(t *testing.T) {
 		{"JunkKey", CodeCertInvalid, "node.key", write("node.key", []byte("junk")), ca, epoch},
 		{"TwoCerts", CodeCertInvalid, "node.crt", write("node.crt", append(certPEM(n.Cert), certPEM(n.Cert)...)), ca, epoch},
 		{"OtherKey", CodeCertKeyMismatch, "node.key", write("node.key", otherKey), ca, epoch},
-		{"OtherCA", CodeCertWrongCA, "node.crt", nothing, mustCA(t, "globex"), epoch},
-		{"OtherCASameName", CodeCertWrongCA, "node.crt", nothing, mustCA(t, cluster), epoch},
-		{"Expired", CodeCertExpired, "node.crt expired on 2027-03-01 09:00 UTC", nothing, ca, epoch.Add(NodeCertTTL + time.Second)},
+		{"OtherCA", CodeCertWrongCA, "node.crt", noChange, mustCA(t, "globex"), epoch},
+		{"OtherCASameName", CodeCertWrongCA, "node.crt", noChange, mustCA(t, cluster), epoch},
+		{"Expired", CodeCertExpired, "node.crt expired on 2027-03-01 09:00 UTC", noChange, ca, epoch.Add(NodeCertTTL + time.Second)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
-			if err := WriteNode(dir, n); err != nil {
+			if err := WriteNodeCert(dir, n); err != nil {
 				t.Fatal(err)
 			}
-			if err := c.damage(dir); err != nil {
+			if err := c.corrupt(dir); err != nil {
 				t.Fatal(err)
 			}
-			_, err := LoadNode(dir, c.ca.Cert, c.now)
+			_, err := LoadNodeCert(dir, c.ca.Cert, c.now)
 			wantCode(t, err, c.code)
 			if !strings.Contains(err.Error(), filepath.Join(dir, c.file)) {
 				t.Errorf("%q does not name %s", err, c.file)
@@ -81,22 +81,22 @@ func TestLoadNode_Errors(t *testing.T) {
 
 func TestLoadNode_ExposedKey(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("modes are a Unix matter")
+		t.Skip("file modes are Unix-only")
 	}
 	dir, ca := t.TempDir(), mustCA(t, cluster)
-	if err := WriteNode(dir, mustNode(t, ca, RoleReplica, 7)); err != nil {
+	if err := WriteNodeCert(dir, mustNodeCert(t, ca, RoleReplica, 7)); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Chmod(filepath.Join(dir, "node.key"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	_, err := LoadNode(dir, ca.Cert, epoch)
+	_, err := LoadNodeCert(dir, ca.Cert, epoch)
 	wantCode(t, err, CodeFileExposed)
 }
 
 func TestNode_VerifyBounds(t *testing.T) {
 	ca := mustCA(t, cluster)
-	n := mustNode(t, ca, RoleMaster, 1)
+	n := mustNodeCert(t, ca, RoleMaster, 1)
 	for _, c := range []struct {
 		at   time.Time
 		code string
@@ -113,20 +113,20 @@ func TestNode_VerifyBounds(t *testing.T) {
 	}
 }
 
-// A CA key that signs for a cluster other than its own must not be believed.
+// A certificate that a CA signs for another cluster must be rejected.
 func TestNode_VerifyRefusesOtherCluster(t *testing.T) {
 	ca := mustCA(t, cluster)
-	liar := &CA{Cluster: "globex", Cert: ca.Cert, key: ca.key, rand: ca.rand}
-	wantCode(t, mustNode(t, liar, RoleMaster, 1).Verify(ca.Cert, epoch), CodeWrongCluster)
+	wrongClusterCA := &CA{Cluster: "globex", Cert: ca.Cert, key: ca.key, rand: ca.rand}
+	wantCode(t, mustNodeCert(t, wrongClusterCA, RoleMaster, 1).Verify(ca.Cert, epoch), CodeWrongCluster)
 }
 
 func TestNewNode_Refuses(t *testing.T) {
 	ca := mustCA(t, cluster)
-	n := mustNode(t, ca, RoleMaster, 1)
-	_, err := NewNode([]byte("junk"), n.Key)
+	n := mustNodeCert(t, ca, RoleMaster, 1)
+	_, err := NewNodeCert([]byte("junk"), n.Key)
 	wantCode(t, err, CodeCertInvalid)
-	_, err = NewNode(ca.Cert.Raw, ca.key)
+	_, err = NewNodeCert(ca.Cert.Raw, ca.key)
 	wantCode(t, err, CodeCertInvalid)
-	_, err = NewNode(n.Cert.Raw, ca.key)
+	_, err = NewNodeCert(n.Cert.Raw, ca.key)
 	wantCode(t, err, CodeCertKeyMismatch)
 }

@@ -11,14 +11,13 @@ import (
 	"golang.org/x/mod/sumdb/note"
 )
 
-// A noteKey signs notes (https://c2sp.org/signed-note) as a node, or checks what it has
-// signed: ECDSA over SHA-256 with the key of its certificate, under the name of its
-// identity.
+// A noteKey signs or verifies a node's notes (https://c2sp.org/signed-note). It uses ECDSA over SHA-256
+// with the key of the node's certificate, and the node's identity as the key name.
 type noteKey struct {
-	name   string
-	hash   uint32
-	public *ecdsa.PublicKey
-	key    *ecdsa.PrivateKey // of a signer
+	name    string
+	hash    uint32
+	public  *ecdsa.PublicKey
+	private *ecdsa.PrivateKey // set only for signing
 }
 
 func newNoteKey(id Identity, cert *x509.Certificate) noteKey {
@@ -31,7 +30,7 @@ func (k noteKey) KeyHash() uint32 { return k.hash }
 
 func (k noteKey) Sign(msg []byte) ([]byte, error) {
 	sum := sha256.Sum256(msg)
-	return ecdsa.SignASN1(rand.Reader, k.key, sum[:])
+	return ecdsa.SignASN1(rand.Reader, k.private, sum[:])
 }
 
 func (k noteKey) Verify(msg, sig []byte) bool {
@@ -39,33 +38,32 @@ func (k noteKey) Verify(msg, sig []byte) bool {
 	return ecdsa.VerifyASN1(k.public, sum[:], sig)
 }
 
-// NoteSigner signs notes as n.
-func (n *Node) NoteSigner() note.Signer {
+// NoteSigner returns a signer that signs notes as n.
+func (n *NodeCert) NoteSigner() note.Signer {
 	k := newNoteKey(n.Identity, n.Cert)
-	k.key = n.Key
+	k.private = n.Key
 	return k
 }
 
-// NoteVerifiers returns a NoteVerifier for each of the certificates, which stand one after
-// the other.
+// NoteVerifiers calls NoteVerifier for each of the concatenated PEM certificates.
 func NoteVerifiers(certificates []byte, ca *x509.Certificate) ([]note.Verifier, error) {
-	var all []note.Verifier
+	var verifiers []note.Verifier
 	for _, cert := range bytes.SplitAfter(bytes.TrimSpace(certificates), []byte("-----END CERTIFICATE-----\n")) {
 		v, err := NoteVerifier(cert, ca)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, v)
+		verifiers = append(verifiers, v)
 	}
-	return all, nil
+	return verifiers, nil
 }
 
-// NoteVerifier checks the notes of the node whose certificate, in PEM, is given, if
-// ca has signed that. What was signed stays signed, so the certificate may have expired.
+// NoteVerifier returns a verifier for the notes of the node with the given PEM certificate, which ca must
+// have signed. An expired certificate is accepted, because old signatures remain valid.
 func NoteVerifier(certificate []byte, ca *x509.Certificate) (note.Verifier, error) {
 	cert, err := parseCertPEM(certificate)
 	if err != nil {
-		return nil, refuseFor(CodeCertInvalid, err, "the node's certificate cannot be read: copy node.crt from its directory again")
+		return nil, wrapError(CodeCertInvalid, err, "the node's certificate cannot be read: copy node.crt from its directory again")
 	}
 	if err := verifyChain("the node's certificate", cert, ca, cert.NotBefore, x509.ExtKeyUsageClientAuth); err != nil {
 		return nil, err

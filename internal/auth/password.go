@@ -19,32 +19,32 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// Bounds of a password, in characters. There are no others: any character will do.
+// Password length limits, in characters. There are no composition rules.
 const (
-	MinPassword = 12
-	MaxPassword = 500
+	MinPasswordLength = 12
+	MaxPasswordLength = 500
 )
 
-// The cost of a new hash, as OWASP advises for argon2id. Each hash says its own.
+// Argon2id parameters for new hashes, following OWASP's advice. Each hash records its own parameters.
 const (
-	argonMemory = 46 << 10 // KiB
-	argonTime   = 2
-	argonLanes  = 1
-	argonSalt   = 16 // bytes
-	argonKey    = 32 // bytes
+	argonMemory   = 46 << 10 // KiB
+	argonTime     = 2
+	argonLanes    = 1
+	argonSaltSize = 16 // bytes
+	argonKeySize  = 32 // bytes
 )
 
-// maxHashes is how many passwords are hashed at once: each takes 46 MiB and a core.
-const maxHashes = 2
+// maxConcurrentHashes limits concurrent hashing: each hash takes 46 MiB and one core.
+const maxConcurrentHashes = 2
 
-// Passwords hashes passwords and checks them, few at a time.
+// Passwords hashes and verifies passwords with limited concurrency.
 type Passwords struct {
 	memory, time uint32 // cost of a new hash
 	slots        chan struct{}
-	none         func() string // hash of a password that nobody has
+	dummyHash    func() string // hash of a random password, checked when there is no real hash
 }
 
-// NewPasswords returns a Passwords, which may be used by several goroutines at once.
+// NewPasswords returns a Passwords that is safe for concurrent use.
 func NewPasswords() *Passwords { return newPasswords(argonMemory, argonTime) }
 
 // InsecureTestPasswords returns a Passwords whose hashes cost almost nothing (128 KiB, one
@@ -52,36 +52,36 @@ func NewPasswords() *Passwords { return newPasswords(argonMemory, argonTime) }
 func InsecureTestPasswords() *Passwords { return newPasswords(128, 1) }
 
 func newPasswords(memory, time uint32) *Passwords {
-	return &Passwords{memory: memory, time: time, slots: make(chan struct{}, maxHashes),
-		none: sync.OnceValue(func() string { return hashPassword(rand.Text(), memory, time) })}
+	return &Passwords{memory: memory, time: time, slots: make(chan struct{}, maxConcurrentHashes),
+		dummyHash: sync.OnceValue(func() string { return hashPassword(rand.Text(), memory, time) })}
 }
 
-// Hash returns what a password can be checked with:
+// Hash returns the password's hash in this format:
 //
 //	$argon2id$v=19$m=<KiB>,t=<rounds>,p=1$<salt>$<hash>
 //
-// It waits until ctx ends if too many are being hashed.
+// If too many hashes are in progress, it waits for a free slot or for ctx to end.
 func (p *Passwords) Hash(ctx context.Context, password string) (hash string, err error) {
-	err = p.work(ctx, func() { hash = hashPassword(password, p.memory, p.time) })
+	err = p.withSlot(ctx, func() { hash = hashPassword(password, p.memory, p.time) })
 	return hash, err
 }
 
-// Check reports whether the password is that of the hash, and whether the hash was cheaper to
-// make than new ones are. Without a hash it takes as long, and the answer is no.
+// Check reports whether password matches hash, and whether hash uses weaker parameters than new hashes do.
+// An empty hash never matches, but takes as long to check as a real one.
 func (p *Passwords) Check(ctx context.Context, password, hash string) (ok, weak bool, err error) {
-	known := hash != ""
-	if !known {
-		hash = p.none()
+	hasHash := hash != ""
+	if !hasHash {
+		hash = p.dummyHash()
 	}
 	h, err := parseHash(hash)
 	if err != nil {
 		return false, false, err
 	}
-	err = p.work(ctx, func() { ok = subtle.ConstantTimeCompare(h.of(password), h.key) == 1 })
-	return ok && known, h.memory < p.memory || h.time < p.time, err
+	err = p.withSlot(ctx, func() { ok = subtle.ConstantTimeCompare(h.deriveKey(password), h.key) == 1 })
+	return ok && hasHash, h.memory < p.memory || h.time < p.time, err
 }
 
-func (p *Passwords) work(ctx context.Context, fn func()) error {
+func (p *Passwords) withSlot(ctx context.Context, fn func()) error {
 	select {
 	case p.slots <- struct{}{}:
 	case <-ctx.Done():
@@ -101,20 +101,21 @@ type argonHash struct {
 var argonBase64 = base64.RawStdEncoding.Strict()
 
 func hashPassword(password string, memory, time uint32) string {
-	h := argonHash{memory: memory, time: time, salt: make([]byte, argonSalt)}
+	h := argonHash{memory: memory, time: time, salt: make([]byte, argonSaltSize)}
 	rand.Read(h.salt) // never fails
-	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, memory, time, argonLanes, argonBase64.EncodeToString(h.salt), argonBase64.EncodeToString(h.of(password)))
+	return fmt.Sprintf("$argon2id$v=%d$m=%d,t=%d,p=%d$%s$%s", argon2.Version, memory, time, argonLanes, argonBase64.EncodeToString(h.salt), argonBase64.EncodeToString(h.deriveKey(password)))
 }
 
-func (h argonHash) of(password string) []byte {
-	return argon2.IDKey([]byte(norm.NFC.String(password)), h.salt, h.time, h.memory, argonLanes, argonKey)
+func (h argonHash) deriveKey(password string) []byte {
+	return argon2.IDKey([]byte(norm.NFC.String(password)), h.salt, h.time, h.memory, argonLanes, argonKeySize)
 }
 
-// parseHash refuses a hash that would take more work than any that was made here.
+// parseHash parses a stored hash. It rejects parameters far more expensive than any that this package
+// produces.
 func parseHash(text string) (h argonHash, err error) {
 	var version, lanes int
-	head, key, _ := cutLast(text)
-	head, salt, _ := cutLast(head)
+	head, key, _ := cutLastDollar(text)
+	head, salt, _ := cutLastDollar(head)
 	n, err := fmt.Sscanf(head, "$argon2id$v=%d$m=%d,t=%d,p=%d", &version, &h.memory, &h.time, &lanes)
 	if err == nil {
 		h.salt, err = argonBase64.DecodeString(salt)
@@ -122,13 +123,13 @@ func parseHash(text string) (h argonHash, err error) {
 	if err == nil {
 		h.key, err = argonBase64.DecodeString(key)
 	}
-	if err != nil || n != 4 || version != argon2.Version || lanes != argonLanes || h.memory > 4*argonMemory || h.time > 4*argonTime || h.time == 0 || len(h.salt) < 8 || len(h.key) != argonKey {
-		return h, refuseFor(CodeCredentialInvalid, err, "the stored hash of this password is none that this release makes: set a new password")
+	if err != nil || n != 4 || version != argon2.Version || lanes != argonLanes || h.memory > 4*argonMemory || h.time > 4*argonTime || h.time == 0 || len(h.salt) < 8 || len(h.key) != argonKeySize {
+		return h, wrapError(CodeCredentialInvalid, err, "the stored password hash has an unsupported format: set a new password")
 	}
 	return h, nil
 }
 
-func cutLast(s string) (before, after string, ok bool) {
+func cutLastDollar(s string) (before, after string, ok bool) {
 	i := strings.LastIndexByte(s, '$')
 	if i < 0 {
 		return "", s, false
@@ -136,53 +137,53 @@ func cutLast(s string) (before, after string, ok bool) {
 	return s[:i], s[i+1:], true
 }
 
-// common holds the first 4 bytes of the SHA-256 of each password that is known from leaks, in
-// order. commonpasswords/make.go says where they are from.
+// commonPasswordHashes holds the first 4 bytes of the SHA-256 of each known leaked password, sorted. See
+// commonpasswords/make.go for the sources.
 //
 //go:embed commonpasswords/passwords.bin
-var common string
+var commonPasswordHashes string
 
 func isCommon(password string) bool {
 	sum := sha256.Sum256([]byte(password))
 	want := binary.BigEndian.Uint32(sum[:])
-	at := func(i int) uint32 { return binary.BigEndian.Uint32([]byte(common[4*i : 4*i+4])) }
-	n := len(common) / 4
+	at := func(i int) uint32 { return binary.BigEndian.Uint32([]byte(commonPasswordHashes[4*i : 4*i+4])) }
+	n := len(commonPasswordHashes) / 4
 	i := sort.Search(n, func(i int) bool { return at(i) >= want })
 	return i < n && at(i) == want
 }
 
-// CheckPassword refuses a new password that is too short or easy to guess: known from leaks, also
-// with digits and signs around it or repeated, or with one of the words in it that everybody
-// knows of the person. A word of less than four letters does not count.
-func CheckPassword(password string, personal ...string) error {
+// ValidateNewPassword rejects a password that is too short, too long or easy to guess. A password is easy
+// to guess if it is a leaked one (even when repeated or surrounded by digits and symbols), or if it
+// contains a word of four or more characters from userDetails, such as the user's name and email address.
+func ValidateNewPassword(password string, userDetails ...string) error {
 	if !utf8.ValidString(password) {
-		return refuse(CodePasswordWeak, "the password is not text: type it anew")
+		return newError(CodePasswordWeak, "the password is not valid UTF-8: enter it again")
 	}
 	folded := strings.ToLower(norm.NFC.String(password))
 	switch n := utf8.RuneCountInString(folded); {
-	case n < MinPassword:
-		return refuse(CodePasswordWeak, "the password has %d characters: take at least %d; three or four words that have nothing to do with each other are easy to keep in mind", n, MinPassword)
-	case n > MaxPassword:
-		return refuse(CodePasswordWeak, "the password has %d characters: take at most %d", n, MaxPassword)
+	case n < MinPasswordLength:
+		return newError(CodePasswordWeak, "the password has %d characters: use at least %d; three or four unrelated words are easy to remember", n, MinPasswordLength)
+	case n > MaxPasswordLength:
+		return newError(CodePasswordWeak, "the password has %d characters: use at most %d", n, MaxPasswordLength)
 	}
-	core := strings.TrimFunc(folded, func(r rune) bool { return !unicode.IsLetter(r) })
-	for _, form := range []string{folded, core, repeated(folded), repeated(core)} {
-		if isCommon(form) || len(repeated(folded)) < 4 {
-			return refuse(CodePasswordWeak, "this password is among the first that an attacker tries: it is known from leaks, or nearly so; take words that have nothing to do with each other")
+	trimmed := strings.TrimFunc(folded, func(r rune) bool { return !unicode.IsLetter(r) })
+	for _, form := range []string{folded, trimmed, repeatingUnit(folded), repeatingUnit(trimmed)} {
+		if isCommon(form) || len(repeatingUnit(folded)) < 4 {
+			return newError(CodePasswordWeak, "this password is too common: it matches or resembles a leaked password; use several unrelated words")
 		}
 	}
-	for _, text := range append(personal, "tradepost") {
+	for _, text := range append(userDetails, "tradepost") {
 		for _, word := range strings.FieldsFunc(strings.ToLower(text), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
 			if utf8.RuneCountInString(word) >= 4 && strings.Contains(folded, word) {
-				return refuse(CodePasswordWeak, "the password has %q in it, which others know of you: take words that have nothing to do with you", word)
+				return newError(CodePasswordWeak, "the password contains %q, which is easy to guess: use words that are unrelated to you", word)
 			}
 		}
 	}
 	return nil
 }
 
-// repeated returns the shortest text that s is made of by repeating it.
-func repeated(s string) string {
+// repeatingUnit returns the shortest string that forms s when repeated.
+func repeatingUnit(s string) string {
 	if s == "" {
 		return s
 	}

@@ -6,26 +6,26 @@ import (
 )
 
 func TestCheckPassword(t *testing.T) {
-	for password, why := range map[string]string{
+	for password, wantErr := range map[string]string{
 		"gravel umbrella sonata":         "",
 		"ŝlosilo gxardeno 雨 печь":        "",
 		"839201746582":                   "",
-		strings.Repeat("é8", 250):        "first that",
+		strings.Repeat("é8", 250):        "too common",
 		"elevenchars":                    "11 characters",
 		"日本語日本語日本語日本":                    "11 characters",
 		strings.Repeat("long ", 101):     "at most",
-		"Password1234":                   "first that",
-		"!!liverpool2027":                "first that",
-		"qwertyqwerty":                   "first that",
-		"aaaaaaaaaaaaaaaa":               "first that",
+		"Password1234":                   "too common",
+		"!!liverpool2027":                "too common",
+		"qwertyqwerty":                   "too common",
+		"aaaaaaaaaaaaaaaa":               "too common",
 		"the Tradepost password of mine": "tradepost",
 		"who is Mirabelle anyway":        "mirabelle",
 		"lisbon.sales and more":          "lisbon",
-		"bad \xff bytes in here":         "not text",
+		"bad \xff bytes in here":         "not valid UTF-8",
 	} {
-		err := CheckPassword(password, "Mirabelle Li", "lisbon.sales@crm.example")
-		if (err == nil) != (why == "") || err != nil && !strings.Contains(err.Error(), why) {
-			t.Errorf("%q: got %v, want %q", password, err, why)
+		err := ValidateNewPassword(password, "Mirabelle Li", "lisbon.sales@crm.example")
+		if (err == nil) != (wantErr == "") || err != nil && !strings.Contains(err.Error(), wantErr) {
+			t.Errorf("%q: got %v, want %q", password, err, wantErr)
 		}
 		if err != nil {
 			wantCode(t, err, CodePasswordWeak)
@@ -44,11 +44,11 @@ func TestPasswords(t *testing.T) {
 		name, password, hash string
 		ok, weak             bool
 	}{
-		{"right", "gravel umbrella sonate\u0301", hash, true, false},
-		{"typed on another keyboard", "gravel umbrella sonat\u00e9", hash, true, false},
+		{"correct", "gravel umbrella sonate\u0301", hash, true, false},
+		{"different Unicode normalization", "gravel umbrella sonat\u00e9", hash, true, false},
 		{"wrong", "gravel umbrella sonate", hash, false, false},
-		{"nobody", "gravel umbrella sonata", "", false, false},
-		{"of an earlier release", "gravel umbrella sonata", old, true, true},
+		{"no hash", "gravel umbrella sonata", "", false, false},
+		{"weaker parameters", "gravel umbrella sonata", old, true, true},
 	} {
 		ok, weak, err := p.Check(t.Context(), c.password, c.hash)
 		if ok != c.ok || weak != c.weak || err != nil {
@@ -56,19 +56,20 @@ func TestPasswords(t *testing.T) {
 		}
 	}
 	if other, _ := p.Hash(t.Context(), "gravel umbrella sonate\u0301"); other == hash {
-		t.Error("two hashes have one salt")
+		t.Error("two hashes have the same salt")
 	}
 }
 
-// A hash comes from records that other nodes have written: none may crash this one or keep it busy.
+// Hashes come from records written by other nodes, so no hash may crash this node or exhaust its
+// resources.
 func FuzzParseHash(f *testing.F) {
 	f.Add(hashPassword("x", 64, 1))
 	f.Add("$argon2id$v=19$m=4294967295,t=4294967295,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA")
 	f.Add("$argon2id$v=19$m=0,t=0,p=0$$")
 	f.Fuzz(func(t *testing.T, text string) {
 		h, err := parseHash(text)
-		if err == nil && (h.memory > 4*argonMemory || h.time > 4*argonTime || h.time == 0 || len(h.key) != argonKey) {
-			t.Errorf("%q was taken as %+v", text, h)
+		if err == nil && (h.memory > 4*argonMemory || h.time > 4*argonTime || h.time == 0 || len(h.key) != argonKeySize) {
+			t.Errorf("%q was accepted as %+v", text, h)
 		}
 	})
 }

@@ -7,15 +7,15 @@ import (
 
 func TestNode_Renew(t *testing.T) {
 	ca := mustCA(t, cluster)
-	server, client := mustNode(t, ca, RoleMaster, 1), mustNode(t, ca, RoleReplica, 7)
+	server, client := mustNodeCert(t, ca, RoleMaster, 1), mustNodeCert(t, ca, RoleReplica, 7)
 	later := epoch.Add(NodeCertTTL * 3 / 4)
-	if server.Due(epoch.Add(NodeCertTTL/2)) || !server.Due(later) {
-		t.Error("it is not due after two thirds of its time")
+	if server.RenewalDue(epoch.Add(NodeCertTTL/2)) || !server.RenewalDue(later) {
+		t.Error("renewal should become due after two thirds of the lifetime")
 	}
-	serving := ServerTLS(server, ca.Cert, at(later), ALPNSync) // before the renewal
-	calling := ClientTLS(client, ca.Cert, at(later), nil, ALPNSync)
-	for _, n := range []*Node{server, client} {
-		csr, err := NewRequest(n.Key)
+	serverConfig := ServerTLS(server, ca.Cert, fixedClock(later), ALPNSync) // before the renewal
+	clientConfig := ClientTLS(client, ca.Cert, fixedClock(later), nil, ALPNSync)
+	for _, n := range []*NodeCert{server, client} {
+		csr, err := NewCSR(n.Key)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -26,31 +26,31 @@ func TestNode_Renew(t *testing.T) {
 		if err := n.Renew(der, ca.Cert, later); err != nil {
 			t.Fatal(err)
 		}
-		if n.Due(later.Add(time.Hour)) || !n.Ends().After(later.Add(NodeCertTTL-time.Hour)) {
-			t.Errorf("the new certificate ends at %s", n.Ends())
+		if n.RenewalDue(later.Add(time.Hour)) || !n.ExpiresAt().After(later.Add(NodeCertTTL-time.Hour)) {
+			t.Errorf("the new certificate ends at %s", n.ExpiresAt())
 		}
 	}
-	served, called, serr, cerr := meetBoth(serving, calling)
+	serverState, clientState, serr, cerr := handshakeBoth(serverConfig, clientConfig)
 	if serr != nil || cerr != nil {
 		t.Fatal(serr, cerr)
 	}
-	if !called.PeerCertificates[0].NotAfter.Equal(server.Ends()) || !served.PeerCertificates[0].NotAfter.Equal(client.Ends()) {
-		t.Error("an old certificate is shown")
+	if !clientState.PeerCertificates[0].NotAfter.Equal(server.ExpiresAt()) || !serverState.PeerCertificates[0].NotAfter.Equal(client.ExpiresAt()) {
+		t.Error("the handshake used an old certificate")
 	}
 	dir := t.TempDir()
-	if err := WriteNode(dir, client); err != nil {
+	if err := WriteNodeCert(dir, client); err != nil {
 		t.Fatal(err)
 	}
-	if kept, err := LoadNode(dir, ca.Cert, epoch.Add(NodeCertTTL*3/2)); err != nil || !kept.Ends().Equal(client.Ends()) {
+	if loaded, err := LoadNodeCert(dir, ca.Cert, epoch.Add(NodeCertTTL*3/2)); err != nil || !loaded.ExpiresAt().Equal(client.ExpiresAt()) {
 		t.Errorf("the file holds another certificate: %v", err)
 	}
 }
 
 func TestNode_RenewRefuses(t *testing.T) {
 	ca := mustCA(t, cluster)
-	n := mustNode(t, ca, RoleReplica, 7)
-	sign := func(ca *CA, key *Node, id Identity) []byte {
-		csr, err := NewRequest(key.Key)
+	n := mustNodeCert(t, ca, RoleReplica, 7)
+	sign := func(ca *CA, key *NodeCert, id Identity) []byte {
+		csr, err := NewCSR(key.Key)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +62,7 @@ func TestNode_RenewRefuses(t *testing.T) {
 	}
 	master := n.Identity
 	master.Role = RoleMaster
-	other := mustNode(t, ca, RoleReplica, 8)
+	other := mustNodeCert(t, ca, RoleReplica, 8)
 	for name, c := range map[string]struct {
 		der  []byte
 		code string
@@ -71,12 +71,12 @@ func TestNode_RenewRefuses(t *testing.T) {
 		"another node":    {sign(ca, n, other.Identity), CodeCertInvalid},
 		"another key":     {sign(ca, other, n.Identity), CodeCertKeyMismatch},
 		"another cluster": {sign(mustCA(t, cluster), n, n.Identity), CodeCertWrongCA},
-		"nothing":         {nil, CodeCertInvalid},
+		"empty":           {nil, CodeCertInvalid},
 	} {
-		before := n.Ends()
+		before := n.ExpiresAt()
 		wantCode(t, n.Renew(c.der, ca.Cert, epoch), c.code)
-		if !n.Ends().Equal(before) {
-			t.Errorf("%s: the certificate was taken", name)
+		if !n.ExpiresAt().Equal(before) {
+			t.Errorf("%s: the certificate was accepted", name)
 		}
 	}
 	wantCode(t, n.Renew(sign(ca, n, n.Identity), ca.Cert, epoch.Add(2*time.Hour)), CodeCertExpired)

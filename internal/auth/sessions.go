@@ -17,41 +17,40 @@ import (
 	"time"
 )
 
-// A Session is a person who is signed in at this node. Times are UTC.
+// A Session is a user's sign-in on this node. Times are UTC.
 type Session struct {
-	ID        string    `json:"id"`         // names it; is no secret, and changes with it
-	User      string    `json:"user"`       // id of the user's record
-	Actor     string    `json:"actor"`      // his e-mail address, as it was then
-	Way       string    `json:"way"`        // how he proved who he is, as "password" or "passkey"
-	Address   string    `json:"address"`    // from where
-	Agent     string    `json:"agent"`      // with which browser
-	Made      time.Time `json:"made"`       //
-	Seen      time.Time `json:"seen"`       // when a request came last
-	Confirmed time.Time `json:"confirmed"`  // when he last proved who he is; zero: somebody else vouched for him
-	SignedOut time.Time `json:"signed_out"` // the user's signed_out as it was then: the session is void when that changes
+	ID              string    `json:"id"`               // public identifier; changes whenever the secret does
+	User            string    `json:"user"`             // id of the user's record
+	Actor           string    `json:"actor"`            // the user's email address at sign-in
+	Method          string    `json:"method"`           // authentication method, such as "password" or "passkey"
+	Address         string    `json:"address"`          // client address
+	UserAgent       string    `json:"user_agent"`       // the browser's User-Agent
+	CreatedAt       time.Time `json:"created_at"`       //
+	LastSeenAt      time.Time `json:"last_seen_at"`     // time of the last request
+	AuthenticatedAt time.Time `json:"authenticated_at"` // when the user last authenticated; zero if another party asserted their identity
+	SignedOut       time.Time `json:"signed_out"`       // the user's signed_out value at sign-in; the session is invalid once it changes
 }
 
-// Sessions are the people who are signed in at a node, kept in sessions.json so that they
-// survive its restart:
+// Sessions stores a node's sessions in sessions.json, so that they survive a restart:
 //
 //	{"version": 1, "sessions": {SHA-256 of the secret as 64 hex digits: Session, …}}
 //
-// They may be used by several goroutines at once, but by one process.
+// It is safe for concurrent use within one process.
 type Sessions struct {
-	path       string
-	idle, most time.Duration
+	path                string
+	idleTimeout, maxAge time.Duration
 
-	mu    sync.Mutex // guards what follows, and the file while it is written
-	live  map[string]Session
-	saved time.Time
+	mu           sync.Mutex // guards the fields below and writes to the file
+	bySecretHash map[string]Session
+	savedAt      time.Time
 }
 
 const (
-	sessionsVersion = 1
-	maxSessions     = 1000 // at a node; then who was idle for longest goes
-	maxOfUser       = 20
-	saveSeen        = time.Minute // how often it is written down who was seen
-	maxText         = 200         // bytes of what a browser says of itself
+	sessionsVersion      = 1
+	maxSessions          = 1000 // per node; beyond this, the longest-idle session is evicted
+	maxSessionsPerUser   = 20
+	lastSeenSaveInterval = time.Minute // how often last-seen times are saved
+	maxUserAgentBytes    = 200         // bytes of User-Agent that are stored
 )
 
 type sessionsJSON struct {
@@ -59,15 +58,15 @@ type sessionsJSON struct {
 	Sessions map[string]Session `json:"sessions"`
 }
 
-// LoadSessions reads sessions.json in dir. A session ends when no request came for idle, and
-// most after it was made.
-func LoadSessions(dir string, idle, most time.Duration) (*Sessions, error) {
-	s := &Sessions{path: filepath.Join(dir, sessionsFile), idle: idle, most: most, live: map[string]Session{}}
+// LoadSessions reads sessions.json in dir. A session expires when it has been unused for idle, or maxAge
+// after it began.
+func LoadSessions(dir string, idle, maxAge time.Duration) (*Sessions, error) {
+	s := &Sessions{path: filepath.Join(dir, sessionsFile), idleTimeout: idle, maxAge: maxAge, bySecretHash: map[string]Session{}}
 	data, err := readSecret(s.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}
-	file := sessionsJSON{Sessions: s.live}
+	file := sessionsJSON{Sessions: s.bySecretHash}
 	if err == nil {
 		err = json.Unmarshal(data, &file)
 	}
@@ -75,9 +74,9 @@ func LoadSessions(dir string, idle, most time.Duration) (*Sessions, error) {
 		err = fmt.Errorf("version %d, this release reads version %d", file.Version, sessionsVersion)
 	}
 	if err != nil && CodeOf(err) != CodeFileExposed {
-		err = refuseFor(CodeSessionsFileInvalid, err, "%s is not usable: remove it, and people will have to sign in again", s.path)
+		err = wrapError(CodeSessionsFileInvalid, err, "%s is not usable: delete it; users will have to sign in again", s.path)
 	}
-	s.live = file.Sessions
+	s.bySecretHash = file.Sessions
 	return s, err
 }
 
@@ -86,37 +85,38 @@ func hashSession(secret string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// Begin makes a session of x, of which User, Actor, Way, Address, Agent, Confirmed and SignedOut are
-// set, and returns the secret by which it is known, 26 letters and digits.
-func (s *Sessions) Begin(x Session, now time.Time) (secret string, made Session, err error) {
+// Begin stores a new session and returns its secret, which has 26 letters and digits. The caller sets
+// User, Actor, Method, Address, UserAgent, AuthenticatedAt and SignedOut.
+func (s *Sessions) Begin(session Session, now time.Time) (secret string, created Session, err error) {
 	now = now.UTC()
-	x.Made, x.Seen = now, now
-	x.Agent = plain(x.Agent)
+	session.CreatedAt, session.LastSeenAt = now, now
+	session.UserAgent = sanitizeUserAgent(session.UserAgent)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	next := maps.Clone(s.live)
-	s.sweep(next, now)
-	var own []string
+	next := maps.Clone(s.bySecretHash)
+	s.removeExpired(next, now)
+	var userHashes []string
 	for hash, other := range next {
-		if other.User == x.User {
-			own = append(own, hash)
+		if other.User == session.User {
+			userHashes = append(userHashes, hash)
 		}
 	}
-	crowd := func(hashes []string, most int) {
-		slices.SortFunc(hashes, func(a, b string) int { return next[a].Seen.Compare(next[b].Seen) })
-		for _, hash := range hashes[:max(0, len(hashes)-most+1)] {
+	evict := func(hashes []string, limit int) {
+		slices.SortFunc(hashes, func(a, b string) int { return next[a].LastSeenAt.Compare(next[b].LastSeenAt) })
+		for _, hash := range hashes[:max(0, len(hashes)-limit+1)] {
 			delete(next, hash)
 		}
 	}
-	crowd(own, maxOfUser)
-	crowd(slices.Collect(maps.Keys(next)), maxSessions)
-	secret, x = put(next, x)
-	return secret, x, s.save(next, now)
+	evict(userHashes, maxSessionsPerUser)
+	evict(slices.Collect(maps.Keys(next)), maxSessions)
+	secret, session = addSession(next, session)
+	return secret, session, s.save(next, now)
 }
 
-// plain returns the beginning of what a browser says of itself, without what would grow in a file.
-func plain(agent string) string {
-	agent = agent[:min(len(agent), maxText)]
+// sanitizeUserAgent truncates a User-Agent and drops all but the printable ASCII characters that need no
+// escaping in JSON.
+func sanitizeUserAgent(agent string) string {
+	agent = agent[:min(len(agent), maxUserAgentBytes)]
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' || strings.ContainsRune("<>&\"\\", r) {
 			return -1
@@ -125,105 +125,106 @@ func plain(agent string) string {
 	}, agent)
 }
 
-// put adds x under a new secret.
-func put(to map[string]Session, x Session) (string, Session) {
+// addSession stores the session under a new secret, and returns the secret and the session with its ID.
+func addSession(sessions map[string]Session, session Session) (string, Session) {
 	secret := rand.Text()
 	hash := hashSession(secret)
-	x.ID = hash[:16]
-	to[hash] = x
-	return secret, x
+	session.ID = hash[:16]
+	sessions[hash] = session
+	return secret, session
 }
 
-// Find returns the session of a secret and notes that it was seen, unless nobody has done anything:
-// a page that only listens keeps nobody signed in. The code of its [*Error] is [CodeSessionUnknown]
-// or [CodeSessionExpired].
-func (s *Sessions) Find(secret string, done bool, now time.Time) (Session, error) {
+// Find returns the session for a secret. It updates the last-seen time only if active is true, so that a
+// page that only listens for events does not keep the user signed in. Its [*Error] has code
+// [CodeSessionUnknown] or [CodeSessionExpired].
+func (s *Sessions) Find(secret string, active bool, now time.Time) (Session, error) {
 	now = now.UTC()
 	hash := hashSession(secret)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	x, ok := s.live[hash]
+	session, ok := s.bySecretHash[hash]
 	if !ok {
-		return x, refuse(CodeSessionUnknown, "you are not signed in here, or not any more: sign in")
+		return session, newError(CodeSessionUnknown, "you are not signed in, or your session has ended: sign in")
 	}
-	if s.expired(x, now) {
-		return x, refuse(CodeSessionExpired, "you were signed out because nothing happened for a while, or the day is over: sign in again")
+	if s.expired(session, now) {
+		return session, newError(CodeSessionExpired, "your session has expired: sign in again")
 	}
-	if !done {
-		return x, nil
+	if !active {
+		return session, nil
 	}
-	if now.After(x.Seen) {
-		x.Seen = now
-		s.live[hash] = x
+	if now.After(session.LastSeenAt) {
+		session.LastSeenAt = now
+		s.bySecretHash[hash] = session
 	}
-	if now.Sub(s.saved) >= saveSeen {
-		if err := s.save(s.live, now); err != nil {
-			s.saved = now // a disk that takes nothing must not keep people out: a restart forgets when they were seen
+	if now.Sub(s.savedAt) >= lastSeenSaveInterval {
+		if err := s.save(s.bySecretHash, now); err != nil {
+			s.savedAt = now // a failing disk must not lock users out; a restart loses only the last-seen times
 		}
 	}
-	return x, nil
+	return session, nil
 }
 
-func (s *Sessions) expired(x Session, now time.Time) bool {
-	return now.Sub(x.Seen) >= s.idle || now.Sub(x.Made) >= s.most
+func (s *Sessions) expired(session Session, now time.Time) bool {
+	return now.Sub(session.LastSeenAt) >= s.idleTimeout || now.Sub(session.CreatedAt) >= s.maxAge
 }
 
-// sweep takes away what has expired.
-func (s *Sessions) sweep(from map[string]Session, now time.Time) {
-	maps.DeleteFunc(from, func(_ string, x Session) bool { return s.expired(x, now) })
+// removeExpired removes the expired sessions from the given map.
+func (s *Sessions) removeExpired(sessions map[string]Session, now time.Time) {
+	maps.DeleteFunc(sessions, func(_ string, session Session) bool { return s.expired(session, now) })
 }
 
-// Confirm notes that the user has proved anew who he is, and gives his session another secret. It
-// lasts no longer for that.
-func (s *Sessions) Confirm(id, way string, now time.Time) (secret string, x Session, err error) {
+// Reauthenticate records that the user has authenticated again, and rotates the session's secret. It does
+// not extend the session.
+func (s *Sessions) Reauthenticate(id, method string, now time.Time) (secret string, session Session, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	next := maps.Clone(s.live)
-	for hash, x := range next {
-		if x.ID == id {
+	next := maps.Clone(s.bySecretHash)
+	for hash, session := range next {
+		if session.ID == id {
 			delete(next, hash)
-			x.Confirmed, x.Way = now.UTC(), way
-			secret, x = put(next, x)
-			return secret, x, s.save(next, now)
+			session.AuthenticatedAt, session.Method = now.UTC(), method
+			secret, session = addSession(next, session)
+			return secret, session, s.save(next, now)
 		}
 	}
-	return "", x, refuse(CodeSessionUnknown, "the session has ended: sign in")
+	return "", session, newError(CodeSessionUnknown, "the session has ended: sign in")
 }
 
-// End ends the sessions that are to go and returns how many they were.
-func (s *Sessions) End(goes func(Session) bool, now time.Time) (n int, err error) {
+// End ends the sessions that match and returns their number.
+func (s *Sessions) End(match func(Session) bool, now time.Time) (n int, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	next := maps.Clone(s.live)
-	maps.DeleteFunc(next, func(_ string, x Session) bool { return goes(x) })
-	if n = len(s.live) - len(next); n == 0 {
+	next := maps.Clone(s.bySecretHash)
+	maps.DeleteFunc(next, func(_ string, session Session) bool { return match(session) })
+	if n = len(s.bySecretHash) - len(next); n == 0 {
 		return 0, nil
 	}
 	return n, s.save(next, now)
 }
 
-// List returns the sessions that have not expired, who was seen last first.
+// List returns the unexpired sessions, most recently active first.
 func (s *Sessions) List(now time.Time) []Session {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	live := maps.Clone(s.live)
-	s.sweep(live, now)
-	return slices.SortedFunc(maps.Values(live), func(a, b Session) int { return cmp.Or(b.Seen.Compare(a.Seen), cmp.Compare(a.ID, b.ID)) })
+	live := maps.Clone(s.bySecretHash)
+	s.removeExpired(live, now)
+	return slices.SortedFunc(maps.Values(live), func(a, b Session) int { return cmp.Or(b.LastSeenAt.Compare(a.LastSeenAt), cmp.Compare(a.ID, b.ID)) })
 }
 
-// Proved returns the actor's sessions in which he has proved who he is since then, in no order.
-func (s *Sessions) Proved(actor string, since, now time.Time) (out []Session) {
+// AuthenticatedSince returns the actor's sessions that were authenticated after since, in no particular
+// order.
+func (s *Sessions) AuthenticatedSince(actor string, since, now time.Time) (out []Session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, x := range s.live {
-		if x.Confirmed.After(since) && strings.EqualFold(x.Actor, actor) && !s.expired(x, now) {
-			out = append(out, x)
+	for _, session := range s.bySecretHash {
+		if session.AuthenticatedAt.After(since) && strings.EqualFold(session.Actor, actor) && !s.expired(session, now) {
+			out = append(out, session)
 		}
 	}
 	return out
 }
 
-// save writes the sessions and then makes them s's. The caller holds mu.
+// save writes the sessions to disk and then makes them current. The caller must hold mu.
 func (s *Sessions) save(live map[string]Session, now time.Time) error {
 	data, err := json.Marshal(sessionsJSON{sessionsVersion, live})
 	if err != nil {
@@ -232,6 +233,6 @@ func (s *Sessions) save(live map[string]Session, now time.Time) error {
 	if err := replaceFile(s.path, append(data, '\n'), secretMode); err != nil {
 		return err
 	}
-	s.live, s.saved = live, now
+	s.bySecretHash, s.savedAt = live, now
 	return nil
 }

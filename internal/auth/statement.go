@@ -8,14 +8,14 @@ import (
 	"golang.org/x/mod/sumdb/note"
 )
 
-// CodeStatement is the code of a statement that no node of the cluster has signed so.
+// CodeStatement means that a statement has no valid signature from a node of the cluster.
 const CodeStatement = "auth/statement_invalid"
 
-var certificateBegins = []byte("\n-----BEGIN CERTIFICATE-----")
+var certificateMarker = []byte("\n-----BEGIN CERTIFICATE-----")
 
-// State signs a text, which ends with a newline, as n: what it returns can be checked by who has
-// nothing but the certificate of the cluster, because that of the node is behind it.
-func (n *Node) State(text string) ([]byte, error) {
+// SignStatement signs text, which must end with a newline, as n. It appends the node's certificate, so the
+// result can be verified with only the cluster's CA certificate.
+func (n *NodeCert) SignStatement(text string) ([]byte, error) {
 	signed, err := note.Sign(&note.Note{Text: text}, n.NoteSigner())
 	if err != nil {
 		return nil, err
@@ -23,19 +23,19 @@ func (n *Node) State(text string) ([]byte, error) {
 	return append(append(signed, '\n'), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: n.Cert.Raw})...), nil
 }
 
-// OpenStatement returns the text of a statement, and the identity of the node that has signed it.
+// OpenStatement verifies a statement and returns its text and the identity of the node that signed it.
 func OpenStatement(statement []byte, ca *x509.Certificate) (text, signer string, err error) {
-	at := bytes.Index(statement, certificateBegins)
-	if at < 0 {
-		return "", "", refuse(CodeStatement, "there is no certificate at the end: take the file as it was written")
+	certStart := bytes.Index(statement, certificateMarker)
+	if certStart < 0 {
+		return "", "", newError(CodeStatement, "the statement has no certificate at the end: use the original, unmodified file")
 	}
-	by, err := NoteVerifier(statement[at+1:], ca)
+	verifier, err := NoteVerifier(statement[certStart+1:], ca)
 	if err != nil {
 		return "", "", err
 	}
-	n, err := note.Open(statement[:at], note.VerifierList(by))
+	n, err := note.Open(statement[:certStart], note.VerifierList(verifier))
 	if err != nil {
-		return "", "", refuseFor(CodeStatement, err, "this is not what %s has signed: ask the node again", by.Name())
+		return "", "", wrapError(CodeStatement, err, "the statement does not match the signature of %s: request it from the node again", verifier.Name())
 	}
-	return n.Text, by.Name(), nil
+	return n.Text, verifier.Name(), nil
 }

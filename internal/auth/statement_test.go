@@ -9,7 +9,7 @@ import (
 
 func TestStatement(t *testing.T) {
 	now := time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)
-	member := func(cluster string) (*CA, *Node) {
+	newClusterNode := func(cluster string) (*CA, *NodeCert) {
 		t.Helper()
 		ca, err := NewCA(cluster, now, rand.Reader)
 		if err != nil {
@@ -19,7 +19,7 @@ func TestStatement(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		request, err := NewRequest(key)
+		request, err := NewCSR(key)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -27,31 +27,31 @@ func TestStatement(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n, err := NewNode(cert, key)
+		n, err := NewNodeCert(cert, key)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return ca, n
 	}
-	ca, n := member("shop")
-	other, stranger := member("other")
-	said, err := n.State("all is forgotten\n")
+	ca, n := newClusterNode("shop")
+	other, otherNode := newClusterNode("other")
+	statement, err := n.SignStatement("all is forgotten\n")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if text, signer, err := OpenStatement(said, ca.Cert); text != "all is forgotten\n" || signer != n.Identity.String() || err != nil {
-		t.Errorf("%q by %s, %v", text, signer, err)
+	if text, signer, err := OpenStatement(statement, ca.Cert); text != "all is forgotten\n" || signer != n.Identity.String() || err != nil {
+		t.Errorf("OpenStatement = %q, %s, %v", text, signer, err)
 	}
-	forged, err := stranger.State("all is forgotten\n")
+	forged, err := otherNode.SignStatement("all is forgotten\n")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, b := range map[string][]byte{"changed": bytes.Replace(said, []byte("all"), []byte("nil"), 1), "cut": said[:40], "forged": forged} {
+	for name, b := range map[string][]byte{"changed": bytes.Replace(statement, []byte("all"), []byte("nil"), 1), "truncated": statement[:40], "forged": forged} {
 		if _, _, err := OpenStatement(b, ca.Cert); err == nil {
-			t.Errorf("%s: it is taken", name)
+			t.Errorf("%s: the statement was accepted", name)
 		}
 	}
-	if _, _, err := OpenStatement(said, other.Cert); err == nil {
-		t.Error("another cluster's authority vouches for it")
+	if _, _, err := OpenStatement(statement, other.Cert); err == nil {
+		t.Error("the statement verified against another cluster's CA")
 	}
 }

@@ -22,20 +22,20 @@ func TestThrottle(t *testing.T) {
 	try("rui", 4*time.Second, 0)
 	try("ana", 10*time.Second, 0)
 	try("ana", 10*time.Second, 10*time.Second)
-	th.Return("ana", epoch.Add(10*time.Second))
+	th.Refund("ana", epoch.Add(10*time.Second))
 	try("ana", 10*time.Second, 0)
 	try("ana", 10*time.Second, 10*time.Second)
-	th.Forget("ana")
+	th.Reset("ana")
 	try("ana", 10*time.Second, 0)
-	// A flood of names shares one count, and takes nothing from those that are known.
-	for i := range 2 * maxThrottled {
+	// A flood of new keys shares one bucket and does not affect known keys.
+	for i := range 2 * maxThrottleBuckets {
 		th.Take(fmt.Sprint("flood ", i), epoch.Add(11*time.Second))
 	}
-	if len(th.buckets) > maxThrottled+1 {
-		t.Errorf("%d keys are kept", len(th.buckets))
+	if len(th.buckets) > maxThrottleBuckets+1 {
+		t.Errorf("got %d buckets, want at most maxThrottleBuckets+1", len(th.buckets))
 	}
 	if th.Take("new", epoch.Add(11*time.Second)) == 0 {
-		t.Error("one more of the flood did not wait")
+		t.Error("a new key was not throttled during the flood")
 	}
 	try("rui", 11*time.Second, 0)
 	try("new", time.Hour, 0)
@@ -48,16 +48,16 @@ func TestThrottle_Spend(t *testing.T) {
 		after, want time.Duration
 	}{
 		{99, 0, 0}, {1, 0, time.Second}, {0, time.Second, 0},
-		{50, time.Second, 50 * time.Second}, // nobody knows before how much it will be
+		{50, time.Second, 50 * time.Second}, // Spend may charge more tokens than the bucket holds
 		{1 << 40, time.Second, 100 * time.Second}, {0, 101 * time.Second, 0},
 	} {
 		th.Spend("ana", c.spend, epoch.Add(c.after))
-		if got := th.Wait("ana", epoch.Add(c.after)); got != c.want {
+		if got := th.RetryAfter("ana", epoch.Add(c.after)); got != c.want {
 			t.Errorf("%d after %v: wait %v, want %v", c.spend, c.after, got, c.want)
 		}
 	}
-	if wait := th.Wait("rui", epoch); wait != 0 {
-		t.Errorf("somebody else waits %v", wait)
+	if wait := th.RetryAfter("rui", epoch); wait != 0 {
+		t.Errorf("another key waits %v, want 0", wait)
 	}
 }
 
@@ -65,7 +65,7 @@ func TestThrottle_ReturnNeverExceedsBurst(t *testing.T) {
 	th := Throttle{Burst: 1, Every: time.Second}
 	th.Take("ana", epoch)
 	later := epoch.Add(time.Minute)
-	th.Return("ana", later)
+	th.Refund("ana", later)
 	if first, second := th.Take("ana", later), th.Take("ana", later); first != 0 || second != time.Second {
 		t.Errorf("waits %v and %v, want 0 and 1s", first, second)
 	}
@@ -77,7 +77,7 @@ func BenchmarkThrottle(b *testing.B) {
 		th.Spend(fmt.Sprintf("user%d@example.com", i), 1, epoch)
 	}
 	for b.Loop() {
-		if th.Wait("user500@example.com", epoch) == 0 {
+		if th.RetryAfter("user500@example.com", epoch) == 0 {
 			th.Spend("user500@example.com", 1, epoch)
 		}
 	}

@@ -15,17 +15,16 @@ import (
 	"time"
 )
 
-// meet runs a handshake over a pipe. In TLS 1.3 a client is done before the server
-// has judged its certificate, so the server sends one byte when it is content and
-// clientErr includes reading it.
-func meet(server, client *tls.Config) (state tls.ConnectionState, serverErr, clientErr error) {
-	state, _, serverErr, clientErr = meetBoth(server, client)
+// handshake runs a TLS handshake over a pipe. In TLS 1.3 the client finishes before the server has
+// verified its certificate, so the server sends one byte on success and clientErr includes reading it.
+func handshake(server, client *tls.Config) (state tls.ConnectionState, serverErr, clientErr error) {
+	state, _, serverErr, clientErr = handshakeBoth(server, client)
 	return state, serverErr, clientErr
 }
 
-func meetBoth(server, client *tls.Config) (serverState, clientState tls.ConnectionState, serverErr, clientErr error) {
+func handshakeBoth(server, client *tls.Config) (serverState, clientState tls.ConnectionState, serverErr, clientErr error) {
 	a, b := net.Pipe()
-	// A pipe holds nothing, so two ends that both complain would wait for each other.
+	// A pipe is unbuffered, so two ends that both send an alert would deadlock.
 	deadline := time.Now().Add(10 * time.Second)
 	if err := errors.Join(a.SetDeadline(deadline), b.SetDeadline(deadline)); err != nil {
 		return serverState, clientState, err, err
@@ -46,14 +45,14 @@ func meetBoth(server, client *tls.Config) (serverState, clientState tls.Connecti
 	return s.ConnectionState(), c.ConnectionState(), serverErr, clientErr
 }
 
-func TestTLS_NodesKnowEachOther(t *testing.T) {
+func TestTLS_MutualAuthentication(t *testing.T) {
 	ca := mustCA(t, cluster)
-	master, replica := mustNode(t, ca, RoleMaster, 1), mustNode(t, ca, RoleReplica, 7)
+	master, replica := mustNodeCert(t, ca, RoleMaster, 1), mustNodeCert(t, ca, RoleReplica, 7)
 	for _, server := range []*tls.Config{
-		ServerTLS(master, ca.Cert, at(epoch), ALPNRaft, ALPNSync),
-		JoinServerTLS(master, ca.Cert, at(epoch), ALPNJoin, ALPNSync),
+		ServerTLS(master, ca.Cert, fixedClock(epoch), ALPNRaft, ALPNSync),
+		JoinServerTLS(master, ca.Cert, fixedClock(epoch), ALPNJoin, ALPNSync),
 	} {
-		got, clientState, serverErr, clientErr := meetBoth(server, ClientTLS(replica, ca.Cert, at(epoch), ExpectMaster, ALPNSync))
+		got, clientState, serverErr, clientErr := handshakeBoth(server, ClientTLS(replica, ca.Cert, fixedClock(epoch), ExpectMaster, ALPNSync))
 		if err := errors.Join(serverErr, clientErr); err != nil {
 			t.Fatal(err)
 		}
@@ -61,36 +60,36 @@ func TestTLS_NodesKnowEachOther(t *testing.T) {
 			t.Errorf("version %#x, protocol %q", got.Version, got.NegotiatedProtocol)
 		}
 		if id, err := PeerIdentity(got); err != nil || id != replica.Identity {
-			t.Errorf("the server met %s (%v), want %s", id, err, replica.Identity)
+			t.Errorf("the server's peer is %s (%v), want %s", id, err, replica.Identity)
 		}
 		if id, err := PeerIdentity(clientState); err != nil || id != master.Identity {
-			t.Errorf("the client met %s (%v), want %s", id, err, master.Identity)
+			t.Errorf("the client's peer is %s (%v), want %s", id, err, master.Identity)
 		}
 	}
 }
 
-// Every caller a server must turn away, and why. The server's own error is text of
-// crypto/tls where the chain is at fault.
+// Each case is a client that the server must reject. For a bad chain, the server's error comes from
+// crypto/tls.
 func TestServerTLS_Refuses(t *testing.T) {
-	ca, twin, globex := mustCA(t, cluster), mustCA(t, cluster), mustCA(t, "globex")
-	master, replica := mustNode(t, ca, RoleMaster, 1), mustNode(t, ca, RoleReplica, 7)
-	strict := ServerTLS(master, ca.Cert, at(epoch), ALPNSync, ALPNRaft)
-	join := JoinServerTLS(master, ca.Cert, at(epoch), ALPNSync, ALPNRaft, ALPNJoin)
-	late := at(epoch.Add(NodeCertTTL + time.Minute))
-	liar := &CA{Cluster: "globex", Cert: ca.Cert, key: ca.key, rand: ca.rand}
+	ca, sameNameCA, globex := mustCA(t, cluster), mustCA(t, cluster), mustCA(t, "globex")
+	master, replica := mustNodeCert(t, ca, RoleMaster, 1), mustNodeCert(t, ca, RoleReplica, 7)
+	strict := ServerTLS(master, ca.Cert, fixedClock(epoch), ALPNSync, ALPNRaft)
+	join := JoinServerTLS(master, ca.Cert, fixedClock(epoch), ALPNSync, ALPNRaft, ALPNJoin)
+	afterExpiry := fixedClock(epoch.Add(NodeCertTTL + time.Minute))
+	wrongClusterCA := &CA{Cluster: "globex", Cert: ca.Cert, key: ca.key, rand: ca.rand}
 
-	// as is what a caller without scruples sends: any certificate, verifying nothing.
-	as := func(n *Node, ca *CA, alpn ...string) *tls.Config {
+	// clientAs configures a malicious client, which sends any certificate and verifies nothing.
+	clientAs := func(n *NodeCert, ca *CA, alpn ...string) *tls.Config {
 		cert := n.tlsCertificate(ca.Cert)
 		return &tls.Config{
-			InsecureSkipVerify: true, NextProtos: alpn, Time: at(epoch),
+			InsecureSkipVerify: true, NextProtos: alpn, Time: fixedClock(epoch),
 			GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return cert, nil },
 		}
 	}
-	nobody := func(alpn ...string) *tls.Config {
-		return &tls.Config{InsecureSkipVerify: true, NextProtos: alpn, Time: at(epoch)}
+	anonymous := func(alpn ...string) *tls.Config {
+		return &tls.Config{InsecureSkipVerify: true, NextProtos: alpn, Time: fixedClock(epoch)}
 	}
-	tls12 := as(replica, ca, ALPNSync)
+	tls12 := clientAs(replica, ca, ALPNSync)
 	tls12.MinVersion, tls12.MaxVersion = tls.VersionTLS12, tls.VersionTLS12
 
 	for _, c := range []struct {
@@ -98,29 +97,29 @@ func TestServerTLS_Refuses(t *testing.T) {
 		server     *tls.Config
 		client     *tls.Config
 	}{
-		{"NoCertificate", "client didn't provide a certificate", strict, nobody(ALPNSync)},
-		{"NoCertificateForSync", CodeProtocol, join, nobody(ALPNSync)},
-		{"NoCertificateForRaft", CodeProtocol, join, nobody(ALPNRaft)},
-		{"NoCertificateNoProtocol", CodeProtocol, join, nobody()},
-		{"ForeignCA", "unknown authority", strict, as(mustNode(t, globex, RoleMaster, 1), globex, ALPNSync)},
-		{"ForeignCAForJoin", "unknown authority", join, as(mustNode(t, globex, RoleMaster, 1), globex, ALPNJoin)},
-		{"ForeignCASameName", "unknown authority", strict, as(mustNode(t, twin, RoleMaster, 1), twin, ALPNSync)},
-		{"OtherClusterSameCA", CodeWrongCluster, strict, as(mustNode(t, liar, RoleMaster, 1), ca, ALPNSync)},
-		{"TheCAItself", CodeCertInvalid, strict, as(&Node{Cert: ca.Cert, Key: ca.key}, ca, ALPNSync)},
-		{"Expired", "expired", ServerTLS(master, ca.Cert, late, ALPNSync), as(replica, ca, ALPNSync)},
-		{"NotYetValid", "not yet valid", ServerTLS(master, ca.Cert, at(epoch.Add(-time.Hour)), ALPNSync), as(replica, ca, ALPNSync)},
-		{"ReplicaForRaft", CodeWrongRole, strict, as(replica, ca, ALPNRaft)},
-		{"ReplicaForRaftOnJoin", CodeWrongRole, join, as(replica, ca, ALPNRaft)},
-		{"NoProtocol", CodeProtocol, strict, as(replica, ca)},
-		{"UnknownProtocol", "unsupported application protocols", strict, as(replica, ca, "h2")},
-		{"JoinOnStrict", "unsupported application protocols", strict, as(replica, ca, ALPNJoin)},
+		{"NoCertificate", "client didn't provide a certificate", strict, anonymous(ALPNSync)},
+		{"NoCertificateForSync", CodeProtocol, join, anonymous(ALPNSync)},
+		{"NoCertificateForRaft", CodeProtocol, join, anonymous(ALPNRaft)},
+		{"NoCertificateNoProtocol", CodeProtocol, join, anonymous()},
+		{"ForeignCA", "unknown authority", strict, clientAs(mustNodeCert(t, globex, RoleMaster, 1), globex, ALPNSync)},
+		{"ForeignCAForJoin", "unknown authority", join, clientAs(mustNodeCert(t, globex, RoleMaster, 1), globex, ALPNJoin)},
+		{"ForeignCASameName", "unknown authority", strict, clientAs(mustNodeCert(t, sameNameCA, RoleMaster, 1), sameNameCA, ALPNSync)},
+		{"OtherClusterSameCA", CodeWrongCluster, strict, clientAs(mustNodeCert(t, wrongClusterCA, RoleMaster, 1), ca, ALPNSync)},
+		{"TheCAItself", CodeCertInvalid, strict, clientAs(&NodeCert{Cert: ca.Cert, Key: ca.key}, ca, ALPNSync)},
+		{"Expired", "expired", ServerTLS(master, ca.Cert, afterExpiry, ALPNSync), clientAs(replica, ca, ALPNSync)},
+		{"NotYetValid", "not yet valid", ServerTLS(master, ca.Cert, fixedClock(epoch.Add(-time.Hour)), ALPNSync), clientAs(replica, ca, ALPNSync)},
+		{"ReplicaForRaft", CodeWrongRole, strict, clientAs(replica, ca, ALPNRaft)},
+		{"ReplicaForRaftOnJoin", CodeWrongRole, join, clientAs(replica, ca, ALPNRaft)},
+		{"NoProtocol", CodeProtocol, strict, clientAs(replica, ca)},
+		{"UnknownProtocol", "unsupported application protocols", strict, clientAs(replica, ca, "h2")},
+		{"JoinOnStrict", "unsupported application protocols", strict, clientAs(replica, ca, ALPNJoin)},
 		{"TLS12", "unsupported versions", strict, tls12},
-		{"WrongUse", "incompatible key usage", strict, as(serverOnly(t, ca), ca, ALPNSync)},
+		{"WrongUse", "incompatible key usage", strict, clientAs(serverOnlyCert(t, ca), ca, ALPNSync)},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, serverErr, clientErr := meet(c.server, c.client)
+			_, serverErr, clientErr := handshake(c.server, c.client)
 			if clientErr == nil {
-				t.Error("the client was let in")
+				t.Error("the client was accepted")
 			}
 			if serverErr == nil || (CodeOf(serverErr) != c.want && !strings.Contains(serverErr.Error(), c.want)) {
 				t.Errorf("server: got %v, want %s", serverErr, c.want)
@@ -129,8 +128,8 @@ func TestServerTLS_Refuses(t *testing.T) {
 	}
 }
 
-// serverOnly is a node whose certificate the CA signed for servers alone.
-func serverOnly(tb testing.TB, ca *CA) *Node {
+// serverOnlyCert returns a node certificate that is valid only for server authentication.
+func serverOnlyCert(tb testing.TB, ca *CA) *NodeCert {
 	tb.Helper()
 	key, err := NewKey()
 	if err != nil {
@@ -149,15 +148,15 @@ func serverOnly(tb testing.TB, ca *CA) *Node {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	n, err := NewNode(der, key)
+	n, err := NewNodeCert(der, key)
 	if err != nil {
 		tb.Fatal(err)
 	}
 	return n
 }
 
-// openServer is a server that takes anyone and shows n's certificate, good or not.
-func openServer(n *Node, ca *CA, alpn ...string) *tls.Config {
+// permissiveServer returns a server that accepts any client and presents n's certificate, valid or not.
+func permissiveServer(n *NodeCert, ca *CA, alpn ...string) *tls.Config {
 	return &tls.Config{
 		Certificates: []tls.Certificate{*n.tlsCertificate(ca.Cert)},
 		ClientAuth:   tls.RequestClientCert,
@@ -165,44 +164,44 @@ func openServer(n *Node, ca *CA, alpn ...string) *tls.Config {
 	}
 }
 
-// Every server that a node with a certificate must not talk to.
+// Each case is a server that a node with a certificate must accept or reject.
 func TestClientTLS_Refuses(t *testing.T) {
-	ca, twin, globex := mustCA(t, cluster), mustCA(t, cluster), mustCA(t, "globex")
-	master, replica := mustNode(t, ca, RoleMaster, 1), mustNode(t, ca, RoleReplica, 7)
-	liar := &CA{Cluster: "globex", Cert: ca.Cert, key: ca.key, rand: ca.rand}
-	client := ClientTLS(replica, ca.Cert, at(epoch), nil, ALPNSync)
-	wantMaster := ClientTLS(replica, ca.Cert, at(epoch), ExpectMaster, ALPNSync)
-	late := ClientTLS(replica, ca.Cert, at(epoch.Add(NodeCertTTL+time.Minute)), nil, ALPNSync)
-	early := ClientTLS(replica, ca.Cert, at(epoch.Add(-time.Hour)), nil, ALPNSync)
-	raft := ClientTLS(master, ca.Cert, at(epoch), nil, ALPNRaft)
-	tls12 := openServer(master, ca, ALPNSync)
+	ca, sameNameCA, globex := mustCA(t, cluster), mustCA(t, cluster), mustCA(t, "globex")
+	master, replica := mustNodeCert(t, ca, RoleMaster, 1), mustNodeCert(t, ca, RoleReplica, 7)
+	wrongClusterCA := &CA{Cluster: "globex", Cert: ca.Cert, key: ca.key, rand: ca.rand}
+	client := ClientTLS(replica, ca.Cert, fixedClock(epoch), nil, ALPNSync)
+	wantMaster := ClientTLS(replica, ca.Cert, fixedClock(epoch), ExpectMaster, ALPNSync)
+	afterExpiry := ClientTLS(replica, ca.Cert, fixedClock(epoch.Add(NodeCertTTL+time.Minute)), nil, ALPNSync)
+	beforeValidity := ClientTLS(replica, ca.Cert, fixedClock(epoch.Add(-time.Hour)), nil, ALPNSync)
+	raft := ClientTLS(master, ca.Cert, fixedClock(epoch), nil, ALPNRaft)
+	tls12 := permissiveServer(master, ca, ALPNSync)
 	tls12.MaxVersion = tls.VersionTLS12
-	alone := openServer(master, ca, ALPNSync)
-	alone.Certificates[0].Certificate = alone.Certificates[0].Certificate[:1]
-	clientOnly := mustNode(t, ca, RoleMaster, 4)
+	leafOnly := permissiveServer(master, ca, ALPNSync)
+	leafOnly.Certificates[0].Certificate = leafOnly.Certificates[0].Certificate[:1]
+	clientOnly := mustNodeCert(t, ca, RoleMaster, 4)
 	clientOnly.Cert = reissue(t, ca, clientOnly, x509.ExtKeyUsageClientAuth)
 
 	for _, c := range []struct {
 		name, want     string
 		server, client *tls.Config
 	}{
-		{"OK", "", openServer(master, ca, ALPNSync), wantMaster},
-		{"OKWithoutCAInChain", "", alone, wantMaster},
-		{"OKAnyNode", "", openServer(replica, ca, ALPNSync), client},
-		{"ReplicaAsMaster", CodeWrongRole, openServer(replica, ca, ALPNSync), wantMaster},
-		{"ReplicaForRaft", CodeWrongRole, openServer(replica, ca, ALPNRaft), raft},
-		{"ForeignCA", CodeCertWrongCA, openServer(mustNode(t, globex, RoleMaster, 1), globex, ALPNSync), client},
-		{"ForeignCASameName", CodeCertWrongCA, openServer(mustNode(t, twin, RoleMaster, 1), twin, ALPNSync), client},
-		{"OtherClusterSameCA", CodeWrongCluster, openServer(mustNode(t, liar, RoleMaster, 1), ca, ALPNSync), client},
-		{"TheCAItself", CodeCertInvalid, openServer(&Node{Cert: ca.Cert, Key: ca.key}, ca, ALPNSync), client},
-		{"WrongUse", CodeCertInvalid, openServer(clientOnly, ca, ALPNSync), client},
-		{"Expired", CodeCertExpired, openServer(master, ca, ALPNSync), late},
-		{"NotYetValid", CodeCertNotYetValid, openServer(master, ca, ALPNSync), early},
-		{"NoProtocol", CodeProtocol, openServer(master, ca), client},
+		{"OK", "", permissiveServer(master, ca, ALPNSync), wantMaster},
+		{"OKWithoutCAInChain", "", leafOnly, wantMaster},
+		{"OKAnyNode", "", permissiveServer(replica, ca, ALPNSync), client},
+		{"ReplicaAsMaster", CodeWrongRole, permissiveServer(replica, ca, ALPNSync), wantMaster},
+		{"ReplicaForRaft", CodeWrongRole, permissiveServer(replica, ca, ALPNRaft), raft},
+		{"ForeignCA", CodeCertWrongCA, permissiveServer(mustNodeCert(t, globex, RoleMaster, 1), globex, ALPNSync), client},
+		{"ForeignCASameName", CodeCertWrongCA, permissiveServer(mustNodeCert(t, sameNameCA, RoleMaster, 1), sameNameCA, ALPNSync), client},
+		{"OtherClusterSameCA", CodeWrongCluster, permissiveServer(mustNodeCert(t, wrongClusterCA, RoleMaster, 1), ca, ALPNSync), client},
+		{"TheCAItself", CodeCertInvalid, permissiveServer(&NodeCert{Cert: ca.Cert, Key: ca.key}, ca, ALPNSync), client},
+		{"WrongUse", CodeCertInvalid, permissiveServer(clientOnly, ca, ALPNSync), client},
+		{"Expired", CodeCertExpired, permissiveServer(master, ca, ALPNSync), afterExpiry},
+		{"NotYetValid", CodeCertNotYetValid, permissiveServer(master, ca, ALPNSync), beforeValidity},
+		{"NoProtocol", CodeProtocol, permissiveServer(master, ca), client},
 		{"TLS12", "protocol version not supported", tls12, client},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, serverErr, clientErr := meet(c.server, c.client)
+			_, serverErr, clientErr := handshake(c.server, c.client)
 			if c.want == "" {
 				if err := errors.Join(serverErr, clientErr); err != nil {
 					t.Fatal(err)
@@ -210,7 +209,7 @@ func TestClientTLS_Refuses(t *testing.T) {
 				return
 			}
 			if serverErr == nil {
-				t.Error("the server was taken at its word")
+				t.Error("the client accepted the server")
 			}
 			if clientErr == nil || (CodeOf(clientErr) != c.want && !strings.Contains(clientErr.Error()+serverErr.Error(), c.want)) {
 				t.Errorf("client: got %v (server: %v), want %s", clientErr, serverErr, c.want)
@@ -219,8 +218,8 @@ func TestClientTLS_Refuses(t *testing.T) {
 	}
 }
 
-// reissue signs n's certificate again for one use only.
-func reissue(tb testing.TB, ca *CA, n *Node, use x509.ExtKeyUsage) *x509.Certificate {
+// reissue signs n's certificate again, restricted to the given extended key usage.
+func reissue(tb testing.TB, ca *CA, n *NodeCert, use x509.ExtKeyUsage) *x509.Certificate {
 	tb.Helper()
 	template := *n.Cert
 	template.ExtKeyUsage = []x509.ExtKeyUsage{use}
@@ -237,10 +236,10 @@ func reissue(tb testing.TB, ca *CA, n *Node, use x509.ExtKeyUsage) *x509.Certifi
 
 func TestPinnedTLS_Joins(t *testing.T) {
 	ca := mustCA(t, cluster)
-	master := mustNode(t, ca, RoleMaster, 1)
+	master := mustNodeCert(t, ca, RoleMaster, 1)
 	pin := Pin(ca.Cert)
-	got, clientState, serverErr, clientErr := meetBoth(
-		JoinServerTLS(master, ca.Cert, at(epoch), ALPNSync, ALPNJoin), PinnedTLS(pin, at(epoch), ALPNJoin))
+	got, clientState, serverErr, clientErr := handshakeBoth(
+		JoinServerTLS(master, ca.Cert, fixedClock(epoch), ALPNSync, ALPNJoin), PinnedTLS(pin, fixedClock(epoch), ALPNJoin))
 	if err := errors.Join(serverErr, clientErr); err != nil {
 		t.Fatal(err)
 	}
@@ -253,15 +252,15 @@ func TestPinnedTLS_Joins(t *testing.T) {
 }
 
 func TestPinnedTLS_Refuses(t *testing.T) {
-	ca, twin := mustCA(t, cluster), mustCA(t, cluster)
-	master, replica := mustNode(t, ca, RoleMaster, 1), mustNode(t, ca, RoleReplica, 7)
+	ca, sameNameCA := mustCA(t, cluster), mustCA(t, cluster)
+	master, replica := mustNodeCert(t, ca, RoleMaster, 1), mustNodeCert(t, ca, RoleReplica, 7)
 	pin := Pin(ca.Cert)
 
-	alone := openServer(master, ca, ALPNJoin)
-	alone.Certificates[0].Certificate = alone.Certificates[0].Certificate[:1]
-	// A real CA certificate proves nothing when the leaf is not of its making.
-	borrowed := openServer(mustNode(t, twin, RoleMaster, 1), ca, ALPNJoin)
-	// The pinned public key in a certificate that somebody else wrote.
+	leafOnly := permissiveServer(master, ca, ALPNJoin)
+	leafOnly.Certificates[0].Certificate = leafOnly.Certificates[0].Certificate[:1]
+	// A genuine CA certificate proves nothing if that CA did not sign the leaf.
+	genuineCAWrongLeaf := permissiveServer(mustNodeCert(t, sameNameCA, RoleMaster, 1), ca, ALPNJoin)
+	// The pinned public key, in a certificate signed by another key.
 	forged := *ca.Cert
 	forged.NotAfter = epoch.Add(2 * CATTL)
 	forger := mustCA(t, cluster)
@@ -269,7 +268,7 @@ func TestPinnedTLS_Refuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	withForged := openServer(master, ca, ALPNJoin)
+	withForged := permissiveServer(master, ca, ALPNJoin)
 	withForged.Certificates[0].Certificate = [][]byte{master.Cert.Raw, forgedDER}
 
 	for _, c := range []struct {
@@ -277,42 +276,42 @@ func TestPinnedTLS_Refuses(t *testing.T) {
 		server     *tls.Config
 		now        time.Time
 	}{
-		{"OtherCA", CodePinMismatch, openServer(mustNode(t, twin, RoleMaster, 1), twin, ALPNJoin), epoch},
-		{"NoCA", CodePinMismatch, alone, epoch},
-		{"BorrowedCA", CodeCertWrongCA, borrowed, epoch},
+		{"OtherCA", CodePinMismatch, permissiveServer(mustNodeCert(t, sameNameCA, RoleMaster, 1), sameNameCA, ALPNJoin), epoch},
+		{"NoCA", CodePinMismatch, leafOnly, epoch},
+		{"BorrowedCA", CodeCertWrongCA, genuineCAWrongLeaf, epoch},
 		{"ForgedCA", CodeCAInvalid, withForged, epoch},
-		{"Replica", CodeWrongRole, openServer(replica, ca, ALPNJoin), epoch},
-		{"Expired", CodeCertExpired, openServer(master, ca, ALPNJoin), epoch.Add(NodeCertTTL + time.Minute)},
-		{"ClockBehind", CodeCertNotYetValid, openServer(master, ca, ALPNJoin), epoch.Add(-time.Hour)},
-		{"NoProtocol", CodeProtocol, openServer(master, ca), epoch},
+		{"Replica", CodeWrongRole, permissiveServer(replica, ca, ALPNJoin), epoch},
+		{"Expired", CodeCertExpired, permissiveServer(master, ca, ALPNJoin), epoch.Add(NodeCertTTL + time.Minute)},
+		{"ClockBehind", CodeCertNotYetValid, permissiveServer(master, ca, ALPNJoin), epoch.Add(-time.Hour)},
+		{"NoProtocol", CodeProtocol, permissiveServer(master, ca), epoch},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, serverErr, clientErr := meet(c.server, PinnedTLS(pin, at(c.now), ALPNJoin))
+			_, serverErr, clientErr := handshake(c.server, PinnedTLS(pin, fixedClock(c.now), ALPNJoin))
 			wantCode(t, clientErr, c.want)
 			if serverErr == nil {
-				t.Error("the server was taken at its word")
+				t.Error("the client accepted the server")
 			}
 		})
 	}
 }
 
-// One configuration serves many connections, and an earlier one earns a later one
-// nothing: there are no tickets to resume from.
+// One configuration serves many connections, and each needs a full handshake because session tickets are
+// disabled.
 func TestTLS_NoResumption(t *testing.T) {
 	ca := mustCA(t, cluster)
 	clock := epoch
 	now := func() time.Time { return clock }
-	server := ServerTLS(mustNode(t, ca, RoleMaster, 1), ca.Cert, now, ALPNSync)
-	client := ClientTLS(mustNode(t, ca, RoleReplica, 7), ca.Cert, at(epoch), ExpectMaster, ALPNSync)
+	server := ServerTLS(mustNodeCert(t, ca, RoleMaster, 1), ca.Cert, now, ALPNSync)
+	client := ClientTLS(mustNodeCert(t, ca, RoleReplica, 7), ca.Cert, fixedClock(epoch), ExpectMaster, ALPNSync)
 	client.ClientSessionCache = tls.NewLRUClientSessionCache(4)
 	for range 2 {
-		state, serverErr, clientErr := meet(server, client)
+		state, serverErr, clientErr := handshake(server, client)
 		if err := errors.Join(serverErr, clientErr); err != nil || state.DidResume {
 			t.Fatalf("resumed %v, %v", state.DidResume, err)
 		}
 	}
 	clock = epoch.Add(NodeCertTTL + time.Minute)
-	if _, serverErr, _ := meet(server, client); serverErr == nil {
-		t.Error("a certificate that expired meanwhile was let in")
+	if _, serverErr, _ := handshake(server, client); serverErr == nil {
+		t.Error("a certificate that expired meanwhile was accepted")
 	}
 }

@@ -21,19 +21,19 @@ import (
 
 // A TokenEntry describes a bearer token that was issued. It does not hold the token.
 type TokenEntry struct {
-	Name    string    // what a person calls it, for example "nightly export"; unique, 1 to 100 bytes
-	Actor   string    // on whose behalf requests with it act; 1 to 100 bytes
+	Name    string    // display name, such as "nightly export"; unique, 1 to 100 bytes
+	Actor   string    // the actor that requests run as; 1 to 100 bytes
 	Created time.Time // UTC, to the millisecond
 
 	hash [sha256.Size]byte
 }
 
-// Tokens are the bearer tokens that a node's HTTP API accepts, kept in tokens.json:
+// Tokens stores the bearer tokens that a node's HTTP API accepts, in tokens.json:
 //
 //	{"version": 1, "tokens": [{"name": …, "actor": …, "hash": 64 hex digits, "created": RFC 3339}]}
 //
-// It may be used by several goroutines at once, but by one process: another
-// process's changes are seen by the next LoadTokens, and Add overwrites them.
+// It is safe for concurrent use within one process. Changes by another process are visible only after the
+// next LoadTokens, and Add overwrites them.
 type Tokens struct {
 	path string
 
@@ -57,7 +57,7 @@ type tokenJSON struct {
 
 // LoadTokens reads tokens.json in dir. No file means no tokens. It returns an
 // [*Error] with [CodeFileExposed] if others may read or write the file, and with
-// [CodeTokensFileInvalid] if it is not what Add writes.
+// [CodeTokensFileInvalid] if the file is malformed.
 func LoadTokens(dir string) (*Tokens, error) {
 	t := &Tokens{path: filepath.Join(dir, tokensFile)}
 	data, err := readSecret(t.path)
@@ -68,7 +68,7 @@ func LoadTokens(dir string) (*Tokens, error) {
 		t.entries, err = parseTokens(data)
 	}
 	if err != nil && CodeOf(err) != CodeFileExposed {
-		err = refuseFor(CodeTokensFileInvalid, err, "%s is not usable: put back the saved copy, or move it away and issue the tokens again", t.path)
+		err = wrapError(CodeTokensFileInvalid, err, "%s is not usable: restore your saved copy, or remove it and issue the tokens again", t.path)
 	}
 	if err != nil {
 		return nil, err
@@ -105,12 +105,12 @@ func parseTokens(data []byte) ([]TokenEntry, error) {
 	return entries, nil
 }
 
-// Add makes token valid for requests on behalf of actor and writes the file before
-// it returns. It returns an [*Error] with [CodeTokenInvalid] if name is taken, the
-// token is not [NewBearer]'s or is known already, or a text is out of its bounds.
+// Add registers token for requests on behalf of actor and saves the file before returning. It returns an
+// [*Error] with [CodeTokenInvalid] if name is taken, the token is a duplicate or not in [NewBearer]'s
+// format, or name or actor is invalid.
 func (t *Tokens) Add(name, actor, token string, now time.Time) error {
 	if !validBearer(token) {
-		return refuse(CodeTokenInvalid, "the token for %.200q was not made here: let tradepost make one", name)
+		return newError(CodeTokenInvalid, "the token for %.200q has an invalid format: generate one with tradepost", name)
 	}
 	entry := TokenEntry{Name: name, Actor: actor, Created: now.UTC().Truncate(time.Millisecond), hash: HashBearer(token)}
 	t.mu.Lock()
@@ -121,14 +121,14 @@ func (t *Tokens) Add(name, actor, token string, now time.Time) error {
 	return t.save(append(slices.Clone(t.entries), entry))
 }
 
-// Remove ends the token called name and writes the file before it returns. It
-// returns an [*Error] with [CodeTokenInvalid] if there is none.
+// Remove revokes the named token and saves the file before returning. It returns an [*Error] with
+// [CodeTokenInvalid] if there is no such token.
 func (t *Tokens) Remove(name string) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	i := slices.IndexFunc(t.entries, func(e TokenEntry) bool { return e.Name == name })
 	if i < 0 {
-		return refuse(CodeTokenInvalid, "no token is called %.200q: list the tokens to see their names", name)
+		return newError(CodeTokenInvalid, "no token is called %.200q: list the tokens to see their names", name)
 	}
 	return t.save(slices.Delete(slices.Clone(t.entries), i, i+1))
 }
@@ -140,16 +140,15 @@ func (t *Tokens) Entries() []TokenEntry {
 	return slices.Clone(t.entries)
 }
 
-// Check returns the name and the actor of the token in an Authorization header's
-// value. The code of its [*Error] says why there is none: [CodeTokenMissing],
-// [CodeTokenNotBearer], [CodeTokenMalformed] or [CodeTokenUnknown].
-// It compares with every token, so its time tells only how many there are.
+// Check returns the name and actor of the token in an Authorization header value. Its [*Error] has code
+// [CodeTokenMissing], [CodeTokenNotBearer], [CodeTokenMalformed] or [CodeTokenUnknown]. It compares
+// against every token, so its timing reveals only how many there are.
 func (t *Tokens) Check(header string) (name, actor string, err error) {
 	found, err := t.Find(header)
 	return found.Name, found.Actor, err
 }
 
-// Find is Check for all that is known of the token.
+// Find is like Check but returns the whole entry.
 func (t *Tokens) Find(header string) (TokenEntry, error) {
 	token, err := parseAuthorization(header)
 	if err != nil {
@@ -164,12 +163,12 @@ func (t *Tokens) Find(header string) (TokenEntry, error) {
 		found = subtle.ConstantTimeSelect(equal, i, found)
 	}
 	if found < 0 {
-		return TokenEntry{}, refuse(CodeTokenUnknown, "this node does not know the bearer token: it was removed or is another node's; ask an administrator for a new one")
+		return TokenEntry{}, newError(CodeTokenUnknown, "unknown bearer token: it was revoked or belongs to another node; ask an administrator for a new one")
 	}
 	return t.entries[found], nil
 }
 
-// save writes entries and then makes them t's. The caller holds mu.
+// save writes entries to disk and then makes them current. The caller must hold mu.
 func (t *Tokens) save(entries []TokenEntry) error {
 	file := tokensJSON{Version: tokensVersion, Tokens: []tokenJSON{}}
 	for _, e := range entries {
@@ -180,7 +179,7 @@ func (t *Tokens) save(entries []TokenEntry) error {
 		return fmt.Errorf("encode %s: %w", t.path, err)
 	}
 	if len(data) >= maxFileSize { // LoadTokens would refuse it
-		return refuse(CodeTokenInvalid, "%s is full with %d tokens: remove some that are no longer used", t.path, len(t.entries))
+		return newError(CodeTokenInvalid, "%s is full with %d tokens: remove some that are no longer used", t.path, len(t.entries))
 	}
 	if err := replaceFile(t.path, append(data, '\n'), secretMode); err != nil {
 		return err
@@ -191,22 +190,22 @@ func (t *Tokens) save(entries []TokenEntry) error {
 
 func checkEntry(entries []TokenEntry, entry TokenEntry) error {
 	for _, text := range []string{entry.Name, entry.Actor} {
-		if !validLabel(text) {
-			return refuse(CodeTokenInvalid, "%.200q cannot name a token or its actor: use 1 to 100 bytes of printable text without spaces at the ends", text)
+		if !validNameOrActor(text) {
+			return newError(CodeTokenInvalid, "%.200q is not a valid token name or actor: use 1 to 100 bytes of printable text without spaces at the ends", text)
 		}
 	}
 	for i := range entries {
 		if entries[i].Name == entry.Name {
-			return refuse(CodeTokenInvalid, "a token called %q exists: choose another name, or remove that one first", entry.Name)
+			return newError(CodeTokenInvalid, "a token called %q exists: choose another name, or remove that one first", entry.Name)
 		}
 		if entries[i].hash == entry.hash {
-			return refuse(CodeTokenInvalid, "token %q is the same as %q: make a new one", entry.Name, entries[i].Name)
+			return newError(CodeTokenInvalid, "token %q is the same as %q: make a new one", entry.Name, entries[i].Name)
 		}
 	}
 	return nil
 }
 
-func validLabel(s string) bool {
+func validNameOrActor(s string) bool {
 	unprintable := func(r rune) bool { return !unicode.IsPrint(r) }
 	return s != "" && len(s) <= 100 && utf8.ValidString(s) && !strings.ContainsFunc(s, unprintable) && strings.TrimSpace(s) == s
 }

@@ -14,7 +14,7 @@ import (
 	"testing"
 )
 
-// sampleBearer is NewBearer's answer to the byte b, 32 times.
+// sampleBearer returns the token that NewBearer generates from 32 copies of b.
 func sampleBearer(tb testing.TB, b byte) string {
 	tb.Helper()
 	token, err := NewBearer(bytes.NewReader(bytes.Repeat([]byte{b}, 32)))
@@ -53,10 +53,10 @@ func TestBearer_Golden(t *testing.T) {
 	}
 	hash := HashBearer(token)
 	if got := hex.EncodeToString(hash[:]); !strings.Contains(goldenTokens, got) {
-		t.Errorf("hash %s is not the one in old files", got)
+		t.Errorf("hash %s does not match goldenTokens", got)
 	}
 	if _, err := NewBearer(strings.NewReader("short")); err == nil {
-		t.Error("made a token of 5 random bytes")
+		t.Error("NewBearer succeeded with only 5 random bytes")
 	}
 }
 
@@ -72,11 +72,11 @@ func TestTokens_FileRoundTrip(t *testing.T) {
 		t.Errorf("file is\n%s%v", got, err)
 	}
 	wantMode(t, path, 0o600)
-	back := mustTokens(t, dir)
-	if got, want := back.Entries(), tokens.Entries(); !reflect.DeepEqual(got, want) {
+	loaded := mustTokens(t, dir)
+	if got, want := loaded.Entries(), tokens.Entries(); !reflect.DeepEqual(got, want) {
 		t.Errorf("read back %+v, want %+v", got, want)
 	}
-	name, actor, err := back.Check("Bearer " + token)
+	name, actor, err := loaded.Check("Bearer " + token)
 	if name != "nightly export" || actor != "user-1" || err != nil {
 		t.Errorf("Check = %q, %q, %v", name, actor, err)
 	}
@@ -84,7 +84,7 @@ func TestTokens_FileRoundTrip(t *testing.T) {
 
 func TestTokens_Check(t *testing.T) {
 	tokens := mustTokens(t, t.TempDir())
-	first, last, stranger := sampleBearer(t, 1), sampleBearer(t, 2), sampleBearer(t, 3)
+	first, last, unknown := sampleBearer(t, 1), sampleBearer(t, 2), sampleBearer(t, 3)
 	if err := errors.Join(tokens.Add("first", "ann", first, epoch), tokens.Add("last", "bob", last, epoch)); err != nil {
 		t.Fatal(err)
 	}
@@ -103,10 +103,10 @@ func TestTokens_Check(t *testing.T) {
 		{"Bearer " + first + "," + last, "", CodeTokenMalformed},
 		{"Bearer " + first[:45], "", CodeTokenMalformed},
 		{"Bearer " + first[:45] + "\n", "", CodeTokenMalformed},
-		{"Bearer " + first[:45] + "F", "", CodeTokenMalformed}, // would set the two bits past the end
+		{"Bearer " + first[:45] + "F", "", CodeTokenMalformed}, // "F" sets the two unused bits of the last base64 character
 		{"Bearer TP_" + first[3:], "", CodeTokenMalformed},
 		{"Bearer " + first[3:], "", CodeTokenMalformed},
-		{"Bearer " + stranger, "", CodeTokenUnknown},
+		{"Bearer " + unknown, "", CodeTokenUnknown},
 	} {
 		_, actor, err := tokens.Check(c.header)
 		if actor != c.actor || CodeOf(err) != c.code {
@@ -128,16 +128,16 @@ func TestTokens_AddRefuses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fresh := sampleBearer(t, 2)
+	unusedToken := sampleBearer(t, 2)
 	for _, c := range []struct{ name, actor, token string }{
-		{"taken", "bob", fresh},
+		{"taken", "bob", unusedToken},
 		{"same token", "bob", sampleBearer(t, 1)},
-		{"", "bob", fresh},
-		{"no actor", "", fresh},
-		{"line\nbreak", "bob", fresh},
-		{" blank ", "bob", fresh},
-		{"\xff", "bob", fresh},
-		{long(101), "bob", fresh},
+		{"", "bob", unusedToken},
+		{"no actor", "", unusedToken},
+		{"line\nbreak", "bob", unusedToken},
+		{" blank ", "bob", unusedToken},
+		{"\xff", "bob", unusedToken},
+		{stringOfLength(101), "bob", unusedToken},
 		{"weak", "bob", "tp_password"},
 	} {
 		wantCode(t, tokens.Add(c.name, c.actor, c.token, epoch), CodeTokenInvalid)
@@ -164,8 +164,8 @@ func TestTokens_Remove(t *testing.T) {
 	}
 }
 
-// What is not durable is not valid: the answer to a failed Add is no token.
-func TestTokens_AddFailsWithItsFile(t *testing.T) {
+// A token that could not be saved must not be valid.
+func TestTokens_AddFailsIfSaveFails(t *testing.T) {
 	dir := t.TempDir()
 	tokens := mustTokens(t, dir)
 	if err := os.MkdirAll(filepath.Join(dir, "tokens.json", "in the way"), 0o700); err != nil {
@@ -177,7 +177,7 @@ func TestTokens_AddFailsWithItsFile(t *testing.T) {
 	_, _, err := tokens.Check("Bearer " + sampleBearer(t, 1))
 	wantCode(t, err, CodeTokenUnknown)
 	if names, err := os.ReadDir(dir); err != nil || len(names) != 1 {
-		t.Errorf("left behind %v (%v)", names, err)
+		t.Errorf("directory holds %v (%v), want no temporary file", names, err)
 	}
 }
 
@@ -213,7 +213,7 @@ func TestLoadTokens_Refuses(t *testing.T) {
 
 func TestLoadTokens_Exposed(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("modes are a Unix matter")
+		t.Skip("file modes are Unix-only")
 	}
 	dir := t.TempDir()
 	path := filepath.Join(dir, "tokens.json")

@@ -18,17 +18,17 @@ func TestTOTP_RFC6238(t *testing.T) {
 func TestTOTP_Check(t *testing.T) {
 	secret, now := NewTOTP(), time.Unix(1_800_000_000, 0)
 	code, step := secret.Code(now), now.Unix()/totpStep
-	for by, want := range map[time.Duration]int64{0: step, 30 * time.Second: step, -30 * time.Second: step, time.Minute: 0, -time.Minute: 0} {
-		if got := secret.Check(code[:3]+" "+code[3:], now.Add(by)); got != want {
-			t.Errorf("after %v: got %d, want %d", by, got, want)
+	for offset, want := range map[time.Duration]int64{0: step, 30 * time.Second: step, -30 * time.Second: step, time.Minute: 0, -time.Minute: 0} {
+		if got := secret.Check(code[:3]+" "+code[3:], now.Add(offset)); got != want {
+			t.Errorf("after %v: got %d, want %d", offset, got, want)
 		}
 	}
 	for _, wrong := range []string{"", "0", strings.Repeat("0", 7), code + "0"} {
 		if secret.Check(wrong, now) != 0 {
-			t.Errorf("%q was taken", wrong)
+			t.Errorf("%q was accepted", wrong)
 		}
 	}
 	if TOTP("damaged!").Check("", now) != 0 || TOTP("").Check("", now) != 0 {
-		t.Error("a damaged secret lets anybody in")
+		t.Error("an invalid secret accepted an empty code")
 	}
 }

@@ -10,56 +10,56 @@ import (
 	"time"
 )
 
-// Uses are the days on which this node was last used by each connector, kept in uses.json of its
-// directory as {"name": RFC 3339}. They tell what nobody needs any more. The file is written once a day
-// and connector. It may be used by several goroutines at once.
-type Uses struct {
+// A UsageLog records the day on which each service account last used this node, so that unused accounts
+// can be identified. It is stored in uses.json as {"name": RFC 3339} and written at most once per account
+// per day. It is safe for concurrent use.
+type UsageLog struct {
 	path string
 
-	mu   sync.Mutex // guards last, and the file while it is written
-	last map[string]time.Time
+	mu       sync.Mutex // guards lastUsed, and the file while it is written
+	lastUsed map[string]time.Time
 }
 
 const usesFile = "uses.json"
 
-// LoadUses reads uses.json in dir. No file means no uses.
-func LoadUses(dir string) (*Uses, error) {
-	u := &Uses{path: filepath.Join(dir, usesFile), last: map[string]time.Time{}}
+// LoadUsageLog reads uses.json in dir. If the file does not exist, the log is empty.
+func LoadUsageLog(dir string) (*UsageLog, error) {
+	u := &UsageLog{path: filepath.Join(dir, usesFile), lastUsed: map[string]time.Time{}}
 	data, err := readPublic(u.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return u, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(data, &u.last)
+		err = json.Unmarshal(data, &u.lastUsed)
 	}
 	if err != nil {
-		return nil, refuseFor(CodeTokensFileInvalid, err, "%s is not usable: move it away; connectors that were started over %s ago are then refused until they are started again", u.path, "their idle days")
+		return nil, wrapError(CodeTokensFileInvalid, err, "%s is not usable: remove it; service accounts activated longer ago than their idle limit are then rejected until reactivated", u.path)
 	}
 	return u, nil
 }
 
-// Last returns the day on which name was used last, zero if it never was.
-func (u *Uses) Last(name string) time.Time {
+// LastUsed returns the day on which the named service account was last used, or zero if never.
+func (u *UsageLog) LastUsed(name string) time.Time {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	return u.last[name]
+	return u.lastUsed[name]
 }
 
-// Note notes that name is used now.
-func (u *Uses) Note(name string, now time.Time) error {
+// Record notes that the named service account was used at now.
+func (u *UsageLog) Record(name string, now time.Time) error {
 	day := now.UTC().Truncate(24 * time.Hour)
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if !day.After(u.last[name]) {
+	if !day.After(u.lastUsed[name]) {
 		return nil
 	}
-	u.last[name] = day
-	data, err := json.MarshalIndent(u.last, "", "  ")
+	u.lastUsed[name] = day
+	data, err := json.MarshalIndent(u.lastUsed, "", "  ")
 	if err == nil {
 		err = replaceFile(u.path, append(data, '\n'), publicMode)
 	}
 	if err != nil {
-		return fmt.Errorf("note the use of %s: %w", name, err)
+		return fmt.Errorf("record use of %s: %w", name, err)
 	}
 	return nil
 }

@@ -12,13 +12,14 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// pack writes the files of dir as tar in zstd in age: three common programs open it without us.
-func pack(w io.Writer, dir string, to []age.Recipient) error {
-	encrypted, err := age.Encrypt(w, to...)
+// pack writes the files in dir as a tar archive, compressed with zstd and encrypted with age, so that
+// standard tools can open it.
+func pack(w io.Writer, dir string, recipients []age.Recipient) error {
+	encrypted, err := age.Encrypt(w, recipients...)
 	if err != nil {
 		return err
 	}
-	compressed, err := zstd.NewWriter(encrypted, zstd.WithEncoderConcurrency(1)) // the master has other work
+	compressed, err := zstd.NewWriter(encrypted, zstd.WithEncoderConcurrency(1)) // leave CPU for the master's other work
 	if err != nil {
 		return err
 	}
@@ -26,19 +27,19 @@ func pack(w io.Writer, dir string, to []age.Recipient) error {
 	return errors.Join(files.AddFS(os.DirFS(dir)), files.Close(), compressed.Close(), encrypted.Close())
 }
 
-// unpack is the reverse of pack. Anybody who knows a public key can make an archive, so it takes only
-// plain files with plain names, and replaces none.
-func unpack(r io.Reader, dir string, with []age.Identity) error {
-	decrypted, err := age.Decrypt(r, with...)
+// unpack is the inverse of pack. Anyone with a public key can create an archive, so unpack accepts only
+// regular files with simple names and never overwrites one.
+func unpack(r io.Reader, dir string, identities []age.Identity) error {
+	decrypted, err := age.Decrypt(r, identities...)
 	if err != nil {
 		return err
 	}
-	plain, err := zstd.NewReader(decrypted, zstd.WithDecoderConcurrency(1))
+	decompressed, err := zstd.NewReader(decrypted, zstd.WithDecoderConcurrency(1))
 	if err != nil {
 		return err
 	}
-	defer plain.Close()
-	for files := tar.NewReader(plain); ; {
+	defer decompressed.Close()
+	for files := tar.NewReader(decompressed); ; {
 		h, err := files.Next()
 		switch {
 		case err == io.EOF:
@@ -46,7 +47,7 @@ func unpack(r io.Reader, dir string, with []age.Identity) error {
 		case err != nil:
 			return err
 		case h.Typeflag != tar.TypeReg || h.Name != filepath.Base(h.Name) || !filepath.IsLocal(h.Name):
-			return fmt.Errorf("%q is no plain file", h.Name)
+			return fmt.Errorf("%q is not a regular file with a simple name", h.Name)
 		}
 		f, err := os.OpenFile(filepath.Join(dir, h.Name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 		if err != nil {

@@ -49,95 +49,95 @@ func newKey(t *testing.T) *age.X25519Identity {
 
 var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 
-// A source is a scheduler whose snapshots are one file of data.
-type source struct {
+// A testMaster is a scheduler whose snapshots are one file of data.
+type testMaster struct {
 	*Scheduler
 	key            *age.X25519Identity
 	data           []byte
-	ahead          time.Duration // of its clock
+	clockOffset    time.Duration // added to the current time
 	timeline       uint64
 	rev, announced crm.Rev
-	refusal        error // of announcements
+	announceErr    error // returned by Announce
 }
 
-func newSource(t *testing.T, at Settings, cluster string, node crm.NodeID) *source {
+func newTestMaster(t *testing.T, settings Settings, cluster string, node crm.NodeID) *testMaster {
 	t.Helper()
-	s := &source{key: newKey(t), data: []byte("Acme owes us money")}
-	at.Recipients, at.Every, at.Keep = []string{s.key.Recipient().String()}, time.Hour, backupset.Retention{Last: 2}
-	now := func() time.Time { return time.Now().Add(s.ahead) }
+	s := &testMaster{key: newKey(t), data: []byte("Acme owes us money")}
+	settings.Recipients, settings.Every, settings.Keep = []string{s.key.Recipient().String()}, time.Hour, backupset.Retention{Last: 2}
+	now := func() time.Time { return time.Now().Add(s.clockOffset) }
 	var err error
 	s.Scheduler, err = NewScheduler(Config{
-		Settings: at, Allowed: loopback, Cluster: cluster, Node: node, Work: filepath.Join(t.TempDir(), "work"), Ready: func() error { return nil },
+		Settings: settings, AllowedNetworks: loopback, Cluster: cluster, Node: node, WorkDir: filepath.Join(t.TempDir(), "work"), CheckReady: func() error { return nil },
 		Now: now, Logger: slog.New(slog.DiscardHandler), Metrics: NewMetrics(prometheus.NewRegistry()),
 		Timeline: func() uint64 { return s.timeline },
-		Take: func(_ context.Context, dir string) (Snapshot, error) {
+		TakeSnapshot: func(_ context.Context, dir string) (Snapshot, error) {
 			s.rev++
-			announce := func(context.Context) error { s.announced = s.rev; return s.refusal }
-			return Snapshot{backupset.Position{Cluster: cluster, Timeline: s.timeline, Rev: s.rev, Taken: now()}, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
+			announce := func(context.Context) error { s.announced = s.rev; return s.announceErr }
+			return Snapshot{backupset.Position{Cluster: cluster, Timeline: s.timeline, Rev: s.rev, CreatedAt: now()}, announce}, os.WriteFile(filepath.Join(dir, "data"), s.data, 0o600)
 		},
 	})
 	must(t, err)
 	return s
 }
 
-// after moves the clock and makes a backup.
-func (s *source) after(t *testing.T, d time.Duration) backupset.Result {
+// backupAfter advances the clock by d and takes a backup.
+func (s *testMaster) backupAfter(t *testing.T, d time.Duration) backupset.Result {
 	t.Helper()
-	s.ahead += d
-	made, err := s.Backup(t.Context())
+	s.clockOffset += d
+	result, err := s.Backup(t.Context())
 	must(t, err)
-	return made
+	return result
 }
 
-func (s *source) put(t *testing.T, object, text string) {
+func (s *testMaster) put(t *testing.T, object, text string) {
 	t.Helper()
 	must(t, s.target.objects.put(t.Context(), object, strings.NewReader(text), int64(len(text))))
 }
 
-func (s *source) find(t *testing.T, name string) (backupset.Manifest, error) {
+func (s *testMaster) find(t *testing.T, name string) (backupset.Manifest, error) {
 	t.Helper()
 	inv, err := s.target.Inventory(t.Context())
 	must(t, err)
 	return inv.Find(name)
 }
 
-func (s *source) comesBack(t *testing.T, m backupset.Manifest) {
+func (s *testMaster) wantRestorable(t *testing.T, m backupset.Manifest) {
 	t.Helper()
 	dir := t.TempDir()
 	must(t, s.target.Fetch(t.Context(), m, []byte(s.key.String()), dir))
 	if got, err := os.ReadFile(filepath.Join(dir, "data")); err != nil || !bytes.Equal(got, s.data) {
-		t.Errorf("%d bytes came back for %d, %v", len(got), len(s.data), err)
+		t.Errorf("restored %d bytes, want %d; %v", len(got), len(s.data), err)
 	}
 }
 
-// lifeOfATarget is what every kind of target must do.
-func lifeOfATarget(t *testing.T, at Settings) {
-	ctx, s := t.Context(), newSource(t, at, "tp-1", 1)
+// testTargetLifecycle is the conformance test for every kind of target.
+func testTargetLifecycle(t *testing.T, settings Settings) {
+	ctx, s := t.Context(), newTestMaster(t, settings, "tp-1", 1)
 	_, err := s.find(t, "")
 	wantCode(t, err, crm.CodeNotFound)
-	underWay := nameOf("tp-1", time.Now(), 2) + archiveExt
-	for _, object := range []string{"notes.txt", underWay, nameOf("tp-1", time.Now().AddDate(0, 0, -2), 2) + archiveExt} {
+	inProgress := backupName("tp-1", time.Now(), 2) + archiveExt
+	for _, object := range []string{"notes.txt", inProgress, backupName("tp-1", time.Now().AddDate(0, 0, -2), 2) + archiveExt} {
 		s.put(t, object, "half")
 	}
-	first, second, third := s.after(t, 0), s.after(t, time.Hour), s.after(t, time.Hour)
-	left, err := s.target.objects.list(ctx)
+	first, second, third := s.backupAfter(t, 0), s.backupAfter(t, time.Hour), s.backupAfter(t, time.Hour)
+	remaining, err := s.target.objects.list(ctx)
 	must(t, err)
-	want := []string{"notes.txt", underWay, second.Name + manifestExt, second.Name + archiveExt, third.Name + manifestExt, third.Name + archiveExt}
-	if !slices.Equal(left, want) || !slices.Equal(third.Removed, []string{first.Name}) || s.announced != 3 {
-		t.Errorf("left %v, want %v; removed %v, announced %d", left, want, third.Removed, s.announced)
+	want := []string{"notes.txt", inProgress, second.Name + manifestExt, second.Name + archiveExt, third.Name + manifestExt, third.Name + archiveExt}
+	if !slices.Equal(remaining, want) || !slices.Equal(third.Removed, []string{first.Name}) || s.announced != 3 {
+		t.Errorf("target holds %v, want %v; removed %v, announced %d", remaining, want, third.Removed, s.announced)
 	}
 	m, err := s.find(t, "")
 	must(t, err)
-	s.comesBack(t, m)
+	s.wantRestorable(t, m)
 	wantCode(t, s.target.Fetch(ctx, m, []byte(newKey(t).String()), t.TempDir()), CodeIdentity)
 
 	must(t, s.target.RecordDrill(ctx, m, time.Unix(1234, 0)))
-	restarted := newSource(t, at, "tp-1", 1)
-	restarted.ahead = s.ahead
+	restarted := newTestMaster(t, settings, "tp-1", 1)
+	restarted.clockOffset = s.clockOffset
 	_, err = restarted.Schedule(ctx)
 	must(t, err)
-	x := restarted.cfg.Metrics
-	for gauge, want := range map[*prometheus.GaugeVec]int64{x.last: third.Taken.Unix(), x.index: 3, x.drill: 1234, x.window: int64(third.Taken.UTC().Sub(second.Taken).Seconds())} {
+	metrics := restarted.cfg.Metrics
+	for gauge, want := range map[*prometheus.GaugeVec]int64{metrics.lastBackupTime: third.CreatedAt.Unix(), metrics.lastRev: 3, metrics.lastDrillTime: 1234, metrics.recoverableWindow: int64(third.CreatedAt.UTC().Sub(second.CreatedAt).Seconds())} {
 		if got := int64(testutil.ToFloat64(gauge)); got != want {
 			t.Errorf("a gauge is %d after a restart, want %d", got, want)
 		}
@@ -149,17 +149,18 @@ func lifeOfATarget(t *testing.T, at Settings) {
 	_, err = s.find(t, "")
 	wantCode(t, err, crm.CodeCorrupt)
 
-	other := newSource(t, at, "tp-2", 1)
-	other.after(t, 3*time.Hour)
-	other.after(t, time.Hour)
+	other := newTestMaster(t, settings, "tp-2", 1)
+	other.backupAfter(t, 3*time.Hour)
+	other.backupAfter(t, time.Hour)
 	_, err = s.find(t, "")
 	wantCode(t, err, crm.CodeInvalid)
-	s.comesBack(t, second.Manifest)
+	s.wantRestorable(t, second.Manifest)
 }
 
-func TestDirectory(t *testing.T) { lifeOfATarget(t, Settings{Target: t.TempDir()}) }
+func TestDirectory(t *testing.T) { testTargetLifecycle(t, Settings{Target: t.TempDir()}) }
 
-// A named pipe holds who opens it, as a share does whose server is gone. The master must be able to stop.
+// Opening a named pipe blocks, like a network share whose server is down. The master must still be able to
+// stop.
 func TestDirectory_AShareThatHangs(t *testing.T) {
 	dir := t.TempDir()
 	pipe := filepath.Join(dir, "stuck")
@@ -169,58 +170,58 @@ func TestDirectory_AShareThatHangs(t *testing.T) {
 	if _, err := (&Target{objects: directory(dir)}).getJSON(ctx, "stuck", new(backupset.Manifest)); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
 	}
-	back, err := os.OpenFile(pipe, os.O_WRONLY, 0)
+	writer, err := os.OpenFile(pipe, os.O_WRONLY, 0)
 	must(t, err)
-	must(t, back.Close())
+	must(t, writer.Close())
 }
 
 func TestBackup_AnnouncesAndPrunesOnlyWhenSafe(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "unmounted")
-	s := newSource(t, Settings{Target: dir}, "tp-1", 1)
+	s := newTestMaster(t, Settings{Target: dir}, "tp-1", 1)
 	_, err := s.Backup(t.Context())
 	wantCode(t, err, CodeTarget)
-	if _, err := os.Stat(s.cfg.Work); s.announced != 0 || err == nil {
-		t.Errorf("announced %d; files in clear: %v", s.announced, err)
+	if _, err := os.Stat(s.cfg.WorkDir); s.announced != 0 || err == nil {
+		t.Errorf("announced %d; stat of the plaintext work directory: %v", s.announced, err)
 	}
 	must(t, os.Mkdir(dir, 0o700))
-	s.refusal = errors.New("no leader")
+	s.announceErr = errors.New("no leader")
 	for range 3 {
-		s.after(t, time.Hour)
+		s.backupAfter(t, time.Hour)
 	}
-	if plan, err := s.Schedule(t.Context()); err != nil || plan.Backups != 3 || plan.Failure == nil || plan.Failure.Error != "no leader" {
-		t.Errorf("%+v, %v", plan, err)
+	if schedule, err := s.Schedule(t.Context()); err != nil || schedule.Backups != 3 || schedule.Failure == nil || schedule.Failure.Error != "no leader" {
+		t.Errorf("%+v, %v", schedule, err)
 	}
-	s.ahead += time.Hour
-	newSource(t, Settings{Target: dir}, "tp-1", 2).after(t, s.ahead)
-	if plan, err := s.Schedule(t.Context()); err != nil || plan.Failure != nil {
-		t.Errorf("after another master's backup: %+v, %v", plan.Failure, err)
+	s.clockOffset += time.Hour
+	newTestMaster(t, Settings{Target: dir}, "tp-1", 2).backupAfter(t, s.clockOffset)
+	if schedule, err := s.Schedule(t.Context()); err != nil || schedule.Failure != nil {
+		t.Errorf("after another master's backup: %+v, %v", schedule.Failure, err)
 	}
 }
 
-// The old masters were only cut off from the one that was restored, and still reach the target.
-func TestBackup_RivalTimelines(t *testing.T) {
-	at := Settings{Target: t.TempDir()}
+// The old masters are only partitioned from the restored one, and can still write to the target.
+func TestBackup_CompetingTimelines(t *testing.T) {
+	settings := Settings{Target: t.TempDir()}
 	synctest.Test(t, func(t *testing.T) {
-		old, restored := newSource(t, at, "tp-1", 1), newSource(t, at, "tp-1", 2)
+		old, restored := newTestMaster(t, settings, "tp-1", 1), newTestMaster(t, settings, "tp-1", 2)
 		old.cfg.Settings.Keep.Daily, restored.cfg.Settings.Keep.Daily, restored.timeline = 2, 2, 7
-		isDue := func(when string) {
-			if plan, err := restored.Schedule(t.Context()); err != nil || plan.Next.After(restored.cfg.Now()) {
-				t.Errorf("%s the next backup is put off until %v, %v", when, plan.Next, err)
+		wantDue := func(when string) {
+			if schedule, err := restored.Schedule(t.Context()); err != nil || schedule.Next.After(restored.cfg.Now()) {
+				t.Errorf("%s the next backup is delayed until %v, %v", when, schedule.Next, err)
 			}
 		}
-		old.after(t, -time.Hour) // yesterday: virtual time begins at midnight
-		old.after(t, time.Hour)
-		isDue("after the restore")
-		announced := restored.after(t, time.Minute)
+		old.backupAfter(t, -time.Hour) // yesterday: virtual time begins at midnight
+		old.backupAfter(t, time.Hour)
+		wantDue("after the restore")
+		announced := restored.backupAfter(t, time.Minute)
 		if m, err := restored.find(t, ""); err != nil || m.Name != announced.Name {
 			t.Errorf("the latest is %s, want %s; %v", m.Name, announced.Name, err)
 		}
 		for range 3 {
-			old.after(t, time.Hour)
+			old.backupAfter(t, time.Hour)
 		}
-		restored.comesBack(t, announced.Manifest)
-		restored.ahead = old.ahead
-		isDue("beside the old masters")
+		restored.wantRestorable(t, announced.Manifest)
+		restored.clockOffset = old.clockOffset
+		wantDue("while the old masters run")
 		_, err := restored.find(t, "")
 		wantCode(t, err, crm.CodeInvalid)
 	})
@@ -228,34 +229,35 @@ func TestBackup_RivalTimelines(t *testing.T) {
 
 func TestBackup_WrongClock(t *testing.T) {
 	const year = 365 * 24 * time.Hour
-	s := newSource(t, Settings{Target: t.TempDir()}, "tp-1", 1)
-	s.after(t, year)
-	s.after(t, time.Hour)
-	good := s.after(t, -year)
+	s := newTestMaster(t, Settings{Target: t.TempDir()}, "tp-1", 1)
+	s.backupAfter(t, year)
+	s.backupAfter(t, time.Hour)
+	good := s.backupAfter(t, -year)
 	if m, err := s.find(t, ""); err != nil || m.Name != good.Name {
 		t.Errorf("the latest is %s, want %s; %v", m.Name, good.Name, err)
 	}
-	if plan, err := s.Schedule(t.Context()); err != nil || plan.Next.After(good.Taken.Add(2*time.Hour)) {
-		t.Errorf("the next is due at %v, %v", plan.Next, err)
+	if schedule, err := s.Schedule(t.Context()); err != nil || schedule.Next.After(good.CreatedAt.Add(2*time.Hour)) {
+		t.Errorf("the next is due at %v, %v", schedule.Next, err)
 	}
 }
 
 func TestRun_MastersShareATarget(t *testing.T) {
-	at := Settings{Target: filepath.Join(t.TempDir(), "late")}
+	settings := Settings{Target: filepath.Join(t.TempDir(), "late")}
 	synctest.Test(t, func(t *testing.T) {
 		var running sync.WaitGroup
-		run := func(s *source, d time.Duration) {
+		run := func(s *testMaster, d time.Duration) {
 			ctx, cancel := context.WithTimeout(t.Context(), d)
 			running.Go(func() { defer cancel(); s.Run(ctx) })
 		}
-		a, b := newSource(t, at, "tp-1", 1), newSource(t, at, "tp-1", 2)
+		a, b := newTestMaster(t, settings, "tp-1", 1), newTestMaster(t, settings, "tp-1", 2)
 		run(a, 210*time.Minute)
 		<-time.After(10 * time.Minute)
-		must(t, os.Mkdir(at.Target, 0o700))
+		must(t, os.Mkdir(settings.Target, 0o700))
 		<-time.After(20 * time.Minute)
 		run(b, 5*time.Hour)
 		running.Wait()
-		// The first fails at minutes 0, 1, 3 and 7, backs up in hours 0 to 3, and is gone in hours 4 and 5.
+		// Master a fails at minutes 0, 1, 3 and 7, and then takes the backups for hours 0 to 3. After it stops,
+		// master b takes those for hours 4 and 5.
 		if failed := testutil.ToFloat64(a.cfg.Metrics.failures); failed != 4 || a.announced != 4 || b.announced != 2 {
 			t.Errorf("%v failures, then %d and %d backups; want 4, 4 and 2", failed, a.announced, b.announced)
 		}
@@ -266,9 +268,9 @@ func TestRetention(t *testing.T) {
 	var list []backupset.Manifest
 	keep := backupset.Retention{Last: 2, Daily: 3, Weekly: 3, Monthly: 3}
 	for at := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC); at.Month() < time.May; at = at.Add(12 * time.Hour) {
-		list = slices.Insert(list, 0, backupset.Manifest{Name: at.Format("Mon 01-02 15h"), Position: backupset.Position{Taken: at}})
-		for _, gone := range expired(keep, list) {
-			list = slices.DeleteFunc(list, func(m backupset.Manifest) bool { return m.Name == gone.Name })
+		list = slices.Insert(list, 0, backupset.Manifest{Name: at.Format("Mon 01-02 15h"), Position: backupset.Position{CreatedAt: at}})
+		for _, expiredBackup := range expiredBackups(keep, list) {
+			list = slices.DeleteFunc(list, func(m backupset.Manifest) bool { return m.Name == expiredBackup.Name })
 		}
 	}
 	want := []string{"Thu 04-30 12h", "Thu 04-30 00h", "Wed 04-29 12h", "Tue 04-28 12h", "Sun 04-26 12h", "Sun 04-19 12h", "Tue 03-31 12h", "Sat 02-28 12h"}
@@ -280,15 +282,15 @@ func TestRetention(t *testing.T) {
 func TestSettings_BadInput(t *testing.T) {
 	key := newKey(t)
 	for want, edit := range map[string]func(*Settings){
-		"absolute path":       func(s *Settings) { s.Target = "backups" },
-		"target:":             func(s *Settings) { s.Target = "" },
-		"without credentials": func(s *Settings) { s.Target = "s3://me:SECRET@bucket" },
-		`parameter "key"`:     func(s *Settings) { s.Target = "s3://bucket?key=SECRET" },
-		"endpoint":            func(s *Settings) { s.Target = "s3://bucket?endpoint=host:9000" },
-		"always encrypted":    func(s *Settings) { s.Recipients = nil },
-		"no public key":       func(s *Settings) { s.Recipients = []string{key.String()} },
-		"every:":              func(s *Settings) { s.Every = 0 },
-		"keep:":               func(s *Settings) { s.Keep.Last = 0 },
+		"absolute path":         func(s *Settings) { s.Target = "backups" },
+		"target:":               func(s *Settings) { s.Target = "" },
+		"without credentials":   func(s *Settings) { s.Target = "s3://me:SECRET@bucket" },
+		`parameter "key"`:       func(s *Settings) { s.Target = "s3://bucket?key=SECRET" },
+		"endpoint":              func(s *Settings) { s.Target = "s3://bucket?endpoint=host:9000" },
+		"always encrypted":      func(s *Settings) { s.Recipients = nil },
+		"not an age public key": func(s *Settings) { s.Recipients = []string{key.String()} },
+		"every:":                func(s *Settings) { s.Every = 0 },
+		"keep:":                 func(s *Settings) { s.Keep.Last = 0 },
 	} {
 		s := DefaultSettings()
 		s.Target, s.Recipients = "s3://bucket/crm", []string{key.Recipient().String()}
@@ -300,7 +302,7 @@ func TestSettings_BadInput(t *testing.T) {
 	}
 }
 
-func TestUnpack_TakesPlainFilesOnly(t *testing.T) {
+func TestUnpack_AcceptsOnlyRegularFiles(t *testing.T) {
 	key := newKey(t)
 	for _, h := range []tar.Header{{Name: "../outside"}, {Name: "/outside"}, {Name: "link", Typeflag: tar.TypeSymlink, Linkname: "/"}} {
 		var b bytes.Buffer
@@ -310,7 +312,7 @@ func TestUnpack_TakesPlainFilesOnly(t *testing.T) {
 		must(t, err)
 		files := tar.NewWriter(compressed)
 		must(t, errors.Join(files.WriteHeader(&h), files.Close(), compressed.Close(), encrypted.Close()))
-		if err := unpack(&b, t.TempDir(), []age.Identity{key}); err == nil || !strings.Contains(err.Error(), "no plain file") {
+		if err := unpack(&b, t.TempDir(), []age.Identity{key}); err == nil || !strings.Contains(err.Error(), "not a regular file") {
 			t.Errorf("%s: %v", h.Name, err)
 		}
 	}

@@ -18,54 +18,54 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/egress"
 )
 
-// A location is Settings.Target taken apart.
+// A location is a parsed Settings.Target.
 type location struct {
 	name           string   // for messages and labels: the directory, or s3://bucket/prefix
-	endpoint       *url.URL // nil: it is a directory
+	endpoint       *url.URL // nil for a directory
 	bucket, prefix string
 	region         string
 }
 
-// parseLocation quotes no URL in its errors, because people put secrets there.
+// parseLocation parses a target. Its errors never quote the URL, which may contain secrets.
 func parseLocation(text string) (location, error) {
 	if filepath.IsAbs(text) {
 		return location{name: filepath.Clean(text)}, nil
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "s3" || u.Host == "" || u.User != nil {
-		return location{}, errors.New("name a directory by its absolute path, or a bucket as s3://bucket/prefix, without credentials")
+		return location{}, errors.New("must be an absolute path or s3://bucket/prefix, without credentials")
 	}
 	q := u.Query()
 	for key := range q {
 		if key != "endpoint" && key != "region" {
-			return location{}, fmt.Errorf("there is no parameter %q, only endpoint and region", key)
+			return location{}, fmt.Errorf("unknown parameter %q: only endpoint and region are supported", key)
 		}
 	}
-	at, err := url.Parse(cmp.Or(q.Get("endpoint"), "https://s3.amazonaws.com"))
-	if err != nil || at.Scheme != "https" && at.Scheme != "http" || at.Host == "" || at.User != nil || strings.Trim(at.Path, "/") != "" {
-		return location{}, errors.New("the endpoint is no address such as https://s3.example.com:9000")
+	endpoint, err := url.Parse(cmp.Or(q.Get("endpoint"), "https://s3.amazonaws.com"))
+	if err != nil || endpoint.Scheme != "https" && endpoint.Scheme != "http" || endpoint.Host == "" || endpoint.User != nil || strings.Trim(endpoint.Path, "/") != "" {
+		return location{}, errors.New("the endpoint must be a URL such as https://s3.example.com:9000")
 	}
 	prefix := strings.TrimLeft(strings.TrimRight(u.Path, "/")+"/", "/")
-	return location{name: strings.TrimRight("s3://"+u.Host+"/"+prefix, "/"), endpoint: at, bucket: u.Host, prefix: prefix, region: q.Get("region")}, nil
+	return location{name: strings.TrimRight("s3://"+u.Host+"/"+prefix, "/"), endpoint: endpoint, bucket: u.Host, prefix: prefix, region: q.Get("region")}, nil
 }
 
-// A bucket keeps objects at an S3-compatible server.
+// A bucket stores objects on an S3-compatible server.
 type bucket struct {
 	location
 	client *minio.Client
 }
 
-func openBucket(at location, credentialsFile string, allowed []netip.Prefix) (bucket, error) {
+func openBucket(loc location, credentialsFile string, allowed []netip.Prefix) (bucket, error) {
 	keys := credentials.NewEnvAWS()
 	if credentialsFile != "" {
 		keys = credentials.NewFileAWSCredentials(credentialsFile, "")
 	}
-	client, err := minio.New(at.endpoint.Host, &minio.Options{Creds: keys, Secure: at.endpoint.Scheme == "https", Region: at.region, Transport: egress.Transport(allowed), MaxRetries: 3})
-	return bucket{at, client}, err
+	client, err := minio.New(loc.endpoint.Host, &minio.Options{Creds: keys, Secure: loc.endpoint.Scheme == "https", Region: loc.region, Transport: egress.Transport(allowed), MaxRetries: 3})
+	return bucket{loc, client}, err
 }
 
 func (b bucket) put(ctx context.Context, name string, r io.Reader, size int64) error {
-	// Buckets with object lock demand the MD5.
+	// Buckets with object lock require the MD5.
 	_, err := b.client.PutObject(ctx, b.bucket, b.prefix+name, r, size, minio.PutObjectOptions{SendContentMd5: true})
 	return err
 }

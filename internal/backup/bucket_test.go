@@ -32,56 +32,56 @@ func startMinIO(t *testing.T) Settings {
 	addr, dir, secret := testport.Reserve(t), t.TempDir(), rand.Text()
 	server := exec.CommandContext(t.Context(), "minio", "server", "--quiet", "--address", addr, filepath.Join(dir, "data"))
 	server.Env = []string{"HOME=" + dir, "MINIO_ROOT_USER=tradepost", "MINIO_ROOT_PASSWORD=" + secret, "MINIO_BROWSER=off", "MINIO_UPDATE=off",
-		"MINIO_CI_CD=on"} // small buffers, and any disk
-	var said bytes.Buffer
-	server.Stdout, server.Stderr = &said, &said
+		"MINIO_CI_CD=on"} // use small buffers and accept any disk
+	var output bytes.Buffer
+	server.Stdout, server.Stderr = &output, &output
 	if err := server.Start(); err != nil {
 		t.Skipf("no S3 server; conda-forge has minio-server: %v", err)
 	}
-	ended := make(chan struct{})
-	go func() { server.Wait(); close(ended) }()
-	t.Cleanup(func() { <-ended })
-	at := Settings{Target: "s3://backups/crm/eu?endpoint=http://" + addr, CredentialsFile: credentialsFile(t, secret)}
-	target, err := Open(at, loopback)
+	exited := make(chan struct{})
+	go func() { server.Wait(); close(exited) }()
+	t.Cleanup(func() { <-exited })
+	settings := Settings{Target: "s3://backups/crm/eu?endpoint=http://" + addr, CredentialsFile: credentialsFile(t, secret)}
+	target, err := Open(settings, loopback)
 	must(t, err)
-	for limit := time.After(time.Minute); !takesWrites(addr); {
+	for limit := time.After(time.Minute); !acceptsWrites(addr); {
 		select {
-		case <-ended:
-			t.Skipf("the S3 server does not run here: %s", &said)
+		case <-exited:
+			t.Skipf("the S3 server exited: %s", &output)
 		case <-limit:
-			t.Skip("the S3 server does not get ready here")
+			t.Skip("the S3 server did not become ready")
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
 	must(t, target.objects.(bucket).client.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{}))
-	return at
+	return settings
 }
 
-// takesWrites asks without our client, so that a fault of ours is never a reason to skip.
-func takesWrites(addr string) bool {
+// acceptsWrites checks readiness without this package's client, so that a bug in it never causes a skip.
+func acceptsWrites(addr string) bool {
 	client := http.Client{Timeout: 5 * time.Second}
-	answer, err := client.Get("http://" + addr + "/minio/health/cluster")
+	resp, err := client.Get("http://" + addr + "/minio/health/cluster")
 	if err != nil {
 		return false
 	}
-	defer answer.Body.Close()
-	return answer.StatusCode == http.StatusOK && answer.Header.Get("X-Minio-Write-Quorum") != ""
+	defer resp.Body.Close()
+	return resp.StatusCode == http.StatusOK && resp.Header.Get("X-Minio-Write-Quorum") != ""
 }
 
 func TestBucket(t *testing.T) {
-	at := startMinIO(t)
-	t.Run("Life", func(t *testing.T) { lifeOfATarget(t, at) })
+	settings := startMinIO(t)
+	t.Run("Lifecycle", func(t *testing.T) { testTargetLifecycle(t, settings) })
 	t.Run("Multipart", func(t *testing.T) {
-		s := newSource(t, at, "tp-large", 1)
+		s := newTestMaster(t, settings, "tp-large", 1)
 		s.data = make([]byte, 17<<20) // a part is 16 MiB
 		rand.Read(s.data)
-		s.comesBack(t, s.after(t, 0).Manifest)
+		s.wantRestorable(t, s.backupAfter(t, 0).Manifest)
 	})
 	t.Run("Refusals", func(t *testing.T) {
 		for want, bad := range map[string]Settings{
-			"signature":      {Target: at.Target, CredentialsFile: credentialsFile(t, "wrong")},
-			"does not exist": {Target: strings.Replace(at.Target, "backups", "other", 1), CredentialsFile: at.CredentialsFile},
-			"egress_allow":   at,
+			"signature":      {Target: settings.Target, CredentialsFile: credentialsFile(t, "wrong")},
+			"does not exist": {Target: strings.Replace(settings.Target, "backups", "other", 1), CredentialsFile: settings.CredentialsFile},
+			"egress_allow":   settings,
 		} {
 			allowed := loopback
 			if want == "egress_allow" {

@@ -9,13 +9,14 @@ import (
 	"path/filepath"
 )
 
-// A directory keeps objects as files. It is never made here: where a share is not mounted, backups
-// must fail rather than go to the master's own disk.
+// A directory stores objects as files. It is never created here: if a network share is not mounted,
+// backups must fail instead of going to the master's own disk.
 type directory string
 
-// orLeave returns what do does, or leaves it behind when ctx ends. A share whose server is gone holds a system
-// call until it is back, and with it a master that is to stop or restart.
-func orLeave(ctx context.Context, do func() error) error {
+// runOrAbandon returns the result of do, or abandons it when ctx ends. A system call on an unreachable
+// network share blocks until the server returns, which would prevent the master from stopping or
+// restarting.
+func runOrAbandon(ctx context.Context, do func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- do() }()
 	select {
@@ -27,7 +28,7 @@ func orLeave(ctx context.Context, do func() error) error {
 }
 
 func (d directory) put(ctx context.Context, name string, r io.Reader, _ int64) error {
-	return orLeave(ctx, func() error { return d.write(name, r) })
+	return runOrAbandon(ctx, func() error { return d.write(name, r) })
 }
 
 func (d directory) write(name string, r io.Reader) error {
@@ -36,8 +37,8 @@ func (d directory) write(name string, r io.Reader) error {
 		return err
 	}
 	_, err = io.Copy(f, r)
-	// Nothing here is secret, and a drill that root has run must leave a record that the master can read.
-	// A share that knows no modes refuses this, and needs none.
+	// These files are not secret, and the master must be able to read the record of a drill run by root. The
+	// error is ignored because a share without file modes rejects the call and does not need it.
 	_ = f.Chmod(0o644)
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
 		err = os.Rename(f.Name(), filepath.Join(string(d), name))
@@ -54,7 +55,7 @@ func (d directory) write(name string, r io.Reader) error {
 
 func (d directory) get(ctx context.Context, name string) (io.ReadCloser, error) {
 	r, w := io.Pipe()
-	go func() { w.CloseWithError(orLeave(ctx, func() error { return d.read(name, w) })) }()
+	go func() { w.CloseWithError(runOrAbandon(ctx, func() error { return d.read(name, w) })) }()
 	return r, nil
 }
 
@@ -70,7 +71,7 @@ func (d directory) read(name string, w io.Writer) error {
 
 func (d directory) list(ctx context.Context) (names []string, err error) {
 	var entries []fs.DirEntry
-	if err := orLeave(ctx, func() (err error) { entries, err = os.ReadDir(string(d)); return err }); err != nil {
+	if err := runOrAbandon(ctx, func() (err error) { entries, err = os.ReadDir(string(d)); return err }); err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
@@ -80,7 +81,7 @@ func (d directory) list(ctx context.Context) (names []string, err error) {
 }
 
 func (d directory) remove(ctx context.Context, name string) error {
-	if err := orLeave(ctx, func() error { return os.Remove(filepath.Join(string(d), name)) }); !errors.Is(err, fs.ErrNotExist) {
+	if err := runOrAbandon(ctx, func() error { return os.Remove(filepath.Join(string(d), name)) }); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil

@@ -1,12 +1,12 @@
-// Package backup keeps snapshots of the masters' data away from the masters: compressed, encrypted
-// with age, in a directory or an S3-compatible bucket, on a schedule, and thinned out as they age.
+// Package backup stores scheduled snapshots of the masters' data in a separate directory or an
+// S3-compatible bucket. Backups are compressed, encrypted with age, and pruned by a retention policy.
 //
-// A [Target] is the only state. What is due, what has expired and what the metrics say all follow
-// from what it holds, so masters that share one need not agree on anything, and a restore needs no
-// master. Masters have public keys only: they write backups and cannot open them.
+// The [Target] is the only state. The schedule, expiry and metrics are all derived from its contents, so
+// masters that share a target need no coordination and a restore needs no master. Masters have only public
+// keys: they can write backups but not decrypt them.
 //
-// The package does not look into a snapshot; package server makes and restores them. The layout of a
-// target is in docs/format.md.
+// Snapshots are opaque to this package; package server creates and restores them. docs/internals/storage-format.md describes
+// the layout of a target.
 package backup
 
 import "github.com/tradepost-crm/tradepost/crm"
@@ -14,6 +14,6 @@ import "github.com/tradepost-crm/tradepost/crm"
 const (
 	// CodeTarget means that the directory or bucket cannot be reached, read or written.
 	CodeTarget crm.Code = "backup_target"
-	// CodeIdentity means that none of the given private keys opens the backup.
+	// CodeIdentity means that none of the given private keys can decrypt the backup.
 	CodeIdentity crm.Code = "backup_identity"
 )

@@ -9,59 +9,59 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 )
 
-// format is the version of manifest and archive.
-const format = 1
+// formatVersion is the version of the manifest and archive formats.
+const formatVersion = 1
 
-// The endings of a target's objects.
+// Name suffixes of the objects in a target.
 const (
 	archiveExt  = ".tar.zst.age"
 	manifestExt = ".manifest.json"
 	drillExt    = ".drill.json"
 )
 
-const nameTime = "20060102T150405.000Z"
+const nameTimeLayout = "20060102T150405.000Z"
 
-// nameOf returns a name that sorts by time within a cluster, and that no other master gives.
-func nameOf(cluster string, at time.Time, node crm.NodeID) string {
-	return fmt.Sprintf("%s_%s_n%d", cluster, at.UTC().Format(nameTime), node)
+// backupName returns a name that sorts by time within a cluster and is unique across masters.
+func backupName(cluster string, at time.Time, node crm.NodeID) string {
+	return fmt.Sprintf("%s_%s_n%d", cluster, at.UTC().Format(nameTimeLayout), node)
 }
 
-// An Inventory is what a target holds.
+// An Inventory lists the contents of a target.
 type Inventory struct {
 	Backups    []backupset.Manifest       // newest first
-	Unreadable []string                   // names of backups whose manifest is damaged or of a newer format, or whose archive is gone
+	Unreadable []string                   // backups with a corrupt or newer-format manifest, or a missing archive
 	Drills     map[string]backupset.Drill // by cluster
-	orphans    []string                   // objects of uploads that have no manifest, or none yet
+	orphans    []string                   // objects from failed or in-progress uploads, which have no manifest
 }
 
-// Find returns the backup of that name. For "" it returns the latest, unless that takes a guess: the
-// error is of code invalid if the target holds several clusters or rival timelines, and corrupt if a
-// newer backup cannot be read. Otherwise it is of code not_found.
+// Find returns the named backup, or the latest if name is "". If the latest is ambiguous, the error has
+// crm.CodeInvalid (several clusters or competing timelines) or crm.CodeCorrupt (a newer backup is
+// unreadable). If the backup is missing, it has crm.CodeNotFound.
 func (inv Inventory) Find(name string) (backupset.Manifest, error) {
-	refuse := func(code crm.Code, item, why string) (backupset.Manifest, error) {
-		return backupset.Manifest{}, &crm.Error{Code: code, Op: "find backup", Item: item, Message: why + "; `tradepost backup list` shows which can be named"}
+	fail := func(code crm.Code, item, reason string) (backupset.Manifest, error) {
+		return backupset.Manifest{}, &crm.Error{Code: code, Op: "find backup", Item: item, Message: reason + "; `tradepost backup list` shows the available backups"}
 	}
 	if i := slices.IndexFunc(inv.Backups, func(m backupset.Manifest) bool { return m.Name == name }); i >= 0 {
 		return inv.Backups[i], nil
 	}
 	if name != "" || len(inv.Backups) == 0 {
-		return refuse(crm.CodeNotFound, name, "the target holds no such backup")
+		return fail(crm.CodeNotFound, name, "the target holds no such backup")
 	}
 	best := latest(inv.Backups)
 	if slices.ContainsFunc(inv.Backups, func(m backupset.Manifest) bool { return m.Cluster != best.Cluster }) {
-		return refuse(crm.CodeInvalid, "", "the target holds backups of several clusters")
+		return fail(crm.CodeInvalid, "", "the target holds backups of several clusters")
 	}
-	if len(withoutRivals(inv.Backups, best.Timeline)) < len(inv.Backups) {
-		return refuse(crm.CodeInvalid, "", "masters of several timelines have backed up side by side; take the one that `tradepost status` shows at the branches")
+	if len(withoutCompetingTimelines(inv.Backups, best.Timeline)) < len(inv.Backups) {
+		return fail(crm.CodeInvalid, "", "the target holds concurrent backups from several timelines; choose the timeline that `tradepost status` shows on the replicas")
 	}
 	if len(inv.Unreadable) > 0 && slices.Max(inv.Unreadable) > best.Name {
-		return refuse(crm.CodeCorrupt, slices.Max(inv.Unreadable), "the newest backup is damaged, or of a newer tradepost")
+		return fail(crm.CodeCorrupt, slices.Max(inv.Unreadable), "the newest backup is corrupt or was written by a newer version of tradepost")
 	}
 	return best, nil
 }
 
-// latest returns the backup that holds most, of a list that is newest first and not empty. Within a
-// timeline the Rev tells that better than the clocks of several masters.
+// latest returns the most up-to-date backup in list, which must be non-empty and sorted newest first.
+// Within a timeline, the revision is more reliable than the clocks of different masters.
 func latest(list []backupset.Manifest) backupset.Manifest {
 	best := list[0]
 	for _, m := range list {
@@ -72,14 +72,14 @@ func latest(list []backupset.Manifest) backupset.Manifest {
 	return best
 }
 
-// withoutRivals returns a list, newest first, without the backups that other timelines have made since
-// the oldest of this one. Those are not its past: masters that a restore has left behind went on, or a
-// copy was restored beside the cluster.
-func withoutRivals(list []backupset.Manifest, timeline uint64) (out []backupset.Manifest) {
-	begun := false
+// withoutCompetingTimelines returns list, newest first, without the backups that other timelines made
+// after the given timeline's oldest backup. Those are not part of its history: either the old masters kept
+// running after a restore, or a copy was restored alongside the cluster.
+func withoutCompetingTimelines(list []backupset.Manifest, timeline uint64) (out []backupset.Manifest) {
+	started := false
 	for _, m := range slices.Backward(list) {
-		own := m.Timeline == timeline
-		if begun = begun || own; own || !begun {
+		sameTimeline := m.Timeline == timeline
+		if started = started || sameTimeline; sameTimeline || !started {
 			out = append(out, m)
 		}
 	}
@@ -90,9 +90,9 @@ func withoutRivals(list []backupset.Manifest, timeline uint64) (out []backupset.
 // clockSkew is how far the clocks of masters may differ.
 const clockSkew = 5 * time.Minute
 
-// of returns a cluster's backups, but for those of rival timelines and those from the future: they
-// must neither put off the next one nor take the place of good ones.
-func (inv Inventory) of(cluster string, timeline uint64, now time.Time) []backupset.Manifest {
-	list := slices.DeleteFunc(slices.Clone(inv.Backups), func(m backupset.Manifest) bool { return m.Cluster != cluster || m.Taken.After(now.Add(clockSkew)) })
-	return withoutRivals(list, timeline)
+// forCluster returns a cluster's backups, except those from competing timelines or dated in the future.
+// Counting those could delay the next backup or cause valid backups to be pruned.
+func (inv Inventory) forCluster(cluster string, timeline uint64, now time.Time) []backupset.Manifest {
+	list := slices.DeleteFunc(slices.Clone(inv.Backups), func(m backupset.Manifest) bool { return m.Cluster != cluster || m.CreatedAt.After(now.Add(clockSkew)) })
+	return withoutCompetingTimelines(list, timeline)
 }

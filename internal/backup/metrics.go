@@ -9,37 +9,37 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
-// Metrics tell what a target held when it was last looked at, so they outlast a restart, and fall when
-// somebody deletes backups. They have no series where nothing is scheduled.
+// Metrics describe the target as of the last poll, so they survive a restart and reflect deleted backups.
+// They have no series unless backups are scheduled.
 type Metrics struct {
-	last, index, window, drill, interval *prometheus.GaugeVec
-	failures                             *prometheus.CounterVec
+	lastBackupTime, lastRev, recoverableWindow, lastDrillTime, interval *prometheus.GaugeVec
+	failures                                                            *prometheus.CounterVec
 }
 
 // NewMetrics registers the metrics.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{
-		last:     meter.Gauges("backup_last_success_timestamp_seconds", "When the newest backup in the target was taken, in Unix seconds; 0: none is known.", "target"),
-		index:    meter.Gauges("backup_archived_index", "The Rev up to which the newest backup in the target holds everything.", "target"),
-		window:   meter.Gauges("backup_recoverable_window_seconds", "Time from the oldest backup in the target to the newest.", "target"),
-		drill:    meter.Gauges("backup_drill_last_success_timestamp_seconds", "When a backup of the target last passed a drill, in Unix seconds; 0: never.", "target"),
-		interval: meter.Gauges("backup_interval_seconds", "Time between two scheduled backups.", "target"),
-		failures: meter.Counters("backup_failures_total", "Attempts to list, make, announce or prune backups that have failed.", "target"),
+		lastBackupTime:    meter.Gauges("backup_last_success_timestamp_seconds", "When the newest backup in the target was taken, in Unix seconds; 0 if none is known.", "target"),
+		lastRev:           meter.Gauges("backup_archived_index", "Revision of the newest backup in the target.", "target"),
+		recoverableWindow: meter.Gauges("backup_recoverable_window_seconds", "Time from the oldest backup in the target to the newest.", "target"),
+		lastDrillTime:     meter.Gauges("backup_drill_last_success_timestamp_seconds", "When a backup in the target last passed a restore drill, in Unix seconds; 0 if never.", "target"),
+		interval:          meter.Gauges("backup_interval_seconds", "Time between two scheduled backups.", "target"),
+		failures:          meter.Counters("backup_failures_total", "Failed attempts to list, create, announce or prune backups.", "target"),
 	}
-	reg.MustRegister(m.last, m.index, m.window, m.drill, m.interval, m.failures)
+	reg.MustRegister(m.lastBackupTime, m.lastRev, m.recoverableWindow, m.lastDrillTime, m.interval, m.failures)
 	return m
 }
 
-// begin makes the series, so that a target that was never reached raises an alert too.
-func (m *Metrics) begin(target string, every time.Duration) {
+// initSeries creates the series, so that a target that was never reachable also triggers an alert.
+func (m *Metrics) initSeries(target string, every time.Duration) {
 	m.interval.WithLabelValues(target).Set(every.Seconds())
-	meter.Known(m.failures, target)
+	meter.InitSeries(m.failures, target)
 	m.observe(backupset.Schedule{Target: target})
 }
 
 func (m *Metrics) observe(s backupset.Schedule) {
-	m.last.WithLabelValues(s.Target).Set(float64(max(0, s.Last.Taken.Unix())))
-	m.index.WithLabelValues(s.Target).Set(float64(s.Last.Rev))
-	m.window.WithLabelValues(s.Target).Set(s.Last.Taken.Sub(s.Oldest).Seconds())
-	m.drill.WithLabelValues(s.Target).Set(float64(max(0, s.Drill.At.Unix())))
+	m.lastBackupTime.WithLabelValues(s.Target).Set(float64(max(0, s.Last.CreatedAt.Unix())))
+	m.lastRev.WithLabelValues(s.Target).Set(float64(s.Last.Rev))
+	m.recoverableWindow.WithLabelValues(s.Target).Set(s.Last.CreatedAt.Sub(s.Oldest).Seconds())
+	m.lastDrillTime.WithLabelValues(s.Target).Set(float64(max(0, s.Drill.At.Unix())))
 }

@@ -10,29 +10,30 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 )
 
-// Settings say where a master backs up to, for whom and how often.
+// Settings configure a master's backup target, recipients and schedule.
 type Settings struct {
-	Target          string              `yaml:"target"`           // /a/directory, or s3://bucket/prefix?endpoint=https://host&region=name; empty: no backups
-	CredentialsFile string              `yaml:"credentials_file"` // for S3, in the format of ~/.aws/credentials; empty: the AWS_ variables
-	Recipients      []string            `yaml:"recipients"`       // public keys, age1…; the private key of any one opens a backup
-	Every           time.Duration       `yaml:"every"`            // counted from midnight UTC; default 6h, at least 1m
-	Keep            backupset.Retention `yaml:"keep"`             // which backups stay
+	Target          string              `yaml:"target"`           // where masters store backups: a directory, or s3://bucket/prefix?endpoint=https://host&region=name; empty disables backups
+	CredentialsFile string              `yaml:"credentials_file"` // S3 credentials in the format of ~/.aws/credentials; if empty, the AWS_ environment variables are used
+	Recipients      []string            `yaml:"recipients"`       // public keys in age format (age1…); any matching private key decrypts a backup
+	Every           time.Duration       `yaml:"every"`            // interval between backups, counted from midnight UTC; at least 1m
+	Keep            backupset.Retention `yaml:"keep"`             // retention policy
 }
 
-// DefaultSettings lack only a target and recipients.
+// DefaultSettings returns the defaults, which need only a target and recipients.
 func DefaultSettings() Settings {
 	return Settings{Every: 6 * time.Hour, Keep: backupset.Retention{Last: 4, Daily: 7, Weekly: 4}}
 }
 
-// Validate checks the settings without touching the target. An error begins with the key at fault.
+// Validate checks the settings without accessing the target. An error starts with the name of the invalid
+// key.
 func (s Settings) Validate() error {
 	switch {
 	case s.Target == "" && len(s.Recipients) == 0:
 		return nil
 	case s.Every < time.Minute:
-		return fmt.Errorf("every: %v is not 1m or more", s.Every)
+		return fmt.Errorf("every: must be at least 1m, got %v", s.Every)
 	case s.Keep.Last < 1 || min(s.Keep.Daily, s.Keep.Weekly, s.Keep.Monthly) < 0:
-		return errors.New("keep: last must be 1 or more, and no count negative")
+		return errors.New("keep: last must be at least 1, and no count may be negative")
 	}
 	if _, err := parseLocation(s.Target); err != nil {
 		return fmt.Errorf("target: %w", err)
@@ -43,12 +44,12 @@ func (s Settings) Validate() error {
 
 func (s Settings) recipients() (out []age.Recipient, err error) {
 	if len(s.Recipients) == 0 {
-		return nil, errors.New("recipients: backups are always encrypted; name a public key that age-keygen has printed")
+		return nil, errors.New("recipients: backups are always encrypted; specify a public key from age-keygen")
 	}
 	for i, text := range s.Recipients {
 		r, err := age.ParseX25519Recipient(text)
-		if err != nil { // it quotes the text, which may be the private key
-			return nil, fmt.Errorf("recipients: number %d is no public key of age, which begins with age1", i+1)
+		if err != nil { // do not wrap err: it quotes the text, which may be a private key
+			return nil, fmt.Errorf("recipients: entry %d is not an age public key, which starts with age1", i+1)
 		}
 		out = append(out, r)
 	}

@@ -24,8 +24,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/backupset"
 )
 
-// objects is a flat store in which an object appears whole or not at all. Getting or reading one that
-// is not there is fs.ErrNotExist, and removing it is no error.
+// objects is a flat object store with atomic writes. For a missing object, either get or its reader
+// returns fs.ErrNotExist, and remove succeeds.
 type objects interface {
 	put(ctx context.Context, name string, r io.Reader, size int64) error
 	get(ctx context.Context, name string) (io.ReadCloser, error)
@@ -33,20 +33,20 @@ type objects interface {
 	remove(ctx context.Context, name string) error
 }
 
-// A Target is a directory or bucket that holds backups. Several goroutines, masters and clusters may
-// use one at once. Where a method does not say otherwise its errors are of [CodeTarget].
+// A Target is a directory or bucket that holds backups. Several goroutines, masters and clusters can use
+// it concurrently. Errors have code [CodeTarget] unless documented otherwise.
 type Target struct {
 	name    string
 	objects objects
 }
 
-// Open returns the target of the settings, without touching it. Of private networks it calls only the
-// allowed ones. The error is of code invalid.
+// Open returns the configured target without accessing it. The target connects to a private address only
+// if a prefix in allowed contains it. Errors have code invalid.
 func Open(s Settings, allowed []netip.Prefix) (*Target, error) {
-	at, err := parseLocation(s.Target)
-	t := &Target{at.name, directory(at.name)}
-	if err == nil && at.endpoint != nil {
-		t.objects, err = openBucket(at, s.CredentialsFile, allowed)
+	loc, err := parseLocation(s.Target)
+	t := &Target{loc.name, directory(loc.name)}
+	if err == nil && loc.endpoint != nil {
+		t.objects, err = openBucket(loc, s.CredentialsFile, allowed)
 	}
 	if err != nil {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "open backup target", Message: err.Error()}
@@ -54,38 +54,38 @@ func Open(s Settings, allowed []netip.Prefix) (*Target, error) {
 	return t, nil
 }
 
-func (t *Target) failed(op string, err error) error {
+func (t *Target) wrapError(op string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &crm.Error{Code: CodeTarget, Op: op, Item: t.name, Message: strings.TrimSuffix(err.Error(), ".") + "; check that the target exists, has room, and lets this user in"}
+	return &crm.Error{Code: CodeTarget, Op: op, Item: t.name, Message: strings.TrimSuffix(err.Error(), ".") + "; check that the target exists, has free space and is accessible to this user"}
 }
 
-func damaged(m backupset.Manifest, why any) error {
-	return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: m.Name, Message: fmt.Sprintf("%v; take another copy, or an earlier backup", why)}
+func corruptError(m backupset.Manifest, reason any) error {
+	return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: m.Name, Message: fmt.Sprintf("%v; use another copy or an earlier backup", reason)}
 }
 
-// Inventory reads every manifest. Objects that are not ours are passed over.
+// Inventory reads every manifest. Unrelated objects are ignored.
 func (t *Target) Inventory(ctx context.Context) (Inventory, error) {
 	inv := Inventory{Drills: map[string]backupset.Drill{}}
-	all, err := t.objects.list(ctx)
+	objectNames, err := t.objects.list(ctx)
 	if err != nil {
-		return inv, t.failed("list backups", err)
+		return inv, t.wrapError("list backups", err)
 	}
-	for _, object := range all {
-		if err := t.enter(ctx, &inv, object, all); err != nil && !errors.Is(err, fs.ErrNotExist) { // another master prunes
-			return inv, t.failed("list backups", err)
+	for _, object := range objectNames {
+		if err := t.addObject(ctx, &inv, object, objectNames); err != nil && !errors.Is(err, fs.ErrNotExist) { // another master may have pruned it
+			return inv, t.wrapError("list backups", err)
 		}
 	}
 	slices.SortFunc(inv.Backups, func(a, b backupset.Manifest) int {
-		return cmp.Or(b.Taken.Compare(a.Taken), cmp.Compare(b.Name, a.Name))
+		return cmp.Or(b.CreatedAt.Compare(a.CreatedAt), cmp.Compare(b.Name, a.Name))
 	})
 	return inv, nil
 }
 
-// enter adds one of all objects to the inventory.
-func (t *Target) enter(ctx context.Context, inv *Inventory, object string, all []string) error {
-	if name, _, ok := strings.Cut(object, archiveExt); ok && !slices.Contains(all, name+manifestExt) {
+// addObject adds object to the inventory. objectNames lists every object in the target.
+func (t *Target) addObject(ctx context.Context, inv *Inventory, object string, objectNames []string) error {
+	if name, _, ok := strings.Cut(object, archiveExt); ok && !slices.Contains(objectNames, name+manifestExt) {
 		inv.orphans = append(inv.orphans, object)
 	}
 	if cluster, ok := strings.CutSuffix(object, drillExt); ok {
@@ -103,7 +103,7 @@ func (t *Target) enter(ctx context.Context, inv *Inventory, object string, all [
 	var m backupset.Manifest
 	valid, err := t.getJSON(ctx, object, &m)
 	switch {
-	case valid && m.Format == format && m.Name == name && slices.Contains(all, name+archiveExt):
+	case valid && m.Format == formatVersion && m.Name == name && slices.Contains(objectNames, name+archiveExt):
 		inv.Backups = append(inv.Backups, m)
 	case err == nil:
 		inv.Unreadable = append(inv.Unreadable, name)
@@ -111,17 +111,17 @@ func (t *Target) enter(ctx context.Context, inv *Inventory, object string, all [
 	return err
 }
 
-// maxJSON bounds a manifest, in bytes.
-const maxJSON = 64 << 10
+// maxJSONSize limits the size of a manifest or drill record, in bytes.
+const maxJSONSize = 64 << 10
 
-func (t *Target) getJSON(ctx context.Context, object string, into any) (valid bool, err error) {
+func (t *Target) getJSON(ctx context.Context, object string, dst any) (valid bool, err error) {
 	r, err := t.objects.get(ctx, object)
 	if err != nil {
 		return false, err
 	}
 	defer r.Close()
-	b, err := io.ReadAll(io.LimitReader(r, maxJSON))
-	return err == nil && json.Unmarshal(b, into) == nil, err
+	b, err := io.ReadAll(io.LimitReader(r, maxJSONSize))
+	return err == nil && json.Unmarshal(b, dst) == nil, err
 }
 
 func (t *Target) putJSON(ctx context.Context, object string, v any) error {
@@ -132,9 +132,9 @@ func (t *Target) putJSON(ctx context.Context, object string, v any) error {
 	return t.objects.put(ctx, object, bytes.NewReader(b), int64(len(b)))
 }
 
-// save makes a backup of the files in dir and completes its manifest. The archive is made beside dir
-// first, so that an upload knows its size, and read back before the manifest says that it is there.
-func (t *Target) save(ctx context.Context, m backupset.Manifest, dir string, to []age.Recipient) (backupset.Manifest, error) {
+// save backs up the files in dir and completes the manifest. It first builds the archive next to dir, so
+// that the upload size is known, and reads the upload back before writing the manifest.
+func (t *Target) save(ctx context.Context, m backupset.Manifest, dir string, recipients []age.Recipient) (backupset.Manifest, error) {
 	f, err := os.CreateTemp(filepath.Dir(dir), "archive-")
 	if err != nil {
 		return m, err
@@ -142,24 +142,23 @@ func (t *Target) save(ctx context.Context, m backupset.Manifest, dir string, to 
 	defer os.Remove(f.Name())
 	defer f.Close()
 	sum := sha256.New()
-	if err := pack(io.MultiWriter(f, sum), dir, to); err != nil {
+	if err := pack(io.MultiWriter(f, sum), dir, recipients); err != nil {
 		return m, fmt.Errorf("pack backup: %w", err)
 	}
 	if m.Size, err = f.Seek(0, io.SeekCurrent); err != nil {
 		return m, err
 	}
-	m.Format, m.SHA256 = format, hex.EncodeToString(sum.Sum(nil))
+	m.Format, m.SHA256 = formatVersion, hex.EncodeToString(sum.Sum(nil))
 	if err := t.objects.put(ctx, m.Name+archiveExt, io.NewSectionReader(f, 0, m.Size), m.Size); err != nil {
-		return m, t.failed("write backup", err)
+		return m, t.wrapError("write backup", err)
 	}
 	if err := t.Verify(ctx, m); err != nil {
 		return m, err
 	}
-	return m, t.failed("write backup", t.putJSON(ctx, m.Name+manifestExt, m))
+	return m, t.wrapError("write backup", t.putJSON(ctx, m.Name+manifestExt, m))
 }
 
-// Verify reads a backup's archive and compares it with the manifest, which takes no key. The error is
-// of code corrupt if they differ.
+// Verify checks a backup's archive against its manifest, which needs no key. A mismatch has code corrupt.
 func (t *Target) Verify(ctx context.Context, m backupset.Manifest) error {
 	return t.download(ctx, m, io.Discard)
 }
@@ -167,25 +166,26 @@ func (t *Target) Verify(ctx context.Context, m backupset.Manifest) error {
 func (t *Target) download(ctx context.Context, m backupset.Manifest, w io.Writer) error {
 	r, err := t.objects.get(ctx, m.Name+archiveExt)
 	if err != nil {
-		return t.failed("read backup", err)
+		return t.wrapError("read backup", err)
 	}
 	defer r.Close()
 	sum := sha256.New()
 	if _, err := io.Copy(io.MultiWriter(w, sum), io.LimitReader(r, m.Size+1)); err != nil {
-		return t.failed("read backup", err)
+		return t.wrapError("read backup", err)
 	}
 	if hex.EncodeToString(sum.Sum(nil)) != m.SHA256 {
-		return damaged(m, "the archive does not have the SHA-256 of its manifest")
+		return corruptError(m, "the archive's SHA-256 does not match its manifest")
 	}
 	return nil
 }
 
-// Fetch verifies a backup and unpacks its files into dir, which is empty. identities is the content of
-// a file of age-keygen. Errors are those of Verify, of [CodeIdentity], and of dir's file system.
-func (t *Target) Fetch(ctx context.Context, m backupset.Manifest, identities []byte, dir string) error {
+// Fetch verifies a backup and unpacks it into dir, which must be empty. identityFile is the content of a
+// private key file from age-keygen. Fetch returns errors from Verify, [CodeIdentity] errors, and file
+// system errors for dir.
+func (t *Target) Fetch(ctx context.Context, m backupset.Manifest, identityFile []byte, dir string) error {
 	wrongKey := &crm.Error{Code: CodeIdentity, Op: "open backup", Item: m.Name,
-		Message: "the identity does not open it; it takes the file that age-keygen wrote for " + strings.Join(m.Recipients, " or ")}
-	with, err := age.ParseIdentities(bytes.NewReader(identities))
+		Message: "the identity cannot decrypt this backup; use the age-keygen identity file for " + strings.Join(m.Recipients, " or ")}
+	identityList, err := age.ParseIdentities(bytes.NewReader(identityFile))
 	if err != nil {
 		return wrongKey
 	}
@@ -198,42 +198,43 @@ func (t *Target) Fetch(ctx context.Context, m backupset.Manifest, identities []b
 	if err := t.download(ctx, m, f); err != nil {
 		return err
 	}
-	switch err := unpack(io.NewSectionReader(f, 0, m.Size), dir, with); {
+	switch err := unpack(io.NewSectionReader(f, 0, m.Size), dir, identityList); {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
 		return wrongKey
 	case err == nil || errors.As(err, new(*fs.PathError)):
 		return err
 	default:
-		return damaged(m, err)
+		return corruptError(m, err)
 	}
 }
 
-// RecordDrill notes that a backup has passed a drill. Masters read it there for their metrics.
-func (t *Target) RecordDrill(ctx context.Context, m backupset.Manifest, at time.Time) error {
-	return t.failed("record drill", t.putJSON(ctx, filepath.Base(m.Cluster)+drillExt, backupset.Drill{Backup: m.Name, At: at.UTC()}))
+// RecordDrill records in the target that a backup passed a restore drill. Masters read this for their
+// metrics.
+func (t *Target) RecordDrill(ctx context.Context, m backupset.Manifest, passedAt time.Time) error {
+	return t.wrapError("record drill", t.putJSON(ctx, filepath.Base(m.Cluster)+drillExt, backupset.Drill{Backup: m.Name, At: passedAt.UTC()}))
 }
 
-// prune removes a cluster's expired backups and returns their names. It also removes what uploads
-// have left that were interrupted so long ago that no master can be at them still.
+// prune removes a cluster's expired backups and returns their names. It also removes leftovers from
+// interrupted uploads that are too old to still be in progress.
 func (t *Target) prune(ctx context.Context, cluster string, timeline uint64, keep backupset.Retention, now time.Time) (removed []string, err error) {
 	inv, err := t.Inventory(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var doomed []string
-	for _, m := range expired(keep, inv.of(cluster, timeline, now)) {
-		doomed, removed = append(doomed, m.Name+manifestExt, m.Name+archiveExt), append(removed, m.Name)
+	var toRemove []string
+	for _, m := range expiredBackups(keep, inv.forCluster(cluster, timeline, now)) {
+		toRemove, removed = append(toRemove, m.Name+manifestExt, m.Name+archiveExt), append(removed, m.Name)
 	}
 	for _, object := range inv.orphans {
-		rest, ours := strings.CutPrefix(object, cluster+"_")
-		stamp, _, _ := strings.Cut(rest, "_")
-		if began, err := time.Parse(nameTime, stamp); ours && err == nil && now.Sub(began) > 2*runTimeout {
-			doomed = append(doomed, object)
+		rest, sameCluster := strings.CutPrefix(object, cluster+"_")
+		timestamp, _, _ := strings.Cut(rest, "_")
+		if startedAt, err := time.Parse(nameTimeLayout, timestamp); sameCluster && err == nil && now.Sub(startedAt) > 2*backupTimeout {
+			toRemove = append(toRemove, object)
 		}
 	}
-	for _, object := range doomed {
+	for _, object := range toRemove {
 		if err := t.objects.remove(ctx, object); err != nil {
-			return nil, t.failed("remove expired backups", err)
+			return nil, t.wrapError("remove expired backups", err)
 		}
 	}
 	return removed, nil

@@ -23,8 +23,8 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
 )
 
-// PathVariable is the environment variable that overrides the location of the file.
-const PathVariable = "TRADEPOST_CONTEXTS_FILE"
+// PathEnvVar is the environment variable that overrides the location of the file.
+const PathEnvVar = "TRADEPOST_CONTEXTS_FILE"
 
 // Context is a named connection to one node.
 type Context struct {
@@ -39,11 +39,11 @@ type File struct {
 	Contexts []Context `yaml:"contexts"`
 }
 
-// Path returns the location of the file: the value of [PathVariable], or tradepost/contexts.yaml
-// in the user's configuration directory. It returns "" if neither is known. A program passes
-// [os.LookupEnv] and [os.UserConfigDir]; configDir may be nil.
+// Path returns the location of the file: the value of [PathEnvVar], or tradepost/contexts.yaml in the
+// user's configuration directory. It returns "" if neither is known. Outside tests, pass [os.LookupEnv]
+// and [os.UserConfigDir]. configDir may be nil.
 func Path(lookup func(string) (string, bool), configDir func() (string, error)) string {
-	if path, _ := lookup(PathVariable); path != "" || configDir == nil {
+	if path, _ := lookup(PathEnvVar); path != "" || configDir == nil {
 		return path
 	}
 	dir, err := configDir()
@@ -71,7 +71,7 @@ func Load(path string) (File, error) {
 	return f, nil
 }
 
-// Get returns the context with the given name. The error has the code [crm.CodeNotFound].
+// Get returns the context with the given name, or an error with code [crm.CodeNotFound].
 func (f File) Get(name string) (Context, error) {
 	if i := f.index(name); i >= 0 {
 		return f.Contexts[i], nil
@@ -146,7 +146,7 @@ func BaseURL(addr string) string {
 
 func update(path string, change func(*File) error) error {
 	if path == "" {
-		return &crm.Error{Code: crm.CodeInvalid, Message: "cannot save contexts because the user has no configuration directory; set " + PathVariable}
+		return &crm.Error{Code: crm.CodeInvalid, Message: "cannot save contexts because the user has no configuration directory; set " + PathEnvVar}
 	}
 	f, err := Load(path)
 	if err != nil {

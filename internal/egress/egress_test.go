@@ -12,7 +12,7 @@ import (
 )
 
 func TestGuard(t *testing.T) {
-	judge := guard([]netip.Prefix{netip.MustParsePrefix("10.2.0.0/16"), netip.MustParsePrefix("fd00:2::/32")})
+	check := newAddressCheck([]netip.Prefix{netip.MustParsePrefix("10.2.0.0/16"), netip.MustParsePrefix("fd00:2::/32")})
 	for addr, want := range map[string]bool{
 		"93.184.215.14:443": true, "[2606:2800:21f:cb07:6820:80da:af6b:8b2c]:8443": true,
 		"10.2.3.4:443": true, "[fd00:2::7]:443": true, // allowed
@@ -20,7 +20,7 @@ func TestGuard(t *testing.T) {
 		"10.3.0.1:443": false, "172.16.0.1:443": false, "192.168.1.1:80": false, "[fd00:3::1]:443": false,
 		"169.254.169.254:80": false, "[fe80::1]:80": false, "[fd00:ec2::254]:80": false,
 		"100.64.0.1:80": false, "224.0.0.1:80": false, "[ff02::1]:80": false, "255.255.255.255:80": false,
-		"[::ffff:127.0.0.1]:80": false, "[::ffff:169.254.169.254]:80": false, // the same, written as IPv6
+		"[::ffff:127.0.0.1]:80": false, "[::ffff:169.254.169.254]:80": false, // loopback and metadata addresses in IPv4-mapped IPv6 form
 		"[64:ff9b::7f00:1]:80": false, "[64:ff9b::a9fe:a9fe]:80": false, "[64:ff9b:1::a00:1]:80": false, // NAT64
 		"[2002:7f00:1::]:80": false, "[2001:0:7f00:1::]:80": false, // 6to4, Teredo
 	} {
@@ -28,7 +28,7 @@ func TestGuard(t *testing.T) {
 		if strings.HasPrefix(addr, "[") {
 			network = "tcp6"
 		}
-		err := judge(network, addr, nil)
+		err := check(network, addr, nil)
 		if want != (err == nil) || err != nil && crm.CodeOf(err) != CodeRefused {
 			t.Errorf("%s: %v", addr, err)
 		}
@@ -48,7 +48,7 @@ func TestClient(t *testing.T) {
 		}
 	}))
 	defer site.Close()
-	t.Setenv("HTTP_PROXY", site.URL) // which would call anything for us
+	t.Setenv("HTTP_PROXY", site.URL) // a proxy would bypass the address check
 	get := func(c *http.Client, url string) error {
 		resp, err := c.Get(url)
 		if err != nil {
@@ -59,21 +59,21 @@ func TestClient(t *testing.T) {
 		return err
 	}
 
-	stranger := Client(nil)
+	publicOnly := Client(nil)
 	for _, url := range []string{site.URL, strings.Replace(site.URL, "127.0.0.1", "localhost", 1), "http://2130706433/", "http://169.254.169.254/latest/meta-data/"} {
-		if err := get(stranger, url); err == nil || strings.HasPrefix(url, "http://1") && crm.CodeOf(err) != CodeRefused {
+		if err := get(publicOnly, url); err == nil || strings.HasPrefix(url, "http://1") && crm.CodeOf(err) != CodeRefused {
 			t.Errorf("%s: %v", url, err)
 		}
 	}
-	friend := Client([]netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")})
-	if err := get(friend, site.URL); err != nil {
+	withLoopback := Client([]netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")})
+	if err := get(withLoopback, site.URL); err != nil {
 		t.Errorf("an allowed network: %v", err)
 	}
-	if err := get(friend, site.URL+"/elsewhere"); crm.CodeOf(err) != CodeRefused {
+	if err := get(withLoopback, site.URL+"/elsewhere"); crm.CodeOf(err) != CodeRefused {
 		t.Errorf("a redirect to another network: %v", err)
 	}
 	for path, want := range map[string]string{"/round": "too many redirects", "/endless": "too large"} {
-		if err := get(friend, site.URL+path); err == nil || !strings.Contains(err.Error(), want) {
+		if err := get(withLoopback, site.URL+path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", path, err)
 		}
 	}

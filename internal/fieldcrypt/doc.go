@@ -1,31 +1,31 @@
-// Package fieldcrypt encrypts single values of records so that who holds a copy of them, on a disk or
-// on a wire, cannot read them without keys that are kept elsewhere, and makes it possible to
-// destroy the key of one record everywhere.
+// Package fieldcrypt encrypts individual field values, so that a copy on disk or on the network is
+// unreadable without keys that are stored elsewhere. It also supports destroying the key of a single
+// record on every node.
 //
-// Keys are not stored, they follow from a [Root]:
+// Keys are not stored. They are derived from a [Root]:
 //
-//	territory key = HMAC-SHA-256(seed of the root, territory)
-//	record key    = the leaf of the root's tree at a hash of the record's id
-//	key of values = HMAC-SHA-256(territory key, record key)
+//	territory key = HMAC-SHA-256(root seed, territory)
+//	record key    = the leaf of the root's tree at a hash of the record ID
+//	value key     = HMAC-SHA-256(territory key, record key)
 //
-// Both halves are needed. A node is given the territory keys of what it holds, and the tree,
-// which is the same for all. So a record has a key at once, also offline; a branch opens nothing
-// of other territories; and one record is forgotten in all territories by one change of the tree.
+// Both halves are required. A node receives the keys of the territories that it holds, and the tree, which
+// is the same on all nodes. As a result, a new record has a key immediately, even offline; a replica
+// cannot decrypt other territories; and one change to the tree destroys a record's key in all territories.
 //
-// The tree is that of Goldreich, Goldwasser and Micali ("How to construct random functions",
-// Journal of the ACM 33, 1986): the children of a node are SHA-256 of it and their number. To
-// forget a record is to puncture the tree (Boneh and Waters, "Constrained pseudorandom functions
-// and their applications", ASIACRYPT 2013): the nodes on the way to its leaf are replaced by
-// their other children, and from those nobody comes back. A node has 4 children: with 2, a key
-// takes twice as many hashes; with 16, a puncture takes three times as many bytes.
+// The tree is the construction of Goldreich, Goldwasser and Micali ("How to construct random functions",
+// Journal of the ACM 33, 1986): each child is the SHA-256 of its parent and its index. Destroying a
+// record's key punctures the tree (Boneh and Waters, "Constrained pseudorandom functions and their
+// applications", ASIACRYPT 2013): the nodes on the path to its leaf are replaced by their other children,
+// from which the leaf cannot be derived. Each node has 4 children. With 2, deriving a key would take twice
+// as many hashes; with 16, a puncture would take three times as many bytes.
 //
-// That HMAC is a pseudorandom function by its message too, if the territory key is known and the
-// leaf is not, is shown by Backendal, Bellare, Günther and Scarlata ("When messages are keys",
+// Security when the territory key is known but the leaf is not requires HMAC to be a pseudorandom function
+// when keyed by its message. Backendal, Bellare, Günther and Scarlata show this ("When messages are keys",
 // CRYPTO 2023).
 //
-// Values are sealed by AES-256-GCM (NIST SP 800-38D) with random nonces: a key seals the few
-// values that one record ever has. Keysets of Tink hold keys that were drawn, not derived, so
-// the standard library does it.
+// Values are encrypted with AES-256-GCM (NIST SP 800-38D). Random nonces are safe because a key encrypts
+// only the few values of one record. The package uses the standard library because Tink keysets hold
+// random keys, not derived ones.
 //
-// All functions are pure apart from randomness. A [Ring] is never changed.
+// All functions are pure apart from randomness. A [Ring] is immutable.
 package fieldcrypt

@@ -8,33 +8,33 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// An Edge seals what people enter before there is a Mutation of it.
-type Edge struct {
+// An Encryptor encrypts user input before it becomes part of a mutation.
+type Encryptor struct {
 	Ring *Ring
 	Rand io.Reader
 	Now  time.Time
-	Site string   // of the node: what it makes without an account lives where that is at home
-	View crm.View // all that the node knows
+	Site string   // the node's site; its home territory is the default for new records
+	View crm.View // unfiltered view of the node's data
 }
 
-// Ops returns the ops with each text in a sealed field sealed, and those without such a text as
-// they are. A text that the record has already stays the value that it is. Errors have a code of
-// this package and name the field.
-func (g Edge) Ops(ops []crm.Op) ([]crm.Op, error) {
+// EncryptOps returns ops with the plaintext of every encrypted field replaced by ciphertext. Other ops are
+// unchanged. If the record already has the same plaintext, its existing ciphertext is reused. Errors have
+// a code from this package and name the field.
+func (enc Encryptor) EncryptOps(ops []crm.Op) ([]crm.Op, error) {
 	out := ops
 	for i, op := range ops {
-		e := g.View.Schema().EntityByID(op.Entity)
+		e := enc.View.Schema().EntityByID(op.Entity)
 		for j, c := range op.Cells {
 			if e == nil || c.Value.IsNull() {
 				continue
 			}
 			f := e.FieldByID(c.Field)
-			if f == nil || f.Kind != crm.Sealed {
+			if f == nil || f.Kind != crm.Encrypted {
 				continue
 			}
-			v, err := g.value(ops, op, f, c.Value)
+			v, err := enc.encryptValue(ops, op, f, c.Value)
 			if err != nil {
-				return nil, naming(f, err)
+				return nil, withFieldName(f, err)
 			}
 			if &out[0] == &ops[0] {
 				out = slices.Clone(ops)
@@ -48,94 +48,94 @@ func (g Edge) Ops(ops []crm.Op) ([]crm.Op, error) {
 	return out, nil
 }
 
-// Guards refuses conditions on what is sealed: they would carry its text.
-func (g Edge) Guards(guards []crm.Guard) error {
+// CheckGuards rejects guards on encrypted fields, because they would contain the plaintext.
+func (enc Encryptor) CheckGuards(guards []crm.Guard) error {
 	for _, c := range guards {
-		if e := g.View.Schema().EntityByID(c.Entity); e != nil {
-			if f := e.FieldByID(c.Field); f != nil && f.Kind == crm.Sealed {
-				return &crm.Error{Code: crm.CodeInvalid, Op: "guard edit", Item: f.Name, Message: "it is sealed, so an edit cannot depend on it"}
+		if e := enc.View.Schema().EntityByID(c.Entity); e != nil {
+			if f := e.FieldByID(c.Field); f != nil && f.Kind == crm.Encrypted {
+				return &crm.Error{Code: crm.CodeInvalid, Op: "guard edit", Item: f.Name, Message: "an encrypted field cannot be used in an edit condition"}
 			}
 		}
 	}
 	return nil
 }
 
-func naming(f *crm.Field, err error) error {
+func withFieldName(f *crm.Field, err error) error {
 	if e, ok := err.(*crm.Error); ok {
-		named := *e
-		named.Item = f.Name
-		return &named
+		annotated := *e
+		annotated.Item = f.Name
+		return &annotated
 	}
 	return err
 }
 
-// value returns what a field is to get.
-func (g Edge) value(ops []crm.Op, op crm.Op, f *crm.Field, v crm.Value) (crm.Value, error) {
-	r, err := g.View.Record(op.Entity, op.Record)
+// encryptValue returns the encrypted value to store in a field.
+func (enc Encryptor) encryptValue(ops []crm.Op, op crm.Op, f *crm.Field, v crm.Value) (crm.Value, error) {
+	r, err := enc.View.Record(op.Entity, op.Record)
 	if err != nil {
 		return v, err
 	}
-	if v.Kind() == crm.Sealed { // of an edit that waited
-		return v, g.Belongs(op.Entity, op.Record, v)
+	if v.Kind() == crm.Encrypted { // already encrypted, because it comes from a queued edit
+		return v, enc.CheckBelongsTo(op.Entity, op.Record, v)
 	}
-	t, err := g.territory(ops, op, r, 0)
+	t, err := enc.predictTerritory(ops, op, r, 0)
 	if err != nil {
 		return v, err
 	}
 	if r != nil {
-		if had := r.Value(f.ID); !had.IsNull() && g.Current(had, op.Record, t) {
-			if text, err := g.Ring.Open(op.Entity, f.ID, had); err == nil && text == v.Str() {
-				return had, nil
+		if stored := r.Value(f.ID); !stored.IsNull() && enc.UsesCurrentKeys(stored, op.Record, t) {
+			if text, err := enc.Ring.Decrypt(op.Entity, f.ID, stored); err == nil && text == v.Str() {
+				return stored, nil
 			}
 		}
 	}
-	return g.Ring.Seal(g.Rand, g.Now, Place{Entity: op.Entity, Record: op.Record, Field: f.ID, Territory: t}, f.Indexed, v.Str())
+	return enc.Ring.Encrypt(enc.Rand, enc.Now, Location{Entity: op.Entity, Record: op.Record, Field: f.ID, Territory: t}, f.Indexed, v.Str())
 }
 
-// Belongs returns nil if a sealed value is of the record, or of one that was merged into it: who
-// may open the one could else put another's value there.
-func (g Edge) Belongs(e crm.EntityID, id crm.RecordID, v crm.Value) error {
-	s, err := Parse(v)
-	if err != nil || s.Record == id {
+// CheckBelongsTo returns nil if an encrypted value belongs to the record or to one merged into it. Without
+// this check, a user who can read one record could decrypt another record's value by copying it there.
+func (enc Encryptor) CheckBelongsTo(e crm.EntityID, id crm.RecordID, v crm.Value) error {
+	envelope, err := ParseEnvelope(v)
+	if err != nil || envelope.Record == id {
 		return err
 	}
-	if kept, err := crm.Survivor(g.View.Record, e, s.Record); err != nil || kept != nil && kept.ID == id {
+	if survivor, err := crm.Survivor(enc.View.Record, e, envelope.Record); err != nil || survivor != nil && survivor.ID == id {
 		return err
 	}
-	return &crm.Error{Code: CodeForeign, Op: "open sealed value", Message: "the value belongs to another record; enter it again"}
+	return &crm.Error{Code: CodeDecryptionFailed, Op: "decrypt value", Message: "the value belongs to another record; enter it again"}
 }
 
-// Open returns the text of a record's sealed value.
-func (g Edge) Open(r *crm.Record, f crm.FieldID, v crm.Value) (string, error) {
-	if err := g.Belongs(r.Entity, r.ID, v); err != nil {
+// Decrypt returns the plaintext of a record's encrypted value.
+func (enc Encryptor) Decrypt(r *crm.Record, f crm.FieldID, v crm.Value) (string, error) {
+	if err := enc.CheckBelongsTo(r.Entity, r.ID, v); err != nil {
 		return "", err
 	}
-	return g.Ring.Open(r.Entity, f, v)
+	return enc.Ring.Decrypt(r.Entity, f, v)
 }
 
-// Anew returns a record's value sealed as it would be if it was entered now.
-func (g Edge) Anew(v crm.Value, f *crm.Field, r *crm.Record) (crm.Value, error) {
-	text, err := g.Open(r, f.ID, v)
+// Reencrypt returns a record's value encrypted with the current keys.
+func (enc Encryptor) Reencrypt(v crm.Value, f *crm.Field, r *crm.Record) (crm.Value, error) {
+	text, err := enc.Decrypt(r, f.ID, v)
 	if err != nil {
 		return v, err
 	}
-	return g.Ring.Seal(g.Rand, g.Now, Place{Entity: r.Entity, Record: r.ID, Field: f.ID, Territory: r.Territory}, f.Indexed, text)
+	return enc.Ring.Encrypt(enc.Rand, enc.Now, Location{Entity: r.Entity, Record: r.ID, Field: f.ID, Territory: r.Territory}, f.Indexed, text)
 }
 
-// Current reports whether a value is sealed as it would be now for a record in the territory.
-func (g Edge) Current(v crm.Value, id crm.RecordID, t crm.TerritoryID) bool {
-	s, err := Parse(v)
-	root := g.Ring.CurrentOf(t, g.Now)
-	return err == nil && root != nil && s.Root == root.ID && s.Record == id && s.Territory == t
+// UsesCurrentKeys reports whether v is encrypted with the current keys for the record and territory.
+func (enc Encryptor) UsesCurrentKeys(v crm.Value, id crm.RecordID, t crm.TerritoryID) bool {
+	envelope, err := ParseEnvelope(v)
+	root := enc.Ring.ActiveRootFor(t, enc.Now)
+	return err == nil && root != nil && envelope.Root == root.ID && envelope.Record == id && envelope.Territory == t
 }
 
-// maxParents bounds how far up a territory is looked for.
-const maxParents = 8
+// maxParentDepth limits how many parent records are followed to find a territory.
+const maxParentDepth = 8
 
-// territory returns where the record of an op will live, as far as the node can tell. If the
-// masters decide otherwise, they seal its values anew.
-func (g Edge) territory(ops []crm.Op, op crm.Op, r *crm.Record, depth int) (crm.TerritoryID, error) {
-	s := g.View.Schema()
+// predictTerritory predicts the territory of an op's record. If the masters assign a different one, they
+// re-encrypt its values.
+func (enc Encryptor) predictTerritory(ops []crm.Op, op crm.Op, r *crm.Record, depth int) (crm.TerritoryID, error) {
+	s := enc.View.Schema()
 	e := s.EntityByID(op.Entity)
 	switch {
 	case e.Home == crm.HomeShared:
@@ -143,7 +143,7 @@ func (g Edge) territory(ops []crm.Op, op crm.Op, r *crm.Record, depth int) (crm.
 	case e.Home == crm.HomeHeadOffice:
 		return crm.HeadOffice, nil
 	}
-	entered := func(name string) crm.Value {
+	inputValue := func(name string) crm.Value {
 		if f := e.Field(name); f != nil {
 			if i := slices.IndexFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID }); i >= 0 {
 				return op.Cells[i].Value
@@ -151,42 +151,44 @@ func (g Edge) territory(ops []crm.Op, op crm.Op, r *crm.Record, depth int) (crm.
 		}
 		return crm.Value{}
 	}
-	if t, ok, err := g.View.TerritoryByCode(entered("territory").Str()); e.Parent == "" && ok || err != nil {
+	if t, ok, err := enc.View.TerritoryByCode(inputValue("territory").Str()); e.Parent == "" && ok || err != nil {
 		return t, err
 	}
-	if to := entered(e.Parent).Link(); !to.IsZero() && depth < maxParents {
+	if parentID := inputValue(e.Parent).Link(); !parentID.IsZero() && depth < maxParentDepth {
 		target := s.Entity(e.Field(e.Parent).Target)
-		parent, err := g.View.Record(target.ID, to)
+		parent, err := enc.View.Record(target.ID, parentID)
 		if err != nil {
 			return 0, err
 		}
-		i := slices.IndexFunc(ops, func(o crm.Op) bool { return o.Record == to && o.Entity == target.ID })
+		i := slices.IndexFunc(ops, func(o crm.Op) bool { return o.Record == parentID && o.Entity == target.ID })
 		if parent != nil && i < 0 {
 			return parent.Territory, nil
 		}
 		if i >= 0 {
-			return g.territory(ops, ops[i], parent, depth+1)
+			return enc.predictTerritory(ops, ops[i], parent, depth+1)
 		}
 	}
 	if r != nil {
 		return r.Territory, nil
 	}
-	return g.home()
+	return enc.homeTerritory()
 }
 
-// home returns where records without an account live that are made at this node.
-func (g Edge) home() (crm.TerritoryID, error) {
-	e := g.View.Schema().EntityByID(crm.EntitySite)
-	id, ok, err := g.View.Lookup(e, e.FieldByID(crm.SiteName), crm.TextValue(g.Site))
+// homeTerritory returns the territory of a new record that has neither a parent nor an explicit territory.
+// This is the home territory of the node's site, otherwise the site's first territory, otherwise
+// crm.HeadOffice.
+func (enc Encryptor) homeTerritory() (crm.TerritoryID, error) {
+	e := enc.View.Schema().EntityByID(crm.EntitySite)
+	id, ok, err := enc.View.Lookup(e, e.FieldByID(crm.SiteName), crm.TextValue(enc.Site))
 	if err != nil || !ok {
 		return crm.HeadOffice, err
 	}
-	site, err := g.View.Record(e.ID, id)
+	site, err := enc.View.Record(e.ID, id)
 	if err != nil || site == nil {
 		return crm.HeadOffice, err
 	}
 	for _, code := range slices.Concat([]string{site.Value(crm.SiteHome).Str()}, site.Value(crm.SiteTerritories).Set()) {
-		if t, ok, err := g.View.TerritoryByCode(code); ok && code != "" || err != nil {
+		if t, ok, err := enc.View.TerritoryByCode(code); ok && code != "" || err != nil {
 			return t, err
 		}
 	}

@@ -18,46 +18,48 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A RootID names a root; it is random and never 0.
+// A RootID identifies a root key. It is random and never 0.
 type RootID uint32
 
-// A Root is one generation of keys. Values are sealed under the newest one that is in force.
+// A Root is a root key: one generation of encryption keys. Values are encrypted under the newest active
+// root.
 type Root struct {
-	ID   RootID
-	From int64             // Unix milliseconds from which on it is in force: by then all masters have it
-	Life uint32            // even: it is in use, odd: it was dropped and has no keys
-	Only []crm.TerritoryID // whose values are sealed under it; nil: all territories'
+	ID              RootID
+	ActiveFrom      int64             // activation time in Unix milliseconds; all masters have the root by then
+	StateVersion    uint32            // incremented each time the root is dropped or reinstated, so an odd value means dropped; Join keeps the root with the higher value
+	OnlyTerritories []crm.TerritoryID // the territories that use this root; nil means all
 
-	seed        []byte    // masters have it: territory keys follow from it
-	derived     *sync.Map // these, by territory, and keys of marks, by markedField, once they were asked for
-	territories map[crm.TerritoryID][keySize]byte
-	tree        tree
-	vaults      []byte // see VaultKey; it outlives the other keys
+	seed          []byte    // masters only; territory keys are derived from it
+	keyCache      *sync.Map // cache of territory keys (by territory) and blind index keys (by indexedField)
+	territoryKeys map[crm.TerritoryID][keySize]byte
+	tree          tree
+	diskSeed      []byte // see DiskKey; kept after the root is dropped
 }
 
-// Dropped reports whether the root has no keys any more.
-func (r *Root) Dropped() bool { return r.Life%2 == 1 }
+// Dropped reports whether the root's keys have been discarded.
+func (r *Root) Dropped() bool { return r.StateVersion%2 == 1 }
 
-// covers reports whether values of the territory are sealed under the root.
-func (r *Root) covers(t crm.TerritoryID) bool { return r.Only == nil || slices.Contains(r.Only, t) }
+// covers reports whether the root applies to the territory.
+func (r *Root) covers(t crm.TerritoryID) bool {
+	return r.OnlyTerritories == nil || slices.Contains(r.OnlyTerritories, t)
+}
 
-// Punctured returns how many nodes the root's tree has: 1 if no record was forgotten since it
-// was made.
-func (r *Root) Punctured() int { return len(r.tree) }
+// TreeSize returns the number of nodes in the root's tree, which is 1 if it has never been punctured.
+func (r *Root) TreeSize() int { return len(r.tree) }
 
-// territory returns a territory's half of the keys, false if it is not here.
-func (r *Root) territory(t crm.TerritoryID) ([keySize]byte, bool) {
-	if k, ok := r.territories[t]; ok || r.seed == nil {
+// territoryKey returns the key of a territory, or false if this node does not have it.
+func (r *Root) territoryKey(t crm.TerritoryID) ([keySize]byte, bool) {
+	if k, ok := r.territoryKeys[t]; ok || r.seed == nil {
 		return k, ok
 	}
-	return r.once(t, func() [keySize]byte { return prf(r.seed, "territory", uint64(t)) }), true
+	return r.cachedKey(t, func() [keySize]byte { return prf(r.seed, "territory", uint64(t)) }), true
 }
 
-// once returns the derived key of that name.
-func (r *Root) once(name any, derive func() [keySize]byte) [keySize]byte {
-	k, ok := r.derived.Load(name)
+// cachedKey returns the named derived key, computing it on first use.
+func (r *Root) cachedKey(name any, derive func() [keySize]byte) [keySize]byte {
+	k, ok := r.keyCache.Load(name)
 	if !ok {
-		k, _ = r.derived.LoadOrStore(name, derive())
+		k, _ = r.keyCache.LoadOrStore(name, derive())
 	}
 	return k.([keySize]byte)
 }
@@ -74,12 +76,12 @@ func prf(key []byte, purpose string, numbers ...uint64) (out [keySize]byte) {
 	return out
 }
 
-// A Ring is the roots that a node has, and the records that are forgotten. The nil Ring has
-// none. It is not changed once made, and may be used by any goroutine.
+// A Ring holds a node's roots and the set of records whose keys were destroyed. A nil Ring is empty. A
+// Ring is immutable and safe for concurrent use.
 type Ring struct {
-	roots  []*Root // oldest first
-	gone   map[leaf]bool
-	master bool // it has seeds
+	roots     []*Root // oldest first
+	destroyed map[leaf]bool
+	master    bool // this is a master's ring: the roots include their seeds
 }
 
 // Roots returns the roots, oldest first.
@@ -90,199 +92,200 @@ func (r *Ring) Roots() []*Root {
 	return r.roots
 }
 
-// Forgotten returns how many records are forgotten.
-func (r *Ring) Forgotten() int {
+// DestroyedCount returns the number of records whose keys were destroyed.
+func (r *Ring) DestroyedCount() int {
 	if r == nil {
 		return 0
 	}
-	return len(r.gone)
+	return len(r.destroyed)
 }
 
-// Empty reports whether nothing can be sealed or opened.
+// Empty reports whether the ring has no usable roots.
 func (r *Ring) Empty() bool {
-	return !slices.ContainsFunc(r.Roots(), func(x *Root) bool { return !x.Dropped() })
+	return !slices.ContainsFunc(r.Roots(), func(root *Root) bool { return !root.Dropped() })
 }
 
-// Whole reports whether all territories' keys follow from the ring, as at a master.
-func (r *Ring) Whole() bool { return r != nil && r.master }
+// HasAllKeys reports whether the ring can derive the key of every territory, as on a master.
+func (r *Ring) HasAllKeys() bool { return r != nil && r.master }
 
-// Root returns the root of that id, nil if the ring lacks it.
+// Root returns the root with the given ID, or nil.
 func (r *Ring) Root(id RootID) *Root {
-	for _, x := range r.Roots() {
-		if x.ID == id {
-			return x
+	for _, root := range r.Roots() {
+		if root.ID == id {
+			return root
 		}
 	}
 	return nil
 }
 
-// Current returns the newest root that is in force at the time, nil if there is none.
-func (r *Ring) Current(now time.Time) *Root {
-	return r.inForce(now, func(*Root) bool { return true })
+// ActiveRoot returns the newest root that is active at now, or nil.
+func (r *Ring) ActiveRoot(now time.Time) *Root {
+	return r.newestActive(now, func(*Root) bool { return true })
 }
 
-// CurrentOf returns the root under which values of the territory are sealed at the time, nil if
-// there is none.
-func (r *Ring) CurrentOf(t crm.TerritoryID, now time.Time) *Root {
-	return r.inForce(now, func(x *Root) bool { return x.covers(t) })
+// ActiveRootFor returns the root that encrypts the territory's values at now, or nil.
+func (r *Ring) ActiveRootFor(t crm.TerritoryID, now time.Time) *Root {
+	return r.newestActive(now, func(root *Root) bool { return root.covers(t) })
 }
 
-// CurrentOfAll returns the newest root for all territories that is in force at the time, nil if there
-// is none.
-func (r *Ring) CurrentOfAll(now time.Time) *Root {
-	return r.inForce(now, func(x *Root) bool { return x.Only == nil })
+// ActiveGlobalRoot returns the newest root that is active at now and covers all territories, or nil.
+func (r *Ring) ActiveGlobalRoot(now time.Time) *Root {
+	return r.newestActive(now, func(root *Root) bool { return root.OnlyTerritories == nil })
 }
 
-func (r *Ring) inForce(now time.Time, fits func(*Root) bool) *Root {
-	for _, x := range slices.Backward(r.Roots()) {
-		if !x.Dropped() && x.From <= now.UnixMilli() && fits(x) {
-			return x
+func (r *Ring) newestActive(now time.Time, match func(*Root) bool) *Root {
+	for _, root := range slices.Backward(r.Roots()) {
+		if !root.Dropped() && root.ActiveFrom <= now.UnixMilli() && match(root) {
+			return root
 		}
 	}
 	return nil
 }
 
-// Grow returns the ring with a new root that is in force from a time on, for values of the given
-// territories; none: of all. No key of a forgotten record follows from it either.
-func (r *Ring) Grow(rand io.Reader, from time.Time, only ...crm.TerritoryID) (*Ring, error) {
+// AddRoot returns the ring with a new root that becomes active at from. The root covers the given
+// territories, or all if none are given. Destroyed record keys cannot be derived from it either.
+func (r *Ring) AddRoot(rand io.Reader, from time.Time, only ...crm.TerritoryID) (*Ring, error) {
 	var b [4 + 2*keySize]byte
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
 		return r, fmt.Errorf("new root: %w", err)
 	}
-	x := &Root{ID: RootID(max(1, binary.BigEndian.Uint32(b[:]))), From: from.UnixMilli(), Only: only, seed: b[4 : 4+keySize], derived: &sync.Map{}, tree: tree{{key: [keySize]byte(b[4+keySize:])}}}
-	x.vaults = vaultSeed(x.seed)
-	return r.Join(&Ring{roots: []*Root{x}, master: true}), nil
+	root := &Root{ID: RootID(max(1, binary.BigEndian.Uint32(b[:]))), ActiveFrom: from.UnixMilli(), OnlyTerritories: only, seed: b[4 : 4+keySize], keyCache: &sync.Map{}, tree: tree{{key: [keySize]byte(b[4+keySize:])}}}
+	root.diskSeed = deriveDiskSeed(root.seed)
+	return r.Join(&Ring{roots: []*Root{root}, master: true}), nil
 }
 
-// Drop returns the ring without the keys of a root, which no other ring brings back.
+// Drop returns the ring without a root's keys. Joining another ring does not restore them.
 func (r *Ring) Drop(id RootID) *Ring {
-	return r.replace(func(x *Root) *Root {
-		if x.ID == id && !x.Dropped() {
-			return &Root{ID: x.ID, From: x.From, Life: x.Life + 1, vaults: x.vaults, Only: x.Only}
+	return r.mapRoots(func(root *Root) *Root {
+		if root.ID == id && !root.Dropped() {
+			return &Root{ID: root.ID, ActiveFrom: root.ActiveFrom, StateVersion: root.StateVersion + 1, diskSeed: root.diskSeed, OnlyTerritories: root.OnlyTerritories}
 		}
-		return x
+		return root
 	})
 }
 
-// Retire returns the ring without the keys of the roots that another one has replaced before a time,
-// in all territories.
-func (r *Ring) Retire(before time.Time) *Ring {
+// DropSuperseded drops every root that was superseded in all territories before the given time.
+func (r *Ring) DropSuperseded(before time.Time) *Ring {
 	out := r
-	for i, x := range r.Roots() {
-		replaced := slices.ContainsFunc(r.roots[i+1:], func(y *Root) bool { return y.Only == nil && y.From < before.UnixMilli() })
-		if replaced && !x.Dropped() {
-			out = out.Drop(x.ID)
+	for i, root := range r.Roots() {
+		replaced := slices.ContainsFunc(r.roots[i+1:], func(y *Root) bool { return y.OnlyTerritories == nil && y.ActiveFrom < before.UnixMilli() })
+		if replaced && !root.Dropped() {
+			out = out.Drop(root.ID)
 		}
 	}
 	return out
 }
 
-// Revive returns the ring such that roots that were dropped elsewhere are in use again where it
-// is joined: for one that comes from escrow.
-func (r *Ring) Revive(known *Ring) *Ring {
-	return r.replace(func(x *Root) *Root {
-		old := known.Root(x.ID)
-		if x.Dropped() || old == nil || !old.Dropped() {
-			return x
+// ReinstateDropped prepares r, a ring restored from escrow, to be joined with the node's current ring,
+// known. It raises the StateVersion of each root that r has and known has dropped, so that Join reinstates
+// it.
+func (r *Ring) ReinstateDropped(known *Ring) *Ring {
+	return r.mapRoots(func(root *Root) *Root {
+		old := known.Root(root.ID)
+		if root.Dropped() || old == nil || !old.Dropped() {
+			return root
 		}
-		y := *x
-		y.Life = old.Life + 1
+		y := *root
+		y.StateVersion = old.StateVersion + 1
 		return &y
 	})
 }
 
-func (r *Ring) replace(with func(*Root) *Root) *Ring {
-	out := &Ring{gone: r.gone, master: r.master}
-	for _, x := range r.roots {
-		out.roots = append(out.roots, with(x))
+func (r *Ring) mapRoots(transform func(*Root) *Root) *Ring {
+	out := &Ring{destroyed: r.destroyed, master: r.master}
+	for _, root := range r.roots {
+		out.roots = append(out.roots, transform(root))
 	}
 	return out
 }
 
-// Join returns what both rings have. Who of them has forgotten a record makes both forget it.
-func (r *Ring) Join(o *Ring) *Ring {
+// Join returns the union of two rings. A record key that is destroyed in either is destroyed in the
+// result.
+func (r *Ring) Join(other *Ring) *Ring {
 	switch {
 	case r == nil:
 		r = &Ring{}
-	case o == nil:
+	case other == nil:
 		return r
 	}
-	out := &Ring{roots: slices.Clone(r.roots), gone: maps.Clone(r.gone), master: r.master || o.master}
-	for _, x := range o.Roots() {
-		i := slices.IndexFunc(out.roots, func(y *Root) bool { return y.ID == x.ID })
+	out := &Ring{roots: slices.Clone(r.roots), destroyed: maps.Clone(r.destroyed), master: r.master || other.master}
+	for _, root := range other.Roots() {
+		i := slices.IndexFunc(out.roots, func(y *Root) bool { return y.ID == root.ID })
 		switch {
 		case i < 0:
-			out.roots = append(out.roots, x)
-		case out.roots[i].Life < x.Life || out.roots[i].Life == x.Life && out.roots[i].seed == nil && x.seed != nil:
-			out.roots[i] = x.keeping(out.roots[i].vaults)
+			out.roots = append(out.roots, root)
+		case out.roots[i].StateVersion < root.StateVersion || out.roots[i].StateVersion == root.StateVersion && out.roots[i].seed == nil && root.seed != nil:
+			out.roots[i] = root.withDiskSeed(out.roots[i].diskSeed)
 		default:
-			out.roots[i] = out.roots[i].keeping(x.vaults)
+			out.roots[i] = out.roots[i].withDiskSeed(root.diskSeed)
 		}
 	}
-	slices.SortFunc(out.roots, func(a, b *Root) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.ID, b.ID)) })
-	return out.puncture(slices.Collect(maps.Keys(o.goneOrNone())))
+	slices.SortFunc(out.roots, func(a, b *Root) int { return cmp.Or(cmp.Compare(a.ActiveFrom, b.ActiveFrom), cmp.Compare(a.ID, b.ID)) })
+	return out.puncture(slices.Collect(maps.Keys(other.destroyedLeaves())))
 }
 
-// Forgetting returns the ring without the keys of the records that another one has forgotten.
-func (r *Ring) Forgetting(o *Ring) *Ring { return r.Join(&Ring{gone: o.goneOrNone()}) }
+// PunctureFrom returns the ring without the record keys that other has destroyed.
+func (r *Ring) PunctureFrom(other *Ring) *Ring {
+	return r.Join(&Ring{destroyed: other.destroyedLeaves()})
+}
 
-func (r *Ring) goneOrNone() map[leaf]bool {
+func (r *Ring) destroyedLeaves() map[leaf]bool {
 	if r == nil {
 		return nil
 	}
-	return r.gone
+	return r.destroyed
 }
 
-// Puncture returns the ring from which no key of the records follows, under no root that it has
-// or will get. It is r itself if that is so already.
+// Puncture returns a ring that cannot derive the records' keys under any current or future root. It
+// returns r if they are already destroyed.
 func (r *Ring) Puncture(records ...crm.RecordID) *Ring {
-	var gone []leaf
+	var punctured []leaf
 	for _, id := range records {
-		if l := leafOf(id); !r.goneOrNone()[l] {
-			gone = append(gone, l)
+		if l := leafOf(id); !r.destroyedLeaves()[l] {
+			punctured = append(punctured, l)
 		}
 	}
-	if len(gone) == 0 {
+	if len(punctured) == 0 {
 		return r
 	}
 	if r == nil {
 		r = &Ring{}
 	}
-	return r.puncture(gone)
+	return r.puncture(punctured)
 }
 
-// puncture takes the keys at the leaves, and at those that are gone already, from all roots.
-func (r *Ring) puncture(more []leaf) *Ring {
-	gone := maps.Clone(r.gone)
-	if gone == nil {
-		gone = map[leaf]bool{}
+// puncture removes the keys at the given leaves, and at all previously destroyed leaves, from every root.
+func (r *Ring) puncture(leaves []leaf) *Ring {
+	punctured := maps.Clone(r.destroyed)
+	if punctured == nil {
+		punctured = map[leaf]bool{}
 	}
-	for _, l := range more {
-		gone[l] = true
+	for _, l := range leaves {
+		punctured[l] = true
 	}
-	all := slices.Sorted(maps.Keys(gone))
-	out := r.replace(func(x *Root) *Root {
-		y := *x
-		y.tree = x.tree.without(all)
+	sortedLeaves := slices.Sorted(maps.Keys(punctured))
+	out := r.mapRoots(func(root *Root) *Root {
+		y := *root
+		y.tree = root.tree.without(sortedLeaves)
 		return &y
 	})
-	out.gone = gone
+	out.destroyed = punctured
 	return out
 }
 
-// Restrict returns the part of the ring that opens and seals values of the territories only, and
-// the vault of one node. No territory's key follows from another's, and no node's.
+// Restrict returns a ring that has only the keys of the given territories and the disk keys of node n.
+// Keys of other territories or nodes cannot be derived from it.
 func (r *Ring) Restrict(n crm.NodeID, territories []crm.TerritoryID) *Ring {
 	if r == nil {
 		return nil
 	}
-	out := r.replace(func(x *Root) *Root {
-		y := *x
-		y.vaults = r.vaultSeedOf(x, n)
-		y.seed, y.territories = nil, map[crm.TerritoryID][keySize]byte{}
+	out := r.mapRoots(func(root *Root) *Root {
+		y := *root
+		y.diskSeed = r.nodeDiskSeed(root, n)
+		y.seed, y.territoryKeys = nil, map[crm.TerritoryID][keySize]byte{}
 		for _, t := range territories {
-			if k, ok := x.territory(t); ok && !x.Dropped() {
-				y.territories[t] = k
+			if k, ok := root.territoryKey(t); ok && !root.Dropped() {
+				y.territoryKeys[t] = k
 			}
 		}
 		return &y
@@ -291,96 +294,96 @@ func (r *Ring) Restrict(n crm.NodeID, territories []crm.TerritoryID) *Ring {
 	return out
 }
 
-// FileKey returns a key for files of a node, of a root or, for 0, of the one in force, and which
-// that is; false if the ring lacks it.
+// FileKey returns the key that encrypts a node's job files under root id, or under the active root if id
+// is 0, along with the ID of the root used. It returns false if the ring does not have the key.
 func (r *Ring) FileKey(id RootID, now time.Time) (RootID, [keySize]byte, bool) {
-	x := r.CurrentOf(crm.Shared, now)
+	root := r.ActiveRootFor(crm.Shared, now)
 	if id != 0 {
-		x = r.Root(id)
+		root = r.Root(id)
 	}
-	if x == nil || x.Dropped() {
+	if root == nil || root.Dropped() {
 		return 0, [keySize]byte{}, false
 	}
-	half, ok := x.territory(crm.Shared)
-	return x.ID, prf(half[:], "file"), ok
+	territoryKey, ok := root.territoryKey(crm.Shared)
+	return root.ID, prf(territoryKey[:], "file"), ok
 }
 
 // ringFormat is the version of an encoded ring.
 const ringFormat = 1
 
 type ringJSON struct {
-	Format int        `json:"format"`
-	Roots  []rootJSON `json:"roots"`
-	Gone   []byte     `json:"gone,omitempty"` // leaves, 8 bytes each, rising
+	Format    int        `json:"format"`
+	Roots     []rootJSON `json:"roots"`
+	Destroyed []byte     `json:"gone,omitempty"` // destroyed leaves, 8 bytes each, ascending
 }
 
 type rootJSON struct {
-	ID          RootID                     `json:"id"`
-	From        int64                      `json:"from"`
-	Life        uint32                     `json:"life,omitempty"`
-	Only        []crm.TerritoryID          `json:"only,omitempty"`
-	Seed        []byte                     `json:"seed,omitempty"`
-	Territories map[crm.TerritoryID][]byte `json:"territories,omitempty"`
-	Tree        []byte                     `json:"tree,omitempty"`
-	Vaults      []byte                     `json:"vaults,omitempty"`
+	ID           RootID                     `json:"id"`
+	From         int64                      `json:"from"`
+	StateVersion uint32                     `json:"life,omitempty"`
+	Only         []crm.TerritoryID          `json:"only,omitempty"`
+	Seed         []byte                     `json:"seed,omitempty"`
+	Territories  map[crm.TerritoryID][]byte `json:"territories,omitempty"`
+	Tree         []byte                     `json:"tree,omitempty"`
+	DiskSeed     []byte                     `json:"vaults,omitempty"`
 }
 
-// Encode writes the ring with its keys. Equal rings have equal bytes.
+// Encode serializes the ring, including its keys. Equal rings have equal encodings.
 func (r *Ring) Encode() []byte {
 	out := ringJSON{Format: ringFormat}
-	for _, x := range r.Roots() {
-		j := rootJSON{ID: x.ID, From: x.From, Life: x.Life, Only: x.Only, Seed: x.seed, Tree: x.tree.encode(), Vaults: x.vaults, Territories: map[crm.TerritoryID][]byte{}}
-		for t, k := range x.territories {
+	for _, root := range r.Roots() {
+		j := rootJSON{ID: root.ID, From: root.ActiveFrom, StateVersion: root.StateVersion, Only: root.OnlyTerritories, Seed: root.seed, Tree: root.tree.encode(), DiskSeed: root.diskSeed, Territories: map[crm.TerritoryID][]byte{}}
+		for t, k := range root.territoryKeys {
 			j.Territories[t] = k[:]
 		}
 		out.Roots = append(out.Roots, j)
 	}
-	for _, l := range slices.Sorted(maps.Keys(r.goneOrNone())) {
-		out.Gone = binary.BigEndian.AppendUint64(out.Gone, uint64(l))
+	for _, l := range slices.Sorted(maps.Keys(r.destroyedLeaves())) {
+		out.Destroyed = binary.BigEndian.AppendUint64(out.Destroyed, uint64(l))
 	}
 	b, err := json.Marshal(out)
 	if err != nil {
-		panic("seal: a ring does not encode: " + err.Error()) // numbers and bytes
+		panic("fieldcrypt: encode ring: " + err.Error()) // cannot happen: only numbers and bytes
 	}
 	return b
 }
 
-var errRing = errors.New("the keyring is damaged")
+var errCorruptRing = errors.New("the keyring is corrupt")
 
-// Decode reads what Encode wrote.
+// Decode parses the output of Encode.
 func Decode(b []byte) (*Ring, error) {
 	var in ringJSON
 	d := json.NewDecoder(bytes.NewReader(b))
 	if err := d.Decode(&in); err != nil {
-		return nil, fmt.Errorf("%w: %w", errRing, err)
+		return nil, fmt.Errorf("%w: %w", errCorruptRing, err)
 	}
 	if in.Format != ringFormat {
-		return nil, &crm.Error{Code: crm.CodeFormat, Op: "read keyring", Message: fmt.Sprintf("format %d is not known here; upgrade this tradepost", in.Format)}
+		return nil, &crm.Error{Code: crm.CodeFormat, Op: "read keyring", Message: fmt.Sprintf("unsupported format %d; upgrade tradepost on this node", in.Format)}
 	}
-	out := &Ring{gone: map[leaf]bool{}}
+	out := &Ring{destroyed: map[leaf]bool{}}
 	for _, j := range in.Roots {
-		x := &Root{ID: j.ID, From: j.From, Life: j.Life, Only: j.Only, seed: j.Seed, vaults: j.Vaults, derived: &sync.Map{}, territories: map[crm.TerritoryID][keySize]byte{}}
+		root := &Root{ID: j.ID, ActiveFrom: j.From, StateVersion: j.StateVersion, OnlyTerritories: j.Only, seed: j.Seed, diskSeed: j.DiskSeed, keyCache: &sync.Map{}, territoryKeys: map[crm.TerritoryID][keySize]byte{}}
 		t, ok := decodeTree(j.Tree)
-		x.tree = t
-		if !ok || j.ID == 0 || out.Root(j.ID) != nil || len(j.Seed) != 0 && len(j.Seed) != keySize || len(j.Vaults) != 0 && len(j.Vaults) != keySize || x.Dropped() && len(j.Seed)+len(j.Tree)+len(j.Territories) > 0 {
-			return nil, errRing
+		root.tree = t
+		if !ok || j.ID == 0 || out.Root(j.ID) != nil || len(j.Seed) != 0 && len(j.Seed) != keySize || len(j.DiskSeed) != 0 && len(j.DiskSeed) != keySize || root.Dropped() && len(j.Seed)+len(j.Tree)+len(j.Territories) > 0 {
+			return nil, errCorruptRing
 		}
-		if len(j.Vaults) == 0 && len(j.Seed) > 0 { // a release without vaults wrote it
-			x.vaults = vaultSeed(j.Seed)
+		if len(j.DiskSeed) == 0 && len(j.Seed) > 0 { // written by a release without disk encryption
+			root.diskSeed = deriveDiskSeed(j.Seed)
 		}
 		for t, k := range j.Territories {
 			if len(k) != keySize {
-				return nil, errRing
+				return nil, errCorruptRing
 			}
-			x.territories[t] = [keySize]byte(k)
+			root.territoryKeys[t] = [keySize]byte(k)
 		}
-		out.roots, out.master = append(out.roots, x), out.master || len(j.Seed) > 0
+		out.roots, out.master = append(out.roots, root), out.master || len(j.Seed) > 0
 	}
-	if len(in.Gone)%8 != 0 {
-		return nil, errRing
+	if len(in.Destroyed)%8 != 0 {
+		return nil, errCorruptRing
 	}
-	for b := in.Gone; len(b) > 0; b = b[8:] {
-		out.gone[leaf(binary.BigEndian.Uint64(b))] = true
+	for b := in.Destroyed; len(b) > 0; b = b[8:] {
+		out.destroyed[leaf(binary.BigEndian.Uint64(b))] = true
 	}
-	return (*Ring)(nil).Join(out), nil // in order, and without the keys of what is gone, whatever was written
+	return (*Ring)(nil).Join(out), nil // sort the roots and remove destroyed keys, regardless of the input
 }

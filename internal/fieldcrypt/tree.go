@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	keySize = sha256.Size
-	fan     = 2  // bits that a step down the tree takes
-	depth   = 32 // steps to a leaf
+	keySize      = sha256.Size
+	bitsPerLevel = 2  // bits consumed per tree level
+	treeDepth    = 32 // levels from the root to a leaf
 )
 
-// A leaf is where the key of a record is in the tree. Two of 10 million records share one with
-// a probability of 1 in 370,000.
+// A leaf is the position of a record's key in the tree. Among 10 million records, the probability of a
+// collision is 1 in 370,000.
 type leaf uint64
 
 func leafOf(id crm.RecordID) leaf {
@@ -24,35 +24,38 @@ func leafOf(id crm.RecordID) leaf {
 	return leaf(binary.BigEndian.Uint64(h[:]))
 }
 
-// A branch is a node of the tree: all keys below follow from its key.
-type branch struct {
-	steps uint8 // from the top
-	first leaf  // below it
-	key   [keySize]byte
+// A treeNode is a node of the key tree. All keys below it are derived from its key.
+type treeNode struct {
+	level     uint8 // depth below the root
+	firstLeaf leaf  // the first leaf below it
+	key       [keySize]byte
 }
 
-// span is how many leaves are below it, less one.
-func (b *branch) span() leaf { return ^leaf(0) >> (fan * b.steps) } // 0 at a leaf
+// lastLeafOffset returns the distance from the node's first leaf to its last: the number of leaves below
+// it, minus one.
+func (node *treeNode) lastLeafOffset() leaf { return ^leaf(0) >> (bitsPerLevel * node.level) } // 0 at a leaf
 
-func (b *branch) covers(l leaf) bool { return l >= b.first && l-b.first <= b.span() }
+func (node *treeNode) covers(l leaf) bool {
+	return l >= node.firstLeaf && l-node.firstLeaf <= node.lastLeafOffset()
+}
 
-// child returns the node below b on the way to l.
-func (b *branch) child(l leaf) branch {
-	shift := 64 - fan*(uint(b.steps)+1)
-	digit := l >> shift & (1<<fan - 1)
+// child returns the node's child on the path to l.
+func (node *treeNode) child(l leaf) treeNode {
+	shift := 64 - bitsPerLevel*(uint(node.level)+1)
+	digit := l >> shift & (1<<bitsPerLevel - 1)
 	var in [keySize + 1]byte
-	copy(in[:], b.key[:])
+	copy(in[:], node.key[:])
 	in[keySize] = byte(digit)
-	return branch{b.steps + 1, b.first | digit<<shift, sha256.Sum256(in[:])}
+	return treeNode{node.level + 1, node.firstLeaf | digit<<shift, sha256.Sum256(in[:])}
 }
 
-// A tree is the nodes from which all keys follow that are not destroyed, by first: no two
-// cover one leaf.
-type tree []branch
+// A tree is the set of nodes that derive all remaining keys, sorted by first leaf. No two nodes cover the
+// same leaf.
+type tree []treeNode
 
-// above returns the node of t that covers l, -1 if the key at l is destroyed.
-func (t tree) above(l leaf) int {
-	i, found := slices.BinarySearchFunc(t, l, func(b branch, l leaf) int { return cmp.Compare(b.first, l) })
+// coveringNode returns the index of the node that covers l, or -1 if the key at l is destroyed.
+func (t tree) coveringNode(l leaf) int {
+	i, found := slices.BinarySearchFunc(t, l, func(node treeNode, l leaf) int { return cmp.Compare(node.firstLeaf, l) })
 	if !found {
 		i--
 	}
@@ -62,79 +65,79 @@ func (t tree) above(l leaf) int {
 	return i
 }
 
-// key returns the key at l, false if it is destroyed.
+// key returns the key at l, or false if it is destroyed.
 func (t tree) key(l leaf) ([keySize]byte, bool) {
-	i := t.above(l)
+	i := t.coveringNode(l)
 	if i < 0 {
 		return [keySize]byte{}, false
 	}
-	var in [keySize + 1]byte // as in child, without the way there: this is most of the work of opening a value
+	var in [keySize + 1]byte // the loop below inlines child without computing leaf positions, because it dominates decryption time
 	copy(in[:], t[i].key[:])
-	for steps := uint(t[i].steps); steps < depth; steps++ {
-		in[keySize] = byte(l >> (64 - fan*(steps+1)) & (1<<fan - 1))
+	for level := uint(t[i].level); level < treeDepth; level++ {
+		in[keySize] = byte(l >> (64 - bitsPerLevel*(level+1)) & (1<<bitsPerLevel - 1))
 		key := sha256.Sum256(in[:])
 		copy(in[:], key[:])
 	}
 	return [keySize]byte(in[:keySize]), true
 }
 
-// without returns the tree from which the keys at the leaves, which rise, do not follow.
-func (t tree) without(gone []leaf) tree {
+// without returns a tree that cannot derive the keys at the given leaves, which must be sorted.
+func (t tree) without(punctured []leaf) tree {
 	out := make(tree, 0, len(t))
-	for _, b := range t {
-		out = b.prune(gone, out)
+	for _, node := range t {
+		out = node.appendWithout(punctured, out)
 	}
 	return out
 }
 
-// prune appends the nodes below b, or b itself, from which all its keys follow but those at the
-// leaves.
-func (b branch) prune(gone []leaf, out tree) tree {
-	from, _ := slices.BinarySearch(gone, b.first)
+// appendWithout appends to out the nodes (this one or its descendants) that derive all of this node's keys
+// except those at the punctured leaves.
+func (node treeNode) appendWithout(punctured []leaf, out tree) tree {
+	from, _ := slices.BinarySearch(punctured, node.firstLeaf)
 	to := from
-	for to < len(gone) && b.covers(gone[to]) {
+	for to < len(punctured) && node.covers(punctured[to]) {
 		to++
 	}
-	switch gone = gone[from:to]; {
-	case len(gone) == 0:
-		return append(out, b)
-	case b.steps == depth:
+	switch punctured = punctured[from:to]; {
+	case len(punctured) == 0:
+		return append(out, node)
+	case node.level == treeDepth:
 		return out
 	}
-	for digit := range leaf(1 << fan) {
-		out = b.child(b.first|digit<<(64-fan*(uint(b.steps)+1))).prune(gone, out)
+	for digit := range leaf(1 << bitsPerLevel) {
+		out = node.child(node.firstLeaf|digit<<(64-bitsPerLevel*(uint(node.level)+1))).appendWithout(punctured, out)
 	}
 	return out
 }
 
-const branchSize = 1 + 8 + keySize
+const treeNodeSize = 1 + 8 + keySize
 
 func (t tree) encode() []byte {
-	out := make([]byte, 0, len(t)*branchSize)
-	for _, b := range t {
-		out = append(out, b.steps)
-		out = binary.BigEndian.AppendUint64(out, uint64(b.first))
-		out = append(out, b.key[:]...)
+	out := make([]byte, 0, len(t)*treeNodeSize)
+	for _, node := range t {
+		out = append(out, node.level)
+		out = binary.BigEndian.AppendUint64(out, uint64(node.firstLeaf))
+		out = append(out, node.key[:]...)
 	}
 	return out
 }
 
-// decodeTree reads what encode wrote; false if that is no tree.
+// decodeTree parses the output of encode. It returns false if the tree is invalid.
 func decodeTree(in []byte) (tree, bool) {
-	if len(in)%branchSize != 0 {
+	if len(in)%treeNodeSize != 0 {
 		return nil, false
 	}
-	out := make(tree, 0, len(in)/branchSize)
-	for ; len(in) > 0; in = in[branchSize:] {
-		b := branch{steps: in[0], first: leaf(binary.BigEndian.Uint64(in[1:]))}
-		copy(b.key[:], in[9:])
-		if b.steps > depth || b.first&b.span() != 0 {
+	out := make(tree, 0, len(in)/treeNodeSize)
+	for ; len(in) > 0; in = in[treeNodeSize:] {
+		node := treeNode{level: in[0], firstLeaf: leaf(binary.BigEndian.Uint64(in[1:]))}
+		copy(node.key[:], in[9:])
+		if node.level > treeDepth || node.firstLeaf&node.lastLeafOffset() != 0 {
 			return nil, false
 		}
-		if n := len(out); n > 0 && (out[n-1].first >= b.first || out[n-1].covers(b.first)) {
+		if n := len(out); n > 0 && (out[n-1].firstLeaf >= node.firstLeaf || out[n-1].covers(node.firstLeaf)) {
 			return nil, false
 		}
-		out = append(out, b)
+		out = append(out, node)
 	}
 	return out, true
 }

@@ -15,145 +15,147 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// The codes of this package.
+// Error codes.
 const (
-	CodeNoKeys    crm.Code = "keys_missing"  // this node has not got the keys of the value
-	CodeForgotten crm.Code = "key_destroyed" // the record was erased: nobody opens its values again
-	CodeForeign   crm.Code = "seal_broken"   // the value was changed, or is another field's
+	CodeNoKeys           crm.Code = "keys_missing"      // this node does not have the value's keys
+	CodeKeyDestroyed     crm.Code = "key_destroyed"     // the record was erased, so its values can never be decrypted
+	CodeDecryptionFailed crm.Code = "decryption_failed" // the value was modified or belongs to another field
 )
 
-// A Place is where a value belongs. It opens nowhere else.
-type Place struct {
+// A Location identifies the record and field that a value is bound to. The value cannot be decrypted
+// anywhere else.
+type Location struct {
 	Entity    crm.EntityID
 	Record    crm.RecordID
 	Field     crm.FieldID
 	Territory crm.TerritoryID
 }
 
-// A Sealed is what everybody sees of a sealed value:
+// An Envelope is the part of an encrypted value that can be parsed without keys. Its layout, in bytes:
 //
 //	 1  version, 1
 //	 4  root
 //	 4  territory
 //	16  record
-//	 2  mark, 0 if the field is not looked for by its value
+//	 2  blind index, 0 if the field is not searchable
 //	12  nonce
-//	 …  AES-256-GCM of the text, after the length of which it is filled up to whole blocks
+//	 …  AES-256-GCM of the length-prefixed text, padded to whole blocks
 //
-// The associated data are all before the nonce, the entity and the field.
-type Sealed struct {
-	Root      RootID
-	Territory crm.TerritoryID
-	Record    crm.RecordID
-	Mark      Mark
-	body      []byte // nonce and ciphertext
-	head      []byte
+// The associated data is everything before the nonce, plus the entity and the field.
+type Envelope struct {
+	Root       RootID
+	Territory  crm.TerritoryID
+	Record     crm.RecordID
+	BlindIndex BlindIndex
+	body       []byte // nonce and ciphertext
+	header     []byte
 }
 
-// A Mark is the same for equal texts of one field in one territory, under one root. It is so
-// short that others have the same one too: it finds few records among many, and does not tell
-// which of a million numbers a record has.
-type Mark uint16
+// A BlindIndex is a keyed hash that is equal for equal plaintexts within one field, territory and root. It
+// is deliberately short enough to collide: it narrows a search to a few records, but does not reveal which
+// of a million numbers a record holds.
+type BlindIndex uint16
 
 const (
-	version   = 1
-	headSize  = 1 + 4 + 4 + 16 + 2
-	nonceSize = 12
-	tagSize   = 16
-	// block is what a text is filled up to, in bytes with two for its length, so that a
-	// value does not tell how long it is.
-	block = 32
+	envelopeVersion = 1
+	headerSize      = 1 + 4 + 4 + 16 + 2
+	nonceSize       = 12
+	tagSize         = 16
+	// blockSize is the padding unit in bytes, including the two-byte length prefix. Padding hides the exact
+	// length of the plaintext.
+	blockSize = 32
 )
 
-// Parse reads the bytes of a sealed value. They belong to the result.
-func Parse(v crm.Value) (Sealed, error) {
-	b := v.Sealed()
-	if len(b) < headSize+nonceSize+tagSize+block || b[0] != version {
-		return Sealed{}, &crm.Error{Code: CodeForeign, Op: "open sealed value", Message: "the value is damaged, or of a newer tradepost"}
+// ParseEnvelope parses an encrypted value without decrypting it. The result shares no memory with v.
+func ParseEnvelope(v crm.Value) (Envelope, error) {
+	b := v.Encrypted()
+	if len(b) < headerSize+nonceSize+tagSize+blockSize || b[0] != envelopeVersion {
+		return Envelope{}, &crm.Error{Code: CodeDecryptionFailed, Op: "decrypt value", Message: "the value is corrupt or was written by a newer version of tradepost"}
 	}
-	return Sealed{Root: RootID(binary.BigEndian.Uint32(b[1:])), Territory: crm.TerritoryID(binary.BigEndian.Uint32(b[5:])), Record: crm.RecordID(b[9:25]),
-		Mark: Mark(binary.BigEndian.Uint16(b[25:])), head: b[:headSize], body: b[headSize:]}, nil
+	return Envelope{Root: RootID(binary.BigEndian.Uint32(b[1:])), Territory: crm.TerritoryID(binary.BigEndian.Uint32(b[5:])), Record: crm.RecordID(b[9:25]),
+		BlindIndex: BlindIndex(binary.BigEndian.Uint16(b[25:])), header: b[:headerSize], body: b[headerSize:]}, nil
 }
 
-// Seal encrypts a text for its place, under the root that is in force. marked says whether it
-// can be looked for. Errors have CodeNoKeys or CodeForgotten.
-func (r *Ring) Seal(rand io.Reader, now time.Time, at Place, marked bool, text string) (crm.Value, error) {
-	x := r.CurrentOf(at.Territory, now)
-	if x == nil {
-		return crm.Value{}, noKeys("seal", at.Territory)
+// Encrypt encrypts text for a location under the active root. If indexed is true, the value gets a blind
+// index, which makes it searchable. Errors have code CodeNoKeys or CodeKeyDestroyed.
+func (r *Ring) Encrypt(rand io.Reader, now time.Time, loc Location, indexed bool, text string) (crm.Value, error) {
+	root := r.ActiveRootFor(loc.Territory, now)
+	if root == nil {
+		return crm.Value{}, noKeysError("encrypt", loc.Territory)
 	}
-	half, ok := x.territory(at.Territory)
+	territoryKey, ok := root.territoryKey(loc.Territory)
 	if !ok {
-		return crm.Value{}, noKeys("seal", at.Territory)
+		return crm.Value{}, noKeysError("encrypt", loc.Territory)
 	}
-	aead, err := x.aead(half, at.Record)
+	aead, err := root.aead(territoryKey, loc.Record)
 	if err != nil {
 		return crm.Value{}, err
 	}
-	size := (2 + len(text) + block - 1) / block * block
-	out := make([]byte, headSize+nonceSize, headSize+nonceSize+size+tagSize)
-	out[0] = version
-	binary.BigEndian.PutUint32(out[1:], uint32(x.ID))
-	binary.BigEndian.PutUint32(out[5:], uint32(at.Territory))
-	copy(out[9:], at.Record[:])
-	if marked {
-		binary.BigEndian.PutUint16(out[25:], uint16(markOf(x.markKey(half, markedField{at.Territory, at.Entity, at.Field}), Fold(text))))
+	size := (2 + len(text) + blockSize - 1) / blockSize * blockSize
+	out := make([]byte, headerSize+nonceSize, headerSize+nonceSize+size+tagSize)
+	out[0] = envelopeVersion
+	binary.BigEndian.PutUint32(out[1:], uint32(root.ID))
+	binary.BigEndian.PutUint32(out[5:], uint32(loc.Territory))
+	copy(out[9:], loc.Record[:])
+	if indexed {
+		binary.BigEndian.PutUint16(out[25:], uint16(blindIndexOf(root.indexKey(territoryKey, indexedField{loc.Territory, loc.Entity, loc.Field}), Fold(text))))
 	}
-	nonce := out[headSize:]
+	nonce := out[headerSize:]
 	if _, err := io.ReadFull(rand, nonce); err != nil {
-		return crm.Value{}, fmt.Errorf("seal: %w", err)
+		return crm.Value{}, fmt.Errorf("encrypt value: %w", err)
 	}
-	plain := binary.BigEndian.AppendUint16(make([]byte, 0, size), uint16(len(text)))
-	plain = append(plain, text...)[:size]
-	return crm.SealedValue(aead.Seal(out, nonce, plain, bound(out[:headSize], at))), nil
+	plaintext := binary.BigEndian.AppendUint16(make([]byte, 0, size), uint16(len(text)))
+	plaintext = append(plaintext, text...)[:size]
+	return crm.EncryptedValue(aead.Seal(out, nonce, plaintext, associatedData(out[:headerSize], loc))), nil
 }
 
-// Open decrypts what Seal made for the entity and the field. Errors have a code of this package.
-func (r *Ring) Open(e crm.EntityID, f crm.FieldID, v crm.Value) (string, error) {
-	s, err := Parse(v)
+// Decrypt decrypts a value that Encrypt produced for the entity and field. Errors have a code from this
+// package.
+func (r *Ring) Decrypt(e crm.EntityID, f crm.FieldID, v crm.Value) (string, error) {
+	s, err := ParseEnvelope(v)
 	if err != nil {
 		return "", err
 	}
-	x := r.Root(s.Root)
-	if x == nil || x.Dropped() {
-		return "", noKeys("open", s.Territory)
+	root := r.Root(s.Root)
+	if root == nil || root.Dropped() {
+		return "", noKeysError("decrypt", s.Territory)
 	}
-	half, ok := x.territory(s.Territory)
+	territoryKey, ok := root.territoryKey(s.Territory)
 	if !ok {
-		return "", noKeys("open", s.Territory)
+		return "", noKeysError("decrypt", s.Territory)
 	}
-	aead, err := x.aead(half, s.Record)
+	aead, err := root.aead(territoryKey, s.Record)
 	if err != nil {
 		return "", err
 	}
-	plain, err := aead.Open(nil, s.body[:nonceSize], s.body[nonceSize:], bound(s.head, Place{Entity: e, Field: f}))
+	plaintext, err := aead.Open(nil, s.body[:nonceSize], s.body[nonceSize:], associatedData(s.header, Location{Entity: e, Field: f}))
 	if err == nil {
-		if n := int(binary.BigEndian.Uint16(plain)); n <= len(plain)-2 {
-			return string(plain[2 : 2+n]), nil
+		if n := int(binary.BigEndian.Uint16(plaintext)); n <= len(plaintext)-2 {
+			return string(plaintext[2 : 2+n]), nil
 		}
 	}
-	return "", &crm.Error{Code: CodeForeign, Op: "open sealed value", Item: s.Record.String(), Message: "the value was changed on its way, or copied from another field; enter it again"}
+	return "", &crm.Error{Code: CodeDecryptionFailed, Op: "decrypt value", Item: s.Record.String(), Message: "the value was modified or copied from another field; enter it again"}
 }
 
-// bound returns what a value is bound to.
-func bound(head []byte, at Place) []byte {
-	out := append(make([]byte, 0, headSize+4), head...)
-	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(out, uint16(at.Entity)), uint16(at.Field))
+// associatedData returns the additional data that a value is authenticated with.
+func associatedData(header []byte, loc Location) []byte {
+	out := append(make([]byte, 0, headerSize+4), header...)
+	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(out, uint16(loc.Entity)), uint16(loc.Field))
 }
 
-func noKeys(op string, t crm.TerritoryID) error {
+func noKeysError(op string, t crm.TerritoryID) error {
 	return &crm.Error{Code: CodeNoKeys, Op: op + " value", Item: fmt.Sprintf("territory %d", t),
-		Message: "this node has not got the keys of sealed fields; it gets them from the node above once the line is up. All other fields can be read and saved meanwhile"}
+		Message: "this node does not have the keys for encrypted fields; it fetches them from upstream once it is online. Until then, all other fields can be read and saved"}
 }
 
-// aead returns the cipher of a record's values.
-func (x *Root) aead(half [keySize]byte, id crm.RecordID) (cipher.AEAD, error) {
-	other, ok := x.tree.key(leafOf(id))
+// aead returns the cipher for a record's values.
+func (root *Root) aead(territoryKey [keySize]byte, id crm.RecordID) (cipher.AEAD, error) {
+	recordKey, ok := root.tree.key(leafOf(id))
 	if !ok {
-		return nil, &crm.Error{Code: CodeForgotten, Op: "derive key", Item: id.String(), Message: "the record was erased and its keys are destroyed: its sealed fields cannot be read or entered any more"}
+		return nil, &crm.Error{Code: CodeKeyDestroyed, Op: "derive key", Item: id.String(), Message: "the record was erased and its keys were destroyed: its encrypted fields can no longer be read or written"}
 	}
-	h := hmac.New(sha256.New, half[:])
-	h.Write(other[:])
+	h := hmac.New(sha256.New, territoryKey[:])
+	h.Write(recordKey[:])
 	c, err := aes.NewCipher(h.Sum(nil))
 	if err != nil {
 		return nil, err
@@ -161,25 +163,25 @@ func (x *Root) aead(half [keySize]byte, id crm.RecordID) (cipher.AEAD, error) {
 	return cipher.NewGCM(c)
 }
 
-// A markedField is a field of the records of a territory.
-type markedField struct {
+// An indexedField identifies a searchable field within a territory.
+type indexedField struct {
 	territory crm.TerritoryID
 	entity    crm.EntityID
 	field     crm.FieldID
 }
 
-// markKey returns the key of the marks of a field, which follows from its territory's half.
-func (x *Root) markKey(half [keySize]byte, of markedField) [keySize]byte {
-	return x.once(of, func() [keySize]byte { return prf(half[:], "mark", uint64(of.entity), uint64(of.field)) })
+// indexKey derives a field's blind index key from the territory key.
+func (root *Root) indexKey(territoryKey [keySize]byte, field indexedField) [keySize]byte {
+	return root.cachedKey(field, func() [keySize]byte { return prf(territoryKey[:], "mark", uint64(field.entity), uint64(field.field)) })
 }
 
-func markOf(key [keySize]byte, folded string) Mark {
+func blindIndexOf(key [keySize]byte, folded string) BlindIndex {
 	h := prf(key[:], folded)
-	return Mark(max(1, binary.BigEndian.Uint16(h[:])))
+	return BlindIndex(max(1, binary.BigEndian.Uint16(h[:])))
 }
 
-// Fold returns the text as it is compared with others: people write the same number with blanks,
-// points and dashes and without.
+// Fold normalizes text for comparison, because users write the same number with and without spaces, dots
+// and dashes.
 func Fold(text string) string {
 	return crm.FoldText(strings.Map(func(c rune) rune {
 		if unicode.IsLetter(c) || unicode.IsDigit(c) {
@@ -189,45 +191,46 @@ func Fold(text string) string {
 	}, text))
 }
 
-// A Search looks for a text among the sealed values of one field. It belongs to one goroutine.
+// A Search matches the encrypted values of one field against a plaintext. It is not safe for concurrent
+// use.
 type Search struct {
-	ring   *Ring
-	entity crm.EntityID
-	field  crm.FieldID
-	text   string
-	marks  map[markKey]Mark
+	ring       *Ring
+	entity     crm.EntityID
+	field      crm.FieldID
+	foldedText string
+	indexes    map[indexKey]BlindIndex
 }
 
-type markKey struct {
+type indexKey struct {
 	root      RootID
 	territory crm.TerritoryID
 }
 
-// Search returns a Search for a text in a field whose values are marked.
+// Search returns a Search for text in a field that has a blind index.
 func (r *Ring) Search(e crm.EntityID, f crm.FieldID, text string) *Search {
-	return &Search{ring: r, entity: e, field: f, text: Fold(text), marks: map[markKey]Mark{}}
+	return &Search{ring: r, entity: e, field: f, foldedText: Fold(text), indexes: map[indexKey]BlindIndex{}}
 }
 
-// Matches reports whether the value is the text. It opens only values with its mark; those for
-// which there are no keys do not match.
+// Matches reports whether v decrypts to the search text. It decrypts only values with a matching blind
+// index. Values whose keys are unavailable do not match.
 func (s *Search) Matches(v crm.Value) bool {
-	x, err := Parse(v)
+	envelope, err := ParseEnvelope(v)
 	if err != nil {
 		return false
 	}
-	k := markKey{x.Root, x.Territory}
-	mark, known := s.marks[k]
+	k := indexKey{envelope.Root, envelope.Territory}
+	index, known := s.indexes[k]
 	if !known {
-		if root := s.ring.Root(x.Root); root != nil && !root.Dropped() {
-			if half, ok := root.territory(x.Territory); ok {
-				mark = markOf(root.markKey(half, markedField{x.Territory, s.entity, s.field}), s.text)
+		if root := s.ring.Root(envelope.Root); root != nil && !root.Dropped() {
+			if territoryKey, ok := root.territoryKey(envelope.Territory); ok {
+				index = blindIndexOf(root.indexKey(territoryKey, indexedField{envelope.Territory, s.entity, s.field}), s.foldedText)
 			}
 		}
-		s.marks[k] = mark
+		s.indexes[k] = index
 	}
-	if mark == 0 || mark != x.Mark {
+	if index == 0 || index != envelope.BlindIndex {
 		return false
 	}
-	text, err := s.ring.Open(s.entity, s.field, v)
-	return err == nil && Fold(text) == s.text
+	text, err := s.ring.Decrypt(s.entity, s.field, v)
+	return err == nil && Fold(text) == s.foldedText
 }

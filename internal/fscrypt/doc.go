@@ -1,17 +1,16 @@
-// Package fscrypt keeps the data of a branch in a directory that the kernel encrypts, so that a
-// machine that was carried off is worthless.
+// Package fscrypt implements disk encryption: it keeps a replica's data in a kernel-encrypted directory,
+// so that a stolen machine reveals nothing.
 //
-//	vault/        all that is about customers; names and contents are encrypted
-//	vault.json    the key of that, encrypted under another one, and which that is
+//	encrypted/         all customer data; names and contents are encrypted
+//	encryption.json    the wrapped directory key, and the ID of the key that wraps it
 //
-// The key of the directory is random, and is in the kernel only while the vault is open. What
-// opens vault.json is a [Key]: the masters have it for each [Lock], and give it to the node over
-// the network, or to a person who reads it over the telephone. Such a key has been heard, so the
-// vault gets another lock afterwards ([Vault.Change]); its files stay as they are.
+// The directory key is random, and the kernel has it only while the directory is unlocked. A [Key] unwraps
+// it. The masters can derive the Key for each [KeyID], and send it to the node over the network or give it
+// to an operator who reads it over the phone. A key disclosed that way is rotated afterwards
+// ([Dir.Rekey]), which does not rewrite the files.
 //
-// The kernel does it (fscrypt, policy version 2, AES-256-XTS and AES-256-CTS) because bbolt maps
-// its file into memory: pages would else have to be encrypted below it, one by one, with a place for
-// nonces and a proof of each. What fscrypt does not hide are the number, the sizes and the times
-// of the files, and it does not notice who changes bytes on the disk. The checksums of package
-// store and the digests of the masters do.
+// The kernel does the encryption (fscrypt policy version 2, AES-256-XTS and AES-256-CTS) because bbolt
+// memory-maps its file. The alternative would be to encrypt each page below bbolt, with space for a nonce
+// and an authentication tag. fscrypt does not hide the number, sizes or timestamps of files, and does not
+// detect tampering on disk. The checksums in package store and the masters' digests do.
 package fscrypt

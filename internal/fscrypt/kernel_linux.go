@@ -9,13 +9,13 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A directoryKey is what the kernel encrypts a directory with.
+// A directoryKey is the key that the kernel encrypts a directory with.
 type directoryKey [64]byte
 
-// An identifier is the kernel's name of a key; it follows from the key.
+// An identifier is the kernel's ID for a key, derived from the key.
 type identifier [unix.FSCRYPT_KEY_IDENTIFIER_SIZE]byte
 
-// ioctl makes a call for the file system of dir.
+// ioctl issues an ioctl on the file system that contains dir.
 func ioctl(dir string, request uintptr, arg unsafe.Pointer) error {
 	f, err := os.Open(dir)
 	if err != nil {
@@ -28,15 +28,15 @@ func ioctl(dir string, request uintptr, arg unsafe.Pointer) error {
 	return nil
 }
 
-// incapable reports whether an error says that there is no encryption: neither in the kernel nor,
-// as it was made, in the file system.
-func incapable(err error) bool {
+// isUnsupported reports whether err means that the kernel or the file system does not have encryption
+// enabled.
+func isUnsupported(err error) bool {
 	return errors.Is(err, unix.ENOTTY) || errors.Is(err, unix.EOPNOTSUPP)
 }
 
-// add gives the kernel a key for the file system of dir. Another time changes nothing.
-func add(dir string, key *directoryKey) (id identifier, err error) {
-	var arg struct { // the key follows the argument
+// addKey adds a key to the kernel for the file system that contains dir. It is idempotent.
+func addKey(dir string, key *directoryKey) (id identifier, err error) {
+	var arg struct { // the raw key directly follows the struct in memory
 		unix.FscryptAddKeyArg
 		raw directoryKey
 	}
@@ -50,15 +50,15 @@ func add(dir string, key *directoryKey) (id identifier, err error) {
 	return id, err
 }
 
-// encrypt has all that comes into an empty directory encrypted under a key that was added.
-func encrypt(dir string, id identifier) error {
+// setPolicy sets the encryption policy of an empty directory, using a key from addKey.
+func setPolicy(dir string, id identifier) error {
 	policy := unix.FscryptPolicyV2{Version: unix.FSCRYPT_POLICY_V2, Contents_encryption_mode: unix.FSCRYPT_MODE_AES_256_XTS,
 		Filenames_encryption_mode: unix.FSCRYPT_MODE_AES_256_CTS, Flags: unix.FSCRYPT_POLICY_FLAGS_PAD_32, Master_key_identifier: id}
 	return ioctl(dir, unix.FS_IOC_SET_ENCRYPTION_POLICY, unsafe.Pointer(&policy))
 }
 
-// present reports whether the kernel has the key.
-func present(dir string, id identifier) (bool, error) {
+// isKeyPresent reports whether the kernel has the key.
+func isKeyPresent(dir string, id identifier) (bool, error) {
 	var arg unix.FscryptGetKeyStatusArg
 	arg.Key_spec.Type = unix.FSCRYPT_KEY_SPEC_TYPE_IDENTIFIER
 	copy(arg.Key_spec.U[:], id[:])
@@ -66,9 +66,9 @@ func present(dir string, id identifier) (bool, error) {
 	return arg.Status == unix.FSCRYPT_KEY_STATUS_PRESENT, err
 }
 
-// remove takes a key from the kernel, and from its memory what was read with it. busy: files are
-// open, and can be read until they are closed.
-func remove(dir string, id identifier) (busy bool, err error) {
+// removeKey removes a key from the kernel and evicts the cached data decrypted with it. busy reports that
+// files are still open, and remain readable until closed.
+func removeKey(dir string, id identifier) (busy bool, err error) {
 	var arg unix.FscryptRemoveKeyArg
 	arg.Key_spec.Type = unix.FSCRYPT_KEY_SPEC_TYPE_IDENTIFIER
 	copy(arg.Key_spec.U[:], id[:])
@@ -78,7 +78,7 @@ func remove(dir string, id identifier) (busy bool, err error) {
 	}
 	err = ioctl(dir, request, unsafe.Pointer(&arg))
 	if errors.Is(err, unix.ENOKEY) {
-		err = nil // it is not there
+		err = nil // already removed
 	}
 	return arg.Removal_status_flags != 0, err
 }

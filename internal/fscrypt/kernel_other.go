@@ -9,9 +9,9 @@ type (
 	identifier   [16]byte
 )
 
-func incapable(error) bool { return true }
+func isUnsupported(error) bool { return true }
 
-func add(string, *directoryKey) (identifier, error) { return identifier{}, errors.ErrUnsupported }
-func encrypt(string, identifier) error              { return errors.ErrUnsupported }
-func present(string, identifier) (bool, error)      { return false, errors.ErrUnsupported }
-func remove(string, identifier) (bool, error)       { return false, errors.ErrUnsupported }
+func addKey(string, *directoryKey) (identifier, error) { return identifier{}, errors.ErrUnsupported }
+func setPolicy(string, identifier) error               { return errors.ErrUnsupported }
+func isKeyPresent(string, identifier) (bool, error)    { return false, errors.ErrUnsupported }
+func removeKey(string, identifier) (bool, error)       { return false, errors.ErrUnsupported }

@@ -9,8 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// TestKey: what is read over the telephone comes back, and one wrong digit or two that are exchanged are
-// found, with the group in which they are.
+// TestKey checks that a recovery key round-trips, and that a wrong or transposed digit is detected and
+// attributed to its group.
 func TestKey(t *testing.T) {
 	for range 50 {
 		var k Key
@@ -28,32 +28,32 @@ func TestKey(t *testing.T) {
 			wrong := []byte(text)
 			wrong[i] = '0' + (wrong[i]-'0'+1)%10
 			group := "group " + string(rune('1'+i/7))
-			if _, err := ParseKey(string(wrong)); crm.CodeOf(err) != CodeKey || !strings.Contains(err.Error(), group) {
+			if _, err := ParseKey(string(wrong)); crm.CodeOf(err) != CodeInvalidKey || !strings.Contains(err.Error(), group) {
 				t.Fatalf("%s for %s: %v", wrong, text, err)
 			}
 			if i%7 < 5 {
 				wrong := []byte(text)
 				wrong[i], wrong[i+1] = wrong[i+1], wrong[i]
-				if _, err := ParseKey(string(wrong)); !bytes.Equal(wrong, []byte(text)) && (crm.CodeOf(err) != CodeKey || !strings.Contains(err.Error(), group)) {
+				if _, err := ParseKey(string(wrong)); !bytes.Equal(wrong, []byte(text)) && (crm.CodeOf(err) != CodeInvalidKey || !strings.Contains(err.Error(), group)) {
 					t.Fatalf("%s for %s: %v", wrong, text, err)
 				}
 			}
 		}
 	}
 	for _, text := range []string{"", "12", "O" + strings.Repeat("0", 47), strings.Repeat("0", 54), strings.Repeat("720896", 8)} {
-		if _, err := ParseKey(text); crm.CodeOf(err) != CodeKey {
+		if _, err := ParseKey(text); crm.CodeOf(err) != CodeInvalidKey {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
 }
 
-func TestLock(t *testing.T) {
-	want := Lock{3735928559, 12}
-	if got, err := ParseLock(" " + want.String() + "\n"); err != nil || got != want {
-		t.Errorf("%v %v", got, err)
+func TestKeyID(t *testing.T) {
+	want := KeyID{3735928559, 12}
+	if got, err := ParseKeyID(" " + want.String() + "\n"); err != nil || got != want {
+		t.Errorf("ParseKeyID = %v, %v; want %v", got, err, want)
 	}
 	for _, text := range []string{"", "1", "0-1", "1-0", "1-2-3", "4294967296-1", "x-1"} {
-		if got, err := ParseLock(text); crm.CodeOf(err) != crm.CodeInvalid {
+		if got, err := ParseKeyID(text); crm.CodeOf(err) != crm.CodeInvalid {
 			t.Errorf("%q: %v %v", text, got, err)
 		}
 	}

@@ -20,29 +20,27 @@ const KeySize = 32
 type Preset int
 
 const (
-	// WAN is for nodes in different places: a probe every 5 s, an answer
-	// expected within 3 s. It is the zero Preset.
+	// WAN is for nodes in different locations: a probe every 5 s with a 3 s timeout. It is the default.
 	WAN Preset = iota
-	// LAN is for nodes in one building or region: a probe every second, an
-	// answer expected within 500 ms.
+	// LAN is for nodes in one building or region: a probe every second with a 500 ms timeout.
 	LAN
 )
 
-// Config says who this node is and how it reaches the others.
+// Config identifies this node and sets how it reaches the others.
 type Config struct {
-	// Name is "node-" and Meta.Node in decimal; empty means exactly that.
+	// Name must be "node-" followed by Meta.Node in decimal, which is also the default.
 	Name string
-	// Meta is what the other nodes are told at first; see Gossip.UpdateMeta.
+	// Meta is the initial metadata to announce; see Gossip.UpdateMeta.
 	Meta Meta
-	// Key is the key to begin with, KeySize bytes; required. See Gossip.UseKeys.
+	// Key is the initial encryption key, KeySize bytes; required. See Gossip.SetKeys.
 	Key []byte
-	// Label is the cluster id, 1 to 255 bytes; nodes with another are ignored.
+	// Label is the cluster ID, 1 to 255 bytes. Nodes with a different label are ignored.
 	Label string
 	// Preset chooses the timings.
 	Preset Preset
 
-	// Transport carries packets and streams; nil means UDP and TCP on Bind.
-	// Run takes it over and shuts it down.
+	// Transport carries packets and streams; nil means UDP and TCP on Bind. Run takes ownership of it and
+	// shuts it down.
 	Transport *PacketTransport
 	// Bind is the host:port to listen on if Transport is nil; port 0 takes any
 	// port that is free for both protocols.
@@ -51,22 +49,21 @@ type Config struct {
 	// is nil; empty means Bind, which must then name one IP.
 	Advertise string
 
-	// Seeds returns the addresses to join. It is asked every 5 s while no other
-	// node is known, and once a minute to find nodes that drifted away; it may
-	// be nil for a node that only waits to be joined.
+	// Seeds returns the addresses to join. It is called every 5 s while no other node is known, and otherwise
+	// once a minute to heal partitions. It may be nil for a node that only waits to be joined.
 	Seeds func(ctx context.Context) []string
 
-	// NoDrain lets Run return as soon as the sockets are closed, without
-	// waiting for memberlist's last probe to time out (up to one probe interval,
-	// longer if the node is unhealthy). It is for a process about to exit.
-	NoDrain bool
+	// SkipProbeWait lets Run return as soon as the sockets are closed, without waiting for memberlist's last
+	// probe to time out (up to one probe interval, longer if the node is unhealthy). It is for a process about
+	// to exit.
+	SkipProbeWait bool
 
-	// Logger receives memberlist's messages and ours; nil means slog.Default.
+	// Logger receives the messages of memberlist and of this package; nil means slog.Default.
 	Logger *slog.Logger
 }
 
-// validate reports the first field that cannot work, and fills defaults.
-func (c *Config) validate() error {
+// applyDefaultsAndValidate fills in defaults and returns an error for the first invalid field.
+func (c *Config) applyDefaultsAndValidate() error {
 	if c.Name == "" {
 		c.Name = nodeName(c.Meta.Node)
 	}
@@ -83,12 +80,12 @@ func (c *Config) validate() error {
 	case c.Preset != WAN && c.Preset != LAN:
 		return fmt.Errorf("unknown preset %d", c.Preset)
 	case c.Transport == nil && c.Bind == "":
-		return errors.New("neither a transport nor an address to bind")
+		return errors.New("a transport or a bind address is required")
 	}
 	return c.Meta.validate()
 }
 
-// listen binds Bind for both protocols.
+// listen opens TCP and UDP sockets on c.Bind and returns a transport that uses them.
 func (c *Config) listen() (*PacketTransport, error) {
 	advertise := c.Advertise
 	if advertise != "" {
@@ -107,7 +104,7 @@ func (c *Config) listen() (*PacketTransport, error) {
 	if ap, err := netip.ParseAddrPort(advertise); err != nil || ap.Addr().IsUnspecified() {
 		pc.Close()
 		l.Close()
-		return nil, fmt.Errorf("bound to %s: the address to advertise must be given", c.Bind)
+		return nil, fmt.Errorf("bound to %s: an advertise address is required", c.Bind)
 	}
 	dialer := net.Dialer{}
 	dial := func(ctx context.Context, addr string) (net.Conn, error) {
@@ -116,8 +113,8 @@ func (c *Config) listen() (*PacketTransport, error) {
 	return NewPacketTransport(pc, l, dial, advertise), nil
 }
 
-// bindBoth listens on one port with TCP and UDP. A port that the kernel picked
-// for TCP may be taken for UDP, so it is picked anew a few times.
+// bindBoth listens on one port with TCP and UDP. A port that the kernel picked for TCP may be in use for
+// UDP, so it retries a few times.
 func bindBoth(addr string) (net.PacketConn, net.Listener, error) {
 	const tries = 10
 	var lastErr error
@@ -136,7 +133,7 @@ func bindBoth(addr string) (net.PacketConn, net.Listener, error) {
 	return nil, nil, lastErr
 }
 
-// memberlistConfig states how ours differs from memberlist's presets.
+// memberlistConfig returns memberlist's preset with our overrides.
 func (c *Config) memberlistConfig() *memberlist.Config {
 	conf := memberlist.DefaultWANConfig()
 	if c.Preset == LAN {
@@ -151,7 +148,8 @@ func (c *Config) memberlistConfig() *memberlist.Config {
 	return conf
 }
 
-// logger bridges memberlist's messages to c.Logger.
-func (c *Config) logger(b *logBridge) *log.Logger { return log.New(b, "", 0) }
+// memberlistLogger returns the logger for memberlist, which writes its messages to c.Logger through the
+// bridge b.
+func (c *Config) memberlistLogger(b *logBridge) *log.Logger { return log.New(b, "", 0) }
 
 func nodeName(node uint32) string { return fmt.Sprintf("node-%d", node) }

@@ -7,9 +7,8 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// delegate is what memberlist calls. It calls the Alive and Notify methods
-// with its node lock held, so they only touch the table, the transport's
-// address book and counters.
+// delegate implements memberlist's callbacks. memberlist calls the Alive and Notify methods with its node
+// lock held, so they only touch the member table, the transport's address book and counters.
 type delegate struct{ g *Gossip }
 
 var (
@@ -25,10 +24,10 @@ func (d delegate) install(conf *memberlist.Config) {
 }
 
 // NodeMeta returns what this node announces.
-func (d delegate) NodeMeta(int) []byte { return d.g.announced().append(nil) }
+func (d delegate) NodeMeta(int) []byte { return d.g.currentAnnouncement().append(nil) }
 
-// NotifyAlive is asked about every claim that a node lives, also an outdated
-// one, and refuses those that contradict themselves.
+// NotifyAlive is called for every alive message, including outdated ones. It rejects those with an
+// inconsistent announcement.
 func (d delegate) NotifyAlive(n *memberlist.Node) error {
 	a, err := checkedAnnouncement(n)
 	if err != nil {
@@ -36,8 +35,8 @@ func (d delegate) NotifyAlive(n *memberlist.Node) error {
 		return err
 	}
 	d.g.stats.alive.Add(1)
-	d.g.transport.learn(a.Gossip)
-	d.g.members.vindicate(n.Name, time.Now())
+	d.g.transport.registerAddr(a.GossipAddr)
+	d.g.members.clearSuspect(n.Name, time.Now())
 	return nil
 }
 
@@ -49,25 +48,25 @@ func checkedAnnouncement(n *memberlist.Node) (announcement, error) {
 		return a, err
 	}
 	if n.Name != nodeName(a.Node) {
-		return a, fmt.Errorf("%w: %q announces node %d", errAnnouncement, n.Name, a.Node)
+		return a, fmt.Errorf("%w: %q announces node %d", errMalformedAnnouncement, n.Name, a.Node)
 	}
-	if ip, port := standIn(a.Gossip); !ip.Equal(n.Addr) || port != n.Port {
+	if ip, port := syntheticAddr(a.GossipAddr); !ip.Equal(n.Addr) || port != n.Port {
 		return a, fmt.Errorf("%w: %q announces address %q, which is not %s",
-			errAnnouncement, n.Name, a.Gossip, n.Address())
+			errMalformedAnnouncement, n.Name, a.GossipAddr, n.Address())
 	}
 	return a, nil
 }
 
-func (d delegate) NotifyJoin(n *memberlist.Node)   { d.accept(n) }
-func (d delegate) NotifyUpdate(n *memberlist.Node) { d.accept(n) }
+func (d delegate) NotifyJoin(n *memberlist.Node)   { d.storeMember(n) }
+func (d delegate) NotifyUpdate(n *memberlist.Node) { d.storeMember(n) }
 
 func (d delegate) NotifyLeave(n *memberlist.Node) {
 	d.g.stats.dead.Add(1)
-	d.g.members.bury(n.Name, time.Now())
+	d.g.members.markDead(n.Name, time.Now())
 }
 
-// accept lists n, whose announcement NotifyAlive has let pass.
-func (d delegate) accept(n *memberlist.Node) {
+// storeMember adds n to the member table. NotifyAlive has already validated its announcement.
+func (d delegate) storeMember(n *memberlist.Node) {
 	if a, err := checkedAnnouncement(n); err == nil {
 		d.g.members.put(n.Name, a, time.Now())
 	}
@@ -76,13 +75,13 @@ func (d delegate) accept(n *memberlist.Node) {
 func (d delegate) NotifyPingComplete(n *memberlist.Node, rtt time.Duration, payload []byte) {
 	d.g.coordinates.observe(n.Name, rtt, payload)
 	d.g.stats.acks.Add(1)
-	d.g.members.sample(n.Name, rtt)
-	d.g.members.vindicate(n.Name, time.Now())
+	d.g.members.recordRTT(n.Name, rtt)
+	d.g.members.clearSuspect(n.Name, time.Now())
 }
 
 func (d delegate) NotifyConflict(_, _ *memberlist.Node) { d.g.stats.nameConflicts.Add(1) }
 
-func (d delegate) AckPayload() []byte { return d.g.coordinates.payload() }
+func (d delegate) AckPayload() []byte { return d.g.coordinates.ackPayload() }
 
 // No user messages or state are exchanged.
 

@@ -9,11 +9,12 @@ import (
 	"github.com/hashicorp/serf/coordinate"
 )
 
-// maxCoordinateError is the relative error that a node may ascribe to its coordinate for estimates to be made of it.
-// A new coordinate has 1.5.
+// maxCoordinateError is the largest self-reported relative error at which a coordinate is used for
+// estimates. A new coordinate starts at 1.5.
 const maxCoordinateError = 0.4
 
-// coordinates places this node and those that it pings in Vivaldi's space (Dabek, Cox, Kaashoek and Morris 2004).
+// coordinates holds the Vivaldi network coordinates of this node and the nodes it pings (Dabek, Cox,
+// Kaashoek and Morris 2004).
 type coordinates struct {
 	own *coordinate.Client
 
@@ -29,23 +30,24 @@ func newCoordinates() *coordinates {
 	return &coordinates{own: own, others: map[string]*coordinate.Coordinate{}}
 }
 
-// A wireCoordinate rides on an ack, big-endian: 44 bytes.
+// A wireCoordinate is the payload of an ack: 44 bytes, big-endian.
 type wireCoordinate struct {
 	Vec                       [8]float32
 	Error, Adjustment, Height float32
 }
 
-func (c *coordinates) payload() []byte {
+func (c *coordinates) ackPayload() []byte {
 	own := c.own.GetCoordinate()
 	w := wireCoordinate{Error: float32(own.Error), Adjustment: float32(own.Adjustment), Height: float32(own.Height)}
 	for i := range w.Vec {
 		w.Vec[i] = float32(own.Vec[i])
 	}
-	b, _ := binary.Append(nil, binary.BigEndian, w) // its size is fixed
+	b, _ := binary.Append(nil, binary.BigEndian, w) // cannot fail for a fixed-size type
 	return b
 }
 
-// observe takes a ping of the named node. The ack of an earlier release has no payload.
+// observe updates the coordinates from a ping of the named node. It ignores an ack without a valid
+// payload.
 func (c *coordinates) observe(name string, rtt time.Duration, payload []byte) {
 	var w wireCoordinate
 	if _, err := binary.Decode(payload, binary.BigEndian, &w); err != nil {
@@ -63,8 +65,8 @@ func (c *coordinates) observe(name string, rtt time.Duration, payload []byte) {
 	c.others[name] = other
 }
 
-// settled returns a node's coordinate, nil unless it is good enough for estimates.
-func (g *Gossip) settled(node uint32) *coordinate.Coordinate {
+// convergedCoordinate returns a node's coordinate, or nil if it is not accurate enough for estimates.
+func (g *Gossip) convergedCoordinate(node uint32) *coordinate.Coordinate {
 	g.coordinates.mu.Lock()
 	c := g.coordinates.others[nodeName(node)]
 	g.coordinates.mu.Unlock()
@@ -77,10 +79,10 @@ func (g *Gossip) settled(node uint32) *coordinate.Coordinate {
 	return c
 }
 
-// Estimate returns the round trip between any two nodes that their Vivaldi coordinates suggest, and false until
-// both have settled, which takes some dozens of probe intervals.
-func (g *Gossip) Estimate(a, b uint32) (time.Duration, bool) {
-	from, to := g.settled(a), g.settled(b)
+// EstimateRTT returns the round-trip time between any two nodes, estimated from their Vivaldi coordinates.
+// It returns false until both have converged, which takes a few dozen probe intervals.
+func (g *Gossip) EstimateRTT(a, b uint32) (time.Duration, bool) {
+	from, to := g.convergedCoordinate(a), g.convergedCoordinate(b)
 	if from == nil || to == nil {
 		return 0, false
 	}
@@ -88,30 +90,30 @@ func (g *Gossip) Estimate(a, b uint32) (time.Duration, bool) {
 	return d, d >= time.Microsecond && d < time.Minute
 }
 
-// Knows reports whether a node has announced a gossip port and has not said good-bye.
+// Knows reports whether a node has announced a gossip address and has not left.
 func (g *Gossip) Knows(node uint32) bool { return g.members.address(nodeName(node)) != "" }
 
-// Ping sends one packet to a node and returns the time until its answer. It fails after the Preset's time for an
-// answer, and has no bearing on whether the node is believed alive.
+// Ping sends one packet to a node and returns the round-trip time. It fails after the Preset's probe
+// timeout. The result does not affect failure detection.
 func (g *Gossip) Ping(node uint32) (time.Duration, error) {
 	g.mu.Lock()
 	list := g.list
 	g.mu.Unlock()
 	addr := g.members.address(nodeName(node))
 	if list == nil || addr == "" {
-		return 0, errors.New("gossip does not know the node")
+		return 0, errors.New("node is not a gossip member")
 	}
-	began := time.Now() // memberlist starts its clock after sending, on a busy machine even after the answer
-	_, err := list.Ping(nodeName(node), opaque(g.transport.learn(addr)))
-	return time.Since(began), err
+	start := time.Now() // memberlist starts its timer after sending, which on a busy machine can be after the reply
+	_, err := list.Ping(nodeName(node), opaqueAddr(g.transport.registerAddr(addr)))
+	return time.Since(start), err
 }
 
-// address returns where a node gossips, "" if it is not known or has left.
-func (t *table) address(name string) string {
+// address returns a node's gossip address, or "" if the node is unknown or has left.
+func (t *memberTable) address(name string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if m, ok := t.members[name]; ok && m.State != Left {
-		return m.gossip
+		return m.gossipAddr
 	}
 	return ""
 }

@@ -10,30 +10,29 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// Gossip is this node's part in the cluster's gossip.
+// Gossip is this node's membership in the cluster's gossip pool.
 type Gossip struct {
-	cfg       Config
-	conf      *memberlist.Config
-	transport *PacketTransport
-	members   *table
-	stats     counters
-	republish chan struct{} // capacity 1; holds a token if own changed since it was sent
+	cfg           Config
+	memberlistCfg *memberlist.Config
+	transport     *PacketTransport
+	members       *memberTable
+	stats         counters
+	republish     chan struct{} // capacity 1; signaled when ownAnnouncement has changed since it was last sent
 
 	coordinates *coordinates
 
-	publishing sync.Mutex // held while memberlist.UpdateNode runs, which is not safe beside itself
+	publishMu sync.Mutex // serializes memberlist.UpdateNode, which is not safe for concurrent use
 
-	mu   sync.Mutex // protects what follows; never held while calling memberlist
-	own  announcement
-	list *memberlist.Memberlist // nil until Run
-	ran  bool                   // Run or Close was called
+	mu              sync.Mutex // protects what follows; never held while calling memberlist
+	ownAnnouncement announcement
+	list            *memberlist.Memberlist // nil until Run
+	startedOrClosed bool                   // Run or Close was called
 }
 
-// Open checks cfg and, unless it brings a transport, binds the sockets. It
-// starts nothing: call Run, once, or Close. If it fails, cfg.Transport is still
-// the caller's.
+// Open validates cfg and binds the sockets, unless cfg provides a transport. It starts no goroutines: call
+// either Run or Close, once. If Open fails, the caller still owns cfg.Transport.
 func Open(cfg Config) (*Gossip, error) {
-	if err := cfg.validate(); err != nil {
+	if err := cfg.applyDefaultsAndValidate(); err != nil {
 		return nil, fmt.Errorf("open gossip: %w", err)
 	}
 	transport := cfg.Transport
@@ -44,53 +43,51 @@ func Open(cfg Config) (*Gossip, error) {
 		}
 	}
 	g := &Gossip{
-		cfg:       cfg,
-		conf:      cfg.memberlistConfig(),
-		transport: transport,
-		members:   newTable(),
-		republish: make(chan struct{}, 1),
-		own:       announcement{Meta: cfg.Meta, Gossip: transport.advertise},
+		cfg:             cfg,
+		memberlistCfg:   cfg.memberlistConfig(),
+		transport:       transport,
+		members:         newMemberTable(),
+		republish:       make(chan struct{}, 1),
+		ownAnnouncement: announcement{Meta: cfg.Meta, GossipAddr: transport.advertise},
 
 		coordinates: newCoordinates(),
 	}
-	if err := g.own.validate(); err != nil {
+	if err := g.ownAnnouncement.validate(); err != nil {
 		if cfg.Transport == nil {
 			transport.Shutdown()
 		}
 		return nil, fmt.Errorf("open gossip: %w", err)
 	}
 	var err error
-	if g.conf.Keyring, err = newKeyring(cfg.Key); err != nil { // whose length is right
+	if g.memberlistCfg.Keyring, err = newKeyring(cfg.Key); err != nil { // the key length was validated above
 		panic("gossip: " + err.Error())
 	}
-	g.conf.Transport = transport
-	g.conf.Logger = cfg.logger(&logBridge{logger: cfg.Logger, stats: &g.stats, members: g.members})
-	delegate{g}.install(g.conf)
+	g.memberlistCfg.Transport = transport
+	g.memberlistCfg.Logger = cfg.memberlistLogger(&logBridge{logger: cfg.Logger, stats: &g.stats, members: g.members})
+	delegate{g}.install(g.memberlistCfg)
 	return g, nil
 }
 
-var errRan = errors.New("run gossip: already run or closed")
+var errAlreadyRun = errors.New("run gossip: already run or closed")
 
-// Run joins the cluster and stays in it until ctx ends; then it says good-bye
-// to the others, closes the transport and returns nil when all goroutines have
-// ended. Saying good-bye takes at most eight gossip intervals (4 s with WAN,
-// 1.6 s with LAN); then, unless Config.NoDrain is set, Run waits for a probe
-// that may be under way: one probe interval, times one more than HealthScore.
-// A second Run is an error.
+// Run joins the cluster and stays in it until ctx ends. It then leaves the cluster, closes the transport
+// and returns nil once all goroutines have ended. Leaving takes at most eight gossip intervals (4 s with
+// WAN, 1.6 s with LAN). Unless Config.SkipProbeWait is set, Run then waits for any probe in progress: one probe
+// interval times (HealthScore + 1). Calling Run twice is an error.
 func (g *Gossip) Run(ctx context.Context) error {
 	list, err := g.start()
 	if err != nil {
 		return err
 	}
-	var joining sync.WaitGroup
-	joining.Go(func() { g.keepJoined(ctx, list) })
+	var joinLoop sync.WaitGroup
+	joinLoop.Go(func() { g.keepJoined(ctx, list) })
 	<-ctx.Done()
 
 	g.leave(list)
-	g.members.freeze()
-	err = list.Shutdown() // closes every stream, which ends a join under way
-	joining.Wait()
-	g.drain(list)
+	g.members.stopUpdates()
+	err = list.Shutdown() // closes every stream, which aborts any join in progress
+	joinLoop.Wait()
+	g.waitForMemberlistExit(list)
 	if err != nil {
 		return fmt.Errorf("stop gossip: %w", err)
 	}
@@ -98,11 +95,11 @@ func (g *Gossip) Run(ctx context.Context) error {
 }
 
 func (g *Gossip) start() (*memberlist.Memberlist, error) {
-	if !g.claim() {
-		return nil, errRan
+	if !g.markStartedOrClosed() {
+		return nil, errAlreadyRun
 	}
 	g.transport.start()
-	list, err := memberlist.Create(g.conf)
+	list, err := memberlist.Create(g.memberlistCfg)
 	if err != nil {
 		g.transport.Shutdown()
 		return nil, fmt.Errorf("start gossip: %w", err)
@@ -113,66 +110,64 @@ func (g *Gossip) start() (*memberlist.Memberlist, error) {
 	return list, nil
 }
 
-// claim makes Run or Close the only one.
-func (g *Gossip) claim() bool {
+// markStartedOrClosed records a call to Run or Close, and reports whether it is the first.
+func (g *Gossip) markStartedOrClosed() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	first := !g.ran
-	g.ran = true
+	first := !g.startedOrClosed
+	g.startedOrClosed = true
 	return first
 }
 
-// Close frees the sockets of a Gossip that will not be Run; after Run it does
-// nothing.
+// Close releases the sockets of a Gossip that will not be run. After Run it does nothing.
 func (g *Gossip) Close() error {
-	if !g.claim() {
+	if !g.markStartedOrClosed() {
 		return nil
 	}
 	return g.transport.Shutdown()
 }
 
-// leave tells the others that this node is going. memberlist does not tell its
-// callers whether a node died or left, so the announcement says it first.
+// leave notifies the other nodes that this one is leaving. memberlist does not report whether a node died
+// or left, so the leaving flag is announced first.
 func (g *Gossip) leave(list *memberlist.Memberlist) {
-	timeout := 4 * g.conf.GossipInterval
+	timeout := 4 * g.memberlistCfg.GossipInterval
 	g.mu.Lock()
-	g.own.Leaving = true
+	g.ownAnnouncement.Leaving = true
 	g.mu.Unlock()
 	if err := g.publish(list, timeout); err != nil {
-		g.cfg.Logger.Debug("gossip: leaving was not announced to all", "err", err)
+		g.cfg.Logger.Debug("gossip: leave announcement did not reach all nodes", "err", err)
 	}
 	if err := list.Leave(timeout); err != nil {
-		g.cfg.Logger.Debug("gossip: good-bye was not sent to all", "err", err)
+		g.cfg.Logger.Debug("gossip: leave message did not reach all nodes", "err", err)
 	}
 }
 
-// drain waits until memberlist's goroutines have ended. Its Shutdown stops all
-// but two kinds at once: the prober, which sees the probe under way to its
-// end, and those that wait to report a failed indirect probe. Neither can
-// outlast the interval of a probe that began just before Shutdown.
-func (g *Gossip) drain(list *memberlist.Memberlist) {
-	if known, _ := g.members.counts(g.cfg.Name); g.cfg.NoDrain || known == 0 {
+// waitForMemberlistExit waits until memberlist's goroutines have ended. Shutdown stops all of them
+// immediately except the prober, which finishes its current probe, and those waiting to report a failed
+// indirect probe. Both end within the interval of a probe that started just before Shutdown.
+func (g *Gossip) waitForMemberlistExit(list *memberlist.Memberlist) {
+	if known, _ := g.members.counts(g.cfg.Name); g.cfg.SkipProbeWait || known == 0 {
 		return
 	}
-	<-time.After(g.conf.ProbeInterval * time.Duration(list.GetHealthScore()+1))
+	<-time.After(g.memberlistCfg.ProbeInterval * time.Duration(list.GetHealthScore()+1))
 }
 
-// publish spreads the present announcement and waits at most timeout for it to
-// be sent; it continues to spread after that.
+// publish broadcasts the current announcement and waits at most timeout for it to be sent. The broadcast
+// continues after the timeout.
 func (g *Gossip) publish(list *memberlist.Memberlist, timeout time.Duration) error {
-	g.publishing.Lock()
-	defer g.publishing.Unlock()
+	g.publishMu.Lock()
+	defer g.publishMu.Unlock()
 	return list.UpdateNode(timeout)
 }
 
-func (g *Gossip) announced() announcement {
+func (g *Gossip) currentAnnouncement() announcement {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.own
+	return g.ownAnnouncement
 }
 
-// UpdateMeta changes what the other nodes are told. The node id cannot change.
-// It returns at once; the news takes a few gossip intervals to arrive.
+// UpdateMeta changes the announced metadata. The node ID cannot change. It returns immediately; the update
+// takes a few gossip intervals to propagate.
 func (g *Gossip) UpdateMeta(m Meta) error {
 	if m.Node != g.cfg.Meta.Node {
 		return fmt.Errorf("update gossip meta: node id %d is not %d", m.Node, g.cfg.Meta.Node)
@@ -181,7 +176,7 @@ func (g *Gossip) UpdateMeta(m Meta) error {
 		return fmt.Errorf("update gossip meta: %w", err)
 	}
 	g.mu.Lock()
-	g.own.Meta = m
+	g.ownAnnouncement.Meta = m
 	g.mu.Unlock()
 	select {
 	case g.republish <- struct{}{}:
@@ -190,22 +185,20 @@ func (g *Gossip) UpdateMeta(m Meta) error {
 	return nil
 }
 
-// Members returns the known nodes by id: this one, the living, the suspect and,
-// for a day, the dead and those that left. Before Run it is empty; after Run it
-// stays as it was at the end.
+// Members returns the known nodes, including this one, sorted by ID. Nodes that died or left stay listed
+// for a day. The list is empty before Run and no longer changes after Run returns.
 func (g *Gossip) Members() []Member { return g.members.list() }
 
-// Changes receives a value after Members changed in anything but an RTT; many
-// changes may share one value. It is never closed.
+// Changes returns a channel that is signaled when Members changes in anything but an RTT. Signals are
+// coalesced. The channel is never closed.
 func (g *Gossip) Changes() <-chan struct{} { return g.members.changed }
 
-// RTT returns the smoothed round-trip time to a node, and false if no probe of
-// this node has been answered directly by it yet.
+// RTT returns the smoothed round-trip time to a node, or false if that node has not yet answered a direct
+// probe.
 func (g *Gossip) RTT(node uint32) (time.Duration, bool) { return g.members.rtt(nodeName(node)) }
 
-// HealthScore tells how well this node keeps up with the protocol: 0 is
-// healthy, each step up says that probes or answers were late or lost, and 7 is
-// the most. It is 0 before Run.
+// HealthScore returns how well this node keeps up with the protocol, from 0 (healthy) to 7. The score
+// rises when probes or replies are late or lost. It is 0 before Run.
 func (g *Gossip) HealthScore() int {
 	g.mu.Lock()
 	list := g.list
@@ -219,14 +212,14 @@ func (g *Gossip) HealthScore() int {
 // Address returns the address that this node advertises for gossip.
 func (g *Gossip) Address() string { return g.transport.advertise }
 
-// Stats returns the counts since Open.
+// Stats returns the counts of dropped input and errors since Open.
 func (g *Gossip) Stats() Stats {
 	return Stats{
 		DecryptFailures: g.stats.decryptFailures.Load(),
 		LabelMismatches: g.stats.labelMismatches.Load(),
 		MetaRejected:    g.stats.metaRejected.Load(),
 		NameConflicts:   g.stats.nameConflicts.Load(),
-		StreamsRefused:  g.transport.refused.Load(),
+		StreamsRefused:  g.transport.refusedStreams.Load(),
 		Errors:          g.stats.errors.Load(),
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-const delay = 40 * time.Millisecond // one way, in every test over a fakeNet
+const oneWayDelay = 40 * time.Millisecond // one way, in every test over a fakeNet
 
 var (
 	testKey  = bytes.Repeat([]byte{7}, KeySize)
@@ -24,7 +24,7 @@ func testConfig(n *fakeNet, node uint32) Config {
 	return Config{
 		Meta: Meta{
 			Node: node, Role: "replica", Site: fmt.Sprintf("site-%d", node),
-			Sync: fmt.Sprintf("site-%d:7001", node), HTTP: fmt.Sprintf("https://site-%d", node),
+			SyncAddr: fmt.Sprintf("site-%d:7001", node), HTTPAddr: fmt.Sprintf("https://site-%d", node),
 		},
 		Key:       testKey,
 		Label:     "cluster-a",
@@ -57,7 +57,7 @@ func run(t *testing.T, cfg Config) (*Gossip, func()) {
 	}
 }
 
-// runThree runs nodes 1 to 3 until each sees all; stop ends them together.
+// runThree runs nodes 1 to 3 and waits until they all see each other. stop stops them concurrently.
 func runThree(t *testing.T, n *fakeNet) (nodes []*Gossip, stop func()) {
 	t.Helper()
 	var stops []func()
@@ -80,18 +80,18 @@ func runThree(t *testing.T, n *fakeNet) (nodes []*Gossip, stop func()) {
 	return nodes, stop
 }
 
-// waitFor waits in virtual time until cond, which is tried at every change.
+// waitFor waits in virtual time until cond is true, checking it at every change.
 func waitFor(t *testing.T, g *Gossip, limit time.Duration, cond func() bool) {
 	t.Helper()
 	deadline := time.After(limit)
-	tick := time.NewTicker(100 * time.Millisecond) // an RTT is no change
+	tick := time.NewTicker(100 * time.Millisecond) // RTT updates do not signal Changes
 	defer tick.Stop()
 	for !cond() {
 		select {
 		case <-g.Changes():
 		case <-tick.C:
 		case <-deadline:
-			t.Fatalf("%s: not within %v; members: %s", g.Address(), limit, states(g))
+			t.Fatalf("%s: condition not met within %v; members: %s", g.Address(), limit, states(g))
 		}
 	}
 }
@@ -106,7 +106,7 @@ func states(g *Gossip) string {
 
 func TestGossip_DiscoversAndMeasures(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes, stop := runThree(t, newFakeNet(delay))
+		nodes, stop := runThree(t, newFakeNet(oneWayDelay))
 		defer stop()
 		waitFor(t, nodes[0], time.Minute, func() bool {
 			_, two := nodes[0].RTT(2)
@@ -114,8 +114,8 @@ func TestGossip_DiscoversAndMeasures(t *testing.T) {
 			return two && three
 		})
 		for _, node := range []uint32{2, 3} {
-			if rtt, _ := nodes[0].RTT(node); rtt < 2*delay || rtt > 2*delay+time.Millisecond {
-				t.Errorf("RTT(%d) = %v, want %v", node, rtt, 2*delay)
+			if rtt, _ := nodes[0].RTT(node); rtt < 2*oneWayDelay || rtt > 2*oneWayDelay+time.Millisecond {
+				t.Errorf("RTT(%d) = %v, want %v", node, rtt, 2*oneWayDelay)
 			}
 		}
 		third := nodes[0].Members()[2]
@@ -137,35 +137,35 @@ func TestGossip_DiscoversAndMeasures(t *testing.T) {
 	})
 }
 
-func TestGossip_CutOffNodeReturns(t *testing.T) {
+func TestGossip_PartitionedNodeRejoins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newFakeNet(delay)
+		n := newFakeNet(oneWayDelay)
 		nodes, stop := runThree(t, n)
 		defer stop()
 
-		n.setCut(hostOf(3), true)
+		n.setPartitioned(hostOf(3), true)
 		waitFor(t, nodes[0], 2*time.Minute, func() bool { return states(nodes[0]) == "1 alive, 2 alive, 3 suspect" })
 		waitFor(t, nodes[0], 5*time.Minute, func() bool { return states(nodes[0]) == "1 alive, 2 alive, 3 dead" })
 		waitFor(t, nodes[2], 10*time.Minute, func() bool { return states(nodes[2]) == "1 dead, 2 dead, 3 alive" })
-		time.Sleep(10 * time.Minute) // memberlist itself forgets the dead after one
+		time.Sleep(10 * time.Minute) // memberlist itself drops dead nodes after one minute
 
-		n.setCut(hostOf(3), false)
+		n.setPartitioned(hostOf(3), false)
 		for _, g := range nodes {
 			waitFor(t, g, 2*time.Minute, func() bool { return states(g) == "1 alive, 2 alive, 3 alive" })
 		}
 	})
 }
 
-func TestGossip_SuspectIsVindicated(t *testing.T) {
+func TestGossip_SuspectRecovers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newFakeNet(delay)
+		n := newFakeNet(oneWayDelay)
 		nodes, stop := runThree(t, n)
 		defer stop()
 		died := func() bool { return strings.Contains(states(nodes[0]), "dead") }
 
-		n.setCut(hostOf(3), true)
+		n.setPartitioned(hostOf(3), true)
 		waitFor(t, nodes[0], 2*time.Minute, func() bool { return died() || states(nodes[0]) == "1 alive, 2 alive, 3 suspect" })
-		n.setCut(hostOf(3), false)
+		n.setPartitioned(hostOf(3), false)
 		waitFor(t, nodes[0], time.Minute, func() bool { return died() || states(nodes[0]) == "1 alive, 2 alive, 3 alive" })
 		if died() {
 			t.Errorf("members = %s, want none dead", states(nodes[0]))
@@ -173,10 +173,10 @@ func TestGossip_SuspectIsVindicated(t *testing.T) {
 	})
 }
 
-// Neither half is alone, so only the minute's search brings them together.
-func TestGossip_HalvesFindEachOther(t *testing.T) {
+// No node is isolated, so only the once-a-minute rejoin heals the partition.
+func TestGossip_PartitionHeals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newFakeNet(delay)
+		n := newFakeNet(oneWayDelay)
 		seed := func(node uint32) func(context.Context) []string {
 			return func(context.Context) []string { return []string{hostOf(node)} }
 		}
@@ -186,14 +186,14 @@ func TestGossip_HalvesFindEachOther(t *testing.T) {
 			cfg.Seeds = seeds
 			if node == 4 {
 				cfg.Seeds = func(context.Context) []string { return []string{hostOf(3), hostOf(1)} }
-				n.setCut(hostOf(1), true)
+				n.setPartitioned(hostOf(1), true)
 			}
 			g, stop := run(t, cfg)
 			defer stop()
 			nodes = append(nodes, g)
 		}
 		time.Sleep(10 * time.Second)
-		n.setCut(hostOf(1), false)
+		n.setPartitioned(hostOf(1), false)
 		for _, g := range nodes {
 			waitFor(t, g, 5*time.Minute, func() bool {
 				return states(g) == "1 alive, 2 alive, 3 alive, 4 alive"
@@ -202,37 +202,37 @@ func TestGossip_HalvesFindEachOther(t *testing.T) {
 	})
 }
 
-func TestGossip_LeavesPolitely(t *testing.T) {
+func TestGossip_LeavesGracefully(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newFakeNet(delay)
+		n := newFakeNet(oneWayDelay)
 		nodes, stop := runThree(t, n)
 		defer stop()
 
-		four, stopFour := run(t, testConfig(n, 4))
-		for _, g := range append(nodes, four) { // before it knows anyone, it has nobody to tell
+		node4, stopNode4 := run(t, testConfig(n, 4))
+		for _, g := range append(nodes, node4) { // it can announce its leave only to nodes that it knows
 			waitFor(t, g, time.Minute, func() bool { return states(g) == "1 alive, 2 alive, 3 alive, 4 alive" })
 		}
 		start := time.Now()
-		stopFour()
+		stopNode4()
 		if took, limit := time.Since(start), 4*time.Second+5*time.Second; took > limit {
 			t.Errorf("stopping took %v, want at most %v", took, limit)
 		}
 		waitFor(t, nodes[0], time.Second, func() bool { return states(nodes[0]) == "1 alive, 2 alive, 3 alive, 4 left" })
-		if err := four.Run(t.Context()); err == nil {
+		if err := node4.Run(t.Context()); err == nil {
 			t.Error("a second Run succeeded")
 		}
 
-		again, stopAgain := run(t, testConfig(n, 4))
-		defer stopAgain()
-		for _, g := range append(nodes, again) {
+		restarted, stopRestarted := run(t, testConfig(n, 4))
+		defer stopRestarted()
+		for _, g := range append(nodes, restarted) {
 			waitFor(t, g, time.Minute, func() bool { return states(g) == "1 alive, 2 alive, 3 alive, 4 alive" })
 		}
 	})
 }
 
-func TestGossip_MetaUpdateTravels(t *testing.T) {
+func TestGossip_MetaUpdatePropagates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes, stop := runThree(t, newFakeNet(delay))
+		nodes, stop := runThree(t, newFakeNet(oneWayDelay))
 		defer stop()
 
 		meta := nodes[2].Members()[2].Meta
@@ -250,7 +250,7 @@ func TestGossip_MetaUpdateTravels(t *testing.T) {
 	})
 }
 
-func TestGossip_StrangersStayOut(t *testing.T) {
+func TestGossip_RejectsWrongKeyOrLabel(t *testing.T) {
 	for name, tc := range map[string]struct {
 		change  func(*Config)
 		counted func(Stats) uint64
@@ -269,50 +269,50 @@ func TestGossip_StrangersStayOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				n := newFakeNet(delay)
+				n := newFakeNet(oneWayDelay)
 				nodes, stop := runThree(t, n)
 				defer stop()
 				cfg := testConfig(n, 4)
 				tc.change(&cfg)
-				stranger, stopStranger := run(t, cfg)
-				defer stopStranger()
+				outsider, stopOutsider := run(t, cfg)
+				defer stopOutsider()
 
 				waitFor(t, nodes[0], time.Minute, func() bool { return tc.counted(nodes[0].Stats()) > 0 })
 				before := tc.counted(nodes[0].Stats())
-				knock(t, stranger, tc.packet)
+				sendRaw(t, outsider, tc.packet)
 				synctest.Wait()
-				time.Sleep(delay) // a packet is on its way
+				time.Sleep(oneWayDelay) // wait for the packet to arrive
 				synctest.Wait()
 				if got := tc.counted(nodes[0].Stats()); got <= before {
-					t.Errorf("counted %d, then %d; want more", before, got)
+					t.Errorf("dropped count went from %d to %d, want an increase", before, got)
 				}
 				if got, want := states(nodes[0]), "1 alive, 2 alive, 3 alive"; got != want {
 					t.Errorf("members = %s, want %s", got, want)
 				}
-				if got, want := states(stranger), "4 alive"; got != want {
-					t.Errorf("the stranger sees %s, want %s", got, want)
+				if got, want := states(outsider), "4 alive"; got != want {
+					t.Errorf("the outsider sees %s, want %s", got, want)
 				}
 			})
 		})
 	}
 }
 
-// knock sends node 1 a raw packet.
-func knock(t *testing.T, from *Gossip, packet string) {
+// sendRaw sends node 1 a raw packet.
+func sendRaw(t *testing.T, from *Gossip, packet string) {
 	t.Helper()
-	if _, err := from.transport.WriteTo([]byte(packet), from.transport.learn(hostOf(1))); err != nil {
+	if _, err := from.transport.WriteTo([]byte(packet), from.transport.registerAddr(hostOf(1))); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func TestGossip_StopsWhileCutOff(t *testing.T) {
+func TestGossip_StopsWhilePartitioned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newFakeNet(delay)
+		n := newFakeNet(oneWayDelay)
 		_, stop := runThree(t, n)
 		for node := range uint32(3) {
-			n.setCut(hostOf(node+1), true)
+			n.setPartitioned(hostOf(node+1), true)
 		}
-		time.Sleep(20 * time.Second) // probes fail, a push and pull may hang
+		time.Sleep(20 * time.Second) // probes fail, and a push/pull exchange may hang
 		start := time.Now()
 		stop()
 		if took := time.Since(start); took > time.Minute {
@@ -327,7 +327,7 @@ func TestGossip_LoopbackUDP(t *testing.T) {
 		return Config{
 			Meta: Meta{Node: node, Role: "master"}, Key: testKey, Label: "cluster-a", Preset: LAN,
 			Bind: "127.0.0.1:0", Seeds: func(context.Context) []string { return seeds },
-			NoDrain: true, Logger: slog.New(slog.DiscardHandler),
+			SkipProbeWait: true, Logger: slog.New(slog.DiscardHandler),
 		}
 	}
 	one, stopOne := run(t, cfg(1))
@@ -343,7 +343,7 @@ func TestGossip_LoopbackUDP(t *testing.T) {
 	waitFor(t, one, 10*time.Second, func() bool { return states(one) == "1 alive, 2 left" })
 }
 
-func TestOpen_RefusesWhatCannotWork(t *testing.T) {
+func TestOpen_RejectsInvalidConfig(t *testing.T) {
 	good := Config{Meta: Meta{Node: 1}, Key: testKey, Label: "c", Bind: "127.0.0.1:0"}
 	g, err := Open(good)
 	if err != nil {
@@ -363,7 +363,7 @@ func TestOpen_RefusesWhatCannotWork(t *testing.T) {
 		"ErrBind":      func(c *Config) { c.Bind = "" },
 		"ErrAdvertise": func(c *Config) { c.Advertise = "lisbon:7946" },
 		"ErrAnyIP":     func(c *Config) { c.Bind = "0.0.0.0:0" },
-		"ErrRole":      func(c *Config) { c.Meta.Role = strings.Repeat("x", MaxRole+1) },
+		"ErrRole":      func(c *Config) { c.Meta.Role = strings.Repeat("x", MaxRoleBytes+1) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			cfg := good

@@ -9,37 +9,35 @@ import (
 )
 
 const (
-	tryEvery  = 5 * time.Second  // how often a lone node tries to join
-	healEvery = time.Minute      // how often a node in company looks for the missing
-	maxJoins  = 8                // most addresses tried at a time
-	sendSoon  = time.Millisecond // memberlist's least wait for a broadcast that we do not await
+	joinInterval     = 5 * time.Second  // how often an isolated node tries to join
+	rejoinInterval   = time.Minute      // how often a joined node tries to reach missing nodes
+	maxJoinAddresses = 8                // maximum addresses tried per attempt
+	minBroadcastWait = time.Millisecond // timeout for a broadcast whose completion is not awaited
 )
 
-// keepJoined joins other nodes until ctx ends. It is level-triggered: what to
-// try is decided anew at each tick from who is known to live. memberlist stops
-// talking to the dead after a minute, so two halves of a cluster that lost each
-// other for longer come together only because each keeps trying the other.
+// keepJoined joins other nodes until ctx ends. On each tick, it uses the current member table to decide
+// which addresses to try. memberlist stops contacting dead nodes after a minute, so a longer partition
+// heals only because both sides keep retrying.
 func (g *Gossip) keepJoined(ctx context.Context, list *memberlist.Memberlist) {
-	ticker := time.NewTicker(tryEvery)
+	ticker := time.NewTicker(joinInterval)
 	defer ticker.Stop()
-	var tried time.Time // when addresses were last tried
-	turn := 0
+	var lastAttempt time.Time // when addresses were last tried
+	offset := 0
 	for {
 		now := time.Now()
-		g.members.forget(now)
-		if _, live := g.members.counts(g.cfg.Name); live == 0 || now.Sub(tried) >= healEvery {
-			tried = now
-			turn = g.join(ctx, list, turn)
+		g.members.prune(now)
+		if _, live := g.members.counts(g.cfg.Name); live == 0 || now.Sub(lastAttempt) >= rejoinInterval {
+			lastAttempt = now
+			offset = g.join(ctx, list, offset)
 		}
-		if !g.publishUntil(ctx, list, ticker.C) {
+		if !g.publishUntilTick(ctx, list, ticker.C) {
 			return
 		}
 	}
 }
 
-// publishUntil sends changed announcements until the next tick; it reports
-// false if ctx ended first.
-func (g *Gossip) publishUntil(ctx context.Context, list *memberlist.Memberlist, tick <-chan time.Time) bool {
+// publishUntilTick sends changed announcements until the next tick. It returns false if ctx ended first.
+func (g *Gossip) publishUntilTick(ctx context.Context, list *memberlist.Memberlist, tick <-chan time.Time) bool {
 	for {
 		select {
 		case <-ctx.Done():
@@ -47,28 +45,28 @@ func (g *Gossip) publishUntil(ctx context.Context, list *memberlist.Memberlist, 
 		case <-tick:
 			return true
 		case <-g.republish:
-			g.publish(list, sendSoon) // its error only says that sending goes on
+			g.publish(list, minBroadcastWait) // an error only means that the broadcast is still in progress
 		}
 	}
 }
 
-// join tries up to maxJoins of the addresses where a node is missing, beginning
-// with number turn, and returns the turn after the last one tried.
-func (g *Gossip) join(ctx context.Context, list *memberlist.Memberlist, turn int) int {
+// join tries up to maxJoinAddresses addresses of missing nodes, starting at offset, and returns the offset
+// to start at next time.
+func (g *Gossip) join(ctx context.Context, list *memberlist.Memberlist, offset int) int {
 	var seeds []string
 	if g.cfg.Seeds != nil {
 		seeds = g.cfg.Seeds(ctx)
 	}
 	self := g.transport.advertise
-	missing := slices.DeleteFunc(g.members.missing(seeds), func(addr string) bool { return addr == self })
-	for i := range min(len(missing), maxJoins) {
+	missing := slices.DeleteFunc(g.members.missingAddresses(seeds), func(addr string) bool { return addr == self })
+	for i := range min(len(missing), maxJoinAddresses) {
 		if ctx.Err() != nil {
 			break
 		}
-		addr := missing[(turn+i)%len(missing)]
-		if _, err := list.Join([]string{g.transport.learn(addr)}); err != nil {
+		addr := missing[(offset+i)%len(missing)]
+		if _, err := list.Join([]string{g.transport.registerAddr(addr)}); err != nil {
 			g.cfg.Logger.Debug("gossip: cannot join", "addr", addr, "err", err)
 		}
 	}
-	return turn + min(len(missing), maxJoins)
+	return offset + min(len(missing), maxJoinAddresses)
 }

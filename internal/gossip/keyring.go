@@ -12,11 +12,11 @@ func newKeyring(key []byte) (*memberlist.Keyring, error) {
 	return memberlist.NewKeyring([][]byte{slices.Clone(key)}, slices.Clone(key))
 }
 
-// UseKeys seals with the first of the keys from now on, and opens what is sealed with any of them
-// and with no other. Each has KeySize bytes. So that no node is cut off while keys are exchanged, all
-// have to know a key before one seals with it, and none may seal with one that others forget.
-func (g *Gossip) UseKeys(keys ...[]byte) error {
-	ring := g.conf.Keyring
+// SetKeys replaces the keyring. The first key encrypts, and any of the keys decrypts. Each has KeySize
+// bytes. To avoid isolating a node during a rotation, install a key on all nodes before any encrypts with
+// it, and remove it only after all have stopped encrypting with it.
+func (g *Gossip) SetKeys(keys ...[]byte) error {
+	ring := g.memberlistCfg.Keyring
 	for _, key := range keys {
 		if len(key) != KeySize {
 			return fmt.Errorf("gossip key has %d bytes, want %d", len(key), KeySize)
@@ -38,5 +38,5 @@ func (g *Gossip) UseKeys(keys ...[]byte) error {
 	return nil
 }
 
-// Key returns the key that this node seals with.
-func (g *Gossip) Key() []byte { return g.conf.Keyring.GetPrimaryKey() }
+// Key returns the key that this node encrypts with.
+func (g *Gossip) Key() []byte { return g.memberlistCfg.Keyring.GetPrimaryKey() }

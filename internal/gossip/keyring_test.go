@@ -6,40 +6,40 @@ import (
 	"time"
 )
 
-// TestGossip_ExchangesKeys: while all exchange their key nobody is suspected; who is not given the new
-// one is not heard any more, and joins again once he has it.
-func TestGossip_ExchangesKeys(t *testing.T) {
+// No node is suspected during a key rotation. A node without the new key is declared dead, and rejoins
+// once it has the key.
+func TestGossip_RotatesKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes, stop := runThree(t, newFakeNet(delay))
+		nodes, stop := runThree(t, newFakeNet(oneWayDelay))
 		defer stop()
-		use := func(of []*Gossip, keys ...[]byte) {
+		useKeys := func(members []*Gossip, keys ...[]byte) {
 			t.Helper()
-			for _, g := range of {
-				if err := g.UseKeys(keys...); err != nil {
+			for _, g := range members {
+				if err := g.SetKeys(keys...); err != nil {
 					t.Fatal(err)
 				}
-				time.Sleep(20 * time.Second) // the others go on meanwhile
+				time.Sleep(20 * time.Second) // the other nodes keep gossiping
 			}
 		}
-		use(nodes, testKey, otherKey)
-		use(nodes, otherKey, testKey)
-		use(nodes[:2], otherKey)
+		useKeys(nodes, testKey, otherKey)
+		useKeys(nodes, otherKey, testKey)
+		useKeys(nodes[:2], otherKey)
 		for _, g := range nodes[:2] {
 			if s := g.Stats(); s.DecryptFailures > 0 || states(g) != "1 alive, 2 alive, 3 alive" {
-				t.Errorf("%s sees %s, and %+v", g.Address(), states(g), s)
+				t.Errorf("%s: got members %s and stats %+v, want all alive and no decrypt failures", g.Address(), states(g), s)
 			}
 		}
-		use(nodes[2:], testKey) // as if it had been away
+		useKeys(nodes[2:], testKey) // as if it had missed the rotation
 		waitFor(t, nodes[0], 10*time.Minute, func() bool { return states(nodes[0]) == "1 alive, 2 alive, 3 dead" })
 		if nodes[0].Stats().DecryptFailures == 0 {
-			t.Error("nothing was refused")
+			t.Error("got no decrypt failures, want some")
 		}
-		use(nodes[2:], otherKey)
+		useKeys(nodes[2:], otherKey)
 		for _, g := range nodes {
 			waitFor(t, g, 10*time.Minute, func() bool { return states(g) == "1 alive, 2 alive, 3 alive" })
 		}
-		if err := nodes[0].UseKeys([]byte("short")); err == nil {
-			t.Error("a short key is used")
+		if err := nodes[0].SetKeys([]byte("short")); err == nil {
+			t.Error("SetKeys accepted a short key")
 		}
 	})
 }

@@ -8,14 +8,13 @@ import (
 	"time"
 )
 
-// Stats counts what was ignored since Open. memberlist tells of the first two
-// and of Errors only in its log, so they are counted there, by the wording of
-// the memberlist version that this module requires.
+// Stats counts the input that was dropped since Open. memberlist reports DecryptFailures, LabelMismatches
+// and Errors only in its log, so they are counted by matching the messages of the version in go.mod.
 type Stats struct {
-	DecryptFailures uint64 // packets and streams not sealed with the cluster's key
+	DecryptFailures uint64 // packets and streams not encrypted with the cluster's key
 	LabelMismatches uint64 // packets and streams with another cluster's label
-	MetaRejected    uint64 // announcements malformed, too long or contradictory; repeats count
-	NameConflicts   uint64 // nodes that claimed the name of a living one
+	MetaRejected    uint64 // malformed, oversized or inconsistent announcements, counted each time they arrive
+	NameConflicts   uint64 // nodes that claimed the name of a live node
 	StreamsRefused  uint64 // inbound streams beyond the limit
 	Errors          uint64 // other errors that memberlist logged
 }
@@ -26,21 +25,21 @@ type counters struct {
 	alive, suspect, dead, acks atomic.Uint64
 }
 
-// logBridge turns memberlist's log lines, "[LEVEL] memberlist: text", into
-// structured ones, and reads from them what memberlist says nowhere else.
+// logBridge converts memberlist's log lines, "[LEVEL] memberlist: text", to structured logs, and extracts
+// the events that memberlist reports nowhere else.
 type logBridge struct {
 	logger  *slog.Logger
 	stats   *counters
-	members *table
+	members *memberTable
 }
 
-// Write takes one line; log.Logger calls it once a message.
+// Write handles one line; log.Logger calls it once per message.
 func (b *logBridge) Write(line []byte) (int, error) {
 	level, text := parseLine(string(line))
 	switch {
 	case containsAny(text, "Decrypt packet failed", "could decrypt the message", "remote state is not encrypted"):
 		b.stats.decryptFailures.Add(1)
-		level = slog.LevelDebug // a stranger must not be able to fill the log
+		level = slog.LevelDebug // an unauthenticated sender must not be able to flood the log
 	case containsAny(text, "with unacceptable label"):
 		b.stats.labelMismatches.Add(1)
 		level = slog.LevelDebug
@@ -48,11 +47,11 @@ func (b *logBridge) Write(line []byte) (int, error) {
 		level = slog.LevelDebug // counted by the delegate
 	case level == slog.LevelError:
 		b.stats.errors.Add(1)
-		level = slog.LevelWarn // the network's trouble, not ours
+		level = slog.LevelWarn // a network problem, not a fault of this node
 	}
-	if name, ok := suspectIn(text); ok {
+	if name, ok := parseSuspect(text); ok {
 		b.stats.suspect.Add(1)
-		b.members.suspect(name, time.Now())
+		b.members.markSuspect(name, time.Now())
 	}
 	b.logger.Log(context.Background(), level, text)
 	return len(line), nil
@@ -76,8 +75,8 @@ func parseLine(line string) (slog.Level, string) {
 	return slog.LevelInfo, text
 }
 
-// suspectIn returns the node that a log line declares suspect after a probe.
-func suspectIn(text string) (string, bool) {
+// parseSuspect returns the node that a log line declares suspect after a probe.
+func parseSuspect(text string) (string, bool) {
 	rest, ok := strings.CutPrefix(text, "Suspect ")
 	if !ok {
 		return "", false

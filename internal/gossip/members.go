@@ -8,19 +8,18 @@ import (
 	"time"
 )
 
-// State is what this node believes about another.
+// State is a member's liveness as seen by this node.
 type State int
 
 const (
-	// Alive nodes answer, or are said to answer by those who ask them.
+	// Alive nodes answer direct or indirect probes.
 	Alive State = iota
-	// Suspect nodes did not answer this node's last probe, neither directly,
-	// nor through others, nor over a stream. Suspicions of other nodes are not
-	// shown: memberlist keeps them to itself.
+	// Suspect nodes did not answer this node's last probe directly, indirectly or over a stream. Nodes that
+	// only other members suspect are not shown, because memberlist does not expose them.
 	Suspect
-	// Dead nodes were suspected and did not object in time.
+	// Dead nodes were suspected and did not refute it in time.
 	Dead
-	// Left nodes said good-bye.
+	// Left nodes left the cluster gracefully.
 	Left
 )
 
@@ -39,50 +38,49 @@ func (s State) String() string {
 	return "unknown"
 }
 
-// gone reports whether memberlist no longer counts a node in state s.
-func (s State) gone() bool { return s == Dead || s == Left }
+// departed reports whether memberlist no longer counts a node in state s as a member.
+func (s State) departed() bool { return s == Dead || s == Left }
 
 // A Member is a node of the cluster as this node sees it.
 type Member struct {
 	Meta
 	State    State
-	RTT      time.Duration // smoothed round trip from here; meaningful if RTTKnown
+	RTT      time.Duration // smoothed round-trip time from this node; valid only if RTTKnown
 	RTTKnown bool          // false for this node itself and until a probe was answered
 	Since    time.Time     // when State last changed, by this node's clock
 }
 
-// forgetAfter is how long a dead or left node stays listed.
-const forgetAfter = 24 * time.Hour
+// departedRetention is how long a node stays listed after it died or left.
+const departedRetention = 24 * time.Hour
 
 // rttGain is the weight of a new sample in the smoothed RTT, as in TCP
 // (RFC 6298, alpha).
 const rttGain = 1.0 / 8
 
-// A table holds the members by memberlist name. It keeps what memberlist does
-// not show: suspicion, the difference between dead and left, and the dead
-// themselves.
-type table struct {
-	changed chan struct{} // capacity 1; holds a token if anything but an RTT changed
+// A memberTable holds the members by memberlist name. It tracks what memberlist does not expose: the
+// suspect state, the difference between dead and left, and the dead nodes themselves.
+type memberTable struct {
+	changed chan struct{} // capacity 1; signaled when anything but an RTT changes
 
 	mu      sync.Mutex // protects what follows; taken under memberlist's node lock
 	members map[string]*member
-	frozen  bool // memberlist's timers outlive it; what they say then is ignored
+	stopped bool // ignore updates, because memberlist's timers still fire after shutdown
 }
 
 type member struct {
 	Member
-	gossip string // address of the gossip port
+	gossipAddr string // address of the gossip port
 }
 
-func newTable() *table {
-	return &table{changed: make(chan struct{}, 1), members: make(map[string]*member)}
+func newMemberTable() *memberTable {
+	return &memberTable{changed: make(chan struct{}, 1), members: make(map[string]*member)}
 }
 
-// put records what memberlist accepted from the node itself.
-func (t *table) put(name string, a announcement, now time.Time) {
+// put records an announcement that memberlist accepted.
+func (t *memberTable) put(name string, a announcement, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.frozen {
+	if t.stopped {
 		return
 	}
 	m, ok := t.members[name]
@@ -90,18 +88,18 @@ func (t *table) put(name string, a announcement, now time.Time) {
 		m = &member{Member: Member{Since: now}}
 		t.members[name] = m
 	}
-	m.Meta, m.gossip = a.Meta, a.Gossip
+	m.Meta, m.gossipAddr = a.Meta, a.GossipAddr
 	state := Alive
 	if a.Leaving {
 		state = Left
 	}
-	m.become(state, now)
-	t.signal()
+	m.setState(state, now)
+	t.signalChanged()
 }
 
-// bury records that memberlist gave a node up.
-func (t *table) bury(name string, now time.Time) {
-	t.change(name, now, func(m *member) State {
+// markDead records that memberlist removed a node.
+func (t *memberTable) markDead(name string, now time.Time) {
+	t.updateState(name, now, func(m *member) State {
 		if m.State == Left {
 			return Left
 		}
@@ -109,9 +107,9 @@ func (t *table) bury(name string, now time.Time) {
 	})
 }
 
-// suspect records that a probe of ours failed.
-func (t *table) suspect(name string, now time.Time) {
-	t.change(name, now, func(m *member) State {
+// markSuspect records that this node's probe of the named node failed.
+func (t *memberTable) markSuspect(name string, now time.Time) {
+	t.updateState(name, now, func(m *member) State {
 		if m.State == Alive {
 			return Suspect
 		}
@@ -119,9 +117,9 @@ func (t *table) suspect(name string, now time.Time) {
 	})
 }
 
-// vindicate records a sign of life.
-func (t *table) vindicate(name string, now time.Time) {
-	t.change(name, now, func(m *member) State {
+// clearSuspect returns a suspect node to the alive state. Other states are unchanged.
+func (t *memberTable) clearSuspect(name string, now time.Time) {
+	t.updateState(name, now, func(m *member) State {
 		if m.State == Suspect {
 			return Alive
 		}
@@ -129,12 +127,12 @@ func (t *table) vindicate(name string, now time.Time) {
 	})
 }
 
-// sample records one answered probe, which took rtt.
-func (t *table) sample(name string, rtt time.Duration) {
+// recordRTT updates a node's smoothed RTT with the round-trip time of one answered probe.
+func (t *memberTable) recordRTT(name string, rtt time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m, ok := t.members[name]
-	if !ok || t.frozen || rtt < 0 {
+	if !ok || t.stopped || rtt < 0 {
 		return
 	}
 	if !m.RTTKnown {
@@ -144,19 +142,19 @@ func (t *table) sample(name string, rtt time.Duration) {
 	m.RTT += time.Duration(rttGain * float64(rtt-m.RTT))
 }
 
-func (t *table) change(name string, now time.Time, next func(*member) State) {
+func (t *memberTable) updateState(name string, now time.Time, next func(*member) State) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m, ok := t.members[name]
-	if !ok || t.frozen {
+	if !ok || t.stopped {
 		return
 	}
-	if m.become(next(m), now) {
-		t.signal()
+	if m.setState(next(m), now) {
+		t.signalChanged()
 	}
 }
 
-func (m *member) become(s State, now time.Time) bool {
+func (m *member) setState(s State, now time.Time) bool {
 	if m.State == s {
 		return false
 	}
@@ -164,35 +162,35 @@ func (m *member) become(s State, now time.Time) bool {
 	return true
 }
 
-// signal leaves a token for Changes; t.mu is held.
-func (t *table) signal() {
+// signalChanged notifies the Changes channel. t.mu must be held.
+func (t *memberTable) signalChanged() {
 	select {
 	case t.changed <- struct{}{}:
 	default:
 	}
 }
 
-// forget drops the nodes that have been gone for longer than forgetAfter.
-func (t *table) forget(now time.Time) {
+// prune drops the nodes that died or left more than departedRetention ago.
+func (t *memberTable) prune(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	before := len(t.members)
 	maps.DeleteFunc(t.members, func(_ string, m *member) bool {
-		return m.State.gone() && now.Sub(m.Since) > forgetAfter
+		return m.State.departed() && now.Sub(m.Since) > departedRetention
 	})
 	if len(t.members) != before {
-		t.signal()
+		t.signalChanged()
 	}
 }
 
-func (t *table) freeze() {
+func (t *memberTable) stopUpdates() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.frozen = true
+	t.stopped = true
 }
 
-// list returns the members by node id.
-func (t *table) list() []Member {
+// list returns the members, sorted by node ID.
+func (t *memberTable) list() []Member {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	list := make([]Member, 0, len(t.members))
@@ -203,7 +201,7 @@ func (t *table) list() []Member {
 	return list
 }
 
-func (t *table) rtt(name string) (time.Duration, bool) {
+func (t *memberTable) rtt(name string) (time.Duration, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	m, ok := t.members[name]
@@ -213,9 +211,9 @@ func (t *table) rtt(name string) (time.Duration, bool) {
 	return m.RTT, true
 }
 
-// counts tells how many nodes other than self are listed, and how many of
-// those are not gone.
-func (t *table) counts(self string) (known, live int) {
+// counts returns how many nodes other than self are listed, and how many of those have neither died nor
+// left.
+func (t *memberTable) counts(self string) (known, live int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for name, m := range t.members {
@@ -223,29 +221,29 @@ func (t *table) counts(self string) (known, live int) {
 			continue
 		}
 		known++
-		if !m.State.gone() {
+		if !m.State.departed() {
 			live++
 		}
 	}
 	return known, live
 }
 
-// missing returns, sorted and without repeats, the seeds and the addresses of
-// dead nodes at which no live node is known. Nodes that left are not missed.
-func (t *table) missing(seeds []string) []string {
+// missingAddresses returns the addresses of seeds and dead nodes, except those in use by a live node,
+// sorted and deduplicated. Nodes that left do not count as missing.
+func (t *memberTable) missingAddresses(seeds []string) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	wanted := slices.Clone(seeds)
+	addrs := slices.Clone(seeds)
 	live := make(map[string]bool)
 	for _, m := range t.members {
 		switch {
 		case m.State == Dead:
-			wanted = append(wanted, m.gossip)
-		case !m.State.gone():
-			live[m.gossip] = true
+			addrs = append(addrs, m.gossipAddr)
+		case !m.State.departed():
+			live[m.gossipAddr] = true
 		}
 	}
-	wanted = slices.DeleteFunc(wanted, func(addr string) bool { return addr == "" || live[addr] })
-	slices.Sort(wanted)
-	return slices.Compact(wanted)
+	addrs = slices.DeleteFunc(addrs, func(addr string) bool { return addr == "" || live[addr] })
+	slices.Sort(addrs)
+	return slices.Compact(addrs)
 }

@@ -9,25 +9,25 @@ import (
 	"unicode/utf8"
 )
 
-// Longest texts of a Meta, in bytes. An announcement with all of them at their
-// limit is 492 bytes; memberlist allows 512.
+// Maximum lengths of the strings in a Meta, in bytes. The largest announcement is 492 bytes; memberlist
+// allows 512.
 const (
-	MaxRole    = 32
-	MaxSite    = 64
-	MaxAddress = 128
+	MaxRoleBytes    = 32
+	MaxSiteBytes    = 64
+	MaxAddressBytes = 128
 )
 
-// maxAnnouncement is memberlist's limit for a node's metadata, in bytes.
-const maxAnnouncement = 512
+// maxAnnouncementBytes is memberlist's size limit for a node's metadata.
+const maxAnnouncementBytes = 512
 
-// Meta is what a node tells about itself: nothing personal, nothing secret.
-// Texts are UTF-8 without control characters.
+// Meta is the metadata that a node announces. It holds no personal data or secrets. Strings are UTF-8
+// without control characters.
 type Meta struct {
-	Node uint32 // id in the cluster
-	Role string // for example "master" or "replica"; at most MaxRole bytes
-	Site string // at most MaxSite bytes
-	Sync string // address of the sync port; at most MaxAddress bytes
-	HTTP string // address or URL of the HTTP port; at most MaxAddress bytes
+	Node     uint32 // id in the cluster
+	Role     string // for example "master" or "replica"; at most MaxRoleBytes
+	Site     string // at most MaxSiteBytes
+	SyncAddr string // address of the sync port; at most MaxAddressBytes
+	HTTPAddr string // address or URL of the HTTP port; at most MaxAddressBytes
 }
 
 func (m Meta) validate() error {
@@ -43,8 +43,8 @@ func (m Meta) validate() error {
 // A node may announce a newer version only when every node understands it.
 type announcement struct {
 	Meta
-	Gossip  string // address of the gossip port, at most MaxAddress bytes
-	Leaving bool
+	GossipAddr string // address of the gossip port; at most MaxAddressBytes
+	Leaving    bool
 }
 
 const (
@@ -52,11 +52,11 @@ const (
 	flagLeaving         = 1 << 0
 )
 
-var errAnnouncement = errors.New("malformed announcement")
+var errMalformedAnnouncement = errors.New("malformed announcement")
 
 func (a announcement) validate() error {
-	for _, t := range a.texts() {
-		if err := validText(*t.text, t.limit); err != nil {
+	for _, t := range a.stringFields() {
+		if err := validateString(*t.text, t.limit); err != nil {
 			return fmt.Errorf("%s: %w", t.name, err)
 		}
 	}
@@ -71,67 +71,67 @@ func (a announcement) append(b []byte) []byte {
 	}
 	b = append(b, announcementVersion, flags)
 	b = binary.AppendUvarint(b, uint64(a.Node))
-	for _, t := range a.texts() {
+	for _, t := range a.stringFields() {
 		b = append(b, byte(len(*t.text)))
 		b = append(b, *t.text...)
 	}
 	return b
 }
 
-// parseAnnouncement decodes b strictly: equal announcements have equal bytes,
-// and whatever is not an announcement is an error. It keeps nothing of b.
+// parseAnnouncement decodes b. It accepts only the canonical encoding, so equal announcements have equal
+// bytes. It does not retain b.
 func parseAnnouncement(b []byte) (announcement, error) {
 	var a announcement
-	if len(b) < 3 || len(b) > maxAnnouncement {
-		return a, fmt.Errorf("%w: %d bytes", errAnnouncement, len(b))
+	if len(b) < 3 || len(b) > maxAnnouncementBytes {
+		return a, fmt.Errorf("%w: %d bytes", errMalformedAnnouncement, len(b))
 	}
 	if b[0] != announcementVersion || b[1]&^flagLeaving != 0 {
-		return a, fmt.Errorf("%w: version %d, flags %#x", errAnnouncement, b[0], b[1])
+		return a, fmt.Errorf("%w: version %d, flags %#x", errMalformedAnnouncement, b[0], b[1])
 	}
 	a.Leaving = b[1]&flagLeaving != 0
 
 	node, n := binary.Uvarint(b[2:])
 	if n <= 0 || node > math.MaxUint32 || n != len(binary.AppendUvarint(nil, node)) {
-		return a, fmt.Errorf("%w: node id", errAnnouncement)
+		return a, fmt.Errorf("%w: node id", errMalformedAnnouncement)
 	}
 	a.Node = uint32(node)
 
 	b = b[2+n:]
-	for _, t := range a.texts() {
+	for _, t := range a.stringFields() {
 		if len(b) == 0 || len(b) < 1+int(b[0]) {
-			return a, fmt.Errorf("%w: %s is cut short", errAnnouncement, t.name)
+			return a, fmt.Errorf("%w: %s is truncated", errMalformedAnnouncement, t.name)
 		}
 		end := 1 + int(b[0])
 		*t.text, b = string(b[1:end]), b[end:]
 	}
 	if len(b) != 0 {
-		return a, fmt.Errorf("%w: %d bytes left over", errAnnouncement, len(b))
+		return a, fmt.Errorf("%w: %d trailing bytes", errMalformedAnnouncement, len(b))
 	}
 	if err := a.validate(); err != nil {
-		return a, fmt.Errorf("%w: %w", errAnnouncement, err)
+		return a, fmt.Errorf("%w: %w", errMalformedAnnouncement, err)
 	}
 	return a, nil
 }
 
-// A text is one string of an announcement with its limit in bytes.
-type text struct {
+// A stringField is one string of an announcement with its limit in bytes.
+type stringField struct {
 	name  string
 	text  *string
 	limit int
 }
 
-// texts lists the strings of a in wire order.
-func (a *announcement) texts() []text {
-	return []text{
-		{"role", &a.Role, MaxRole},
-		{"site", &a.Site, MaxSite},
-		{"sync", &a.Sync, MaxAddress},
-		{"http", &a.HTTP, MaxAddress},
-		{"gossip", &a.Gossip, MaxAddress},
+// stringFields lists the strings of a in wire order.
+func (a *announcement) stringFields() []stringField {
+	return []stringField{
+		{"role", &a.Role, MaxRoleBytes},
+		{"site", &a.Site, MaxSiteBytes},
+		{"sync", &a.SyncAddr, MaxAddressBytes},
+		{"http", &a.HTTPAddr, MaxAddressBytes},
+		{"gossip", &a.GossipAddr, MaxAddressBytes},
 	}
 }
 
-func validText(s string, limit int) error {
+func validateString(s string, limit int) error {
 	if len(s) > limit {
 		return fmt.Errorf("%d bytes, at most %d allowed", len(s), limit)
 	}

@@ -6,15 +6,15 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
-// Metrics returns the collector of how gossip goes.
+// Metrics returns the collector of the gossip metrics.
 func (g *Gossip) Metrics() prometheus.Collector {
 	return meter.NewScrape(
-		meter.Reading("gossip_members", "Nodes that gossip knows.", g.countMembers, "state"),
-		meter.GaugeFunc("gossip_health_score", "How badly this node keeps up with gossip; 0 is well.", func() float64 { return float64(g.HealthScore()) }),
-		meter.Reading("gossip_decrypt_failures_total", "Packets and streams that were not encrypted with the cluster's key.", func(report meter.Report) {
+		meter.NewFuncCollector("gossip_members", "Number of gossip members, by state.", g.countMembers, "state"),
+		meter.GaugeFunc("gossip_health_score", "Gossip health score of this node; 0 is healthy and higher is worse.", func() float64 { return float64(g.HealthScore()) }),
+		meter.NewFuncCollector("gossip_decrypt_failures_total", "Packets and streams that were not encrypted with the cluster's key.", func(report meter.ReportFunc) {
 			report(float64(g.stats.decryptFailures.Load()))
 		}),
-		meter.Reading("gossip_msgs_total", "What gossip has learnt: that a node is alive, suspect or dead, or the ack of a probe.", func(report meter.Report) {
+		meter.NewFuncCollector("gossip_msgs_total", "Gossip events, by kind: alive, suspect, dead or probe ack.", func(report meter.ReportFunc) {
 			report(float64(g.stats.alive.Load()), "alive")
 			report(float64(g.stats.suspect.Load()), "suspect")
 			report(float64(g.stats.dead.Load()), "dead")
@@ -22,7 +22,7 @@ func (g *Gossip) Metrics() prometheus.Collector {
 		}, "kind"))
 }
 
-func (g *Gossip) countMembers(report meter.Report) {
+func (g *Gossip) countMembers(report meter.ReportFunc) {
 	n := map[State]int{}
 	for _, m := range g.Members() {
 		n[m.State]++

@@ -9,34 +9,34 @@ import (
 	"time"
 )
 
-// A fakeNet joins hosts named like "lisbon-1:7946" with one delay each way.
-// Timers deliver, so it has no goroutines of its own.
+// A fakeNet connects hosts with names like "lisbon-1:7946", with a fixed one-way delay. It delivers with
+// timers, so it has no goroutines of its own.
 type fakeNet struct {
 	delay time.Duration
 
-	mu    sync.Mutex // protects what follows
-	hosts map[string]*fakeHost
-	cut   map[string]bool // hosts that nobody reaches and that reach nobody
+	mu          sync.Mutex // protects what follows
+	hosts       map[string]*fakeHost
+	partitioned map[string]bool // partitioned hosts
 }
 
 func newFakeNet(delay time.Duration) *fakeNet {
-	return &fakeNet{delay: delay, hosts: make(map[string]*fakeHost), cut: make(map[string]bool)}
+	return &fakeNet{delay: delay, hosts: make(map[string]*fakeHost), partitioned: make(map[string]bool)}
 }
 
 var errUnreachable = errors.New("unreachable")
 
-// reach returns the host at to if from can reach it.
-func (n *fakeNet) reach(from, to string) (*fakeHost, bool) {
+// route returns the host named to, and whether from can reach it.
+func (n *fakeNet) route(from, to string) (*fakeHost, bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	h, ok := n.hosts[to]
-	return h, ok && !n.cut[from] && !n.cut[to]
+	return h, ok && !n.partitioned[from] && !n.partitioned[to]
 }
 
-func (n *fakeNet) setCut(host string, cut bool) {
+func (n *fakeNet) setPartitioned(host string, partitioned bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.cut[host] = cut
+	n.partitioned[host] = partitioned
 }
 
 // transport adds a host and returns its transport.
@@ -83,14 +83,14 @@ func (h *fakeHost) dial(ctx context.Context, addr string) (net.Conn, error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	to, ok := h.net.reach(h.name, addr)
+	to, ok := h.net.route(h.name, addr)
 	if !ok {
 		return nil, errUnreachable
 	}
-	near, far := net.Pipe()
+	client, server := net.Pipe()
 	select {
-	case to.conns <- far:
-		return near, nil
+	case to.conns <- server:
+		return client, nil
 	case <-to.closed:
 		return nil, errUnreachable
 	case <-ctx.Done():
@@ -103,7 +103,7 @@ type fakePacketConn struct{ *fakeHost }
 func (c fakePacketConn) WriteTo(b []byte, to net.Addr) (int, error) {
 	p := fakePacket{data: append([]byte(nil), b...), from: c.name}
 	time.AfterFunc(c.net.delay, func() {
-		host, ok := c.net.reach(c.name, to.String())
+		host, ok := c.net.route(c.name, to.String())
 		if !ok {
 			return
 		}
@@ -118,14 +118,14 @@ func (c fakePacketConn) WriteTo(b []byte, to net.Addr) (int, error) {
 func (c fakePacketConn) ReadFrom(b []byte) (int, net.Addr, error) {
 	select {
 	case p := <-c.packets:
-		return copy(b, p.data), opaque(p.from), nil
+		return copy(b, p.data), opaqueAddr(p.from), nil
 	case <-c.closed:
 		return 0, nil, net.ErrClosed
 	}
 }
 
 func (c fakePacketConn) Close() error                     { return c.close() }
-func (c fakePacketConn) LocalAddr() net.Addr              { return opaque(c.name) }
+func (c fakePacketConn) LocalAddr() net.Addr              { return opaqueAddr(c.name) }
 func (c fakePacketConn) SetDeadline(time.Time) error      { return os.ErrNoDeadline }
 func (c fakePacketConn) SetReadDeadline(time.Time) error  { return os.ErrNoDeadline }
 func (c fakePacketConn) SetWriteDeadline(time.Time) error { return os.ErrNoDeadline }
@@ -142,4 +142,4 @@ func (l fakeListener) Accept() (net.Conn, error) {
 }
 
 func (l fakeListener) Close() error   { return l.close() }
-func (l fakeListener) Addr() net.Addr { return opaque(l.name) }
+func (l fakeListener) Addr() net.Addr { return opaqueAddr(l.name) }

@@ -6,42 +6,42 @@ import (
 	"sync"
 )
 
-// maxStream is how many bytes memberlist may read from one stream. A state
-// exchange takes less than 1 KiB a node.
-const maxStream = 4 << 20
+// maxStreamBytes is how much memberlist may read from one stream. A state exchange takes less than 1 KiB
+// per node.
+const maxStreamBytes = 4 << 20
 
 var (
 	errTooManyStreams = errors.New("too many inbound gossip streams")
 	errStreamTooLong  = errors.New("gossip stream too long")
 )
 
-// A stream is a connection that the transport can close under its owner, and
-// whose owner it can wait for.
+// A stream is a tracked connection. At shutdown the transport closes the underlying connection and waits
+// for the owner to close the stream.
 type stream struct {
 	net.Conn
 	transport *PacketTransport
 	inbound   bool
-	budget    int // bytes that may still be read; one goroutine reads
+	bytesLeft int // bytes that may still be read; needs no lock, because only one goroutine reads
 	once      sync.Once
 }
 
-// adopt wraps conn; it fails if the transport is closed or has too many.
-func (t *PacketTransport) adopt(conn net.Conn, inbound bool) (*stream, error) {
+// track wraps conn in a stream. It fails if the transport is closed or has too many inbound streams.
+func (t *PacketTransport) track(conn net.Conn, inbound bool) (*stream, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
 		return nil, net.ErrClosed
 	}
-	if inbound && t.inbound >= maxInbound {
-		t.refused.Add(1)
+	if inbound && t.inboundCount >= maxInboundStreams {
+		t.refusedStreams.Add(1)
 		return nil, errTooManyStreams
 	}
 	if inbound {
-		t.inbound++
+		t.inboundCount++
 	}
-	s := &stream{Conn: conn, transport: t, inbound: inbound, budget: maxStream}
+	s := &stream{Conn: conn, transport: t, inbound: inbound, bytesLeft: maxStreamBytes}
 	t.open[s] = struct{}{}
-	t.owners.Add(1)
+	t.openStreams.Add(1)
 	return s, nil
 }
 
@@ -50,22 +50,21 @@ func (t *PacketTransport) release(s *stream) {
 	defer t.mu.Unlock()
 	delete(t.open, s)
 	if s.inbound {
-		t.inbound--
+		t.inboundCount--
 	}
-	t.owners.Done()
+	t.openStreams.Done()
 }
 
 func (s *stream) Read(b []byte) (int, error) {
-	if s.budget <= 0 {
+	if s.bytesLeft <= 0 {
 		return 0, errStreamTooLong
 	}
-	n, err := s.Conn.Read(b[:min(len(b), s.budget)])
-	s.budget -= n
+	n, err := s.Conn.Read(b[:min(len(b), s.bytesLeft)])
+	s.bytesLeft -= n
 	return n, err
 }
 
-// Write closes s if it fails: memberlist forgets a stream on which it could
-// not write the label.
+// Write closes s on failure, because memberlist leaks a stream if it cannot write the label.
 func (s *stream) Write(b []byte) (int, error) {
 	n, err := s.Conn.Write(b)
 	if err != nil {

@@ -12,61 +12,59 @@ import (
 )
 
 const (
-	maxPacket  = 64 << 10              // bytes; the largest UDP payload fits
-	maxInbound = 64                    // inbound streams at a time
-	errorPause = 50 * time.Millisecond // between failed reads or accepts
+	maxPacketBytes    = 64 << 10              // bytes; the largest UDP payload fits
+	maxInboundStreams = 64                    // inbound streams at a time
+	errorPause        = 50 * time.Millisecond // between failed reads or accepts
 )
 
-// A PacketTransport carries gossip over any pair of a net.PacketConn and a
-// net.Listener. Addresses are opaque strings: over UDP they must be IP:port, as
-// seeds also host:port; over another network they are whatever its WriteTo and
-// dial understand. Addr.String of the sender of a packet is only logged.
+// A PacketTransport carries gossip over any net.PacketConn and net.Listener. Addresses are opaque strings.
+// Over UDP they must be IP:port, although seeds may be host:port. Over another network they are whatever
+// its WriteTo and dial accept. The sender address of a packet is only logged.
 type PacketTransport struct {
 	pc        net.PacketConn
 	listener  net.Listener
 	dial      func(ctx context.Context, addr string) (net.Conn, error)
 	advertise string
-	udp       bool // pc wants *net.UDPAddr
+	udp       bool // pc requires *net.UDPAddr
 
-	packets chan *memberlist.Packet
-	streams chan net.Conn
-	refused atomic.Uint64 // inbound streams beyond maxInbound
+	packets        chan *memberlist.Packet
+	streams        chan net.Conn
+	refusedStreams atomic.Uint64 // inbound streams refused because of maxInboundStreams
 
-	life context.Context // ends at Shutdown; memberlist dials without a context
-	end  context.CancelFunc
+	ctx    context.Context // ends at Shutdown; memberlist dials without a context
+	cancel context.CancelFunc
 
-	loops  sync.WaitGroup // the two reading goroutines
-	owners sync.WaitGroup // streams that memberlist has not closed yet
+	loops       sync.WaitGroup // the two reading goroutines
+	openStreams sync.WaitGroup // streams that memberlist has not closed yet
 
-	mu      sync.Mutex // protects what follows
-	open    map[*stream]struct{}
-	inbound int
-	closed  bool
-	book    addressBook
+	mu           sync.Mutex // protects what follows
+	open         map[*stream]struct{}
+	inboundCount int
+	closed       bool
+	book         addressBook
 }
 
 var _ memberlist.NodeAwareTransport = (*PacketTransport)(nil)
 
-// NewPacketTransport returns a transport for Config.Transport. It takes over pc
-// and l, and starts nothing before Gossip.Run. Packets are written with an
-// address whose String is the opaque one, or a *net.UDPAddr if pc's own address
-// is one. dial opens a stream; its context ends at the time-out or at Shutdown.
-// Streams must support deadlines. advertise is this node's own address, at most
-// MaxAddress bytes.
+// NewPacketTransport returns a transport for Config.Transport. It takes ownership of pc and l, and starts
+// nothing before Gossip.Run. Packets are written to a *net.UDPAddr if pc is a UDP socket, and otherwise to
+// a net.Addr whose String is the opaque address. dial opens a stream; its context ends on timeout or
+// Shutdown. Streams must support deadlines. advertise is this node's own address, at most MaxAddressBytes
+// long.
 func NewPacketTransport(pc net.PacketConn, l net.Listener, dial func(ctx context.Context, addr string) (net.Conn, error), advertise string) *PacketTransport {
 	_, udp := pc.LocalAddr().(*net.UDPAddr)
-	life, end := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(context.Background())
 	return &PacketTransport{
 		pc: pc, listener: l, dial: dial, advertise: advertise, udp: udp,
 		packets: make(chan *memberlist.Packet),
 		streams: make(chan net.Conn),
-		life:    life, end: end,
+		ctx:     ctx, cancel: cancel,
 		open: make(map[*stream]struct{}),
 		book: make(addressBook),
 	}
 }
 
-// start begins to receive.
+// start starts the receive loops.
 func (t *PacketTransport) start() {
 	t.loops.Go(t.readPackets)
 	t.loops.Go(t.acceptStreams)
@@ -75,7 +73,7 @@ func (t *PacketTransport) start() {
 // Shutdown closes everything and returns when the transport's goroutines have
 // ended and memberlist has closed all its streams.
 func (t *PacketTransport) Shutdown() error {
-	t.end()
+	t.cancel()
 	t.pc.Close()
 	t.listener.Close()
 	t.mu.Lock()
@@ -85,7 +83,7 @@ func (t *PacketTransport) Shutdown() error {
 	}
 	t.mu.Unlock()
 	t.loops.Wait()
-	t.owners.Wait()
+	t.openStreams.Wait()
 	return nil
 }
 
@@ -95,10 +93,10 @@ func (t *PacketTransport) PacketCh() <-chan *memberlist.Packet { return t.packet
 // StreamCh delivers accepted streams.
 func (t *PacketTransport) StreamCh() <-chan net.Conn { return t.streams }
 
-// FinalAdvertiseAddr returns the advertised address, or its stand-in if it is
-// not an IP:port. The arguments are memberlist's configuration and not used.
+// FinalAdvertiseAddr returns the advertised address, or its synthetic address if it is not an IP:port. The
+// arguments are ignored.
 func (t *PacketTransport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	ip, port := standIn(t.advertise)
+	ip, port := syntheticAddr(t.advertise)
 	return ip, int(port), nil
 }
 
@@ -107,11 +105,11 @@ func (t *PacketTransport) WriteTo(b []byte, addr string) (time.Time, error) {
 	return t.WriteToAddress(b, memberlist.Address{Addr: addr})
 }
 
-// WriteToAddress sends a packet to a node. Its error is a *net.OpError, which
-// memberlist counts as the node's failure to answer, until Shutdown; then it is
-// net.ErrClosed, which makes memberlist drop a probe at once.
+// WriteToAddress sends a packet to a node. Before Shutdown, errors are *net.OpError, which memberlist
+// counts as a failure of the remote node. After Shutdown the error is net.ErrClosed, which makes
+// memberlist abort the probe immediately.
 func (t *PacketTransport) WriteToAddress(b []byte, to memberlist.Address) (time.Time, error) {
-	if t.life.Err() != nil {
+	if t.ctx.Err() != nil {
 		return time.Time{}, net.ErrClosed
 	}
 	addr, err := t.packetAddr(to.Addr)
@@ -125,9 +123,9 @@ func (t *PacketTransport) WriteToAddress(b []byte, to memberlist.Address) (time.
 }
 
 func (t *PacketTransport) packetAddr(hostPort string) (net.Addr, error) {
-	addr := t.lookUp(hostPort)
+	addr := t.realAddr(hostPort)
 	if !t.udp {
-		return opaque(addr), nil
+		return opaqueAddr(addr), nil
 	}
 	ap, err := netip.ParseAddrPort(addr)
 	if err != nil {
@@ -141,17 +139,16 @@ func (t *PacketTransport) DialTimeout(addr string, timeout time.Duration) (net.C
 	return t.DialAddressTimeout(memberlist.Address{Addr: addr}, timeout)
 }
 
-// DialAddressTimeout opens a stream to a node. Until the caller sets another,
-// the stream's deadline is timeout from now: memberlist writes its label before
-// it sets one.
+// DialAddressTimeout opens a stream to a node. The stream's initial deadline is timeout from now, because
+// memberlist writes its label before it sets a deadline.
 func (t *PacketTransport) DialAddressTimeout(to memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(t.life, timeout)
+	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
-	conn, err := t.dial(ctx, t.lookUp(to.Addr))
+	conn, err := t.dial(ctx, t.realAddr(to.Addr))
 	if err != nil {
 		return nil, err
 	}
-	s, err := t.adopt(conn, false)
+	s, err := t.track(conn, false)
 	if err != nil {
 		conn.Close()
 		return nil, err
@@ -161,12 +158,12 @@ func (t *PacketTransport) DialAddressTimeout(to memberlist.Address, timeout time
 }
 
 func (t *PacketTransport) readPackets() {
-	buf := make([]byte, maxPacket)
-	for t.life.Err() == nil {
+	buf := make([]byte, maxPacketBytes)
+	for t.ctx.Err() == nil {
 		n, from, err := t.pc.ReadFrom(buf)
 		at := time.Now()
 		if err != nil {
-			t.pause()
+			t.pauseAfterError()
 			continue
 		}
 		if n == 0 {
@@ -175,48 +172,48 @@ func (t *PacketTransport) readPackets() {
 		packet := &memberlist.Packet{Buf: append([]byte(nil), buf[:n]...), From: from, Timestamp: at}
 		select {
 		case t.packets <- packet:
-		case <-t.life.Done():
+		case <-t.ctx.Done():
 		}
 	}
 }
 
 func (t *PacketTransport) acceptStreams() {
-	for t.life.Err() == nil {
+	for t.ctx.Err() == nil {
 		conn, err := t.listener.Accept()
 		if err != nil {
-			t.pause()
+			t.pauseAfterError()
 			continue
 		}
-		s, err := t.adopt(conn, true)
+		s, err := t.track(conn, true)
 		if err != nil {
 			conn.Close()
 			continue
 		}
 		select {
 		case t.streams <- s:
-		case <-t.life.Done():
+		case <-t.ctx.Done():
 			s.Close()
 		}
 	}
 }
 
-// pause keeps a failing socket from spinning.
-func (t *PacketTransport) pause() {
+// pauseAfterError waits briefly, to prevent a busy loop on a failing socket.
+func (t *PacketTransport) pauseAfterError() {
 	select {
 	case <-time.After(errorPause):
-	case <-t.life.Done():
+	case <-t.ctx.Done():
 	}
 }
 
-// learn makes addr reachable through the host:port it returns.
-func (t *PacketTransport) learn(addr string) string {
+// registerAddr adds addr to the address book and returns the host:port to give memberlist.
+func (t *PacketTransport) registerAddr(addr string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.book.add(addr)
 }
 
-func (t *PacketTransport) lookUp(hostPort string) string {
+func (t *PacketTransport) realAddr(hostPort string) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.book.find(hostPort)
+	return t.book.realAddr(hostPort)
 }

@@ -1,10 +1,9 @@
-// Package mail writes letters to people and gives them to a mail server.
+// Package mail composes emails and sends them through an SMTP server.
 //
-// What stands in a letter is a file in the directory letters for each language. A [Sender] speaks
-// TLS with its server and calls it through package egress. It keeps nothing: who has asked for a
-// letter is told at once if it did not leave.
+// The templates are in the templates directory, one file per kind and language. A [Sender] connects over TLS
+// through package egress. It has no queue: a failure is returned to the caller immediately.
 //
-// A Sender may be used by several goroutines at once and starts none.
+// A Sender is safe for concurrent use and starts no goroutines.
 package mail
 
 import (
@@ -29,78 +28,79 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/egress"
 )
 
-// The codes of this package.
+// Error codes.
 const (
-	CodeUnavailable crm.Code = "mail_unavailable" // no mail server takes the letter now
-	CodeRefused     crm.Code = "mail_refused"     // the mail server does not take this letter
+	CodeUnavailable crm.Code = "mail_unavailable" // no mail server is accepting the email right now
+	CodeRefused     crm.Code = "mail_refused"     // the mail server rejected the email
 )
 
-// timeout bounds the whole talk with the server.
+// timeout limits the whole SMTP session.
 const timeout = 20 * time.Second
 
-// portTLS is the port at which servers speak TLS from the first byte. At others they are asked to begin.
-const portTLS = 465
+// implicitTLSPort is the port on which TLS starts with the first byte. Other ports use STARTTLS.
+const implicitTLSPort = 465
 
-// Settings say by which server a node sends mail.
+// Settings configure a node's SMTP server.
 type Settings struct {
-	Server       string `yaml:"server"`        // host:port, as mail.example.com:587; empty: the node sends no mail
-	From         string `yaml:"from"`          // whom letters come from, as "Acme <service@example.com>"
-	User         string `yaml:"user"`          // at the server; empty: it asks for none
-	PasswordFile string `yaml:"password_file"` // file with the user's password; read for each letter
-	Plain        bool   `yaml:"plain"`         // no TLS: only with a server on the node's own machine
+	Server       string `yaml:"server"`        // SMTP server, such as mail.example.com:587; empty disables email
+	From         string `yaml:"from"`          // sender address, such as "Acme <service@example.com>"
+	User         string `yaml:"user"`          // SMTP user name; empty disables authentication
+	PasswordFile string `yaml:"password_file"` // file with the SMTP password; read for each email
+	Plain        bool   `yaml:"plain"`         // disables TLS; allowed only for a server on the same machine
 }
 
-// Validate returns what is wrong with the settings, beginning with the name of one.
+// Validate checks the settings. An error starts with the name of the invalid key.
 func (s *Settings) Validate() error {
 	if s.Server == "" {
 		return nil
 	}
 	host, port, err := net.SplitHostPort(s.Server)
 	if n, perr := strconv.Atoi(port); err != nil || perr != nil || n < 1 || n > 65535 || host == "" {
-		return fmt.Errorf("server: %q is not host:port, as mail.example.com:587", s.Server)
+		return fmt.Errorf("server: %q is not host:port, such as mail.example.com:587", s.Server)
 	}
 	if _, err := mail.ParseAddress(s.From); err != nil {
-		return fmt.Errorf("from: %q is no e-mail address", s.From)
+		return fmt.Errorf("from: %q is not a valid email address", s.From)
 	}
 	if (s.User == "") != (s.PasswordFile == "") {
-		return errors.New("user: user and password_file go together: name both, or none")
+		return errors.New("user: set both user and password_file, or neither")
 	}
 	ip, err := netip.ParseAddr(host)
 	if s.Plain && host != "localhost" && (err != nil || !ip.IsLoopback()) {
-		return fmt.Errorf("plain: letters hold links that let people in, and %s is another machine: leave plain out, so that it is called by TLS", host)
+		return fmt.Errorf("plain: emails contain sign-in links and %s is a remote host: remove plain to use TLS", host)
 	}
 	return nil
 }
 
-// A Sender gives letters to one mail server.
+// A Sender sends emails through one SMTP server.
 type Sender struct {
 	Settings
-	Allowed []netip.Prefix // private networks that may be called, as that of the server
-	Roots   *x509.CertPool // that vouch for the server; nil: those of the machine
+	AllowedNetworks []netip.Prefix // private networks that may be contacted, such as the server's
+	RootCAs         *x509.CertPool // trusted CAs for the server; nil means the system roots
 
-	portTLS int // 0: the constant
+	implicitTLSPort int // overrides the default of 465, for tests
 }
 
-// A Letter is for one person.
-type Letter struct {
-	To      string // e-mail address
-	Subject string // one line
-	Text    string // plain, lines end in \n
-	Files   []File
+// A Message is an email to one recipient.
+type Message struct {
+	To          string // email address
+	Subject     string // one line
+	Text        string // plain text with \n line endings
+	Attachments []Attachment
 }
 
-// A File goes with a letter.
-type File struct {
-	Name, Type string // as "invoice.pdf", "application/pdf"
+// An Attachment is a file that is attached to an email.
+type Attachment struct {
+	Name, Type string // such as "invoice.pdf" and "application/pdf"
 	Data       []byte
 }
 
-// Send gives the letter to the server. Its error has [CodeUnavailable] if a later try may do,
-// [CodeRefused] if the server does not take it, and [egress.CodeRefused] if the server may not be called.
-func (s *Sender) Send(ctx context.Context, l Letter) error {
-	m, err := s.envelope(l)
+// Send delivers the email to the server. The error has code [CodeUnavailable] if a retry may succeed,
+// [CodeRefused] if the server rejects the email, and [egress.CodeRefused] if the server's address is not
+// allowed.
+func (s *Sender) Send(ctx context.Context, msg Message) error {
+	m, err := s.buildMessage(msg)
 	if err != nil {
-		return &crm.Error{Code: crm.CodeInvalid, Op: "send mail", Item: l.To, Message: "this is no address that a letter can go to", Err: err}
+		return &crm.Error{Code: crm.CodeInvalid, Op: "send mail", Item: msg.To, Message: "invalid email address", Err: err}
 	}
 	c, err := s.client()
 	if err == nil {
@@ -109,54 +109,54 @@ func (s *Sender) Send(ctx context.Context, l Letter) error {
 	if err == nil {
 		return nil
 	}
-	if refused, ok := errors.AsType[*crm.Error](err); ok {
-		return refused
+	if crmErr, ok := errors.AsType[*crm.Error](err); ok {
+		return crmErr
 	}
-	if sent, ok := errors.AsType[*gomail.SendError](err); ok && !sent.IsTemp() && sent.ErrorCode() >= 500 {
-		return &crm.Error{Code: CodeRefused, Op: "send mail", Item: l.To, Message: "the mail server does not take the letter: " + reason(err), Err: err}
+	if sendErr, ok := errors.AsType[*gomail.SendError](err); ok && !sendErr.IsTemp() && sendErr.ErrorCode() >= 500 {
+		return &crm.Error{Code: CodeRefused, Op: "send mail", Item: msg.To, Message: "the mail server rejected the email: " + oneLine(err), Err: err}
 	}
-	return &crm.Error{Code: CodeUnavailable, Op: "send mail", Item: s.Server, Message: "the letter did not leave, and nothing sends it later: " + reason(err), Err: err}
+	return &crm.Error{Code: CodeUnavailable, Op: "send mail", Item: s.Server, Message: "the email was not sent and will not be retried: " + oneLine(err), Err: err}
 }
 
-// reason returns the error in one line.
-func reason(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
+// oneLine returns the error message on a single line.
+func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
-func (s *Sender) envelope(l Letter) (*gomail.Msg, error) {
+func (s *Sender) buildMessage(msg Message) (*gomail.Msg, error) {
 	m := gomail.NewMsg()
-	m.Subject(l.Subject)
-	m.SetBodyString(gomail.TypeTextPlain, l.Text)
-	m.SetGenHeader("Auto-Submitted", "auto-generated") // so that no machine answers
-	for _, f := range l.Files {
+	m.Subject(msg.Subject)
+	m.SetBodyString(gomail.TypeTextPlain, msg.Text)
+	m.SetGenHeader("Auto-Submitted", "auto-generated") // suppresses automatic replies
+	for _, f := range msg.Attachments {
 		if err := m.AttachReader(f.Name, bytes.NewReader(f.Data), gomail.WithFileContentType(gomail.ContentType(cmp.Or(f.Type, "application/octet-stream")))); err != nil {
 			return m, err
 		}
 	}
-	return m, errors.Join(m.From(s.From), m.To(l.To))
+	return m, errors.Join(m.From(s.From), m.To(msg.To))
 }
 
 func (s *Sender) client() (*gomail.Client, error) {
-	host, text, err := net.SplitHostPort(s.Server)
+	host, portText, err := net.SplitHostPort(s.Server)
 	if err != nil {
 		return nil, err
 	}
-	port, err := strconv.Atoi(text)
+	port, err := strconv.Atoi(portText)
 	if err != nil {
 		return nil, err
 	}
-	secure := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, RootCAs: s.Roots}
-	dial := egress.Dialer(s.Allowed).DialContext
-	options := []gomail.Option{gomail.WithPort(port), gomail.WithTimeout(timeout), gomail.WithTLSConfig(secure), gomail.WithTLSPolicy(gomail.TLSMandatory), gomail.WithoutNoop()}
+	tlsConfig := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, RootCAs: s.RootCAs}
+	dial := egress.Dialer(s.AllowedNetworks).DialContext
+	options := []gomail.Option{gomail.WithPort(port), gomail.WithTimeout(timeout), gomail.WithTLSConfig(tlsConfig), gomail.WithTLSPolicy(gomail.TLSMandatory), gomail.WithoutNoop()}
 	switch {
 	case s.Plain:
 		options = append(options, gomail.WithTLSPolicy(gomail.NoTLS))
-	case port == cmp.Or(s.portTLS, portTLS):
-		plain := dial
+	case port == cmp.Or(s.implicitTLSPort, implicitTLSPort):
+		dialTCP := dial
 		dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := plain(ctx, network, address)
+			conn, err := dialTCP(ctx, network, address)
 			if err != nil {
 				return nil, err
 			}
-			return tls.Client(conn, secure), nil
+			return tls.Client(conn, tlsConfig), nil
 		}
 		options = append(options, gomail.WithSSL())
 	}

@@ -17,10 +17,10 @@ import (
 	"github.com/tradepost-crm/tradepost/test/smtpsink"
 )
 
-var here = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
+var loopback = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}
 
-// certified returns what a server on this machine shows, and who vouches for it.
-func certified(t *testing.T) (*tls.Config, *x509.CertPool) {
+// newTestTLSConfig returns the TLS configuration of a local server and a pool that trusts it.
+func newTestTLSConfig(t *testing.T) (*tls.Config, *x509.CertPool) {
 	s := httptest.NewTLSServer(nil)
 	t.Cleanup(s.Close)
 	roots := x509.NewCertPool()
@@ -37,15 +37,15 @@ func password(t *testing.T, text string) string {
 }
 
 func TestSend(t *testing.T) {
-	secure, roots := certified(t)
-	sink := smtpsink.New(t, secure, false, func(user, password string) bool { return user == "post" && password == "s3cret" })
-	s := &Sender{Settings: Settings{Server: sink.Addr, From: "Acme <service@example.com>", User: "post", PasswordFile: password(t, "s3cret")}, Allowed: here, Roots: roots}
-	letter := Letter{To: "ana@example.com", Subject: "Žltá faktúra\r\nBcc: eve@example.com", Text: "Dobrý deň,\n\n.\nBye", Files: []File{{Name: "faktúra.pdf", Type: "application/pdf", Data: []byte("%PDF")}}}
-	if err := s.Send(t.Context(), letter); err != nil {
+	tlsConfig, roots := newTestTLSConfig(t)
+	sink := smtpsink.New(t, tlsConfig, false, func(user, password string) bool { return user == "post" && password == "s3cret" })
+	s := &Sender{Settings: Settings{Server: sink.Addr, From: "Acme <service@example.com>", User: "post", PasswordFile: password(t, "s3cret")}, AllowedNetworks: loopback, RootCAs: roots}
+	msg := Message{To: "ana@example.com", Subject: "Žltá faktúra\r\nBcc: eve@example.com", Text: "Dobrý deň,\n\n.\nBye", Attachments: []Attachment{{Name: "faktúra.pdf", Type: "application/pdf", Data: []byte("%PDF")}}}
+	if err := s.Send(t.Context(), msg); err != nil {
 		t.Fatal(err)
 	}
 	got := sink.Next(t)
-	if got.From != "service@example.com" || got.To != "ana@example.com" || !got.TLS || !strings.HasPrefix(got.Subject, "Žltá faktúra") || got.Text != letter.Text {
+	if got.From != "service@example.com" || got.To != "ana@example.com" || !got.TLS || !strings.HasPrefix(got.Subject, "Žltá faktúra") || got.Text != msg.Text {
 		t.Errorf("got %+v", got)
 	}
 	if got.Header.Get("Bcc") != "" || got.Header.Get("Message-Id") == "" || got.Header.Get("Auto-Submitted") != "auto-generated" {
@@ -56,55 +56,55 @@ func TestSend(t *testing.T) {
 	}
 
 	for to, code := range map[string]crm.Code{"nobody@example.com": CodeRefused, "later@example.com": CodeUnavailable, "no address": crm.CodeInvalid, "a@example.com, b@example.com": crm.CodeInvalid, "a@example.com\r\nRCPT TO:<eve@example.com>": crm.CodeInvalid} {
-		if err := s.Send(t.Context(), Letter{To: to, Subject: "x", Text: "x"}); crm.CodeOf(err) != code {
+		if err := s.Send(t.Context(), Message{To: to, Subject: "x", Text: "x"}); crm.CodeOf(err) != code {
 			t.Errorf("to %q: %v", to, err)
 		}
 	}
-	for what, spoil := range map[string]func(*Sender){
+	for name, misconfigure := range map[string]func(*Sender){
 		"a wrong password":         func(s *Sender) { s.PasswordFile = password(t, "guess") },
 		"no password":              func(s *Sender) { s.PasswordFile = "/nowhere" },
-		"a false server":           func(s *Sender) { s.Roots = nil },
-		"nobody listens":           func(s *Sender) { s.Server = "127.0.0.1:1" },
+		"an untrusted certificate": func(s *Sender) { s.RootCAs = nil },
+		"connection refused":       func(s *Sender) { s.Server = "127.0.0.1:1" },
 		"a server that has no TLS": func(s *Sender) { s.Server = smtpsink.New(t, nil, false, nil).Addr },
 	} {
 		other := *s
-		spoil(&other)
-		if err := other.Send(t.Context(), letter); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "guess") {
-			t.Errorf("%s: %v", what, err)
+		misconfigure(&other)
+		if err := other.Send(t.Context(), msg); crm.CodeOf(err) != CodeUnavailable || strings.Contains(err.Error(), "guess") {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 	other := *s
-	other.Allowed = nil
-	if err := other.Send(t.Context(), letter); crm.CodeOf(err) != egress.CodeRefused {
+	other.AllowedNetworks = nil
+	if err := other.Send(t.Context(), msg); crm.CodeOf(err) != egress.CodeRefused {
 		t.Errorf("a private network: %v", err)
 	}
-	if sink.Waiting() != 0 {
-		t.Error("a letter left that was said not to")
+	if sink.UnreadCount() != 0 {
+		t.Error("an email was delivered although Send failed")
 	}
 }
 
-// A server at port 465 speaks TLS before it says a word.
-func TestSend_AtOnce(t *testing.T) {
-	secure, roots := certified(t)
-	sink := smtpsink.New(t, secure, true, func(user, password string) bool { return user == "post" && password == "s3cret" })
+// A server on port 465 uses TLS from the first byte.
+func TestSend_ImplicitTLS(t *testing.T) {
+	tlsConfig, roots := newTestTLSConfig(t)
+	sink := smtpsink.New(t, tlsConfig, true, func(user, password string) bool { return user == "post" && password == "s3cret" })
 	port := netip.MustParseAddrPort(sink.Addr).Port()
-	s := &Sender{Settings: Settings{Server: sink.Addr, From: "service@example.com", User: "post", PasswordFile: password(t, "s3cret")}, Allowed: here, Roots: roots, portTLS: int(port)}
-	if err := s.Send(t.Context(), Letter{To: "ana@example.com", Subject: "x", Text: "x"}); err != nil {
+	s := &Sender{Settings: Settings{Server: sink.Addr, From: "service@example.com", User: "post", PasswordFile: password(t, "s3cret")}, AllowedNetworks: loopback, RootCAs: roots, implicitTLSPort: int(port)}
+	if err := s.Send(t.Context(), Message{To: "ana@example.com", Subject: "x", Text: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if !sink.Next(t).TLS {
-		t.Error("no TLS")
+		t.Error("the email was sent without TLS")
 	}
 }
 
 func TestSend_Plain(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	s := &Sender{Settings: Settings{Server: sink.Addr, From: "service@example.com", Plain: true}, Allowed: here}
-	if err := s.Send(t.Context(), Letter{To: "ana@example.com", Subject: "x", Text: "x"}); err != nil {
+	s := &Sender{Settings: Settings{Server: sink.Addr, From: "service@example.com", Plain: true}, AllowedNetworks: loopback}
+	if err := s.Send(t.Context(), Message{To: "ana@example.com", Subject: "x", Text: "x"}); err != nil {
 		t.Fatal(err)
 	}
 	if sink.Next(t).TLS {
-		t.Error("TLS with a server that has none")
+		t.Error("the email was sent with TLS although Plain is set")
 	}
 }
 
@@ -126,29 +126,29 @@ func TestSettings(t *testing.T) {
 	}
 }
 
-// Every letter is there in every language, and says the same things.
-func TestWrite(t *testing.T) {
-	w := Words{Company: "Acme & Søn", Name: "Ana <b>", Link: "https://lisbon.example.com/portal/#link=AB", Report: "Won deals"}
+// Every template exists in every language and includes the same fields.
+func TestCompose(t *testing.T) {
+	data := TemplateData{Company: "Acme & Søn", Name: "Ana <b>", Link: "https://lisbon.example.com/portal/#link=AB", Report: "Won deals"}
 	seen := map[string]bool{}
 	for _, kind := range []Kind{Invitation, Welcome, SignIn, Report} {
 		for _, language := range []string{"en", "fr-CA", "es_MX", "sk"} {
-			l, err := Write(kind, "ana@example.com", w, "", language)
+			msg, err := Compose(kind, "ana@example.com", data, "", language)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if seen[l.Text] || !strings.Contains(l.Subject, cmp.Or(map[Kind]string{Report: w.Report}[kind], w.Company)) || strings.Contains(l.Subject, "\n") || !strings.Contains(l.Text, w.Name) || !strings.Contains(l.Text, "\n"+w.Link+"\n") {
-				t.Errorf("%s in %s: %q %q", kind, language, l.Subject, l.Text)
+			if seen[msg.Text] || !strings.Contains(msg.Subject, cmp.Or(map[Kind]string{Report: data.Report}[kind], data.Company)) || strings.Contains(msg.Subject, "\n") || !strings.Contains(msg.Text, data.Name) || !strings.Contains(msg.Text, "\n"+data.Link+"\n") {
+				t.Errorf("%s in %s: %q %q", kind, language, msg.Subject, msg.Text)
 			}
-			seen[l.Text] = true
+			seen[msg.Text] = true
 		}
 	}
-	files, err := letterFiles.ReadDir("letters")
+	files, err := templateFiles.ReadDir("templates")
 	if err != nil || len(files) != len(seen) {
-		t.Errorf("%d files for %d letters, %v", len(files), len(seen), err)
+		t.Errorf("%d files for %d templates, %v", len(files), len(seen), err)
 	}
-	for _, wanted := range [][]string{nil, {""}, {"tlh", "xx"}, {"; DROP"}} {
-		if l, err := Write(SignIn, "", w, wanted...); err != nil || !strings.HasPrefix(l.Text, "Hello") {
-			t.Errorf("%q: %v %v", wanted, l, err)
+	for _, preferred := range [][]string{nil, {""}, {"tlh", "xx"}, {"; DROP"}} {
+		if msg, err := Compose(SignIn, "", data, preferred...); err != nil || !strings.HasPrefix(msg.Text, "Hello") {
+			t.Errorf("%q: %v %v", preferred, msg, err)
 		}
 	}
 }

@@ -1,6 +1,5 @@
-// Package meter makes Prometheus collectors in the way of all our nodes: named
-// tradepost_…, with histograms that are classic and native in one, and with gauges
-// that are measured when they are asked for.
+// Package meter creates Prometheus collectors with the project's conventions: names start with tradepost_,
+// histograms are both classic and native, and gauges can be computed at scrape time.
 package meter
 
 import (
@@ -12,7 +11,7 @@ import (
 
 const namespace = "tradepost"
 
-// Gauge returns a gauge called tradepost_name.
+// Gauge returns a gauge whose name has the prefix tradepost_.
 func Gauge(name, help string) prometheus.Gauge {
 	return prometheus.NewGauge(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help})
 }
@@ -32,16 +31,16 @@ func Counters(name, help string, labels ...string) *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{Namespace: namespace, Name: name, Help: help}, labels)
 }
 
-// Known has the counters of one label begin at 0 for these values. Prometheus sees no
-// increase in a counter that begins at 1, so the first event would raise no alarm.
-func Known(c *prometheus.CounterVec, values ...string) *prometheus.CounterVec {
+// InitSeries initializes a single-label counter to 0 for the given label values. Prometheus sees no
+// increase in a series that starts at 1, so the first event would not trigger an alert.
+func InitSeries(c *prometheus.CounterVec, values ...string) *prometheus.CounterVec {
 	for _, v := range values {
 		c.WithLabelValues(v)
 	}
 	return c
 }
 
-// Histogram returns a histogram of seconds, or of what name says.
+// Histogram returns a histogram, in seconds unless name gives another unit.
 func Histogram(name, help string) prometheus.Histogram {
 	return prometheus.NewHistogram(histogramOpts(name, help))
 }
@@ -52,39 +51,39 @@ func Histograms(name, help string, labels ...string) *prometheus.HistogramVec {
 }
 
 var (
-	// latencies are the classic buckets of a histogram that buckets does not name, in seconds.
-	latencies = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}
-	// ages are those of what may wait for a line to come back.
-	ages = []float64{.01, .05, .1, .25, .5, 1, 5, 10, 15, 60, 300, 900, 3600, 6 * 3600, 86400}
+	// latencyBuckets are the default classic buckets, in seconds.
+	latencyBuckets = []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10}
+	// ageBuckets are the buckets for durations that may include a WAN outage.
+	ageBuckets = []float64{.01, .05, .1, .25, .5, 1, 5, 10, 15, 60, 300, 900, 3600, 6 * 3600, 86400}
 
-	// Each classic bucket is a series, so what is measured for each route or peer has few.
-	// Native buckets keep the detail.
-	buckets = map[string][]float64{
+	// bucketsByMetric overrides the default classic buckets. Each classic bucket is a separate series, so
+	// per-route and per-peer histograms have few of them. Their native buckets still provide full resolution.
+	bucketsByMetric = map[string][]float64{
 		"http_request_duration_seconds": {.001, .005, .025, .1, .25, 1, 10},
-		"wan_rtt_seconds":               {}, // four for each site: with buckets they were most of a master's scrape
-		"query_duration_seconds":        append([]float64{.00005, .00025}, latencies...),
+		"wan_rtt_seconds":               {}, // there are four of these histograms per site, and their classic buckets would be most of a master's series
+		"query_duration_seconds":        append([]float64{.00005, .00025}, latencyBuckets...),
 		"http_request_size_bytes":       prometheus.ExponentialBuckets(64, 4, 8),
 		"query_rows_scanned":            prometheus.ExponentialBuckets(1, 10, 7),
 		"store_write_batch_size":        prometheus.ExponentialBuckets(1, 2, 13),
 		"async_job_duration_seconds":    {1, 10, 60, 600, 3600},
-		"read_staleness_seconds":        ages,
-		"write_visible_seconds":         ages,
-		"outbox_ship_duration_seconds":  ages,
+		"read_staleness_seconds":        ageBuckets,
+		"write_visible_seconds":         ageBuckets,
+		"outbox_ship_duration_seconds":  ageBuckets,
 	}
 )
 
-// histogramOpts asks for classic buckets and for native ones.
+// histogramOpts enables both classic and native buckets.
 func histogramOpts(name, help string) prometheus.HistogramOpts {
-	classic, ok := buckets[name]
+	classic, ok := bucketsByMetric[name]
 	if !ok {
-		classic = latencies
+		classic = latencyBuckets
 	}
 	return prometheus.HistogramOpts{Namespace: namespace, Name: name, Help: help, Buckets: classic,
 		NativeHistogramBucketFactor: 1.1, NativeHistogramMaxBucketNumber: 160, NativeHistogramMinResetDuration: time.Hour}
 }
 
-// Observe adds a duration to a histogram of seconds; a negative one, of a clock that was set,
-// counts as 0. A trace id that is not empty becomes the exemplar of its bucket.
+// Observe records a duration in a histogram of seconds. A negative duration, caused by a clock change,
+// counts as 0. A non-empty traceID becomes the bucket's exemplar.
 func Observe(o prometheus.Observer, d time.Duration, traceID string) {
 	seconds := max(0, d.Seconds())
 	if traceID == "" {
@@ -94,49 +93,49 @@ func Observe(o prometheus.Observer, d time.Duration, traceID string) {
 	o.(prometheus.ExemplarObserver).ObserveWithExemplar(seconds, prometheus.Labels{"trace_id": traceID})
 }
 
-// Flag is 1 for true, 0 for false.
-func Flag(b bool) float64 {
+// BoolValue returns 1 for true and 0 for false.
+func BoolValue(b bool) float64 {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-// A Scrape is a collector of others. Somebody measures them each time they are asked
-// for, so no gauge shows what was true when something happened last: an age goes on
-// while nothing happens. Any goroutine may use it.
+// A Scrape wraps collectors and refreshes them on every scrape. This keeps gauges current even when no
+// events occur, so that an age keeps growing. It is safe for concurrent use.
 type Scrape struct {
-	parts []prometheus.Collector
+	collectors []prometheus.Collector
 
-	mu      sync.Mutex // held while a scrape measures and collects
-	measure func()
+	mu       sync.Mutex // held while a scrape runs the callback and collects
+	callback func()
 }
 
-// NewScrape returns a Scrape of the parts.
-func NewScrape(parts ...prometheus.Collector) *Scrape { return &Scrape{parts: parts} }
+// NewScrape returns a Scrape that wraps collectors.
+func NewScrape(collectors ...prometheus.Collector) *Scrape { return &Scrape{collectors: collectors} }
 
-// Measure has fn measure from now on; nil ends that, and returns when no fn runs.
-func (s *Scrape) Measure(fn func()) {
+// SetCallback sets the function that runs before each scrape, or removes it if fn is nil. It waits for any
+// running call to finish.
+func (s *Scrape) SetCallback(fn func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.measure = fn
+	s.callback = fn
 }
 
-// Describe is that of the parts.
+// Describe describes the wrapped collectors.
 func (s *Scrape) Describe(ch chan<- *prometheus.Desc) {
-	for _, c := range s.parts {
+	for _, c := range s.collectors {
 		c.Describe(ch)
 	}
 }
 
-// Collect measures and collects the parts.
+// Collect refreshes and collects the wrapped collectors.
 func (s *Scrape) Collect(ch chan<- prometheus.Metric) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.measure != nil {
-		s.measure()
+	if s.callback != nil {
+		s.callback()
 	}
-	for _, c := range s.parts {
+	for _, c := range s.collectors {
 		c.Collect(ch)
 	}
 }

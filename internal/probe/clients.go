@@ -12,12 +12,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// beaconWindow is how many round trips of the browsers at a location are summed up.
-const beaconWindow = 200
+// maxBrowserRTTs is how many recent browser RTT samples are summarized per location.
+const maxBrowserRTTs = 200
 
-func durations(millis []float64) (out []time.Duration, err error) {
-	if len(millis) > wan.Echoes || slices.ContainsFunc(millis, func(ms float64) bool { return !(ms > 0 && ms <= 60_000) }) {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "rtt_ms", Message: fmt.Sprintf("want at most %d round trips in milliseconds, above 0 and up to 60000", wan.Echoes)}
+func parseRTTs(millis []float64) (out []time.Duration, err error) {
+	if len(millis) > wan.EchoesPerProbe || slices.ContainsFunc(millis, func(ms float64) bool { return !(ms > 0 && ms <= 60_000) }) {
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "rtt_ms", Message: fmt.Sprintf("must have at most %d round-trip times, each greater than 0 and at most 60000 ms", wan.EchoesPerProbe)}
 	}
 	for _, ms := range millis {
 		out = append(out, time.Duration(ms*float64(time.Millisecond)))
@@ -25,56 +25,56 @@ func durations(millis []float64) (out []time.Duration, err error) {
 	return out, nil
 }
 
-// Beacon takes up to [Echoes] round trips, in milliseconds, that a browser has measured to this node. Its location is
-// that of the site which it names, if the cluster has that, else that of its IP address, else this node's. Who it was
-// is not kept.
-func (p *Prober) Beacon(ctx context.Context, site, address string, millis []float64) error {
-	rtts, err := durations(millis)
+// RecordBrowserRTTs records up to [wan.EchoesPerProbe] round-trip times, in milliseconds, that a browser measured
+// to this node. The browser's location is taken from the named site if it exists, otherwise from its IP
+// address, otherwise from this node. The user's identity is not stored.
+func (p *Prober) RecordBrowserRTTs(ctx context.Context, site, address string, millis []float64) error {
+	rtts, err := parseRTTs(millis)
 	if err != nil || len(rtts) == 0 {
 		return err
 	}
-	dir, err := p.directory(ctx)
+	dir, err := p.reloadDirectory(ctx)
 	if err != nil {
 		return err
 	}
 	from := cmp.Or(dir.Sites[site], p.demand.locate("", address), dir.Nodes[p.cfg.Node].Location)
-	p.observe(from, wan.Browser, rtts)
-	p.change(func(s *state) {
-		window := append(p.beacons[from], rtts...)
-		p.beacons[from] = window[max(0, len(window)-beaconWindow):]
-		on, now := line{from, p.cfg.Node, wan.Browser}, p.cfg.Now()
-		before := s.find(on)
-		first := before == nil || before.Probed.Before(now.Truncate(time.Hour))
-		if l := s.note(on, len(p.beacons[from]), p.beacons[from], now); first { // of the hour: browsers must not push probes out of the history
-			s.remember(p.cfg.Node, *l)
+	p.observeRTTs(from, wan.Browser, rtts)
+	p.updateState(func(s *state) {
+		window := append(p.browserRTTs[from], rtts...)
+		p.browserRTTs[from] = window[max(0, len(window)-maxBrowserRTTs):]
+		key, now := linkKey{from, p.cfg.Node, wan.Browser}, p.cfg.Now()
+		previous := s.findLink(key)
+		firstThisHour := previous == nil || previous.Probed.Before(now.Truncate(time.Hour))
+		if l := s.recordProbe(key, len(p.browserRTTs[from]), p.browserRTTs[from], now); firstThisHour { // once per hour, so that browser samples do not evict probes from the history
+			s.addHistory(p.cfg.Node, *l)
 		}
 	})
 	return nil
 }
 
-// Record takes what an admin has measured from a location to nodes, all or nothing. The error is of code invalid for
-// what cannot have been measured, and not_found at a replica.
-func (p *Prober) Record(ctx context.Context, from string, trains []wan.Train) error {
+// RecordAdminRTTs atomically stores round-trip times that an admin measured from a location to some nodes.
+// The error has code invalid for impossible measurements, and not_found on a replica.
+func (p *Prober) RecordAdminRTTs(ctx context.Context, from string, measurements []wan.Train) error {
 	const op = "record round trips"
-	dir, err := p.atMaster(ctx, op)
+	dir, err := p.requireMaster(ctx, op)
 	if err != nil {
 		return err
 	}
 	if !wan.ValidLocation(from) {
-		return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "from", Message: fmt.Sprintf("want the name of a site or city, of at most %d bytes", wan.MaxLocation)}
+		return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "from", Message: fmt.Sprintf("must be a site or city name of at most %d bytes", wan.MaxLocationLength)}
 	}
 	rtts := map[uint32][]time.Duration{}
-	for _, t := range trains {
+	for _, t := range measurements {
 		if _, ok := dir.Nodes[t.Node]; !ok {
-			return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "node", Message: fmt.Sprintf("there is no node %d; `tradepost node list` shows them", t.Node)}
+			return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "node", Message: fmt.Sprintf("node %d not found; run `tradepost node list` to list the nodes", t.Node)}
 		}
-		if rtts[t.Node], err = durations(t.Millis); err != nil {
+		if rtts[t.Node], err = parseRTTs(t.Millis); err != nil {
 			return err
 		}
 	}
-	p.change(func(s *state) {
+	p.updateState(func(s *state) {
 		for _, node := range slices.Sorted(maps.Keys(rtts)) {
-			s.remember(p.cfg.Node, *s.note(line{from, node, wan.HTTP}, wan.Echoes, rtts[node], p.cfg.Now()))
+			s.addHistory(p.cfg.Node, *s.recordProbe(linkKey{from, node, wan.HTTP}, wan.EchoesPerProbe, rtts[node], p.cfg.Now()))
 		}
 	})
 	return p.publish(ctx)

@@ -14,77 +14,80 @@ import (
 
 // The roles that requests are counted for.
 const (
-	application = "application"
-	platform    = "platform"
+	roleApplication = "application"
+	rolePlatform    = "platform"
 )
 
-// An Access is one request of a client.
-type Access struct {
-	Site    string // or city where the client says it is; may be anything
-	Address string // IP address
-	Program bool   // it is for the role platform, not for application
-	Edit    bool
+// A Request describes one client request, for counting demand.
+type Request struct {
+	Site     string // site or city that the client claims; not validated
+	Address  string // IP address
+	Platform bool   // counts toward the platform role instead of application
+	Edit     bool
 }
 
-// A count is how many requests have come from a location.
-type count struct {
-	Location    string `json:"location,omitempty"` // "": that of the node
+// A requestCount is the number of requests from one location.
+type requestCount struct {
+	Location    string `json:"location,omitempty"` // "" means the node's own location
 	Application uint64 `json:"application,omitempty"`
 	Platform    uint64 `json:"platform,omitempty"`
 	Edits       uint64 `json:"edits,omitempty"`
 }
 
-// A tally has counts by location, of at most maxLocations. Those of further ones are the node's own.
-type tally map[string]count
+// A countsByLocation holds request counts for at most maxLocations locations. Requests from any further
+// location are counted for the node's own location.
+type countsByLocation map[string]requestCount
 
-func (t tally) add(c count) {
-	if _, ok := t[c.Location]; !ok && len(t) >= maxLocations-1 {
+func (counts countsByLocation) add(c requestCount) {
+	if _, ok := counts[c.Location]; !ok && len(counts) >= maxLocations-1 {
 		c.Location = ""
 	}
-	sum := t[c.Location]
-	t[c.Location] = count{c.Location, sum.Application + c.Application, sum.Platform + c.Platform, sum.Edits + c.Edits}
+	sum := counts[c.Location]
+	counts[c.Location] = requestCount{c.Location, sum.Application + c.Application, sum.Platform + c.Platform, sum.Edits + c.Edits}
 }
 
-// A bucket has the requests of 24 hours.
-type bucket struct {
-	Since  time.Time `json:"since"`
-	Counts tally     `json:"counts"`
+// A dayBucket holds 24 hours of request counts.
+type dayBucket struct {
+	Since  time.Time        `json:"since"`
+	Counts countsByLocation `json:"counts"`
 }
 
-// A counter counts the requests of the last week. It has a lock of its own, because every request takes it.
-type counter struct {
+// A demandCounter counts the requests of the last week. It has its own lock, because every request takes
+// it.
+type demandCounter struct {
 	networks []network
 
-	mu   sync.Mutex // protects what follows
-	days []bucket   // the oldest first
-	rate float64    // a second, as of last
-	last time.Time
+	mu            sync.Mutex  // protects what follows
+	days          []dayBucket // the oldest first
+	rate          float64     // requests per second as of rateUpdatedAt
+	rateUpdatedAt time.Time
 }
 
-// Count counts a request: for the location that the client names, else for that of its network, else for the node's.
-func (p *Prober) Count(a Access) {
-	c := count{Location: p.demand.locate(a.Site, a.Address)}
-	if a.Program {
+// CountRequest counts a request. It is attributed to the location that the client names, otherwise to that
+// of its network, otherwise to this node's.
+func (p *Prober) CountRequest(req Request) {
+	c := requestCount{Location: p.demand.locate(req.Site, req.Address)}
+	if req.Platform {
 		c.Platform = 1
 		p.metrics.platform.Inc()
 	} else {
 		c.Application = 1
 		p.metrics.application.Inc()
 	}
-	if a.Edit {
+	if req.Edit {
 		c.Edits = 1
 	}
 	p.demand.add(c, p.cfg.Now())
 }
 
-func (c *counter) locate(site, address string) string {
+func (c *demandCounter) locate(site, address string) string {
 	if wan.ValidLocation(site) {
 		return site
 	}
 	if len(c.networks) == 0 {
 		return ""
 	}
-	ip, _ := netip.ParseAddr(address) // one that is none is in no network
+	ip, _ := netip.ParseAddr(address) // an invalid address matches no network
 	for _, n := range c.networks {
 		if n.Contains(ip.Unmap()) {
 			return n.location
@@ -93,77 +96,79 @@ func (c *counter) locate(site, address string) string {
 	return ""
 }
 
-func (c *counter) add(one count, now time.Time) {
+func (c *demandCounter) add(entry requestCount, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.days) == 0 || now.Sub(c.days[len(c.days)-1].Since).Abs() >= day {
 		c.expire(now)
-		c.days = append(c.days, bucket{now.UTC(), tally{}})
+		c.days = append(c.days, dayBucket{now.UTC(), countsByLocation{}})
 	}
-	c.days[len(c.days)-1].Counts.add(one)
-	c.rate, c.last = c.decayed(now)+1/recently.Seconds(), now
+	c.days[len(c.days)-1].Counts.add(entry)
+	c.rate, c.rateUpdatedAt = c.decayedRate(now)+1/rateTimeConstant.Seconds(), now
 }
 
-// expire drops the buckets of which no part is within the week; c.mu is held.
-func (c *counter) expire(now time.Time) {
-	c.days = slices.DeleteFunc(c.days, func(b bucket) bool { return now.Sub(b.Since).Abs() >= kept+day })
+// expire drops the buckets that ended more than a week ago. c.mu must be held.
+func (c *demandCounter) expire(now time.Time) {
+	c.days = slices.DeleteFunc(c.days, func(b dayBucket) bool { return now.Sub(b.Since).Abs() >= retention+day })
 }
 
-func (c *counter) buckets(now time.Time) (out []bucket) {
+func (c *demandCounter) buckets(now time.Time) (out []dayBucket) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.expire(now)
 	for _, b := range c.days {
-		out = append(out, bucket{b.Since, maps.Clone(b.Counts)})
+		out = append(out, dayBucket{b.Since, maps.Clone(b.Counts)})
 	}
 	return out
 }
 
-func (c *counter) total(now time.Time) (since time.Time, counts []count) {
-	sum := tally{}
+func (c *demandCounter) total(now time.Time) (since time.Time, counts []requestCount) {
+	sum := countsByLocation{}
 	for _, b := range slices.Backward(c.buckets(now)) {
 		since = b.Since
-		for _, one := range b.Counts {
-			sum.add(one)
+		for _, entry := range b.Counts {
+			sum.add(entry)
 		}
 	}
-	return since, slices.SortedFunc(maps.Values(sum), func(a, b count) int { return cmp.Compare(a.Location, b.Location) })
+	return since, slices.SortedFunc(maps.Values(sum), func(req, b requestCount) int { return cmp.Compare(req.Location, b.Location) })
 }
 
-// Demand returns what clients have asked of all nodes in the last week, by location. All counts are spread over the
-// same time, a minute at least, so that clients who have moved from one node to another do not count twice.
+// Demand returns the request rates of all nodes over the last week, by client location. All counts are
+// divided by the same window, at least a minute, so that clients that moved between nodes do not count
+// twice.
 func (p *Prober) Demand() []wan.Demand {
-	reports, names := p.reports(), p.gazetteer()
+	reports, resolver := p.reports(), p.resolver()
 	window := time.Minute
 	for _, r := range reports {
 		if len(r.Counts) > 0 {
-			window = min(kept+day, max(window, r.At.Sub(r.Since)))
+			window = min(retention+day, max(window, r.At.Sub(r.Since)))
 		}
 	}
 	seconds := window.Round(time.Second).Seconds()
-	by := map[string]wan.Demand{}
+	byLocation := map[string]wan.Demand{}
 	for _, r := range reports {
 		for _, c := range r.Counts {
-			at := names.Locate(cmp.Or(c.Location, p.peer(r.Node).Location))
-			d := by[at]
-			by[at] = wan.Demand{Location: at, Seconds: seconds, Edits: d.Edits + float64(c.Edits)/seconds, Requests: map[string]float64{
-				application: d.Requests[application] + float64(c.Application)/seconds, platform: d.Requests[platform] + float64(c.Platform)/seconds}}
+			at := resolver.Locate(cmp.Or(c.Location, p.peer(r.Node).Location))
+			d := byLocation[at]
+			byLocation[at] = wan.Demand{Location: at, Seconds: seconds, Edits: d.Edits + float64(c.Edits)/seconds, Requests: map[string]float64{
+				roleApplication: d.Requests[roleApplication] + float64(c.Application)/seconds, rolePlatform: d.Requests[rolePlatform] + float64(c.Platform)/seconds}}
 		}
 	}
-	return slices.SortedFunc(maps.Values(by), func(a, b wan.Demand) int { return cmp.Compare(a.Location, b.Location) })
+	return slices.SortedFunc(maps.Values(byLocation), func(req, b wan.Demand) int { return cmp.Compare(req.Location, b.Location) })
 }
 
-// recently is the time constant of [Prober.RequestRate].
-const recently = 30 * time.Second
+// rateTimeConstant is the time constant of [Prober.RequestRate].
+const rateTimeConstant = 30 * time.Second
 
-// RequestRate returns this node's requests a second, as an average that decays with a time constant of 30 s.
+// RequestRate returns this node's requests per second, as an exponential moving average with a time
+// constant of 30 s.
 func (p *Prober) RequestRate() float64 {
 	p.demand.mu.Lock()
 	defer p.demand.mu.Unlock()
-	return math.Round(100*p.demand.decayed(p.cfg.Now())) / 100
+	return math.Round(100*p.demand.decayedRate(p.cfg.Now())) / 100
 }
 
-// decayed returns what is left of the rate; c.mu is held.
-func (c *counter) decayed(now time.Time) float64 {
-	return c.rate * math.Exp(-max(0, now.Sub(c.last).Seconds())/recently.Seconds())
+// decayedRate returns the request rate, decayed to now. c.mu must be held.
+func (c *demandCounter) decayedRate(now time.Time) float64 {
+	return c.rate * math.Exp(-max(0, now.Sub(c.rateUpdatedAt).Seconds())/rateTimeConstant.Seconds())
 }

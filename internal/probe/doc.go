@@ -1,10 +1,11 @@
-// Package probe measures the WAN from one node, counts what its clients ask of it, and gathers what the other nodes
-// have measured and counted.
+// Package probe measures WAN latency from one node, counts its client requests, and collects the same data
+// from the other nodes.
 //
-// A [Prober] works in rounds. In each it sends a train of echoes to the few peers that it has not probed for longest,
-// by TCP and by UDP, so that what a round costs does not grow with the fleet. Then it hands its report to the node
-// above, or to the other masters. So masters know all; a branch fetches the rest when somebody asks it.
+// A [Prober] works in rounds. Each round sends a burst of TCP and UDP echoes to a few of the least
+// recently probed peers, so its cost does not grow with the fleet. The Prober then sends its report to the
+// upstream node, or to the other masters. Masters therefore have all reports; a replica fetches them on
+// demand.
 //
-// Nothing here goes through Raft, and no edit, right or election depends on it. docs/wan.md has the traffic budget,
-// docs/protocol.md the conversation.
+// None of this goes through Raft, and no edit, permission or election depends on it. See docs/operations/placement.md for
+// the traffic budget and docs/internals/protocol.md for the protocol.
 package probe

@@ -14,88 +14,90 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// What a caller asks for, one byte each.
+// Request types, one byte each.
 const (
-	askEcho     = 'e' // the same byte
-	askSample   = 's' // sampleBytes bytes, and the end of the connection
-	askExchange = 'x' // a message for the message that follows
+	requestEcho     = 'e' // the reply is the same byte
+	requestSample   = 's' // the reply is sampleBytes bytes, then the connection closes
+	requestExchange = 'x' // followed by a message; the reply is a message
 )
 
 const (
-	spacing     = 50 * time.Millisecond // between the echoes of a train, which do not wait for each other
-	sampleBytes = 256 << 10
-	answerTime  = 10 * time.Second // for a connection, and for a train
-	callTime    = 2 * time.Minute  // for all that is said on a connection: a sample passes a line of 20 kbit/s
+	echoInterval = 50 * time.Millisecond // between the echoes of a burst, which do not wait for replies
+	sampleBytes  = 256 << 10
+	replyTimeout = 10 * time.Second // limits dialing, and separately one burst of echoes
+	connTimeout  = 2 * time.Minute  // limits a whole connection; enough for a throughput sample at 20 kbit/s
 )
 
-// call gives fn a connection to the node at addr, which ends with ctx.
-func (p *Prober) call(ctx context.Context, addr string, fn func(net.Conn) error) error {
-	dialing, cancel := context.WithTimeout(ctx, answerTime)
+// withConn dials the node at addr and runs fn on the connection, which is closed when fn returns or ctx
+// ends.
+func (p *Prober) withConn(ctx context.Context, addr string, fn func(net.Conn) error) error {
+	dialCtx, cancel := context.WithTimeout(ctx, replyTimeout)
 	defer cancel()
-	c, err := p.cfg.Dial(dialing, addr)
+	c, err := p.cfg.Dial(dialCtx, addr)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
-	if err := c.SetDeadline(time.Now().Add(callTime)); err != nil {
+	if err := c.SetDeadline(time.Now().Add(connTimeout)); err != nil {
 		return err
 	}
 	return fn(c)
 }
 
-// Answer serves a connection of the node from, whose certificate and standing the caller has checked, until that
-// hangs up or has had as much as a probe needs.
-func (p *Prober) Answer(ctx context.Context, c net.Conn, from uint32) error {
-	err := c.SetDeadline(time.Now().Add(callTime))
+// Serve handles probe requests from the given node until it disconnects or reaches the request limit for
+// one probe. The caller must have verified the node's certificate and membership.
+func (p *Prober) Serve(ctx context.Context, c net.Conn, from uint32) error {
+	err := c.SetDeadline(time.Now().Add(connTimeout))
 	r := bufio.NewReader(c)
-	for n := 0; n <= wan.Echoes && err == nil; n++ {
-		var ask byte
-		switch ask, err = r.ReadByte(); {
+	for n := 0; n <= wan.EchoesPerProbe && err == nil; n++ {
+		var request byte
+		switch request, err = r.ReadByte(); {
 		case err == io.EOF:
 			return nil
 		case err != nil:
-		case ask == askEcho:
-			_, err = c.Write([]byte{askEcho})
-		case ask == askSample:
+		case request == requestEcho:
+			_, err = c.Write([]byte{requestEcho})
+		case request == requestSample:
 			_, err = c.Write(make([]byte, sampleBytes))
 			return err
-		case ask == askExchange:
+		case request == requestExchange:
 			err = p.answerExchange(ctx, r, c, from)
 		default:
-			err = fmt.Errorf("answer a probe: unknown request %#x", ask)
+			err = fmt.Errorf("serve probe: unknown request %#x", request)
 		}
 	}
 	return err
 }
 
-// train calls send for each echo at its time, until ctx ends.
-func train(ctx context.Context, send func(i int)) {
-	for i := range wan.Echoes {
+// burst calls send once per echo, at fixed intervals, until ctx ends.
+func burst(ctx context.Context, send func(i int)) {
+	for i := range wan.EchoesPerProbe {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(spacing): // before the first too, so that it does not wait behind the handshake
+		case <-time.After(echoInterval): // also before the first echo, so that it does not queue behind the handshake
 			send(i)
 		}
 	}
 }
 
-// echoes returns the round trips of a train on c, those before an error too. They are timed by the monotonic clock.
-func echoes(ctx context.Context, c net.Conn) (rtts []time.Duration, err error) {
-	if err := c.SetDeadline(time.Now().Add(answerTime)); err != nil {
+// measureEchoes sends a burst on c and returns the round-trip times, measured with the monotonic clock. On
+// error it returns those measured so far.
+func measureEchoes(ctx context.Context, c net.Conn) (rtts []time.Duration, err error) {
+	if err := c.SetDeadline(time.Now().Add(replyTimeout)); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	var sending sync.WaitGroup
-	defer sending.Wait()
+	var sender sync.WaitGroup
+	defer sender.Wait()
 	defer cancel()
-	sent := make(chan time.Time, wan.Echoes)
-	sending.Go(func() {
+	sent := make(chan time.Time, wan.EchoesPerProbe)
+	sender.Go(func() {
 		defer close(sent)
-		train(ctx, func(int) {
+		burst(ctx, func(int) {
 			sent <- time.Now()
-			_, _ = c.Write([]byte{askEcho}) // the read of its answer fails too
+			_, _ = c.Write([]byte{requestEcho}) // on failure, reading the reply fails too
 		})
 	})
 	for at := range sent {
@@ -107,17 +109,18 @@ func echoes(ctx context.Context, c net.Conn) (rtts []time.Duration, err error) {
 	return rtts, nil
 }
 
-// pings returns the round trips of a train of packets that were answered, and the error of the first that was not.
-func pings(ctx context.Context, ping func() (time.Duration, error)) (rtts []time.Duration, err error) {
-	var took [wan.Echoes]time.Duration
-	var errs [wan.Echoes]error
-	var waiting sync.WaitGroup
-	train(ctx, func(i int) { waiting.Go(func() { took[i], errs[i] = ping() }) })
-	waiting.Wait()
+// measurePings sends a burst of packets. It returns the round-trip times of those that were answered, and
+// the first error.
+func measurePings(ctx context.Context, ping func() (time.Duration, error)) (rtts []time.Duration, err error) {
+	var elapsed [wan.EchoesPerProbe]time.Duration
+	var errs [wan.EchoesPerProbe]error
+	var wg sync.WaitGroup
+	burst(ctx, func(i int) { wg.Go(func() { elapsed[i], errs[i] = ping() }) })
+	wg.Wait()
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	for i, d := range took {
+	for i, d := range elapsed {
 		if errs[i] == nil {
 			rtts = append(rtts, d)
 		}
@@ -125,14 +128,15 @@ func pings(ctx context.Context, ping func() (time.Duration, error)) (rtts []time
 	return rtts, cmp.Or(errs[:]...)
 }
 
-// download returns the bytes a second of a sample, without the round trip that it takes to ask for it.
-func download(c net.Conn, rtt time.Duration) (float64, error) {
-	began := time.Now()
-	if _, err := c.Write([]byte{askSample}); err != nil {
+// measureThroughput downloads a sample and returns the throughput in bytes per second, excluding the round
+// trip of the request.
+func measureThroughput(c net.Conn, rtt time.Duration) (float64, error) {
+	start := time.Now()
+	if _, err := c.Write([]byte{requestSample}); err != nil {
 		return 0, err
 	}
 	if _, err := io.CopyN(io.Discard, c, sampleBytes); err != nil {
 		return 0, err
 	}
-	return math.Round(sampleBytes / max(time.Since(began)-rtt, time.Millisecond).Seconds()), nil
+	return math.Round(sampleBytes / max(time.Since(start)-rtt, time.Millisecond).Seconds()), nil
 }

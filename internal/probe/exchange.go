@@ -17,124 +17,128 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// Bounds of a message, in bytes of JSON.
+// Size limits, in bytes of JSON.
 const (
-	maxMessage = 64 << 20
-	maxReport  = 1 << 20
+	maxMessageBytes = 64 << 20
+	maxReportBytes  = 1 << 20
 )
 
-// A header is the first line of a message; each further line is a report. All of it is one gzip member.
-type header struct {
-	Now    time.Time `json:"now"`              // by the sender's clock, as all times of the message
-	Fetch  bool      `json:"fetch,omitempty"`  // the caller wants all that the other knows
-	Whole  bool      `json:"whole,omitempty"`  // of the answer to that: a master has just told it
-	Serial int64     `json:"serial,omitempty"` // of the import that the sender has
-	Import *imported `json:"import,omitempty"`
+// A messageHeader is the first line of a message; each further line is a report. Each message is
+// compressed separately, as one gzip member (RFC 1952).
+type messageHeader struct {
+	Now          time.Time  `json:"now"`              // by the sender's clock, like all times in the message
+	Fetch        bool       `json:"fetch,omitempty"`  // requests all of the receiver's reports
+	Complete     bool       `json:"full,omitempty"`   // in the reply to a fetch: the sender is a master, or has just fetched the reports from one
+	ImportSerial int64      `json:"serial,omitempty"` // serial number of the sender's current RTT import
+	Import       *rttImport `json:"import,omitempty"`
 }
 
-// A trust says what a sender is believed in.
-type trust int
+// A trustLevel determines which data is accepted from a sender.
+type trustLevel int
 
 const (
-	ownName  trust = iota // a branch: its own report
-	replicas              // a relay: those of the replicas that it may serve
-	all                   // a master, or the node above: all reports, and the import
+	trustSelf       trustLevel = iota // a replica: only its own report
+	trustDownstream                   // a relay: also the reports of the replicas that it may serve
+	trustAll                          // a master or the upstream node: all reports, and the import
 )
 
-// errPartial says that the node above cannot reach a master either.
-var errPartial = errors.New("the node above is cut off from the masters")
+// errMastersUnreachable means that a fetch was incomplete, because the upstream node cannot reach a master
+// either.
+var errMastersUnreachable = errors.New("upstream node cannot reach the masters")
 
-// Fetch brings what this node knows up to date, and reports whether that is now what a master knows.
-func (p *Prober) Fetch(ctx context.Context) (whole bool, err error) {
-	dir, err := p.directory(ctx)
+// Fetch refreshes this node's reports from upstream, and reports whether they are now as complete as a
+// master's.
+func (p *Prober) Fetch(ctx context.Context) (complete bool, err error) {
+	dir, err := p.reloadDirectory(ctx)
 	if err != nil || dir.Nodes[p.cfg.Node].Master {
 		return err == nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*answerTime)
+	ctx, cancel := context.WithTimeout(ctx, 2*replyTimeout)
 	defer cancel()
 	return slices.ContainsFunc(p.cfg.Uplinks(ctx), func(addr string) bool { return p.exchange(ctx, addr, true) == nil }), nil
 }
 
-// exchange hands this node's report and those from below to an uplink. An import is large, so a master sends it only
-// after the answer has shown that the other lacks it.
+// exchange sends this node's report and those of its downstream nodes to the uplink at addr. If fetch is
+// true, it also requests all of the uplink's reports. An RTT import is large, so a master sends it only if
+// the reply shows that the peer lacks it.
 func (p *Prober) exchange(ctx context.Context, addr string, fetch bool) error {
-	return p.call(ctx, addr, func(c net.Conn) error {
+	return p.withConn(ctx, addr, func(c net.Conn) error {
 		r := bufio.NewReader(c)
-		ask := func(h header, reports []report) (header, error) {
-			if _, err := c.Write([]byte{askExchange}); err != nil {
-				return header{}, err
+		roundTrip := func(h messageHeader, reports []report) (messageHeader, error) {
+			if _, err := c.Write([]byte{requestExchange}); err != nil {
+				return messageHeader{}, err
 			}
 			if err := p.send(c, h, reports); err != nil {
-				return header{}, err
+				return messageHeader{}, err
 			}
-			return p.receive(r, 0, all)
+			return p.receive(r, 0, trustAll)
 		}
-		answer, err := ask(header{Fetch: fetch}, slices.DeleteFunc(p.reports(), func(r report) bool { return !r.Below && r.Node != p.cfg.Node }))
-		if err == nil && fetch && !answer.Whole {
-			return errPartial
+		reply, err := roundTrip(messageHeader{Fetch: fetch}, slices.DeleteFunc(p.reports(), func(r report) bool { return !r.FromDownstream && r.Node != p.cfg.Node }))
+		if err == nil && fetch && !reply.Complete {
+			return errMastersUnreachable
 		}
-		if newer := p.importAfter(answer.Serial); err == nil && newer != nil && p.peer(p.cfg.Node).Master {
-			_, err = ask(header{Import: newer}, nil)
+		if newer := p.importNewerThan(reply.ImportSerial); err == nil && newer != nil && p.peer(p.cfg.Node).Master {
+			_, err = roundTrip(messageHeader{Import: newer}, nil)
 		}
 		return err
 	})
 }
 
 func (p *Prober) answerExchange(ctx context.Context, r *bufio.Reader, w io.Writer, from uint32) error {
-	dir, err := p.directory(ctx)
+	dir, err := p.reloadDirectory(ctx)
 	if err != nil {
 		return err
 	}
-	believed := ownName
+	level := trustSelf
 	if peer := dir.Nodes[from]; peer.Master {
-		believed = all
-	} else if peer.Sync != "" {
-		believed = replicas
+		level = trustAll
+	} else if peer.SyncAddr != "" {
+		level = trustDownstream
 	}
-	asked, err := p.receive(r, from, believed)
+	request, err := p.receive(r, from, level)
 	if err != nil {
 		return err
 	}
-	var answer header
+	var reply messageHeader
 	var reports []report
-	if asked.Fetch {
-		if answer.Whole, err = p.Fetch(ctx); err != nil {
+	if request.Fetch {
+		if reply.Complete, err = p.Fetch(ctx); err != nil {
 			return err
 		}
 		reports = p.reports()
 	}
-	if asked.Fetch || believed == all {
-		answer.Import = p.importAfter(asked.Serial)
+	if request.Fetch || level == trustAll {
+		reply.Import = p.importNewerThan(request.ImportSerial)
 	}
-	return p.send(w, answer, reports)
+	return p.send(w, reply, reports)
 }
 
 func (p *Prober) peer(node uint32) Peer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.known.Directory.Nodes[node]
+	return p.state.Directory.Nodes[node]
 }
 
-// reports returns this node's report and all that it has of others.
+// reports returns this node's report and all stored reports of other nodes.
 func (p *Prober) reports() []report {
-	own := report{Node: p.cfg.Node, At: p.cfg.Now().UTC(), Links: p.own()}
+	own := report{Node: p.cfg.Node, At: p.cfg.Now().UTC(), Links: p.ownLinks()}
 	own.Since, own.Counts = p.demand.total(own.At)
 	out := []report{own}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, r := range p.known.Reports {
+	for _, r := range p.state.Reports {
 		out = append(out, r)
 	}
 	slices.SortFunc(out, func(a, b report) int { return cmp.Compare(a.Node, b.Node) })
 	return out
 }
 
-func (p *Prober) send(w io.Writer, h header, reports []report) error {
+func (p *Prober) send(w io.Writer, h messageHeader, reports []report) error {
 	h.Now = p.cfg.Now().UTC()
-	if have := p.importAfter(0); have != nil {
-		h.Serial = have.Serial
+	if current := p.importNewerThan(0); current != nil {
+		h.ImportSerial = current.Serial
 	}
-	buffered := bufio.NewWriter(w) // gzip writes in small pieces, and each would be a packet
+	buffered := bufio.NewWriter(w) // gzip makes many small writes, and each would become a packet
 	z := gzip.NewWriter(buffered)
 	lines := json.NewEncoder(z)
 	err := lines.Encode(h)
@@ -144,77 +148,79 @@ func (p *Prober) send(w io.Writer, h header, reports []report) error {
 	return cmp.Or(err, z.Close(), buffered.Flush())
 }
 
-// receive reads a message of the node from, and learns of it what that is believed in.
-func (p *Prober) receive(r *bufio.Reader, from uint32, believed trust) (h header, err error) {
+// receive reads a message from a node and stores the parts that its trust level permits.
+func (p *Prober) receive(r *bufio.Reader, from uint32, level trustLevel) (h messageHeader, err error) {
 	z, err := gzip.NewReader(r)
 	if err != nil {
 		return h, err
 	}
-	z.Multistream(false) // or it would wait for another one
-	lines := bufio.NewScanner(io.LimitReader(z, maxMessage))
-	if lines.Buffer(nil, maxReport); believed == all {
-		lines.Buffer(nil, 2*MaxImport)
+	z.Multistream(false) // otherwise the reader waits for another gzip member
+	lines := bufio.NewScanner(io.LimitReader(z, maxMessageBytes))
+	if lines.Buffer(nil, maxReportBytes); level == trustAll {
+		lines.Buffer(nil, 2*MaxImportBytes)
 	}
 	lines.Scan()
 	if err := cmp.Or(lines.Err(), json.Unmarshal(lines.Bytes(), &h)); err != nil {
-		return h, fmt.Errorf("read measurements of the WAN: %w", err)
+		return h, fmt.Errorf("read WAN measurements: %w", err)
 	}
 	now := p.cfg.Now().UTC()
-	ours := func(theirs time.Time) time.Time { // only ages are believed, so clocks need not agree
-		if theirs.IsZero() {
-			return theirs
+	toLocalTime := func(remoteTime time.Time) time.Time { // use only the age of a timestamp, so that clocks need not agree
+		if remoteTime.IsZero() {
+			return remoteTime
 		}
-		return now.Add(-max(0, h.Now.Sub(theirs)))
+		return now.Add(-max(0, h.Now.Sub(remoteTime)))
 	}
 	for lines.Scan() {
-		p.take(lines.Bytes(), from, believed, ours)
+		p.acceptReport(lines.Bytes(), from, level, toLocalTime)
 	}
-	if h.Import != nil && believed == all {
-		h.Import.At = ours(h.Import.At)
-		err = p.adopt(*h.Import)
+	if h.Import != nil && level == trustAll {
+		h.Import.At = toLocalTime(h.Import.At)
+		err = p.storeImport(*h.Import)
 	}
 	return h, cmp.Or(lines.Err(), err)
 }
 
-// take learns the report in a line of the node from, if that is believed in it.
-func (p *Prober) take(line []byte, from uint32, believed trust, ours func(time.Time) time.Time) {
-	p.reading.Lock()
-	defer p.reading.Unlock()
+// acceptReport decodes one report and stores it if the sender's trust level permits.
+func (p *Prober) acceptReport(line []byte, from uint32, level trustLevel, toLocalTime func(time.Time) time.Time) {
+	p.decodeMu.Lock()
+	defer p.decodeMu.Unlock()
 	var r report
-	if len(line) > maxReport || json.Unmarshal(line, &r) != nil || r.Node == p.cfg.Node {
+	if len(line) > maxReportBytes || json.Unmarshal(line, &r) != nil || r.Node == p.cfg.Node {
 		return
 	}
-	p.change(func(s *state) {
-		if author, ok := s.Directory.Nodes[r.Node]; ok && (believed == all || r.Node == from || believed == replicas && s.Directory.Nodes[from].mayServe(author)) {
-			r.Below = believed != all
-			s.learn(r.checked(s.Directory, ours))
+	p.updateState(func(s *state) {
+		if author, ok := s.Directory.Nodes[r.Node]; ok && (level == trustAll || r.Node == from || level == trustDownstream && s.Directory.Nodes[from].mayServe(author)) {
+			r.FromDownstream = level != trustAll
+			s.mergeReport(r.sanitized(s.Directory, toLocalTime))
 		}
 	})
 }
 
-// checked returns the report without what its node cannot have measured, and with its times by this node's clock.
-func (r report) checked(dir Directory, ours func(time.Time) time.Time) report {
-	r.At, r.Since = ours(r.At), ours(r.Since)
-	r.Counts = slices.Clone(slices.DeleteFunc(r.Counts[:min(len(r.Counts), maxLocations)], func(c count) bool { return c.Location != "" && !wan.ValidLocation(c.Location) }))
-	told, seen, browsers := r.Links, map[line]bool{}, 0
+// sanitized returns the report without implausible entries and with its times converted to this node's
+// clock.
+func (r report) sanitized(dir Directory, toLocalTime func(time.Time) time.Time) report {
+	r.At, r.Since = toLocalTime(r.At), toLocalTime(r.Since)
+	r.Counts = slices.Clone(slices.DeleteFunc(r.Counts[:min(len(r.Counts), maxLocations)], func(c requestCount) bool { return c.Location != "" && !wan.ValidLocation(c.Location) }))
+	reported, seen, browsers := r.Links, map[linkKey]bool{}, 0
 	r.Links = nil
-	for _, l := range told {
+	for _, l := range reported {
 		if l.Source == wan.Browser {
 			if browsers++; browsers > maxLocations {
 				continue
 			}
 		}
-		if !seen[lineOf(l)] && plausible(l, r.Node, dir) {
-			l.Probed, l.Measured, l.Sampled = ours(l.Probed), ours(l.Measured), ours(l.Sampled)
-			l.To, l.Error = "", strings.Clone(l.Error[:min(maxError, len(l.Error))]) // a part would keep the whole in memory
-			seen[lineOf(l)], r.Links = true, append(r.Links, l)
+		if !seen[keyOf(l)] && isValidLink(l, r.Node, dir) {
+			l.Probed, l.Measured, l.Sampled = toLocalTime(l.Probed), toLocalTime(l.Measured), toLocalTime(l.Sampled)
+			l.To, l.Error = "", strings.Clone(l.Error[:min(maxErrorBytes, len(l.Error))]) // a substring would keep the whole string in memory
+			seen[keyOf(l)], r.Links = true, append(r.Links, l)
 		}
 	}
 	return r
 }
 
-// plausible reports whether a node can have measured l. A replica speaks only of lines that end at itself.
-func plausible(l wan.Link, node uint32, dir Directory) bool {
+// isValidLink reports whether a node could have measured l. A replica may report only links that start or
+// end at itself.
+func isValidLink(l wan.Link, node uint32, dir Directory) bool {
 	if _, ok := dir.Nodes[l.ToNode]; !ok || !l.Valid() || l.Loss < 0 || l.Loss > 1 || l.Throughput < 0 {
 		return false
 	}

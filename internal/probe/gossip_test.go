@@ -13,7 +13,7 @@ import (
 )
 
 func TestTable_TwoBranchesAreEstimatedUntilTheyAreMeasured(t *testing.T) {
-	inFleet(t, func(t *testing.T, f fleet) {
+	withFleet(t, func(t *testing.T, f fleet) {
 		network := simnet.New(simnet.Config{Matrix: wan.Uniform(100*time.Millisecond, "Paris", "Sydney", "Lagos")})
 		defer network.Close()
 		var running sync.WaitGroup
@@ -38,7 +38,7 @@ func TestTable_TwoBranchesAreEstimatedUntilTheyAreMeasured(t *testing.T) {
 			want   wan.Source
 		}{{paris, wan.Estimated}, {lagos, wan.UDP}} {
 			f.probe(t, step.prober)
-			table, err := f[paris].Table().Among("Sydney", "Lagos")
+			table, err := f[paris].Table().Subset("Sydney", "Lagos")
 			must(t, err)
 			if c := table.Cells; len(c) != 2 || c[0].Source != step.want || c[0].Millis < 70 || c[0].Millis > 130 {
 				t.Errorf("after node %d has probed: %+v, want about 100 ms, %s", step.prober, c, step.want)

@@ -9,76 +9,78 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// MaxImport bounds a file of round trips, in bytes.
-const MaxImport = 4 << 20
+// MaxImportBytes is the maximum size of an imported RTT file.
+const MaxImportBytes = 4 << 20
 
-// An imported is the file of round trips that an admin gave last.
-type imported struct {
-	Serial int64     `json:"serial"` // the higher one stands; 0: there never was one
+// An rttImport is the RTT file that an admin last uploaded.
+type rttImport struct {
+	Serial int64     `json:"serial"` // a higher serial replaces a lower one; 0 if nothing was ever imported
 	At     time.Time `json:"at,omitzero"`
-	CSV    string    `json:"csv"` // empty: it was cleared
+	CSV    string    `json:"csv"` // empty if the import was cleared
 
 	cells []wan.Cell
 }
 
-func (f *imported) parse() error {
-	if f.CSV == "" {
+func (imported *rttImport) parse() error {
+	if imported.CSV == "" {
 		return nil
 	}
-	m, err := wan.ParseMatrix(strings.NewReader(f.CSV), "import")
+	m, err := wan.ParseMatrix(strings.NewReader(imported.CSV), "import")
 	if err != nil {
 		return &crm.Error{Code: crm.CodeInvalid, Op: "import round trips", Message: err.Error()}
 	}
 	for _, c := range m.Cells() {
-		c.Source, c.At = wan.Imported, f.At
-		f.cells = append(f.cells, c)
+		c.Source, c.At = wan.Imported, imported.At
+		imported.cells = append(imported.cells, c)
 	}
 	return nil
 }
 
-// Import replaces the imported round trips by those of a file as [wan.ParseMatrix] reads it; "" clears them. The error
-// is of code invalid for a bad file, and not_found at a replica. Masters that are away get it in a later round.
+// Import replaces the imported round-trip times with those in csv, in the format of [wan.ParseMatrix]; ""
+// clears them. The error has code invalid for a malformed file, and not_found on a replica. Unreachable
+// masters receive the import in a later round.
 func (p *Prober) Import(ctx context.Context, csv string) error {
-	if _, err := p.atMaster(ctx, "import round trips"); err != nil {
+	if _, err := p.requireMaster(ctx, "import round trips"); err != nil {
 		return err
 	}
-	f := imported{Serial: p.cfg.Now().UnixMilli(), At: p.cfg.Now().UTC(), CSV: csv}
-	if before := p.importAfter(0); before != nil {
-		f.Serial = max(f.Serial, before.Serial+1)
+	imported := rttImport{Serial: p.cfg.Now().UnixMilli(), At: p.cfg.Now().UTC(), CSV: csv}
+	if previous := p.importNewerThan(0); previous != nil {
+		imported.Serial = max(imported.Serial, previous.Serial+1)
 	}
-	if err := p.adopt(f); err != nil {
+	if err := p.storeImport(imported); err != nil {
 		return err
 	}
 	return p.publish(ctx)
 }
 
-func (p *Prober) atMaster(ctx context.Context, op string) (Directory, error) {
-	dir, err := p.directory(ctx)
+func (p *Prober) requireMaster(ctx context.Context, op string) (Directory, error) {
+	dir, err := p.reloadDirectory(ctx)
 	if err == nil && !dir.Nodes[p.cfg.Node].Master {
-		err = &crm.Error{Code: crm.CodeNotFound, Op: op, Message: "a branch speaks only of its own lines; ask a master"}
+		err = &crm.Error{Code: crm.CodeNotFound, Op: op, Message: "a replica reports only its own links; send the request to a master"}
 	}
 	return dir, err
 }
 
-// adopt takes an import and saves it, unless a later one is known.
-func (p *Prober) adopt(f imported) error {
-	if err := f.parse(); err != nil {
+// storeImport makes f the current import, unless a newer one is known, and saves the state to disk.
+func (p *Prober) storeImport(imported rttImport) error {
+	if err := imported.parse(); err != nil {
 		return err
 	}
-	p.change(func(s *state) {
-		if f.Serial > s.Import.Serial {
-			s.Import = f
+	p.updateState(func(s *state) {
+		if imported.Serial > s.Import.Serial {
+			s.Import = imported
 		}
 	})
 	return p.save()
 }
 
-// importAfter returns the import, nil unless it is later than that with the serial.
-func (p *Prober) importAfter(serial int64) *imported {
+// importNewerThan returns the current import if its serial number is greater than serial, and otherwise
+// nil.
+func (p *Prober) importNewerThan(serial int64) *rttImport {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if f := p.known.Import; f.Serial > serial {
-		return &f
+	if imported := p.state.Import; imported.Serial > serial {
+		return &imported
 	}
 	return nil
 }

@@ -9,62 +9,63 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
-// metrics are about a node's own lines only: Prometheus asks each node.
+// metrics cover only this node's own links, because Prometheus scrapes every node.
 type metrics struct {
 	jitter, loss, age, throughput *prometheus.GaugeVec
 	application, platform         prometheus.Counter
 }
 
-func (p *Prober) register() error {
-	requests := meter.Counters("wan_demand_requests_total", "Requests of clients that count as demand in plans.", "role")
+func (p *Prober) registerMetrics() error {
+	requests := meter.Counters("wan_demand_requests_total", "Client requests that count as demand for placement plans.", "role")
 	m := &metrics{
 		jitter:      meter.Gauges("wan_jitter_seconds", "Mean difference between consecutive round trips of the last answered probe.", "peer_site", "proto"),
-		loss:        meter.Gauges("wan_loss_ratio", "Share of the last probe's echoes that did not come back.", "peer_site", "proto"),
+		loss:        meter.Gauges("wan_loss_ratio", "Fraction of echoes lost in the last probe.", "peer_site", "proto"),
 		age:         meter.Gauges("wan_probe_age_seconds", "Time since a probe was last answered.", "peer_site", "proto"),
-		throughput:  meter.Gauges("wan_throughput_bytes_per_second", "Rate at which the last sample of 256 KiB came from the peer.", "peer_site"),
-		application: requests.WithLabelValues(application), platform: requests.WithLabelValues(platform),
+		throughput:  meter.Gauges("wan_throughput_bytes_per_second", "Download rate of the last 256 KiB sample from the peer.", "peer_site"),
+		application: requests.WithLabelValues(roleApplication), platform: requests.WithLabelValues(rolePlatform),
 	}
 	p.metrics = m
 	scrape := meter.NewScrape(m.jitter, m.loss, m.age, m.throughput, requests)
-	scrape.Measure(p.gauge)
+	scrape.SetCallback(p.updateGauges)
 	return p.cfg.Registry.Register(scrape)
 }
 
-func (p *Prober) observe(location string, by wan.Source, rtts []time.Duration) {
+func (p *Prober) observeRTTs(location string, source wan.Source, rtts []time.Duration) {
 	for _, d := range rtts {
-		p.cfg.RTT.WithLabelValues(location, string(by)).Observe(d.Seconds())
+		p.cfg.RTTHistogram.WithLabelValues(location, string(source)).Observe(d.Seconds())
 	}
 }
 
-// gauge sets the gauges. Of several nodes at one location, the worst figure counts.
-func (p *Prober) gauge() {
+// updateGauges sets the gauges. If a location has several nodes, it uses the worst value.
+func (p *Prober) updateGauges() {
 	m := p.metrics
 	for _, g := range []*prometheus.GaugeVec{m.jitter, m.loss, m.age, m.throughput} {
 		g.Reset()
 	}
 	type labels struct{ peer, proto string }
-	lines := map[labels][]wan.Link{}
-	for _, l := range p.own() {
+	byLabels := map[labels][]wan.Link{}
+	for _, l := range p.ownLinks() {
 		if l.From == "" {
-			at := labels{p.peer(l.ToNode).Location, string(l.Source)}
-			lines[at] = append(lines[at], l)
+			key := labels{p.peer(l.ToNode).Location, string(l.Source)}
+			byLabels[key] = append(byLabels[key], l)
 		}
 	}
-	for at, links := range lines {
+	for key, links := range byLabels {
 		l := worst(links)
-		m.loss.WithLabelValues(at.peer, at.proto).Set(l.Loss)
+		m.loss.WithLabelValues(key.peer, key.proto).Set(l.Loss)
 		if l.Samples > 0 {
-			m.jitter.WithLabelValues(at.peer, at.proto).Set(l.Jitter / 1000)
-			m.age.WithLabelValues(at.peer, at.proto).Set(max(0, p.cfg.Now().Sub(l.Measured).Seconds()))
+			m.jitter.WithLabelValues(key.peer, key.proto).Set(l.Jitter / 1000)
+			m.age.WithLabelValues(key.peer, key.proto).Set(max(0, p.cfg.Now().Sub(l.Measured).Seconds()))
 		}
 		if l.Throughput > 0 {
-			m.throughput.WithLabelValues(at.peer).Set(l.Throughput)
+			m.throughput.WithLabelValues(key.peer).Set(l.Throughput)
 		}
 	}
 }
 
-// worst returns the worst figures of some links. The loss is 1 only if no node answers: alerts take that for a peer that
-// is down, so it would hide what the line to its neighbours loses.
+// worst returns the worst value of each measurement among links. The loss is 1 only if no node answers:
+// alerts treat a loss of 1 as a peer that is down, which would hide packet loss to the other nodes at that
+// location.
 func worst(links []wan.Link) wan.Link {
 	w := links[0]
 	for _, l := range links[1:] {

@@ -16,19 +16,19 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// Settings are what an admin chooses.
+// Settings are the probe options in the configuration file.
 type Settings struct {
-	Every    time.Duration       `yaml:"every"`    // between two rounds of probes; 0s: only when somebody asks
-	Networks map[string][]string `yaml:"networks"` // of clients, as 10.2.0.0/16, by site or city
+	Every    time.Duration       `yaml:"every"`    // interval between probe rounds; 0s probes only on demand
+	Networks map[string][]string `yaml:"networks"` // client networks, such as 10.2.0.0/16, by site or city
 }
 
-// DefaultEvery is the time between rounds that the traffic budget is stated for.
+// DefaultEvery is the default interval between rounds. The documented traffic budget assumes it.
 const DefaultEvery = 30 * time.Minute
 
-// Validate names the first setting that cannot be.
+// Validate returns an error for the first invalid setting.
 func (s Settings) Validate() error {
 	if s.Every != 0 && s.Every < time.Second {
-		return fmt.Errorf("every is %s: give 1s or more, or 0s to probe only when asked", s.Every)
+		return fmt.Errorf("every is %s: must be at least 1s, or 0s to probe only on demand", s.Every)
 	}
 	_, err := s.networks()
 	return err
@@ -39,7 +39,7 @@ type network struct {
 	location string
 }
 
-// networks returns the clients' networks, the narrowest first.
+// networks returns the client networks, longest prefix first.
 func (s Settings) networks() (out []network, err error) {
 	for _, location := range slices.Sorted(maps.Keys(s.Networks)) {
 		if !wan.ValidLocation(location) {
@@ -61,78 +61,80 @@ func (s Settings) networks() (out []network, err error) {
 type Peer struct {
 	Location string `json:"location"`
 	Master   bool   `json:"master,omitempty"`
-	Sync     string `json:"sync,omitempty"` // address of a master or relay
+	SyncAddr string `json:"sync,omitempty"` // address of the sync port; "" unless the node is a master or relay
 
-	Territories []string `json:"territories,omitempty"` // that its site is granted
+	Territories []string `json:"territories,omitempty"` // codes of the territories granted to the node's site
 }
 
-// mayServe reports whether a relay may have the other node below it. Any branch can call itself a relay, but only
-// admins grant territories.
+// mayServe reports whether the relay may serve the other node. Any replica can claim to be a relay, so
+// this checks territories, which only admins can grant.
 func (relay Peer) mayServe(other Peer) bool {
 	return !other.Master && !slices.ContainsFunc(other.Territories, func(code string) bool { return !slices.Contains(relay.Territories, code) })
 }
 
-// A Directory is what the cluster's records say of who stands where.
+// A Directory holds the locations of nodes and sites, taken from the cluster's records.
 type Directory struct {
-	Nodes map[uint32]Peer   `json:"nodes"` // that are not removed, this one too
-	Sites map[string]string `json:"sites"` // locations by the name of a site
+	Nodes map[uint32]Peer   `json:"nodes"` // all active nodes, including this one
+	Sites map[string]string `json:"sites"` // location by site name
 }
 
-// Gossip is the UDP side of a node, as package gossip has it.
+// Gossip provides UDP pings and RTT estimates. Package gossip implements it.
 type Gossip interface {
 	Knows(node uint32) bool
 	Ping(node uint32) (time.Duration, error)
-	Estimate(a, b uint32) (time.Duration, bool)
+	EstimateRTT(a, b uint32) (time.Duration, bool)
 }
 
-// Config says where a Prober stands. All fields but Gossip must be set.
+// Config configures a Prober. All fields except Gossip are required.
 type Config struct {
 	Settings
-	Node      uint32
-	Directory func(ctx context.Context) (Directory, error)
-	Uplinks   func(ctx context.Context) []string                       // sync addresses: of the node above, or of the other masters
-	Dial      func(ctx context.Context, addr string) (net.Conn, error) // an authenticated connection to a node's [Prober.Answer]
-	Gossip    Gossip                                                   // nil: no UDP echoes and no estimates
+	Node          uint32
+	LoadDirectory func(ctx context.Context) (Directory, error)
+	Uplinks       func(ctx context.Context) []string                       // sync addresses of the upstream node, or of the other masters
+	Dial          func(ctx context.Context, addr string) (net.Conn, error) // opens an authenticated connection to a node's [Prober.Serve]
+	Gossip        Gossip                                                   // nil: no UDP echoes and no estimates
 
-	File    string                            // where what is known outlives the process
-	Replace func(path string, b []byte) error // writes it whole or not at all
+	StateFile       string                            // path of the persisted state
+	WriteFileAtomic func(path string, b []byte) error // writes the file atomically
 
-	Registry prometheus.Registerer
-	RTT      prometheus.ObserverVec // wan_rtt_seconds, which sessions feed too
-	Now      func() time.Time
-	Logger   *slog.Logger
+	Registry     prometheus.Registerer
+	RTTHistogram prometheus.ObserverVec // wan_rtt_seconds, shared with sync sessions
+	Now          func() time.Time
+	Logger       *slog.Logger
 }
 
-// A Prober measures for one node. Any goroutine may use it.
+// A Prober measures the WAN from one node. It is safe for concurrent use.
 type Prober struct {
-	cfg     Config
-	demand  *counter
-	metrics *metrics
-	turn    chan struct{} // capacity 1; full while a round runs, so that rounds do not measure each other
-	saving  sync.Mutex    // held while the file is written; taken before mu
-	reading sync.Mutex    // held while a report is decoded, which a made-up one can blow up a hundredfold; taken before mu
+	cfg      Config
+	demand   *demandCounter
+	metrics  *metrics
+	roundSem chan struct{} // capacity 1; held during a round, so that rounds do not skew each other
+	saveMu   sync.Mutex    // held while the file is written; taken before mu
+	decodeMu sync.Mutex    // held while decoding a report, as a crafted one can expand 100 times in memory; taken before mu
 
-	mu       sync.Mutex // protects what follows
-	known    state
-	beacons  map[string][]time.Duration // the last round trips of browsers, by location
-	matrix   *wan.Matrix                // of known; nil after a change
-	matrixAt time.Time
+	mu          sync.Mutex // protects what follows
+	state       state
+	browserRTTs map[string][]time.Duration // recent browser RTT samples, by location
+	matrix      *wan.Matrix                // cached from state; nil after a change
+	matrixAt    time.Time
 }
 
-// Open returns a Prober with what its file holds. A file that cannot be read is logged and begun anew.
+// Open returns a Prober with the state from its file. If the file is unreadable, it logs a warning and
+// starts empty.
 func Open(cfg Config) (*Prober, error) {
 	networks, err := cfg.networks()
 	if err != nil {
 		return nil, err
 	}
-	p := &Prober{cfg: cfg, demand: &counter{networks: networks}, turn: make(chan struct{}, 1), beacons: map[string][]time.Duration{}}
+	p := &Prober{cfg: cfg, demand: &demandCounter{networks: networks}, roundSem: make(chan struct{}, 1), browserRTTs: map[string][]time.Duration{}}
 	if err := p.load(); err != nil {
-		cfg.Logger.Warn("earlier measurements of the WAN cannot be read; it is measured anew", "file", cfg.File, "error", err)
+		cfg.Logger.Warn("cannot read saved WAN measurements; starting without them", "file", cfg.StateFile, "error", err)
 	}
-	return p, p.register()
+	return p, p.registerMetrics()
 }
 
-// Run makes rounds until ctx ends. The first ones come sooner, for a new node has nothing to show.
+// Run performs probe rounds until ctx ends. The first intervals are shorter, because a new node has no
+// measurements yet.
 func (p *Prober) Run(ctx context.Context) error {
 	if p.cfg.Every == 0 {
 		return nil
@@ -141,29 +143,30 @@ func (p *Prober) Run(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(pause + pause/1000*time.Duration(p.cfg.Node%100)): // nodes that start together drift apart
+		case <-time.After(pause + pause/1000*time.Duration(p.cfg.Node%100)): // desynchronize nodes that start together
 		}
-		if err := p.round(ctx, scheduled); err != nil {
-			p.cfg.Logger.Debug("the WAN was not probed", "error", err)
+		if err := p.runRound(ctx, scheduledBudget); err != nil {
+			p.cfg.Logger.Debug("WAN probe round failed", "error", err)
 		}
 	}
 }
 
-// directory reads who stands where, and forgets what is about nodes that are gone or is too old.
-func (p *Prober) directory(ctx context.Context) (Directory, error) {
-	dir, err := p.cfg.Directory(ctx)
+// reloadDirectory reads and returns the current Directory. It also prunes expired data and data about
+// removed nodes.
+func (p *Prober) reloadDirectory(ctx context.Context) (Directory, error) {
+	dir, err := p.cfg.LoadDirectory(ctx)
 	if err == nil {
-		p.change(func(s *state) {
+		p.updateState(func(s *state) {
 			s.Directory = dir
-			s.forget(p.cfg.Now())
+			s.prune(p.cfg.Now())
 		})
 	}
 	return dir, err
 }
 
-func (p *Prober) change(fn func(*state)) {
+func (p *Prober) updateState(fn func(*state)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	fn(&p.known)
+	fn(&p.state)
 	p.matrix = nil
 }

@@ -14,160 +14,165 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// A budget says what a round may do.
+// A budget limits the traffic of a round.
 type budget struct {
-	tcp, udp int // peers that get a train of echoes
-	samples  int // of throughput within the period, one a peer at most
-	period   time.Duration
+	tcpPeers, udpPeers int // number of peers that get a burst of echoes
+	throughputSamples  int // throughput samples per period, at most one per peer
+	period             time.Duration
 }
 
-// scheduled is the budget of the rounds that nobody has asked for; docs/wan.md has it in bytes.
-var scheduled = budget{tcp: 3, udp: 10, samples: 3, period: day}
+// scheduledBudget is the budget of periodic rounds. docs/operations/placement.md lists the resulting
+// traffic in bytes.
+var scheduledBudget = budget{tcpPeers: 3, udpPeers: 10, throughputSamples: 3, period: day}
 
-// atOnce is how many trains are under way together: about 20 kB/s each way. More would queue on a narrow line.
-const atOnce = 8
+// maxConcurrentBursts limits the bursts in flight, to about 20 kB/s each way. More would queue on a slow
+// link.
+const maxConcurrentBursts = 8
 
-// Probe measures the lines to all nodes that this one can reach, their throughput too if asked, passes the results
-// on, and returns them. A line that is down is a result, not an error.
+// Probe measures the links to all nodes that this one can reach, optionally including throughput, and
+// publishes and returns the results. An unreachable node is reported in the results and does not cause an
+// error.
 func (p *Prober) Probe(ctx context.Context, throughput bool) ([]wan.Link, error) {
-	all := budget{tcp: math.MaxInt, udp: math.MaxInt}
+	all := budget{tcpPeers: math.MaxInt, udpPeers: math.MaxInt}
 	if throughput {
-		all.samples = math.MaxInt
+		all.throughputSamples = math.MaxInt
 	}
-	if err := p.round(ctx, all); err != nil {
+	if err := p.runRound(ctx, all); err != nil {
 		return nil, err
 	}
 	return slices.DeleteFunc(p.Links(), func(l wan.Link) bool { return l.FromNode != p.cfg.Node }), nil
 }
 
-func (p *Prober) round(ctx context.Context, b budget) error {
+func (p *Prober) runRound(ctx context.Context, b budget) error {
 	select {
-	case p.turn <- struct{}{}:
-		defer func() { <-p.turn }()
+	case p.roundSem <- struct{}{}:
+		defer func() { <-p.roundSem }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	dir, err := p.directory(ctx)
+	dir, err := p.reloadDirectory(ctx)
 	if err != nil {
 		return err
 	}
-	var trains errgroup.Group
-	trains.SetLimit(atOnce)
-	for _, on := range slices.Concat(p.due(dir, wan.TCP, b.tcp), p.due(dir, wan.UDP, b.udp)) {
-		trains.Go(func() error { return p.measure(ctx, on, dir.Nodes[on.to]) })
+	var bursts errgroup.Group
+	bursts.SetLimit(maxConcurrentBursts)
+	for _, key := range slices.Concat(p.dueLinks(dir, wan.TCP, b.tcpPeers), p.dueLinks(dir, wan.UDP, b.udpPeers)) {
+		bursts.Go(func() error { return p.measure(ctx, key, dir.Nodes[key.to]) })
 	}
-	if err := trains.Wait(); err != nil {
+	if err := bursts.Wait(); err != nil {
 		return err
 	}
-	for _, l := range p.unsampled(b) { // one by one and after the echoes, because each fills the line
-		p.sample(ctx, l, dir.Nodes[l.ToNode])
+	for _, l := range p.linksToSample(b) { // sequentially and after the echoes, because each sample saturates the link
+		p.sampleThroughput(ctx, l, dir.Nodes[l.ToNode])
 	}
 	if err := p.publish(ctx); err != nil {
-		p.cfg.Logger.Warn("measurements of the WAN were not saved", "error", err)
+		p.cfg.Logger.Warn("cannot save WAN measurements", "error", err)
 	}
 	return ctx.Err()
 }
 
-// reaches reports whether this node can probe another. Plain branches have no sync port, and that of a relay is for
-// replicas only: those lines are measured from the other end.
-func (p *Prober) reaches(dir Directory, node uint32, by wan.Source) bool {
+// canProbe reports whether this node can probe another. Ordinary replicas have no sync port, and a relay's
+// sync port accepts only replicas, so those links are measured from the other end.
+func (p *Prober) canProbe(dir Directory, node uint32, source wan.Source) bool {
 	switch peer := dir.Nodes[node]; {
 	case node == p.cfg.Node:
 		return false
-	case by == wan.UDP:
+	case source == wan.UDP:
 		return p.cfg.Gossip != nil && p.cfg.Gossip.Knows(node)
 	default:
-		return peer.Sync != "" && (peer.Master || !dir.Nodes[p.cfg.Node].Master)
+		return peer.SyncAddr != "" && (peer.Master || !dir.Nodes[p.cfg.Node].Master)
 	}
 }
 
-// due returns at most n lines, those that were not probed for longest. Among equals each node begins behind itself,
-// so that not all turn to the same peer.
-func (p *Prober) due(dir Directory, by wan.Source, n int) (out []line) {
+// dueLinks returns the n least recently probed links. Ties are broken starting from this node's own ID, so
+// that nodes do not all pick the same peer.
+func (p *Prober) dueLinks(dir Directory, source wan.Source, n int) (out []linkKey) {
 	nodes := slices.Sorted(maps.Keys(dir.Nodes))
 	self, _ := slices.BinarySearch(nodes, p.cfg.Node)
 	for _, node := range slices.Concat(nodes[self:], nodes[:self]) {
-		if p.reaches(dir, node, by) {
-			out = append(out, line{to: node, source: by})
+		if p.canProbe(dir, node, source) {
+			out = append(out, linkKey{to: node, source: source})
 		}
 	}
-	probed := map[line]time.Time{}
-	for _, l := range p.own() {
-		probed[lineOf(l)] = l.Probed
+	probed := map[linkKey]time.Time{}
+	for _, l := range p.ownLinks() {
+		probed[keyOf(l)] = l.Probed
 	}
-	slices.SortStableFunc(out, func(a, b line) int { return probed[a].Compare(probed[b]) })
+	slices.SortStableFunc(out, func(a, b linkKey) int { return probed[a].Compare(probed[b]) })
 	return out[:min(n, len(out))]
 }
 
-func (p *Prober) own() []wan.Link {
+func (p *Prober) ownLinks() []wan.Link {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Clone(p.known.Links)
+	return slices.Clone(p.state.Links)
 }
 
-// measure probes a line. Its only error is that of ctx, of which the line is not guilty.
-func (p *Prober) measure(ctx context.Context, on line, peer Peer) error {
+// measure probes a link. It returns an error only if ctx ends, which is not recorded as a link failure.
+func (p *Prober) measure(ctx context.Context, key linkKey, peer Peer) error {
 	var rtts []time.Duration
 	var err error
-	if on.source == wan.UDP {
-		rtts, err = pings(ctx, func() (time.Duration, error) { return p.cfg.Gossip.Ping(on.to) })
+	if key.source == wan.UDP {
+		rtts, err = measurePings(ctx, func() (time.Duration, error) { return p.cfg.Gossip.Ping(key.to) })
 	} else {
-		err = p.call(ctx, peer.Sync, func(c net.Conn) (err error) {
-			rtts, err = echoes(ctx, c)
+		err = p.withConn(ctx, peer.SyncAddr, func(c net.Conn) (err error) {
+			rtts, err = measureEchoes(ctx, c)
 			return err
 		})
 	}
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	p.observe(peer.Location, on.source, rtts)
-	p.change(func(s *state) {
-		l := s.note(on, wan.Echoes, rtts, p.cfg.Now())
+	p.observeRTTs(peer.Location, key.source, rtts)
+	p.updateState(func(s *state) {
+		l := s.recordProbe(key, wan.EchoesPerProbe, rtts, p.cfg.Now())
 		if len(rtts) == 0 && err != nil {
-			l.Error = err.Error()[:min(maxError, len(err.Error()))]
+			l.Error = err.Error()[:min(maxErrorBytes, len(err.Error()))]
 		}
-		s.remember(p.cfg.Node, *l)
+		s.addHistory(p.cfg.Node, *l)
 	})
 	return nil
 }
 
-// unsampled returns the links whose throughput is to be sampled now.
-func (p *Prober) unsampled(b budget) (out []wan.Link) {
-	for _, l := range p.own() {
+// linksToSample returns the links that are due for a throughput sample.
+func (p *Prober) linksToSample(b budget) (out []wan.Link) {
+	for _, l := range p.ownLinks() {
 		if p.cfg.Now().Sub(l.Sampled) < b.period {
-			b.samples--
+			b.throughputSamples--
 		} else if l.Source == wan.TCP && l.Loss == 0 {
 			out = append(out, l)
 		}
 	}
 	slices.SortStableFunc(out, func(a, b wan.Link) int { return a.Sampled.Compare(b.Sampled) })
-	return out[:min(len(out), max(0, b.samples))]
+	return out[:min(len(out), max(0, b.throughputSamples))]
 }
 
-// sample measures the throughput of a link. A failure counts against the budget too: the bytes may have been sent.
-func (p *Prober) sample(ctx context.Context, link wan.Link, peer Peer) {
+// sampleThroughput measures the throughput of a link. A failure also counts against the budget, because
+// the bytes may have been sent.
+func (p *Prober) sampleThroughput(ctx context.Context, link wan.Link, peer Peer) {
 	var rate float64
-	err := p.call(ctx, peer.Sync, func(c net.Conn) (err error) {
-		rate, err = download(c, time.Duration(link.Min*float64(time.Millisecond)))
+	err := p.withConn(ctx, peer.SyncAddr, func(c net.Conn) (err error) {
+		rate, err = measureThroughput(c, time.Duration(link.Min*float64(time.Millisecond)))
 		return err
 	})
 	if err != nil {
-		p.cfg.Logger.Debug("the throughput of a line was not sampled", "peer", link.ToNode, "error", err)
+		p.cfg.Logger.Debug("throughput sample failed", "peer", link.ToNode, "error", err)
 	}
-	p.change(func(s *state) {
-		if l := s.find(lineOf(link)); l != nil && ctx.Err() == nil {
+	p.updateState(func(s *state) {
+		if l := s.findLink(keyOf(link)); l != nil && ctx.Err() == nil {
 			l.Throughput, l.Sampled = rate, p.cfg.Now().UTC()
 		}
 	})
 }
 
-// publish hands what is known to the uplinks and saves it. An uplink that is away gets it in a later round.
+// publish sends the reports to the uplinks and saves the state. An unreachable uplink receives them in a
+// later round.
 func (p *Prober) publish(ctx context.Context) error {
 	var calls sync.WaitGroup
 	for _, addr := range p.cfg.Uplinks(ctx) {
 		calls.Go(func() {
 			if err := p.exchange(ctx, addr, false); err != nil {
-				p.cfg.Logger.Debug("measurements of the WAN were not passed on", "address", addr, "error", err)
+				p.cfg.Logger.Debug("cannot send WAN measurements", "address", addr, "error", err)
 			}
 		})
 	}

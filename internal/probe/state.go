@@ -16,58 +16,59 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// kept is how long a measurement or a count has a bearing.
-	kept = 7 * day
-	// maxHistory is how many probes a node remembers, its own and others' together.
+	// retention is how long measurements and counts are used.
+	retention = 7 * day
+	// maxHistory is how many probe results a node keeps, including those of other nodes.
 	maxHistory = 20_000
-	// maxLocations bounds the locations of clients that a node tells apart: clients name them.
+	// maxLocations limits the distinct client locations per node, because clients choose the names.
 	maxLocations = 256
-	// maxError bounds the text of a link's error, in bytes.
-	maxError = 200
+	// maxErrorBytes is the maximum length of a link's error text.
+	maxErrorBytes = 200
 )
 
 // A report is what one node has measured and counted.
 type report struct {
-	Node   uint32     `json:"node"`
-	At     time.Time  `json:"at"`
-	Links  []wan.Link `json:"links,omitempty"` // without the locations of nodes, which are the directory's to say
-	Since  time.Time  `json:"since,omitzero"`  // when the first of Counts was counted
-	Counts []count    `json:"counts,omitempty"`
-	Below  bool       `json:"below,omitempty"` // it came from a replica, and is to be passed on
+	Node           uint32         `json:"node"`
+	At             time.Time      `json:"at"`
+	Links          []wan.Link     `json:"links,omitempty"` // without node locations, which come from the directory
+	Since          time.Time      `json:"since,omitzero"`  // start of the period that Counts covers
+	Counts         []requestCount `json:"counts,omitempty"`
+	FromDownstream bool           `json:"from_downstream,omitempty"` // it came from a downstream replica and must be forwarded
 }
 
-// A state is what a node knows. All times are by its own clock.
+// A state holds all of a node's measurements and reports. All times are by its own clock.
 type state struct {
 	Directory Directory         `json:"directory"`
-	Links     []wan.Link        `json:"links"`   // its own
-	Reports   map[uint32]report `json:"reports"` // of the others; never changed, only replaced
+	Links     []wan.Link        `json:"links"`   // measured by this node
+	Reports   map[uint32]report `json:"reports"` // from other nodes; replaced, never modified
 	History   []wan.Link        `json:"history"` // in the order of arrival
-	Import    imported          `json:"import"`
+	Import    rttImport         `json:"import"`
 }
 
-// A line is what a link is about.
-type line struct {
-	from   string // location of clients; "": the node that reports
+// A linkKey identifies a link.
+type linkKey struct {
+	from   string // client location; "" means the reporting node
 	to     uint32
 	source wan.Source
 }
 
-func lineOf(l wan.Link) line { return line{l.From, l.ToNode, l.Source} }
+func keyOf(l wan.Link) linkKey { return linkKey{l.From, l.ToNode, l.Source} }
 
-// find returns the node's own link on a line, nil if there is none.
-func (s *state) find(on line) *wan.Link {
-	if i := slices.IndexFunc(s.Links, func(l wan.Link) bool { return lineOf(l) == on }); i >= 0 {
+// findLink returns this node's link with the given key, or nil.
+func (s *state) findLink(key linkKey) *wan.Link {
+	if i := slices.IndexFunc(s.Links, func(l wan.Link) bool { return keyOf(l) == key }); i >= 0 {
 		return &s.Links[i]
 	}
 	return nil
 }
 
-// note takes a probe in which sent echoes left and rtts came back. A line that is down keeps the figures that it had.
-func (s *state) note(on line, sent int, rtts []time.Duration, now time.Time) *wan.Link {
-	if s.find(on) == nil {
-		s.Links = append(s.Links, wan.Link{From: on.from, ToNode: on.to, Source: on.source})
+// recordProbe records the result of a probe: sent is the number of echoes, and rtts has one round-trip
+// time per reply. A link with no replies keeps its previous statistics.
+func (s *state) recordProbe(key linkKey, sent int, rtts []time.Duration, now time.Time) *wan.Link {
+	if s.findLink(key) == nil {
+		s.Links = append(s.Links, wan.Link{From: key.from, ToNode: key.to, Source: key.source})
 	}
-	l := s.find(on)
+	l := s.findLink(key)
 	l.Probes++
 	l.Probed, l.Loss, l.Error = now.UTC(), float64(sent-len(rtts))/float64(sent), ""
 	if len(rtts) > 0 {
@@ -76,8 +77,8 @@ func (s *state) note(on line, sent int, rtts []time.Duration, now time.Time) *wa
 	return l
 }
 
-// located returns a link of a node's report with the locations at both ends.
-func (s *state) located(node uint32, l wan.Link) wan.Link {
+// withLocations returns a link from a node's report with the locations of both ends filled in.
+func (s *state) withLocations(node uint32, l wan.Link) wan.Link {
 	if l.FromNode = 0; l.From == "" {
 		l.From, l.FromNode = s.Directory.Nodes[node].Location, node
 	}
@@ -85,50 +86,50 @@ func (s *state) located(node uint32, l wan.Link) wan.Link {
 	return l
 }
 
-func (s *state) remember(node uint32, l wan.Link) {
+func (s *state) addHistory(node uint32, l wan.Link) {
 	if l.Loss == 1 {
 		l.Stats, l.Measured = wan.Stats{}, time.Time{}
 	}
-	s.History = append(s.History[max(0, len(s.History)+1-maxHistory):], s.located(node, l))
+	s.History = append(s.History[max(0, len(s.History)+1-maxHistory):], s.withLocations(node, l))
 }
 
-// learn takes another node's report, unless a newer one is known.
-func (s *state) learn(r report) {
+// mergeReport stores another node's report, unless a newer one is known.
+func (s *state) mergeReport(r report) {
 	old := s.Reports[r.Node]
 	if r.At.Before(old.At) {
 		return
 	}
-	probes := make(map[line]int, len(old.Links))
+	probes := make(map[linkKey]int, len(old.Links))
 	for _, l := range old.Links {
-		probes[lineOf(l)] = l.Probes
+		probes[keyOf(l)] = l.Probes
 	}
 	for _, l := range r.Links {
-		if probes[lineOf(l)] != l.Probes {
-			s.remember(r.Node, l)
+		if probes[keyOf(l)] != l.Probes {
+			s.addHistory(r.Node, l)
 		}
 	}
-	r.Below = r.Below || old.Below
+	r.FromDownstream = r.FromDownstream || old.FromDownstream
 	s.Reports[r.Node] = r
 }
 
-func (s *state) forget(now time.Time) {
+func (s *state) prune(now time.Time) {
 	stale := func(node uint32, at time.Time) bool {
-		_, there := s.Directory.Nodes[node]
-		return !there || now.Sub(at).Abs() > kept
+		_, exists := s.Directory.Nodes[node]
+		return !exists || now.Sub(at).Abs() > retention
 	}
 	maps.DeleteFunc(s.Reports, func(node uint32, r report) bool { return stale(node, r.At) || r.At.After(now) })
 	s.Links = slices.DeleteFunc(s.Links, func(l wan.Link) bool { return stale(l.ToNode, l.Probed) })
 }
 
-// A file is what outlives the process, as JSON in gzip.
-type file struct {
-	State  state    `json:"state"`
-	Demand []bucket `json:"demand"`
+// A stateFile is the persisted state, stored as gzipped JSON.
+type stateFile struct {
+	State  state       `json:"state"`
+	Demand []dayBucket `json:"demand"`
 }
 
 func (p *Prober) load() error {
-	p.known.Reports = map[uint32]report{}
-	b, err := os.ReadFile(p.cfg.File)
+	p.state.Reports = map[uint32]report{}
+	b, err := os.ReadFile(p.cfg.StateFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -139,29 +140,29 @@ func (p *Prober) load() error {
 	if err != nil {
 		return err
 	}
-	var text bytes.Buffer
-	if _, err := text.ReadFrom(z); err != nil { // to the end, where the checksum is
+	var data bytes.Buffer
+	if _, err := data.ReadFrom(z); err != nil { // read to the end to verify the checksum
 		return err
 	}
-	f := file{State: state{Reports: map[uint32]report{}}}
-	if err := errors.Join(json.Unmarshal(text.Bytes(), &f), f.State.Import.parse()); err != nil {
+	f := stateFile{State: state{Reports: map[uint32]report{}}}
+	if err := errors.Join(json.Unmarshal(data.Bytes(), &f), f.State.Import.parse()); err != nil {
 		return err
 	}
-	p.known, p.demand.days = f.State, f.Demand
+	p.state, p.demand.days = f.State, f.Demand
 	return nil
 }
 
 func (p *Prober) save() error {
-	p.saving.Lock()
-	defer p.saving.Unlock()
+	p.saveMu.Lock()
+	defer p.saveMu.Unlock()
 	p.mu.Lock()
-	s := p.known
+	s := p.state
 	s.Links, s.Reports = slices.Clone(s.Links), maps.Clone(s.Reports)
 	p.mu.Unlock()
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
-	if err := errors.Join(json.NewEncoder(z).Encode(file{s, p.demand.buckets(p.cfg.Now())}), z.Close()); err != nil {
+	if err := errors.Join(json.NewEncoder(z).Encode(stateFile{s, p.demand.buckets(p.cfg.Now())}), z.Close()); err != nil {
 		return err
 	}
-	return p.cfg.Replace(p.cfg.File, b.Bytes())
+	return p.cfg.WriteFileAtomic(p.cfg.StateFile, b.Bytes())
 }

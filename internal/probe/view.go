@@ -9,17 +9,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// Links returns the last probe of each line that this node knows of, sorted by its ends.
+// Links returns the latest probe result of each known link, sorted by endpoints.
 func (p *Prober) Links() []wan.Link {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.known.links(p.cfg.Node)
+	return p.state.links(p.cfg.Node)
 }
 
 func (s *state) links(self uint32) (out []wan.Link) {
 	for _, r := range append(slices.Collect(maps.Values(s.Reports)), report{Node: self, Links: s.Links}) {
 		for _, l := range r.Links {
-			if l = s.located(r.Node, l); l.From != "" && l.To != "" {
+			if l = s.withLocations(r.Node, l); l.From != "" && l.To != "" {
 				out = append(out, l)
 			}
 		}
@@ -30,14 +30,15 @@ func (s *state) links(self uint32) (out []wan.Link) {
 	return out
 }
 
-// History returns the probes between two sites or locations, in both directions, the oldest first. "" is any.
+// History returns the probe results between two sites or locations, in both directions, oldest first. ""
+// matches any location.
 func (p *Prober) History(a, b string, since time.Time) (out []wan.Link) {
-	names := p.gazetteer()
-	is := func(wanted, end string) bool { return wanted == "" || names.Locate(wanted) == names.Locate(end) }
+	resolver := p.resolver()
+	matches := func(filter, end string) bool { return filter == "" || resolver.Locate(filter) == resolver.Locate(end) }
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, l := range p.known.History {
-		if !l.Probed.Before(since) && (is(a, l.From) && is(b, l.To) || is(a, l.To) && is(b, l.From)) {
+	for _, l := range p.state.History {
+		if !l.Probed.Before(since) && (matches(a, l.From) && matches(b, l.To) || matches(a, l.To) && matches(b, l.From)) {
 			out = append(out, l)
 		}
 	}
@@ -52,21 +53,22 @@ func (d Directory) locations() (out []string) {
 	return out
 }
 
-func (p *Prober) gazetteer() *wan.Gazetteer {
+func (p *Prober) resolver() *wan.Resolver {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return wan.NewGazetteer(p.known.Directory.locations(), p.known.Directory.Sites)
+	return wan.NewResolver(p.state.Directory.locations(), p.state.Directory.Sites)
 }
 
-// Table returns the median round trips of the last week, and for other pairs what is imported or estimated.
+// Table returns the median round-trip times measured in the last week, and imported or estimated values
+// for other pairs.
 func (p *Prober) Table() wan.Table {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.table()
 }
 
-// Matrix returns the matrix of [Prober.Table]. It is made anew only after a change or a minute, and reads neither the
-// store nor the network.
+// Matrix returns the matrix of [Prober.Table]. It is cached for a minute or until the data changes, and
+// reads neither the store nor the network.
 func (p *Prober) Matrix() *wan.Matrix {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -76,19 +78,19 @@ func (p *Prober) Matrix() *wan.Matrix {
 	return p.matrix
 }
 
-// table is Table while p.mu is held.
+// table implements Table. p.mu must be held.
 func (p *Prober) table() wan.Table {
-	dir, now := p.known.Directory, p.cfg.Now().UTC()
-	cells := slices.Concat(p.known.Import.cells, p.estimates(dir, now))
-	claimed := map[string]bool{} // each branch may name locations of browsers, and a matrix grows with their square
-	for _, l := range p.known.links(p.cfg.Node) {
-		if l.Source == wan.Browser && l.From != l.To && !claimed[l.From] {
-			if len(claimed) == maxLocations {
+	dir, now := p.state.Directory, p.cfg.Now().UTC()
+	cells := slices.Concat(p.state.Import.cells, p.estimates(dir, now))
+	browserLocations := map[string]bool{} // limit browser locations: any replica can add them, and the matrix grows quadratically
+	for _, l := range p.state.links(p.cfg.Node) {
+		if l.Source == wan.Browser && l.From != l.To && !browserLocations[l.From] {
+			if len(browserLocations) == maxLocations {
 				continue
 			}
-			claimed[l.From] = true
+			browserLocations[l.From] = true
 		}
-		if l.Samples > 0 && now.Sub(l.Measured) <= kept {
+		if l.Samples > 0 && now.Sub(l.Measured) <= retention {
 			cells = append(cells, wan.Cell{From: l.From, To: l.To, Millis: l.P50, Source: l.Source, At: l.Measured})
 		}
 	}
@@ -102,7 +104,7 @@ func (p *Prober) estimates(dir Directory, now time.Time) (out []wan.Cell) {
 	nodes := slices.Sorted(maps.Keys(dir.Nodes))
 	for i, a := range nodes {
 		for _, b := range nodes[:i] {
-			if d, ok := p.cfg.Gossip.Estimate(a, b); ok {
+			if d, ok := p.cfg.Gossip.EstimateRTT(a, b); ok {
 				out = append(out, wan.Cell{From: dir.Nodes[a].Location, To: dir.Nodes[b].Location, Millis: float64(d.Microseconds()) / 1000, Source: wan.Estimated, At: now})
 			}
 		}

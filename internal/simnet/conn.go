@@ -10,14 +10,14 @@ import (
 
 var _ net.Conn = (*conn)(nil)
 
-// A circuit is an established connection: two ends and what lies between them.
+// A circuit is an established connection: both endpoints and the streams between them.
 type circuit struct {
 	net  *Network
-	key  string // "host>address#nth dial": seeds the circuit and orders it among others
+	key  string // "host>address#nth dial"; seeds the circuit's randomness and is its sort key
 	ends [2]*conn
-	// stallAt is when both ends are reset, because something has been waiting
-	// for an acknowledgement since StallTimeout before and a cut stops it.
-	stallAt time.Time
+	// stallDeadline is when both ends are reset, because a cut link has blocked an acknowledgment for
+	// StallTimeout. It is zero if the connection is not stalled.
+	stallDeadline time.Time
 }
 
 // A conn is one end of a circuit.
@@ -28,11 +28,11 @@ type conn struct {
 	peer          *conn
 	in, out       *stream
 
-	gate          gate
-	writing       bool  // a Write is under way; others wait, so that writes stay whole
-	err           error // why this end is dead: net.ErrClosed or syscall.ECONNRESET
-	rst           bool  // a reset is on its way here
-	rstAt         time.Time
+	cond          condVar
+	writing       bool  // a Write is in progress; others wait, so that writes do not interleave
+	err           error // why this end is unusable: net.ErrClosed or syscall.ECONNRESET; nil while it is open
+	resetInFlight bool  // a reset is in flight to this end
+	resetArrival  time.Time
 	readDeadline  time.Time
 	writeDeadline time.Time
 }
@@ -40,44 +40,43 @@ type conn struct {
 func (c *conn) LocalAddr() net.Addr  { return c.local }
 func (c *conn) RemoteAddr() net.Addr { return c.remote }
 
-// Read returns what has arrived, waiting for at least one byte of it.
+// Read returns the data that has arrived, waiting for at least one byte.
 func (c *conn) Read(p []byte) (int, error) {
 	c.net.mu.Lock()
 	defer c.net.mu.Unlock()
 	for {
 		now := time.Now()
-		if err := c.failure(now, c.readDeadline); err != nil {
+		if err := c.currentError(now, c.readDeadline); err != nil {
 			return 0, opError("read", c.local, c.remote, err)
 		}
 		if len(p) == 0 {
 			return 0, nil
 		}
-		if n := c.in.take(now, p); n > 0 {
-			c.peer.gate.wake()
+		if n := c.in.readArrived(now, p); n > 0 {
+			c.peer.cond.wake()
 			return n, nil
 		}
 		if c.in.ended(now) {
 			return 0, io.EOF
 		}
-		c.gate.wait(&c.net.mu, first(c.in.next(), c.readDeadline, c.rstAt, c.stallAt), nil)
+		c.cond.wait(&c.net.mu, earliestTime(c.in.nextArrival(), c.readDeadline, c.resetArrival, c.stallDeadline), nil)
 	}
 }
 
-// Write returns when all of p is in the send window, which is not to say that it
-// has arrived.
+// Write returns once all of p is in the send window, which may be before it is delivered.
 func (c *conn) Write(p []byte) (int, error) {
 	c.net.mu.Lock()
 	defer c.net.mu.Unlock()
 	for c.writing {
-		if err := c.failure(time.Now(), c.writeDeadline); err != nil {
+		if err := c.currentError(time.Now(), c.writeDeadline); err != nil {
 			return 0, opError("write", c.local, c.remote, err)
 		}
-		c.gate.wait(&c.net.mu, first(c.writeDeadline, c.rstAt, c.stallAt), nil)
+		c.cond.wait(&c.net.mu, earliestTime(c.writeDeadline, c.resetArrival, c.stallDeadline), nil)
 	}
 	c.writing = true
 	n, err := c.write(p)
 	c.writing = false
-	c.gate.wake()
+	c.cond.wake()
 	return n, err
 }
 
@@ -85,7 +84,7 @@ func (c *conn) write(p []byte) (int, error) {
 	n := 0
 	for {
 		now := time.Now()
-		err := c.failure(now, c.writeDeadline)
+		err := c.currentError(now, c.writeDeadline)
 		if err == nil && due(c.in.finAt(), now) {
 			err = syscall.EPIPE
 		}
@@ -95,30 +94,30 @@ func (c *conn) write(p []byte) (int, error) {
 		if n == len(p) {
 			return n, nil
 		}
-		if k := min(c.out.space(now), len(p)-n, segmentSize); k > 0 {
+		if k := min(c.out.freeWindow(now), len(p)-n, segmentSize); k > 0 {
 			c.send(now, segment{data: append([]byte(nil), p[n:n+k]...)})
 			n += k
 			continue
 		}
-		c.gate.wait(&c.net.mu, first(c.out.nextAck(), c.in.finAt(), c.writeDeadline, c.rstAt, c.stallAt), nil)
+		c.cond.wait(&c.net.mu, earliestTime(c.out.nextAck(), c.in.finAt(), c.writeDeadline, c.resetArrival, c.stallDeadline), nil)
 	}
 }
 
-// send puts seg on its way to the other end, which throws it away if it is dead.
+// send transmits seg to the peer. It is discarded if the peer is closed.
 func (c *conn) send(now time.Time, seg segment) {
 	c.out.send(now, seg)
 	if c.peer.err != nil {
 		c.out.queue = nil
 	}
 	if c.out.fwd.cut || c.out.rev.cut {
-		c.stall(now)
+		c.startStallTimeout(now)
 	}
-	c.peer.gate.wake()
+	c.peer.cond.wake()
 }
 
-// failure says why this end can do nothing now, if it cannot.
-func (c *conn) failure(now, deadline time.Time) error {
-	c.settle(now)
+// currentError returns the error that currently prevents I/O on this end, or nil.
+func (c *conn) currentError(now, deadline time.Time) error {
+	c.applyResets(now)
 	switch {
 	case c.err != nil:
 		return c.err
@@ -128,45 +127,45 @@ func (c *conn) failure(now, deadline time.Time) error {
 	return nil
 }
 
-// Close ends the connection from this side. The other end reads what was written,
-// then io.EOF. What was not read here is lost.
+// Close closes this end. The peer reads the remaining data and then io.EOF. Data unread at this end is
+// lost.
 func (c *conn) Close() error {
 	c.net.mu.Lock()
 	defer c.net.mu.Unlock()
 	now := time.Now()
-	c.settle(now)
+	c.applyResets(now)
 	if c.err == net.ErrClosed {
 		return opError("close", c.local, c.remote, net.ErrClosed)
 	}
 	if c.err == nil {
 		c.send(now, segment{fin: true})
 	}
-	c.die(net.ErrClosed)
+	c.terminate(net.ErrClosed)
 	return nil
 }
 
 // abort kills this end and sends the other a reset, as the kernel does for a
 // killed process.
 func (c *conn) abort(now time.Time) {
-	c.settle(now)
+	c.applyResets(now)
 	if c.err != nil {
 		return
 	}
-	c.die(net.ErrClosed)
+	c.terminate(net.ErrClosed)
 	if c.peer.err == nil {
-		c.peer.rst = true
+		c.peer.resetInFlight = true
 		if !c.out.fwd.cut {
-			c.peer.rstAt = now.Add(c.out.fwd.delay)
+			c.peer.resetArrival = now.Add(c.out.fwd.delay)
 		}
-		c.peer.gate.wake()
+		c.peer.cond.wake()
 	}
 }
 
-// die makes this end useless and forgets the circuit with its second end.
-func (c *conn) die(err error) {
+// terminate marks this end as unusable with err, and removes the circuit once both ends are unusable.
+func (c *conn) terminate(err error) {
 	c.err = err
 	c.in.queue = nil
-	c.gate.wake()
+	c.cond.wake()
 	if c.peer.err != nil {
 		delete(c.net.circuits, c.key)
 	}
@@ -191,37 +190,37 @@ func (c *conn) setDeadline(set func()) error {
 		return opError("set", c.local, c.remote, c.err)
 	}
 	set()
-	c.gate.wake()
+	c.cond.wake()
 	return nil
 }
 
-// settle makes true what has become due: a reset that arrived, a stall too long.
-func (c *circuit) settle(now time.Time) {
-	stalled := due(c.stallAt, now)
+// applyResets applies any reset that has arrived or stall timeout that has expired.
+func (c *circuit) applyResets(now time.Time) {
+	stalled := due(c.stallDeadline, now)
 	for _, e := range c.ends {
-		if e.err == nil && (stalled || due(e.rstAt, now)) {
-			e.die(syscall.ECONNRESET)
+		if e.err == nil && (stalled || due(e.resetArrival, now)) {
+			e.terminate(syscall.ECONNRESET)
 		}
 	}
 }
 
-// stall starts the clock of the stall timeout unless it runs.
-func (c *circuit) stall(now time.Time) {
-	if !c.stallAt.IsZero() {
+// startStallTimeout starts the stall timeout, unless it is already running.
+func (c *circuit) startStallTimeout(now time.Time) {
+	if !c.stallDeadline.IsZero() {
 		return
 	}
-	c.stallAt = now.Add(c.net.cfg.StallTimeout)
+	c.stallDeadline = now.Add(c.net.cfg.StallTimeout)
 	c.wake()
 }
 
 func (c *circuit) wake() {
 	for _, e := range c.ends {
-		e.gate.wake()
+		e.cond.wake()
 	}
 }
 
-// turn follows its links into a cut or out of it.
-func (c *circuit) turn(changed map[*link]bool, cut bool, now time.Time) {
+// updateLinks holds or resumes traffic after the changed links were cut or healed.
+func (c *circuit) updateLinks(changed map[*link]bool, cut bool, now time.Time) {
 	out := c.ends[0].out
 	for _, l := range []*link{out.fwd, out.rev} {
 		switch {
@@ -233,35 +232,35 @@ func (c *circuit) turn(changed map[*link]bool, cut bool, now time.Time) {
 	}
 }
 
-// hold keeps back everything on its way over l, which has just been cut.
+// hold suspends all traffic in flight over l, which has just been cut.
 func (c *circuit) hold(l *link, now time.Time) {
-	c.settle(now)
+	c.applyResets(now)
 	for _, e := range c.ends {
 		if e.out.fwd != l && e.out.rev != l {
 			continue
 		}
 		e.out.hold(l, now)
-		if e.out.fwd == l && e.peer.rstAt.After(now) {
-			e.peer.rstAt = time.Time{}
+		if e.out.fwd == l && e.peer.resetArrival.After(now) {
+			e.peer.resetArrival = time.Time{}
 		}
-		if e.out.unacked(now) {
-			c.stall(now)
+		if e.out.hasUnackedData(now) {
+			c.startStallTimeout(now)
 		}
 	}
 	c.wake()
 }
 
-// resume lets flow again what was held because of l, which has just healed.
+// resume releases the traffic held on l, which has just healed.
 func (c *circuit) resume(l *link, now time.Time) {
-	c.settle(now)
+	c.applyResets(now)
 	for _, e := range c.ends {
 		e.out.resume(l, now)
-		if e.out.fwd == l && e.peer.rst && e.peer.rstAt.IsZero() {
-			e.peer.rstAt = now.Add(l.delay)
+		if e.out.fwd == l && e.peer.resetInFlight && e.peer.resetArrival.IsZero() {
+			e.peer.resetArrival = now.Add(l.delay)
 		}
 	}
 	if out := c.ends[0].out; !out.fwd.cut && !out.rev.cut {
-		c.stallAt = time.Time{}
+		c.stallDeadline = time.Time{}
 	}
 	c.wake()
 }

@@ -5,24 +5,23 @@ import (
 	"time"
 )
 
-// Cut makes both directions between two sites a black hole. What is on its way
-// or written later waits, and flows on after a heal, unless its connection stalls
-// for Config.StallTimeout; datagrams are lost. Cut returns an error if a site is
-// unknown or both are one, as all methods here do.
-func (n *Network) Cut(a, b string) error { return n.between(a, b, true, true) }
+// Cut blocks traffic in both directions between two sites. Stream data that is in flight or written later
+// is delivered after a heal, unless its connection stalls for Config.StallTimeout. Datagrams are lost.
+// Like the related methods, Cut returns an error if a site is unknown or both sites are the same.
+func (n *Network) Cut(a, b string) error { return n.setPairCut(a, b, true, true) }
 
-// CutOneWay cuts only the direction from one site to another: the other can still
-// send, but hears no acknowledgement.
-func (n *Network) CutOneWay(from, to string) error { return n.between(from, to, true, false) }
+// CutOneWay cuts only the direction from one site to another. The other site can still send, but receives
+// no acknowledgments.
+func (n *Network) CutOneWay(from, to string) error { return n.setPairCut(from, to, true, false) }
 
 // Heal restores both directions between two sites.
-func (n *Network) Heal(a, b string) error { return n.between(a, b, false, true) }
+func (n *Network) Heal(a, b string) error { return n.setPairCut(a, b, false, true) }
 
-// Isolate cuts a site from all others. Hosts within it still talk.
-func (n *Network) Isolate(site string) error { return n.around(site, true) }
+// Isolate cuts a site off from all others. Hosts within the site can still communicate.
+func (n *Network) Isolate(site string) error { return n.setSiteCut(site, true) }
 
-// HealSite restores all links of a site, whoever cut them.
-func (n *Network) HealSite(site string) error { return n.around(site, false) }
+// HealSite restores all links of a site, however they were cut.
+func (n *Network) HealSite(site string) error { return n.setSiteCut(site, false) }
 
 // HealAll restores every link.
 func (n *Network) HealAll() {
@@ -32,16 +31,16 @@ func (n *Network) HealAll() {
 	for _, row := range n.links {
 		links = append(links, row...)
 	}
-	n.set(links, false)
+	n.setLinksCut(links, false)
 }
 
-func (n *Network) between(a, b string, cut, bothWays bool) error {
-	i, j, err := n.pair(a, b)
+func (n *Network) setPairCut(a, b string, cut, bothWays bool) error {
+	i, j, err := n.siteIndexes(a, b)
 	if err != nil {
 		return err
 	}
 	if i == j {
-		return fmt.Errorf("simnet: %s and %s are one site", a, b)
+		return fmt.Errorf("simnet: %s and %s are the same site", a, b)
 	}
 	links := []*link{n.links[i][j]}
 	if bothWays {
@@ -49,11 +48,11 @@ func (n *Network) between(a, b string, cut, bothWays bool) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.set(links, cut)
+	n.setLinksCut(links, cut)
 	return nil
 }
 
-func (n *Network) around(site string, cut bool) error {
+func (n *Network) setSiteCut(site string, cut bool) error {
 	i, err := n.cfg.Matrix.Index(site)
 	if err != nil {
 		return fmt.Errorf("simnet: %w", err)
@@ -66,32 +65,32 @@ func (n *Network) around(site string, cut bool) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.set(links, cut)
+	n.setLinksCut(links, cut)
 	return nil
 }
 
-// set cuts or heals those of links that are not so yet, and moves what they carry.
-func (n *Network) set(links []*link, cut bool) {
+// setLinksCut cuts or heals the given links, and updates the traffic on those that change state.
+func (n *Network) setLinksCut(links []*link, cut bool) {
 	now := time.Now()
 	changed := map[*link]bool{}
 	for _, l := range links {
 		if l.cut != cut {
 			changed[l] = true
-			l.set(cut, now)
+			l.setCut(cut, now)
 		}
 	}
-	for _, c := range n.ordered() {
-		c.turn(changed, cut, now)
+	for _, c := range n.sortedCircuits() {
+		c.updateLinks(changed, cut, now)
 	}
 	for _, h := range n.hosts {
-		for _, p := range h.packets {
-			p.drop(changed, now)
+		for _, p := range h.packetConns {
+			p.dropInFlight(changed, now)
 		}
-		h.gate.wake()
+		h.cond.wake()
 	}
 }
 
-func (n *Network) pair(a, b string) (int, int, error) {
+func (n *Network) siteIndexes(a, b string) (int, int, error) {
 	i, err := n.cfg.Matrix.Index(a)
 	if err != nil {
 		return 0, 0, fmt.Errorf("simnet: %w", err)
@@ -106,23 +105,23 @@ func (n *Network) pair(a, b string) (int, int, error) {
 // A Link is the state of both directions between two sites.
 type Link struct {
 	A, B             string
-	RTT              time.Duration // there and back
-	BytesAB, BytesBA int64         // payload carried, streams and datagrams
+	RTT              time.Duration // round-trip time
+	BytesAB, BytesBA int64         // stream and datagram payload bytes carried in each direction
 	CutAB, CutBA     bool
 }
 
-// Links returns the links between sites where hosts stand, in the matrix's order.
+// Links returns the links between sites that have hosts, in matrix order.
 func (n *Network) Links() []Link {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	inhabited := make([]bool, len(n.links))
+	hasHosts := make([]bool, len(n.links))
 	for _, h := range n.hosts {
-		inhabited[h.site] = true
+		hasHosts[h.siteIndex] = true
 	}
 	var links []Link
 	for i := range n.links {
 		for j := i + 1; j < len(n.links); j++ {
-			if inhabited[i] && inhabited[j] {
+			if hasHosts[i] && hasHosts[j] {
 				links = append(links, newLink(n.links[i][j], n.links[j][i]))
 			}
 		}
@@ -139,10 +138,10 @@ func newLink(ab, ba *link) Link {
 	}
 }
 
-// Bytes returns the payload carried from one site to another so far, by streams
-// and datagrams; from and to may be one site. It panics if a site is unknown.
+// Bytes returns the stream and datagram payload carried so far from one site to another, which may be the
+// same site. It panics if a site is unknown.
 func (n *Network) Bytes(from, to string) int64 {
-	i, j, err := n.pair(from, to)
+	i, j, err := n.siteIndexes(from, to)
 	if err != nil {
 		panic(err.Error())
 	}

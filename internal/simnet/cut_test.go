@@ -17,8 +17,8 @@ import (
 )
 
 func TestCut_HoldsUntilHeal(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		write(t, client, "on its way, ")
 		time.Sleep(39 * ms)
 		n.Cut("oslo", "pune")
@@ -34,7 +34,7 @@ func TestCut_HoldsUntilHeal(t *testing.T) {
 		n.Heal("oslo", "pune")
 		write(t, client, "after it")
 		read(t, server, "on its way, during the cut, after it")
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 		if got := n.Bytes("oslo", "pune"); got != 36 {
 			t.Errorf("counted %d bytes, want 36", got)
 		}
@@ -44,9 +44,9 @@ func TestCut_HoldsUntilHeal(t *testing.T) {
 	})
 }
 
-func TestCut_SparesWhatHasArrived(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+func TestCut_KeepsDeliveredData(t *testing.T) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		write(t, client, "arrived")
 		time.Sleep(80 * ms)
 		n.Cut("oslo", "pune")
@@ -59,8 +59,8 @@ func TestCut_SparesWhatHasArrived(t *testing.T) {
 }
 
 func TestCut_BackPressure(t *testing.T) {
-	bubble(t, Config{StallTimeout: time.Hour}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{StallTimeout: time.Hour}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		n.Cut("oslo", "pune")
 		start := time.Now()
 		go func() {
@@ -69,50 +69,50 @@ func TestCut_BackPressure(t *testing.T) {
 			io.Copy(io.Discard, server)
 		}()
 		write(t, client, strings.Repeat("x", windowSize+1))
-		took(t, start, time.Minute+80*ms)
+		wantElapsed(t, start, time.Minute+80*ms)
 	})
 }
 
 func TestCut_BandwidthAfterHeal(t *testing.T) {
-	bubble(t, Config{Bandwidth: 100_000}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{Bandwidth: 100_000}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		write(t, client, strings.Repeat("x", 500_000))
 		n.Cut("oslo", "pune")
 		time.Sleep(time.Second)
 		n.Heal("oslo", "pune")
 		start := time.Now()
 		read(t, server, strings.Repeat("x", 500_000))
-		took(t, start, 5*time.Second+40*ms)
+		wantElapsed(t, start, 5*time.Second+40*ms)
 	})
 }
 
 func TestCutOneWay(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		n.CutOneWay("oslo", "pune")
 		start := time.Now()
 		write(t, server, "this way is open")
 		read(t, client, "this way is open")
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 		write(t, client, "this is not")
 		time.Sleep(time.Second)
 		start = time.Now()
 		n.Heal("oslo", "pune")
 		read(t, server, "this is not")
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 	})
 }
 
 func TestCut_StallTimeout(t *testing.T) {
 	both := func(n *Network) { n.Cut("oslo", "pune") }
 	for name, cut := range map[string]func(*Network){
-		"both ways":        both,
-		"data":             func(n *Network) { n.CutOneWay("oslo", "pune") },
-		"acknowledgements": func(n *Network) { n.CutOneWay("pune", "oslo") },
+		"both ways":       both,
+		"data":            func(n *Network) { n.CutOneWay("oslo", "pune") },
+		"acknowledgments": func(n *Network) { n.CutOneWay("pune", "oslo") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, Config{}, func(t *testing.T, n *Network) {
-				client, server := connected(t, n)
+			runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+				client, server := connPair(t, n)
 				cut(n)
 				time.Sleep(time.Minute)
 				start := time.Now()
@@ -120,7 +120,7 @@ func TestCut_StallTimeout(t *testing.T) {
 				client.SetReadDeadline(start.Add(20 * time.Second))
 				_, err := client.Read(make([]byte, 1))
 				wantErr(t, err, syscall.ECONNRESET)
-				took(t, start, 15*time.Second)
+				wantElapsed(t, start, 15*time.Second)
 				_, err = server.Write([]byte("x"))
 				wantErr(t, err, syscall.ECONNRESET)
 				n.HealAll()
@@ -131,10 +131,10 @@ func TestCut_StallTimeout(t *testing.T) {
 	}
 }
 
-// A heal comes too late for a connection that nobody looked at.
+// A connection times out even if no call observes it before the heal.
 func TestCut_StallTimeoutBeforeHeal(t *testing.T) {
-	bubble(t, Config{StallTimeout: time.Second}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{StallTimeout: time.Second}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		write(t, client, "on its way")
 		n.Cut("oslo", "pune")
 		time.Sleep(time.Second)
@@ -145,8 +145,8 @@ func TestCut_StallTimeoutBeforeHeal(t *testing.T) {
 }
 
 func TestCut_StallClockRestarts(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		for range 10 {
 			n.Cut("oslo", "pune")
 			write(t, client, "x")
@@ -158,7 +158,7 @@ func TestCut_StallClockRestarts(t *testing.T) {
 }
 
 func TestIsolate(t *testing.T) {
-	bubble(t, Config{DialTimeout: time.Second}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{DialTimeout: time.Second}, func(t *testing.T, n *Network) {
 		listen(t, n.Host("pune", "p"))
 		listen(t, n.Host("oslo", "o"))
 		n.Isolate("Oslo")
@@ -168,7 +168,7 @@ func TestIsolate(t *testing.T) {
 			start := time.Now()
 			_, err := n.Host(from, from).Dial(t.Context(), to)
 			wantErr(t, err, syscall.ETIMEDOUT)
-			took(t, start, time.Second)
+			wantElapsed(t, start, time.Second)
 		}
 		n.HealSite("oslo")
 		dial(t, n.Host("lima", "l"), "o:7000")
@@ -177,7 +177,7 @@ func TestIsolate(t *testing.T) {
 
 func TestCut_Dial(t *testing.T) {
 	for _, dir := range [][2]string{{"oslo", "pune"}, {"pune", "oslo"}} {
-		bubble(t, Config{}, func(t *testing.T, n *Network) {
+		runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 			listen(t, n.Host("pune", "p"))
 			o := n.Host("oslo", "o")
 			n.CutOneWay(dir[0], dir[1])
@@ -186,20 +186,20 @@ func TestCut_Dial(t *testing.T) {
 			start := time.Now()
 			_, err := o.Dial(ctx, "p:7000")
 			wantErr(t, err, context.DeadlineExceeded)
-			took(t, start, 3*time.Second)
+			wantElapsed(t, start, 3*time.Second)
 
 			start = time.Now()
 			_, err = o.Dial(t.Context(), "p:7000")
 			if nerr, ok := err.(net.Error); !ok || !nerr.Timeout() {
 				t.Errorf("got %v, want a timeout", err)
 			}
-			took(t, start, 15*time.Second)
+			wantElapsed(t, start, 15*time.Second)
 		})
 	}
 }
 
-func TestCut_DialGoesOnAfterHeal(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+func TestCut_DialResumesAfterHeal(t *testing.T) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		listen(t, n.Host("pune", "p"))
 		start := time.Now()
 		go func() {
@@ -209,14 +209,14 @@ func TestCut_DialGoesOnAfterHeal(t *testing.T) {
 			n.Heal("oslo", "pune")
 		}()
 		dial(t, n.Host("oslo", "o"), "p:7000")
-		took(t, start, 5100*ms)
+		wantElapsed(t, start, 5100*ms)
 		synctest.Wait()
 	})
 }
 
 func TestLinks(t *testing.T) {
-	bubble(t, Config{Matrix: mustParse(t, slope+"oslo,lima,200\nlima,pune,300\n")}, func(t *testing.T, n *Network) {
-		client, _ := connected(t, n)
+	runInVirtualTime(t, Config{Matrix: mustParse(t, asymmetric+"oslo,lima,200\nlima,pune,300\n")}, func(t *testing.T, n *Network) {
+		client, _ := connPair(t, n)
 		write(t, client, "hello")
 		n.CutOneWay("pune", "oslo")
 		want := []Link{{A: "oslo", B: "pune", RTT: 110 * ms, BytesAB: 5, CutBA: true}}
@@ -225,7 +225,7 @@ func TestLinks(t *testing.T) {
 		}
 		n.Host("lima", "l")
 		if got := len(n.Links()); got != 3 {
-			t.Errorf("%d links between three sites", got)
+			t.Errorf("got %d links between three sites, want 3", got)
 		}
 	})
 }
@@ -239,11 +239,11 @@ func TestCut_BadSites(t *testing.T) {
 		"isolate": n.Isolate("osla"),
 		"heal":    n.HealSite("osla"),
 	} {
-		if err == nil || !strings.Contains(err.Error(), `no site "osla"; names like it: oslo`) {
+		if err == nil || !strings.Contains(err.Error(), `no site "osla"; similar names: oslo`) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
 	if err := n.Cut("oslo", "OSLO"); err == nil {
-		t.Error("cut a site from itself")
+		t.Error("Cut accepted the same site twice")
 	}
 }

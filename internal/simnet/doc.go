@@ -1,7 +1,7 @@
-// Package simnet is a simulated wide-area network: hosts in cities, and between
-// them [net.Conn], [net.Listener] and [net.PacketConn] with the round trips of a
-// measured [wan.Matrix], limited bandwidth, loss, jitter and cuts. The same code runs
-// in virtual time inside a testing/synctest bubble and in real time.
+// Package simnet simulates a wide-area network. Hosts are placed in cities and communicate through
+// [net.Conn], [net.Listener] and [net.PacketConn], with round-trip times from a measured [wan.Matrix],
+// limited bandwidth, loss, jitter and partitions. The same code runs in real time and in virtual time
+// inside a testing/synctest bubble.
 //
 //	net := simnet.New(simnet.Config{Matrix: wan.World()})
 //	defer net.Close()
@@ -10,27 +10,24 @@
 //
 // # How it works
 //
-// The network starts no goroutine and keeps no timer of its own. A segment is
-// given its arrival time when it is written and lies in the queue of its stream;
-// whoever waits for it holds the only timer. Resets, acknowledgements and stalls
-// are arrival times too, looked at when somebody asks. So an idle network is
-// idle: a bubble jumps over it, and nothing can leak from it.
+// The network has no goroutines or timers of its own. Each segment is assigned an arrival time when it is
+// written and is queued on its stream; only a blocked caller holds a timer. Resets, acknowledgments and
+// stalls are also timestamps, evaluated lazily. An idle network therefore does no work: virtual time skips
+// ahead, and nothing can leak.
 //
-// One mutex, Network.mu, guards everything, and nobody holds it while waiting.
+// One mutex, Network.mu, guards all state and is never held while waiting.
 //
-// # What it promises
+// # Guarantees
 //
-//   - A connection delivers what was written, in order, once, or ends in an error.
-//   - In virtual time an undisturbed transfer takes exactly the time that round
-//     trip and bandwidth say.
-//   - Loss and jitter depend on [Config.Seed] and on what a flow sends, not on
-//     goroutine scheduling between flows, as long as no host dials one address
-//     from two goroutines at one instant. Flows that share limited bandwidth
-//     do queue behind each other in the order in which they wrote.
+//   - A connection delivers written data in order and exactly once, or fails with an error.
+//   - In virtual time, a transfer without faults takes exactly the time implied by the round trip and
+//     bandwidth.
+//   - Loss and jitter depend on [Config.Seed] and on what a flow sends, not on goroutine scheduling
+//     between flows, provided that no host dials the same address from two goroutines at the same instant.
+//     Flows that share limited bandwidth queue in the order of their writes.
 //
-// # What it leaves out
+// # Not simulated
 //
-// Slow start and congestion control, retransmission back-off (a healed link
-// carries what it owes at once), packet headers, and keepalives on idle
-// connections: an idle connection survives a cut of any length.
+// Slow start and congestion control, retransmission backoff (a healed link sends its backlog immediately),
+// packet headers, and keepalives. An idle connection survives a partition of any length.
 package simnet

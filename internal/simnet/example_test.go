@@ -18,7 +18,7 @@ func Example() {
 	network := simnet.New(simnet.Config{Matrix: matrix})
 	defer network.Close()
 
-	office, err := network.Host("Frankfurt", "office").Listen("7000")
+	listener, err := network.Host("Frankfurt", "office").Listen("7000")
 	if err != nil {
 		panic(err)
 	}
@@ -31,7 +31,7 @@ func Example() {
 
 	fmt.Fprint(dialer, "bonjour")
 	dialer.Close()
-	accepted, err := office.Accept()
+	accepted, err := listener.Accept()
 	if err != nil {
 		panic(err)
 	}

@@ -12,25 +12,25 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// A Host is one machine, or one process, at a site. It lives until [Host.Crash];
-// then it stays down, and a new Host of the same name takes its place.
+// A Host is a machine or process at a site. After [Host.Crash] it stays down, and a new Host with the same
+// name can replace it.
 type Host struct {
-	net  *Network
-	name string
-	site int // index in the matrix
+	net       *Network
+	name      string
+	siteIndex int // index in the matrix
 
-	down      bool
-	gate      gate // dialers wait here; woken by cuts and heals too
-	port      int  // last port given to a dialer
-	listeners map[string]*listener
-	packets   map[string]*packetConn
+	down              bool
+	cond              condVar // Dial calls wait here; also woken when a link is cut or healed
+	lastEphemeralPort int     // last ephemeral port assigned
+	listeners         map[string]*listener
+	packetConns       map[string]*packetConn
 }
 
-// Name returns the host's part of its addresses.
+// Name returns the host part of the host's addresses.
 func (h *Host) Name() string { return h.name }
 
-// Site returns where the host stands.
-func (h *Host) Site() wan.Site { return h.net.cfg.Matrix.Sites[h.site] }
+// Site returns the host's site.
+func (h *Host) Site() wan.Site { return h.net.cfg.Matrix.Sites[h.siteIndex] }
 
 // Listen accepts connections to "name:port". Port is a decimal number; "0" or ""
 // chooses a free one. The error wraps syscall.EADDRINUSE if the port is taken and
@@ -47,19 +47,18 @@ func (h *Host) Listen(port string) (net.Listener, error) {
 	return l, nil
 }
 
-// ListenPacket opens "name:port" for datagrams, with the ports and errors of
-// [Host.Listen]. Datagrams get lost with Config.Loss and while a link is cut, may
-// overtake each other under Config.Jitter, and are dropped when a reader falls a
-// MiB behind.
+// ListenPacket opens "name:port" for datagrams. Ports and errors are as for [Host.Listen]. Datagrams are
+// lost at the rate Config.Loss and while a link is cut, may be reordered by Config.Jitter, and are dropped
+// when the reader falls 1 MiB behind.
 func (h *Host) ListenPacket(port string) (net.PacketConn, error) {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
-	a, err := h.bind(port, func(p string) bool { return h.packets[p] != nil })
+	a, err := h.bind(port, func(p string) bool { return h.packetConns[p] != nil })
 	if err != nil {
 		return nil, opError("listen", nil, addr{h.name, port}, err)
 	}
-	c := &packetConn{host: h, addr: a, flows: map[addr]*rand.Rand{}}
-	h.packets[a.port] = c
+	c := &packetConn{host: h, addr: a, flowRNGs: map[addr]*rand.Rand{}}
+	h.packetConns[a.port] = c
 	return c, nil
 }
 
@@ -78,19 +77,19 @@ func (h *Host) bind(port string, taken func(string) bool) (addr, error) {
 	return a, err
 }
 
-// freePort returns the next ephemeral port, going round in 49152..65535.
+// freePort returns the next ephemeral port, cycling through 49152..65535.
 func (h *Host) freePort(taken func(string) bool) string {
 	const lowest, highest = 49152, 65535
 	for range highest - lowest + 1 {
-		h.port++
-		if h.port < lowest || h.port > highest {
-			h.port = lowest
+		h.lastEphemeralPort++
+		if h.lastEphemeralPort < lowest || h.lastEphemeralPort > highest {
+			h.lastEphemeralPort = lowest
 		}
-		if p := strconv.Itoa(h.port); !taken(p) {
+		if p := strconv.Itoa(h.lastEphemeralPort); !taken(p) {
 			return p
 		}
 	}
-	return strconv.Itoa(h.port)
+	return strconv.Itoa(h.lastEphemeralPort)
 }
 
 // Dial connects to "name:port", which takes one round trip. The error, a
@@ -119,75 +118,75 @@ func (h *Host) Dial(ctx context.Context, address string) (net.Conn, error) {
 
 func (h *Host) dial(ctx context.Context, remote addr) (*conn, error) {
 	n := h.net
-	giveUp := time.Now().Add(n.cfg.DialTimeout)
-	key := n.dialKey(h.name, remote)
+	deadline := time.Now().Add(n.cfg.DialTimeout)
+	key := n.nextCircuitKey(h.name, remote)
 	rng := n.rng(key, "dial")
-	site := n.hosts[remote.host].site
-	there, back := n.links[h.site][site], n.links[site][h.site]
+	site := n.hosts[remote.host].siteIndex
+	forward, reverse := n.links[h.siteIndex][site], n.links[site][h.siteIndex]
 
-	if err := h.travel(ctx, there, rng, giveUp); err != nil {
+	if err := h.sendHandshake(ctx, forward, rng, deadline); err != nil {
 		return nil, err
 	}
-	called := n.hosts[remote.host] // it may have crashed, revived or moved meanwhile
-	lis := called.listeners[remote.port]
-	if err := h.travel(ctx, back, rng, giveUp); err != nil {
+	target := n.hosts[remote.host] // it may have crashed, restarted or moved in the meantime
+	lis := target.listeners[remote.port]
+	if err := h.sendHandshake(ctx, reverse, rng, deadline); err != nil {
 		return nil, err
 	}
-	if lis == nil || lis.closed || len(lis.queue) == backlog || called.site != site {
+	if lis == nil || lis.closed || len(lis.queue) == backlog || target.siteIndex != site {
 		return nil, syscall.ECONNREFUSED
 	}
 	local := addr{h.name, h.freePort(func(string) bool { return false })}
-	c := n.connect(key, h, local, called, remote)
-	lis.offer(c.peer, time.Now().Add(there.delay))
+	c := n.connect(key, h, local, target, remote)
+	lis.enqueue(c.peer, time.Now().Add(forward.delay))
 	return c, nil
 }
 
-// travel takes a packet of the handshake over l, however often a cut swallows it.
-func (h *Host) travel(ctx context.Context, l *link, rng *rand.Rand, giveUp time.Time) error {
+// sendHandshake sends a handshake packet over l, and resends it whenever a cut drops it.
+func (h *Host) sendHandshake(ctx context.Context, l *link, rng *rand.Rand, deadline time.Time) error {
 	for {
 		for l.cut {
-			if err := h.pause(ctx, giveUp); err != nil {
+			if err := h.waitForChange(ctx, deadline); err != nil {
 				return err
 			}
-			if due(giveUp, time.Now()) {
+			if due(deadline, time.Now()) {
 				return syscall.ETIMEDOUT
 			}
 		}
-		cuts, arrival := l.cuts, l.send(time.Now(), 0, rng)
-		if l.loses(0, rng) {
+		cuts, arrival := l.cutCount, l.send(time.Now(), 0, rng)
+		if l.sampleLoss(0, rng) {
 			arrival = arrival.Add(l.rto)
 		}
-		for l.cuts == cuts && !due(arrival, time.Now()) {
-			if err := h.pause(ctx, arrival); err != nil {
+		for l.cutCount == cuts && !due(arrival, time.Now()) {
+			if err := h.waitForChange(ctx, arrival); err != nil {
 				return err
 			}
 		}
-		if l.cuts == cuts {
-			return h.alive(ctx)
+		if l.cutCount == cuts {
+			return h.checkAlive(ctx)
 		}
 	}
 }
 
-// pause waits until the instant or a change, and tells whether to go on.
-func (h *Host) pause(ctx context.Context, until time.Time) error {
-	if err := h.alive(ctx); err != nil {
+// waitForChange waits until the given time, or until the host or a link changes state. It returns an error
+// if the dial must stop.
+func (h *Host) waitForChange(ctx context.Context, until time.Time) error {
+	if err := h.checkAlive(ctx); err != nil {
 		return err
 	}
-	h.gate.wait(&h.net.mu, until, ctx.Done())
-	return h.alive(ctx)
+	h.cond.wait(&h.net.mu, until, ctx.Done())
+	return h.checkAlive(ctx)
 }
 
-func (h *Host) alive(ctx context.Context) error {
+func (h *Host) checkAlive(ctx context.Context) error {
 	if h.down || h.net.closed {
 		return syscall.ENETDOWN
 	}
 	return ctx.Err()
 }
 
-// Crash kills the host as kill -9 kills a process: its listeners and connections
-// are closed at once, and the other ends are reset one way later, or once a cut
-// heals. What had not arrived by then is lost. Everything the host still tries
-// fails with an error that wraps net.ErrClosed or syscall.ENETDOWN.
+// Crash stops the host like kill -9. Its listeners and connections close immediately, and peers are reset
+// after the one-way delay, or once a cut heals. Data that has not arrived by then is lost. All later
+// operations on the host fail with an error that wraps net.ErrClosed or syscall.ENETDOWN.
 func (h *Host) Crash() {
 	h.net.mu.Lock()
 	defer h.net.mu.Unlock()
@@ -196,11 +195,11 @@ func (h *Host) Crash() {
 	for _, l := range h.listeners {
 		l.close(now)
 	}
-	for _, p := range h.packets {
+	for _, p := range h.packetConns {
 		p.close()
 	}
 	h.abortConnections(now)
-	h.gate.wake()
+	h.cond.wake()
 }
 
 // ResetConnections closes the host's connections as [Host.Crash] does, but the host keeps
@@ -221,8 +220,8 @@ func (h *Host) abortConnections(now time.Time) {
 	}
 }
 
-// Revive returns a fresh host with the name and site of h, which stays down; it
-// returns h itself if h never crashed.
+// Revive returns the running host with the name and site of h, and creates it if necessary. That is h
+// itself if h never crashed. A crashed h stays down.
 func (h *Host) Revive() *Host { return h.net.Host(h.Site().Name, h.name) }
 
 func (h *Host) String() string { return fmt.Sprintf("%s at %s", h.name, h.Site().Name) }

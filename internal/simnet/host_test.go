@@ -12,40 +12,40 @@ import (
 )
 
 func TestDial_Refused(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		o, p := n.Host("oslo", "o"), n.Host("pune", "p")
-		refused := func() {
+		wantRefused := func() {
 			t.Helper()
 			start := time.Now()
 			_, err := o.Dial(t.Context(), "p:7000")
 			wantErr(t, err, syscall.ECONNREFUSED)
-			took(t, start, 80*ms)
+			wantElapsed(t, start, 80*ms)
 		}
-		refused()
+		wantRefused()
 		l := listen(t, p)
 		dial(t, o, "p:7000")
 		l.Close()
 		wantErr(t, l.Close(), net.ErrClosed)
-		refused()
+		wantRefused()
 		listen(t, p)
 		p.Crash()
-		refused()
+		wantRefused()
 	})
 }
 
 func TestDial_BadAddress(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		o := n.Host("oslo", "o")
 		for _, address := range []string{"", "o", "o:", "o:0", "o:65536", "o:http", "nobody:7000"} {
 			if _, err := o.Dial(t.Context(), address); err == nil {
-				t.Errorf("dialed %q", address)
+				t.Errorf("Dial(%q) succeeded, want an error", address)
 			}
 		}
 	})
 }
 
-func TestDial_Cancelled(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+func TestDial_Canceled(t *testing.T) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		l := listen(t, n.Host("pune", "p"))
 		go l.Accept()
 		ctx, cancel := context.WithCancel(t.Context())
@@ -53,30 +53,30 @@ func TestDial_Cancelled(t *testing.T) {
 		time.AfterFunc(50*ms, cancel)
 		_, err := n.Host("oslo", "o").Dial(ctx, "p:7000")
 		wantErr(t, err, context.Canceled)
-		took(t, start, 50*ms)
+		wantElapsed(t, start, 50*ms)
 		if len(n.circuits) != 0 {
-			t.Error("a cancelled Dial left a circuit")
+			t.Error("a canceled Dial left a circuit")
 		}
 	})
 }
 
 func TestDial_SynLost(t *testing.T) {
-	bubble(t, Config{Loss: 1}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{Loss: 1}, func(t *testing.T, n *Network) {
 		listen(t, n.Host("pune", "p"))
 		start := time.Now()
 		dial(t, n.Host("oslo", "o"), "p:7000")
-		took(t, start, 480*ms)
+		wantElapsed(t, start, 480*ms)
 	})
 }
 
 func TestListen_Ports(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		o := n.Host("oslo", "o")
 		listen(t, o)
 		_, err := o.Listen("7000")
 		wantErr(t, err, syscall.EADDRINUSE)
 		if _, err := o.ListenPacket("7000"); err != nil {
-			t.Errorf("streams and datagrams share ports: %v", err)
+			t.Errorf("ListenPacket on a port used by a stream listener: %v", err)
 		}
 		a, err := o.Listen("0")
 		if err != nil {
@@ -88,26 +88,26 @@ func TestListen_Ports(t *testing.T) {
 		}
 		for _, port := range []string{"-1", "65536", "http"} {
 			if _, err := o.Listen(port); err == nil {
-				t.Errorf("listens on %q", port)
+				t.Errorf("Listen(%q) succeeded, want an error", port)
 			}
 		}
 	})
 }
 
 func TestListener_CloseResetsTheUnaccepted(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		l := listen(t, n.Host("pune", "p"))
 		c := dial(t, n.Host("oslo", "o"), "p:7000")
 		start := time.Now()
 		l.Close()
 		_, err := c.Read(make([]byte, 1))
 		wantErr(t, err, syscall.ECONNRESET)
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 	})
 }
 
 func TestListener_BacklogIsBounded(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		listen(t, n.Host("pune", "p"))
 		o := n.Host("oslo", "o")
 		for range backlog {
@@ -119,8 +119,8 @@ func TestListener_BacklogIsBounded(t *testing.T) {
 }
 
 func TestCrash(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		p := n.Host("pune", "p")
 		write(t, server, "sent before")
 		time.Sleep(ms)
@@ -132,19 +132,19 @@ func TestCrash(t *testing.T) {
 		wantErr(t, err, syscall.ENETDOWN)
 		_, err = p.Dial(t.Context(), "o:7000")
 		wantErr(t, err, syscall.ENETDOWN)
-		took(t, start, 0)
+		wantElapsed(t, start, 0)
 		read(t, client, "sent before")
 		_, err = client.Read(make([]byte, 1))
 		wantErr(t, err, syscall.ECONNRESET)
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 		_, err = client.Write([]byte("x"))
 		wantErr(t, err, syscall.ECONNRESET)
 	})
 }
 
 func TestCrash_BehindACut(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, _ := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, _ := connPair(t, n)
 		n.Cut("oslo", "pune")
 		n.Host("pune", "p").Crash()
 		client.SetReadDeadline(time.Now().Add(time.Hour))
@@ -155,14 +155,14 @@ func TestCrash_BehindACut(t *testing.T) {
 		n.Heal("oslo", "pune")
 		_, err = client.Read(make([]byte, 1))
 		wantErr(t, err, syscall.ECONNRESET)
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 	})
 }
 
-// A cut swallows the reset on its way, and the heal sends it again.
-func TestCrash_ResetMeetsACut(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, _ := connected(t, n)
+// A cut drops a reset that is in flight, and it is resent after the heal.
+func TestCrash_ResetDelayedByCut(t *testing.T) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, _ := connPair(t, n)
 		start := time.Now()
 		n.Host("pune", "p").Crash()
 		time.Sleep(20 * ms)
@@ -171,12 +171,12 @@ func TestCrash_ResetMeetsACut(t *testing.T) {
 		n.Heal("pune", "oslo")
 		_, err := client.Read(make([]byte, 1))
 		wantErr(t, err, syscall.ECONNRESET)
-		took(t, start, 1060*ms)
+		wantElapsed(t, start, 1060*ms)
 	})
 }
 
 func TestCrash_WhileDialing(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		o, p := n.Host("oslo", "o"), n.Host("pune", "p")
 		listen(t, p)
 		errs := make(chan error)
@@ -194,19 +194,19 @@ func TestCrash_WhileDialing(t *testing.T) {
 }
 
 func TestRevive(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		p := n.Host("pune", "p")
 		if p.Name() != "p" || p.Site() != n.Matrix().Sites[1] {
 			t.Errorf("%v: want p at pune", p)
 		}
 		if p.Revive() != p {
-			t.Error("revived a host that is up")
+			t.Error("Revive replaced a running host")
 		}
 		listen(t, p)
 		p.Crash()
 		q := p.Revive()
 		if q == p || q != n.Host("pune", "p") {
-			t.Error("want one fresh host")
+			t.Error("Revive did not register a new host under the same name")
 		}
 		l := listen(t, q)
 		c := dial(t, n.Host("oslo", "o"), "p:7000")
@@ -220,9 +220,9 @@ func TestRevive(t *testing.T) {
 	})
 }
 
-// Nothing is left behind however a crash falls among busy connections.
+// A crash during heavy traffic leaks no circuits.
 func TestCrash_Busy(t *testing.T) {
-	bubble(t, Config{Bandwidth: 10_000_000, Loss: 0.01, Jitter: 0.1}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{Bandwidth: 10_000_000, Loss: 0.01, Jitter: 0.1}, func(t *testing.T, n *Network) {
 		p := n.Host("pune", "p")
 		l := listen(t, p)
 		go func() {
@@ -256,8 +256,8 @@ func TestCrash_Busy(t *testing.T) {
 }
 
 func TestResetConnections_LeavesHostUp(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		p := n.Host("pune", "p")
 		p.ResetConnections()
 		_, err := server.Read(make([]byte, 1))

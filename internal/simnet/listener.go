@@ -13,21 +13,21 @@ var _ net.Listener = (*listener)(nil)
 type listener struct {
 	host   *Host
 	addr   addr
-	queue  []pending
+	queue  []pendingConn
 	closed bool
-	gate   gate
+	cond   condVar
 }
 
-// A pending connection may be accepted from at on.
-type pending struct {
+// A pendingConn is a connection that waits for Accept. It can be accepted from time at, when its handshake
+// completes.
+type pendingConn struct {
 	conn *conn
 	at   time.Time
 }
 
 func (l *listener) Addr() net.Addr { return l.addr }
 
-// Accept returns the oldest connection whose dialer's last word of the handshake
-// has arrived.
+// Accept returns the oldest connection whose handshake has completed.
 func (l *listener) Accept() (net.Conn, error) {
 	mu := &l.host.net.mu
 	mu.Lock()
@@ -45,11 +45,11 @@ func (l *listener) Accept() (net.Conn, error) {
 			l.queue = l.queue[1:]
 			return c, nil
 		}
-		l.gate.wait(mu, at, nil)
+		l.cond.wait(mu, at, nil)
 	}
 }
 
-// Close stops listening and resets the connections nobody accepted.
+// Close stops listening and resets any connections that were not accepted.
 func (l *listener) Close() error {
 	l.host.net.mu.Lock()
 	defer l.host.net.mu.Unlock()
@@ -67,17 +67,17 @@ func (l *listener) close(now time.Time) {
 		p.conn.abort(now)
 	}
 	l.queue = nil
-	l.gate.wake()
+	l.cond.wake()
 }
 
-// offer queues c for Accept in order of arrival.
-func (l *listener) offer(c *conn, at time.Time) {
+// enqueue queues c for Accept in order of arrival.
+func (l *listener) enqueue(c *conn, at time.Time) {
 	i := len(l.queue)
 	for i > 0 && at.Before(l.queue[i-1].at) {
 		i--
 	}
-	l.queue = append(l.queue, pending{})
+	l.queue = append(l.queue, pendingConn{})
 	copy(l.queue[i+1:], l.queue[i:])
-	l.queue[i] = pending{c, at}
-	l.gate.wake()
+	l.queue[i] = pendingConn{c, at}
+	l.cond.wake()
 }

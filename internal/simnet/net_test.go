@@ -17,8 +17,8 @@ import (
 
 const ms = time.Millisecond
 
-// slope has 80 ms from oslo to pune, 30 ms from pune to oslo.
-const slope = "from,to,rtt_ms\noslo,pune,160\npune,oslo,60\n"
+// asymmetric has a delay of 80 ms from oslo to pune and 30 ms from pune to oslo.
+const asymmetric = "from,to,rtt_ms\noslo,pune,160\npune,oslo,60\n"
 
 func mustParse(tb testing.TB, text string) *wan.Matrix {
 	tb.Helper()
@@ -29,8 +29,8 @@ func mustParse(tb testing.TB, text string) *wan.Matrix {
 	return m
 }
 
-// bubble runs f with a network in virtual time.
-func bubble(t *testing.T, cfg Config, f func(*testing.T, *Network)) {
+// runInVirtualTime runs f with a new network in a synctest bubble.
+func runInVirtualTime(t *testing.T, cfg Config, f func(*testing.T, *Network)) {
 	t.Helper()
 	if cfg.Matrix == nil {
 		cfg.Matrix = wan.Uniform(80*ms, "oslo", "pune", "lima")
@@ -51,8 +51,8 @@ func listen(tb testing.TB, h *Host) net.Listener {
 	return l
 }
 
-// connected returns both ends of a connection from oslo to pune, both settled.
-func connected(tb testing.TB, n *Network) (client, server net.Conn) {
+// connPair returns both ends of an established connection from oslo to pune.
+func connPair(tb testing.TB, n *Network) (client, server net.Conn) {
 	tb.Helper()
 	l := listen(tb, n.Host("pune", "p"))
 	client = dial(tb, n.Host("oslo", "o"), "p:7000")
@@ -94,8 +94,8 @@ func wantErr(tb testing.TB, err, want error) {
 	}
 }
 
-// took checks the virtual time since start to the nanosecond.
-func took(tb testing.TB, start time.Time, want time.Duration) {
+// wantElapsed checks the virtual time since start to the nanosecond.
+func wantElapsed(tb testing.TB, start time.Time, want time.Duration) {
 	tb.Helper()
 	if got := time.Since(start); got != want {
 		tb.Fatalf("took %v, want %v", got, want)
@@ -103,24 +103,24 @@ func took(tb testing.TB, start time.Time, want time.Duration) {
 }
 
 func TestConn_RoundTrip(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		start := time.Now()
 		l := listen(t, n.Host("pune", "p"))
 		client := dial(t, n.Host("oslo", "o"), "p:7000")
-		took(t, start, 80*ms)
+		wantElapsed(t, start, 80*ms)
 		server, err := l.Accept()
 		if err != nil {
 			t.Fatal(err)
 		}
-		took(t, start, 120*ms)
+		wantElapsed(t, start, 120*ms)
 		for range 100 {
 			start := time.Now()
 			write(t, client, "ping")
 			read(t, server, "ping")
-			took(t, start, 40*ms)
+			wantElapsed(t, start, 40*ms)
 			write(t, server, "pong")
 			read(t, client, "pong")
-			took(t, start, 80*ms)
+			wantElapsed(t, start, 80*ms)
 		}
 		if up, down := n.Bytes("oslo", "pune"), n.Bytes("pune", "oslo"); up != 400 || down != 400 {
 			t.Errorf("counted %d and %d bytes, want 400 each", up, down)
@@ -129,15 +129,15 @@ func TestConn_RoundTrip(t *testing.T) {
 }
 
 func TestConn_Asymmetric(t *testing.T) {
-	bubble(t, Config{Matrix: mustParse(t, slope)}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{Matrix: mustParse(t, asymmetric)}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		start := time.Now()
 		write(t, client, "x")
 		read(t, server, "x")
-		took(t, start, 80*ms)
+		wantElapsed(t, start, 80*ms)
 		write(t, server, "y")
 		read(t, client, "y")
-		took(t, start, 110*ms)
+		wantElapsed(t, start, 110*ms)
 	})
 }
 
@@ -145,67 +145,67 @@ func TestConn_SameSite(t *testing.T) {
 	for _, test := range []struct {
 		local, want time.Duration
 	}{{0, 300 * time.Microsecond}, {2 * ms, 2 * ms}} {
-		bubble(t, Config{LocalRTT: test.local, Bandwidth: 1, Loss: 1}, func(t *testing.T, n *Network) {
+		runInVirtualTime(t, Config{LocalRTT: test.local, Bandwidth: 1, Loss: 1}, func(t *testing.T, n *Network) {
 			listen(t, n.Host("oslo", "a"))
 			start := time.Now()
 			dial(t, n.Host("oslo", "b"), "a:7000")
-			took(t, start, test.want)
+			wantElapsed(t, start, test.want)
 		})
 	}
 }
 
 func TestConn_Bandwidth(t *testing.T) {
-	bubble(t, Config{Bandwidth: 1_000_000}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{Bandwidth: 1_000_000}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		start := time.Now()
 		go client.Write(make([]byte, 1_000_000))
 		if _, err := io.ReadFull(server, make([]byte, 1_000_000)); err != nil {
 			t.Fatal(err)
 		}
-		took(t, start, time.Second+40*ms)
+		wantElapsed(t, start, time.Second+40*ms)
 	})
 }
 
 func TestConn_BandwidthIsShared(t *testing.T) {
-	bubble(t, Config{Bandwidth: 1_000_000}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{Bandwidth: 1_000_000}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		listen(t, n.Host("pune", "q"))
 		other := dial(t, n.Host("oslo", "o2"), "q:7000")
 		start := time.Now()
 		write(t, other, strings.Repeat("x", 500_000))
 		write(t, client, "behind")
 		read(t, server, "behind")
-		took(t, start, 500*ms+6*time.Microsecond+40*ms)
+		wantElapsed(t, start, 500*ms+6*time.Microsecond+40*ms)
 		write(t, server, "the other way is free")
 		read(t, client, "the other way is free")
-		took(t, start, 580*ms+27*time.Microsecond)
+		wantElapsed(t, start, 580*ms+27*time.Microsecond)
 	})
 }
 
 func TestConn_Window(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		start := time.Now()
 		write(t, client, strings.Repeat("x", windowSize))
-		took(t, start, 0)
+		wantElapsed(t, start, 0)
 		client.SetWriteDeadline(start.Add(time.Hour))
 		k, err := client.Write([]byte("one too many"))
 		wantErr(t, err, os.ErrDeadlineExceeded)
 		if k != 0 {
 			t.Errorf("wrote %d bytes into a full window", k)
 		}
-		took(t, start, time.Hour)
+		wantElapsed(t, start, time.Hour)
 		client.SetWriteDeadline(time.Time{})
 		go io.Copy(io.Discard, server)
 		start = time.Now()
 		write(t, client, "fits")
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 	})
 }
 
 func TestConn_ThroughputIsOneWindowPerRoundTrip(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		start := time.Now()
 		go func() {
 			client.Write(make([]byte, 10*windowSize))
@@ -215,15 +215,15 @@ func TestConn_ThroughputIsOneWindowPerRoundTrip(t *testing.T) {
 		if got != 10*windowSize || err != nil {
 			t.Fatalf("copied %d, %v", got, err)
 		}
-		took(t, start, 9*80*ms+40*ms)
+		wantElapsed(t, start, 9*80*ms+40*ms)
 	})
 }
 
 func TestConn_LossKeepsOrder(t *testing.T) {
 	const size = 300_000
 	run := func() (elapsed time.Duration) {
-		bubble(t, Config{Loss: 0.02, Jitter: 0.5, Seed: 7}, func(t *testing.T, n *Network) {
-			client, server := connected(t, n)
+		runInVirtualTime(t, Config{Loss: 0.02, Jitter: 0.5, Seed: 7}, func(t *testing.T, n *Network) {
+			client, server := connPair(t, n)
 			start := time.Now()
 			go func() {
 				for i := 0; i < size; i += 100 {
@@ -243,8 +243,8 @@ func TestConn_LossKeepsOrder(t *testing.T) {
 	if first < 240*ms || first > 260*ms {
 		t.Errorf("took %v, want one way, one retransmission timeout of 200 ms, and jitter under 20 ms", first)
 	}
-	if again := run(); again != first {
-		t.Errorf("took %v, then %v with the same seed", first, again)
+	if second := run(); second != first {
+		t.Errorf("took %v, then %v with the same seed", first, second)
 	}
 }
 
@@ -258,21 +258,21 @@ func pattern(i, n int) []byte {
 }
 
 func TestConn_CloseAfterData(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		start := time.Now()
 		write(t, client, "last words")
 		if err := client.Close(); err != nil {
 			t.Fatal(err)
 		}
 		read(t, server, "last words")
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 		for range 2 {
 			if _, err := server.Read(make([]byte, 1)); err != io.EOF {
 				t.Fatalf("got %v, want io.EOF", err)
 			}
 		}
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 		_, err := server.Write([]byte("x"))
 		wantErr(t, err, syscall.EPIPE)
 		_, err = client.Read(nil)
@@ -287,8 +287,8 @@ func TestConn_CloseAfterData(t *testing.T) {
 }
 
 func TestConn_CloseWakesBothEnds(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		errs := make(chan error, 2)
 		go func() { _, err := client.Read(make([]byte, 1)); errs <- err }()
 		go func() { _, err := server.Write(make([]byte, 2*windowSize)); errs <- err }()
@@ -296,15 +296,15 @@ func TestConn_CloseWakesBothEnds(t *testing.T) {
 		start := time.Now()
 		client.Close()
 		wantErr(t, <-errs, net.ErrClosed)
-		took(t, start, 0)
+		wantElapsed(t, start, 0)
 		wantErr(t, <-errs, syscall.EPIPE)
-		took(t, start, 40*ms)
+		wantElapsed(t, start, 40*ms)
 	})
 }
 
-func TestConn_WritesStayWhole(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+func TestConn_WritesDoNotInterleave(t *testing.T) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		const writers, size = 4, windowSize/2 + 1
 		done := make(chan bool)
 		for i := range writers {
@@ -332,8 +332,8 @@ func TestConn_WritesStayWhole(t *testing.T) {
 }
 
 func TestConn_Deadline(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		start := time.Now()
 		client.SetReadDeadline(start.Add(time.Second))
 		_, err := client.Read(make([]byte, 1))
@@ -341,7 +341,7 @@ func TestConn_Deadline(t *testing.T) {
 		if !errors.As(err, &timeout) || !timeout.Timeout() {
 			t.Fatalf("got %v, want a timeout", err)
 		}
-		took(t, start, time.Second)
+		wantElapsed(t, start, time.Second)
 		write(t, client, "reading timed out, writing did not")
 
 		client.SetDeadline(time.Now().Add(-1))
@@ -354,26 +354,26 @@ func TestConn_Deadline(t *testing.T) {
 }
 
 func TestConn_DeadlineMovedWhileReading(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, _ := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, _ := connPair(t, n)
 		errs := make(chan error)
 		go func() { _, err := client.Read(make([]byte, 1)); errs <- err }()
 		synctest.Wait()
 		start := time.Now()
 		client.SetReadDeadline(start.Add(3 * time.Second))
 		wantErr(t, <-errs, os.ErrDeadlineExceeded)
-		took(t, start, 3*time.Second)
+		wantElapsed(t, start, 3*time.Second)
 	})
 }
 
 func TestConn_Addresses(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		if got := server.LocalAddr(); got.Network() != "simnet" || got.String() != "p:7000" {
 			t.Errorf("server is at %v %v", got.Network(), got)
 		}
 		if client.RemoteAddr() != server.LocalAddr() || client.LocalAddr() != server.RemoteAddr() {
-			t.Errorf("%v → %v against %v → %v", client.LocalAddr(), client.RemoteAddr(), server.RemoteAddr(), server.LocalAddr())
+			t.Errorf("client sees %v → %v, but server sees %v → %v", client.LocalAddr(), client.RemoteAddr(), server.RemoteAddr(), server.LocalAddr())
 		}
 		if host, _, err := net.SplitHostPort(client.LocalAddr().String()); host != "o" || err != nil {
 			t.Errorf("client is at %v", client.LocalAddr())
@@ -382,8 +382,8 @@ func TestConn_Addresses(t *testing.T) {
 }
 
 func TestNetwork_IdleHourCostsNothing(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		go io.Copy(server, server)
 		time.Sleep(1000 * time.Hour)
 		write(t, client, "still there")
@@ -391,9 +391,9 @@ func TestNetwork_IdleHourCostsNothing(t *testing.T) {
 	})
 }
 
-func TestNetwork_CloseWakesEverybody(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
-		client, server := connected(t, n)
+func TestNetwork_CloseUnblocksAllCalls(t *testing.T) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
+		client, server := connPair(t, n)
 		packets, err := n.Host("lima", "l").ListenPacket("0")
 		if err != nil {
 			t.Fatal(err)
@@ -417,7 +417,7 @@ func TestNetwork_CloseWakesEverybody(t *testing.T) {
 				t.Errorf("got %v", err)
 			}
 		}
-		took(t, start, 0)
+		wantElapsed(t, start, 0)
 	})
 }
 
@@ -440,12 +440,12 @@ func TestNew_Panics(t *testing.T) {
 	wantPanic(t, "colon", func() { n.Host("Lagos", "") })
 }
 
-func wantPanic(tb testing.TB, with string, f func()) {
+func wantPanic(tb testing.TB, want string, f func()) {
 	tb.Helper()
 	defer func() {
 		tb.Helper()
-		if msg, _ := recover().(string); !strings.Contains(msg, with) {
-			tb.Errorf("panic %q, want one with %q", msg, with)
+		if msg, _ := recover().(string); !strings.Contains(msg, want) {
+			tb.Errorf("panic %q, want one with %q", msg, want)
 		}
 	}()
 	f()

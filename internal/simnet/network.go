@@ -16,33 +16,32 @@ import (
 // DefaultStallTimeout is the default of Config.StallTimeout.
 const DefaultStallTimeout = 15 * time.Second
 
-// A Config says what a network is like. Bandwidth, Loss and Jitter apply to links
-// between sites; within a site there is only its round trip.
+// A Config describes a network. Bandwidth, Loss and Jitter apply only to links between sites; within a
+// site, only the round-trip time applies.
 type Config struct {
 	Matrix       *wan.Matrix   // sites and round trips; nil means wan.World()
-	Seed         uint64        // of loss and jitter
+	Seed         uint64        // random seed for loss and jitter
 	Bandwidth    int64         // bytes/s of each directed link, shared first come, first served; 0 means unlimited
-	Loss         float64       // 0..1, chance of a packet of up to 1460 bytes to be lost: a datagram is gone, a stream waits max(200 ms, 2 RTT) for it
-	Jitter       float64       // >= 0; a segment takes up to this fraction of the one-way delay longer
-	LocalRTT     time.Duration // round trip within a site; 0 means what the matrix says
-	StallTimeout time.Duration // how long a cut may keep sent bytes unacknowledged until the connection is reset; 0 means DefaultStallTimeout
+	Loss         float64       // 0..1, probability of losing a packet of up to 1460 bytes; a datagram is dropped, and a stream is delayed by max(200 ms, 2 RTT)
+	Jitter       float64       // >= 0; maximum extra delay of a segment, as a fraction of the one-way delay
+	LocalRTT     time.Duration // round trip within a site; 0 means the matrix value
+	StallTimeout time.Duration // how long sent data may stay unacknowledged because of a cut before the connection is reset; 0 means DefaultStallTimeout
 	DialTimeout  time.Duration // how long Dial waits for a cut to heal; 0 means DefaultStallTimeout
 }
 
-// A Network connects hosts. Its methods, and those of everything made from it,
-// may be called from any goroutine.
+// A Network connects hosts. It is safe for concurrent use, as is everything created from it.
 type Network struct {
 	cfg   Config
-	links [][]*link // by index of site, from and to
+	links [][]*link // indexed by source site, then destination site
 
-	mu       sync.Mutex // everything below, and everything of hosts, circuits, links
-	closed   bool
-	hosts    map[string]*Host // by name; a revived one replaces the crashed one
-	circuits map[string]*circuit
-	dials    map[string]int // how often each host dialed each address
+	mu         sync.Mutex // guards the fields below and all state of hosts, circuits and links
+	closed     bool
+	hosts      map[string]*Host // by name; a revived host replaces the crashed one
+	circuits   map[string]*circuit
+	dialCounts map[string]int // how often each host dialed each address
 }
 
-// New returns a network without hosts. It panics if cfg makes no sense.
+// New returns a network without hosts. It panics if cfg is invalid.
 func New(cfg Config) *Network {
 	if cfg.Matrix == nil {
 		cfg.Matrix = wan.World()
@@ -57,11 +56,11 @@ func New(cfg Config) *Network {
 		panic("simnet: " + err.Error())
 	}
 	return &Network{
-		cfg:      cfg,
-		links:    cfg.links(),
-		hosts:    map[string]*Host{},
-		circuits: map[string]*circuit{},
-		dials:    map[string]int{},
+		cfg:        cfg,
+		links:      cfg.links(),
+		hosts:      map[string]*Host{},
+		circuits:   map[string]*circuit{},
+		dialCounts: map[string]int{},
 	}
 }
 
@@ -76,7 +75,7 @@ func (cfg *Config) validate() error {
 	case cfg.LocalRTT < 0 || cfg.StallTimeout < 0 || cfg.DialTimeout < 0:
 		return fmt.Errorf("a negative duration in %+v", *cfg)
 	}
-	return cfg.Matrix.Complete()
+	return cfg.Matrix.CheckComplete()
 }
 
 func (cfg *Config) links() [][]*link {
@@ -98,12 +97,12 @@ func (cfg *Config) links() [][]*link {
 	return links
 }
 
-// Matrix returns what the network was made from.
+// Matrix returns the network's latency matrix.
 func (n *Network) Matrix() *wan.Matrix { return n.cfg.Matrix }
 
-// Host returns the host called name, which it puts at the site if there is none
-// or it has crashed. It panics if the matrix has no such site, if the host is up
-// elsewhere, or if the name is empty or has a colon.
+// Host returns the named host, creating it at site if it does not exist or has crashed. It panics if the
+// site is not in the matrix, the host is running at another site, or the name is empty or contains a
+// colon.
 func (n *Network) Host(site, name string) *Host {
 	i, err := n.cfg.Matrix.Index(site)
 	if err != nil {
@@ -115,20 +114,19 @@ func (n *Network) Host(site, name string) *Host {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if h := n.hosts[name]; h != nil && !h.down {
-		if h.site != i {
+		if h.siteIndex != i {
 			panic(fmt.Sprintf("simnet: host %v is not at %s", h, site))
 		}
 		return h
 	}
-	h := &Host{net: n, name: name, site: i, listeners: map[string]*listener{}, packets: map[string]*packetConn{}}
+	h := &Host{net: n, name: name, siteIndex: i, listeners: map[string]*listener{}, packetConns: map[string]*packetConn{}}
 	n.hosts[name] = h
 	return h
 }
 
-// Close ends every connection and wakes everybody who waits, at both ends and at
-// once. Nothing of the network runs afterwards: all its work is done by those who
-// call it, and their calls return with errors that wrap net.ErrClosed or, from
-// Dial and Listen, syscall.ENETDOWN.
+// Close immediately closes both ends of every connection and unblocks all waiting calls. They return
+// errors that wrap net.ErrClosed or, for Dial and Listen, syscall.ENETDOWN. The network has no goroutines,
+// so nothing runs afterwards.
 func (n *Network) Close() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -137,14 +135,14 @@ func (n *Network) Close() error {
 		for _, l := range h.listeners {
 			l.close(time.Now())
 		}
-		for _, p := range h.packets {
+		for _, p := range h.packetConns {
 			p.close()
 		}
-		h.gate.wake()
+		h.cond.wake()
 	}
 	for _, c := range n.circuits {
 		for _, e := range c.ends {
-			e.die(net.ErrClosed)
+			e.terminate(net.ErrClosed)
 		}
 	}
 	return nil
@@ -161,25 +159,25 @@ func (n *Network) resolve(address string) (addr, error) {
 	return a, nil
 }
 
-// dialKey names the next circuit from a host to an address.
-func (n *Network) dialKey(host string, remote addr) string {
+// nextCircuitKey counts a dial from host to remote, and returns a unique key for the resulting circuit.
+func (n *Network) nextCircuitKey(host string, remote addr) string {
 	pair := host + ">" + remote.String()
-	n.dials[pair]++
-	return fmt.Sprintf("%s#%09d", pair, n.dials[pair])
+	n.dialCounts[pair]++
+	return fmt.Sprintf("%s#%09d", pair, n.dialCounts[pair])
 }
 
-// rng returns the source of chance of one flow, which no other flow disturbs.
-func (n *Network) rng(flow, part string) *rand.Rand {
+// rng returns a random source for one flow, independent of all other flows.
+func (n *Network) rng(flow, purpose string) *rand.Rand {
 	sum := fnv.New64a()
-	sum.Write([]byte(flow + "/" + part))
+	sum.Write([]byte(flow + "/" + purpose))
 	return rand.New(rand.NewPCG(n.cfg.Seed, sum.Sum64()))
 }
 
-// connect makes a circuit and returns the end of the host from.
+// connect creates a circuit and returns the dialing host's end.
 func (n *Network) connect(key string, from *Host, local addr, to *Host, remote addr) *conn {
-	there, back := n.links[from.site][to.site], n.links[to.site][from.site]
-	up := &stream{fwd: there, rev: back, rng: n.rng(key, "up")}
-	down := &stream{fwd: back, rev: there, rng: n.rng(key, "down")}
+	forward, reverse := n.links[from.siteIndex][to.siteIndex], n.links[to.siteIndex][from.siteIndex]
+	up := &stream{fwd: forward, rev: reverse, rng: n.rng(key, "up")}
+	down := &stream{fwd: reverse, rev: forward, rng: n.rng(key, "down")}
 	c := &circuit{net: n, key: key}
 	a := &conn{circuit: c, host: from, local: local, remote: remote, in: down, out: up}
 	b := &conn{circuit: c, host: to, local: remote, remote: local, in: up, out: down}
@@ -189,9 +187,9 @@ func (n *Network) connect(key string, from *Host, local addr, to *Host, remote a
 	return a
 }
 
-// ordered returns the circuits in the order of their keys, so that a heal gives
-// shared bandwidth to the same ones first in every run.
-func (n *Network) ordered() []*circuit {
+// sortedCircuits returns the circuits sorted by key, so that bandwidth is allocated in a deterministic
+// order after a heal.
+func (n *Network) sortedCircuits() []*circuit {
 	circuits := make([]*circuit, 0, len(n.circuits))
 	for _, key := range slices.Sorted(maps.Keys(n.circuits)) {
 		circuits = append(circuits, n.circuits[key])

@@ -10,21 +10,21 @@ import (
 )
 
 const (
-	maxPacket   = 65507   // bytes, as of UDP over IPv4
-	packetQueue = 1 << 20 // bytes on their way to a reader or unread
+	maxPacket      = 65507   // bytes; the limit of UDP over IPv4
+	maxQueuedBytes = 1 << 20 // bytes in flight or unread, per reader
 )
 
 var _ net.PacketConn = (*packetConn)(nil)
 
 type packetConn struct {
-	host   *Host
-	addr   addr
-	flows  map[addr]*rand.Rand // by destination
-	queue  []packet            // in order of arrival
-	queued int                 // bytes in queue
-	closed bool
+	host        *Host
+	addr        addr
+	flowRNGs    map[addr]*rand.Rand // random source for loss and jitter, by destination
+	queue       []packet            // in order of arrival
+	queuedBytes int                 // bytes in queue
+	closed      bool
 
-	gate          gate
+	cond          condVar
 	readDeadline  time.Time
 	writeDeadline time.Time
 }
@@ -45,7 +45,7 @@ func (c *packetConn) ReadFrom(p []byte) (int, net.Addr, error) {
 	defer mu.Unlock()
 	for {
 		now := time.Now()
-		if err := c.failure(now, c.readDeadline); err != nil {
+		if err := c.checkUsable(now, c.readDeadline); err != nil {
 			return 0, nil, opError("read", c.addr, nil, err)
 		}
 		var at time.Time
@@ -55,22 +55,21 @@ func (c *packetConn) ReadFrom(p []byte) (int, net.Addr, error) {
 		if due(at, now) {
 			got := c.queue[0]
 			c.queue = slices.Delete(c.queue, 0, 1)
-			c.queued -= len(got.data)
+			c.queuedBytes -= len(got.data)
 			return copy(p, got.data), got.from, nil
 		}
-		c.gate.wait(mu, first(at, c.readDeadline), nil)
+		c.cond.wait(mu, earliestTime(at, c.readDeadline), nil)
 	}
 }
 
-// WriteTo sends p to an address "name:port" and does not tell whether it arrives.
-// The error wraps syscall.EMSGSIZE if p is longer than 65507 bytes, or a
-// *net.DNSError if no host ever had the name.
+// WriteTo sends p to the address "name:port", without confirming delivery. The error wraps
+// syscall.EMSGSIZE if p is longer than 65507 bytes, or a *net.DNSError if no host ever had the name.
 func (c *packetConn) WriteTo(p []byte, to net.Addr) (int, error) {
 	n := c.host.net
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now := time.Now()
-	err := c.failure(now, c.writeDeadline)
+	err := c.checkUsable(now, c.writeDeadline)
 	if err == nil && len(p) > maxPacket {
 		err = syscall.EMSGSIZE
 	}
@@ -88,25 +87,25 @@ func (c *packetConn) WriteTo(p []byte, to net.Addr) (int, error) {
 func (c *packetConn) send(now time.Time, remote addr, p []byte) {
 	n := c.host.net
 	host := n.hosts[remote.host]
-	l := n.links[c.host.site][host.site]
+	l := n.links[c.host.siteIndex][host.siteIndex]
 	if l.cut {
 		return
 	}
-	flow := c.flows[remote]
+	flow := c.flowRNGs[remote]
 	if flow == nil {
 		flow = n.rng(c.addr.String()+">"+remote.String(), "datagrams")
-		c.flows[remote] = flow
+		c.flowRNGs[remote] = flow
 	}
 	at := l.send(now, len(p), flow)
-	lost := l.loses(len(p), flow)
-	if dst := host.packets[remote.port]; dst != nil && !lost {
+	lost := l.sampleLoss(len(p), flow)
+	if dst := host.packetConns[remote.port]; dst != nil && !lost {
 		dst.deliver(packet{l, c.addr, slices.Clone(p), at})
 	}
 }
 
 // deliver queues p in order of arrival, unless the queue is full.
 func (c *packetConn) deliver(p packet) {
-	if c.queued+len(p.data) > packetQueue {
+	if c.queuedBytes+len(p.data) > maxQueuedBytes {
 		return
 	}
 	i := len(c.queue)
@@ -114,25 +113,25 @@ func (c *packetConn) deliver(p packet) {
 		i--
 	}
 	c.queue = slices.Insert(c.queue, i, p)
-	c.queued += len(p.data)
-	c.gate.wake()
+	c.queuedBytes += len(p.data)
+	c.cond.wake()
 }
 
-// drop forgets what is still on its way over links, which have changed state: over
-// one that has just healed there is nothing.
-func (c *packetConn) drop(links map[*link]bool, now time.Time) {
+// dropInFlight discards the datagrams in flight over the given links, which have just been cut or healed.
+// This affects only cut links, because nothing is in flight over a link that has just healed.
+func (c *packetConn) dropInFlight(links map[*link]bool, now time.Time) {
 	c.queue = slices.DeleteFunc(c.queue, func(p packet) bool {
-		gone := links[p.link] && p.at.After(now)
-		if gone {
-			c.queued -= len(p.data)
+		inFlight := links[p.link] && p.at.After(now)
+		if inFlight {
+			c.queuedBytes -= len(p.data)
 			p.link.bytes -= int64(len(p.data))
 		}
-		return gone
+		return inFlight
 	})
-	c.gate.wake()
+	c.cond.wake()
 }
 
-func (c *packetConn) failure(now, deadline time.Time) error {
+func (c *packetConn) checkUsable(now, deadline time.Time) error {
 	switch {
 	case c.closed:
 		return net.ErrClosed
@@ -154,9 +153,9 @@ func (c *packetConn) Close() error {
 
 func (c *packetConn) close() {
 	c.closed = true
-	delete(c.host.packets, c.addr.port)
-	c.queue, c.queued = nil, 0
-	c.gate.wake()
+	delete(c.host.packetConns, c.addr.port)
+	c.queue, c.queuedBytes = nil, 0
+	c.cond.wake()
 }
 
 func (c *packetConn) SetDeadline(t time.Time) error {
@@ -178,6 +177,6 @@ func (c *packetConn) setDeadline(set func()) error {
 		return opError("set", c.addr, nil, net.ErrClosed)
 	}
 	set()
-	c.gate.wake()
+	c.cond.wake()
 	return nil
 }

@@ -30,8 +30,8 @@ func sendTo(tb testing.TB, from net.PacketConn, to net.Addr, s string) {
 	}
 }
 
-// received returns the datagrams that arrive until nothing has for a second.
-func received(tb testing.TB, c net.PacketConn) []string {
+// receiveAll returns the datagrams that arrive until a second passes without one.
+func receiveAll(tb testing.TB, c net.PacketConn) []string {
 	tb.Helper()
 	var got []string
 	buf := make([]byte, maxPacket)
@@ -47,7 +47,7 @@ func received(tb testing.TB, c net.PacketConn) []string {
 }
 
 func TestPacket_OneWay(t *testing.T) {
-	bubble(t, Config{Matrix: mustParse(t, slope)}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{Matrix: mustParse(t, asymmetric)}, func(t *testing.T, n *Network) {
 		a, b := packetConns(t, n)
 		start := time.Now()
 		sendTo(t, a, b.LocalAddr(), "rumour")
@@ -56,24 +56,24 @@ func TestPacket_OneWay(t *testing.T) {
 		if string(buf[:k]) != "rum" || from != a.LocalAddr() || err != nil {
 			t.Fatalf("got %q from %v, %v", buf[:k], from, err)
 		}
-		took(t, start, 80*ms)
+		wantElapsed(t, start, 80*ms)
 		sendTo(t, b, from, "x")
 		a.ReadFrom(buf)
-		took(t, start, 110*ms)
+		wantElapsed(t, start, 110*ms)
 		if got := n.Bytes("oslo", "pune"); got != 6 {
-			t.Errorf("counted %d bytes", got)
+			t.Errorf("counted %d bytes, want 6", got)
 		}
 	})
 }
 
 func TestPacket_LossDependsOnSeed(t *testing.T) {
 	run := func(seed uint64) (got []string) {
-		bubble(t, Config{Loss: 0.3, Jitter: 1, Seed: seed}, func(t *testing.T, n *Network) {
+		runInVirtualTime(t, Config{Loss: 0.3, Jitter: 1, Seed: seed}, func(t *testing.T, n *Network) {
 			a, b := packetConns(t, n)
 			for i := range 1000 {
 				sendTo(t, a, b.LocalAddr(), fmt.Sprintf("%04d", i))
 			}
-			got = received(t, b)
+			got = receiveAll(t, b)
 		})
 		return got
 	}
@@ -85,15 +85,15 @@ func TestPacket_LossDependsOnSeed(t *testing.T) {
 		t.Error("jitter reordered nothing")
 	}
 	if !slices.Equal(first, run(1)) {
-		t.Error("one seed, two outcomes")
+		t.Error("the same seed gave different results")
 	}
 	if slices.Equal(first, run(2)) {
-		t.Error("two seeds, one outcome")
+		t.Error("different seeds gave the same result")
 	}
 }
 
 func TestPacket_CutLoses(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		a, b := packetConns(t, n)
 		sendTo(t, a, b.LocalAddr(), "arrives")
 		time.Sleep(40 * ms)
@@ -103,21 +103,21 @@ func TestPacket_CutLoses(t *testing.T) {
 		sendTo(t, a, b.LocalAddr(), "into the hole")
 		n.HealAll()
 		sendTo(t, a, b.LocalAddr(), "after")
-		if got, want := received(t, b), []string{"arrives", "after"}; !slices.Equal(got, want) {
+		if got, want := receiveAll(t, b), []string{"arrives", "after"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})
 }
 
-func TestPacket_NobodyThere(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+func TestPacket_NoListener(t *testing.T) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		a, b := packetConns(t, n)
 		b.Close()
 		sendTo(t, a, b.LocalAddr(), "port closed")
 		n.Host("pune", "p").Crash()
 		sendTo(t, a, b.LocalAddr(), "host down")
 		if _, err := a.WriteTo(nil, addr{"nobody", "1"}); err == nil {
-			t.Error("wrote to a host that never was")
+			t.Error("wrote to an unknown host")
 		}
 		_, err := a.WriteTo(make([]byte, maxPacket+1), b.LocalAddr())
 		wantErr(t, err, syscall.EMSGSIZE)
@@ -125,23 +125,23 @@ func TestPacket_NobodyThere(t *testing.T) {
 }
 
 func TestPacket_QueueIsBounded(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		a, b := packetConns(t, n)
-		for range 2 * packetQueue / 1024 {
+		for range 2 * maxQueuedBytes / 1024 {
 			sendTo(t, a, b.LocalAddr(), string(make([]byte, 1024)))
 		}
-		if got := len(received(t, b)); got != packetQueue/1024 {
-			t.Errorf("%d datagrams kept", got)
+		if got := len(receiveAll(t, b)); got != maxQueuedBytes/1024 {
+			t.Errorf("received %d datagrams, want exactly one full queue", got)
 		}
 		sendTo(t, a, b.LocalAddr(), "room again")
-		if got := received(t, b); len(got) != 1 {
+		if got := receiveAll(t, b); len(got) != 1 {
 			t.Errorf("got %q", got)
 		}
 	})
 }
 
 func TestPacket_WriteDeadline(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		a, b := packetConns(t, n)
 		a.SetWriteDeadline(time.Now())
 		_, err := a.WriteTo(nil, b.LocalAddr())
@@ -152,7 +152,7 @@ func TestPacket_WriteDeadline(t *testing.T) {
 }
 
 func TestPacket_Closed(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		a, b := packetConns(t, n)
 		errs := make(chan error)
 		go func() { _, _, err := a.ReadFrom(nil); errs <- err }()

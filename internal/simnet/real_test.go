@@ -15,29 +15,29 @@ func TestRealTime_RoundTrip(t *testing.T) {
 	}
 	n := New(Config{Matrix: wan.Uniform(20*ms, "oslo", "pune")})
 	defer n.Close()
-	client, server := connected(t, n)
+	client, server := connPair(t, n)
 	go io.Copy(server, server)
 	best := time.Hour
 	for range 10 {
 		start := time.Now()
 		write(t, client, "x")
 		read(t, client, "x")
-		took := time.Since(start)
-		if took < 20*ms {
-			t.Fatalf("a ping took %v, less than its 20 ms", took)
+		elapsed := time.Since(start)
+		if elapsed < 20*ms {
+			t.Fatalf("a ping took %v, less than its 20 ms", elapsed)
 		}
-		best = min(best, took)
+		best = min(best, elapsed)
 	}
 	if best > 25*ms {
 		t.Errorf("the best of ten pings took %v, want 20 ms", best)
 	}
 }
 
-// BenchmarkConn_NoDelay is the ceiling of a connection in real time.
+// BenchmarkConn_NoDelay measures the maximum real-time throughput of a connection.
 func BenchmarkConn_NoDelay(b *testing.B) {
 	n := New(Config{Matrix: wan.Uniform(0, "oslo", "pune")})
 	defer n.Close()
-	client, server := connected(b, n)
+	client, server := connPair(b, n)
 	go io.Copy(io.Discard, server)
 	buf := make([]byte, 64<<10)
 	b.SetBytes(int64(len(buf)))

@@ -6,32 +6,32 @@ import (
 )
 
 const (
-	windowSize  = 1 << 20  // bytes written and not yet known to be read
-	segmentSize = 16 << 10 // longest segment, bytes
-	ackSize     = 32 << 10 // bytes read at which a reader opens the window though more is queued
+	windowSize   = 1 << 20  // maximum bytes written but not yet acknowledged as read
+	segmentSize  = 16 << 10 // longest segment, bytes
+	ackThreshold = 32 << 10 // bytes read after which the reader acknowledges, even if more data is queued
 )
 
 // A stream is one direction of a connection.
 type stream struct {
-	fwd, rev *link // the way of the data, the way of the acknowledgements
+	fwd, rev *link // the links for data and for acknowledgments
 	rng      *rand.Rand
 
-	queue []segment // written and not yet read, in order
-	last  time.Time // latest arrival so far: nothing overtakes it
-	used  int       // bytes of the window in use
-	read  int       // bytes read and not yet in acks
-	acks  []ack
+	queue        []segment // written and not yet read, in order
+	lastArrival  time.Time // latest arrival time so far; later segments never arrive before it
+	windowUsed   int       // bytes of the window in use
+	readSinceAck int       // bytes read since the last acknowledgment was queued
+	acks         []ack
 }
 
-// A segment is on its way or has arrived; it is held by a cut while at is zero.
-// Held segments are always the tail of their queue.
+// A segment is stream data that is in flight or has arrived. at is zero while a cut holds it. Held
+// segments are always at the tail of the queue.
 type segment struct {
 	data []byte
-	fin  bool // nothing follows
+	fin  bool // end of stream
 	at   time.Time
 }
 
-// An ack reopens the window by n bytes; it is held by a cut while at is zero.
+// An ack frees n bytes of the window when it arrives at time at. at is zero while a cut holds the ack.
 type ack struct {
 	n  int
 	at time.Time
@@ -39,24 +39,24 @@ type ack struct {
 
 func (s *stream) send(now time.Time, seg segment) {
 	if !s.fwd.cut {
-		seg.at = s.arrival(now, len(seg.data))
+		seg.at = s.transmit(now, len(seg.data))
 	}
 	s.queue = append(s.queue, seg)
-	s.used += len(seg.data)
+	s.windowUsed += len(seg.data)
 }
 
-// arrival sends n bytes over the open link and returns when they arrive.
-func (s *stream) arrival(now time.Time, n int) time.Time {
+// transmit sends n bytes over the forward link, which must not be cut, and returns when they arrive.
+func (s *stream) transmit(now time.Time, n int) time.Time {
 	at := s.fwd.send(now, n, s.rng)
-	if s.fwd.loses(n, s.rng) {
+	if s.fwd.sampleLoss(n, s.rng) {
 		at = at.Add(s.fwd.rto)
 	}
-	s.last = later(s.last, at)
-	return s.last
+	s.lastArrival = laterTime(s.lastArrival, at)
+	return s.lastArrival
 }
 
-// take moves what has arrived into p. It returns 0 if nothing has.
-func (s *stream) take(now time.Time, p []byte) int {
+// readArrived moves the data that has arrived into p and returns its length, which may be 0.
+func (s *stream) readArrived(now time.Time, p []byte) int {
 	n := 0
 	for n < len(p) && len(s.queue) > 0 {
 		seg := &s.queue[0]
@@ -77,30 +77,30 @@ func (s *stream) take(now time.Time, p []byte) int {
 	return n
 }
 
-// acknowledge lets the writer know of n bytes read, in few large steps.
+// acknowledge reports n bytes as read to the writer, batching acknowledgments.
 func (s *stream) acknowledge(now time.Time, n int) {
-	s.read += n
-	if s.read < ackSize && len(s.queue) > 0 {
+	s.readSinceAck += n
+	if s.readSinceAck < ackThreshold && len(s.queue) > 0 {
 		return
 	}
-	a := ack{n: s.read}
+	a := ack{n: s.readSinceAck}
 	if !s.rev.cut {
 		a.at = now.Add(s.rev.delay)
 	}
 	s.acks = append(s.acks, a)
-	s.read = 0
+	s.readSinceAck = 0
 }
 
-// space returns how many bytes may be written now.
-func (s *stream) space(now time.Time) int {
+// freeWindow applies the acknowledgments that have arrived, and returns how many bytes may be written now.
+func (s *stream) freeWindow(now time.Time) int {
 	for len(s.acks) > 0 && due(s.acks[0].at, now) {
-		s.used -= s.acks[0].n
+		s.windowUsed -= s.acks[0].n
 		s.acks = s.acks[1:]
 	}
-	return windowSize - s.used
+	return windowSize - s.windowUsed
 }
 
-// nextAck returns when the window opens further, zero if that is not known.
+// nextAck returns when the next acknowledgment reaches the writer, or the zero time if that is not known.
 func (s *stream) nextAck() time.Time {
 	if len(s.acks) == 0 {
 		return time.Time{}
@@ -108,15 +108,15 @@ func (s *stream) nextAck() time.Time {
 	return s.acks[0].at
 }
 
-// next returns when the oldest unread segment arrives, zero if that is not known.
-func (s *stream) next() time.Time {
+// nextArrival returns when the oldest unread segment arrives, or zero if that is not known.
+func (s *stream) nextArrival() time.Time {
 	if len(s.queue) == 0 {
 		return time.Time{}
 	}
 	return s.queue[0].at
 }
 
-// ended reports whether the reader has read everything there will ever be.
+// ended reports whether the reader has reached the end of the stream.
 func (s *stream) ended(now time.Time) bool {
 	return len(s.queue) > 0 && s.queue[0].fin && due(s.queue[0].at, now)
 }
@@ -129,22 +129,22 @@ func (s *stream) finAt() time.Time {
 	return time.Time{}
 }
 
-// unacked reports whether the sender still waits to hear that something arrived.
-func (s *stream) unacked(now time.Time) bool {
+// hasUnackedData reports whether any sent data is still unacknowledged.
+func (s *stream) hasUnackedData(now time.Time) bool {
 	if k := len(s.queue); k > 0 && s.queue[k-1].at.IsZero() {
 		return true
 	}
-	return !s.last.IsZero() && s.last.Add(s.rev.delay).After(now)
+	return !s.lastArrival.IsZero() && s.lastArrival.Add(s.rev.delay).After(now)
 }
 
-// hold keeps back what is on the way over l, which has just been cut.
+// hold suspends the traffic in flight over l, which has just been cut.
 func (s *stream) hold(l *link, now time.Time) {
 	if l == s.fwd {
 		for i := range s.queue {
 			if seg := &s.queue[i]; seg.at.After(now) {
 				seg.at = time.Time{}
 				l.bytes -= int64(len(seg.data))
-				s.last = now
+				s.lastArrival = now
 			}
 		}
 	}
@@ -157,12 +157,12 @@ func (s *stream) hold(l *link, now time.Time) {
 	}
 }
 
-// resume sends again what was held, l having healed.
+// resume resends the held traffic after l has healed.
 func (s *stream) resume(l *link, now time.Time) {
 	if l == s.fwd {
 		for i := range s.queue {
 			if seg := &s.queue[i]; seg.at.IsZero() {
-				seg.at = s.arrival(now, len(seg.data))
+				seg.at = s.transmit(now, len(seg.data))
 			}
 		}
 	}

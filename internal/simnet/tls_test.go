@@ -14,7 +14,7 @@ import (
 
 // TLS 1.3 costs one round trip beyond that of Dial.
 func TestTLS_HandshakeRoundTrips(t *testing.T) {
-	bubble(t, Config{}, func(t *testing.T, n *Network) {
+	runInVirtualTime(t, Config{}, func(t *testing.T, n *Network) {
 		cert, pool := selfSigned(t, "p")
 		l := tls.NewListener(listen(t, n.Host("pune", "p")), &tls.Config{Certificates: []tls.Certificate{cert}})
 		start := time.Now()
@@ -30,10 +30,10 @@ func TestTLS_HandshakeRoundTrips(t *testing.T) {
 		if err := c.HandshakeContext(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		took(t, start, 160*ms)
-		write(t, c, "sealed")
-		read(t, c, "sealed")
-		took(t, start, 240*ms)
+		wantElapsed(t, start, 160*ms)
+		write(t, c, "encrypted")
+		read(t, c, "encrypted")
+		wantElapsed(t, start, 240*ms)
 		if err := c.Close(); err != nil {
 			t.Fatal(err)
 		}

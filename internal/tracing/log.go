@@ -6,16 +6,15 @@ import (
 	"log/slog"
 )
 
-// Logger returns a logger that adds trace_id and span_id to what is logged with the context of a
-// [Request].
+// Logger returns a logger that adds trace_id and span_id to records logged with a [Request]'s context.
 func Logger(l *slog.Logger) *slog.Logger { return slog.New(handler{l.Handler()}) }
 
 type handler struct{ slog.Handler }
 
 func (h handler) Handle(ctx context.Context, rec slog.Record) error {
-	if r := requestIn(ctx); r != nil {
+	if r := requestFromContext(ctx); r != nil {
 		rec = rec.Clone()
-		rec.AddAttrs(r.context().logged()...)
+		rec.AddAttrs(r.context().logAttrs()...)
 	}
 	return h.Handler.Handle(ctx, rec)
 }
@@ -26,8 +25,8 @@ func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 func (h handler) WithGroup(name string) slog.Handler { return handler{h.Handler.WithGroup(name)} }
 
-func (c spanContext) logged() []slog.Attr {
-	return []slog.Attr{slog.String("trace_id", c.traceID()), slog.String("span_id", spanID(c.id))}
+func (c spanContext) logAttrs() []slog.Attr {
+	return []slog.Attr{slog.String("trace_id", c.traceID()), slog.String("span_id", formatSpanID(c.id))}
 }
 
-func spanID(id uint64) string { return fmt.Sprintf("%016x", id) }
+func formatSpanID(id uint64) string { return fmt.Sprintf("%016x", id) }

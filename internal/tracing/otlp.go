@@ -15,35 +15,35 @@ import (
 )
 
 const (
-	maxBatch    = 512             // spans of one export
-	gatherFor   = time.Second     // how long a span waits for company
-	stopTimeout = 2 * time.Second // for what is left when the node stops
+	maxBatch    = 512             // spans per export
+	batchDelay  = time.Second     // how long a span waits for its batch to fill
+	stopTimeout = 2 * time.Second // for the final flush at shutdown
 )
 
-// Run exports spans until ctx ends, and then what is left. Its error is nil: a node goes on
-// without its collector. t must not be nil.
+// Run exports spans until ctx ends, and then flushes the rest. It always returns nil, because a collector
+// failure must not stop the node. t must not be nil.
 func (t *Tracer) Run(ctx context.Context) error {
-	sending, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	exportCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopTimeout, cancel) })()
-	for sending.Err() == nil {
-		batch := t.gather(ctx)
+	for exportCtx.Err() == nil {
+		batch := t.nextBatch(ctx)
 		if len(batch) == 0 {
 			break
 		}
-		t.export(sending, batch)
+		t.export(exportCtx, batch)
 	}
 	return nil
 }
 
-// gather returns the next batch, an empty one when ctx has ended and nothing is left.
-func (t *Tracer) gather(ctx context.Context) (batch []span) {
+// nextBatch returns the next batch of spans. It is empty once ctx has ended and the queue is drained.
+func (t *Tracer) nextBatch(ctx context.Context) (batch []span) {
 	var due <-chan time.Time
 	for len(batch) < maxBatch {
 		select {
 		case s := <-t.queue:
 			if batch = append(batch, s); due == nil {
-				due = time.After(gatherFor)
+				due = time.After(batchDelay)
 			}
 		case <-due:
 			return batch
@@ -58,19 +58,19 @@ func (t *Tracer) gather(ctx context.Context) (batch []span) {
 
 func (t *Tracer) export(ctx context.Context, batch []span) {
 	for _, s := range batch {
-		t.cfg.Logger.LogAttrs(ctx, slog.LevelDebug, "a span has ended", slices.Concat([]slog.Attr{slog.String("span", s.name), slog.Duration("took", s.end.Sub(s.start))}, s.logged(), s.attrs)...)
+		t.cfg.Logger.LogAttrs(ctx, slog.LevelDebug, "span ended", slices.Concat([]slog.Attr{slog.String("span", s.name), slog.Duration("duration", s.end.Sub(s.start))}, s.logAttrs(), s.attrs)...)
 	}
 	rejected, err := t.post(ctx, batch)
 	if err != nil {
 		rejected = len(batch)
 	}
-	t.spans.WithLabelValues("exported").Add(float64(len(batch) - rejected))
-	t.spans.WithLabelValues("dropped").Add(float64(rejected))
+	t.spanCounts.WithLabelValues("exported").Add(float64(len(batch) - rejected))
+	t.spanCounts.WithLabelValues("dropped").Add(float64(rejected))
 	switch {
 	case err != nil && !t.failing:
-		t.cfg.Logger.Warn("spans are dropped until the collector takes them: see the setting traces.endpoint", "error", err)
+		t.cfg.Logger.Warn("trace export failed; dropping spans until the collector recovers: check the traces.endpoint setting", "error", err)
 	case err == nil && t.failing:
-		t.cfg.Logger.Info("the collector takes spans again")
+		t.cfg.Logger.Info("trace export recovered")
 	}
 	t.failing = err != nil
 }
@@ -99,18 +99,19 @@ func (t *Tracer) post(ctx context.Context, batch []span) (rejected int, err erro
 	if resp.StatusCode/100 != 2 {
 		return 0, fmt.Errorf("export spans to %s: %s", url, resp.Status)
 	}
-	return min(max(0, rejectedIn(resp.Body)), len(batch)), nil
+	return min(max(0, rejectedSpanCount(resp.Body)), len(batch)), nil
 }
 
-// rejectedIn reads a good answer, which may be empty.
-func rejectedIn(body io.Reader) int {
-	var answer struct {
+// rejectedSpanCount returns the number of rejected spans in a successful response, whose body may be
+// empty.
+func rejectedSpanCount(body io.Reader) int {
+	var response struct {
 		PartialSuccess struct{ RejectedSpans json.Number }
 	}
-	if json.NewDecoder(body).Decode(&answer) != nil {
+	if json.NewDecoder(body).Decode(&response) != nil {
 		return 0
 	}
-	n, _ := strconv.Atoi(string(answer.PartialSuccess.RejectedSpans)) // left out: none
+	n, _ := strconv.Atoi(string(response.PartialSuccess.RejectedSpans)) // absent means 0
 	return max(0, n)
 }
 
@@ -138,12 +139,12 @@ func encodeBatch(resource []slog.Attr, batch []span) object {
 func (s span) encode() object {
 	links := []object{}
 	for _, l := range s.links {
-		links = append(links, object{"traceId": l.traceID(), "spanId": spanID(l.id)})
+		links = append(links, object{"traceId": l.traceID(), "spanId": formatSpanID(l.id)})
 	}
-	o := object{"traceId": s.traceID(), "spanId": spanID(s.id), "name": s.name, "kind": kindInternal, "attributes": encodeAttrs(s.attrs), "links": links,
+	o := object{"traceId": s.traceID(), "spanId": formatSpanID(s.id), "name": s.name, "kind": kindInternal, "attributes": encodeAttrs(s.attrs), "links": links,
 		"startTimeUnixNano": strconv.FormatInt(s.start.UnixNano(), 10), "endTimeUnixNano": strconv.FormatInt(s.end.UnixNano(), 10)}
 	if s.parent != 0 {
-		o["parentSpanId"] = spanID(s.parent)
+		o["parentSpanId"] = formatSpanID(s.parent)
 	}
 	if s.server {
 		o["kind"] = kindServer

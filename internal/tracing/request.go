@@ -11,23 +11,22 @@ import (
 	"sync"
 )
 
-// maxLinks bounds the edits that the span of one request points to.
+// maxLinks limits how many edits a request's span links to.
 const maxLinks = 32
 
-// A Request is the span of a request that is being answered. If its caller has a trace, it is
-// part of that one, and is linked with its edits. Otherwise it becomes the root of the trace of
-// its first edit.
+// A Request is the span of a request in progress. If the caller sent a trace context, the span joins that
+// trace and links to the request's edits. Otherwise it becomes the root of its first edit's trace.
 type Request struct {
 	t *Tracer
 
-	mu   sync.Mutex // protects the rest
-	span span
-	save *span // of the edit whose trace it has entered; reported with it
+	mu       sync.Mutex // protects the fields below
+	span     span
+	saveSpan *span // save span of the edit whose trace the request joined; reported by End
 }
 
 type requestKey struct{}
 
-func requestIn(ctx context.Context) *Request {
+func requestFromContext(ctx context.Context) *Request {
 	r, _ := ctx.Value(requestKey{}).(*Request)
 	return r
 }
@@ -39,20 +38,20 @@ func (t *Tracer) Begin(ctx context.Context, name, traceparent string) (context.C
 	if !ok {
 		binary.BigEndian.PutUint64(caller.trace[:], newSpanID())
 		binary.BigEndian.PutUint64(caller.trace[8:], rand.Uint64())
-		caller.sampled = t.samples(caller.trace)
+		caller.sampled = t.shouldSample(caller.trace)
 	}
 	r := &Request{t: t, span: span{spanContext: spanContext{caller.trace, newSpanID(), caller.sampled}, parent: caller.id, name: name, start: t.cfg.Now(), server: true}}
 	return context.WithValue(ctx, requestKey{}, r), r
 }
 
-var traceparentForm = regexp.MustCompile(`^00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})$`)
+var traceparentPattern = regexp.MustCompile(`^00-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})$`)
 
 func parseTraceparent(text string) (spanContext, bool) {
-	m := traceparentForm.FindStringSubmatch(text)
+	m := traceparentPattern.FindStringSubmatch(text)
 	if m == nil {
 		return spanContext{}, false
 	}
-	b, _ := hex.DecodeString(m[1] + m[2] + m[3]) // the form admits only hex digits
+	b, _ := hex.DecodeString(m[1] + m[2] + m[3]) // the pattern matches only hex digits
 	c := spanContext{[16]byte(b), binary.BigEndian.Uint64(b[16:]), b[24]&1 == 1}
 	if c.trace == [16]byte{} || c.id == 0 {
 		return spanContext{}, false
@@ -60,8 +59,9 @@ func parseTraceparent(text string) (spanContext, bool) {
 	return c, true
 }
 
-// adopt ties the saving of an edit to the request, and reports whether End will report it.
-func (r *Request) adopt(save *span) bool {
+// attachSaveSpan associates an edit's save span with the request, and reports whether End is now
+// responsible for exporting it.
+func (r *Request) attachSaveSpan(save *span) bool {
 	if r == nil {
 		return false
 	}
@@ -69,9 +69,9 @@ func (r *Request) adopt(save *span) bool {
 	defer r.mu.Unlock()
 	switch {
 	case !r.span.end.IsZero():
-	case r.span.parent == 0 && r.save == nil:
+	case r.span.parent == 0 && r.saveSpan == nil:
 		r.span.trace, r.span.sampled = save.trace, save.sampled
-		r.save, save.parent = save, r.span.id
+		r.saveSpan, save.parent = save, r.span.id
 		return true
 	case save.sampled && len(r.span.links) < maxLinks:
 		r.span.sampled = true
@@ -86,7 +86,7 @@ func (r *Request) context() spanContext {
 	return r.span.spanContext
 }
 
-// Traceparent names the span in the form of that header. r must not be nil.
+// Traceparent returns the span's traceparent header value. r must not be nil.
 func (r *Request) Traceparent() string {
 	c, flags := r.context(), 0
 	if c.sampled {
@@ -95,7 +95,8 @@ func (r *Request) Traceparent() string {
 	return fmt.Sprintf("00-%x-%016x-%02x", c.trace, c.id, flags)
 }
 
-// End reports the span if it is sampled, slow or has failed, and then returns its trace id; else "".
+// End ends the span. If it is sampled, slow or failed, End exports it and returns its trace ID. Otherwise
+// it returns "".
 func (r *Request) End(slow, failed bool, attrs ...slog.Attr) string {
 	if r == nil {
 		return ""
@@ -107,8 +108,8 @@ func (r *Request) End(slow, failed bool, attrs ...slog.Attr) string {
 		return ""
 	}
 	r.t.report(r.span)
-	if r.save != nil {
-		r.t.report(*r.save)
+	if r.saveSpan != nil {
+		r.t.report(*r.saveSpan)
 	}
 	return r.span.traceID()
 }

@@ -20,16 +20,16 @@ func newTracer(sample float64) *Tracer {
 	return New(Config{Sample: sample, Cluster: "acme", Now: time.Now, Logger: slog.New(slog.DiscardHandler)})
 }
 
-func ended() context.Context {
+func canceledContext() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	return ctx
 }
 
-// Nodes of different releases must come to the same id. This one was worked out with Python's hashlib.
+// All releases must derive the same trace ID. The expected value was computed with Python's hashlib.
 func TestTraceID_IsFixed(t *testing.T) {
 	if got := newTracer(1).TraceID(Edit{4, 17}); got != "c55349a50dc9b101095329fae2ddb5ba" {
-		t.Error(got)
+		t.Errorf("TraceID = %s, want the fixed test vector", got)
 	}
 }
 
@@ -39,12 +39,12 @@ func TestSample_NodesAgree(t *testing.T) {
 		e := Edit{4, seq}
 		if id := few.TraceID(e); id != "" {
 			if n++; many.TraceID(e) != id || none.TraceID(e) != "" {
-				t.Fatalf("they differ on %v", e)
+				t.Fatalf("tracers disagree on %v", e)
 			}
 		}
 	}
 	if n < 150 || n > 250 {
-		t.Errorf("1 %% of 20,000 is %d", n)
+		t.Errorf("sampled %d of 20,000, want about 1 %%", n)
 	}
 }
 
@@ -55,25 +55,25 @@ func TestRequest_SlowAndFailedAreKept(t *testing.T) {
 	}{{false, false, 0}, {true, false, 2}, {false, true, 2}} {
 		tr := newTracer(0)
 		ctx, r := tr.Begin(t.Context(), "POST /", "")
-		tr.Saved(ctx, Edit{4, 17}, time.Now())
+		tr.ReportSave(ctx, Edit{4, 17}, time.Now())
 		id := r.End(c.slow, c.failed)
-		if got := tr.gather(ended()); len(got) != c.spans || (id != "") != (c.spans > 0) {
+		if got := tr.nextBatch(canceledContext()); len(got) != c.spans || (id != "") != (c.spans > 0) {
 			t.Errorf("%+v: %q, %v", c, id, got)
 		}
 	}
 }
 
-const caller = "00-000102030405060708090a0b0c0d0e0f-00000000000000aa-01"
+const callerTraceparent = "00-000102030405060708090a0b0c0d0e0f-00000000000000aa-01"
 
 func TestRequest_StaysInItsCallersTrace(t *testing.T) {
 	tr := newTracer(1)
-	ctx, r := tr.Begin(t.Context(), "POST /", caller)
-	edit := tr.Saved(ctx, Edit{4, 17}, time.Now())
+	ctx, r := tr.Begin(t.Context(), "POST /", callerTraceparent)
+	edit := tr.ReportSave(ctx, Edit{4, 17}, time.Now())
 	id := r.End(false, false)
-	got := tr.gather(ended())
+	got := tr.nextBatch(canceledContext())
 	save, request := got[0], got[1]
-	if id != caller[3:35] || request.parent != 0xaa || save.traceID() != edit || save.parent != 0 || request.links[0] != save.spanContext || save.links[0] != request.spanContext {
-		t.Errorf("%+v", got)
+	if id != callerTraceparent[3:35] || request.parent != 0xaa || save.traceID() != edit || save.parent != 0 || request.links[0] != save.spanContext || save.links[0] != request.spanContext {
+		t.Errorf("wrong trace, parent or links in spans %+v", got)
 	}
 	var log bytes.Buffer
 	Logger(slog.New(slog.NewJSONHandler(&log, nil))).With("node", 4).ErrorContext(ctx, "failed")
@@ -83,15 +83,15 @@ func TestRequest_StaysInItsCallersTrace(t *testing.T) {
 }
 
 func TestTraceparent_Malformed(t *testing.T) {
-	for _, text := range []string{"", caller[:54], caller + "0", strings.ToUpper(caller), "ff" + caller[2:], strings.Replace(caller, "aa", "00", 1), "00-" + strings.Repeat("0", 32) + caller[35:]} {
+	for _, text := range []string{"", callerTraceparent[:54], callerTraceparent + "0", strings.ToUpper(callerTraceparent), "ff" + callerTraceparent[2:], strings.Replace(callerTraceparent, "aa", "00", 1), "00-" + strings.Repeat("0", 32) + callerTraceparent[35:]} {
 		if c, ok := parseTraceparent(text); ok || c != (spanContext{}) {
-			t.Errorf("%q is taken", text)
+			t.Errorf("%q was accepted", text)
 		}
 	}
 }
 
 // Every span is counted once, whatever the collector does, and a failure is logged once.
-func TestExport_CountsWhatIsLost(t *testing.T) {
+func TestExport_CountsDroppedSpans(t *testing.T) {
 	for _, c := range []struct {
 		status                   int
 		body                     string
@@ -113,10 +113,10 @@ func TestExport_CountsWhatIsLost(t *testing.T) {
 		var log bytes.Buffer
 		tr := New(Config{Endpoint: collector.URL + "/", Authorization: "Bearer x", Client: collector.Client(), Sample: 1, Now: time.Now, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		for seq := range crm.Seq(c.spans) {
-			tr.Step("push", Edit{4, seq}, time.Now())
+			tr.ReportStep("push", Edit{4, seq}, time.Now())
 		}
 		for len(tr.queue) > 0 {
-			tr.export(t.Context(), tr.gather(ended()))
+			tr.export(t.Context(), tr.nextBatch(canceledContext()))
 		}
 		reg := prometheus.NewRegistry()
 		reg.MustRegister(tr.Metrics())
@@ -131,7 +131,7 @@ func TestExport_CountsWhatIsLost(t *testing.T) {
 	}
 }
 
-func TestRun_EndsThoughTheCollectorHangs(t *testing.T) {
+func TestRun_StopsWhenCollectorHangs(t *testing.T) {
 	t.Parallel()
 	release := make(chan struct{})
 	collector := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-release }))
@@ -139,8 +139,8 @@ func TestRun_EndsThoughTheCollectorHangs(t *testing.T) {
 	defer close(release)
 	tr := newTracer(1)
 	tr.cfg.Endpoint, tr.cfg.Client = collector.URL, collector.Client()
-	tr.Step("push", Edit{4, 17}, time.Now())
-	if err := tr.Run(ended()); err != nil {
+	tr.ReportStep("push", Edit{4, 17}, time.Now())
+	if err := tr.Run(canceledContext()); err != nil {
 		t.Error(err)
 	}
 }

@@ -14,86 +14,87 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Contact is what the leader has seen of a master in its term.
+// A Contact is what the leader has observed of a master in the current term.
 type Contact struct {
 	Node        crm.NodeID
 	Site        string
-	Leads       bool
-	Answers     bool          // the last call reached it
-	Silence     time.Duration // since it confirmed entries, or since the first call
-	RoundTrip   time.Duration // 0: unmeasured
-	Index, Term uint64        // of the newest entry that it has confirmed
+	IsLeader    bool
+	Reachable   bool          // the last RPC reached it
+	LastContact time.Duration // time since it last acknowledged entries, or since the first RPC if it never did
+	RoundTrip   time.Duration // 0 if not measured yet
+	Index, Term uint64        // Raft index and term of the latest entry that it acknowledged
 }
 
-// Assess returns the State of the servers of r, which leads. It sends nothing. Contacts has the leader too; a server
-// that it lacks is left out. See [State.After] for how long they have been stable.
+// Assess returns the health of the servers in r's Raft configuration. It must run on the leader, and sends
+// no RPCs. contacts must include the leader; servers that are missing from it are omitted. To add how long
+// each server has been stable, call [api.AutopilotState.WithStableTimes] on the result.
 func Assess(ctx context.Context, r pilot.Raft, p api.AutopilotPolicy, contacts map[raft.ServerID]Contact) (api.AutopilotState, error) {
-	in := evidence{p, contacts}
-	judged, err := pilot.New(r, in).ComputeState(ctx)
+	in := delegate{p, contacts}
+	state, err := pilot.New(r, in).ComputeState(ctx)
 	if err != nil {
 		return api.AutopilotState{}, fmt.Errorf("assess the masters: %w", err)
 	}
-	leader := contacts[judged.Leader]
-	s := api.AutopilotState{Healthy: judged.Healthy, FailureTolerance: judged.FailureTolerance, Leader: leader.Node, ContactLimit: api.Duration(in.limit()), Policy: p}
+	leader := contacts[state.Leader]
+	s := api.AutopilotState{Healthy: state.Healthy, FailureTolerance: state.FailureTolerance, Leader: leader.Node, ContactLimit: api.Duration(in.contactLimit()), Policy: p}
 	for id, c := range contacts {
-		j, ok := judged.Servers[id]
+		serverState, ok := state.Servers[id]
 		if !ok {
 			continue
 		}
-		x := api.AutopilotServer{Node: c.Node, Site: c.Site, Voter: j.HasVotingRights(), Healthy: j.Health.Healthy, Answers: c.Answers,
-			LastContact: api.Duration(c.Silence), RoundTrip: api.Duration(c.RoundTrip), Trailing: leader.Index - min(leader.Index, c.Index)}
+		server := api.AutopilotServer{Node: c.Node, Site: c.Site, Voter: serverState.HasVotingRights(), Healthy: serverState.Health.Healthy, Reachable: c.Reachable,
+			LastContact: api.Duration(c.LastContact), RoundTrip: api.Duration(c.RoundTrip), Trailing: leader.Index - min(leader.Index, c.Index)}
 		switch {
-		case x.Healthy:
-		case !c.Answers:
-			x.Trouble = "does not answer"
-		case x.LastContact > s.ContactLimit:
-			x.Trouble = fmt.Sprintf("has confirmed nothing for %v", c.Silence.Round(100*time.Millisecond))
+		case server.Healthy:
+		case !c.Reachable:
+			server.LastError = "is unreachable"
+		case server.LastContact > s.ContactLimit:
+			server.LastError = fmt.Sprintf("has not acknowledged entries for %v", c.LastContact.Round(100*time.Millisecond))
 		default:
-			x.Trouble = fmt.Sprintf("is %d entries behind", x.Trailing)
+			server.LastError = fmt.Sprintf("is %d entries behind", server.Trailing)
 		}
-		s.Servers = append(s.Servers, x)
+		s.Servers = append(s.Servers, server)
 	}
 	slices.SortFunc(s.Servers, func(a, b api.AutopilotServer) int { return cmp.Compare(a.Node, b.Node) })
 	return s, nil
 }
 
-// evidence is what the library asks of an application.
-type evidence struct {
+// delegate implements the application interface that raft-autopilot requires.
+type delegate struct {
 	policy   api.AutopilotPolicy
 	contacts map[raft.ServerID]Contact
 }
 
-func (e evidence) limit() time.Duration {
+func (d delegate) contactLimit() time.Duration {
 	var longest time.Duration
-	for _, c := range e.contacts {
+	for _, c := range d.contacts {
 		longest = max(longest, c.RoundTrip)
 	}
-	return time.Duration(e.policy.LastContact) + RoundTrips*longest
+	return time.Duration(d.policy.LastContact) + ContactRoundTrips*longest
 }
 
-func (e evidence) AutopilotConfig() *pilot.Config {
-	return &pilot.Config{LastContactThreshold: e.limit(), MaxTrailingLogs: uint64(e.policy.MaxTrailing)}
+func (d delegate) AutopilotConfig() *pilot.Config {
+	return &pilot.Config{LastContactThreshold: d.contactLimit(), MaxTrailingLogs: uint64(d.policy.MaxTrailing)}
 }
 
-func (e evidence) KnownServers() map[raft.ServerID]*pilot.Server {
+func (d delegate) KnownServers() map[raft.ServerID]*pilot.Server {
 	out := map[raft.ServerID]*pilot.Server{}
-	for id, c := range e.contacts {
-		out[id] = &pilot.Server{ID: id, IsLeader: c.Leads, NodeStatus: pilot.NodeFailed}
-		if c.Answers {
+	for id, c := range d.contacts {
+		out[id] = &pilot.Server{ID: id, IsLeader: c.IsLeader, NodeStatus: pilot.NodeFailed}
+		if c.Reachable {
 			out[id].NodeStatus = pilot.NodeAlive
 		}
 	}
 	return out
 }
 
-func (e evidence) FetchServerStats(context.Context, map[raft.ServerID]*pilot.Server) map[raft.ServerID]*pilot.ServerStats {
+func (d delegate) FetchServerStats(context.Context, map[raft.ServerID]*pilot.Server) map[raft.ServerID]*pilot.ServerStats {
 	out := map[raft.ServerID]*pilot.ServerStats{}
-	for id, c := range e.contacts {
-		out[id] = &pilot.ServerStats{LastContact: c.Silence, LastIndex: c.Index, LastTerm: c.Term}
+	for id, c := range d.contacts {
+		out[id] = &pilot.ServerStats{LastContact: c.LastContact, LastIndex: c.Index, LastTerm: c.Term}
 	}
 	return out
 }
 
-// Only the library's own loops call these two, and they are never started.
-func (evidence) NotifyState(*pilot.State)         {}
-func (evidence) RemoveFailedServer(*pilot.Server) {}
+// Only the library's background loops call these two methods, and those loops are never started.
+func (delegate) NotifyState(*pilot.State)         {}
+func (delegate) RemoveFailedServer(*pilot.Server) {}

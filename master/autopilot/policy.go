@@ -1,8 +1,9 @@
-// Package autopilot judges the health of the masters, and which changes of the voters are safe.
+// Package autopilot evaluates the health of the masters and determines which voter changes are safe.
 //
-// The leader notes how each follower answers Raft's own calls (a [Contact]). [Assess] turns that into a [State] with
-// hashicorp/raft-autopilot, and the State answers who may vote or go. Nothing here changes Raft: package master
-// does, one step at a time.
+// The leader records how each follower responds to Raft RPCs in a [Contact]. [Assess] uses
+// hashicorp/raft-autopilot to turn those into an [api.AutopilotState], which reports which masters may be
+// promoted or removed. This package never changes the Raft configuration; package master does, one step at
+// a time.
 package autopilot
 
 import (
@@ -11,11 +12,11 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// RoundTrips is how many round trips are added to [Policy.LastContact]: a lost connection costs one each for TCP,
-// TLS and the call, and a lost packet one more.
-const RoundTrips = 4
+// ContactRoundTrips is the number of round trips added to the policy's LastContact. Reconnecting costs one
+// each for TCP, TLS and the RPC, and a lost packet costs one more.
+const ContactRoundTrips = 4
 
-// DefaultPolicy holds until an admin sets another.
+// DefaultPolicy returns the policy that applies until an administrator sets another.
 func DefaultPolicy() api.AutopilotPolicy {
 	return api.AutopilotPolicy{LastContact: api.Duration(time.Second), MaxTrailing: 250, DeadAfter: api.Duration(72 * time.Hour), MinQuorum: 3}
 }

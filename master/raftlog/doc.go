@@ -1,10 +1,10 @@
-// Package raftlog stores a master's Raft log, in raft-wal or bbolt ([Open]), and adds what
+// Package raftlog stores a master's Raft log in raft-wal or bbolt ([Open]), and adds features that
 // hashicorp/raft does not provide:
 //
-//   - [Sealed] gives every entry a checksum and verifies it on every read.
+//   - [Checksummed] adds a checksum to every entry and verifies it on every read.
 //   - [NewVerified] compares the stored log with what the leader wrote.
 //   - [VoteStore] writes a vote atomically.
-//   - [Renew] removes the bytes of dropped entries from the files, for erasure.
+//   - [Compact] removes the bytes of dropped entries from the files, for erasure.
 //
 // It does not interpret entries.
 package raftlog

@@ -15,9 +15,9 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// A Store keeps Raft's log and its few durable variables. None tolerates a
-// gap, so Raft drops the whole log when it installs a snapshot; keeping old
-// entries below a gap can make it retry for ever (hashicorp/raft issue 697).
+// A Store holds Raft's log and stable storage. No implementation allows gaps, so Raft drops the whole log
+// when it installs a snapshot. Keeping old entries below a gap can make Raft retry forever (hashicorp/raft
+// issue 697).
 type Store interface {
 	raft.LogStore
 	raft.MonotonicLogStore
@@ -26,25 +26,25 @@ type Store interface {
 }
 
 var (
-	// errDistrusted is in the chain of every reason not to trust a master's files again.
-	ErrDistrusted = errors.New("the files of this master cannot be trusted")
-	// errDamaged says that stored bytes are not those that were stored.
-	ErrDamaged = fmt.Errorf("%w: damaged", ErrDistrusted)
+	// ErrUntrusted is wrapped by every error that requires a master to be quarantined.
+	ErrUntrusted = errors.New("the files of this master cannot be trusted")
+	// ErrCorrupt reports that stored bytes have changed since they were written.
+	ErrCorrupt = fmt.Errorf("%w: corrupt", ErrUntrusted)
 )
 
-// Open opens or creates a log of the given kind in dir. An error wraps [ErrDamaged] if the
-// files are corrupt. A Memory log starts empty.
+// Open opens or creates a log of the given kind in dir. The error wraps [ErrCorrupt] if the files are
+// corrupt. A Memory log starts empty.
 func Open(kind Kind, dir string, logger hclog.Logger) (Store, error) {
 	switch kind {
 	case WAL:
-		return openRenewable(func() (Store, error) { return openWAL(dir, logger) }, func() error { return rewriteWAL(dir) })
+		return openCompactable(func() (Store, error) { return openWAL(dir, logger) }, func() error { return rewriteWAL(dir) })
 	case Bolt:
 		path := filepath.Join(dir, "log.db")
-		return openRenewable(func() (Store, error) { return OpenBolt(path, false) }, func() error { return rewriteBolt(path) })
+		return openCompactable(func() (Store, error) { return OpenBolt(path, false) }, func() error { return rewriteBolt(path) })
 	case Memory:
 		return MemoryStore{InmemStore: raft.NewInmemStore()}, nil
 	}
-	return nil, fmt.Errorf("raft log %q is neither wal nor bbolt", kind)
+	return nil, fmt.Errorf("raft log must be wal or bbolt, got %q", kind)
 }
 
 func openWAL(dir string, logger hclog.Logger) (Store, error) {
@@ -53,7 +53,7 @@ func openWAL(dir string, logger hclog.Logger) (Store, error) {
 	}
 	w, err := wal.Open(dir, wal.WithLogger(logger))
 	if errors.Is(err, wal.ErrCorrupt) {
-		return nil, fmt.Errorf("open raft log %s: %w: %w", dir, ErrDamaged, err)
+		return nil, fmt.Errorf("open raft log %s: %w: %w", dir, ErrCorrupt, err)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open raft log %s: %w", dir, err)
@@ -61,8 +61,7 @@ func openWAL(dir string, logger hclog.Logger) (Store, error) {
 	return w, nil
 }
 
-// A MemoryStore is for simulations: what a process that restarts finds is what
-// the caller kept.
+// A MemoryStore is an in-memory log for simulations. To simulate a restart, reuse the same InmemStore.
 type MemoryStore struct{ *raft.InmemStore }
 
 func (MemoryStore) Close() error { return nil }
@@ -74,7 +73,7 @@ var (
 	bucketStable = []byte("stable") // name -> bytes; numbers are 8 bytes; all big-endian
 )
 
-// A boltLog is the log in a bbolt file: half as fast as raft-wal, and simple.
+// A boltLog stores the log in a bbolt file. It is simple, and half as fast as raft-wal.
 type boltLog struct{ db *bolt.DB }
 
 // OpenBolt opens or creates a bbolt log. noSync turns fsync off, for tests.
@@ -98,24 +97,24 @@ func OpenBolt(path string, noSync bool) (Store, error) {
 
 func (l *boltLog) Close() error { return l.db.Close() }
 
-// IsMonotonic tells Raft that StoreLogs refuses gaps.
+// IsMonotonic reports to Raft that StoreLogs rejects gaps.
 func (l *boltLog) IsMonotonic() bool { return true }
 
 // FirstIndex returns the index of the first entry, 0 if there is none.
-func (l *boltLog) FirstIndex() (uint64, error) { return l.end((*bolt.Cursor).First) }
+func (l *boltLog) FirstIndex() (uint64, error) { return l.readBoundaryIndex((*bolt.Cursor).First) }
 
 // LastIndex returns the index of the last entry, 0 if there is none.
-func (l *boltLog) LastIndex() (uint64, error) { return l.end((*bolt.Cursor).Last) }
+func (l *boltLog) LastIndex() (uint64, error) { return l.readBoundaryIndex((*bolt.Cursor).Last) }
 
-func (l *boltLog) end(seek func(*bolt.Cursor) ([]byte, []byte)) (index uint64, err error) {
+func (l *boltLog) readBoundaryIndex(seek func(*bolt.Cursor) ([]byte, []byte)) (index uint64, err error) {
 	err = l.db.View(func(tx *bolt.Tx) error {
-		index = endOf(tx.Bucket(bucketLogs), seek)
+		index = boundaryIndex(tx.Bucket(bucketLogs), seek)
 		return nil
 	})
 	return index, err
 }
 
-func endOf(b *bolt.Bucket, seek func(*bolt.Cursor) ([]byte, []byte)) uint64 {
+func boundaryIndex(b *bolt.Bucket, seek func(*bolt.Cursor) ([]byte, []byte)) uint64 {
 	k, _ := seek(b.Cursor())
 	if k == nil {
 		return 0
@@ -126,7 +125,7 @@ func endOf(b *bolt.Bucket, seek func(*bolt.Cursor) ([]byte, []byte)) uint64 {
 // GetLog reads one entry; the error is raft.ErrLogNotFound if there is none.
 func (l *boltLog) GetLog(index uint64, log *raft.Log) error {
 	return l.db.View(func(tx *bolt.Tx) error {
-		v := tx.Bucket(bucketLogs).Get(indexKey(index))
+		v := tx.Bucket(bucketLogs).Get(encodeUint64(index))
 		if v == nil {
 			return raft.ErrLogNotFound
 		}
@@ -137,17 +136,17 @@ func (l *boltLog) GetLog(index uint64, log *raft.Log) error {
 // StoreLog appends an entry.
 func (l *boltLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs appends entries whose indices follow each other and the last one.
+// StoreLogs appends entries. Their indexes must be consecutive and follow the last stored entry.
 func (l *boltLog) StoreLogs(logs []*raft.Log) error {
 	return l.db.Update(func(tx *bolt.Tx) error {
 		b := tx.Bucket(bucketLogs)
 		b.FillPercent = 1 // entries are only appended
-		last := endOf(b, (*bolt.Cursor).Last)
+		last := boundaryIndex(b, (*bolt.Cursor).Last)
 		for _, log := range logs {
 			if last != 0 && log.Index != last+1 {
-				return fmt.Errorf("append entry %d after %d: not the next one", log.Index, last)
+				return fmt.Errorf("append entry %d after %d: indexes must be consecutive", log.Index, last)
 			}
-			if err := b.Put(indexKey(log.Index), encodeLog(log)); err != nil {
+			if err := b.Put(encodeUint64(log.Index), encodeLog(log)); err != nil {
 				return err
 			}
 			last = log.Index
@@ -156,11 +155,11 @@ func (l *boltLog) StoreLogs(logs []*raft.Log) error {
 	})
 }
 
-// DeleteRange removes the entries from low to high, both included.
+// DeleteRange removes the entries from low to high, inclusive.
 func (l *boltLog) DeleteRange(low, high uint64) error {
 	return l.db.Update(func(tx *bolt.Tx) error {
 		b := tx.Bucket(bucketLogs)
-		if low <= endOf(b, (*bolt.Cursor).First) && endOf(b, (*bolt.Cursor).Last) <= high {
+		if low <= boundaryIndex(b, (*bolt.Cursor).First) && boundaryIndex(b, (*bolt.Cursor).Last) <= high {
 			if err := tx.DeleteBucket(bucketLogs); err != nil {
 				return err
 			}
@@ -171,12 +170,11 @@ func (l *boltLog) DeleteRange(low, high uint64) error {
 	})
 }
 
-// deleteRange seeks for every entry, because a cursor that has deleted does not
-// say reliably what comes next.
+// deleteRange seeks again for every entry, because a bbolt cursor is unreliable after a delete.
 func deleteRange(b *bolt.Bucket, low, high uint64) error {
 	c := b.Cursor()
 	for {
-		k, _ := c.Seek(indexKey(low))
+		k, _ := c.Seek(encodeUint64(low))
 		if k == nil || binary.BigEndian.Uint64(k) > high {
 			return nil
 		}
@@ -201,7 +199,7 @@ func (l *boltLog) Get(key []byte) (val []byte, err error) {
 }
 
 // SetUint64 stores a number durably.
-func (l *boltLog) SetUint64(key []byte, val uint64) error { return l.Set(key, indexKey(val)) }
+func (l *boltLog) SetUint64(key []byte, val uint64) error { return l.Set(key, encodeUint64(val)) }
 
 // GetUint64 returns a number, 0 if it was never set.
 func (l *boltLog) GetUint64(key []byte) (uint64, error) {
@@ -210,19 +208,19 @@ func (l *boltLog) GetUint64(key []byte) (uint64, error) {
 		return 0, err
 	}
 	if len(v) != 8 {
-		return 0, fmt.Errorf("raft variable %s: %d bytes are no number", key, len(v))
+		return 0, fmt.Errorf("raft variable %s: got %d bytes, want 8", key, len(v))
 	}
 	return binary.BigEndian.Uint64(v), nil
 }
 
-func indexKey(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
+func encodeUint64(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-var errShort = errors.New("damaged entry")
+var errTruncatedEntry = errors.New("corrupt entry")
 
-const logHeader = 8 + 1 + 8 + 4
+const logHeaderSize = 8 + 1 + 8 + 4
 
 func encodeLog(log *raft.Log) []byte {
-	b := make([]byte, 0, logHeader+len(log.Extensions)+len(log.Data))
+	b := make([]byte, 0, logHeaderSize+len(log.Extensions)+len(log.Data))
 	b = append(binary.BigEndian.AppendUint64(b, log.Term), byte(log.Type))
 	appended := int64(0)
 	if !log.AppendedAt.IsZero() {
@@ -233,12 +231,12 @@ func encodeLog(log *raft.Log) []byte {
 	return append(append(b, log.Extensions...), log.Data...)
 }
 
-// decodeLog copies: v is only valid inside its transaction.
+// decodeLog copies the data, because v is valid only inside its transaction.
 func decodeLog(index uint64, v []byte, log *raft.Log) error {
-	if len(v) < logHeader || uint64(len(v)-logHeader) < uint64(binary.BigEndian.Uint32(v[17:])) {
-		return fmt.Errorf("raft log entry %d: %w", index, errShort)
+	if len(v) < logHeaderSize || uint64(len(v)-logHeaderSize) < uint64(binary.BigEndian.Uint32(v[17:])) {
+		return fmt.Errorf("raft log entry %d: %w", index, errTruncatedEntry)
 	}
-	ext, rest := int(binary.BigEndian.Uint32(v[17:])), append([]byte(nil), v[logHeader:]...)
+	ext, rest := int(binary.BigEndian.Uint32(v[17:])), append([]byte(nil), v[logHeaderSize:]...)
 	*log = raft.Log{Index: index, Term: binary.BigEndian.Uint64(v), Type: raft.LogType(v[8]), Data: rest[ext:]}
 	if ext > 0 {
 		log.Extensions = rest[:ext:ext]
@@ -249,25 +247,26 @@ func decodeLog(index uint64, v []byte, log *raft.Log) error {
 	return nil
 }
 
-// Names that hashicorp/raft gives its variables.
+// Keys that hashicorp/raft uses in its stable store.
 const (
 	keyVoteTerm      = "LastVoteTerm"
 	keyVoteCandidate = "LastVoteCand"
 )
 
-// A VoteStore writes a vote in one step. Raft writes its term and then its
-// candidate; a crash in between would leave the new term with the old candidate
-// (hashicorp/raft issue 661).
+// A VoteStore writes a vote atomically. Raft writes the term and the candidate separately, so a crash in
+// between would pair the new term with the old candidate (hashicorp/raft issue 661).
 type VoteStore struct {
 	raft.StableStore
-	// Watch is called before each write, and its result afterwards.
+	// Watch is called before a write of Raft's term or vote, so that a stalled disk can be detected. The
+	// function that it returns is called after the write.
 	Watch func(op string) (done func())
 
-	mu   sync.Mutex // protects term
-	term uint64     // of the vote whose candidate Raft is about to set
+	mu              sync.Mutex // protects pendingVoteTerm
+	pendingVoteTerm uint64     // term of the vote whose candidate Raft is about to set
 }
 
-// SetUint64 keeps the term of a vote for the Set of its candidate.
+// SetUint64 stores a number. A vote's term is only kept in memory, until Set stores it together with the
+// candidate.
 func (s *VoteStore) SetUint64(key []byte, val uint64) error {
 	if string(key) != keyVoteTerm {
 		defer s.Watch("a write of Raft's term")()
@@ -275,11 +274,11 @@ func (s *VoteStore) SetUint64(key []byte, val uint64) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.term = val
+	s.pendingVoteTerm = val
 	return nil
 }
 
-// Set stores a candidate as term, 8 bytes big-endian ‖ candidate.
+// Set stores a value. A vote's candidate is prefixed with the vote's term, as 8 big-endian bytes.
 func (s *VoteStore) Set(key, val []byte) error {
 	if string(key) != keyVoteCandidate {
 		return s.StableStore.Set(key, val)
@@ -287,10 +286,10 @@ func (s *VoteStore) Set(key, val []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	defer s.Watch("a write of Raft's vote")()
-	return s.StableStore.Set(key, append(indexKey(s.term), val...))
+	return s.StableStore.Set(key, append(encodeUint64(s.pendingVoteTerm), val...))
 }
 
-// GetUint64 reads the term of the last complete vote from the candidate's value.
+// GetUint64 returns a stored number. The vote's term is read from the prefix of the stored candidate.
 func (s *VoteStore) GetUint64(key []byte) (uint64, error) {
 	if string(key) != keyVoteTerm {
 		return s.StableStore.GetUint64(key)
@@ -302,7 +301,7 @@ func (s *VoteStore) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(v), nil
 }
 
-// Get reads the candidate of the last complete vote.
+// Get returns a stored value. The vote's candidate is returned without its term prefix.
 func (s *VoteStore) Get(key []byte) ([]byte, error) {
 	v, err := s.StableStore.Get(key)
 	if string(key) != keyVoteCandidate || err != nil || len(v) < 8 {
@@ -317,6 +316,6 @@ type Kind string
 // The kinds of log.
 const (
 	WAL    Kind = "wal"    // raft-wal; the default
-	Bolt   Kind = "bbolt"  // our own over bbolt
-	Memory Kind = "memory" // lost when the process ends; for simulations, which need no fsync anywhere
+	Bolt   Kind = "bbolt"  // this package's bbolt implementation
+	Memory Kind = "memory" // not persistent; for simulations, which also skip fsync on the database
 )

@@ -12,8 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// eachLog runs a conformance test on every kind of log; reopen closes and opens
-// it again.
+// eachLog runs a conformance test on every kind of log. reopen closes and reopens the log.
 func eachLog(t *testing.T, test func(t *testing.T, log Store, reopen func() Store)) {
 	for _, kind := range []Kind{WAL, Bolt, Memory} {
 		t.Run(string(kind), func(t *testing.T) {
@@ -43,7 +42,7 @@ func eachLog(t *testing.T, test func(t *testing.T, log Store, reopen func() Stor
 	}
 }
 
-func someLogs(from, to uint64) (logs []*raft.Log) {
+func makeLogs(from, to uint64) (logs []*raft.Log) {
 	for i := from; i <= to; i++ {
 		logs = append(logs, &raft.Log{Index: i, Term: i / 3, Type: raft.LogType(i % 2 * 5), Data: fmt.Appendf(nil, "entry %d", i),
 			AppendedAt: time.Unix(0, int64(i)*1000).UTC()})
@@ -51,7 +50,7 @@ func someLogs(from, to uint64) (logs []*raft.Log) {
 	return logs
 }
 
-func mustHold(t *testing.T, log Store, first, last uint64) {
+func wantEntries(t *testing.T, log Store, first, last uint64) {
 	t.Helper()
 	gotFirst, err1 := log.FirstIndex()
 	gotLast, err2 := log.LastIndex()
@@ -61,7 +60,7 @@ func mustHold(t *testing.T, log Store, first, last uint64) {
 	if first == 0 {
 		return
 	}
-	for _, want := range someLogs(first, last) {
+	for _, want := range makeLogs(first, last) {
 		var got raft.Log
 		if err := log.GetLog(want.Index, &got); err != nil {
 			t.Fatalf("entry %d: %v", want.Index, err)
@@ -79,40 +78,40 @@ func mustHold(t *testing.T, log Store, first, last uint64) {
 
 func TestLogStore_KeepsALog(t *testing.T) {
 	eachLog(t, func(t *testing.T, log Store, reopen func() Store) {
-		step := func(err error) {
+		must := func(err error) {
 			t.Helper()
 			if err != nil {
 				t.Fatal(err)
 			}
 		}
-		mustHold(t, log, 0, 0)
+		wantEntries(t, log, 0, 0)
 		if !log.IsMonotonic() {
-			t.Error("the log would be left with a gap")
+			t.Error("IsMonotonic() = false, want true")
 		}
-		step(log.StoreLogs(someLogs(1, 10)))
-		step(log.StoreLog(someLogs(11, 11)[0]))
-		mustHold(t, log, 1, 11)
+		must(log.StoreLogs(makeLogs(1, 10)))
+		must(log.StoreLog(makeLogs(11, 11)[0]))
+		wantEntries(t, log, 1, 11)
 		log = reopen()
-		mustHold(t, log, 1, 11)
-		step(log.DeleteRange(1, 4)) // a snapshot
-		mustHold(t, log, 5, 11)
-		step(log.DeleteRange(9, 11)) // a conflict
-		mustHold(t, log, 5, 8)
-		step(log.StoreLogs(someLogs(9, 12)))
+		wantEntries(t, log, 1, 11)
+		must(log.DeleteRange(1, 4)) // as after taking a snapshot
+		wantEntries(t, log, 5, 11)
+		must(log.DeleteRange(9, 11)) // as when the tail conflicts with the leader's log
+		wantEntries(t, log, 5, 8)
+		must(log.StoreLogs(makeLogs(9, 12)))
 		log = reopen()
-		mustHold(t, log, 5, 12)
-		step(log.DeleteRange(5, 12)) // a snapshot from the leader
-		mustHold(t, log, 0, 0)
-		step(log.StoreLogs(someLogs(100, 102)))
+		wantEntries(t, log, 5, 12)
+		must(log.DeleteRange(5, 12)) // as after installing a snapshot from the leader
+		wantEntries(t, log, 0, 0)
+		must(log.StoreLogs(makeLogs(100, 102)))
 		log = reopen()
-		mustHold(t, log, 100, 102)
+		wantEntries(t, log, 100, 102)
 	})
 }
 
 func TestLogStore_KeepsVariables(t *testing.T) {
 	eachLog(t, func(t *testing.T, log Store, reopen func() Store) {
 		if n, err := log.GetUint64([]byte("CurrentTerm")); n != 0 || err != nil && err.Error() != "not found" {
-			t.Errorf("a variable never set is %d, %v", n, err)
+			t.Errorf("unset variable = %d, %v; want 0", n, err)
 		}
 		if err := errors.Join(log.SetUint64([]byte("CurrentTerm"), 9), log.Set([]byte("x"), []byte("y"))); err != nil {
 			t.Fatal(err)
@@ -132,34 +131,33 @@ func TestLogStore_BboltRefusesAGap(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer log.Close()
-	if err := log.StoreLogs(someLogs(1, 3)); err != nil {
+	if err := log.StoreLogs(makeLogs(1, 3)); err != nil {
 		t.Fatal(err)
 	}
 	for _, from := range []uint64{2, 5} {
-		if err := log.StoreLogs(someLogs(from, from)); err == nil {
-			t.Errorf("entry %d was taken after 3", from)
+		if err := log.StoreLogs(makeLogs(from, from)); err == nil {
+			t.Errorf("entry %d was accepted after 3", from)
 		}
 	}
-	mustHold(t, log, 1, 3)
+	wantEntries(t, log, 1, 3)
 }
 
-// TestVoteStore_VotesInOneStep: a crash between Raft's two writes of a vote
-// leaves the vote before.
-func TestVoteStore_VotesInOneStep(t *testing.T) {
+// A crash between Raft's two writes of a vote keeps the previous vote.
+func TestVoteStore_WritesVoteAtomically(t *testing.T) {
 	eachLog(t, func(t *testing.T, log Store, reopen func() Store) {
 		read := func() (uint64, string) {
 			s := &VoteStore{StableStore: log}
 			term, err1 := s.GetUint64([]byte(keyVoteTerm))
-			who, err2 := s.Get([]byte(keyVoteCandidate))
+			candidate, err2 := s.Get([]byte(keyVoteCandidate))
 			for _, err := range []error{err1, err2} {
 				if err != nil && err.Error() != "not found" {
 					t.Fatal(err)
 				}
 			}
-			return term, string(who)
+			return term, string(candidate)
 		}
-		if term, who := read(); term != 0 || who != "" {
-			t.Errorf("before any vote: %d for %q", term, who)
+		if term, candidate := read(); term != 0 || candidate != "" {
+			t.Errorf("before any vote: got term %d, candidate %q; want none", term, candidate)
 		}
 		s := &VoteStore{StableStore: log, Watch: func(string) func() { return func() {} }}
 		if err := errors.Join(s.SetUint64([]byte(keyVoteTerm), 4), s.Set([]byte(keyVoteCandidate), []byte("m2:7400"))); err != nil {
@@ -169,8 +167,8 @@ func TestVoteStore_VotesInOneStep(t *testing.T) {
 			t.Fatal(err)
 		}
 		log = reopen()
-		if term, who := read(); term != 4 || who != "m2:7400" {
-			t.Errorf("after a crash in the vote of term 5: %d for %q", term, who)
+		if term, candidate := read(); term != 4 || candidate != "m2:7400" {
+			t.Errorf("after a crash during the vote in term 5: got term %d, candidate %q; want the vote from term 4", term, candidate)
 		}
 	})
 }

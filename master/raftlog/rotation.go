@@ -12,12 +12,10 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// finishRotation completes a change of segments that a crash has interrupted in
-// the raft-wal log of dir, which must not be open. raft-wal seals a full segment
-// in one write and names its successor in another; opened in between, v0.4.2
-// takes the sealed segment for one to append to and refuses every entry from then
-// on. One write of the metadata does what was left to do, so that a crash here
-// leaves nothing new.
+// finishRotation completes a segment rotation that a crash interrupted in the raft-wal log in dir, which
+// must not be open. raft-wal seals a full segment in one write and registers its successor in another.
+// After a crash in between, v0.4.2 tries to append to the sealed segment and rejects every entry. The
+// repair is a single metadata write, so it is crash-safe.
 func finishRotation(dir string) (err error) {
 	var meta metadb.BoltMetaDB
 	state, err := meta.Load(dir)
@@ -32,7 +30,7 @@ func finishRotation(dir string) (err error) {
 	tail := state.Segments[n-1]
 	w, err := segment.NewFiler(dir, walfs.New()).RecoverTail(tail)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // raft-wal makes a file that was named and not yet made
+		return nil // raft-wal creates a segment file that is registered but missing
 	}
 	if err != nil {
 		return fmt.Errorf("read the last segment of raft log %s: %w", dir, err)

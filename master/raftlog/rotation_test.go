@@ -10,28 +10,27 @@ import (
 	"github.com/hashicorp/raft-wal/types"
 )
 
-// A dyingStore is raft-wal's metadata on a machine whose power fails before the
-// second segment has a name.
-type dyingStore struct{ metadb.BoltMetaDB }
+// A crashingMetaStore is a raft-wal metadata store that simulates a power failure before the second
+// segment is registered.
+type crashingMetaStore struct{ metadb.BoltMetaDB }
 
-func (m *dyingStore) CommitState(s types.PersistentState) error {
+func (m *crashingMetaStore) CommitState(s types.PersistentState) error {
 	if len(s.Segments) < 2 {
 		return m.BoltMetaDB.CommitState(s)
 	}
 	return errors.New("the power has failed")
 }
 
-// TestLogStore_CrashBetweenSegments: a log whose last segment was sealed before
-// its successor had a name takes entries again.
+// A log accepts entries again after a crash between sealing a segment and registering its successor.
 func TestLogStore_CrashBetweenSegments(t *testing.T) {
 	dir := t.TempDir()
-	before, err := wal.Open(dir, wal.WithSegmentSize(4<<10), wal.WithMetaStore(new(dyingStore)))
+	before, err := wal.Open(dir, wal.WithSegmentSize(4<<10), wal.WithMetaStore(new(crashingMetaStore)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	last := uint64(0)
 	for err == nil {
-		if err = before.StoreLogs(someLogs(last+1, last+1)); err == nil {
+		if err = before.StoreLogs(makeLogs(last+1, last+1)); err == nil {
 			last++
 		}
 	}
@@ -47,12 +46,12 @@ func TestLogStore_CrashBetweenSegments(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		mustHold(t, log, 1, last)
+		wantEntries(t, log, 1, last)
 		last++
-		if err := log.StoreLogs(someLogs(last, last)); err != nil {
+		if err := log.StoreLogs(makeLogs(last, last)); err != nil {
 			t.Fatalf("append %d after the crash: %v", last, err)
 		}
-		mustHold(t, log, 1, last)
+		wantEntries(t, log, 1, last)
 		if err := log.Close(); err != nil {
 			t.Fatal(err)
 		}

@@ -11,39 +11,38 @@ import (
 	"github.com/hashicorp/raft-wal/verifier"
 )
 
-// A verifiedLog proves that what the masters have in their logs is what the
-// leader logged. The leader seals each range between two marks with a checksum,
-// which it takes before it writes them and keeps in the extensions of the second
-// mark; every master reads the range back from its own disk and compares; see
-// raft-wal's verifier. Any other outcome is told to failed.
+// A verifiedLog checks that each master's stored log matches what the leader logged, using raft-wal's
+// verifier. The leader computes a checksum of each range between two checkpoints before writing it, and
+// stores that in the extensions of the second checkpoint. Every master reads the range back from its own
+// disk and compares. Any result other than a match is reported to onFailure.
 //
-// The verifier adds up what is stored and does not notice when some of that is
-// replaced, so each time the end of the log is cut off another one begins, and
-// what the former still says does not count.
+// The verifier keeps a running checksum and does not notice replaced entries. So whenever the tail of the
+// log is truncated, a new verifier starts and reports from the old one are ignored.
 type verifiedLog struct {
 	Store
 	isCheckpoint verifier.IsCheckpointFn
-	failed       func(error)
-	checked      func()
+	onFailure    func(error)
+	onVerified   func()
 
 	mu      sync.Mutex // protects current; not held while reading or writing
 	current *verifier.LogStore
 }
 
 // NewVerified wraps log so that each range between two checkpoints is read back and compared with the
-// leader's checksum. It calls checked after a match and failed after anything else. The caller closes it.
-func NewVerified(log Store, isCheckpoint verifier.IsCheckpointFn, checked func(), failed func(error)) Store {
-	v := &verifiedLog{Store: log, isCheckpoint: isCheckpoint, checked: checked, failed: failed}
-	v.begin()
+// leader's checksum. It calls onVerified after a match and onFailure after anything else. The caller
+// closes it.
+func NewVerified(log Store, isCheckpoint verifier.IsCheckpointFn, onVerified func(), onFailure func(error)) Store {
+	v := &verifiedLog{Store: log, isCheckpoint: isCheckpoint, onVerified: onVerified, onFailure: onFailure}
+	v.resetVerifier()
 	return v
 }
 
-// begin starts a verifier that has added up nothing yet.
-func (v *verifiedLog) begin() {
+// resetVerifier starts a new verifier with an empty running checksum.
+func (v *verifiedLog) resetVerifier() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.current != nil {
-		v.current.Close() // ends its goroutine when that is through; it cannot close the log
+		v.current.Close() // stops its goroutine once that is idle; it does not close the log
 	}
 	var next *verifier.LogStore
 	next = verifier.NewLogStore(struct{ raft.LogStore }{v.Store}, v.isCheckpoint,
@@ -51,7 +50,7 @@ func (v *verifiedLog) begin() {
 	v.current = next
 }
 
-func (v *verifiedLog) now() *verifier.LogStore {
+func (v *verifiedLog) currentVerifier() *verifier.LogStore {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.current
@@ -60,38 +59,39 @@ func (v *verifiedLog) now() *verifier.LogStore {
 // StoreLog appends an entry.
 func (v *verifiedLog) StoreLog(log *raft.Log) error { return v.StoreLogs([]*raft.Log{log}) }
 
-// StoreLogs appends entries and has a range verified behind each mark.
-func (v *verifiedLog) StoreLogs(logs []*raft.Log) error { return v.now().StoreLogs(logs) }
+// StoreLogs appends entries. Each checkpoint triggers verification of the range before it.
+func (v *verifiedLog) StoreLogs(logs []*raft.Log) error { return v.currentVerifier().StoreLogs(logs) }
 
-// DeleteRange drops entries.
+// DeleteRange removes the entries from low to high, inclusive. If that includes the last entry, it starts
+// a new verifier.
 func (v *verifiedLog) DeleteRange(low, high uint64) error {
 	last, err := v.LastIndex()
 	if err != nil {
 		return err
 	}
 	if high >= last {
-		v.begin()
+		v.resetVerifier()
 	}
 	return v.Store.DeleteRange(low, high)
 }
 
-// Close ends the verifier and closes the log.
+// Close stops the verifier and closes the log.
 func (v *verifiedLog) Close() error {
-	return errors.Join(v.now().Close(), v.Store.Close())
+	return errors.Join(v.currentVerifier().Close(), v.Store.Close())
 }
 
-// report passes on what a verifier found. It cannot verify what is truncated by
-// then, or what the log that closes will not read any more.
-func (v *verifiedLog) report(by *verifier.LogStore, r verifier.VerificationReport) {
+// report handles a verifier's result. It ignores ranges that could not be read because they were truncated
+// or the log is closing.
+func (v *verifiedLog) report(source *verifier.LogStore, r verifier.VerificationReport) {
 	mismatch := verifier.ErrChecksumMismatch("")
 	switch {
-	case by != v.now():
+	case source != v.currentVerifier():
 	case r.Err == nil:
-		v.checked()
+		v.onVerified()
 	case errors.As(r.Err, &mismatch):
-		v.failed(fmt.Errorf("%w: %w", ErrDamaged, r.Err))
+		v.onFailure(fmt.Errorf("%w: %w", ErrCorrupt, r.Err))
 	case errors.Is(r.Err, verifier.ErrRangeMismatch), errors.Is(r.Err, raft.ErrLogNotFound), errors.Is(r.Err, wal.ErrClosed):
 	default:
-		v.failed(r.Err)
+		v.onFailure(r.Err)
 	}
 }

@@ -15,52 +15,53 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// A Setting is one value of the Settings.
+// A Setting is one value in [Settings].
 type Setting struct {
-	Key      string // as listen.http
-	Variable string // of the environment that sets it; "": none
-	Field    any    // pointer to it, within the Settings
+	Key    string // for example, listen.http
+	EnvVar string // the environment variable that sets it, or ""
+	Field  any    // pointer to the field in Settings
 }
 
-// List returns all settings, in the order of their declaration. A list or a map is one setting.
+// List returns all settings in declaration order. A list or a map counts as one setting.
 func (s *Settings) List() []Setting {
-	variables := map[any]string{}
-	for name, field := range s.environment() {
-		variables[field] = name
+	envVarByField := map[any]string{}
+	for name, field := range s.fieldsByEnvVar() {
+		envVarByField[field] = name
 	}
 	var out []Setting
 	var walk func(prefix string, v reflect.Value)
 	walk = func(prefix string, v reflect.Value) {
-		for key, f := range keysOf(v) {
+		for key, f := range yamlFields(v) {
 			if f.Kind() == reflect.Struct {
 				walk(prefix+key+".", f)
 				continue
 			}
 			field := f.Addr().Interface()
-			out = append(out, Setting{prefix + key, variables[field], field})
+			out = append(out, Setting{prefix + key, envVarByField[field], field})
 		}
 	}
 	walk("", reflect.ValueOf(s).Elem())
 	return out
 }
 
-// Value returns the setting as a file would have it: of texts, numbers, booleans, []any and map[string]any.
-func (s Setting) Value() any { return asInFile(reflect.ValueOf(s.Field).Elem()) }
+// Value returns the setting in its YAML form, which consists of strings, numbers, booleans, []any and
+// map[string]any.
+func (s Setting) Value() any { return yamlValue(reflect.ValueOf(s.Field).Elem()) }
 
-func asInFile(v reflect.Value) (out any) {
+func yamlValue(v reflect.Value) (out any) {
 	var n yaml.Node
 	err := n.Encode(v.Interface())
 	if err == nil {
 		err = n.Decode(&out)
 	}
 	if err != nil {
-		panic(fmt.Sprintf("a setting of type %s cannot stand in a file: %v", v.Type(), err))
+		panic(fmt.Sprintf("cannot encode a setting of type %s as YAML: %v", v.Type(), err))
 	}
 	return out
 }
 
-// keysOf yields the fields of a struct by their keys in a file.
-func keysOf(v reflect.Value) iter.Seq2[string, reflect.Value] {
+// yamlFields yields the YAML key and the value of each field of a struct.
+func yamlFields(v reflect.Value) iter.Seq2[string, reflect.Value] {
 	return func(yield func(string, reflect.Value) bool) {
 		for _, f := range reflect.VisibleFields(v.Type()) {
 			key, _, _ := strings.Cut(f.Tag.Get("yaml"), ",")
@@ -71,11 +72,11 @@ func keysOf(v reflect.Value) iter.Seq2[string, reflect.Value] {
 	}
 }
 
-// SettingLines returns the line of each key of a file of settings, such as listen and listen.http.
+// SettingLines returns the line number of each key in a settings file, such as listen and listen.http.
 func SettingLines(path string) (map[string]int, error) {
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return nil, Invalid(path, "the file cannot be read: %v", err)
+		return nil, Invalid(path, "cannot read the file: %v", err)
 	}
 	var doc yaml.Node
 	if err := yaml.Unmarshal(b, &doc); err != nil {
@@ -97,12 +98,13 @@ func SettingLines(path string) (map[string]int, error) {
 	return lines, nil
 }
 
-// maxDepth is more than settings are nested: an anchor may hold itself.
+// maxDepth exceeds the nesting depth of any setting. It stops the recursion when a YAML anchor refers to
+// itself.
 const maxDepth = 4
 
-// choices are the values of the settings that have few.
-var choices = map[string][]string{
-	"preset": {"region", "wide"}, "raft_log": {"wal", "bbolt"}, "log_level": {"debug", "info", "warn", "error"}, "log_format": {"text", "json"},
+// allowedValues lists the values of each enumerated setting, by key.
+var allowedValues = map[string][]string{
+	"raft_timing": {"single-region", "multi-region"}, "raft_log": {"wal", "bbolt"}, "log_level": {"debug", "info", "warn", "error"}, "log_format": {"text", "json"},
 }
 
 func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[string]any {
@@ -111,7 +113,7 @@ func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[s
 	switch {
 	case v.Kind() == reflect.Struct:
 		properties := map[string]any{}
-		for name, f := range keysOf(v) {
+		for name, f := range yamlFields(v) {
 			properties[name] = schemaOf(strings.TrimPrefix(key+"."+name, "."), f, descriptions)
 		}
 		return map[string]any{"type": "object", "additionalProperties": false, "properties": properties}
@@ -129,9 +131,9 @@ func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[s
 		s["type"] = "number"
 	}
 	if !v.IsZero() {
-		s["default"] = asInFile(v)
+		s["default"] = yamlValue(v)
 	}
-	if list := choices[key]; list != nil {
+	if list := allowedValues[key]; list != nil {
 		s["enum"] = list
 	}
 	if text := descriptions[key]; text != "" {
@@ -140,8 +142,9 @@ func schemaOf(key string, v reflect.Value, descriptions map[string]string) map[s
 	return s
 }
 
-// CheckStart returns the error, of code invalid, for which server.Open would refuse valid settings on this machine: a file
-// that they name, the address of gossip, the kind of the Raft log. It changes nothing, and the node may run meanwhile.
+// CheckStart reports problems that would make server.Open fail on this machine even though the settings
+// are valid. It checks the referenced files, the gossip address and the type of the Raft log. The error
+// has code invalid. CheckStart changes nothing, so the node may be running.
 func (s *Settings) CheckStart() error {
 	if s.WebCert != "" {
 		if _, err := tls.LoadX509KeyPair(s.WebCert, s.WebKey); err != nil {
@@ -157,7 +160,8 @@ func (s *Settings) CheckStart() error {
 	return cmp.Or(err, s.checkGossip(), s.CheckRaftLog())
 }
 
-// checkGossip is no part of Validate, because simulated networks have addresses of their own.
+// checkGossip returns an error if other nodes could not reach the gossip address. It is not part of
+// Validate, because simulated networks use their own address format.
 func (s *Settings) checkGossip() error {
 	if s.Listen.Gossip == "" {
 		return nil
@@ -165,33 +169,35 @@ func (s *Settings) checkGossip() error {
 	host, _, _ := net.SplitHostPort(s.Listen.Gossip)
 	reachable := host != "" && !net.ParseIP(host).IsUnspecified()
 	if s.Advertise.Gossip != "" {
-		told, err := netip.ParseAddrPort(s.Advertise.Gossip)
-		reachable = err == nil && told.Port() != 0 && !told.Addr().IsUnspecified()
+		advertised, err := netip.ParseAddrPort(s.Advertise.Gossip)
+		reachable = err == nil && advertised.Port() != 0 && !advertised.Addr().IsUnspecified()
 	}
 	if reachable {
 		return nil
 	}
-	return Invalid("advertise.gossip", "others cannot gossip with %q: name the IP address and port at which they reach this node", Advertised(s.Advertise.Gossip, s.Listen.Gossip))
+	return Invalid("advertise.gossip", "other nodes cannot gossip with %q: specify the IP address and port at which they can reach this node", Advertised(s.Advertise.Gossip, s.Listen.Gossip))
 }
 
-// Schema returns the JSON Schema, draft 2020-12, of a file of settings: keys, types, choices and defaults,
-// with the descriptions that are given by key. Bounds are for [Settings.Validate].
+// Schema returns the JSON Schema (draft 2020-12) of a settings file: keys, types, allowed values and
+// defaults. descriptions maps keys to their descriptions. Bounds are not included; [Settings.Validate]
+// checks them.
 func Schema(descriptions map[string]string) map[string]any {
 	schema := schemaOf("", reflect.ValueOf(Default()), descriptions)
 	schema["$schema"], schema["title"] = "https://json-schema.org/draft/2020-12/schema", "Settings of a Tradepost node"
 	return schema
 }
 
-// raftLogFiles are the files by which the kinds of Raft log are known.
+// raftLogFiles maps each type of Raft log store to the file that identifies it.
 var raftLogFiles = map[string]string{"wal": "wal-meta.db", "bbolt": "log.db"}
 
-// CheckRaftLog refuses to begin a second Raft log beside the one of another kind
-// that is there: the master would forget how it voted and what it had agreed to.
+// CheckRaftLog returns an error if the data directory contains a Raft log of a different type than
+// configured. With a second, empty log, the master would lose its votes and the entries that it had
+// acknowledged.
 func (s *Settings) CheckRaftLog() error {
 	for kind, name := range raftLogFiles {
 		path := s.Path("raft", name)
 		if _, err := os.Stat(path); err == nil && kind != s.RaftLog {
-			return Invalid("raft_log", "%q, but %s is a log of kind %s; a master keeps the kind it began with: say --raft-log %s, or remove the master and join it anew", s.RaftLog, path, kind, kind)
+			return Invalid("raft_log", "set to %q, but %s is a %s log and the type cannot be changed: pass --raft-log %s, or remove the master and join it again", s.RaftLog, path, kind, kind)
 		}
 	}
 	return nil

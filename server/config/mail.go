@@ -6,27 +6,27 @@ import (
 	"strings"
 )
 
-// Company is what customers see of whom the cluster belongs to.
+// Company is the branding that customers see.
 type Company struct {
-	Name   string `yaml:"name"`   // in letters, and above the portal; default Tradepost
-	Colour string `yaml:"colour"` // of the portal, as #1864ab
+	Name  string `yaml:"name"`  // company name, shown in emails and in the portal header
+	Color string `yaml:"color"` // portal color, such as #1864ab
 }
 
-var colour = regexp.MustCompile(`^(#[0-9a-fA-F]{6})?$`)
+var colorPattern = regexp.MustCompile(`^(#[0-9a-fA-F]{6})?$`)
 
 func (s *Settings) validateMail() error {
-	if !colour.MatchString(s.Company.Colour) {
-		return Invalid("company.colour", "%q is no colour such as #1864ab", s.Company.Colour)
+	if !colorPattern.MatchString(s.Company.Color) {
+		return Invalid("company.color", "%q is not a hex color such as #1864ab", s.Company.Color)
 	}
 	u, err := url.Parse(s.WebAddress)
 	if s.WebAddress != "" && (err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || strings.Trim(u.Path, "/") != "" || u.RawQuery+u.Fragment != "") {
-		return Invalid("web_address", "%q is no address such as https://lisbon.example.com", s.WebAddress)
+		return Invalid("web_address", "%q is not a base URL such as https://lisbon.example.com", s.WebAddress)
 	}
 	if err := s.Mail.Validate(); err != nil {
 		return Invalid("mail", "%v", err)
 	}
 	if s.Mail.Server != "" && s.WebAddress == "" {
-		return Invalid("web_address", "letters hold links to this node: say how people reach it, as https://lisbon.example.com")
+		return Invalid("web_address", "required for links in emails: set the URL at which users reach this node, such as https://lisbon.example.com")
 	}
 	return nil
 }

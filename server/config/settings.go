@@ -28,34 +28,34 @@ import (
 // Settings is the configuration of a node. The YAML file uses the same keys (see configs/ for samples). In
 // order of precedence, values come from flags, environment variables, the file and the defaults.
 type Settings struct {
-	Dir         string         `yaml:"dir"`          // data directory; default ./tradepost-data
-	Listen      Addresses      `yaml:"listen"`       // addresses to listen on
-	Advertise   Addresses      `yaml:"advertise"`    // addresses that other nodes connect to; empty: same as Listen
-	Masters     []string       `yaml:"masters"`      // sync addresses of masters and relays to try, in addition to those learned when joining
-	Relay       bool           `yaml:"relay"`        // makes a replica serve other replicas at its sync address
-	Preset      string         `yaml:"preset"`       // Raft timing of a master: region (default) or wide
-	RaftLog     string         `yaml:"raft_log"`     // Raft log store of a master: wal (default) or bbolt
-	City        string         `yaml:"city"`         // location shown with the node
-	Country     string         `yaml:"country"`      // ISO 3166 code of the city's country
-	LogLevel    string         `yaml:"log_level"`    // debug, info (default), warn, error
-	LogFormat   string         `yaml:"log_format"`   // text (default) or json
-	OpenMetrics bool           `yaml:"open_metrics"` // serve /metrics without a token
-	Traces      Traces         `yaml:"traces"`       // OpenTelemetry trace export
-	WebCert     string         `yaml:"web_cert"`     // PEM certificate file for HTTPS; it and WebKey are reloaded when they change
-	WebKey      string         `yaml:"web_key"`      // PEM private key file for WebCert
-	WebProxy    bool           `yaml:"web_proxy"`    // allows plain HTTP on a non-loopback address, because a reverse proxy terminates TLS
-	WebProxies  []string       `yaml:"web_proxies"`  // addresses or networks of remote proxies that are trusted to report the client address
-	EgressAllow []string       `yaml:"egress_allow"` // private networks that the node may connect to for URLs in settings and records, such as 10.2.0.0/16
-	AuditMB     int            `yaml:"audit_mb"`     // size limit of the audit log, above which the oldest entries are deleted; default 4096, 0: unlimited
-	Watch       anomaly.Policy `yaml:"watch"`        // number of distinct records that a user may read per hour
-	Load        int            `yaml:"load"`         // records scanned per second for one user, service account or address, averaged over a minute; default 50000, 0: unlimited
-	FileMB      int            `yaml:"file_mb"`      // maximum size of an attachment uploaded at this node; default 10
-	Scrub       Scrub          `yaml:"scrub"`        // background verification of the node's files
-	WAN         probe.Settings `yaml:"wan"`          // WAN probes to other nodes, and client locations
-	SignIn      SignIn         `yaml:"sign_in"`      // user authentication and sessions
-	Company     Company        `yaml:"company"`      // the company that owns the cluster
-	WebAddress  string         `yaml:"web_address"`  // public URL of this node, such as https://lisbon.example.com; used for links in emails
-	Mail        mail.Settings  `yaml:"mail"`         // outgoing mail server
+	Dir            string         `yaml:"dir"`             // data directory
+	Listen         Addresses      `yaml:"listen"`          // addresses to listen on
+	Advertise      Addresses      `yaml:"advertise"`       // addresses that other nodes connect to; empty: same as Listen
+	Masters        []string       `yaml:"masters"`         // sync addresses of masters and relays to try, in addition to those learned when joining
+	Relay          bool           `yaml:"relay"`           // makes a replica serve other replicas at its sync address
+	RaftTiming     string         `yaml:"raft_timing"`     // the Raft timing of a master: `single-region` or `multi-region`
+	RaftLog        string         `yaml:"raft_log"`        // the Raft log store of a master: `wal` or `bbolt`
+	City           string         `yaml:"city"`            // location shown with the node
+	Country        string         `yaml:"country"`         // ISO 3166 code of the city's country
+	LogLevel       string         `yaml:"log_level"`       // minimum log level: `debug`, `info`, `warn` or `error`
+	LogFormat      string         `yaml:"log_format"`      // log format: `text` or `json`
+	PublicMetrics  bool           `yaml:"public_metrics"`  // serve /metrics without a token
+	Traces         Traces         `yaml:"traces"`          // OpenTelemetry trace export
+	WebCert        string         `yaml:"web_cert"`        // PEM certificate file for HTTPS; the certificate and key are reloaded when they change
+	WebKey         string         `yaml:"web_key"`         // PEM private key file for the certificate
+	BehindProxy    bool           `yaml:"behind_proxy"`    // allows plain HTTP on a non-loopback address, because a reverse proxy terminates TLS
+	TrustedProxies []string       `yaml:"trusted_proxies"` // addresses or networks of remote proxies that are trusted to report the client address
+	EgressAllow    []string       `yaml:"egress_allow"`    // private networks that the node may connect to for URLs in settings and records, such as 10.2.0.0/16
+	AuditMB        int            `yaml:"audit_mb"`        // size limit of the audit log in MB, above which the oldest entries are deleted; 0 means no limit
+	ReadQuota      anomaly.Policy `yaml:"read_quota"`      // number of distinct records that a user may read per hour
+	RateLimit      int            `yaml:"rate_limit"`      // records that one user, service account or address may scan per second, averaged over a minute; 0 means no limit
+	FileMB         int            `yaml:"file_mb"`         // maximum size in MB of an attachment uploaded at this node
+	Scrub          Scrub          `yaml:"scrub"`           // background verification of the node's files
+	WAN            probe.Settings `yaml:"wan"`             // WAN probes to other nodes, and client locations
+	SignIn         SignIn         `yaml:"sign_in"`         // user authentication and sessions
+	Company        Company        `yaml:"company"`         // the company that owns the cluster
+	WebAddress     string         `yaml:"web_address"`     // public URL of this node, such as https://lisbon.example.com; used for links in emails
+	Mail           mail.Settings  `yaml:"mail"`            // outgoing mail server
 
 	Backup backup.Settings `yaml:"backup"` // masters only: backup destination, encryption recipients and schedule
 }
@@ -63,25 +63,25 @@ type Settings struct {
 // Scrub configures the background verification of the node's files. The scrub reads in small chunks and
 // pauses while the node is busy.
 type Scrub struct {
-	Every       time.Duration `yaml:"every"`         // duration of one full pass over each file; default 24h, 0s disables the scrub
-	MBPerSecond int           `yaml:"mb_per_second"` // maximum read rate per file; default 4
+	Every       time.Duration `yaml:"every"`         // duration of one background verification pass over each file; 0s disables it
+	MBPerSecond int           `yaml:"mb_per_second"` // maximum read rate of the verification, per file
 }
 
 // Addresses are host:port pairs. An empty Gossip disables gossip.
 type Addresses struct {
-	Sync   string `yaml:"sync" json:"sync,omitempty"`     // masters and relays: for replicas and, at a master, for joining nodes
-	Raft   string `yaml:"raft" json:"raft,omitempty"`     // masters only: for Raft traffic
-	HTTP   string `yaml:"http" json:"http,omitempty"`     // for the web app, API clients and Prometheus
-	Gossip string `yaml:"gossip" json:"gossip,omitempty"` // discovery, UDP and TCP
+	Sync   string `yaml:"sync" json:"sync,omitempty"`     // host:port of the sync protocol, on masters and relays; joining nodes use it too
+	Raft   string `yaml:"raft" json:"raft,omitempty"`     // host:port for Raft traffic between masters
+	HTTP   string `yaml:"http" json:"http,omitempty"`     // host:port of the web app, the API and the metrics
+	Gossip string `yaml:"gossip" json:"gossip,omitempty"` // host:port for gossip, over UDP and TCP; an empty listen address disables gossip
 }
 
 // Default returns the settings that apply where no file, environment variable or flag says otherwise.
 func Default() Settings {
 	return Settings{
-		Dir: "tradepost-data", Preset: "region", RaftLog: "wal", LogLevel: "info", LogFormat: "text", Backup: backup.DefaultSettings(), Traces: Traces{Sample: 0.01},
+		Dir: "tradepost-data", RaftTiming: "single-region", RaftLog: "wal", LogLevel: "info", LogFormat: "text", Backup: backup.DefaultSettings(), Traces: Traces{Sample: 0.01},
 		Listen: Addresses{Sync: "127.0.0.1:7400", Raft: "127.0.0.1:7401", HTTP: "127.0.0.1:8400"},
-		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, Load: 50_000, FileMB: 10, Watch: anomaly.DefaultPolicy(),
-		SignIn: SignIn{Idle: 30 * time.Minute, Most: 12 * time.Hour}, Company: Company{Name: "Tradepost"}, WAN: probe.Settings{Every: probe.DefaultEvery},
+		Scrub:  Scrub{Every: 24 * time.Hour, MBPerSecond: 4}, AuditMB: 4096, RateLimit: 50_000, FileMB: 10, ReadQuota: anomaly.DefaultPolicy(),
+		SignIn: SignIn{IdleTimeout: 30 * time.Minute, MaxAge: 12 * time.Hour}, Company: Company{Name: "Tradepost"}, WAN: probe.Settings{Every: probe.DefaultEvery},
 	}
 }
 
@@ -108,8 +108,8 @@ func (s *Settings) LoadFile(path string) error {
 	return nil
 }
 
-// unknownKey matches the decoder's error for an unknown key, which exposes Go type names.
-var unknownKey = regexp.MustCompile(`field (\S+) not found in type \S+`)
+// unknownKeyPattern matches the decoder's error for an unknown key, which exposes Go type names.
+var unknownKeyPattern = regexp.MustCompile(`field (\S+) not found in type \S+`)
 
 // yamlReason formats a YAML error as one line that starts with the line number.
 func yamlReason(err error) string {
@@ -120,13 +120,13 @@ func yamlReason(err error) string {
 	if !strings.HasPrefix(text, "line ") {
 		text = "line 1: " + text // the decoder omits the number for line 1
 	}
-	return unknownKey.ReplaceAllString(text, "unknown setting $1")
+	return unknownKeyPattern.ReplaceAllString(text, "unknown setting $1")
 }
 
-// environment lists the variables that LoadEnv reads.
-func (s *Settings) environment() map[string]*string {
+// fieldsByEnvVar maps each environment variable that LoadEnv reads to the field that it sets.
+func (s *Settings) fieldsByEnvVar() map[string]*string {
 	return map[string]*string{
-		"TRADEPOST_DIR": &s.Dir, "TRADEPOST_CITY": &s.City, "TRADEPOST_PRESET": &s.Preset, "TRADEPOST_RAFT_LOG": &s.RaftLog,
+		"TRADEPOST_DIR": &s.Dir, "TRADEPOST_CITY": &s.City, "TRADEPOST_RAFT_TIMING": &s.RaftTiming, "TRADEPOST_RAFT_LOG": &s.RaftLog,
 		"TRADEPOST_LOG_LEVEL": &s.LogLevel, "TRADEPOST_LOG_FORMAT": &s.LogFormat, "TRADEPOST_TRACES_ENDPOINT": &s.Traces.Endpoint,
 		"TRADEPOST_WEB_CERT": &s.WebCert, "TRADEPOST_WEB_KEY": &s.WebKey,
 		"TRADEPOST_LISTEN_SYNC": &s.Listen.Sync, "TRADEPOST_LISTEN_RAFT": &s.Listen.Raft,
@@ -138,9 +138,9 @@ func (s *Settings) environment() map[string]*string {
 
 // LoadEnv overrides s with the TRADEPOST_ environment variables.
 func (s *Settings) LoadEnv(lookup func(string) (string, bool)) {
-	for name, into := range s.environment() {
+	for name, field := range s.fieldsByEnvVar() {
 		if v, ok := lookup(name); ok {
-			*into = v
+			*field = v
 		}
 	}
 }
@@ -151,8 +151,8 @@ const minAuditMB = 64
 // Limits for the rate limit and the attachment size. A rate limit below minRateLimit would throttle normal
 // interactive use.
 const (
-	minLoad = 5_000
-	maxLoad = 10_000_000
+	minRateLimit = 5_000
+	maxRateLimit = 10_000_000
 
 	maxFileMB = 100
 )
@@ -162,8 +162,8 @@ func (s *Settings) Validate() error {
 	if s.Dir == "" {
 		return Invalid("dir", "a data directory is required")
 	}
-	if !slices.Contains([]string{"region", "wide"}, s.Preset) {
-		return Invalid("preset", "must be region or wide, got %q", s.Preset)
+	if !slices.Contains([]string{"single-region", "multi-region"}, s.RaftTiming) {
+		return Invalid("raft_timing", "must be single-region or multi-region, got %q", s.RaftTiming)
 	}
 	if !slices.Contains([]string{"wal", "bbolt", "memory"}, s.RaftLog) {
 		return Invalid("raft_log", "must be wal or bbolt, got %q", s.RaftLog)
@@ -180,11 +180,11 @@ func (s *Settings) Validate() error {
 	if s.AuditMB < 0 || s.AuditMB > 0 && s.AuditMB < minAuditMB {
 		return Invalid("audit_mb", "got %d; must be at least %d, or 0 for no limit", s.AuditMB, minAuditMB)
 	}
-	if w := s.Watch; min(w.Records, w.Exports, w.Connectors) < 0 {
-		return Invalid("watch", "a quota must be a positive number of records per hour, or 0 to disable it")
+	if quota := s.ReadQuota; min(quota.Records, quota.Exports, quota.ServiceAccounts) < 0 {
+		return Invalid("read_quota", "a quota must be a positive number of records per hour, or 0 to disable it")
 	}
-	if s.Load < 0 || s.Load > 0 && s.Load < minLoad || s.Load > maxLoad {
-		return Invalid("load", "got %d; must be between %d and %d records per second, or 0 for no limit", s.Load, minLoad, maxLoad)
+	if s.RateLimit < 0 || s.RateLimit > 0 && s.RateLimit < minRateLimit || s.RateLimit > maxRateLimit {
+		return Invalid("rate_limit", "got %d; must be between %d and %d records per second, or 0 for no limit", s.RateLimit, minRateLimit, maxRateLimit)
 	}
 	if s.FileMB < 1 || s.FileMB > maxFileMB {
 		return Invalid("file_mb", "got %d; must be between 1 and %d, because attachments replicate to every node that holds the record and a slow link transfers 1 MB per minute", s.FileMB, maxFileMB)
@@ -195,15 +195,15 @@ func (s *Settings) Validate() error {
 	if s.Scrub.Every > 0 && s.Scrub.MBPerSecond < 1 {
 		return Invalid("scrub.mb_per_second", "must be at least 1, got %d", s.Scrub.MBPerSecond)
 	}
-	for item, list := range map[string][]string{"egress_allow": s.EgressAllow, "web_proxies": s.WebProxies} {
+	for item, list := range map[string][]string{"egress_allow": s.EgressAllow, "trusted_proxies": s.TrustedProxies} {
 		for _, text := range list {
-			if _, err := access.ParseRange(text); err != nil {
+			if _, err := access.ParseIPRange(text); err != nil {
 				return Invalid(item, "%q is not an IP address or a network such as 10.2.0.0/16", text)
 			}
 		}
 	}
-	for _, judge := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateMail, s.validateBackup} {
-		if err := judge(); err != nil {
+	for _, check := range []func() error{s.SignIn.validate, s.Traces.validate, s.validateAddresses, s.validateWeb, s.validateMail, s.validateBackup} {
+		if err := check(); err != nil {
 			return err
 		}
 	}
@@ -217,11 +217,11 @@ func (s *Settings) validateWeb() error {
 	}
 	host, _, _ := net.SplitHostPort(s.Listen.HTTP)
 	ip, err := netip.ParseAddr(host)
-	if s.WebCert != "" || s.WebProxy || host == "localhost" || err == nil && ip.IsLoopback() {
+	if s.WebCert != "" || s.BehindProxy || host == "localhost" || err == nil && ip.IsLoopback() {
 		return nil
 	}
 	return Invalid("listen.http", "%s is reachable from other machines but has no TLS: set a certificate with --web-cert and --web-key, "+
-		"pass --web-proxy if a reverse proxy terminates TLS, or listen on 127.0.0.1", s.Listen.HTTP)
+		"pass --behind-proxy if a reverse proxy terminates TLS, or listen on 127.0.0.1", s.Listen.HTTP)
 }
 
 func (s *Settings) validateAddresses() error {
@@ -257,7 +257,7 @@ func Advertised(advertise, listen string) string {
 // Prefixes parses networks that Settings.Validate has accepted. It panics on an invalid one.
 func Prefixes(texts []string) (out []netip.Prefix) {
 	for _, text := range texts {
-		p, err := access.ParseRange(text)
+		p, err := access.ParseIPRange(text)
 		if err != nil {
 			panic("config: invalid network " + text + " passed validation") // unreachable after Settings.Validate
 		}
@@ -269,7 +269,7 @@ func Prefixes(texts []string) (out []netip.Prefix) {
 // DataPath joins parts to the directory for customer data, which disk encryption covers. Use Path for the
 // node's own files.
 func (s *Settings) DataPath(parts ...string) string {
-	return filepath.Join(append([]string{fscrypt.Within(s.Dir)}, parts...)...)
+	return filepath.Join(append([]string{fscrypt.DataPath(s.Dir)}, parts...)...)
 }
 
 // Path joins parts to the data directory.

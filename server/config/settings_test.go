@@ -11,11 +11,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// TestSettings_Samples: every sample configuration loads and is valid.
+// Every sample configuration loads and is valid.
 func TestSettings_Samples(t *testing.T) {
 	files, err := filepath.Glob("../../configs/*.yaml")
 	if err != nil || len(files) < 2 {
-		t.Fatalf("samples: %v, %v", files, err)
+		t.Fatalf("got sample files %v, %v, want at least 2", files, err)
 	}
 	for _, f := range append(files, "../../configs/packaging/tradepost.yaml") {
 		s := Default()
@@ -50,17 +50,17 @@ func TestSettings_BadInput(t *testing.T) {
 		})
 	}
 	for item, edit := range map[string]func(*Settings){
-		"dir": func(s *Settings) { s.Dir = "" }, "preset": func(s *Settings) { s.Preset = "moon" }, "raft_log": func(s *Settings) { s.RaftLog = "tape" },
+		"dir": func(s *Settings) { s.Dir = "" }, "raft_timing": func(s *Settings) { s.RaftTiming = "moon" }, "raft_log": func(s *Settings) { s.RaftLog = "tape" },
 		"log_level": func(s *Settings) { s.LogLevel = "loud" }, "log_format": func(s *Settings) { s.LogFormat = "xml" },
 		"listen.http": func(s *Settings) { s.Listen.HTTP = "nowhere" }, "advertise.raft": func(s *Settings) { s.Advertise.Raft = "a:b:c" },
 		"listen.sync": func(s *Settings) { s.Listen.Sync = "127.0.0.1:99999" }, "listen.raft": func(s *Settings) { s.Listen.Raft = "127.0.0.1:-1" },
-		"web_proxies": func(s *Settings) { s.WebProxies = []string{"proxy.example"} }, "egress_allow": func(s *Settings) { s.EgressAllow = []string{"lan"} }, "load": func(s *Settings) { s.Load = 5 }, "company.colour": func(s *Settings) { s.Company.Colour = "red;}" }, "web_address": func(s *Settings) { s.WebAddress = "lisbon.example.com" }, "mail: server": func(s *Settings) { s.Mail.Server = "mail" },
+		"trusted_proxies": func(s *Settings) { s.TrustedProxies = []string{"proxy.example"} }, "egress_allow": func(s *Settings) { s.EgressAllow = []string{"lan"} }, "rate_limit": func(s *Settings) { s.RateLimit = 5 }, "company.color": func(s *Settings) { s.Company.Color = "red;}" }, "web_address": func(s *Settings) { s.WebAddress = "lisbon.example.com" }, "mail: server": func(s *Settings) { s.Mail.Server = "mail" },
 		"audit_mb": func(s *Settings) { s.AuditMB = 5 }, "file_mb": func(s *Settings) { s.FileMB = 500 }, "scrub.every": func(s *Settings) { s.Scrub.Every = time.Second }, "scrub.mb_per_second": func(s *Settings) { s.Scrub.MBPerSecond = 0 },
 	} {
 		s := Default()
 		edit(&s)
 		if err := s.Validate(); err == nil || !strings.Contains(err.Error(), item) {
-			t.Errorf("%s: got %v", item, err)
+			t.Errorf("invalid %s: got %v, want an error that names the setting", item, err)
 		}
 	}
 }
@@ -75,7 +75,7 @@ func TestSettings_Precedence(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.LoadEnv(func(name string) (string, bool) { return "Bergen", name == "TRADEPOST_CITY" })
-	if s.City != "Bergen" || s.Country != "NO" || s.Preset != "region" {
+	if s.City != "Bergen" || s.Country != "NO" || s.RaftTiming != "single-region" {
 		t.Fatalf("environment over file over default: %+v", s)
 	}
 }
@@ -85,7 +85,7 @@ func TestTraces_Refused(t *testing.T) {
 		s := Default()
 		s.Traces = bad
 		if err := s.Validate(); err == nil || !strings.Contains(err.Error(), "traces.") || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%+v: %v", bad, err)
+			t.Errorf("%+v: got %v, want a traces error that does not reveal the secret", bad, err)
 		}
 	}
 }

@@ -14,8 +14,9 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// IdentityFiles are the files that, together with node.json, identify a master to the branches. The field
-// encryption keys are excluded: an erasure destroys keys, and it could not destroy copies in old backups.
+// IdentityFiles are the files that, together with node.json, a restored master needs so that the branches
+// accept it as the same node. The field encryption keys are excluded: an erasure destroys keys, and it
+// could not destroy copies in old backups.
 var IdentityFiles = []string{"ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token", ErasedFile}
 
 // CopyIdentity copies node.json and IdentityFiles between data directories. It does not overwrite an
@@ -64,8 +65,8 @@ func Errorf(op, item, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: item, Message: fmt.Sprintf(format, args...)}
 }
 
-// Exists reports whether dir contains a node. It also returns true if dir cannot be read.
-func Exists(dir string) bool { return !Missing(filepath.Join(dir, "node.json")) }
+// HasNode reports whether dir contains a node. It also returns true if dir cannot be read.
+func HasNode(dir string) bool { return !Missing(filepath.Join(dir, "node.json")) }
 
 // Prepare creates the data directory. It fails if the directory already contains a node.
 func Prepare(op, dir string) error {
@@ -115,7 +116,7 @@ func ReadIdentity(dir string) (Identity, error) {
 	path := filepath.Join(dir, "node.json")
 	b, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return Identity{}, Errorf(op, dir, "no node in this directory; create one with `tradepost init` (first master) or `tradepost join`; to recover a lost node, restore its identity files first (docs/restore.md)")
+		return Identity{}, Errorf(op, dir, "no node in this directory; create one with `tradepost init` (first master) or `tradepost join`; to recover a lost node, restore its identity files first (docs/operations/backup.md)")
 	}
 	if err != nil {
 		return Identity{}, Errorf(op, path, "%v", err)
@@ -172,12 +173,12 @@ func NewAdminToken(dir string, env config.Env) (string, error) {
 }
 
 // LoadCredentials returns the CA and the certificate of the master in s.Dir.
-func LoadCredentials(s config.Settings, id Identity, env config.Env) (*auth.CA, *auth.Node, error) {
+func LoadCredentials(s config.Settings, id Identity, env config.Env) (*auth.CA, *auth.NodeCert, error) {
 	ca, err := auth.LoadCA(s.Dir)
 	if err != nil {
 		return nil, nil, err
 	}
-	cert, err := auth.LoadNode(s.Dir, ca.Cert, env.Now())
+	cert, err := auth.LoadNodeCert(s.Dir, ca.Cert, env.Now())
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,18 +1,21 @@
-// Package datadir manages a node's data directory: its identity, its lock, and the atomic
-// replacement of a master's files. The directory contains:
+// Package datadir manages a node's data directory: its identity, its lock, and the atomic replacement of a
+// master's files. The directory contains:
 //
-//	node.json             who this node is; written last, so a directory without it is no node
-//	ca.crt  ca.key        the cluster's CA; the key at masters only
-//	node.crt  node.key    this node's certificate
-//	gossip.key            the key of gossip that the node joined with
-//	gossip.ring           of a master: those that came after it
-//	tokens.json           bearer tokens of the HTTP API, hashed
+//	node.json             the node's identity; written last, so it marks the directory as complete
+//	ca.crt  ca.key        the cluster's CA; only masters have the key
+//	node.crt  node.key    the node's certificate and private key
+//	gossip.key            the gossip key that the node joined with
+//	gossip.ring           masters: later gossip keys
+//	tokens.json           hashes of the HTTP API's bearer tokens
 //	admin.token           the first bearer token, for the CLI on this machine
-//	lease.json            of a replica: until when it may rely on the rights that it has
-//	uses.json             when each connector was served here last
-//	erased                which persons were erased: a restore erases them again
-//	audit/                who saw and did what at this node
-//	journal.db  base.db   of a replica (DESIGN §5.4)
-//	master.db  raft/      of a master (DESIGN §6)
-//	vault/  vault.json    of a replica that encrypts its data: all from tokens.json on, but for admin.token, is in it
+//	lease.json            replicas: the offline lease, which limits how long cached permissions are valid
+//	uses.json             when each service account last used this node
+//	erased                the list of erased persons, whom a restore erases again
+//	audit/                the node's audit log
+//	journal.db  base.db   replicas: pending edits and committed records
+//	master.db  raft/      masters: committed records and the Raft log
+//	encrypted/            replicas with disk encryption: the encrypted directory
+//	encryption.json       replicas with disk encryption: the wrapped key of that directory
+//
+// With disk encryption, encrypted/ holds the databases, the audit log, tokens.json, lease.json and uses.json.
 package datadir

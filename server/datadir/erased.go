@@ -9,8 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/server/config"
 )
 
-// ErasedFile lists the persons who were erased, so that a restore of an older backup can erase them
-// again. A line is "entity:id" and contains no name.
+// ErasedFile lists erased persons, so that they can be erased again after an older backup is restored.
+// Each line has the form "entity:id" and contains no name.
 const ErasedFile = "erased"
 
 // ReadErased returns the lines of [ErasedFile], or none if the file does not exist.

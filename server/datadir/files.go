@@ -23,9 +23,9 @@ func PathExists(path string) bool {
 	return err == nil
 }
 
-// Chown gives what is under the name in s.Dir to whom the directory belongs: root
-// may restore what another user runs.
-func Chown(s config.Settings, name string) error {
+// ChownToDirOwner recursively changes the owner of the named path in s.Dir to the owner of s.Dir, so that
+// root can restore a node that runs as another user. It does nothing unless the process runs as root.
+func ChownToDirOwner(s config.Settings, name string) error {
 	if os.Geteuid() != 0 {
 		return nil
 	}
@@ -42,39 +42,40 @@ func Chown(s config.Settings, name string) error {
 	})
 }
 
-// ChownExisting is belong for those of the files that exist.
+// ChownExisting calls [ChownToDirOwner] for each of the named files that exists.
 func ChownExisting(dir string, names ...string) (err error) {
 	for _, name := range names {
 		if s := (config.Settings{Dir: dir}); PathExists(s.Path(name)) {
-			err = errors.Join(err, Chown(s, name))
+			err = errors.Join(err, ChownToDirOwner(s, name))
 		}
 	}
 	return err
 }
 
-// Lock keeps others from opening the node, restoring or promoting it until
-// release is called. The error is of code locked if one of them is at work.
+// Lock prevents other processes from opening, restoring or promoting the node until release is called. The
+// error has code locked if another process holds the lock.
 func Lock(op, dir string) (release func(), err error) {
 	d, err := os.Open(dir)
 	if err != nil {
 		return nil, Errorf(op, dir, "%v", err)
 	}
 	if err := syscall.Flock(int(d.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, errors.Join(&crm.Error{Code: crm.CodeLocked, Op: op, Item: dir, Message: "the node is being started, restored or promoted by another process; wait until that has ended", Err: err}, d.Close())
+		return nil, errors.Join(&crm.Error{Code: crm.CodeLocked, Op: op, Item: dir, Message: "the node is being started, restored or promoted by another process; wait for it to finish", Err: err}, d.Close())
 	}
 	return func() { d.Close() }, nil
 }
 
-// NoRoom says it plainly if err is that the disk is full.
-func NoRoom(op, path string, err error) error {
+// WrapDiskFull converts an out-of-space or quota error to an error with code disk_full. It returns any
+// other error unchanged.
+func WrapDiskFull(op, path string, err error) error {
 	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 		return err
 	}
-	return &crm.Error{Code: crm.CodeDiskFull, Op: op, Item: path, Message: "there is no room for the file; nothing was kept of it, and nothing was announced", Err: err}
+	return &crm.Error{Code: crm.CodeDiskFull, Op: op, Item: path, Message: "not enough disk space for the file; it was discarded, and no backup was recorded", Err: err}
 }
 
-// Remove removes a file. A missing file is not an error.
-func Remove(path string) error {
+// RemoveIfExists removes a file. A missing file is not an error.
+func RemoveIfExists(path string) error {
 	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -1,7 +1,9 @@
-// Package debugbundle makes the bundle that an admin hands to whoever helps: a tar.gz with a manifest.
+// Package debugbundle creates the diagnostic bundle that an admin sends to support: a tar.gz file with a
+// manifest.
 //
-// It goes by allow-lists. Only the given Sources are read, never a directory; and of a document only numbers,
-// booleans and the texts of named members are kept. What a later release adds is so withheld until somebody allows it.
+// It uses allowlists. It reads only the given sources, never a directory. In a JSON document it keeps only
+// numbers, booleans and the strings of allowed members. Strings that a later release adds are therefore
+// redacted until they are explicitly allowed.
 package debugbundle
 
 import (
@@ -21,17 +23,18 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// Withheld stands in the place of a text that is not allowed.
-const Withheld = "(withheld)"
+// Redacted replaces a string that is not on the allowlist.
+const Redacted = "(redacted)"
 
 // A Source is one file of a bundle; see [Document] and [Verbatim].
 type Source struct {
 	name string
-	read func(context.Context) (content []byte, withheld []string, err error)
+	read func(context.Context) (content []byte, redacted []string, err error)
 }
 
-// Document is a file of JSON. Allowed are the members whose texts are kept, separated by blanks, each a path without
-// positions in lists, in which * stands for anything: "role vitals.version raft.*".
+// Document returns a source for a JSON file. allowed is a space-separated list of the JSON object members
+// whose strings are kept. Each is a dotted path without array indexes, in which * matches anything, for
+// example "role health.version raft.*".
 func Document[T any](name, allowed string, read func(context.Context) (T, error)) Source {
 	return Source{name, func(ctx context.Context) ([]byte, []string, error) {
 		v, err := read(ctx)
@@ -44,18 +47,19 @@ func Document[T any](name, allowed string, read func(context.Context) (T, error)
 		}
 		var tree any
 		d := json.NewDecoder(strings.NewReader(string(b)))
-		d.UseNumber() // timelines have 63 bits
+		d.UseNumber() // timeline IDs have 63 bits, which a float64 would round
 		if err := d.Decode(&tree); err != nil {
 			return nil, nil, err
 		}
-		f := filter{allowed: strings.Fields(allowed)}
-		b, err = json.MarshalIndent(f.pass("", tree), "", "  ")
-		slices.Sort(f.withheld)
-		return append(b, '\n'), slices.Compact(f.withheld), err
+		f := redactor{allowed: strings.Fields(allowed)}
+		b, err = json.MarshalIndent(f.redact("", tree), "", "  ")
+		slices.Sort(f.redacted)
+		return append(b, '\n'), slices.Compact(f.redacted), err
 	}}
 }
 
-// Verbatim is a file that can hold nothing of records or secrets by how it is made, such as a profile.
+// Verbatim returns a source that is included unfiltered. Use it only for content that cannot contain
+// record data or secrets, such as a profile.
 func Verbatim(name string, read func(context.Context) ([]byte, error)) Source {
 	return Source{name, func(ctx context.Context) ([]byte, []string, error) {
 		b, err := read(ctx)
@@ -63,49 +67,50 @@ func Verbatim(name string, read func(context.Context) ([]byte, error)) Source {
 	}}
 }
 
-type filter struct{ allowed, withheld []string }
+type redactor struct{ allowed, redacted []string }
 
-func (f *filter) pass(at string, v any) any {
+func (f *redactor) redact(memberPath string, v any) any {
 	switch v := v.(type) {
 	case map[string]any:
 		for name, member := range v {
-			v[name] = f.pass(strings.TrimPrefix(at+"."+name, "."), member)
+			v[name] = f.redact(strings.TrimPrefix(memberPath+"."+name, "."), member)
 		}
 	case []any:
 		for i := range v {
-			v[i] = f.pass(at, v[i])
+			v[i] = f.redact(memberPath, v[i])
 		}
 	case string:
-		if v != "" && !slices.ContainsFunc(f.allowed, func(pattern string) bool { ok, _ := path.Match(pattern, at); return ok }) {
-			f.withheld = append(f.withheld, at)
-			return Withheld
+		if v != "" && !slices.ContainsFunc(f.allowed, func(pattern string) bool { ok, _ := path.Match(pattern, memberPath); return ok }) {
+			f.redacted = append(f.redacted, memberPath)
+			return Redacted
 		}
 	}
 	return v
 }
 
-// A Manifest says what a bundle holds, and what not. It is its last file, manifest.json.
+// A Manifest lists what a bundle includes and excludes. It is the bundle's last file, manifest.json.
 type Manifest struct {
-	Made  time.Time `json:"made"`
-	Files []File    `json:"files"`
-	Never []string  `json:"never_collected"`
+	CreatedAt      time.Time `json:"created_at"`
+	Files          []File    `json:"files"`
+	NeverCollected []string  `json:"never_collected"`
 }
 
-// A File is what became of a Source.
+// A File is the manifest entry for a [Source].
 type File struct {
-	Name     string   `json:"name"`
-	Bytes    int      `json:"bytes"`
-	SHA256   string   `json:"sha256,omitempty"`
-	Withheld []string `json:"withheld,omitempty"` // members whose texts were replaced
-	Missing  crm.Code `json:"missing,omitempty"`  // why it could not be read; a message might quote anything
+	Name      string   `json:"name"`
+	Bytes     int      `json:"bytes"`
+	SHA256    string   `json:"sha256,omitempty"`
+	Redacted  []string `json:"redacted,omitempty"` // members whose strings were redacted
+	ErrorCode crm.Code `json:"missing,omitempty"`  // why it could not be read; only a code, because a message could contain sensitive data
 }
 
-var never = []string{"records", "the outbox", "the audit log", "the node's log", "keys", "tokens", "passwords", "the environment", "command lines"}
+var neverCollected = []string{"records", "the outbox", "the audit log", "the node's log", "keys", "tokens", "passwords", "the environment", "command lines"}
 
-// Write reads the sources in order and writes the bundle, whose files are in the directory tradepost-debug. A source
-// that fails is noted, and no error: a bundle is wanted most when little works. Errors are those of w and ctx.
+// Write reads the sources in order and writes the bundle, with its files in the directory tradepost-debug.
+// A source that fails is recorded in the manifest and is not an error, because a bundle is needed most
+// when the node is unhealthy. Write returns only errors from w and ctx.
 func Write(ctx context.Context, w io.Writer, now time.Time, sources []Source) (Manifest, error) {
-	m := Manifest{Made: now.UTC(), Never: never}
+	m := Manifest{CreatedAt: now.UTC(), NeverCollected: neverCollected}
 	z := gzip.NewWriter(w)
 	archive := tar.NewWriter(z)
 	add := func(name string, b []byte) error {
@@ -116,18 +121,18 @@ func Write(ctx context.Context, w io.Writer, now time.Time, sources []Source) (M
 		return err
 	}
 	for _, s := range sources {
-		b, withheld, err := s.read(ctx)
+		b, redacted, err := s.read(ctx)
 		if ctx.Err() != nil {
 			return m, ctx.Err()
 		}
 		if err != nil {
-			m.Files = append(m.Files, File{Name: s.name, Missing: crm.CodeOf(err)})
+			m.Files = append(m.Files, File{Name: s.name, ErrorCode: crm.CodeOf(err)})
 			continue
 		}
 		if err := add(s.name, b); err != nil {
 			return m, err
 		}
-		m.Files = append(m.Files, File{Name: s.name, Bytes: len(b), SHA256: fmt.Sprintf("%x", sha256.Sum256(b)), Withheld: withheld})
+		m.Files = append(m.Files, File{Name: s.name, Bytes: len(b), SHA256: fmt.Sprintf("%x", sha256.Sum256(b)), Redacted: redacted})
 	}
 	b, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {

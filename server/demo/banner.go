@@ -12,7 +12,7 @@ import (
 
 // writeBanner writes the sign-in links and the commands to try at the first branch. r is the zero
 // value if the nodes are not registered as contexts.
-func (c *Cluster) writeBanner(w io.Writer, r registration) {
+func (c *Cluster) writeBanner(w io.Writer, r contextRegistration) {
 	var b strings.Builder
 	branch := c.Branches()[0]
 	if c.opts.SignInLinks {
@@ -27,14 +27,14 @@ Welcome to Tradepost. Open a link to sign in; no password is needed.
 
 At the branch, turn off the WAN switch at the top of the page, edit a record,
 and turn it back on to watch your edit sync.
-`, sample.Salesperson.Name, branch.Place.City, branch.signInLink(sample.Salesperson), sample.Admin.Name, c.Masters()[0].signInLink(sample.Admin))
+`, sample.Salesperson.Name, branch.Location.City, branch.signInLink(sample.Salesperson), sample.Admin.Name, c.Masters()[0].signInLink(sample.Admin))
 	}
 	b.WriteString("\nOr use the command line, in another terminal in this directory:\n\n")
 	command := shellQuote(cmp.Or(c.opts.Command, "tradepost"))
 	switch {
 	case len(r.added) == 0:
 		fmt.Fprintf(&b, "  export TRADEPOST_ADDR=%s\n  export TRADEPOST_TOKEN_FILE=%s\n", branch.URL(), shellQuote(branch.tokenFile()))
-	case !r.current || c.opts.NameContext: // otherwise the commands would change the user's own cluster
+	case !r.changedCurrent || c.opts.AlwaysPassContext: // otherwise the commands would change the user's own cluster
 		command += " --context " + r.prefix + branch.Name
 	}
 	for _, args := range []string{
@@ -54,11 +54,11 @@ and turn it back on to watch your edit sync.
 	io.WriteString(w, b.String())
 }
 
-var plainWord = regexp.MustCompile(`^[\w./-]+$`)
+var shellSafeWord = regexp.MustCompile(`^[\w./-]+$`)
 
 // shellQuote returns s as one word of a POSIX shell.
 func shellQuote(s string) string {
-	if plainWord.MatchString(s) {
+	if shellSafeWord.MatchString(s) {
 		return s
 	}
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"

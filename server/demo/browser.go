@@ -48,7 +48,7 @@ func (m *Member) demoRoutes() *httpapi.Demo {
 func (m *Member) online() bool {
 	links := m.c.net.Links()
 	return slices.ContainsFunc(m.c.Masters(), func(master *Member) bool {
-		a, b := m.Place.Name, master.Place.Name
+		a, b := m.Location.Name, master.Location.Name
 		return !slices.ContainsFunc(links, func(l simnet.Link) bool {
 			return (l.A == a && l.B == b || l.A == b && l.B == a) && (l.CutAB || l.CutBA)
 		})

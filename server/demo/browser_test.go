@@ -14,7 +14,7 @@ import (
 )
 
 func TestSignInLinks_RequireLoopbackAddress(t *testing.T) {
-	o := Options{Masters: 1, Sites: 1, SignInLinks: true, Configure: func(s *config.Settings) { s.Listen.HTTP, s.WebProxy = "0.0.0.0:0", true }}
+	o := Options{Masters: 1, Sites: 1, SignInLinks: true, Configure: func(s *config.Settings) { s.Listen.HTTP, s.BehindProxy = "0.0.0.0:0", true }}
 	c, err := New(t.Context(), o, config.Env{Logger: slog.New(slog.DiscardHandler)})
 	if err == nil {
 		c.Close()
@@ -64,12 +64,12 @@ func TestSignInLinks_WorkAtTwoNodesAndOffline(t *testing.T) {
 	want("GET", branch.URL()+"/demo/wan", "", 200, `"online":true`)
 
 	for _, tc := range []struct {
-		registration registration
+		registration contextRegistration
 		want         string
 	}{
-		{registration{}, "export TRADEPOST_ADDR=" + branch.URL()},
-		{registration{added: c.nodeContexts(), current: true}, "  tradepost wan cut sydney\n"},
-		{registration{added: c.nodeContexts(), prefix: "demo-"}, "  tradepost --context demo-sydney wan cut sydney\n"},
+		{contextRegistration{}, "export TRADEPOST_ADDR=" + branch.URL()},
+		{contextRegistration{added: c.nodeContexts(), changedCurrent: true}, "  tradepost wan cut sydney\n"},
+		{contextRegistration{added: c.nodeContexts(), prefix: "demo-"}, "  tradepost --context demo-sydney wan cut sydney\n"},
 	} {
 		var banner strings.Builder
 		if c.writeBanner(&banner, tc.registration); !strings.Contains(banner.String(), tc.want) {

@@ -17,24 +17,24 @@ import (
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
 
-// headOffice is the site of the masters.
-const headOffice = "head-office"
+// headOfficeSite is the site of the masters.
+const headOfficeSite = "head-office"
 
 // A Cluster is a set of masters and replicas that run in this process.
 type Cluster struct {
-	opts    Options
-	env     config.Env // shared by all nodes
-	net     *simnet.Network
-	dir     string
-	madeDir bool           // Close removes dir
-	running sync.WaitGroup // tracks each node's Run goroutine
-	failed  chan error     // capacity 1: the error of the first node that stopped unexpectedly
+	opts             Options
+	env              config.Env // shared by all nodes
+	net              *simnet.Network
+	dir              string
+	removeDirOnClose bool           // Close removes dir
+	running          sync.WaitGroup // tracks each node's Run goroutine
+	failed           chan error     // capacity 1: the error of the first node that stopped unexpectedly
 
 	signInKeys map[sample.User]string // secrets of the sign-in links; nil without Options.SignInLinks
 
-	mu      sync.Mutex // guards the fields below
-	members []*Member  // masters first, in the order they joined
-	retired int        // number of members that rollouts have removed
+	mu           sync.Mutex // guards the fields below
+	members      []*Member  // masters first, in the order they joined
+	removedCount int        // number of members that rollouts have removed
 }
 
 // New creates the data directories of a new cluster, starts the nodes and waits until every branch has its
@@ -50,7 +50,7 @@ func New(ctx context.Context, o Options, env config.Env) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := o.plan(m)
+	nodeLayout, err := o.layout(m)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +63,7 @@ func New(ctx context.Context, o Options, env config.Env) (*Cluster, error) {
 			return nil, errors.Join(err, c.Close())
 		}
 	}
-	if err := c.found(ctx, p); err != nil {
+	if err := c.bootstrap(ctx, nodeLayout); err != nil {
 		return nil, errors.Join(fmt.Errorf("start dev cluster: %w", err), c.Close())
 	}
 	return c, nil
@@ -73,7 +73,7 @@ func New(ctx context.Context, o Options, env config.Env) (*Cluster, error) {
 func (c *Cluster) prepareDir() (err error) {
 	c.dir = c.opts.Dir
 	if c.dir == "" {
-		c.madeDir = !c.opts.Keep
+		c.removeDirOnClose = !c.opts.KeepTempDir
 		c.dir, err = os.MkdirTemp("", tempDirPrefix)
 		return err
 	}
@@ -81,7 +81,7 @@ func (c *Cluster) prepareDir() (err error) {
 }
 
 // Close stops every node and waits for its goroutines. It removes a temporary directory unless
-// Options.Keep is set.
+// Options.KeepTempDir is set.
 func (c *Cluster) Close() error {
 	members := c.Members()
 	errs := make([]error, len(members))
@@ -92,14 +92,14 @@ func (c *Cluster) Close() error {
 	stopping.Wait()
 	c.running.Wait()
 	errs = append(errs, c.net.Close())
-	if c.madeDir {
+	if c.removeDirOnClose {
 		errs = append(errs, os.RemoveAll(c.dir))
 	}
 	return errors.Join(errs...)
 }
 
-// Run blocks until ctx is done, and returns nil, or until a node stops unexpectedly, and returns its
-// error.
+// Run blocks until ctx is done or a node stops unexpectedly. It returns that node's error, or nil if ctx
+// is done.
 func (c *Cluster) Run(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
@@ -128,12 +128,12 @@ func (c *Cluster) Members() []*Member {
 }
 
 // Masters returns all masters, including stopped ones.
-func (c *Cluster) Masters() []*Member { return c.of(auth.RoleMaster) }
+func (c *Cluster) Masters() []*Member { return c.withRole(auth.RoleMaster) }
 
 // Branches returns all replicas, including stopped ones.
-func (c *Cluster) Branches() []*Member { return c.of(auth.RoleReplica) }
+func (c *Cluster) Branches() []*Member { return c.withRole(auth.RoleReplica) }
 
-func (c *Cluster) of(role auth.Role) []*Member {
+func (c *Cluster) withRole(role auth.Role) []*Member {
 	return slices.DeleteFunc(c.Members(), func(m *Member) bool { return m.Role != role })
 }
 
@@ -148,24 +148,24 @@ func (c *Cluster) Member(name string) (*Member, error) {
 	return nil, &crm.Error{Code: crm.CodeNotFound, Op: "find node", Item: name, Message: "no such node in this cluster"}
 }
 
-// add registers a node without starting it.
-func (c *Cluster) add(name string, role auth.Role, site string, place wan.Site) *Member {
+// addMember registers a node without starting it.
+func (c *Cluster) addMember(name string, role auth.Role, site string, location wan.Site) *Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	m := &Member{Name: name, Role: role, Site: site, Place: place, c: c}
-	m.host = c.net.Host(place.Name, name)
-	m.settings = c.settings(m, len(c.members)+c.retired)
+	m := &Member{Name: name, Role: role, Site: site, Location: location, c: c}
+	m.host = c.net.Host(location.Name, name)
+	m.settings = c.memberSettings(m, len(c.members)+c.removedCount)
 	c.members = append(c.members, m)
 	return m
 }
 
-// settings returns the settings of m, the n-th node of the cluster.
-func (c *Cluster) settings(m *Member, n int) config.Settings {
+// memberSettings returns the settings of m, the n-th node of the cluster, counting from 0.
+func (c *Cluster) memberSettings(m *Member, n int) config.Settings {
 	s := config.Default()
-	s.Dir, s.City, s.Country = filepath.Join(c.dir, m.Name), m.Place.City, m.Place.Country
-	s.Listen = config.Addresses{HTTP: m.Name + wanHTTP}
-	s.WAN.Every = c.opts.ProbeEvery
-	s.WebProxy = c.opts.Virtual // no TLS is needed: all clients are in this process
+	s.Dir, s.City, s.Country = filepath.Join(c.dir, m.Name), m.Location.City, m.Location.Country
+	s.Listen = config.Addresses{HTTP: m.Name + wanHTTPPort}
+	s.WAN.Every = c.opts.ProbeInterval
+	s.BehindProxy = c.opts.Virtual // no TLS is needed: all clients are in this process
 	if !c.opts.Virtual {
 		s.Listen.Gossip = m.Name + ":7946"
 		s.Listen.HTTP = "127.0.0.1:0"
@@ -173,9 +173,9 @@ func (c *Cluster) settings(m *Member, n int) config.Settings {
 			s.Listen.HTTP = fmt.Sprintf("127.0.0.1:%d", c.opts.HTTPPort+n)
 		}
 	}
-	s.Listen.Sync, s.Listen.Raft = m.Name+wanSync, m.Name+":7401"
+	s.Listen.Sync, s.Listen.Raft = m.Name+wanSyncPort, m.Name+":7401"
 	if c.opts.SignInLinks {
-		s.SignIn.Idle = s.SignIn.Most // demo users have no password to sign in again with
+		s.SignIn.IdleTimeout = s.SignIn.MaxAge // demo users have no password to sign in again with
 	}
 	if c.opts.Configure != nil {
 		c.opts.Configure(&s)
@@ -183,11 +183,11 @@ func (c *Cluster) settings(m *Member, n int) config.Settings {
 	return s
 }
 
-// wanSync is the sync port of masters and relays on the simulated WAN.
-const wanSync = ":7400"
+// wanSyncPort is the sync port of masters and relays on the simulated WAN.
+const wanSyncPort = ":7400"
 
-// wanHTTP is the port of every node's HTTP API on the simulated WAN.
-const wanHTTP = ":8400"
+// wanHTTPPort is the port of every node's HTTP API on the simulated WAN.
+const wanHTTPPort = ":8400"
 
 // Failure returns the error of the first node that stopped unexpectedly, or nil.
 func (c *Cluster) Failure() error {

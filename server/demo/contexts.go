@@ -23,31 +23,31 @@ func (c *Cluster) nodeContexts() (nodes []contexts.Context) {
 	return nodes
 }
 
-// A registration is the set of contexts that a demo added to a contexts file.
-type registration struct {
-	path    string
-	added   []contexts.Context
-	prefix  string // prefix of every added name; empty unless a name was taken
-	current bool   // the demo chose the current context
+// A contextRegistration is the set of contexts that a demo added to a contexts file.
+type contextRegistration struct {
+	path           string
+	added          []contexts.Context
+	prefix         string // prefix of every added name; empty unless a name was taken
+	changedCurrent bool   // the demo made one of its contexts the current one
 }
 
-// register adds the nodes to the contexts file at path without replacing a context of the user.
-// If no context is current, the node named preferred becomes current. The caller must call remove
-// on the result, even after an error.
-func register(path string, nodes []contexts.Context, preferred string) (registration, error) {
-	r := registration{path: path}
-	if err := removeContexts(path, func(c contexts.Context) bool { return abandoned(c, nodes) }); err != nil {
+// registerContexts adds the nodes to the contexts file at path without replacing any of the user's
+// contexts. If no context is current, the node named preferred becomes current. The caller must call
+// remove on the result, even after an error.
+func registerContexts(path string, nodes []contexts.Context, preferred string) (contextRegistration, error) {
+	r := contextRegistration{path: path}
+	if err := removeContexts(path, func(c contexts.Context) bool { return isAbandonedContext(c, nodes) }); err != nil {
 		return r, err
 	}
 	file, err := contexts.Load(path)
 	if err != nil {
 		return r, err
 	}
-	taken := func(node contexts.Context) bool {
+	isTaken := func(node contexts.Context) bool {
 		_, err := file.Get(r.prefix + node.Name)
 		return err == nil
 	}
-	for n := 1; slices.ContainsFunc(nodes, taken); n++ {
+	for n := 1; slices.ContainsFunc(nodes, isTaken); n++ {
 		if r.prefix = "demo-"; n > 1 {
 			r.prefix = fmt.Sprintf("demo%d-", n)
 		}
@@ -62,23 +62,23 @@ func register(path string, nodes []contexts.Context, preferred string) (registra
 		}
 		r.added = append(r.added, node)
 	}
-	if r.current = file.Current == ""; r.current {
+	if r.changedCurrent = file.Current == ""; r.changedCurrent {
 		return r, contexts.Use(path, r.prefix+preferred)
 	}
 	return r, nil
 }
 
 // remove deletes the added contexts, except those that the user has changed since.
-func (r registration) remove() error {
+func (r contextRegistration) remove() error {
 	if len(r.added) == 0 {
 		return nil
 	}
 	return removeContexts(r.path, func(c contexts.Context) bool { return slices.Contains(r.added, c) })
 }
 
-// abandoned reports whether a context was left by a demo that was killed: its token file is in a
+// isAbandonedContext reports whether a context was left by a demo that was killed: its token file is in a
 // demo's temporary directory, and either the file is gone or one of the nodes now has its address.
-func abandoned(c contexts.Context, nodes []contexts.Context) bool {
+func isAbandonedContext(c contexts.Context, nodes []contexts.Context) bool {
 	if !strings.HasPrefix(filepath.Base(filepath.Dir(filepath.Dir(c.TokenFile))), tempDirPrefix) {
 		return false
 	}

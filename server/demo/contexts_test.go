@@ -37,10 +37,10 @@ func loadContexts(t *testing.T, path string) contexts.File {
 
 func TestRegister_SelectsBranchAndCleansUp(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "contexts.yaml")
-	r, err := register(path, demoContexts(t, "127.0.0.1"), "sydney")
+	r, err := registerContexts(path, demoContexts(t, "127.0.0.1"), "sydney")
 	noError(t, err)
 	if file := loadContexts(t, path); file.Current != "sydney" || len(file.Contexts) != 2 {
-		t.Errorf("while the demo runs: %+v", file)
+		t.Errorf("while the demo runs: got %+v, want 2 contexts with sydney as the current one", file)
 	}
 	edited := contexts.Context{Name: "m1", Addr: "https://crm.example.com"}
 	noError(t, contexts.Add(path, edited))
@@ -55,12 +55,12 @@ func TestRegister_KeepsOtherContexts(t *testing.T) {
 	noError(t, contexts.Add(path, contexts.Context{Name: "sydney", Addr: "http://127.0.0.1:8403", TokenFile: "/missing/admin.token"}))
 	noError(t, contexts.Use(path, "sydney"))
 	before := loadContexts(t, path)
-	first, err := register(path, demoContexts(t, "127.0.0.1"), "sydney")
+	first, err := registerContexts(path, demoContexts(t, "127.0.0.1"), "sydney")
 	noError(t, err)
-	second, err := register(path, demoContexts(t, "127.0.0.2"), "sydney")
+	second, err := registerContexts(path, demoContexts(t, "127.0.0.2"), "sydney")
 	noError(t, err)
-	if file := loadContexts(t, path); first.prefix != "demo-" || second.prefix != "demo2-" || first.current || file.Current != "sydney" || len(file.Contexts) != 5 {
-		t.Errorf("prefixes %q and %q, file %+v", first.prefix, second.prefix, file)
+	if file := loadContexts(t, path); first.prefix != "demo-" || second.prefix != "demo2-" || first.changedCurrent || file.Current != "sydney" || len(file.Contexts) != 5 {
+		t.Errorf("got prefixes %q and %q and file %+v, want demo-, demo2- and 5 contexts with sydney still current", first.prefix, second.prefix, file)
 	}
 	noError(t, first.remove())
 	noError(t, second.remove())
@@ -73,16 +73,16 @@ func TestRegister_ReplacesContextsOfKilledDemo(t *testing.T) {
 	for host, deleted := range map[string]bool{"127.0.0.1": false, "127.0.0.2": true} {
 		path := filepath.Join(t.TempDir(), "contexts.yaml")
 		killed := demoContexts(t, host)
-		_, err := register(path, killed, "sydney")
+		_, err := registerContexts(path, killed, "sydney")
 		noError(t, err)
 		if deleted {
 			noError(t, os.RemoveAll(filepath.Dir(filepath.Dir(killed[0].TokenFile))))
 		}
 		nodes := demoContexts(t, "127.0.0.1")
-		_, err = register(path, nodes, "sydney")
+		_, err = registerContexts(path, nodes, "sydney")
 		noError(t, err)
 		if file := loadContexts(t, path); !reflect.DeepEqual(file, contexts.File{Current: "sydney", Contexts: nodes}) {
-			t.Errorf("killed demo on %s: %+v", host, file)
+			t.Errorf("killed demo on %s: got %+v, want only the new demo's contexts", host, file)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func Run(ctx context.Context, o Options, env config.Env, w io.Writer) (err error
 	if o.Progress == nil && o.Accounts >= 1000 {
 		o.Progress = func(n int) {
 			if n%(o.Accounts/5) == 0 {
-				fmt.Fprintf(w, "  %d accounts loaded after %s\n", n, ms(time.Since(start)))
+				fmt.Fprintf(w, "  %d accounts loaded after %s\n", n, formatDuration(time.Since(start)))
 			}
 		}
 	}
@@ -34,50 +34,50 @@ func Run(ctx context.Context, o Options, env config.Env, w io.Writer) (err error
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	fmt.Fprintf(w, "Ready after %s. Data directory: %s\n\n", ms(time.Since(start)), c.dir)
-	if err := c.introduce(ctx, w); err != nil {
+	fmt.Fprintf(w, "Ready after %s. Data directory: %s\n\n", formatDuration(time.Since(start)), c.dir)
+	if err := c.writeNodeTable(ctx, w); err != nil {
 		return err
 	}
 	if o.Story {
 		fmt.Fprintln(w)
 		return Story(ctx, c, w)
 	}
-	return c.host(ctx, w)
+	return c.serve(ctx, w)
 }
 
 // clientPause is how long a simulated client waits before it creates the next account.
 const clientPause = 500 * time.Millisecond
 
 // serve runs the simulated clients and provisions nodes for rollouts until ctx is done or a node fails.
-func (c *Cluster) host(ctx context.Context, w io.Writer) (err error) {
+func (c *Cluster) serve(ctx context.Context, w io.Writer) (err error) {
 	load, err := c.NewLoad(ctx, c.opts.Clients)
 	if err != nil {
 		return err
 	}
-	var registered registration
+	var registered contextRegistration
 	if c.opts.ContextsFile != "" {
-		if registered, err = register(c.opts.ContextsFile, c.nodeContexts(), c.Branches()[0].Name); err != nil {
+		if registered, err = registerContexts(c.opts.ContextsFile, c.nodeContexts(), c.Branches()[0].Name); err != nil {
 			// The demo works without contexts: the banner then shows the variables to set.
 			fmt.Fprintf(w, "\nCannot add the nodes as CLI contexts: %v\n", errors.Join(err, registered.remove()))
-			registered = registration{}
+			registered = contextRegistration{}
 		}
 		defer func() { err = errors.Join(err, registered.remove()) }()
 	}
 	c.writeBanner(w, registered)
 	ctx, cancel := context.WithCancel(ctx)
-	var helping sync.WaitGroup
-	defer helping.Wait()
+	var workers sync.WaitGroup
+	defer workers.Wait()
 	defer cancel()
-	helping.Go(func() { c.Grow(ctx, w) })
+	workers.Go(func() { c.Provision(ctx, w) })
 	if len(c.opts.Clients) > 0 {
-		helping.Go(func() { load.Run(ctx, clientPause) })
-		helping.Go(func() { load.Report(ctx, w) })
+		workers.Go(func() { load.Run(ctx, clientPause) })
+		workers.Go(func() { load.ReportAfterRollouts(ctx, w) })
 	}
 	return c.Run(ctx)
 }
 
 // writeNodeTable writes a table with one row per node.
-func (c *Cluster) introduce(ctx context.Context, w io.Writer) error {
+func (c *Cluster) writeNodeTable(ctx context.Context, w io.Writer) error {
 	leader, err := c.Leader(ctx)
 	if err != nil {
 		return err
@@ -88,8 +88,8 @@ func (c *Cluster) introduce(ctx context.Context, w io.Writer) error {
 		if err != nil {
 			return err
 		}
-		rtt := c.net.Matrix().RTT(m.Place.Name, leader.Place.Name)
-		fmt.Fprintf(w, "%-16s %-8s %-16s %10s  %-28s %s\n", m.Name, m.Role, m.Place.City, ms(rtt), "http://"+n.HTTPAddr(), m.tokenFile())
+		rtt := c.net.Matrix().RTT(m.Location.Name, leader.Location.Name)
+		fmt.Fprintf(w, "%-16s %-8s %-16s %10s  %-28s %s\n", m.Name, m.Role, m.Location.City, formatDuration(rtt), "http://"+n.HTTPAddr(), m.tokenFile())
 	}
 	fmt.Fprintf(w, "RTT is the round-trip time to the leader, %s.\n", leader.Name)
 	return nil

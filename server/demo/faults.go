@@ -18,7 +18,7 @@ func (c *Cluster) Cut(name string) error {
 	if err != nil {
 		return err
 	}
-	return c.net.Isolate(m.Place.Name)
+	return c.net.Isolate(m.Location.Name)
 }
 
 // Heal restores all links of the named node's city. An empty name restores every link of the WAN.
@@ -31,11 +31,11 @@ func (c *Cluster) Heal(name string) error {
 	if err != nil {
 		return err
 	}
-	return c.net.HealSite(m.Place.Name)
+	return c.net.HealSite(m.Location.Name)
 }
 
-// Between applies a fault of [simnet.Network] to the cities of two nodes.
-func (c *Cluster) Between(a, b string, fault func(a, b string) error) error {
+// ApplyFaultBetween applies a fault of [simnet.Network] to the link between the cities of two nodes.
+func (c *Cluster) ApplyFaultBetween(a, b string, fault func(a, b string) error) error {
 	from, err := c.Member(a)
 	if err != nil {
 		return err
@@ -44,12 +44,12 @@ func (c *Cluster) Between(a, b string, fault func(a, b string) error) error {
 	if err != nil {
 		return err
 	}
-	return fault(from.Place.Name, to.Place.Name)
+	return fault(from.Location.Name, to.Location.Name)
 }
 
-// wan returns the hooks through which the HTTP API controls the simulated WAN.
-func (c *Cluster) wan() *httpapi.Wan {
-	return &httpapi.Wan{
+// wanControls returns the hooks through which the HTTP API controls the simulated WAN.
+func (c *Cluster) wanControls() *httpapi.WAN {
+	return &httpapi.WAN{
 		Links: func(context.Context) ([]api.SimulatedLink, error) { return c.links(), nil },
 		Cut:   func(_ context.Context, site string) error { return c.Cut(site) },
 		Heal:  func(_ context.Context, site string) error { return c.Heal(site) },
@@ -66,10 +66,10 @@ func (c *Cluster) links() []api.SimulatedLink {
 
 func millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// leader returns the current leader, or nil if there is none.
-func (c *Cluster) leader() *Member {
+// currentLeader returns the leader, or nil if there is none. Unlike Leader, it does not wait.
+func (c *Cluster) currentLeader() *Member {
 	for _, m := range c.Masters() {
-		if n, err := m.Node(); err == nil && n.Master().Status().Leads {
+		if n, err := m.Node(); err == nil && n.Master().Status().IsLeader {
 			return m
 		}
 	}
@@ -79,7 +79,7 @@ func (c *Cluster) leader() *Member {
 // Leader waits until there is a leader and returns it.
 func (c *Cluster) Leader(ctx context.Context) (leader *Member, err error) {
 	err = c.await(ctx, "a leader", func() error {
-		if leader = c.leader(); leader == nil {
+		if leader = c.currentLeader(); leader == nil {
 			return errNoLeader
 		}
 		return nil
@@ -111,15 +111,15 @@ func (c *Cluster) random() io.Reader {
 }
 
 // pollInterval is how often await checks its condition.
-const pollEvery = 20 * time.Millisecond
+const pollInterval = 20 * time.Millisecond
 
-// await polls until done returns nil or a node fails. If ctx ends first, it returns a timeout error that
-// includes what and the last error from done.
-func (c *Cluster) await(ctx context.Context, what string, done func() error) error {
-	tick := time.NewTicker(pollEvery)
+// await polls until check returns nil or a node fails. If ctx ends first, it returns a timeout error that
+// includes description and the last error from check.
+func (c *Cluster) await(ctx context.Context, description string, check func() error) error {
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
-		err := done()
+		err := check()
 		if err == nil {
 			return nil
 		}
@@ -129,7 +129,7 @@ func (c *Cluster) await(ctx context.Context, what string, done func() error) err
 			c.fail(failure)
 			return failure
 		case <-ctx.Done():
-			return &crm.Error{Code: crm.CodeTimeout, Op: "wait for " + what, Message: fmt.Sprintf("%v (%v)", err, context.Cause(ctx)), Err: err}
+			return &crm.Error{Code: crm.CodeTimeout, Op: "wait for " + description, Message: fmt.Sprintf("%v (%v)", err, context.Cause(ctx)), Err: err}
 		}
 	}
 }

@@ -7,26 +7,26 @@ import (
 
 // A dualListener accepts connections from two listeners, so that a node's HTTP port is reachable both over
 // loopback and over the simulated WAN.
-type doubleListener struct {
-	outside, wan net.Listener
-	accepted     chan net.Conn
-	failed       chan error // capacity 2
-	closing      chan struct{}
-	once         sync.Once
-	loops        sync.WaitGroup
+type dualListener struct {
+	loopback, wan net.Listener
+	accepted      chan net.Conn
+	failed        chan error // receives the error of each accept loop; buffered so that neither blocks
+	closing       chan struct{}
+	once          sync.Once
+	loops         sync.WaitGroup
 }
 
-func listenBoth(outside, wan net.Listener) net.Listener {
-	l := &doubleListener{outside: outside, wan: wan, accepted: make(chan net.Conn), failed: make(chan error, 2), closing: make(chan struct{})}
-	for _, from := range []net.Listener{outside, wan} {
-		l.loops.Go(func() { l.failed <- l.pass(from) })
+func listenBoth(loopback, wan net.Listener) net.Listener {
+	l := &dualListener{loopback: loopback, wan: wan, accepted: make(chan net.Conn), failed: make(chan error, 2), closing: make(chan struct{})}
+	for _, inner := range []net.Listener{loopback, wan} {
+		l.loops.Go(func() { l.failed <- l.acceptLoop(inner) })
 	}
 	return l
 }
 
-func (l *doubleListener) pass(from net.Listener) error {
+func (l *dualListener) acceptLoop(inner net.Listener) error {
 	for {
-		c, err := from.Accept()
+		c, err := inner.Accept()
 		if err != nil {
 			return err
 		}
@@ -40,7 +40,7 @@ func (l *doubleListener) pass(from net.Listener) error {
 
 // Accept returns the next connection to either listener, or the error of the
 // first that fails.
-func (l *doubleListener) Accept() (net.Conn, error) {
+func (l *dualListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-l.accepted:
 		return c, nil
@@ -50,10 +50,10 @@ func (l *doubleListener) Accept() (net.Conn, error) {
 }
 
 // Close closes both listeners and waits for the accept loops.
-func (l *doubleListener) Close() (err error) {
+func (l *dualListener) Close() (err error) {
 	l.once.Do(func() {
 		close(l.closing)
-		err = l.outside.Close()
+		err = l.loopback.Close()
 		l.wan.Close()
 		l.loops.Wait()
 	})
@@ -61,4 +61,4 @@ func (l *doubleListener) Close() (err error) {
 }
 
 // Addr returns the loopback address.
-func (l *doubleListener) Addr() net.Addr { return l.outside.Addr() }
+func (l *dualListener) Addr() net.Addr { return l.loopback.Addr() }

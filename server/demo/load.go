@@ -20,116 +20,116 @@ import (
 // A Load is a set of simulated clients in several cities. They create and read accounts over the simulated
 // WAN, at the nodes that service discovery selects.
 type Load struct {
-	c       *Cluster
-	offices []*office
+	c      *Cluster
+	groups []*clientGroup
 }
 
 // NewLoad creates a service account for the clients of each city. It also creates a site and a territory
 // for each city that has no branch.
 func (c *Cluster) NewLoad(ctx context.Context, cities []string) (*Load, error) {
-	if err := c.publish(ctx); err != nil {
+	if err := c.publishURLs(ctx); err != nil {
 		return nil, err
 	}
 	l := &Load{c: c}
 	for _, city := range cities {
-		o, err := c.openOffice(ctx, city)
+		group, err := c.newClientGroup(ctx, city)
 		if err != nil {
 			return nil, fmt.Errorf("set up clients in %s: %w", city, err)
 		}
-		l.offices = append(l.offices, o)
+		l.groups = append(l.groups, group)
 	}
-	return l, c.Settle(ctx)
+	return l, c.Converge(ctx)
 }
 
-func (c *Cluster) openOffice(ctx context.Context, city string) (*office, error) {
-	place, err := c.net.Matrix().Find(city)
+func (c *Cluster) newClientGroup(ctx context.Context, city string) (*clientGroup, error) {
+	location, err := c.net.Matrix().Find(city)
 	if err != nil {
 		return nil, badOption("clients", "%v", err)
 	}
-	o := &office{site: siteName(place.City), desk: c.deskAt(place, siteName(place.City)+"-clients")}
-	defer o.desk.Close()
-	if _, err := c.Member(o.site); err != nil {
-		if err := c.AddTerritory(ctx, o.site, place.City); err != nil {
+	group := &clientGroup{site: siteName(location.City), workstation: c.workstationAt(location, siteName(location.City)+"-clients")}
+	defer group.workstation.Close()
+	if _, err := c.Member(group.site); err != nil {
+		if err := c.AddTerritory(ctx, group.site, location.City); err != nil {
 			return nil, err
 		}
-		if err := c.AddSite(ctx, o.site, place, o.site); err != nil {
+		if err := c.AddSite(ctx, group.site, location, group.site); err != nil {
 			return nil, err
 		}
 	}
-	if o.token, err = auth.NewBearer(c.random()); err != nil {
+	if group.token, err = auth.NewBearer(c.random()); err != nil {
 		return nil, err
 	}
-	admin, err := o.desk.To(c.Masters()[0])
+	admin, err := group.workstation.Client(c.Masters()[0])
 	if err != nil {
 		return nil, err
 	}
-	name, hash := "clients-"+o.site, auth.HashBearer(o.token)
-	if _, err := admin.Create(ctx, "right", api.Fields{"role": name, "entity": "account", "read": "all", "create": "all"}, 0); err != nil {
+	name, hash := "clients-"+group.site, auth.HashBearer(group.token)
+	if _, err := admin.Create(ctx, "permission", api.Fields{"role": name, "entity": "account", "read": "all", "create": "all"}, 0); err != nil {
 		return nil, err
 	}
-	_, err = admin.Create(ctx, "connector", api.Fields{"name": name, "roles": []string{name}, "site": o.site,
+	_, err = admin.Create(ctx, "service_account", api.Fields{"name": name, "roles": []string{name}, "site": group.site,
 		"started": c.now().UTC(), "until": c.now().UTC().AddDate(0, 1, 0), "token_hash": hex.EncodeToString(hash[:])}, 0)
-	return o, err
+	return group, err
 }
 
 // Run generates load until ctx is done, and then waits for the requests in flight. Each client waits for
 // pause after each account.
 func (l *Load) Run(ctx context.Context, pause time.Duration) {
-	var working sync.WaitGroup
-	for _, o := range l.offices {
-		defer o.desk.Close()
-		for i := range clientsPerOffice {
-			working.Go(func() { o.work(ctx, fmt.Sprintf("%s-%d", o.site, i+1), pause) })
+	var wg sync.WaitGroup
+	for _, group := range l.groups {
+		defer group.workstation.Close()
+		for i := range clientsPerGroup {
+			wg.Go(func() { group.runClient(ctx, fmt.Sprintf("%s-%d", group.site, i+1), pause) })
 		}
-		working.Go(func() { every(ctx, probeEvery, func() { o.probe(ctx) }) })
+		wg.Go(func() { repeatUntilDone(ctx, probeInterval, func() { group.probe(ctx) }) })
 	}
-	working.Wait()
+	wg.Wait()
 }
 
 // LoadStats summarizes the requests of one site's clients since the Load started.
-type Tally struct {
-	Site      string
-	Requests  int
-	Failures  []error
-	Edits     int             // acknowledged edits
-	Lost      int             // acknowledged edits that the masters do not have
-	At        string          // name of the node that served the last read
-	First     float64         // median latency of the first few reads, in milliseconds
-	Last      float64         // median latency of the last few reads, in milliseconds
-	Predicted planfile.Change // latency predicted by the most recently applied plan; zero if there is no prediction
+type LoadStats struct {
+	Site                string
+	Requests            int
+	Failures            []error
+	Edits               int             // acknowledged edits
+	Lost                int             // acknowledged edits that the masters do not have
+	ServedBy            string          // name of the node that served the last read
+	InitialMedianMillis float64         // median latency of the first few reads, in milliseconds
+	RecentMedianMillis  float64         // median latency of the last few reads, in milliseconds
+	Predicted           planfile.Change // latency predicted by the most recently applied plan; zero if there is no prediction
 }
 
 // lossTimeout is how long an edit may take to reach the masters before it counts as lost.
-const lossTime = time.Minute
+const lossTimeout = time.Minute
 
 // Stats returns the statistics of each site. To count lost edits, it looks up every acknowledged edit at
 // the leader.
-func (l *Load) Tallies(ctx context.Context) (out []Tally, err error) {
+func (l *Load) Stats(ctx context.Context) (out []LoadStats, err error) {
 	s, err := l.c.Rollout(ctx)
 	if err != nil {
 		return nil, err
 	}
-	for _, o := range l.offices {
-		t, made := o.tally()
-		t.Lost = len(l.c.missing(ctx, made))
+	for _, group := range l.groups {
+		siteStats, created := group.stats()
+		siteStats.Lost = len(l.c.missingAccounts(ctx, created))
 		if s.Plan != nil {
 			for _, r := range s.Plan.Move.Routes {
-				if r.Office == o.site && r.Role == string(discovery.Platform) {
-					t.Predicted = r.Millis
+				if r.Office == group.site && r.Role == string(discovery.Platform) {
+					siteStats.Predicted = r.Millis
 				}
 			}
 		}
-		out = append(out, t)
+		out = append(out, siteStats)
 	}
 	return out, ctx.Err()
 }
 
-// missing returns the accounts in ids that do not reach the leader within lossTimeout.
-func (c *Cluster) missing(ctx context.Context, ids []crm.RecordID) []crm.RecordID {
-	ctx, cancel := context.WithTimeout(ctx, lossTime)
+// missingAccounts returns the accounts in ids that do not reach the leader within lossTimeout.
+func (c *Cluster) missingAccounts(ctx context.Context, ids []crm.RecordID) []crm.RecordID {
+	ctx, cancel := context.WithTimeout(ctx, lossTimeout)
 	defer cancel()
-	every(ctx, pollEvery, func() {
-		err := c.read(ctx, func(r *store.Reader) error {
+	repeatUntilDone(ctx, pollInterval, func() {
+		err := c.readAtLeader(ctx, func(r *store.Reader) error {
 			ids = slices.DeleteFunc(ids, func(id crm.RecordID) bool {
 				rec, err := r.Record(r.Schema().Entity("account").ID, id)
 				return err == nil && rec != nil
@@ -143,37 +143,37 @@ func (c *Cluster) missing(ctx context.Context, ids []crm.RecordID) []crm.RecordI
 	return ids
 }
 
-// Report writes the statistics to w after each rollout, until ctx is done.
-func (l *Load) Report(ctx context.Context, w io.Writer) {
-	ended, told := 0, 0
-	every(ctx, 5*time.Second, func() {
-		if ended > told { // one poll after the rollout ended, so that the last reads used the new placement
-			if tallies, err := l.Tallies(ctx); err == nil {
-				told = ended
-				fmt.Fprintf(w, "\nClient statistics after rollout %d:\n", told)
-				WriteTallies(w, tallies)
+// ReportAfterRollouts writes the statistics to w after each rollout, until ctx is done.
+func (l *Load) ReportAfterRollouts(ctx context.Context, w io.Writer) {
+	endedSerial, reportedSerial := 0, 0
+	repeatUntilDone(ctx, 5*time.Second, func() {
+		if endedSerial > reportedSerial { // one poll after the rollout ended, so that the last reads used the new placement
+			if stats, err := l.Stats(ctx); err == nil {
+				reportedSerial = endedSerial
+				fmt.Fprintf(w, "\nClient statistics after rollout %d:\n", reportedSerial)
+				WriteStats(w, stats)
 			}
 		}
 		if s, err := l.c.Rollout(ctx); err == nil && !s.State.Active() {
-			ended = s.Serial
+			endedSerial = s.Serial
 		}
 	})
 }
 
 // WriteStats writes the statistics as a table. The predicted latency is the network round trip only; the
 // measured latency covers a complete read.
-func WriteTallies(w io.Writer, tallies []Tally) {
-	const line = "%-16s %-16s %8v %6v %6v %5v %9v %9v %9v\n"
-	fmt.Fprintf(w, line, "CLIENT SITE", "SERVED BY", "REQUESTS", "FAILED", "EDITS", "LOST", "INITIAL", "PREDICTED", "MEASURED")
-	figure := func(ms float64) string { return fmt.Sprintf("%.1f ms", ms) }
-	for _, t := range tallies {
+func WriteStats(w io.Writer, stats []LoadStats) {
+	const lineFormat = "%-16s %-16s %8v %6v %6v %5v %9v %9v %9v\n"
+	fmt.Fprintf(w, lineFormat, "CLIENT SITE", "SERVED BY", "REQUESTS", "FAILED", "EDITS", "LOST", "INITIAL", "PREDICTED", "MEASURED")
+	formatMillis := func(ms float64) string { return fmt.Sprintf("%.1f ms", ms) }
+	for _, siteStats := range stats {
 		predicted := "-"
-		if t.Predicted != (planfile.Change{}) {
-			predicted = figure(t.Predicted.After)
+		if siteStats.Predicted != (planfile.Change{}) {
+			predicted = formatMillis(siteStats.Predicted.After)
 		}
-		fmt.Fprintf(w, line, t.Site, t.At, t.Requests, len(t.Failures), t.Edits, t.Lost, figure(t.First), predicted, figure(t.Last))
-		if len(t.Failures) > 0 {
-			fmt.Fprintf(w, "  first failure: %v\n", t.Failures[0])
+		fmt.Fprintf(w, lineFormat, siteStats.Site, siteStats.ServedBy, siteStats.Requests, len(siteStats.Failures), siteStats.Edits, siteStats.Lost, formatMillis(siteStats.InitialMedianMillis), predicted, formatMillis(siteStats.RecentMedianMillis))
+		if len(siteStats.Failures) > 0 {
+			fmt.Fprintf(w, "  first failure: %v\n", siteStats.Failures[0])
 		}
 	}
 }

@@ -22,22 +22,22 @@ import (
 
 // A Member is a node of the cluster, running or stopped.
 type Member struct {
-	Name  string // host name on the WAN; for a branch, also the site name
-	Role  auth.Role
-	Site  string
-	Place wan.Site
-	c     *Cluster
+	Name     string // host name on the WAN; for a branch, also the site name
+	Role     auth.Role
+	Site     string
+	Location wan.Site
+	c        *Cluster
 
-	mu       sync.Mutex // guards the fields below
-	settings config.Settings
-	protocol uint16 // see SetProtocol
-	host     *simnet.Host
-	node     *server.Node // nil while down
-	leaving  bool         // the node is being stopped on purpose
-	follows  bool         // the node is a non-voting master
-	cancel   context.CancelFunc
-	ended    chan struct{} // closed when Run has returned
-	images   int           // number of crash images taken so far
+	mu         sync.Mutex // guards the fields below
+	settings   config.Settings
+	protocol   uint16 // see SetProtocol
+	host       *simnet.Host
+	node       *server.Node // nil while down
+	stopping   bool         // the node is being stopped on purpose
+	nonvoter   bool         // the node is a non-voting master
+	cancel     context.CancelFunc
+	ended      chan struct{} // closed when Run has returned
+	crashCount int           // number of simulated crashes so far; names the copy of the data directory
 }
 
 // env returns the node's environment, with networking routed through h.
@@ -61,24 +61,24 @@ func (m *Member) env(h *simnet.Host) config.Env {
 	}
 	env.ListenHTTP = func(addr string) (net.Listener, error) { return m.listenHTTP(h, addr) }
 	env.Fatal = m.c.fail
-	env.Wan = m.c.wan()
+	env.WAN = m.c.wanControls()
 	if m.c.opts.SignInLinks {
-		env.Demo, env.MaxBackoff = m.demoRoutes(), 2*time.Second // a user is watching for the branch to reconnect
+		env.Demo, env.MaxBackoff = m.demoRoutes(), 2*time.Second // reconnect quickly, because a user is waiting for the branch to come back online
 	}
 	return env
 }
 
 // listenHTTP listens on the simulated WAN and, except in virtual time, also on the real address addr.
 func (m *Member) listenHTTP(h *simnet.Host, addr string) (net.Listener, error) {
-	wan, err := h.Listen(wanHTTP[1:])
+	wan, err := h.Listen(wanHTTPPort[1:])
 	if err != nil || m.c.opts.Virtual {
 		return wan, err
 	}
-	outside, err := net.Listen("tcp", addr)
+	loopback, err := net.Listen("tcp", addr)
 	if err != nil {
 		return nil, errors.Join(err, wan.Close())
 	}
-	return listenBoth(outside, wan), nil
+	return listenBoth(loopback, wan), nil
 }
 
 // Start opens the node's data directory and runs the node. It does nothing if the node is already running.
@@ -99,29 +99,29 @@ func (m *Member) Start() error {
 		return fmt.Errorf("start %s: %w", m.Name, err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	m.node, m.leaving, m.cancel, m.ended = n, false, cancel, make(chan struct{})
+	m.node, m.stopping, m.cancel, m.ended = n, false, cancel, make(chan struct{})
 	ended := m.ended
 	m.c.running.Go(func() {
 		defer close(ended)
-		if err := n.Run(ctx); err != nil && !m.isLeaving() {
+		if err := n.Run(ctx); err != nil && !m.isStopping() {
 			m.c.fail(fmt.Errorf("node %s stopped: %w", m.Name, err))
 		}
 	})
 	return nil
 }
 
-func (m *Member) isLeaving() bool {
+func (m *Member) isStopping() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.leaving
+	return m.stopping
 }
 
-// halt stops the node's Run, after crashing its host if crash is set. It returns the node, which is still
-// open, or nil if the node was down.
-func (m *Member) halt(crash bool) *server.Node {
+// stopRunning stops the node's Run, after crashing its host if crash is set. It returns the node, which is
+// still open, or nil if the node was down.
+func (m *Member) stopRunning(crash bool) *server.Node {
 	m.mu.Lock()
 	n, cancel, ended := m.node, m.cancel, m.ended
-	m.node, m.leaving = nil, true
+	m.node, m.stopping = nil, true
 	host := m.host
 	m.mu.Unlock()
 	if n == nil {
@@ -137,13 +137,13 @@ func (m *Member) halt(crash bool) *server.Node {
 
 // Stop shuts the node down gracefully. It does nothing if the node is down.
 func (m *Member) Stop() error {
-	if n := m.halt(false); n != nil {
-		return closed(m, n.Close())
+	if n := m.stopRunning(false); n != nil {
+		return wrapCloseError(m, n.Close())
 	}
 	return nil
 }
 
-func closed(m *Member, err error) error {
+func wrapCloseError(m *Member, err error) error {
 	if err != nil {
 		return fmt.Errorf("close %s: %w", m.Name, err)
 	}
@@ -153,23 +153,23 @@ func closed(m *Member, err error) error {
 // Crash simulates a crash of the node, as described in the package documentation. It does nothing if the
 // node is down.
 func (m *Member) Crash() error {
-	n := m.halt(true)
+	n := m.stopRunning(true)
 	if n == nil {
 		return nil
 	}
 	if m.Role == auth.RoleMaster {
-		return closed(m, n.Close())
+		return wrapCloseError(m, n.Close())
 	}
 	m.mu.Lock()
-	m.images++
-	from, to := m.settings.Dir, filepath.Join(m.c.dir, fmt.Sprintf("%s-%d", m.Name, m.images))
+	m.crashCount++
+	from, to := m.settings.Dir, filepath.Join(m.c.dir, fmt.Sprintf("%s-%d", m.Name, m.crashCount))
 	m.settings.Dir = to
 	m.mu.Unlock()
 	if err := CopyDir(to, from); err != nil {
 		return errors.Join(fmt.Errorf("crash %s: %w", m.Name, err), n.Close())
 	}
 	// Close writes only to the original files, which are never opened again.
-	return errors.Join(closed(m, n.Close()), os.RemoveAll(from))
+	return errors.Join(wrapCloseError(m, n.Close()), os.RemoveAll(from))
 }
 
 // CopyDir copies the data directory of a node that is not running.
@@ -207,7 +207,8 @@ func (m *Member) Node() (*server.Node, error) {
 	return m.node, nil
 }
 
-// API returns the backend of the node's HTTP server.
+// API returns the interface for reading and writing the node's records in this process; see
+// [server.Node.API].
 func (m *Member) API() (app.Node, error) {
 	n, err := m.Node()
 	if err != nil {
@@ -218,23 +219,23 @@ func (m *Member) API() (app.Node, error) {
 
 // SetProtocol sets the highest protocol version that the node supports, starting with its next start. It
 // simulates installing another release. Zero means syncproto.MaxVersion.
-func (m *Member) Install(protocol uint16) {
+func (m *Member) SetProtocol(protocol uint16) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.protocol = protocol
 }
 
-// IsNonVoter reports whether the node joined as a non-voting master and has not been promoted since.
-func (m *Member) Follows() bool {
+// IsNonvoter reports whether the node joined as a non-voting master and has not been promoted since.
+func (m *Member) IsNonvoter() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.follows
+	return m.nonvoter
 }
 
-func (m *Member) setFollows(follows bool) {
+func (m *Member) setNonvoter(nonvoter bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.follows = follows
+	m.nonvoter = nonvoter
 }
 
 // Up reports whether the node is running.

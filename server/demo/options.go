@@ -28,29 +28,29 @@ const (
 type Options struct {
 	Configure func(*config.Settings) // adjusts each node's settings; may be nil
 
-	Sites     int                // number of branches; 0 means len(Cities), or 3 if Cities is empty
-	Cities    []string           // branch locations, chosen from the WAN's cities; empty: cities far from each other
-	WAN       string             // "world" (the default), or the path of a CSV file of round-trip times
-	Matrix    *wan.Matrix        // overrides WAN if not nil
-	Masters   int                // number of masters, at most 7; 0 means 3
-	Accounts  int                // number of sample accounts; 0: no sample data
-	Dir       string             // parent of the nodes' data directories; empty: a temporary directory
-	Keep      bool               // keeps the temporary directory after Close
-	HTTPPort  int                // first node's port on 127.0.0.1, incremented for each further node; 0: any free ports
-	Seed      uint64             // random seed for the sample data and for packet loss
-	Bandwidth int64              // bytes per second in each direction between two cities; 0: unlimited
-	Loss      float64            // fraction of packets lost between cities, in [0, 1)
-	Story     bool               // makes Run execute [Story] and return
-	Progress  func(accounts int) // called concurrently with the number of sample accounts loaded so far; may be nil
-	Virtual   bool               // runs in a synctest bubble, and opens no port outside the simulated WAN
+	Sites       int                // number of branches; 0 means len(Cities), or 3 if Cities is empty
+	Cities      []string           // branch locations, chosen from the WAN's cities; empty: cities far from each other
+	WAN         string             // "world" (the default), or the path of a CSV file of round-trip times
+	Matrix      *wan.Matrix        // overrides WAN if not nil
+	Masters     int                // number of masters, at most 7; 0 means 3
+	Accounts    int                // number of sample accounts; 0: no sample data
+	Dir         string             // parent of the nodes' data directories; empty: a temporary directory
+	KeepTempDir bool               // keeps the temporary directory after Close
+	HTTPPort    int                // first node's port on 127.0.0.1, incremented for each further node; 0: any free ports
+	Seed        uint64             // random seed for the sample data and for packet loss
+	Bandwidth   int64              // bytes per second in each direction between two cities; 0: unlimited
+	Loss        float64            // fraction of packets lost between cities, in [0, 1)
+	Story       bool               // makes Run execute [Story] and return
+	Progress    func(accounts int) // called concurrently with the number of sample accounts loaded so far; may be nil
+	Virtual     bool               // runs in a synctest bubble, and opens no port outside the simulated WAN
 
-	Clients    []string      // cities in which Run generates a [Load]
-	ProbeEvery time.Duration // interval between each node's WAN probes; 0: only on request
+	Clients       []string      // cities in which Run generates a [Load]
+	ProbeInterval time.Duration // interval between each node's WAN probes; 0: only on request
 
-	SignInLinks  bool   // serves sign-in links for the sample users, and the web app's WAN switch; needs Accounts and loopback addresses
-	ContextsFile string // where Run registers the nodes as CLI contexts while they run; empty: nowhere
-	NameContext  bool   // the commands that Run suggests pass --context even if the branch is the current context
-	Command      string // how the user runs this binary, such as ./tradepost; empty: tradepost
+	SignInLinks       bool   // serves sign-in links for the sample users, and the web app's WAN switch; needs Accounts and loopback addresses
+	ContextsFile      string // where Run registers the nodes as CLI contexts while they run; empty: nowhere
+	AlwaysPassContext bool   // the commands that Run suggests pass --context even if the branch is the current context
+	Command           string // how the user runs this binary, such as ./tradepost; empty: tradepost
 }
 
 func badOption(item, format string, args ...any) error {
@@ -112,7 +112,7 @@ func (o Options) matrix() (*wan.Matrix, error) {
 	defer f.Close()
 	m, err := wan.ParseMatrix(f, o.WAN)
 	if err == nil {
-		err = m.Complete()
+		err = m.CheckComplete()
 	}
 	if err != nil {
 		return nil, badOption("wan", "%v", err)
@@ -121,57 +121,57 @@ func (o Options) matrix() (*wan.Matrix, error) {
 }
 
 // A layout holds the location of each node.
-type plan struct {
+type layout struct {
 	masters  []wan.Site
 	branches []wan.Site
 }
 
 // layout assigns a city to each node. Masters are spread round-robin over the cities of one region. Each
 // branch gets its own city, so that disconnecting a city affects exactly one branch.
-func (o Options) plan(m *wan.Matrix) (p plan, err error) {
-	region := m.Region()
+func (o Options) layout(m *wan.Matrix) (l layout, err error) {
+	region := m.ClosestThree()
 	for i := range o.Masters {
-		at, err := m.Find(region[i%len(region)])
+		location, err := m.Find(region[i%len(region)])
 		if err != nil {
-			return p, badOption("wan", "%v", err)
+			return l, badOption("wan", "%v", err)
 		}
-		p.masters = append(p.masters, at)
+		l.masters = append(l.masters, location)
 	}
 	cities := o.Cities
 	if len(cities) == 0 {
 		cities = m.Spread(len(m.Sites))
-		cities = slices.DeleteFunc(cities, p.taken)
+		cities = slices.DeleteFunc(cities, l.isOccupied)
 		if len(cities) < o.Sites {
-			return p, badOption("sites", "the WAN has only %d cities without a master, too few for %d branches", len(cities), o.Sites)
+			return l, badOption("sites", "the WAN has only %d cities without a master, too few for %d branches", len(cities), o.Sites)
 		}
 		cities = cities[:o.Sites]
 	}
-	return p, p.place(m, cities)
+	return l, l.addBranches(m, cities)
 }
 
-func (p *plan) place(m *wan.Matrix, cities []string) error {
+func (l *layout) addBranches(m *wan.Matrix, cities []string) error {
 	names := map[string]bool{}
 	for _, city := range cities {
-		at, err := m.Find(city)
+		location, err := m.Find(city)
 		if err != nil {
 			return badOption("cities", "%v", err)
 		}
-		name := siteName(at.City)
+		name := siteName(location.City)
 		switch {
-		case p.taken(at.Name):
-			return badOption("cities", "%s already has a master or a branch; choose another city", at.City)
-		case auth.ValidSite(name) != nil || names[name] || name == headOffice:
-			return badOption("cities", "cannot derive a valid, unique site name from %s; choose another city", at.City)
+		case l.isOccupied(location.Name):
+			return badOption("cities", "%s already has a master or a branch; choose another city", location.City)
+		case auth.ValidateSite(name) != nil || names[name] || name == headOfficeSite:
+			return badOption("cities", "cannot derive a valid, unique site name from %s; choose another city", location.City)
 		}
 		names[name] = true
-		p.branches = append(p.branches, at)
+		l.branches = append(l.branches, location)
 	}
 	return nil
 }
 
-// taken reports whether a node is already located at place.
-func (p *plan) taken(place string) bool {
-	return slices.ContainsFunc(slices.Concat(p.masters, p.branches), func(s wan.Site) bool { return s.Name == place })
+// isOccupied reports whether the named location already has a node.
+func (l *layout) isOccupied(location string) bool {
+	return slices.ContainsFunc(slices.Concat(l.masters, l.branches), func(s wan.Site) bool { return s.Name == location })
 }
 
 // siteName converts a city name to a site name, such as "São Paulo" to "sao-paulo".

@@ -25,12 +25,12 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 		}
 		const bandwidth = 250_000
 		ctx := t.Context()
-		c, err := New(ctx, Options{Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true, Bandwidth: bandwidth, ProbeEvery: probe.DefaultEvery}, config.Env{Logger: slog.New(slog.DiscardHandler)})
+		c, err := New(ctx, Options{Cities: []string{"Tokyo"}, Dir: t.TempDir(), Virtual: true, Bandwidth: bandwidth, ProbeInterval: probe.DefaultEvery}, config.Env{Logger: slog.New(slog.DiscardHandler)})
 		check(err)
 		defer func() { check(c.Close()) }()
-		desk := c.Desk(c.Branches()[0])
-		defer desk.Close()
-		api, err := desk.To(c.Branches()[0])
+		workstation := c.NewWorkstation(c.Branches()[0])
+		defer workstation.Close()
+		api, err := workstation.Client(c.Branches()[0])
 		check(err)
 		branch, err := c.Branches()[0].Node()
 		check(err)
@@ -59,18 +59,18 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 			}
 		}
 
-		before := bytesOf(c.links(), "Tokyo")
+		before := linkBytesOfCity(c.links(), "Tokyo")
 		check(branch.ProbeWAN(ctx))
-		spent := bytesOf(c.links(), "Tokyo") - before
-		if t.Logf("one probe round used %d bytes", spent); spent > 30_000 {
-			t.Error("a probe round uses more than the 30 kB documented in docs/wan.md")
+		usedBytes := linkBytesOfCity(c.links(), "Tokyo") - before
+		if t.Logf("one probe round used %d bytes", usedBytes); usedBytes > 30_000 {
+			t.Error("a probe round uses more than the 30 kB documented in docs/operations/placement.md")
 		}
 
 		check(c.Cut("tokyo"))
-		down, err := api.ProbeWan(ctx, false)
+		offlineProbes, err := api.ProbeWan(ctx, false)
 		check(err)
-		if len(down) != 3 || down[0].Loss != 1 || down[0].Error == "" {
-			t.Errorf("offline probes = %+v, want 3 with total loss", down)
+		if len(offlineProbes) != 3 || offlineProbes[0].Loss != 1 || offlineProbes[0].Error == "" {
+			t.Errorf("offline probes = %+v, want 3 with total loss", offlineProbes)
 		}
 		table, err := api.WanMatrix(ctx)
 		check(err)
@@ -81,7 +81,7 @@ func TestProbes_MeasureTheSimulatedWAN(t *testing.T) {
 	})
 }
 
-func bytesOf(links []api.SimulatedLink, city string) (n int64) {
+func linkBytesOfCity(links []api.SimulatedLink, city string) (n int64) {
 	for _, l := range links {
 		if strings.EqualFold(l.A, city) || strings.EqualFold(l.B, city) {
 			n += l.Bytes

@@ -30,47 +30,47 @@ func (c *Cluster) Backup(ctx context.Context, path string) (master.BackupInfo, e
 	if err != nil {
 		return b, err
 	}
-	return b, n.Master().Announce(ctx, b)
+	return b, n.Master().AnnounceBackup(ctx, b)
 }
 
 // Restore restores the backup at path on the stopped master m, and starts it.
 func (c *Cluster) Restore(ctx context.Context, m *Member, path string) (datadir.Restored, error) {
-	return c.beginAnew(ctx, m, func(s config.Settings, env config.Env) (datadir.Restored, error) {
+	return c.recoverMaster(ctx, m, func(s config.Settings, env config.Env) (datadir.Restored, error) {
 		return recovery.Restore(ctx, s, path, env)
 	})
 }
 
 // Promote makes the stopped master m the only master of the cluster, using its own data, and starts it.
 func (c *Cluster) Promote(ctx context.Context, m *Member) (datadir.Restored, error) {
-	return c.beginAnew(ctx, m, func(s config.Settings, env config.Env) (datadir.Restored, error) {
+	return c.recoverMaster(ctx, m, func(s config.Settings, env config.Env) (datadir.Restored, error) {
 		return recovery.Promote(ctx, s, env)
 	})
 }
 
-func (c *Cluster) beginAnew(ctx context.Context, m *Member, begin func(config.Settings, config.Env) (datadir.Restored, error)) (datadir.Restored, error) {
+func (c *Cluster) recoverMaster(ctx context.Context, m *Member, recoverFiles func(config.Settings, config.Env) (datadir.Restored, error)) (datadir.Restored, error) {
 	m.mu.Lock()
 	s, h := m.settings, m.host
 	m.mu.Unlock()
-	done, err := begin(s, m.env(h))
+	result, err := recoverFiles(s, m.env(h))
 	if err != nil {
-		return done, err
+		return result, err
 	}
-	m.setFollows(false)
-	return done, c.launch(ctx, m)
+	m.setNonvoter(false)
+	return result, c.startAndAwaitReady(ctx, m)
 }
 
 // AddMaster joins another master in the city of the first one, and waits until it is a voter.
 func (c *Cluster) AddMaster(ctx context.Context) (*Member, error) {
 	all := c.Masters()
-	m := c.add(fmt.Sprintf("m%d", len(all)+1), auth.RoleMaster, headOffice, all[0].Place)
-	if err := c.join(ctx, m); err != nil {
+	m := c.addMember(fmt.Sprintf("m%d", len(all)+1), auth.RoleMaster, headOfficeSite, all[0].Location)
+	if err := c.enrollAndAwaitReady(ctx, m); err != nil {
 		return m, err
 	}
-	up := 0
+	voters := 0
 	for _, m := range c.Masters() {
-		if m.Up() && !m.Follows() {
-			up++
+		if m.Up() && !m.IsNonvoter() {
+			voters++
 		}
 	}
-	return m, c.await(ctx, m.Name+" to become a voter", func() error { return c.voting(ctx, up) })
+	return m, c.await(ctx, m.Name+" to become a voter", func() error { return c.checkVoters(ctx, voters) })
 }

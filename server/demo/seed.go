@@ -10,20 +10,20 @@ import (
 	"github.com/tradepost-crm/tradepost/server/demo/sample"
 )
 
-// seeders is how many sample accounts are loaded concurrently. The masters commit
-// concurrent requests in one batch, which saves Raft round trips.
-const seeders = 64
+// seedConcurrency is how many sample accounts are loaded concurrently. The masters commit concurrent
+// requests in one batch, which saves Raft round trips.
+const seedConcurrency = 64
 
-// seed loads the sample company, with a branch in each of the places.
-func (c *Cluster) seed(ctx context.Context, places []wan.Site) error {
+// seed loads the sample company, with a branch at each location.
+func (c *Cluster) seed(ctx context.Context, locations []wan.Site) error {
 	if c.opts.Accounts == 0 {
 		return nil
 	}
 	var sites []sample.Site
-	for _, at := range places {
-		sites = append(sites, sample.Site{Name: siteName(at.City), City: at.City, Country: at.Country, Territory: siteName(at.City)})
+	for _, location := range locations {
+		sites = append(sites, sample.Site{Name: siteName(location.City), City: location.City, Country: location.Country, Territory: siteName(location.City)})
 	}
-	company, err := sample.NewCompany(c.opts.Seed, c.opts.Accounts, sites, headOffice, c.now())
+	company, err := sample.NewCompany(c.opts.Seed, c.opts.Accounts, sites, headOfficeSite, c.now())
 	if err != nil {
 		return err
 	}
@@ -37,8 +37,8 @@ func (c *Cluster) seed(ctx context.Context, places []wan.Site) error {
 
 func (c *Cluster) seedAccounts(ctx context.Context, company *sample.Company) error {
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(seeders)
-	var done atomic.Int64
+	group.SetLimit(seedConcurrency)
+	var loaded atomic.Int64
 	for requests := range company.Accounts() {
 		if groupCtx.Err() != nil {
 			break
@@ -49,7 +49,7 @@ func (c *Cluster) seedAccounts(ctx context.Context, company *sample.Company) err
 					return err
 				}
 			}
-			if n := done.Add(1); c.opts.Progress != nil {
+			if n := loaded.Add(1); c.opts.Progress != nil {
 				c.opts.Progress(int(n))
 			}
 			return nil

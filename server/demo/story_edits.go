@@ -13,198 +13,200 @@ import (
 
 // Values that the story's users enter.
 const (
-	phoneHere    = "+81 3 5555 0101" // entered at the branch; loses the conflict
-	phoneOffice  = "+44 20 7946 0199"
-	website      = "https://meridian.example"
-	descOffice   = "Framework contract signed"
-	rareWord     = "quillfeather"
-	storyRegion  = "Storyland"
-	stageOffice  = "Closed Won"
-	stageHere    = "Closed Lost"
-	noteInstant  = "2026-01-31T09:00:00Z"
-	orderDay     = "2026-01-31"
-	linesOfFirst = 3
+	phoneBranch           = "+81 3 5555 0101" // entered at the branch; loses the conflict
+	phoneHeadOffice       = "+44 20 7946 0199"
+	website               = "https://meridian.example"
+	descriptionHeadOffice = "Framework contract signed"
+	uniqueSearchTerm      = "quillfeather"
+	storyRegion           = "Storyland"
+	stageHeadOffice       = "Closed Won"
+	stageBranch           = "Closed Lost"
+	noteInstant           = "2026-01-31T09:00:00Z"
+	orderDay              = "2026-01-31"
+	firstOrderLines       = 3
 )
 
-// edits is step 3: the offline branch makes its edits, and then head office and another branch edit the
-// same records.
-func (s *story) edits(ctx context.Context) error {
-	client, err := s.own(s.out)
+// makeEdits is step 3: the offline branch makes its edits, and then head office and another branch edit
+// the same records.
+func (s *story) makeEdits(ctx context.Context) error {
+	client, err := s.localClient(s.offlineBranch)
 	if err != nil {
 		return err
 	}
-	w := &clerk{s: s, c: client}
-	w.patch(ctx, "account", s.shared, api.Fields{"phone": phoneHere})
-	w.patch(ctx, "account", s.shared, api.Fields{"website": website})
-	w.order(ctx, s.shared, linesOfFirst)
-	w.note(ctx, s.shared)
-	w.patch(ctx, "opportunity", s.deal, api.Fields{"stage": stageHere})
-	w.delete(ctx, "account", s.doomed)
-	s.mine = w.create(ctx, "account", api.Fields{"name": "Harbour Lane Optics"})
-	for i := 0; w.err == nil && len(s.seqs) < storyEdits; i++ {
+	w := &offlineWriter{s: s, c: client}
+	w.patch(ctx, "account", s.sharedAccount, api.Fields{"phone": phoneBranch})
+	w.patch(ctx, "account", s.sharedAccount, api.Fields{"website": website})
+	w.createOrder(ctx, s.sharedAccount, firstOrderLines)
+	w.createNote(ctx, s.sharedAccount)
+	w.patch(ctx, "opportunity", s.opportunity, api.Fields{"stage": stageBranch})
+	w.delete(ctx, "account", s.deletedAccount)
+	s.localAccount = w.create(ctx, "account", api.Fields{"name": "Harbor Lane Optics"})
+	for i := 0; w.err == nil && len(s.offlineSeqs) < storyEdits; i++ {
 		switch i % 3 {
 		case 0:
-			w.note(ctx, s.mine)
+			w.createNote(ctx, s.localAccount)
 		case 1:
-			w.order(ctx, s.mine, 1)
+			w.createOrder(ctx, s.localAccount, 1)
 		case 2:
-			w.patch(ctx, "account", s.mine, api.Fields{"description": fmt.Sprintf("Visited %d times", i)})
+			w.patch(ctx, "account", s.localAccount, api.Fields{"description": fmt.Sprintf("Visited %d times", i)})
 		}
 	}
 	if w.err != nil {
-		return fmt.Errorf("edit %d at %s: %w", len(s.seqs)+1, s.out.Name, w.err)
+		return fmt.Errorf("edit %d at %s: %w", len(s.offlineSeqs)+1, s.offlineBranch.Name, w.err)
 	}
-	s.row(len(s.seqs) == storyEdits, fmt.Sprintf("%s makes %d edits while offline", s.out.Name, storyEdits),
-		fmt.Sprintf("%d saved locally, p50 %s", len(s.seqs), ms(median(w.took))), "all saved to the local disk")
-	return s.elsewhere(ctx)
+	s.addRow(len(s.offlineSeqs) == storyEdits, fmt.Sprintf("%s makes %d edits while offline", s.offlineBranch.Name, storyEdits),
+		fmt.Sprintf("%d saved locally, p50 %s", len(s.offlineSeqs), formatDuration(median(w.latencies))), "all saved to the local disk")
+	return s.makeConflictingEdits(ctx)
 }
 
-// conflictingEdits edits the same records at head office and at an online branch.
-func (s *story) elsewhere(ctx context.Context) error {
-	office, err := s.office(ctx)
+// makeConflictingEdits has head office and an online branch edit the records that the offline branch has
+// edited.
+func (s *story) makeConflictingEdits(ctx context.Context) error {
+	headOfficeClient, err := s.leaderClient(ctx)
 	if err != nil {
 		return err
 	}
-	if _, err := office.Patch(ctx, "account", s.shared, "", api.Fields{"phone": phoneOffice, "description": descOffice}, decided); err != nil {
+	if _, err := headOfficeClient.Patch(ctx, "account", s.sharedAccount, "", api.Fields{"phone": phoneHeadOffice, "description": descriptionHeadOffice}, waitForCommit); err != nil {
 		return err
 	}
-	if _, err := office.Patch(ctx, "opportunity", s.deal, "", api.Fields{"stage": stageOffice}, decided); err != nil {
+	if _, err := headOfficeClient.Patch(ctx, "opportunity", s.opportunity, "", api.Fields{"stage": stageHeadOffice}, waitForCommit); err != nil {
 		return err
 	}
-	second, err := s.own(s.second)
+	second, err := s.localClient(s.secondBranch)
 	if err != nil {
 		return err
 	}
-	got, err := second.Patch(ctx, "account", s.doomed, "", api.Fields{"description": "Wants to order again"}, decided)
-	s.row(err == nil && got.Saved == "everywhere", "head office and "+s.second.Name+" edit the same records", "committed", "committed while "+s.out.Name+" is offline")
+	got, err := second.Patch(ctx, "account", s.deletedAccount, "", api.Fields{"description": "Wants to order again"}, waitForCommit)
+	s.addRow(err == nil && got.Saved == "committed", "head office and "+s.secondBranch.Name+" edit the same records", "committed", "committed while "+s.offlineBranch.Name+" is offline")
 	return err
 }
 
 // An offlineWriter makes edits in sequence and records each one. After the first error it does nothing.
-type clerk struct {
-	s    *story
-	c    *client.Client
-	took []time.Duration
-	err  error
+type offlineWriter struct {
+	s         *story
+	c         *client.Client
+	latencies []time.Duration
+	err       error
 }
 
-// record records an edit that was sent at start, and reports whether it succeeded. Any status other than
-// "saved here" is an error, because the masters cannot have committed the edit.
-func (w *clerk) saved(start time.Time, got api.Written, err error) bool {
+// recordEdit records the latency and sequence number of an edit that was sent at start, and reports
+// whether the edit succeeded. Any status other than "local" is an error, because the masters cannot have
+// committed the edit.
+func (w *offlineWriter) recordEdit(start time.Time, got api.WriteResult, err error) bool {
 	switch {
 	case w.err != nil:
 	case err != nil:
 		w.err = err
-	case got.Saved != "here":
+	case got.Saved != "local":
 		w.err = fmt.Errorf("edit %d is saved %s, but the branch is offline", got.Seq, got.Saved)
 	default:
-		w.took = append(w.took, time.Since(start))
-		w.s.seqs = append(w.s.seqs, got.Seq)
+		w.latencies = append(w.latencies, time.Since(start))
+		w.s.offlineSeqs = append(w.s.offlineSeqs, got.Seq)
 	}
 	return w.err == nil
 }
 
-func (w *clerk) patch(ctx context.Context, entity, id string, fields api.Fields) {
+func (w *offlineWriter) patch(ctx context.Context, entity, id string, fields api.Fields) {
 	if w.err != nil {
 		return
 	}
 	start := time.Now()
 	got, err := w.c.Patch(ctx, entity, id, "", fields, 0)
-	w.saved(start, got.Written, err)
+	w.recordEdit(start, got.WriteResult, err)
 }
 
-func (w *clerk) delete(ctx context.Context, entity, id string) {
+func (w *offlineWriter) delete(ctx context.Context, entity, id string) {
 	if w.err != nil {
 		return
 	}
 	start := time.Now()
 	got, err := w.c.Delete(ctx, entity, id, "", 0)
-	w.saved(start, got.Written, err)
+	w.recordEdit(start, got.WriteResult, err)
 }
 
-func (w *clerk) create(ctx context.Context, entity string, fields api.Fields) (id string) {
+func (w *offlineWriter) create(ctx context.Context, entity string, fields api.Fields) (id string) {
 	if w.err != nil {
 		return ""
 	}
 	start := time.Now()
 	got, err := w.c.Create(ctx, entity, fields, 0)
-	if !w.saved(start, got.Written, err) || got.Item == nil {
+	if !w.recordEdit(start, got.WriteResult, err) || got.Item == nil {
 		return ""
 	}
 	return got.Item.ID
 }
 
-func (w *clerk) note(ctx context.Context, account string) {
-	w.s.tally.notes++
-	w.create(ctx, "activity", api.Fields{"kind": "note", "subject": fmt.Sprintf("%s call %d", rareWord, w.s.tally.notes), "at": noteInstant, "account": account})
+func (w *offlineWriter) createNote(ctx context.Context, account string) {
+	w.s.offlineTotals.notes++
+	w.create(ctx, "activity", api.Fields{"kind": "note", "subject": fmt.Sprintf("%s call %d", uniqueSearchTerm, w.s.offlineTotals.notes), "at": noteInstant, "account": account})
 }
 
-// order creates an order and its lines in one mutation.
-func (w *clerk) order(ctx context.Context, account string, lines int) {
+// createOrder creates an order and its lines in one mutation.
+func (w *offlineWriter) createOrder(ctx context.Context, account string, lines int) {
 	if w.err != nil {
 		return
 	}
 	order := w.s.c.newID().String()
-	ops := []crm.OpText{{Op: "create", Entity: "order", Record: order, Fields: map[string]json.RawMessage{
-		"account": raw(account), "order_date": raw(orderDay), "region": raw(storyRegion),
+	ops := []crm.OpJSON{{Op: "create", Entity: "order", Record: order, Fields: map[string]json.RawMessage{
+		"account": mustJSON(account), "order_date": mustJSON(orderDay), "region": mustJSON(storyRegion),
 	}}}
 	for i := range lines {
-		ops = append(ops, crm.OpText{Op: "create", Entity: "order_line", Record: w.s.c.newID().String(), Fields: map[string]json.RawMessage{
-			"order": raw(order), "product": raw(w.s.product), "line_number": raw(i + 1), "quantity": raw(i + 2), "unit_price": raw(euros(priceCents)),
+		ops = append(ops, crm.OpJSON{Op: "create", Entity: "order_line", Record: w.s.c.newID().String(), Fields: map[string]json.RawMessage{
+			"order": mustJSON(order), "product": mustJSON(w.s.product), "line_number": mustJSON(i + 1), "quantity": mustJSON(i + 2), "unit_price": mustJSON(euros(priceCents)),
 		}})
-		w.s.tally.lines++
-		w.s.tally.cents += int64(i+2) * priceCents
+		w.s.offlineTotals.lines++
+		w.s.offlineTotals.cents += int64(i+2) * priceCents
 	}
 	start := time.Now()
-	got, err := w.c.Mutate(ctx, api.MutationText{Intent: "order.create", Ops: ops}, 0)
-	w.saved(start, got.Written, err)
+	got, err := w.c.Mutate(ctx, api.MutationRequest{Intent: "order.create", Ops: ops}, 0)
+	w.recordEdit(start, got.WriteResult, err)
 }
 
-// offline is step 4: lists, searches and reports include the pending edits.
-func (s *story) offline(ctx context.Context) error { return s.figures(ctx, "while offline") }
+// queryOffline is step 4: lists, searches and reports include the pending edits.
+func (s *story) queryOffline(ctx context.Context) error { return s.checkQueries(ctx, "while offline") }
 
 // checkQueries checks a list, a search and a report at the offline branch against the edits made there.
-func (s *story) figures(ctx context.Context, when string) error {
-	conn, err := s.own(s.out)
+func (s *story) checkQueries(ctx context.Context, phase string) error {
+	conn, err := s.localClient(s.offlineBranch)
 	if err != nil {
 		return err
 	}
-	page, f, err := conn.Page(ctx, "activity", client.Query{Filter: fmt.Sprintf(`subject.startsWith("%s")`, rareWord), Limit: 500})
+	page, f, err := conn.Page(ctx, "activity", client.Query{Filter: fmt.Sprintf(`subject.startsWith("%s")`, uniqueSearchTerm), Limit: 500})
 	if err != nil {
 		return err
 	}
-	hits, err := conn.Search(ctx, rareWord, []string{"activity"}, 100)
+	hits, err := conn.Search(ctx, uniqueSearchTerm, []string{"activity"}, 100)
 	if err != nil {
 		return err
 	}
-	report, _, err := conn.Report(ctx, api.Summary{
+	report, _, err := conn.Report(ctx, api.ReportQuery{
 		Entity: "order_line", Measure: "count as lines, sum(quantity*unit_price) as revenue",
 		Filter: fmt.Sprintf("order.region == %q", storyRegion),
 	})
 	if err != nil {
 		return err
 	}
-	t := s.tally
-	s.row(len(page.Items) == t.notes, s.out.Name+" lists its notes "+when, fmt.Sprintf("%d (%d edits pending)", len(page.Items), f.Pending), fmt.Sprint(t.notes))
-	s.row(len(hits) == t.notes, s.out.Name+" searches its notes "+when, fmt.Sprint(len(hits)), fmt.Sprint(t.notes))
-	got := cell(report, "lines") + " lines, " + cell(report, "revenue") + " EUR"
-	want := fmt.Sprintf("%d lines, %s EUR", t.lines, crm.DecimalValue(t.cents, 2, "").String())
-	s.row(got == want, s.out.Name+" reports its revenue "+when, got, want)
+	totals := s.offlineTotals
+	s.addRow(len(page.Items) == totals.notes, s.offlineBranch.Name+" lists its notes "+phase, fmt.Sprintf("%d (%d edits pending)", len(page.Items), f.Pending), fmt.Sprint(totals.notes))
+	s.addRow(len(hits) == totals.notes, s.offlineBranch.Name+" searches its notes "+phase, fmt.Sprint(len(hits)), fmt.Sprint(totals.notes))
+	got := reportValue(report, "lines") + " lines, " + reportValue(report, "revenue") + " EUR"
+	want := fmt.Sprintf("%d lines, %s EUR", totals.lines, crm.DecimalValue(totals.cents, 2, "").String())
+	s.addRow(got == want, s.offlineBranch.Name+" reports its revenue "+phase, got, want)
 	return nil
 }
 
-// cell returns the value of a column in a report's only row, without its currency. If there is no such
-// value, it returns the number of rows instead.
-func cell(r api.ReportText, column string) string {
+// reportValue returns the value of a column in a report's only row, without its currency. If there is no
+// such value, it returns the number of rows instead.
+func reportValue(r api.ReportResult, column string) string {
 	for i, c := range r.Columns {
 		if c.Name == column && len(r.Rows) == 1 {
-			return figure(r.Rows[0][i])
+			return formatValue(r.Rows[0][i])
 		}
 	}
 	return fmt.Sprintf("%d rows", len(r.Rows))
 }
 
-func figure(v json.RawMessage) string {
+func formatValue(v json.RawMessage) string {
 	var money struct{ Amount string }
 	if json.Unmarshal(v, &money) == nil && money.Amount != "" {
 		return money.Amount

@@ -15,20 +15,20 @@ import (
 
 // The number of times that a read is repeated to take a median.
 const (
-	readsHere  = 15
-	readsThere = 5
+	localReads  = 15
+	remoteReads = 5
 )
 
-// A read is a typical read request.
-type read struct {
-	what string
-	do   func(context.Context, *client.Client) error
+// A readRequest is a typical read that the story times.
+type readRequest struct {
+	description string
+	do          func(context.Context, *client.Client) error
 }
 
-func (s *story) kinds() []read {
-	return []read{
+func (s *story) readRequests() []readRequest {
+	return []readRequest{
 		{"reads a record", func(ctx context.Context, c *client.Client) error {
-			_, _, err := c.Get(ctx, "account", s.shared, client.Asked{})
+			_, _, err := c.Get(ctx, "account", s.sharedAccount, client.ReadOptions{})
 			return err
 		}},
 		{"lists 50 orders", func(ctx context.Context, c *client.Client) error {
@@ -40,21 +40,21 @@ func (s *story) kinds() []read {
 			return err
 		}},
 		{"runs a report", func(ctx context.Context, c *client.Client) error {
-			_, _, err := c.Report(ctx, api.Summary{Entity: "order", Group: "status", Measure: "count"})
+			_, _, err := c.Report(ctx, api.ReportQuery{Entity: "order", Group: "status", Measure: "count"})
 			return err
 		}},
 	}
 }
 
-// reads is step 1: it compares the latency of reads at each branch's own node with the same reads at the
-// leader, over an established WAN connection.
-func (s *story) reads(ctx context.Context) error {
+// measureReads is step 1: it compares the latency of reads at each branch's own node with the same reads
+// at the leader, over an established WAN connection.
+func (s *story) measureReads(ctx context.Context) error {
 	leader, err := s.c.Leader(ctx)
 	if err != nil {
 		return err
 	}
-	branches := []*Member{s.out, s.second, s.third}
-	there := make([][]time.Duration, len(branches))
+	branches := []*Member{s.offlineBranch, s.secondBranch, s.thirdBranch}
+	remote := make([][]time.Duration, len(branches))
 	errs := make([]error, len(branches))
 	var wg sync.WaitGroup
 	for i, b := range branches {
@@ -62,52 +62,52 @@ func (s *story) reads(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		wg.Go(func() { there[i], errs[i] = s.medians(ctx, client, readsThere) })
+		wg.Go(func() { remote[i], errs[i] = s.medianReadLatencies(ctx, client, remoteReads) })
 	}
 	wg.Wait()
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
 	for i, b := range branches {
-		if err := s.compareReads(ctx, b, leader, there[i]); err != nil {
+		if err := s.compareReads(ctx, b, leader, remote[i]); err != nil {
 			return err
 		}
 	}
-	return s.visible(ctx, leader)
+	return s.checkPropagation(ctx, leader)
 }
 
-func (s *story) compareReads(ctx context.Context, b, leader *Member, there []time.Duration) error {
-	client, err := s.own(b)
+func (s *story) compareReads(ctx context.Context, b, leader *Member, remote []time.Duration) error {
+	client, err := s.localClient(b)
 	if err != nil {
 		return err
 	}
-	here, err := s.medians(ctx, client, readsHere)
+	local, err := s.medianReadLatencies(ctx, client, localReads)
 	if err != nil {
 		return err
 	}
-	for i, k := range s.kinds() {
-		s.row(here[i] < there[i], fmt.Sprintf("%s %s", b.Name, k.what), "p50 "+ms(here[i]),
-			fmt.Sprintf("under %s (at the leader, RTT %s)", ms(there[i]), ms(s.c.net.Matrix().RTT(b.Place.Name, leader.Place.Name))))
+	for i, request := range s.readRequests() {
+		s.addRow(local[i] < remote[i], fmt.Sprintf("%s %s", b.Name, request.description), "p50 "+formatDuration(local[i]),
+			fmt.Sprintf("under %s (at the leader, RTT %s)", formatDuration(remote[i]), formatDuration(s.c.net.Matrix().RTT(b.Location.Name, leader.Location.Name))))
 	}
 	return nil
 }
 
-// medians returns the median latency of each kind of read. The first request of each kind is a warm-up and
-// is not counted.
-func (s *story) medians(ctx context.Context, c *client.Client, times int) ([]time.Duration, error) {
+// medianReadLatencies returns the median latency of each kind of read. The first request of each kind is a
+// warm-up and is not counted.
+func (s *story) medianReadLatencies(ctx context.Context, c *client.Client, repeats int) ([]time.Duration, error) {
 	var out []time.Duration
-	for _, k := range s.kinds() {
-		var took []time.Duration
-		for i := range times + 1 {
+	for _, request := range s.readRequests() {
+		var latencies []time.Duration
+		for i := range repeats + 1 {
 			start := time.Now()
-			if err := k.do(ctx, c); err != nil {
-				return nil, fmt.Errorf("%s: %w", k.what, err)
+			if err := request.do(ctx, c); err != nil {
+				return nil, fmt.Errorf("%s: %w", request.description, err)
 			}
 			if i > 0 {
-				took = append(took, time.Since(start))
+				latencies = append(latencies, time.Since(start))
 			}
 		}
-		out = append(out, median(took))
+		out = append(out, median(latencies))
 	}
 	return out, nil
 }
@@ -118,33 +118,33 @@ func median(d []time.Duration) time.Duration {
 }
 
 // checkPropagation measures how long an edit at one branch takes to appear at another.
-func (s *story) visible(ctx context.Context, leader *Member) error {
-	client, err := s.own(s.second)
+func (s *story) checkPropagation(ctx context.Context, leader *Member) error {
+	client, err := s.localClient(s.secondBranch)
 	if err != nil {
 		return err
 	}
-	id, err := crm.ParseRecordID(s.shared)
+	id, err := crm.ParseRecordID(s.sharedAccount)
 	if err != nil {
 		return err
 	}
-	var took []time.Duration
+	var latencies []time.Duration
 	for i := range 5 {
-		d, err := s.travel(ctx, client, id, fmt.Sprintf("Visit %d agreed", i+1))
+		d, err := s.propagationDelay(ctx, client, id, fmt.Sprintf("Visit %d agreed", i+1))
 		if err != nil {
 			return err
 		}
-		took = append(took, d)
+		latencies = append(latencies, d)
 	}
 	m := s.c.net.Matrix()
-	budget := m.RTT(s.second.Place.Name, leader.Place.Name) + m.RTT(leader.Place.Name, s.third.Place.Name) + 20*time.Millisecond
-	p50 := median(took)
-	s.row(p50 <= budget, fmt.Sprintf("an edit at %s appears at %s", s.second.Name, s.third.Name), "p50 "+ms(p50), "at most "+ms(budget)+" (both RTTs + 20 ms)")
-	return s.calm(ctx)
+	budget := m.RTT(s.secondBranch.Location.Name, leader.Location.Name) + m.RTT(leader.Location.Name, s.thirdBranch.Location.Name) + 20*time.Millisecond
+	p50 := median(latencies)
+	s.addRow(p50 <= budget, fmt.Sprintf("an edit at %s appears at %s", s.secondBranch.Name, s.thirdBranch.Name), "p50 "+formatDuration(p50), "at most "+formatDuration(budget)+" (both RTTs + 20 ms)")
+	return s.awaitSync(ctx)
 }
 
 // propagationDelay sends an edit and returns the time until the third branch has it.
-func (s *story) travel(ctx context.Context, conn *client.Client, id crm.RecordID, text string) (time.Duration, error) {
-	third, err := s.third.API()
+func (s *story) propagationDelay(ctx context.Context, conn *client.Client, id crm.RecordID, text string) (time.Duration, error) {
+	third, err := s.thirdBranch.API()
 	if err != nil {
 		return 0, err
 	}
@@ -152,7 +152,7 @@ func (s *story) travel(ctx context.Context, conn *client.Client, id crm.RecordID
 	defer cancel()
 	changes := third.Subscribe(ctx)
 	start := time.Now()
-	if _, err := conn.Patch(ctx, "account", s.shared, "", api.Fields{"description": text}, 0); err != nil {
+	if _, err := conn.Patch(ctx, "account", s.sharedAccount, "", api.Fields{"description": text}, 0); err != nil {
 		return 0, err
 	}
 	for change := range changes {
@@ -160,5 +160,5 @@ func (s *story) travel(ctx context.Context, conn *client.Client, id crm.RecordID
 			return time.Since(start), nil
 		}
 	}
-	return 0, fmt.Errorf("%s did not receive the edit: %w", s.third.Name, context.Cause(ctx))
+	return 0, fmt.Errorf("%s did not receive the edit: %w", s.thirdBranch.Name, context.Cause(ctx))
 }

@@ -14,16 +14,16 @@ import (
 
 // The test clock is at noon on Saturday, 2026-11-21, in London, which is 21:00 in Tokyo.
 func TestAgenda(t *testing.T) {
-	s := newSite(t, nil)
-	office := s.mustCreate(t, "calendar", api.Fields{"name": "London", "hours": "Mon-Fri 09:00-17:00", "time_zone": "Europe/London"}).Item.ID
-	s.mustCreate(t, "service_level", api.Fields{"code": "standard", "calendar": office, "respond_minutes": 120, "resolve_minutes": 480 * 10})
+	s := newTestServer(t, nil)
+	calendarID := s.mustCreate(t, "calendar", api.Fields{"name": "London", "hours": "Mon-Fri 09:00-17:00", "time_zone": "Europe/London"}).Item.ID
+	s.mustCreate(t, "service_level", api.Fields{"code": "standard", "calendar": calendarID, "respond_minutes": 120, "resolve_minutes": 480 * 10})
 	s.mustCreate(t, "service_level", api.Fields{"code": "urgent", "respond_minutes": 0, "resolve_minutes": 60})
 	support := s.mustCreate(t, "queue", api.Fields{"name": "Support"}).Item.ID
 	ana := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com", "time_zone": "Asia/Tokyo"}).Item.ID
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
-	task := func(subject, due string, more api.Fields) {
+	task := func(subject, due string, extraFields api.Fields) {
 		f := api.Fields{"kind": "task", "subject": subject, "at": "2026-11-01T00:00:00Z", "due_date": due, "account": acme}
-		for k, v := range more {
+		for k, v := range extraFields {
 			f[k] = v
 		}
 		s.mustCreate(t, "activity", f)
@@ -41,59 +41,59 @@ func TestAgenda(t *testing.T) {
 		days        int
 		want        []string
 	}{
-		{"ana@example.com", "", 0, []string{"late task 2026-11-20 Send papers", "late reminder 2026-11-21T20 Call back", "late answer 2026-11-21T21 C-2 Burst",
-			"solve 2026-11-21T22 C-2 Burst", "task 2026-11-21 Call back"}},
-		{"", "Support", 0, []string{"answer 2026-11-23T11 C-1 Torn", "task 2026-11-23 Sort letters"}},
-		{"", support, 14, []string{"answer 2026-11-23T11 C-1 Torn", "task 2026-11-23 Sort letters", "solve 2026-12-04T17 C-1 Torn"}},
+		{"ana@example.com", "", 0, []string{"late task 2026-11-20 Send papers", "late reminder 2026-11-21T20 Call back", "late respond 2026-11-21T21 C-2 Burst",
+			"resolve 2026-11-21T22 C-2 Burst", "task 2026-11-21 Call back"}},
+		{"", "Support", 0, []string{"respond 2026-11-23T11 C-1 Torn", "task 2026-11-23 Sort letters"}},
+		{"", support, 14, []string{"respond 2026-11-23T11 C-1 Torn", "task 2026-11-23 Sort letters", "resolve 2026-12-04T17 C-1 Torn"}},
 		{"ana@example.com", "Support", 0, nil},
 	} {
-		found, err := s.client.Agenda(t.Context(), c.user, c.queue, c.days)
+		agenda, err := s.client.Agenda(t.Context(), c.user, c.queue, c.days)
 		must(t, err)
 		var got []string
-		for _, d := range found {
+		for _, d := range agenda {
 			late := ""
-			if d.Late {
+			if d.Overdue {
 				late = "late "
 			}
-			got = append(got, late+d.What+" "+d.By[:min(len(d.By), len("2026-11-21T12"))]+" "+d.Title)
+			got = append(got, late+d.Kind+" "+d.Due[:min(len(d.Due), len("2026-11-21T12"))]+" "+d.Title)
 		}
 		if !slices.Equal(got, c.want) {
-			t.Errorf("%s %s:\n%q, want\n%q", c.user, c.queue, got, c.want)
+			t.Errorf("agenda of user %q, queue %q:\ngot  %q\nwant %q", c.user, c.queue, got, c.want)
 		}
 	}
 	if _, err := s.client.Agenda(t.Context(), "bob@example.com", "", 0); crm.CodeOf(err) != crm.CodeNotFound {
-		t.Errorf("an unknown user: %v", err)
+		t.Errorf("unknown user: got %v, want not_found", err)
 	}
-	if item, _, err := s.client.Get(t.Context(), "user", ana, client.Asked{}); err != nil || item.Text("clock_changes") != "+09:00" {
+	if item, _, err := s.client.Get(t.Context(), "user", ana, client.ReadOptions{}); err != nil || item.Text("clock_changes") != "+09:00" {
 		t.Errorf("got clock_changes %q, %v, want +09:00", item.Text("clock_changes"), err)
 	}
 	if _, err := s.client.Create(t.Context(), "calendar", api.Fields{"name": "Mars", "time_zone": "Mars/Phobos"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("an unknown time zone: %v", err)
+		t.Errorf("unknown time zone: got %v, want invalid", err)
 	}
 }
 
 // Items due today are listed even if there are more overdue items than the agenda's limit.
-func TestAgenda_ShowsTodayWhateverIsLate(t *testing.T) {
-	s := newSite(t, nil)
+func TestAgenda_ShowsTodayDespiteOverdueItems(t *testing.T) {
+	s := newTestServer(t, nil)
 	for day, subject := range map[string]string{"2025-01-01": "Old", "2026-11-21": "Today"} {
 		n := 1
 		if subject == "Old" {
-			n = maxAgenda + 1
+			n = maxOverdueItems + 1
 		}
 		for range n {
 			s.mustCreate(t, "activity", api.Fields{"kind": "task", "subject": subject, "at": "2025-01-01T00:00:00Z", "due_date": day})
 		}
 	}
-	found, err := s.client.Agenda(t.Context(), "", "", 0)
+	agenda, err := s.client.Agenda(t.Context(), "", "", 0)
 	must(t, err)
-	if len(found) != maxAgenda+1 || found[maxAgenda].Title != "Today" {
-		t.Errorf("got %d items ending with %+v, want today's task last", len(found), found[len(found)-1])
+	if len(agenda) != maxOverdueItems+1 || agenda[maxOverdueItems].Title != "Today" {
+		t.Errorf("got %d items ending with %+v, want today's task last", len(agenda), agenda[len(agenda)-1])
 	}
 }
 
 // An agenda for all users does not scan completed tasks or other activities.
-func TestAgenda_ReadsWhatIsOpen(t *testing.T) {
-	s := newSite(t, nil)
+func TestAgenda_ScansOnlyOpenTasks(t *testing.T) {
+	s := newTestServer(t, nil)
 	e := schemaOf(t, s).Entity("activity")
 	var ops []crm.Op
 	for i := range 3000 {
@@ -118,13 +118,13 @@ func TestAgenda_ReadsWhatIsOpen(t *testing.T) {
 			ops = nil
 		}
 	}
-	c := &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "ana"}, Demand: app.Local}
-	found, err := app.Query(t.Context(), c, func(rd *app.Reader) (api.Items[api.Duty], error) { return sales.Agenda(rd, sales.AgendaInput{}) })
+	c := &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "ana"}, Consistency: app.Local}
+	agenda, err := app.Query(t.Context(), c, func(rd *app.Reader) (api.Items[api.AgendaItem], error) { return sales.Agenda(rd, sales.AgendaInput{}) })
 	must(t, err)
-	if len(found.Items) != 20 || c.Scanned > 40 {
-		t.Errorf("got %d items after scanning %d records, want 20 after scanning at most 40", len(found.Items), c.Scanned)
+	if len(agenda.Items) != 20 || c.RecordsScanned > 40 {
+		t.Errorf("got %d items after scanning %d records, want 20 after scanning at most 40", len(agenda.Items), c.RecordsScanned)
 	}
 }
 
-// maxAgenda is the maximum number of overdue items of one kind in an agenda.
-const maxAgenda = 200
+// maxOverdueItems is the maximum number of overdue items of one kind in an agenda.
+const maxOverdueItems = 200

@@ -13,9 +13,9 @@ import (
 
 // Fixed record IDs used by the scenarios.
 const (
-	acme  = "01900000-0000-7000-8000-000000000001"
-	lines = "01900000-0000-7000-8000-000000000002"
-	none  = "01900000-0000-7000-8000-0000000000ff"
+	acmeID    = "01900000-0000-7000-8000-000000000001"
+	orderID   = "01900000-0000-7000-8000-000000000002"
+	missingID = "01900000-0000-7000-8000-0000000000ff"
 )
 
 // A scenario is one request and its expected response.
@@ -28,11 +28,11 @@ type scenario struct {
 	status       int
 	code         string            // expected error code; "": not checked
 	want         []string          // expected substrings of the body
-	wantHeader   map[string]string // "" only requires the header to be present
+	wantHeader   map[string]string // expected headers; an empty value only requires the header to be present
 	notWant      []string
 }
 
-func (s *site) run(t *testing.T, sc scenario) {
+func (s *testServer) run(t *testing.T, sc scenario) {
 	t.Helper()
 	t.Run(sc.name, func(t *testing.T) {
 		t.Helper()
@@ -43,25 +43,25 @@ func (s *site) run(t *testing.T, sc scenario) {
 		if sc.code != "" {
 			checkProblem(t, resp, body, sc.code)
 		}
-		for _, piece := range sc.want {
-			if !strings.Contains(body, piece) {
-				t.Errorf("%s %s: no %s in\n%s", sc.method, sc.path, piece, body)
+		for _, substring := range sc.want {
+			if !strings.Contains(body, substring) {
+				t.Errorf("%s %s: body does not contain %s:\n%s", sc.method, sc.path, substring, body)
 			}
 		}
-		for _, piece := range sc.notWant {
-			if strings.Contains(body, piece) {
-				t.Errorf("%s %s: %s in\n%s", sc.method, sc.path, piece, body)
+		for _, substring := range sc.notWant {
+			if strings.Contains(body, substring) {
+				t.Errorf("%s %s: body must not contain %s:\n%s", sc.method, sc.path, substring, body)
 			}
 		}
 		for name, value := range sc.wantHeader {
 			if got := resp.Header.Get(name); got == "" || value != "" && got != value {
-				t.Errorf("%s: %q, want %q", name, got, value)
+				t.Errorf("header %s: got %q, want %q", name, got, value)
 			}
 		}
 	})
 }
 
-func (s *site) send(t *testing.T, sc scenario) (*http.Response, string) {
+func (s *testServer) send(t *testing.T, sc scenario) (*http.Response, string) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), sc.method, s.url+sc.path, strings.NewReader(sc.body))
 	must(t, err)
@@ -83,34 +83,34 @@ func checkProblem(t *testing.T, resp *http.Response, body, code string) {
 	t.Helper()
 	var p api.Problem
 	if err := json.Unmarshal([]byte(body), &p); err != nil {
-		t.Fatalf("not a problem: %v\n%s", err, body)
+		t.Fatalf("body is not a problem document: %v\n%s", err, body)
 	}
 	if string(p.Code) != code || p.Type != "/docs/errors#"+code || p.Status != resp.StatusCode || p.Title == "" || p.Detail == "" || p.RequestID == "" {
 		t.Errorf("problem %+v, want code %s", p, code)
 	}
 	if got := resp.Header.Get("Content-Type"); got != "application/problem+json" {
-		t.Errorf("Content-Type %q", got)
+		t.Errorf("got Content-Type %q, want application/problem+json", got)
 	}
 }
 
 func TestRecords(t *testing.T) {
-	s := newSite(t, nil)
-	one := "/api/v1/account/" + acme
+	s := newTestServer(t, nil)
+	recordPath := "/api/v1/account/" + acmeID
 	for _, sc := range []scenario{
-		{name: "create", method: "POST", path: "/api/v1/account", body: `{"id":"` + acme + `","name":"Häusler <b>&\u2028","tags":["red","blue"],"annual_revenue":{"amount":"12.50","currency":"EUR"},"billing_address":{"city":"Köln"},"number_of_employees":7,"website":null}`,
-			status: 201, want: []string{`{"saved":"everywhere","node":3,`, `"outcome":{"kind":"accepted"`, `"record":{"id":"` + acme + `","entity":"account","token":"`, `"tags":["blue","red"]`, `"created_by":"ana"`, `\u003cb\u003e`},
-			wantHeader: map[string]string{"Location": one, "ETag": "", api.HeaderMark: "", "Tradepost-Saved": "everywhere"}},
-		{name: "get", method: "GET", path: one, status: 200, want: []string{`"name":"Häusler `, `"annual_revenue":{"amount":"12.50","currency":"EUR"}`, `"billing_address":{"city":"Köln"}`, `"number_of_employees":7`, `"updated_by":"ana"`}, notWant: []string{"website"},
-			wantHeader: map[string]string{api.HeaderMark: "", api.HeaderAsOf: "", api.HeaderStaleness: "0.250", api.HeaderPending: "0", api.HeaderConnected: "true", "Content-Type": "application/json"}},
-		{name: "get fields", method: "GET", path: one + "?fields=number_of_employees,website", status: 200, want: []string{`"number_of_employees":7,"website":null}`}, notWant: []string{`"name"`}},
-		{name: "get unknown field", method: "GET", path: one + "?fields=nmae", status: 400, code: "unknown_field", want: []string{`did you mean \"name\"`}},
-		{name: "get unknown parameter", method: "GET", path: one + "?feilds=name", status: 400, code: "invalid", want: []string{`did you mean \"fields\"`}},
-		{name: "get parameter twice", method: "GET", path: one + "?fields=name&fields=tags", status: 400, code: "invalid"},
-		{name: "get expand no link", method: "GET", path: one + "?expand=name", status: 400, code: "invalid"},
+		{name: "create", method: "POST", path: "/api/v1/account", body: `{"id":"` + acmeID + `","name":"Häusler <b>&\u2028","tags":["red","blue"],"annual_revenue":{"amount":"12.50","currency":"EUR"},"billing_address":{"city":"Köln"},"number_of_employees":7,"website":null}`,
+			status: 201, want: []string{`{"saved":"committed","node":3,`, `"outcome":{"kind":"accepted"`, `"record":{"id":"` + acmeID + `","entity":"account","etag":"`, `"tags":["blue","red"]`, `"created_by":"ana"`, `\u003cb\u003e`},
+			wantHeader: map[string]string{"Location": recordPath, "ETag": "", api.HeaderSessionToken: "", "Tradepost-Saved": "committed"}},
+		{name: "get", method: "GET", path: recordPath, status: 200, want: []string{`"name":"Häusler `, `"annual_revenue":{"amount":"12.50","currency":"EUR"}`, `"billing_address":{"city":"Köln"}`, `"number_of_employees":7`, `"updated_by":"ana"`}, notWant: []string{"website"},
+			wantHeader: map[string]string{api.HeaderSessionToken: "", api.HeaderAsOf: "", api.HeaderStaleness: "0.250", api.HeaderPending: "0", api.HeaderConnected: "true", "Content-Type": "application/json"}},
+		{name: "get fields", method: "GET", path: recordPath + "?fields=number_of_employees,website", status: 200, want: []string{`"number_of_employees":7,"website":null}`}, notWant: []string{`"name"`}},
+		{name: "get unknown field", method: "GET", path: recordPath + "?fields=nmae", status: 400, code: "unknown_field", want: []string{`did you mean \"name\"`}},
+		{name: "get unknown parameter", method: "GET", path: recordPath + "?feilds=name", status: 400, code: "invalid", want: []string{`did you mean \"fields\"`}},
+		{name: "get parameter twice", method: "GET", path: recordPath + "?fields=name&fields=tags", status: 400, code: "invalid"},
+		{name: "expand a field that is not a link", method: "GET", path: recordPath + "?expand=name", status: 400, code: "invalid"},
 		{name: "get bad id", method: "GET", path: "/api/v1/account/7", status: 400, code: "invalid", want: []string{"record ID"}},
-		{name: "get absent", method: "GET", path: "/api/v1/account/" + none, status: 404, code: "not_found"},
-		{name: "get unknown entity", method: "GET", path: "/api/v1/acount/" + acme, status: 404, code: "unknown_entity", want: []string{`did you mean \"account\"`}},
-		{name: "create again", method: "POST", path: "/api/v1/account", body: `{"id":"` + acme + `","name":"B"}`, status: 409, code: "already_exists", want: []string{`"outcome":{"kind":"rejected"`}},
+		{name: "get absent", method: "GET", path: "/api/v1/account/" + missingID, status: 404, code: "not_found"},
+		{name: "get unknown entity", method: "GET", path: "/api/v1/acount/" + acmeID, status: 404, code: "unknown_entity", want: []string{`did you mean \"account\"`}},
+		{name: "create again", method: "POST", path: "/api/v1/account", body: `{"id":"` + acmeID + `","name":"B"}`, status: 409, code: "already_exists", want: []string{`"outcome":{"kind":"rejected"`}},
 		{name: "create without required", method: "POST", path: "/api/v1/account", body: `{}`, status: 422, code: "required"},
 		{name: "create unknown field", method: "POST", path: "/api/v1/account", body: `{"naem":"B"}`, status: 400, code: "unknown_field", want: []string{`"item":"naem"`, `did you mean \"name\"`}},
 		{name: "create wrong type", method: "POST", path: "/api/v1/account", body: `{"name":"B","number_of_employees":"many"}`, status: 400, code: "invalid", want: []string{`"item":"number_of_employees"`}},
@@ -118,54 +118,54 @@ func TestRecords(t *testing.T) {
 		{name: "create bad id", method: "POST", path: "/api/v1/account", body: `{"name":"B","id":"x"}`, status: 400, code: "invalid"},
 		{name: "create id of wrong type", method: "POST", path: "/api/v1/account", body: `{"name":"B","id":5}`, status: 400, code: "invalid", want: []string{"must be a string"}},
 		{name: "create unknown entity", method: "POST", path: "/api/v1/accounts", body: `{}`, status: 404, code: "unknown_entity"},
-		{name: "create missing link", method: "POST", path: "/api/v1/contact", body: `{"last_name":"X","account":"` + none + `"}`, status: 404, code: "not_found"},
-		{name: "patch", method: "PATCH", path: one, body: `{"rating":"hot","number_of_employees":null}`, status: 200, want: []string{`"rating":"hot"`}, notWant: []string{"number_of_employees"}},
-		{name: "patch any version", method: "PATCH", path: one, header: map[string]string{"If-Match": "*"}, body: `{"rating":"cold"}`, status: 200},
-		{name: "patch weak ETag", method: "PATCH", path: one, header: map[string]string{"If-Match": `W/"10-99"`}, body: `{"rating":"warm"}`, status: 200},
-		{name: "patch malformed version", method: "PATCH", path: one, header: map[string]string{"If-Match": `"99.0"`}, body: `{"rating":"warm"}`, status: 400, code: "invalid", want: []string{"If-Match", "is not a record version"}},
-		{name: "patch bad version", method: "PATCH", path: one, header: map[string]string{"If-Match": `"yesterday"`}, body: `{"rating":"hot"}`, status: 400, code: "invalid", want: []string{`"item":"If-Match"`}},
-		{name: "patch set", method: "PATCH", path: one, body: `{"tags":{"add":["green"],"remove":["red"]}}`, status: 200, want: []string{`"tags":["blue","green"]`}},
-		{name: "patch set with unknown operation", method: "PATCH", path: one, body: `{"tags":{"ad":["green"]}}`, status: 400, code: "unknown_field", want: []string{`did you mean \"add\"`}},
-		{name: "patch nothing", method: "PATCH", path: one, body: `{}`, status: 400, code: "invalid"},
-		{name: "patch empty delta", method: "PATCH", path: one, body: `{"tags":{}}`, status: 400, code: "invalid"},
-		{name: "patch id", method: "PATCH", path: one, body: `{"id":"` + none + `"}`, status: 400, code: "read_only_field"},
-		{name: "patch absent", method: "PATCH", path: "/api/v1/account/" + none, body: `{"rating":"hot"}`, status: 404, code: "not_found"},
-		{name: "patch bad choice", method: "PATCH", path: one, body: `{"rating":"tepid"}`, status: 400, code: "invalid", want: []string{"hot, warm, cold"}},
-		{name: "delete", method: "DELETE", path: one, status: 200, want: []string{`"record":null`}},
-		{name: "get deleted", method: "GET", path: one, status: 410, code: "deleted"},
-		{name: "patch deleted", method: "PATCH", path: one, body: `{"rating":"hot"}`, status: 410, code: "deleted"},
-		{name: "restore", method: "POST", path: one + "/restore", status: 200, want: []string{`"tags":["blue","green"]`}},
-		{name: "get restored", method: "GET", path: one, status: 200},
-		{name: "wait", method: "PATCH", path: one + "?wait=decided&timeout=1s", body: `{"rating":"hot"}`, status: 200, want: []string{`"saved":"everywhere"`}},
-		{name: "unknown wait value", method: "PATCH", path: one + "?wait=forever", body: `{"rating":"hot"}`, status: 400, code: "invalid"},
-		{name: "wait too long", method: "PATCH", path: one + "?wait=decided&timeout=1h", body: `{"rating":"hot"}`, status: 400, code: "invalid"},
+		{name: "create missing link", method: "POST", path: "/api/v1/contact", body: `{"last_name":"X","account":"` + missingID + `"}`, status: 404, code: "not_found"},
+		{name: "patch", method: "PATCH", path: recordPath, body: `{"rating":"hot","number_of_employees":null}`, status: 200, want: []string{`"rating":"hot"`}, notWant: []string{"number_of_employees"}},
+		{name: "patch any version", method: "PATCH", path: recordPath, header: map[string]string{"If-Match": "*"}, body: `{"rating":"cold"}`, status: 200},
+		{name: "patch weak ETag", method: "PATCH", path: recordPath, header: map[string]string{"If-Match": `W/"10-99"`}, body: `{"rating":"warm"}`, status: 200},
+		{name: "patch malformed version", method: "PATCH", path: recordPath, header: map[string]string{"If-Match": `"99.0"`}, body: `{"rating":"warm"}`, status: 400, code: "invalid", want: []string{"If-Match", "is not a record version"}},
+		{name: "patch bad version", method: "PATCH", path: recordPath, header: map[string]string{"If-Match": `"yesterday"`}, body: `{"rating":"hot"}`, status: 400, code: "invalid", want: []string{`"item":"If-Match"`}},
+		{name: "patch set", method: "PATCH", path: recordPath, body: `{"tags":{"add":["green"],"remove":["red"]}}`, status: 200, want: []string{`"tags":["blue","green"]`}},
+		{name: "patch set with unknown operation", method: "PATCH", path: recordPath, body: `{"tags":{"ad":["green"]}}`, status: 400, code: "unknown_field", want: []string{`did you mean \"add\"`}},
+		{name: "patch without fields", method: "PATCH", path: recordPath, body: `{}`, status: 400, code: "invalid"},
+		{name: "patch empty delta", method: "PATCH", path: recordPath, body: `{"tags":{}}`, status: 400, code: "invalid"},
+		{name: "patch id", method: "PATCH", path: recordPath, body: `{"id":"` + missingID + `"}`, status: 400, code: "read_only_field"},
+		{name: "patch absent", method: "PATCH", path: "/api/v1/account/" + missingID, body: `{"rating":"hot"}`, status: 404, code: "not_found"},
+		{name: "patch bad choice", method: "PATCH", path: recordPath, body: `{"rating":"tepid"}`, status: 400, code: "invalid", want: []string{"hot, warm, cold"}},
+		{name: "delete", method: "DELETE", path: recordPath, status: 200, want: []string{`"record":null`}},
+		{name: "get deleted", method: "GET", path: recordPath, status: 410, code: "deleted"},
+		{name: "patch deleted", method: "PATCH", path: recordPath, body: `{"rating":"hot"}`, status: 410, code: "deleted"},
+		{name: "restore", method: "POST", path: recordPath + "/restore", status: 200, want: []string{`"tags":["blue","green"]`}},
+		{name: "get restored", method: "GET", path: recordPath, status: 200},
+		{name: "wait", method: "PATCH", path: recordPath + "?wait=committed&timeout=1s", body: `{"rating":"hot"}`, status: 200, want: []string{`"saved":"committed"`}},
+		{name: "unknown wait value", method: "PATCH", path: recordPath + "?wait=forever", body: `{"rating":"hot"}`, status: 400, code: "invalid"},
+		{name: "wait too long", method: "PATCH", path: recordPath + "?wait=committed&timeout=1h", body: `{"rating":"hot"}`, status: 400, code: "invalid"},
 	} {
 		s.run(t, sc)
 	}
 }
 
 func TestConditionalGet(t *testing.T) {
-	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
-	path := "/api/v1/account/" + made.Item.ID
-	tag := `"` + made.Item.Token + `"`
-	s.run(t, scenario{name: "unchanged", method: "GET", path: path, header: map[string]string{"If-None-Match": tag}, status: 304, wantHeader: map[string]string{"ETag": tag, api.HeaderMark: ""}})
-	s.run(t, scenario{name: "changed", method: "GET", path: path, header: map[string]string{"If-None-Match": `"10-1"`}, status: 200, wantHeader: map[string]string{"ETag": tag}})
-	s.run(t, scenario{name: "expanded has no ETag", method: "GET", path: path + "?expand=owner", header: map[string]string{"If-None-Match": tag}, status: 200})
+	s := newTestServer(t, nil)
+	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
+	path := "/api/v1/account/" + created.Item.ID
+	etag := `"` + created.Item.ETag + `"`
+	s.run(t, scenario{name: "unchanged", method: "GET", path: path, header: map[string]string{"If-None-Match": etag}, status: 304, wantHeader: map[string]string{"ETag": etag, api.HeaderSessionToken: ""}})
+	s.run(t, scenario{name: "changed", method: "GET", path: path, header: map[string]string{"If-None-Match": `"10-1"`}, status: 200, wantHeader: map[string]string{"ETag": etag}})
+	s.run(t, scenario{name: "expanded has no ETag", method: "GET", path: path + "?expand=owner", header: map[string]string{"If-None-Match": etag}, status: 200})
 }
 
 func TestList(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	owner := s.mustCreate(t, "user", api.Fields{"name": "Ana Reis", "email": "ana@example.com"})
 	for i := range 7 {
 		s.mustCreate(t, "account", api.Fields{"name": fmt.Sprintf("Account %d", i), "number_of_employees": i, "owner": owner.Item.ID, "tags": []string{"t"}})
 	}
 	for _, sc := range []scenario{
-		{name: "all", method: "GET", path: "/api/v1/account", status: 200, want: []string{`{"items":[{"id":"`, `"count":7}`}, notWant: []string{`"next"`}, wantHeader: map[string]string{api.HeaderMark: ""}},
+		{name: "all", method: "GET", path: "/api/v1/account", status: 200, want: []string{`{"items":[{"id":"`, `"count":7}`}, notWant: []string{`"next"`}, wantHeader: map[string]string{api.HeaderSessionToken: ""}},
 		{name: "filtered", method: "GET", path: "/api/v1/account?filter=number_of_employees+%3E+4&sort=-name&fields=name", status: 200, want: []string{`"name":"Account 6"},{"id":`, `"name":"Account 5"}],"count":2}`}},
 		{name: "first page", method: "GET", path: "/api/v1/account?limit=3&sort=name", status: 200, want: []string{`"next":"`, `"count":7`}},
 		{name: "filtered page has no count", method: "GET", path: "/api/v1/account?limit=3&filter=number_of_employees+%3E+1", status: 200, want: []string{`"next":"`}, notWant: []string{`"count"`}},
-		{name: "over a link", method: "GET", path: `/api/v1/account?filter=owner.name+%3D%3D+"ana+reis"`, status: 200, want: []string{`"count":7`}},
+		{name: "filter on a linked record", method: "GET", path: `/api/v1/account?filter=owner.name+%3D%3D+"ana+reis"`, status: 200, want: []string{`"count":7`}},
 		{name: "expanded", method: "GET", path: "/api/v1/account?expand=owner&limit=1", status: 200, want: []string{`"owner":{"id":"` + owner.Item.ID + `","title":"Ana Reis"}`}},
 		{name: "all expanded", method: "GET", path: "/api/v1/account?expand=*&limit=1", status: 200, want: []string{`"title":"Ana Reis"`}},
 		{name: "bad filter", method: "GET", path: "/api/v1/account?filter=name+%3D%3D", status: 400, code: "invalid", want: []string{`"item":"filter 1:8"`}},
@@ -176,10 +176,10 @@ func TestList(t *testing.T) {
 		{name: "bad query", method: "GET", path: "/api/v1/account?filter=%zz", status: 400, code: "invalid"},
 		{name: "unknown entity", method: "GET", path: "/api/v1/acounts", status: 404, code: "unknown_entity"},
 		{name: "system entity", method: "GET", path: "/api/v1/territory", status: 200, want: []string{`"code":"lis"`}},
-		{name: "reserved keys get a prefix", method: "GET", path: "/api/v1/field?limit=1", status: 200, want: []string{`"_entity":"field","token":"`, `"entity":`}},
-		{name: "search", method: "GET", path: "/api/v1/search?q=acc+6", status: 200, want: []string{`"entity":"account","title":"Account 6","token":"`}},
-		{name: "search within", method: "GET", path: "/api/v1/search?q=ana&entity=account,contact", status: 200, want: []string{`{"items":[]}`}},
-		{name: "search nothing", method: "GET", path: "/api/v1/search?q=...", status: 400, code: "invalid"},
+		{name: "reserved keys get a prefix", method: "GET", path: "/api/v1/field?limit=1", status: 200, want: []string{`"_entity":"field","etag":"`, `"entity":`}},
+		{name: "search", method: "GET", path: "/api/v1/search?q=acc+6", status: 200, want: []string{`"entity":"account","title":"Account 6","etag":"`}},
+		{name: "search selected entities", method: "GET", path: "/api/v1/search?q=ana&entity=account,contact", status: 200, want: []string{`{"items":[]}`}},
+		{name: "search without keywords", method: "GET", path: "/api/v1/search?q=...", status: 400, code: "invalid"},
 		{name: "search unknown entity", method: "GET", path: "/api/v1/search?q=a&entity=zebra", status: 404, code: "unknown_entity"},
 		{name: "search limit", method: "GET", path: "/api/v1/search?q=a&limit=5000", status: 400, code: "invalid"},
 		{name: "report", method: "GET", path: "/api/v1/reports?entity=account&group=owner.name&measure=count,sum(number_of_employees)+as+staff", status: 200,
@@ -196,14 +196,14 @@ func TestList(t *testing.T) {
 }
 
 func TestBodies(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	post := func(name, body string, status int, code string) {
 		s.run(t, scenario{name: name, method: "POST", path: "/api/v1/account", body: body, status: status, code: code})
 	}
 	post("not JSON", `{"name":`, 400, "invalid")
 	post("list", `[]`, 400, "invalid")
 	post("empty", ``, 400, "invalid")
-	post("trailing", `{"name":"A"} {}`, 400, "invalid")
+	post("trailing data", `{"name":"A"} {}`, 400, "invalid")
 	post("duplicate key", `{"name":"A","name":"B"}`, 400, "invalid")
 	post("duplicate key in another case", `{"name":"A","NAME":"B"}`, 400, "invalid")
 	post("duplicate key with escapes", `{"name":"A","n\u0061me":"B"}`, 400, "invalid")
@@ -211,7 +211,7 @@ func TestBodies(t *testing.T) {
 	post("unpaired surrogate", `{"name":"\ud800"}`, 400, "invalid")
 	post("surrogate pair", `{"name":"\ud83d\ude00"}`, 201, "")
 	post("not UTF-8", "{\"name\":\"\xff\"}", 400, "invalid")
-	post("control", `{"name":"a\u0000b"}`, 400, "invalid")
+	post("control character", `{"name":"a\u0000b"}`, 400, "invalid")
 	post("too deep", `{"name":`+strings.Repeat("[", 20)+strings.Repeat("]", 20)+`}`, 400, "invalid")
 	post("much too deep", `{"name":`+strings.Repeat("[", 200_000)+strings.Repeat("]", 200_000)+`}`, 400, "invalid")
 	post("too large", `{"name":"`+strings.Repeat("a", api.MaxBody)+`"}`, 413, "too_large")
@@ -222,7 +222,7 @@ func TestBodies(t *testing.T) {
 }
 
 func TestAccess(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	account := "/api/v1/account"
 	for _, sc := range []scenario{
 		{name: "no token", method: "GET", path: account, anonymous: true, status: 401, code: "unauthorized", want: []string{"auth/token_missing"}, wantHeader: map[string]string{"WWW-Authenticate": ""}},
@@ -239,11 +239,11 @@ func TestAccess(t *testing.T) {
 		{name: "trailing slash", method: "GET", path: account + "/", status: 404, code: "not_found"},
 		{name: "unsupported method", method: "PUT", path: account, status: 405, code: "method_not_allowed", wantHeader: map[string]string{"Allow": "GET, POST"}},
 		{name: "unsupported method on a fixed path", method: "DELETE", path: "/api/v1/status", status: 405, code: "method_not_allowed"},
-		{name: "own request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "abc-1.2"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: "abc-1.2"}},
+		{name: "client-supplied request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "abc-1.2"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: "abc-1.2"}},
 		{name: "invalid request id", method: "GET", path: account, header: map[string]string{api.HeaderRequestID: "a b"}, status: 200, wantHeader: map[string]string{api.HeaderRequestID: ""}, notWant: []string{"a b"}},
 	} {
 		s.run(t, sc)
 	}
-	s.unready = errPlain
-	s.run(t, scenario{name: "not ready", method: "GET", path: "/readyz", anonymous: true, status: 503, code: "unavailable", want: []string{errPlain.Error()}, wantHeader: map[string]string{"Retry-After": ""}})
+	s.readyErr = errUntyped
+	s.run(t, scenario{name: "not ready", method: "GET", path: "/readyz", anonymous: true, status: 503, code: "unavailable", want: []string{errUntyped.Error()}, wantHeader: map[string]string{"Retry-After": ""}})
 }

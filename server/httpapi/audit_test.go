@@ -14,140 +14,140 @@ import (
 )
 
 // createdID returns the record ID in the response to an edit.
-func idIn(t *testing.T, answer string) string {
+func createdID(t *testing.T, response string) string {
 	t.Helper()
-	var made api.Written
-	must(t, json.Unmarshal([]byte(answer), &made))
+	var result api.WriteResult
+	must(t, json.Unmarshal([]byte(response), &result))
 	var rec struct{ ID string }
-	must(t, json.Unmarshal(made.Record, &rec))
+	must(t, json.Unmarshal(result.Record, &rec))
 	return rec.ID
 }
 
 // Only roles with audit permission can read the audit log, which lists each read and edit once.
 func TestAudit(t *testing.T) {
-	d := newDoor(t)
-	d.log = openAudit(t, t.TempDir())
-	d.open(t)
+	s := newSignInServer(t)
+	s.log = openAudit(t, t.TempDir())
+	s.restartWithAuthenticator(t)
 	for _, role := range []string{"manager", "auditor", "data_protection"} {
-		d.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
+		s.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
 	}
-	v := d.guest()
-	v.enter(t, "ana")
-	account := idIn(t, v.want(t, "POST", "/api/v1/account", `{"name":"Acme"}`, 201, ""))
-	v.want(t, "GET", "/api/v1/account/"+account, "", 200, "Acme")
-	v.want(t, "GET", "/api/v1/session", "", 200, "")
-	v.want(t, "DELETE", "/api/v1/product/"+account, "", 404, "")
-	v.want(t, "GET", "/api/v1/export?entity=contact", "", 200, "")
-	must(t, d.log.Write(audit.Entry{Time: d.clock(), Actor: "system", Action: "test"})) // flushes the earlier entries to disk
+	browser := s.webClient()
+	browser.signIn(t, "ana")
+	account := createdID(t, browser.want(t, "POST", "/api/v1/account", `{"name":"Acme"}`, 201, ""))
+	browser.want(t, "GET", "/api/v1/account/"+account, "", 200, "Acme")
+	browser.want(t, "GET", "/api/v1/session", "", 200, "")
+	browser.want(t, "DELETE", "/api/v1/product/"+account, "", 404, "")
+	browser.want(t, "GET", "/api/v1/export?entity=contact", "", 200, "")
+	must(t, s.log.Write(audit.Entry{Time: s.clock(), Actor: "system", Action: "test"})) // flushes the earlier entries to disk
 
-	for who, want := range map[string]int{"ana": 403, "manager": 403, "auditor": 200, "data_protection": 200, "rui": 200, "customer:" + account: 403, "connector:erp": 404} {
-		if !strings.Contains(who, ":") {
-			who += "@example.com"
+	for actor, want := range map[string]int{"ana": 403, "manager": 403, "auditor": 200, "data_protection": 200, "rui": 200, "customer:" + account: 403, "service_account:erp": 404} {
+		if !strings.Contains(actor, ":") {
+			actor += "@example.com"
 		}
 		for _, path := range []string{"/api/v1/audit", "/api/v1/audit/verify", "/api/v1/audit/export"} {
-			status, answer := d.ask(who, "GET", path, "")
-			if want == 200 && path != "/api/v1/audit" { // this node cannot verify, and a token does not count as a recent sign-in
+			status, response := s.request(actor, "GET", path, "")
+			if want == 200 && path != "/api/v1/audit" { // the test node has no audit verification, and the export needs a recent sign-in, which a token is not
 				want := map[string]string{"/api/v1/audit/verify": "not_found", "/api/v1/audit/export": "step_up_required"}[path]
-				if !strings.Contains(answer, want) {
-					t.Errorf("%s %s: %s", who, path, answer)
+				if !strings.Contains(response, want) {
+					t.Errorf("%s %s: got %s, want %s", actor, path, response, want)
 				}
-			} else if status != want && !(who == "connector:erp" && status >= 400) {
-				t.Errorf("%s %s: %d %s", who, path, status, answer)
+			} else if status != want && !(actor == "service_account:erp" && status >= 400) {
+				t.Errorf("%s %s: got %d %s, want %d", actor, path, status, response, want)
 			}
 		}
 	}
-	deeds := func(query string) (out api.Deeds) {
+	events := func(query string) (out api.AuditEventList) {
 		t.Helper()
-		must(t, json.Unmarshal([]byte(d.do(t, "rui@example.com", "GET", "/api/v1/audit?"+query, "", 200)), &out))
+		must(t, json.Unmarshal([]byte(s.do(t, "rui@example.com", "GET", "/api/v1/audit?"+query, "", 200)), &out))
 		return out
 	}
 	var got []string
-	for _, x := range deeds("actor=ana@example.com&until=" + d.clock().Add(time.Hour).Format(time.RFC3339)).Items {
-		line := x.Kind + " " + x.Action + " " + x.Entity + " " + x.Outcome
+	for _, x := range events("actor=ana@example.com&until=" + s.clock().Add(time.Hour).Format(time.RFC3339)).Items {
+		summary := x.Kind + " " + x.Action + " " + x.Entity + " " + x.Outcome
 		for _, r := range x.Records {
-			line += " " + r.Title
+			summary += " " + r.Title
 		}
-		got = append(got, line)
+		got = append(got, summary)
 	}
 	slices.Reverse(got)
-	want := []string{"session session  ", "edit account.create account  Acme", "look open account  Acme", "edit delete product not_found", "export export contact "}
+	want := []string{"session session  ", "edit account.create account  Acme", "read open account  Acme", "edit delete product not_found", "export export contact "}
 	if len(got) < len(want) || !slices.Equal(got[:4], want[:4]) || !slices.Contains(got, want[4]) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	seen := deeds("kind=look&action=open&record=" + account) // filter by action, because reading the audit log also counts as viewing the record
-	if len(seen.Items) != 1 || seen.Items[0].Actor != "ana@example.com" {
-		t.Errorf("got read events %+v, want one by ana", seen)
+	readEvents := events("kind=read&action=open&record=" + account) // filter by action, because reading the audit log also counts as viewing the record
+	if len(readEvents.Items) != 1 || readEvents.Items[0].Actor != "ana@example.com" {
+		t.Errorf("got read events %+v, want one by ana", readEvents)
 	}
-	first := deeds("limit=2")
-	if second := deeds(fmt.Sprintf("limit=2&before=%d", first.Next)); len(first.Items) != 2 || second.Items[0].Number >= first.Items[1].Number {
-		t.Errorf("pages: %+v, %+v", first, second)
+	first := events("limit=2")
+	if second := events(fmt.Sprintf("limit=2&before=%d", first.Next)); len(first.Items) != 2 || second.Items[0].Number >= first.Items[1].Number {
+		t.Errorf("got pages %+v and %+v, want two events followed by older ones", first, second)
 	}
-	v.enter(t, "rui")
-	if lines := strings.Split(strings.TrimSpace(v.want(t, "GET", "/api/v1/audit/export?kind=edit", "", 200, "account.create")), "\n"); len(lines) < 2 || !strings.HasPrefix(lines[0], `{"time":`) {
-		t.Errorf("exported: %q", lines)
+	browser.signIn(t, "rui")
+	if lines := strings.Split(strings.TrimSpace(browser.want(t, "GET", "/api/v1/audit/export?kind=edit", "", 200, "account.create")), "\n"); len(lines) < 2 || !strings.HasPrefix(lines[0], `{"time":`) {
+		t.Errorf("got export %q, want at least two JSON lines", lines)
 	}
 	for query, item := range map[string]string{"record=7": "record", "since=yesterday": "since", "limit=0": "limit", "who=ana": "who"} {
-		if _, answer := d.ask("rui@example.com", "GET", "/api/v1/audit?"+query, ""); !strings.Contains(answer, `"item":"`+item+`"`) {
-			t.Errorf("%s: %s", query, answer)
+		if _, response := s.request("rui@example.com", "GET", "/api/v1/audit?"+query, ""); !strings.Contains(response, `"item":"`+item+`"`) {
+			t.Errorf("%s: got %s, want an error for %s", query, response, item)
 		}
 	}
 }
 
 // The API explains which permission allows or denies each action on a record.
-func TestExplainRights(t *testing.T) {
-	d := newDoor(t)
-	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"team":"north"}`, 200)
-	d.do(t, "system", "POST", "/api/v1/user", `{"name":"Tom","email":"tom@example.com","roles":["sales"],"site":"lisbon","team":"north"}`, 201)
-	account := func(body string) string { return idIn(t, d.do(t, "system", "POST", "/api/v1/account", body, 201)) }
+func TestExplainPermissions(t *testing.T) {
+	s := newSignInServer(t)
+	s.do(t, "system", "PATCH", "/api/v1/user/"+s.ana, `{"team":"north"}`, 200)
+	s.do(t, "system", "POST", "/api/v1/user", `{"name":"Tom","email":"tom@example.com","roles":["sales"],"site":"lisbon","team":"north"}`, 201)
+	account := func(body string) string { return createdID(t, s.do(t, "system", "POST", "/api/v1/account", body, 201)) }
 	for name, c := range map[string]struct {
 		user, record string
 		want         string // the basis for read, edit, delete and reveal
 	}{
-		"owned by the user": {d.ana, account(`{"name":"A","owner":"` + d.ana + `"}`), "own own own none"},
-		"unowned":           {d.ana, account(`{"name":"B","territory":"lis"}`), "territory beyond beyond none"},
-		"administrator":     {d.rui, account(`{"name":"C"}`), "all all all all"},
+		"owned by the user": {s.ana, account(`{"name":"A","owner":"` + s.ana + `"}`), "own own own none"},
+		"unowned":           {s.ana, account(`{"name":"B","territory":"lis"}`), "territory beyond beyond none"},
+		"administrator":     {s.rui, account(`{"name":"C"}`), "all all all all"},
 	} {
 		var got access.Explanation
-		must(t, json.Unmarshal([]byte(d.do(t, "rui@example.com", "GET", "/api/v1/user/"+c.user+"/rights?entity=account&record="+c.record, "", 200)), &got))
-		why := map[string]string{}
+		must(t, json.Unmarshal([]byte(s.do(t, "rui@example.com", "GET", "/api/v1/user/"+c.user+"/permissions?entity=account&record="+c.record, "", 200)), &got))
+		basisByAction := map[string]string{}
 		for _, r := range got.Reasons {
-			if why[r.Action] = r.Why; r.May == (r.Why == "none" || r.Why == "beyond") {
-				t.Errorf("%s: %+v", name, r)
+			if basisByAction[r.Action] = r.Basis; r.Allowed == (r.Basis == "none" || r.Basis == "beyond") {
+				t.Errorf("%s: Allowed contradicts Basis in %+v", name, r)
 			}
 		}
-		if text := why["read"] + " " + why["edit"] + " " + why["delete"] + " " + why["reveal"]; text != c.want {
+		if text := basisByAction["read"] + " " + basisByAction["edit"] + " " + basisByAction["delete"] + " " + basisByAction["reveal"]; text != c.want {
 			t.Errorf("%s: %s, want %s", name, text, c.want)
 		}
-		if c.user == d.ana && !slices.Equal(got.Fixed, []string{"credit_limit", "service_level"}) {
-			t.Errorf("%s: fixed %q", name, got.Fixed)
+		if c.user == s.ana && !slices.Equal(got.ReadOnly, []string{"credit_limit", "service_level"}) {
+			t.Errorf("%s: got read-only fields %q, want credit_limit and service_level", name, got.ReadOnly)
 		}
 	}
 }
 
 func TestSignIns(t *testing.T) {
-	d := newDoor(t)
-	v := d.guest()
-	v.enter(t, "ana")
-	d.do(t, "system", "POST", "/api/v1/user/"+d.rui+"/invitation", `{}`, 201)
-	var got api.Items[api.SignIn]
-	must(t, json.Unmarshal([]byte(d.do(t, "rui@example.com", "GET", "/api/v1/sign-ins", "", 200)), &got))
-	by := map[string]api.SignIn{}
+	s := newSignInServer(t)
+	browser := s.webClient()
+	browser.signIn(t, "ana")
+	s.do(t, "system", "POST", "/api/v1/user/"+s.rui+"/invitation", `{}`, 201)
+	var got api.Items[api.SignInStatus]
+	must(t, json.Unmarshal([]byte(s.do(t, "rui@example.com", "GET", "/api/v1/sign-ins", "", 200)), &got))
+	byUser := map[string]api.SignInStatus{}
 	for _, in := range got.Items {
-		by[in.User] = in
+		byUser[in.User] = in
 	}
-	if ana, rui := by[d.ana], by[d.rui]; !ana.Now || ana.Seen == nil || !slices.Equal(ana.Ways, []string{"password"}) || ana.Invited != nil || rui.Now || rui.Invited == nil {
-		t.Errorf("got %+v", by)
+	if ana, rui := byUser[s.ana], byUser[s.rui]; !ana.SignedIn || ana.LastSeenAt == nil || !slices.Equal(ana.Methods, []string{"password"}) || ana.InvitationExpiresAt != nil || rui.SignedIn || rui.InvitationExpiresAt == nil {
+		t.Errorf("got %+v, want ana signed in and rui invited", byUser)
 	}
 }
 
 // The session lists the user's administrative privileges.
-func TestSession_May(t *testing.T) {
-	d := newDoor(t)
-	for name, want := range map[string]string{"ana": "", "rui": `"may":["administer","audit","approve","erase"]`} {
-		v := d.guest()
-		v.enter(t, name)
-		if answer := v.want(t, "GET", "/api/v1/session", "", 200, want); want == "" && strings.Contains(answer, `"may"`) {
-			t.Errorf("%s: %s", name, answer)
+func TestSession_ListsPrivileges(t *testing.T) {
+	s := newSignInServer(t)
+	for name, want := range map[string]string{"ana": "", "rui": `"privileges":["administer","audit","approve","erase"]`} {
+		browser := s.webClient()
+		browser.signIn(t, name)
+		if response := browser.want(t, "GET", "/api/v1/session", "", 200, want); want == "" && strings.Contains(response, `"privileges"`) {
+			t.Errorf("%s: got %s, want no privileges", name, response)
 		}
 	}
 
@@ -155,14 +155,14 @@ func TestSession_May(t *testing.T) {
 
 // A request that shows a record without changing it is listed under that record.
 func TestAudit_ListsEveryDisclosure(t *testing.T) {
-	s, _ := witnessed(t)
-	made := s.mustCreate(t, "contact", api.Fields{"last_name": "Ortega"})
-	id := made.Item.ID
+	s, _ := newAuditedServer(t)
+	result := s.mustCreate(t, "contact", api.Fields{"last_name": "Ortega"})
+	id := result.Item.ID
 	for action, sc := range map[string]scenario{
-		"person.export": {method: "GET", path: "/api/v1/person/export?of=contact:" + id},
-		"person.erase":  {method: "POST", path: "/api/v1/person/erase", body: `{"of":["contact:` + id + `"],"preview":true}`},
-		"undo":          {method: "POST", path: "/api/v1/undo", body: fmt.Sprintf(`{"node":%d,"seq":%d,"dry_run":true}`, made.Node, made.Seq)},
-		"reports":       {method: "GET", path: "/api/v1/reports?entity=contact&group=id,last_name&measure=count"},
+		"privacy.export": {method: "GET", path: "/api/v1/privacy/export?records=contact:" + id},
+		"privacy.erase":  {method: "POST", path: "/api/v1/privacy/erase", body: `{"records":["contact:` + id + `"],"preview":true}`},
+		"undo":           {method: "POST", path: "/api/v1/undo", body: fmt.Sprintf(`{"node":%d,"seq":%d,"dry_run":true}`, result.Node, result.Seq)},
+		"reports":        {method: "GET", path: "/api/v1/reports?entity=contact&group=id,last_name&measure=count"},
 	} {
 		sc.name, sc.status = action, 200
 		s.run(t, sc)

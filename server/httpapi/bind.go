@@ -31,15 +31,15 @@ import (
 //
 // A struct that has only other fields is itself the body.
 type binder struct {
-	params []param
-	query  []string     // names of the query parameters
-	body   reflect.Type // nil if the route takes no body
-	field  reflect.StructField
+	params     []param
+	queryNames []string     // names of the query parameters
+	bodyType   reflect.Type // nil if the route takes no body
+	bodyField  reflect.StructField
 }
 
 type param struct {
 	in, name string
-	field    reflect.StructField // Index is relative to the input struct
+	field    reflect.StructField // field.Index is relative to the input struct
 	required bool
 	enum     []string
 	min, max int64 // bounds of an integer parameter
@@ -49,46 +49,46 @@ var readerType = reflect.TypeFor[io.Reader]()
 
 func newBinder(t reflect.Type) *binder {
 	b := new(binder)
-	b.add(t, nil)
-	if b.params == nil && b.body == nil && t.NumField() > 0 {
-		b.body = t
+	b.addFields(t, nil)
+	if b.params == nil && b.bodyType == nil && t.NumField() > 0 {
+		b.bodyType = t
 	}
 	return b
 }
 
-func (b *binder) add(t reflect.Type, index []int) {
+func (b *binder) addFields(t reflect.Type, index []int) {
 	for f := range t.Fields() {
 		f.Index = slices.Concat(index, f.Index)
 		if f.Anonymous {
-			b.add(f.Type, f.Index)
+			b.addFields(f.Type, f.Index)
 		}
 		if f.Name == "Body" {
-			b.body, b.field = f.Type, f
+			b.bodyType, b.bodyField = f.Type, f
 		}
 		for _, in := range []string{"path", "query", "header"} {
 			name := f.Tag.Get(in)
 			if name == "" {
 				continue
 			}
-			p := param{in: in, name: name, field: f, required: in == "path" || f.Tag.Get("required") == "true", min: bound(f, "minimum", 0), max: bound(f, "maximum", math.MaxInt64)}
+			p := param{in: in, name: name, field: f, required: in == "path" || f.Tag.Get("required") == "true", min: intTag(f, "minimum", 0), max: intTag(f, "maximum", math.MaxInt64)}
 			if enum := f.Tag.Get("enum"); enum != "" {
 				p.enum = strings.Split(enum, ",")
 			}
 			if b.params = append(b.params, p); in == "query" {
-				b.query = append(b.query, name)
+				b.queryNames = append(b.queryNames, name)
 			}
 		}
 	}
 }
 
-func bound(f reflect.StructField, tag string, none int64) int64 {
+func intTag(f reflect.StructField, tag string, fallback int64) int64 {
 	if n, err := strconv.ParseInt(f.Tag.Get(tag), 10, 64); err == nil {
 		return n
 	}
-	return none
+	return fallback
 }
 
-func (b *binder) bind(x *exchange, into reflect.Value) error {
+func (b *binder) bind(x *exchange, dst reflect.Value) error {
 	query, err := b.readQuery(x)
 	if err != nil {
 		return err
@@ -110,22 +110,22 @@ func (b *binder) bind(x *exchange, into reflect.Value) error {
 		if text == "" {
 			continue
 		}
-		if err := p.set(into.FieldByIndex(p.field.Index), text); err != nil {
+		if err := p.set(dst.FieldByIndex(p.field.Index), text); err != nil {
 			return err
 		}
 	}
-	switch b.body {
+	switch b.bodyType {
 	case nil:
 		return nil
 	case readerType:
-		into.FieldByIndex(b.field.Index).Set(reflect.ValueOf(x.r.Body))
+		dst.FieldByIndex(b.bodyField.Index).Set(reflect.ValueOf(x.r.Body))
 		return nil
 	}
 	members, err := readObject(x, x.r)
 	if err != nil {
 		return err
 	}
-	return decodeObject(members, into.FieldByIndex(b.field.Index))
+	return decodeObject(members, dst.FieldByIndex(b.bodyField.Index))
 }
 
 // readQuery parses the query string and sets how long an edit waits for its outcome. It rejects unknown
@@ -138,8 +138,8 @@ func (b *binder) readQuery(x *exchange) (url.Values, error) {
 	if err != nil {
 		return nil, app.Invalid("query", "%v", err)
 	}
-	known := b.query
-	if x.route.has(waits) {
+	known := b.queryNames
+	if x.route.has(supportsWait) {
 		known = append(slices.Clip(known), "wait", "timeout")
 		if x.call.Wait, err = parseWait(values.Get("wait"), values.Get("timeout")); err != nil {
 			return nil, err
@@ -158,22 +158,22 @@ func (b *binder) readQuery(x *exchange) (url.Values, error) {
 
 func (p *param) set(v reflect.Value, text string) (err error) {
 	invalid := func(want string) error { return app.Invalid(p.name, "%q is not %s", app.Truncate(text), want) }
-	switch into := v.Addr().Interface().(type) {
+	switch dst := v.Addr().Interface().(type) {
 	case *string:
-		if *into = text; p.enum != nil && !slices.Contains(p.enum, text) {
+		if *dst = text; p.enum != nil && !slices.Contains(p.enum, text) {
 			return invalid("one of " + strings.Join(p.enum, ", "))
 		}
 	case *crm.RecordID:
-		*into, err = app.ParseID(p.name, text)
-	case **crm.Token:
-		*into, err = parseIfMatch(text)
+		*dst, err = app.ParseID(p.name, text)
+	case **crm.Version:
+		*dst, err = parseIfMatch(text)
 	case *bool:
-		if *into, err = strconv.ParseBool(text); err != nil {
+		if *dst, err = strconv.ParseBool(text); err != nil {
 			return invalid("true or false")
 		}
 	case encoding.TextUnmarshaler:
-		if into.UnmarshalText([]byte(text)) != nil {
-			return invalid(wanted(v.Type()))
+		if dst.UnmarshalText([]byte(text)) != nil {
+			return invalid(describeType(v.Type()))
 		}
 	default:
 		n, err := strconv.ParseInt(text, 10, 64)
@@ -201,8 +201,8 @@ func parseWait(wait, timeout string) (time.Duration, error) {
 	switch {
 	case wait == "" && timeout == "":
 		return 0, nil
-	case wait != "decided":
-		return 0, app.Invalid("wait", "unknown value %q; use wait=decided to wait for the masters", app.Truncate(wait))
+	case wait != "committed":
+		return 0, app.Invalid("wait", "unknown value %q; use wait=committed to wait for the masters", app.Truncate(wait))
 	case timeout == "":
 		return defaultWait, nil
 	}
@@ -216,16 +216,16 @@ func parseWait(wait, timeout string) (time.Duration, error) {
 // decodeObject decodes members into a struct or a map. Unlike encoding/json, it matches names exactly,
 // rejects unknown ones, and reports the position of an error in the body. Values of type any are kept as
 // raw JSON, so that no number is rounded.
-func decodeObject(members []member, into reflect.Value) error {
-	t := into.Type()
+func decodeObject(members []jsonMember, dst reflect.Value) error {
+	t := dst.Type()
 	if t.Kind() == reflect.Map {
-		into.Set(reflect.MakeMapWithSize(t, len(members)))
+		dst.Set(reflect.MakeMapWithSize(t, len(members)))
 		for _, m := range members {
 			value := reflect.New(t.Elem()).Elem()
-			if err := decode(m.name, m.raw, value); err != nil {
+			if err := decodeValue(m.name, m.raw, value); err != nil {
 				return err
 			}
-			into.SetMapIndex(reflect.ValueOf(m.name).Convert(t.Key()), value)
+			dst.SetMapIndex(reflect.ValueOf(m.name).Convert(t.Key()), value)
 		}
 		return nil
 	}
@@ -238,17 +238,17 @@ func decodeObject(members []member, into reflect.Value) error {
 		if digits := bytes.Trim(m.raw, `"`); strings.HasSuffix(f.Tag.Get("json"), ",string") && len(digits) > 0 {
 			m.raw = digits
 		}
-		if err := decode(m.name, m.raw, into.FieldByIndex(f.Index)); err != nil {
+		if err := decodeValue(m.name, m.raw, dst.FieldByIndex(f.Index)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// decode decodes one value. item is its name in error messages.
-func decode(item string, raw json.RawMessage, into reflect.Value) error {
-	invalid := func() error { return app.Invalid(app.Truncate(item), "must be %s", wanted(into.Type())) }
-	switch v := into.Addr().Interface().(type) {
+// decodeValue decodes one JSON value into dst. item names the value in error messages.
+func decodeValue(item string, raw json.RawMessage, dst reflect.Value) error {
+	invalid := func() error { return app.Invalid(app.Truncate(item), "must be %s", describeType(dst.Type())) }
+	switch v := dst.Addr().Interface().(type) {
 	case *any:
 		*v = raw
 		return nil
@@ -260,38 +260,38 @@ func decode(item string, raw json.RawMessage, into reflect.Value) error {
 	case json.Unmarshaler:
 		return v.UnmarshalJSON(raw)
 	}
-	switch kind := into.Kind(); {
-	case raw[0] == 'n' && kind == reflect.Pointer: // not for slices: a request with a missing list may select everything
+	switch kind := dst.Kind(); {
+	case raw[0] == 'n' && kind == reflect.Pointer: // only a pointer accepts null; treating null as an empty list could make a request select everything
 		return nil
 	case kind == reflect.Pointer:
-		into.Set(reflect.New(into.Type().Elem()))
-		return decode(item, raw, into.Elem())
+		dst.Set(reflect.New(dst.Type().Elem()))
+		return decodeValue(item, raw, dst.Elem())
 	case raw[0] == '{' && (kind == reflect.Struct || kind == reflect.Map):
-		members, err := (&walker{text: raw}).object(1)
+		members, err := (&jsonWalker{text: raw}).scanObject(1)
 		if err == nil {
-			err = decodeObject(members, into)
+			err = decodeObject(members, dst)
 		}
 		if err != nil {
-			return app.InParam(item, err)
+			return app.WithParam(item, err)
 		}
 	case raw[0] == '[' && kind == reflect.Slice:
 		var list []json.RawMessage
 		if err := json.Unmarshal(raw, &list); err != nil {
 			return invalid()
 		}
-		into.Set(reflect.MakeSlice(into.Type(), len(list), len(list)))
+		dst.Set(reflect.MakeSlice(dst.Type(), len(list), len(list)))
 		for i, raw := range list {
-			if err := decode(item+"["+strconv.Itoa(i)+"]", raw, into.Index(i)); err != nil {
+			if err := decodeValue(item+"["+strconv.Itoa(i)+"]", raw, dst.Index(i)); err != nil {
 				return err
 			}
 		}
-	case raw[0] == 'n' || json.Unmarshal(raw, into.Addr().Interface()) != nil:
+	case raw[0] == 'n' || json.Unmarshal(raw, dst.Addr().Interface()) != nil:
 		return invalid()
 	}
 	return nil
 }
 
-func wanted(t reflect.Type) string {
+func describeType(t reflect.Type) string {
 	switch t {
 	case reflect.TypeFor[api.Duration]():
 		return `a duration such as "10s"`

@@ -15,8 +15,8 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A member is one name-value pair of a JSON object.
-type member struct {
+// A jsonMember is one name-value pair of a JSON object.
+type jsonMember struct {
 	name string
 	raw  json.RawMessage
 }
@@ -24,7 +24,7 @@ type member struct {
 // readObject reads the request body as one JSON object and returns its members in order. It rejects input
 // that JSON parsers disagree on: invalid UTF-8, duplicate names (ignoring case), unpaired surrogates and
 // trailing data.
-func readObject(w http.ResponseWriter, r *http.Request) ([]member, error) {
+func readObject(w http.ResponseWriter, r *http.Request) ([]jsonMember, error) {
 	if ct := r.Header.Get("Content-Type"); ct != "" {
 		if media, _, err := mime.ParseMediaType(ct); err != nil || media != "application/json" {
 			return nil, &crm.Error{Code: api.CodeMediaType, Item: "Content-Type", Message: fmt.Sprintf("%.60q is not application/json", ct)}
@@ -40,47 +40,47 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]member, error) {
 	return parseObject(body)
 }
 
-func parseObject(body []byte) ([]member, error) {
+func parseObject(body []byte) ([]jsonMember, error) {
 	if !utf8.Valid(body) {
 		return nil, app.Invalid("body", "must be valid UTF-8")
 	}
 	if !json.Valid(body) {
 		return nil, app.Invalid("body", "invalid JSON: %v", json.Unmarshal(body, new(json.RawMessage)))
 	}
-	w := walker{text: body}
-	w.space()
-	if body[w.at] != '{' {
+	w := jsonWalker{text: body}
+	w.skipSpace()
+	if body[w.pos] != '{' {
 		return nil, app.Invalid("body", "must be a JSON object")
 	}
-	return w.object(1)
+	return w.scanObject(1)
 }
 
 // A jsonWalker scans text that json.Valid has accepted, so it can assume correct syntax. It checks only
-// what json.Valid does not.
-type walker struct {
+// what json.Valid does not: nesting depth, duplicate names and unpaired surrogates.
+type jsonWalker struct {
 	text []byte
-	at   int
+	pos  int
 }
 
-func (w *walker) space() {
-	for w.at < len(w.text) && strings.IndexByte(" \t\r\n", w.text[w.at]) >= 0 {
-		w.at++
+func (w *jsonWalker) skipSpace() {
+	for w.pos < len(w.text) && strings.IndexByte(" \t\r\n", w.text[w.pos]) >= 0 {
+		w.pos++
 	}
 }
 
-func (w *walker) object(depth int) ([]member, error) {
+func (w *jsonWalker) scanObject(depth int) ([]jsonMember, error) {
 	if depth > api.MaxDepth {
 		return nil, app.Invalid("body", "objects and lists are nested more than %d levels deep", api.MaxDepth)
 	}
-	var out []member
+	var out []jsonMember
 	seen := map[string]bool{}
-	for w.at++; ; w.at++ { // past { or ,
-		w.space()
-		if w.text[w.at] == '}' {
-			w.at++
+	for w.pos++; ; w.pos++ { // skips the { or the comma
+		w.skipSpace()
+		if w.text[w.pos] == '}' {
+			w.pos++
 			return out, nil
 		}
-		name, err := w.string()
+		name, err := w.scanString()
 		if err != nil {
 			return nil, err
 		}
@@ -89,74 +89,74 @@ func (w *walker) object(depth int) ([]member, error) {
 		} else {
 			seen[folded] = true
 		}
-		w.space()
-		w.at++ // the colon
-		w.space()
-		start := w.at
-		if err := w.value(depth); err != nil {
+		w.skipSpace()
+		w.pos++ // skips the colon
+		w.skipSpace()
+		start := w.pos
+		if err := w.scanValue(depth); err != nil {
 			return nil, err
 		}
-		out = append(out, member{name, w.text[start:w.at:w.at]})
-		w.space()
-		if w.text[w.at] == '}' {
-			w.at++
+		out = append(out, jsonMember{name, w.text[start:w.pos:w.pos]})
+		w.skipSpace()
+		if w.text[w.pos] == '}' {
+			w.pos++
 			return out, nil
 		}
 	}
 }
 
-func (w *walker) list(depth int) error {
+func (w *jsonWalker) scanList(depth int) error {
 	if depth > api.MaxDepth {
 		return app.Invalid("body", "objects and lists are nested more than %d levels deep", api.MaxDepth)
 	}
-	for w.at++; ; w.at++ { // past [ or ,
-		w.space()
-		if w.text[w.at] == ']' {
-			w.at++
+	for w.pos++; ; w.pos++ { // skips the [ or the comma
+		w.skipSpace()
+		if w.text[w.pos] == ']' {
+			w.pos++
 			return nil
 		}
-		if err := w.value(depth); err != nil {
+		if err := w.scanValue(depth); err != nil {
 			return err
 		}
-		w.space()
-		if w.text[w.at] == ']' {
-			w.at++
+		w.skipSpace()
+		if w.text[w.pos] == ']' {
+			w.pos++
 			return nil
 		}
 	}
 }
 
-func (w *walker) value(depth int) error {
+func (w *jsonWalker) scanValue(depth int) error {
 	var err error
-	switch w.text[w.at] {
+	switch w.text[w.pos] {
 	case '{':
-		_, err = w.object(depth + 1)
+		_, err = w.scanObject(depth + 1)
 	case '[':
-		err = w.list(depth + 1)
+		err = w.scanList(depth + 1)
 	case '"':
-		_, err = w.string()
+		_, err = w.scanString()
 	default:
-		for w.at < len(w.text) && strings.IndexByte(",]} \t\r\n", w.text[w.at]) < 0 {
-			w.at++
+		for w.pos < len(w.text) && strings.IndexByte(",]} \t\r\n", w.text[w.pos]) < 0 {
+			w.pos++
 		}
 	}
 	return err
 }
 
-func (w *walker) string() (string, error) {
-	start, escaped := w.at, false
-	for w.at++; w.text[w.at] != '"'; w.at++ {
-		if w.text[w.at] == '\\' {
+func (w *jsonWalker) scanString() (string, error) {
+	start, escaped := w.pos, false
+	for w.pos++; w.text[w.pos] != '"'; w.pos++ {
+		if w.text[w.pos] == '\\' {
 			escaped = true
-			w.at++
+			w.pos++
 		}
 	}
-	w.at++
-	quoted := w.text[start:w.at]
+	w.pos++
+	quoted := w.text[start:w.pos]
 	if !escaped {
 		return string(quoted[1 : len(quoted)-1]), nil
 	}
-	if halfSurrogate(quoted) {
+	if hasUnpairedSurrogate(quoted) {
 		return "", app.Invalid("body", "unpaired UTF-16 surrogate in %.60s", quoted)
 	}
 	var s string
@@ -166,25 +166,25 @@ func (w *walker) string() (string, error) {
 
 // hasUnpairedSurrogate reports whether a string literal has an escaped UTF-16 surrogate without its other
 // half. encoding/json would silently replace it.
-func halfSurrogate(quoted []byte) bool {
-	high := false // the previous escape was a high surrogate
+func hasUnpairedSurrogate(quoted []byte) bool {
+	afterHigh := false // the previous escape was a high surrogate
 	for i := 1; i < len(quoted)-1; i++ {
-		low := false
+		isLow := false
 		if quoted[i] == '\\' && quoted[i+1] == 'u' {
-			low = quoted[i+2]|0x20 == 'd' && quoted[i+3]|0x20 >= 'c'
-			if low != high {
+			isLow = quoted[i+2]|0x20 == 'd' && quoted[i+3]|0x20 >= 'c'
+			if isLow != afterHigh {
 				return true
 			}
-			high = quoted[i+2]|0x20 == 'd' && (quoted[i+3] >= '8' && quoted[i+3] <= '9' || quoted[i+3]|0x20 == 'a' || quoted[i+3]|0x20 == 'b')
+			afterHigh = quoted[i+2]|0x20 == 'd' && (quoted[i+3] >= '8' && quoted[i+3] <= '9' || quoted[i+3]|0x20 == 'a' || quoted[i+3]|0x20 == 'b')
 			i += 5
 			continue
 		}
-		if high {
+		if afterHigh {
 			return true
 		}
 		if quoted[i] == '\\' {
 			i++
 		}
 	}
-	return high
+	return afterHigh
 }

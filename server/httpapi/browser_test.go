@@ -13,11 +13,11 @@ import (
 
 // A browser is a headless Chromium, controlled through the DevTools protocol over a pipe.
 type browser struct {
-	tb      testing.TB
-	in      *os.File
-	out     *bufio.Reader
-	id      int
-	session string // DevTools session of the page
+	tb            testing.TB
+	in            *os.File
+	out           *bufio.Reader
+	lastCommandID int
+	session       string // DevTools session of the page
 }
 
 // newBrowser starts Chromium with one page. Hosts under tradepost.example resolve to loopback.
@@ -30,16 +30,16 @@ func newBrowser(t *testing.T) *browser {
 	if err != nil {
 		t.Skip("chromium not found in PATH: ", err)
 	}
-	theirIn, in, err := os.Pipe()
+	childIn, in, err := os.Pipe()
 	must(t, err)
-	out, theirOut, err := os.Pipe()
+	out, childOut, err := os.Pipe()
 	must(t, err)
 	cmd := exec.Command(path, "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run", "--remote-debugging-pipe", "--ignore-certificate-errors",
 		"--host-resolver-rules=MAP *.tradepost.example 127.0.0.1", "--user-data-dir="+t.TempDir(), "about:blank")
-	cmd.ExtraFiles = []*os.File{theirIn, theirOut}
+	cmd.ExtraFiles = []*os.File{childIn, childOut}
 	must(t, cmd.Start())
-	must(t, theirIn.Close())
-	must(t, theirOut.Close())
+	must(t, childIn.Close())
+	must(t, childOut.Close())
 	must(t, out.SetReadDeadline(time.Now().Add(3*time.Minute)))
 	b := &browser{tb: t, in: in, out: bufio.NewReader(out)}
 	t.Cleanup(func() {
@@ -57,25 +57,25 @@ func newBrowser(t *testing.T) *browser {
 }
 
 // call sends one command and waits for its response.
-func (b *browser) call(method string, params, into any) {
+func (b *browser) call(method string, params, result any) {
 	b.tb.Helper()
-	if why := b.try(method, params, into); why != "" {
-		b.tb.Fatalf("%s: %s", method, why)
+	if errMessage := b.try(method, params, result); errMessage != "" {
+		b.tb.Fatalf("%s: %s", method, errMessage)
 	}
 }
 
 // try is like call, but returns the browser's error message instead of failing the test.
-func (b *browser) try(method string, params, into any) string {
+func (b *browser) try(method string, params, result any) string {
 	b.tb.Helper()
-	b.id++
-	question := map[string]any{"id": b.id, "method": method}
+	b.lastCommandID++
+	request := map[string]any{"id": b.lastCommandID, "method": method}
 	if params != nil {
-		question["params"] = params
+		request["params"] = params
 	}
 	if b.session != "" {
-		question["sessionId"] = b.session
+		request["sessionId"] = b.session
 	}
-	text, err := json.Marshal(question)
+	text, err := json.Marshal(request)
 	must(b.tb, err)
 	_, err = b.in.Write(append(text, 0))
 	must(b.tb, err)
@@ -84,41 +84,41 @@ func (b *browser) try(method string, params, into any) string {
 		if err != nil {
 			b.tb.Fatalf("%s: no response from the browser: %v", method, err)
 		}
-		var answer struct {
+		var response struct {
 			ID     int
 			Result json.RawMessage
 			Error  struct{ Message string }
 		}
-		must(b.tb, json.Unmarshal(line[:len(line)-1], &answer))
-		if answer.ID != b.id {
-			continue // an event
+		must(b.tb, json.Unmarshal(line[:len(line)-1], &response))
+		if response.ID != b.lastCommandID {
+			continue // an event, not the response to this command
 		}
-		if answer.Error.Message == "" && into != nil {
-			must(b.tb, json.Unmarshal(answer.Result, into))
+		if response.Error.Message == "" && result != nil {
+			must(b.tb, json.Unmarshal(response.Result, result))
 		}
-		return answer.Error.Message
+		return response.Error.Message
 	}
 }
 
-// until waits until a JavaScript condition is true on the page, even across navigations.
-func (b *browser) until(condition string) {
+// waitUntil waits until a JavaScript condition is true on the page, even across navigations.
+func (b *browser) waitUntil(condition string) {
 	b.tb.Helper()
 	wait := fmt.Sprintf(`new Promise((done) => { const look = () => { try { if (%s) return done("yes"); } catch {} setTimeout(look, 20); }; setTimeout(() => done(document.body?.innerText ?? ""), 60000); look(); })`, condition)
 	for range 10 {
 		var got struct{ Result struct{ Value string } }
-		why := b.try("Runtime.evaluate", map[string]any{"expression": wait, "awaitPromise": true}, &got)
-		if why == "" && got.Result.Value == "yes" {
+		errMessage := b.try("Runtime.evaluate", map[string]any{"expression": wait, "awaitPromise": true}, &got)
+		if errMessage == "" && got.Result.Value == "yes" {
 			return
 		}
-		if why == "" || !strings.Contains(why, "context") && !strings.Contains(why, "navigated") && !strings.Contains(why, "collected") {
-			b.tb.Fatalf("condition not met: %s: %s\n%s", condition, why, got.Result.Value)
+		if errMessage == "" || !strings.Contains(errMessage, "context") && !strings.Contains(errMessage, "navigated") && !strings.Contains(errMessage, "collected") {
+			b.tb.Fatalf("condition not met: %s: %s\n%s", condition, errMessage, got.Result.Value)
 		}
 	}
 	b.tb.Fatalf("too many navigations while waiting for %s", condition)
 }
 
-// do runs JavaScript on the page.
-func (b *browser) do(script string) {
+// eval runs JavaScript on the page.
+func (b *browser) eval(script string) {
 	b.tb.Helper()
 	var got struct {
 		ExceptionDetails *struct{ Exception struct{ Description string } }

@@ -15,14 +15,14 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A listener is one open stream of changes.
-type listener struct {
-	t     *testing.T
-	lines *bufio.Scanner
-	last  string // id of the last event that had one
+// A changeStream is one open stream of changes.
+type changeStream struct {
+	t      *testing.T
+	lines  *bufio.Scanner
+	lastID string // id of the last event that had one
 }
 
-func (s *site) listen(t *testing.T, path, lastID string) *listener {
+func (s *testServer) listen(t *testing.T, path, lastID string) *changeStream {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), "GET", s.url+path, nil)
 	must(t, err)
@@ -34,23 +34,23 @@ func (s *site) listen(t *testing.T, path, lastID string) *listener {
 	must(t, err)
 	t.Cleanup(func() { resp.Body.Close() })
 	if got := resp.Header.Get("Content-Type"); resp.StatusCode != 200 || got != "text/event-stream" {
-		t.Fatalf("%d %s", resp.StatusCode, got)
+		t.Fatalf("got %d %s, want 200 text/event-stream", resp.StatusCode, got)
 	}
-	return &listener{t: t, lines: bufio.NewScanner(resp.Body)}
+	return &changeStream{t: t, lines: bufio.NewScanner(resp.Body)}
 }
 
 // next returns the next event as "name data", "comment" for a heartbeat and ""
 // at the end.
-func (l *listener) next() string {
-	l.t.Helper()
+func (stream *changeStream) next() string {
+	stream.t.Helper()
 	name := ""
-	for l.lines.Scan() {
-		key, value, _ := strings.Cut(l.lines.Text(), ": ")
+	for stream.lines.Scan() {
+		key, value, _ := strings.Cut(stream.lines.Text(), ": ")
 		switch key {
 		case "event":
 			name = value
 		case "id":
-			l.last = value
+			stream.lastID = value
 		case "data":
 			return name + " " + value
 		case ":":
@@ -60,95 +60,95 @@ func (l *listener) next() string {
 	return ""
 }
 
-func (l *listener) want(event string) {
-	l.t.Helper()
-	if got := l.next(); got != event {
-		l.t.Fatalf("event %q, want %q", got, event)
+func (stream *changeStream) want(event string) {
+	stream.t.Helper()
+	if got := stream.next(); got != event {
+		stream.t.Fatalf("event %q, want %q", got, event)
 	}
 }
 
 func TestChanges(t *testing.T) {
-	s := newSite(t, nil)
-	all := s.listen(t, "/api/v1/changes", "")
-	all.want("ready {}")
-	users := s.listen(t, "/api/v1/changes?entity=user", "")
-	users.want("ready {}")
-	if _, err := api.ParseMark(all.last); err != nil {
-		t.Errorf("id: %v", err)
+	s := newTestServer(t, nil)
+	allChanges := s.listen(t, "/api/v1/changes", "")
+	allChanges.want("ready {}")
+	userChanges := s.listen(t, "/api/v1/changes?entity=user", "")
+	userChanges.want("ready {}")
+	if _, err := api.ParseSessionToken(allChanges.lastID); err != nil {
+		t.Errorf("event ID is not a session token: %v", err)
 	}
-	same := s.listen(t, "/api/v1/changes", all.last)
-	same.want("ready {}")
+	resumed := s.listen(t, "/api/v1/changes", allChanges.lastID)
+	resumed.want("ready {}")
 
-	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
-	change := `change {"entity":"account","id":"` + made.Item.ID + `","rev":` + revOf(t, made.Item.Token)
-	all.want(change + `}`)
-	same.want(change + `}`)
+	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
+	change := `change {"entity":"account","id":"` + created.Item.ID + `","rev":` + revOf(t, created.Item.ETag)
+	allChanges.want(change + `}`)
+	resumed.want(change + `}`)
 	user := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com"})
-	users.want(`change {"entity":"user","id":"` + user.Item.ID + `","rev":` + revOf(t, user.Item.Token) + `}`)
+	userChanges.want(`change {"entity":"user","id":"` + user.Item.ID + `","rev":` + revOf(t, user.Item.ETag) + `}`)
 
-	again := s.listen(t, "/api/v1/changes", all.last)
-	again.want(`reload {"reason":"changes were missed while the stream was disconnected"}`)
-	again.want("")
+	staleStream := s.listen(t, "/api/v1/changes", allChanges.lastID)
+	staleStream.want(`reload {"reason":"changes were missed while the stream was disconnected"}`)
+	staleStream.want("")
 
-	s.hold()
+	s.goOffline()
 	_, err := s.client.Patch(t.Context(), "user", user.Item.ID, "", api.Fields{"name": "Anna"}, 0)
 	must(t, err)
-	users.want(`change {"entity":"user","id":"` + user.Item.ID + `"}`)
+	userChanges.want(`change {"entity":"user","id":"` + user.Item.ID + `"}`)
 	s.run(t, scenario{name: "unknown entity", method: "GET", path: "/api/v1/changes?entity=zebra", status: 404, code: "unknown_entity"})
 }
 
 // A client that is too slow gets a reload event instead of a stream with gaps.
 func TestChanges_Overflow(t *testing.T) {
-	s := newSite(t, nil)
-	l := s.listen(t, "/api/v1/changes", "")
-	l.want("ready {}")
+	s := newTestServer(t, nil)
+	stream := s.listen(t, "/api/v1/changes", "")
+	stream.want("ready {}")
 	s.mu.Lock()
 	for w := range s.watchers {
 		close(w)
 		delete(s.watchers, w)
 	}
 	s.mu.Unlock()
-	l.want(`reload {"reason":"the client could not keep up with the changes"}`)
-	l.want("")
+	stream.want(`reload {"reason":"the client could not keep up with the changes"}`)
+	stream.want("")
 }
 
 func TestChanges_Heartbeat(t *testing.T) {
-	s := newSite(t, func(c *setup) { c.Heartbeat = time.Millisecond })
-	l := s.listen(t, "/api/v1/changes", "")
-	l.want("ready {}")
-	l.want("comment")
-	l.want("comment")
+	s := newTestServer(t, func(c *setup) { c.HeartbeatInterval = time.Millisecond })
+	stream := s.listen(t, "/api/v1/changes", "")
+	stream.want("ready {}")
+	stream.want("comment")
+	stream.want("comment")
 }
 
 func TestClient_Changes(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	var made client.Edited
+	var created client.EditResult
 	started := make(chan struct{})
 	go func() {
 		defer close(started)
 		s.waitFor(func() bool { return len(s.watchers) > 0 })
-		made = s.mustCreate(t, "account", api.Fields{"name": "Acme"})
+		created = s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	}()
 	for ev, err := range s.client.Changes(ctx, "account", "user") {
 		must(t, err)
 		<-started
-		if ev.Entity != "account" || ev.ID != made.Item.ID || ev.Rev == 0 {
-			t.Errorf("%+v", ev)
+		if ev.Entity != "account" || ev.ID != created.Item.ID || ev.Rev == 0 {
+			t.Errorf("got event %+v, want one for the new account", ev)
 		}
 		cancel()
 	}
 	for _, err := range s.client.Changes(t.Context(), "zebra") {
 		if crm.CodeOf(err) != crm.CodeUnknownEntity {
-			t.Errorf("unknown entity: %v", err)
+			t.Errorf("unknown entity: got %v, want unknown_entity", err)
 		}
 	}
 }
 
 // On cancellation, Run ends open streams, finishes requests and returns.
 func TestRun(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -157,7 +157,7 @@ func TestRun(t *testing.T) {
 	conn := &client.Client{BaseURL: "http://" + ln.Addr().String(), Token: s.token}
 	must(t, conn.Ready(t.Context()))
 	got := make(chan error, 1)
-	open := make(chan struct{})
+	streamOpen := make(chan struct{})
 	go func() {
 		for ev, err := range conn.Changes(t.Context()) {
 			if err != nil {
@@ -165,27 +165,27 @@ func TestRun(t *testing.T) {
 				return
 			}
 			if ev.Entity == "account" {
-				close(open)
+				close(streamOpen)
 			}
 		}
 	}()
 	s.waitFor(func() bool { return len(s.watchers) > 0 })
 	s.mustCreate(t, "account", api.Fields{"name": "Acme"})
-	<-open
+	<-streamOpen
 	cancel()
 	must(t, <-done)
 	if err := <-got; crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("the stream ended with %v", err)
 	}
 	if err := conn.Ready(t.Context()); crm.CodeOf(err) != crm.CodeUnavailable {
-		t.Errorf("after shutdown: %v", err)
+		t.Errorf("after shutdown: got %v, want unavailable", err)
 	}
-	if err := s.server.Run(t.Context(), closed{ln}); err == nil || errors.Is(err, context.Canceled) {
-		t.Errorf("Run of a closed listener: %v", err)
+	if err := s.server.Run(t.Context(), closedListener{ln}); err == nil || errors.Is(err, context.Canceled) {
+		t.Errorf("Run with a closed listener: got %v, want an accept error", err)
 	}
 }
 
-// closed is a listener whose Accept always fails.
-type closed struct{ net.Listener }
+// A closedListener is a listener whose Accept always fails.
+type closedListener struct{ net.Listener }
 
-func (closed) Accept() (net.Conn, error) { return nil, net.ErrClosed }
+func (closedListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }

@@ -36,39 +36,39 @@ type Config struct {
 
 	// Authenticate returns the actor that an Authorization header value identifies.
 	Authenticate func(header string) (actor string, err error)
-	// Locked returns an error while reading records at this node is blocked. If it is nil, the node is never
-	// locked.
-	Locked func() error
+	// CheckUnlocked returns an error while reading records at this node is blocked. If it is nil, the node is
+	// never locked.
+	CheckUnlocked func() error
 
 	// Operations on the node and its cluster.
-	Status      func(ctx context.Context) (api.Status, error)
-	Outbox      func(ctx context.Context) ([]api.OutboxEntry, error)
-	Check       func(ctx context.Context) ([]api.Finding, error)
-	CreateToken func(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error)
-	Thaw        func(ctx context.Context, actor string, n crm.NodeID) error // unfreezes a node, so that one of its disks can resume
-	VerifyAudit func() (v audit.Verified, signer string, err error)
-	Sign        func(text string) ([]byte, error) // signs with the node's key and appends its certificate
-	Peers       *Peers
-	Masters     Masters
-	Peering     Peering
-	Backups     *Backups
-	Wan         *Wan
-	Prober      *probe.Prober
-	Rollouts    *Rollouts
+	Status          func(ctx context.Context) (api.Status, error)
+	Outbox          func(ctx context.Context) ([]api.OutboxEntry, error)
+	CheckIntegrity  func(ctx context.Context) ([]api.Finding, error)
+	CreateJoinToken func(ctx context.Context, site, role string, ttl time.Duration) (api.JoinToken, error)
+	Thaw            func(ctx context.Context, actor string, n crm.NodeID) error // unfreezes a node, so that one of its disks can resume
+	VerifyAudit     func() (v audit.VerifyResult, signer string, err error)
+	Sign            func(text string) ([]byte, error) // signs text with the node's key and appends the node's certificate
+	Peers           *Peers
+	Masters         Masters
+	Peering         Peering
+	Backups         *Backups
+	WAN             *WAN
+	Prober          *probe.Prober
+	Rollouts        *Rollouts
 
 	Demo         *Demo  // nil: the demo routes do not exist
 	CookieSuffix string // appended to cookie names; must differ between nodes that share a host name
 
-	Web    fs.FS  // the web app's files; nil: no web app
-	Colour string // the portal's color, such as #1864ab; "": the default
+	Web         fs.FS  // the web app's files; nil: no web app
+	PortalColor string // the customer portal's color, such as #1864ab; "": the default
 
-	Registry    *prometheus.Registry // the node's metrics; New registers the server's and the App's
-	Tracer      *tracing.Tracer      // nil: tracing is disabled
-	Load        int                  // rate limit per user, service account or address, in records scanned per second; 0: no limit
-	MaxFile     int64                // size limit of an attachment, in bytes; 0: records.DefaultMaxFile
-	Proxies     []netip.Prefix       // networks of trusted proxies, in addition to loopback
-	OpenMetrics bool                 // whether /metrics is served without a token
-	Heartbeat   time.Duration        // interval of keepalive comments on an idle change stream; 0: 15 s
+	Registry          *prometheus.Registry // the node's metrics registry; New adds the metrics of the server and of App
+	Tracer            *tracing.Tracer      // nil: tracing is disabled
+	RateLimit         int                  // rate limit per user, service account or address, in records scanned per second; 0: no limit
+	MaxFileBytes      int64                // size limit of an attachment, in bytes; 0: records.DefaultMaxFile
+	TrustedProxies    []netip.Prefix       // networks of trusted proxies, in addition to loopback
+	PublicMetrics     bool                 // whether /metrics is served without a token
+	HeartbeatInterval time.Duration        // interval of keepalive comments on an idle change stream; 0: 15 s
 }
 
 // Backups holds a master's backup operations.
@@ -83,16 +83,16 @@ type Backups struct {
 
 // Peers holds the operations on the masters' Raft configuration.
 type Peers struct {
-	List     func(ctx context.Context) ([]api.Peer, error)
-	Remove   func(ctx context.Context, id string) error
-	Transfer func(ctx context.Context, id string) error // an empty id lets Raft choose the new leader
+	List               func(ctx context.Context) ([]api.Peer, error)
+	Remove             func(ctx context.Context, id string) error
+	TransferLeadership func(ctx context.Context, id string) error // an empty id lets Raft choose the new leader
 }
 
 // WAN holds the operations on a simulated WAN.
-type Wan struct {
+type WAN struct {
 	Links func(ctx context.Context) ([]api.SimulatedLink, error)
 	Cut   func(ctx context.Context, site string) error
-	Heal  func(ctx context.Context, site string) error // an empty site heals every link
+	Heal  func(ctx context.Context, site string) error // restores a site's links; an empty site restores all links
 }
 
 // Masters manages voters, cluster versions and the gossip key. Every master offers these operations, not
@@ -103,7 +103,7 @@ type Masters interface {
 	Health(ctx context.Context) (api.AutopilotState, error)
 	Policy() (api.AutopilotPolicy, error)
 	SetPolicy(ctx context.Context, p api.AutopilotPolicy) error
-	Upgrade(ctx context.Context) (upgrade.Status, error)
+	UpgradeStatus(ctx context.Context) (upgrade.Status, error)
 	Hold(on bool) error
 	Finalize(ctx context.Context) error
 	RotateGossipKey() error
@@ -113,7 +113,7 @@ type Masters interface {
 type Peering interface {
 	Certificates() ([]api.Certificate, error)
 	RotateCertificate(ctx context.Context) error
-	Gossip() api.Gossip
+	Gossip() api.GossipStatus
 }
 
 // Rollouts applies and verifies placement plans at a master.

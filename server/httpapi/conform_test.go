@@ -25,45 +25,45 @@ import (
 
 // A validatingServer fails the test if a response does not match the OpenAPI document. Every test in this
 // package uses one.
-type checked struct {
+type validatingServer struct {
 	*Server
-	tb   testing.TB
-	seen sync.Map // route and status → *atomic.Int32
+	tb          testing.TB
+	checkCounts sync.Map // route and status → *atomic.Int32
 }
 
 // maxChecks limits how often one server validates the same route and status, because some tests send
 // thousands of requests.
 const maxChecks = 20
 
-func (c *checked) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	out := &tee{ResponseWriter: w}
+func (c *validatingServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	out := &recordingWriter{ResponseWriter: w}
 	c.Server.ServeHTTP(out, r)
 	if _, isBenchmark := c.tb.(*testing.B); isBenchmark || out.status >= 300 && out.status < 400 {
 		return
 	}
-	if n, _ := c.seen.LoadOrStore(fmt.Sprint(r.Pattern, out.status), new(atomic.Int32)); n.(*atomic.Int32).Add(1) > maxChecks {
+	if n, _ := c.checkCounts.LoadOrStore(fmt.Sprint(r.Pattern, out.status), new(atomic.Int32)); n.(*atomic.Int32).Add(1) > maxChecks {
 		return
 	}
 	method, path, _ := strings.Cut(r.Pattern, " ")
-	if err := generic(c.Server).check(method, path, out.status, w.Header().Get("Content-Type"), out.body.Bytes()); err != nil {
+	if err := genericContract(c.Server).check(method, path, out.status, w.Header().Get("Content-Type"), out.body.Bytes()); err != nil {
 		c.tb.Errorf("%s %s: %v\n%.600s", r.Method, r.URL, err, out.body.Bytes())
 	}
 }
 
-type tee struct {
+type recordingWriter struct {
 	http.ResponseWriter
 	status int
 	body   bytes.Buffer
 }
 
-func (t *tee) Unwrap() http.ResponseWriter { return t.ResponseWriter }
+func (t *recordingWriter) Unwrap() http.ResponseWriter { return t.ResponseWriter }
 
-func (t *tee) WriteHeader(status int) {
+func (t *recordingWriter) WriteHeader(status int) {
 	t.status = status
 	t.ResponseWriter.WriteHeader(status)
 }
 
-func (t *tee) Write(b []byte) (int, error) {
+func (t *recordingWriter) Write(b []byte) (int, error) {
 	t.body.Write(b)
 	return t.ResponseWriter.Write(b)
 }
@@ -90,51 +90,51 @@ func newContract(doc any) *contract {
 	return c
 }
 
-var genericContract struct {
+var cachedContract struct {
 	sync.Once
 	*contract
 }
 
-// generic returns a contract in which {entity} routes keep their generic types, so that it is valid for
-// any schema.
-func generic(s *Server) *contract {
-	genericContract.Do(func() {
-		d := document{newRegistry(), map[string]*huma.PathItem{}}
-		for _, r := range slices.Concat(s.routes(), s.customerRoutes()) {
+// genericContract returns a cached contract in which {entity} routes keep their generic types, so that it
+// is valid for any schema.
+func genericContract(s *Server) *contract {
+	cachedContract.Do(func() {
+		d := openAPIBuilder{newRegistry(), map[string]*huma.PathItem{}}
+		for _, r := range slices.Concat(s.routes(), s.portalOnlyRoutes()) {
 			if r.id != "" {
-				d.add(r.method, r.under+r.path, d.operation(&r))
+				d.add(r.method, r.prefix+r.path, d.operation(&r))
 			}
-			if r.id != "" && r.allow == customers && r.under == "" {
+			if r.id != "" && r.allow == staffAndCustomers && r.prefix == "" {
 				d.add(r.method, portalPath+r.path, d.operation(&r))
 			}
 		}
 		d.finishTypes()
-		genericContract.contract = newContract(&huma.OpenAPI{Paths: d.paths, Components: &huma.Components{Schemas: d.types}})
+		cachedContract.contract = newContract(&huma.OpenAPI{Paths: d.paths, Components: &huma.Components{Schemas: d.types}})
 	})
-	return genericContract.contract
+	return cachedContract.contract
 }
 
 // check validates one response. It ignores routes that the document does not describe, such as pages.
 func (c *contract) check(method, path string, status int, media string, body []byte) error {
-	at := []string{"paths", path, strings.ToLower(method), "responses", strconv.Itoa(status), "content", mediaJSON, "schema"}
+	location := []string{"paths", path, strings.ToLower(method), "responses", strconv.Itoa(status), "content", mediaJSON, "schema"}
 	switch {
-	case !has(c.doc, at[:3]...):
+	case !hasJSONPath(c.doc, location[:3]...):
 		return nil
 	case status >= 400:
-		at = []string{"components", "schemas", "Problem"}
-	case !has(c.doc, at[:5]...):
+		location = []string{"components", "schemas", "Problem"}
+	case !hasJSONPath(c.doc, location[:5]...):
 		return fmt.Errorf("status %d is not declared", status)
-	case (media == mediaJSON) != has(c.doc, at...):
+	case (media == mediaJSON) != hasJSONPath(c.doc, location...):
 		return fmt.Errorf("media type %q is not declared", media)
 	case media != mediaJSON:
 		return nil
 	}
-	for i, part := range at {
-		at[i] = url.PathEscape(strings.ReplaceAll(part, "/", "~1"))
+	for i, part := range location {
+		location[i] = url.PathEscape(strings.ReplaceAll(part, "/", "~1"))
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	schema, err := c.compiler.Compile("openapi.json#/" + strings.Join(at, "/"))
+	schema, err := c.compiler.Compile("openapi.json#/" + strings.Join(location, "/"))
 	if err != nil {
 		return err
 	}
@@ -147,7 +147,7 @@ func (c *contract) check(method, path string, status int, media string, body []b
 
 // Records with a value in every field match their entity's OpenAPI types.
 func TestOpenAPI_EntityTypes(t *testing.T) {
-	m := newMatrix(t)
+	m := newPermissionMatrix(t)
 	c := newContract(m.server.openAPI(m.schema))
 	for _, e := range catalog.Entities() {
 		for _, query := range []string{"", "?expand=*"} {
@@ -164,37 +164,37 @@ func TestOpenAPI_EntityTypes(t *testing.T) {
 
 // No operation takes or returns a value of unknown shape, except where another standard defines it.
 func TestOpenAPI_NothingUntyped(t *testing.T) {
-	doc := newSite(t, nil).document(t)
-	var walk func(at string, schema any)
-	walk = func(at string, schema any) {
+	doc := newTestServer(t, nil).document(t)
+	var walk func(location string, schema any)
+	walk = func(location string, schema any) {
 		s, _ := schema.(map[string]any)
 		forms, _ := s["anyOf"].([]any)
 		properties, _ := s["properties"].(map[string]any)
-		rest, typedRest := s["additionalProperties"].(map[string]any)
-		untyped := s["type"] == nil && s["$ref"] == nil && forms == nil || s["type"] == "object" && len(properties) == 0 && !typedRest && s["additionalProperties"] != false
-		if webAuthn := strings.HasPrefix(at, "Protocol") || strings.HasSuffix(at, ".passkey"); untyped && !webAuthn {
-			t.Errorf("%s is untyped: %v", at, s)
+		additional, hasTypedAdditional := s["additionalProperties"].(map[string]any)
+		untyped := s["type"] == nil && s["$ref"] == nil && forms == nil || s["type"] == "object" && len(properties) == 0 && !hasTypedAdditional && s["additionalProperties"] != false
+		if webAuthn := strings.HasPrefix(location, "Protocol") || strings.HasSuffix(location, ".passkey"); untyped && !webAuthn {
+			t.Errorf("%s is untyped: %v", location, s)
 		}
 		for _, form := range forms {
-			walk(at, form)
+			walk(location, form)
 		}
 		for name, p := range properties {
-			walk(at+"."+name, p)
+			walk(location+"."+name, p)
 		}
-		if typedRest {
-			walk(at+".*", rest)
+		if hasTypedAdditional {
+			walk(location+".*", additional)
 		}
 		if s["items"] != nil {
-			walk(at+"[]", s["items"])
+			walk(location+"[]", s["items"])
 		}
 	}
-	for name, schema := range dig(doc, "components", "schemas").(map[string]any) {
+	for name, schema := range jsonAt(doc, "components", "schemas").(map[string]any) {
 		walk(name, schema)
 	}
 	for path, item := range doc["paths"].(map[string]any) {
 		for method, op := range item.(map[string]any) {
-			for _, part := range append(slices.Collect(maps.Values(dig(op, "responses").(map[string]any))), dig(op, "requestBody")) {
-				if schema := dig(part, "content", mediaJSON, "schema"); schema != nil {
+			for _, part := range append(slices.Collect(maps.Values(jsonAt(op, "responses").(map[string]any))), jsonAt(op, "requestBody")) {
+				if schema := jsonAt(part, "content", mediaJSON, "schema"); schema != nil {
 					walk(method+" "+path, schema)
 				}
 			}
@@ -202,17 +202,17 @@ func TestOpenAPI_NothingUntyped(t *testing.T) {
 	}
 }
 
-var update = flag.Bool("update", false, "rewrite docs/openapi.json")
+var update = flag.Bool("update", false, "rewrite docs/api/openapi.json")
 
-// docs/openapi.json is the document without entities. The web app's types are generated from it.
+// docs/api/openapi.json is the document without entities. The web app's types are generated from it.
 func TestOpenAPI_Published(t *testing.T) {
-	const file = "../../docs/openapi.json"
-	want, err := json.MarshalIndent(newSite(t, nil).server.openAPI(new(crm.Schema)), "", " ")
+	const file = "../../docs/api/openapi.json"
+	want, err := json.MarshalIndent(newTestServer(t, nil).server.openAPI(new(crm.Schema)), "", " ")
 	must(t, err)
 	if want = append(want, '\n'); *update {
 		must(t, os.WriteFile(file, want, 0o644))
 	}
 	if got, err := os.ReadFile(file); err != nil || !bytes.Equal(got, want) {
-		t.Errorf("docs/openapi.json is out of date (%v): run go test ./server/httpapi -run TestOpenAPI_Published -update", err)
+		t.Errorf("docs/api/openapi.json is out of date (%v): run go test ./server/httpapi -run TestOpenAPI_Published -update", err)
 	}
 }

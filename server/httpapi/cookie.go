@@ -11,13 +11,13 @@ import (
 
 // Cookie names. cookieChallenge identifies a pending authentication step, such as a passkey challenge.
 const (
-	cookieSession = "session"
-	cookieBegun   = "begun"
+	cookieSession   = "session"
+	cookieChallenge = "challenge"
 )
 
 // isLocalHTTP reports whether r is a plain HTTP request to a loopback host name or address. For all other
 // requests, cookies require TLS.
-func local(r *http.Request) bool {
+func isLocalHTTP(r *http.Request) bool {
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
@@ -31,7 +31,7 @@ func local(r *http.Request) bool {
 // a host, so nodes that used the same name would overwrite each other's sessions.
 func (s *Server) cookieName(r *http.Request, name string) string {
 	name += s.cfg.CookieSuffix
-	if local(r) {
+	if isLocalHTTP(r) {
 		return name
 	}
 	return "__Host-" + name
@@ -40,7 +40,7 @@ func (s *Server) cookieName(r *http.Request, name string) string {
 // setCookie stores secret in a cookie that lasts until the browser closes. An empty secret deletes the
 // cookie.
 func (s *Server) setCookie(w http.ResponseWriter, r *http.Request, name, secret string) {
-	c := http.Cookie{Name: s.cookieName(r, name), Value: secret, Path: "/", Secure: !local(r), HttpOnly: true, SameSite: http.SameSiteLaxMode}
+	c := http.Cookie{Name: s.cookieName(r, name), Value: secret, Path: "/", Secure: !isLocalHTTP(r), HttpOnly: true, SameSite: http.SameSiteLaxMode}
 	if secret == "" {
 		c.MaxAge = -1
 	}
@@ -55,10 +55,10 @@ func (s *Server) cookie(r *http.Request, name string) string {
 	return c.Value
 }
 
-func visitorOf(r *http.Request) identity.Visitor {
+func clientInfo(r *http.Request) identity.Client {
 	scheme := "https://"
-	if local(r) {
+	if isLocalHTTP(r) {
 		scheme = "http://"
 	}
-	return identity.Visitor{Address: addressOf(r), Agent: r.UserAgent(), Origin: scheme + r.Host}
+	return identity.Client{Address: clientIP(r), UserAgent: r.UserAgent(), Origin: scheme + r.Host}
 }

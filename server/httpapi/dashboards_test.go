@@ -13,7 +13,7 @@ import (
 
 // A report is validated when it is saved, and a dashboard returns it with its results.
 func TestDashboard(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme", "industry": "Mining"}).Item.ID
 	now := s.now
 	month := time.Date(now.Year(), now.Month(), 1, 0, 0, 0, 0, time.UTC)
@@ -33,52 +33,52 @@ func TestDashboard(t *testing.T) {
 			t.Errorf("%s: %v, want an error at %q", body, err, item)
 		}
 	}
-	report := api.SavedReport{Name: "Closing", Entity: "opportunity", Measure: "sum(amount) as amount", Filter: `account.industry == "Mining"`, Period: "close_date:this_month", Shown: "number"}
+	report := api.SavedReport{Name: "Closing", Entity: "opportunity", Measure: "sum(amount) as amount", Filter: `account.industry == "Mining"`, Period: "close_date:this_month", Chart: "number"}
 	_, err := s.client.SaveReport(t.Context(), report, 0)
 	must(t, err)
 	saved, err := s.client.SavedReports(t.Context())
 	must(t, err)
-	if len(saved) != 1 || saved[0].Period != report.Period || saved[0].By != "ana" {
-		t.Fatalf("the saved reports are %+v", saved)
+	if len(saved) != 1 || saved[0].Period != report.Period || saved[0].Owner != "ana" {
+		t.Fatalf("got saved reports %+v, want ana's one report", saved)
 	}
-	page := s.mustCreate(t, "dashboard", api.Fields{"name": "Mine"}).Item.ID
-	for place, width := range []int{2, 1} {
-		s.mustCreate(t, "dashboard_card", api.Fields{"dashboard": page, "report": saved[0].ID, "place": 2 - place, "width": width})
+	dashboardID := s.mustCreate(t, "dashboard", api.Fields{"name": "Mine"}).Item.ID
+	for i, width := range []int{2, 1} {
+		s.mustCreate(t, "dashboard_card", api.Fields{"dashboard": dashboardID, "report": saved[0].ID, "position": 2 - i, "width": width})
 	}
 	var got struct {
 		Cards []struct {
 			Width   int
 			Report  api.SavedReport
-			Result  api.ReportText
+			Result  api.ReportResult
 			Problem *api.Problem
 		}
 	}
-	show := func() {
+	loadDashboard := func() {
 		t.Helper()
 		got.Cards = nil
-		err = s.client.Do(t.Context(), "GET", "/api/v1/dashboards/"+page, nil, &got)
+		err = s.client.Do(t.Context(), "GET", "/api/v1/dashboards/"+dashboardID, nil, &got)
 		must(t, err)
 	}
-	show()
+	loadDashboard()
 	if len(got.Cards) != 2 || got.Cards[0].Width != 1 || got.Cards[1].Report.Name != "Closing" {
-		t.Fatalf("the dashboard shows %+v", got)
+		t.Fatalf("got dashboard %+v, want two cards in position order", got)
 	}
 	result := got.Cards[0].Result
-	if now, before := string(result.Totals[1]), string(result.Before[1]); now != `{"amount":"100.00","currency":"EUR"}` || before != `{"amount":"30.00","currency":"EUR"}` {
-		t.Errorf("got %s for this month and %s for the previous one, want 100 and 30 EUR", now, before)
+	if current, previous := string(result.Totals[1]), string(result.PreviousTotals[1]); current != `{"amount":"100.00","currency":"EUR"}` || previous != `{"amount":"30.00","currency":"EUR"}` {
+		t.Errorf("got %s for this month and %s for the previous one, want 100 and 30 EUR", current, previous)
 	}
-	found, _, err := s.client.Page(t.Context(), "opportunity", client.Query{Filter: result.Filter})
+	page, _, err := s.client.Page(t.Context(), "opportunity", client.Query{Filter: result.Filter})
 	must(t, err)
-	if len(found.Items) != 1 {
-		t.Errorf("the report's filter %s lists %d records, want the one that it counts", result.Filter, len(found.Items))
+	if len(page.Items) != 1 {
+		t.Errorf("the report's filter %s lists %d records, want the one that it counts", result.Filter, len(page.Items))
 	}
 	if _, err := s.client.Delete(t.Context(), "saved_report", saved[0].ID, "", 0); err != nil {
 		t.Fatal(err)
 	}
-	if show(); len(got.Cards) != 0 {
-		t.Errorf("a report that was deleted has %d cards", len(got.Cards))
+	if loadDashboard(); len(got.Cards) != 0 {
+		t.Errorf("after deleting the report: got %d cards, want 0", len(got.Cards))
 	}
 	if err := s.client.Do(t.Context(), "GET", "/api/v1/dashboards/"+acme, nil, &got); crm.CodeOf(err) != crm.CodeNotFound {
-		t.Errorf("unknown dashboard: %v", err)
+		t.Errorf("unknown dashboard: got %v, want not_found", err)
 	}
 }

@@ -16,12 +16,12 @@ const DemoSignInPath = "/demo/signin"
 // Demo configures the routes that exist only in `tradepost dev`: sign-in links, and the web app's
 // WAN switch. They serve only requests from this machine and are not in the OpenAPI document.
 type Demo struct {
-	Users     map[string]crm.RecordID // by the secret of the user's sign-in link
+	Users     map[string]crm.RecordID // user IDs, keyed by the secret in each user's sign-in link
 	Online    func() bool             // reports whether this branch's WAN is up; nil at a master
 	SetOnline func(online bool) error // restores or cuts this branch's WAN; nil at a master
 }
 
-// demoWAN is the state of the WAN switch.
+// demoWAN is the state of the web app's switch that takes the branch offline and online.
 type demoWAN struct {
 	Online *bool `json:"online"`
 }
@@ -34,8 +34,8 @@ func (s *Server) demoRoutes() []route {
 	routes := []route{webPage("GET "+DemoSignInPath, app.AuditSignIn, s.signInDemo)}
 	if d.SetOnline != nil {
 		routes = append(routes,
-			op("GET /demo/wan", "", staff, app.AuditDenials, handle(d.showWAN), "", whileLocked),
-			op("PUT /demo/wan", "", staff, app.AuditAction, do(d.setWAN), "", whileLocked))
+			newRoute("GET /demo/wan", "", staff, app.AuditDenials, handle(d.showWAN), "", whileLocked),
+			newRoute("PUT /demo/wan", "", staff, app.AuditAction, handleNoResult(d.setWAN), "", whileLocked))
 	}
 	for i, r := range routes {
 		routes[i].serve = func(x *exchange) error {
@@ -54,8 +54,8 @@ func (s *Server) demoRoutes() []route {
 // requireLoopback refuses requests from other machines, including those that a proxy forwards. It
 // also checks the Host header, which defeats DNS rebinding.
 func requireLoopback(r *http.Request) error {
-	peer, err := netip.ParseAddr(addressOf(r))
-	if err != nil || !peer.IsLoopback() || !local(r) || r.Header.Get("X-Forwarded-For") != "" || r.Header.Get("Forwarded") != "" {
+	peer, err := netip.ParseAddr(clientIP(r))
+	if err != nil || !peer.IsLoopback() || !isLocalHTTP(r) || r.Header.Get("X-Forwarded-For") != "" || r.Header.Get("Forwarded") != "" {
 		return &crm.Error{Code: crm.CodeForbidden, Item: r.URL.Path, Message: "the demo accepts this request only from the machine it runs on; open the link there, exactly as printed"}
 	}
 	return nil
@@ -68,17 +68,19 @@ func (s *Server) signInDemo(x *exchange, r *http.Request) error {
 		if subtle.ConstantTimeCompare(key, []byte(secret)) != 1 {
 			continue
 		}
-		who, err := s.cfg.Accounts.Gate.SignInDemo(x.ctx(), visitorOf(r), user)
-		if err := s.entered(x, who, err); err != nil {
+		result, err := s.cfg.Accounts.Authenticator.SignInDemo(x.ctx(), clientInfo(r), user)
+		if err := s.completeSignIn(x, result, err); err != nil {
 			return err
 		}
-		return toApp(x, r)
+		return redirectToApp(x, r)
 	}
 	return &crm.Error{Code: crm.CodeUnauthorized, Item: "key", Message: "this sign-in link is not valid; the links change each time the demo starts, so use one that the running demo printed"}
 }
 
 // isDemoSession reports whether a session with the given sign-in method came from a link of this demo.
-func (s *Server) isDemoSession(way string) bool { return s.cfg.Demo != nil && way == identity.WayDemo }
+func (s *Server) isDemoSession(method string) bool {
+	return s.cfg.Demo != nil && method == identity.MethodDemo
+}
 
 func (d *Demo) showWAN(*exchange, app.None) (demoWAN, error) {
 	return demoWAN{Online: new(d.Online())}, nil

@@ -20,32 +20,32 @@ import (
 
 // chunkTimeout is the write timeout for one chunk of a download. A master cannot free old database pages
 // while it sends a backup, so a stalled client must time out.
-const pieceTimeout = time.Minute
+const chunkTimeout = time.Minute
 
 // download streams the output of write as a file. If write fails before its first byte, the client gets
 // the error. If it fails later, the connection is aborted, so that a truncated file does not look
 // complete.
 func (x *exchange) download(media string, write func(io.Writer) error) error {
-	x.noDeadline()
+	x.clearDeadlines()
 	x.Header().Set("Content-Type", media)
-	err := write(pieceWriter{x})
-	if err != nil && x.begun {
+	err := write(chunkWriter{x})
+	if err != nil && x.headerSent {
 		x.server.log.Warn("download aborted", "path", x.route.path, "error", err)
 		panic(http.ErrAbortHandler)
 	}
 	return err
 }
 
-type pieceWriter struct{ x *exchange }
+type chunkWriter struct{ x *exchange }
 
-func (w pieceWriter) Write(b []byte) (int, error) {
-	if err := http.NewResponseController(w.x).SetWriteDeadline(time.Now().Add(pieceTimeout)); err != nil {
+func (w chunkWriter) Write(b []byte) (int, error) {
+	if err := http.NewResponseController(w.x).SetWriteDeadline(time.Now().Add(chunkTimeout)); err != nil {
 		return 0, err
 	}
 	return w.x.Write(b)
 }
 
-func export(x *exchange, in records.ExportInput) error {
+func exportRecords(x *exchange, in records.ExportInput) error {
 	file, err := records.NewExport(x.ctx(), &x.call, in)
 	if err != nil {
 		return err
@@ -54,42 +54,42 @@ func export(x *exchange, in records.ExportInput) error {
 		x.Header().Set("Trailer", api.HeaderUnreadable)
 	}
 	err = x.download(file.MediaType, func(w io.Writer) error { return file.Write(x.ctx(), w) })
-	if file.Unreadable > 0 {
-		x.Header().Set(api.HeaderUnreadable, strconv.Itoa(file.Unreadable))
+	if file.UnreadableValues > 0 {
+		x.Header().Set(api.HeaderUnreadable, strconv.Itoa(file.UnreadableValues))
 	}
 	return err
 }
 
 func exportAudit(x *exchange, in privacy.AuditFilter) error {
 	x.Header().Set("Content-Disposition", `attachment; filename="audit.jsonl"`)
-	return x.download(mediaLines, func(w io.Writer) error { return privacy.ExportAudit(x.ctx(), &x.call, in, w) })
+	return x.download(mediaJSONLines, func(w io.Writer) error { return privacy.ExportAudit(x.ctx(), &x.call, in, w) })
 }
 
 const (
-	mediaLines = "application/jsonl"
-	mediaBytes = "application/octet-stream"
-	mediaCSV   = "text/csv; charset=utf-8"
+	mediaJSONLines = "application/jsonl"
+	mediaBytes     = "application/octet-stream"
+	mediaCSV       = "text/csv; charset=utf-8"
 )
 
 // inlineImageTypes are the media types that a browser may display inline. None of them can contain a
 // script.
-var pictures = map[string]bool{"image/png": true, "image/jpeg": true, "image/gif": true, "image/webp": true, "image/bmp": true}
+var inlineImageTypes = map[string]bool{"image/png": true, "image/jpeg": true, "image/gif": true, "image/webp": true, "image/bmp": true}
 
 // sandboxPolicy is a Content-Security-Policy that prevents a browser from executing anything in a
 // downloaded file.
-const sandbox = "default-src 'none'; sandbox"
+const sandboxPolicy = "default-src 'none'; sandbox"
 
-func attachment(x *exchange, in app.ByID) error {
-	f, err := records.Content(x.ctx(), &x.call, in)
+func downloadAttachment(x *exchange, in app.ByID) error {
+	f, err := records.FileContent(x.ctx(), &x.call, in)
 	if err != nil {
 		return err
 	}
-	if !pictures[f.Type] {
+	if !inlineImageTypes[f.Type] {
 		f.Type = mediaBytes
 	}
 	h := x.Header()
 	h.Set("Content-Type", f.Type)
-	h.Set("Content-Security-Policy", sandbox)
+	h.Set("Content-Security-Policy", sandboxPolicy)
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Content-Disposition", cmp.Or(mime.FormatMediaType("attachment", map[string]string{"filename": f.Name}), "attachment"))
 	http.ServeContent(x, x.r, "", time.Time{}, bytes.NewReader(f.Content))
@@ -101,8 +101,8 @@ type profileInput struct {
 	Duration api.Duration `query:"duration" doc:"Duration of a CPU profile, such as 10s; at most 5m"`
 }
 
-// profile returns a pprof profile. It contains function names and counts, but no memory contents.
-func profile(ctx context.Context, _ *app.Call, in profileInput) (app.File, error) {
+// captureProfile returns a pprof profile. It contains function names and counts, but no memory contents.
+func captureProfile(ctx context.Context, _ *app.Call, in profileInput) (app.File, error) {
 	var b bytes.Buffer
 	var err error
 	if in.Kind == "cpu" {
@@ -114,8 +114,8 @@ func profile(ctx context.Context, _ *app.Call, in profileInput) (app.File, error
 }
 
 func profileCPU(ctx context.Context, w io.Writer, d time.Duration) error {
-	if d <= 0 || d > api.MaxProfile {
-		return app.Invalid("duration", "%q is not valid; use a duration such as 10s, up to %s", d, api.MaxProfile)
+	if d <= 0 || d > api.MaxProfileDuration {
+		return app.Invalid("duration", "%q is not valid; use a duration such as 10s, up to %s", d, api.MaxProfileDuration)
 	}
 	if err := pprof.StartCPUProfile(w); err != nil {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "profile", Item: "cpu", Message: "another CPU profile is in progress; try again when it has finished", Err: err}

@@ -12,84 +12,84 @@ import (
 // A user enters a duplicate account, gets a warning, finds the pair and merges it. The old ID still works
 // for reads, edits and unmerging.
 func TestDuplicates(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	ctx := t.Context()
-	old := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda", "phone": "+351 21 000 01 00"})
+	original := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda", "phone": "+351 21 000 01 00"})
 	s.mustCreate(t, "account", api.Fields{"name": "Harbour"})
 	draft := api.Fields{"name": "ACME", "phone": "+351 21 0000100", "website": "https://acme.example"}
 	found, err := s.client.FindDuplicates(ctx, "account", draft)
 	must(t, err)
-	if found.Count != 1 || found.Items[0].Records[0].ID != old.Item.ID || !found.Items[0].Sure {
-		t.Fatalf("a draft: %+v", found)
+	if found.Count != 1 || found.Items[0].Records[0].ID != original.Item.ID || !found.Items[0].Certain {
+		t.Fatalf("duplicates of an account draft: got %+v, want one certain match", found)
 	}
 	if found, err = s.client.FindDuplicates(ctx, "order", api.Fields{}); err != nil || found.Count != 0 {
-		t.Errorf("a draft of an order: %+v, %v", found, err)
+		t.Errorf("duplicates of an order draft: got %+v, %v, want none", found, err)
 	}
-	double := s.mustCreate(t, "account", draft)
-	order := s.mustCreate(t, "order", api.Fields{"account": double.Item.ID, "order_date": "2026-01-02"})
+	duplicate := s.mustCreate(t, "account", draft)
+	order := s.mustCreate(t, "order", api.Fields{"account": duplicate.Item.ID, "order_date": "2026-01-02"})
 	found, err = s.client.Duplicates(ctx, "account", 10)
 	must(t, err)
-	if found.Count != 1 || found.Items[0].Records[0].ID != old.Item.ID || found.Items[0].Records[1].ID != double.Item.ID ||
+	if found.Count != 1 || found.Items[0].Records[0].ID != original.Item.ID || found.Items[0].Records[1].ID != duplicate.Item.ID ||
 		strings.Join(found.Items[0].Reasons, ", ") != "same phone, same name" {
-		t.Fatalf("pairs: %+v", found)
+		t.Fatalf("got pairs %+v, want one with the same phone and name", found)
 	}
 
-	merged, err := s.client.Merge(ctx, "account", double.Item.ID, old.Item.ID, []string{"name"}, 0)
+	merged, err := s.client.Merge(ctx, "account", duplicate.Item.ID, original.Item.ID, []string{"name"}, 0)
 	must(t, err)
-	if merged.Item.ID != old.Item.ID || merged.Item.Text("name") != "ACME" || merged.Item.Text("website") != "https://acme.example" {
-		t.Fatalf("merged: %s", merged.Record)
+	if merged.Item.ID != original.Item.ID || merged.Item.Text("name") != "ACME" || merged.Item.Text("website") != "https://acme.example" {
+		t.Fatalf("unexpected record after the merge: %s", merged.Record)
 	}
-	if it, _, err := s.client.Get(ctx, "account", double.Item.ID, client.Asked{}); err != nil || it.ID != old.Item.ID {
-		t.Errorf("the old id leads to %+v, %v", it, err)
+	if record, _, err := s.client.Get(ctx, "account", duplicate.Item.ID, client.ReadOptions{}); err != nil || record.ID != original.Item.ID {
+		t.Errorf("get by the merged ID: got %+v, %v, want the surviving record", record, err)
 	}
-	if it, _, err := s.client.Get(ctx, "order", order.Item.ID, client.Asked{}); err != nil || it.Text("account") != old.Item.ID {
-		t.Errorf("the order: %+v, %v", it, err)
+	if record, _, err := s.client.Get(ctx, "order", order.Item.ID, client.ReadOptions{}); err != nil || record.Text("account") != original.Item.ID {
+		t.Errorf("got order %+v, %v, want it linked to the surviving record", record, err)
 	}
-	for _, token := range []string{"", double.Item.Token} { // without a version, and with one from before the merge
-		edited, err := s.client.Patch(ctx, "account", double.Item.ID, token, api.Fields{"website": "https://acme.example/" + token}, 0)
+	for _, version := range []string{"", duplicate.Item.ETag} { // without a version, and with one from before the merge
+		edited, err := s.client.Patch(ctx, "account", duplicate.Item.ID, version, api.Fields{"website": "https://acme.example/" + version}, 0)
 		must(t, err)
-		if edited.Outcome.Kind == "rejected" || edited.Item.ID != old.Item.ID {
-			t.Errorf("edited under the old id: %+v %s", edited.Outcome, edited.Record)
+		if edited.Outcome.Kind == "rejected" || edited.Item.ID != original.Item.ID {
+			t.Errorf("edit by the merged ID: got %+v %s, want it applied to the surviving record", edited.Outcome, edited.Record)
 		}
 	}
-	_, err = s.client.Merge(ctx, "account", double.Item.ID, old.Item.ID, nil, 0)
+	_, err = s.client.Merge(ctx, "account", duplicate.Item.ID, original.Item.ID, nil, 0)
 	if crm.CodeOf(err) != crm.CodeInvalid {
-		t.Errorf("merged twice: %v", err)
+		t.Errorf("second merge: got %v, want invalid", err)
 	}
 
-	parted, err := s.client.Restore(ctx, "account", double.Item.ID, 0)
+	unmerged, err := s.client.Restore(ctx, "account", duplicate.Item.ID, 0)
 	must(t, err)
-	if parted.Item == nil || parted.Item.ID != double.Item.ID || parted.Item.Text("name") != "ACME" {
-		t.Fatalf("unmerged: %s", parted.Record)
+	if unmerged.Item == nil || unmerged.Item.ID != duplicate.Item.ID || unmerged.Item.Text("name") != "ACME" {
+		t.Fatalf("unexpected record after the unmerge: %s", unmerged.Record)
 	}
-	if it, _, err := s.client.Get(ctx, "account", old.Item.ID, client.Asked{}); err != nil || it.Text("name") != "Acme Lda" {
-		t.Errorf("the surviving record: %+v, %v", it, err)
+	if record, _, err := s.client.Get(ctx, "account", original.Item.ID, client.ReadOptions{}); err != nil || record.Text("name") != "Acme Lda" {
+		t.Errorf("surviving record after the unmerge: got %+v, %v, want its original name", record, err)
 	}
 	if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 0 {
 		t.Errorf("an unmerged pair is listed again: %+v, %v", found, err)
 	}
 
-	twin := s.mustCreate(t, "account", api.Fields{"name": "Harbour"})
+	sameName := s.mustCreate(t, "account", api.Fields{"name": "Harbour"})
 	if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 1 {
-		t.Fatalf("two accounts with the same name: %+v, %v", found, err)
+		t.Fatalf("two accounts with the same name: got %+v, %v, want one pair", found, err)
 	}
 	a, b := found.Items[0].Records[0].ID, found.Items[0].Records[1].ID
 	for range 2 {
-		said, err := s.client.Distinguish(ctx, "account", a, b, 0)
+		dismissal, err := s.client.DismissDuplicate(ctx, "account", a, b, 0)
 		must(t, err)
 		if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 0 {
 			t.Errorf("a dismissed pair is listed: %+v, %v", found, err)
 		}
-		_, err = s.client.Delete(ctx, "distinction", said.Item.ID, said.Item.Token, 0)
+		_, err = s.client.Delete(ctx, "dismissed_duplicate", dismissal.Item.ID, dismissal.Item.ETag, 0)
 		must(t, err)
 		if found, err = s.client.Duplicates(ctx, "account", 10); err != nil || found.Count != 1 {
-			t.Errorf("after deleting the dismissal: %+v, %v", found, err)
+			t.Errorf("after deleting the dismissal: got %+v, %v, want one pair", found, err)
 		}
 		a, b = b, a
 	}
-	s.run(t, scenario{name: "dismiss a record against itself", method: "POST", path: "/api/v1/account/" + twin.Item.ID + "/distinguish", body: `{"from":"` + twin.Item.ID + `"}`, status: 400, code: "invalid"})
+	s.run(t, scenario{name: "dismiss a record against itself", method: "POST", path: "/api/v1/account/" + sameName.Item.ID + "/dismiss-duplicate", body: `{"from":"` + sameName.Item.ID + `"}`, status: 400, code: "invalid"})
 	s.run(t, scenario{name: "unsupported entity", method: "GET", path: "/api/v1/duplicates?entity=order", status: 400, code: "invalid", want: []string{"account, contact, lead"}})
-	s.run(t, scenario{name: "merge into an unknown record", method: "POST", path: "/api/v1/account/" + old.Item.ID + "/merge", body: `{"into":"` + none + `"}`, status: 404, code: "not_found"})
+	s.run(t, scenario{name: "merge into an unknown record", method: "POST", path: "/api/v1/account/" + original.Item.ID + "/merge", body: `{"into":"` + missingID + `"}`, status: 404, code: "not_found"})
 	s.run(t, scenario{name: "merge op", method: "POST", path: "/api/v1/mutations", status: 200, want: []string{`"records":[null]`},
-		body: `{"ops":[{"op":"merge","entity":"account","record":"` + double.Item.ID + `","into":"` + old.Item.ID + `"}]}`})
+		body: `{"ops":[{"op":"merge","entity":"account","record":"` + duplicate.Item.ID + `","into":"` + original.Item.ID + `"}]}`})
 }

@@ -15,100 +15,100 @@ import (
 
 // The ops of a mutation, such as an order and its lines, are applied atomically.
 func TestMutations(t *testing.T) {
-	s := newSite(t, nil)
-	s.mustCreate(t, "account", api.Fields{"id": acme, "name": "Acme", "tags": []string{"red"}})
-	order := `{"op":"create","entity":"order","record":"` + lines + `","fields":{"account":"` + acme + `","order_date":"2026-11-21","number":"X-1"}}`
-	line := `{"op":"create","entity":"order_line","fields":{"order":"` + lines + `","quantity":"2","unit_price":"3.50 EUR"}}`
+	s := newTestServer(t, nil)
+	s.mustCreate(t, "account", api.Fields{"id": acmeID, "name": "Acme", "tags": []string{"red"}})
+	order := `{"op":"create","entity":"order","record":"` + orderID + `","fields":{"account":"` + acmeID + `","order_date":"2026-11-21","number":"X-1"}}`
+	line := `{"op":"create","entity":"order_line","fields":{"order":"` + orderID + `","quantity":"2","unit_price":"3.50 EUR"}}`
 	post := func(name, body string, status int, code string, want ...string) {
 		s.run(t, scenario{name: name, method: "POST", path: "/api/v1/mutations", body: body, status: status, code: code, want: want})
 	}
-	post("order with a bad line", `{"intent":"order.create","ops":[`+order+`,{"op":"create","entity":"order_line","fields":{"order":"`+lines+`"}}]}`, 422, "required")
-	s.run(t, scenario{name: "no partial order", method: "GET", path: "/api/v1/order/" + lines, status: 404, code: "not_found"})
-	post("order with lines", `{"intent":"order.create","ops":[`+order+`,`+line+`,`+line+`]}`, 201, "", `"saved":"everywhere"`, `"records":[{"id":"`+lines, `"unit_price":{"amount":"3.50","currency":"EUR"}`)
-	post("every kind", `{"ops":[{"op":"patch","entity":"account","record":"`+acme+`","fields":{"rating":"hot"}},
-		{"op":"set-add","entity":"account","record":"`+acme+`","fields":{"tags":["blue"]}},
-		{"op":"set-remove","entity":"account","record":"`+acme+`","fields":{"tags":["red"]}},
-		{"op":"transition","entity":"order","record":"`+lines+`","from":"draft","fields":{"status":"open"}}]}`, 200, "", `"rating":"hot"`, `"tags":["blue"]`, `"status":"open"`)
-	post("guard holds", `{"ops":[{"op":"patch","entity":"account","record":"`+acme+`","fields":{"rating":"cold"}}],"guards":[{"kind":"equals","entity":"account","record":"`+acme+`","field":"rating","value":"hot"}]}`, 200, "")
-	post("guard fails", `{"ops":[{"op":"patch","entity":"account","record":"`+acme+`","fields":{"rating":"warm"}}],"guards":[{"kind":"equals","entity":"account","record":"`+acme+`","field":"rating","value":"hot"}]}`, 409, "guard_failed")
-	post("guard of existence", `{"ops":[{"op":"delete","entity":"order","record":"`+lines+`"}],"guards":[{"kind":"exists","entity":"account","record":"`+acme+`"}]}`, 200, "", `"records":[null]`)
+	post("order with a bad line", `{"intent":"order.create","ops":[`+order+`,{"op":"create","entity":"order_line","fields":{"order":"`+orderID+`"}}]}`, 422, "required")
+	s.run(t, scenario{name: "no partial order", method: "GET", path: "/api/v1/order/" + orderID, status: 404, code: "not_found"})
+	post("order with lines", `{"intent":"order.create","ops":[`+order+`,`+line+`,`+line+`]}`, 201, "", `"saved":"committed"`, `"records":[{"id":"`+orderID, `"unit_price":{"amount":"3.50","currency":"EUR"}`)
+	post("every kind of op", `{"ops":[{"op":"patch","entity":"account","record":"`+acmeID+`","fields":{"rating":"hot"}},
+		{"op":"set-add","entity":"account","record":"`+acmeID+`","fields":{"tags":["blue"]}},
+		{"op":"set-remove","entity":"account","record":"`+acmeID+`","fields":{"tags":["red"]}},
+		{"op":"transition","entity":"order","record":"`+orderID+`","from":"draft","fields":{"status":"open"}}]}`, 200, "", `"rating":"hot"`, `"tags":["blue"]`, `"status":"open"`)
+	post("guard holds", `{"ops":[{"op":"patch","entity":"account","record":"`+acmeID+`","fields":{"rating":"cold"}}],"guards":[{"kind":"equals","entity":"account","record":"`+acmeID+`","field":"rating","value":"hot"}]}`, 200, "")
+	post("guard fails", `{"ops":[{"op":"patch","entity":"account","record":"`+acmeID+`","fields":{"rating":"warm"}}],"guards":[{"kind":"equals","entity":"account","record":"`+acmeID+`","field":"rating","value":"hot"}]}`, 409, "guard_failed")
+	post("exists guard", `{"ops":[{"op":"delete","entity":"order","record":"`+orderID+`"}],"guards":[{"kind":"exists","entity":"account","record":"`+acmeID+`"}]}`, 200, "", `"records":[null]`)
 	post("no ops", `{"intent":"x","ops":[]}`, 400, "invalid")
 	post("unknown member", `{"intents":"x","ops":[]}`, 400, "unknown_field", `did you mean \"intent\"`)
 	post("ops not a list", `{"ops":{}}`, 400, "invalid", "must be a list")
 	post("op not an object", `{"ops":[1]}`, 400, "invalid", "ops[0]")
-	post("unknown op", `{"ops":[{"op":"upsert","entity":"account","record":"`+acme+`"}]}`, 400, "invalid", "ops[0] op")
+	post("unknown op", `{"ops":[{"op":"upsert","entity":"account","record":"`+acmeID+`"}]}`, 400, "invalid", "ops[0] op")
 	post("unknown entity", `{"ops":[`+line+`,{"op":"create","entity":"ordr"}]}`, 404, "unknown_entity", `"item":"ops[1] ordr"`, `did you mean \"order\"`)
-	post("unknown field", `{"ops":[{"op":"patch","entity":"account","record":"`+acme+`","fields":{"ratign":"hot"}}]}`, 400, "unknown_field", "ops[0] ratign")
+	post("unknown field", `{"ops":[{"op":"patch","entity":"account","record":"`+acmeID+`","fields":{"ratign":"hot"}}]}`, 400, "unknown_field", "ops[0] ratign")
 	post("bad record", `{"ops":[{"op":"patch","entity":"account","record":"7","fields":{"rating":"hot"}}]}`, 400, "invalid")
-	post("bad version", `{"ops":[{"op":"patch","entity":"account","record":"`+acme+`","seen":"x","fields":{"rating":"hot"}}]}`, 400, "invalid")
-	post("absent record", `{"ops":[{"op":"patch","entity":"account","record":"`+none+`","fields":{"rating":"hot"}}]}`, 404, "not_found")
-	post("bad guard", `{"ops":[`+line+`],"guards":[{"kind":"never","entity":"account","record":"`+acme+`"}]}`, 400, "invalid", "guards[0] kind")
-	post("guard of unknown field", `{"ops":[`+line+`],"guards":[{"kind":"equals","entity":"account","record":"`+acme+`","field":"nam"}]}`, 400, "unknown_field")
+	post("bad version", `{"ops":[{"op":"patch","entity":"account","record":"`+acmeID+`","etag":"x","fields":{"rating":"hot"}}]}`, 400, "invalid")
+	post("absent record", `{"ops":[{"op":"patch","entity":"account","record":"`+missingID+`","fields":{"rating":"hot"}}]}`, 404, "not_found")
+	post("bad guard", `{"ops":[`+line+`],"guards":[{"kind":"never","entity":"account","record":"`+acmeID+`"}]}`, 400, "invalid", "guards[0] kind")
+	post("guard of unknown field", `{"ops":[`+line+`],"guards":[{"kind":"equals","entity":"account","record":"`+acmeID+`","field":"nam"}]}`, 400, "unknown_field")
 }
 
 // A preview computes an order's totals exactly as saving would, but saves nothing.
-func TestMutations_Try(t *testing.T) {
-	s := newSite(t, nil)
-	s.mustCreate(t, "account", api.Fields{"id": acme, "name": "Acme"})
+func TestMutations_Preview(t *testing.T) {
+	s := newTestServer(t, nil)
+	s.mustCreate(t, "account", api.Fields{"id": acmeID, "name": "Acme"})
 	ops := func(discount string) string {
-		return `{"ops":[{"op":"create","entity":"order","record":"` + lines + `","fields":{"account":"` + acme + `","order_date":"2026-11-21"}},
-			{"op":"create","entity":"order_line","fields":{"order":"` + lines + `","quantity":"3","unit_price":"0.35 EUR","tax_rate":"20","discount":"` + discount + `"}}]}`
+		return `{"ops":[{"op":"create","entity":"order","record":"` + orderID + `","fields":{"account":"` + acmeID + `","order_date":"2026-11-21"}},
+			{"op":"create","entity":"order_line","fields":{"order":"` + orderID + `","quantity":"3","unit_price":"0.35 EUR","tax_rate":"20","discount":"` + discount + `"}}]}`
 	}
-	s.run(t, scenario{name: "order", method: "POST", path: "/api/v1/mutations/try", body: ops("0.1"), status: 200,
+	s.run(t, scenario{name: "order", method: "POST", path: "/api/v1/mutations/preview", body: ops("0.1"), status: 200,
 		want: []string{`"total":{"amount":"1.14","currency":"EUR"}`, `"tax_amount":{"amount":"0.19"`, `"amount":{"amount":"0.95"`}})
-	s.run(t, scenario{name: "refused", method: "POST", path: "/api/v1/mutations/try", body: ops("10"), status: 400, code: "invalid", want: []string{"more than the full price"}})
-	s.run(t, scenario{name: "nothing was saved", method: "GET", path: "/api/v1/order/" + lines, status: 404, code: "not_found"})
+	s.run(t, scenario{name: "refused", method: "POST", path: "/api/v1/mutations/preview", body: ops("10"), status: 400, code: "invalid", want: []string{"more than the full price"}})
+	s.run(t, scenario{name: "nothing was saved", method: "GET", path: "/api/v1/order/" + orderID, status: 404, code: "not_found"})
 }
 
 // A stale record version is not an error: the edit is merged field by field.
 func TestConcurrentEdits(t *testing.T) {
-	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "cold"})
-	id, token := made.Item.ID, made.Item.Token
+	s := newTestServer(t, nil)
+	created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "rating": "cold"})
+	id, version := created.Item.ID, created.Item.ETag
 	rid, err := crm.ParseRecordID(id)
 	must(t, err)
-	base, err := crm.ParseToken(token)
+	base, err := crm.ParseVersion(version)
 	must(t, err)
 	rating := func() crm.Op {
 		e := entityByID(t, s, catalog.Account)
 		return crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rid, Cells: []crm.Input{{Field: e.Field("rating").ID, Value: crm.ChoiceValue("warm")}}}
 	}
-	s.far(base, rating())
-	out, err := s.client.Patch(t.Context(), "account", id, token, api.Fields{"rating": "hot"}, 0)
+	s.commitRemote(base, rating())
+	out, err := s.client.Patch(t.Context(), "account", id, version, api.Fields{"rating": "hot"}, 0)
 	must(t, err)
 	if out.Outcome == nil || out.Outcome.Kind != "merged" || out.Item.Text("rating") != "hot" {
-		t.Fatalf("a concurrent edit: %+v %s", out.Outcome, out.Record)
+		t.Fatalf("concurrent edit: got %+v %s, want merged with rating hot", out.Outcome, out.Record)
 	}
-	list, err := s.client.Attention(t.Context(), client.Watch{Kind: "conflict", Record: id})
+	list, err := s.client.Reviews(t.Context(), client.ReviewQuery{Kind: "conflict", Record: id})
 	must(t, err)
 	if len(list.Items) != 1 {
 		t.Fatalf("review queue: %+v", list.Items)
 	}
 	a := list.Items[0]
 	if string(a.Kept.Value) != `"hot"` || a.Kept.Actor != "ana" || string(a.Lost.Value) != `"warm"` || a.Lost.Actor != "far" || a.Title != "Acme" || a.Label != "Rating" {
-		t.Errorf("item: %+v", a)
+		t.Errorf("unexpected conflict item: %+v", a)
 	}
-	if got := strings.Join(a.Takes, " "); got != "lost kept dismiss" {
-		t.Errorf("got actions %s, want lost kept dismiss", got)
+	if got := strings.Join(a.Actions, " "); got != "use_other keep_current dismiss" {
+		t.Errorf("got actions %s, want use_other keep_current dismiss", got)
 	}
-	done, err := s.client.Resolve(t.Context(), a.ID, "lost", 0)
+	result, err := s.client.Resolve(t.Context(), a.ID, "use_other", 0)
 	must(t, err)
-	if done.Outcome.Kind != "accepted" || done.Items[0].Text("rating") != "warm" || done.Items[1].Text("resolution") != "lost" {
-		t.Errorf("resolved: %+v %s", done.Outcome, done.Records)
+	if result.Outcome.Kind != "accepted" || result.Items[0].Text("rating") != "warm" || result.Items[1].Text("resolution") != "use_other" {
+		t.Errorf("resolved: %+v %s", result.Outcome, result.Records)
 	}
-	_, err = s.client.Resolve(t.Context(), a.ID, "kept", 0)
+	_, err = s.client.Resolve(t.Context(), a.ID, "keep_current", 0)
 	if crm.CodeOf(err) != crm.CodeGuard {
-		t.Errorf("resolved twice: %v", err)
+		t.Errorf("second resolve: got %v, want guard_failed", err)
 	}
 	// An edit based on the current version overwrites without a conflict.
 	out, err = s.client.Patch(t.Context(), "account", id, "", api.Fields{"rating": "cold"}, 0)
 	must(t, err)
 	if out.Outcome.Kind != "accepted" {
-		t.Errorf("a later edit: %+v", out.Outcome)
+		t.Errorf("edit of the current version: got %+v, want accepted", out.Outcome)
 	}
 }
 
-func entityByID(t *testing.T, s *site, id crm.EntityID) *crm.Entity {
+func entityByID(t *testing.T, s *testServer, id crm.EntityID) *crm.Entity {
 	t.Helper()
 	schema, err := s.client.Schema(t.Context())
 	must(t, err)
@@ -116,118 +116,118 @@ func entityByID(t *testing.T, s *site, id crm.EntityID) *crm.Entity {
 }
 
 // A rejected edit can be reapplied once the cause is fixed.
-func TestAttentionApply(t *testing.T) {
-	s := newSite(t, nil)
+func TestReview_Apply(t *testing.T) {
+	s := newTestServer(t, nil)
 	first := s.mustCreate(t, "user", api.Fields{"name": "Ana", "email": "ana@example.com"})
 	_, err := s.client.Create(t.Context(), "user", api.Fields{"name": "Anna", "email": "ANA@example.com"}, 0)
 	if crm.CodeOf(err) != crm.CodeDuplicateKey || client.OutcomeOf(err) == nil || client.OutcomeOf(err).Kind != "rejected" {
-		t.Fatalf("a duplicate: %v, outcome %+v", err, client.OutcomeOf(err))
+		t.Fatalf("duplicate email: got %v with outcome %+v, want a duplicate_key rejection", err, client.OutcomeOf(err))
 	}
-	list, err := s.client.Attention(t.Context(), client.Watch{Status: "open", Kind: "rejected"})
+	list, err := s.client.Reviews(t.Context(), client.ReviewQuery{Status: "open", Kind: "rejected"})
 	must(t, err)
 	a := list.Items[0]
-	if len(list.Items) != 1 || len(a.Ops) != 1 || a.Ops[0].Op != "create" || strings.Join(a.Takes, " ") != "apply dismiss" {
+	if len(list.Items) != 1 || len(a.Ops) != 1 || a.Ops[0].Op != "create" || strings.Join(a.Actions, " ") != "apply dismiss" {
 		t.Fatalf("review queue: %+v", list.Items)
 	}
 	_, err = s.client.Patch(t.Context(), "user", first.Item.ID, "", api.Fields{"email": "ana.old@example.com"}, 0)
 	must(t, err)
-	done, err := s.client.Resolve(t.Context(), a.ID, "apply", 0)
+	result, err := s.client.Resolve(t.Context(), a.ID, "apply", 0)
 	must(t, err)
-	if done.Items[0].Text("name") != "Anna" || done.Items[1].Text("status") != "resolved" {
-		t.Errorf("applied: %s", done.Records)
+	if result.Items[0].Text("name") != "Anna" || result.Items[1].Text("status") != "resolved" {
+		t.Errorf("after apply: got %s, want the new user and a resolved item", result.Records)
 	}
-	one, err := s.client.AttentionItem(t.Context(), a.ID)
+	resolvedItem, err := s.client.Review(t.Context(), a.ID)
 	must(t, err)
-	if one.Status != "resolved" || one.Takes != nil {
-		t.Errorf("item: %+v", one)
+	if resolvedItem.Status != "resolved" || resolvedItem.Actions != nil {
+		t.Errorf("got item %+v, want resolved without actions", resolvedItem)
 	}
-	item := "/api/v1/attention/" + a.ID
+	item := "/api/v1/reviews/" + a.ID
 	for _, sc := range []scenario{
-		{name: "none open", method: "GET", path: "/api/v1/attention", status: 200, want: []string{`{"items":[]}`}, wantHeader: map[string]string{api.HeaderMark: ""}},
-		{name: "all", method: "GET", path: "/api/v1/attention?status=all&limit=1", status: 200, want: []string{a.ID}},
-		{name: "bad status", method: "GET", path: "/api/v1/attention?status=shut", status: 400, code: "invalid", want: []string{"open, resolved, dismissed"}},
-		{name: "bad kind", method: "GET", path: "/api/v1/attention?kind=odd", status: 400, code: "invalid"},
-		{name: "bad record", method: "GET", path: "/api/v1/attention?record=odd", status: 400, code: "invalid"},
-		{name: "absent", method: "GET", path: "/api/v1/attention/" + none, status: 404, code: "not_found"},
-		{name: "resolve absent", method: "POST", path: "/api/v1/attention/" + none + "/resolve", body: `{"take":"kept"}`, status: 404, code: "not_found"},
+		{name: "none open", method: "GET", path: "/api/v1/reviews", status: 200, want: []string{`{"items":[]}`}, wantHeader: map[string]string{api.HeaderSessionToken: ""}},
+		{name: "all", method: "GET", path: "/api/v1/reviews?status=all&limit=1", status: 200, want: []string{a.ID}},
+		{name: "bad status", method: "GET", path: "/api/v1/reviews?status=shut", status: 400, code: "invalid", want: []string{"open, resolved, dismissed"}},
+		{name: "bad kind", method: "GET", path: "/api/v1/reviews?kind=odd", status: 400, code: "invalid"},
+		{name: "bad record", method: "GET", path: "/api/v1/reviews?record=odd", status: 400, code: "invalid"},
+		{name: "absent", method: "GET", path: "/api/v1/reviews/" + missingID, status: 404, code: "not_found"},
+		{name: "resolve absent", method: "POST", path: "/api/v1/reviews/" + missingID + "/resolve", body: `{"action":"keep_current"}`, status: 404, code: "not_found"},
 		{name: "resolve without body", method: "POST", path: item + "/resolve", status: 400, code: "invalid"},
-		{name: "resolve unknown member", method: "POST", path: item + "/resolve", body: `{"taek":"kept"}`, status: 400, code: "unknown_field", want: []string{`did you mean \"take\"`}},
+		{name: "resolve unknown member", method: "POST", path: item + "/resolve", body: `{"actoin":"keep_current"}`, status: 400, code: "unknown_field", want: []string{`did you mean \"action\"`}},
 	} {
 		s.run(t, sc)
 	}
 }
 
-func TestAttentionDismiss(t *testing.T) {
-	s := newSite(t, nil)
+func TestReview_Dismiss(t *testing.T) {
+	s := newTestServer(t, nil)
 	_, err := s.client.Create(t.Context(), "account", api.Fields{}, 0)
 	if crm.CodeOf(err) != crm.CodeRequired {
 		t.Fatal(err)
 	}
-	list, err := s.client.Attention(t.Context(), client.Watch{})
+	list, err := s.client.Reviews(t.Context(), client.ReviewQuery{})
 	must(t, err)
-	item := "/api/v1/attention/" + list.Items[0].ID + "/resolve"
-	s.run(t, scenario{name: "unknown action", method: "POST", path: item, body: `{"take":"both"}`, status: 400, code: "invalid", want: []string{"apply, dismiss"}})
-	s.run(t, scenario{name: "action does not apply", method: "POST", path: item, body: `{"take":"lost"}`, status: 400, code: "invalid"})
-	s.run(t, scenario{name: "dismiss", method: "POST", path: item, body: `{"take":"dismiss"}`, status: 200, want: []string{`"status":"dismissed"`}})
+	item := "/api/v1/reviews/" + list.Items[0].ID + "/resolve"
+	s.run(t, scenario{name: "unknown action", method: "POST", path: item, body: `{"action":"both"}`, status: 400, code: "invalid", want: []string{"apply, dismiss"}})
+	s.run(t, scenario{name: "action does not apply", method: "POST", path: item, body: `{"action":"use_other"}`, status: 400, code: "invalid"})
+	s.run(t, scenario{name: "dismiss", method: "POST", path: item, body: `{"action":"dismiss"}`, status: 200, want: []string{`"status":"dismissed"`}})
 }
 
-// An edit at an offline branch is "saved here" and visible immediately. It is "saved everywhere" once the
-// master commits it.
+// An edit at an offline branch is saved locally and visible immediately. Its status changes to "committed"
+// once the masters have committed it.
 func TestSavedHere(t *testing.T) {
-	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
-	s.hold()
-	out, err := s.client.Patch(t.Context(), "account", made.Item.ID, made.Item.Token, api.Fields{"rating": "hot"}, 0)
+	s := newTestServer(t, nil)
+	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
+	s.goOffline()
+	out, err := s.client.Patch(t.Context(), "account", created.Item.ID, created.Item.ETag, api.Fields{"rating": "hot"}, 0)
 	must(t, err)
-	if out.Saved != "here" || out.Outcome != nil || out.Item.Text("rating") != "hot" || seqOf(t, out.Item.Token) != out.Seq || out.Mark.Seq != out.Seq {
-		t.Fatalf("saved here: %+v %s mark %+v", out.Written, out.Record, out.Mark)
+	if out.Saved != "local" || out.Outcome != nil || out.Item.Text("rating") != "hot" || seqOf(t, out.Item.ETag) != out.Seq || out.SessionToken.Seq != out.Seq {
+		t.Fatalf("offline edit: got %+v %s with session token %+v, want it saved locally", out.WriteResult, out.Record, out.SessionToken)
 	}
-	it, f, err := s.client.Get(t.Context(), "account", made.Item.ID, client.Asked{Demand: crm.Demand{Level: crm.Session, Session: out.Mark}})
+	record, f, err := s.client.Get(t.Context(), "account", created.Item.ID, client.ReadOptions{Consistency: crm.Consistency{Level: crm.Session, Session: out.SessionToken}})
 	must(t, err)
-	if it.Text("rating") != "hot" || f.Pending != 1 || f.Connected {
-		t.Errorf("read own write: %s, %+v", it.Fields["rating"], f)
+	if record.Text("rating") != "hot" || f.Pending != 1 || f.Connected {
+		t.Errorf("read after an offline edit: got %s, %+v, want hot with one pending edit", record.Fields["rating"], f)
 	}
-	s.run(t, scenario{name: "wait times out", method: "PATCH", path: "/api/v1/account/" + made.Item.ID + "?wait=decided&timeout=1ms", body: `{"rating":"cold"}`,
-		status: 202, want: []string{`"saved":"here"`, `"outcome":null`}, wantHeader: map[string]string{"Tradepost-Saved": "here"}})
+	s.run(t, scenario{name: "wait times out", method: "PATCH", path: "/api/v1/account/" + created.Item.ID + "?wait=committed&timeout=1ms", body: `{"rating":"cold"}`,
+		status: 202, want: []string{`"saved":"local"`, `"outcome":null`}, wantHeader: map[string]string{"Tradepost-Saved": "local"}})
 	s.run(t, scenario{name: "rejected locally", method: "POST", path: "/api/v1/account", body: `{}`, status: 422, code: "required", notWant: []string{"outcome"}})
-	answered := make(chan client.Edited)
+	results := make(chan client.EditResult)
 	go func() {
-		defer close(answered)
-		out, err := s.client.Patch(t.Context(), "account", made.Item.ID, "", api.Fields{"rating": "warm"}, client.Wait(20*time.Second))
+		defer close(results)
+		out, err := s.client.Patch(t.Context(), "account", created.Item.ID, "", api.Fields{"rating": "warm"}, client.Wait(20*time.Second))
 		if err != nil {
 			t.Error(err)
 		}
-		answered <- out
+		results <- out
 	}()
 	s.waitFor(func() bool { return len(s.pending) == 3 })
-	s.settle()
-	if out := <-answered; out.Saved != "everywhere" || out.Outcome == nil || out.Outcome.Kind != "accepted" {
-		t.Errorf("waited: %+v", out.Written)
+	s.goOnline()
+	if out := <-results; out.Saved != "committed" || out.Outcome == nil || out.Outcome.Kind != "accepted" {
+		t.Errorf("edit with wait: got %+v, want committed and accepted", out.WriteResult)
 	}
-	it, f, err = s.client.Get(t.Context(), "account", made.Item.ID, client.Asked{})
+	record, f, err = s.client.Get(t.Context(), "account", created.Item.ID, client.ReadOptions{})
 	must(t, err)
-	if it.Text("rating") != "warm" || f.Pending != 0 || seqOf(t, it.Token) != 0 {
-		t.Errorf("after the commit: %s %s %+v", it.Fields["rating"], it.Token, f)
+	if record.Text("rating") != "warm" || f.Pending != 0 || seqOf(t, record.ETag) != 0 {
+		t.Errorf("after the commit: got %s %s %+v, want warm with no pending edits", record.Fields["rating"], record.ETag, f)
 	}
 }
 
 func TestItem_RoundTrip(t *testing.T) {
-	in := `{"_entity":"field","_token":"10-3","entity":16,"id":"` + acme + `","name":"x","set":["a","b"],"sum":{"amount":"1.50","currency":"EUR"},"owner":{"id":"` + none + `","title":"Ana"},"place":{"city":"Köln","country":"DE"},"none":null}`
-	var it api.Item
-	must(t, json.Unmarshal([]byte(in), &it))
-	if it.Entity != "field" || it.Token != "10-3" || it.ID != acme {
-		t.Errorf("%+v", it)
+	in := `{"_entity":"field","_etag":"10-3","entity":16,"id":"` + acmeID + `","name":"x","set":["a","b"],"sum":{"amount":"1.50","currency":"EUR"},"owner":{"id":"` + missingID + `","title":"Ana"},"place":{"city":"Köln","country":"DE"},"none":null}`
+	var record api.Record
+	must(t, json.Unmarshal([]byte(in), &record))
+	if record.Entity != "field" || record.ETag != "10-3" || record.ID != acmeID {
+		t.Errorf("wrong entity, ETag or ID in %+v", record)
 	}
 	for field, want := range map[string]string{"entity": "16", "name": "x", "set": "a;b", "sum": "1.50 EUR", "owner": "Ana", "place": "Köln, DE", "none": "", "absent": ""} {
-		if got := it.Text(field); got != want {
+		if got := record.Text(field); got != want {
 			t.Errorf("%s: %q, want %q", field, got, want)
 		}
 	}
-	out, err := json.Marshal(it)
+	out, err := json.Marshal(record)
 	must(t, err)
-	var again api.Item
-	must(t, json.Unmarshal(out, &again))
-	if !reflect.DeepEqual(again, it) {
-		t.Errorf("%+v round-trips to %+v", it, again)
+	var decoded api.Record
+	must(t, json.Unmarshal(out, &decoded))
+	if !reflect.DeepEqual(decoded, record) {
+		t.Errorf("%+v round-trips to %+v", record, decoded)
 	}
 }

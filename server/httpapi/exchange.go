@@ -21,19 +21,19 @@ import (
 // audit log.
 type exchange struct {
 	http.ResponseWriter
-	r      *http.Request
-	server *Server
-	route  *route
-	call   app.Call
-	owes   identity.Debt    // the MFA step that the caller's session has yet to complete
-	demo   bool             // the caller signed in with a demo link
-	span   *tracing.Request // nil: not traced
-	page   *page
+	r              *http.Request
+	server         *Server
+	route          *route
+	call           app.Call
+	pendingMFA     identity.PendingMFA // the MFA step that the caller's session has yet to complete
+	demo           bool                // the caller signed in with a demo link
+	span           *tracing.Request    // nil: not traced
+	responseBuffer *responseBuffer
 
-	status  int
-	outcome crm.Code // code of the error response; "": success
-	begun   bool     // the status and headers have been sent
-	blocked error    // if set, the reason why the response must not be sent
+	status     int
+	outcome    crm.Code // code of the error response; "": success
+	headerSent bool     // the status and headers have been sent
+	auditErr   error    // error from Call.FinishAudit; if set, the response must not be sent
 }
 
 func (x *exchange) ctx() context.Context { return x.r.Context() }
@@ -45,7 +45,7 @@ func (x *exchange) WriteHeader(status int) {
 }
 
 func (x *exchange) Write(b []byte) (int, error) {
-	if err := x.begin(); err != nil {
+	if err := x.sendHeader(); err != nil {
 		return 0, err
 	}
 	return x.ResponseWriter.Write(b)
@@ -53,7 +53,7 @@ func (x *exchange) Write(b []byte) (int, error) {
 
 // FlushError implements flushing for http.ResponseController.
 func (x *exchange) FlushError() error {
-	if err := x.begin(); err != nil {
+	if err := x.sendHeader(); err != nil {
 		return err
 	}
 	return http.NewResponseController(x.ResponseWriter).Flush()
@@ -63,57 +63,58 @@ func (x *exchange) FlushError() error {
 func (x *exchange) Unwrap() http.ResponseWriter { return x.ResponseWriter }
 
 // headerBreakGlass names the role that the caller holds through break-glass access, and when it expires.
-const headerEmergency = "Tradepost-Emergency"
+const headerBreakGlass = "Tradepost-Break-Glass"
 
-// begin writes the audit event, then sends the status and headers.
-func (x *exchange) begin() error {
-	if x.begun || x.blocked != nil {
-		return x.blocked
+// sendHeader writes the audit event, then sends the status and headers. It does so only once.
+func (x *exchange) sendHeader() error {
+	if x.headerSent || x.auditErr != nil {
+		return x.auditErr
 	}
-	if x.blocked = x.call.Finish(x.outcome); x.blocked != nil {
-		return x.blocked
+	if x.auditErr = x.call.FinishAudit(x.outcome); x.auditErr != nil {
+		return x.auditErr
 	}
-	x.begun, x.status = true, cmp.Or(x.status, http.StatusOK)
-	if e := x.call.Emergency; e != nil {
-		x.Header().Set(headerEmergency, e.Value(crm.EmergencyRole).Str()+"; until="+e.Value(crm.EmergencyUntil).Time().Format(time.RFC3339))
+	x.headerSent, x.status = true, cmp.Or(x.status, http.StatusOK)
+	if e := x.call.BreakGlass; e != nil {
+		x.Header().Set(headerBreakGlass, e.Value(crm.BreakGlassRole).Str()+"; until="+e.Value(crm.BreakGlassUntil).Time().Format(time.RFC3339))
 	}
 	if x.call.Replayed {
 		x.Header().Set(api.HeaderReplayed, "true")
 	}
-	x.nameSpan()
+	x.setTraceHeader()
 	x.ResponseWriter.WriteHeader(x.status)
 	return nil
 }
 
-// end completes a response that has no body. If the response is blocked, end sends the reason instead.
-func (x *exchange) end() {
-	if err := x.begin(); err != nil {
-		x.call.Unlogged()
-		x.blocked = nil
-		x.fail(err)
+// finish sends the status and headers if that has not happened yet. If the audit log cannot be written or
+// the read quota is exceeded, finish sends that error instead.
+func (x *exchange) finish() {
+	if err := x.sendHeader(); err != nil {
+		x.call.SkipAudit()
+		x.auditErr = nil
+		x.sendError(err)
 	}
 }
 
-// A responseBuffer holds the body and headers of one response. Buffers are pooled, because allocation
-// would dominate a point read, which takes a few microseconds.
-type page struct {
+// A responseBuffer holds the body and headers of one response. Buffers are pooled, because reading a
+// single record takes only a few microseconds, and allocation would dominate that time.
+type responseBuffer struct {
 	body    []byte
 	headers headerBlock
 }
 
-var pages = sync.Pool{New: func() any { return &page{body: make([]byte, 0, 4<<10)} }}
+var responseBuffers = sync.Pool{New: func() any { return &responseBuffer{body: make([]byte, 0, 4<<10)} }}
 
 // maxPooledBody is the capacity, in bytes, of the largest body buffer that is reused.
-const maxKept = 64 << 10
+const maxPooledBody = 64 << 10
 
-func (p *page) free() {
-	p.headers = headerBlock{p.headers.text[:0], p.headers.names[:0], p.headers.ends[:0]}
-	pages.Put(p)
+func (p *responseBuffer) release() {
+	p.headers = headerBlock{p.headers.text[:0], p.headers.names[:0], p.headers.valueEnds[:0]}
+	responseBuffers.Put(p)
 }
 
-// send writes the result of a use case.
-func (x *exchange) send(result any) error {
-	status, h := x.route.status(), x.Header()
+// sendResult writes the result of a use case as the response.
+func (x *exchange) sendResult(result any) error {
+	status, h := x.route.defaultStatus(), x.Header()
 	var body []byte
 	switch v := result.(type) {
 	case app.None:
@@ -124,12 +125,12 @@ func (x *exchange) send(result any) error {
 		_, err := x.Write(v.Content)
 		return err
 	case interface{ Encoded() []byte }:
-		if body = v.Encoded(); cap(body) <= maxKept {
-			x.page.body = body[:0]
+		if body = v.Encoded(); cap(body) <= maxPooledBody {
+			x.responseBuffer.body = body[:0]
 		}
 	case interface{ Empty() bool }:
 		if v.Empty() {
-			body = append(x.page.body, `{"items":[]}`...)
+			body = append(x.responseBuffer.body, `{"items":[]}`...)
 		}
 	case records.Upload:
 		if v.Created {
@@ -164,55 +165,56 @@ func writtenStatus(w app.Written) int {
 
 // sendJSON writes a JSON body with its freshness and ETag headers, or 304 if the client's copy is current.
 func (x *exchange) sendJSON(status int, body []byte) {
-	b, version := &x.page.headers, x.call.Version
+	b, version := &x.responseBuffer.headers, x.call.ETag
 	if f := x.call.Freshness; f != nil {
-		b.freshness(*f, x.server.now())
+		b.appendFreshness(*f, x.server.now())
 	}
 	if version != "" {
 		b.text = append(append(append(b.text, '"'), version...), '"')
-		b.end("Etag")
+		b.endValue("Etag")
 		if x.route.method == http.MethodGet && x.r.Header.Get("If-None-Match") == `"`+version+`"` {
-			b.set(x.Header())
+			b.copyTo(x.Header())
 			x.WriteHeader(http.StatusNotModified)
 			return
 		}
 	}
 	body = append(body, '\n')
 	b.text = append(b.text, "application/json"...)
-	b.end("Content-Type")
+	b.endValue("Content-Type")
 	b.text = strconv.AppendInt(b.text, int64(len(body)), 10)
-	b.end("Content-Length")
-	b.set(x.Header())
+	b.endValue("Content-Length")
+	b.copyTo(x.Header())
 	x.WriteHeader(status)
 	x.Write(body)
 }
 
-// measure records the metrics and the cost of a query that started at start.
-func (x *exchange) measure(start time.Time, err error) {
-	m, c, kind := x.server.metrics, &x.call, x.route.query
-	if c.Demand.Level == crm.Bounded && crm.CodeOf(err) == crm.CodeStale {
-		m.bounded.Inc()
+// observeQuery records the metrics of a query that started at start, and adds its cost to the call for
+// rate limiting.
+func (x *exchange) observeQuery(start time.Time, err error) {
+	m, c, kind := x.server.metrics, &x.call, x.route.queryKind
+	if c.Consistency.Level == crm.Bounded && crm.CodeOf(err) == crm.CodeStale {
+		m.boundedRejections.Inc()
 	}
 	if kind == "" || err != nil {
 		return
 	}
 	now := x.server.now()
 	took := now.Sub(start).Seconds()
-	m.queries[queryLabels{kind, c.Freshness.Pending > 0}].Observe(took)
-	m.scanned[kind].Observe(float64(c.Scanned))
+	m.queryDuration[queryLabels{kind, c.Freshness.Pending > 0}].Observe(took)
+	m.rowsScanned[kind].Observe(float64(c.RecordsScanned))
 	if !c.Freshness.AsOf.IsZero() {
-		m.staleness[c.Demand.Level].Observe(staleness(*c.Freshness, now).Seconds())
+		m.staleness[c.Consistency.Level].Observe(staleness(*c.Freshness, now).Seconds())
 	}
 	if kind == "report" {
-		m.reports.Observe(took)
-		c.Cost(c.Scanned / reported)
+		m.reportDuration.Observe(took)
+		c.AddCost(c.RecordsScanned / reportCostDivisor)
 	} else {
-		c.Cost(c.Scanned)
+		c.AddCost(c.RecordsScanned)
 	}
 }
 
-// noDeadline removes the read and write deadlines of a long-running request.
-func (x *exchange) noDeadline() {
+// clearDeadlines removes the read and write deadlines of a long-running request.
+func (x *exchange) clearDeadlines() {
 	control := http.NewResponseController(x)
 	if control.SetReadDeadline(time.Time{}) == nil { // fails if the writer does not support deadlines
 		_ = control.SetWriteDeadline(time.Time{})

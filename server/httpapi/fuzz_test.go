@@ -20,7 +20,7 @@ import (
 )
 
 // hostileInputs is the path of an optional corpus of hostile inputs outside the repository.
-const abuse = "../../../shared/data/abuse"
+const hostileInputs = "../../../shared/data/abuse"
 
 // parseObject rejects input that encoding/json would reject or alter, and returns all other input
 // unchanged.
@@ -29,10 +29,10 @@ func FuzzParseObject(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		in, err := parseObject(body)
+		members, err := parseObject(body)
 		if err != nil {
 			if code := crm.CodeOf(err); code != crm.CodeInvalid {
-				t.Fatalf("%q: code %s", body, code)
+				t.Fatalf("%q: got code %s, want invalid", body, code)
 			}
 			return
 		}
@@ -40,10 +40,10 @@ func FuzzParseObject(f *testing.F) {
 		if err := json.Unmarshal(body, &want); err != nil {
 			t.Fatalf("%q is accepted, but encoding/json rejects it: %v", body, err)
 		}
-		if len(want) != len(in) {
-			t.Fatalf("%q: %d members, want %d", body, len(in), len(want))
+		if len(want) != len(members) {
+			t.Fatalf("%q: %d members, want %d", body, len(members), len(want))
 		}
-		for _, m := range in {
+		for _, m := range members {
 			if !bytes.Equal(m.raw, want[m.name]) {
 				t.Fatalf("%q: %s is %q, want %q", body, m.name, m.raw, want[m.name])
 			}
@@ -57,22 +57,22 @@ func FuzzHeaders(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, level, session, match string) {
 		h := http.Header{api.HeaderConsistency: {level}, api.HeaderSession: {session}, "If-Match": {match}}
-		if d, err := parseDemand(h); err == nil {
-			again := http.Header{}
-			api.SetDemand(again, d)
-			back, err := parseDemand(again)
-			if d.Level == crm.Local {
-				d.Session = crm.Mark{}
+		if consistency, err := parseConsistency(h); err == nil {
+			encoded := http.Header{}
+			api.SetConsistency(encoded, consistency)
+			parsed, err := parseConsistency(encoded)
+			if consistency.Level == crm.Local {
+				consistency.Session = crm.SessionToken{}
 			}
-			if err != nil || back != d && d.Level != crm.Session {
-				t.Fatalf("%v round-trips to %v, %v", d, back, err)
+			if err != nil || parsed != consistency && consistency.Level != crm.Session {
+				t.Fatalf("%v round-trips to %v, %v", consistency, parsed, err)
 			}
 		} else if crm.CodeOf(err) != crm.CodeInvalid {
 			t.Fatal(err)
 		}
 		if token, err := parseIfMatch(match); err == nil && token != nil {
-			if back, err := crm.ParseToken(token.String()); err != nil || back != *token {
-				t.Fatalf("%v round-trips to %v, %v", token, back, err)
+			if parsed, err := crm.ParseVersion(token.String()); err != nil || parsed != *token {
+				t.Fatalf("%v round-trips to %v, %v", token, parsed, err)
 			}
 		}
 	})
@@ -81,20 +81,20 @@ func FuzzHeaders(f *testing.F) {
 // Each string of the Big List of Naughty Strings either round-trips unchanged or is rejected with a client
 // error.
 func TestNaughtyStrings(t *testing.T) {
-	raw, err := os.ReadFile(filepath.Join(abuse, "blns", "blns.base64.json"))
+	raw, err := os.ReadFile(filepath.Join(hostileInputs, "blns", "blns.base64.json"))
 	if errors.Is(err, fs.ErrNotExist) {
 		t.Skip("the corpus of hostile inputs is not installed")
 	}
 	must(t, err)
 	var list []string
 	must(t, json.Unmarshal(raw, &list))
-	s := newSite(t, nil)
-	whole, stored := 0, 0
+	s := newTestServer(t, nil)
+	valid, stored := 0, 0
 	for _, encoded := range list {
 		text, err := base64.StdEncoding.DecodeString(encoded)
 		must(t, err)
-		whole += b2i(utf8.Valid(text)) // the corpus splits long strings, even inside a character
-		made, err := s.client.Create(t.Context(), "account", api.Fields{"name": "x", "description": string(text)}, 0)
+		valid += boolToInt(utf8.Valid(text)) // the corpus splits long strings, even inside a character
+		created, err := s.client.Create(t.Context(), "account", api.Fields{"name": "x", "description": string(text)}, 0)
 		if err != nil {
 			if code := crm.CodeOf(err); code != crm.CodeInvalid && code != crm.CodeTooLarge {
 				t.Errorf("%q: %v", text, err)
@@ -102,18 +102,18 @@ func TestNaughtyStrings(t *testing.T) {
 			continue
 		}
 		stored++
-		it, _, err := s.client.Get(t.Context(), "account", made.Item.ID, client.Asked{})
+		it, _, err := s.client.Get(t.Context(), "account", created.Item.ID, client.ReadOptions{})
 		must(t, err)
 		if got, want := it.Text("description"), strings.TrimSpace(string(text)); got != want {
 			t.Errorf("%q came back as %q", want, got)
 		}
 	}
-	if stored < whole*9/10 {
-		t.Errorf("only %d of %d were stored", stored, whole)
+	if stored < valid*9/10 {
+		t.Errorf("only %d of %d were stored", stored, valid)
 	}
 }
 
-func b2i(b bool) int {
+func boolToInt(b bool) int {
 	if b {
 		return 1
 	}
@@ -123,7 +123,7 @@ func b2i(b bool) int {
 // In the JSON test suite, n_ files must be rejected, y_ files that hold an object must be accepted, and
 // nothing may panic.
 func TestJSONSuite(t *testing.T) {
-	files, err := filepath.Glob(filepath.Join(abuse, "json", "test_parsing", "*.json"))
+	files, err := filepath.Glob(filepath.Join(hostileInputs, "json", "test_parsing", "*.json"))
 	must(t, err)
 	if len(files) == 0 {
 		t.Skip("the corpus of hostile inputs is not installed")
@@ -134,17 +134,17 @@ func TestJSONSuite(t *testing.T) {
 		_, got := parseObject(body)
 		name := filepath.Base(file)
 		var object map[string]any
-		wanted := strings.HasPrefix(name, "y_") && json.Unmarshal(body, &object) == nil && object != nil && !strings.Contains(name, "duplicated")
-		if strings.HasPrefix(name, "n_") && got == nil || wanted && got != nil {
-			t.Errorf("%s: %v", name, got)
+		mustAccept := strings.HasPrefix(name, "y_") && json.Unmarshal(body, &object) == nil && object != nil && !strings.Contains(name, "duplicated")
+		if strings.HasPrefix(name, "n_") && got == nil || mustAccept && got != nil {
+			t.Errorf("%s: wrongly accepted or rejected: error = %v", name, got)
 		}
 	}
 }
 
 func logTo(b *strings.Builder) *slog.Logger { return slog.New(slog.NewTextHandler(b, nil)) }
 
-// fetch benchmarks GET requests to url over one connection.
-func fetch(b *testing.B, url, token string) {
+// benchmarkGet benchmarks GET requests to url over one connection.
+func benchmarkGet(b *testing.B, url, token string) {
 	client := &http.Client{Transport: &http.Transport{}}
 	defer client.CloseIdleConnections()
 	r, err := http.NewRequest("GET", url, nil)

@@ -11,110 +11,111 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// MaxBounded is the largest staleness bound that a bounded read may request.
-const MaxBounded = 24 * time.Hour
+// MaxStalenessBound is the largest staleness bound that a bounded read may request.
+const MaxStalenessBound = 24 * time.Hour
 
-// parseDemand parses the consistency and session headers. A session token without a consistency level
+// parseConsistency parses the consistency and session headers. A session token without a consistency level
 // implies session consistency.
-func parseDemand(h http.Header) (crm.Demand, error) {
+func parseConsistency(h http.Header) (crm.Consistency, error) {
 	level, session := h.Get(api.HeaderConsistency), h.Get(api.HeaderSession)
-	d := crm.Demand{Level: crm.Local}
+	consistency := crm.Consistency{Level: crm.Local}
 	if session != "" {
 		var err error
-		if d.Session, err = api.ParseMark(session); err != nil {
-			return crm.Demand{}, app.Invalid(api.HeaderSession, "%s", crmMessage(err))
+		if consistency.Session, err = api.ParseSessionToken(session); err != nil {
+			return crm.Consistency{}, app.Invalid(api.HeaderSession, "%s", errorMessage(err))
 		}
-		d.Level = crm.Session
+		consistency.Level = crm.Session
 	}
 	name, param, _ := strings.Cut(level, ";")
 	name, param = strings.TrimSpace(name), strings.TrimSpace(param)
 	if name != string(crm.Bounded) && param != "" {
-		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "only the bounded level takes a parameter")
+		return crm.Consistency{}, app.Invalid(api.HeaderConsistency, "only the bounded level takes a parameter")
 	}
 	switch crm.Level(name) {
 	case "":
 	case crm.Local, crm.Leader:
-		d.Level = crm.Level(name)
+		consistency.Level = crm.Level(name)
 	case crm.Session:
 		if session == "" {
-			return crm.Demand{}, app.Invalid(api.HeaderSession, "a session read requires a session token; copy it from the %s header of an earlier response", api.HeaderMark)
+			return crm.Consistency{}, app.Invalid(api.HeaderSession, "a session read requires a session token; copy it from the %s header of an earlier response", api.HeaderSessionToken)
 		}
 	case crm.Bounded:
-		return parseBounded(d, param)
+		return parseBounded(consistency, param)
 	default:
-		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "%q is not local, session, bounded;max=5s or leader", app.Truncate(level))
+		return crm.Consistency{}, app.Invalid(api.HeaderConsistency, "%q is not local, session, bounded;max=5s or leader", app.Truncate(level))
 	}
-	return d, nil
+	return consistency, nil
 }
 
-func parseBounded(d crm.Demand, param string) (crm.Demand, error) {
+func parseBounded(consistency crm.Consistency, param string) (crm.Consistency, error) {
 	text, ok := strings.CutPrefix(param, "max=")
 	age, err := time.ParseDuration(text)
-	if !ok || err != nil || age <= 0 || age > MaxBounded {
-		return crm.Demand{}, app.Invalid(api.HeaderConsistency, "a bounded read requires a maximum staleness, such as bounded;max=5s, up to %s", MaxBounded)
+	if !ok || err != nil || age <= 0 || age > MaxStalenessBound {
+		return crm.Consistency{}, app.Invalid(api.HeaderConsistency, "a bounded read requires a maximum staleness, such as bounded;max=5s, up to %s", MaxStalenessBound)
 	}
-	d.Level, d.MaxStale = crm.Bounded, age
-	return d, nil
+	consistency.Level, consistency.MaxStale = crm.Bounded, age
+	return consistency, nil
 }
 
-// parseIfMatch parses the record version that an edit is based on. Nil means the current version at this
-// node.
-func parseIfMatch(header string) (*crm.Token, error) {
+// parseIfMatch parses the record version that an edit is based on. It returns nil for an empty header or
+// "*", which means the current version at this node.
+func parseIfMatch(header string) (*crm.Version, error) {
 	text := strings.TrimSpace(header)
 	if text == "" || text == "*" {
 		return nil, nil
 	}
-	bare := strings.TrimPrefix(text, "W/") // compressing proxies turn strong ETags into weak ones
-	if n := len(bare); n >= 2 && bare[0] == '"' && bare[n-1] == '"' {
-		bare = bare[1 : n-1]
+	unquoted := strings.TrimPrefix(text, "W/") // compressing proxies turn strong ETags into weak ones
+	if n := len(unquoted); n >= 2 && unquoted[0] == '"' && unquoted[n-1] == '"' {
+		unquoted = unquoted[1 : n-1]
 	}
-	t, err := crm.ParseToken(bare)
+	version, err := crm.ParseVersion(unquoted)
 	if err != nil {
-		return nil, app.Invalid("If-Match", "%s", crmMessage(err))
+		return nil, app.Invalid("If-Match", "%s", errorMessage(err))
 	}
-	return &t, nil
+	return &version, nil
 }
 
-func crmMessage(err error) string {
+func errorMessage(err error) string {
 	e := app.ErrorOf(err)
 	return e.Message
 }
 
 // A headerBlock collects the response headers of a read. All values share one string and one slice,
-// because allocations dominate the cost of a point read.
+// because allocations dominate the cost of reading a single record. To add a header, append its value to
+// text and call endValue with its name.
 type headerBlock struct {
-	text  []byte
-	names []string
-	ends  []int
+	text      []byte
+	names     []string
+	valueEnds []int
 }
 
-func (b *headerBlock) end(name string) {
-	b.names, b.ends = append(b.names, name), append(b.ends, len(b.text))
+func (b *headerBlock) endValue(name string) {
+	b.names, b.valueEnds = append(b.names, name), append(b.valueEnds, len(b.text))
 }
 
-func (b *headerBlock) set(h http.Header) {
-	text, values, from := string(b.text), make([]string, len(b.names)), 0
+func (b *headerBlock) copyTo(h http.Header) {
+	text, values, start := string(b.text), make([]string, len(b.names)), 0
 	for i, name := range b.names {
-		values[i] = text[from:b.ends[i]]
+		values[i] = text[start:b.valueEnds[i]]
 		h[name] = values[i : i+1 : i+1]
-		from = b.ends[i]
+		start = b.valueEnds[i]
 	}
 }
 
-// freshness appends the headers that describe the state that was read.
-func (b *headerBlock) freshness(f crm.Freshness, now time.Time) {
-	b.text = api.AppendMark(b.text, f.Mark)
-	b.end(api.HeaderMark)
+// appendFreshness appends the headers that describe the state that was read.
+func (b *headerBlock) appendFreshness(f crm.Freshness, now time.Time) {
+	b.text = api.AppendSessionToken(b.text, f.SessionToken)
+	b.endValue(api.HeaderSessionToken)
 	if !f.AsOf.IsZero() {
 		b.text = f.AsOf.UTC().AppendFormat(b.text, "2006-01-02T15:04:05.000Z")
-		b.end(api.HeaderAsOf)
+		b.endValue(api.HeaderAsOf)
 		b.text = strconv.AppendFloat(b.text, staleness(f, now).Seconds(), 'f', 3, 64)
-		b.end(api.HeaderStaleness)
+		b.endValue(api.HeaderStaleness)
 	}
 	b.text = strconv.AppendInt(b.text, int64(f.Pending), 10)
-	b.end(api.HeaderPending)
+	b.endValue(api.HeaderPending)
 	b.text = strconv.AppendBool(b.text, f.Connected)
-	b.end(api.HeaderConnected)
+	b.endValue(api.HeaderConnected)
 }
 
 // staleness returns the age of the state that f describes, or 0 if f.AsOf is in the future.

@@ -11,12 +11,12 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// The header has two forms: an RFC 9651 String, as the IETF draft requires, and the unquoted token that
-// most clients send.
+// The Idempotency-Key header has two forms: an RFC 9651 String, as the IETF draft requires, and the
+// unquoted token that most clients send.
 var (
-	quotedKey = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"$`)
-	bareKey   = regexp.MustCompile(`^[^"\\,\s]+$`)
-	unescape  = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
+	quotedKey   = regexp.MustCompile(`^"((?:[^"\\]|\\["\\])*)"$`)
+	unquotedKey = regexp.MustCompile(`^[^"\\,\s]+$`)
+	unescape    = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
 )
 
 // idempotencyKey returns the idempotency key of a POST, PATCH or DELETE, or nil if it has none. It reads
@@ -31,14 +31,14 @@ func idempotencyKey(rt *route, r *http.Request) (*app.IdempotencyKey, error) {
 	}
 	text := values[0]
 	quoted := quotedKey.FindStringSubmatch(text)
-	if len(values) > 1 || quoted == nil && !bareKey.MatchString(text) {
+	if len(values) > 1 || quoted == nil && !unquotedKey.MatchString(text) {
 		return nil, app.Invalid(api.HeaderIdempotencyKey, `must be one string, such as "8e03978e-40d5-43e8-bc93-6894a57f9324"`)
 	}
 	if quoted != nil {
 		text = unescape.Replace(quoted[1])
 	}
 	var body []byte
-	if rt.in.body != readerType { // an upload is streamed, and the job compares its checksum
+	if rt.input.bodyType != readerType { // an upload is not buffered here; the job detects a different file by its checksum
 		var err error
 		if body, err = io.ReadAll(io.LimitReader(r.Body, api.MaxBody+1)); err != nil {
 			return nil, app.Invalid("body", "cannot read the request body: %v", err)

@@ -10,26 +10,26 @@ import (
 )
 
 // The web app translates built-in labels from a list that must be regenerated manually. See
-// web/scripts/stock.mjs.
+// web/scripts/builtin-labels.mjs.
 func TestSchema_EveryLabelIsInTheApp(t *testing.T) {
-	list, err := os.ReadFile("../../web/src/ui/stock.ts")
+	list, err := os.ReadFile("../../web/src/ui/builtinLabels.ts")
 	must(t, err)
-	type labelled struct{ Label, Value string }
+	type labeled struct{ Label, Value string }
 	var schema struct {
 		Entities []struct {
 			Label, Plural string
-			Shown         struct{ Page []labelled }
+			Layout        struct{ Page []labeled } `json:"effective_layout"`
 			Fields        []struct {
 				Label   string
-				Options []labelled
+				Options []labeled
 			}
 		}
 	}
-	must(t, json.Unmarshal([]byte(newRightsSite(t).do(t, "system", "GET", "/api/v1/schema", "", 200)), &schema))
+	must(t, json.Unmarshal([]byte(newRBACServer(t).do(t, "system", "GET", "/api/v1/schema", "", 200)), &schema))
 	ids := map[string]bool{}
 	for _, e := range schema.Entities {
 		ids["label/"+e.Label], ids["label/"+e.Plural] = true, true
-		for _, section := range e.Shown.Page {
+		for _, section := range e.Layout.Page {
 			ids["label/"+section.Label] = true
 		}
 		for _, f := range e.Fields {

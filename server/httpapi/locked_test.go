@@ -10,25 +10,25 @@ import (
 
 // A locked node serves only the routes needed to operate and repair it.
 func TestLocked(t *testing.T) {
-	m := newRightsSite(t)
-	m.do(t, "system", "POST", "/api/v1/account", `{"id":"`+acme+`","name":"Acme","territory":"lis"}`, 201)
-	m.server.cfg.Locked = func() error { return &crm.Error{Code: crm.CodeLeaseLocked, Message: "lease expired"} }
-	mends := 0
+	m := newRBACServer(t)
+	m.do(t, "system", "POST", "/api/v1/account", `{"id":"`+acmeID+`","name":"Acme","territory":"lis"}`, 201)
+	m.server.cfg.CheckUnlocked = func() error { return &crm.Error{Code: crm.CodeLeaseLocked, Message: "lease expired"} }
+	served := 0
 	for _, r := range m.server.routes() {
 		if r.allow == anyone {
 			continue
 		}
-		path := strings.NewReplacer("{entity}", "account", "{node}", "3", "{id}", acme).Replace(r.path)
-		status, answer := m.ask("system", r.method, path, "{}")
-		locked := status == http.StatusServiceUnavailable && strings.Contains(answer, `"code":"lease_locked"`)
-		if locked == r.has(whileLocked) || strings.Contains(answer, "Acme") {
-			t.Errorf("%s %s: %d %s", r.method, r.path, status, answer)
+		path := strings.NewReplacer("{entity}", "account", "{node}", "3", "{id}", acmeID).Replace(r.path)
+		status, response := m.request("system", r.method, path, "{}")
+		locked := status == http.StatusServiceUnavailable && strings.Contains(response, `"code":"lease_locked"`)
+		if locked == r.has(whileLocked) || strings.Contains(response, "Acme") {
+			t.Errorf("%s %s: unexpected response from a locked node: %d %s", r.method, r.path, status, response)
 		}
 		if r.has(whileLocked) {
-			mends++
+			served++
 		}
 	}
-	if mends == 0 || mends > 13 {
-		t.Errorf("%d routes are served while locked, want 1 to 13", mends)
+	if served == 0 || served > 13 {
+		t.Errorf("%d routes are served while locked, want 1 to 13", served)
 	}
 }

@@ -18,31 +18,31 @@ import (
 
 // The fixed sets of label values.
 var (
-	queryKinds   = []string{"point", "list", "search", "attention", "report", "overview", "duplicates", "agenda", "bin", "history"}
-	querySources = []string{"base", "overlay"} // overlay: this node has pending edits
-	consistency  = []crm.Level{crm.Local, crm.Session, crm.Bounded, crm.Leader}
-	codeClasses  = []string{"1xx", "2xx", "3xx", "4xx", "5xx"}
-	refusals     = []string{string(access.Stopped), string(access.Ended), string(access.Idle), string(access.Elsewhere), string(access.Replaced)}
+	queryKinds        = []string{"point", "list", "search", "review", "report", "overview", "duplicates", "agenda", "bin", "history"}
+	querySources      = []string{"base", "overlay"} // "overlay" if this node has pending edits, otherwise "base"
+	consistencyLevels = []crm.Level{crm.Local, crm.Session, crm.Bounded, crm.Leader}
+	codeClasses       = []string{"1xx", "2xx", "3xx", "4xx", "5xx"}
+	rejectionReasons  = []string{string(access.RefusalDisabled), string(access.RefusalExpired), string(access.RefusalIdle), string(access.RefusalWrongAddress), string(access.RefusalKeyRotated)}
 )
 
 type metrics struct {
-	requests  *prometheus.HistogramVec // route, method, code_class, role
-	inFlight  prometheus.Gauge
-	size      prometheus.Histogram
-	queries   map[queryLabels]prometheus.Observer
-	reports   prometheus.Observer
-	scanned   map[string]prometheus.Observer
-	staleness map[crm.Level]prometheus.Observer
-	bounded   prometheus.Counter
+	requestDuration   *prometheus.HistogramVec // labels: route, method, code_class, role
+	inFlight          prometheus.Gauge
+	requestSize       prometheus.Histogram
+	queryDuration     map[queryLabels]prometheus.Observer
+	reportDuration    prometheus.Observer
+	rowsScanned       map[string]prometheus.Observer
+	staleness         map[crm.Level]prometheus.Observer
+	boundedRejections prometheus.Counter
 
-	connectors *prometheus.CounterVec // rejected requests of service accounts
-	answered   *prometheus.CounterVec // kind, code_class
-	denied     *prometheus.CounterVec
+	serviceAccountRejections *prometheus.CounterVec // rejected requests of service accounts
+	served                   *prometheus.CounterVec // labels: kind, code_class
+	denied                   *prometheus.CounterVec
 }
 
 type queryLabels struct {
-	kind    string
-	overlay bool
+	kind            string
+	hasPendingEdits bool
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
@@ -51,67 +51,67 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	staleness := meter.Histograms("read_staleness_seconds", "Age of the data that a read returned.", "consistency")
 	reports := meter.Histogram("report_duration_seconds", "Report latency.")
 	m := &metrics{
-		requests:   meter.Histograms("http_request_duration_seconds", "Request latency. A route appears after its first request.", "route", "method", "code_class", "role"),
-		answered:   meter.Counters("http_requests_total", "Requests served, by kind: read or write (from users and API clients), or other (probes, pages, administration, clients sent to another node).", "kind", "code_class"),
-		inFlight:   meter.Gauge("http_requests_in_flight", "Requests in progress, including streams."),
-		size:       meter.Histogram("http_request_size_bytes", "Size of request bodies."),
-		bounded:    meter.Counter("read_bounded_rejected_total", "Bounded reads rejected because this node was too far behind."),
-		connectors: meter.Known(meter.Counters("connectors_refused_total", "Rejected requests of service accounts, by reason.", "reason"), refusals...),
-		denied:     meter.Known(meter.Counters("authz_denied_total", "Requests denied with 401 or 403, by error code.", "rule"), string(crm.CodeUnauthorized), string(crm.CodeForbidden)),
+		requestDuration:          meter.Histograms("http_request_duration_seconds", "Request latency. A route appears after its first request.", "route", "method", "code_class", "role"),
+		served:                   meter.Counters("http_requests_total", "Requests served, by kind: read or write (from users and API clients), or other (probes, pages, administration, clients sent to another node).", "kind", "code_class"),
+		inFlight:                 meter.Gauge("http_requests_in_flight", "Requests in progress, including streams."),
+		requestSize:              meter.Histogram("http_request_size_bytes", "Size of request bodies."),
+		boundedRejections:        meter.Counter("read_bounded_rejected_total", "Bounded reads rejected because this node was too far behind."),
+		serviceAccountRejections: meter.InitSeries(meter.Counters("service_account_rejections_total", "Rejected requests of service accounts, by reason.", "reason"), rejectionReasons...),
+		denied:                   meter.InitSeries(meter.Counters("authz_denied_total", "Requests denied with 401 or 403, by error code.", "rule"), string(crm.CodeUnauthorized), string(crm.CodeForbidden)),
 
-		reports: reports, queries: map[queryLabels]prometheus.Observer{}, scanned: map[string]prometheus.Observer{}, staleness: map[crm.Level]prometheus.Observer{},
+		reportDuration: reports, queryDuration: map[queryLabels]prometheus.Observer{}, rowsScanned: map[string]prometheus.Observer{}, staleness: map[crm.Level]prometheus.Observer{},
 	}
 	for _, k := range queryKinds {
 		for i, source := range querySources {
-			m.queries[queryLabels{k, i == 1}] = queries.WithLabelValues(k, source)
+			m.queryDuration[queryLabels{k, i == 1}] = queries.WithLabelValues(k, source)
 		}
-		m.scanned[k] = scanned.WithLabelValues(k)
+		m.rowsScanned[k] = scanned.WithLabelValues(k)
 	}
-	for _, l := range consistency {
+	for _, l := range consistencyLevels {
 		m.staleness[l] = staleness.WithLabelValues(string(l))
 	}
-	return m, reg.Register(meter.NewScrape(m.requests, m.answered, m.inFlight, m.size, queries, reports, scanned, staleness, m.bounded, m.connectors, m.denied))
+	return m, reg.Register(meter.NewScrape(m.requestDuration, m.served, m.inFlight, m.requestSize, queries, reports, scanned, staleness, m.boundedRejections, m.serviceAccountRejections, m.denied))
 }
 
 // metricsHandler serves /metrics. It uses gzhttp because the standard library's gzip would take a third of
 // the time of a scrape at a master.
-func scrapes(reg prometheus.Gatherer) http.Handler {
-	compressed, err := gzhttp.NewWrapper(gzhttp.CompressionLevel(1)) // the fastest
+func metricsHandler(reg prometheus.Gatherer) http.Handler {
+	compressed, err := gzhttp.NewWrapper(gzhttp.CompressionLevel(1)) // the fastest level
 	if err != nil {
-		panic("httpapi: " + err.Error()) // the compression level is valid
+		panic("httpapi: " + err.Error()) // cannot happen, because the compression level is valid
 	}
 	return compressed(promhttp.HandlerFor(reg, promhttp.HandlerOpts{EnableOpenMetrics: true, DisableCompression: true}))
 }
 
 // routeMetrics holds the metrics of one route, indexed by status class (0 is 1xx). Histograms are created
-// on first use, because creating all of them would use half of a node's budget of time series.
+// on first use, because creating all of them would use half of the time series that a node may export.
 type routeMetrics [5]struct {
-	took            func() prometheus.Observer
-	answered, other prometheus.Counter
+	duration      func() prometheus.Observer
+	served, other prometheus.Counter
 }
 
-func (m *metrics) ofRoute(rt *route, role string) *routeMetrics {
+func (m *metrics) forRoute(rt *route, role string) *routeMetrics {
 	out := new(routeMetrics)
 	for i, class := range codeClasses {
-		out[i].took = sync.OnceValue(func() prometheus.Observer { return m.requests.WithLabelValues(rt.path, rt.method, class, role) })
-		out[i].answered, out[i].other = m.answered.WithLabelValues(rt.kind(), class), m.answered.WithLabelValues("other", class)
+		out[i].duration = sync.OnceValue(func() prometheus.Observer { return m.requestDuration.WithLabelValues(rt.path, rt.method, class, role) })
+		out[i].served, out[i].other = m.served.WithLabelValues(rt.requestKind(), class), m.served.WithLabelValues("other", class)
 	}
 	return out
 }
 
-func (m *routeMetrics) observe(x *exchange, took time.Duration, traceID string) {
+func (m *routeMetrics) observe(x *exchange, duration time.Duration, traceID string) {
 	class := m[min(max(x.status/100, 1), 5)-1]
-	if x.outcome == api.CodeNotServing { // a drain must not use up the error budget
+	if x.outcome == api.CodeNotServing { // requests refused by a drained node must not count against the service level objectives
 		class.other.Inc()
 	} else {
-		class.answered.Inc()
+		class.served.Inc()
 	}
-	meter.Observe(class.took(), took, traceID)
+	meter.Observe(class.duration(), duration, traceID)
 }
 
-// kind returns "read" or "write" for routes that count toward the service level objectives, and "other"
-// for the rest.
-func (r *route) kind() string {
+// requestKind returns "read" or "write" for routes that count toward the service level objectives, and
+// "other" for the rest.
+func (r *route) requestKind() string {
 	switch {
 	case r.allow == admins || r.has(whileLocked) || !strings.HasPrefix(r.path, "/api/"):
 		return "other"

@@ -19,7 +19,7 @@ import (
 // The OpenAPI 3.1 document is generated from the routes: huma derives the schemas from their Go types. A
 // route with {entity} in its path appears once for each entity of the live schema.
 
-var sections = []*huma.Tag{
+var fixedTags = []*huma.Tag{
 	{Name: "records", Description: "Operations across entities"},
 	{Name: "sales", Description: "Customers, leads and sales documents"},
 	{Name: "reports", Description: "Reports and dashboards"},
@@ -35,19 +35,19 @@ var sections = []*huma.Tag{
 
 // openAPI returns the OpenAPI document for a schema.
 func (s *Server) openAPI(schema *crm.Schema) any {
-	d := document{newRegistry(), map[string]*huma.PathItem{}}
+	d := openAPIBuilder{newRegistry(), map[string]*huma.PathItem{}}
 	var perEntity []route
-	for _, r := range slices.Concat(s.routes(), s.customerRoutes()) {
+	for _, r := range slices.Concat(s.routes(), s.portalOnlyRoutes()) {
 		switch {
 		case strings.Contains(r.path, "{entity}"):
 			perEntity = append(perEntity, r)
 			d.operation(&r) // registers its types, even if there is no entity
 		case r.id != "":
-			d.add(r.method, r.under+r.path, d.operation(&r))
+			d.add(r.method, r.prefix+r.path, d.operation(&r))
 		}
 	}
 	d.finishTypes()
-	tags := slices.Clone(sections)
+	tags := slices.Clone(fixedTags)
 	for _, e := range schema.Entities {
 		if !e.Retired {
 			tags = append(tags, &huma.Tag{Name: entityTag(e), Description: e.Plural})
@@ -68,14 +68,14 @@ func (s *Server) openAPI(schema *crm.Schema) any {
 	}
 }
 
-type document struct {
+type openAPIBuilder struct {
 	types huma.Registry
 	paths map[string]*huma.PathItem
 }
 
 // add adds an operation unless its method and path are already in use. A fixed path therefore takes
 // precedence over an entity's path.
-func (d document) add(method, path string, op *huma.Operation) {
+func (d openAPIBuilder) add(method, path string, op *huma.Operation) {
 	if d.paths[path] == nil {
 		d.paths[path] = new(huma.PathItem)
 	}
@@ -84,7 +84,7 @@ func (d document) add(method, path string, op *huma.Operation) {
 	*slot = cmp.Or(*slot, op)
 }
 
-func (d document) operation(r *route) *huma.Operation {
+func (d openAPIBuilder) operation(r *route) *huma.Operation {
 	op := &huma.Operation{OperationID: r.id, Summary: r.summary, Tags: []string{r.tag},
 		Responses: map[string]*huma.Response{"default": {Ref: "#/components/responses/Problem"}}}
 	switch r.allow {
@@ -93,46 +93,46 @@ func (d document) operation(r *route) *huma.Operation {
 	case admins:
 		op.Description = "Requires all permissions."
 	}
-	for _, p := range r.in.params {
+	for _, p := range r.input.params {
 		if p.name != "entity" || p.in != "path" {
 			schema := huma.SchemaFromField(d.types, p.field, "")
 			op.Parameters = append(op.Parameters, &huma.Param{In: p.in, Name: p.name, Required: p.required, Description: schema.Description, Schema: schema})
 			schema.Description = ""
 		}
 	}
-	shared := func(names ...string) {
+	addSharedParams := func(names ...string) {
 		for _, name := range names {
 			op.Parameters = append(op.Parameters, &huma.Param{Ref: "#/components/parameters/" + name})
 		}
 	}
 	if r.has(idempotent) && api.TakesIdempotencyKey(r.method) {
-		shared("IdempotencyKey")
+		addSharedParams("IdempotencyKey")
 	}
-	if r.has(waits) {
-		shared("Wait", "Timeout")
+	if r.has(supportsWait) {
+		addSharedParams("Wait", "Timeout")
 	}
-	if r.has(waits) || r.query != "" {
-		shared("Consistency", "Session")
+	if r.has(supportsWait) || r.queryKind != "" {
+		addSharedParams("Consistency", "Session")
 	}
-	switch body := r.in.body; body {
+	switch body := r.input.bodyType; body {
 	case nil:
 	case readerType:
-		op.RequestBody = &huma.RequestBody{Required: true, Content: content(r.in.field.Tag.Get("contentType"), binary)}
+		op.RequestBody = &huma.RequestBody{Required: true, Content: content(r.input.bodyField.Tag.Get("contentType"), binary)}
 	default:
 		op.RequestBody = &huma.RequestBody{Required: true, Content: content(mediaJSON, d.types.Schema(body, true, ""))}
 	}
-	if r.has(ranges) {
+	if r.has(supportsRanges) {
 		op.Responses["416"] = &huma.Response{Description: "The range is outside the file", Content: content("text/plain", text)}
 	}
-	for _, status := range r.statuses() {
+	for _, status := range r.successStatuses() {
 		op.Responses[strconv.Itoa(status)] = d.response(r, status)
 	}
 	return op
 }
 
-// statuses returns the route's success statuses.
-func (r *route) statuses() []int {
-	switch r.out {
+// successStatuses returns the HTTP statuses that the route may return on success.
+func (r *route) successStatuses() []int {
+	switch r.outputType {
 	case reflect.TypeFor[app.Written]():
 		if r.has(created) {
 			return []int{http.StatusCreated, http.StatusAccepted}
@@ -144,42 +144,42 @@ func (r *route) statuses() []int {
 	case reflect.TypeFor[records.Upload]():
 		return []int{http.StatusOK, http.StatusCreated}
 	}
-	if r.has(ranges) {
+	if r.has(supportsRanges) {
 		return []int{http.StatusOK, http.StatusPartialContent}
 	}
-	return []int{r.status()}
+	return []int{r.defaultStatus()}
 }
 
-func (d document) response(r *route, status int) *huma.Response {
+func (d openAPIBuilder) response(r *route, status int) *huma.Response {
 	out := &huma.Response{Description: http.StatusText(status)}
-	written := r.out == reflect.TypeFor[app.Written]()
-	if written && status == http.StatusAccepted {
+	isEdit := r.outputType == reflect.TypeFor[app.Written]()
+	if isEdit && status == http.StatusAccepted {
 		out.Description = "Saved at this node; the masters did not commit the edit within the timeout"
 	}
-	if written || r.query != "" {
+	if isEdit || r.queryKind != "" {
 		out.Headers = map[string]*huma.Param{}
 		for name := range freshnessHeaders {
 			out.Headers[name] = &huma.Param{Ref: "#/components/headers/" + name}
 		}
 	}
 	switch {
-	case r.media != nil:
+	case r.mediaTypes != nil:
 		out.Content = map[string]*huma.MediaType{}
-		for _, media := range r.media {
+		for _, media := range r.mediaTypes {
 			out.Content[media] = &huma.MediaType{Schema: binary}
 		}
-	case r.out != reflect.TypeFor[app.None]():
-		out.Content = content(mediaJSON, d.types.Schema(r.result(), true, ""))
+	case r.outputType != reflect.TypeFor[app.None]():
+		out.Content = content(mediaJSON, d.types.Schema(r.resultType(), true, ""))
 	}
 	return out
 }
 
-// result returns the type of the route's JSON response.
-func (r *route) result() reflect.Type {
-	if encoded, ok := reflect.Zero(r.out).Interface().(interface{ Type() reflect.Type }); ok {
+// resultType returns the type of the route's JSON response.
+func (r *route) resultType() reflect.Type {
+	if encoded, ok := reflect.Zero(r.outputType).Interface().(interface{ Type() reflect.Type }); ok {
 		return encoded.Type()
 	}
-	return r.out
+	return r.outputType
 }
 
 const mediaJSON = "application/json"
@@ -189,7 +189,7 @@ func content(media string, schema *huma.Schema) map[string]*huma.MediaType {
 }
 
 var sharedParams = map[string]*huma.Param{
-	"Wait":           {In: "query", Name: "wait", Description: "decided: respond when the masters have committed or rejected the edit", Schema: &huma.Schema{Type: "string", Enum: []any{"decided"}}},
+	"Wait":           {In: "query", Name: "wait", Description: "committed: respond when the masters have accepted or rejected the edit", Schema: &huma.Schema{Type: "string", Enum: []any{"committed"}}},
 	"Timeout":        {In: "query", Name: "timeout", Description: "How long to wait; 5s by default, at most 30s", Schema: text},
 	"Consistency":    {In: "header", Name: api.HeaderConsistency, Description: "local, session, bounded;max=5s or leader", Schema: text},
 	"IdempotencyKey": {In: "header", Name: api.HeaderIdempotencyKey, Description: "A random string of up to 255 characters. For 24 hours, a retry with the same key returns the first outcome and changes nothing", Schema: text},
@@ -197,9 +197,9 @@ var sharedParams = map[string]*huma.Param{
 }
 
 var freshnessHeaders = map[string]*huma.Header{
-	api.HeaderMark:      {Description: "Session token (timeline.rev.node.seq): the position of the state that was read", Schema: text},
-	api.HeaderAsOf:      {Description: "When the masters were at that position", Schema: formatted("date-time")},
-	api.HeaderStaleness: {Description: "Seconds since then", Schema: &huma.Schema{Type: "number"}},
-	api.HeaderPending:   {Description: "Number of this node's edits that the masters have not committed yet", Schema: &huma.Schema{Type: "integer"}},
-	api.HeaderConnected: {Description: "Whether this node is connected to a master", Schema: &huma.Schema{Type: "boolean"}},
+	api.HeaderSessionToken: {Description: "Session token (timeline.rev.node.seq): the position of the state that was read", Schema: text},
+	api.HeaderAsOf:         {Description: "When the masters were at that position", Schema: stringSchema("date-time")},
+	api.HeaderStaleness:    {Description: "Seconds since then", Schema: &huma.Schema{Type: "number"}},
+	api.HeaderPending:      {Description: "Number of this node's edits that the masters have not committed yet", Schema: &huma.Schema{Type: "integer"}},
+	api.HeaderConnected:    {Description: "Whether this node is connected to a master", Schema: &huma.Schema{Type: "boolean"}},
 }

@@ -22,30 +22,30 @@ func entityTag(e *crm.Entity) string { return "entity " + e.Name }
 //	account.update   the body that updates one
 //	account.page     a page of a list
 //	account.written  the response to an edit
-func (d document) addEntity(e *crm.Entity, routes []route) {
-	all := d.types.Map()
-	variant := func(of, property string, s *huma.Schema, required ...string) *huma.Schema {
-		out := object(maps.Clone(all[of].Properties), slices.Concat(all[of].Required, required)...)
+func (d openAPIBuilder) addEntity(e *crm.Entity, routes []route) {
+	schemas := d.types.Map()
+	variant := func(baseName, property string, s *huma.Schema, required ...string) *huma.Schema {
+		out := object(maps.Clone(schemas[baseName].Properties), slices.Concat(schemas[baseName].Required, required)...)
 		out.Properties[property] = s
 		delete(out.Properties, "records")
 		return out
 	}
-	all[e.Name], all[e.Name+".create"], all[e.Name+".update"] = recordSchema(e), createSchema(e), updateSchema(e)
-	all[e.Name+".page"] = variant("Page", "items", listOf(ref(e.Name)))
-	all[e.Name+".written"] = variant("Written", "record", anyOf(ref(e.Name), null), "record")
+	schemas[e.Name], schemas[e.Name+".create"], schemas[e.Name+".update"] = recordSchema(e), createSchema(e), updateSchema(e)
+	schemas[e.Name+".page"] = variant("RecordList", "items", listOf(ref(e.Name)))
+	schemas[e.Name+".written"] = variant("WriteResult", "record", anyOf(ref(e.Name), null), "record")
 	for _, r := range routes {
 		op := d.operation(&r)
 		op.OperationID, op.Summary, op.Tags = e.Name+"."+r.id, strings.Replace(r.summary, "{entity}", e.Label, 1), []string{entityTag(e)}
-		own := map[string]string{"Item": "", "Page": ".page", "Written": ".written", "Fields": ".create"}
+		suffixByType := map[string]string{"Record": "", "RecordList": ".page", "WriteResult": ".written", "Fields": ".create"}
 		switch r.id {
-		case "update", "find_duplicates": // a draft need not be complete
-			own["Fields"] = ".update"
-		case "distinguish": // it returns a record of another entity
-			delete(own, "Written")
+		case "update", "find_duplicates": // these bodies may omit required fields
+			suffixByType["Fields"] = ".update"
+		case "dismiss_duplicate": // it returns a dismissed_duplicate record, not a record of e
+			delete(suffixByType, "WriteResult")
 		}
 		specialize := func(content map[string]*huma.MediaType) {
 			for _, media := range content {
-				if suffix, ok := own[strings.TrimPrefix(media.Schema.Ref, schemaPrefix)]; ok {
+				if suffix, ok := suffixByType[strings.TrimPrefix(media.Schema.Ref, schemaPrefix)]; ok {
 					media.Schema = ref(e.Name + suffix)
 				}
 			}
@@ -64,23 +64,23 @@ func (d document) addEntity(e *crm.Entity, routes []route) {
 // selects it by name.
 func recordSchema(e *crm.Entity) *huma.Schema {
 	s := object(map[string]*huma.Schema{
-		"id":             formatted("uuid"),
+		"id":             stringSchema("uuid"),
 		app.EntityKey(e): {Type: "string", Enum: []any{e.Name}},
-		app.TokenKey(e):  {Type: "string", Pattern: `^[0-9a-z]+-\d+(-\d+\.(\d+\.)?\d+(-\d+\.\d+)*)?$`, Description: "The record version, for If-Match"},
-		"created_at":     formatted("date-time"),
+		app.ETagKey(e):   {Type: "string", Pattern: `^[0-9a-z]+-\d+(-\d+\.(\d+\.)?\d+(-\d+\.\d+)*)?$`, Description: "The record version, for If-Match"},
+		"created_at":     stringSchema("date-time"),
 		"created_by":     text,
-		"updated_at":     formatted("date-time"),
+		"updated_at":     stringSchema("date-time"),
 		"updated_by":     text,
-	}, "id", app.EntityKey(e), app.TokenKey(e))
+	}, "id", app.EntityKey(e), app.ETagKey(e))
 	s.Title = e.Label
-	for _, f := range e.Shown() {
-		switch value := valueOf(f); f.Kind {
-		case crm.Sealed:
-			s.Properties[f.Name] = field(f, ref("Sealed"), null)
+	for _, f := range e.ActiveFields() {
+		switch value := fieldValueSchema(f); f.Kind {
+		case crm.Encrypted:
+			s.Properties[f.Name] = fieldSchema(f, ref("Encrypted"), null)
 		case crm.Link:
-			s.Properties[f.Name] = field(f, value, ref("Titled"), null)
+			s.Properties[f.Name] = fieldSchema(f, value, ref("RecordRef"), null)
 		default:
-			s.Properties[f.Name] = field(f, value, null)
+			s.Properties[f.Name] = fieldSchema(f, value, null)
 		}
 	}
 	return s
@@ -88,11 +88,11 @@ func recordSchema(e *crm.Entity) *huma.Schema {
 
 func createSchema(e *crm.Entity) *huma.Schema {
 	s := object(map[string]*huma.Schema{"id": {Type: "string", Format: "uuid", Description: "Generated if omitted"}})
-	for _, f := range e.Shown() {
+	for _, f := range e.ActiveFields() {
 		if f.ReadOnly {
 			continue
 		}
-		s.Properties[f.Name] = field(f, valueOf(f), null)
+		s.Properties[f.Name] = fieldSchema(f, fieldValueSchema(f), null)
 		if f.Required && f.Default == "" && f.Series == "" {
 			s.Required = append(s.Required, f.Name)
 		}
@@ -102,31 +102,31 @@ func createSchema(e *crm.Entity) *huma.Schema {
 
 func updateSchema(e *crm.Entity) *huma.Schema {
 	s := object(map[string]*huma.Schema{})
-	for _, f := range e.Shown() {
-		switch value := valueOf(f); {
+	for _, f := range e.ActiveFields() {
+		switch value := fieldValueSchema(f); {
 		case f.ReadOnly:
 		case f.Kind == crm.Choices:
-			s.Properties[f.Name] = field(f, value, null, object(map[string]*huma.Schema{"add": value, "remove": value}))
-		case f.Rule() == crm.Counter:
-			s.Properties[f.Name] = field(f, value, null, object(map[string]*huma.Schema{"add": value}))
+			s.Properties[f.Name] = fieldSchema(f, value, null, object(map[string]*huma.Schema{"add": value, "remove": value}))
+		case f.ConflictPolicy() == crm.Counter:
+			s.Properties[f.Name] = fieldSchema(f, value, null, object(map[string]*huma.Schema{"add": value}))
 		default:
-			s.Properties[f.Name] = field(f, value, null)
+			s.Properties[f.Name] = fieldSchema(f, value, null)
 		}
 	}
 	return s
 }
 
-// field describes a field whose value matches any of the given schemas.
-func field(f *crm.Field, forms ...*huma.Schema) *huma.Schema {
+// fieldSchema describes a field whose value matches any of the given schemas.
+func fieldSchema(f *crm.Field, forms ...*huma.Schema) *huma.Schema {
 	s := anyOf(forms...)
 	s.Title, s.Extensions = f.Label, map[string]any{"x-kind": f.Kind.String()}
-	for name, on := range map[string]bool{"x-required": f.Required, "x-unique": f.Unique, "x-immutable": f.Immut} {
-		if on {
+	for name, enabled := range map[string]bool{"x-required": f.Required, "x-unique": f.Unique, "x-immutable": f.Immutable} {
+		if enabled {
 			s.Extensions[name] = true
 		}
 	}
-	if f.Rule() != crm.Latest {
-		s.Extensions["x-conflict-policy"] = f.Rule()
+	if f.ConflictPolicy() != crm.Latest {
+		s.Extensions["x-conflict-policy"] = f.ConflictPolicy()
 	}
 	if f.Kind == crm.Link {
 		s.Extensions["x-target"] = f.Target
@@ -140,8 +140,8 @@ func field(f *crm.Field, forms ...*huma.Schema) *huma.Schema {
 	return s
 }
 
-// valueOf describes a value of f in a request.
-func valueOf(f *crm.Field) *huma.Schema {
+// fieldValueSchema describes a value of f in a request.
+func fieldValueSchema(f *crm.Field) *huma.Schema {
 	switch f.Kind {
 	case crm.Integer:
 		return &huma.Schema{Type: "integer", Format: "int64"}
@@ -154,26 +154,26 @@ func valueOf(f *crm.Field) *huma.Schema {
 		}
 		return number
 	case crm.Date:
-		return formatted("date")
+		return stringSchema("date")
 	case crm.Instant:
-		return formatted("date-time")
+		return stringSchema("date-time")
 	case crm.Email:
-		return formatted("email")
+		return stringSchema("email")
 	case crm.URL:
-		return formatted("uri")
+		return stringSchema("uri")
 	case crm.Link:
-		return formatted("uuid")
+		return stringSchema("uuid")
 	case crm.Address:
 		return ref("CrmPostalAddress")
 	case crm.Choice:
-		return optionOf(f)
+		return optionSchema(f)
 	case crm.Choices:
-		return listOf(optionOf(f))
+		return listOf(optionSchema(f))
 	}
 	return text
 }
 
-func optionOf(f *crm.Field) *huma.Schema {
+func optionSchema(f *crm.Field) *huma.Schema {
 	s := &huma.Schema{Type: "string"}
 	for _, o := range f.Options {
 		s.Enum = append(s.Enum, o.Value)

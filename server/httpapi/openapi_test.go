@@ -17,7 +17,7 @@ import (
 // every path parameter is described, every route is included, and every live entity has its paths, even
 // one that was just created.
 func TestOpenAPI(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	before := s.document(t)
 	boat := &crm.Entity{ID: 200, Name: "boat", Label: "Boat", Plural: "Boats", Home: crm.HomeRoot, Title: []string{"name"}, Fields: []*crm.Field{
 		{ID: 16, Name: "name", Label: "Name", Kind: crm.Text, Required: true, Indexed: true},
@@ -26,62 +26,62 @@ func TestOpenAPI(t *testing.T) {
 	}}
 	s.mustCommit(crm.Request{Actor: "admin", Intent: "entity.create", Ops: crm.MetadataOps(boat)})
 	doc := s.document(t)
-	if has(before, "paths", "/api/v1/boat") || !has(doc, "paths", "/api/v1/boat", "post") {
+	if hasJSONPath(before, "paths", "/api/v1/boat") || !hasJSONPath(doc, "paths", "/api/v1/boat", "post") {
 		t.Error("the new entity is not described")
 	}
-	if got := dig(doc, "components", "schemas", "boat", "properties", "sails", "anyOf").([]any)[0]; !slices.Equal(texts(dig(got, "enum")), []string{"one", "two"}) {
-		t.Errorf("options: %v", got)
+	if got := jsonAt(doc, "components", "schemas", "boat", "properties", "sails", "anyOf").([]any)[0]; !slices.Equal(toStrings(jsonAt(got, "enum")), []string{"one", "two"}) {
+		t.Errorf("got options %v, want one and two", got)
 	}
-	if got := dig(doc, "components", "schemas", "boat.create", "required"); !slices.Equal(texts(got), []string{"name"}) {
-		t.Errorf("required: %v", got)
+	if got := jsonAt(doc, "components", "schemas", "boat.create", "required"); !slices.Equal(toStrings(got), []string{"name"}) {
+		t.Errorf("got required fields %v, want name", got)
 	}
 	checkReferences(t, doc, doc)
 	checkOperations(t, doc)
-	paths := dig(doc, "paths").(map[string]any)
+	paths := jsonAt(doc, "paths").(map[string]any)
 	for _, r := range s.server.routes() {
 		if strings.Contains(r.path, "{entity}") {
 			for _, e := range schemaOf(t, s).Entities {
 				path := strings.Replace(r.path, "{entity}", e.Name, 1)
-				if !has(doc, "paths", path, strings.ToLower(r.method)) {
+				if !hasJSONPath(doc, "paths", path, strings.ToLower(r.method)) {
 					t.Errorf("%s %s is not described", r.method, path)
 				}
 			}
-		} else if r.id != "" && !has(doc, "paths", r.path, strings.ToLower(r.method)) {
+		} else if r.id != "" && !hasJSONPath(doc, "paths", r.path, strings.ToLower(r.method)) {
 			t.Errorf("%s %s is not described", r.method, r.path)
 		}
 	}
 	if len(paths) < 60 {
-		t.Errorf("%d paths", len(paths))
+		t.Errorf("got %d paths, want at least 60", len(paths))
 	}
 	// The new entity works as described.
-	made := s.mustCreate(t, "boat", api.Fields{"name": "Nau", "trips": 2})
-	out, err := s.client.Patch(t.Context(), "boat", made.Item.ID, "", api.Fields{"trips": map[string]int{"add": 5}}, 0)
+	created := s.mustCreate(t, "boat", api.Fields{"name": "Nau", "trips": 2})
+	out, err := s.client.Patch(t.Context(), "boat", created.Item.ID, "", api.Fields{"trips": map[string]int{"add": 5}}, 0)
 	must(t, err)
 	if out.Item.Text("trips") != "7" {
-		t.Errorf("a counter: %s", out.Record)
+		t.Errorf("after adding to a counter: got %s, want 7 trips", out.Record)
 	}
-	s.run(t, scenario{name: "remove from a counter", method: "PATCH", path: "/api/v1/boat/" + made.Item.ID, body: `{"trips":{"remove":1}}`, status: 400, code: "unknown_field"})
+	s.run(t, scenario{name: "remove from a counter", method: "PATCH", path: "/api/v1/boat/" + created.Item.ID, body: `{"trips":{"remove":1}}`, status: 400, code: "unknown_field"})
 }
 
-func schemaOf(t *testing.T, s *site) *crm.Schema {
+func schemaOf(t *testing.T, s *testServer) *crm.Schema {
 	t.Helper()
 	schema, err := s.client.Schema(t.Context())
 	must(t, err)
 	return schema
 }
 
-func (s *site) document(t *testing.T) map[string]any {
+func (s *testServer) document(t *testing.T) map[string]any {
 	t.Helper()
 	_, body := s.send(t, scenario{method: "GET", path: "/openapi.json"})
 	var doc map[string]any
 	must(t, json.Unmarshal([]byte(body), &doc))
-	if doc["openapi"] != "3.1.0" || dig(doc, "info", "title") == nil || dig(doc, "info", "version") == nil {
+	if doc["openapi"] != "3.1.0" || jsonAt(doc, "info", "title") == nil || jsonAt(doc, "info", "version") == nil {
 		t.Errorf("invalid document header: %.200s", body)
 	}
 	return doc
 }
 
-func dig(v any, keys ...string) any {
+func jsonAt(v any, keys ...string) any {
 	for _, k := range keys {
 		m, _ := v.(map[string]any)
 		v = m[k]
@@ -89,9 +89,9 @@ func dig(v any, keys ...string) any {
 	return v
 }
 
-func has(v any, keys ...string) bool { return dig(v, keys...) != nil }
+func hasJSONPath(v any, keys ...string) bool { return jsonAt(v, keys...) != nil }
 
-func texts(v any) []string {
+func toStrings(v any) []string {
 	var out []string
 	list, _ := v.([]any)
 	for _, x := range list {
@@ -105,8 +105,8 @@ func checkReferences(t *testing.T, doc map[string]any, v any) {
 	t.Helper()
 	switch v := v.(type) {
 	case map[string]any:
-		if to, ok := v["$ref"].(string); ok && !has(doc, strings.Split(strings.TrimPrefix(to, "#/"), "/")...) {
-			t.Errorf("unresolved reference %s", to)
+		if target, ok := v["$ref"].(string); ok && !hasJSONPath(doc, strings.Split(strings.TrimPrefix(target, "#/"), "/")...) {
+			t.Errorf("unresolved reference %s", target)
 		}
 		for _, x := range v {
 			checkReferences(t, doc, x)
@@ -123,47 +123,47 @@ var pathVariable = regexp.MustCompile(`\{(\w+)\}`)
 func checkOperations(t *testing.T, doc map[string]any) {
 	t.Helper()
 	seen := map[string]bool{}
-	tagged := map[string]bool{}
+	declaredTags := map[string]bool{}
 	for _, tag := range doc["tags"].([]any) {
-		tagged[dig(tag, "name").(string)] = true
+		declaredTags[jsonAt(tag, "name").(string)] = true
 	}
 	for path, item := range doc["paths"].(map[string]any) {
 		for method, op := range item.(map[string]any) {
-			params, _ := dig(op, "parameters").([]any)
+			params, _ := jsonAt(op, "parameters").([]any)
 			for _, m := range pathVariable.FindAllStringSubmatch(path, -1) {
-				if !slices.ContainsFunc(params, func(p any) bool { return dig(p, "in") == "path" && dig(p, "name") == m[1] }) {
+				if !slices.ContainsFunc(params, func(p any) bool { return jsonAt(p, "in") == "path" && jsonAt(p, "name") == m[1] }) {
 					t.Errorf("%s %s does not describe %s", method, path, m[1])
 				}
 			}
-			id, _ := dig(op, "operationId").(string)
+			id, _ := jsonAt(op, "operationId").(string)
 			if id == "" || seen[id] {
-				t.Errorf("%s %s: operation id %q", method, path, id)
+				t.Errorf("%s %s: empty or duplicate operation ID %q", method, path, id)
 			}
 			seen[id] = true
-			if tags := texts(dig(op, "tags")); len(tags) != 1 || !tagged[tags[0]] {
-				t.Errorf("%s: tags %v", id, tags)
+			if tags := toStrings(jsonAt(op, "tags")); len(tags) != 1 || !declaredTags[tags[0]] {
+				t.Errorf("%s: got tags %v, want one declared tag", id, tags)
 			}
-			answers, _ := dig(op, "responses").(map[string]any)
-			if answers["default"] == nil || len(answers) < 2 {
-				t.Errorf("%s: responses %v", id, answers)
+			responses, _ := jsonAt(op, "responses").(map[string]any)
+			if responses["default"] == nil || len(responses) < 2 {
+				t.Errorf("%s: got responses %v, want a default and a success response", id, responses)
 			}
 		}
 	}
 }
 
 func TestSchema(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	got := schemaOf(t, s)
 	var want *crm.Schema
-	_, err := s.Read(t.Context(), crm.Demand{Level: crm.Local}, func(rd *store.Reader) error { want = rd.Schema().Open(); return nil })
+	_, err := s.Read(t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error { want = rd.Schema().Public(); return nil })
 	must(t, err)
 	if got.Version != want.Version || len(got.Entities) != len(want.Entities) {
 		t.Fatalf("schema %d with %d entities, want %d with %d", got.Version, len(got.Entities), want.Version, len(want.Entities))
 	}
 	for _, e := range want.Entities {
-		a, err := json.Marshal(records.Describe(&crm.Schema{Entities: []*crm.Entity{e}}))
+		a, err := json.Marshal(records.ToAPISchema(&crm.Schema{Entities: []*crm.Entity{e}}))
 		must(t, err)
-		b, err := json.Marshal(records.Describe(&crm.Schema{Entities: []*crm.Entity{got.Entity(e.Name)}}))
+		b, err := json.Marshal(records.ToAPISchema(&crm.Schema{Entities: []*crm.Entity{got.Entity(e.Name)}}))
 		must(t, err)
 		if string(a) != string(b) {
 			t.Errorf("%s\ngot  %s\nwant %s", e.Name, b, a)
@@ -171,8 +171,8 @@ func TestSchema(t *testing.T) {
 	}
 	resp, _ := s.send(t, scenario{method: "GET", path: "/api/v1/schema"})
 	s.run(t, scenario{name: "unchanged", method: "GET", path: "/api/v1/schema", header: map[string]string{"If-None-Match": resp.Header.Get("ETag")}, status: 304})
-	odd := api.SchemaText{Entities: []api.EntityText{{ID: 300, Name: "x", Fields: []api.FieldText{{ID: 16, Name: "f", Field: crm.Field{KindName: "smell"}}}}}}
-	if _, err := odd.Schema(); crm.CodeOf(err) != crm.CodeFormat {
+	invalidSchema := api.Schema{Entities: []api.EntitySchema{{ID: 300, Name: "x", Fields: []api.FieldSchema{{ID: 16, Name: "f", Field: crm.Field{KindName: "smell"}}}}}}
+	if _, err := invalidSchema.Schema(); crm.CodeOf(err) != crm.CodeFormat {
 		t.Errorf("unknown field kind: %v", err)
 	}
 }

@@ -19,15 +19,15 @@ import (
 // An account overview has everything that a customer may ask about on a call. The test clock is at noon on
 // 2026-11-21.
 func TestOverview(t *testing.T) {
-	s := newSite(t, nil)
-	s.mustCommit(catalog.Records("system"))
+	s := newTestServer(t, nil)
+	s.mustCommit(catalog.PipelineRequest("system"))
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme", "billing_address": map[string]string{"city": "Lisbon"}, "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
 	ana := s.mustCreate(t, "contact", api.Fields{"last_name": "Silva", "first_name": "Ana", "account": account}).Item.ID
 	lead := s.mustCreate(t, "lead", api.Fields{"last_name": "Costa"}).Item.ID
 	s.mustCreate(t, "activity", api.Fields{"kind": "call", "subject": "First call", "at": "2026-01-01T10:00:00Z", "lead": lead})
 	s.mustCreate(t, "activity", api.Fields{"kind": "letter", "subject": "Thanks", "at": "2026-03-01T10:00:00Z", "contact": ana})
 	s.mustCreate(t, "activity", api.Fields{"kind": "chat", "subject": "Opening hours", "at": "2026-02-01T10:00:00Z", "account": account})
-	_, err := s.client.Convert(t.Context(), lead, api.ConversionText{Account: account, Contact: api.NewRecord, Opportunity: api.Fields{"name": "Nets"}}, 0)
+	_, err := s.client.Convert(t.Context(), lead, api.ConvertLeadRequest{Account: account, Contact: api.NewRecord, Opportunity: api.Fields{"name": "Nets"}}, 0)
 	must(t, err)
 	s.mustCreate(t, "opportunity", api.Fields{"name": "Over", "account": account, "stage": "Closed Lost"})
 
@@ -54,106 +54,107 @@ func TestOverview(t *testing.T) {
 	o, _, err := s.client.Overview(t.Context(), "account", account, 2)
 	must(t, err)
 	if o.Record.Text("billing_address") != "Lisbon" || o.Record.Text("shipping_address") != "Porto" {
-		t.Errorf("the account is %+v", o.Record)
+		t.Errorf("wrong addresses in account %+v", o.Record)
 	}
-	if len(o.People.Items) != 2 || o.People.More != 0 || o.People.Items[0].Text("last_name") != "Costa" {
-		t.Errorf("contacts: %+v", o.People)
+	if len(o.Contacts.Items) != 2 || o.Contacts.More != 0 || o.Contacts.Items[0].Text("last_name") != "Costa" {
+		t.Errorf("unexpected contacts: %+v", o.Contacts)
 	}
 	if len(o.Opportunities.Items) != 1 || o.Opportunities.Items[0].Text("name") != "Nets" || o.Opportunities.Items[0].Text("contact") != "Costa" {
-		t.Errorf("open opportunities: %+v", o.Opportunities)
+		t.Errorf("unexpected open opportunities: %+v", o.Opportunities)
 	}
 	if len(o.Orders.Items) != 2 || o.Orders.More != 1 {
-		t.Fatalf("orders: %+v", o.Orders)
+		t.Fatalf("got orders %+v, want 2 listed and 1 more", o.Orders)
 	}
-	late := o.Orders.Items[1]
-	if late.Record.Text("number") != "O-2" || late.DaysLate != 2 || late.Record.Text("total") != "20.00 EUR" || len(late.Lines) != 1 || late.Lines[0].Text("amount") != "20.00 EUR" ||
-		len(late.Shipments) != 1 || late.Shipments[0].Text("tracking_number") != "RR1" || o.Orders.Items[0].DaysLate != 0 {
-		t.Errorf("an order that shipped late: %+v", late)
+	lateOrder := o.Orders.Items[1]
+	if lateOrder.Record.Text("number") != "O-2" || lateOrder.DaysLate != 2 || lateOrder.Record.Text("total") != "20.00 EUR" || len(lateOrder.Lines) != 1 || lateOrder.Lines[0].Text("amount") != "20.00 EUR" ||
+		len(lateOrder.Shipments) != 1 || lateOrder.Shipments[0].Text("tracking_number") != "RR1" || o.Orders.Items[0].DaysLate != 0 {
+		t.Errorf("got order %+v, want O-2 shipped 2 days late", lateOrder)
 	}
 	if fmt.Sprint(o.Balance) != "[{{42.50 EUR} {30.00 EUR}} {{7.00 USD} {0.00 USD}}]" || len(o.Invoices.Items) != 2 || o.Invoices.More != 2 {
-		t.Errorf("balance %v, invoices %+v", o.Balance, o.Invoices)
+		t.Errorf("unexpected balance %v or invoices %+v", o.Balance, o.Invoices)
 	}
-	if o.InAll != nil || o.Unrated != nil {
-		t.Errorf("account without a currency: got total %v and missing rates %q, want neither", o.InAll, o.Unrated)
+	if o.TotalBalance != nil || o.MissingRates != nil {
+		t.Errorf("account without a currency: got total %v and missing rates %q, want neither", o.TotalBalance, o.MissingRates)
 	}
-	if len(o.Cases.Items) != 1 || len(o.Feedback.Items) != 1 || o.Feedback.Items[0].Text("standing") != "promoter" || o.Feedback.Items[0].Text("order") != "O-1" {
-		t.Errorf("cases %+v, feedback %+v", o.Cases, o.Feedback)
+	if len(o.Cases.Items) != 1 || len(o.Feedback.Items) != 1 || o.Feedback.Items[0].Text("sentiment") != "promoter" || o.Feedback.Items[0].Text("order") != "O-1" {
+		t.Errorf("unexpected cases %+v or feedback %+v", o.Cases, o.Feedback)
 	}
 	if len(o.Activities.Items) != 2 || o.Activities.More != 1 || o.Activities.Items[0].Text("subject") != "Thanks" || o.Activities.Items[1].Text("subject") != "Opening hours" {
-		t.Errorf("activities: %+v", o.Activities)
+		t.Errorf("got activities %+v, want the 2 newest and 1 more", o.Activities)
 	}
-	rest, err := s.client.Activities(t.Context(), "account", account, o.Activities.Next, 2)
+	nextPage, err := s.client.Activities(t.Context(), "account", account, o.Activities.Next, 2)
 	must(t, err)
-	if len(rest.Items) != 1 || rest.Items[0].Text("subject") != "First call" {
-		t.Errorf("the rest of the activities: %+v", rest)
+	if len(nextPage.Items) != 1 || nextPage.Items[0].Text("subject") != "First call" {
+		t.Errorf("second page of activities: got %+v, want only the first call", nextPage)
 	}
 
-	all, _, err := s.client.Overview(t.Context(), "account", account, 0)
+	fullOverview, _, err := s.client.Overview(t.Context(), "account", account, 0)
 	must(t, err)
-	if len(all.Orders.Items) != 3 || all.Orders.Items[2].DaysLate != 11 {
-		t.Errorf("an overdue order that has not shipped: %+v", all.Orders.Items)
+	if len(fullOverview.Orders.Items) != 3 || fullOverview.Orders.Items[2].DaysLate != 11 {
+		t.Errorf("got orders %+v, want the unshipped one 11 days late", fullOverview.Orders.Items)
 	}
 	person, _, err := s.client.Overview(t.Context(), "contact", ana, 0)
 	must(t, err)
-	if person.Account == nil || person.Account.ID != account || len(person.Activities.Items) != 1 || person.People.Items != nil {
-		t.Errorf("contact overview: %+v", person)
+	if person.Account == nil || person.Account.ID != account || len(person.Activities.Items) != 1 || person.Contacts.Items != nil {
+		t.Errorf("unexpected contact overview: %+v", person)
 	}
 }
 
 // A customer who pays in dollars owes 42.50 EUR and 7 USD on 2026-11-21.
 func TestOverview_AddsUpCurrencies(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	account := s.mustCreate(t, "account", api.Fields{"name": "Acme", "currency": "USD"}).Item.ID
 	ana := s.mustCreate(t, "contact", api.Fields{"last_name": "Silva", "account": account}).Item.ID
 	for i, f := range []api.Fields{{"due_date": "2026-11-20", "total": "30 EUR"}, {"total": "12.50 EUR"}, {"total": "7 USD"}} {
 		f["account"], f["contact"], f["invoice_date"], f["number"], f["status"] = account, ana, "2026-10-01", fmt.Sprint("I-", i+1), "issued"
 		s.mustCreate(t, "invoice", f)
 	}
-	look := func(entity, id string) string {
+	totals := func(entity, id string) string {
 		o, _, err := s.client.Overview(t.Context(), entity, id, 1)
 		must(t, err)
-		return fmt.Sprintf("%v %q %s", o.InAll, o.Unrated, o.RatesSince)
+		return fmt.Sprintf("%v %q %s", o.TotalBalance, o.MissingRates, o.RatesSince)
 	}
-	if got := look("account", account); got != `<nil> ["EUR"] ` {
-		t.Errorf("without a rate: %s", got)
+	if got := totals("account", account); got != `<nil> ["EUR"] ` {
+		t.Errorf("without an exchange rate: got %s, want no total and EUR missing", got)
 	}
 	for day, rate := range map[string]string{"2026-11-01": "2", "2026-11-20": "1.111", "2026-11-22": "3"} {
 		s.mustCreate(t, "exchange_rate", api.Fields{"base": "EUR", "currency": "USD", "valid_from": day, "rate": rate})
 	}
 	const want = `&{{54.22 USD} {33.33 USD}} [] 2026-11-20` // 42.5 × 1.111 = 47.2175
-	if got := look("account", account); got != want {
-		t.Errorf("%s, want %s", got, want)
+	if got := totals("account", account); got != want {
+		t.Errorf("account overview: got %s, want %s", got, want)
 	}
-	if got := look("contact", ana); got != want {
+	if got := totals("contact", ana); got != want {
 		t.Errorf("contact overview: %s, want %s", got, want)
 	}
 }
 
 func TestOverview_Refuses(t *testing.T) {
-	s := newSite(t, nil)
-	s.run(t, scenario{name: "unknown account", method: "GET", path: "/api/v1/account/" + none + "/overview", status: 404, code: "not_found"})
-	s.run(t, scenario{name: "limit too high", method: "GET", path: "/api/v1/account/" + none + "/overview?limit=101", status: 400, code: "invalid"})
+	s := newTestServer(t, nil)
+	s.run(t, scenario{name: "unknown account", method: "GET", path: "/api/v1/account/" + missingID + "/overview", status: 404, code: "not_found"})
+	s.run(t, scenario{name: "limit too high", method: "GET", path: "/api/v1/account/" + missingID + "/overview?limit=101", status: 400, code: "invalid"})
 }
 
-// fillWith applies sample requests in batches until the store has the given number of records.
-func (d *desk) fillWith(data *sample.Data, records int) {
+// fillWith applies sample requests in batches until it has written at least the given number of records,
+// or the requests run out.
+func (d *testNode) fillWith(data *sample.Data, records int) {
 	next, stop := iter.Pull(data.All())
 	defer stop()
-	made, more := 0, true
-	for made < records && more {
+	written, hasMore := 0, true
+	for written < records && hasMore {
 		must(d.tb, d.base.Update(func(tx *store.Tx) error {
 			rev, err := tx.Rev()
 			for n := 0; err == nil && n < 500; n++ {
 				req, ok := next()
-				if more = ok; !ok {
+				if hasMore = ok; !ok {
 					break
 				}
-				m := req.Mutation(farNode, deskLineage)
+				m := req.Mutation(remoteNodeID, testLineage)
 				d.seq++
 				rev++
 				m.Seq, m.HLC = d.seq, crm.NewHLC(d.now.UnixMilli())
-				dec, derr := decide.Decide(tx, m, decide.Env{Rev: rev, HLC: m.HLC, Home: deskTerritory, Admin: true, Lineage: deskLineage, Business: rule.Business{}})
-				if err = derr; err == nil && dec.Outcome.Kind != crm.Accepted {
+				dec, decideErr := decide.Decide(tx, m, decide.Env{Rev: rev, HLC: m.HLC, Home: testTerritory, AtMaster: true, Lineage: testLineage, Business: rule.Business{}})
+				if err = decideErr; err == nil && dec.Outcome.Kind != crm.Accepted {
 					err = fmt.Errorf("%s: %s", req.Intent, dec.Outcome.Message)
 				}
 				for _, r := range dec.Writes {
@@ -161,7 +162,7 @@ func (d *desk) fillWith(data *sample.Data, records int) {
 						err = tx.Put(r)
 					}
 				}
-				made += len(dec.Writes)
+				written += len(dec.Writes)
 			}
 			if err == nil {
 				err = tx.SetRev(rev)
@@ -174,8 +175,8 @@ func (d *desk) fillWith(data *sample.Data, records int) {
 // BenchmarkOverview measures a full request for an account with 50 orders of 3 lines, 200 activities, 20
 // contacts and 20 invoices, on a node with 500,000 records. The budget is 2 ms.
 func BenchmarkOverview(b *testing.B) {
-	s := newSite(b, nil)
-	s.mustCommit(catalog.Records("system"))
+	s := newTestServer(b, nil)
+	s.mustCommit(catalog.PipelineRequest("system"))
 	s.fillWith(sample.New(1, 1<<20, []sample.Site{{Name: "Lisbon", Country: "PT", Territory: "lis"}}, noon), 500_000)
 	account := s.mustCreate(b, "account", api.Fields{"name": "Acme"}).Item.ID
 	for i := range 50 {

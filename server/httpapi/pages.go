@@ -32,56 +32,56 @@ var pageTemplates = template.Must(template.ParseFS(pageFiles, "page/*.html"))
 // A pageFunc handles a request that a browser sends directly, outside the API.
 type pageFunc func(*exchange, *http.Request) error
 
-// webPage declares a route that is open to anyone and not part of the API.
+// webPage declares a route that needs no authentication and is not part of the API.
 func webPage(pattern string, audit app.AuditPolicy, serve pageFunc) route {
-	return op(pattern, "", anyone, audit, handler{serve: func(x *exchange) error { return serve(x, x.r) }}, "")
+	return newRoute(pattern, "", anyone, audit, handler{serve: func(x *exchange) error { return serve(x, x.r) }}, "")
 }
 
-// pages returns the routes of the web app, the portal and the sign-in pages.
-func (s *Server) pages() (out []route) {
+// pageRoutes returns the routes of the web app, the portal and the sign-in pages.
+func (s *Server) pageRoutes() (out []route) {
 	if s.cfg.Web != nil {
 		out = append(out,
-			webPage("GET /{$}", app.AuditDenials, toApp),
-			webPage("GET /app/{file...}", app.AuditDenials, s.app),
-			webPage("GET /portal/{page...}", app.AuditDenials, s.portal))
+			webPage("GET /{$}", app.AuditDenials, redirectToApp),
+			webPage("GET /app/{file...}", app.AuditDenials, s.serveWebApp),
+			webPage("GET /portal/{page...}", app.AuditDenials, s.servePortal))
 	}
-	if s.cfg.Accounts.Gate != nil {
+	if s.cfg.Accounts.Authenticator != nil {
 		out = append(out,
-			webPage("GET /signin", app.AuditDenials, s.page("signin.html")),
-			webPage("GET /signin/account", app.AuditDenials, s.page("account.html")),
-			webPage("GET /signin/page.js", app.AuditDenials, s.pageFile("page.js", "text/javascript; charset=utf-8")),
-			webPage("GET /signin/page.css", app.AuditDenials, s.pageFile("page.css", "text/css; charset=utf-8")),
+			webPage("GET /signin", app.AuditDenials, s.templateHandler("signin.html")),
+			webPage("GET /signin/account", app.AuditDenials, s.templateHandler("account.html")),
+			webPage("GET /signin/page.js", app.AuditDenials, s.staticFileHandler("page.js", "text/javascript; charset=utf-8")),
+			webPage("GET /signin/page.css", app.AuditDenials, s.staticFileHandler("page.css", "text/css; charset=utf-8")),
 			webPage("GET /signin/openid/{provider}", app.AuditDenials, s.beginOpenID),
 			webPage("GET /signin/openid/{provider}/callback", app.AuditSignIn, s.finishOpenID))
 	}
 	return out
 }
 
-func (s *Server) page(name string) pageFunc {
-	return func(w *exchange, r *http.Request) error {
-		chosen := "" // the language selected in the web app
+func (s *Server) templateHandler(name string) pageFunc {
+	return func(x *exchange, r *http.Request) error {
+		selectedLanguage := "" // the language selected in the web app
 		if c, err := r.Cookie("language"); err == nil {
-			chosen = c.Value
+			selectedLanguage = c.Value
 		}
 		data := struct {
 			*web.Texts
 			Providers any
 			Next      string
 			Failed    bool
-		}{web.SignIn(web.Preferred(chosen, r.Header.Get("Accept-Language"))...), s.cfg.Accounts.Gate.Providers(), next(r.URL.Query().Get("next")), r.URL.Query().Get("failed") != ""}
+		}{web.SignInTexts(web.PreferredLanguages(selectedLanguage, r.Header.Get("Accept-Language"))...), s.cfg.Accounts.Authenticator.Providers(), safeRedirectPath(r.URL.Query().Get("next")), r.URL.Query().Get("failed") != ""}
 		var b bytes.Buffer
 		if err := pageTemplates.ExecuteTemplate(&b, name, data); err != nil {
 			return err
 		}
-		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		w.Write(b.Bytes())
+		x.Header().Set("Content-Type", "text/html; charset=utf-8")
+		x.Write(b.Bytes())
 		return nil
 	}
 }
 
 // safeRedirectPath returns where to go after sign-in: path if it is local to this site, otherwise the
 // account page.
-func next(path string) string {
+func safeRedirectPath(path string) string {
 	u, err := url.Parse(path)
 	if err != nil || u.Host != "" || u.Scheme != "" || !strings.HasPrefix(path, "/") || strings.HasPrefix(path, "//") || strings.ContainsAny(path, "\\\t\r\n") {
 		return "/signin/account"
@@ -89,53 +89,53 @@ func next(path string) string {
 	return path
 }
 
-func (s *Server) pageFile(name, media string) pageFunc {
-	return func(w *exchange, _ *http.Request) error {
+func (s *Server) staticFileHandler(name, media string) pageFunc {
+	return func(x *exchange, _ *http.Request) error {
 		b, err := pageFiles.ReadFile("page/" + name)
 		if err != nil {
 			return err
 		}
-		w.Header().Set("Cache-Control", "no-cache")
-		w.Header().Set("Content-Type", media)
-		w.Write(b)
+		x.Header().Set("Cache-Control", "no-cache")
+		x.Header().Set("Content-Type", media)
+		x.Write(b)
 		return nil
 	}
 }
 
-func pictured(t auth.TOTP, email string) (api.PicturedTOTP, error) {
+func totpWithQRCode(t auth.TOTP, email string) (api.TOTPEnrollment, error) {
 	code, err := qr.Encode(t.URL(email), qr.M)
 	if err != nil {
-		return api.PicturedTOTP{}, err
+		return api.TOTPEnrollment{}, err
 	}
-	return api.PicturedTOTP{Secret: string(t), Picture: "data:image/png;base64," + base64.StdEncoding.EncodeToString(code.PNG())}, nil
+	return api.TOTPEnrollment{Secret: string(t), QRCode: "data:image/png;base64," + base64.StdEncoding.EncodeToString(code.PNG())}, nil
 }
 
 // beginOpenID handles GET /signin/openid/{provider}?again= by redirecting the browser to the provider.
-func (s *Server) beginOpenID(w *exchange, r *http.Request) error {
-	to, secret, err := s.cfg.Accounts.Gate.BeginOpenID(r.Context(), visitorOf(r), r.PathValue("provider"), r.URL.Query().Get("again") != "")
+func (s *Server) beginOpenID(x *exchange, r *http.Request) error {
+	providerURL, secret, err := s.cfg.Accounts.Authenticator.BeginOpenID(r.Context(), clientInfo(r), r.PathValue("provider"), r.URL.Query().Get("again") != "")
 	if code := crm.CodeOf(err); code == crm.CodeUnavailable || code == egress.CodeRefused {
 		s.log.Warn("OpenID provider is unavailable for sign-in", "provider", r.PathValue("provider"), "error", cmp.Or(errors.Unwrap(err), err))
 	}
 	if err != nil {
 		return err
 	}
-	s.setCookie(w, r, cookieBegun, secret)
-	http.Redirect(w, r, to, http.StatusSeeOther)
+	s.setCookie(x, r, cookieChallenge, secret)
+	http.Redirect(x, r, providerURL, http.StatusSeeOther)
 	return nil
 }
 
 // finishOpenID handles GET /signin/openid/{provider}/callback, where the provider sends the browser back.
-func (s *Server) finishOpenID(w *exchange, r *http.Request) error {
+func (s *Server) finishOpenID(x *exchange, r *http.Request) error {
 	q := r.URL.Query()
-	in, err := s.cfg.Accounts.Gate.FinishOpenID(r.Context(), visitorOf(r), r.PathValue("provider"), s.cookie(r, cookieBegun), q.Get("state"), q.Get("code"))
-	if err = s.entered(w, in, err); err != nil {
+	result, err := s.cfg.Accounts.Authenticator.FinishOpenID(r.Context(), clientInfo(r), r.PathValue("provider"), s.cookie(r, cookieChallenge), q.Get("state"), q.Get("code"))
+	if err = s.completeSignIn(x, result, err); err != nil {
 		if e, ok := errors.AsType[*crm.Error](err); !ok || e.Code != crm.CodeUnauthorized {
 			return err
 		}
-		w.outcome = crm.CodeUnauthorized // for the audit log; the sign-in page shows the error to the user
-		http.Redirect(w, r, "/signin?failed=openid", http.StatusSeeOther)
+		x.outcome = crm.CodeUnauthorized // for the audit log; the sign-in page shows the error to the user
+		http.Redirect(x, r, "/signin?failed=openid", http.StatusSeeOther)
 		return nil
 	}
-	http.Redirect(w, r, "/signin/account", http.StatusSeeOther)
+	http.Redirect(x, r, "/signin/account", http.StatusSeeOther)
 	return nil
 }

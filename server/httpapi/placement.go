@@ -13,30 +13,31 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/planfile"
 )
 
-// maxHold is the longest time that each step of a traffic shift can be monitored.
+// maxHold is the longest time for which a rollout may monitor one step of a traffic shift before it takes
+// the next.
 const maxHold = 24 * time.Hour
 
 func (s *Server) placementRoutes() []route {
 	r := s.cfg.Rollouts
-	master := func(h handler) handler { return h.only(r != nil, "placement", "a master") }
-	return tagged("placement",
-		op("GET /api/v1/placement", "get_placement", admins, app.AuditDenials, read("list", s.placement), "Get the last plan, its progress, and earlier rollouts"),
-		op("POST /api/v1/placement", "apply_plan", admins, app.AuditAction, master(call(s.applyPlan)), "Roll out a plan"),
-		op("GET /api/v1/placement/fleet", "get_placement_fleet", admins, app.AuditRead, master(get(func(ctx context.Context) (planfile.Cluster, error) { return r.Fleet(ctx) })), "Get the current fleet as input for the planner"),
-		op("GET /api/v1/placement/verify", "verify_plan", admins, app.AuditRead, master(get(r.verify)), "Compare the last plan with the fleet and with measured round-trip times"),
-		op("POST /api/v1/placement/rollback", "roll_back_plan", admins, app.AuditAction, master(call(r.rollBack)), "Roll back the last rollout and return the rollback plan"),
-		op("POST /api/v1/placement/abort", "abort_rollout", admins, app.AuditAction, master(do(func(x *exchange, _ app.None) error { return r.Abort(x.ctx(), x.call.Actor) })), "Abort a rollout without undoing its completed steps"),
+	masterOnly := func(h handler) handler { return h.onlyIf(r != nil, "placement", "a master") }
+	return withTag("placement",
+		newRoute("GET /api/v1/placement", "get_placement", admins, app.AuditDenials, handleRead("list", s.placement), "Get the last plan, its progress, and earlier rollouts"),
+		newRoute("POST /api/v1/placement", "apply_plan", admins, app.AuditAction, masterOnly(handleCall(s.applyPlan)), "Roll out a plan"),
+		newRoute("GET /api/v1/placement/fleet", "get_placement_fleet", admins, app.AuditRead, masterOnly(handleNoInput(func(ctx context.Context) (planfile.Cluster, error) { return r.PlannerCluster(ctx) })), "Get the current fleet as input for the planner"),
+		newRoute("GET /api/v1/placement/verify", "verify_plan", admins, app.AuditRead, masterOnly(handleNoInput(r.verifyLastPlan)), "Compare the last plan with the fleet and with measured round-trip times"),
+		newRoute("POST /api/v1/placement/rollback", "roll_back_plan", admins, app.AuditAction, masterOnly(handleCall(r.serveRollback)), "Roll back the last rollout and return the rollback plan"),
+		newRoute("POST /api/v1/placement/abort", "abort_rollout", admins, app.AuditAction, masterOnly(handleNoResult(func(x *exchange, _ app.None) error { return r.Abort(x.ctx(), x.call.Actor) })), "Abort a rollout without undoing its completed steps"),
 	)
 }
 
 func (s *Server) placement(rd *app.Reader, in app.None) (api.Placement, error) {
 	out, err := fleet.Placement(rd, in)
-	out.Simulated = s.cfg.Wan != nil
+	out.Simulated = s.cfg.WAN != nil
 	return out, err
 }
 
 func rolloutOptions(in api.RollbackRequest) (api.RolloutOptions, error) {
-	o := api.RolloutOptions{Hold: time.Duration(*cmp.Or(in.Hold, new(api.Duration(api.DefaultHold)))), DryRun: in.DryRun}
+	o := api.RolloutOptions{Hold: time.Duration(*cmp.Or(in.Hold, new(api.Duration(api.DefaultShiftHold)))), DryRun: in.DryRun}
 	if o.Hold < 0 || o.Hold > maxHold {
 		return o, app.Invalid("hold", "%q is not valid; use a duration such as 30s, from 0s to %s", o.Hold, maxHold)
 	}
@@ -58,7 +59,7 @@ func (s *Server) applyPlan(ctx context.Context, c *app.Call, in api.RolloutReque
 	return app.Query(ctx, c, func(rd *app.Reader) (api.Placement, error) { return s.placement(rd, app.None{}) })
 }
 
-func (r *Rollouts) rollBack(ctx context.Context, c *app.Call, in api.RollbackRequest) (*planfile.Plan, error) {
+func (r *Rollouts) serveRollback(ctx context.Context, c *app.Call, in api.RollbackRequest) (*planfile.Plan, error) {
 	o, err := rolloutOptions(in)
 	if err != nil {
 		return nil, err
@@ -66,7 +67,7 @@ func (r *Rollouts) rollBack(ctx context.Context, c *app.Call, in api.RollbackReq
 	return r.Rollback(ctx, c.Actor, o)
 }
 
-func (r *Rollouts) verify(ctx context.Context) (out api.RolloutReport, err error) {
+func (r *Rollouts) verifyLastPlan(ctx context.Context) (out api.RolloutReport, err error) {
 	state, err := r.State(ctx)
 	if err != nil {
 		return out, err

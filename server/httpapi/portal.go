@@ -18,88 +18,90 @@ const portalPath = "/portal"
 const cookieCustomer = "customer"
 
 // portalRoutes returns the customer sign-in routes, and the API routes that customers may use.
-func (s *Server) portalRoutes(all []route) []route {
+func (s *Server) portalRoutes(apiRoutes []route) []route {
 	if s.cfg.Accounts.Portal == nil {
 		return nil
 	}
-	out := s.customerRoutes()
-	for _, r := range all {
-		if r.allow == customers {
-			r.under, r.serve = portalPath, aboutBusiness(r.serve)
+	out := s.portalOnlyRoutes()
+	for _, r := range apiRoutes {
+		if r.allow == staffAndCustomers {
+			r.prefix, r.serve = portalPath, hideInternalEntities(r.serve)
 			out = append(out, r)
 		}
 	}
 	return out
 }
 
-// hideInternalEntities hides review items and merges from customers, because they name staff.
-func aboutBusiness(serve func(*exchange) error) func(*exchange) error {
+// hideInternalEntities hides review items and merge records from customers, because they contain the names
+// of staff.
+func hideInternalEntities(serve func(*exchange) error) func(*exchange) error {
 	return func(x *exchange) error {
-		if name := x.r.PathValue("entity"); name == "attention" || name == "merge" {
+		if name := x.r.PathValue("entity"); name == "review" || name == "merge" {
 			return &crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "unknown entity"}
 		}
 		return serve(x)
 	}
 }
 
-func (s *Server) aboutPortal(context.Context) (api.About, error) {
+func (s *Server) aboutPortal(context.Context) (api.PortalInfo, error) {
 	mailer := s.cfg.App.Env().Mail
-	return api.About{Company: mailer.Company, Colour: s.cfg.Colour, Mail: mailer.Ready() == nil}, nil
+	return api.PortalInfo{Company: mailer.Company, Color: s.cfg.PortalColor, Mail: mailer.Ready() == nil}, nil
 }
 
-func (s *Server) requestLink(x *exchange, in api.LinkRequest) error {
-	return s.cfg.Accounts.RequestLink(visitorOf(x.r), in)
+func (s *Server) requestSignInLink(x *exchange, in api.SignInLinkRequest) error {
+	return s.cfg.Accounts.RequestLink(clientInfo(x.r), in)
 }
 
-func (s *Server) enterPortal(x *exchange, in api.PortalSignInRequest) (out api.CustomerText, err error) {
+func (s *Server) signInCustomer(x *exchange, in api.PortalSignInRequest) (out api.PortalCustomer, err error) {
 	portal := s.cfg.Accounts.Portal
-	var who identity.Admitted
+	var customer identity.PortalSignInResult
 	if in.Link != "" {
-		who, err = portal.Open(x.ctx(), visitorOf(x.r), in.Link)
+		customer, err = portal.SignInWithLink(x.ctx(), clientInfo(x.r), in.Link)
 	} else {
-		who, err = portal.Enter(x.ctx(), visitorOf(x.r), in.Email, in.Password)
+		customer, err = portal.SignIn(x.ctx(), clientInfo(x.r), in.Email, in.Password)
 	}
-	if !who.ID.IsZero() {
-		out = api.CustomerText{ID: x.call.Disclose(who.ID), Name: who.Name}
+	if !customer.ID.IsZero() {
+		out = api.PortalCustomer{ID: x.call.Disclose(customer.ID), Name: customer.Name}
 	}
 	if err != nil {
 		return out, err
 	}
-	if err := x.call.SignedIn(access.CustomerActor(who.ID)); err != nil {
-		_ = portal.Leave(who.Session.ID) // safe to ignore: the session secret was never sent
+	if err := x.call.AuditSignIn(access.CustomerActor(customer.ID)); err != nil {
+		_ = portal.EndSession(customer.Session.ID) // safe to ignore: the session secret was never sent
 		return out, err
 	}
-	if _, before, err := portal.Who(x.ctx(), s.cookie(x.r, cookieCustomer), false); err == nil {
-		if err := portal.Leave(before.ID); err != nil {
+	if _, previous, err := portal.LookupSession(x.ctx(), s.cookie(x.r, cookieCustomer), false); err == nil {
+		if err := portal.EndSession(previous.ID); err != nil {
 			return out, err
 		}
 	}
-	s.setCookie(x, x.r, cookieCustomer, who.Secret)
+	s.setCookie(x, x.r, cookieCustomer, customer.Secret)
 	return out, nil
 }
 
-func (s *Server) showCustomer(x *exchange, _ app.None) (api.CustomerText, error) {
-	who, _, err := s.cfg.Accounts.Portal.Who(x.ctx(), s.cookie(x.r, cookieCustomer), true)
+func (s *Server) showCustomer(x *exchange, _ app.None) (api.PortalCustomer, error) {
+	customer, _, err := s.cfg.Accounts.Portal.LookupSession(x.ctx(), s.cookie(x.r, cookieCustomer), true)
 	if err != nil {
-		return api.CustomerText{}, err
+		return api.PortalCustomer{}, err
 	}
-	return api.CustomerText{ID: x.call.Disclose(who.ID), Name: who.Name}, nil
+	return api.PortalCustomer{ID: x.call.Disclose(customer.ID), Name: customer.Name}, nil
 }
 
-func (s *Server) leavePortal(x *exchange, _ app.None) error {
-	err := s.cfg.Accounts.Portal.Leave(x.call.Session)
+func (s *Server) signOutCustomer(x *exchange, _ app.None) error {
+	err := s.cfg.Accounts.Portal.EndSession(x.call.Session)
 	if err == nil {
 		s.setCookie(x, x.r, cookieCustomer, "")
 	}
 	return err
 }
 
-// setCustomerPassword requires a recent sign-in, for example with a new link.
+// setCustomerPassword sets the signed-in customer's password. It requires a recent sign-in, for example
+// with a new sign-in link.
 func (s *Server) setCustomerPassword(x *exchange, in api.PasswordRequest) error {
 	if err := x.call.RequireRecentSession(s.now()); err != nil {
 		return err
 	}
-	_, session, err := s.cfg.Accounts.Portal.Who(x.ctx(), s.cookie(x.r, cookieCustomer), true)
+	_, session, err := s.cfg.Accounts.Portal.LookupSession(x.ctx(), s.cookie(x.r, cookieCustomer), true)
 	if err != nil {
 		return err
 	}

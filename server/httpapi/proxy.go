@@ -7,33 +7,33 @@ import (
 	"strings"
 )
 
-// proxies are the networks of trusted reverse proxies. Loopback addresses are always trusted.
-type proxies []netip.Prefix
+// trustedProxies are the networks of trusted reverse proxies. Loopback addresses are always trusted.
+type trustedProxies []netip.Prefix
 
-func (p proxies) trust(a netip.Addr) bool {
+func (p trustedProxies) isTrusted(a netip.Addr) bool {
 	return a.IsLoopback() || slices.ContainsFunc(p, func(n netip.Prefix) bool { return n.Contains(a) })
 }
 
 // resolveClientAddr sets r.RemoteAddr to the address of the client behind the trusted proxies. Each proxy
 // appends its peer's address to X-Forwarded-For, and the client can forge earlier entries. The list is
 // therefore read from right to left, up to the first untrusted address.
-func (p proxies) unveil(r *http.Request) {
+func (p trustedProxies) resolveClientAddr(r *http.Request) {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
-	from := peer.Addr().Unmap()
-	if err != nil || !p.trust(from) {
+	clientAddr := peer.Addr().Unmap()
+	if err != nil || !p.isTrusted(clientAddr) {
 		return
 	}
-	said := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
-	for _, text := range slices.Backward(said) {
+	hops := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
+	for _, text := range slices.Backward(hops) {
 		a, ok := parseHop(text)
 		if !ok {
 			break
 		}
-		if from = a; !p.trust(from) {
+		if clientAddr = a; !p.isTrusted(clientAddr) {
 			break
 		}
 	}
-	r.RemoteAddr = netip.AddrPortFrom(from, peer.Port()).String()
+	r.RemoteAddr = netip.AddrPortFrom(clientAddr, peer.Port()).String()
 }
 
 // parseHop parses one X-Forwarded-For entry. Some proxies include the port.
@@ -41,9 +41,9 @@ func parseHop(text string) (netip.Addr, bool) {
 	text = strings.TrimSpace(text)
 	a, err := netip.ParseAddr(strings.Trim(text, "[]"))
 	if err != nil {
-		var end netip.AddrPort
-		end, err = netip.ParseAddrPort(text)
-		a = end.Addr()
+		var addrPort netip.AddrPort
+		addrPort, err = netip.ParseAddrPort(text)
+		a = addrPort.Addr()
 	}
 	return a.Unmap().WithZone(""), err == nil
 }

@@ -7,11 +7,11 @@ import (
 )
 
 func TestProxies(t *testing.T) {
-	named := proxies{netip.MustParsePrefix("10.1.0.0/24"), netip.MustParsePrefix("2001:db8:1::/48")}
+	trusted := trustedProxies{netip.MustParsePrefix("10.1.0.0/24"), netip.MustParsePrefix("2001:db8:1::/48")}
 	for _, c := range []struct {
-		peer string
-		said []string
-		want string
+		peer         string
+		forwardedFor []string
+		want         string
 	}{
 		{"203.0.113.7:4711", nil, "203.0.113.7"},
 		{"203.0.113.7:4711", []string{"198.51.100.1"}, "203.0.113.7"}, // the header of an untrusted peer is ignored
@@ -30,10 +30,10 @@ func TestProxies(t *testing.T) {
 	} {
 		r := httptest.NewRequest("GET", "/", nil)
 		r.RemoteAddr = c.peer
-		r.Header["X-Forwarded-For"] = c.said
-		named.unveil(r)
-		if got := addressOf(r); got != c.want {
-			t.Errorf("%s with %q: got %q, want %q", c.peer, c.said, got, c.want)
+		r.Header["X-Forwarded-For"] = c.forwardedFor
+		trusted.resolveClientAddr(r)
+		if got := clientIP(r); got != c.want {
+			t.Errorf("%s with %q: got %q, want %q", c.peer, c.forwardedFor, got, c.want)
 		}
 	}
 }

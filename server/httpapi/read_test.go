@@ -15,11 +15,12 @@ import (
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
 func TestConsistency(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	s.mustCreate(t, "account", api.Fields{"name": "Acme"})
 	get := func(name, level, session string, status int, code string) {
 		h := map[string]string{}
@@ -46,7 +47,7 @@ func TestConsistency(t *testing.T) {
 	for _, bad := range []string{"1", "1.2.3", "1.2.3.4.5", "1.2.3.x", "1.2.99999999999.4", "-1.2.3.4", "1..3.4"} {
 		get("bad session token "+bad, "", bad, 400, "invalid")
 	}
-	s.hold()
+	s.goOffline()
 	s.mu.Lock()
 	s.now = s.asOf.Add(time.Minute)
 	s.noLeader = true
@@ -59,9 +60,9 @@ func TestConsistency(t *testing.T) {
 }
 
 func TestMetrics_Lint(t *testing.T) {
-	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
-	for _, path := range []string{"/api/v1/account", "/api/v1/account/" + made.Item.ID, "/api/v1/search?q=acme", "/api/v1/attention", "/api/v1/reports?entity=account", "/nowhere"} {
+	s := newTestServer(t, nil)
+	created := s.mustCreate(t, "account", api.Fields{"name": "Acme"})
+	for _, path := range []string{"/api/v1/account", "/api/v1/account/" + created.Item.ID, "/api/v1/search?q=acme", "/api/v1/reviews", "/api/v1/reports?entity=account", "/nowhere"} {
 		s.send(t, scenario{method: "GET", path: path})
 	}
 	families, err := s.server.cfg.Registry.Gather()
@@ -71,11 +72,11 @@ func TestMetrics_Lint(t *testing.T) {
 	for _, p := range problems {
 		t.Errorf("%s: %s", p.Metric, p.Text)
 	}
-	seen := map[string]uint64{}
+	sampleCounts := map[string]uint64{}
 	for _, f := range families {
 		for _, m := range f.Metric {
 			if h := m.GetHistogram(); h != nil {
-				seen[f.GetName()] += h.GetSampleCount()
+				sampleCounts[f.GetName()] += h.GetSampleCount()
 				if h.GetSchema() == 0 && h.GetSampleCount() > 0 && len(h.GetPositiveSpan()) == 0 {
 					t.Errorf("%s has no native histogram", f.GetName())
 				}
@@ -84,8 +85,8 @@ func TestMetrics_Lint(t *testing.T) {
 	}
 	for name, want := range map[string]uint64{"tradepost_http_request_duration_seconds": 7, "tradepost_http_request_size_bytes": 1, "tradepost_query_duration_seconds": 5,
 		"tradepost_query_rows_scanned": 5, "tradepost_report_duration_seconds": 1, "tradepost_read_staleness_seconds": 5} {
-		if seen[name] != want {
-			t.Errorf("%s has %d samples, want %d", name, seen[name], want)
+		if sampleCounts[name] != want {
+			t.Errorf("%s has %d samples, want %d", name, sampleCounts[name], want)
 		}
 	}
 }
@@ -97,14 +98,14 @@ func TestProblem_EveryCode(t *testing.T) {
 		t.Fatalf("found %d codes only", len(codes))
 	}
 	for _, code := range append(codes, api.CodeMethod, api.CodeMediaType, "site_has_replica") {
-		status, ok := statuses[code]
-		if !ok {
+		status := errcode.Lookup(code).Status
+		if status == 0 {
 			t.Errorf("%s has no status", code)
 			continue
 		}
 		p := problemOf(&crm.Error{Code: code, Op: "op", Item: "item", Message: "message"})
 		if p.Status != status || p.Code != code || p.Title == "" || p.Type != "/docs/errors#"+string(code) {
-			t.Errorf("%s: %+v", code, p)
+			t.Errorf("%s: unexpected problem %+v", code, p)
 		}
 		if code == crm.CodeInternal {
 			if strings.Contains(p.Detail, "message") || p.Item != "" {
@@ -112,8 +113,8 @@ func TestProblem_EveryCode(t *testing.T) {
 			}
 			continue
 		}
-		if back := p.Err(); *back != (crm.Error{Code: code, Op: "op", Item: "item", Message: "message"}) {
-			t.Errorf("%s round-trips to %+v", code, back)
+		if decoded := p.Err(); *decoded != (crm.Error{Code: code, Op: "op", Item: "item", Message: "message"}) {
+			t.Errorf("%s round-trips to %+v", code, decoded)
 		}
 	}
 }
@@ -137,96 +138,100 @@ func declaredCodes(t *testing.T) []crm.Code {
 // Internal errors are logged, and their details are not sent to the client.
 func TestFailures(t *testing.T) {
 	for name, tc := range map[string]struct {
-		node   func(app.Node) app.Node
-		status int
-		code   string
-		after  bool
+		node           func(app.Node) app.Node
+		status         int
+		code           string
+		wantRetryAfter bool
 	}{
-		"panic":     {func(n app.Node) app.Node { return panicky{n} }, 500, "internal", false},
-		"plain":     {func(n app.Node) app.Node { return broken{n, errPlain} }, 500, "internal", false},
-		"disk full": {func(n app.Node) app.Node { return broken{n, &crm.Error{Code: crm.CodeDiskFull, Message: "no room"}} }, 507, "disk_full", false},
+		"panic": {func(n app.Node) app.Node { return panickingNode{n} }, 500, "internal", false},
+		"plain": {func(n app.Node) app.Node { return failingNode{n, errUntyped} }, 500, "internal", false},
+		"disk full": {func(n app.Node) app.Node {
+			return failingNode{n, &crm.Error{Code: crm.CodeDiskFull, Message: "no room"}}
+		}, 507, "disk_full", false},
 		"no data": {func(n app.Node) app.Node {
-			return broken{n, &crm.Error{Code: crm.CodeUnavailable, Message: "no data yet"}}
+			return failingNode{n, &crm.Error{Code: crm.CodeUnavailable, Message: "no data yet"}}
 		}, 503, "unavailable", true},
-		"corrupt": {func(n app.Node) app.Node { return broken{n, &crm.Error{Code: crm.CodeCorrupt, Message: "checksum"}} }, 500, "corrupt", false},
+		"corrupt": {func(n app.Node) app.Node {
+			return failingNode{n, &crm.Error{Code: crm.CodeCorrupt, Message: "checksum"}}
+		}, 500, "corrupt", false},
 	} {
 		var log strings.Builder
-		s := newSite(t, func(c *setup) { c.Core.Logger, c.Core.Node = logTo(&log), tc.node(c.Core.Node) })
+		s := newTestServer(t, func(c *setup) { c.Core.Logger, c.Core.Node = logTo(&log), tc.node(c.Core.Node) })
 		resp, body := s.send(t, scenario{method: "GET", path: "/api/v1/account"})
 		if resp.StatusCode != tc.status || strings.Contains(body, "/secret") || strings.Contains(body, "boom") {
-			t.Errorf("%s: %d %s", name, resp.StatusCode, body)
+			t.Errorf("%s: got %d %s, want %d without internal details", name, resp.StatusCode, body, tc.status)
 		}
 		checkProblem(t, resp, body, tc.code)
-		if got := resp.Header.Get("Retry-After") != ""; got != tc.after {
-			t.Errorf("%s: Retry-After %v", name, got)
+		if got := resp.Header.Get("Retry-After") != ""; got != tc.wantRetryAfter {
+			t.Errorf("%s: Retry-After present = %v, want %v", name, got, tc.wantRetryAfter)
 		}
 		if _, body := s.send(t, scenario{method: "GET", path: "/metrics"}); !strings.Contains(body, "tradepost_http_requests_in_flight 1\n") {
 			t.Errorf("%s: requests stay in flight", name)
 		}
 		if (tc.status == 500) != (log.Len() > 0) {
-			t.Errorf("%s: log %q", name, log.String())
+			t.Errorf("%s: got log %q, want output only for status 500", name, log.String())
 		}
 	}
 }
 
-func TestNew_RefusesHalfAConfig(t *testing.T) {
-	for _, cut := range []func(*Config){
+func TestNew_RejectsIncompleteConfig(t *testing.T) {
+	for _, clearField := range []func(*Config){
 		func(c *Config) { c.App = nil }, func(c *Config) { c.Authenticate = nil },
 		func(c *Config) { c.Status = nil }, func(c *Config) { c.Registry = nil },
 	} {
-		cfg := newSite(t, nil).server.cfg
-		cut(&cfg)
+		cfg := newTestServer(t, nil).server.cfg
+		clearField(&cfg)
 		if _, err := New(cfg); err == nil {
 			t.Error("New accepted an incomplete Config")
 		}
 	}
 }
 
-// Point reads cost little more than a bare handler. Compare the two with
-// benchstat; the budget is a ratio of 0.6.
+// Reading a single record should cost little more than a handler that writes a fixed response. Compare the
+// two with benchstat; the budget is a ratio of 0.6.
 func BenchmarkPointRead(b *testing.B) {
-	s := newSite(b, nil)
-	made := s.mustCreate(b, "account", api.Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "tags": []string{"a", "b"}, "annual_revenue": "1000.50 EUR", "number_of_employees": 12,
+	s := newTestServer(b, nil)
+	created := s.mustCreate(b, "account", api.Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "tags": []string{"a", "b"}, "annual_revenue": "1000.50 EUR", "number_of_employees": 12,
 		"website": "https://example.com", "email": "x@example.com", "description": "A customer of ours", "billing_address": map[string]string{"city": "Lisboa", "country": "PT"}})
-	b.Run("tradepost", func(b *testing.B) { fetch(b, s.url+"/api/v1/account/"+made.Item.ID, s.token) })
-	bare := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	b.Run("tradepost", func(b *testing.B) { benchmarkGet(b, s.url+"/api/v1/account/"+created.Item.ID, s.token) })
+	baseline := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		w.Write(made.Record)
+		w.Write(created.Record)
 	}))
-	defer bare.Close()
-	b.Run("bare", func(b *testing.B) { fetch(b, bare.URL, "") })
+	defer baseline.Close()
+	b.Run("bare", func(b *testing.B) { benchmarkGet(b, baseline.URL, "") })
 	b.Run("handler", func(b *testing.B) {
-		r := httptest.NewRequest("GET", "/api/v1/account/"+made.Item.ID, nil)
+		r := httptest.NewRequest("GET", "/api/v1/account/"+created.Item.ID, nil)
 		r.Header.Set("Authorization", "Bearer "+s.token)
 		b.ReportAllocs()
 		for b.Loop() {
-			s.server.Server.ServeHTTP(discard{http.Header{}}, r)
+			s.server.Server.ServeHTTP(discardWriter{http.Header{}}, r)
 		}
 	})
 }
 
 // Audit logging should add little to the cost of a point read.
-func BenchmarkPointRead_Witness(b *testing.B) {
+func BenchmarkPointRead_AuditLog(b *testing.B) {
 	for _, name := range []string{"with", "without"} {
 		b.Run(name, func(b *testing.B) {
-			s := newSite(b, func(c *setup) {
+			s := newTestServer(b, func(c *setup) {
 				if name == "with" {
 					c.Core.Audit = openAudit(b, b.TempDir())
 				}
 			})
-			made := s.mustCreate(b, "account", api.Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "description": "A customer of ours"})
-			r := httptest.NewRequest("GET", "/api/v1/account/"+made.Item.ID, nil)
+			created := s.mustCreate(b, "account", api.Fields{"name": "Acme", "rating": "hot", "phone": "+351 21 000 000", "description": "A customer of ours"})
+			r := httptest.NewRequest("GET", "/api/v1/account/"+created.Item.ID, nil)
 			r.Header.Set("Authorization", "Bearer "+s.token)
 			b.ReportAllocs()
 			for b.Loop() {
-				s.server.Server.ServeHTTP(discard{http.Header{}}, r)
+				s.server.Server.ServeHTTP(discardWriter{http.Header{}}, r)
 			}
 		})
 	}
 }
 
-type discard struct{ header http.Header }
+type discardWriter struct{ header http.Header }
 
-func (d discard) Header() http.Header         { return d.header }
-func (d discard) Write(b []byte) (int, error) { return len(b), nil }
-func (d discard) WriteHeader(int)             {}
+func (d discardWriter) Header() http.Header         { return d.header }
+func (d discardWriter) Write(b []byte) (int, error) { return len(b), nil }
+func (d discardWriter) WriteHeader(int)             {}

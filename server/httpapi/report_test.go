@@ -13,7 +13,7 @@ import (
 // Amounts are converted at the exchange rate of the order date, unless the report names another date
 // field.
 func TestReport_InOneCurrency(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	for day, rate := range map[string]string{"2026-10-01": "1.25", "2026-11-01": "2"} {
 		s.mustCreate(t, "exchange_rate", api.Fields{"base": "EUR", "currency": "USD", "valid_from": day, "rate": rate})
@@ -27,11 +27,11 @@ func TestReport_InOneCurrency(t *testing.T) {
 		{"order", "sum(total)", "required_date", `[["EUR",{"amount":"315.00","currency":"EUR"}]] required_date [{AUD 1 2026-11-10 2026-11-10}]`},
 		{"order_line", "sum(quantity*unit_price)", "", `[["EUR",{"amount":"324.00","currency":"EUR"}]] order.order_date [{AUD 1 2026-10-10 2026-10-10}]`},
 	} {
-		r, _, err := s.client.Report(t.Context(), api.Summary{Entity: c.entity, Measure: c.measure, Currency: "EUR", RateDate: c.date})
+		r, _, err := s.client.Report(t.Context(), api.ReportQuery{Entity: c.entity, Measure: c.measure, Currency: "EUR", RateDate: c.date})
 		must(t, err)
 		rows, err := json.Marshal(r.Rows)
 		must(t, err)
-		if got := string(rows) + " " + r.RateDate + " " + fmt.Sprint(r.Unrated); got != c.want {
+		if got := string(rows) + " " + r.RateDate + " " + fmt.Sprint(r.MissingRates); got != c.want {
 			t.Errorf("%s by %q:\n%s, want\n%s", c.entity, c.date, got, c.want)
 		}
 	}
@@ -40,18 +40,18 @@ func TestReport_InOneCurrency(t *testing.T) {
 }
 
 func TestReport_SaysHowManyRowsItOmits(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	for n := 0; n < reports.MaxRows+2; {
-		m := api.MutationText{Intent: "test"}
+		m := api.MutationRequest{Intent: "test"}
 		for ; n < reports.MaxRows+2 && len(m.Ops) < 250; n++ {
 			name := fmt.Appendf(nil, `"p%d"`, n)
-			m.Ops = append(m.Ops, crm.OpText{Op: "create", Entity: "product", Fields: map[string]json.RawMessage{"name": name, "code": name}})
+			m.Ops = append(m.Ops, crm.OpJSON{Op: "create", Entity: "product", Fields: map[string]json.RawMessage{"name": name, "code": name}})
 		}
 		_, err := s.client.Mutate(t.Context(), m, 0)
 		must(t, err)
 	}
 	for limit, want := range map[int]int{0: 2, 10: 0} {
-		r, _, err := s.client.Report(t.Context(), api.Summary{Entity: "product", Group: "name", Measure: "count", Limit: limit})
+		r, _, err := s.client.Report(t.Context(), api.ReportQuery{Entity: "product", Group: "name", Measure: "count", Limit: limit})
 		must(t, err)
 		if r.Omitted != want {
 			t.Errorf("with limit %d it has %d rows and omits %d, want %d", limit, len(r.Rows), r.Omitted, want)

@@ -14,77 +14,77 @@ import (
 // the OpenAPI document are all derived from it.
 type route struct {
 	method, path     string // the path is also the route label of the metrics
-	under            string // path prefix: portalPath or ""
+	prefix           string // path prefix: portalPath or ""
 	tag, id, summary string // for the OpenAPI document, which omits routes without an id
-	allow            permission
+	allow            routeAudience
 	audit            app.AuditPolicy
-	options          option
+	options          routeOption
 	handler
 }
 
-// A permission says who may call a route. The caller's roles then determine which records they may see and
-// change.
-type permission int
+// A routeAudience says which callers may use a route. The caller's roles then determine which records they
+// may see and change.
+type routeAudience int
 
-// The zero permission is not valid.
+// The zero routeAudience is not valid.
 const (
-	anyone    permission = iota + 1 // without credentials
-	signingIn                       // staff, even if the session still lacks a second factor
-	staff                           // users, service accounts and the node's operator
-	customers                       // staff and customers; the route is also in the portal
-	admins                          // callers with all permissions; a change or an export needs a recent sign-in
+	anyone            routeAudience = iota + 1 // without credentials
+	staffPendingMFA                            // staff, even if the session still lacks a second factor
+	staff                                      // users, service accounts and the node's operator
+	staffAndCustomers                          // staff and customers; the route is also in the portal
+	admins                                     // callers with all permissions; a change or an export needs a recent sign-in
 )
 
-// An option is a bit set of flags that modify how a route is served.
-type option int
+// A routeOption is a bit set of flags that modify how a route is served.
+type routeOption int
 
 const (
-	created        option = 1 << iota // success is 201
-	mayCreate                         // success is 200, or 201 if the edit creates a record
-	accepted                          // success is 202
-	ranges                            // supports Range requests: 206, or 416 without a problem body
-	slow                              // no read or write deadline
-	waits                             // takes wait and timeout; app.AuditEdit implies it
-	idempotent                        // its use case honors Idempotency-Key; app.AuditEdit implies it
-	hashes                            // hashes a password, which costs more
-	recentLogin                       // grants access or discloses keys, so it requires a recent sign-in even with a token
-	whileLocked                       // returns no customer data, so it is served while the node is locked (Config.Locked) or drained
-	whileDrained                      // served while drained, because no other node could serve it
-	editsCustomers                    // an admin route that is rejected while drained, because the outbox must stay empty
-	notDemand                         // not counted as client demand for placement
+	created            routeOption = 1 << iota // success is 201
+	mayCreate                                  // success is 200, or 201 if the edit creates a record
+	accepted                                   // success is 202
+	supportsRanges                             // supports Range requests: 206, or 416 without a problem body
+	noDeadline                                 // no read or write deadline
+	supportsWait                               // accepts the wait and timeout parameters; app.AuditEdit implies it
+	idempotent                                 // its use case honors Idempotency-Key; app.AuditEdit implies it
+	hashesPassword                             // hashes a password, so the rate limiter charges more
+	needsRecentLogin                           // grants access or discloses keys, so it requires a recent sign-in even with a token
+	whileLocked                                // returns no customer data, so it is served while the node is locked (see Config.CheckUnlocked) or drained
+	whileDrained                               // served while drained, because no other node could serve it
+	editsCustomerData                          // an admin route that is nevertheless rejected while drained, because a drained node's outbox must stay empty
+	excludedFromDemand                         // not counted in the request rates that the placement planner uses
 )
 
-func (r *route) has(o option) bool { return r.options&o != 0 }
+func (r *route) has(o routeOption) bool { return r.options&o != 0 }
 
-// op declares a route. pattern is a method and a path.
-func op(pattern, id string, allow permission, audit app.AuditPolicy, h handler, summary string, options ...option) route {
+// newRoute declares a route. pattern is a method and a path, separated by a space.
+func newRoute(pattern, id string, allow routeAudience, audit app.AuditPolicy, h handler, summary string, options ...routeOption) route {
 	r := route{id: id, summary: summary, allow: allow, audit: audit, handler: h}
 	r.method, r.path, _ = strings.Cut(pattern, " ")
 	for _, o := range options {
 		r.options |= o
 	}
 	if audit == app.AuditEdit {
-		r.options |= waits | idempotent
+		r.options |= supportsWait | idempotent
 	}
 	return r
 }
 
-// status returns the route's default success status. Some results override it.
-func (r *route) status() int {
+// defaultStatus returns the route's default success status. Some results override it.
+func (r *route) defaultStatus() int {
 	switch {
 	case r.has(created):
 		return http.StatusCreated
 	case r.has(accepted):
 		return http.StatusAccepted
-	case r.out == reflect.TypeFor[app.None]():
+	case r.outputType == reflect.TypeFor[app.None]():
 		return http.StatusNoContent
 	}
 	return http.StatusOK
 }
 
-// action returns the route's action name for the audit log, derived from the literal segments of its path
-// or from its method.
-func (r *route) action() string {
+// auditAction returns the route's action name for the audit log, derived from the literal segments of its
+// path or from its method.
+func (r *route) auditAction() string {
 	var words []string
 	for word := range strings.SplitSeq(strings.TrimPrefix(r.path, "/api/v1/"), "/") {
 		if word != "" && word[0] != '{' {
@@ -106,32 +106,33 @@ func (r *route) action() string {
 
 // A handler serves a route and records the types of its input and its result.
 type handler struct {
-	in    *binder
-	out   reflect.Type // nil: the handler writes the response itself
-	media []string     // media types of a result that is not JSON
-	query string       // label of the query metrics; "": not measured as a query
-	serve func(*exchange) error
+	input      *binder
+	outputType reflect.Type // nil: the handler writes the response itself
+	mediaTypes []string     // media types of a result that is not JSON
+	queryKind  string       // kind label of the query metrics; "": not measured as a query
+	serve      func(*exchange) error
 }
 
-// handle adapts a function that needs access to the HTTP exchange, for example for cookies.
+// handle returns a handler for a function that needs access to the HTTP exchange, for example for cookies.
 func handle[In, Out any](fn func(*exchange, In) (Out, error)) handler {
-	h := stream(func(x *exchange, in In) error {
+	h := handleStream(func(x *exchange, in In) error {
 		start := x.server.now()
 		out, err := fn(x, in)
-		x.measure(start, err)
+		x.observeQuery(start, err)
 		if err != nil {
 			return err
 		}
-		return x.send(out)
+		return x.sendResult(out)
 	})
-	h.out = reflect.TypeFor[Out]()
+	h.outputType = reflect.TypeFor[Out]()
 	return h
 }
 
-// stream adapts a function that writes its own response in one of the given media types.
-func stream[In any](fn func(*exchange, In) error, media ...string) handler {
+// handleStream returns a handler for a function that writes its own response in one of the given media
+// types.
+func handleStream[In any](fn func(*exchange, In) error, media ...string) handler {
 	b := newBinder(reflect.TypeFor[In]())
-	return handler{in: b, media: media, serve: func(x *exchange) error {
+	return handler{input: b, mediaTypes: media, serve: func(x *exchange) error {
 		var in In
 		if err := b.bind(x, reflect.ValueOf(&in).Elem()); err != nil {
 			return err
@@ -140,52 +141,53 @@ func stream[In any](fn func(*exchange, In) error, media ...string) handler {
 	}}
 }
 
-// call adapts a use case.
-func call[In, Out any](fn func(context.Context, *app.Call, In) (Out, error)) handler {
+// handleCall returns a handler for a use case that takes an app.Call.
+func handleCall[In, Out any](fn func(context.Context, *app.Call, In) (Out, error)) handler {
 	return handle(func(x *exchange, in In) (Out, error) { return fn(x.ctx(), &x.call, in) })
 }
 
-// read adapts a use case that runs in a single read. kind labels it in the query metrics.
-func read[In, Out any](kind string, fn func(*app.Reader, In) (Out, error)) handler {
+// handleRead returns a handler for a use case that runs in a single read transaction. kind is its label in
+// the query metrics.
+func handleRead[In, Out any](kind string, fn func(*app.Reader, In) (Out, error)) handler {
 	return handle(func(x *exchange, in In) (Out, error) {
 		return app.Query(x.ctx(), &x.call, func(rd *app.Reader) (Out, error) { return fn(rd, in) })
-	}).measured(kind)
+	}).withQueryMetrics(kind)
 }
 
-// get adapts a function without input.
-func get[Out any](fn func(context.Context) (Out, error)) handler {
+// handleNoInput returns a handler for a function without input.
+func handleNoInput[Out any](fn func(context.Context) (Out, error)) handler {
 	return handle(func(x *exchange, _ app.None) (Out, error) { return fn(x.ctx()) })
 }
 
-// list is like get, for an unpaginated list.
-func list[T any](fn func(context.Context) ([]T, error)) handler {
-	return get(func(ctx context.Context) (out api.Items[T], err error) {
+// handleList is like handleNoInput, for a function that returns an unpaginated list.
+func handleList[T any](fn func(context.Context) ([]T, error)) handler {
+	return handleNoInput(func(ctx context.Context) (out api.Items[T], err error) {
 		out.Items, err = fn(ctx)
 		return out, err
 	})
 }
 
-// do adapts a function without a result.
-func do[In any](fn func(*exchange, In) error) handler {
+// handleNoResult returns a handler for a function without a result.
+func handleNoResult[In any](fn func(*exchange, In) error) handler {
 	return handle(func(x *exchange, in In) (app.None, error) { return app.None{}, fn(x, in) })
 }
 
-func (h handler) measured(kind string) handler {
-	h.query = kind
+func (h handler) withQueryMetrics(kind string) handler {
+	h.queryKind = kind
 	return h
 }
 
-// as declares the media types of an app.File result.
-func (h handler) as(media ...string) handler {
-	h.media = media
+// withMediaTypes declares the media types of an app.File result.
+func (h handler) withMediaTypes(media ...string) handler {
+	h.mediaTypes = media
 	return h
 }
 
-// only makes the handler return not_found unless this node offers the operation. offeredBy describes the
-// nodes that do.
-func (h handler) only(offered bool, op, offeredBy string) handler {
-	if !offered {
-		h.serve = func(*exchange) error { return app.NotOffered(op, offeredBy) }
+// onlyIf makes the handler return not_found unless this node supports the operation. supportedBy describes
+// the nodes that do.
+func (h handler) onlyIf(supported bool, operation, supportedBy string) handler {
+	if !supported {
+		h.serve = func(*exchange) error { return app.NotSupported(operation, supportedBy) }
 	}
 	return h
 }

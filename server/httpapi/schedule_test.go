@@ -19,25 +19,25 @@ import (
 // retried.
 func TestSchedule(t *testing.T) {
 	sink := smtpsink.New(t, nil, false, nil)
-	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
-	s := newSite(t, func(c *setup) {
-		c.Core.Self, c.Core.Mail = 7, app.Mailer{Sender: sender, Address: "https://lisbon.example.com"}
+	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	s := newTestServer(t, func(c *setup) {
+		c.Core.Self, c.Core.Mail = 7, app.Mailer{Sender: sender, BaseURL: "https://lisbon.example.com"}
 	})
 	report := s.mustCreate(t, "saved_report", api.Fields{"name": "Accounts", "entity": "account", "measure": "count"}).Item.ID
-	for _, wrong := range []api.Fields{{"hour": 24}, {"time_zone": "Lisbon/Europe"}, {"to": "ana"}, {"to": " , "}, {"report": nil}} {
+	for _, invalidFields := range []api.Fields{{"hour": 24}, {"time_zone": "Lisbon/Europe"}, {"to": "ana"}, {"to": " , "}, {"report": nil}} {
 		fields := api.Fields{"report": report, "every": "day", "to": "ana@example.com"}
-		for name, value := range wrong {
+		for name, value := range invalidFields {
 			fields[name] = value
 		}
 		if _, err := s.client.Create(t.Context(), "report_schedule", fields, 0); crm.CodeOf(err) != crm.CodeInvalid && crm.CodeOf(err) != crm.CodeRequired {
-			t.Errorf("%v: %v", wrong, err)
+			t.Errorf("schedule with %v: got %v, want invalid or required", invalidFields, err)
 		}
 	}
 	s.mustCreate(t, "report_schedule", api.Fields{"report": report, "every": "day", "hour": 9, "time_zone": "Europe/Lisbon", "to": "ana@example.com, rui@example.com", "format": "csv", "node": 7})
-	look := func(after time.Duration, want int) {
+	wantSent := func(elapsed time.Duration, want int) {
 		t.Helper()
 		s.mu.Lock()
-		s.now = s.now.Add(after)
+		s.now = s.now.Add(elapsed)
 		s.mu.Unlock()
 		must(t, s.server.cfg.Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{}))
 		for range want {
@@ -45,43 +45,43 @@ func TestSchedule(t *testing.T) {
 				t.Errorf("unexpected email: %+v", l)
 			}
 		}
-		if more := sink.Waiting(); more > 0 {
-			t.Errorf("got %d extra emails", more)
+		if extra := sink.UnreadCount(); extra > 0 {
+			t.Errorf("got %d extra emails", extra)
 		}
 	}
-	look(0, 0) // the schedule was created after 9:00
-	look(24*time.Hour, 2)
-	look(time.Minute, 0)
-	look(5*24*time.Hour, 2)
+	wantSent(0, 0) // the schedule was created after 9:00
+	wantSent(24*time.Hour, 2)
+	wantSent(time.Minute, 0)
+	wantSent(5*24*time.Hour, 2)
 	s.restart(func(c *setup) { c.Core.Self = 8 })
-	look(24*time.Hour, 0)
+	wantSent(24*time.Hour, 0)
 	s.restart(func(c *setup) { c.Core.Self, sender.Server = 7, "127.0.0.1:1" })
-	look(0, 0)
+	wantSent(0, 0)
 	page, _, err := s.client.Page(t.Context(), "report_schedule", client.Query{})
 	must(t, err)
-	if page.Items[0].Text("trouble") == "" {
+	if page.Items[0].Text("last_error") == "" {
 		t.Error("the schedule does not record the failed delivery")
 	}
 	sender.Server = sink.Addr
-	look(0, 2)
+	wantSent(0, 2)
 }
 
-// newMailServer starts a server with the admins Ana and Rui. tomorrow advances the clock by one day and
+// newMailServer starts a server with the admins Ana and Rui. sendNextDay advances the clock by one day and
 // sends the reports that are due.
-func newMailSite(t *testing.T) (m *matrix, users []string, tomorrow func() (subjects []string, err error)) {
+func newMailServer(t *testing.T) (m *permissionMatrix, users []string, sendNextDay func() (subjects []string, err error)) {
 	sink := smtpsink.New(t, nil, false, nil)
-	m = newRightsSite(t)
-	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
+	m = newRBACServer(t)
+	sender := &mail.Sender{Settings: mail.Settings{Server: sink.Addr, From: "Acme <service@example.com>", Plain: true}, AllowedNetworks: []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}}
 	m.restart(func(c *setup) { c.Core.Self, c.Core.Mail.Sender = 7, sender })
 	for _, name := range []string{"ana", "rui"} {
-		users = append(users, m.make(t, "system", "user", `{"name":%q,"email":"%s@example.com","roles":["admin"],"site":"lisbon"}`, name, name))
+		users = append(users, m.create(t, "system", "user", `{"name":%q,"email":"%s@example.com","roles":["admin"],"site":"lisbon"}`, name, name))
 	}
 	return m, users, func() (subjects []string, err error) {
 		m.mu.Lock()
 		m.now = m.now.Add(24 * time.Hour)
 		m.mu.Unlock()
 		err = m.server.cfg.Reports.SendDue(t.Context(), map[crm.RecordID]time.Time{})
-		for sink.Waiting() > 0 {
+		for sink.UnreadCount() > 0 {
 			subjects = append(subjects, sink.Next(t).Subject)
 		}
 		slices.Sort(subjects)
@@ -89,44 +89,44 @@ func newMailSite(t *testing.T) (m *matrix, users []string, tomorrow func() (subj
 	}
 }
 
-const daily = `{%q:%q,"every":"day","to":"rui@example.com","format":"csv","node":7}`
+const dailyScheduleFormat = `{%q:%q,"every":"day","to":"rui@example.com","format":"csv","node":7}`
 
 // A report whose author was deactivated is not sent, and does not block other reports.
-func TestSchedule_AuthorHasLeft(t *testing.T) {
-	m, users, tomorrow := newMailSite(t)
+func TestSchedule_AuthorDeactivated(t *testing.T) {
+	m, users, sendNextDay := newMailServer(t)
 	for _, name := range []string{"ana", "rui"} {
 		email := name + "@example.com"
-		m.make(t, email, "report_schedule", daily, "report", m.make(t, email, "saved_report", `{"name":%q,"entity":"account","measure":"count"}`, name))
+		m.create(t, email, "report_schedule", dailyScheduleFormat, "report", m.create(t, email, "saved_report", `{"name":%q,"entity":"account","measure":"count"}`, name))
 	}
 	m.do(t, "system", "PATCH", "/api/v1/user/"+users[0], `{"active":false}`, 200)
-	if got, err := tomorrow(); !slices.Equal(got, []string{"rui"}) {
+	if got, err := sendNextDay(); !slices.Equal(got, []string{"rui"}) {
 		t.Errorf("got emails %q (%v), want only Rui's", got, err)
 	}
 }
 
-// A schedule stops if another user changes its report or dashboard, who could otherwise receive data with
-// the schedule owner's permissions.
+// A schedule stops if another user changes its report or dashboard. Otherwise that user could receive data
+// with the schedule owner's permissions.
 func TestSchedule_ChangedByAnother(t *testing.T) {
 	const ana, rui = "ana@example.com", "rui@example.com"
-	m, _, tomorrow := newMailSite(t)
-	report := m.make(t, rui, "saved_report", `{"name":"Accounts","entity":"account","measure":"count","shared":true}`)
-	revenue := m.make(t, rui, "saved_report", `{"name":"Revenue","entity":"account","measure":"sum(annual_revenue)","shared":true}`)
-	m.make(t, ana, "report_schedule", daily, "report", report)
-	var board string
+	m, _, sendNextDay := newMailServer(t)
+	report := m.create(t, rui, "saved_report", `{"name":"Accounts","entity":"account","measure":"count","shared":true}`)
+	revenue := m.create(t, rui, "saved_report", `{"name":"Revenue","entity":"account","measure":"sum(annual_revenue)","shared":true}`)
+	m.create(t, ana, "report_schedule", dailyScheduleFormat, "report", report)
+	var dashboard string
 	for _, name := range []string{"Early", "Late"} {
-		board = m.make(t, rui, "dashboard", `{"name":%q,"shared":true}`, name)
-		m.make(t, rui, "dashboard_card", `{"dashboard":%q,"report":%q}`, board, report)
-		m.make(t, ana, "report_schedule", daily, "dashboard", board)
+		dashboard = m.create(t, rui, "dashboard", `{"name":%q,"shared":true}`, name)
+		m.create(t, rui, "dashboard_card", `{"dashboard":%q,"report":%q}`, dashboard, report)
+		m.create(t, ana, "report_schedule", dailyScheduleFormat, "dashboard", dashboard)
 	}
-	look := func(want ...string) {
+	wantSent := func(want ...string) {
 		t.Helper()
-		if got, err := tomorrow(); err != nil || !slices.Equal(got, want) {
+		if got, err := sendNextDay(); err != nil || !slices.Equal(got, want) {
 			t.Fatalf("got emails %q (%v), want %q", got, err, want)
 		}
 	}
-	look("Accounts", "Early", "Late")
-	m.make(t, rui, "dashboard_card", `{"dashboard":%q,"report":%q}`, board, revenue)
-	look("Accounts", "Early")
+	wantSent("Accounts", "Early", "Late")
+	m.create(t, rui, "dashboard_card", `{"dashboard":%q,"report":%q}`, dashboard, revenue)
+	wantSent("Accounts", "Early")
 	m.do(t, rui, "PATCH", "/api/v1/saved_report/"+report, `{"measure":"count, sum(annual_revenue)"}`, 200)
-	look()
+	wantSent()
 }

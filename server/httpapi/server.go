@@ -27,7 +27,7 @@ import (
 // Server timeouts.
 const (
 	headerTimeout = 10 * time.Second
-	readTimeout   = 60 * time.Second // for the body; it also cancels the handler, so it must exceed api.MaxWait and app.CommitTimeout
+	readTimeout   = 60 * time.Second // for reading the body; its expiry also cancels the handler, so it must exceed api.MaxWait and app.CommitTimeout
 	writeTimeout  = 90 * time.Second
 	idleTimeout   = 2 * time.Minute
 	stopTimeout   = 10 * time.Second
@@ -35,17 +35,17 @@ const (
 
 // A Server serves the HTTP API of one node.
 type Server struct {
-	cfg     Config
-	log     *slog.Logger
-	now     func() time.Time
-	mux     *http.ServeMux
-	origin  *http.CrossOriginProtection
-	metrics *metrics
-	loads   *loads
-	serving *Serving
+	cfg         Config
+	log         *slog.Logger
+	now         func() time.Time
+	mux         *http.ServeMux
+	originCheck *http.CrossOriginProtection
+	metrics     *metrics
+	limiter     *rateLimiter
+	serving     *Serving
 
-	requestPrefix string
-	requests      atomic.Uint64
+	requestIDPrefix string
+	requestCount    atomic.Uint64
 
 	stopping chan struct{} // closed when Run ends, so that streams end too
 	stopOnce sync.Once
@@ -56,7 +56,7 @@ func New(cfg Config) (*Server, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	cfg.Heartbeat = cmp.Or(cfg.Heartbeat, 15*time.Second)
+	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, 15*time.Second)
 	if cfg.Reports == nil {
 		cfg.Reports = reports.New(cfg.App, 0)
 	}
@@ -64,29 +64,29 @@ func New(cfg Config) (*Server, error) {
 		cfg.Accounts = accounts.New(accounts.Service{App: cfg.App})
 	}
 	env := cfg.App.Env()
-	s := &Server{cfg: cfg, log: env.Logger, now: cfg.App.Now, mux: http.NewServeMux(), origin: http.NewCrossOriginProtection(),
-		requestPrefix: requestPrefix(env.Rand), stopping: make(chan struct{})}
+	s := &Server{cfg: cfg, log: env.Logger, now: cfg.App.Now, mux: http.NewServeMux(), originCheck: http.NewCrossOriginProtection(),
+		requestIDPrefix: newRequestIDPrefix(env.Rand), stopping: make(chan struct{})}
 	var errs [3]error
 	s.metrics, errs[0] = newMetrics(cfg.Registry)
 	s.serving, errs[1] = newServing(cfg.Registry)
-	s.loads, errs[2] = newLoads(cfg.Load, cfg.Registry)
+	s.limiter, errs[2] = newRateLimiter(cfg.RateLimit, cfg.Registry)
 	if err := errors.Join(errors.Join(errs[:]...), cfg.Registry.Register(cfg.App.Metrics())); err != nil {
 		return nil, fmt.Errorf("httpapi: metrics: %w", err)
 	}
 	routes := s.routes()
-	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.pages(), s.demoRoutes()) {
+	for _, r := range slices.Concat(routes, s.portalRoutes(routes), s.pageRoutes(), s.demoRoutes()) {
 		if r.allow == 0 || r.audit == 0 {
 			return nil, fmt.Errorf("httpapi: %s %s lacks a permission or an audit policy", r.method, r.path)
 		}
-		s.mux.Handle(r.method+" "+r.under+r.path, s.wrap(&r))
+		s.mux.Handle(r.method+" "+r.prefix+r.path, s.withMiddleware(&r))
 	}
-	s.mux.Handle("/", s.wrap(new(webPage("other other", app.AuditDenials, s.noRoute))))
+	s.mux.Handle("/", s.withMiddleware(new(webPage("other other", app.AuditDenials, s.unmatchedRoute))))
 	return s, nil
 }
 
 // ServeHTTP handles one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	proxies(s.cfg.Proxies).unveil(r)
+	trustedProxies(s.cfg.TrustedProxies).resolveClientAddr(r)
 	s.mux.ServeHTTP(w, r)
 }
 
@@ -94,68 +94,69 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Call it only once.
 func (s *Server) Run(ctx context.Context, ln net.Listener) error {
 	server := &http.Server{Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		IdleTimeout: idleTimeout, MaxHeaderBytes: api.MaxHeader, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
-	failed := make(chan error, 1)
+		IdleTimeout: idleTimeout, MaxHeaderBytes: api.MaxHeaderBytes, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
+	serveErr := make(chan error, 1)
 	var serving sync.WaitGroup
-	serving.Go(func() { failed <- server.Serve(ln) })
+	serving.Go(func() { serveErr <- server.Serve(ln) })
 	defer serving.Wait()
 	select {
-	case err := <-failed:
-		s.stop()
+	case err := <-serveErr:
+		s.stopStreams()
 		return fmt.Errorf("httpapi: serve %s: %w", ln.Addr(), err)
 	case <-ctx.Done():
 	}
-	s.stop()
-	grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	s.stopStreams()
+	shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
-	if err := server.Shutdown(grace); err != nil {
+	if err := server.Shutdown(shutdownCtx); err != nil {
 		return errors.Join(fmt.Errorf("httpapi: stop %s: %w", ln.Addr(), err), server.Close())
 	}
 	return nil
 }
 
-func (s *Server) stop() { s.stopOnce.Do(func() { close(s.stopping) }) }
+func (s *Server) stopStreams() { s.stopOnce.Do(func() { close(s.stopping) }) }
 
-// wrap returns the handler of a route, with the middleware that every request needs, cheapest first.
-func (s *Server) wrap(rt *route) http.Handler {
+// withMiddleware returns the HTTP handler of a route, with the middleware that every request needs,
+// cheapest first.
+func (s *Server) withMiddleware(rt *route) http.Handler {
 	role := "replica"
 	if s.cfg.App.Env().Master {
 		role = "master"
 	}
-	measured := s.metrics.ofRoute(rt, role)
-	operation := app.Operation{Policy: rt.audit, Way: rt.method + " " + rt.path, Action: rt.action()}
+	stats := s.metrics.forRoute(rt, role)
+	operation := app.Operation{Policy: rt.audit, Route: rt.method + " " + rt.path, Action: rt.auditAction()}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		start, id := s.now(), s.requestID(r)
-		x := &exchange{ResponseWriter: w, server: s, route: rt, page: pages.Get().(*page)}
+		x := &exchange{ResponseWriter: w, server: s, route: rt, responseBuffer: responseBuffers.Get().(*responseBuffer)}
 		x.r, x.span = s.beginSpan(rt, r)
-		x.call = app.Call{App: s.cfg.App, Address: addressOf(r), Reason: r.Header.Get(api.HeaderReason), Buffer: x.page.body}
-		x.call.Begin(named(operation, r, id), start)
+		x.call = app.Call{App: s.cfg.App, Address: clientIP(r), Reason: r.Header.Get(api.HeaderReason), Buffer: x.responseBuffer.body}
+		x.call.BeginAudit(describeOperation(operation, r, id), start)
 		w.Header()[api.HeaderRequestID] = []string{id}
-		protect(w.Header(), r)
+		setSecurityHeaders(w.Header(), r)
 		s.metrics.inFlight.Inc()
 		if r.ContentLength > 0 {
-			s.metrics.size.Observe(float64(r.ContentLength))
+			s.metrics.requestSize.Observe(float64(r.ContentLength))
 		}
 		defer func() {
-			x.page.free()
+			x.responseBuffer.release()
 			s.metrics.inFlight.Dec()
 			took := s.now().Sub(start)
-			measured.observe(x, took, s.endSpan(x, took))
+			stats.observe(x, took, s.endSpan(x, took))
 		}()
-		defer x.end()
+		defer x.finish()
 		defer func() {
 			if p := recover(); p != nil {
-				x.survive(p)
+				x.handlePanic(p)
 			}
 		}()
 		if err := s.serve(x); err != nil && x.status == 0 {
-			x.fail(err)
+			x.sendError(err)
 		}
 	})
 }
 
 // describeOperation adds the request ID, the entity and the record ID of a request to op.
-func named(op app.Operation, r *http.Request, requestID string) app.Operation {
+func describeOperation(op app.Operation, r *http.Request, requestID string) app.Operation {
 	op.Request, op.Entity = requestID, r.PathValue("entity")
 	if op.Entity == "" && strings.Contains(r.URL.RawQuery, "entity=") {
 		op.Entity = r.URL.Query().Get("entity")
@@ -170,57 +171,57 @@ func named(op app.Operation, r *http.Request, requestID string) app.Operation {
 
 func (s *Server) serve(x *exchange) error {
 	rt, r := x.route, x.r
-	if err := s.origin.Check(r); err != nil {
+	if err := s.originCheck.Check(r); err != nil {
 		return &crm.Error{Code: crm.CodeForbidden, Item: "Origin", Message: "cross-origin write requests are not allowed"}
 	}
-	var who caller
-	var denied error
+	var sender caller
+	var authErr error
 	if rt.allow != anyone {
-		who, denied = s.admit(rt, r, true)
+		sender, authErr = s.authorize(rt, r, true)
 	}
-	x.call.Actor, x.owes, x.demo = who.Actor, who.owes, who.demo
-	if err := cmp.Or(s.loads.admit(x), denied); err != nil {
+	x.call.Actor, x.pendingMFA, x.demo = sender.Actor, sender.pendingMFA, sender.demo
+	if err := cmp.Or(s.limiter.admit(x), authErr); err != nil {
 		return err
 	}
 	if rt.allow == anyone {
 		return rt.serve(x)
 	}
-	if err := x.call.Identify(who.Caller); err != nil {
+	if err := x.call.Identify(sender.Caller); err != nil {
 		return err
 	}
 	var err error
-	if x.call.Demand, err = parseDemand(r.Header); err != nil {
+	if x.call.Consistency, err = parseConsistency(r.Header); err != nil {
 		return err
 	}
-	if x.call.Key, err = idempotencyKey(rt, r); err != nil {
+	if x.call.IdempotencyKey, err = idempotencyKey(rt, r); err != nil {
 		return err
 	}
-	if site := r.Header.Get(api.HeaderSite); site != s.serving.own.Load().ClientSite() {
+	if site := r.Header.Get(api.HeaderSite); site != s.serving.self.Load().ClientSite() {
 		x.call.Site = site
 	}
-	x.call.Recheck = func() error { return s.recheck(rt, r) }
-	if rt.has(slow) {
-		x.noDeadline()
+	x.call.Recheck = func() error { return s.recheckAccess(rt, r) }
+	if rt.has(noDeadline) {
+		x.clearDeadlines()
 	}
 	return s.serveClient(x)
 }
 
 // handlePanic sends an internal error for a handler that panicked, or aborts the connection if the
 // response has already started.
-func (x *exchange) survive(p any) {
+func (x *exchange) handlePanic(p any) {
 	if p != http.ErrAbortHandler {
 		x.server.log.ErrorContext(x.ctx(), "handler panicked", slog.String("path", x.r.URL.Path), slog.Any("panic", p), slog.String("stack", string(debug.Stack())))
-		if !x.begun {
-			x.fail(&crm.Error{Code: crm.CodeInternal, Message: fmt.Sprint(p)})
+		if !x.headerSent {
+			x.sendError(&crm.Error{Code: crm.CodeInternal, Message: fmt.Sprint(p)})
 			return
 		}
 	}
-	x.begun = true              // send nothing more:
+	x.headerSent = true         // prevents exchange.finish from sending a response
 	panic(http.ErrAbortHandler) // a truncated response must not look complete
 }
 
-// requestPrefix returns a random prefix that keeps request IDs unique across restarts.
-func requestPrefix(rand interface{ Read([]byte) (int, error) }) string {
+// newRequestIDPrefix returns a random prefix that keeps request IDs unique across restarts.
+func newRequestIDPrefix(rand interface{ Read([]byte) (int, error) }) string {
 	var b [4]byte
 	if _, err := rand.Read(b[:]); err != nil {
 		panic("httpapi: cannot generate a request ID prefix: " + err.Error())
@@ -230,18 +231,18 @@ func requestPrefix(rand interface{ Read([]byte) (int, error) }) string {
 
 // requestID returns the client's request ID if it is valid, and otherwise generates one.
 func (s *Server) requestID(r *http.Request) string {
-	if id := r.Header.Get(api.HeaderRequestID); id != "" && len(id) <= 64 && !strings.ContainsFunc(id, unplain) {
+	if id := r.Header.Get(api.HeaderRequestID); id != "" && len(id) <= 64 && !strings.ContainsFunc(id, invalidIDRune) {
 		return id
 	}
-	return s.requestPrefix + strconv.FormatUint(s.requests.Add(1), 10)
+	return s.requestIDPrefix + strconv.FormatUint(s.requestCount.Add(1), 10)
 }
 
-func unplain(c rune) bool {
+func invalidIDRune(c rune) bool {
 	return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '_' || c == '.')
 }
 
-// noRoute returns the error for an unknown path or an unsupported method.
-func (s *Server) noRoute(w *exchange, r *http.Request) error {
+// unmatchedRoute returns the error for an unknown path or an unsupported method.
+func (s *Server) unmatchedRoute(w *exchange, r *http.Request) error {
 	var allowed []string
 	probe := *r
 	for _, probe.Method = range []string{"GET", "POST", "PUT", "PATCH", "DELETE"} {

@@ -21,61 +21,63 @@ import (
 
 // Serving controls which clients the server accepts. It is safe for concurrent use.
 type Serving struct {
-	own     atomic.Pointer[discovery.Node]
-	closing atomic.Bool
-	writes  atomic.Int64 // client writes in progress
+	self             atomic.Pointer[discovery.Node]
+	restarting       atomic.Bool
+	writesInProgress atomic.Int64 // client writes in progress
 
-	asked, refused *prometheus.CounterVec
-	roles          *prometheus.GaugeVec
-	drained        prometheus.Gauge
+	discoveries, rejections *prometheus.CounterVec
+	roles                   *prometheus.GaugeVec
+	drained                 prometheus.Gauge
 }
 
 func newServing(reg prometheus.Registerer) (*Serving, error) {
 	byRole := func(name, help string) *prometheus.CounterVec {
-		return meter.Known(meter.Counters(name, help, "role"), string(discovery.Application), string(discovery.Platform))
+		return meter.InitSeries(meter.Counters(name, help, "role"), string(discovery.Application), string(discovery.Platform))
 	}
 	v := &Serving{
-		asked:   byRole("discovery_requests_total", "Discovery requests served."),
-		refused: byRole("discovery_refused_total", "Client requests rejected because the node is drained or restarting, or the role is disabled."),
-		roles:   meter.Gauges("node_serving", "1 if the node serves clients of the role.", "role"),
-		drained: meter.Gauge("node_drained", "1 while the node is drained."),
+		discoveries: byRole("discovery_requests_total", "Discovery requests served."),
+		rejections:  byRole("discovery_refused_total", "Client requests rejected because the node is drained or restarting, or the role is disabled."),
+		roles:       meter.Gauges("node_serving", "1 if the node serves clients of the role.", "role"),
+		drained:     meter.Gauge("node_drained", "1 while the node is drained."),
 	}
-	v.Follow(discovery.Node{})
-	return v, errors.Join(reg.Register(v.asked), reg.Register(v.refused), reg.Register(v.roles), reg.Register(v.drained))
+	v.ApplyNodeRecord(discovery.Node{})
+	return v, errors.Join(reg.Register(v.discoveries), reg.Register(v.rejections), reg.Register(v.roles), reg.Register(v.drained))
 }
 
-// Serving returns the controls for the server's roles. Initially, all roles are served.
+// Serving returns the controls for which clients the server accepts. Initially, it serves both the
+// application and the platform role.
 func (s *Server) Serving() *Serving { return s.serving }
 
-// Follow applies the roles and the drain state in the node's own record.
-func (v *Serving) Follow(own discovery.Node) {
-	v.own.Store(&own)
-	v.drained.Set(meter.Flag(own.Drain.Given()))
+// ApplyNodeRecord applies the roles and the drain state in the node's own record.
+func (v *Serving) ApplyNodeRecord(self discovery.Node) {
+	v.self.Store(&self)
+	v.drained.Set(meter.BoolValue(self.Drain.Issued()))
 	for _, role := range discovery.Roles {
-		v.roles.WithLabelValues(string(role)).Set(meter.Flag(own.Serves(role)))
+		v.roles.WithLabelValues(string(role)).Set(meter.BoolValue(self.Serves(role)))
 	}
 }
 
-// Restarting sets whether clients are rejected because the process is about to exit.
-func (v *Serving) Restarting(is bool) { v.closing.Store(is) }
+// SetRestarting sets whether clients are rejected because the process is about to exit.
+func (v *Serving) SetRestarting(restarting bool) { v.restarting.Store(restarting) }
 
-// Writes returns the number of client requests in progress that may write. Once clients are being rejected
-// and it returns 0, no client can write at this node.
-func (v *Serving) Writes() int { return int(v.writes.Load()) }
+// WritesInProgress returns the number of client requests in progress that may write. Once clients are
+// being rejected and it returns 0, no client can write at this node.
+func (v *Serving) WritesInProgress() int { return int(v.writesInProgress.Load()) }
 
-// refusal returns the reason why the actor cannot be served in the role, or nil. The node's operator needs
-// no role, so that a master that serves no clients can still be administered.
-func (v *Serving) refusal(role discovery.Role, actor string) error {
-	own := v.own.Load()
-	refuse := func(code crm.Code, why string) error {
-		return &crm.Error{Code: code, Item: fmt.Sprintf("node %d", own.Node), Message: why + "; the request was not processed"}
+// checkServing returns an error if this node cannot serve the actor in the given discovery role. The
+// node's operator is served even if that role is disabled, so that a master that serves no clients can
+// still be administered.
+func (v *Serving) checkServing(role discovery.Role, actor string) error {
+	self := v.self.Load()
+	refuse := func(code crm.Code, reason string) error {
+		return &crm.Error{Code: code, Item: fmt.Sprintf("node %d", self.Node), Message: reason + "; the request was not processed"}
 	}
 	switch {
-	case own.Drain.Given():
+	case self.Drain.Issued():
 		return refuse(api.CodeNotServing, "this node is drained")
-	case own.Services[role].State == discovery.Off && access.Asks(actor):
+	case self.Services[role].State == discovery.Off && access.NeedsAuthorization(actor):
 		return refuse(api.CodeNotServing, "the "+string(role)+" role is disabled on this node")
-	case v.closing.Load():
+	case v.restarting.Load():
 		return refuse(api.CodeRestarting, "this node is restarting and will be back shortly")
 	}
 	return nil
@@ -84,60 +86,61 @@ func (v *Serving) refusal(role discovery.Role, actor string) error {
 // serveClient handles the request, unless the client must use another node.
 func (s *Server) serveClient(x *exchange) error {
 	rt, r := x.route, x.r
-	if rt.allow == admins && !rt.has(editsCustomers) || rt.allow == signingIn || rt.has(whileLocked|whileDrained) {
+	if rt.allow == admins && !rt.has(editsCustomerData) || rt.allow == staffPendingMFA || rt.has(whileLocked|whileDrained) {
 		return rt.serve(x)
 	}
-	if rt.method != http.MethodGet { // counted before the check, or a drain could miss it
-		s.serving.writes.Add(1)
-		defer s.serving.writes.Add(-1)
+	if rt.method != http.MethodGet { // count the write before checkServing, or a drain could finish while the write is about to start
+		s.serving.writesInProgress.Add(1)
+		defer s.serving.writesInProgress.Add(-1)
 	}
 	role := discovery.Platform
-	if x.call.Session != "" || rt.under == portalPath {
+	if x.call.Session != "" || rt.prefix == portalPath {
 		role = discovery.Application
 	}
-	if err := s.serving.refusal(role, x.call.Actor); err != nil && !s.aboutCluster(x) {
-		s.serving.refused.WithLabelValues(string(role)).Inc()
-		x.Header().Set("Connection", "close") // if the process exits during a write on a reused connection, the outcome is unknown
+	if err := s.serving.checkServing(role, x.call.Actor); err != nil && !s.isSystemEntityRequest(x) {
+		s.serving.rejections.WithLabelValues(string(role)).Inc()
+		x.Header().Set("Connection", "close") // make the client reconnect: if the process exits during a write on a reused connection, the outcome is unknown
 		return err
 	}
-	if s.cfg.Prober != nil && rt.allow != admins && !rt.has(notDemand) {
-		s.cfg.Prober.Count(probe.Access{Site: r.Header.Get(api.HeaderSite), Address: x.call.Address, Program: r.Header.Get("Authorization") != "", Edit: rt.audit == app.AuditEdit})
+	if s.cfg.Prober != nil && rt.allow != admins && !rt.has(excludedFromDemand) {
+		s.cfg.Prober.CountRequest(probe.Request{Site: r.Header.Get(api.HeaderSite), Address: x.call.Address, Platform: r.Header.Get("Authorization") != "", Edit: rt.audit == app.AuditEdit})
 	}
 	return rt.serve(x)
 }
 
-// isClusterRequest reports whether a request is for the cluster's own records, which a drained node still
-// serves. A drained branch allows only reads, so that its outbox stays empty.
-func (s *Server) aboutCluster(x *exchange) (is bool) {
+// isSystemEntityRequest reports whether a request is for the records of a system entity, which a drained
+// node still serves. At a branch only reads qualify, so that its outbox stays empty.
+func (s *Server) isSystemEntityRequest(x *exchange) (isSystem bool) {
 	name := x.r.PathValue("entity")
 	if name == "" || x.route.method != http.MethodGet && !s.cfg.App.Env().Master {
 		return false
 	}
 	err := x.call.ReadAt(x.ctx(), app.Local, func(rd *app.Reader) error {
 		e := rd.Schema().Entity(name)
-		is = e != nil && e.System
+		isSystem = e != nil && e.System
 		return nil
 	})
-	return is && err == nil
+	return isSystem && err == nil
 }
 
-// discover returns the node directory, and adds whether this node would reject the caller.
-func (s *Server) discover(x *exchange, in fleet.DiscoverInput) (api.Directory, error) {
+// discover returns the nodes that can serve the caller. If this node would reject the caller, the response
+// includes the reason.
+func (s *Server) discover(x *exchange, in fleet.DiscoverInput) (api.DiscoveryResponse, error) {
 	d, err := s.cfg.Fleet.Discover(x.ctx(), &x.call, in)
 	if err != nil {
 		return d, err
 	}
-	if err := s.serving.refusal(d.Role, x.call.Actor); err != nil {
-		d.Refuses = crm.CodeOf(err)
+	if err := s.serving.checkServing(d.Role, x.call.Actor); err != nil {
+		d.Refusal = crm.CodeOf(err)
 		x.Header().Set("Connection", "close")
 	}
-	s.serving.asked.WithLabelValues(string(d.Role)).Inc()
+	s.serving.discoveries.WithLabelValues(string(d.Role)).Inc()
 	return d, nil
 }
 
 // redirectToServingNode redirects a browser from a node that does not serve the web app to one that does.
-func (s *Server) sendOn(x *exchange) error {
-	x.call.Demand = app.Local
+func (s *Server) redirectToServingNode(x *exchange) error {
+	x.call.Consistency = app.Local
 	d, err := s.cfg.Fleet.Discover(x.ctx(), &x.call, fleet.DiscoverInput{Role: string(discovery.Application), Key: x.call.Address})
 	if err != nil {
 		return err

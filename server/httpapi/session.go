@@ -13,67 +13,68 @@ import (
 
 // This file has the sign-in handlers that need cookies.
 
-func (x *exchange) proof(p api.Proof) identity.Proof {
-	return identity.Proof{Email: p.Email, Password: p.Password, Code: p.Code, Passkey: p.Passkey, Begun: x.server.cookie(x.r, cookieBegun)}
+func (x *exchange) toLogin(p api.Authentication) identity.Login {
+	return identity.Login{Email: p.Email, Password: p.Password, Code: p.Code, Passkey: p.Passkey, FlowSecret: x.server.cookie(x.r, cookieChallenge)}
 }
 
-func (s *Server) signIn(x *exchange, in api.SignInRequest) (api.SessionText, error) {
-	var who identity.Entered
+func (s *Server) signIn(x *exchange, in api.SignInRequest) (api.Session, error) {
+	var result identity.SignInResult
 	var err error
-	if gate := s.cfg.Accounts.Gate; in.Invitation != "" {
-		who, err = gate.Accept(x.ctx(), visitorOf(x.r), in.Invitation, in.Password, in.Code)
+	if authenticator := s.cfg.Accounts.Authenticator; in.Invitation != "" {
+		result, err = authenticator.AcceptInvitation(x.ctx(), clientInfo(x.r), in.Invitation, in.Password, in.Code)
 	} else {
-		who, err = gate.Enter(x.ctx(), visitorOf(x.r), x.proof(in.Proof))
+		result, err = authenticator.SignIn(x.ctx(), clientInfo(x.r), x.toLogin(in.Authentication))
 	}
-	return accounts.Describe(who.Session, who.Session.ID), s.entered(x, who, err)
+	return accounts.ToAPISession(result.Session, result.Session.ID), s.completeSignIn(x, result, err)
 }
 
-// completeSignIn writes the sign-in to the audit log and then sets the session cookie. If err is not nil,
-// it returns err, and the audit event names the account that failed to sign in.
-func (s *Server) entered(x *exchange, who identity.Entered, err error) error {
-	gate := s.cfg.Accounts.Gate
-	if !who.ID.IsZero() {
-		x.call.Disclose(who.ID)
+// completeSignIn writes the sign-in to the audit log, ends the browser's previous session and sets the
+// session cookie. err is the error of the sign-in attempt. If it is not nil, completeSignIn returns it,
+// and the audit event names the user who failed to sign in.
+func (s *Server) completeSignIn(x *exchange, result identity.SignInResult, err error) error {
+	authenticator := s.cfg.Accounts.Authenticator
+	if !result.ID.IsZero() {
+		x.call.Disclose(result.ID)
 	}
 	if err != nil {
 		return err
 	}
-	if err := x.call.SignedIn(who.Email); err != nil {
-		_, _ = gate.Leave(who.Session.ID) // safe to ignore: the session secret was never sent
+	if err := x.call.AuditSignIn(result.Email); err != nil {
+		_, _ = authenticator.EndSession(result.Session.ID) // safe to ignore: the session secret was never sent
 		return err
 	}
-	if old := s.cookie(x.r, cookieSession); old != "" {
-		if _, before, _, err := gate.Who(x.ctx(), old, false); err == nil && before.ID != who.Session.ID {
-			if _, err := gate.Leave(before.ID); err != nil {
+	if oldSecret := s.cookie(x.r, cookieSession); oldSecret != "" {
+		if _, previous, _, err := authenticator.LookupSession(x.ctx(), oldSecret, false); err == nil && previous.ID != result.Session.ID {
+			if _, err := authenticator.EndSession(previous.ID); err != nil {
 				return err
 			}
 		}
 	}
-	s.setCookie(x, x.r, cookieSession, who.Secret)
-	if s.cookie(x.r, cookieBegun) != "" {
-		s.setCookie(x, x.r, cookieBegun, "")
+	s.setCookie(x, x.r, cookieSession, result.Secret)
+	if s.cookie(x.r, cookieChallenge) != "" {
+		s.setCookie(x, x.r, cookieChallenge, "")
 	}
 	return nil
 }
 
 func (s *Server) beginPasskey(x *exchange, _ app.None) (*protocol.CredentialAssertion, error) {
-	options, secret, err := s.cfg.Accounts.Gate.BeginPasskey(visitorOf(x.r))
+	options, secret, err := s.cfg.Accounts.Authenticator.BeginPasskeySignIn(clientInfo(x.r))
 	if err == nil {
-		s.setCookie(x, x.r, cookieBegun, secret)
+		s.setCookie(x, x.r, cookieChallenge, secret)
 	}
 	return options, err
 }
 
-func (s *Server) showSession(x *exchange, _ app.None) (api.SessionText, error) {
+func (s *Server) showSession(x *exchange, _ app.None) (api.Session, error) {
 	out, err := s.cfg.Accounts.Session(x.ctx(), &x.call)
-	out.Owes = string(x.owes)
+	out.PendingMFA = string(x.pendingMFA)
 	return out, err
 }
 
 func (s *Server) signOut(x *exchange, _ app.None) error {
-	session, _, err := s.cfg.Accounts.Own(&x.call)
+	session, _, err := s.cfg.Accounts.CallerSession(&x.call)
 	if err == nil {
-		_, err = s.cfg.Accounts.Gate.Leave(session.ID)
+		_, err = s.cfg.Accounts.Authenticator.EndSession(session.ID)
 	}
 	if err == nil {
 		s.setCookie(x, x.r, cookieSession, "")
@@ -81,80 +82,80 @@ func (s *Server) signOut(x *exchange, _ app.None) error {
 	return err
 }
 
-func (s *Server) confirm(x *exchange, in api.Proof) (api.SessionText, error) {
-	session, _, err := s.cfg.Accounts.Own(&x.call)
+func (s *Server) reauthenticate(x *exchange, in api.Authentication) (api.Session, error) {
+	session, _, err := s.cfg.Accounts.CallerSession(&x.call)
 	if err != nil {
-		return api.SessionText{}, err
+		return api.Session{}, err
 	}
-	who, err := s.cfg.Accounts.Gate.Confirm(x.ctx(), visitorOf(x.r), session, x.proof(in))
+	result, err := s.cfg.Accounts.Authenticator.Reauthenticate(x.ctx(), clientInfo(x.r), session, x.toLogin(in))
 	if err == nil {
-		s.setCookie(x, x.r, cookieSession, who.Secret)
+		s.setCookie(x, x.r, cookieSession, result.Secret)
 	}
-	return accounts.Describe(who.Session, who.Session.ID), err
+	return accounts.ToAPISession(result.Session, result.Session.ID), err
 }
 
 // authorizeCredentialChange checks that the caller may change their own credentials, and returns their
 // session and user ID.
-func (s *Server) confirmed(x *exchange) (auth.Session, crm.RecordID, error) {
-	session, user, err := s.cfg.Accounts.Own(&x.call)
+func (s *Server) authorizeCredentialChange(x *exchange) (auth.Session, crm.RecordID, error) {
+	session, user, err := s.cfg.Accounts.CallerSession(&x.call)
 	if err == nil {
 		err = x.call.RequireRecentSession(s.now())
 	}
-	if err == nil && x.owes == identity.OwesConfirm { // a password alone must not be enough to add a second factor
-		err = x.owes.Err()
+	if err == nil && x.pendingMFA == identity.MFANeedsConfirmation { // the user already has a second factor, so a password alone must not be enough to change credentials
+		err = x.pendingMFA.Err()
 	}
 	return session, user, err
 }
 
 // A credentialChallenge has the secret for an authenticator app, or the options for a new passkey.
 type credentialChallenge struct {
-	*api.PicturedTOTP
+	*api.TOTPEnrollment
 	*protocol.CredentialCreation
 }
 
 func (s *Server) beginCredential(x *exchange, in api.BeginCredentialRequest) (out credentialChallenge, err error) {
-	_, user, err := s.confirmed(x)
+	_, user, err := s.authorizeCredentialChange(x)
 	if err != nil {
 		return out, err
 	}
 	var secret string
-	switch gate := s.cfg.Accounts.Gate; in.Kind {
+	switch authenticator := s.cfg.Accounts.Authenticator; in.Kind {
 	case "passkey":
-		out.CredentialCreation, secret, err = gate.BeginNewPasskey(x.ctx(), visitorOf(x.r), user)
+		out.CredentialCreation, secret, err = authenticator.BeginPasskeyRegistration(x.ctx(), clientInfo(x.r), user)
 	case "totp":
 		var totp auth.TOTP
-		if totp, secret, err = gate.BeginTOTP(); err == nil {
-			out.PicturedTOTP = new(api.PicturedTOTP)
-			*out.PicturedTOTP, err = pictured(totp, x.call.Actor)
+		if totp, secret, err = authenticator.BeginTOTP(); err == nil {
+			out.TOTPEnrollment = new(api.TOTPEnrollment)
+			*out.TOTPEnrollment, err = totpWithQRCode(totp, x.call.Actor)
 		}
 	default:
 		err = app.Invalid("kind", "%q is not passkey or totp", app.Truncate(in.Kind))
 	}
 	if err == nil {
-		s.setCookie(x, x.r, cookieBegun, secret)
+		s.setCookie(x, x.r, cookieChallenge, secret)
 	}
 	return out, err
 }
 
 func (s *Server) addCredential(x *exchange, in api.CredentialRequest) (out api.AddedCredential, err error) {
-	session, user, err := s.confirmed(x)
+	session, user, err := s.authorizeCredentialChange(x)
 	if err != nil {
 		return out, err
 	}
-	gate, p := s.cfg.Accounts.Gate, x.proof(in.Proof)
-	var renewed identity.Entered
+	authenticator, p := s.cfg.Accounts.Authenticator, x.toLogin(in.Authentication)
+	var renewed identity.SignInResult
 	switch out.Kind = in.Kind; in.Kind {
 	case "password":
-		renewed, err = gate.ChangePassword(x.ctx(), visitorOf(x.r), session, user, p.Password)
+		renewed, err = authenticator.ChangePassword(x.ctx(), clientInfo(x.r), session, user, p.Password)
 	case "passkey":
-		err = gate.AddPasskey(x.ctx(), visitorOf(x.r), user, p.Begun, p.Passkey, app.Truncate(in.Name))
+		err = authenticator.AddPasskey(x.ctx(), clientInfo(x.r), user, p.FlowSecret, p.Passkey, app.Truncate(in.Name))
 	case "totp":
-		out.RecoveryCodes, err = gate.AddTOTP(x.ctx(), user, p.Begun, p.Code, app.Truncate(in.Name))
+		out.RecoveryCodes, err = authenticator.AddTOTP(x.ctx(), user, p.FlowSecret, p.Code, app.Truncate(in.Name))
 	default:
 		err = app.Invalid("kind", "%q is not password, passkey or totp", app.Truncate(in.Kind))
 	}
-	if err == nil && in.Kind != "password" && x.owes != identity.OwesNothing {
-		renewed, err = gate.Settle(session, "password+"+in.Kind)
+	if err == nil && in.Kind != "password" && x.pendingMFA != identity.MFASatisfied {
+		renewed, err = authenticator.MarkAuthenticated(session, "password+"+in.Kind)
 	}
 	if err == nil && renewed.Secret != "" {
 		s.setCookie(x, x.r, cookieSession, renewed.Secret)
@@ -162,10 +163,10 @@ func (s *Server) addCredential(x *exchange, in api.CredentialRequest) (out api.A
 	return out, err
 }
 
-func (s *Server) dropCredential(x *exchange, in app.ByID) error {
-	_, user, err := s.confirmed(x)
+func (s *Server) removeCredential(x *exchange, in app.ByID) error {
+	_, user, err := s.authorizeCredentialChange(x)
 	if err != nil {
 		return err
 	}
-	return s.cfg.Accounts.Gate.Drop(x.ctx(), x.call.Actor, user, in.ID)
+	return s.cfg.Accounts.Authenticator.DeleteCredential(x.ctx(), x.call.Actor, user, in.ID)
 }

@@ -29,178 +29,178 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-const words = "gravel umbrella sonata"
+const testPassword = "gravel umbrella sonata"
 
 // A signInServer is a test server where the salesperson ana and the admin rui can sign in.
-type door struct {
-	*matrix
+type signInServer struct {
+	*permissionMatrix
 	dir      string
 	domain   string     // passkey domain
 	log      *audit.Log // nil: no audit log
 	ana, rui string     // user IDs
 }
 
-func newDoor(t *testing.T) *door {
+func newSignInServer(t *testing.T) *signInServer {
 	t.Helper()
-	d := &door{dir: t.TempDir()}
-	d.matrix = newRightsSite(t)
-	d.open(t)
-	for name, id := range map[string]*string{"ana": &d.ana, "rui": &d.rui} {
+	s := &signInServer{dir: t.TempDir()}
+	s.permissionMatrix = newRBACServer(t)
+	s.restartWithAuthenticator(t)
+	for name, id := range map[string]*string{"ana": &s.ana, "rui": &s.rui} {
 		role := map[string]string{"ana": "sales", "rui": "admin"}[name]
-		var made api.Written
-		must(t, json.Unmarshal([]byte(d.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, name, name, role), 201)), &made))
+		var result api.WriteResult
+		must(t, json.Unmarshal([]byte(s.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, name, name, role), 201)), &result))
 		var rec struct{ ID string }
-		must(t, json.Unmarshal(made.Record, &rec))
+		must(t, json.Unmarshal(result.Record, &rec))
 		*id = rec.ID
-		d.do(t, "system", "POST", "/api/v1/user/"+*id+"/password", `{"password":"`+words+`"}`, 204)
+		s.do(t, "system", "POST", "/api/v1/user/"+*id+"/password", `{"password":"`+testPassword+`"}`, 204)
 	}
-	return d
+	return s
 }
 
-// open restarts the server with a new authenticator, as a node does at startup.
-func (d *door) open(t *testing.T) {
+// restartWithAuthenticator restarts the server with a new authenticator, as a node does at startup.
+func (s *signInServer) restartWithAuthenticator(t *testing.T) {
 	t.Helper()
-	sessions, err := auth.LoadSessions(d.dir, 30*time.Minute, 12*time.Hour)
+	sessions, err := auth.LoadSessions(s.dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
-	d.setup.Core.Audit = d.log
-	d.setup.Access.Gate = identity.New(identity.Config{Node: app.New(d.setup.Core).Trusted(app.SignIn), Sessions: sessions, Domain: d.domain, Passwords: auth.InsecureTestPasswords(), Now: d.clock})
-	d.setup.Authenticate = func(h string) (string, error) {
+	s.setup.Core.Audit = s.log
+	s.setup.Access.Authenticator = identity.New(identity.Config{Node: app.New(s.setup.Core).TrustedNode(app.SignIn), Sessions: sessions, Domain: s.domain, Passwords: auth.InsecureTestPasswords(), Now: s.clock})
+	s.setup.Authenticate = func(h string) (string, error) {
 		actor, ok := strings.CutPrefix(h, "Bearer ")
 		if !ok {
 			return "", &auth.Error{Code: auth.CodeTokenMissing, Msg: "no token"}
 		}
 		return actor, nil
 	}
-	d.restart(nil)
+	s.restart(nil)
 }
 
 // A webClient simulates a browser on another machine.
-type guest struct {
-	*door
+type webClient struct {
+	*signInServer
 	address string
 	cookies map[string]string
 }
 
-func (d *door) guest() *guest {
-	return &guest{door: d, address: "198.51.100.7", cookies: map[string]string{}}
+func (s *signInServer) webClient() *webClient {
+	return &webClient{signInServer: s, address: "198.51.100.7", cookies: map[string]string{}}
 }
 
-func (v *guest) ask(method, path, body string) (int, string) {
+func (browser *webClient) request(method, path, body string) (int, string) {
 	r := httptest.NewRequest(method, "https://lisbon.example.com"+path, strings.NewReader(body))
-	r.RemoteAddr = v.address + ":4000"
-	for name, value := range v.cookies {
+	r.RemoteAddr = browser.address + ":4000"
+	for name, value := range browser.cookies {
 		r.AddCookie(&http.Cookie{Name: name, Value: value})
 	}
-	w := patient{httptest.NewRecorder()}
-	v.server.ServeHTTP(w, r)
+	w := deadlineRecorder{httptest.NewRecorder()}
+	browser.server.ServeHTTP(w, r)
 	for _, c := range w.Result().Cookies() {
-		if v.cookies[c.Name] = c.Value; c.MaxAge < 0 {
-			delete(v.cookies, c.Name)
+		if browser.cookies[c.Name] = c.Value; c.MaxAge < 0 {
+			delete(browser.cookies, c.Name)
 		}
 	}
 	return w.Code, w.Body.String()
 }
 
-func (v *guest) want(t *testing.T, method, path, body string, status int, text string) string {
+func (browser *webClient) want(t *testing.T, method, path, body string, status int, text string) string {
 	t.Helper()
-	got, answer := v.ask(method, path, body)
-	if got != status || !strings.Contains(answer, text) {
-		t.Fatalf("%s %s: got %d %s, want %d with %q", method, path, got, answer, status, text)
+	got, response := browser.request(method, path, body)
+	if got != status || !strings.Contains(response, text) {
+		t.Fatalf("%s %s: got %d %s, want %d with %q", method, path, got, response, status, text)
 	}
-	return answer
+	return response
 }
 
-func (v *guest) enter(t *testing.T, name string) {
+func (browser *webClient) signIn(t *testing.T, name string) {
 	t.Helper()
-	v.want(t, "POST", "/api/v1/session", `{"email":"`+name+`@example.com","password":"`+words+`"}`, 201, name)
+	browser.want(t, "POST", "/api/v1/session", `{"email":"`+name+`@example.com","password":"`+testPassword+`"}`, 201, name)
 }
 
 func TestSignIn(t *testing.T) {
-	d := newDoor(t)
-	v := d.guest()
-	v.want(t, "GET", "/api/v1/account", "", 401, "auth/token_missing")
-	v.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"wrong"}`, 401, "incorrect")
-	v.want(t, "POST", "/api/v1/session", `{"email":"nobody@example.com","password":"wrong"}`, 401, "incorrect")
-	v.enter(t, "ana")
-	if v.cookies["__Host-session"] == "" {
-		t.Fatalf("cookies: %v", v.cookies)
+	s := newSignInServer(t)
+	browser := s.webClient()
+	browser.want(t, "GET", "/api/v1/account", "", 401, "auth/token_missing")
+	browser.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"wrong"}`, 401, "incorrect")
+	browser.want(t, "POST", "/api/v1/session", `{"email":"nobody@example.com","password":"wrong"}`, 401, "incorrect")
+	browser.signIn(t, "ana")
+	if browser.cookies["__Host-session"] == "" {
+		t.Fatalf("no session cookie in %v", browser.cookies)
 	}
-	v.want(t, "GET", "/api/v1/session", "", 200, `"way":"password"`)
-	v.want(t, "GET", "/api/v1/account", "", 200, `"items"`)
-	v.want(t, "GET", "/api/v1/check", "", 403, "forbidden") // her role does not allow it
-	first := v.cookies["__Host-session"]
-	d.open(t) // a restart
-	v.want(t, "GET", "/api/v1/account", "", 200, `"items"`)
-	v.enter(t, "ana")
-	if v.cookies["__Host-session"] == first {
+	browser.want(t, "GET", "/api/v1/session", "", 200, `"method":"password"`)
+	browser.want(t, "GET", "/api/v1/account", "", 200, `"items"`)
+	browser.want(t, "GET", "/api/v1/check", "", 403, "forbidden") // the sales role does not allow this route
+	first := browser.cookies["__Host-session"]
+	s.restartWithAuthenticator(t) // the session survives a restart
+	browser.want(t, "GET", "/api/v1/account", "", 200, `"items"`)
+	browser.signIn(t, "ana")
+	if browser.cookies["__Host-session"] == first {
 		t.Error("the session secret was not rotated")
 	}
-	old := d.guest()
+	old := s.webClient()
 	old.cookies["__Host-session"] = first
 	old.want(t, "GET", "/api/v1/account", "", 401, auth.CodeSessionUnknown)
-	d.pass(29 * time.Minute)
-	v.want(t, "GET", "/api/v1/session", "", 200, "")
-	d.pass(30 * time.Minute)
-	v.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionExpired)
-	v.enter(t, "ana")
-	v.want(t, "DELETE", "/api/v1/session", "", 204, "")
-	v.want(t, "GET", "/api/v1/session", "", 401, "")
+	s.advance(29 * time.Minute)
+	browser.want(t, "GET", "/api/v1/session", "", 200, "")
+	s.advance(30 * time.Minute)
+	browser.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionExpired)
+	browser.signIn(t, "ana")
+	browser.want(t, "DELETE", "/api/v1/session", "", 204, "")
+	browser.want(t, "GET", "/api/v1/session", "", 401, "")
 }
 
 // Admin actions require a recent sign-in, and reauthenticating rotates the session secret.
 func TestSignIn_StepUp(t *testing.T) {
-	d := newDoor(t)
-	v := d.guest()
-	v.enter(t, "rui")
-	reset := "/api/v1/user/" + d.ana + "/sign-out"
-	v.want(t, "POST", reset, "", 204, "")
-	d.pass(app.RecentLogin)
-	v.want(t, "POST", reset, "", 403, "step_up_required")
-	before := v.cookies["__Host-session"]
-	v.want(t, "POST", "/api/v1/session/confirm", `{"password":"wrong"}`, 401, "incorrect")
-	v.want(t, "POST", "/api/v1/session/confirm", `{"password":"`+words+`"}`, 200, `"confirmed"`)
-	if v.cookies["__Host-session"] == before {
+	s := newSignInServer(t)
+	browser := s.webClient()
+	browser.signIn(t, "rui")
+	reset := "/api/v1/user/" + s.ana + "/sign-out"
+	browser.want(t, "POST", reset, "", 204, "")
+	s.advance(app.RecentLoginWindow)
+	browser.want(t, "POST", reset, "", 403, "step_up_required")
+	before := browser.cookies["__Host-session"]
+	browser.want(t, "POST", "/api/v1/session/confirm", `{"password":"wrong"}`, 401, "incorrect")
+	browser.want(t, "POST", "/api/v1/session/confirm", `{"password":"`+testPassword+`"}`, 200, `"authenticated_at"`)
+	if browser.cookies["__Host-session"] == before {
 		t.Error("the session secret was not rotated")
 	}
-	v.want(t, "POST", reset, "", 204, "")
+	browser.want(t, "POST", reset, "", 204, "")
 }
 
 // Disclosing or erasing personal data requires a recent sign-in, even for a user with an API token.
 // Service accounts and the operator are exempt.
-func TestSignIn_StepUpForPeople(t *testing.T) {
-	d := newDoor(t)
-	made := d.do(t, "system", "POST", "/api/v1/contact", `{"last_name":"Rocha"}`, 201)
-	var contact api.Written
-	must(t, json.Unmarshal([]byte(made), &contact))
+func TestSignIn_StepUpForPersonalData(t *testing.T) {
+	s := newSignInServer(t)
+	response := s.do(t, "system", "POST", "/api/v1/contact", `{"last_name":"Rocha"}`, 201)
+	var contact api.WriteResult
+	must(t, json.Unmarshal([]byte(response), &contact))
 	var rec struct{ ID string }
 	must(t, json.Unmarshal(contact.Record, &rec))
-	v := d.guest()
-	acts := []struct{ method, path, body string }{
-		{"GET", "/api/v1/person/export?of=contact:" + rec.ID, ""},
-		{"POST", "/api/v1/person/erase", `{"of":["contact:` + rec.ID + `"],"preview":true}`},
+	browser := s.webClient()
+	actions := []struct{ method, path, body string }{
+		{"GET", "/api/v1/privacy/export?records=contact:" + rec.ID, ""},
+		{"POST", "/api/v1/privacy/erase", `{"records":["contact:` + rec.ID + `"],"preview":true}`},
 		{"POST", "/api/v1/contact/" + rec.ID + "/reveal", `{"field":"national_id","reason":"a test"}`},
 		{"GET", "/api/v1/export?entity=contact&reveal=true", ""},
-		{"POST", "/api/v1/user/" + d.ana + "/password", `{"password":"short"}`},
+		{"POST", "/api/v1/user/" + s.ana + "/password", `{"password":"short"}`},
 	}
 	for _, c := range []struct {
-		after time.Duration
-		enter bool
-		fresh bool
-	}{{0, false, false}, {0, true, true}, {app.RecentLogin, false, false}} {
-		if d.pass(c.after); c.enter {
-			v.enter(t, "rui")
+		after  time.Duration
+		signIn bool
+		fresh  bool
+	}{{0, false, false}, {0, true, true}, {app.RecentLoginWindow, false, false}} {
+		if s.advance(c.after); c.signIn {
+			browser.signIn(t, "rui")
 		}
-		for _, act := range acts {
-			for who, ask := range map[string]func() (int, string){
-				"session":   func() (int, string) { return v.ask(act.method, act.path, act.body) },
-				"token":     func() (int, string) { return d.ask("rui@example.com", act.method, act.path, act.body) },
-				"connector": func() (int, string) { return d.ask("connector:erp", act.method, act.path, act.body) },
-				"operator":  func() (int, string) { return d.ask("system", act.method, act.path, act.body) },
+		for _, action := range actions {
+			for credential, request := range map[string]func() (int, string){
+				"session":         func() (int, string) { return browser.request(action.method, action.path, action.body) },
+				"token":           func() (int, string) { return s.request("rui@example.com", action.method, action.path, action.body) },
+				"service_account": func() (int, string) { return s.request("service_account:erp", action.method, action.path, action.body) },
+				"operator":        func() (int, string) { return s.request("system", action.method, action.path, action.body) },
 			} {
-				_, answer := ask()
-				asked := strings.Contains(answer, `"code":"step_up_required"`)
-				if want := !c.fresh && (who == "token" || who == "session" && v.cookies["__Host-session"] != ""); asked != want {
-					t.Errorf("%s %s with a %s, fresh %v: %s", act.method, act.path, who, c.fresh, answer)
+				_, response := request()
+				stepUpRequired := strings.Contains(response, `"code":"step_up_required"`)
+				if want := !c.fresh && (credential == "token" || credential == "session" && browser.cookies["__Host-session"] != ""); stepUpRequired != want {
+					t.Errorf("%s %s with a %s, fresh %v: %s", action.method, action.path, credential, c.fresh, response)
 				}
 			}
 		}
@@ -209,153 +209,153 @@ func TestSignIn_StepUpForPeople(t *testing.T) {
 
 // If a role requires MFA, a new session has no access until the user has set up a second factor, and a
 // password alone is never enough. Existing sessions keep working.
-func TestSignIn_TwoProofs(t *testing.T) {
-	d := newDoor(t)
-	before, v := d.guest(), d.guest()
-	before.enter(t, "ana")
-	d.pass(time.Second)
-	d.do(t, "system", "PATCH", "/api/v1/right/"+catalog.RightID("sales", "*").String(), `{"two_proofs":true}`, 200)
+func TestSignIn_RequireMFA(t *testing.T) {
+	s := newSignInServer(t)
+	before, browser := s.webClient(), s.webClient()
+	before.signIn(t, "ana")
+	s.advance(time.Second)
+	s.do(t, "system", "PATCH", "/api/v1/permission/"+catalog.PermissionID("sales", "*").String(), `{"require_mfa":true}`, 200)
 	before.want(t, "GET", "/api/v1/account", "", 200, "")
-	d.pass(time.Second)
-	v.enter(t, "ana")
-	v.want(t, "GET", "/api/v1/account", "", 403, "second_proof_required")
-	v.want(t, "GET", "/api/v1/sessions", "", 403, "add a passkey or an authenticator app")
-	v.want(t, "GET", "/api/v1/session", "", 200, `"owes":"set_up"`)
-	d.pass(time.Second)
-	d.do(t, "system", "PATCH", "/api/v1/right/"+catalog.RightID("sales", "*").String(), `{"read":"all","two_proofs":true}`, 200)
-	v.want(t, "GET", "/api/v1/account", "", 403, "second_proof_required") // editing the permission again does not lift the requirement
-	var made api.PicturedTOTP
-	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "")), &made))
-	v.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(made.Secret).Code(d.clock())+`"}`, 201, "recovery_codes")
-	v.want(t, "GET", "/api/v1/account", "", 200, "")
-	v.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
-	v.want(t, "GET", "/api/v1/account", "", 200, "") // changing the password keeps the MFA status
+	s.advance(time.Second)
+	browser.signIn(t, "ana")
+	browser.want(t, "GET", "/api/v1/account", "", 403, "mfa_setup_required")
+	browser.want(t, "GET", "/api/v1/sessions", "", 403, "add a passkey or an authenticator app")
+	browser.want(t, "GET", "/api/v1/session", "", 200, `"pending_mfa":"set_up"`)
+	s.advance(time.Second)
+	s.do(t, "system", "PATCH", "/api/v1/permission/"+catalog.PermissionID("sales", "*").String(), `{"read":"all","require_mfa":true}`, 200)
+	browser.want(t, "GET", "/api/v1/account", "", 403, "mfa_setup_required") // editing the permission again does not lift the requirement
+	var enrollment api.TOTPEnrollment
+	must(t, json.Unmarshal([]byte(browser.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "")), &enrollment))
+	browser.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(enrollment.Secret).Code(s.clock())+`"}`, 201, "recovery_codes")
+	browser.want(t, "GET", "/api/v1/account", "", 200, "")
+	browser.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
+	browser.want(t, "GET", "/api/v1/account", "", 200, "") // changing the password keeps the MFA status
 
-	other := d.guest()
-	other.enter(t, "rui") // has another role
+	other := s.webClient()
+	other.signIn(t, "rui") // rui's role does not require MFA
 	other.want(t, "GET", "/api/v1/account", "", 200, "")
 
 	// A session with pending MFA does not count as a recent sign-in for the user's API token.
-	const private = "/api/v1/export?entity=contact&reveal=true"
-	if _, answer := d.ask("rui@example.com", "GET", private, ""); strings.Contains(answer, "step_up_required") {
-		t.Errorf("token with a fully authenticated session: %s", answer)
+	const revealPath = "/api/v1/export?entity=contact&reveal=true"
+	if _, response := s.request("rui@example.com", "GET", revealPath, ""); strings.Contains(response, "step_up_required") {
+		t.Errorf("token with a fully authenticated session: %s", response)
 	}
 	other.want(t, "DELETE", "/api/v1/session", "", 204, "")
-	d.do(t, "system", "PATCH", "/api/v1/right/"+catalog.RightID("admin", "*").String(), `{"two_proofs":true}`, 200)
-	d.pass(time.Second)
-	other.enter(t, "rui")
-	if _, answer := d.ask("rui@example.com", "GET", private, ""); !strings.Contains(answer, "step_up_required") {
-		t.Errorf("token with a session that has pending MFA: %s", answer)
+	s.do(t, "system", "PATCH", "/api/v1/permission/"+catalog.PermissionID("admin", "*").String(), `{"require_mfa":true}`, 200)
+	s.advance(time.Second)
+	other.signIn(t, "rui")
+	if _, response := s.request("rui@example.com", "GET", revealPath, ""); !strings.Contains(response, "step_up_required") {
+		t.Errorf("token with a session that has pending MFA: %s", response)
 	}
 }
 
 // A password change or a global sign-out revokes earlier sessions and tokens. Only the browser that
 // changed the password stays signed in.
-func TestSignIn_Everywhere(t *testing.T) {
-	d := newDoor(t)
-	here, there := d.guest(), d.guest()
-	here.enter(t, "ana")
-	there.enter(t, "ana")
-	d.pass(time.Second)
-	here.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"short"}`, 400, auth.CodePasswordWeak)
-	here.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
-	here.want(t, "GET", "/api/v1/session", "", 200, "")
-	there.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionUnknown)
-	there.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+words+`"}`, 401, "incorrect")
-	d.pass(time.Minute)
-	d.do(t, "system", "PATCH", "/api/v1/user/"+d.ana, `{"signed_out":"2027-01-01T00:00:00Z"}`, 200) // as if signed out at another node
-	here.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionUnknown)
+func TestSignIn_RevokesOtherSessions(t *testing.T) {
+	s := newSignInServer(t)
+	current, otherBrowser := s.webClient(), s.webClient()
+	current.signIn(t, "ana")
+	otherBrowser.signIn(t, "ana")
+	s.advance(time.Second)
+	current.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"short"}`, 400, auth.CodePasswordWeak)
+	current.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
+	current.want(t, "GET", "/api/v1/session", "", 200, "")
+	otherBrowser.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionUnknown)
+	otherBrowser.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+testPassword+`"}`, 401, "incorrect")
+	s.advance(time.Minute)
+	s.do(t, "system", "PATCH", "/api/v1/user/"+s.ana, `{"signed_out":"2027-01-01T00:00:00Z"}`, 200) // as if signed out at another node
+	current.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionUnknown)
 }
 
 // Once an authenticator app is added, sign-in requires a code. Each code and each recovery code works
 // once.
-func TestSignIn_Telephone(t *testing.T) {
-	d := newDoor(t)
-	v := d.guest()
-	v.enter(t, "ana")
-	var made api.PicturedTOTP
-	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "data:image/png")), &made))
-	code := auth.TOTP(made.Secret).Code(d.clock())
-	v.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"000000"}`, 400, "current code")
+func TestSignIn_AuthenticatorApp(t *testing.T) {
+	s := newSignInServer(t)
+	browser := s.webClient()
+	browser.signIn(t, "ana")
+	var enrollment api.TOTPEnrollment
+	must(t, json.Unmarshal([]byte(browser.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "data:image/png")), &enrollment))
+	code := auth.TOTP(enrollment.Secret).Code(s.clock())
+	browser.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"000000"}`, 400, "current code")
 	var out struct {
 		Codes []string `json:"recovery_codes"`
 	}
-	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+code+`"}`, 201, "recovery_codes")), &out))
+	must(t, json.Unmarshal([]byte(browser.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+code+`"}`, 201, "recovery_codes")), &out))
 	if len(out.Codes) != 10 {
-		t.Fatalf("recovery codes: %q", out.Codes)
+		t.Fatalf("got recovery codes %q, want 10", out.Codes)
 	}
-	enter := func(code string, status int, text string) {
+	signIn := func(code string, status int, text string) {
 		t.Helper()
-		d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+words+`","code":"`+code+`"}`, status, text)
+		s.webClient().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+testPassword+`","code":"`+code+`"}`, status, text)
 	}
-	enter("", 401, "second_factor_required")
-	enter(code, 401, "incorrect") // the code was already used to add the app
-	d.pass(time.Minute)
-	code = auth.TOTP(made.Secret).Code(d.clock())
-	enter(code, 201, "password+code")
-	enter(code, 401, "incorrect")
-	enter(out.Codes[3], 201, "password+code")
-	enter(out.Codes[3], 401, "incorrect")
-	d.pass(time.Minute)
-	enter(strings.ToLower(out.Codes[4]), 201, "password+code")
+	signIn("", 401, "second_factor_required")
+	signIn(code, 401, "incorrect") // the code was already used to add the app
+	s.advance(time.Minute)
+	code = auth.TOTP(enrollment.Secret).Code(s.clock())
+	signIn(code, 201, "password+code")
+	signIn(code, 401, "incorrect")
+	signIn(out.Codes[3], 201, "password+code")
+	signIn(out.Codes[3], 401, "incorrect")
+	s.advance(time.Minute)
+	signIn(strings.ToLower(out.Codes[4]), 201, "password+code")
 }
 
 // An invitation sets a password once.
 func TestSignIn_Invitation(t *testing.T) {
-	d := newDoor(t)
+	s := newSignInServer(t)
 	invite := func(body string) string {
-		var in api.Invitation
-		must(t, json.Unmarshal([]byte(d.do(t, "system", "POST", "/api/v1/user/"+d.ana+"/invitation", body, 201)), &in))
-		_, secret, _ := strings.Cut(in.Path, "=")
+		var invitation api.Invitation
+		must(t, json.Unmarshal([]byte(s.do(t, "system", "POST", "/api/v1/user/"+s.ana+"/invitation", body, 201)), &invitation))
+		_, secret, _ := strings.Cut(invitation.Path, "=")
 		return secret
 	}
 	accept := func(secret string, status int, text string) {
 		t.Helper()
-		d.guest().want(t, "POST", "/api/v1/session", `{"invitation":"`+secret+`","password":"ladder quartz violin"}`, status, text)
+		s.webClient().want(t, "POST", "/api/v1/session", `{"invitation":"`+secret+`","password":"ladder quartz violin"}`, status, text)
 	}
 	replaced, secret := invite(`{}`), invite(`{}`)
 	accept(replaced, 401, "used")
-	d.guest().want(t, "POST", "/api/v1/session", `{"invitation":"`+secret+`","password":"ana@example.com1"}`, 400, auth.CodePasswordWeak)
+	s.webClient().want(t, "POST", "/api/v1/session", `{"invitation":"`+secret+`","password":"ana@example.com1"}`, 400, auth.CodePasswordWeak)
 	accept(secret, 201, "ana@example.com")
 	accept(secret, 401, "used")
-	late := invite(`{"afresh":true}`)
-	d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 401, "incorrect")
-	d.pass(identity.InvitationFor)
-	accept(late, 401, "used")
+	expired := invite(`{"reset_credentials":true}`)
+	s.webClient().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 401, "incorrect")
+	s.advance(identity.InvitationTTL)
+	accept(expired, 401, "used")
 }
 
 // Password guessing is throttled with increasing delays, but the user can still sign in from a known
 // address.
-func TestSignIn_Guesses(t *testing.T) {
-	d := newDoor(t)
-	d.guest().enter(t, "ana")
+func TestSignIn_ThrottlesGuesses(t *testing.T) {
+	s := newSignInServer(t)
+	s.webClient().signIn(t, "ana")
 	guess := func(address string) int {
-		v := d.guest()
-		v.address = address
-		status, _ := v.ask("POST", "/api/v1/session", `{"email":"ana@example.com","password":"guess"}`)
+		browser := s.webClient()
+		browser.address = address
+		status, _ := browser.request("POST", "/api/v1/session", `{"email":"ana@example.com","password":"guess"}`)
 		return status
 	}
-	let := 0
+	attempts := 0
 	for i := range 40 {
 		if guess(fmt.Sprintf("203.0.113.%d", i)) == 401 {
-			let++
+			attempts++
 		}
 	}
-	if let != 5 {
-		t.Errorf("%d guesses from 40 addresses were checked, want 5", let)
+	if attempts != 5 {
+		t.Errorf("%d guesses from 40 addresses were checked, want 5", attempts)
 	}
-	d.guest().enter(t, "ana")
-	d.pass(15 * time.Second)
+	s.webClient().signIn(t, "ana")
+	s.advance(15 * time.Second)
 	if got := guess("203.0.113.99"); got != 401 {
-		t.Errorf("a guess after a while: %d", got)
+		t.Errorf("guess after the delay: got %d, want 401", got)
 	}
 }
 
 // No role can read credentials through any route, or write them through the record API.
 func TestCredentials_Hidden(t *testing.T) {
-	d := newDoor(t)
+	s := newSignInServer(t)
 	var secrets []string
-	_, err := d.Read(t.Context(), crm.Demand{}, func(rd *store.Reader) error {
+	_, err := s.Read(t.Context(), crm.Consistency{}, func(rd *store.Reader) error {
 		for r, err := range rd.Scan(rd.Schema().EntityByID(crm.EntityCredential)) {
 			must(t, err)
 			secrets = append(secrets, r.ID.String(), r.Value(crm.CredentialSecret).Str())
@@ -364,82 +364,82 @@ func TestCredentials_Hidden(t *testing.T) {
 	})
 	must(t, err)
 	if len(secrets) != 4 {
-		t.Fatalf("credentials: %q", secrets)
+		t.Fatalf("got %q, want the IDs and secrets of two credentials", secrets)
 	}
-	for user, allowed := range map[string]bool{d.ana: true, d.rui: false} { // as if pushed by a branch
-		receipt, err := d.Commit(t.Context(), crm.Request{Actor: "ana@example.com", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: crm.NewRecordID(noon, rand.Reader),
+	for user, allowed := range map[string]bool{s.ana: true, s.rui: false} { // as if pushed by a branch
+		receipt, err := s.Commit(t.Context(), crm.Request{Actor: "ana@example.com", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: crm.NewRecordID(noon, rand.Reader),
 			Cells: []crm.Input{{Field: crm.CredentialUser, Value: crm.TextValue(user)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("recovery")}}}}})
 		must(t, err)
-		if receipt.Outcome.Stands() != allowed {
+		if receipt.Outcome.Applied() != allowed {
 			t.Errorf("ana creates a credential for %s: %v", user, receipt.Outcome)
 		}
 	}
 	for _, actor := range []string{"system", "rui@example.com", "ana@example.com"} {
 		for _, path := range []string{"/api/v1/credential", "/api/v1/credential/" + secrets[0], "/api/v1/credential/" + secrets[0] + "/history", "/api/v1/reports?entity=credential&measure=count",
-			"/api/v1/export?entity=credential", "/api/v1/search?q=argon2id&entity=credential", "/api/v1/changes?entity=credential", "/api/v1/bin?entity=credential"} {
-			if status, body := d.matrix.ask(actor, "GET", path, ""); status != 404 || !strings.Contains(body, "unknown_entity") {
-				t.Errorf("%s: GET %s: %d %s", actor, path, status, body)
+			"/api/v1/export?entity=credential", "/api/v1/search?q=argon2id&entity=credential", "/api/v1/changes?entity=credential", "/api/v1/recycle-bin?entity=credential"} {
+			if status, body := s.permissionMatrix.request(actor, "GET", path, ""); status != 404 || !strings.Contains(body, "unknown_entity") {
+				t.Errorf("%s: GET %s: got %d %s, want unknown_entity", actor, path, status, body)
 			}
 		}
-		d.do(t, "system", "POST", "/api/v1/user/"+d.ana+"/password", `{"password":"`+words+`"}`, 204) // moves the previous password to the recycle bin
-		for _, path := range []string{"/api/v1/search?q=argon2id", "/api/v1/bin", "/api/v1/attention?status=all", "/api/v1/schema", "/openapi.json", "/api/v1/user/" + d.ana + "/history"} {
-			_, body := d.matrix.ask(actor, "GET", path, "")
-			for _, mark := range append(secrets, "argon2id", "credential.") {
-				if strings.Contains(body, mark) {
-					t.Errorf("%s: GET %s shows %q", actor, path, mark)
+		s.do(t, "system", "POST", "/api/v1/user/"+s.ana+"/password", `{"password":"`+testPassword+`"}`, 204) // moves the previous password to the recycle bin
+		for _, path := range []string{"/api/v1/search?q=argon2id", "/api/v1/recycle-bin", "/api/v1/reviews?status=all", "/api/v1/schema", "/openapi.json", "/api/v1/user/" + s.ana + "/history"} {
+			_, body := s.permissionMatrix.request(actor, "GET", path, "")
+			for _, secret := range append(secrets, "argon2id", "credential.") {
+				if strings.Contains(body, secret) {
+					t.Errorf("%s: GET %s shows %q", actor, path, secret)
 				}
 			}
 		}
-		for _, op := range []string{`{"op":"delete","entity":"credential","record":"` + secrets[0] + `"}`, `{"op":"create","entity":"credential","fields":{"user":"` + d.rui + `","kind":"password"}}`} {
-			if status, body := d.matrix.ask(actor, "POST", "/api/v1/mutations", `{"ops":[`+op+`]}`); status != 404 {
-				t.Errorf("%s: %s: %d %s", actor, op, status, body)
+		for _, op := range []string{`{"op":"delete","entity":"credential","record":"` + secrets[0] + `"}`, `{"op":"create","entity":"credential","fields":{"user":"` + s.rui + `","kind":"password"}}`} {
+			if status, body := s.permissionMatrix.request(actor, "POST", "/api/v1/mutations", `{"ops":[`+op+`]}`); status != 404 {
+				t.Errorf("%s: %s: got %d %s, want 404", actor, op, status, body)
 			}
 		}
 	}
 }
 
 // Users can sign in and change their passwords at an offline branch.
-func TestSignIn_CutOff(t *testing.T) {
-	d := newDoor(t)
-	d.hold()
-	v := d.guest()
-	v.enter(t, "ana")
-	v.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
-	enter := func() {
+func TestSignIn_Offline(t *testing.T) {
+	s := newSignInServer(t)
+	s.goOffline()
+	browser := s.webClient()
+	browser.signIn(t, "ana")
+	browser.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
+	signIn := func() {
 		t.Helper()
-		d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+words+`"}`, 401, "incorrect")
-		d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
-		v.want(t, "GET", "/api/v1/session", "", 200, "ana")
+		s.webClient().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+testPassword+`"}`, 401, "incorrect")
+		s.webClient().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
+		browser.want(t, "GET", "/api/v1/session", "", 200, "ana")
 	}
-	enter()
-	d.settle()
-	enter()
-	if status, body := d.matrix.ask("system", "GET", "/api/v1/attention?status=all", ""); status != 200 || strings.Contains(body, "credential") {
+	signIn()
+	s.goOnline()
+	signIn()
+	if status, body := s.permissionMatrix.request("system", "GET", "/api/v1/reviews?status=all", ""); status != 200 || strings.Contains(body, "credential") {
 		t.Errorf("the review queue mentions a credential: %s", body)
 	}
 }
 
 // The audit log records sign-ins, sign-outs, failed attempts with their address, and credential changes.
-func TestSignIn_Witness(t *testing.T) {
-	d := newDoor(t)
+func TestSignIn_IsAudited(t *testing.T) {
+	s := newSignInServer(t)
 	dir := t.TempDir()
-	d.log = openAudit(t, dir)
-	d.open(t)
-	v := d.guest()
-	v.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"wrong"}`, 401, "")
-	v.enter(t, "ana")
-	v.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
-	v.want(t, "DELETE", "/api/v1/session", "", 204, "")
-	must(t, d.log.Close())
+	s.log = openAudit(t, dir)
+	s.restartWithAuthenticator(t)
+	browser := s.webClient()
+	browser.want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"wrong"}`, 401, "")
+	browser.signIn(t, "ana")
+	browser.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
+	browser.want(t, "DELETE", "/api/v1/session", "", 204, "")
+	must(t, s.log.Close())
 	var got []string
 	for f, err := range audit.Read(dir, audit.Query{}) {
 		must(t, err)
 		e := f.Entry
-		about := ""
-		if len(e.Records) > 0 && e.Records[0].String() == d.ana {
-			about = " of ana"
+		subject := ""
+		if len(e.Records) > 0 && e.Records[0].String() == s.ana {
+			subject = " of ana"
 		}
-		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s%s %s %s", e.Actor, e.Action, about, e.Outcome, e.Reason)))
+		got = append(got, strings.TrimSpace(fmt.Sprintf("%s %s%s %s %s", e.Actor, e.Action, subject, e.Outcome, e.Reason)))
 	}
 	want := []string{"session of ana unauthorized from 198.51.100.7", "ana@example.com session of ana", "ana@example.com credentials", "ana@example.com credential.password of ana", "ana@example.com session.delete"}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -449,10 +449,10 @@ func TestSignIn_Witness(t *testing.T) {
 
 // Malformed input causes no internal error and never creates a session.
 func TestSignIn_BadInput(t *testing.T) {
-	d := newDoor(t)
-	v := d.guest()
-	v.want(t, "POST", "/api/v1/session/passkey", "", 200, `"challenge"`)
-	begun := v.cookies["__Host-begun"]
+	s := newSignInServer(t)
+	browser := s.webClient()
+	browser.want(t, "POST", "/api/v1/session/passkey", "", 200, `"challenge"`)
+	challenge := browser.cookies["__Host-challenge"]
 	for _, c := range []struct {
 		body   string
 		status int
@@ -462,153 +462,153 @@ func TestSignIn_BadInput(t *testing.T) {
 		{`{"passkey":null}`, 401}, {`{"passkey":{}}`, 401}, {`{"passkey":{"id":"AAAA","rawId":"AAAA","type":"public-key","response":{"clientDataJSON":"e30","authenticatorData":"AAAA","signature":"AAAA","userHandle":"AAAA"}}}`, 401},
 		{`{"passkey":{"id":"AAAA","rawId":"AAAA","type":"public-key","response":{"clientDataJSON":"` + strings.Repeat("A", 1<<16) + `"}}}`, 401},
 	} {
-		w := d.guest()
+		w := s.webClient()
 		w.address = "203.0.113.9"
-		w.cookies["__Host-begun"] = begun
-		if status, body := w.ask("POST", "/api/v1/session", c.body); status != c.status || w.cookies["__Host-session"] != "" {
+		w.cookies["__Host-challenge"] = challenge
+		if status, body := w.request("POST", "/api/v1/session", c.body); status != c.status || w.cookies["__Host-session"] != "" {
 			t.Errorf("%.80s: %d %s, want %d", c.body, status, body, c.status)
 		}
 	}
 	for _, forged := range []string{"x", strings.Repeat("A", 26), strings.Repeat("A", 4000), "../../etc/passwd"} {
-		w := d.guest()
+		w := s.webClient()
 		w.cookies["__Host-session"] = forged
 		w.want(t, "GET", "/api/v1/account", "", 401, auth.CodeSessionUnknown)
 	}
-	r := httptest.NewRequest("POST", "https://lisbon.example.com/api/v1/session", strings.NewReader(`{"email":"ana@example.com","password":"`+words+`"}`))
+	r := httptest.NewRequest("POST", "https://lisbon.example.com/api/v1/session", strings.NewReader(`{"email":"ana@example.com","password":"`+testPassword+`"}`))
 	r.Header.Set("Sec-Fetch-Site", "cross-site")
 	w := httptest.NewRecorder()
-	if d.server.ServeHTTP(w, r); w.Code != 403 {
+	if s.server.ServeHTTP(w, r); w.Code != 403 {
 		t.Errorf("cross-origin sign-in: got %d, want 403", w.Code)
 	}
 	for path, want := range map[string]string{"": "/signin/account", "/api/v1/account": "/api/v1/account", "//evil.example": "/signin/account", "https://evil.example": "/signin/account", `/\evil.example`: "/signin/account", "javascript:alert(1)": "/signin/account", "/a\tb": "/signin/account"} {
-		if got := next(path); got != want {
+		if got := safeRedirectPath(path); got != want {
 			t.Errorf("next=%q redirects to %q", path, got)
 		}
 	}
 }
 
 // Changing roles or permissions requires a recent sign-in on every route.
-func TestSignIn_StepUpOfRights(t *testing.T) {
-	d := newDoor(t)
-	v := d.guest()
-	v.enter(t, "rui")
-	raise := `{"roles":{"add":["manager"]}}`
-	v.want(t, "PATCH", "/api/v1/user/"+d.ana, raise, 200, "manager")
-	d.pass(app.RecentLogin)
-	v.want(t, "PATCH", "/api/v1/user/"+d.ana, `{"title":"Director"}`, 200, "Director")
-	work, err := jobs.Open(jobs.Config{Dir: t.TempDir(), App: d.server.cfg.App, Now: d.clock, Logger: slog.New(slog.DiscardHandler), Replace: func(string, []byte) error { return nil }})
+func TestSignIn_StepUpForPermissionChanges(t *testing.T) {
+	s := newSignInServer(t)
+	browser := s.webClient()
+	browser.signIn(t, "rui")
+	addRole := `{"roles":{"add":["manager"]}}`
+	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, addRole, 200, "manager")
+	s.advance(app.RecentLoginWindow)
+	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, `{"title":"Director"}`, 200, "Director")
+	jobRunner, err := jobs.Open(jobs.Config{Dir: t.TempDir(), App: s.server.cfg.App, Now: s.clock, Logger: slog.New(slog.DiscardHandler), WriteFileAtomic: func(string, []byte) error { return nil }})
 	must(t, err)
-	d.restart(func(c *setup) { c.Jobs = work })
-	for _, try := range [][3]string{
-		{"PATCH", "/api/v1/user/" + d.ana, `{"roles":["admin"]}`},
-		{"POST", "/api/v1/mutations", `{"ops":[{"op":"set-add","entity":"user","record":"` + d.ana + `","fields":{"roles":["admin"]}}]}`},
+	s.restart(func(c *setup) { c.Jobs = jobRunner })
+	for _, attempt := range [][3]string{
+		{"PATCH", "/api/v1/user/" + s.ana, `{"roles":["admin"]}`},
+		{"POST", "/api/v1/mutations", `{"ops":[{"op":"set-add","entity":"user","record":"` + s.ana + `","fields":{"roles":["admin"]}}]}`},
 		{"POST", "/api/v1/user", `{"name":"Eve","email":"eve@example.com","roles":["admin"]}`},
-		{"POST", "/api/v1/connector", `{"name":"back-door","roles":["admin"],"token_hash":"x","until":"` + d.clock().AddDate(0, 1, 0).Format(time.RFC3339) + `"}`},
-		{"POST", "/api/v1/right", `{"role":"sales","entity":"lead","read":"all"}`},
-		{"DELETE", "/api/v1/user/" + d.ana, ""},
+		{"POST", "/api/v1/service_account", `{"name":"back-door","roles":["admin"],"token_hash":"x","until":"` + s.clock().AddDate(0, 1, 0).Format(time.RFC3339) + `"}`},
+		{"POST", "/api/v1/permission", `{"role":"sales","entity":"lead","read":"all"}`},
+		{"DELETE", "/api/v1/user/" + s.ana, ""},
 		{"POST", "/api/v1/jobs/1/start", `{"entity":"account"}`}, {"POST", "/api/v1/jobs/1/resume", ""}, {"POST", "/api/v1/jobs/1/undo", ""},
 	} {
-		v.want(t, try[0], try[1], try[2], 403, "step_up_required")
+		browser.want(t, attempt[0], attempt[1], attempt[2], 403, "step_up_required")
 	}
-	v.want(t, "POST", "/api/v1/session/confirm", `{"password":"`+words+`"}`, 200, "")
-	v.want(t, "PATCH", "/api/v1/user/"+d.ana, `{"roles":["sales"]}`, 200, "")
-	d.pass(app.RecentLogin)
-	v.want(t, "POST", "/api/v1/undo", `{}`, 403, "step_up_required")
+	browser.want(t, "POST", "/api/v1/session/confirm", `{"password":"`+testPassword+`"}`, 200, "")
+	browser.want(t, "PATCH", "/api/v1/user/"+s.ana, `{"roles":["sales"]}`, 200, "")
+	s.advance(app.RecentLoginWindow)
+	browser.want(t, "POST", "/api/v1/undo", `{}`, 403, "step_up_required")
 }
 
 // A session that was revoked by a password change cannot be restored by undoing or editing the sign-out
 // time.
-func TestSignIn_NotTakenBack(t *testing.T) {
-	d := newDoor(t)
-	here, thief := d.guest(), d.guest()
-	here.enter(t, "ana")
-	thief.enter(t, "ana")
-	d.pass(time.Minute)
-	here.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
-	here.want(t, "POST", "/api/v1/undo", `{}`, 403, "signed_out")
-	for _, back := range []string{`null`, `"2020-01-01T00:00:00Z"`} {
-		here.want(t, "PATCH", "/api/v1/user/"+d.ana, `{"signed_out":`+back+`}`, 403, "signed_out")
+func TestSignIn_RevocationCannotBeUndone(t *testing.T) {
+	s := newSignInServer(t)
+	current, thief := s.webClient(), s.webClient()
+	current.signIn(t, "ana")
+	thief.signIn(t, "ana")
+	s.advance(time.Minute)
+	current.want(t, "POST", "/api/v1/credentials", `{"kind":"password","password":"ladder quartz violin"}`, 201, "")
+	current.want(t, "POST", "/api/v1/undo", `{}`, 403, "signed_out")
+	for _, earlierTime := range []string{`null`, `"2020-01-01T00:00:00Z"`} {
+		current.want(t, "PATCH", "/api/v1/user/"+s.ana, `{"signed_out":`+earlierTime+`}`, 403, "signed_out")
 	}
-	here.want(t, "GET", "/api/v1/session", "", 200, "")
+	current.want(t, "GET", "/api/v1/session", "", 200, "")
 	thief.want(t, "GET", "/api/v1/session", "", 401, auth.CodeSessionUnknown)
 }
 
 // Signing in to one's own account does not reset the limit on guesses at other accounts.
 func TestSignIn_Spray(t *testing.T) {
-	d := newDoor(t)
-	looked := 0
+	s := newSignInServer(t)
+	attempts := 0
 	for i := range 40 {
-		v := d.guest()
-		if status, _ := v.ask("POST", "/api/v1/session", fmt.Sprintf(`{"email":"user%d@example.com","password":"guess"}`, i)); status == 401 {
-			looked++
+		browser := s.webClient()
+		if status, _ := browser.request("POST", "/api/v1/session", fmt.Sprintf(`{"email":"user%d@example.com","password":"guess"}`, i)); status == 401 {
+			attempts++
 		}
 		if i%10 == 9 && i < 29 {
-			v.enter(t, "ana")
+			browser.signIn(t, "ana")
 		}
 	}
-	if looked != 30 {
-		t.Errorf("%d guesses from one address were checked, want 30", looked)
+	if attempts != 30 {
+		t.Errorf("%d guesses from one address were checked, want 30", attempts)
 	}
 }
 
 // If a recovery code is used concurrently, as after phishing, only one sign-in succeeds.
 func TestSignIn_RecoveryRace(t *testing.T) {
-	d := newDoor(t)
-	v := d.guest()
-	v.enter(t, "ana")
-	var made api.PicturedTOTP
-	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "")), &made))
+	s := newSignInServer(t)
+	browser := s.webClient()
+	browser.signIn(t, "ana")
+	var enrollment api.TOTPEnrollment
+	must(t, json.Unmarshal([]byte(browser.want(t, "POST", "/api/v1/credentials/begin", `{"kind":"totp"}`, 200, "")), &enrollment))
 	var out struct {
 		Codes []string `json:"recovery_codes"`
 	}
-	must(t, json.Unmarshal([]byte(v.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(made.Secret).Code(d.clock())+`"}`, 201, "")), &out))
-	var in atomic.Int32
-	var all sync.WaitGroup
+	must(t, json.Unmarshal([]byte(browser.want(t, "POST", "/api/v1/credentials", `{"kind":"totp","code":"`+auth.TOTP(enrollment.Secret).Code(s.clock())+`"}`, 201, "")), &out))
+	var successes atomic.Int32
+	var wg sync.WaitGroup
 	for range 4 {
-		all.Go(func() {
-			if status, _ := d.guest().ask("POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+words+`","code":"`+out.Codes[0]+`"}`); status == 201 {
-				in.Add(1)
+		wg.Go(func() {
+			if status, _ := s.webClient().request("POST", "/api/v1/session", `{"email":"ana@example.com","password":"`+testPassword+`","code":"`+out.Codes[0]+`"}`); status == 201 {
+				successes.Add(1)
 			}
 		})
 	}
-	all.Wait()
-	if in.Load() != 1 {
-		t.Errorf("got %d sign-ins with one recovery code, want 1", in.Load())
+	wg.Wait()
+	if successes.Load() != 1 {
+		t.Errorf("got %d sign-ins with one recovery code, want 1", successes.Load())
 	}
 }
 
 // A readOnlyNode rejects edits, like a branch whose lease has expired.
-type shut struct{ *desk }
+type readOnlyNode struct{ *testNode }
 
-func (shut) Commit(context.Context, crm.Request) (crm.Receipt, error) {
-	return crm.Receipt{}, &crm.Error{Code: crm.CodeLeaseOver, Message: "lease expired"}
+func (readOnlyNode) Commit(context.Context, crm.Request) (crm.Receipt, error) {
+	return crm.Receipt{}, &crm.Error{Code: crm.CodeLeaseExpired, Message: "lease expired"}
 }
 
 // A password with outdated hash parameters works even if the node cannot save a new hash.
 func TestSignIn_ReadOnly(t *testing.T) {
-	d := newDoor(t)
+	s := newSignInServer(t)
 	salt := []byte("0123456789abcdef")
 	text := base64.RawStdEncoding.EncodeToString
 	hash := "$argon2id$v=19$m=64,t=1,p=1$" + text(salt) + "$" + text(argon2.IDKey([]byte("ladder quartz violin"), salt, 1, 64, 1, 32))
-	d.mustCommit(crm.Request{Actor: "system", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: crm.NewRecordID(d.clock().Add(time.Hour), rand.Reader), Cells: []crm.Input{
-		{Field: crm.CredentialUser, Value: crm.TextValue(d.ana)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("password")}, {Field: crm.CredentialSecret, Value: crm.TextValue(hash)}}}}})
-	sessions, err := auth.LoadSessions(d.dir, 30*time.Minute, 12*time.Hour)
+	s.mustCommit(crm.Request{Actor: "system", Intent: "test", Ops: []crm.Op{{Kind: crm.OpCreate, Entity: crm.EntityCredential, Record: crm.NewRecordID(s.clock().Add(time.Hour), rand.Reader), Cells: []crm.Input{
+		{Field: crm.CredentialUser, Value: crm.TextValue(s.ana)}, {Field: crm.CredentialKind, Value: crm.ChoiceValue("password")}, {Field: crm.CredentialSecret, Value: crm.TextValue(hash)}}}}})
+	sessions, err := auth.LoadSessions(s.dir, 30*time.Minute, 12*time.Hour)
 	must(t, err)
-	d.server.cfg.Accounts.Gate = identity.New(identity.Config{Node: shut{d.desk}, Sessions: sessions, Now: d.clock})
-	d.guest().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
+	s.server.cfg.Accounts.Authenticator = identity.New(identity.Config{Node: readOnlyNode{s.testNode}, Sessions: sessions, Now: s.clock})
+	s.webClient().want(t, "POST", "/api/v1/session", `{"email":"ana@example.com","password":"ladder quartz violin"}`, 201, "ana")
 }
 
 // An open change stream does not keep an idle session alive.
-func TestSignIn_Listening(t *testing.T) {
-	d := newDoor(t)
-	v := d.guest()
-	v.enter(t, "ana")
+func TestSignIn_ChangeStreamDoesNotExtendSession(t *testing.T) {
+	s := newSignInServer(t)
+	browser := s.webClient()
+	browser.signIn(t, "ana")
 	r := httptest.NewRequest("GET", "https://lisbon.example.com/api/v1/changes", nil)
-	r.AddCookie(&http.Cookie{Name: "__Host-session", Value: v.cookies["__Host-session"]})
-	d.pass(20 * time.Minute)
-	must(t, d.server.recheck(&route{allow: staff}, r))
-	d.pass(10 * time.Minute)
-	if err := d.server.recheck(&route{allow: staff}, r); crm.CodeOf(err) != crm.CodeUnauthorized {
-		t.Errorf("after half an hour: %v", err)
+	r.AddCookie(&http.Cookie{Name: "__Host-session", Value: browser.cookies["__Host-session"]})
+	s.advance(20 * time.Minute)
+	must(t, s.server.recheckAccess(&route{allow: staff}, r))
+	s.advance(10 * time.Minute)
+	if err := s.server.recheckAccess(&route{allow: staff}, r); crm.CodeOf(err) != crm.CodeUnauthorized {
+		t.Errorf("after 30 idle minutes: got %v, want unauthorized", err)
 	}
 }

@@ -10,22 +10,22 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/tracing"
 )
 
-// slowRequest is the duration above which a request is traced even if it was not sampled.
-const slowRequest = time.Second
+// slowRequestThreshold is the duration above which a request is traced even if it was not sampled.
+const slowRequestThreshold = time.Second
 
-// beginSpan starts a span and returns the request with it. Probes, scrapes and static files are not
-// traced.
+// beginSpan starts a span and returns the request with it. Health checks, metrics requests and static
+// files are not traced.
 func (s *Server) beginSpan(rt *route, r *http.Request) (*http.Request, *tracing.Request) {
 	if s.cfg.Tracer == nil || !strings.HasPrefix(rt.path, "/api/") {
 		return r, nil
 	}
-	ctx, span := s.cfg.Tracer.Begin(r.Context(), rt.method+" "+rt.under+rt.path, r.Header.Get("Traceparent"))
+	ctx, span := s.cfg.Tracer.Begin(r.Context(), rt.method+" "+rt.prefix+rt.path, r.Header.Get("Traceparent"))
 	return r.WithContext(ctx), span
 }
 
 // setTraceHeader sends the trace context in the Server-Timing header, where browser developer tools and
 // OpenTelemetry's browser instrumentation look for it.
-func (x *exchange) nameSpan() {
+func (x *exchange) setTraceHeader() {
 	if x.span != nil {
 		x.Header().Add("Server-Timing", `traceparent;desc="`+x.span.Traceparent()+`"`)
 	}
@@ -37,8 +37,8 @@ func (s *Server) endSpan(x *exchange, took time.Duration) string {
 	if x.span == nil {
 		return ""
 	}
-	slow := took >= slowRequest && !strings.HasPrefix(x.Header().Get("Content-Type"), "text/event-stream")
-	attrs := []slog.Attr{slog.String("http.request.method", rt.method), slog.String("http.route", rt.under+rt.path),
+	slow := took >= slowRequestThreshold && !strings.HasPrefix(x.Header().Get("Content-Type"), "text/event-stream")
+	attrs := []slog.Attr{slog.String("http.request.method", rt.method), slog.String("http.route", rt.prefix+rt.path),
 		slog.Int("http.response.status_code", x.status), slog.String("request_id", x.Header().Get(api.HeaderRequestID))}
 	if slow {
 		s.log.LogAttrs(r.Context(), slog.LevelInfo, "slow request", append(attrs, slog.Duration("took", took))...)

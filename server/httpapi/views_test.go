@@ -15,7 +15,7 @@ import (
 
 // A view is validated like a list query when it is saved, and can then be used to list records.
 func TestViews(t *testing.T) {
-	s := newSite(t, nil)
+	s := newTestServer(t, nil)
 	for _, row := range [][3]string{{"Acme", "Mining", "100"}, {"Bolt", "Banking", "30"}, {"Coal", "Mining", "900"}, {"Dust", "Banking", "70"}} {
 		s.mustCreate(t, "account", api.Fields{"name": row[0], "industry": row[1], "number_of_employees": json.Number(row[2]), "description": "x"})
 	}
@@ -50,10 +50,10 @@ func TestViews(t *testing.T) {
 		return fmt.Sprint(out)
 	}
 	if got := names(client.Query{View: "large"}); got != "[Dust Coal Acme]" {
-		t.Errorf("the view lists %s", got)
+		t.Errorf("view: got %s, want [Dust Coal Acme]", got)
 	}
 	if got := names(client.Query{View: "large", Filter: `industry == "Mining"`, Sort: "name"}); got != "[Acme Coal]" {
-		t.Errorf("narrowed, the view lists %s", got)
+		t.Errorf("view with an extra filter: got %s, want [Acme Coal]", got)
 	}
 	if _, _, err := s.client.Page(t.Context(), "account", client.Query{View: "larg"}); crm.CodeOf(err) != crm.CodeNotFound {
 		t.Errorf("unknown view: %v", err)
@@ -64,15 +64,15 @@ func TestViews(t *testing.T) {
 	must(t, err)
 	views, err := s.client.Views(t.Context(), "account")
 	must(t, err)
-	if len(views) != 1 || views[0].Sort != "name" || views[0].By != "ana" {
+	if len(views) != 1 || views[0].Sort != "name" || views[0].Owner != "ana" {
 		t.Errorf("after saving again: got views %+v", views)
 	}
 	if _, err := s.client.Patch(t.Context(), "saved_view", views[0].ID, "", api.Fields{"filter": "number_of_employees > many"}, 0); crm.CodeOf(err) != crm.CodeUnknownField {
 		t.Errorf("patching a view with an invalid filter: %v", err)
 	}
 
-	s.viewOfAnother(t, "Private", false)
-	s.viewOfAnother(t, "Common", true)
+	s.saveViewAsOtherUser(t, "Private", false)
+	s.saveViewAsOtherUser(t, "Common", true)
 	views, err = s.client.Views(t.Context(), "")
 	must(t, err)
 	if len(views) != 2 || views[0].Name != "Common" {
@@ -81,23 +81,23 @@ func TestViews(t *testing.T) {
 }
 
 // saveViewAsOtherUser saves a view as another user at this node.
-func (s *site) viewOfAnother(t *testing.T, name string, shared bool) {
+func (s *testServer) saveViewAsOtherUser(t *testing.T, name string, shared bool) {
 	t.Helper()
-	_, err := records.SaveView(t.Context(), &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "bo"}, Demand: app.Local}, api.View{Name: name, Entity: "account", Shared: shared})
+	_, err := records.SaveView(t.Context(), &app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "bo"}, Consistency: app.Local}, api.View{Name: name, Entity: "account", Shared: shared})
 	must(t, err)
 }
 
-func TestFavouritesAndTags(t *testing.T) {
-	s := newSite(t, nil)
+func TestFavoritesAndTags(t *testing.T) {
+	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme", "tags": []string{"vip", "old"}}).Item.ID
 	s.mustCreate(t, "account", api.Fields{"name": "Bolt", "tags": []string{"vip"}})
 	for range 2 {
-		_, err := s.client.AddFavourite(t.Context(), "account", acme, 0)
+		_, err := s.client.AddFavorite(t.Context(), "account", acme, 0)
 		must(t, err)
 	}
 	titles := func() (out []string) {
 		t.Helper()
-		list, err := s.client.Favourites(t.Context())
+		list, err := s.client.Favorites(t.Context())
 		must(t, err)
 		for _, h := range list {
 			out = append(out, h.Entity+" "+h.Title)
@@ -105,27 +105,27 @@ func TestFavouritesAndTags(t *testing.T) {
 		return out
 	}
 	if got := titles(); !slices.Equal(got, []string{"account Acme"}) {
-		t.Errorf("favorites: %q", got)
+		t.Errorf("got favorites %q, want Acme", got)
 	}
-	_, err := s.client.RemoveFavourite(t.Context(), acme, 0)
+	_, err := s.client.RemoveFavorite(t.Context(), acme, 0)
 	must(t, err)
-	if _, err := s.client.RemoveFavourite(t.Context(), acme, 0); crm.CodeOf(err) != crm.CodeNotFound || len(titles()) != 0 {
-		t.Errorf("removed twice: %v, %q", err, titles())
+	if _, err := s.client.RemoveFavorite(t.Context(), acme, 0); crm.CodeOf(err) != crm.CodeNotFound || len(titles()) != 0 {
+		t.Errorf("second removal: got %v and favorites %q, want not_found and none", err, titles())
 	}
-	_, err = s.client.AddFavourite(t.Context(), "account", acme, 0)
+	_, err = s.client.AddFavorite(t.Context(), "account", acme, 0)
 	must(t, err)
 	if len(titles()) != 1 {
 		t.Error("a removed favorite cannot be added again")
 	}
-	double := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda"}).Item.ID
-	_, err = s.client.AddFavourite(t.Context(), "account", double, 0)
+	duplicate := s.mustCreate(t, "account", api.Fields{"name": "Acme Lda"}).Item.ID
+	_, err = s.client.AddFavorite(t.Context(), "account", duplicate, 0)
 	must(t, err)
-	_, err = s.client.Merge(t.Context(), "account", acme, double, nil, 0)
+	_, err = s.client.Merge(t.Context(), "account", acme, duplicate, nil, 0)
 	must(t, err)
 	if got := titles(); !slices.Equal(got, []string{"account Acme Lda"}) {
 		t.Errorf("favorites after a merge: %q", got)
 	}
-	_, err = s.client.RemoveFavourite(t.Context(), double, 0)
+	_, err = s.client.RemoveFavorite(t.Context(), duplicate, 0)
 	must(t, err)
 	if got := titles(); len(got) > 0 {
 		t.Errorf("favorites after a merge and a removal: %q", got)
@@ -134,7 +134,7 @@ func TestFavouritesAndTags(t *testing.T) {
 	tags, err := s.client.Tags(t.Context(), "account", "")
 	must(t, err)
 	if !slices.Equal(tags, []api.TagCount{{Tag: "vip", Count: 2}, {Tag: "old", Count: 1}}) {
-		t.Errorf("tags: %v", tags)
+		t.Errorf("got tags %v, want vip twice and old once", tags)
 	}
 	if _, err := s.client.Tags(t.Context(), "account", "name"); crm.CodeOf(err) != crm.CodeInvalid {
 		t.Errorf("tags of a field that is not a set: %v", err)
@@ -142,16 +142,16 @@ func TestFavouritesAndTags(t *testing.T) {
 }
 
 func TestHistory(t *testing.T) {
-	s := newSite(t, nil)
-	made := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "112"})
-	id := made.Item.ID
+	s := newTestServer(t, nil)
+	created := s.mustCreate(t, "account", api.Fields{"name": "Acme", "phone": "112"})
+	id := created.Item.ID
 	_, err := s.client.Patch(t.Context(), "account", id, "", api.Fields{"phone": "113"}, 0)
 	must(t, err)
 	rec, err := crm.ParseRecordID(id)
 	must(t, err)
-	old, err := crm.ParseToken(made.Item.Token)
+	staleVersion, err := crm.ParseVersion(created.Item.ETag)
 	must(t, err)
-	s.far(old, crm.Op{Kind: crm.OpPatch, Entity: 16, Record: rec, Cells: []crm.Input{{Field: schemaOf(t, s).Entity("account").Field("phone").ID, Value: crm.PhoneValue("114")}}})
+	s.commitRemote(staleVersion, crm.Op{Kind: crm.OpPatch, Entity: 16, Record: rec, Cells: []crm.Input{{Field: schemaOf(t, s).Entity("account").Field("phone").ID, Value: crm.PhoneValue("114")}}})
 	_, err = s.client.Delete(t.Context(), "account", id, "", 0)
 	must(t, err)
 	h, err := s.client.History(t.Context(), "account", id)

@@ -15,41 +15,42 @@ import (
 )
 
 func (s *Server) wanRoutes() []route {
-	p, w := s.cfg.Prober, cmp.Or(s.cfg.Wan, new(Wan))
-	probes := func(h handler) handler { return h.only(p != nil, "measure the WAN", "a node of a cluster") }
-	simulated := func(h handler) handler {
-		return h.only(s.cfg.Wan != nil, "wan", "a node started by tradepost dev, which simulates the WAN")
+	p, w := s.cfg.Prober, cmp.Or(s.cfg.WAN, new(WAN))
+	proberOnly := func(h handler) handler { return h.onlyIf(p != nil, "measure the WAN", "a node of a cluster") }
+	simulatedOnly := func(h handler) handler {
+		return h.onlyIf(s.cfg.WAN != nil, "wan", "a node started by tradepost dev, which simulates the WAN")
 	}
-	return tagged("wan",
-		op("GET /api/v1/wan/matrix", "get_wan_matrix", admins, app.AuditRead, probes(get(s.wanMatrix)), "Get the round-trip times between all locations, and their sources"),
-		op("GET /api/v1/wan/links", "list_wan_links", admins, app.AuditRead, probes(fetched(p, p.Links)), "List the last probe of each link"),
-		op("GET /api/v1/wan/demand", "list_wan_demand", admins, app.AuditRead, probes(fetched(p, p.Demand)), "List requests per second, by location and role"),
-		op("GET /api/v1/wan/history", "list_wan_history", admins, app.AuditRead, probes(call(s.wanHistory)), "List earlier probes, oldest first"),
-		op("POST /api/v1/wan/probe", "probe_wan", admins, app.AuditAction, probes(call(s.wanProbe)), "Measure this node's links now", slow),
-		op("POST /api/v1/wan/links", "record_wan_links", admins, app.AuditAction, probes(do(func(x *exchange, in api.Measurement) error { return p.Record(x.ctx(), in.From, in.Trains) })), "Store a client's measurements, at a master"),
-		op("POST /api/v1/wan/import", "import_wan", admins, app.AuditAction, probes(do(s.wanImport)), "Replace the imported round-trip times, at a master"),
-		op("DELETE /api/v1/wan/import", "clear_wan_import", admins, app.AuditAction, probes(do(func(x *exchange, _ app.None) error { return p.Import(x.ctx(), "") })), "Delete the imported round-trip times, at a master"),
-		op("POST /api/v1/wan/beacon", "send_wan_beacon", staff, app.AuditDenials, probes(do(s.wanBeacon)), "Report the round-trip times that a browser measured", notDemand),
-		op("GET /api/v1/wan", "list_simulated_links", admins, app.AuditRead, simulated(list(w.Links)), "List the links of the simulated WAN", whileLocked),
-		op("POST /api/v1/wan", "change_simulated_wan", admins, app.AuditAction, simulated(do(w.change)), "Cut or heal the simulated WAN", whileLocked),
+	return withTag("wan",
+		newRoute("GET /api/v1/wan/matrix", "get_wan_matrix", admins, app.AuditRead, proberOnly(handleNoInput(s.wanMatrix)), "Get the round-trip times between all locations, and their sources"),
+		newRoute("GET /api/v1/wan/links", "list_wan_links", admins, app.AuditRead, proberOnly(handleMeasurements(p, p.Links)), "List the last probe of each link"),
+		newRoute("GET /api/v1/wan/demand", "list_wan_demand", admins, app.AuditRead, proberOnly(handleMeasurements(p, p.Demand)), "List requests per second, by location and role"),
+		newRoute("GET /api/v1/wan/history", "list_wan_history", admins, app.AuditRead, proberOnly(handleCall(s.wanHistory)), "List earlier probes, oldest first"),
+		newRoute("POST /api/v1/wan/probe", "probe_wan", admins, app.AuditAction, proberOnly(handleCall(s.wanProbe)), "Measure this node's links now", noDeadline),
+		newRoute("POST /api/v1/wan/links", "record_wan_links", admins, app.AuditAction, proberOnly(handleNoResult(func(x *exchange, in api.WanMeasurement) error { return p.RecordAdminRTTs(x.ctx(), in.From, in.Trains) })), "Store a client's measurements, at a master"),
+		newRoute("POST /api/v1/wan/import", "import_wan", admins, app.AuditAction, proberOnly(handleNoResult(s.wanImport)), "Replace the imported round-trip times, at a master"),
+		newRoute("DELETE /api/v1/wan/import", "clear_wan_import", admins, app.AuditAction, proberOnly(handleNoResult(func(x *exchange, _ app.None) error { return p.Import(x.ctx(), "") })), "Delete the imported round-trip times, at a master"),
+		newRoute("POST /api/v1/wan/beacon", "send_wan_beacon", staff, app.AuditDenials, proberOnly(handleNoResult(s.wanBeacon)), "Report the round-trip times that a browser measured", excludedFromDemand),
+		newRoute("GET /api/v1/wan", "list_simulated_links", admins, app.AuditRead, simulatedOnly(handleList(w.Links)), "List the links of the simulated WAN", whileLocked),
+		newRoute("POST /api/v1/wan", "change_simulated_wan", admins, app.AuditAction, simulatedOnly(handleNoResult(w.change)), "Cut or heal the simulated WAN", whileLocked),
 	)
 }
 
-func wanItems[T any](items []T, whole bool) api.WanItems[T] {
-	return api.WanItems[T]{Items: append([]T{}, items...), Partial: !whole}
+func wanItems[T any](items []T, complete bool) api.WanItems[T] {
+	return api.WanItems[T]{Items: append([]T{}, items...), Partial: !complete}
 }
 
-// withFetch adapts a function that lists measurements. It fetches the masters' measurements first.
-func fetched[T any](p *probe.Prober, items func() []T) handler {
-	return get(func(ctx context.Context) (api.WanItems[T], error) {
-		whole, err := p.Fetch(ctx)
-		return wanItems(items(), whole), err
+// handleMeasurements returns a handler for a function that lists measurements. The handler fetches the
+// masters' measurements first.
+func handleMeasurements[T any](p *probe.Prober, items func() []T) handler {
+	return handleNoInput(func(ctx context.Context) (api.WanItems[T], error) {
+		complete, err := p.Fetch(ctx)
+		return wanItems(items(), complete), err
 	})
 }
 
 func (s *Server) wanMatrix(ctx context.Context) (api.WanMatrix, error) {
-	whole, err := s.cfg.Prober.Fetch(ctx)
-	return api.WanMatrix{Table: s.cfg.Prober.Table(), Partial: !whole}, err
+	complete, err := s.cfg.Prober.Fetch(ctx)
+	return api.WanMatrix{Table: s.cfg.Prober.Table(), Partial: !complete}, err
 }
 
 type wanHistoryInput struct {
@@ -86,9 +87,9 @@ type csvInput struct {
 }
 
 func (s *Server) wanImport(x *exchange, in csvInput) error {
-	csv, err := io.ReadAll(io.LimitReader(in.Body, probe.MaxImport+1))
-	if len(csv) > probe.MaxImport {
-		return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("exceeds the limit of %d bytes", probe.MaxImport)}
+	csv, err := io.ReadAll(io.LimitReader(in.Body, probe.MaxImportBytes+1))
+	if len(csv) > probe.MaxImportBytes {
+		return &crm.Error{Code: crm.CodeTooLarge, Item: "body", Message: fmt.Sprintf("exceeds the limit of %d bytes", probe.MaxImportBytes)}
 	}
 	if err != nil || len(csv) == 0 {
 		return app.Invalid("body", "must be a complete CSV file of round-trip times")
@@ -97,10 +98,10 @@ func (s *Server) wanImport(x *exchange, in csvInput) error {
 }
 
 func (s *Server) wanBeacon(x *exchange, in api.Beacon) error {
-	return s.cfg.Prober.Beacon(x.ctx(), x.r.Header.Get(api.HeaderSite), x.call.Address, in.RTTMillis)
+	return s.cfg.Prober.RecordBrowserRTTs(x.ctx(), x.r.Header.Get(api.HeaderSite), x.call.Address, in.RTTMillis)
 }
 
-func (w *Wan) change(x *exchange, in api.WanChange) error {
+func (w *WAN) change(x *exchange, in api.WanChange) error {
 	switch {
 	case in.Action == "cut" && in.Site != "":
 		return w.Cut(x.ctx(), in.Site)

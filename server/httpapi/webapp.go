@@ -19,72 +19,72 @@ import (
 )
 
 // redirectToApp handles GET / by redirecting to the web app.
-func toApp(w *exchange, r *http.Request) error {
-	http.Redirect(w, r, "/app/", http.StatusFound)
+func redirectToApp(x *exchange, r *http.Request) error {
+	http.Redirect(x, r, "/app/", http.StatusFound)
 	return nil
 }
 
-// app serves the web app's files under /app/. The app does its own routing, so a path that is not a file
-// gets index.html.
-func (s *Server) app(w *exchange, r *http.Request) error {
-	return s.file(w, r, r.PathValue("file"), "index.html")
+// serveWebApp serves the web app's files under /app/. The app does its own routing, so a path that is not
+// a file gets index.html.
+func (s *Server) serveWebApp(x *exchange, r *http.Request) error {
+	return s.serveFile(x, r, r.PathValue("file"), "index.html")
 }
 
-// portal serves the customer portal's page under /portal/. Its scripts are under /app/, with those of the
-// web app.
-func (s *Server) portal(w *exchange, r *http.Request) error {
+// servePortal serves the customer portal's page under /portal/. Its scripts are under /app/, with those of
+// the web app.
+func (s *Server) servePortal(x *exchange, r *http.Request) error {
 	if strings.HasPrefix(r.PathValue("page"), "api/") {
 		return &crm.Error{Code: crm.CodeNotFound, Item: app.Truncate(r.URL.Path), Message: "unknown path in the portal API"}
 	}
-	return s.file(w, r, "", "portal.html")
+	return s.serveFile(x, r, "", "portal.html")
 }
 
 // serveFile sends the named file of the web app. If the name has no extension and no such file exists, it
-// sends page instead.
-func (s *Server) file(w *exchange, r *http.Request, name, page string) error {
+// sends the file fallbackPage instead.
+func (s *Server) serveFile(x *exchange, r *http.Request, name, fallbackPage string) error {
 	b, err := fs.ReadFile(s.cfg.Web, name)
 	if err != nil && filepath.Ext(name) == "" {
-		name = page
+		name = fallbackPage
 		b, err = fs.ReadFile(s.cfg.Web, name)
 	}
-	switch own := s.serving.own.Load(); {
-	case name == page && !own.Serves(discovery.Application):
-		return s.sendOn(w)
-	case errors.Is(err, fs.ErrNotExist) && name == page:
+	switch self := s.serving.self.Load(); {
+	case name == fallbackPage && !self.Serves(discovery.Application):
+		return s.redirectToServingNode(x)
+	case errors.Is(err, fs.ErrNotExist) && name == fallbackPage:
 		return &crm.Error{Code: crm.CodeNotFound, Item: "app", Message: "this binary was built without the web app; run `make` to build both"}
 	case err != nil:
 		return &crm.Error{Code: crm.CodeNotFound, Item: r.URL.Path, Message: "file not found in the web app; reload the page"}
 	}
-	kept := "no-cache"
+	cacheControl := "no-cache"
 	if strings.HasPrefix(name, "assets/") {
-		kept = "public, max-age=31536000, immutable" // asset names contain a content hash
+		cacheControl = "public, max-age=31536000, immutable" // asset names contain a content hash
 	}
 	if filepath.Ext(name) == ".html" {
-		b = admitStyles(w.Header(), b, s.cfg.App.Env().Rand)
+		b = addStyleNonce(x.Header(), b, s.cfg.App.Env().Rand)
 	}
-	w.Header().Set("Cache-Control", kept)
-	w.Header().Set("Content-Type", cmp.Or(mime.TypeByExtension(filepath.Ext(name)), "application/octet-stream"))
-	if small, err := fs.ReadFile(s.cfg.Web, name+".br"); err == nil {
-		w.Header().Set("Vary", "Accept-Encoding")
-		if takesBrotli(r.Header) {
-			w.Header().Set("Content-Encoding", "br")
-			b = small
+	x.Header().Set("Cache-Control", cacheControl)
+	x.Header().Set("Content-Type", cmp.Or(mime.TypeByExtension(filepath.Ext(name)), "application/octet-stream"))
+	if compressed, err := fs.ReadFile(s.cfg.Web, name+".br"); err == nil {
+		x.Header().Set("Vary", "Accept-Encoding")
+		if acceptsBrotli(r.Header) {
+			x.Header().Set("Content-Encoding", "br")
+			b = compressed
 		}
 	}
-	w.Write(b)
+	x.Write(b)
 	return nil
 }
 
 // acceptsBrotli reports whether the client accepts Brotli. Browsers offer it over TLS and to localhost,
 // always without a q-value.
-func takesBrotli(h http.Header) bool {
+func acceptsBrotli(h http.Header) bool {
 	return slices.ContainsFunc(strings.Split(h.Get("Accept-Encoding"), ","), func(coding string) bool { return strings.TrimSpace(coding) == "br" })
 }
 
 // addStyleNonce puts a fresh nonce into the page and its Content-Security-Policy, so that the app's
 // components can create style sheets. It also allows the app's only Trusted Types policy, which rejects
 // any text that could be markup.
-func admitStyles(h http.Header, page []byte, rand io.Reader) []byte {
+func addStyleNonce(h http.Header, page []byte, rand io.Reader) []byte {
 	var b [16]byte
 	if _, err := io.ReadFull(rand, b[:]); err != nil {
 		panic("httpapi: cannot generate a nonce: " + err.Error())

@@ -12,35 +12,37 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Where a database file is lost, or its locks and its memory map do not hold (statfs(2)).
-var unfit = map[int64]string{
-	unix.TMPFS_MAGIC: "memory, so that all is lost when the machine stops", unix.RAMFS_MAGIC: "memory, so that all is lost when the machine stops",
-	unix.NFS_SUPER_MAGIC: "a network drive", 0xff534d42: "a network drive", 0xfe534d42: "a network drive", // the last two: CIFS and SMB2
-	unix.OVERLAYFS_SUPER_MAGIC: "the inside of a container, which goes with it",
+// unsuitableFileSystems describes, by statfs(2) type, the file systems that do not keep files permanently
+// or do not reliably support file locks and memory mapping.
+var unsuitableFileSystems = map[int64]string{
+	unix.TMPFS_MAGIC: "in memory, so all data is lost when the machine stops", unix.RAMFS_MAGIC: "in memory, so all data is lost when the machine stops",
+	unix.NFS_SUPER_MAGIC: "on a network drive", 0xff534d42: "on a network drive", 0xfe534d42: "on a network drive", // the last two: CIFS and SMB2
+	unix.OVERLAYFS_SUPER_MAGIC: "on a container's file system, which is deleted with the container",
 }
 
-func fileSystem(dir string) Finding {
+func checkFileSystem(dir string) Finding {
 	const check = "file system"
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
-		return Finding{check, Failure, err.Error(), "Name a directory of this machine."}
+		return Finding{check, Failure, err.Error(), "Specify a directory on this machine."}
 	}
-	if what, ok := unfit[int64(s.Type)]; ok {
-		return Finding{check, Failure, dir + " is " + what, "Give the node a directory on a disk of its own machine: a volume, if it is in a container."}
+	if reason, ok := unsuitableFileSystems[int64(s.Type)]; ok {
+		return Finding{check, Failure, dir + " is " + reason, "Put the data directory on a local disk. In a container, use a volume."}
 	}
-	kind := mount(dir)
-	if kind == "ext4" && fastCommits(dir) {
-		return Finding{check, Warning, "ext4 with fast_commit", "Kernels before 5.10.94 and 5.15.27 damage databases with it: see to the kernel, or unmount it and run tune2fs -O ^fast_commit."}
+	kind := mountType(dir)
+	if kind == "ext4" && usesFastCommit(dir) {
+		return Finding{check, Warning, "ext4 with fast_commit", "With this feature, kernels before 5.10.94 and 5.15.27 corrupt databases. Upgrade the kernel, or unmount the file system and run tune2fs -O ^fast_commit."}
 	}
 	if kind == "" {
 		kind = fmt.Sprintf("type %#x", s.Type)
 	}
-	return good(check, "%s is on %s", dir, kind)
+	return goodFinding(check, "%s is on %s", dir, kind)
 }
 
-// fastCommits reports whether the ext4 that holds dir has made one since it was mounted. The feature is no option of
-// the mount but a bit of the superblock, which only root can read.
-func fastCommits(dir string) bool {
+// usesFastCommit reports whether the ext4 file system that holds dir has made a fast commit since it was
+// mounted. The feature cannot be detected directly: it is not a mount option but a superblock flag, which
+// only root can read.
+func usesFastCommit(dir string) bool {
 	var s unix.Stat_t
 	if unix.Stat(dir, &s) != nil {
 		return false
@@ -53,83 +55,83 @@ func fastCommits(dir string) bool {
 	return err == nil && !strings.Contains(string(info), "\n0 commits\n")
 }
 
-// mount returns the type of the file system that holds dir, as /proc tells.
-func mount(dir string) (kind string) {
+// mountType returns the type of the file system that holds dir, according to /proc.
+func mountType(dir string) (kind string) {
 	text, err := os.ReadFile("/proc/self/mounts")
 	if err != nil {
 		return ""
 	}
 	longest := -1
 	for line := range strings.Lines(string(text)) {
-		f := strings.Fields(line) // device, directory, type, options
+		f := strings.Fields(line) // device, mount point, type, options
 		if len(f) < 4 {
 			continue
 		}
-		at := strings.TrimSuffix(f[1], "/") + "/"
-		if strings.HasPrefix(dir+"/", at) && len(at) > longest {
-			longest, kind = len(at), f[2]
+		mountPoint := strings.TrimSuffix(f[1], "/") + "/"
+		if strings.HasPrefix(dir+"/", mountPoint) && len(mountPoint) > longest {
+			longest, kind = len(mountPoint), f[2]
 		}
 	}
 	return kind
 }
 
-func space(dir string) Finding {
+func checkDiskSpace(dir string) Finding {
 	const check, gib = "disk space", 1 << 30
 	var s unix.Statfs_t
 	if err := unix.Statfs(dir, &s); err != nil {
-		return Finding{check, Failure, err.Error(), "Name a directory of this machine."}
+		return Finding{check, Failure, err.Error(), "Specify a directory on this machine."}
 	}
-	left, share := float64(s.Bavail)*float64(s.Bsize), float64(s.Bavail)/float64(max(1, s.Blocks))
-	found := fmt.Sprintf("%.1f GiB free, %.0f %%", left/gib, 100*share)
+	freeBytes, freeFraction := float64(s.Bavail)*float64(s.Bsize), float64(s.Bavail)/float64(max(1, s.Blocks))
+	detail := fmt.Sprintf("%.1f GiB free, %.0f %%", freeBytes/gib, 100*freeFraction)
 	switch {
-	case left < gib:
-		return Finding{check, Failure, found, "A node that has no room takes no edits. Make room, or give it a larger disk."}
-	case share < 0.1:
-		return Finding{check, Warning, found, "Make room before the disk is full: the node takes no edits then."}
+	case freeBytes < gib:
+		return Finding{check, Failure, detail, "A node rejects edits when its disk is full. Free up space, or use a larger disk."}
+	case freeFraction < 0.1:
+		return Finding{check, Warning, detail, "Free up space soon: a node rejects edits when its disk is full."}
 	}
-	return good(check, "%s", found)
+	return goodFinding(check, "%s", detail)
 }
 
-// clock asks the kernel whether something keeps its time right (adjtimex(2)).
-func clock() Finding {
+// checkClock asks the kernel whether the system clock is synchronized (adjtimex(2)).
+func checkClock() Finding {
 	const check = "clock"
 	var t unix.Timex
 	state, err := unix.Adjtimex(&t)
 	if err != nil {
-		return Finding{check, Warning, "the kernel does not say whether it is right: " + err.Error(), "See to it that chrony or systemd-timesyncd runs."}
+		return Finding{check, Warning, "cannot read the synchronization status: " + err.Error(), "Make sure that chrony or systemd-timesyncd is running."}
 	}
 	if state == unix.TIME_ERROR || t.Status&unix.STA_UNSYNC != 0 {
-		return Finding{check, Warning, "nothing keeps it right", "Start chrony or systemd-timesyncd. Times of edits come from this clock, and certificates are judged by it."}
+		return Finding{check, Warning, "not synchronized by NTP", "Start chrony or systemd-timesyncd. Edit timestamps and certificate validation depend on this clock."}
 	}
-	return good(check, "kept right, within %v", (time.Duration(t.Maxerror) * time.Microsecond).Round(time.Millisecond))
+	return goodFinding(check, "synchronized to within %v", (time.Duration(t.Maxerror) * time.Microsecond).Round(time.Millisecond))
 }
 
-func openFiles() Finding {
+func checkOpenFileLimit() Finding {
 	const check, want = "open files", 4096
 	var l syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &l); err != nil {
 		return Finding{check, Warning, err.Error(), "Allow 4096 open files or more."}
 	}
 	if l.Max < want {
-		return Finding{check, Warning, fmt.Sprintf("%d allowed", l.Max), "Allow 4096 or more, LimitNOFILE= in the unit: each browser and branch needs one."}
+		return Finding{check, Warning, fmt.Sprintf("%d allowed", l.Max), "Raise the limit to at least 4096 (LimitNOFILE= in the systemd unit). Each connected browser and replica needs a file descriptor."}
 	}
-	return good(check, "%d allowed", l.Max)
+	return goodFinding(check, "%d allowed", l.Max)
 }
 
-func memory() Finding {
+func checkMemory() Finding {
 	const check, gib = "memory", 1 << 30
 	var i unix.Sysinfo_t
 	if err := unix.Sysinfo(&i); err != nil {
 		return Finding{check, Warning, err.Error(), "A node needs 1 GiB or more."}
 	}
-	all := float64(i.Totalram) * float64(i.Unit)
-	if all < 0.9*gib {
-		return Finding{check, Warning, fmt.Sprintf("%.1f GiB", all/gib), "A node needs 1 GiB or more, and what its records take to be fast."}
+	totalBytes := float64(i.Totalram) * float64(i.Unit)
+	if totalBytes < 0.9*gib {
+		return Finding{check, Warning, fmt.Sprintf("%.1f GiB", totalBytes/gib), "A node needs 1 GiB or more, plus enough memory to cache its records for good performance."}
 	}
-	return good(check, "%.1f GiB", all/gib)
+	return goodFinding(check, "%.1f GiB", totalBytes/gib)
 }
 
-// pathMTU is the largest packet on the way of a connection, in bytes; 0: not known.
+// pathMTU returns the path MTU of a connection in bytes, or 0 if it is unknown.
 func pathMTU(conn net.Conn) int {
 	c, ok := conn.(syscall.Conn)
 	if !ok {

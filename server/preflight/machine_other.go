@@ -4,12 +4,12 @@ package preflight
 
 import "net"
 
-// unknown is said of what only Linux tells.
-func unknown(check string) Finding { return good(check, "not looked at: this is no Linux") }
+// skipped returns the finding for a check that is available only on Linux.
+func skipped(check string) Finding { return goodFinding(check, "skipped: available only on Linux") }
 
-func fileSystem(string) Finding { return unknown("file system") }
-func space(string) Finding      { return unknown("disk space") }
-func clock() Finding            { return unknown("clock") }
-func openFiles() Finding        { return unknown("open files") }
-func memory() Finding           { return unknown("memory") }
-func pathMTU(net.Conn) int      { return 0 }
+func checkFileSystem(string) Finding { return skipped("file system") }
+func checkDiskSpace(string) Finding  { return skipped("disk space") }
+func checkClock() Finding            { return skipped("clock") }
+func checkOpenFileLimit() Finding    { return skipped("open files") }
+func checkMemory() Finding           { return skipped("memory") }
+func pathMTU(net.Conn) int           { return 0 }

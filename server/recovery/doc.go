@@ -1,4 +1,4 @@
-// Package recovery brings back a master while it is stopped: it restores a backup ([Restore]),
-// promotes a surviving master ([Promote]), and tests a backup in a scratch cluster
-// ([Unpacked.Drill]). [Alone] and [NoNewer] check that doing so loses nothing.
+// Package recovery recovers a stopped master. It restores a backup ([Restore]), promotes a surviving
+// master ([Promote]), and tests a backup in a scratch cluster ([UnpackedBackup.Drill]).
+// [CheckNoLiveMasters] and [CheckNoNewerData] verify that a recovery would not lose data.
 package recovery

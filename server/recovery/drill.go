@@ -20,20 +20,21 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A DrillRow compares a territory in a backup with what the restored master serves of it. A digest is
-// the SHA-256 of the live records in hex, "" if there are none. Those of nodes and join tokens are left
-// out, because a restore changes them on purpose.
+// A DrillRow compares one territory in a backup with the same territory on the restored master. A digest
+// is the hex SHA-256 of the live records, or "" if there are none. Node and join token records are
+// excluded, because a restore changes them deliberately.
 type DrillRow struct {
-	Territory string `json:"territory"`
-	Records   int    `json:"records"` // in the backup
-	Backup    string `json:"backup"`
-	Restored  string `json:"restored"`
+	Territory      string `json:"territory"`
+	Records        int    `json:"records"` // in the backup
+	BackupDigest   string `json:"backup"`
+	RestoredDigest string `json:"restored"`
 }
 
-// Drill restores the backup into a scratch cluster of one master, has that elect itself and decide an
-// edit, and compares every territory. The master has no port and calls nobody: a branch that met it
-// would follow it. Errors are those of [Restore], and of code corrupt if a digest differs.
-func (u *Unpacked) Drill(ctx context.Context, env config.Env) (rows []DrillRow, err error) {
+// Drill restores the backup into a scratch cluster of one master, waits for it to become the leader and
+// commit an edit, and compares every territory. The master has no network access, because a replica that
+// connected to it would follow its timeline. Drill returns the errors of [Restore], and an error with code
+// corrupt if a digest differs.
+func (u *UnpackedBackup) Drill(ctx context.Context, env config.Env) (rows []DrillRow, err error) {
 	env = env.WithDefaults()
 	s := config.Default()
 	s.Dir = u.Dir
@@ -41,17 +42,17 @@ func (u *Unpacked) Drill(ctx context.Context, env config.Env) (rows []DrillRow, 
 	if err != nil {
 		return nil, err
 	}
-	if err := datadir.Remove(s.Path(datadir.ErasedFile)); err != nil { // erasing again may change records, and nobody is served here
+	if err := datadir.RemoveIfExists(s.Path(datadir.ErasedFile)); err != nil { // keeps Restore from reapplying erasures, which could change the digests; this master serves no users
 		return nil, err
 	}
 	if _, err := Restore(ctx, s, u.Snapshot, env); err != nil {
 		return nil, err
 	}
-	err = isolated(ctx, s, id, s.Dir, env, func(m *master.Master) error {
+	err = runIsolated(ctx, s, id, s.Dir, env, func(m *master.Master) error {
 		if _, err := m.CreateToken(ctx, "admin", id.Site, auth.RoleMaster, time.Minute); err != nil {
-			return fmt.Errorf("drill: the restored master decides no edit: %w", err)
+			return fmt.Errorf("drill: the restored master failed to commit an edit: %w", err)
 		}
-		_, err := m.Read(ctx, crm.Demand{Level: crm.Leader}, func(r *store.Reader) (err error) {
+		_, err := m.Read(ctx, crm.Consistency{Level: crm.Leader}, func(r *store.Reader) (err error) {
 			rows, err = CompareSnapshot(u.Snapshot, r)
 			return err
 		})
@@ -62,7 +63,7 @@ func (u *Unpacked) Drill(ctx context.Context, env config.Env) (rows []DrillRow, 
 
 // CompareSnapshot compares the records of a snapshot file with those of a reader.
 func CompareSnapshot(snapshot string, r *store.Reader) (rows []DrillRow, err error) {
-	want, err := digestsIn(snapshot)
+	want, err := snapshotDigests(snapshot)
 	if err != nil {
 		return nil, err
 	}
@@ -70,13 +71,13 @@ func CompareSnapshot(snapshot string, r *store.Reader) (rows []DrillRow, err err
 	if err != nil {
 		return nil, err
 	}
-	either := maps.Clone(got)
-	maps.Copy(either, want)
-	for _, t := range slices.Sorted(maps.Keys(either)) {
-		row := DrillRow{Territory: t, Records: want[t].records, Backup: want[t].String(), Restored: got[t].String()}
-		if row.Backup != row.Restored {
+	territories := maps.Clone(got)
+	maps.Copy(territories, want)
+	for _, t := range slices.Sorted(maps.Keys(territories)) {
+		row := DrillRow{Territory: t, Records: want[t].records, BackupDigest: want[t].String(), RestoredDigest: got[t].String()}
+		if row.BackupDigest != row.RestoredDigest {
 			return nil, &crm.Error{Code: crm.CodeCorrupt, Op: "drill", Item: "territory " + t,
-				Message: fmt.Sprintf("the backup has %d records with digest %.16s, the restored master %d with %.16s; keep the backup, and report this", row.Records, row.Backup, got[t].records, row.Restored)}
+				Message: fmt.Sprintf("the backup has %d records with digest %.16s, but the restored master has %d with digest %.16s; keep the backup and report this as a bug", row.Records, row.BackupDigest, got[t].records, row.RestoredDigest)}
 		}
 		rows = append(rows, row)
 	}
@@ -95,12 +96,12 @@ func (d recordDigest) String() string {
 	return hex.EncodeToString(d.sum.Sum(nil))
 }
 
-func digestsIn(snapshot string) (out map[string]recordDigest, err error) {
+func snapshotDigests(snapshot string) (out map[string]recordDigest, err error) {
 	db, err := store.Open(snapshot, store.Options{ReadOnly: true})
 	if err != nil {
 		return nil, err
 	}
-	defer db.Close() // read-only: there is nothing to lose
+	defer db.Close() // read-only, so a close error loses nothing
 	err = db.View(func(tx *store.Tx) error {
 		out, err = digestsOf(tx.Schema(), func(e *crm.Entity) iter.Seq2[*crm.Record, error] { return tx.Scan(e.ID) })
 		return err
@@ -108,8 +109,8 @@ func digestsIn(snapshot string) (out map[string]recordDigest, err error) {
 	return out, err
 }
 
-// digestsOf hashes the records themselves, by the code of their territory: the digests that a store
-// keeps are copied by a restore, and would be equal whatever became of the records.
+// digestsOf hashes the records, grouped by territory code. It does not use the store's own digests,
+// because a restore copies them and they would match even if the records differed.
 func digestsOf(schema *crm.Schema, scan func(*crm.Entity) iter.Seq2[*crm.Record, error]) (map[string]recordDigest, error) {
 	codes := map[crm.TerritoryID]string{crm.Shared: "shared", crm.HeadOffice: "headoffice"}
 	for rec, err := range scan(schema.EntityByID(crm.EntityTerritory)) {

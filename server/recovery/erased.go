@@ -14,28 +14,28 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// againTime bounds how long a master alone takes to begin.
-const againTime = time.Minute
+// readyTimeout bounds the startup of an isolated master.
+const readyTimeout = time.Minute
 
-// eraseAgain erases those on the list of the node in s.Dir from the restored files in dir, and
-// returns how many were there. A master that nobody can reach decides it, so that nobody is served
-// what was erased.
-func eraseAgain(ctx context.Context, s config.Settings, id datadir.Identity, dir string, env config.Env) (again int, err error) {
+// reapplyErasures repeats past erasures in the restored files in dir, because the backup may predate them.
+// It takes the list of erased persons from the node in s.Dir, and returns how many of them were present.
+// It uses an isolated master, so that erased data is never served.
+func reapplyErasures(ctx context.Context, s config.Settings, id datadir.Identity, dir string, env config.Env) (erased int, err error) {
 	persons, err := datadir.ReadErased(s)
 	if err != nil || len(persons) == 0 {
 		return 0, err
 	}
-	err = isolated(ctx, s, id, dir, env, func(m *master.Master) (err error) {
-		node := app.New(app.Config{Node: m, Site: id.Site, Now: env.Now}).Trusted(app.System)
-		again, err = privacy.EraseAgain(ctx, node, persons, env.Now, env.Rand)
+	err = runIsolated(ctx, s, id, dir, env, func(m *master.Master) (err error) {
+		node := app.New(app.Config{Node: m, Site: id.Site, Now: env.Now}).TrustedNode(app.System)
+		erased, err = privacy.EraseAgain(ctx, node, persons, env.Now, env.Rand)
 		return err
 	})
-	return again, err
+	return erased, err
 }
 
-// isolated runs the restored files in dir as the master of s.Dir, without any network, and calls use
-// once it leads.
-func isolated(ctx context.Context, s config.Settings, id datadir.Identity, dir string, env config.Env, use func(*master.Master) error) (err error) {
+// runIsolated runs a master without network access on the restored files in dir, with the identity from
+// s.Dir. It calls use once the master is the leader.
+func runIsolated(ctx context.Context, s config.Settings, id datadir.Identity, dir string, env config.Env, use func(*master.Master) error) (err error) {
 	ca, cert, err := datadir.LoadCredentials(s, id, env)
 	if err != nil {
 		return err
@@ -45,18 +45,18 @@ func isolated(ctx context.Context, s config.Settings, id datadir.Identity, dir s
 	m, err := master.Open(master.Config{
 		Dir: dir, Node: cert, CA: ca, LogStore: s.RaftLog,
 		SyncAddress: config.Advertised(s.Advertise.Sync, s.Listen.Sync), RaftAddress: config.Advertised(s.Advertise.Raft, s.Listen.Raft),
-		Listen: func(string) (net.Listener, error) { return &deaf{closed: make(chan struct{})}, nil },
+		Listen: func(string) (net.Listener, error) { return &nullListener{closed: make(chan struct{})}, nil },
 		Dial:   func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed },
-		Now:    env.Now, Rand: env.Rand, // it logs nothing: what goes wrong is returned
+		Now:    env.Now, Rand: env.Rand, // no logger: failures are returned as errors
 	})
 	if err != nil {
 		return err
 	}
-	ran := make(chan error, 1)
-	go func() { ran <- m.Run(ctx) }()
+	runErr := make(chan error, 1)
+	go func() { runErr <- m.Run(ctx) }()
 	defer func() {
 		cancel()
-		err = errors.Join(err, <-ran, m.Close())
+		err = errors.Join(err, <-runErr, m.Close())
 	}()
 	if err := awaitReady(ctx, m); err != nil {
 		return err
@@ -65,7 +65,7 @@ func isolated(ctx context.Context, s config.Settings, id datadir.Identity, dir s
 }
 
 func awaitReady(ctx context.Context, m *master.Master) error {
-	ctx, cancel := context.WithTimeout(ctx, againTime)
+	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
@@ -79,20 +79,20 @@ func awaitReady(ctx context.Context, m *master.Master) error {
 	return nil
 }
 
-// A deaf listener hears nobody.
-type deaf struct {
+// A nullListener never accepts a connection.
+type nullListener struct {
 	once   sync.Once
 	closed chan struct{}
 }
 
-func (d *deaf) Accept() (net.Conn, error) {
-	<-d.closed
+func (l *nullListener) Accept() (net.Conn, error) {
+	<-l.closed
 	return nil, net.ErrClosed
 }
 
-func (d *deaf) Close() error {
-	d.once.Do(func() { close(d.closed) })
+func (l *nullListener) Close() error {
+	l.once.Do(func() { close(l.closed) })
 	return nil
 }
 
-func (d *deaf) Addr() net.Addr { return &net.TCPAddr{} }
+func (l *nullListener) Addr() net.Addr { return &net.TCPAddr{} }

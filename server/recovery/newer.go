@@ -12,20 +12,19 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// CodeNewerHere says that a master has newer records than the backup that is to
-// replace them.
-const CodeNewerHere crm.Code = "newer_here"
+// CodeNewerData means that a master has newer data than the backup that would replace it.
+const CodeNewerData crm.Code = "newer_data"
 
-// NoNewer returns nil if the master in s.Dir has no records that go on where the
-// backup at from ends. Else they would be given up, though [Promote] keeps them, or
-// they are those of a cluster that was restored from the backup already: the error
-// is of code newer_here. What cannot be read is no reason.
-func NoNewer(s config.Settings, from string) error {
+// CheckNoNewerData returns an error with code newer_data if the master in s.Dir has everything in the
+// backup at backupPath and also later revisions. In that case, either a restore would discard data that
+// [Promote] can keep, or the cluster has already been restored from this backup. Unreadable files do not
+// cause an error.
+func CheckNoNewerData(s config.Settings, backupPath string) error {
 	path := s.Path("master.db")
-	if datadir.Missing(path) || datadir.PathExists(s.Path("distrusted")) || datadir.PathExists(s.Path(datadir.MadeDir)) {
+	if datadir.Missing(path) || datadir.PathExists(s.Path("quarantined")) || datadir.PathExists(s.Path(datadir.CommittedDir)) {
 		return nil
 	}
-	b, err := master.ReadBackup(from)
+	b, err := master.ReadBackup(backupPath)
 	if err != nil {
 		return nil
 	}
@@ -33,31 +32,31 @@ func NoNewer(s config.Settings, from string) error {
 	if err != nil {
 		return nil
 	}
-	defer db.Close() // read-only: there is nothing to lose
-	var own crm.Lineage
+	defer db.Close() // read-only, so a close error loses nothing
+	var lineage crm.Lineage
 	var rev crm.Rev
-	var covered syncserver.Covered
+	var coverage syncserver.BackupCoverage
 	err = db.View(func(tx *store.Tx) (err error) {
 		if rev, err = tx.Rev(); err != nil {
 			return err
 		}
-		if own, err = tx.Lineage(); err != nil {
+		if lineage, err = tx.Lineage(); err != nil {
 			return err
 		}
-		covered, err = syncserver.BackupIn(tx)
+		coverage, err = syncserver.ReadBackupCoverage(tx)
 		return err
 	})
-	if err != nil || rev <= b.Rev || own.Common(crm.Lineage{Timeline: b.Timeline}) < b.Rev {
+	if err != nil || rev <= b.Rev || lineage.LastCommonRev(crm.Lineage{Timeline: b.Timeline}) < b.Rev {
 		return nil
 	}
-	advice := "if no other master is left, `tradepost operator raft recover` keeps them"
+	advice := "if no other master is left, run `tradepost operator raft recover` to keep them"
 	switch {
-	case own.Timeline != b.Timeline:
-		advice = "it was restored from there before, and `tradepost serve` runs it"
-	case covered.Rev > b.Rev:
-		advice += fmt.Sprintf("; if they are of no use restore the backup of %s, which ends at rev %d, as branches may have forgotten what older ones lack",
-			time.UnixMilli(covered.Millis).UTC().Format("2006-01-02 15:04:05 UTC"), covered.Rev)
+	case lineage.Timeline != b.Timeline:
+		advice = "it was already restored from this backup; start it with `tradepost serve`"
+	case coverage.Rev > b.Rev:
+		advice += fmt.Sprintf("; if they are unusable, restore the backup of %s, which ends at rev %d, as replicas may have discarded the edits that older backups lack",
+			time.UnixMilli(coverage.TakenMillis).UTC().Format("2006-01-02 15:04:05 UTC"), coverage.Rev)
 	}
-	return &crm.Error{Code: CodeNewerHere, Op: "restore", Item: path,
-		Message: fmt.Sprintf("this master has records up to rev %d, and the backup ends at rev %d: %s", rev, b.Rev, advice)}
+	return &crm.Error{Code: CodeNewerData, Op: "restore", Item: path,
+		Message: fmt.Sprintf("this master has records up to rev %d, but the backup ends at rev %d: %s", rev, b.Rev, advice)}
 }

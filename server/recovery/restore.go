@@ -15,63 +15,62 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// Restore puts the backup at from in place of what the master in s.Dir had. The
-// master must be stopped and is the cluster's only one from then on; its
-// certificates, ports and address stay. What was there is moved to a directory
-// beside it. If Restore is interrupted either nothing has changed, or the next to
-// open the node finishes it; so does the same Restore, which then returns what the
-// first would have.
+// Restore replaces the data of the master in s.Dir with the backup at backupPath. The master must be
+// stopped, and becomes the cluster's only master. It keeps its certificates, ports and address. The
+// previous files are moved to a subdirectory.
 //
-// Errors: locked if the master runs, wrong_cluster for a backup of another
-// cluster, those of [master.VerifyBackup], and those of the store.
-func Restore(ctx context.Context, s config.Settings, from string, env config.Env) (datadir.Restored, error) {
+// If Restore is interrupted, either nothing has changed or the next process to open the node finishes the
+// restore. Repeating the call also finishes it, and returns the original result.
+//
+// Errors: locked if the master is running, wrong_cluster for a backup of another cluster, and the errors
+// of [master.VerifyBackup] and of the store.
+func Restore(ctx context.Context, s config.Settings, backupPath string, env config.Env) (datadir.Restored, error) {
 	env = env.WithDefaults()
-	id, release, err := restorable("restore", s, env)
+	id, release, err := lockForRestore("restore", s, env)
 	if err != nil {
 		return datadir.Restored{}, err
 	}
 	defer release()
-	b, err := master.VerifyBackup(ctx, from)
+	b, err := master.VerifyBackup(ctx, backupPath)
 	if err != nil {
 		return datadir.Restored{}, err
 	}
 	if b.Cluster != id.Cluster {
-		return datadir.Restored{}, &crm.Error{Code: syncserver.CodeWrongCluster, Op: "restore", Item: from, Message: fmt.Sprintf("the backup is of cluster %s, this master of %s: take the right file, or the right directory", b.Cluster, id.Cluster)}
+		return datadir.Restored{}, &crm.Error{Code: syncserver.CodeWrongCluster, Op: "restore", Item: backupPath, Message: fmt.Sprintf("the backup belongs to cluster %s, but this master belongs to %s: check the backup file and the data directory", b.Cluster, id.Cluster)}
 	}
-	if x, err := datadir.FinishExchange(s); err != nil || x != nil && x.Backup == b.SHA256 {
-		return x.Result(), err
+	if swap, err := datadir.FinishSwap(s); err != nil || swap != nil && swap.BackupSHA256 == b.SHA256 {
+		return swap.Result(), err
 	}
-	return beginAnew(ctx, s, id, master.Restoration{From: from, Size: b.Size, Taken: b.Taken}, b.SHA256, env)
+	return startNewTimeline(ctx, s, id, master.Restoration{From: backupPath, Size: b.Size, BackupTakenAt: b.CreatedAt}, b.SHA256, env)
 }
 
-// Promote makes the master in s.Dir the only one of its cluster, with the data
-// that it has: for a master that does not vote when those that do are lost for
-// good. While they live they go on deciding in the timeline that is left, and
-// what they decide is lost to this one. It may be interrupted as Restore may, and
-// errors are those of Restore.
+// Promote makes the master in s.Dir the cluster's only master, using the data that it already has. It is
+// meant for a nonvoter after all voters are permanently lost. Voters that are still running keep
+// committing to the old timeline, and this master never receives those edits. Interruptions and errors are
+// handled as in [Restore].
 func Promote(ctx context.Context, s config.Settings, env config.Env) (datadir.Restored, error) {
 	env = env.WithDefaults()
-	id, release, err := restorable("promote", s, env)
+	id, release, err := lockForRestore("promote", s, env)
 	if err != nil {
 		return datadir.Restored{}, err
 	}
 	defer release()
-	if x, err := datadir.FinishExchange(s); err != nil || x != nil && x.Backup == "" {
-		return x.Result(), err
+	if swap, err := datadir.FinishSwap(s); err != nil || swap != nil && swap.BackupSHA256 == "" {
+		return swap.Result(), err
 	}
 	path := s.Path("master.db")
-	if err := promotable(path); err != nil {
+	if err := checkPromotable(path); err != nil {
 		return datadir.Restored{}, err
 	}
 	info, err := os.Stat(path)
 	if err != nil {
 		return datadir.Restored{}, datadir.Errorf("promote", path, "%v", err)
 	}
-	return beginAnew(ctx, s, id, master.Restoration{From: path, Size: info.Size()}, "", env)
+	return startNewTimeline(ctx, s, id, master.Restoration{From: path, Size: info.Size()}, "", env)
 }
 
-// promotable checks that a master's own file can be promoted.
-func promotable(path string) error {
+// checkPromotable returns an error unless the database at path exists and contains data.
+func checkPromotable(path string) error {
 	if datadir.Missing(path) {
 		return &crm.Error{Code: crm.CodeNotFound, Op: "promote", Item: path, Message: "this master has no data: restore a backup instead"}
 	}
@@ -89,9 +88,9 @@ func promotable(path string) error {
 	return errors.Join(err, db.Close())
 }
 
-// restorable returns whose directory it is, if a master may begin anew there. Until
-// release is called nobody else opens it.
-func restorable(op string, s config.Settings, env config.Env) (id datadir.Identity, release func(), err error) {
+// lockForRestore checks that s.Dir belongs to a stopped master and returns its identity. The directory
+// stays locked until release is called.
+func lockForRestore(op string, s config.Settings, env config.Env) (id datadir.Identity, release func(), err error) {
 	if err := s.Validate(); err != nil {
 		return id, nil, err
 	}
@@ -99,7 +98,7 @@ func restorable(op string, s config.Settings, env config.Env) (id datadir.Identi
 		return id, nil, err
 	}
 	if id.Role != auth.RoleMaster {
-		return id, nil, datadir.Errorf(op, s.Dir, "the directory is of a replica, which gets its data from the masters; run this where a master was")
+		return id, nil, datadir.Errorf(op, s.Dir, "the directory belongs to a replica, which gets its data from the masters; run this command on a master's directory")
 	}
 	if _, _, err := datadir.LoadCredentials(s, id, env); err != nil {
 		return id, nil, err
@@ -107,16 +106,16 @@ func restorable(op string, s config.Settings, env config.Env) (id datadir.Identi
 	if release, err = datadir.Lock(op, s.Dir); err != nil {
 		return id, nil, err
 	}
-	if err := stopped(op, s.Path("master.db")); err != nil {
+	if err := checkStopped(op, s.Path("master.db")); err != nil {
 		release()
 		return id, nil, err
 	}
 	return id, release, nil
 }
 
-// stopped returns an error of code locked if a process has the file open.
-// Whatever else is wrong with it, it is moved aside.
-func stopped(op, path string) error {
+// checkStopped returns an error with code locked if a process has the file open. It ignores other problems
+// with the file, which is about to be moved aside.
+func checkStopped(op, path string) error {
 	if datadir.Missing(path) {
 		return nil
 	}
@@ -125,41 +124,42 @@ func stopped(op, path string) error {
 	case err == nil:
 		return db.Close()
 	case crm.CodeOf(err) == crm.CodeLocked:
-		return &crm.Error{Code: crm.CodeLocked, Op: op, Item: path, Message: "the master runs: stop it first, and the other masters too"}
+		return &crm.Error{Code: crm.CodeLocked, Op: op, Item: path, Message: "the master is running: stop it and all other masters first"}
 	}
 	return nil
 }
 
-// beginAnew makes the new files and exchanges the old ones for them.
-func beginAnew(ctx context.Context, s config.Settings, id datadir.Identity, o master.Restoration, backup string, env config.Env) (datadir.Restored, error) {
-	x, err := MakeFiles(ctx, s, id, o, env)
+// startNewTimeline builds the master's files on a new timeline and replaces the old files with them.
+// backupSHA256 is "" for a promotion.
+func startNewTimeline(ctx context.Context, s config.Settings, id datadir.Identity, restoration master.Restoration, backupSHA256 string, env config.Env) (datadir.Restored, error) {
+	swap, err := StageFiles(ctx, s, id, restoration, env)
 	if err != nil {
 		return datadir.Restored{}, err
 	}
-	x.Backup = backup
-	if err := x.Decide(s, env); err != nil {
-		return datadir.Restored{}, fmt.Errorf("restore: %w; do the same again", err)
+	swap.BackupSHA256 = backupSHA256
+	if err := swap.Apply(s, env); err != nil {
+		return datadir.Restored{}, fmt.Errorf("restore: %w; repeat the command", err)
 	}
-	x, err = datadir.FinishExchange(s)
-	return x.Result(), err
+	swap, err = datadir.FinishSwap(s)
+	return swap.Result(), err
 }
 
-// MakeFiles makes the new files in [datadir.MakingDir]. What an earlier attempt has left
-// there is thrown away.
-func MakeFiles(ctx context.Context, s config.Settings, id datadir.Identity, o master.Restoration, env config.Env) (*datadir.Exchange, error) {
-	dir := s.Path(datadir.MakingDir)
+// StageFiles builds the new files in [datadir.StagingDir]. It discards anything left there by an earlier
+// attempt.
+func StageFiles(ctx context.Context, s config.Settings, id datadir.Identity, restoration master.Restoration, env config.Env) (*datadir.Swap, error) {
+	dir := s.Path(datadir.StagingDir)
 	if err := errors.Join(os.RemoveAll(dir), os.Mkdir(dir, 0o700)); err != nil {
 		return nil, datadir.Errorf("restore", dir, "%v", err)
 	}
-	o.Dir, o.Node, o.Raft, o.LogStore = dir, id.Node, config.Advertised(s.Advertise.Raft, s.Listen.Raft), s.RaftLog
-	o.Now, o.Rand = env.Now(), env.Rand
-	made, err := o.Run(ctx)
-	again := 0
+	restoration.Dir, restoration.Node, restoration.RaftAddress, restoration.LogStore = dir, id.Node, config.Advertised(s.Advertise.Raft, s.Listen.Raft), s.RaftLog
+	restoration.Now, restoration.Rand = env.Now(), env.Rand
+	restored, err := restoration.Run(ctx)
+	erased := 0
 	if err == nil {
-		again, err = eraseAgain(ctx, s, id, dir, env)
+		erased, err = reapplyErasures(ctx, s, id, dir, env)
 	}
 	if err != nil {
-		return nil, errors.Join(datadir.NoRoom("restore", dir, err), os.RemoveAll(dir))
+		return nil, errors.Join(datadir.WrapDiskFull("restore", dir, err), os.RemoveAll(dir))
 	}
-	return &datadir.Exchange{Restored: datadir.Restored{Restored: made, Taken: o.Taken, Again: again}}, nil
+	return &datadir.Swap{Restored: datadir.Restored{Restored: restored, CreatedAt: restoration.BackupTakenAt, ErasedAgain: erased}}, nil
 }

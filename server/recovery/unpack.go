@@ -15,22 +15,23 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// Names of files.
+// File names.
 const (
-	SnapshotFile  = "snapshot.db"          // in a backup
-	UnpackPattern = "tradepost-unpacked-*" // the temporary directories of [Unpack]
+	SnapshotFile  = "snapshot.db"          // the database file in a backup
+	UnpackPattern = "tradepost-unpacked-*" // name pattern of the temporary directories that [Unpack] creates
 )
 
-// An Unpacked is a backup that was fetched, decrypted and checked whole. It lies in clear in a
-// temporary directory until Close.
-type Unpacked struct {
-	Dir      string // holds the identity of the master that made it
+// An UnpackedBackup is a backup that has been fetched, decrypted and fully verified. It stays unencrypted
+// in a temporary directory until Close is called.
+type UnpackedBackup struct {
+	Dir      string // contains the identity of the master that created the backup
 	Snapshot string // path of the file for [Restore]
 }
 
-// Unpack fetches a backup into a new directory below parent; "" means the system's temporary one.
-// Errors are those of [backup.Target.Fetch] and [master.VerifyBackup], and leave nothing behind.
-func Unpack(ctx context.Context, from *backup.Target, m backupset.Manifest, identities []byte, parent string, env config.Env) (*Unpacked, error) {
+// Unpack fetches a backup into a new directory under parent, or under the system's temporary directory if
+// parent is "". It returns the errors of [backup.Target.Fetch] and [master.VerifyBackup], and leaves no
+// files behind on error.
+func Unpack(ctx context.Context, from *backup.Target, m backupset.Manifest, decryptionKeys []byte, parent string, env config.Env) (*UnpackedBackup, error) {
 	const op = "unpack backup"
 	if parent == "" {
 		parent = os.TempDir()
@@ -42,41 +43,41 @@ func Unpack(ctx context.Context, from *backup.Target, m backupset.Manifest, iden
 	if err != nil {
 		return nil, datadir.Errorf(op, parent, "%v", err)
 	}
-	u := &Unpacked{Dir: dir, Snapshot: filepath.Join(dir, SnapshotFile)}
-	if err = from.Fetch(ctx, m, identities, dir); err == nil {
-		err = u.check(ctx, m, env.WithDefaults())
+	u := &UnpackedBackup{Dir: dir, Snapshot: filepath.Join(dir, SnapshotFile)}
+	if err = from.Fetch(ctx, m, decryptionKeys, dir); err == nil {
+		err = u.verifyAndRenewCert(ctx, m, env.WithDefaults())
 	}
 	if err != nil {
-		return nil, errors.Join(datadir.NoRoom(op, parent, err), u.Close())
+		return nil, errors.Join(datadir.WrapDiskFull(op, parent, err), u.Close())
 	}
 	return u, nil
 }
 
-func (u *Unpacked) check(ctx context.Context, m backupset.Manifest, env config.Env) error {
+func (u *UnpackedBackup) verifyAndRenewCert(ctx context.Context, m backupset.Manifest, env config.Env) error {
 	b, err := master.VerifyBackup(ctx, u.Snapshot)
 	if err != nil {
 		return err
 	}
-	if b.Cluster != m.Cluster || b.Rev != m.Rev || b.State != m.State {
-		return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: m.Name, Message: "it holds another snapshot than its manifest says; take another backup, and find out who writes to the target"}
+	if b.Cluster != m.Cluster || b.Rev != m.Rev || b.StateHash != m.StateHash {
+		return &crm.Error{Code: crm.CodeCorrupt, Op: "read backup", Item: m.Name, Message: "the snapshot does not match its manifest; use another backup, and check who has write access to the target"}
 	}
-	return u.renew(b, env)
+	return u.renewExpiredCert(b, env)
 }
 
-// renew signs the master's certificate anew if the backup has outlived it.
-func (u *Unpacked) renew(b master.BackupInfo, env config.Env) error {
+// renewExpiredCert reissues the master's certificate if it has expired since the backup was created.
+func (u *UnpackedBackup) renewExpiredCert(b master.BackupInfo, env config.Env) error {
 	ca, err := auth.LoadCA(u.Dir)
 	if err != nil {
 		return err
 	}
-	if _, err := auth.LoadNode(u.Dir, ca.Cert, env.Now()); auth.CodeOf(err) != auth.CodeCertExpired {
+	if _, err := auth.LoadNodeCert(u.Dir, ca.Cert, env.Now()); auth.CodeOf(err) != auth.CodeCertExpired {
 		return err
 	}
-	cert, err := auth.LoadNode(u.Dir, ca.Cert, b.Taken)
+	cert, err := auth.LoadNodeCert(u.Dir, ca.Cert, b.CreatedAt)
 	if err != nil {
 		return err
 	}
-	csr, err := auth.NewRequest(cert.Key)
+	csr, err := auth.NewCSR(cert.Key)
 	if err != nil {
 		return err
 	}
@@ -84,14 +85,15 @@ func (u *Unpacked) renew(b master.BackupInfo, env config.Env) error {
 	if err != nil {
 		return err
 	}
-	if cert, err = auth.NewNode(der, cert.Key); err != nil {
+	if cert, err = auth.NewNodeCert(der, cert.Key); err != nil {
 		return err
 	}
-	return auth.WriteNode(u.Dir, cert)
+	return auth.WriteNodeCert(u.Dir, cert)
 }
 
-// GiveIdentity makes dir, which holds no node, that of the master that made the backup.
-func (u *Unpacked) GiveIdentity(dir string) error {
+// InstallIdentity copies the identity of the master that created the backup to dir, which must not contain
+// a node.
+func (u *UnpackedBackup) InstallIdentity(dir string) error {
 	if err := datadir.Prepare("restore", dir); err != nil {
 		return err
 	}
@@ -102,4 +104,4 @@ func (u *Unpacked) GiveIdentity(dir string) error {
 }
 
 // Close removes the files.
-func (u *Unpacked) Close() error { return os.RemoveAll(u.Dir) }
+func (u *UnpackedBackup) Close() error { return os.RemoveAll(u.Dir) }

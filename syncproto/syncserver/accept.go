@@ -14,78 +14,77 @@ import (
 )
 
 const (
-	// strangers is how many connections may be in their handshake at once.
-	strangers = 256
-	// handshakeTimeout bounds TLS's handshake.
-	handshakeTimeout = 10 * time.Second
-	// acceptPause is the wait after a connection could not be taken: most likely this
+	// maxHandshakes limits the concurrent TLS handshakes.
+	maxHandshakes = 256
+	// tlsHandshakeTimeout bounds the TLS handshake.
+	tlsHandshakeTimeout = 10 * time.Second
+	// acceptRetryDelay is the delay after a failed accept. The most likely cause of the failure is that the
 	// process is out of file descriptors.
-	acceptPause = 100 * time.Millisecond
+	acceptRetryDelay = 100 * time.Millisecond
 )
 
-// A Door says how connections to a sync port are taken. Its funcs are called by
-// many goroutines.
-type Door struct {
+// An Acceptor accepts connections on a sync port. Its functions are called concurrently.
+type Acceptor struct {
 	TLS      *tls.Config
-	Protocol uint16                                                       // the newest version to offer
-	Serve    func(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) // has the connection until it returns
-	Failed   func(from net.Addr, err error)                               // a handshake failed, or no connection could be taken at the port from
+	Protocol uint16                                                       // the newest protocol version to offer
+	Serve    func(ctx context.Context, c *tls.Conn, conn *syncproto.Conn) // owns the connection until it returns
+	OnError  func(from net.Addr, err error)                               // reports a failed handshake, or a failed accept with the listener's address
 }
 
-// Accept serves the connections that come to the listener until ctx ends, and
-// then closes it and waits for them. Its error is that the listener is closed;
-// after any other failure it goes on.
-func (d Door) Accept(ctx context.Context, lis net.Listener) error {
-	var serving sync.WaitGroup
-	defer serving.Wait()
+// Accept serves connections from the listener until ctx ends, then closes the listener and waits for the
+// connections to finish. It returns an error once the listener is closed, and continues after any other
+// failure.
+func (a Acceptor) Accept(ctx context.Context, lis net.Listener) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	stop := context.AfterFunc(ctx, func() { lis.Close() })
 	defer stop()
-	room := make(chan struct{}, strangers)
+	sem := make(chan struct{}, maxHandshakes)
 	for {
 		raw, err := lis.Accept()
 		if errors.Is(err, net.ErrClosed) || err != nil && ctx.Err() != nil {
 			return fmt.Errorf("accept nodes: %w", err)
 		}
 		if err != nil {
-			d.Failed(lis.Addr(), fmt.Errorf("accept a connection: %w", err))
+			a.OnError(lis.Addr(), fmt.Errorf("accept a connection: %w", err))
 			select {
-			case <-time.After(acceptPause):
+			case <-time.After(acceptRetryDelay):
 			case <-ctx.Done():
 			}
 			continue
 		}
 		select {
-		case room <- struct{}{}:
+		case sem <- struct{}{}:
 		case <-ctx.Done():
 			return raw.Close()
 		}
-		serving.Go(func() { d.serve(ctx, raw, func() { <-room }) })
+		wg.Go(func() { a.serve(ctx, raw, func() { <-sem }) })
 	}
 }
 
-func (d Door) serve(ctx context.Context, raw net.Conn, shaken func()) {
+func (a Acceptor) serve(ctx context.Context, raw net.Conn, handshakeDone func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := tls.Server(raw, d.TLS)
+	c := tls.Server(raw, a.TLS)
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	defer stop()
 	defer c.Close()
-	err := shake(ctx, c)
-	shaken()
+	err := tlsHandshake(ctx, c)
+	handshakeDone()
 	if err != nil {
-		if !errors.Is(err, io.EOF) { // who hangs up at once has measured the round trip
-			d.Failed(raw.RemoteAddr(), err)
+		if !errors.Is(err, io.EOF) { // a peer that disconnects immediately is only measuring the round trip
+			a.OnError(raw.RemoteAddr(), err)
 		}
 		return
 	}
 	conn := syncproto.NewConn(c)
-	conn.Limit(d.Protocol)
+	conn.SetMaxVersion(a.Protocol)
 	defer conn.Close()
-	d.Serve(ctx, c, conn)
+	a.Serve(ctx, c, conn)
 }
 
-func shake(ctx context.Context, c *tls.Conn) error {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+func tlsHandshake(ctx context.Context, c *tls.Conn) error {
+	ctx, cancel := context.WithTimeout(ctx, tlsHandshakeTimeout)
 	defer cancel()
 	return c.HandshakeContext(ctx)
 }

@@ -13,16 +13,16 @@ import (
 	"time"
 )
 
-// A crowded is a listener of a process without file descriptors: it fails until
-// there is a connection to give, or it is closed.
-type crowded struct {
+// An exhaustedListener simulates running out of file descriptors: its first calls to Accept fail with
+// EMFILE.
+type exhaustedListener struct {
 	fails  int
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-func (l *crowded) Accept() (net.Conn, error) {
+func (l *exhaustedListener) Accept() (net.Conn, error) {
 	if l.fails > 0 {
 		l.fails--
 		return nil, &net.OpError{Op: "accept", Err: os.NewSyscallError("accept4", syscall.EMFILE)}
@@ -35,36 +35,36 @@ func (l *crowded) Accept() (net.Conn, error) {
 	}
 }
 
-func (l *crowded) Close() error   { l.once.Do(func() { close(l.closed) }); return nil }
-func (l *crowded) Addr() net.Addr { return &net.TCPAddr{Port: 7400} }
+func (l *exhaustedListener) Close() error   { l.once.Do(func() { close(l.closed) }); return nil }
+func (l *exhaustedListener) Addr() net.Addr { return &net.TCPAddr{Port: 7400} }
 
-// A node that is short of file descriptors for a moment must not end for it.
-func TestDoor_OutlivesAShortageOfFileDescriptors(t *testing.T) {
+// A temporary shortage of file descriptors must not stop the node.
+func TestAcceptor_SurvivesFileDescriptorExhaustion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		mine, theirs := net.Pipe()
-		lis := &crowded{fails: 3, conns: make(chan net.Conn, 1), closed: make(chan struct{})}
-		lis.conns <- mine
+		server, client := net.Pipe()
+		lis := &exhaustedListener{fails: 3, conns: make(chan net.Conn, 1), closed: make(chan struct{})}
+		lis.conns <- server
 		var mu sync.Mutex
-		var failed []error
-		d := Door{TLS: &tls.Config{}, Failed: func(_ net.Addr, err error) {
+		var failures []error
+		acceptor := Acceptor{TLS: &tls.Config{}, OnError: func(_ net.Addr, err error) {
 			mu.Lock()
 			defer mu.Unlock()
-			failed = append(failed, err)
+			failures = append(failures, err)
 		}}
 		ctx, cancel := context.WithCancel(t.Context())
-		ended := make(chan error, 1)
+		done := make(chan error, 1)
 		start := time.Now()
-		go func() { ended <- d.Accept(ctx, lis) }()
-		theirs.Write([]byte("no handshake at all")) // returns when the connection is served
-		if took := time.Since(start); took != 3*acceptPause {
-			t.Errorf("the connection was taken after %v", took)
+		go func() { done <- acceptor.Accept(ctx, lis) }()
+		client.Write([]byte("no handshake at all")) // returns when the connection is served
+		if took := time.Since(start); took != 3*acceptRetryDelay {
+			t.Errorf("the connection was accepted after %v", took)
 		}
-		theirs.Close()
+		client.Close()
 		cancel()
-		if err := <-ended; !errors.Is(err, net.ErrClosed) {
+		if err := <-done; !errors.Is(err, net.ErrClosed) {
 			t.Errorf("at the end: %v", err)
 		}
-		for i, err := range failed[:3] {
+		for i, err := range failures[:3] {
 			if !errors.Is(err, syscall.EMFILE) {
 				t.Errorf("failure %d: %v", i, err)
 			}

@@ -9,61 +9,63 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// An Admission is the nonce by which the last admission of a node's disk is known
-// when it is asked for again.
+// An Admission is a fingerprint of the Hello with which a node's disk was last admitted. It lets the
+// masters recognize a retry of that Hello.
 type Admission [16]byte
 
-func admissionName(n crm.NodeID) string { return fmt.Sprintf("admit/%d", n) }
+func admissionKey(n crm.NodeID) string { return fmt.Sprintf("admit/%d", n) }
 
-// AdmissionIn returns the last one of a node; zero: there was none.
-func AdmissionIn(tx *store.Tx, n crm.NodeID) (a Admission, err error) {
-	b, err := tx.Meta(admissionName(n))
+// ReadAdmission returns a node's last Admission, or zero if there is none.
+func ReadAdmission(tx *store.Tx, n crm.NodeID) (a Admission, err error) {
+	b, err := tx.Meta(admissionKey(n))
 	copy(a[:], b)
 	return a, err
 }
 
-// SetAdmission keeps what AdmissionIn returns.
+// SetAdmission stores the value that ReadAdmission returns.
 func SetAdmission(tx *store.Tx, n crm.NodeID, a Admission) error {
-	return tx.SetMeta(admissionName(n), a[:])
+	return tx.SetMeta(admissionKey(n), a[:])
 }
 
-// admission is what the admission of a disk is known by: what it says of its edits and of
-// its base, each with its incarnation and where the masters stand. Until it is told it
-// may go on editing, and its base stays. New disks all say the same: theirs is zero. A
-// thaw lets one of several disks in, whose bases may be alike: only its edits tell it.
-func (s Standing) admission(h *syncproto.Hello) (a Admission) {
+// computeAdmission computes the Admission for a Hello. The first half hashes the disk's edit history, and
+// the second half the replication position of its base. Both also cover the disk's incarnation and the
+// masters' LastSeq. There are two halves because a disk can make more edits before it learns of its
+// admission, which changes the first half but not the second. New disks are indistinguishable, so their
+// Admission is zero. After a thaw only the first half is set, because the competing disks may have the
+// same base.
+func (s NodeStatus) computeAdmission(h *syncproto.Hello) (a Admission) {
 	if h.Incarnation == 0 {
 		return a
 	}
 	edits := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 edits %d %d %x %d", h.Incarnation, h.NextSeq, h.Chain, s.State.LastSeq))
-	copy(a[:half], edits[:])
-	if !s.Thawed() {
+	copy(a[:admissionHalfLen], edits[:])
+	if !s.ThawPending() {
 		base := sha256.Sum256(fmt.Appendf(nil, "tradepost admission v2 base %d %d %d %d", h.Incarnation, h.Timeline, h.Cursor, s.State.LastSeq))
-		copy(a[half:], base[:])
+		copy(a[admissionHalfLen:], base[:])
 	}
 	return a
 }
 
-const half = len(Admission{}) / 2
+const admissionHalfLen = len(Admission{}) / 2
 
-// unheard reports whether the disk was given the incarnation that counts, and was not
-// told: it still says what it said, and the masters stand where they did, so nobody has
-// used that incarnation. Whose edits end where theirs do may have the same base, but it
-// was in use before.
-func (s Standing) unheard(h *syncproto.Hello) bool {
+// missedWelcome reports whether the disk was given the current incarnation but never received the Welcome.
+// That is the case if its Hello matches the last Admission and the masters' LastSeq has not moved, so the
+// incarnation is unused. A match of only the base half does not count if the disk's chain hash equals the
+// masters', because that identifies the disk that was in use before the admission.
+func (s NodeStatus) missedWelcome(h *syncproto.Hello) bool {
 	if h.Incarnation == 0 || h.Incarnation >= s.State.Incarnation {
 		return false
 	}
-	a := s.admission(h)
-	return [half]byte(a[:half]) == [half]byte(s.Admission[:half]) ||
-		h.Chain != s.State.LastHash && [half]byte(a[half:]) == [half]byte(s.Admission[half:])
+	a := s.computeAdmission(h)
+	return [admissionHalfLen]byte(a[:admissionHalfLen]) == [admissionHalfLen]byte(s.Admission[:admissionHalfLen]) ||
+		h.Chain != s.State.LastHash && [admissionHalfLen]byte(a[admissionHalfLen:]) == [admissionHalfLen]byte(s.Admission[admissionHalfLen:])
 }
 
-// Newest returns an error if another disk was admitted after the one that was given the
-// incarnation: a Welcome by the Standing would be that one's.
-func (s Standing) Newest(given crm.Incarnation) error {
-	if s.State.Incarnation == given {
+// CheckIncarnation returns an error if another disk was admitted after the one that was granted this
+// incarnation. A Welcome built from s would then belong to the other disk.
+func (s NodeStatus) CheckIncarnation(granted crm.Incarnation) error {
+	if s.State.Incarnation == granted {
 		return nil
 	}
-	return &crm.Error{Code: crm.CodeStale, Op: "admit", Item: fmt.Sprintf("node %d", s.State.Node), Message: "another disk of the node was admitted at the same time; each comes again by itself"}
+	return &crm.Error{Code: crm.CodeStale, Op: "admit", Item: fmt.Sprintf("node %d", s.State.Node), Message: "another disk of this node was admitted concurrently; both retry automatically"}
 }

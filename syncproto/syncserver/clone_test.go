@@ -20,73 +20,73 @@ const (
 	contactPoints  = crm.FieldID(38) // a counter
 )
 
-// A branch edits offline, its disk is copied, it edits on and ships all. Then the
-// copy, which cannot know what was shipped, edits and comes instead: each edit
-// takes effect once, its own ones too.
+// A replica edits offline, its disk is cloned, and it makes more edits and pushes them all. The clone,
+// which does not know what was pushed, then edits and connects in its place. Every edit takes effect once,
+// including the clone's.
 func TestClone_PendingEditsTakeEffectOnce(t *testing.T) {
 	for _, c := range []struct {
-		pending, after, own int // edits before the copy, of the original after it, and of the copy
-		again               int // edits that take effect twice
+		pending, originalEdits, cloneEdits int // edits before cloning, by the original afterward, and by the clone
+		duplicates                         int // edits that take effect twice
 	}{
-		{pending: 2, after: 2, own: 1},
-		{pending: 3, after: 4, own: 0},                                // nothing but what the masters have
-		{pending: 0, after: 3, own: 2},                                // nothing in common
-		{pending: 1, after: syncproto.MaxTrail + 1, own: 1, again: 1}, // too long ago for the masters to remember
+		{pending: 2, originalEdits: 2, cloneEdits: 1},
+		{pending: 3, originalEdits: 4, cloneEdits: 0},                                            // the masters already have all of the clone's edits
+		{pending: 0, originalEdits: 3, cloneEdits: 2},                                            // nothing in common
+		{pending: 1, originalEdits: syncproto.MaxChainHistory + 1, cloneEdits: 1, duplicates: 1}, // older than the masters' chain history
 	} {
-		t.Run(fmt.Sprintf("%d shared, %d and %d", c.pending, c.after, c.own), func(t *testing.T) {
-			w := newWorld(t)
+		t.Run(fmt.Sprintf("%d shared, %d and %d", c.pending, c.originalEdits, c.cloneEdits), func(t *testing.T) {
+			w := newFixture(t)
 			w.must(w.connect())
 			w.must(w.pump())
 			acme := w.account("acme")
 			contact := w.create(catalog.Contact, contactName, crm.TextValue("Costa"), contactAccount, crm.LinkValue(acme.Record))
 			w.commit(acme, contact)
 			w.must(w.pump())
-			w.hangUp()
+			w.disconnect()
 			weight, sum := int64(1), int64(0)
-			add := func(n int) (of int64) {
+			add := func(n int) (added int64) {
 				for range n {
 					w.commit(crm.Op{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: contact.Record, Cells: []crm.Input{{Field: contactPoints, Value: crm.IntegerValue(weight)}}})
-					of += weight
+					added += weight
 					weight++
 				}
-				sum += of
-				return of
+				sum += added
+				return added
 			}
-			w.openOn(w.dir) // so that the disk has met no master since it was opened
-			twice := add(c.pending)
-			if c.again == 0 {
-				twice = 0
+			w.reopenIn(w.dir) // reopen, so that the disk has not contacted a master since it was opened
+			duplicateSum := add(c.pending)
+			if c.duplicates == 0 {
+				duplicateSum = 0
 			}
-			copied := w.copyDisk()
-			add(c.after)
+			cloneDir := w.copyDisk()
+			add(c.originalEdits)
 			w.must(w.connect())
 			w.must(w.pump())
-			w.equal()
-			w.hangUp()
+			w.checkConverged()
+			w.disconnect()
 
-			w.openOn(copied)
-			add(c.own)
+			w.reopenIn(cloneDir)
+			add(c.cloneEdits)
 			w.must(w.connect())
 			w.must(w.pump())
-			w.equal()
+			w.checkConverged()
 			w.must(w.fsm.DB().View(func(tx *store.Tx) error {
 				rec, err := tx.Record(catalog.Contact, contact.Record)
-				if err == nil && rec.Value(contactPoints).Int() != sum+twice {
-					t.Errorf("the counter is %d, want %d", rec.Value(contactPoints).Int(), sum+twice)
+				if err == nil && rec.Value(contactPoints).Int() != sum+duplicateSum {
+					t.Errorf("the counter is %d, want %d", rec.Value(contactPoints).Int(), sum+duplicateSum)
 				}
 				return err
 			}))
-			if s, err := w.srv.Standing(branchNode); err != nil || s.State.LastSeq != crm.Seq(1+c.pending+c.after+c.own+c.again) {
-				t.Errorf("the master has decided %d edits, want %d once and %d twice (%v)", s.State.LastSeq, 1+c.pending+c.after+c.own, c.again, err)
+			if s, err := w.srv.NodeStatus(branchNode); err != nil || s.State.LastSeq != crm.Seq(1+c.pending+c.originalEdits+c.cloneEdits+c.duplicates) {
+				t.Errorf("the master has decided %d edits, want %d once and %d twice (%v)", s.State.LastSeq, 1+c.pending+c.originalEdits+c.cloneEdits, c.duplicates, err)
 			}
 		})
 	}
 }
 
-// What the masters had from the original before the copy came stays in the copy's tail
-// until a backup covers it: a restore of an older one asks for it.
-func TestClone_KeepsWhatNoBackupCovers(t *testing.T) {
-	w := newCounted(t)
+// Edits that the original already pushed stay in the clone's journal tail until a backup covers them,
+// because restoring an older backup would need them.
+func TestClone_KeepsEditsUntilBackedUp(t *testing.T) {
+	w := newCounterFixture(t)
 	backup := master.BackupEntry{Rev: w.fsm.Head()}
 	w.must(w.fsm.DB().View(func(tx *store.Tx) error {
 		timeline, err := tx.Timeline()
@@ -94,55 +94,55 @@ func TestClone_KeepsWhatNoBackupCovers(t *testing.T) {
 		return err
 	}))
 	w.apply(backup)
-	w.openOn(w.dir)
-	w.add(2)
-	copied := w.copyDisk()
-	w.add(2)
+	w.reopenIn(w.dir)
+	w.commitIncrements(2)
+	cloneDir := w.copyDisk()
+	w.commitIncrements(2)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.hangUp()
+	w.disconnect()
 
-	w.openOn(copied)
-	w.add(1)
+	w.reopenIn(cloneDir)
+	w.commitIncrements(1)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.equal()
+	w.checkConverged()
 	journal, _ := w.branch.Files()
-	w.must(journal.View(func(j *store.JTx) error {
+	w.must(journal.View(func(j *store.JournalTx) error {
 		for _, seq := range []crm.Seq{2, 3} {
 			if _, where, err := j.Entry(seq); err != nil || where != store.InTail {
-				t.Errorf("edit %d: where is %v (%v)", seq, where, err)
+				t.Errorf("edit %d: got location %v, %v, want the journal tail", seq, where, err)
 			}
 		}
 		return nil
 	}))
 }
 
-// A branch edits offline and is started again. Meanwhile a copy of its disk has come
-// and shipped more edits than that: none of the branch's own is taken for one of them.
+// A replica edits offline and restarts. Meanwhile a clone of its disk has pushed more edits than that.
+// None of the original's edits is mistaken for one of the clone's.
 func TestClone_OvertakesTheOriginal(t *testing.T) {
-	w := newCounted(t)
-	original, copied := w.dir, w.copyDisk()
-	w.add(2)
-	w.openOn(copied)
-	w.add(4)
+	w := newCounterFixture(t)
+	original, cloneDir := w.dir, w.copyDisk()
+	w.commitIncrements(2)
+	w.reopenIn(cloneDir)
+	w.commitIncrements(4)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.hangUp()
-	w.openOn(original)
+	w.disconnect()
+	w.reopenIn(original)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.equal()
-	w.counts()
+	w.checkConverged()
+	w.checkCounter()
 }
 
-// copyDisk copies the branch's files, as a clone of its disk has them.
-func (w *world) copyDisk() string {
+// copyDisk clones the replica's files and returns the new directory.
+func (w *fixture) copyDisk() string {
 	w.t.Helper()
-	return w.copyOf(w.dir)
+	return w.copyDir(w.dir)
 }
 
-func (w *world) copyOf(dir string) string {
+func (w *fixture) copyDir(dir string) string {
 	w.t.Helper()
 	to := w.t.TempDir()
 	for _, name := range []string{"journal.db", "base.db"} {
@@ -153,8 +153,8 @@ func (w *world) copyOf(dir string) string {
 	return to
 }
 
-// openOn has the branch live on the files in dir from now on.
-func (w *world) openOn(dir string) {
+// reopenIn reopens the replica on the files in dir.
+func (w *fixture) reopenIn(dir string) {
 	w.t.Helper()
 	w.must(w.branch.Close())
 	c := w.config

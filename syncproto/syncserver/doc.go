@@ -1,35 +1,32 @@
-// Package syncserver is the serving half of the protocol: it judges a Hello, brings
-// a replica what was decided, and takes what it has edited. A master runs it over
-// the decided records; so can any node that holds them.
+// Package syncserver is the server side of the sync protocol. It evaluates a replica's Hello, sends the
+// replica committed changes, and receives its edits. It runs on masters, and on any other node that holds
+// committed records.
 //
 //	Push → intake → Upstream … store → Feed → outflow → Batch
 //
-// What a serving node cannot decide itself it asks its [Upstream]: the ledger of
-// a master that leads, a [Link] to a node above elsewhere. [Server.ServeLink] is
-// the other end of a Link.
+// A server passes anything that it cannot decide to its [Upstream]: the Raft node on the leader, and a
+// [Link] to an upstream node elsewhere. [Server.ServeLink] is the other end of a Link.
 //
-// A [Talk] is one served replica without I/O, made of independent parts: an
-// intake (what goes up), an outflow (what comes down), a progress (what is known
-// of the replica) and a vigil (when it is over). [Server.Serve] runs the same
-// parts in goroutines around a connection.
+// A [SessionMachine] is the I/O-free state machine of one session. It has four independent components: an
+// intake (inbound pushes), an outflow (outbound batches), a progress (the replica's cursor and clock offset) and a
+// sessionTimer (idle timeout and maximum age). [Server.Serve] runs the same components in goroutines over
+// a connection.
 //
 // # Invariants
 //
-//   - A batch that is final moves a replica from one prefix of the order to
-//     another, exactly. The feed never waits for the replica's edits.
-//   - A Mutation is submitted until its outcome is known: an unknown outcome is
-//     resolved by submitting the same bytes again.
-//   - A replica is never sent back: a node serves it once it is itself where the
-//     replica is.
-//   - What a Talk sends follows from the store, the clock, the randomness it was
-//     given and what it heard.
+//   - A final batch moves a replica from one exact prefix of the committed order to another. The feed
+//     never waits for the replica's edits.
+//   - A mutation is resubmitted, with the same bytes, until its outcome is known.
+//   - A replica never moves backward: a node serves it only after catching up to the replica's cursor.
+//   - The output of a SessionMachine depends only on the store, the injected clock and randomness, and the
+//     frames it received.
 //
 // # Concurrency
 //
-// A session has four goroutines: receive never sends, so two full connections
-// cannot wait for each other; push, feed and watch go their own ways. Each part of
-// a Talk belongs to one of them, but the progress, which session.mu protects.
+// A session has four goroutines: receive, push, feed and watch. receive never sends, so two peers with
+// full buffers cannot deadlock. Each component belongs to one goroutine, except progress, which session.mu
+// protects.
 //
-// Lock order: Server.mu, then session.mu; Link.mu, then line.mu. Rosters.mu is a
-// leaf. Nothing waits while it holds one of them.
+// Lock order: Server.mu, then session.mu; Link.mu, then linkConn.mu. MembershipCache.mu is a leaf. Nothing
+// blocks while holding one of them.
 package syncserver

@@ -7,38 +7,37 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// The codes of a refused handshake.
+// Error codes of a rejected handshake.
 const (
-	CodeWrongCluster crm.Code = "wrong_cluster" // the node is of another cluster
-	CodeWrongNode    crm.Code = "wrong_node"    // it says it is a node that its certificate does not bear
+	CodeWrongCluster crm.Code = "wrong_cluster" // the node belongs to another cluster
+	CodeWrongNode    crm.Code = "wrong_node"    // the node ID in the Hello does not match the certificate
 )
 
-// CodeCopied is the code of a session that ends because another disk of its node is in
-// session.
-const CodeCopied crm.Code = "copied"
+// CodeClonedNode ends a session because another disk with the same node ID is connected.
+const CodeClonedNode crm.Code = "cloned_node"
 
-// ErrUnknown is in the chain of an error after which a Submission may yet be
-// decided: submit the same bytes again, a repeat does no harm.
-var ErrUnknown = errors.New("the outcome is unknown")
+// ErrOutcomeUnknown is wrapped by errors after which a Submission may still be committed. Resubmit the
+// same bytes; duplicates are harmless.
+var ErrOutcomeUnknown = errors.New("the outcome is unknown")
 
-// Why a session ended.
+// Reasons for ending a session.
 var (
-	errReplaced = errors.New("the node opened another session")
-	errSilent   = errors.New("the replica was silent for too long")
-	errLifetime = errors.New("the session was long enough")
-	errAnswered = errors.New("the replica was told why")
-	errPushes   = errors.New("too many pushes wait")
-	errKnocks   = errors.New("the node introduces itself too often")
-	errOutdated = errors.New("a newer version of the protocol can be spoken")
+	errReplaced         = errors.New("the node opened another session")
+	errIdleTimeout      = errors.New("session idle timeout")
+	errMaxAge           = errors.New("session reached its maximum age")
+	errRejected         = errors.New("rejection sent to the replica")
+	errTooManyPushes    = errors.New("too many pending pushes")
+	errHandshakeRate    = errors.New("handshake rate limit exceeded")
+	errProtocolOutdated = errors.New("a newer protocol version is available")
 )
 
-// NoLeader is the error of what only a leader can do.
-func NoLeader(op string) error {
-	return &crm.Error{Code: crm.CodeNoLeader, Op: op, Message: "no master leads now; try again when a majority of the masters can reach each other"}
+// NoLeaderError returns the error for an operation that requires a leader when there is none.
+func NoLeaderError(op string) error {
+	return &crm.Error{Code: crm.CodeNoLeader, Op: op, Message: "no cluster leader; try again when a majority of the masters can reach each other"}
 }
 
-// Transient reports whether trying again later may help.
-func Transient(err error) bool {
+// IsTransient reports whether a later retry may succeed.
+func IsTransient(err error) bool {
 	switch crm.CodeOf(err) {
 	case crm.CodeNoLeader, crm.CodeUnavailable, crm.CodeTimeout, crm.CodeStale:
 		return true
@@ -46,12 +45,12 @@ func Transient(err error) bool {
 	return false
 }
 
-// Refusal words an error for a peer whose conversation it ends.
-func Refusal(why error) *syncproto.Refused {
-	return &syncproto.Refused{Code: crm.CodeOf(why), Message: why.Error()}
+// Refusal converts an error to the Refused frame that ends a peer's session.
+func Refusal(reason error) *syncproto.Refused {
+	return &syncproto.Refused{Code: crm.CodeOf(reason), Message: reason.Error()}
 }
 
-// Unexpected is the error for a frame that does not belong in a conversation.
-func Unexpected(f syncproto.Frame) error {
-	return &crm.Error{Code: syncproto.CodeFrame, Op: "talk to another master", Item: f.Kind().String(), Message: "the frame does not belong here; run the same release on all masters"}
+// UnexpectedFrameError returns the error for a frame that is not valid at this point in the protocol.
+func UnexpectedFrameError(f syncproto.Frame) error {
+	return &crm.Error{Code: syncproto.CodeFrame, Op: "receive frame", Item: f.Kind().String(), Message: "unexpected frame; run the same version on all masters"}
 }

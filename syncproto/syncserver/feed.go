@@ -9,104 +9,102 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// partSize is the size at which a catch-up is cut, in bytes: small enough to
-// cross a slow line before the replica takes silence for death.
-const partSize = 256 << 10
+// defaultPartSize is the size at which a catch-up is split, in bytes. A part must cross a slow link before
+// the replica's idle timeout.
+const defaultPartSize = 256 << 10
 
-// A Feed brings one replica from its Cursor to the head, and keeps it there.
+// A Feed brings one replica from its cursor to the latest revision, and keeps it there.
 //
-// Simple version: a batch is what the granted territories hold above the Cursor,
-// read in one transaction whose Rev is the batch's To. What complicates it:
+// In the simple case, a batch holds the changes to the granted territories after the cursor, read in one
+// transaction whose revision is the batch's To. There are three complications.
 //
-//   - A catch-up may be larger than a frame. It goes in parts, each read in its
-//     own transaction, and the last part reaches the head of its own. A record
-//     that changes between two parts moves to the end of the index and is sent
-//     again, so all parts together are exactly what the last transaction holds
-//     above the Cursor, plus older states of records that are overwritten.
-//     What became of the replica's own Mutations comes first, in parts as well.
-//   - A territory granted above the Cursor is sent whole, from Rev 0, merged with
-//     the others in order of Rev.
-//   - A replica that finds some buckets of a territory wrong makes the feed go back
-//     to its Cursor. Their records are then sent from Rev 0, in the same merge,
-//     while of the other buckets only what lies above the Cursor is.
+// First, a catch-up may not fit in one frame. It is then split into parts, each read in its own
+// transaction, and the last part ends at the revision of its transaction. A record that changes between
+// two parts moves to the end of the feed index and is sent again. Together, the parts therefore hold
+// exactly the changes that the last transaction sees, plus older record states that later parts replace.
+// The outcomes of the replica's own mutations are sent first, also in parts.
 //
-// Invariant: of territory t, all changes up to ways[t].at have been sent, and
-// every part repeats the cells set after cursor. A Feed belongs to one goroutine.
+// Second, a territory granted after the cursor is sent in full, from revision 0, merged with the other
+// territories in revision order.
+//
+// Third, a replica that finds mismatched digest buckets in a territory rewinds the feed to its cursor. The
+// records in those buckets are then sent from revision 0, also merged in revision order. For the other
+// buckets, only changes after the cursor are sent.
+//
+// Invariant: for territory t, all changes up to territories[t].sentUpTo have been sent, and every record
+// in a part includes all cells set after cursor. A Feed is not safe for concurrent use.
 type Feed struct {
-	rosters *Rosters
-	node    crm.NodeID
-	site    string
-	server  crm.NodeID // who serves, if it is a relay; 0: a master
-	part    int        // size at which a catch-up is cut, in bytes
+	memberships *MembershipCache
+	node        crm.NodeID
+	site        string
+	relayID     crm.NodeID // the serving relay; 0 on a master
+	partSize    int        // size at which a catch-up is split, in bytes
 
-	timeline uint64  // that the replica was welcomed to
-	trimmed  crm.Rev // as last sent
-	circle   circle  // whom the replica could serve itself
+	timeline       uint64        // from the Welcome
+	sentTrimmedRev crm.Rev       // Batch.TrimmedRev as last sent
+	downstream     downstreamSet // the nodes that the replica may serve
 
-	cursor  crm.Rev // the replica's base, once it has applied what was sent
-	ways    map[crm.TerritoryID]*way
-	staged  bool // the replica holds parts of a catch-up
-	resume  crm.Rev
-	upto    crm.Rev // of the last part, or where the first one begins
-	resend  map[crm.TerritoryID]bool
-	decided crm.Seq                                 // Decided as last sent
-	noted   crm.Seq                                 // outcomes of the replica up to here were sent in parts
-	digests map[crm.TerritoryID]bool                // to be sent with the next final batch
-	begun   bool                                    // a final batch was sent
-	repair  uint32                                  // Number of the last Repair
-	wants   map[crm.TerritoryID]syncproto.BucketSet // of it, until a final batch was sent
+	cursor         crm.Rev // the replica's cursor after it applies everything sent
+	territories    map[crm.TerritoryID]*territoryFeed
+	hasStaged      bool // the replica holds parts of a catch-up
+	resumeRev      crm.Rev
+	upto           crm.Rev // Batch.Upto of the last part sent, or the revision at which the first part starts
+	resend         map[crm.TerritoryID]bool
+	sentDecidedSeq crm.Seq                                 // Batch.DecidedSeq as last sent
+	sentOutcomeSeq crm.Seq                                 // sequence number up to which the replica's outcomes have been sent in non-final batches
+	pendingDigests map[crm.TerritoryID]bool                // territories whose digests must be sent with the next final batch
+	sentFinal      bool                                    // a final batch was sent
+	repairNumber   uint32                                  // Repair.Number of the last Repair
+	repairRequests map[crm.TerritoryID]syncproto.BucketSet // requests of that Repair, until a final batch is sent
 }
 
-// A way is how far a territory has been sent.
-type way struct {
-	grant crm.Rev
-	at    place
-	whole bool
-	skip  crm.Rev             // tombstones and markers up to here are of records that were never sent
-	mend  syncproto.BucketSet // buckets whose records are sent whole
-	lost  bool                // nobody here knows what has left of what is staged
+// A territoryFeed tracks how much of a territory has been sent.
+type territoryFeed struct {
+	grantRev         crm.Rev
+	sentUpTo         position
+	sendInFull       bool
+	skipRemovalsUpTo crm.Rev             // skip tombstones and move-out markers up to here: their records were never sent
+	repairBuckets    syncproto.BucketSet // buckets whose records are sent in full
+	markersMissing   bool                // this node lacks the tombstones and move-out markers that show which of the replica's staged records have since been removed
 }
 
-// NewFeed returns the feed of a replica of the site that was welcomed on its
-// Hello.
-func NewFeed(rosters *Rosters, site string, h *syncproto.Hello, w *syncproto.Welcome) *Feed {
-	f := &Feed{rosters: rosters, node: h.Node, site: site, part: partSize, timeline: w.Timeline, ways: map[crm.TerritoryID]*way{}, resend: map[crm.TerritoryID]bool{}, digests: map[crm.TerritoryID]bool{}}
+// NewFeed returns the feed for a replica of the site, given its Hello and the Welcome that accepted it.
+func NewFeed(memberships *MembershipCache, site string, h *syncproto.Hello, w *syncproto.Welcome) *Feed {
+	f := &Feed{memberships: memberships, node: h.Node, site: site, partSize: defaultPartSize, timeline: w.Timeline, territories: map[crm.TerritoryID]*territoryFeed{}, resend: map[crm.TerritoryID]bool{}, pendingDigests: map[crm.TerritoryID]bool{}}
 	if h.Timeline != w.Timeline {
-		return f // the Cursor means nothing here: everything is sent whole
+		return f // the cursor belongs to another timeline, so send everything in full
 	}
-	f.cursor, f.staged, f.resume, f.upto = h.Cursor, h.Staged > 0, h.Staged, max(h.Cursor, h.Staged)
+	f.cursor, f.hasStaged, f.resumeRev, f.upto = h.Cursor, h.Staged > 0, h.Staged, max(h.Cursor, h.Staged)
 	for _, t := range h.Resend {
 		f.resend[t] = true
 	}
 	return f
 }
 
-// Cursor returns the To of the last final batch that was sent, or what the Hello
-// said.
+// Cursor returns the To of the last final batch sent, or the Hello's cursor if there is none.
 func (f *Feed) Cursor() crm.Rev { return f.cursor }
 
-// Rewind goes back to where a Repair says that the replica is, and answers it
-// with the next final batch. What it wants of territories that are not granted is
-// left out.
+// Rewind resets the feed to the Repair's cursor. The next final batch answers the Repair, ignoring
+// requests for territories that are not granted.
 func (f *Feed) Rewind(r *syncproto.Repair) {
-	*f = Feed{rosters: f.rosters, node: f.node, site: f.site, server: f.server, part: f.part, timeline: f.timeline, cursor: r.Cursor, upto: r.Cursor, repair: r.Number,
-		ways: map[crm.TerritoryID]*way{}, digests: map[crm.TerritoryID]bool{}, wants: map[crm.TerritoryID]syncproto.BucketSet{}}
-	for _, w := range r.Wants {
-		f.wants[w.Territory] = w.Buckets
+	*f = Feed{memberships: f.memberships, node: f.node, site: f.site, relayID: f.relayID, partSize: f.partSize, timeline: f.timeline, cursor: r.Cursor, upto: r.Cursor, repairNumber: r.Number,
+		territories: map[crm.TerritoryID]*territoryFeed{}, pendingDigests: map[crm.TerritoryID]bool{}, repairRequests: map[crm.TerritoryID]syncproto.BucketSet{}}
+	for _, w := range r.Territories {
+		f.repairRequests[w.Territory] = w.Buckets
 	}
 }
 
-// foreign returns what a Hello or a Repair wants of territories that are not granted,
-// once.
-func (f *Feed) foreign() (out []crm.TerritoryID) {
-	for t := range f.wants {
-		if f.ways[t] == nil {
+// dropUngranted removes and returns the territories that a Hello or Repair requested but that are not
+// granted.
+func (f *Feed) dropUngranted() (out []crm.TerritoryID) {
+	for t := range f.repairRequests {
+		if f.territories[t] == nil {
 			out = append(out, t)
-			delete(f.wants, t)
+			delete(f.repairRequests, t)
 		}
 	}
 	for t := range f.resend {
-		if f.ways[t] == nil {
+		if f.territories[t] == nil {
 			out = append(out, t)
 			delete(f.resend, t)
 		}
@@ -114,130 +112,131 @@ func (f *Feed) foreign() (out []crm.TerritoryID) {
 	return out
 }
 
-// Matters reports whether a batch must go at once: it is a part, or says more
-// than that the head moved.
-func (f *Feed) Matters(b *syncproto.Batch) bool {
-	return !b.Final || !f.begun || len(b.Items) > 0 || len(b.Whole) > 0 || len(b.Outcomes) > 0 || b.Decided > f.decided || len(b.Digests) > 0 || len(b.Nodes) > 0
+// IsUrgent reports whether a batch must be sent immediately, because it is not final or carries more than
+// a new revision number.
+func (f *Feed) IsUrgent(b *syncproto.Batch) bool {
+	return !b.Final || !f.sentFinal || len(b.Items) > 0 || len(b.FullTerritories) > 0 || len(b.Outcomes) > 0 || b.DecidedSeq > f.sentDecidedSeq || len(b.Digests) > 0 || len(b.Nodes) > 0
 }
 
-// Sent notes that the replica will apply b.
-func (f *Feed) Sent(b *syncproto.Batch) {
-	f.circle.sent(b)
+// RecordSent records that b was sent to the replica.
+func (f *Feed) RecordSent(b *syncproto.Batch) {
+	f.downstream.recordSent(b)
 	if !b.Final {
-		f.staged, f.upto = true, b.Upto
+		f.hasStaged, f.upto = true, b.Upto
 		for _, o := range b.Outcomes {
 			if o.Node == f.node {
-				f.noted = max(f.noted, o.Seq)
+				f.sentOutcomeSeq = max(f.sentOutcomeSeq, o.Seq)
 			}
 		}
 		return
 	}
-	f.cursor, f.decided, f.begun, f.staged, f.resume, f.upto = b.To, b.Decided, true, false, 0, b.To
-	f.trimmed = max(f.trimmed, b.Trimmed)
-	clear(f.digests)
+	f.cursor, f.sentDecidedSeq, f.sentFinal, f.hasStaged, f.resumeRev, f.upto = b.To, b.DecidedSeq, true, false, 0, b.To
+	f.sentTrimmedRev = max(f.sentTrimmedRev, b.TrimmedRev)
+	clear(f.pendingDigests)
 	clear(f.resend)
-	clear(f.wants)
-	for _, w := range f.ways {
-		w.at, w.whole, w.skip, w.mend = atEnd(b.To), false, 0, syncproto.BucketSet{}
+	clear(f.repairRequests)
+	for _, w := range f.territories {
+		w.sentUpTo, w.sendInFull, w.skipRemovalsUpTo, w.repairBuckets = endOfRev(b.To), false, 0, syncproto.BucketSet{}
 	}
 }
 
-// Next reads the next batch, from one transaction. Its error has code forbidden
-// or removed if the node does not belong to the cluster any more.
+// Next reads the next batch from one transaction. Its error has code forbidden or removed if the node no
+// longer belongs to the cluster.
 func (f *Feed) Next(tx *store.Tx) (*syncproto.Batch, error) {
-	s, err := f.rosters.Standing(tx, f.node)
+	s, err := f.memberships.NodeStatus(tx, f.node)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.Belongs(auth.Identity{Role: auth.RoleReplica, Site: f.site, Node: uint32(f.node)}); err != nil {
+	if err := s.CheckMember(auth.Identity{Role: auth.RoleReplica, Site: f.site, Node: uint32(f.node)}); err != nil {
 		return nil, err
 	}
-	if err := f.servable(s); err != nil {
+	if err := f.checkServable(s); err != nil {
 		return nil, err
 	}
-	kept, err := keptIn(tx)
+	retained, err := readRetention(tx)
 	if err != nil {
 		return nil, err
 	}
-	f.align(s.Roster.Sites[f.site].Grants, s.Head, kept)
-	b := &syncproto.Batch{Timeline: s.Timeline, From: f.cursor, To: s.Head, Final: true, Decided: s.State.LastSeq, Repair: f.repair}
+	f.syncGrants(s.Membership.Sites[f.site].Grants, s.Head, retained)
+	b := &syncproto.Batch{Timeline: s.Timeline, From: f.cursor, To: s.Head, Final: true, DecidedSeq: s.State.LastSeq, Repair: f.repairNumber}
 	if b.From > b.To {
-		return nil, &crm.Error{Code: syncproto.CodeFrame, Op: "read feed", Message: fmt.Sprintf("the replica is at rev %d, this master at %d", b.From, b.To)}
+		return nil, &crm.Error{Code: syncproto.CodeFrame, Op: "read feed", Message: fmt.Sprintf("the replica is at revision %d, ahead of this master at %d", b.From, b.To)}
 	}
-	for _, t := range sortedKeys(f.ways) {
-		switch w := f.ways[t]; {
-		case w.whole:
-			b.Whole = append(b.Whole, t)
-			if w.lost {
-				b.Buckets = append(b.Buckets, syncproto.WholeBuckets{Territory: t, Set: syncproto.AllBuckets()})
+	for _, t := range sortedKeys(f.territories) {
+		switch w := f.territories[t]; {
+		case w.sendInFull:
+			b.FullTerritories = append(b.FullTerritories, t)
+			if w.markersMissing {
+				b.Buckets = append(b.Buckets, syncproto.FullBuckets{Territory: t, Set: syncproto.AllBuckets()})
 			}
-		case !w.mend.IsEmpty():
-			b.Buckets = append(b.Buckets, syncproto.WholeBuckets{Territory: t, Set: w.mend})
+		case !w.repairBuckets.IsEmpty():
+			b.Buckets = append(b.Buckets, syncproto.FullBuckets{Territory: t, Set: w.repairBuckets})
 		}
 	}
-	if kept.trimmed > f.trimmed {
-		b.Trimmed = kept.trimmed
+	if retained.trimmedRev > f.sentTrimmedRev {
+		b.TrimmedRev = retained.trimmedRev
 	}
-	p := &packer{Feed: f, tx: tx, batch: b, left: f.part}
-	if err := p.nodes(s.Roster); err != nil || !b.Final {
+	p := &packer{Feed: f, tx: tx, batch: b, remaining: f.partSize}
+	if err := p.addNodeStates(s.Membership); err != nil || !b.Final {
 		return b, err
 	}
-	if err := p.outcomes(); err != nil || !b.Final {
+	if err := p.addOwnOutcomes(); err != nil || !b.Final {
 		return b, err
 	}
-	if err := p.items(); err != nil {
+	if err := p.addItems(); err != nil {
 		return nil, err
 	}
 	if !b.Final {
 		return b, nil
 	}
-	if err := p.digests(); err != nil {
+	if err := p.addDigests(); err != nil {
 		return nil, err
 	}
-	return b, p.sums()
+	return b, p.addBucketSums()
 }
 
-// align makes the ways those of the territories granted now. A territory is
-// begun anew, whole, if it was granted above the Cursor, if the replica asked
-// for it, or if markers that it needs are not here.
-func (f *Feed) align(grants []Grant, head crm.Rev, kept kept) {
+// syncGrants updates f.territories to match the current grants. A territory is sent in full if it was
+// granted after the cursor, if the replica requested that, or if this node lacks tombstones or move-out
+// markers that the replica needs.
+func (f *Feed) syncGrants(grants []Grant, head crm.Rev, retained retention) {
 	granted := map[crm.TerritoryID]crm.Rev{crm.Shared: 0}
 	for _, g := range grants {
 		granted[g.Territory] = g.Rev
 	}
-	for t := range f.ways {
-		if _, still := granted[t]; !still {
-			delete(f.ways, t)
+	for t := range f.territories {
+		if _, ok := granted[t]; !ok {
+			delete(f.territories, t)
 		}
 	}
 	for t, rev := range granted {
-		if w := f.ways[t]; w == nil || w.grant != rev {
-			f.ways[t] = f.begin(t, rev, head, kept.above(t, f.cursor))
-			f.digests[t] = true
+		if w := f.territories[t]; w == nil || w.grantRev != rev {
+			f.territories[t] = f.newTerritoryFeed(t, rev, head, retained.retainedAbove(t, f.cursor))
+			f.pendingDigests[t] = true
 		}
 	}
 }
 
-// begin returns where to start with a territory of which tombstones and markers
-// are there above kept.
-func (f *Feed) begin(t crm.TerritoryID, granted, head, kept crm.Rev) *way {
-	// What is staged may be from another node. The territory is whole there if that
-	// follows from the Cursor and the grant alone, or if the Hello asks for it.
-	whole := f.cursor == 0 || granted > f.cursor || f.resend[t]
-	w := &way{grant: granted, whole: whole || f.cursor < kept}
-	// The staged parts hold no record in a state that was replaced at or below this Rev.
-	current := max(f.cursor, f.resume)
+// newTerritoryFeed returns the starting state for a territory. This node has the territory's tombstones
+// and move-out markers for all revisions after retained.
+func (f *Feed) newTerritoryFeed(t crm.TerritoryID, granted, head, retained crm.Rev) *territoryFeed {
+	// The replica may have received its staged parts from another node. They can be assumed to hold a full
+	// copy of the territory only if every node would have sent one: because of the cursor and the grant, or
+	// because the Hello requests it.
+	full := f.cursor == 0 || granted > f.cursor || f.resend[t]
+	w := &territoryFeed{grantRev: granted, sendInFull: full || f.cursor < retained}
+	// The staged parts hold no record state that was superseded at or below this revision.
+	current := max(f.cursor, f.resumeRev)
 	switch {
-	case !w.whole && !f.wants[t].IsEmpty():
-		w.mend = f.wants[t] // from the beginning
-	case !w.whole:
-		w.at = atEnd(current)
-	case whole && f.staged && current >= granted && current >= kept:
-		w.at = atEnd(f.resume) // the parts up to there were read after the grant
-	case !f.staged:
-		w.skip = head
+	case !w.sendInFull && !f.repairRequests[t].IsEmpty():
+		w.repairBuckets = f.repairRequests[t] // sentUpTo stays zero, so the feed is read from the beginning
+	case !w.sendInFull:
+		w.sentUpTo = endOfRev(current)
+	case full && f.hasStaged && current >= granted && current >= retained:
+		w.sentUpTo = endOfRev(f.resumeRev) // the staged parts were read after the grant, so continue after them
+	case !f.hasStaged:
+		w.skipRemovalsUpTo = head
 	default:
-		w.lost = f.upto < kept
+		w.markersMissing = f.upto < retained
 	}
 	return w
 }

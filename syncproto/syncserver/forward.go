@@ -10,88 +10,86 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// codeGap tells the other end of a Link that the node's next number is another
-// one.
+// codeGap reports over a Link that the leader expects a different sequence number from the node.
 const codeGap crm.Code = "gap"
 
-// ForwardOf is the Forward of a Submission.
-func ForwardOf(id uint64, s Submission) *syncproto.Forward {
+// ToForward converts a Submission to a Forward frame.
+func ToForward(id uint64, s Submission) *syncproto.Forward {
 	return &syncproto.Forward{ID: id, Node: s.Node, Incarnation: s.Incarnation, OffsetMillis: s.OffsetMillis, Mutations: s.Mutations}
 }
 
-// SubmissionOf is the Submission of a Forward.
-func SubmissionOf(f *syncproto.Forward) (Submission, error) {
-	_, first, err := nameOf(f.Mutations[0])
+// SubmissionFromForward converts a Forward frame to a Submission.
+func SubmissionFromForward(f *syncproto.Forward) (Submission, error) {
+	_, first, err := mutationID(f.Mutations[0])
 	if err != nil {
 		return Submission{}, &crm.Error{Code: syncproto.CodeFrame, Op: "read forwarded edits", Message: err.Error()}
 	}
-	return Submission{Node: f.Node, Incarnation: f.Incarnation, OffsetMillis: f.OffsetMillis, First: first, Mutations: f.Mutations}, nil
+	return Submission{Node: f.Node, Incarnation: f.Incarnation, OffsetMillis: f.OffsetMillis, FirstSeq: first, Mutations: f.Mutations}, nil
 }
 
-// ForwardedOf carries a Reply, or why there is none.
-func ForwardedOf(id uint64, r Reply, err error) *syncproto.Forwarded {
+// ToForwarded converts a Reply or an error to a Forwarded frame.
+func ToForwarded(id uint64, r Reply, err error) *syncproto.Forwarded {
 	out := &syncproto.Forwarded{ID: id}
 	switch {
-	case errors.Is(err, ErrUnknown):
+	case errors.Is(err, ErrOutcomeUnknown):
 		out.Code, out.Message = crm.CodeTimeout, err.Error()
 	case err != nil:
 		out.Code, out.Message = crm.CodeOf(err), err.Error()
-	case r.Gap != 0:
-		out.Code, r.Last = codeGap, r.Gap-1
-	case r.Fork:
+	case r.ExpectedSeq != 0:
+		out.Code, r.LastSeq = codeGap, r.ExpectedSeq-1
+	case r.Frozen:
 		out.Code = crm.CodeFrozen
 	case r.Fenced != 0:
 		out.Code = crm.CodeFenced
 	}
-	out.LastSeq, out.RaftIndex = r.Last, r.Index
+	out.LastSeq, out.RaftIndex = r.LastSeq, r.RaftIndex
 	return out
 }
 
-// ReplyOf reads what ForwardedOf wrote. The frame has no room for the
-// incarnation that fences: the Reply names the one after the Submission's.
-func ReplyOf(s Submission, f *syncproto.Forwarded) (Reply, error) {
-	r := Reply{Last: f.LastSeq, Index: f.RaftIndex}
+// ReplyFromForwarded is the inverse of ToForwarded. The frame has no field for the incarnation that fenced
+// the node, so the Reply uses the Submission's incarnation plus one.
+func ReplyFromForwarded(s Submission, f *syncproto.Forwarded) (Reply, error) {
+	r := Reply{LastSeq: f.LastSeq, RaftIndex: f.RaftIndex}
 	switch f.Code {
 	case "":
 	case codeGap:
-		r.Gap = f.LastSeq + 1
+		r.ExpectedSeq = f.LastSeq + 1
 	case crm.CodeFrozen:
-		r.Fork = true
+		r.Frozen = true
 	case crm.CodeFenced:
 		r.Fenced = s.Incarnation + 1
 	case crm.CodeTimeout:
-		return Reply{}, &crm.Error{Code: f.Code, Op: "forward edits", Message: f.Message, Err: ErrUnknown}
+		return Reply{}, &crm.Error{Code: f.Code, Op: "forward edits", Message: f.Message, Err: ErrOutcomeUnknown}
 	default:
 		return Reply{}, &crm.Error{Code: f.Code, Op: "forward edits", Message: f.Message}
 	}
 	return r, nil
 }
 
-// maxWork is how many frames of one Link are worked on at once.
-const maxWork = 256
+// maxLinkRequests is how many frames of one Link are processed concurrently.
+const maxLinkRequests = 256
 
-// ServeLink answers the other end of a [Link] until that hangs up: it has Hellos
-// judged, Mutations decided and questions answered by up. The other end is another
-// master.
+// ServeLink serves another master's [Link] until it disconnects. It passes Hellos, mutations and queries
+// to up.
 func (s *Server) ServeLink(ctx context.Context, conn *syncproto.Conn, id auth.Identity, up Upstream) error {
-	return s.serveLink(ctx, conn, id, up, func(n crm.NodeID) error { return s.mayForward(id, n) })
+	return s.serveLink(ctx, conn, id, up, func(n crm.NodeID) error { return s.authorizeMaster(id, n) })
 }
 
-// serveLink serves the nodes that the other end may speak for.
-func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Identity, up Upstream, may func(crm.NodeID) error) error {
-	up = behalf{up, may}
+// serveLink serves a link's requests for the nodes that the peer is authorized to act for.
+func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Identity, up Upstream, authorize func(crm.NodeID) error) error {
+	up = restrictedUpstream{up, authorize}
 	var work sync.WaitGroup
 	defer work.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	context.AfterFunc(ctx, func() { conn.Close() }) // or work may wait for a peer that takes nothing
-	n, c := crm.NodeID(id.Node), &caller{end: cancel}
-	if s.callers.enter(n, c) {
+	context.AfterFunc(ctx, func() { conn.Close() }) // otherwise workers may block on a peer that stopped reading
+	n, c := crm.NodeID(id.Node), &inboundLink{end: cancel}
+	if s.inboundLinks.register(n, c) {
 		s.cfg.Observe.Refused(crm.CodeUnavailable)
 	}
-	defer s.callers.leave(n, c)
-	hellos, room := make(chan *syncproto.Hello, maxWork), make(chan struct{}, maxWork)
-	work.Go(func() { s.greetInOrder(ctx, conn, up, hellos) })
+	defer s.inboundLinks.unregister(n, c)
+	hellos, sem := make(chan *syncproto.Hello, maxLinkRequests), make(chan struct{}, maxLinkRequests)
+	work.Go(func() { s.handshakeInOrder(ctx, conn, up, hellos) })
 	for {
 		f, err := conn.Receive()
 		if err != nil {
@@ -106,33 +104,33 @@ func (s *Server) serveLink(ctx context.Context, conn *syncproto.Conn, id auth.Id
 			continue
 		case *syncproto.Reports:
 			for _, r := range f.Reports {
-				if may(r.Node) == nil {
-					s.cfg.Reported(r.Node, r.Cursor, r.LowBase, r.SeenMillis)
+				if authorize(r.Node) == nil {
+					s.cfg.OnProgress(r.Node, r.Cursor, r.MinPendingSeenRev, r.SeenMillis)
 				}
 			}
 			continue
 		}
-		room <- struct{}{}
+		sem <- struct{}{}
 		work.Go(func() {
-			defer func() { <-room }()
+			defer func() { <-sem }()
 			if a := answerLink(ctx, up, f); a != nil {
-				conn.Send(a) // its failure ends Receive too
+				conn.Send(a) // if this fails, Receive fails too
 			}
 		})
 	}
 }
 
-// maxGreets is how many Hellos of one Link are judged at once: each takes a round
-// of the masters, and a storm brings hundreds.
-const maxGreets = 32
+// maxLinkHandshakes is how many Hellos of one Link are evaluated concurrently. Each takes a round trip
+// among the masters, and a reconnect storm brings hundreds.
+const maxLinkHandshakes = 32
 
-// greetInOrder judges Hellos side by side and answers them in the order they
-// came: a Welcome bears no number.
-func (s *Server) greetInOrder(ctx context.Context, conn *syncproto.Conn, up Upstream, hellos <-chan *syncproto.Hello) {
-	var judging sync.WaitGroup
-	defer judging.Wait()
-	answers := make(chan chan syncproto.Frame, maxGreets)
-	judging.Go(func() { sendInOrder(ctx, conn, answers) })
+// handshakeInOrder evaluates Hellos concurrently and replies in arrival order, because a Welcome has no
+// request ID.
+func (s *Server) handshakeInOrder(ctx context.Context, conn *syncproto.Conn, up Upstream, hellos <-chan *syncproto.Hello) {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	answers := make(chan chan syncproto.Frame, maxLinkHandshakes)
+	workers.Go(func() { sendInOrder(ctx, conn, answers) })
 	for {
 		select {
 		case <-ctx.Done():
@@ -144,8 +142,8 @@ func (s *Server) greetInOrder(ctx context.Context, conn *syncproto.Conn, up Upst
 			case <-ctx.Done():
 				return
 			}
-			judging.Go(func() {
-				f, err := up.Greet(ctx, h)
+			workers.Go(func() {
+				f, err := up.Handshake(ctx, h)
 				if err != nil {
 					f = s.Busy(err)
 				}
@@ -163,7 +161,7 @@ func sendInOrder(ctx context.Context, conn *syncproto.Conn, answers <-chan chan 
 		case answer := <-answers:
 			select {
 			case f := <-answer:
-				conn.Send(f) // its failure ends Receive too
+				conn.Send(f) // if this fails, Receive fails too
 			case <-ctx.Done():
 				return
 			}
@@ -171,16 +169,16 @@ func sendInOrder(ctx context.Context, conn *syncproto.Conn, answers <-chan chan 
 	}
 }
 
-// answerLink returns nil for a frame that asks nothing.
+// answerLink returns the reply to f, or nil if f is not a request.
 func answerLink(ctx context.Context, up Upstream, f syncproto.Frame) syncproto.Frame {
 	switch f := f.(type) {
 	case *syncproto.Forward:
-		sub, err := SubmissionOf(f)
+		sub, err := SubmissionFromForward(f)
 		if err != nil {
-			return ForwardedOf(f.ID, Reply{}, err)
+			return ToForwarded(f.ID, Reply{}, err)
 		}
 		r, err := up.Submit(ctx, sub)
-		return ForwardedOf(f.ID, r, err)
+		return ToForwarded(f.ID, r, err)
 	case *syncproto.Ask:
 		a, err := up.Ask(ctx, f.What)
 		return AnswerTo(f, a, err)
@@ -188,7 +186,7 @@ func answerLink(ctx context.Context, up Upstream, f syncproto.Frame) syncproto.F
 	return nil
 }
 
-// AnswerTo addresses an answer to who asked.
+// AnswerTo builds the reply to q from an answer or an error.
 func AnswerTo(q *syncproto.Ask, a *syncproto.Answer, err error) *syncproto.Answer {
 	out := &syncproto.Answer{ID: q.ID}
 	if err != nil {

@@ -13,48 +13,50 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A site that loses a territory, or gets it anew, in the middle of a catch-up ends
-// with what the masters have, and nothing looks damaged on the way: neither what
-// has moved to that territory nor what has left it since.
-func TestGrants_ChangeAmidACatchUp(t *testing.T) {
+// A site that loses a territory, or is granted it again, during a catch-up converges with the masters and
+// needs no repair. This covers records that moved into or out of that territory.
+func TestGrants_ChangeDuringCatchUp(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		behind func(g *granted) // while the branch is away
-		amid   func(g *granted) // after the first part was read
+		name         string
+		whileOffline func(g *grantFixture) // runs while the replica is offline
+		midCatchUp   func(g *grantFixture) // runs after the first part was read
 	}{
-		{"lost", func(g *granted) { g.patch(accTerr, crm.TextValue("south")); g.patch(accDescription, bulk) }, func(g *granted) { g.grant("north") }},
-		{"given anew", func(g *granted) { g.patch(accDescription, bulk) }, func(g *granted) {
+		{"revoked", func(g *grantFixture) {
+			g.patchAll(accTerritory, crm.TextValue("south"))
+			g.patchAll(accDescription, largeText)
+		}, func(g *grantFixture) { g.grant("north") }},
+		{"granted again", func(g *grantFixture) { g.patchAll(accDescription, largeText) }, func(g *grantFixture) {
 			g.grant("north")
 			g.grant("north", "south")
-			g.patch(accTerr, crm.TextValue("west"))
+			g.patchAll(accTerritory, crm.TextValue("west"))
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			g := newGranted(t, map[string]string{"lost": "north", "given anew": "south"}[c.name])
-			c.behind(g)
+			g := newGrantFixture(t, map[string]string{"revoked": "north", "granted again": "south"}[c.name])
+			c.whileOffline(g)
 			parts := 0
-			g.mangle = func(f syncproto.Frame) []syncproto.Frame {
+			g.intercept = func(f syncproto.Frame) []syncproto.Frame {
 				if b, ok := f.(*syncproto.Batch); ok && !b.Final {
 					if parts++; parts == 1 {
-						c.amid(g)
+						c.midCatchUp(g)
 					}
 				}
 				return []syncproto.Frame{f}
 			}
 			g.must(g.connect())
-			g.must(g.pass(time.Second))
+			g.must(g.advance(time.Second))
 			if n := g.count("↑repair"); n > 0 || parts == 0 {
-				t.Errorf("%d parts, %d repairs", parts, n)
+				t.Errorf("got %d parts and %d repairs, want some parts and no repairs", parts, n)
 			}
-			g.equal()
+			g.checkConverged()
 		})
 	}
 }
 
-// A replica that fetches a territory again, as after a restore of the masters, resumes
-// after a disconnect even if it has not yet reached the Rev of its grant or of the last trim.
-func TestFeed_ResumesAWholeTerritoryBelowTheCursor(t *testing.T) {
-	g := newGranted(t, "north")
+// A replica that fetches a territory again, as after a restore of the masters, resumes after a disconnect
+// even if its staged data has not yet reached the revision of its grant or of the last trim.
+func TestFeed_ResumesFullTerritoryBelowCursor(t *testing.T) {
+	g := newGrantFixture(t, "north")
 	staged := g.fsm.Head() - 10 // the last ten accounts are missing
 	g.grant("south")
 	g.grant("north", "south")
@@ -64,7 +66,7 @@ func TestFeed_ResumesAWholeTerritoryBelowTheCursor(t *testing.T) {
 		north, _, err := tx.TerritoryByCode("north")
 		g.must(err)
 		h := &syncproto.Hello{Node: crm.NodeID(g.id.Node), Cursor: g.fsm.Head(), Staged: staged, Resend: []crm.TerritoryID{north}}
-		b, err := syncserver.NewFeed(new(syncserver.Rosters), g.id.Site, h, &syncproto.Welcome{}).Next(tx)
+		b, err := syncserver.NewFeed(new(syncserver.MembershipCache), g.id.Site, h, &syncproto.Welcome{}).Next(tx)
 		if err == nil && len(b.Items) != 10 {
 			t.Errorf("the feed resumes with %d records, want 10", len(b.Items))
 		}
@@ -72,39 +74,39 @@ func TestFeed_ResumesAWholeTerritoryBelowTheCursor(t *testing.T) {
 	}))
 }
 
-// A granted is a world whose branch holds north and south, and has accounts in
-// one of them.
-type granted struct {
-	*world
+// A grantFixture is a fixture whose replica holds the territories north and south, with accounts in one of
+// them.
+type grantFixture struct {
+	*fixture
 	accounts []crm.RecordID
 }
 
-func newGranted(t *testing.T, territory string) *granted {
-	g := &granted{world: newWorld(t)}
-	g.office(g.create(crm.EntityTerritory, crm.TerritoryCode, crm.TextValue("west"), crm.TerritoryName, crm.TextValue("West")))
+func newGrantFixture(t *testing.T, territory string) *grantFixture {
+	g := &grantFixture{fixture: newFixture(t)}
+	g.commitAtMaster(g.create(crm.EntityTerritory, crm.TerritoryCode, crm.TextValue("west"), crm.TerritoryName, crm.TextValue("West")))
 	g.grant("north", "south")
 	for range 30 {
-		a := g.create(catalog.Account, accName, crm.TextValue("a"), accTerr, crm.TextValue(territory), accDescription, crm.TextValue("a"))
-		g.office(a)
+		a := g.create(catalog.Account, accName, crm.TextValue("a"), accTerritory, crm.TextValue(territory), accDescription, crm.TextValue("a"))
+		g.commitAtMaster(a)
 		g.accounts = append(g.accounts, a.Record)
 	}
 	g.must(g.connect())
-	g.must(g.pass(time.Second))
-	g.hangUp()
+	g.must(g.advance(time.Second))
+	g.disconnect()
 	return g
 }
 
-// bulk is so large that a catch-up with 30 of them goes in parts.
-var bulk = crm.TextValue(strings.Repeat("b", 12_000))
+// largeText is large enough that a catch-up with 30 such values is split into parts.
+var largeText = crm.TextValue(strings.Repeat("b", 12_000))
 
-func (g *granted) grant(territories ...string) {
-	g.office(crm.Op{Kind: crm.OpPatch, Entity: crm.EntitySite, Record: g.site, Seen: crm.Token{Rev: g.fsm.Head()},
+func (g *grantFixture) grant(territories ...string) {
+	g.commitAtMaster(crm.Op{Kind: crm.OpPatch, Entity: crm.EntitySite, Record: g.site, BaseVersion: crm.Version{Rev: g.fsm.Head()},
 		Cells: []crm.Input{{Field: crm.SiteTerritories, Value: crm.ChoicesValue(territories...)}}})
 }
 
-// patch sets a field of every account, one after the other.
-func (g *granted) patch(f crm.FieldID, v crm.Value) {
+// patchAll sets a field of every account, in one mutation per account.
+func (g *grantFixture) patchAll(f crm.FieldID, v crm.Value) {
 	for _, id := range g.accounts {
-		g.office(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: id, Seen: crm.Token{Rev: g.fsm.Head()}, Cells: []crm.Input{{Field: f, Value: v}}})
+		g.commitAtMaster(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: id, BaseVersion: crm.Version{Rev: g.fsm.Head()}, Cells: []crm.Input{{Field: f, Value: v}}})
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// The sustained rate and the burst of one node's handshakes. Each costs the leader a round trip
-// to the other masters, and sometimes a log entry.
+// The sustained rate and the burst size of one node's handshakes. They are limited because each handshake
+// costs the leader a round trip to the other masters, and sometimes a Raft log entry.
 const (
-	handshakeEvery = time.Second
-	handshakeBurst = 16
+	handshakeInterval = time.Second
+	handshakeBurst    = 16
 )
 
 // A handshakeLimiter limits the handshake rate of each node. Its size is bounded by the
@@ -31,7 +31,7 @@ func (h *handshakeLimiter) allow(n crm.NodeID, now time.Time) bool {
 		h.byNode = map[crm.NodeID]*rate.Limiter{}
 	}
 	if h.byNode[n] == nil {
-		h.byNode[n] = rate.NewLimiter(rate.Every(handshakeEvery), handshakeBurst)
+		h.byNode[n] = rate.NewLimiter(rate.Every(handshakeInterval), handshakeBurst)
 	}
 	return h.byNode[n].AllowN(now, 1)
 }

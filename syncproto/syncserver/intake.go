@@ -9,62 +9,62 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// An intake has a replica's pushes decided, one after the other: the half of a
-// conversation that goes up. It does no I/O: what is to be sent and submitted it
-// returns. It belongs to one goroutine.
+// An intake processes a replica's pushes one at a time. It is the inbound half of a session. It does no
+// I/O itself: its methods return an Action with what to send and submit. It is not safe for concurrent
+// use.
 type intake struct {
 	srv         *Server
 	node        crm.NodeID
 	incarnation crm.Incarnation
 
-	taken  crm.Seq  // the newest number that the replica was told is taken
-	missed bool     // a push was turned away: what came behind it has a gap and may come twice
-	first  crm.Seq  // number of rest[0]
-	rest   [][]byte // of the push under way: what is not taken yet
-	flight int      // how many of them are submitted
-	held   int      // bytes reserved of the backlog
+	acked         crm.Seq  // the highest sequence number acknowledged to the replica
+	rejected      bool     // a push was rejected, so gaps and duplicates are expected in later ones
+	firstUnacked  crm.Seq  // sequence number of unacked[0]
+	unacked       [][]byte // unacknowledged mutations of the current push
+	inFlight      int      // number of mutations at the start of unacked that have been submitted
+	reservedBytes int      // bytes reserved in the backlog
 }
 
-// begin takes a push, and what is reserved for it. After an error the
-// conversation is over, once what is to be sent was sent.
-func (i *intake) begin(p arrival, offsetMillis int64) (Act, error) {
+// beginPush starts processing a push and takes over its backlog reservation. After an error, the caller
+// must send the returned frames and end the session.
+func (i *intake) beginPush(p queuedPush, offsetMillis int64) (Action, error) {
 	if p.push == nil {
-		i.missed = true
+		i.rejected = true
 		i.srv.cfg.Observe.Refused(crm.CodeUnavailable)
-		return Act{Send: frames(i.srv.Busy(&crm.Error{Code: crm.CodeUnavailable, Message: "head office is catching up"}))}, nil
+		return Action{Send: frames(i.srv.Busy(&crm.Error{Code: crm.CodeUnavailable, Message: "the cluster is catching up"}))}, nil
 	}
-	i.held = p.size
-	if err := i.check(p.push); err != nil {
-		i.end()
-		return Act{Send: frames(Refusal(err))}, errors.Join(errAnswered, err)
+	i.reservedBytes = p.size
+	if err := i.checkPush(p.push); err != nil {
+		i.finishPush()
+		return Action{Send: frames(Refusal(err))}, errors.Join(errRejected, err)
 	}
-	if p.push.First <= i.taken && !i.missed { // after a reconnect a repeat is ordinary, and taken is 0
+	if p.push.First <= i.acked && !i.rejected { // duplicates are normal after a reconnect, but then acked is 0
 		i.srv.cfg.Observe.Refused(syncproto.CodeFrame)
 	}
-	i.first, i.rest = p.push.First, p.push.Mutations
-	return Act{Submit: i.next(offsetMillis)}, nil
+	i.firstUnacked, i.unacked = p.push.First, p.push.Mutations
+	return Action{Submit: i.nextSubmission(offsetMillis)}, nil
 }
 
-// check returns nil for a push whose Mutations are the node's, in order.
-func (i *intake) check(p *syncproto.Push) error {
+// checkPush verifies that a push holds only the node's own mutations, in order.
+func (i *intake) checkPush(p *syncproto.Push) error {
 	for n, raw := range p.Mutations {
-		node, number, err := nameOf(raw)
+		node, number, err := mutationID(raw)
 		if err != nil {
 			return &crm.Error{Code: syncproto.CodeFrame, Op: "read push", Message: err.Error()}
 		}
 		if seq := p.First + crm.Seq(n); node != i.node || number != seq {
 			return &crm.Error{Code: crm.CodeForbidden, Op: "read push", Item: fmt.Sprintf("edit %d", seq),
-				Message: fmt.Sprintf("it bears node %d and number %d; node %d may only send its own edits, in order", node, number, i.node)}
+				Message: fmt.Sprintf("it has node ID %d and sequence number %d; node %d may only send its own edits, in order", node, number, i.node)}
 		}
 	}
 	return nil
 }
 
-// nameOf returns whose Mutation it is, or whose withheld one, and its number.
-func nameOf(raw []byte) (crm.NodeID, crm.Seq, error) {
-	if crm.IsWithheld(raw) {
-		w, err := crm.DecodeWithheld(raw)
-		return w.Node, w.Seq, err
+// mutationID returns the node and sequence number of an encoded mutation, which may be redacted.
+func mutationID(raw []byte) (crm.NodeID, crm.Seq, error) {
+	if crm.IsRedacted(raw) {
+		redacted, err := crm.DecodeRedacted(raw)
+		return redacted.Node, redacted.Seq, err
 	}
 	m, err := crm.DecodeMutation(raw)
 	if err != nil {
@@ -73,88 +73,89 @@ func nameOf(raw []byte) (crm.NodeID, crm.Seq, error) {
 	return m.Node, m.Seq, nil
 }
 
-// next returns what of the push goes up next, nil at its end.
-func (i *intake) next(offsetMillis int64) *Submission {
-	if len(i.rest) == 0 {
-		i.end()
+// nextSubmission returns the next Submission of the current push, or nil when the push is done.
+func (i *intake) nextSubmission(offsetMillis int64) *Submission {
+	if len(i.unacked) == 0 {
+		i.finishPush()
 		return nil
 	}
-	i.flight = fitting(i.rest)
-	return &Submission{Node: i.node, Incarnation: i.incarnation, OffsetMillis: offsetMillis, First: i.first, Mutations: i.rest[:i.flight]}
+	i.inFlight = countFitting(i.unacked)
+	return &Submission{Node: i.node, Incarnation: i.incarnation, OffsetMillis: offsetMillis, FirstSeq: i.firstUnacked, Mutations: i.unacked[:i.inFlight]}
 }
 
-// replied goes on after what became of the last Submission: with what the leader
-// did not take of it, if it took some. An unknown outcome must be resolved before.
-func (i *intake) replied(r Reply, err error, offsetMillis int64) (Act, error) {
-	if err != nil || !r.Taken() {
-		i.end()
-		return i.notTaken(r, err)
+// handleReply processes the result of the last Submission. If the leader accepted only some of it, the
+// rest is submitted next. err must not be ErrOutcomeUnknown: the caller resubmits until the outcome is
+// known.
+func (i *intake) handleReply(r Reply, err error, offsetMillis int64) (Action, error) {
+	if err != nil || !r.Logged() {
+		i.finishPush()
+		return i.handleRejection(r, err)
 	}
-	taken := i.flight
-	if last := i.first + crm.Seq(i.flight) - 1; i.first <= r.Last && r.Last < last {
-		taken -= int(last - r.Last)
+	acked := i.inFlight
+	if last := i.firstUnacked + crm.Seq(i.inFlight) - 1; i.firstUnacked <= r.LastSeq && r.LastSeq < last {
+		acked -= int(last - r.LastSeq)
 	}
-	i.first, i.rest = i.first+crm.Seq(taken), i.rest[taken:]
-	i.taken = max(i.taken, r.Last)
-	return Act{Send: frames(&syncproto.Pushed{Seq: r.Last}), Submit: i.next(offsetMillis)}, nil
+	i.firstUnacked, i.unacked = i.firstUnacked+crm.Seq(acked), i.unacked[acked:]
+	i.acked = max(i.acked, r.LastSeq)
+	return Action{Send: frames(&syncproto.Pushed{Seq: r.LastSeq}), Submit: i.nextSubmission(offsetMillis)}, nil
 }
 
-// notTaken says why Mutations were not taken, and returns an error if the
-// conversation is over.
-func (i *intake) notTaken(r Reply, err error) (Act, error) {
+// handleRejection returns the frame that explains why mutations were not accepted, and an error if the
+// session must end.
+func (i *intake) handleRejection(r Reply, err error) (Action, error) {
 	switch {
-	case err != nil && Transient(err):
-		i.missed = true
-		return Act{Send: frames(i.srv.Busy(err))}, nil
+	case err != nil && IsTransient(err):
+		i.rejected = true
+		return Action{Send: frames(i.srv.Busy(err))}, nil
 	case err != nil:
-		return Act{Send: frames(Refusal(err))}, errors.Join(errAnswered, err)
-	case r.Gap != 0:
-		if !i.missed {
+		return Action{Send: frames(Refusal(err))}, errors.Join(errRejected, err)
+	case r.ExpectedSeq != 0:
+		if !i.rejected {
 			i.srv.cfg.Observe.Refused(syncproto.CodeFrame)
 		}
-		return Act{Send: frames(&syncproto.Gap{Expected: r.Gap})}, nil
-	case r.Fork:
+		return Action{Send: frames(&syncproto.Gap{Expected: r.ExpectedSeq})}, nil
+	case r.Frozen:
 		advice := FrozenAdvice(i.node)
-		return Act{Send: frames(&syncproto.Frozen{Reason: advice})}, errors.Join(errAnswered, &crm.Error{Code: crm.CodeFrozen, Op: "push", Message: advice})
+		return Action{Send: frames(&syncproto.Frozen{Reason: advice})}, errors.Join(errRejected, &crm.Error{Code: crm.CodeFrozen, Op: "push", Message: advice})
 	}
 	advice := fencedAdvice(i.node)
-	return Act{Send: frames(&syncproto.Fenced{Incarnation: r.Fenced, Reason: advice})}, errors.Join(errAnswered, &crm.Error{Code: crm.CodeFenced, Op: "push", Message: advice})
+	return Action{Send: frames(&syncproto.Fenced{Incarnation: r.Fenced, Reason: advice})}, errors.Join(errRejected, &crm.Error{Code: crm.CodeFenced, Op: "push", Message: advice})
 }
 
-// end gives back what a push holds of the backlog.
-func (i *intake) end() {
-	i.srv.backlog.free(i.held)
-	i.rest, i.held = nil, 0
+// finishPush drops what remains of the current push and releases its backlog reservation.
+func (i *intake) finishPush() {
+	i.srv.backlog.free(i.reservedBytes)
+	i.unacked, i.reservedBytes = nil, 0
 }
 
 func frames(f ...syncproto.Frame) []syncproto.Frame { return f }
 
-// A backlog bounds the bytes of replicas' Mutations that wait for the log, from
-// their arrival on.
+// A backlog limits the total size of received mutations that are not yet in the log.
 type backlog struct{ bytes atomic.Int64 }
 
 const maxBacklog = 16 << 20
 
-// An arrival is a push that waits for its turn.
-type arrival struct {
-	push *syncproto.Push // nil: there was no room for it
-	size int             // bytes reserved of the backlog
+// A queuedPush is a push that is waiting to be processed.
+type queuedPush struct {
+	push *syncproto.Push // nil if the backlog was full
+	size int             // bytes reserved in the backlog
 }
 
-// arrive reserves room for a push, or lets go of it.
-func (b *backlog) arrive(p *syncproto.Push) arrival {
+// reservePush reserves backlog space for a push. If there is not enough, it drops the push and returns the
+// zero queuedPush.
+func (b *backlog) reservePush(p *syncproto.Push) queuedPush {
 	size := 0
 	for _, raw := range p.Mutations {
 		size += len(raw)
 	}
-	if !b.take(size) {
-		return arrival{}
+	if !b.reserve(size) {
+		return queuedPush{}
 	}
-	return arrival{p, size}
+	return queuedPush{p, size}
 }
 
-// take reserves room for n bytes; the caller gives it back with free.
-func (b *backlog) take(n int) bool {
+// reserve reserves n bytes, which the caller must release with free.
+func (b *backlog) reserve(n int) bool {
 	if b.bytes.Add(int64(n)) <= maxBacklog {
 		return true
 	}

@@ -12,195 +12,189 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// linkTimeout bounds a call, dialing included. A connection that does not answer
-// in that time is given up.
+// linkTimeout bounds a call, including dialing. A connection that does not reply in time is closed.
 const linkTimeout = 10 * time.Second
 
-// A Link asks one node above, over one connection that it opens when there is
-// something to ask. It is the [Upstream] of a node that does not lead. Any
-// goroutine may use it.
+// A Link sends requests to one upstream node over a single connection, which it dials on demand. It is the
+// [Upstream] of every node except the leader. It is safe for concurrent use.
 type Link struct {
-	Name   string                                             // of the node above, in errors
+	Name   string                                             // names the upstream node in errors
 	Dial   func(ctx context.Context) (*syncproto.Conn, error) // opens a connection to it
 	Logger *slog.Logger                                       //
 
 	readers sync.WaitGroup
-	mu      sync.Mutex // protects the rest
-	open    *line      // nil: none
+	mu      sync.Mutex // protects the fields below
+	current *linkConn  // nil if neither connected nor dialing
 	closed  bool
 }
 
-// A line is one connection of a Link. Hellos are answered in the order they were
-// sent, other frames by their id.
-type line struct {
-	ready chan struct{}      // closed when conn or err is set
-	abort context.CancelFunc // ends the dialing
-	conn  *syncproto.Conn
-	err   error         // why there is no connection
-	done  chan struct{} // closed when the connection has ended
+// A linkConn is one connection of a Link. Replies to Hellos are matched by order, and other replies by ID.
+type linkConn struct {
+	ready      chan struct{}      // closed when conn or err is set
+	cancelDial context.CancelFunc // cancels the dial
+	conn       *syncproto.Conn
+	err        error         // the dial error
+	done       chan struct{} // closed when the connection has ended
 
-	order  sync.Mutex // held from noting a Hello to having sent it
-	mu     sync.Mutex // protects the rest
-	next   uint64
-	calls  map[uint64]chan syncproto.Frame
-	hellos []chan syncproto.Frame
+	helloMu sync.Mutex // held while queuing and sending a Hello, to keep both in the same order
+	mu      sync.Mutex // protects the fields below
+	lastID  uint64
+	calls   map[uint64]chan syncproto.Frame
+	hellos  []chan syncproto.Frame
 }
 
-// Greet passes a Hello on and returns what the node above made of it.
-func (k *Link) Greet(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
-	return k.exchange(ctx, func(l *line) (chan syncproto.Frame, error) { return l.greet(h) })
+// Handshake forwards a Hello and returns the upstream node's reply.
+func (link *Link) Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error) {
+	return link.exchange(ctx, func(lc *linkConn) (chan syncproto.Frame, error) { return lc.sendHello(h) })
 }
 
-// Submit passes Mutations on. If the Reply is Fenced its incarnation is only one
-// that is not the Submission's.
-func (k *Link) Submit(ctx context.Context, s Submission) (Reply, error) {
-	f, err := k.call(ctx, func(id uint64) syncproto.Frame { return ForwardOf(id, s) })
+// Submit forwards mutations. If Reply.Fenced is nonzero, it differs from the Submission's incarnation but
+// is not necessarily the node's current incarnation.
+func (link *Link) Submit(ctx context.Context, s Submission) (Reply, error) {
+	f, err := link.call(ctx, func(id uint64) syncproto.Frame { return ToForward(id, s) })
 	if err != nil {
 		return Reply{}, err
 	}
 	answer, ok := f.(*syncproto.Forwarded)
 	if !ok {
-		return Reply{}, Unexpected(f)
+		return Reply{}, UnexpectedFrameError(f)
 	}
-	return ReplyOf(s, answer)
+	return ReplyFromForwarded(s, answer)
 }
 
-// Ask passes a question on.
-func (k *Link) Ask(ctx context.Context, what syncproto.AskKind) (*syncproto.Answer, error) {
-	f, err := k.call(ctx, func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: what} })
+// Ask forwards a query.
+func (link *Link) Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error) {
+	f, err := link.call(ctx, func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: kind} })
 	if err != nil {
 		return nil, err
 	}
 	answer, ok := f.(*syncproto.Answer)
 	if !ok {
-		return nil, Unexpected(f)
+		return nil, UnexpectedFrameError(f)
 	}
 	return answer, nil
 }
 
-// Report passes on how far replicas are.
-// Reports are hints: an error means that they may not have arrived.
-func (k *Link) Report(ctx context.Context, reports []syncproto.Report) error {
+// Report forwards the progress of replicas. Reports are hints; an error means that they may not have
+// arrived.
+func (link *Link) Report(ctx context.Context, reports []syncproto.Report) error {
 	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
 	defer cancel()
-	l, err := k.get(ctx)
+	lc, err := link.getOrDial(ctx)
 	if err != nil {
 		return err
 	}
-	stop := context.AfterFunc(ctx, func() { l.conn.Close() })
+	stop := context.AfterFunc(ctx, func() { lc.conn.Close() })
 	defer stop()
-	return l.conn.Send(&syncproto.Reports{Reports: reports})
+	return lc.conn.Send(&syncproto.Reports{Reports: reports})
 }
 
-// Knows returns the newest version that both this node and the one above know,
-// as that one says now.
-func (k *Link) Knows(ctx context.Context) (uint16, error) {
-	var over *line
-	_, err := k.exchange(ctx, func(l *line) (chan syncproto.Frame, error) {
-		over = l
-		return l.ask(func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} })
+// CommonVersion contacts the upstream node and returns the newest protocol version that both support.
+func (link *Link) CommonVersion(ctx context.Context) (uint16, error) {
+	var usedConn *linkConn
+	_, err := link.exchange(ctx, func(lc *linkConn) (chan syncproto.Frame, error) {
+		usedConn = lc
+		return lc.sendRequest(func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} })
 	})
 	if err != nil {
 		return 0, err
 	}
-	return over.conn.Version(), nil
+	return usedConn.conn.Version(), nil
 }
 
-// Close ends the connection, or the dialing, and waits for its goroutine. Calls
-// after it fail.
-func (k *Link) Close() {
-	k.mu.Lock()
-	k.closed = true
-	if k.open != nil {
-		k.open.abort()
+// Close closes the connection or cancels the dial, and waits for its goroutine. Later calls fail.
+func (link *Link) Close() {
+	link.mu.Lock()
+	link.closed = true
+	if link.current != nil {
+		link.current.cancelDial()
 		select {
-		case <-k.open.ready:
-			if k.open.conn != nil {
-				k.open.conn.Close()
+		case <-link.current.ready:
+			if link.current.conn != nil {
+				link.current.conn.Close()
 			}
-		default: // tend sees closed
+		default: // still dialing; run will notice that the Link is closed
 		}
 	}
-	k.mu.Unlock()
-	k.readers.Wait()
+	link.mu.Unlock()
+	link.readers.Wait()
 }
 
-// call sends the frame that make returns for an id, and returns the answer. The
-// error's chain has ErrUnknown if the frame may have arrived.
-func (k *Link) call(ctx context.Context, make func(id uint64) syncproto.Frame) (syncproto.Frame, error) {
-	return k.exchange(ctx, func(l *line) (chan syncproto.Frame, error) { return l.ask(make) })
+// call sends the frame that buildFrame returns for a new ID, and returns the reply. The error wraps
+// ErrOutcomeUnknown if the frame may have arrived.
+func (link *Link) call(ctx context.Context, buildFrame func(id uint64) syncproto.Frame) (syncproto.Frame, error) {
+	return link.exchange(ctx, func(lc *linkConn) (chan syncproto.Frame, error) { return lc.sendRequest(buildFrame) })
 }
 
-func (k *Link) exchange(ctx context.Context, send func(*line) (chan syncproto.Frame, error)) (syncproto.Frame, error) {
+func (link *Link) exchange(ctx context.Context, send func(*linkConn) (chan syncproto.Frame, error)) (syncproto.Frame, error) {
 	ctx, cancel := context.WithTimeout(ctx, linkTimeout)
 	defer cancel()
-	l, err := k.get(ctx)
+	lc, err := link.getOrDial(ctx)
 	if err != nil {
-		return nil, &crm.Error{Code: crm.CodeNoLeader, Op: "reach the leader", Item: k.Name, Message: "it cannot be reached; nothing was changed", Err: err}
+		return nil, &crm.Error{Code: crm.CodeNoLeader, Op: "reach the leader", Item: link.Name, Message: "the node is unreachable; nothing was changed", Err: err}
 	}
-	unknown := func(err error) error {
-		return &crm.Error{Code: crm.CodeTimeout, Op: "ask the leader", Item: k.Name, Message: "it may yet be decided", Err: errors.Join(ErrUnknown, err)}
+	outcomeUnknown := func(err error) error {
+		return &crm.Error{Code: crm.CodeTimeout, Op: "ask the leader", Item: link.Name, Message: "the request may still be committed", Err: errors.Join(ErrOutcomeUnknown, err)}
 	}
-	// A peer that takes nothing any more would hold the sender, and those behind
-	// it, for as long as the kernel's timeout.
-	stop := context.AfterFunc(ctx, func() { l.conn.Close() })
-	answer, err := send(l)
+	// A peer that stopped reading would block this sender, and all others, until the kernel's timeout.
+	stop := context.AfterFunc(ctx, func() { lc.conn.Close() })
+	answer, err := send(lc)
 	stop()
 	if err != nil {
-		l.conn.Close()
-		return nil, unknown(err)
+		lc.conn.Close()
+		return nil, outcomeUnknown(err)
 	}
 	select {
 	case f := <-answer:
 		return f, nil
-	case <-l.done:
-		return nil, unknown(net.ErrClosed)
+	case <-lc.done:
+		return nil, outcomeUnknown(net.ErrClosed)
 	case <-ctx.Done():
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			l.conn.Close()
+			lc.conn.Close()
 		}
-		return nil, unknown(ctx.Err())
+		return nil, outcomeUnknown(ctx.Err())
 	}
 }
 
-// get returns the open line and dials if there is none.
-func (k *Link) get(ctx context.Context) (*line, error) {
-	k.mu.Lock()
-	if k.closed {
-		k.mu.Unlock()
+// getOrDial returns the open connection, and dials if there is none.
+func (link *Link) getOrDial(ctx context.Context) (*linkConn, error) {
+	link.mu.Lock()
+	if link.closed {
+		link.mu.Unlock()
 		return nil, net.ErrClosed
 	}
-	l := k.open
-	if l == nil {
-		l = &line{ready: make(chan struct{}), done: make(chan struct{}), calls: map[uint64]chan syncproto.Frame{}}
-		var dialing context.Context
-		dialing, l.abort = context.WithCancel(ctx)
-		k.open = l
-		k.readers.Go(func() { k.tend(dialing, l) })
+	lc := link.current
+	if lc == nil {
+		lc = &linkConn{ready: make(chan struct{}), done: make(chan struct{}), calls: map[uint64]chan syncproto.Frame{}}
+		var dialCtx context.Context
+		dialCtx, lc.cancelDial = context.WithCancel(ctx)
+		link.current = lc
+		link.readers.Go(func() { link.run(dialCtx, lc) })
 	}
-	k.mu.Unlock()
+	link.mu.Unlock()
 	select {
-	case <-l.ready:
-		return l, l.err
+	case <-lc.ready:
+		return lc, lc.err
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 }
 
-// tend dials and then reads until the line ends. The dialing ends with the ctx
-// of the first caller; the line does not.
-func (k *Link) tend(ctx context.Context, l *line) {
-	defer close(l.done)
-	defer k.forget(l)
-	conn, err := k.Dial(ctx)
-	l.abort()
-	k.mu.Lock()
-	if err == nil && k.closed {
+// run dials and then reads replies until the connection ends. ctx comes from the first caller and cancels
+// only the dial.
+func (link *Link) run(ctx context.Context, lc *linkConn) {
+	defer close(lc.done)
+	defer link.clearConn(lc)
+	conn, err := link.Dial(ctx)
+	lc.cancelDial()
+	link.mu.Lock()
+	if err == nil && link.closed {
 		err = errors.Join(net.ErrClosed, conn.Close())
 	}
-	l.conn, l.err = conn, err
-	close(l.ready)
-	k.mu.Unlock()
+	lc.conn, lc.err = conn, err
+	close(lc.ready)
+	link.mu.Unlock()
 	if err != nil {
 		return
 	}
@@ -208,61 +202,61 @@ func (k *Link) tend(ctx context.Context, l *line) {
 	for {
 		f, err := conn.Receive()
 		if err != nil {
-			k.Logger.Debug("a link to another node ended", "to", k.Name, "error", err)
+			link.Logger.Debug("upstream link closed", "to", link.Name, "error", err)
 			return
 		}
-		l.deliver(f)
+		lc.deliver(f)
 	}
 }
 
-func (k *Link) forget(l *line) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.open == l {
-		k.open = nil
+func (link *Link) clearConn(lc *linkConn) {
+	link.mu.Lock()
+	defer link.mu.Unlock()
+	if link.current == lc {
+		link.current = nil
 	}
 }
 
-func (l *line) ask(make func(id uint64) syncproto.Frame) (chan syncproto.Frame, error) {
+func (lc *linkConn) sendRequest(buildFrame func(id uint64) syncproto.Frame) (chan syncproto.Frame, error) {
 	answer := newAnswer()
-	l.mu.Lock()
-	l.next++
-	id := l.next
-	l.calls[id] = answer
-	l.mu.Unlock()
-	return answer, l.conn.Send(make(id))
+	lc.mu.Lock()
+	lc.lastID++
+	id := lc.lastID
+	lc.calls[id] = answer
+	lc.mu.Unlock()
+	return answer, lc.conn.Send(buildFrame(id))
 }
 
-func (l *line) greet(h *syncproto.Hello) (chan syncproto.Frame, error) {
+func (lc *linkConn) sendHello(h *syncproto.Hello) (chan syncproto.Frame, error) {
 	answer := newAnswer()
-	l.order.Lock()
-	defer l.order.Unlock()
-	l.mu.Lock()
-	l.hellos = append(l.hellos, answer)
-	l.mu.Unlock()
-	return answer, l.conn.Send(h)
+	lc.helloMu.Lock()
+	defer lc.helloMu.Unlock()
+	lc.mu.Lock()
+	lc.hellos = append(lc.hellos, answer)
+	lc.mu.Unlock()
+	return answer, lc.conn.Send(h)
 }
 
 func newAnswer() chan syncproto.Frame { return make(chan syncproto.Frame, 1) }
 
-// deliver gives an answer to who waits for it. Nobody may wait any more.
-func (l *line) deliver(f syncproto.Frame) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var to chan syncproto.Frame
+// deliver passes a reply to its caller, which may have stopped waiting.
+func (lc *linkConn) deliver(f syncproto.Frame) {
+	lc.mu.Lock()
+	defer lc.mu.Unlock()
+	var replyCh chan syncproto.Frame
 	switch f := f.(type) {
 	case *syncproto.Forwarded:
-		to = l.calls[f.ID]
-		delete(l.calls, f.ID)
+		replyCh = lc.calls[f.ID]
+		delete(lc.calls, f.ID)
 	case *syncproto.Answer:
-		to = l.calls[f.ID]
-		delete(l.calls, f.ID)
+		replyCh = lc.calls[f.ID]
+		delete(lc.calls, f.ID)
 	default:
-		if len(l.hellos) > 0 {
-			to, l.hellos = l.hellos[0], l.hellos[1:]
+		if len(lc.hellos) > 0 {
+			replyCh, lc.hellos = lc.hellos[0], lc.hellos[1:]
 		}
 	}
-	if to != nil {
-		to <- f
+	if replyCh != nil {
+		replyCh <- f
 	}
 }

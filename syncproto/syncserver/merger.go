@@ -9,105 +9,106 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A place is a position in the merged feed of some territories, exclusive.
-type place struct {
+// A position is a point in the merged feed of several territories. Reading resumes with the first entry
+// after it.
+type position struct {
 	rev       crm.Rev
 	entity    crm.EntityID
 	id        crm.RecordID
 	territory crm.TerritoryID
 }
 
-// atEnd is the place after everything at rev.
-func atEnd(rev crm.Rev) place {
-	p := place{rev: rev, entity: 1<<16 - 1, territory: 1<<32 - 1}
+// endOfRev returns the position after all entries at rev.
+func endOfRev(rev crm.Rev) position {
+	p := position{rev: rev, entity: 1<<16 - 1, territory: 1<<32 - 1}
 	for i := range p.id {
 		p.id[i] = 0xff
 	}
 	return p
 }
 
-func (p place) compare(q place) int {
+func (p position) compare(q position) int {
 	return cmp.Or(cmp.Compare(p.rev, q.rev), cmp.Compare(p.entity, q.entity), bytes.Compare(p.id[:], q.id[:]), cmp.Compare(p.territory, q.territory))
 }
 
-// A merger yields the feeds of several territories as one, in order of place.
-type merger struct{ runs []*run }
+// A merger merges the feeds of several territories in position order.
+type merger struct{ iterators []*territoryIterator }
 
-// A run is the rest of one territory's feed.
-type run struct {
+// A territoryIterator iterates over the remaining entries of one territory's feed.
+type territoryIterator struct {
 	territory crm.TerritoryID
 	pull      func() (store.FeedEntry, error, bool)
 	stop      func()
 	entry     store.FeedEntry
-	at        place
+	at        position
 }
 
-func (p *packer) merge() (*merger, error) {
+func (p *packer) newMerger() (*merger, error) {
 	m := &merger{}
-	for _, t := range sortedKeys(p.ways) {
-		from := p.ways[t].at
+	for _, t := range sortedKeys(p.territories) {
+		from := p.territories[t].sentUpTo
 		since := from.rev
-		if since > 0 && from != atEnd(since) {
-			since-- // the place lies amid the entries of its Rev
+		if since > 0 && from != endOfRev(since) {
+			since-- // the position is partway through the entries of its revision
 		}
-		r := &run{territory: t}
-		r.pull, r.stop = iter.Pull2(p.tx.Feed(t, since))
-		m.runs = append(m.runs, r)
-		for first := true; first || r.pull != nil && r.at.compare(from) <= 0; first = false {
-			if err := r.advance(); err != nil {
+		it := &territoryIterator{territory: t}
+		it.pull, it.stop = iter.Pull2(p.tx.Feed(t, since))
+		m.iterators = append(m.iterators, it)
+		for first := true; first || it.pull != nil && it.at.compare(from) <= 0; first = false {
+			if err := it.advance(); err != nil {
 				m.stop()
 				return nil, err
 			}
 		}
 	}
-	m.drop()
+	m.reorder()
 	return m, nil
 }
 
-// advance reads the run's next entry; pull is nil when there is none.
-func (r *run) advance() error {
-	e, err, ok := r.pull()
+// advance reads the next entry. If there is none, it sets pull to nil.
+func (it *territoryIterator) advance() error {
+	e, err, ok := it.pull()
 	if err != nil {
 		return err
 	}
 	if !ok {
-		r.pull = nil
+		it.pull = nil
 		return nil
 	}
-	r.entry, r.at = e, place{e.Rev, e.Entity, e.ID, r.territory}
+	it.entry, it.at = e, position{e.Rev, e.Entity, e.ID, it.territory}
 	return nil
 }
 
-// drop forgets the runs that have ended and puts the first in front.
-func (m *merger) drop() {
-	rest := m.runs[:0]
-	for _, r := range m.runs {
-		if r.pull == nil {
-			r.stop()
+// reorder removes exhausted iterators and moves the one with the lowest position to the front.
+func (m *merger) reorder() {
+	active := m.iterators[:0]
+	for _, it := range m.iterators {
+		if it.pull == nil {
+			it.stop()
 			continue
 		}
-		rest = append(rest, r)
-		if n := len(rest) - 1; rest[n].at.compare(rest[0].at) < 0 {
-			rest[0], rest[n] = rest[n], rest[0]
+		active = append(active, it)
+		if n := len(active) - 1; active[n].at.compare(active[0].at) < 0 {
+			active[0], active[n] = active[n], active[0]
 		}
 	}
-	m.runs = rest
+	m.iterators = active
 }
 
-func (m *merger) more() bool { return len(m.runs) > 0 }
+func (m *merger) more() bool { return len(m.iterators) > 0 }
 
-func (m *merger) head() (place, store.FeedEntry) { return m.runs[0].at, m.runs[0].entry }
+func (m *merger) head() (position, store.FeedEntry) { return m.iterators[0].at, m.iterators[0].entry }
 
 func (m *merger) next() error {
-	if err := m.runs[0].advance(); err != nil {
+	if err := m.iterators[0].advance(); err != nil {
 		return err
 	}
-	m.drop()
+	m.reorder()
 	return nil
 }
 
 func (m *merger) stop() {
-	for _, r := range m.runs {
-		r.stop()
+	for _, it := range m.iterators {
+		it.stop()
 	}
 }

@@ -2,39 +2,39 @@ package syncserver
 
 import "time"
 
-// offsets estimates how far the own clock is ahead of a node's. A round trip
-// that took long says little, so the quickest of the last ones counts.
-type offsets struct {
-	samples [8]offsetSample
-	n       int
-	first   int64 // milliseconds, before there is a sample
+// An offsetEstimator estimates how far the local clock is ahead of a peer's clock. Slow round trips are
+// imprecise, so it uses the recent sample with the shortest round trip.
+type offsetEstimator struct {
+	samples       [8]offsetSample
+	sampleCount   int
+	initialMillis int64 // initial estimate in milliseconds, used until there is a sample
 }
 
 type offsetSample struct{ offset, rtt time.Duration }
 
-func (o *offsets) guess(ms int64) { o.first = ms }
+func (o *offsetEstimator) setInitial(ms int64) { o.initialMillis = ms }
 
-func (o *offsets) sample(offset, rtt time.Duration) {
-	o.samples[o.n%len(o.samples)] = offsetSample{offset, rtt}
-	o.n++
+func (o *offsetEstimator) addSample(offset, rtt time.Duration) {
+	o.samples[o.sampleCount%len(o.samples)] = offsetSample{offset, rtt}
+	o.sampleCount++
 }
 
-// best returns the estimate in milliseconds.
-func (o *offsets) best() int64 {
-	s, ok := o.quickest()
+// estimateMillis returns the estimated offset in milliseconds.
+func (o *offsetEstimator) estimateMillis() int64 {
+	s, ok := o.fastest()
 	if !ok {
-		return o.first
+		return o.initialMillis
 	}
 	return s.offset.Milliseconds()
 }
 
-// quickest returns the sample of the shortest round trip.
-func (o *offsets) quickest() (offsetSample, bool) {
-	if o.n == 0 {
+// fastest returns the sample with the shortest round trip.
+func (o *offsetEstimator) fastest() (offsetSample, bool) {
+	if o.sampleCount == 0 {
 		return offsetSample{}, false
 	}
 	best := o.samples[0]
-	for _, s := range o.samples[:min(o.n, len(o.samples))] {
+	for _, s := range o.samples[:min(o.sampleCount, len(o.samples))] {
 		if s.rtt < best.rtt {
 			best = s
 		}

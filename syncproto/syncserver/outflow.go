@@ -9,43 +9,43 @@ import (
 )
 
 const (
-	// heartbeatEvery is the time between two questions to a replica.
-	heartbeatEvery = 30 * time.Second
-	// lazyHead is how long a replica may not be told of a head that changes nothing
-	// for it, so that an idle branch costs little while others work.
-	lazyHead = 200 * time.Millisecond
+	// heartbeatInterval is the time between heartbeats to a replica.
+	heartbeatInterval = 30 * time.Second
+	// headReportDelay is how long a new revision that does not affect a replica may go unreported. This limits
+	// the traffic to an idle replica while others are busy.
+	headReportDelay = 200 * time.Millisecond
 )
 
-// An outflow says when a replica is sent what: batches and questions. It is the
-// half of a conversation that comes down, and belongs to one goroutine.
+// An outflow schedules the batches and heartbeats for a replica. It is the outbound half of a session, and
+// is not safe for concurrent use.
 type outflow struct {
-	srv     *Server
-	feed    *Feed
-	version uint16 // the version of the session
-	most    uint16 // the newest that both sides know
+	srv        *Server
+	feed       *Feed
+	version    uint16 // the session's protocol version
+	maxVersion uint16 // the newest version that both sides support
 
-	read   bool      // a batch was read
-	head   crm.Rev   // its To
-	more   bool      // it was a part, and was sent
-	lazyAt time.Time // when a head that changes nothing is told; zero: no such head
-	beatAt time.Time // of the next question
+	hasReadBatch      bool      // a batch has been read since the session started or the feed was rewound
+	lastReadRev       crm.Rev   // Batch.To of the last batch read, whether or not it was sent
+	lastBatchNonFinal bool      // the last batch sent was not final, so more parts follow
+	reportHeadAt      time.Time // when to report a revision that does not affect the replica; zero if there is none
+	heartbeatAt       time.Time // when the next heartbeat is due
 
-	unapplied
-	repairs repairs
+	unappliedBatches
+	repairs repairLimiter
 }
 
 func newOutflow(s *Server, site string, h *syncproto.Hello, w *syncproto.Welcome, now time.Time) outflow {
-	f := NewFeed(&s.rosters, site, h, w)
-	f.server, f.part = s.cfg.Relay, s.cfg.PartSize
-	return outflow{srv: s, feed: f, version: w.Proto, most: min(h.ProtoMax, s.cfg.Protocol), beatAt: now, repairs: repairs{left: repairBurst, at: now}}
+	f := NewFeed(&s.memberships, site, h, w)
+	f.relayID, f.partSize = s.cfg.Relay, s.cfg.PartSize
+	return outflow{srv: s, feed: f, version: w.Proto, maxVersion: min(h.ProtoMax, s.cfg.Protocol), heartbeatAt: now, repairs: repairLimiter{tokens: repairBurst, refilledAt: now}}
 }
 
-// due returns what is to be sent now: a question, and at most one batch.
+// due returns the frames to send now: at most one heartbeat and one batch.
 func (o *outflow) due(now time.Time) ([]syncproto.Frame, error) {
 	var out []syncproto.Frame
-	if !now.Before(o.beatAt) {
-		o.beatAt = now.Add(heartbeatEvery)
-		if err := o.current(); err != nil {
+	if !now.Before(o.heartbeatAt) {
+		o.heartbeatAt = now.Add(heartbeatInterval)
+		if err := o.checkVersion(); err != nil {
 			return nil, err
 		}
 		out = append(out, &syncproto.Heartbeat{T1: now.UnixMilli(), Head: o.srv.cfg.Head()})
@@ -53,39 +53,38 @@ func (o *outflow) due(now time.Time) ([]syncproto.Frame, error) {
 	if r := o.repairs.due(now); r != nil {
 		o.rewind(r)
 	}
-	b, err := o.batch(now)
+	b, err := o.dueBatch(now)
 	if b != nil {
 		out = append(out, b)
 	}
 	return out, err
 }
 
-// current returns errOutdated once the log has activated a newer version than the
-// session's that both sides know.
-func (o *outflow) current() error {
-	if o.version >= o.most {
+// checkVersion returns errProtocolOutdated if the cluster version allows a newer protocol version than the
+// session's and both sides support it.
+func (o *outflow) checkVersion() error {
+	if o.version >= o.maxVersion {
 		return nil
 	}
 	return o.srv.cfg.DB.View(func(tx *store.Tx) error {
-		level, err := LevelIn(tx)
-		if err == nil && min(level, o.most) > o.version {
-			err = errOutdated
+		clusterVersion, err := ReadClusterVersion(tx)
+		if err == nil && min(clusterVersion, o.maxVersion) > o.version {
+			err = errProtocolOutdated
 		}
 		return err
 	})
 }
 
-// catchesUp reports whether the next batch may be one of many.
-func (o *outflow) catchesUp() bool { return !o.read || o.more }
+// catchingUp reports whether the next batch may be part of a catch-up.
+func (o *outflow) catchingUp() bool { return !o.hasReadBatch || o.lastBatchNonFinal }
 
-// batch returns the next batch if it must go now. What it returns counts as
-// sent.
-func (o *outflow) batch(now time.Time) (*syncproto.Batch, error) {
-	if !o.more && o.full() {
+// dueBatch returns the next batch and records it as sent. It returns nil if no batch is due.
+func (o *outflow) dueBatch(now time.Time) (*syncproto.Batch, error) {
+	if !o.lastBatchNonFinal && o.atLimit() {
 		return nil, nil
 	}
-	late := !o.lazyAt.IsZero() && !now.Before(o.lazyAt)
-	if o.read && !o.more && !late && o.srv.cfg.Head() == o.head {
+	headReportDue := !o.reportHeadAt.IsZero() && !now.Before(o.reportHeadAt)
+	if o.hasReadBatch && !o.lastBatchNonFinal && !headReportDue && o.srv.cfg.Head() == o.lastReadRev {
 		return nil, nil
 	}
 	var b *syncproto.Batch
@@ -93,53 +92,53 @@ func (o *outflow) batch(now time.Time) (*syncproto.Batch, error) {
 		b, err = o.feed.Next(tx)
 		return err
 	})
-	if crm.CodeOf(err) == crm.CodeCorrupt && o.srv.cfg.Damaged != nil {
-		o.srv.cfg.Damaged(err)
+	if crm.CodeOf(err) == crm.CodeCorrupt && o.srv.cfg.OnCorruption != nil {
+		o.srv.cfg.OnCorruption(err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	o.read, o.head = true, b.To
-	for range o.feed.foreign() {
+	o.hasReadBatch, o.lastReadRev = true, b.To
+	for range o.feed.dropUngranted() {
 		o.srv.cfg.Observe.Repair(RepairRefused)
 	}
-	if o.feed.Matters(b) || late && b.To > o.feed.Cursor() {
-		o.more, o.lazyAt = !b.Final, time.Time{}
-		o.feed.Sent(b)
-		o.sent(b)
+	if o.feed.IsUrgent(b) || headReportDue && b.To > o.feed.Cursor() {
+		o.lastBatchNonFinal, o.reportHeadAt = !b.Final, time.Time{}
+		o.feed.RecordSent(b)
+		o.recordSent(b)
 		return b, nil
 	}
-	if late {
-		o.lazyAt = time.Time{}
+	if headReportDue {
+		o.reportHeadAt = time.Time{}
 	}
-	if b.To > o.feed.Cursor() && o.lazyAt.IsZero() {
-		o.lazyAt = now.Add(lazyHead)
+	if b.To > o.feed.Cursor() && o.reportHeadAt.IsZero() {
+		o.reportHeadAt = now.Add(headReportDelay)
 	}
 	return nil, nil
 }
 
-// heard takes a Repair; one before it that was not answered is forgotten.
-func (o *outflow) heard(r *syncproto.Repair) {
-	o.srv.cfg.Observe.Repair(RepairAsked)
+// queueRepair queues a Repair, replacing any unanswered one.
+func (o *outflow) queueRepair(r *syncproto.Repair) {
+	o.srv.cfg.Observe.Repair(RepairRequested)
 	o.repairs.waiting = r
 }
 
-// rewind has the next final batch answer a Repair.
+// rewind rewinds the feed, so that the next final batch answers the Repair.
 func (o *outflow) rewind(r *syncproto.Repair) {
-	o.srv.cfg.Logger.Warn("a replica does not hold what this node does and is sent it again", "node", o.feed.node, "territories", len(r.Wants), "from", r.Cursor)
+	o.srv.cfg.Logger.Warn("replica's data differs from this node's; resending it", "node", o.feed.node, "territories", len(r.Territories), "from", r.Cursor)
 	o.srv.cfg.Observe.Repair(RepairAnswered)
 	o.feed.Rewind(r)
-	o.read, o.more, o.lazyAt, o.unapplied = false, false, time.Time{}, unapplied{}
+	o.hasReadBatch, o.lastBatchNonFinal, o.reportHeadAt, o.unappliedBatches = false, false, time.Time{}, unappliedBatches{}
 }
 
-// next is when due must be asked again, if nothing changes before.
+// next returns when to call due again if nothing changes first.
 func (o *outflow) next(now time.Time) time.Time {
-	if o.more {
+	if o.lastBatchNonFinal {
 		return now
 	}
-	next := o.beatAt
-	if !o.lazyAt.IsZero() && o.lazyAt.Before(next) && !o.full() {
-		next = o.lazyAt
+	next := o.heartbeatAt
+	if !o.reportHeadAt.IsZero() && o.reportHeadAt.Before(next) && !o.atLimit() {
+		next = o.reportHeadAt
 	}
 	if at, waiting := o.repairs.next(); waiting && at.Before(next) {
 		next = at
@@ -147,9 +146,9 @@ func (o *outflow) next(now time.Time) time.Time {
 	return next
 }
 
-// answer completes the answer to a question that came at q.T2.
-func (o *outflow) answer(q *syncproto.Heartbeat, now time.Time) *syncproto.Heartbeat {
+// heartbeatReply turns a heartbeat request, received at q.T2, into its reply.
+func (o *outflow) heartbeatReply(q *syncproto.Heartbeat, now time.Time) *syncproto.Heartbeat {
 	q.Reply, q.T3, q.Head = true, now.UnixMilli(), o.srv.cfg.Head()
-	q.AgeMillis = o.srv.age()
+	q.AgeMillis = o.srv.headAgeMillis()
 	return q
 }

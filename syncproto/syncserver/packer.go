@@ -9,44 +9,42 @@ import (
 // A packer fills one batch from one transaction.
 type packer struct {
 	*Feed
-	tx    *store.Tx
-	batch *syncproto.Batch
-	left  int // bytes
+	tx        *store.Tx
+	batch     *syncproto.Batch
+	remaining int // remaining space, in bytes
 }
 
-// outcomes lists what became of the replica's Mutations since the Cursor, where
-// that is more than acceptance. If that does not fit, the batch becomes a part
-// without records.
-func (p *packer) outcomes() error {
-	for o, err := range p.tx.Outcomes(p.node, max(p.decided, p.noted)) {
+// addOwnOutcomes adds the outcomes of the replica's mutations since the cursor, except for mutations that
+// were simply accepted. If they do not fit, the batch becomes a non-final batch without records.
+func (p *packer) addOwnOutcomes() error {
+	for o, err := range p.tx.Outcomes(p.node, max(p.sentDecidedSeq, p.sentOutcomeSeq)) {
 		if err != nil {
 			return err
 		}
-		if o.Rev <= p.cursor || o.Rev > p.batch.To { // a relay that catches up has later ones already
+		if o.Rev <= p.cursor || o.Rev > p.batch.To { // a relay that is catching up already has outcomes after To
 			continue
 		}
-		if !p.tell(o) {
-			p.cut(p.upto)
+		if !p.addOutcome(o) {
+			p.makeNonFinal(p.upto)
 			return nil
 		}
 	}
 	return nil
 }
 
-// tell adds an outcome if there is room, which there is for one.
-func (p *packer) tell(o crm.Outcome) bool {
-	if p.left -= syncproto.OutcomeSize(o); p.left < 0 && len(p.batch.Outcomes) > 0 {
+// addOutcome adds an outcome if it fits. The first one always fits.
+func (p *packer) addOutcome(o crm.Outcome) bool {
+	if p.remaining -= syncproto.OutcomeSize(o); p.remaining < 0 && len(p.batch.Outcomes) > 0 {
 		return false
 	}
-	p.left = max(p.left, 0)
+	p.remaining = max(p.remaining, 0)
 	p.batch.Outcomes = append(p.batch.Outcomes, o)
 	return true
 }
 
-// items adds changed records in order of the feed. If they do not fit, the batch
-// becomes a part.
-func (p *packer) items() error {
-	m, err := p.merge()
+// addItems adds changed records in feed order. If they do not all fit, the batch becomes non-final.
+func (p *packer) addItems() error {
+	m, err := p.newMerger()
 	if err != nil {
 		return err
 	}
@@ -58,14 +56,14 @@ func (p *packer) items() error {
 			return err
 		}
 		if ok {
-			if p.left -= it.Size(); p.left < 0 && len(p.batch.Items) > 0 {
-				p.cut(at.rev - 1)
+			if p.remaining -= it.Size(); p.remaining < 0 && len(p.batch.Items) > 0 {
+				p.makeNonFinal(at.rev - 1)
 				return nil
 			}
 			p.batch.Items = append(p.batch.Items, it)
 		}
-		p.Feed.digests[at.territory] = true
-		p.advance(at)
+		p.Feed.pendingDigests[at.territory] = true
+		p.markSentUpTo(at)
 		if err := m.next(); err != nil {
 			return err
 		}
@@ -73,27 +71,26 @@ func (p *packer) items() error {
 	return nil
 }
 
-// advance notes that everything up to at has been sent.
-func (p *packer) advance(at place) {
-	for _, w := range p.ways {
-		if w.at.compare(at) < 0 {
-			w.at = at
+// markSentUpTo records that everything up to the given position has been sent, in all territories.
+func (p *packer) markSentUpTo(at position) {
+	for _, state := range p.territories {
+		if state.sentUpTo.compare(at) < 0 {
+			state.sentUpTo = at
 		}
 	}
 }
 
-// cut makes the batch a part, with which all records up to a Rev were sent. What
-// a part cannot say waits for the final one.
-func (p *packer) cut(upto crm.Rev) {
-	p.batch.Final, p.batch.Upto, p.batch.Nodes, p.batch.Trimmed = false, upto, nil, 0
+// makeNonFinal makes the batch non-final, covering all records up to the revision upto. It clears the
+// fields that only a final batch may carry.
+func (p *packer) makeNonFinal(upto crm.Rev) {
+	p.batch.Final, p.batch.Upto, p.batch.Nodes, p.batch.TrimmedRev = false, upto, nil, 0
 }
 
-// item returns what the replica must be told of an entry; ok is false if that
-// is nothing.
+// item returns the item to send for a feed entry; ok is false if the replica does not need one.
 func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.Item, ok bool, err error) {
-	w := p.ways[t]
-	below, mends := entry.Rev <= p.cursor && !w.mend.IsEmpty(), w.mend.Has(p.tx.BucketOf(entry.ID))
-	if below && (entry.Left || !mends) {
+	state := p.territories[t]
+	beforeCursor, repairing := entry.Rev <= p.cursor && !state.repairBuckets.IsEmpty(), state.repairBuckets.Has(p.tx.BucketOf(entry.ID))
+	if beforeCursor && (entry.MovedOut || !repairing) {
 		return it, false, nil
 	}
 	r, err := p.tx.Record(entry.Entity, entry.ID)
@@ -102,41 +99,41 @@ func (p *packer) item(t crm.TerritoryID, entry store.FeedEntry) (it syncproto.It
 	}
 	it = syncproto.Item{Kind: syncproto.ItemRecord, Entity: entry.Entity, ID: entry.ID}
 	switch {
-	case entry.Left:
-		if entry.Rev <= w.skip || r != nil && p.told(r) && !p.circle.relays {
-			return it, false, nil // never sent, or its new territory's feed had it
+	case entry.MovedOut:
+		if entry.Rev <= state.skipRemovalsUpTo || r != nil && p.alreadySent(r) && !p.downstream.isRelay {
+			return it, false, nil // the record was never sent, or its new territory's feed already covered it
 		}
 		it.Kind, it.Rev = syncproto.ItemLeft, entry.Rev
 		it.Territory = t
 		return it, true, nil
 	case r == nil:
-		return it, false, &crm.Error{Code: crm.CodeCorrupt, Op: "read feed", Item: entry.ID.String(), Message: "the feed names a record that is not there; run `tradepost check`"}
+		return it, false, &crm.Error{Code: crm.CodeCorrupt, Op: "read feed", Item: entry.ID.String(), Message: "the feed refers to a missing record; run `tradepost node check`"}
 	case r.Deleted:
-		if entry.Rev <= w.skip || below {
+		if entry.Rev <= state.skipRemovalsUpTo || beforeCursor {
 			return it, false, nil
 		}
 		it.Kind = syncproto.ItemDeleted
 	}
-	// A tombstone is in no digest, so it goes whole: it must not be made of what a
-	// replica holds and nobody can compare any more.
-	if !w.whole && !mends && !r.Deleted {
+	// Always send tombstones in full. Digests do not cover them, so a tombstone merged with the replica's
+	// corrupt data would go undetected.
+	if !state.sendInFull && !repairing && !r.Deleted {
 		r, it.Partial = syncproto.Delta(r, p.cursor)
 	}
 	it.Body = crm.AppendRecord(nil, r)
 	return it, true, nil
 }
 
-// told reports whether the feed of its territory has told the replica what became
-// of r. That it is going to is not enough: the territory may be lost before.
-func (p *packer) told(r *crm.Record) bool {
-	w := p.ways[r.Territory]
-	return w != nil && !(r.Deleted && r.Stamp.Rev <= w.skip) && place{r.Stamp.Rev, r.Entity, r.ID, r.Territory}.compare(w.at) <= 0
+// alreadySent reports whether the feed of r's territory has already sent r's current state. It is not
+// enough that the feed will send it later, because the grant may be revoked first.
+func (p *packer) alreadySent(r *crm.Record) bool {
+	state := p.territories[r.Territory]
+	return state != nil && !(r.Deleted && r.Stamp.Rev <= state.skipRemovalsUpTo) && position{r.Stamp.Rev, r.Entity, r.ID, r.Territory}.compare(state.sentUpTo) <= 0
 }
 
-// digests adds those of the territories that changed since they were last sent.
-func (p *packer) digests() error {
-	for _, t := range sortedKeys(p.Feed.digests) {
-		if p.ways[t] == nil {
+// addDigests adds the digests of the territories that changed since their digest was last sent.
+func (p *packer) addDigests() error {
+	for _, t := range sortedKeys(p.Feed.pendingDigests) {
+		if p.territories[t] == nil {
 			continue
 		}
 		d, err := p.tx.Digest(t)
@@ -150,10 +147,10 @@ func (p *packer) digests() error {
 	return nil
 }
 
-// sums adds the bucket sums that a Repair wants, of the territories granted.
-func (p *packer) sums() error {
-	for _, t := range sortedKeys(p.wants) {
-		if !p.wants[t].IsEmpty() || p.ways[t] == nil {
+// addBucketSums adds the bucket sums that a Repair requested, for granted territories only.
+func (p *packer) addBucketSums() error {
+	for _, t := range sortedKeys(p.repairRequests) {
+		if !p.repairRequests[t].IsEmpty() || p.territories[t] == nil {
 			continue
 		}
 		buckets, err := p.tx.Buckets(t)

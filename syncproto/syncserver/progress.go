@@ -7,40 +7,41 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A progress is how far a replica has come, and how its clock compares.
+// A progress tracks a replica's replication position and clock offset.
 type progress struct {
-	applied crm.Rev // Cursor that the replica reported
-	lowBase crm.Rev
-	sent    crm.Rev // To of the last final Batch sent
-	most    crm.Rev // the highest that sent was: a repair goes back
-	heard   time.Time
-	clock   offsets
+	applied           crm.Rev // cursor that the replica reported
+	minPendingSeenRev crm.Rev
+	sent              crm.Rev // Batch.To of the last final batch sent
+	maxSent           crm.Rev // the highest value that sent has had; a repair can lower sent
+	lastSeen          time.Time
+	clockOffset       offsetEstimator
 }
 
 func newProgress(h *syncproto.Hello, w *syncproto.Welcome, now time.Time) progress {
-	p := progress{lowBase: h.LowBase, heard: now}
+	p := progress{minPendingSeenRev: h.MinPendingSeenRev, lastSeen: now}
 	if h.Timeline == w.Timeline {
-		p.applied, p.sent, p.most = h.Cursor, h.Cursor, h.Cursor
+		p.applied, p.sent, p.maxSent = h.Cursor, h.Cursor, h.Cursor
 	}
-	// Until a heartbeat was answered the Hello is all there is to compare clocks
-	// by; its way here makes the replica's clock look slow by so much.
-	p.clock.guess(w.Received - h.Sent)
+	// Until the first heartbeat reply, estimate the offset from the Hello. Its transit time makes the
+	// replica's clock look slower than it is.
+	p.clockOffset.setInitial(w.Received - h.Sent)
 	return p
 }
 
-// sending notes up to where the replica is sent everything.
-func (p *progress) sending(to crm.Rev) { p.sent, p.most = to, max(p.most, to) }
+// recordSending records that everything up to the given revision is being sent.
+func (p *progress) recordSending(to crm.Rev) { p.sent, p.maxSent = to, max(p.maxSent, to) }
 
-// report takes what the replica says it has applied: never more than was sent. It
-// returns false for what cannot be.
-func (p *progress) report(f *syncproto.Applied) (possible bool) {
-	p.applied, p.lowBase = max(p.applied, min(f.Cursor, p.sent)), f.LowBase
-	return f.Cursor <= p.most
+// recordApplied records the replica's applied cursor, capped at what was sent. It returns false if the
+// cursor is beyond anything ever sent.
+func (p *progress) recordApplied(f *syncproto.Applied) (valid bool) {
+	p.applied, p.minPendingSeenRev = max(p.applied, min(f.Cursor, p.sent)), f.MinPendingSeenRev
+	return f.Cursor <= p.maxSent
 }
 
-// answered measures by the answer to a question that came at now.
-func (p *progress) answered(f *syncproto.Heartbeat, now time.Time) (rtt time.Duration) {
+// recordHeartbeat samples the clock offset from a heartbeat reply received at now, and returns the
+// round-trip time.
+func (p *progress) recordHeartbeat(f *syncproto.Heartbeat, now time.Time) (rtt time.Duration) {
 	ahead, rtt := syncproto.Offset(f.T1, f.T2, f.T3, now.UnixMilli())
-	p.clock.sample(-ahead, rtt)
+	p.clockOffset.addSample(-ahead, rtt)
 	return rtt
 }

@@ -8,26 +8,26 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// count tells the Observer if err is a refusal of a peer, and returns err.
-func (s *Server) count(err error) error {
-	if e, ok := errors.AsType[*crm.Error](err); ok && !Transient(e) && e.Code != crm.CodeInternal {
+// countRefusal notifies the Observer if err rejects a peer, and returns err.
+func (s *Server) countRefusal(err error) error {
+	if e, ok := errors.AsType[*crm.Error](err); ok && !IsTransient(e) && e.Code != crm.CodeInternal {
 		s.cfg.Observe.Refused(e.Code)
 	}
 	return err
 }
 
-// countSilence tells the Observer why there is no first frame, unless the peer
-// just hung up.
-func (s *Server) countSilence(err error) {
+// countFirstFrameError notifies the Observer that the first frame timed out or was invalid. A plain
+// disconnect is not counted.
+func (s *Server) countFirstFrameError(err error) {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		s.cfg.Observe.Refused(crm.CodeTimeout)
 		return
 	}
-	_ = s.count(err)
+	_ = s.countRefusal(err)
 }
 
-// countAnswer tells the Observer if a Hello was answered with a refusal.
-func (s *Server) countAnswer(f syncproto.Frame) {
+// countHelloRefusal notifies the Observer if the reply to a Hello is a rejection.
+func (s *Server) countHelloRefusal(f syncproto.Frame) {
 	switch f := f.(type) {
 	case *syncproto.Refused:
 		s.cfg.Observe.Refused(f.Code)

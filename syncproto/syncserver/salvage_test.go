@@ -18,7 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// Where an entry of the journal has what, in bytes.
+// Byte offsets of the fields of a journal entry.
 const (
 	entryAt       = 4
 	entryChain    = 4 + 8
@@ -26,24 +26,24 @@ const (
 	entryMutation = 4 + 8 + 16 + 8
 )
 
-// rotten changes a bit of the journal's entries, each where it says, while the
-// branch is closed.
-func (m *mender) rotten(bucket string, bits map[crm.Seq]int) {
+// corruptJournal closes the replica, flips one bit at the given offset of each entry, and reopens it.
+func (m *repairFixture) corruptJournal(bucket string, offsets map[crm.Seq]int) {
 	m.t.Helper()
-	m.hangUp()
+	m.disconnect()
 	m.must(m.branch.Close())
-	m.flip(filepath.Join(m.dir, "journal.db"), bucket, bits)
-	m.forget()
+	m.flipBits(filepath.Join(m.dir, "journal.db"), bucket, offsets)
+	m.resetRecording()
 	m.open()
 }
 
-// flip does it to a closed journal.
-func (m *mender) flip(path, bucket string, bits map[crm.Seq]int) {
+// flipBits flips one bit at the given offset of each entry in a closed journal. A negative offset counts
+// from the end of the entry.
+func (m *repairFixture) flipBits(path, bucket string, offsets map[crm.Seq]int) {
 	m.t.Helper()
 	db, err := bolt.Open(path, 0o600, nil)
 	m.must(err)
 	m.must(db.Update(func(tx *bolt.Tx) error {
-		for seq, at := range bits {
+		for seq, at := range offsets {
 			key := binary.BigEndian.AppendUint64(nil, uint64(seq))
 			v := bytes.Clone(tx.Bucket([]byte(bucket)).Get(key))
 			v[(at+len(v))%len(v)] ^= 1
@@ -56,8 +56,8 @@ func (m *mender) flip(path, bucket string, bits map[crm.Seq]int) {
 	m.must(db.Close())
 }
 
-// scrubJournal does a whole round.
-func (m *mender) scrubJournal() (findings int) {
+// scrubJournal scrubs the entire journal.
+func (m *repairFixture) scrubJournal() (findings int) {
 	m.t.Helper()
 	for at, first := []byte(nil), true; first || at != nil; first = false {
 		next, n, err := m.branch.ScrubJournal(m.t.Context(), at, 100)
@@ -67,76 +67,76 @@ func (m *mender) scrubJournal() (findings int) {
 	return findings
 }
 
-// Of three edits made offline the bytes of some are damaged. What can be proven to
-// be whole is sent; what cannot is given up by name, and holds up no other.
-func TestSalvage_OfTheOutbox(t *testing.T) {
-	const last = -2 // a letter of the name: all but the checksums looks right
+// Some of three offline edits are corrupt. Those that can be verified are sent. The others are abandoned
+// and logged, and do not block later edits.
+func TestSalvage_CorruptOutbox(t *testing.T) {
+	const nameOffset = -2 // a character of the account name, counted from the end of the entry, so that only the checksums detect the change
 	for name, tt := range map[string]struct {
-		bits map[crm.Seq]int
-		lost []crm.Seq
+		offsets   map[crm.Seq]int
+		abandoned []crm.Seq
 	}{
-		"the first":                  {map[crm.Seq]int{1: last}, []crm.Seq{1}},
-		"one between":                {map[crm.Seq]int{2: last}, []crm.Seq{2}},
-		"the last":                   {map[crm.Seq]int{3: last}, []crm.Seq{3}},
-		"all":                        {map[crm.Seq]int{1: last, 2: last, 3: last}, []crm.Seq{1, 2, 3}},
-		"the beginning of one":       {map[crm.Seq]int{2: entryMutation}, []crm.Seq{2}},
-		"when one was made":          {map[crm.Seq]int{2: entryAt}, nil},
-		"the hash after one":         {map[crm.Seq]int{2: entryChain}, nil},
-		"the hash after the last":    {map[crm.Seq]int{3: entryChain + 15}, nil},
-		"the checksum, and the rest": {map[crm.Seq]int{1: 0, 2: entryRev, 3: last}, []crm.Seq{3}},
+		"the first":                   {map[crm.Seq]int{1: nameOffset}, []crm.Seq{1}},
+		"the middle one":              {map[crm.Seq]int{2: nameOffset}, []crm.Seq{2}},
+		"the last":                    {map[crm.Seq]int{3: nameOffset}, []crm.Seq{3}},
+		"all":                         {map[crm.Seq]int{1: nameOffset, 2: nameOffset, 3: nameOffset}, []crm.Seq{1, 2, 3}},
+		"the beginning of one":        {map[crm.Seq]int{2: entryMutation}, []crm.Seq{2}},
+		"the timestamp of one":        {map[crm.Seq]int{2: entryAt}, nil},
+		"the hash after one":          {map[crm.Seq]int{2: entryChain}, nil},
+		"the hash after the last":     {map[crm.Seq]int{3: entryChain + 15}, nil},
+		"checksum, revision and body": {map[crm.Seq]int{1: 0, 2: entryRev, 3: nameOffset}, []crm.Seq{3}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newMender(t, 5)
-			m.hangUp()
+			m := newRepairFixture(t, 5)
+			m.disconnect()
 			for _, name := range []string{"first", "second", "third"} {
 				m.commit(m.account(name))
 			}
-			m.rotten("outbox", tt.bits)
-			if n := m.scrubJournal(); n != len(tt.bits) {
-				t.Errorf("the scrub finds %d things", n)
+			m.corruptJournal("outbox", tt.offsets)
+			if n := m.scrubJournal(); n != len(tt.offsets) {
+				t.Errorf("the scrub returned %d findings", n)
 			}
 			_, err := m.branch.Commit(t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{m.account("fourth")}})
-			if crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), "no more edits") {
-				t.Errorf("commit to a damaged journal: %v", err)
+			if crm.CodeOf(err) != crm.CodeCorrupt || !strings.Contains(err.Error(), "does not accept edits") {
+				t.Errorf("commit to a corrupt journal: %v", err)
 			}
-			m.tidy()
+			m.maintain()
 			m.commit(m.account("fifth"))
 			m.must(m.connect())
-			m.must(m.pass(time.Second))
-			m.equal()
+			m.must(m.advance(time.Second))
+			m.checkConverged()
 			for seq := crm.Seq(1); seq <= 4; seq++ {
 				want := crm.Code("")
-				for _, s := range tt.lost {
+				for _, s := range tt.abandoned {
 					if s == seq {
-						want = crm.CodeWithheld
+						want = crm.CodeRedacted
 					}
 				}
 				if o, ok, err := m.branch.Outcome(seq); err != nil || !ok || o.Code != want {
 					t.Errorf("edit %d: %+v %v %v, want code %q", seq, o, ok, err, want)
 				}
 			}
-			if s := m.branch.Status(); s.GivenUp != len(tt.lost) || s.Damage != "" {
-				t.Errorf("%d given up, damage %q", s.GivenUp, s.Damage)
+			if s := m.branch.Status(); s.AbandonedEdits != len(tt.abandoned) || s.Corruption != "" {
+				t.Errorf("%d edits abandoned, damage %q", s.AbandonedEdits, s.Corruption)
 			}
 			log := m.log.String()
-			if n := strings.Count(log, "the bytes of an edit are damaged"); n != len(tt.lost) || n > 0 && !(strings.Contains(log, "Actor:bea") && strings.Contains(log, "Fields:[name]")) {
-				t.Errorf("%d edits are told of:\n%s", n, log)
+			if n := strings.Count(log, "an edit is damaged"); n != len(tt.abandoned) || n > 0 && !(strings.Contains(log, "Actor:bea") && strings.Contains(log, "Fields:[name]")) {
+				t.Errorf("%d edits were logged as corrupt:\n%s", n, log)
 			}
 		})
 	}
 }
 
-// The record of an edit that is given up may never have been anywhere else, so that
-// nothing leaves by which its bytes would be purged later.
-func TestSalvage_LeavesNoBytesOfWhatIsGivenUp(t *testing.T) {
-	m := newMender(t, 5)
-	m.hangUp()
+// An abandoned edit's bytes are erased immediately. Its record may exist nowhere else, so no later purge
+// would remove them.
+func TestSalvage_ErasesAbandonedEdit(t *testing.T) {
+	m := newRepairFixture(t, 5)
+	m.disconnect()
 	m.commit(m.account("CANARY"))
-	m.rotten("outbox", map[crm.Seq]int{1: -2})
+	m.corruptJournal("outbox", map[crm.Seq]int{1: -2})
 	m.scrubJournal()
-	m.tidy()
-	if s := m.branch.Status(); s.GivenUp != 1 {
-		t.Errorf("%d given up", s.GivenUp)
+	m.maintain()
+	if s := m.branch.Status(); s.AbandonedEdits != 1 {
+		t.Errorf("%d edits abandoned", s.AbandonedEdits)
 	}
 	raw, err := os.ReadFile(filepath.Join(m.dir, "journal.db"))
 	m.must(err)
@@ -145,69 +145,69 @@ func TestSalvage_LeavesNoBytesOfWhatIsGivenUp(t *testing.T) {
 	}
 }
 
-// tidy does what there is to be tidied, as the node's own loop does.
-func (m *mender) tidy() {
+// maintain runs maintenance to completion, as the node's background loop does.
+func (m *repairFixture) maintain() {
 	m.t.Helper()
-	for again := time.Duration(0); again == 0; {
+	for retryAfter := time.Duration(0); retryAfter == 0; {
 		var err error
-		again, err = m.branch.Tidy(m.t.Context())
+		retryAfter, err = m.branch.Maintain(m.t.Context())
 		m.must(err)
 	}
 }
 
-// The masters have an edit whose bytes were damaged before the branch heard that it was
-// decided. The branch goes on from there.
-func TestSalvage_OfAnEditThatTheMastersHave(t *testing.T) {
+// An edit is corrupted after the masters committed it, but before the replica learned of that. The replica
+// continues without abandoning it.
+func TestSalvage_AlreadyCommittedEdit(t *testing.T) {
 	for name, tt := range map[string]struct {
-		bits map[crm.Seq]int
+		offsets map[crm.Seq]int
 	}{
-		"alone":              {map[crm.Seq]int{2: -2}},
-		"and the one behind": {map[crm.Seq]int{2: -2, 3: entryAt}},
+		"committed edit only":        {map[crm.Seq]int{2: -2}},
+		"committed and pending edit": {map[crm.Seq]int{2: -2, 3: entryAt}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := &mender{world: newWorld(t), dir: t.TempDir()}
+			m := &repairFixture{fixture: newFixture(t), dir: t.TempDir()}
 			m.must(m.branch.Close())
 			m.open()
 			m.must(m.connect())
-			m.must(m.pass(time.Second))
-			m.mangle = func(f syncproto.Frame) []syncproto.Frame {
+			m.must(m.advance(time.Second))
+			m.intercept = func(f syncproto.Frame) []syncproto.Frame {
 				if _, ok := f.(*syncproto.Batch); ok {
-					return nil // and the line is lost before it comes
+					return nil // the connection drops before the batch arrives
 				}
 				return []syncproto.Frame{f}
 			}
 			m.commit(m.account("first"))
 			m.commit(m.account("second"))
-			m.must(m.pass(time.Second))
-			m.hangUp()
-			m.watch()
+			m.must(m.advance(time.Second))
+			m.disconnect()
+			m.recordFrames()
 			third := m.commit(m.account("third"))
-			m.rotten("outbox", tt.bits)
-			if n := m.scrubJournal(); n != len(tt.bits) {
-				t.Errorf("the scrub finds %d things", n)
+			m.corruptJournal("outbox", tt.offsets)
+			if n := m.scrubJournal(); n != len(tt.offsets) {
+				t.Errorf("the scrub returned %d findings", n)
 			}
 			m.must(m.connect())
-			m.must(m.pass(time.Second))
-			m.tidy()
-			m.must(m.pass(time.Minute))
-			m.equal()
+			m.must(m.advance(time.Second))
+			m.maintain()
+			m.must(m.advance(time.Minute))
+			m.checkConverged()
 			if o, ok, err := m.branch.Outcome(third); err != nil || !ok || o.Kind != crm.Accepted {
-				t.Errorf("the edit behind: %+v %v %v", o, ok, err)
+				t.Errorf("the next edit: %+v %v %v", o, ok, err)
 			}
-			if s := m.branch.Status(); s.GivenUp != 0 || s.Damage != "" {
-				t.Errorf("%d given up, damage %q", s.GivenUp, s.Damage)
+			if s := m.branch.Status(); s.AbandonedEdits != 0 || s.Corruption != "" {
+				t.Errorf("%d edits abandoned, damage %q", s.AbandonedEdits, s.Corruption)
 			}
 		})
 	}
 }
 
-// The overlay is made anew from the outbox, whatever is damaged in it.
-func TestSalvage_OfTheOverlay(t *testing.T) {
-	m := newMender(t, 5)
-	m.hangUp()
+// A corrupt overlay is rebuilt from the outbox.
+func TestSalvage_CorruptOverlay(t *testing.T) {
+	m := newRepairFixture(t, 5)
+	m.disconnect()
 	a := m.account("mine")
 	m.commit(a)
-	m.hangUp()
+	m.disconnect()
 	m.must(m.branch.Close())
 	db, err := bolt.Open(filepath.Join(m.dir, "journal.db"), 0o600, nil)
 	m.must(err)
@@ -218,117 +218,117 @@ func TestSalvage_OfTheOverlay(t *testing.T) {
 		return tx.Bucket([]byte("overlay")).Put(key, v)
 	}))
 	m.must(db.Close())
-	m.open() // which folds all anew
-	if _, err := m.branch.Read(t.Context(), crm.Demand{}, func(r *store.Reader) error { _, err := r.Record(a.Entity, a.Record); return err }); err != nil {
+	m.open() // rebases all pending edits
+	if _, err := m.branch.Read(t.Context(), crm.Consistency{}, func(r *store.Reader) error { _, err := r.Record(a.Entity, a.Record); return err }); err != nil {
 		t.Errorf("read: %v", err)
 	}
-	if m.alarms() != 1 || m.scrubJournal() != 0 {
-		t.Errorf("%d alarms:\n%s", m.alarms(), m.log.String())
+	if m.alertCount() != 1 || m.scrubJournal() != 0 {
+		t.Errorf("%d alarms:\n%s", m.alertCount(), m.log.String())
 	}
 }
 
-// Of a decided edit only restored masters would ask for the bytes; that they are
-// damaged is told, and nothing else changes.
-func TestSalvage_OfTheTail(t *testing.T) {
-	m := newMender(t, 5)
+// The bytes of a decided edit are needed only if the masters are restored. Corruption in them is reported
+// and changes nothing else.
+func TestSalvage_CorruptTail(t *testing.T) {
+	m := newRepairFixture(t, 5)
 	first, second := m.commit(m.account("first")), m.commit(m.account("second"))
-	m.must(m.pass(time.Second))
-	m.rotten("tail", map[crm.Seq]int{first: -1, second: entryRev})
+	m.must(m.advance(time.Second))
+	m.corruptJournal("tail", map[crm.Seq]int{first: -1, second: entryRev})
 	if m.scrubJournal() != 2 {
-		t.Error("the scrub finds something else")
+		t.Error("want 2 scrub findings")
 	}
-	m.tidy()
+	m.maintain()
 	m.must(m.connect())
-	m.must(m.pass(time.Second))
-	m.equal()
+	m.must(m.advance(time.Second))
+	m.checkConverged()
 	journal, _ := m.branch.Files()
-	m.must(journal.View(func(j *store.JTx) error {
-		for seq, withheld := range map[crm.Seq]bool{first: true, second: false} {
-			if e, where, err := j.Entry(seq); err != nil || where != store.InTail || e.Withheld != withheld {
+	m.must(journal.View(func(j *store.JournalTx) error {
+		for seq, redacted := range map[crm.Seq]bool{first: true, second: false} {
+			if e, where, err := j.Entry(seq); err != nil || where != store.InTail || e.Redacted != redacted {
 				t.Errorf("edit %d: %+v %v %v", seq, e, where, err)
 			}
 		}
 		return nil
 	}))
-	if s := m.branch.Status(); s.GivenUp != 0 || s.Damage != "" || m.alarms() != 1 {
-		t.Errorf("%+v, %d alarms", s, m.alarms())
+	if s := m.branch.Status(); s.AbandonedEdits != 0 || s.Corruption != "" || m.alertCount() != 1 {
+		t.Errorf("%+v, %d alarms", s, m.alertCount())
 	}
 }
 
-// A disk that was put back gives its edits new numbers, also one that was given up:
-// its author learns that it is lost, and it holds up no other.
-func TestSalvage_OfADiskThatWasPutBack(t *testing.T) {
-	for lost := range crm.Seq(3) {
-		t.Run(fmt.Sprint(lost), func(t *testing.T) {
-			m := newMender(t, 5)
-			old := m.copyOf(m.dir)
+// A rolled-back disk renumbers its edits, including an abandoned one. Its author learns that it was lost,
+// and it does not block other edits.
+func TestSalvage_RolledBackDisk(t *testing.T) {
+	for abandoned := range crm.Seq(3) {
+		t.Run(fmt.Sprint(abandoned), func(t *testing.T) {
+			m := newRepairFixture(t, 5)
+			old := m.copyDir(m.dir)
 			for range 5 {
 				m.commit(m.account("shipped"))
 			}
-			m.must(m.pass(time.Second))
-			m.hangUp()
+			m.must(m.advance(time.Second))
+			m.disconnect()
 			m.must(m.branch.Close())
 			m.dir = old
 			m.open()
 			for _, name := range []string{"first", "second", "third"} {
 				m.commit(m.account(name))
 			}
-			m.rotten("outbox", map[crm.Seq]int{lost + 1: -2})
+			m.corruptJournal("outbox", map[crm.Seq]int{abandoned + 1: -2})
 			m.scrubJournal()
-			m.tidy()
+			m.maintain()
 			m.must(m.connect())
-			m.must(m.pass(time.Second))
-			m.equal()
+			m.must(m.advance(time.Second))
+			m.checkConverged()
 			for seq := range crm.Seq(3) {
 				want := crm.Code("")
-				if seq == lost {
-					want = crm.CodeWithheld
+				if seq == abandoned {
+					want = crm.CodeRedacted
 				}
 				if o, ok, err := m.branch.Outcome(seq + 1); err != nil || !ok || o.Code != want {
 					t.Errorf("edit %d: %+v %v %v, want code %q", seq+1, o, ok, err, want)
 				}
 			}
-			m.hangUp()
+			m.disconnect()
 			m.must(m.branch.Close())
-			m.open() // which asks the base what is decided
+			m.open() // reads the decided position from the base
 			m.commit(m.account("after"))
 			m.must(m.connect())
-			m.must(m.pass(time.Second))
-			m.equal()
+			m.must(m.advance(time.Second))
+			m.checkConverged()
 		})
 	}
 }
 
-// The same where numbers are left out, because the disk has gone further than the
-// masters: what was given up may be the first that follows, or all.
-func TestSalvage_OfAThawedDisk(t *testing.T) {
-	for name, lost := range map[string]map[crm.Seq]int{"the first": {1: -2}, "the last": {3: -2}, "all": {1: -2, 2: -2, 3: -2}} {
+// Renumbering also works when sequence numbers are skipped because the disk is ahead of the masters. The
+// abandoned edit may be the first, the last or all of them.
+func TestSalvage_ThawedDisk(t *testing.T) {
+	for name, abandoned := range map[string]map[crm.Seq]int{"the first": {1: -2}, "the last": {3: -2}, "all": {1: -2, 2: -2, 3: -2}} {
 		t.Run(name, func(t *testing.T) {
-			m := newMender(t, 5)
-			old := m.copyOf(m.dir)
+			m := newRepairFixture(t, 5)
+			old := m.copyDir(m.dir)
 			m.commit(m.account("shipped"))
-			m.must(m.pass(time.Second))
-			m.hangUp()
+			m.must(m.advance(time.Second))
+			m.disconnect()
 			m.must(m.branch.Close())
 			m.dir = old
 			m.open()
 			for _, name := range []string{"first", "second", "third"} {
 				m.commit(m.account(name))
 			}
-			m.rotten("outbox", lost)
+			m.corruptJournal("outbox", abandoned)
 			m.scrubJournal()
-			m.tidy()
+			m.maintain()
 			if err := m.connect(); crm.CodeOf(err) != crm.CodeFrozen {
-				t.Fatalf("the disk got %v", err)
+				t.Fatalf("connect: got %v, want code frozen", err)
 			}
 			m.apply(master.ThawEntry{Node: branchNode, AtMillis: m.clock.UnixMilli()})
 			m.must(m.connect())
-			m.must(m.pass(time.Second))
-			m.equal()
+			m.must(m.advance(time.Second))
+			m.checkConverged()
 			for seq := crm.Seq(1); seq <= 3; seq++ {
 				want := crm.Code("")
-				if lost[seq] != 0 {
-					want = crm.CodeWithheld
+				if abandoned[seq] != 0 {
+					want = crm.CodeRedacted
 				}
 				if o, ok, err := m.branch.Outcome(seq); err != nil || !ok || o.Code != want {
 					t.Errorf("edit %d: %+v %v %v, want code %q", seq, o, ok, err, want)
@@ -338,31 +338,31 @@ func TestSalvage_OfAThawedDisk(t *testing.T) {
 	}
 }
 
-// A process that ended between the files left decided edits in the outbox, and they
-// are damaged so that not even the hashes after them are known. Nobody asks for them
-// any more, so the node goes on, and nobody is told to make them anew.
-func TestSalvage_OfDecidedEditsInTheOutbox(t *testing.T) {
-	const before = entryMutation + 14 // the hash before it
-	m := newMender(t, 5)
-	m.hangUp()
+// A crash between the base and journal commits left decided edits in the outbox, and they are so corrupt
+// that even their chain hashes are unknown. They are no longer needed, so the node continues and does not
+// ask anyone to redo them.
+func TestSalvage_DecidedEditsInOutbox(t *testing.T) {
+	const entryPrev = entryMutation + 14 // offset of the previous chain hash
+	m := newRepairFixture(t, 5)
+	m.disconnect()
 	for _, name := range []string{"first", "second", "third"} {
 		m.commit(m.account(name))
 	}
-	journal := filepath.Join(m.copyOf(m.dir), "journal.db")
+	journal := filepath.Join(m.copyDir(m.dir), "journal.db")
 	m.must(m.connect())
-	m.must(m.pass(time.Second))
-	m.hangUp()
+	m.must(m.advance(time.Second))
+	m.disconnect()
 	m.must(m.branch.Close())
-	m.flip(journal, "outbox", map[crm.Seq]int{1: -2, 2: before})
+	m.flipBits(journal, "outbox", map[crm.Seq]int{1: -2, 2: entryPrev})
 	m.must(os.Rename(journal, filepath.Join(m.dir, "journal.db")))
-	m.forget()
+	m.resetRecording()
 	m.open()
-	m.tidy()
+	m.maintain()
 	m.commit(m.account("fourth"))
 	m.must(m.connect())
-	m.must(m.pass(time.Second))
-	m.equal()
-	if s := m.branch.Status(); s.GivenUp != 0 || s.Damage != "" || strings.Contains(m.log.String(), "the bytes of an edit") {
-		t.Errorf("%d given up, damage %q:\n%s", s.GivenUp, s.Damage, m.log.String())
+	m.must(m.advance(time.Second))
+	m.checkConverged()
+	if s := m.branch.Status(); s.AbandonedEdits != 0 || s.Corruption != "" || strings.Contains(m.log.String(), "an edit is damaged") {
+		t.Errorf("%d edits abandoned, damage %q:\n%s", s.AbandonedEdits, s.Corruption, m.log.String())
 	}
 }

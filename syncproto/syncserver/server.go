@@ -15,30 +15,29 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A Config is what a Server serves from and whom it asks. All but Relay, Ready,
-// Age, Protocol, PartSize, Logger and Observe must be set; the funcs may be called by any
-// goroutine.
+// Config configures a Server. Relay, Ready, HeadAge, Protocol, PartSize, OnCorruption, Logger and Observe
+// are optional; the other fields are required. The functions must be safe for concurrent use.
 type Config struct {
-	Cluster  string     // the cluster's id
-	DB       *store.DB  // the decided records
-	Protocol uint16     // the newest version that this node speaks; 0: syncproto.MaxVersion
-	Relay    crm.NodeID // this node, if it is a relay; 0: it is a master
-	PartSize int        // at which a catch-up is cut, in bytes, from 1 to 256 KiB; a part holds one record at least. 0: 256 KiB
+	Cluster  string     // the cluster's ID
+	DB       *store.DB  // the committed records
+	Protocol uint16     // the newest version that this node supports; default syncproto.MaxVersion
+	Relay    crm.NodeID // this node's ID if it is a relay; 0 on a master
+	PartSize int        // size in bytes of one part of a catch-up, at most 256 KiB (the default); a part holds at least one record
 	Upstream Upstream
-	Ready    func() error         // of a relay: why nobody can be served now
-	Age      func() time.Duration // how long ago Head was known to be the leader's: 0 at the leader, a millisecond at least elsewhere; nil: this node leads
+	Ready    func() error         // relays only: returns an error while the relay cannot serve
+	HeadAge  func() time.Duration // time since Head was known to match the leader's: 0 on the leader, at least 1 ms elsewhere; nil means always 0
 
-	Head          func() crm.Rev                        // the last Rev committed to DB
-	Changed       func() <-chan struct{}                // closed at the next commit; got before looking at Head
-	Leader        func() (leader crm.NodeID, self bool) // who leads, 0 if nobody is known to, and whether this node does
-	LeaderChanged func() <-chan struct{}                // closed when the leader changes; got before asking
+	Head          func() crm.Rev                        // the last revision committed to DB
+	Changed       func() <-chan struct{}                // returns a channel that is closed at the next commit; call it before Head
+	Leader        func() (leader crm.NodeID, self bool) // the leader (0 if unknown), and whether it is this node
+	LeaderChanged func() <-chan struct{}                // returns a channel that is closed when the leader changes; call it before sending a request
 
-	// Reported is told how far a replica has come: what it applied, the lowest Rev
-	// that its pending edits refer to, and when it was heard, in Unix milliseconds.
-	Reported func(n crm.NodeID, cursor, lowBase crm.Rev, seenMillis int64)
+	// OnProgress receives a replica's progress: its applied cursor, the lowest revision that its pending edits
+	// refer to, and the time of last contact in Unix milliseconds.
+	OnProgress func(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64)
 
-	// Damaged is told that the feed met damage in DB; nil: nobody is.
-	Damaged func(error)
+	// OnCorruption, if not nil, is called when the feed finds corruption in DB.
+	OnCorruption func(error)
 
 	Now     func() time.Time
 	Jitter  func(bound time.Duration) time.Duration // a random duration below bound
@@ -46,21 +45,21 @@ type Config struct {
 	Observe Observer
 }
 
-// An Observer is told what a Server measures. Each func may be nil.
+// An Observer receives a Server's metrics. Each function may be nil.
 type Observer struct {
 	Handshake func(answer syncproto.Kind)
-	Batch     func(*syncproto.Batch) // one was sent
-	Refused   func(crm.Code)         // a replica was refused, or sent what is refused
+	Batch     func(*syncproto.Batch) // a batch was sent
+	Refused   func(crm.Code)         // a replica or one of its frames was rejected
 	RTT       func(site string, rtt time.Duration)
-	Bytes     func(site string, in, out int64) // since the last call
-	Repair    func(what string)                // RepairAsked and so on
+	Bytes     func(site string, in, out int64) // bytes received and sent since the last call
+	Repair    func(event string)               // RepairRequested, RepairAnswered or RepairRefused
 }
 
-// What becomes of Repairs: a replica disagrees, so one of the two is damaged.
+// Repair events. A Repair means that either the replica's data or this node's is corrupt.
 const (
-	RepairAsked    = "asked"
-	RepairAnswered = "answered"
-	RepairRefused  = "refused" // for each territory that the replica may not hold
+	RepairRequested = "requested"
+	RepairAnswered  = "answered"
+	RepairRefused   = "refused" // once per requested territory that is not granted
 )
 
 func (o Observer) withDefaults() Observer {
@@ -85,22 +84,21 @@ func (o Observer) withDefaults() Observer {
 	return o
 }
 
-// A Server serves replicas from one store. Its methods may be called by any
-// goroutine.
+// A Server serves replicas from one store. It is safe for concurrent use.
 type Server struct {
-	cfg        Config
-	rosters    Rosters
-	backlog    backlog
-	handshakes handshakeLimiter
-	callers    callers
-	slots      slots
+	cfg          Config
+	memberships  MembershipCache
+	backlog      backlog
+	handshakes   handshakeLimiter
+	inboundLinks inboundLinks
+	slots        slots
 
-	greetings greetings
+	hellos helloCache
 
-	mu     sync.Mutex // protects what follows
-	byNode map[crm.NodeID]*session
-	ends   int   // calls of EndAll
-	why    error // of the last
+	mu        sync.Mutex // protects what follows
+	sessions  map[crm.NodeID]*session
+	endCount  int   // number of EndAll calls
+	endReason error // reason given in the last one
 }
 
 // New returns a Server. It starts nothing.
@@ -109,51 +107,50 @@ func New(cfg Config) *Server {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	cfg.Protocol = cmp.Or(cfg.Protocol, syncproto.MaxVersion)
-	cfg.PartSize = cmp.Or(cfg.PartSize, partSize)
+	cfg.PartSize = cmp.Or(cfg.PartSize, defaultPartSize)
 	cfg.Observe = cfg.Observe.withDefaults()
-	return &Server{cfg: cfg, byNode: map[crm.NodeID]*session{}}
+	return &Server{cfg: cfg, sessions: map[crm.NodeID]*session{}}
 }
 
-// Rosters returns the cache of who belongs to the cluster.
-func (s *Server) Rosters() *Rosters { return &s.rosters }
+// MembershipCache returns the server's cache of the cluster membership.
+func (s *Server) MembershipCache() *MembershipCache { return &s.memberships }
 
-// Standing reads where a node stands.
-func (s *Server) Standing(n crm.NodeID) (st Standing, err error) {
+// NodeStatus reads a node's membership and replication state.
+func (s *Server) NodeStatus(n crm.NodeID) (st NodeStatus, err error) {
 	err = s.cfg.DB.View(func(tx *store.Tx) (err error) {
-		st, err = s.rosters.Standing(tx, n)
+		st, err = s.memberships.NodeStatus(tx, n)
 		return err
 	})
 	return st, err
 }
 
-// StandingOf reads where a node stands, for a Welcome of the disk that says Hello.
-func (s *Server) StandingOf(h *syncproto.Hello) (st Standing, err error) {
+// NodeStatusFor is like NodeStatus, but also reads the chain history needed for the Welcome to h.
+func (s *Server) NodeStatusFor(h *syncproto.Hello) (st NodeStatus, err error) {
 	err = s.cfg.DB.View(func(tx *store.Tx) (err error) {
-		if st, err = s.rosters.Standing(tx, h.Node); err != nil {
+		if st, err = s.memberships.NodeStatus(tx, h.Node); err != nil {
 			return err
 		}
-		st.Trail, err = trail(tx, st, h)
+		st.ChainHistory, err = readChainHistory(tx, st, h)
 		return err
 	})
 	return st, err
 }
 
 const (
-	// handshakeLimit bounds a handshake's wait for the leader and for this node to
-	// catch up.
-	handshakeLimit = 10 * time.Second
-	// firstFrame bounds the time from the end of TLS's handshake to the first frame.
-	firstFrame = 10 * time.Second
-	// relayWait bounds a relay's wait to catch up with a node that comes to it:
-	// another one may be further.
-	relayWait = time.Second
-	// busyFor is what a replica is asked to wait, give or take half.
-	busyFor = time.Second
+	// handshakeTimeout bounds how long a handshake waits for the leader and for this node to catch up.
+	handshakeTimeout = 10 * time.Second
+	// firstFrameTimeout bounds the time from the end of the TLS handshake to the first frame.
+	firstFrameTimeout = 10 * time.Second
+	// relayCatchUpTimeout bounds how long a relay waits to catch up with a connecting node. It is short,
+	// because another server may be further ahead.
+	relayCatchUpTimeout = time.Second
+	// busyRetryDelay is the mean retry delay in a Busy frame. The jitter is ±50%.
+	busyRetryDelay = time.Second
 )
 
-// ReceiveFirst waits for a connection's first frame, but not for ever.
-func ReceiveFirst(c net.Conn, conn *syncproto.Conn) (syncproto.Frame, error) {
-	if err := c.SetReadDeadline(time.Now().Add(firstFrame)); err != nil {
+// ReceiveFirstFrame receives a connection's first frame, with a timeout.
+func ReceiveFirstFrame(c net.Conn, conn *syncproto.Conn) (syncproto.Frame, error) {
+	if err := c.SetReadDeadline(time.Now().Add(firstFrameTimeout)); err != nil {
 		return nil, err
 	}
 	f, err := conn.Receive()
@@ -163,22 +160,22 @@ func ReceiveFirst(c net.Conn, conn *syncproto.Conn) (syncproto.Frame, error) {
 	return f, c.SetReadDeadline(time.Time{})
 }
 
-// greet answers a replica's Hello. Upstream judges it; without a leader the
-// replica gets its feed nevertheless, unless it must be admitted.
-func (s *Server) greet(ctx context.Context, h *syncproto.Hello, id auth.Identity) syncproto.Frame {
+// handshake returns the reply to a replica's Hello, which the Upstream evaluates. Without a leader the
+// replica still gets its feed, unless it needs admission.
+func (s *Server) handshake(ctx context.Context, h *syncproto.Hello, id auth.Identity) syncproto.Frame {
 	received := s.cfg.Now()
-	ctx, cancel := context.WithTimeout(ctx, handshakeLimit)
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	if f := s.Turn(h, id); f != nil {
+	if f := s.Precheck(h, id); f != nil {
 		return f
 	}
-	if f := s.identify(ctx, h.Node, id); f != nil {
+	if f := s.verifyIdentity(ctx, h.Node, id); f != nil {
 		return f
 	}
-	f, err := s.cfg.Upstream.Greet(ctx, h)
+	f, err := s.cfg.Upstream.Handshake(ctx, h)
 	if err != nil {
-		s.cfg.Logger.Debug("the leader did not judge a replica's Hello", "node", h.Node, "error", err)
-		if f, err = s.JudgeAlone(h); err != nil {
+		s.cfg.Logger.Debug("leader did not evaluate a replica's Hello", "node", h.Node, "error", err)
+		if f, err = s.EvaluateLocally(h); err != nil {
 			return s.Busy(err)
 		}
 	}
@@ -186,22 +183,23 @@ func (s *Server) greet(ctx context.Context, h *syncproto.Hello, id auth.Identity
 	if !ok {
 		return f
 	}
-	if err := s.reach(ctx, s.Goal(h, w)); err != nil {
+	if err := s.waitForRev(ctx, s.RequiredRev(h, w)); err != nil {
 		return s.Busy(err)
 	}
-	return s.Complete(h, w, id, received)
+	return s.CompleteWelcome(h, w, id, received)
 }
 
-// identify turns away a certificate that is not the node's, by all that is decided
-// now. Who judges the Hello does not see the certificate, and after a restore a
-// node's number may be another one's: a stranger's Hello would freeze that one.
-// A node that was removed is left to who judges.
-func (s *Server) identify(ctx context.Context, n crm.NodeID, id auth.Identity) syncproto.Frame {
-	st, err := s.Standing(n)
+// verifyIdentity returns the frame that rejects a certificate that does not match the node's record in the
+// latest committed state, or nil if it matches. The check is made here because the node that evaluates the
+// Hello does not see the certificate. After a restore, a node ID may have been reassigned, and a Hello
+// from its former owner would freeze the new one. A removed node passes this check, and is rejected when
+// its Hello is evaluated.
+func (s *Server) verifyIdentity(ctx context.Context, n crm.NodeID, id auth.Identity) syncproto.Frame {
+	st, err := s.NodeStatus(n)
 	if err != nil {
 		return Refusal(err)
 	}
-	if err := st.Belongs(id); err == nil || crm.CodeOf(err) == crm.CodeRemoved {
+	if err := st.CheckMember(id); err == nil || crm.CodeOf(err) == crm.CodeRemoved {
 		return nil
 	}
 	a, err := s.cfg.Upstream.Ask(ctx, syncproto.AskLeader)
@@ -209,13 +207,13 @@ func (s *Server) identify(ctx context.Context, n crm.NodeID, id auth.Identity) s
 		err = &crm.Error{Code: a.Code, Op: "connect", Message: a.Message}
 	}
 	if err == nil {
-		err = s.reach(ctx, a.Rev)
+		err = s.waitForRev(ctx, a.Rev)
 	}
 	if err != nil {
 		return s.Busy(err)
 	}
-	if st, err = s.Standing(n); err == nil {
-		err = st.Belongs(id)
+	if st, err = s.NodeStatus(n); err == nil {
+		err = st.CheckMember(id)
 	}
 	if err != nil {
 		return Refusal(err)
@@ -223,20 +221,21 @@ func (s *Server) identify(ctx context.Context, n crm.NodeID, id auth.Identity) s
 	return nil
 }
 
-// Goal is the Goal of this server: a relay passes on what the leader says of the node
-// and its edits, and what was decided of them when it is there itself.
-func (s *Server) Goal(h *syncproto.Hello, w *syncproto.Welcome) crm.Rev {
+// RequiredRev is like the function [RequiredRev], except that a relay need not reach the leader's
+// revision. It passes on the leader's state for the node immediately, and sends the outcomes once it has
+// caught up.
+func (s *Server) RequiredRev(h *syncproto.Hello, w *syncproto.Welcome) crm.Rev {
 	if s.cfg.Relay == 0 {
-		return Goal(h, w)
+		return RequiredRev(h, w)
 	}
-	here := *w
-	here.Head = 0
-	return Goal(h, &here)
+	local := *w
+	local.Head = 0
+	return RequiredRev(h, &local)
 }
 
-// Turn returns what turns a Hello away before it is judged: nil if nothing does.
-func (s *Server) Turn(h *syncproto.Hello, id auth.Identity) syncproto.Frame {
-	if err := s.Check(h, id); err != nil {
+// Precheck returns the frame that rejects a Hello before evaluation, or nil.
+func (s *Server) Precheck(h *syncproto.Hello, id auth.Identity) syncproto.Frame {
+	if err := s.CheckHello(h, id); err != nil {
 		return Refusal(err)
 	}
 	if s.cfg.Relay == 0 {
@@ -245,10 +244,10 @@ func (s *Server) Turn(h *syncproto.Hello, id auth.Identity) syncproto.Frame {
 	if err := s.cfg.Ready(); err != nil {
 		return s.Busy(err)
 	}
-	// A relay that lags may know less of the node than those above.
-	st, err := s.Standing(h.Node)
-	if err == nil && st.Listed {
-		err = st.servedBy(s.cfg.Relay)
+	// A lagging relay may know less about the node than its upstream does.
+	st, err := s.NodeStatus(h.Node)
+	if err == nil && st.InMembership {
+		err = st.checkServableBy(s.cfg.Relay)
 	}
 	if crm.CodeOf(err) == CodeNotServed {
 		return Refusal(err)
@@ -256,46 +255,47 @@ func (s *Server) Turn(h *syncproto.Hello, id auth.Identity) syncproto.Frame {
 	return nil
 }
 
-// Check judges of a Hello what needs no state. The error refuses it.
-func (s *Server) Check(h *syncproto.Hello, id auth.Identity) error {
+// CheckHello performs the stateless checks of a Hello: cluster, node ID and protocol version.
+func (s *Server) CheckHello(h *syncproto.Hello, id auth.Identity) error {
 	if h.Cluster != s.cfg.Cluster {
-		return &crm.Error{Code: CodeWrongCluster, Op: "connect", Item: h.Cluster, Message: fmt.Sprintf("this master is of cluster %s; check the address", s.cfg.Cluster)}
+		return &crm.Error{Code: CodeWrongCluster, Op: "connect", Item: h.Cluster, Message: fmt.Sprintf("this master belongs to cluster %s; check the address", s.cfg.Cluster)}
 	}
 	if h.Node != crm.NodeID(id.Node) {
-		return &crm.Error{Code: CodeWrongNode, Op: "connect", Item: fmt.Sprintf("node %d", h.Node), Message: fmt.Sprintf("the certificate is node %d's; each node has its own directory", id.Node)}
+		return &crm.Error{Code: CodeWrongNode, Op: "connect", Item: fmt.Sprintf("node %d", h.Node), Message: fmt.Sprintf("the certificate belongs to node %d; each node needs its own data directory", id.Node)}
 	}
 	_, err := syncproto.Negotiate(syncproto.MinVersion, s.cfg.Protocol, h.ProtoMin, h.ProtoMax)
 	return err
 }
 
-// JudgeAlone judges a Hello by what this node knows. See [Standing.JudgeAlone].
-func (s *Server) JudgeAlone(h *syncproto.Hello) (syncproto.Frame, error) {
-	st, err := s.Standing(h.Node)
+// EvaluateLocally evaluates a Hello against this node's state. See [NodeStatus.EvaluateLocally].
+func (s *Server) EvaluateLocally(h *syncproto.Hello) (syncproto.Frame, error) {
+	st, err := s.NodeStatus(h.Node)
 	if err != nil {
 		return nil, err
 	}
-	return st.JudgeAlone(h)
+	return st.EvaluateLocally(h)
 }
 
-// Goal returns the Rev that a node must have before it serves a replica with the
-// Welcome: where who judged was, and where the replica is, which is never sent
-// back. What is staged may include some of the Rev after Staged.
-func Goal(h *syncproto.Hello, w *syncproto.Welcome) crm.Rev {
-	goal := w.Head
+// RequiredRev returns the revision that a serving node must reach before it sends the Welcome. This is the
+// later of the evaluating node's revision and the replica's, because a replica never moves backward. If
+// the replica has staged data, the result is at least h.Staged+1, because that data may include part of
+// that revision.
+func RequiredRev(h *syncproto.Hello, w *syncproto.Welcome) crm.Rev {
+	required := w.Head
 	if h.Timeline == w.Timeline {
-		goal = max(goal, h.Cursor)
+		required = max(required, h.Cursor)
 		if h.Staged > 0 {
-			goal = max(goal, h.Staged+1)
+			required = max(required, h.Staged+1)
 		}
 	}
-	return goal
+	return required
 }
 
-// reach waits until this node is at rev. The error has code stale.
-func (s *Server) reach(ctx context.Context, rev crm.Rev) error {
+// waitForRev waits until this node reaches rev. The error has code stale.
+func (s *Server) waitForRev(ctx context.Context, rev crm.Rev) error {
 	if s.cfg.Relay != 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, relayWait)
+		ctx, cancel = context.WithTimeout(ctx, relayCatchUpTimeout)
 		defer cancel()
 	}
 	for {
@@ -311,15 +311,15 @@ func (s *Server) reach(ctx context.Context, rev crm.Rev) error {
 	}
 }
 
-// Complete makes a Welcome this node's own, or refuses a bearer of a certificate
-// who does not belong to the cluster. It is to be sent at once.
-func (s *Server) Complete(h *syncproto.Hello, w *syncproto.Welcome, id auth.Identity, received time.Time) syncproto.Frame {
-	st, err := s.Standing(h.Node)
+// CompleteWelcome fills in this node's fields of a Welcome, or returns a rejection if the certificate does
+// not belong to a cluster member. The result holds timestamps, so send it immediately.
+func (s *Server) CompleteWelcome(h *syncproto.Hello, w *syncproto.Welcome, id auth.Identity, received time.Time) syncproto.Frame {
+	st, err := s.NodeStatus(h.Node)
 	if err == nil && s.cfg.Relay != 0 {
-		err = s.relays(st, w)
+		err = s.checkRelay(st, w)
 	}
 	if err == nil {
-		err = st.Belongs(id)
+		err = st.CheckMember(id)
 	}
 	if crm.CodeOf(err) == crm.CodeStale {
 		return s.Busy(err)
@@ -329,74 +329,75 @@ func (s *Server) Complete(h *syncproto.Hello, w *syncproto.Welcome, id auth.Iden
 	}
 	leader, self := s.cfg.Leader()
 	w.Proto = min(w.Proto, h.ProtoMax, s.cfg.Protocol)
-	w.Head, w.Leader, w.Masters = st.Head, self, st.Roster.Hosts(leader, h.Node)
-	w.AgeMillis = s.age()
+	w.Head, w.IsLeader, w.Masters = st.Head, self, st.Membership.CandidateAddresses(leader, h.Node)
+	w.AgeMillis = s.headAgeMillis()
 	w.HelloSent, w.Received, w.Sent = h.Sent, received.UnixMilli(), s.cfg.Now().UnixMilli()
 	return w
 }
 
-// Busy asks a replica to come again later: not all at the same time.
-func (s *Server) Busy(why error) *syncproto.Busy {
-	wait := busyFor/2 + s.cfg.Jitter(busyFor)
-	return &syncproto.Busy{RetryAfterMillis: uint32(wait.Milliseconds()), Reason: why.Error()}
+// Busy returns a frame that asks a replica to retry after a jittered delay.
+func (s *Server) Busy(reason error) *syncproto.Busy {
+	wait := busyRetryDelay/2 + s.cfg.Jitter(busyRetryDelay)
+	return &syncproto.Busy{RetryAfterMillis: uint32(wait.Milliseconds()), Reason: reason.Error()}
 }
 
-// enter makes c the node's session and replaces the one before: its connection may
-// be dead without our knowing.
-func (s *Server) enter(c *session) {
+// register makes c the node's session and replaces the previous one, whose connection may have failed
+// unnoticed.
+func (s *Server) register(c *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if old := s.byNode[c.node]; old != nil {
+	if old := s.sessions[c.node]; old != nil {
 		old.replace(c)
 	}
-	s.byNode[c.node] = c
+	s.sessions[c.node] = c
 }
 
-func (s *Server) leave(c *session) {
+func (s *Server) unregister(c *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.byNode[c.node] == c {
-		delete(s.byNode, c.node)
+	if s.sessions[c.node] == c {
+		delete(s.sessions, c.node)
 	}
 }
 
-// EndAll ends every session and Talk: what the store holds is not what was sent any more.
-func (s *Server) EndAll(why error) {
+// EndAll ends every session and SessionMachine. Call it when the store no longer matches what they have
+// sent.
+func (s *Server) EndAll(reason error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ends, s.why = s.ends+1, why
-	for _, k := range s.byNode {
-		k.end(why)
+	s.endCount, s.endReason = s.endCount+1, reason
+	for _, sess := range s.sessions {
+		sess.end(reason)
 	}
 }
 
-// ended returns how often all sessions were ended, and why the last time.
-func (s *Server) ended() (int, error) {
+// endState returns the number of EndAll calls and the last reason.
+func (s *Server) endState() (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.ends, s.why
+	return s.endCount, s.endReason
 }
 
-// A Status is how a session is.
-type Status struct {
-	Node    crm.NodeID
-	Site    string
-	Since   time.Time
-	Heard   time.Time
-	Applied crm.Rev // Cursor that the replica reported
-	LowBase crm.Rev
-	Sending bool          // a Batch is on its way out
-	RTT     time.Duration // of the quickest of the last heartbeats; 0 before the first
-	Offset  time.Duration // how far this node's clock is ahead of the replica's, by that heartbeat
+// A SessionStatus is a snapshot of one session.
+type SessionStatus struct {
+	Node              crm.NodeID
+	Site              string
+	Since             time.Time
+	LastSeen          time.Time
+	Applied           crm.Rev // cursor that the replica reported
+	MinPendingSeenRev crm.Rev
+	Sending           bool          // a Batch is being sent
+	RTT               time.Duration // round-trip time of the fastest recent heartbeat; 0 before the first reply
+	Offset            time.Duration // how far this node's clock is ahead of the replica's, as measured by that heartbeat
 }
 
-// Sessions returns the sessions by node.
-func (s *Server) Sessions() []Status {
+// Sessions returns the status of each session, sorted by node ID.
+func (s *Server) Sessions() []SessionStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	var out []Status
-	for _, id := range sortedKeys(s.byNode) {
-		out = append(out, s.byNode[id].status())
+	var out []SessionStatus
+	for _, id := range sortedKeys(s.sessions) {
+		out = append(out, s.sessions[id].status())
 	}
 	return out
 }

@@ -15,88 +15,86 @@ import (
 )
 
 const (
-	// maxPushes is how many pushes of a replica wait for the one before.
-	maxPushes = 4
-	// maxBeats is how many questions of a replica wait for the answer; those beyond
-	// go unanswered.
-	maxBeats = 4
-	// maxAsks is how many questions of a replica are answered at once.
-	maxAsks = 16
+	// maxQueuedPushes limits a replica's queued pushes.
+	maxQueuedPushes = 4
+	// maxQueuedHeartbeats limits a replica's queued heartbeat requests. Further ones are dropped.
+	maxQueuedHeartbeats = 4
+	// maxConcurrentAsks limits a replica's concurrent queries.
+	maxConcurrentAsks = 16
 )
 
-// A session serves one replica over one connection: goroutines around the parts
-// of a Talk. The feed and the pushes go their own ways: neither waits for the
-// other.
+// A session serves one replica over one connection, by running the components of a SessionMachine in
+// goroutines. The feed and the pushes never wait for each other.
 type session struct {
-	srv   *Server
-	conn  *syncproto.Conn
-	node  crm.NodeID
-	site  string
-	since time.Time
-	end   context.CancelCauseFunc
-	rest  context.CancelFunc // ends push and feed only
-	in    intake             // of push
-	out   outflow            // of feed
-	vigil vigil              // of watch
+	srv       *Server
+	conn      *syncproto.Conn
+	node      crm.NodeID
+	site      string
+	startedAt time.Time
+	end       context.CancelCauseFunc
+	stopWork  context.CancelFunc // stops only the push and feed loops
+	in        intake             // owned by the push goroutine
+	out       outflow            // owned by the feed goroutine
+	timer     sessionTimer       // owned by the watchTimeouts goroutine
 
-	pushes  chan arrival
-	beats   chan *syncproto.Heartbeat // questions to answer; those over its capacity go unanswered
-	repairs chan *syncproto.Repair    // holds the newest that the feed has not seen
-	reports chan struct{}             // holds a token when the replica has applied more than the feed knows
-	sending atomic.Bool               // a Batch is on its way out
+	pushes           chan queuedPush
+	heartbeats       chan *syncproto.Heartbeat // heartbeat requests to answer; dropped when full
+	repairs          chan *syncproto.Repair    // holds the newest Repair that the feed has not seen
+	progressReported chan struct{}             // signaled when the replica reports progress
+	sending          atomic.Bool               // a Batch is being sent
 
-	spoke    chan struct{}           // closed when the replica has said something after the Welcome
-	newer    atomic.Pointer[session] // that the node has opened; nil: none
-	replaced chan struct{}           // closed when newer is set
+	firstFrameReceived chan struct{}           // closed at the replica's first frame after the Welcome
+	newer              atomic.Pointer[session] // the session that replaced this one, or nil
+	replaced           chan struct{}           // closed when newer is set
 
 	mu       sync.Mutex // protects progress
 	progress progress
 }
 
-// Serve shakes hands with a replica and serves it until either side ends the
-// session. The caller closes the connection.
+// Serve performs the handshake with a replica and serves it until either side ends the session. The caller
+// closes the connection.
 func (s *Server) Serve(ctx context.Context, c net.Conn, conn *syncproto.Conn, id auth.Identity) {
 	log := s.cfg.Logger
 	if !s.handshakes.allow(crm.NodeID(id.Node), s.cfg.Now()) {
 		s.cfg.Observe.Handshake(syncproto.KindBusy)
 		s.cfg.Observe.Refused(crm.CodeUnavailable)
-		sendFirst(c, conn, s.Busy(errKnocks))
+		sendFirstReply(c, conn, s.Busy(errHandshakeRate))
 		return
 	}
-	first, err := ReceiveFirst(c, conn)
+	first, err := ReceiveFirstFrame(c, conn)
 	if err != nil {
-		s.countSilence(err)
-		log.Debug("a replica said nothing", "node", id.Node, "error", err)
+		s.countFirstFrameError(err)
+		log.Debug("no Hello received from replica", "node", id.Node, "error", err)
 		return
 	}
 	h, ok := first.(*syncproto.Hello)
 	if !ok {
-		sendFirst(c, conn, Refusal(s.count(Unexpected(first))))
+		sendFirstReply(c, conn, Refusal(s.countRefusal(UnexpectedFrameError(first))))
 		return
 	}
-	f := s.greet(ctx, h, id)
+	f := s.handshake(ctx, h, id)
 	s.cfg.Observe.Handshake(f.Kind())
-	s.countAnswer(f)
+	s.countHelloRefusal(f)
 	w, ok := f.(*syncproto.Welcome)
 	if !ok {
-		log.Info("a replica was turned away", "node", id.Node, "site", id.Site, "with", f.Kind())
-		sendFirst(c, conn, f)
+		log.Info("replica handshake rejected", "node", id.Node, "site", id.Site, "reply", f.Kind())
+		sendFirstReply(c, conn, f)
 		return
 	}
-	if err := sendFirst(c, conn, w); err != nil {
-		log.Debug("a replica left at once", "node", id.Node, "error", err)
+	if err := sendFirstReply(c, conn, w); err != nil {
+		log.Debug("replica disconnected during the handshake", "node", id.Node, "error", err)
 		return
 	}
-	log.Info("a session began", "node", h.Node, "site", id.Site, "incarnation", w.Incarnation, "cursor", h.Cursor, "next_seq", h.NextSeq)
-	k := s.newSession(conn, h, w, id)
-	err = s.count(k.run(ctx))
-	log.Info("a session ended", "node", k.node, "site", k.site, "lasted", s.cfg.Now().Sub(k.since), "error", err)
+	log.Info("session started", "node", h.Node, "site", id.Site, "incarnation", w.Incarnation, "cursor", h.Cursor, "next_seq", h.NextSeq)
+	sess := s.newSession(conn, h, w, id)
+	err = s.countRefusal(sess.run(ctx))
+	log.Info("session ended", "node", sess.node, "site", sess.site, "duration", s.cfg.Now().Sub(sess.startedAt), "error", err)
 }
 
-// sendFirst answers a first frame, but does not wait for ever for a peer that
-// takes nothing. Whether one that is refused hears it is its affair.
-func sendFirst(c net.Conn, conn *syncproto.Conn, f syncproto.Frame) error {
-	if err := c.SetWriteDeadline(time.Now().Add(firstFrame)); err != nil {
+// sendFirstReply sends the reply to a first frame, with a timeout in case the peer does not read.
+// Rejections are best effort.
+func sendFirstReply(c net.Conn, conn *syncproto.Conn, f syncproto.Frame) error {
+	if err := c.SetWriteDeadline(time.Now().Add(firstFrameTimeout)); err != nil {
 		return err
 	}
 	if err := conn.Send(f); err != nil {
@@ -107,233 +105,234 @@ func sendFirst(c net.Conn, conn *syncproto.Conn, f syncproto.Frame) error {
 
 func (s *Server) newSession(conn *syncproto.Conn, h *syncproto.Hello, w *syncproto.Welcome, id auth.Identity) *session {
 	now := s.cfg.Now()
-	return &session{srv: s, conn: conn, node: h.Node, site: id.Site, since: now,
-		in: intake{srv: s, node: h.Node, incarnation: w.Incarnation}, out: newOutflow(s, id.Site, h, w, now), vigil: s.newVigil(now),
-		pushes: make(chan arrival, maxPushes), beats: make(chan *syncproto.Heartbeat, maxBeats), repairs: make(chan *syncproto.Repair, 1), reports: make(chan struct{}, 1), spoke: make(chan struct{}), replaced: make(chan struct{}), progress: newProgress(h, w, now)}
+	return &session{srv: s, conn: conn, node: h.Node, site: id.Site, startedAt: now,
+		in: intake{srv: s, node: h.Node, incarnation: w.Incarnation}, out: newOutflow(s, id.Site, h, w, now), timer: s.newSessionTimer(now),
+		pushes: make(chan queuedPush, maxQueuedPushes), heartbeats: make(chan *syncproto.Heartbeat, maxQueuedHeartbeats), repairs: make(chan *syncproto.Repair, 1), progressReported: make(chan struct{}, 1), firstFrameReceived: make(chan struct{}), replaced: make(chan struct{}), progress: newProgress(h, w, now)}
 }
 
 // run owns the session's goroutines and returns why it ended.
-func (k *session) run(ctx context.Context) error {
-	ctx, k.end = context.WithCancelCause(ctx)
-	defer k.end(nil)
-	working, rest := context.WithCancel(ctx)
-	defer rest()
-	k.rest = rest
-	k.srv.enter(k)
-	defer k.srv.leave(k)
-	stop := context.AfterFunc(ctx, func() { k.conn.Close() })
+func (sess *session) run(ctx context.Context) error {
+	ctx, sess.end = context.WithCancelCause(ctx)
+	defer sess.end(nil)
+	workCtx, stopWork := context.WithCancel(ctx)
+	defer stopWork()
+	sess.stopWork = stopWork
+	sess.srv.register(sess)
+	defer sess.srv.unregister(sess)
+	stop := context.AfterFunc(ctx, func() { sess.conn.Close() })
 	defer stop()
 
 	var wg sync.WaitGroup
-	for _, loop := range []func(context.Context) error{k.receive, k.watch} {
-		wg.Go(func() { k.end(loop(ctx)) })
+	for _, loop := range []func(context.Context) error{sess.receive, sess.watchTimeouts} {
+		wg.Go(func() { sess.end(loop(ctx)) })
 	}
-	for _, loop := range []func(context.Context) error{k.push, k.feed} {
+	for _, loop := range []func(context.Context) error{sess.push, sess.feed} {
 		wg.Go(func() {
-			if err := loop(working); err != nil {
-				k.end(err)
+			if err := loop(workCtx); err != nil {
+				sess.end(err)
 			}
 		})
 	}
 	wg.Wait()
-	k.dropPushes()
+	sess.dropPushes()
 	return context.Cause(ctx)
 }
 
-// dropPushes gives back what the pushes that wait hold of the backlog.
-func (k *session) dropPushes() {
-	for len(k.pushes) > 0 {
-		k.srv.backlog.free((<-k.pushes).size)
+// dropPushes discards the queued pushes and releases their backlog reservations.
+func (sess *session) dropPushes() {
+	for len(sess.pushes) > 0 {
+		sess.srv.backlog.free((<-sess.pushes).size)
 	}
 }
 
-// receive takes the replica's frames. It never sends, so that two full
-// connections cannot wait for each other.
-func (k *session) receive(ctx context.Context) error {
+// receive reads the replica's frames. It never sends, so two peers with full buffers cannot deadlock.
+func (sess *session) receive(ctx context.Context) error {
 	var asks sync.WaitGroup
 	defer asks.Wait()
-	room := make(chan struct{}, maxAsks)
+	sem := make(chan struct{}, maxConcurrentAsks)
 	for first := true; ; first = false {
-		f, err := k.conn.Receive()
+		f, err := sess.conn.Receive()
 		if err != nil {
 			return fmt.Errorf("receive: %w", err)
 		}
-		now := k.srv.cfg.Now()
-		k.note(func(p *progress) { p.heard = now })
+		now := sess.srv.cfg.Now()
+		sess.withProgress(func(p *progress) { p.lastSeen = now })
 		if first {
-			close(k.spoke)
+			close(sess.firstFrameReceived)
 		}
-		if newer := k.newer.Load(); newer != nil {
-			if err := k.parted(ctx, newer, f); err != nil {
+		if newer := sess.newer.Load(); newer != nil {
+			if err := sess.checkCloneProbe(ctx, newer, f); err != nil {
 				return err
 			}
 			continue
 		}
 		switch f := f.(type) {
 		case *syncproto.Push:
-			p := k.srv.backlog.arrive(f)
+			p := sess.srv.backlog.reservePush(f)
 			select {
-			case k.pushes <- p:
+			case sess.pushes <- p:
 			case <-ctx.Done():
-				k.srv.backlog.free(p.size)
+				sess.srv.backlog.free(p.size)
 			}
 		case *syncproto.Applied:
-			k.report(f, now)
+			sess.handleApplied(f, now)
 		case *syncproto.Heartbeat:
-			k.beat(f, now)
+			sess.handleHeartbeat(f, now)
 		case *syncproto.Repair:
-			k.repair(f)
+			sess.handleRepair(f)
 		case *syncproto.Ask:
 			select {
-			case room <- struct{}{}:
-				asks.Go(func() { k.ask(ctx, f); <-room })
+			case sem <- struct{}{}:
+				asks.Go(func() { sess.handleAsk(ctx, f); <-sem })
 			case <-ctx.Done():
 			}
 		default:
-			return k.refuse(Unexpected(f))
+			return sess.refuse(UnexpectedFrameError(f))
 		}
 	}
 }
 
-// note changes the progress.
-func (k *session) note(edit func(*progress)) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	edit(&k.progress)
+// withProgress calls fn with the progress locked.
+func (sess *session) withProgress(fn func(*progress)) {
+	sess.mu.Lock()
+	defer sess.mu.Unlock()
+	fn(&sess.progress)
 }
 
-func (k *session) report(f *syncproto.Applied, now time.Time) {
-	var at progress
-	possible := false
-	k.note(func(p *progress) { possible = p.report(f); at = *p })
-	if !possible {
-		k.srv.cfg.Observe.Refused(syncproto.CodeFrame)
+func (sess *session) handleApplied(f *syncproto.Applied, now time.Time) {
+	var snapshot progress
+	valid := false
+	sess.withProgress(func(p *progress) { valid = p.recordApplied(f); snapshot = *p })
+	if !valid {
+		sess.srv.cfg.Observe.Refused(syncproto.CodeFrame)
 	}
-	k.srv.cfg.Reported(k.node, at.applied, at.lowBase, now.UnixMilli())
+	sess.srv.cfg.OnProgress(sess.node, snapshot.applied, snapshot.minPendingSeenRev, now.UnixMilli())
 	select {
-	case k.reports <- struct{}{}:
+	case sess.progressReported <- struct{}{}:
 	default:
 	}
 }
 
-// beat measures an answer, or has the feed's goroutine answer a question.
-func (k *session) beat(f *syncproto.Heartbeat, now time.Time) {
+// handleHeartbeat records the round-trip time and clock offset from a reply, or queues a request for the
+// feed goroutine to answer.
+func (sess *session) handleHeartbeat(f *syncproto.Heartbeat, now time.Time) {
 	if f.Reply {
 		var rtt time.Duration
-		k.note(func(p *progress) { rtt = p.answered(f, now) })
-		k.srv.cfg.Observe.RTT(k.site, rtt)
+		sess.withProgress(func(p *progress) { rtt = p.recordHeartbeat(f, now) })
+		sess.srv.cfg.Observe.RTT(sess.site, rtt)
 		return
 	}
 	f.T2 = now.UnixMilli()
 	select {
-	case k.beats <- f:
+	case sess.heartbeats <- f:
 	default:
-		k.srv.cfg.Observe.Refused(crm.CodeUnavailable)
+		sess.srv.cfg.Observe.Refused(crm.CodeUnavailable)
 	}
 }
 
-// repair leaves a Repair to the feed, in place of one that it has not seen.
-func (k *session) repair(f *syncproto.Repair) {
+// handleRepair passes a Repair to the feed goroutine, replacing any that it has not seen.
+func (sess *session) handleRepair(f *syncproto.Repair) {
 	select {
-	case <-k.repairs:
+	case <-sess.repairs:
 	default:
 	}
-	k.repairs <- f // only receive puts one in, so there is room
+	sess.repairs <- f // does not block, because receive is the only sender
 }
 
-// ask answers what a read at the replica must have reached.
-func (k *session) ask(ctx context.Context, q *syncproto.Ask) {
-	a, err := k.srv.cfg.Upstream.Ask(ctx, q.What)
-	k.conn.Send(AnswerTo(q, a, err)) // its failure ends receive too
+// handleAsk replies with the revision that the replica must reach for a consistent read.
+func (sess *session) handleAsk(ctx context.Context, q *syncproto.Ask) {
+	a, err := sess.srv.cfg.Upstream.Ask(ctx, q.What)
+	sess.conn.Send(AnswerTo(q, a, err)) // if this fails, receive fails too
 }
 
-// watch ends the session when it was long enough, or when the replica shows no
-// life: it sends nothing, and takes nothing of a Batch on its way.
-func (k *session) watch(ctx context.Context) error {
-	tick := time.NewTicker(silence / 4)
+// watchTimeouts ends the session when it reaches its maximum age or is idle. It is idle if the replica
+// neither sends anything nor reads from a Batch in transit. If a newer session replaces this one,
+// watchTimeouts sends the clone probe.
+func (sess *session) watchTimeouts(ctx context.Context) error {
+	tick := time.NewTicker(idleTimeout / 4)
 	defer tick.Stop()
 	var in, out int64
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-k.replaced:
-			return k.part(ctx)
+		case <-sess.replaced:
+			return sess.sendCloneProbe(ctx)
 		case <-tick.C:
-			i, o := k.conn.BytesIn(), k.conn.BytesOut()
-			k.srv.cfg.Observe.Bytes(k.site, i-in, o-out)
+			i, o := sess.conn.BytesIn(), sess.conn.BytesOut()
+			sess.srv.cfg.Observe.Bytes(sess.site, i-in, o-out)
 			in, out = i, o
-			if err := k.vigil.look(k.srv.cfg.Now(), i, o, k.sending.Load()); err != nil {
+			if err := sess.timer.check(sess.srv.cfg.Now(), i, o, sess.sending.Load()); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// feed sends what is due. A slow replica slows its own feed: nothing is skipped,
-// and at most one batch is held for it.
-func (k *session) feed(ctx context.Context) error {
+// feed sends the frames that are due. A slow replica slows only its own feed: nothing is skipped, and at
+// most one batch is buffered for it.
+func (sess *session) feed(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for ctx.Err() == nil {
-		changed := k.srv.cfg.Changed()
+		changed := sess.srv.cfg.Changed()
 		select {
-		case r := <-k.repairs:
-			k.out.heard(r)
+		case r := <-sess.repairs:
+			sess.out.queueRepair(r)
 		default:
 		}
-		leave, err := k.enter(ctx)
+		release, err := sess.acquireSlot(ctx)
 		if err != nil || ctx.Err() != nil {
-			leave()
+			release()
 			return err
 		}
-		k.note(func(p *progress) { k.out.applied(p.applied) })
-		out, err := k.out.due(k.srv.cfg.Now())
-		sent := k.sendAll(out)
-		leave()
-		if sent != nil {
-			return sent
+		sess.withProgress(func(p *progress) { sess.out.dropApplied(p.applied) })
+		out, err := sess.out.due(sess.srv.cfg.Now())
+		sendErr := sess.sendAll(out)
+		release()
+		if sendErr != nil {
+			return sendErr
 		}
-		if errors.Is(err, errOutdated) {
-			return err // the replica comes again by itself
+		if errors.Is(err, errProtocolOutdated) {
+			return err // the replica reconnects automatically
 		}
 		if err != nil {
-			return k.refuse(err)
+			return sess.refuse(err)
 		}
-		now := k.srv.cfg.Now()
-		timer.Reset(k.out.next(now).Sub(now))
-		if err := k.idle(ctx, changed, timer.C); err != nil {
+		now := sess.srv.cfg.Now()
+		timer.Reset(sess.out.next(now).Sub(now))
+		if err := sess.waitForWork(ctx, changed, timer.C); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// enter waits for a place among those that catch up, if the session does, and
-// answers heartbeats meanwhile. The place is left at the latest after slotLease.
-func (k *session) enter(ctx context.Context) (leave func(), err error) {
-	if !k.out.catchesUp() {
+// acquireSlot waits for a catch-up slot if the session is catching up, and answers heartbeats meanwhile.
+// The slot is released automatically after maxSlotHoldTime.
+func (sess *session) acquireSlot(ctx context.Context) (release func(), err error) {
+	if !sess.out.catchingUp() {
 		return func() {}, nil
 	}
-	s := k.srv.slots.enter()
-	back := func() { k.srv.slots.leave(s) }
+	s := sess.srv.slots.acquire()
+	releaseSlot := func() { sess.srv.slots.release(s) }
 	for {
 		select {
 		case <-s.granted:
-			lease := time.AfterFunc(slotLease, back)
-			return func() { lease.Stop(); back() }, nil
+			releaseTimer := time.AfterFunc(maxSlotHoldTime, releaseSlot)
+			return func() { releaseTimer.Stop(); releaseSlot() }, nil
 		case <-ctx.Done():
-			return back, nil
-		case q := <-k.beats:
-			if err := k.conn.Send(k.out.answer(q, k.srv.cfg.Now())); err != nil {
-				return back, err
+			return releaseSlot, nil
+		case q := <-sess.heartbeats:
+			if err := sess.conn.Send(sess.out.heartbeatReply(q, sess.srv.cfg.Now())); err != nil {
+				return releaseSlot, err
 			}
 		}
 	}
 }
 
-// idle answers heartbeats until there may be more to send.
-func (k *session) idle(ctx context.Context, changed <-chan struct{}, due <-chan time.Time) error {
+// waitForWork answers heartbeats until there may be more to send.
+func (sess *session) waitForWork(ctx context.Context, changed <-chan struct{}, due <-chan time.Time) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -342,119 +341,117 @@ func (k *session) idle(ctx context.Context, changed <-chan struct{}, due <-chan 
 			return nil
 		case <-due:
 			return nil
-		case <-k.reports:
+		case <-sess.progressReported:
 			return nil
-		case r := <-k.repairs:
-			k.out.heard(r)
+		case r := <-sess.repairs:
+			sess.out.queueRepair(r)
 			return nil
-		case q := <-k.beats:
-			if err := k.conn.Send(k.out.answer(q, k.srv.cfg.Now())); err != nil {
+		case q := <-sess.heartbeats:
+			if err := sess.conn.Send(sess.out.heartbeatReply(q, sess.srv.cfg.Now())); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// sendAll waits until the connection has taken the frames.
-func (k *session) sendAll(out []syncproto.Frame) error {
+// sendAll writes the frames to the connection, blocking until it is done.
+func (sess *session) sendAll(out []syncproto.Frame) error {
 	for _, f := range out {
 		b, isBatch := f.(*syncproto.Batch)
 		if isBatch {
-			k.note(func(p *progress) { p.sending(k.out.feed.Cursor()) })
+			sess.withProgress(func(p *progress) { p.recordSending(sess.out.feed.Cursor()) })
 		}
-		k.sending.Store(isBatch)
-		err := k.conn.Send(f)
-		k.sending.Store(false)
+		sess.sending.Store(isBatch)
+		err := sess.conn.Send(f)
+		sess.sending.Store(false)
 		if err != nil {
 			return fmt.Errorf("send %s: %w", f.Kind(), err)
 		}
 		if isBatch {
-			k.srv.cfg.Observe.Batch(b)
+			sess.srv.cfg.Observe.Batch(b)
 		}
 	}
 	return nil
 }
 
-// push submits the replica's Mutations, one push after the other.
-func (k *session) push(ctx context.Context) error {
-	defer k.in.end()
-	defer k.dropPushes()
+// push submits the replica's mutations, one push at a time.
+func (sess *session) push(ctx context.Context) error {
+	defer sess.in.finishPush()
+	defer sess.dropPushes()
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case p := <-k.pushes:
-			if ctx.Err() != nil { // both were ready
-				k.srv.backlog.free(p.size)
+		case p := <-sess.pushes:
+			if ctx.Err() != nil { // select may pick this case even after ctx is canceled
+				sess.srv.backlog.free(p.size)
 				return nil
 			}
-			if err := k.take(ctx, p); err != nil {
+			if err := sess.handlePush(ctx, p); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// take submits one push and says what became of it. After an error the session
-// ends.
-func (k *session) take(ctx context.Context, p arrival) error {
-	act, err := k.in.begin(p, k.offset())
+// handlePush submits one push and sends the result to the replica. An error ends the session.
+func (sess *session) handlePush(ctx context.Context, p queuedPush) error {
+	act, err := sess.in.beginPush(p, sess.clockOffsetMillis())
 	for {
 		for _, f := range act.Send {
-			if err := k.conn.Send(f); err != nil {
+			if err := sess.conn.Send(f); err != nil {
 				return err
 			}
 		}
 		if err != nil {
-			k.srv.cfg.Logger.Info("a replica was refused", "node", k.node, "error", err)
+			sess.srv.cfg.Logger.Info("replica rejected", "node", sess.node, "error", err)
 			return err
 		}
 		if act.Submit == nil {
 			return nil
 		}
-		r, failure := k.submit(ctx, *act.Submit)
+		r, submitErr := sess.submit(ctx, *act.Submit)
 		if ctx.Err() != nil {
 			return nil
 		}
-		act, err = k.in.replied(r, failure, k.offset())
+		act, err = sess.in.handleReply(r, submitErr, sess.clockOffsetMillis())
 	}
 }
 
-func (k *session) offset() (ms int64) {
-	k.note(func(p *progress) { ms = p.clock.best() })
+func (sess *session) clockOffsetMillis() (ms int64) {
+	sess.withProgress(func(p *progress) { ms = p.clockOffset.estimateMillis() })
 	return ms
 }
 
-// submit repeats a Submission until its outcome is known.
-func (k *session) submit(ctx context.Context, sub Submission) (Reply, error) {
+// submit retries a Submission until its outcome is known.
+func (sess *session) submit(ctx context.Context, sub Submission) (Reply, error) {
 	for {
-		changed := k.srv.cfg.LeaderChanged()
-		r, err := k.srv.cfg.Upstream.Submit(ctx, sub)
-		if !errors.Is(err, ErrUnknown) || ctx.Err() != nil {
+		changed := sess.srv.cfg.LeaderChanged()
+		r, err := sess.srv.cfg.Upstream.Submit(ctx, sub)
+		if !errors.Is(err, ErrOutcomeUnknown) || ctx.Err() != nil {
 			return r, err
 		}
 		select {
 		case <-ctx.Done():
 		case <-changed:
-		case <-time.After(retryAfter):
+		case <-time.After(resubmitDelay):
 		}
 	}
 }
 
-// refuse tells the replica why the session ends. Whether it hears it is its
-// affair.
-func (k *session) refuse(why error) error {
-	k.srv.cfg.Logger.Info("a replica was refused", "node", k.node, "error", why)
-	k.conn.Send(Refusal(why))
-	return errors.Join(errAnswered, why)
+// refuse sends the replica the reason for ending the session. Delivery is best effort.
+func (sess *session) refuse(reason error) error {
+	sess.srv.cfg.Logger.Info("replica rejected", "node", sess.node, "error", reason)
+	sess.conn.Send(Refusal(reason))
+	return errors.Join(errRejected, reason)
 }
 
-func (k *session) status() Status {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	p := &k.progress
-	out := Status{Node: k.node, Site: k.site, Since: k.since, Heard: p.heard, Applied: p.applied, LowBase: p.lowBase, Sending: k.sending.Load()}
-	if q, ok := p.clock.quickest(); ok {
+func (sess *session) status() SessionStatus {
+	sess.mu.Lock()
+	defer sess.mu.Unlock()
+	p := &sess.progress
+	out := SessionStatus{Node: sess.node, Site: sess.site, Since: sess.startedAt, LastSeen: p.lastSeen, Applied: p.applied, MinPendingSeenRev: p.minPendingSeenRev, Sending: sess.sending.Load()}
+	if q, ok := p.clockOffset.fastest(); ok {
 		out.RTT, out.Offset = q.rtt, q.offset
 	}
 	return out

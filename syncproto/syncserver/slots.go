@@ -7,61 +7,59 @@ import (
 )
 
 const (
-	// maxCatchUps is how many sessions read and send a part of a catch-up at once:
-	// each holds up to Config.PartSize, twice while it is encoded, and they share the
-	// disk with the live ones.
+	// maxCatchUps is how many sessions may read and send a catch-up part concurrently. Each buffers up to
+	// Config.PartSize, twice that during encoding, and they share the disk with sessions that are up to date.
 	maxCatchUps = 16
-	// slotLease is how long a part on its way counts: a replica behind a slow line
-	// must not hold up those that are quick.
-	slotLease = 5 * time.Second
+	// maxSlotHoldTime is the longest time that a session holds a slot for one part, so that a replica on a
+	// slow link does not block faster ones.
+	maxSlotHoldTime = 5 * time.Second
 )
 
-// Slots are the places of those that catch up, first come, first served. A
-// session takes one for each part, so that all of a storm move on in turn. The
-// zero value is ready; any goroutine may use it.
+// slots is a FIFO semaphore for catch-ups. A session acquires a slot for each part, so that all replicas
+// take turns during a reconnect storm. The zero value is ready and safe for concurrent use.
 type slots struct {
 	mu      sync.Mutex // protects the rest
-	taken   int
+	inUse   int
 	waiting []*slot
 }
 
-// A slot is a place, or a wait for one.
+// A slot is a granted or pending request for the semaphore.
 type slot struct {
-	granted chan struct{} // closed when it is a place
-	left    bool
+	granted  chan struct{} // closed when the slot is granted
+	released bool
 }
 
-// enter asks for a place. Whoever asks must leave.
-func (s *slots) enter() *slot {
-	t := &slot{granted: make(chan struct{})}
+// acquire requests a slot without blocking. The caller must release it.
+func (s *slots) acquire() *slot {
+	request := &slot{granted: make(chan struct{})}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.waiting = append(s.waiting, t)
-	s.admit()
-	return t
+	s.waiting = append(s.waiting, request)
+	s.grantToWaiters()
+	return request
 }
 
-// admit grants what is free. The caller holds mu.
-func (s *slots) admit() {
-	for s.taken < maxCatchUps && len(s.waiting) > 0 {
+// grantToWaiters grants free slots to waiting requests, oldest first. s.mu must be held.
+func (s *slots) grantToWaiters() {
+	for s.inUse < maxCatchUps && len(s.waiting) > 0 {
 		close(s.waiting[0].granted)
 		s.waiting = s.waiting[1:]
-		s.taken++
+		s.inUse++
 	}
 }
 
-// leave gives a place back, or stops waiting for it. Leaving again does nothing.
-func (s *slots) leave(t *slot) {
+// release frees a slot or cancels the request for it. It is idempotent.
+func (s *slots) release(request *slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if t.left {
+	if request.released {
 		return
 	}
-	t.left = true
-	if i := slices.Index(s.waiting, t); i >= 0 {
+	request.released = true
+	if i := slices.Index(s.waiting, request); i >= 0 {
 		s.waiting = slices.Delete(s.waiting, i, i+1)
 		return
 	}
-	s.taken--
-	s.admit()
+	s.inUse--
+	s.grantToWaiters()
 }

@@ -10,11 +10,11 @@ func TestSlots_AreBoundedAndInOrder(t *testing.T) {
 		var s slots
 		var held []*slot
 		for range maxCatchUps {
-			held = append(held, s.enter())
+			held = append(held, s.acquire())
 			<-held[len(held)-1].granted
 		}
-		first, gone, second := s.enter(), s.enter(), s.enter()
-		is := func(t *slot) bool {
+		first, canceled, second := s.acquire(), s.acquire(), s.acquire()
+		isGranted := func(t *slot) bool {
 			select {
 			case <-t.granted:
 				return true
@@ -22,24 +22,24 @@ func TestSlots_AreBoundedAndInOrder(t *testing.T) {
 				return false
 			}
 		}
-		s.leave(gone)
-		if is(first) || is(second) {
-			t.Error("more places were granted than there are")
+		s.release(canceled)
+		if isGranted(first) || isGranted(second) {
+			t.Error("more slots were granted than exist")
 		}
-		s.leave(held[0])
-		s.leave(held[0])
-		if !is(first) || is(second) {
-			t.Error("a place that was left did not go to the first who waits, and to nobody else")
+		s.release(held[0])
+		s.release(held[0])
+		if !isGranted(first) || isGranted(second) {
+			t.Error("a released slot was not granted to exactly the first waiter")
 		}
-		s.leave(held[1])
-		if !is(second) || is(gone) {
-			t.Error("one who left was granted a place")
+		s.release(held[1])
+		if !isGranted(second) || isGranted(canceled) {
+			t.Error("a canceled request was granted a slot")
 		}
 		for _, t := range append(held, first, second) {
-			s.leave(t)
+			s.release(t)
 		}
-		if s.taken != 0 || len(s.waiting) != 0 {
-			t.Errorf("%d places are taken and %d wait", s.taken, len(s.waiting))
+		if s.inUse != 0 || len(s.waiting) != 0 {
+			t.Errorf("got %d slots in use and %d waiters, want none", s.inUse, len(s.waiting))
 		}
 	})
 }

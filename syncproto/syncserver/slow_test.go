@@ -12,53 +12,52 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// TestSlowConsumer: a replica stops reading while edits are decided. It is hung
-// up on when it has taken nothing for long enough, another one sees every edit at
-// once meanwhile, and when it comes back it is sent everything from its Cursor on:
-// each record once, none left out.
+// A replica stops reading while edits are committed. It is disconnected after the idle timeout, while
+// another replica sees every edit without delay. After it reconnects, it receives every record after its
+// cursor exactly once.
 func TestSlowConsumer(t *testing.T) {
-	const seconds = 200 // an edit each
+	const seconds = 200 // one edit per second
 	synctest.Test(t, func(t *testing.T) {
-		s := newStorm(t, 2, 500)
+		s := newServerFixture(t, 2, 500)
 		ctx, cancel := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		defer wg.Wait()
 		defer cancel()
 		head := s.fsm.Head()
-		slow, err := s.come(ctx, &wg, s.nodes[0], &syncproto.Hello{Bootstrap: true})
+		slow, err := s.connectAt(ctx, &wg, s.nodes[0], &syncproto.Hello{Bootstrap: true})
 		s.must(err)
-		_, err = slow.until(head)
+		_, err = slow.readUntil(head)
 		s.must(err)
-		live, err := s.come(ctx, &wg, s.nodes[1], &syncproto.Hello{Bootstrap: true})
+		live, err := s.connectAt(ctx, &wg, s.nodes[1], &syncproto.Hello{Bootstrap: true})
 		s.must(err)
-		_, err = live.until(head)
+		_, err = live.readUntil(head)
 		s.must(err)
 
-		start, ended, latest := time.Now(), time.Duration(0), time.Duration(0)
+		start, disconnectedAfter, maxLatency := time.Now(), time.Duration(0), time.Duration(0)
 		for i := range seconds {
 			time.Sleep(time.Second)
-			decided := time.Now()
-			s.office(inTerritory(s.account(fmt.Sprint("edit ", i)), "north"))
-			_, err := live.until(s.fsm.Head())
+			committedAt := time.Now()
+			s.commitAtMaster(inTerritory(s.account(fmt.Sprint("edit ", i)), "north"))
+			_, err := live.readUntil(s.fsm.Head())
 			s.must(err)
-			latest = max(latest, time.Since(decided))
+			maxLatency = max(maxLatency, time.Since(committedAt))
 			s.must(live.conn.Send(&syncproto.Applied{Cursor: s.fsm.Head()}))
-			if ended == 0 && len(s.srv.Sessions()) == 1 {
-				ended = time.Since(start)
+			if disconnectedAfter == 0 && len(s.srv.Sessions()) == 1 {
+				disconnectedAfter = time.Since(start)
 			}
 		}
-		t.Logf("the slow replica was hung up on after %v; a live one waited %v at most for an edit", ended, latest)
-		if ended < 90*time.Second || ended > 140*time.Second { // looked at four times in the 90 s
-			t.Errorf("the slow replica was hung up on after %v", ended)
+		t.Logf("the slow replica was disconnected after %v; a live one waited %v at most for an edit", disconnectedAfter, maxLatency)
+		if disconnectedAfter < 90*time.Second || disconnectedAfter > 140*time.Second { // the timeout is checked four times per 90 s
+			t.Errorf("the slow replica was disconnected after %v", disconnectedAfter)
 		}
-		if latest > 100*time.Millisecond {
-			t.Errorf("the live replica waited %v for an edit", latest)
+		if maxLatency > 100*time.Millisecond {
+			t.Errorf("the live replica waited %v for an edit", maxLatency)
 		}
 
-		back, err := s.come(ctx, &wg, s.nodes[0], &syncproto.Hello{Incarnation: 1, Timeline: slow.welcome.Timeline, Cursor: head})
+		reconnected, err := s.connectAt(ctx, &wg, s.nodes[0], &syncproto.Hello{Incarnation: 1, Timeline: slow.welcome.Timeline, Cursor: head})
 		s.must(err)
 		got := map[crm.RecordID]int{}
-		for b := range back.batches {
+		for b := range reconnected.batches {
 			if b.From != head {
 				t.Errorf("a batch from rev %d, the replica is at %d", b.From, head)
 			}
@@ -71,11 +70,11 @@ func TestSlowConsumer(t *testing.T) {
 		}
 		for id, n := range got {
 			if n != 1 {
-				t.Errorf("record %s came %d times", id, n)
+				t.Errorf("received record %s %d times, want once", id, n)
 			}
 		}
 		if len(got) != seconds {
-			t.Errorf("%d records came, want %d", len(got), seconds)
+			t.Errorf("received %d records, want %d", len(got), seconds)
 		}
 	})
 }

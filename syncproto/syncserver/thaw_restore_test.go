@@ -12,8 +12,8 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// saved copies the masters' file.
-func (w *world) saved() string {
+// saveBackup copies the masters' file and returns the path of the copy.
+func (w *fixture) saveBackup() string {
 	w.t.Helper()
 	path := filepath.Join(w.t.TempDir(), "saved.db")
 	raw, err := os.ReadFile(w.fsm.DB().Path())
@@ -22,53 +22,52 @@ func (w *world) saved() string {
 	return path
 }
 
-// restore puts the masters back to a copy, in a timeline of their own.
-func (w *world) restore(path string) {
+// restore restores the masters from a copy, on a new timeline.
+func (w *fixture) restore(path string) {
 	w.t.Helper()
-	w.hangUp()
+	w.disconnect()
 	db, err := store.Open(path, store.Options{NoSync: true})
 	w.must(err)
 	w.must(db.Update(func(tx *store.Tx) error {
-		was, err := tx.Timeline()
+		timeline, err := tx.Timeline()
 		rev, err2 := tx.Rev()
 		if err != nil || err2 != nil {
 			return err
 		}
-		return tx.SetLineage(crm.Lineage{Timeline: was + 1, Forks: []crm.Fork{{Timeline: was, Rev: rev}}})
+		return tx.SetLineage(crm.Lineage{Timeline: timeline + 1, Forks: []crm.Fork{{Timeline: timeline, Rev: rev}}})
 	}))
 	w.must(db.Close())
-	w.serve(path)
+	w.reopenMaster(path)
 }
 
-// A node's disk was copied, the copy was let in, and the masters are restored. Then the
-// original is let in: its edits take effect once, those included that the masters had
-// and have lost.
+// A clone of a node's disk is admitted, and the masters are restored. Then the original is admitted. Its
+// edits take effect once, including those that the masters lost in the restore.
 func TestThaw_AfterARestore(t *testing.T) {
 	for _, c := range []struct {
-		decided, own, pending int  // edits of the original before the copy came, of the copy, and of the original offline
-		lost                  bool // the masters are restored from before the decided ones
+		decided, cloneEdits, pending int  // the original's edits before the clone connected, the clone's edits, and the original's offline edits
+		lost                         bool // the backup predates the decided edits
 	}{
-		{decided: 1, own: 3, pending: 2},
-		{decided: 1, own: 3, pending: 20},
-		{decided: 1, own: 3, pending: 2, lost: true},
-		{decided: 1, own: 3, pending: 20, lost: true},
-		{decided: 8, own: 2, pending: 2, lost: true},
+		{decided: 1, cloneEdits: 3, pending: 2},
+		{decided: 1, cloneEdits: 3, pending: 20},
+		{decided: 1, cloneEdits: 3, pending: 2, lost: true},
+		{decided: 1, cloneEdits: 3, pending: 20, lost: true},
+		{decided: 8, cloneEdits: 2, pending: 2, lost: true},
 	} {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
-			w := newCounted(t)
-			original, copied := w.dir, w.copyDisk()
-			before := w.saved()
+			w := newCounterFixture(t)
+			original, cloneDir := w.dir, w.copyDisk()
+			before := w.saveBackup()
 			w.must(w.connect())
 			w.must(w.pump())
-			w.add(c.decided)
+			w.commitIncrements(c.decided)
 			w.must(w.pump())
-			w.hangUp()
-			w.add(c.pending)
+			w.disconnect()
+			w.commitIncrements(c.pending)
 			if c.lost {
 				w.restore(before)
 			}
-			w.openOn(copied)
-			w.add(c.own)
+			w.reopenIn(cloneDir)
+			w.commitIncrements(c.cloneEdits)
 			if err := w.connect(); crm.CodeOf(err) == crm.CodeFrozen || crm.CodeOf(err) == crm.CodeFenced {
 				w.thaw()
 				w.must(w.connect())
@@ -76,11 +75,11 @@ func TestThaw_AfterARestore(t *testing.T) {
 				w.must(w.connect())
 			}
 			w.must(w.pump())
-			w.hangUp()
+			w.disconnect()
 			if !c.lost {
-				w.restore(w.saved())
+				w.restore(w.saveBackup())
 			}
-			w.openOn(original)
+			w.reopenIn(original)
 			var err error
 			for range 6 {
 				if err = w.connect(); err == nil {
@@ -93,41 +92,41 @@ func TestThaw_AfterARestore(t *testing.T) {
 			}
 			w.must(err)
 			w.must(w.pump())
-			w.equal()
-			w.counts()
+			w.checkConverged()
+			w.checkCounter()
 		})
 	}
 }
 
-// A disk of before a restore is put back when the masters remember none of its edits
-// any more. What they had of it when the backup was taken is not sent again.
-func TestClone_OfBeforeARestore(t *testing.T) {
-	w := newCounted(t)
+// A disk from before a restore comes back after its edits have left the masters' chain history. Edits that
+// the backup contains are not resent.
+func TestClone_DiskFromBeforeRestore(t *testing.T) {
+	w := newCounterFixture(t)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.add(3)
+	w.commitIncrements(3)
 	w.must(w.pump())
-	saved := w.saved()
-	w.office(w.create(catalog.Account, accName, crm.TextValue("lost"), accTerr, crm.TextValue("north")))
+	path := w.saveBackup()
+	w.commitAtMaster(w.create(catalog.Account, accName, crm.TextValue("lost"), accTerritory, crm.TextValue("north")))
 	w.must(w.pump())
-	w.hangUp()
-	copied := w.copyDisk()
-	w.restore(saved)
+	w.disconnect()
+	cloneDir := w.copyDisk()
+	w.restore(path)
 	for range 3 {
 		if err := w.connect(); err == nil {
 			break
 		}
 	}
-	w.add(syncproto.MaxTrail + 1)
+	w.commitIncrements(syncproto.MaxChainHistory + 1)
 	w.must(w.pump())
-	w.equal()
-	w.hangUp()
+	w.checkConverged()
+	w.disconnect()
 
-	w.openOn(copied)
+	w.reopenIn(cloneDir)
 	if err := w.connect(); err != nil {
 		w.must(w.connect())
 	}
 	w.must(w.pump())
-	w.equal()
-	w.counts()
+	w.checkConverged()
+	w.checkCounter()
 }

@@ -14,215 +14,211 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A copied disk comes with as many edits as the original has shipped, or more: the
-// node is frozen, and head office sees it. Each thaw lets one disk in, and in the
-// end each edit of both has taken effect once.
+// A cloned disk connects with at least as many edits as the original has pushed, so the masters freeze the
+// node. Each thaw admits one disk, and in the end every edit of both has taken effect once.
 func TestThaw_EditsOfBothDisksArriveOnce(t *testing.T) {
 	for _, c := range []struct {
-		pending, after, own int // edits before the copy, of the original after it, and of the copy
+		pending, originalEdits, cloneEdits int // numbers of edits made before cloning, by the original afterward, and by the clone
 	}{
-		{pending: 0, after: 1, own: 1},
-		{pending: 2, after: 2, own: 2},
-		{pending: 2, after: 1, own: 5}, // numbers are left out
-		{pending: 0, after: 3, own: syncproto.MaxTrail + 10},
+		{pending: 0, originalEdits: 1, cloneEdits: 1},
+		{pending: 2, originalEdits: 2, cloneEdits: 2},
+		{pending: 2, originalEdits: 1, cloneEdits: 5}, // sequence numbers are skipped
+		{pending: 0, originalEdits: 3, cloneEdits: syncproto.MaxChainHistory + 10},
 	} {
-		t.Run(fmt.Sprintf("%d shared, %d and %d", c.pending, c.after, c.own), func(t *testing.T) {
-			w := newCounted(t)
-			w.add(c.pending)
-			original, copied := w.dir, w.copyDisk()
-			w.add(c.after)
+		t.Run(fmt.Sprintf("%d shared, %d and %d", c.pending, c.originalEdits, c.cloneEdits), func(t *testing.T) {
+			w := newCounterFixture(t)
+			w.commitIncrements(c.pending)
+			original, cloneDir := w.dir, w.copyDisk()
+			w.commitIncrements(c.originalEdits)
 			w.must(w.connect())
 			w.must(w.pump())
-			w.hangUp()
-			w.add(2) // the original goes on, offline
+			w.disconnect()
+			w.commitIncrements(2) // the original keeps editing offline
 
-			w.openOn(copied)
-			w.add(c.own)
-			w.refuses(crm.CodeFrozen)
-			if s := w.standing(); s.State.Frozen == "" || s.Thawed() {
+			w.reopenIn(cloneDir)
+			w.commitIncrements(c.cloneEdits)
+			w.expectRefused(crm.CodeFrozen)
+			if s := w.nodeStatus(); s.State.FrozenReason == "" || s.ThawPending() {
 				t.Errorf("the masters do not know of the fork: %+v", s)
 			}
 			w.thaw()
 			w.must(w.connect())
 			w.must(w.pump())
-			w.equal()
-			w.hangUp()
+			w.checkConverged()
+			w.disconnect()
 
-			w.openOn(original)
-			w.add(1)
-			w.refuses(crm.CodeFenced)
+			w.reopenIn(original)
+			w.commitIncrements(1)
+			w.expectRefused(crm.CodeFenced)
 			w.thaw()
 			w.must(w.connect())
 			w.must(w.pump())
-			w.add(1)
+			w.commitIncrements(1)
 			w.must(w.pump())
-			w.equal()
-			w.hangUp()
-			w.counts()
+			w.checkConverged()
+			w.disconnect()
+			w.checkCounter()
 
-			w.openOn(copied)
-			w.refuses(crm.CodeFenced)
+			w.reopenIn(cloneDir)
+			w.expectRefused(crm.CodeFenced)
 		})
 	}
 }
 
-// The disk whose edits the masters have goes on as it is.
+// The disk whose history matches the masters' continues without renumbering.
 func TestThaw_TheKnownDiskKeepsItsNumbers(t *testing.T) {
-	w := newCounted(t)
-	original, copied := w.dir, w.copyDisk()
-	w.add(1)
+	w := newCounterFixture(t)
+	original, cloneDir := w.dir, w.copyDisk()
+	w.commitIncrements(1)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.hangUp()
-	w.openOn(copied)
-	w.add(1)
-	w.refuses(crm.CodeFrozen)
+	w.disconnect()
+	w.reopenIn(cloneDir)
+	w.commitIncrements(1)
+	w.expectRefused(crm.CodeFrozen)
 
-	w.openOn(original)
-	w.add(2)
-	w.refuses(crm.CodeFrozen)
+	w.reopenIn(original)
+	w.commitIncrements(2)
+	w.expectRefused(crm.CodeFrozen)
 	w.thaw()
 	w.must(w.connect())
 	w.must(w.pump())
-	w.equal()
-	if s := w.standing(); s.State.LastSeq != 4 || s.State.Incarnation != 2 || s.Thawed() {
-		t.Errorf("%+v", s)
+	w.checkConverged()
+	if s := w.nodeStatus(); s.State.LastSeq != 4 || s.State.Incarnation != 2 || s.ThawPending() {
+		t.Errorf("node status = %+v, want LastSeq 4, incarnation 2 and no pending thaw", s)
 	}
 }
 
-// Two disks are in session at once. One hears that a number was decided, and it was the
-// other one's edit: its own one stays pending, and arrives after the thaw.
-func TestThaw_NoEditIsTakenForThatOfACopy(t *testing.T) {
-	w := newCounted(t)
+// Two disks are connected at once. One learns that a sequence number was decided, but for the other disk's
+// edit. Its own edit stays pending and arrives after the thaw.
+func TestThaw_EditIsNotMistakenForClonesEdit(t *testing.T) {
+	w := newCounterFixture(t)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.add(1)
-	w.addElsewhere(1000)
-	act, err := w.down.Due()
+	w.commitIncrements(1)
+	w.addFromOtherDisk(1000)
+	act, err := w.serverSession.Poll()
 	if err = w.do(act, err); crm.CodeOf(err) != syncproto.CodeFrame {
 		t.Errorf("the batch about the other disk's edit: %v", err)
 	}
 	if s := w.branch.Status(); s.Outbox.Entries != 1 {
 		t.Errorf("%d edits are pending, want 1", s.Outbox.Entries)
 	}
-	w.hangUp()
-	w.add(1)
-	if err := w.again(); crm.CodeOf(err) != crm.CodeFrozen {
-		t.Fatalf("the fork was not seen: %v", err)
+	w.disconnect()
+	w.commitIncrements(1)
+	if err := w.handshakeUntilDone(); crm.CodeOf(err) != crm.CodeFrozen {
+		t.Fatalf("handshake after a fork: got %v, want code frozen", err)
 	}
 	w.thaw()
 	w.must(w.connect())
 	w.must(w.pump())
-	w.equal()
-	w.counts()
+	w.checkConverged()
+	w.checkCounter()
 }
 
-// addElsewhere has the masters decide an edit of another disk that bears the node's
-// number.
-func (w *counted) addElsewhere(weight int64) {
+// addFromOtherDisk commits an edit from another disk with the same node ID.
+func (w *counterFixture) addFromOtherDisk(weight int64) {
 	w.t.Helper()
-	st := w.standing().State
+	st := w.nodeStatus().State
 	raw := crm.AppendMutation(nil, &crm.Mutation{Node: branchNode, Incarnation: st.Incarnation, Seq: st.LastSeq + 1, Prev: st.LastHash, HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "bea", Intent: "test",
 		Ops: []crm.Op{{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: w.contact, Cells: []crm.Input{{Field: contactPoints, Value: crm.IntegerValue(weight)}}}}})
 	w.apply(master.PushEntry{Node: branchNode, Incarnation: st.Incarnation, ReceivedMillis: w.clock.UnixMilli(), Mutations: [][]byte{raw}})
 	w.sum += weight
 }
 
-// A disk that was put back, or thawed, is admitted, and the line fails before it is
-// told. It is let in when it comes again; another copy of it is not once it was used.
+// A rolled-back or thawed disk is admitted, but the connection drops before the Welcome arrives. It is
+// accepted when it reconnects. Once it has used the incarnation, a clone of it is fenced.
 func TestAdmission_TheWelcomeIsLost(t *testing.T) {
-	w := newCounted(t)
+	w := newCounterFixture(t)
 	old := w.copyDisk()
-	w.add(2)
+	w.commitIncrements(2)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.hangUp()
-	w.openOn(old)
-	w.add(1)
-	twin := w.copyOf(old)
+	w.disconnect()
+	w.reopenIn(old)
+	w.commitIncrements(1)
+	cloneDir := w.copyDir(old)
 	w.loseWelcome(2)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.equal()
-	w.counts()
-	w.hangUp()
-	w.openOn(twin)
-	w.refuses(crm.CodeFenced)
+	w.checkConverged()
+	w.checkCounter()
+	w.disconnect()
+	w.reopenIn(cloneDir)
+	w.expectRefused(crm.CodeFenced)
 }
 
-// While the line is down after that somebody edits, as much as the masters had gone on
-// or more, and the node is started again. It is still the disk that was let in; the one
-// that was in use before is not.
+// After a lost Welcome, the node makes offline edits, possibly more than the masters are ahead, and
+// restarts. It is still recognized as the admitted disk, and the previous disk is fenced.
 func TestAdmission_EditsAfterALostWelcome(t *testing.T) {
 	for edits := range 5 {
 		t.Run(fmt.Sprint(edits), func(t *testing.T) {
-			w := newCounted(t)
+			w := newCounterFixture(t)
 			original, old := w.dir, w.copyDisk()
-			w.add(2)
+			w.commitIncrements(2)
 			w.must(w.connect())
 			w.must(w.pump())
-			w.hangUp()
+			w.disconnect()
 
-			w.openOn(old)
+			w.reopenIn(old)
 			w.loseWelcome(2)
-			w.add(edits)
-			w.openOn(original)
-			w.refuses(crm.CodeFenced)
-			w.openOn(old)
+			w.commitIncrements(edits)
+			w.reopenIn(original)
+			w.expectRefused(crm.CodeFenced)
+			w.reopenIn(old)
 			w.loseWelcome(2 + crm.Incarnation(min(edits, 1)))
-			w.add(1)
+			w.commitIncrements(1)
 			w.must(w.connect())
 			w.must(w.pump())
-			w.equal()
-			w.counts()
+			w.checkConverged()
+			w.checkCounter()
 		})
 	}
 }
 
-// A copy that takes an edit between its Hello and the Welcome still reports the fork.
+// A clone that accepts an edit between its Hello and the Welcome still reports the fork.
 func TestFork_EditDuringTheHandshake(t *testing.T) {
-	w := newCounted(t)
-	copied := w.copyDisk()
-	w.add(1)
+	w := newCounterFixture(t)
+	cloneDir := w.copyDisk()
+	w.commitIncrements(1)
 	w.must(w.connect())
 	w.must(w.pump())
-	w.hangUp()
+	w.disconnect()
 
-	w.openOn(copied)
-	w.add(2)
+	w.reopenIn(cloneDir)
+	w.commitIncrements(2)
 	h, err := w.branch.Hello()
 	w.must(err)
-	w.add(1)
-	if _, err := w.branch.Greeted(h, w.judge(h), w.clock); !replica.Again(err) {
+	w.commitIncrements(1)
+	if _, err := w.branch.StartSession(h, w.evaluateHello(h), w.clock); !replica.NeedsNewHello(err) {
 		t.Fatalf("the handshake ended with %v, want another Hello", err)
 	}
-	if err := w.greet(); crm.CodeOf(err) != crm.CodeFrozen || w.standing().State.Frozen == "" {
-		t.Errorf("the second handshake ended with %v, and the masters have %+v", err, w.standing().State)
+	if err := w.handshake(); crm.CodeOf(err) != crm.CodeFrozen || w.nodeStatus().State.FrozenReason == "" {
+		t.Errorf("the second handshake ended with %v, and the masters have %+v", err, w.nodeStatus().State)
 	}
 }
 
-// loseWelcome has the masters admit the branch's disk with an incarnation, of which it
-// does not hear.
-func (w *counted) loseWelcome(of crm.Incarnation) {
+// loseWelcome admits the replica's disk with the given incarnation and drops the Welcome.
+func (w *counterFixture) loseWelcome(incarnation crm.Incarnation) {
 	w.t.Helper()
 	h, err := w.branch.Hello()
 	w.must(err)
-	if f, ok := w.judge(h).(*syncproto.Welcome); !ok || f.Incarnation != of {
-		w.t.Fatalf("a disk that was put back got %+v, want incarnation %d", f, of)
+	if f, ok := w.evaluateHello(h).(*syncproto.Welcome); !ok || f.Incarnation != incarnation {
+		w.t.Fatalf("a rolled-back disk got %+v, want incarnation %d", f, incarnation)
 	}
 }
 
-// counted is a world with a contact whose counter tells whether each edit took
-// effect once: each adds one more than the one before.
-type counted struct {
-	*world
+// A counterFixture is a fixture with a contact whose counter shows whether each edit took effect once.
+// Each edit adds one more than the previous one.
+type counterFixture struct {
+	*fixture
 	contact crm.RecordID
 	weight  int64
 	sum     int64
 }
 
-func newCounted(t *testing.T) *counted {
-	w := &counted{world: newWorld(t), weight: 1}
+func newCounterFixture(t *testing.T) *counterFixture {
+	w := &counterFixture{fixture: newFixture(t), weight: 1}
 	w.must(w.connect())
 	w.must(w.pump())
 	acme := w.account("acme")
@@ -230,12 +226,12 @@ func newCounted(t *testing.T) *counted {
 	w.contact = contact.Record
 	w.commit(acme, contact)
 	w.must(w.pump())
-	w.hangUp()
+	w.disconnect()
 	return w
 }
 
-// add makes n edits.
-func (w *counted) add(n int) {
+// commitIncrements commits n edits at the replica, each of which increments the counter.
+func (w *counterFixture) commitIncrements(n int) {
 	w.t.Helper()
 	for range n {
 		w.commit(crm.Op{Kind: crm.OpCounterAdd, Entity: catalog.Contact, Record: w.contact, Cells: []crm.Input{{Field: contactPoints, Value: crm.IntegerValue(w.weight)}}})
@@ -244,8 +240,8 @@ func (w *counted) add(n int) {
 	}
 }
 
-// counts compares the counter with what was added.
-func (w *counted) counts() {
+// checkCounter compares the counter with the sum of all increments.
+func (w *counterFixture) checkCounter() {
 	w.t.Helper()
 	w.must(w.fsm.DB().View(func(tx *store.Tx) error {
 		rec, err := tx.Record(catalog.Contact, w.contact)
@@ -256,67 +252,69 @@ func (w *counted) counts() {
 	}))
 }
 
-func (w *counted) refuses(code crm.Code) {
+func (w *counterFixture) expectRefused(code crm.Code) {
 	w.t.Helper()
 	if err := w.connect(); crm.CodeOf(err) != code {
-		w.t.Errorf("the disk got %v, want %s", err, code)
+		w.t.Errorf("connect: got %v, want code %s", err, code)
 	}
 }
 
-func (w *counted) standing() syncserver.Standing {
+func (w *counterFixture) nodeStatus() syncserver.NodeStatus {
 	w.t.Helper()
-	s, err := w.srv.Standing(branchNode)
+	s, err := w.srv.NodeStatus(branchNode)
 	w.must(err)
 	return s
 }
 
-func (w *counted) thaw() { w.apply(master.ThawEntry{Node: branchNode, AtMillis: w.clock.UnixMilli()}) }
+func (w *counterFixture) thaw() {
+	w.apply(master.ThawEntry{Node: branchNode, AtMillis: w.clock.UnixMilli()})
+}
 
-// Two disks have edited as one node, and the masters were restored from a backup of
-// before. The second disk holds records of the timeline that was left: it is plainly
-// old, or frozen until a thaw lets it in. Each edit of both takes effect once.
-func TestThaw_ADiskOfBeforeARestore(t *testing.T) {
-	for own, frozen := range map[int]bool{2: true, 5: false} { // edits of the first disk
-		t.Run(fmt.Sprint(own), func(t *testing.T) {
-			w := newCounted(t)
-			original, copied := w.dir, w.copyDisk()
+// Two disks have edited as one node, and the masters are restored from an earlier backup. The second disk
+// holds records of the abandoned timeline. It is either recognized as rolled back, or frozen until a thaw.
+// Every edit of both takes effect once.
+func TestThaw_DiskFromBeforeRestore(t *testing.T) {
+	for cloneEdits, frozen := range map[int]bool{2: true, 5: false} { // number of edits by the clone, which connects first
+		t.Run(fmt.Sprint(cloneEdits), func(t *testing.T) {
+			w := newCounterFixture(t)
+			original, cloneDir := w.dir, w.copyDisk()
 			saved := backup{filepath.Join(t.TempDir(), "backup.db"), w.fsm.Head(), w.index, w.seq, w.chain}
 			copyFile(t, saved.path, w.fsm.DB().Path())
-			w.add(3)
+			w.commitIncrements(3)
 			w.must(w.connect())
 			w.must(w.pump())
-			w.hangUp()
-			w.add(1)
+			w.disconnect()
+			w.commitIncrements(1)
 
 			w.must(w.fsm.Close())
-			w.fsm = saved.restored(t, w.now)
+			w.fsm = saved.openRestored(t, w.now)
 			w.index, w.seq, w.chain = saved.index, saved.seq, saved.chain
-			w.server()
-			w.openOn(copied)
-			w.add(own)
-			w.must(w.again())
+			w.startServer()
+			w.reopenIn(cloneDir)
+			w.commitIncrements(cloneEdits)
+			w.must(w.handshakeUntilDone())
 			w.must(w.pump())
-			w.hangUp()
+			w.disconnect()
 
-			w.openOn(original)
+			w.reopenIn(original)
 			if frozen {
-				if err := w.again(); crm.CodeOf(err) != crm.CodeFrozen {
+				if err := w.handshakeUntilDone(); crm.CodeOf(err) != crm.CodeFrozen {
 					t.Fatalf("the second disk got %v", err)
 				}
 				w.thaw()
 			}
-			w.must(w.again())
+			w.must(w.handshakeUntilDone())
 			w.must(w.pump())
-			w.equal()
-			w.counts()
+			w.checkConverged()
+			w.checkCounter()
 		})
 	}
 }
 
-// again shakes hands until the branch has nothing else to say.
-func (w *world) again() (err error) {
+// handshakeUntilDone repeats the handshake until the replica stops requesting another.
+func (w *fixture) handshakeUntilDone() (err error) {
 	for range 5 {
-		if err = w.greet(); !replica.Again(err) {
+		if err = w.handshake(); !replica.NeedsNewHello(err) {
 			return err
 		}
 	}

@@ -12,12 +12,12 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A backup is the masters' file at some Rev.
+// A backup is a copy of the masters' store file at one revision.
 type backup struct {
 	path  string
 	rev   crm.Rev
 	index uint64
-	seq   crm.Seq // of head office
+	seq   crm.Seq // sequence number of the master's last edit
 	chain crm.ChainHash
 }
 
@@ -39,8 +39,8 @@ func (w *tree) backup() backup {
 	return b
 }
 
-// restored opens a copy of the backup in a timeline of its own.
-func (b backup) restored(t testing.TB, now func() time.Time) *master.FSM {
+// openRestored opens a copy of the backup on a new timeline.
+func (b backup) openRestored(t testing.TB, now func() time.Time) *master.FSM {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "restored.db")
 	copyFile(t, path, b.path)
@@ -49,11 +49,11 @@ func (b backup) restored(t testing.TB, now func() time.Time) *master.FSM {
 		t.Fatal(err)
 	}
 	err = db.Update(func(tx *store.Tx) error {
-		was, err := tx.Timeline()
+		timeline, err := tx.Timeline()
 		if err != nil {
 			return err
 		}
-		return tx.SetLineage(crm.Lineage{Timeline: was + 1, Forks: []crm.Fork{{Timeline: was, Rev: b.rev}}})
+		return tx.SetLineage(crm.Lineage{Timeline: timeline + 1, Forks: []crm.Fork{{Timeline: timeline, Rev: b.rev}}})
 	})
 	if err := errors.Join(err, db.Close()); err != nil {
 		t.Fatal(err)
@@ -66,67 +66,65 @@ func (b backup) restored(t testing.TB, now func() time.Time) *master.FSM {
 	return fsm
 }
 
-// restore puts the masters back to the backup, in a timeline of their own. Every
-// conversation ends.
+// restore restores the masters from the backup, on a new timeline, and ends all sessions.
 func (w *tree) restore(b backup) {
 	w.t.Helper()
 	for _, p := range w.peers {
-		p.hangUp()
+		p.disconnect()
 	}
 	w.must(w.fsm.Close())
-	w.fsm = b.restored(w.t, w.now)
+	w.fsm = b.openRestored(w.t, w.now)
 	w.index, w.seq, w.chain = b.index, b.seq, b.chain
-	w.serve()
+	w.startServer()
 }
 
-// The masters were restored from a backup: each level follows them in its turn,
-// with what the branches had made since, and by the records of the new timeline. A
-// branch that follows them already is not taken back by a relay that does not.
+// After the masters are restored, each tier of the tree switches to the new timeline in turn, and edits
+// made since the backup are resent. A relay still on the old timeline does not move a replica back to it.
 func TestTree_MastersRestored(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
+	w.connectTree()
 	region, porto, lisbon, faro := w.peers["region"], w.peers["porto"], w.peers["lisbon"], w.peers["faro"]
 	saved := w.backup()
 	after := w.account("made in lisbon after the backup", "north")
 	seq := lisbon.commit(after)
-	w.settle()
-	w.grant("lisbon", "north", "east") // no relay holds that, until it is undone
-	w.settle()
+	w.converge()
+	w.grant("lisbon", "north", "east") // no relay holds east; the restore undoes this grant
+	w.converge()
 
 	w.restore(saved)
 	for range 20 {
-		w.office(w.account("made by the restored masters", "north"))
+		w.commitAtMaster(w.account("made by the restored masters", "north"))
 	}
 	w.must(faro.connect(nil))
-	w.settle()
-	there := faro.r.Status()
+	w.converge()
+	before := faro.r.Status()
 	if err := faro.connect(porto); crm.CodeOf(err) != crm.CodeUnavailable {
-		t.Errorf("a relay of the old timeline, alone: %v", err)
+		t.Errorf("connect to an offline relay on the old timeline: got %v, want code unavailable", err)
 	}
-	if s := faro.r.Status(); s.Timeline != there.Timeline || s.Cursor != there.Cursor || s.Timeline != 8 {
-		t.Errorf("the branch was at %d of timeline %d and is at %d of %d", there.Cursor, there.Timeline, s.Cursor, s.Timeline)
+	if s := faro.r.Status(); s.Timeline != before.Timeline || s.Cursor != before.Cursor || s.Timeline != 8 {
+		t.Errorf("the branch was at %d of timeline %d and is at %d of %d", before.Cursor, before.Timeline, s.Cursor, s.Timeline)
 	}
 	w.must(region.connect(nil))
 	if err := faro.connect(porto); crm.CodeOf(err) != crm.CodeUnavailable {
-		t.Errorf("a relay that does not follow yet: %v", err)
+		t.Errorf("connect to a relay that has not switched timelines: got %v, want code unavailable", err)
 	}
-	w.settle()
+	w.converge()
 	w.must(porto.connect(region))
-	w.settle()
+	w.converge()
 	for _, p := range []*peer{lisbon, faro} {
 		if err := p.connect(porto); err != nil {
-			t.Fatalf("%s below a relay that follows: %v", p.id.Site, err)
+			t.Fatalf("connect %s to a relay on the new timeline: %v", p.id.Site, err)
 		}
 	}
 	w.must(w.peers["oslo"].connect(nil))
-	w.settle()
-	w.equal()
+	w.converge()
+	w.checkConverged()
 	if o, ok, err := lisbon.r.Outcome(seq); err != nil || !ok || o.Kind != crm.Accepted {
 		t.Errorf("the edit after the backup: %+v %v %v", o, ok, err)
 	}
 	w.must(w.fsm.DB().View(func(tx *store.Tx) error {
 		if rec, err := tx.Record(after.Entity, after.Record); rec == nil || err != nil {
-			t.Errorf("the masters have not got it back: %v", err)
+			t.Errorf("the masters did not recover the record: %v", err)
 		}
 		return nil
 	}))

@@ -25,8 +25,7 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A tree is one master, relays and branches whose Talks are driven by the test's
-// own goroutine.
+// A tree is one master with relays and replicas whose session state machines run on the test's goroutine.
 type tree struct {
 	t     *testing.T
 	clock time.Time
@@ -34,30 +33,29 @@ type tree struct {
 	fsm   *master.FSM
 	srv   *syncserver.Server
 	index uint64
-	seq   crm.Seq // of head office
+	seq   crm.Seq // sequence number of the master's last edit
 	chain crm.ChainHash
 	peers map[string]*peer
 	sites map[string]crm.RecordID
 }
 
-// A peer is a replica that may serve others. Above is whom it talks to, nil a
-// master.
+// A peer is a replica that may serve others. Its upstream is nil if it connects to the master.
 type peer struct {
-	w     *tree
-	id    auth.Identity
-	dir   string
-	relay bool
-	r     *replica.Replica
-	above *peer
-	up    *replica.Talk // nil: not connected
-	down  *syncserver.Talk
-	held  bool // nothing comes down to it
-	lasts int  // batches until its line breaks; 0: it does not
+	w              *tree
+	id             auth.Identity
+	dir            string
+	relay          bool
+	r              *replica.Replica
+	upstream       *peer
+	replicaSession *replica.SessionState // nil: not connected
+	serverSession  *syncserver.SessionMachine
+	paused         bool // its feed is paused
+	breakAfter     int  // batches until its connection breaks; 0 means never
 }
 
-var errBroken = errors.New("the line broke")
+var errBroken = errors.New("connection lost")
 
-// The nodes of a tree and what their sites hold. All but the leaves are relays.
+// The nodes of the test tree, and the territories that their sites hold. All but the leaves are relays.
 var treeNodes = []struct {
 	name  string
 	relay bool
@@ -78,23 +76,23 @@ func newTree(t *testing.T, seed byte) *tree {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = w.fsm.Close() })
-	w.serve()
+	w.startServer()
 	w.apply(master.TimelineEntry{Timeline: 7, Cluster: "c1", Node: 1, ReceivedMillis: w.clock.UnixMilli(), Site: "hq", Sync: "m1:7400"})
 	for _, req := range catalog.Requests("setup") {
-		w.office(req.Ops...)
+		w.commitAtMaster(req.Ops...)
 	}
 	for _, code := range []string{"north", "south", "west", "east"} {
-		w.office(w.create(crm.EntityTerritory, crm.TerritoryCode, crm.TextValue(code), crm.TerritoryName, crm.TextValue(code)))
+		w.commitAtMaster(w.create(crm.EntityTerritory, crm.TerritoryCode, crm.TextValue(code), crm.TerritoryName, crm.TextValue(code)))
 	}
 	for i, n := range treeNodes {
 		site := w.create(crm.EntitySite, crm.SiteName, crm.TextValue(n.name), crm.SiteTerritories, crm.ChoicesValue(n.holds...), crm.SiteHome, crm.TextValue(n.holds[0]))
 		w.sites[n.name] = site.Record
-		w.office(site)
+		w.commitAtMaster(site)
 		sync := ""
 		if n.relay {
 			sync = n.name + ":7400"
 		}
-		w.office(w.create(crm.EntityNode, crm.NodeSite, crm.TextValue(n.name), crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active"), crm.NodeSync, crm.TextValue(sync)))
+		w.commitAtMaster(w.create(crm.EntityNode, crm.NodeSite, crm.TextValue(n.name), crm.NodeRole, crm.ChoiceValue("replica"), crm.NodeStatus, crm.ChoiceValue("active"), crm.NodeSyncAddr, crm.TextValue(sync)))
 		p := &peer{w: w, relay: n.relay, dir: t.TempDir(), id: auth.Identity{Cluster: "c1", Role: auth.RoleReplica, Site: n.name, Node: uint32(i + 2)}}
 		w.peers[n.name] = p
 		p.open()
@@ -106,7 +104,7 @@ func newTree(t *testing.T, seed byte) *tree {
 func (p *peer) open() {
 	p.w.t.Helper()
 	c := replica.Config{Dir: p.dir, ID: replica.ID{Cluster: "c1", Site: p.id.Site, Node: crm.NodeID(p.id.Node)}, Store: store.Options{NoSync: true}, Now: p.w.now, Rand: p.w.rand, PartItems: 5,
-		Masters: func() []string { return nil }, Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("there is no line") }}
+		Masters: func() []string { return nil }, Dial: func(context.Context, string) (net.Conn, error) { return nil, errors.New("offline") }}
 	if p.relay {
 		c.Relay = &replica.Relay{Listen: func() (net.Listener, error) { return net.Listen("tcp", "127.0.0.1:0") }, Address: p.id.Site + ":7400", TLS: &tls.Config{}, Link: &tls.Config{}}
 	}
@@ -116,10 +114,10 @@ func (p *peer) open() {
 	}
 }
 
-// serve begins to serve from the masters' file.
-func (w *tree) serve() {
+// startServer starts a new Server on the master's store.
+func (w *tree) startServer() {
 	w.srv = syncserver.New(syncserver.Config{Cluster: "c1", DB: w.fsm.DB(), Head: w.fsm.Head, Changed: w.fsm.Changed,
-		Leader: func() (crm.NodeID, bool) { return 1, true }, Reported: func(crm.NodeID, crm.Rev, crm.Rev, int64) {},
+		Leader: func() (crm.NodeID, bool) { return 1, true }, OnProgress: func(crm.NodeID, crm.Rev, crm.Rev, int64) {},
 		Now: w.now, Jitter: func(bound time.Duration) time.Duration { return bound / 2 }})
 }
 
@@ -142,7 +140,7 @@ func (w *tree) create(e crm.EntityID, pairs ...any) crm.Op {
 	return op
 }
 
-func (w *tree) apply(e master.Entry) master.Verdict {
+func (w *tree) apply(e master.Entry) master.ApplyResult {
 	w.t.Helper()
 	raw, err := master.EncodeEntry(e)
 	w.must(err)
@@ -152,8 +150,8 @@ func (w *tree) apply(e master.Entry) master.Verdict {
 	return v
 }
 
-// office has an edit of head office decided, whatever comes of it.
-func (w *tree) office(ops ...crm.Op) crm.Outcome {
+// commitAtMaster submits an edit at the master and returns its outcome.
+func (w *tree) commitAtMaster(ops ...crm.Op) crm.Outcome {
 	w.t.Helper()
 	w.seq++
 	raw := crm.AppendMutation(nil, &crm.Mutation{Node: 1, Incarnation: 1, Seq: w.seq, Prev: w.chain, HLC: crm.NewHLC(w.clock.UnixMilli()), Actor: "ana", Intent: "test", Ops: ops})
@@ -164,12 +162,12 @@ func (w *tree) office(ops ...crm.Op) crm.Outcome {
 }
 
 func (w *tree) account(name, territory string) crm.Op {
-	return w.create(catalog.Account, accName, crm.TextValue(name), accTerr, crm.TextValue(territory))
+	return w.create(catalog.Account, accName, crm.TextValue(name), accTerritory, crm.TextValue(territory))
 }
 
-// patch makes an edit by somebody who has seen everything.
+// patch returns an op based on the latest revision.
 func (w *tree) patch(kind crm.OpKind, id crm.RecordID, f crm.FieldID, v crm.Value) crm.Op {
-	op := crm.Op{Kind: kind, Entity: catalog.Account, Record: id, Seen: crm.Token{Rev: w.fsm.Head()}}
+	op := crm.Op{Kind: kind, Entity: catalog.Account, Record: id, BaseVersion: crm.Version{Rev: w.fsm.Head()}}
 	if f != 0 {
 		op.Cells = []crm.Input{{Field: f, Value: v}}
 	}
@@ -178,52 +176,52 @@ func (w *tree) patch(kind crm.OpKind, id crm.RecordID, f crm.FieldID, v crm.Valu
 
 func (w *tree) grant(site string, territories ...string) {
 	w.t.Helper()
-	w.office(crm.Op{Kind: crm.OpPatch, Entity: crm.EntitySite, Record: w.sites[site], Seen: crm.Token{Rev: w.fsm.Head()},
+	w.commitAtMaster(crm.Op{Kind: crm.OpPatch, Entity: crm.EntitySite, Record: w.sites[site], BaseVersion: crm.Version{Rev: w.fsm.Head()},
 		Cells: []crm.Input{{Field: crm.SiteTerritories, Value: crm.ChoicesValue(territories...)}}})
 }
 
-// server returns who serves the peer's children.
+// server returns the Server for the peer's downstream nodes.
 func (p *peer) server() *syncserver.Server { return p.r.Server() }
 
-// judge has a Hello judged by who decides, through the relays on the way.
-func (w *tree) judge(at *peer, h *syncproto.Hello) (syncproto.Frame, error) {
+// evaluateHello forwards a Hello through the relays and evaluates it at the master.
+func (w *tree) evaluateHello(via *peer, h *syncproto.Hello) (syncproto.Frame, error) {
 	w.t.Helper()
-	if at != nil {
-		if at.up == nil {
-			return nil, syncserver.NoLeader("connect")
+	if via != nil {
+		if via.replicaSession == nil {
+			return nil, syncserver.NoLeaderError("connect")
 		}
-		return w.judge(at.above, h)
+		return w.evaluateHello(via.upstream, h)
 	}
-	s, err := w.srv.Standing(h.Node)
+	s, err := w.srv.NodeStatus(h.Node)
 	w.must(err)
-	j := s.Judge(h)
-	if j.Freeze != "" {
-		w.apply(master.FreezeEntry{Node: h.Node, Reason: j.Freeze})
+	result := s.Evaluate(h)
+	if result.FreezeReason != "" {
+		w.apply(master.FreezeEntry{Node: h.Node, Reason: result.FreezeReason})
 	}
-	if j.Admit != "" {
-		e := master.AdmitEntry{Node: h.Node, Reason: j.Admit}
+	if result.AdmitReason != "" {
+		e := master.AdmitEntry{Node: h.Node, Reason: result.AdmitReason}
 		w.rand.Read(e.Nonce[:])
 		w.apply(e)
-		s, err = w.srv.Standing(h.Node)
+		s, err = w.srv.NodeStatus(h.Node)
 		w.must(err)
-		j.Answer = s.Welcome()
+		result.Answer = s.Welcome()
 	}
-	return j.Answer, nil
+	return result.Answer, nil
 }
 
-// greet answers a Hello as syncserver.Server does.
-func (w *tree) greet(above *peer, h *syncproto.Hello, id auth.Identity) syncproto.Frame {
+// handshake answers a Hello as syncserver.Server does.
+func (w *tree) handshake(upstream *peer, h *syncproto.Hello, id auth.Identity) syncproto.Frame {
 	w.t.Helper()
 	srv, head := w.srv, w.fsm.Head()
-	if above != nil {
-		srv, head = above.server(), above.r.Status().Cursor
+	if upstream != nil {
+		srv, head = upstream.server(), upstream.r.Status().Cursor
 	}
-	if f := srv.Turn(h, id); f != nil {
+	if f := srv.Precheck(h, id); f != nil {
 		return f
 	}
-	f, err := w.judge(above, h)
+	f, err := w.evaluateHello(upstream, h)
 	if err != nil {
-		if f, err = srv.JudgeAlone(h); err != nil {
+		if f, err = srv.EvaluateLocally(h); err != nil {
 			return srv.Busy(err)
 		}
 	}
@@ -231,85 +229,85 @@ func (w *tree) greet(above *peer, h *syncproto.Hello, id auth.Identity) syncprot
 	if !ok {
 		return f
 	}
-	if head < srv.Goal(h, welcome) {
+	if head < srv.RequiredRev(h, welcome) {
 		return srv.Busy(errors.New("behind"))
 	}
-	return srv.Complete(h, welcome, id, w.clock)
+	return srv.CompleteWelcome(h, welcome, id, w.clock)
 }
 
-// connect has the peer talk to another one, nil a master.
-func (p *peer) connect(above *peer) error {
+// connect connects the peer to upstream, or to the master if upstream is nil.
+func (p *peer) connect(upstream *peer) error {
 	p.w.t.Helper()
-	err := p.tryConnect(above)
-	if replica.Again(err) {
-		err = p.tryConnect(above)
+	err := p.tryConnect(upstream)
+	if replica.NeedsNewHello(err) {
+		err = p.tryConnect(upstream)
 	}
 	return err
 }
 
-func (p *peer) tryConnect(above *peer) error {
+func (p *peer) tryConnect(upstream *peer) error {
 	p.w.t.Helper()
-	p.hangUp()
+	p.disconnect()
 	h, err := p.r.Hello()
 	if err != nil {
 		return err
 	}
-	f := p.w.greet(above, recode(p.w.t, h), p.id)
-	if p.up, err = p.r.Greeted(h, recode(p.w.t, f), p.w.clock); err != nil {
+	f := p.w.handshake(upstream, roundTrip(p.w.t, h), p.id)
+	if p.replicaSession, err = p.r.StartSession(h, roundTrip(p.w.t, f), p.w.clock); err != nil {
 		return err
 	}
 	srv := p.w.srv
-	if above != nil {
-		srv = above.server()
+	if upstream != nil {
+		srv = upstream.server()
 	}
-	p.above, p.down = above, srv.NewTalk(h, f.(*syncproto.Welcome), p.id)
+	p.upstream, p.serverSession = upstream, srv.NewSessionMachine(h, f.(*syncproto.Welcome), p.id)
 	return nil
 }
 
-func (p *peer) hangUp() {
-	if p.up != nil {
-		p.up.End()
-		if p.down != nil {
-			p.down.End()
+func (p *peer) disconnect() {
+	if p.replicaSession != nil {
+		p.replicaSession.End()
+		if p.serverSession != nil {
+			p.serverSession.End()
 		}
-		p.up, p.down = nil, nil
+		p.replicaSession, p.serverSession = nil, nil
 	}
 }
 
-// submit has Mutations decided, through the relays on the way.
-func (w *tree) submit(at *peer, s syncserver.Submission) (syncserver.Reply, error) {
+// submit forwards mutations through the relays and commits them at the master.
+func (w *tree) submit(via *peer, s syncserver.Submission) (syncserver.Reply, error) {
 	w.t.Helper()
-	if at != nil {
-		if at.up == nil {
-			return syncserver.Reply{}, syncserver.NoLeader("submit")
+	if via != nil {
+		if via.replicaSession == nil {
+			return syncserver.Reply{}, syncserver.NoLeaderError("submit")
 		}
-		return w.submit(at.above, at.r.OnBehalf(s))
+		return w.submit(via.upstream, via.r.PrepareForwardedSubmission(s))
 	}
 	v := w.apply(master.PushOf(s, w.clock.UnixMilli()))
 	return master.ReplyOf(s, w.index, v.Results), v.Err
 }
 
-// pump moves the peer's frames until nothing is due. It returns why either side
-// ended the conversation, which is over then.
+// pump delivers the peer's frames until nothing is due. If either side ends the session, it disconnects
+// and returns the error.
 func (p *peer) pump() (moved bool, err error) {
-	for p.up != nil {
-		out, err := p.up.Due()
+	for p.replicaSession != nil {
+		out, err := p.replicaSession.Poll()
 		n := len(out)
 		for _, f := range out {
-			act, err := p.down.Hear(recode(p.w.t, f))
+			act, err := p.serverSession.Receive(roundTrip(p.w.t, f))
 			if err := p.do(act, err); err != nil {
-				p.hangUp()
+				p.disconnect()
 				return true, err
 			}
 		}
-		if err == nil && !p.held {
-			var act syncserver.Act
-			act, err = p.down.Due()
+		if err == nil && !p.paused {
+			var act syncserver.Action
+			act, err = p.serverSession.Poll()
 			n += len(act.Send)
 			err = p.do(act, err)
 		}
 		if err != nil {
-			p.hangUp()
+			p.disconnect()
 			return true, err
 		}
 		if n == 0 {
@@ -320,28 +318,28 @@ func (p *peer) pump() (moved bool, err error) {
 	return moved, nil
 }
 
-// do does what the serving Talk wants done.
-func (p *peer) do(act syncserver.Act, ended error) error {
+// do performs an Action of the server's SessionMachine.
+func (p *peer) do(act syncserver.Action, sessionErr error) error {
 	p.w.t.Helper()
 	for _, f := range act.Send {
-		if err := p.up.Hear(recode(p.w.t, f)); err != nil {
+		if err := p.replicaSession.Receive(roundTrip(p.w.t, f)); err != nil {
 			return err
 		}
-		if _, ok := f.(*syncproto.Batch); ok && p.lasts > 0 {
-			if p.lasts--; p.lasts == 0 {
+		if _, ok := f.(*syncproto.Batch); ok && p.breakAfter > 0 {
+			if p.breakAfter--; p.breakAfter == 0 {
 				return errBroken
 			}
 		}
 	}
-	if ended != nil || act.Submit == nil {
-		return ended
+	if sessionErr != nil || act.Submit == nil {
+		return sessionErr
 	}
-	return p.do(p.down.Replied(p.w.submit(p.above, *act.Submit)))
+	return p.do(p.serverSession.HandleReply(p.w.submit(p.upstream, *act.Submit)))
 }
 
-// settle lets time pass until nobody has anything to say. Ends of conversations
-// fail the test, but for those that a relay ends itself: it is asked once more.
-func (w *tree) settle() {
+// converge advances time until no frames are due. A session error fails the test unless a relay ended the
+// session. After a stale error, the peer reconnects.
+func (w *tree) converge() {
 	w.t.Helper()
 	for range 200 {
 		moved := false
@@ -352,7 +350,7 @@ func (w *tree) settle() {
 				w.t.Fatalf("%s: %v", n.name, err)
 			}
 			if crm.CodeOf(err) == crm.CodeStale {
-				_ = w.peers[n.name].connect(w.peers[n.name].above) // it may have nothing to offer
+				_ = w.peers[n.name].connect(w.peers[n.name].upstream) // the relay may not be ready
 			}
 		}
 		w.clock = w.clock.Add(100 * time.Millisecond)
@@ -362,26 +360,25 @@ func (w *tree) settle() {
 	}
 }
 
-// equal wants every peer to be the master's equal, with an empty outbox and sound
-// files.
-func (w *tree) equal() {
+// checkConverged verifies that every peer matches the master, with an empty outbox and consistent files.
+func (w *tree) checkConverged() {
 	w.t.Helper()
 	for _, n := range treeNodes {
 		p := w.peers[n.name]
 		s := p.r.Status()
-		if s.Cursor != w.fsm.Head() || s.Verified == 0 || len(s.Suspect) > 0 || s.Outbox.Entries != 0 || s.Decided != s.Seq {
+		if s.Cursor != w.fsm.Head() || s.VerifiedRev == 0 || len(s.Diverged) > 0 || s.Outbox.Entries != 0 || s.CommittedSeq != s.Seq {
 			w.t.Errorf("the master is at %d, %s is %+v", w.fsm.Head(), n.name, s)
 		}
 		found, err := p.r.Check(w.t.Context())
 		if err != nil || len(found) > 0 {
 			w.t.Errorf("check of %s: %+v %v", n.name, found, err)
 		}
-		w.sameRecords(p)
+		w.checkSameRecords(p)
 	}
 }
 
-// sameRecords compares a peer's records with the master's, read anew on both.
-func (w *tree) sameRecords(p *peer) {
+// checkSameRecords verifies that a peer's records match the master's.
+func (w *tree) checkSameRecords(p *peer) {
 	w.t.Helper()
 	read := func(scan func(func(*crm.Record))) map[crm.TerritoryID]map[crm.RecordID]string {
 		out := map[crm.TerritoryID]map[crm.RecordID]string{}
@@ -409,7 +406,7 @@ func (w *tree) sameRecords(p *peer) {
 		}))
 	})
 	got := read(func(keep func(*crm.Record)) {
-		_, err := p.r.Read(w.t.Context(), crm.Demand{}, func(r *store.Reader) error {
+		_, err := p.r.Read(w.t.Context(), crm.Consistency{}, func(r *store.Reader) error {
 			for _, e := range all {
 				for rec, err := range r.Scan(e) {
 					if err != nil {
@@ -441,69 +438,69 @@ func (p *peer) commit(ops ...crm.Op) crm.Seq {
 	return r.Seq
 }
 
-// chained connects region to the master, porto to region, lisbon and faro to
+// connectTree connects region to the master, porto to region, lisbon and faro to
 // porto, and oslo, which no relay may serve, to the master.
-func (w *tree) chained() {
+func (w *tree) connectTree() {
 	w.t.Helper()
-	above := map[string]*peer{"porto": w.peers["region"], "lisbon": w.peers["porto"], "faro": w.peers["porto"]}
+	upstream := map[string]*peer{"porto": w.peers["region"], "lisbon": w.peers["porto"], "faro": w.peers["porto"]}
 	for _, p := range w.peers {
-		p.hangUp()
+		p.disconnect()
 	}
 	for _, n := range treeNodes {
-		w.must(w.peers[n.name].connect(above[n.name]))
-		w.settle()
+		w.must(w.peers[n.name].connect(upstream[n.name]))
+		w.converge()
 	}
 }
 
 func TestTree_ThreeDeep(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
-	w.equal()
+	w.connectTree()
+	w.checkConverged()
 	lisbon, faro := w.peers["lisbon"], w.peers["faro"]
-	made := w.account("made in lisbon", "north")
-	seq := lisbon.commit(made)
-	w.settle()
-	w.equal()
+	account := w.account("made in lisbon", "north")
+	seq := lisbon.commit(account)
+	w.converge()
+	w.checkConverged()
 	if o, ok, err := lisbon.r.Outcome(seq); err != nil || !ok || o.Kind != crm.Accepted {
 		t.Errorf("lisbon's edit: %+v %v %v", o, ok, err)
 	}
 
 	// A rejection comes back to its author through the relays.
-	w.office(w.patch(crm.OpDelete, made.Record, 0, crm.Value{}))
-	lost := faro.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: made.Record, Cells: []crm.Input{{Field: accName, Value: crm.TextValue("too late")}}})
-	w.settle()
-	w.equal()
-	if o, ok, err := faro.r.Outcome(lost); err != nil || !ok || o.Kind == crm.Accepted {
+	w.commitAtMaster(w.patch(crm.OpDelete, account.Record, 0, crm.Value{}))
+	rejectedSeq := faro.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: account.Record, Cells: []crm.Input{{Field: accName, Value: crm.TextValue("too late")}}})
+	w.converge()
+	w.checkConverged()
+	if o, ok, err := faro.r.Outcome(rejectedSeq); err != nil || !ok || o.Kind == crm.Accepted {
 		t.Errorf("faro's edit of a deleted record: %+v %v %v", o, ok, err)
 	}
 }
 
-// A branch whose relay has not heard yet what the leader decided of its edits: the
-// Welcome says what is taken, the feed what is decided, and nothing is made twice.
-func TestTree_TakenIsNotDecided(t *testing.T) {
+// A replica's edits are committed, but its relay has not received the decisions yet. The Welcome reports
+// them as logged, the feed later reports them as decided, and none is applied twice.
+func TestTree_LoggedEditStaysPendingUntilDecided(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
+	w.connectTree()
 	region, lisbon := w.peers["region"], w.peers["lisbon"]
 	account := w.account("a", "north")
-	w.office(account)
-	w.settle()
-	region.held = true
+	w.commitAtMaster(account)
+	w.converge()
+	region.paused = true
 	first := lisbon.commit(w.patch(crm.OpSetAdd, account.Record, accTags, crm.ChoicesValue("vip")))
-	w.settle()
+	w.converge()
 	w.must(lisbon.connect(w.peers["porto"]))
-	w.settle()
-	if s := lisbon.r.Status(); s.Decided >= first || s.Outbox.Entries != 1 {
-		t.Errorf("before the relay is told: %+v", s)
+	w.converge()
+	if s := lisbon.r.Status(); s.CommittedSeq >= first || s.Outbox.Entries != 1 {
+		t.Errorf("before the relay has the decision: %+v", s)
 	}
 	before := w.fsm.Head()
 	last := lisbon.commit(w.patch(crm.OpPatch, account.Record, accName, crm.TextValue("b")))
-	w.settle()
+	w.converge()
 	if w.fsm.Head() != before+1 {
 		t.Errorf("the head went from %d to %d for one edit", before, w.fsm.Head())
 	}
-	region.held = false
-	w.settle()
-	w.equal()
+	region.paused = false
+	w.converge()
+	w.checkConverged()
 	for seq := first; seq <= last; seq++ {
 		if o, ok, err := lisbon.r.Outcome(seq); err != nil || !ok || o.Kind != crm.Accepted {
 			t.Errorf("edit %d: %+v %v %v", seq, o, ok, err)
@@ -511,25 +508,25 @@ func TestTree_TakenIsNotDecided(t *testing.T) {
 	}
 }
 
-// Whom a relay turns away, and how.
-func TestTree_TurnsAway(t *testing.T) {
+// A relay rejects the nodes that it cannot serve, with the expected codes.
+func TestTree_RelayRejectsUnservableNodes(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
+	w.connectTree()
 	region, porto, lisbon, faro, oslo := w.peers["region"], w.peers["porto"], w.peers["lisbon"], w.peers["faro"], w.peers["oslo"]
 
 	if err := oslo.connect(porto); crm.CodeOf(err) != syncserver.CodeNotServed {
 		t.Errorf("a site with a territory that the relay lacks: %v", err)
 	}
 	if err := region.connect(porto); crm.CodeOf(err) != syncserver.CodeNotServed {
-		t.Errorf("a relay below itself: %v", err)
+		t.Errorf("relay connecting to its own downstream relay: got %v, want code not_served", err)
 	}
 	w.must(region.connect(nil))
 	w.must(oslo.connect(nil))
 
-	porto.held = true
+	porto.paused = true
 	w.must(faro.connect(nil))
-	w.office(w.account("x", "south"))
-	w.settle()
+	w.commitAtMaster(w.account("x", "south"))
+	w.converge()
 	ahead := faro.r.Status().Cursor
 	if err := faro.connect(porto); crm.CodeOf(err) != crm.CodeUnavailable {
 		t.Errorf("a relay behind the branch: %v", err)
@@ -537,247 +534,243 @@ func TestTree_TurnsAway(t *testing.T) {
 	if s := faro.r.Status(); s.Cursor != ahead {
 		t.Errorf("the branch went back from %d to %d", ahead, s.Cursor)
 	}
-	porto.held = false
-	w.settle()
+	porto.paused = false
+	w.converge()
 	w.must(faro.connect(porto))
 
-	// A grant that the relay does not share ends the session in good time.
+	// Granting a territory that the relay lacks ends the session promptly.
 	w.grant("lisbon", "north", "east")
-	w.settle()
-	if lisbon.up != nil {
+	w.converge()
+	if lisbon.replicaSession != nil {
 		t.Error("the relay serves a site of which it lacks a territory")
 	}
 	w.must(lisbon.connect(nil))
-	w.settle()
-	w.equal()
+	w.converge()
+	w.checkConverged()
 }
 
-// A relay that is being filled says so: half of its records do not tell whom it may
-// serve.
-func TestTree_ARelayThatIsEmpty(t *testing.T) {
+// A bootstrapping relay reports that it is unavailable, because partial data cannot show which nodes it
+// may serve.
+func TestTree_BootstrappingRelayIsUnavailable(t *testing.T) {
 	w := newTree(t, 1)
 	region, lisbon := w.peers["region"], w.peers["lisbon"]
-	region.held = true
+	region.paused = true
 	w.must(region.connect(nil))
-	w.settle()
-	if s := region.r.Status(); !s.Connected || s.Relay.Trouble == "" {
+	w.converge()
+	if s := region.r.Status(); !s.Connected || s.Relay.LastError == "" {
 		t.Errorf("a relay without data: %+v", s.Relay)
 	}
 	if err := lisbon.connect(region); crm.CodeOf(err) != crm.CodeUnavailable {
-		t.Errorf("below it: %v", err)
+		t.Errorf("connect to a bootstrapping relay: got %v, want code unavailable", err)
 	}
-	region.held = false
-	w.settle()
-	if s := region.r.Status(); s.Relay.Trouble != "" {
-		t.Errorf("once it is filled: %+v", s.Relay)
+	region.paused = false
+	w.converge()
+	if s := region.r.Status(); s.Relay.LastError != "" {
+		t.Errorf("after the bootstrap: %+v", s.Relay)
 	}
 	w.must(lisbon.connect(region))
 }
 
-// When a server ends all sessions, the Talks that were begun before say so at once
-// and not before; those begun after go on.
-func TestTree_EndedTalks(t *testing.T) {
+// EndAll immediately ends the existing session machines, and does not affect later ones.
+func TestTree_EndAllEndsExistingSessions(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
-	faro, why := w.peers["faro"], errors.New("the base begins anew")
-	before := faro.down
+	w.connectTree()
+	faro, reason := w.peers["faro"], errors.New("the base is being rebuilt")
+	before := faro.serverSession
 	if next := before.Next(); !next.After(w.clock) {
-		t.Errorf("something is due %v before anything ended", next.Sub(w.clock))
+		t.Errorf("before EndAll: next work is due in %v, want a positive delay", next.Sub(w.clock))
 	}
-	w.peers["porto"].server().EndAll(why)
+	w.peers["porto"].server().EndAll(reason)
 	if next := before.Next(); next.After(w.clock) {
-		t.Errorf("the end is due in %v", next.Sub(w.clock))
+		t.Errorf("after EndAll: next work is due in %v, want now", next.Sub(w.clock))
 	}
-	if act, err := before.Due(); !errors.Is(err, why) || len(act.Send) > 0 {
-		t.Errorf("ended Talk: %v, with %d frames to send", err, len(act.Send))
+	if act, err := before.Poll(); !errors.Is(err, reason) || len(act.Send) > 0 {
+		t.Errorf("ended session: %v, with %d frames to send", err, len(act.Send))
 	}
 	w.must(faro.connect(w.peers["porto"]))
-	if _, err := faro.down.Due(); err != nil {
-		t.Errorf("a Talk begun after: %v", err)
+	if _, err := faro.serverSession.Poll(); err != nil {
+		t.Errorf("a session started afterward: %v", err)
 	}
 }
 
-// A branch that is below the Rev at which a relay was filled hears of everything
-// that was deleted and that left meanwhile.
-func TestTree_ARelayLacksWhatWasBeforeIt(t *testing.T) {
+// A replica whose cursor predates a relay's bootstrap still learns of every deletion and move since.
+func TestTree_RelayLacksEarlierTombstones(t *testing.T) {
 	w := newTree(t, 1)
 	w.must(w.peers["lisbon"].connect(nil))
 	w.must(w.peers["faro"].connect(nil))
-	gone, left, stays := w.account("deleted", "north"), w.account("moves", "north"), w.account("stays", "north")
-	for _, op := range []crm.Op{gone, left, stays} {
-		w.office(op)
+	deleted, moved, stays := w.account("deleted", "north"), w.account("moves", "north"), w.account("stays", "north")
+	for _, op := range []crm.Op{deleted, moved, stays} {
+		w.commitAtMaster(op)
 	}
-	w.settle()
+	w.converge()
 	for _, name := range []string{"lisbon", "faro"} {
-		w.peers[name].hangUp()
+		w.peers[name].disconnect()
 	}
-	w.office(w.patch(crm.OpDelete, gone.Record, 0, crm.Value{}))
-	w.office(w.patch(crm.OpPatch, left.Record, accTerr, crm.TextValue("south")))
-	w.chained()
-	w.equal()
+	w.commitAtMaster(w.patch(crm.OpDelete, deleted.Record, 0, crm.Value{}))
+	w.commitAtMaster(w.patch(crm.OpPatch, moved.Record, accTerritory, crm.TextValue("south")))
+	w.connectTree()
+	w.checkConverged()
 }
 
-// A record that came and went while the relay was behind was never in the relay,
-// and yet a branch below may have it.
+// A record that entered and left a territory while the relay lagged was never on the relay, but a
+// downstream replica may have it.
 func TestTree_ARelayMissedARecord(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
+	w.connectTree()
 	porto, lisbon := w.peers["porto"], w.peers["lisbon"]
 	w.must(lisbon.connect(nil))
-	porto.held = true
+	porto.paused = true
 	moves := w.account("moves", "north")
-	w.office(moves)
-	w.settle()
-	lisbon.hangUp()
-	w.office(w.patch(crm.OpPatch, moves.Record, accTerr, crm.TextValue("south")))
-	porto.held = false
-	w.settle()
+	w.commitAtMaster(moves)
+	w.converge()
+	lisbon.disconnect()
+	w.commitAtMaster(w.patch(crm.OpPatch, moves.Record, accTerritory, crm.TextValue("south")))
+	porto.paused = false
+	w.converge()
 	w.must(lisbon.connect(porto))
 	w.must(w.peers["faro"].connect(porto))
-	w.settle()
-	w.equal()
+	w.converge()
+	w.checkConverged()
 }
 
-// A relay that was filled lately sends a territory whole. Wherever that breaks off,
-// a master, which needs not, goes on, and nothing looks damaged on the way.
-func TestTree_AMasterGoesOnForARelay(t *testing.T) {
+// A recently bootstrapped relay sends a territory in full. Wherever that is interrupted, a master can
+// resume it incrementally, and no repair is needed.
+func TestTree_MasterResumesRelayCatchUp(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
-	for lasts := 1; ; lasts++ {
-		w, lisbon := newLateRelay(t)
+	for breakAfter := 1; ; breakAfter++ {
+		w, lisbon := newTreeWithLateRelay(t)
 		w.must(lisbon.connect(w.peers["porto"]))
-		lisbon.lasts = lasts
+		lisbon.breakAfter = breakAfter
 		if _, err := lisbon.pump(); err == nil {
-			if lasts < 6 {
-				t.Errorf("all came in %d parts", lasts)
+			if breakAfter < 6 {
+				t.Errorf("catch-up completed with breakAfter = %d, want at least 6", breakAfter)
 			}
 			return
 		}
-		old := lisbon.r.Status().Staged <= lisbon.r.Status().Cursor
+		old := lisbon.r.Status().StagedRev <= lisbon.r.Status().Cursor
 		w.must(lisbon.connect(nil))
-		if n := lisbon.r.Status().Staged; old && n > 0 {
-			t.Errorf("the master must send the territory whole, from %d on", n)
+		if n := lisbon.r.Status().StagedRev; old && n > 0 {
+			t.Errorf("Staged = %d, want 0 so that the master sends the territory in full", n)
 		}
-		w.settle()
-		w.equal()
-		if n := lisbon.r.Status().Repaired; n > 0 {
-			t.Errorf("%d repairs after %d parts", n, lasts)
+		w.converge()
+		w.checkConverged()
+		if n := lisbon.r.Status().RepairedTerritories; n > 0 {
+			t.Errorf("%d repairs after %d parts", n, breakAfter)
 		}
 	}
 }
 
-// A catch-up over a line that breaks again and again comes to its end, though the
-// relay sends a territory whole.
-func TestTree_ARelayGoesOnItself(t *testing.T) {
-	w, lisbon := newLateRelay(t)
+// A catch-up completes despite repeated disconnects, even though the relay sends a territory in full.
+func TestTree_RelayResumesOwnCatchUp(t *testing.T) {
+	w, lisbon := newTreeWithLateRelay(t)
 	for range 10 {
 		w.must(lisbon.connect(w.peers["porto"]))
-		lisbon.lasts = 4
+		lisbon.breakAfter = 4
 		if _, err := lisbon.pump(); err == nil {
 			break
 		}
 	}
-	lisbon.lasts = 0
-	w.settle()
-	w.equal()
-	if n := lisbon.r.Status().Repaired; n > 0 {
+	lisbon.breakAfter = 0
+	w.converge()
+	w.checkConverged()
+	if n := lisbon.r.Status().RepairedTerritories; n > 0 {
 		t.Errorf("%d repairs", n)
 	}
 }
 
-// A master's catch-up breaks off, and a relay that was filled since goes on: it sends
-// the territory whole, and knows of nothing that was deleted or has left before.
-func TestTree_ARelayGoesOnForAMaster(t *testing.T) {
+// A master's catch-up is interrupted, and a relay that bootstrapped since resumes it. The relay sends the
+// territory in full, because it has no record of earlier deletions and moves.
+func TestTree_RelayResumesMasterCatchUp(t *testing.T) {
 	w := newTree(t, 1)
 	lisbon := w.peers["lisbon"]
 	w.must(lisbon.connect(nil))
-	w.settle()
-	lisbon.hangUp()
-	deleted, left := w.account("deleted", "north"), w.account("moves", "north")
-	w.office(deleted)
-	w.office(left)
-	w.breakOff(lisbon, "north")
-	w.office(w.patch(crm.OpDelete, deleted.Record, 0, crm.Value{}))
-	w.office(w.patch(crm.OpPatch, left.Record, accTerr, crm.TextValue("south")))
-	w.relayGoesOn(lisbon)
+	w.converge()
+	lisbon.disconnect()
+	deleted, moved := w.account("deleted", "north"), w.account("moves", "north")
+	w.commitAtMaster(deleted)
+	w.commitAtMaster(moved)
+	w.interruptCatchUp(lisbon, "north")
+	w.commitAtMaster(w.patch(crm.OpDelete, deleted.Record, 0, crm.Value{}))
+	w.commitAtMaster(w.patch(crm.OpPatch, moved.Record, accTerritory, crm.TextValue("south")))
+	w.resumeFromRelay(lisbon)
 }
 
-// The same with a territory that comes whole from the master as well, because it is new
-// to the site.
-func TestTree_ARelayBeginsAnewWhatAMasterSentWhole(t *testing.T) {
+// A relay resumes a catch-up in which the master was also sending the territory in full, because it is
+// newly granted.
+func TestTree_RelayRestartsMasterFullCopy(t *testing.T) {
 	w := newTree(t, 1)
 	lisbon := w.peers["lisbon"]
 	w.must(lisbon.connect(nil))
-	w.settle()
-	lisbon.hangUp()
-	deleted, left := w.account("deleted", "south"), w.account("moves", "south")
-	w.office(deleted)
-	w.office(left)
+	w.converge()
+	lisbon.disconnect()
+	deleted, moved := w.account("deleted", "south"), w.account("moves", "south")
+	w.commitAtMaster(deleted)
+	w.commitAtMaster(moved)
 	w.grant("lisbon", "north", "south")
-	w.breakOff(lisbon, "south")
-	w.office(w.patch(crm.OpDelete, deleted.Record, 0, crm.Value{}))
-	w.office(w.patch(crm.OpPatch, left.Record, accTerr, crm.TextValue("west")))
-	w.relayGoesOn(lisbon)
+	w.interruptCatchUp(lisbon, "south")
+	w.commitAtMaster(w.patch(crm.OpDelete, deleted.Record, 0, crm.Value{}))
+	w.commitAtMaster(w.patch(crm.OpPatch, moved.Record, accTerritory, crm.TextValue("west")))
+	w.resumeFromRelay(lisbon)
 }
 
-// The same with a branch that is filled for the first time.
-func TestTree_ARelayGoesOnWithTheFirstFill(t *testing.T) {
+// A relay resumes a replica's bootstrap that a master started.
+func TestTree_RelayResumesBootstrap(t *testing.T) {
 	w := newTree(t, 1)
 	lisbon := w.peers["lisbon"]
 	deleted := w.account("deleted", "north")
-	w.office(deleted)
-	w.breakOff(lisbon, "north")
-	w.office(w.patch(crm.OpDelete, deleted.Record, 0, crm.Value{}))
-	w.fill()
+	w.commitAtMaster(deleted)
+	w.interruptCatchUp(lisbon, "north")
+	w.commitAtMaster(w.patch(crm.OpDelete, deleted.Record, 0, crm.Value{}))
+	w.bootstrapOthers()
 	w.must(lisbon.connect(w.peers["porto"]))
-	w.settle()
-	w.equal()
+	w.converge()
+	w.checkConverged()
 }
 
-// breakOff makes 30 accounts in the territory, and ends the catch-up that a master sends
-// the branch of them after its first part.
-func (w *tree) breakOff(p *peer, territory string) {
+// interruptCatchUp creates 30 accounts in the territory and disconnects the replica after the first part
+// of the master's catch-up.
+func (w *tree) interruptCatchUp(p *peer, territory string) {
 	w.t.Helper()
 	for range 30 {
 		a := w.account("a", territory)
-		w.office(a)
-		w.office(w.patch(crm.OpPatch, a.Record, accDescription, bulk))
+		w.commitAtMaster(a)
+		w.commitAtMaster(w.patch(crm.OpPatch, a.Record, accDescription, largeText))
 	}
 	w.must(p.connect(nil))
-	p.lasts = 1
-	if _, err := p.pump(); p.r.Status().Staged == 0 {
+	p.breakAfter = 1
+	if _, err := p.pump(); p.r.Status().StagedRev == 0 {
 		w.t.Fatalf("nothing is staged: %v", err)
 	}
 }
 
-// relayGoesOn fills porto, has it go on with the branch's catch-up, and wants nothing to
-// be repaired.
-func (w *tree) relayGoesOn(p *peer) {
+// resumeFromRelay bootstraps porto, resumes the replica's catch-up from it, and verifies that no repair is
+// needed.
+func (w *tree) resumeFromRelay(p *peer) {
 	w.t.Helper()
-	w.fill()
+	w.bootstrapOthers()
 	w.must(p.connect(w.peers["porto"]))
-	w.settle()
-	w.equal()
-	if n := p.r.Status().Repaired; n > 0 {
+	w.converge()
+	w.checkConverged()
+	if n := p.r.Status().RepairedTerritories; n > 0 {
 		w.t.Errorf("%d repairs", n)
 	}
 }
 
-// A branch is filled over a line that breaks again and again, and comes to the end though
-// the masters have dropped old tombstones.
-func TestTree_TheFirstFillGoesOnAfterATrim(t *testing.T) {
+// A bootstrap completes despite repeated disconnects, even though the masters have trimmed old tombstones.
+func TestTree_BootstrapResumesAfterTrim(t *testing.T) {
 	w := newTree(t, 1)
 	lisbon := w.peers["lisbon"]
 	for range 60 {
 		a := w.account("a", "north")
-		w.office(a)
-		w.office(w.patch(crm.OpPatch, a.Record, accDescription, bulk))
+		w.commitAtMaster(a)
+		w.commitAtMaster(w.patch(crm.OpPatch, a.Record, accDescription, largeText))
 	}
 	w.apply(master.TrimEntry{Rev: w.fsm.Head()})
 	for range 10 {
 		w.must(lisbon.connect(nil))
-		lisbon.lasts = 2
+		lisbon.breakAfter = 2
 		if _, err := lisbon.pump(); err == nil {
 			break
 		}
@@ -787,106 +780,106 @@ func TestTree_TheFirstFillGoesOnAfterATrim(t *testing.T) {
 	}
 }
 
-// newLateRelay returns a tree in which lisbon was away while porto was filled, and
-// accounts of its territory changed before and after.
-func newLateRelay(t *testing.T) (*tree, *peer) {
+// newTreeWithLateRelay returns a tree and its replica lisbon, which was offline while the relay porto
+// bootstrapped. Accounts in lisbon's territory changed both before and after that bootstrap.
+func newTreeWithLateRelay(t *testing.T) (*tree, *peer) {
 	w := newTree(t, 1)
 	lisbon := w.peers["lisbon"]
 	var accounts []crm.RecordID
-	change := func(f crm.FieldID, v crm.Value, some []crm.RecordID) {
-		for _, id := range some {
-			w.office(w.patch(crm.OpPatch, id, f, v))
+	change := func(f crm.FieldID, v crm.Value, ids []crm.RecordID) {
+		for _, id := range ids {
+			w.commitAtMaster(w.patch(crm.OpPatch, id, f, v))
 		}
 	}
 	for range 100 {
 		a := w.account("a", "north")
-		w.office(a)
+		w.commitAtMaster(a)
 		accounts = append(accounts, a.Record)
 	}
-	change(accDescription, bulk, accounts[:40])
+	change(accDescription, largeText, accounts[:40])
 	w.must(lisbon.connect(nil))
-	w.settle()
-	lisbon.hangUp()
+	w.converge()
+	lisbon.disconnect()
 	change(accName, crm.TextValue("b"), accounts[:5])
-	w.fill()
-	change(accDescription, bulk, accounts[40:])
+	w.bootstrapOthers()
+	change(accDescription, largeText, accounts[40:])
 	change(accName, crm.TextValue("c"), accounts[60:70])
-	w.settle()
+	w.converge()
 	return w, lisbon
 }
 
-// fill connects all but lisbon, the relays for the first time.
-func (w *tree) fill() {
+// bootstrapOthers connects all nodes except lisbon. The relays connect for the first time.
+func (w *tree) bootstrapOthers() {
 	w.t.Helper()
 	for _, name := range []string{"region", "porto", "faro", "oslo"} {
-		above := map[string]*peer{"porto": w.peers["region"]}[name]
-		w.must(w.peers[name].connect(above))
-		w.settle()
+		upstream := map[string]*peer{"porto": w.peers["region"]}[name]
+		w.must(w.peers[name].connect(upstream))
+		w.converge()
 	}
 }
 
-// A relay that comes to serve a node is told what became of all its edits, not
-// only of those since.
-func TestTree_ARelayHearsOfEarlierOutcomes(t *testing.T) {
+// A relay that becomes eligible to serve a node receives all of that node's outcomes, including earlier
+// ones.
+func TestTree_RelayReceivesEarlierOutcomes(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
+	w.connectTree()
 	region, oslo := w.peers["region"], w.peers["oslo"]
 	account := w.account("a", "east")
-	w.office(account)
-	w.settle()
-	oslo.held = true
-	w.office(w.patch(crm.OpDelete, account.Record, 0, crm.Value{}))
-	lost := oslo.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: account.Record, Cells: []crm.Input{{Field: accName, Value: crm.TextValue("too late")}}})
-	w.settle()
-	oslo.hangUp()
-	oslo.held = false
-	w.office(w.account("later", "north"))
-	w.settle()
-	region.hangUp()
+	w.commitAtMaster(account)
+	w.converge()
+	oslo.paused = true
+	w.commitAtMaster(w.patch(crm.OpDelete, account.Record, 0, crm.Value{}))
+	rejectedSeq := oslo.commit(crm.Op{Kind: crm.OpPatch, Entity: catalog.Account, Record: account.Record, Cells: []crm.Input{{Field: accName, Value: crm.TextValue("too late")}}})
+	w.converge()
+	oslo.disconnect()
+	oslo.paused = false
+	w.commitAtMaster(w.account("later", "north"))
+	w.converge()
+	region.disconnect()
 	w.grant("region", "north", "south", "west", "east")
 	w.must(region.connect(nil))
-	w.settle()
+	w.converge()
 	w.must(oslo.connect(region))
-	w.settle()
-	w.equal()
-	if o, ok, err := oslo.r.Outcome(lost); err != nil || !ok || o.Kind == crm.Accepted {
+	w.converge()
+	w.checkConverged()
+	if o, ok, err := oslo.r.Outcome(rejectedSeq); err != nil || !ok || o.Kind == crm.Accepted {
 		t.Errorf("oslo's edit of a deleted record: %+v %v %v", o, ok, err)
 	}
 }
 
-// A relay that was not told of the nodes below while it applied what they made
-// is filled anew, and serves nobody before.
-func TestTree_ARelayThatWasNotOne(t *testing.T) {
+// A replica that becomes a relay lacks the state of its downstream nodes. It bootstraps again before it
+// serves any.
+func TestTree_PromotedRelayBootstrapsAgain(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
+	w.connectTree()
 	porto, lisbon := w.peers["porto"], w.peers["lisbon"]
 	w.must(porto.r.Close())
-	porto.hangUp()
-	lisbon.hangUp()
+	porto.disconnect()
+	lisbon.disconnect()
 	porto.relay = false
 	porto.open()
 	w.must(lisbon.connect(nil))
 	lisbon.commit(w.account("x", "north"))
 	w.must(porto.connect(nil))
-	w.settle()
+	w.converge()
 	w.must(porto.r.Close())
-	porto.hangUp()
+	porto.disconnect()
 	porto.relay = true
 	porto.open()
 	w.must(porto.connect(nil))
 	if err := lisbon.connect(porto); crm.CodeOf(err) != crm.CodeUnavailable {
-		t.Errorf("served by a relay that knows nothing of it: %v", err)
+		t.Errorf("connect to a relay without the node's state: got %v, want code unavailable", err)
 	}
-	w.office(w.account("y", "north"))
+	w.commitAtMaster(w.account("y", "north"))
 	if _, err := porto.pump(); err == nil {
-		t.Fatal("the relay went on with what it was never told")
+		t.Fatal("the relay continued without the state of its downstream nodes")
 	}
 	w.must(porto.connect(nil))
-	w.settle()
+	w.converge()
 	w.must(lisbon.connect(porto))
 	w.must(w.peers["faro"].connect(porto))
-	w.settle()
-	w.equal()
+	w.converge()
+	w.checkConverged()
 }
 
 // Many outcomes come in parts, and none is lost.
@@ -898,10 +891,10 @@ func TestTree_ManyOutcomes(t *testing.T) {
 	faro := w.peers["faro"]
 	w.must(faro.connect(nil))
 	a := w.account("a", "north")
-	w.office(a)
-	w.settle()
-	faro.hangUp()
-	w.office(w.patch(crm.OpDelete, a.Record, 0, crm.Value{}))
+	w.commitAtMaster(a)
+	w.converge()
+	faro.disconnect()
+	w.commitAtMaster(w.patch(crm.OpDelete, a.Record, 0, crm.Value{}))
 	const edits = 3000
 	var first crm.Seq
 	for i := range edits {
@@ -911,12 +904,12 @@ func TestTree_ManyOutcomes(t *testing.T) {
 		}
 	}
 	w.must(faro.connect(nil))
-	faro.held = true
-	w.settle()
-	faro.hangUp()
-	faro.held = false
-	w.chained()
-	w.equal()
+	faro.paused = true
+	w.converge()
+	faro.disconnect()
+	faro.paused = false
+	w.connectTree()
+	w.checkConverged()
 	for seq := first; seq < first+edits; seq++ {
 		if o, ok, err := faro.r.Outcome(seq); err != nil || !ok || o.Kind == crm.Accepted {
 			t.Fatalf("edit %d: %+v %v %v", seq, o, ok, err)
@@ -924,19 +917,19 @@ func TestTree_ManyOutcomes(t *testing.T) {
 	}
 }
 
-// A relay that loses a territory keeps no sentence that names one of its records,
-// whoever's edit the sentence is about.
-func TestTree_APurgedRelayKeepsNobodysWords(t *testing.T) {
+// A relay that loses a territory erases every outcome message that mentions one of its records, including
+// those of other nodes' edits.
+func TestTree_RelayPurgesOutcomeMessages(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
+	w.connectTree()
 	porto, faro := w.peers["porto"], w.peers["faro"]
 	for _, a := range []crm.Op{w.account("CANARY ltd", "south"), w.account("plain ltd", "north")} {
-		w.office(a)
-		w.settle()
-		faro.commit(crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: a.Record}) // by somebody who has seen nothing
+		w.commitAtMaster(a)
+		w.converge()
+		faro.commit(crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: a.Record}) // without a base version
 	}
-	w.settle()
-	words := func() (out []string) {
+	w.converge()
+	firstWords := func() (out []string) {
 		_, base := porto.r.Files()
 		w.must(base.View(func(tx *store.Tx) error {
 			for o, err := range tx.Outcomes(crm.NodeID(faro.id.Node), 0) {
@@ -948,15 +941,15 @@ func TestTree_APurgedRelayKeepsNobodysWords(t *testing.T) {
 		}))
 		return out
 	}
-	if got := words(); !slices.Equal(got, []string{"CANARY", "plain"}) {
-		t.Fatalf("the relay was told of %q", got)
+	if got := firstWords(); !slices.Equal(got, []string{"CANARY", "plain"}) {
+		t.Fatalf("the relay has outcome messages for %q", got)
 	}
 	w.grant("porto", "north")
-	w.settle()
-	_, err := porto.r.Tidy(t.Context())
+	w.converge()
+	_, err := porto.r.Maintain(t.Context())
 	w.must(err)
-	if got := words(); !slices.Equal(got, []string{"", "plain"}) {
-		t.Errorf("the relay still tells of %q", got)
+	if got := firstWords(); !slices.Equal(got, []string{"", "plain"}) {
+		t.Errorf("after the purge, the relay has outcome messages for %q", got)
 	}
 	raw, err := os.ReadFile(filepath.Join(porto.dir, "base.db"))
 	w.must(err)
@@ -965,15 +958,15 @@ func TestTree_APurgedRelayKeepsNobodysWords(t *testing.T) {
 	}
 }
 
-// trim has the master drop what nobody needs, as its leader would.
+// trim drops the tombstones that no node needs, as the leader would.
 func (w *tree) trim() {
 	w.t.Helper()
 	low := w.fsm.Head()
 	for _, p := range w.peers {
 		h, err := p.r.Hello()
 		w.must(err)
-		if low = min(low, h.Cursor); h.LowBase > 0 {
-			low = min(low, h.LowBase)
+		if low = min(low, h.Cursor); h.MinPendingSeenRev > 0 {
+			low = min(low, h.MinPendingSeenRev)
 		}
 	}
 	if low > 0 {
@@ -981,57 +974,56 @@ func (w *tree) trim() {
 	}
 }
 
-// What nobody needs any more is dropped on every level; a new disk is filled by
-// the relay all the same.
+// Tombstones are trimmed on every tier, and a relay can still bootstrap a new disk.
 func TestTree_TrimsOnEveryLevel(t *testing.T) {
 	w := newTree(t, 1)
-	w.chained()
-	gone := w.account("gone", "north")
-	w.office(gone)
-	w.office(w.patch(crm.OpDelete, gone.Record, 0, crm.Value{}))
-	w.settle()
-	tombstone := func(p *peer) (there bool) {
-		_, err := p.r.Read(t.Context(), crm.Demand{}, func(r *store.Reader) error {
-			rec, err := r.Record(catalog.Account, gone.Record)
-			there = rec != nil
+	w.connectTree()
+	deleted := w.account("gone", "north")
+	w.commitAtMaster(deleted)
+	w.commitAtMaster(w.patch(crm.OpDelete, deleted.Record, 0, crm.Value{}))
+	w.converge()
+	tombstone := func(p *peer) (found bool) {
+		_, err := p.r.Read(t.Context(), crm.Consistency{}, func(r *store.Reader) error {
+			rec, err := r.Record(catalog.Account, deleted.Record)
+			found = rec != nil
 			return err
 		})
 		w.must(err)
-		return there
+		return found
 	}
-	for _, kept := range []bool{true, false} {
+	for _, want := range []bool{true, false} {
 		for _, n := range treeNodes {
-			if got := tombstone(w.peers[n.name]); got != kept {
-				t.Errorf("%s has the tombstone: %v, want %v", n.name, got, kept)
+			if got := tombstone(w.peers[n.name]); got != want {
+				t.Errorf("%s has the tombstone: %v, want %v", n.name, got, want)
 			}
 		}
 		w.trim()
-		w.office(w.account("after", "north"))
-		w.settle()
+		w.commitAtMaster(w.account("after", "north"))
+		w.converge()
 	}
-	w.equal()
+	w.checkConverged()
 	lisbon := w.peers["lisbon"]
 	w.must(lisbon.r.Close())
-	lisbon.hangUp()
+	lisbon.disconnect()
 	lisbon.dir = t.TempDir() // a new disk
 	lisbon.open()
 	w.must(lisbon.connect(w.peers["porto"]))
-	w.settle()
-	w.equal()
+	w.converge()
+	w.checkConverged()
 }
 
-// Whatever is edited, moved, deleted, granted and trimmed, and whoever serves
-// whom meanwhile, no batch is ever found to differ, and all end up equal.
+// Under random edits, moves, deletions, grants, trims and topology changes, all digests match and all
+// nodes converge.
 func TestTree_AnyOrder(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow")
 	}
 	for seed := range byte(6) {
-		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { anyOrder(t, seed) })
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { runRandomScenario(t, seed) })
 	}
 }
 
-func anyOrder(t *testing.T, seed byte) {
+func runRandomScenario(t *testing.T, seed byte) {
 	w := newTree(t, 100+seed)
 	rng := rand.New(w.rand)
 	territories := []string{"north", "south", "west", "east"}
@@ -1040,45 +1032,45 @@ func anyOrder(t *testing.T, seed byte) {
 	for i, n := range treeNodes {
 		names[i] = n.name
 	}
-	any := func() *peer { return w.peers[names[rng.IntN(len(names))]] }
+	randomPeer := func() *peer { return w.peers[names[rng.IntN(len(names))]] }
 	for step := range 400 {
 		w.clock = w.clock.Add(time.Duration(rng.IntN(50)) * time.Millisecond)
 		switch k := rng.IntN(20); {
 		case k < 3:
 			op := w.account(fmt.Sprint("account ", step), territories[rng.IntN(4)])
 			ids = append(ids, op.Record)
-			w.office(op)
+			w.commitAtMaster(op)
 		case k < 8 && len(ids) > 0:
 			id := ids[rng.IntN(len(ids))]
-			w.office([]crm.Op{w.patch(crm.OpPatch, id, accTerr, crm.TextValue(territories[rng.IntN(4)])), w.patch(crm.OpPatch, id, accName, crm.TextValue(fmt.Sprint("name ", step))),
+			w.commitAtMaster([]crm.Op{w.patch(crm.OpPatch, id, accTerritory, crm.TextValue(territories[rng.IntN(4)])), w.patch(crm.OpPatch, id, accName, crm.TextValue(fmt.Sprint("name ", step))),
 				w.patch(crm.OpDelete, id, 0, crm.Value{}), w.patch(crm.OpRestore, id, 0, crm.Value{})}[rng.IntN(4)])
 		case k < 10 && len(ids) > 0:
-			// The branch may not hold the record: then it takes no edit.
-			_, _ = any().r.Commit(t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Account, Record: ids[rng.IntN(len(ids))],
+			// The edit fails if the replica does not hold the record.
+			_, _ = randomPeer().r.Commit(t.Context(), crm.Request{Actor: "bea", Intent: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Account, Record: ids[rng.IntN(len(ids))],
 				Cells: []crm.Input{{Field: accName, Value: crm.TextValue(fmt.Sprint("branch ", step))}}}}})
 		case k < 11:
-			p := any()
-			hold := slices.Clone(territories[:1+rng.IntN(3)])
+			p := randomPeer()
+			granted := slices.Clone(territories[:1+rng.IntN(3)])
 			if p.id.Site != "region" {
-				w.grant(p.id.Site, hold...)
+				w.grant(p.id.Site, granted...)
 			}
 		case k < 12:
 			w.trim()
 		case k < 14:
-			any().hangUp()
+			randomPeer().disconnect()
 		case k < 17:
-			above := []*peer{nil, w.peers["region"], w.peers["porto"]}[rng.IntN(3)]
-			p := any()
-			if above == p {
+			upstream := []*peer{nil, w.peers["region"], w.peers["porto"]}[rng.IntN(3)]
+			p := randomPeer()
+			if upstream == p {
 				break
 			}
-			switch err := p.connect(above); crm.CodeOf(err) {
+			switch err := p.connect(upstream); crm.CodeOf(err) {
 			case "", syncserver.CodeNotServed, crm.CodeUnavailable:
 			default:
-				t.Fatalf("%s to %v: %v", p.id.Site, above, err)
+				t.Fatalf("%s to %v: %v", p.id.Site, upstream, err)
 			}
 		default:
-			p := any()
+			p := randomPeer()
 			if _, err := p.pump(); err != nil && crm.CodeOf(err) != crm.CodeStale && crm.CodeOf(err) != syncserver.CodeNotServed {
 				t.Fatalf("step %d, %s: %v", step, p.id.Site, err)
 			}
@@ -1087,16 +1079,16 @@ func anyOrder(t *testing.T, seed byte) {
 	for _, n := range treeNodes {
 		w.grant(n.name, n.holds...)
 	}
-	w.chained()
-	w.settle()
-	for again := 0; again < 20; again++ { // purges are proven, by edits
+	w.connectTree()
+	w.converge()
+	for round := 0; round < 20; round++ { // purge receipts are edits, which must sync too
 		for _, p := range w.peers {
-			_, err := p.r.Tidy(t.Context())
+			_, err := p.r.Maintain(t.Context())
 			w.must(err)
 		}
 		w.clock = w.clock.Add(time.Minute)
-		w.chained()
-		w.settle()
+		w.connectTree()
+		w.converge()
 	}
-	w.equal()
+	w.checkConverged()
 }

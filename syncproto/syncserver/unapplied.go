@@ -5,17 +5,15 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// mostUnapplied is how many items and outcomes of whole batches a replica may
-// have left to apply until the next batch waits. What is decided meanwhile then
-// comes in one batch, and a replica that is slower than the masters writes the
-// pages that its edits are scattered over, and folds what is pending over them,
-// less often.
-const mostUnapplied = 2000
+// maxUnapplied is how many items and outcomes of final batches a replica may have outstanding before the
+// feed pauses. Changes committed during the pause are coalesced into one batch, so a slow replica rewrites
+// pages and rebases its pending edits less often.
+const maxUnapplied = 2000
 
-// unapplied is what a replica was sent and has not applied yet.
-type unapplied struct {
+// unappliedBatches tracks the batches that a replica was sent and has not applied yet.
+type unappliedBatches struct {
 	batches []sentBatch
-	size    int // items and outcomes of them all
+	size    int // total items and outcomes
 }
 
 type sentBatch struct {
@@ -23,13 +21,12 @@ type sentBatch struct {
 	size int
 }
 
-// full reports whether the next batch must wait: there is enough to apply, and
-// one batch waits behind the one that is applied now.
-func (u *unapplied) full() bool { return u.size >= mostUnapplied && len(u.batches) >= 2 }
+// atLimit reports whether the feed must pause: the limit is reached, and at least one batch is queued
+// behind the one being applied.
+func (u *unappliedBatches) atLimit() bool { return u.size >= maxUnapplied && len(u.batches) >= 2 }
 
-// sent notes a batch. The parts of a catch-up count with its last one, because
-// the replica reports no other.
-func (u *unapplied) sent(b *syncproto.Batch) {
+// recordSent records a batch. Non-final batches are ignored, because the replica reports only final ones.
+func (u *unappliedBatches) recordSent(b *syncproto.Batch) {
 	if !b.Final {
 		return
 	}
@@ -38,8 +35,8 @@ func (u *unapplied) sent(b *syncproto.Batch) {
 	u.size += n
 }
 
-// applied takes a report of the replica's Cursor.
-func (u *unapplied) applied(rev crm.Rev) {
+// dropApplied drops the batches up to the replica's reported cursor.
+func (u *unappliedBatches) dropApplied(rev crm.Rev) {
 	for len(u.batches) > 0 && u.batches[0].to <= rev {
 		u.size -= u.batches[0].size
 		u.batches = u.batches[1:]

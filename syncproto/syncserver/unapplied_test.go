@@ -9,24 +9,24 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A replica that is slower than the masters is not sent one batch for each of
-// their commits: beyond some thousand items, two batches wait at it and the rest
-// comes in one. One that has little to apply is sent every commit at once.
-func TestTalk_WhatASlowReplicaMissesComesInOne(t *testing.T) {
-	w := newWorld(t)
+// A slow replica does not get one batch per commit. Beyond a few thousand unapplied items, two batches are
+// outstanding and later commits are coalesced into one. A replica that keeps up gets every commit
+// immediately.
+func TestSessionMachine_CoalescesBatchesForSlowReplica(t *testing.T) {
+	w := newFixture(t)
 	w.must(w.connect())
 	w.must(w.pump())
-	decide := func(items int) {
-		for left := items; left > 0; left -= 250 {
+	commitAccounts := func(items int) {
+		for remaining := items; remaining > 0; remaining -= 250 {
 			var ops []crm.Op
-			for range min(left, 250) {
-				ops = append(ops, w.create(catalog.Account, accName, crm.TextValue(fmt.Sprint(left)), accTerr, crm.TextValue("north")))
+			for range min(remaining, 250) {
+				ops = append(ops, w.create(catalog.Account, accName, crm.TextValue(fmt.Sprint(remaining)), accTerritory, crm.TextValue("north")))
 			}
-			w.office(ops...)
+			w.commitAtMaster(ops...)
 		}
 	}
 	due := func() (batches []*syncproto.Batch) {
-		act, err := w.down.Due()
+		act, err := w.serverSession.Poll()
 		w.must(err)
 		for _, f := range act.Send {
 			if b, ok := f.(*syncproto.Batch); ok {
@@ -36,46 +36,46 @@ func TestTalk_WhatASlowReplicaMissesComesInOne(t *testing.T) {
 		return batches
 	}
 	for i := range 10 {
-		decide(5)
+		commitAccounts(5)
 		b := due()
 		if len(b) != 1 || len(b[0].Items) != 5 {
 			t.Fatalf("small commit %d is not sent at once: %v", i, b)
 		}
-		w.must(w.descend(b[0]))
+		w.must(w.sendToReplica(b[0]))
 	}
 	w.must(w.pump())
 
 	var waiting []*syncproto.Batch
 	for i := range 5 {
-		decide(1000)
+		commitAccounts(1000)
 		b := due()
 		if sent := len(b) == 1; sent != (i < 2) {
 			t.Fatalf("commit %d of 1,000 items: %d batches are sent", i, len(b))
 		}
 		waiting = append(waiting, b...)
 	}
-	w.must(w.descend(waiting[0]))
+	w.must(w.sendToReplica(waiting[0]))
 	if b := due(); len(b) > 0 {
 		t.Fatal("a batch is sent before the replica reports")
 	}
-	reports, err := w.up.Due()
+	reports, err := w.replicaSession.Poll()
 	w.must(err)
 	for _, f := range reports {
-		w.must(w.ascend(f))
+		w.must(w.sendToMaster(f))
 	}
-	w.must(w.descend(waiting[1])) // it comes first on the line
+	w.must(w.sendToReplica(waiting[1])) // it was sent first
 	items, final := 0, 0
-	for range 5 { // parts of one
+	for range 5 { // the parts of one batch
 		for _, b := range due() {
 			if items += len(b.Items); b.Final {
 				final++
 			}
-			w.must(w.descend(b))
+			w.must(w.sendToReplica(b))
 		}
 	}
 	if items != 3000 || final != 1 {
-		t.Errorf("once it has room the replica is sent %d items in %d batches", items, final)
+		t.Errorf("after the replica caught up: got %d items in %d final batches, want 3000 in 1", items, final)
 	}
 	w.must(w.pump())
-	w.equal()
+	w.checkConverged()
 }

@@ -7,59 +7,58 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// An Upstream decides what a serving node cannot: the ledger of a master that
-// leads, a [Link] to a node above elsewhere.
+// An Upstream handles the requests that a serving node cannot decide itself. It is the Raft node on the
+// leader, and a [Link] to an upstream node elsewhere.
 type Upstream interface {
-	// Greet judges a Hello by the newest decided state. The error says that
-	// nobody could be asked, or that who was asked cannot tell.
-	Greet(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error)
+	// Handshake evaluates a Hello against the latest committed state. An error means that no node was
+	// reachable or able to decide.
+	Handshake(ctx context.Context, h *syncproto.Hello) (syncproto.Frame, error)
 
-	// Submit has Mutations decided. If ErrUnknown is in the error's chain they may
-	// yet be; any other error means that nothing was changed.
+	// Submit proposes mutations. If the error wraps ErrOutcomeUnknown, they may still be committed. Any other
+	// error means that nothing was changed.
 	Submit(ctx context.Context, s Submission) (Reply, error)
 
-	// Ask asks who leads. The Answer's Code says why it could not be answered; the
-	// error, that nobody could be asked.
-	Ask(ctx context.Context, what syncproto.AskKind) (*syncproto.Answer, error)
+	// Ask queries the leader. An error means that no node was reachable; other failures are in the Answer's
+	// Code.
+	Ask(ctx context.Context, kind syncproto.AskKind) (*syncproto.Answer, error)
 }
 
-// A Submission is a batch of a node's consecutive Mutations on its way to the
-// leader. Together they take at most Room.
+// A Submission is a batch of a node's consecutive mutations for the leader. Their total size is at most
+// MaxSubmissionBytes.
 type Submission struct {
 	Node         crm.NodeID
 	Incarnation  crm.Incarnation
-	OffsetMillis int64   // what to add to the node's clock to get the masters'
-	First        crm.Seq // number of Mutations[0]
+	OffsetMillis int64   // offset to add to the node's clock to get the masters' time
+	FirstSeq     crm.Seq // sequence number of Mutations[0]
 	Mutations    [][]byte
 }
 
-// A Reply is what the leader made of a Submission. At most one of Gap, Fork and
-// Fenced is set.
+// A Reply is the leader's response to a Submission. At most one of ExpectedSeq, Frozen and Fenced is set.
 type Reply struct {
-	Last     crm.Seq         // the node's Mutations up to here are durable in the log
-	Index    uint64          // of the entry that holds them
-	Outcomes []crm.Outcome   // where the leader itself replies: one a Mutation that was taken; Rev 0 of an accepted one that was decided before
-	Gap      crm.Seq         // if not 0: the number that is expected
-	Fork     bool            // the node is frozen
-	Fenced   crm.Incarnation // if not 0: the incarnation that the cluster knows
+	LastSeq     crm.Seq         // the node's mutations up to here are durable in the log
+	RaftIndex   uint64          // Raft index of the entry that holds them
+	Outcomes    []crm.Outcome   // on the leader only: one per logged mutation; Rev is 0 for a duplicate of an accepted one
+	ExpectedSeq crm.Seq         // if not 0: the Submission left a gap, and the leader expects this sequence number
+	Frozen      bool            // the node is frozen because its history has forked
+	Fenced      crm.Incarnation // if not 0: the disk is fenced, and this is the node's current incarnation
 }
 
-// Taken reports whether the leader took the Mutations up to Last: all, or those
-// before one that it refuses if it is submitted again.
-func (r Reply) Taken() bool { return r.Gap == 0 && !r.Fork && r.Fenced == 0 }
+// Logged reports whether the leader wrote the mutations up to LastSeq to its log. It may have logged only
+// a prefix of the Submission, in which case it will reject the next mutation when that is resubmitted.
+func (r Reply) Logged() bool { return r.ExpectedSeq == 0 && !r.Frozen && r.Fenced == 0 }
 
-// Room is how many bytes one log entry has for the Mutations of a Submission, of
-// which each takes RoomHead at most beside its own.
+// MaxSubmissionBytes is the space for a Submission's mutations in one log entry. Each mutation takes at
+// most MutationOverhead bytes in addition to its own size.
 const (
-	Room     = 256<<10 - 64
-	RoomHead = 3
+	MaxSubmissionBytes = 256<<10 - 64
+	MutationOverhead   = 3
 )
 
-// fitting returns how many of the Mutations one Submission holds; at least one.
-func fitting(mutations [][]byte) int {
-	room := Room
+// countFitting returns how many of the mutations fit in one Submission, at least one.
+func countFitting(mutations [][]byte) int {
+	remaining := MaxSubmissionBytes
 	for i, m := range mutations {
-		if room -= len(m) + RoomHead; room < 0 && i > 0 {
+		if remaining -= len(m) + MutationOverhead; remaining < 0 && i > 0 {
 			return i
 		}
 	}

@@ -14,17 +14,17 @@ import (
 )
 
 var (
-	update = flag.Bool("update", false, "write what the scripts print into them")
+	update = flag.Bool("update", false, "rewrite the expected output in the scripts")
 	seed   = flag.Uint64("seed", 1, "first seed of the random histories")
-	seeds  = flag.Int("seeds", 3, "how many random histories are played")
+	seeds  = flag.Int("seeds", 3, "number of random histories to run")
 )
 
-// inBubble calls play in virtual time, with a context that ends with it.
-func inBubble(t *testing.T, play func(t *testing.T, ctx context.Context)) {
+// inBubble calls fn in virtual time, with a context that is canceled when fn returns.
+func inBubble(t *testing.T, fn func(t *testing.T, ctx context.Context)) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
-		play(t, ctx)
+		fn(t, ctx)
 	})
 }
 
@@ -79,12 +79,12 @@ func TestHistories(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
 			inBubble(t, func(t *testing.T, ctx context.Context) {
-				tale, err := History(ctx, dir, n)
-				t.Logf("%+v", tale)
+				result, err := History(ctx, dir, n)
+				t.Logf("%+v", result)
 				if err != nil {
-					t.Fatalf("%v\nplay it again with -seed %d -seeds 1", err, n)
+					t.Fatalf("%v\nreproduce with -seed %d -seeds 1", err, n)
 				}
-				if tale.Acked == 0 {
+				if result.Acked == 0 {
 					t.Error("no edit was acknowledged")
 				}
 			})
@@ -94,11 +94,11 @@ func TestHistories(t *testing.T) {
 
 func TestScript_BadLines(t *testing.T) {
 	for script, want := range map[string]string{
-		"frobnicate":        "line 1: no command \"frobnicate\"",
-		"\n# a\nshow":       "line 3: want show NODE RECORD FIELD …",
-		"settle":            "line 1: there is no cluster yet",
-		`list lisbon "acc`:  "line 1: a quote is not closed",
-		"settle \"a\" b \"": "line 1: a quote is not closed",
+		"frobnicate":          "line 1: unknown command \"frobnicate\"",
+		"\n# a\nshow":         "line 3: want show NODE RECORD FIELD …",
+		"converge":            "line 1: there is no cluster yet",
+		`list lisbon "acc`:    "line 1: unterminated quote",
+		"converge \"a\" b \"": "line 1: unterminated quote",
 	} {
 		if _, err := Run(t.Context(), script, t.TempDir(), 1); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("script %q: error %v, want %s", script, err, want)

@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A response is what the idempotency cases compare of an HTTP response.
+// A response holds the parts of an HTTP response that the idempotency cases compare.
 type response struct {
 	Node     crm.NodeID
 	Seq      crm.Seq
@@ -29,14 +29,14 @@ func (r response) asReplay() response {
 	return r
 }
 
-func (s subject) clientOf(node string) *client.Client {
+func (s nodeUnderTest) clientOf(node string) *client.Client {
 	c, err := s.client(s.ctx, node)
 	s.must(err)
 	return c
 }
 
-// send sends a request with an idempotency key. @NODE stands for the subject's name.
-func (s subject) send(c *client.Client, key, method, path, body string) (out response) {
+// send sends a request with an idempotency key. @NODE stands for the name of the node under test.
+func (s nodeUnderTest) send(c *client.Client, key, method, path, body string) (out response) {
 	req, err := http.NewRequestWithContext(s.ctx, method, c.BaseURL+"/api/v1/"+path, strings.NewReader(strings.ReplaceAll(body, "@NODE", s.name)))
 	s.must(err)
 	req.Header.Set("Authorization", "Bearer "+c.Token)
@@ -54,15 +54,15 @@ func (s subject) send(c *client.Client, key, method, path, body string) (out res
 	return out
 }
 
-func (s subject) wantResponse(what string, got, want response) {
+func (s nodeUnderTest) wantResponse(label string, got, want response) {
 	if got != want {
-		s.errorf("%s: got %+v, want %+v", what, got, want)
+		s.errorf("%s: got %+v, want %+v", label, got, want)
 	}
 }
 
-// wantAccounts checks how many accounts of a name head office has once all edits are decided.
-func (s subject) wantAccounts(name string, want int) {
-	s.do("settle")
+// wantAccounts checks how many accounts with the name the leader has after all edits are committed.
+func (s nodeUnderTest) wantAccounts(name string, want int) {
+	s.do("converge")
 	page, _, err := s.clientOf("hq").Page(s.ctx, "account", client.Query{Filter: fmt.Sprintf(`name == "%s %s"`, name, s.name)})
 	s.must(err)
 	if len(page.Items) != want {
@@ -70,21 +70,21 @@ func (s subject) wantAccounts(name string, want int) {
 	}
 }
 
-func (s subject) retryIsReplayed() {
+func (s nodeUnderTest) retryIsReplayed() {
 	const body = `{"name":"Retried @NODE","territory":"north"}`
 	c := s.clientOf(s.name)
 	first := s.send(c, "create", "POST", "account", body)
 	if first.status != http.StatusCreated || first.replayed || first.Record.ID == "" {
-		s.errorf("first attempt: %+v", first)
+		s.errorf("first attempt: got %+v, want 201 with a new record", first)
 	}
 	s.wantResponse("retry", s.send(c, "create", "POST", "account", body), first.asReplay())
 	reused := response{status: http.StatusUnprocessableEntity, Code: crm.CodeKeyReused}
 	s.wantResponse("another body", s.send(c, "create", "POST", "account", `{"name":"Other"}`), reused)
 	s.wantResponse("another path", s.send(c, "create", "POST", "lead", body), reused)
-	if !s.master {
-		s.do("settle") // the key reaches the masters with the edit
+	if !s.isMaster {
+		s.do("converge") // the key reaches the masters with the edit
 	}
-	for _, m := range s.c.Masters() {
+	for _, m := range s.cluster.Masters() {
 		s.wantResponse("retry at "+m.Name, s.send(s.clientOf(m.Name), "create", "POST", "account", body), first.asReplay())
 	}
 	s.wantAccounts("Retried", 1)
@@ -95,28 +95,29 @@ func (s subject) retryIsReplayed() {
 	s.wantResponse("retry of a delete", s.send(c, "delete", "DELETE", path, ""), deleted.asReplay())
 	s.wantAccounts("Retried", 0)
 	s.send(c, "restore", "POST", path+"/restore", "")
-	if again := s.send(c, "delete", "DELETE", path, ""); again.Seq != deleted.Seq || !again.replayed {
-		s.errorf("delayed retry of a delete: %+v", again)
+	if retry := s.send(c, "delete", "DELETE", path, ""); retry.Seq != deleted.Seq || !retry.replayed {
+		s.errorf("delayed retry of a delete: got %+v, want a replay", retry)
 	}
 	s.wantAccounts("Retried", 1)
 }
 
-// At a master, the attempts race at all masters.
-func (s subject) concurrentRetriesCommitOnce() {
+// Concurrent attempts with one key commit once. If the node under test is a master, attempts are also sent
+// to every master.
+func (s nodeUnderTest) concurrentRetriesCommitOnce() {
 	clients := []*client.Client{s.clientOf(s.name), s.clientOf(s.name), s.clientOf(s.name)}
-	for _, m := range s.c.Masters() {
-		if s.master {
+	for _, m := range s.cluster.Masters() {
+		if s.isMaster {
 			clients = append(clients, s.clientOf(m.Name))
 		}
 	}
 	responses := make([]response, len(clients))
-	var racing sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, c := range clients {
-		racing.Go(func() {
+		wg.Go(func() {
 			responses[i] = s.send(c, "race", "POST", "account", `{"name":"Raced @NODE","territory":"north"}`)
 		})
 	}
-	racing.Wait()
+	wg.Wait()
 	committed := 0
 	for _, r := range responses {
 		s.wantResponse("concurrent attempt", r.asReplay(), responses[0].asReplay())
@@ -130,10 +131,10 @@ func (s subject) concurrentRetriesCommitOnce() {
 	s.wantAccounts("Raced", 1)
 }
 
-func (s subject) keySurvivesACrash() {
+func (s nodeUnderTest) keySurvivesACrash() {
 	const body = `{"name":"Crashed @NODE","territory":"north"}`
 	first := s.send(s.clientOf(s.name), "crash", "POST", "account", body)
-	s.do("crash "+s.name, "restart "+s.name, "settle")
+	s.do("crash "+s.name, "restart "+s.name, "converge")
 	s.wantResponse("retry", s.send(s.clientOf(s.name), "crash", "POST", "account", body), first.asReplay())
 	s.wantAccounts("Crashed", 1)
 }

@@ -15,90 +15,90 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A subject is one node under the conformance suite.
-type subject struct {
-	theatre
-	name    string
-	master  bool
-	writers []string // all nodes of its cluster
-	errorf  func(format string, args ...any)
+// A nodeUnderTest is the node that the contract cases run against.
+type nodeUnderTest struct {
+	fixture
+	name     string
+	isMaster bool
+	allNodes []string // all nodes of its cluster
+	errorf   func(format string, args ...any)
 }
 
-// contractCases are the write contract of docs/design/0014-write-contract.md.
+// contractCases are the write contract of docs/internals/design/0014-write-contract.md.
 var contractCases = []struct {
 	name string
-	run  func(subject)
+	run  func(nodeUnderTest)
 }{
-	{"a write is readable", subject.writeIsReadable},
-	{"a bad edit is an error", subject.badEditIsAnError},
-	{"the loser of a race gets an error", subject.raceLoserGetsAnError},
-	{"document numbers do not collide", subject.numbersDoNotCollide},
-	{"signed_out never moves backwards", subject.signedOutIsMonotonic},
-	{"a mass update counts what is stored", subject.massUpdateCounts},
-	{"a retry is replayed", subject.retryIsReplayed},
-	{"concurrent retries commit once", subject.concurrentRetriesCommitOnce},
-	{"a key survives a crash", subject.keySurvivesACrash},
+	{"a write is readable", nodeUnderTest.writeIsReadable},
+	{"a bad edit is an error", nodeUnderTest.badEditIsAnError},
+	{"the loser of a race gets an error", nodeUnderTest.raceLoserGetsAnError},
+	{"document numbers do not collide", nodeUnderTest.numbersDoNotCollide},
+	{"signed_out never moves backwards", nodeUnderTest.signedOutIsMonotonic},
+	{"a mass update counts what is stored", nodeUnderTest.massUpdateCounts},
+	{"a retry is replayed", nodeUnderTest.retryIsReplayed},
+	{"concurrent retries commit once", nodeUnderTest.concurrentRetriesCommitOnce},
+	{"a key survives a crash", nodeUnderTest.keySurvivesACrash},
 }
 
 // TestContract runs the same cases against every kind of node.
 func TestContract(t *testing.T) {
 	t.Run("cluster", func(t *testing.T) {
-		onStage(t, func(s theatre) {
+		withFixture(t, func(s fixture) {
 			s.do("cluster branches=lisbon spare=region,porto", "territory north", "grant lisbon north", "relay region north")
 			// A replica in the site of the masters.
-			porto, err := s.c.Network().Matrix().Find("porto")
+			porto, err := s.cluster.Network().Matrix().Find("porto")
 			s.must(err)
 			s.do("grant head-office north")
-			s.must(s.c.AddBranch(s.ctx, "head-office", porto, false))
-			leader, err := s.c.Leader(s.ctx)
+			s.must(s.cluster.AddBranch(s.ctx, "head-office", porto, false))
+			leader, err := s.cluster.Leader(s.ctx)
 			s.must(err)
 			follower := "m1"
 			if leader.Name == follower {
 				follower = "m2"
 			}
-			s.conform([2]string{"leader", leader.Name}, [2]string{"follower", follower}, [2]string{"relay", "region"}, [2]string{"replica", "lisbon"})
+			s.runContractCases([2]string{"leader", leader.Name}, [2]string{"follower", follower}, [2]string{"relay", "region"}, [2]string{"replica", "lisbon"})
 		})
 	})
 	t.Run("single master", func(t *testing.T) {
-		onStage(t, func(s theatre) {
+		withFixture(t, func(s fixture) {
 			s.do("cluster masters=1 branches=lisbon", "territory north", "grant lisbon north")
-			s.conform([2]string{"single master", "m1"})
+			s.runContractCases([2]string{"single master", "m1"})
 		})
 	})
 }
 
-// conform runs every case against the nodes, each given as kind and name. There are no
-// subtests in virtual time, so a failure names its kind and case.
-func (s theatre) conform(nodes ...[2]string) {
-	s.do(`create hq account/shared name=Shared territory=north`, "settle")
-	var writers []string
-	for _, m := range s.c.Members() {
-		writers = append(writers, m.Name)
+// runContractCases runs every case against the nodes, each given as kind and name. There are no subtests
+// in virtual time, so a failure names its kind and case.
+func (s fixture) runContractCases(nodes ...[2]string) {
+	s.do(`create hq account/shared name=Shared territory=north`, "converge")
+	var allNodes []string
+	for _, m := range s.cluster.Members() {
+		allNodes = append(allNodes, m.Name)
 	}
 	for _, node := range nodes {
-		m, err := s.c.Member(node[1])
+		m, err := s.cluster.Member(node[1])
 		s.must(err)
 		for _, c := range contractCases {
-			c.run(subject{s, m.Name, slices.Contains(s.c.Masters(), m), writers, func(format string, args ...any) {
+			c.run(nodeUnderTest{s, m.Name, slices.Contains(s.cluster.Masters(), m), allNodes, func(format string, args ...any) {
 				s.t.Errorf("%s: %s: %s", node[0], c.name, fmt.Sprintf(format, args...))
 			}})
-			s.do("settle")
+			s.do("converge")
 		}
 	}
 }
 
-// request builds an edit, written as in a script, from what the node shows now. @NODE stands
-// for the subject's name.
-func (s subject) request(node, edit string) crm.Request {
+// request builds a request from an edit in script syntax, based on the node's current state. @NODE stands
+// for the name of the node under test.
+func (s nodeUnderTest) request(node, edit string) crm.Request {
 	req := crm.Request{Actor: "clerk in " + node, Intent: "test"}
 	s.must(s.read(s.ctx, node, func(r *store.Reader) (err error) {
-		req.Ops, err = s.ops(r, node, strings.Fields(strings.ReplaceAll(edit, "@NODE", s.name)))
+		req.Ops, err = s.parseOps(r, node, strings.Fields(strings.ReplaceAll(edit, "@NODE", s.name)))
 		return err
 	}))
 	return req
 }
 
-func (s subject) commitAt(node string, req crm.Request) (crm.Receipt, error) {
+func (s nodeUnderTest) commitAt(node string, req crm.Request) (crm.Receipt, error) {
 	api, err := s.api(s.ctx, node)
 	if err != nil {
 		return crm.Receipt{}, err
@@ -106,38 +106,38 @@ func (s subject) commitAt(node string, req crm.Request) (crm.Receipt, error) {
 	return api.Commit(s.ctx, req)
 }
 
-// write commits an edit that must stand.
-func (s subject) write(edit string) {
+// write commits an edit that must succeed.
+func (s nodeUnderTest) write(edit string) {
 	if _, err := s.commitAt(s.name, s.request(s.name, edit)); err != nil {
 		s.errorf("%s: %v", edit, err)
 	}
 }
 
-// local returns a field as a crm.Local read at the node shows it.
-func (s subject) local(node, record, field string) string {
-	v, err := s.value(node, crm.Demand{Level: crm.Local}, strings.ReplaceAll(record, "@NODE", s.name), field)
+// localValue returns a field value from a crm.Local read at the node.
+func (s nodeUnderTest) localValue(node, record, field string) string {
+	v, err := s.value(node, crm.Consistency{Level: crm.Local}, strings.ReplaceAll(record, "@NODE", s.name), field)
 	s.must(err)
 	return v
 }
 
-// refuses checks that both Try and Commit return a *crm.Error of the code.
-func (s subject) refuses(code crm.Code, edit string) {
+// wantRejected checks that both Try and Commit return a *crm.Error with the code.
+func (s nodeUnderTest) wantRejected(code crm.Code, edit string) {
 	req := s.request(s.name, edit)
 	api, err := s.api(s.ctx, s.name)
 	s.must(err)
-	_, tried := api.Try(s.ctx, req)
-	_, committed := api.Commit(s.ctx, req)
-	for call, err := range map[string]error{"Try": tried, "Commit": committed} {
+	_, tryErr := api.Try(s.ctx, req)
+	_, commitErr := api.Commit(s.ctx, req)
+	for call, err := range map[string]error{"Try": tryErr, "Commit": commitErr} {
 		if e, ok := errors.AsType[*crm.Error](err); !ok || e.Code != code || e.Message == "" {
 			s.errorf("%s of %q returned %v, want %s", call, edit, err, code)
 		}
 	}
 }
 
-func (s subject) writeIsReadable() {
+func (s nodeUnderTest) writeIsReadable() {
 	s.write("create account/own-@NODE name=v0 territory=north")
 	for i := range 3 {
-		if got, want := s.local(s.name, "account/own-@NODE", "name"), fmt.Sprint("v", i); got != want {
+		if got, want := s.localValue(s.name, "account/own-@NODE", "name"), fmt.Sprint("v", i); got != want {
 			s.errorf("read %q after writing %q", got, want)
 			return
 		}
@@ -145,24 +145,24 @@ func (s subject) writeIsReadable() {
 	}
 }
 
-func (s subject) badEditIsAnError() {
+func (s nodeUnderTest) badEditIsAnError() {
 	s.write("create account/first-@NODE name=First territory=north external_id=first-@NODE")
 	s.write("create order/bad-@NODE account=shared order_date=2026-03-02 status=cancelled")
-	s.do("settle")
-	s.refuses(crm.CodeRequired, "create account/nameless territory=north")
-	s.refuses(crm.CodeDuplicateKey, "create account/second name=Second territory=north external_id=first-@NODE")
-	s.refuses(crm.CodeExists, "create account/first-@NODE name=Again territory=north")
-	s.refuses(crm.CodeNotFound, "edit account/missing name=Nobody")
-	s.refuses(crm.CodeReadOnly, "edit order/bad-@NODE number=X-1")
-	s.refuses(crm.CodeTransition, "edit order/bad-@NODE status=shipped description=changed")
-	s.do("settle")
-	if got := s.local(s.name, "order/bad-@NODE", "description"); got != "" {
+	s.do("converge")
+	s.wantRejected(crm.CodeRequired, "create account/nameless territory=north")
+	s.wantRejected(crm.CodeDuplicateKey, "create account/second name=Second territory=north external_id=first-@NODE")
+	s.wantRejected(crm.CodeExists, "create account/first-@NODE name=Again territory=north")
+	s.wantRejected(crm.CodeNotFound, "edit account/missing name=Nobody")
+	s.wantRejected(crm.CodeReadOnly, "edit order/bad-@NODE number=X-1")
+	s.wantRejected(crm.CodeTransition, "edit order/bad-@NODE status=shipped description=changed")
+	s.do("converge")
+	if got := s.localValue(s.name, "order/bad-@NODE", "description"); got != "" {
 		s.errorf("a refused edit stored %q", got)
 	}
 }
 
-// Concurrent edits pass a master's trial decision together, so the losers are rejected in the log.
-func (s subject) raceLoserGetsAnError() {
+// Concurrent edits all pass a master's dry run, so the losers are rejected when the log is applied.
+func (s nodeUnderTest) raceLoserGetsAnError() {
 	const racers = 6
 	record := func(i int) string { return fmt.Sprint("account/race-@NODE-", i) }
 	var requests [racers]crm.Request
@@ -171,15 +171,15 @@ func (s subject) raceLoserGetsAnError() {
 	}
 	var receipts [racers]crm.Receipt
 	var errs [racers]error
-	var racing sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, req := range requests {
-		racing.Go(func() { receipts[i], errs[i] = s.commitAt(s.name, req) })
+		wg.Go(func() { receipts[i], errs[i] = s.commitAt(s.name, req) })
 	}
-	racing.Wait()
-	s.do("settle")
-	winners, logged := 0, 0
+	wg.Wait()
+	s.do("converge")
+	winners, rejectedReceipts := 0, 0
 	for i, err := range errs {
-		stored, o := s.local(s.name, record(i), "name") != "", receipts[i].Outcome
+		stored, o := s.localValue(s.name, record(i), "name") != "", receipts[i].Outcome
 		switch {
 		case stored != (err == nil):
 			s.errorf("edit %d: stored is %v, but the error is %v", i, stored, err)
@@ -188,46 +188,46 @@ func (s subject) raceLoserGetsAnError() {
 		case crm.CodeOf(err) != crm.CodeDuplicateKey:
 			s.errorf("edit %d: error %v, want duplicate_key", i, err)
 		case o != nil && o.Kind == crm.Rejected && o.Code == crm.CodeDuplicateKey:
-			logged++
+			rejectedReceipts++
 		}
 	}
 	if winners != 1 {
-		s.errorf("%d edits stand, want 1", winners)
+		s.errorf("%d edits were stored, want 1", winners)
 	}
-	// A round of Raft takes virtual time only between masters, so only there the race is certain.
-	if s.master && len(s.c.Masters()) > 1 && logged != racers-1 {
-		s.errorf("%d receipts hold the rejection, want %d", logged, racers-1)
+	// A Raft round takes virtual time only with several masters, so only then is the race guaranteed.
+	if s.isMaster && len(s.cluster.Masters()) > 1 && rejectedReceipts != racers-1 {
+		s.errorf("%d receipts hold the rejection, want %d", rejectedReceipts, racers-1)
 	}
 }
 
-// Every node of the cluster creates orders at the same time as the subject.
-func (s subject) numbersDoNotCollide() {
+// Every node of the cluster creates orders at the same time as the node under test.
+func (s nodeUnderTest) numbersDoNotCollide() {
 	type order struct {
 		node, record string
 		request      crm.Request
 	}
 	var orders []order
-	for i, node := range slices.Concat(s.writers, []string{s.name, s.name}) {
+	for i, node := range slices.Concat(s.allNodes, []string{s.name, s.name}) {
 		record := fmt.Sprint("order/@NODE-", i)
 		orders = append(orders, order{node, record, s.request(node, "create "+record+" account=shared order_date=2026-03-02")})
 	}
-	var writing sync.WaitGroup
+	var wg sync.WaitGroup
 	for _, o := range orders {
-		writing.Go(func() {
+		wg.Go(func() {
 			if _, err := s.commitAt(o.node, o.request); err != nil {
 				s.errorf("order at %s: %v", o.node, err)
 			}
 		})
 	}
-	writing.Wait()
+	wg.Wait()
 	acknowledged := map[string]string{}
 	for _, o := range orders {
-		acknowledged[o.record] = s.local(o.node, o.record, "number")
+		acknowledged[o.record] = s.localValue(o.node, o.record, "number")
 	}
-	s.do("settle")
+	s.do("converge")
 	used := map[string]bool{}
 	for _, o := range orders {
-		number := s.local("hq", o.record, "number")
+		number := s.localValue("hq", o.record, "number")
 		if number == "" || used[number] || number != acknowledged[o.record] {
 			s.errorf("the order at %s was acknowledged as %q and is stored as %q; duplicate: %v", o.node, acknowledged[o.record], number, used[number])
 		}
@@ -235,27 +235,28 @@ func (s subject) numbersDoNotCollide() {
 	}
 }
 
-func (s subject) signedOutIsMonotonic() {
+func (s nodeUnderTest) signedOutIsMonotonic() {
 	const user = "user/@NODE"
 	set := func(day int) string { return fmt.Sprintf("edit %s signed_out=2026-03-%02dT00:00:00Z", user, day) }
 	want := func(day int) {
-		s.do("settle")
+		s.do("converge")
 		for _, node := range []string{s.name, "hq"} {
-			if got := s.local(node, user, "signed_out"); !strings.HasPrefix(got, fmt.Sprintf("2026-03-%02d", day)) {
+			if got := s.localValue(node, user, "signed_out"); !strings.HasPrefix(got, fmt.Sprintf("2026-03-%02d", day)) {
 				s.errorf("signed_out at %s is %q, want day %d", node, got, day)
 			}
 		}
 	}
 	s.write("create " + user + " name=User email=user-@NODE@example.com")
-	s.do("settle")
+	s.do("converge")
 	earlier, cleared, later := s.request(s.name, set(5)), s.request(s.name, "edit "+user+" signed_out="), s.request(s.name, set(20))
 	s.write(set(10))
-	s.do("settle")
-	s.refuses(crm.CodeForbidden, set(9))
-	s.refuses(crm.CodeForbidden, "edit "+user+" signed_out=")
+	s.do("converge")
+	s.wantRejected(crm.CodeForbidden, set(9))
+	s.wantRejected(crm.CodeForbidden, "edit "+user+" signed_out=")
 	want(10)
 
-	// These authors had not seen day 10. Their edits are newer, and only the later day wins.
+	// These edits were built before signed_out was set to day 10. Although they are committed later, only the
+	// one with a later day wins.
 	for _, c := range []struct {
 		request crm.Request
 		day     int
@@ -266,32 +267,33 @@ func (s subject) signedOutIsMonotonic() {
 		want(c.day)
 	}
 
-	// A merge of two users, which only head office may do, keeps the later value.
+	// Merging two users, which only the masters allow, keeps the later value.
 	s.write("create user/twin-@NODE name=Twin email=twin-@NODE@example.com signed_out=2026-03-25T00:00:00Z")
-	s.do("settle")
+	s.do("converge")
 	s.do(fmt.Sprintf("merge hq user/twin-%s user/%[1]s", s.name))
 	want(25)
 }
 
-// A record that cannot take the change fails alone, and the undo reverts the others.
-func (s subject) massUpdateCounts() {
+// A record that rejects the change does not affect the others, and the undo reverts the records that were
+// changed.
+func (s nodeUnderTest) massUpdateCounts() {
 	for i, status := range []string{"draft", "cancelled", "draft"} {
 		s.write(fmt.Sprintf("create order/mass-@NODE-%d account=shared order_date=2026-03-02 description=mass-@NODE status=%s", i, status))
 	}
 	conn, err := s.client(s.ctx, s.name)
 	s.must(err)
-	run := func(m api.MassUpdate, want api.Counts, description string) api.Job {
+	run := func(m api.MassUpdate, want api.JobCounts, description string) api.Job {
 		job, err := conn.StartMassUpdate(s.ctx, m)
 		for err == nil && job.State.Active() {
 			job, err = conn.Job(s.ctx, job.ID, time.Second)
 		}
 		s.must(err)
-		if got := s.local(s.name, "order/mass-@NODE-2", "description"); job.State != api.JobDone || job.Counts != want || got != description {
-			s.errorf("%s: the job is %s with %+v, left %+v, error %+v, and stored %q", m.Verb, job.State, job.Counts, job.Left, job.Error, got)
+		if got := s.localValue(s.name, "order/mass-@NODE-2", "description"); job.State != api.JobDone || job.Counts != want || got != description {
+			s.errorf("%s: the job is %s with %+v, left %+v, error %+v, and stored %q", m.Verb, job.State, job.Counts, job.Skipped, job.Error, got)
 		}
 		return job
 	}
 	job := run(api.MassUpdate{Verb: api.MassPatch, Entity: "order", Filter: `description == "mass-` + s.name + `"`,
-		Set: map[string]json.RawMessage{"description": json.RawMessage(`"new"`), "status": json.RawMessage(`"draft"`)}}, api.Counts{Updated: 2, Failed: 1}, "new")
-	run(api.MassUpdate{Verb: api.MassUndo, ID: job.Mass.MassUpdate}, api.Counts{Updated: 2}, "mass-"+s.name)
+		Set: map[string]json.RawMessage{"description": json.RawMessage(`"new"`), "status": json.RawMessage(`"draft"`)}}, api.JobCounts{Updated: 2, Failed: 1}, "new")
+	run(api.MassUpdate{Verb: api.MassUndo, ID: job.Mass.MassUpdate}, api.JobCounts{Updated: 2}, "mass-"+s.name)
 }

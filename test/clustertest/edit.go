@@ -11,56 +11,58 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// kinds are the verbs that edit.
-var kinds = map[string]crm.OpKind{"create": crm.OpCreate, "edit": crm.OpPatch, "delete": crm.OpDelete, "restore": crm.OpRestore}
+// opKinds maps the edit verbs to op kinds.
+var opKinds = map[string]crm.OpKind{"create": crm.OpCreate, "edit": crm.OpPatch, "delete": crm.OpDelete, "restore": crm.OpRestore}
 
-// edit commits one op: create|edit|delete|restore NODE RECORD [as=CLERK] [field=value …].
-func edit(verb string) func(*world, context.Context, []string) error {
-	return func(w *world, ctx context.Context, args []string) error {
-		return w.commit(ctx, args[0], slices.Concat([]string{verb}, args[1:]))
+// edit returns the command for a verb that commits one op: create|edit|delete|restore NODE RECORD
+// [as=USER] [field=value …].
+func edit(verb string) func(*scriptEnv, context.Context, []string) error {
+	return func(env *scriptEnv, ctx context.Context, args []string) error {
+		return env.commit(ctx, args[0], slices.Concat([]string{verb}, args[1:]))
 	}
 }
 
-// mutate commits several ops as one Mutation: NODE op ; op ; …
-func mutate(w *world, ctx context.Context, args []string) error {
-	var parts [][]string
+// mutate commits several ops as one mutation: NODE op ; op ; …
+func mutate(env *scriptEnv, ctx context.Context, args []string) error {
+	var opWords [][]string
 	for _, word := range args[1:] {
-		if len(parts) == 0 || word == ";" {
-			parts = append(parts, nil)
+		if len(opWords) == 0 || word == ";" {
+			opWords = append(opWords, nil)
 		}
 		if word != ";" {
-			parts[len(parts)-1] = append(parts[len(parts)-1], word)
+			opWords[len(opWords)-1] = append(opWords[len(opWords)-1], word)
 		}
 	}
-	return w.commit(ctx, args[0], parts...)
+	return env.commit(ctx, args[0], opWords...)
 }
 
-// merge merges one record into another: NODE GONE INTO [field=value …].
-func merge(w *world, ctx context.Context, args []string) error {
-	var parts [][]string
+// merge merges one record into another: NODE SOURCE TARGET [field=value …].
+func merge(env *scriptEnv, ctx context.Context, args []string) error {
+	var opWords [][]string
 	if len(args) > 3 {
-		parts = append(parts, slices.Concat([]string{"edit", args[2]}, args[3:]))
+		opWords = append(opWords, slices.Concat([]string{"edit", args[2]}, args[3:]))
 	}
-	return w.commit(ctx, args[0], append(parts, []string{"merge", args[1], args[2]})...)
+	return env.commit(ctx, args[0], append(opWords, []string{"merge", args[1], args[2]})...)
 }
 
-// commit makes the ops from what the node shows now and prints what it answers.
-func (w *world) commit(ctx context.Context, name string, parts ...[]string) error {
-	receipt, err := w.save(ctx, name, nil, parts...)
+// commit builds the ops from the node's current state, commits them and prints the result.
+func (env *scriptEnv) commit(ctx context.Context, name string, opWords ...[]string) error {
+	receipt, err := env.save(ctx, name, nil, opWords...)
 	if err != nil {
 		return err
 	}
 	if o := receipt.Outcome; o != nil {
-		w.printf("%s%s", o.Kind, w.why(*o))
+		env.printf("%s%s", o.Kind, env.codeSuffix(*o))
 		return nil
 	}
-	w.printf("saved here")
+	env.printf("saved local")
 	return nil
 }
 
-// save is commit without a word. Look, if not nil, is given what the author sees.
-func (w *world) save(ctx context.Context, name string, look func(*store.Reader) error, parts ...[]string) (receipt crm.Receipt, err error) {
-	m, err := w.node(ctx, name)
+// save is like commit but prints nothing. If inspect is not nil, it is called with the state that the
+// author sees.
+func (env *scriptEnv) save(ctx context.Context, name string, inspect func(*store.Reader) error, opWords ...[]string) (receipt crm.Receipt, err error) {
+	m, err := env.node(ctx, name)
 	if err != nil {
 		return receipt, err
 	}
@@ -68,20 +70,20 @@ func (w *world) save(ctx context.Context, name string, look func(*store.Reader) 
 	if err != nil {
 		return receipt, err
 	}
-	req := crm.Request{Intent: "script." + parts[0][0]}
-	err = w.read(ctx, m.Name, func(r *store.Reader) (err error) {
-		if req.Actor, err = clerkOf(r, m.Site); err != nil {
+	req := crm.Request{Intent: "script." + opWords[0][0]}
+	err = env.read(ctx, m.Name, func(r *store.Reader) (err error) {
+		if req.Actor, err = actorAt(r, m.Site); err != nil {
 			return err
 		}
-		for _, part := range parts {
-			ops, err := w.ops(r, m.Name, part)
+		for _, words := range opWords {
+			ops, err := env.parseOps(r, m.Name, words)
 			if err != nil {
 				return err
 			}
 			req.Ops = append(req.Ops, ops...)
 		}
-		if look != nil {
-			return look(r)
+		if inspect != nil {
+			return inspect(r)
 		}
 		return nil
 	})
@@ -90,14 +92,14 @@ func (w *world) save(ctx context.Context, name string, look func(*store.Reader) 
 	}
 	receipt, err = api.Commit(ctx, req)
 	if err == nil || receipt.Outcome != nil {
-		w.edits[m.Name] = append(w.edits[m.Name], receipt.Seq)
+		env.edits[m.Name] = append(env.edits[m.Name], receipt.Seq)
 	}
 	return receipt, err
 }
 
-// clerkOf returns who edits at a site: a program, which may what its node may, unless the script
-// has made a user of the clerk.
-func clerkOf(r *store.Reader, site string) (string, error) {
+// actorAt returns the actor for edits at a site. This is the user clerk@SITE if the script has created it,
+// and otherwise a non-user actor with the permissions of the node.
+func actorAt(r *store.Reader, site string) (string, error) {
 	if e := r.Schema().Entity("user"); e != nil {
 		_, ok, err := r.Lookup(e, e.Field("email"), crm.EmailValue("clerk@"+site))
 		if ok || err != nil {
@@ -107,106 +109,106 @@ func clerkOf(r *store.Reader, site string) (string, error) {
 	return "clerk in " + site, nil
 }
 
-func (w *world) why(o crm.Outcome) string {
+func (env *scriptEnv) codeSuffix(o crm.Outcome) string {
 	if o.Code == "" {
 		return ""
 	}
-	return w.plain(fmt.Sprintf(" (%s)", o.Code))
+	return env.withAliases(fmt.Sprintf(" (%s)", o.Code))
 }
 
-// ops reads "verb RECORD [as=CLERK] field=value …".
-func (w *world) ops(r *store.Reader, node string, words []string) ([]crm.Op, error) {
+// parseOps builds the ops for "verb RECORD [as=USER] field=value …".
+func (env *scriptEnv) parseOps(r *store.Reader, node string, words []string) ([]crm.Op, error) {
 	if words[0] == "merge" {
-		return w.mergeOps(r, node, words[1], words[2])
+		return env.mergeOps(r, node, words[1], words[2])
 	}
-	if len(words) < 2 || kinds[words[0]] == 0 {
-		return nil, fmt.Errorf("%q is no edit: want create, edit, delete or restore and a record", strings.Join(words, " "))
+	if len(words) < 2 || opKinds[words[0]] == 0 {
+		return nil, fmt.Errorf("invalid edit %q: want create, edit, delete or restore and a record", strings.Join(words, " "))
 	}
 	name := words[1]
-	e, err := w.entity(r, name)
+	e, err := env.entity(r, name)
 	if err != nil {
 		return nil, err
 	}
-	op := crm.Op{Kind: kinds[words[0]], Entity: e.ID, Record: w.id(name)}
-	clerk, fields := "", words[2:]
+	op := crm.Op{Kind: opKinds[words[0]], Entity: e.ID, Record: env.id(name)}
+	user, fields := "", words[2:]
 	if len(fields) > 0 && strings.HasPrefix(fields[0], "as=") {
-		clerk, fields = fields[0], fields[1:]
+		user, fields = fields[0], fields[1:]
 	}
 	if op.Kind != crm.OpCreate {
-		if op.Seen, err = w.seen(r, node, name, clerk); err != nil {
+		if op.BaseVersion, err = env.seenVersion(r, node, name, user); err != nil {
 			return nil, err
 		}
 	}
-	ops, err := w.cells(e, op, fields)
+	ops, err := env.fieldOps(e, op, fields)
 	if err == nil && op.Kind == crm.OpCreate {
 		if id, ok := derive.FixedID(e, ops[0].Cells); ok {
-			w.ids[name], ops[0].Record = id, id
+			env.ids[name], ops[0].Record = id, id
 		}
 	}
 	return ops, err
 }
 
-func (w *world) mergeOps(r *store.Reader, node, gone, into string) ([]crm.Op, error) {
-	e, err := w.entity(r, gone)
+func (env *scriptEnv) mergeOps(r *store.Reader, node, source, target string) ([]crm.Op, error) {
+	e, err := env.entity(r, source)
 	if err != nil {
 		return nil, err
 	}
-	seen, err := w.seen(r, node, gone, "")
-	return []crm.Op{crm.MergeOp(e.ID, w.id(gone), w.id(into), seen)}, err
+	seenVersion, err := env.seenVersion(r, node, source, "")
+	return []crm.Op{crm.MergeOp(e.ID, env.id(source), env.id(target), seenVersion)}, err
 }
 
-// seen is what the clerk's open page shows; without a clerk, what the node does.
-func (w *world) seen(r *store.Reader, node, name, clerk string) (crm.Token, error) {
-	if clerk != "" {
-		t, ok := w.screens[clerk+" "+node+" "+name]
+// seenVersion returns the record version on the user's open page, or the node's current version if user is
+// empty.
+func (env *scriptEnv) seenVersion(r *store.Reader, node, name, user string) (crm.Version, error) {
+	if user != "" {
+		version, ok := env.openPages[user+" "+node+" "+name]
 		if !ok {
-			return t, fmt.Errorf("%s has not opened %s at %s", clerk, name, node)
+			return version, fmt.Errorf("%s has not opened %s at %s", user, name, node)
 		}
-		return t, nil
+		return version, nil
 	}
-	e, err := w.entity(r, name)
+	e, err := env.entity(r, name)
 	if err != nil {
-		return crm.Token{}, err
+		return crm.Version{}, err
 	}
-	rec, err := r.Record(e.ID, w.id(name))
+	rec, err := r.Record(e.ID, env.id(name))
 	if rec == nil || err != nil {
-		return crm.Token{}, err
+		return crm.Version{}, err
 	}
-	return r.Token(rec), nil
+	return r.Version(rec), nil
 }
 
-// open remembers what a page shows: NODE RECORD as=CLERK.
-func open(w *world, ctx context.Context, args []string) error {
-	return w.read(ctx, args[0], func(r *store.Reader) (err error) {
-		w.screens[args[2]+" "+args[0]+" "+args[1]], err = w.seen(r, args[0], args[1], "")
+// openPage saves the current record version as the user's open page: NODE RECORD as=USER.
+func openPage(env *scriptEnv, ctx context.Context, args []string) error {
+	return env.read(ctx, args[0], func(r *store.Reader) (err error) {
+		env.openPages[args[2]+" "+args[0]+" "+args[1]], err = env.seenVersion(r, args[0], args[1], "")
 		return err
 	})
 }
 
-func (w *world) entity(r *store.Reader, name string) (*crm.Entity, error) {
+func (env *scriptEnv) entity(r *store.Reader, name string) (*crm.Entity, error) {
 	entity, _, ok := strings.Cut(name, "/")
 	if e := r.Schema().Entity(entity); ok && e != nil {
 		return e, nil
 	}
-	return nil, fmt.Errorf("%q is no record: want entity/alias", name)
+	return nil, fmt.Errorf("invalid record name %q: want entity/alias", name)
 }
 
-// cells makes one op of all field=value, and one of each field+=value and
-// field-=value.
-func (w *world) cells(e *crm.Entity, op crm.Op, words []string) ([]crm.Op, error) {
+// fieldOps builds one op for all field=value words, and one for each field+=value or field-=value.
+func (env *scriptEnv) fieldOps(e *crm.Entity, op crm.Op, words []string) ([]crm.Op, error) {
 	var deltas []crm.Op
 	for _, word := range words {
 		name, text, ok := strings.Cut(word, "=")
-		bare := strings.TrimRight(name, "+-")
-		f := e.Field(bare)
+		fieldName := strings.TrimRight(name, "+-")
+		f := e.Field(fieldName)
 		if !ok || f == nil {
-			return nil, fmt.Errorf("%q sets no field of %s", word, e.Name)
+			return nil, fmt.Errorf("%q does not set a field of %s", word, e.Name)
 		}
-		v, err := w.value(f, text)
+		v, err := env.parseValue(f, text)
 		if err != nil {
 			return nil, err
 		}
-		if bare == name {
+		if fieldName == name {
 			op.Cells = append(op.Cells, crm.Input{Field: f.ID, Value: v})
 			continue
 		}
@@ -228,13 +230,13 @@ func (w *world) cells(e *crm.Entity, op crm.Op, words []string) ([]crm.Op, error
 	return deltas, nil
 }
 
-// value reads a field's text; a link is an alias.
-func (w *world) value(f *crm.Field, text string) (crm.Value, error) {
+// parseValue parses a field value. A link is given as an alias.
+func (env *scriptEnv) parseValue(f *crm.Field, text string) (crm.Value, error) {
 	if f.Kind == crm.Link && text != "" {
 		if !strings.Contains(text, "/") {
 			text = f.Target + "/" + text
 		}
-		return crm.LinkValue(w.id(text)), nil
+		return crm.LinkValue(env.id(text)), nil
 	}
 	return f.ParseText(text)
 }

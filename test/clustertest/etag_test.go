@@ -11,12 +11,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// play runs script lines whose output does not matter.
-func (w *world) play(ctx context.Context, lines ...string) error {
+// runLines runs script lines whose output does not matter.
+func (env *scriptEnv) runLines(ctx context.Context, lines ...string) error {
 	for _, line := range lines {
-		words, err := split(line)
+		words, err := splitWords(line)
 		if err == nil {
-			err = Commands[words[0]].run(w, ctx, words[1:])
+			err = Commands[words[0]].run(env, ctx, words[1:])
 		}
 		if err != nil {
 			return errors.Join(errors.New(line), err)
@@ -25,71 +25,71 @@ func (w *world) play(ctx context.Context, lines ...string) error {
 	return nil
 }
 
-// An ETag that a branch gave names that branch's pending edits. At another
-// branch, whose edits bear the same numbers, it vouches for none of them: the
-// value that its reader never saw is kept.
-func TestETag_OfAnotherBranchVouchesForNothingPendingHere(t *testing.T) {
+// An ETag from a branch refers to that branch's pending edits. Another branch uses the same sequence
+// numbers, but must not treat its own pending edits as seen. The value that the client never saw is kept
+// as a conflict.
+func TestETag_FromAnotherBranchDoesNotCoverPendingEdits(t *testing.T) {
 	for name, c := range map[string]struct {
 		from      string
 		outcome   string
 		conflicts int
 	}{
-		"of another branch": {"lisbon", "merged", 1},
-		"of this branch":    {"porto", "accepted", 0},
+		"from another branch": {"lisbon", "merged", 1},
+		"from this branch":    {"porto", "accepted", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
 			inBubble(t, func(t *testing.T, ctx context.Context) {
-				w := newWorld(dir, 1)
+				env := newScriptEnv(dir, 1)
 				must := func(err error) {
 					t.Helper()
 					if err != nil {
-						t.Fatal(errors.Join(err, w.close()))
+						t.Fatal(errors.Join(err, env.close()))
 					}
 				}
-				must(w.play(ctx, "cluster branches=lisbon,porto rtt=80ms", `create hq account/acme name="Acme" territory=key-accounts phone="+351 21 000 0000"`, "settle",
+				must(env.runLines(ctx, "cluster branches=lisbon,porto rtt=80ms", `create hq account/acme name="Acme" territory=key-accounts phone="+351 21 000 0000"`, "converge",
 					"cut lisbon", "cut porto",
 					"edit porto account/acme phone=\"+351 22 111 1111\"",    // porto's edit 1
 					"create porto account/two name=Two territory=porto",     // 2
 					"create porto account/three name=Three territory=porto", // 3
 					"edit lisbon account/acme description=one",              // lisbon's edit 1
 					"edit lisbon account/acme description=two"))             // 2
-				there, err := w.client(ctx, c.from)
+				etagClient, err := env.client(ctx, c.from)
 				must(err)
-				here, err := w.client(ctx, "porto")
+				portoClient, err := env.client(ctx, "porto")
 				must(err)
-				id := w.id("account/acme").String()
-				page, _, err := there.Get(ctx, "account", id, client.Asked{})
+				id := env.id("account/acme").String()
+				page, _, err := etagClient.Get(ctx, "account", id, client.ReadOptions{})
 				must(err)
-				if !strings.Contains(page.Token, ".") {
-					t.Errorf("token %s names no pending edit", page.Token)
+				if !strings.Contains(page.ETag, ".") {
+					t.Errorf("ETag %s does not refer to a pending edit", page.ETag)
 				}
-				saved, err := here.Patch(ctx, "account", id, page.Token, api.Fields{"phone": "+351 22 222 2222"}, 0)
+				saved, err := portoClient.Patch(ctx, "account", id, page.ETag, api.Fields{"phone": "+351 22 222 2222"}, 0)
 				must(err)
-				must(w.play(ctx, "wait 1s", "heal", "settle"))
-				cl, err := w.api(ctx, "porto")
+				must(env.runLines(ctx, "wait 1s", "heal", "converge"))
+				portoAPI, err := env.api(ctx, "porto")
 				must(err)
-				o, err := cl.Await(ctx, saved.Seq)
+				o, err := portoAPI.Await(ctx, saved.Seq)
 				must(err)
 				if o.Kind.String() != c.outcome {
-					t.Errorf("with %s: %v, want %s", page.Token, o.Kind, c.outcome)
+					t.Errorf("outcome with ETag %s: got %v, want %s", page.ETag, o.Kind, c.outcome)
 				}
 				for _, node := range []string{"porto", "lisbon", "hq"} {
-					conn, err := w.client(ctx, node)
+					conn, err := env.client(ctx, node)
 					must(err)
-					list, err := conn.Attention(ctx, client.Watch{Kind: "conflict", Record: id})
+					list, err := conn.Reviews(ctx, client.ReviewQuery{Kind: "conflict", Record: id})
 					must(err)
 					if len(list.Items) != c.conflicts {
 						t.Errorf("%s shows %d conflicts, want %d", node, len(list.Items), c.conflicts)
 					}
 					for _, a := range list.Items {
 						if string(a.Lost.Value) != `"+351 22 111 1111"` || string(a.Kept.Value) != `"+351 22 222 2222"` || a.Code != crm.CodeConflict {
-							t.Errorf("%s keeps %+v", node, a)
+							t.Errorf("%s has the unexpected review item %+v", node, a)
 						}
 					}
 				}
-				must(w.broken())
-				if err := w.close(); err != nil {
+				must(env.nodeFailure())
+				if err := env.close(); err != nil {
 					t.Error(err)
 				}
 			})

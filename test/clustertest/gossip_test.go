@@ -5,31 +5,32 @@ import (
 	"testing"
 )
 
-// A key that an admin has made at a follower is everywhere before anybody seals with it, and the only one in the end.
-func TestGossip_RotationByHand(t *testing.T) {
-	onStage(t, func(s theatre) {
+// A key created at a follower reaches every node before any node encrypts with it, and eventually becomes
+// the only key.
+func TestGossip_ManualKeyRotation(t *testing.T) {
+	withFixture(t, func(s fixture) {
 		s.do("cluster branches=lisbon rtt=80ms", "wait 3m") // the cluster's first key is the primary by then
-		leader, err := s.c.Leader(s.ctx)
+		leader, err := s.cluster.Leader(s.ctx)
 		s.must(err)
-		masters := s.c.Masters()
+		masters := s.cluster.Masters()
 		follower, err := s.client(s.ctx, masters[(slices.Index(masters, leader)+1)%len(masters)].Name)
 		s.must(err)
 		s.must(follower.RotateGossipKey(s.ctx))
 		g, err := follower.Gossip(s.ctx)
 		s.must(err)
-		made := g.Keys[len(g.Keys)-1].ID
+		newKeyID := g.Keys[len(g.Keys)-1].ID
 		for _, step := range []struct {
 			wait, state string
-			alone       bool
+			onlyKey     bool
 		}{{"wait 110s", "installed", false}, {"wait 20s", "primary", false}, {"wait 5m", "primary", true}} {
 			s.do(step.wait)
-			for _, m := range s.c.Members() {
+			for _, m := range s.cluster.Members() {
 				api, err := s.client(s.ctx, m.Name)
 				s.must(err)
 				g, err := api.Gossip(s.ctx)
 				s.must(err)
-				if newest := g.Keys[len(g.Keys)-1]; newest.ID != made || newest.State != step.state || step.alone != (len(g.Keys) == 1) {
-					s.t.Errorf("after %q, %s has %+v; want %s as %s", step.wait, m.Name, g.Keys, made, step.state)
+				if newest := g.Keys[len(g.Keys)-1]; newest.ID != newKeyID || newest.State != step.state || step.onlyKey != (len(g.Keys) == 1) {
+					s.t.Errorf("after %q, %s has %+v; want %s as %s", step.wait, m.Name, g.Keys, newKeyID, step.state)
 				}
 			}
 		}

@@ -12,15 +12,15 @@ import (
 	"github.com/tradepost-crm/tradepost/replica"
 )
 
-func (w *world) backupPath(name string) string { return filepath.Join(w.dir, name+".backup") }
+func (env *scriptEnv) backupPath(name string) string { return filepath.Join(env.dir, name+".backup") }
 
-func backup(w *world, ctx context.Context, args []string) error {
-	_, err := w.c.Backup(ctx, w.backupPath(args[0]))
+func backup(env *scriptEnv, ctx context.Context, args []string) error {
+	_, err := env.cluster.Backup(ctx, env.backupPath(args[0]))
 	return err
 }
 
-func disaster(w *world, _ context.Context, _ []string) error {
-	for _, m := range w.c.Masters() {
+func killMasters(env *scriptEnv, _ context.Context, _ []string) error {
+	for _, m := range env.cluster.Masters() {
 		if err := m.Crash(); err != nil {
 			return err
 		}
@@ -28,47 +28,47 @@ func disaster(w *world, _ context.Context, _ []string) error {
 	return nil
 }
 
-func recoverFrom(w *world, ctx context.Context, args []string) error {
-	m, err := w.c.Member(args[0])
+func restoreBackup(env *scriptEnv, ctx context.Context, args []string) error {
+	m, err := env.cluster.Member(args[0])
 	if err != nil {
 		return err
 	}
-	done, err := w.c.Restore(ctx, m, w.backupPath(args[1]))
+	result, err := env.cluster.Restore(ctx, m, env.backupPath(args[1]))
 	if err == nil {
-		w.printf("restored; %d masters must join anew", len(done.Removed))
+		env.printf("restored; %d masters must rejoin", len(result.Removed))
 	}
 	return err
 }
 
-func promote(w *world, ctx context.Context, args []string) error {
-	m, err := w.c.Member(args[0])
+func promote(env *scriptEnv, ctx context.Context, args []string) error {
+	m, err := env.cluster.Member(args[0])
 	if err != nil {
 		return err
 	}
-	done, err := w.c.Promote(ctx, m)
+	result, err := env.cluster.Promote(ctx, m)
 	if err == nil {
-		w.printf("promoted; %d masters must join anew", len(done.Removed))
+		env.printf("promoted; %d masters must rejoin", len(result.Removed))
 	}
 	return err
 }
 
-func follow(w *world, ctx context.Context, args []string) error {
-	at, err := w.c.Network().Matrix().Find(args[0])
+func addNonvoter(env *scriptEnv, ctx context.Context, args []string) error {
+	city, err := env.cluster.Network().Matrix().Find(args[0])
 	if err != nil {
 		return err
 	}
-	_, err = w.c.AddFollower(ctx, at)
+	_, err = env.cluster.AddNonvoter(ctx, city)
 	return err
 }
 
-func enlist(w *world, ctx context.Context, _ []string) error {
-	_, err := w.c.AddMaster(ctx)
+func addMaster(env *scriptEnv, ctx context.Context, _ []string) error {
+	_, err := env.cluster.AddMaster(ctx)
 	return err
 }
 
-// lost prints the branch's lists of what was lost, sorted.
-func lost(w *world, ctx context.Context, args []string) error {
-	m, err := w.node(ctx, args[0])
+// printLostChanges prints the branch's reports of changes lost in a restore, sorted.
+func printLostChanges(env *scriptEnv, ctx context.Context, args []string) error {
+	m, err := env.node(ctx, args[0])
 	if err != nil {
 		return err
 	}
@@ -83,20 +83,20 @@ func lost(w *world, ctx context.Context, args []string) error {
 			return err
 		}
 		defer f.Close()
-		for scan := bufio.NewScanner(f); scan.Scan(); {
+		for scanner := bufio.NewScanner(f); scanner.Scan(); {
 			var l replica.Loss
-			if err := json.Unmarshal(scan.Bytes(), &l); err != nil {
+			if err := json.Unmarshal(scanner.Bytes(), &l); err != nil {
 				return err
 			}
-			lines = append(lines, l.Kind+" of "+w.name(l.Entity, l.Record)+" by "+l.Actor+": "+strings.Join(l.Fields, ", "))
+			lines = append(lines, l.Kind+" of "+env.aliasOf(l.Entity, l.Record)+" by "+l.Actor+": "+strings.Join(l.Fields, ", "))
 		}
 	}
 	slices.Sort(lines)
 	for _, l := range lines {
-		w.printf("%s", l)
+		env.printf("%s", l)
 	}
 	if len(lines) == 0 {
-		w.printf("nothing")
+		env.printf("nothing")
 	}
 	return nil
 }

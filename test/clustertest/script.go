@@ -8,36 +8,36 @@ import (
 
 // A step is one command of a script.
 type step struct {
-	line  int      // from 1
+	line  int      // 1-based line number
 	text  string   // as written, with the comments and blank lines before it
 	words []string // without quotes
 }
 
-// parse reads a script. Lines of output are dropped: Run makes them anew.
+// parse parses a script. It drops output lines, which Run regenerates.
 func parse(script string) ([]step, error) {
 	var steps []step
-	var before strings.Builder
+	var stepText strings.Builder
 	for i, line := range strings.Split(strings.TrimRight(script, "\n"), "\n") {
-		bare := strings.TrimSpace(line)
-		if strings.HasPrefix(bare, "|") {
+		trimmed := strings.TrimSpace(line)
+		if strings.HasPrefix(trimmed, "|") {
 			continue
 		}
-		before.WriteString(line + "\n")
-		if bare == "" || strings.HasPrefix(bare, "#") {
+		stepText.WriteString(line + "\n")
+		if trimmed == "" || strings.HasPrefix(trimmed, "#") {
 			continue
 		}
-		words, err := split(bare)
+		words, err := splitWords(trimmed)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", i+1, err)
 		}
-		steps = append(steps, step{line: i + 1, text: before.String(), words: words})
-		before.Reset()
+		steps = append(steps, step{line: i + 1, text: stepText.String(), words: words})
+		stepText.Reset()
 	}
 	return steps, nil
 }
 
-// split cuts a command at blanks outside double quotes.
-func split(line string) ([]string, error) {
+// splitWords splits a command at spaces outside double quotes.
+func splitWords(line string) ([]string, error) {
 	var words []string
 	var word strings.Builder
 	quoted, started := false, false
@@ -57,7 +57,7 @@ func split(line string) ([]string, error) {
 		}
 	}
 	if quoted {
-		return nil, fmt.Errorf("a quote is not closed in %q", line)
+		return nil, fmt.Errorf("unterminated quote in %q", line)
 	}
 	if started {
 		words = append(words, word.String())
@@ -65,18 +65,18 @@ func split(line string) ([]string, error) {
 	return words, nil
 }
 
-// Run plays a script with its nodes' directories in dir and returns the script
-// with the output that it made. The error is about the script, or says that the
-// cluster could not be stopped; what a command says about the cluster is output.
+// Run runs a script, with the node directories in dir, and returns the script with its actual output. It
+// returns an error if the script is invalid or the cluster cannot be stopped. Errors from commands are
+// part of the output.
 func Run(ctx context.Context, script, dir string, seed uint64) (transcript string, err error) {
 	steps, err := parse(script)
 	if err != nil {
 		return "", err
 	}
-	w := newWorld(dir, seed)
+	env := newScriptEnv(dir, seed)
 	defer func() {
-		if closing := w.close(); err == nil {
-			err = closing
+		if closeErr := env.close(); err == nil {
+			err = closeErr
 		}
 	}()
 	var out strings.Builder
@@ -84,26 +84,26 @@ func Run(ctx context.Context, script, dir string, seed uint64) (transcript strin
 		out.WriteString(s.text)
 		c, ok := Commands[s.words[0]]
 		if !ok {
-			return out.String(), fmt.Errorf("line %d: no command %q", s.line, s.words[0])
+			return out.String(), fmt.Errorf("line %d: unknown command %q", s.line, s.words[0])
 		}
-		if len(s.words)-1 < c.least {
+		if len(s.words)-1 < c.minArgs {
 			return out.String(), fmt.Errorf("line %d: want %s %s", s.line, s.words[0], c.Usage)
 		}
-		if w.c == nil && s.words[0] != "cluster" {
+		if env.cluster == nil && s.words[0] != "cluster" {
 			return out.String(), fmt.Errorf("line %d: there is no cluster yet", s.line)
 		}
-		w.printed.Reset()
-		err := c.run(w, ctx, s.words[1:])
-		if w.c == nil {
+		env.output.Reset()
+		err := c.run(env, ctx, s.words[1:])
+		if env.cluster == nil {
 			return out.String(), fmt.Errorf("line %d: %w", s.line, err)
 		}
 		if err != nil {
-			w.printf("error %s", w.problem(err))
+			env.printf("error %s", env.formatError(err))
 		}
-		if err := w.broken(); err != nil {
+		if err := env.nodeFailure(); err != nil {
 			return out.String(), fmt.Errorf("line %d: %w", s.line, err)
 		}
-		for line := range strings.Lines(w.printed.String()) {
+		for line := range strings.Lines(env.output.String()) {
 			out.WriteString("| " + line)
 		}
 	}

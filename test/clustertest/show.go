@@ -15,29 +15,29 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// show prints "field=value", with "(pending)" where no master has decided it.
-func show(w *world, ctx context.Context, args []string) error {
-	return w.read(ctx, args[0], func(r *store.Reader) error {
-		e, err := w.entity(r, args[1])
+// show prints "field=value", followed by "(pending)" if the masters have not committed the value.
+func show(env *scriptEnv, ctx context.Context, args []string) error {
+	return env.read(ctx, args[0], func(r *store.Reader) error {
+		e, err := env.entity(r, args[1])
 		if err != nil {
 			return err
 		}
-		rec, err := r.Record(e.ID, w.id(args[1]))
+		rec, err := r.Record(e.ID, env.id(args[1]))
 		if err == nil && (rec == nil || rec.Deleted) {
-			var kept *crm.Record
-			if kept, err = crm.Survivor(r.Record, e.ID, w.id(args[1])); kept != nil {
-				rec = kept
-				w.printf("merged into %s", w.name(e.Name, kept.ID.String()))
+			var survivor *crm.Record
+			if survivor, err = crm.Survivor(r.Record, e.ID, env.id(args[1])); survivor != nil {
+				rec = survivor
+				env.printf("merged into %s", env.aliasOf(e.Name, survivor.ID.String()))
 			}
 		}
 		switch {
 		case err != nil:
 			return err
 		case rec == nil:
-			w.printf("not held")
+			env.printf("not held")
 			return nil
 		case rec.Deleted:
-			w.printf("deleted")
+			env.printf("deleted")
 			return nil
 		}
 		for _, name := range args[2:] {
@@ -49,14 +49,14 @@ func show(w *world, ctx context.Context, args []string) error {
 			if c := rec.Cell(f.ID); c != nil && c.Stamp.Rev == crm.Pending {
 				pending = " (pending)"
 			}
-			w.printf("%s=%s%s", name, w.plain(rec.Value(f.ID).String()), pending)
+			env.printf("%s=%s%s", name, env.withAliases(rec.Value(f.ID).String()), pending)
 		}
 		return nil
 	})
 }
 
-func list(w *world, ctx context.Context, args []string) error {
-	return w.read(ctx, args[0], func(r *store.Reader) error {
+func list(env *scriptEnv, ctx context.Context, args []string) error {
+	return env.read(ctx, args[0], func(r *store.Reader) error {
 		e := r.Schema().Entity(args[1])
 		if e == nil {
 			return fmt.Errorf("no entity %s", args[1])
@@ -74,46 +74,46 @@ func list(w *world, ctx context.Context, args []string) error {
 			titles = append(titles, e.TitleOf(rec))
 		}
 		slices.Sort(titles)
-		w.printf("%d: %s", len(titles), strings.Join(titles, ", "))
+		env.printf("%d: %s", len(titles), strings.Join(titles, ", "))
 		return nil
 	})
 }
 
-// standings prints each branch's node as head office lists it.
-func standings(w *world, ctx context.Context, _ []string) error {
-	client, err := w.client(ctx, "hq")
+// printNodes prints the status of each replica as the leader reports it.
+func printNodes(env *scriptEnv, ctx context.Context, _ []string) error {
+	client, err := env.client(ctx, "hq")
 	if err != nil {
 		return err
 	}
 	nodes, err := client.Nodes(ctx)
-	slices.SortFunc(nodes, func(a, b api.NodeText) int { return strings.Compare(a.Site, b.Site) }) // who joined first is chance
+	slices.SortFunc(nodes, func(a, b api.Node) int { return strings.Compare(a.Site, b.Site) }) // the join order is not deterministic
 	for _, n := range nodes {
 		if n.Role != "replica" {
 			continue
 		}
 		text := n.Status
 		switch {
-		case n.Frozen != "":
-			text = "frozen: " + strings.ReplaceAll(n.Frozen, fmt.Sprintf("thaw %d`", n.Node), "thaw NODE`")
-		case n.Thawed != nil:
+		case n.FrozenReason != "":
+			text = "frozen: " + strings.ReplaceAll(n.FrozenReason, fmt.Sprintf("thaw %d`", n.Node), "thaw NODE`")
+		case n.ThawedAt != nil:
 			text = "thawed"
 		}
-		w.printf("%s %s", n.Site, text)
+		env.printf("%s %s", n.Site, text)
 	}
 	return err
 }
 
-func holds(w *world, ctx context.Context, args []string) error {
-	m, err := w.node(ctx, args[0])
+func printHoldings(env *scriptEnv, ctx context.Context, args []string) error {
+	m, err := env.node(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	v, err := w.c.View(ctx, m)
+	v, err := env.cluster.View(ctx, m)
 	if err != nil {
 		return err
 	}
 	codes := map[crm.TerritoryID]string{}
-	err = w.read(ctx, args[0], func(r *store.Reader) error {
+	err = env.read(ctx, args[0], func(r *store.Reader) error {
 		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityTerritory)) {
 			if err != nil {
 				return err
@@ -122,48 +122,47 @@ func holds(w *world, ctx context.Context, args []string) error {
 		}
 		return nil
 	})
-	for _, t := range slices.Sorted(maps.Keys(v.Sums)) {
+	for _, t := range slices.Sorted(maps.Keys(v.Checksums)) {
 		if t != crm.Shared {
-			w.printf("%s %d", codes[t], v.Sums[t].Records)
+			env.printf("%s %d", codes[t], v.Checksums[t].Records)
 		}
 	}
 	return err
 }
 
-func purges(w *world, ctx context.Context, _ []string) error {
-	return w.read(ctx, "hq", func(r *store.Reader) error {
+func printPurges(env *scriptEnv, ctx context.Context, _ []string) error {
+	return env.read(ctx, "hq", func(r *store.Reader) error {
 		var lines []string
 		for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityPurge)) {
 			if err != nil {
 				return err
 			}
-			lines = append(lines, fmt.Sprintf("%s dropped %d records of %s, %d left", rec.Value(crm.PurgeSite), rec.Value(crm.PurgeCount).Int(), rec.Value(crm.PurgeTerritory), rec.Value(crm.PurgeLeft).Int()))
+			lines = append(lines, fmt.Sprintf("%s dropped %d records of %s, %d left", rec.Value(crm.PurgeSite), rec.Value(crm.PurgeCount).Int(), rec.Value(crm.PurgeTerritory), rec.Value(crm.PurgeRemaining).Int()))
 		}
 		slices.Sort(lines)
 		for _, l := range lines {
-			w.printf("%s", l)
+			env.printf("%s", l)
 		}
 		return nil
 	})
 }
 
-// items returns the open items of the attention list in an order that does not
-// depend on their ids.
-func (w *world) items(ctx context.Context, node string) ([]api.Attention, error) {
-	conn, err := w.client(ctx, node)
+// reviewItems returns the open review items in an order that does not depend on their IDs.
+func (env *scriptEnv) reviewItems(ctx context.Context, node string) ([]api.ReviewItem, error) {
+	conn, err := env.client(ctx, node)
 	if err != nil {
 		return nil, err
 	}
-	page, err := conn.Attention(ctx, client.Watch{Limit: query.MaxLimit})
+	page, err := conn.Reviews(ctx, client.ReviewQuery{Limit: query.MaxLimit})
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(page.Items, func(a, b api.Attention) int { return cmp.Compare(w.describe(a), w.describe(b)) })
+	slices.SortFunc(page.Items, func(a, b api.ReviewItem) int { return cmp.Compare(env.formatReviewItem(a), env.formatReviewItem(b)) })
 	return page.Items, nil
 }
 
-func (w *world) describe(a api.Attention) string {
-	text := a.Kind + " " + w.name(a.Entity, a.Record)
+func (env *scriptEnv) formatReviewItem(a api.ReviewItem) string {
+	text := a.Kind + " " + env.aliasOf(a.Entity, a.Record)
 	if a.Field != "" {
 		text += " " + a.Field
 	}
@@ -172,63 +171,63 @@ func (w *world) describe(a api.Attention) string {
 		text += fmt.Sprintf(" kept %s, lost %s", a.Kept.Value, a.Lost.Value)
 	}
 	for _, op := range a.Ops {
-		text += fmt.Sprintf(", %s %s", op.Op, w.name(op.Entity, op.Record))
+		text += fmt.Sprintf(", %s %s", op.Op, env.aliasOf(op.Entity, op.Record))
 	}
-	return w.plain(text + ", take " + strings.Join(a.Takes, "|"))
+	return env.withAliases(text + ", actions " + strings.Join(a.Actions, "|"))
 }
 
-func attention(w *world, ctx context.Context, args []string) error {
-	items, err := w.items(ctx, args[0])
+func printReviews(env *scriptEnv, ctx context.Context, args []string) error {
+	reviewItems, err := env.reviewItems(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	for _, a := range items {
-		w.printf("%s", w.describe(a))
+	for _, a := range reviewItems {
+		env.printf("%s", env.formatReviewItem(a))
 	}
-	if len(items) == 0 {
-		w.printf("nothing")
+	if len(reviewItems) == 0 {
+		env.printf("nothing")
 	}
 	return nil
 }
 
-func resolve(w *world, ctx context.Context, args []string) error {
-	items, err := w.items(ctx, args[0])
+func resolve(env *scriptEnv, ctx context.Context, args []string) error {
+	reviewItems, err := env.reviewItems(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	id := w.id(args[1]).String()
-	items = slices.DeleteFunc(items, func(a api.Attention) bool { return a.Record != id })
-	if len(items) != 1 {
-		return fmt.Errorf("%d open items are about %s", len(items), args[1])
+	id := env.id(args[1]).String()
+	reviewItems = slices.DeleteFunc(reviewItems, func(a api.ReviewItem) bool { return a.Record != id })
+	if len(reviewItems) != 1 {
+		return fmt.Errorf("found %d open review items for %s, want 1", len(reviewItems), args[1])
 	}
-	conn, err := w.client(ctx, args[0])
+	conn, err := env.client(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	var got client.Mutated
-	if fields := fieldsOf(args[3:]); len(fields) > 0 {
-		got, err = conn.Apply(ctx, items[0].ID, fields, 0)
+	var got client.MutationResult
+	if fields := parseFields(args[3:]); len(fields) > 0 {
+		got, err = conn.Apply(ctx, reviewItems[0].ID, fields, 0)
 	} else {
-		got, err = conn.Resolve(ctx, items[0].ID, args[2], 0)
+		got, err = conn.Resolve(ctx, reviewItems[0].ID, args[2], 0)
 	}
 	if err != nil {
 		return err
 	}
-	return w.keep(ctx, args[0], got)
+	return env.recordEdit(ctx, args[0], got)
 }
 
-// keep notes an edit that a node has taken, for the command outcomes.
-func (w *world) keep(ctx context.Context, node string, got client.Mutated) error {
-	m, err := w.node(ctx, node)
+// recordEdit records an acknowledged edit for the outcomes command.
+func (env *scriptEnv) recordEdit(ctx context.Context, node string, got client.MutationResult) error {
+	m, err := env.node(ctx, node)
 	if err != nil {
 		return err
 	}
-	w.edits[m.Name] = append(w.edits[m.Name], got.Seq)
-	w.printf("saved %s", got.Saved)
+	env.edits[m.Name] = append(env.edits[m.Name], got.Seq)
+	env.printf("saved %s", got.Saved)
 	return nil
 }
 
-func fieldsOf(args []string) api.Fields {
+func parseFields(args []string) api.Fields {
 	fields := api.Fields{}
 	for _, a := range args {
 		name, value, _ := strings.Cut(a, "=")
@@ -237,24 +236,26 @@ func fieldsOf(args []string) api.Fields {
 	return fields
 }
 
-func outbox(w *world, ctx context.Context, args []string) error {
-	client, err := w.client(ctx, args[0])
+func printOutbox(env *scriptEnv, ctx context.Context, args []string) error {
+	client, err := env.client(ctx, args[0])
 	if err != nil {
 		return err
 	}
-	waiting, err := client.Outbox(ctx)
+	pendingEdits, err := client.Outbox(ctx)
 	if err != nil {
 		return err
 	}
-	// A node also queues the head of its audit log, which is not the script's edit.
-	waiting = slices.DeleteFunc(waiting, func(e api.OutboxEntry) bool { return e.Intent == "node.announce" })
-	w.printf("%d edits wait", len(waiting))
+	// The outbox also holds the node's own reports of its audit log's tree head. Those are not edits of the
+	// script.
+	pendingEdits = slices.DeleteFunc(pendingEdits, func(e api.OutboxEntry) bool { return e.Intent == "node.announce" })
+	env.printf("%d edits pending", len(pendingEdits))
 	return nil
 }
 
-// outcomes prints "3 accepted, 1 rejected (duplicate_key)".
-func outcomes(w *world, ctx context.Context, args []string) error {
-	m, err := w.node(ctx, args[0])
+// printOutcomes waits for the outcomes of the script's edits at a node and prints their counts, such as "3
+// accepted, 1 rejected (duplicate_key)".
+func printOutcomes(env *scriptEnv, ctx context.Context, args []string) error {
+	m, err := env.node(ctx, args[0])
 	if err != nil {
 		return err
 	}
@@ -262,20 +263,20 @@ func outcomes(w *world, ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	count := map[string]int{}
-	for _, seq := range w.edits[m.Name] {
+	for _, seq := range env.edits[m.Name] {
 		o, err := api.Await(ctx, seq)
 		if err != nil {
 			return fmt.Errorf("edit %d: %w", seq, err)
 		}
-		count[o.Kind.String()+w.why(o)]++
+		count[o.Kind.String()+env.codeSuffix(o)]++
 	}
 	var parts []string
 	for _, kind := range slices.Sorted(maps.Keys(count)) {
 		parts = append(parts, fmt.Sprintf("%d %s", count[kind], kind))
 	}
-	w.printf("%s", strings.Join(parts, ", "))
+	env.printf("%s", strings.Join(parts, ", "))
 	return nil
 }

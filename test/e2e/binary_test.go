@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// built returns the binary that all tests share: the one that TRADEPOST_TEST_BINARY
-// names, or else one that it builds at the first call.
-var built func() (string, error)
+// sharedBinary returns the path of the binary that all tests share. It uses TRADEPOST_TEST_BINARY if that
+// is set, and otherwise builds the binary on the first call.
+var sharedBinary func() (string, error)
 
 func TestMain(m *testing.M) {
 	if flag.Parse(); testing.Short() {
@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	built = sync.OnceValues(func() (string, error) {
+	sharedBinary = sync.OnceValues(func() (string, error) {
 		if bin := os.Getenv("TRADEPOST_TEST_BINARY"); bin != "" {
 			return bin, nil
 		}

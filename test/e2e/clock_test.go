@@ -13,10 +13,9 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// badClock builds the binary with a clock that is wrong by what stands in the
-// file that the environment variable BAD_CLOCK names. The product has no such
-// switch, so another main.go takes the place of the real one.
-func badClock(ctx context.Context, t *testing.T) string {
+// buildWithSkewedClock builds a binary whose clock is offset by the duration in the file that the
+// BAD_CLOCK environment variable names. The product has no such option, so the build overlays main.go.
+func buildWithSkewedClock(ctx context.Context, t *testing.T) string {
 	t.Helper()
 	const clock = "return time.Now().In(zone) }"
 	path, err := filepath.Abs("../../cmd/tradepost/main.go")
@@ -24,11 +23,11 @@ func badClock(ctx context.Context, t *testing.T) string {
 	source, err := os.ReadFile(path)
 	must(t, err)
 	if n := strings.Count(string(source), clock); n != 1 {
-		t.Fatalf("%s has %q %d times, not once: put the wrong clock where the right one went", path, clock, n)
+		t.Fatalf("%s contains %q %d times, want 1: update this test to match the source", path, clock, n)
 	}
 	dir := t.TempDir()
-	wrong := filepath.Join(dir, "main.go")
-	must(t, os.WriteFile(wrong, []byte(strings.Replace(string(source), clock,
+	patchedPath := filepath.Join(dir, "main.go")
+	must(t, os.WriteFile(patchedPath, []byte(strings.Replace(string(source), clock,
 		`
 			text, err := os.ReadFile(os.Getenv("BAD_CLOCK"))
 			if err != nil {
@@ -40,7 +39,7 @@ func badClock(ctx context.Context, t *testing.T) string {
 			}
 			return time.Now().Add(off).In(zone)
 		}`, 1)), 0o600))
-	list, err := json.Marshal(map[string]map[string]string{"Replace": {path: wrong}})
+	list, err := json.Marshal(map[string]map[string]string{"Replace": {path: patchedPath}})
 	must(t, err)
 	overlay := filepath.Join(dir, "overlay.json")
 	must(t, os.WriteFile(overlay, list, 0o600))
@@ -49,25 +48,24 @@ func badClock(ctx context.Context, t *testing.T) string {
 	return bin
 }
 
-// TestBadClocks sets the clocks of two branches wrong by 45 minutes, one each way,
-// while they run. Both change the same field while the master is away: the later
-// change by the master's time stands, whatever the clocks said, and the earlier one
-// is kept as a conflict. Each branch says how wrong its clock is. The cluster was
-// founded three hours ago, so that its certificates are valid by any of the clocks.
-func TestBadClocks(t *testing.T) {
+// TestClockSkew skews the clocks of two running branches by 45 minutes in opposite directions. Both change
+// the same field while the master is down. The later change in master time must win regardless of the
+// local clocks, and the earlier one must be kept as a conflict. Each branch must report its clock offset.
+// The cluster is created three hours in the past, so that its certificates are valid on every clock.
+func TestClockSkew(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	bin := badClock(ctx, t)
-	clocks, off := t.TempDir(), map[string]time.Duration{"m1": 0, "r-lisbon": 45 * time.Minute, "r-madrid": -45 * time.Minute}
-	set := func(name string, to time.Duration) {
-		file := filepath.Join(clocks, name)
-		must(t, os.WriteFile(file+".new", []byte(to.String()), 0o600))
+	bin := buildWithSkewedClock(ctx, t)
+	clockDir, offsets := t.TempDir(), map[string]time.Duration{"m1": 0, "r-lisbon": 45 * time.Minute, "r-madrid": -45 * time.Minute}
+	setClock := func(name string, offset time.Duration) {
+		file := filepath.Join(clockDir, name)
+		must(t, os.WriteFile(file+".new", []byte(offset.String()), 0o600))
 		must(t, os.Rename(file+".new", file))
 	}
-	c, err := NewClusterAt(ctx, bin, t.TempDir(), 1, map[string][]string{"lisbon": {"iberia"}, "madrid": {"iberia"}}, func(name string) (Place, error) {
-		set(name, -3*time.Hour)
-		return Place{Prefix: []string{"env", "BAD_CLOCK=" + filepath.Join(clocks, name)}}, nil
+	c, err := NewClusterAt(ctx, bin, t.TempDir(), 1, map[string][]string{"lisbon": {"iberia"}, "madrid": {"iberia"}}, func(name string) (Location, error) {
+		setClock(name, -3*time.Hour)
+		return Location{Prefix: []string{"env", "BAD_CLOCK=" + filepath.Join(clockDir, name)}}, nil
 	})
 	t.Cleanup(func() {
 		if err := c.Stop(); err != nil {
@@ -76,32 +74,32 @@ func TestBadClocks(t *testing.T) {
 	})
 	must(t, err)
 	fast, slow := c.replica(t, "r-lisbon"), c.replica(t, "r-madrid")
-	records := map[string][2]*Process{"the fast clock first": {fast, slow}, "the slow clock first": {slow, fast}}
+	editOrders := map[string][2]*Process{"the fast clock first": {fast, slow}, "the slow clock first": {slow, fast}}
 	contacts := map[string]string{}
 	w := newWriter(ctx, t, fast, "branch", client.Wait(20*time.Second))
-	for name := range records {
-		made, err := w.client.Create(ctx, "contact", api.Fields{"last_name": name, "account": w.account}, client.Wait(20*time.Second))
+	for name := range editOrders {
+		created, err := w.client.Create(ctx, "contact", api.Fields{"last_name": name, "account": w.account}, client.Wait(20*time.Second))
 		must(t, err)
-		contacts[name] = made.Item.ID
+		contacts[name] = created.Item.ID
 	}
 	for _, p := range c.Replicas {
 		awaitContacts(ctx, t, p, contacts)
 	}
 
-	for name, to := range off {
-		set(name, to)
+	for name, offset := range offsets {
+		setClock(name, offset)
 	}
 	must(t, c.Masters[0].Kill())
 	for i, title := range []string{"earlier", "later"} {
-		for name, order := range records {
+		for name, order := range editOrders {
 			conn, err := order[i].Client()
 			must(t, err)
 			_, err = conn.Patch(ctx, "contact", contacts[name], "", api.Fields{"title": title}, 0)
 			must(t, err)
 		}
-		written := time.Now()
-		must(t, Await(ctx, "people to take their time", func() (bool, error) { // longer than an offset is wrong by: half a round trip
-			return time.Since(written) > 2*time.Second, nil
+		writtenAt := time.Now()
+		must(t, Await(ctx, "the gap between the edits", func() (bool, error) { // longer than the error of an offset estimate, which is half a round trip
+			return time.Since(writtenAt) > 2*time.Second, nil
 		}))
 	}
 	must(t, c.Masters[0].Start())
@@ -110,7 +108,7 @@ func TestBadClocks(t *testing.T) {
 	for _, p := range c.Replicas {
 		conn, err := p.Client()
 		must(t, err)
-		must(t, Await(ctx, p.Name+" to have its edits decided", func() (bool, error) {
+		must(t, Await(ctx, p.Name+" to have its edits committed", func() (bool, error) {
 			out, err := conn.Outbox(ctx)
 			return err == nil && len(out) == 0, err
 		}))
@@ -118,9 +116,9 @@ func TestBadClocks(t *testing.T) {
 			Offset float64 `json:"offset_ms"`
 		}
 		must(t, conn.Status(ctx, &s))
-		ahead := time.Duration(s.Offset * float64(time.Millisecond))
-		if wrong := ahead + off[p.Name]; wrong.Abs() > time.Second {
-			t.Errorf("%s says that the master's clock is ahead by %v, its own is ahead by %v", p.Name, ahead, off[p.Name])
+		reportedOffset := time.Duration(s.Offset * float64(time.Millisecond))
+		if estimateError := reportedOffset + offsets[p.Name]; estimateError.Abs() > time.Second {
+			t.Errorf("%s reports that the master's clock is ahead by %v, but its own clock is ahead by %v", p.Name, reportedOffset, offsets[p.Name])
 		}
 	}
 	head := headOf(ctx, t, c)
@@ -129,15 +127,15 @@ func TestBadClocks(t *testing.T) {
 		must(t, err)
 		must(t, awaitRev(ctx, conn, head))
 		for name, id := range contacts {
-			it, _, err := conn.Get(ctx, "contact", id, client.Asked{})
+			it, _, err := conn.Get(ctx, "contact", id, client.ReadOptions{})
 			must(t, err)
 			if got := string(it.Fields["title"]); got != `"later"` {
-				t.Errorf("%s, %s: the title is %s, not what was written later", p.Name, name, got)
+				t.Errorf("%s, %s: got title %s, want the later value", p.Name, name, got)
 			}
-			kept, err := conn.Attention(ctx, client.Watch{Record: id})
+			reviews, err := conn.Reviews(ctx, client.ReviewQuery{Record: id})
 			must(t, err)
-			if len(kept.Items) != 1 || string(kept.Items[0].Lost.Value) != `"earlier"` {
-				t.Errorf("%s, %s: the earlier title is not kept as one conflict: %+v", p.Name, name, kept.Items)
+			if len(reviews.Items) != 1 || string(reviews.Items[0].Lost.Value) != `"earlier"` {
+				t.Errorf("%s, %s: the earlier title is not kept as one conflict: %+v", p.Name, name, reviews.Items)
 			}
 		}
 	}
@@ -162,7 +160,7 @@ func awaitContacts(ctx context.Context, t *testing.T, p *Process, contacts map[s
 	must(t, err)
 	for name, id := range contacts {
 		must(t, Await(ctx, p.Name+" to hold the contact of "+name, func() (bool, error) {
-			_, _, err := conn.Get(ctx, "contact", id, client.Asked{})
+			_, _, err := conn.Get(ctx, "contact", id, client.ReadOptions{})
 			return err == nil, err
 		}))
 	}

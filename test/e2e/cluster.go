@@ -12,19 +12,20 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// A Cluster is masters and replicas as processes.
+// A Cluster is a set of masters and replicas, each running as a process.
 type Cluster struct {
 	Masters  []*Process
-	Replicas []*Process // by the names of their sites
+	Replicas []*Process // sorted by site name
 	bin      string
-	base     string
-	place    func(name string) (Place, error)
+	baseDir  string
+	locate   func(name string) (Location, error)
 }
 
-// Build builds the binary into dir, with these flags of go build. With -C it is
-// that of another source.
+// Build builds the tradepost binary into dir and returns its path. It passes flags to go build; use -C to
+// build another source tree.
 func Build(ctx context.Context, dir string, flags ...string) (string, error) {
 	bin := filepath.Join(dir, "tradepost")
 	cmd := exec.CommandContext(ctx, "go", slices.Concat([]string{"build"}, flags, []string{"-o", bin, "github.com/tradepost-crm/tradepost/cmd/tradepost"})...)
@@ -34,16 +35,16 @@ func Build(ctx context.Context, dir string, flags ...string) (string, error) {
 	return bin, nil
 }
 
-// NewCluster starts masters that agree and one replica for each site, granted
-// the territories named for it.
-func NewCluster(ctx context.Context, bin, base string, masters int, sites map[string][]string) (*Cluster, error) {
-	return NewClusterAt(ctx, bin, base, masters, sites, func(string) (Place, error) { return Place{}, nil })
+// NewCluster starts the given number of masters and one replica per site. sites maps each site to the
+// territories that it is granted.
+func NewCluster(ctx context.Context, bin, baseDir string, masters int, sites map[string][]string) (*Cluster, error) {
+	return NewClusterAt(ctx, bin, baseDir, masters, sites, func(string) (Location, error) { return Location{}, nil })
 }
 
-// NewClusterAt starts a cluster like NewCluster. It asks for the place of each
-// process by its name: m1, m2, … for masters, r-SITE for replicas.
-func NewClusterAt(ctx context.Context, bin, base string, masters int, sites map[string][]string, place func(name string) (Place, error)) (*Cluster, error) {
-	c := &Cluster{bin: bin, base: base, place: place}
+// NewClusterAt is like NewCluster, but calls locate to get the location of each process. Masters are named
+// m1, m2, … and replicas r-SITE.
+func NewClusterAt(ctx context.Context, bin, baseDir string, masters int, sites map[string][]string, locate func(name string) (Location, error)) (*Cluster, error) {
+	c := &Cluster{bin: bin, baseDir: baseDir, locate: locate}
 	if err := c.startMasters(ctx, masters); err != nil {
 		return c, err
 	}
@@ -63,7 +64,7 @@ func (c *Cluster) startMasters(ctx context.Context, n int) error {
 	if _, err := first.run(ctx, "init", append([]string{"--site", "hq"}, first.args...)...); err != nil {
 		return err
 	}
-	if err := c.serve(ctx, first, &c.Masters); err != nil {
+	if err := c.startProcess(ctx, first, &c.Masters); err != nil {
 		return err
 	}
 	for i := 2; i <= n; i++ {
@@ -74,7 +75,7 @@ func (c *Cluster) startMasters(ctx context.Context, n int) error {
 	return c.AwaitVoters(ctx, n)
 }
 
-// AwaitVoters waits until so many masters vote.
+// AwaitVoters waits until the cluster has n voters.
 func (c *Cluster) AwaitVoters(ctx context.Context, n int) error {
 	return Await(ctx, "all masters to vote", func() (bool, error) {
 		client, err := c.Masters[0].Client()
@@ -93,14 +94,14 @@ func (c *Cluster) AwaitVoters(ctx context.Context, n int) error {
 }
 
 func (c *Cluster) newProcess(name string) (*Process, error) {
-	at, err := c.place(name)
+	loc, err := c.locate(name)
 	if err != nil {
 		return nil, err
 	}
-	return newProcess(c.bin, c.base, name, at)
+	return newProcess(c.bin, c.baseDir, name, loc)
 }
 
-func (c *Cluster) serve(ctx context.Context, p *Process, list *[]*Process) error {
+func (c *Cluster) startProcess(ctx context.Context, p *Process, list *[]*Process) error {
 	if err := p.Start(); err != nil {
 		return err
 	}
@@ -108,21 +109,21 @@ func (c *Cluster) serve(ctx context.Context, p *Process, list *[]*Process) error
 	return p.AwaitReady(ctx)
 }
 
-// at returns the flags with which a command reaches a process.
-func at(p *Process, args ...string) []string {
-	return append([]string{"--addr", "http://" + p.http, "--token-file", filepath.Join(p.Dir, "admin.token")}, args...)
+// adminArgs returns args preceded by the flags that connect a CLI command to p as the admin.
+func adminArgs(p *Process, args ...string) []string {
+	return append([]string{"--addr", "http://" + p.httpAddr, "--token-file", filepath.Join(p.Dir, "admin.token")}, args...)
 }
 
 func (c *Cluster) join(ctx context.Context, name, site, role string, list *[]*Process) error {
-	first, kind := c.Masters[0], role
-	if role == "relay" {
-		kind = "master"
+	first, tokenRole := c.Masters[0], role
+	if role == "nonvoter" {
+		tokenRole = "master"
 	}
-	token, err := first.run(ctx, "token create", at(first, "--site", site, "--role", kind)...)
+	token, err := first.run(ctx, "token create", adminArgs(first, "--site", site, "--role", tokenRole)...)
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(c.base, name+".join")
+	file := filepath.Join(c.baseDir, name+".join")
 	if err := os.WriteFile(file, []byte(token), 0o600); err != nil {
 		return err
 	}
@@ -133,12 +134,12 @@ func (c *Cluster) join(ctx context.Context, name, site, role string, list *[]*Pr
 	if _, err := p.run(ctx, "join", append([]string{"--role", role, "--file", file}, p.args...)...); err != nil {
 		return err
 	}
-	return c.serve(ctx, p, list)
+	return c.startProcess(ctx, p, list)
 }
 
 func (c *Cluster) addSite(ctx context.Context, site string, territories []string) error {
 	first := c.Masters[0]
-	if _, err := first.run(ctx, "site add", at(first, site)...); err != nil {
+	if _, err := first.run(ctx, "site add", adminArgs(first, site)...); err != nil {
 		return err
 	}
 	for _, t := range territories {
@@ -146,23 +147,23 @@ func (c *Cluster) addSite(ctx context.Context, site string, territories []string
 		if err != nil {
 			return err
 		}
-		known, _, err := conn.Page(ctx, "territory", client.Query{Filter: fmt.Sprintf("code == %q", t)})
+		existing, _, err := conn.Page(ctx, "territory", client.Query{Filter: fmt.Sprintf("code == %q", t)})
 		if err != nil {
 			return err
 		}
-		if len(known.Items) == 0 {
-			if _, err := first.run(ctx, "territory add", at(first, t)...); err != nil {
+		if len(existing.Items) == 0 {
+			if _, err := first.run(ctx, "territory add", adminArgs(first, t)...); err != nil {
 				return err
 			}
 		}
-		if _, err := first.run(ctx, "territory grant", at(first, site, t)...); err != nil {
+		if _, err := first.run(ctx, "territory grant", adminArgs(first, site, t)...); err != nil {
 			return err
 		}
 	}
 	return c.join(ctx, "r-"+site, site, "replica", &c.Replicas)
 }
 
-// Leader returns the master that leads.
+// Leader waits for a leader and returns it.
 func (c *Cluster) Leader(ctx context.Context) (*Process, error) {
 	var leader *Process
 	err := Await(ctx, "a leader", func() (bool, error) {
@@ -171,8 +172,8 @@ func (c *Cluster) Leader(ctx context.Context) (*Process, error) {
 			if err != nil {
 				return false, err
 			}
-			var s struct{ Leads, Ready bool }
-			if err := client.Status(ctx, &s); err == nil && s.Leads && s.Ready {
+			var s api.Status
+			if err := client.Status(ctx, &s); err == nil && s.MasterStatus != nil && s.IsLeader && s.Ready {
 				leader = p
 				return true, nil
 			}
@@ -182,7 +183,7 @@ func (c *Cluster) Leader(ctx context.Context) (*Process, error) {
 	return leader, err
 }
 
-// Stop ends every process in order, replicas first.
+// Stop shuts down every process gracefully, replicas first.
 func (c *Cluster) Stop() error {
 	var errs []error
 	for _, p := range append(append([]*Process{}, c.Replicas...), c.Masters...) {
@@ -193,5 +194,5 @@ func (c *Cluster) Stop() error {
 	return errors.Join(errs...)
 }
 
-// settleTimeout bounds how long a healthy cluster takes to drain and agree.
-const settleTimeout = 60 * time.Second
+// convergeTimeout is how long a healthy cluster may take to drain its outboxes and converge.
+const convergeTimeout = 60 * time.Second

@@ -12,150 +12,153 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Crash is a cluster whose processes are killed while clerks edit at every
-// node.
-type Crash struct {
+// A CrashRun kills the processes of a cluster while workers make edits on every node.
+type CrashRun struct {
 	Cluster  *Cluster
-	Masters  []*Post
-	Replicas []*Post
-	Figures  *Figures
+	Masters  []*Target
+	Replicas []*Target
+	Stats    *Stats
 	Logf     func(format string, args ...any)
 
-	pace   *Pace
-	clerks []*Clerk
-	before map[*Post]crm.Seq // the node's newest edit before the clerks began
+	pacer      *Pacer
+	workers    []*Worker
+	initialSeq map[*Target]crm.Seq // each node's latest sequence number before the workers started
 }
 
-// NewCrash returns the posts of a running cluster; nobody works there yet.
-func NewCrash(c *Cluster, logf func(string, ...any)) *Crash {
-	r := &Crash{Cluster: c, Figures: NewFigures(), Logf: logf, before: map[*Post]crm.Seq{}}
+// NewCrashRun returns a run on a running cluster. It has no workers yet.
+func NewCrashRun(c *Cluster, logf func(string, ...any)) *CrashRun {
+	r := &CrashRun{Cluster: c, Stats: NewStats(), Logf: logf, initialSeq: map[*Target]crm.Seq{}}
 	for _, p := range c.Masters {
-		r.Masters = append(r.Masters, newPost(p, true))
+		r.Masters = append(r.Masters, newTarget(p, true))
 	}
 	for _, p := range c.Replicas {
-		r.Replicas = append(r.Replicas, newPost(p, false))
+		r.Replicas = append(r.Replicas, newTarget(p, false))
 	}
 	return r
 }
 
-// Hire puts n clerks to work at a post, for customers of a territory. It is
-// called once a post.
-func (r *Crash) Hire(ctx context.Context, at *Post, n int, territory string) error {
-	client, err := at.clients(n)
+// AddWorkers adds n workers to a target. Their accounts are in the given territory. Call it once per
+// target.
+func (r *CrashRun) AddWorkers(ctx context.Context, target *Target, n int, territory string) error {
+	client, err := target.pooledClient(n)
 	if err != nil {
 		return err
 	}
 	for i := range n {
-		c, err := hire(ctx, at, client, fmt.Sprintf("%s-%d", at.Name, i), territory)
+		c, err := newWorker(ctx, target, client, fmt.Sprintf("%s-%d", target.Name, i), territory)
 		if err != nil {
-			return fmt.Errorf("hire a clerk at %s: %w", at.Name, err)
+			return fmt.Errorf("add a worker on %s: %w", target.Name, err)
 		}
-		r.clerks = append(r.clerks, c)
+		r.workers = append(r.workers, c)
 	}
 	var s struct{ Seq crm.Seq }
 	err = client.Status(ctx, &s)
-	r.before[at] = s.Seq
+	r.initialSeq[target] = s.Seq
 	return err
 }
 
-// posts returns all of them.
-func (r *Crash) posts() []*Post { return append(append([]*Post{}, r.Masters...), r.Replicas...) }
+// targets returns the masters and the replicas.
+func (r *CrashRun) targets() []*Target {
+	return append(append([]*Target{}, r.Masters...), r.Replicas...)
+}
 
-// Run makes the edits and kills of a pace, and returns when all nodes serve
-// again and all clerks have gone home.
-func (r *Crash) Run(ctx context.Context, p *Pace) error {
-	r.pace = p
+// Run performs the edits and kills that p schedules. It returns when all nodes are ready again and all
+// workers have finished.
+func (r *CrashRun) Run(ctx context.Context, p *Pacer) error {
+	r.pacer = p
 	g, ctx := errgroup.WithContext(ctx)
-	for _, c := range r.clerks {
+	for _, c := range r.workers {
 		g.Go(func() error { return c.work(ctx, p) })
 	}
-	for _, at := range r.Replicas {
-		g.Go(func() error { return r.killReplicas(ctx, at) })
+	for _, target := range r.Replicas {
+		g.Go(func() error { return r.killReplicaRepeatedly(ctx, target) })
 	}
-	g.Go(func() error { return r.killMasters(ctx) })
+	g.Go(func() error { return r.killMastersRepeatedly(ctx) })
 	return g.Wait()
 }
 
-// killReplicas kills one replica whenever a kill is due.
-func (r *Crash) killReplicas(ctx context.Context, at *Post) error {
-	for r.pace.TakeKill(ctx) {
-		waitUpTo(ctx, 600*time.Millisecond)
-		if err := r.cycle(ctx, "replica", at); err != nil {
+// killReplicaRepeatedly kills and restarts the replica whenever a kill is due.
+func (r *CrashRun) killReplicaRepeatedly(ctx context.Context, target *Target) error {
+	for r.pacer.TakeKill(ctx) {
+		sleepRandomly(ctx, 600*time.Millisecond)
+		if err := r.killAndRestart(ctx, "replica", target); err != nil {
 			return err
 		}
 	}
 	return ctx.Err()
 }
 
-// cycle kills a node and starts it; sometimes it kills it again while it starts.
-func (r *Crash) cycle(ctx context.Context, what string, at *Post) error {
-	twice := rand.IntN(8) == 0 && r.pace.TakeKill(ctx)
-	if err := errors.Join(r.kill(what, at), at.Start()); err != nil {
+// killAndRestart kills a node and restarts it. Sometimes it kills the node again during startup.
+func (r *CrashRun) killAndRestart(ctx context.Context, kind string, target *Target) error {
+	killDuringStartup := rand.IntN(8) == 0 && r.pacer.TakeKill(ctx)
+	if err := errors.Join(r.kill(kind, target), target.Start()); err != nil {
 		return err
 	}
-	if twice {
-		waitUpTo(ctx, 200*time.Millisecond)
-		if err := errors.Join(r.kill("starting", at), at.Start()); err != nil {
+	if killDuringStartup {
+		sleepRandomly(ctx, 200*time.Millisecond)
+		if err := errors.Join(r.kill("starting", target), target.Start()); err != nil {
 			return err
 		}
-		defer r.counted()
+		defer r.countKill()
 	}
-	return r.ready(ctx, what, at)
+	return r.awaitRestart(ctx, kind, target)
 }
 
-func (r *Crash) kill(what string, at *Post) error {
-	r.Figures.Kill(what)
-	if err := at.Kill(); err != nil {
-		return fmt.Errorf("kill %s: %w; its log is %s", at.Name, err, at.log.Name())
+func (r *CrashRun) kill(kind string, target *Target) error {
+	r.Stats.RecordKill(kind)
+	if err := target.Kill(); err != nil {
+		return fmt.Errorf("kill %s: %w; its log is %s", target.Name, err, target.log.Name())
 	}
 	return nil
 }
 
-// counted counts a kill that is over and tells of every 50th.
-func (r *Crash) counted() {
-	n := r.pace.Killed()
+// countKill counts a completed kill and logs progress after every 50th.
+func (r *CrashRun) countKill() {
+	n := r.pacer.RecordKill()
 	if n%50 != 0 {
 		return
 	}
-	for _, p := range r.posts() {
-		r.Figures.Look(p)
+	for _, p := range r.targets() {
+		r.Stats.Sample(p)
 	}
-	_, kinds := r.Figures.Kills()
-	r.Logf("%v: %d kills (%s), %d edits acknowledged, %d decided; start to serving p50/p99: %s; largest: %s",
-		r.Figures.Elapsed(), n, kinds, r.pace.Edits(), r.decided(), r.Figures.Starts(), r.Figures.Sizes())
+	_, kinds := r.Stats.Kills()
+	r.Logf("%v: %d kills (%s), %d edits acknowledged, %d committed; startup time p50/p99: %s; largest: %s",
+		r.Stats.Elapsed(), n, kinds, r.pacer.AckedEdits(), r.committedEdits(), r.Stats.FormatStartupTimes(), r.Stats.FormatSizes())
 }
 
-// decided returns how many edits of the replicas are decided, as far as the nodes
-// answer.
-func (r *Crash) decided() (n crm.Seq) {
+// committedEdits returns how many of the replicas' edits are committed. It skips replicas that do not
+// respond.
+func (r *CrashRun) committedEdits() (n crm.Seq) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	for _, p := range r.Replicas {
-		var s struct{ Decided crm.Seq }
+		var s struct {
+			CommittedSeq crm.Seq `json:"committed_seq"`
+		}
 		if c, err := p.Client(); err == nil && c.Status(ctx, &s) == nil {
-			n += s.Decided - min(s.Decided, r.before[p])
+			n += s.CommittedSeq - min(s.CommittedSeq, r.initialSeq[p])
 		}
 	}
 	return n
 }
 
-// killMasters kills masters in turn: a follower, the leader, now and then the
-// leader and another one, so that nobody can decide.
-func (r *Crash) killMasters(ctx context.Context) error {
-	for r.pace.TakeKill(ctx) {
-		leader, rest, err := r.leader(ctx)
+// killMastersRepeatedly kills a master whenever a kill is due: a follower, the leader or, occasionally,
+// both, so that quorum is lost.
+func (r *CrashRun) killMastersRepeatedly(ctx context.Context) error {
+	for r.pacer.TakeKill(ctx) {
+		leader, followers, err := r.leader(ctx)
 		if err != nil {
 			return err
 		}
-		waitUpTo(ctx, time.Second)
+		sleepRandomly(ctx, time.Second)
 		switch n := rand.IntN(10); {
-		case n < 2 && len(rest) > 1 && r.pace.TakeKill(ctx):
-			r.Figures.Majority()
-			err = r.together(ctx, leader, rest[0])
-		case n < 6 || len(rest) == 0:
-			err = r.cycle(ctx, "leader", leader)
+		case n < 2 && len(followers) > 1 && r.pacer.TakeKill(ctx):
+			r.Stats.RecordMajorityKill()
+			err = r.killMajority(ctx, leader, followers[0])
+		case n < 6 || len(followers) == 0:
+			err = r.killAndRestart(ctx, "leader", leader)
 		default:
-			err = r.cycle(ctx, "follower", rest[rand.IntN(len(rest))])
+			err = r.killAndRestart(ctx, "follower", followers[rand.IntN(len(followers))])
 		}
 		if err != nil {
 			return err
@@ -164,45 +167,45 @@ func (r *Crash) killMasters(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// together kills the leader and a follower before either is started again.
-func (r *Crash) together(ctx context.Context, leader, follower *Post) error {
+// killMajority kills the leader and a follower before restarting either.
+func (r *CrashRun) killMajority(ctx context.Context, leader, follower *Target) error {
 	if err := errors.Join(r.kill("leader", leader), r.kill("follower", follower)); err != nil {
 		return err
 	}
-	waitUpTo(ctx, time.Second)
+	sleepRandomly(ctx, time.Second)
 	if err := errors.Join(leader.Start(), follower.Start()); err != nil {
 		return err
 	}
-	return errors.Join(r.ready(ctx, "leader", leader), r.ready(ctx, "follower", follower))
+	return errors.Join(r.awaitRestart(ctx, "leader", leader), r.awaitRestart(ctx, "follower", follower))
 }
 
-// ready waits until a node that was killed serves again.
-func (r *Crash) ready(ctx context.Context, what string, at *Post) error {
-	took, err := at.AwaitReady(ctx)
+// awaitRestart waits until a restarted node is ready, and records its startup time.
+func (r *CrashRun) awaitRestart(ctx context.Context, kind string, target *Target) error {
+	took, err := target.AwaitReady(ctx)
 	if err != nil {
 		return err
 	}
-	r.Figures.Start(what, took)
-	r.counted()
+	r.Stats.RecordStart(kind, took)
+	r.countKill()
 	return nil
 }
 
-// leader returns the master that leads and the others.
-func (r *Crash) leader(ctx context.Context) (leader *Post, rest []*Post, err error) {
+// leader returns the leader and the other masters.
+func (r *CrashRun) leader(ctx context.Context) (leader *Target, followers []*Target, err error) {
 	p, err := r.Cluster.Leader(ctx)
 	for _, m := range r.Masters {
 		if m.Process == p {
 			leader = m
 		} else {
-			rest = append(rest, m)
+			followers = append(followers, m)
 		}
 	}
-	return leader, rest, err
+	return leader, followers, err
 }
 
-// waitUpTo waits a random time below most, so that kills fall anywhere.
-func waitUpTo(ctx context.Context, most time.Duration) {
-	t := time.NewTimer(rand.N(most))
+// sleepRandomly waits for a random duration below limit, so that kills happen at arbitrary points.
+func sleepRandomly(ctx context.Context, limit time.Duration) {
+	t := time.NewTimer(rand.N(limit))
 	defer t.Stop()
 	select {
 	case <-ctx.Done():

@@ -16,17 +16,17 @@ import (
 
 var (
 	crashCycles = flag.Int("crash-cycles", 20, "how many processes to kill")
-	crashEdits  = flag.Int("crash-edits", 10_000, "how many edits must be acknowledged meanwhile")
-	crashDir    = flag.String("crash-dir", "", "an empty directory for the nodes, which is kept; one that goes away if none is given")
+	crashEdits  = flag.Int("crash-edits", 10_000, "how many edits must be acknowledged during the run")
+	crashDir    = flag.String("crash-dir", "", "empty directory for the nodes, kept after the test (default: a temporary directory)")
 )
 
 // branches are two sites that share a territory and two that share another.
 var branches = map[string][]string{"lisbon": {"iberia"}, "porto": {"iberia"}, "oslo": {"nordic"}, "bergen": {"nordic"}}
 
-// startCluster starts a cluster in dir that is stopped at the end of the test.
+// startCluster starts a cluster in dir and stops it when the test ends.
 func startCluster(ctx context.Context, t *testing.T, dir string, masters int, sites map[string][]string) *Cluster {
 	t.Helper()
-	bin, err := built()
+	bin, err := sharedBinary()
 	must(t, err)
 	c, err := NewCluster(ctx, bin, dir, masters, sites)
 	t.Cleanup(func() {
@@ -38,97 +38,96 @@ func startCluster(ctx context.Context, t *testing.T, dir string, masters int, si
 	return c
 }
 
-// TestCrashCycles kills masters and replicas, the leader among them, amid edits
-// at every node: each edit that was acknowledged takes effect once, everywhere.
-// `go test ./test/e2e -run TestCrashCycles -v -timeout 0 -args -crash-cycles
-// 2000 -crash-edits 1000000` is the long run.
+// TestCrashCycles kills masters, including the leader, and replicas while every node receives edits. Each
+// acknowledged edit must be applied exactly once on every node. For the long run, use:
+//
+//	go test ./test/e2e -run TestCrashCycles -v -timeout 0 -args -crash-cycles 2000 -crash-edits 1000000
 func TestCrashCycles(t *testing.T) {
 	ctx := t.Context()
-	if end, ok := t.Deadline(); ok {
+	if deadline, ok := t.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, end.Add(-10*time.Second))
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-10*time.Second))
 		defer cancel()
 	}
 	c := startCluster(ctx, t, cmp.Or(*crashDir, t.TempDir()), 3, branches)
-	r := NewCrash(c, t.Logf)
-	for _, at := range r.Replicas {
-		must(t, r.Hire(ctx, at, 16, branches[strings.TrimPrefix(at.Name, "r-")][0]))
+	r := NewCrashRun(c, t.Logf)
+	for _, target := range r.Replicas {
+		must(t, r.AddWorkers(ctx, target, 16, branches[strings.TrimPrefix(target.Name, "r-")][0]))
 	}
-	for _, at := range r.Masters {
-		must(t, r.Hire(ctx, at, 4, "iberia"))
+	for _, target := range r.Masters {
+		must(t, r.AddWorkers(ctx, target, 4, "iberia"))
 	}
-	must(t, r.Run(ctx, NewPace(*crashCycles, *crashEdits)))
-	t.Logf("%v: all nodes serve, %d edits acknowledged", r.Figures.Elapsed(), r.pace.Edits())
-	v, err := r.Prove(ctx)
+	must(t, r.Run(ctx, NewPacer(*crashCycles, *crashEdits)))
+	t.Logf("%v: all nodes ready, %d edits acknowledged", r.Stats.Elapsed(), r.pacer.AckedEdits())
+	v, err := r.Verify(ctx)
 	must(t, err)
-	for _, p := range r.posts() {
-		r.Figures.Look(p)
+	for _, p := range r.targets() {
+		r.Stats.Sample(p)
 	}
-	t.Logf("%v: every node is compared", r.Figures.Elapsed())
+	t.Logf("%v: all nodes verified", r.Stats.Elapsed())
 	must(t, c.Stop())
 	compareDigests(t, c)
 	compareNodeStates(t, c)
-	for _, text := range v.Wrong {
+	for _, text := range v.Violations {
 		t.Error(text)
 	}
-	if kills, _ := r.Figures.Kills(); kills != *crashCycles || v.Acked < *crashEdits {
-		t.Errorf("%d kills and %d edits, not %d and %d", kills, v.Acked, *crashCycles, *crashEdits)
+	if kills, _ := r.Stats.Kills(); kills != *crashCycles || v.Acked < *crashEdits {
+		t.Errorf("got %d kills and %d edits, want %d and %d", kills, v.Acked, *crashCycles, *crashEdits)
 	}
-	summarise(t, r, v)
+	summarize(t, r, v)
 }
 
-func summarise(t *testing.T, r *Crash, v Verdict) {
+func summarize(t *testing.T, r *CrashRun, v Result) {
 	t.Helper()
-	kills, kinds := r.Figures.Kills()
-	seconds := r.Figures.Elapsed().Seconds()
-	verdict := "0 lost, 0 doubled, 0 undecided; every node shows each edit once, digests and outcomes are equal"
+	kills, kinds := r.Stats.Kills()
+	seconds := r.Stats.Elapsed().Seconds()
+	result := "0 lost, 0 duplicated, 0 uncommitted; every node shows each edit once, digests and outcomes are equal"
 	if t.Failed() {
-		verdict = "FAILED, see above"
+		result = "FAILED, see above"
 	}
 	t.Logf(`
-crash cycles   %d kills with SIGKILL in %v, %.1f a second: %s; %d times most masters at once
-edits          %d acknowledged, %.0f a second; %d found taken after a kill took the answer, %d not taken and made again
-ledger         %d clerks at %d nodes, %d contacts, a record for each %dth edit
-start/serving  p50/p99: %s
+crash cycles   %d kills with SIGKILL in %v, %.1f per second: %s; a majority of masters killed %d times
+edits          %d acknowledged, %.0f per second; %d applied with the response lost, %d not applied and retried
+workload       %d workers on %d nodes, %d contacts, a note for every %dth edit
+startup time   p50/p99: %s
 largest        %s
-verdict        %s`, kills, r.Figures.Elapsed(), float64(kills)/seconds, kinds, r.Figures.Majorities(), v.Acked, float64(v.Acked)/seconds, v.Found, v.Again,
-		len(r.clerks), len(r.posts()), len(r.clerks)*contactsEach, noteEvery, r.Figures.Starts(), r.Figures.Sizes(), verdict)
+result         %s`, kills, r.Stats.Elapsed(), float64(kills)/seconds, kinds, r.Stats.MajorityKills(), v.Acked, float64(v.Acked)/seconds, v.AppliedWithoutAck, v.Retried,
+		len(r.workers), len(r.targets()), len(r.workers)*contactsPerWorker, noteEvery, r.Stats.FormatStartupTimes(), r.Stats.FormatSizes(), result)
 }
 
-// compareNodeStates reads the stopped masters' files: all have decided the same
-// edits of every node, with the same outcomes, and those are all that the node
-// has made.
+// compareNodeStates reads the files of the stopped nodes. It checks that all masters committed the same
+// edits with the same outcomes for every node, and that these are all the edits that each replica made.
 func compareNodeStates(t *testing.T, c *Cluster) {
 	t.Helper()
-	want := decidedBy(t, c.Masters[0])
+	want := readNodeStates(t, c.Masters[0])
 	for _, p := range c.Masters[1:] {
-		if got := decidedBy(t, p); !maps.Equal(got, want) {
-			t.Errorf("%s and %s have not decided the same: %v, %v", p.Name, c.Masters[0].Name, got, want)
+		if got := readNodeStates(t, p); !maps.Equal(got, want) {
+			t.Errorf("%s and %s have committed different edits: %v, %v", p.Name, c.Masters[0].Name, got, want)
 		}
 	}
 	for _, p := range c.Replicas {
 		j, err := store.OpenJournal(filepath.Join(p.Dir, "journal.db"), store.Options{ReadOnly: true})
 		must(t, err)
 		defer j.Close()
-		must(t, j.View(func(tx *store.JTx) error {
+		must(t, j.View(func(tx *store.JournalTx) error {
 			id, err := tx.Identity()
 			if s := want[id.Node]; s.last != id.NextSeq-1 || s.chain != id.Chain {
-				t.Errorf("%s has made %d edits, chain %x; the masters have decided %d, chain %x", p.Name, id.NextSeq-1, id.Chain, s.last, s.chain)
+				t.Errorf("%s has made %d edits, chain %x; the masters have committed %d, chain %x", p.Name, id.NextSeq-1, id.Chain, s.last, s.chain)
 			}
 			return err
 		}))
 	}
 }
 
-// A nodeState is what a master has decided of a node: the last edit, the hash
-// over all of them, and how many had another outcome than plain acceptance.
+// A nodeState is what a master has committed for a node: the last sequence number, the chain hash of all
+// edits, and the number of outcomes other than plain acceptance.
 type nodeState struct {
 	last     crm.Seq
 	chain    crm.ChainHash
 	outcomes int
 }
 
-func decidedBy(t *testing.T, p *Process) map[crm.NodeID]nodeState {
+func readNodeStates(t *testing.T, p *Process) map[crm.NodeID]nodeState {
 	t.Helper()
 	db, err := store.Open(filepath.Join(p.Dir, "master.db"), store.Options{ReadOnly: true})
 	must(t, err)

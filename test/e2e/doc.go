@@ -1,12 +1,10 @@
-// Package e2e kills real processes. Its tests build the tradepost binary,
-// run masters and replicas as processes on loopback, end them with SIGKILL in
-// the middle of a write loop, and count: no acknowledged edit may be missing and
-// none may have taken effect twice.
+// Package e2e runs crash tests on real processes. Its tests build the tradepost binary, run masters and
+// replicas on loopback, and kill them with SIGKILL during a write loop. They then verify that no
+// acknowledged edit is missing and that none was applied twice.
 //
-// A [Crash] is such a run of any length. Its [Clerk]s edit at every node and keep
-// a [Tally] each, its [Pace] keeps kills and edits in step, its [Figures] are what
-// it measured, and its [Verdict] is what the nodes hold in the end. SIGKILL ends a
-// process, not the machine: what was written and not synced survives it, so these
-// runs prove that recovery is right at any instant, not that every write was
-// synced.
+// A [CrashRun] is such a test of any length. Its [Worker]s make edits on every node and each keep a
+// [Tally]. A [Pacer] keeps kills and edits in step, [Stats] holds the measurements, and [Result] is the
+// outcome of the final verification. SIGKILL stops a process but not the machine, so unsynced writes
+// survive it. These runs therefore show that recovery is correct from any point, but not that every write
+// was synced.
 package e2e

@@ -18,13 +18,13 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Drill is a disaster recovery test built on [Crash]. All masters are destroyed and then restored from a
-// backup as docs/restore.md describes, while the branches keep working.
+// A Drill is a disaster recovery test built on [CrashRun]. All masters are destroyed and then restored
+// from a backup as docs/operations/backup.md describes, while the branches keep working.
 type Drill struct {
-	*Crash
-	Backup string // path of the backup that Save writes
-	keys   string // directory with a copy of a master's identity files
-	steps  []step
+	*CrashRun
+	BackupPath string // path of the backup that SaveBackup writes
+	keysDir    string // directory with a copy of a master's identity files
+	steps      []step
 }
 
 // A step records the duration of one step of a Drill.
@@ -35,7 +35,7 @@ type step struct {
 
 // NewDrill returns a Drill for a running cluster. It stores the backup and keys in dir.
 func NewDrill(c *Cluster, dir string, logf func(string, ...any)) *Drill {
-	return &Drill{Crash: NewCrash(c, logf), Backup: filepath.Join(dir, "backup.db"), keys: filepath.Join(dir, "keys")}
+	return &Drill{CrashRun: NewCrashRun(c, logf), BackupPath: filepath.Join(dir, "backup.db"), keysDir: filepath.Join(dir, "keys")}
 }
 
 // Step runs do and records its duration under name.
@@ -49,8 +49,8 @@ func (d *Drill) Step(name string, do func() error) error {
 	return nil
 }
 
-// Steps formats the duration of each step.
-func (d *Drill) Steps() string {
+// FormatSteps formats the duration of each step.
+func (d *Drill) FormatSteps() string {
 	var out []string
 	for _, s := range d.steps {
 		out = append(out, fmt.Sprintf("%s %.1f s", s.name, s.took.Seconds()))
@@ -58,13 +58,13 @@ func (d *Drill) Steps() string {
 	return strings.Join(out, ", ")
 }
 
-// Work has the workers of the given targets make n edits, and waits for them to finish.
-func (d *Drill) Work(ctx context.Context, n int, posts ...*Post) error {
-	p := NewPace(1, n)
+// MakeEdits has the workers of the given targets make n edits in total, and waits for them to finish.
+func (d *Drill) MakeEdits(ctx context.Context, n int, targets ...*Target) error {
+	p := NewPacer(1, n)
 	g, ctx := errgroup.WithContext(ctx)
-	for _, c := range d.clerks {
-		for _, at := range posts {
-			if c.post == at {
+	for _, c := range d.workers {
+		for _, target := range targets {
+			if c.target == target {
 				g.Go(func() error { return c.work(ctx, p) })
 			}
 		}
@@ -74,7 +74,7 @@ func (d *Drill) Work(ctx context.Context, n int, posts ...*Post) error {
 
 // Acked returns the number of edits acknowledged so far. No worker may be running.
 func (d *Drill) Acked() (n int) {
-	for _, c := range d.clerks {
+	for _, c := range d.workers {
 		n += c.acked
 	}
 	return n
@@ -82,16 +82,16 @@ func (d *Drill) Acked() (n int) {
 
 // An Outbox is the part of a replica's status that shows which of its edits are committed.
 type Outbox struct {
-	Node     crm.NodeID
-	Timeline uint64
-	Moving   bool
-	Decided  crm.Seq
-	Outbox   struct{ Entries int }
+	Node              crm.NodeID
+	Timeline          uint64
+	SwitchingTimeline bool    `json:"switching_timeline"`
+	CommittedSeq      crm.Seq `json:"committed_seq"`
+	Outbox            struct{ Entries int }
 }
 
-// OutboxAt returns the outbox status of a replica.
-func (d *Drill) OutboxAt(ctx context.Context, at *Post) (o Outbox, err error) {
-	c, err := at.Client()
+// OutboxStatusAt returns the outbox status of a replica.
+func (d *Drill) OutboxStatusAt(ctx context.Context, target *Target) (o Outbox, err error) {
+	c, err := target.Client()
 	if err != nil {
 		return o, err
 	}
@@ -99,11 +99,11 @@ func (d *Drill) OutboxAt(ctx context.Context, at *Post) (o Outbox, err error) {
 }
 
 // AwaitCommitted waits until the outboxes of the given targets are empty.
-func (d *Drill) AwaitDecided(ctx context.Context, posts ...*Post) error {
-	for _, at := range posts {
-		err := Await(ctx, at.Name+" to have its edits committed", func() (bool, error) {
-			o, err := d.OutboxAt(ctx, at)
-			return err == nil && o.Outbox.Entries == 0 && !o.Moving, err
+func (d *Drill) AwaitCommitted(ctx context.Context, targets ...*Target) error {
+	for _, target := range targets {
+		err := Await(ctx, target.Name+" to have its edits committed", func() (bool, error) {
+			o, err := d.OutboxStatusAt(ctx, target)
+			return err == nil && o.Outbox.Entries == 0 && !o.SwitchingTimeline, err
 		})
 		if err != nil {
 			return err
@@ -112,27 +112,27 @@ func (d *Drill) AwaitDecided(ctx context.Context, posts ...*Post) error {
 	return nil
 }
 
-// identity lists the files of a master that docs/restore.md says to keep with the backups.
-var identity = []string{"node.json", "ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token"}
+// identityFiles lists the files of a master that docs/operations/backup.md says to keep with the backups.
+var identityFiles = []string{"node.json", "ca.crt", "ca.key", "node.crt", "node.key", "gossip.key", "tokens.json", "admin.token"}
 
-// Save takes a backup at a follower and copies the first master's identity files.
-func (d *Drill) Save(ctx context.Context) error {
-	_, rest, err := d.leader(ctx)
+// SaveBackup takes a backup at a follower and copies the first master's identity files.
+func (d *Drill) SaveBackup(ctx context.Context) error {
+	_, followers, err := d.leader(ctx)
 	if err != nil {
 		return err
 	}
-	if _, err := rest[0].run(ctx, "operator snapshot", at(rest[0].Process, "save", d.Backup, "--announce")...); err != nil {
+	if _, err := followers[0].run(ctx, "operator snapshot", adminArgs(followers[0].Process, "save", d.BackupPath, "--announce")...); err != nil {
 		return err
 	}
-	if _, err := rest[0].run(ctx, "operator snapshot inspect", d.Backup); err != nil {
+	if _, err := followers[0].run(ctx, "operator snapshot inspect", d.BackupPath); err != nil {
 		return err
 	}
-	return copyIdentity(d.Masters[0].Dir, d.keys)
+	return copyIdentity(d.Masters[0].Dir, d.keysDir)
 }
 
 func copyIdentity(from, to string) error {
 	errs := []error{os.MkdirAll(to, 0o700)}
-	for _, name := range identity {
+	for _, name := range identityFiles {
 		b, err := os.ReadFile(filepath.Join(from, name))
 		if errors.Is(err, os.ErrNotExist) && name == "gossip.key" {
 			continue // only a cluster with discovery has one
@@ -143,7 +143,7 @@ func copyIdentity(from, to string) error {
 }
 
 // DestroyMasters kills all masters and deletes their data directories.
-func (d *Drill) Lose() error {
+func (d *Drill) DestroyMasters() error {
 	var errs []error
 	for _, m := range d.Masters {
 		errs = append(errs, m.Kill(), os.RemoveAll(m.Dir))
@@ -155,10 +155,10 @@ func (d *Drill) Lose() error {
 // master.
 func (d *Drill) Restore(ctx context.Context) error {
 	m := d.Masters[0]
-	if err := copyIdentity(d.keys, m.Dir); err != nil {
+	if err := copyIdentity(d.keysDir, m.Dir); err != nil {
 		return err
 	}
-	if _, err := m.run(ctx, "operator snapshot", append([]string{"restore", d.Backup, "--yes"}, m.args...)...); err != nil {
+	if _, err := m.run(ctx, "operator snapshot", append([]string{"restore", d.BackupPath, "--yes"}, m.args...)...); err != nil {
 		return err
 	}
 	d.Masters, d.Cluster.Masters = d.Masters[:1], d.Cluster.Masters[:1]
@@ -169,20 +169,20 @@ func (d *Drill) Restore(ctx context.Context) error {
 	return err
 }
 
-// Rejoin joins new masters with the given names and waits until they are voters.
-func (d *Drill) Rejoin(ctx context.Context, names ...string) error {
+// JoinMasters joins new masters with the given names and waits until they are voters.
+func (d *Drill) JoinMasters(ctx context.Context, names ...string) error {
 	for _, name := range names {
 		if err := d.Cluster.join(ctx, name, "hq", "master", &d.Cluster.Masters); err != nil {
 			return err
 		}
-		d.Masters = append(d.Masters, newPost(d.Cluster.Masters[len(d.Cluster.Masters)-1], true))
+		d.Masters = append(d.Masters, newTarget(d.Cluster.Masters[len(d.Cluster.Masters)-1], true))
 	}
 	return d.Cluster.AwaitVoters(ctx, len(d.Masters))
 }
 
-// Covered returns, for each node, the sequence number of its last edit in the backup.
-func (d *Drill) Covered() (map[crm.NodeID]crm.Seq, error) {
-	db, err := store.Open(d.Backup, store.Options{ReadOnly: true})
+// LastSeqsInBackup returns, for each node, the sequence number of its last edit in the backup.
+func (d *Drill) LastSeqsInBackup() (map[crm.NodeID]crm.Seq, error) {
+	db, err := store.Open(d.BackupPath, store.Options{ReadOnly: true})
 	if err != nil {
 		return nil, err
 	}
@@ -199,24 +199,25 @@ func (d *Drill) Covered() (map[crm.NodeID]crm.Seq, error) {
 	return out, errors.Join(err, db.Close())
 }
 
-// A Reader reads continuously at every branch and checks the results.
-type Reader struct {
-	mu    sync.Mutex // guards the fields below
-	reads int
-	wrong []string // reads that returned older data, or that failed although the node was not killed
+// A ReadChecker reads continuously at every branch and checks that no read fails or returns older data.
+type ReadChecker struct {
+	mu         sync.Mutex // guards the fields below
+	reads      int
+	violations []string // reads that returned older data, or that failed although the node was not killed
 }
 
-// readEvery is the interval between reads at a branch.
-const readEvery = 5 * time.Millisecond
+// readInterval is the time between reads at a branch.
+const readInterval = 5 * time.Millisecond
 
-// Read repeatedly reads the records of each branch's first worker at that branch, until ctx is done.
-func (d *Drill) Read(ctx context.Context) *Reader {
-	r := &Reader{}
+// ReadContinuously repeatedly reads the records of each branch's first worker at that branch. It returns
+// the results when ctx is done.
+func (d *Drill) ReadContinuously(ctx context.Context) *ReadChecker {
+	r := &ReadChecker{}
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	for _, at := range d.Replicas {
-		for _, c := range d.clerks {
-			if c.post == at {
+	for _, target := range d.Replicas {
+		for _, c := range d.workers {
+			if c.target == target {
 				wg.Go(func() { r.readAt(ctx, c) })
 				break
 			}
@@ -225,24 +226,24 @@ func (d *Drill) Read(ctx context.Context) *Reader {
 	return r
 }
 
-func (r *Reader) readAt(ctx context.Context, c *Clerk) {
-	tick := time.NewTicker(readEvery)
+func (r *ReadChecker) readAt(ctx context.Context, c *Worker) {
+	tick := time.NewTicker(readInterval)
 	defer tick.Stop()
-	seen := make([]Mark, len(c.contacts))
+	previous := make([]ContactState, len(c.contacts))
 	for {
-		life, err := c.post.Await(ctx)
+		generation, err := c.target.AwaitServing(ctx)
 		if err != nil {
 			return
 		}
-		marks, err := marksAt(ctx, c.client, c.account, c.contacts, client.Asked{})
+		states, err := readContacts(ctx, c.client, c.account, c.contacts, client.ReadOptions{})
 		if ctx.Err() != nil {
 			return
 		}
-		if c.post.Life() == life {
-			r.judge(c.post.Name, seen, marks, err)
+		if c.target.Generation() == generation {
+			r.check(c.target.Name, previous, states, err)
 		}
 		if err == nil {
-			copy(seen, marks)
+			copy(previous, states)
 		}
 		select {
 		case <-ctx.Done():
@@ -253,23 +254,23 @@ func (r *Reader) readAt(ctx context.Context, c *Clerk) {
 }
 
 // check records a violation if the read failed or a contact has lost edits since the previous read.
-func (r *Reader) judge(name string, seen, marks []Mark, err error) {
+func (r *ReadChecker) check(name string, previous, states []ContactState, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.reads++
 	if err != nil {
-		r.wrong = append(r.wrong, fmt.Sprintf("%s: a read failed: %v", name, err))
+		r.violations = append(r.violations, fmt.Sprintf("%s: a read failed: %v", name, err))
 		return
 	}
-	for i, m := range marks {
-		if m.Last < seen[i].Last || m.Sum < seen[i].Sum {
-			r.wrong = append(r.wrong, fmt.Sprintf("%s: contact %d went back from edit %d to %d", name, i, seen[i].Last, m.Last))
+	for i, m := range states {
+		if m.Last < previous[i].Last || m.Sum < previous[i].Sum {
+			r.violations = append(r.violations, fmt.Sprintf("%s: contact %d went back from edit %d to %d", name, i, previous[i].Last, m.Last))
 		}
 	}
 }
 
-// CountLostEdits returns the number of head office edits that the branch recorded as lost.
-func Losses(p *Process) (n int, err error) {
+// CountLostEdits returns the number of edits made on a master that the branch recorded as lost.
+func CountLostEdits(p *Process) (n int, err error) {
 	paths, err := filepath.Glob(filepath.Join(p.Dir, "lost-*.jsonl"))
 	for _, path := range paths {
 		b, err := os.ReadFile(path)

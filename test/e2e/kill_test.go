@@ -27,11 +27,11 @@ var (
 	leaderKills  = flag.Int("leader-kills", 3, "how often to kill the leader")
 )
 
-// A writer edits through one node without pause and remembers what was
-// acknowledged. Each edit makes an activity and counts it on a contact in one
-// mutation, so that an edit lost or doubled shows in two places.
+// A writer continuously sends edits to one node and records which were acknowledged. Each edit creates an
+// activity and increments a contact's counter in one mutation, so a lost or duplicated edit is visible in
+// two places.
 type writer struct {
-	paced atomic.Bool // it pauses after every edit
+	paced atomic.Bool // pause after every edit
 
 	client  *client.Client
 	name    string
@@ -39,18 +39,18 @@ type writer struct {
 	contact string
 	wait    client.Wait
 
-	mu    sync.Mutex
-	acked map[string]bool
-	tried int
+	mu       sync.Mutex
+	acked    map[string]bool
+	attempts int
 }
 
-// run writes edits named after the loop until ctx ends.
-func (w *writer) run(ctx context.Context, loop string) {
+// run makes edits until ctx is done. Their keys start with keyPrefix.
+func (w *writer) run(ctx context.Context, keyPrefix string) {
 	for i := 0; ctx.Err() == nil; i++ {
-		key := fmt.Sprintf("%s-%d", loop, i)
+		key := fmt.Sprintf("%s-%d", keyPrefix, i)
 		_, err := w.client.Mutate(ctx, w.edit(key), w.wait)
 		w.mu.Lock()
-		w.tried++
+		w.attempts++
 		if err == nil {
 			w.acked[key] = true
 		}
@@ -61,7 +61,7 @@ func (w *writer) run(ctx context.Context, loop string) {
 	}
 }
 
-// pause keeps a dead node from being asked in a tight loop.
+// pause waits briefly, to avoid retrying a dead node in a tight loop.
 func (w *writer) pause(ctx context.Context) {
 	t := time.NewTimer(20 * time.Millisecond)
 	defer t.Stop()
@@ -71,12 +71,12 @@ func (w *writer) pause(ctx context.Context) {
 	}
 }
 
-// noteIntent is what a writer's edits are for.
+// noteIntent is the intent of a writer's mutations.
 const noteIntent = "test.note"
 
-func (w *writer) edit(key string) api.MutationText {
+func (w *writer) edit(key string) api.MutationRequest {
 	raw := func(v any) json.RawMessage { b, _ := json.Marshal(v); return b }
-	return api.MutationText{Intent: noteIntent, Ops: []crm.OpText{
+	return api.MutationRequest{Intent: noteIntent, Ops: []crm.OpJSON{
 		{Op: "create", Entity: "activity", Fields: map[string]json.RawMessage{
 			"external_id": raw(key), "kind": raw("note"), "subject": raw("written by " + w.name), "at": raw("2026-11-21T09:00:00Z"), "account": raw(w.account)}},
 		{Op: "counter-add", Entity: "contact", Record: w.contact, Fields: map[string]json.RawMessage{"points": raw(1)}},
@@ -96,9 +96,9 @@ func newCluster(t *testing.T, masters int) (context.Context, *Cluster) {
 	return ctx, startCluster(ctx, t, t.TempDir(), masters, map[string][]string{"lisbon": {"iberia"}})
 }
 
-func newWriter(ctx context.Context, t *testing.T, at *Process, name string, wait client.Wait) *writer {
+func newWriter(ctx context.Context, t *testing.T, node *Process, name string, wait client.Wait) *writer {
 	t.Helper()
-	c, err := at.Client()
+	c, err := node.Client()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,16 +113,15 @@ func newWriter(ctx context.Context, t *testing.T, at *Process, name string, wait
 	return &writer{client: c, name: name, account: a.Item.ID, contact: p.Item.ID, wait: wait, acked: map[string]bool{}}
 }
 
-// TestKill_Replica kills a branch in the middle of a write loop, again and
-// again: what it acknowledged was fsynced, so nothing is missing.
+// TestKill_Replica repeatedly kills a branch during a write loop. No acknowledged edit may be lost.
 func TestKill_Replica(t *testing.T) {
 	ctx, c := newCluster(t, 1)
 	branch := c.Replicas[0]
 	w := newWriter(ctx, t, branch, "branch", 0)
-	loop, stop := context.WithCancel(ctx)
+	loopCtx, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	for i := range 4 {
-		wg.Go(func() { w.run(loop, fmt.Sprintf("clerk%d", i)) })
+		wg.Go(func() { w.run(loopCtx, fmt.Sprintf("worker%d", i)) })
 	}
 	for i := range *replicaKills {
 		want := w.count() + 20 + rand.IntN(60)
@@ -139,16 +138,16 @@ func TestKill_Replica(t *testing.T) {
 	verify(ctx, t, c, w, *replicaKills)
 }
 
-// TestKill_Leader kills the leading master while a branch's edits go through.
+// TestKill_Leader kills the leader while a branch's edits are being committed.
 func TestKill_Leader(t *testing.T) {
 	ctx, c := newCluster(t, 3)
 	w := newWriter(ctx, t, c.Replicas[0], "through", client.Wait(30*time.Second))
-	loop, stop := context.WithCancel(ctx)
+	loopCtx, stop := context.WithCancel(ctx)
 	var wg sync.WaitGroup
-	wg.Go(func() { w.run(loop, "clerk") })
+	wg.Go(func() { w.run(loopCtx, "worker") })
 	for i := range *leaderKills {
 		want := w.count() + 30
-		must(t, Await(ctx, "decided edits", func() (bool, error) { return w.count() >= want, nil }))
+		must(t, Await(ctx, "committed edits", func() (bool, error) { return w.count() >= want, nil }))
 		leader, err := c.Leader(ctx)
 		must(t, err)
 		must(t, leader.Kill())
@@ -158,7 +157,7 @@ func TestKill_Leader(t *testing.T) {
 		must(t, leader.Start())
 		must(t, leader.AwaitReady(ctx))
 		if (i+1)%10 == 0 {
-			t.Logf("%d kills, %d edits decided", i+1, w.count())
+			t.Logf("%d kills, %d edits committed", i+1, w.count())
 		}
 	}
 	stop()
@@ -173,20 +172,20 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// verify waits until the branch has shipped all and then compares what was
-// acknowledged with what every node holds.
+// verify waits until the branch has shipped all edits, and then compares every node with the acknowledged
+// edits.
 func verify(ctx context.Context, t *testing.T, c *Cluster, w *writer, kills int) {
 	t.Helper()
-	settle(ctx, t, c, w)
+	converge(ctx, t, c, w)
 	must(t, c.Stop())
 	compareDigests(t, c)
-	t.Logf("%d kills: %d edits acknowledged of %d tried, 0 lost, 0 applied twice, digests equal", kills, w.count(), w.tried)
+	t.Logf("%d kills: %d edits acknowledged of %d tried, 0 lost, 0 applied twice, digests equal", kills, w.count(), w.attempts)
 }
 
-// settle waits until every node has all, and checks each.
-func settle(ctx context.Context, t *testing.T, c *Cluster, w *writer) {
+// converge waits until every node has all edits, and checks each node.
+func converge(ctx context.Context, t *testing.T, c *Cluster, w *writer) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	ctx, cancel := context.WithTimeout(ctx, convergeTimeout)
 	defer cancel()
 	must(t, Await(ctx, "the outbox to drain", func() (bool, error) {
 		out, err := w.client.Outbox(ctx)
@@ -201,27 +200,26 @@ func settle(ctx context.Context, t *testing.T, c *Cluster, w *writer) {
 	}
 }
 
-// headOf returns the highest Rev that any node shows. The leader's alone may be
-// lower: it tells of a decision when it is in its own file, which may be after a
-// follower wrote it and a replica got it from there.
+// headOf returns the highest revision on any node. The leader's may be lower: it reports a revision only
+// once that is in its own file, and by then a follower may have written it and sent it to a replica.
 func headOf(ctx context.Context, t *testing.T, c *Cluster) (head crm.Rev) {
 	t.Helper()
-	must(t, c.awaitTold(ctx))
+	must(t, c.awaitNodeReports(ctx))
 	for _, p := range slices.Concat(c.Masters, c.Replicas) {
 		client, err := p.Client()
 		must(t, err)
-		var s struct{ Head, Cursor crm.Rev }
+		var s struct{ Revision, Cursor crm.Rev }
 		must(t, client.Status(ctx, &s))
-		head = max(head, s.Head, s.Cursor)
+		head = max(head, s.Revision, s.Cursor)
 	}
 	return head
 }
 
 func awaitRev(ctx context.Context, conn *client.Client, head crm.Rev) error {
-	return Await(ctx, "the head", func() (bool, error) {
-		var s struct{ Head, Cursor crm.Rev }
+	return Await(ctx, "the latest revision", func() (bool, error) {
+		var s struct{ Revision, Cursor crm.Rev }
 		err := conn.Status(ctx, &s)
-		return err == nil && max(s.Cursor, s.Head) >= head && (s.Cursor == 0 || s.Cursor >= head), err
+		return err == nil && max(s.Cursor, s.Revision) >= head && (s.Cursor == 0 || s.Cursor >= head), err
 	})
 }
 
@@ -236,15 +234,15 @@ func checkNode(ctx context.Context, t *testing.T, name string, conn *client.Clie
 	}
 	for key := range maps.Keys(w.acked) {
 		if found[key] != 1 {
-			t.Errorf("%s: acknowledged edit %s is there %d times", name, key, found[key])
+			t.Errorf("%s: acknowledged edit %s exists %d times", name, key, found[key])
 		}
 	}
-	contact, _, err := conn.Get(ctx, "contact", w.contact, client.Asked{})
+	contact, _, err := conn.Get(ctx, "contact", w.contact, client.ReadOptions{})
 	must(t, err)
 	points, err := strconv.Atoi(string(contact.Fields["points"]))
 	must(t, err)
 	if points != len(found) {
-		t.Errorf("%s: %d activities, but the counter says %d: an edit took effect twice or in part", name, len(found), points)
+		t.Errorf("%s: %d activities, but the counter is %d: an edit was applied twice or partially", name, len(found), points)
 	}
 	findings, err := conn.Check(ctx)
 	must(t, err)
@@ -253,26 +251,26 @@ func checkNode(ctx context.Context, t *testing.T, name string, conn *client.Clie
 	}
 }
 
-// compareDigests reads the stopped nodes' files: each territory that a replica
-// holds has the masters' digest. Nodes stop one by one and may write their own records until
-// then, so those are left out where two have stopped at different Revs.
+// compareDigests reads the stopped nodes' files and checks that every territory has the same digest as on
+// the first master. Nodes stop one at a time and may update their own node records until then, so those
+// records are ignored if two nodes stopped at different revisions.
 func compareDigests(t *testing.T, c *Cluster) {
 	t.Helper()
 	want := digestsOf(t, filepath.Join(c.Masters[0].Dir, "master.db"))
-	compare := func(p *Process, file string, least int) {
+	compare := func(p *Process, file string, minTerritories int) {
 		got := digestsOf(t, filepath.Join(p.Dir, file))
-		if len(got.by) < least {
-			t.Errorf("%s holds %d territories", p.Name, len(got.by))
+		if len(got.byTerritory) < minTerritories {
+			t.Errorf("%s: got %d territories, want at least %d", p.Name, len(got.byTerritory), minTerritories)
 		}
-		for territory, d := range got.by {
-			excused := territory == crm.Shared && got.rev != want.rev && got.butNodes == want.butNodes
-			if d != want.by[territory] && !excused {
-				t.Errorf("%s at rev %d: territory %d has digest %x, %s at rev %d %x", p.Name, got.rev, territory, d, c.Masters[0].Name, want.rev, want.by[territory])
+		for territory, d := range got.byTerritory {
+			onlyNodeRecordsDiffer := territory == crm.Shared && got.rev != want.rev && got.withoutNodes == want.withoutNodes
+			if d != want.byTerritory[territory] && !onlyNodeRecordsDiffer {
+				t.Errorf("%s at rev %d: territory %d has digest %x, but %s at rev %d has %x", p.Name, got.rev, territory, d, c.Masters[0].Name, want.rev, want.byTerritory[territory])
 			}
 		}
 	}
 	for _, p := range c.Masters[1:] {
-		compare(p, "master.db", len(want.by))
+		compare(p, "master.db", len(want.byTerritory))
 	}
 	for _, p := range c.Replicas {
 		compare(p, "base.db", 2)
@@ -280,9 +278,9 @@ func compareDigests(t *testing.T, c *Cluster) {
 }
 
 type digests struct {
-	rev      crm.Rev
-	by       map[crm.TerritoryID]store.Digest
-	butNodes store.Digest // of the shared territory without the records of nodes
+	rev          crm.Rev
+	byTerritory  map[crm.TerritoryID]store.Digest
+	withoutNodes store.Digest // digest of the shared territory, excluding node records
 }
 
 func digestsOf(t *testing.T, path string) digests {
@@ -290,10 +288,10 @@ func digestsOf(t *testing.T, path string) digests {
 	db, err := store.Open(path, store.Options{ReadOnly: true})
 	must(t, err)
 	defer db.Close()
-	out := digests{by: map[crm.TerritoryID]store.Digest{}}
+	out := digests{byTerritory: map[crm.TerritoryID]store.Digest{}}
 	must(t, db.View(func(tx *store.Tx) error {
 		for territory := range tx.Territories() {
-			out.by[territory], err = tx.Digest(territory)
+			out.byTerritory[territory], err = tx.Digest(territory)
 			must(t, err)
 		}
 		var shared []byte
@@ -304,7 +302,7 @@ func digestsOf(t *testing.T, path string) digests {
 				}
 			}
 		}
-		out.butNodes = sha256.Sum256(shared)
+		out.withoutNodes = sha256.Sum256(shared)
 		out.rev, err = tx.Rev()
 		return err
 	}))

@@ -22,13 +22,13 @@ import (
 	"github.com/tradepost-crm/tradepost/test/lossyfs"
 )
 
-var powerCuts = flag.Int("power-cuts", 3, "how often to cut the power below a replica, and below a master")
+var powerCuts = flag.Int("power-cuts", 3, "how often to cut the power to a replica's disk, and to a master's")
 
-// mountLossy skips a test where nothing can be mounted.
+// mountLossy mounts a lossy file system, or skips the test if mounting is unavailable.
 func mountLossy(t *testing.T) (*lossyfs.FS, string) {
 	t.Helper()
 	dir := t.TempDir()
-	f, err := lossyfs.Mount(context.WithoutCancel(t.Context()), dir, lossyfs.Config{}) // nodes end before it
+	f, err := lossyfs.Mount(context.WithoutCancel(t.Context()), dir, lossyfs.Config{}) // the mount must outlive the nodes
 	if errors.Is(err, lossyfs.ErrUnavailable) {
 		t.Skip(err)
 	}
@@ -37,24 +37,23 @@ func mountLossy(t *testing.T) (*lossyfs.FS, string) {
 	return f, dir
 }
 
-// TestPowerCut_Replica cuts the power below a branch's directory at random
-// moments, plain and torn in turn: no edit that was acknowledged is lost, and none
-// takes effect twice.
+// TestPowerCut_Replica simulates power cuts on a branch's disk at random moments, alternating between
+// plain and torn cuts. No acknowledged edit may be lost or applied twice.
 func TestPowerCut_Replica(t *testing.T) {
 	t.Parallel()
-	powerCut(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
+	runPowerCuts(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
 }
 
-// TestPowerCut_Master does so below the only master, while clerks wait for its
-// decisions: what it decided and told is there.
+// TestPowerCut_Master does the same on the only master's disk, while writers wait for their edits to be
+// committed. No confirmed edit may be lost.
 func TestPowerCut_Master(t *testing.T) {
 	t.Parallel()
-	powerCut(t, client.Wait(20*time.Second), func(c *Cluster) *Process { return c.Masters[0] })
+	runPowerCuts(t, client.Wait(20*time.Second), func(c *Cluster) *Process { return c.Masters[0] })
 }
 
-func powerCut(t *testing.T, wait client.Wait, victim func(*Cluster) *Process) {
-	l := newLossy(t, wait, victim)
-	l.write(4)
+func runPowerCuts(t *testing.T, wait client.Wait, victim func(*Cluster) *Process) {
+	l := newLossyCluster(t, wait, victim)
+	l.startWriters(4)
 	for n := range *powerCuts {
 		l.awaitEdits(t, 10+rand.IntN(60))
 		if n%2 == 0 {
@@ -65,35 +64,35 @@ func powerCut(t *testing.T, wait client.Wait, victim func(*Cluster) *Process) {
 		l.restart(t)
 	}
 	l.stop()
-	verifyFrom(l.ctx, t, l.cluster, l.writer, l.victim)
-	t.Logf("%d power cuts: %d edits acknowledged of %d tried; %+v", *powerCuts, l.count(), l.tried, l.disk.Counts())
+	verifyWithCopy(l.ctx, t, l.cluster, l.writer, l.victim)
+	t.Logf("%d power cuts: %d edits acknowledged of %d tried; %+v", *powerCuts, l.count(), l.attempts, l.disk.Counts())
 }
 
-// TestPowerCut_AtTheAcknowledgement cuts the power below a branch the moment an
-// edit is acknowledged. The only master is down, so nobody else has the edit, and
-// nothing that comes later can sync it: it lasts if the answer waited for the disk.
+// TestPowerCut_AtTheAcknowledgement cuts the power to a branch's disk as soon as an edit is acknowledged.
+// The only master is down, so there is no other copy, and no later write can sync the edit. It survives
+// only if the response waited for the fsync.
 func TestPowerCut_AtTheAcknowledgement(t *testing.T) {
 	t.Parallel()
-	l := newLossy(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
+	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
 	must(t, l.cluster.Masters[0].Kill())
 	for n := range *powerCuts {
-		must(t, l.edits(l.ctx, 1+n%2, "cut"))
-		l.cutAndCount(t, l.count())
+		must(t, l.makeEdits(l.ctx, 1+n%2, "cut"))
+		l.cutPowerAndCheckEdits(t, l.count())
 	}
 	must(t, l.cluster.Masters[0].Start())
 	must(t, l.cluster.Masters[0].AwaitReady(l.ctx))
-	verifyFrom(l.ctx, t, l.cluster, l.writer, l.victim)
+	verifyWithCopy(l.ctx, t, l.cluster, l.writer, l.victim)
 }
 
-// notesIn counts the writer's edits in the outbox of a dead branch.
-func notesIn(t *testing.T, dir string) (n int) {
+// countOutboxEdits counts the writer's edits in the outbox of a stopped branch.
+func countOutboxEdits(t *testing.T, dir string) (n int) {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "journal.db") // a file of the mount must not be mapped from here
+	path := filepath.Join(t.TempDir(), "journal.db") // this process must not memory-map a file on the mount
 	copyFile(t, filepath.Join(dir, "journal.db"), path)
 	j, err := store.OpenJournal(path, store.Options{})
 	must(t, err)
 	defer j.Close()
-	must(t, j.View(func(tx *store.JTx) error {
+	must(t, j.View(func(tx *store.JournalTx) error {
 		for e, err := range tx.Outbox(0) {
 			if err != nil {
 				return err
@@ -111,8 +110,8 @@ func notesIn(t *testing.T, dir string) (n int) {
 	return n
 }
 
-// witnessedIn counts the writer's edits of which a dead branch has on record who made them.
-func witnessedIn(t *testing.T, dir string) (n int) {
+// countAuditedEdits counts the writer's edits in the audit log of a stopped branch.
+func countAuditedEdits(t *testing.T, dir string) (n int) {
 	t.Helper()
 	for _, err := range audit.Read(filepath.Join(dir, "audit"), audit.Query{Action: noteIntent}) {
 		must(t, err)
@@ -121,36 +120,36 @@ func witnessedIn(t *testing.T, dir string) (n int) {
 	return n
 }
 
-// TestPowerCut_CatchesALyingDisk: below a disk whose fsyncs do nothing, a branch
-// loses what it acknowledged, and the ledger of its clerks shows it.
+// TestPowerCut_CatchesALyingDisk checks that the test setup detects data loss: if fsync does nothing, a
+// branch loses acknowledged edits and the writer reports them as missing.
 func TestPowerCut_CatchesALyingDisk(t *testing.T) {
 	t.Parallel()
-	l := newLossy(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
-	must(t, l.cluster.Masters[0].Kill()) // so that nobody else has the edits
-	must(t, l.edits(l.ctx, 10, "true"))
-	must(t, l.disk.Spoil(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Lie: true}}}))
-	must(t, l.edits(l.ctx, 10, "false"))
+	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
+	must(t, l.cluster.Masters[0].Kill()) // so that there is no other copy of the edits
+	must(t, l.makeEdits(l.ctx, 10, "true"))
+	must(t, l.disk.SetFaults(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", IgnoreSync: true}}}))
+	must(t, l.makeEdits(l.ctx, 10, "false"))
 	l.disk.PowerCut()
 	l.restart(t)
-	missing, err := l.missing(l.ctx)
+	missingEdits, err := l.missingEdits(l.ctx)
 	must(t, err)
-	if len(missing) != 10 {
-		t.Errorf("%d of 20 edits are missing, want the 10 of the lie: %v", len(missing), missing)
+	if len(missingEdits) != 10 {
+		t.Errorf("%d of 20 edits are missing, want the 10 that were not synced: %v", len(missingEdits), missingEdits)
 	}
 	must(t, l.cluster.Masters[0].Start())
 	must(t, l.cluster.Masters[0].AwaitReady(l.ctx))
 }
 
-// TestStalledSync_Replica: while an fsync of a branch's journal stalls, nothing is
-// acknowledged and reads go on; when it is over, so are the edits.
+// TestStalledSync_Replica checks that while a journal fsync stalls, no edit is acknowledged and reads keep
+// working. The edit completes when the stall ends.
 func TestStalledSync_Replica(t *testing.T) {
 	t.Parallel()
-	l := newLossy(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
-	must(t, l.disk.Spoil(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Stall: time.Hour}}}))
+	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
+	must(t, l.disk.SetFaults(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Stall: time.Hour}}}))
 	done := make(chan error, 1)
-	go func() { done <- l.edits(l.ctx, 1, "stalled") }()
+	go func() { done <- l.makeEdits(l.ctx, 1, "stalled") }()
 	for range 50 {
-		_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.Asked{})
+		_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.ReadOptions{})
 		must(t, err)
 		select {
 		case err := <-done:
@@ -158,125 +157,126 @@ func TestStalledSync_Replica(t *testing.T) {
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	must(t, l.disk.Spoil(lossyfs.Faults{}))
+	must(t, l.disk.SetFaults(lossyfs.Faults{}))
 	must(t, <-done)
 	l.disk.PowerCut()
 	l.restart(t)
-	verifyFrom(l.ctx, t, l.cluster, l.writer, l.victim)
+	verifyWithCopy(l.ctx, t, l.cluster, l.writer, l.victim)
 }
 
-// missing lists the acknowledged edits that the node does not show.
-func (w *writer) missing(ctx context.Context) (keys []string, err error) {
-	shown := map[string]bool{}
+// missingEdits lists the acknowledged edits that the node does not return.
+func (w *writer) missingEdits(ctx context.Context) (keys []string, err error) {
+	visible := map[string]bool{}
 	for item, err := range w.client.List(ctx, "activity", client.Query{Filter: fmt.Sprintf("account == %q", w.account), Limit: 1000}) {
 		if err != nil {
 			return nil, err
 		}
-		shown[item.Text("external_id")] = true
+		visible[item.Text("external_id")] = true
 	}
 	for key := range w.acked {
-		if !shown[key] {
+		if !visible[key] {
 			keys = append(keys, key)
 		}
 	}
 	return keys, nil
 }
 
-// A lossy is a cluster of one master and one branch, one of which has its
-// directory on a lossy disk, and clerks at the branch.
-type lossy struct {
+// A lossyCluster has one master, one branch and a writer on the branch. One of the two nodes has its
+// directory on a lossy disk.
+type lossyCluster struct {
 	*writer
 	ctx     context.Context
 	cluster *Cluster
 	victim  *Process
 	disk    *lossyfs.FS
-	stop    func() // of the clerks; returns when they have ended
+	stop    func() // stops the write loops and waits for them
 }
 
-func newLossy(t *testing.T, wait client.Wait, victim func(*Cluster) *Process) *lossy {
+func newLossyCluster(t *testing.T, wait client.Wait, victim func(*Cluster) *Process) *lossyCluster {
 	t.Helper()
-	l := &lossy{stop: func() {}}
+	l := &lossyCluster{stop: func() {}}
 	var dir string
 	l.disk, dir = mountLossy(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute+time.Duration(*powerCuts)*15*time.Second)
 	t.Cleanup(cancel)
 	name := victim(&Cluster{Masters: []*Process{{Name: "m1"}}, Replicas: []*Process{{Name: "r-lisbon"}}}).Name
 	l.ctx = ctx
-	l.cluster = startAt(ctx, t, 1, func(p string) (Place, error) {
+	l.cluster = startAt(ctx, t, 1, func(p string) (Location, error) {
 		if p == name {
-			return Place{Base: dir}, nil
+			return Location{ParentDir: dir}, nil
 		}
-		return Place{}, nil
+		return Location{}, nil
 	})
 	l.victim = victim(l.cluster)
-	l.writer = newWriter(ctx, t, l.cluster.Replicas[0], "clerk", wait)
+	l.writer = newWriter(ctx, t, l.cluster.Replicas[0], "worker", wait)
 	return l
 }
 
-// write lets n clerks write until stop.
-func (l *lossy) write(n int) {
-	loop, cancel := context.WithCancel(l.ctx)
+// startWriters starts n write loops, which run until stop is called.
+func (l *lossyCluster) startWriters(n int) {
+	loopCtx, cancel := context.WithCancel(l.ctx)
 	var wg sync.WaitGroup
 	for i := range n {
-		wg.Go(func() { l.run(loop, fmt.Sprintf("clerk%d", i)) })
+		wg.Go(func() { l.run(loopCtx, fmt.Sprintf("worker%d", i)) })
 	}
 	l.stop = func() { cancel(); wg.Wait() }
 }
 
-func (l *lossy) awaitEdits(t *testing.T, n int) {
+func (l *lossyCluster) awaitEdits(t *testing.T, n int) {
 	t.Helper()
 	want := l.count() + n
 	must(t, Await(l.ctx, "acknowledged edits", func() (bool, error) { return l.count() >= want, nil }))
 }
 
-// restart ends the victim and starts it again on what the disk has.
-func (l *lossy) restart(t *testing.T) {
+// restart kills the victim and restarts it from the disk's current contents.
+func (l *lossyCluster) restart(t *testing.T) {
 	t.Helper()
 	must(t, l.victim.Kill())
 	must(t, l.victim.Start())
 	must(t, l.victim.AwaitReady(l.ctx))
 }
 
-// TestFailedSync_Replica lets single fsyncs of a branch's journal fail under
-// load, and cuts the power later: the branch goes on by itself, and what was
-// acknowledged after the failure does not rest on what it lost.
+// TestFailedSync_Replica fails single fsyncs of a branch's journal under load, and later cuts the power.
+// The branch must recover on its own, and edits acknowledged after the failure must not depend on the lost
+// writes.
 func TestFailedSync_Replica(t *testing.T) {
 	t.Parallel()
-	l := newLossy(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
-	l.write(4)
+	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
+	l.startWriters(4)
 	for n := range *powerCuts {
 		l.awaitEdits(t, 20)
-		must(t, l.disk.Spoil(failSync(n%2)))
+		must(t, l.disk.SetFaults(failSync(n%2)))
 		must(t, Await(l.ctx, "an fsync to fail", func() (bool, error) { return l.disk.Counts().Failed > n, nil }))
 		l.awaitEdits(t, 20)
 		l.disk.PowerCut()
 		l.restart(t)
 	}
 	l.stop()
-	verifyFrom(l.ctx, t, l.cluster, l.writer, l.victim)
-	t.Logf("%d failed fsyncs: %d edits acknowledged of %d tried", *powerCuts, l.count(), l.tried)
+	verifyWithCopy(l.ctx, t, l.cluster, l.writer, l.victim)
+	t.Logf("%d failed fsyncs: %d edits acknowledged of %d tried", *powerCuts, l.count(), l.attempts)
 }
 
-// failSync fails one fsync of a journal: of a commit's pages, or with spare 1 of
-// its head.
-func failSync(spare int) lossyfs.Faults {
-	return lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Sync: true, Spare: spare, Times: 1}}}
+// failSync fails one journal fsync: that of a commit's data pages if skip is 0, or that of its meta page
+// if skip is 1.
+func failSync(skip int) lossyfs.Faults {
+	return lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Sync: true, Skip: skip, Times: 1}}}
 }
 
-// withoutKeys makes the client's edits carry no idempotency key, and returns its previous HTTP client.
-func (l *lossy) withoutKeys() *http.Client {
-	before := cmp.Or(l.client.HTTP, http.DefaultClient)
-	l.client.HTTP = &http.Client{Transport: &unkeyed{RoundTripper: cmp.Or(before.Transport, http.DefaultTransport)}}
-	return before
+// disableIdempotencyKeys makes the client send edits without an idempotency key, and returns its previous
+// HTTP client.
+func (l *lossyCluster) disableIdempotencyKeys() *http.Client {
+	original := cmp.Or(l.client.HTTP, http.DefaultClient)
+	l.client.HTTP = &http.Client{Transport: &keylessTransport{RoundTripper: cmp.Or(original.Transport, http.DefaultTransport)}}
+	return original
 }
 
-// unkeyed removes idempotency keys. It sends no retries either, since they are safe only with a key.
-type unkeyed struct {
+// A keylessTransport removes idempotency keys. It also blocks retries, which are safe only with a key.
+type keylessTransport struct {
 	http.RoundTripper
-	sent sync.Map // keys
+	sent sync.Map // keys already sent
 }
 
-func (u *unkeyed) RoundTrip(r *http.Request) (*http.Response, error) {
+func (u *keylessTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	name := strings.ToLower(api.HeaderIdempotencyKey)
 	for _, key := range r.Header[name] {
 		if _, retry := u.sent.LoadOrStore(key, true); retry {
@@ -288,73 +288,73 @@ func (u *unkeyed) RoundTrip(r *http.Request) (*http.Response, error) {
 	return u.RoundTripper.RoundTrip(r)
 }
 
-// TestFailedSync_OfPagesOrHead fails either fsync of a commit. An edit whose pages
-// were not synced is not taken; one whose head was not is, and its author is told
-// that nobody knows. Both times the next edit is acknowledged, and lasts.
-func TestFailedSync_OfPagesOrHead(t *testing.T) {
+// TestFailedSync_OfDataOrMetaPage fails each of the two fsyncs of a commit. If the data pages were not
+// synced, the edit is not applied. If the meta page was not synced, the edit is applied and the client
+// gets an error that the outcome is unknown. In both cases the next edit must be acknowledged and durable.
+func TestFailedSync_OfDataOrMetaPage(t *testing.T) {
 	t.Parallel()
-	l := newLossy(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
-	must(t, l.cluster.Masters[0].Kill()) // so that nobody else has the edits
-	must(t, l.edits(l.ctx, 20, "before"))
-	keyed := l.withoutKeys()
-	for spare, want := range []crm.Code{crm.CodeInternal, crm.CodeUnsynced} {
-		must(t, l.disk.Spoil(failSync(spare)))
-		if err := l.edits(l.ctx, 1, "failed"); crm.CodeOf(err) != want {
-			t.Errorf("with fsync %d failing the clerk is told %v, want %s", spare, err, want)
+	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
+	must(t, l.cluster.Masters[0].Kill()) // so that there is no other copy of the edits
+	must(t, l.makeEdits(l.ctx, 20, "before"))
+	originalClient := l.disableIdempotencyKeys()
+	for skip, want := range []crm.Code{crm.CodeInternal, crm.CodeUnsynced} {
+		must(t, l.disk.SetFaults(failSync(skip)))
+		if err := l.makeEdits(l.ctx, 1, "failed"); crm.CodeOf(err) != want {
+			t.Errorf("with fsync %d failing: got %v, want %s", skip, err, want)
 		}
-		_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.Asked{})
+		_, _, err := l.client.Get(l.ctx, "contact", l.contact, client.ReadOptions{})
 		must(t, err)
-		must(t, l.edits(l.ctx, 1, "after"))
-		l.cutAndCount(t, l.count()+spare)
+		must(t, l.makeEdits(l.ctx, 1, "after"))
+		l.cutPowerAndCheckEdits(t, l.count()+skip)
 	}
 	// With an idempotency key the node finds the edit, repeats the fsync, and acknowledges it.
-	l.client.HTTP = keyed
-	must(t, l.disk.Spoil(failSync(1)))
-	must(t, l.edits(l.ctx, 1, "keyed"))
-	l.cutAndCount(t, l.count()+1)
+	l.client.HTTP = originalClient
+	must(t, l.disk.SetFaults(failSync(1)))
+	must(t, l.makeEdits(l.ctx, 1, "keyed"))
+	l.cutPowerAndCheckEdits(t, l.count()+1)
 	must(t, l.cluster.Masters[0].Start())
 	must(t, l.cluster.Masters[0].AwaitReady(l.ctx))
 }
 
-// TestFailedSync_ThenACut: the head of a commit is lost, and the power fails in the
-// next commit, which has written over pages that only the head before needed. The
-// fsync between them succeeded, so the journal must not rest on that older head.
+// TestFailedSync_ThenACut loses the meta page of one commit, and cuts the power during the next commit. By
+// then, that commit has overwritten pages that only the previous meta page refers to. The fsync between
+// the two commits succeeded, so the journal must not fall back to that older meta page.
 func TestFailedSync_ThenACut(t *testing.T) {
 	t.Parallel()
-	l := newLossy(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
+	l := newLossyCluster(t, 0, func(c *Cluster) *Process { return c.Replicas[0] })
 	must(t, l.cluster.Masters[0].Kill())
-	must(t, l.edits(l.ctx, 20, "before"))
-	l.withoutKeys()
-	must(t, l.disk.Spoil(failSync(1)))
-	if err := l.edits(l.ctx, 1, "failed"); crm.CodeOf(err) != crm.CodeUnsynced {
-		t.Fatalf("with the last fsync failing the clerk is told %v", err)
+	must(t, l.makeEdits(l.ctx, 20, "before"))
+	l.disableIdempotencyKeys()
+	must(t, l.disk.SetFaults(failSync(1)))
+	if err := l.makeEdits(l.ctx, 1, "failed"); crm.CodeOf(err) != crm.CodeUnsynced {
+		t.Fatalf("with the last fsync failing: got %v, want an unsynced error", err)
 	}
 	syncs := l.disk.Counts().FileSyncs
-	must(t, l.disk.Spoil(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Stall: time.Hour, Spare: 2}}}))
+	must(t, l.disk.SetFaults(lossyfs.Faults{Files: []lossyfs.FileFault{{Match: "journal.db", Stall: time.Hour, Skip: 2}}}))
 	acked, done := l.count(), make(chan error, 1)
-	go func() { done <- l.edits(l.ctx, 1, "cut") }()
-	must(t, Await(l.ctx, "the mending and the pages of the next commit", func() (bool, error) { return l.disk.Counts().FileSyncs >= syncs+2, nil }))
-	l.cutAndCount(t, acked+1)
+	go func() { done <- l.makeEdits(l.ctx, 1, "cut") }()
+	must(t, Await(l.ctx, "the recovery fsync and the next commit's data pages", func() (bool, error) { return l.disk.Counts().FileSyncs >= syncs+2, nil }))
+	l.cutPowerAndCheckEdits(t, acked+1)
 	if err := <-done; err == nil {
-		t.Error("an edit was acknowledged whose head was not synced")
+		t.Error("an edit was acknowledged although its meta page was not synced")
 	}
 	must(t, l.cluster.Masters[0].Start())
 	must(t, l.cluster.Masters[0].AwaitReady(l.ctx))
 }
 
-// cutAndCount cuts the power, compares how many of the writer's edits the journal
-// is left with, and starts the victim.
-func (l *lossy) cutAndCount(t *testing.T, want int) {
+// cutPowerAndCheckEdits cuts the power, checks how many of the writer's edits remain in the journal and
+// the audit log, and restarts the victim.
+func (l *lossyCluster) cutPowerAndCheckEdits(t *testing.T, want int) {
 	t.Helper()
 	l.disk.PowerCut()
 	must(t, l.victim.Kill())
-	if kept := notesIn(t, l.victim.Dir); kept != want {
-		t.Fatalf("the cut left %d edits in the journal, want %d", kept, want)
+	if journaled := countOutboxEdits(t, l.victim.Dir); journaled != want {
+		t.Fatalf("the cut left %d edits in the journal, want %d", journaled, want)
 	}
-	if known := witnessedIn(t, l.victim.Dir); known < want {
-		t.Errorf("the cut left %d edits on record, want %d", known, want)
+	if audited := countAuditedEdits(t, l.victim.Dir); audited < want {
+		t.Errorf("the cut left %d edits in the audit log, want %d", audited, want)
 	}
-	must(t, l.disk.Spoil(lossyfs.Faults{}))
+	must(t, l.disk.SetFaults(lossyfs.Faults{}))
 	must(t, l.victim.Start())
 	must(t, l.victim.AwaitReady(l.ctx))
 }

@@ -18,30 +18,30 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrNoNetns says that this machine can make no network namespaces; the error
-// around it says why. Tests skip on it.
-var ErrNoNetns = errors.New("e2e: no network namespaces here")
+// ErrNoNetns means that this machine cannot create network namespaces. The wrapping error gives the
+// reason. Tests skip when they get it.
+var ErrNoNetns = errors.New("e2e: network namespaces are unavailable")
 
-// A Wan is a bridge in a network namespace of its own and the namespaces plugged
-// into it. Nothing of the machine's own network is touched.
+// A Wan is a bridge in its own network namespace, plus the namespaces attached to it. It does not touch
+// the host's network.
 type Wan struct {
-	name string // of the bridge's namespace; those of the places begin with it
-	mu   sync.Mutex
-	all  []*Netns
+	name       string // name of the bridge's namespace, and prefix of the attached ones
+	mu         sync.Mutex
+	namespaces []*Netns
 }
 
 // A Netns is a network namespace with one address on its Wan.
 type Netns struct {
-	Name string // as ip netns knows it
-	Host string // its address
+	Name string // the name used by ip netns
+	Host string // its IP address
 	wan  *Wan
-	plug string // the bridge's end of its cable
+	veth string // the bridge's end of the veth pair
 }
 
-// Direction names one direction of a namespace's cable, or both.
+// Direction selects outbound traffic, inbound traffic or both.
 type Direction int
 
-// Out is what the namespace sends, In what it receives.
+// Out is the traffic that the namespace sends, and In is the traffic that it receives.
 const (
 	Out  Direction = 1
 	In   Direction = 2
@@ -50,36 +50,36 @@ const (
 
 const netnsPrefix = "tradepost-"
 
-// NewWan makes an empty Wan, after removing what earlier processes that are gone
-// have left of theirs. Close removes it.
+// NewWan creates an empty Wan. It first removes namespaces left behind by processes that have exited.
+// Close removes the Wan.
 func NewWan(ctx context.Context) (*Wan, error) {
 	if os.Geteuid() != 0 {
-		return nil, fmt.Errorf("%w: they take root", ErrNoNetns)
+		return nil, fmt.Errorf("%w: root is required", ErrNoNetns)
 	}
-	for name, of := range map[string]string{"ip": "iproute2", "tc": "iproute2", "nft": "nftables"} {
+	for name, pkg := range map[string]string{"ip": "iproute2", "tc": "iproute2", "nft": "nftables"} {
 		if _, err := exec.LookPath(name); err != nil {
-			return nil, fmt.Errorf("%w: install %s: %w", ErrNoNetns, of, err)
+			return nil, fmt.Errorf("%w: install %s: %w", ErrNoNetns, pkg, err)
 		}
 	}
 	if err := sweepNetns(ctx); err != nil {
 		return nil, err
 	}
-	w := &Wan{name: fmt.Sprintf("%s%d-%d", netnsPrefix, os.Getpid(), wans.next())}
-	if err := tool(ctx, "ip", "netns", "add", w.name); err != nil {
+	w := &Wan{name: fmt.Sprintf("%s%d-%d", netnsPrefix, os.Getpid(), wanCounter.next())}
+	if err := runCommand(ctx, "ip", "netns", "add", w.name); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoNetns, err)
 	}
 	err := errors.Join(
-		tool(ctx, "ip", "-n", w.name, "link", "add", "name", "wan", "type", "bridge"),
-		tool(ctx, "ip", "-n", w.name, "link", "set", "wan", "up"),
-		w.filter(ctx, severing))
+		runCommand(ctx, "ip", "-n", w.name, "link", "add", "name", "wan", "type", "bridge"),
+		runCommand(ctx, "ip", "-n", w.name, "link", "set", "wan", "up"),
+		w.runNft(ctx, dropRules))
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoNetns, errors.Join(err, w.Close()))
 	}
 	return w, nil
 }
 
-// wans numbers those of this process.
-var wans counter
+// wanCounter numbers the Wans of this process.
+var wanCounter counter
 
 type counter struct {
 	mu sync.Mutex
@@ -93,44 +93,43 @@ func (c *counter) next() int {
 	return c.n
 }
 
-// Add plugs one more namespace in.
+// Add creates a namespace and attaches it to the bridge.
 func (w *Wan) Add(ctx context.Context) (*Netns, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	i := len(w.all) + 1
-	n := &Netns{Name: fmt.Sprintf("%s-%d", w.name, i), Host: fmt.Sprintf("10.77.0.%d", i), wan: w, plug: fmt.Sprintf("plug%d", i)}
-	if err := tool(ctx, "ip", "netns", "add", n.Name); err != nil {
+	i := len(w.namespaces) + 1
+	n := &Netns{Name: fmt.Sprintf("%s-%d", w.name, i), Host: fmt.Sprintf("10.77.0.%d", i), wan: w, veth: fmt.Sprintf("plug%d", i)}
+	if err := runCommand(ctx, "ip", "netns", "add", n.Name); err != nil {
 		return nil, err
 	}
-	w.all = append(w.all, n)
+	w.namespaces = append(w.namespaces, n)
 	for _, args := range [][]string{
-		{"-n", w.name, "link", "add", "name", n.plug, "type", "veth", "peer", "name", "eth0", "netns", n.Name},
-		{"-n", w.name, "link", "set", n.plug, "master", "wan", "up"},
+		{"-n", w.name, "link", "add", "name", n.veth, "type", "veth", "peer", "name", "eth0", "netns", n.Name},
+		{"-n", w.name, "link", "set", n.veth, "master", "wan", "up"},
 		{"-n", n.Name, "link", "set", "lo", "up"},
 		{"-n", n.Name, "addr", "add", n.Host + "/24", "dev", "eth0"},
 		{"-n", n.Name, "link", "set", "eth0", "up"},
 	} {
-		if err := tool(ctx, "ip", args...); err != nil {
+		if err := runCommand(ctx, "ip", args...); err != nil {
 			return nil, err
 		}
 	}
 	return n, nil
 }
 
-// Close removes the namespaces and with them their cables. End the processes in
-// them first.
+// Close removes the namespaces and their veth pairs. Stop the processes in them first.
 func (w *Wan) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var errs []error
-	for _, n := range w.all {
-		errs = append(errs, tool(context.Background(), "ip", "netns", "del", n.Name))
+	for _, n := range w.namespaces {
+		errs = append(errs, runCommand(context.Background(), "ip", "netns", "del", n.Name))
 	}
-	return errors.Join(append(errs, tool(context.Background(), "ip", "netns", "del", w.name))...)
+	return errors.Join(append(errs, runCommand(context.Background(), "ip", "netns", "del", w.name))...)
 }
 
-// sweepNetns removes the namespaces of processes that ended without Close, and
-// ends the nodes that still run in them: no others can be there.
+// sweepNetns removes the namespaces of processes that exited without calling Close. It kills any process
+// still running in them, which can only be a test node.
 func sweepNetns(ctx context.Context) error {
 	names, err := filepath.Glob("/run/netns/" + netnsPrefix + "*")
 	if err != nil {
@@ -142,22 +141,22 @@ func sweepNetns(ctx context.Context) error {
 		if _, err := os.Stat("/proc/" + owner); err == nil {
 			continue
 		}
-		inside, err := exec.CommandContext(ctx, "ip", "netns", "pids", name).Output()
+		pids, err := exec.CommandContext(ctx, "ip", "netns", "pids", name).Output()
 		if err != nil {
-			continue // another process sweeps too
+			continue // another process removed it first
 		}
-		for _, field := range strings.Fields(string(inside)) {
+		for _, field := range strings.Fields(string(pids)) {
 			if pid, err := strconv.Atoi(field); err == nil {
-				_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended by itself
+				_ = syscall.Kill(pid, syscall.SIGKILL) // it may have exited already
 			}
 		}
-		_ = tool(ctx, "ip", "netns", "del", name) // likewise
+		_ = runCommand(ctx, "ip", "netns", "del", name) // it may have been removed already
 	}
 	return nil
 }
 
-// tool runs a program to its end.
-func tool(ctx context.Context, name string, args ...string) error {
+// runCommand runs a command and waits for it to exit.
+func runCommand(ctx context.Context, name string, args ...string) error {
 	out, err := exec.CommandContext(ctx, name, args...).CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%s %s: %w: %s", name, strings.Join(args, " "), err, strings.TrimSpace(string(out)))
@@ -165,36 +164,36 @@ func tool(ctx context.Context, name string, args ...string) error {
 	return nil
 }
 
-// Place is where a process in the namespace stands.
-func (n *Netns) Place() Place {
-	return Place{Host: n.Host, Prefix: []string{"ip", "netns", "exec", n.Name}, Dial: n.Dial}
+// Location returns the location for running a process in the namespace.
+func (n *Netns) Location() Location {
+	return Location{Host: n.Host, Prefix: []string{"ip", "netns", "exec", n.Name}, Dial: n.Dial}
 }
 
-// severing is what the bridge does not forward: packets whose sender and receiver
-// are in the set.
-const severing = `table bridge wan {
+// dropRules is the bridge's nftables table. It drops packets whose source and destination pair is in the
+// set.
+const dropRules = `table bridge wan {
 	set severed { type ipv4_addr . ipv4_addr; }
 	chain forward { type filter hook forward priority 0; ip saddr . ip daddr @severed drop; }
 }`
 
-// filter carries out commands of nft at the bridge, all of them or none.
-func (w *Wan) filter(ctx context.Context, commands string) error {
-	return tool(ctx, "ip", "netns", "exec", w.name, "nft", commands)
+// runNft runs nft commands atomically in the bridge's namespace.
+func (w *Wan) runNft(ctx context.Context, commands string) error {
+	return runCommand(ctx, "ip", "netns", "exec", w.name, "nft", commands)
 }
 
-// Cut lets nothing through in a direction between the namespace and others, all
-// that are plugged in if none is named. Neither side is given a sign.
+// Cut silently drops all packets in direction d between the namespace and others. If others is empty, it
+// applies to all other attached namespaces.
 func (n *Netns) Cut(ctx context.Context, d Direction, others ...*Netns) error {
-	return n.wan.filter(ctx, "add element bridge wan severed "+n.pairs(d, others))
+	return n.wan.runNft(ctx, "add element bridge wan severed "+n.pairs(d, others))
 }
 
-// Heal takes back a Cut, or a part of it, and leaves what was not cut.
+// Heal undoes all or part of a Cut. Links that are not cut are unaffected.
 func (n *Netns) Heal(ctx context.Context, d Direction, others ...*Netns) error {
 	pairs := n.pairs(d, others)
-	return n.wan.filter(ctx, "add element bridge wan severed "+pairs+"; delete element bridge wan severed "+pairs)
+	return n.wan.runNft(ctx, "add element bridge wan severed "+pairs+"; delete element bridge wan severed "+pairs)
 }
 
-// pairs lists who sends to whom in a direction, as elements of the set.
+// pairs formats the source and destination pairs for a direction as nftables set elements.
 func (n *Netns) pairs(d Direction, others []*Netns) string {
 	if len(others) == 0 {
 		others = n.wan.others(n)
@@ -211,61 +210,60 @@ func (n *Netns) pairs(d Direction, others []*Netns) string {
 	return "{ " + strings.Join(all, ", ") + " }"
 }
 
-// others returns who else is plugged in.
+// others returns all attached namespaces except n.
 func (w *Wan) others(n *Netns) []*Netns {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(w.all), func(o *Netns) bool { return o == n })
+	return slices.DeleteFunc(slices.Clone(w.namespaces), func(o *Netns) bool { return o == n })
 }
 
-// Rate limits a direction to so many bits a second, 0 for no limit. Each
-// direction's queue is at the end of the cable that sends.
-func (n *Netns) Rate(ctx context.Context, d Direction, bits int) error {
-	queue := []string{"pfifo", "limit", "1000"}
-	if bits > 0 {
-		queue = []string{"tbf", "rate", strconv.Itoa(bits) + "bit", "burst", "32kb", "latency", "400ms"}
+// LimitRate limits a direction to the given number of bits per second; 0 removes the limit. Each direction
+// is shaped at the sending end of the veth pair.
+func (n *Netns) LimitRate(ctx context.Context, d Direction, bitsPerSecond int) error {
+	qdisc := []string{"pfifo", "limit", "1000"}
+	if bitsPerSecond > 0 {
+		qdisc = []string{"tbf", "rate", strconv.Itoa(bitsPerSecond) + "bit", "burst", "32kb", "latency", "400ms"}
 	}
 	var errs []error
 	for _, end := range []struct {
-		of            Direction
+		direction     Direction
 		netns, device string
-	}{{Out, n.Name, "eth0"}, {In, n.wan.name, n.plug}} {
-		if d&end.of != 0 {
-			at := []string{"-n", end.netns, "qdisc", "replace", "dev", end.device, "root"}
-			errs = append(errs, tool(ctx, "tc", append(at, queue...)...))
+	}{{Out, n.Name, "eth0"}, {In, n.wan.name, n.veth}} {
+		if d&end.direction != 0 {
+			args := []string{"-n", end.netns, "qdisc", "replace", "dev", end.device, "root"}
+			errs = append(errs, runCommand(ctx, "tc", append(args, qdisc...)...))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// Dial connects to an address, which must be numeric, as a process in the
-// namespace does.
+// Dial connects to a numeric address from inside the namespace.
 func (n *Netns) Dial(ctx context.Context, network, addr string) (conn net.Conn, err error) {
-	visit := n.visit(func() { conn, err = new(net.Dialer).DialContext(ctx, network, addr) })
-	return conn, errors.Join(visit, err)
+	enterErr := n.runInside(func() { conn, err = new(net.Dialer).DialContext(ctx, network, addr) })
+	return conn, errors.Join(enterErr, err)
 }
 
-// visit runs do on a thread that is in the namespace meanwhile. Sockets that do
-// opens belong to the namespace.
-func (n *Netns) visit(do func()) error {
-	there, err := os.Open("/run/netns/" + n.Name)
+// runInside calls do on a thread that has temporarily entered the namespace. Sockets that do opens belong
+// to the namespace.
+func (n *Netns) runInside(do func()) error {
+	targetNS, err := os.Open("/run/netns/" + n.Name)
 	if err != nil {
 		return err
 	}
-	defer there.Close()
+	defer targetNS.Close()
 	runtime.LockOSThread()
-	here, err := os.Open("/proc/thread-self/ns/net")
+	originalNS, err := os.Open("/proc/thread-self/ns/net")
 	if err == nil {
-		defer here.Close()
-		err = unix.Setns(int(there.Fd()), unix.CLONE_NEWNET)
+		defer originalNS.Close()
+		err = unix.Setns(int(targetNS.Fd()), unix.CLONE_NEWNET)
 	}
 	if err != nil {
 		runtime.UnlockOSThread()
 		return fmt.Errorf("enter %s: %w", n.Name, err)
 	}
 	do()
-	if err := unix.Setns(int(here.Fd()), unix.CLONE_NEWNET); err != nil {
-		return fmt.Errorf("leave %s: %w", n.Name, err) // locked, the thread ends with this goroutine
+	if err := unix.Setns(int(originalNS.Fd()), unix.CLONE_NEWNET); err != nil {
+		return fmt.Errorf("leave %s: %w", n.Name, err) // the thread stays locked, so it exits with this goroutine
 	}
 	runtime.UnlockOSThread()
 	return nil

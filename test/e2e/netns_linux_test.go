@@ -19,7 +19,7 @@ import (
 
 var (
 	stopFor      = flag.Duration("stop-for", 6*time.Second, "how long to stop the leader")
-	untilNoticed = flag.Bool("until-noticed", false, "cut the branch's line until it knows, which takes up to three heartbeats, 30 s")
+	untilNoticed = flag.Bool("until-noticed", false, "keep the branch partitioned until it detects that, which takes up to three heartbeats (30 s)")
 )
 
 func newWan(t *testing.T) *Wan {
@@ -40,23 +40,23 @@ func addNetns(t *testing.T, w *Wan) *Netns {
 	return n
 }
 
-// TestNetns_Lines: each direction is cut and healed by itself, and towards whom
-// it is asked for.
-func TestNetns_Lines(t *testing.T) {
+// TestNetns_CutAndHeal checks that each direction can be cut and healed independently, and only for the
+// given peers.
+func TestNetns_CutAndHeal(t *testing.T) {
 	w := newWan(t)
-	here, there, elsewhere := addNetns(t, w), addNetns(t, w), addNetns(t, w)
+	local, remote, unrelated := addNetns(t, w), addNetns(t, w), addNetns(t, w)
 	socket := func(n *Netns) net.PacketConn {
 		var conn net.PacketConn
 		var err error
-		must(t, n.visit(func() { conn, err = net.ListenPacket("udp", n.Host+":7000") }))
+		must(t, n.runInside(func() { conn, err = net.ListenPacket("udp", n.Host+":7000") }))
 		must(t, err)
 		t.Cleanup(func() { conn.Close() })
 		return conn
 	}
-	a, b := socket(here), socket(there)
-	carries := func(from, to net.PacketConn, patience time.Duration) bool {
+	a, b := socket(local), socket(remote)
+	delivers := func(from, to net.PacketConn, timeout time.Duration) bool {
 		t.Helper()
-		must(t, to.SetReadDeadline(time.Now().Add(patience)))
+		must(t, to.SetReadDeadline(time.Now().Add(timeout)))
 		_, err := from.WriteTo([]byte("hello"), to.LocalAddr())
 		must(t, err)
 		_, _, err = to.ReadFrom(make([]byte, 10))
@@ -64,38 +64,38 @@ func TestNetns_Lines(t *testing.T) {
 	}
 	const short, long = 50 * time.Millisecond, 10 * time.Second
 	for _, step := range []struct {
-		cut      Direction
-		from     []*Netns
-		out, in_ bool // is anything carried?
-	}{{Out, nil, false, true}, {In, nil, true, false}, {Both, nil, false, false}, {Both, []*Netns{there}, false, false}, {Both, []*Netns{elsewhere}, true, true}} {
-		must(t, here.Heal(t.Context(), Both))
-		must(t, here.Cut(t.Context(), step.cut, step.from...))
+		cut             Direction
+		from            []*Netns
+		wantOut, wantIn bool // whether packets get through
+	}{{Out, nil, false, true}, {In, nil, true, false}, {Both, nil, false, false}, {Both, []*Netns{remote}, false, false}, {Both, []*Netns{unrelated}, true, true}} {
+		must(t, local.Heal(t.Context(), Both))
+		must(t, local.Cut(t.Context(), step.cut, step.from...))
 		for name, c := range map[string]struct {
 			from, to net.PacketConn
 			want     bool
-		}{"out": {a, b, step.out}, "in": {b, a, step.in_}} {
-			patience := short
+		}{"out": {a, b, step.wantOut}, "in": {b, a, step.wantIn}} {
+			timeout := short
 			if c.want {
-				patience = long
+				timeout = long
 			}
-			if got := carries(c.from, c.to, patience); got != c.want {
-				t.Errorf("cut %d from %d others: %s carries: %v, want %v", step.cut, len(step.from), name, got, c.want)
+			if got := delivers(c.from, c.to, timeout); got != c.want {
+				t.Errorf("cut %d from %d others: %s delivered: got %v, want %v", step.cut, len(step.from), name, got, c.want)
 			}
 		}
 	}
 }
 
-// TestNetns_Rate: what is more than the bucket takes its time.
+// TestNetns_Rate checks that traffic beyond the burst size is rate limited.
 func TestNetns_Rate(t *testing.T) {
 	w := newWan(t)
-	here, there := addNetns(t, w), addNetns(t, w)
+	local, remote := addNetns(t, w), addNetns(t, w)
 	var l net.Listener
 	var err error
-	must(t, there.visit(func() { l, err = net.Listen("tcp", there.Host+":7000") }))
+	must(t, remote.runInside(func() { l, err = net.Listen("tcp", remote.Host+":7000") }))
 	must(t, err)
 	defer l.Close()
-	must(t, here.Rate(t.Context(), Out, 1_000_000))
-	c, err := here.Dial(t.Context(), "tcp", l.Addr().String())
+	must(t, local.LimitRate(t.Context(), Out, 1_000_000))
+	c, err := local.Dial(t.Context(), "tcp", l.Addr().String())
 	must(t, err)
 	defer c.Close()
 	s, err := l.Accept()
@@ -110,74 +110,75 @@ func TestNetns_Rate(t *testing.T) {
 		n += k
 	}
 	wg.Wait()
-	// 100 kB less the bucket of 32 KiB at 1 Mbit/s take 0.54 s.
+	// 100 kB minus the 32 KiB burst takes 0.54 s at 1 Mbit/s.
 	if took := time.Since(start); took < 400*time.Millisecond {
-		t.Errorf("100 kB took %v at 1 Mbit/s", took)
+		t.Errorf("100 kB took %v at 1 Mbit/s, want at least 400ms", took)
 	}
 }
 
-// TestNetns_Sweep: what a process that is gone has left is removed, with what
-// still runs in it.
+// TestNetns_Sweep checks that the namespaces of an exited process are removed, and that processes still
+// running in them are killed.
 func TestNetns_Sweep(t *testing.T) {
-	newWan(t) // skips
-	ended := exec.Command("true")
-	must(t, ended.Run())
-	left := fmt.Sprintf("%s%d-1", netnsPrefix, ended.Process.Pid)
-	must(t, tool(t.Context(), "ip", "netns", "add", left))
-	sleeper := exec.Command("ip", "netns", "exec", left, "sleep", "600")
+	newWan(t) // skips the test if namespaces are unavailable
+	exitedCmd := exec.Command("true")
+	must(t, exitedCmd.Run())
+	staleNetns := fmt.Sprintf("%s%d-1", netnsPrefix, exitedCmd.Process.Pid)
+	must(t, runCommand(t.Context(), "ip", "netns", "add", staleNetns))
+	sleeper := exec.Command("ip", "netns", "exec", staleNetns, "sleep", "600")
 	must(t, sleeper.Start())
-	must(t, Await(t.Context(), "the sleeper to be inside", func() (bool, error) {
-		pids, err := exec.Command("ip", "netns", "pids", left).Output()
+	must(t, Await(t.Context(), "the process to enter the namespace", func() (bool, error) {
+		pids, err := exec.Command("ip", "netns", "pids", staleNetns).Output()
 		return len(pids) > 0, err
 	}))
-	mine := newWan(t)
+	liveWan := newWan(t)
 	if err := sleeper.Wait(); err == nil || !strings.Contains(err.Error(), "killed") {
-		t.Errorf("the sleeper ended with %v", err)
+		t.Errorf("process in the stale namespace: got exit error %v, want it to be killed", err)
 	}
-	if _, err := os.Stat("/run/netns/" + left); err == nil {
-		t.Errorf("%s is still there", left)
+	if _, err := os.Stat("/run/netns/" + staleNetns); err == nil {
+		t.Errorf("stale namespace %s was not removed", staleNetns)
 	}
-	if _, err := os.Stat("/run/netns/" + mine.name); err != nil {
+	if _, err := os.Stat("/run/netns/" + liveWan.name); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestNetns_CutsAndPauses runs three masters and a branch in namespaces of their
-// own. The branch is cut off, both ways and one way, and edits go on there; the
-// leader is stopped, another leads, and it comes back. All is decided once, and
-// digests are equal.
+// TestNetns_CutsAndPauses runs three masters and a branch in separate namespaces. It partitions the branch
+// in both directions and in each single direction while edits continue there. It then pauses the leader,
+// waits for a new one, and resumes the old one. Every edit must be committed once, and all digests must
+// match.
 func TestNetns_CutsAndPauses(t *testing.T) {
 	t.Parallel()
 	w := newWan(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute+*stopFor)
 	defer cancel()
-	lines := map[string]*Netns{}
-	c := startAt(ctx, t, 3, func(name string) (Place, error) {
+	links := map[string]*Netns{}
+	c := startAt(ctx, t, 3, func(name string) (Location, error) {
 		n, err := w.Add(ctx)
-		lines[name] = n
-		return n.Place(), err
+		links[name] = n
+		return n.Location(), err
 	})
 	b := newBranch(ctx, t, c.Replicas[0], 2)
 	for _, d := range []Direction{Both, Out, In} {
-		b.cutOff(ctx, t, lines["r-lisbon"], d)
+		b.cutOff(ctx, t, links["r-lisbon"], d)
 	}
-	b.narrow(ctx, t, lines["r-lisbon"])
-	stopLeader(ctx, t, c, b)
+	b.throttle(ctx, t, links["r-lisbon"])
+	pauseLeader(ctx, t, c, b)
 	b.stop()
 	verify(ctx, t, c, b.writer, 0)
 }
 
-// startAt starts a cluster with a branch in lisbon, whose processes stand at places.
-func startAt(ctx context.Context, t *testing.T, masters int, place func(name string) (Place, error)) *Cluster {
+// startAt starts a cluster with a branch in lisbon, running each process at the location that locate
+// returns.
+func startAt(ctx context.Context, t *testing.T, masters int, locate func(name string) (Location, error)) *Cluster {
 	t.Helper()
-	return startSitesAt(ctx, t, masters, map[string][]string{"lisbon": {"iberia"}}, place)
+	return startSitesAt(ctx, t, masters, map[string][]string{"lisbon": {"iberia"}}, locate)
 }
 
-func startSitesAt(ctx context.Context, t *testing.T, masters int, sites map[string][]string, place func(name string) (Place, error)) *Cluster {
+func startSitesAt(ctx context.Context, t *testing.T, masters int, sites map[string][]string, locate func(name string) (Location, error)) *Cluster {
 	t.Helper()
-	bin, err := built()
+	bin, err := sharedBinary()
 	must(t, err)
-	c, err := NewClusterAt(ctx, bin, t.TempDir(), masters, sites, place)
+	c, err := NewClusterAt(ctx, bin, t.TempDir(), masters, sites, locate)
 	t.Cleanup(func() {
 		if err := c.Stop(); err != nil {
 			t.Error(err)
@@ -187,20 +188,20 @@ func startSitesAt(ctx context.Context, t *testing.T, masters int, sites map[stri
 	return c
 }
 
-// A branch is a replica where clerks write without pause.
+// A branch is a replica under continuous write load.
 type branch struct {
 	*writer
 	process *Process
-	stop    func() // of the clerks; returns when they have ended
+	stop    func() // stops the write loops and waits for them
 }
 
-func newBranch(ctx context.Context, t *testing.T, p *Process, clerks int) *branch {
+func newBranch(ctx context.Context, t *testing.T, p *Process, workers int) *branch {
 	t.Helper()
 	b := &branch{writer: newWriter(ctx, t, p, "branch", 0), process: p}
-	loop, cancel := context.WithCancel(ctx)
+	loopCtx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
-	for i := range clerks {
-		wg.Go(func() { b.run(loop, fmt.Sprintf("%s-clerk%d", p.Name, i)) })
+	for i := range workers {
+		wg.Go(func() { b.run(loopCtx, fmt.Sprintf("%s-worker%d", p.Name, i)) })
 	}
 	b.stop = func() { cancel(); wg.Wait() }
 	t.Cleanup(b.stop)
@@ -220,48 +221,46 @@ func (b *branch) awaitEdits(ctx context.Context, t *testing.T, n int) {
 	must(t, Await(ctx, fmt.Sprintf("%d edits", n), func() (bool, error) { return b.count() >= want, nil }))
 }
 
-// awaitDecided waits until every edit of until now is decided, as far as the
-// branch has heard.
-func (b *branch) awaitDecided(ctx context.Context, t *testing.T) {
+// awaitCommitted waits until the branch reports that all edits made so far are committed.
+func (b *branch) awaitCommitted(ctx context.Context, t *testing.T) {
 	t.Helper()
-	at, err := b.status(ctx)
+	initial, err := b.status(ctx)
 	must(t, err)
-	must(t, Await(ctx, "the masters' decisions", func() (bool, error) {
-		now, err := b.status(ctx)
-		return now.Decided >= at.Seq, err
+	must(t, Await(ctx, "the edits to be committed", func() (bool, error) {
+		current, err := b.status(ctx)
+		return current.CommittedSeq >= initial.Seq, err
 	}))
 }
 
-// cutOff cuts a direction of the branch's line, lets edits go on meanwhile, and
-// heals. Of what was sent before the cut the branch may still hear; no edit made
-// during it is decided, whichever way it is: what the branch sends needs an
-// acknowledgement.
-func (b *branch) cutOff(ctx context.Context, t *testing.T, line *Netns, d Direction) {
+// cutOff cuts one or both directions of the branch's link, lets edits continue, and heals the link. Edits
+// sent before the cut may still be confirmed. No edit made during the cut may be confirmed, in either
+// direction, because the branch needs an acknowledgment for what it sends.
+func (b *branch) cutOff(ctx context.Context, t *testing.T, link *Netns, d Direction) {
 	t.Helper()
-	b.awaitDecided(ctx, t)
-	must(t, line.Cut(ctx, d))
+	b.awaitCommitted(ctx, t)
+	must(t, link.Cut(ctx, d))
 	start, before := time.Now(), b.count()
-	b.awaitUndecided(ctx, t, 100)
+	b.awaitUncommitted(ctx, t, 100)
 	for *untilNoticed && b.connected(ctx, t) {
-		b.awaitUndecided(ctx, t, 10)
+		b.awaitUncommitted(ctx, t, 10)
 	}
-	edits, healed := b.count()-before, time.Now()
-	must(t, line.Heal(ctx, d))
-	b.awaitDecided(ctx, t)
-	t.Logf("cut %d for %v: %d edits meanwhile, decided %v after the heal", d, healed.Sub(start).Round(time.Millisecond), edits, time.Since(healed).Round(time.Millisecond))
+	edits, healedAt := b.count()-before, time.Now()
+	must(t, link.Heal(ctx, d))
+	b.awaitCommitted(ctx, t)
+	t.Logf("cut %d for %v: %d edits during the cut, committed %v after the heal", d, healedAt.Sub(start).Round(time.Millisecond), edits, time.Since(healedAt).Round(time.Millisecond))
 }
 
-// awaitUndecided waits until n more edits are acknowledged, and wants none of them to
-// be decided. What was made before may still be.
-func (b *branch) awaitUndecided(ctx context.Context, t *testing.T, n int) replica.Status {
+// awaitUncommitted waits until n more edits are acknowledged, and checks that none of them is committed.
+// Earlier edits may be.
+func (b *branch) awaitUncommitted(ctx context.Context, t *testing.T, n int) replica.Status {
 	t.Helper()
 	before, err := b.status(ctx)
 	must(t, err)
 	b.awaitEdits(ctx, t, n)
 	after, err := b.status(ctx)
 	must(t, err)
-	if after.Decided > before.Seq || after.Outbox.Entries < n {
-		t.Errorf("edit %d was made during a cut and is decided; %d wait", after.Decided, after.Outbox.Entries)
+	if after.CommittedSeq > before.Seq || after.Outbox.Entries < n {
+		t.Errorf("edit %d was made during a cut but is committed; %d are pending", after.CommittedSeq, after.Outbox.Entries)
 	}
 	return after
 }
@@ -273,33 +272,33 @@ func (b *branch) connected(ctx context.Context, t *testing.T) bool {
 	return s.Connected
 }
 
-// narrow lets a line of 512 kbit/s carry the edits for a while.
-func (b *branch) narrow(ctx context.Context, t *testing.T, line *Netns) {
+// throttle limits the link to 512 kbit/s until 100 more edits are committed.
+func (b *branch) throttle(ctx context.Context, t *testing.T, link *Netns) {
 	t.Helper()
-	must(t, line.Rate(ctx, Both, 512_000))
+	must(t, link.LimitRate(ctx, Both, 512_000))
 	b.awaitEdits(ctx, t, 100)
-	b.awaitDecided(ctx, t)
-	must(t, line.Rate(ctx, Both, 0))
+	b.awaitCommitted(ctx, t)
+	must(t, link.LimitRate(ctx, Both, 0))
 }
 
-// stopLeader stops the leading process for a while, as a machine that hangs.
-func stopLeader(ctx context.Context, t *testing.T, c *Cluster, b *branch) {
+// pauseLeader pauses the leader's process for a while, to simulate a hung machine.
+func pauseLeader(ctx context.Context, t *testing.T, c *Cluster, b *branch) {
 	t.Helper()
-	old, rest := leaderOf(ctx, t, c)
-	must(t, old.cmd.Process.Signal(syscall.SIGSTOP))
-	over := time.After(*stopFor)
-	resume := sync.OnceValue(func() error { return old.cmd.Process.Signal(syscall.SIGCONT) })
+	oldLeader, otherMasters := leaderOf(ctx, t, c)
+	must(t, oldLeader.cmd.Process.Signal(syscall.SIGSTOP))
+	pauseEnd := time.After(*stopFor)
+	resume := sync.OnceValue(func() error { return oldLeader.cmd.Process.Signal(syscall.SIGCONT) })
 	defer resume()
 	start := time.Now()
-	next, err := rest.Leader(ctx)
+	newLeader, err := otherMasters.Leader(ctx)
 	must(t, err)
-	elected := time.Since(start)
+	electionTime := time.Since(start)
 	b.awaitEdits(ctx, t, 100)
-	<-over
+	<-pauseEnd
 	must(t, resume())
-	awaitFollower(ctx, t, old)
-	resumed := time.Since(start)
-	b.awaitDecided(ctx, t)
-	t.Logf("%s stopped for %v: %s leads after %v, %s follows %v after the end, edits decided %v after it", old.Name, *stopFor, next.Name, elected.Round(time.Millisecond),
-		old.Name, (resumed - *stopFor).Round(time.Millisecond), (time.Since(start) - *stopFor).Round(time.Millisecond))
+	awaitFollower(ctx, t, oldLeader)
+	rejoinTime := time.Since(start)
+	b.awaitCommitted(ctx, t)
+	t.Logf("%s stopped for %v: %s became leader after %v, %s rejoined %v after resuming, edits were committed %v after resuming", oldLeader.Name, *stopFor, newLeader.Name, electionTime.Round(time.Millisecond),
+		oldLeader.Name, (rejoinTime - *stopFor).Round(time.Millisecond), (time.Since(start) - *stopFor).Round(time.Millisecond))
 }

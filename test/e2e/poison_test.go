@@ -18,17 +18,17 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A poisonous edit gives a record one of these names. In the binary of
-// buildPoisoned a master that judges the one runs out of memory, from which no
-// program recovers, and the other is judged without end.
+// A poison edit sets a record's name to one of these values. In the binary from buildPoisoned, a master
+// that evaluates the first runs out of memory, which is unrecoverable. Evaluating the second never
+// finishes.
 const (
 	poisonName  = "poison"
 	endlessName = "endless"
 )
 
-// bugs are what buildPoisoned replaces, by file. A master need not wait as long for
-// a decision as in earnest.
-var bugs = map[string]struct{ sound, spoiled string }{
+// bugs lists the source replacements that buildPoisoned makes, by file. The evaluation timeout is
+// shortened to speed up the test.
+var bugs = map[string]struct{ original, replacement string }{
 	"../../crm/decide/decide.go": {"	d := newDecider(v, m, env)\n", `	for _, op := range m.Ops {
 		for _, c := range op.Cells {
 			for env.Rev != crm.Pending && c.Value.Str() == "` + endlessName + `" {
@@ -40,10 +40,10 @@ var bugs = map[string]struct{ sound, spoiled string }{
 	}
 	d := newDecider(v, m, env)
 `},
-	"../../master/rehearsal.go": {"judgeLimit = 30 * time.Second", "judgeLimit = 2 * time.Second"},
+	"../../master/dryrun.go": {"dryRunTimeout = 30 * time.Second", "dryRunTimeout = 2 * time.Second"},
 }
 
-// buildPoisoned builds a binary with the bugs, by an overlay of the source.
+// buildPoisoned builds a binary that contains the bugs, using a source overlay.
 func buildPoisoned(ctx context.Context, t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -52,11 +52,11 @@ func buildPoisoned(ctx context.Context, t *testing.T) string {
 		path, err := filepath.Abs(name)
 		must(t, err)
 		source := string(readFile(t, path))
-		if strings.Count(source, bug.sound) != 1 {
-			t.Fatalf("%s does not read as it did: put the bug where the code went", path)
+		if strings.Count(source, bug.original) != 1 {
+			t.Fatalf("%s no longer contains the code to replace exactly once: update bugs to match the source", path)
 		}
 		replace[path] = filepath.Join(dir, filepath.Base(name))
-		must(t, os.WriteFile(replace[path], []byte(strings.Replace(source, bug.sound, bug.spoiled, 1)), 0o600))
+		must(t, os.WriteFile(replace[path], []byte(strings.Replace(source, bug.original, bug.replacement, 1)), 0o600))
 	}
 	list, err := json.Marshal(map[string]map[string]string{"Replace": replace})
 	must(t, err)
@@ -67,11 +67,10 @@ func buildPoisoned(ctx context.Context, t *testing.T) string {
 	return bin
 }
 
-// supervise starts each process again whenever it ends by itself, until ctx
-// ends, and counts how often.
-func supervise(ctx context.Context, t *testing.T, list []*Process) (deaths *atomic.Int64, wait func()) {
+// supervise restarts each process whenever it exits, until ctx is done, and counts the exits.
+func supervise(ctx context.Context, t *testing.T, list []*Process) (crashes *atomic.Int64, wait func()) {
 	var wg sync.WaitGroup
-	deaths = new(atomic.Int64)
+	crashes = new(atomic.Int64)
 	for _, p := range list {
 		wg.Go(func() {
 			for {
@@ -80,7 +79,7 @@ func supervise(ctx context.Context, t *testing.T, list []*Process) (deaths *atom
 					return
 				case <-p.exited:
 				}
-				deaths.Add(1)
+				crashes.Add(1)
 				if err := p.Start(); err != nil {
 					t.Errorf("start %s: %v", p.Name, err)
 					return
@@ -88,19 +87,18 @@ func supervise(ctx context.Context, t *testing.T, list []*Process) (deaths *atom
 			}
 		})
 	}
-	return deaths, wg.Wait
+	return crashes, wg.Wait
 }
 
-// TestPoison: edits that end the process of every master that judges them, or are
-// judged without end, at the head and in the middle of a branch's queue. All others are decided, each
-// poisonous one is rejected once and shown at the branch with its values, and the
-// masters can be started again afterwards.
+// TestPoison queues edits that crash or hang every master that evaluates them, at the front and in the
+// middle of a branch's outbox. All other edits must be committed. Each poison edit must be rejected once
+// and appear at the branch with its values, and the masters must be able to restart afterward.
 func TestPoison(t *testing.T) {
 	bin := buildPoisoned(t.Context(), t) // compiling takes minutes with a cold cache, so it is outside the timeout
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	const edits, masters = 24, 3
-	poisonous := map[int]string{0: poisonName, edits / 3: endlessName, edits / 2: poisonName}
+	poisonEdits := map[int]string{0: poisonName, edits / 3: endlessName, edits / 2: poisonName}
 	c, err := NewCluster(ctx, bin, t.TempDir(), masters, map[string][]string{"lisbon": {"iberia"}})
 	t.Cleanup(func() {
 		if err := c.Stop(); err != nil {
@@ -117,8 +115,8 @@ func TestPoison(t *testing.T) {
 	}
 	for i := range edits {
 		name := fmt.Sprint("edit ", i)
-		if poisonous[i] != "" {
-			name = poisonous[i]
+		if poisonEdits[i] != "" {
+			name = poisonEdits[i]
 		}
 		_, err := branch.Create(ctx, "account", api.Fields{"name": name, "territory": "iberia"}, 0)
 		must(t, err)
@@ -128,8 +126,8 @@ func TestPoison(t *testing.T) {
 	}
 
 	start := time.Now()
-	supervision, stop := context.WithCancel(ctx)
-	deaths, wait := supervise(supervision, t, c.Masters)
+	superviseCtx, stop := context.WithCancel(ctx)
+	crashes, wait := supervise(superviseCtx, t, c.Masters)
 	err = Await(ctx, "the outbox to drain", func() (bool, error) {
 		out, err := branch.Outbox(ctx)
 		return err == nil && len(out) == 0, err
@@ -138,13 +136,13 @@ func TestPoison(t *testing.T) {
 	stop()
 	wait()
 	must(t, err)
-	// Each master finds out by itself, but one that knows is enough.
-	if n, most := int(deaths.Load()), 2*masters*len(poisonous); n < 2*len(poisonous) || n > most {
-		t.Errorf("masters died %d times, want %d to %d", n, 2*len(poisonous), most)
+	// Each master detects a poison edit independently, but one detection is enough.
+	if n, maxCrashes := int(crashes.Load()), 2*masters*len(poisonEdits); n < 2*len(poisonEdits) || n > maxCrashes {
+		t.Errorf("masters died %d times, want %d to %d", n, 2*len(poisonEdits), maxCrashes)
 	}
-	t.Logf("%d edits, of which %d end a master: decided after %v and %d deaths of masters", edits, len(poisonous), took.Round(time.Millisecond), deaths.Load())
+	t.Logf("%d edits, of which %d crash a master: processed after %v and %d master crashes", edits, len(poisonEdits), took.Round(time.Millisecond), crashes.Load())
 
-	for _, p := range c.Masters { // they replay the log
+	for _, p := range c.Masters { // restart the masters, so that they replay the Raft log
 		if !p.hasExited() {
 			must(t, p.Kill())
 		}
@@ -153,45 +151,45 @@ func TestPoison(t *testing.T) {
 	for _, p := range c.Masters {
 		must(t, p.AwaitReady(ctx))
 	}
-	wantPoison(ctx, t, branch, edits, len(poisonous))
+	wantPoisonRejected(ctx, t, branch, edits, len(poisonEdits))
 	head := headOf(ctx, t, c)
 	for _, p := range c.Masters {
 		m, err := p.Client()
 		must(t, err)
 		must(t, awaitRev(ctx, m, head))
-		wantPoison(ctx, t, m, edits, len(poisonous))
+		wantPoisonRejected(ctx, t, m, edits, len(poisonEdits))
 	}
 	must(t, c.Stop())
 	compareDigests(t, c)
 }
 
-// wantPoison wants every edit but the poisonous ones at a node, and of those one
-// rejection each.
-func wantPoison(ctx context.Context, t *testing.T, at *client.Client, edits, poison int) {
+// wantPoisonRejected checks that a node has every edit except the poison ones, and one rejection for each
+// of those.
+func wantPoisonRejected(ctx context.Context, t *testing.T, conn *client.Client, edits, poisonCount int) {
 	t.Helper()
 	found := 0
-	for item, err := range at.List(ctx, "account", client.Query{Limit: 1000}) {
+	for item, err := range conn.List(ctx, "account", client.Query{Limit: 1000}) {
 		must(t, err)
 		var name string
 		must(t, json.Unmarshal(item.Fields["name"], &name))
 		if name == poisonName || name == endlessName {
-			t.Error("a poisonous edit took effect")
+			t.Error("a poison edit was applied")
 		}
 		if strings.HasPrefix(name, "edit ") {
 			found++
 		}
 	}
-	if found != edits-poison {
-		t.Errorf("%d accounts, want %d", found, edits-poison)
+	if found != edits-poisonCount {
+		t.Errorf("got %d accounts, want %d", found, edits-poisonCount)
 	}
-	list, err := at.Attention(ctx, client.Watch{})
+	list, err := conn.Reviews(ctx, client.ReviewQuery{})
 	must(t, err)
-	if len(list.Items) != poison {
-		t.Errorf("%d entries on the attention list, want %d", len(list.Items), poison)
+	if len(list.Items) != poisonCount {
+		t.Errorf("got %d review items, want %d", len(list.Items), poisonCount)
 	}
 	for _, a := range list.Items {
 		if a.Kind != "rejected" || a.Code != crm.CodePoison || len(a.Ops) != 1 || !slices.Contains([]string{`"` + poisonName + `"`, `"` + endlessName + `"`}, string(a.Ops[0].Fields["name"])) {
-			t.Errorf("on the attention list: %+v", a)
+			t.Errorf("unexpected review item: %+v", a)
 		}
 	}
 }

@@ -19,24 +19,23 @@ import (
 	"github.com/tradepost-crm/tradepost/test/testport"
 )
 
-// A Process is one tradepost node with a directory of its own. Its ports stay
-// the same over restarts.
+// A Process is one tradepost node with its own directory. It keeps its ports across restarts.
 type Process struct {
-	exited chan struct{} // closed when the process has ended and ended is set
-	ended  error
+	exited  chan struct{} // closed once the process has exited and exitErr is set
+	exitErr error
 
-	Name string
-	Dir  string
-	args []string
-	http string
-	sync string // where replicas reach it, if it serves any
-	bin  string
-	cmd  *exec.Cmd
-	log  *os.File
-	said int64 // bytes in log when the process was started
+	Name      string
+	Dir       string
+	args      []string
+	httpAddr  string
+	syncAddr  string // address that downstream replicas connect to
+	bin       string
+	cmd       *exec.Cmd
+	log       *os.File
+	logOffset int64 // size of log when the process last started
 
-	place  Place
-	client *http.Client
+	location Location
+	client   *http.Client
 }
 
 // freePorts returns n loopback addresses. They stay reserved until the test process exits, so that
@@ -51,37 +50,37 @@ func freePorts(n int) (out []string, err error) {
 	return out, nil
 }
 
-// newProcess gives a node a directory below base and ports, at a place.
-func newProcess(bin, base, name string, at Place) (*Process, error) {
-	ports, err := at.ports(3)
+// newProcess assigns a node its ports and a directory under base, at the given location.
+func newProcess(bin, base, name string, loc Location) (*Process, error) {
+	ports, err := loc.listenAddrs(3)
 	if err != nil {
 		return nil, err
 	}
-	p := &Process{Name: name, Dir: filepath.Join(cmp.Or(at.Base, base), name), bin: bin, http: ports[0], sync: ports[1]}
-	p.place, p.client = at, at.client(20*time.Second)
+	p := &Process{Name: name, Dir: filepath.Join(cmp.Or(loc.ParentDir, base), name), bin: bin, httpAddr: ports[0], syncAddr: ports[1]}
+	p.location, p.client = loc, loc.client(20*time.Second)
 	p.args = []string{"--dir", p.Dir, "--http", ports[0], "--sync", ports[1], "--raft", ports[2]}
-	if at.Host != "" {
-		p.args = append(p.args, "--web-proxy") // whose clients are on the same machine
+	if loc.Host != "" {
+		p.args = append(p.args, "--behind-proxy") // its clients are on the same machine
 	}
 	p.log, err = os.Create(filepath.Join(base, name+".log"))
 	return p, err
 }
 
-// run executes one command of the binary to its end and returns what it printed.
+// run runs a CLI command to completion and returns its standard output.
 func (p *Process) run(ctx context.Context, verb string, args ...string) (string, error) {
 	cmd := p.command(ctx, append(strings.Fields(verb), args...)...)
-	var errs bytes.Buffer
-	cmd.Stderr = &errs
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s %s: %w: %s", p.Name, verb, err, errs.String())
+		return "", fmt.Errorf("%s %s: %w: %s", p.Name, verb, err, stderr.String())
 	}
 	return strings.TrimSpace(string(out)), nil
 }
 
-// Start serves the directory.
+// Start runs `tradepost serve` on the node's directory.
 func (p *Process) Start() (err error) {
-	if p.said, err = p.log.Seek(0, io.SeekEnd); err != nil {
+	if p.logOffset, err = p.log.Seek(0, io.SeekEnd); err != nil {
 		return err
 	}
 	p.cmd = p.command(context.Background(), append([]string{"serve"}, p.args...)...)
@@ -91,20 +90,19 @@ func (p *Process) Start() (err error) {
 	}
 	p.exited = make(chan struct{})
 	go func() {
-		p.ended = p.cmd.Wait()
+		p.exitErr = p.cmd.Wait()
 		close(p.exited)
 	}()
 	return nil
 }
 
-// wait returns how the process ended, once it has.
+// wait waits for the process to exit and returns its exit error.
 func (p *Process) wait() error {
 	<-p.exited
-	return p.ended
+	return p.exitErr
 }
 
-// Kill ends the process with SIGKILL, as a power cut ends it as far as the
-// process can tell.
+// Kill stops the process with SIGKILL. To the process, this is the same as a power failure.
 func (p *Process) Kill() error {
 	if err := p.cmd.Process.Kill(); err != nil {
 		return err
@@ -116,7 +114,7 @@ func (p *Process) Kill() error {
 	return err
 }
 
-// Stop asks the process to end and waits for it.
+// Stop interrupts the process and waits for it to exit.
 func (p *Process) Stop() error {
 	if p.exited == nil || p.hasExited() {
 		return nil
@@ -139,11 +137,12 @@ func (p *Process) hasExited() bool {
 // Client returns a client of the node's API.
 func (p *Process) Client() (*client.Client, error) {
 	token, err := server.ReadAdminToken(p.Dir)
-	return &client.Client{BaseURL: "http://" + p.http, Token: token, HTTP: p.client}, err
+	return &client.Client{BaseURL: "http://" + p.httpAddr, Token: token, HTTP: p.client}, err
 }
 
-// Await polls until ok is true or ctx ends.
-func Await(ctx context.Context, what string, ok func() (bool, error)) error {
+// Await polls until ok returns true or ctx is done. An error from ok does not stop the polling; the last
+// one is included in the timeout error.
+func Await(ctx context.Context, description string, ok func() (bool, error)) error {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -153,13 +152,13 @@ func Await(ctx context.Context, what string, ok func() (bool, error)) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("wait for %s: %w (last: %v)", what, ctx.Err(), err)
+			return fmt.Errorf("wait for %s: %w (last: %v)", description, ctx.Err(), err)
 		case <-tick.C:
 		}
 	}
 }
 
-// AwaitReady waits until the node serves. It fails at once if the process ends.
+// AwaitReady waits until the node is ready. It fails immediately if the process exits.
 func (p *Process) AwaitReady(ctx context.Context) error {
 	c, err := p.Client()
 	if err != nil {
@@ -167,10 +166,10 @@ func (p *Process) AwaitReady(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return Await(ctx, p.Name+" to serve", func() (bool, error) {
+	return Await(ctx, p.Name+" to be ready", func() (bool, error) {
 		if p.hasExited() {
 			cancel()
-			return false, fmt.Errorf("the process has ended: %w; its log is %s", p.ended, p.log.Name())
+			return false, fmt.Errorf("the process exited: %w; its log is %s", p.exitErr, p.log.Name())
 		}
 		err := c.Ready(ctx)
 		return err == nil, err

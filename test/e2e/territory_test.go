@@ -14,46 +14,46 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// canaries are names that occur nowhere else: one territory each.
+// canaries maps each territory to a name that occurs nowhere else.
 var canaries = map[string]string{"iberia": "Quetzalcoatlus Conservas", "nordic": "Xylotrechus Fjordbruk", "levant": "Zyzzogeton Olive Press"}
 
-// TestTerritories_NoForeignByte: a replica granted one of three territories has
-// no byte of the others on its disk, and a territory it loses leaves none.
+// TestTerritories_NoForeignByte checks that a replica granted one of three territories stores no data from
+// the other two, and that revoking a territory leaves none of its data on disk.
 func TestTerritories_NoForeignByte(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	c := startCluster(ctx, t, t.TempDir(), 1, map[string][]string{"lisbon": {"iberia"}, "oslo": {"nordic"}, "haifa": {"levant"}})
-	head, err := c.Masters[0].Client()
+	masterClient, err := c.Masters[0].Client()
 	must(t, err)
 	for territory, name := range canaries {
-		a, err := head.Create(ctx, "account", api.Fields{"name": name, "territory": territory}, 0)
+		a, err := masterClient.Create(ctx, "account", api.Fields{"name": name, "territory": territory}, 0)
 		must(t, err)
-		_, err = head.Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID}, 0)
+		_, err = masterClient.Create(ctx, "contact", api.Fields{"last_name": name, "account": a.Item.ID}, 0)
 		must(t, err)
 	}
-	own := map[string]string{"r-lisbon": "iberia", "r-oslo": "nordic", "r-haifa": "levant"}
+	grants := map[string]string{"r-lisbon": "iberia", "r-oslo": "nordic", "r-haifa": "levant"}
 	for _, p := range c.Replicas {
 		client, err := p.Client()
 		must(t, err)
 		must(t, awaitRev(ctx, client, headOf(ctx, t, c)))
-		noFindings(ctx, t, p.Name, client)
+		wantNoFindings(ctx, t, p.Name, client)
 		for territory, name := range canaries {
-			if got := holds(t, p.Dir, name); got != (territory == own[p.Name]) {
-				t.Errorf("%s holds bytes of %s: %v", p.Name, territory, got)
+			if got := containsText(t, p.Dir, name); got != (territory == grants[p.Name]) {
+				t.Errorf("%s: data of territory %s on disk: got %v, want %v", p.Name, territory, got, !got)
 			}
 		}
 	}
-	loses(ctx, t, c, head)
+	revokeTerritory(ctx, t, c, masterClient)
 }
 
-// loses takes lisbon's territory away and waits for the proof of the purge.
-func loses(ctx context.Context, t *testing.T, c *Cluster, head *client.Client) {
+// revokeTerritory revokes lisbon's territory and waits for the purge receipt.
+func revokeTerritory(ctx context.Context, t *testing.T, c *Cluster, masterClient *client.Client) {
 	t.Helper()
-	if _, err := c.Masters[0].run(ctx, "territory revoke", at(c.Masters[0], "lisbon", "iberia", "--yes")...); err != nil {
+	if _, err := c.Masters[0].run(ctx, "territory revoke", adminArgs(c.Masters[0], "lisbon", "iberia", "--yes")...); err != nil {
 		t.Fatal(err)
 	}
-	must(t, Await(ctx, "the proof of the purge", func() (bool, error) {
-		page, _, err := head.Page(ctx, "purge", client.Query{Filter: `site == "lisbon" && territory == "iberia" && left == 0`})
+	must(t, Await(ctx, "the purge receipt", func() (bool, error) {
+		page, _, err := masterClient.Page(ctx, "purge", client.Query{Filter: `site == "lisbon" && territory == "iberia" && left == 0`})
 		return err == nil && len(page.Items) == 1, err
 	}))
 	for _, p := range c.Replicas {
@@ -62,12 +62,12 @@ func loses(ctx context.Context, t *testing.T, c *Cluster, head *client.Client) {
 		}
 		conn, err := p.Client()
 		must(t, err)
-		must(t, Await(ctx, "the freed pages to go", func() (bool, error) { return !holds(t, p.Dir, canaries["iberia"]), nil }))
-		noFindings(ctx, t, p.Name, conn)
+		must(t, Await(ctx, "the freed pages to be erased", func() (bool, error) { return !containsText(t, p.Dir, canaries["iberia"]), nil }))
+		wantNoFindings(ctx, t, p.Name, conn)
 	}
 }
 
-func noFindings(ctx context.Context, t *testing.T, name string, conn *client.Client) {
+func wantNoFindings(ctx context.Context, t *testing.T, name string, conn *client.Client) {
 	t.Helper()
 	findings, err := conn.Check(ctx)
 	must(t, err)
@@ -76,9 +76,9 @@ func noFindings(ctx context.Context, t *testing.T, name string, conn *client.Cli
 	}
 }
 
-// holds reports whether any file below dir contains the text, as written or
-// folded as the indexes keep it.
-func holds(t *testing.T, dir, text string) bool {
+// containsText reports whether any file under dir contains the text, either verbatim or folded as in the
+// indexes.
+func containsText(t *testing.T, dir, text string) bool {
 	t.Helper()
 	found := false
 	must(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -86,7 +86,7 @@ func holds(t *testing.T, dir, text string) bool {
 			return err
 		}
 		b, err := os.ReadFile(path)
-		if os.IsNotExist(err) { // the node runs, and has renamed a temporary file
+		if os.IsNotExist(err) { // the running node renamed a temporary file
 			return nil
 		}
 		for _, s := range append([]string{text, crm.FoldText(text)}, crm.Words(text)...) {

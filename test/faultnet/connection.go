@@ -7,16 +7,16 @@ import (
 	"sync"
 )
 
-// A connection is a client's, with the one to the target that goes with it.
+// A connection pairs a client connection with its connection to the target.
 type connection struct {
 	proxy  *Proxy
 	number uint64
-	ctx    context.Context // ends when the connection is over
+	ctx    context.Context // canceled when the connection closes
 	cancel context.CancelFunc
 
-	mu   sync.Mutex // protects what follows
-	ends []net.Conn // the client's and, once dialed, the target's
-	over bool
+	mu     sync.Mutex // protects what follows
+	ends   []net.Conn // the connection to the client and, once dialed, the one to the target
+	closed bool
 }
 
 func (p *Proxy) openStream() error {
@@ -24,7 +24,7 @@ func (p *Proxy) openStream() error {
 	if err != nil {
 		return err
 	}
-	p.addr, p.close = l.Addr(), l.Close
+	p.addr, p.closeListener = l.Addr(), l.Close
 	p.wg.Go(func() { p.accept(l) })
 	return nil
 }
@@ -37,7 +37,7 @@ func (p *Proxy) accept(l net.Listener) {
 		}
 		c := p.newConnection(conn)
 		p.wg.Go(func() {
-			defer p.forget(c)
+			defer p.remove(c)
 			c.run()
 		})
 	}
@@ -51,23 +51,22 @@ func (p *Proxy) newConnection(client net.Conn) *connection {
 	c.number = uint64(p.counts.Connections)
 	p.counts.Connections++
 	p.counts.Open++
-	p.live[c] = true
-	if p.ctx.Err() != nil { // Close has seen to all others
-		c.shut()
+	p.openConns[c] = true
+	if p.ctx.Err() != nil { // Close has already closed the other connections
+		c.closeEnds()
 	}
 	return c
 }
 
-func (p *Proxy) forget(c *connection) {
-	c.shut()
+func (p *Proxy) remove(c *connection) {
+	c.closeEnds()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.live, c)
+	delete(p.openConns, c)
 	p.counts.Open--
 }
 
-// run dials the target as soon as a handshake would get through, and passes on
-// what comes until both directions have ended.
+// run dials the target as soon as both directions are clear, and forwards data until both have ended.
 func (c *connection) run() {
 	if !c.proxy.awaitOpen(c.ctx) {
 		return
@@ -84,38 +83,38 @@ func (c *connection) run() {
 		return
 	}
 	client := c.ends[0]
-	there, back := newLane(c, up, client, target), newLane(c, down, target, client)
-	there.other, back.other = back, there
+	toTarget, toClient := newLane(c, up, client, target), newLane(c, down, target, client)
+	toTarget.reverse, toClient.reverse = toClient, toTarget
 	var wg sync.WaitGroup
-	for _, l := range []*lane{there, back} {
+	for _, l := range []*lane{toTarget, toClient} {
 		wg.Go(l.read)
 		wg.Go(l.write)
 	}
 	wg.Wait()
 }
 
-// awaitOpen waits until neither direction is cut or a black hole; false means
-// that ctx ended first.
+// awaitOpen waits until neither direction is cut or a black hole. It returns false if ctx ends first.
 func (p *Proxy) awaitOpen(ctx context.Context) bool {
 	for {
-		there, back := p.view(up), p.view(down)
-		if there.Flow == Clear && back.Flow == Clear {
+		toTarget, toClient := p.faultSnapshot(up), p.faultSnapshot(down)
+		if toTarget.Flow == Clear && toClient.Flow == Clear {
 			return ctx.Err() == nil
 		}
 		select {
 		case <-ctx.Done():
 			return false
-		case <-there.changed:
-		case <-back.changed:
+		case <-toTarget.changed:
+		case <-toClient.changed:
 		}
 	}
 }
 
-// attach makes the target part of the connection, unless that is over.
+// attach adds the target to the connection. If the connection is closed, it closes the target and returns
+// false.
 func (c *connection) attach(target net.Conn) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.over {
+	if c.closed {
 		target.Close()
 		return false
 	}
@@ -125,7 +124,7 @@ func (c *connection) attach(target net.Conn) bool {
 
 // reset ends the connection with a reset to both peers.
 func (c *connection) reset() {
-	if c.finish(func(end net.Conn) {
+	if c.closeWith(func(end net.Conn) {
 		if tcp, ok := end.(interface{ SetLinger(sec int) error }); ok {
 			_ = tcp.SetLinger(0) // fails only on a socket that is closed already
 		}
@@ -134,18 +133,17 @@ func (c *connection) reset() {
 	}
 }
 
-// shut closes both ends as they are.
-func (c *connection) shut() { c.finish(func(net.Conn) {}) }
+// closeEnds closes both ends without forcing a reset.
+func (c *connection) closeEnds() { c.closeWith(func(net.Conn) {}) }
 
-// finish closes both ends after preparing them, once; false means that they were
-// closed before.
-func (c *connection) finish(prepare func(net.Conn)) bool {
+// closeWith calls prepare on both ends and closes them. It returns false if they were already closed.
+func (c *connection) closeWith(prepare func(net.Conn)) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.over {
+	if c.closed {
 		return false
 	}
-	c.over = true
+	c.closed = true
 	c.cancel()
 	for _, end := range c.ends {
 		prepare(end)
@@ -154,8 +152,7 @@ func (c *connection) finish(prepare func(net.Conn)) bool {
 	return true
 }
 
-// closeWrite ends the stream to a peer, and leaves the one from it open where
-// the connection can.
+// closeWrite half-closes c, or closes it fully if half-close is not supported.
 func closeWrite(c net.Conn) {
 	half, ok := c.(interface{ CloseWrite() error })
 	if !ok || errors.Is(half.CloseWrite(), errors.ErrUnsupported) {

@@ -8,18 +8,16 @@ import (
 	"time"
 )
 
-// maxSessions bounds the UDP sessions of a proxy. The one unused for longest
-// makes room for a new one.
+// maxSessions limits the UDP sessions of a proxy. The least recently used session is evicted.
 const maxSessions = 256
 
-// A session is what one UDP client sends through the proxy, with a socket of its
-// own to the target, as a NAT keeps it.
+// A session is the traffic of one UDP client. As in a NAT, it has its own socket to the target.
 type session struct {
 	proxy    *Proxy
 	target   net.Conn
 	cancel   context.CancelFunc
-	up, down *mailbox
-	used     uint64 // number of the latest datagram from the client
+	up, down *delayQueue
+	lastUsed uint64 // number of the latest datagram from the client
 }
 
 func (p *Proxy) openPacket() error {
@@ -27,12 +25,12 @@ func (p *Proxy) openPacket() error {
 	if err != nil {
 		return err
 	}
-	p.addr, p.close = conn.LocalAddr(), conn.Close
+	p.addr, p.closeListener = conn.LocalAddr(), conn.Close
 	p.wg.Go(func() { p.receive(conn) })
 	return nil
 }
 
-// receive sorts the clients' datagrams into sessions.
+// receive reads datagrams from the clients and queues each in its sender's session.
 func (p *Proxy) receive(conn net.PacketConn) {
 	sessions := map[string]*session{}
 	var wg sync.WaitGroup
@@ -43,13 +41,13 @@ func (p *Proxy) receive(conn net.PacketConn) {
 		}
 	}()
 	buf := make([]byte, 64<<10)
-	for clock := uint64(1); ; clock++ {
+	for seq := uint64(1); ; seq++ {
 		n, from, err := conn.ReadFrom(buf)
 		if err != nil {
 			if p.ctx.Err() != nil {
 				return
 			}
-			continue // what an ICMP message left on the socket
+			continue // a socket error caused by an ICMP message
 		}
 		s, ok := sessions[from.String()]
 		if !ok {
@@ -57,22 +55,22 @@ func (p *Proxy) receive(conn net.PacketConn) {
 				p.count(func(c *Counts) { c.Refused++ })
 				continue
 			}
-			evict(sessions)
+			evictOldest(sessions)
 			sessions[from.String()] = s
 		}
-		s.used = clock
+		s.lastUsed = seq
 		s.up.send(append([]byte(nil), buf[:n]...))
 	}
 }
 
-// evict makes room for one more session.
-func evict(sessions map[string]*session) {
+// evictOldest closes the least recently used session if there are already maxSessions.
+func evictOldest(sessions map[string]*session) {
 	if len(sessions) < maxSessions {
 		return
 	}
 	var oldest string
 	for key, s := range sessions {
-		if oldest == "" || s.used < sessions[oldest].used {
+		if oldest == "" || s.lastUsed < sessions[oldest].lastUsed {
 			oldest = key
 		}
 	}
@@ -94,8 +92,8 @@ func (p *Proxy) newSession(conn net.PacketConn, client net.Addr, wg *sync.WaitGr
 	s := &session{proxy: p, target: target}
 	ctx, cancel := context.WithCancel(p.ctx)
 	s.cancel = cancel
-	s.up = newMailbox(p, number, up, func(b []byte) error { _, err := target.Write(b); return err })
-	s.down = newMailbox(p, number, down, func(b []byte) error { _, err := conn.WriteTo(b, client); return err })
+	s.up = newDelayQueue(p, number, up, func(b []byte) error { _, err := target.Write(b); return err })
+	s.down = newDelayQueue(p, number, down, func(b []byte) error { _, err := conn.WriteTo(b, client); return err })
 	wg.Go(func() { s.up.deliver(ctx) })
 	wg.Go(func() { s.down.deliver(ctx) })
 	wg.Go(func() {
@@ -105,7 +103,7 @@ func (p *Proxy) newSession(conn net.PacketConn, client net.Addr, wg *sync.WaitGr
 	return s, nil
 }
 
-// receive takes the target's answers.
+// receive reads the target's responses.
 func (s *session) receive(ctx context.Context) {
 	buf := make([]byte, 64<<10)
 	for {
@@ -113,7 +111,7 @@ func (s *session) receive(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		if err == nil { // else the target was not there when a datagram came
+		if err == nil { // an error means that the target was not listening when a datagram arrived
 			s.down.send(append([]byte(nil), buf[:n]...))
 		}
 	}
@@ -124,133 +122,132 @@ func (s *session) close() {
 	s.target.Close()
 }
 
-// A mailbox holds the datagrams of one direction of a session that are on their
-// way, and hands each over when it arrives.
-type mailbox struct {
-	proxy *Proxy
-	way   way
-	hand  func([]byte) error
-	wake  chan struct{} // holds one token when there is something new
+// A delayQueue holds the in-flight datagrams of one direction of a session, and delivers each at its
+// arrival time.
+type delayQueue struct {
+	proxy     *Proxy
+	direction direction
+	write     func([]byte) error
+	wake      chan struct{} // signals that a datagram was queued
 
-	mu    sync.Mutex // protects what follows
-	road  road
-	queue arrivals
-	held  int // bytes in queue
+	mu          sync.Mutex // protects what follows
+	shaper      shaper
+	queue       arrivalHeap
+	queuedBytes int // bytes in queue
 }
 
-func newMailbox(p *Proxy, number uint64, w way, hand func([]byte) error) *mailbox {
-	return &mailbox{proxy: p, way: w, hand: hand, wake: make(chan struct{}, 1), road: newRoad(p.cfg.Seed, number, w)}
+func newDelayQueue(p *Proxy, number uint64, dir direction, write func([]byte) error) *delayQueue {
+	return &delayQueue{proxy: p, direction: dir, write: write, wake: make(chan struct{}, 1), shaper: newShaper(p.cfg.Seed, number, dir)}
 }
 
-// send puts a datagram on its way, if it is to arrive.
-func (m *mailbox) send(data []byte) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	f := m.road.datagram(time.Now(), m.proxy.view(m.way).Line, len(data))
-	held := 0
-	for _, at := range f.arrivals {
-		if m.held+len(data)+pieceCost > m.proxy.cfg.Window {
+// send queues a datagram unless it is lost.
+func (q *delayQueue) send(data []byte) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	scheduled := q.shaper.scheduleDatagram(time.Now(), q.proxy.faultSnapshot(q.direction).Link, len(data))
+	copies := 0
+	for _, at := range scheduled.arrivals {
+		if q.queuedBytes+len(data)+chunkOverhead > q.proxy.cfg.Window {
 			break
 		}
-		held++
-		m.held += len(data) + pieceCost
-		heap.Push(&m.queue, arrival{data, at, m.queue.next()})
+		copies++
+		q.queuedBytes += len(data) + chunkOverhead
+		heap.Push(&q.queue, arrival{data, at, q.queue.next()})
 	}
-	m.count(func(c *LineCounts) {
+	q.count(func(c *LinkCounts) {
 		switch {
-		case len(f.arrivals) == 0:
+		case len(scheduled.arrivals) == 0:
 			c.Lost++
-		case held == 0:
+		case copies == 0:
 			c.Overflowed++
 		}
-		if f.reordered {
+		if scheduled.reordered {
 			c.Reordered++
 		}
-		if held == 2 {
+		if copies == 2 {
 			c.Duplicated++
 		}
 	})
 	select {
-	case m.wake <- struct{}{}:
+	case q.wake <- struct{}{}:
 	default:
 	}
 }
 
-// deliver hands datagrams over until ctx ends.
-func (m *mailbox) deliver(ctx context.Context) {
+// deliver delivers datagrams until ctx ends.
+func (q *delayQueue) deliver(ctx context.Context) {
 	for ctx.Err() == nil {
-		data, wait, ok := m.due()
+		data, wait, ok := q.popDue()
 		if ok {
-			m.arrive(data)
+			q.arrive(data)
 			continue
 		}
 		t := time.NewTimer(wait)
 		select {
 		case <-ctx.Done():
-		case <-m.wake:
+		case <-q.wake:
 		case <-t.C:
 		}
 		t.Stop()
 	}
 }
 
-// arrive hands a datagram over unless the line is cut by now.
-func (m *mailbox) arrive(data []byte) {
-	if m.proxy.view(m.way).Flow != Clear || m.hand(data) != nil {
-		m.count(func(c *LineCounts) { c.Lost++ })
+// arrive delivers a datagram, unless the link is no longer clear.
+func (q *delayQueue) arrive(data []byte) {
+	if q.proxy.faultSnapshot(q.direction).Flow != Clear || q.write(data) != nil {
+		q.count(func(c *LinkCounts) { c.Lost++ })
 		return
 	}
-	m.count(func(c *LineCounts) { c.Bytes += int64(len(data)) })
+	q.count(func(c *LinkCounts) { c.Bytes += int64(len(data)) })
 }
 
-// due takes the first datagram out if it has arrived, and otherwise says how long
-// to wait for it.
-func (m *mailbox) due() (data []byte, wait time.Duration, ok bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if len(m.queue.list) == 0 {
+// popDue removes and returns the first datagram if it has arrived. Otherwise it returns the time to wait.
+func (q *delayQueue) popDue() (data []byte, wait time.Duration, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.queue.list) == 0 {
 		return nil, time.Hour, false
 	}
-	if wait := time.Until(m.queue.list[0].at); wait > 0 {
+	if wait := time.Until(q.queue.list[0].at); wait > 0 {
 		return nil, wait, false
 	}
-	a := heap.Pop(&m.queue).(arrival)
-	m.held -= len(a.data) + pieceCost
+	a := heap.Pop(&q.queue).(arrival)
+	q.queuedBytes -= len(a.data) + chunkOverhead
 	return a.data, 0, true
 }
 
-func (m *mailbox) count(add func(*LineCounts)) {
-	m.proxy.count(func(c *Counts) { add(c.line(m.way)) })
+func (q *delayQueue) count(add func(*LinkCounts)) {
+	q.proxy.count(func(c *Counts) { add(c.link(q.direction)) })
 }
 
-// An arrival is a datagram on its way.
+// An arrival is a datagram in flight.
 type arrival struct {
 	data  []byte
 	at    time.Time
-	order uint64 // in which datagrams of one time arrive
+	order uint64 // breaks ties between equal arrival times
 }
 
-// arrivals is a heap, the next arrival first.
-type arrivals struct {
+// An arrivalHeap is a min-heap of datagrams, ordered by arrival time.
+type arrivalHeap struct {
 	list []arrival
 	sent uint64
 }
 
-func (a *arrivals) next() uint64 {
+func (a *arrivalHeap) next() uint64 {
 	a.sent++
 	return a.sent
 }
 
-func (a *arrivals) Len() int { return len(a.list) }
-func (a *arrivals) Less(i, j int) bool {
+func (a *arrivalHeap) Len() int { return len(a.list) }
+func (a *arrivalHeap) Less(i, j int) bool {
 	if !a.list[i].at.Equal(a.list[j].at) {
 		return a.list[i].at.Before(a.list[j].at)
 	}
 	return a.list[i].order < a.list[j].order
 }
-func (a *arrivals) Swap(i, j int) { a.list[i], a.list[j] = a.list[j], a.list[i] }
-func (a *arrivals) Push(x any)    { a.list = append(a.list, x.(arrival)) }
-func (a *arrivals) Pop() any {
+func (a *arrivalHeap) Swap(i, j int) { a.list[i], a.list[j] = a.list[j], a.list[i] }
+func (a *arrivalHeap) Push(x any)    { a.list = append(a.list, x.(arrival)) }
+func (a *arrivalHeap) Pop() any {
 	last := a.list[len(a.list)-1]
 	a.list = a.list[:len(a.list)-1]
 	return last

@@ -45,11 +45,11 @@ func TestDatagrams_Sessions(t *testing.T) {
 	a := receive(t, target, "one")
 	write(t, second, "two")
 	b := receive(t, target, "two")
-	for _, answer := range []struct {
+	for _, reply := range []struct {
 		to   net.Addr
 		text string
 	}{{b, "to two"}, {a, "to one"}} {
-		_, err := target.WriteTo([]byte(answer.text), answer.to)
+		_, err := target.WriteTo([]byte(reply.text), reply.to)
 		must(t, err)
 	}
 	read(t, first, "to one")
@@ -59,56 +59,56 @@ func TestDatagrams_Sessions(t *testing.T) {
 
 func TestDatagrams_LostDuplicatedReordered(t *testing.T) {
 	p, client, target := openUDP(t, Config{Seed: 1})
-	send := func(text string, f Line) {
+	send := func(text string, f Link) {
 		t.Helper()
-		must(t, p.Spoil(Faults{Up: f}))
-		before := seen(p)
+		must(t, p.SetFaults(Faults{Up: f}))
+		before := faultCount(p)
 		write(t, client, text)
-		eventually(t, func() bool { return seen(p) > before })
+		eventually(t, func() bool { return faultCount(p) > before })
 	}
-	send("lost", Line{Loss: 1})
-	send("cut off", Line{Flow: Cut})
-	send("swallowed", Line{Flow: BlackHole})
-	send("held back", Line{Reorder: 1, ReorderBy: time.Second})
-	send("double", Line{Duplicate: 1})
-	must(t, p.Spoil(Faults{}))
+	send("lost", Link{Loss: 1})
+	send("cut off", Link{Flow: Cut})
+	send("swallowed", Link{Flow: BlackHole})
+	send("held back", Link{Reorder: 1, ReorderBy: time.Second})
+	send("double", Link{Duplicate: 1})
+	must(t, p.SetFaults(Faults{}))
 	for _, want := range []string{"double", "double", "held back"} {
 		receive(t, target, want)
 	}
 	if c := p.Counts().Up; c.Lost != 3 || c.Reordered != 1 || c.Duplicated != 1 {
-		t.Errorf("counted %+v", c)
+		t.Errorf("got counts %+v, want 3 lost, 1 reordered and 1 duplicated", c)
 	}
 }
 
-// seen counts the datagrams whose fate is known.
-func seen(p *Proxy) int64 {
+// faultCount counts the datagrams that were lost, reordered or duplicated.
+func faultCount(p *Proxy) int64 {
 	c := p.Counts().Up
 	return c.Lost + c.Reordered + c.Duplicated
 }
 
-// TestDatagrams_Window: what does not fit is lost, like in a router's queue.
+// Datagrams that exceed the window are dropped, as in a router's queue.
 func TestDatagrams_Window(t *testing.T) {
-	p, client, _ := openUDP(t, Config{Window: 5000, Faults: Faults{Up: Line{Delay: time.Hour}}})
+	p, client, _ := openUDP(t, Config{Window: 5000, Faults: Faults{Up: Link{Delay: time.Hour}}})
 	for range 10 {
 		write(t, client, fmt.Sprintf("%1000d", 1))
 	}
 	eventually(t, func() bool { return p.Counts().Up.Overflowed == 6 })
 }
 
-// TestDatagrams_Evict: the session unused for longest makes room.
+// The least recently used session is evicted.
 func TestDatagrams_Evict(t *testing.T) {
 	p, _, target := openUDP(t, Config{})
 	for i := range maxSessions + 10 {
 		c, err := net.Dial("udp", p.Addr())
 		must(t, err)
 		write(t, c, "hello")
-		defer c.Close() // until the end, so that no two have one port
+		defer c.Close() // keep it open so that its port is not reused
 		receive(t, target, "hello")
 		if i >= maxSessions {
 			eventually(t, func() bool { return p.Counts().Open <= maxSessions })
 		}
 	}
 	if c := p.Counts(); c.Connections != maxSessions+10 {
-		t.Errorf("counted %+v", c)
+		t.Errorf("got counts %+v, want %d connections", c, maxSessions+10)
 	}
 }

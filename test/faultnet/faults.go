@@ -5,60 +5,58 @@ import (
 	"time"
 )
 
-// Faults are what a proxy does to the traffic in each direction. The zero value
-// passes everything on unchanged.
+// Faults configures the faults in each direction. The zero value forwards all traffic unchanged.
 type Faults struct {
-	Up   Line // from those who connect to the proxy to the target
-	Down Line // from the target back
+	Up   Link // client to target
+	Down Link // target to client
 }
 
-// A Line is what one direction suffers. Shares are probabilities from 0 to 1.
-type Line struct {
-	Delay  time.Duration // each segment or datagram is late by this much
-	Jitter time.Duration // and by up to this much more, uniformly drawn
+// A Link holds the faults of one direction. Probabilities range from 0 to 1.
+type Link struct {
+	Delay  time.Duration // added to each segment or datagram
+	Jitter time.Duration // maximum extra delay, uniformly distributed
 
-	Rate  int // bytes a second that the line carries; 0: no limit
-	Burst int // bytes that pass at once after a pause (token bucket); 0: 16 KiB
+	Rate  int // bytes per second; 0 means unlimited
+	Burst int // token bucket size in bytes; 0 means 16 KiB
 
-	Loss float64       // share of datagrams that vanish, or of TCP segments that stall the stream for RTO
-	RTO  time.Duration // first retransmission timeout; 0: 200 ms, Linux's least
+	Loss float64       // probability that a datagram is dropped, or that a TCP segment stalls the stream for RTO
+	RTO  time.Duration // initial retransmission timeout; 0 means 200 ms, the Linux minimum
 
-	Reorder   float64 // UDP: share of datagrams held back for ReorderBy, so that later ones pass them
+	Reorder   float64 // UDP: probability that a datagram is delayed by ReorderBy, so that later ones overtake it
 	ReorderBy time.Duration
-	Duplicate float64 // UDP: share of datagrams that arrive twice
+	Duplicate float64 // UDP: probability that a datagram arrives twice
 
 	Flow Flow
 
-	End   End   // what happens once After bytes have passed
-	After int64 // counted by connection from the change of the faults, or from its start if that is later
+	End           End   // how the connection ends once EndAfterBytes bytes have been forwarded
+	EndAfterBytes int64 // counted per connection, from its start or the last change of faults, whichever is later
 }
 
-// Flow says whether a line carries anything.
+// Flow specifies whether a link forwards traffic.
 type Flow int
 
 const (
-	// Clear lines carry.
+	// Clear forwards traffic.
 	Clear Flow = iota
-	// Cut lines hold a stream's bytes until they are clear again, as TCP's
-	// retransmissions do; datagrams are lost.
+	// Cut buffers a stream's bytes until the link is clear again, as TCP retransmission does. Datagrams are
+	// lost.
 	Cut
-	// BlackHole lines swallow: bytes are taken and vanish, and neither an end nor
-	// a reset comes through. A connection that lost bytes so stays a black hole in
-	// that direction when the line is clear again, because a stream cannot have a
-	// gap. A black hole one way only is a half-open connection.
+	// BlackHole accepts and discards bytes, and forwards neither EOF nor resets. A connection that lost bytes
+	// this way stays dead in that direction after the link is clear again, because a stream cannot have a gap.
+	// A black hole in one direction simulates a half-open connection.
 	BlackHole
 )
 
-// End says how a connection ends by itself.
+// End specifies how the proxy terminates a connection.
 type End int
 
 const (
-	// Endless connections end when a peer ends them.
-	Endless End = iota
-	// Reset: both peers get a reset, and what waits in the proxy is lost.
+	// KeepOpen leaves the connection open until a peer closes it.
+	KeepOpen End = iota
+	// Reset sends both peers a reset and discards buffered data.
 	Reset
-	// Truncate: the receiver reads After bytes and then the end of the stream; the
-	// sender reads the end of its stream too, and what it still sends is ignored.
+	// Truncate delivers EndAfterBytes bytes to the receiver, followed by EOF. The sender also reads EOF, and
+	// its further writes are discarded.
 	Truncate
 )
 
@@ -68,37 +66,37 @@ const (
 	segmentSize  = 1448 // bytes of a TCP segment on Ethernet with timestamps
 )
 
-// check says what is wrong with the values of a line.
-func (l Line) check() error {
-	for name, share := range map[string]float64{"Loss": l.Loss, "Reorder": l.Reorder, "Duplicate": l.Duplicate} {
-		if !(share >= 0 && share <= 1) {
-			return fmt.Errorf("%s is %v; give a share from 0 to 1", name, share)
+// validate returns an error if a setting is out of range.
+func (l Link) validate() error {
+	for name, probability := range map[string]float64{"Loss": l.Loss, "Reorder": l.Reorder, "Duplicate": l.Duplicate} {
+		if !(probability >= 0 && probability <= 1) {
+			return fmt.Errorf("%s is %v; want a probability from 0 to 1", name, probability)
 		}
 	}
 	for name, v := range map[string]int64{
 		"Delay": int64(l.Delay), "Jitter": int64(l.Jitter), "Rate": int64(l.Rate), "Burst": int64(l.Burst),
-		"RTO": int64(l.RTO), "ReorderBy": int64(l.ReorderBy), "After": l.After,
+		"RTO": int64(l.RTO), "ReorderBy": int64(l.ReorderBy), "After": l.EndAfterBytes,
 	} {
 		if v < 0 {
-			return fmt.Errorf("%s is negative; give 0 or more", name)
+			return fmt.Errorf("%s is negative; want 0 or more", name)
 		}
 	}
-	if l.Flow < Clear || l.Flow > BlackHole || l.End < Endless || l.End > Truncate {
+	if l.Flow < Clear || l.Flow > BlackHole || l.End < KeepOpen || l.End > Truncate {
 		return fmt.Errorf("flow %d or end %d does not exist", l.Flow, l.End)
 	}
 	return nil
 }
 
-// A way is one of the two directions.
-type way int
+// A direction is up (client to target) or down.
+type direction int
 
 const (
-	up way = iota
+	up direction = iota
 	down
 )
 
-func (f Faults) line(w way) Line {
-	if w == up {
+func (f Faults) link(dir direction) Link {
+	if dir == up {
 		return f.Up
 	}
 	return f.Down

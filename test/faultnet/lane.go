@@ -11,126 +11,125 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// A lane is one direction of one TCP connection. Its read takes what comes from
-// src, as long as the window has room, and its write hands it to dst when it has
-// arrived.
+// A lane is one direction of one TCP connection. Its read method queues data from src while the window has
+// room, and its write method delivers the data to dst at its arrival time.
 type lane struct {
-	conn     *connection
-	way      way
-	src, dst net.Conn
-	other    *lane
-	road     road                // read's own
-	window   *semaphore.Weighted // bytes that may still enter
-	queue    chan piece
+	conn      *connection
+	direction direction
+	src, dst  net.Conn
+	reverse   *lane
+	shaper    shaper              // used only by read
+	window    *semaphore.Weighted // free buffer space, in bytes
+	queue     chan chunk
 
-	gone   atomic.Bool // whatever comes from now on vanishes
-	change uint64      // write's own: the change of the faults since which passed counts
-	passed int64
+	discarding     atomic.Bool // discard all further data
+	generation     uint64      // used only by write: the generation of the faults under which forwardedBytes was counted
+	forwardedBytes int64
 }
 
-// A piece of a stream: bytes, or its end.
-type piece struct {
+// A chunk is a part of a stream: data, or the end of the stream.
+type chunk struct {
 	data []byte
 	at   time.Time // when it arrives
 	end  error     // io.EOF, or why src cannot be read
 }
 
 const (
-	largestPiece = 16 << 10
-	leastWindow  = 4 << 10
-	pieceCost    = 64 // bytes of the window that a piece costs beside its data
+	maxChunk      = 16 << 10
+	minWindow     = 4 << 10
+	chunkOverhead = 64 // per-chunk overhead charged to the window, in bytes
 )
 
-func newLane(c *connection, w way, src, dst net.Conn) *lane {
-	window := max(c.proxy.cfg.Window, leastWindow)
+func newLane(c *connection, dir direction, src, dst net.Conn) *lane {
+	window := max(c.proxy.cfg.Window, minWindow)
 	return &lane{
-		conn: c, way: w, src: src, dst: dst,
-		road:   newRoad(c.proxy.cfg.Seed, c.number, w),
+		conn: c, direction: dir, src: src, dst: dst,
+		shaper: newShaper(c.proxy.cfg.Seed, c.number, dir),
 		window: semaphore.NewWeighted(int64(window)),
-		queue:  make(chan piece, window/pieceCost), // never full: the window is before
+		queue:  make(chan chunk, window/chunkOverhead), // never full, because the window fills first
 	}
 }
 
 // read fills the queue until src ends.
 func (l *lane) read() {
 	defer close(l.queue)
-	buf := make([]byte, min(largestPiece, cap(l.queue)*pieceCost/2))
+	buf := make([]byte, min(maxChunk, cap(l.queue)*chunkOverhead/2))
 	for {
 		n, err := l.src.Read(buf)
-		if n > 0 && !l.enter(piece{data: append([]byte(nil), buf[:n]...)}) {
+		if n > 0 && !l.enqueue(chunk{data: append([]byte(nil), buf[:n]...)}) {
 			return
 		}
 		if err != nil {
-			l.enter(piece{end: err})
+			l.enqueue(chunk{end: err})
 			return
 		}
 	}
 }
 
-// enter puts a piece on its way; false means that the connection is over.
-func (l *lane) enter(p piece) bool {
+// enqueue schedules a chunk for delivery. It returns false if the connection is closed.
+func (l *lane) enqueue(p chunk) bool {
 	if l.window.Acquire(l.conn.ctx, p.cost()) != nil {
 		return false
 	}
 	var lost int
-	p.at, lost = l.road.segments(time.Now(), l.view().Line, len(p.data))
-	l.count(func(c *LineCounts) { c.Lost += int64(lost) })
+	p.at, lost = l.shaper.scheduleChunk(time.Now(), l.faultSnapshot().Link, len(p.data))
+	l.count(func(c *LinkCounts) { c.Lost += int64(lost) })
 	l.queue <- p
 	return true
 }
 
-func (p piece) cost() int64 { return int64(len(p.data)) + pieceCost }
+func (p chunk) cost() int64 { return int64(len(p.data)) + chunkOverhead }
 
-// write empties the queue until src has ended or the connection is over.
+// write drains the queue until src has ended or the connection is closed.
 func (l *lane) write() {
 	for p := range l.queue {
-		v, ok := l.await(p.at)
+		faults, ok := l.await(p.at)
 		if !ok {
 			return
 		}
-		if v.Flow == BlackHole {
-			l.gone.Store(true)
+		if faults.Flow == BlackHole {
+			l.discarding.Store(true)
 		}
 		switch {
-		case l.gone.Load():
-			l.count(func(c *LineCounts) { c.Vanished += int64(len(p.data)) })
+		case l.discarding.Load():
+			l.count(func(c *LinkCounts) { c.Discarded += int64(len(p.data)) })
 		case p.end != nil:
-			l.end(p.end)
+			l.propagateEnd(p.end)
 		default:
-			l.pass(v, p.data)
+			l.forward(faults, p.data)
 		}
 		l.window.Release(p.cost())
 	}
 }
 
-// await waits until a piece that arrives at the given time may pass.
-func (l *lane) await(at time.Time) (view, bool) {
-	return l.conn.proxy.await(l.conn.ctx, l.way, at)
+// await waits until a chunk with the given arrival time can be delivered.
+func (l *lane) await(at time.Time) (faultSnapshot, bool) {
+	return l.conn.proxy.await(l.conn.ctx, l.direction, at)
 }
 
-// await returns what a direction suffers once a time has come and the direction
-// is not cut; false means that ctx ended first.
-func (p *Proxy) await(ctx context.Context, w way, at time.Time) (view, bool) {
+// await waits until the given time has passed and the direction is not cut, and returns its current
+// faults. It returns false if ctx ends first.
+func (p *Proxy) await(ctx context.Context, dir direction, at time.Time) (faultSnapshot, bool) {
 	for {
-		v := p.view(w)
+		faults := p.faultSnapshot(dir)
 		wait := time.Until(at)
-		if wait <= 0 && v.Flow != Cut {
-			return v, ctx.Err() == nil
+		if wait <= 0 && faults.Flow != Cut {
+			return faults, ctx.Err() == nil
 		}
-		if !sleep(ctx, wait, v) {
-			return v, false
+		if !sleep(ctx, wait, faults) {
+			return faults, false
 		}
 	}
 }
 
-// sleep ends when a positive wait is over or, for a cut line, when the faults
-// change; false means that ctx ended.
-func sleep(ctx context.Context, wait time.Duration, v view) bool {
+// sleep waits for the duration if it is positive, and otherwise until the faults change. It returns false
+// if ctx ends first.
+func sleep(ctx context.Context, wait time.Duration, faults faultSnapshot) bool {
 	if wait <= 0 {
 		select {
 		case <-ctx.Done():
 			return false
-		case <-v.changed:
+		case <-faults.changed:
 			return true
 		}
 	}
@@ -144,22 +143,22 @@ func sleep(ctx context.Context, wait time.Duration, v view) bool {
 	}
 }
 
-// pass hands data to dst, up to where the faults end the connection.
-func (l *lane) pass(v view, data []byte) {
-	if l.change != v.change {
-		l.change, l.passed = v.change, 0
+// forward writes data to dst, stopping where a fault terminates the connection.
+func (l *lane) forward(faults faultSnapshot, data []byte) {
+	if l.generation != faults.generation {
+		l.generation, l.forwardedBytes = faults.generation, 0
 	}
-	end := Endless
-	if room := v.After - l.passed; v.End != Endless && int64(len(data)) >= room {
-		l.count(func(c *LineCounts) { c.Vanished += int64(len(data)) - room })
-		data, end = data[:room], v.End
+	end := KeepOpen
+	if remaining := faults.EndAfterBytes - l.forwardedBytes; faults.End != KeepOpen && int64(len(data)) >= remaining {
+		l.count(func(c *LinkCounts) { c.Discarded += int64(len(data)) - remaining })
+		data, end = data[:remaining], faults.End
 	}
 	n, err := l.dst.Write(data)
-	l.passed += int64(n)
-	l.count(func(c *LineCounts) { c.Bytes += int64(n) })
+	l.forwardedBytes += int64(n)
+	l.count(func(c *LinkCounts) { c.Bytes += int64(n) })
 	switch {
 	case err != nil:
-		l.refused()
+		l.handleWriteError()
 	case end == Reset:
 		l.conn.reset()
 	case end == Truncate:
@@ -168,27 +167,26 @@ func (l *lane) pass(v view, data []byte) {
 	}
 }
 
-// refused is for bytes that dst no longer takes: its reset goes back to src if
-// the other direction carries it.
-func (l *lane) refused() {
-	l.gone.Store(true)
-	if !l.other.gone.Load() && l.other.view().Flow == Clear {
+// handleWriteError handles a failed write to dst. The reset propagates to src if the opposite direction is
+// clear.
+func (l *lane) handleWriteError() {
+	l.discarding.Store(true)
+	if !l.reverse.discarding.Load() && l.reverse.faultSnapshot().Flow == Clear {
 		l.conn.reset()
 	}
 }
 
-// truncate ends both streams in good order. The sockets stay open until both
-// peers have closed theirs, because closing now could reset away what the
-// receiver has not read yet.
+// truncate ends both streams gracefully. The sockets stay open until both peers have closed theirs,
+// because closing now could send a reset that discards unread data.
 func (l *lane) truncate() {
-	for _, lane := range []*lane{l, l.other} {
-		lane.gone.Store(true)
+	for _, lane := range []*lane{l, l.reverse} {
+		lane.discarding.Store(true)
 		closeWrite(lane.dst)
 	}
 }
 
-// end passes on that src has ended.
-func (l *lane) end(err error) {
+// propagateEnd passes the end of src on to dst: EOF as a half-close, and a read failure as a reset.
+func (l *lane) propagateEnd(err error) {
 	switch {
 	case err == io.EOF:
 		closeWrite(l.dst)
@@ -197,8 +195,8 @@ func (l *lane) end(err error) {
 	}
 }
 
-func (l *lane) view() view { return l.conn.proxy.view(l.way) }
+func (l *lane) faultSnapshot() faultSnapshot { return l.conn.proxy.faultSnapshot(l.direction) }
 
-func (l *lane) count(add func(*LineCounts)) {
-	l.conn.proxy.count(func(c *Counts) { add(c.line(l.way)) })
+func (l *lane) count(add func(*LinkCounts)) {
+	l.conn.proxy.count(func(c *Counts) { add(c.link(l.direction)) })
 }

@@ -10,8 +10,7 @@ import (
 	"time"
 )
 
-// ParseScript reads the text form of a script. The error names the line and says
-// what would be right.
+// ParseScript parses the text form of a script. An error includes the line number and the expected syntax.
 func ParseScript(text string) (Script, error) {
 	var s Script
 	n := 0
@@ -31,11 +30,11 @@ func ParseScript(text string) (Script, error) {
 	return s, nil
 }
 
-const stepForm = "at TIME LINK [up|down] FAULT [VALUE] [DURATION]"
+const stepSyntax = "at TIME LINK [up|down] FAULT [VALUE] [DURATION]"
 
 func parseStep(words []string) (Step, error) {
 	if words[0] != "at" || len(words) < 4 {
-		return Step{}, fmt.Errorf("%q is no step; write %q, for example %q", strings.Join(words, " "), stepForm, "at 2s lisbon blackhole 5s")
+		return Step{}, fmt.Errorf("invalid step %q; write %q, for example %q", strings.Join(words, " "), stepSyntax, "at 2s lisbon blackhole 5s")
 	}
 	at, err := parseTime(words[1])
 	if err != nil {
@@ -44,42 +43,42 @@ func parseStep(words []string) (Step, error) {
 	s := Step{At: at, Link: words[2]}
 	words = words[3:]
 	if words[0] == "up" || words[0] == "down" {
-		s.Way, words = words[0], words[1:]
+		s.Direction, words = words[0], words[1:]
 	}
 	if len(words) == 0 {
-		return s, fmt.Errorf("the fault is missing after %q; give one of %s", s.Way, faultNames())
+		return s, fmt.Errorf("the fault is missing after %q; want one of %s", s.Direction, faultNames())
 	}
 	s.Fault, words = words[0], words[1:]
 	return s, s.parseRest(words)
 }
 
-// parseRest reads the value and the duration that the fault allows.
+// parseRest parses the fault's value and optional duration.
 func (s *Step) parseRest(words []string) error {
 	kind, ok := faultKinds[s.Fault]
 	if !ok {
-		return fmt.Errorf("there is no fault %q; give one of %s", s.Fault, faultNames())
+		return fmt.Errorf("unknown fault %q; want one of %s", s.Fault, faultNames())
 	}
-	if s.Way != "" && s.Fault == "reset" {
-		return fmt.Errorf("a reset is seen at both ends; leave %q out", s.Way)
+	if s.Direction != "" && s.Fault == "reset" {
+		return fmt.Errorf("a reset affects both directions; remove %q", s.Direction)
 	}
-	if kind.value != "" {
+	if kind.valueKind != "" {
 		if len(words) == 0 {
 			return fmt.Errorf("%s needs a value; write %q", s.Fault, kind.example)
 		}
 		s.Value, words = words[0], words[1:]
 	}
-	if len(words) > 0 && !kind.once {
+	if len(words) > 0 && !kind.instantaneous {
 		d, err := parseTime(words[0])
 		if err != nil {
 			return err
 		}
 		if d == 0 {
-			return fmt.Errorf("%s for no time has no effect; leave 0 out to let it last", s.Fault)
+			return fmt.Errorf("%s with a zero duration has no effect; omit the duration to make it permanent", s.Fault)
 		}
 		s.For, words = d, words[1:]
 	}
 	if len(words) > 0 {
-		return fmt.Errorf("%q is too much after %s; write %q", strings.Join(words, " "), s.Fault, kind.example)
+		return fmt.Errorf("unexpected %q after %s; write %q", strings.Join(words, " "), s.Fault, kind.example)
 	}
 	_, _, err := s.change()
 	return err
@@ -87,34 +86,35 @@ func (s *Step) parseRest(words []string) error {
 
 // A faultKind is a fault that a script can name.
 type faultKind struct {
-	value   string // kind of its value: "time", "bytes", "share", "" for none
-	example string
-	once    bool                 // happens and is over
-	set     func(*Line, float64) // value in nanoseconds, bytes, or from 0 to 1
-	clear   func(*Line)          // takes the fault back
+	valueKind     string // "time", "bytes", "share" (a percentage), or "" if it takes no value
+	example       string
+	instantaneous bool                 // takes effect once and accepts no duration
+	set           func(*Link, float64) // sets the fault; the value is in nanoseconds, in bytes, or a probability from 0 to 1
+	clear         func(*Link)          // removes the fault
 }
 
 var faultKinds = map[string]faultKind{
-	"delay":     {"time", "delay 80ms", false, func(l *Line, v float64) { l.Delay = time.Duration(v) }, func(l *Line) { l.Delay = 0 }},
-	"jitter":    {"time", "jitter 20ms", false, func(l *Line, v float64) { l.Jitter = time.Duration(v) }, func(l *Line) { l.Jitter = 0 }},
-	"rate":      {"bytes", "rate 64kB", false, func(l *Line, v float64) { l.Rate = int(v) }, func(l *Line) { l.Rate = 0 }},
-	"loss":      {"share", "loss 30%", false, func(l *Line, v float64) { l.Loss = v }, func(l *Line) { l.Loss = 0 }},
-	"duplicate": {"share", "duplicate 5%", false, func(l *Line, v float64) { l.Duplicate = v }, func(l *Line) { l.Duplicate = 0 }},
-	"reorder":   {"time", "reorder 50ms", false, func(l *Line, v float64) { l.Reorder, l.ReorderBy = 0.5, time.Duration(v) }, func(l *Line) { l.Reorder, l.ReorderBy = 0, 0 }},
-	"truncate":  {"bytes", "truncate 10kB", false, func(l *Line, v float64) { l.End, l.After = Truncate, int64(v) }, func(l *Line) { l.End, l.After = Endless, 0 }},
-	"cut":       {"", "cut 5s", false, func(l *Line, _ float64) { l.Flow = Cut }, func(l *Line) { l.Flow = Clear }},
-	"blackhole": {"", "blackhole 5s", false, func(l *Line, _ float64) { l.Flow = BlackHole }, func(l *Line) { l.Flow = Clear }},
-	"heal":      {"", "heal", true, func(l *Line, _ float64) { *l = Line{} }, nil},
+	"delay":     {"time", "delay 80ms", false, func(l *Link, v float64) { l.Delay = time.Duration(v) }, func(l *Link) { l.Delay = 0 }},
+	"jitter":    {"time", "jitter 20ms", false, func(l *Link, v float64) { l.Jitter = time.Duration(v) }, func(l *Link) { l.Jitter = 0 }},
+	"rate":      {"bytes", "rate 64kB", false, func(l *Link, v float64) { l.Rate = int(v) }, func(l *Link) { l.Rate = 0 }},
+	"loss":      {"share", "loss 30%", false, func(l *Link, v float64) { l.Loss = v }, func(l *Link) { l.Loss = 0 }},
+	"duplicate": {"share", "duplicate 5%", false, func(l *Link, v float64) { l.Duplicate = v }, func(l *Link) { l.Duplicate = 0 }},
+	"reorder":   {"time", "reorder 50ms", false, func(l *Link, v float64) { l.Reorder, l.ReorderBy = 0.5, time.Duration(v) }, func(l *Link) { l.Reorder, l.ReorderBy = 0, 0 }},
+	"truncate":  {"bytes", "truncate 10kB", false, func(l *Link, v float64) { l.End, l.EndAfterBytes = Truncate, int64(v) }, func(l *Link) { l.End, l.EndAfterBytes = KeepOpen, 0 }},
+	"cut":       {"", "cut 5s", false, func(l *Link, _ float64) { l.Flow = Cut }, func(l *Link) { l.Flow = Clear }},
+	"blackhole": {"", "blackhole 5s", false, func(l *Link, _ float64) { l.Flow = BlackHole }, func(l *Link) { l.Flow = Clear }},
+	"heal":      {"", "heal", true, func(l *Link, _ float64) { *l = Link{} }, nil},
 	"reset":     {"", "reset", true, nil, nil},
 }
 
 func faultNames() string { return strings.Join(slices.Sorted(maps.Keys(faultKinds)), ", ") }
 
-// change returns the fault and what it does to a line; nil for a reset.
-func (s Step) change() (faultKind, func(*Line), error) {
+// change returns the fault's kind and a function that applies it to a link. The function is nil for a
+// reset.
+func (s Step) change() (faultKind, func(*Link), error) {
 	kind, ok := faultKinds[s.Fault]
 	if !ok {
-		return kind, nil, fmt.Errorf("there is no fault %q; give one of %s", s.Fault, faultNames())
+		return kind, nil, fmt.Errorf("unknown fault %q; want one of %s", s.Fault, faultNames())
 	}
 	v, err := kind.parse(s.Value)
 	if err != nil {
@@ -123,12 +123,12 @@ func (s Step) change() (faultKind, func(*Line), error) {
 	if kind.set == nil {
 		return kind, nil, nil
 	}
-	return kind, func(l *Line) { kind.set(l, v) }, nil
+	return kind, func(l *Link) { kind.set(l, v) }, nil
 }
 
-// parse reads a value as its fault wants it.
+// parse parses the fault's value.
 func (k faultKind) parse(text string) (float64, error) {
-	switch k.value {
+	switch k.valueKind {
 	case "time":
 		d, err := parseTime(text)
 		return float64(d), err
@@ -138,7 +138,7 @@ func (k faultKind) parse(text string) (float64, error) {
 		number, percent := strings.CutSuffix(text, "%")
 		v, err := strconv.ParseFloat(number, 64)
 		if err != nil || !percent || !(v >= 0 && v <= 100) {
-			return 0, fmt.Errorf("%q is no percentage from 0%% to 100%%", text)
+			return 0, fmt.Errorf("invalid percentage %q; want 0%% to 100%%", text)
 		}
 		return v / 100, nil
 	}
@@ -148,7 +148,7 @@ func (k faultKind) parse(text string) (float64, error) {
 func parseTime(text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < 0 {
-		return 0, fmt.Errorf("%q is no time; write it as 1.5s or 20ms", text)
+		return 0, fmt.Errorf("invalid duration %q; want a value such as 1.5s or 20ms", text)
 	}
 	return d, nil
 }
@@ -162,7 +162,7 @@ func parseBytes(text string) (float64, error) {
 	}
 	v, err := strconv.ParseFloat(number, 64)
 	if err != nil || !(v >= 0) || v*unit > math.MaxInt32 {
-		return 0, fmt.Errorf("%q is no number of bytes such as 1500, 64kB or 2MB", text)
+		return 0, fmt.Errorf("invalid size %q; want a value such as 1500, 64kB or 2MB", text)
 	}
 	return v * unit, nil
 }

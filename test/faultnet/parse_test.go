@@ -27,33 +27,33 @@ at 3s porto reset
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)
 	}
-	again, err := ParseScript(got.String())
+	reparsed, err := ParseScript(got.String())
 	must(t, err)
-	if diff := cmp.Diff(got, again); diff != "" {
-		t.Errorf("its own text reads differently: %s", diff)
+	if diff := cmp.Diff(got, reparsed); diff != "" {
+		t.Errorf("round trip changed the script: %s", diff)
 	}
 }
 
-func TestParseScript_SaysWhatToDo(t *testing.T) {
+func TestParseScript_ErrorMessages(t *testing.T) {
 	for line, want := range map[string]string{
-		"lisbon cut":                     `"lisbon cut" is no step; write "at TIME LINK`,
-		"at 2s lisbon":                   "is no step",
-		"at soon lisbon cut":             `"soon" is no time; write it as 1.5s`,
-		"at -1s lisbon cut":              `"-1s" is no time`,
-		"at 2s lisbon up":                `the fault is missing after "up"; give one of blackhole, cut,`,
-		"at 2s lisbon flood":             `there is no fault "flood"; give one of blackhole, cut, delay,`,
+		"lisbon cut":                     `invalid step "lisbon cut"; write "at TIME LINK`,
+		"at 2s lisbon":                   "invalid step",
+		"at soon lisbon cut":             `invalid duration "soon"; want a value such as 1.5s`,
+		"at -1s lisbon cut":              `invalid duration "-1s"`,
+		"at 2s lisbon up":                `the fault is missing after "up"; want one of blackhole, cut,`,
+		"at 2s lisbon flood":             `unknown fault "flood"; want one of blackhole, cut, delay,`,
 		"at 2s lisbon delay":             `delay needs a value; write "delay 80ms"`,
-		"at 2s lisbon delay 80":          `delay: "80" is no time; write it as 1.5s or 20ms; write "delay 80ms"`,
-		"at 2s lisbon loss 0.3":          `"0.3" is no percentage`,
-		"at 2s lisbon loss 130%":         `"130%" is no percentage`,
-		"at 2s lisbon rate fast":         `"fast" is no number of bytes such as 1500, 64kB or 2MB`,
-		"at 2s lisbon rate 99999999MB":   "is no number of bytes",
-		"at 2s lisbon cut 5":             `"5" is no time`,
-		"at 2s lisbon cut 0s":            "leave 0 out to let it last",
-		"at 2s lisbon cut 5s 6s":         `"6s" is too much after cut; write "cut 5s"`,
-		"at 2s lisbon heal 5s":           `"5s" is too much after heal`,
-		"at 2s lisbon up reset":          `leave "up" out`,
-		"at 2s lisbon truncate 1kB 2s 3": `"3" is too much after truncate`,
+		"at 2s lisbon delay 80":          `delay: invalid duration "80"; want a value such as 1.5s or 20ms; write "delay 80ms"`,
+		"at 2s lisbon loss 0.3":          `invalid percentage "0.3"`,
+		"at 2s lisbon loss 130%":         `invalid percentage "130%"`,
+		"at 2s lisbon rate fast":         `invalid size "fast"; want a value such as 1500, 64kB or 2MB`,
+		"at 2s lisbon rate 99999999MB":   "invalid size",
+		"at 2s lisbon cut 5":             `invalid duration "5"`,
+		"at 2s lisbon cut 0s":            "omit the duration",
+		"at 2s lisbon cut 5s 6s":         `unexpected "6s" after cut; write "cut 5s"`,
+		"at 2s lisbon heal 5s":           `unexpected "5s" after heal`,
+		"at 2s lisbon up reset":          `remove "up"`,
+		"at 2s lisbon truncate 1kB 2s 3": `unexpected "3" after truncate`,
 	} {
 		_, err := ParseScript("\n" + line)
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "line 2: ") {
@@ -65,12 +65,12 @@ func TestParseScript_SaysWhatToDo(t *testing.T) {
 func TestScript_UnknownLink(t *testing.T) {
 	s := Script{{Link: "oslo", Fault: "cut"}}
 	err := s.Run(t.Context(), map[string]*Proxy{"lisbon": nil, "porto": nil})
-	if err == nil || !strings.Contains(err.Error(), `no link is called oslo; use * or one of lisbon, porto`) {
-		t.Errorf("got %v", err)
+	if err == nil || !strings.Contains(err.Error(), `unknown link oslo; use * or one of lisbon, porto`) {
+		t.Errorf("got %v, want an unknown link error", err)
 	}
 }
 
-// FuzzParseScript: whatever parses reads the same from its own text.
+// FuzzParseScript checks that every valid script survives a round trip through String.
 func FuzzParseScript(f *testing.F) {
 	f.Add("at 2s lisbon blackhole 5s\nat 0s * up loss 30% # x")
 	f.Add("at 1h a down truncate 1.5kB 3ns")
@@ -79,9 +79,9 @@ func FuzzParseScript(f *testing.F) {
 		if err != nil {
 			return
 		}
-		again, err := ParseScript(s.String())
-		if err != nil || !cmp.Equal(s, again) {
-			t.Fatalf("%q reads as %v (%v)", s, again, err)
+		reparsed, err := ParseScript(s.String())
+		if err != nil || !cmp.Equal(s, reparsed) {
+			t.Fatalf("%q parsed as %v (%v)", s, reparsed, err)
 		}
 	})
 }

@@ -10,45 +10,45 @@ import (
 	"sync"
 )
 
-// Config says what a proxy stands between.
+// Config configures a proxy.
 type Config struct {
 	Network string // "tcp" (default) or "udp"
 	Listen  string // address to listen on; default "127.0.0.1:0"
-	Target  string // address to pass traffic on to
-	Seed    uint64 // of all that is drawn
-	Window  int    // bytes held in each direction of each connection; 0: 256 KiB
-	Faults  Faults // to begin with
+	Target  string // address to forward traffic to
+	Seed    uint64 // seed for random faults
+	Window  int    // bytes buffered in each direction of each connection; 0 means 256 KiB
+	Faults  Faults // initial faults
 
-	// Where traffic comes from and goes to; nil means real sockets.
+	// Network hooks. Nil means real sockets.
 	ListenStream func(network, addr string) (net.Listener, error)
 	ListenPacket func(network, addr string) (net.PacketConn, error)
 	Dial         func(ctx context.Context, network, addr string) (net.Conn, error)
 }
 
-// A Proxy passes traffic on and spoils it.
+// A Proxy forwards traffic and injects faults.
 type Proxy struct {
-	cfg    Config
-	addr   net.Addr
-	ctx    context.Context // ends with Close; the goroutines' own
-	cancel context.CancelFunc
-	close  func() error // of the listening socket
-	wg     sync.WaitGroup
+	cfg           Config
+	addr          net.Addr
+	ctx           context.Context // canceled by Close; stops the proxy's goroutines
+	cancel        context.CancelFunc
+	closeListener func() error // closes the listening socket
+	wg            sync.WaitGroup
 
-	mu      sync.Mutex // protects what follows
-	faults  Faults
-	changes uint64        // how often faults have been set
-	changed chan struct{} // closed when faults are set again
-	counts  Counts
-	live    map[*connection]bool
+	mu         sync.Mutex // protects what follows
+	faults     Faults
+	generation uint64        // fault generation, incremented on each change
+	changed    chan struct{} // closed when faults are set again
+	counts     Counts
+	openConns  map[*connection]bool
 }
 
 const defaultWindow = 256 << 10
 
-// Open listens and begins to pass traffic on.
+// Open starts listening and forwarding traffic.
 func Open(cfg Config) (*Proxy, error) {
-	cfg = cfg.complete()
-	p := &Proxy{cfg: cfg, changed: make(chan struct{}), live: map[*connection]bool{}}
-	if err := p.Spoil(cfg.Faults); err != nil {
+	cfg = cfg.withDefaults()
+	p := &Proxy{cfg: cfg, changed: make(chan struct{}), openConns: map[*connection]bool{}}
+	if err := p.SetFaults(cfg.Faults); err != nil {
 		return nil, err
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -68,7 +68,7 @@ func Open(cfg Config) (*Proxy, error) {
 	return p, nil
 }
 
-func (c Config) complete() Config {
+func (c Config) withDefaults() Config {
 	if c.Network == "" {
 		c.Network = "tcp"
 	}
@@ -90,49 +90,48 @@ func (c Config) complete() Config {
 	return c
 }
 
-// Addr is where the proxy listens.
+// Addr returns the listen address.
 func (p *Proxy) Addr() string { return p.addr.String() }
 
-// Spoil sets the faults from now on. What is on its way keeps the delay it was
-// given, but meets a cut or a black hole that is there when it would arrive. The
-// error names the first value out of range, and then nothing changes.
-func (p *Proxy) Spoil(f Faults) error {
-	return p.alter(func(old *Faults) { *old = f })
+// SetFaults replaces the faults. Data in flight keeps its delay, but is subject to any cut or black hole
+// in effect when it arrives. If a value is out of range, SetFaults returns an error and changes nothing.
+func (p *Proxy) SetFaults(f Faults) error {
+	return p.updateFaults(func(old *Faults) { *old = f })
 }
 
-// Faults returns what was set last.
+// Faults returns the current faults.
 func (p *Proxy) Faults() Faults {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.faults
 }
 
-func (p *Proxy) alter(change func(*Faults)) error {
+func (p *Proxy) updateFaults(change func(*Faults)) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f := p.faults
 	change(&f)
-	if err := errors.Join(f.Up.check(), f.Down.check()); err != nil {
-		return fmt.Errorf("faultnet: spoil: %w", err)
+	if err := errors.Join(f.Up.validate(), f.Down.validate()); err != nil {
+		return fmt.Errorf("faultnet: set faults: %w", err)
 	}
 	p.faults = f
-	p.changes++
+	p.generation++
 	close(p.changed)
 	p.changed = make(chan struct{})
 	return nil
 }
 
-// A view is the faults of one direction at a moment.
-type view struct {
-	Line
-	change  uint64          // number of the Spoil that set it
-	changed <-chan struct{} // closed when it is no longer true
+// A faultSnapshot holds the faults of one direction at one point in time.
+type faultSnapshot struct {
+	Link
+	generation uint64          // the proxy's fault generation at that time
+	changed    <-chan struct{} // closed when the faults change
 }
 
-func (p *Proxy) view(w way) view {
+func (p *Proxy) faultSnapshot(dir direction) faultSnapshot {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return view{p.faults.line(w), p.changes, p.changed}
+	return faultSnapshot{p.faults.link(dir), p.generation, p.changed}
 }
 
 // Reset resets every TCP connection that is open now and returns how many.
@@ -147,10 +146,10 @@ func (p *Proxy) Reset() int {
 func (p *Proxy) connections() []*connection {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Collect(maps.Keys(p.live))
+	return slices.Collect(maps.Keys(p.openConns))
 }
 
-// Counts returns what the proxy has seen so far.
+// Counts returns the proxy's statistics.
 func (p *Proxy) Counts() Counts {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -171,9 +170,9 @@ func (p *Proxy) Close() error {
 		return nil
 	}
 	p.cancel()
-	err := p.close()
+	err := p.closeListener()
 	for _, c := range p.connections() {
-		c.shut()
+		c.closeEnds()
 	}
 	p.wg.Wait()
 	return err

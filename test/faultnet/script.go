@@ -9,50 +9,48 @@ import (
 	"time"
 )
 
-// A Script is what befalls named proxies, and when. Its text has a step a line;
-// empty lines and what follows a # do not count:
+// A Script is a schedule of faults for named proxies. Its text form has one step per line. Empty lines and
+// text after # are ignored:
 //
 //	at TIME LINK [up|down] FAULT [VALUE] [DURATION]
 //
-//	at 2s lisbon blackhole 5s     # both ways, for five seconds
+//	at 2s lisbon blackhole 5s     # both directions, for five seconds
 //	at 8s lisbon up loss 30%      # until a later step or the end
 //	at 9s * delay 80ms 2s         # every link
-//	at 12s porto reset            # each connection of now, once
+//	at 12s porto reset            # every open connection, once
 //
-// TIME counts from the start of [Script.Run]; times and durations are written as
-// for [time.ParseDuration]. These are the faults:
+// TIME counts from the start of [Script.Run]. Times and durations use the syntax of [time.ParseDuration].
+// The faults are:
 //
-//	delay TIME · jitter TIME · rate BYTES (a second) · loss SHARE · reorder TIME · duplicate SHARE
+//	delay TIME · jitter TIME · rate BYTES (per second) · loss PERCENT · reorder TIME · duplicate PERCENT
 //	cut · blackhole · truncate BYTES · reset · heal
 //
-// A SHARE is a percentage such as 30%; BYTES may end in kB or MB. "reorder TIME"
-// holds back half of the datagrams by TIME. "up" is from those who connect to the
-// target, "down" from the target back; without either, both ways are meant.
-// "reset" and "heal", which takes back all faults of a link, know no DURATION,
-// and "reset" no way. When a DURATION is over, that fault is taken back, whatever
-// set it last.
+// PERCENT is a value such as 30%, and BYTES may end in kB or MB. "reorder TIME" delays half of the
+// datagrams by TIME. "up" is client to target and "down" is target to client; the default is both. "heal"
+// clears all faults of a link. "reset" and "heal" take no DURATION, and "reset" takes no direction. When a
+// DURATION expires, that fault is cleared even if a later step has set it again.
 type Script []Step
 
 // A Step is one line of a script.
 type Step struct {
-	At    time.Duration // since the start
-	Link  string        // name of a proxy; "*": all
-	Way   string        // "up", "down", "": both
-	Fault string        // as listed at Script
-	Value string        // as written, "" for faults that take none
-	For   time.Duration // 0: until another step
+	At        time.Duration // since the start
+	Link      string        // name of a proxy, or "*" for all
+	Direction string        // "up", "down", or "" for both
+	Fault     string        // see Script
+	Value     string        // as written, "" for faults that take none
+	For       time.Duration // how long the fault lasts; 0 means until another step changes it
 }
 
-// String is the line that parses to s.
+// String returns the step in the syntax of ParseScript.
 func (s Step) String() string {
-	words := []string{"at", s.At.String(), s.Link, s.Way, s.Fault, s.Value, ""}
+	words := []string{"at", s.At.String(), s.Link, s.Direction, s.Fault, s.Value, ""}
 	if s.For > 0 {
 		words[6] = s.For.String()
 	}
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { return w == "" }), " ")
 }
 
-// String is the text that parses to s.
+// String returns the script in the syntax of ParseScript.
 func (s Script) String() string {
 	var b strings.Builder
 	for _, step := range s {
@@ -61,23 +59,22 @@ func (s Script) String() string {
 	return b.String()
 }
 
-// Run carries the script out over proxies by their names, and returns after the
-// last step and the end of the last duration, or when ctx ends with its error.
-// It refuses a script that names an unknown proxy, before the first step. A step
-// finds the faults that others set with Spoil and changes only its own.
+// Run executes the script on the named proxies. It returns after the last step and duration have ended, or
+// with the context's error. A script that names an unknown proxy fails before the first step. Each step
+// changes only its own fault and preserves others set with SetFaults.
 func (s Script) Run(ctx context.Context, proxies map[string]*Proxy) error {
 	for _, step := range s {
 		if _, ok := proxies[step.Link]; !ok && step.Link != "*" {
-			known := strings.Join(slices.Sorted(maps.Keys(proxies)), ", ")
-			return fmt.Errorf("faultnet: script: %q: no link is called %s; use * or one of %s", step, step.Link, known)
+			linkNames := strings.Join(slices.Sorted(maps.Keys(proxies)), ", ")
+			return fmt.Errorf("faultnet: script: %q: unknown link %s; use * or one of %s", step, step.Link, linkNames)
 		}
 	}
-	acts, err := s.acts()
+	actions, err := s.actions()
 	if err != nil {
 		return err
 	}
 	start := time.Now()
-	for _, a := range acts {
+	for _, a := range actions {
 		if err := sleepUntil(ctx, start.Add(a.at)); err != nil {
 			return err
 		}
@@ -103,42 +100,43 @@ func sleepUntil(ctx context.Context, at time.Time) error {
 	}
 }
 
-// An act is a moment of a script: a fault comes or goes.
-type act struct {
+// An action sets or clears a fault at a given time.
+type action struct {
 	at   time.Duration
 	link string
 	do   func(*Proxy) error
 }
 
-// acts puts what happens in the order of time; at one time, in that of the lines.
-func (s Script) acts() ([]act, error) {
-	var acts []act
+// actions returns the script's actions ordered by time, then by line.
+func (s Script) actions() ([]action, error) {
+	var actions []action
 	for _, step := range s {
 		kind, change, err := step.change()
 		if err != nil {
 			return nil, fmt.Errorf("faultnet: script: %w", err)
 		}
-		acts = append(acts, act{step.At, step.Link, step.apply(change)})
+		actions = append(actions, action{step.At, step.Link, step.apply(change)})
 		if step.For > 0 {
-			acts = append(acts, act{step.At + step.For, step.Link, step.apply(kind.clear)})
+			actions = append(actions, action{step.At + step.For, step.Link, step.apply(kind.clear)})
 		}
 	}
-	slices.SortStableFunc(acts, func(a, b act) int { return int(a.at - b.at) })
-	return acts, nil
+	slices.SortStableFunc(actions, func(a, b action) int { return int(a.at - b.at) })
+	return actions, nil
 }
 
-// apply makes a change of a line one of a proxy. A nil change is a reset.
-func (s Step) apply(change func(*Line)) func(*Proxy) error {
+// apply returns a function that applies change to the step's directions of a proxy. A nil change resets
+// the connections.
+func (s Step) apply(change func(*Link)) func(*Proxy) error {
 	return func(p *Proxy) error {
 		if change == nil {
 			p.Reset()
 			return nil
 		}
-		return p.alter(func(f *Faults) {
-			if s.Way != "down" {
+		return p.updateFaults(func(f *Faults) {
+			if s.Direction != "down" {
 				change(&f.Up)
 			}
-			if s.Way != "up" {
+			if s.Direction != "up" {
 				change(&f.Down)
 			}
 		})

@@ -11,14 +11,14 @@ import (
 	"time"
 )
 
-// A pair is a client and a server that talk through a proxy over real sockets.
-type pair struct {
+// A connPair is a client and a server that talk through a proxy over real sockets.
+type connPair struct {
 	proxy          *Proxy
 	listener       net.Listener
 	client, server *net.TCPConn
 }
 
-func openPair(t *testing.T, f Faults) *pair {
+func openPair(t *testing.T, f Faults) *connPair {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -26,14 +26,14 @@ func openPair(t *testing.T, f Faults) *pair {
 	p, err := Open(Config{Target: l.Addr().String(), Seed: 1})
 	must(t, err)
 	t.Cleanup(func() { must(t, p.Close()) })
-	both := &pair{proxy: p, listener: l}
-	both.client, both.server = both.connect(t)
-	must(t, p.Spoil(f))
-	return both
+	conns := &connPair{proxy: p, listener: l}
+	conns.client, conns.server = conns.connect(t)
+	must(t, p.SetFaults(f))
+	return conns
 }
 
 // connect makes one more connection through the proxy.
-func (p *pair) connect(t *testing.T) (client, server *net.TCPConn) {
+func (p *connPair) connect(t *testing.T) (client, server *net.TCPConn) {
 	t.Helper()
 	c, err := net.Dial("tcp", p.proxy.Addr())
 	must(t, err)
@@ -53,10 +53,10 @@ func wantReset(t *testing.T, name string, c net.Conn) {
 	}
 }
 
-func wantEnd(t *testing.T, c net.Conn, want string) {
+func wantDataThenEOF(t *testing.T, c net.Conn, want string) {
 	t.Helper()
 	if b, err := io.ReadAll(c); err != nil || string(b) != want {
-		t.Errorf("read %q and %v, want %q and the end", b, err, want)
+		t.Errorf("read %q and %v, want %q and EOF", b, err, want)
 	}
 }
 
@@ -64,13 +64,13 @@ func TestProxy_HalfClose(t *testing.T) {
 	p := openPair(t, Faults{})
 	write(t, p.client, "question")
 	must(t, p.client.CloseWrite())
-	wantEnd(t, p.server, "question")
+	wantDataThenEOF(t, p.server, "question")
 	write(t, p.server, "answer")
 	must(t, p.server.Close())
-	wantEnd(t, p.client, "answer")
+	wantDataThenEOF(t, p.client, "answer")
 }
 
-func TestProxy_PassesResetsOn(t *testing.T) {
+func TestProxy_ForwardsResets(t *testing.T) {
 	p := openPair(t, Faults{})
 	must(t, p.server.SetLinger(0))
 	must(t, p.server.Close())
@@ -95,7 +95,7 @@ func TestProxy_ResetAfterBytes(t *testing.T) {
 	p := openPair(t, Faults{})
 	write(t, p.client, "does not count")
 	read(t, p.server, "does not count")
-	must(t, p.proxy.Spoil(Faults{Up: Line{End: Reset, After: 1000}}))
+	must(t, p.proxy.SetFaults(Faults{Up: Link{End: Reset, EndAfterBytes: 1000}}))
 	write(t, p.client, strings.Repeat("a", 999))
 	read(t, p.server, strings.Repeat("a", 999))
 	write(t, p.client, "bc")
@@ -105,46 +105,45 @@ func TestProxy_ResetAfterBytes(t *testing.T) {
 }
 
 func TestProxy_Truncate(t *testing.T) {
-	p := openPair(t, Faults{Down: Line{End: Truncate, After: 5}})
+	p := openPair(t, Faults{Down: Link{End: Truncate, EndAfterBytes: 5}})
 	write(t, p.server, "truncated here")
-	wantEnd(t, p.client, "trunc")
-	wantEnd(t, p.server, "")
-	if c := p.proxy.Counts(); c.Truncated != 1 || c.Down.Bytes != 5 || c.Down.Vanished != 9 {
-		t.Errorf("counted %+v", c)
+	wantDataThenEOF(t, p.client, "trunc")
+	wantDataThenEOF(t, p.server, "")
+	if c := p.proxy.Counts(); c.Truncated != 1 || c.Down.Bytes != 5 || c.Down.Discarded != 9 {
+		t.Errorf("got counts %+v, want 1 truncation, 5 bytes forwarded and 9 discarded", c)
 	}
 }
 
-// TestProxy_BlackHole: bytes vanish without an end or a reset; the connection
-// stays dead when the line is clear again, and a new one lives.
+// A black hole discards bytes without EOF or reset. The connection stays dead after the link is clear
+// again, but a new connection works.
 func TestProxy_BlackHole(t *testing.T) {
-	p := openPair(t, Faults{Up: Line{Flow: BlackHole}, Down: Line{Flow: BlackHole}})
+	p := openPair(t, Faults{Up: Link{Flow: BlackHole}, Down: Link{Flow: BlackHole}})
 	write(t, p.client, "vanishes")
 	write(t, p.server, "this too")
-	eventually(t, func() bool { c := p.proxy.Counts(); return c.Up.Vanished == 8 && c.Down.Vanished == 8 })
-	silent(t, p.client, 20*ms)
-	silent(t, p.server, 20*ms)
-	must(t, p.proxy.Spoil(Faults{}))
+	eventually(t, func() bool { c := p.proxy.Counts(); return c.Up.Discarded == 8 && c.Down.Discarded == 8 })
+	wantSilence(t, p.client, 20*ms)
+	wantSilence(t, p.server, 20*ms)
+	must(t, p.proxy.SetFaults(Faults{}))
 	write(t, p.client, "for ever")
-	eventually(t, func() bool { return p.proxy.Counts().Up.Vanished == 16 })
+	eventually(t, func() bool { return p.proxy.Counts().Up.Discarded == 16 })
 	must(t, p.client.Close())
-	silent(t, p.server, 20*ms)
+	wantSilence(t, p.server, 20*ms)
 	client, server := p.connect(t)
 	write(t, client, "alive")
 	read(t, server, "alive")
 }
 
 func TestProxy_HalfOpen(t *testing.T) {
-	p := openPair(t, Faults{Up: Line{Flow: BlackHole}})
+	p := openPair(t, Faults{Up: Link{Flow: BlackHole}})
 	write(t, p.client, "not heard")
 	write(t, p.server, "heard")
 	read(t, p.client, "heard")
-	silent(t, p.server, 20*ms)
+	wantSilence(t, p.server, 20*ms)
 }
 
-// TestProxy_DialsWhenClear: a client that connects during a cut reaches the
-// target when it is over.
+// A client that connects during a cut reaches the target when the cut ends.
 func TestProxy_DialsWhenClear(t *testing.T) {
-	p := openPair(t, Faults{Down: Line{Flow: Cut}})
+	p := openPair(t, Faults{Down: Link{Flow: Cut}})
 	c, err := net.Dial("tcp", p.proxy.Addr())
 	must(t, err)
 	defer c.Close()
@@ -154,7 +153,7 @@ func TestProxy_DialsWhenClear(t *testing.T) {
 		t.Fatalf("the target was dialed during a cut: %v", err)
 	}
 	must(t, p.listener.(*net.TCPListener).SetDeadline(time.Time{}))
-	must(t, p.proxy.Spoil(Faults{}))
+	must(t, p.proxy.SetFaults(Faults{}))
 	s, err := p.listener.Accept()
 	must(t, err)
 	defer s.Close()
@@ -169,24 +168,24 @@ func TestProxy_RefusedByTarget(t *testing.T) {
 		defer c.Close()
 		must(t, c.SetDeadline(time.Now().Add(20*time.Second)))
 		wantReset(t, "the client", c)
-	case !errors.Is(err, syscall.ECONNRESET): // the reset may overtake the dialer
+	case !errors.Is(err, syscall.ECONNRESET): // the reset may arrive before Dial returns
 		t.Fatal(err)
 	}
 	if got := p.proxy.Counts().Refused; got != 1 {
-		t.Errorf("counted %d refusals", got)
+		t.Errorf("got %d refused connections, want 1", got)
 	}
 }
 
-// TestProxy_BackPressure: a sender into a cut line is stopped by a bounded number
-// of bytes, and all of them arrive once it is clear.
+// A sender on a cut link blocks after a bounded number of bytes, and all of them arrive once the link is
+// clear.
 func TestProxy_BackPressure(t *testing.T) {
-	p := openPair(t, Faults{Up: Line{Flow: Cut}})
+	p := openPair(t, Faults{Up: Link{Flow: Cut}})
 	must(t, p.client.SetWriteDeadline(time.Now().Add(200*ms)))
 	sent, err := io.CopyN(p.client, zeros{}, 1<<30)
 	if !os.IsTimeout(err) || sent > 64<<20 {
-		t.Fatalf("a cut line took %d bytes (%v)", sent, err)
+		t.Fatalf("a cut link accepted %d bytes (%v)", sent, err)
 	}
-	must(t, p.proxy.Spoil(Faults{}))
+	must(t, p.proxy.SetFaults(Faults{}))
 	must(t, p.client.CloseWrite())
 	if got, err := io.Copy(io.Discard, p.server); err != nil || got != sent {
 		t.Errorf("%d of %d bytes arrived (%v)", got, sent, err)
@@ -197,10 +196,9 @@ type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 
-// TestProxy_CloseEndsAll: Close returns with everything in the way of bytes, and
-// leaves no connection.
+// Close returns even while data is blocked or delayed, and leaves no connection open.
 func TestProxy_CloseEndsAll(t *testing.T) {
-	p := openPair(t, Faults{Up: Line{Flow: Cut}, Down: Line{Delay: time.Hour}})
+	p := openPair(t, Faults{Up: Link{Flow: Cut}, Down: Link{Delay: time.Hour}})
 	write(t, p.client, "held")
 	write(t, p.server, "late")
 	must(t, p.proxy.Close())
@@ -213,27 +211,27 @@ func TestProxy_CloseEndsAll(t *testing.T) {
 	must(t, p.proxy.Close())
 }
 
-func TestProxy_RefusesWrongFaults(t *testing.T) {
-	p := openPair(t, Faults{Up: Line{Delay: ms}})
+func TestProxy_RejectsInvalidFaults(t *testing.T) {
+	p := openPair(t, Faults{Up: Link{Delay: ms}})
 	for want, f := range map[string]Faults{
-		"Loss is 1.5":  {Up: Line{Loss: 1.5}},
-		"Rate is neg":  {Down: Line{Rate: -1}},
-		"flow 3 or":    {Down: Line{Flow: 3}},
-		"Delay is neg": {Down: Line{Delay: -1}},
+		"Loss is 1.5":  {Up: Link{Loss: 1.5}},
+		"Rate is neg":  {Down: Link{Rate: -1}},
+		"flow 3 or":    {Down: Link{Flow: 3}},
+		"Delay is neg": {Down: Link{Delay: -1}},
 	} {
-		if err := p.proxy.Spoil(f); err == nil || !strings.Contains(err.Error(), want) {
+		if err := p.proxy.SetFaults(f); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", f, err, want)
 		}
 	}
 	if got := p.proxy.Faults(); got.Up.Delay != ms {
-		t.Errorf("a refused Spoil changed the faults to %+v", got)
+		t.Errorf("a failed SetFaults changed the faults to %+v", got)
 	}
 	if _, err := Open(Config{Network: "sctp", Target: "x"}); err == nil || !strings.Contains(err.Error(), "neither tcp nor udp") {
-		t.Errorf("got %v", err)
+		t.Errorf("Open with network sctp: got %v, want an unsupported network error", err)
 	}
 }
 
-// eventually polls for what a real socket will bring about.
+// eventually polls until ok returns true. Real sockets cannot use virtual time.
 func eventually(t *testing.T, ok func() bool) {
 	t.Helper()
 	tick := time.NewTicker(ms)
@@ -244,5 +242,5 @@ func eventually(t *testing.T, ok func() bool) {
 		}
 		<-tick.C
 	}
-	t.Fatal("it never came about")
+	t.Fatal("timed out waiting for the condition")
 }

@@ -1,9 +1,9 @@
-// Package leakscan looks for texts that must be nowhere: in every byte of every file below a
-// directory, in the forms in which programs write a text, also inside what is compressed there.
-// Tests search the disks of nodes with it for what people entered in sealed fields.
+// Package leakscan searches files for text that must not be stored. It scans every byte of every file
+// under a directory, in common encodings and inside compressed streams. Tests use it to check that the
+// plaintext of encrypted fields is not on any node's disk.
 //
-// It finds what was written, not what was encrypted or cut in pieces. So search for something
-// that must be there as well: a search that finds nothing at all proves nothing.
+// It cannot find text that was encrypted or split into pieces. So also search for a control value that
+// must be present: a search that finds nothing at all proves nothing.
 package leakscan
 
 import (
@@ -23,50 +23,50 @@ import (
 	"unicode/utf16"
 )
 
-// shortest is how many bytes a form has at least: shorter ones are everywhere by chance.
-const shortest = 8
+// minLength is the minimum length of a pattern in bytes. Shorter patterns would match by chance.
+const minLength = 8
 
-// A Search looks for many texts at once. It may be used by any goroutine.
+// A Search looks for many texts at once. It is safe for concurrent use.
 type Search struct {
-	starts [1 << 16]bool      // of the first two bytes of a form
-	forms  map[uint32][]*form // by their first four bytes
+	isPatternPrefix [1 << 16]bool         // whether any pattern starts with the two bytes used as the index
+	patterns        map[uint32][]*pattern // keyed by their first four bytes
 }
 
-type form struct {
-	text, name string
-	bytes      []byte
+type pattern struct {
+	text, encoding string
+	bytes          []byte
 }
 
-// For returns a search for the texts. It panics if one has fewer than 8 letters and digits.
-func For(texts ...string) *Search {
-	s := &Search{forms: map[uint32][]*form{}}
+// NewSearch returns a search for the texts. It panics if one has fewer than 8 letters and digits.
+func NewSearch(texts ...string) *Search {
+	s := &Search{patterns: map[uint32][]*pattern{}}
 	for _, text := range texts {
-		bare := strings.Map(func(c rune) rune {
+		alphanumeric := strings.Map(func(c rune) rune {
 			if unicode.IsLetter(c) || unicode.IsDigit(c) {
 				return c
 			}
 			return -1
 		}, text)
-		if len(bare) < shortest {
-			panic(fmt.Sprintf("leak: %q is too short to be looked for", text))
+		if len(alphanumeric) < minLength {
+			panic(fmt.Sprintf("leak: %q is too short to search for", text))
 		}
-		for _, w := range []struct{ name, text string }{{"", text}, {"bare", bare}, {"lower case", strings.ToLower(text)}, {"bare lower case", strings.ToLower(bare)}} {
+		for _, w := range []struct{ name, text string }{{"", text}, {"bare", alphanumeric}, {"lower case", strings.ToLower(text)}, {"bare lower case", strings.ToLower(alphanumeric)}} {
 			for name, b := range encodings(w.text) {
-				s.add(&form{text, strings.TrimSpace(w.name + " " + name), b})
+				s.add(&pattern{text, strings.TrimSpace(w.name + " " + name), b})
 			}
 		}
 	}
 	return s
 }
 
-func (s *Search) add(f *form) {
+func (s *Search) add(f *pattern) {
 	k := binary.LittleEndian.Uint32(f.bytes)
-	if !slices.ContainsFunc(s.forms[k], func(g *form) bool { return bytes.Equal(f.bytes, g.bytes) }) {
-		s.forms[k], s.starts[uint16(k)] = append(s.forms[k], f), true
+	if !slices.ContainsFunc(s.patterns[k], func(g *pattern) bool { return bytes.Equal(f.bytes, g.bytes) }) {
+		s.patterns[k], s.isPatternPrefix[uint16(k)] = append(s.patterns[k], f), true
 	}
 }
 
-// encodings returns how programs write a text, by name.
+// encodings returns common encodings of a text, keyed by name.
 func encodings(text string) map[string][]byte {
 	out := map[string][]byte{"plain": []byte(text), "hexadecimal": []byte(hex.EncodeToString([]byte(text))), "HEXADECIMAL": []byte(strings.ToUpper(hex.EncodeToString([]byte(text)))),
 		"in a query": []byte(url.QueryEscape(text)), "in a path": []byte(url.PathEscape(text))}
@@ -74,42 +74,42 @@ func encodings(text string) map[string][]byte {
 		out["UTF-16LE"] = binary.LittleEndian.AppendUint16(out["UTF-16LE"], c)
 		out["UTF-16BE"] = binary.BigEndian.AppendUint16(out["UTF-16BE"], c)
 	}
-	for shift := range 3 { // where it stands in a longer text: the digits at its ends also depend on what is around
-		in := append(make([]byte, shift), text...)
-		first, end := (shift*8+5)/6, len(in)*8/6
-		out[fmt.Sprint("base64 ", shift)] = []byte(base64.RawStdEncoding.EncodeToString(in)[first:end])
-		out[fmt.Sprint("base64url ", shift)] = []byte(base64.RawURLEncoding.EncodeToString(in)[first:end])
+	for shift := range 3 { // alignment within a longer text; the first and last characters depend on the surrounding bytes, so they are dropped
+		padded := append(make([]byte, shift), text...)
+		first, end := (shift*8+5)/6, len(padded)*8/6
+		out[fmt.Sprint("base64 ", shift)] = []byte(base64.RawStdEncoding.EncodeToString(padded)[first:end])
+		out[fmt.Sprint("base64url ", shift)] = []byte(base64.RawURLEncoding.EncodeToString(padded)[first:end])
 	}
 	return out
 }
 
-// A Find is a text in a file.
-type Find struct {
-	Path string
-	Text string // as it was given to For
-	Form string // how it stands there
+// A Match is an occurrence of a text in a file.
+type Match struct {
+	Path     string
+	Text     string // as passed to NewSearch
+	Encoding string // the encoding in which it was found
 }
 
-// String says where the text is, and how.
-func (f Find) String() string { return fmt.Sprintf("%s has %q, %s", f.Path, f.Text, f.Form) }
+// String returns the file, the text and its encoding.
+func (f Match) String() string { return fmt.Sprintf("%s has %q, %s", f.Path, f.Text, f.Encoding) }
 
-// A Report is what a search has gone through and found: one Find for each text, form and file.
+// A Report holds the totals of a search and one Match per text, encoding and file.
 type Report struct {
-	Files    int
-	Bytes    int64 // of these files
-	Unpacked int64 // bytes that were compressed in them
-	Found    []Find
+	Files         int
+	Bytes         int64 // total size of the files
+	UnpackedBytes int64 // bytes decompressed from them
+	Found         []Match
 }
 
-// Dirs searches every file below the directories. One that goes away meanwhile is passed over.
-func (s *Search) Dirs(dirs ...string) (r Report, err error) {
+// ScanDirs searches every file under the directories. It skips files that are removed during the search.
+func (s *Search) ScanDirs(dirs ...string) (r Report, err error) {
 	for _, dir := range dirs {
 		err = errors.Join(err, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 			if err == nil && d.Type().IsRegular() {
 				var b []byte
 				if b, err = os.ReadFile(path); err == nil {
 					r.Files, r.Bytes = r.Files+1, r.Bytes+int64(len(b))
-					s.file(&r, path, b)
+					s.scanFile(&r, path, b)
 				}
 			}
 			if errors.Is(err, fs.ErrNotExist) && path != dir {
@@ -121,31 +121,31 @@ func (s *Search) Dirs(dirs ...string) (r Report, err error) {
 	return r, err
 }
 
-func (s *Search) file(r *Report, path string, b []byte) {
-	found := map[*form]bool{}
-	s.bytes(b, found)
-	for packed := range unpack(b) {
-		r.Unpacked += int64(len(packed))
-		s.bytes(packed, found)
+func (s *Search) scanFile(r *Report, path string, b []byte) {
+	found := map[*pattern]bool{}
+	s.scanBytes(b, found)
+	for unpacked := range unpack(b) {
+		r.UnpackedBytes += int64(len(unpacked))
+		s.scanBytes(unpacked, found)
 	}
 	for f := range found {
-		r.Found = append(r.Found, Find{path, f.text, f.name})
+		r.Found = append(r.Found, Match{path, f.text, f.encoding})
 	}
 }
 
-// nothing is what a large part of the files of databases and logs is.
-var nothing [4096]byte
+// zeros is used to skip runs of zero bytes, which make up much of database and log files.
+var zeros [4096]byte
 
-func (s *Search) bytes(b []byte, found map[*form]bool) {
-	for i := 0; i+shortest <= len(b); i++ {
-		if b[i] == 0 && bytes.HasPrefix(b[i:], nothing[:]) {
-			i += len(nothing) - 2 // a form may begin with the last of these
+func (s *Search) scanBytes(b []byte, found map[*pattern]bool) {
+	for i := 0; i+minLength <= len(b); i++ {
+		if b[i] == 0 && bytes.HasPrefix(b[i:], zeros[:]) {
+			i += len(zeros) - 2 // a pattern may start with the last zero byte
 			continue
 		}
-		if !s.starts[binary.LittleEndian.Uint16(b[i:])] {
+		if !s.isPatternPrefix[binary.LittleEndian.Uint16(b[i:])] {
 			continue
 		}
-		for _, f := range s.forms[binary.LittleEndian.Uint32(b[i:])] {
+		for _, f := range s.patterns[binary.LittleEndian.Uint32(b[i:])] {
 			if bytes.HasPrefix(b[i:], f.bytes) {
 				found[f] = true
 			}

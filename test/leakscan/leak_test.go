@@ -20,7 +20,7 @@ import (
 
 const account = "ES91 2100 0418 4502 0005 1332"
 
-func packed(t *testing.T, open func(io.Writer) io.WriteCloser) string {
+func compress(t *testing.T, open func(io.Writer) io.WriteCloser) string {
 	t.Helper()
 	var b bytes.Buffer
 	w := open(&b)
@@ -34,28 +34,28 @@ func packed(t *testing.T, open func(io.Writer) io.WriteCloser) string {
 	return b.String()
 }
 
-// Each way in which a program may write the number is found, in the midst of other bytes, and
-// only the number.
+// TestSearch checks that the account number is found in every encoding when surrounded by other bytes, and
+// that nothing else matches.
 func TestSearch(t *testing.T) {
-	bare := strings.ReplaceAll(account, " ", "")
-	var wide strings.Builder
+	compact := strings.ReplaceAll(account, " ", "")
+	var utf16Text strings.Builder
 	for _, c := range utf16.Encode([]rune(account)) {
-		wide.Write([]byte{byte(c), byte(c >> 8)})
+		utf16Text.Write([]byte{byte(c), byte(c >> 8)})
 	}
 	files := map[string]string{
-		"typed": account, "bare": bare, "folded": strings.ToLower(bare), "url": "?iban=" + url.QueryEscape(account), "utf16": wide.String(),
-		"hex": hex.EncodeToString([]byte("x" + bare)), "base64-0": base64.StdEncoding.EncodeToString([]byte(account)), "base64-1": base64.StdEncoding.EncodeToString([]byte("x" + account + "yz")),
-		"base64-2": base64.URLEncoding.EncodeToString([]byte("xy" + bare + "z")),
-		"zstd": packed(t, func(w io.Writer) io.WriteCloser {
+		"typed": account, "bare": compact, "folded": strings.ToLower(compact), "url": "?iban=" + url.QueryEscape(account), "utf16": utf16Text.String(),
+		"hex": hex.EncodeToString([]byte("x" + compact)), "base64-0": base64.StdEncoding.EncodeToString([]byte(account)), "base64-1": base64.StdEncoding.EncodeToString([]byte("x" + account + "yz")),
+		"base64-2": base64.URLEncoding.EncodeToString([]byte("xy" + compact + "z")),
+		"zstd": compress(t, func(w io.Writer) io.WriteCloser {
 			z, err := zstd.NewWriter(w)
 			if err != nil {
 				t.Fatal(err)
 			}
 			return z
 		}),
-		"gzip":   packed(t, func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }),
-		"snappy": packed(t, func(w io.Writer) io.WriteCloser { return snappy.NewBufferedWriter(w) }),
-		"zip":    packed(t, newZip),
+		"gzip":   compress(t, func(w io.Writer) io.WriteCloser { return gzip.NewWriter(w) }),
+		"snappy": compress(t, func(w io.Writer) io.WriteCloser { return snappy.NewBufferedWriter(w) }),
+		"zip":    compress(t, newZip),
 	}
 	dir := t.TempDir()
 	for name, text := range files {
@@ -66,24 +66,24 @@ func TestSearch(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "another"), []byte("ES91 2100 0418 4502 0005 1333"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r, err := For("12345678 9 ZZ4", account).Dirs(dir)
-	if err != nil || r.Files != len(files)+1 || r.Bytes == 0 || r.Unpacked == 0 {
-		t.Errorf("got %+v, %v", r, err)
+	r, err := NewSearch("12345678 9 ZZ4", account).ScanDirs(dir)
+	if err != nil || r.Files != len(files)+1 || r.Bytes == 0 || r.UnpackedBytes == 0 {
+		t.Errorf("got report %+v, error %v, want every file scanned and some data unpacked", r, err)
 	}
 	found := map[string]bool{}
 	for _, f := range r.Found {
 		if found[filepath.Base(f.Path)] = true; f.Text != account || files[filepath.Base(f.Path)] == "" {
-			t.Errorf("found %v", f)
+			t.Errorf("unexpected match: %v", f)
 		}
 	}
 	for name := range files {
 		if !found[name] {
-			t.Errorf("%s is not found", name)
+			t.Errorf("no match in file %s", name)
 		}
 	}
 }
 
-// newZip returns a writer of the one file of an archive.
+// newZip returns a writer for the only file in a new ZIP archive.
 func newZip(w io.Writer) io.WriteCloser {
 	z := zip.NewWriter(w)
 	f, err := z.Create("people.csv")

@@ -11,12 +11,12 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// most is how much is read of one compressed stream, in bytes.
-const most = 256 << 20
+// maxUnpackedBytes is the maximum number of bytes to decompress from one stream.
+const maxUnpackedBytes = 256 << 20
 
-// packings are how compressed streams begin, and what reads them.
-var packings = []struct {
-	begin string
+// compressionFormats lists the magic bytes and the decoder of each supported format.
+var compressionFormats = []struct {
+	magic string
 	open  func(b []byte) (io.Reader, error)
 }{
 	{"\x28\xb5\x2f\xfd", func(b []byte) (io.Reader, error) {
@@ -24,12 +24,12 @@ var packings = []struct {
 	}},
 	{"\x1f\x8b\x08", func(b []byte) (io.Reader, error) { return gzip.NewReader(bytes.NewReader(b)) }},
 	{"\xff\x06\x00\x00sNaPpY", func(b []byte) (io.Reader, error) { return snappy.NewReader(bytes.NewReader(b)), nil }},
-	{"PK\x03\x04", openZipped},
+	{"PK\x03\x04", openZipEntry},
 }
 
-// openZipped reads a file of a ZIP archive from its local header: 30 bytes, with the lengths of
-// the name and of more that follows at the end.
-func openZipped(b []byte) (io.Reader, error) {
+// openZipEntry reads a ZIP entry starting at its local header. The header is 30 bytes long, and ends with
+// the lengths of the file name and the extra field that follow it.
+func openZipEntry(b []byte) (io.Reader, error) {
 	const header = 30
 	if len(b) < header {
 		return nil, io.ErrUnexpectedEOF
@@ -38,21 +38,21 @@ func openZipped(b []byte) (io.Reader, error) {
 	return flate.NewReader(bytes.NewReader(b[min(start, len(b)):])), nil
 }
 
-// unpack yields what is compressed somewhere in b, as far as it can be read.
+// unpack yields the decompressed contents of every compressed stream in b, as far as each can be decoded.
 func unpack(b []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		for _, p := range packings {
-			for at := 0; ; at++ {
-				next := bytes.Index(b[at:], []byte(p.begin))
+		for _, format := range compressionFormats {
+			for offset := 0; ; offset++ {
+				next := bytes.Index(b[offset:], []byte(format.magic))
 				if next < 0 {
 					break
 				}
-				at += next
-				r, err := p.open(b[at:])
+				offset += next
+				r, err := format.open(b[offset:])
 				if err != nil {
-					continue // these bytes stand there by chance
+					continue // the magic bytes matched by chance
 				}
-				out, _ := io.ReadAll(io.LimitReader(r, most)) // what comes before an error was there
+				out, _ := io.ReadAll(io.LimitReader(r, maxUnpackedBytes)) // keep the data decoded before an error
 				if len(out) > 0 && !yield(out) {
 					return
 				}

@@ -18,13 +18,13 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// childVariable names what this binary runs instead of tests, because a process
-// must not map files of a mount that it serves itself.
-const childVariable = "TRADEPOST_LOSSYFS_CHILD"
+// childEnvVar is the environment variable that makes this binary run a workload instead of tests. A child
+// is needed because a process must not map files on a mount that it serves.
+const childEnvVar = "TRADEPOST_LOSSYFS_CHILD"
 
 func TestMain(m *testing.M) {
-	if what := os.Getenv(childVariable); what != "" {
-		if err := runChild(what, os.Args[1]); err != nil {
+	if workload := os.Getenv(childEnvVar); workload != "" {
+		if err := runChild(workload, os.Args[1]); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -33,22 +33,23 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// runChild writes to dir and prints a number for each that is committed, without
-// end, or reads the last number committed and prints that.
-func runChild(what, dir string) error {
-	switch what {
+// runChild runs the named workload in dir. A writing workload commits consecutive numbers forever and
+// prints each one. A workload whose name ends in "last" verifies the data and prints the last committed
+// number.
+func runChild(workload, dir string) error {
+	switch workload {
 	case "bbolt":
 		return writeBolt(dir, false)
 	case "bbolt unsynced":
 		return writeBolt(dir, true)
 	case "bbolt last":
-		return lastBolt(dir)
+		return verifyBolt(dir)
 	case "wal":
 		return writeWAL(dir)
 	case "wal last":
-		return lastWAL(dir)
+		return verifyWAL(dir)
 	}
-	return errors.New("no such child: " + what)
+	return errors.New("no such child: " + workload)
 }
 
 var bucket = []byte("numbers")
@@ -69,8 +70,8 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// writeBolt commits the next number again and again. Each transaction also reads
-// the numbers before it through the map, and writes enough to use many pages.
+// writeBolt commits consecutive numbers forever. Each transaction also reads earlier numbers through the
+// memory map, and writes enough data to use many pages.
 func writeBolt(dir string, unsynced bool) error {
 	db, err := openBolt(dir)
 	if err != nil {
@@ -101,7 +102,7 @@ func writeBolt(dir string, unsynced bool) error {
 
 func key(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-// value is of a length and bytes that only its number has.
+// value returns the payload for n. Its length and contents depend on n.
 func value(n uint64) []byte { return []byte(strings.Repeat(strconv.FormatUint(n, 10)+",", int(n%300))) }
 
 // checkNumbers reads the last few of n numbers back.
@@ -114,8 +115,8 @@ func checkNumbers(b *bolt.Bucket, n uint64) error {
 	return nil
 }
 
-// lastBolt checks the whole file first.
-func lastBolt(dir string) error {
+// verifyBolt checks the integrity of the whole file and prints the last committed number.
+func verifyBolt(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, "db")); err != nil {
 		return err
 	}
@@ -135,7 +136,7 @@ func lastBolt(dir string) error {
 		}
 		for i := range b.Sequence() {
 			if string(b.Get(key(i+1))) != string(value(i+1)) {
-				return fmt.Errorf("number %d is damaged", i+1)
+				return fmt.Errorf("number %d is corrupt", i+1)
 			}
 		}
 		fmt.Println(b.Sequence())
@@ -158,7 +159,7 @@ func writeWAL(dir string) error {
 	return err
 }
 
-func lastWAL(dir string) error {
+func verifyWAL(dir string) error {
 	w, err := wal.Open(dir)
 	if err != nil {
 		return err
@@ -170,25 +171,25 @@ func lastWAL(dir string) error {
 	for i := range last {
 		var l raft.Log
 		if err := w.GetLog(i+1, &l); err != nil || string(l.Data) != string(value(i+1)) {
-			return fmt.Errorf("entry %d of %d is damaged: %w", i+1, last, err)
+			return fmt.Errorf("entry %d of %d is corrupt: %w", i+1, last, err)
 		}
 	}
 	fmt.Println(last)
 	return w.Close()
 }
 
-// A child is this binary at work in dir.
+// A child is a subprocess of this test binary that runs a workload.
 type child struct {
 	cmd     *exec.Cmd
 	numbers *bufio.Scanner
 	stderr  strings.Builder
-	last    int // number read so far
+	last    int // last number read from the child
 }
 
-func startChild(t *testing.T, what, dir string) *child {
+func startChild(t *testing.T, workload, dir string) *child {
 	t.Helper()
 	c := &child{cmd: exec.CommandContext(context.WithoutCancel(t.Context()), os.Args[0], dir)}
-	c.cmd.Env = append(os.Environ(), childVariable+"="+what)
+	c.cmd.Env = append(os.Environ(), childEnvVar+"="+workload)
 	c.cmd.Stderr = &c.stderr
 	out, err := c.cmd.StdoutPipe()
 	must(t, err)
@@ -197,15 +198,15 @@ func startChild(t *testing.T, what, dir string) *child {
 	return c
 }
 
-// await reads numbers until n or the child's end.
+// await reads numbers until it reaches n or the child exits.
 func (c *child) await(n int) {
 	for c.last < n && c.numbers.Scan() {
 		c.last, _ = strconv.Atoi(c.numbers.Text())
 	}
 }
 
-// end reads to the child's end, which is an error of its own, and returns that.
-func (c *child) end() error {
+// wait reads the remaining output and returns the child's exit error.
+func (c *child) wait() error {
 	c.await(1 << 62)
 	if err := c.cmd.Wait(); err != nil {
 		return fmt.Errorf("%w: %s", err, c.stderr.String())
@@ -213,12 +214,12 @@ func (c *child) end() error {
 	return nil
 }
 
-// lastCommitted is the last number in dir, by a child that checks all.
-func lastCommitted(t *testing.T, what, dir string) int {
+// lastCommitted runs a child that verifies the data in dir, and returns the last committed number.
+func lastCommitted(t *testing.T, workload, dir string) int {
 	t.Helper()
-	c := startChild(t, what, dir)
-	if err := c.end(); err != nil {
-		t.Fatalf("%s: %v", what, err)
+	c := startChild(t, workload, dir)
+	if err := c.wait(); err != nil {
+		t.Fatalf("%s: %v", workload, err)
 	}
 	return c.last
 }

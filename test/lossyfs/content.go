@@ -13,13 +13,12 @@ const (
 
 type page = [pageSize]byte
 
-// zeroPage stands for pages that are allocated and were never written. It is not
-// to be written to.
+// zeroPage represents pages that are allocated but were never written. It must not be modified.
 var zeroPage = new(page)
 
-// A content is what a file holds: as programs see it, and as the disk has it.
-// Pages are shared between the two until one is written to. A page that is not
-// there is a hole: zeros, not allocated.
+// A content holds two versions of a file's data: the one that processes see, and the durable one on disk.
+// They share pages, with copy on write. A missing page is a hole, which reads as zeros and is not
+// allocated.
 type content struct {
 	size  int64
 	pages map[int64]*page
@@ -27,8 +26,8 @@ type content struct {
 		size  int64
 		pages map[int64]*page
 	}
-	dirty map[int64]uint8 // sectors of a page that differ from the disk and wait for a sync, a bit each
-	low   int64           // the least size since the last sync
+	dirty   map[int64]uint8 // per page, a bitmap of the sectors that are not synced
+	minSize int64           // the smallest size since the last sync
 }
 
 func newContent() *content {
@@ -45,8 +44,8 @@ func (c *content) readAt(p []byte, off int64) int {
 	p = p[:min(int64(len(p)), c.size-off)]
 	for rest := p; len(rest) > 0; {
 		var n int
-		if have := c.pages[off/pageSize]; have != nil {
-			n = copy(rest, have[off%pageSize:])
+		if existing := c.pages[off/pageSize]; existing != nil {
+			n = copy(rest, existing[off%pageSize:])
 		} else {
 			n = min(len(rest), int(pageSize-off%pageSize))
 			clear(rest[:n])
@@ -56,54 +55,54 @@ func (c *content) readAt(p []byte, off int64) int {
 	return len(p)
 }
 
-// writeAt writes p at off as long as take allows pages to be allocated, and
-// returns how much it wrote.
-func (c *content) writeAt(p []byte, off int64, take func() bool) int {
-	done := 0
-	for done < len(p) {
-		at := off + int64(done)
-		to := c.own(at/pageSize, take)
-		if to == nil {
+// writeAt writes p at off and returns the number of bytes written. It stops early if allocPage returns
+// false.
+func (c *content) writeAt(p []byte, off int64, allocPage func() bool) int {
+	written := 0
+	for written < len(p) {
+		pos := off + int64(written)
+		dst := c.writablePage(pos/pageSize, allocPage)
+		if dst == nil {
 			break
 		}
-		n := copy(to[at%pageSize:], p[done:])
-		c.touch(at, n)
-		done += n
+		n := copy(dst[pos%pageSize:], p[written:])
+		c.markDirty(pos, n)
+		written += n
 	}
-	if done > 0 {
-		c.size = max(c.size, off+int64(done))
+	if written > 0 {
+		c.size = max(c.size, off+int64(written))
 	}
-	return done
+	return written
 }
 
-// own returns a page that may be written to, nil if there is none to be had.
-func (c *content) own(n int64, take func() bool) *page {
-	have := c.pages[n]
-	if have == nil && !take() {
+// writablePage returns page n, allocating or copying it if necessary. It returns nil if allocation fails.
+func (c *content) writablePage(n int64, allocPage func() bool) *page {
+	existing := c.pages[n]
+	if existing == nil && !allocPage() {
 		return nil
 	}
-	if have == nil || have == zeroPage || have == c.disk.pages[n] {
-		mine := new(page)
-		if have != nil {
-			*mine = *have
+	if existing == nil || existing == zeroPage || existing == c.disk.pages[n] {
+		writable := new(page)
+		if existing != nil {
+			*writable = *existing
 		}
-		c.pages[n] = mine
+		c.pages[n] = writable
 	}
 	return c.pages[n]
 }
 
-// touch marks the sectors of n bytes at off, which are in one page.
-func (c *content) touch(off int64, n int) {
+// markDirty marks the sectors that cover n bytes at off as dirty. The range must be within one page.
+func (c *content) markDirty(off int64, n int) {
 	for s := off % pageSize / sectorSize; s*sectorSize < off%pageSize+int64(n); s++ {
 		c.dirty[off/pageSize] |= 1 << s
 	}
 }
 
-// allocate makes room for n bytes at off; false means that there was too little.
-func (c *content) allocate(off, n int64, take func() bool) bool {
+// allocate reserves n bytes at off, and reports whether there was enough space.
+func (c *content) allocate(off, n int64, allocPage func() bool) bool {
 	for i := off / pageSize; i*pageSize < off+n; i++ {
 		if c.pages[i] == nil {
-			if !take() {
+			if !allocPage() {
 				return false
 			}
 			c.pages[i] = zeroPage
@@ -114,8 +113,7 @@ func (c *content) allocate(off, n int64, take func() bool) bool {
 	return true
 }
 
-// truncate sets the size. What is cut off is gone, and reads as zeros if the file
-// grows again.
+// truncate sets the size. Data beyond it is discarded, and reads as zeros if the file grows again.
 func (c *content) truncate(size int64) {
 	if size < c.size {
 		for n := range c.pages {
@@ -125,79 +123,79 @@ func (c *content) truncate(size int64) {
 			}
 		}
 		c.zeroTail(size)
-		c.low = min(c.low, size)
+		c.minSize = min(c.minSize, size)
 	}
 	c.size = size
 }
 
-// zeroTail clears what the last page has beyond the size.
+// zeroTail zeros the part of the last page that is beyond size.
 func (c *content) zeroTail(size int64) {
 	if size%pageSize == 0 || c.pages[size/pageSize] == nil {
 		return
 	}
-	last := c.own(size/pageSize, func() bool { return true })
+	last := c.writablePage(size/pageSize, func() bool { return true })
 	clear(last[size%pageSize:])
-	c.touch(size, int(pageSize-size%pageSize))
+	c.markDirty(size, int(pageSize-size%pageSize))
 }
 
-// sync makes the disk hold what programs see.
+// sync makes the current contents durable.
 func (c *content) sync() {
 	for n := range c.dirty {
-		if have := c.pages[n]; have != nil {
-			c.disk.pages[n] = have
+		if existing := c.pages[n]; existing != nil {
+			c.disk.pages[n] = existing
 		} else {
 			delete(c.disk.pages, n)
 		}
 	}
 	c.disk.size = c.size
-	c.settle()
+	c.markClean()
 }
 
-// settle forgets what waits for a sync. After a sync that failed, this alone
-// happens: the pages count as written.
-func (c *content) settle() {
+// markClean clears the dirty state. A failed fsync calls it without making the data durable, so later
+// fsyncs skip those pages.
+func (c *content) markClean() {
 	clear(c.dirty)
-	c.low = c.disk.size
+	c.minSize = c.disk.size
 }
 
-// afterCut is the file that a cut leaves: what the disk has, and with a seed also
-// some of what was not synced.
+// afterCut returns the file as it is after a power cut: the durable contents and, if tear is not nil, a
+// random part of the unsynced writes.
 func (c *content) afterCut(tear *rand.Rand) *content {
-	left := newContent()
-	left.pages, left.disk = maps.Clone(c.disk.pages), c.disk
-	left.size, left.low = c.disk.size, c.disk.size
+	survivor := newContent()
+	survivor.pages, survivor.disk = maps.Clone(c.disk.pages), c.disk
+	survivor.size, survivor.minSize = c.disk.size, c.disk.size
 	if tear != nil {
-		c.tear(left, tear)
+		c.tear(survivor, tear)
 	}
-	left.zeroTail(left.size)
-	left.disk.pages, left.disk.size = maps.Clone(left.pages), left.size
-	left.settle()
-	return left
+	survivor.zeroTail(survivor.size)
+	survivor.disk.pages, survivor.disk.size = maps.Clone(survivor.pages), survivor.size
+	survivor.markClean()
+	return survivor
 }
 
-// tear lets some of what was not synced reach left.
-func (c *content) tear(left *content, r *rand.Rand) {
-	kept := min(c.low, c.disk.size) // below it the file was only overwritten
-	end := kept
-	truncated := c.low < c.disk.size
+// tear applies a random part of the unsynced writes to survivor.
+func (c *content) tear(survivor *content, r *rand.Rand) {
+	overwriteEnd := min(c.minSize, c.disk.size) // below this offset the file was only overwritten
+	end := overwriteEnd
+	truncated := c.minSize < c.disk.size
 	if !truncated || r.IntN(2) == 0 {
-		end = kept + growth(c.size-kept, r)
+		end = overwriteEnd + survivingGrowth(c.size-overwriteEnd, r)
 		if truncated {
-			left.truncate(kept)
+			survivor.truncate(overwriteEnd)
 		}
 	}
-	for _, at := range c.dirtySectors() {
-		if at >= end {
+	for _, pos := range c.dirtySectors() {
+		if pos >= end {
 			break
 		}
-		if grown := end > kept && at+sectorSize > kept; grown || r.IntN(2) == 0 {
-			c.survive(left, at, min(sectorSize, end-at))
+		if appended := end > overwriteEnd && pos+sectorSize > overwriteEnd; appended || r.IntN(2) == 0 {
+			c.copySector(survivor, pos, min(sectorSize, end-pos))
 		}
 	}
-	left.size = max(left.size, end)
+	survivor.size = max(survivor.size, end)
 }
 
-// dirtySectors lists the offsets of the sectors that wait for a sync, in order.
+// dirtySectors returns the offsets of the unsynced sectors in ascending order.
 func (c *content) dirtySectors() (offsets []int64) {
 	for _, n := range slices.Sorted(maps.Keys(c.dirty)) {
 		for s := range int64(pageSize / sectorSize) {
@@ -209,9 +207,9 @@ func (c *content) dirtySectors() (offsets []int64) {
 	return offsets
 }
 
-// growth draws how much of n appended bytes is found: nothing, all, or any number
-// of sectors.
-func growth(n int64, r *rand.Rand) int64 {
+// survivingGrowth randomly chooses how many of n appended bytes survive: none, all, or a whole number of
+// sectors.
+func survivingGrowth(n int64, r *rand.Rand) int64 {
 	if n <= 0 {
 		return 0
 	}
@@ -224,35 +222,35 @@ func growth(n int64, r *rand.Rand) int64 {
 	return min(n, (1+r.Int64N((n+sectorSize-1)/sectorSize))*sectorSize)
 }
 
-// survive copies n bytes of a sector to left.
-func (c *content) survive(left *content, at, n int64) {
+// copySector copies n bytes of a sector to survivor.
+func (c *content) copySector(survivor *content, pos, n int64) {
 	b := make([]byte, n)
-	if have := c.pages[at/pageSize]; have != nil {
-		copy(b, have[at%pageSize:])
+	if existing := c.pages[pos/pageSize]; existing != nil {
+		copy(b, existing[pos%pageSize:])
 	}
-	to := left.own(at/pageSize, func() bool { return true })
-	copy(to[at%pageSize:], b)
+	dst := survivor.writablePage(pos/pageSize, func() bool { return true })
+	copy(dst[pos%pageSize:], b)
 }
 
-// flip turns over a bit in what programs see and in what the disk has; false
-// means that off is beyond the end.
+// flip inverts a bit in both the visible and the durable contents. It returns false if off is outside the
+// file.
 func (c *content) flip(off int64, bit uint) bool {
 	if off < 0 || off >= c.size {
 		return false
 	}
 	n := off / pageSize
 	shared := c.pages[n] == c.disk.pages[n]
-	waiting := c.dirty[n]
-	mine := c.own(n, func() bool { return true })
-	mine[off%pageSize] ^= 1 << bit
+	dirtySectors := c.dirty[n]
+	writable := c.writablePage(n, func() bool { return true })
+	writable[off%pageSize] ^= 1 << bit
 	switch disk := c.disk.pages[n]; {
 	case shared:
-		c.disk.pages[n] = mine
+		c.disk.pages[n] = writable
 	case disk != nil && off < c.disk.size:
 		copied := *disk
 		copied[off%pageSize] ^= 1 << bit
 		c.disk.pages[n] = &copied
 	}
-	c.dirty[n] = waiting
+	c.dirty[n] = dirtySectors
 	return true
 }

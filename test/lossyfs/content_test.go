@@ -7,25 +7,25 @@ import (
 	"testing"
 )
 
-func always() bool { return true }
+func unlimitedSpace() bool { return true }
 
-func (c *content) put(text string, off int64) { c.writeAt([]byte(text), off, always) }
+func (c *content) put(text string, off int64) { c.writeAt([]byte(text), off, unlimitedSpace) }
 
 func (c *content) all() []byte {
 	b := make([]byte, c.size+10)
 	return b[:c.readAt(b, 0)]
 }
 
-func wantContent(t *testing.T, what string, c *content, want string) {
+func wantContent(t *testing.T, name string, c *content, want string) {
 	t.Helper()
 	if got := string(c.all()); got != want {
-		t.Errorf("%s: %d bytes %.60q, want %d bytes %.60q", what, len(got), got, len(want), want)
+		t.Errorf("%s: %d bytes %.60q, want %d bytes %.60q", name, len(got), got, len(want), want)
 	}
 }
 
-// TestContent_AsAModel compares random operations with a plain slice, and what a
-// cut leaves with that slice at the last sync.
-func TestContent_AsAModel(t *testing.T) {
+// TestContent_MatchesModel compares random operations with a plain slice. It also checks that a power cut
+// leaves that slice as of the last sync.
+func TestContent_MatchesModel(t *testing.T) {
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		c, model, synced := newContent(), []byte{}, []byte{}
@@ -40,7 +40,7 @@ func TestContent_AsAModel(t *testing.T) {
 				model = append(model, make([]byte, max(0, off-len(model)))...)[:off]
 			case 2:
 				n := r.IntN(2 * pageSize)
-				c.allocate(int64(off), int64(n), always)
+				c.allocate(int64(off), int64(n), unlimitedSpace)
 				model = append(model, make([]byte, max(0, off+n-len(model)))...)
 			case 3:
 				if len(model) > 0 && r.IntN(10) == 0 {
@@ -48,21 +48,21 @@ func TestContent_AsAModel(t *testing.T) {
 				}
 			default:
 				data := bytes.Repeat([]byte{byte(1 + r.IntN(255))}, 1+r.IntN(2*pageSize))
-				c.writeAt(data, int64(off), always)
+				c.writeAt(data, int64(off), unlimitedSpace)
 				model = append(model, make([]byte, max(0, off+len(data)-len(model)))...)
 				copy(model[off:], data)
 			}
 			if !bytes.Equal(c.all(), model) {
 				t.Fatalf("seed %d: the file differs from the model", seed)
 			}
-			if left := c.afterCut(nil); !bytes.Equal(left.all(), synced) {
+			if recovered := c.afterCut(nil); !bytes.Equal(recovered.all(), synced) {
 				t.Fatalf("seed %d: a cut does not leave what was synced", seed)
 			}
 		}
 	}
 }
 
-func TestContent_CutForgetsWhatWasNotSynced(t *testing.T) {
+func TestContent_CutDiscardsUnsyncedWrites(t *testing.T) {
 	c := newContent()
 	c.put("written", 0)
 	wantContent(t, "never synced", c.afterCut(nil), "")
@@ -77,7 +77,7 @@ func TestContent_CutForgetsWhatWasNotSynced(t *testing.T) {
 	wantContent(t, "grown again", c, "ov\x00\x00\x00\x00")
 }
 
-// TestContent_FailedSync: what a failed fsync did not write counts as written.
+// TestContent_FailedSync checks that a later fsync does not write the pages that a failed fsync lost.
 func TestContent_FailedSync(t *testing.T) {
 	c := newContent()
 	c.put("old page", 0)
@@ -85,20 +85,20 @@ func TestContent_FailedSync(t *testing.T) {
 	c.sync()
 	c.put("new page", 0)
 	c.put("new page", pageSize)
-	c.settle()
+	c.markClean()
 	c.put("NEW", pageSize)
 	c.sync()
-	left := c.afterCut(nil)
-	if got := string(left.all()[:8]); got != "old page" {
-		t.Errorf("the page of the failed sync is %q after a later one, want the old one", got)
+	recovered := c.afterCut(nil)
+	if got := string(recovered.all()[:8]); got != "old page" {
+		t.Errorf("page lost by a failed sync: got %q after a later sync, want the old contents", got)
 	}
-	if got := string(left.all()[pageSize:]); got != "NEW page" {
-		t.Errorf("the page written again is %q", got)
+	if got := string(recovered.all()[pageSize:]); got != "NEW page" {
+		t.Errorf("rewritten page: got %q, want the new contents", got)
 	}
 }
 
-// states counts what torn cuts of many seeds leave.
-func states(c *content) map[string]int {
+// tornStates counts the distinct contents that torn cuts leave over many seeds.
+func tornStates(c *content) map[string]int {
 	all := map[string]int{}
 	for seed := range uint64(400) {
 		all[string(c.afterCut(rand.New(rand.NewPCG(seed, 0))).all())]++
@@ -123,7 +123,7 @@ func wantStates(t *testing.T, got map[string]int, want ...string) {
 		delete(got, w)
 	}
 	for g, n := range got {
-		t.Errorf("%d seeds leave %d bytes %.40q", n, len(g), g)
+		t.Errorf("%d seeds leave an unexpected state of %d bytes: %.40q", n, len(g), g)
 	}
 }
 
@@ -132,10 +132,11 @@ func TestContent_TornOverwrite(t *testing.T) {
 	c.put(sectors("abc"), 0)
 	c.sync()
 	c.put(sectors("AB"), 0)
-	wantStates(t, states(c), sectors("abc"), sectors("Abc"), sectors("aBc"), sectors("ABc"))
+	wantStates(t, tornStates(c), sectors("abc"), sectors("Abc"), sectors("aBc"), sectors("ABc"))
 }
 
-// TestContent_TornAppend: any size in between, and what it shows was written.
+// TestContent_TornAppend checks that a torn append can leave any intermediate size, and exposes only data
+// that was written.
 func TestContent_TornAppend(t *testing.T) {
 	c := newContent()
 	c.put("durable", 0)
@@ -143,18 +144,18 @@ func TestContent_TornAppend(t *testing.T) {
 	tail := sectors("xyz")
 	c.put(tail, 7)
 	all := "durable" + tail
-	wantStates(t, states(c), "durable", all[:7+sectorSize], all[:7+2*sectorSize], all)
+	wantStates(t, tornStates(c), "durable", all[:7+sectorSize], all[:7+2*sectorSize], all)
 }
 
-// TestContent_TornRewrite: a file truncated and written again is old, or a part
-// of the new, and never a mixture.
+// TestContent_TornRewrite checks that a truncated and rewritten file has either the old contents or a
+// prefix of the new, and never a mixture.
 func TestContent_TornRewrite(t *testing.T) {
 	c := newContent()
 	c.put(sectors("old"), 0)
 	c.sync()
 	c.truncate(0)
 	c.put(sectors("NE"), 0)
-	wantStates(t, states(c), sectors("old"), "", sectors("N"), sectors("NE"))
+	wantStates(t, tornStates(c), sectors("old"), "", sectors("N"), sectors("NE"))
 }
 
 func TestContent_TornIsSeeded(t *testing.T) {
@@ -164,22 +165,22 @@ func TestContent_TornIsSeeded(t *testing.T) {
 	c.put(strings.Repeat("b", 50_000), 0)
 	tear := func(seed uint64) string { return string(c.afterCut(rand.New(rand.NewPCG(seed, 0))).all()) }
 	if first := tear(1); first != tear(1) || first == tear(2) {
-		t.Error("a seed does not decide what survives")
+		t.Error("the seed does not determine what survives")
 	}
 }
 
-func TestContent_NoRoom(t *testing.T) {
+func TestContent_DiskFull(t *testing.T) {
 	c := newContent()
-	left := 2
-	take := func() bool { left--; return left >= 0 }
+	freePages := 2
+	take := func() bool { freePages--; return freePages >= 0 }
 	if n := c.writeAt(make([]byte, 3*pageSize), 100, take); n != 2*pageSize-100 {
-		t.Errorf("two pages took %d bytes", n)
+		t.Errorf("wrote %d bytes with space for two pages", n)
 	}
 	if n := c.writeAt(make([]byte, 50), 0, take); n != 50 {
-		t.Errorf("an allocated page took %d bytes", n)
+		t.Errorf("wrote %d bytes to an allocated page, want 50", n)
 	}
 	if c.allocate(0, 3*pageSize, take) {
-		t.Error("a page beyond the room was allocated")
+		t.Error("allocate succeeded on a full disk")
 	}
 }
 
@@ -189,7 +190,7 @@ func TestContent_Flip(t *testing.T) {
 	c.sync()
 	c.put("xyz", 3)
 	if !c.flip(1, 0) || c.flip(6, 0) {
-		t.Error("the end of the file is not where a flip sees it")
+		t.Error("flip must succeed inside the file and fail past its end")
 	}
 	wantContent(t, "live", c, "accxyz")
 	wantContent(t, "on disk", c.afterCut(nil), "acc")

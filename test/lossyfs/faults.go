@@ -7,29 +7,29 @@ import (
 	"time"
 )
 
-// Faults are what a file system suffers besides cuts. The zero value is a sound
-// disk of unlimited size.
+// Faults configures the failures to inject, other than power cuts. The zero value is a healthy disk of
+// unlimited size.
 type Faults struct {
-	Full  bool  // there is no room but Room: what needs more fails with ENOSPC
-	Room  int64 // bytes, in whole pages of 4 KiB, that can still be allocated when Full is set
-	Files []FileFault
+	Full      bool  // limit free space to FreeBytes; allocations beyond that fail with ENOSPC
+	FreeBytes int64 // bytes that can still be allocated if Full is set, in whole 4 KiB pages
+	Files     []FileFault
 }
 
-// A FileFault is what befalls some files.
+// A FileFault is a fault that applies to matching files.
 type FileFault struct {
-	Match string // pattern as of path.Match, of the path from the root or of the last name; "" for all
+	Match string // path.Match pattern for the path from the root or for the base name; "" matches all
 
-	Read  bool          // reads fail with EIO
-	Write bool          // writes fail with EIO
-	Sync  bool          // fsyncs fail with EIO
-	Lie   bool          // fsyncs succeed and make nothing durable
-	Stall time.Duration // fsyncs take this much longer, or until the faults are set again
+	Read       bool          // reads fail with EIO
+	Write      bool          // writes fail with EIO
+	Sync       bool          // fsyncs fail with EIO
+	IgnoreSync bool          // fsyncs succeed but make nothing durable
+	Stall      time.Duration // fsyncs are delayed this long, or until the faults are set again
 
-	Spare int // how many reads, writes and fsyncs it lets pass first
-	Times int // how many it befalls in all after those; 0: each
+	Skip  int // number of matching operations that succeed before the fault starts
+	Times int // number of operations affected after that; 0 means all
 }
 
-// An operation is what a FileFault can befall.
+// An operation is a kind of request that a FileFault can affect.
 type operation int
 
 const (
@@ -37,70 +37,70 @@ const (
 	opWrite
 	opSync
 	opStall
-	opLie
+	opIgnoreSync
 )
 
-func (f *FileFault) befalls(op operation) bool {
-	return [...]bool{opRead: f.Read, opWrite: f.Write, opSync: f.Sync, opStall: f.Stall > 0, opLie: f.Lie}[op]
+func (f *FileFault) affects(op operation) bool {
+	return [...]bool{opRead: f.Read, opWrite: f.Write, opSync: f.Sync, opStall: f.Stall > 0, opIgnoreSync: f.IgnoreSync}[op]
 }
 
-// matches needs a pattern that check has seen.
+// matches reports whether the fault applies to the named file. The pattern must have been validated.
 func (f *FileFault) matches(name string) bool {
-	whole, _ := path.Match(f.Match, name)
-	last, _ := path.Match(f.Match, path.Base(name))
-	return f.Match == "" || whole || last
+	pathMatches, _ := path.Match(f.Match, name)
+	baseMatches, _ := path.Match(f.Match, path.Base(name))
+	return f.Match == "" || pathMatches || baseMatches
 }
 
-// check says what is wrong with the faults.
-func (f Faults) check() error {
-	if f.Room < 0 {
-		return fmt.Errorf("room is %d bytes; give 0 or more", f.Room)
+// validate returns an error for the first invalid setting.
+func (f Faults) validate() error {
+	if f.FreeBytes < 0 {
+		return fmt.Errorf("free space is %d bytes, but must be 0 or more", f.FreeBytes)
 	}
 	for _, file := range f.Files {
 		if _, err := path.Match(file.Match, ""); err != nil {
-			return fmt.Errorf("%q is no pattern: %w", file.Match, err)
+			return fmt.Errorf("invalid pattern %q: %w", file.Match, err)
 		}
-		if file.Stall < 0 || file.Times < 0 || file.Spare < 0 {
-			return fmt.Errorf("stall, spare or times of %q is negative; give 0 or more", file.Match)
+		if file.Stall < 0 || file.Times < 0 || file.Skip < 0 {
+			return fmt.Errorf("stall, skip and times for %q must not be negative", file.Match)
 		}
 	}
 	return nil
 }
 
-// A hurt is the faults as they are used up.
-type hurt struct {
+// An injector holds the active faults and tracks how much of each is used up.
+type injector struct {
 	Faults
-	used []int // how often each of Files has befallen, or spared
-	over chan struct{}
+	matchCounts []int // for each of Files, the number of matching operations, including skipped ones
+	replaced    chan struct{}
 }
 
-func newHurt(f Faults) *hurt {
+func newInjector(f Faults) *injector {
 	f.Files = slices.Clone(f.Files)
-	return &hurt{Faults: f, used: make([]int, len(f.Files)), over: make(chan struct{})}
+	return &injector{Faults: f, matchCounts: make([]int, len(f.Files)), replaced: make(chan struct{})}
 }
 
-// befall returns the fault that an operation on a file meets, nil if none.
-func (h *hurt) befall(op operation, name string) *FileFault {
-	for n := range h.Files {
-		f := &h.Files[n]
-		if !f.befalls(op) || !f.matches(name) || f.Times > 0 && h.used[n] >= f.Spare+f.Times {
+// faultFor returns the fault to inject into an operation on a file, or nil if there is none.
+func (inj *injector) faultFor(op operation, name string) *FileFault {
+	for n := range inj.Files {
+		f := &inj.Files[n]
+		if !f.affects(op) || !f.matches(name) || f.Times > 0 && inj.matchCounts[n] >= f.Skip+f.Times {
 			continue
 		}
-		if h.used[n]++; h.used[n] > f.Spare {
+		if inj.matchCounts[n]++; inj.matchCounts[n] > f.Skip {
 			return f
 		}
 	}
 	return nil
 }
 
-// take allocates a page.
-func (h *hurt) take() bool {
-	if !h.Full {
+// allocPage allocates a page, and reports whether there was space for it.
+func (inj *injector) allocPage() bool {
+	if !inj.Full {
 		return true
 	}
-	if h.Room < pageSize {
+	if inj.FreeBytes < pageSize {
 		return false
 	}
-	h.Room -= pageSize
+	inj.FreeBytes -= pageSize
 	return true
 }

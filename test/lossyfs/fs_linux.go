@@ -15,58 +15,58 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// Config is how a file system behaves for as long as it is mounted.
+// Config holds the settings that are fixed for the lifetime of a mount.
 type Config struct {
-	Journal bool // a sync of anything makes all names durable, as ext4 does
+	SyncAllNames bool // any fsync makes all creations, links, unlinks and renames durable, as on ext4
 }
 
 // An FS is a mounted file system. It is safe for concurrent use.
 type FS struct {
-	dir     string
-	cfg     Config
-	server  *fuse.Server
-	root    *node
-	release func() bool  // of Mount's ctx
-	close   func() error // unmount, once
+	dir           string
+	cfg           Config
+	server        *fuse.Server
+	root          *node
+	stopAfterFunc func() bool  // cancels the automatic Close when Mount's ctx is done
+	close         func() error // unmounts, at most once
 
-	mu      sync.Mutex // protects what follows
-	volume  *volume
-	era     chan struct{} // closed by the next cut
-	hurt    *hurt
-	numbers uint64 // of inodes, given out so far
-	counts  Counts
+	mu        sync.Mutex // protects what follows
+	volume    *volume
+	epoch     chan struct{} // closed by the next power cut
+	injector  *injector
+	lastInode uint64 // the last inode number assigned
+	counts    Counts
 }
 
-// Counts are what a file system has been asked to do.
+// Counts holds a file system's operation counters.
 type Counts struct {
-	Writes       int   // of files, each at most 128 KiB
-	BytesWritten int64 // by them
+	Writes       int   // file writes, each at most 128 KiB
+	BytesWritten int64 // total size of the writes
 	FileSyncs    int   // fsyncs and fdatasyncs of files that succeeded
 	DirSyncs     int   // fsyncs of directories that succeeded
-	Failed       int   // reads, writes and fsyncs that a fault failed
+	Failed       int   // reads, writes and fsyncs that failed because of an injected fault
 	Cuts         int
 }
 
-// ErrUnavailable says that this machine cannot mount; the error around it says
-// why. Tests skip on it.
-var ErrUnavailable = errors.New("lossyfs: no file system can be mounted here")
+// ErrUnavailable means that this machine cannot mount the file system. The wrapping error gives the
+// reason. Tests skip when they get it.
+var ErrUnavailable = errors.New("lossyfs: cannot mount a file system on this machine")
 
-// Mount shows an empty file system at dir, which must exist, until ctx ends or
-// [FS.Close]. It needs /dev/fuse and the right to mount.
+// Mount mounts an empty file system at dir, which must exist. It stays mounted until ctx is done or
+// [FS.Close] is called. It requires /dev/fuse and permission to mount.
 func Mount(ctx context.Context, dir string, cfg Config) (*FS, error) {
-	if err := available(); err != nil {
+	if err := checkFUSE(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	f := &FS{dir: dir, cfg: cfg, era: make(chan struct{}), hurt: newHurt(Faults{})}
-	f.volume = &volume{root: newDir(f.number(), syscall.S_IFDIR|0o700)}
+	f := &FS{dir: dir, cfg: cfg, epoch: make(chan struct{}), injector: newInjector(Faults{})}
+	f.volume = &volume{root: newDir(f.nextInode(), syscall.S_IFDIR|0o700)}
 	f.root = &node{fs: f}
-	none := time.Duration(0)
+	noCache := time.Duration(0)
 	server, err := fusefs.Mount(dir, f.root, &fusefs.Options{
-		// The kernel asks for each name and size again, for a cut changes them unseen.
-		EntryTimeout: &none, AttrTimeout: &none, NegativeTimeout: &none,
+		// Disable caching of names and attributes, because a power cut changes them without notifying the kernel.
+		EntryTimeout: &noCache, AttrTimeout: &noCache, NegativeTimeout: &noCache,
 		MountOptions: fuse.MountOptions{
 			Name: "lossyfs", FsName: "lossyfs", DirectMountStrict: true, DisableXAttrs: true,
-			// Contents change only through the kernel, or by Flip, which says so.
+			// Contents change only through the kernel or through FlipBit, which invalidates the cache.
 			ExplicitDataCacheControl: true,
 		},
 	})
@@ -77,12 +77,12 @@ func Mount(ctx context.Context, dir string, cfg Config) (*FS, error) {
 		return nil, fmt.Errorf("lossyfs: mount at %s: %w", dir, err)
 	}
 	f.server, f.close = server, sync.OnceValue(f.unmount)
-	f.release = context.AfterFunc(ctx, func() { _ = f.Close() }) // who wants the error calls Close
+	f.stopAfterFunc = context.AfterFunc(ctx, func() { _ = f.Close() }) // callers that need the error call Close themselves
 	return f, nil
 }
 
-// available says why nothing can be mounted, as far as that can be told before.
-func available() error {
+// checkFUSE returns an error if the FUSE device cannot be opened.
+func checkFUSE() error {
 	device, err := os.OpenFile("/dev/fuse", os.O_RDWR, 0)
 	if err != nil {
 		return err
@@ -90,61 +90,62 @@ func available() error {
 	return device.Close()
 }
 
-// Close unmounts, once, and returns when it is done. The error says if a process
-// still uses the file system; it is then unmounted when that ends.
+// Close unmounts the file system and waits for that to finish. It is safe to call more than once. If a
+// process still uses the file system, Close returns an error, and the unmount completes when that use
+// ends.
 func (f *FS) Close() error { return f.close() }
 
 func (f *FS) unmount() error {
-	f.release()
-	f.PowerCut() // so that no fsync stalls and nobody can go on
+	f.stopAfterFunc()
+	f.PowerCut() // ends stalled fsyncs and invalidates open files
 	if err := f.server.Unmount(); err != nil {
 		_ = syscall.Unmount(f.dir, syscall.MNT_DETACH)
-		return fmt.Errorf("lossyfs: unmount %s: %w; end the processes that have files open there", f.dir, err)
+		return fmt.Errorf("lossyfs: unmount %s: %w; stop the processes that have files open there", f.dir, err)
 	}
 	f.server.Wait()
 	return nil
 }
 
-// PowerCut forgets everything that is not durable. Files that are open answer EIO
-// from now on; the mount shows what the disk has.
+// PowerCut discards everything that is not durable. Open files return EIO from now on, and the mount shows
+// the durable state.
 func (f *FS) PowerCut() { f.cut(nil) }
 
-// TornPowerCut is a cut in which some of what is not durable survives, as the
-// package comment says; equal states and seeds leave equal disks.
+// TornPowerCut is a power cut in which some unsynced data survives, as described in the package comment.
+// The result is deterministic for a given state and seed.
 func (f *FS) TornPowerCut(seed uint64) { f.cut(rand.New(rand.NewPCG(seed, 0))) }
 
 func (f *FS) cut(tear *rand.Rand) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.volume = f.volume.afterCut(tear, f.number)
+	f.volume = f.volume.afterCut(tear, f.nextInode)
 	f.counts.Cuts++
-	close(f.era)
-	f.era = make(chan struct{})
+	close(f.epoch)
+	f.epoch = make(chan struct{})
 }
 
-// Spoil sets the faults from now on and ends the stalls of before. The error
-// names the first value out of range, and then nothing changes.
-func (f *FS) Spoil(faults Faults) error {
-	if err := faults.check(); err != nil {
-		return fmt.Errorf("lossyfs: spoil: %w", err)
+// SetFaults replaces the active faults and ends any stalls. If a setting is invalid, it returns an error
+// and changes nothing.
+func (f *FS) SetFaults(faults Faults) error {
+	if err := faults.validate(); err != nil {
+		return fmt.Errorf("lossyfs: set faults: %w", err)
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	close(f.hurt.over)
-	f.hurt = newHurt(faults)
+	close(f.injector.replaced)
+	f.injector = newInjector(faults)
 	return nil
 }
 
-// Flip turns over one bit, 0 to 7, of the byte at off in a file, named from the
-// root of the mount: on the disk and, for the next who reads it, in the cache.
-func (f *FS) Flip(name string, off int64, bit uint) error {
+// FlipBit inverts one bit, 0 to 7, of the byte at off in a file, both on disk and in the page cache. name
+// is relative to the root of the mount.
+func (f *FS) FlipBit(name string, off int64, bit uint) error {
 	if err := f.flip(name, off, bit); err != nil {
 		return &fs.PathError{Op: "flip", Path: name, Err: err}
 	}
 	in := f.root.EmbeddedInode()
 	for _, part := range splitPath(name) {
 		if in = in.GetChild(part); in == nil {
-			return nil // the kernel has nothing of it
+			return nil // the kernel has not cached the file
 		}
 	}
 	if errno := in.NotifyContent(off, 1); errno != 0 && errno != syscall.ENOENT {
@@ -166,29 +167,29 @@ func (f *FS) flip(name string, off int64, bit uint) error {
 	return nil
 }
 
-// Counts returns what happened so far.
+// Counts returns the current counters.
 func (f *FS) Counts() Counts {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.counts
 }
 
-// number needs f.mu, or an f that nobody else knows.
-func (f *FS) number() uint64 {
-	f.numbers++
-	return f.numbers
+// nextInode returns a new inode number. The caller must hold f.mu or have exclusive access to f.
+func (f *FS) nextInode() uint64 {
+	f.lastInode++
+	return f.lastInode
 }
 
-// stall waits as long as faults make an fsync of a file of this era take.
+// stall delays an fsync if a stall fault applies to the file. A power cut or new faults end the delay.
 func (f *FS) stall(n *node) {
 	f.mu.Lock()
 	var d time.Duration
 	if i, errno := n.inode(); errno == 0 {
-		if fault := f.hurt.befall(opStall, i.path()); fault != nil {
+		if fault := f.injector.faultFor(opStall, i.path()); fault != nil {
 			d = fault.Stall
 		}
 	}
-	over, era := f.hurt.over, f.era
+	replaced, epoch := f.injector.replaced, f.epoch
 	f.mu.Unlock()
 	if d == 0 {
 		return
@@ -197,7 +198,7 @@ func (f *FS) stall(n *node) {
 	defer t.Stop()
 	select {
 	case <-t.C:
-	case <-over:
-	case <-era:
+	case <-replaced:
+	case <-epoch:
 	}
 }

@@ -15,15 +15,15 @@ type inode struct {
 	mode   uint32 // type and permissions, as in stat(2)
 	mtime  time.Time
 	links  int
-	parent *inode // where it was last given a name; nil for the root
+	parent *inode // the directory that it was last linked into; nil for the root
 	name   string
 
-	*content                          // of a file
-	entries, onDisk map[string]*inode // of a directory: as programs see it, and as the disk has it
+	*content                                  // files only
+	entries, durableEntries map[string]*inode // directories only: the visible entries and the durable ones
 }
 
 func newDir(number uint64, mode uint32) *inode {
-	return &inode{number: number, mode: mode, links: 1, mtime: time.Now(), entries: map[string]*inode{}, onDisk: map[string]*inode{}}
+	return &inode{number: number, mode: mode, links: 1, mtime: time.Now(), entries: map[string]*inode{}, durableEntries: map[string]*inode{}}
 }
 
 func newFile(number uint64, mode uint32) *inode {
@@ -32,7 +32,7 @@ func newFile(number uint64, mode uint32) *inode {
 
 func (i *inode) isDir() bool { return i.entries != nil }
 
-// path is the inode's name from the root, "" for the root itself.
+// path returns the inode's path relative to the root, or "" for the root itself.
 func (i *inode) path() string {
 	if i.parent == nil {
 		return ""
@@ -40,67 +40,65 @@ func (i *inode) path() string {
 	return path.Join(i.parent.path(), i.name)
 }
 
-// A nameOp changes names, all of its own or none.
-type nameOp []naming
+// A nameOp is an atomic set of directory entry changes.
+type nameOp []entryChange
 
-// A naming gives a name in a directory to an inode, or to none.
-type naming struct {
+// An entryChange points a name in a directory at an inode, or removes the name if to is nil.
+type entryChange struct {
 	dir  *inode
 	name string
 	to   *inode
 }
 
 func (op nameOp) touches(dirs map[*inode]bool) bool {
-	return slices.ContainsFunc(op, func(n naming) bool { return dirs[n.dir] })
+	return slices.ContainsFunc(op, func(change entryChange) bool { return dirs[change.dir] })
 }
 
-// A volume is the names and files of a file system, and the operations on names
-// that no sync has made durable.
+// A volume holds a file system's directory tree and the name operations that are not durable yet.
 type volume struct {
 	root    *inode
 	journal []nameOp
 }
 
-// do carries an operation out as programs see it, and keeps it for a sync.
-func (v *volume) do(op nameOp) {
-	for _, n := range op {
-		if old := n.dir.entries[n.name]; old != nil {
+// apply applies an operation to the visible entries and journals it for a later sync.
+func (v *volume) apply(op nameOp) {
+	for _, change := range op {
+		if old := change.dir.entries[change.name]; old != nil {
 			old.links--
 		}
-		delete(n.dir.entries, n.name)
-		if n.to != nil {
-			n.dir.entries[n.name] = n.to
-			n.to.links++
-			n.to.parent, n.to.name = n.dir, n.name
+		delete(change.dir.entries, change.name)
+		if change.to != nil {
+			change.dir.entries[change.name] = change.to
+			change.to.links++
+			change.to.parent, change.to.name = change.dir, change.name
 		}
-		n.dir.mtime = time.Now()
+		change.dir.mtime = time.Now()
 	}
 	v.journal = append(v.journal, op)
 }
 
-// syncDir makes the operations on a directory durable. One that touches another
-// directory too takes that one's earlier operations with it, so that names change
-// on disk in the order in which they were changed.
+// syncDir makes the operations on a directory durable. If an operation also touches another directory,
+// that directory's earlier operations become durable too, which preserves their order on disk.
 func (v *volume) syncDir(dir *inode) {
 	dirs := map[*inode]bool{dir: true}
-	var chosen, rest []nameOp
+	var durable, pending []nameOp
 	for _, op := range slices.Backward(v.journal) {
 		if !op.touches(dirs) {
-			rest = append(rest, op)
+			pending = append(pending, op)
 			continue
 		}
-		chosen = append(chosen, op)
-		for _, n := range op {
-			dirs[n.dir] = true
+		durable = append(durable, op)
+		for _, change := range op {
+			dirs[change.dir] = true
 		}
 	}
-	slices.Reverse(chosen)
-	slices.Reverse(rest)
-	v.commit(chosen)
-	v.journal = rest
+	slices.Reverse(durable)
+	slices.Reverse(pending)
+	v.commit(durable)
+	v.journal = pending
 }
 
-// syncAll makes all operations durable, as committing a journal does.
+// syncAll makes all operations durable, as a journaling file system does when it commits its journal.
 func (v *volume) syncAll() {
 	v.commit(v.journal)
 	v.journal = nil
@@ -108,47 +106,48 @@ func (v *volume) syncAll() {
 
 func (v *volume) commit(ops []nameOp) {
 	for _, op := range ops {
-		for _, n := range op {
-			delete(n.dir.onDisk, n.name)
-			if n.to != nil {
-				n.dir.onDisk[n.name] = n.to
+		for _, change := range op {
+			delete(change.dir.durableEntries, change.name)
+			if change.to != nil {
+				change.dir.durableEntries[change.name] = change.to
 			}
 		}
 	}
 }
 
-// afterCut is the volume that a cut leaves, of new inodes numbered by number. v
-// is of no use afterwards.
-func (v *volume) afterCut(tear *rand.Rand, number func() uint64) *volume {
+// afterCut returns the volume as it is after a power cut. If tear is not nil, a random prefix of the
+// unsynced operations survives too. The new inodes get their numbers from nextInode. v must not be used
+// afterward.
+func (v *volume) afterCut(tear *rand.Rand, nextInode func() uint64) *volume {
 	if tear != nil {
 		v.commit(v.journal[:tear.IntN(len(v.journal)+1)])
 	}
-	left := map[*inode]*inode{}
+	copies := map[*inode]*inode{}
 	var visit func(old *inode) *inode
 	visit = func(old *inode) *inode {
-		if i, ok := left[old]; ok {
+		if i, ok := copies[old]; ok {
 			return i
 		}
-		i := &inode{number: number(), mode: old.mode, mtime: old.mtime}
-		left[old] = i
+		i := &inode{number: nextInode(), mode: old.mode, mtime: old.mtime}
+		copies[old] = i
 		if !old.isDir() {
 			i.content = old.content.afterCut(tear)
 			return i
 		}
 		i.entries = map[string]*inode{}
-		for _, name := range slices.Sorted(maps.Keys(old.onDisk)) {
-			child := visit(old.onDisk[name])
+		for _, name := range slices.Sorted(maps.Keys(old.durableEntries)) {
+			child := visit(old.durableEntries[name])
 			child.parent, child.name = i, name
 			child.links++
 			i.entries[name] = child
 		}
-		i.onDisk = maps.Clone(i.entries)
+		i.durableEntries = maps.Clone(i.entries)
 		return i
 	}
 	return &volume{root: visit(v.root)}
 }
 
-// find returns what is at a path as programs see it, nil if there is nothing.
+// find returns the inode that is visible at a path, or nil if there is none.
 func (v *volume) find(name string) *inode {
 	i := v.root
 	if name == "" || name == "." {

@@ -9,43 +9,49 @@ import (
 	"testing"
 )
 
-// A tree is a volume with operations by path.
+// A tree is a volume with helper methods that take paths instead of inodes.
 type tree struct {
 	*volume
-	n uint64
+	lastInode uint64
 }
 
-func newTree() *tree { return &tree{volume: &volume{root: newDir(1, 0)}, n: 1} }
+func newTree() *tree { return &tree{volume: &volume{root: newDir(1, 0)}, lastInode: 1} }
 
-func (v *tree) number() uint64 { v.n++; return v.n }
+func (v *tree) nextInode() uint64 { v.lastInode++; return v.lastInode }
 
-func (v *tree) at(path string) (*inode, string) {
+func (v *tree) splitParent(path string) (*inode, string) {
 	i := strings.LastIndexByte(path, '/')
 	return v.find(path[:max(i, 0)]), path[i+1:]
 }
 
-func (v *tree) mkdir(path string)  { d, n := v.at(path); v.do(nameOp{{d, n, newDir(v.number(), 0)}}) }
-func (v *tree) create(path string) { d, n := v.at(path); v.do(nameOp{{d, n, newFile(v.number(), 0)}}) }
-func (v *tree) unlink(path string) { d, n := v.at(path); v.do(nameOp{{d, n, nil}}) }
+func (v *tree) mkdir(path string) {
+	d, n := v.splitParent(path)
+	v.apply(nameOp{{d, n, newDir(v.nextInode(), 0)}})
+}
+func (v *tree) create(path string) {
+	d, n := v.splitParent(path)
+	v.apply(nameOp{{d, n, newFile(v.nextInode(), 0)}})
+}
+func (v *tree) unlink(path string) { d, n := v.splitParent(path); v.apply(nameOp{{d, n, nil}}) }
 func (v *tree) rename(from, to string) {
-	d, n := v.at(from)
-	e, m := v.at(to)
-	v.do(nameOp{{d, n, nil}, {e, m, v.find(from)}})
+	d, n := v.splitParent(from)
+	e, m := v.splitParent(to)
+	v.apply(nameOp{{d, n, nil}, {e, m, v.find(from)}})
 }
 func (v *tree) sync(path string) { v.syncDir(v.find(path)) }
 
-func list(i *inode) (names []string) {
+func listPaths(i *inode) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(i.entries)) {
 		child := i.entries[name]
 		names = append(names, child.path())
-		names = append(names, list(child)...)
+		names = append(names, listPaths(child)...)
 	}
 	return names
 }
 
-func (v *tree) wantCut(t *testing.T, want ...string) {
+func (v *tree) wantAfterCut(t *testing.T, want ...string) {
 	t.Helper()
-	if got := list(v.afterCut(nil, v.number).root); !slices.Equal(got, want) {
+	if got := listPaths(v.afterCut(nil, v.nextInode).root); !slices.Equal(got, want) {
 		t.Errorf("a cut leaves %v, want %v", got, want)
 	}
 }
@@ -55,21 +61,22 @@ func TestNames_NeedTheirDirectorySynced(t *testing.T) {
 	v.mkdir("d")
 	v.create("d/f")
 	v.create("g")
-	v.wantCut(t)
+	v.wantAfterCut(t)
 	v.sync("d")
-	v.wantCut(t) // d itself is not there
+	v.wantAfterCut(t) // d itself is not durable yet
 	v.sync("")
-	v.wantCut(t, "d", "d/f", "g")
+	v.wantAfterCut(t, "d", "d/f", "g")
 	v.unlink("d/f")
 	v.rename("g", "h")
-	v.wantCut(t, "d", "d/f", "g")
+	v.wantAfterCut(t, "d", "d/f", "g")
 	v.sync("d")
-	v.wantCut(t, "d", "g")
+	v.wantAfterCut(t, "d", "g")
 	v.sync("")
-	v.wantCut(t, "d", "h")
+	v.wantAfterCut(t, "d", "h")
 }
 
-// TestNames_RenameBetweenDirectories is durable in both once it is in one.
+// TestNames_RenameBetweenDirectories checks that syncing either directory makes the rename durable in
+// both.
 func TestNames_RenameBetweenDirectories(t *testing.T) {
 	for _, synced := range []string{"a", "b"} {
 		v := newTree()
@@ -80,13 +87,13 @@ func TestNames_RenameBetweenDirectories(t *testing.T) {
 		v.rename("a/f", "b/f")
 		v.create("a/later")
 		v.create("b/later")
-		v.wantCut(t, "a", "b")
+		v.wantAfterCut(t, "a", "b")
 		v.sync(synced)
 		want := []string{"a", "b", "b/f", "b/later"}
 		if synced == "a" {
 			want = []string{"a", "a/later", "b", "b/f"}
 		}
-		v.wantCut(t, want...)
+		v.wantAfterCut(t, want...)
 	}
 }
 
@@ -99,20 +106,19 @@ func TestNames_RenameReplaces(t *testing.T) {
 	v.create("f.new")
 	v.find("f.new").put("new", 0)
 	v.rename("f.new", "f")
-	if left := v.afterCut(nil, v.number); string(left.find("f").all()) != "old" {
-		t.Error("an unsynced rename took the old file")
+	if recovered := v.afterCut(nil, v.nextInode); string(recovered.find("f").all()) != "old" {
+		t.Error("an unsynced rename replaced the old file")
 	}
 	v.sync("")
-	if left := v.afterCut(nil, v.number); string(left.find("f").all()) != "" {
-		t.Error("contents that nobody synced are there") // the empty file that forgetting an fsync leaves
+	if recovered := v.afterCut(nil, v.nextInode); string(recovered.find("f").all()) != "" {
+		t.Error("unsynced contents survived the power cut") // a missing fsync must leave an empty file
 	}
 }
 
-// TestNames_Torn: a torn cut leaves the names as after some of the operations, in
-// their order.
+// TestNames_Torn checks that a torn cut keeps a prefix of the name operations.
 func TestNames_Torn(t *testing.T) {
 	v := newTree()
-	want := map[string]bool{"[]": true}
+	want := map[string]bool{"[]": true} // the allowed states; true until a seed has produced the state
 	for seed := range uint64(200) {
 		v = newTree()
 		for _, step := range []func(){
@@ -120,12 +126,12 @@ func TestNames_Torn(t *testing.T) {
 		} {
 			step()
 			if seed == 0 {
-				want[fmt.Sprint(list(v.root))] = true
+				want[fmt.Sprint(listPaths(v.root))] = true
 			}
 		}
-		got := fmt.Sprint(list(v.afterCut(rand.New(rand.NewPCG(seed, 0)), v.number).root))
+		got := fmt.Sprint(listPaths(v.afterCut(rand.New(rand.NewPCG(seed, 0)), v.nextInode).root))
 		if _, ok := want[got]; !ok {
-			t.Fatalf("seed %d leaves %v, which never was", seed, got)
+			t.Fatalf("seed %d leaves %v, which is not an intermediate state", seed, got)
 		}
 		want[got] = false
 	}
@@ -136,14 +142,14 @@ func TestNames_Torn(t *testing.T) {
 	}
 }
 
-// TestNames_HardLinks: two names of one file are so after a cut.
+// TestNames_HardLinks checks that two hard links still refer to the same file after a power cut.
 func TestNames_HardLinks(t *testing.T) {
 	v := newTree()
 	v.create("a")
-	v.do(nameOp{{v.root, "b", v.find("a")}})
+	v.apply(nameOp{{v.root, "b", v.find("a")}})
 	v.sync("")
-	left := v.afterCut(nil, v.number)
-	if left.find("a") != left.find("b") || left.find("a").links != 2 {
+	recovered := v.afterCut(nil, v.nextInode)
+	if recovered.find("a") != recovered.find("b") || recovered.find("a").links != 2 {
 		t.Error("the links are separate files")
 	}
 }

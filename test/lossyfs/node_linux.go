@@ -9,13 +9,13 @@ import (
 	"github.com/hanwen/go-fuse/v2/fuse"
 )
 
-// A node is a file or directory as the kernel knows it. It serves its inode as
-// long as no cut has come between; the root serves that of each era.
+// A node is the kernel's handle for a file or directory. It is valid until the next power cut, except for
+// the root, which is always valid.
 type node struct {
 	fusefs.Inode
-	fs   *FS
-	of   *inode // nil for the root
-	born <-chan struct{}
+	fs           *FS
+	ino          *inode // nil for the root
+	createdEpoch <-chan struct{}
 }
 
 var (
@@ -37,19 +37,20 @@ var (
 	_ fusefs.NodeStatfser  = (*node)(nil)
 )
 
-// inode needs fs.mu. The error is EIO if a cut has come between.
+// inode returns the node's inode, or EIO if a power cut has invalidated the node. The caller must hold
+// fs.mu.
 func (n *node) inode() (*inode, syscall.Errno) {
-	if n.of == nil {
+	if n.ino == nil {
 		return n.fs.volume.root, 0
 	}
-	if n.born != n.fs.era {
+	if n.createdEpoch != n.fs.epoch {
 		return nil, syscall.EIO
 	}
-	return n.of, 0
+	return n.ino, 0
 }
 
-// locked runs do on the inode while nothing else changes.
-func (n *node) locked(do func(*inode) syscall.Errno) syscall.Errno {
+// withInode calls do with the node's inode while holding fs.mu.
+func (n *node) withInode(do func(*inode) syscall.Errno) syscall.Errno {
 	n.fs.mu.Lock()
 	defer n.fs.mu.Unlock()
 	i, errno := n.inode()
@@ -59,10 +60,10 @@ func (n *node) locked(do func(*inode) syscall.Errno) syscall.Errno {
 	return do(i)
 }
 
-// show makes an inode known to the kernel. It needs fs.mu.
-func (n *node) show(ctx context.Context, i *inode, out *fuse.EntryOut) *fusefs.Inode {
+// register makes an inode known to the kernel. The caller must hold fs.mu.
+func (n *node) register(ctx context.Context, i *inode, out *fuse.EntryOut) *fusefs.Inode {
 	i.stat(&out.Attr)
-	return n.NewInode(ctx, &node{fs: n.fs, of: i, born: n.fs.era}, fusefs.StableAttr{Mode: i.mode & syscall.S_IFMT, Ino: i.number})
+	return n.NewInode(ctx, &node{fs: n.fs, ino: i, createdEpoch: n.fs.epoch}, fusefs.StableAttr{Mode: i.mode & syscall.S_IFMT, Ino: i.number})
 }
 
 func (i *inode) stat(a *fuse.Attr) {
@@ -74,12 +75,12 @@ func (i *inode) stat(a *fuse.Attr) {
 }
 
 func (n *node) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (child *fusefs.Inode, errno syscall.Errno) {
-	errno = n.locked(func(dir *inode) syscall.Errno {
+	errno = n.withInode(func(dir *inode) syscall.Errno {
 		i := dir.entries[name]
 		if i == nil {
 			return syscall.ENOENT
 		}
-		child = n.show(ctx, i, out)
+		child = n.register(ctx, i, out)
 		return 0
 	})
 	return child, errno
@@ -87,7 +88,7 @@ func (n *node) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (chi
 
 func (n *node) Readdir(context.Context) (fusefs.DirStream, syscall.Errno) {
 	var list []fuse.DirEntry
-	errno := n.locked(func(dir *inode) syscall.Errno {
+	errno := n.withInode(func(dir *inode) syscall.Errno {
 		for name, i := range dir.entries {
 			list = append(list, fuse.DirEntry{Name: name, Mode: i.mode & syscall.S_IFMT, Ino: i.number})
 		}
@@ -97,14 +98,14 @@ func (n *node) Readdir(context.Context) (fusefs.DirStream, syscall.Errno) {
 }
 
 func (n *node) Getattr(_ context.Context, _ fusefs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	return n.locked(func(i *inode) syscall.Errno {
+	return n.withInode(func(i *inode) syscall.Errno {
 		i.stat(&out.Attr)
 		return 0
 	})
 }
 
 func (n *node) Setattr(_ context.Context, _ fusefs.FileHandle, in *fuse.SetAttrIn, out *fuse.AttrOut) syscall.Errno {
-	return n.locked(func(i *inode) syscall.Errno {
+	return n.withInode(func(i *inode) syscall.Errno {
 		if size, ok := in.GetSize(); ok {
 			i.truncate(int64(size))
 			i.mtime = time.Now()
@@ -121,41 +122,41 @@ func (n *node) Setattr(_ context.Context, _ fusefs.FileHandle, in *fuse.SetAttrI
 }
 
 func (n *node) Create(ctx context.Context, name string, _, mode uint32, out *fuse.EntryOut) (*fusefs.Inode, fusefs.FileHandle, uint32, syscall.Errno) {
-	child, errno := n.make(ctx, name, out, func() *inode { return newFile(n.fs.number(), syscall.S_IFREG|mode&^syscall.S_IFMT) })
+	child, errno := n.addEntry(ctx, name, out, func() *inode { return newFile(n.fs.nextInode(), syscall.S_IFREG|mode&^syscall.S_IFMT) })
 	return child, nil, fuse.FOPEN_KEEP_CACHE, errno
 }
 
 func (n *node) Mkdir(ctx context.Context, name string, mode uint32, out *fuse.EntryOut) (*fusefs.Inode, syscall.Errno) {
-	return n.make(ctx, name, out, func() *inode { return newDir(n.fs.number(), syscall.S_IFDIR|mode&^syscall.S_IFMT) })
+	return n.addEntry(ctx, name, out, func() *inode { return newDir(n.fs.nextInode(), syscall.S_IFDIR|mode&^syscall.S_IFMT) })
 }
 
-// Link gives an inode one more name.
+// Link creates a hard link.
 func (n *node) Link(ctx context.Context, target fusefs.InodeEmbedder, name string, out *fuse.EntryOut) (*fusefs.Inode, syscall.Errno) {
 	old := target.(*node)
-	if old.of == nil || old.born != n.era() {
+	if old.ino == nil || old.createdEpoch != n.epoch() {
 		return nil, syscall.EIO
 	}
-	return n.make(ctx, name, out, func() *inode { return old.of })
+	return n.addEntry(ctx, name, out, func() *inode { return old.ino })
 }
 
-func (n *node) era() <-chan struct{} {
+func (n *node) epoch() <-chan struct{} {
 	n.fs.mu.Lock()
 	defer n.fs.mu.Unlock()
-	return n.fs.era
+	return n.fs.epoch
 }
 
-// make gives a new name to what is made.
-func (n *node) make(ctx context.Context, name string, out *fuse.EntryOut, what func() *inode) (child *fusefs.Inode, errno syscall.Errno) {
-	errno = n.locked(func(dir *inode) syscall.Errno {
+// addEntry adds a directory entry for the inode that getInode returns.
+func (n *node) addEntry(ctx context.Context, name string, out *fuse.EntryOut, getInode func() *inode) (child *fusefs.Inode, errno syscall.Errno) {
+	errno = n.withInode(func(dir *inode) syscall.Errno {
 		if dir.entries[name] != nil {
 			return syscall.EEXIST
 		}
-		if !n.fs.hurt.take() {
+		if !n.fs.injector.allocPage() {
 			return syscall.ENOSPC
 		}
-		i := what()
-		n.fs.volume.do(nameOp{{dir, name, i}})
-		child = n.show(ctx, i, out)
+		i := getInode()
+		n.fs.volume.apply(nameOp{{dir, name, i}})
+		child = n.register(ctx, i, out)
 		return 0
 	})
 	return child, errno
@@ -164,9 +165,10 @@ func (n *node) make(ctx context.Context, name string, out *fuse.EntryOut, what f
 func (n *node) Unlink(_ context.Context, name string) syscall.Errno { return n.remove(name) }
 func (n *node) Rmdir(_ context.Context, name string) syscall.Errno  { return n.remove(name) }
 
-// remove needs no check of the type: the kernel has made it.
+// remove deletes a directory entry. The kernel has already checked that it is a file for Unlink and a
+// directory for Rmdir.
 func (n *node) remove(name string) syscall.Errno {
-	return n.locked(func(dir *inode) syscall.Errno {
+	return n.withInode(func(dir *inode) syscall.Errno {
 		i := dir.entries[name]
 		switch {
 		case i == nil:
@@ -174,13 +176,13 @@ func (n *node) remove(name string) syscall.Errno {
 		case len(i.entries) > 0:
 			return syscall.ENOTEMPTY
 		}
-		n.fs.volume.do(nameOp{{dir, name, nil}})
+		n.fs.volume.apply(nameOp{{dir, name, nil}})
 		return 0
 	})
 }
 
 func (n *node) Rename(_ context.Context, name string, parent fusefs.InodeEmbedder, newName string, flags uint32) syscall.Errno {
-	return n.locked(func(from *inode) syscall.Errno {
+	return n.withInode(func(from *inode) syscall.Errno {
 		to, errno := parent.(*node).inode()
 		if errno != 0 {
 			return errno
@@ -199,18 +201,19 @@ func (n *node) Rename(_ context.Context, name string, parent fusefs.InodeEmbedde
 		case old == i:
 			return 0
 		}
-		n.fs.volume.do(nameOp{{from, name, nil}, {to, newName, i}})
+		n.fs.volume.apply(nameOp{{from, name, nil}, {to, newName, i}})
 		return 0
 	})
 }
 
-// Open keeps the cache, which is right as long as the kernel makes all changes.
+// Open tells the kernel to keep its page cache, which stays valid as long as all changes go through the
+// kernel.
 func (n *node) Open(context.Context, uint32) (fusefs.FileHandle, uint32, syscall.Errno) {
-	return nil, fuse.FOPEN_KEEP_CACHE, n.locked(func(*inode) syscall.Errno { return 0 })
+	return nil, fuse.FOPEN_KEEP_CACHE, n.withInode(func(*inode) syscall.Errno { return 0 })
 }
 
 func (n *node) Read(_ context.Context, _ fusefs.FileHandle, dest []byte, off int64) (fuse.ReadResult, syscall.Errno) {
-	errno := n.locked(func(i *inode) syscall.Errno {
+	errno := n.withInode(func(i *inode) syscall.Errno {
 		if n.fs.fails(opRead, i) {
 			return syscall.EIO
 		}
@@ -221,11 +224,11 @@ func (n *node) Read(_ context.Context, _ fusefs.FileHandle, dest []byte, off int
 }
 
 func (n *node) Write(_ context.Context, _ fusefs.FileHandle, data []byte, off int64) (written uint32, errno syscall.Errno) {
-	errno = n.locked(func(i *inode) syscall.Errno {
+	errno = n.withInode(func(i *inode) syscall.Errno {
 		if n.fs.fails(opWrite, i) {
 			return syscall.EIO
 		}
-		done := i.writeAt(data, off, n.fs.hurt.take)
+		done := i.writeAt(data, off, n.fs.injector.allocPage)
 		if done == 0 && len(data) > 0 {
 			return syscall.ENOSPC
 		}
@@ -238,8 +241,7 @@ func (n *node) Write(_ context.Context, _ fusefs.FileHandle, data []byte, off in
 	return written, errno
 }
 
-// Allocate knows fallocate(2) without flags and with FALLOC_FL_KEEP_SIZE, which
-// has no effect here.
+// Allocate supports fallocate(2) without flags, and with FALLOC_FL_KEEP_SIZE, which is a no-op here.
 func (n *node) Allocate(_ context.Context, _ fusefs.FileHandle, off, size uint64, mode uint32) syscall.Errno {
 	const keepSize = 1
 	if mode == keepSize {
@@ -248,26 +250,26 @@ func (n *node) Allocate(_ context.Context, _ fusefs.FileHandle, off, size uint64
 	if mode != 0 {
 		return syscall.EOPNOTSUPP
 	}
-	return n.locked(func(i *inode) syscall.Errno {
-		if !i.allocate(int64(off), int64(size), n.fs.hurt.take) {
+	return n.withInode(func(i *inode) syscall.Errno {
+		if !i.allocate(int64(off), int64(size), n.fs.injector.allocPage) {
 			return syscall.ENOSPC
 		}
 		return 0
 	})
 }
 
-// Fsync is of files and directories.
+// Fsync syncs a file or a directory.
 func (n *node) Fsync(context.Context, fusefs.FileHandle, uint32) syscall.Errno {
 	n.fs.stall(n)
-	return n.locked(func(i *inode) syscall.Errno {
+	return n.withInode(func(i *inode) syscall.Errno {
 		failed := n.fs.fails(opSync, i)
 		switch {
 		case failed && i.isDir():
 			return syscall.EIO
 		case failed:
-			i.settle()
+			i.markClean()
 			return syscall.EIO
-		case n.fs.hurt.befall(opLie, i.path()) != nil:
+		case n.fs.injector.faultFor(opIgnoreSync, i.path()) != nil:
 			return 0
 		case i.isDir():
 			n.fs.volume.syncDir(i)
@@ -276,31 +278,32 @@ func (n *node) Fsync(context.Context, fusefs.FileHandle, uint32) syscall.Errno {
 			i.sync()
 			n.fs.counts.FileSyncs++
 		}
-		if n.fs.cfg.Journal {
+		if n.fs.cfg.SyncAllNames {
 			n.fs.volume.syncAll()
 		}
 		return 0
 	})
 }
 
-// fails needs f.mu.
+// fails reports whether a fault makes the operation fail, and counts the failure. The caller must hold
+// f.mu.
 func (f *FS) fails(op operation, i *inode) bool {
-	if f.hurt.befall(op, i.path()) == nil {
+	if f.injector.faultFor(op, i.path()) == nil {
 		return false
 	}
 	f.counts.Failed++
 	return true
 }
 
-// Statfs says that half of 1 GiB is free, or nothing.
+// Statfs reports a 1 GiB disk that is half free, or has Faults.FreeBytes free if Faults.Full is set.
 func (n *node) Statfs(_ context.Context, out *fuse.StatfsOut) syscall.Errno {
 	n.fs.mu.Lock()
 	defer n.fs.mu.Unlock()
 	const blocks = 1 << 30 / pageSize
 	*out = fuse.StatfsOut{Blocks: blocks, Bfree: blocks / 2, Bavail: blocks / 2, Files: 1 << 20, Ffree: 1 << 19, Bsize: pageSize, Frsize: pageSize, NameLen: 255}
-	if n.fs.hurt.Full {
-		room := uint64(n.fs.hurt.Room / pageSize)
-		out.Bfree, out.Bavail = room, room
+	if n.fs.injector.Full {
+		freeBlocks := uint64(n.fs.injector.FreeBytes / pageSize)
+		out.Bfree, out.Bavail = freeBlocks, freeBlocks
 	}
 	return 0
 }

@@ -1,8 +1,7 @@
-// Package mutation breaks Tradepost on purpose and asks whether its tests
-// notice. Each [Mutant] replaces one passage of one file, in the build only
-// (go's -overlay), and names the test that must fail then. A passage that is not
-// in the file exactly once fails too, so the table follows the code.
+// Package mutation injects bugs into Tradepost to check that its tests detect them. Each [Mutant] replaces
+// one snippet in one file at build time, using go's -overlay flag, and names the test that must then fail.
+// A snippet that does not occur exactly once in its file is an error, which keeps the table in sync with
+// the code.
 //
-// The idea is DeMillo, Lipton and Sayward's, "Hints on test data selection"
-// (1978): a test that a wrong program passes proves little.
+// Mutation testing is described by DeMillo, Lipton and Sayward in "Hints on test data selection" (1978).
 package mutation

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func root(t *testing.T) string {
+func repoRoot(t *testing.T) string {
 	t.Helper()
 	dir, err := filepath.Abs("../..")
 	if err != nil {
@@ -19,7 +19,7 @@ func root(t *testing.T) string {
 	return dir
 }
 
-// TestMutants prints a line a mutant: the table of docs/reliability.md.
+// TestMutants runs every mutant in the table in docs/internals/testing.md, and prints one line for each.
 func TestMutants(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: each mutant is a build")
@@ -27,14 +27,14 @@ func TestMutants(t *testing.T) {
 	for _, m := range Mutants {
 		t.Run(strings.ReplaceAll(m.Name, " ", "_"), func(t *testing.T) {
 			start := time.Now()
-			v, out, err := m.Run(t.Context(), root(t), t.TempDir())
+			result, out, err := m.Run(t.Context(), repoRoot(t), t.TempDir())
 			if err != nil {
 				t.Fatal(err)
 			}
-			fmt.Printf("mutant  %-44s %-8s by %s of %s in %.1f s\n", m.Name, v, m.Test, m.Package, time.Since(start).Seconds())
-			switch v {
+			fmt.Printf("mutant  %-44s %-8s by %s of %s in %.1f s\n", m.Name, result, m.Test, m.Package, time.Since(start).Seconds())
+			switch result {
 			case Survived:
-				t.Errorf("%s does not notice it:\n%s", m.Test, out)
+				t.Errorf("%s does not detect the mutant:\n%s", m.Test, out)
 			case Skipped:
 				t.Skipf("%s cannot run here:\n%s", m.Test, out)
 			}
@@ -42,51 +42,50 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// TestMutants_PassagesAreThere is quick, so that whoever moves code learns at
-// once which mutants must follow.
-func TestMutants_PassagesAreThere(t *testing.T) {
+// TestMutants_SnippetsExist is a fast check that shows which mutants need updating after a code change.
+func TestMutants_SnippetsExist(t *testing.T) {
 	names := map[string]bool{}
 	for _, m := range Mutants {
-		if _, err := m.overlay(root(t), t.TempDir()); err != nil {
+		if _, err := m.overlay(repoRoot(t), t.TempDir()); err != nil {
 			t.Errorf("%s: %v", m.Name, err)
 		}
 		if names[m.Name] || m.Old == m.New {
-			t.Errorf("%s: its name is not its own, or it changes nothing", m.Name)
+			t.Errorf("%s: duplicate name, or the mutant changes nothing", m.Name)
 		}
 		names[m.Name] = true
 	}
 }
 
 func TestTable_IsInTheDocumentation(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root(t), "docs", "reliability.md"))
+	page, err := os.ReadFile(filepath.Join(repoRoot(t), "docs", "internals", "testing.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(page), Table()) {
-		t.Errorf("docs/reliability.md does not hold the table as it is now:\n%s", Table())
+		t.Errorf("docs/internals/testing.md is out of date; it must contain this table:\n%s", Table())
 	}
 }
 
-func TestMutant_Judge(t *testing.T) {
+func TestMutant_Classify(t *testing.T) {
 	m := Mutant{Name: "x", Test: "TestX"}
-	failed := errors.New("exit status 1")
+	errExit := errors.New("exit status 1")
 	for _, c := range []struct {
-		out  string
-		err  error
-		want Verdict
-		bad  bool
+		out     string
+		err     error
+		want    Result
+		wantErr bool
 	}{
-		{"=== RUN   TestX\n--- FAIL: TestX (0.00s)\n", failed, Caught, false},
-		{"=== RUN   TestX\npanic: boom\n", failed, Caught, false},
-		{"=== RUN   TestX\npanic: test timed out after 2m0s\n", failed, 0, true},
+		{"=== RUN   TestX\n--- FAIL: TestX (0.00s)\n", errExit, Caught, false},
+		{"=== RUN   TestX\npanic: boom\n", errExit, Caught, false},
+		{"=== RUN   TestX\npanic: test timed out after 2m0s\n", errExit, 0, true},
 		{"=== RUN   TestX\n--- PASS: TestX (0.00s)\n", nil, Survived, false},
 		{"=== RUN   TestX\n    x_test.go:1: no /dev/fuse\n--- SKIP: TestX (0.00s)\n", nil, Skipped, false},
-		{"x.go:3: syntax error\nFAIL\n", failed, 0, true},
+		{"x.go:3: syntax error\nFAIL\n", errExit, 0, true},
 		{"testing: warning: no tests to run\n", nil, 0, true},
 	} {
-		got, err := m.judge([]byte(c.out), c.err)
-		if got != c.want || (err != nil) != c.bad {
-			t.Errorf("%q: %v, %v", c.out, got, err)
+		got, err := m.classify([]byte(c.out), c.err)
+		if got != c.want || (err != nil) != c.wantErr {
+			t.Errorf("classify(%q) = %v, %v, want %v, error: %v", c.out, got, err, c.want, c.wantErr)
 		}
 	}
 }

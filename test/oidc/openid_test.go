@@ -1,5 +1,5 @@
-// Package oidc signs in at a real node by a real OpenID provider. It is a module of its own,
-// so that the provider is no dependency of the product.
+// Package oidc tests sign-in to a real node through a real OpenID provider. It is a separate module so
+// that the provider is not a dependency of the product.
 package oidc
 
 import (
@@ -34,7 +34,7 @@ func must(tb testing.TB, err error) {
 	}
 }
 
-// newProvider starts a provider that knows two people. It has verified the address of ana alone.
+// newProvider starts a provider with two users. Only ana's email address is verified.
 func newProvider(t *testing.T) (issuer string, users storage.UserStore) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "users.json")
@@ -46,12 +46,12 @@ func newProvider(t *testing.T) (issuer string, users storage.UserStore) {
 	var provider http.Handler
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { provider.ServeHTTP(w, r) }))
 	t.Cleanup(server.Close)
-	slog.SetDefault(slog.New(slog.DiscardHandler)) // the provider tells of each request
+	slog.SetDefault(slog.New(slog.DiscardHandler)) // the provider logs every request
 	provider = exampleop.SetupServer(server.URL, storage.NewStorage(users), nil, false)
 	return server.URL, users
 }
 
-// newNode starts a cluster of one master where ana and rui work, and returns its address.
+// newNode starts a single-master cluster with the users ana and rui, and returns its URL.
 func newNode(t *testing.T, issuer string) string {
 	t.Helper()
 	secret := filepath.Join(t.TempDir(), "client.secret")
@@ -68,37 +68,37 @@ func newNode(t *testing.T, issuer string) string {
 	n, err := server.Open(s, env)
 	must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- n.Run(ctx) }()
+	runErr := make(chan error, 1)
+	go func() { runErr <- n.Run(ctx) }()
 	t.Cleanup(func() {
 		cancel()
-		must(t, <-ended)
+		must(t, <-runErr)
 		must(t, n.Close())
 	})
-	at := "http://" + n.HTTPAddr()
-	storage.RegisterClients(storage.WebClient("tradepost", "client secret", at+"/signin/openid/test/callback"))
+	nodeURL := "http://" + n.HTTPAddr()
+	storage.RegisterClients(storage.WebClient("tradepost", "client secret", nodeURL+"/signin/openid/test/callback"))
 	token, err := n.AdminToken()
 	must(t, err)
 	for _, name := range []string{"ana", "rui"} {
 		body := fmt.Sprintf(`{"name":%q,"email":"%s@example.com"}`, name, name)
-		for status := 0; status != http.StatusCreated; { // the master elects itself and makes the stock entities first
-			r, err := http.NewRequestWithContext(t.Context(), "POST", at+"/api/v1/user", strings.NewReader(body))
+		for status := 0; status != http.StatusCreated; { // retry until the master is elected and has created the built-in entities
+			r, err := http.NewRequestWithContext(t.Context(), "POST", nodeURL+"/api/v1/user", strings.NewReader(body))
 			must(t, err)
 			r.Header.Set("Authorization", "Bearer "+token)
 			resp, err := http.DefaultClient.Do(r)
 			must(t, err)
-			answer, err := io.ReadAll(resp.Body)
+			respBody, err := io.ReadAll(resp.Body)
 			must(t, err)
 			resp.Body.Close()
 			if status = resp.StatusCode; status != http.StatusCreated && status != http.StatusNotFound && status != http.StatusServiceUnavailable {
-				t.Fatalf("make %s: %d %s", name, status, answer)
+				t.Fatalf("create user %s: %d %s", name, status, respBody)
 			}
 		}
 	}
-	return at
+	return nodeURL
 }
 
-// A browser keeps cookies and remembers where the provider has sent it back.
+// A browser keeps cookies and records the callback URL that the provider redirected it to.
 type browser struct {
 	*http.Client
 	node     string
@@ -119,24 +119,24 @@ func newBrowser(t *testing.T, node string) *browser {
 	return b
 }
 
-// enter signs in as somebody of the provider and returns where that leads.
-func (b *browser) enter(t *testing.T, name string) *url.URL {
+// signIn signs in as one of the provider's users and returns the final URL.
+func (b *browser) signIn(t *testing.T, name string) *url.URL {
 	t.Helper()
 	page, err := b.Get(b.node + "/signin/openid/test?again=1")
 	must(t, err)
 	page.Body.Close()
-	asked := page.Request.URL
-	if !strings.HasSuffix(asked.Path, "/login/username") {
-		t.Fatalf("not the provider's page: %s", asked)
+	loginURL := page.Request.URL
+	if !strings.HasSuffix(loginURL.Path, "/login/username") {
+		t.Fatalf("redirected to %s, want the provider's login page", loginURL)
 	}
-	end, err := b.PostForm(asked.String(), url.Values{"username": {name}, "password": {"there"}, "id": {asked.Query().Get("authRequestID")}})
+	final, err := b.PostForm(loginURL.String(), url.Values{"username": {name}, "password": {"there"}, "id": {loginURL.Query().Get("authRequestID")}})
 	must(t, err)
-	end.Body.Close()
-	return end.Request.URL
+	final.Body.Close()
+	return final.Request.URL
 }
 
-// who returns the e-mail address of who is signed in, "" if nobody is.
-func (b *browser) who(t *testing.T) string {
+// currentUser returns the email address of the signed-in user, or "" if there is none.
+func (b *browser) currentUser(t *testing.T) string {
 	t.Helper()
 	resp, err := b.Get(b.node + "/api/v1/session")
 	must(t, err)
@@ -144,55 +144,57 @@ func (b *browser) who(t *testing.T) string {
 	body, err := io.ReadAll(resp.Body)
 	must(t, err)
 	var session struct {
-		Actor, Way string
-		Confirmed  time.Time
+		Actor, Method   string
+		AuthenticatedAt time.Time `json:"authenticated_at"`
 	}
 	must(t, json.NewDecoder(bytes.NewReader(body)).Decode(&session))
-	if session.Actor != "" && (session.Way != "openid test" || session.Confirmed.IsZero()) {
-		t.Errorf("session: %s", body)
+	if session.Actor != "" && (session.Method != "openid test" || session.AuthenticatedAt.IsZero()) {
+		t.Errorf("got session %s, want the OpenID method and an authentication time", body)
 	}
 	return session.Actor
 }
 
 func TestOpenID(t *testing.T) {
 	issuer, users := newProvider(t)
-	at := newNode(t, issuer)
+	nodeURL := newNode(t, issuer)
 
-	ana := newBrowser(t, at)
-	if end := ana.enter(t, "ana"); end.Path != "/signin/account" || ana.who(t) != "ana@example.com" {
-		t.Fatalf("ana came to %s as %q", end, ana.who(t))
+	ana := newBrowser(t, nodeURL)
+	if final := ana.signIn(t, "ana"); final.Path != "/signin/account" || ana.currentUser(t) != "ana@example.com" {
+		t.Fatalf("ana was redirected to %s as %q", final, ana.currentUser(t))
 	}
 
-	// From now on her name at the provider counts, whatever address she has there.
+	// After the first sign-in, the user is identified by the provider's subject, even if the email address
+	// changes.
 	users.GetUserByID("77").Email = "rui@example.com"
-	again := newBrowser(t, at)
-	if again.enter(t, "ana"); again.who(t) != "ana@example.com" {
-		t.Errorf("with another address she is %q", again.who(t))
+	anaAgain := newBrowser(t, nodeURL)
+	if anaAgain.signIn(t, "ana"); anaAgain.currentUser(t) != "ana@example.com" {
+		t.Errorf("after the email change: signed in as %q, want ana", anaAgain.currentUser(t))
 	}
 
-	// An address that was not verified is nobody's.
-	eve := newBrowser(t, at)
-	if end := eve.enter(t, "eve"); end.Query().Get("failed") == "" || eve.who(t) != "" {
-		t.Errorf("eve came to %s as %q", end, eve.who(t))
+	// An unverified email address must not match any user.
+	eve := newBrowser(t, nodeURL)
+	if final := eve.signIn(t, "eve"); final.Query().Get("failed") == "" || eve.currentUser(t) != "" {
+		t.Errorf("eve was redirected to %s as %q", final, eve.currentUser(t))
 	}
 
-	// An answer is good once, in the browser that has asked, and to its own question.
-	for name, b := range map[string]*browser{"again": again, "in another browser": newBrowser(t, at)} {
-		resp, err := b.Get(again.callback)
+	// A callback is valid only once, only in the browser that started the sign-in, and only for its own
+	// request.
+	for name, b := range map[string]*browser{"again": anaAgain, "in another browser": newBrowser(t, nodeURL)} {
+		resp, err := b.Get(anaAgain.callback)
 		must(t, err)
 		resp.Body.Close()
 		if resp.Request.URL.Query().Get("failed") == "" {
-			t.Errorf("the answer is taken %s: %s", name, resp.Request.URL)
+			t.Errorf("the callback was accepted %s: %s", name, resp.Request.URL)
 		}
 	}
-	forged := newBrowser(t, at)
-	page, err := forged.Get(at + "/signin/openid/test")
+	attacker := newBrowser(t, nodeURL)
+	page, err := attacker.Get(nodeURL + "/signin/openid/test")
 	must(t, err)
 	page.Body.Close()
-	resp, err := forged.Get(again.callback)
+	resp, err := attacker.Get(anaAgain.callback)
 	must(t, err)
 	resp.Body.Close()
-	if resp.Request.URL.Query().Get("failed") == "" || forged.who(t) != "" {
-		t.Errorf("the answer to another question is taken: %s", resp.Request.URL)
+	if resp.Request.URL.Query().Get("failed") == "" || attacker.currentUser(t) != "" {
+		t.Errorf("the callback for another request was accepted: %s", resp.Request.URL)
 	}
 }

@@ -1,5 +1,6 @@
-// Package orlib reads the p-median and warehouse location problems of Beasley's OR-Library (J. Opl Res. Soc. 41,
-// 1990) as problems of placement. Their best values are published, so they tell whether the planner finds the best.
+// Package orlib reads the p-median and warehouse location problems of Beasley's OR-Library (J. Opl Res.
+// Soc. 41, 1990) as placement problems. Their optimal values are published, so tests can check that the
+// planner finds them.
 package orlib
 
 import (
@@ -15,16 +16,16 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
 )
 
-// An Instance is a problem with its published best value.
+// An Instance is a problem with its published optimal value.
 type Instance struct {
 	Name    string
-	Best    float64
+	Optimum float64
 	Problem *placement.Problem
 }
 
-// Read returns the instances of a directory in the order of its file optima.csv: pmed/NAME.txt and cap/NAME.txt, as
-// far as they are there. Problems of more than most sites are left out.
-func Read(dir string, most int) ([]Instance, error) {
+// Read returns the instances listed in dir/optima.csv, in order. It loads each from pmed/NAME.txt or
+// cap/NAME.txt. It skips instances whose file is missing or that have more than maxSites sites.
+func Read(dir string, maxSites int) ([]Instance, error) {
 	f, err := os.Open(filepath.Join(dir, "optima.csv"))
 	if err != nil {
 		return nil, err
@@ -36,14 +37,14 @@ func Read(dir string, most int) ([]Instance, error) {
 	}
 	var out []Instance
 	for _, row := range rows[1:] {
-		if sites, _ := strconv.Atoi(row[2]); sites > most {
+		if sites, _ := strconv.Atoi(row[2]); sites > maxSites {
 			continue
 		}
 		best, err := strconv.ParseFloat(row[4], 64)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", row[0], err)
 		}
-		p, err := open(dir, row[0])
+		p, err := readProblem(dir, row[0])
 		if os.IsNotExist(err) {
 			continue
 		}
@@ -55,11 +56,11 @@ func Read(dir string, most int) ([]Instance, error) {
 	return out, nil
 }
 
-func open(dir, name string) (*placement.Problem, error) {
-	read := medians
+func readProblem(dir, name string) (*placement.Problem, error) {
+	read := readPMedian
 	f, err := os.Open(filepath.Join(dir, "pmed", name+".txt"))
 	if os.IsNotExist(err) {
-		read = warehouses
+		read = readWarehouses
 		f, err = os.Open(filepath.Join(dir, "cap", name+".txt"))
 	}
 	if err != nil {
@@ -69,8 +70,9 @@ func open(dir, name string) (*placement.Problem, error) {
 	return read(bufio.NewReader(f))
 }
 
-// medians reads a graph; each of its vertices is a client and may be one of the p sites.
-func medians(r io.Reader) (*placement.Problem, error) {
+// readPMedian reads a p-median problem: a graph in which every vertex is both a client and a candidate for
+// the p sites.
+func readPMedian(r io.Reader) (*placement.Problem, error) {
 	var n, edges, p int
 	if _, err := fmt.Fscan(r, &n, &edges, &p); err != nil {
 		return nil, err
@@ -90,7 +92,7 @@ func medians(r io.Reader) (*placement.Problem, error) {
 		if _, err := fmt.Fscan(r, &a, &b, &length); err != nil {
 			return nil, err
 		}
-		d[a-1][b-1], d[b-1][a-1] = length, length // of an edge that is there twice the last length counts
+		d[a-1][b-1], d[b-1][a-1] = length, length // if an edge is listed twice, the last length wins
 	}
 	for k := range n {
 		for i := range n {
@@ -99,20 +101,20 @@ func medians(r io.Reader) (*placement.Problem, error) {
 			}
 		}
 	}
-	return problem(d, make([]float64, n), p), nil
+	return newProblem(d, make([]float64, n), p), nil
 }
 
-// warehouses reads fixed costs of sites, and for each client what it costs to serve it from each of them. Capacities are
-// not looked at.
-func warehouses(r io.Reader) (*placement.Problem, error) {
+// readWarehouses reads a warehouse location problem: each site's fixed cost, and the cost of serving each
+// client from each site. It ignores capacities.
+func readWarehouses(r io.Reader) (*placement.Problem, error) {
 	var n, clients int
 	if _, err := fmt.Fscan(r, &n, &clients); err != nil {
 		return nil, err
 	}
-	rent := make([]float64, n)
+	fixedCosts := make([]float64, n)
 	for j := range n {
-		var capacity string // in some files the word "capacity"
-		if _, err := fmt.Fscan(r, &capacity, &rent[j]); err != nil {
+		var capacity string // some files have the literal word "capacity" here
+		if _, err := fmt.Fscan(r, &capacity, &fixedCosts[j]); err != nil {
 			return nil, err
 		}
 	}
@@ -129,12 +131,12 @@ func warehouses(r io.Reader) (*placement.Problem, error) {
 			}
 		}
 	}
-	return problem(cost, rent, 0), nil
+	return newProblem(cost, fixedCosts, 0), nil
 }
 
-func problem(cost [][]float64, rent []float64, count int) *placement.Problem {
+func newProblem(cost [][]float64, fixedCosts []float64, count int) *placement.Problem {
 	p := &placement.Problem{Roles: []placement.Role{{Name: "site"}}, RTT: cost, Worth: 1, Count: count}
-	for j, v := range rent {
+	for j, v := range fixedCosts {
 		p.Sites = append(p.Sites, placement.Site{Name: strconv.Itoa(j + 1), Rent: v})
 	}
 	for i := range cost {

@@ -37,17 +37,17 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func folder(pkg string) string {
+func topFolder(pkg string) string {
 	top, _, _ := strings.Cut(pkg, "/")
 	return top
 }
 
-func layer(pkg string) int {
-	return slices.IndexFunc(layers, func(l []string) bool { return slices.Contains(l, folder(pkg)) })
+func layerOf(pkg string) int {
+	return slices.IndexFunc(layers, func(l []string) bool { return slices.Contains(l, topFolder(pkg)) })
 }
 
-// sources yields the repository's Go files that are not tests, as slash paths.
-func sources(t *testing.T, each func(file, pkg string)) {
+// forEachSource calls visit for every non-test Go file in the repository, with slash-separated paths.
+func forEachSource(t *testing.T, visit func(file, pkg string)) {
 	t.Helper()
 	err := filepath.WalkDir(".", func(p string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -57,7 +57,7 @@ func sources(t *testing.T, each func(file, pkg string)) {
 			return fs.SkipDir
 		}
 		if strings.HasSuffix(p, ".go") && !strings.HasSuffix(p, "_test.go") {
-			each(p, path.Dir(filepath.ToSlash(p)))
+			visit(p, path.Dir(filepath.ToSlash(p)))
 		}
 		return nil
 	})
@@ -66,37 +66,37 @@ func sources(t *testing.T, each func(file, pkg string)) {
 	}
 }
 
-// imports calls each for every import of every source file. It parses the files instead of asking
-// go list, so that the test cache sees what was read.
-func imports(t *testing.T, each func(file, pkg, imported string)) {
+// forEachImport calls visit for every import of every source file. It parses the files instead of running
+// go list, so that the test cache tracks which files were read.
+func forEachImport(t *testing.T, visit func(file, pkg, imported string)) {
 	t.Helper()
-	sources(t, func(file, pkg string) {
+	forEachSource(t, func(file, pkg string) {
 		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly|parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if ignored(f.Comments) {
+		if hasIgnoreConstraint(f.Comments) {
 			return
 		}
 		for _, spec := range f.Imports {
 			imported, _ := strconv.Unquote(spec.Path.Value)
-			each(file, pkg, imported)
+			visit(file, pkg, imported)
 		}
 	})
 }
 
 func TestLayers_ImportsGoDown(t *testing.T) {
-	imports(t, func(file, pkg, imported string) {
+	forEachImport(t, func(file, pkg, imported string) {
 		if pkg == "crm" && strings.Contains(imported, ".") {
 			t.Errorf("%s imports %s: package crm imports only the standard library", file, imported)
 		}
 		if pkg == "crm/decide" && imported != module+"crm" && strings.Contains(imported, ".") {
 			t.Errorf("%s imports %s: the decision imports only crm and the standard library", file, imported)
 		}
-		dep, ours := strings.CutPrefix(imported, module)
-		switch from, to := folder(pkg), folder(dep); {
-		case !ours || from == to:
-		case layer(dep) >= layer(pkg):
+		dep, inModule := strings.CutPrefix(imported, module)
+		switch from, to := topFolder(pkg), topFolder(dep); {
+		case !inModule || from == to:
+		case layerOf(dep) >= layerOf(pkg):
 			t.Errorf("%s imports %s, which is not below it", file, dep)
 		case from == "client" && to != "crm":
 			t.Errorf("%s imports %s: the client imports only crm", file, dep)
@@ -113,8 +113,8 @@ func TestLayers_Folders(t *testing.T) {
 	}
 	for _, e := range entries {
 		name := e.Name()
-		other := strings.HasPrefix(name, ".") || slices.Contains([]string{"docs", "dist", "tradepost-dev"}, name)
-		if e.IsDir() && !other && layer(name) < 0 {
+		exempt := strings.HasPrefix(name, ".") || slices.Contains([]string{"docs", "dist", "tradepost-dev"}, name)
+		if e.IsDir() && !exempt && layerOf(name) < 0 {
 			t.Errorf("%s is a new top-level folder: put its code in one of those in DESIGN.md", name)
 		}
 	}
@@ -122,11 +122,11 @@ func TestLayers_Folders(t *testing.T) {
 
 func TestLayers_ClientLinksNoServerCode(t *testing.T) {
 	deps := map[string][]string{}
-	imports(t, func(_, pkg, imported string) { deps[module+pkg] = append(deps[module+pkg], imported) })
+	forEachImport(t, func(_, pkg, imported string) { deps[module+pkg] = append(deps[module+pkg], imported) })
 	linked := []string{module + "client"}
 	for i := 0; i < len(linked); i++ {
 		for _, dep := range deps[linked[i]] {
-			if heavy.MatchString(dep) {
+			if serverOnlyDeps.MatchString(dep) {
 				t.Errorf("the client links %s through %s", dep, linked[i])
 			}
 			if !slices.Contains(linked, dep) {
@@ -139,29 +139,30 @@ func TestLayers_ClientLinksNoServerCode(t *testing.T) {
 	}
 }
 
-var heavy = regexp.MustCompile(`bbolt|hashicorp/raft|cel-go|excelize|fpdf|minio`)
+var serverOnlyDeps = regexp.MustCompile(`bbolt|hashicorp/raft|cel-go|excelize|fpdf|minio`)
 
 func TestLayers_AppDoesNotServeHTTP(t *testing.T) {
-	imports(t, func(file, pkg, imported string) {
-		if folder(pkg) == "app" && imported == "net/http" && file != "app/identity/openid.go" {
+	forEachImport(t, func(file, pkg, imported string) {
+		if topFolder(pkg) == "app" && imported == "net/http" && file != "app/identity/openid.go" {
 			t.Errorf("%s imports net/http: protocols belong in server", file)
 		}
 	})
 }
 
 func TestLayers_HTTPDoesNotReadTheStore(t *testing.T) {
-	imports(t, func(file, pkg, imported string) {
+	forEachImport(t, func(file, pkg, imported string) {
 		if pkg == "server/httpapi" && imported == module+"store" {
 			t.Errorf("%s imports the store: put the use case in app", file)
 		}
 	})
 }
 
-// TestLayers_CommitsGoThroughApp looks for calls of Node.Commit, which has two arguments where
-// App.Commit has three. The demo calls it on App.Trusted, which runs app.Write.
+// TestLayers_CommitsGoThroughApp checks that no code bypasses app.Write by calling Node.Commit directly.
+// It recognizes Node.Commit by its two arguments; App.Commit has three. The demo is exempt, because it
+// calls Commit on App.TrustedNode, which runs app.Write.
 func TestLayers_CommitsGoThroughApp(t *testing.T) {
-	sources(t, func(file, pkg string) {
-		if slices.Contains([]string{"app", "replica", "master", "test"}, folder(pkg)) || pkg == "server/demo" {
+	forEachSource(t, func(file, pkg string) {
+		if slices.Contains([]string{"app", "replica", "master", "test"}, topFolder(pkg)) || pkg == "server/demo" {
 			return
 		}
 		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.SkipObjectResolution)
@@ -179,53 +180,53 @@ func TestLayers_CommitsGoThroughApp(t *testing.T) {
 	})
 }
 
-// callers are the files that may make an HTTP client: they call nodes, at addresses that whoever
-// started them has given. All else goes through package egress.
-var callers = []string{"internal/egress/egress.go", "client/client.go", "cmd/tradepost/cli/env.go", "cmd/tradepost/cli/completion.go", "cmd/tradepost/cli/agent/doctor.go", "server/demo/desk.go",
-	"test/e2e/place.go", "test/e2e/post.go", "test/e2e/proof.go"}
+// httpClientFiles lists the files that may create an HTTP client. They connect only to nodes, at addresses
+// that the user supplied. All other outbound requests go through package egress.
+var httpClientFiles = []string{"internal/egress/egress.go", "client/client.go", "cmd/tradepost/cli/target.go", "server/demo/workstation.go",
+	"test/e2e/location.go", "test/e2e/target.go", "test/e2e/verify.go"}
 
-// TestEgress looks for ways past the client that refuses private networks.
+// TestEgress checks that no code bypasses the egress client, which blocks private networks.
 func TestEgress(t *testing.T) {
-	ways := []string{"Client", "Transport", "DefaultClient", "DefaultTransport", "Get", "Head", "Post", "PostForm"}
+	clientNames := []string{"Client", "Transport", "DefaultClient", "DefaultTransport", "Get", "Head", "Post", "PostForm"}
 	used := map[string]bool{}
-	sources(t, func(file, _ string) {
+	forEachSource(t, func(file, _ string) {
 		f, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
 		ast.Inspect(f, func(n ast.Node) bool {
-			if _, ok := n.(*ast.StarExpr); ok { // a client that somebody else has made
+			if _, ok := n.(*ast.StarExpr); ok { // a pointer type refers to a client created elsewhere
 				return false
 			}
 			sel, ok := n.(*ast.SelectorExpr)
 			if !ok {
 				return true
 			}
-			if x, ok := sel.X.(*ast.Ident); ok && x.Name == "http" && slices.Contains(ways, sel.Sel.Name) {
+			if x, ok := sel.X.(*ast.Ident); ok && x.Name == "http" && slices.Contains(clientNames, sel.Sel.Name) {
 				used[filepath.ToSlash(file)] = true
-				if !slices.Contains(callers, filepath.ToSlash(file)) {
-					t.Errorf("%s uses http.%s: call the outside with a client of package egress", file, sel.Sel.Name)
+				if !slices.Contains(httpClientFiles, filepath.ToSlash(file)) {
+					t.Errorf("%s uses http.%s: use a client from package egress for outbound requests", file, sel.Sel.Name)
 				}
 			}
 			return true
 		})
 	})
-	for _, file := range callers {
+	for _, file := range httpClientFiles {
 		if !used[file] {
-			t.Errorf("%s makes no HTTP client any more", file)
+			t.Errorf("%s no longer creates an HTTP client: remove it from the allowlist", file)
 		}
 	}
 }
 
-// TestPackageDocs asks for exactly one package comment a package.
+// TestPackageDocs checks that every package has exactly one package comment.
 func TestPackageDocs(t *testing.T) {
 	docs := map[string][]string{}
-	sources(t, func(file, pkg string) {
+	forEachSource(t, func(file, pkg string) {
 		f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.PackageClauseOnly|parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if ignored(f.Comments) {
+		if hasIgnoreConstraint(f.Comments) {
 			return
 		}
 		docs[pkg] = append(docs[pkg], nil...)
@@ -240,7 +241,7 @@ func TestPackageDocs(t *testing.T) {
 	}
 }
 
-// ignored reports a file that only go run sees.
-func ignored(comments []*ast.CommentGroup) bool {
+// hasIgnoreConstraint reports whether a file has the "ignore" build constraint.
+func hasIgnoreConstraint(comments []*ast.CommentGroup) bool {
 	return len(comments) > 0 && strings.HasPrefix(comments[0].List[0].Text, "//go:build ignore")
 }

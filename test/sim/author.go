@@ -9,124 +9,123 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// An author has the edits of head office decided that one master takes: one
-// after the other, each repeated until its outcome is known. As in production
-// each process of a master begins an incarnation of its own, so that nothing an
-// earlier one has left under way can take its numbers; an edit that was under way
-// then was never acknowledged.
+// An author commits the edits made at one master. It submits them one at a time and retries each until its
+// outcome is known. As in production, each master process starts a new incarnation, so that edits still in
+// flight from an earlier process cannot use the new process's sequence numbers. It is safe to lose those
+// edits, because they were never acknowledged.
 type author struct {
 	m           *masterNode
-	queue       []*order
+	queue       []*queuedEdit
 	admitted    bool
 	incarnation crm.Incarnation
-	next        crm.Seq
+	nextSeq     crm.Seq
 	chain       crm.ChainHash
-	raw         []byte // of the edit under way; nil: none is
+	encodedEdit []byte // the encoded edit in flight, or nil
 }
 
-// An order is an edit that waits for its turn.
-type order struct {
-	request crm.Request
-	then    func(crm.Seq, crm.Outcome, error)
+// A queuedEdit is an edit waiting to be submitted.
+type queuedEdit struct {
+	request  crm.Request
+	callback func(crm.Seq, crm.Outcome, error)
 }
 
-// Commit has an edit decided. then is told the outcome once this master shows it.
-func (a *author) Commit(req crm.Request, then func(crm.Seq, crm.Outcome, error)) {
-	a.queue = append(a.queue, &order{req, then})
+// Commit submits an edit, and calls callback with the outcome once it is readable at this master.
+func (a *author) Commit(req crm.Request, callback func(crm.Seq, crm.Outcome, error)) {
+	a.queue = append(a.queue, &queuedEdit{req, callback})
 	if len(a.queue) == 1 {
-		a.begin()
+		a.submitNext()
 	}
 }
 
-// begin takes the first edit of the queue.
-func (a *author) begin() {
+// submitNext submits the first edit in the queue.
+func (a *author) submitNext() {
 	if !a.admitted {
-		a.beAdmitted()
+		a.requestAdmission()
 		return
 	}
 	m := a.queue[0].request.Mutation(a.m.id, a.m.lineage())
-	m.Incarnation, m.Seq, m.Prev, m.HLC = a.incarnation, a.next, a.chain, crm.NewHLC(a.m.now().UnixMilli())
-	a.raw = crm.AppendMutation(nil, m)
+	m.Incarnation, m.Seq, m.Prev, m.HLC = a.incarnation, a.nextSeq, a.chain, crm.NewHLC(a.m.now().UnixMilli())
+	a.encodedEdit = crm.AppendMutation(nil, m)
 	a.submit()
 }
 
-// lineage returns that of the master's records.
+// lineage returns the lineage of the master's store.
 func (m *masterNode) lineage() (l crm.Lineage) {
 	err := m.fsm.DB().View(func(tx *store.Tx) (err error) {
 		l, err = tx.Lineage()
 		return err
 	})
 	if err != nil {
-		m.w.fail("%s: %w", m.name, err)
+		m.sim.fail("%s: %w", m.name, err)
 	}
 	return l
 }
 
-func (a *author) beAdmitted() {
+func (a *author) requestAdmission() {
 	m := a.m
-	h := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: syncproto.MaxVersion, Cluster: cluster, Node: m.id, NextSeq: 1, Sent: m.now().UnixMilli()}
-	m.greet(h, func(f syncproto.Frame, err error) {
+	h := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: syncproto.MaxVersion, Cluster: clusterName, Node: m.id, NextSeq: 1, Sent: m.now().UnixMilli()}
+	m.handshake(h, func(f syncproto.Frame, err error) {
 		w, ok := f.(*syncproto.Welcome)
 		if err != nil || !ok {
-			m.after(authorPause, a.beAdmitted)
+			m.after(authorRetryDelay, a.requestAdmission)
 			return
 		}
-		a.admitted, a.incarnation, a.next, a.chain = true, w.Incarnation, w.LastSeq+1, w.LastHash
-		a.begin()
+		a.admitted, a.incarnation, a.nextSeq, a.chain = true, w.Incarnation, w.LastSeq+1, w.LastHash
+		a.submitNext()
 	})
 }
 
 func (a *author) submit() {
-	s := syncserver.Submission{Node: a.m.id, Incarnation: a.incarnation, First: a.next, Mutations: [][]byte{a.raw}}
+	s := syncserver.Submission{Node: a.m.id, Incarnation: a.incarnation, FirstSeq: a.nextSeq, Mutations: [][]byte{a.encodedEdit}}
 	a.m.submit(s, func(r syncserver.Reply, err error) {
 		switch {
-		case errors.Is(err, syncserver.ErrUnknown), err != nil && syncserver.Transient(err):
-			a.m.after(authorPause, a.submit)
+		case errors.Is(err, syncserver.ErrOutcomeUnknown), err != nil && syncserver.IsTransient(err):
+			a.m.after(authorRetryDelay, a.submit)
 		case err != nil:
-			a.done(crm.Outcome{}, err)
-		case r.Gap != 0 || r.Fork || r.Fenced != 0:
+			a.finishEdit(crm.Outcome{}, err)
+		case r.ExpectedSeq != 0 || r.Frozen || r.Fenced != 0:
 			a.admitted = false
-			a.done(crm.Outcome{}, &crm.Error{Code: crm.CodeFenced, Op: "edit", Message: "another process runs with this master's number"})
+			a.finishEdit(crm.Outcome{}, &crm.Error{Code: crm.CodeFenced, Op: "edit", Message: "another process is using this master's node ID"})
 		default:
-			a.decided()
+			a.awaitApplied()
 		}
 	})
 }
 
-// decided waits until this master shows what was decided.
-func (a *author) decided() {
-	m, seq := a.m, a.next
-	a.next, a.chain = seq+1, crm.Chain(a.chain, a.raw)
-	m.expect(settleWait, func() bool { return m.state(m.id).LastSeq >= seq }, func(ok bool) {
+// awaitApplied waits until the committed edit is readable at this master.
+func (a *author) awaitApplied() {
+	m, seq := a.m, a.nextSeq
+	a.nextSeq, a.chain = seq+1, crm.Chain(a.chain, a.encodedEdit)
+	m.waitFor(convergeTimeout, func() bool { return m.nodeState(m.id).LastSeq >= seq }, func(ok bool) {
 		if !ok {
-			a.done(crm.Outcome{}, &crm.Error{Code: crm.CodeTimeout, Op: "edit", Message: "this master is behind"})
+			a.finishEdit(crm.Outcome{}, &crm.Error{Code: crm.CodeTimeout, Op: "edit", Message: "this master is behind"})
 			return
 		}
 		o := crm.Outcome{Node: m.id, Seq: seq, Kind: crm.Accepted}
 		err := m.fsm.DB().View(func(tx *store.Tx) error {
-			kept, ok, err := tx.Outcome(m.id, seq)
+			stored, ok, err := tx.Outcome(m.id, seq)
 			if ok {
-				o = kept
+				o = stored
 			}
 			return err
 		})
-		a.done(o, err)
+		a.finishEdit(o, err)
 	})
 }
 
-func (a *author) done(o crm.Outcome, err error) {
+func (a *author) finishEdit(o crm.Outcome, err error) {
 	first := a.queue[0]
-	a.queue, a.raw = a.queue[1:], nil
-	first.then(o.Seq, o, err)
-	if len(a.queue) > 0 && a.raw == nil {
-		a.begin()
+	a.queue, a.encodedEdit = a.queue[1:], nil
+	first.callback(o.Seq, o, err)
+	if len(a.queue) > 0 && a.encodedEdit == nil {
+		a.submitNext()
 	}
 }
 
-// state returns what this master has committed of a node.
-func (m *masterNode) state(id crm.NodeID) (n store.NodeState) {
+// nodeState returns a node's committed state at this master.
+func (m *masterNode) nodeState(id crm.NodeID) (n store.NodeState) {
 	if err := m.fsm.DB().View(func(tx *store.Tx) (err error) { n, _, err = tx.Node(id); return err }); err != nil {
-		m.w.fail("%s: %v", m.name, err)
+		m.sim.fail("%s: %v", m.name, err)
 	}
 	return n
 }

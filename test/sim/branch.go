@@ -16,71 +16,71 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// How long a branch waits for things.
+// Timeouts and backoff of a branch.
 const (
 	backoffMin  = time.Second
 	backoffMax  = 30 * time.Second
 	dialTimeout = 10 * time.Second
 )
 
-// A branchNode is a replica: package replica without Run, whose loops are steps
-// here.
+// A branchNode is a simulated replica. It uses package replica but replaces the loops of Run with
+// scheduled events.
 type branchNode struct {
 	*node
-	diskID  DiskID
-	rep     *replica.Replica
-	relay   bool    // it serves others
-	serving *server // nil: it never did
-	rosters syncserver.Rosters
-	talk    *replica.Talk // nil between sessions
-	end     *end
-	with    string // the node that it is in session with
+	diskID       DiskID
+	rep          *replica.Replica
+	isRelay      bool    // acts as a relay
+	relayServer  *server // nil if it has never been a relay
+	membership   syncserver.MembershipCache
+	session      *replica.SessionState // nil between sessions
+	conn         *endpoint
+	upstreamName string // name of the upstream node
 
-	hosts       []string // to be tried in this round
-	bound       time.Duration
-	attempt     int // counts tries, so that a late answer to an early one is known
-	wakeAt      time.Duration
-	tidyAt      time.Duration
-	looks       []*pendingLook
-	refused     crm.Code           // why the masters will not have it; "": they will
-	untidy      bool               // something is to be purged
-	alarm       *Alarm             // that its status shows; nil: none
-	opening     bool               // nobody has seen its status since it was started
-	overwritten int                // of its status
-	givenUp     int                // of its status
-	staged      crm.Rev            // as last seen
-	leap        time.Duration      // by which the clock is set ahead in the next handshake
-	anew        time.Duration      // when its base was last emptied
-	scrubbed    [2][]byte          // how far the scrub of base and journal has come
-	copied      time.Duration      // when its files were last copied
-	seqs        map[EditID]crm.Seq // the numbers that its edits go by
-	retired     string             // why an administrator has stopped it for good; "": nobody has
+	remainingHosts      []string // upstream nodes left to try in this round
+	backoff             time.Duration
+	attempt             int // counts connection attempts, to detect late results of earlier ones
+	nextSendAt          time.Duration
+	maintainAt          time.Duration
+	reads               []*pendingRead
+	refusalCode         crm.Code           // why the masters refused the node in this round of connection attempts, or ""
+	purgePending        bool               // a purge may be pending
+	alarm               *Alarm             // the current alarm, or nil
+	opening             bool               // true while recordOpening observes the first status after a start
+	seenReplacedCorrupt int                // last observed count of corrupt records that the replica replaced with newer versions
+	seenAbandoned       int                // last observed count of abandoned edits
+	seenStagedRev       crm.Rev            // last observed staged revision
+	clockJump           time.Duration      // clock jump to apply during the next handshake
+	emptiedAt           time.Duration      // when its base was last emptied
+	scrubCursors        [2][]byte          // scrub cursors of the base and the journal
+	copiedAt            time.Duration      // when its files were last copied
+	seqs                map[EditID]crm.Seq // current sequence number of each edit
+	retiredReason       string             // why an administrator decommissioned it, or ""
 
-	shown   Position // the last one recorded
-	rebased bool     // the base was emptied since
+	position    Position // the last position added to the history
+	baseEmptied bool     // the base was emptied since that position
 }
 
-// start opens the files and begins to look for a master.
+// start opens the files and starts connecting upstream.
 func (b *branchNode) start() (err error) {
-	b.life++
-	b.talk, b.end, b.looks, b.bound, b.wakeAt, b.tidyAt = nil, nil, nil, backoffMin, 0, 0
-	b.overwritten, b.givenUp, b.scrubbed, b.staged = 0, 0, [2][]byte{}, 0
-	b.rep, err = replica.Open(replica.Config{Dir: b.dir, ID: replica.ID{Cluster: cluster, Site: b.site, Node: b.id},
-		Relay: b.relaying(), Dial: noDial, Masters: func() []string { return nil }, Now: b.now, Rand: byteSource{b.w.dice.For("rand " + b.name)},
-		Logger: b.w.logger(b.name), Store: b.options(), BackoffMin: backoffMin, BackoffMax: backoffMax, CompactEvery: 20 * time.Second, PartItems: b.w.parts.items})
+	b.generation++
+	b.session, b.conn, b.reads, b.backoff, b.nextSendAt, b.maintainAt = nil, nil, nil, backoffMin, 0, 0
+	b.seenReplacedCorrupt, b.seenAbandoned, b.scrubCursors, b.seenStagedRev = 0, 0, [2][]byte{}, 0
+	b.rep, err = replica.Open(replica.Config{Dir: b.dir, ID: replica.ID{Cluster: clusterName, Site: b.site, Node: b.id},
+		Relay: b.relayConfig(), Dial: noDial, Masters: func() []string { return nil }, Now: b.now, Rand: byteSource{b.sim.rngs.For("rand " + b.name)},
+		Logger: b.sim.logger(b.name), Store: b.storeOptions(), BackoffMin: backoffMin, BackoffMax: backoffMax, CompactEvery: 20 * time.Second, PartItems: b.sim.partLimits.items})
 	if err != nil {
 		return fmt.Errorf("start %s: %w", b.name, err)
 	}
-	b.up, b.rosters = true, syncserver.Rosters{}
-	if b.relay {
-		b.open()
+	b.up, b.membership = true, syncserver.MembershipCache{}
+	if b.isRelay {
+		b.startRelay()
 	}
-	b.opened()
-	b.note("starts at %s", b.where())
+	b.recordOpening()
+	b.tracef("starts at %s", b.formatPosition())
 	b.connect()
-	b.tidySoon(time.Second)
-	b.after(upTo(b.w.dice.For("scrub "+b.name), scrubPace), b.scrub)
-	b.after(nearerPace, b.nearer)
+	b.scheduleMaintenance(time.Second)
+	b.after(randomUpTo(b.sim.rngs.For("scrub "+b.name), scrubInterval), b.scrub)
+	b.after(relayCheckInterval, b.preferRelay)
 	return nil
 }
 
@@ -94,348 +94,350 @@ func (b *branchNode) stop() error {
 	return b.rep.Close()
 }
 
-// where prints how far the node is.
-func (b *branchNode) where() string {
+// formatPosition formats the node's replication position.
+func (b *branchNode) formatPosition() string {
 	s := b.rep.Status()
-	return fmt.Sprintf("rev %d, seq %d, decided %d, staged %d", s.Cursor, s.Seq, s.Decided, s.Staged)
+	return fmt.Sprintf("rev %d, seq %d, decided %d, staged %d", s.Cursor, s.Seq, s.CommittedSeq, s.StagedRev)
 }
 
-// connect begins a round through who may serve the node, in an order of its own:
-// relays first.
+// connect starts a round of connection attempts: relays first, then the masters in an order specific to
+// this node.
 func (b *branchNode) connect() {
-	b.hosts = b.relaysFor()
-	for i := range b.w.masters {
-		b.hosts = append(b.hosts, b.w.masters[(i+int(b.id))%len(b.w.masters)].name)
+	b.remainingHosts = b.candidateRelays()
+	for i := range b.sim.masters {
+		b.remainingHosts = append(b.remainingHosts, b.sim.masters[(i+int(b.id))%len(b.sim.masters)].name)
 	}
-	b.try(nil)
+	b.tryNextHost(nil)
 }
 
-// try dials the next of the round; after the last one it waits.
-func (b *branchNode) try(err error) {
+// tryNextHost dials the next upstream node of the round, and backs off after the last one.
+func (b *branchNode) tryNextHost(err error) {
 	b.attempt++
 	if err != nil {
-		b.note("is without a master: %s", crm.CodeOf(err))
-		b.judgeRefusal(err)
+		b.tracef("has no upstream: %s", crm.CodeOf(err))
+		b.recordRefusal(err)
 	}
-	if len(b.hosts) == 0 || b.refused != "" {
-		wait := upTo(b.w.dice.For("backoff "+b.name), b.bound)
-		b.bound = min(2*b.bound, backoffMax)
-		b.refused = ""
+	if len(b.remainingHosts) == 0 || b.refusalCode != "" {
+		wait := randomUpTo(b.sim.rngs.For("backoff "+b.name), b.backoff)
+		b.backoff = min(2*b.backoff, backoffMax)
+		b.refusalCode = ""
 		b.after(wait, b.connect)
 		return
 	}
-	to := b.hosts[0]
-	b.hosts = b.hosts[1:]
-	b.dial(to, true)
+	host := b.remainingHosts[0]
+	b.remainingHosts = b.remainingHosts[1:]
+	b.dial(host, true)
 }
 
-// judgeRefusal notes that a person must act before this node goes on.
-func (b *branchNode) judgeRefusal(err error) {
+// recordRefusal records err if it means that the node cannot continue until an operator intervenes.
+func (b *branchNode) recordRefusal(err error) {
 	switch c := crm.CodeOf(err); c {
 	case crm.CodeFenced, crm.CodeFrozen, crm.CodeRemoved:
-		b.refused, b.bound = c, backoffMax
-		b.w.refusal(b.diskID, c)
+		b.refusalCode, b.backoff = c, backoffMax
+		b.sim.recordRefusal(b.diskID, c)
 	}
 }
 
-// dial opens a stream and introduces the node on it.
-func (b *branchNode) dial(to string, retry bool) {
-	attempt, life := b.attempt, b.life
-	fresh := func() bool { return b.attempt == attempt }
+// dial opens a stream and starts the handshake. If retry is set and the replica needs to send a new Hello,
+// it dials the same host once more.
+func (b *branchNode) dial(host string, retry bool) {
+	attempt, generation := b.attempt, b.generation
+	isCurrent := func() bool { return b.attempt == attempt }
 	b.after(dialTimeout, func() {
-		if fresh() && b.talk == nil {
-			b.hangUp()
-			b.try(errors.New("the handshake took too long"))
+		if isCurrent() && b.session == nil {
+			b.disconnect()
+			b.tryNextHost(errors.New("handshake timed out"))
 		}
 	})
-	b.w.net.Dial(b.name, to, func(e *end, err error) {
+	b.sim.net.Dial(b.name, host, func(e *endpoint, err error) {
 		abandon := func() {
 			if e != nil {
 				e.Close()
 			}
 		}
-		if !b.up || b.life != life {
+		if !b.up || b.generation != generation {
 			abandon()
 			return
 		}
-		b.resume(life, func() {
+		b.runWhenReady(generation, func() {
 			switch {
-			case !fresh(): // checked here because the timeout may fire while the node is stalled
+			case !isCurrent(): // checked here because the timeout may fire while the node is stalled
 				abandon()
 			case err != nil:
-				b.try(err)
+				b.tryNextHost(err)
 			default:
-				b.introduce(to, e, retry)
+				b.sendHello(host, e, retry)
 			}
 		})
 	})
 }
 
-func (b *branchNode) introduce(to string, e *end, retry bool) {
+func (b *branchNode) sendHello(host string, e *endpoint, retry bool) {
 	h, err := b.rep.Hello()
 	if err != nil {
 		e.Close()
-		b.failed("introduce itself", err)
-		b.try(err)
+		b.recordError("build its Hello", err)
+		b.tryNextHost(err)
 		return
 	}
-	b.moved()
-	asked, life := b.now(), b.life
-	h.Sent = asked.UnixMilli()
-	b.end = e
-	e.Ended = func(err error) { b.resume(life, func() { b.lost(e, err) }) }
-	e.Hear = func(f syncproto.Frame) {
-		b.resume(life, func() {
+	b.recordPosition()
+	sentAt, generation := b.now(), b.generation
+	h.Sent = sentAt.UnixMilli()
+	b.conn = e
+	e.OnClose = func(err error) { b.runWhenReady(generation, func() { b.handleClose(e, err) }) }
+	e.OnFrame = func(f syncproto.Frame) {
+		b.runWhenReady(generation, func() {
 			switch {
-			case b.end != e:
-			case b.talk != nil:
-				b.hear(f)
+			case b.conn != e:
+			case b.session != nil:
+				b.receive(f)
 			default:
-				b.greeted(to, h, f, asked, retry)
+				b.handleWelcome(host, h, f, sentAt, retry)
 			}
 		})
 	}
 	b.send(h)
-	if b.leap != 0 {
-		b.after(lineDelay, func() { b.setClock(b.ahead + b.leap); b.leap = 0 })
+	if b.clockJump != 0 {
+		b.after(linkDelay, func() { b.setClock(b.clockOffset + b.clockJump); b.clockJump = 0 })
 	}
 }
 
-func (b *branchNode) greeted(to string, h *syncproto.Hello, f syncproto.Frame, asked time.Time, retry bool) {
-	if w, ok := f.(*syncproto.Welcome); ok && w.LastSeq >= h.NextSeq && len(w.Trail) == 0 {
-		b.w.record.Untold = append(b.w.record.Untold, b.diskID)
+func (b *branchNode) handleWelcome(host string, h *syncproto.Hello, f syncproto.Frame, sentAt time.Time, retry bool) {
+	if w, ok := f.(*syncproto.Welcome); ok && w.LastSeq >= h.NextSeq && len(w.ChainHistory) == 0 {
+		b.sim.history.NoHashHistory = append(b.sim.history.NoHashHistory, b.diskID)
 	}
-	talk, err := b.rep.Greeted(h, f, asked)
-	b.held()
-	b.moved()
+	session, err := b.rep.StartSession(h, f, sentAt)
+	b.journalEdits()
+	b.recordPosition()
 	switch {
-	case replica.Again(err) && retry:
-		b.rebased = b.rep.Status().Cursor == 0
-		b.moved()
-		b.hangUp()
+	case replica.NeedsNewHello(err) && retry:
+		b.baseEmptied = b.rep.Status().Cursor == 0
+		b.recordPosition()
+		b.disconnect()
 		b.attempt++
-		b.dial(to, false)
+		b.dial(host, false)
 	case err != nil:
-		b.hangUp()
-		if !replica.Again(err) { // it has something else to say once more
-			b.failed("take a welcome", err)
+		b.disconnect()
+		if !replica.NeedsNewHello(err) { // needing a new Hello is not a failure
+			b.recordError("process a Welcome", err)
 		}
-		b.try(err)
+		b.tryNextHost(err)
 	default:
-		b.talk, b.with, b.bound = talk, to, backoffMin
+		b.session, b.upstreamName, b.backoff = session, host, backoffMin
 		if h.Staged > 0 {
-			b.w.count("other catch-ups resumed")
+			b.sim.count("other catch-ups resumed")
 		}
-		if b.w.branchOf(b.w.node(to)) != nil {
-			b.w.count("other sessions with a relay")
+		if b.sim.branchOf(b.sim.node(host)) != nil {
+			b.sim.count("other sessions with a relay")
 		}
 		b.attempt++
-		b.pump()
-		b.tidySoon(0)
+		b.sendDue()
+		b.scheduleMaintenance(0)
 	}
 }
 
 func (b *branchNode) send(frames ...syncproto.Frame) {
-	if b.end == nil {
+	if b.conn == nil {
 		return
 	}
-	if err := b.end.Send(frames...); err != nil {
-		b.w.fail("%s: %v", b.name, err)
+	if err := b.conn.Send(frames...); err != nil {
+		b.sim.fail("%s: %v", b.name, err)
 	}
 }
 
-func (b *branchNode) hear(f syncproto.Frame) {
-	if err := b.talk.Hear(f); err != nil {
-		b.failed("hear a "+f.Kind().String(), err)
-		b.moved()
-		b.leave(err)
+func (b *branchNode) receive(f syncproto.Frame) {
+	if err := b.session.Receive(f); err != nil {
+		b.recordError("process a "+f.Kind().String(), err)
+		b.recordPosition()
+		b.endSession(err)
 		return
 	}
-	b.moved()
+	b.recordPosition()
 	if f.Kind() == syncproto.KindBatch {
-		b.tidySoon(0)
+		b.scheduleMaintenance(0)
 	}
-	b.pump()
+	b.sendDue()
 }
 
-// pump sends what is due and sees that the rest is looked at in time.
-func (b *branchNode) pump() {
-	for b.talk != nil {
-		frames, err := b.talk.Due()
-		b.asks(frames)
+// sendDue sends the frames that are due and schedules its next run.
+func (b *branchNode) sendDue() {
+	for b.session != nil {
+		frames, err := b.session.Poll()
+		b.recordRepairs(frames)
 		b.send(frames...)
 		if err != nil {
-			b.failed("send", err)
-			b.leave(err)
+			b.recordError("send", err)
+			b.endSession(err)
 			return
 		}
-		next := b.talk.Next().Sub(b.now())
+		next := b.session.NextDueAt().Sub(b.now())
 		if next <= 0 {
 			continue
 		}
-		b.wake(b.w.agenda.now + next)
+		b.scheduleSend(b.sim.scheduler.now + next)
 		return
 	}
 }
 
-// asks records the repairs among frames to be sent.
-func (b *branchNode) asks(frames []syncproto.Frame) {
+// recordRepairs records the repair requests among outgoing frames.
+func (b *branchNode) recordRepairs(frames []syncproto.Frame) {
 	for _, f := range frames {
 		if f, ok := f.(*syncproto.Repair); ok {
-			for _, w := range f.Wants {
-				b.w.record.Asked = append(b.w.record.Asked, Asked{b.w.agenda.now, b.diskID, w.Territory, w.Buckets.Len()})
+			for _, w := range f.Territories {
+				b.sim.history.RepairRequests = append(b.sim.history.RepairRequests, RepairRequest{b.sim.scheduler.now, b.diskID, w.Territory, w.Buckets.Len()})
 			}
-			b.w.count("error repair asked for")
+			b.sim.count("error repair requested")
 		}
 	}
 }
 
-func (b *branchNode) wake(at time.Duration) {
-	if b.wakeAt > b.w.agenda.now && b.wakeAt <= at {
+func (b *branchNode) scheduleSend(at time.Duration) {
+	if b.nextSendAt > b.sim.scheduler.now && b.nextSendAt <= at {
 		return
 	}
-	b.wakeAt = at
-	b.after(at-b.w.agenda.now, func() {
-		if b.wakeAt == at {
-			b.pump()
+	b.nextSendAt = at
+	b.after(at-b.sim.scheduler.now, func() {
+		if b.nextSendAt == at {
+			b.sendDue()
 		}
 	})
 }
 
-// lost is told that a stream has ended.
-func (b *branchNode) lost(e *end, err error) {
-	if b.end == e {
-		b.leave(err)
+// handleClose handles the end of a stream.
+func (b *branchNode) handleClose(e *endpoint, err error) {
+	if b.conn == e {
+		b.endSession(err)
 	}
 }
 
-// leave ends the conversation and looks for another master after a while.
-func (b *branchNode) leave(err error) {
-	had := b.talk != nil
-	b.hangUp()
-	if had {
-		b.hosts = nil
+// endSession ends the session and reconnects after a delay.
+func (b *branchNode) endSession(err error) {
+	hadSession := b.session != nil
+	b.disconnect()
+	if hadSession {
+		b.remainingHosts = nil
 	}
-	b.try(err)
+	b.tryNextHost(err)
 }
 
-func (b *branchNode) hangUp() {
-	if b.talk != nil {
-		b.talk.End()
+func (b *branchNode) disconnect() {
+	if b.session != nil {
+		b.session.End()
 	}
-	if b.end != nil {
-		b.end.Close()
+	if b.conn != nil {
+		b.conn.Close()
 	}
-	b.talk, b.end = nil, nil
+	b.session, b.conn = nil, nil
 }
 
-// failed notes an error of the product that a fault explains; one that none does
-// ends the run.
-func (b *branchNode) failed(what string, err error) {
+// recordError records an error from the product code. The run fails unless an injected fault explains the
+// error.
+func (b *branchNode) recordError(action string, err error) {
 	code := crm.CodeOf(err)
-	b.note("does not %s: %s", what, code)
-	b.w.count("error " + string(code))
-	if !b.explained(code) {
-		b.w.fail("%s does not %s, and no fault explains it: %w", b.name, what, err)
+	b.tracef("failed to %s: %s", action, code)
+	b.sim.count("error " + string(code))
+	if !b.isExpectedError(code) {
+		b.sim.fail("%s failed to %s, and no injected fault explains it: %w", b.name, action, err)
 	}
 }
 
-// explained reports whether what the Script does to a branch, or to those that it
-// talks with, may end in an error of that code.
-func (b *branchNode) explained(code crm.Code) bool {
+// isExpectedError reports whether the faults injected into the branch or its peers can cause an error with
+// this code.
+func (b *branchNode) isExpectedError(code crm.Code) bool {
 	switch code {
 	case replica.CodeSilent, crm.CodeUnavailable, crm.CodeNoLeader, crm.CodeTimeout, crm.CodeStale:
-		return true // of lines and masters that stand still
+		return true // caused by network faults and stalled masters
 	case syncserver.CodeNotServed:
-		return b.w.relayed
+		return b.sim.hasRelay
 	case crm.CodeInternal, crm.CodeCorrupt, replica.CodeDiverged:
-		relay := b.w.branchOf(b.w.node(b.with))
-		return b.damaged() || relay != nil && relay.damaged()
+		relay := b.sim.branchOf(b.sim.node(b.upstreamName))
+		return b.isCorrupt() || relay != nil && relay.isCorrupt()
 	case syncproto.CodeFrame:
-		return b.shared()
+		return b.hasMultipleDisks()
 	case crm.CodeFenced, crm.CodeFrozen:
-		return b.shared() || len(b.w.forks) > 0
+		return b.hasMultipleDisks() || len(b.sim.forks) > 0
 	case crm.CodeDiskFull:
 		return b.disk.full
 	case crm.CodeUnsynced:
-		return b.disk.broken
+		return b.disk.syncFailed
 	}
 	return false
 }
 
-// shared reports whether several disks bear the node's number, or an older copy
-// was put back: then what the masters say may be about another one.
-func (b *branchNode) shared() bool {
-	return b.diskID.Reset > 0 || slices.ContainsFunc(b.w.branches, func(o *branchNode) bool { return o != b && o.id == b.id })
+// hasMultipleDisks reports whether several disks use the node's ID, or its disk was rolled back. In that
+// case a response from the masters may refer to another disk.
+func (b *branchNode) hasMultipleDisks() bool {
+	return b.diskID.Rollbacks > 0 || slices.ContainsFunc(b.sim.branches, func(o *branchNode) bool { return o != b && o.id == b.id })
 }
 
-// tidySoon has purged bytes removed, as production does in a loop of its own.
-// Until Tidy has run, the node counts as having something to purge.
-func (b *branchNode) tidySoon(d time.Duration) {
-	b.untidy = true
-	at := b.w.agenda.now + d
-	if b.tidyAt > b.w.agenda.now && b.tidyAt <= at {
+// scheduleMaintenance schedules a call of Maintain, which removes purged data that is still in free pages.
+// Production does this in a background loop. Until Maintain has run, the node counts as having a purge
+// pending.
+func (b *branchNode) scheduleMaintenance(d time.Duration) {
+	b.purgePending = true
+	at := b.sim.scheduler.now + d
+	if b.maintainAt > b.sim.scheduler.now && b.maintainAt <= at {
 		return
 	}
-	b.tidyAt = at
+	b.maintainAt = at
 	b.after(d, func() {
-		if b.tidyAt != at {
+		if b.maintainAt != at {
 			return
 		}
-		b.tidyAt = 0
-		wait, err := b.rep.Tidy(context.Background())
+		b.maintainAt = 0
+		wait, err := b.rep.Maintain(context.Background())
 		if err != nil {
-			b.failed("tidy", err)
+			b.recordError("tidy", err)
 		}
-		b.moved()
-		b.pump()
-		if b.untidy = wait >= 0; b.untidy {
-			b.tidySoon(max(wait, 50*time.Millisecond))
+		b.recordPosition()
+		b.sendDue()
+		if b.purgePending = wait >= 0; b.purgePending {
+			b.scheduleMaintenance(max(wait, 50*time.Millisecond))
 		}
 	})
 }
 
-// moved records the position if it has changed, and answers the looks that
-// waited for it.
-func (b *branchNode) moved() {
-	b.watch()
-	if b.serving != nil && b.relay {
-		defer b.serving.committed()
+// recordPosition adds the replica's position to the history if it has changed, and retries the pending
+// reads.
+func (b *branchNode) recordPosition() {
+	b.observeStatus()
+	if b.relayServer != nil && b.isRelay {
+		defer b.relayServer.notifyCommit()
 	}
 	s := b.rep.Status()
-	if s.Staged > 0 && b.staged == 0 {
-		b.w.count("other catch-ups in parts")
+	if s.StagedRev > 0 && b.seenStagedRev == 0 {
+		b.sim.count("other catch-ups in parts")
 	}
-	b.staged = s.Staged
-	if s.Moving {
-		b.lookAgain()
-		return // the base is not at the Cursor of the timeline that it goes over to
+	b.seenStagedRev = s.StagedRev
+	if s.SwitchingTimeline {
+		b.retryReads()
+		return // the base has not reached the cursor of the new timeline yet
 	}
-	p := Position{At: b.w.agenda.now, Disk: b.diskID, Timeline: s.Timeline, Rev: s.Cursor, Decided: s.Decided, Last: s.Seq, Rebased: b.rebased}
-	if timeline, rev := b.base(); rev > 0 {
-		p.Timeline, p.Rev, p.Moving = timeline, rev, timeline != s.Timeline
+	p := Position{At: b.sim.scheduler.now, Disk: b.diskID, Timeline: s.Timeline, Rev: s.Cursor, CommittedSeq: s.CommittedSeq, LastSeq: s.Seq, BaseEmptied: b.baseEmptied}
+	if timeline, rev := b.basePosition(); rev > 0 {
+		p.Timeline, p.Rev, p.SwitchingTimeline = timeline, rev, timeline != s.Timeline
 	}
-	if p.Timeline == b.shown.Timeline && p.Rev == b.shown.Rev && p.Moving == b.shown.Moving && p.Decided == b.shown.Decided && p.Last == b.shown.Last && p.Disk == b.shown.Disk && !b.rebased {
+	if p.Timeline == b.position.Timeline && p.Rev == b.position.Rev && p.SwitchingTimeline == b.position.SwitchingTimeline && p.CommittedSeq == b.position.CommittedSeq && p.LastSeq == b.position.LastSeq && p.Disk == b.position.Disk && !b.baseEmptied {
 		return
 	}
-	if p.Rev != b.shown.Rev || p.Timeline != b.shown.Timeline || p.Disk != b.shown.Disk {
-		if !b.damaged() {
+	if p.Rev != b.position.Rev || p.Timeline != b.position.Timeline || p.Disk != b.position.Disk {
+		if !b.isCorrupt() {
 			p.Digests = b.digests()
 		}
-		b.note("stands at %s", b.where())
+		b.tracef("is at %s", b.formatPosition())
 	}
-	if b.rebased {
-		b.anew = p.At
+	if b.baseEmptied {
+		b.emptiedAt = p.At
 	}
-	b.shown, b.rebased = p, false
-	b.w.record.Positions = append(b.w.record.Positions, p)
-	b.w.record.Usage.Outbox = max(b.w.record.Usage.Outbox, s.Outbox.Entries)
-	b.w.judge(onPosition)
-	b.lookAgain()
+	b.position, b.baseEmptied = p, false
+	b.sim.history.Positions = append(b.sim.history.Positions, p)
+	b.sim.history.PeakUsage.Outbox = max(b.sim.history.PeakUsage.Outbox, s.Outbox.Entries)
+	b.sim.check(onPosition)
+	b.retryReads()
 }
 
-// base returns the state that the base holds: what readers see.
-func (b *branchNode) base() (timeline uint64, rev crm.Rev) {
+// basePosition returns the timeline and revision of the base, which is what readers see.
+func (b *branchNode) basePosition() (timeline uint64, rev crm.Rev) {
 	_, base := b.rep.Files()
 	err := base.View(func(tx *store.Tx) (err error) {
 		if rev, err = tx.Rev(); err == nil {
@@ -444,13 +446,13 @@ func (b *branchNode) base() (timeline uint64, rev crm.Rev) {
 		return err
 	})
 	if err != nil {
-		b.failed("read where its base stands", err)
+		b.recordError("read the revision of its base", err)
 		return 0, 0
 	}
 	return timeline, rev
 }
 
-// digests reads those of all territories that have a record.
+// digests returns the digest of every non-empty territory.
 func (b *branchNode) digests() map[crm.TerritoryID]store.Digest {
 	out := map[crm.TerritoryID]store.Digest{}
 	_, base := b.rep.Files()
@@ -465,20 +467,20 @@ func (b *branchNode) digests() map[crm.TerritoryID]store.Digest {
 		return nil
 	})
 	if err != nil {
-		b.failed("read digests", err)
+		b.recordError("read digests", err)
 		return nil
 	}
 	return out
 }
 
-// opened records what the journal holds after Open.
-func (b *branchNode) opened() {
-	o := Opening{At: b.w.agenda.now, Disk: b.diskID, Held: b.held(), Why: b.down, Decided: b.rep.Status().Decided}
-	b.shown = Position{}
-	b.w.record.Openings = append(b.w.record.Openings, o)
-	b.w.judge(onOpening)
+// recordOpening records what the journal holds after Open.
+func (b *branchNode) recordOpening() {
+	o := Opening{At: b.sim.scheduler.now, Disk: b.diskID, JournalEdits: b.journalEdits(), StopReason: b.stopReason, CommittedSeq: b.rep.Status().CommittedSeq}
+	b.position = Position{}
+	b.sim.history.Openings = append(b.sim.history.Openings, o)
+	b.sim.check(onOpening)
 	b.opening = true
-	b.moved()
+	b.recordPosition()
 	b.opening = false
 }
 

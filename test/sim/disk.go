@@ -11,46 +11,45 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A powerCut is the panic of an operation in which the power fails, or the
-// process is killed.
+// A powerCut is the panic value that simulates a power loss or a kill during a disk operation.
 type powerCut struct {
-	why  string
-	kill bool // only the process dies; what it had written stays
+	reason string
+	kill   bool // only the process dies; its writes survive
 }
 
-// How a node dies in an operation of its disk.
+// Ways for a node to crash during a disk operation.
 const (
-	dieBefore = "before" // nothing of the operation is on the disk
-	dieTorn   = "torn"   // what was not synced is, in part
-	dieAfter  = "after"  // all of it is, and nobody was told
-	dieKilled = "killed" // the process dies with all written and nothing synced: the disk has all of it
+	dieBefore = "before" // none of the operation reaches the disk
+	dieTorn   = "torn"   // only part of the unsynced data reaches the disk
+	dieAfter  = "after"  // the operation is durable but does not return
+	dieKilled = "killed" // the process is killed between write and sync; all data reaches the disk
 )
 
-// An ambush is a death to come: in the operation on a file after skip others.
-type ambush struct {
+// A crashPoint schedules a crash in a future operation on a file. The first skip operations on the file
+// run normally.
+type crashPoint struct {
 	skip int
-	file string // journal.db; "" for any
-	how  string
+	file string // file name, such as journal.db; "" for any file
+	mode string
 
-	here   bool   // the operation has begun
-	path   string // of the file concerned
-	synced []byte // its bytes before
-	image  []byte // what it holds after; nil: what it holds
-	gone   bool   // it is not there after
+	triggered bool   // the operation has begun
+	path      string // path of the affected file
+	synced    []byte // file contents before the operation
+	image     []byte // file contents after the crash; nil leaves the file as is
+	missing   bool   // the file does not exist after the crash
 }
 
-// A disk stands between a node's files and the file system, which loses nothing:
-// all that may be lost is lost here.
+// A disk injects faults between a node's files and the real file system, which is assumed to be reliable.
 type disk struct {
-	n      *node
-	rand   *rand.Rand
-	dead   bool   // the power has failed: nothing more happens until it is back
-	full   bool   // no room for anything
-	fails  string // the file whose next sync fails: journal.db; "": none does
-	broken bool   // one has failed: the file takes no more writes until it is opened again
-	stall  time.Duration
-	ambush *ambush
-	ops    int // commits and exchanges so far
+	n            *node
+	rand         *rand.Rand
+	dead         bool   // power is off; all operations fail
+	full         bool   // writes fail with ENOSPC
+	failSyncFile string // file whose next sync fails, such as journal.db, or ""
+	syncFailed   bool   // a sync has failed; the file refuses writes until it is reopened
+	stall        time.Duration
+	crashPoint   *crashPoint
+	ops          int // number of commits and file swaps so far
 }
 
 func (d *disk) hooks() *store.Disk {
@@ -66,85 +65,85 @@ func (d *disk) before(op store.DiskOp, path string) error {
 	}
 	d.ops++
 	if d.stall > 0 {
-		d.n.busy, d.stall = d.n.w.agenda.now+d.stall, 0
+		d.n.blockedUntil, d.stall = d.n.sim.scheduler.now+d.stall, 0
 	}
-	a := d.ambush
-	if a == nil || a.here || a.file != "" && a.file != filepath.Base(path) {
+	point := d.crashPoint
+	if point == nil || point.triggered || point.file != "" && point.file != filepath.Base(path) {
 		return nil
 	}
-	if a.skip > 0 {
-		a.skip--
+	if point.skip > 0 {
+		point.skip--
 		return nil
 	}
-	a.here, a.path = true, path
-	switch a.how {
+	point.triggered, point.path = true, path
+	switch point.mode {
 	case dieBefore:
 		d.die(fmt.Sprintf("a loss of power before a %s of %s", op, filepath.Base(path)), false)
 	case dieTorn:
 		var err error
-		if a.synced, err = os.ReadFile(path); err != nil && !os.IsNotExist(err) {
+		if point.synced, err = os.ReadFile(path); err != nil && !os.IsNotExist(err) {
 			return err
 		}
 	}
 	return nil
 }
 
-// sync stands for fsync: what is there is durable.
+// sync replaces fsync. Written data counts as durable once it returns.
 func (d *disk) sync(path string) error {
-	if !d.dead && d.fails != "" && d.fails == filepath.Base(path) {
-		d.fails, d.broken = "", true
-		d.n.note("has a sync of %s fail", filepath.Base(path))
+	if !d.dead && d.failSyncFile != "" && d.failSyncFile == filepath.Base(path) {
+		d.failSyncFile, d.syncFailed = "", true
+		d.n.tracef("fails to sync %s", filepath.Base(path))
 		return syscall.EIO
 	}
-	a := d.ambush
-	if d.dead || a == nil || !a.here {
+	point := d.crashPoint
+	if d.dead || point == nil || !point.triggered {
 		return nil
 	}
-	what := "the sync of " + filepath.Base(path)
+	operation := "the sync of " + filepath.Base(path)
 	switch {
-	case a.how == dieKilled:
-		d.die("a kill before "+what, true)
-	case a.how != dieTorn:
-	case path == a.path:
+	case point.mode == dieKilled:
+		d.die("a kill before "+operation, true)
+	case point.mode != dieTorn:
+	case path == point.path:
 		written, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
-		a.image = crash(a.synced, written, os.Getpagesize(), d.rand).Bytes
-		d.die("a loss of power at "+what, false)
+		point.image = simulateCrash(point.synced, written, os.Getpagesize(), d.rand).Bytes
+		d.die("a loss of power at "+operation, false)
 	case d.rand.IntN(3) > 0:
-		if path == filepath.Dir(a.path) && d.rand.IntN(2) == 0 {
-			a.image, a.gone = a.synced, a.synced == nil
+		if path == filepath.Dir(point.path) && d.rand.IntN(2) == 0 {
+			point.image, point.missing = point.synced, point.synced == nil
 		}
-		d.die("a loss of power at "+what, false)
+		d.die("a loss of power at "+operation, false)
 	}
 	return nil
 }
 
 func (d *disk) after(op store.DiskOp, path string) {
-	if a := d.ambush; a != nil && a.here && !d.dead {
+	if point := d.crashPoint; point != nil && point.triggered && !d.dead {
 		d.die(fmt.Sprintf("a loss of power after a %s of %s", op, filepath.Base(path)), false)
 	}
 }
 
-// die ends the process where it stands.
-func (d *disk) die(why string, kill bool) {
+// die aborts the simulated process by panicking with a powerCut.
+func (d *disk) die(reason string, kill bool) {
 	d.dead = true
-	panic(powerCut{why, kill})
+	panic(powerCut{reason, kill})
 }
 
-// restore puts on the disk what the power cut has left, once the files are
-// closed, and takes the disk up again.
-func (d *disk) restore() error {
-	a := d.ambush
-	d.dead, d.stall, d.ambush, d.fails, d.broken = false, 0, nil, "", false
+// applyCrash gives the affected file its post-crash contents and clears the disk's faults. The files must
+// be closed.
+func (d *disk) applyCrash() error {
+	point := d.crashPoint
+	d.dead, d.stall, d.crashPoint, d.failSyncFile, d.syncFailed = false, 0, nil, "", false
 	switch {
-	case a == nil || !a.here:
+	case point == nil || !point.triggered:
 		return nil
-	case a.gone:
-		return os.Remove(a.path)
-	case a.image != nil:
-		return os.WriteFile(a.path, a.image, 0o600)
+	case point.missing:
+		return os.Remove(point.path)
+	case point.image != nil:
+		return os.WriteFile(point.path, point.image, 0o600)
 	}
 	return nil
 }

@@ -1,35 +1,34 @@
-// Package sim plays whole clusters in one goroutine: masters over one ordered
-// log, replicas, their disks, clocks and lines, and the people who edit. What
-// happens follows from a seed alone, so a failure can be played again.
+// Package sim is a deterministic simulator that runs a whole cluster in one goroutine: masters that share
+// an ordered log, replicas, their disks, clocks and network links, and users. A run depends only on its
+// seed, so every failure can be reproduced.
 //
-// Simple version: [Generate] makes a [Script] of edits and faults from a seed,
-// [Play] plays it and returns a [History], and [Invariants] are pure functions
-// that find in a History what must never be there. What complicates it is that
-// the product has time-outs, files and clients of its own; all of them hang on
-// the seams that production has too: the clock, the randomness, the frames of a
-// session, the entries of the log and the disk of a file.
+// [Generate] creates a [Script] of edits and faults from a seed. [Template.Play] runs it and records a
+// [History]. [Invariants] are pure functions that check the history. The simulator drives the product
+// through the same injection points that production uses: the clock, randomness, session frames, log
+// entries and disk hooks.
 //
-// What is real: the store and its files, the FSM, the decision, both halves of
-// a session and the codec of their frames. What is not: Raft, for which a log
-// stands that keeps Raft's promises to the FSM and no others; sockets; fsync.
+// The store and its files, the FSM, the decision logic, both sides of a session and the frame codec are
+// real. Sockets, fsync and Raft are simulated. The simulated log gives the FSM exactly the guarantees of
+// Raft and no more.
 //
-// # What a line may do
+// # Network model
 //
-// Sessions run in TLS over TCP, so within a connection frames come in order and
-// once, or not at all: what was reordered, repeated or changed under way ends the
-// connection before a frame of it is read. A simulated line loses no order either.
-// What is left is played: a connection stalls, breaks, or stands at one end only;
-// what it has under way then comes while the next one of the same node has begun,
-// at the same server or at another; an edit is pushed over one master while the
-// other still has it decided; a Hello is judged, and its disk admitted, after its
-// sender has gone elsewhere. A server hears frames for a moment in a conversation
-// that another one has replaced, as its goroutines may. A branch never does: its
-// next conversation begins when all of the last one's goroutines have ended.
+// Sessions use TLS over TCP, so frames within a connection arrive in order and at most once. Reordering,
+// duplication or corruption ends the connection before such a frame is read, so simulated links preserve
+// order too. The remaining faults are simulated:
+//
+//   - A connection stalls, breaks or becomes half-open.
+//   - Its in-flight frames arrive after the node has opened a new connection, to the same server or
+//     another one.
+//   - An edit is pushed through one master while another master is still committing it.
+//   - A Hello is validated, and its disk admitted, after the sender has connected elsewhere.
+//   - A server briefly receives frames on a session that has been replaced, as its goroutines can in
+//     production. A branch never does, because it starts a new session only after all goroutines of the
+//     previous one have ended.
 //
 // # Determinism
 //
-// Two plays of one Script give the same [Trace]. It must not depend on map
-// order, on the wall clock or on where bbolt puts its pages, which differ from
-// run to run. Randomness is split by concern (see dice), so that a draw added in
-// one place does not change the others.
+// Two runs of a script produce the same [Trace]. The trace must not depend on map order, the wall clock or
+// bbolt's page placement, which differ between runs. Randomness is split by concern (see rngSet), so that
+// adding a draw in one place does not change the others.
 package sim

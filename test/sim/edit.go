@@ -10,21 +10,22 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// An EditID numbers the edits of a Script; the first is 1. It travels as the
-// actor of the Mutation and stays with every value that the edit sets: a Seq may
-// change when a disk was rolled back.
+// An EditID numbers the edits of a script, starting at 1. It is encoded in the mutation's actor and so
+// stays with every value that the edit sets. A Seq would not do, because it can change after a disk
+// rollback.
 type EditID int
 
-// Actor is who asks for the edit: somebody who asks for nothing else.
+// Actor returns the edit's actor, which is unique to the edit.
 func (e EditID) Actor() string { return fmt.Sprintf("clerk-%d", e) }
 
-// Canary is a text that occurs nowhere but where the edit has put it.
+// Canary returns a marker text that only this edit writes, so that its data can be found in a node's
+// files.
 func (e EditID) Canary() string { return fmt.Sprintf("%s%d%s", canaryBegin, e, canaryEnd) }
 
 const canaryBegin, canaryEnd = "qz7~", "~7zq"
 
-// editBy returns the edit of an actor, 0 if it is none of a Script.
-func editBy(actor string) EditID {
+// editOfActor returns the edit of an actor, or 0 if the actor does not belong to a script edit.
+func editOfActor(actor string) EditID {
 	n, ok := strings.CutPrefix(actor, "clerk-")
 	e, err := strconv.Atoi(n)
 	if !ok || err != nil {
@@ -33,45 +34,43 @@ func editBy(actor string) EditID {
 	return EditID(e)
 }
 
-// An Edit is something that a person asked a node for.
+// An Edit is a change that a user submitted to a node.
 type Edit struct {
-	ID      EditID
-	At      time.Duration
-	Node    crm.NodeID
-	Disk    DiskID
-	Ops     []crm.Op
-	Guards  []crm.Guard
-	Screens map[store.RecordKey]Screen // what they had in front of them of each record
-	Acked   bool                       // told "saved here", or the decision
-	Seq     crm.Seq                    // as acknowledged
-	Refused crm.Code                   // why it was not
-	Excused string                     // why it may remain without an outcome; "" if it must have one
-	Numbers []string                   // that the node gave to documents it makes
-	Forged  bool                       // by somebody who had no right to the node's name
+	ID           EditID
+	At           time.Duration
+	Node         crm.NodeID
+	Disk         DiskID
+	Ops          []crm.Op
+	Guards       []crm.Guard
+	Screens      map[store.RecordKey]Screen // what the author saw of each record
+	Acked        bool                       // the author received the local acknowledgment or the outcome
+	Seq          crm.Seq                    // the sequence number at the time of the acknowledgment
+	RefusalCode  crm.Code                   // why it was not acknowledged
+	ExemptReason string                     // why the edit is exempt from needing an outcome; "" if it must have one
+	Numbers      []string                   // document numbers that the node assigned
+	Forged       bool                       // submitted by an impersonator of the node
 }
 
-// A DiskID names a disk that a node's files were on: the node's first one, a
-// copy, or one that an older copy was put back on.
+// A DiskID identifies one disk of a node: the original, a clone, or either of them after a rollback.
 type DiskID struct {
-	Node  crm.NodeID
-	Copy  int // 0: the first
-	Reset int // how often an older copy was put back
+	Node      crm.NodeID
+	Copy      int // number of the clone; 0 for the original disk
+	Rollbacks int // number of rollbacks
 }
 
-// A Screen is what somebody saw of a record: when, with which token, and whose
-// values.
+// A Screen is what a user saw of a record at some time: its version, its values and their stamps.
 type Screen struct {
 	At      time.Duration
-	Token   crm.Token
+	Version crm.Version
 	Stamps  map[crm.FieldID]crm.Stamp
 	Values  map[crm.FieldID]crm.Value
-	Elems   map[crm.FieldID]map[string]crm.Stamp // of sets
+	Elems   map[crm.FieldID]map[string]crm.Stamp // stamps of set elements
 	Deleted bool
 }
 
-// screenOf reads what a page about r shows.
-func screenOf(r *crm.Record, token crm.Token, at time.Duration) Screen {
-	s := Screen{At: at, Token: token, Stamps: map[crm.FieldID]crm.Stamp{}, Values: map[crm.FieldID]crm.Value{},
+// screenOf returns the screen that displays r.
+func screenOf(r *crm.Record, version crm.Version, at time.Duration) Screen {
+	s := Screen{At: at, Version: version, Stamps: map[crm.FieldID]crm.Stamp{}, Values: map[crm.FieldID]crm.Value{},
 		Elems: map[crm.FieldID]map[string]crm.Stamp{}, Deleted: r.Deleted}
 	for _, c := range r.Cells {
 		s.Stamps[c.Field], s.Values[c.Field] = c.Stamp, c.Value
@@ -85,19 +84,17 @@ func screenOf(r *crm.Record, token crm.Token, at time.Duration) Screen {
 	return s
 }
 
-// Shows reports whether the screen shows the value of the field that the stamp
-// is of.
-func (s Screen) Shows(f crm.FieldID, by crm.Stamp) bool {
-	shown, ok := s.Stamps[f]
-	return ok && sameAuthor(shown, by)
+// Shows reports whether the screen shows the field value with the given stamp.
+func (s Screen) Shows(f crm.FieldID, stamp crm.Stamp) bool {
+	shownStamp, ok := s.Stamps[f]
+	return ok && sameAuthor(shownStamp, stamp)
 }
 
-// ShowsElem is Shows of an element of a set.
-func (s Screen) ShowsElem(f crm.FieldID, elem string, by crm.Stamp) bool {
-	shown, ok := s.Elems[f][elem]
-	return ok && sameAuthor(shown, by)
+// ShowsElem is like Shows for an element of a set.
+func (s Screen) ShowsElem(f crm.FieldID, elem string, stamp crm.Stamp) bool {
+	shownStamp, ok := s.Elems[f][elem]
+	return ok && sameAuthor(shownStamp, stamp)
 }
 
-// sameAuthor reports whether two stamps are of one edit: those of the Script
-// have an actor each.
+// sameAuthor reports whether two stamps come from the same edit. Each script edit has its own actor.
 func sameAuthor(a, b crm.Stamp) bool { return a.Actor == b.Actor && a.Node == b.Node }

@@ -18,51 +18,50 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// Lines.
+// cut blocks the traffic from the first node to the second. split blocks both directions.
 
-func (w *world) cut(words []string) error {
-	return w.between(words, func(a, b string) { w.net.Cut(a, b) })
+func (sim *simulation) cut(words []string) error {
+	return sim.forLink(words, func(a, b string) { sim.net.Cut(a, b) })
 }
 
-func (w *world) split(words []string) error {
-	return w.between(words, func(a, b string) { w.net.Cut(a, b); w.net.Cut(b, a) })
+func (sim *simulation) split(words []string) error {
+	return sim.forLink(words, func(a, b string) { sim.net.Cut(a, b); sim.net.Cut(b, a) })
 }
 
-func (w *world) mend(words []string) error {
-	return w.between(words, func(a, b string) { w.net.Mend(a, b); w.net.Mend(b, a) })
+func (sim *simulation) reconnect(words []string) error {
+	return sim.forLink(words, func(a, b string) { sim.net.Heal(a, b); sim.net.Heal(b, a) })
 }
 
-func (w *world) reset(words []string) error {
-	return w.between(words, w.net.Reset)
+func (sim *simulation) reset(words []string) error {
+	return sim.forLink(words, sim.net.Reset)
 }
 
-func (w *world) forget(words []string) error {
-	return w.between(words, w.net.Forget)
+func (sim *simulation) halfOpen(words []string) error {
+	return sim.forLink(words, sim.net.HalfOpen)
 }
 
-// between does something to the lines between two nodes, and has the leader
-// looked at.
-func (w *world) between(words []string, do func(a, b string)) error {
+// forLink applies do to the links between two nodes and schedules a leadership check.
+func (sim *simulation) forLink(words []string, do func(a, b string)) error {
 	for _, name := range words[:2] {
-		if _, err := w.named(name); err != nil {
+		if _, err := sim.requireNode(name); err != nil {
 			return err
 		}
 	}
 	do(words[0], words[1])
-	w.ledger.Check()
+	sim.raftLog.ScheduleLeaderCheck()
 	return nil
 }
 
-func (w *world) isolate(words []string) error { return w.around(words[0], w.split) }
+func (sim *simulation) isolate(words []string) error { return sim.forAllLinks(words[0], sim.split) }
 
-func (w *world) heal(words []string) error { return w.around(words[0], w.mend) }
+func (sim *simulation) heal(words []string) error { return sim.forAllLinks(words[0], sim.reconnect) }
 
-// around does something to the lines between a node and all others.
-func (w *world) around(name string, do func([]string) error) error {
-	if _, err := w.named(name); err != nil {
+// forAllLinks applies do to the links between a node and all others.
+func (sim *simulation) forAllLinks(name string, do func([]string) error) error {
+	if _, err := sim.requireNode(name); err != nil {
 		return err
 	}
-	for _, n := range w.nodes() {
+	for _, n := range sim.nodes() {
 		if n.name == name {
 			continue
 		}
@@ -73,38 +72,37 @@ func (w *world) around(name string, do func([]string) error) error {
 	return nil
 }
 
-func (w *world) slow(words []string) error {
-	d, err := millis(words[2])
+func (sim *simulation) slow(words []string) error {
+	d, err := parseMillis(words[2])
 	if err != nil {
 		return err
 	}
-	return w.between(words, func(a, b string) {
-		for _, l := range []*line{w.net.line(a, b), w.net.line(b, a)} {
+	return sim.forLink(words, func(a, b string) {
+		for _, l := range []*link{sim.net.link(a, b), sim.net.link(b, a)} {
 			l.delay, l.jitter = d, d/4
 		}
 	})
 }
 
-func (w *world) lossy(words []string) error {
+func (sim *simulation) lossy(words []string) error {
 	percent, err := strconv.Atoi(words[2])
 	if err != nil {
 		return err
 	}
-	return w.between(words, func(a, b string) {
-		w.net.line(a, b).loss, w.net.line(b, a).loss = float64(percent)/100, float64(percent)/100
+	return sim.forLink(words, func(a, b string) {
+		sim.net.link(a, b).loss, sim.net.link(b, a).loss = float64(percent)/100, float64(percent)/100
 	})
 }
 
-// replay has whoever serves a branch hear once more a push that it has heard in the same
-// conversation.
-func (w *world) replay(words []string) error {
+// replay delivers an earlier push of the current session to the branch's upstream server again.
+func (sim *simulation) replay(words []string) error {
 	n, err := strconv.Atoi(words[1])
 	if err != nil {
 		return err
 	}
 	return onBranch(func(b *branchNode) error {
-		for _, v := range w.servers() {
-			s := v.served[b.id]
+		for _, v := range sim.servers() {
+			s := v.sessions[b.id]
 			if s == nil || len(s.pushes) == 0 {
 				continue
 			}
@@ -112,20 +110,20 @@ func (w *world) replay(words []string) error {
 			if err != nil {
 				return err
 			}
-			v.resume(v.life, func() { s.hear(f) })
+			v.runWhenReady(v.generation, func() { s.receive(f) })
 		}
 		return nil
-	})(w, words)
+	})(sim, words)
 }
 
-// lie has somebody with a replica's certificate speak for another node: in the
-// Hello, and with its own Hello and then edits of the other.
-func (w *world) lie(words []string) error {
-	liar, err := w.named(words[0])
+// impersonate uses a replica's certificate to act as another node in two ways: with the victim's ID in the
+// Hello, and with its own Hello followed by edits in the victim's name.
+func (sim *simulation) impersonate(words []string) error {
+	attacker, err := sim.requireNode(words[0])
 	if err != nil {
 		return err
 	}
-	victim, err := w.named(words[2])
+	victim, err := sim.requireNode(words[2])
 	if err != nil {
 		return err
 	}
@@ -133,195 +131,193 @@ func (w *world) lie(words []string) error {
 	if err != nil {
 		return err
 	}
-	e := w.desk.note(wish{id: EditID(id)}, liar.id, DiskID{Node: liar.id, Copy: -1})
+	e := sim.workload.recordEdit(editSpec{id: EditID(id)}, attacker.id, DiskID{Node: attacker.id, Copy: -1})
 	e.Forged = true
-	own := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: syncproto.MaxVersion, Cluster: cluster, Node: liar.id, NextSeq: 1, Sent: 1}
-	if n := w.model.nodes[liar.id]; n != nil {
-		own.Incarnation, own.NextSeq = n.incarnation, n.last+1000 // or it would be taken for an old copy of the disk
+	ownHello := &syncproto.Hello{ProtoMin: syncproto.MinVersion, ProtoMax: syncproto.MaxVersion, Cluster: clusterName, Node: attacker.id, NextSeq: 1, Sent: 1}
+	if n := sim.model.nodes[attacker.id]; n != nil {
+		ownHello.Incarnation, ownHello.NextSeq = n.incarnation, n.lastSeq+1000 // with a lower sequence number, the attacker would look like an old copy of the disk
 	}
-	other := *own
-	other.Node = victim.id
+	victimHello := *ownHello
+	victimHello.Node = victim.id
 	seq, prev := crm.Seq(1), crm.ChainHash{}
-	if n := w.model.nodes[victim.id]; n != nil {
-		seq, prev = n.last+1, n.hash
+	if n := sim.model.nodes[victim.id]; n != nil {
+		seq, prev = n.lastSeq+1, n.hash
 	}
-	forged := crm.AppendMutation(nil, &crm.Mutation{Node: victim.id, Incarnation: own.Incarnation, Seq: seq, Prev: prev, HLC: crm.NewHLC(epoch.UnixMilli()),
+	forged := crm.AppendMutation(nil, &crm.Mutation{Node: victim.id, Incarnation: ownHello.Incarnation, Seq: seq, Prev: prev, HLC: crm.NewHLC(epoch.UnixMilli()),
 		Actor: e.ID.Actor(), Intent: "sim.lie", Ops: []crm.Op{{Kind: crm.OpDelete, Entity: catalog.Account, Record: idOf("account/a0")}}})
-	for _, m := range w.masters {
-		for _, h := range []*syncproto.Hello{own, &other} {
-			w.net.Dial(liar.name, m.name, func(stream *end, err error) {
+	for _, m := range sim.masters {
+		for _, h := range []*syncproto.Hello{ownHello, &victimHello} {
+			sim.net.Dial(attacker.name, m.name, func(stream *endpoint, err error) {
 				if err != nil {
 					return
 				}
-				say := func(f syncproto.Frame) {
+				send := func(f syncproto.Frame) {
 					if err := stream.Send(f); err != nil {
-						w.fail("%s cannot lie: %w", liar.name, err)
+						sim.fail("%s failed to send a forged frame: %w", attacker.name, err)
 					}
 				}
-				stream.Hear = func(f syncproto.Frame) {
+				stream.OnFrame = func(f syncproto.Frame) {
 					if f.Kind() == syncproto.KindWelcome {
-						say(&syncproto.Push{First: seq, Mutations: [][]byte{forged}})
+						send(&syncproto.Push{First: seq, Mutations: [][]byte{forged}})
 					}
 				}
-				say(h)
-				w.agenda.After(5*time.Second, stream.Close)
+				send(h)
+				sim.scheduler.After(5*time.Second, stream.Close)
 			})
 		}
 	}
 	return nil
 }
 
-// Processes and disks.
+// Process and disk faults.
 
-// trap has a node die in an operation of its disk to come.
-func (w *world) trap(words []string) error {
+// setCrashPoint makes a node crash during a future disk operation.
+func (sim *simulation) setCrashPoint(words []string) error {
 	skip, err := strconv.Atoi(words[3])
 	if err != nil {
 		return err
 	}
 	if !slices.Contains([]string{dieBefore, dieTorn, dieAfter, dieKilled}, words[2]) {
-		return fmt.Errorf("%q is no way to die", words[2])
+		return fmt.Errorf("unknown crash mode %q", words[2])
 	}
 	return onNode(func(n *node) {
-		n.disk.ambush = &ambush{skip: skip, file: words[1], how: words[2]}
+		n.disk.crashPoint = &crashPoint{skip: skip, file: words[1], mode: words[2]}
 		if words[1] == "any" {
-			n.disk.ambush.file = ""
+			n.disk.crashPoint.file = ""
 		}
-	})(w, words)
+	})(sim, words)
 }
 
-// eio has the next sync of a node's file fail. What was written then is in the
-// file, and nobody may rely on it; the node has to be started again, which a
-// master sees to itself.
-func (w *world) eio(words []string) error {
+// failNextSync makes the next sync of a node's file fail with EIO. The written data stays in the file but
+// must not be relied on. The node needs a restart, which a master triggers itself.
+func (sim *simulation) failNextSync(words []string) error {
 	return onNode(func(n *node) {
 		if n.up {
-			n.disk.fails = words[1]
+			n.disk.failSyncFile = words[1]
 		}
-	})(w, words)
+	})(sim, words)
 }
 
-// leap has a replica introduce itself anew, with a clock that is set ahead before
-// the answer comes.
-func (w *world) leap(words []string) error {
-	d, err := millis(words[1])
+// clockJump makes a replica reconnect, and moves its clock before the handshake response arrives.
+func (sim *simulation) clockJump(words []string) error {
+	d, err := parseMillis(words[1])
 	if err != nil {
 		return err
 	}
 	return onBranch(func(b *branchNode) error {
-		b.leap = d
-		b.compare()
+		b.clockJump = d
+		b.resetSessions()
 		return nil
-	})(w, words)
+	})(sim, words)
 }
 
 func (b *branchNode) copyDir() string { return b.dir + ".copy" }
 
-// copy keeps a copy of the node's files, as a backup of its disk would.
-func (b *branchNode) copy() error {
+// copyDisk saves a copy of the node's files for a later rollBack, as a backup of its disk would.
+func (b *branchNode) copyDisk() error {
 	if err := os.RemoveAll(b.copyDir()); err != nil {
 		return err
 	}
 	if err := os.MkdirAll(b.copyDir(), 0o700); err != nil {
 		return err
 	}
-	b.copied = b.w.agenda.now
+	b.copiedAt = b.sim.scheduler.now
 	return copyDir(b.dir, b.copyDir())
 }
 
-// putBack puts the copy in place of the node's files. What the node had
-// acknowledged since the copy was made and no master has is gone with its disk.
-func (b *branchNode) putBack() error {
+// rollBack replaces the node's files with the copy. Edits acknowledged since the copy are lost unless a
+// master has them.
+func (b *branchNode) rollBack() error {
 	if _, err := os.Stat(b.copyDir()); err != nil {
-		return nil // none was made
+		return nil // there is no copy
 	}
-	w := b.w
-	w.crash(b.node, "a disk that was put back", false)
+	sim := b.sim
+	sim.crash(b.node, "a disk rollback", false)
 	if err := copyDir(b.copyDir(), b.dir); err != nil {
 		return err
 	}
-	for e := range w.record.acked() {
-		if e.Disk == b.diskID && e.At >= b.copied {
-			e.Excused = "it was on a disk that was lost"
+	for e := range sim.history.acked() {
+		if e.Disk == b.diskID && e.At >= b.copiedAt {
+			e.ExemptReason = "it was on a disk that was lost"
 		}
 	}
-	b.diskID.Reset++
-	w.agenda.After(between(w.dice.For("operator"), 0, 5*time.Second), func() { w.start(b.node) })
+	b.diskID.Rollbacks++
+	sim.scheduler.After(randomBetween(sim.rngs.For("operator"), 0, 5*time.Second), func() { sim.start(b.node) })
 	return nil
 }
 
 // clone starts a second process on a copy of the node's files, with the same
 // certificate.
 func (b *branchNode) clone() error {
-	w, copies := b.w, 0
-	for _, o := range w.branches {
+	sim, copies := b.sim, 0
+	for _, o := range sim.branches {
 		if o.id == b.id {
 			copies++
 		}
 	}
-	c := &branchNode{node: w.newNode(fmt.Sprintf("%s-%d", b.name, copies), b.id, b.site, b.role), diskID: DiskID{Node: b.id, Copy: copies}, relay: b.relay, seqs: maps.Clone(b.seqs)}
+	c := &branchNode{node: sim.newNode(fmt.Sprintf("%s-%d", b.name, copies), b.id, b.site, b.role), diskID: DiskID{Node: b.id, Copy: copies}, isRelay: b.isRelay, seqs: maps.Clone(b.seqs)}
 	if err := os.MkdirAll(c.dir, 0o700); err != nil {
 		return err
 	}
 	if err := copyDir(b.dir, c.dir); err != nil {
 		return err
 	}
-	c.ahead = b.ahead
-	w.branches = append(w.branches, c)
-	w.start(c.node)
+	c.clockOffset = b.clockOffset
+	sim.branches = append(sim.branches, c)
+	sim.start(c.node)
 	return nil
 }
 
-// loseBase has the node start without its base file.
+// loseBase restarts the node without its base file.
 func (b *branchNode) loseBase() error {
-	b.w.crash(b.node, "a loss of its base", false)
+	b.sim.crash(b.node, "a loss of its base", false)
 	if err := os.Remove(b.path("base.db")); err != nil && !os.IsNotExist(err) {
 		return err
 	}
-	b.rebased = true
-	b.w.start(b.node)
+	b.baseEmptied = true
+	b.sim.start(b.node)
 	return nil
 }
 
-// The log.
+// injectProposalFault queues a fault for a future proposal to the Raft log.
 
-func (w *world) fated(words []string) error {
-	f := fate(words[0])
-	if !slices.Contains([]fate{fateLost, fateUnknown, fateTwice, fateLate}, f) {
-		return fmt.Errorf("%q is no fate of a proposal", words[0])
+func (sim *simulation) injectProposalFault(words []string) error {
+	f := proposalFault(words[0])
+	if !slices.Contains([]proposalFault{proposalLost, proposalAmbiguous, proposalDuplicated, proposalDelayed}, f) {
+		return fmt.Errorf("unknown proposal fault %q", words[0])
 	}
-	w.ledger.fates = append(w.ledger.fates, f)
+	sim.raftLog.faults = append(sim.raftLog.faults, f)
 	return nil
 }
 
-func (w *world) lag(words []string) error {
-	d, err := millis(words[1])
+func (sim *simulation) lag(words []string) error {
+	d, err := parseMillis(words[1])
 	if err != nil {
 		return err
 	}
 	return onNode(func(n *node) {
-		if m := w.masterOf(n); m != nil {
-			m.slow = d
+		if m := sim.masterOf(n); m != nil {
+			m.applyLag = d
 		}
-	})(w, words)
+	})(sim, words)
 }
 
-func (w *world) trim([]string) error {
-	if m := w.ledger.leader; m != nil && m.up {
-		m.resume(m.life, m.trim)
+func (sim *simulation) trim([]string) error {
+	if m := sim.raftLog.leader; m != nil && m.up {
+		m.runWhenReady(m.generation, m.trim)
 	}
 	return nil
 }
 
-// backup keeps a copy of a master's file, as it is.
-func (w *world) backup(words []string) error {
+// backup copies a master's store file.
+func (sim *simulation) backup(words []string) error {
 	return onNode(func(n *node) {
-		m := w.masterOf(n)
+		m := sim.masterOf(n)
 		if m == nil || !m.up {
 			return
 		}
 		err := m.fsm.DB().View(func(tx *store.Tx) error {
-			f, err := os.Create(filepath.Join(w.dir, "backup.db"))
+			f, err := os.Create(filepath.Join(sim.dir, "backup.db"))
 			if err != nil {
 				return err
 			}
@@ -331,59 +327,59 @@ func (w *world) backup(words []string) error {
 			return f.Close()
 		})
 		if err != nil {
-			w.fail("back up %s: %w", m.name, err)
+			sim.fail("back up %s: %w", m.name, err)
 		}
-		w.backedUp, w.backedAt = m.fsm.Applied(), w.agenda.now
-	})(w, words)
+		sim.backupIndex, sim.backupAt = m.fsm.Applied(), sim.scheduler.now
+	})(sim, words)
 }
 
-// rewind restores all masters from the backup: what was decided after it is gone
-// at head office, and a new timeline begins.
-func (w *world) rewind([]string) error {
-	if w.backedUp == 0 {
+// restoreMasters restores all masters from the backup. They lose everything committed after it and start a
+// new timeline.
+func (sim *simulation) restoreMasters([]string) error {
+	if sim.backupIndex == 0 {
 		return nil
 	}
-	for _, m := range w.masters {
+	for _, m := range sim.masters {
 		if m.up {
-			w.crash(m.node, "an administrator, who restores the masters", true)
+			sim.crash(m.node, "a restore of the masters", true)
 		}
 	}
-	id := w.record.Newest().ID + 1
-	w.forks = append(w.forks, fork{w.backedUp, id})
-	edits := w.model.edits
-	w.model = w.modelAt(w.backedUp)
-	w.model.At, w.model.edits = w.agenda.now, edits
-	w.record.Timelines = append(w.record.Timelines, w.model.Timeline)
-	w.ledger.entries = slices.Clip(w.ledger.entries[:w.backedUp])
-	w.ledger.leader, w.ledger.stuck = nil, nil
-	for e := range w.record.acked() {
-		if d := w.record.Timelines[len(w.record.Timelines)-2].Of(e.ID); w.record.Sites[e.Node].Role == roleMaster && (d == nil || d.Rev > w.model.Begin) {
-			e.Excused = "head office took it, and the masters were restored from a backup"
+	id := sim.history.NewestTimeline().ID + 1
+	sim.forks = append(sim.forks, fork{sim.backupIndex, id})
+	edits := sim.model.edits
+	sim.model = sim.modelAt(sim.backupIndex)
+	sim.model.At, sim.model.edits = sim.scheduler.now, edits
+	sim.history.Timelines = append(sim.history.Timelines, sim.model.Timeline)
+	sim.raftLog.entries = slices.Clip(sim.raftLog.entries[:sim.backupIndex])
+	sim.raftLog.leader, sim.raftLog.stuck = nil, nil
+	for e := range sim.history.acked() {
+		if d := sim.history.Timelines[len(sim.history.Timelines)-2].DecisionFor(e.ID); sim.history.Nodes[e.Node].Role == roleMaster && (d == nil || d.Rev > sim.model.StartRev) {
+			e.ExemptReason = "a master acknowledged it, and the masters were restored from a backup"
 		}
 	}
-	for _, m := range w.masters {
-		if err := m.restore(filepath.Join(w.dir, "backup.db"), w.model.Lineage, w.backedUp); err != nil {
+	for _, m := range sim.masters {
+		if err := m.restore(filepath.Join(sim.dir, "backup.db"), sim.model.Lineage, sim.backupIndex); err != nil {
 			return err
 		}
 	}
-	for i := range w.record.Refusals {
-		if r := &w.record.Refusals[i]; r.At >= w.backedAt && r.Lifted == 0 {
-			r.Lifted = w.agenda.now // the masters do not know of it any more
+	for i := range sim.history.Refusals {
+		if r := &sim.history.Refusals[i]; r.At >= sim.backupAt && r.LiftedAt == 0 {
+			r.LiftedAt = sim.scheduler.now // the restored masters have no record of the refusal
 		}
 	}
-	w.known, w.backedUp, w.level = w.model.Head(), 0, w.model.level
-	w.tendLevel()
+	sim.latestSeenRev, sim.backupIndex, sim.clusterVersion = sim.model.Head(), 0, sim.model.clusterVersion
+	sim.reconcileVersion()
 	return nil
 }
 
-// A fork is where a restore of the masters cut the log off and began a timeline.
+// A fork is the point where a restore truncated the log and started a timeline.
 type fork struct {
-	index    uint64 // of the last entry before it
+	index    uint64 // index of the last entry before the fork
 	timeline uint64
 }
 
-// restore puts a backup in place of the master's file, in a new timeline with the
-// lineage, at the newest level, as master.Restoration does.
+// restore replaces the master's file with a backup, as master.Restoration does. It sets the lineage of the
+// new timeline and the latest cluster version.
 func (m *masterNode) restore(backup string, l crm.Lineage, applied uint64) error {
 	path := filepath.Join(m.dir, "master.db")
 	if err := copyFile(backup, path); err != nil {
@@ -394,31 +390,30 @@ func (m *masterNode) restore(backup string, l crm.Lineage, applied uint64) error
 		return err
 	}
 	if err := db.Update(func(tx *store.Tx) error {
-		return errors.Join(tx.SetLineage(l), syncserver.RaiseLevel(tx, syncproto.MaxVersion))
+		return errors.Join(tx.SetLineage(l), syncserver.RaiseClusterVersion(tx, syncproto.MaxVersion))
 	}); err != nil {
 		return err
 	}
 	if err := db.Close(); err != nil {
 		return err
 	}
-	m.known = applied
-	m.w.start(m.node)
+	m.receivedIndex = applied
+	m.sim.start(m.node)
 	return nil
 }
 
-// modelAt returns the model after the entry at the index, and after what forked
-// there.
-func (w *world) modelAt(index uint64) *model {
-	m, forks := w.template.model(), w.forks
-	for i := uint64(len(w.template.entries)); ; i++ {
+// modelAt returns the model after the entry at index, including any forks at that index.
+func (sim *simulation) modelAt(index uint64) *model {
+	m, forks := sim.template.model(), sim.forks
+	for i := uint64(len(sim.template.entries)); ; i++ {
 		for len(forks) > 0 && forks[0].index == i {
-			m.restored(forks[0].timeline)
+			m.forkTimeline(forks[0].timeline)
 			forks = forks[1:]
 		}
 		if i >= index {
 			return m
 		}
-		e, err := master.DecodeEntry(w.ledger.entries[i].bytes)
+		e, err := master.DecodeEntry(sim.raftLog.entries[i].bytes)
 		if err != nil {
 			panic(fmt.Sprintf("sim: entry %d does not decode: %v", i+1, err))
 		}

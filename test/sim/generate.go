@@ -12,85 +12,83 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A Size says how much a generated Script holds.
+// A Size sets the size of a generated script.
 type Size struct {
-	Masters  int
-	Replicas int
-	Edits    int
-	Faults   int
-	Looks    int
-	Length   time.Duration // over which all of it is spread
-	Relays   int           // in one of so many Scripts a branch serves others; 0: in none
-	Restores int           // in one of so many the masters are restored from a backup; 0: in none
+	Masters      int
+	Replicas     int
+	Edits        int
+	Faults       int
+	Reads        int
+	Length       time.Duration // time span of the steps
+	RelayOneIn   int           // one in this many scripts has a relay; 0 means none
+	RestoreOneIn int           // one in this many scripts restores the masters from a backup; 0 means none
 }
 
-// DefaultSize is what a history is worth something from.
-var DefaultSize = Size{Masters: 3, Replicas: 5, Edits: 380, Faults: 20, Looks: 40, Length: 4 * time.Minute, Relays: 4, Restores: 5}
+// DefaultSize is large enough to produce useful histories.
+var DefaultSize = Size{Masters: 3, Replicas: 5, Edits: 380, Faults: 20, Reads: 40, Length: 4 * time.Minute, RelayOneIn: 4, RestoreOneIn: 5}
 
-// Generate makes a Script from a seed: bursts of edits at all branches and at
-// head office, on few enough records that they meet, readers who look in
-// between, and faults with their ends.
+// Generate creates a script from a seed. It contains bursts of edits at all branches and masters, on few
+// enough records to cause conflicts, interleaved with reads, faults and recoveries.
 func Generate(seed uint64, size Size) *Script {
-	g := &generator{size: size, dice: newDice(seed), s: &Script{Seed: seed, Masters: size.Masters, Replicas: size.Replicas},
-		records: map[string][]string{}, lives: map[string]string{}, holds: map[string][]string{}, gone: map[string]bool{}}
+	g := &generator{size: size, rngs: newRNGSet(seed), script: &Script{Seed: seed, Masters: size.Masters, Replicas: size.Replicas},
+		records: map[string][]string{}, parents: map[string]string{}, grants: map[string][]string{}, deleted: map[string]bool{}}
 	for i := range size.Replicas {
-		_, g.holds[replicaName(i)] = holdings(i)
+		_, g.grants[replicaName(i)] = initialTerritories(i)
 	}
-	territories := (plan{replicas: size.Replicas}).territories()
-	for i := range accounts {
+	territories := (clusterSize{replicas: size.Replicas}).territories()
+	for i := range initialAccounts {
 		n := strconv.Itoa(i)
-		g.made("account/a"+n, territories[i%len(territories)])
-		g.made("contact/c"+n, "account/a"+n)
-		g.made("opportunity/o"+n, "account/a"+n)
+		g.addRecord("account/a"+n, territories[i%len(territories)])
+		g.addRecord("contact/c"+n, "account/a"+n)
+		g.addRecord("opportunity/o"+n, "account/a"+n)
 	}
-	g.restored = oneIn(g.dice.For("restored"), size.Restores)
+	g.restoresMasters = oneIn(g.rngs.For("restored"), size.RestoreOneIn)
 	g.add(0, "activate %d", int(syncproto.MaxVersion))
 	g.relays()
 	g.edits()
 	g.merges()
-	g.looks()
+	g.reads()
 	g.faults()
-	slices.SortStableFunc(g.s.Steps, func(a, b Step) int { return int(a.At - b.At) })
-	return g.s
+	slices.SortStableFunc(g.script.Steps, func(a, b Step) int { return int(a.At - b.At) })
+	return g.script
 }
 
-// A generator writes a Script.
+// A generator builds a Script.
 type generator struct {
-	size    Size
-	dice    *dice
-	s       *Script
-	records map[string][]string // by entity
-	lives   map[string]string   // record → account, and account → territory, as far as edits are decided as asked
-	holds   map[string][]string // replica → territories, as far as edits are decided as asked
-	gone    map[string]bool     // deleted records, likewise
-	edit    int
-	fields  int
-	relay   string // the branch that serves others; "": none does
+	size       Size
+	rngs       *rngSet
+	script     *Script
+	records    map[string][]string // record names by entity
+	parents    map[string]string   // record → account and account → territory, assuming that all edits are accepted
+	grants     map[string][]string // replica → territories, assuming that all edits are accepted
+	deleted    map[string]bool     // deleted records, assuming that all edits are accepted
+	editCount  int
+	fieldCount int
+	relay      string // the branch that acts as a relay, or ""
 
-	restored bool // the masters are restored
+	restoresMasters bool // the script restores the masters from a backup
 }
 
-func (g *generator) made(name, home string) {
+func (g *generator) addRecord(name, parent string) {
 	entity, _, _ := strings.Cut(name, "/")
 	g.records[entity] = append(g.records[entity], name)
-	g.lives[name] = home
+	g.parents[name] = parent
 }
 
-// holder returns a replica that holds the record a wish is about, and the territory
-// that it is to move to, as far as the generator can tell; head office if there is
-// none.
-func (g *generator) holder(r *rand.Rand, wish string) string {
-	words := strings.Fields(wish)
+// pickHolder returns a replica that is expected to hold both the edit's record and its destination
+// territory, or hq if there is none.
+func (g *generator) pickHolder(r *rand.Rand, spec string) string {
+	words := strings.Fields(spec)
 	at, to := words[1], destination(words)
 	if words[0] == "make" {
 		_, at, _ = strings.Cut(words[2], "=")
 	}
-	for g.lives[at] != "" {
-		at = g.lives[at]
+	for g.parents[at] != "" {
+		at = g.parents[at]
 	}
 	var holders []string
 	for i := range g.size.Replicas {
-		if granted := g.holds[replicaName(i)]; slices.Contains(granted, at) && (to == "" || slices.Contains(granted, to)) {
+		if granted := g.grants[replicaName(i)]; slices.Contains(granted, at) && (to == "" || slices.Contains(granted, to)) {
 			holders = append(holders, replicaName(i))
 		}
 	}
@@ -100,35 +98,35 @@ func (g *generator) holder(r *rand.Rand, wish string) string {
 	return pick(r, holders)
 }
 
-// dead reports whether a record is deleted, or what it belongs to.
-func (g *generator) dead(name string) bool {
-	for ; name != ""; name = g.lives[name] {
-		if g.gone[name] {
+// isDeleted reports whether a record or one of its parents is deleted.
+func (g *generator) isDeleted(name string) bool {
+	for ; name != ""; name = g.parents[name] {
+		if g.deleted[name] {
 			return true
 		}
 	}
 	return false
 }
 
-// decided notes where records and grants are after a wish.
-func (g *generator) decided(wish []string) {
-	switch to := destination(wish); {
+// track updates the expected locations of records and grants after an edit.
+func (g *generator) track(words []string) {
+	switch to := destination(words); {
 	case to != "":
-		g.lives[wish[1]] = to
-	case wish[0] == "delete":
-		g.gone[wish[1]] = true
-	case wish[0] == "restore":
-		delete(g.gone, wish[1])
-	case wish[0] == "link":
-		g.lives[wish[1]] = wish[3]
-	case wish[0] == "grant":
-		g.holds[wish[1]] = append(slices.Clone(g.holds[wish[1]]), wish[2])
-	case wish[0] == "revoke":
-		g.holds[wish[1]] = slices.DeleteFunc(slices.Clone(g.holds[wish[1]]), func(t string) bool { return t == wish[2] })
+		g.parents[words[1]] = to
+	case words[0] == "delete":
+		g.deleted[words[1]] = true
+	case words[0] == "restore":
+		delete(g.deleted, words[1])
+	case words[0] == "link":
+		g.parents[words[1]] = words[3]
+	case words[0] == "grant":
+		g.grants[words[1]] = append(slices.Clone(g.grants[words[1]]), words[2])
+	case words[0] == "revoke":
+		g.grants[words[1]] = slices.DeleteFunc(slices.Clone(g.grants[words[1]]), func(t string) bool { return t == words[2] })
 	}
 }
 
-// destination is the territory that a wish moves an account to, "" if it moves none.
+// destination returns the territory that an edit moves an account to, or "".
 func destination(words []string) string {
 	if words[0] == "set" && words[2] == "territory" {
 		return words[3]
@@ -136,39 +134,38 @@ func destination(words []string) string {
 	return ""
 }
 
-// oneIn reports whether this is the one of n; of 0 none is.
+// oneIn returns true with probability 1/n, and false if n is 0.
 func oneIn(r *rand.Rand, n int) bool { return n > 0 && r.IntN(n) == 0 }
 
-// relays puts down, in some Scripts, that a branch becomes a relay: it is granted
-// what two others hold.
+// relays makes one branch a relay in some scripts, and grants it the territories of two other branches.
 func (g *generator) relays() {
-	r := g.dice.For("relays")
-	if g.size.Replicas < 3 || !oneIn(r, g.size.Relays) {
+	r := g.rngs.For("relays")
+	if g.size.Replicas < 3 || !oneIn(r, g.size.RelayOneIn) {
 		return
 	}
 	branches := r.Perm(g.size.Replicas)
 	g.relay = replicaName(branches[0])
 	for _, t := range append(slices.Clone(regions), replicaName(branches[1]), replicaName(branches[2])) {
-		g.edit++
-		g.add(time.Second+upTo(r, 2*time.Second), "edit %s %d grant %s %s", headOffice, g.edit, g.relay, t)
-		g.decided([]string{"grant", g.relay, t})
+		g.editCount++
+		g.add(time.Second+randomUpTo(r, 2*time.Second), "edit %s %d grant %s %s", headOffice, g.editCount, g.relay, t)
+		g.track([]string{"grant", g.relay, t})
 	}
-	upTo(r, g.size.Length/4) // an unused draw: without it every known seed would make another Script
-	g.add(4*time.Second+upTo(r, g.size.Length/8), "relay %s", g.relay)
+	randomUpTo(r, g.size.Length/4) // unused draw; removing it would change the script of every known seed
+	g.add(4*time.Second+randomUpTo(r, g.size.Length/8), "relay %s", g.relay)
 }
 
-// add puts a step down. Milliseconds are as fine as a Script is.
+// add appends a step. Scripts have millisecond resolution.
 func (g *generator) add(at time.Duration, format string, args ...any) {
-	g.s.Steps = append(g.s.Steps, Step{At: at.Round(time.Millisecond), Words: strings.Fields(fmt.Sprintf(format, args...))})
+	g.script.Steps = append(g.script.Steps, Step{At: at.Round(time.Millisecond), Words: strings.Fields(fmt.Sprintf(format, args...))})
 }
 
 func (g *generator) replica(r *rand.Rand) string { return replicaName(r.IntN(g.size.Replicas)) }
 func (g *generator) master(r *rand.Rand) string  { return masterName(r.IntN(g.size.Masters)) }
 
-// some returns a record: one of the hot few half of the time, and seldom one that
-// is deleted.
-func (g *generator) some(r *rand.Rand, entity string) string {
-	list := slices.DeleteFunc(slices.Clone(g.records[entity]), func(name string) bool { return g.dead(name) && r.IntN(4) > 0 })
+// pickRecord returns a random record. Half of the time it is one of a few hot records, and it is rarely a
+// deleted one.
+func (g *generator) pickRecord(r *rand.Rand, entity string) string {
+	list := slices.DeleteFunc(slices.Clone(g.records[entity]), func(name string) bool { return g.isDeleted(name) && r.IntN(4) > 0 })
 	if len(list) == 0 {
 		list = g.records[entity]
 	}
@@ -178,66 +175,65 @@ func (g *generator) some(r *rand.Rand, entity string) string {
 	return pick(r, list)
 }
 
-// edits puts down bursts of edits: people come in groups, and batches too.
+// edits adds edits in bursts, so that they overlap and are batched.
 func (g *generator) edits() {
-	r := g.dice.For("edits")
+	r := g.rngs.For("edits")
 	at := time.Second
 	pause := g.size.Length * 4 / time.Duration(max(1, g.size.Edits))
-	for g.edit < g.size.Edits {
-		at += upTo(r, 2*pause)
-		for n := 1 + r.IntN(7); n > 0 && g.edit < g.size.Edits; n-- {
-			g.oneEdit(r, at+upTo(r, 150*time.Millisecond))
+	for g.editCount < g.size.Edits {
+		at += randomUpTo(r, 2*pause)
+		for n := 1 + r.IntN(7); n > 0 && g.editCount < g.size.Edits; n-- {
+			g.oneEdit(r, at+randomUpTo(r, 150*time.Millisecond))
 		}
 	}
 }
 
 func (g *generator) oneEdit(r *rand.Rand, at time.Duration) {
-	g.edit++
-	what := g.wish(r)
-	who := g.holder(r, what)
+	g.editCount++
+	spec := g.userEdit(r)
+	node := g.pickHolder(r, spec)
 	switch n := r.IntN(30); {
 	case n == 0:
-		who, what = headOffice, g.decree(r)
+		node, spec = headOffice, g.adminEdit(r)
 	case n < 3:
-		who = headOffice
+		node = headOffice
 	case n == 3:
-		who = g.replica(r) // who may not hold it
+		node = g.replica(r) // this replica may not hold the record
 	}
-	g.decided(strings.Fields(what))
-	old := ""
+	g.track(strings.Fields(spec))
+	oldOption := ""
 	if r.IntN(4) == 0 {
-		old = fmt.Sprintf("old=%d ", 1+r.IntN(3))
+		oldOption = fmt.Sprintf("old=%d ", 1+r.IntN(3))
 	}
-	g.add(at, "edit %s %d %s%s", who, g.edit, old, what)
+	g.add(at, "edit %s %d %s%s", node, g.editCount, oldOption, spec)
 }
 
-// merges puts down, in some Scripts, that accounts are merged, edited under the old id and
-// parted again.
+// merges adds steps to some scripts that merge accounts, edit them under the old ID and unmerge them.
 func (g *generator) merges() {
-	r := g.dice.For("merges")
+	r := g.rngs.For("merges")
 	if !oneIn(r, 3) {
 		return
 	}
 	for range 2 + r.IntN(8) {
-		gone, into := g.some(r, "account"), g.some(r, "account")
-		if gone == into {
+		source, target := g.pickRecord(r, "account"), g.pickRecord(r, "account")
+		if source == target {
 			continue
 		}
-		at := upTo(r, g.size.Length)
-		for _, what := range []string{"merge " + gone + " " + into, "set " + gone + " description", "make contact/m" + strconv.Itoa(g.edit) + " account=" + gone, "restore " + gone} {
-			if !strings.HasPrefix(what, "merge") && r.IntN(2) == 0 {
+		at := randomUpTo(r, g.size.Length)
+		for _, spec := range []string{"merge " + source + " " + target, "set " + source + " description", "make contact/m" + strconv.Itoa(g.editCount) + " account=" + source, "restore " + source} {
+			if !strings.HasPrefix(spec, "merge") && r.IntN(2) == 0 {
 				continue
 			}
-			g.edit++
-			g.add(at, "edit %s %d %s", g.holder(r, what), g.edit, what)
-			at += upTo(r, g.size.Length/8)
+			g.editCount++
+			g.add(at, "edit %s %d %s", g.pickHolder(r, spec), g.editCount, spec)
+			at += randomUpTo(r, g.size.Length/8)
 		}
 	}
 }
 
-// wish is what a person may ask for.
-func (g *generator) wish(r *rand.Rand) string {
-	account, contact, sale := g.some(r, "account"), g.some(r, "contact"), g.some(r, "opportunity")
+// userEdit returns a random edit that any user can make.
+func (g *generator) userEdit(r *rand.Rand) string {
+	account, contact, opportunity := g.pickRecord(r, "account"), g.pickRecord(r, "contact"), g.pickRecord(r, "opportunity")
 	switch n := r.IntN(100); {
 	case n < 20:
 		return fmt.Sprintf("set %s description", account)
@@ -252,27 +248,27 @@ func (g *generator) wish(r *rand.Rand) string {
 	case n < 51:
 		return fmt.Sprintf("tags %s %s", account, pick(r, tags))
 	case n < 57:
-		return fmt.Sprintf("move %s stage %d", sale, r.IntN(10))
+		return fmt.Sprintf("move %s stage %d", opportunity, r.IntN(10))
 	case n < 61:
 		return fmt.Sprintf("set %s legal_name", account)
 	case n < 64:
 		return fmt.Sprintf("clear %s description", account)
 	case n < 70:
-		return fmt.Sprintf("delete %s", pick(r, []string{account, contact, contact, sale, sale, g.some(r, "contact")}))
+		return fmt.Sprintf("delete %s", pick(r, []string{account, contact, contact, opportunity, opportunity, g.pickRecord(r, "contact")}))
 	case n < 76:
-		dead := slices.Sorted(maps.Keys(g.gone))
-		return fmt.Sprintf("restore %s", pick(r, append(dead, account, contact, sale)))
+		deletedNames := slices.Sorted(maps.Keys(g.deleted))
+		return fmt.Sprintf("restore %s", pick(r, append(deletedNames, account, contact, opportunity)))
 	case n < 80:
 		return fmt.Sprintf("set %s territory %s", account, g.territory(r))
 	case n < 82:
 		return fmt.Sprintf("link %s account %s", contact, account)
 	}
-	return g.creation(r, account)
+	return g.createEdit(r, account)
 }
 
 var tags = []string{"vip", "late", "new", "gold", "press"}
 
-// territory is one of the regions, or a branch's own.
+// territory returns a random region or the home territory of a random branch.
 func (g *generator) territory(r *rand.Rand) string {
 	if r.IntN(4) == 0 {
 		return g.replica(r)
@@ -280,59 +276,59 @@ func (g *generator) territory(r *rand.Rand) string {
 	return pick(r, regions)
 }
 
-// creation makes something new; its name is the edit's. External ids are few, so
-// that branches give the same one.
-func (g *generator) creation(r *rand.Rand, account string) string {
+// createEdit returns an edit that creates a record named after the edit number. External IDs come from a
+// small set, so that different branches sometimes use the same one.
+func (g *generator) createEdit(r *rand.Rand, account string) string {
 	kind := pick(r, []string{"account", "contact", "contact", "order", "order", "activity", "opportunity", "case"})
-	name := fmt.Sprintf("%s/e%d", kind, g.edit)
-	home, extra := account, " account="+account
+	name := fmt.Sprintf("%s/e%d", kind, g.editCount)
+	parent, extra := account, " account="+account
 	if kind == "account" {
-		home = g.territory(r)
-		extra = " territory=" + home
+		parent = g.territory(r)
+		extra = " territory=" + parent
 	}
 	if r.IntN(5) == 0 {
 		extra += fmt.Sprintf(" external_id=x%d", r.IntN(6))
 	}
 	if len(g.records[kind]) < 40 {
-		g.made(name, home)
+		g.addRecord(name, parent)
 	}
-	if kind == "order" && g.edit%4 > 0 { // that draws on what its site was given
-		extra += fmt.Sprintf(" status=confirmed total=%d ; make order_line/l%d order=%s product=product/p quantity=%d", 10*(1+g.edit%4), g.edit, name, g.edit%4)
+	if kind == "order" && g.editCount%4 > 0 { // an order that uses the site's allocation
+		extra += fmt.Sprintf(" status=confirmed total=%d ; make order_line/l%d order=%s product=product/p quantity=%d", 10*(1+g.editCount%4), g.editCount, name, g.editCount%4)
 	}
 	return fmt.Sprintf("make %s%s", name, extra)
 }
 
-// decree is what only head office may ask for.
-func (g *generator) decree(r *rand.Rand) string {
-	if g.fields < 4 && r.IntN(4) == 0 {
-		g.fields++
-		return fmt.Sprintf("field extra%d %d", g.fields, 300+g.fields)
+// adminEdit returns a random edit that only the masters accept.
+func (g *generator) adminEdit(r *rand.Rand) string {
+	if g.fieldCount < 4 && r.IntN(4) == 0 {
+		g.fieldCount++
+		return fmt.Sprintf("field extra%d %d", g.fieldCount, 300+g.fieldCount)
 	}
 	if r.IntN(3) == 0 {
-		return fmt.Sprintf("set allowance/%s granted %d", g.replica(r), r.IntN(20))
+		return fmt.Sprintf("set allocation/%s granted %d", g.replica(r), r.IntN(20))
 	}
 	return fmt.Sprintf("%s %s %s", pick(r, []string{"grant", "grant", "revoke"}), g.replica(r), pick(r, regions))
 }
 
-// looks puts down readers, and instants at which a node's state is compared.
-func (g *generator) looks() {
-	r := g.dice.For("looks")
-	for i := range g.size.Looks {
-		at := upTo(r, g.size.Length)
+// reads adds reads, node snapshots and, in half of the scripts, trims.
+func (g *generator) reads() {
+	r := g.rngs.For("looks")
+	for i := range g.size.Reads {
+		at := randomUpTo(r, g.size.Length)
 		if i%8 == 7 {
-			g.add(at, "stock %s", g.replica(r))
+			g.add(at, "snapshot %s", g.replica(r))
 			continue
 		}
 		switch level := pick(r, []string{"local", "local", "session", "session", "leader", "bounded"}); level {
 		case "bounded":
-			g.add(at, "look %s bounded %d", g.replica(r), 3000+r.IntN(20000))
+			g.add(at, "read %s bounded %d", g.replica(r), 3000+r.IntN(20000))
 		default:
-			g.add(at, "look %s %s", g.replica(r), level)
+			g.add(at, "read %s %s", g.replica(r), level)
 		}
 	}
 	if r.IntN(2) == 0 {
 		for range 3 {
-			g.add(upTo(r, g.size.Length), "trim")
+			g.add(randomUpTo(r, g.size.Length), "trim")
 		}
 	}
 }

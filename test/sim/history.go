@@ -8,109 +8,108 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A History is what one run recorded, in the order in which it happened. The
-// invariants are functions of it alone.
+// A History is the chronological record of one run. The invariants depend on nothing else.
 type History struct {
-	Edits     []*Edit             // by ID, without a gap: Edits[0] is edit 1
-	Timelines []*Timeline         // in the order in which they began
-	Entries   []Entry             // of the log, as it stands at the end
-	Rulings   []Applied           // what each master made of each entry
-	Marks     []Mark              // accumulators of masters
-	Positions []Position          // of replicas, whenever one moved
-	Openings  []Opening           // of replicas' files
-	Looks     []Look              // reads
-	Heads     []Head              // of masters, whenever one committed
-	Trims     []Trim              // what was trimmed, and what was needed
-	Stocks    []*Stock            // what a node held at an instant
-	Answers   []Answer            // what authors were told in the end
-	Refusals  []Refusal           // nodes that were fenced, frozen or told to leave
-	Untold    []DiskID            // copied or put back, and not told which of their edits the masters have
-	Damages   []*Damage           // done to replicas' bases
-	Rots      []*Rot              // done to replicas' journals
-	Alarms    []*Alarm            // of replicas
-	Asked     []Asked             // for repairs
-	Purges    []Purge             // files searched after a purge was acknowledged
-	Sites     map[crm.NodeID]Site // of all nodes
+	Edits              []*Edit              // indexed by ID-1: Edits[0] is edit 1
+	Timelines          []*Timeline          // in the order in which they began
+	Entries            []Entry              // the log at the end of the run
+	ApplyResults       []ApplyResult        // each master's result for each entry
+	StateHashes        []StateHash          // state hashes of masters
+	Positions          []Position           // every change of a replica's position
+	Openings           []Opening            // every start of a replica
+	Reads              []Read               // reads at replicas
+	Heads              []Head               // every commit at a master
+	Trims              []Trim               // trims, with what replicas still needed
+	Snapshots          []*Snapshot          // snapshots of node contents
+	ReportedOutcomes   []ReportedOutcome    // final outcomes reported to authors
+	Refusals           []Refusal            // nodes that were fenced, frozen or removed
+	NoHashHistory      []DiskID             // cloned or rolled-back disks whose Welcome had no hash-chain history
+	Corruptions        []*Corruption        // injected into replica bases
+	JournalCorruptions []*JournalCorruption // injected into replica journals
+	Alarms             []*Alarm             // raised by replicas
+	RepairRequests     []RepairRequest      // sent by replicas
+	Purges             []Purge              // results of searching a replica's files after a purge was acknowledged
+	Nodes              map[crm.NodeID]Site  // name, site and role of every node
 
-	Quiet   time.Duration // when the last fault was mended
-	Settled time.Duration // when everything had converged after that; 0: it never did
-	Usage   Usage
+	FaultsClearedAt time.Duration // when the last fault was cleared
+	ConvergedAt     time.Duration // when all nodes had converged after that; 0 if never
+	PeakUsage       PeakUsage
 
-	Unsettled string // what differs if Settled is 0
+	Divergence string // what still differs if ConvergedAt is 0
 }
 
-// A Site says where a node is.
+// A Site holds a node's name, site and role.
 type Site struct {
-	Name string // of the node: r1
-	Site string // of its site record
+	Name string // node name, such as r1
+	Site string // name of its site record
 	Role string // master or replica
 }
 
-// An Entry is a place of the log.
+// An Entry is a log entry.
 type Entry struct {
 	Index, Term uint64
 	Bytes       []byte
 }
 
-// Applied is what a master made of an entry, beside the model's opinion.
-type Applied struct {
-	At     time.Duration
-	Master crm.NodeID
-	Index  uint64
-	Got    []Ruling
-	Want   []Ruling
-	GotNo  crm.Code // the entry was refused whole
-	WantNo crm.Code
+// An ApplyResult pairs a master's result for a log entry with the result that the model expects.
+type ApplyResult struct {
+	At       time.Duration
+	Master   crm.NodeID
+	Index    uint64
+	Got      []PushResult
+	Want     []PushResult
+	GotCode  crm.Code // set if the whole entry was refused
+	WantCode crm.Code
 }
 
-// A Mark is a master's accumulator after an index.
-type Mark struct {
+// A StateHash is the hash of a master's state after it has applied the entry at Index.
+type StateHash struct {
 	Master   crm.NodeID
 	Timeline uint64
 	Index    uint64
 	Sum      [32]byte
 }
 
-// A Position is how far a replica is, with the digests it holds.
+// A Position is a replica's replication progress and its digests.
 type Position struct {
-	At       time.Duration
-	Disk     DiskID
-	Rebased  bool    // the base was emptied since the last one, in order to be filled again
-	Timeline uint64  // of what readers see
-	Rev      crm.Rev // of what readers see
-	Moving   bool    // the base is being moved to another timeline; the following are of that one
-	Decided  crm.Seq // own Mutations up to here are decided
-	Last     crm.Seq
-	Digests  map[crm.TerritoryID]store.Digest // of the territories granted; nil: not read
+	At                time.Duration
+	Disk              DiskID
+	BaseEmptied       bool    // the base was emptied for a re-bootstrap since the previous position
+	Timeline          uint64  // as seen by readers
+	Rev               crm.Rev // as seen by readers
+	SwitchingTimeline bool    // the base is switching timelines; the fields below refer to the new one
+	CommittedSeq      crm.Seq // the node's mutations are committed up to this sequence number
+	LastSeq           crm.Seq
+	Digests           map[crm.TerritoryID]store.Digest // by granted territory; nil if not read
 }
 
 // An Opening is the state of a replica's journal at the end of Open.
 type Opening struct {
-	At      time.Duration
-	Disk    DiskID
-	Held    map[EditID]bool // in outbox or tail
-	Decided crm.Seq
-	Why     string // what ended the process before
+	At           time.Duration
+	Disk         DiskID
+	JournalEdits map[EditID]bool // the edits in the outbox or the tail
+	CommittedSeq crm.Seq
+	StopReason   string // why the previous process ended
 }
 
-// A Look is a read at some level, answered or not.
-type Look struct {
-	At      time.Duration
-	Disk    DiskID
-	Demand  crm.Demand
-	Fresh   crm.Freshness
-	Code    crm.Code // why it was not answered; then nothing else is set
-	Known   crm.Rev  // a Leader look: the newest Rev that anybody had been told of when it was asked
-	Head    crm.Rev  // a Bounded look: the least head of any master at the bound
-	Skewed  bool     // the node's clock was set within the bound, so that it cannot tell
-	Damaged bool     // the base is known to be damaged
-	Renamed crm.Seq  // a Session look: the number that its Mark's Seq goes by now
+// A Read is a read at some consistency level, successful or not.
+type Read struct {
+	At              time.Duration
+	Disk            DiskID
+	Consistency     crm.Consistency
+	Freshness       crm.Freshness
+	Code            crm.Code // why it failed; if set, the results are unset
+	MinRev          crm.Rev  // for a leader read, the latest revision that any client had seen when it started
+	LowestMasterRev crm.Rev  // for a bounded read, the lowest revision of any master MaxStale before the read
+	ClockChanged    bool     // the node's clock changed recently, so the node cannot measure staleness
+	Corrupt         bool     // the base is known to be corrupt
+	RenumberedSeq   crm.Seq  // for a session read, the token's sequence number after renumbering
 
-	Listed  []crm.RecordID // accounts, as a list in order of their names
-	Scanned []crm.RecordID // accounts, as a scan by id
+	Listed  []crm.RecordID // accounts from a list sorted by name
+	Scanned []crm.RecordID // accounts from a scan by ID
 }
 
-// A Head is what a master shows from an instant on.
+// A Head is a master's latest revision from a given time on.
 type Head struct {
 	At       time.Duration
 	Master   crm.NodeID
@@ -118,32 +117,32 @@ type Head struct {
 	Rev      crm.Rev
 }
 
-// A Trim is an entry that drops tombstones and markers, with the Rev above which
-// each active replica needed them at that time.
+// A Trim is a log entry that drops tombstones and move-out markers up to Rev. Needs holds, for each active
+// replica, the revision above which it still needed them.
 type Trim struct {
 	At    time.Duration
 	Rev   crm.Rev
 	Needs map[crm.NodeID]crm.Rev
 }
 
-// A Stock is what a node held at an instant.
-type Stock struct {
-	At       time.Duration
-	Disk     DiskID
-	Last     bool // taken after the run had settled
-	Role     string
-	Timeline uint64
-	Lineage  crm.Lineage
-	Rev      crm.Rev
-	Base     []*crm.Record   // live, by entity and id
-	Dead     []*crm.Record   // tombstones
-	Pending  []*crm.Mutation // by Seq
-	Shown    []*crm.Record   // that the overlay changes, as readers see them
-	Findings []string        // of the node's own check
+// A Snapshot is the contents of a node at one point in time.
+type Snapshot struct {
+	At         time.Duration
+	Disk       DiskID
+	Final      bool // taken after the run converged
+	Role       string
+	Timeline   uint64
+	Lineage    crm.Lineage
+	Rev        crm.Rev
+	Base       []*crm.Record   // live records, sorted by entity and ID
+	Tombstones []*crm.Record   // sorted by entity and ID
+	Pending    []*crm.Mutation // by Seq
+	Overlay    []*crm.Record   // overlay records, as readers see them
+	Findings   []string        // from the node's integrity check
 }
 
-// Records yields Base.
-func (s *Stock) Records() iter.Seq[*crm.Record] {
+// Records yields the live records of the base.
+func (s *Snapshot) Records() iter.Seq[*crm.Record] {
 	return func(yield func(*crm.Record) bool) {
 		for _, r := range s.Base {
 			if !yield(r) {
@@ -153,42 +152,41 @@ func (s *Stock) Records() iter.Seq[*crm.Record] {
 	}
 }
 
-// An Answer is what the node that took an edit says of it at the end.
-type Answer struct {
+// A ReportedOutcome is the outcome that an edit's node reports at the end of the run.
+type ReportedOutcome struct {
 	Edit    EditID
 	Disk    DiskID
-	Seq     crm.Seq // its number there at the end
+	Seq     crm.Seq // its final sequence number
 	Decided bool
 	Outcome crm.Outcome
 }
 
-// A Refusal is a node that the masters would not have any more, or that would
-// not go on itself.
+// A Refusal records that the masters refused a node, or that the node stopped itself.
 type Refusal struct {
-	At     time.Duration
-	Disk   DiskID
-	Code   crm.Code      // fenced, frozen, node_removed
-	Lifted time.Duration // when an administrator decided for this disk, or the masters lost it with a restore; 0: never
+	At       time.Duration
+	Disk     DiskID
+	Code     crm.Code      // fenced, frozen, node_removed
+	LiftedAt time.Duration // when an administrator thawed the disk or a restore erased the refusal; 0 if never
 }
 
-// A Purge is the search of a node's files for values of records that it may not
-// hold, after its proof of the purge was decided.
+// A Purge is the result of searching a node's files for values that it must not hold, after its purge
+// receipt was committed.
 type Purge struct {
-	At    time.Duration
-	Disk  DiskID
-	Found []EditID            // whose canaries are in the files
-	In    map[EditID][]string // the files of each
-	May   map[EditID]bool
+	At          time.Duration
+	Disk        DiskID
+	Found       []EditID            // edits whose canaries were found in the files
+	FilesByEdit map[EditID][]string // the files that contain each canary
+	Allowed     map[EditID]bool     // edits whose canaries the node may hold
 }
 
-// Usage is what a run cost at most, for the bounds.
-type Usage struct {
-	Frames int   // under way or held at once
-	Bytes  int64 // of one node's files
-	Outbox int   // entries
+// PeakUsage is the peak resource usage of a run.
+type PeakUsage struct {
+	Frames int   // frames in flight or buffered at once
+	Bytes  int64 // size of one node's files
+	Outbox int   // entries in one node's outbox
 }
 
-// Edit returns an edit, nil for 0.
+// Edit returns the edit with the ID, or nil if there is none.
 func (h *History) Edit(id EditID) *Edit {
 	if id < 1 || int(id) > len(h.Edits) {
 		return nil
@@ -196,7 +194,7 @@ func (h *History) Edit(id EditID) *Edit {
 	return h.Edits[id-1]
 }
 
-// Timeline returns the timeline of that number, nil if there is none.
+// Timeline returns the timeline with the ID, or nil.
 func (h *History) Timeline(id uint64) *Timeline {
 	for _, t := range h.Timelines {
 		if t.ID == id {
@@ -206,31 +204,30 @@ func (h *History) Timeline(id uint64) *Timeline {
 	return nil
 }
 
-// At returns the timeline that tells what was decided at a Rev of another: that
-// one, or the ancestor that it has the Rev from.
-func (h *History) At(id uint64, rev crm.Rev) *Timeline {
+// TimelineAt returns the timeline in which rev was committed: the timeline with the given ID, or one of
+// its ancestors.
+func (h *History) TimelineAt(id uint64, rev crm.Rev) *Timeline {
 	for i, t := range h.Timelines {
 		if t.ID != id {
 			continue
 		}
-		for ; i > 0 && rev < h.Timelines[i].Begin; i-- {
+		for ; i > 0 && rev < h.Timelines[i].StartRev; i-- {
 		}
 		return h.Timelines[i]
 	}
 	return nil
 }
 
-// Newest returns the timeline that the run ended in.
-func (h *History) Newest() *Timeline { return h.Timelines[len(h.Timelines)-1] }
+// NewestTimeline returns the timeline that the run ended in.
+func (h *History) NewestTimeline() *Timeline { return h.Timelines[len(h.Timelines)-1] }
 
-// lasting yields the timelines with the last Rev of each that the next one goes
-// on from, or that the run ended at.
-func (h *History) lasting() iter.Seq2[*Timeline, crm.Rev] {
+// survivingTimelines yields each timeline with its last revision that was not lost in a restore.
+func (h *History) survivingTimelines() iter.Seq2[*Timeline, crm.Rev] {
 	return func(yield func(*Timeline, crm.Rev) bool) {
 		for i, t := range h.Timelines {
 			last := t.Head()
 			if i+1 < len(h.Timelines) {
-				last = h.Timelines[i+1].Begin
+				last = h.Timelines[i+1].StartRev
 			}
 			if !yield(t, last) {
 				return
@@ -239,17 +236,18 @@ func (h *History) lasting() iter.Seq2[*Timeline, crm.Rev] {
 	}
 }
 
-// Decided returns the decision about an edit that lasts, nil if there is none.
-func (h *History) Decided(e EditID) *Decision {
-	for t, last := range h.lasting() {
-		if d := t.Of(e); d != nil && d.Rev <= last {
+// SurvivingDecision returns the decision on an edit, ignoring decisions that were lost in a restore. It
+// returns nil if there is none.
+func (h *History) SurvivingDecision(e EditID) *Decision {
+	for t, last := range h.survivingTimelines() {
+		if d := t.DecisionFor(e); d != nil && d.Rev <= last {
 			return d
 		}
 	}
 	return nil
 }
 
-// acked yields the edits that their authors were told are safe.
+// acked yields the acknowledged edits.
 func (h *History) acked() iter.Seq[*Edit] {
 	return func(yield func(*Edit) bool) {
 		for _, e := range h.Edits {

@@ -2,38 +2,37 @@ package sim
 
 import "fmt"
 
-// ackedSurvives is I01: whenever a replica has opened its files, each edit that
-// the disk in it had acknowledged is in its outbox or tail, or is decided. What
-// was acknowledged on a disk after the copy was made that is put back now is
-// another matter: that disk is gone.
+// ackedSurvives checks I01: whenever a replica opens its files, each edit acknowledged on that disk is in
+// the outbox or the tail, or is committed. Edits lost in a disk rollback are exempt, because they belong
+// to a disk that no longer exists.
 func ackedSurvives(h *History) error {
-	return each(h.Openings, func(o Opening) error { return o.holdsAcked(h) })
+	return checkEach(h.Openings, func(o Opening) error { return o.holdsAcked(h) })
 }
 
 func ackedSurvivesLast(h *History) error {
-	return last(h.Openings, func(o Opening) error { return o.holdsAcked(h) })
+	return checkLast(h.Openings, func(o Opening) error { return o.holdsAcked(h) })
 }
 
 func (o Opening) holdsAcked(h *History) error {
 	for e := range h.acked() {
-		if e.Disk != o.Disk || e.At > o.At || o.Held[e.ID] {
+		if e.Disk != o.Disk || e.At > o.At || o.JournalEdits[e.ID] {
 			continue
 		}
-		if d := h.Decided(e.ID); d == nil || d.At > o.At {
-			return fmt.Errorf("edit %d, acknowledged by %s %s, is not there when it opens %s after %s", e.ID, h.name(o.Disk), when(e.At), when(o.At), o.Why)
+		if d := h.SurvivingDecision(e.ID); d == nil || d.At > o.At {
+			return fmt.Errorf("edit %d, acknowledged by %s %s, is missing when it restarts %s after %s", e.ID, h.diskName(o.Disk), formatTime(e.At), formatTime(o.At), o.StopReason)
 		}
 	}
 	return nil
 }
 
-// name prints a disk as people know it.
-func (h *History) name(d DiskID) string {
-	name := h.Sites[d.Node].Name
+// diskName formats a disk ID for messages.
+func (h *History) diskName(d DiskID) string {
+	name := h.Nodes[d.Node].Name
 	if d.Copy > 0 {
 		name += fmt.Sprintf("'s copy %d", d.Copy)
 	}
-	if d.Reset > 0 {
-		name += fmt.Sprintf(" (put back %d times)", d.Reset)
+	if d.Rollbacks > 0 {
+		name += fmt.Sprintf(" (rolled back %d times)", d.Rollbacks)
 	}
 	return name
 }

@@ -8,54 +8,52 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// takesEffectOnce is I02: no edit is decided twice, and every counter that a node
-// holds is its first value and the deltas of the edits that stood, added up.
-// Without a second decision an effect could still come twice, by a batch applied
-// again; a digest would tell, and the sum does, independently.
+// takesEffectOnce checks I02: no edit is committed twice, and every counter equals its initial value plus
+// the deltas of the edits that were not rejected. An effect could also be duplicated without a second
+// decision, if a batch were applied again. The sum detects that independently of the digests.
 //
-// Masters that speak a version before 3 do not say which edits of a disk that was
-// copied or put back they have (replica/renumber.go): there a repeated edit is seen,
-// and a lost one would not be.
+// Before protocol version 3, masters do not report which edits of a cloned or rolled-back disk they have.
+// Such nodes are exempt, because a duplicate edit is visible and a lost one would not be.
 func takesEffectOnce(h *History) error {
-	times, untold := map[EditID]int{}, map[crm.NodeID]bool{}
-	for _, d := range h.Untold {
-		untold[d.Node] = true
+	decisionCounts, noHistory := map[EditID]int{}, map[crm.NodeID]bool{}
+	for _, d := range h.NoHashHistory {
+		noHistory[d.Node] = true
 	}
-	for t, to := range h.lasting() {
+	for t, lastRev := range h.survivingTimelines() {
 		for i := range t.Decisions {
 			d := &t.Decisions[i]
-			if d.Rev > to || d.Edit == 0 {
+			if d.Rev > lastRev || d.Edit == 0 {
 				continue
 			}
-			if times[d.Edit]++; times[d.Edit] > 1 && !untold[d.Node] {
+			if decisionCounts[d.Edit]++; decisionCounts[d.Edit] > 1 && !noHistory[d.Node] {
 				return fmt.Errorf("edit %d is decided again at rev %d", d.Edit, d.Rev)
 			}
 		}
 	}
-	return each(h.Stocks, func(s *Stock) error { return s.sums(h.Timeline(s.Timeline)) })
+	return checkEach(h.Snapshots, func(s *Snapshot) error { return s.checkCounters(h.Timeline(s.Timeline)) })
 }
 
 // counterField is the field of contacts that edits add to.
 const counterField crm.FieldID = 38
 
-func (s *Stock) sums(t *Timeline) error {
+func (s *Snapshot) checkCounters(t *Timeline) error {
 	for _, r := range s.Base {
 		if r.Entity != catalog.Contact {
 			continue
 		}
-		if got, want := r.Value(counterField).Int(), t.sumOf(keyOf(r), s.Rev); got != want {
-			return fmt.Errorf("at node %d, rev %d contact %s counts %d, and the edits that stand add up to %d", s.Disk.Node, s.Rev, r.ID, got, want)
+		if got, want := r.Value(counterField).Int(), t.expectedCounter(keyOf(r), s.Rev); got != want {
+			return fmt.Errorf("at node %d, rev %d contact %s has counter %d, but the committed edits add up to %d", s.Disk.Node, s.Rev, r.ID, got, want)
 		}
 	}
 	return nil
 }
 
-// sumOf adds up what the decided edits did to a counter up to rev.
-func (t *Timeline) sumOf(k store.RecordKey, rev crm.Rev) (sum int64) {
-	if rev < t.Begin && t.parent != nil {
-		return t.parent.sumOf(k, rev)
+// expectedCounter returns the expected value of a counter at rev, computed from the committed edits.
+func (t *Timeline) expectedCounter(k store.RecordKey, rev crm.Rev) (sum int64) {
+	if rev < t.StartRev && t.parent != nil {
+		return t.parent.expectedCounter(k, rev)
 	}
-	if r := t.State(k, t.Begin); r != nil {
+	if r := t.State(k, t.StartRev); r != nil {
 		sum = r.Value(counterField).Int()
 	}
 	for i := range t.Decisions {

@@ -6,44 +6,43 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// hasOutcome is I04: once a run has settled, each acknowledged edit is decided,
-// the node that took it answers with that outcome, and what was parked or
-// rejected is on the attention list. Excused are edits of a disk that was lost
-// or refused, which say so.
+// hasOutcome checks I04: after convergence, each acknowledged edit is committed, its node reports that
+// outcome, and parked or rejected edits are in the review queue. Edits of a lost or refused disk have an
+// ExemptReason and are skipped.
 func hasOutcome(h *History) error {
-	if h.Settled == 0 {
-		return nil // I25 speaks of it
+	if h.ConvergedAt == 0 {
+		return nil // reported by I25
 	}
-	answers := map[EditID]Answer{}
-	for _, a := range h.Answers {
-		answers[a.Edit] = a
+	outcomes := map[EditID]ReportedOutcome{}
+	for _, o := range h.ReportedOutcomes {
+		outcomes[o.Edit] = o
 	}
 	for e := range h.acked() {
-		if e.Excused != "" {
+		if e.ExemptReason != "" {
 			continue
 		}
-		d := h.Decided(e.ID)
+		d := h.SurvivingDecision(e.ID)
 		if d == nil {
-			return fmt.Errorf("edit %d, acknowledged by %s %s, was never decided", e.ID, h.name(e.Disk), when(e.At))
+			return fmt.Errorf("edit %d, acknowledged by %s %s, was never decided", e.ID, h.diskName(e.Disk), formatTime(e.At))
 		}
-		if a, asked := answers[e.ID]; h.Sites[e.Node].Role == roleReplica {
-			if err := a.matches(h.latest(e.ID), asked); err != nil {
+		if o, reported := outcomes[e.ID]; h.Nodes[e.Node].Role == roleReplica {
+			if err := o.checkMatches(h.latestDecision(e.ID), reported); err != nil {
 				return err
 			}
 		}
-		if err := h.noted(d); err != nil {
+		if err := h.checkReviewItem(d); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// latest returns the last decision about an edit that lasts: of one that was sent
-// again from a disk that was put back there are two.
-func (h *History) latest(e EditID) (found *Decision) {
-	for t, to := range h.lasting() {
+// latestDecision returns the last surviving decision on an edit. An edit resent from a rolled-back disk
+// can have two.
+func (h *History) latestDecision(e EditID) (found *Decision) {
+	for t, lastRev := range h.survivingTimelines() {
 		for i := range t.Decisions {
-			if d := &t.Decisions[i]; d.Edit == e && d.Rev <= to {
+			if d := &t.Decisions[i]; d.Edit == e && d.Rev <= lastRev {
 				found = d
 			}
 		}
@@ -51,45 +50,45 @@ func (h *History) latest(e EditID) (found *Decision) {
 	return found
 }
 
-func (a Answer) matches(d *Decision, asked bool) error {
+func (o ReportedOutcome) checkMatches(d *Decision, reported bool) error {
 	switch {
-	case !asked:
-		return fmt.Errorf("nobody could be asked what became of edit %d", d.Edit)
-	case !a.Decided:
+	case !reported:
+		return fmt.Errorf("no node reported the outcome of edit %d", d.Edit)
+	case !o.Decided:
 		return fmt.Errorf("edit %d was %s at rev %d and its node says that it is pending", d.Edit, d.Outcome.Kind, d.Rev)
-	case a.Outcome.Kind != d.Outcome.Kind || a.Outcome.Code != d.Outcome.Code:
-		return fmt.Errorf("edit %d was %s (%s) at rev %d and its node says %s (%s)", d.Edit, d.Outcome.Kind, d.Outcome.Code, d.Rev, a.Outcome.Kind, a.Outcome.Code)
+	case o.Outcome.Kind != d.Outcome.Kind || o.Outcome.Code != d.Outcome.Code:
+		return fmt.Errorf("edit %d was %s (%s) at rev %d and its node says %s (%s)", d.Edit, d.Outcome.Kind, d.Outcome.Code, d.Rev, o.Outcome.Kind, o.Outcome.Code)
 	}
 	return nil
 }
 
-// noted looks for the attention record of what is not plainly accepted.
-func (h *History) noted(d *Decision) error {
+// checkReviewItem checks that an edit that was not simply accepted has a review item.
+func (h *History) checkReviewItem(d *Decision) error {
 	if d.Outcome.Kind == crm.Accepted {
 		return nil
 	}
-	for _, n := range d.notes() {
-		if t := h.Newest(); t.State(keyOf(n), t.Head()) != nil {
+	for _, item := range d.reviewItems() {
+		if t := h.NewestTimeline(); t.State(keyOf(item), t.Head()) != nil {
 			return nil
 		}
 	}
-	return fmt.Errorf("edit %d was %s at rev %d and is not on the attention list", d.Edit, d.Outcome.Kind, d.Rev)
+	return fmt.Errorf("edit %d was %s at rev %d and is not in the review queue", d.Edit, d.Outcome.Kind, d.Rev)
 }
 
-// notes returns the attention records that the decision made. Of an edit that its
-// branch has purged nobody knows who made it.
-func (d *Decision) notes() (out []*crm.Record) {
+// reviewItems returns the review items that the decision created. The item of an edit that its branch
+// purged has no actor.
+func (d *Decision) reviewItems() (out []*crm.Record) {
 	for _, r := range d.Writes {
-		signed := r.Value(crm.AttentionActor).Str() != "" || d.Outcome.Code == crm.CodeWithheld
-		if r.Entity == crm.EntityAttention && r.Entered == d.Rev && signed && !d.names(r) {
+		hasActor := r.Value(crm.ReviewActor).Str() != "" || d.Outcome.Code == crm.CodeRedacted
+		if r.Entity == crm.EntityReview && r.Entered == d.Rev && hasActor && !d.targets(r) {
 			out = append(out, r)
 		}
 	}
 	return out
 }
 
-// names reports whether an op of the Mutation is about the record.
-func (d *Decision) names(r *crm.Record) bool {
+// targets reports whether an op of the mutation refers to the record.
+func (d *Decision) targets(r *crm.Record) bool {
 	for _, op := range d.Mutation.Ops {
 		if op.Entity == r.Entity && op.Record == r.ID {
 			return true

@@ -2,47 +2,46 @@ package sim
 
 import "fmt"
 
-// neverGoesBack is I07: from one position of a disk to the next, within a
-// timeline, neither the Cursor nor the decided Seq falls, but where a base is
-// emptied in order to be fetched anew; the number of the newest edit never does.
-// Readers see the old timeline until a base has been moved to another one, while
-// what is decided of the node's edits is already said by the masters of the new one.
+// neverGoesBack checks I07: within a timeline, a disk's cursor and committed sequence number never
+// decrease, except in a re-bootstrap. Its latest sequence number never decreases at all. During a timeline
+// switch, readers still see the old timeline while the committed sequence number already comes from the
+// new one.
 func neverGoesBack(h *History) error {
-	before := map[DiskID]Position{}
-	return each(h.Positions, func(p Position) error {
-		b, ok := before[p.Disk]
-		before[p.Disk] = p
+	previous := map[DiskID]Position{}
+	return checkEach(h.Positions, func(p Position) error {
+		prev, ok := previous[p.Disk]
+		previous[p.Disk] = p
 		if !ok {
 			return nil
 		}
-		return p.goesOn(h, b)
+		return p.checkProgress(h, prev)
 	})
 }
 
 func neverGoesBackLast(h *History) error {
-	return last(h.Positions, func(p Position) error {
+	return checkLast(h.Positions, func(p Position) error {
 		for i := len(h.Positions) - 2; i >= 0; i-- {
-			if b := h.Positions[i]; b.Disk == p.Disk {
-				return p.goesOn(h, b)
+			if prev := h.Positions[i]; prev.Disk == p.Disk {
+				return p.checkProgress(h, prev)
 			}
 		}
 		return nil
 	})
 }
 
-func (p Position) goesOn(h *History, b Position) error {
-	back := func(what string, from, to any) error {
-		return fmt.Errorf("%s %s: %s went back from %v to %v", h.name(p.Disk), when(p.At), what, from, to)
+func (p Position) checkProgress(h *History, prev Position) error {
+	regression := func(label string, from, to any) error {
+		return fmt.Errorf("%s %s: %s went back from %v to %v", h.diskName(p.Disk), formatTime(p.At), label, from, to)
 	}
 	switch {
-	case p.Last < b.Last:
-		return back("the newest edit", b.Last, p.Last)
-	case p.Rebased || p.Timeline != b.Timeline:
+	case p.LastSeq < prev.LastSeq:
+		return regression("the newest edit", prev.LastSeq, p.LastSeq)
+	case p.BaseEmptied || p.Timeline != prev.Timeline:
 		return nil
-	case p.Rev < b.Rev:
-		return back("the Cursor", b.Rev, p.Rev)
-	case p.Decided < b.Decided && !p.Moving:
-		return back("the decided Seq", b.Decided, p.Decided)
+	case p.Rev < prev.Rev:
+		return regression("the cursor", prev.Rev, p.Rev)
+	case p.CommittedSeq < prev.CommittedSeq && !p.SwitchingTimeline:
+		return regression("the committed sequence number", prev.CommittedSeq, p.CommittedSeq)
 	}
 	return nil
 }

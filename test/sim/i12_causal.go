@@ -7,70 +7,67 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// seenLoses is I12: if the author of a decided edit had the field's current value
-// in front of them, their value stands after it: no clock, no policy and no
-// other edit makes them lose to what they had seen. Moves that the field does
-// not allow are parked whoever saw what. Left out is what their node could not
-// vouch for (docs/design/0002, item 6), where the price is a conflict too many: an
-// edit of a disk that was put back or renumbered, and after a restore of the masters what was
-// seen before it and is not in the part that both timelines share.
-func seenLoses(h *History) error {
-	return h.eachCell(func(c change) error {
-		if c.before == nil || c.edit.Disk.Reset > 0 || c.decision.Seq != c.edit.Seq || !c.shown() || !c.vouched() || c.field.Rule() == crm.AddWins || c.field.Rule() == crm.Counter {
+// causalEditWins checks I12: if the author of a committed edit had seen the field's current value, the new
+// value wins regardless of clocks, policies and other edits. Disallowed transitions are still parked.
+//
+// Cases in which the node cannot prove what the author saw are exempt, at the cost of a spurious conflict
+// (docs/internals/design/0002-sync-verification.md). These are edits from a rolled-back or renumbered disk,
+// and values seen before a restore of the masters that are not in the common part of both timelines.
+func causalEditWins(h *History) error {
+	return h.eachFieldChange(func(c fieldChange) error {
+		if c.before == nil || c.edit.Disk.Rollbacks > 0 || c.decision.Seq != c.edit.Seq || !c.sawPrevious() || !c.provablySeen() || c.field.ConflictPolicy() == crm.AddWins || c.field.ConflictPolicy() == crm.Counter {
 			return nil
 		}
-		if c.field.Rule() == crm.Transition && !c.field.Allows(c.before.Value.Str(), c.asked.Str()) {
+		if c.field.ConflictPolicy() == crm.Transition && !c.field.AllowsTransition(c.before.Value.Str(), c.requested.Str()) {
 			return nil
 		}
-		if now := c.after.Value(c.field.ID); !now.Equal(c.asked) {
-			return fmt.Errorf("edit %d of %s.%s was made over %q, and after it, at rev %d, there is %q instead of %q",
-				c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, now, c.asked)
+		if current := c.after.Value(c.field.ID); !current.Equal(c.requested) {
+			return fmt.Errorf("edit %d of %s.%s overwrote the seen value %q, but at rev %d the field is %q instead of %q",
+				c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, current, c.requested)
 		}
 		return nil
 	})
 }
 
-// A change is what a decided edit asked of one field of a record that lived
-// before and after it. Of several ops on one field it is the last one's.
-type change struct {
-	history  *History
-	timeline *Timeline
-	decision *Decision
-	edit     *Edit
-	key      store.RecordKey
-	screen   Screen
-	field    *crm.Field
-	op       crm.Op
-	asked    crm.Value
-	before   *crm.Cell // nil: the field was never set
-	after    *crm.Record
+// A fieldChange is the value that a committed edit requested for one field of a record that was live
+// before and after it. If several ops set the field, the last one counts.
+type fieldChange struct {
+	history   *History
+	timeline  *Timeline
+	decision  *Decision
+	edit      *Edit
+	key       store.RecordKey
+	screen    Screen
+	field     *crm.Field
+	op        crm.Op
+	requested crm.Value
+	before    *crm.Cell // the field before the edit; nil if it was never set
+	after     *crm.Record
 }
 
-// shown reports whether the edit's author had the value before it in front of
-// them.
-func (c change) shown() bool { return c.screen.Shows(c.field.ID, c.before.Stamp) }
+// sawPrevious reports whether the author's screen showed the previous value.
+func (c fieldChange) sawPrevious() bool { return c.screen.Shows(c.field.ID, c.before.Stamp) }
 
-// vouched reports whether the masters can know that the edit's author saw the
-// value before it.
-func (c change) vouched() bool {
-	written, l := c.decision.Mutation.Timeline, c.timeline.Lineage
-	if written == 0 {
-		return len(l.Forks) == 0 // it does not say which timeline it counts in
+// provablySeen reports whether the masters can determine that the author saw the previous value.
+func (c fieldChange) provablySeen() bool {
+	authorTimeline, l := c.decision.Mutation.Timeline, c.timeline.Lineage
+	if authorTimeline == 0 {
+		return len(l.Forks) == 0 // the mutation does not specify its timeline
 	}
-	if c.screen.Token.Timeline != uint32(written) {
+	if c.screen.Version.Timeline != uint32(authorTimeline) {
 		return false
 	}
-	return written == l.Timeline || c.before.Stamp.Rev <= c.timeline.shared(written)
+	return authorTimeline == l.Timeline || c.before.Stamp.Rev <= c.timeline.lastCommonRev(authorTimeline)
 }
 
-// past reports whether the author had seen the value that the stamp is of: on
-// their screen, or by way of the author of what stood there.
-func (c change) past(by crm.Stamp) bool {
+// causallySeen reports whether the author had seen the value with the given stamp, either directly or
+// transitively through the author of the value on the screen.
+func (c fieldChange) causallySeen(stamp crm.Stamp) bool {
 	for screen := c.screen; ; {
-		if screen.Shows(c.field.ID, by) {
+		if screen.Shows(c.field.ID, stamp) {
 			return true
 		}
-		e := c.history.Edit(editBy(screen.Stamps[c.field.ID].Actor))
+		e := c.history.Edit(editOfActor(screen.Stamps[c.field.ID].Actor))
 		if e == nil {
 			return false
 		}
@@ -78,18 +75,17 @@ func (c change) past(by crm.Stamp) bool {
 	}
 }
 
-// outseen reports whether the author saw, in a timeline before a restore, a state
-// in which what the stamp is of had been replaced, by somebody whose edit is
-// not decided again yet, or was purged from its branch. Whether that one had seen
-// it the masters cannot tell: see Open in docs/reliability.md.
-func (c change) outseen(by crm.Stamp) bool {
-	t := c.screen.Token
-	return by.Rev <= min(t.Rev, c.timeline.shared(uint64(t.Timeline)))
+// seenSuperseded reports whether the author saw, before a restore, a state in which the value with the
+// given stamp had already been replaced. The replacing edit is either not yet recommitted or was purged
+// from its branch, so the masters cannot determine whether its author had seen the value. See "Known limitations" in
+// docs/internals/testing.md.
+func (c fieldChange) seenSuperseded(stamp crm.Stamp) bool {
+	t := c.screen.Version
+	return stamp.Rev <= min(t.Rev, c.timeline.lastCommonRev(uint64(t.Timeline)))
 }
 
-// shared returns the last Rev that an earlier timeline has in common with t, 0 if
-// none.
-func (t *Timeline) shared(earlier uint64) crm.Rev {
+// lastCommonRev returns the last revision that an earlier timeline has in common with t, or 0.
+func (t *Timeline) lastCommonRev(earlier uint64) crm.Rev {
 	for _, f := range t.Lineage.Forks {
 		if f.Timeline == earlier {
 			return f.Rev
@@ -98,18 +94,17 @@ func (t *Timeline) shared(earlier uint64) crm.Rev {
 	return 0
 }
 
-// eachCell calls judge with the changes that decided and not rejected edits asked
-// for.
-func (h *History) eachCell(judge func(change) error) error {
+// eachFieldChange calls check with each field change of every committed edit that was not rejected.
+func (h *History) eachFieldChange(check func(fieldChange) error) error {
 	schema := h.schema()
-	for t, to := range h.lasting() {
+	for t, lastRev := range h.survivingTimelines() {
 		for i := range t.Decisions {
 			d := &t.Decisions[i]
 			e := h.Edit(d.Edit)
-			if d.Rev > to || e == nil || d.Outcome.Kind == crm.Rejected {
+			if d.Rev > lastRev || e == nil || d.Outcome.Kind == crm.Rejected {
 				continue
 			}
-			if err := t.eachCell(h, schema, d, e, judge); err != nil {
+			if err := t.eachFieldChange(h, schema, d, e, check); err != nil {
 				return err
 			}
 		}
@@ -117,7 +112,7 @@ func (h *History) eachCell(judge func(change) error) error {
 	return nil
 }
 
-func (t *Timeline) eachCell(h *History, schema *crm.Schema, d *Decision, e *Edit, judge func(change) error) error {
+func (t *Timeline) eachFieldChange(h *History, schema *crm.Schema, d *Decision, e *Edit, check func(fieldChange) error) error {
 	for i, op := range d.Mutation.Ops {
 		k := recordOf(op)
 		before, after, entity := t.State(k, d.Rev-1), t.State(k, d.Rev), schema.EntityByID(op.Entity)
@@ -125,20 +120,20 @@ func (t *Timeline) eachCell(h *History, schema *crm.Schema, d *Decision, e *Edit
 			continue
 		}
 		for j, in := range op.Cells {
-			if op.Kind == crm.OpTransition && j == 0 || setAgain(d.Mutation.Ops[i+1:], op, in.Field) {
+			if op.Kind == crm.OpTransition && j == 0 || isSetLater(d.Mutation.Ops[i+1:], op, in.Field) {
 				continue
 			}
-			c := change{history: h, timeline: t, decision: d, edit: e, key: k, screen: e.Screens[k], field: entity.FieldByID(in.Field), op: op, asked: in.Value,
+			c := fieldChange{history: h, timeline: t, decision: d, edit: e, key: k, screen: e.Screens[k], field: entity.FieldByID(in.Field), op: op, requested: in.Value,
 				before: before.Cell(in.Field), after: after}
 			if c.field == nil {
 				continue
 			}
-			if target := schema.Entity(c.field.Target); target != nil && !in.Value.IsNull() { // it may have been merged
-				if kept := t.standsFor(crm.Op{Entity: target.ID, Record: in.Value.Link()}, d.Rev); !kept.IsZero() {
-					c.asked = crm.LinkValue(kept)
+			if target := schema.Entity(c.field.Target); target != nil && !in.Value.IsNull() { // the linked record may have been merged into another
+				if survivor := t.survivorOf(crm.Op{Entity: target.ID, Record: in.Value.Link()}, d.Rev); !survivor.IsZero() {
+					c.requested = crm.LinkValue(survivor)
 				}
 			}
-			if err := judge(c); err != nil {
+			if err := check(c); err != nil {
 				return err
 			}
 		}
@@ -146,8 +141,8 @@ func (t *Timeline) eachCell(h *History, schema *crm.Schema, d *Decision, e *Edit
 	return nil
 }
 
-// setAgain reports whether a later op sets the field too.
-func setAgain(later []crm.Op, op crm.Op, f crm.FieldID) bool {
+// isSetLater reports whether a later op sets the field too.
+func isSetLater(later []crm.Op, op crm.Op, f crm.FieldID) bool {
 	for _, o := range later {
 		for _, c := range o.Cells {
 			if recordOf(o) == recordOf(op) && c.Field == f {
@@ -160,8 +155,8 @@ func setAgain(later []crm.Op, op crm.Op, f crm.FieldID) bool {
 
 // schema returns the newest schema; fields are only ever added.
 func (h *History) schema() *crm.Schema {
-	t := h.Newest()
-	s := newShelf()
+	t := h.NewestTimeline()
+	s := newMemView()
 	for _, k := range t.Keys() {
 		if r := t.State(k, t.Head()); r != nil && isMetadata(k.Entity) {
 			s.put(r)

@@ -9,59 +9,59 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// losersKept is I13: whenever a decided edit meets a value that its author had
-// not seen, and one of the two does not stand afterwards, the attention record
-// that the decision makes holds the one that does not. An element leaves a set
-// only by somebody who had seen it there. Values of the founding count as those
-// of edits. Who saw a value has also seen what its author had seen there, even if
-// the masters did not take that author's edit, or a restore has lost it. What a
-// restore brings back counts as seen by who saw it replaced.
-func losersKept(h *History) error {
-	return h.eachCell(func(c change) error {
-		if c.before == nil || c.before.Value.IsNull() || c.field.Rule() == crm.Counter {
+// losingValuesKept checks I13: when a committed edit conflicts with a value that its author had not seen,
+// the decision creates a review item that holds the losing value. An element is removed from a set only by
+// an author who had seen it. Initial values count like edited ones.
+//
+// Seeing is transitive: an author who saw a value has also seen what its author saw, even if that edit was
+// not accepted or was lost in a restore. A value that a restore brings back counts as seen by authors who
+// saw it replaced.
+func losingValuesKept(h *History) error {
+	return h.eachFieldChange(func(c fieldChange) error {
+		if c.before == nil || c.before.Value.IsNull() || c.field.ConflictPolicy() == crm.Counter {
 			return nil
 		}
-		if c.field.Rule() == crm.AddWins {
-			return c.elementsStay()
+		if c.field.ConflictPolicy() == crm.AddWins {
+			return c.checkRemovedElements()
 		}
-		now := c.after.Value(c.field.ID)
-		if c.past(c.before.Stamp) || c.outseen(c.before.Stamp) || c.before.Value.Equal(c.asked) {
+		current := c.after.Value(c.field.ID)
+		if c.causallySeen(c.before.Stamp) || c.seenSuperseded(c.before.Stamp) || c.before.Value.Equal(c.requested) {
 			return nil
 		}
-		for _, v := range []crm.Value{c.before.Value, c.asked} {
-			if !v.Equal(now) && !c.decision.keeps(v) {
-				return fmt.Errorf("edit %d of %s.%s met %q unseen at rev %d; there is %q now, and %q is kept nowhere",
-					c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, now, v)
+		for _, v := range []crm.Value{c.before.Value, c.requested} {
+			if !v.Equal(current) && !c.decision.preservesValue(v) {
+				return fmt.Errorf("edit %d of %s.%s conflicted with %q at rev %d; the field is now %q, and %q was lost",
+					c.edit.ID, c.key, c.field.Name, c.before.Value, c.decision.Rev, current, v)
 			}
 		}
 		return nil
 	})
 }
 
-// elementsStay judges the elements of a set that a patch does not name.
-func (c change) elementsStay() error {
-	now := c.after.Value(c.field.ID).Set()
+// checkRemovedElements checks that a patch removes only set elements that its author had seen.
+func (c fieldChange) checkRemovedElements() error {
+	current := c.after.Value(c.field.ID).Set()
 	for i, elem := range c.before.Value.Set() {
-		if !slices.Contains(now, elem) && !c.screen.ShowsElem(c.field.ID, elem, c.before.Elems[i]) && !c.outseen(c.before.Elems[i]) {
-			return fmt.Errorf("edit %d took %q out of %s.%s at rev %d and had not seen it there", c.edit.ID, elem, c.key, c.field.Name, c.decision.Rev)
+		if !slices.Contains(current, elem) && !c.screen.ShowsElem(c.field.ID, elem, c.before.Elems[i]) && !c.seenSuperseded(c.before.Elems[i]) {
+			return fmt.Errorf("edit %d removed %q from %s.%s at rev %d without having seen it", c.edit.ID, elem, c.key, c.field.Name, c.decision.Rev)
 		}
 	}
 	return nil
 }
 
-// keeps reports whether an attention record of the decision holds the value: as
-// the side that lost or waits, or among the ops to apply again.
-func (d *Decision) keeps(v crm.Value) bool {
+// preservesValue reports whether a review item of the decision holds the value, either as the losing or
+// parked side or in the ops to reapply.
+func (d *Decision) preservesValue(v crm.Value) bool {
 	text, err := v.MarshalJSON()
 	if err != nil {
 		return false
 	}
-	for _, n := range d.notes() {
+	for _, item := range d.reviewItems() {
 		var s crm.Side
-		if json.Unmarshal([]byte(n.Value(crm.AttentionLost).Str()), &s) == nil && string(s.Value) == string(text) {
+		if json.Unmarshal([]byte(item.Value(crm.ReviewLost).Str()), &s) == nil && string(s.Value) == string(text) {
 			return true
 		}
-		if strings.Contains(n.Value(crm.AttentionOps).Str(), string(text)) {
+		if strings.Contains(item.Value(crm.ReviewOps).Str(), string(text)) {
 			return true
 		}
 	}

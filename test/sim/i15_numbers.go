@@ -11,28 +11,27 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// numbersDense is I15 as far as the product has numbers: each site counts its
-// documents itself, ORD-R1-000001. No number is given twice, and below the
-// highest of a series none is missing: each is on a record, deleted ones
-// included, or was asked for by an edit that was not accepted or that was lost
-// with its disk. There are no leased blocks and no void records yet.
-func numbersDense(h *History) error {
-	if h.Settled == 0 {
+// numbersGapless checks I15: each site numbers its own documents, such as ORD-R1-000001, without
+// duplicates or gaps. Every number up to the highest of a series is on a live or deleted record, or
+// belongs to an edit that was not accepted or was lost with its disk. Leased number blocks and void
+// records do not exist yet.
+func numbersGapless(h *History) error {
+	if h.ConvergedAt == 0 {
 		return nil
 	}
-	given, err := h.given()
+	assigned, err := h.assignedNumbers()
 	if err != nil {
 		return err
 	}
 	highest := map[string]int{}
-	for n := range given {
+	for n := range assigned {
 		if series, i, ok := splitNumber(n); ok {
 			highest[series] = max(highest[series], i)
 		}
 	}
 	for _, series := range slices.Sorted(maps.Keys(highest)) {
 		for i := 1; i <= highest[series]; i++ {
-			if n := fmt.Sprintf("%s-%06d", series, i); given[n] == 0 && !h.founded(n) {
+			if n := fmt.Sprintf("%s-%06d", series, i); assigned[n] == 0 && !h.isInitialNumber(n) {
 				return fmt.Errorf("series %s has numbers up to %d and no %s", series, highest[series], n)
 			}
 		}
@@ -40,18 +39,17 @@ func numbersDense(h *History) error {
 	return nil
 }
 
-// given returns who asked for each number: what nodes gave to edits that they
-// acknowledged, and what edits brought that nobody was told of. Of two edits that
-// stand none has the other's.
-func (h *History) given() (map[string]EditID, error) {
+// assignedNumbers maps each document number to the edit that used it, including committed edits that were
+// never acknowledged. It fails if two edits that took effect share a number.
+func (h *History) assignedNumbers() (map[string]EditID, error) {
 	out := map[string]EditID{}
 	for _, e := range h.Edits {
 		if e == nil {
 			continue
 		}
-		d := h.Decided(e.ID)
+		d := h.SurvivingDecision(e.ID)
 		for _, n := range slices.Concat(e.Numbers, d.numbers()) {
-			if other := out[n]; other != 0 && other != e.ID && stood(d) && stood(h.Decided(other)) {
+			if other := out[n]; other != 0 && other != e.ID && tookEffect(d) && tookEffect(h.SurvivingDecision(other)) {
 				return nil, fmt.Errorf("number %s is given to edits %d and %d", n, other, e.ID)
 			}
 			out[n] = e.ID
@@ -60,7 +58,7 @@ func (h *History) given() (map[string]EditID, error) {
 	return out, nil
 }
 
-// numbers returns the numbers of the documents that the edit makes.
+// numbers returns the numbers of the documents that the edit creates.
 func (d *Decision) numbers() (out []string) {
 	if d == nil {
 		return nil
@@ -75,7 +73,7 @@ func (d *Decision) numbers() (out []string) {
 	return out
 }
 
-func stood(d *Decision) bool { return d != nil && d.Outcome.Kind != crm.Rejected }
+func tookEffect(d *Decision) bool { return d != nil && d.Outcome.Kind != crm.Rejected }
 
 func splitNumber(n string) (series string, i int, ok bool) {
 	at := strings.LastIndexByte(n, '-')
@@ -86,16 +84,16 @@ func splitNumber(n string) (series string, i int, ok bool) {
 	return n[:at], i, err == nil
 }
 
-// founded reports whether a record of the founding bears the number.
-func (h *History) founded(number string) bool {
+// isInitialNumber reports whether one of the cluster's initial records has the number.
+func (h *History) isInitialNumber(number string) bool {
 	t := h.Timelines[0]
 	for k := range t.States {
-		if r := t.State(k, t.Begin); r != nil && r.Value(numberField).Str() == number {
+		if r := t.State(k, t.StartRev); r != nil && r.Value(numberField).Str() == number {
 			return true
 		}
 	}
 	return false
 }
 
-// numberField is the field of orders and cases that a series fills.
+// numberField is the document number field of orders and cases.
 const numberField crm.FieldID = 18

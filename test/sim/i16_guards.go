@@ -7,12 +7,11 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// guardsHeld is I16 as far as the product has limits: there is no escrow, but an
-// edit may carry guards, and if it stood then each of them was true of the state
-// it was decided on. Counters that are only spent under a guard of what is there
-// therefore never fall below zero, which is looked at as well.
+// guardsHeld checks I16: if an edit took effect, each of its guards was true in the state that it was
+// applied to. It also checks the consequence that a counter decremented only under a guard never becomes
+// negative. Amounts reserved for a site in advance are not covered.
 func guardsHeld(h *History) error {
-	for t := range h.lasting() {
+	for t := range h.survivingTimelines() {
 		guarded := map[store.RecordKey]bool{}
 		for i := range t.Decisions {
 			d := &t.Decisions[i]
@@ -21,8 +20,8 @@ func guardsHeld(h *History) error {
 			}
 			for _, g := range d.Mutation.Guards {
 				k := store.RecordKey{Entity: g.Entity, ID: g.Record}
-				if !holds(g, t.State(k, d.Rev-1)) {
-					return fmt.Errorf("edit %d stood at rev %d and its guard on %s did not hold", d.Edit, d.Rev, k)
+				if !guardHolds(g, t.State(k, d.Rev-1)) {
+					return fmt.Errorf("edit %d took effect at rev %d although its guard on %s did not hold", d.Edit, d.Rev, k)
 				}
 				guarded[k] = true
 			}
@@ -36,7 +35,7 @@ func guardsHeld(h *History) error {
 	return nil
 }
 
-func holds(g crm.Guard, r *crm.Record) bool {
+func guardHolds(g crm.Guard, r *crm.Record) bool {
 	live := r != nil && !r.Deleted
 	if g.Kind == crm.GuardAbsent {
 		return !live

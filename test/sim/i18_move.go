@@ -9,44 +9,42 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// seenOnce is I18: a reader that looks in a loop sees each account that the node
-// holds at that Rev once, in a list by name and in a scan by id alike, also while
-// accounts move from one of its territories to another. Accounts that edits of
-// the node itself concern may be seen otherwise while these are pending, and a
-// base with a damage shows what it can.
+// seenOnce checks I18: a reader sees each account that the node holds at that revision exactly once, both
+// in a list by name and in a scan by ID, even while accounts move between the node's territories. Accounts
+// with pending local edits are exempt, and so are reads from a corrupt base.
 func seenOnce(h *History) error {
-	return each(h.Looks, func(l Look) error { return l.seesOnce(h) })
+	return checkEach(h.Reads, func(read Read) error { return read.checkSeenOnce(h) })
 }
 
 func seenOnceLast(h *History) error {
-	return last(h.Looks, func(l Look) error { return l.seesOnce(h) })
+	return checkLast(h.Reads, func(read Read) error { return read.checkSeenOnce(h) })
 }
 
-func (l Look) seesOnce(h *History) error {
-	t := h.Timeline(l.Fresh.Timeline)
-	if l.Code != "" || l.Damaged || t == nil || l.Scanned == nil {
+func (read Read) checkSeenOnce(h *History) error {
+	t := h.Timeline(read.Freshness.Timeline)
+	if read.Code != "" || read.Corrupt || t == nil || read.Scanned == nil {
 		return nil
 	}
-	listed := slices.SortedFunc(slices.Values(l.Listed), compareIDs)
-	if i := twice(listed); i >= 0 {
-		return fmt.Errorf("%s %s, rev %d, lists account %s twice", h.name(l.Disk), when(l.At), l.Fresh.Rev, listed[i])
+	listed := slices.SortedFunc(slices.Values(read.Listed), compareIDs)
+	if i := firstDuplicate(listed); i >= 0 {
+		return fmt.Errorf("%s %s, rev %d, lists account %s twice", h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, listed[i])
 	}
-	if !slices.Equal(listed, l.Scanned) {
-		return fmt.Errorf("%s %s, rev %d, lists %d accounts and scans %d", h.name(l.Disk), when(l.At), l.Fresh.Rev, len(listed), len(l.Scanned))
+	if !slices.Equal(listed, read.Scanned) {
+		return fmt.Errorf("%s %s, rev %d, lists %d accounts and scans %d", h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev, len(listed), len(read.Scanned))
 	}
-	want := t.accounts(l.Fresh.Rev, t.right(h.Sites[l.Disk.Node].Site, l.Fresh.Rev))
+	want := t.accounts(read.Freshness.Rev, t.grants(h.Nodes[read.Disk.Node].Site, read.Freshness.Rev))
 	for _, id := range symmetricDifference(want, listed) {
-		if l.Fresh.Pending > 0 && h.concerns(l.Disk.Node, id) {
+		if read.Freshness.Pending > 0 && h.editedAccount(read.Disk.Node, id) {
 			continue
 		}
-		return fmt.Errorf("%s %s, rev %d, with %d edits pending: account %s is listed %v and held %v", h.name(l.Disk), when(l.At), l.Fresh.Rev,
-			l.Fresh.Pending, id, slices.Contains(listed, id), slices.Contains(want, id))
+		return fmt.Errorf("%s %s, rev %d, with %d edits pending: account %s is listed %v and held %v", h.diskName(read.Disk), formatTime(read.At), read.Freshness.Rev,
+			read.Freshness.Pending, id, slices.Contains(listed, id), slices.Contains(want, id))
 	}
 	return nil
 }
 
-// accounts returns the live accounts at rev that g holds, by id.
-func (t *Timeline) accounts(rev crm.Rev, g right) (out []crm.RecordID) {
+// accounts returns the live accounts at rev in the territories of g, sorted by ID.
+func (t *Timeline) accounts(rev crm.Rev, g siteGrants) (out []crm.RecordID) {
 	for k := range t.States {
 		if k.Entity != catalog.Account {
 			continue
@@ -59,9 +57,8 @@ func (t *Timeline) accounts(rev crm.Rev, g right) (out []crm.RecordID) {
 	return out
 }
 
-// twice returns the index of the second of two equal neighbours, -1 if there are
-// none.
-func twice(sorted []crm.RecordID) int {
+// firstDuplicate returns the index of the first element that equals its predecessor, or -1.
+func firstDuplicate(sorted []crm.RecordID) int {
 	for i := 1; i < len(sorted); i++ {
 		if sorted[i] == sorted[i-1] {
 			return i
@@ -70,7 +67,7 @@ func twice(sorted []crm.RecordID) int {
 	return -1
 }
 
-// symmetricDifference returns what is in one of two sorted lists only.
+// symmetricDifference returns the IDs that are in exactly one of two sorted lists.
 func symmetricDifference(a, b []crm.RecordID) (out []crm.RecordID) {
 	for len(a) > 0 && len(b) > 0 {
 		switch c := compareIDs(a[0], b[0]); {
@@ -85,8 +82,8 @@ func symmetricDifference(a, b []crm.RecordID) (out []crm.RecordID) {
 	return slices.Concat(out, a, b)
 }
 
-// concerns reports whether an edit of the node is about the account.
-func (h *History) concerns(n crm.NodeID, account crm.RecordID) bool {
+// editedAccount reports whether any edit of the node refers to the account.
+func (h *History) editedAccount(n crm.NodeID, account crm.RecordID) bool {
 	k := store.RecordKey{Entity: catalog.Account, ID: account}
 	for _, e := range h.Edits {
 		if e != nil && e.Node == n && slices.ContainsFunc(e.Ops, func(op crm.Op) bool { return recordOf(op) == k }) {

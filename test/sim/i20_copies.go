@@ -2,13 +2,13 @@ package sim
 
 import "fmt"
 
-// notDropped is I20: if a node says that an edit it has taken is decided, then
-// that very edit was, and not another one under its number. A disk that was put
-// back or copied is where the two part.
-func notDropped(h *History) error {
-	for _, a := range h.Answers {
-		if e := h.Edit(a.Edit); a.Decided && e.Excused == "" && h.Decided(a.Edit) == nil {
-			return fmt.Errorf("%s says that edit %d is decided, as number %d, and it never was", h.name(a.Disk), a.Edit, a.Seq)
+// noEditDroppedAsDuplicate checks I20: if a node reports an edit as committed, then that edit was
+// committed, and not a different one with the same sequence number. The two can differ after a disk is
+// rolled back or cloned.
+func noEditDroppedAsDuplicate(h *History) error {
+	for _, reported := range h.ReportedOutcomes {
+		if e := h.Edit(reported.Edit); reported.Decided && e.ExemptReason == "" && h.SurvivingDecision(reported.Edit) == nil {
+			return fmt.Errorf("%s says that edit %d is decided, as number %d, and it never was", h.diskName(reported.Disk), reported.Edit, reported.Seq)
 		}
 	}
 	return nil

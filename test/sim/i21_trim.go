@@ -2,24 +2,23 @@ package sim
 
 import "fmt"
 
-// trimSpares is I21: the Rev below which tombstones and markers are dropped is
-// at most the Cursor of every active replica, and what its pending edits refer to.
-// Cursors are judged by what was so, though the masters hear of it late. Of
-// pending edits counts what the log said: one that was made from a page opened
-// before its record was deleted may still find the tombstone gone, because the
-// masters hear of it too late to wait, and reject it, which I04 has shown.
-func trimSpares(h *History) error {
-	return each(h.Trims, func(t Trim) error { return t.spares(h) })
+// trimIsSafe checks I21: tombstones and move-out markers are trimmed only up to the cursor of every active
+// replica and the lowest revision that the authors of its pending edits had seen. The check uses actual
+// cursors, although the masters learn them late. For pending edits it uses what the log recorded. An edit
+// made from a page opened before its record was deleted can therefore find the tombstone trimmed. The
+// masters then reject it, and I04 checks that the rejection is reported.
+func trimIsSafe(h *History) error {
+	return checkEach(h.Trims, func(t Trim) error { return t.checkSafe(h) })
 }
 
-func trimSparesLast(h *History) error {
-	return last(h.Trims, func(t Trim) error { return t.spares(h) })
+func trimIsSafeLast(h *History) error {
+	return checkLast(h.Trims, func(t Trim) error { return t.checkSafe(h) })
 }
 
-func (t Trim) spares(h *History) error {
+func (t Trim) checkSafe(h *History) error {
 	for n, need := range t.Needs {
 		if t.Rev > need {
-			return fmt.Errorf("%s everything up to rev %d was trimmed and %s needs what is above %d", when(t.At), t.Rev, h.Sites[n].Name, need)
+			return fmt.Errorf("%s everything up to rev %d was trimmed but %s needs everything after rev %d", formatTime(t.At), t.Rev, h.Nodes[n].Name, need)
 		}
 	}
 	return nil

@@ -7,33 +7,33 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// poisonWait bounds how long after a rejected edit, or after the last fault, the
-// edits behind it are decided.
-const poisonWait = 3 * time.Minute
+// maxDelayAfterRejection limits how long the edits queued behind a rejected edit may take to commit,
+// counted from the rejection or the last fault.
+const maxDelayAfterRejection = 3 * time.Minute
 
-// poisonPasses is I22: an edit that is acknowledged behind one that the masters
-// reject is decided within poisonWait, counted from the latest of the rejection,
-// its own acknowledgement, the end of the faults and the thaw that let its disk in.
-func poisonPasses(h *History) error {
+// rejectionDoesNotBlock checks I22: an edit queued behind a rejected one is committed within
+// maxDelayAfterRejection. The time counts from the latest of the rejection, the edit's acknowledgment, the
+// end of the faults and the thaw of its disk.
+func rejectionDoesNotBlock(h *History) error {
 	for e := range h.acked() {
-		if e.Excused != "" {
+		if e.ExemptReason != "" {
 			continue
 		}
-		d, from := h.Decided(e.ID), max(e.At, h.Quiet)
+		d, from := h.SurvivingDecision(e.ID), max(e.At, h.FaultsClearedAt)
 		for _, r := range h.Refusals {
 			if r.Disk == e.Disk {
-				from = max(from, r.Lifted)
+				from = max(from, r.LiftedAt)
 			}
 		}
-		for t := range h.lasting() {
+		for t := range h.survivingTimelines() {
 			for i := range t.Decisions {
-				p := &t.Decisions[i]
-				if p.Outcome.Kind != crm.Rejected || p.Node != e.Node || p.Seq >= e.Seq {
+				rejected := &t.Decisions[i]
+				if rejected.Outcome.Kind != crm.Rejected || rejected.Node != e.Node || rejected.Seq >= e.Seq {
 					continue
 				}
-				by := max(p.At, from) + poisonWait
-				if d == nil && h.Settled != 0 || d != nil && d.At > by {
-					return fmt.Errorf("edit %d, %s behind edit %d, which was rejected %s, is not decided by %s", e.ID, when(e.At), p.Edit, when(p.At), by)
+				deadline := max(rejected.At, from) + maxDelayAfterRejection
+				if d == nil && h.ConvergedAt != 0 || d != nil && d.At > deadline {
+					return fmt.Errorf("edit %d, %s behind edit %d, which was rejected %s, is not decided by %s", e.ID, formatTime(e.At), rejected.Edit, formatTime(rejected.At), deadline)
 				}
 			}
 		}

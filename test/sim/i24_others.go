@@ -8,12 +8,10 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// othersKept is I24: whatever a decision writes, the fields that its Mutation does
-// not name keep their values, stamps and elements, those included that the schema
-// of its author does not know. What follows from others, and did before, may change. A merge
-// changes what the two records have to do with, and an edit of a merged record the
-// one that stands for it.
-func othersKept(h *History) error {
+// otherFieldsKept checks I24: fields that a mutation does not name keep their values, stamps and elements,
+// including fields that the author's schema lacks. Fields that were and still are derived may change.
+// Merges are exempt, and an edit of a merged record applies to its survivor.
+func otherFieldsKept(h *History) error {
 	for _, t := range h.Timelines {
 		for i := range t.Decisions {
 			d := &t.Decisions[i]
@@ -21,7 +19,7 @@ func othersKept(h *History) error {
 				continue
 			}
 			for _, r := range d.Writes {
-				if err := d.keepsOthers(t, t.State(keyOf(r), d.Rev-1), r); err != nil {
+				if err := d.checkOtherFields(t, t.State(keyOf(r), d.Rev-1), r); err != nil {
 					return err
 				}
 			}
@@ -30,38 +28,37 @@ func othersKept(h *History) error {
 	return nil
 }
 
-func (d *Decision) keepsOthers(t *Timeline, before, after *crm.Record) error {
+func (d *Decision) checkOtherFields(t *Timeline, before, after *crm.Record) error {
 	if before == nil {
 		return nil
 	}
 	named := map[crm.FieldID]bool{}
 	for _, op := range d.Mutation.Ops {
-		about := recordOf(op) == keyOf(after) || t.standsFor(op, d.Rev-1) == after.ID
+		targetsRecord := recordOf(op) == keyOf(after) || t.survivorOf(op, d.Rev-1) == after.ID
 		for _, c := range op.Cells {
-			named[c.Field] = named[c.Field] || about
+			named[c.Field] = named[c.Field] || targetsRecord
 		}
 	}
 	for _, c := range before.Cells {
-		now := after.Cell(c.Field)
-		if now != nil && now.Stamp.Derived() && c.Stamp.Derived() {
+		current := after.Cell(c.Field)
+		if current != nil && current.Stamp.Derived() && c.Stamp.Derived() {
 			continue
 		}
-		if !named[c.Field] && (now == nil || now.Stamp != c.Stamp || !now.Value.Equal(c.Value) || !slices.Equal(now.Elems, c.Elems)) {
+		if !named[c.Field] && (current == nil || current.Stamp != c.Stamp || !current.Value.Equal(c.Value) || !slices.Equal(current.Elems, c.Elems)) {
 			return fmt.Errorf("edit %d does not name field %d of %s and changes it at rev %d", d.Edit, c.Field, keyOf(after), d.Rev)
 		}
 	}
 	return nil
 }
 
-// standsFor returns the record that the one of the op was merged into, as of a Rev; zero
-// if it was not.
-func (t *Timeline) standsFor(op crm.Op, rev crm.Rev) crm.RecordID {
-	at := func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+// survivorOf returns the record that the op's record was merged into as of rev, or the zero ID.
+func (t *Timeline) survivorOf(op crm.Op, rev crm.Rev) crm.RecordID {
+	lookup := func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		return t.State(store.RecordKey{Entity: e, ID: id}, rev), nil
 	}
-	kept, err := crm.Survivor(at, op.Entity, op.Record)
-	if err != nil || kept == nil {
+	survivor, err := crm.Survivor(lookup, op.Entity, op.Record)
+	if err != nil || survivor == nil {
 		return crm.RecordID{}
 	}
-	return kept.ID
+	return survivor.ID
 }

@@ -16,76 +16,75 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// cluster is the name of every simulated cluster.
-const cluster = "sim"
+// clusterName is the name of every simulated cluster.
+const clusterName = "sim"
 
-// How long a master takes over things, at most.
+// Maximum delays, timeouts and intervals of a master.
 const (
-	applyPace  = 2 * time.Millisecond
-	flushPace  = 20 * time.Millisecond
-	greetLimit = 10 * time.Second // of a handshake
-	askLimit   = 10 * time.Second // of a question to another master
-	reportPace = 30 * time.Second // between two entries of reports
+	maxApplyDelay    = 2 * time.Millisecond
+	maxFlushDelay    = 20 * time.Millisecond
+	handshakeTimeout = 10 * time.Second // for a handshake
+	requestTimeout   = 10 * time.Second // for a request to another master
+	reportInterval   = 30 * time.Second // between log entries with replica reports
 )
 
-// A masterNode is a master: the FSM and the serving half of package syncserver, with
-// the ledger where production has Raft.
+// A masterNode is a simulated master: the real FSM and package syncserver, with raftLog in place of Raft.
 type masterNode struct {
 	server
 	fsm     *master.FSM
 	reports map[crm.NodeID]master.NodeReport
 
-	known    uint64 // entries of the log up to here are known here
-	applied  uint64 // and applied, flushed or not
-	slow     time.Duration
-	carrying bool // an entry is on its way here
-	applying bool
-	flushing bool
-	waiters  map[uint64]*proposal // who waits for an entry to be applied
-	author   author
+	receivedIndex uint64 // last log index received
+	appliedIndex  uint64 // last log index applied, flushed or not
+	applyLag      time.Duration
+	replicating   bool // entries are in flight to this master
+	applying      bool
+	flushing      bool
+	waiters       map[uint64]*proposal // proposals waiting to be applied, by index
+	author        author
 }
 
-// start opens the master's file and takes up where it stands.
+// start opens the master's file and resumes from its applied index.
 func (m *masterNode) start() error {
-	m.life++
+	m.generation++
 	m.reports, m.waiters = map[crm.NodeID]master.NodeReport{}, map[uint64]*proposal{}
 	m.applying, m.flushing, m.author = false, false, author{m: m}
 	var err error
-	m.fsm, err = master.OpenFSM(master.FSMConfig{Path: filepath.Join(m.dir, "master.db"), Store: m.options(), Now: m.now, Logger: m.w.logger(m.name),
+	m.fsm, err = master.OpenFSM(master.FSMConfig{Path: filepath.Join(m.dir, "master.db"), Store: m.storeOptions(), Now: m.now, Logger: m.sim.logger(m.name),
 		Fatal: m.halt})
 	if err != nil {
 		return fmt.Errorf("start %s: %w", m.name, err)
 	}
-	m.up, m.applied = true, m.fsm.Applied()
-	m.known = max(m.applied, m.known)
-	srv := syncserver.New(syncserver.Config{Cluster: cluster, PartSize: m.w.parts.size, DB: m.fsm.DB(), Upstream: noUpstream{}, Head: m.fsm.Head, Changed: m.fsm.Changed,
-		Leader: m.leader, LeaderChanged: func() <-chan struct{} { return nil }, Reported: m.reported, Now: m.now, Jitter: m.jitter, Logger: m.w.logger(m.name)})
-	m.begin(srv, m, m.fsm.Head, greetLimit)
-	m.note("starts at entry %d, rev %d", m.applied, m.fsm.Head())
-	m.w.ledger.Check()
-	m.w.ledger.carry(m)
+	m.up, m.appliedIndex = true, m.fsm.Applied()
+	m.receivedIndex = max(m.appliedIndex, m.receivedIndex)
+	srv := syncserver.New(syncserver.Config{Cluster: clusterName, PartSize: m.sim.partLimits.size, DB: m.fsm.DB(), Upstream: noUpstream{}, Head: m.fsm.Head, Changed: m.fsm.Changed,
+		Leader: m.leader, LeaderChanged: func() <-chan struct{} { return nil }, OnProgress: m.bufferReport, Now: m.now, Jitter: m.jitter, Logger: m.sim.logger(m.name)})
+	m.reset(srv, m, m.fsm.Head, handshakeTimeout)
+	m.tracef("starts at entry %d, rev %d", m.appliedIndex, m.fsm.Head())
+	m.sim.raftLog.ScheduleLeaderCheck()
+	m.sim.raftLog.replicate(m)
 	m.catchUp()
-	m.after(reportPace, m.report)
-	m.headMoved()
+	m.after(reportInterval, m.proposeReports)
+	m.recordHead()
 	return nil
 }
 
-// halt ends the process, as production does: over a disk that fails, which is a
-// fault, or over anything else, which is none.
+// halt ends the process on a fatal FSM error, as production does. The run fails unless an injected disk
+// fault caused the error.
 func (m *masterNode) halt(err error) {
-	if !m.disk.full && !m.disk.broken {
-		m.w.fail("%s has halted: %w", m.name, err)
+	if !m.disk.full && !m.disk.syncFailed {
+		m.sim.fail("%s has halted: %w", m.name, err)
 	}
-	m.w.startLater(m.node)
-	panic(powerCut{"a disk that fails", true})
+	m.sim.startLater(m.node)
+	panic(powerCut{"a disk failure", true})
 }
 
-// noUpstream is for a Server that is never asked to run goroutines of its own.
+// noUpstream is a placeholder for a Server that never runs its own goroutines.
 type noUpstream struct{}
 
-var errNoUpstream = errors.New("the simulator asks upstream itself")
+var errNoUpstream = errors.New("the simulator handles upstream requests itself")
 
-func (noUpstream) Greet(context.Context, *syncproto.Hello) (syncproto.Frame, error) {
+func (noUpstream) Handshake(context.Context, *syncproto.Hello) (syncproto.Frame, error) {
 	return nil, errNoUpstream
 }
 func (noUpstream) Submit(context.Context, syncserver.Submission) (syncserver.Reply, error) {
@@ -95,7 +94,7 @@ func (noUpstream) Ask(context.Context, syncproto.AskKind) (*syncproto.Answer, er
 	return nil, errNoUpstream
 }
 
-// stop closes the file: in order, or as a crash leaves it.
+// stop closes the file, either cleanly or as in a crash.
 func (m *masterNode) stop(orderly bool) error {
 	if m.fsm == nil {
 		return nil
@@ -108,181 +107,181 @@ func (m *masterNode) stop(orderly bool) error {
 }
 
 func (m *masterNode) leader() (crm.NodeID, bool) {
-	l := m.w.ledger.leader
+	l := m.sim.raftLog.leader
 	if l == nil {
 		return 0, false
 	}
 	return l.id, l == m
 }
 
-// learn notes that entries up to index are in the log.
-func (m *masterNode) learn(index uint64) {
-	m.known = max(m.known, index)
+// receiveUpTo records that this master has received the entries up to index.
+func (m *masterNode) receiveUpTo(index uint64) {
+	m.receivedIndex = max(m.receivedIndex, index)
 	m.catchUp()
 }
 
-// catchUp applies what is known, a little later.
+// catchUp applies the received entries after a short delay.
 func (m *masterNode) catchUp() {
-	if m.applying || m.applied >= m.known || !m.up {
+	if m.applying || m.appliedIndex >= m.receivedIndex || !m.up {
 		return
 	}
 	m.applying = true
-	m.after(m.slow+upTo(m.w.dice.For("apply "+m.name), applyPace), func() {
+	m.after(m.applyLag+randomUpTo(m.sim.rngs.For("apply "+m.name), maxApplyDelay), func() {
 		m.applying = false
-		for m.applied < m.known && m.w.failed == nil {
-			m.apply(m.applied + 1)
+		for m.appliedIndex < m.receivedIndex && m.sim.failure == nil {
+			m.apply(m.appliedIndex + 1)
 		}
-		m.flushSoon()
+		m.scheduleFlush()
 	})
 }
 
 func (m *masterNode) apply(index uint64) {
-	e := &m.w.ledger.entries[index-1]
-	v := m.fsm.Apply(index, e.term, e.bytes)
-	m.applied = index
-	if m.w.model != nil {
-		m.compare(index, e, v)
+	e := &m.sim.raftLog.entries[index-1]
+	result := m.fsm.Apply(index, e.term, e.bytes)
+	m.appliedIndex = index
+	if m.sim.model != nil {
+		m.recordApplyResult(index, e, result)
 	}
 	if p := m.waiters[index]; p != nil {
 		delete(m.waiters, index)
-		p.answer(v, index, v.Err)
+		p.answer(result, index, result.Err)
 	}
 }
 
-// compare records what this master makes of an entry, beside what the model does.
-func (m *masterNode) compare(index uint64, e *logged, v master.Verdict) {
-	m.w.record.Rulings = append(m.w.record.Rulings, Applied{At: m.w.agenda.now, Master: m.id, Index: index, Got: rulingsOf(v), Want: e.ruling,
-		GotNo: crm.CodeOf(v.Err), WantNo: e.no})
-	if index%accumulateEvery == 0 {
-		m.accumulate(index)
+// recordApplyResult records this master's result for an entry next to the model's.
+func (m *masterNode) recordApplyResult(index uint64, e *logEntry, result master.ApplyResult) {
+	m.sim.history.ApplyResults = append(m.sim.history.ApplyResults, ApplyResult{At: m.sim.scheduler.now, Master: m.id, Index: index, Got: pushResultsOf(result), Want: e.results,
+		GotCode: crm.CodeOf(result.Err), WantCode: e.code})
+	if index%stateHashInterval == 0 {
+		m.recordStateHash(index)
 	}
-	m.w.judge(onRuling)
+	m.sim.check(onApply)
 }
 
-// accumulateEvery is the distance of the entries after which masters are
-// compared.
-const accumulateEvery = 16
+// stateHashInterval is the number of entries between comparisons of the masters' state hashes.
+const stateHashInterval = 16
 
-func (m *masterNode) accumulate(index uint64) {
-	sum, err := m.fsm.Accumulator()
+func (m *masterNode) recordStateHash(index uint64) {
+	sum, err := m.fsm.StateHash()
 	if err != nil {
-		m.w.fail("%s does not accumulate: %v", m.name, err)
+		m.sim.fail("%s failed to compute its state hash: %v", m.name, err)
 		return
 	}
-	m.w.record.Marks = append(m.w.record.Marks, Mark{m.id, m.w.model.ID, index, sum})
+	m.sim.history.StateHashes = append(m.sim.history.StateHashes, StateHash{m.id, m.sim.model.ID, index, sum})
 }
 
-func rulingsOf(v master.Verdict) (out []Ruling) {
-	for _, d := range v.Results {
+func pushResultsOf(result master.ApplyResult) (out []PushResult) {
+	for _, d := range result.Results {
 		if d.Admitted != 0 {
 			continue
 		}
-		out = append(out, Ruling{Outcome: d.Outcome, Duplicate: d.Duplicate, Gap: d.Gap, Fork: d.Fork, Fenced: d.Fenced})
+		out = append(out, PushResult{Outcome: d.Outcome, Duplicate: d.Duplicate, Gap: d.Gap, Fork: d.Fork, Fenced: d.Fenced})
 	}
 	return out
 }
 
-// awaitEntry has the proposal answered when the entry is applied here.
+// awaitEntry answers the proposal once this master has applied the entry.
 func (m *masterNode) awaitEntry(index uint64, p *proposal) {
-	if m.up && m.life == p.life {
+	if m.up && m.generation == p.generation {
 		m.waiters[index] = p
 	}
 }
 
-// flushSoon commits what is applied, with what is applied until then.
-func (m *masterNode) flushSoon() {
+// scheduleFlush schedules a flush of all entries applied by then.
+func (m *masterNode) scheduleFlush() {
 	if m.flushing {
 		return
 	}
 	m.flushing = true
-	m.after(upTo(m.w.dice.For("flush "+m.name), flushPace), func() {
+	m.after(randomUpTo(m.sim.rngs.For("flush "+m.name), maxFlushDelay), func() {
 		m.flushing = false
 		if err := m.fsm.Flush(); err != nil {
-			m.w.fail("%s does not commit and goes on: %w", m.name, err)
+			m.sim.fail("%s failed to flush but did not halt: %w", m.name, err)
 			return
 		}
-		m.headMoved()
+		m.recordHead()
 	})
 }
 
-// headMoved notes a commit and tells all who wait for one.
-func (m *masterNode) headMoved() {
+// recordHead adds the master's latest revision to the history and notifies everything that waits for a
+// commit.
+func (m *masterNode) recordHead() {
 	head := m.fsm.Head()
-	m.w.record.Heads = append(m.w.record.Heads, Head{m.w.agenda.now, m.id, m.timeline(), head})
-	m.note("shows rev %d, entry %d", head, m.fsm.Applied())
-	m.committed()
+	m.sim.history.Heads = append(m.sim.history.Heads, Head{m.sim.scheduler.now, m.id, m.timeline(), head})
+	m.tracef("shows rev %d, entry %d", head, m.fsm.Applied())
+	m.notifyCommit()
 }
 
 func (m *masterNode) timeline() (id uint64) {
 	if err := m.fsm.DB().View(func(tx *store.Tx) (err error) { id, err = tx.Timeline(); return err }); err != nil {
-		m.w.fail("%s: %v", m.name, err)
+		m.sim.fail("%s: %v", m.name, err)
 	}
 	return id
 }
 
-// verify is told whether this master leads and shows everything that was decided
-// before: then a read of its file is linearizable.
-func (m *masterNode) verify(then func(error)) {
-	l := m.w.ledger
+// verifyLeader calls callback with nil if this master is the leader and has applied everything committed
+// earlier. A read of its file is then linearizable.
+func (m *masterNode) verifyLeader(callback func(error)) {
+	l := m.sim.raftLog
 	at, term := uint64(len(l.entries)), l.term
-	rtt, ok := l.majority(m)
+	rtt, ok := l.quorumRTT(m)
 	if l.leader != m || !ok {
-		m.after(0, func() { then(syncserver.NoLeader("verify leader")) })
+		m.after(0, func() { callback(syncserver.NoLeaderError("verify leader")) })
 		return
 	}
 	m.after(rtt, func() {
 		if l.leader != m || l.term != term {
-			then(syncserver.NoLeader("verify leader"))
+			callback(syncserver.NoLeaderError("verify leader"))
 			return
 		}
-		m.expect(askLimit, func() bool { return m.fsm.Applied() >= at }, func(ok bool) {
+		m.waitFor(requestTimeout, func() bool { return m.fsm.Applied() >= at }, func(ok bool) {
 			if !ok {
-				then(&crm.Error{Code: crm.CodeStale, Op: "verify leader", Message: "this master is behind"})
+				callback(&crm.Error{Code: crm.CodeStale, Op: "verify leader", Message: "this master is behind"})
 				return
 			}
-			then(nil)
+			callback(nil)
 		})
 	})
 }
 
-// reported notes how far a replica says it is, until that is logged.
-func (m *masterNode) reported(n crm.NodeID, cursor, lowBase crm.Rev, seenMillis int64) {
-	m.reports[n] = master.NodeReport{Node: n, Cursor: cursor, LowBase: lowBase, SeenMillis: seenMillis}
+// bufferReport buffers a replica's progress report until it is proposed to the Raft log.
+func (m *masterNode) bufferReport(n crm.NodeID, cursor, minPendingSeenRev crm.Rev, seenMillis int64) {
+	m.reports[n] = master.NodeReport{Node: n, Cursor: cursor, MinPendingSeenRev: minPendingSeenRev, SeenMillis: seenMillis}
 }
 
-// report logs the reports if this master leads; else they are lost, as in
-// production, until the next Hello.
-func (m *masterNode) report() {
-	m.after(reportPace, m.report)
+// proposeReports proposes the buffered reports to the Raft log if this master is the leader. Otherwise it
+// drops them, as production does; a replica reports again in its next Hello.
+func (m *masterNode) proposeReports() {
+	m.after(reportInterval, m.proposeReports)
 	var list []master.NodeReport
 	for _, id := range slices.Sorted(maps.Keys(m.reports)) {
 		list = append(list, m.reports[id])
 	}
 	clear(m.reports)
-	if m.w.ledger.leader == m && len(list) > 0 {
-		m.w.ledger.Propose(m, master.ReportsEntry{Reports: list}, func(master.Verdict, uint64, error) {})
+	if m.sim.raftLog.leader == m && len(list) > 0 {
+		m.sim.raftLog.Propose(m, master.ReportsEntry{Reports: list}, func(master.ApplyResult, uint64, error) {})
 	}
 }
 
-// trim logs that tombstones and markers go that nobody needs.
+// trim proposes to drop the tombstones and move-out markers that no replica needs.
 func (m *masterNode) trim() {
-	var low crm.Rev
+	var watermark crm.Rev
 	err := m.fsm.DB().View(func(tx *store.Tx) error {
-		ros, err := m.srv.Rosters().At(tx)
+		membership, err := m.srv.MembershipCache().At(tx)
 		if err != nil {
 			return err
 		}
-		low, err = master.Watermark(tx, ros, m.now())
+		watermark, err = master.Watermark(tx, membership, m.now())
 		return err
 	})
 	if err != nil {
-		m.w.fail("%s finds no watermark: %v", m.name, err)
+		m.sim.fail("%s failed to compute the watermark: %v", m.name, err)
 		return
 	}
-	if low == 0 {
+	if watermark == 0 {
 		return
 	}
-	m.w.record.Trims = append(m.w.record.Trims, Trim{At: m.w.agenda.now, Rev: low, Needs: m.w.needs(m.fsm.Applied())})
-	m.w.judge(onTrim)
-	m.w.ledger.Propose(m, master.TrimEntry{Rev: low}, func(master.Verdict, uint64, error) {})
+	m.sim.history.Trims = append(m.sim.history.Trims, Trim{At: m.sim.scheduler.now, Rev: watermark, Needs: m.sim.trimLimits(m.fsm.Applied())})
+	m.sim.check(onTrim)
+	m.sim.raftLog.Propose(m, master.TrimEntry{Rev: watermark}, func(master.ApplyResult, uint64, error) {})
 }

@@ -14,41 +14,41 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A model decides what the log holds by the rules of DESIGN §5.2, with records
-// in memory and in code of its own wherever the FSM's is not a function of
-// package crm. What the FSM does differently is a fault of one of them.
+// A model is an in-memory reference implementation of the masters' state machine. It shares only the pure
+// domain logic with the FSM. Any difference between the two is a bug in one of them.
 type model struct {
 	*Timeline
-	*shelf
-	nodes   map[crm.NodeID]*modelNode
-	level   uint64                   // that the log has activated
-	edits   map[crm.ChainHash]EditID // by the hash that they left in their node's chain, in any timeline
-	numbers map[string]int64         // by series, the last document number that the masters issued
+	*memView
+	nodes          map[crm.NodeID]*modelNode
+	clusterVersion uint64                   // cluster version activated in the log
+	edits          map[crm.ChainHash]EditID // edit IDs by the chain hash after their mutation, across all timelines
+	lastNumbers    map[string]int64         // by series, the last document number that the masters issued
 }
 
-// A modelNode is what is known of a node.
+// A modelNode is the model's state of a node.
 type modelNode struct {
-	incarnation crm.Incarnation
-	last        crm.Seq
-	hash        crm.ChainHash
-	hlc         crm.HLC
-	frozen      bool
-	nonce       [16]byte
-	hashes      map[crm.Seq]crm.ChainHash
-	outcomes    map[crm.Seq]crm.Outcome
-	lows        []lowBase // as the node has reported them, in order of the log
+	incarnation        crm.Incarnation
+	lastSeq            crm.Seq
+	hash               crm.ChainHash
+	hlc                crm.HLC
+	frozen             bool
+	nonce              [16]byte
+	hashes             map[crm.Seq]crm.ChainHash
+	outcomes           map[crm.Seq]crm.Outcome
+	minPendingSeenRevs []minPendingSeenRev // as reported by the node, in log order
 }
 
-// A lowBase is the lowest Rev that a node's pending edits refer to, as of an entry
-// of the log; 0: there are none.
-type lowBase struct {
+// A minPendingSeenRev is the lowest revision that the authors of a node's pending edits had seen, as of a
+// log index. rev is 0 if there are no pending edits.
+type minPendingSeenRev struct {
 	index uint64
 	rev   crm.Rev
 }
 
-// low returns what the log says up to the index of the node's pending edits.
-func (n *modelNode) low(index uint64) crm.Rev {
-	for _, l := range slices.Backward(n.lows) {
+// minPendingSeenRevAt returns the last minPendingSeenRev that the node reported at or before the log
+// index.
+func (n *modelNode) minPendingSeenRevAt(index uint64) crm.Rev {
+	for _, l := range slices.Backward(n.minPendingSeenRevs) {
 		if l.index <= index {
 			return l.rev
 		}
@@ -56,9 +56,10 @@ func (n *modelNode) low(index uint64) crm.Rev {
 	return 0
 }
 
-// A Ruling is what became of one Mutation of a push. At most one of Duplicate,
-// Gap, Fork and Fenced is set, and then Outcome is not a new decision.
-type Ruling struct {
+// A PushResult is the result for one mutation of a push. At most one of Duplicate, Gap, Fork and Fenced is
+// set. If one is, Outcome is not a new decision. Gap is the sequence number that the masters expected, and
+// Fenced is the node's current incarnation.
+type PushResult struct {
 	Outcome   crm.Outcome
 	Duplicate bool
 	Gap       crm.Seq
@@ -67,68 +68,67 @@ type Ruling struct {
 }
 
 func newModel(t *Timeline, records iter.Seq[*crm.Record]) *model {
-	return &model{Timeline: t, shelf: shelve(records), nodes: map[crm.NodeID]*modelNode{}, edits: map[crm.ChainHash]EditID{}, numbers: map[string]int64{}}
+	return &model{Timeline: t, memView: memViewOf(records), nodes: map[crm.NodeID]*modelNode{}, edits: map[crm.ChainHash]EditID{}, lastNumbers: map[string]int64{}}
 }
 
-// restored has m go on in another timeline, which begins where m stands, at the
-// newest level.
-func (m *model) restored(timeline uint64) {
-	m.level = uint64(syncproto.MaxVersion)
+// forkTimeline forks a new timeline at the model's latest revision, with the latest cluster version.
+func (m *model) forkTimeline(timeline uint64) {
+	m.clusterVersion = uint64(syncproto.MaxVersion)
 	m.Timeline = m.Timeline.fork(timeline, 0, m.Head())
 }
 
 func newModelNode(inc crm.Incarnation, last crm.Seq, hash crm.ChainHash, hlc crm.HLC) *modelNode {
-	return &modelNode{incarnation: inc, last: last, hash: hash, hlc: hlc, hashes: map[crm.Seq]crm.ChainHash{}, outcomes: map[crm.Seq]crm.Outcome{}}
+	return &modelNode{incarnation: inc, lastSeq: last, hash: hash, hlc: hlc, hashes: map[crm.Seq]crm.ChainHash{}, outcomes: map[crm.Seq]crm.Outcome{}}
 }
 
-// A member is a node's record with what its site may do.
+// A member is a node's record combined with its site's grants.
 type member struct {
 	role    string
 	site    string
 	removed bool
-	right
+	siteGrants
 }
 
-// member returns the node's record, nil if there is none.
+// member returns the node's role, site and grants, or nil if the node has no record.
 func (m *model) member(id crm.NodeID) *member {
 	for _, r := range m.live(crm.EntityNode) {
 		if crm.NodeID(r.Value(crm.NodeNumber).Int()) != id {
 			continue
 		}
 		site := r.Value(crm.NodeSite).Str()
-		return &member{role: r.Value(crm.NodeRole).Str(), site: site, removed: r.Value(crm.NodeStatus).Str() == "removed", right: rightOf(site, m.live)}
+		return &member{role: r.Value(crm.NodeRole).Str(), site: site, removed: r.Value(crm.NodeStatus).Str() == "removed", siteGrants: grantsOf(site, m.live)}
 	}
 	return nil
 }
 
-// push judges a batch of a node's Mutations up to the first that cannot be
-// taken. refused is the code if even that is not said of one of them.
-func (m *model) push(at time.Duration, index uint64, node crm.NodeID, inc crm.Incarnation, received, offset int64, mutations [][]byte) (out []Ruling, refused crm.Code) {
+// push applies a batch of a node's mutations and stops at the first one that cannot be applied. If that
+// mutation is invalid or its node is not permitted to push, it gets no PushResult and code says why.
+func (m *model) push(at time.Duration, index uint64, node crm.NodeID, inc crm.Incarnation, receivedMillis, offset int64, mutations [][]byte) (out []PushResult, code crm.Code) {
 	n := m.nodes[node]
 	if n == nil {
 		return nil, crm.CodeForbidden
 	}
 	for _, raw := range mutations {
-		who := m.member(node)
-		if who == nil || who.removed {
+		nodeInfo := m.member(node)
+		if nodeInfo == nil || nodeInfo.removed {
 			return out, crm.CodeForbidden
 		}
-		mut, err := readPushed(raw)
+		mut, err := decodePushed(raw)
 		if err != nil || mut.Node != node || mut.Seq == 0 {
 			return out, crm.CodeInvalid
 		}
-		r := Ruling{Outcome: crm.Outcome{Node: node, Seq: mut.Seq}}
-		switch known, seen := n.hashes[mut.Seq], mut.Seq <= n.last; {
+		r := PushResult{Outcome: crm.Outcome{Node: node, Seq: mut.Seq}}
+		switch knownHash, alreadyApplied := n.hashes[mut.Seq], mut.Seq <= n.lastSeq; {
 		case inc != n.incarnation:
 			r.Fenced = n.incarnation
-		case n.frozen, seen && known != mut.after && known != (crm.ChainHash{}), mut.Seq == n.last+1 && mut.Prev != n.hash:
+		case n.frozen, alreadyApplied && knownHash != mut.chainAfter && knownHash != (crm.ChainHash{}), mut.Seq == n.lastSeq+1 && mut.Prev != n.hash:
 			r.Fork, n.frozen = true, true
-		case seen:
+		case alreadyApplied:
 			r.Duplicate, r.Outcome = true, n.outcome(node, mut.Seq)
-		case mut.Seq > n.last+1 && mut.Prev != n.hash:
-			r.Gap = n.last + 1
+		case mut.Seq > n.lastSeq+1 && mut.Prev != n.hash:
+			r.Gap = n.lastSeq + 1
 		default:
-			r.Outcome = m.next(at, index, n, who, mut, received, offset)
+			r.Outcome = m.applyNext(at, index, n, nodeInfo, mut, receivedMillis, offset)
 		}
 		out = append(out, r)
 		if r.Gap != 0 || r.Fork || r.Fenced != 0 {
@@ -138,8 +138,7 @@ func (m *model) push(at time.Duration, index uint64, node crm.NodeID, inc crm.In
 	return out, ""
 }
 
-// outcome returns what was decided before. Of plain acceptances the masters keep
-// nothing.
+// outcome returns the outcome of an earlier mutation. The masters store no details for accepted ones.
 func (n *modelNode) outcome(node crm.NodeID, seq crm.Seq) crm.Outcome {
 	if o, ok := n.outcomes[seq]; ok && o.Kind != crm.Accepted {
 		return o
@@ -147,67 +146,67 @@ func (n *modelNode) outcome(node crm.NodeID, seq crm.Seq) crm.Outcome {
 	return crm.Outcome{Node: node, Seq: seq, Kind: crm.Accepted}
 }
 
-// A pushed is a Mutation of a push, or what stands for one that its branch has
-// purged: then only the number and the hashes are known.
-type pushed struct {
+// A pushedMutation is a mutation of a push, or the placeholder for one that its branch has purged. A
+// placeholder has only the sequence number and the hashes.
+type pushedMutation struct {
 	*crm.Mutation
-	withheld *crm.Withheld // nil: it is whole
-	after    crm.ChainHash // of the node's chain
+	redacted   *crm.Redacted // nil unless the mutation is redacted
+	chainAfter crm.ChainHash // the node's chain hash after the mutation
 }
 
-func readPushed(raw []byte) (pushed, error) {
-	if !crm.IsWithheld(raw) {
+func decodePushed(raw []byte) (pushedMutation, error) {
+	if !crm.IsRedacted(raw) {
 		mut, err := crm.DecodeMutation(raw)
 		if err != nil {
-			return pushed{}, err
+			return pushedMutation{}, err
 		}
-		return pushed{mut, nil, crm.Chain(mut.Prev, raw)}, nil
+		return pushedMutation{mut, nil, crm.Chain(mut.Prev, raw)}, nil
 	}
-	w, err := crm.DecodeWithheld(raw)
-	return pushed{&crm.Mutation{Node: w.Node, Incarnation: w.Incarnation, Seq: w.Seq, Prev: w.Prev}, &w, w.After}, err
+	redacted, err := crm.DecodeRedacted(raw)
+	return pushedMutation{&crm.Mutation{Node: redacted.Node, Incarnation: redacted.Incarnation, Seq: redacted.Seq, Prev: redacted.Prev}, &redacted, redacted.After}, err
 }
 
-func (p pushed) decide(v crm.View, env decide.Env) (crm.Decision, error) {
-	if p.withheld != nil {
-		return decide.DecideWithheld(v, *p.withheld, env)
+func (p pushedMutation) decide(v crm.View, env decide.Env) (crm.Decision, error) {
+	if p.redacted != nil {
+		return decide.DecideRedacted(v, *p.redacted, env)
 	}
 	return decide.Decide(v, p.Mutation, env)
 }
 
-// next decides the Mutation that follows.
-func (m *model) next(at time.Duration, index uint64, n *modelNode, who *member, mut pushed, received, offset int64) crm.Outcome {
-	env := decide.Env{Rev: m.Head() + 1, HLC: effective(mut.HLC, offset, received, n.hlc), Site: who.site, Home: who.home, Admin: who.role == roleMaster, Lineage: m.Lineage, Business: rule.Business{}, Matcher: dedupe.Matcher{}}
-	if env.Admin {
-		env.LastNumber = func(_ *crm.Entity, f *crm.Field) (int64, error) { return m.numbers[f.Series], nil }
+// applyNext applies the node's next mutation.
+func (m *model) applyNext(at time.Duration, index uint64, n *modelNode, nodeInfo *member, mut pushedMutation, receivedMillis, offset int64) crm.Outcome {
+	env := decide.Env{Rev: m.Head() + 1, HLC: effectiveTime(mut.HLC, offset, receivedMillis, n.hlc), Site: nodeInfo.site, Home: nodeInfo.home, AtMaster: nodeInfo.role == roleMaster, Lineage: m.Lineage, Business: rule.Business{}, Matcher: dedupe.Matcher{}}
+	if env.AtMaster {
+		env.LastNumber = func(_ *crm.Entity, f *crm.Field) (int64, error) { return m.lastNumbers[f.Series], nil }
 	} else {
-		env.Writable = who.holds
+		env.Writable = nodeInfo.holds
 	}
-	dec, err := mut.decide(m.shelf, env)
+	dec, err := mut.decide(m.memView, env)
 	if err != nil {
-		panic("sim: a shelf fails: " + err.Error())
+		panic("sim: in-memory view failed: " + err.Error())
 	}
 	for _, r := range dec.Writes {
-		m.shelf.put(r)
+		m.memView.put(r)
 	}
-	maps.Copy(m.numbers, dec.Numbers)
+	maps.Copy(m.lastNumbers, dec.Numbers)
 	for _, r := range dec.Refused {
-		m.shelf.refused[r.Record] = r.Attention
+		m.memView.refused[r.Record] = r.ReviewItem
 	}
-	if mut.withheld == nil {
-		m.edits[mut.after] = editBy(mut.Actor)
+	if mut.redacted == nil {
+		m.edits[mut.chainAfter] = editOfActor(mut.Actor)
 	}
-	n.last, n.hash, n.hlc = mut.Seq, mut.after, env.HLC
+	n.lastSeq, n.hash, n.hlc = mut.Seq, mut.chainAfter, env.HLC
 	n.hashes[mut.Seq], n.outcomes[mut.Seq] = n.hash, dec.Outcome
-	m.decide(Decision{At: at, Index: index, Rev: env.Rev, Node: mut.Node, Incarnation: n.incarnation, Seq: mut.Seq, Chain: mut.after, Edit: m.edits[mut.after],
+	m.addDecision(Decision{At: at, Index: index, Rev: env.Rev, Node: mut.Node, Incarnation: n.incarnation, Seq: mut.Seq, Chain: mut.chainAfter, Edit: m.edits[mut.chainAfter],
 		Mutation: mut.Mutation, Outcome: dec.Outcome, Writes: dec.Writes})
 	return dec.Outcome
 }
 
-// admit gives a node's disk the next incarnation, or the last one again if the
-// nonce is that of the last admission.
-func (m *model) admit(node crm.NodeID, nonce [16]byte) (given crm.Incarnation, again bool, refused crm.Code) {
-	who := m.member(node)
-	if who == nil || who.removed {
+// admit assigns the next incarnation to a node's disk. If the nonce matches the last admission, it returns
+// the same incarnation again and sets repeated.
+func (m *model) admit(node crm.NodeID, nonce [16]byte) (incarnation crm.Incarnation, repeated bool, code crm.Code) {
+	nodeInfo := m.member(node)
+	if nodeInfo == nil || nodeInfo.removed {
 		return 0, false, crm.CodeForbidden
 	}
 	n := m.nodes[node]
@@ -223,54 +222,54 @@ func (m *model) admit(node crm.NodeID, nonce [16]byte) (given crm.Incarnation, a
 	return n.incarnation, false, ""
 }
 
-// freeze refuses a node's Mutations, or takes them again.
-func (m *model) freeze(node crm.NodeID, frozen bool) {
+// setFrozen freezes or thaws a node.
+func (m *model) setFrozen(node crm.NodeID, frozen bool) {
 	if n := m.nodes[node]; n != nil {
 		n.frozen = frozen
 	}
 }
 
-// effective is when an edit counts as made: by its own clock corrected by the
-// clock's measured offset, but for offsets that may be errors of measurement,
-// not after the leader received it, and after the node's edit before.
-func effective(h crm.HLC, offset, received int64, last crm.HLC) crm.HLC {
-	const farthest = 1<<48 - 1
+// effectiveTime returns an edit's effective time. This is its own timestamp corrected by the measured
+// clock offset, unless the offset is within measurement error. It is capped at the leader's receive time
+// and is always after the node's previous edit.
+func effectiveTime(h crm.HLC, offset, receivedMillis int64, last crm.HLC) crm.HLC {
+	const maxMillis = 1<<48 - 1
 	if offset > -500 && offset < 500 {
 		offset = 0
 	}
-	ms := min(max(h.Millis()+min(max(offset, -farthest), farthest), 0), farthest)
-	own := crm.NewHLC(ms) + crm.HLC(uint16(h))
-	return max(min(own, crm.NewHLC(received)), last+1)
+	ms := min(max(h.Millis()+min(max(offset, -maxMillis), maxMillis), 0), maxMillis)
+	corrected := crm.NewHLC(ms) + crm.HLC(uint16(h))
+	return max(min(corrected, crm.NewHLC(receivedMillis)), last+1)
 }
 
-// apply rules on an entry of the log.
-func (m *model) apply(at time.Duration, index uint64, e master.Entry) ([]Ruling, crm.Code) {
+// apply applies a log entry to the model.
+func (m *model) apply(at time.Duration, index uint64, e master.Entry) ([]PushResult, crm.Code) {
 	switch e := e.(type) {
 	case master.PushEntry:
 		return m.push(at, index, e.Node, e.Incarnation, e.ReceivedMillis, e.OffsetMillis, e.Mutations)
 	case master.AdmitEntry:
-		_, _, refused := m.admit(e.Node, e.Nonce)
-		return nil, refused
+		_, _, code := m.admit(e.Node, e.Nonce)
+		return nil, code
 	case master.ActivateEntry:
-		m.level = max(m.level, e.Level)
+		m.clusterVersion = max(m.clusterVersion, e.Version)
 	case master.TrimEntry:
-		m.shelf.trim(e.Rev)
+		m.memView.trim(e.Rev)
 	case master.ReportsEntry:
 		for _, r := range e.Reports {
 			if n := m.nodes[r.Node]; n != nil {
-				n.lows = append(n.lows, lowBase{index, r.LowBase})
+				n.minPendingSeenRevs = append(n.minPendingSeenRevs, minPendingSeenRev{index, r.MinPendingSeenRev})
 			}
 		}
 	case master.FreezeEntry:
 		if m.nodes[e.Node] == nil {
 			return nil, crm.CodeNotFound
 		}
-		m.freeze(e.Node, e.Reason != "")
+		m.setFrozen(e.Node, e.Reason != "")
 	case master.ThawEntry:
 		if m.nodes[e.Node] == nil {
 			return nil, crm.CodeNotFound
 		}
-		m.freeze(e.Node, false)
+		m.setFrozen(e.Node, false)
 	}
 	return nil, ""
 }

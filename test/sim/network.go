@@ -9,118 +9,115 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// What lines do if nothing is wrong with them.
+// Properties of a healthy link.
 const (
-	lineDelay  = 40 * time.Millisecond // one way
-	lineJitter = 5 * time.Millisecond
-	// dialPatience is when a dial that nobody answers is given up.
-	dialPatience = 10 * time.Second
-	// resendAfter is the first wait of a sender that hears no acknowledgement; it
-	// doubles with each further loss (RFC 6298).
-	resendAfter = 300 * time.Millisecond
+	linkDelay  = 40 * time.Millisecond // one way
+	linkJitter = 5 * time.Millisecond
+	// unansweredDialTimeout is how long an unanswered dial takes to fail.
+	unansweredDialTimeout = 10 * time.Second
+	// initialRTO is the initial retransmission timeout. It doubles with each further loss (RFC 6298).
+	initialRTO = 300 * time.Millisecond
 )
 
-// A network carries frames between nodes. It knows a directed line for each
-// pair of nodes, which delays, loses and holds what crosses it, and streams,
-// which are reliable and ordered as TCP's are: what a line loses comes late, and
-// everything behind it too; what a cut line holds comes when the line is mended,
-// if the stream still stands.
+// A network carries frames between nodes. Each ordered pair of nodes has a link that can delay, lose or
+// block frames. Streams over the links are reliable and ordered like TCP. A lost frame arrives late and
+// delays the frames behind it. Frames blocked by a cut arrive when the link heals, if the stream is still
+// open.
 type network struct {
-	agenda *agenda
-	dice   *dice
-	trace  *Trace
-	lines  map[[2]string]*line
-	open   []*stream
-	port   map[string]listener // by node: nil or absent if nothing listens
-	count  int                 // streams made
-	sent   int                 // frames
-	lost   int                 // and how often one had to be sent again
+	scheduler       *scheduler
+	rngs            *rngSet
+	trace           *Trace
+	links           map[[2]string]*link
+	openStreams     []*stream
+	listeners       map[string]listener // by node: nil or absent if nothing listens
+	streamCount     int                 // streams created so far
+	framesSent      int                 // frames sent so far
+	retransmissions int                 // transmissions that were lost and repeated
 }
 
-// A listener takes a stream that somebody has dialled.
-type listener func(from string, end *end)
+// A listener accepts an incoming stream.
+type listener func(from string, endpoint *endpoint)
 
-func newNetwork(a *agenda, d *dice, t *Trace) *network {
-	return &network{agenda: a, dice: d, trace: t, lines: map[[2]string]*line{}, port: map[string]listener{}}
+func newNetwork(s *scheduler, rngs *rngSet, t *Trace) *network {
+	return &network{scheduler: s, rngs: rngs, trace: t, links: map[[2]string]*link{}, listeners: map[string]listener{}}
 }
 
-// A line is one direction between two nodes.
-type line struct {
+// A link is one direction between two nodes.
+type link struct {
 	rand   *rand.Rand
 	delay  time.Duration
 	jitter time.Duration
-	loss   float64 // share of frames that are lost at first
-	cut    bool    // nothing crosses, and nobody is told
+	loss   float64 // probability that a transmission is lost
+	cut    bool    // blocks all frames without notifying either node
 }
 
-func (n *network) line(from, to string) *line {
+func (n *network) link(from, to string) *link {
 	key := [2]string{from, to}
-	l := n.lines[key]
+	l := n.links[key]
 	if l == nil {
-		l = &line{rand: n.dice.For("line " + from + " " + to), delay: lineDelay, jitter: lineJitter}
-		n.lines[key] = l
+		l = &link{rand: n.rngs.For("line " + from + " " + to), delay: linkDelay, jitter: linkJitter}
+		n.links[key] = l
 	}
 	return l
 }
 
-// takes returns how long a frame sent now is under way.
-func (l *line) takes() (d time.Duration, losses int) {
-	d = l.delay + upTo(l.rand, l.jitter)
-	for wait := resendAfter; losses < 6 && l.loss > 0 && l.rand.Float64() < l.loss; losses++ {
+// latency returns a random transit time for a frame sent now, including retransmissions, and the number of
+// lost transmissions.
+func (l *link) latency() (d time.Duration, losses int) {
+	d = l.delay + randomUpTo(l.rand, l.jitter)
+	for wait := initialRTO; losses < 6 && l.loss > 0 && l.rand.Float64() < l.loss; losses++ {
 		d += wait
 		wait *= 2
 	}
 	return d, losses
 }
 
-// Crosses reports whether a frame sent now would get there.
-func (n *network) Crosses(from, to string) bool { return from == to || !n.line(from, to).cut }
+// Reachable reports whether a frame sent now would arrive.
+func (n *network) Reachable(from, to string) bool { return from == to || !n.link(from, to).cut }
 
-// Cut stops a direction. Nobody is told; what is sent waits.
-func (n *network) Cut(from, to string) { n.line(from, to).cut = true }
+// Cut silently blocks one direction. Sent frames are buffered.
+func (n *network) Cut(from, to string) { n.link(from, to).cut = true }
 
-// Mend lets a direction carry again, and with it what waits there. Delay, jitter
-// and loss are as they were at first.
-func (n *network) Mend(from, to string) {
-	l := n.line(from, to)
-	l.cut, l.delay, l.jitter, l.loss = false, lineDelay, lineJitter, 0
-	for _, s := range slices.Clone(n.open) {
+// Heal unblocks one direction and delivers its buffered frames. It also resets delay, jitter and loss.
+func (n *network) Heal(from, to string) {
+	l := n.link(from, to)
+	l.cut, l.delay, l.jitter, l.loss = false, linkDelay, linkJitter, 0
+	for _, s := range slices.Clone(n.openStreams) {
 		for _, e := range s.ends {
 			if e.node == from && e.peer().node == to {
-				e.release()
+				e.resendBlocked()
 			}
 		}
 	}
 }
 
-// Reset breaks the streams between two nodes: the end at a learns it at once,
-// the other when the news has crossed, after what is under way.
+// Reset closes the streams between two nodes. Node a notices immediately. Node b notices after it has
+// received the frames in flight.
 func (n *network) Reset(a, b string) {
-	n.each(a, b, func(e *end) {
+	n.forEachEndpoint(a, b, func(e *endpoint) {
 		e.close()
-		e.tell("connection reset")
+		e.notifyClosed("connection reset")
 	})
 }
 
-// Forget breaks the streams between two nodes at a alone: b goes on sending into
-// nothing.
-func (n *network) Forget(a, b string) {
-	n.each(a, b, func(e *end) {
+// HalfOpen closes the streams between two nodes at a only. Node b does not notice, and its frames are
+// discarded.
+func (n *network) HalfOpen(a, b string) {
+	n.forEachEndpoint(a, b, func(e *endpoint) {
 		e.drop()
-		e.tell("connection reset")
+		e.notifyClosed("connection reset")
 	})
 }
 
-// Vanish ends all streams of a node that has died without a word, and what it
-// listened with. If the machine lives on, it answers for the process: its peers
-// learn it when they next send.
-func (n *network) Vanish(node string, machineLives bool) {
-	delete(n.port, node)
-	for _, s := range slices.Clone(n.open) {
+// DropNode closes the streams and the listener of a crashed node. If the machine is still up, the peers
+// see the connections close. Otherwise they are not notified.
+func (n *network) DropNode(node string, machineUp bool) {
+	delete(n.listeners, node)
+	for _, s := range slices.Clone(n.openStreams) {
 		for _, e := range s.ends {
 			switch {
 			case e.node != node || !e.open:
-			case machineLives:
+			case machineUp:
 				e.close()
 			default:
 				e.drop()
@@ -129,8 +126,8 @@ func (n *network) Vanish(node string, machineLives bool) {
 	}
 }
 
-func (n *network) each(a, b string, do func(*end)) {
-	for _, s := range slices.Clone(n.open) {
+func (n *network) forEachEndpoint(a, b string, do func(*endpoint)) {
+	for _, s := range slices.Clone(n.openStreams) {
 		for _, e := range s.ends {
 			if e.node == a && e.peer().node == b && e.open {
 				do(e)
@@ -139,32 +136,31 @@ func (n *network) each(a, b string, do func(*end)) {
 	}
 }
 
-// Listen has take called with each stream dialled to the node.
-func (n *network) Listen(node string, take listener) { n.port[node] = take }
+// Listen calls accept with each incoming stream of the node.
+func (n *network) Listen(node string, accept listener) { n.listeners[node] = accept }
 
-// Dial opens a stream. done is called once, with an end or the reason why there
-// is none.
-func (n *network) Dial(from, to string, done func(*end, error)) {
-	out, back := n.line(from, to), n.line(to, from)
+// Dial opens a stream and calls done once, with an endpoint or an error.
+func (n *network) Dial(from, to string, done func(*endpoint, error)) {
+	out, back := n.link(from, to), n.link(to, from)
 	if out.cut || back.cut {
-		n.agenda.After(dialPatience, func() { done(nil, fmt.Errorf("dial %s: nobody answers", to)) })
+		n.scheduler.After(unansweredDialTimeout, func() { done(nil, fmt.Errorf("dial %s: timed out", to)) })
 		return
 	}
-	there, _ := out.takes()
-	here, _ := back.takes()
-	n.agenda.After(there+here, func() {
-		take := n.port[to]
-		if take == nil {
+	outDelay, _ := out.latency()
+	backDelay, _ := back.latency()
+	n.scheduler.After(outDelay+backDelay, func() {
+		accept := n.listeners[to]
+		if accept == nil {
 			done(nil, fmt.Errorf("dial %s: connection refused", to))
 			return
 		}
-		n.count++
-		s := &stream{network: n, number: n.count}
+		n.streamCount++
+		s := &stream{network: n, number: n.streamCount}
 		for i, node := range []string{from, to} {
-			s.ends[i] = &end{stream: s, side: i, node: node, open: true}
+			s.ends[i] = &endpoint{stream: s, side: i, node: node, open: true}
 		}
-		n.open = append(n.open, s)
-		take(from, s.ends[1])
+		n.openStreams = append(n.openStreams, s)
+		accept(from, s.ends[1])
 		done(s.ends[0], nil)
 	})
 }
@@ -173,126 +169,126 @@ func (n *network) Dial(from, to string, done func(*end, error)) {
 type stream struct {
 	network *network
 	number  int
-	ends    [2]*end
+	ends    [2]*endpoint
 }
 
-// An end is a node's side of a stream. Whoever takes it sets Hear and Ended.
-type end struct {
+// An endpoint is one node's side of a stream. Its owner sets OnFrame and OnClose.
+type endpoint struct {
 	stream *stream
 	side   int
 	node   string
 	open   bool
 
-	Hear  func(syncproto.Frame) // a frame has come
-	Ended func(error)           // the stream has ended; nothing comes after
+	OnFrame func(syncproto.Frame) // called for each received frame
+	OnClose func(error)           // called last, when the stream has ended
 
-	queue []parcel      // sent and not arrived, in order
-	last  time.Duration // when the newest of it arrives, if nothing holds it up
+	queue       []packet      // frames in flight, in order
+	lastArrival time.Duration // arrival time of the latest frame, unless the link is cut
 }
 
-// A parcel is an encoded frame, or the end of the stream if it has no bytes.
-type parcel struct {
+// A packet is an encoded frame, or the end of the stream if it has no bytes.
+type packet struct {
 	at    time.Duration // when it arrives
 	bytes []byte
 }
 
-func (e *end) peer() *end { return e.stream.ends[1-e.side] }
+func (e *endpoint) peer() *endpoint { return e.stream.ends[1-e.side] }
 
-// Send puts frames on their way. A closed end sends nothing. The frames are
-// encoded here and decoded at the peer. It fails if a frame cannot be encoded.
-func (e *end) Send(frames ...syncproto.Frame) error {
+// Send encodes and sends frames, which the peer decodes. A closed endpoint sends nothing. Send fails if a
+// frame cannot be encoded.
+func (e *endpoint) Send(frames ...syncproto.Frame) error {
 	for _, f := range frames {
 		b, err := syncproto.AppendFrame(nil, f)
 		if err != nil {
 			return fmt.Errorf("send to %s: %w", e.peer().node, err)
 		}
 		if e.open {
-			e.stream.network.sent++
-			e.ship(b)
+			e.stream.network.framesSent++
+			e.enqueue(b)
 		}
 	}
 	return nil
 }
 
-// Close ends the stream: the peer learns it after all that was sent before.
-func (e *end) Close() {
+// Close ends the stream. The peer notices after it has received all earlier frames.
+func (e *endpoint) Close() {
 	if e.open {
 		e.close()
 	}
 }
 
-func (e *end) close() {
-	e.ship(nil)
+func (e *endpoint) close() {
+	e.enqueue(nil)
 	e.drop()
 }
 
-// drop forgets the stream on this side only.
-func (e *end) drop() {
+// drop closes this side of the stream without notifying the peer.
+func (e *endpoint) drop() {
 	e.open = false
 	s := e.stream
 	if !e.peer().open {
-		s.network.open = slices.DeleteFunc(s.network.open, func(o *stream) bool { return o == s })
+		s.network.openStreams = slices.DeleteFunc(s.network.openStreams, func(o *stream) bool { return o == s })
 	}
 }
 
-func (e *end) tell(why string) {
-	if e.Ended != nil {
-		e.stream.network.agenda.After(0, func() { e.Ended(fmt.Errorf("%s: %s", e.peer().node, why)) })
+func (e *endpoint) notifyClosed(reason string) {
+	if e.OnClose != nil {
+		e.stream.network.scheduler.After(0, func() { e.OnClose(fmt.Errorf("%s: %s", e.peer().node, reason)) })
 	}
 }
 
-// ship puts a frame under way, behind those before it.
-func (e *end) ship(frame []byte) {
-	e.queue = append(e.queue, parcel{e.arrival(), frame})
-	e.await()
+// enqueue schedules a frame for delivery after all earlier ones.
+func (e *endpoint) enqueue(frame []byte) {
+	e.queue = append(e.queue, packet{e.drawArrivalTime(), frame})
+	e.scheduleArrival()
 }
 
-// arrival returns when what leaves now arrives.
-func (e *end) arrival() time.Duration {
+// drawArrivalTime picks the arrival time of a frame sent now, which is never before that of an earlier
+// frame.
+func (e *endpoint) drawArrivalTime() time.Duration {
 	n := e.stream.network
-	d, losses := n.line(e.node, e.peer().node).takes()
-	n.lost += losses
-	e.last = max(e.last, n.agenda.now+d)
-	return e.last
+	d, losses := n.link(e.node, e.peer().node).latency()
+	n.retransmissions += losses
+	e.lastArrival = max(e.lastArrival, n.scheduler.now+d)
+	return e.lastArrival
 }
 
-func (e *end) await() { e.stream.network.agenda.At(e.last, e.arrive) }
+func (e *endpoint) scheduleArrival() { e.stream.network.scheduler.At(e.lastArrival, e.deliverDue) }
 
-// release puts under way again what a cut has held.
-func (e *end) release() {
+// resendBlocked reschedules the frames that a cut has blocked.
+func (e *endpoint) resendBlocked() {
 	for i := range e.queue {
-		e.queue[i].at = e.arrival()
-		e.await()
+		e.queue[i].at = e.drawArrivalTime()
+		e.scheduleArrival()
 	}
 }
 
-// arrive hands the peer what has come by now, unless the line is cut: then it
-// has not been acknowledged, and waits.
-func (e *end) arrive() {
+// deliverDue delivers the frames that are due. If the link is cut, they stay queued.
+func (e *endpoint) deliverDue() {
 	n := e.stream.network
-	for len(e.queue) > 0 && e.queue[0].at <= n.agenda.now && !n.line(e.node, e.peer().node).cut {
+	for len(e.queue) > 0 && e.queue[0].at <= n.scheduler.now && !n.link(e.node, e.peer().node).cut {
 		p := e.queue[0]
 		e.queue = e.queue[1:]
-		e.hand(p.bytes)
+		e.deliver(p.bytes)
 	}
 }
 
-func (e *end) hand(frame []byte) {
+func (e *endpoint) deliver(frame []byte) {
 	n, to := e.stream.network, e.peer()
 	if !to.open {
 		return
 	}
 	if frame == nil {
 		to.drop()
-		to.tell("the peer has closed the connection")
+		to.notifyClosed("the peer has closed the connection")
 		return
 	}
 	f, err := syncproto.DecodeFrame(frame)
 	if err != nil {
 		panic(fmt.Sprintf("sim: a frame from %s to %s does not decode: %v", e.node, to.node, err))
 	}
-	n.trace.Note(n.agenda.now, to.node, "hears %s of %s on %d: %s", f.Kind(), e.node, e.stream.number, describe(f))
-	if to.Hear != nil {
-		to.Hear(f)
+	n.trace.Addf(n.scheduler.now, to.node, "receives %s from %s on %d: %s", f.Kind(), e.node, e.stream.number, describeFrame(f))
+	if to.OnFrame != nil {
+		to.OnFrame(f)
 	}
 }

@@ -11,18 +11,18 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// A netBench is two nodes, a and b, with a stream between them.
-type netBench struct {
+// A netFixture is two nodes, a and b, with a stream between them.
+type netFixture struct {
 	*network
-	a, b *end
+	a, b *endpoint
 	got  []string
 }
 
-func newNetBench(t *testing.T, seed uint64) *netBench {
+func newNetFixture(t *testing.T, seed uint64) *netFixture {
 	t.Helper()
-	b := &netBench{network: newNetwork(&agenda{}, newDice(seed), newTrace(nil))}
-	b.Listen("b", func(_ string, e *end) { b.b = e; b.watch(e) })
-	b.Dial("a", "b", func(e *end, err error) {
+	b := &netFixture{network: newNetwork(&scheduler{}, newRNGSet(seed), newTrace(nil))}
+	b.Listen("b", func(_ string, e *endpoint) { b.b = e; b.watch(e) })
+	b.Dial("a", "b", func(e *endpoint, err error) {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -31,24 +31,24 @@ func newNetBench(t *testing.T, seed uint64) *netBench {
 	})
 	b.run(time.Second)
 	if b.a == nil || b.b == nil {
-		t.Fatal("no stream came about")
+		t.Fatal("the stream was not established")
 	}
 	return b
 }
 
-func (b *netBench) run(d time.Duration) {
-	for until := b.agenda.now + d; b.agenda.Next(until); {
+func (b *netFixture) run(d time.Duration) {
+	for until := b.scheduler.now + d; b.scheduler.RunNext(until); {
 	}
 }
 
-func (b *netBench) watch(e *end) {
-	e.Hear = func(f syncproto.Frame) {
+func (b *netFixture) watch(e *endpoint) {
+	e.OnFrame = func(f syncproto.Frame) {
 		b.got = append(b.got, fmt.Sprintf("%s %d", e.node, f.(*syncproto.Pushed).Seq))
 	}
-	e.Ended = func(error) { b.got = append(b.got, e.node+" ended") }
+	e.OnClose = func(error) { b.got = append(b.got, e.node+" ended") }
 }
 
-func (b *netBench) send(t *testing.T, e *end, seqs ...crm.Seq) {
+func (b *netFixture) send(t *testing.T, e *endpoint, seqs ...crm.Seq) {
 	t.Helper()
 	for _, s := range seqs {
 		if err := e.Send(&syncproto.Pushed{Seq: s}); err != nil {
@@ -57,7 +57,7 @@ func (b *netBench) send(t *testing.T, e *end, seqs ...crm.Seq) {
 	}
 }
 
-func (b *netBench) want(t *testing.T, want ...string) {
+func (b *netFixture) want(t *testing.T, want ...string) {
 	t.Helper()
 	if !slices.Equal(b.got, want) {
 		t.Errorf("got %q, want %q", b.got, want)
@@ -66,8 +66,8 @@ func (b *netBench) want(t *testing.T, want ...string) {
 }
 
 func TestStream_KeepsOrderOverLossAndJitter(t *testing.T) {
-	b := newNetBench(t, 1)
-	l := b.line("a", "b")
+	b := newNetFixture(t, 1)
+	l := b.link("a", "b")
 	l.loss, l.jitter = 0.3, 200*time.Millisecond
 	var want []string
 	for i := range crm.Seq(50) {
@@ -76,93 +76,93 @@ func TestStream_KeepsOrderOverLossAndJitter(t *testing.T) {
 	}
 	b.run(time.Hour)
 	b.want(t, want...)
-	if b.lost == 0 {
+	if b.retransmissions == 0 {
 		t.Error("nothing was lost at 30 % loss")
 	}
 }
 
-func TestStream_CutHoldsBothWhatWaitsAndWhatIsUnderWay(t *testing.T) {
-	b := newNetBench(t, 1)
+func TestStream_CutBuffersNewAndInFlightFrames(t *testing.T) {
+	b := newNetFixture(t, 1)
 	b.send(t, b.a, 1)
 	b.Cut("a", "b")
 	b.send(t, b.a, 2)
 	b.send(t, b.b, 9)
 	b.run(time.Minute)
 	b.want(t, "a 9")
-	b.Mend("a", "b")
+	b.Heal("a", "b")
 	b.run(time.Minute)
 	b.want(t, "b 1", "b 2")
 }
 
-func TestStream_CloseComesAfterWhatWasSent(t *testing.T) {
-	b := newNetBench(t, 1)
+func TestStream_CloseArrivesAfterSentFrames(t *testing.T) {
+	b := newNetFixture(t, 1)
 	b.send(t, b.a, 1, 2)
 	b.a.Close()
 	b.send(t, b.a, 3)
 	b.run(time.Minute)
 	b.want(t, "b 1", "b 2", "b ended")
-	if len(b.open) != 0 {
-		t.Errorf("%d streams are left open", len(b.open))
+	if len(b.openStreams) != 0 {
+		t.Errorf("%d streams are left open", len(b.openStreams))
 	}
 }
 
-func TestNetwork_ResetDeliversWhatIsUnderWayLate(t *testing.T) {
-	b := newNetBench(t, 1)
+func TestNetwork_ResetStillDeliversInFlightFrames(t *testing.T) {
+	b := newNetFixture(t, 1)
 	b.Cut("a", "b")
 	b.send(t, b.a, 1)
 	b.Reset("a", "b")
 	b.run(time.Minute)
 	b.want(t, "a ended")
-	b.Mend("a", "b")
+	b.Heal("a", "b")
 	b.run(time.Minute)
 	b.want(t, "b 1", "b ended")
 }
 
-func TestNetwork_ForgetLeavesTheOtherEndOpen(t *testing.T) {
-	b := newNetBench(t, 1)
-	b.Forget("a", "b")
+func TestNetwork_HalfOpenLeavesPeerOpen(t *testing.T) {
+	b := newNetFixture(t, 1)
+	b.HalfOpen("a", "b")
 	b.run(time.Minute)
 	b.want(t, "a ended")
 	b.send(t, b.b, 1)
 	b.run(time.Minute)
 	b.want(t)
 	if !b.b.open {
-		t.Error("b noticed")
+		t.Error("the stream is closed at b, want half-open")
 	}
 }
 
-func TestNetwork_Vanish(t *testing.T) {
-	for _, machineLives := range []bool{false, true} {
-		b := newNetBench(t, 1)
-		b.Vanish("b", machineLives)
+func TestNetwork_DropNode(t *testing.T) {
+	for _, machineUp := range []bool{false, true} {
+		b := newNetFixture(t, 1)
+		b.DropNode("b", machineUp)
 		b.run(time.Minute)
-		if machineLives {
+		if machineUp {
 			b.want(t, "a ended")
 		} else {
 			b.want(t)
 		}
-		var refused error
-		b.Dial("a", "b", func(_ *end, err error) { refused = err })
+		var dialErr error
+		b.Dial("a", "b", func(_ *endpoint, err error) { dialErr = err })
 		b.run(time.Minute)
-		if refused == nil || !strings.Contains(refused.Error(), "refused") {
-			t.Errorf("a dial of a dead node ends in %v", refused)
+		if dialErr == nil || !strings.Contains(dialErr.Error(), "refused") {
+			t.Errorf("dialing a crashed node returned %v, want connection refused", dialErr)
 		}
 	}
 }
 
-func TestNetwork_DialOverACutTakesItsTime(t *testing.T) {
-	b := newNetBench(t, 1)
+func TestNetwork_DialOverCutLinkTimesOut(t *testing.T) {
+	b := newNetFixture(t, 1)
 	b.Cut("b", "a")
-	start := b.agenda.now
+	start := b.scheduler.now
 	var at time.Duration
-	b.Dial("a", "b", func(_ *end, err error) {
+	b.Dial("a", "b", func(_ *endpoint, err error) {
 		if err == nil {
-			t.Error("a dial crossed a cut")
+			t.Error("dial over a cut link succeeded, want a timeout")
 		}
-		at = b.agenda.now
+		at = b.scheduler.now
 	})
 	b.run(time.Minute)
-	if at-start != dialPatience {
-		t.Errorf("given up after %v, want %v", at-start, dialPatience)
+	if at-start != unansweredDialTimeout {
+		t.Errorf("timed out after %v, want %v", at-start, unansweredDialTimeout)
 	}
 }

@@ -15,10 +15,9 @@ import (
 // epoch is when a run begins, by the masters' clocks.
 var epoch = time.Date(2026, 3, 2, 8, 0, 0, 0, time.UTC)
 
-// A node is what masters and replicas have in common: a process that lives and
-// dies, a directory, a clock.
+// A node holds the state common to masters and replicas: a process, a directory and a clock.
 type node struct {
-	w    *world
+	sim  *simulation
 	name string
 	id   crm.NodeID
 	site string
@@ -26,81 +25,83 @@ type node struct {
 	dir  string
 	disk *disk
 
-	up    bool
-	life  int           // counts its processes: what an earlier one had in mind is void
-	busy  time.Duration // until when it is stopped, as by a stalled disk
-	ahead time.Duration // of its clock
-	setAt time.Duration // when the clock was last set, or goes again
-	down  string        // why its process ended
+	up           bool
+	generation   int           // process generation; callbacks of earlier generations are dropped
+	blockedUntil time.Duration // the process is blocked until this time, for example by a stalled disk
+	clockOffset  time.Duration // offset from virtual time
+	clockSetAt   time.Duration // when the clock was last set, or when a stopped clock resumes
+	stopReason   string        // why its process ended
 }
 
-// now is what the node's clock shows.
-func (n *node) now() time.Time { return epoch.Add(max(n.w.agenda.now, n.setAt) + n.ahead) }
+// now returns the time on the node's clock.
+func (n *node) now() time.Time {
+	return epoch.Add(max(n.sim.scheduler.now, n.clockSetAt) + n.clockOffset)
+}
 
-// stopClock has the clock show one instant for d, and go on behind by d.
+// stopClock stops the clock for d. It then resumes, behind by d.
 func (n *node) stopClock(d time.Duration) {
-	if n.setAt <= n.w.agenda.now {
-		n.setAt = n.w.agenda.now + d
-		n.ahead -= d
+	if n.clockSetAt <= n.sim.scheduler.now {
+		n.clockSetAt = n.sim.scheduler.now + d
+		n.clockOffset -= d
 	}
 }
 
-// setClock sets the clock ahead of the others by d. Instants of the simulator
-// have no monotonic part, as those of a process do, so a clock is set back by
-// more than a little only while the process is down.
+// setClock sets the clock offset to d. Simulated times have no monotonic clock reading, unlike those of a
+// real process. To step back by more than 5 seconds, it therefore kills the process first and restarts it
+// afterward.
 func (n *node) setClock(d time.Duration) {
-	if n.setAt > n.w.agenda.now {
-		return // it stands
+	if n.clockSetAt > n.sim.scheduler.now {
+		return // the clock is stopped
 	}
-	back := n.up && n.ahead-d > 5*time.Second
-	if back {
-		n.w.crash(n, "a kill, to set its clock back", true)
+	needsRestart := n.up && n.clockOffset-d > 5*time.Second
+	if needsRestart {
+		n.sim.crash(n, "a kill, to set its clock back", true)
 	}
-	n.ahead, n.setAt = d, n.w.agenda.now
-	if back {
-		n.w.start(n)
+	n.clockOffset, n.clockSetAt = d, n.sim.scheduler.now
+	if needsRestart {
+		n.sim.start(n)
 	}
 }
 
 func (n *node) jitter(bound time.Duration) time.Duration {
-	return upTo(n.w.dice.For("jitter "+n.name), bound-1)
+	return randomUpTo(n.sim.rngs.For("jitter "+n.name), bound-1)
 }
 
-// identity is what the node's certificate says.
+// identity returns the identity in the node's certificate.
 func (n *node) identity() auth.Identity {
-	return auth.Identity{Cluster: cluster, Role: n.role, Site: n.site, Node: uint32(n.id)}
+	return auth.Identity{Cluster: clusterName, Role: n.role, Site: n.site, Node: uint32(n.id)}
 }
 
-// note adds an event of the node to the Trace.
-func (n *node) note(format string, args ...any) {
-	n.w.trace.Note(n.w.agenda.now, n.name, format, args...)
+// tracef adds an event of the node to the Trace.
+func (n *node) tracef(format string, args ...any) {
+	n.sim.trace.Addf(n.sim.scheduler.now, n.name, format, args...)
 }
 
-// after has the process do something later, if it still lives then.
+// after schedules do, which is dropped if the process has ended by then.
 func (n *node) after(d time.Duration, do func()) {
-	life := n.life
-	n.w.agenda.After(d, func() { n.resume(life, do) })
+	generation := n.generation
+	n.sim.scheduler.After(d, func() { n.runWhenReady(generation, do) })
 }
 
-// resume has the process of that life do something, now or when it is no longer
-// stopped.
-func (n *node) resume(life int, do func()) {
+// runWhenReady runs do now, or when the process is no longer blocked. It drops do if the given process
+// generation has ended.
+func (n *node) runWhenReady(generation int, do func()) {
 	switch {
-	case !n.up || n.life != life:
-	case n.busy > n.w.agenda.now:
-		n.w.agenda.At(n.busy, func() { n.resume(life, do) })
+	case !n.up || n.generation != generation:
+	case n.blockedUntil > n.sim.scheduler.now:
+		n.sim.scheduler.At(n.blockedUntil, func() { n.runWhenReady(generation, do) })
 	default:
 		n.run(do)
 	}
 }
 
-// run calls do, in which the power may fail.
+// run calls do and turns a powerCut panic into a crash of the node.
 func (n *node) run(do func()) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
 		case powerCut:
-			n.w.crash(n, r.why, r.kill)
+			n.sim.crash(n, r.reason, r.kill)
 		default:
 			panic(r)
 		}
@@ -108,28 +109,28 @@ func (n *node) run(do func()) {
 	do()
 }
 
-// options are those of the node's files. A file of the simulator is small, so
-// little address space is mapped.
-func (n *node) options() store.Options {
-	return store.Options{InitialMmap: 8 << 20, Disk: n.disk.hooks(), Logger: n.w.logger(n.name)}
+// storeOptions returns the node's store options. Simulated files are small, so the initial mmap is small
+// too.
+func (n *node) storeOptions() store.Options {
+	return store.Options{InitialMmap: 8 << 20, Disk: n.disk.hooks(), Logger: n.sim.logger(n.name)}
 }
 
-// logger returns what a node logs to: nothing, unless the run is watched.
-func (w *world) logger(name string) *slog.Logger {
-	if w.opts.Log == nil {
+// logger returns a node's logger, which discards everything unless Options.Log is set.
+func (sim *simulation) logger(name string) *slog.Logger {
+	if sim.opts.Log == nil {
 		return slog.New(slog.DiscardHandler)
 	}
-	strip := func(_ []string, a slog.Attr) slog.Attr {
+	replaceTime := func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
-			return slog.String("at", fmt.Sprintf("%.6f", w.agenda.now.Seconds()))
+			return slog.String("at", fmt.Sprintf("%.6f", sim.scheduler.now.Seconds()))
 		}
 		return a
 	}
-	return slog.New(slog.NewTextHandler(w.opts.Log, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: strip})).With("at_node", name)
+	return slog.New(slog.NewTextHandler(sim.opts.Log, &slog.HandlerOptions{Level: slog.LevelDebug, ReplaceAttr: replaceTime})).With("at_node", name)
 }
 
-// size is what the node's files take, in bytes.
-func (n *node) size() (total int64) {
+// diskUsage returns the total size of the node's files in bytes.
+func (n *node) diskUsage() (total int64) {
 	entries, err := os.ReadDir(n.dir)
 	if err != nil {
 		return 0

@@ -7,137 +7,137 @@ import (
 	"time"
 )
 
-// A Result is what came of a run.
+// A Result is the result of a run.
 type Result struct {
-	Script  *Script
-	Hash    string         // of the Trace
-	Events  int            // of the Trace
-	Frames  int            // carried
-	Acked   int            // edits acknowledged
-	Counts  map[string]int // what happened, by kind
-	Virtual time.Duration
-	History *History
-	Err     error // the first promise that was broken; nil if none was
+	Script      *Script
+	Hash        string         // hash of the trace
+	Events      int            // events in the trace
+	Frames      int            // frames sent
+	Acked       int            // edits acknowledged
+	Counts      map[string]int // event counts, by kind
+	VirtualTime time.Duration
+	History     *History
+	Err         error // the first violation, or nil
 }
 
-// quietAfter is how long after its last step a Script's faults are mended.
-const quietAfter = 5 * time.Second
+// clearFaultsDelay is the time between a script's last step and the clearing of all faults.
+const clearFaultsDelay = 5 * time.Second
 
-// Play plays a Script on a copy of the Template. The error is that of the
-// machine it runs on; what the cluster does wrong is in the Result.
+// Play runs a script on a copy of the template. The error reports problems of the harness or the host.
+// Failures of the cluster are in the Result.
 func (t *Template) Play(s *Script, o Options) (*Result, error) {
-	if s.Masters != t.plan.masters || s.Replicas != t.plan.replicas {
-		return nil, fmt.Errorf("the script is for %d masters and %d replicas and the template has %d and %d", s.Masters, s.Replicas, t.plan.masters, t.plan.replicas)
+	if s.Masters != t.size.masters || s.Replicas != t.size.replicas {
+		return nil, fmt.Errorf("the script is for %d masters and %d replicas and the template has %d and %d", s.Masters, s.Replicas, t.size.masters, t.size.replicas)
 	}
-	w, err := t.world(s.Seed, o)
+	sim, err := t.newSimulation(s.Seed, o)
 	if err != nil {
 		return nil, err
 	}
-	w.play(s)
-	r := &Result{Script: s, Hash: w.trace.Hash(), Events: w.trace.Events, Frames: w.net.sent, Acked: w.acked, Counts: w.counts, Virtual: w.agenda.now,
-		History: w.record, Err: w.failed}
-	return r, w.finish()
+	sim.play(s)
+	r := &Result{Script: s, Hash: sim.trace.Hash(), Events: sim.trace.Events, Frames: sim.net.framesSent, Acked: sim.ackedCount, Counts: sim.counts, VirtualTime: sim.scheduler.now,
+		History: sim.history, Err: sim.failure}
+	return r, sim.finish()
 }
 
-// play does what the Script says, mends all faults, and looks at what came of it.
-func (w *world) play(s *Script) {
-	defer w.caught()
-	for _, n := range w.nodes() {
-		w.start(n)
+// play runs the script, clears all faults and checks the invariants.
+func (sim *simulation) play(s *Script) {
+	defer sim.recoverPanic()
+	for _, n := range sim.nodes() {
+		sim.start(n)
 	}
-	w.ledger.Elect(w.masters[0])
+	sim.raftLog.Elect(sim.masters[0])
 	end := time.Duration(0)
 	for _, step := range s.Steps {
-		w.agenda.At(step.At, func() { w.step(step) })
+		sim.scheduler.At(step.At, func() { sim.step(step) })
 		end = max(end, step.At)
 	}
-	w.run(end + quietAfter)
-	if w.failed != nil {
+	sim.run(end + clearFaultsDelay)
+	if sim.failure != nil {
 		return
 	}
-	w.quiet()
-	if w.settle(settleWait) {
-		w.record.Settled = w.agenda.now
+	sim.clearFaults()
+	if sim.converge(convergeTimeout) {
+		sim.history.ConvergedAt = sim.scheduler.now
 	} else {
-		w.record.Unsettled = w.unsettled()
+		sim.history.Divergence = sim.divergence()
 	}
-	w.inspect()
-	if w.failed == nil {
-		w.failed = errors.Join(Breaches(w.record)...)
+	sim.takeFinalSnapshots()
+	if sim.failure == nil {
+		sim.failure = errors.Join(Violations(sim.history)...)
 	}
 }
 
-// caught makes a panic of the product the end of the run.
-func (w *world) caught() {
+// recoverPanic turns a panic in the product code into a failure of the run.
+func (sim *simulation) recoverPanic() {
 	if r := recover(); r != nil {
-		w.failed = fmt.Errorf("%s: panic: %v\n%s", when(w.agenda.now), r, debug.Stack())
+		sim.failure = fmt.Errorf("%s: panic: %v\n%s", formatTime(sim.scheduler.now), r, debug.Stack())
 	}
 }
 
-// step does one step.
-func (w *world) step(s Step) {
-	if w.failed != nil {
+// step runs one script step.
+func (sim *simulation) step(s Step) {
+	if sim.failure != nil {
 		return
 	}
 	v := verbs[s.Words[0]]
-	if v.fault {
-		w.count("fault " + s.Words[0])
-		w.trace.Note(w.agenda.now, "script", "%v", s.Words)
+	if v.isFault {
+		sim.count("fault " + s.Words[0])
+		sim.trace.Addf(sim.scheduler.now, "script", "%v", s.Words)
 	}
-	if err := v.do(w, s.Words[1:]); err != nil {
-		w.fail("%s: %w", s, err)
+	if err := v.do(sim, s.Words[1:]); err != nil {
+		sim.fail("%s: %w", s, err)
 	}
 }
 
-// tally counts what a run was about.
-func (w *world) tally() {
-	for _, t := range w.record.Timelines {
+// countResults adds the run's decisions, reads and re-bootstraps to the counts.
+func (sim *simulation) countResults() {
+	for _, t := range sim.history.Timelines {
 		for _, d := range t.Decisions {
-			w.count("edit decided: " + d.Outcome.Kind.String())
+			sim.count("edit decided: " + d.Outcome.Kind.String())
 		}
 	}
-	for _, l := range w.record.Looks {
-		if l.Code == "" {
-			w.count("look " + string(l.Demand.Level))
+	for _, read := range sim.history.Reads {
+		if read.Code == "" {
+			sim.count("read " + string(read.Consistency.Level))
 		} else {
-			w.count("look " + string(l.Demand.Level) + " given up: " + string(l.Code))
+			sim.count("read " + string(read.Consistency.Level) + " failed: " + string(read.Code))
 		}
 	}
-	for _, p := range w.record.Positions {
-		if p.Rebased {
-			w.count("other bases fetched anew")
+	for _, p := range sim.history.Positions {
+		if p.BaseEmptied {
+			sim.count("other re-bootstraps")
 		}
 	}
 }
 
-// inspect takes stock of every node at the end.
-func (w *world) inspect() {
-	settled := w.record.Settled != 0 && w.failed == nil
-	for _, m := range w.masters {
-		if m.up && w.failed == nil {
-			if err := m.stock(settled, true); err != nil {
-				w.fail("%w", err)
+// takeFinalSnapshots takes a final snapshot of every node.
+func (sim *simulation) takeFinalSnapshots() {
+	converged := sim.history.ConvergedAt != 0 && sim.failure == nil
+	for _, m := range sim.masters {
+		if m.up && sim.failure == nil {
+			if err := m.snapshot(converged, true); err != nil {
+				sim.fail("%w", err)
 			}
 		}
 	}
-	for _, b := range w.branches {
-		if !b.up || b.retired != "" || w.failed != nil {
+	for _, b := range sim.branches {
+		if !b.up || b.retiredReason != "" || sim.failure != nil {
 			continue
 		}
-		if err := b.take(settled, true); err != nil {
-			w.fail("%w", err)
+		if err := b.snapshot(converged, true); err != nil {
+			sim.fail("%w", err)
 		}
-		if settled {
-			if err := b.purged(); err != nil {
-				w.fail("%w", err)
+		if converged {
+			if err := b.checkPurged(); err != nil {
+				sim.fail("%w", err)
 			}
 		}
 	}
-	if settled {
-		w.answers()
+	if converged {
+		sim.collectOutcomes()
 	}
-	w.tally()
-	for _, n := range w.nodes() {
-		w.record.Usage.Bytes = max(w.record.Usage.Bytes, n.size())
+	sim.countResults()
+	for _, n := range sim.nodes() {
+		sim.history.PeakUsage.Bytes = max(sim.history.PeakUsage.Bytes, n.diskUsage())
 	}
 }

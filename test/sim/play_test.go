@@ -11,13 +11,13 @@ import (
 	"github.com/tradepost-crm/tradepost/replica"
 )
 
-var templates = sync.OnceValues(func() (*Template, error) {
+var sharedTemplate = sync.OnceValues(func() (*Template, error) {
 	dir, err := os.MkdirTemp("", "tradepost-sim-template-")
 	if err != nil {
 		return nil, err
 	}
 	templateDir = dir
-	return Found(dir, 3, 5)
+	return NewTemplate(dir, 3, 5)
 })
 
 var templateDir string
@@ -32,23 +32,23 @@ func TestMain(m *testing.M) {
 
 func mustTemplate(t testing.TB) *Template {
 	t.Helper()
-	tpl, err := templates()
+	tpl, err := sharedTemplate()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return tpl
 }
 
-func TestPlay_Sound(t *testing.T) {
+func TestPlay_WithoutFaults(t *testing.T) {
 	s, err := ParseScript(`seed 1
 1.000 edit r1 1 set account/a0 description
 1.100 edit r1 2 add contact/c0 5
 2.000 edit hq 3 set account/a1 description
-3.000 look r2 local
-3.500 look r1 session
-3.600 look r1 leader
-3.700 look r1 bounded 1000
-4.000 stock r1
+3.000 read r2 local
+3.500 read r1 session
+3.600 read r1 leader
+3.700 read r1 bounded 1000
+4.000 snapshot r1
 `)
 	if err != nil {
 		t.Fatal(err)
@@ -60,11 +60,11 @@ func TestPlay_Sound(t *testing.T) {
 	if r.Err != nil {
 		t.Fatal(r.Err)
 	}
-	t.Log(r.Acked, r.Counts, r.Events, r.Virtual, len(r.History.Looks))
+	t.Log(r.Acked, r.Counts, r.Events, r.VirtualTime, len(r.History.Reads))
 }
 
-// played plays a Script in which nothing may go wrong.
-func played(t *testing.T, script string) *Result {
+// runScript runs a script and fails the test on any violation.
+func runScript(t *testing.T, script string) *Result {
 	t.Helper()
 	s, err := ParseScript(script)
 	if err != nil {
@@ -77,16 +77,16 @@ func played(t *testing.T, script string) *Result {
 	return r
 }
 
-func TestPlay_AFailingDiskEndsAMaster(t *testing.T) {
-	r := played(t, `seed 1
+func TestPlay_DiskFailureHaltsMaster(t *testing.T) {
+	r := runScript(t, `seed 1
 1.000 full m1
 1.500 edit r1 1 set account/a0 description
-9.000 room m1
+9.000 free m1
 10.000 eio m2 master.db
 10.500 edit r1 2 set account/a0 description
 `)
-	if n := r.Counts["death a disk that fails"]; n < 2 || r.Acked != 2 {
-		t.Errorf("%d processes ended and %d edits were acknowledged, want 2 at least and 2: %v", n, r.Acked, r.Counts)
+	if n := r.Counts["crash a disk failure"]; n < 2 || r.Acked != 2 {
+		t.Errorf("got %d crashes and %d acknowledged edits, want at least 2 crashes and 2 edits: %v", n, r.Acked, r.Counts)
 	}
 }
 
@@ -95,9 +95,9 @@ func TestPlay_ACatchUpInPartsIsResumed(t *testing.T) {
 	for i := range 12 {
 		edits += fmt.Sprintf("%d.000 edit hq %d set account/a%d description\n", i+2, i+1, i)
 	}
-	r := played(t, `seed 11
+	r := runScript(t, `seed 11
 1.000 kill r1
-`+edits+`20.000 trap r1 base.db after 0
+`+edits+`20.000 crashpoint r1 base.db after 0
 20.000 start r1
 60.000 start r1
 `)
@@ -106,26 +106,26 @@ func TestPlay_ACatchUpInPartsIsResumed(t *testing.T) {
 	}
 }
 
-func TestPlay_AnErrorThatNoFaultExplains(t *testing.T) {
+func TestPlay_UnexplainedErrorFailsRun(t *testing.T) {
 	for _, tt := range []struct {
-		err  error
-		full bool
-		ends bool
+		err         error
+		full        bool
+		wantFailure bool
 	}{
 		{errors.New("a bug"), false, true},
 		{&crm.Error{Code: crm.CodeDiskFull}, false, true},
 		{&crm.Error{Code: crm.CodeDiskFull}, true, false},
 		{&crm.Error{Code: replica.CodeSilent}, false, false},
 	} {
-		w := newWorld(1, t.TempDir(), Options{})
-		if err := w.add(plan{masters: 1, replicas: 1}); err != nil {
+		w := newSimulation(1, t.TempDir(), Options{})
+		if err := w.addNodes(clusterSize{masters: 1, replicas: 1}); err != nil {
 			t.Fatal(err)
 		}
 		b := w.branches[0]
 		b.disk.full = tt.full
-		b.failed("do its work", tt.err)
-		if (w.failed != nil) != tt.ends {
-			t.Errorf("%v, with a full disk %v: the run ends with %v", tt.err, tt.full, w.failed)
+		b.recordError("do its work", tt.err)
+		if (w.failure != nil) != tt.wantFailure {
+			t.Errorf("error %v, disk full %v: got failure %v, want failure %v", tt.err, tt.full, w.failure, tt.wantFailure)
 		}
 	}
 }

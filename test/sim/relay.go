@@ -15,199 +15,197 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// How a relay does its work, as package replica does.
+// Relay settings, matching package replica.
 const (
-	announcePace   = 10 * time.Second
-	belowPace      = 10 * time.Second
-	relayPatience  = time.Second      // of a handshake that waits for the relay to catch up
-	nearerPace     = 20 * time.Second // between two thoughts of going over to a relay
-	announcedSince = 3                // version of the protocol
+	announceInterval         = 10 * time.Second
+	downstreamReportInterval = 10 * time.Second
+	relayCatchUpTimeout      = time.Second      // how long a handshake waits for the relay to catch up
+	relayCheckInterval       = 20 * time.Second // between checks for a closer relay
 )
 
-// relays has a branch serve others from now on.
-func (w *world) relays(words []string) error {
-	n, err := w.named(words[0])
+// enableRelay turns a branch into a relay.
+func (sim *simulation) enableRelay(words []string) error {
+	n, err := sim.requireNode(words[0])
 	if err != nil {
 		return err
 	}
-	b := w.branchOf(n)
+	b := sim.branchOf(n)
 	if b == nil {
-		return notReplica(n)
+		return notReplicaError(n)
 	}
-	b.relay, w.relayed = true, true
+	b.isRelay, sim.hasRelay = true, true
 	if b.up {
-		w.crash(n, "an administrator, who makes it a relay", true)
-		w.start(n)
+		sim.crash(n, "a restart as a relay", true)
+		sim.start(n)
 	}
 	return nil
 }
 
-// port is what a relay listens at; streams of the network come without it.
-type port struct{ net.Listener }
+// nopListener is a placeholder for a relay's listener. Simulated streams bypass it.
+type nopListener struct{ net.Listener }
 
-func (port) Close() error { return nil }
+func (nopListener) Close() error { return nil }
 
-// relaying is the part of a node's configuration that makes it a relay, nil if it
-// is none.
-func (b *branchNode) relaying() *replica.Relay {
-	if !b.relay {
+// relayConfig returns the node's relay configuration, or nil if it is not a relay.
+func (b *branchNode) relayConfig() *replica.Relay {
+	if !b.isRelay {
 		return nil
 	}
-	return &replica.Relay{Listen: func() (net.Listener, error) { return port{}, nil }, Address: b.w.record.Sites[b.id].Name, TLS: &tls.Config{}, Link: &tls.Config{},
-		PartSize: b.w.parts.size}
+	return &replica.Relay{Listen: func() (net.Listener, error) { return nopListener{}, nil }, Address: b.sim.history.Nodes[b.id].Name, TLS: &tls.Config{}, Link: &tls.Config{},
+		PartSize: b.sim.partLimits.size}
 }
 
-// open begins to serve others.
-func (b *branchNode) open() {
-	if b.serving == nil {
-		b.serving = &server{node: b.node}
+// startRelay starts serving downstream nodes.
+func (b *branchNode) startRelay() {
+	if b.relayServer == nil {
+		b.relayServer = &server{node: b.node}
 	}
-	b.serving.begin(b.rep.Server(), b, func() crm.Rev { return b.rep.Status().Cursor }, relayPatience)
-	b.after(announcePace, b.announce)
-	b.after(belowPace, b.tellAbove)
+	b.relayServer.reset(b.rep.Server(), b, func() crm.Rev { return b.rep.Status().Cursor }, relayCatchUpTimeout)
+	b.after(announceInterval, b.announce)
+	b.after(downstreamReportInterval, b.reportUpstream)
 }
 
-// announce has the node say where it serves others.
+// announce periodically publishes the relay's address.
 func (b *branchNode) announce() {
-	b.after(announcePace, b.announce)
-	done, err := b.rep.Announce(context.Background())
+	b.after(announceInterval, b.announce)
+	announced, err := b.rep.AnnounceRelayAddress(context.Background())
 	if err != nil {
-		b.failed("say where it serves", err)
+		b.recordError("announce its relay address", err)
 	}
-	if done {
-		b.note("says where it serves")
-		b.moved()
-		b.pump()
-	}
-}
-
-// tellAbove passes on how far the nodes below are.
-func (b *branchNode) tellAbove() {
-	b.after(belowPace, b.tellAbove)
-	list := b.rep.Below()
-	b.serving.committed()
-	if to, err := b.way("report"); err == nil && len(list) > 0 {
-		b.serving.post(to, &syncproto.Reports{Reports: list}, func(f syncproto.Frame) { to.passed(b.identity(), f, func(syncproto.Frame) {}) })
+	if announced {
+		b.tracef("announces its relay address")
+		b.recordPosition()
+		b.sendDue()
 	}
 }
 
-// way returns the server that this node is in session with. The error has code
+// reportUpstream periodically forwards the progress of downstream nodes.
+func (b *branchNode) reportUpstream() {
+	b.after(downstreamReportInterval, b.reportUpstream)
+	list := b.rep.DownstreamReports()
+	b.relayServer.notifyCommit()
+	if target, err := b.upstreamServer("report"); err == nil && len(list) > 0 {
+		b.relayServer.post(target, &syncproto.Reports{Reports: list}, func(f syncproto.Frame) { target.serveRelay(b.identity(), f, func(syncproto.Frame) {}) })
+	}
+}
+
+// upstreamServer returns the server that this node is connected to. If there is none, the error has code
 // no_leader.
-func (b *branchNode) way(op string) (*server, error) {
-	for _, v := range b.w.servers() {
-		if b.talk != nil && v.name == b.with {
+func (b *branchNode) upstreamServer(op string) (*server, error) {
+	for _, v := range b.sim.servers() {
+		if b.session != nil && v.name == b.upstreamName {
 			return v, nil
 		}
 	}
-	return nil, syncserver.NoLeader(op)
+	return nil, syncserver.NoLeaderError(op)
 }
 
-// servers are those of masters and relays.
-func (w *world) servers() (out []*server) {
-	for _, m := range w.masters {
+// servers returns the servers of all masters and relays.
+func (sim *simulation) servers() (out []*server) {
+	for _, m := range sim.masters {
 		out = append(out, &m.server)
 	}
-	for _, b := range w.branches {
-		if b.serving != nil {
-			out = append(out, b.serving)
+	for _, b := range sim.branches {
+		if b.relayServer != nil {
+			out = append(out, b.relayServer)
 		}
 	}
 	return out
 }
 
-// ask puts a question of a node below to the node above.
-func (b *branchNode) ask(op string, make func(id uint64) syncproto.Frame, then func(reply)) {
-	to, err := b.way(op)
+// askUpstream forwards a downstream node's request upstream.
+func (b *branchNode) askUpstream(op string, buildFrame func(id uint64) syncproto.Frame, callback func(reply)) {
+	target, err := b.upstreamServer(op)
 	if err != nil {
-		then(reply{err: err})
+		callback(reply{err: err})
 		return
 	}
-	b.serving.ask(to, make, func(f syncproto.Frame, then func(syncproto.Frame)) { to.passed(b.identity(), f, then) }, then)
+	b.relayServer.ask(target, buildFrame, func(f syncproto.Frame, callback func(syncproto.Frame)) { target.serveRelay(b.identity(), f, callback) }, callback)
 }
 
-func (b *branchNode) greet(h *syncproto.Hello, then func(syncproto.Frame, error)) {
-	b.ask("connect", func(uint64) syncproto.Frame { return h }, func(r reply) { then(r.f, r.err) })
+func (b *branchNode) handshake(h *syncproto.Hello, callback func(syncproto.Frame, error)) {
+	b.askUpstream("connect", func(uint64) syncproto.Frame { return h }, func(r reply) { callback(r.frame, r.err) })
 }
 
-func (b *branchNode) submit(s syncserver.Submission, then func(syncserver.Reply, error)) {
-	s = b.rep.OnBehalf(s)
-	b.ask("submit edits", func(id uint64) syncproto.Frame { return syncserver.ForwardOf(id, s) }, func(r reply) { forwarded(s, r, then) })
+func (b *branchNode) submit(s syncserver.Submission, callback func(syncserver.Reply, error)) {
+	s = b.rep.PrepareForwardedSubmission(s)
+	b.askUpstream("submit edits", func(id uint64) syncproto.Frame { return syncserver.ToForward(id, s) }, func(r reply) { decodeForwarded(s, r, callback) })
 }
 
-func (b *branchNode) leaderRev(then func(*syncproto.Answer, error)) {
-	b.ask("ask the leader", func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} }, func(r reply) { answered(r, then) })
+func (b *branchNode) leaderRev(callback func(*syncproto.Answer, error)) {
+	b.askUpstream("ask the leader", func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} }, func(r reply) { decodeAnswer(r, callback) })
 }
 
-// passed is what a server does with a relay's question, as syncserver.ServeRelay does.
-func (v *server) passed(relay auth.Identity, f syncproto.Frame, then func(syncproto.Frame)) {
+// serveRelay handles a request forwarded by a relay, as syncserver.ServeRelay does.
+func (v *server) serveRelay(relay auth.Identity, f syncproto.Frame, callback func(syncproto.Frame)) {
 	switch f := f.(type) {
 	case *syncproto.Hello:
-		greeted := func(a syncproto.Frame, err error) {
+		respond := func(a syncproto.Frame, err error) {
 			if err != nil {
 				a = v.srv.Busy(err)
 			}
-			then(a)
+			callback(a)
 		}
-		if err := v.srv.MaySpeak(relay, f.Node); err != nil {
-			greeted(nil, err)
+		if err := v.srv.AuthorizeRelay(relay, f.Node); err != nil {
+			respond(nil, err)
 			return
 		}
-		v.above.greet(f, greeted)
+		v.upstream.handshake(f, respond)
 	case *syncproto.Forward:
-		s, err := syncserver.SubmissionOf(f)
+		s, err := syncserver.SubmissionFromForward(f)
 		if err == nil {
-			err = v.srv.MaySpeak(relay, s.Node)
+			err = v.srv.AuthorizeRelay(relay, s.Node)
 		}
 		if err != nil {
-			then(syncserver.ForwardedOf(f.ID, syncserver.Reply{}, err))
+			callback(syncserver.ToForwarded(f.ID, syncserver.Reply{}, err))
 			return
 		}
-		v.above.submit(s, func(r syncserver.Reply, err error) { then(syncserver.ForwardedOf(f.ID, r, err)) })
+		v.upstream.submit(s, func(r syncserver.Reply, err error) { callback(syncserver.ToForwarded(f.ID, r, err)) })
 	case *syncproto.Ask:
-		v.above.leaderRev(func(a *syncproto.Answer, err error) { then(syncserver.AnswerTo(f, a, err)) })
+		v.upstream.leaderRev(func(a *syncproto.Answer, err error) { callback(syncserver.AnswerTo(f, a, err)) })
 	case *syncproto.Reports:
-		m := v.w.masterOf(v.node)
+		m := v.sim.masterOf(v.node)
 		for _, r := range f.Reports {
-			if m != nil && v.srv.MaySpeak(relay, r.Node) == nil {
-				m.reported(r.Node, r.Cursor, r.LowBase, r.SeenMillis)
+			if m != nil && v.srv.AuthorizeRelay(relay, r.Node) == nil {
+				m.bufferReport(r.Node, r.Cursor, r.MinPendingSeenRev, r.SeenMillis)
 			}
 		}
 	}
 }
 
-// relaysFor returns the relays that may serve the node, by its own base.
-func (b *branchNode) relaysFor() (out []string) {
-	if !b.w.relayed {
+// candidateRelays returns the relays that can serve the node, according to its own base.
+func (b *branchNode) candidateRelays() (out []string) {
+	if !b.sim.hasRelay {
 		return nil
 	}
 	_, base := b.rep.Files()
 	err := base.View(func(tx *store.Tx) error {
-		ros, err := b.rosters.At(tx)
+		membership, err := b.membership.At(tx)
 		if err != nil {
 			return err
 		}
-		for _, host := range ros.Hosts(0, b.id) {
-			if n := b.w.node(host); n != nil && b.w.branchOf(n) != nil {
+		for _, host := range membership.CandidateAddresses(0, b.id) {
+			if n := b.sim.node(host); n != nil && b.sim.branchOf(n) != nil {
 				out = append(out, host)
 			}
 		}
 		return nil
 	})
 	if err != nil {
-		b.failed("read who may serve it", err)
+		b.recordError("list its upstream candidates", err)
 	}
 	return out
 }
 
-// nearer has the node leave a master for a relay now and then, as one does whose
-// relay answers sooner.
-func (b *branchNode) nearer() {
-	b.after(nearerPace, b.nearer)
-	relays := b.relaysFor()
-	if b.talk == nil || len(relays) == 0 || slices.Contains(relays, b.with) || b.w.dice.For("nearer "+b.name).IntN(2) > 0 {
+// preferRelay occasionally switches the node from a master to a relay, as a real replica does when the
+// relay has lower latency.
+func (b *branchNode) preferRelay() {
+	b.after(relayCheckInterval, b.preferRelay)
+	relays := b.candidateRelays()
+	if b.session == nil || len(relays) == 0 || slices.Contains(relays, b.upstreamName) || b.sim.rngs.For("nearer "+b.name).IntN(2) > 0 {
 		return
 	}
-	b.note("goes over to a relay")
-	b.hangUp()
+	b.tracef("switches to a relay")
+	b.disconnect()
 	b.connect()
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// A Script is what is done to a cluster: who asks for what, and what breaks,
-// when. It has a text form, which String writes and ParseScript reads:
+// A Script is a schedule of edits, reads and faults. String writes its text form and ParseScript parses
+// it:
 //
 //	seed 17
 //	masters 3
@@ -17,30 +17,30 @@ import (
 //	0.512 edit r2 1 set account/a3 description
 //	1.100 cut r2 m1
 //
-// A line is an instant in seconds, a verb and its words. The seed decides
-// everything that a Script leaves open, such as how long a frame is under way.
+// Each step is a time in seconds, a verb and its arguments. The seed determines everything that the script
+// leaves open, such as frame latencies.
 type Script struct {
 	Seed     uint64
 	Masters  int
 	Replicas int
-	Steps    []Step // by time
+	Steps    []Step // sorted by time
 }
 
 // A Step is one line of a Script.
 type Step struct {
 	At    time.Duration
-	Words []string // the verb and what it is about
+	Words []string // the verb and its arguments
 }
 
-// String writes the step's line.
+// String formats the step as a line of a script.
 func (s Step) String() string {
 	return fmt.Sprintf("%.3f %s", s.At.Seconds(), strings.Join(s.Words, " "))
 }
 
-// Fault reports whether the step breaks something.
-func (s Step) Fault() bool { return verbs[s.Words[0]].fault }
+// IsFault reports whether the step injects a fault.
+func (s Step) IsFault() bool { return verbs[s.Words[0]].isFault }
 
-// String writes the Script.
+// String formats the script in the syntax of ParseScript.
 func (s *Script) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "seed %d\nmasters %d\nreplicas %d\n", s.Seed, s.Masters, s.Replicas)
@@ -50,8 +50,8 @@ func (s *Script) String() string {
 	return b.String()
 }
 
-// Edits counts the edits asked for.
-func (s *Script) Edits() (n int) {
+// EditCount returns the number of edit steps.
+func (s *Script) EditCount() (n int) {
 	for _, step := range s.Steps {
 		if step.Words[0] == "edit" {
 			n++
@@ -60,13 +60,13 @@ func (s *Script) Edits() (n int) {
 	return n
 }
 
-// ParseScript reads what String wrote. Blank lines and those that begin with #
-// say nothing. Its error names the line.
+// ParseScript parses the output of String. It ignores blank lines and lines that begin with #. An error
+// includes the line number.
 func ParseScript(text string) (*Script, error) {
 	s := &Script{Masters: 3, Replicas: 5}
 	for i, line := range strings.Split(text, "\n") {
 		if words := strings.Fields(line); len(words) > 0 && !strings.HasPrefix(line, "#") {
-			if err := s.read(words); err != nil {
+			if err := s.parseLine(words); err != nil {
 				return nil, fmt.Errorf("line %d: %w", i+1, err)
 			}
 		}
@@ -78,7 +78,7 @@ func ParseScript(text string) (*Script, error) {
 	return s, nil
 }
 
-func (s *Script) read(words []string) (err error) {
+func (s *Script) parseLine(words []string) (err error) {
 	if len(words) == 2 {
 		switch words[0] {
 		case "seed":
@@ -94,22 +94,22 @@ func (s *Script) read(words []string) (err error) {
 	}
 	at, err := strconv.ParseFloat(words[0], 64)
 	if err != nil || at < 0 || len(words) < 2 {
-		return fmt.Errorf("%q: want an instant in seconds and a verb, or seed, masters or replicas and a number", strings.Join(words, " "))
+		return fmt.Errorf("%q: want a time in seconds and a verb, or seed, masters or replicas and a number", strings.Join(words, " "))
 	}
 	step := Step{At: time.Duration(at*1000+0.5) * time.Millisecond, Words: words[1:]}
-	if err := step.check(); err != nil {
+	if err := step.validate(); err != nil {
 		return err
 	}
 	s.Steps = append(s.Steps, step)
 	return nil
 }
 
-func (s Step) check() error {
+func (s Step) validate() error {
 	v, ok := verbs[s.Words[0]]
 	if !ok {
-		return fmt.Errorf("there is no verb %q", s.Words[0])
+		return fmt.Errorf("unknown verb %q", s.Words[0])
 	}
-	if n := len(s.Words) - 1; n < v.least {
+	if n := len(s.Words) - 1; n < v.minArgs {
 		return fmt.Errorf("want %s %s", s.Words[0], v.usage)
 	}
 	return nil

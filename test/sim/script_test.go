@@ -6,34 +6,34 @@ import (
 	"time"
 )
 
-func TestScript_TextIsReadBack(t *testing.T) {
+func TestScript_RoundTrip(t *testing.T) {
 	for seed := range uint64(20) {
 		s := Generate(seed, DefaultSize)
-		again, err := ParseScript("# a comment\n\n" + s.String())
+		reparsed, err := ParseScript("# a comment\n\n" + s.String())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if s.String() != again.String() {
-			t.Fatalf("seed %d is read back otherwise", seed)
+		if s.String() != reparsed.String() {
+			t.Fatalf("seed %d changed in a round trip", seed)
 		}
 	}
 }
 
 func TestParseScript_BadLines(t *testing.T) {
 	for text, want := range map[string]string{
-		"seed x":                 "invalid syntax",
-		"masters 9":              "want 1 to 7",
-		"1.0":                    "want an instant in seconds and a verb",
-		"\nsoon cut r1 m1":       "line 2: \"soon cut r1 m1\"",
-		"1 frobnicate r1":        "there is no verb",
-		"1 trap r1 any torn":     "want trap NODE FILE",
-		"1 edit r1 x set a b":    "is no number of an edit",
-		"1 edit r1 1 sing a b":   "is nothing to ask for",
-		"1 edit r1 1 old=z":      "is no age of a page",
-		"1 look r1":              "want look REPLICA",
-		"1 clock r1 1h":          "no number of milliseconds",
-		"1 log doomed":           "no fate",
-		"1 trap r1 any softly 0": "no way to die",
+		"seed x":                       "invalid syntax",
+		"masters 9":                    "want 1 to 7",
+		"1.0":                          "want a time in seconds and a verb",
+		"\nsoon cut r1 m1":             "line 2: \"soon cut r1 m1\"",
+		"1 frobnicate r1":              "unknown verb",
+		"1 crashpoint r1 any torn":     "want crashpoint NODE FILE",
+		"1 edit r1 x set a b":          "invalid edit number",
+		"1 edit r1 1 sing a b":         "invalid op",
+		"1 edit r1 1 old=z":            "invalid page age",
+		"1 read r1":                    "want read REPLICA",
+		"1 clock r1 1h":                "invalid number of milliseconds",
+		"1 log doomed":                 "unknown proposal fault",
+		"1 crashpoint r1 any softly 0": "unknown crash mode",
 	} {
 		s, err := ParseScript(text)
 		if err == nil {
@@ -45,26 +45,26 @@ func TestParseScript_BadLines(t *testing.T) {
 	}
 }
 
-func TestGenerate_HoldsWhatWasAskedFor(t *testing.T) {
+func TestGenerate_MatchesSizeAndUsesAllVerbs(t *testing.T) {
 	verbsSeen, opsSeen := map[string]int{}, map[string]int{}
 	size := DefaultSize
-	size.Relays, size.Restores = 2, 2
+	size.RelayOneIn, size.RestoreOneIn = 2, 2
 	for seed := range uint64(150) {
 		s := Generate(seed, size)
-		if s.Edits() < size.Edits {
-			t.Errorf("seed %d has %d edits, want %d", seed, s.Edits(), size.Edits)
+		if s.EditCount() < size.Edits {
+			t.Errorf("seed %d has %d edits, want %d", seed, s.EditCount(), size.Edits)
 		}
 		faults := 0
 		for i, step := range s.Steps {
 			verbsSeen[step.Words[0]]++
-			if step.Fault() {
+			if step.IsFault() {
 				faults++
 			}
 			if i > 0 && step.At < s.Steps[i-1].At || step.At > size.Length*3/2 {
 				t.Errorf("seed %d: step %d is at %v", seed, i, step.At)
 			}
 			if step.Words[0] == "edit" {
-				v, err := parseWish(step.Words[2:])
+				v, err := parseEditSpec(step.Words[2:])
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -79,18 +79,18 @@ func TestGenerate_HoldsWhatWasAskedFor(t *testing.T) {
 	}
 	for verb := range verbs {
 		if verbsSeen[verb] == 0 {
-			t.Errorf("no seed says %s", verb)
+			t.Errorf("no seed uses the verb %s", verb)
 		}
 	}
-	for op := range wants {
+	for op := range opVerbs {
 		if opsSeen[op] == 0 {
-			t.Errorf("no seed asks to %s", op)
+			t.Errorf("no seed uses the op %s", op)
 		}
 	}
 }
 
-// TestShrink_KeepsWhatIsNeeded hides a failure behind two steps of many.
-func TestShrink_KeepsWhatIsNeeded(t *testing.T) {
+// The failure depends on two of many steps, and Shrink must keep exactly those.
+func TestShrink_KeepsRequiredSteps(t *testing.T) {
 	s := Generate(3, DefaultSize)
 	needed := []string{s.Steps[40].String(), s.Steps[200].String()}
 	plays := 0
@@ -103,13 +103,13 @@ func TestShrink_KeepsWhatIsNeeded(t *testing.T) {
 		}
 		return errString("at 3s: I05, something")
 	}
-	short, why := Shrink(s, play(s), Effort{Plays: 200, Time: time.Minute}, play)
-	if len(short.Steps) != 2 || why == nil || plays > 201 {
-		t.Errorf("%d steps are left after %d plays: %v", len(short.Steps), plays, short.Steps)
+	shrunk, failure := Shrink(s, play(s), ShrinkBudget{Plays: 200, Time: time.Minute}, play)
+	if len(shrunk.Steps) != 2 || failure == nil || plays > 201 {
+		t.Errorf("%d steps are left after %d plays: %v", len(shrunk.Steps), plays, shrunk.Steps)
 	}
 	other := func(*Script) error { return errString("I06, something else") }
-	if short, _ := Shrink(s, errString("I05, something"), Effort{Plays: 30, Time: time.Minute}, other); len(short.Steps) != len(s.Steps) {
-		t.Errorf("another failure was taken for the one looked for: %d steps", len(short.Steps))
+	if shrunk, _ := Shrink(s, errString("I05, something"), ShrinkBudget{Plays: 30, Time: time.Minute}, other); len(shrunk.Steps) != len(s.Steps) {
+		t.Errorf("Shrink accepted a different failure: %d steps", len(shrunk.Steps))
 	}
 }
 

@@ -12,15 +12,15 @@ import (
 
 var (
 	seed   = flag.Uint64("seed", 1, "first seed of the simulated histories")
-	seeds  = flag.Int("seeds", 10, "how many of them are played")
+	seeds  = flag.Int("seeds", 10, "number of seeds to run")
 	events = flag.Bool("events", false, "print every event of the seeds; use it with one")
-	logs   = flag.Bool("nodelog", false, "print what nodes log; use it with one seed")
+	logs   = flag.Bool("nodelog", false, "print node logs; use it with one seed")
 	shrink = flag.Int("shrink", 3, "how many failing seeds to shrink; each takes minutes")
-	out    = flag.String("out", "", "directory for the scripts of failing seeds; the system's for temporary files if empty")
+	out    = flag.String("out", "", "directory for the scripts of failing seeds; defaults to the system's temporary directory")
 )
 
-// TestSeeds plays histories and prints what they came to. A failing one is
-// shortened and written to a file, which can be put into testdata/seeds.
+// TestSeeds runs random histories and prints a summary. A failing script is shrunk and written to a file
+// that can be added to testdata/seeds.
 func TestSeeds(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: make sim runs these")
@@ -40,8 +40,8 @@ func TestSeeds(t *testing.T) {
 	fmt.Print(s)
 	for i, r := range s.Failed {
 		if i < *shrink && !*events {
-			short, why := Shrink(r.Script, r.Err, DefaultEffort, func(s *Script) error { return mustPlay(t, tpl, s).Err })
-			t.Errorf("seed %d: %d of %d steps are enough; they are in %s too:\n%s", r.Script.Seed, len(short.Steps), len(r.Script.Steps), writeFailure(t, short, why), short)
+			shrunk, failure := Shrink(r.Script, r.Err, DefaultShrinkBudget, func(s *Script) error { return mustPlay(t, tpl, s).Err })
+			t.Errorf("seed %d: %d of %d steps reproduce the failure; saved to %s:\n%s", r.Script.Seed, len(shrunk.Steps), len(r.Script.Steps), writeFailure(t, shrunk, failure), shrunk)
 		}
 	}
 }
@@ -55,16 +55,15 @@ func mustPlay(t testing.TB, tpl *Template, s *Script) *Result {
 	return r
 }
 
-// writeFailure writes a Script under the words that its failure is described
-// with.
-func writeFailure(t *testing.T, s *Script, why error) string {
+// writeFailure writes a script to a file, with the failure as a leading comment.
+func writeFailure(t *testing.T, s *Script, failure error) string {
 	t.Helper()
 	dir := *out
 	if dir == "" {
 		dir = os.TempDir()
 	}
 	text := s.String()
-	for _, line := range strings.Split(why.Error(), "\n")[:1] {
+	for _, line := range strings.Split(failure.Error(), "\n")[:1] {
 		text = "# " + line + "\n" + text
 	}
 	path := filepath.Join(dir, fmt.Sprintf("seed-%d.txt", s.Seed))
@@ -74,7 +73,7 @@ func writeFailure(t *testing.T, s *Script, why error) string {
 	return path
 }
 
-// TestFixedSeeds plays the scripts of failures that were mended.
+// TestFixedSeeds runs the regression scripts of fixed bugs.
 func TestFixedSeeds(t *testing.T) {
 	if testing.Short() {
 		t.Skip("slow: make test-smoke runs these")
@@ -100,28 +99,28 @@ func TestFixedSeeds(t *testing.T) {
 	}
 }
 
-// TestPlay_IsDeterministic plays seeds twice, those included that have what few
-// have: the traces must be the same, event for event, and no two alike.
+// TestPlay_IsDeterministic runs seeds twice, including seeds with rare faults. Both runs must give the
+// same trace, and different seeds must give different traces.
 func TestPlay_IsDeterministic(t *testing.T) {
 	tpl, seen := mustTemplate(t), map[string]uint64{}
-	cases := [][]string{nil, {"relay", "clone"}, {"relay", "rewind"}, {"putback"}}
+	cases := [][]string{nil, {"relay", "clone"}, {"relay", "recover"}, {"rollback"}}
 	if testing.Short() {
 		cases = cases[1:2]
 	}
-	for _, rare := range cases {
-		s := scriptWith(rare...)
-		first, again := mustPlay(t, tpl, s), mustPlay(t, tpl, s)
-		if first.Hash != again.Hash || first.Events != again.Events {
-			t.Errorf("seed %d: %d events %s, then %d events %s", s.Seed, first.Events, first.Hash[:8], again.Events, again.Hash[:8])
+	for _, rareVerbs := range cases {
+		s := scriptWith(rareVerbs...)
+		first, second := mustPlay(t, tpl, s), mustPlay(t, tpl, s)
+		if first.Hash != second.Hash || first.Events != second.Events {
+			t.Errorf("seed %d: %d events %s, then %d events %s", s.Seed, first.Events, first.Hash[:8], second.Events, second.Hash[:8])
 		}
 		if other, ok := seen[first.Hash]; ok {
-			t.Errorf("seeds %d and %d have one trace", s.Seed, other)
+			t.Errorf("seeds %d and %d have the same trace", s.Seed, other)
 		}
 		seen[first.Hash] = s.Seed
 	}
 }
 
-// scriptWith returns the Script of the first seed in which all of the verbs occur.
+// scriptWith returns the first generated script that uses all of the verbs.
 func scriptWith(verbs ...string) *Script {
 	for seed := uint64(1); ; seed++ {
 		s := Generate(seed, DefaultSize)
@@ -133,23 +132,23 @@ func scriptWith(verbs ...string) *Script {
 	}
 }
 
-// TestGenerate_BreaksEnough: what a Script is worth is in its faults.
-func TestGenerate_BreaksEnough(t *testing.T) {
+// Every generated script must contain enough faults and edits to be useful.
+func TestGenerate_InjectsEnoughFaults(t *testing.T) {
 	for seed := range uint64(200) {
 		s := Generate(seed, DefaultSize)
 		faults := 0
 		for _, step := range s.Steps {
-			if step.Fault() {
+			if step.IsFault() {
 				faults++
 			}
 		}
-		if faults < 20 || s.Edits() < DefaultSize.Edits {
-			t.Errorf("seed %d has %d faults and %d edits", seed, faults, s.Edits())
+		if faults < 20 || s.EditCount() < DefaultSize.Edits {
+			t.Errorf("seed %d has %d faults and %d edits", seed, faults, s.EditCount())
 		}
 	}
 }
 
-var script = flag.String("script", "", "a script to be played instead of seeds, with every event printed")
+var script = flag.String("script", "", "run this script file and print every event")
 
 // TestScript plays one script.
 func TestScript(t *testing.T) {

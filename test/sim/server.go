@@ -11,136 +11,136 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// A server is the serving half of a node, of a master or of a relay:
-// syncserver.Server without its goroutines.
+// A server is the serving side of a master or relay: a syncserver.Server without its goroutines.
 type server struct {
 	*node
-	srv      *syncserver.Server
-	above    upstream
-	head     func() crm.Rev
-	patience time.Duration // of a handshake that waits for the node to catch up
-	served   map[crm.NodeID]*served
-	waiting  []*expectation         // who waits for a commit
-	calls    map[uint64]func(reply) // questions to other nodes
-	call     uint64
+	srv            *syncserver.Server
+	upstream       upstream
+	head           func() crm.Rev
+	catchUpTimeout time.Duration // how long a handshake waits for the node to catch up
+	sessions       map[crm.NodeID]*serverSession
+	waiting        []*waiter              // waiters for a commit
+	calls          map[uint64]func(reply) // callbacks of the outstanding requests to other nodes, by request ID
+	lastCallID     uint64
 }
 
-// An upstream decides what a server cannot, as syncserver.Upstream does with
-// goroutines: the masters for one of them, the node above for a relay.
+// An upstream handles the requests that a server cannot answer itself. It is the callback form of
+// syncserver.Upstream. A master forwards to the leader, and a relay to its upstream node.
 type upstream interface {
-	greet(h *syncproto.Hello, then func(syncproto.Frame, error))
-	submit(s syncserver.Submission, then func(syncserver.Reply, error))
-	leaderRev(then func(*syncproto.Answer, error))
+	handshake(h *syncproto.Hello, callback func(syncproto.Frame, error))
+	submit(s syncserver.Submission, callback func(syncserver.Reply, error))
+	leaderRev(callback func(*syncproto.Answer, error))
 }
 
-// begin makes s the server of a process that has just started.
-func (s *server) begin(srv *syncserver.Server, above upstream, head func() crm.Rev, patience time.Duration) {
-	s.srv, s.above, s.head, s.patience = srv, above, head, patience
-	s.served, s.waiting, s.calls = map[crm.NodeID]*served{}, nil, map[uint64]func(reply){}
-	s.w.net.Listen(s.name, s.take)
+// reset initializes s for a process that has just started.
+func (s *server) reset(srv *syncserver.Server, up upstream, head func() crm.Rev, catchUpTimeout time.Duration) {
+	s.srv, s.upstream, s.head, s.catchUpTimeout = srv, up, head, catchUpTimeout
+	s.sessions, s.waiting, s.calls = map[crm.NodeID]*serverSession{}, nil, map[uint64]func(reply){}
+	s.sim.net.Listen(s.name, s.accept)
 }
 
-// An expectation is something that a commit may bring.
-type expectation struct {
-	holds func() bool
-	then  func(ok bool)
-	over  bool
+// A waiter is a condition that is rechecked after each commit.
+type waiter struct {
+	condition func() bool
+	callback  func(ok bool)
+	done      bool
 }
 
-func (x *expectation) met() bool {
-	if !x.over && x.holds() {
-		x.over = true
-		x.then(true)
+func (w *waiter) poll() bool {
+	if !w.done && w.condition() {
+		w.done = true
+		w.callback(true)
 	}
-	return x.over
+	return w.done
 }
 
-// expect calls then once holds does, or after limit without success.
-func (s *server) expect(limit time.Duration, holds func() bool, then func(ok bool)) {
-	x := &expectation{holds: holds, then: then}
-	if x.met() {
+// waitFor calls callback(true) once condition returns true, or callback(false) after limit.
+func (s *server) waitFor(limit time.Duration, condition func() bool, callback func(ok bool)) {
+	w := &waiter{condition: condition, callback: callback}
+	if w.poll() {
 		return
 	}
-	s.waiting = append(s.waiting, x)
+	s.waiting = append(s.waiting, w)
 	s.after(limit, func() {
-		if !x.over {
-			x.over = true
-			then(false)
+		if !w.done {
+			w.done = true
+			callback(false)
 		}
 	})
 }
 
-// committed tells all who wait for a commit.
-func (s *server) committed() {
+// notifyCommit notifies the waiters and sessions of a commit.
+func (s *server) notifyCommit() {
 	waiting := s.waiting
 	s.waiting = nil
-	for _, x := range waiting {
-		if !x.met() {
-			s.waiting = append(s.waiting, x)
+	for _, w := range waiting {
+		if !w.poll() {
+			s.waiting = append(s.waiting, w)
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(s.served)) {
-		if c := s.served[id]; c != nil {
-			c.due()
+	for _, id := range slices.Sorted(maps.Keys(s.sessions)) {
+		if c := s.sessions[id]; c != nil {
+			c.runDue()
 		}
 	}
 }
 
-// A reply is a frame that another node sent back, or why none came.
+// A reply is another node's response frame, or an error.
 type reply struct {
-	f   syncproto.Frame
-	err error
+	frame syncproto.Frame
+	err   error
 }
 
-// ask sends another node a frame and waits for the one that it answers with.
-func (s *server) ask(to *server, make func(id uint64) syncproto.Frame, answer func(f syncproto.Frame, then func(syncproto.Frame)), then func(reply)) {
-	s.call++
-	id := s.call
-	unknown := &crm.Error{Code: crm.CodeTimeout, Op: "ask the node above", Item: to.name, Message: "it may yet be decided", Err: syncserver.ErrUnknown}
-	s.calls[id] = then
-	s.after(askLimit, func() { s.answered(id, reply{err: unknown}) })
-	if !to.up && s.w.net.Crosses(s.name, to.name) {
-		s.after(lineDelay, func() {
-			s.answered(id, reply{err: &crm.Error{Code: crm.CodeNoLeader, Op: "reach the node above", Item: to.name, Message: "it cannot be reached; nothing was changed"}})
+// ask sends a request frame to another node, runs handle on that node, and calls callback with the reply
+// or a timeout error.
+func (s *server) ask(to *server, buildFrame func(id uint64) syncproto.Frame, handle func(f syncproto.Frame, callback func(syncproto.Frame)), callback func(reply)) {
+	s.lastCallID++
+	id := s.lastCallID
+	timeoutErr := &crm.Error{Code: crm.CodeTimeout, Op: "ask upstream node", Item: to.name, Message: "the outcome is unknown", Err: syncserver.ErrOutcomeUnknown}
+	s.calls[id] = callback
+	s.after(requestTimeout, func() { s.handleReply(id, reply{err: timeoutErr}) })
+	if !to.up && s.sim.net.Reachable(s.name, to.name) {
+		s.after(linkDelay, func() {
+			s.handleReply(id, reply{err: &crm.Error{Code: crm.CodeNoLeader, Op: "reach upstream node", Item: to.name, Message: "it cannot be reached; nothing was changed"}})
 		})
 		return
 	}
-	s.post(to, make(id), func(f syncproto.Frame) {
-		answer(f, func(a syncproto.Frame) {
-			to.post(s, a, func(a syncproto.Frame) { s.answered(id, reply{f: a}) })
+	s.post(to, buildFrame(id), func(f syncproto.Frame) {
+		handle(f, func(a syncproto.Frame) {
+			to.post(s, a, func(a syncproto.Frame) { s.handleReply(id, reply{frame: a}) })
 		})
 	})
 }
 
-func (s *server) answered(id uint64, r reply) {
-	if then := s.calls[id]; then != nil {
+func (s *server) handleReply(id uint64, r reply) {
+	if callback := s.calls[id]; callback != nil {
 		delete(s.calls, id)
-		then(r)
+		callback(r)
 	}
 }
 
-// post carries a frame to another node, through the codec; what meets a cut is
-// lost. then runs there.
-func (s *server) post(to *server, f syncproto.Frame, then func(syncproto.Frame)) {
+// post sends a frame to another node through the codec, and runs callback on that node. The frame is lost
+// if the link is cut.
+func (s *server) post(to *server, f syncproto.Frame, callback func(syncproto.Frame)) {
 	b, err := syncproto.AppendFrame(nil, f)
 	if err != nil {
-		s.w.fail("%s cannot send: %v", s.name, err)
+		s.sim.fail("%s cannot send: %v", s.name, err)
 		return
 	}
-	if !s.w.net.Crosses(s.name, to.name) {
+	if !s.sim.net.Reachable(s.name, to.name) {
 		return
 	}
-	d, _ := s.w.net.line(s.name, to.name).takes()
-	life := to.life
-	s.w.agenda.After(d, func() {
-		if !s.w.net.Crosses(s.name, to.name) {
+	d, _ := s.sim.net.link(s.name, to.name).latency()
+	generation := to.generation
+	s.sim.scheduler.After(d, func() {
+		if !s.sim.net.Reachable(s.name, to.name) {
 			return
 		}
 		f, err := syncproto.DecodeFrame(b)
 		if err != nil {
 			panic(fmt.Sprintf("sim: a frame from %s to %s does not decode: %v", s.name, to.name, err))
 		}
-		to.note("hears %s of %s: %s", f.Kind(), s.name, describe(f))
-		to.resume(life, func() { then(f) })
+		to.tracef("receives %s from %s: %s", f.Kind(), s.name, describeFrame(f))
+		to.runWhenReady(generation, func() { callback(f) })
 	})
 }

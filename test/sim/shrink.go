@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// Effort bounds a shrinking.
-type Effort struct {
+// A ShrinkBudget limits the work that Shrink does.
+type ShrinkBudget struct {
 	Plays int
 	Time  time.Duration
 }
 
-// DefaultEffort is what a failure is worth.
-var DefaultEffort = Effort{Plays: 150, Time: 3 * time.Minute}
+// DefaultShrinkBudget is the default budget for shrinking one failure.
+var DefaultShrinkBudget = ShrinkBudget{Plays: 150, Time: 3 * time.Minute}
 
 var invariantName = regexp.MustCompile(`I\d\d, |panic: `)
 
-// symptom is what makes two failures the same one: the invariant that is broken.
-func symptom(err error) string {
+// failureKind classifies a failure by the violated invariant, so that two failures can be compared.
+func failureKind(err error) string {
 	if err == nil {
 		return ""
 	}
@@ -28,30 +28,29 @@ func symptom(err error) string {
 	return "other"
 }
 
-// Shrink looks for a shorter Script that breaks the same invariant: it drops
-// halves of the steps, then quarters and so on (Zeller's ddmin, IEEE TSE 28(2),
-// 2002), all kinds together and at last each step alone, as long as the effort
-// allows. A dropped step changes what is drawn after it, so the result need not be
-// the shortest. play returns why a Script fails, nil if it does not.
-func Shrink(s *Script, why error, e Effort, play func(*Script) error) (*Script, error) {
-	want, until := symptom(why), time.Now().Add(e.Time)
+// Shrink searches for a shorter script that violates the same invariant. It drops halves of the steps,
+// then quarters, and so on down to single steps, until the budget is used up (Zeller's ddmin, IEEE TSE
+// 28(2), 2002). Dropping a step changes later random draws, so the result may not be minimal. play returns
+// a script's failure, or nil.
+func Shrink(s *Script, failure error, budget ShrinkBudget, play func(*Script) error) (*Script, error) {
+	want, deadline := failureKind(failure), time.Now().Add(budget.Time)
 	best := *s
-	for size := max(1, len(s.Steps)/2); e.Plays > 0; {
-		shorter := false
-		for at := 0; at < len(best.Steps) && e.Plays > 0 && time.Now().Before(until); {
-			try := best
-			try.Steps = slices.Delete(slices.Clone(best.Steps), at, min(at+size, len(best.Steps)))
-			e.Plays--
-			if err := play(&try); symptom(err) == want {
-				best, why, shorter = try, err, true
+	for size := max(1, len(s.Steps)/2); budget.Plays > 0; {
+		improved := false
+		for at := 0; at < len(best.Steps) && budget.Plays > 0 && time.Now().Before(deadline); {
+			candidate := best
+			candidate.Steps = slices.Delete(slices.Clone(best.Steps), at, min(at+size, len(best.Steps)))
+			budget.Plays--
+			if err := play(&candidate); failureKind(err) == want {
+				best, failure, improved = candidate, err, true
 			} else {
 				at += size
 			}
 		}
-		if size == 1 && !shorter || !time.Now().Before(until) {
+		if size == 1 && !improved || !time.Now().Before(deadline) {
 			break
 		}
 		size = max(1, size/2)
 	}
-	return &best, why
+	return &best, failure
 }

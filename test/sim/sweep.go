@@ -12,24 +12,23 @@ import (
 	"time"
 )
 
-// A Sweep is what came of a row of seeds.
+// A Sweep is the combined result of a range of seeds.
 type Sweep struct {
-	First   uint64
-	Seeds   int
-	Edits   int // asked for
-	Acked   int
-	Frames  int
-	Virtual time.Duration
-	Wall    time.Duration
-	Counts  map[string]int // what happened, by kind
-	Hash    string         // SHA-256 of the traces' hashes, in the order of the seeds
-	Failed  []*Result      // by seed
+	FirstSeed   uint64
+	Seeds       int
+	Edits       int // edits submitted
+	Acked       int
+	Frames      int
+	VirtualTime time.Duration
+	WallTime    time.Duration
+	Counts      map[string]int // event counts, by kind
+	Hash        string         // SHA-256 of the traces' hashes, in the order of the seeds
+	Failed      []*Result      // results of the failed runs, in seed order
 }
 
-// Sweep plays the seeds from first on, as many at once as there are processors:
-// each world has a goroutine to itself. It calls failed from that goroutine as soon
-// as a seed fails.
-func (t *Template) Sweep(first uint64, seeds int, size Size, o Options, failed func(*Result)) (*Sweep, error) {
+// Sweep runs consecutive seeds starting at first, in parallel on GOMAXPROCS goroutines. It calls onFailure
+// from the worker goroutine as soon as a seed fails.
+func (t *Template) Sweep(first uint64, seeds int, size Size, o Options, onFailure func(*Result)) (*Sweep, error) {
 	start := time.Now()
 	results, errs := make([]*Result, seeds), make([]error, seeds)
 	next := make(chan int)
@@ -41,9 +40,9 @@ func (t *Template) Sweep(first uint64, seeds int, size Size, o Options, failed f
 				switch r := results[i]; {
 				case r == nil:
 				case r.Err != nil:
-					failed(r)
+					onFailure(r)
 				default:
-					r.History = nil // it is large, and nothing is wrong with it
+					r.History = nil // large, and not needed for a passing run
 				}
 			}
 		})
@@ -53,7 +52,7 @@ func (t *Template) Sweep(first uint64, seeds int, size Size, o Options, failed f
 	}
 	close(next)
 	wg.Wait()
-	s := &Sweep{First: first, Seeds: seeds, Counts: map[string]int{}}
+	s := &Sweep{FirstSeed: first, Seeds: seeds, Counts: map[string]int{}}
 	h := sha256.New()
 	for i, r := range results {
 		if errs[i] != nil {
@@ -62,15 +61,15 @@ func (t *Template) Sweep(first uint64, seeds int, size Size, o Options, failed f
 		s.add(r)
 		h.Write([]byte(r.Hash))
 	}
-	s.Hash, s.Wall = hex.EncodeToString(h.Sum(nil)), time.Since(start)
+	s.Hash, s.WallTime = hex.EncodeToString(h.Sum(nil)), time.Since(start)
 	return s, nil
 }
 
 func (s *Sweep) add(r *Result) {
-	s.Edits += r.Script.Edits()
+	s.Edits += r.Script.EditCount()
 	s.Acked += r.Acked
 	s.Frames += r.Frames
-	s.Virtual += r.Virtual
+	s.VirtualTime += r.VirtualTime
 	for k, n := range r.Counts {
 		s.Counts[k] += n
 	}
@@ -79,15 +78,15 @@ func (s *Sweep) add(r *Result) {
 	}
 }
 
-// String writes the sweep for people.
+// String returns a human-readable summary.
 func (s *Sweep) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seeds %d to %d: %d edits asked for, %d acknowledged, %d frames, %v of virtual time in %v\n",
-		s.First, s.First+uint64(s.Seeds)-1, s.Edits, s.Acked, s.Frames, s.Virtual.Round(time.Second), s.Wall.Round(time.Millisecond))
+	fmt.Fprintf(&b, "seeds %d to %d: %d edits submitted, %d acknowledged, %d frames, %v of virtual time in %v\n",
+		s.FirstSeed, s.FirstSeed+uint64(s.Seeds)-1, s.Edits, s.Acked, s.Frames, s.VirtualTime.Round(time.Second), s.WallTime.Round(time.Millisecond))
 	groups := map[string][]string{}
 	for _, k := range slices.Sorted(maps.Keys(s.Counts)) {
 		group, name := "other", k
-		for _, prefix := range []string{"fault ", "edit ", "look ", "error ", "death "} {
+		for _, prefix := range []string{"fault ", "edit ", "read ", "error ", "crash "} {
 			if rest, ok := strings.CutPrefix(k, prefix); ok {
 				group, name = prefix, rest
 			}

@@ -13,88 +13,87 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Template is a cluster as its founding leaves it: files to be copied, because
-// founding takes a hundred times as long. It may be used by several goroutines.
+// A Template holds the files of a newly bootstrapped cluster. Runs copy them, because bootstrapping takes
+// a hundred times as long. It is safe for concurrent use.
 type Template struct {
-	plan     plan
+	size     clusterSize
 	dir      string
-	entries  []logged
+	entries  []logEntry
 	timeline uint64
 	head     crm.Rev
-	records  []*crm.Record // live and dead
+	records  []*crm.Record // live records and tombstones
 	nodes    []store.NodeState
 }
 
-// accounts is how many customers a cluster is founded with.
-const accounts = 12
+// initialAccounts is the number of customers in a new cluster.
+const initialAccounts = 12
 
-// Found makes a cluster with its files below dir, which the caller removes when
-// no run needs it any more.
-func Found(dir string, masters, replicas int) (*Template, error) {
-	p := plan{masters, replicas, accounts}
-	w := newWorld(0, dir, Options{})
-	if err := w.add(p); err != nil {
+// NewTemplate bootstraps a cluster with its files under dir. The caller removes dir after the last run.
+func NewTemplate(dir string, masters, replicas int) (*Template, error) {
+	size := clusterSize{masters, replicas, initialAccounts}
+	sim := newSimulation(0, dir, Options{})
+	if err := sim.addNodes(size); err != nil {
 		return nil, err
 	}
-	t := &Template{plan: p, dir: dir}
-	if err := w.found(p); err != nil {
-		return nil, fmt.Errorf("found a cluster: %w", err)
+	t := &Template{size: size, dir: dir}
+	if err := sim.bootstrap(size); err != nil {
+		return nil, fmt.Errorf("bootstrap cluster: %w", err)
 	}
-	if err := t.keep(w); err != nil {
-		return nil, fmt.Errorf("found a cluster: %w", err)
+	if err := t.captureState(sim); err != nil {
+		return nil, fmt.Errorf("bootstrap cluster: %w", err)
 	}
-	for _, n := range w.nodes() {
-		w.close(n, true)
+	for _, n := range sim.nodes() {
+		sim.close(n, true)
 	}
-	return t, w.failed
+	return t, sim.failure
 }
 
-// found has the first master decide the founding, and then brings up the others.
-func (w *world) found(p plan) error {
-	first := w.masters[0]
-	w.start(first.node)
-	w.ledger.leader, w.ledger.term = first, 1
-	alone := w.masters
-	w.masters = alone[:1]
-	w.ledger.Propose(first, master.TimelineEntry{Timeline: 1, Cluster: cluster, Node: first.id, ReceivedMillis: first.now().UnixMilli(), Site: headOffice,
-		Sync: first.name}, func(master.Verdict, uint64, error) {})
-	w.run(w.agenda.now + time.Second)
-	var refused error
-	for _, req := range p.requests() {
+// bootstrap commits the initial data on the first master and then starts the other nodes.
+func (sim *simulation) bootstrap(size clusterSize) error {
+	first := sim.masters[0]
+	sim.start(first.node)
+	sim.raftLog.leader, sim.raftLog.term = first, 1
+	allMasters := sim.masters
+	sim.masters = allMasters[:1]
+	sim.raftLog.Propose(first, master.TimelineEntry{Timeline: 1, Cluster: clusterName, Node: first.id, ReceivedMillis: first.now().UnixMilli(), Site: headOffice,
+		Sync: first.name}, func(master.ApplyResult, uint64, error) {})
+	sim.run(sim.scheduler.now + time.Second)
+	var commitErr error
+	for _, req := range size.requests() {
 		first.author.Commit(req, func(_ crm.Seq, o crm.Outcome, err error) {
-			if refused == nil && (err != nil || o.Kind != crm.Accepted) {
-				refused = fmt.Errorf("%s is %s: %s %w", req.Intent, o.Kind, o.Message, err)
+			if commitErr == nil && (err != nil || o.Kind != crm.Accepted) {
+				commitErr = fmt.Errorf("%s is %s: %s %w", req.Intent, o.Kind, o.Message, err)
 			}
 		})
 	}
 	for range 100 {
-		w.run(w.agenda.now + time.Second)
+		sim.run(sim.scheduler.now + time.Second)
 		if len(first.author.queue) == 0 {
 			break
 		}
 	}
-	if refused != nil {
-		return refused
+	if commitErr != nil {
+		return commitErr
 	}
-	w.masters = alone
-	for _, n := range w.nodes() {
-		w.start(n)
+	sim.masters = allMasters
+	for _, n := range sim.nodes() {
+		sim.start(n)
 	}
-	if !w.settle(settleWait) && w.failed == nil {
-		return fmt.Errorf("it does not settle: %s", w.unsettled())
+	if !sim.converge(convergeTimeout) && sim.failure == nil {
+		return fmt.Errorf("nodes did not converge: %s", sim.divergence())
 	}
-	return w.failed
+	return sim.failure
 }
 
-// keep remembers what the model needs of the founded cluster.
-func (t *Template) keep(w *world) error {
-	t.entries = slices.Clip(w.ledger.entries)
-	return w.masters[0].fsm.DB().View(func(tx *store.Tx) error {
-		live, dead, err := recordsIn(tx)
+// captureState saves the state that the model needs from the bootstrapped cluster.
+func (t *Template) captureState(sim *simulation) error {
+	t.entries = slices.Clip(sim.raftLog.entries)
+	return sim.masters[0].fsm.DB().View(func(tx *store.Tx) error {
+		live, tombstones, err := recordsIn(tx)
 		if err != nil {
 			return err
 		}
-		t.records = append(live, dead...)
+		t.records = append(live, tombstones...)
 		if t.head, err = tx.Rev(); err != nil {
 			return err
 		}
@@ -109,34 +108,34 @@ func (t *Template) keep(w *world) error {
 	})
 }
 
-// world returns a cluster of copies of the files.
-func (t *Template) world(seed uint64, o Options) (*world, error) {
+// newSimulation returns a cluster that runs on copies of the template's files.
+func (t *Template) newSimulation(seed uint64, o Options) (*simulation, error) {
 	dir, err := os.MkdirTemp(o.Dir, "tradepost-sim-")
 	if err != nil {
 		return nil, err
 	}
-	w := newWorld(seed, dir, o)
-	if err := w.add(t.plan); err != nil {
+	sim := newSimulation(seed, dir, o)
+	if err := sim.addNodes(t.size); err != nil {
 		return nil, err
 	}
-	for _, n := range w.nodes() {
+	for _, n := range sim.nodes() {
 		if err := copyDir(filepath.Join(t.dir, n.name), n.dir); err != nil {
 			return nil, err
 		}
 	}
-	w.template, w.parts = t, w.dice.parts()
-	w.ledger.entries, w.ledger.term = t.entries, t.entries[len(t.entries)-1].term
-	w.model = t.model()
-	w.record.Timelines = []*Timeline{w.model.Timeline}
-	return w, nil
+	sim.template, sim.partLimits = t, sim.rngs.partLimits()
+	sim.raftLog.entries, sim.raftLog.term = t.entries, t.entries[len(t.entries)-1].term
+	sim.model = t.model()
+	sim.history.Timelines = []*Timeline{sim.model.Timeline}
+	return sim, nil
 }
 
-// model returns what the masters hold.
+// model returns a model of the masters' initial state.
 func (t *Template) model() *model {
 	m := newModel(newTimeline(t.timeline, t.head, slices.Values(t.records)), slices.Values(t.records))
 	for _, n := range t.nodes {
 		m.nodes[n.Node] = newModelNode(n.Incarnation, n.LastSeq, n.LastHash, n.LastHLC)
-		m.nodes[n.Node].frozen = n.Frozen != ""
+		m.nodes[n.Node].frozen = n.FrozenReason != ""
 	}
 	return m
 }

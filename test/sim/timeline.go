@@ -15,68 +15,67 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A Timeline is everything that was decided under one timeline number: the
-// decisions, and each record as every decision left it. It is computed from the
-// log by a model of its own, so that what nodes hold can be compared with it.
+// A Timeline holds all decisions made under one timeline ID and every version of each record. The model
+// computes it from the log, as a reference for the contents of the nodes.
 type Timeline struct {
 	ID        uint64
-	Lineage   crm.Lineage   // what a Rev of an earlier one means here
+	Lineage   crm.Lineage   // relates revisions of earlier timelines to this one
 	At        time.Duration // when it began
-	Begin     crm.Rev       // the Rev at which the run, or the restore, found it
-	Decisions []Decision    // of the Revs after Begin, in order, without a gap
+	StartRev  crm.Rev       // revision at the start of the run or after the restore
+	Decisions []Decision    // one for each revision after StartRev, in order
 	States    map[store.RecordKey][]*crm.Record
-	keys      map[crm.EntityID][]store.RecordKey // of States, in any order that follows from the log
-	parent    *Timeline                          // that it goes on from at Begin; nil: it is the first
+	keys      map[crm.EntityID][]store.RecordKey // keys of States, in a deterministic order
+	parent    *Timeline                          // the timeline that it forked from at StartRev; nil for the first
 	digests   map[crm.TerritoryID][]digestAt
 	buckets   map[crm.TerritoryID]*[store.DigestBuckets]store.Bucket
 }
 
-// A Decision is a Mutation of the log, judged for the first time.
+// A Decision is the first application of a mutation from the log.
 type Decision struct {
 	At          time.Duration // when a master first applied it
-	Index       uint64        // in the log
+	Index       uint64        // index of its entry in the Raft log
 	Rev         crm.Rev
 	Node        crm.NodeID
 	Incarnation crm.Incarnation
 	Seq         crm.Seq
-	Chain       crm.ChainHash // of the node, after it
-	Edit        EditID        // 0: no edit of the Script
+	Chain       crm.ChainHash // the node's chain hash after the mutation
+	Edit        EditID        // 0 if it is not a script edit
 	Mutation    *crm.Mutation
 	Outcome     crm.Outcome
-	Writes      []*crm.Record // as it left them
+	Writes      []*crm.Record // the resulting records
 }
 
-// A digestAt is a territory's digest from a Rev on.
+// A digestAt is the digest that a territory has from a revision on, until its next change.
 type digestAt struct {
 	rev crm.Rev
 	sum store.Digest
 }
 
-func newTimeline(id uint64, begin crm.Rev, found iter.Seq[*crm.Record]) *Timeline {
-	t := &Timeline{ID: id, Lineage: crm.Lineage{Timeline: id}, Begin: begin, States: map[store.RecordKey][]*crm.Record{}, keys: map[crm.EntityID][]store.RecordKey{}, digests: map[crm.TerritoryID][]digestAt{},
+func newTimeline(id uint64, begin crm.Rev, records iter.Seq[*crm.Record]) *Timeline {
+	t := &Timeline{ID: id, Lineage: crm.Lineage{Timeline: id}, StartRev: begin, States: map[store.RecordKey][]*crm.Record{}, keys: map[crm.EntityID][]store.RecordKey{}, digests: map[crm.TerritoryID][]digestAt{},
 		buckets: map[crm.TerritoryID]*[store.DigestBuckets]store.Bucket{}}
 	touched := map[crm.TerritoryID]bool{}
-	for r := range found {
+	for r := range records {
 		t.put(r)
-		t.add(r, touched)
+		t.addToDigest(r, touched)
 	}
-	t.sum(begin, touched)
+	t.recordDigests(begin, touched)
 	return t
 }
 
-// Head returns the newest Rev.
-func (t *Timeline) Head() crm.Rev { return t.Begin + crm.Rev(len(t.Decisions)) }
+// Head returns the latest revision.
+func (t *Timeline) Head() crm.Rev { return t.StartRev + crm.Rev(len(t.Decisions)) }
 
-// Decision returns what was decided at rev, nil if that was before the run.
+// Decision returns the decision at rev, or nil if rev is outside the timeline.
 func (t *Timeline) Decision(rev crm.Rev) *Decision {
-	if rev <= t.Begin || rev > t.Head() {
+	if rev <= t.StartRev || rev > t.Head() {
 		return nil
 	}
-	return &t.Decisions[rev-t.Begin-1]
+	return &t.Decisions[rev-t.StartRev-1]
 }
 
-// Of returns what was decided about an edit, nil if nothing was.
-func (t *Timeline) Of(e EditID) *Decision {
+// DecisionFor returns the decision on an edit, or nil.
+func (t *Timeline) DecisionFor(e EditID) *Decision {
 	i := slices.IndexFunc(t.Decisions, func(d Decision) bool { return d.Edit == e })
 	if i < 0 || e == 0 {
 		return nil
@@ -87,7 +86,7 @@ func (t *Timeline) Of(e EditID) *Decision {
 // State returns the record, or its tombstone, as it was at rev; nil if there was
 // neither.
 func (t *Timeline) State(k store.RecordKey, rev crm.Rev) *crm.Record {
-	if rev < t.Begin && t.parent != nil {
+	if rev < t.StartRev && t.parent != nil {
 		return t.parent.State(k, rev)
 	}
 	states := t.States[k]
@@ -98,7 +97,7 @@ func (t *Timeline) State(k store.RecordKey, rev crm.Rev) *crm.Record {
 	return states[i-1]
 }
 
-// Keys returns the keys of all records that there ever were, by entity and id.
+// Keys returns the keys of all records that ever existed, sorted by entity and ID.
 func (t *Timeline) Keys() []store.RecordKey {
 	out := make([]store.RecordKey, 0, len(t.States))
 	for k := range t.States {
@@ -112,9 +111,8 @@ func compareKeys(a, b store.RecordKey) int {
 	return cmp.Or(cmp.Compare(a.Entity, b.Entity), bytes.Compare(a.ID[:], b.ID[:]))
 }
 
-// Held returns the records of the territories as they were at rev, tombstones
-// too.
-func (t *Timeline) Held(rev crm.Rev, holds func(crm.TerritoryID) bool) map[store.RecordKey]*crm.Record {
+// RecordsAt returns the records and tombstones as of rev in the territories for which holds returns true.
+func (t *Timeline) RecordsAt(rev crm.Rev, holds func(crm.TerritoryID) bool) map[store.RecordKey]*crm.Record {
 	out := map[store.RecordKey]*crm.Record{}
 	for k := range t.States {
 		if r := t.State(k, rev); r != nil && holds(r.Territory) {
@@ -124,16 +122,16 @@ func (t *Timeline) Held(rev crm.Rev, holds func(crm.TerritoryID) bool) map[store
 	return out
 }
 
-// Live is Held without the tombstones.
-func (t *Timeline) Live(rev crm.Rev, holds func(crm.TerritoryID) bool) map[store.RecordKey]*crm.Record {
-	out := t.Held(rev, holds)
+// LiveRecordsAt is like RecordsAt but omits tombstones.
+func (t *Timeline) LiveRecordsAt(rev crm.Rev, holds func(crm.TerritoryID) bool) map[store.RecordKey]*crm.Record {
+	out := t.RecordsAt(rev, holds)
 	maps.DeleteFunc(out, func(_ store.RecordKey, r *crm.Record) bool { return r.Deleted })
 	return out
 }
 
-// right returns what a site might do at rev.
-func (t *Timeline) right(site string, rev crm.Rev) right {
-	return rightOf(site, func(e crm.EntityID) (out []*crm.Record) {
+// grants returns a site's grants at rev.
+func (t *Timeline) grants(site string, rev crm.Rev) siteGrants {
+	return grantsOf(site, func(e crm.EntityID) (out []*crm.Record) {
 		for _, k := range t.keys[e] {
 			if r := t.State(k, rev); r != nil && !r.Deleted {
 				out = append(out, r)
@@ -146,7 +144,7 @@ func (t *Timeline) right(site string, rev crm.Rev) right {
 
 // Digest returns the digest of a territory's live records at rev.
 func (t *Timeline) Digest(territory crm.TerritoryID, rev crm.Rev) store.Digest {
-	if rev < t.Begin && t.parent != nil {
+	if rev < t.StartRev && t.parent != nil {
 		return t.parent.Digest(territory, rev)
 	}
 	list := t.digests[territory]
@@ -157,22 +155,22 @@ func (t *Timeline) Digest(territory crm.TerritoryID, rev crm.Rev) store.Digest {
 	return list[i-1].sum
 }
 
-// decide adds a decision.
-func (t *Timeline) decide(d Decision) {
+// addDecision appends a decision and updates the record versions and digests.
+func (t *Timeline) addDecision(d Decision) {
 	touched := map[crm.TerritoryID]bool{}
 	for _, r := range d.Writes {
 		k := keyOf(r)
 		if states := t.States[k]; len(states) > 0 {
-			t.subtract(states[len(states)-1], touched)
+			t.subtractFromDigest(states[len(states)-1], touched)
 		}
 		t.put(r)
-		t.add(r, touched)
+		t.addToDigest(r, touched)
 	}
 	t.Decisions = append(t.Decisions, d)
-	t.sum(d.Rev, touched)
+	t.recordDigests(d.Rev, touched)
 }
 
-// put adds a record as it is from now on.
+// put appends a new version of a record.
 func (t *Timeline) put(r *crm.Record) {
 	k := keyOf(r)
 	if t.States[k] == nil {
@@ -181,8 +179,8 @@ func (t *Timeline) put(r *crm.Record) {
 	t.States[k] = append(t.States[k], r)
 }
 
-// fork returns a timeline that goes on from rev under another number, as masters
-// do that were restored from a backup.
+// fork returns a timeline that continues from rev under a new ID, as after a restore of the masters from a
+// backup.
 func (t *Timeline) fork(id uint64, at time.Duration, rev crm.Rev) *Timeline {
 	return newTimeline(id, rev, func(yield func(*crm.Record) bool) {
 		for _, k := range t.Keys() {
@@ -190,25 +188,25 @@ func (t *Timeline) fork(id uint64, at time.Duration, rev crm.Rev) *Timeline {
 				return
 			}
 		}
-	}).after(t, at)
+	}).withParent(t, at)
 }
 
-func (t *Timeline) after(parent *Timeline, at time.Duration) *Timeline {
+func (t *Timeline) withParent(parent *Timeline, at time.Duration) *Timeline {
 	var err error
-	if t.Lineage, err = parent.Lineage.Restored(t.Begin, t.ID); err != nil {
-		panic("sim: timelines are not numbered: " + err.Error())
+	if t.Lineage, err = parent.Lineage.Restored(t.StartRev, t.ID); err != nil {
+		panic("sim: invalid timeline ID: " + err.Error())
 	}
 	t.At, t.parent = at, parent
 	return t
 }
 
-func (t *Timeline) sum(rev crm.Rev, touched map[crm.TerritoryID]bool) {
+func (t *Timeline) recordDigests(rev crm.Rev, touched map[crm.TerritoryID]bool) {
 	for territory := range touched {
 		t.digests[territory] = append(t.digests[territory], digestAt{rev, store.DigestOf(t.buckets[territory])})
 	}
 }
 
-func (t *Timeline) add(r *crm.Record, touched map[crm.TerritoryID]bool) {
+func (t *Timeline) addToDigest(r *crm.Record, touched map[crm.TerritoryID]bool) {
 	if b := t.bucket(r, touched); b != nil {
 		h, c := hashRecord(r), uint64(0)
 		for i := range b.Sum {
@@ -218,7 +216,7 @@ func (t *Timeline) add(r *crm.Record, touched map[crm.TerritoryID]bool) {
 	}
 }
 
-func (t *Timeline) subtract(r *crm.Record, touched map[crm.TerritoryID]bool) {
+func (t *Timeline) subtractFromDigest(r *crm.Record, touched map[crm.TerritoryID]bool) {
 	if b := t.bucket(r, touched); b != nil {
 		h, c := hashRecord(r), uint64(0)
 		for i := range b.Sum {
@@ -228,7 +226,7 @@ func (t *Timeline) subtract(r *crm.Record, touched map[crm.TerritoryID]bool) {
 	}
 }
 
-// bucket returns the bucket that counts r, nil for a tombstone.
+// bucket returns the digest bucket of r and adds its territory to touched. It returns nil for a tombstone.
 func (t *Timeline) bucket(r *crm.Record, touched map[crm.TerritoryID]bool) *store.Bucket {
 	if r.Deleted {
 		return nil
@@ -240,8 +238,8 @@ func (t *Timeline) bucket(r *crm.Record, touched map[crm.TerritoryID]bool) *stor
 	return &t.buckets[r.Territory][r.ID[len(r.ID)-1]]
 }
 
-// hashRecord is the addend of a record as docs/format.md draws it: SHA-256 of
-// entity, id and encoding, as a little-endian number.
+// hashRecord returns a record's contribution to its bucket sum, as specified in docs/internals/storage-format.md: the
+// SHA-256 of entity, ID and encoding, as a little-endian number.
 func hashRecord(r *crm.Record) (h [4]uint64) {
 	b := binary.BigEndian.AppendUint16(nil, uint16(r.Entity))
 	sum := sha256.Sum256(crm.AppendRecord(append(b, r.ID[:]...), r))

@@ -9,18 +9,18 @@ import (
 	"time"
 )
 
-// A Trace is what happened in a run, a line an event: when, where, what. It is
-// kept as its SHA-256.
+// A Trace is the event log of a run, with one line per event: time, node and description. Only its SHA-256
+// is stored.
 type Trace struct {
 	sum    hash.Hash
-	out    io.Writer // nil: lines are not written
+	out    io.Writer // receives each line; may be nil
 	Events int
 }
 
 func newTrace(out io.Writer) *Trace { return &Trace{sum: sha256.New(), out: out} }
 
-// Note adds an event. Arguments must print alike in every run.
-func (t *Trace) Note(at time.Duration, node, format string, args ...any) {
+// Addf adds an event. The arguments must format identically in every run.
+func (t *Trace) Addf(at time.Duration, node, format string, args ...any) {
 	t.Events++
 	line := fmt.Appendf(nil, "%.6f %s ", at.Seconds(), node)
 	line = append(fmt.Appendf(line, format, args...), '\n')

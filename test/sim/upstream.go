@@ -10,172 +10,171 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
 )
 
-// What production does in goroutines that wait, over links between masters, is
-// done here in steps that are told of each other. The decisions are those of
-// packages session and master.
+// Production forwards requests between masters with blocking goroutines. This file does the same with
+// callbacks. The logic itself comes from packages syncserver and master.
 
-// greet has the leader judge a Hello, here or on another master.
-func (m *masterNode) greet(h *syncproto.Hello, then func(syncproto.Frame, error)) {
-	switch l := m.w.ledger.leader; l {
+// handshake passes a Hello to the leader for validation.
+func (m *masterNode) handshake(h *syncproto.Hello, callback func(syncproto.Frame, error)) {
+	switch l := m.sim.raftLog.leader; l {
 	case m:
-		m.leadGreet(h, then)
+		m.handshakeAsLeader(h, callback)
 	case nil:
-		then(nil, syncserver.NoLeader("connect"))
+		callback(nil, syncserver.NoLeaderError("connect"))
 	default:
-		m.ask(&l.server, func(uint64) syncproto.Frame { return h }, l.answer, func(r reply) { then(r.f, r.err) })
+		m.ask(&l.server, func(uint64) syncproto.Frame { return h }, l.handleRequest, func(r reply) { callback(r.frame, r.err) })
 	}
 }
 
-// leadGreet judges a Hello by the newest decided state, as master.lead does.
-func (m *masterNode) leadGreet(h *syncproto.Hello, then func(syncproto.Frame, error)) {
-	m.verify(func(err error) {
-		var s syncserver.Standing
-		var j syncserver.Judgement
+// handshakeAsLeader validates a Hello against the latest committed state, as master.lead does.
+func (m *masterNode) handshakeAsLeader(h *syncproto.Hello, callback func(syncproto.Frame, error)) {
+	m.verifyLeader(func(err error) {
+		var s syncserver.NodeStatus
+		var result syncserver.HelloResult
 		if err == nil {
-			s, j, err = m.srv.Judge(h)
+			s, result, err = m.srv.Evaluate(h)
 		}
 		if err != nil {
-			then(nil, err)
+			callback(nil, err)
 			return
 		}
 		switch {
-		case j.Freeze != "":
-			m.w.ledger.Propose(m, master.FreezeEntry{Node: h.Node, Reason: j.Freeze}, func(_ master.Verdict, _ uint64, err error) { then(j.Answer, err) })
-		case j.Admit != "":
-			m.admit(h, j, then)
+		case result.FreezeReason != "":
+			m.sim.raftLog.Propose(m, master.FreezeEntry{Node: h.Node, Reason: result.FreezeReason}, func(_ master.ApplyResult, _ uint64, err error) { callback(result.Answer, err) })
+		case result.AdmitReason != "":
+			m.admit(h, result, callback)
 		default:
-			m.welcomed(h, s, j.Answer)
-			then(j.Answer, nil)
+			m.reportIfWelcomed(h, s, result.Answer)
+			callback(result.Answer, nil)
 		}
 	})
 }
 
 // admit gives the disk the next incarnation.
-func (m *masterNode) admit(h *syncproto.Hello, j syncserver.Judgement, then func(syncproto.Frame, error)) {
-	e := master.AdmitEntry{Node: h.Node, Nonce: j.As, Reason: j.Admit}
-	if j.As == (syncserver.Admission{}) {
-		_, _ = byteSource{m.w.dice.For("nonce")}.Read(e.Nonce[:])
+func (m *masterNode) admit(h *syncproto.Hello, result syncserver.HelloResult, callback func(syncproto.Frame, error)) {
+	e := master.AdmitEntry{Node: h.Node, Nonce: result.Admission, Reason: result.AdmitReason}
+	if result.Admission == (syncserver.Admission{}) {
+		_, _ = byteSource{m.sim.rngs.For("nonce")}.Read(e.Nonce[:])
 	}
-	m.w.ledger.Propose(m, e, func(v master.Verdict, _ uint64, err error) {
+	m.sim.raftLog.Propose(m, e, func(v master.ApplyResult, _ uint64, err error) {
 		if err != nil {
-			then(nil, err)
+			callback(nil, err)
 			return
 		}
-		var s syncserver.Standing
-		m.expect(askLimit, func() bool {
-			s, err = m.srv.StandingOf(h)
+		var s syncserver.NodeStatus
+		m.waitFor(requestTimeout, func() bool {
+			s, err = m.srv.NodeStatusFor(h)
 			return err != nil || s.State.Incarnation >= v.Results[0].Admitted
 		}, func(ok bool) {
 			if err == nil && !ok {
 				err = &crm.Error{Code: crm.CodeStale, Op: "admit", Message: "this master is behind"}
 			}
 			if err == nil {
-				err = s.Newest(v.Results[0].Admitted)
+				err = s.CheckIncarnation(v.Results[0].Admitted)
 			}
 			if err != nil {
-				then(nil, err)
+				callback(nil, err)
 				return
 			}
 			f := s.Welcome()
-			m.welcomed(h, s, f)
-			then(f, nil)
+			m.reportIfWelcomed(h, s, f)
+			callback(f, nil)
 		})
 	})
 }
 
-func (m *masterNode) welcomed(h *syncproto.Hello, s syncserver.Standing, f syncproto.Frame) {
-	if _, ok := f.(*syncproto.Welcome); ok && s.Facts.Role == auth.RoleReplica {
-		m.reported(h.Node, s.Cursor(h), h.LowBase, m.now().UnixMilli())
+func (m *masterNode) reportIfWelcomed(h *syncproto.Hello, s syncserver.NodeStatus, f syncproto.Frame) {
+	if _, ok := f.(*syncproto.Welcome); ok && s.Info.Role == auth.RoleReplica {
+		m.bufferReport(h.Node, s.Cursor(h), h.MinPendingSeenRev, m.now().UnixMilli())
 	}
 }
 
-// submit has the leader decide a Submission.
-func (m *masterNode) submit(s syncserver.Submission, then func(syncserver.Reply, error)) {
-	switch l := m.w.ledger.leader; l {
+// submit passes a submission to the leader.
+func (m *masterNode) submit(s syncserver.Submission, callback func(syncserver.Reply, error)) {
+	switch l := m.sim.raftLog.leader; l {
 	case m:
-		m.leadSubmit(s, then)
+		m.submitAsLeader(s, callback)
 	case nil:
-		then(syncserver.Reply{}, syncserver.NoLeader("submit edits"))
+		callback(syncserver.Reply{}, syncserver.NoLeaderError("submit edits"))
 	default:
-		m.ask(&l.server, func(id uint64) syncproto.Frame { return syncserver.ForwardOf(id, s) }, l.answer, func(r reply) { forwarded(s, r, then) })
+		m.ask(&l.server, func(id uint64) syncproto.Frame { return syncserver.ToForward(id, s) }, l.handleRequest, func(r reply) { decodeForwarded(s, r, callback) })
 	}
 }
 
-// forwarded reads what became of a Submission that was passed on.
-func forwarded(s syncserver.Submission, r reply, then func(syncserver.Reply, error)) {
-	f, ok := r.f.(*syncproto.Forwarded)
+// decodeForwarded decodes the reply to a forwarded submission.
+func decodeForwarded(s syncserver.Submission, r reply, callback func(syncserver.Reply, error)) {
+	f, ok := r.frame.(*syncproto.Forwarded)
 	if r.err == nil && !ok {
-		r.err = syncserver.Unexpected(r.f)
+		r.err = syncserver.UnexpectedFrameError(r.frame)
 	}
 	if r.err != nil {
-		then(syncserver.Reply{}, r.err)
+		callback(syncserver.Reply{}, r.err)
 		return
 	}
-	then(syncserver.ReplyOf(s, f))
+	callback(syncserver.ReplyFromForwarded(s, f))
 }
 
-func (m *masterNode) leadSubmit(s syncserver.Submission, then func(syncserver.Reply, error)) {
-	m.w.ledger.Propose(m, master.PushOf(s, m.now().UnixMilli()), func(v master.Verdict, index uint64, err error) {
+func (m *masterNode) submitAsLeader(s syncserver.Submission, callback func(syncserver.Reply, error)) {
+	m.sim.raftLog.Propose(m, master.PushOf(s, m.now().UnixMilli()), func(v master.ApplyResult, index uint64, err error) {
 		if err != nil {
-			then(syncserver.Reply{}, err)
+			callback(syncserver.Reply{}, err)
 			return
 		}
-		then(master.ReplyOf(s, index, v.Results), nil)
+		callback(master.ReplyOf(s, index, v.Results), nil)
 	})
 }
 
-// leaderRev asks what a linearizable read must have reached.
-func (m *masterNode) leaderRev(then func(*syncproto.Answer, error)) {
-	switch l := m.w.ledger.leader; l {
+// leaderRev asks the leader which revision a linearizable read must reach.
+func (m *masterNode) leaderRev(callback func(*syncproto.Answer, error)) {
+	switch l := m.sim.raftLog.leader; l {
 	case m:
-		m.leadAsk(then)
+		m.answerAsLeader(callback)
 	case nil:
-		then(nil, syncserver.NoLeader("ask the leader"))
+		callback(nil, syncserver.NoLeaderError("ask the leader"))
 	default:
-		m.ask(&l.server, func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} }, l.answer, func(r reply) { answered(r, then) })
+		m.ask(&l.server, func(id uint64) syncproto.Frame { return &syncproto.Ask{ID: id, What: syncproto.AskLeader} }, l.handleRequest, func(r reply) { decodeAnswer(r, callback) })
 	}
 }
 
-// answered reads the answer to a question that was passed on.
-func answered(r reply, then func(*syncproto.Answer, error)) {
-	a, ok := r.f.(*syncproto.Answer)
+// decodeAnswer decodes the reply to a forwarded Ask frame.
+func decodeAnswer(r reply, callback func(*syncproto.Answer, error)) {
+	a, ok := r.frame.(*syncproto.Answer)
 	if r.err == nil && !ok {
-		r.err = syncserver.Unexpected(r.f)
+		r.err = syncserver.UnexpectedFrameError(r.frame)
 	}
-	then(a, r.err)
+	callback(a, r.err)
 }
 
-func (m *masterNode) leadAsk(then func(*syncproto.Answer, error)) {
-	m.verify(func(err error) {
+func (m *masterNode) answerAsLeader(callback func(*syncproto.Answer, error)) {
+	m.verifyLeader(func(err error) {
 		a := &syncproto.Answer{Index: m.fsm.Applied(), Rev: m.fsm.Head()}
 		if err != nil {
 			a.Code, a.Message = crm.CodeOf(err), err.Error()
 		}
-		then(a, nil)
+		callback(a, nil)
 	})
 }
 
-// answer is what a master does with another one's question.
-func (m *masterNode) answer(f syncproto.Frame, then func(syncproto.Frame)) {
+// handleRequest handles a request from another master.
+func (m *masterNode) handleRequest(f syncproto.Frame, callback func(syncproto.Frame)) {
 	switch f := f.(type) {
 	case *syncproto.Hello:
-		m.leadGreet(f, func(a syncproto.Frame, err error) {
+		m.handshakeAsLeader(f, func(a syncproto.Frame, err error) {
 			if err != nil {
 				a = m.srv.Busy(err)
 			}
-			then(a)
+			callback(a)
 		})
 	case *syncproto.Forward:
-		s, err := syncserver.SubmissionOf(f)
+		s, err := syncserver.SubmissionFromForward(f)
 		if err != nil {
-			then(syncserver.ForwardedOf(f.ID, syncserver.Reply{}, err))
+			callback(syncserver.ToForwarded(f.ID, syncserver.Reply{}, err))
 			return
 		}
-		m.leadSubmit(s, func(r syncserver.Reply, err error) { then(syncserver.ForwardedOf(f.ID, r, err)) })
+		m.submitAsLeader(s, func(r syncserver.Reply, err error) { callback(syncserver.ToForwarded(f.ID, r, err)) })
 	case *syncproto.Ask:
-		m.leadAsk(func(a *syncproto.Answer, err error) { then(syncserver.AnswerTo(f, a, err)) })
+		m.answerAsLeader(func(a *syncproto.Answer, err error) { callback(syncserver.AnswerTo(f, a, err)) })
 	}
 }
 
-// authorPause is the wait before head office tries something again.
-const authorPause = 250 * time.Millisecond
+// authorRetryDelay is how long an author waits before a retry.
+const authorRetryDelay = 250 * time.Millisecond

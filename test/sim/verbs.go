@@ -8,71 +8,70 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A verb is something that a Script can do.
+// A verb is an action that a script can run.
 type verb struct {
-	usage string
-	least int  // words that it needs
-	fault bool // it breaks something, or is there to
-	do    func(*world, []string) error
+	usage   string
+	minArgs int  // minimum number of arguments
+	isFault bool // counts as a fault
+	do      func(*simulation, []string) error
 }
 
-// verbs are all of them. It is filled in by init because edits, which are among
-// them, refer to verbs of their own.
+// verbs holds all script verbs by name. It is filled in by init to avoid an initialization cycle.
 var verbs map[string]verb
 
 func init() {
 	verbs = map[string]verb{
-		"edit":  {"NODE NUMBER [old=N] OP [; OP]", 3, false, (*world).edit},
-		"look":  {"REPLICA local|session|leader|bounded [MILLIS]", 2, false, (*world).look},
-		"stock": {"REPLICA", 1, false, onBranch(func(b *branchNode) error { return b.take(false, false) })},
+		"edit":     {"NODE NUMBER [old=N] OP [; OP]", 3, false, (*simulation).edit},
+		"read":     {"REPLICA local|session|leader|bounded [MILLIS]", 2, false, (*simulation).read},
+		"snapshot": {"REPLICA", 1, false, onBranch(func(b *branchNode) error { return b.snapshot(false, false) })},
 
-		"cut":     {"FROM TO", 2, true, (*world).cut},
-		"split":   {"A B", 2, true, (*world).split},
-		"isolate": {"NODE", 1, true, (*world).isolate},
-		"mend":    {"A B", 2, false, (*world).mend},
-		"heal":    {"NODE", 1, false, (*world).heal},
-		"slow":    {"A B MILLIS", 3, true, (*world).slow},
-		"lossy":   {"A B PERCENT", 3, true, (*world).lossy},
-		"reset":   {"A B", 2, true, (*world).reset},
-		"forget":  {"A B", 2, true, (*world).forget},
-		"replay":  {"REPLICA NUMBER", 2, true, (*world).replay},
-		"lie":     {"REPLICA NUMBER AS", 3, true, (*world).lie},
+		"cut":         {"FROM TO", 2, true, (*simulation).cut},
+		"split":       {"A B", 2, true, (*simulation).split},
+		"isolate":     {"NODE", 1, true, (*simulation).isolate},
+		"reconnect":   {"A B", 2, false, (*simulation).reconnect},
+		"heal":        {"NODE", 1, false, (*simulation).heal},
+		"slow":        {"A B MILLIS", 3, true, (*simulation).slow},
+		"lossy":       {"A B PERCENT", 3, true, (*simulation).lossy},
+		"reset":       {"A B", 2, true, (*simulation).reset},
+		"half-open":   {"A B", 2, true, (*simulation).halfOpen},
+		"replay":      {"REPLICA NUMBER", 2, true, (*simulation).replay},
+		"impersonate": {"REPLICA NUMBER AS", 3, true, (*simulation).impersonate},
 
-		"kill":    {"NODE", 1, true, onNode(func(n *node) { n.w.crash(n, "a kill", true) })},
-		"power":   {"NODE", 1, true, onNode(func(n *node) { n.w.crash(n, "a loss of power", false) })},
-		"trap":    {"NODE FILE|any before|torn|after|killed SKIP", 4, true, (*world).trap},
-		"start":   {"NODE", 1, false, onNode(func(n *node) { n.w.start(n) })},
-		"full":    {"NODE", 1, true, onNode(func(n *node) { n.disk.full = true })},
-		"eio":     {"NODE FILE", 2, true, (*world).eio},
-		"room":    {"NODE", 1, false, onNode(func(n *node) { n.disk.full = false })},
-		"stall":   {"NODE MILLIS", 2, true, withMillis(func(n *node, d time.Duration) { n.disk.stall = d })},
-		"clock":   {"NODE MILLIS", 2, true, withMillis((*node).setClock)},
-		"stand":   {"NODE MILLIS", 2, true, withMillis((*node).stopClock)},
-		"leap":    {"REPLICA MILLIS", 2, true, (*world).leap},
-		"copy":    {"REPLICA", 1, false, onBranch((*branchNode).copy)},
-		"putback": {"REPLICA", 1, true, onBranch((*branchNode).putBack)},
-		"clone":   {"REPLICA", 1, true, onBranch((*branchNode).clone)},
-		"lose":    {"REPLICA", 1, true, onBranch((*branchNode).loseBase)},
-		"flip":    {"REPLICA RECORD", 2, true, (*world).flip},
-		"rot":     {"REPLICA outbox|tail|overlay NUMBER", 3, true, (*world).rot},
-		"tamper":  {"REPLICA RECORD", 2, true, (*world).tamper},
-		"drop":    {"REPLICA RECORD", 2, true, (*world).drop},
+		"kill":       {"NODE", 1, true, onNode(func(n *node) { n.sim.crash(n, "a kill", true) })},
+		"power":      {"NODE", 1, true, onNode(func(n *node) { n.sim.crash(n, "a loss of power", false) })},
+		"crashpoint": {"NODE FILE|any before|torn|after|killed SKIP", 4, true, (*simulation).setCrashPoint},
+		"start":      {"NODE", 1, false, onNode(func(n *node) { n.sim.start(n) })},
+		"full":       {"NODE", 1, true, onNode(func(n *node) { n.disk.full = true })},
+		"eio":        {"NODE FILE", 2, true, (*simulation).failNextSync},
+		"free":       {"NODE", 1, false, onNode(func(n *node) { n.disk.full = false })},
+		"stall":      {"NODE MILLIS", 2, true, withMillis(func(n *node, d time.Duration) { n.disk.stall = d })},
+		"clock":      {"NODE MILLIS", 2, true, withMillis((*node).setClock)},
+		"stop-clock": {"NODE MILLIS", 2, true, withMillis((*node).stopClock)},
+		"clock-jump": {"REPLICA MILLIS", 2, true, (*simulation).clockJump},
+		"copy":       {"REPLICA", 1, false, onBranch((*branchNode).copyDisk)},
+		"rollback":   {"REPLICA", 1, true, onBranch((*branchNode).rollBack)},
+		"clone":      {"REPLICA", 1, true, onBranch((*branchNode).clone)},
+		"lose-base":  {"REPLICA", 1, true, onBranch((*branchNode).loseBase)},
+		"flip":       {"REPLICA RECORD", 2, true, (*simulation).flip},
+		"rot":        {"REPLICA outbox|tail|overlay NUMBER", 3, true, (*simulation).corruptJournal},
+		"tamper":     {"REPLICA RECORD", 2, true, (*simulation).tamper},
+		"drop":       {"REPLICA RECORD", 2, true, (*simulation).drop},
 
-		"elect":    {"", 0, true, func(w *world, _ []string) error { w.ledger.Elect(nil); return nil }},
-		"log":      {"lost|ambiguous|twice|late", 1, true, (*world).fated},
-		"lag":      {"MASTER MILLIS", 2, true, (*world).lag},
-		"activate": {"LEVEL", 1, false, (*world).activate},
-		"relay":    {"REPLICA", 1, false, (*world).relays},
-		"trim":     {"", 0, false, (*world).trim},
-		"backup":   {"MASTER", 1, false, (*world).backup},
-		"rewind":   {"", 0, true, (*world).rewind},
+		"elect":    {"", 0, true, func(sim *simulation, _ []string) error { sim.raftLog.Elect(nil); return nil }},
+		"log":      {"lost|ambiguous|twice|late", 1, true, (*simulation).injectProposalFault},
+		"lag":      {"MASTER MILLIS", 2, true, (*simulation).lag},
+		"activate": {"VERSION", 1, false, (*simulation).activate},
+		"relay":    {"REPLICA", 1, false, (*simulation).enableRelay},
+		"trim":     {"", 0, false, (*simulation).trim},
+		"backup":   {"MASTER", 1, false, (*simulation).backup},
+		"recover":  {"", 0, true, (*simulation).restoreMasters},
 	}
 }
 
-// onNode makes a verb of what is done to one node.
-func onNode(do func(*node)) func(*world, []string) error {
-	return func(w *world, words []string) error {
-		n, err := w.named(words[0])
+// onNode turns an action into a verb function that applies it to the node named by the first argument.
+func onNode(do func(*node)) func(*simulation, []string) error {
+	return func(sim *simulation, words []string) error {
+		n, err := sim.requireNode(words[0])
 		if err == nil {
 			do(n)
 		}
@@ -80,16 +79,16 @@ func onNode(do func(*node)) func(*world, []string) error {
 	}
 }
 
-// onBranch makes a verb of what is done to one replica that is up.
-func onBranch(do func(*branchNode) error) func(*world, []string) error {
-	return func(w *world, words []string) error {
-		n, err := w.named(words[0])
+// onBranch is like onNode for a replica. The action is skipped if the replica is down.
+func onBranch(do func(*branchNode) error) func(*simulation, []string) error {
+	return func(sim *simulation, words []string) error {
+		n, err := sim.requireNode(words[0])
 		if err != nil {
 			return err
 		}
-		b := w.branchOf(n)
+		b := sim.branchOf(n)
 		if b == nil {
-			return notReplica(n)
+			return notReplicaError(n)
 		}
 		if b.up {
 			n.run(func() { err = do(b) })
@@ -98,78 +97,77 @@ func onBranch(do func(*branchNode) error) func(*world, []string) error {
 	}
 }
 
-func notReplica(n *node) error { return fmt.Errorf("%s is no replica", n.name) }
+func notReplicaError(n *node) error { return fmt.Errorf("%s is not a replica", n.name) }
 
-func withMillis(do func(*node, time.Duration)) func(*world, []string) error {
-	return func(w *world, words []string) error {
-		d, err := millis(words[1])
+func withMillis(do func(*node, time.Duration)) func(*simulation, []string) error {
+	return func(sim *simulation, words []string) error {
+		d, err := parseMillis(words[1])
 		if err != nil {
 			return err
 		}
-		return onNode(func(n *node) { do(n, d) })(w, words)
+		return onNode(func(n *node) { do(n, d) })(sim, words)
 	}
 }
 
-func millis(word string) (time.Duration, error) {
+func parseMillis(word string) (time.Duration, error) {
 	n, err := strconv.ParseInt(word, 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("%q is no number of milliseconds", word)
+		return 0, fmt.Errorf("invalid number of milliseconds %q", word)
 	}
 	return time.Duration(n) * time.Millisecond, nil
 }
 
-func (w *world) named(name string) (*node, error) {
-	if n := w.node(name); n != nil {
+func (sim *simulation) requireNode(name string) (*node, error) {
+	if n := sim.node(name); n != nil {
 		return n, nil
 	}
-	return nil, fmt.Errorf("there is no node %q", name)
+	return nil, fmt.Errorf("unknown node %q", name)
 }
 
-// edit asks a node for something; hq is a master that is up. A node that is down
-// takes nothing.
-func (w *world) edit(words []string) error {
-	v, err := parseWish(words[1:])
+// edit submits an edit to a node. It does nothing if the node is down.
+func (sim *simulation) edit(words []string) error {
+	spec, err := parseEditSpec(words[1:])
 	if err != nil {
 		return err
 	}
-	n := w.asked(words[0])
+	n := sim.resolveNode(words[0])
 	if n == nil || !n.up {
-		w.count("edit not asked: the node is down")
+		sim.count("edit skipped: the node is down")
 		return nil
 	}
-	life := n.life
-	n.resume(life, func() {
-		if m := w.masterOf(n); m != nil {
-			w.desk.askMaster(m, v)
+	generation := n.generation
+	n.runWhenReady(generation, func() {
+		if m := sim.masterOf(n); m != nil {
+			sim.workload.editAtMaster(m, spec)
 			return
 		}
-		w.desk.askBranch(w.branchOf(n), v)
+		sim.workload.editAtBranch(sim.branchOf(n), spec)
 	})
 	return nil
 }
 
-// asked returns the node that people mean: hq is any master that is up, and of
-// several disks of one replica any.
-func (w *world) asked(name string) *node {
+// resolveNode returns the node for a name in an edit step. It picks a random running master for hq, and a
+// random disk for a cloned replica.
+func (sim *simulation) resolveNode(name string) *node {
 	if name == headOffice {
-		return w.headOffice()
+		return sim.anyMaster()
 	}
 	var disks []*node
-	for _, b := range w.branches {
-		if w.record.Sites[b.id].Name == name {
+	for _, b := range sim.branches {
+		if sim.history.Nodes[b.id].Name == name {
 			disks = append(disks, b.node)
 		}
 	}
 	if len(disks) == 0 {
-		return w.node(name)
+		return sim.node(name)
 	}
-	return pick(w.dice.For("desk"), disks)
+	return pick(sim.rngs.For("desk"), disks)
 }
 
-// headOffice returns a master that is up, nil if there is none.
-func (w *world) headOffice() *node {
+// anyMaster returns a random running master, or nil.
+func (sim *simulation) anyMaster() *node {
 	var up []*node
-	for _, m := range w.masters {
+	for _, m := range sim.masters {
 		if m.up {
 			up = append(up, m.node)
 		}
@@ -177,20 +175,20 @@ func (w *world) headOffice() *node {
 	if len(up) == 0 {
 		return nil
 	}
-	return pick(w.dice.For("desk"), up)
+	return pick(sim.rngs.For("desk"), up)
 }
 
-// look reads at a replica.
-func (w *world) look(words []string) error {
-	d := crm.Demand{Level: crm.Level(words[1]), Session: w.desk.mark}
+// read starts a read at a replica.
+func (sim *simulation) read(words []string) error {
+	d := crm.Consistency{Level: crm.Level(words[1]), Session: sim.workload.sessionToken}
 	if len(words) > 2 {
 		var err error
-		if d.MaxStale, err = millis(words[2]); err != nil {
+		if d.MaxStale, err = parseMillis(words[2]); err != nil {
 			return err
 		}
 	}
 	return onBranch(func(b *branchNode) error {
-		b.resume(b.life, func() { b.lookAt(d) })
+		b.runWhenReady(b.generation, func() { b.startRead(d) })
 		return nil
-	})(w, words)
+	})(sim, words)
 }

@@ -1,4 +1,4 @@
-// Package smtpsink has a mail server for tests, which delivers to nobody.
+// Package smtpsink provides an SMTP server for tests that captures email instead of delivering it.
 package smtpsink
 
 import (
@@ -20,37 +20,38 @@ import (
 	"github.com/emersion/go-smtp"
 )
 
-// A Sink keeps the letters that it was given.
+// A Sink is an SMTP server that stores the emails that it receives.
 type Sink struct {
 	Addr string // host:port on this machine
 
-	login func(user, password string) bool
-	got   chan Letter
+	checkLogin func(user, password string) bool
+	received   chan Email
 }
 
-// A Letter is as it came in.
-type Letter struct {
-	From, To string // of the envelope
-	TLS      bool   // how it came
+// An Email is a message that the sink received.
+type Email struct {
+	From, To string // envelope addresses
+	TLS      bool   // whether the connection used TLS
 	Header   mail.Header
 	Subject  string // decoded
 	Text     string
-	Files    map[string]string // by name; what is in it, as it was encoded
+	Files    map[string]string // attachments by file name, still transfer-encoded
 }
 
-// New starts a Sink that ends with the test. With a certificate it speaks TLS when it is asked to, or
-// at once if implicit is set. login is asked if it is not nil.
-func New(tb testing.TB, secure *tls.Config, implicit bool, login func(user, password string) bool) *Sink {
+// New starts a Sink that stops when the test ends. If tlsConfig is not nil, the sink supports STARTTLS, or
+// uses TLS from the start if implicitTLS is set. If checkLogin is not nil, clients must authenticate with
+// credentials that it accepts.
+func New(tb testing.TB, tlsConfig *tls.Config, implicitTLS bool, checkLogin func(user, password string) bool) *Sink {
 	tb.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		tb.Fatal(err)
 	}
-	s := &Sink{Addr: ln.Addr().String(), login: login, got: make(chan Letter, 100)}
+	s := &Sink{Addr: ln.Addr().String(), checkLogin: checkLogin, received: make(chan Email, 100)}
 	server := smtp.NewServer(smtp.BackendFunc(func(c *smtp.Conn) (smtp.Session, error) { return &session{sink: s, conn: c}, nil }))
-	server.Domain, server.TLSConfig, server.ErrorLog = "localhost", secure, log.New(io.Discard, "", 0)
-	if implicit {
-		ln = tls.NewListener(ln, secure)
+	server.Domain, server.TLSConfig, server.ErrorLog = "localhost", tlsConfig, log.New(io.Discard, "", 0)
+	if implicitTLS {
+		ln = tls.NewListener(ln, tlsConfig)
 	}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(ln) })
@@ -58,90 +59,90 @@ func New(tb testing.TB, secure *tls.Config, implicit bool, login func(user, pass
 	return s
 }
 
-// Next returns the next letter. The test fails if none comes.
-func (s *Sink) Next(tb testing.TB) Letter {
+// Next returns the next email. It fails the test if none arrives within 10 seconds.
+func (s *Sink) Next(tb testing.TB) Email {
 	tb.Helper()
 	select {
-	case l := <-s.got:
-		return l
+	case email := <-s.received:
+		return email
 	case <-time.After(10 * time.Second):
-		tb.Fatal("no letter came")
-		return Letter{}
+		tb.Fatal("timed out waiting for an email")
+		return Email{}
 	}
 }
 
-// Waiting returns how many letters came that nobody has looked at.
-func (s *Sink) Waiting() int { return len(s.got) }
+// UnreadCount returns the number of received emails that Next has not returned yet.
+func (s *Sink) UnreadCount() int { return len(s.received) }
 
 type session struct {
-	sink   *Sink
-	conn   *smtp.Conn
-	letter Letter
-	known  bool
+	sink          *Sink
+	conn          *smtp.Conn
+	email         Email
+	authenticated bool
 }
 
-func (x *session) Reset() {}
+func (s *session) Reset() {}
 
-func (x *session) Logout() error { return nil }
+func (s *session) Logout() error { return nil }
 
-func (x *session) AuthMechanisms() []string { return []string{sasl.Plain} }
+func (s *session) AuthMechanisms() []string { return []string{sasl.Plain} }
 
-func (x *session) Auth(string) (sasl.Server, error) {
+func (s *session) Auth(string) (sasl.Server, error) {
 	return sasl.NewPlainServer(func(_, user, password string) error {
-		if x.sink.login == nil || !x.sink.login(user, password) {
+		if s.sink.checkLogin == nil || !s.sink.checkLogin(user, password) {
 			return smtp.ErrAuthFailed
 		}
-		x.known = true
+		s.authenticated = true
 		return nil
 	}), nil
 }
 
-func (x *session) Mail(from string, _ *smtp.MailOptions) error {
-	if x.sink.login != nil && !x.known {
+func (s *session) Mail(from string, _ *smtp.MailOptions) error {
+	if s.sink.checkLogin != nil && !s.authenticated {
 		return smtp.ErrAuthRequired
 	}
-	_, secure := x.conn.TLSConnectionState()
-	x.letter = Letter{From: from, TLS: secure, Files: map[string]string{}}
+	_, usesTLS := s.conn.TLSConnectionState()
+	s.email = Email{From: from, TLS: usesTLS, Files: map[string]string{}}
 	return nil
 }
 
-// Rcpt knows nobody who is called nobody, and is too busy for who is called later.
-func (x *session) Rcpt(to string, _ *smtp.RcptOptions) error {
+// Rcpt rejects the local part "nobody" with a permanent error, and "later" with a temporary one.
+func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 	switch name, _, _ := strings.Cut(to, "@"); name {
 	case "nobody":
 		return &smtp.SMTPError{Code: 550, EnhancedCode: smtp.EnhancedCode{5, 1, 1}, Message: "no such person"}
 	case "later":
 		return &smtp.SMTPError{Code: 451, EnhancedCode: smtp.EnhancedCode{4, 3, 0}, Message: "try again"}
 	}
-	x.letter.To = to
+	s.email.To = to
 	return nil
 }
 
-func (x *session) Data(r io.Reader) error {
+func (s *session) Data(r io.Reader) error {
 	m, err := mail.ReadMessage(r)
 	if err != nil {
 		return err
 	}
-	l := x.letter
-	l.Header = m.Header
-	if l.Subject, err = new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil {
+	email := s.email
+	email.Header = m.Header
+	if email.Subject, err = new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil {
 		return err
 	}
-	if err := l.read(m); err != nil {
+	if err := email.readBody(m); err != nil {
 		return err
 	}
-	x.sink.got <- l
+	s.sink.received <- email
 	return nil
 }
 
-func (l *Letter) read(m *mail.Message) error {
+func (email *Email) readBody(m *mail.Message) error {
 	media, params, err := mime.ParseMediaType(m.Header.Get("Content-Type"))
 	if err != nil {
 		return err
 	}
 	if !strings.HasPrefix(media, "multipart/") {
 		text, err := io.ReadAll(quotedprintable.NewReader(m.Body))
-		l.Text = strings.ReplaceAll(string(text), "\r\n", "\n")
+		email.Text = strings.ReplaceAll(string(text), "\r\n", "\n")
 		return err
 	}
 	parts := multipart.NewReader(m.Body, params["boundary"])
@@ -162,9 +163,9 @@ func (l *Letter) read(m *mail.Message) error {
 			if err != nil {
 				return err
 			}
-			l.Files[name] = string(text)
+			email.Files[name] = string(text)
 		} else {
-			l.Text = strings.ReplaceAll(string(text), "\r\n", "\n")
+			email.Text = strings.ReplaceAll(string(text), "\r\n", "\n")
 		}
 	}
 }

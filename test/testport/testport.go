@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Reserve is [Hold] until the test ends. It fails the test if no port is free.
+// Reserve is like [Hold], but releases the port when the test ends. It fails the test if no port is free.
 func Reserve(tb testing.TB) string {
 	tb.Helper()
 	addr, release, err := Hold()
@@ -19,12 +19,12 @@ func Reserve(tb testing.TB) string {
 	return addr
 }
 
-// Hold returns a loopback address, "127.0.0.1:PORT", whose TCP port the kernel assigns to no other
-// socket until release is called. Any number of servers may listen on it, one after another.
+// Hold returns a loopback address, "127.0.0.1:PORT", whose TCP port the kernel assigns to no other socket
+// until release is called. Any number of servers may listen on it, one after another.
 //
-// Listening on port 0 and closing the listener is not enough: any process may be assigned that port
-// next. So Hold keeps a socket bound to it that never listens. SO_REUSEADDR, which package net also
-// sets, lets a listener bind beside it.
+// Listening on port 0 and closing the listener is not enough: any process may be assigned that port next.
+// So Hold keeps a socket bound to the port without listening on it. SO_REUSEADDR, which package net also
+// sets, lets a listener bind to the same port.
 func Hold() (addr string, release func(), err error) {
 	syscall.ForkLock.RLock() // a child process must not inherit the socket
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
@@ -38,7 +38,7 @@ func Hold() (addr string, release func(), err error) {
 	release = func() { syscall.Close(fd) }
 	err = syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
 	if err == nil {
-		err = syscall.Bind(fd, &syscall.SockaddrInet4{}) // the wildcard address: BSD lets only different addresses share a port
+		err = syscall.Bind(fd, &syscall.SockaddrInet4{}) // bind to the wildcard address, because on BSD two sockets can share a port only if their addresses differ
 	}
 	var bound syscall.Sockaddr
 	if err == nil {

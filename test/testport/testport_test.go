@@ -25,7 +25,8 @@ func TestReserve_AllowsRestarts(t *testing.T) {
 	}
 }
 
-// Without the reservation, some of these listeners would get one of the 100 ports.
+// TestReserve_KeepsThePortFromOthers opens enough listeners that, without the reservation, some would get
+// one of the 100 ports.
 func TestReserve_KeepsThePortFromOthers(t *testing.T) {
 	reserved := map[string]bool{}
 	for range 100 {

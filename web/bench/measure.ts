@@ -1,40 +1,41 @@
 import type { Page, Request } from "playwright-core";
 
-// A Figure is how long one interaction took, in milliseconds from the moment that the browser got the key or click.
-export interface Figure {
-  answered: number; // until the next paint: what the Event Timing API says of the slowest event of the interaction
-  settled: number; // until the page changed for the last time, with all that was asked of the node
-  busy: number; // processor time of the page's thread, which other programs on the machine do not change
+// Sample holds the timings of one interaction, in milliseconds from when the browser received the key press or click.
+export interface Sample {
+  nextPaint: number; // the Event Timing API's duration for the slowest event of the interaction
+  settled: number; // time until the last DOM change, measured once all API requests have finished
+  cpu: number; // CPU time of the page's main thread, which is independent of other load on the machine
   requests: number;
 }
 
-interface Watch {
+interface Activity {
   events: { start: number; duration: number }[];
-  changed: number; // when the last change of the page was painted
+  lastChange: number; // when the last DOM change was painted
 }
 
 declare global {
   interface Window {
-    watch: Watch;
+    activity: Activity;
   }
 }
 
-// watch has every document of the page keep when it was used, and when it last changed.
-export const watch = (page: Page) =>
+// recordActivity makes every document that the page loads record its input events and the time of its last
+// DOM change in window.activity.
+export const recordActivity = (page: Page) =>
   page.addInitScript(() => {
-    window.watch = { events: [], changed: 0 };
+    window.activity = { events: [], lastChange: 0 };
     new PerformanceObserver((list) => {
       for (const e of list.getEntries() as (PerformanceEventTiming & { interactionId?: number })[]) {
-        if (e.interactionId) window.watch.events.push({ start: e.startTime, duration: e.duration });
+        if (e.interactionId) window.activity.events.push({ start: e.startTime, duration: e.duration });
       }
     }).observe({ type: "event", durationThreshold: 16, buffered: true } as PerformanceObserverInit);
-    const painted = () =>
+    const recordPaint = () =>
       requestAnimationFrame(() =>
         setTimeout(() => {
-          window.watch.changed = performance.now();
+          window.activity.lastChange = performance.now();
         }),
       );
-    new MutationObserver(painted).observe(document, {
+    new MutationObserver(recordPaint).observe(document, {
       childList: true,
       subtree: true,
       characterData: true,
@@ -42,39 +43,43 @@ export const watch = (page: Page) =>
     });
   });
 
-const quiet = 250; // milliseconds without a request or a change, after which a page has settled
-const shortest = 16; // the API does not tell of shorter ones
+const idleMs = 250; // a page counts as idle after this long without a DOM change, if no request is open
+const minEventMs = 16; // milliseconds; the Event Timing API does not report shorter events
 
-// requestsOf counts what the page asks of the node, but for the beats of its state and of discovery, and live changes.
-export function requestsOf(page: Page) {
-  const counted = { all: 0, open: new Set<Request>() };
-  const matters = (url: string) => url.includes("/api/v1/") && !/\/(status|discovery|changes)$/.test(url);
+// trackRequests counts the page's API requests, except status and discovery polls and the change stream.
+export function trackRequests(page: Page) {
+  const requests = { all: 0, open: new Set<Request>() };
+  const isTracked = (url: string) => url.includes("/api/v1/") && !/\/(status|discovery|changes)$/.test(url);
   page.on("request", (r) => {
-    if (!matters(r.url())) return;
-    counted.all++;
-    counted.open.add(r);
+    if (!isTracked(r.url())) return;
+    requests.all++;
+    requests.open.add(r);
   });
   for (const end of ["requestfinished", "requestfailed"] as const) {
-    page.on(end as "requestfinished", (r) => counted.open.delete(r));
+    page.on(end as "requestfinished", (r) => requests.open.delete(r));
   }
-  page.on("domcontentloaded", () => counted.open.clear()); // of those of the page before nothing may be told
-  return counted;
+  page.on("domcontentloaded", () => requests.open.clear()); // the previous page's requests may never report their end
+  return requests;
 }
 
-export type Requests = ReturnType<typeof requestsOf>;
+export type TrackedRequests = ReturnType<typeof trackRequests>;
 
-// settle waits until the page is quiet, and returns when it last changed, on its own clock.
-export async function settle(page: Page, requests: Requests): Promise<number> {
+// waitUntilIdle waits until the page is idle and returns the time of its last DOM change, on the page's
+// clock.
+export async function waitUntilIdle(page: Page, requests: TrackedRequests): Promise<number> {
   for (;;) {
     const before = requests.all;
-    const { now, changed } = await page.evaluate(() => ({ now: performance.now(), changed: window.watch.changed }));
-    if (requests.open.size === 0 && requests.all === before && now - changed > quiet) return changed;
+    const { now, changed: lastChange } = await page.evaluate(() => ({
+      now: performance.now(),
+      changed: window.activity.lastChange,
+    }));
+    if (requests.open.size === 0 && requests.all === before && now - lastChange > idleMs) return lastChange;
     await page.waitForTimeout(20);
   }
 }
 
-// processorOf returns how to read the processor time that the page's thread has taken, in milliseconds.
-export async function processorOf(page: Page): Promise<() => Promise<number>> {
+// cpuTimer returns a function that reads the CPU time used by the page's main thread, in milliseconds.
+export async function cpuTimer(page: Page): Promise<() => Promise<number>> {
   const session = await page.context().newCDPSession(page);
   await session.send("Performance.enable", { timeDomain: "threadTicks" });
   return async () => {
@@ -83,33 +88,33 @@ export async function processorOf(page: Page): Promise<() => Promise<number>> {
   };
 }
 
-// measure does something with the page that is one interaction, and waits until the page has settled.
+// measure performs one interaction, waits until the page has settled, and returns the timings.
 export async function measure(
   page: Page,
-  requests: Requests,
-  processor: () => Promise<number>,
-  act: () => Promise<unknown>,
-): Promise<Figure> {
-  const before = await processor();
-  const asked = requests.all;
-  const began = await page.evaluate(() => {
-    window.watch.events = [];
+  requests: TrackedRequests,
+  cpuTime: () => Promise<number>,
+  interact: () => Promise<unknown>,
+): Promise<Sample> {
+  const before = await cpuTime();
+  const requestsBefore = requests.all;
+  const startedAt = await page.evaluate(() => {
+    window.activity.events = [];
     return performance.now();
   });
-  await act();
-  const changed = await settle(page, requests);
-  const events = await page.evaluate(() => window.watch.events);
+  await interact();
+  const lastChange = await waitUntilIdle(page, requests);
+  const events = await page.evaluate(() => window.activity.events);
   const start = Math.min(...events.map((e) => e.start), Number.POSITIVE_INFINITY);
   return {
-    answered: Math.max(shortest, ...events.map((e) => e.duration)),
-    settled: Math.max(shortest, changed - (Number.isFinite(start) ? start : began)),
-    busy: (await processor()) - before,
-    requests: requests.all - asked,
+    nextPaint: Math.max(minEventMs, ...events.map((e) => e.duration)),
+    settled: Math.max(minEventMs, lastChange - (Number.isFinite(start) ? start : startedAt)),
+    cpu: (await cpuTime()) - before,
+    requests: requests.all - requestsBefore,
   };
 }
 
-// part returns the value below which such a part of them lies.
-export function part(of: number, values: number[]): number {
+// quantile returns the q-quantile of values by the nearest-rank method, or 0 if values is empty.
+export function quantile(q: number, values: number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
-  return sorted[Math.min(sorted.length - 1, Math.ceil(of * sorted.length) - 1)] ?? 0;
+  return sorted[Math.min(sorted.length - 1, Math.ceil(q * sorted.length) - 1)] ?? 0;
 }

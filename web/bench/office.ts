@@ -8,57 +8,57 @@ import type { TestProject } from "vitest/node";
 import { password } from "../test/cluster";
 import type {} from "../test/setup";
 
-const records = process.env.RECORDS ?? "500000";
-const dir = process.env.OFFICE ?? join(homedir(), ".cache", "tradepost-office"); // of the node, kept for the next run
+const recordCount = process.env.RECORDS ?? "500000";
+const cacheDir = process.env.OFFICE ?? join(homedir(), ".cache", "tradepost-office"); // the node's data, reused between runs
 
-// One node with many records serves all that is measured, and Ana Reis works there. It is another one if
-// TRADEPOST_ADDR and TRADEPOST_TOKEN_FILE name one that runs.
-export default async function office(project: TestProject): Promise<() => Promise<void>> {
-  const { TRADEPOST_ADDR: running, TRADEPOST_TOKEN_FILE: its } = process.env;
-  if (running && its) {
-    await employ(running, await readFile(its, "utf8"));
-    project.provide("places", [{ name: "office", address: running, token: its }]);
+// setup starts one node with many records for all benchmarks and adds the user Ana Reis. If TRADEPOST_ADDR and
+// TRADEPOST_TOKEN_FILE are set, it uses that running node instead.
+export default async function setup(project: TestProject): Promise<() => Promise<void>> {
+  const { TRADEPOST_ADDR: existingAddress, TRADEPOST_TOKEN_FILE: tokenFile } = process.env;
+  if (existingAddress && tokenFile) {
+    await ensureUser(existingAddress, await readFile(tokenFile, "utf8"));
+    project.provide("places", [{ name: "office", address: existingAddress, token: tokenFile }]);
     return async () => {};
   }
   const bench = fileURLToPath(new URL("../../bench", import.meta.url));
-  const program = join(dir, "bench");
-  await ended(spawn("go", ["build", "-o", program, "."], { cwd: bench, stdio: "inherit" }));
-  const node = spawn(program, ["-office", join(dir, "node"), "-records", records], {
+  const binary = join(cacheDir, "bench");
+  await waitForExit(spawn("go", ["build", "-o", binary, "."], { cwd: bench, stdio: "inherit" }));
+  const node = spawn(binary, ["-office", join(cacheDir, "node"), "-records", recordCount], {
     stdio: ["ignore", "pipe", "inherit"],
   });
-  const stopped = ended(node);
+  const stopped = waitForExit(node);
   for await (const line of createInterface({ input: node.stdout })) {
     const [address = "", token = ""] = line.split(" ");
-    await employ(address, await readFile(token, "utf8"));
+    await ensureUser(address, await readFile(token, "utf8"));
     project.provide("places", [{ name: "office", address, token }]);
     return async () => {
       node.kill("SIGINT");
       await stopped;
     };
   }
-  throw new Error("the node has ended before it served");
+  throw new Error("the node exited before it was ready");
 }
 
-const ended = (child: ReturnType<typeof spawn>) =>
+const waitForExit = (child: ReturnType<typeof spawn>) =>
   new Promise<void>((resolve, reject) => {
     child.once("error", reject);
     child.once("exit", (code) =>
-      code === 0 ? resolve() : reject(new Error(`${child.spawnfile} has ended with ${code}`)),
+      code === 0 ? resolve() : reject(new Error(`${child.spawnfile} exited with code ${code}`)),
     );
   });
 
-// employ makes Ana Reis, if an earlier run has not.
-async function employ(address: string, token: string): Promise<void> {
-  const ask = async (method: string, path: string, body?: object) => {
+// ensureUser creates Ana Reis unless an earlier run already did.
+async function ensureUser(address: string, token: string): Promise<void> {
+  const request = async (method: string, path: string, body?: object) => {
     const headers = { Authorization: `Bearer ${token.trim()}`, "Content-Type": "application/json" };
-    const answer = await fetch(`${address}/api/v1/${path}`, { method, headers, body: JSON.stringify(body) });
-    const text = await answer.text();
-    if (!answer.ok) throw new Error(`${method} ${path}: ${text}`);
+    const response = await fetch(`${address}/api/v1/${path}`, { method, headers, body: JSON.stringify(body) });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${method} ${path}: ${text}`);
     return text ? JSON.parse(text) : undefined;
   };
   const email = "ana@example.com";
-  const known = await ask("GET", `user?filter=${encodeURIComponent(`email == "${email}"`)}`);
-  if (known.items.length > 0) return;
-  const made = await ask("POST", "user", { name: "Ana Reis", email });
-  await ask("POST", `user/${made.record.id}/password`, { password });
+  const existing = await request("GET", `user?filter=${encodeURIComponent(`email == "${email}"`)}`);
+  if (existing.items.length > 0) return;
+  const created = await request("POST", "user", { name: "Ana Reis", email });
+  await request("POST", `user/${created.record.id}/password`, { password });
 }

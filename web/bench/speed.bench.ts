@@ -2,50 +2,59 @@ import { writeFile } from "node:fs/promises";
 import type { Page } from "playwright-core";
 import { afterAll, expect } from "vitest";
 import { test } from "../test/browser";
-import { type Figure, measure, part, processorOf, type Requests, requestsOf, settle, watch } from "./measure";
+import {
+  cpuTimer,
+  measure,
+  quantile,
+  recordActivity,
+  type Sample,
+  type TrackedRequests,
+  trackRequests,
+  waitUntilIdle,
+} from "./measure";
 
-const times = Number(process.env.TIMES ?? 25); // that each interaction is repeated
-const only = new RegExp(process.env.ONLY ?? ""); // names of interactions
+const repetitions = Number(process.env.TIMES ?? 25); // repetitions of each interaction
+const nameFilter = new RegExp(process.env.ONLY ?? ""); // selects interactions by name
 
 interface Interaction {
   name: string;
-  from: string; // page on which it begins
+  from: string; // path of the starting page
   act: (page: Page, n: number) => Promise<unknown>;
-  back?: (page: Page) => Promise<unknown>; // to where the next one begins
-  page?: boolean; // opens a page, which may take three requests
+  reset?: (page: Page) => Promise<unknown>; // restores the starting state for the next repetition
+  page?: boolean; // true if the interaction opens a page, and so may make at most three requests
 }
 
-const go = (name: string, from: string, link: string): Interaction => ({
+const navigationInteraction = (name: string, from: string, link: string): Interaction => ({
   name,
   from,
   act: (page) => page.getByRole("link", { name: link, exact: true }).first().click(),
-  back: (page) => page.goBack(),
+  reset: (page) => page.goBack(),
   page: true,
 });
 
-const letter = (page: Page, n: number) => page.keyboard.press("northwestern"[n % 12] as string);
-const rest = async (page: Page, n: number) => {
+const typeLetter = (page: Page, n: number) => page.keyboard.press("northwestern"[n % 12] as string);
+const clearAfterSixLetters = async (page: Page, n: number) => {
   if (n % 6 === 5) for (let i = 0; i < 6; i++) await page.keyboard.press("Backspace");
 };
 
-let typed = 0;
-const typing = (name: string, from: string, begin: (page: Page) => Promise<unknown>): Interaction => ({
+let lastRepetition = 0;
+const typingInteraction = (name: string, from: string, focusInput: (page: Page) => Promise<unknown>): Interaction => ({
   name,
   from,
   act: async (page, n) => {
-    if (n === 0) await begin(page);
-    typed = n;
-    await letter(page, n % 6);
+    if (n === 0) await focusInput(page);
+    lastRepetition = n;
+    await typeLetter(page, n % 6);
   },
-  back: (page) => rest(page, typed),
+  reset: (page) => clearAfterSixLetters(page, lastRepetition),
 });
 
 const interactions: Interaction[] = [
-  go("home: open", "/app/account", "Today"),
-  go("dashboard: open", "/app/", "Dashboards"),
-  go("list: open", "/app/", "Accounts"),
+  navigationInteraction("home: open", "/app/account", "Home"),
+  navigationInteraction("dashboard: open", "/app/", "Dashboards"),
+  navigationInteraction("list: open", "/app/", "Accounts"),
   {
-    name: "list: a page down",
+    name: "list: page down",
     from: "/app/activity",
     act: async (page, n) => {
       if (n === 0) await page.locator("tbody a").first().focus();
@@ -61,7 +70,7 @@ const interactions: Interaction[] = [
         .nth(n % 3)
         .click(),
   },
-  typing("list: type in its search", "/app/account", (page) => page.getByLabel("Find in this list").focus()),
+  typingInteraction("list: type in search", "/app/account", (page) => page.getByLabel("Search this list").focus()),
   {
     name: "record: open",
     from: "/app/account",
@@ -70,127 +79,134 @@ const interactions: Interaction[] = [
         .locator("tbody tr[aria-rowindex] a")
         .nth(n % 10)
         .click(),
-    back: (page) => page.goBack(),
+    reset: (page) => page.goBack(),
     page: true,
   },
   {
     name: "board: open",
     from: "/app/opportunity",
     act: (page) => page.getByRole("option", { name: /Board by Stage/ }).click(),
-    back: (page) => page.goBack(),
+    reset: (page) => page.goBack(),
     page: true,
   },
   {
     name: "palette: open",
     from: "/app/account",
     act: (page) => page.keyboard.press("Control+k"),
-    back: (page) => page.keyboard.press("Escape"),
+    reset: (page) => page.keyboard.press("Escape"),
   },
-  typing("palette: type", "/app/account", (page) => page.keyboard.press("Control+k")),
+  typingInteraction("palette: type", "/app/account", (page) => page.keyboard.press("Control+k")),
 ];
 
-const table = [
-  "| interaction | next paint p50 | p95 | settled p50 | p95 | processor p50 | requests |",
+const resultTable = [
+  "| interaction | next paint p50 | p95 | settled p50 | p95 | CPU p50 | requests |",
   "|---|---|---|---|---|---|---|",
 ];
 const notes: string[] = [];
 
-function tell(into: string[], line: string) {
-  into.push(line);
+function addReportLine(lines: string[], line: string) {
+  lines.push(line);
   console.log(line);
 }
 
-// The whole result is also written to the file MARKDOWN.
+// If MARKDOWN is set, the results are also written to that file.
 afterAll(async () => {
   const text = [
-    "# The browser app before a node with 500,000 records",
-    `Milliseconds over ${times} times each, in headless Chromium on the node's machine. Next paint is what the Event Timing API says, in steps of 8 ms and from 16 on. Settled is when the page changed for the last time, with all that it had asked for.`,
-    table.join("\n"),
+    "# Web app performance with 500,000 records",
+    `Times are in milliseconds, over ${repetitions} runs of each interaction in headless Chromium on the node's machine. Next paint comes from the Event Timing API, which has a resolution of 8 ms and a minimum of 16 ms. Settled is the time of the last DOM change after all requests have finished.`,
+    resultTable.join("\n"),
     notes.join("\n"),
   ].join("\n\n");
   if (process.env.MARKDOWN) await writeFile(process.env.MARKDOWN, `${text}\n`);
 });
 
-test("an interaction is answered within 100 ms, and a page takes three requests", async ({ open }) => {
+test("an interaction paints within 100 ms, and a page needs at most three requests", async ({ open }) => {
   const page = await open("office");
   page.setDefaultTimeout(20_000);
-  await watch(page);
-  const requests = requestsOf(page);
-  const slow: string[] = [];
-  for (const it of interactions.filter((i) => only.test(i.name))) {
-    const figures = await repeat(page, requests, it);
-    const of = (name: keyof Figure, share: number) =>
+  await recordActivity(page);
+  const requests = trackRequests(page);
+  const failedInteractions: string[] = [];
+  for (const interaction of interactions.filter((i) => nameFilter.test(i.name))) {
+    const samples = await measureRepeatedly(page, requests, interaction);
+    const percentile = (name: keyof Sample, q: number) =>
       Math.round(
-        part(
-          share,
-          figures.map((f) => f[name]),
+        quantile(
+          q,
+          samples.map((sample) => sample[name]),
         ),
       );
-    const asked = of("requests", 1);
-    const cells = [of("answered", 0.5), of("answered", 0.95), of("settled", 0.5), of("settled", 0.95), of("busy", 0.5)];
-    tell(table, `| ${[it.name, ...cells, asked].join(" | ")} |`);
-    if (of("answered", 0.95) > 100 || (it.page && asked > 3)) slow.push(it.name);
+    const maxRequests = percentile("requests", 1);
+    const cells = [
+      percentile("nextPaint", 0.5),
+      percentile("nextPaint", 0.95),
+      percentile("settled", 0.5),
+      percentile("settled", 0.95),
+      percentile("cpu", 0.5),
+    ];
+    addReportLine(resultTable, `| ${[interaction.name, ...cells, maxRequests].join(" | ")} |`);
+    if (percentile("nextPaint", 0.95) > 100 || (interaction.page && maxRequests > 3))
+      failedInteractions.push(interaction.name);
   }
-  expect(slow).toEqual([]);
+  expect(failedInteractions).toEqual([]);
 });
 
-test("the first page is there within a second", async ({ open }) => {
+test("the first page loads within a second", async ({ open }) => {
   const page = await open("office");
-  await watch(page);
-  const requests = requestsOf(page);
+  await recordActivity(page);
+  const requests = trackRequests(page);
   const session = await page.context().newCDPSession(page);
-  const loads: number[] = [];
+  const loadTimesMs: number[] = [];
   let bytes = 0;
   for (let n = 0; n < 7; n++) {
     await session.send("Network.clearBrowserCache");
     await page.goto("/app/account");
     await page.locator("tbody a").first().waitFor();
-    loads.push(await settle(page, requests));
+    loadTimesMs.push(await waitUntilIdle(page, requests));
     bytes = await page.evaluate(() =>
       (performance.getEntriesByType("resource") as PerformanceResourceTiming[])
         .filter((r) => r.name.endsWith(".js"))
         .reduce((sum, r) => sum + r.encodedBodySize, 0),
     );
   }
-  const median = Math.round(part(0.5, loads));
-  tell(
+  const median = Math.round(quantile(0.5, loadTimesMs));
+  addReportLine(
     notes,
-    `- A list with nothing in the browser's cache has settled after ${median} ms (median of 7 times), with ${Math.round(bytes / 1024)} KiB of compressed JavaScript.`,
+    `- With an empty browser cache, a list settles after ${median} ms (median of 7 runs) and loads ${Math.round(bytes / 1024)} KiB of compressed JavaScript.`,
   );
   expect(median).toBeLessThanOrEqual(1000);
 });
 
-test("the browser's memory does not grow with the pages that were seen", async ({ open }) => {
+test("browser memory does not grow with the number of pages visited", async ({ open }) => {
   const page = await open("office");
   const session = await page.context().newCDPSession(page);
-  const used: number[] = [];
+  const heapMiB: number[] = [];
   for (let n = 0; n <= 200; n++) {
-    const name = ["Accounts", "Contacts", "Today", "Opportunities"][n % 4] as string;
+    const name = ["Accounts", "Contacts", "Home", "Opportunities"][n % 4] as string;
     await page.getByRole("link", { name, exact: true }).first().click();
     await page.getByRole("heading", { level: 1, name }).waitFor();
     if (n % 50 !== 0 || n === 0) continue;
     await session.send("HeapProfiler.collectGarbage");
-    used.push((await session.send("Runtime.getHeapUsage")).usedSize / 2 ** 20);
+    heapMiB.push((await session.send("Runtime.getHeapUsage")).usedSize / 2 ** 20);
   }
-  tell(
+  addReportLine(
     notes,
-    `- Memory after 50, 100, 150 and 200 pages, in MiB after a collection: ${used.map((m) => m.toFixed(1)).join(", ")}.`,
+    `- Memory after 50, 100, 150 and 200 pages, in MiB after garbage collection: ${heapMiB.map((m) => m.toFixed(1)).join(", ")}.`,
   );
-  expect(used.at(-1)).toBeLessThan(1.15 * (used[0] as number));
+  expect(heapMiB.at(-1)).toBeLessThan(1.15 * (heapMiB[0] as number));
 });
 
-async function repeat(page: Page, requests: Requests, it: Interaction): Promise<Figure[]> {
-  await page.goto(it.from);
+async function measureRepeatedly(page: Page, requests: TrackedRequests, interaction: Interaction): Promise<Sample[]> {
+  await page.goto(interaction.from);
   await page.getByRole("heading", { level: 1 }).waitFor();
-  await settle(page, requests);
-  const processor = await processorOf(page);
-  const figures: Figure[] = [];
-  for (let n = 0; n < times; n++) {
-    if (it.name.startsWith("board")) await page.getByRole("combobox", { name: "Shown as" }).click();
-    await settle(page, requests);
-    figures.push(await measure(page, requests, processor, () => it.act(page, n)));
-    await it.back?.(page);
-    await settle(page, requests);
+  await waitUntilIdle(page, requests);
+  const cpuTime = await cpuTimer(page);
+  const samples: Sample[] = [];
+  for (let n = 0; n < repetitions; n++) {
+    if (interaction.name.startsWith("board")) await page.getByRole("combobox", { name: "View as" }).click();
+    await waitUntilIdle(page, requests);
+    samples.push(await measure(page, requests, cpuTime, () => interaction.act(page, n)));
+    await interaction.reset?.(page);
+    await waitUntilIdle(page, requests);
   }
-  return figures;
+  return samples;
 }

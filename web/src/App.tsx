@@ -4,17 +4,17 @@ import { createTheme, MantineProvider, type MantineThemeOverride } from "@mantin
 import { QueryClientProvider } from "@tanstack/react-query";
 import { RouterProvider } from "@tanstack/react-router";
 import { Suspense, useEffect } from "react";
-import { queries } from "./api/hooks";
+import { queryClient } from "./api/hooks";
 import { router } from "./router";
 import { type Density, useDensity } from "./shell/preferences";
 import { lazy } from "./ui/lazy";
 
 const Notifications = lazy(() => import("@mantine/notifications").then((m) => ({ default: m.Notifications })));
 
-const roomy: MantineThemeOverride = {
+const baseTheme: MantineThemeOverride = {
   primaryColor: "cyan",
   colors: {
-    // Mantine's own, but for the last but one: white text on it, under the mouse, has to be read.
+    // Mantine's cyan, except for shade 8 (hover), which is darker so that white text stays readable.
     cyan: [
       "#e3fafc",
       "#c5f6fa",
@@ -34,8 +34,8 @@ const roomy: MantineThemeOverride = {
   cursorType: "pointer",
   respectReducedMotion: true,
   components: {
-    Skeleton: { defaultProps: { role: "status" } }, // only with a role may it have a name
-    ModalHeader: { defaultProps: { component: "div" } }, // a header would be a second banner of the page
+    Skeleton: { defaultProps: { role: "status" } }, // an accessible name requires a role
+    ModalHeader: { defaultProps: { component: "div" } }, // a header element would be a second banner landmark
     DrawerHeader: { defaultProps: { component: "div" } },
     CloseButton: { defaultProps: () => ({ "aria-label": i18n.t("Close") }) },
   },
@@ -43,17 +43,17 @@ const roomy: MantineThemeOverride = {
 };
 
 const themes: Record<Density, MantineThemeOverride> = {
-  comfortable: createTheme(roomy),
+  comfortable: createTheme(baseTheme),
   compact: createTheme({
-    ...roomy,
+    ...baseTheme,
     spacing: { xs: "6px", sm: "8px", md: "10px", lg: "14px", xl: "20px" },
-    components: { ...roomy.components, Table: { defaultProps: { verticalSpacing: 3 } } },
+    components: { ...baseTheme.components, Table: { defaultProps: { verticalSpacing: 3 } } },
   }),
 };
 
-// The node takes style sheets that bear the word which it has put into the page.
+// The Content-Security-Policy only allows style sheets with the nonce that the server put into the page.
 const nonce = document.querySelector<HTMLMetaElement>("meta[name=style-nonce]")?.content ?? "";
-Object.assign(globalThis, { __webpack_nonce__: nonce }); // where the lock of scrolling behind a dialog looks for it
+Object.assign(globalThis, { __webpack_nonce__: nonce }); // read by the library that prevents the page from scrolling while a dialog is open
 
 export function App() {
   const [density] = useDensity();
@@ -63,19 +63,19 @@ export function App() {
   return (
     <I18nProvider i18n={i18n}>
       <MantineProvider theme={themes[density]} defaultColorScheme="auto" getStyleNonce={() => nonce}>
-        <QueryClientProvider client={queries}>
+        <QueryClientProvider client={queryClient}>
           <Suspense>
             <Notifications />
           </Suspense>
-          <Spoken />
+          <LocalizedRouter />
         </QueryClientProvider>
       </MantineProvider>
     </I18nProvider>
   );
 }
 
-// Spoken shows the pages anew when the language changes.
-function Spoken() {
-  const { i18n: spoken } = useLingui();
-  return <RouterProvider key={spoken.locale} router={router} />;
+// LocalizedRouter remounts the pages when the language changes.
+function LocalizedRouter() {
+  const { i18n: current } = useLingui();
+  return <RouterProvider key={current.locale} router={router} />;
 }

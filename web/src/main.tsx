@@ -1,18 +1,19 @@
-import "./trust";
+import "./trustedTypes";
 import "@mantine/core/styles.layer.css";
 import "@mantine/notifications/styles.layer.css";
 import "@mantine/spotlight/styles.layer.css";
 import "./app.css";
 import { createRoot } from "react-dom/client";
 import { App } from "./App";
-import { beacon } from "./api/beacon";
-import { queries, schemaQuery } from "./api/hooks";
-import { sessionQuery } from "./api/who";
-import { activate, preferred } from "./locales";
+import { startRttBeacon } from "./api/beacon";
+import { sessionQuery } from "./api/currentUser";
+import { queryClient, schemaQuery } from "./api/hooks";
+import { activateLanguage, preferredLanguage } from "./locales";
 
-// No page is drawn without these two, so they come while texts and page are loaded.
-queries.prefetchQuery(schemaQuery);
-queries.prefetchQuery(sessionQuery);
-await activate(preferred());
+// Every page needs the schema and the session, so fetch them in parallel with the translations and the
+// page's code.
+queryClient.prefetchQuery(schemaQuery);
+queryClient.prefetchQuery(sessionQuery);
+await activateLanguage(preferredLanguage());
 createRoot(document.getElementById("root") as HTMLElement).render(<App />);
-beacon();
+startRttBeacon();

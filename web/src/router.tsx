@@ -1,188 +1,188 @@
 import { createRootRoute, createRoute, createRouter } from "@tanstack/react-router";
 import type { ComponentType } from "react";
-import { Duty } from "./shell/Duty";
+import { SettingsGuard } from "./shell/SettingsGuard";
 import { Shell } from "./shell/Shell";
 import { lazy } from "./ui/lazy";
 
-const page = <Name extends string>(load: () => Promise<Record<NoInfer<Name>, ComponentType>>, name: Name) =>
+const lazyPage = <Name extends string>(load: () => Promise<Record<NoInfer<Name>, ComponentType>>, name: Name) =>
   lazy<ComponentType>(async () => ({ default: (await load())[name] }));
 
 const root = createRootRoute({ component: Shell });
 
-// What is for administrators asks first whether it is for who is signed in.
-const admin = createRoute({ getParentRoute: () => root, id: "administration", component: Duty });
+// Settings pages check the user's privileges before they render.
+const settingsParentRoute = createRoute({ getParentRoute: () => root, id: "administration", component: SettingsGuard });
 
-// Each page is a chunk of its own, loaded when it is first opened.
-const duties = [
+// Each page is a separate chunk, loaded on first use.
+const settingsRoutes = [
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin",
-    component: page(() => import("./pages/admin/AdminPage"), "AdminPage"),
+    component: lazyPage(() => import("./pages/admin/AdminPage"), "AdminPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/users",
-    component: page(() => import("./pages/users/UsersPage"), "UsersPage"),
+    component: lazyPage(() => import("./pages/users/UsersPage"), "UsersPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/users/$id",
-    component: page(() => import("./pages/users/UserPage"), "UserPage"),
+    component: lazyPage(() => import("./pages/users/UserPage"), "UserPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/roles",
-    component: page(() => import("./pages/roles/RolesPage"), "RolesPage"),
+    component: lazyPage(() => import("./pages/roles/RolesPage"), "RolesPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/roles/$role",
-    component: page(() => import("./pages/roles/RolePage"), "RolePage"),
+    component: lazyPage(() => import("./pages/roles/RolePage"), "RolePage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/territories",
-    component: page(() => import("./pages/territories/TerritoriesPage"), "TerritoriesPage"),
+    component: lazyPage(() => import("./pages/territories/TerritoriesPage"), "TerritoriesPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/tokens",
-    component: page(() => import("./pages/tokens/TokensPage"), "TokensPage"),
+    component: lazyPage(() => import("./pages/api-keys/ApiKeysPage"), "ApiKeysPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/audit",
-    component: page(() => import("./pages/audit/AuditPage"), "AuditPage"),
+    component: lazyPage(() => import("./pages/audit/AuditPage"), "AuditPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
-    path: "/admin/emergencies",
-    component: page(() => import("./pages/emergencies/EmergenciesPage"), "EmergenciesPage"),
+    getParentRoute: () => settingsParentRoute,
+    path: "/admin/break-glass",
+    component: lazyPage(() => import("./pages/break-glass/BreakGlassPage"), "BreakGlassPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/privacy",
-    component: page(() => import("./pages/privacy/PrivacyPage"), "PrivacyPage"),
+    component: lazyPage(() => import("./pages/privacy/PrivacyPage"), "PrivacyPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/entities",
-    component: page(() => import("./pages/design/EntitiesPage"), "EntitiesPage"),
+    component: lazyPage(() => import("./pages/design/EntitiesPage"), "EntitiesPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/entities/$entity",
-    component: page(() => import("./pages/design/EntityPage"), "EntityPage"),
+    component: lazyPage(() => import("./pages/design/EntityPage"), "EntityPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/rules",
-    component: page(() => import("./pages/design/RulesPage"), "RulesPage"),
+    component: lazyPage(() => import("./pages/design/RulesPage"), "RulesPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/pipelines",
-    component: page(() => import("./pages/design/PipelinesPage"), "PipelinesPage"),
+    component: lazyPage(() => import("./pages/design/PipelinesPage"), "PipelinesPage"),
   }),
   createRoute({
-    getParentRoute: () => admin,
+    getParentRoute: () => settingsParentRoute,
     path: "/admin/series",
-    component: page(() => import("./pages/design/SeriesPage"), "SeriesPage"),
+    component: lazyPage(() => import("./pages/design/SequencesPage"), "SequencesPage"),
   }),
 ];
 
-const pages = [
+const pageRoutes = [
   createRoute({
     getParentRoute: () => root,
     path: "/",
-    component: page(() => import("./pages/home/HomePage"), "HomePage"),
+    component: lazyPage(() => import("./pages/home/HomePage"), "HomePage"),
   }),
   createRoute({
     getParentRoute: () => root,
-    path: "/attention",
-    component: page(() => import("./pages/attention/AttentionPage"), "AttentionPage"),
+    path: "/reviews",
+    component: lazyPage(() => import("./pages/reviews/ReviewsPage"), "ReviewsPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/fleet",
-    component: page(() => import("./pages/fleet/FleetPage"), "FleetPage"),
+    component: lazyPage(() => import("./pages/fleet/FleetPage"), "FleetPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/dashboards",
-    component: page(() => import("./pages/dashboards/DashboardPage"), "DashboardPage"),
+    component: lazyPage(() => import("./pages/dashboards/DashboardPage"), "DashboardPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/dashboards/$id",
-    component: page(() => import("./pages/dashboards/DashboardPage"), "DashboardPage"),
+    component: lazyPage(() => import("./pages/dashboards/DashboardPage"), "DashboardPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/reports",
-    component: page(() => import("./pages/reports/ReportsPage"), "ReportsPage"),
+    component: lazyPage(() => import("./pages/reports/ReportsPage"), "ReportsPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/reports/$id",
-    component: page(() => import("./pages/reports/ReportPage"), "ReportPage"),
+    component: lazyPage(() => import("./pages/reports/ReportPage"), "ReportPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/desk",
-    component: page(() => import("./pages/desk/DeskPage"), "DeskPage"),
+    component: lazyPage(() => import("./pages/desk/DeskPage"), "DeskPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/call",
-    component: page(() => import("./pages/call/CallPage"), "CallPage"),
+    component: lazyPage(() => import("./pages/call/CallPage"), "CallPage"),
   }),
   ...["/quote/new", "/order/new"].map((path) =>
     createRoute({
       getParentRoute: () => root,
       path,
-      component: page(() => import("./pages/record/NewDocument"), "NewDocument"),
+      component: lazyPage(() => import("./pages/record/NewDocument"), "NewDocument"),
     }),
   ),
   createRoute({
     getParentRoute: () => root,
     path: "/$entity/$id/paper",
-    component: page(() => import("./pages/paper/PaperPage"), "PaperPage"),
+    component: lazyPage(() => import("./pages/print/PrintPage"), "PrintPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/agenda",
-    component: page(() => import("./pages/agenda/AgendaPage"), "AgendaPage"),
+    component: lazyPage(() => import("./pages/calendar/CalendarPage"), "CalendarPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/import",
-    component: page(() => import("./pages/import/ImportPage"), "ImportPage"),
+    component: lazyPage(() => import("./pages/import/ImportPage"), "ImportPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/import/$id",
-    component: page(() => import("./pages/import/JobPage"), "JobPage"),
+    component: lazyPage(() => import("./pages/import/JobPage"), "JobPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/$entity",
-    component: page(() => import("./pages/list/ListPage"), "ListPage"),
+    component: lazyPage(() => import("./pages/list/ListPage"), "ListPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/$entity/new",
-    component: page(() => import("./pages/record/NewPage"), "NewPage"),
+    component: lazyPage(() => import("./pages/record/NewPage"), "NewPage"),
   }),
   createRoute({
     getParentRoute: () => root,
     path: "/$entity/$id",
-    component: page(() => import("./pages/record/RecordPage"), "RecordPage"),
+    component: lazyPage(() => import("./pages/record/RecordPage"), "RecordPage"),
   }),
 ];
 
 export const router = createRouter({
-  routeTree: root.addChildren([...pages, admin.addChildren(duties)]),
+  routeTree: root.addChildren([...pageRoutes, settingsParentRoute.addChildren(settingsRoutes)]),
   basepath: "/app",
   defaultPreload: "intent",
 });

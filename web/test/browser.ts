@@ -3,9 +3,9 @@ import { createRequire } from "node:module";
 import type axe from "axe-core";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { test as base, inject } from "vitest";
-import { Cluster, type Place, password } from "./cluster";
+import { Cluster, type ClusterNode, password } from "./cluster";
 
-export interface Look {
+export interface PageOptions {
   language?: string;
   dark?: boolean;
   phone?: boolean;
@@ -14,17 +14,18 @@ export interface Look {
 interface Fixtures {
   cluster: Cluster;
   browser: Browser;
-  open: (place: string, look?: Look) => Promise<Page>;
+  open: (nodeName: string, options?: PageOptions) => Promise<Page>;
 }
 
-// test gives a test the cluster that runs for all, and a browser in which open signs Ana in at a node.
+// test provides three fixtures: the shared cluster, a browser, and open, which returns a page on which the
+// test user Ana is signed in at a node.
 export const test = base.extend<Fixtures>({
-  // biome-ignore lint/correctness/noEmptyPattern: vitest reads from it which fixtures are needed
+  // biome-ignore lint/correctness/noEmptyPattern: vitest derives the fixture's dependencies from this pattern
   cluster: async ({}, use) => use(new Cluster(inject("places"))),
   browser: [
     // biome-ignore lint/correctness/noEmptyPattern: as above
     async ({}, use) => {
-      const browser = await browse();
+      const browser = await launchBrowser();
       await use(browser);
       await browser.close();
     },
@@ -32,8 +33,8 @@ export const test = base.extend<Fixtures>({
   ],
   open: async ({ cluster, browser }, use) => {
     const pages: Page[] = [];
-    await use(async (place, look) => {
-      const page = await signIn(browser, cluster.at(place), "ana@example.com", look);
+    await use(async (nodeName, options) => {
+      const page = await signIn(browser, cluster.at(nodeName), "ana@example.com", options);
       pages.push(page);
       return page;
     });
@@ -41,25 +42,27 @@ export const test = base.extend<Fixtures>({
   },
 });
 
-// The whole browser draws its own windows even where nobody sees them, and tests take half as long again.
-const shell = "/usr/bin/chromium-headless-shell";
-const executablePath = process.env.CHROMIUM ?? (existsSync(shell) ? shell : "/usr/bin/chromium");
+// Prefer the headless shell. Full Chromium draws its windows even when headless, so tests take 50% longer.
+const headlessShellPath = "/usr/bin/chromium-headless-shell";
+const executablePath =
+  process.env.CHROMIUM ?? (existsSync(headlessShellPath) ? headlessShellPath : "/usr/bin/chromium");
 
-export const browse = (): Promise<Browser> => chromium.launch({ executablePath, args: ["--no-sandbox"] });
+export const launchBrowser = (): Promise<Browser> => chromium.launch({ executablePath, args: ["--no-sandbox"] });
 
-// visit opens a browser that nobody has used. What it refuses or a script throws fails the test.
-export async function visit(browser: Browser, at: Place, look: Look = {}): Promise<Page> {
+// newPageAt opens a blank page in a new browser context whose base URL is the node's address. A security
+// policy violation or an uncaught error fails the test.
+export async function newPageAt(browser: Browser, node: ClusterNode, options: PageOptions = {}): Promise<Page> {
   const context = await browser.newContext({
-    baseURL: at.address,
-    locale: look.language ?? "en",
-    colorScheme: look.dark ? "dark" : "light",
-    viewport: look.phone ? { width: 390, height: 844 } : { width: 1280, height: 800 },
+    baseURL: node.address,
+    locale: options.language ?? "en",
+    colorScheme: options.dark ? "dark" : "light",
+    viewport: options.phone ? { width: 390, height: 844 } : { width: 1280, height: 800 },
     reducedMotion: "reduce",
   });
   await context.addInitScript({ path: createRequire(import.meta.url).resolve("axe-core/axe.min.js") });
   const page = await context.newPage();
   page.on("pageerror", (error) => {
-    if (error.name !== "AbortError") throw error; // a request that nobody waits for any more is no fault
+    if (error.name !== "AbortError") throw error; // canceled requests are expected
   });
   page.on("console", (message) => {
     if (message.type() === "error" && /Content Security|Trusted/.test(message.text())) throw new Error(message.text());
@@ -67,9 +70,14 @@ export async function visit(browser: Browser, at: Place, look: Look = {}): Promi
   return page;
 }
 
-// signIn opens the app at a node as somebody.
-export async function signIn(browser: Browser, at: Place, email: string, look: Look = {}): Promise<Page> {
-  const page = await visit(browser, at, look);
+// signIn opens the app at a node and signs in as the user with the given email.
+export async function signIn(
+  browser: Browser,
+  node: ClusterNode,
+  email: string,
+  options: PageOptions = {},
+): Promise<Page> {
+  const page = await newPageAt(browser, node, options);
   await page.goto("/signin?next=/app/");
   await page.locator("[name=email]").fill(email);
   await page.locator("[name=password]").fill(password);
@@ -78,8 +86,8 @@ export async function signIn(browser: Browser, at: Place, email: string, look: L
   return page;
 }
 
-// hold keeps requests from the node, and returns how to let them go.
-export async function hold(page: Page, url: RegExp): Promise<() => void> {
+// holdRequests delays requests that match url until the returned function is called.
+export async function holdRequests(page: Page, url: RegExp): Promise<() => void> {
   let release = () => {};
   const released = new Promise<void>((resolve) => {
     release = resolve;
@@ -88,16 +96,16 @@ export async function hold(page: Page, url: RegExp): Promise<() => void> {
   return release;
 }
 
-// barriers are what axe finds on a page that keeps people from using it. With sizes it also measures what is to be
-// pressed, its one rule of WCAG 2.2.
-export async function barriers(page: Page, sizes = false): Promise<string[]> {
+// axeViolations returns the accessibility violations that axe finds on a page. With targetSize, it also checks the
+// size of click targets, which is the only WCAG 2.2 rule in axe.
+export async function axeViolations(page: Page, targetSize = false): Promise<string[]> {
   const { violations } = await page.evaluate(
     (enabled) =>
       (window as unknown as { axe: typeof axe }).axe.run({
         resultTypes: ["violations"],
         rules: { "target-size": { enabled } },
       }),
-    sizes,
+    targetSize,
   );
   return violations.flatMap((v) => v.nodes.map((node) => `${v.id}: ${node.html}\n${node.failureSummary}`));
 }

@@ -7,85 +7,91 @@ import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
-// The Makefile builds one binary for all end-to-end tests and names it here.
-const prebuilt = process.env.TRADEPOST_TEST_BINARY;
-const program = prebuilt || fileURLToPath(new URL("../node_modules/.cache/tradepost", import.meta.url));
+// The Makefile builds one binary for all end-to-end tests and passes its path in this variable.
+const prebuiltBinary = process.env.TRADEPOST_TEST_BINARY;
+const binary = prebuiltBinary || fileURLToPath(new URL("../node_modules/.cache/tradepost", import.meta.url));
 
-// password is everybody's here.
+// password is the password of every test user.
 export const password = "correct horse battery staple";
 
-export interface Place {
+export interface ClusterNode {
   name: string;
   address: string;
-  token: string; // path of its file
+  token: string; // path of the token file
 }
 
-// A Cluster is real: masters m1 to m3 and branches, named by city, with the sample company's data.
+// Cluster is a running cluster with sample data: masters m1 to m3, and branches named after their cities.
 export class Cluster {
-  constructor(readonly places: Place[]) {}
+  constructor(
+    readonly places: ClusterNode[],
+    readonly signInLinks: string[] = [], // the demo's sign-in links: first the salesperson's, then the admin's
+  ) {}
 
-  at(name: string): Place {
-    const place = this.places.find((p) => p.name === name);
-    if (!place) throw new Error(`no node ${name}; there are ${this.places.map((p) => p.name)}`);
-    return place;
+  at(name: string): ClusterNode {
+    const node = this.places.find((p) => p.name === name);
+    if (!node) throw new Error(`no node ${name}; there are ${this.places.map((p) => p.name)}`);
+    return node;
   }
 
-  // run gives a command to a node, as its operator, and returns what it prints.
-  async run(place: string, ...args: string[]): Promise<string> {
-    return this.tell(place, "", ...args);
+  // run runs a CLI command against a node as its operator and returns the standard output.
+  async run(nodeName: string, ...args: string[]): Promise<string> {
+    return this.runWithInput(nodeName, "", ...args);
   }
 
-  // employ makes a user who can sign in everywhere.
-  async employ(email: string, name: string, ...flags: string[]): Promise<void> {
+  // addUser creates a user who can sign in at every node.
+  async addUser(email: string, name: string, ...flags: string[]): Promise<void> {
     await this.run("m1", "user", "add", email, "--name", name, ...flags);
-    await this.tell("m1", password, "user", "password", email);
-    await this.spread();
+    await this.runWithInput("m1", password, "user", "password", email);
+    await this.waitForSync();
   }
 
-  // spread waits until Sydney, the farthest branch, has all that m1 has.
-  private async spread(): Promise<void> {
-    const rev = async (place: string) => {
-      const { address, token } = this.at(place);
+  // waitForSync waits until Sydney, the farthest branch, has caught up with m1.
+  private async waitForSync(): Promise<void> {
+    const revisionAt = async (nodeName: string) => {
+      const { address, token } = this.at(nodeName);
       const headers = { Authorization: `Bearer ${(await readFile(token, "utf8")).trim()}` };
-      const answer = await fetch(`${address}/api/v1/site?limit=1`, { headers });
-      await answer.text();
-      return Number(answer.headers.get("Tradepost-Mark")?.split(".")[1]);
+      const response = await fetch(`${address}/api/v1/site?limit=1`, { headers });
+      await response.text();
+      return Number(response.headers.get("Tradepost-Session-Token")?.split(".")[1]);
     };
-    const head = await rev("m1");
-    while ((await rev("sydney")) < head) await setTimeout(50);
+    const masterRevision = await revisionAt("m1");
+    while ((await revisionAt("sydney")) < masterRevision) await setTimeout(50);
   }
 
-  private async tell(place: string, input: string, ...args: string[]): Promise<string> {
-    const { address, token } = this.at(place);
+  private async runWithInput(nodeName: string, input: string, ...args: string[]): Promise<string> {
+    const { address, token } = this.at(nodeName);
     const env = { ...process.env, TRADEPOST_ADDR: address, TRADEPOST_TOKEN_FILE: token };
-    const command = promisify(execFile)(program, [...args, "--yes"], { env });
+    const command = promisify(execFile)(binary, [...args, "--yes"], { env });
     command.child.stdin?.end(input);
     return (await command).stdout;
   }
 }
 
-// build makes the program with the app that is in dist, unless it is prebuilt.
-export async function build(): Promise<void> {
-  if (!prebuilt) await promisify(execFile)("go", ["build", "-o", program, "../cmd/tradepost"]);
+// buildBinary compiles the binary with the app in dist embedded, unless a prebuilt binary is given.
+export async function buildBinary(): Promise<void> {
+  if (!prebuiltBinary) await promisify(execFile)("go", ["build", "-o", binary, "../cmd/tradepost"]);
 }
 
-// start returns when every node serves, with how to stop them.
-export async function start(branches: number, accounts: number): Promise<[Cluster, () => Promise<void>]> {
+// startCluster starts a cluster and waits until every node is ready. It also returns a function that stops
+// the cluster.
+export async function startCluster(branches: number, accounts: number): Promise<[Cluster, () => Promise<void>]> {
   const dir = await mkdtemp(join(tmpdir(), "tradepost-web-"));
   const args = ["--dir", join(dir, "nodes"), "--sites", `${branches}`, "--accounts", `${accounts}`, "--http-port", "0"];
-  const child = spawn(program, ["dev", ...args], { stdio: ["ignore", "pipe", "inherit"] });
-  const ended = new Promise((resolve) => child.once("exit", resolve));
+  const child = spawn(binary, ["dev", ...args], { stdio: ["ignore", "pipe", "inherit"] });
+  const exited = new Promise((resolve) => child.once("exit", resolve));
   const stop = async () => {
     child.kill("SIGINT");
-    await ended;
+    await exited;
     await rm(dir, { recursive: true, force: true });
   };
-  const places: Place[] = [];
+  const places: ClusterNode[] = [];
+  const links: string[] = [];
   for await (const line of createInterface({ input: child.stdout })) {
     const [, name, address, token] = /^(\S+) +(?:master|replica) .* (http:\S+) +(\S+)$/.exec(line) ?? [];
     if (name && address && token) places.push({ name, address, token });
-    if (line.startsWith("Stop with")) return [new Cluster(places), stop];
+    if (line.includes("/demo/signin?")) links.push(line.trim());
+    if (line.startsWith("Stop with")) return [new Cluster(places, links), stop];
   }
   await stop();
-  throw new Error("the cluster has ended before it served");
+  throw new Error("the cluster exited before it was ready");
 }

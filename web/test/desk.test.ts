@@ -1,49 +1,52 @@
 import { expect } from "vitest";
-import { barriers, test } from "./browser";
+import { axeViolations, test } from "./browser";
 
-test("a case goes from new to solved in time", async ({ cluster, open }) => {
-  const make = (at: string, entity: string, fields: Record<string, string>) =>
-    cluster.run(at, "record", "create", entity, ...Object.entries(fields).map(([f, v]) => `${f}=${v}`));
+test("a new case is assigned and resolved before its deadline", async ({ cluster, open }) => {
+  const create = (node: string, entity: string, fields: Record<string, string>) =>
+    cluster.run(node, "record", "create", entity, ...Object.entries(fields).map(([f, v]) => `${f}=${v}`));
   const [account, id] = [crypto.randomUUID(), crypto.randomUUID()];
-  await make("m1", "service_level", { code: "harbour", respond_minutes: "45", resolve_minutes: "600" });
-  await make("m1", "article", { title: "Salt in the lock", status: "published", body: "Rinse it with fresh water." });
+  await create("m1", "service_level", { code: "harbour", respond_minutes: "45", resolve_minutes: "600" });
+  await create("m1", "article", { title: "Salt in the lock", status: "published", body: "Rinse it with fresh water." });
   await expect
     .poll(() => cluster.run("sydney", "record", "list", "article", "--filter", 'title == "Salt in the lock"'), {
       timeout: 30_000,
     })
     .toContain("Salt");
-  await make("sydney", "account", {
+  await create("sydney", "account", {
     id: account,
     name: "Harbour Lockers",
     territory: "sydney",
     service_level: "harbour",
   });
-  await make("sydney", "case", { id, subject: "The lock is stuck", account });
+  await create("sydney", "case", { id, subject: "The lock is stuck", account });
 
   const page = await open("sydney");
   await page.goto(`/app/desk?case=${id}`);
-  const hand = page.getByRole("region", { name: "The case at hand" });
-  const clock = hand.getByRole("timer");
+  const detail = page.getByRole("region", { name: "Current case" });
+  const clock = detail.getByRole("timer");
   const before = await clock.textContent();
-  expect(before).toMatch(/^4[0-5]:\d\d/);
+  expect(before).toMatch(/^(response|resolution) due in 4[0-5]:\d\d/);
   await expect.poll(() => clock.textContent(), { timeout: 30_000 }).not.toBe(before);
-  await hand.getByRole("button", { name: "Take it" }).click();
-  await hand.getByText("Assigned").waitFor();
-  await hand.getByLabel("Put in an article").fill("salt");
-  await hand.getByRole("button", { name: "Salt in the lock" }).click();
+  await detail.getByRole("button", { name: "Assign to me" }).click();
+  await detail.getByText("Assigned").waitFor();
+  await detail.getByLabel("Insert article").fill("salt");
+  await detail.getByRole("button", { name: "Salt in the lock" }).click();
   await expect
-    .poll(() => hand.getByLabel("Your answer").inputValue(), { timeout: 30_000 })
+    .poll(() => detail.getByLabel("Your reply").inputValue(), { timeout: 30_000 })
     .toBe("Rinse it with fresh water.");
-  expect(await barriers(page)).toEqual([]);
-  await hand.getByRole("button", { name: "Answer and solve" }).click();
-  await hand.getByRole("button", { name: "Open it again" }).waitFor();
+  expect(await axeViolations(page)).toEqual([]);
+  await detail.getByRole("button", { name: "Reply and resolve" }).click();
+  await detail.getByRole("button", { name: "Reopen" }).waitFor();
 
-  const solved = async () => JSON.parse(await cluster.run("m1", "record", "get", "case", id, "-o", "json")).record;
-  await expect.poll(async () => (await solved()).status, { timeout: 30_000 }).toBe("closed");
-  expect(await solved()).toMatchObject({ resolution: "Rinse it with fresh water.", responded_at: expect.any(String) });
+  const storedCase = async () => JSON.parse(await cluster.run("m1", "record", "get", "case", id, "-o", "json")).record;
+  await expect.poll(async () => (await storedCase()).status, { timeout: 30_000 }).toBe("closed");
+  expect(await storedCase()).toMatchObject({
+    resolution: "Rinse it with fresh water.",
+    responded_at: expect.any(String),
+  });
 });
 
-test("who calls is known by any spelling of the number", async ({ cluster, open }) => {
+test("a caller is identified regardless of the phone number's format", async ({ cluster, open }) => {
   const [account, id] = [crypto.randomUUID(), crypto.randomUUID()];
   await cluster.run(
     "sydney",
@@ -68,10 +71,10 @@ test("who calls is known by any spelling of the number", async ({ cluster, open 
   await page.goto("/app/call?number=(02)%2070104455");
   await page.getByRole("heading", { level: 1, name: "Barros" }).waitFor();
   await page.getByRole("region", { name: "Customer" }).getByText("Mole Street Glass").waitFor();
-  await page.getByLabel("What was said?").fill("Wants a new pane by Friday");
-  await page.getByRole("button", { name: "Save the call" }).click();
-  await page.getByText("Saved: a call of 1 minute").waitFor();
-  expect(await barriers(page)).toEqual([]);
+  await page.getByLabel("Notes", { exact: true }).fill("Wants a new pane by Friday");
+  await page.getByRole("button", { name: "Log call" }).click();
+  await page.getByText("Call logged (1 minute)").waitFor();
+  expect(await axeViolations(page)).toEqual([]);
   const calls = await cluster.run(
     "sydney",
     "record",
@@ -88,4 +91,21 @@ test("who calls is known by any spelling of the number", async ({ cluster, open 
   });
   await page.goto("/app/call?number=%2B61270104456");
   await page.getByRole("heading", { level: 1, name: "Unknown caller" }).waitFor();
+});
+
+test("a second call on the same page has its own start time", async ({ open }) => {
+  const page = await open("sydney");
+  await page.goto("/app/call?number=5550188");
+  await page.getByRole("heading", { level: 1, name: "Unknown caller" }).waitFor();
+  const notes = page.getByLabel("Notes", { exact: true });
+  const start = Date.now();
+  await notes.fill("First call");
+  await page.clock.setFixedTime(start + 600_000);
+  await notes.press("Control+Enter");
+  await page.getByText(/Call logged \(1\d minutes\)/).waitFor();
+  await page.clock.setFixedTime(start + 1_800_000);
+  await notes.fill("Second call");
+  await page.clock.setFixedTime(start + 1_980_000);
+  await notes.press("Control+Enter");
+  await page.getByText("Call logged (3 minutes)").waitFor();
 });

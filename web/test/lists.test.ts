@@ -2,30 +2,30 @@ import { readFile } from "node:fs/promises";
 import { expect } from "vitest";
 import { test } from "./browser";
 
-test("a clerk filters a list, changes what she has found, undoes it and opens one", async ({ open }) => {
+test("a user filters a list, mass updates records, undoes the update and opens a record", async ({ open }) => {
   const page = await open("sydney");
   await page.getByRole("link", { name: "Accounts" }).click();
   const table = page.getByRole("table");
   await table.getByRole("link").first().waitFor();
 
   await page.getByRole("button", { name: "Filter" }).click();
-  await page.getByRole("textbox", { name: "As text" }).fill('rating == "cold"');
+  await page.getByRole("textbox", { name: "Filter expression" }).fill('rating == "cold"');
   await page.waitForURL(/filter=/);
   await table.getByText("Warm", { exact: true }).first().waitFor({ state: "detached" });
   await expect.poll(() => table.getByText("Cold", { exact: true }).count()).toBeGreaterThan(1);
 
   await table.getByRole("checkbox").nth(1).press("Space");
   await table.getByRole("checkbox").nth(2).press("Space");
-  await page.getByRole("button", { name: "Change…" }).click();
+  await page.getByRole("button", { name: "Edit…" }).click();
   const dialog = page.getByRole("dialog");
   await dialog.getByRole("combobox", { name: "Field" }).fill("Rating");
   await page.getByRole("option", { name: "Rating" }).click();
   await dialog.getByRole("combobox", { name: "Rating" }).click();
   await page.getByRole("option", { name: "Hot" }).click();
-  await page.getByRole("button", { name: "Change 2 records" }).click();
+  await page.getByRole("button", { name: "Update 2 records" }).click();
   await page.getByText("2 records changed").waitFor();
   await page.getByRole("button", { name: "Undo" }).click();
-  await page.getByText("All is as it was before.").waitFor();
+  await page.getByText("Changes undone.").waitFor();
 
   await table.getByRole("link").first().click();
   await page.waitForURL(/\/app\/account\/[0-9a-f-]{36}/);
@@ -33,9 +33,16 @@ test("a clerk filters a list, changes what she has found, undoes it and opens on
   await page.waitForURL(/filter=/);
 });
 
-test("a list leads to its end by keyboard, and into a file that people can read", async ({ cluster, open }) => {
+test("End moves to the last row of a list, and an export includes record titles", async ({ cluster, open }) => {
   const page = await open("sydney");
-  const filter = `created_at < timestamp("${new Date().toISOString()}")`; // none that other tests make meanwhile
+  const ops = Array.from({ length: 250 }, (_, i) => ({
+    op: "create",
+    entity: "activity",
+    fields: { kind: "note", subject: `Long list ${i}`, at: "2001-01-01T00:00:00Z" },
+  }));
+  const request = { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify({ ops }) };
+  expect(await page.evaluate(async (request) => (await fetch("/api/v1/mutations", request)).ok, request)).toBe(true);
+  const filter = 'subject.startsWith("Long list")';
   await page.goto(`/app/activity?filter=${encodeURIComponent(filter)}`);
   const table = page.getByRole("table");
   await page.getByText(/\d records/).waitFor();
@@ -43,11 +50,14 @@ test("a list leads to its end by keyboard, and into a file that people can read"
   await page.keyboard.press("End");
   const rows = Number(await table.getAttribute("aria-rowcount"));
   expect(rows).toBeGreaterThan(200);
-  const focused = () => page.evaluate(() => document.activeElement?.closest("tr")?.ariaRowIndex);
-  await expect.poll(focused).toBe(`${rows}`);
+  const focusedRowIndex = () => page.evaluate(() => document.activeElement?.closest("tr")?.ariaRowIndex);
+  await expect.poll(focusedRowIndex).toBe(`${rows}`);
 
   await page.getByRole("button", { name: "Export" }).click();
-  const [file] = await Promise.all([page.waitForEvent("download"), page.getByText("Text (CSV)").click()]);
+  const [file] = await Promise.all([
+    page.waitForEvent("download"),
+    page.getByRole("menuitem", { name: "CSV" }).click(),
+  ]);
   const lines = (await readFile(await file.path(), "utf8")).trim().split("\n");
   expect(lines[0]).toContain("account,account_title");
   const first = JSON.parse(
@@ -56,9 +66,9 @@ test("a list leads to its end by keyboard, and into a file that people can read"
   expect(lines.join()).toContain(first.items[0].subject);
 });
 
-test("somebody reads the app in another language", async ({ open }) => {
+test("a user switches the app to another language", async ({ open }) => {
   const page = await open("sydney");
-  await page.getByRole("heading", { level: 1, name: "Today" }).waitFor();
+  await page.getByRole("heading", { level: 1, name: "Home" }).waitFor();
   await page.keyboard.press("Control+k");
   await page.getByRole("dialog").waitFor();
   await page.getByRole("dialog").getByRole("textbox").fill("slov");
@@ -66,14 +76,14 @@ test("somebody reads the app in another language", async ({ open }) => {
     .getByText(/Slovenčina/)
     .first()
     .click();
-  await page.getByRole("heading", { level: 1, name: "Dnes" }).waitFor();
+  await page.getByRole("heading", { level: 1, name: "Domov" }).waitFor();
   expect(await page.locator("html").getAttribute("lang")).toBe("sk");
   await page.getByRole("heading", { level: 2 }).first().waitFor();
-  expect(await page.locator("main").textContent()).not.toMatch(/opportunities|to do/i); // texts that only this page has
+  expect(await page.locator("main").textContent()).not.toMatch(/opportunities|to do/i); // texts unique to this page
 });
 
-test("a list says in which shape it is shown", async ({ open }) => {
+test("a list shows its current view type", async ({ open }) => {
   const page = await open("sydney");
   await page.goto("/app/account?board=billing_address");
-  await expect.poll(() => page.getByLabel("Shown as").first().inputValue()).toBe("Map by Billing address");
+  await expect.poll(() => page.getByLabel("View as").first().inputValue()).toBe("Map by Billing address");
 });

@@ -6,9 +6,9 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, inject, test } from "vitest";
 import { Cluster } from "./cluster";
 
-const local = (path: string) => fileURLToPath(new URL(path, import.meta.url));
+const resolvePath = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const node = new Cluster(inject("places")).at("m1");
-let dir: string; // a project of its own, as somebody who writes a client has
+let dir: string; // a standalone project, as an API user would create
 let token: string;
 
 // run runs a program in that project and returns its standard output. A failure shows all output.
@@ -19,7 +19,7 @@ const run = (program: string, args: string[], env: Record<string, string> = {}) 
     );
   });
 
-const tool = (name: string) => local(`../node_modules/.bin/${name}`);
+const tool = (name: string) => resolvePath(`../node_modules/.bin/${name}`);
 
 beforeAll(async () => {
   dir = await mkdtemp(join(tmpdir(), "tradepost-openapi-"));
@@ -27,7 +27,7 @@ beforeAll(async () => {
   const response = await fetch(`${node.address}/openapi.json`, { headers: { Authorization: `Bearer ${token}` } });
   expect(response.status).toBe(200);
   await writeFile(join(dir, "openapi.json"), await response.text());
-  await symlink(local("../node_modules"), join(dir, "node_modules"));
+  await symlink(resolvePath("../node_modules"), join(dir, "node_modules"));
 });
 
 afterAll(() => rm(dir, { recursive: true, force: true }));
@@ -40,7 +40,7 @@ test("Redocly finds no error in the live OpenAPI document", async () => {
 
 test("the example client compiles under tsc --strict with generated types, and runs", async () => {
   await run(tool("openapi-typescript"), ["openapi.json", "--output", "tradepost.d.ts"]);
-  await copyFile(local("../../docs/examples/client.mts"), join(dir, "client.mts"));
+  await copyFile(resolvePath("../../docs/api/examples/client.mts"), join(dir, "client.mts"));
   await run(tool("tsc"), ["--strict", "--module", "nodenext", "--types", "node", "--skipLibCheck", "client.mts"]);
   const output = await run(process.execPath, ["client.mjs"], { TRADEPOST_ADDR: node.address, TRADEPOST_TOKEN: token });
   expect(output.trim().split("\n")).toEqual([
@@ -48,6 +48,6 @@ test("the example client compiles under tsc --strict with generated types, and r
     "listed: Quillfeather Instruments, 120 employees",
     "found: Quillfeather Instruments",
     "report: 1 account, 120 employees",
-    "deleted: everywhere",
+    "deleted: committed",
   ]);
 });

@@ -1,18 +1,21 @@
 import type { Page } from "playwright-core";
 import { expect } from "vitest";
-import { barriers, hold } from "./browser";
-import { test } from "./clerk";
+import { axeViolations, holdRequests } from "./browser";
+import { test } from "./sharedSession";
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
-const heading = (page: Page, name: string) => page.getByRole("heading", { level: 1, name }).waitFor();
+const waitForHeading = (page: Page, name: string) => page.getByRole("heading", { level: 1, name }).waitFor();
 const territory = "sydney";
 
-test("a price that is typed stays when the product's comes late", async ({ page }) => {
+test("a typed price is kept when the product's price arrives late", async ({ page, create }) => {
+  // The server sets the price of a sample product from the price book. This product has no price book entry,
+  // so the page must fetch its unit price.
+  await create("product", { code: "MALLET", name: "Mallets", unit_price: "9.40 EUR" });
   await page.goto("/app/quote/new");
-  const release = await hold(page, /\/product\/.*unit_price/);
+  const release = await holdRequests(page, /\/product\/.*unit_price/);
   for (const n of [1, 2]) {
-    await button(page, "Add a line").click();
-    await page.getByLabel(`Product, line ${n}`).fill("Staplers");
+    await button(page, "Add line").click();
+    await page.getByLabel(`Product, line ${n}`).fill("Mallets");
     await page.keyboard.press("Enter");
     await page.getByLabel(`Quantity, line ${n}`).and(page.locator(":focus")).waitFor();
   }
@@ -25,164 +28,169 @@ test("a price that is typed stays when the product's comes late", async ({ page 
   expect([await price(1).inputValue(), await price(2).inputValue()]).toEqual(["3.35", "7"]);
 });
 
-test("a change before the stream is open is shown", async ({ cluster, page, make }) => {
-  const id = await make("account", { name: "Early Bird", territory });
-  const release = await hold(page, /\/changes$/);
+test("a change made before the change stream opens is shown", async ({ cluster, page, create }) => {
+  const id = await create("account", { name: "Early Bird", territory });
+  const release = await holdRequests(page, /\/changes$/);
   await page.goto(`/app/account/${id}`);
-  await heading(page, "Early Bird");
+  await waitForHeading(page, "Early Bird");
   await cluster.run("sydney", "record", "update", "account", id, "name=Late Owl");
   await expect
-    .poll(async () => (await (await page.request.get(`/api/v1/account/${id}`)).json()).token)
+    .poll(async () => (await (await page.request.get(`/api/v1/account/${id}`)).json()).etag)
     .not.toMatch(/-.*-/);
   release();
-  await heading(page, "Late Owl");
+  await waitForHeading(page, "Late Owl");
 });
 
-test("what is typed during a save stays, and an undo that is refused says so", async ({ page, make }) => {
-  const id = await make("account", { name: "Slow Saves", legal_name: "Slow", territory });
+test("text typed during a save is kept, and a failed undo shows an error", async ({ page, create }) => {
+  const id = await create("account", { name: "Slow Saves", legal_name: "Slow", territory });
   await page.goto(`/app/account/${id}`);
   await page.getByRole("button", { name: "Edit Legal name" }).click();
-  const legal = page.getByRole("textbox", { name: "Legal name" });
-  await legal.fill("Slow Saves");
-  const release = await hold(page, new RegExp(`${id}$`));
-  await legal.press("Enter");
+  const legalName = page.getByRole("textbox", { name: "Legal name" });
+  await legalName.fill("Slow Saves");
+  const release = await holdRequests(page, new RegExp(`${id}$`));
+  await legalName.press("Enter");
   await page.keyboard.type(" Ltd");
   release();
   await button(page, "Undo").waitFor();
-  expect(await legal.inputValue()).toBe("Slow Saves Ltd");
-  await legal.press("Enter");
-  await legal.waitFor({ state: "detached" });
+  expect(await legalName.inputValue()).toBe("Slow Saves Ltd");
+  await legalName.press("Enter");
+  await legalName.waitFor({ state: "detached" });
 
   await page.route(/\/undo$/, (route) => route.abort());
   await button(page, "Undo").click();
   await page.getByRole("alert").getByText("(unreachable)").waitFor();
 });
 
-test("a double click answers a case once, and what is typed meanwhile stays", async ({ page, make }) => {
-  const account = await make("account", { name: "Twice Told", territory });
-  await page.goto(`/app/desk?case=${await make("case", { subject: "An echo", account })}`);
-  await page.getByLabel("Your answer").fill("Said once");
-  let sent = 0;
-  page.on("request", (r) => r.url().endsWith("/mutations") && sent++);
-  const release = await hold(page, /\/mutations$/);
-  await button(page, "Answer").dblclick();
-  await page.getByLabel("Your answer").fill("Said onceAnd more");
+test("a double click sends one reply, and text typed during the save is kept", async ({ page, create }) => {
+  const account = await create("account", { name: "Double Take", territory });
+  await page.goto(`/app/desk?case=${await create("case", { subject: "An echo", account })}`);
+  await page.getByLabel("Your reply").fill("Said once");
+  let requestCount = 0;
+  page.on("request", (r) => r.url().endsWith("/mutations") && requestCount++);
+  const release = await holdRequests(page, /\/mutations$/);
+  await button(page, "Reply").dblclick();
+  await page.getByLabel("Your reply").fill("Said onceAnd more");
   release();
-  await page.getByRole("list", { name: "What was said" }).getByText("Said once").first().waitFor();
-  await expect.poll(() => page.getByLabel("Your answer").inputValue()).toBe("And more");
-  expect(sent).toBe(1);
+  await page.getByRole("list", { name: "Conversation" }).getByText("Said once").first().waitFor();
+  await expect.poll(() => page.getByLabel("Your reply").inputValue()).toBe("And more");
+  expect(requestCount).toBe(1);
 });
 
-test("a call is saved once, however often the keys are pressed", async ({ page }) => {
+test("a call is logged once when the shortcut is pressed repeatedly", async ({ page }) => {
   await page.goto("/app/call?number=5550177");
-  const said = page.getByLabel("What was said?");
+  const notes = page.getByLabel("Notes", { exact: true });
   await page.getByRole("heading", { level: 1, name: "Unknown caller" }).waitFor();
-  let sent = 0;
-  page.on("request", (r) => r.url().endsWith("/mutations") && sent++);
-  const release = await hold(page, /\/mutations$/);
-  await said.press("Control+Enter");
-  await said.fill("Asks for a catalogue");
-  await said.press("Control+Enter");
-  await said.press("Control+Enter");
+  let requestCount = 0;
+  page.on("request", (r) => r.url().endsWith("/mutations") && requestCount++);
+  const release = await holdRequests(page, /\/mutations$/);
+  await notes.press("Control+Enter");
+  await notes.fill("Asks for a catalog");
+  await notes.press("Control+Enter");
+  await notes.press("Control+Enter");
   release();
-  await page.getByText("Saved: a call of").waitFor();
-  expect(sent).toBe(1);
+  await page.getByText("Call logged").waitFor();
+  expect(requestCount).toBe(1);
 });
 
-test("the desk keeps the case that it has opened with", async ({ page, make }) => {
-  const account = await make("account", { name: "Patient Pottery", territory });
-  const queue = await make("queue", { name: "Kilns" });
-  await make("case", { subject: "A cracked jug", account, queue, status: "pending" });
+test("the help desk keeps the current case open when a more urgent one arrives", async ({ page, create }) => {
+  const account = await create("account", { name: "Patient Pottery", territory });
+  const queue = await create("queue", { name: "Kilns" });
+  await create("case", { subject: "A cracked jug", account, queue, status: "pending" });
   await page.goto(`/app/desk?queue=${queue}`);
-  await page.getByLabel("Your answer").fill("Glue it");
-  await make("case", { subject: "A kiln on fire", account, queue, priority: "urgent" });
+  await page.getByLabel("Your reply").fill("Glue it");
+  await create("case", { subject: "A kiln on fire", account, queue, priority: "urgent" });
   await page.getByRole("button", { name: "A kiln on fire" }).waitFor();
   expect(await page.getByRole("button", { name: "A cracked jug" }).getAttribute("aria-current")).toBe("true");
 });
 
-test("a report that cannot be deleted says so", async ({ page }) => {
-  await page.goto("/app/reports/new?entity=queue&group=name&shown=table");
+test("a failure to delete a report shows an error", async ({ page }) => {
+  await page.goto("/app/reports/new?entity=queue&group=name&chart=table");
   await button(page, "Save…").click();
   await page.getByRole("textbox", { name: "Name", exact: true }).fill("Here to stay");
   await button(page, "Save").click();
-  await heading(page, "Here to stay");
+  await waitForHeading(page, "Here to stay");
   await page.route(/\/saved_report\//, (route) => route.fulfill({ status: 403, json: { code: "forbidden" } }));
   await button(page, "More").click();
-  await page.getByRole("menuitem", { name: "Delete the report" }).click();
-  await page.getByText("Nothing was saved").waitFor();
+  await page.getByRole("menuitem", { name: "Delete report" }).click();
+  await page.getByText("Changes not saved").waitFor();
 });
 
-test("Enter in the palette opens what was typed last", async ({ page, make }) => {
-  await make("account", { name: "Quokka Tours", territory });
-  await make("account", { name: "Wombat Works", territory });
+test("Enter in the command palette opens the result for the latest query", async ({ page, create }) => {
+  await create("account", { name: "Quokka Tours", territory });
+  await create("account", { name: "Wombat Works", territory });
   await page.goto("/app/call");
-  await page.getByRole("button", { name: "Find anything" }).click();
-  const words = page.getByRole("dialog").getByRole("textbox");
-  await words.fill("Quokka");
+  await page.getByRole("button", { name: "Search" }).click();
+  const query = page.getByRole("dialog").getByRole("textbox");
+  await query.fill("Quokka");
   await page.getByText("Quokka Tours").waitFor();
-  const release = await hold(page, /\/search\?/);
-  await words.fill("Wombat");
-  await words.press("Enter");
+  const release = await holdRequests(page, /\/search\?/);
+  await query.fill("Wombat");
+  await query.press("Enter");
   release();
-  await heading(page, "Wombat Works");
+  await waitForHeading(page, "Wombat Works");
 });
 
-test("rows of the filter before cannot be chosen, and the recycle bin restores", async ({ cluster, page, make }) => {
-  await make("lead", { last_name: "Numbat", company: "Numbat", territory });
-  const gone = await make("lead", { last_name: "Bilby", company: "Bilby", territory });
-  await cluster.run("sydney", "record", "delete", "lead", gone);
+test("stale rows cannot be selected, and the recycle bin restores a record", async ({ cluster, page, create }) => {
+  await create("lead", { last_name: "Numbat", company: "Numbat", territory });
+  const deletedId = await create("lead", { last_name: "Bilby", company: "Bilby", territory });
+  await cluster.run("sydney", "record", "delete", "lead", deletedId);
   await page.goto("/app/lead?q=Numbat");
-  const row = (name: string) => page.getByRole("checkbox", { name });
-  await row("Numbat").waitFor();
-  const release = await hold(page, /\/v1\/lead\?/);
-  await page.getByLabel("Find in this list").fill("Bilby");
-  await expect.poll(() => row("Numbat").isDisabled()).toBe(true);
+  const rowCheckbox = (name: string) => page.getByRole("checkbox", { name });
+  await rowCheckbox("Numbat").waitFor();
+  const release = await holdRequests(page, /\/v1\/lead\?/);
+  await page.getByLabel("Search this list").fill("Bilby");
+  await expect.poll(() => rowCheckbox("Numbat").isDisabled()).toBe(true);
   release();
 
   await button(page, "Recycle bin").click();
   const restore = page.getByRole("button", { name: /^Restore .*Bilby/ });
   await restore.waitFor();
-  expect(await barriers(page)).toEqual([]);
+  expect(await axeViolations(page)).toEqual([]);
   await restore.click();
   await restore.waitFor({ state: "detached" });
   await page.keyboard.press("Escape");
-  await row("Bilby").check();
+  await rowCheckbox("Bilby").check();
 });
 
-test("a dashboard follows its records", async ({ page, make }) => {
+test("a dashboard updates when its records change", async ({ page, create }) => {
   const filter = 'company == "Dingo"';
-  const asked = { name: "Dingoes", entity: "lead", group: "last_name", measure: "count", filter, shown: "table" };
-  const report = await make("saved_report", { ...asked, shared: "true" });
-  const dashboard = await make("dashboard", { name: "Zoo", shared: "true" });
-  await make("dashboard_card", { dashboard, report, place: "1", width: "2" });
+  const definition = { name: "Dingoes", entity: "lead", group: "last_name", measure: "count", filter, chart: "table" };
+  const report = await create("saved_report", { ...definition, shared: "true" });
+  const dashboard = await create("dashboard", { name: "Zoo", shared: "true" });
+  await create("dashboard_card", { dashboard, report, position: "1", width: "2" });
   await page.goto(`/app/dashboards/${dashboard}`);
   await page.getByRole("heading", { name: "Dingoes" }).waitFor();
   for (const last_name of ["Warrigal", "Mirigung"]) {
-    await make("lead", { last_name, company: "Dingo", territory });
+    await create("lead", { last_name, company: "Dingo", territory });
     await page.getByText(last_name).waitFor();
   }
 });
 
-test("while the node is away the help opens, and a page that cannot be loaded says so", async ({ page }) => {
+test("while the node is unreachable, help opens and a page that fails to load shows an error", async ({ page }) => {
   await page.goto("/app/contact/new");
   const name = page.locator("input[name=last_name]");
-  await name.fill("Patience");
-  const help = /\/assets\/Help-/.source;
+  await name.fill("Unsaved");
+  const helpChunkPattern = /\/assets\/Help-/.source;
   await expect
-    .poll(() => page.evaluate((h) => performance.getEntriesByType("resource").some((r) => r.name.match(h)), help))
+    .poll(() =>
+      page.evaluate(
+        (pattern) => performance.getEntriesByType("resource").some((r) => r.name.match(pattern)),
+        helpChunkPattern,
+      ),
+    )
     .toBe(true);
-  await page.route(/\/api\/|\/assets\/(Help|AgendaPage)-/, (route) => route.abort());
+  await page.route(/\/api\/|\/assets\/(Help|CalendarPage)-/, (route) => route.abort());
   await button(page, "Help for this page").click();
-  await page.getByLabel("Find in the help").press("Escape");
+  await page.getByLabel("Search help").press("Escape");
   await page.getByRole("link", { name: "Calendar" }).click();
   await page.getByText("This part of the app could not be loaded").waitFor();
   await page.goBack();
-  expect(await name.inputValue()).toBe("Patience");
+  expect(await name.inputValue()).toBe("Unsaved");
 
   await page.unrouteAll();
   await page.goForward();
-  const [calendar, reload] = [page.getByLabel("Whose calendar").first(), button(page, "Load the page again")];
+  const [calendar, reload] = [page.getByLabel("Calendar owner").first(), button(page, "Reload page")];
   await calendar.or(reload).waitFor();
-  if (await reload.isVisible()) await reload.click(); // some browsers never ask twice for a module
+  if (await reload.isVisible()) await reload.click(); // some browsers never retry a failed module import
   await calendar.waitFor();
 });

@@ -2,23 +2,31 @@ import { readFile } from "node:fs/promises";
 import { expect } from "vitest";
 import { test } from "./browser";
 
-test("a clerk builds a report, finds its records, keeps it, and puts it on a dashboard", async ({ cluster, open }) => {
+test("a user builds a report, drills down, saves it and adds it to a dashboard", async ({ cluster, open }) => {
   const page = await open("sydney");
-  await page.goto("/app/reports/new?entity=opportunity&group=stage&measure=count&shown=table");
-  const filter = page.getByRole("textbox", { name: "As text" });
-  await filter.fill('amount > "a lot"');
+  await page.goto("/app/reports/new?entity=opportunity&group=stage&measure=count&chart=table");
+  const filterInput = page.getByRole("textbox", { name: "Filter expression" });
+  await filterInput.fill('amount > "a lot"');
   await page.getByText("is not a number").waitFor();
-  const sample = 'name != "Ropes for 2027"'; // another test wins that deal meanwhile
-  await filter.fill(sample);
+  const stableRecordsFilter = 'name != "Ropes for 2027"'; // excludes an opportunity that a concurrent test marks as won
+  await filterInput.fill(stableRecordsFilter);
   await page.waitForURL(/Ropes/);
   const row = page.getByRole("row", { name: /^Closed Won/ });
   await row.waitFor();
-  const told = await cluster.run("sydney", "report", "opportunity", "--group", "stage", "--filter", sample);
-  const won = /Closed Won +(\S+)/.exec(told)?.[1];
-  await expect.poll(() => row.getByRole("cell").last().textContent()).toBe(won);
+  const output = await cluster.run(
+    "sydney",
+    "report",
+    "opportunity",
+    "--group",
+    "stage",
+    "--filter",
+    stableRecordsFilter,
+  );
+  const wonCount = /Closed Won +(\S+)/.exec(output)?.[1];
+  await expect.poll(() => row.getByRole("cell").last().textContent()).toBe(wonCount);
 
   await row.getByRole("link", { name: "Closed Won" }).click();
-  await page.getByText(`${won} records`).waitFor();
+  await page.getByText(`${wonCount} records`).waitFor();
   await page.goBack();
 
   await page.getByRole("button", { name: "Save…" }).click();
@@ -26,40 +34,41 @@ test("a clerk builds a report, finds its records, keeps it, and puts it on a das
   await page.getByRole("button", { name: "Save", exact: true }).click();
   await page.waitForURL(/\/reports\/[0-9a-f-]{36}$/);
   await page.getByRole("heading", { level: 1, name: "How we stand" }).waitFor();
-  expect(await cluster.run("sydney", "report", "list", "-o", "json")).not.toContain("How we stand"); // it is hers
+  expect(await cluster.run("sydney", "report", "list", "-o", "json")).not.toContain("How we stand"); // the report is private to Ana, and the CLI runs as the operator
 
-  const exported = async () => {
+  const exportCsv = async () => {
     const file = page.waitForEvent("download");
     await page.getByRole("button", { name: "Export" }).click();
-    await page.getByRole("menuitem", { name: "Text (CSV)" }).click();
+    await page.getByRole("menuitem", { name: "CSV" }).click();
     return readFile(await (await file).path(), "utf8");
   };
-  const text = await exported();
-  expect(text).toContain(`Closed Won,${won}`);
+  const text = await exportCsv();
+  expect(text).toContain(`Closed Won,${wonCount}`);
   expect(text).toMatch(/revision \d+/);
 
   await page.getByRole("link", { name: "Dashboards" }).click();
   await page.getByRole("heading", { level: 2, name: "Won by month" }).waitFor();
-  await page.getByRole("button", { name: "Make it your own" }).click();
+  await page.getByRole("button", { name: "Customize" }).click();
   await page.getByRole("heading", { level: 1, name: "My Sales" }).waitFor();
-  await page.getByRole("combobox", { name: "Add a report" }).fill("How we");
-  await page.evaluate(() => scrollTo(0, 0)); // as the router does, some time after the page is there
+  await page.getByRole("combobox", { name: "Add report" }).fill("How we");
+  await page.evaluate(() => scrollTo(0, 0)); // scroll now, because the router scrolls to the top shortly after the page renders
   await page.getByRole("option", { name: "How we stand" }).click();
   await page.getByRole("heading", { level: 2, name: "How we stand" }).waitFor();
-  const names = () => page.getByRole("heading", { level: 2 }).allInnerTexts();
-  const before = await names();
-  await page.getByRole("button", { name: "“How we stand” further to the back" }).press("Enter");
-  await expect.poll(names).toEqual([before[1], "How we stand", ...before.slice(2)]);
+  const widgetTitles = () => page.getByRole("heading", { level: 2 }).allInnerTexts();
+  const titlesBeforeMove = await widgetTitles();
+  await page.getByRole("button", { name: "Move “How we stand” to the next position" }).press("Enter");
+  await expect.poll(widgetTitles).toEqual([titlesBeforeMove[1], "How we stand", ...titlesBeforeMove.slice(2)]);
 
-  const others = () => cluster.run("sydney", "record", "list", "dashboard", "--filter", "shared == true", "-o", "json");
+  const sharedDashboards = () =>
+    cluster.run("sydney", "record", "list", "dashboard", "--filter", "shared == true", "-o", "json");
   await page.getByRole("textbox", { name: "Name" }).fill("Team board");
-  await page.getByLabel("Everybody may use it").check();
+  await page.getByLabel("Share with everyone").check();
   await page.getByRole("button", { name: "Save", exact: true }).click();
   await page.getByRole("heading", { level: 1, name: "Team board" }).waitFor();
-  expect(await others()).toContain("Team board");
+  expect(await sharedDashboards()).toContain("Team board");
 
-  expect(await exported()).toMatch(new RegExp(`How we stand.*Closed Won,${won}.*Won by month`, "s"));
-  await page.getByRole("button", { name: "By mail…" }).click();
-  await page.getByRole("button", { name: "Send it from now on" }).click();
+  expect(await exportCsv()).toMatch(new RegExp(`How we stand.*Closed Won,${wonCount}.*Won by month`, "s"));
+  await page.getByRole("button", { name: "Schedule email…" }).click();
+  await page.getByRole("button", { name: "Add schedule" }).click();
   await page.getByText(/^Every Monday at .* to ana@example.com$/).waitFor();
 });

@@ -1,18 +1,18 @@
 import type { TestProject } from "vitest/node";
-import { build, type Place, start } from "./cluster";
+import { buildBinary, type ClusterNode, startCluster } from "./cluster";
 
 declare module "vitest" {
   export interface ProvidedContext {
-    places: Place[];
+    places: ClusterNode[];
   }
 }
 
-// One cluster serves all tests: masters, Sydney and a second branch, and the clerk Ana Reis.
+// setup starts the cluster that all tests share (the masters, Sydney and a second branch) and adds the user Ana Reis.
 export default async function setup(project: TestProject): Promise<() => Promise<void>> {
-  await build();
-  const [cluster, stop] = await start(2, 300);
+  await buildBinary();
+  const [cluster, stop] = await startCluster(2, 20);
   try {
-    await cluster.employ("ana@example.com", "Ana Reis");
+    await cluster.addUser("ana@example.com", "Ana Reis");
   } catch (error) {
     await stop();
     throw error;

@@ -7,41 +7,44 @@ interface Chunk {
   imports?: string[];
 }
 
-const built = (name: string) => new URL(`../dist/${name}`, import.meta.url);
-const kibibytes = (file: string) => statSync(built(`${file}.br`)).size / 1024;
+const distUrl = (name: string) => new URL(`../dist/${name}`, import.meta.url);
+const compressedKiB = (file: string) => statSync(distUrl(`${file}.br`)).size / 1024;
 
 type Manifest = Record<string, Chunk>;
-const read = (name: string): Manifest => JSON.parse(readFileSync(built(`.vite/${name}.json`), "utf8"));
+const readManifest = (name: string): Manifest => JSON.parse(readFileSync(distUrl(`.vite/${name}.json`), "utf8"));
 
-// needed adds the files that one needs to those that are seen.
-const needed = (manifest: Manifest, name: string, seen: Set<string>): Set<string> => {
+// collectFiles adds a chunk's file and its transitive imports to seen.
+const collectFiles = (manifest: Manifest, name: string, seen: Set<string>): Set<string> => {
   const chunk = manifest[name];
   if (!chunk || seen.has(chunk.file)) return seen;
   seen.add(chunk.file);
-  for (const other of chunk.imports ?? []) needed(manifest, other, seen);
+  for (const importedChunk of chunk.imports ?? []) collectFiles(manifest, importedChunk, seen);
   return seen;
 };
 
-test("customers load at most 150 KiB, and nothing that is for people who work here", () => {
-  const portal = read("portal");
-  const files = [...needed(portal, "src/portal/locales/en.po", needed(portal, "portal.html", new Set()))];
-  const KiB = files.reduce((sum, file) => sum + kibibytes(file), 0);
+test("the portal loads at most 150 KiB and none of the staff app's code", () => {
+  const portal = readManifest("portal");
+  const files = [...collectFiles(portal, "src/portal/locales/en.po", collectFiles(portal, "portal.html", new Set()))];
+  const KiB = files.reduce((sum, file) => sum + compressedKiB(file), 0);
   console.log(`portal: ${Math.round(KiB)} KiB in ${files.length} files`);
   expect(KiB).toBeGreaterThan(20);
   expect(KiB).toBeLessThan(150);
   expect(
-    files.filter((file) => /"\/api\/v1|`\/api\/v1|\/signin\?next/.test(readFileSync(built(file), "utf8"))),
+    files.filter((file) => /"\/api\/v1|`\/api\/v1|\/signin\?next/.test(readFileSync(distUrl(file), "utf8"))),
   ).toEqual([]);
 });
 
 test("each page loads at most 250 KiB of compressed JavaScript", () => {
-  const manifest = read("manifest");
-  const first = ["index.html", "src/locales/sk.po"]; // the longest
+  const manifest = readManifest("manifest");
+  const initialChunks = ["index.html", "src/locales/sk.po"]; // Slovak is the largest message catalog
   const pages = Object.values(manifest).flatMap((chunk) => (chunk.src?.startsWith("src/pages/") ? [chunk.src] : []));
   expect(pages).toContain("src/pages/home/HomePage.tsx");
   const sizes = pages.map((page) => {
-    const files = [...first, page].reduce((seen, name) => needed(manifest, name, seen), new Set<string>());
-    return { page, KiB: Math.round([...files].reduce((sum, file) => sum + kibibytes(file), 0)) };
+    const files = [...initialChunks, page].reduce(
+      (seen, name) => collectFiles(manifest, name, seen),
+      new Set<string>(),
+    );
+    return { page, KiB: Math.round([...files].reduce((sum, file) => sum + compressedKiB(file), 0)) };
   });
   console.table(sizes);
   expect(sizes.filter((s) => s.KiB > 250)).toEqual([]);

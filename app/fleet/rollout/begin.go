@@ -14,69 +14,71 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// The codes of a plan that is refused. Nothing has moved then.
+// Error codes for a rejected plan. A rejected plan changes nothing.
 const (
-	CodeEdited crm.Code = "plan_edited"    // it is not as the planner wrote it
-	CodeStale  crm.Code = "plan_stale"     // the cluster or its lines are not what it was made for
-	CodeUnsafe crm.Code = "plan_unsafe"    // a step breaks quorum, survival or residency, or a voter is unfit
-	CodeBusy   crm.Code = "rollout_active" // another rollout holds the lock
+	CodeEdited crm.Code = "plan_edited"    // the plan was modified after it was generated
+	CodeStale  crm.Code = "plan_stale"     // the cluster or its round-trip times changed after planning
+	CodeUnsafe crm.Code = "plan_unsafe"    // a step violates a rule of placement.Check, or a voter is unhealthy
+	CodeBusy   crm.Code = "rollout_active" // another rollout is in progress
 )
 
-// kept is how many rollouts the history has besides the newest.
-const kept = 100
+// maxHistory is the number of past rollouts kept in addition to the latest.
+const maxHistory = 100
 
-func refusal(code crm.Code, format string, args ...any) error {
+func planError(code crm.Code, format string, args ...any) error {
 	return &crm.Error{Code: code, Item: "plan", Message: fmt.Sprintf(format, args...)}
 }
 
-// Intact returns an error of code plan_edited, plan_unsafe or invalid for a plan that no cluster would take.
-func Intact(p *planfile.Plan) error {
+// ValidatePlan runs the checks that do not depend on a cluster's state. The error has code plan_edited,
+// plan_unsafe or invalid.
+func ValidatePlan(p *planfile.Plan) error {
 	if p.Move == nil {
-		return refusal(crm.CodeInvalid, "it was made for the fleet that a file describes: plan again with --fleet cluster")
+		return planError(crm.CodeInvalid, "the plan was made for the fleet in a file, not for a running cluster: plan again with --fleet cluster")
 	}
-	if edited := p.Edited(); len(edited) > 0 {
-		return refusal(CodeEdited, "it was changed after it was made, in: %s. Change the file of the fleet instead (must, never), and plan again", strings.Join(edited, ", "))
+	if edited := p.EditedMembers(); len(edited) > 0 {
+		return planError(CodeEdited, "the plan was modified after it was generated, in: %s. Edit the placement spec instead (must, never) and plan again", strings.Join(edited, ", "))
 	}
 	m := p.Move
 	if err := placement.Check(m.From, m.To, p.Steps, m.Residency); err != nil {
-		return refusal(CodeUnsafe, "%v", err)
+		return planError(CodeUnsafe, "%v", err)
 	}
 	if !slices.EqualFunc(p.Steps, placement.Steps(m.From, m.To), func(a, b placement.Step) bool { return a.String() == b.String() }) {
-		return refusal(CodeEdited, "its steps are not those that lead from its one fleet to the other: plan again")
+		return planError(CodeEdited, "the steps do not match the plan's source and target fleets: plan again")
 	}
 	for _, s := range p.Steps {
-		if err := auth.ValidSite(m.Hosts[s.Site].Site); s.Action == placement.Add && err != nil {
-			return refusal(crm.CodeInvalid, "%s: %v", s, err)
+		if err := auth.ValidateSite(m.Hosts[s.Site].Site); s.Action == placement.Add && err != nil {
+			return planError(crm.CodeInvalid, "%s: %v", s, err)
 		}
 		if s.Role != "" && !slices.Contains(discovery.Roles, discovery.Role(s.Role)) {
-			return refusal(crm.CodeInvalid, "%s: nodes have no such role", s)
+			return planError(crm.CodeInvalid, "%s: unknown node role", s)
 		}
 	}
 	return nil
 }
 
-// admits returns why an intact plan cannot begin now; lines says which round trips have moved since it was made.
-func (s *State) admits(p *planfile.Plan, cluster string, h Health, lines []string) error {
+// checkApplicable returns an error if a valid plan cannot start now. linkChanges describes the round-trip
+// times that changed after planning.
+func (s *State) checkApplicable(p *planfile.Plan, cluster string, h Health, linkChanges []string) error {
 	m := p.Move
 	if m.Cluster != cluster {
-		return refusal(CodeStale, "it is for cluster %s, and this is %s", m.Cluster, cluster)
+		return planError(CodeStale, "the plan is for cluster %s, but this is cluster %s", m.Cluster, cluster)
 	}
 	if s.State.Active() {
-		return refusal(CodeBusy, "rollout %d of %s is at step %d of %d: follow it with `tradepost apply`, or end it with `tradepost placement rollback` or `abort`", s.Serial, s.By, s.Done+1, s.Steps)
+		return planError(CodeBusy, "rollout %d by %s is at step %d of %d: watch it with `tradepost apply`, or stop it with `tradepost plan rollback` or `abort`", s.Serial, s.By, s.Done+1, s.Steps)
 	}
-	if moved := append(s.moved(m), lines...); len(moved) > 0 {
-		return refusal(CodeStale, "since it was made: %s. Plan again", strings.Join(moved, "; "))
+	if changes := append(s.changesSince(m), linkChanges...); len(changes) > 0 {
+		return planError(CodeStale, "the cluster changed after planning: %s. Plan again", strings.Join(changes, "; "))
 	}
-	then := *s
-	then.Plan = p
-	if why := (turn{State: &then, health: h, nodes: then.nodes()}).deadVoter(); why != "" {
-		return refusal(CodeUnsafe, "%s. Mend that, or plan with `masters:` in the file and `master: never` at its site", why)
+	proposed := *s
+	proposed.Plan = p
+	if problem := (stepEval{State: &proposed, health: h, nodes: proposed.nodesByPlanSite()}).voterProblem(); problem != "" {
+		return planError(CodeUnsafe, "%s. Fix the node, or replace it by planning with `masters:` in the spec and `master: never` for its site", problem)
 	}
 	return nil
 }
 
-// moved says in what the cluster is not that for which a move was planned.
-func (s *State) moved(m *planfile.Move) (out []string) {
+// changesSince lists how the cluster differs from the one that m was planned for.
+func (s *State) changesSince(m *planfile.Move) (out []string) {
 	if s.Serial != m.Serial {
 		out = append(out, fmt.Sprintf("the cluster's serial is %d instead of %d", s.Serial, m.Serial))
 	}
@@ -89,29 +91,30 @@ func (s *State) moved(m *planfile.Move) (out []string) {
 	return slices.Compact(out)
 }
 
-// begin returns the edit that takes the lock, and makes the records of new sites, so that nodes can join there.
-func (s *State) begin(p *planfile.Plan, next api.Progress, newID func() crm.RecordID) (crm.Request, error) {
+// beginRequest returns the edit that starts a rollout of p, which blocks other rollouts. The edit also
+// creates the records of new sites, so that nodes can join them.
+func (s *State) beginRequest(p *planfile.Plan, next api.RolloutProgress, newID func() crm.RecordID) (crm.Request, error) {
 	next.Serial, next.State, next.Steps, next.Digest = s.Serial+1, api.RolloutRunning, len(p.Steps), p.Digest
 	if next.Steps == 0 {
-		next.State, next.Ended = api.RolloutDone, next.Began
+		next.State, next.EndedAt = api.RolloutDone, next.StartedAt
 	}
 	history := s.History
-	if last := s.Progress; last.State != api.RolloutNone {
+	if last := s.RolloutProgress; last.State != api.RolloutNone {
 		if last.State.Active() {
-			last.Ended = next.Began
+			last.EndedAt = next.StartedAt
 		}
 		if next.Reverses != 0 {
 			last.State = api.RolloutRolledBack
 		}
-		history = append([]api.Progress{last}, history[:min(len(history), kept-1)]...)
+		history = append([]api.RolloutProgress{last}, history[:min(len(history), maxHistory-1)]...)
 	}
-	plan, err1 := pack(p)
-	past, err2 := pack(history)
-	op, err3 := s.record(next, crm.Input{Field: crm.NodePlan, Value: plan}, crm.Input{Field: crm.NodeRollouts, Value: past})
-	req := s.request(next.By, "placement.apply", append(s.endTokens(next.Began), op)...)
+	plan, err1 := compressJSON(p)
+	compressedHistory, err2 := compressJSON(history)
+	op, err3 := s.progressOp(next, crm.Input{Field: crm.NodePlan, Value: plan}, crm.Input{Field: crm.NodeEarlierRollouts, Value: compressedHistory})
+	req := s.guardedRequest(next.By, "placement.apply", append(s.expireTokenOps(next.StartedAt), op)...)
 	for _, step := range p.Steps {
 		host := p.Move.Hosts[step.Site]
-		if _, there := s.sites[host.Site]; step.Action == placement.Add && !there {
+		if _, exists := s.sites[host.Site]; step.Action == placement.Add && !exists {
 			req.Ops = append(req.Ops, crm.Op{Kind: crm.OpCreate, Entity: crm.EntitySite, Record: newID(),
 				Cells: []crm.Input{{Field: crm.SiteName, Value: crm.TextValue(host.Site)}, {Field: crm.SiteCity, Value: crm.TextValue(host.City)}}})
 		}

@@ -22,23 +22,24 @@ import (
 //go:embed bundle
 var bundleFiles embed.FS
 
-// A Bundle is what the machine of a Vacancy needs besides the program.
+// A Bundle holds everything a pending node needs to join, except the binary.
 type Bundle struct {
-	api.Vacancy
+	api.PendingNode
 	JoinString string
-	Made       time.Time
+	CreatedAt  time.Time
 }
 
-// RoleOf is the one in which the node joins: a master gets its vote only after it is verified.
-func RoleOf(v api.Vacancy) auth.Role {
-	if v.Master {
-		return auth.RoleRelay
+// JoinRole returns the role in which the node joins. A master joins as a non-voter and is promoted after
+// verification.
+func JoinRole(node api.PendingNode) auth.Role {
+	if node.Master {
+		return auth.RoleNonvoter
 	}
 	return auth.RoleReplica
 }
 
-// Write writes the bundle as a tar.gz with one directory, which has the name of the site. It holds the join string,
-// which is a secret.
+// Write writes the bundle as a tar.gz with one directory, named after the site. The archive contains the
+// join token, which is a secret.
 func (b Bundle) Write(w io.Writer) error {
 	files, err := b.files()
 	if err != nil {
@@ -47,7 +48,7 @@ func (b Bundle) Write(w io.Writer) error {
 	z := gzip.NewWriter(w)
 	t := tar.NewWriter(z)
 	for _, f := range files {
-		if err := t.WriteHeader(&tar.Header{Name: path.Join(b.Site, f.name), Mode: f.mode, Size: int64(len(f.text)), ModTime: b.Made}); err != nil {
+		if err := t.WriteHeader(&tar.Header{Name: path.Join(b.Site, f.name), Mode: f.mode, Size: int64(len(f.text)), ModTime: b.CreatedAt}); err != nil {
 			return err
 		}
 		if _, err := io.WriteString(t, f.text); err != nil {
@@ -73,9 +74,9 @@ func (b Bundle) files() ([]bundleFile, error) {
 		return nil, err
 	}
 	host, port := cmp.Or(u.Hostname(), b.Site), cmp.Or(u.Port(), "8400")
-	data := map[string]any{"Node": b.Vacancy, "Role": RoleOf(b.Vacancy), "Port": port, "TLS": u.Scheme == "https" && u.Port() != "",
+	data := map[string]any{"Node": b.PendingNode, "Role": JoinRole(b.PendingNode), "Port": port, "TLS": u.Scheme == "https" && u.Port() != "",
 		"Sync": net.JoinHostPort(host, "7400"), "Raft": net.JoinHostPort(host, "7401"),
-		"Program": packaging.Program, "Config": packaging.Config, "Etc": path.Dir(packaging.Config), "Dir": packaging.Dir, "User": packaging.User, "Image": packaging.Image}
+		"Program": packaging.Binary, "Config": packaging.Config, "Etc": path.Dir(packaging.Config), "Dir": packaging.Dir, "User": packaging.User, "Image": packaging.Image}
 	files := []bundleFile{{name: "tradepost.yaml", mode: 0o644}, {name: "install.sh", mode: 0o755}, {name: "container.sh", mode: 0o755}}
 	for i, f := range files {
 		var text strings.Builder
@@ -85,5 +86,5 @@ func (b Bundle) files() ([]bundleFile, error) {
 		files[i].text = text.String()
 	}
 	return append(files, bundleFile{"join.txt", 0o600, b.JoinString + "\n"},
-		bundleFile{"tradepost.service", 0o644, packaging.Unit}, bundleFile{"tradepost.sysusers", 0o644, packaging.Users}), nil
+		bundleFile{"tradepost.service", 0o644, packaging.Unit}, bundleFile{"tradepost.sysusers", 0o644, packaging.SysusersFile}), nil
 }

@@ -23,7 +23,7 @@ func TestBundle_KeepsTheJoinStringWhileTheCertificateIsMissing(t *testing.T) {
 	}
 	t.Setenv("ENGINE", "echo")
 	out, err := exec.CommandContext(t.Context(), "sh", filepath.Join(dir, "container.sh"), "tradepost:1").CombinedOutput()
-	if err == nil || !strings.HasPrefix(string(out), "put web.crt and web.key") {
-		t.Errorf("%v: %s", err, out)
+	if err == nil || !strings.HasPrefix(string(out), "missing TLS certificate") {
+		t.Errorf("got error %v and output %q, want a missing TLS certificate error", err, out)
 	}
 }

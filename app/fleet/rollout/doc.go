@@ -1,10 +1,11 @@
-// Package rollout carries a plan out on a running cluster.
+// Package rollout applies a placement plan to a running cluster.
 //
-// The plan and its [Progress] are fields of a record, so Raft replicates them, and whichever master leads goes on
-// from there. Every edit of a rollout is guarded by the progress that it was decided on: that is the lock, and it
-// fences a leader that was deposed. [Read] returns the [State]; a pure function compares it with the step that is
-// next, and says what to edit or what to wait for; a [Runner] does the I/O. [State.Verify] compares what was predicted
-// with what is measured.
+// The plan and its progress are fields of a record, so Raft replicates them and a new leader continues
+// where the old one stopped. Every rollout edit is guarded by the progress value it was based on. That
+// guard acts as the lock and fences a deposed leader.
 //
-// docs/design/0009-rollout.md has the arguments.
+// [Read] returns the [State]. A pure function compares it with the next step and returns what to edit or
+// wait for, and a [Runner] does the I/O. [State.Verify] compares predicted and measured latencies.
+//
+// See docs/internals/design/0009-rollout.md for the rationale.
 package rollout

@@ -11,46 +11,49 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/meter"
 )
 
-// Metrics tell of the Report that they were given last, so that a scrape reads no records. All are absent before.
-type Metrics struct{ last atomic.Pointer[reported] }
+// Metrics exports the last report passed to Set, so that a scrape reads no records. All series are absent
+// until the first call to Set.
+type Metrics struct {
+	last atomic.Pointer[metricsSnapshot]
+}
 
-type reported struct {
+type metricsSnapshot struct {
 	api.RolloutReport
-	gap float64
+	optimalityGap float64
 }
 
 // NewMetrics registers the placement_* metrics.
 func NewMetrics(reg prometheus.Registerer) *Metrics {
 	m := &Metrics{}
 	reg.MustRegister(
-		m.latency("placement_predicted_latency_seconds", "Round trip from clients to their nodes that the applied plan has predicted, weighed by demand.", func(l api.RolloutLine) *float64 { return &l.Predicted }),
-		m.latency("placement_measured_latency_seconds", "Round trip from the plan's clients to the nodes that serve them, as far as it is measured, weighed by demand.", func(l api.RolloutLine) *float64 { return l.Measured }),
-		m.gauge("placement_layout_drift", "Differences between the fleet and the applied plan.", func(r *reported) float64 { return float64(len(r.Drift)) }),
-		m.gauge("placement_gap_ratio", "By how much the applied plan may be worse than the best; 0: it is proved best.", func(r *reported) float64 { return r.gap }),
-		m.gauge("placement_paused", "1 while a rollout is paused because its next step would not be safe.", func(r *reported) float64 { return meter.Flag(r.State == api.RolloutPaused) }))
+		m.latency("placement_predicted_latency_seconds", "Client-to-node round-trip time predicted by the applied plan, weighted by demand.", func(route api.RolloutRoute) *float64 { return &route.Predicted }),
+		m.latency("placement_measured_latency_seconds", "Measured round-trip time from the plan's clients to the nodes that serve them, weighted by demand.", func(route api.RolloutRoute) *float64 { return route.Measured }),
+		m.gauge("placement_layout_drift", "Differences between the fleet and the applied plan.", func(r *metricsSnapshot) float64 { return float64(len(r.Drift)) }),
+		m.gauge("placement_gap_ratio", "Optimality gap of the applied plan. 0 means that it is proven optimal.", func(r *metricsSnapshot) float64 { return r.optimalityGap }),
+		m.gauge("placement_paused", "1 while a rollout is paused because its next step would not be safe.", func(r *metricsSnapshot) float64 { return meter.BoolValue(r.State == api.RolloutPaused) }))
 	return m
 }
 
-// Set has the metrics tell of a report on a plan with that gap.
-func (m *Metrics) Set(r api.RolloutReport, gap float64) { m.last.Store(&reported{r, gap}) }
+// Set stores the report and the plan's optimality gap for export.
+func (m *Metrics) Set(r api.RolloutReport, gap float64) { m.last.Store(&metricsSnapshot{r, gap}) }
 
-func (m *Metrics) gauge(name, help string, value func(*reported) float64) prometheus.Collector {
-	return meter.Reading(name, help, func(report meter.Report) {
+func (m *Metrics) gauge(name, help string, value func(*metricsSnapshot) float64) prometheus.Collector {
+	return meter.NewFuncCollector(name, help, func(report meter.ReportFunc) {
 		if r := m.last.Load(); r != nil {
 			report(value(r))
 		}
 	})
 }
 
-func (m *Metrics) latency(name, help string, figure func(api.RolloutLine) *float64) prometheus.Collector {
-	return meter.Reading(name, help, func(report meter.Report) {
+func (m *Metrics) latency(name, help string, millisOf func(api.RolloutRoute) *float64) prometheus.Collector {
+	return meter.NewFuncCollector(name, help, func(report meter.ReportFunc) {
 		r := m.last.Load()
 		if r == nil {
 			return
 		}
 		for _, role := range discovery.Roles {
 			for _, percent := range []int{50, 95} {
-				if ms, ok := percentile(r.RolloutReport, string(role), percent, figure); ok {
+				if ms, ok := percentile(r.RolloutReport, string(role), percent, millisOf); ok {
 					report(ms/1000, string(role), strconv.Itoa(percent))
 				}
 			}

@@ -14,21 +14,22 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// patience is how long a step waits before the rollout says for what: most waits are over by then.
-const patience = 5 * time.Second
+// waitReportDelay is how long a step must have waited for the same reason before that reason is stored in
+// the rollout's progress. Most waits end sooner.
+const waitReportDelay = 5 * time.Second
 
-// Masters is what a Runner needs of the master at which it runs.
+// Masters is the interface that a Runner needs from the master it runs on.
 type Masters interface {
-	Read(context.Context, crm.Demand, func(*store.Reader) error) (crm.Freshness, error)
+	Read(context.Context, crm.Consistency, func(*store.Reader) error) (crm.Freshness, error)
 	Commit(context.Context, crm.Request) (crm.Receipt, error)
 	TransferLeader(ctx context.Context, node string) error
-	Mark(context.Context)
+	Checkpoint(context.Context)
 }
 
-// A Runner begins and ends rollouts at any master, and advances them at the one that leads. All fields must be set.
-// One goroutine calls Advance, any the rest.
+// A Runner starts and stops rollouts on any master and advances them on the leader. All fields must be
+// set. Only one goroutine may call Advance; the other methods are safe for concurrent use.
 type Runner struct {
-	Cluster string // its id
+	Cluster string // cluster ID
 	Masters Masters
 	Health  func(context.Context) (Health, error)
 	Matrix  func() *wan.Matrix
@@ -36,16 +37,18 @@ type Runner struct {
 	Rand    io.Reader
 	Logger  *slog.Logger
 
-	// Times are this process's own, so that a wrong clock elsewhere cuts no hold short.
-	at     [2]int // serial and step of the last look
-	reason string
-	since  time.Time // that reason holds
-	calm   time.Time // of the last edit or trouble
+	// The state of the current step. The times come from the local clock, so that a wrong clock on another
+	// node cannot shorten the monitoring period after a traffic shift.
+	position        [2]int // rollout serial and step index at the last poll
+	waitReason      string
+	waitReasonSince time.Time // when waitReason last changed
+	stableSince     time.Time // time of the last edit or pause
 }
 
-// State returns the state with all that was decided before the call. Without a quorum the error has code no_leader.
+// State returns the state, including everything committed before the call. Without a quorum the error has
+// code no_leader.
 func (r *Runner) State(ctx context.Context) (s *State, err error) {
-	_, err = r.Masters.Read(ctx, crm.Demand{Level: crm.Leader}, func(rd *store.Reader) (err error) {
+	_, err = r.Masters.Read(ctx, crm.Consistency{Level: crm.Leader}, func(rd *store.Reader) (err error) {
 		if s, err = Read(rd); err != nil {
 			return err
 		}
@@ -54,7 +57,7 @@ func (r *Runner) State(ctx context.Context) (s *State, err error) {
 	return s, err
 }
 
-func (r *Runner) look(ctx context.Context) (*State, Health, error) {
+func (r *Runner) poll(ctx context.Context) (*State, Health, error) {
 	s, err := r.State(ctx)
 	if err != nil {
 		return nil, Health{}, err
@@ -63,74 +66,76 @@ func (r *Runner) look(ctx context.Context) (*State, Health, error) {
 	return s, h, err
 }
 
-// Fleet returns the cluster as a planner needs it.
-func (r *Runner) Fleet(ctx context.Context) (planfile.Cluster, error) {
-	s, h, err := r.look(ctx)
+// PlannerCluster returns the cluster in the form that the planner needs.
+func (r *Runner) PlannerCluster(ctx context.Context) (planfile.Cluster, error) {
+	s, h, err := r.poll(ctx)
 	if err != nil {
 		return planfile.Cluster{}, err
 	}
 	return s.Cluster(r.Cluster, h.Leader), nil
 }
 
-// Apply begins a rollout, and returns once the masters have it. Of the plan that is under way or was done last it
-// changes nothing. A refusal has one of this package's codes, and says what has moved.
+// Apply starts a rollout and returns once that is committed. It does nothing if the plan is already
+// running, or was the last to finish and has no drift. A rejection has one of this package's error codes
+// and says what changed.
 func (r *Runner) Apply(ctx context.Context, actor string, p *planfile.Plan, o api.RolloutOptions) error {
-	if err := Intact(p); err != nil {
+	if err := ValidatePlan(p); err != nil {
 		return err
 	}
-	s, h, err := r.look(ctx)
+	s, h, err := r.poll(ctx)
 	if err != nil || s.Digest == p.Digest && (s.State.Active() || s.State == api.RolloutDone && len(s.Drift()) == 0) {
 		return err
 	}
-	if err := s.admits(p, r.Cluster, h, p.Matrix.Moved(r.Matrix())); err != nil {
+	if err := s.checkApplicable(p, r.Cluster, h, p.Matrix.Changes(r.Matrix())); err != nil {
 		return err
 	}
-	return r.begin(ctx, s, p, api.Progress{By: actor}, o)
+	return r.begin(ctx, s, p, api.RolloutProgress{By: actor}, o)
 }
 
-// Rollback ends the newest rollout where it is, and begins one that leads back to where that began. It returns the
-// plan of that; while a rollback is under way it changes nothing.
-func (r *Runner) Rollback(ctx context.Context, actor string, o api.RolloutOptions) (back *planfile.Plan, err error) {
-	err = insist(func() error {
-		s, h, err := r.look(ctx)
+// Rollback stops the latest rollout and starts one that returns the fleet to its previous layout. It
+// returns the reverse plan. It does nothing if a rollback is already running.
+func (r *Runner) Rollback(ctx context.Context, actor string, o api.RolloutOptions) (reversePlan *planfile.Plan, err error) {
+	err = retryIfBusy(func() error {
+		s, h, err := r.poll(ctx)
 		switch {
 		case err != nil:
 			return err
 		case s.Reverses != 0 && s.State.Active():
-			back = s.Plan
+			reversePlan = s.Plan
 			return nil
 		case s.Plan == nil || s.Reverses != 0:
-			return refusal(crm.CodeNotFound, "none was applied, or the last rollout was a rollback itself: make a plan for where the fleet should be")
+			return planError(crm.CodeNotFound, "nothing to roll back: no plan was applied, or the last rollout was already a rollback; create a new plan instead")
 		}
-		if back, err = s.Plan.Reverse(s.Cluster(r.Cluster, h.Leader), r.Now()); err != nil {
+		if reversePlan, err = s.Plan.Reverse(s.Cluster(r.Cluster, h.Leader), r.Now()); err != nil {
 			return err
 		}
-		if err := Intact(back); err != nil {
+		if err := ValidatePlan(reversePlan); err != nil {
 			return err
 		}
-		return r.begin(ctx, s, back, api.Progress{By: actor, Reverses: s.Serial}, o)
+		return r.begin(ctx, s, reversePlan, api.RolloutProgress{By: actor, Reverses: s.Serial}, o)
 	})
-	return back, err
+	return reversePlan, err
 }
 
-// Abort gives the lock up, and leaves the fleet as the last step has.
+// Abort stops the active rollout without undoing its completed steps. Another rollout can then start.
 func (r *Runner) Abort(ctx context.Context, actor string) error {
-	return insist(func() error {
+	return retryIfBusy(func() error {
 		s, err := r.State(ctx)
 		if err != nil {
 			return err
 		}
 		if !s.State.Active() {
-			return refusal(crm.CodeNotFound, "none is being applied; `tradepost placement history` shows those that were")
+			return planError(crm.CodeNotFound, "no rollout is in progress; run `tradepost plan history` to see past rollouts")
 		}
-		p := s.Progress
-		p.State, p.Reason, p.Ended = api.RolloutAborted, "aborted by "+actor, r.stamp()
-		return r.store(ctx, s, actor, p)
+		p := s.RolloutProgress
+		p.State, p.Reason, p.EndedAt = api.RolloutAborted, "aborted by "+actor, r.timestamp()
+		return r.storeProgress(ctx, s, actor, p)
 	})
 }
 
-// insist repeats what a step has overtaken. There are only so many steps, and try ends with its context.
-func insist(try func() error) error {
+// retryIfBusy repeats try while it conflicts with a concurrent step. The loop ends because the steps are
+// finite and try fails when its context is done.
+func retryIfBusy(try func() error) error {
 	for {
 		if err := try(); err == nil || crm.CodeOf(err) != CodeBusy {
 			return err
@@ -138,92 +143,93 @@ func insist(try func() error) error {
 	}
 }
 
-func (r *Runner) stamp() time.Time { return r.Now().UTC().Truncate(time.Second) }
+func (r *Runner) timestamp() time.Time { return r.Now().UTC().Truncate(time.Second) }
 
-func (r *Runner) begin(ctx context.Context, s *State, p *planfile.Plan, next api.Progress, o api.RolloutOptions) error {
-	next.Began, next.HoldSeconds = r.stamp(), o.Hold.Seconds()
-	req, err := s.begin(p, next, func() crm.RecordID { return crm.NewRecordID(r.Now(), r.Rand) })
+func (r *Runner) begin(ctx context.Context, s *State, p *planfile.Plan, next api.RolloutProgress, o api.RolloutOptions) error {
+	next.StartedAt, next.HoldSeconds = r.timestamp(), o.Hold.Seconds()
+	req, err := s.beginRequest(p, next, func() crm.RecordID { return crm.NewRecordID(r.Now(), r.Rand) })
 	if err != nil || o.DryRun {
 		return err
 	}
 	return r.commit(ctx, req)
 }
 
-// Advance does what can be done of the step that is next, and reports whether to call it again at once.
-func (r *Runner) Advance(ctx context.Context) (again bool, err error) {
-	s, h, err := r.look(ctx)
+// Advance makes as much progress as possible on the next step and reports whether it should be called
+// again immediately.
+func (r *Runner) Advance(ctx context.Context) (repeat bool, err error) {
+	s, h, err := r.poll(ctx)
 	if err != nil || !s.State.Active() {
 		return false, err
 	}
-	if at := [2]int{s.Serial, s.Done}; at != r.at {
-		r.at, r.reason, r.calm = at, "", r.Now()
+	if position := [2]int{s.Serial, s.Done}; position != r.position {
+		r.position, r.waitReason, r.stableSince = position, "", r.Now()
 	}
-	step, v := s.Plan.Steps[s.Done], s.next(h, r.Now().Sub(r.calm))
+	step, result := s.Plan.Steps[s.Done], s.evaluateNextStep(h, r.Now().Sub(r.stableSince))
 	switch {
-	case len(v.ops) > 0:
-		req := s.request("cluster", "placement."+string(step.Action), v.ops...)
-		req.Guards = append(req.Guards, v.guards...)
+	case len(result.ops) > 0:
+		req := s.guardedRequest("cluster", "placement."+string(step.Action), result.ops...)
+		req.Guards = append(req.Guards, result.guards...)
 		err = r.commit(ctx, req)
-		if r.calm = r.Now(); err == nil || crm.CodeOf(err) == CodeBusy {
+		if r.stableSince = r.Now(); err == nil || crm.CodeOf(err) == CodeBusy {
 			return true, nil
 		}
-	case v.lead != 0:
-		err = r.Masters.TransferLeader(ctx, fmt.Sprint(v.lead))
-	case v.compare:
-		r.Masters.Mark(ctx)
-	case v.reason == "":
+	case result.newLeader != 0:
+		err = r.Masters.TransferLeader(ctx, fmt.Sprint(result.newLeader))
+	case result.compareHashes:
+		r.Masters.Checkpoint(ctx)
+	case result.reason == "":
 		return true, r.finishStep(ctx, s)
 	}
 	if err != nil {
-		v = pause("%v", err)
+		result = pause("%v", err)
 	}
-	return false, r.explain(ctx, s, v)
+	return false, r.reportWait(ctx, s, result)
 }
 
 func (r *Runner) finishStep(ctx context.Context, s *State) error {
-	r.Logger.Info("a step of the rollout is done", "serial", s.Serial, "step", s.Plan.Steps[s.Done].String())
-	p := s.Progress
+	r.Logger.Info("rollout step completed", "serial", s.Serial, "step", s.Plan.Steps[s.Done].String())
+	p := s.RolloutProgress
 	if p.Done, p.State, p.Reason = p.Done+1, api.RolloutRunning, ""; p.Done == p.Steps {
-		p.State, p.Ended = api.RolloutDone, r.stamp()
+		p.State, p.EndedAt = api.RolloutDone, r.timestamp()
 	}
-	return r.store(ctx, s, "cluster", p)
+	return r.storeProgress(ctx, s, "cluster", p)
 }
 
-// explain stores what the step waits for, once that has lasted.
-func (r *Runner) explain(ctx context.Context, s *State, v verdict) error {
-	p, now := s.Progress, r.Now()
-	if p.State, p.Reason = api.RolloutRunning, v.reason; v.unsafe {
-		p.State, r.calm = api.RolloutPaused, now
+// reportWait stores why the step is waiting, once the reason has been unchanged for waitReportDelay.
+func (r *Runner) reportWait(ctx context.Context, s *State, result stepResult) error {
+	p, now := s.RolloutProgress, r.Now()
+	if p.State, p.Reason = api.RolloutRunning, result.reason; result.unsafe {
+		p.State, r.stableSince = api.RolloutPaused, now
 	}
-	if v.reason != r.reason {
-		r.reason, r.since = v.reason, now
+	if result.reason != r.waitReason {
+		r.waitReason, r.waitReasonSince = result.reason, now
 	}
-	if p == s.Progress || now.Sub(r.since) < patience {
+	if p == s.RolloutProgress || now.Sub(r.waitReasonSince) < waitReportDelay {
 		return nil
 	}
-	if v.unsafe {
-		r.Logger.Warn("the rollout is paused", "serial", s.Serial, "reason", v.reason)
+	if result.unsafe {
+		r.Logger.Warn("rollout paused", "serial", s.Serial, "reason", result.reason)
 	}
-	return r.store(ctx, s, "cluster", p)
+	return r.storeProgress(ctx, s, "cluster", p)
 }
 
-func (r *Runner) store(ctx context.Context, s *State, actor string, p api.Progress) error {
-	op, err := s.record(p)
+func (r *Runner) storeProgress(ctx context.Context, s *State, actor string, p api.RolloutProgress) error {
+	op, err := s.progressOp(p)
 	if err != nil {
 		return err
 	}
-	req := s.request(actor, "placement.progress", op)
+	req := s.guardedRequest(actor, "placement.progress", op)
 	if !p.State.Active() {
-		req.Ops = append(req.Ops, s.endTokens(p.Ended)...)
+		req.Ops = append(req.Ops, s.expireTokenOps(p.EndedAt)...)
 	}
 	return r.commit(ctx, req)
 }
 
-// commit returns once the edit is decided and can be read here.
+// commit returns once the edit is committed and visible on this master.
 func (r *Runner) commit(ctx context.Context, req crm.Request) error {
 	_, err := r.Masters.Commit(ctx, req)
 	if err != nil && crm.CodeOf(err) == crm.CodeGuard {
-		return refusal(CodeBusy, "somebody else has just begun or changed a rollout: see `tradepost placement history`")
+		return planError(CodeBusy, "a rollout was started or changed concurrently: see `tradepost plan history`")
 	}
 	return err
 }

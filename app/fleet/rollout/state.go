@@ -21,70 +21,71 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A State is what the decided records say of the fleet and its rollouts.
+// A State is the committed state of the fleet and its rollouts.
 type State struct {
-	api.Progress
-	Plan    *planfile.Plan // nil before the first rollout, else it has a Move
-	History []api.Progress // of those before, the newest first
+	api.RolloutProgress
+	Plan    *planfile.Plan        // nil before the first rollout; otherwise Plan.Move is set
+	History []api.RolloutProgress // earlier rollouts, newest first
 
-	fleet  discovery.Fleet
-	anchor crm.RecordID // of the first node
-	lock   crm.Value    // the Progress as it is stored
-	sites  map[string]siteRecord
-	seen   map[crm.RecordID]crm.Token // of nodes, sites and tokens
-	begun  crm.Rev                    // of the plan
-	tokens []crm.RecordID             // see readTokens
+	fleet          discovery.Fleet
+	rolloutRecord  crm.RecordID // record of the lowest-numbered node, whose fields store the rollout
+	storedProgress crm.Value    // RolloutProgress as stored; every rollout edit is guarded by this value
+	sites          map[string]siteRecord
+	versions       map[crm.RecordID]crm.Version // record versions of nodes, sites and join tokens
+	beginRev       crm.Rev                      // revision at which the plan was stored
+	unusedTokens   []crm.RecordID               // join tokens to expire when the rollout ends; see readTokens
 }
 
 type siteRecord struct {
 	id  crm.RecordID
-	rev crm.Rev // of its last change
+	rev crm.Rev // revision of its last change
 }
 
-// Read returns the state. The error is the store's, or has code corrupt if somebody has written the fields by hand.
+// Read returns the state. It returns store errors unchanged, and an error with code corrupt if the rollout
+// fields were edited by hand.
 func Read(r *store.Reader) (*State, error) {
 	fleet, err := discovery.Read(r)
 	if err != nil {
 		return nil, err
 	}
-	s := &State{Progress: api.Progress{State: api.RolloutNone}, fleet: fleet, sites: map[string]siteRecord{}, seen: map[crm.RecordID]crm.Token{}}
-	var first *crm.Record
+	s := &State{RolloutProgress: api.RolloutProgress{State: api.RolloutNone}, fleet: fleet, sites: map[string]siteRecord{}, versions: map[crm.RecordID]crm.Version{}}
+	var lowestNode *crm.Record
 	for _, entity := range []crm.EntityID{crm.EntityNode, crm.EntitySite} {
 		for rec, err := range r.Scan(r.Schema().EntityByID(entity)) {
 			if err != nil {
 				return nil, err
 			}
-			switch s.seen[rec.ID] = r.Token(rec); {
+			switch s.versions[rec.ID] = r.Version(rec); {
 			case entity == crm.EntitySite:
 				s.sites[rec.Value(crm.SiteName).Str()] = siteRecord{rec.ID, rec.Stamp.Rev}
-			case first == nil || rec.Value(crm.NodeNumber).Int() < first.Value(crm.NodeNumber).Int():
-				first = rec
+			case lowestNode == nil || rec.Value(crm.NodeNumber).Int() < lowestNode.Value(crm.NodeNumber).Int():
+				lowestNode = rec
 			}
 		}
 	}
-	if first == nil {
+	if lowestNode == nil {
 		return s, nil
 	}
-	return s, s.decode(first)
+	return s, s.decode(lowestNode)
 }
 
 func (s *State) decode(rec *crm.Record) error {
-	if s.anchor, s.lock = rec.ID, rec.Value(crm.NodeRollout); s.lock.IsNull() {
+	if s.rolloutRecord, s.storedProgress = rec.ID, rec.Value(crm.NodeRollout); s.storedProgress.IsNull() {
 		return nil
 	}
-	err := errors.Join(json.Unmarshal([]byte(s.lock.Str()), &s.Progress), unpack(rec.Value(crm.NodePlan), &s.Plan), unpack(rec.Value(crm.NodeRollouts), &s.History))
+	err := errors.Join(json.Unmarshal([]byte(s.storedProgress.Str()), &s.RolloutProgress), decompressJSON(rec.Value(crm.NodePlan), &s.Plan), decompressJSON(rec.Value(crm.NodeEarlierRollouts), &s.History))
 	if err == nil && s.Plan != nil && s.Plan.Move != nil && s.Steps == len(s.Plan.Steps) && s.Done >= 0 && (s.Done < s.Steps || s.Done == s.Steps && !s.State.Active()) {
-		s.begun = rec.Cell(crm.NodePlan).Stamp.Rev
+		s.beginRev = rec.Cell(crm.NodePlan).Stamp.Rev
 		return nil
 	}
 	return &crm.Error{Code: crm.CodeCorrupt, Op: "read rollout", Item: rec.ID.String(), Err: err,
-		Message: fmt.Sprintf("the record was changed by hand; `tradepost record update node %s rollout=` forgets all rollouts, and moves nothing", rec.ID)}
+		Message: fmt.Sprintf("the record was edited by hand; run `tradepost record update node %s rollout=` to clear all rollouts without changing the fleet", rec.ID)}
 }
 
-// maxUnpacked bounds the JSON of a plan, in bytes.
-const maxUnpacked = 8 << 20
+// maxDecompressedBytes limits the size of a stored plan's JSON after decompression.
+const maxDecompressedBytes = 8 << 20
 
-func pack(v any) (crm.Value, error) {
+func compressJSON(v any) (crm.Value, error) {
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
 	if err := errors.Join(json.NewEncoder(z).Encode(v), z.Close()); err != nil {
@@ -92,33 +93,34 @@ func pack(v any) (crm.Value, error) {
 	}
 	text := base64.StdEncoding.EncodeToString(b.Bytes())
 	if len(text) > crm.MaxText {
-		return crm.Value{}, refusal(crm.CodeTooLarge, "it takes %d bytes when compressed, and %d fit: plan one region at a time, since nodes that a file does not name stay", len(text), crm.MaxText)
+		return crm.Value{}, planError(crm.CodeTooLarge, "the compressed plan is %d bytes and the limit is %d: plan one region at a time (nodes that the spec omits are left unchanged)", len(text), crm.MaxText)
 	}
 	return crm.TextValue(text), nil
 }
 
-func unpack(v crm.Value, into any) error {
+func decompressJSON(v crm.Value, into any) error {
 	z, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, strings.NewReader(v.Str())))
 	if err != nil {
 		return err
 	}
-	return json.NewDecoder(io.LimitReader(z, maxUnpacked)).Decode(into)
+	return json.NewDecoder(io.LimitReader(z, maxDecompressedBytes)).Decode(into)
 }
 
-// Cluster returns the fleet for a planner; the records know neither the cluster's id nor who leads.
+// Cluster returns the fleet for the planner. The cluster ID and the leader are parameters because the
+// records do not contain them.
 func (s *State) Cluster(id string, leader crm.NodeID) planfile.Cluster {
 	c := planfile.Cluster{ID: id, Serial: s.Serial, Leader: leader, Offices: map[string]planfile.Office{}}
 	for name, site := range s.fleet.Sites {
 		c.Offices[name] = planfile.Office{City: site.City, Territories: site.Territories, Home: site.Home}
 	}
 	for _, n := range s.fleet.Nodes {
-		out := planfile.Node{Node: n.Node, Site: n.Site, City: cmp.Or(n.City, c.Offices[n.Site].City), URL: n.URL, Master: n.Master, Voter: n.Voter, Drained: n.Drain.Given(), Roles: []string{}}
+		out := planfile.Node{Node: n.Node, Site: n.Site, City: cmp.Or(n.City, c.Offices[n.Site].City), URL: n.URL, Master: n.Master, Voter: n.Voter, Drained: n.Drain.Issued(), Roles: []string{}}
 		for _, role := range discovery.Roles {
 			state := n.Services[role].State
 			if state != discovery.Off {
 				out.Roles = append(out.Roles, string(role))
 			}
-			if state == discovery.Arriving || state == discovery.Leaving {
+			if state == discovery.ShiftingIn || state == discovery.ShiftingOut {
 				out.Shifting = append(out.Shifting, string(role))
 			}
 		}
@@ -127,66 +129,67 @@ func (s *State) Cluster(id string, leader crm.NodeID) planfile.Cluster {
 	return c
 }
 
-// nodes returns the nodes by their sites in the plan.
-func (s *State) nodes() map[string]discovery.Node {
+// nodesByPlanSite returns the nodes, keyed by their site names in the plan.
+func (s *State) nodesByPlanSite() map[string]discovery.Node {
 	out, m := map[string]discovery.Node{}, s.Plan.Move
 	hosts := maps.Clone(m.Hosts)
 	for name, h := range hosts {
-		if m.From.HoldsAll(name) && !m.To.Has(name) { // once it has gone, no other master of its site is taken for it
+		if m.From.HasMaster(name) && !m.To.HasNode(name) { // the plan removes this master: match it by node number only, so that another master at its site is not mistaken for it afterward
 			hosts[name] = planfile.Host{Node: h.Node}
 		}
 	}
-	for name, n := range s.Cluster("", 0).Bind(hosts) {
+	for name, n := range s.Cluster("", 0).NodesByHost(hosts) {
 		out[name], _ = s.fleet.Node(n.Node)
 	}
 	return out
 }
 
-// Vacancies returns the nodes that have yet to join.
-func (s *State) Vacancies() (out []api.Vacancy) {
+// PendingNodes returns the planned nodes that have not joined yet.
+func (s *State) PendingNodes() (out []api.PendingNode) {
 	if !s.State.Active() {
 		return nil
 	}
-	nodes := s.nodes()
+	nodes := s.nodesByPlanSite()
 	for _, step := range s.Plan.Steps[s.Done:] {
 		if step.Action == placement.Add && nodes[step.Site].Node == 0 {
-			out = append(out, api.Vacancy{Name: step.Site, Master: step.Master, Host: s.Plan.Move.Hosts[step.Site]})
+			out = append(out, api.PendingNode{Name: step.Site, Master: step.Master, Host: s.Plan.Move.Hosts[step.Site]})
 		}
 	}
 	return out
 }
 
-// Removes reports whether the rollout is yet to remove the node.
+// Removes reports whether a remaining step removes the node.
 func (s *State) Removes(node crm.NodeID) bool {
 	return s.State.Active() && slices.ContainsFunc(s.Plan.Steps[s.Done:], func(step placement.Step) bool {
 		return step.Action == placement.Remove && s.Plan.Move.Hosts[step.Site].Node == node
 	})
 }
 
-// Watches reports whether the rollout needs fresh news of the node; passes says that the news of others go through it.
-// None are needed while machines are waited for, which may take days.
-func (s *State) Watches(node crm.NodeID, passes bool) bool {
-	if !s.State.Active() || len(s.Vacancies()) > 0 {
+// NeedsStatusFrom reports whether the rollout needs fresh status reports from the node. Set servesReplicas
+// if the node forwards the reports of other nodes. No reports are needed while the rollout waits for
+// pending nodes to join, which may take days.
+func (s *State) NeedsStatusFrom(node crm.NodeID, servesReplicas bool) bool {
+	if !s.State.Active() || len(s.PendingNodes()) > 0 {
 		return false
 	}
-	nodes := s.nodes()
-	return passes || slices.ContainsFunc(s.Plan.Steps, func(step placement.Step) bool { return nodes[step.Site].Node == node }) ||
+	nodes := s.nodesByPlanSite()
+	return servesReplicas || slices.ContainsFunc(s.Plan.Steps, func(step placement.Step) bool { return nodes[step.Site].Node == node }) ||
 		slices.ContainsFunc(s.Plan.Move.Routes, func(r planfile.Route) bool { return r.Before != r.After && nodes[r.After].Node == node })
 }
 
-// request returns an edit that is taken only if nobody has moved the rollout since it was read.
-func (s *State) request(actor, intent string, ops ...crm.Op) crm.Request {
+// guardedRequest returns an edit that commits only if the rollout has not changed since it was read.
+func (s *State) guardedRequest(actor, intent string, ops ...crm.Op) crm.Request {
 	return crm.Request{Actor: actor, Intent: intent, Ops: ops,
-		Guards: []crm.Guard{{Kind: crm.GuardEquals, Entity: crm.EntityNode, Record: s.anchor, Field: crm.NodeRollout, Value: s.lock}}}
+		Guards: []crm.Guard{{Kind: crm.GuardEquals, Entity: crm.EntityNode, Record: s.rolloutRecord, Field: crm.NodeRollout, Value: s.storedProgress}}}
 }
 
-// record returns the op that stores the progress.
-func (s *State) record(p api.Progress, more ...crm.Input) (crm.Op, error) {
+// progressOp returns the op that stores the progress.
+func (s *State) progressOp(p api.RolloutProgress, extraCells ...crm.Input) (crm.Op, error) {
 	text, err := json.Marshal(p)
-	return s.patch(crm.EntityNode, s.anchor, append(more, crm.Input{Field: crm.NodeRollout, Value: crm.TextValue(string(text))})...), err
+	return s.patch(crm.EntityNode, s.rolloutRecord, append(extraCells, crm.Input{Field: crm.NodeRollout, Value: crm.TextValue(string(text))})...), err
 }
 
 func (s *State) patch(entity crm.EntityID, id crm.RecordID, cells ...crm.Input) crm.Op {
 	slices.SortFunc(cells, func(a, b crm.Input) int { return cmp.Compare(a.Field, b.Field) })
-	return crm.Op{Kind: crm.OpPatch, Entity: entity, Record: id, Seen: s.seen[id], Cells: cells}
+	return crm.Op{Kind: crm.OpPatch, Entity: entity, Record: id, BaseVersion: s.versions[id], Cells: cells}
 }

@@ -12,326 +12,333 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
 )
 
-// leastFree is how many bytes of its disk a node must have left to be given work.
-const leastFree = 64 << 20
+// minDiskFree is the free disk space, in bytes, that a node needs before it is given work.
+const minDiskFree = 64 << 20
 
-// Health is what is known of the nodes beyond their records.
+// Health is the runtime state of the nodes, which their records do not contain.
 type Health struct {
-	Leader  crm.NodeID
-	Masters map[crm.NodeID]Seat // Raft's configuration
-	News    map[crm.NodeID]News // of the nodes that have told how they are within the last seconds
+	Leader     crm.NodeID
+	Masters    map[crm.NodeID]RaftPeer   // the Raft configuration
+	NodeStatus map[crm.NodeID]NodeStatus // nodes that reported their status in the last few seconds
 }
 
-// A Seat is a master's part in Raft.
-type Seat struct{ Votes, Healthy bool }
+// A RaftPeer says whether a master is a voter in the Raft configuration and whether it is healthy.
+type RaftPeer struct{ IsVoter, Healthy bool }
 
-// News is what a node says of itself.
-type News struct {
-	Ready    bool
-	DiskFree int64   // bytes
-	Verified crm.Rev // at which its digests were last found equal to the masters'
-	Differs  bool    // they were not
-	Unsent   int     // edits in its outbox
+// NodeStatus is a node's self-reported status.
+type NodeStatus struct {
+	Ready          bool
+	DiskFree       int64   // bytes
+	VerifiedRev    crm.Rev // revision at which its digests last matched the masters'
+	DigestMismatch bool    // its digests do not match
+	UnsentEdits    int     // edits in its outbox
 
-	CertificateEnds time.Time // zero: not known
-	Clock           time.Time // what its clock showed when it spoke; zero: not known
-	Heard           time.Time // what this master's showed then
+	CertificateExpiry time.Time // zero if unknown
+	Clock             time.Time // the node's clock when it sent the report; zero if unknown
+	ReceivedAt        time.Time // this master's clock when the report arrived
 }
 
-// A verdict is what a step needs next. The zero value says that it is done.
-type verdict struct {
-	ops     []crm.Op
-	guards  []crm.Guard // of the ops, besides the lock
-	lead    crm.NodeID  // is to be handed the lead
-	compare bool        // the masters are to compare their states
-	reason  string      // what is waited for; the same words while that lasts, since each change is replicated
-	unsafe  bool        // it is trouble, not the usual course
+// A stepResult says what a step needs next. The zero value means that the step is done.
+type stepResult struct {
+	ops           []crm.Op
+	guards        []crm.Guard // guards for ops, in addition to the guard on the rollout's progress
+	newLeader     crm.NodeID  // transfer leadership to this node
+	compareHashes bool        // have the masters compare their state hashes
+	reason        string      // what the step waits for; keep the text stable, since each change is replicated
+	unsafe        bool        // the wait is caused by a problem and pauses the rollout
 }
 
-func wait(format string, args ...any) verdict { return verdict{reason: fmt.Sprintf(format, args...)} }
-
-func pause(format string, args ...any) verdict {
-	return verdict{reason: fmt.Sprintf(format, args...), unsafe: true}
+func wait(format string, args ...any) stepResult {
+	return stepResult{reason: fmt.Sprintf(format, args...)}
 }
 
-func edit(ops ...crm.Op) verdict { return verdict{ops: ops} }
+func pause(format string, args ...any) stepResult {
+	return stepResult{reason: fmt.Sprintf(format, args...), unsafe: true}
+}
 
-// A turn is one look at the step that is next. Each action compares what is with what it wants, so that it does not
-// matter how often it is begun, and by whom.
-type turn struct {
+func edit(ops ...crm.Op) stepResult { return stepResult{ops: ops} }
+
+// A stepEval is one evaluation of the next step. Each action compares the actual state with the desired
+// state, so it is idempotent and any leader can run it.
+type stepEval struct {
 	*State
-	health Health
-	step   placement.Step
-	nodes  map[string]discovery.Node
-	node   discovery.Node // of the step; zero if there is none
-	calm   time.Duration  // since the last edit or trouble
+	health    Health
+	step      placement.Step
+	nodes     map[string]discovery.Node
+	node      discovery.Node // the step's node; zero if there is none
+	stableFor time.Duration  // time since the last edit or pause
 }
 
-// next decides about the step that is next of an active rollout.
-func (s *State) next(h Health, calm time.Duration) verdict {
-	t := turn{State: s, health: h, step: s.Plan.Steps[s.Done], nodes: s.nodes(), calm: calm}
-	t.node = t.nodes[t.step.Site]
-	switch a := t.step.Action; {
+// evaluateNextStep returns what the next step of an active rollout needs.
+func (s *State) evaluateNextStep(h Health, stableFor time.Duration) stepResult {
+	ev := stepEval{State: s, health: h, step: s.Plan.Steps[s.Done], nodes: s.nodesByPlanSite(), stableFor: stableFor}
+	ev.node = ev.nodes[ev.step.Site]
+	switch a := ev.step.Action; {
 	case a == placement.Add:
-		return t.add()
+		return ev.add()
 	case a == placement.Shift:
-		return t.shift()
+		return ev.shift()
 	case a == placement.Revoke:
-		return t.revoke()
-	case t.node.Node == 0 && s.Plan.Move.To.Has(t.step.Site):
-		return pause("the node of %s was removed meanwhile: roll back, or abort and plan again", t.step.Site)
-	case t.node.Node == 0:
-		return verdict{}
-	case actions[a] == nil:
-		return pause("this master does not know how to %s: upgrade it", a)
+		return ev.revoke()
+	case ev.node.Node == 0 && s.Plan.Move.To.HasNode(ev.step.Site):
+		return pause("the node at %s was removed during the rollout: roll back, or abort and plan again", ev.step.Site)
+	case ev.node.Node == 0:
+		return stepResult{}
+	case actionHandlers[a] == nil:
+		return pause("this master does not support the action %s: upgrade it", a)
 	}
-	return actions[t.step.Action](t)
+	return actionHandlers[ev.step.Action](ev)
 }
 
-// actions are those that need a node.
-var actions = map[placement.Action]func(turn) verdict{
-	placement.Warm: turn.warm, placement.Verify: turn.verify, placement.Resume: turn.resume, placement.Promote: turn.promote, placement.Lead: turn.lead,
-	placement.Start: turn.start, placement.Stop: turn.stop, placement.Demote: turn.demote, placement.Drain: turn.drain, placement.Remove: turn.remove,
+// actionHandlers holds the handlers of the actions that require an existing node.
+var actionHandlers = map[placement.Action]func(stepEval) stepResult{
+	placement.Warm: stepEval.warm, placement.Verify: stepEval.verify, placement.Resume: stepEval.resume, placement.Promote: stepEval.promote, placement.Lead: stepEval.lead,
+	placement.Start: stepEval.start, placement.Stop: stepEval.stop, placement.Demote: stepEval.demote, placement.Drain: stepEval.drain, placement.Remove: stepEval.remove,
 }
 
-func (t turn) change(n discovery.Node, c discovery.Change) verdict {
-	op, err := c.Op(n.Record, t.seen[n.Record])
+func (ev stepEval) changeNode(n discovery.Node, c discovery.Change) stepResult {
+	op, err := c.Op(n.Record, ev.versions[n.Record])
 	if err != nil {
 		return pause("%v", err)
 	}
 	return edit(op)
 }
 
-func (t turn) set(field crm.FieldID, choice string) verdict {
-	return edit(t.patch(crm.EntityNode, t.node.Record, crm.Input{Field: field, Value: crm.ChoiceValue(choice)}))
+func (ev stepEval) setNodeField(field crm.FieldID, choice string) stepResult {
+	return edit(ev.patch(crm.EntityNode, ev.node.Record, crm.Input{Field: field, Value: crm.ChoiceValue(choice)}))
 }
 
-func (t turn) role() discovery.Role { return discovery.Role(t.step.Role) }
+func (ev stepEval) role() discovery.Role { return discovery.Role(ev.step.Role) }
 
-func (t turn) serving(s discovery.Service) discovery.Change {
-	return discovery.Change{Services: map[discovery.Role]discovery.Service{t.role(): s}}
+func (ev stepEval) serviceChange(s discovery.Service) discovery.Change {
+	return discovery.Change{Services: map[discovery.Role]discovery.Service{ev.role(): s}}
 }
 
-func (t turn) add() verdict {
+func (ev stepEval) add() stepResult {
 	switch {
-	case t.node.Node == 0:
-		return wait("a node has to join at %s", t.step.Site)
-	case t.node.Master != t.step.Master:
-		return pause("node %d has joined at %s in another role than planned: remove it, and join with the bundle", t.node.Node, t.step.Site)
-	case !slices.ContainsFunc(discovery.Roles, t.node.Serves):
-		return verdict{}
+	case ev.node.Node == 0:
+		return wait("waiting for a node to join at %s", ev.step.Site)
+	case ev.node.Master != ev.step.Master:
+		return pause("node %d joined at %s with a different role than planned: remove it and rejoin with the bundle", ev.node.Node, ev.step.Site)
+	case !slices.ContainsFunc(discovery.Roles, ev.node.Serves):
+		return stepResult{}
 	}
-	c := discovery.Change{URL: new(cmp.Or(t.node.URL, t.Plan.Move.Hosts[t.step.Site].URL)), Services: map[discovery.Role]discovery.Service{}}
+	c := discovery.Change{URL: new(cmp.Or(ev.node.URL, ev.Plan.Move.Hosts[ev.step.Site].URL)), Services: map[discovery.Role]discovery.Service{}}
 	for _, role := range discovery.Roles {
 		c.Services[role] = discovery.Service{State: discovery.Off}
 	}
-	return t.change(t.node, c)
+	return ev.changeNode(ev.node, c)
 }
 
-func (t turn) warm() verdict {
-	site := t.fleet.Sites[t.node.Site]
-	all := placement.Union(site.Territories, t.step.Territories)
-	if len(all) == len(site.Territories) {
-		return verdict{}
+func (ev stepEval) warm() stepResult {
+	site := ev.fleet.Sites[ev.node.Site]
+	territories := placement.Union(site.Territories, ev.step.Territories)
+	if len(territories) == len(site.Territories) {
+		return stepResult{}
 	}
-	if why := t.unfit(t.step.Site); why != "" {
-		return pause("%s", why)
+	if problem := ev.nodeProblem(ev.step.Site); problem != "" {
+		return pause("%s", problem)
 	}
-	return t.grant(t.node.Site, all)
+	return ev.setTerritories(ev.node.Site, territories)
 }
 
-func (t turn) revoke() verdict {
-	name := t.Plan.Move.Hosts[t.step.Site].Site
-	held := t.fleet.Sites[name].Territories
-	left := slices.DeleteFunc(slices.Clone(held), func(code string) bool { return slices.Contains(t.step.Territories, code) })
+func (ev stepEval) revoke() stepResult {
+	name := ev.Plan.Move.Hosts[ev.step.Site].Site
+	held := ev.fleet.Sites[name].Territories
+	remaining := slices.DeleteFunc(slices.Clone(held), func(code string) bool { return slices.Contains(ev.step.Territories, code) })
 	switch {
-	case len(left) == len(held):
-		return verdict{}
-	case t.node.Node != 0 && !t.drained():
-		return t.drain()
+	case len(remaining) == len(held):
+		return stepResult{}
+	case ev.node.Node != 0 && !ev.isDrained():
+		return ev.drain()
 	}
-	return t.whileDrained(t.grant(name, left))
+	return ev.withDrainGuards(ev.setTerritories(name, remaining))
 }
 
-// grant sets the territories of a site, and names its home: unnamed, it would be whichever sorts first.
-func (t turn) grant(site string, territories []string) verdict {
-	home := t.fleet.Sites[site].Home
+// setTerritories sets the territories of a site. It also sets the home territory explicitly, which would
+// otherwise default to the first in sort order.
+func (ev stepEval) setTerritories(site string, territories []string) stepResult {
+	home := ev.fleet.Sites[site].Home
 	if !slices.Contains(territories, home) {
 		home = cmp.Or(territories...)
 	}
-	return edit(t.patch(crm.EntitySite, t.sites[site].id,
+	return edit(ev.patch(crm.EntitySite, ev.sites[site].id,
 		crm.Input{Field: crm.SiteTerritories, Value: crm.ChoicesValue(territories...)}, crm.Input{Field: crm.SiteHome, Value: crm.TextValue(home)}))
 }
 
-func (t turn) verify() verdict {
-	v := verdict{}
-	if why := t.unfit(t.step.Site); why != "" {
-		v = pause("%s", why)
-	} else if news := t.health.News[t.node.Node]; !news.Ready || news.Verified < t.sites[t.node.Site].rev {
-		v = wait("%s loads its records and compares their digests", t.step.Site)
-		v.compare = t.node.Master
+func (ev stepEval) verify() stepResult {
+	result := stepResult{}
+	if problem := ev.nodeProblem(ev.step.Site); problem != "" {
+		result = pause("%s", problem)
+	} else if status := ev.health.NodeStatus[ev.node.Node]; !status.Ready || status.VerifiedRev < ev.sites[ev.node.Site].rev {
+		result = wait("waiting for %s to load its records and verify their digests", ev.step.Site)
+		result.compareHashes = ev.node.Master
 	}
-	return v
+	return result
 }
 
-func (t turn) resume() verdict {
-	if !t.node.Drain.Given() {
-		return verdict{}
+func (ev stepEval) resume() stepResult {
+	if !ev.node.Drain.Issued() {
+		return stepResult{}
 	}
-	return t.change(t.node, discovery.Change{Drain: new(false)})
+	return ev.changeNode(ev.node, discovery.Change{Drain: new(false)})
 }
 
-func (t turn) promote() verdict {
-	switch why := cmp.Or(t.deadVoter(), t.unfit(t.step.Site)); {
-	case t.node.Voter && t.health.Masters[t.node.Node].Votes:
-		return verdict{}
-	case !t.node.Master:
-		return pause("node %d at %s is a replica, and cannot vote: abort, and plan again", t.node.Node, t.step.Site)
-	case why != "":
-		return pause("%s", why)
-	case t.node.Voter:
-		return wait("%s gets its vote once it has kept up for a while", t.step.Site)
+func (ev stepEval) promote() stepResult {
+	switch problem := cmp.Or(ev.voterProblem(), ev.nodeProblem(ev.step.Site)); {
+	case ev.node.Voter && ev.health.Masters[ev.node.Node].IsVoter:
+		return stepResult{}
+	case !ev.node.Master:
+		return pause("node %d at %s is a replica and cannot vote: abort and plan again", ev.node.Node, ev.step.Site)
+	case problem != "":
+		return pause("%s", problem)
+	case ev.node.Voter:
+		return wait("waiting for %s to stay caught up long enough to become a voter", ev.step.Site)
 	}
-	return t.set(crm.NodeSuffrage, "voter")
+	return ev.setNodeField(crm.NodeSuffrage, "voter")
 }
 
-func (t turn) lead() verdict {
-	switch healthy := t.health.Masters[t.node.Node].Healthy; {
-	case t.health.Leader == t.node.Node:
-		return verdict{}
-	case !healthy && t.Reverses != 0: // the way back is urgent, and who leads is only a matter of speed
-		return verdict{}
+func (ev stepEval) lead() stepResult {
+	switch healthy := ev.health.Masters[ev.node.Node].Healthy; {
+	case ev.health.Leader == ev.node.Node:
+		return stepResult{}
+	case !healthy && ev.Reverses != 0: // a rollback is urgent, and the choice of leader affects only latency
+		return stepResult{}
 	case !healthy:
-		return pause("master %d at %s is down or behind, and cannot lead", t.node.Node, t.step.Site)
+		return pause("master %d at %s is down or behind, and cannot lead", ev.node.Node, ev.step.Site)
 	}
-	return verdict{lead: t.node.Node, reason: "the lead is handed to " + t.step.Site}
+	return stepResult{newLeader: ev.node.Node, reason: "transferring leadership to " + ev.step.Site}
 }
 
-func (t turn) start() verdict {
-	if t.node.Services[t.role()].State != discovery.Off {
-		return verdict{}
+func (ev stepEval) start() stepResult {
+	if ev.node.Services[ev.role()].State != discovery.Off {
+		return stepResult{}
 	}
-	c := t.serving(discovery.Service{State: discovery.Arriving})
-	c.URL = new(cmp.Or(t.node.URL, t.Plan.Move.Hosts[t.step.Site].URL))
-	return t.change(t.node, c)
+	c := ev.serviceChange(discovery.Service{State: discovery.ShiftingIn})
+	c.URL = new(cmp.Or(ev.node.URL, ev.Plan.Move.Hosts[ev.step.Site].URL))
+	return ev.changeNode(ev.node, c)
 }
 
-func (t turn) shift() verdict {
-	if why := t.unfitDestination(t.role()); why != "" {
-		return pause("%s", why)
+func (ev stepEval) shift() stepResult {
+	if problem := ev.destinationProblem(ev.role()); problem != "" {
+		return pause("%s", problem)
 	}
 	var ops []crm.Op
-	for _, site := range slices.Sorted(maps.Keys(t.Plan.Move.Hosts)) {
-		n := t.nodes[site]
-		is := n.Services[t.role()]
-		if next := shifted(is, slices.Contains(t.Plan.Move.To.Sites[site], t.step.Role), t.step.Share); n.Node != 0 && next != is {
-			v := t.change(n, t.serving(next))
-			if v.unsafe {
-				return v
+	for _, site := range slices.Sorted(maps.Keys(ev.Plan.Move.Hosts)) {
+		n := ev.nodes[site]
+		current := n.Services[ev.role()]
+		if next := serviceAfterShift(current, slices.Contains(ev.Plan.Move.To.Sites[site], ev.step.Role), ev.step.Share); n.Node != 0 && next != current {
+			result := ev.changeNode(n, ev.serviceChange(next))
+			if result.unsafe {
+				return result
 			}
-			ops = append(ops, v.ops...)
+			ops = append(ops, result.ops...)
 		}
 	}
-	if len(ops) == 0 && t.calm.Seconds() < t.HoldSeconds {
-		return wait("the nodes are watched for %g s", t.HoldSeconds)
+	if len(ops) == 0 && ev.stableFor.Seconds() < ev.HoldSeconds {
+		return wait("monitoring the nodes for %g s", ev.HoldSeconds)
 	}
 	return edit(ops...)
 }
 
-// shifted returns a service once share percent of the clients have moved. A shift that is taken back half way
-// returns its clients at once: where they were is known to work.
-func shifted(is discovery.Service, stays bool, share int) discovery.Service {
+// serviceAfterShift returns the state of a node's service after share percent of the clients have moved.
+// keepsRole is true if the node serves the role in the plan's target fleet. Reversing a partial shift
+// moves its clients back at once, because their previous node is known to work.
+func serviceAfterShift(current discovery.Service, keepsRole bool, share int) discovery.Service {
 	switch {
-	case is.State == discovery.Off:
-		return is
-	case stays && is.State == discovery.Arriving && share < 100:
-		return discovery.Service{State: discovery.Arriving, Shifted: max(is.Shifted, share)}
-	case stays:
+	case current.State == discovery.Off:
+		return current
+	case keepsRole && current.State == discovery.ShiftingIn && share < 100:
+		return discovery.Service{State: discovery.ShiftingIn, Shifted: max(current.Shifted, share)}
+	case keepsRole:
 		return discovery.Service{State: discovery.On}
-	case is.State == discovery.Arriving:
-		return discovery.Service{State: discovery.Arriving}
+	case current.State == discovery.ShiftingIn:
+		return discovery.Service{State: discovery.ShiftingIn}
 	}
-	return discovery.Service{State: discovery.Leaving, Shifted: max(is.Shifted, share)}
+	return discovery.Service{State: discovery.ShiftingOut, Shifted: max(current.Shifted, share)}
 }
 
-func (t turn) stop() verdict {
-	if t.node.Services[t.role()].State == discovery.Off {
-		return verdict{}
+func (ev stepEval) stop() stepResult {
+	if ev.node.Services[ev.role()].State == discovery.Off {
+		return stepResult{}
 	}
-	return t.withdraw(t.serving(discovery.Service{State: discovery.Off}))
+	return ev.takeOutOfService(ev.serviceChange(discovery.Service{State: discovery.Off}))
 }
 
-// withdraw takes the node from its clients, if they have somewhere to go.
-func (t turn) withdraw(c discovery.Change) verdict {
-	if why := t.unfitDestination(discovery.Roles...); why != "" {
-		return pause("%s", why)
+// takeOutOfService applies c, which stops a role or drains the node. It pauses the rollout instead if no
+// other node can serve the clients.
+func (ev stepEval) takeOutOfService(c discovery.Change) stepResult {
+	if problem := ev.destinationProblem(discovery.Roles...); problem != "" {
+		return pause("%s", problem)
 	}
-	if t.fleet.Allows(t.node, c) != nil {
-		return pause("the clients of %s would have nowhere to go: give a master that serves them an address, with `tradepost node set NODE --url`", t.step.Site)
+	if ev.fleet.CheckChange(ev.node, c) != nil {
+		return pause("no other node could serve the clients of %s: set the URL of a master that has their role with `tradepost node set NODE --url`", ev.step.Site)
 	}
-	return t.change(t.node, c)
+	return ev.changeNode(ev.node, c)
 }
 
-func (t turn) demote() verdict {
-	switch why := cmp.Or(t.deadVoter(), t.missingVoter()); {
-	case !t.node.Voter && !t.health.Masters[t.node.Node].Votes:
-		return verdict{}
-	case !t.node.Voter:
-		return wait("%s gives up its vote", t.step.Site)
-	case why != "":
-		return pause("%s", why)
-	case !t.majorityWithout(t.node.Node):
-		return pause("without %s no healthy majority would vote: remove dead masters with `tradepost operator raft remove-peer`", t.step.Site)
-	case t.health.Leader == t.node.Node:
-		to := cmp.Or(t.Plan.Move.To.Leader, cmp.Or(t.Plan.Move.To.Masters...))
-		return verdict{lead: t.nodes[to].Node, reason: "the lead is handed to " + to}
+func (ev stepEval) demote() stepResult {
+	switch problem := cmp.Or(ev.voterProblem(), ev.missingVoterProblem()); {
+	case !ev.node.Voter && !ev.health.Masters[ev.node.Node].IsVoter:
+		return stepResult{}
+	case !ev.node.Voter:
+		return wait("waiting for %s to be demoted", ev.step.Site)
+	case problem != "":
+		return pause("%s", problem)
+	case !ev.hasHealthyMajorityWithout(ev.node.Node):
+		return pause("demoting %s would leave no healthy quorum: remove dead masters with `tradepost operator raft remove-peer`", ev.step.Site)
+	case ev.health.Leader == ev.node.Node:
+		to := cmp.Or(ev.Plan.Move.To.Leader, cmp.Or(ev.Plan.Move.To.Masters...))
+		return stepResult{newLeader: ev.nodes[to].Node, reason: "transferring leadership to " + to}
 	}
-	return t.set(crm.NodeSuffrage, "nonvoter")
+	return ev.setNodeField(crm.NodeSuffrage, "nonvoter")
 }
 
-func (t turn) drain() verdict {
-	_, heard := t.health.News[t.node.Node]
+func (ev stepEval) drain() stepResult {
+	_, reachable := ev.health.NodeStatus[ev.node.Node]
 	switch {
-	case t.drained():
-		return verdict{}
-	case !t.node.Drain.Given():
-		return t.withdraw(discovery.Change{Drain: new(true)})
-	case t.node.Drain.Refusal != "":
-		return pause("%s is not drained: %s", t.step.Site, t.node.Drain.Refusal)
-	case !heard:
-		return pause("%s is cut off or down, and may have edits that nobody else has: bring it back, or give them up with `tradepost node decommission %d --force`", t.step.Site, t.node.Node)
+	case ev.isDrained():
+		return stepResult{}
+	case !ev.node.Drain.Issued():
+		return ev.takeOutOfService(discovery.Change{Drain: new(true)})
+	case ev.node.Drain.Refusal != "":
+		return pause("%s is not drained: %s", ev.step.Site, ev.node.Drain.Refusal)
+	case !reachable:
+		return pause("%s is unreachable or down and may have unsent edits: bring it back online, or discard them with `tradepost node decommission %d --force`", ev.step.Site, ev.node.Node)
 	}
-	return wait("%s sends its last edits", t.step.Site)
+	return wait("waiting for %s to send its remaining edits", ev.step.Site)
 }
 
-// drained reports whether nothing is lost with the node. A dead master cannot say so, but it has no outbox.
-// A branch that has said so may have been resumed by its own admin while it was cut off.
-func (t turn) drained() bool {
-	if news, heard := t.health.News[t.node.Node]; !t.node.Master {
-		return t.node.Drain.Done() && heard && news.Unsent == 0
+// isDrained reports whether the node can be removed without losing edits. A dead master cannot acknowledge
+// a drain, but it has no outbox. A branch's acknowledgment is not enough, because a local admin may have
+// resumed it while it was offline.
+func (ev stepEval) isDrained() bool {
+	if status, reachable := ev.health.NodeStatus[ev.node.Node]; !ev.node.Master {
+		return ev.node.Drain.Done() && reachable && status.UnsentEdits == 0
 	}
-	return t.node.Drain.Done() || t.node.Drain.Given() && !t.health.Masters[t.node.Node].Healthy
+	return ev.node.Drain.Done() || ev.node.Drain.Issued() && !ev.health.Masters[ev.node.Node].Healthy
 }
 
-// whileDrained has the edit refused if a branch was resumed, at a master or by itself, since its record was read.
-func (t turn) whileDrained(v verdict) verdict {
-	holds := func(f crm.FieldID, value crm.Value) crm.Guard {
-		return crm.Guard{Kind: crm.GuardEquals, Entity: crm.EntityNode, Record: t.node.Record, Field: f, Value: value}
+// withDrainGuards adds guards that reject the edit if the branch was resumed, by a master or locally,
+// after its record was read.
+func (ev stepEval) withDrainGuards(result stepResult) stepResult {
+	equalsGuard := func(f crm.FieldID, value crm.Value) crm.Guard {
+		return crm.Guard{Kind: crm.GuardEquals, Entity: crm.EntityNode, Record: ev.node.Record, Field: f, Value: value}
 	}
-	if t.node.Node != 0 && !t.node.Master {
-		v.guards = []crm.Guard{holds(crm.NodeDrain, crm.BoolValue(true)), holds(crm.NodeDrained, crm.IntegerValue(int64(t.node.Drain.Rev)))}
+	if ev.node.Node != 0 && !ev.node.Master {
+		result.guards = []crm.Guard{equalsGuard(crm.NodeDrain, crm.BoolValue(true)), equalsGuard(crm.NodeDrainedRev, crm.IntegerValue(int64(ev.node.Drain.Rev)))}
 	}
-	return v
+	return result
 }
 
-func (t turn) remove() verdict {
-	switch why := cmp.Or(t.deadVoter(), t.unfitDestination(discovery.Roles...)); {
-	case t.node.Voter: // somebody has promoted or resumed it meanwhile
-		return t.demote()
-	case !t.drained():
-		return t.drain()
-	case why != "":
-		return pause("%s", why)
+func (ev stepEval) remove() stepResult {
+	switch problem := cmp.Or(ev.voterProblem(), ev.destinationProblem(discovery.Roles...)); {
+	case ev.node.Voter: // the node was promoted during the rollout
+		return ev.demote()
+	case !ev.isDrained():
+		return ev.drain()
+	case problem != "":
+		return pause("%s", problem)
 	}
-	return t.whileDrained(t.set(crm.NodeStatus, "removed"))
+	return ev.withDrainGuards(ev.setNodeField(crm.NodeStatus, "removed"))
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// readTokens finds the unused join tokens that were made during an active rollout for the sites to which it adds
-// nodes. Only masters have them.
+// readTokens finds the unused join tokens that were created during the active rollout for the sites where
+// it adds nodes. Only masters store join tokens.
 func (s *State) readTokens(r *store.Reader) error {
 	if !s.State.Active() {
 		return nil
@@ -19,20 +19,20 @@ func (s *State) readTokens(r *store.Reader) error {
 		if err != nil {
 			return err
 		}
-		adds := func(step placement.Step) bool {
+		addsNodeAtSite := func(step placement.Step) bool {
 			return step.Action == placement.Add && s.Plan.Move.Hosts[step.Site].Site == rec.Value(crm.JoinTokenSite).Str()
 		}
-		if rec.Stamp.Rev > s.begun && rec.Value(crm.JoinTokenStatus).Str() == "open" && slices.ContainsFunc(s.Plan.Steps, adds) {
-			s.tokens, s.seen[rec.ID] = append(s.tokens, rec.ID), r.Token(rec)
+		if rec.Stamp.Rev > s.beginRev && rec.Value(crm.JoinTokenStatus).Str() == "open" && slices.ContainsFunc(s.Plan.Steps, addsNodeAtSite) {
+			s.unusedTokens, s.versions[rec.ID] = append(s.unusedTokens, rec.ID), r.Version(rec)
 		}
 	}
 	return nil
 }
 
-// endTokens returns the ops by which those expire: a forgotten bundle of a master would give away every record and
-// the cluster's key.
-func (s *State) endTokens(at time.Time) (ops []crm.Op) {
-	for _, id := range s.tokens {
+// expireTokenOps returns the ops that expire the tokens found by readTokens. Otherwise anyone with an
+// unused bundle for a master could join the cluster and obtain every record and the cluster's key.
+func (s *State) expireTokenOps(at time.Time) (ops []crm.Op) {
+	for _, id := range s.unusedTokens {
 		ops = append(ops, s.patch(crm.EntityJoinToken, id, crm.Input{Field: crm.JoinTokenUntil, Value: crm.InstantValue(at)}))
 	}
 	return ops

@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// card reads what the table wants to know of a card, or what it is instead.
-func (t Table) card(c *component) (known map[string]string, other string) {
+// cardValues returns a card's values by column. If the card does not belong in the table, skippedType is
+// its type.
+func (t Table) cardValues(c *component) (values map[string]string, skippedType string) {
 	kind := strings.ToUpper(c.text("KIND", "X-ADDRESSBOOKSERVER-KIND"))
-	name := c.names("N")
+	name := c.structuredName("N")
 	company := kind == "ORG" || strings.EqualFold(c.text("X-ABSHOWAS"), "COMPANY") ||
-		strings.Join(name, "") == "" && c.names("ORG")[0] != "" && (c.text("FN") == "" || c.text("FN") == c.names("ORG")[0])
+		strings.Join(name, "") == "" && c.structuredName("ORG")[0] != "" && (c.text("FN") == "" || c.text("FN") == c.structuredName("ORG")[0])
 	switch {
-	case c.err != nil: // who cannot be read may be a person or a company
+	case c.err != nil: // an unreadable card could be a person or a company
 		return nil, ""
 	case kind == "GROUP" || kind == "LOCATION" || kind == "APPLICATION" || kind == "DEVICE":
 		return nil, "cards of groups and things"
@@ -23,21 +24,21 @@ func (t Table) card(c *component) (known map[string]string, other string) {
 	case !company && t == Accounts:
 		return nil, "cards of people"
 	case company:
-		known = c.company()
+		values = c.companyValues()
 	default:
-		known = c.person(name)
+		values = c.personValues(name)
 	}
-	return known, ""
+	return values, ""
 }
 
-// names returns at least five parts of a structured name, with the elements of a
-// part behind each other.
-func (c *component) names(property string) []string {
+// structuredName returns the first five semicolon-separated parts of an N or ORG property, padded with
+// empty strings. In N, the comma-separated elements of each part are joined.
+func (c *component) structuredName(property string) []string {
 	out := make([]string, 5)
-	for _, p := range c.all(property) {
+	for _, p := range c.properties(property) {
 		for i, part := range split(p.value, ';') {
 			if property == "N" {
-				part = joined(part)
+				part = joinNameElements(part)
 			}
 			if i < len(out) {
 				out[i] = strings.TrimSpace(unescape(part))
@@ -50,9 +51,9 @@ func (c *component) names(property string) []string {
 	return out
 }
 
-// joined puts the elements of a name behind each other. A comma before a blank is
-// one that somebody typed, as in "Berg, Jr.".
-func joined(part string) string {
+// joinNameElements joins the comma-separated elements of a name with spaces. A comma followed by a space is literal
+// text, as in "Berg, Jr.".
+func joinNameElements(part string) string {
 	elements := split(part, ',')
 	for i, e := range elements[1:] {
 		if strings.HasPrefix(e, " ") {
@@ -64,11 +65,10 @@ func joined(part string) string {
 	return strings.Join(elements, "")
 }
 
-// notes returns all notes, which some programs write one for each field that
-// they know and vCard does not.
+// notes joins all notes. Some programs write a separate note for each field that vCard lacks.
 func (c *component) notes() string {
 	var out []string
-	for _, p := range c.all("NOTE") {
+	for _, p := range c.properties("NOTE") {
 		if s := p.text(); s != "" {
 			out = append(out, s)
 		}
@@ -76,93 +76,94 @@ func (c *component) notes() string {
 	return strings.Join(out, "\n")
 }
 
-func (c *component) person(name []string) map[string]string {
-	known := map[string]string{
+func (c *component) personValues(name []string) map[string]string {
+	values := map[string]string{
 		"last_name": name[0], "first_name": name[1], "middle_name": name[2], "salutation": name[3], "suffix": name[4],
 		"title": c.text("TITLE"), "description": c.notes(), "tags": c.tags(), "locale": c.text("LANG"),
 		"nickname": c.text("NICKNAME"), "role": c.text("ROLE"), "url": c.text("URL"),
 	}
-	if name[0] == "" { // someone with one name goes by it
-		known["last_name"], known["first_name"] = name[1], ""
+	if name[0] == "" { // a single name is used as the last name
+		values["last_name"], values["first_name"] = name[1], ""
 	}
-	if known["last_name"] == "" {
-		shown := c.text("FN")
-		last, first, ok := strings.Cut(shown, ", ")
-		if i := strings.LastIndexByte(shown, ' '); !ok {
-			first, last = shown[:max(i, 0)], shown[i+1:]
+	if values["last_name"] == "" {
+		formattedName := c.text("FN")
+		last, first, ok := strings.Cut(formattedName, ", ")
+		if i := strings.LastIndexByte(formattedName, ' '); !ok {
+			first, last = formattedName[:max(i, 0)], formattedName[i+1:]
 		}
-		known["first_name"], known["last_name"] = strings.TrimSpace(first), last
+		values["first_name"], values["last_name"] = strings.TrimSpace(first), last
 	}
-	if known["last_name"] == "" { // phones keep many a number or address without a name
-		known["last_name"] = c.text("NICKNAME", "EMAIL", "TEL")
+	if values["last_name"] == "" { // phones often store a number or address without a name
+		values["last_name"] = c.text("NICKNAME", "EMAIL", "TEL")
 	}
-	org := c.names("ORG")
-	known["account.name"], known["department"] = org[0], org[1]
-	c.birthday(known)
-	c.emails(known)
-	c.phones(known, map[string]string{"fax": "fax", "cell": "mobile_phone", "home": "home_phone", "work": "phone"})
-	c.addresses(known, "mailing_address")
-	known["external_id"] = c.id(known["first_name"], known["last_name"], known["account.name"])
-	return known
+	org := c.structuredName("ORG")
+	values["account.name"], values["department"] = org[0], org[1]
+	c.setBirthday(values)
+	c.setEmails(values)
+	c.setPhones(values, map[string]string{"fax": "fax", "cell": "mobile_phone", "home": "home_phone", "work": "phone"})
+	c.setAddresses(values, "mailing_address")
+	values["external_id"] = c.externalID(values["first_name"], values["last_name"], values["account.name"])
+	return values
 }
 
-func (c *component) company() map[string]string {
-	known := map[string]string{
-		"name": c.names("ORG")[0], "description": c.notes(), "tags": c.tags(), "website": c.text("URL"),
+func (c *component) companyValues() map[string]string {
+	values := map[string]string{
+		"name": c.structuredName("ORG")[0], "description": c.notes(), "tags": c.tags(), "website": c.text("URL"),
 	}
-	if known["name"] == "" {
-		known["name"] = c.text("FN")
+	if values["name"] == "" {
+		values["name"] = c.text("FN")
 	}
-	c.emails(known)
-	c.phones(known, map[string]string{"fax": "fax", "cell": "phone", "home": "phone", "work": "phone"})
-	c.addresses(known, "billing_address", "shipping_address")
-	known["external_id"] = c.id(known["name"])
-	return known
+	c.setEmails(values)
+	c.setPhones(values, map[string]string{"fax": "fax", "cell": "phone", "home": "phone", "work": "phone"})
+	c.setAddresses(values, "billing_address", "shipping_address")
+	values["external_id"] = c.externalID(values["name"])
+	return values
 }
 
-// id returns the UID. A card without one, as phones write them, gets an id made of
-// whose it is, so that the next export of the same address book meets it again.
-func (c *component) id(names ...string) string {
+// externalID returns the UID. Phones often omit it, so the fallback is derived from the name and contact
+// details, and is stable across exports of the same address book.
+func (c *component) externalID(names ...string) string {
 	if uid := c.text("UID"); uid != "" {
 		return uid
 	}
-	reach := c.text("EMAIL")
-	if reach == "" {
-		reach = c.text("TEL")
+	contact := c.text("EMAIL")
+	if contact == "" {
+		contact = c.text("TEL")
 	}
-	return c.madeID(append(names, reach)...)
+	return c.derivedID(append(names, contact)...)
 }
 
-// madeID hashes what identifies an item that has no UID, and the site: half a
-// company has the same service number in its telephones.
-func (c *component) madeID(parts ...string) string {
+// derivedID hashes the identifying values of an item without a UID. It includes the site, because the same
+// card, such as a service hotline, is on the phones of employees at many sites.
+func (c *component) derivedID(parts ...string) string {
 	sum := sha256.Sum256([]byte(strings.ToLower(strings.Join(append(parts, c.site), "\x00"))))
 	return "made-" + hex.EncodeToString(sum[:10])
 }
 
-// tags joins the categories as a set is written.
+// tags joins the categories in the text format of a multi-value field.
 func (c *component) tags() string {
 	var out []string
-	for _, p := range c.all("CATEGORIES") {
+	for _, p := range c.properties("CATEGORIES") {
 		out = append(out, p.list(',')...)
 	}
 	return strings.Join(slices.DeleteFunc(out, func(s string) bool { return s == "" }), ";")
 }
 
-// birthday tells dates from what vCard allows besides: --0412 and "circa 1800".
-func (c *component) birthday(known map[string]string) {
+// setBirthday stores a full date in the birthdate column. Any other value that vCard allows, such as
+// --0412 or "circa 1800", goes into "birthday in words".
+func (c *component) setBirthday(values map[string]string) {
 	s := c.text("BDAY")
 	day, _, _ := strings.Cut(s, "T")
-	if t, ok := calendarDate(day); ok {
-		known["birthdate"] = t.Format("2006-01-02")
+	if t, ok := parseDate(day); ok {
+		values["birthdate"] = t.Format("2006-01-02")
 		return
 	}
-	known["birthday in words"] = s
+	values["birthday in words"] = s
 }
 
-func (c *component) emails(known map[string]string) {
-	var rest []string
-	for _, p := range c.all("EMAIL") {
+func (c *component) setEmails(values map[string]string) {
+	var overflow []string
+	for _, p := range c.properties("EMAIL") {
 		s := p.text()
 		if i, j := strings.LastIndexByte(s, '<'), strings.LastIndexByte(s, '>'); i >= 0 && j > i { // "Ann" <ann@example.com>
 			s = s[i+1 : j]
@@ -170,58 +171,60 @@ func (c *component) emails(known map[string]string) {
 		if len(s) > 7 && strings.EqualFold(s[:7], "mailto:") {
 			s = s[7:]
 		}
-		rest = put(known, "email", s, rest)
+		overflow = setOrAppend(values, "email", s, overflow)
 	}
-	known["more emails"] = strings.Join(rest, ", ")
+	values["more emails"] = strings.Join(overflow, ", ")
 }
 
-// put fills a column, or adds to the rest if it is full.
-func put(known map[string]string, column, s string, rest []string) []string {
-	if s = strings.TrimSpace(s); s == "" || known[column] == s {
-		return rest
+// setOrAppend sets a column to s. If the column already has another value, or column is "", it appends s
+// to overflow instead. It returns overflow.
+func setOrAppend(values map[string]string, column, s string, overflow []string) []string {
+	if s = strings.TrimSpace(s); s == "" || values[column] == s {
+		return overflow
 	}
-	if known[column] != "" || column == "" {
-		return append(rest, s)
+	if values[column] != "" || column == "" {
+		return append(overflow, s)
 	}
-	known[column] = s
-	return rest
+	values[column] = s
+	return overflow
 }
 
-// phones puts each number where slots says: by fax, cell, home and work.
-func (c *component) phones(known, slots map[string]string) {
-	var rest []string
-	for _, p := range c.all("TEL") {
+// setPhones assigns each number to the column that columnByType gives for its type: fax, cell, home or
+// work.
+func (c *component) setPhones(values, columnByType map[string]string) {
+	var overflow []string
+	for _, p := range c.properties("TEL") {
 		s := p.text()
 		if len(s) > 4 && strings.EqualFold(s[:4], "tel:") {
 			s = strings.Replace(s[4:], ";ext=", " ext. ", 1)
 		}
-		column := slots["work"]
+		column := columnByType["work"]
 		switch {
-		case p.is("FAX"):
-			column = slots["fax"]
-		case p.is("PAGER", "BBS", "MODEM", "X-PAGER"):
+		case p.hasType("FAX"):
+			column = columnByType["fax"]
+		case p.hasType("PAGER", "BBS", "MODEM", "X-PAGER"):
 			column = ""
-		case p.is("CELL"):
-			column = slots["cell"]
-		case p.is("HOME") && !p.is("WORK"):
-			column = slots["home"]
+		case p.hasType("CELL"):
+			column = columnByType["cell"]
+		case p.hasType("HOME") && !p.hasType("WORK"):
+			column = columnByType["home"]
 		}
-		rest = put(known, column, s, rest)
+		overflow = setOrAppend(values, column, s, overflow)
 	}
-	known["more phones"] = strings.Join(rest, ", ")
+	values["more phones"] = strings.Join(overflow, ", ")
 }
 
-// addressParts are the columns of an address by their place in an ADR.
+// addressParts holds the column names by position in an ADR value.
 var addressParts = []string{"", "", "street", "city", "state", "postal_code", "country"}
 
-// addresses fills the columns in order: the address at work first, then the
-// preferred one. A parcel address by itself is one for shipping.
-func (c *component) addresses(known map[string]string, columns ...string) {
-	full, rest := map[string]bool{}, []string{}
-	list := c.all("ADR")
+// setAddresses assigns the card's addresses to the columns in order: work addresses first, then preferred
+// ones. A parcel-only address is used for shipping. Any others go into "more addresses".
+func (c *component) setAddresses(values map[string]string, columns ...string) {
+	filled, overflow := map[string]bool{}, []string{}
+	list := c.properties("ADR")
 	for _, work := range []bool{true, false} {
 		for _, p := range list {
-			if p.is("WORK") != work {
+			if p.hasType("WORK") != work {
 				continue
 			}
 			parts := p.list(';')
@@ -229,29 +232,28 @@ func (c *component) addresses(known map[string]string, columns ...string) {
 				continue
 			}
 			column := columns[0]
-			if len(columns) > 1 && (p.is("PARCEL") && !p.is("POSTAL", "WORK") || full[column]) {
+			if len(columns) > 1 && (p.hasType("PARCEL") && !p.hasType("POSTAL", "WORK") || filled[column]) {
 				column = columns[1]
 			}
-			if full[column] {
-				rest = append(rest, strings.Join(strings.FieldsFunc(strings.Join(parts, "\n"), func(r rune) bool { return r == '\n' }), ", "))
+			if filled[column] {
+				overflow = append(overflow, strings.Join(strings.FieldsFunc(strings.Join(parts, "\n"), func(r rune) bool { return r == '\n' }), ", "))
 				continue
 			}
-			full[column] = true
-			putAddress(known, column, parts)
+			filled[column] = true
+			putAddress(values, column, parts)
 		}
 	}
-	known["more addresses"] = strings.Join(rest, "; ")
+	values["more addresses"] = strings.Join(overflow, "; ")
 }
 
-// putAddress fills the columns of an address. A post office box and the number of
-// a suite are lines of the street.
-func putAddress(known map[string]string, column string, parts []string) {
+// putAddress fills the columns of an address. A PO box and a suite number become lines of the street.
+func putAddress(values map[string]string, column string, parts []string) {
 	for i, part := range parts[:min(len(parts), len(addressParts))] {
 		key := addressParts[i]
 		if key == "" || i == 2 {
 			key = "street"
 		}
 		key = column + "." + key
-		known[key] = strings.Trim(known[key]+"\n"+part, "\n")
+		values[key] = strings.Trim(values[key]+"\n"+part, "\n")
 	}
 }

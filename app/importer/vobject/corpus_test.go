@@ -20,12 +20,12 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// corpus calls fn with each file of a public corpus whose name ends in ext.
-func corpus(t *testing.T, name, ext string, fn func(name string, content []byte)) {
+// walkCorpus calls fn with each file of a public corpus whose name ends in ext.
+func walkCorpus(t *testing.T, name, ext string, fn func(name string, content []byte)) {
 	t.Helper()
 	dir := filepath.Join("../../../../shared/data", name)
 	if _, err := os.Stat(dir); err != nil {
-		t.Skipf("the corpus %s is not beside the repository", name)
+		t.Skipf("the corpus %s is not available", name)
 	}
 	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ext) {
@@ -44,19 +44,20 @@ func corpus(t *testing.T, name, ext string, fn func(name string, content []byte)
 	}
 }
 
-func answers(t *testing.T, name string, into any) {
+func loadAnswers(t *testing.T, name string, dst any) {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("../../../../shared/data", name, "answers.json"))
 	if err == nil {
-		err = json.Unmarshal(b, into)
+		err = json.Unmarshal(b, dst)
 	}
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-// itemsOf reads a file twice, as an import does.
-func itemsOf(t *testing.T, table Table, b []byte) []Item {
+// readItems returns the items of a file. Like an import, it reads the file twice: the first pass collects
+// the time zones.
+func readItems(t *testing.T, table Table, b []byte) []Item {
 	t.Helper()
 	var zones Zones
 	for {
@@ -79,17 +80,17 @@ func itemsOf(t *testing.T, table Table, b []byte) []Item {
 	}
 }
 
-// A tally counts what became of the items of a corpus.
+// A tally counts the items of a corpus by outcome.
 type tally map[string]int
 
-var varying = regexp.MustCompile(`"[^"]*"|[0-9]+`)
+var variableParts = regexp.MustCompile(`"[^"]*"|[0-9]+`)
 
 func (n tally) add(it Item) {
 	switch {
 	case it.Err != nil:
-		n["refused: "+varying.ReplaceAllString(it.Err.Text, "…")]++
-	case it.Other != "":
-		n["left out: "+it.Other]++
+		n["refused: "+variableParts.ReplaceAllString(it.Err.Text, "…")]++
+	case it.SkippedType != "":
+		n["left out: "+it.SkippedType]++
 	default:
 		n["parsed"]++
 	}
@@ -97,13 +98,13 @@ func (n tally) add(it Item) {
 
 func (n tally) log(t *testing.T) {
 	t.Helper()
-	for _, what := range slices.SortedFunc(maps.Keys(n), func(a, b string) int { return cmp.Or(n[b]-n[a], strings.Compare(a, b)) }) {
-		t.Logf("%4d %s", n[what], what)
+	for _, outcome := range slices.SortedFunc(maps.Keys(n), func(a, b string) int { return cmp.Or(n[b]-n[a], strings.Compare(a, b)) }) {
+		t.Logf("%4d %s", n[outcome], outcome)
 	}
 }
 
-// Every card of the corpus is read or refused with its line and the reason, and
-// what is read is what another program found in it.
+// Every card in the corpus is either parsed or rejected with a line and a reason, and the parsed values
+// match those of a reference parser.
 func TestCorpus_Cards(t *testing.T) {
 	var want struct {
 		Files map[string]struct {
@@ -112,14 +113,14 @@ func TestCorpus_Cards(t *testing.T) {
 		} `json:"per_file"`
 	}
 	n, files, emails := tally{}, 0, 0
-	corpus(t, "vcard", ".vcf", func(name string, content []byte) {
+	walkCorpus(t, "vcard", ".vcf", func(name string, content []byte) {
 		if files++; files == 1 {
-			answers(t, "vcard", &want)
+			loadAnswers(t, "vcard", &want)
 		}
 		cards := 0
-		for i, it := range itemsOf(t, Contacts, content) {
+		for i, it := range readItems(t, Contacts, content) {
 			n.add(it)
-			if it.Other == "events" {
+			if it.SkippedType == "events" {
 				continue
 			}
 			cards++
@@ -127,9 +128,9 @@ func TestCorpus_Cards(t *testing.T) {
 			if it.Err != nil || it.Cells == nil || i >= len(list) || len(list[i].Emails) == 0 {
 				continue
 			}
-			email := Contacts.known(it.Cells)["email"]
+			email := Contacts.values(it.Cells)["email"]
 			if !slices.ContainsFunc(list[i].Emails, func(s string) bool { return email != "" && strings.Contains(s, email) }) {
-				t.Errorf("%s, card %d: the e-mail is %q, want one of %q", name, i+1, email, list[i].Emails)
+				t.Errorf("%s, card %d: the email is %q, want one of %q", name, i+1, email, list[i].Emails)
 			}
 			emails++
 		}
@@ -137,7 +138,7 @@ func TestCorpus_Cards(t *testing.T) {
 			t.Errorf("%s: %d cards, want %d", name, cards, want.Files[name].Cards)
 		}
 	})
-	t.Logf("%d files, %d e-mail addresses compared", files, emails)
+	t.Logf("%d files, %d email addresses compared", files, emails)
 	n.log(t)
 	if n["parsed"] < 110 {
 		t.Errorf("only %d cards were parsed", n["parsed"])
@@ -152,42 +153,42 @@ func TestCorpus_Calendars(t *testing.T) {
 		Recurrence map[string][]series `json:"recurrence"`
 	}
 	n, files, starts := tally{}, 0, 0
-	corpus(t, "ical", ".ics", func(name string, content []byte) {
+	walkCorpus(t, "ical", ".ics", func(name string, content []byte) {
 		if files++; files == 1 {
-			answers(t, "ical", &want)
+			loadAnswers(t, "ical", &want)
 		}
-		events, cancelled := 0, false
-		at := map[string][]string{} // by UID
-		for _, it := range itemsOf(t, Activities, content) {
+		events, canceled := 0, false
+		startsByUID := map[string][]string{} // by UID
+		for _, it := range readItems(t, Activities, content) {
 			n.add(it)
-			cancelled = cancelled || it.Other == "cancelled entries"
-			if it.Other != "free/busy times" {
+			canceled = canceled || it.SkippedType == "canceled entries"
+			if it.SkippedType != "free/busy times" {
 				events++
 			}
 			if it.Err == nil && it.Cells != nil {
-				known := Activities.known(it.Cells)
-				uid, _, _ := strings.Cut(known["external_id"], "/") // of the whole series
-				at[uid] = append(at[uid], known["at"])
+				values := Activities.values(it.Cells)
+				uid, _, _ := strings.Cut(values["external_id"], "/") // the UID of the series
+				startsByUID[uid] = append(startsByUID[uid], values["at"])
 			}
 		}
 		if c := want.Counts[name]; events < c.VEVENT+c.VTODO {
 			t.Errorf("%s: %d entries, want %d events and %d tasks", name, events, c.VEVENT, c.VTODO)
 		}
 		for _, s := range want.Recurrence[name] {
-			loc, unknown := time.LoadLocation(s.TZ) // the other program takes a zone that the file defines for none
-			if unknown != nil || len(at[s.UID]) == 0 || cancelled {
+			loc, zoneErr := time.LoadLocation(s.TZ) // the reference parser ignores zones that the file defines
+			if zoneErr != nil || len(startsByUID[s.UID]) == 0 || canceled {
 				continue
 			}
 			start, err := time.ParseInLocation("2006-01-02T15:04:05", strings.TrimSuffix(s.DTStart, "Z"), loc)
-			if err != nil { // a whole day
+			if err != nil { // an all-day event
 				continue
 			}
-			if starts++; !slices.Contains(at[s.UID], start.UTC().Format(instantForm)) {
-				t.Errorf("%s: %s begins at %s, want %s %s", name, s.UID, at[s.UID], s.DTStart, s.TZ)
+			if starts++; !slices.Contains(startsByUID[s.UID], start.UTC().Format(instantLayout)) {
+				t.Errorf("%s: %s begins at %s, want %s %s", name, s.UID, startsByUID[s.UID], s.DTStart, s.TZ)
 			}
 		}
 	})
-	t.Logf("%d files, %d first times compared", files, starts)
+	t.Logf("%d files, %d start times compared", files, starts)
 	n.log(t)
 	if n["parsed"] < 130 {
 		t.Errorf("only %d entries were parsed", n["parsed"])

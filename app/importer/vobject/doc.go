@@ -1,28 +1,26 @@
-// Package vobject reads and writes what address books and calendars
-// exchange: vCard 2.1, 3.0 and 4.0, vCalendar 1.0 and iCalendar.
+// Package vobject reads and writes address book and calendar formats: vCard 2.1, 3.0 and 4.0, vCalendar
+// 1.0 and iCalendar.
 //
-// A file is seen as a table, a row per card or entry, so that it goes the way of
-// a CSV file. The columns are named by the fields that the stock entities have:
-// "last_name", "mailing_address.city", "account.name". A column whose name ends
-// in "?" says nothing where it is empty, because a phone that sends no birthday
-// does not mean that nobody was born. The last columns of a table hold what the
-// stock entities have no field for.
+// A file is presented as a table with one row per card or entry, so that it can be imported like a CSV
+// file. Columns are named after fields of the built-in entities: "last_name", "mailing_address.city",
+// "account.name". A trailing "?" marks an optional column, where an empty cell leaves the field unchanged:
+// a card without a birthday should not clear a known one. The last columns hold data for which the
+// built-in entities have no field.
 //
-// Real exporters break every rule of RFC 2426, 5545 and 6350. What can only mean
-// one thing is read. An item that cannot be read is an [Error] with its line,
-// and those around it are read all the same.
+// Real exporters break every rule of RFC 2426, 5545 and 6350, so the reader accepts anything that is
+// unambiguous. An unreadable item is reported as an [Error] with its line, and does not affect the other
+// items.
 package vobject
 
 import "fmt"
 
-// Bounds of a file, in bytes. Pictures, sounds and whatever no column takes are
-// passed over and count for nothing.
+// Size limits, in bytes. Images, sounds and other unused properties are skipped and do not count.
 const (
-	maxLine = 256 << 10 // of a logical line
-	maxItem = 1 << 20   // of the lines of one item that are kept
+	maxLine = 256 << 10 // per logical line
+	maxItem = 1 << 20   // total of the lines kept for one item
 )
 
-// A Table says what the rows of a file are. It has the name of a stock entity.
+// A Table selects which items of a file become rows. Its value is the name of a built-in entity.
 type Table string
 
 // The tables that a file may be read as.
@@ -53,45 +51,45 @@ var columns = map[Table][]string{
 	},
 }
 
-// Columns returns the names of the table's columns, nil if files hold no such
-// table. The caller must not change them.
+// Columns returns the table's column names, or nil for an unsupported table. The caller must not modify
+// them.
 func (t Table) Columns() []string { return columns[t] }
 
-// cells orders what is known of an item by the table's columns.
-func (t Table) cells(known map[string]string) []string {
+// cells arranges an item's values in column order.
+func (t Table) cells(values map[string]string) []string {
 	out := make([]string, len(columns[t]))
 	for i, c := range columns[t] {
-		out[i] = known[trimMark(c)]
+		out[i] = values[trimOptionalMark(c)]
 	}
 	return out
 }
 
-// known is the inverse of cells.
-func (t Table) known(cells []string) map[string]string {
+// values is the inverse of cells.
+func (t Table) values(cells []string) map[string]string {
 	out := map[string]string{}
 	for i, c := range columns[t] {
 		if i < len(cells) && cells[i] != "" {
-			out[trimMark(c)] = cells[i]
+			out[trimOptionalMark(c)] = cells[i]
 		}
 	}
 	return out
 }
 
-func trimMark(column string) string {
+func trimOptionalMark(column string) string {
 	if n := len(column) - 1; column[n] == '?' {
 		return column[:n]
 	}
 	return column
 }
 
-// An Error is why an item cannot be read.
+// An Error says why an item cannot be read.
 type Error struct {
-	Line int // of the file; the first is 1
+	Line int // line in the file, from 1
 	Text string
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Text) }
 
-func bad(line int, format string, args ...any) *Error {
+func errorAt(line int, format string, args ...any) *Error {
 	return &Error{line, fmt.Sprintf(format, args...)}
 }

@@ -6,118 +6,118 @@ import (
 	"time"
 )
 
-// instantForm is how a cell holds an instant.
-const instantForm = "2006-01-02T15:04:05.000Z"
+// instantLayout is the format of an instant in a cell.
+const instantLayout = "2006-01-02T15:04:05.000Z"
 
-// day is the length of a whole day in minutes, whatever the clocks do on it.
-const day = 24 * 60
+// minutesPerDay is the length of an all-day event in minutes, regardless of daylight saving time.
+const minutesPerDay = 24 * 60
 
-// kinds are what a component is when it does not say.
-var kinds = map[string]string{"VEVENT": "meeting", "VTODO": "task", "VJOURNAL": "note"}
+// defaultActivityKinds holds the default activity kind for each component name.
+var defaultActivityKinds = map[string]string{"VEVENT": "meeting", "VTODO": "task", "VJOURNAL": "note"}
 
-// entry reads an event, a task or a journal entry, or says what it is instead. Of
-// an entry that repeats it is the first time.
-func (r *Reader) entry(c *component) (known map[string]string, other string) {
+// entryValues returns the values of an event, task or journal entry. If the entry is skipped, skippedType
+// is its type. For a recurring entry it uses the first occurrence.
+func (r *Reader) entryValues(c *component) (values map[string]string, skippedType string) {
 	if strings.EqualFold(c.text("STATUS"), "CANCELLED") {
-		return nil, "cancelled entries"
+		return nil, "canceled entries"
 	}
-	known = map[string]string{
-		"kind": kinds[c.name], "subject": c.text("SUMMARY"), "body": c.text("DESCRIPTION"),
+	values = map[string]string{
+		"kind": defaultActivityKinds[c.name], "subject": c.text("SUMMARY"), "body": c.text("DESCRIPTION"),
 		"further times": c.text("RRULE", "RDATE"), "location": c.text("LOCATION"), "attendee": c.attendee(),
 	}
-	at, whole, found := r.time(c, "DTSTART")
+	at, allDay, found := r.parseTime(c, "DTSTART")
 	for _, name := range []string{"DUE", "CREATED", "DCREATED", "LAST-MODIFIED", "DTSTAMP"} {
 		if !found && c.name != "VEVENT" {
-			at, _, found = r.time(c, name)
+			at, _, found = r.parseTime(c, name)
 		}
 	}
 	if found {
-		known["at"] = at.UTC().Format(instantForm)
-		r.length(c, known, at, whole)
+		values["at"] = at.UTC().Format(instantLayout)
+		r.setDuration(c, values, at, allDay)
 	} else {
-		c.fail(bad(c.line, "the entry has no DTSTART, so nobody knows when it is"))
+		c.fail(errorAt(c.line, "the entry has no DTSTART, so its time is unknown"))
 	}
 	if c.name == "VTODO" {
-		r.task(c, known)
+		r.setTaskValues(c, values)
 	}
-	known["external_id"] = c.text("UID")
-	if known["external_id"] == "" {
-		known["external_id"] = c.madeID(c.name, known["subject"], known["at"])
+	values["external_id"] = c.text("UID")
+	if values["external_id"] == "" {
+		values["external_id"] = c.derivedID(c.name, values["subject"], values["at"])
 	}
-	if one := c.text("RECURRENCE-ID"); one != "" { // one time of a series that is unlike the others
-		known["external_id"] += "/" + one
+	if recurrenceID := c.text("RECURRENCE-ID"); recurrenceID != "" { // an exception to a recurring series
+		values["external_id"] += "/" + recurrenceID
 	}
-	c.own(known)
-	return known, ""
+	c.readExtensions(values)
+	return values, ""
 }
 
-// length fills in the minutes that an entry takes.
-func (r *Reader) length(c *component, known map[string]string, at time.Time, whole bool) {
+// setDuration fills in an entry's duration in minutes.
+func (r *Reader) setDuration(c *component, values map[string]string, at time.Time, allDay bool) {
 	minutes := 0
-	if end, _, ok := r.time(c, "DTEND"); ok {
+	if end, _, ok := r.parseTime(c, "DTEND"); ok {
 		minutes = int(end.Sub(at) / time.Minute)
-		if whole {
-			minutes = int(end.Sub(at).Hours()/24+0.5) * day
+		if allDay {
+			minutes = int(end.Sub(at).Hours()/24+0.5) * minutesPerDay
 		}
 	} else if s := c.text("DURATION"); s != "" {
-		if minutes, ok = duration(s); !ok {
-			c.leave(bad(c.line, "DURATION %q is not a length of time such as PT1H30M", clip(s)))
+		if minutes, ok = parseDuration(s); !ok {
+			c.reportDropped(errorAt(c.line, "DURATION %q is not a duration such as PT1H30M", abbreviate(s)))
 			return
 		}
-	} else if !whole || c.name != "VEVENT" {
+	} else if !allDay || c.name != "VEVENT" {
 		return
 	}
 	if minutes < 0 {
-		c.leave(bad(c.line, "the entry ends before it begins"))
+		c.reportDropped(errorAt(c.line, "the entry ends before it begins"))
 		return
 	}
-	if whole && minutes == 0 {
-		minutes = day
+	if allDay && minutes == 0 {
+		minutes = minutesPerDay
 	}
-	known["duration_minutes"] = strconv.Itoa(minutes)
+	values["duration_minutes"] = strconv.Itoa(minutes)
 }
 
-func (r *Reader) task(c *component, known map[string]string) {
-	if due, _, ok := r.time(c, "DUE"); ok {
-		known["due_date"] = due.In(r.opt.Zone).Format("2006-01-02")
+func (r *Reader) setTaskValues(c *component, values map[string]string) {
+	if due, _, ok := r.parseTime(c, "DUE"); ok {
+		values["due_date"] = due.In(r.opt.Zone).Format("2006-01-02")
 	}
 	status := strings.ToUpper(c.text("STATUS"))
 	switch {
 	case status == "COMPLETED" || c.text("COMPLETED") != "" || c.text("PERCENT-COMPLETE") == "100":
-		known["done"] = "true"
+		values["done"] = "true"
 	case status != "":
-		known["done"] = "false"
+		values["done"] = "false"
 	}
 }
 
-// attendee returns the address of the first who was invited.
+// attendee returns the email address of the first attendee other than the organizer.
 func (c *component) attendee() string {
-	host := strings.ToLower(c.text("ORGANIZER"))
-	for _, p := range c.all("ATTENDEE") {
+	organizer := strings.ToLower(c.text("ORGANIZER"))
+	for _, p := range c.properties("ATTENDEE") {
 		s := p.text()
-		if address := strings.ToLower(s); address != host && strings.HasPrefix(address, "mailto:") {
+		if address := strings.ToLower(s); address != organizer && strings.HasPrefix(address, "mailto:") {
 			return strings.TrimSpace(s[len("mailto:"):])
 		}
 	}
 	return ""
 }
 
-// time reads a time. One without a time of day is a whole day: it begins at
-// midnight where the reader is, wherever the calendar was kept.
-func (r *Reader) time(c *component, name string) (t time.Time, whole, ok bool) {
-	p, ok := c.one(name)
+// parseTime parses the named time property. A date without a time means all day, starting at midnight in
+// Options.Zone rather than in the calendar's own time zone.
+func (r *Reader) parseTime(c *component, name string) (t time.Time, allDay, ok bool) {
+	p, ok := c.firstProperty(name)
 	if !ok || strings.TrimSpace(p.value) == "" {
 		return t, false, false
 	}
-	t, utc, ok := clockTime(p.value)
+	t, utc, ok := parseWallClock(p.value)
 	if !ok {
-		c.wrong(name, bad(p.line, "%s %q is not a time such as 20261121T093000Z", name, clip(p.value)))
+		c.rejectProperty(name, errorAt(p.line, "%s %q is not a time such as 20261121T093000Z", name, abbreviate(p.value)))
 		return t, false, false
 	}
-	if ms, err := strconv.Atoi(p.param(ownPrefix + "MS")); err == nil && ms > 0 && ms < 1000 {
+	if ms, err := strconv.Atoi(p.param(extensionPrefix + "MS")); err == nil && ms > 0 && ms < 1000 {
 		defer func() { t = t.Add(time.Duration(ms) * time.Millisecond) }()
 	}
-	here := &zone{loc: r.zone}
+	tz := &zone{loc: r.calendarZone}
 	id := p.param("TZID")
 	switch {
 	case utc:
@@ -125,16 +125,16 @@ func (r *Reader) time(c *component, name string) (t time.Time, whole, ok bool) {
 	case !strings.ContainsAny(p.value, "Tt"):
 		return (&zone{loc: r.opt.Zone}).instant(t), true, true
 	case id != "":
-		if here = r.zones.find(id); here == nil {
-			c.wrong(name, bad(p.line, "%s is in the time zone %q, which the file does not define", name, clip(id)))
+		if tz = r.zones.find(id); tz == nil {
+			c.rejectProperty(name, errorAt(p.line, "%s is in the time zone %q, which the file does not define", name, abbreviate(id)))
 			return t, false, false
 		}
 	}
-	return here.instant(t), false, true
+	return tz.instant(t), false, true
 }
 
-// duration reads P1W, P1DT2H and PT90M in minutes.
-func duration(s string) (minutes int, ok bool) {
+// parseDuration converts a duration such as P1W, P1DT2H or PT90M to minutes.
+func parseDuration(s string) (minutes int, ok bool) {
 	s = strings.ToUpper(strings.TrimSpace(s))
 	sign := 1
 	if strings.HasPrefix(s, "-") {
@@ -143,7 +143,7 @@ func duration(s string) (minutes int, ok bool) {
 	s, ok = strings.CutPrefix(strings.TrimLeft(s, "+-"), "P")
 	seconds, digits := 0, ""
 	for _, c := range s {
-		unit := map[rune]int{'W': 7 * day * 60, 'D': day * 60, 'H': 3600, 'M': 60, 'S': 1}[c]
+		unit := map[rune]int{'W': 7 * minutesPerDay * 60, 'D': minutesPerDay * 60, 'H': 3600, 'M': 60, 'S': 1}[c]
 		switch {
 		case c >= '0' && c <= '9' && len(digits) < 7:
 			digits += string(c)

@@ -7,26 +7,26 @@ import (
 	"strings"
 )
 
-// A line is a logical line: what a writer folded is whole again.
+// A line is a logical line, after unfolding.
 type line struct {
-	number     int   // of its first physical line
+	number     int   // number of its first physical line
 	start, end int64 // offsets in the file
 	text       string
-	long       bool // only its first maxLine bytes are in text
+	truncated  bool // text is truncated to maxLine bytes
 }
 
-// A scanner cuts a file into logical lines and holds no more than one of them.
+// A scanner splits a file into logical lines, and buffers only one at a time.
 type scanner struct {
-	r      *bufio.Reader
-	offset int64
-	number int // of physical lines read
+	r         *bufio.Reader
+	offset    int64
+	linesRead int // physical lines read so far
 }
 
 func newScanner(r io.Reader) *scanner { return &scanner{r: bufio.NewReaderSize(r, 64<<10)} }
 
-// physical appends the next physical line to text. Lines end with LF, with CR, or
-// with LF after any number of CRs, as files have it that were converted twice.
-func (s *scanner) physical(l *line, text []byte) ([]byte, error) {
+// appendPhysicalLine appends the next physical line to text. A line ends with LF, CR, or any number of CRs followed
+// by LF, as in files that were converted twice.
+func (s *scanner) appendPhysicalLine(l *line, text []byte) ([]byte, error) {
 	n := 0
 	for ; ; n++ {
 		c, err := s.r.ReadByte()
@@ -48,43 +48,43 @@ func (s *scanner) physical(l *line, text []byte) ([]byte, error) {
 		if len(text) < maxLine {
 			text = append(text, c)
 		} else {
-			l.long = true
+			l.truncated = true
 		}
 	}
-	s.number++
+	s.linesRead++
 	return text, nil
 }
 
-// next returns the next logical line that is not blank, or io.EOF.
+// next returns the next non-blank logical line, or io.EOF.
 //
-// A line that begins with a blank continues the one before it. Two encodings of
-// vCard 2.1 have rules of their own: quoted-printable text goes on after a "=" at
-// the end of a line, and BASE64 until an empty line, or one with a colon.
+// A line that starts with whitespace continues the previous one. Two vCard 2.1 encodings have their own
+// rules: quoted-printable text continues after a trailing "=", and BASE64 continues until an empty line or
+// a line with a colon.
 func (s *scanner) next() (line, error) {
-	l := line{number: s.number + 1, start: s.offset}
-	text, err := s.physical(&l, nil)
+	l := line{number: s.linesRead + 1, start: s.offset}
+	text, err := s.appendPhysicalLine(&l, nil)
 	for err == nil && len(bytes.TrimSpace(text)) == 0 {
-		l = line{number: s.number + 1, start: s.offset}
-		text, err = s.physical(&l, text[:0])
+		l = line{number: s.linesRead + 1, start: s.offset}
+		text, err = s.appendPhysicalLine(&l, text[:0])
 	}
 	if err != nil {
 		return l, err
 	}
-	quoted, binary := encodings(text)
+	quotedPrintable, isBase64 := encodings(text)
 	for err == nil {
-		ahead, _ := s.r.Peek(128)
-		soft := quoted && bytes.HasSuffix(text, []byte("="))
+		lookahead, _ := s.r.Peek(128)
+		softBreak := quotedPrintable && bytes.HasSuffix(text, []byte("="))
 		switch {
-		case len(ahead) == 0, soft && isEnd(ahead):
+		case len(lookahead) == 0, softBreak && isEnd(lookahead):
 			err = io.EOF
-		case soft:
-			text, err = s.physical(&l, text[:len(text)-1])
-		case ahead[0] == ' ' || ahead[0] == '\t':
+		case softBreak:
+			text, err = s.appendPhysicalLine(&l, text[:len(text)-1])
+		case lookahead[0] == ' ' || lookahead[0] == '\t':
 			s.r.Discard(1)
 			s.offset++
-			text, err = s.physical(&l, text)
-		case binary && isBase64(ahead):
-			text, err = s.physical(&l, text)
+			text, err = s.appendPhysicalLine(&l, text)
+		case isBase64 && continuesBase64(lookahead):
+			text, err = s.appendPhysicalLine(&l, text)
 		default:
 			err = io.EOF
 		}
@@ -97,16 +97,18 @@ func (s *scanner) next() (line, error) {
 }
 
 // encodings reports how the value of a line is encoded.
-func encodings(text []byte) (quoted, binary bool) {
+func encodings(text []byte) (quotedPrintable, isBase64 bool) {
 	head, _, _ := bytes.Cut(text[:min(len(text), 1024)], []byte(":"))
 	h := strings.ToUpper(string(head))
 	return strings.Contains(h, "QUOTED-PRINTABLE"), strings.Contains(h, "BASE64") || strings.HasSuffix(h, "ENCODING=B") || strings.Contains(h, "ENCODING=B;")
 }
 
-func isEnd(ahead []byte) bool { return len(ahead) >= 4 && strings.EqualFold(string(ahead[:4]), "END:") }
+func isEnd(lookahead []byte) bool {
+	return len(lookahead) >= 4 && strings.EqualFold(string(lookahead[:4]), "END:")
+}
 
-// isBase64 reports whether the line that begins here can be no property.
-func isBase64(ahead []byte) bool {
-	i := bytes.IndexAny(ahead, ":;\r\n")
-	return i < 0 || i > 0 && (ahead[i] == '\r' || ahead[i] == '\n')
+// continuesBase64 reports whether the next line cannot be a property, and so continues BASE64 data.
+func continuesBase64(lookahead []byte) bool {
+	i := bytes.IndexAny(lookahead, ":;\r\n")
+	return i < 0 || i > 0 && (lookahead[i] == '\r' || lookahead[i] == '\n')
 }

@@ -10,31 +10,30 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// A property is a line NAME;PARAMETERS:VALUE. The group that may stand before
-// the name is dropped.
+// A property is a line of the form NAME;PARAMETERS:VALUE. A group prefix before the name is dropped.
 type property struct {
-	line   int
-	name   string   // in upper case
-	params []string // KEY=value with the key in upper case; vCard 2.1 has values alone
-	value  string   // as the file has it; in UTF-8 once a component keeps it
-	long   bool     // the value goes on
+	line      int
+	name      string   // in upper case
+	params    []string // KEY=value with the key in upper case; a bare vCard 2.1 value gets the key TYPE
+	value     string   // raw; converted to UTF-8 when a component stores it
+	truncated bool     // the line was longer than maxLine, so the value is incomplete
 }
 
-// parse reads a line. A colon inside quotes does not end the parameters, unless
-// the quotes are never closed.
-func parse(l line) (property, *Error) {
-	colon := outside(l.text, ':')
+// parseProperty parses a logical line. A colon inside quotes does not end the parameters, unless the
+// quotes are never closed.
+func parseProperty(l line) (property, *Error) {
+	colon := indexUnquoted(l.text, ':')
 	if colon < 0 {
 		colon = strings.IndexByte(l.text, ':')
 	}
 	if colon < 0 {
-		return property{}, bad(l.number, "%q is no property and continues none: a colon is missing, or the line must begin with a blank", clip(l.text))
+		return property{}, errorAt(l.number, "%q is not a property: it needs a colon, or a leading space if it continues the previous line", abbreviate(l.text))
 	}
-	p := property{line: l.number, value: l.text[colon+1:], long: l.long}
+	p := property{line: l.number, value: l.text[colon+1:], truncated: l.truncated}
 	head := l.text[:colon]
 	for first := true; first || head != ""; first = false {
 		part, rest := head, ""
-		if i := outside(head, ';'); i >= 0 {
+		if i := indexUnquoted(head, ';'); i >= 0 {
 			part, rest = head[:i], head[i+1:]
 		}
 		head = rest
@@ -49,13 +48,13 @@ func parse(l line) (property, *Error) {
 		p.params = append(p.params, strings.ToUpper(strings.TrimSpace(key))+"="+strings.ReplaceAll(value, `"`, ""))
 	}
 	if p.name == "" || strings.ContainsFunc(p.name, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"\<>=,`, r) }) {
-		return property{}, bad(l.number, "%q is no property and continues none: a line that goes on must begin with a blank", clip(l.text))
+		return property{}, errorAt(l.number, "%q is not a property: a continuation line must start with a space", abbreviate(l.text))
 	}
 	return p, nil
 }
 
-// outside returns the index of the first c outside double quotes, or -1.
-func outside(s string, c byte) int {
+// indexUnquoted returns the index of the first c outside double quotes, or -1.
+func indexUnquoted(s string, c byte) int {
 	quoted := false
 	for i := range len(s) {
 		if s[i] == '"' {
@@ -68,8 +67,8 @@ func outside(s string, c byte) int {
 	return -1
 }
 
-// clip shortens what a message quotes.
-func clip(s string) string {
+// abbreviate shortens text for quoting in a message.
+func abbreviate(s string) string {
 	s = strings.ToValidUTF8(s, "�")
 	if r := []rune(s); len(r) > 40 {
 		return string(r[:39]) + "…"
@@ -87,8 +86,8 @@ func (p property) param(key string) string {
 	return ""
 }
 
-// is reports whether the property has one of the types, such as HOME or FAX.
-func (p property) is(types ...string) bool {
+// hasType reports whether the property has one of the types, such as HOME or FAX.
+func (p property) hasType(types ...string) bool {
 	for _, q := range p.params {
 		key, values, _ := strings.Cut(q, "=")
 		for v := range strings.SplitSeq(strings.ToUpper(values), ",") {
@@ -100,38 +99,37 @@ func (p property) is(types ...string) bool {
 	return false
 }
 
-// preferred reports whether the property comes before others of its name.
-func (p property) preferred() bool { return p.is("PREF") || p.param("PREF") == "1" }
+// preferred reports whether the property is marked as preferred.
+func (p property) preferred() bool { return p.hasType("PREF") || p.param("PREF") == "1" }
 
-// decoded returns the value in UTF-8, with its escapes. Bytes that are UTF-8 are
-// taken for it whatever the CHARSET says, because a file may have been converted
-// since it was written.
+// decoded returns the value in UTF-8, still escaped. Valid UTF-8 is accepted regardless of CHARSET,
+// because the file may have been converted after it was written.
 func (p property) decoded() (string, *Error) {
-	if p.long {
-		return "", bad(p.line, "%s is longer than %d bytes", p.name, maxLine)
+	if p.truncated {
+		return "", errorAt(p.line, "%s is longer than %d bytes", p.name, maxLine)
 	}
 	s := p.value
 	if quoted, _ := encodings([]byte(strings.Join(p.params, ";"))); quoted {
-		s = unquote(s)
+		s = decodeQuotedPrintable(s)
 	}
 	charset := p.param("CHARSET")
 	if charset != "" && (!utf8.ValidString(s) || strings.Contains(s, "\x1b")) {
 		e, err := ianaindex.IANA.Encoding(charset)
 		if err != nil || e == nil {
-			return "", bad(p.line, "%s has the CHARSET %q, which is not known here", p.name, clip(charset))
+			return "", errorAt(p.line, "%s has the unknown CHARSET %q", p.name, abbreviate(charset))
 		}
 		if s, err = e.NewDecoder().String(s); err != nil || strings.ContainsRune(s, utf8.RuneError) {
-			return "", bad(p.line, "%s is not in the CHARSET %q that it names", p.name, clip(charset))
+			return "", errorAt(p.line, "%s is not valid in its CHARSET %q", p.name, abbreviate(charset))
 		}
 	}
 	if !utf8.ValidString(s) {
-		return "", bad(p.line, "%s is not UTF-8 and names no CHARSET; say what the file is, such as --encoding windows-1252", p.name)
+		return "", errorAt(p.line, "%s is not UTF-8 and has no CHARSET; pass the file's encoding, such as --encoding windows-1252", p.name)
 	}
 	return norm.NFC.String(s), nil
 }
 
-// unquote decodes quoted-printable text and keeps what is none.
-func unquote(s string) string {
+// decodeQuotedPrintable decodes quoted-printable text, and leaves invalid sequences unchanged.
+func decodeQuotedPrintable(s string) string {
 	var b strings.Builder
 	for i := 0; i < len(s); i++ {
 		if s[i] == '=' && i+2 < len(s) {
@@ -146,7 +144,7 @@ func unquote(s string) string {
 	return b.String()
 }
 
-// text returns the value without its escapes.
+// text returns the unescaped value.
 func (p property) text() string { return strings.TrimSpace(unescape(p.value)) }
 
 // list returns the elements of a value, such as the parts of an address.
@@ -158,7 +156,7 @@ func (p property) list(sep byte) []string {
 	return parts
 }
 
-// split cuts s at each sep that has no backslash before it.
+// split splits s at each unescaped sep.
 func split(s string, sep byte) []string {
 	var out []string
 	from := 0
@@ -174,8 +172,8 @@ func split(s string, sep byte) []string {
 	return append(out, s[from:])
 }
 
-// unescape undoes the backslashes of a text. One before any other character
-// stays, because vCard 2.1 has them in paths.
+// unescape decodes backslash escapes. Unknown escapes are kept, because vCard 2.1 has unescaped
+// backslashes in paths.
 func unescape(s string) string {
 	if strings.IndexByte(s, '\\') < 0 && strings.IndexByte(s, '\r') < 0 {
 		return s

@@ -10,30 +10,30 @@ import (
 
 // An Item is one card or calendar entry.
 type Item struct {
-	Line  int      // at which it begins; the first is 1
-	End   int64    // offset of what follows it; grows from item to item
-	Cells []string // by the table's columns
-	Left  []*Error // what cannot be read and is missing in Cells, the first of it
-	Other string   // what it is, in the plural, if the table does not hold such; then Cells is nil
-	Err   *Error   // why it cannot be read; then Cells has what can, or is nil
+	Line        int      // line at which it starts, from 1
+	End         int64    // offset just past the item; increases with each item
+	Cells       []string // in column order
+	Dropped     []*Error // why values were dropped from Cells; at most maxDropped errors
+	SkippedType string   // its type, in the plural, if it does not belong in the table; Cells is then nil
+	Err         *Error   // why it cannot be read; Cells is then partial or nil
 }
 
-// Options say what a file leaves open.
+// Options holds the settings that a file may not specify itself.
 type Options struct {
-	Charset string         // as IANA names it, of texts that name none and are not UTF-8; old Outlooks write such
-	Zone    *time.Location // of times that name no zone, and whose days are whole days; nil is UTC
-	Zones   Zones          // that the file defines, from an earlier Reader: a file may define them at its end
-	Site    string         // whose address book it is: items without a UID get ids that are unlike those of others
+	Charset string         // IANA name of the encoding of non-UTF-8 values without a CHARSET, as written by old versions of Outlook
+	Zone    *time.Location // for times without a zone and for all-day events; nil is UTC
+	Zones   Zones          // the file's time zones from an earlier pass, because a file may define them at its end
+	Site    string         // the importing site, which makes the ids of items without a UID unique per site
 }
 
-// A Reader reads the items of a file one by one and holds no more than one.
+// A Reader reads the items of a file, and buffers only one at a time.
 type Reader struct {
-	table   Table
-	opt     Options
-	scan    *scanner
-	pending *line // read, and not yet part of an item
-	zone    *time.Location
-	zones   Zones
+	table        Table
+	opt          Options
+	scan         *scanner
+	unreadLine   *line // read ahead, but not consumed yet
+	calendarZone *time.Location
+	zones        Zones
 }
 
 // NewReader reads r as rows of a table.
@@ -45,99 +45,101 @@ func NewReader(r io.Reader, t Table, opt Options) *Reader {
 	if zones == nil {
 		zones = Zones{}
 	}
-	return &Reader{table: t, opt: opt, scan: newScanner(r), zone: opt.Zone, zones: zones}
+	return &Reader{table: t, opt: opt, scan: newScanner(r), calendarZone: opt.Zone, zones: zones}
 }
 
 // Zones returns the time zones that the file has defined so far.
 func (r *Reader) Zones() Zones { return r.zones }
 
-// A component is what stands between BEGIN and END.
+// A component is a block between BEGIN and END.
 type component struct {
-	site  string
-	name  string
-	line  int
-	props []property // without those that nobody asks for
-	parts []*component
-	size  int      // of props
-	left  []*Error // what it goes without
-	err   *Error   // why it cannot be read at all
+	site     string
+	name     string
+	line     int
+	props    []property // only the properties that are used
+	children []*component
+	size     int      // total size of props
+	dropped  []*Error // errors for dropped properties
+	err      *Error   // why it cannot be read at all
 }
 
-// fail refuses the component; the first reason counts.
+// fail marks the component as unreadable. The first error is kept.
 func (c *component) fail(err *Error) {
 	if c.err == nil {
 		c.err = err
 	}
 }
 
-// maxLeft bounds what is told of one item.
-const maxLeft = 10
+// maxDropped limits the errors reported for one item.
+const maxDropped = 10
 
-// leave leaves out a property, or a line that is none.
-func (c *component) leave(err *Error) {
-	if same := func(e *Error) bool { return *e == *err }; len(c.left) < maxLeft && !slices.ContainsFunc(c.left, same) {
-		c.left = append(c.left, err)
+// reportDropped records that a property or a malformed line was dropped.
+func (c *component) reportDropped(err *Error) {
+	if same := func(e *Error) bool { return *e == *err }; len(c.dropped) < maxDropped && !slices.ContainsFunc(c.dropped, same) {
+		c.dropped = append(c.dropped, err)
 	}
 }
 
-// wrong refuses the component for a property without which nobody knows who or
-// when it is, and leaves out any other.
-func (c *component) wrong(name string, err *Error) {
+// rejectProperty handles an invalid property. It fails the component if the property gives its identity or start
+// time, and drops the property otherwise.
+func (c *component) rejectProperty(name string, err *Error) {
 	switch name {
 	case "UID", "N", "FN", "DTSTART", "RECURRENCE-ID":
 		c.fail(err)
 	default:
-		c.leave(err)
+		c.reportDropped(err)
 	}
 }
 
-// items names the components that are items, which stand side by side. One that
-// begins inside another shows that the other was never ended.
-var items = map[string]string{
+// itemTypes maps the names of top-level components to their Item.SkippedType, or to "" if they are not
+// items. These components do not nest in an item, so one that starts inside an item means that an END is
+// missing.
+var itemTypes = map[string]string{
 	"VCARD": "cards", "VEVENT": "events", "VTODO": "tasks", "VJOURNAL": "journal entries",
 	"VFREEBUSY": "free/busy times", "VAVAILABILITY": "free/busy times", "VTIMEZONE": "", "VCALENDAR": "",
 }
 
-// read returns the next line.
-func (r *Reader) read() (line, error) {
-	if l := r.pending; l != nil {
-		r.pending = nil
+// readLine returns the next logical line.
+func (r *Reader) readLine() (line, error) {
+	if l := r.unreadLine; l != nil {
+		r.unreadLine = nil
 		return *l, nil
 	}
 	return r.scan.next()
 }
 
-// begins returns the name behind a BEGIN or an END.
-func begins(p property, what string) (string, bool) {
-	return strings.ToUpper(strings.TrimSpace(p.value)), p.name == what
+// componentName returns the component that a BEGIN or END line names. The boolean reports whether p is
+// such a line for the given keyword, "BEGIN" or "END".
+func componentName(p property, keyword string) (string, bool) {
+	return strings.ToUpper(strings.TrimSpace(p.value)), p.name == keyword
 }
 
-// Next returns the next item, or io.EOF. Any other error is of the file under
-// the Reader. Lines outside of items are passed over.
+// Next returns the next item, or io.EOF. Any other error comes from the underlying reader. Lines outside
+// items are skipped.
 func (r *Reader) Next() (Item, error) {
 	for {
-		l, err := r.read()
+		l, err := r.readLine()
 		if err != nil {
 			return Item{}, err
 		}
-		p, bad := parse(l)
-		if bad != nil {
+		p, parseErr := parseProperty(l)
+		if parseErr != nil {
 			continue
 		}
 		if p.name == "X-WR-TIMEZONE" {
 			if z := r.zones.find(p.value); z != nil && z.loc != nil {
-				r.zone = z.loc
+				r.calendarZone = z.loc
 			}
 		}
-		name, ok := begins(p, "BEGIN")
+		name, ok := componentName(p, "BEGIN")
 		if !ok {
 			continue
 		}
 		if name == "VCALENDAR" {
-			r.zone = r.opt.Zone
+			r.calendarZone = r.opt.Zone
 			continue
 		}
-		c, end, err := r.component(name, l, 0)
+		c, end, err := r.readComponent(name, l, 0)
 		if err != nil {
 			return Item{}, err
 		}
@@ -145,123 +147,124 @@ func (r *Reader) Next() (Item, error) {
 			r.zones.add(c)
 			continue
 		}
-		if items[name] == "" { // an alarm or an extension by itself
+		if itemTypes[name] == "" { // a standalone alarm or extension
 			continue
 		}
 		return r.item(c, end), nil
 	}
 }
 
-// item makes a row of a component.
+// item converts a component to a row.
 func (r *Reader) item(c *component, end int64) Item {
 	it := Item{Line: c.line, End: end}
-	var known map[string]string
+	var values map[string]string
 	card := c.name == "VCARD"
 	switch {
 	case card != (r.table != Activities) || !card && c.name != "VEVENT" && c.name != "VTODO" && c.name != "VJOURNAL":
-		it.Other = items[c.name]
+		it.SkippedType = itemTypes[c.name]
 	case c.err != nil:
 	case card:
-		known, it.Other = r.table.card(c)
+		values, it.SkippedType = r.table.cardValues(c)
 	default:
-		known, it.Other = r.entry(c)
+		values, it.SkippedType = r.entryValues(c)
 	}
-	if it.Other != "" {
+	if it.SkippedType != "" {
 		return it
 	}
-	if known != nil {
-		it.Cells = r.table.cells(known)
+	if values != nil {
+		it.Cells = r.table.cells(values)
 	}
-	it.Err, it.Left = c.err, c.left
+	it.Err, it.Dropped = c.err, c.dropped
 	return it
 }
 
-// maxDepth bounds how deep components are nested: an event has alarms, and those
-// may have a place.
+// maxDepth limits the nesting of components. For example, an event contains alarms, which may contain a
+// location.
 const maxDepth = 8
 
-// component reads up to the END of what l began, and returns the offset behind
-// it. Where the END is missing, the line that shows it is left for the caller.
-func (r *Reader) component(name string, l line, depth int) (*component, int64, error) {
+// readComponent reads the component that starts at l, and returns the offset after its END. If the END is
+// missing, the first line that cannot belong to the component is left for the next read.
+func (r *Reader) readComponent(name string, l line, depth int) (*component, int64, error) {
 	c := &component{site: r.opt.Site, name: name, line: l.number}
-	end, agent := l.end, false
+	end, expectAgentCard := l.end, false
 	for {
-		l, err := r.read()
+		l, err := r.readLine()
 		if errors.Is(err, io.EOF) {
-			c.fail(bad(c.line, "the file ends before END:%s; it may have been cut off", name))
+			c.fail(errorAt(c.line, "the file ends before END:%s; it may be truncated", name))
 			return c, end, nil
 		}
 		if err != nil {
 			return nil, 0, err
 		}
-		p, wrong := parse(l)
-		if wrong != nil {
-			c.leave(wrong)
+		p, parseErr := parseProperty(l)
+		if parseErr != nil {
+			c.reportDropped(parseErr)
 			continue
 		}
-		if other, ok := begins(p, "END"); ok {
-			if other == name {
+		if endName, ok := componentName(p, "END"); ok {
+			if endName == name {
 				return c, l.end, nil
 			}
-			if _, item := items[other]; !item && depth == 0 {
-				c.leave(bad(l.number, "END:%s ends nothing that was begun", clip(other)))
+			if _, item := itemTypes[endName]; !item && depth == 0 {
+				c.reportDropped(errorAt(l.number, "END:%s has no matching BEGIN", abbreviate(endName)))
 				continue
 			}
 		}
-		inner, begun := begins(p, "BEGIN")
-		_, item := items[inner]
-		if p.name == "END" || begun && item && !agent {
-			c.fail(bad(c.line, "END:%s is missing before line %d", name, l.number))
-			r.pending = &l
+		inner, isBegin := componentName(p, "BEGIN")
+		_, item := itemTypes[inner]
+		if p.name == "END" || isBegin && item && !expectAgentCard {
+			c.fail(errorAt(c.line, "END:%s is missing before line %d", name, l.number))
+			r.unreadLine = &l
 			return c, l.start, nil
 		}
-		if begun {
+		if isBegin {
 			if depth == maxDepth {
-				c.fail(bad(l.number, "components are nested deeper than %d", maxDepth))
+				c.fail(errorAt(l.number, "components are nested deeper than %d", maxDepth))
 				continue
 			}
-			part, _, err := r.component(inner, l, depth+1)
+			part, _, err := r.readComponent(inner, l, depth+1)
 			if err != nil {
 				return nil, 0, err
 			}
-			c.add(part)
+			c.addChild(part)
 			continue
 		}
-		agent = p.name == "AGENT" && strings.TrimSpace(p.value) == "" // vCard 2.1 puts a card below it
+		expectAgentCard = p.name == "AGENT" && strings.TrimSpace(p.value) == "" // in vCard 2.1, a nested card follows
 		if r.opt.Charset != "" && p.param("CHARSET") == "" {
 			p.params = append(p.params, "CHARSET="+r.opt.Charset)
 		}
-		c.keep(p)
+		c.addProperty(p)
 	}
 }
 
-// add takes a part. Only the rules of a time zone are ever asked for.
-func (c *component) add(part *component) {
-	if c.name == "VTIMEZONE" && len(c.parts) < 1000 {
-		c.parts = append(c.parts, part)
+// addChild stores a subcomponent of a VTIMEZONE, which is one of the zone's rules. The subcomponents of
+// other components are not needed and are discarded.
+func (c *component) addChild(part *component) {
+	if c.name == "VTIMEZONE" && len(c.children) < 1000 {
+		c.children = append(c.children, part)
 	}
 }
 
-// keep decodes a property and takes it, if a column may come of it.
-func (c *component) keep(p property) {
-	if !asked[p.name] && !strings.HasPrefix(p.name, ownPrefix) {
+// addProperty decodes and stores a property if any column uses it.
+func (c *component) addProperty(p property) {
+	if !usedProperties[p.name] && !strings.HasPrefix(p.name, extensionPrefix) {
 		return
 	}
 	if c.size += len(p.value) + 64; c.size > maxItem {
-		c.fail(bad(p.line, "the entry is longer than %d bytes", maxItem))
+		c.fail(errorAt(p.line, "the entry is longer than %d bytes", maxItem))
 		return
 	}
 	value, err := p.decoded()
 	if err != nil {
-		c.wrong(p.name, err)
+		c.rejectProperty(p.name, err)
 		return
 	}
 	p.value = value
 	c.props = append(c.props, p)
 }
 
-// asked names the properties that are ever asked for.
-var asked = func() map[string]bool {
+// usedProperties holds the names of the properties that the columns use.
+var usedProperties = func() map[string]bool {
 	m := map[string]bool{}
 	for name := range strings.FieldsSeq(`UID FN N ORG TITLE ROLE NICKNAME EMAIL TEL ADR URL BDAY NOTE CATEGORIES LANG KIND
 		X-ADDRESSBOOKSERVER-KIND X-ABSHOWAS
@@ -272,8 +275,8 @@ var asked = func() map[string]bool {
 	return m
 }()
 
-// all returns the properties of a name, the preferred ones first.
-func (c *component) all(name string) []property {
+// properties returns the properties with that name, preferred ones first.
+func (c *component) properties(name string) []property {
 	var first, rest []property
 	for _, p := range c.props {
 		switch {
@@ -287,10 +290,10 @@ func (c *component) all(name string) []property {
 	return append(first, rest...)
 }
 
-// text returns the first of the properties that has a text.
+// text returns the first non-empty value among the named properties.
 func (c *component) text(names ...string) string {
 	for _, name := range names {
-		for _, p := range c.all(name) {
+		for _, p := range c.properties(name) {
 			if s := p.text(); s != "" {
 				return s
 			}
@@ -299,8 +302,8 @@ func (c *component) text(names ...string) string {
 	return ""
 }
 
-// one returns the first property of a name.
-func (c *component) one(name string) (property, bool) {
+// firstProperty returns the first property with a name.
+func (c *component) firstProperty(name string) (property, bool) {
 	for _, p := range c.props {
 		if p.name == name {
 			return p, true

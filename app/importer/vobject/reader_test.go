@@ -10,9 +10,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// read returns what a table has of a file: a row as "column=text" with blanks
-// between and "~ line: why" for what it goes without, an item that is none as
-// "- what", one that is refused as "! line: why".
+// read parses a file and formats each item. A row is a space-separated list of "column=text", followed by
+// "~ line: reason" for each dropped value. A skipped item is "- type", and a rejected item is "! line:
+// reason".
 func read(tb testing.TB, t Table, opt Options, content string) []string {
 	tb.Helper()
 	r := NewReader(strings.NewReader(content), t, opt)
@@ -26,16 +26,16 @@ func read(tb testing.TB, t Table, opt Options, content string) []string {
 			tb.Fatal(err)
 		case it.Err != nil:
 			out = append(out, "! "+it.Err.Error())
-		case it.Other != "":
-			out = append(out, "- "+it.Other)
+		case it.SkippedType != "":
+			out = append(out, "- "+it.SkippedType)
 		default:
 			var row []string
 			for i, c := range it.Cells {
-				if name := trimMark(t.Columns()[i]); c != "" && !strings.HasPrefix(c, "made-") && name != "kind" {
+				if name := trimOptionalMark(t.Columns()[i]); c != "" && !strings.HasPrefix(c, "made-") && name != "kind" {
 					row = append(row, name+"="+c)
 				}
 			}
-			for _, e := range it.Left {
+			for _, e := range it.Dropped {
 				row = append(row, "~ "+e.Error())
 			}
 			out = append(out, strings.Join(row, " "))
@@ -52,38 +52,38 @@ func TestReader_Cards(t *testing.T) {
 		file string
 		want []string
 	}{
-		"2.1, soft line breaks":           {card("N;CHARSET=UTF-8;ENCODING=QUOTED-PRINTABLE:M=C3=BCller;J=", "=C3=B6rg;;;", "TEL;CELL:123"), []string{"first_name=Jörg last_name=Müller mobile_phone=123"}},
-		"2.1, another charset":            {card("N;CHARSET=ISO-8859-1:M\xfcller;Ann"), []string{"first_name=Ann last_name=Müller"}},
-		"a charset that was converted":    {card("N;CHARSET=ISO-8859-1:Müller;Ann"), []string{"first_name=Ann last_name=Müller"}},
-		"no charset":                      {card("N:M\xfcller;Ann"), []string{"! line 2: N is not UTF-8 and names no CHARSET; say what the file is, such as --encoding windows-1252"}},
-		"no charset, and a company":       {card("N:M\xfcller;Ann", "ORG:Acme", "FN:Acme"), []string{"! line 2: N is not UTF-8 and names no CHARSET; say what the file is, such as --encoding windows-1252"}},
-		"a charset that it is not":        {card("N;CHARSET=UTF-8;ENCODING=QUOTED-PRINTABLE:M=FCller"), []string{`! line 2: N is not in the CHARSET "UTF-8" that it names`}},
-		"a charset nobody knows":          {card("N;CHARSET=X-NONE:M\xfcller"), []string{`! line 2: N has the CHARSET "X-NONE", which is not known here`}},
-		"a photo in the way":              {card("N:Berg", "PHOTO;ENCODING=BASE64:", "/9j/4AAQ", "ABCD==", "", "TEL:123"), []string{"last_name=Berg phone=123"}},
-		"groups, lower case":              {card("item1.email;type=internet:a@b.no", "n:Berg"), []string{"last_name=Berg email=a@b.no"}},
-		"folded inside a letter":          {card("N:M\xc3", " \xbcller"), []string{"last_name=Müller"}},
-		"more CRs than lines":             {strings.ReplaceAll(card("N:Berg", "NOTE:a", " b"), "\r\n", "\r\r\n"), []string{"last_name=Berg description=ab"}},
-		"CR alone":                        {strings.ReplaceAll(card("N:Berg", "NOTE:a", " b"), "\r\n", "\r"), []string{"last_name=Berg description=ab"}},
-		"preferred before first":          {card("N:Berg", "EMAIL:a@b.no", "EMAIL;PREF=1:c@d.no"), []string{"last_name=Berg email=c@d.no more emails=a@b.no"}},
-		"one name":                        {card("N:;Madonna;;;"), []string{"last_name=Madonna"}},
-		"only shown":                      {card("FN:Anna Maria Berg"), []string{"first_name=Anna Maria last_name=Berg"}},
-		"only shown, the last name first": {card("FN:Berg, Anna Maria"), []string{"first_name=Anna Maria last_name=Berg"}},
-		"a comma that separates nothing":  {card("N:Berg, Jr.;Ann;Eva,Marie"), []string{"first_name=Ann middle_name=Eva Marie last_name=Berg, Jr."}},
-		"two notes":                       {card("N:Berg", "NOTE:a", "NOTE:b"), []string{"last_name=Berg description=a\nb"}},
-		"a birthday without a year":       {card("N:Berg", "BDAY:--0412"), []string{"last_name=Berg birthday in words=--0412"}},
-		"a suite and two addresses":       {card("N:Berg", "ADR;HOME:;;Vei 1;Oslo", "ADR;WORK:;Suite 2;Gate 3;Bergen;;5003;Norge"), []string{"last_name=Berg mailing_address.street=Suite 2\nGate 3 mailing_address.city=Bergen mailing_address.postal_code=5003 mailing_address.country=Norge more addresses=Vei 1, Oslo"}},
-		"a company":                       {card("ORG:Acme", "FN:Acme"), []string{"- cards of companies"}},
-		"a list of people":                {card("KIND:group", "FN:Friends"), []string{"- cards of groups and things"}},
-		"a card in a card":                {card("N:Berg", "AGENT:", "BEGIN:VCARD", "N:Agent", "END:VCARD", "TEL:123"), []string{"last_name=Berg phone=123"}},
-		"no end, and a good one":          {"BEGIN:VCARD\nN:Lost\n" + card("N:Berg"), []string{"! line 1: END:VCARD is missing before line 3", "last_name=Berg"}},
-		"cut off":                         {card("N:Berg") + "BEGIN:VCARD\nN:Lo", []string{"last_name=Berg", "! line 4: the file ends before END:VCARD; it may have been cut off"}},
-		"a line that is none":             {card("N:Lost", "what is this") + card("N:Berg"), []string{`last_name=Lost ~ line 3: "what is this" is no property and continues none: a colon is missing, or the line must begin with a blank`, "last_name=Berg"}},
-		"a note that cannot be read":      {card("N:Berg", "NOTE:\xfc", "TEL:123"), []string{"last_name=Berg phone=123 ~ line 3: NOTE is not UTF-8 and names no CHARSET; say what the file is, such as --encoding windows-1252"}},
-		"a number by itself":              {card("N:;;;;", "TEL:123"), []string{"last_name=123 phone=123"}},
-		"a long picture, a long name":     {card("N:Berg", "PHOTO:"+strings.Repeat("x", 2*maxLine)) + card("N:"+strings.Repeat("x", 2*maxLine)), []string{"last_name=Berg", "! line 6: N is longer than 262144 bytes"}},
-		"a long card":                     {card(strings.Repeat("NOTE:"+strings.Repeat("x", 1000)+"\n", 2000)) + card("N:Berg"), []string{"! line 987: the entry is longer than 1048576 bytes", "last_name=Berg"}},
-		"an event":                        {"BEGIN:VEVENT\nEND:VEVENT\n", []string{"- events"}},
-		"nothing, and what no one knows":  {"hello\n\x00\xff\nEND:VCARD\nBEGIN:X\nEND:X\n", nil},
+		"2.1, soft line breaks":          {card("N;CHARSET=UTF-8;ENCODING=QUOTED-PRINTABLE:M=C3=BCller;J=", "=C3=B6rg;;;", "TEL;CELL:123"), []string{"first_name=Jörg last_name=Müller mobile_phone=123"}},
+		"2.1, another charset":           {card("N;CHARSET=ISO-8859-1:M\xfcller;Ann"), []string{"first_name=Ann last_name=Müller"}},
+		"a charset that was converted":   {card("N;CHARSET=ISO-8859-1:Müller;Ann"), []string{"first_name=Ann last_name=Müller"}},
+		"no charset":                     {card("N:M\xfcller;Ann"), []string{"! line 2: N is not UTF-8 and has no CHARSET; pass the file's encoding, such as --encoding windows-1252"}},
+		"no charset, and a company":      {card("N:M\xfcller;Ann", "ORG:Acme", "FN:Acme"), []string{"! line 2: N is not UTF-8 and has no CHARSET; pass the file's encoding, such as --encoding windows-1252"}},
+		"wrong charset":                  {card("N;CHARSET=UTF-8;ENCODING=QUOTED-PRINTABLE:M=FCller"), []string{`! line 2: N is not valid in its CHARSET "UTF-8"`}},
+		"unknown charset":                {card("N;CHARSET=X-NONE:M\xfcller"), []string{`! line 2: N has the unknown CHARSET "X-NONE"`}},
+		"embedded photo":                 {card("N:Berg", "PHOTO;ENCODING=BASE64:", "/9j/4AAQ", "ABCD==", "", "TEL:123"), []string{"last_name=Berg phone=123"}},
+		"groups, lower case":             {card("item1.email;type=internet:a@b.no", "n:Berg"), []string{"last_name=Berg email=a@b.no"}},
+		"folded inside a character":      {card("N:M\xc3", " \xbcller"), []string{"last_name=Müller"}},
+		"CR CR LF line endings":          {strings.ReplaceAll(card("N:Berg", "NOTE:a", " b"), "\r\n", "\r\r\n"), []string{"last_name=Berg description=ab"}},
+		"CR line endings":                {strings.ReplaceAll(card("N:Berg", "NOTE:a", " b"), "\r\n", "\r"), []string{"last_name=Berg description=ab"}},
+		"preferred email wins":           {card("N:Berg", "EMAIL:a@b.no", "EMAIL;PREF=1:c@d.no"), []string{"last_name=Berg email=c@d.no more emails=a@b.no"}},
+		"one name":                       {card("N:;Madonna;;;"), []string{"last_name=Madonna"}},
+		"FN only":                        {card("FN:Anna Maria Berg"), []string{"first_name=Anna Maria last_name=Berg"}},
+		"FN only, the last name first":   {card("FN:Berg, Anna Maria"), []string{"first_name=Anna Maria last_name=Berg"}},
+		"literal comma":                  {card("N:Berg, Jr.;Ann;Eva,Marie"), []string{"first_name=Ann middle_name=Eva Marie last_name=Berg, Jr."}},
+		"two notes":                      {card("N:Berg", "NOTE:a", "NOTE:b"), []string{"last_name=Berg description=a\nb"}},
+		"a birthday without a year":      {card("N:Berg", "BDAY:--0412"), []string{"last_name=Berg birthday in words=--0412"}},
+		"a suite and two addresses":      {card("N:Berg", "ADR;HOME:;;Vei 1;Oslo", "ADR;WORK:;Suite 2;Gate 3;Bergen;;5003;Norge"), []string{"last_name=Berg mailing_address.street=Suite 2\nGate 3 mailing_address.city=Bergen mailing_address.postal_code=5003 mailing_address.country=Norge more addresses=Vei 1, Oslo"}},
+		"a company":                      {card("ORG:Acme", "FN:Acme"), []string{"- cards of companies"}},
+		"a list of people":               {card("KIND:group", "FN:Friends"), []string{"- cards of groups and things"}},
+		"nested card":                    {card("N:Berg", "AGENT:", "BEGIN:VCARD", "N:Agent", "END:VCARD", "TEL:123"), []string{"last_name=Berg phone=123"}},
+		"missing END, then a valid card": {"BEGIN:VCARD\nN:Lost\n" + card("N:Berg"), []string{"! line 1: END:VCARD is missing before line 3", "last_name=Berg"}},
+		"truncated file":                 {card("N:Berg") + "BEGIN:VCARD\nN:Lo", []string{"last_name=Berg", "! line 4: the file ends before END:VCARD; it may be truncated"}},
+		"malformed line":                 {card("N:Lost", "what is this") + card("N:Berg"), []string{`last_name=Lost ~ line 3: "what is this" is not a property: it needs a colon, or a leading space if it continues the previous line`, "last_name=Berg"}},
+		"a note that cannot be read":     {card("N:Berg", "NOTE:\xfc", "TEL:123"), []string{"last_name=Berg phone=123 ~ line 3: NOTE is not UTF-8 and has no CHARSET; pass the file's encoding, such as --encoding windows-1252"}},
+		"phone number only":              {card("N:;;;;", "TEL:123"), []string{"last_name=123 phone=123"}},
+		"a long picture, a long name":    {card("N:Berg", "PHOTO:"+strings.Repeat("x", 2*maxLine)) + card("N:"+strings.Repeat("x", 2*maxLine)), []string{"last_name=Berg", "! line 6: N is longer than 262144 bytes"}},
+		"a long card":                    {card(strings.Repeat("NOTE:"+strings.Repeat("x", 1000)+"\n", 2000)) + card("N:Berg"), []string{"! line 987: the entry is longer than 1048576 bytes", "last_name=Berg"}},
+		"an event":                       {"BEGIN:VEVENT\nEND:VEVENT\n", []string{"- events"}},
+		"garbage and unknown component":  {"hello\n\x00\xff\nEND:VCARD\nBEGIN:X\nEND:X\n", nil},
 	} {
 		if diff := cmp.Diff(c.want, read(t, Contacts, Options{}, c.file)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
@@ -91,7 +91,7 @@ func TestReader_Cards(t *testing.T) {
 	}
 	latin := Options{Charset: "windows-1252"}
 	if got := read(t, Contacts, latin, card("N;ENCODING=QUOTED-PRINTABLE:M=FCller;J\xf6rg", "NOTE:für")); got[0] != "first_name=Jörg last_name=Müller description=für" {
-		t.Errorf("a file half in windows-1252: %s", got)
+		t.Errorf("mixed UTF-8 and windows-1252: got %s", got)
 	}
 	got := read(t, Accounts, Options{}, card("FN:Acme", "ORG:Acme", "TEL;CELL:123", "URL:https://a.no", "ADR;TYPE=work:;;A;Oslo", "ADR;TYPE=parcel:;;B;Oslo")+card("N:Berg"))
 	if diff := cmp.Diff([]string{"name=Acme phone=123 website=https://a.no billing_address.street=A billing_address.city=Oslo shipping_address.street=B shipping_address.city=Oslo", "- cards of people"}, got); diff != "" {
@@ -112,24 +112,24 @@ func TestReader_Calendar(t *testing.T) {
 		file string
 		want []string
 	}{
-		"in UTC":                                    {event("DTSTART:20261121T090000Z", "DTEND:20261121T103000Z"), []string{"at=2026-11-21T09:00:00.000Z duration_minutes=90"}},
-		"where the reader is":                       {event("DTSTART:20260701T090000", "DURATION:PT1H"), []string{"at=2026-07-01T07:00:00.000Z duration_minutes=60"}},
-		"a zone everybody knows":                    {event("DTSTART;TZID=/example.com/v1/America/New_York:20260701T090000"), []string{"at=2026-07-01T13:00:00.000Z"}},
-		"a zone nobody defined":                     {event("DTSTART;TZID=Mars:20260701T090000"), []string{`! line 2: DTSTART is in the time zone "Mars", which the file does not define`}},
-		"a calendar's own zone":                     {"BEGIN:VCALENDAR\nX-WR-TIMEZONE:Asia/Tokyo\n" + event("DTSTART:20260701T090000"), []string{"at=2026-07-01T00:00:00.000Z"}},
-		"a whole day of a calendar's own zone":      {"BEGIN:VCALENDAR\nX-WR-TIMEZONE:Asia/Tokyo\n" + event("DTSTART;VALUE=DATE:20261121"), []string{"at=2026-11-20T23:00:00.000Z duration_minutes=1440"}},
-		"two whole days, one of them an hour short": {event("DTSTART;VALUE=DATE:20260328", "DTEND;VALUE=DATE:20260330"), []string{"at=2026-03-27T23:00:00.000Z duration_minutes=2880"}},
-		"a whole day":                               {event("DTSTART;VALUE=DATE:20261121"), []string{"at=2026-11-20T23:00:00.000Z duration_minutes=1440"}},
-		"for ever":                                  {event("UID:a", "DTSTART:20261121T090000Z", "RRULE:FREQ=DAILY"), []string{"external_id=a at=2026-11-21T09:00:00.000Z further times=FREQ=DAILY"}},
-		"one time of a series":                      {event("UID:a", "RECURRENCE-ID:20261122T090000Z", "DTSTART:20261122T100000Z"), []string{"external_id=a/20261122T090000Z at=2026-11-22T10:00:00.000Z"}},
-		"an alarm in it":                            {event("DTSTART:20261121T090000Z", "BEGIN:VALARM", "SUMMARY:Up", "END:VALARM", "SUMMARY:Tea"), []string{"subject=Tea at=2026-11-21T09:00:00.000Z"}},
-		"cancelled":                                 {event("DTSTART:20261121T090000Z", "STATUS:CANCELLED"), []string{"- cancelled entries"}},
-		"no time":                                   {event("SUMMARY:Tea"), []string{"! line 1: the entry has no DTSTART, so nobody knows when it is"}},
-		"no such time":                              {event("DTSTART:20261332T090000Z"), []string{`! line 2: DTSTART "20261332T090000Z" is not a time such as 20261121T093000Z`}},
-		"backwards":                                 {event("DTSTART:20261121T090000Z", "DTEND:20261121T080000Z"), []string{"at=2026-11-21T09:00:00.000Z ~ line 1: the entry ends before it begins"}},
-		"a task":                                    {"BEGIN:VTODO\nDUE;VALUE=DATE:20261121\nSTATUS:COMPLETED\nSUMMARY:Call\nEND:VTODO\n", []string{"subject=Call at=2026-11-20T23:00:00.000Z due_date=2026-11-21 done=true"}},
-		"a task that is due at no time":             {"BEGIN:VTODO\nCREATED:20261121T090000Z\nDUE:soon\nEND:VTODO\n", []string{`at=2026-11-21T09:00:00.000Z ~ line 3: DUE "soon" is not a time such as 20261121T093000Z`}},
-		"the host is no guest":                      {event("DTSTART:20261121T090000Z", "ORGANIZER:mailto:me@a.no", "ATTENDEE:mailto:ME@a.no", "ATTENDEE;CN=\"B: C\":mailto:b@c.no"), []string{"at=2026-11-21T09:00:00.000Z attendee=b@c.no"}},
+		"in UTC":                              {event("DTSTART:20261121T090000Z", "DTEND:20261121T103000Z"), []string{"at=2026-11-21T09:00:00.000Z duration_minutes=90"}},
+		"floating time":                       {event("DTSTART:20260701T090000", "DURATION:PT1H"), []string{"at=2026-07-01T07:00:00.000Z duration_minutes=60"}},
+		"IANA zone":                           {event("DTSTART;TZID=/example.com/v1/America/New_York:20260701T090000"), []string{"at=2026-07-01T13:00:00.000Z"}},
+		"undefined zone":                      {event("DTSTART;TZID=Mars:20260701T090000"), []string{`! line 2: DTSTART is in the time zone "Mars", which the file does not define`}},
+		"a calendar's own zone":               {"BEGIN:VCALENDAR\nX-WR-TIMEZONE:Asia/Tokyo\n" + event("DTSTART:20260701T090000"), []string{"at=2026-07-01T00:00:00.000Z"}},
+		"all-day event ignores calendar zone": {"BEGIN:VCALENDAR\nX-WR-TIMEZONE:Asia/Tokyo\n" + event("DTSTART;VALUE=DATE:20261121"), []string{"at=2026-11-20T23:00:00.000Z duration_minutes=1440"}},
+		"two-day all-day event across a DST change": {event("DTSTART;VALUE=DATE:20260328", "DTEND;VALUE=DATE:20260330"), []string{"at=2026-03-27T23:00:00.000Z duration_minutes=2880"}},
+		"all-day event":                    {event("DTSTART;VALUE=DATE:20261121"), []string{"at=2026-11-20T23:00:00.000Z duration_minutes=1440"}},
+		"endless recurrence":               {event("UID:a", "DTSTART:20261121T090000Z", "RRULE:FREQ=DAILY"), []string{"external_id=a at=2026-11-21T09:00:00.000Z further times=FREQ=DAILY"}},
+		"recurrence exception":             {event("UID:a", "RECURRENCE-ID:20261122T090000Z", "DTSTART:20261122T100000Z"), []string{"external_id=a/20261122T090000Z at=2026-11-22T10:00:00.000Z"}},
+		"nested alarm":                     {event("DTSTART:20261121T090000Z", "BEGIN:VALARM", "SUMMARY:Up", "END:VALARM", "SUMMARY:Tea"), []string{"subject=Tea at=2026-11-21T09:00:00.000Z"}},
+		"canceled":                         {event("DTSTART:20261121T090000Z", "STATUS:CANCELLED"), []string{"- canceled entries"}},
+		"no time":                          {event("SUMMARY:Tea"), []string{"! line 1: the entry has no DTSTART, so its time is unknown"}},
+		"invalid time":                     {event("DTSTART:20261332T090000Z"), []string{`! line 2: DTSTART "20261332T090000Z" is not a time such as 20261121T093000Z`}},
+		"end before start":                 {event("DTSTART:20261121T090000Z", "DTEND:20261121T080000Z"), []string{"at=2026-11-21T09:00:00.000Z ~ line 1: the entry ends before it begins"}},
+		"a task":                           {"BEGIN:VTODO\nDUE;VALUE=DATE:20261121\nSTATUS:COMPLETED\nSUMMARY:Call\nEND:VTODO\n", []string{"subject=Call at=2026-11-20T23:00:00.000Z due_date=2026-11-21 done=true"}},
+		"a task with an invalid due date":  {"BEGIN:VTODO\nCREATED:20261121T090000Z\nDUE:soon\nEND:VTODO\n", []string{`at=2026-11-21T09:00:00.000Z ~ line 3: DUE "soon" is not a time such as 20261121T093000Z`}},
+		"the organizer is not an attendee": {event("DTSTART:20261121T090000Z", "ORGANIZER:mailto:me@a.no", "ATTENDEE:mailto:ME@a.no", "ATTENDEE;CN=\"B: C\":mailto:b@c.no"), []string{"at=2026-11-21T09:00:00.000Z attendee=b@c.no"}},
 	} {
 		if diff := cmp.Diff(c.want, read(t, Activities, Options{Zone: oslo}, c.file)); diff != "" {
 			t.Errorf("%s: %s", name, diff)
@@ -137,8 +137,8 @@ func TestReader_Calendar(t *testing.T) {
 	}
 }
 
-// zoneFile defines zones by names that nobody knows, as Outlook does, at the end
-// of the file, as some do.
+// zoneFile defines time zones with non-IANA names, as Outlook does. Some programs put them at the end of
+// the file.
 const zoneFile = `BEGIN:VTIMEZONE
 TZID:W. Europe Standard Time
 BEGIN:STANDARD
@@ -183,15 +183,14 @@ END:STANDARD
 END:VTIMEZONE
 `
 
-// The rules of a file must give what the database of time zones knows, on every
-// day of thirty years.
+// The file's rules must match the IANA database on every day of thirty years.
 func TestZones(t *testing.T) {
 	r := NewReader(strings.NewReader(zoneFile), Activities, Options{})
 	if _, err := r.Next(); !errors.Is(err, io.EOF) {
 		t.Fatal(err)
 	}
-	for id, known := range map[string]string{"W. Europe Standard Time": "Europe/Berlin", "Eastern": "America/New_York"} {
-		loc, err := time.LoadLocation(known)
+	for id, ianaName := range map[string]string{"W. Europe Standard Time": "Europe/Berlin", "Eastern": "America/New_York"} {
+		loc, err := time.LoadLocation(ianaName)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -206,8 +205,8 @@ func TestZones(t *testing.T) {
 			}
 		}
 	}
-	late := event("DTSTART;TZID=Eastern:20260701T090000") + zoneFile
-	if got := read(t, Activities, Options{Zones: r.Zones()}, late); got[0] != "at=2026-07-01T13:00:00.000Z" {
-		t.Errorf("defined at the end of the file: %s", got)
+	zonesLast := event("DTSTART;TZID=Eastern:20260701T090000") + zoneFile
+	if got := read(t, Activities, Options{Zones: r.Zones()}, zonesLast); got[0] != "at=2026-07-01T13:00:00.000Z" {
+		t.Errorf("zone defined at the end of the file: got %s, want 13:00 UTC", got)
 	}
 }

@@ -9,19 +9,19 @@ import (
 	"unicode/utf8"
 )
 
-// A Writer writes the rows of a table as vCards or as one calendar. What it
-// writes a Reader in the same zone reads as the same rows.
+// A Writer writes the rows of a table as vCards or as one calendar. A Reader with the same time zone reads
+// the same rows back.
 type Writer struct {
-	w       io.Writer
-	table   Table
-	version string
-	zone    *time.Location
-	begun   bool
-	b       []byte // of the item being written
+	w             io.Writer
+	table         Table
+	version       string
+	zone          *time.Location
+	headerWritten bool
+	buf           []byte // buffer for the current item
 }
 
-// NewWriter returns a Writer of a table. Cards are of the version, "4.0" or "3.0".
-// A day of the zone is written as a whole day; nil is UTC.
+// NewWriter returns a Writer for a table. version is the vCard version, "4.0" or "3.0". Events that span
+// full days in zone are written as all-day events. A nil zone is UTC.
 func NewWriter(w io.Writer, t Table, version string, zone *time.Location) *Writer {
 	if zone == nil {
 		zone = time.UTC
@@ -29,27 +29,27 @@ func NewWriter(w io.Writer, t Table, version string, zone *time.Location) *Write
 	return &Writer{w: w, table: t, version: version, zone: zone}
 }
 
-// Write writes one row, by the table's columns.
+// Write writes one row, given in column order.
 func (w *Writer) Write(cells []string) error {
-	known := w.table.known(cells)
-	w.b = w.b[:0]
-	w.begin()
+	values := w.table.values(cells)
+	w.buf = w.buf[:0]
+	w.writeHeaderOnce()
 	switch w.table {
 	case Activities:
-		w.entry(known)
+		w.entry(values)
 	default:
-		w.card(known)
+		w.card(values)
 	}
-	_, err := w.w.Write(w.b)
+	_, err := w.w.Write(w.buf)
 	return err
 }
 
-// begin begins the calendar before its first entry. Cards need nothing around them.
-func (w *Writer) begin() {
-	if w.begun || w.table != Activities {
+// writeHeaderOnce writes the calendar header before the first entry. vCards need no header.
+func (w *Writer) writeHeaderOnce() {
+	if w.headerWritten || w.table != Activities {
 		return
 	}
-	w.begun = true
+	w.headerWritten = true
 	w.line("BEGIN", "VCALENDAR")
 	w.line("VERSION", "2.0")
 	w.line("PRODID", "-//Tradepost//Tradepost//EN")
@@ -60,28 +60,28 @@ func (w *Writer) Close() error {
 	if w.table != Activities {
 		return nil
 	}
-	w.b = w.b[:0]
-	w.begin()
+	w.buf = w.buf[:0]
+	w.writeHeaderOnce()
 	w.line("END", "VCALENDAR")
-	_, err := w.w.Write(w.b)
+	_, err := w.w.Write(w.buf)
 	return err
 }
 
-// foldAt is the length of a physical line in bytes, which RFC 5545 and 6350 ask for.
+// foldAt is the maximum length of a physical line in bytes, per RFC 5545 and 6350.
 const foldAt = 75
 
-// line appends a logical line, folded between characters.
+// line appends a logical line. A long line is folded, but never inside a UTF-8 character.
 func (w *Writer) line(head, value string) {
 	s := head + ":" + value
-	for limit := foldAt; len(s) > limit; limit = foldAt - 1 { // the blank counts
+	for limit := foldAt; len(s) > limit; limit = foldAt - 1 { // a continuation line starts with a space, which counts toward the limit
 		cut := limit
 		for !utf8.RuneStart(s[cut]) {
 			cut--
 		}
-		w.b = append(append(w.b, s[:cut]...), "\r\n "...)
+		w.buf = append(append(w.buf, s[:cut]...), "\r\n "...)
 		s = s[cut:]
 	}
-	w.b = append(append(w.b, s...), "\r\n"...)
+	w.buf = append(append(w.buf, s...), "\r\n"...)
 }
 
 // text appends a property unless it is empty.
@@ -91,8 +91,8 @@ func (w *Writer) text(head, value string) {
 	}
 }
 
-// fields appends a structured property unless all its parts are empty.
-func (w *Writer) fields(head string, parts ...string) {
+// structured appends a property with semicolon-separated parts, unless all of them are empty.
+func (w *Writer) structured(head string, parts ...string) {
 	if strings.Join(parts, "") == "" {
 		return
 	}
@@ -106,112 +106,112 @@ var escaper = strings.NewReplacer(`\`, `\\`, ";", `\;`, ",", `\,`, "\r\n", `\n`,
 
 func escape(s string) string { return escaper.Replace(s) }
 
-func (w *Writer) card(known map[string]string) {
+func (w *Writer) card(values map[string]string) {
 	w.line("BEGIN", "VCARD")
 	w.line("VERSION", w.version)
-	w.text("UID", known["external_id"])
+	w.text("UID", values["external_id"])
 	if w.table == Accounts {
 		w.line("KIND", "org")
-		w.line("X-ABShowAs", "COMPANY") // which Apple's address book goes by
-		w.line("FN", escape(known["name"]))
-		w.text("ORG", known["name"])
+		w.line("X-ABShowAs", "COMPANY") // Apple Contacts relies on this
+		w.line("FN", escape(values["name"]))
+		w.text("ORG", values["name"])
 		w.line("N", ";;;;")
 	} else {
-		name := []string{known["salutation"], known["first_name"], known["middle_name"], known["last_name"], known["suffix"]}
+		name := []string{values["salutation"], values["first_name"], values["middle_name"], values["last_name"], values["suffix"]}
 		w.line("FN", escape(strings.Join(slices.DeleteFunc(name, func(s string) bool { return s == "" }), " ")))
-		w.fields("N", known["last_name"], known["first_name"], known["middle_name"], known["salutation"], known["suffix"])
-		w.fields("ORG", known["account.name"], known["department"])
+		w.structured("N", values["last_name"], values["first_name"], values["middle_name"], values["salutation"], values["suffix"])
+		w.structured("ORG", values["account.name"], values["department"])
 	}
-	w.text("TITLE", known["title"])
-	w.text("EMAIL", known["email"])
-	w.text("TEL;TYPE=work,voice", known["phone"])
-	w.text("TEL;TYPE=cell", known["mobile_phone"])
-	w.text("TEL;TYPE=home,voice", known["home_phone"])
-	w.text("TEL;TYPE=work,fax", known["fax"])
+	w.text("TITLE", values["title"])
+	w.text("EMAIL", values["email"])
+	w.text("TEL;TYPE=work,voice", values["phone"])
+	w.text("TEL;TYPE=cell", values["mobile_phone"])
+	w.text("TEL;TYPE=home,voice", values["home_phone"])
+	w.text("TEL;TYPE=work,fax", values["fax"])
 	for _, a := range [][2]string{{"mailing_address", ""}, {"billing_address", ";TYPE=work"}, {"shipping_address", ";TYPE=parcel"}} {
-		part := func(name string) string { return known[a[0]+"."+name] }
-		w.fields("ADR"+a[1], "", "", part("street"), part("city"), part("state"), part("postal_code"), part("country"))
+		part := func(name string) string { return values[a[0]+"."+name] }
+		w.structured("ADR"+a[1], "", "", part("street"), part("city"), part("state"), part("postal_code"), part("country"))
 	}
-	if site := known["website"]; site != "" {
-		w.line("URL", strings.ReplaceAll(site, `\`, `\\`)) // a URI has no other escapes
+	if website := values["website"]; website != "" {
+		w.line("URL", strings.ReplaceAll(website, `\`, `\\`)) // a URI has no other escapes
 	}
-	w.text("BDAY", strings.ReplaceAll(known["birthdate"], "-", ""))
-	w.text("NOTE", known["description"])
-	if tags := known["tags"]; tags != "" {
+	w.text("BDAY", strings.ReplaceAll(values["birthdate"], "-", ""))
+	w.text("NOTE", values["description"])
+	if tags := values["tags"]; tags != "" {
 		w.line("CATEGORIES", strings.ReplaceAll(escape(tags), `\;`, ","))
 	}
-	w.text("LANG", known["locale"])
+	w.text("LANG", values["locale"])
 	w.line("END", "VCARD")
 }
 
-// entry writes a task as such, and all else as an event, because most calendars
-// show nothing else.
-func (w *Writer) entry(known map[string]string) {
-	at, err := time.Parse(instantForm, known["at"])
+// entry writes a task as a VTODO and any other activity as a VEVENT, because most calendars show only
+// those.
+func (w *Writer) entry(values map[string]string) {
+	at, err := time.Parse(instantLayout, values["at"])
 	if err != nil {
-		return // an activity without a time has no place in a calendar
+		return // a calendar entry needs a time
 	}
-	minutes, err := strconv.Atoi(known["duration_minutes"])
-	lasts := err == nil && minutes >= 0 && minutes < 1e8
-	component, standard := "VEVENT", []string{"duration_minutes"}
-	if known["kind"] == "task" {
-		component, standard = "VTODO", []string{"done", "due_date"}
+	minutes, err := strconv.Atoi(values["duration_minutes"])
+	hasDuration := err == nil && minutes >= 0 && minutes < 1e8
+	component, standardColumns := "VEVENT", []string{"duration_minutes"}
+	if values["kind"] == "task" {
+		component, standardColumns = "VTODO", []string{"done", "due_date"}
 	}
 	w.line("BEGIN", component)
-	w.text("UID", known["external_id"])
+	w.text("UID", values["external_id"])
 	w.line("DTSTAMP", at.Format("20060102T150405Z"))
-	here := at.In(w.zone)
-	whole := component == "VEVENT" && lasts && minutes > 0 && minutes%day == 0 && here.Equal(time.Date(here.Year(), here.Month(), here.Day(), 0, 0, 0, 0, w.zone))
+	local := at.In(w.zone)
+	allDay := component == "VEVENT" && hasDuration && minutes > 0 && minutes%minutesPerDay == 0 && local.Equal(time.Date(local.Year(), local.Month(), local.Day(), 0, 0, 0, 0, w.zone))
 	switch {
-	case whole:
-		w.line("DTSTART;VALUE=DATE", here.Format("20060102"))
-		w.line("DTEND;VALUE=DATE", here.AddDate(0, 0, minutes/day).Format("20060102"))
-	case component == "VEVENT" && lasts && minutes > 0:
+	case allDay:
+		w.line("DTSTART;VALUE=DATE", local.Format("20060102"))
+		w.line("DTEND;VALUE=DATE", local.AddDate(0, 0, minutes/minutesPerDay).Format("20060102"))
+	case component == "VEVENT" && hasDuration && minutes > 0:
 		w.time("DTSTART", at)
 		w.time("DTEND", at.Add(time.Duration(minutes)*time.Minute))
 	default:
 		w.time("DTSTART", at)
-		if component == "VEVENT" && lasts {
+		if component == "VEVENT" && hasDuration {
 			w.line("DURATION", "PT0M")
 		}
 	}
-	w.text("SUMMARY", known["subject"])
-	w.text("DESCRIPTION", known["body"])
+	w.text("SUMMARY", values["subject"])
+	w.text("DESCRIPTION", values["body"])
 	if component == "VTODO" {
-		w.text("DUE;VALUE=DATE", strings.ReplaceAll(known["due_date"], "-", ""))
-		w.text("STATUS", map[string]string{"true": "COMPLETED", "false": "NEEDS-ACTION"}[known["done"]])
+		w.text("DUE;VALUE=DATE", strings.ReplaceAll(values["due_date"], "-", ""))
+		w.text("STATUS", map[string]string{"true": "COMPLETED", "false": "NEEDS-ACTION"}[values["done"]])
 	}
-	if known["kind"] == kinds[component] {
-		standard = append(standard, "kind")
+	if values["kind"] == defaultActivityKinds[component] {
+		standardColumns = append(standardColumns, "kind")
 	}
-	for _, column := range ownColumns {
-		if !slices.Contains(standard, column) {
-			w.text(ownPrefix+strings.ToUpper(strings.ReplaceAll(column, "_", "-")), known[column])
+	for _, column := range extensionColumns {
+		if !slices.Contains(standardColumns, column) {
+			w.text(extensionPrefix+strings.ToUpper(strings.ReplaceAll(column, "_", "-")), values[column])
 		}
 	}
 	w.line("END", component)
 }
 
-// ownPrefix begins the properties for what the standards have no word for.
-const ownPrefix = "X-TRADEPOST-"
+// extensionPrefix is the prefix of Tradepost's nonstandard properties.
+const extensionPrefix = "X-TRADEPOST-"
 
-// ownColumns are written so where an event or a task cannot say them.
-var ownColumns = []string{"kind", "duration_minutes", "due_date", "done", "direction"}
+// extensionColumns are written as extension properties when no standard property can express them.
+var extensionColumns = []string{"kind", "duration_minutes", "due_date", "done", "direction"}
 
-// own reads the properties of ownColumns, which win over what else was found.
-func (c *component) own(known map[string]string) {
-	for _, column := range ownColumns {
-		if s := c.text(ownPrefix + strings.ToUpper(strings.ReplaceAll(column, "_", "-"))); s != "" {
-			known[column] = s
+// readExtensions reads the properties for extensionColumns, which override the standard ones.
+func (c *component) readExtensions(values map[string]string) {
+	for _, column := range extensionColumns {
+		if s := c.text(extensionPrefix + strings.ToUpper(strings.ReplaceAll(column, "_", "-"))); s != "" {
+			values[column] = s
 		}
 	}
 }
 
-// time writes an instant. The standards know no fractions of a second, and a
-// time that came back without them would differ.
+// time writes an instant. The standards have no fractional seconds, so milliseconds go into an extension
+// parameter to survive a round trip.
 func (w *Writer) time(name string, t time.Time) {
 	if ms := t.Nanosecond() / 1e6; ms > 0 {
-		name += ";" + ownPrefix + "MS=" + strconv.Itoa(ms)
+		name += ";" + extensionPrefix + "MS=" + strconv.Itoa(ms)
 	}
 	w.line(name, t.UTC().Format("20060102T150405Z"))
 }

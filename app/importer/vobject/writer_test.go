@@ -13,11 +13,11 @@ import (
 	"pgregory.net/rapid"
 )
 
-func write(tb testing.TB, t Table, version string, zone *time.Location, rows [][]string) string {
+func write(tb testing.TB, t Table, version string, zone *time.Location, records [][]string) string {
 	tb.Helper()
 	var b bytes.Buffer
 	w := NewWriter(&b, t, version, zone)
-	for _, cells := range rows {
+	for _, cells := range records {
 		if err := w.Write(cells); err != nil {
 			tb.Fatal(err)
 		}
@@ -28,7 +28,7 @@ func write(tb testing.TB, t Table, version string, zone *time.Location, rows [][
 	return b.String()
 }
 
-func rows(tb testing.TB, t Table, zone *time.Location, content string) [][]string {
+func readRows(tb testing.TB, t Table, zone *time.Location, content string) [][]string {
 	tb.Helper()
 	r := NewReader(strings.NewReader(content), t, Options{Zone: zone})
 	var out [][]string
@@ -46,7 +46,7 @@ func rows(tb testing.TB, t Table, zone *time.Location, content string) [][]strin
 	}
 }
 
-// What is written reads as the same rows, whatever people type.
+// Written rows read back unchanged, for any text.
 func TestWriter_RoundTrip(t *testing.T) {
 	oslo, err := time.LoadLocation("Europe/Oslo")
 	if err != nil {
@@ -60,7 +60,7 @@ func TestWriter_RoundTrip(t *testing.T) {
 				if !rapid.Bool().Draw(t, "filled") && column != "external_id" && column != "last_name" && column != "name" && column != "at" && column != "kind" {
 					continue
 				}
-				switch name := trimMark(column); name {
+				switch name := trimOptionalMark(column); name {
 				case "external_id", "last_name", "name":
 					cells[i] = "x" + text.Draw(t, name)
 				case "phone", "mobile_phone", "home_phone", "fax", "email", "website":
@@ -76,10 +76,10 @@ func TestWriter_RoundTrip(t *testing.T) {
 				case "direction":
 					cells[i] = "in"
 				case "duration_minutes":
-					cells[i] = fmt.Sprint(rapid.SampledFrom([]int{0, 1, 90, day, 3 * day}).Draw(t, name))
+					cells[i] = fmt.Sprint(rapid.SampledFrom([]int{0, 1, 90, minutesPerDay, 3 * minutesPerDay}).Draw(t, name))
 				case "at":
 					hours := rapid.Int64Range(0, 1e6).Draw(t, name)
-					cells[i] = time.UnixMilli(hours*3600_000 + rapid.SampledFrom([]int64{0, 0, 123}).Draw(t, "ms")).UTC().Format(instantForm)
+					cells[i] = time.UnixMilli(hours*3600_000 + rapid.SampledFrom([]int64{0, 0, 123}).Draw(t, "ms")).UTC().Format(instantLayout)
 				case "nickname", "role", "url", "more emails", "more phones", "more addresses", "birthday in words", "further times", "location", "attendee":
 				default:
 					cells[i] = text.Draw(t, name)
@@ -93,7 +93,7 @@ func TestWriter_RoundTrip(t *testing.T) {
 			}
 			for l := range strings.SplitSeq(b.String(), "\r\n") {
 				if len(l) > foldAt || strings.ContainsAny(l, "\r\n") {
-					t.Fatalf("a line that is too long or ends wrongly: %q", l)
+					t.Fatalf("line is too long or has a bad line ending: %q", l)
 				}
 			}
 			r := NewReader(&b, table, Options{Zone: oslo})
@@ -111,14 +111,14 @@ func TestWriter_RoundTrip(t *testing.T) {
 func TestWriter_Formats(t *testing.T) {
 	got := write(t, Activities, "", nil, nil)
 	if got != "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nPRODID:-//Tradepost//Tradepost//EN\r\nEND:VCALENDAR\r\n" {
-		t.Errorf("no activity: %s", got)
+		t.Errorf("empty calendar: unexpected output %s", got)
 	}
 	if got := write(t, Contacts, "3.0", nil, [][]string{{"a", "", "Ann", "", "Berg"}}); got != "BEGIN:VCARD\r\nVERSION:3.0\r\nUID:a\r\nFN:Ann Berg\r\nN:Berg;Ann;;;\r\nEND:VCARD\r\n" {
-		t.Errorf("a person: %s", got)
+		t.Errorf("contact card: unexpected output %s", got)
 	}
 }
 
-// No bytes make a reader panic, loop or go back, and what it read it reads again.
+// No input makes the reader panic, loop or move backward, and parsed rows survive a round trip.
 func FuzzReader(f *testing.F) {
 	for _, s := range []string{
 		card("N:Berg;Ann", "TEL;CELL:1", "ADR:;;a;b"), card("N;QUOTED-PRINTABLE;CHARSET=UTF-8:=C3=", "=B8;\\;;", "BDAY:--01"), card("PHOTO;ENCODING=b:AAAA", "AAAA", "", "ORG:a;b"),
@@ -133,7 +133,7 @@ func FuzzReader(f *testing.F) {
 			r := NewReader(bytes.NewReader(b), table, Options{})
 			var line int
 			var end int64
-			var good [][]string
+			var validRows [][]string
 			for {
 				it, err := r.Next()
 				if errors.Is(err, io.EOF) {
@@ -143,15 +143,15 @@ func FuzzReader(f *testing.F) {
 					t.Fatal(err)
 				}
 				if it.Line <= line && it.Line > 0 && it.End < end || it.End > int64(len(b)) {
-					t.Fatalf("line %d, end %d after line %d, end %d", it.Line, it.End, line, end)
+					t.Fatalf("invalid item position: line %d, end %d after line %d, end %d", it.Line, it.End, line, end)
 				}
 				if line, end = it.Line, it.End; it.Err == nil && it.Cells != nil {
-					good = append(good, it.Cells)
+					validRows = append(validRows, it.Cells)
 				}
 			}
-			once := rows(t, table, nil, write(t, table, "4.0", nil, good))
-			if twice := rows(t, table, nil, write(t, table, "4.0", nil, once)); !cmp.Equal(once, twice) {
-				t.Errorf("%s: a second export differs: %s", table, cmp.Diff(once, twice))
+			firstExport := readRows(t, table, nil, write(t, table, "4.0", nil, validRows))
+			if secondExport := readRows(t, table, nil, write(t, table, "4.0", nil, firstExport)); !cmp.Equal(firstExport, secondExport) {
+				t.Errorf("%s: a second export differs: %s", table, cmp.Diff(firstExport, secondExport))
 			}
 		}
 	})

@@ -10,36 +10,35 @@ import (
 // Zones are the time zones of a file by their TZID.
 type Zones map[string]*zone
 
-// maxZones bounds what a file may define.
+// maxZones limits the number of time zones that a file may define.
 const maxZones = 1000
 
-// A zone is one that everybody knows, or the rules that a file gives.
+// A zone is an IANA time zone, or one defined by rules in the file.
 type zone struct {
-	loc   *time.Location // nil: see rules
+	loc   *time.Location // nil if rules defines the zone
 	rules []observance
 }
 
-// An observance is an offset from UTC and when it begins to hold. Its times are
-// what the clocks of the zone show, as if they were in UTC.
+// An observance is a UTC offset and the times at which it takes effect. Times are local wall-clock times,
+// stored as if they were UTC.
 type observance struct {
-	from, to time.Duration // offsets before and after
-	start    time.Time
-	dates    []time.Time // further onsets
-	yearly   bool
-	until    time.Time // of the last yearly onset; zero: for ever
-	month    time.Month
-	weekday  time.Weekday
-	week     int // of the month, from its end if negative; 0: no matter
-	firstDay int // the weekday on or after this day of the month; 0: no matter
+	offsetBefore, offsetAfter time.Duration // UTC offsets before and after the observance takes effect
+	start                     time.Time
+	dates                     []time.Time // additional times at which the offset takes effect (RDATE)
+	yearly                    bool
+	until                     time.Time // the last yearly onset; zero means no end
+	month                     time.Month
+	weekday                   time.Weekday
+	week                      int // week of the month, from the end if negative; 0 if unspecified
+	firstDay                  int // use the first weekday on or after this day of the month; 0 if unspecified
 }
 
-// find returns the zone that a TZID means, or nil. Names of the IANA database win
-// over what the file says of them, also behind the prefix of a program, as in
-// /mozilla.org/20070129_1/America/New_York.
+// find returns the zone for a TZID, or nil. IANA names override the file's definitions, even after a
+// vendor prefix, as in /mozilla.org/20070129_1/America/New_York.
 func (z Zones) find(id string) *zone {
 	id = strings.Trim(strings.TrimSpace(id), `"`)
-	if known := z[id]; known != nil && known.loc != nil {
-		return known
+	if existing := z[id]; existing != nil && existing.loc != nil {
+		return existing
 	}
 	for name := strings.TrimPrefix(id, "/"); name != "" && name != "Local"; {
 		if loc, err := time.LoadLocation(name); err == nil {
@@ -57,14 +56,14 @@ func (z Zones) find(id string) *zone {
 	return z[id]
 }
 
-// add takes a VTIMEZONE. One that says nothing usable is as good as none.
+// add registers a VTIMEZONE. One without usable rules is ignored.
 func (z Zones) add(c *component) {
 	id := strings.Trim(c.text("TZID"), `"`)
-	if _, known := z[id]; known || id == "" || len(z) >= maxZones {
+	if _, existing := z[id]; existing || id == "" || len(z) >= maxZones {
 		return
 	}
 	var rules []observance
-	for _, part := range c.parts {
+	for _, part := range c.children {
 		if o, ok := newObservance(part); ok {
 			rules = append(rules, o)
 		}
@@ -77,24 +76,24 @@ func (z Zones) add(c *component) {
 func newObservance(c *component) (observance, bool) {
 	var o observance
 	var ok, ok2, ok3 bool
-	o.from, ok = offset(c.text("TZOFFSETFROM"))
-	o.to, ok2 = offset(c.text("TZOFFSETTO"))
-	o.start, _, ok3 = clockTime(c.text("DTSTART"))
-	for _, p := range c.all("RDATE") {
+	o.offsetBefore, ok = parseOffset(c.text("TZOFFSETFROM"))
+	o.offsetAfter, ok2 = parseOffset(c.text("TZOFFSETTO"))
+	o.start, _, ok3 = parseWallClock(c.text("DTSTART"))
+	for _, p := range c.properties("RDATE") {
 		for s := range strings.SplitSeq(p.value, ",") {
-			if t, _, ok := clockTime(s); ok && len(o.dates) < 1000 {
+			if t, _, ok := parseWallClock(s); ok && len(o.dates) < 1000 {
 				o.dates = append(o.dates, t)
 			}
 		}
 	}
 	if rule := c.text("RRULE"); rule != "" {
-		o.recur(strings.ToUpper(rule))
+		o.parseRecurrence(strings.ToUpper(rule))
 	}
 	return o, (ok || ok2) && ok2 && ok3
 }
 
-// recur reads a yearly rule such as FREQ=YEARLY;BYMONTH=3;BYDAY=-1SU.
-func (o *observance) recur(rule string) {
+// parseRecurrence reads a yearly rule such as FREQ=YEARLY;BYMONTH=3;BYDAY=-1SU.
+func (o *observance) parseRecurrence(rule string) {
 	o.yearly, o.month, o.weekday = true, o.start.Month(), o.start.Weekday()
 	for part := range strings.SplitSeq(rule, ";") {
 		key, value, _ := strings.Cut(part, "=")
@@ -117,7 +116,7 @@ func (o *observance) recur(rule string) {
 				o.firstDay = n
 			}
 		case "UNTIL":
-			o.until, _, _ = clockTime(value)
+			o.until, _, _ = parseWallClock(value)
 		}
 	}
 }
@@ -130,25 +129,26 @@ func (o *observance) onset(year int) time.Time {
 	}
 	if o.week < 0 {
 		last := time.Date(year, o.month+1, 0, 0, 0, 0, 0, time.UTC)
-		back := int(last.Weekday()-o.weekday+7) % 7
-		return last.AddDate(0, 0, -back+7*(o.week+1)).Add(clock)
+		daysBack := int(last.Weekday()-o.weekday+7) % 7
+		return last.AddDate(0, 0, -daysBack+7*(o.week+1)).Add(clock)
 	}
 	first := time.Date(year, o.month, max(o.firstDay, 1), 0, 0, 0, 0, time.UTC)
-	ahead := int(o.weekday-first.Weekday()+7) % 7
-	return first.AddDate(0, 0, ahead+7*max(o.week-1, 0)).Add(clock)
+	daysAhead := int(o.weekday-first.Weekday()+7) % 7
+	return first.AddDate(0, 0, daysAhead+7*max(o.week-1, 0)).Add(clock)
 }
 
-// last returns the last onset that is not after t, zero if there is none.
-func (o *observance) last(t time.Time) time.Time {
+// lastOnset returns the latest time at or before t at which the observance took effect, or the zero time
+// if there is none.
+func (o *observance) lastOnset(t time.Time) time.Time {
 	var best time.Time
-	take := func(onset time.Time) {
+	consider := func(onset time.Time) {
 		if !onset.After(t) && onset.After(best) {
 			best = onset
 		}
 	}
-	take(o.start)
+	consider(o.start)
 	for _, d := range o.dates {
-		take(d)
+		consider(d)
 	}
 	if !o.yearly {
 		return best
@@ -158,36 +158,36 @@ func (o *observance) last(t time.Time) time.Time {
 		year = min(year, o.until.Year())
 	}
 	for _, y := range []int{year, year - 1} {
-		if on := o.onset(y); on.After(o.start) && (o.until.IsZero() || !on.After(o.until.Add(24*time.Hour))) {
-			take(on)
+		if onset := o.onset(y); onset.After(o.start) && (o.until.IsZero() || !onset.After(o.until.Add(24*time.Hour))) {
+			consider(onset)
 		}
 	}
 	return best
 }
 
-// instant returns when the clocks of the zone show t.
+// instant converts the wall-clock time t in the zone to an instant.
 func (z *zone) instant(t time.Time) time.Time {
 	if z.loc != nil {
 		return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, z.loc)
 	}
 	best, first := -1, 0
-	var since time.Time
+	var latestOnset time.Time
 	for i := range z.rules {
-		if on := z.rules[i].last(t); on.After(since) {
-			best, since = i, on
+		if onset := z.rules[i].lastOnset(t); onset.After(latestOnset) {
+			best, latestOnset = i, onset
 		}
 		if z.rules[i].start.Before(z.rules[first].start) {
 			first = i
 		}
 	}
 	if best < 0 {
-		return t.Add(-z.rules[first].from)
+		return t.Add(-z.rules[first].offsetBefore)
 	}
-	return t.Add(-z.rules[best].to)
+	return t.Add(-z.rules[best].offsetAfter)
 }
 
-// offset reads +0200 or -023000.
-func offset(s string) (time.Duration, bool) {
+// parseOffset parses a UTC offset such as +0200 or -023000.
+func parseOffset(s string) (time.Duration, bool) {
 	if len(s) < 5 || s[0] != '+' && s[0] != '-' {
 		return 0, false
 	}
@@ -205,25 +205,24 @@ func offset(s string) (time.Duration, bool) {
 	return d, d.Abs() < 24*time.Hour
 }
 
-var clockForms = []string{"20060102T150405", "20060102T150405Z", "20060102T1504", "20060102T1504Z", "2006-01-02T15:04:05", "2006-01-02T15:04:05Z"}
+var clockLayouts = []string{"20060102T150405", "20060102T150405Z", "20060102T1504", "20060102T1504Z", "2006-01-02T15:04:05", "2006-01-02T15:04:05Z"}
 
-// clockTime reads a date or a time of iCalendar as what a clock shows; utc
-// reports a Z behind it.
-func clockTime(s string) (t time.Time, utc, ok bool) {
+// parseWallClock parses an iCalendar date or time as a wall-clock time. utc reports whether it ends in Z.
+func parseWallClock(s string) (t time.Time, utc, ok bool) {
 	s = strings.ToUpper(strings.TrimSpace(s))
-	for _, form := range clockForms {
-		if t, err := time.Parse(form, s); err == nil {
+	for _, layout := range clockLayouts {
+		if t, err := time.Parse(layout, s); err == nil {
 			return t, strings.HasSuffix(s, "Z"), true
 		}
 	}
-	t, ok = calendarDate(s)
+	t, ok = parseDate(s)
 	return t, false, ok
 }
 
-// calendarDate reads 20261121 and 2026-11-21.
-func calendarDate(s string) (time.Time, bool) {
-	for _, form := range []string{"20060102", "2006-01-02"} {
-		if t, err := time.Parse(form, s); err == nil {
+// parseDate parses a date such as 20261121 or 2026-11-21.
+func parseDate(s string) (time.Time, bool) {
+	for _, layout := range []string{"20060102", "2006-01-02"} {
+		if t, err := time.Parse(layout, s); err == nil {
 			return t, true
 		}
 	}

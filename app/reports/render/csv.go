@@ -10,9 +10,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// CSV writes the sheets with exact numbers, an empty line between them. The foot is the last line.
+// CSV writes the sheets with unformatted numbers, separated by empty lines. The footer is the last line.
 func (f *File) CSV(w io.Writer) error {
-	if _, err := io.WriteString(w, "\ufeff"); err != nil { // or Excel reads no accents
+	if _, err := io.WriteString(w, "\ufeff"); err != nil { // Excel needs the BOM to detect UTF-8
 		return err
 	}
 	var lines [][]string
@@ -20,26 +20,26 @@ func (f *File) CSV(w io.Writer) error {
 		if i > 0 {
 			lines = append(lines, nil)
 		}
-		lines = append(lines, s.lines()...)
+		lines = append(lines, s.csvRows()...)
 	}
-	return csv.NewWriter(w).WriteAll(append(lines, []string{f.Foot}))
+	return csv.NewWriter(w).WriteAll(append(lines, []string{f.Footer}))
 }
 
-// lines are those of the sheet that are not empty. No text in them is taken for a formula.
-func (s *Sheet) lines() (lines [][]string) {
-	var heads []Cell
-	for _, text := range s.Heads {
-		heads = append(heads, Cell{Text: text})
+// csvRows returns the sheet's non-empty CSV rows. Text is escaped to prevent formula injection.
+func (s *Sheet) csvRows() (lines [][]string) {
+	var headers []Cell
+	for _, text := range s.Headers {
+		headers = append(headers, Cell{Text: text})
 	}
 	for _, text := range []string{s.Title, s.Note} {
 		if text != "" {
-			lines = append(lines, []string{importer.Guard(text, crm.Text)})
+			lines = append(lines, []string{importer.EscapeFormula(text, crm.Text)})
 		}
 	}
-	for _, row := range slices.Concat([][]Cell{heads}, s.Rows, [][]Cell{s.Totals}) {
+	for _, row := range slices.Concat([][]Cell{headers}, s.Rows, [][]Cell{s.Totals}) {
 		var line []string
 		for _, c := range row {
-			line = append(line, cmp.Or(c.Exact, importer.Guard(c.Text, crm.Text)))
+			line = append(line, cmp.Or(c.Exact, importer.EscapeFormula(c.Text, crm.Text)))
 		}
 		if line != nil {
 			lines = append(lines, line)

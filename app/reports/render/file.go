@@ -1,5 +1,4 @@
-// Package render writes what reports give into files for people: CSV for spreadsheets, PDF for paper.
-// Its texts are those of the browser app.
+// Package render writes report results as CSV or PDF files. It uses the web app's translations.
 package render
 
 import (
@@ -9,18 +8,19 @@ import (
 	"github.com/tradepost-crm/tradepost/web"
 )
 
-// A File is one report, or those of a dashboard.
+// A File holds one report, or all reports of a dashboard.
 type File struct {
 	Title  string
-	Foot   string // of which state of the records it is
+	Footer string // time and revision of the data
 	Sheets []*Sheet
 }
 
-// Foot says of which state of the records a file is. The time is in the zone of the reader; zero: not known.
-func Foot(rev crm.Rev, asOf time.Time, texts *web.Texts) string {
-	when := "–"
+// Footer returns the footer text with the time and revision of the data. asOf is in the user's time zone,
+// or zero if unknown.
+func Footer(rev crm.Rev, asOf time.Time, texts *web.Texts) string {
+	timestamp := "–"
 	if !asOf.IsZero() {
-		when = asOf.Format("2006-01-02 15:04:05 MST")
+		timestamp = asOf.Format("2006-01-02 15:04:05 MST")
 	}
-	return texts.Say("As of {time}, revision {rev}, with what was saved here since", "time", when, "rev", crm.IntegerValue(int64(rev)).String())
+	return texts.Say("As of {time} (revision {rev}), plus later local changes", "time", timestamp, "rev", crm.IntegerValue(int64(rev)).String())
 }

@@ -13,79 +13,80 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// In millimetres and points.
+// The margin and line height are in millimeters, and the font size is in points.
 const (
-	margin = 14.0
-	line   = 6.0
-	size   = 9.0
+	margin     = 14.0
+	lineHeight = 6.0
+	fontSize   = 9.0
 )
 
-// PDF writes the sheets on pages of A4, across if one has many columns. Its font has Latin, Greek and Cyrillic letters.
+// PDF writes the sheets on A4 pages, in landscape if any sheet has more than five columns. The font covers
+// Latin, Greek and Cyrillic.
 func (f *File) PDF(w io.Writer) error {
-	turned := "P"
-	if slices.ContainsFunc(f.Sheets, func(s *Sheet) bool { return len(s.Heads) > 5 }) {
-		turned = "L"
+	orientation := "P"
+	if slices.ContainsFunc(f.Sheets, func(s *Sheet) bool { return len(s.Headers) > 5 }) {
+		orientation = "L"
 	}
-	doc := fpdf.New(turned, "mm", "A4", "")
+	doc := fpdf.New(orientation, "mm", "A4", "")
 	doc.AddUTF8FontFromBytes("go", "", goregular.TTF)
 	doc.AddUTF8FontFromBytes("go", "B", gobold.TTF)
-	doc.SetTitle(drawn(f.Title), true)
+	doc.SetTitle(replaceUnsupportedRunes(f.Title), true)
 	doc.SetMargins(margin, margin, margin)
-	doc.SetAutoPageBreak(true, margin+line)
+	doc.SetAutoPageBreak(true, margin+lineHeight)
 	doc.SetFooterFunc(func() {
 		doc.SetY(-margin)
-		doc.SetFont("go", "", size-1)
+		doc.SetFont("go", "", fontSize-1)
 		doc.SetTextColor(90, 90, 90)
-		doc.CellFormat(0, line, fmt.Sprintf("%s · %d", drawn(f.Foot), doc.PageNo()), "", 0, "L", false, 0, "")
+		doc.CellFormat(0, lineHeight, fmt.Sprintf("%s · %d", replaceUnsupportedRunes(f.Footer), doc.PageNo()), "", 0, "L", false, 0, "")
 		doc.SetTextColor(0, 0, 0)
 	})
 	doc.AddPage()
-	paragraph(doc, f.Title, "B", 15)
+	drawParagraph(doc, f.Title, "B", 15)
 	for _, s := range f.Sheets {
-		doc.Ln(line / 2)
-		if _, page := doc.GetPageSize(); doc.GetY()+5*line > page-margin { // no title without its first row
+		doc.Ln(lineHeight / 2)
+		if _, page := doc.GetPageSize(); doc.GetY()+5*lineHeight > page-margin { // keep a title on the same page as its first row
 			doc.AddPage()
 		}
-		paragraph(doc, s.Title, "B", 11)
-		paragraph(doc, s.Note, "", size)
-		if s.Heads != nil {
-			s.table(doc)
+		drawParagraph(doc, s.Title, "B", 11)
+		drawParagraph(doc, s.Note, "", fontSize)
+		if s.Headers != nil {
+			s.drawTable(doc)
 		}
 	}
 	return doc.Output(w)
 }
 
-func paragraph(doc *fpdf.Fpdf, text, style string, points float64) {
+func drawParagraph(doc *fpdf.Fpdf, text, style string, points float64) {
 	if text != "" {
 		doc.SetFont("go", style, points)
-		doc.MultiCell(0, 0.6*points, drawn(text), "", "L", false)
+		doc.MultiCell(0, 0.6*points, replaceUnsupportedRunes(text), "", "L", false)
 	}
 }
 
-// table draws the rows, with the heads again on each page.
-func (s *Sheet) table(doc *fpdf.Fpdf) {
-	widths := s.widths(doc)
-	put := func(texts []string, style, border string) {
-		doc.SetFont("go", style, size)
+// drawTable draws the rows and repeats the header on each page.
+func (s *Sheet) drawTable(doc *fpdf.Fpdf) {
+	widths := s.columnWidths(doc)
+	drawRow := func(texts []string, style, border string) {
+		doc.SetFont("go", style, fontSize)
 		for i, text := range texts {
-			text = drawn(text)
+			text = replaceUnsupportedRunes(text)
 			align := "L"
 			if s.Kinds[i] == crm.Integer || s.Kinds[i] == crm.Decimal {
 				align = "R"
 			}
-			doc.CellFormat(widths[i], line, fit(doc, text, widths[i]-2), border, 0, align, false, 0, "")
+			doc.CellFormat(widths[i], lineHeight, truncateToWidth(doc, text, widths[i]-2), border, 0, align, false, 0, "")
 		}
 		doc.Ln(-1)
 	}
-	heads := func() { put(s.Heads, "B", "B") }
-	heads()
-	doc.SetHeaderFunc(heads)
+	drawHeaders := func() { drawRow(s.Headers, "B", "B") }
+	drawHeaders()
+	doc.SetHeaderFunc(drawHeaders)
 	defer doc.SetHeaderFunc(nil)
 	for _, row := range s.Rows {
-		put(texts(row), "", "")
+		drawRow(texts(row), "", "")
 	}
 	if s.Totals != nil {
-		put(texts(s.Totals), "B", "T")
+		drawRow(texts(s.Totals), "B", "T")
 	}
 }
 
@@ -96,30 +97,32 @@ func texts(row []Cell) (out []string) {
 	return out
 }
 
-// widths shares the page by what the columns need.
-func (s *Sheet) widths(doc *fpdf.Fpdf) []float64 {
-	doc.SetFont("go", "B", size)
+// columnWidths divides the page width among the columns in proportion to their widest text. Only the
+// header, the first 200 rows and the totals are measured.
+func (s *Sheet) columnWidths(doc *fpdf.Fpdf) []float64 {
+	doc.SetFont("go", "B", fontSize)
 	page, _ := doc.GetPageSize()
-	room, all := page-2*margin, 0.0
-	out := make([]float64, len(s.Heads))
-	for i, head := range s.Heads {
-		out[i] = doc.GetStringWidth(drawn(head))
+	available, total := page-2*margin, 0.0
+	out := make([]float64, len(s.Headers))
+	for i, header := range s.Headers {
+		out[i] = doc.GetStringWidth(replaceUnsupportedRunes(header))
 		for _, row := range append(s.Rows[:min(len(s.Rows), 200):min(len(s.Rows), 200)], s.Totals) {
 			if row != nil {
-				out[i] = max(out[i], doc.GetStringWidth(drawn(row[i].Text)))
+				out[i] = max(out[i], doc.GetStringWidth(replaceUnsupportedRunes(row[i].Text)))
 			}
 		}
-		out[i] = min(out[i]+5, room/2)
-		all += out[i]
+		out[i] = min(out[i]+5, available/2)
+		total += out[i]
 	}
 	for i := range out {
-		out[i] *= min(room/all, 1.6)
+		out[i] *= min(available/total, 1.6)
 	}
 	return out
 }
 
-// drawn puts a box instead of each letter for which fpdf has no room, as an emoji: it panics at them.
-func drawn(text string) string {
+// replaceUnsupportedRunes replaces each character above U+FFFF, such as an emoji, with a box, because fpdf
+// panics on them.
+func replaceUnsupportedRunes(text string) string {
 	return strings.Map(func(c rune) rune {
 		if c > 0xffff {
 			return '□'
@@ -128,14 +131,14 @@ func drawn(text string) string {
 	}, text)
 }
 
-// fit shortens a text to a width.
-func fit(doc *fpdf.Fpdf, text string, width float64) string {
+// truncateToWidth truncates text to a width, with an ellipsis.
+func truncateToWidth(doc *fpdf.Fpdf, text string, width float64) string {
 	if doc.GetStringWidth(text) <= width {
 		return text
 	}
-	room := width - doc.GetStringWidth("…")
+	available := width - doc.GetStringWidth("…")
 	for i, c := range text {
-		if room -= doc.GetStringWidth(string(c)); room < 0 {
+		if available -= doc.GetStringWidth(string(c)); available < 0 {
 			return text[:i] + "…"
 		}
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/web"
 )
 
-func sheet(t *testing.T, language string) *Sheet {
+func newTestSheet(t *testing.T, language string) *Sheet {
 	t.Helper()
 	schema, err := crm.NewSchema(1, catalog.Entities()...)
 	if err != nil {
@@ -33,50 +33,50 @@ func sheet(t *testing.T, language string) *Sheet {
 	}
 	result.Rows = [][]crm.Value{row("=Häusler, Łódź", 1200, 123456789), row("Žilina", 1, -50)}
 	result.Totals = []crm.Value{{}, {}, {}, crm.IntegerValue(1201), crm.DecimalValue(123456739, 2, "EUR")}
-	return New("", def, result, web.In(language), func(*crm.Field, crm.RecordID) string { return "" })
+	return New("", def, result, web.AppTexts(language), func(*crm.Field, crm.RecordID) string { return "" })
 }
 
-func file(sheets ...*Sheet) *File {
-	return &File{Title: "Sales & more", Foot: Foot(42, time.Date(2026, 12, 1, 9, 30, 0, 0, time.UTC), web.In("en")), Sheets: sheets}
+func newTestFile(sheets ...*Sheet) *File {
+	return &File{Title: "Sales & more", Footer: Footer(42, time.Date(2026, 12, 1, 9, 30, 0, 0, time.UTC), web.AppTexts("en")), Sheets: sheets}
 }
 
 func TestSheet_CSV(t *testing.T) {
 	var b strings.Builder
-	if err := file(sheet(t, "en")).CSV(&b); err != nil {
+	if err := newTestFile(newTestSheet(t, "en")).CSV(&b); err != nil {
 		t.Fatal(err)
 	}
-	want := "\ufeffAccount: Name,Close date,Currency,Number,Amount\n\"'=Häusler, Łódź\",2026-12,EUR,1200,1234567.89\nŽilina,2026-12,EUR,1,-0.50\nTotal,,,1201,1234567.39\n" +
-		"\"As of 2026-12-01 09:30:00 UTC, revision 42, with what was saved here since\"\n"
+	want := "\ufeffAccount: Name,Close date,Currency,Count,Amount\n\"'=Häusler, Łódź\",2026-12,EUR,1200,1234567.89\nŽilina,2026-12,EUR,1,-0.50\nTotal,,,1201,1234567.39\n" +
+		"\"As of 2026-12-01 09:30:00 UTC (revision 42), plus later local changes\"\n"
 	if b.String() != want {
-		t.Errorf("the file is\n%s\nwant\n%s", b.String(), want)
+		t.Errorf("got\n%s\nwant\n%s", b.String(), want)
 	}
 }
 
-func TestSheet_SaysWhatIsLeftOut(t *testing.T) {
+func TestSheet_NotesOmittedRows(t *testing.T) {
 	result := &report.Result{Omitted: 7, Unrated: []report.Unrated{{Records: 1}, {Records: 2}}}
-	got := New("", &report.Report{}, result, web.In("es"), nil).Note
-	if want := "Filas adicionales que solo cuentan en el total: 7. Registros omitidos porque no hay tipo de cambio: 3."; got != want {
-		t.Errorf("the note is %q, want %q", got, want)
+	got := New("", &report.Report{}, result, web.AppTexts("es"), nil).Note
+	if want := "Filas adicionales incluidas solo en el total: 7. Registros excluidos por falta de tipo de cambio: 3."; got != want {
+		t.Errorf("Note = %q, want %q", got, want)
 	}
 }
 
 func TestSheet_InFrench(t *testing.T) {
-	s := sheet(t, "fr-CA")
-	if s.Heads[4] != "Montant" || s.Rows[0][4].Text != "1\u00a0234\u00a0567,89" || s.Rows[1][4].Text != "-0,50" {
-		t.Errorf("in French it is %q %q", s.Heads, s.Rows)
+	s := newTestSheet(t, "fr-CA")
+	if s.Headers[4] != "Montant" || s.Rows[0][4].Text != "1\u00a0234\u00a0567,89" || s.Rows[1][4].Text != "-0,50" {
+		t.Errorf("got headers %q and rows %q, want French labels and number format", s.Headers, s.Rows)
 	}
 }
 
 func TestSheet_PDF(t *testing.T) {
-	s := sheet(t, "sk")
+	s := newTestSheet(t, "sk")
 	for len(s.Rows) < 2000 {
 		s.Rows = append(s.Rows, s.Rows[1])
 	}
 	var b bytes.Buffer
-	if err := file(s).PDF(&b); err != nil {
+	if err := newTestFile(s).PDF(&b); err != nil {
 		t.Fatal(err)
 	}
 	if pages := bytes.Count(b.Bytes(), []byte("/Type /Page\n")); !bytes.HasPrefix(b.Bytes(), []byte("%PDF-")) || pages < 40 {
-		t.Errorf("%d bytes with %d pages", b.Len(), pages)
+		t.Errorf("got %d bytes and %d pages, want a PDF with at least 40 pages", b.Len(), pages)
 	}
 }

@@ -12,36 +12,37 @@ import (
 )
 
 // completionTimeout limits how long shell completion waits for the node.
-const completionTime = 500 * time.Millisecond
+const completionTimeout = 500 * time.Millisecond
 
-type completer = func(cmd *cobra.Command, args []string, part string) ([]string, cobra.ShellCompDirective)
+type completer = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective)
 
-// CompleteFromNode returns a completion function that gets its candidates from the node. If the node is
-// unreachable, it offers nothing and reports no error.
-func (c *Env) Live(words func(ctx context.Context, api *client.Client, args []string) []string) completer {
-	return func(cmd *cobra.Command, args []string, part string) ([]string, cobra.ShellCompDirective) {
-		if c.settle(cmd) != nil {
+// CompleteFromNode returns a shell completion function that calls candidates with a client for the
+// selected node. If the node is unreachable, it offers nothing and reports no error.
+func (c *Env) CompleteFromNode(candidates func(ctx context.Context, api *client.Client, args []string) []string) completer {
+	return func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if c.resolveGlobals(cmd) != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
 		api, err := c.Client()
 		if err != nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		api.HTTP.Timeout = completionTime
-		ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
+		api.HTTP.Timeout = completionTimeout
+		ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 		defer cancel()
 		var out []string
-		for _, w := range words(ctx, api, args) {
-			if strings.HasPrefix(w, part) {
+		for _, w := range candidates(ctx, api, args) {
+			if strings.HasPrefix(w, prefix) {
 				out = append(out, w)
 			}
 		}
-		return out, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace&directive(out)
+		return out, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace&noSpaceDirective(out)
 	}
 }
 
-// noSpaceDirective suppresses the trailing space if every candidate ends in "=", such as name=.
-func directive(words []string) cobra.ShellCompDirective {
+// noSpaceDirective returns the directive that suppresses the trailing space if every candidate ends in
+// "=", such as name=. Otherwise it returns 0.
+func noSpaceDirective(words []string) cobra.ShellCompDirective {
 	for _, w := range words {
 		if !strings.HasSuffix(w, "=") {
 			return 0
@@ -50,58 +51,59 @@ func directive(words []string) cobra.ShellCompDirective {
 	return cobra.ShellCompDirectiveNoSpace
 }
 
-// EntityNames completes the first argument with entity names.
-func EntityNames(ctx context.Context, api *client.Client, args []string) []string {
+// CompleteEntityNames completes the first argument with entity names.
+func CompleteEntityNames(ctx context.Context, api *client.Client, args []string) []string {
 	schema, err := api.Schema(ctx)
 	if err != nil || len(args) > 0 {
 		return nil
 	}
-	return schema.Names()
+	return schema.EntityNames()
 }
 
-// EntityFields completes an entity name and then one of its writable fields.
-func EntityFields(ctx context.Context, api *client.Client, args []string) []string {
+// CompleteEntityThenField completes an entity name and then one of its writable fields.
+func CompleteEntityThenField(ctx context.Context, api *client.Client, args []string) []string {
 	switch len(args) {
 	case 0:
-		return EntityNames(ctx, api, args)
+		return CompleteEntityNames(ctx, api, args)
 	case 1:
-		return writable(ctx, api, args[0])
+		return writableFields(ctx, api, args[0])
 	}
 	return nil
 }
 
-// FieldArguments completes an entity name, skips the next skip arguments, and then completes "field=".
-func FieldArguments(skip int) func(ctx context.Context, api *client.Client, args []string) []string {
+// CompleteFieldAssignments returns a function that completes the first argument with an entity name,
+// offers nothing for the next skip arguments, and completes the rest with "field=".
+func CompleteFieldAssignments(skip int) func(ctx context.Context, api *client.Client, args []string) []string {
 	return func(ctx context.Context, api *client.Client, args []string) []string {
 		if len(args) == 0 {
-			return EntityNames(ctx, api, args)
+			return CompleteEntityNames(ctx, api, args)
 		}
 		if len(args) < 1+skip {
 			return nil
 		}
 		var out []string
-		for _, name := range writable(ctx, api, args[0]) {
+		for _, name := range writableFields(ctx, api, args[0]) {
 			out = append(out, name+"=")
 		}
 		return out
 	}
 }
 
-// FieldList completes the fields of the entity that the first argument names.
-func FieldList(ctx context.Context, api *client.Client, args []string) []string {
+// CompleteFieldNames completes with the writable fields of the entity that the first argument names.
+func CompleteFieldNames(ctx context.Context, api *client.Client, args []string) []string {
 	if len(args) == 0 {
 		return nil
 	}
-	return writable(ctx, api, args[0])
+	return writableFields(ctx, api, args[0])
 }
 
-func writable(ctx context.Context, api *client.Client, entity string) []string {
+func writableFields(ctx context.Context, api *client.Client, entity string) []string {
 	schema, err := api.Schema(ctx)
 	if err != nil || schema.Entity(entity) == nil {
 		return nil
 	}
 	var out []string
-	for _, f := range schema.Entity(entity).Shown() {
+	for _, f := range schema.Entity(entity).ActiveFields() {
 		if !f.ReadOnly && f.ID >= crm.FirstField {
 			out = append(out, f.Name)
 		}
@@ -109,10 +111,11 @@ func writable(ctx context.Context, api *client.Client, entity string) []string {
 	return out
 }
 
-// FieldValues completes with the values of a field in the first 200 records of a system entity.
-func Named(entity, field string) func(ctx context.Context, api *client.Client, args []string) []string {
+// CompleteFieldValues returns a function that completes with the values of a field in the first 200
+// records of a system entity.
+func CompleteFieldValues(entity, field string) func(ctx context.Context, api *client.Client, args []string) []string {
 	return func(ctx context.Context, api *client.Client, _ []string) []string {
-		page, _, err := api.Page(ctx, entity, client.Query{Limit: 200, Asked: client.Asked{Fields: []string{field}}})
+		page, _, err := api.Page(ctx, entity, client.Query{Limit: 200, ReadOptions: client.ReadOptions{Fields: []string{field}}})
 		if err != nil {
 			return nil
 		}
@@ -124,17 +127,18 @@ func Named(entity, field string) func(ctx context.Context, api *client.Client, a
 	}
 }
 
-// GrantNames completes a site name and then territory codes.
-func GrantNames(ctx context.Context, api *client.Client, args []string) []string {
+// CompleteSiteThenTerritories completes a site name and then territory codes.
+func CompleteSiteThenTerritories(ctx context.Context, api *client.Client, args []string) []string {
 	if len(args) == 0 {
-		return Named("site", "name")(ctx, api, args)
+		return CompleteFieldValues("site", "name")(ctx, api, args)
 	}
-	return Named("territory", "code")(ctx, api, args)
+	return CompleteFieldValues("territory", "code")(ctx, api, args)
 }
 
-// CompleteFlag completes the values of a flag with words from the node. It panics if there is no such flag.
-func (c *Env) CompleteFlag(cmd *cobra.Command, flag string, words func(ctx context.Context, api *client.Client, args []string) []string) {
-	if err := cmd.RegisterFlagCompletionFunc(flag, c.Live(words)); err != nil {
+// CompleteFlagFromNode sets up shell completion for the values of a flag, as [Env.CompleteFromNode] does
+// for arguments. It panics if there is no such flag.
+func (c *Env) CompleteFlagFromNode(cmd *cobra.Command, flag string, words func(ctx context.Context, api *client.Client, args []string) []string) {
+	if err := cmd.RegisterFlagCompletionFunc(flag, c.CompleteFromNode(words)); err != nil {
 		panic(err) // the flag does not exist
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/contexts"
 )
 
-// ContextCommand returns "tradepost context".
+// ContextCommand returns the "tradepost context" command and its subcommands.
 func ContextCommand(c *Env) *cobra.Command {
-	return Grouped(&cobra.Command{
+	return CommandGroup(&cobra.Command{
 		Use: "context", Short: "Manage saved connections to nodes",
 		Long: `Save connections to nodes and switch between them. A context is a name for an address
 and a token file. Commands use the current context unless a flag or an environment
@@ -28,7 +28,7 @@ type contextRow struct {
 }
 
 func contextList(c *Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List the saved contexts", Args: Want(),
+	return &cobra.Command{Use: "list", Short: "List the saved contexts", Args: WantArgs(),
 		Example: `  tradepost context list`,
 		RunE: func(*cobra.Command, []string) error {
 			f, err := contexts.Load(c.ContextsFile())
@@ -36,19 +36,19 @@ func contextList(c *Env) *cobra.Command {
 				return err
 			}
 			var rows []contextRow
-			g := Columns("current", "name", "address", "token file")
-			g.Whole = true
+			g := NewGrid("current", "name", "address", "token file")
+			g.NoTruncate = true
 			for _, x := range f.Contexts {
 				rows = append(rows, contextRow{x, x.Name == f.Current})
 				g.Add(map[bool]string{true: "*"}[x.Name == f.Current], x.Name, x.Addr, x.TokenFile)
 			}
-			return c.Print(List(rows), g.Render)
+			return c.Print(NewListing(rows), g.Render)
 		}}
 }
 
 func contextAdd(c *Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "add NAME --addr URL", Short: "Save an address and a token file as a context", Args: Want("NAME"),
+		Use: "add NAME --addr URL", Short: "Save an address and a token file as a context", Args: WantArgs("NAME"),
 		Long: `Save the values of --addr and --token-file as a context. Only the path of the token
 file is stored. The current context changes only with --use.`,
 		Example: `  tradepost context add lisbon --addr https://lisbon.example.com --token-file lisbon.token --use`,
@@ -56,13 +56,13 @@ file is stored. The current context changes only with --use.`,
 	use := cmd.Flags().Bool("use", false, "also make it the current context")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !cmd.Flags().Changed("addr") {
-			return Usage("--addr", "specify the address of the node, such as --addr https://crm.example.com")
+			return UsageError("--addr", "specify the address of the node, such as --addr https://crm.example.com")
 		}
-		added := contexts.Context{Name: args[0], Addr: c.Addr}
-		if cmd.Flags().Changed("token-file") { // TRADEPOST_TOKEN_FILE may belong to another node
-			added.TokenFile = c.TokenFile
+		newContext := contexts.Context{Name: args[0], Addr: c.Addr}
+		if cmd.Flags().Changed("token-file") { // ignore TRADEPOST_TOKEN_FILE, which may be for another node
+			newContext.TokenFile = c.TokenFile
 		}
-		if _, err := c.token(target{tokenFile: added.TokenFile}); err != nil {
+		if _, err := c.readToken(target{tokenFile: newContext.TokenFile}); err != nil {
 			return err
 		}
 		path := c.ContextsFile()
@@ -70,25 +70,25 @@ file is stored. The current context changes only with --use.`,
 		if err != nil {
 			return err
 		}
-		if _, err := f.Get(added.Name); err == nil {
-			return &crm.Error{Code: crm.CodeExists, Item: added.Name, Message: "the context already exists; choose another name, or run `tradepost context remove` first"}
+		if _, err := f.Get(newContext.Name); err == nil {
+			return &crm.Error{Code: crm.CodeExists, Item: newContext.Name, Message: "the context already exists; choose another name, or run `tradepost context remove` first"}
 		}
-		if err := contexts.Add(path, added); err != nil {
+		if err := contexts.Add(path, newContext); err != nil {
 			return err
 		}
 		if *use {
-			if err := useContext(c, added.Name); err != nil {
+			if err := useContext(c, newContext.Name); err != nil {
 				return err
 			}
 		}
-		return PrintDone(c, "added context", added.Name)
+		return PrintDone(c, "added context", newContext.Name)
 	}
 	return cmd
 }
 
 func contextUse(c *Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "use NAME", Short: "Set the current context", Args: Want("NAME"), ValidArgsFunction: c.completeContexts,
+		Use: "use NAME", Short: "Set the current context", Args: WantArgs("NAME"), ValidArgsFunction: c.completeContexts,
 		Example: `  tradepost context use lisbon`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := useContext(c, args[0]); err != nil {
@@ -106,7 +106,7 @@ func useContext(c *Env, name string) error {
 	}
 	override := ""
 	for _, variable := range []string{"TRADEPOST_ADDR", "TRADEPOST_CONTEXT", "TRADEPOST_TOKEN_FILE"} {
-		if value, _ := c.Lookup(variable); value != "" {
+		if value, _ := c.LookupEnv(variable); value != "" {
 			override = cmp.Or(override, variable)
 		}
 	}
@@ -118,7 +118,7 @@ func useContext(c *Env, name string) error {
 
 func contextRemove(c *Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "remove NAME", Short: "Remove a context, but keep its token file", Args: Want("NAME"), ValidArgsFunction: c.completeContexts,
+		Use: "remove NAME", Short: "Remove a context, but keep its token file", Args: WantArgs("NAME"), ValidArgsFunction: c.completeContexts,
 		Example: `  tradepost context remove lisbon`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := contexts.Remove(c.ContextsFile(), args[0]); err != nil {

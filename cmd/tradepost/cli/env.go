@@ -1,7 +1,7 @@
 // Package cli holds what all commands share: the environment ([Env]), the global flags, output
 // formats, shell completion and exit codes. The commands are in its subpackages.
 //
-// A command reaches streams, environment variables and files only through [World], so tests run
+// A command reaches streams, environment variables and files only through [Process], so tests run
 // it in memory. Data goes to standard output, and messages for people go to standard error.
 package cli
 
@@ -25,17 +25,18 @@ import (
 )
 
 // discoveryTTL is how long commands reuse the cached list of nodes.
-const rediscover = time.Minute
+const discoveryTTL = time.Minute
 
-// failover lets record commands switch to another node if the one at addr is unavailable.
-func failover(c *Env, addr, token string) *client.Failover {
-	f := &client.Failover{Sticky: true, Tokens: c.otherTokens, Patience: c.Timeout, Refresh: rediscover, Now: c.Now, Moved: func(url string) {
+// newFailover returns the settings that let record commands switch to another node if the one at addr is
+// unavailable.
+func newFailover(c *Env, addr, token string) *client.Failover {
+	f := &client.Failover{Sticky: true, Tokens: c.otherTokens, WaitTimeout: c.Timeout, Refresh: discoveryTTL, Now: c.Now, OnSwitch: func(url string) {
 		if url != addr {
 			c.Note("%s is unavailable; using %s instead", addr, url)
 		}
 	}}
-	cache, _ := c.Lookup("XDG_CACHE_HOME")
-	if home, _ := c.Lookup("HOME"); cache == "" && home != "" {
+	cache, _ := c.LookupEnv("XDG_CACHE_HOME")
+	if home, _ := c.LookupEnv("HOME"); cache == "" && home != "" {
 		cache = filepath.Join(home, ".cache")
 	}
 	if cache != "" {
@@ -44,49 +45,49 @@ func failover(c *Env, addr, token string) *client.Failover {
 	return f
 }
 
-// splitTokens separates the "URL TOKEN" lines of a token file, which hold tokens for other nodes, from the
-// rest.
-func splitTokens(text string) (rest string, others map[string]string) {
-	others = map[string]string{}
+// splitTokens parses a token file. otherTokens holds the tokens for other nodes by URL, from lines of the
+// form "URL TOKEN". mainToken is the remaining text, which is the token for the selected node.
+func splitTokens(text string) (mainToken string, otherTokens map[string]string) {
+	otherTokens = map[string]string{}
 	for line := range strings.Lines(text) {
 		if words := strings.Fields(line); len(words) == 2 && discovery.CheckURL(words[0]) == nil {
-			others[words[0]] = words[1]
+			otherTokens[words[0]] = words[1]
 		} else {
-			rest += line
+			mainToken += line
 		}
 	}
-	return strings.TrimSpace(rest), others
+	return strings.TrimSpace(mainToken), otherTokens
 }
 
-// Deadline applies --timeout to work that is not a single request.
-func Deadline(ctx context.Context, c *Env) (context.Context, context.CancelFunc) {
+// WithTimeout applies --timeout to work that is not a single request.
+func WithTimeout(ctx context.Context, c *Env) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, c.Timeout)
 }
 
-// Input reads up to limit bytes from a file, or from standard input if name is "" or "-". Longer input is
-// an error.
-func Input(c *Env, name string, limit int64) ([]byte, error) {
+// ReadInput reads up to limit bytes from a file, or from standard input if name is "" or "-". Longer input
+// is an error.
+func ReadInput(c *Env, name string, limit int64) ([]byte, error) {
 	var r io.Reader = c.Stdin
 	if name != "" && name != "-" {
 		f, err := c.Open(name)
 		if err != nil {
-			return nil, Failed("read", name, err)
+			return nil, LocalError("read", name, err)
 		}
 		defer f.Close()
 		r = f
 	}
 	b, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err != nil {
-		return nil, Failed("read", name, err)
+		return nil, LocalError("read", name, err)
 	}
 	if int64(len(b)) > limit {
-		return nil, Usage(name, "the input is larger than %d bytes", limit)
+		return nil, UsageError(name, "the input is larger than %d bytes", limit)
 	}
 	return b, nil
 }
 
 // WithClient returns a RunE function that calls do with a client for the selected node.
-func AtNode(c *Env, do func(ctx context.Context, api *client.Client, args []string) error) func(*cobra.Command, []string) error {
+func WithClient(c *Env, do func(ctx context.Context, api *client.Client, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -98,17 +99,17 @@ func AtNode(c *Env, do func(ctx context.Context, api *client.Client, args []stri
 
 // Env is the environment of one command line: the process and the values of the global flags.
 type Env struct {
-	*World
+	*Process
 	Version string // version of this binary
 
-	Form      string // table, json or yaml
-	Addr      string
-	TokenFile string
-	Context   string // name of a saved context; "": the current one
-	Timeout   time.Duration
-	NoInput   bool
-	Yes       bool
-	Asked     string // base URL of the node that Client selected; "" before that
+	Format      string // table, json or yaml
+	Addr        string
+	TokenFile   string
+	Context     string // name of a saved context; "" means the current context
+	Timeout     time.Duration
+	NoInput     bool
+	Yes         bool
+	SelectedURL string // base URL of the node that Client selected; "" until Client is called
 
 	otherTokens map[string]string // tokens for other nodes from the token file, by node URL
 }
@@ -125,7 +126,7 @@ Run "tradepost dev" to start a demo cluster on this machine.
 Most commands send requests to a node. Its address and token come from, in order:
   1. the flags --addr, --token-file and --context
   2. TRADEPOST_ADDR, TRADEPOST_TOKEN_FILE and TRADEPOST_CONTEXT
-  3. the node on this machine that TRADEPOST_CONFIG or TRADEPOST_DIR selects
+  3. the local node specified by TRADEPOST_CONFIG or TRADEPOST_DIR
   4. the current context (see "tradepost context")
   5. the node in ./tradepost-data, or http://127.0.0.1:8400
 
@@ -135,26 +136,26 @@ Exit codes: 0 success, 1 failure, 2 needs review (only with --detailed-exitcode)
 64 usage error, 69 node or quorum unavailable, 75 timeout, 77 permission denied.`,
 		SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
-			if err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil { // cobra checks later, but its error would be reported as internal
-				return Usage("", "%s", err)
+			if err := cmp.Or(cmd.ValidateRequiredFlags(), cmd.ValidateFlagGroups()); err != nil { // cobra validates these later too, but its error would be reported as an internal error
+				return UsageError("", "%s", err)
 			}
-			return c.settle(cmd)
+			return c.resolveGlobals(cmd)
 		},
 	}
-	Grouped(root)
+	CommandGroup(root)
 	root.CompletionOptions.SetDefaultShellCompDirective(cobra.ShellCompDirectiveNoFileComp)
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(&cobra.Command{Hidden: true})
-	c.globals(root.PersistentFlags())
-	Complete(root, "output", FormTable, FormJSON, FormYAML)
+	c.registerGlobalFlags(root.PersistentFlags())
+	CompleteFlagChoices(root, "output", FormatTable, FormatJSON, FormatYAML)
 	if err := root.RegisterFlagCompletionFunc("context", c.completeContexts); err != nil {
 		panic(err) // the flag does not exist
 	}
 	return root
 }
 
-func (c *Env) globals(f *pflag.FlagSet) {
-	f.StringVarP(&c.Form, "output", "o", FormTable, "output format: table, json or yaml")
+func (c *Env) registerGlobalFlags(f *pflag.FlagSet) {
+	f.StringVarP(&c.Format, "output", "o", FormatTable, "output format: table, json or yaml")
 	f.StringVar(&c.Addr, "addr", "", "HTTP address of the node (default: from the context or the local node)")
 	f.StringVar(&c.TokenFile, "token-file", "", "file with the API token (default: from the context or the local node)")
 	f.StringVar(&c.Context, "context", "", "context to use instead of the current one")
@@ -165,35 +166,36 @@ func (c *Env) globals(f *pflag.FlagSet) {
 
 // envFlags lists the global flags that a TRADEPOST_ variable can set. It omits --yes, so that confirmation
 // is always explicit.
-var fromEnvironment = []string{"output", "addr", "token-file", "context", "timeout", "no-input"}
+var envFlags = []string{"output", "addr", "token-file", "context", "timeout", "no-input"}
 
 // resolveGlobals fills unset global flags from the environment and validates them.
-func (c *Env) settle(cmd *cobra.Command) error {
-	for _, name := range fromEnvironment {
+func (c *Env) resolveGlobals(cmd *cobra.Command) error {
+	for _, name := range envFlags {
 		variable := "TRADEPOST_" + strings.ToUpper(strings.ReplaceAll(name, "-", "_"))
 		f := cmd.Flags().Lookup(name)
-		value, ok := c.Lookup(variable)
+		value, ok := c.LookupEnv(variable)
 		if f == nil || f.Changed || !ok || value == "" {
 			continue
 		}
 		if (name == "addr" || name == "token-file") && cmd.Flags().Changed("context") {
-			continue // the flag takes precedence
+			continue // the --context flag takes precedence over these variables
 		}
 		if err := f.Value.Set(value); err != nil {
-			return Usage(variable, "invalid value %q for --%s: %v", value, name, err)
+			return UsageError(variable, "invalid value %q for --%s: %v", value, name, err)
 		}
 	}
-	if !slices.Contains([]string{FormTable, FormJSON, FormYAML}, c.Form) {
-		return Usage("--output", "invalid format %q; use table, json or yaml", c.Form)
+	if !slices.Contains([]string{FormatTable, FormatJSON, FormatYAML}, c.Format) {
+		return UsageError("--output", "invalid format %q; use table, json or yaml", c.Format)
 	}
 	if c.Timeout <= 0 {
-		return Usage("--timeout", "must be positive, got %s", c.Timeout)
+		return UsageError("--timeout", "must be positive, got %s", c.Timeout)
 	}
 	return nil
 }
 
-// token reads the target's bearer token. It returns "" if requests are to be sent without one.
-func (c *Env) token(t target) (string, error) {
+// readToken reads the target's bearer token, and stores the file's tokens for other nodes in
+// c.otherTokens. It returns "" if requests are to be sent without a token.
+func (c *Env) readToken(t target) (string, error) {
 	if t.tokenFile == "" {
 		return "", nil
 	}
@@ -202,39 +204,41 @@ func (c *Env) token(t target) (string, error) {
 		return "", nil
 	}
 	if err != nil {
-		return "", Usage("--token-file", "%s: %s", t.tokenFile, Reason(err))
+		return "", UsageError("--token-file", "%s: %s", t.tokenFile, ErrorCause(err))
 	}
 	var token string
 	token, c.otherTokens = splitTokens(string(b))
-	if token == "" || len(token) > maxToken || strings.ContainsFunc(token, notOfToken) {
-		return "", Usage("--token-file", "%s does not contain a valid token; expected one line, as in admin.token in a node's data directory", t.tokenFile)
+	if token == "" || len(token) > maxTokenBytes || strings.ContainsFunc(token, invalidTokenRune) {
+		return "", UsageError("--token-file", "%s does not contain a valid token; expected one line, as in admin.token in a node's data directory", t.tokenFile)
 	}
 	return token, nil
 }
 
-// maxToken is the maximum length of a bearer token, in bytes.
-const maxToken = 512
+// maxTokenBytes is the maximum length of a bearer token.
+const maxTokenBytes = 512
 
 // invalidTokenRune reports whether r cannot appear in a bearer token in an HTTP header.
-func notOfToken(r rune) bool { return r <= ' ' || r > '~' }
+func invalidTokenRune(r rune) bool { return r <= ' ' || r > '~' }
 
-// RunnableGroup is the annotation for a command that has subcommands and also runs on its own.
-const RunsAlone = "runs-alone"
+// RunnableGroupAnnotation is the key of the cobra annotation that marks a command that has subcommands and
+// also runs on its own.
+const RunnableGroupAnnotation = "runs-alone"
 
-// Grouped makes cmd a group of subcommands. Without arguments it prints its help.
-func Grouped(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
+// CommandGroup adds children to cmd as subcommands and returns cmd. Without arguments, cmd prints its
+// help. An unknown subcommand is a usage error.
+func CommandGroup(cmd *cobra.Command, children ...*cobra.Command) *cobra.Command {
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
 			return cmd.Help()
 		}
 		var names []string
-		for _, k := range cmd.Commands() {
-			if !k.Hidden {
-				names = append(names, k.Name())
+		for _, child := range cmd.Commands() {
+			if !child.Hidden {
+				names = append(names, child.Name())
 			}
 		}
-		return Usage(args[0], "no such command%s", query.Suggest(args[0], names))
+		return UsageError(args[0], "no such command%s", query.Suggest(args[0], names))
 	}
 	cmd.AddCommand(children...)
 	return cmd
@@ -247,54 +251,58 @@ func flagError(cmd *cobra.Command, err error) error {
 		add := func(f *pflag.Flag) { names = append(names, "--"+f.Name) }
 		cmd.Flags().VisitAll(add)
 		cmd.InheritedFlags().VisitAll(add)
-		return Usage("--"+unknown, "no such flag%s", query.Suggest("--"+unknown, names))
+		return UsageError("--"+unknown, "no such flag%s", query.Suggest("--"+unknown, names))
 	}
-	return Usage("", "%s", err.Error())
+	return UsageError("", "%s", err.Error())
 }
 
-// Want validates positional arguments against their names. A name in brackets is optional, and a name that
-// ends in "..." is repeatable.
-func Want(names ...string) cobra.PositionalArgs {
-	least, most := 0, len(names)
+// WantArgs returns a validator for the positional arguments with the given names. A name in brackets is
+// optional, and a name that ends in "..." is repeatable. No argument may be empty.
+func WantArgs(names ...string) cobra.PositionalArgs {
+	minArgs, maxArgs := 0, len(names)
 	for _, n := range names {
 		if !strings.HasPrefix(n, "[") {
-			least++
+			minArgs++
 		}
 		if strings.HasSuffix(strings.TrimSuffix(n, "]"), "...") {
-			most = 1 << 20
+			maxArgs = 1 << 20
 		}
 	}
 	return func(_ *cobra.Command, args []string) error {
 		switch {
-		case len(args) < least:
-			return Usage(strings.TrimSuffix(names[len(args)], "..."), "missing required argument")
-		case len(args) > most:
-			return Usage(args[most], "unexpected argument")
+		case len(args) < minArgs:
+			return UsageError(strings.TrimSuffix(names[len(args)], "..."), "missing required argument")
+		case len(args) > maxArgs:
+			return UsageError(args[maxArgs], "unexpected argument")
+		}
+		if i := slices.Index(args, ""); i >= 0 {
+			return UsageError(strings.Trim(names[min(i, len(names)-1)], "[]."), "must not be empty")
 		}
 		return nil
 	}
 }
 
-// Confirm prompts before a destructive action, unless --yes is set. what completes the sentence "This
+// Confirm prompts before a destructive action, unless --yes is set. action completes the sentence "This
 // will". It returns a usage error if the user declines or cannot be prompted.
-func (c *Env) Confirm(what string) error {
+func (c *Env) Confirm(action string) error {
 	if c.Yes {
 		return nil
 	}
 	if c.NoInput || !c.StdinTTY {
-		return Usage("--yes", "this would %s; pass --yes to confirm", what)
+		return UsageError("--yes", "this would %s; pass --yes to confirm", action)
 	}
-	c.Note("This will %s. Continue? [y/N]", what)
+	c.Note("This will %s. Continue? [y/N]", action)
 	answer := make([]byte, 16)
 	n, _ := c.Stdin.Read(answer)
 	if s := strings.ToLower(strings.TrimSpace(string(answer[:n]))); s != "y" && s != "yes" {
-		return Usage("", "canceled; nothing was changed")
+		return UsageError("", "canceled; nothing was changed")
 	}
 	return nil
 }
 
-// Complete completes the values of a flag with fixed words. It panics if there is no such flag.
-func Complete(cmd *cobra.Command, flag string, words ...string) {
+// CompleteFlagChoices sets up shell completion for a flag with a fixed list of values. It panics if there
+// is no such flag.
+func CompleteFlagChoices(cmd *cobra.Command, flag string, words ...string) {
 	fixed := cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)
 	if err := cmd.RegisterFlagCompletionFunc(flag, fixed); err != nil {
 		panic(err) // the flag does not exist

@@ -17,12 +17,14 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/tradepost-crm/tradepost/client/errcode"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
-// codesOf returns the constants of type Code that a package declares.
-func codesOf(t *testing.T, dir, typeName string) map[string]crm.Code {
+// declaredCodes returns the error code constants of type typeName that the package in dir declares, by
+// name.
+func declaredCodes(t *testing.T, dir, typeName string) map[string]crm.Code {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	must(t, err)
@@ -62,19 +64,20 @@ func typeString(x ast.Expr) string {
 }
 
 func TestEveryCodeHasAnExitCode(t *testing.T) {
-	all := codesOf(t, "../../../crm", "Code")
+	all := declaredCodes(t, "../../../crm", "Code")
 	for _, dir := range []string{"app", "client/api", "server/httpapi"} {
-		maps.Copy(all, codesOf(t, "../../../"+dir, "crm.Code"))
+		maps.Copy(all, declaredCodes(t, "../../../"+dir, "crm.Code"))
 	}
 	if len(all) < 25 {
 		t.Fatalf("found %d error codes, want at least 25", len(all))
 	}
 	for name, code := range all {
-		if _, ok := exitCodes[code]; !ok {
+		want := errcode.Lookup(code).Exit
+		if want == 0 {
 			t.Errorf("%s (%s) has no exit code", name, code)
 		}
-		if got := ExitCode(fmt.Errorf("wrapped: %w", &crm.Error{Code: code})); got != exitCodes[code] {
-			t.Errorf("%s: exit %d, want %d", code, got, exitCodes[code])
+		if got := ExitCode(fmt.Errorf("wrapped: %w", &crm.Error{Code: code})); got != want {
+			t.Errorf("%s: exit %d, want %d", code, got, want)
 		}
 	}
 }
@@ -88,10 +91,10 @@ func TestExitCodes(t *testing.T) {
 	}{
 		{nil, ExitOK},
 		{errors.New("a bug"), ExitFailed},
-		{Attention(true), ExitAttention},
-		{Attention(false), ExitOK},
-		{Usage("--flag", "wrong"), ExitUsage},
-		{&auth.Error{Code: auth.CodeJoinStringDamaged, Msg: "mistyped"}, ExitUsage},
+		{NeedsReviewIf(true), ExitNeedsReview},
+		{NeedsReviewIf(false), ExitOK},
+		{UsageError("--flag", "wrong"), ExitUsage},
+		{&auth.Error{Code: auth.CodeJoinStringChecksum, Msg: "mistyped"}, ExitUsage},
 		{&auth.Error{Code: auth.CodeCertExpired, Msg: "last year"}, ExitFailed},
 		{&fs.PathError{Op: "write", Path: "x", Err: syscall.ENOSPC}, ExitFailed}, // an errno is a net.Error too
 		{&fs.PathError{Op: "open", Path: "x", Err: syscall.EROFS}, ExitUsage},
@@ -111,7 +114,7 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-func TestCodesOfTheMachine(t *testing.T) {
+func TestSystemErrorCodes(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want crm.Code

@@ -8,9 +8,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
-// MoneyText formats a JSON amount for display: rounded half away from zero to the currency's minor unit,
+// FormatMoney formats a JSON amount for display: rounded half away from zero to the currency's minor unit,
 // with thousands separators. ok is false if raw is not an amount with a currency.
-func MoneyText(raw json.RawMessage) (text string, ok bool) {
+func FormatMoney(raw json.RawMessage) (text string, ok bool) {
 	var m struct{ Amount, Currency string }
 	if len(raw) == 0 || raw[0] != '{' || json.Unmarshal(raw, &m) != nil || m.Currency == "" {
 		return "", false
@@ -28,10 +28,10 @@ func GroupDigits(number string) string {
 	if strings.HasPrefix(digits, "-") {
 		sign, digits = "-", digits[1:]
 	}
-	whole, fraction, _ := strings.Cut(digits, ".")
+	integerPart, fraction, _ := strings.Cut(digits, ".")
 	out := sign
-	for i, d := range whole {
-		if i > 0 && (len(whole)-i)%3 == 0 {
+	for i, d := range integerPart {
+		if i > 0 && (len(integerPart)-i)%3 == 0 {
 			out += ","
 		}
 		out += string(d)

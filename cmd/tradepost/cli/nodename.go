@@ -31,15 +31,21 @@ func ResolveNode(ctx context.Context, c *Env, arg string) (crm.NodeID, error) {
 	return findNode(nodes, arg)
 }
 
-// findNode returns the only node with the name. A removed node matches only if no active one does.
-func findNode(nodes []api.NodeText, name string) (crm.NodeID, error) {
-	matches := slices.DeleteFunc(slices.Clone(nodes), func(n api.NodeText) bool { return !slices.Contains(namesOf(n), strings.ToLower(name)) })
+// nodesNamed returns the nodes with the name. A removed node matches only if no active one does.
+func nodesNamed(nodes []api.Node, name string) []api.Node {
+	matches := slices.DeleteFunc(slices.Clone(nodes), func(n api.Node) bool { return !slices.Contains(namesOf(n), strings.ToLower(name)) })
 	if active := slices.DeleteFunc(slices.Clone(matches), isRemoved); len(active) > 0 {
-		matches = active
+		return active
 	}
+	return matches
+}
+
+// findNode returns the only node with the name.
+func findNode(nodes []api.Node, name string) (crm.NodeID, error) {
+	matches := nodesNamed(nodes, name)
 	switch len(matches) {
 	case 0:
-		return 0, Usage(name, "no node has this number, site or host name; `tradepost node list` shows the nodes")
+		return 0, UsageError(name, "no node has this number, site or host name; use one of: %s", strings.Join(knownNames(nodes), ", "))
 	case 1:
 		return matches[0].Node, nil
 	}
@@ -47,14 +53,14 @@ func findNode(nodes []api.NodeText, name string) (crm.NodeID, error) {
 	for _, n := range matches {
 		choices = append(choices, fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
 	}
-	return 0, Usage(name, "the name is ambiguous; use one of these numbers: %s", strings.Join(choices, ", "))
+	return 0, UsageError(name, "the name is ambiguous; use one of these numbers: %s", strings.Join(choices, ", "))
 }
 
-func isRemoved(n api.NodeText) bool { return n.Status == "removed" }
+func isRemoved(n api.Node) bool { return n.Status == "removed" }
 
 // namesOf returns a node's site and the host names in its addresses, with and without their
 // domain, in lower case.
-func namesOf(n api.NodeText) []string {
+func namesOf(n api.Node) []string {
 	names := []string{strings.ToLower(n.Site)}
 	for _, addr := range []string{n.Sync, n.Raft, n.HTTP} {
 		if host, _, _ := net.SplitHostPort(strings.ToLower(addr)); host != "" && host != "localhost" && net.ParseIP(host) == nil {
@@ -65,13 +71,18 @@ func namesOf(n api.NodeText) []string {
 	return names
 }
 
-// NodeNames completes the number and the unambiguous names of each active node.
-func NodeNames(ctx context.Context, cl *client.Client, _ []string) (words []string) {
+// CompleteNodeNames completes with the number and the unambiguous names of each active node.
+func CompleteNodeNames(ctx context.Context, cl *client.Client, _ []string) []string {
 	nodes, _ := cl.Nodes(ctx) // completion reports no errors
+	return knownNames(nodes)
+}
+
+// knownNames returns the number and the unambiguous names of each active node.
+func knownNames(nodes []api.Node) (words []string) {
 	for _, n := range slices.DeleteFunc(slices.Clone(nodes), isRemoved) {
 		words = append(words, fmt.Sprint(n.Node))
 		for _, name := range namesOf(n) {
-			if _, err := findNode(nodes, name); err == nil && !slices.Contains(words, name) {
+			if len(nodesNamed(nodes, name)) == 1 && !slices.Contains(words, name) {
 				words = append(words, name)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestFindNode(t *testing.T) {
-	nodes := []api.NodeText{
+	nodes := []api.Node{
 		{Node: 1, Site: "hq", Role: "master", Sync: "m1.example.com:7400"},
 		{Node: 2, Site: "hq", Role: "master", Sync: "10.0.0.2:7400"},
 		{Node: 3, Site: "lisbon", Role: "replica", Status: "removed"},

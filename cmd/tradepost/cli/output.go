@@ -16,16 +16,17 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 )
 
-// doneText is the output of a command that returns no data.
-type done struct {
+// doneOutput is the output of a command that returns no data.
+type doneOutput struct {
 	SchemaVersion int    `json:"schema_version"`
 	Done          string `json:"done"`
 	Subject       string `json:"subject,omitempty"`
 }
 
-// PrintDone prints the result of a command that returns no data, such as "removed" and "node 3".
-func PrintDone(c *Env, what, subject string) error {
-	return c.Print(done{SchemaVersion, what, subject}, func(w io.Writer) { fmt.Fprintln(w, Cell(what+" "+subject)) })
+// PrintDone prints the result of a command that returns no data. For example, action "removed" and subject
+// "node 3" print "removed node 3".
+func PrintDone(c *Env, action, subject string) error {
+	return c.Print(doneOutput{SchemaVersion, action, subject}, func(w io.Writer) { fmt.Fprintln(w, Cell(action+" "+subject)) })
 }
 
 // SchemaVersion is the version of the JSON output. Increment it when a key is renamed, is removed or
@@ -34,9 +35,9 @@ const SchemaVersion = 1
 
 // The output formats.
 const (
-	FormTable = "table"
-	FormJSON  = "json"
-	FormYAML  = "yaml"
+	FormatTable = "table"
+	FormatJSON  = "json"
+	FormatYAML  = "yaml"
 )
 
 // A Listing is the output of a command that returns a list.
@@ -45,8 +46,8 @@ type Listing[T any] struct {
 	Items         []T `json:"items"`
 }
 
-// List wraps items for output. Nil becomes an empty list.
-func List[T any](items []T) Listing[T] {
+// NewListing wraps items for output. Nil becomes an empty list.
+func NewListing[T any](items []T) Listing[T] {
 	if items == nil {
 		items = []T{}
 	}
@@ -59,17 +60,17 @@ type Detail[T any] struct {
 	Item          T   `json:"item"`
 }
 
-// One wraps a single item for output.
-func One[T any](item T) Detail[T] { return Detail[T]{SchemaVersion, item} }
+// NewDetail wraps a single item for output.
+func NewDetail[T any](item T) Detail[T] { return Detail[T]{SchemaVersion, item} }
 
 // Note writes a human-readable line to standard error.
 func (c *Env) Note(format string, args ...any) {
-	fmt.Fprintln(c.Stderr, Visible(fmt.Sprintf(format, args...)))
+	fmt.Fprintln(c.Stderr, Sanitize(fmt.Sprintf(format, args...)))
 }
 
 // Print writes v in the format selected with -o. For table output it calls asTable.
 func (c *Env) Print(v any, asTable func(w io.Writer)) error {
-	if c.Form == FormTable {
+	if c.Format == FormatTable {
 		var b bytes.Buffer
 		asTable(&b)
 		_, err := c.Stdout.Write(b.Bytes())
@@ -79,7 +80,7 @@ func (c *Env) Print(v any, asTable func(w io.Writer)) error {
 	if err != nil {
 		return err
 	}
-	if c.Form == FormYAML {
+	if c.Format == FormatYAML {
 		if b, err = ToYAML(b); err != nil {
 			return err
 		}
@@ -96,7 +97,7 @@ func ToYAML(b []byte) ([]byte, error) {
 	if err := yaml.Unmarshal(b, &n); err != nil {
 		return nil, err
 	}
-	block(&n)
+	useBlockStyle(&n)
 	var out bytes.Buffer
 	e := yaml.NewEncoder(&out)
 	e.SetIndent(2)
@@ -106,31 +107,31 @@ func ToYAML(b []byte) ([]byte, error) {
 	return out.Bytes(), e.Close()
 }
 
-func block(n *yaml.Node) {
+func useBlockStyle(n *yaml.Node) {
 	n.Style = 0
-	for _, k := range n.Content {
-		block(k)
+	for _, child := range n.Content {
+		useBlockStyle(child)
 	}
 }
 
 // A Grid is a text table with a header row.
 type Grid struct {
-	Names  []string
-	Rows   [][]string
-	Right  []int // indexes of right-aligned columns
-	Footer []string
-	Whole  bool // do not truncate the last column
+	ColumnNames  []string
+	Rows         [][]string
+	RightAligned []int // indexes of right-aligned columns
+	Footer       []string
+	NoTruncate   bool // do not truncate the last column
 }
 
-// Columns returns an empty table with the given column names.
-func Columns(names ...string) *Grid { return &Grid{Names: names} }
+// NewGrid returns an empty table with the given column names.
+func NewGrid(names ...string) *Grid { return &Grid{ColumnNames: names} }
 
 // Add appends a row. Each value is sanitized and truncated by [Cell].
 func (g *Grid) Add(cells ...any) {
 	row := make([]string, len(cells))
 	for i, c := range cells {
-		if row[i] = Cell(c); g.Whole && i == len(cells)-1 {
-			row[i] = strings.TrimSpace(Visible(fmt.Sprint(c)))
+		if row[i] = Cell(c); g.NoTruncate && i == len(cells)-1 {
+			row[i] = strings.TrimSpace(Sanitize(fmt.Sprint(c)))
 		}
 	}
 	g.Rows = append(g.Rows, row)
@@ -144,7 +145,7 @@ func (g *Grid) Render(w io.Writer) {
 	style.Box.PaddingLeft, style.Box.PaddingRight = "", "  "
 	style.Format = table.FormatOptions{Header: text.FormatUpper}
 	t.SetStyle(style)
-	t.AppendHeader(cells(g.Names))
+	t.AppendHeader(cells(g.ColumnNames))
 	for _, r := range g.Rows {
 		t.AppendRow(cells(r))
 	}
@@ -152,7 +153,7 @@ func (g *Grid) Render(w io.Writer) {
 		t.AppendFooter(cells(g.Footer))
 	}
 	var configs []table.ColumnConfig
-	for _, i := range g.Right {
+	for _, i := range g.RightAligned {
 		configs = append(configs, table.ColumnConfig{Number: i + 1, Align: text.AlignRight, AlignHeader: text.AlignRight, AlignFooter: text.AlignRight})
 	}
 	t.SetColumnConfigs(configs)
@@ -169,21 +170,21 @@ func cells(list []string) table.Row {
 	return row
 }
 
-// maxCell is the maximum length of a table cell, in characters.
-const maxCell = 60
+// maxCellLength is the maximum length of a table cell, in characters.
+const maxCellLength = 60
 
 // Cell formats a value for a table: one line, sanitized by [Sanitize] and truncated to 60 characters.
 func Cell(v any) string {
-	s := strings.TrimSpace(Visible(fmt.Sprint(v)))
-	if r := []rune(s); len(r) > maxCell {
-		s = string(r[:maxCell-1]) + "…"
+	s := strings.TrimSpace(Sanitize(fmt.Sprint(v)))
+	if r := []rune(s); len(r) > maxCellLength {
+		s = string(r[:maxCellLength-1]) + "…"
 	}
 	return s
 }
 
 // Sanitize makes s safe to print on a terminal. It replaces line breaks and tabs with spaces, and control
 // and format characters (escape sequences, bidirectional overrides) with U+FFFD.
-func Visible(s string) string {
+func Sanitize(s string) string {
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r == '\n' || r == '\t' || r == '\r':
@@ -195,9 +196,9 @@ func Visible(s string) string {
 	}, s)
 }
 
-// PrintInvitation returns a function that writes the invitation link, or the recipient if the link was
+// InvitationWriter returns a function that writes the invitation link, or the recipient if the link was
 // emailed.
-func PrintInvitation(cl *client.Client, in api.Invitation) func(io.Writer) {
+func InvitationWriter(cl *client.Client, in api.Invitation) func(io.Writer) {
 	return func(w io.Writer) {
 		if in.SentTo != "" {
 			fmt.Fprintln(w, "sent to", in.SentTo)
@@ -207,9 +208,9 @@ func PrintInvitation(cl *client.Client, in api.Invitation) func(io.Writer) {
 	}
 }
 
-// ItemGrid returns a table with the given fields of the records. The field "id" is the record ID.
-func ItemGrid(items []api.Item, fields []string) *Grid {
-	g := Columns(fields...)
+// RecordGrid returns a table with the given fields of the records. The field "id" is the record ID.
+func RecordGrid(items []api.Record, fields []string) *Grid {
+	g := NewGrid(fields...)
 	for i := range items {
 		row := make([]any, len(fields))
 		for j, f := range fields {
@@ -222,16 +223,16 @@ func ItemGrid(items []api.Item, fields []string) *Grid {
 	return g
 }
 
-// Count formats n with a noun that has a regular plural: "1 record", "2 records".
-func Count(n int, what string) string {
+// FormatCount formats n with a noun that has a regular plural: "1 record", "2 records".
+func FormatCount(n int, noun string) string {
 	if n == 1 {
-		return "1 " + what
+		return "1 " + noun
 	}
-	return fmt.Sprintf("%d %ss", n, what)
+	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// Size formats a number of bytes with a binary unit, such as "1.5 MiB".
-func Size(n int64) string {
+// FormatBytes formats a number of bytes with a binary unit, such as "1.5 MiB".
+func FormatBytes(n int64) string {
 	switch {
 	case n < 1<<10:
 		return fmt.Sprintf("%d bytes", n)

@@ -16,17 +16,17 @@ func TestMoneyText(t *testing.T) {
 		`{"amount":"5","currency":""}`:               "",
 		`"5"`:                                        "", `null`: "", ``: "", `{"amount":"x","currency":"EUR"}`: "",
 	} {
-		if got, ok := MoneyText(json.RawMessage(raw)); got != want || ok != (want != "") {
+		if got, ok := FormatMoney(json.RawMessage(raw)); got != want || ok != (want != "") {
 			t.Errorf("%s: %q, %t, want %q", raw, got, ok, want)
 		}
 	}
 }
 
 // Record data must not be able to inject terminal escape sequences.
-func TestTablesAreInert(t *testing.T) {
+func TestCellSanitizesAndTruncates(t *testing.T) {
 	for in, want := range map[string]string{
 		"a\x1b[31mb": "a\ufffd[31mb", "a\nb\tc": "a b c", "\u202eevil": "\ufffdevil", "\u009b31m": "\ufffd31m", " é ": "é",
-		strings.Repeat("x", 100): strings.Repeat("x", maxCell-1) + "…",
+		strings.Repeat("x", 100): strings.Repeat("x", maxCellLength-1) + "…",
 	} {
 		if got := Cell(in); got != want {
 			t.Errorf("%q: %q, want %q", in, got, want)

@@ -16,15 +16,15 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-// ConfigFile returns flag, or TRADEPOST_CONFIG if flag is empty.
-func (c *Env) ConfigFile(flag string) string {
-	path, _ := c.Lookup("TRADEPOST_CONFIG")
-	return cmp.Or(flag, path)
+// ConfigFile returns flagValue, the value of --config, or TRADEPOST_CONFIG if flagValue is empty.
+func (c *Env) ConfigFile(flagValue string) string {
+	path, _ := c.LookupEnv("TRADEPOST_CONFIG")
+	return cmp.Or(flagValue, path)
 }
 
-// NodeSettings returns the settings of the node on this machine, not yet validated. configFile and
-// dir are the values of --config and --dir, or "". The environment overrides the config file,
-// which overrides what the data directory remembers, which overrides the defaults.
+// NodeSettings returns the settings of the node on this machine, not yet validated. configFile and dir are
+// the values of --config and --dir, or "". The environment overrides the config file, which overrides the
+// settings saved in the data directory, which override the defaults.
 func (c *Env) NodeSettings(configFile, dir string) (config.Settings, error) {
 	configFile = c.ConfigFile(configFile)
 	load := func(s config.Settings) (config.Settings, error) {
@@ -33,39 +33,40 @@ func (c *Env) NodeSettings(configFile, dir string) (config.Settings, error) {
 				return s, err
 			}
 		}
-		s.LoadEnv(c.Lookup)
+		s.LoadEnv(c.LookupEnv)
 		s.Dir = cmp.Or(dir, s.Dir)
 		return s, nil
 	}
-	s, err := load(config.Default()) // finds the directory
+	s, err := load(config.Default()) // this first pass only determines the data directory
 	if err != nil {
 		return s, err
 	}
-	if id, err := datadir.ReadIdentity(s.Dir); err == nil { // commands that need the node report the error
+	if id, err := datadir.ReadIdentity(s.Dir); err == nil { // if this fails, commands that need the node's identity report the error later
 		return load(id.Network.Defaults(configFile != ""))
 	}
 	return s, nil
 }
 
-// DataDir returns flag, or the data directory of [Env.NodeSettings] if flag is empty.
-func (c *Env) DataDir(flag string) (string, error) {
-	if flag != "" {
-		return flag, nil
+// DataDir returns flagValue, the value of --dir, or the data directory of [Env.NodeSettings] if flagValue
+// is empty.
+func (c *Env) DataDir(flagValue string) (string, error) {
+	if flagValue != "" {
+		return flagValue, nil
 	}
 	s, err := c.NodeSettings("", "")
 	return s.Dir, err
 }
 
-// ContextsFile returns the path of the contexts file, or "" if there is no place for one.
-func (c *Env) ContextsFile() string { return contexts.Path(c.Lookup, c.ConfigDir) }
+// ContextsFile returns the path of the contexts file, or "" if the user has no configuration directory.
+func (c *Env) ContextsFile() string { return contexts.Path(c.LookupEnv, c.ConfigDir) }
 
-// LocalNodeVariable returns the environment variable that selects a node on this machine, or "".
-// Like any environment variable, it takes precedence over the current context.
+// LocalNodeVariable returns the name of the environment variable that selects a node on this machine, or
+// "" if none does. Such a variable takes precedence over the current context.
 func (c *Env) LocalNodeVariable() string {
 	if c.ConfigFile("") != "" {
 		return "TRADEPOST_CONFIG"
 	}
-	if dir, _ := c.Lookup("TRADEPOST_DIR"); dir != "" && datadir.Exists(dir) {
+	if dir, _ := c.LookupEnv("TRADEPOST_DIR"); dir != "" && datadir.HasNode(dir) {
 		return "TRADEPOST_DIR"
 	}
 	return ""
@@ -74,41 +75,41 @@ func (c *Env) LocalNodeVariable() string {
 // Client returns a client for the selected node. The address and the token file each come from the
 // flags, the environment, the current context or the node on this machine, in that order.
 func (c *Env) Client() (*client.Client, error) {
-	return c.connect(c.LocalNodeVariable() == "", func() (config.Settings, error) { return c.NodeSettings("", "") })
+	return c.newClient(c.LocalNodeVariable() == "", func() (config.Settings, error) { return c.NodeSettings("", "") })
 }
 
-// LocalClient is Client for commands that examine the node with settings s. It ignores the current
-// context, but not --context or TRADEPOST_CONTEXT.
+// LocalClient is like [Env.Client], for commands that examine the local node with settings s. It ignores
+// the current context, but honors --context and TRADEPOST_CONTEXT.
 func (c *Env) LocalClient(s config.Settings) (*client.Client, error) {
-	return c.connect(false, func() (config.Settings, error) { return s, nil })
+	return c.newClient(false, func() (config.Settings, error) { return s, nil })
 }
 
-func (c *Env) connect(useCurrent bool, local func() (config.Settings, error)) (*client.Client, error) {
-	t, err := c.target(useCurrent, local)
+func (c *Env) newClient(useCurrentContext bool, localSettings func() (config.Settings, error)) (*client.Client, error) {
+	t, err := c.resolveTarget(useCurrentContext, localSettings)
 	if err != nil {
 		return nil, err
 	}
-	token, err := c.token(t)
+	token, err := c.readToken(t)
 	if err != nil {
 		return nil, err
 	}
 	h := &http.Client{Timeout: c.Timeout}
 	if t.certFile != "" {
-		h.Transport = &http.Transport{TLSClientConfig: trustOnly(c, t.certFile), DisableKeepAlives: true}
+		h.Transport = &http.Transport{TLSClientConfig: pinnedTLSConfig(c, t.certFile), DisableKeepAlives: true}
 	}
-	c.Asked = t.addr
-	return &client.Client{BaseURL: t.addr, Token: token, HTTP: h, Failover: failover(c, t.addr, token)}, nil
+	c.SelectedURL = t.addr
+	return &client.Client{BaseURL: t.addr, Token: token, HTTP: h, Failover: newFailover(c, t.addr, token)}, nil
 }
 
 // A target is the node that a command sends requests to.
 type target struct {
 	addr          string // base URL
-	tokenFile     string // "": send no token
+	tokenFile     string // if empty, no token is sent
 	tokenOptional bool   // tokenFile is only a default, and may be missing
-	certFile      string // the only certificate to accept; "": use the system's CAs
+	certFile      string // the only server certificate to accept; if empty, the system's CAs are used
 }
 
-func (c *Env) target(useCurrent bool, local func() (config.Settings, error)) (target, error) {
+func (c *Env) resolveTarget(useCurrentContext bool, localSettings func() (config.Settings, error)) (target, error) {
 	t := target{tokenFile: c.TokenFile}
 	if c.Addr != "" {
 		t.addr = contexts.BaseURL(c.Addr)
@@ -116,30 +117,32 @@ func (c *Env) target(useCurrent bool, local func() (config.Settings, error)) (ta
 	if t.addr != "" && t.tokenFile != "" && c.Context == "" {
 		return t, nil
 	}
-	selected, err := c.selectedContext(useCurrent)
+	selected, err := c.selectedContext(useCurrentContext)
 	if err != nil {
 		return t, err
 	}
 	if addr := contexts.BaseURL(selected.Addr); selected.Addr != "" && cmp.Or(t.addr, addr) == addr {
 		return target{addr: addr, tokenFile: cmp.Or(t.tokenFile, selected.TokenFile)}, nil
 	}
-	s, err := local()
+	s, err := localSettings()
 	if err != nil {
 		return t, err
 	}
 	if t.addr == "" {
 		t.addr, t.certFile = localURL(s), s.WebCert
 	}
-	// The context's token stays with the context's address, even if it is also the default token.
+	// Default to the local node's admin.token. If the context uses that same file, use it only for the local
+	// node, so that a context's token is never sent to an unrelated address.
 	if abs, _ := filepath.Abs(s.Path("admin.token")); t.tokenFile == "" && (abs != selected.TokenFile || t.addr == localURL(s)) {
 		t.tokenFile, t.tokenOptional = s.Path("admin.token"), true
 	}
 	return t, nil
 }
 
-// selectedContext returns the zero Context if none applies.
-func (c *Env) selectedContext(useCurrent bool) (contexts.Context, error) {
-	if c.Context == "" && !useCurrent {
+// selectedContext returns the context that --context or TRADEPOST_CONTEXT names, or else the current
+// context if useCurrentContext is true. It returns the zero Context if none applies.
+func (c *Env) selectedContext(useCurrentContext bool) (contexts.Context, error) {
+	if c.Context == "" && !useCurrentContext {
 		return contexts.Context{}, nil
 	}
 	f, err := contexts.Load(c.ContextsFile())
@@ -161,9 +164,9 @@ func localURL(s config.Settings) string {
 	return "http://" + addr
 }
 
-// trustOnly accepts only a server that presents a certificate from the file. Host names are not
-// checked, because a node's listen address is rarely in its certificate.
-func trustOnly(c *Env, file string) *tls.Config {
+// pinnedTLSConfig returns a TLS configuration that accepts only a server that presents a certificate from
+// the file. Host names are not checked, because a node's listen address is rarely in its certificate.
+func pinnedTLSConfig(c *Env, file string) *tls.Config {
 	return &tls.Config{InsecureSkipVerify: true, VerifyConnection: func(state tls.ConnectionState) error {
 		text, err := c.ReadFile(file)
 		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {

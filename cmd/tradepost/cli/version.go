@@ -6,8 +6,8 @@ import (
 	"github.com/tradepost-crm/tradepost/syncproto"
 )
 
-// VersionText is the output of tradepost version.
-type VersionText struct {
+// VersionOutput is the output of tradepost version.
+type VersionOutput struct {
 	SchemaVersion int    `json:"schema_version"`
 	Version       string `json:"version"`
 	Protocol      int    `json:"protocol"`
@@ -16,6 +16,6 @@ type VersionText struct {
 }
 
 // BuildInfo describes this build.
-func BuildInfo(c *Env) VersionText {
-	return VersionText{SchemaVersion, c.Version, int(syncproto.MaxVersion), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+func BuildInfo(c *Env) VersionOutput {
+	return VersionOutput{SchemaVersion, c.Version, int(syncproto.MaxVersion), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
 }

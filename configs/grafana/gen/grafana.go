@@ -25,11 +25,12 @@ import (
 
 // A page is the content of a dashboard.
 type page struct {
-	nodes string // matcher of tradepost_node_info: which nodes it shows; "": all
-	rows  []row
+	nodeMatcher string // label matcher on tradepost_node_info that selects the nodes to show; empty selects all
+	rows        []row
 }
 
-// A row is panels of one kind that share the width, under a title unless that is empty.
+// A row is a set of panels of one kind that share the dashboard's width. An empty title means no row
+// header.
 type row struct {
 	title  string
 	panels []panel
@@ -38,7 +39,7 @@ type row struct {
 type panel struct {
 	kind, title, unit string // kind and unit as Grafana names them
 	queries           []query
-	steps             []dashboard.Threshold // nil: the value is neither good nor bad
+	thresholds        []dashboard.Threshold // values at which a stat panel changes color; nil if it has none
 }
 
 type query struct{ expr, legend string }
@@ -51,27 +52,27 @@ func stat(title, unit, expr string) panel {
 	return panel{kind: "stat", title: title, unit: unit, queries: []query{{expr: expr}}}
 }
 
-// table shows the labels of each series.
+// table returns a table panel that shows the labels of each series of expr.
 func table(title, expr string) panel {
 	return panel{kind: "table", title: title, queries: []query{{expr: expr}}}
 }
 
-func (p panel) badFrom(limit float64) panel { return p.coloured("green", limit, "red") }
+func (p panel) badAtOrAbove(limit float64) panel { return p.withThreshold("green", limit, "red") }
 
-func (p panel) goodFrom(limit float64) panel { return p.coloured("red", limit, "green") }
+func (p panel) goodAtOrAbove(limit float64) panel { return p.withThreshold("red", limit, "green") }
 
-func (p panel) coloured(below string, limit float64, above string) panel {
-	p.steps = []dashboard.Threshold{{Color: below}, {Color: above, Value: &limit}}
+func (p panel) withThreshold(belowColor string, limit float64, aboveColor string) panel {
+	p.thresholds = []dashboard.Threshold{{Color: belowColor}, {Color: aboveColor, Value: &limit}}
 	return p
 }
 
-// Of Grafana's grid.
+// Dimensions in Grafana grid units.
 const (
 	gridWidth               = 24
 	statHeight, chartHeight = 4, 8
 )
 
-// schemaVersion is that of Grafana 10.4, which later releases read too.
+// schemaVersion is the dashboard schema version of Grafana 10.4. Later releases also read it.
 const schemaVersion = 39
 
 var datasource = common.DataSourceRef{Type: new("prometheus"), Uid: new("${datasource}")}
@@ -79,7 +80,7 @@ var datasource = common.DataSourceRef{Type: new("prometheus"), Uid: new("${datas
 // render returns the JSON file of a dashboard, which the SDK has validated.
 func render(d grafana.Dashboard) ([]byte, error) {
 	p, tags := pages[d.Name], []string{"tradepost"}
-	b := dashboard.NewDashboardBuilder("Tradepost / "+d.Title).Uid("tradepost-"+d.Name).Description(d.About).Tags(tags).
+	b := dashboard.NewDashboardBuilder("Tradepost / "+d.Title).Uid("tradepost-"+d.Name).Description(d.Description).Tags(tags).
 		Tooltip(dashboard.DashboardCursorSyncCrosshair).Refresh("1m").Time("now-3h", "now").Variables(p.variables()).
 		Link(dashboard.NewDashboardLinkBuilder("Tradepost").Type(dashboard.DashboardLinkTypeDashboards).Tags(tags).Icon("dashboard").AsDropdown(true).KeepTime(true))
 	var id uint32
@@ -93,13 +94,13 @@ func render(d grafana.Dashboard) ([]byte, error) {
 			b.WithPanel(panel.builder(id, uint32(gridWidth/len(r.panels))))
 		}
 	}
-	built, err := b.Build()
+	model, err := b.Build()
 	if err != nil {
 		return nil, fmt.Errorf("build dashboard %s: %w", d.Name, err)
 	}
-	built.SchemaVersion = schemaVersion
-	built.Links[0].Placement = nil // above the panels; the SDK's default hides it in a menu
-	text, err := json.MarshalIndent(built, "", " ")
+	model.SchemaVersion = schemaVersion
+	model.Links[0].Placement = nil // show the link above the panels; the SDK's default hides it in a menu
+	text, err := json.MarshalIndent(model, "", " ")
 	return append(text, '\n'), err
 }
 
@@ -110,18 +111,18 @@ func (p page) variables() []cog.Builder[dashboard.VariableModel] {
 			Refresh(dashboard.VariableRefreshOnTimeRangeChanged).Sort(dashboard.VariableSortAlphabeticalAsc)
 	}
 	list := []cog.Builder[dashboard.VariableModel]{dashboard.NewDatasourceVariableBuilder("datasource").Label("data source").Type("prometheus"), values("job", "")}
-	if strings.Contains(p.nodes, "$site") {
+	if strings.Contains(p.nodeMatcher, "$site") {
 		list = append(list, values("site", `job="$job"`))
 	}
-	instance := values("instance", `job="$job",`+p.nodes).Multi(true).IncludeAll(true).Current(dashboard.VariableOption{
+	instance := values("instance", `job="$job",`+p.nodeMatcher).Multi(true).IncludeAll(true).Current(dashboard.VariableOption{
 		Text: dashboard.StringOrArrayOfString{String: new("All")}, Value: dashboard.StringOrArrayOfString{String: new("$__all")}})
-	if p.nodes == "" {
-		instance.AllValue(".*") // also nodes that have never answered
+	if p.nodeMatcher == "" {
+		instance.AllValue(".*") // include nodes that were never scraped successfully
 	}
 	return append(list, instance)
 }
 
-// A panelBuilder has the methods that the SDK's builders of all kinds of panel share.
+// A panelBuilder has the methods that are common to all of the SDK's panel builders.
 type panelBuilder[B any] interface {
 	Id(uint32) B
 	Span(uint32) B
@@ -133,25 +134,25 @@ type panelBuilder[B any] interface {
 	Targets([]cog.Builder[variants.Dataquery]) B
 }
 
-func describe[B panelBuilder[B]](b B, p panel, id, width uint32) B {
+func setCommonOptions[B panelBuilder[B]](b B, p panel, id, width uint32) B {
 	return b.Id(id).Span(width).Title(p.title).Description(p.help()).Unit(p.unit).NoValue("none").Datasource(datasource).Targets(p.targets())
 }
 
 func (p panel) builder(id, width uint32) cog.Builder[dashboard.Panel] {
 	switch p.kind {
 	case "stat":
-		b := describe(statpanel.NewPanelBuilder(), p, id, width).Height(statHeight).
+		b := setCommonOptions(statpanel.NewPanelBuilder(), p, id, width).Height(statHeight).
 			ColorMode(common.BigValueColorModeNone).GraphMode(common.BigValueGraphModeNone).TextMode(common.BigValueTextModeValue).
 			Orientation(common.VizOrientationAuto).ReduceOptions(common.NewReduceDataOptionsBuilder().Calcs([]string{"lastNotNull"}))
-		if p.steps != nil {
-			b.ColorMode(common.BigValueColorModeValue).Thresholds(dashboard.NewThresholdsConfigBuilder().Mode(dashboard.ThresholdsModeAbsolute).Steps(p.steps))
+		if p.thresholds != nil {
+			b.ColorMode(common.BigValueColorModeValue).Thresholds(dashboard.NewThresholdsConfigBuilder().Mode(dashboard.ThresholdsModeAbsolute).Steps(p.thresholds))
 		}
 		return b
 	case "table":
-		return describe(tablepanel.NewPanelBuilder(), p, id, width).Height(chartHeight).
+		return setCommonOptions(tablepanel.NewPanelBuilder(), p, id, width).Height(chartHeight).
 			WithTransformation(dashboard.DataTransformerConfig{Id: "organize", Options: map[string]any{"excludeByName": map[string]bool{"Time": true, "Value": true}}})
 	}
-	return describe(timeseries.NewPanelBuilder(), p, id, width).Height(chartHeight).FillOpacity(8).ShowPoints(common.VisibilityModeAuto).AxisSoftMin(0).
+	return setCommonOptions(timeseries.NewPanelBuilder(), p, id, width).Height(chartHeight).FillOpacity(8).ShowPoints(common.VisibilityModeAuto).AxisSoftMin(0).
 		Tooltip(common.NewVizTooltipOptionsBuilder().Mode(common.TooltipDisplayModeMulti).Sort(common.SortOrderDescending)).
 		Legend(common.NewVizLegendOptionsBuilder().ShowLegend(true).DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom).Calcs([]string{}))
 }
@@ -172,15 +173,16 @@ func (p panel) targets() (out []cog.Builder[variants.Dataquery]) {
 	return out
 }
 
-// selector matches the name of a metric of the nodes, and the brace behind it.
-var selector = regexp.MustCompile(`\b((?:instance:)?(?:tradepost|process|go)_[\w:]+|up\b)(\{|")?`)
+// metricNamePattern matches the name of a node metric, and the opening brace or quote that follows it, if
+// any.
+var metricNamePattern = regexp.MustCompile(`\b((?:instance:)?(?:tradepost|process|go)_[\w:]+|up\b)(\{|")?`)
 
-// scoped narrows each selector to the nodes that are chosen on the page.
+// scoped restricts each selector in expr to the job and instances selected on the dashboard.
 func scoped(expr string) string {
 	const scope = `job="$job",instance=~"$instance"`
-	return selector.ReplaceAllStringFunc(expr, func(s string) string {
+	return metricNamePattern.ReplaceAllStringFunc(expr, func(s string) string {
 		switch s[len(s)-1] {
-		case '"': // the value of a label
+		case '"': // a label value, not a metric name
 			return s
 		case '{':
 			return s + scope + ","
@@ -189,16 +191,16 @@ func scoped(expr string) string {
 	})
 }
 
-// help says what the catalogue does of the panel's metrics.
+// help returns the catalog's help text for the panel's metrics.
 func (p panel) help() string {
 	used := map[string]bool{}
 	for _, q := range p.queries {
-		for _, m := range selector.FindAllStringSubmatch(q.expr, -1) {
+		for _, m := range metricNamePattern.FindAllStringSubmatch(q.expr, -1) {
 			used[m[1]] = m[1] != "tradepost_node_info"
 		}
 	}
 	var lines []string
-	for _, m := range catalogue {
+	for _, m := range catalog {
 		if used[m.Name] || used[m.Name+"_bucket"] || used[m.Name+"_count"] {
 			lines = append(lines, "`"+m.Name+"`: "+m.Help)
 		}
@@ -206,4 +208,4 @@ func (p panel) help() string {
 	return strings.Join(lines, "\n\n")
 }
 
-var catalogue = monitoring.Catalogue()
+var catalog = monitoring.Catalog()

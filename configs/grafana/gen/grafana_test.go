@@ -17,14 +17,14 @@ func TestFilesAreCurrent(t *testing.T) {
 		if want, err := render(d); err != nil {
 			t.Error(err)
 		} else if !bytes.Equal(d.JSON(), want) {
-			t.Errorf("%s is out of date: run go generate ./configs/grafana", d.File())
+			t.Errorf("%s is out of date: run go generate ./configs/grafana", d.FileName())
 		}
 	}
 }
 
 func TestScoped(t *testing.T) {
-	got := scoped(`up * on (instance) group_left rate(tradepost_backup_total{line="up"}[1m])`)
-	if got != `up{job="$job",instance=~"$instance"} * on (instance) group_left rate(tradepost_backup_total{job="$job",instance=~"$instance",line="up"}[1m])` {
-		t.Error(got)
+	got := scoped(`up * on (instance) group_left rate(tradepost_backup_total{wan="online"}[1m])`)
+	if got != `up{job="$job",instance=~"$instance"} * on (instance) group_left rate(tradepost_backup_total{job="$job",instance=~"$instance",wan="online"}[1m])` {
+		t.Errorf("scoped = %s, want job and instance matchers in each selector", got)
 	}
 }

@@ -15,7 +15,7 @@ func main() {
 	for _, d := range grafana.Dashboards() {
 		text, err := render(d)
 		if err == nil {
-			err = os.WriteFile(d.File(), text, 0o644)
+			err = os.WriteFile(d.FileName(), text, 0o644)
 		}
 		if err != nil {
 			log.Fatal(err)

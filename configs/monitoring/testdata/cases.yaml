@@ -5,7 +5,7 @@
   at: 6
   series:
     - {name: 'up', firing: 0+0x6, silent: 0 0 0 1 0 0 0}
-- alert: CertificateEnds
+- alert: CertRenewalFailing
   at: 1
   series:
     - {name: 'tradepost_cert_expiry_timestamp_seconds{kind="node"}', firing: 5097600+0x1, silent: 5270400+0x1}
@@ -17,12 +17,12 @@
   at: 61
   series:
     - {name: 'tradepost_cert_expiry_timestamp_seconds{kind="ca"}', firing: 80000+0x61, silent: 172800+0x61}
-- alert: LeaseRunsOut
+- alert: LeaseExpiring
   at: 6
   series:
     - {name: 'tradepost_lease_seconds', firing: 7200+0x6}
     - {name: 'tradepost_replication_lag_seconds', firing: 1000+0x6, silent: 5+0x6}
-- alert: LeaseRunsOut
+- alert: LeaseExpiring
   at: 6
   series:
     - {name: 'tradepost_lease_seconds', firing: 500+0x6, silent: 700+0x6}
@@ -56,11 +56,11 @@
   series:
     - {name: 'tradepost_protocol_version_active', firing: 5+0x1441}
     - {name: 'tradepost_protocol_version_active{instance="b"}', firing: 4+0x1441, silent: 4+0x1400 5+0x40}
-- alert: LeftDrained
+- alert: NodeDrainedTooLong
   at: 361
   series:
     - {name: 'tradepost_node_drained', firing: 1+0x361, silent: 1+0x300 0+0x60}
-- alert: ClockOff
+- alert: ClockSkew
   at: 16
   series:
     - {name: 'tradepost_clock_offset_seconds', firing: -6+0x16, silent: 4+0x16}
@@ -104,7 +104,7 @@
     - {name: 'tradepost_raft_commit_duration_seconds_bucket{le="0.5"}', firing: 0+10x12}
     - {name: 'tradepost_raft_commit_duration_seconds_bucket{le="+Inf"}', firing: 0+10x12}
     - {name: 'tradepost_raft_is_leader', firing: 1+0x12}
-- alert: FollowerLags
+- alert: FollowerLagging
   at: 11
   series:
     - {name: 'tradepost_raft_peer_lag_entries{peer="node-2"}', firing: 1100+0x11, silent: 900+0x11}
@@ -112,7 +112,7 @@
   at: 1
   series:
     - {name: 'tradepost_node_frozen{peer_site="lisbon"}', firing: 1+0x1, silent: 0+0x1}
-- alert: NodeTurnedAway
+- alert: NodeRejected
   at: 6
   series:
     - {name: 'tradepost_replication_blocked{reason="fenced"}', firing: 1+0x6, silent: 0+0x6}
@@ -122,12 +122,12 @@
     - {name: 'tradepost_replication_lag_seconds', firing: 40+0x6}
     - {name: 'tradepost_gossip_members{state="alive"}', firing: 4+0x6, silent: 1+0x6}
     - {name: 'tradepost_outbox_depth', firing: 0+0x6}
-- alert: ReplicaLags
+- alert: ReplicaLagging
   at: 11
   series:
     - {name: 'tradepost_replication_lag_seconds', firing: 1000+0x11}
     - {name: 'tradepost_raft_has_leader', firing: _, silent: 0+0x11}
-- alert: ReplicaSilent
+- alert: ReplicaUnreachable
   at: 11
   series:
     - {name: 'tradepost_replication_peer_age_seconds{peer_site="lisbon"}', firing: 4000+0x11}
@@ -145,7 +145,7 @@
   at: 1
   series:
     - {name: 'tradepost_outbox_oldest_age_seconds', firing: 30000+0x1, silent: 28000+0x1}
-- alert: OutboxFillsDisk
+- alert: OutboxFillingDisk
   at: 32
   series:
     - {name: 'tradepost_outbox_bytes', firing: 0+1000x32, silent: 0+500x32}
@@ -163,7 +163,7 @@
   at: 21
   series:
     - {name: 'tradepost_replication_refused_total{reason="unavailable"}', firing: 0+90x21, silent: 0+30x21}
-- alert: MastersDiffer
+- alert: MastersDiverged
   at: 3
   series:
     - {name: 'tradepost_state_hash_mismatch_total', firing: 0 0 1 1}
@@ -173,15 +173,15 @@
   series:
     - {name: 'tradepost_state_hash_mismatch_total', firing: 0 0 1 1}
     - {name: 'tradepost_raft_has_leader', firing: _, silent: 1+0x3}
-- alert: RepairDoesNotCure
+- alert: RepairFailing
   at: 3
   series:
-    - {name: 'tradepost_state_incurable_total', firing: 0 0 1 1, silent: 1 1 1 1}
-- alert: StateSuspect
+    - {name: 'tradepost_state_repair_failures_total', firing: 0 0 1 1, silent: 1 1 1 1}
+- alert: RepairPending
   at: 6
   series:
-    - {name: 'tradepost_state_suspect_age_seconds', firing: 1000+0x6, silent: 800+0x6}
-- alert: DamageFound
+    - {name: 'tradepost_state_diverged_age_seconds', firing: 1000+0x6, silent: 800+0x6}
+- alert: CorruptionDetected
   at: 3
   series:
     - {name: 'tradepost_store_damage_total{db="base"}', firing: 0 0 1 1, silent: 1 1 1 1}
@@ -192,7 +192,7 @@
 - alert: SyncFailed
   at: 1
   series:
-    - {name: 'tradepost_store_in_doubt{db="base"}', firing: 1+0x1, silent: 0+0x1}
+    - {name: 'tradepost_store_sync_failed{db="base"}', firing: 1+0x1, silent: 0+0x1}
 - alert: ScrubOld
   at: 61
   series:
@@ -213,20 +213,20 @@
 - alert: RestoreRunning
   at: 31
   series:
-    - {name: 'tradepost_replication_moving', firing: 1+0x31, silent: 1+0x20 0+0x10}
+    - {name: 'tradepost_replication_timeline_switch', firing: 1+0x31, silent: 1+0x20 0+0x10}
 - alert: RestoreLostEdits
   at: 3
   series:
     - {name: 'tradepost_restore_lost_edits_total', firing: 0 0 1 1, silent: 1 1 1 1}
-- alert: RelayLags
+- alert: RelayLagging
   at: 6
   series:
     - {name: 'tradepost_replication_lag_seconds', firing: 70+0x6}
     - {name: 'tradepost_relay_sessions', firing: 2+0x6, silent: 0+0x6}
-- alert: RelayServesNobody
+- alert: RelayUnavailable
   at: 11
   series:
-    - {name: 'tradepost_relay_trouble', firing: 1+0x11, silent: 0+0x11}
+    - {name: 'tradepost_relay_unavailable', firing: 1+0x11, silent: 0+0x11}
 - alert: UpstreamFlaps
   at: 6
   series:
@@ -241,11 +241,11 @@
   series:
     - {name: 'tradepost_wan_rtt_seconds_sum{peer_site="lisbon",proto="tcp"}', firing: 1+0x29 2+0x29 3+0x29 4+0x29 7+0x119, silent: 3+0x29 6+0x29 9+0x29 12+0x29 15+0x119}
     - {name: 'tradepost_wan_rtt_seconds_count{peer_site="lisbon",proto="tcp"}', firing: 10+0x29 20+0x29 30+0x29 40+0x29 50+0x119}
-- alert: LineLosesPackets
+- alert: WANPacketLoss
   at: 121
   series:
     - {name: 'tradepost_wan_loss_ratio{peer_site="lisbon",proto="tcp"}', firing: 0.1+0x121, silent: 0.02+0x121}
-- alert: LineLosesPackets
+- alert: WANPacketLoss
   at: 121
   series:
     - {name: 'tradepost_wan_loss_ratio{peer_site="lisbon",proto="tcp"}', firing: 0.9+0x121, silent: 1+0x121}
@@ -282,77 +282,77 @@
   at: 3
   series:
     - {name: 'tradepost_leases_refused_total{code="auth/lease_invalid"}', firing: 0 0 1 1, silent: 1 1 1 1}
-- alert: InsiderHeldUp
+- alert: UserBlockedByReadQuota
   at: 3
   series:
-    - {name: 'tradepost_insider_findings_total{verdict="block"}', firing: 0+1x3, silent: 0+0x3}
-    - {name: 'tradepost_insider_findings_total{verdict="alert"}', firing: 0+1x3}
+    - {name: 'tradepost_access_anomalies_total{verdict="block"}', firing: 0+1x3, silent: 0+0x3}
+    - {name: 'tradepost_access_anomalies_total{verdict="alert"}', firing: 0+1x3}
 - alert: BulkRead
   at: 3
   series:
     - {name: 'tradepost_bulk_read_blocked_total{actor_kind="user"}', firing: 0+10x3, silent: 0+1x3}
-- alert: AuditContradicted
+- alert: AuditInconsistent
   at: 3
   series:
-    - {name: 'tradepost_audit_witness_failures_total', firing: 0 0 1 1, silent: 1 1 1 1}
+    - {name: 'tradepost_audit_inconsistencies_total', firing: 0 0 1 1, silent: 1 1 1 1}
 - alert: PasswordGuessing
   at: 5
   series:
     - {name: 'tradepost_sign_ins_total{outcome="unauthorized"}', firing: 0+30x5, silent: 0+3x5}
-    - {name: 'tradepost_sign_ins_total{outcome="in"}', firing: 0+100x5}
-- alert: AvailabilityBurnsFast
+    - {name: 'tradepost_sign_ins_total{outcome="success"}', firing: 0+100x5}
+- alert: AvailabilityFastBurn
   at: 10
   series:
     - {name: 'tradepost_http_requests_total{kind="read",code_class="2xx"}', firing: 0+1000x10}
     - {name: 'tradepost_http_requests_total{kind="read",code_class="5xx"}', firing: 0+20x10, silent: 0+5x10}
 # Too few reads to say anything.
-- alert: AvailabilityBurnsFast
+- alert: AvailabilityFastBurn
   at: 10
   series:
     - {name: 'tradepost_http_requests_total{kind="read",code_class="2xx"}', firing: 0+50x10, silent: 0+5x10}
     - {name: 'tradepost_http_requests_total{kind="read",code_class="5xx"}', firing: 0+10x10, silent: 0+1x10}
 # It is over, though the long windows still show it.
-- alert: AvailabilityBurnsFast
+- alert: AvailabilityFastBurn
   at: 50
   series:
     - {name: 'tradepost_http_requests_total{kind="read",code_class="2xx"}', firing: 0+1000x50}
     - {name: 'tradepost_http_requests_total{kind="read",code_class="5xx"}', firing: 0+8x50, silent: 0+500x10 5000+0x39}
-- alert: AvailabilityBurnsSlowly
+- alert: AvailabilitySlowBurn
   at: 62
   series:
     - {name: 'tradepost_http_requests_total{kind="read",code_class="2xx"}', firing: 0+1000x62}
     - {name: 'tradepost_http_requests_total{kind="read",code_class="5xx"}', firing: 0+2x62, silent: 0+0.5x62}
-- alert: LatencyBurnsFast
+- alert: LatencyFastBurn
   at: 10
   series:
     - {name: 'tradepost_query_duration_seconds_bucket{kind="list",le="0.1"}', firing: 0+800x10, silent: 0+950x10}
     - {name: 'tradepost_query_duration_seconds_count{kind="list"}', firing: 0+1000x10}
-- alert: LatencyBurnsSlowly
+- alert: LatencySlowBurn
   at: 62
   series:
     - {name: 'tradepost_query_duration_seconds_bucket{kind="list",le="0.1"}', firing: 0+980x62, silent: 0+995x62}
     - {name: 'tradepost_query_duration_seconds_count{kind="list"}', firing: 0+1000x62}
-- alert: FreshnessBurnsFast
+- alert: FreshnessFastBurn
   at: 10
   series:
     - {name: 'tradepost_read_staleness_seconds_bucket{consistency="bounded",le="15"}', firing: 0+800x10, silent: 0+950x10}
     - {name: 'tradepost_read_staleness_seconds_count{consistency="bounded"}', firing: 0+1000x10}
     - {name: 'tradepost_read_bounded_rejected_total', firing: 0+1x10}
-- alert: FreshnessBurnsSlowly
+- alert: FreshnessSlowBurn
   at: 62
   series:
     - {name: 'tradepost_read_staleness_seconds_bucket{consistency="bounded",le="15.0"}', firing: 0+980x62, silent: 0+995x62}
     - {name: 'tradepost_read_staleness_seconds_count{consistency="bounded"}', firing: 0+1000x62}
     - {name: 'tradepost_read_bounded_rejected_total', firing: 0+1x62}
-- alert: ShippingBurnsFast
+- alert: ShippingFastBurn
   at: 10
   series:
-    - {name: 'tradepost_outbox_ship_duration_seconds_bucket{line="up",le="10"}', firing: 0+800x10, silent: 0+950x10}
-    - {name: 'tradepost_outbox_ship_duration_seconds_count{line="up"}', firing: 0+1000x10}
-    - {name: 'tradepost_outbox_ship_duration_seconds_count{line="down"}', firing: 0+1000x10}
-- alert: ShippingBurnsSlowly
+    - {name: 'tradepost_outbox_ship_duration_seconds_bucket{wan="online",le="10"}', firing: 0+800x10, silent: 0+950x10}
+    - {name: 'tradepost_outbox_ship_duration_seconds_count{wan="online"}', firing: 0+1000x10}
+    - {name: 'tradepost_outbox_ship_duration_seconds_count{wan="offline"}', firing: 0+1000x10}
+- alert: ShippingSlowBurn
   at: 62
   series:
-    - {name: 'tradepost_outbox_ship_duration_seconds_bucket{line="up",le="10.0"}', firing: 0+980x62, silent: 0+995x62}
-    - {name: 'tradepost_outbox_ship_duration_seconds_count{line="up"}', firing: 0+1000x62}
-    - {name: 'tradepost_outbox_ship_duration_seconds_count{line="down"}', firing: 0+1000x62}
+    - {name: 'tradepost_outbox_ship_duration_seconds_bucket{wan="online",le="10.0"}', firing: 0+980x62, silent: 0+995x62}
+    - {name: 'tradepost_outbox_ship_duration_seconds_count{wan="online"}', firing: 0+1000x62}
+    - {name: 'tradepost_outbox_ship_duration_seconds_count{wan="offline"}', firing: 0+1000x62}

@@ -1,32 +1,32 @@
-image: ""            # where you have pushed what `make image` builds, with its tag
+image: ""            # the image built by `make image`, with registry and tag
 imagePullSecrets: []
 
-role: master         # or replica: one pod, the node of a branch
-masters: 3           # before lowering it, remove the last ones from the cluster
+role: master         # or replica: a single pod for one branch
+masters: 3           # before lowering this, remove the highest-numbered masters from the cluster
 
-# Only for `helm install`: the site of head office. One master then begins a new cluster.
+# Only for `helm install`: the masters' site. If set, a single master initializes a new cluster.
 initSite: ""
 
-# Pods that have no node yet join with the key of their own name in this Secret. Default: RELEASE-join.
+# The Secret with the join tokens for new pods, keyed by pod name. Default: RELEASE-join.
 joinSecret: ""
 
-# For branches outside Kubernetes: each master gets a Service of its own, and is known as POD.DOMAIN:7400.
+# For replicas outside Kubernetes: each master gets its own Service and advertises POD.DOMAIN:7400.
 external:
   domain: ""
   type: LoadBalancer
 
-# As in tradepost.yaml; the chart sets dir, listen and advertise.sync|raft. Port 8400 has no TLS: put an Ingress in front.
+# Same keys as tradepost.yaml; the chart sets dir, listen and advertise.sync|raft. Port 8400 has no TLS: put an Ingress in front.
 settings:
   log_format: json
 
-# A Secret whose keys become files in /etc/tradepost-files, as for backup.credentials_file.
+# A Secret whose keys become files in /etc/tradepost-files, e.g. for backup.credentials_file.
 filesSecret: ""
 
 storage:
   size: 20Gi
   className: ""
 
-spreadBy: kubernetes.io/hostname  # no two masters share this; "" lets them, for a trial
+spreadBy: kubernetes.io/hostname  # anti-affinity topology key for the masters; "" disables it, for testing
 resources:
   requests: {cpu: 500m, memory: 1Gi}
 nodeSelector: {}

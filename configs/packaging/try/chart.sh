@@ -1,8 +1,8 @@
 #!/bin/bash
 # Usage: configs/packaging/try/chart.sh IMAGE
-# Installs the chart at a real Kubernetes API server, and stands in for the kubelet: each pod runs in the image's
-# files, read-only and in a network of its own, with the arguments, settings and secrets that the server holds.
-# Needs root, buildah, helm, etcd, kube-apiserver, kubectl, jq, openssl and curl. Nothing leaves its namespaces.
+# Installs the chart on a real Kubernetes API server and simulates the kubelet: each pod runs in the image's read-only
+# file system and its own network namespace, with the arguments, configuration and secrets from the API server.
+# Needs root, buildah, helm, etcd, kube-apiserver, kubectl, jq, openssl and curl. Runs in isolated namespaces.
 set -euo pipefail
 [ "${2:-}" = --inside ] || exec unshare --net --mount --pid --fork --kill-child --mount-proc "$0" "$1" --inside
 chart=$(realpath "$(dirname "$0")/../chart")
@@ -66,7 +66,7 @@ kubectl config use-context try
 await kubectl get --raw /readyz
 await kubectl label namespace default pod-security.kubernetes.io/warn=restricted
 
-echo "== every option is valid, and within the restricted Pod Security Standard"
+echo "== every option is valid and meets the restricted Pod Security Standard"
 helm lint --strict "$chart" --set image="$1"
 helm template all "$chart" --set image="$1",external.domain=example.com,filesSecret=s3,storage.className=fast |
   kubectl create --dry-run=server --validate=strict --warnings-as-errors -f -
@@ -83,9 +83,9 @@ for i in 1 2; do start_pod crm $i 10.9.0.1$i; done
 three_vote() { [ "$(in_pod crm-0 operator raft list-peers | grep -cw voter)" = 3 ]; }
 await three_vote
 
-echo "== a branch, whose edit reaches them"
+echo "== an edit on a replica reaches the masters"
 in_pod crm-0 territory add iberia --name Iberia
-in_pod crm-0 site add lisbon --territories iberia --home iberia
+in_pod crm-0 site add lisbon --territories iberia --default-territory iberia
 in_pod crm-0 token create --site lisbon | kubectl create secret generic lisbon-join --from-file lisbon-0=/dev/stdin
 helm install lisbon "$chart" --set image="$1",role=replica
 start_pod lisbon 0 10.9.0.20

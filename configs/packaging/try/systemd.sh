@@ -1,7 +1,7 @@
 #!/bin/bash
 # Usage: configs/packaging/try/systemd.sh ROOT PACKAGE
-# Boots a copy of ROOT without a network, and takes a deb or rpm through its life under the systemd there.
-# Needs root and systemd-nspawn. ROOT is what this makes:
+# Boots a copy of ROOT without a network and tests installing, upgrading and removing a deb or rpm under systemd.
+# Needs root and systemd-nspawn. Create ROOT with:
 #   debootstrap --variant=minbase --include=systemd-sysv,dbus,age,rpm bookworm ROOT
 set -Eeuo pipefail
 
@@ -26,7 +26,7 @@ UNIT
   exit
 fi
 
-trap 'echo "line $LINENO has failed"; journalctl -u tradepost -n 30 -o cat' ERR
+trap 'echo "line $LINENO failed"; journalctl -u tradepost -n 30 -o cat' ERR
 case $2 in
   *.deb) install=(dpkg -i "$2") remove=(dpkg --purge tradepost) ;;
   *) install=(rpm -U --nodeps --replacepkgs "$2") remove=(rpm -e tradepost) ;;
@@ -35,7 +35,7 @@ export TRADEPOST_CONFIG=/etc/tradepost/tradepost.yaml TRADEPOST_DIR=/var/lib/tra
 tp() { runuser -u tradepost -- tradepost "$@"; }
 unit() { systemctl show tradepost --value -p "$1"; }
 
-echo "== the five commands of docs/operate.md"
+echo "== the five commands of docs/operations/deployment.md"
 "${install[@]}"
 install -d -o tradepost /var/backups/tradepost
 age-keygen -o /backup.key
@@ -43,19 +43,19 @@ echo "backup: {target: /var/backups/tradepost, recipients: [$(age-keygen -y /bac
 tp node preflight
 tp init --site hq
 mkdir /etc/systemd/system/tradepost.service.d
-printf '[Service]\nWatchdogSec=10\nTimeoutAbortSec=1\n' >/etc/systemd/system/tradepost.service.d/impatient.conf
+printf '[Service]\nWatchdogSec=10\nTimeoutAbortSec=1\n' >/etc/systemd/system/tradepost.service.d/watchdog.conf
 systemctl enable --now tradepost
 unit StatusText
 grep -E '^(Seccomp|NoNewPrivs|CapBnd):' "/proc/$(unit MainPID)/status"
 systemd-analyze security --threshold=15 tradepost | tail -1
 
-echo "== work and a backup inside the sandbox"
+echo "== edits and backups work inside the sandbox"
 tp record create account name=Acme
 tp backup run
 tradepost backup drill --identity /backup.key
-tp backup schedule | grep 'passed by'
+tp backup schedule | grep 'passed with backup'
 
-echo "== an upgrade keeps process and settings; the node restarts itself, and feeds the watchdog afterwards"
+echo "== an upgrade keeps the process and configuration; the node restarts itself and still notifies the watchdog"
 pid=$(unit MainPID)
 "${install[@]}"
 grep -q '^backup' $TRADEPOST_CONFIG
@@ -63,7 +63,7 @@ tp node restart 1 --force
 sleep 15
 [ "$(unit MainPID) $(readlink "/proc/$pid/exe")" = "$pid /usr/bin/tradepost" ]
 
-echo "== a node that hangs is replaced"
+echo "== a hung node is restarted"
 kill -STOP "$pid"
 for _ in {1..90}; do
   if [ "$(unit NRestarts) $(unit ActiveState)" = "1 active" ]; then break; fi

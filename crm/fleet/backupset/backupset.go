@@ -7,71 +7,72 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Position says whose data a snapshot holds, and up to where.
+// A Position identifies the cluster and the point in its history that a snapshot captures.
 type Position struct {
 	Cluster   string    `json:"cluster"`
 	Timeline  uint64    `json:"timeline,string"`
 	Rev       crm.Rev   `json:"rev"`
 	RaftIndex uint64    `json:"raft_index"`
-	Taken     time.Time `json:"taken"`
-	State     string    `json:"state"` // what masters compare: SHA-256 over the digests of all territories, in hex
+	CreatedAt time.Time `json:"created_at"`
+	StateHash string    `json:"state_hash"` // SHA-256 over the digests of all territories, in hex
 }
 
-// A Manifest describes a backup to those who have no key. It is written last: a backup exists when
-// its manifest does.
+// A Manifest describes a backup and can be read without a key. It is written last, so a backup exists only
+// once its manifest does.
 type Manifest struct {
 	Format int    `json:"format"`
 	Name   string `json:"name"`
 	Position
-	Node       crm.NodeID `json:"node"` // the master that made it, and whose identity it holds
+	Node       crm.NodeID `json:"node"` // the master that made the backup and whose identity it contains
 	Recipients []string   `json:"recipients"`
 	Size       int64      `json:"size"`   // of the encrypted archive, in bytes
 	SHA256     string     `json:"sha256"` // of the encrypted archive, in hex
 }
 
-// A Drill is the record of the last drill that a backup of a cluster has passed.
+// A Drill records the cluster's last successful restore drill.
 type Drill struct {
 	Backup string    `json:"backup"`
 	At     time.Time `json:"at"`
 }
 
-// Retention says which backups stay: any that one of its rules wants. Only periods that have a backup
-// count, so neither a long outage nor a clock that jumps ahead empties a target. Periods are of UTC.
+// Retention selects the backups to keep: those that match any rule. Only days, weeks and months that
+// contain a backup are counted, so neither a long outage nor a forward clock jump can expire all backups.
+// Periods are in UTC.
 type Retention struct {
-	Last    int `yaml:"last" json:"last"`       // the newest ones; default 4
-	Daily   int `yaml:"daily" json:"daily"`     // the newest of each of so many days; default 7
-	Weekly  int `yaml:"weekly" json:"weekly"`   // of ISO weeks; default 4
-	Monthly int `yaml:"monthly" json:"monthly"` // of months; default 0
+	Last    int `yaml:"last" json:"last"`       // number of most recent backups to keep
+	Daily   int `yaml:"daily" json:"daily"`     // number of days for which the latest backup is kept
+	Weekly  int `yaml:"weekly" json:"weekly"`   // number of ISO weeks for which the latest backup is kept
+	Monthly int `yaml:"monthly" json:"monthly"` // number of months for which the latest backup is kept
 }
 
 func (r Retention) String() string {
 	return fmt.Sprintf("the last %d, %d daily, %d weekly, %d monthly", r.Last, r.Daily, r.Weekly, r.Monthly)
 }
 
-// A Schedule says how backups are made, and how that goes.
+// A Schedule is the configuration and status of scheduled backups.
 type Schedule struct {
 	Target       string    `json:"target"`
 	EverySeconds float64   `json:"every_seconds"`
 	Keep         Retention `json:"keep"`
 	Recipients   []string  `json:"recipients"`
-	Backups      int       `json:"backups"` // of this cluster in the target
+	Backups      int       `json:"backups"` // number of this cluster's backups in the target
 	Oldest       time.Time `json:"oldest,omitzero"`
 	Last         Manifest  `json:"last,omitzero"`
-	Next         time.Time `json:"next"` // when this master makes one, unless another has by then
+	Next         time.Time `json:"next"` // when this master takes the next backup, unless another does first
 	Drill        Drill     `json:"drill,omitzero"`
-	Failure      *Failure  `json:"failure,omitempty"` // of this master's last attempt, unless a backup was taken since
+	Failure      *Failure  `json:"failure,omitempty"` // this master's last failed attempt, unless a backup was taken since
 }
 
-// A Failure is an attempt that went wrong.
+// A Failure is a failed backup attempt.
 type Failure struct {
 	At    time.Time `json:"at"`
 	Error string    `json:"error"`
 }
 
-// A Result is a backup that is safe in its target.
+// A Result describes a backup that was stored successfully.
 type Result struct {
 	Manifest
 	Target  string   `json:"target"`
-	Removed []string `json:"removed,omitempty"` // backups that had expired
-	Warning string   `json:"warning,omitempty"` // why it was not announced, or expired ones stay
+	Removed []string `json:"removed,omitempty"` // expired backups that were deleted
+	Warning string   `json:"warning,omitempty"` // why announcing the backup or deleting expired ones failed
 }

@@ -12,17 +12,18 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Change is what an admin wants of a node. What is nil stays as it is.
+// A Change is an admin's update to a node. Nil fields are left unchanged.
 type Change struct {
-	URL      *string // "": none
+	URL      *string // "" clears the URL
 	Services map[Role]Service
 	Drain    *bool
-	Restart  *time.Time // now; the zero time withdraws the order
-	Forced   bool       // see Fleet.Allows; a restart, even at the price of the quorum
+	Restart  *time.Time // time of the restart command; the zero time cancels a pending restart
+	Forced   bool       // skips checks (see Fleet.CheckChange) and allows a restart that causes a loss of quorum
 }
 
-// Op returns the edit of the node's record, which only a master takes. The error has code invalid.
-func (c Change) Op(record crm.RecordID, seen crm.Token) (crm.Op, error) {
+// Op returns the edit to the node's record, which only a master accepts. If the change is empty or
+// invalid, it returns an error with code invalid.
+func (c Change) Op(record crm.RecordID, recordVersion crm.Version) (crm.Op, error) {
 	if err := c.check(); err != nil {
 		return crm.Op{}, err
 	}
@@ -44,9 +45,9 @@ func (c Change) Op(record crm.RecordID, seen crm.Token) (crm.Op, error) {
 		}
 	}
 	if len(values) == 0 {
-		return crm.Op{}, invalid("node", "nothing is to be changed: name an address or a role")
+		return crm.Op{}, invalid("node", "nothing to change: specify a URL or a role")
 	}
-	return patch(record, seen, values), nil
+	return patch(record, recordVersion, values), nil
 }
 
 func (c Change) check() error {
@@ -54,10 +55,10 @@ func (c Change) check() error {
 		switch {
 		case !slices.Contains(Roles, role):
 			return invalid("role", "%.40q is not application or platform", role)
-		case !slices.Contains([]State{"", On, Arriving, Leaving, Off}, s.State):
+		case !slices.Contains([]State{"", On, ShiftingIn, ShiftingOut, Off}, s.State):
 			return invalid(string(role), "%.40q is not on, arriving, leaving or off", s.State)
 		case s.Shifted < 0 || s.Shifted > 100:
-			return invalid(string(role), "%d is not from 0 to 100 percent", s.Shifted)
+			return invalid(string(role), "%d is not a percentage from 0 to 100", s.Shifted)
 		}
 	}
 	if c.URL != nil && *c.URL != "" {
@@ -66,28 +67,29 @@ func (c Change) check() error {
 	return nil
 }
 
-// Drained returns the edit by which the node says that it has carried out its drain.
-func (n Node) Drained(seen crm.Token) crm.Op {
-	return patch(n.Record, seen, map[crm.FieldID]crm.Value{crm.NodeDrained: crm.IntegerValue(int64(n.Drain.Rev))})
+// AckDrainOp returns the op with which the node acknowledges that it is drained.
+func (n Node) AckDrainOp(recordVersion crm.Version) crm.Op {
+	return patch(n.Record, recordVersion, map[crm.FieldID]crm.Value{crm.NodeDrainedRev: crm.IntegerValue(int64(n.Drain.Rev))})
 }
 
-// Resumed returns the edit by which a branch ends its drain without the masters; see [Node.Locally].
-func (n Node) Resumed(seen crm.Token) crm.Op {
-	return patch(n.Record, seen, map[crm.FieldID]crm.Value{crm.NodeDrained: crm.IntegerValue(-int64(n.Drain.Rev))})
+// ResumeOp returns the op with which a branch ends its own drain without the masters. It stores the
+// negated revision of the drain command. See [Node.LocalView].
+func (n Node) ResumeOp(recordVersion crm.Version) crm.Op {
+	return patch(n.Record, recordVersion, map[crm.FieldID]crm.Value{crm.NodeDrainedRev: crm.IntegerValue(-int64(n.Drain.Rev))})
 }
 
-// Restarted returns the edit by which the node answers its restart: with the version that runs now,
-// and why it has not restarted, "" if it has.
-func (n Node) Restarted(seen crm.Token, program, refusal string) crm.Op {
-	return patch(n.Record, seen, map[crm.FieldID]crm.Value{
-		crm.NodeRestarted:      crm.IntegerValue(int64(n.Restart.Rev)),
-		crm.NodeProgram:        crm.TextValue(fmt.Sprintf("%.100s", program)),
+// AckRestartOp returns the op with which the node acknowledges a restart command. version is the binary
+// version now running, and refusal is why the node did not restart, or "" if it did.
+func (n Node) AckRestartOp(recordVersion crm.Version, version, refusal string) crm.Op {
+	return patch(n.Record, recordVersion, map[crm.FieldID]crm.Value{
+		crm.NodeRestartedRev:   crm.IntegerValue(int64(n.Restart.Rev)),
+		crm.NodeBinaryVersion:  crm.TextValue(fmt.Sprintf("%.100s", version)),
 		crm.NodeRestartRefusal: crm.TextValue(fmt.Sprintf("%.500s", refusal)),
 	})
 }
 
-func patch(record crm.RecordID, seen crm.Token, values map[crm.FieldID]crm.Value) crm.Op {
-	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: record, Seen: seen}
+func patch(record crm.RecordID, recordVersion crm.Version, values map[crm.FieldID]crm.Value) crm.Op {
+	op := crm.Op{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: record, BaseVersion: recordVersion}
 	for f, v := range values {
 		op.Cells = append(op.Cells, crm.Input{Field: f, Value: v})
 	}
@@ -95,18 +97,18 @@ func patch(record crm.RecordID, seen crm.Token, values map[crm.FieldID]crm.Value
 	return op
 }
 
-// CheckURL returns an error of code invalid unless credentials may be sent to the address:
+// CheckURL returns an error with code invalid unless it is safe to send credentials to the address:
 // https://HOST[:PORT], or http on loopback.
 func CheckURL(text string) error {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || text != "https://"+u.Host && text != "http://"+u.Host {
-		return invalid("url", "%.100q is not an address such as https://lisbon.example.com, without a path", text)
+		return invalid("url", "%.100q is not a valid node URL: use the form https://lisbon.example.com, without a path", text)
 	}
 	ip, err := netip.ParseAddr(u.Hostname())
 	if u.Scheme == "https" || strings.HasSuffix("."+u.Hostname(), ".localhost") || err == nil && ip.IsLoopback() {
 		return nil
 	}
-	return invalid("url", "%.100s would carry tokens over the network in clear: use https", text)
+	return invalid("url", "%.100s would send tokens over the network unencrypted: use https", text)
 }
 
 func invalid(item, format string, args ...any) error {

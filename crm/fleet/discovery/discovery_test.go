@@ -10,8 +10,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// iberia has masters 1 and 2; of its branches madrid holds what lisbon does, and paris does not.
-func iberia() Fleet {
+// sampleFleet returns a fleet with masters 1 and 2 and three branches. Madrid stores Lisbon's territory;
+// Paris does not.
+func sampleFleet() Fleet {
 	f := Fleet{Sites: map[string]Site{"hq": {}, "lisbon": {Territories: []string{"pt"}}, "porto": {Territories: []string{"pt"}},
 		"madrid": {Territories: []string{"es", "pt"}}, "paris": {Territories: []string{"fr"}}}}
 	for i, site := range []string{"hq", "hq", "lisbon", "madrid", "paris"} {
@@ -22,28 +23,28 @@ func iberia() Fleet {
 
 func TestNearest(t *testing.T) {
 	type hints = map[crm.NodeID]Hint
-	same := func([]Node, hints) {}
+	noChange := func([]Node, hints) {}
 	for _, c := range []struct {
 		name, site string
 		change     func([]Node, hints)
 		want       []crm.NodeID
 	}{
-		{"own site, nearest, unmeasured", "lisbon", same, []crm.NodeID{3, 4, 2, 1}},
-		{"a site without a node", "porto", same, []crm.NodeID{4, 2, 1, 3}},
-		{"some territories are not enough", "madrid", same, []crm.NodeID{4, 2, 1}},
-		{"head office stays where it asks", "", same, []crm.NodeID{2, 1}},
-		{"head office by its name", "hq", same, []crm.NodeID{2, 1}},
+		{"local node first, then by latency, unmeasured last", "lisbon", noChange, []crm.NodeID{3, 4, 2, 1}},
+		{"a site without a node", "porto", noChange, []crm.NodeID{4, 2, 1, 3}},
+		{"nodes that lack a territory are excluded", "madrid", noChange, []crm.NodeID{4, 2, 1}},
+		{"head office prefers the queried node", "", noChange, []crm.NodeID{2, 1}},
+		{"head office by its name", "hq", noChange, []crm.NodeID{2, 1}},
 		{"drained", "lisbon", func(n []Node, _ hints) { n[2].Drain.Rev = 9 }, []crm.NodeID{4, 2, 1}},
 		{"role off", "lisbon", func(n []Node, _ hints) { n[3].Services[Platform] = Service{State: Off} }, []crm.NodeID{3, 2, 1}},
 		{"other role off", "lisbon", func(n []Node, _ hints) { n[3].Services[Application] = Service{State: Off} }, []crm.NodeID{3, 4, 2, 1}},
 		{"restarting", "lisbon", func(n []Node, _ hints) { n[2].Restart.Rev = 9 }, []crm.NodeID{4, 2, 1, 3}},
-		{"shifted away", "lisbon", func(n []Node, _ hints) { n[2].Services[Platform] = Service{Leaving, 100} }, []crm.NodeID{4, 2, 1, 3}},
-		{"hints neither add nor remove", "lisbon", func(_ []Node, h hints) { h[3], h[9] = Hint{Trouble: "dead"}, Hint{RTT: 1} }, []crm.NodeID{4, 2, 1, 3}},
+		{"shifted away", "lisbon", func(n []Node, _ hints) { n[2].Services[Platform] = Service{ShiftingOut, 100} }, []crm.NodeID{4, 2, 1, 3}},
+		{"hints only reorder nodes", "lisbon", func(_ []Node, h hints) { h[3], h[9] = Hint{LastError: "dead"}, Hint{RTT: 1} }, []crm.NodeID{4, 2, 1, 3}},
 	} {
-		f, h := iberia(), hints{2: {RTT: 40 * time.Millisecond}, 4: {RTT: 9 * time.Millisecond}, 5: {RTT: time.Millisecond}}
+		f, h := sampleFleet(), hints{2: {RTT: 40 * time.Millisecond}, 4: {RTT: 9 * time.Millisecond}, 5: {RTT: time.Millisecond}}
 		c.change(f.Nodes, h)
 		var got []crm.NodeID
-		for _, e := range f.Nearest(Query{Role: Platform, Site: c.site, Asked: 2}, h) {
+		for _, e := range f.Nearest(Query{Role: Platform, Site: c.site, QueriedNode: 2}, h) {
 			got = append(got, e.Node)
 		}
 		if !slices.Equal(got, c.want) {
@@ -58,7 +59,7 @@ func TestShift_MovesEachClientOnce(t *testing.T) {
 	for _, share := range []int{0, 10, 50, 100} {
 		for i := range clients {
 			key := strconv.Itoa(i)
-			arrives, stays := Service{Arriving, share}.Takes(key), Service{Leaving, share}.Takes(key)
+			arrives, stays := Service{ShiftingIn, share}.ReceivesClient(key), Service{ShiftingOut, share}.ReceivesClient(key)
 			if arrives == stays || stays && moved[key] {
 				t.Fatalf("client %s at %d%%: arrives %v, stays %v, had moved %v", key, share, arrives, stays, moved[key])
 			}
@@ -66,48 +67,48 @@ func TestShift_MovesEachClientOnce(t *testing.T) {
 				moved[key] = true
 			}
 		}
-		if off := len(moved) - clients*share/100; max(off, -off) > clients/50 || share%100 == 0 && off != 0 {
+		if deviation := len(moved) - clients*share/100; max(deviation, -deviation) > clients/50 || share%100 == 0 && deviation != 0 {
 			t.Errorf("%d of %d clients have moved at %d%%", len(moved), clients, share)
 		}
 	}
 }
 
-func TestAllows(t *testing.T) {
+func TestCheckChange(t *testing.T) {
 	drain, restart := Change{Drain: new(true)}, Change{Restart: new(time.Unix(1, 0))}
-	hidden := func(n []Node) { n[0].URL, n[1].URL = "", "" }
+	clearMasterURLs := func(n []Node) { n[0].URL, n[1].URL = "", "" }
 	for _, c := range []struct {
 		name   string
-		before func([]Node)
+		setup  func([]Node)
 		node   int
 		change Change
 		want   string
 	}{
-		{"a branch stands in", hidden, 3, drain, ""},
-		{"none holds its territories", hidden, 5, drain, "nowhere to go"},
-		{"last of a role", hidden, 5, Change{Services: map[Role]Service{Platform: {State: Off}}}, "platform clients"},
-		{"forced", hidden, 5, Change{Drain: new(true), Forced: true}, ""},
+		{"another branch takes over", clearMasterURLs, 3, drain, ""},
+		{"no other node stores its territories", clearMasterURLs, 5, drain, "no other node could serve"},
+		{"last node with the role", clearMasterURLs, 5, Change{Services: map[Role]Service{Platform: {State: Off}}}, "platform clients"},
+		{"forced", clearMasterURLs, 5, Change{Drain: new(true), Forced: true}, ""},
 		{"last voter", func(n []Node) { n[1].Drain.Rev = 7 }, 1, Change{Drain: new(true), Forced: true}, "could lead"},
-		{"two voters", func(n []Node) { n[1].Restart.Rev = 7 }, 1, restart, "master 2 is not back"},
-		{"first of a race", func(n []Node) { n[0].Restart.Rev, n[1].Restart.Rev = 8, 7 }, 2, restart, ""},
-		{"second of a race", func(n []Node) { n[0].Restart.Rev, n[1].Restart.Rev = 8, 7 }, 1, restart, "master 2 is not back"},
-		{"a branch beside a voter", func(n []Node) { n[1].Restart.Rev = 7 }, 3, restart, ""},
+		{"restart while another voter restarts", func(n []Node) { n[1].Restart.Rev = 7 }, 1, restart, "master 2 is still restarting"},
+		{"earlier of two concurrent restarts", func(n []Node) { n[0].Restart.Rev, n[1].Restart.Rev = 8, 7 }, 2, restart, ""},
+		{"later of two concurrent restarts", func(n []Node) { n[0].Restart.Rev, n[1].Restart.Rev = 8, 7 }, 1, restart, "master 2 is still restarting"},
+		{"branch restart while a voter restarts", func(n []Node) { n[1].Restart.Rev = 7 }, 3, restart, ""},
 	} {
-		f := iberia()
-		c.before(f.Nodes)
-		if err := f.Allows(f.Nodes[c.node-1], c.change); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		f := sampleFleet()
+		c.setup(f.Nodes)
+		if err := f.CheckChange(f.Nodes[c.node-1], c.change); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)
 		}
 	}
 }
 
-func TestChange_Refused(t *testing.T) {
-	wrong := []Change{{}, {Services: map[Role]Service{"mail": {}}}, {Services: map[Role]Service{Platform: {State: "up"}}}, {Services: map[Role]Service{Platform: {Arriving, 101}}}}
+func TestChange_RejectsInvalidInput(t *testing.T) {
+	invalidChanges := []Change{{}, {Services: map[Role]Service{"mail": {}}}, {Services: map[Role]Service{Platform: {State: "up"}}}, {Services: map[Role]Service{Platform: {ShiftingIn, 101}}}}
 	for _, url := range []string{"lisbon:8400", "http://lisbon", "http://notlocalhost", "https://a@b", "https://a/b", "https://a?b", "https://", "javascript:alert(1)"} {
-		wrong = append(wrong, Change{URL: &url})
+		invalidChanges = append(invalidChanges, Change{URL: &url})
 	}
-	for i, c := range wrong {
-		if _, err := c.Op(crm.RecordID{}, crm.Token{}); crm.CodeOf(err) != crm.CodeInvalid {
-			t.Errorf("change %d: %v", i, err)
+	for i, c := range invalidChanges {
+		if _, err := c.Op(crm.RecordID{}, crm.Version{}); crm.CodeOf(err) != crm.CodeInvalid {
+			t.Errorf("change %d: got error %v, want code invalid", i, err)
 		}
 	}
 	for _, url := range []string{"https://lisbon.example.com:8443", "http://127.0.0.1:8400", "http://[::1]:1", "http://localhost"} {

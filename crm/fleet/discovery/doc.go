@@ -1,9 +1,9 @@
-// Package discovery says which nodes serve a client, and in which order he tries them.
+// Package discovery determines which nodes can serve a client and in which order to try them.
 //
-// What a node serves, whether it is drained and where clients reach it stands in its record: the
-// masters decide it and every node holds it, so any node answers, also while it is cut off. [NodeOf]
-// reads that state, a [Change] writes it, and [Fleet.Nearest] orders it. What gossip says is a [Hint]:
-// it moves a node within the order, and neither adds nor removes one.
+// A node's roles, drain state and URL are stored in its record. The masters commit that record and every
+// node replicates it, so any node can answer, even offline. [NodeOf] reads the record, a [Change] updates
+// it, and [Fleet.Nearest] ranks the nodes. Gossip provides only a [Hint], which can reorder nodes but
+// never adds or removes one.
 //
-// The package does no I/O. docs/design/0008-discovery.md has the arguments.
+// The package does no I/O. See docs/internals/design/0008-discovery.md for the rationale.
 package discovery

@@ -9,26 +9,26 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Fleet is the nodes and sites that the masters have decided on.
+// A Fleet is the committed set of nodes and sites.
 type Fleet struct {
-	Nodes []Node          // by number, without those that are removed
+	Nodes []Node          // sorted by number; excludes removed nodes
 	Sites map[string]Site // by name
 }
 
-// A Site is a place where clients are.
+// A Site is a location with clients.
 type Site struct {
 	City        string
-	Territories []string // codes of those that it is granted
-	Home        string   // code of the one in which its new records are; "": head office's
+	Territories []string // codes of the granted territories
+	Home        string   // code of the default territory for records created at the site; "" means head office
 }
 
-// Records are what a Fleet is read from, such as a store.Reader.
+// Records is a source from which a Fleet is read, such as a store.Reader.
 type Records interface {
 	Schema() *crm.Schema
 	Scan(*crm.Entity) iter.Seq2[*crm.Record, error]
 }
 
-// Read returns the fleet of the records. The errors are theirs.
+// Read builds the fleet from the node and site records. It returns scan errors unchanged.
 func Read(r Records) (Fleet, error) {
 	f := Fleet{Sites: map[string]Site{}}
 	for rec, err := range r.Scan(r.Schema().EntityByID(crm.EntityNode)) {
@@ -50,7 +50,7 @@ func Read(r Records) (Fleet, error) {
 	return f, nil
 }
 
-// Node returns the node of that number.
+// Node returns the node with the given number.
 func (f Fleet) Node(number crm.NodeID) (Node, bool) {
 	if i := slices.IndexFunc(f.Nodes, func(n Node) bool { return n.Node == number }); i >= 0 {
 		return f.Nodes[i], true
@@ -58,7 +58,8 @@ func (f Fleet) Node(number crm.NodeID) (Node, bool) {
 	return Node{}, false
 }
 
-// ClientSite returns the Query.Site of the node's own clients.
+// ClientSite returns the value of Query.Site for the node's own clients: its site, or "" (head office) for
+// a master.
 func (n Node) ClientSite() string {
 	if n.Master {
 		return ""
@@ -66,66 +67,69 @@ func (n Node) ClientSite() string {
 	return n.Site
 }
 
-// holds reports whether the node has all records that clients of the site work with. A site
-// without grants is head office, whose records only masters have.
-func (f Fleet) holds(n Node, site string) bool {
+// storesRecordsFor reports whether the node stores all records that the site's clients need. A site
+// without grants counts as head office, whose records only masters store.
+func (f Fleet) storesRecordsFor(n Node, site string) bool {
 	needed := f.Sites[site].Territories
 	lacks := func(code string) bool { return !slices.Contains(f.Sites[n.Site].Territories, code) }
 	return n.Master || n.Site == site || len(needed) > 0 && !slices.ContainsFunc(needed, lacks)
 }
 
-// Allows returns an error of code guard_failed if the change of the node leaves no master to lead,
-// or, unless it is forced, leaves clients without a node or restarts two voters at once.
-func (f Fleet) Allows(n Node, c Change) error {
+// CheckChange returns an error with code guard_failed if applying c to n would leave no master that can
+// lead. Unless c is forced, it also rejects a change that leaves clients without a node or restarts two
+// voters at once.
+func (f Fleet) CheckChange(n Node, c Change) error {
 	drains := c.Drain != nil && *c.Drain
 	if drains && n.Voter && len(f.Successors(n)) == 0 {
-		return refusal(n, "no other voter could lead: resume one, or let another master join")
+		return guardError(n, "no other voter could lead: resume a drained voter or add a master")
 	}
 	if c.Forced {
 		return nil
 	}
 	for _, role := range Roles {
-		standsIn := func(o Node) bool {
-			return o.Node != n.Node && o.URL != "" && o.Serves(role) && f.holds(o, n.ClientSite())
+		canReplace := func(other Node) bool {
+			return other.Node != n.Node && other.URL != "" && other.Serves(role) && f.storesRecordsFor(other, n.ClientSite())
 		}
-		if n.Serves(role) && (drains || c.Services[role].State == Off) && !slices.ContainsFunc(f.Nodes, standsIn) {
-			return refusal(n, "its %s clients would have nowhere to go: no other node that serves them and holds their territories has an address; "+
-				"give one with `tradepost node set NODE --url`, or say --force", role)
+		if n.Serves(role) && (drains || c.Services[role].State == Off) && !slices.ContainsFunc(f.Nodes, canReplace) {
+			return guardError(n, "no other node could serve its %s clients: none with that role and their territories has a URL; "+
+				"set one with `tradepost node set NODE --url`, or pass --force", role)
 		}
 	}
 	if c.Restart != nil && !c.Restart.IsZero() {
-		return f.Turn(n)
+		return f.CheckRestartOrder(n)
 	}
 	return nil
 }
 
-// Turn returns an error of code guard_failed if the node is a voter, and another voter was told to
-// restart before it and is not back. The masters' order decides, so two admins cannot both be first.
-func (f Fleet) Turn(n Node) error {
-	for _, o := range f.Nodes {
-		before := !n.Restart.Pending() || o.Restart.Rev <= n.Restart.Rev
-		if n.Voter && o.Voter && o.Node != n.Node && o.Restart.Pending() && before {
-			return refusal(n, "master %d is not back from its restart: wait for it, or withdraw that with `tradepost node resume %d`", o.Node, o.Node)
+// CheckRestartOrder returns an error with code guard_failed if n is a voter and another voter has an
+// earlier restart still pending. Commit order breaks ties, so two concurrent restarts cannot both go
+// first.
+func (f Fleet) CheckRestartOrder(n Node) error {
+	for _, other := range f.Nodes {
+		isEarlier := !n.Restart.Pending() || other.Restart.Rev <= n.Restart.Rev
+		if n.Voter && other.Voter && other.Node != n.Node && other.Restart.Pending() && isEarlier {
+			return guardError(n, "master %d is still restarting: wait for it, or cancel the restart with `tradepost node resume %d`", other.Node, other.Node)
 		}
 	}
 	return nil
 }
 
-// Successors returns the voters that may lead in the node's place, those of its site first.
+// Successors returns the voters that can take over leadership from n, starting with those at the same
+// site.
 func (f Fleet) Successors(n Node) []crm.NodeID {
-	var near, far []crm.NodeID
-	for _, o := range f.Nodes {
+	var sameSite, otherSites []crm.NodeID
+	for _, other := range f.Nodes {
 		switch {
-		case !o.Voter || o.Node == n.Node || o.Drain.Given():
-		case o.Site == n.Site:
-			near = append(near, o.Node)
+		case !other.Voter || other.Node == n.Node || other.Drain.Issued():
+		case other.Site == n.Site:
+			sameSite = append(sameSite, other.Node)
 		default:
-			far = append(far, o.Node)
+			otherSites = append(otherSites, other.Node)
 		}
 	}
-	return append(near, far...)
+	return append(sameSite, otherSites...)
 }
 
-func refusal(n Node, format string, args ...any) error {
+func guardError(n Node, format string, args ...any) error {
 	return &crm.Error{Code: crm.CodeGuard, Item: fmt.Sprintf("node %d", n.Node), Message: fmt.Sprintf(format, args...)}
 }

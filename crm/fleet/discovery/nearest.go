@@ -8,63 +8,63 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Query is a client's question.
+// A Query is a client's discovery request.
 type Query struct {
-	Role  Role
-	Site  string     // where he works; "": at head office, with all records
-	Key   string     // any text that stays the same for him: it decides when he is shifted
-	Asked crm.NodeID // the node that answers
+	Role        Role
+	Site        string     // the client's site; "" means head office, which needs all records
+	Key         string     // stable client identifier that determines when a traffic shift moves it
+	QueriedNode crm.NodeID // the node that answers
 }
 
-// A Hint is what is heard of a node. The zero value says nothing.
+// A Hint is the observed health and latency of a node. The zero value means unknown.
 type Hint struct {
-	RTT     time.Duration // from the client's site; 0: unknown
-	Trouble string        // why it may not answer
+	RTT       time.Duration // from the client's site; 0 if unknown
+	LastError string        // why the node may be unavailable
 }
 
 // An Endpoint is a node that a client may try.
 type Endpoint struct {
 	Node      crm.NodeID `json:"node"`
 	Site      string     `json:"site"`
-	URL       string     `json:"url,omitempty"`     // absent: only for who knows the way there already
-	Local     bool       `json:"local,omitempty"`   // it stands at the client's site
-	RTTMillis float64    `json:"rtt_ms,omitempty"`  // from the client's site; absent: unknown
-	Standby   bool       `json:"standby,omitempty"` // a shift has this client elsewhere
-	Trouble   string     `json:"trouble,omitempty"` // why it may not answer
+	URL       string     `json:"url,omitempty"`        // if absent, only clients that already know the address can use the node
+	Local     bool       `json:"local,omitempty"`      // the node is at the client's site
+	RTTMillis float64    `json:"rtt_ms,omitempty"`     // from the client's site; absent if unknown
+	Standby   bool       `json:"standby,omitempty"`    // a traffic shift assigns this client to another node
+	LastError string     `json:"last_error,omitempty"` // why the node may be unavailable
 }
 
-// Nearest returns the nodes that serve the role and hold the client's territories, in the order in
-// which he tries them: healthy before troubled, then those that a shift gives him, then those of his
-// site, then by round trip with the unmeasured last. Among equals he stays where he has asked.
+// Nearest returns the nodes that serve the role and store the client's territories, in the order to try
+// them. It prefers healthy nodes, then nodes that a traffic shift assigns to the client, then nodes at the
+// client's site, then lower round-trip times (unmeasured last). Ties go to the node that was queried.
 func (f Fleet) Nearest(q Query, hints map[crm.NodeID]Hint) []Endpoint {
-	asked, _ := f.Node(q.Asked)
+	queriedNode, _ := f.Node(q.QueriedNode)
 	out := []Endpoint{}
 	for _, n := range f.Nodes {
-		if n.Node == q.Asked {
-			n = n.Locally()
+		if n.Node == q.QueriedNode {
+			n = n.LocalView()
 		}
-		if !n.Serves(q.Role) || !f.holds(n, q.Site) {
+		if !n.Serves(q.Role) || !f.storesRecordsFor(n, q.Site) {
 			continue
 		}
-		e := Endpoint{Node: n.Node, Site: n.Site, URL: n.URL, Local: n.Site == cmp.Or(q.Site, asked.Site),
-			Standby: !n.Services[q.Role].Takes(q.Key), Trouble: hints[n.Node].Trouble}
+		e := Endpoint{Node: n.Node, Site: n.Site, URL: n.URL, Local: n.Site == cmp.Or(q.Site, queriedNode.Site),
+			Standby: !n.Services[q.Role].ReceivesClient(q.Key), LastError: hints[n.Node].LastError}
 		if !e.Local {
 			e.RTTMillis = float64(max(hints[n.Node].RTT, 0).Microseconds()) / 1000
 		}
 		if n.Restart.Pending() {
-			e.Trouble = "it restarts"
+			e.LastError = "restarting"
 		}
 		out = append(out, e)
 	}
 	slices.SortStableFunc(out, func(a, b Endpoint) int {
-		return cmp.Or(first(a.Trouble == "", b.Trouble == ""), first(!a.Standby, !b.Standby), first(a.Local, b.Local),
-			first(a.RTTMillis > 0, b.RTTMillis > 0), cmp.Compare(a.RTTMillis, b.RTTMillis), first(a.Node == q.Asked, b.Node == q.Asked))
+		return cmp.Or(trueFirst(a.LastError == "", b.LastError == ""), trueFirst(!a.Standby, !b.Standby), trueFirst(a.Local, b.Local),
+			trueFirst(a.RTTMillis > 0, b.RTTMillis > 0), cmp.Compare(a.RTTMillis, b.RTTMillis), trueFirst(a.Node == q.QueriedNode, b.Node == q.QueriedNode))
 	})
 	return out
 }
 
-// first orders true before false.
-func first(a, b bool) int {
+// trueFirst is a comparison function that orders true before false.
+func trueFirst(a, b bool) int {
 	switch {
 	case a == b:
 		return 0

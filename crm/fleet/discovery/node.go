@@ -8,7 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Node is what the record of a node says of its work for clients. The zero value serves every role.
+// A Node is the part of a node record that concerns serving clients. The zero value serves every role.
 type Node struct {
 	Record   crm.RecordID
 	Node     crm.NodeID
@@ -17,42 +17,42 @@ type Node struct {
 	Master   bool
 	Voter    bool
 	Removed  bool
-	URL      string // as https://lisbon.example.com; "": no client is sent there
+	URL      string // such as https://lisbon.example.com; if empty, no clients are sent to the node
 	Services map[Role]Service
-	Drain    Order
-	Restart  Order
-	Program  string // its version when it last answered a restart
+	Drain    Command
+	Restart  Command
+	Version  string // binary version that the node reported after its last restart command
 }
 
-// An Order is something that an admin has told a node to do, and the node's answer.
-type Order struct {
-	Rev      crm.Rev   `json:"rev"` // at which it was decided; 0: there is none
-	At       time.Time `json:"at"`
-	By       string    `json:"by"`
-	Forced   bool      `json:"forced,omitempty"`
-	Answered bool      `json:"answered"`
-	Refusal  string    `json:"refusal,omitempty"` // why the node has not done it
+// A Command is an admin's drain or restart command to a node, with the node's acknowledgment.
+type Command struct {
+	Rev          crm.Rev   `json:"rev"` // revision at which it was committed; 0 if there is no command
+	At           time.Time `json:"at"`
+	By           string    `json:"by"`
+	Forced       bool      `json:"forced,omitempty"`
+	Acknowledged bool      `json:"acknowledged"`
+	Refusal      string    `json:"refusal,omitempty"` // why the node did not carry it out
 }
 
-// Given reports whether there is an order.
-func (o Order) Given() bool { return o.Rev != 0 }
+// Issued reports whether there is a command.
+func (c Command) Issued() bool { return c.Rev != 0 }
 
-// Pending reports whether the node has yet to answer.
-func (o Order) Pending() bool { return o.Given() && !o.Answered }
+// Pending reports whether the command is issued but not yet acknowledged.
+func (c Command) Pending() bool { return c.Issued() && !c.Acknowledged }
 
-// Done reports whether the node has said that it is carried out.
-func (o Order) Done() bool { return o.Answered && o.Refusal == "" }
+// Done reports whether the node has acknowledged that it carried out the command.
+func (c Command) Done() bool { return c.Acknowledged && c.Refusal == "" }
 
 var serviceFields = map[Role]struct{ state, shifted crm.FieldID }{
 	Application: {crm.NodeApplication, crm.NodeApplicationShifted},
 	Platform:    {crm.NodePlatform, crm.NodePlatformShifted},
 }
 
-// NodeOf reads the record of a node. An address that [CheckURL] refuses counts as none.
+// NodeOf decodes a node record. A URL that fails [CheckURL] is treated as empty.
 func NodeOf(rec *crm.Record) Node {
 	text := func(f crm.FieldID) string { return rec.Value(f).Str() }
 	n := Node{Record: rec.ID, Node: crm.NodeID(rec.Value(crm.NodeNumber).Int()), Site: text(crm.NodeSite), City: text(crm.NodeCity),
-		Master: text(crm.NodeRole) == "master", Removed: text(crm.NodeStatus) == "removed", Program: text(crm.NodeProgram), Services: map[Role]Service{}}
+		Master: text(crm.NodeRole) == "master", Removed: text(crm.NodeStatus) == "removed", Version: text(crm.NodeBinaryVersion), Services: map[Role]Service{}}
 	n.Voter = n.Master && text(crm.NodeSuffrage) != "nonvoter"
 	if url := text(crm.NodeURL); url != "" && CheckURL(url) == nil {
 		n.URL = url
@@ -61,38 +61,40 @@ func NodeOf(rec *crm.Record) Node {
 		n.Services[role] = Service{cmp.Or(State(text(f.state)), On), int(min(max(rec.Value(f.shifted).Int(), 0), 100))}
 	}
 	if rec.Value(crm.NodeDrain).Bool() {
-		n.Drain = orderOf(rec, crm.NodeDrain, crm.NodeDrained)
-		if rec.Value(crm.NodeDrained).Int() == -int64(n.Drain.Rev) {
-			n.Drain.Answered = true
-			n.Drain.Refusal = fmt.Sprintf("it was resumed at the branch, and takes edits; `tradepost node resume %d` at a master comes before a new drain", n.Node)
+		n.Drain = commandOf(rec, crm.NodeDrain, crm.NodeDrainedRev)
+		if rec.Value(crm.NodeDrainedRev).Int() == -int64(n.Drain.Rev) {
+			n.Drain.Acknowledged = true
+			n.Drain.Refusal = fmt.Sprintf("the node was resumed at the branch and accepts edits; run `tradepost node resume %d` on a master before draining it again", n.Node)
 		}
 	}
 	if !rec.Value(crm.NodeRestart).IsNull() {
-		n.Restart = orderOf(rec, crm.NodeRestart, crm.NodeRestarted)
+		n.Restart = commandOf(rec, crm.NodeRestart, crm.NodeRestartedRev)
 		n.Restart.Forced = rec.Value(crm.NodeRestartForced).Bool()
 	}
-	if n.Restart.Answered {
+	if n.Restart.Acknowledged {
 		n.Restart.Refusal = text(crm.NodeRestartRefusal)
 	}
 	return n
 }
 
-// orderOf knows an order by its Rev, so that a late answer to an earlier one does not count.
-func orderOf(rec *crm.Record, given, answered crm.FieldID) Order {
-	s := rec.Cell(given).Stamp
-	return Order{Rev: s.Rev, At: s.HLC.Time().UTC(), By: s.Actor, Answered: rec.Value(answered).Int() == int64(s.Rev)}
+// commandOf decodes a command. Commands are identified by revision, so a late acknowledgment of an earlier
+// one is ignored.
+func commandOf(rec *crm.Record, commandField, ackField crm.FieldID) Command {
+	s := rec.Cell(commandField).Stamp
+	return Command{Rev: s.Rev, At: s.HLC.Time().UTC(), By: s.Actor, Acknowledged: rec.Value(ackField).Int() == int64(s.Rev)}
 }
 
-// Locally returns the node as it sees itself: without a drain that was ended there. For all others that
-// drain stands, or a branch could have clients and their tokens sent to it against head office's will.
-func (n Node) Locally() Node {
+// LocalView returns the node as it sees itself: a drain that was ended at the branch (see [Node.ResumeOp])
+// is cleared. All other nodes still treat the node as drained, because otherwise a branch could override
+// the masters and attract clients and their tokens.
+func (n Node) LocalView() Node {
 	if n.Drain.Refusal != "" {
-		n.Drain = Order{}
+		n.Drain = Command{}
 	}
 	return n
 }
 
-// Serves reports whether the node answers clients of the role, apart from a restart.
+// Serves reports whether the node serves clients of the role, ignoring any pending restart.
 func (n Node) Serves(role Role) bool {
-	return !n.Removed && !n.Drain.Given() && n.Services[role].State != Off
+	return !n.Removed && !n.Drain.Issued() && n.Services[role].State != Off
 }

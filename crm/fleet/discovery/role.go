@@ -6,19 +6,20 @@ import (
 	"fmt"
 )
 
-// A Role is something that a node does for clients.
+// A Role is a kind of service that a node provides to clients.
 type Role string
 
 // The roles.
 const (
-	Application Role = "application" // the browser app, its help and the portal
-	Platform    Role = "platform"    // the API for programs, their imports, and scheduled reports
+	Application Role = "application" // the web app, its help and the portal
+	Platform    Role = "platform"    // the API, imports by API clients, and scheduled reports
 )
 
-// Roles are all that there are.
+// Roles lists all roles.
 var Roles = []Role{Application, Platform}
 
-// RoleOf returns the role of that name, or the one of which a plan names a part.
+// RoleOf returns the role with the given name. It also accepts the component names that placement specs
+// use, such as "web" or "sdk".
 func RoleOf(name string) (Role, bool) {
 	switch name {
 	case "application", "web", "help":
@@ -29,42 +30,43 @@ func RoleOf(name string) (Role, bool) {
 	return "", false
 }
 
-// A State says whether a node serves a role, and to whom it is offered.
+// A State says whether a node serves a role and which clients are sent to it.
 type State string
 
-// The states. In all but Off the node serves whoever comes.
+// The states. In every state except Off, the node serves any client that connects.
 const (
-	On       State = "on"
-	Arriving State = "arriving" // only the clients that are shifted are sent there
-	Leaving  State = "leaving"  // only those that are not
-	Off      State = "off"
+	On          State = "on"
+	ShiftingIn  State = "arriving" // only shifted clients are sent to the node
+	ShiftingOut State = "leaving"  // only clients that have not been shifted are sent to the node
+	Off         State = "off"
 )
 
 // A Service is one role at one node. The zero value is On.
 type Service struct {
 	State   State `json:"state"`
-	Shifted int   `json:"shifted,omitempty"` // percent of all clients, 0 to 100; the same ones at every node
+	Shifted int   `json:"shifted,omitempty"` // percentage of all clients that a traffic shift has moved, 0 to 100; selects the same clients on every node
 }
 
 func (s Service) String() string {
-	if s.State == Arriving || s.State == Leaving {
+	if s.State == ShiftingIn || s.State == ShiftingOut {
 		return fmt.Sprintf("%s %d%%", s.State, s.Shifted)
 	}
 	return string(s.State)
 }
 
-// Takes reports whether the client with that key is sent there. Who is shifted at 10 % is so at 50 %.
-func (s Service) Takes(key string) bool {
+// ReceivesClient reports whether the client with the given key is sent to this service. A client that is
+// shifted at 10% stays shifted at 50%.
+func (s Service) ReceivesClient(key string) bool {
 	switch s.State {
-	case Arriving:
-		return percentile(key) < s.Shifted
-	case Leaving:
-		return percentile(key) >= s.Shifted
+	case ShiftingIn:
+		return shiftBucket(key) < s.Shifted
+	case ShiftingOut:
+		return shiftBucket(key) >= s.Shifted
 	}
 	return s.State != Off
 }
 
-func percentile(key string) int {
+func shiftBucket(key string) int {
 	sum := sha256.Sum256([]byte(key))
 	return int(binary.BigEndian.Uint32(sum[:]) % 100)
 }

@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// Frontier returns the best plan for each number of sites, from the fewest that serve all to most: what each further
-// site costs, and what it gains. Undecided are the numbers for which time ran out with neither a plan nor a proof that
-// there is none. If that leaves no plan at all, the error is [ErrUndecided].
-func Frontier(ctx context.Context, p *Problem, most int) (plans []*Plan, undecided []int, err error) {
+// Frontier returns the best plan for each number of sites, from the smallest feasible number up to
+// maxSites. This shows the cost and benefit of each additional site. undecided lists the numbers for which
+// the search timed out with neither a plan nor a proof of infeasibility. If that leaves no plan at all,
+// the error is [ErrUndecided].
+func Frontier(ctx context.Context, p *Problem, maxSites int) (plans []*Plan, undecided []int, err error) {
 	if err := p.check(); err != nil {
 		return nil, nil, err
 	}
-	pinned, last := 0, min(most, len(p.Sites))
+	pinned, last := 0, min(maxSites, len(p.Sites))
 	for _, s := range p.Sites {
 		pinned += min(1, len(s.Must))
 	}
@@ -23,10 +24,10 @@ func Frontier(ctx context.Context, p *Problem, most int) (plans []*Plan, undecid
 		}
 		q := *p
 		q.Count = n
-		part, cancel := Portion(ctx, last-n+1)
-		if plan := q.best(part); plan != nil {
+		stepCtx, cancel := WithTimeShare(ctx, last-n+1)
+		if plan := q.findBestPlan(stepCtx); plan != nil {
 			plans = append(plans, plan)
-		} else if part.Err() != nil {
+		} else if stepCtx.Err() != nil {
 			undecided = append(undecided, n)
 		}
 		cancel()
@@ -40,12 +41,12 @@ func Frontier(ctx context.Context, p *Problem, most int) (plans []*Plan, undecid
 	if _, err := Solve(ctx, p); err != nil {
 		return nil, nil, err
 	}
-	return nil, nil, wrong("count", "no plan has %d sites or fewer", most)
+	return nil, nil, newError("count", "no plan has %d sites or fewer", maxSites)
 }
 
-// Portion returns a context with the n-th part of the time that ctx has left, so that one hard problem of n does not
-// take the time of all.
-func Portion(ctx context.Context, n int) (context.Context, context.CancelFunc) {
+// WithTimeShare returns a context with 1/n of the time remaining in ctx, so that one hard problem out of n
+// cannot use all of it.
+func WithTimeShare(ctx context.Context, n int) (context.Context, context.CancelFunc) {
 	if end, ok := ctx.Deadline(); ok {
 		return context.WithTimeout(ctx, time.Until(end)/time.Duration(n))
 	}

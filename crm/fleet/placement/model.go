@@ -6,36 +6,36 @@ import (
 	"slices"
 )
 
-// A model is a Problem as numbers: which roles to open at which sites, so that every call is served by one
-// open role of its kind and all costs together are least. Its unknowns are spots.
+// A model is the numeric form of a Problem: choose the roles to open at each site so that every request is
+// served by one open slot of its role, at the lowest total cost. The slots are the decision variables.
 type model struct {
-	sites, roles int
-	rent         []float64 // by site: what it costs if any role is open there
-	price        []float64 // by spot: what the role costs there
-	calls        []call
-	needs        []need
-	count        int     // how many sites are open; 0: as many as pay
-	budget       float64 // most that rents and prices may come to; +Inf: no limit
-	fixed        []choice
-	whole        bool // all costs are whole numbers, and so is each total
+	sites, roles  int
+	rent          []float64 // by site: fixed cost if any role is open there
+	price         []float64 // by slot: cost of the role at that site
+	requests      []request
+	coverages     []coverage
+	requiredSites int     // required number of open sites; 0 means any
+	budget        float64 // limit on the sum of rents and prices; +Inf means none
+	fixed         []slotState
+	integral      bool // all costs are integers, so every total is too
 }
 
-// A spot is a role at a site: site*roles + role.
-type spot = int
+// A slot is a role at a site, encoded as site*roles + role.
+type slot = int
 
-// A choice says what is decided about a spot.
-type choice int8
+// A slotState says whether a slot is fixed open, fixed closed or still free for the search to decide.
+type slotState int8
 
 const (
-	free choice = iota
-	open
-	shut
+	free slotState = iota
+	fixedOpen
+	fixedClosed
 )
 
-// A call is the demand of one client for one role.
-type call struct {
+// A request is one client's demand for one role.
+type request struct {
 	role int
-	arcs []arc // where it may be served, cheapest first
+	arcs []arc // sites that may serve it, cheapest first
 }
 
 type arc struct {
@@ -43,66 +43,66 @@ type arc struct {
 	cost float64
 }
 
-// A need demands that some spots of a list are open.
-type need struct {
-	spots []spot
-	least int
+// A coverage is a covering constraint: a minimum number of the listed slots must be open.
+type coverage struct {
+	slots   []slot
+	minOpen int
 }
 
-// counts reports whether all costs are whole numbers.
-func (m *model) counts() bool {
-	part := func(v float64) bool { return v != math.Trunc(v) }
-	for _, c := range m.calls {
-		if slices.ContainsFunc(c.arcs, func(a arc) bool { return part(a.cost) }) {
+// hasIntegralCosts reports whether all costs are integers.
+func (m *model) hasIntegralCosts() bool {
+	isFractional := func(v float64) bool { return v != math.Trunc(v) }
+	for _, req := range m.requests {
+		if slices.ContainsFunc(req.arcs, func(a arc) bool { return isFractional(a.cost) }) {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(m.rent, part) && !slices.ContainsFunc(m.price, part)
+	return !slices.ContainsFunc(m.rent, isFractional) && !slices.ContainsFunc(m.price, isFractional)
 }
 
 func sortArcs(arcs []arc) {
 	slices.SortFunc(arcs, func(a, b arc) int { return cmp.Or(cmp.Compare(a.cost, b.cost), cmp.Compare(a.site, b.site)) })
 }
 
-// A layout is a set of open spots.
+// A layout says, for each slot, whether it is open.
 type layout []bool
 
-// at reports whether any role is open at the site.
-func (m *model) at(l layout, site int) bool {
+// isSiteOpen reports whether any role is open at the site.
+func (m *model) isSiteOpen(l layout, site int) bool {
 	return slices.Contains(l[site*m.roles:(site+1)*m.roles], true)
 }
 
-// spent returns what the open sites and roles cost, and how many sites they are.
-func (m *model) spent(l layout) (money float64, sites int) {
+// siteCost returns the cost of the open sites and roles, and the number of open sites.
+func (m *model) siteCost(l layout) (cost float64, sites int) {
 	for j := range m.sites {
-		if !m.at(l, j) {
+		if !m.isSiteOpen(l, j) {
 			continue
 		}
-		money += m.rent[j]
+		cost += m.rent[j]
 		sites++
 		for r := range m.roles {
 			if s := j*m.roles + r; l[s] {
-				money += m.price[s]
+				cost += m.price[s]
 			}
 		}
 	}
-	return money, sites
+	return cost, sites
 }
 
-// value returns the cost of a layout with each call at its cheapest open spot; +Inf if the layout breaks a
-// demand. It does not look at fixed.
+// value returns the cost of a layout with each request assigned to its cheapest open slot, or +Inf if the
+// layout violates a constraint. It ignores m.fixed.
 func (m *model) value(l layout) float64 {
-	total, sites := m.spent(l)
-	if m.count > 0 && sites != m.count || total > m.budget*(1+1e-12) {
+	total, sites := m.siteCost(l)
+	if m.requiredSites > 0 && sites != m.requiredSites || total > m.budget*(1+1e-12) {
 		return math.Inf(1)
 	}
-	for _, n := range m.needs {
-		if n.has(l) < n.least {
+	for _, cov := range m.coverages {
+		if cov.countOpen(l) < cov.minOpen {
 			return math.Inf(1)
 		}
 	}
-	for _, c := range m.calls {
-		a, ok := c.nearest(l, m.roles)
+	for _, req := range m.requests {
+		a, ok := req.cheapestOpenArc(l, m.roles)
 		if !ok {
 			return math.Inf(1)
 		}
@@ -111,20 +111,20 @@ func (m *model) value(l layout) float64 {
 	return total
 }
 
-func (n need) has(l layout) int {
-	has := 0
-	for _, s := range n.spots {
+func (cov coverage) countOpen(l layout) int {
+	countOpen := 0
+	for _, s := range cov.slots {
 		if l[s] {
-			has++
+			countOpen++
 		}
 	}
-	return has
+	return countOpen
 }
 
-// nearest returns the cheapest open spot for the call.
-func (c call) nearest(l layout, roles int) (arc, bool) {
-	for _, a := range c.arcs {
-		if l[a.site*roles+c.role] {
+// cheapestOpenArc returns the request's cheapest arc whose slot is open in l, and whether there is one.
+func (req request) cheapestOpenArc(l layout, roles int) (arc, bool) {
+	for _, a := range req.arcs {
+		if l[a.site*roles+req.role] {
 			return a, true
 		}
 	}

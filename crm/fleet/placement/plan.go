@@ -8,18 +8,19 @@ import (
 	"slices"
 )
 
-// A Plan says which roles stand where, and who is served by whom.
+// A Plan assigns roles to sites and clients to the sites that serve them.
 type Plan struct {
 	Roles  [][]bool // by site and role
-	Served [][]int  // by client and role: the site; -1: the client asks for nothing of the kind
-	Cost   float64  // what the sites cost, a month
-	Value  float64  // that, and what waiting costs
-	Bound  float64  // no plan has a lower Value; equal to Value if the plan is proved best
+	Served [][]int  // by client and role: the serving site, or -1 if the client has no demand for the role
+	Cost   float64  // monthly cost of the sites
+	Value  float64  // objective value: Cost plus the cost of latency
+	Bound  float64  // lower bound on the Value of any plan; equals Value if the plan is proven optimal
 
 	problem *Problem
 }
 
-// Gap is how far at most the plan is from the best one: 0.01 is one part in a hundred of its Value.
+// Gap returns the optimality gap as a fraction of Value: 0.01 means that the plan is within 1% of the
+// optimum.
 func (p *Plan) Gap() float64 {
 	if p.Value <= p.Bound {
 		return 0
@@ -27,40 +28,40 @@ func (p *Plan) Gap() float64 {
 	return (p.Value - p.Bound) / p.Value
 }
 
-// Has reports whether any role stands at the site.
-func (p *Plan) Has(site int) bool { return slices.Contains(p.Roles[site], true) }
+// HasAnyRole reports whether the site has any role.
+func (p *Plan) HasAnyRole(site int) bool { return slices.Contains(p.Roles[site], true) }
 
-// ErrUndecided is the error of a search whose context has ended before it had any plan.
-var ErrUndecided = errors.New("no plan was found in the time given, nor was it proved that there is none")
+// ErrUndecided is returned when the context ends before the search has found a plan.
+var ErrUndecided = errors.New("the search timed out before finding a plan or proving that none exists")
 
-// Solve returns the best plan, or the best that was found when ctx ended, with what is proved of it. A Problem
-// that no plan solves gives an Error that names what stands against what.
+// Solve returns the optimal plan, or the best one found when ctx ends, with its lower bound. For an
+// infeasible Problem it returns an [Error] that names the conflicting constraints.
 func Solve(ctx context.Context, p *Problem) (*Plan, error) {
 	if err := p.check(); err != nil {
 		return nil, err
 	}
-	if plan := p.best(ctx); plan != nil {
+	if plan := p.findBestPlan(ctx); plan != nil {
 		return plan, nil
 	}
 	if ctx.Err() != nil {
 		return nil, ErrUndecided
 	}
-	return nil, p.contradiction(ctx)
+	return nil, p.explainInfeasible(ctx)
 }
 
-// best returns the best plan that was found, or nil.
-func (p *Problem) best(ctx context.Context) *Plan {
+// findBestPlan returns the best plan that it finds before ctx ends, or nil if it finds none.
+func (p *Problem) findBestPlan(ctx context.Context) *Plan {
 	m, clients := p.model()
 	s := solve(ctx, m)
 	if s.best == nil {
 		return nil
 	}
-	return p.plan(m, s, clients)
+	return p.buildPlan(m, s, clients)
 }
 
-func (p *Problem) plan(m *model, s *search, clients []int) *Plan {
-	sunk := p.sunk()
-	spent, _ := m.spent(s.best)
+func (p *Problem) buildPlan(m *model, s *search, clients []int) *Plan {
+	sunk := p.sunkRent()
+	spent, _ := m.siteCost(s.best)
 	out := &Plan{Cost: sunk + spent, Value: sunk + s.value, Bound: sunk + min(s.bound, s.value), problem: p}
 	for j := range p.Sites {
 		out.Roles = append(out.Roles, slices.Clone(s.best[j*m.roles:(j+1)*m.roles]))
@@ -68,76 +69,76 @@ func (p *Problem) plan(m *model, s *search, clients []int) *Plan {
 	for range p.Clients {
 		out.Served = append(out.Served, slices.Repeat([]int{-1}, len(p.Roles)))
 	}
-	for k, c := range m.calls {
-		if a, ok := c.nearest(s.best, m.roles); ok {
+	for k, c := range m.requests {
+		if a, ok := c.cheapestOpenArc(s.best, m.roles); ok {
 			out.Served[clients[k]][c.role] = a.site
 		}
 	}
 	return out
 }
 
-// A Wait is how long requests of some clients wait for the line, weighed by how many they are.
-type Wait struct {
+// Latency summarizes the round-trip times of a role's requests, weighted by demand.
+type Latency struct {
 	Mean, P50, P95 float64 // milliseconds
-	Within         float64 // share of all requests that is served within the role's limit, Wanted if it has one, or else Within: 0 to 1
+	Within         float64 // fraction of all requests served within Role.TargetMillis if set, otherwise within Role.LimitMillis
 }
 
-// Serves reports whether the role stands anywhere.
+// Serves reports whether any site has the role.
 func (p *Plan) Serves(role int) bool {
 	return slices.ContainsFunc(p.Roles, func(roles []bool) bool { return roles[role] })
 }
 
-// Wait returns how long those requests for a role wait that are served.
-func (p *Plan) Wait(role int) Wait {
-	type part struct{ ms, weight float64 }
-	var parts []part
-	var all, lost, sum, good float64
+// Latency returns the latency of the role's requests that are served.
+func (p *Plan) Latency(role int) Latency {
+	type sample struct{ ms, weight float64 }
+	var samples []sample
+	var served, unserved, sum, withinLimit float64
 	r := p.problem.Roles[role]
-	limit := cmp.Or(r.Wanted, r.Within, math.Inf(1))
+	limit := cmp.Or(r.TargetMillis, r.LimitMillis, math.Inf(1))
 	for i, c := range p.problem.Clients {
 		if j := p.Served[i][role]; j >= 0 {
 			ms, weight := p.problem.RTT[i][j], c.Demand[role]
-			parts = append(parts, part{ms, weight})
-			all += weight
+			samples = append(samples, sample{ms, weight})
+			served += weight
 			sum += ms * weight
 			if ms <= limit {
-				good += weight
+				withinLimit += weight
 			}
 		} else {
-			lost += c.Demand[role]
+			unserved += c.Demand[role]
 		}
 	}
-	if all+lost == 0 {
-		return Wait{Within: 1}
+	if served+unserved == 0 {
+		return Latency{Within: 1}
 	}
-	if all == 0 {
-		return Wait{}
+	if served == 0 {
+		return Latency{}
 	}
-	slices.SortFunc(parts, func(a, b part) int { return cmp.Compare(a.ms, b.ms) })
-	at := func(share float64) float64 {
-		left := share * all
-		for _, p := range parts {
-			if left -= p.weight; left <= 1e-9*all {
+	slices.SortFunc(samples, func(a, b sample) int { return cmp.Compare(a.ms, b.ms) })
+	quantile := func(share float64) float64 {
+		remaining := share * served
+		for _, p := range samples {
+			if remaining -= p.weight; remaining <= 1e-9*served {
 				return p.ms
 			}
 		}
-		return parts[len(parts)-1].ms
+		return samples[len(samples)-1].ms
 	}
-	return Wait{Mean: sum / all, P50: at(0.5), P95: at(0.95), Within: good / (all + lost)}
+	return Latency{Mean: sum / served, P50: quantile(0.5), P95: quantile(0.95), Within: withinLimit / (served + unserved)}
 }
 
-// Judge returns the Plan that stands at sites as they are now, by site and role. Who cannot be served as the Problem
-// asks is served by nobody there, and its Value is then +Inf.
-func Judge(p *Problem, roles [][]bool) (*Plan, error) {
+// Evaluate returns the Plan for an existing layout, given by site and role. If a client cannot be served
+// within the constraints, it is left unserved and Value is +Inf.
+func Evaluate(p *Problem, roles [][]bool) (*Plan, error) {
 	if err := p.check(); err != nil {
 		return nil, err
 	}
 	m, clients := p.model()
 	s := &search{best: slices.Concat(roles...)}
 	if len(s.best) != len(m.fixed) {
-		return nil, wrong("layout", "it says something of %d roles at sites, and there are %d", len(s.best), len(m.fixed))
+		return nil, newError("layout", "has %d site and role entries, expected %d", len(s.best), len(m.fixed))
 	}
 	s.value = m.value(s.best)
 	s.bound = math.Inf(-1)
-	return p.plan(m, s, clients), nil
+	return p.buildPlan(m, s, clients), nil
 }

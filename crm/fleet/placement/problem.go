@@ -6,45 +6,45 @@ import (
 	"slices"
 )
 
-// A Problem is what a plan is made for. Money is of one currency, and a month's.
+// A Problem is the input of the solver. All amounts are monthly and in one currency.
 type Problem struct {
 	Roles   []Role
 	Sites   []Site
 	Clients []Client
-	RTT     [][]float64 // milliseconds, by client and site; NaN: not known, so that nobody is served over that line
-	Worth   float64     // what it is worth that one request a second is answered one millisecond sooner, for a month; above 0
-	Count   int         // how many sites there are to be; 0: as many as pay
-	Budget  float64     // what all sites may cost; 0: no limit
+	RTT     [][]float64 // milliseconds, by client and site; NaN means unknown, so the site cannot serve the client
+	Worth   float64     // monthly value of saving 1 ms for one request per second; must be positive
+	Count   int         // required number of sites; 0 means any
+	Budget  float64     // limit on the cost of all sites; 0 means none
 }
 
-// A Role is a kind of work that people's requests need and that a site may do.
+// A Role is a kind of service that clients need and a site can provide.
 type Role struct {
-	Name    string
-	Within  float64 // milliseconds within which each client must be served; 0: no limit
-	Wanted  float64 // milliseconds above which waiting counts twice; 0: it never does
-	Reserve float64 // milliseconds within which each client must have a second site, for the day when the first is lost; 0: none is needed
-	AtLeast int     // how many sites must have the role
+	Name           string
+	LimitMillis    float64 // hard latency limit for each client, in milliseconds; 0 means none
+	TargetMillis   float64 // latency target in milliseconds; the excess over it counts double; 0 means none
+	FailoverMillis float64 // each client needs a second site for failover within this many milliseconds; 0 means it needs none
+	MinSites       int     // minimum number of sites with the role
 }
 
-// A Site is a place where a node may stand.
+// A Site is a candidate location for a node.
 type Site struct {
 	Name  string
-	Zone  string    // whose law holds there; empty: any client's data may lie there
-	Rent  float64   // what a node costs there, whatever it does
-	Sunk  bool      // the node stays also without a role, so that each plan pays its Rent
-	Price []float64 // by role: what the role adds to that; nil: nothing
-	Must  []string  // roles that are there in each plan
-	Never []string  // roles that are there in none; "*": all
+	Zone  string    // its jurisdiction; if empty, it may store any client's data
+	Rent  float64   // fixed cost of a node at the site, regardless of roles
+	Sunk  bool      // Rent is a sunk cost: the node stays even without a role, so every plan pays it
+	Price []float64 // by role: cost in addition to Rent; nil means none
+	Must  []string  // roles that the site must have
+	Never []string  // roles that the site must not have; "*" means all
 }
 
-// A Client is a place where people work.
+// A Client is a location where users work.
 type Client struct {
 	Name   string
-	Zones  []string  // where their customers' data may lie; nil: anywhere
-	Demand []float64 // by role: requests a second
+	Zones  []string  // zones where its customer data may be stored; nil means anywhere
+	Demand []float64 // by role: requests per second
 }
 
-// An Error is a Problem that makes no sense, or that no plan solves.
+// An Error reports an invalid or infeasible Problem.
 type Error struct {
 	Item    string
 	Message string
@@ -52,31 +52,33 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Item + ": " + e.Message }
 
-func wrong(item, format string, args ...any) error { return &Error{item, fmt.Sprintf(format, args...)} }
+func newError(item, format string, args ...any) error {
+	return &Error{item, fmt.Sprintf(format, args...)}
+}
 
-// check names the first figure that cannot be.
+// check returns an error for the first invalid value.
 func (p *Problem) check() error {
 	if len(p.Roles) == 0 || len(p.Sites) == 0 || len(p.Clients) == 0 {
-		return wrong("problem", "a plan needs a role, a site and a client at least")
+		return newError("problem", "a plan needs at least one role, one site and one client")
 	}
 	if p.Count < 0 || p.Count > len(p.Sites) {
-		return wrong("count", "%d sites are wanted and %d are known", p.Count, len(p.Sites))
+		return newError("count", "%d sites requested, but %d are defined", p.Count, len(p.Sites))
 	}
-	if !amount(p.Worth) || !amount(p.Budget) {
-		return wrong("problem", "worth and budget are amounts of money, not below 0")
+	if !isValidAmount(p.Worth) || !isValidAmount(p.Budget) {
+		return newError("problem", "worth and budget must be non-negative amounts")
 	}
 	if p.Worth == 0 {
-		return wrong("worth", "without it a far site is as good as a near one: say what one millisecond less is worth a month for one request a second, such as 0.6, or 0.0001 for the cheapest plan")
+		return newError("worth", "must be positive, or latency would be ignored: set the monthly value of saving 1 ms for one request per second, such as 0.6, or 0.0001 for the cheapest plan")
 	}
-	if p.Budget > 0 && p.sunk() > p.Budget*(1+1e-12) {
-		return wrong("budget", "it is %g, and the sites that stay in any plan cost %g: raise it, or let the plan move the masters", p.Budget, p.sunk())
+	if p.Budget > 0 && p.sunkRent() > p.Budget*(1+1e-12) {
+		return newError("budget", "the budget is %g, but the sites that every plan keeps cost %g: raise it, or let the plan move the masters", p.Budget, p.sunkRent())
 	}
 	if len(p.RTT) != len(p.Clients) {
-		return wrong("rtt", "there are lines of %d clients, and %d clients", len(p.RTT), len(p.Clients))
+		return newError("rtt", "has %d rows for %d clients", len(p.RTT), len(p.Clients))
 	}
 	for _, r := range p.Roles {
-		if !amount(r.Within) || !amount(r.Wanted) || !amount(r.Reserve) || r.AtLeast < 0 {
-			return wrong("role "+r.Name, "its times and its number of sites are numbers, not below 0")
+		if !isValidAmount(r.LimitMillis) || !isValidAmount(r.TargetMillis) || !isValidAmount(r.FailoverMillis) || r.MinSites < 0 {
+			return newError("role "+r.Name, "latency limits and the number of sites must be non-negative numbers")
 		}
 	}
 	for _, s := range p.Sites {
@@ -85,15 +87,15 @@ func (p *Problem) check() error {
 		}
 	}
 	for i, c := range p.Clients {
-		if len(c.Demand) != len(p.Roles) || slices.ContainsFunc(c.Demand, func(v float64) bool { return !amount(v) }) {
-			return wrong("client "+c.Name, "its demand needs a number, not below 0, for each of %d roles", len(p.Roles))
+		if len(c.Demand) != len(p.Roles) || slices.ContainsFunc(c.Demand, func(v float64) bool { return !isValidAmount(v) }) {
+			return newError("client "+c.Name, "demand must be a non-negative number for each of the %d roles", len(p.Roles))
 		}
 		if len(p.RTT[i]) != len(p.Sites) {
-			return wrong("client "+c.Name, "round trips to %d sites are known, and there are %d sites", len(p.RTT[i]), len(p.Sites))
+			return newError("client "+c.Name, "has round-trip times for %d sites, expected %d", len(p.RTT[i]), len(p.Sites))
 		}
 		for j, ms := range p.RTT[i] {
 			if ms < 0 || math.IsInf(ms, 0) {
-				return wrong("client "+c.Name, "the round trip to %s is %v ms", p.Sites[j].Name, ms)
+				return newError("client "+c.Name, "invalid round-trip time to %s: %v ms", p.Sites[j].Name, ms)
 			}
 		}
 	}
@@ -101,24 +103,24 @@ func (p *Problem) check() error {
 }
 
 func (p *Problem) checkSite(s Site) error {
-	if !amount(s.Rent) || slices.ContainsFunc(s.Price, func(v float64) bool { return !amount(v) }) || s.Price != nil && len(s.Price) != len(p.Roles) {
-		return wrong("site "+s.Name, "its rent, and a price for each of %d roles, are amounts of money, not below 0", len(p.Roles))
+	if !isValidAmount(s.Rent) || slices.ContainsFunc(s.Price, func(v float64) bool { return !isValidAmount(v) }) || s.Price != nil && len(s.Price) != len(p.Roles) {
+		return newError("site "+s.Name, "the hosting cost (rent) and the price of each of the %d services must be non-negative amounts", len(p.Roles))
 	}
 	for _, name := range slices.Concat(s.Must, s.Never) {
-		if name != "*" && p.role(name) < 0 {
-			return wrong("site "+s.Name, "there is no role %q", name)
+		if name != "*" && p.roleIndex(name) < 0 {
+			return newError("site "+s.Name, "unknown role %q", name)
 		}
 	}
 	for _, name := range s.Must {
-		if s.never(name) || name == "*" && len(s.Never) > 0 {
-			return wrong("site "+s.Name, "the role %s must be there and must not", name)
+		if s.forbids(name) || name == "*" && len(s.Never) > 0 {
+			return newError("site "+s.Name, "role %s is listed in both must and never", name)
 		}
 	}
 	return nil
 }
 
-// sunk is the rent that no plan avoids. The model leaves it out.
-func (p *Problem) sunk() (rent float64) {
+// sunkRent returns the rent that every plan pays. The model excludes it.
+func (p *Problem) sunkRent() (rent float64) {
 	for _, s := range p.Sites {
 		if s.Sunk {
 			rent += s.Rent
@@ -127,39 +129,40 @@ func (p *Problem) sunk() (rent float64) {
 	return rent
 }
 
-func amount(v float64) bool { return v >= 0 && !math.IsInf(v, 1) }
+func isValidAmount(v float64) bool { return v >= 0 && !math.IsInf(v, 1) }
 
-func (p *Problem) role(name string) int {
+func (p *Problem) roleIndex(name string) int {
 	return slices.IndexFunc(p.Roles, func(r Role) bool { return r.Name == name })
 }
 
-func (s Site) never(role string) bool {
+func (s Site) forbids(role string) bool {
 	return slices.Contains(s.Never, role) || slices.Contains(s.Never, "*")
 }
 
-// holds reports whether the site may hold the data of the client's customers.
-func (s Site) holds(c Client) bool {
+// mayStore reports whether the site may store the client's customer data.
+func (s Site) mayStore(c Client) bool {
 	return s.Zone == "" || c.Zones == nil || slices.Contains(c.Zones, s.Zone)
 }
 
-// waiting is what a client's requests for a role cost at a site, and whether they may be served there.
-func (p *Problem) waiting(client, role, site int) (float64, bool) {
+// latencyCost returns the cost of serving a client's requests for a role at a site, and whether that is
+// allowed.
+func (p *Problem) latencyCost(client, role, site int) (float64, bool) {
 	r, c, ms := p.Roles[role], p.Clients[client], p.RTT[client][site]
-	if math.IsNaN(ms) || r.Within > 0 && ms > r.Within || !p.Sites[site].holds(c) {
+	if math.IsNaN(ms) || r.LimitMillis > 0 && ms > r.LimitMillis || !p.Sites[site].mayStore(c) {
 		return 0, false
 	}
-	if r.Wanted > 0 && ms > r.Wanted {
-		ms += ms - r.Wanted
+	if r.TargetMillis > 0 && ms > r.TargetMillis {
+		ms += ms - r.TargetMillis
 	}
 	return p.Worth * c.Demand[role] * ms, true
 }
 
-// model writes the Problem as numbers. calls says which client each call is of.
+// model converts the Problem to its numeric form. clients maps each request to its client.
 func (p *Problem) model() (m *model, clients []int) {
 	n := len(p.Sites) * len(p.Roles)
-	m = &model{sites: len(p.Sites), roles: len(p.Roles), price: make([]float64, n), fixed: make([]choice, n), count: p.Count, budget: math.Inf(1)}
+	m = &model{sites: len(p.Sites), roles: len(p.Roles), price: make([]float64, n), fixed: make([]slotState, n), requiredSites: p.Count, budget: math.Inf(1)}
 	if p.Budget > 0 {
-		m.budget = max(0, p.Budget-p.sunk())
+		m.budget = max(0, p.Budget-p.sunkRent())
 	}
 	for j, s := range p.Sites {
 		if s.Sunk {
@@ -167,21 +170,21 @@ func (p *Problem) model() (m *model, clients []int) {
 		}
 		m.rent = append(m.rent, s.Rent)
 		for r, role := range p.Roles {
-			at := j*m.roles + r
+			index := j*m.roles + r
 			if s.Price != nil {
-				m.price[at] = s.Price[r]
+				m.price[index] = s.Price[r]
 			}
 			switch {
 			case slices.Contains(s.Must, role.Name) || slices.Contains(s.Must, "*"):
-				m.fixed[at] = open
-			case s.never(role.Name):
-				m.fixed[at] = shut
+				m.fixed[index] = fixedOpen
+			case s.forbids(role.Name):
+				m.fixed[index] = fixedClosed
 			}
 		}
 	}
 	for r, role := range p.Roles {
-		if role.AtLeast > 0 {
-			m.needs = append(m.needs, need{m.spotsOf(r, nil), role.AtLeast})
+		if role.MinSites > 0 {
+			m.coverages = append(m.coverages, coverage{m.slotsOf(r, nil), role.MinSites})
 		}
 	}
 	for i, c := range p.Clients {
@@ -189,22 +192,22 @@ func (p *Problem) model() (m *model, clients []int) {
 			if c.Demand[r] == 0 {
 				continue
 			}
-			m.calls = append(m.calls, p.call(i, r))
+			m.requests = append(m.requests, p.newRequest(i, r))
 			clients = append(clients, i)
-			if limit := p.Roles[r].Reserve; limit > 0 {
-				near := func(j int) bool { return p.RTT[i][j] <= limit && p.Sites[j].holds(c) }
-				m.needs = append(m.needs, need{m.spotsOf(r, near), 2})
+			if limit := p.Roles[r].FailoverMillis; limit > 0 {
+				inFailoverRange := func(j int) bool { return p.RTT[i][j] <= limit && p.Sites[j].mayStore(c) }
+				m.coverages = append(m.coverages, coverage{m.slotsOf(r, inFailoverRange), 2})
 			}
 		}
 	}
-	m.whole = m.counts()
+	m.integral = m.hasIntegralCosts()
 	return m, clients
 }
 
-func (p *Problem) call(client, role int) call {
-	c := call{role: role}
+func (p *Problem) newRequest(client, role int) request {
+	c := request{role: role}
 	for j, s := range p.Sites {
-		if cost, ok := p.waiting(client, role, j); ok && !s.never(p.Roles[role].Name) {
+		if cost, ok := p.latencyCost(client, role, j); ok && !s.forbids(p.Roles[role].Name) {
 			c.arcs = append(c.arcs, arc{j, cost})
 		}
 	}
@@ -212,9 +215,9 @@ func (p *Problem) call(client, role int) call {
 	return c
 }
 
-// spotsOf returns the spots of a role at the sites that keep says, or all.
-func (m *model) spotsOf(role int, keep func(site int) bool) []spot {
-	var out []spot
+// slotsOf returns a role's slots at the sites for which keep is true, or at all sites if keep is nil.
+func (m *model) slotsOf(role int, keep func(site int) bool) []slot {
+	var out []slot
 	for j := range m.sites {
 		if keep == nil || keep(j) {
 			out = append(out, j*m.roles+role)

@@ -5,202 +5,205 @@ import (
 	"slices"
 )
 
-// Prices are what is paid for demands that a relaxed layout may break: for a call that is not served once, for
-// a spot that is missing to a need, and for money above the budget.
-type prices struct {
-	call, need []float64
-	money      float64
+// multipliers are the Lagrange multipliers: penalties for a request that is not served exactly once, for
+// each slot that a covering constraint lacks, and for spending over the budget.
+type multipliers struct {
+	request, coverage []float64
+	budget            float64
 }
 
-func (p prices) clone() prices {
-	return prices{slices.Clone(p.call), slices.Clone(p.need), p.money}
+func (p multipliers) clone() multipliers {
+	return multipliers{slices.Clone(p.request), slices.Clone(p.coverage), p.budget}
 }
 
-// A relaxation works out the best layout for given prices. That is easy, because each site decides for itself,
-// and its cost is a lower bound of every layout (Geoffrion 1974; Erlenkotter 1978 for locations).
+// A relaxation computes the best layout for given multipliers. This is cheap because the problem
+// decomposes by site, and the result is a lower bound on the cost of every layout (Geoffrion 1974;
+// Erlenkotter 1978 for facility location).
 type relaxation struct {
-	m       *model
-	fixed   []choice
-	worth   []float64 // by spot: its price less what calls and needs pay for it
-	site    []float64 // by site: what it adds to the bound if it is open
-	order   []int     // sites that may be open, the best first, where their number is given
-	layout  layout
-	bound   float64
-	in, out float64 // the worst site that was taken by choice, and the best that was left
+	m                         *model
+	fixed                     []slotState
+	reducedCost               []float64 // by slot: its price, minus the savings of the requests and covering constraints that it would satisfy
+	siteCost                  []float64 // by site: its contribution to the bound if it is open
+	order                     []int     // sites that may be opened; sorted best first if the number of sites is fixed
+	layout                    layout
+	bound                     float64
+	worstChosen, bestUnchosen float64 // contributions of the worst optional site chosen and the best one not chosen
 }
 
-func relax(m *model) *relaxation {
-	return &relaxation{m: m, worth: make([]float64, m.sites*m.roles), site: make([]float64, m.sites), layout: make(layout, m.sites*m.roles)}
+func newRelaxation(m *model) *relaxation {
+	return &relaxation{m: m, reducedCost: make([]float64, m.sites*m.roles), siteCost: make([]float64, m.sites), layout: make(layout, m.sites*m.roles)}
 }
 
-// run sets layout and bound for the prices p and the choices that are fixed.
-func (x *relaxation) run(fixed []choice, p prices) {
+// run computes layout and bound for the multipliers p and the fixed choices.
+func (x *relaxation) run(fixed []slotState, p multipliers) {
 	m := x.m
 	x.fixed = fixed
-	x.weigh(p)
+	x.computeReducedCosts(p)
 	x.bound = 0
-	for _, u := range p.call {
+	for _, u := range p.request {
 		x.bound += u
 	}
-	for i, w := range p.need {
-		x.bound += w * float64(m.needs[i].least)
+	for i, w := range p.coverage {
+		x.bound += w * float64(m.coverages[i].minOpen)
 	}
-	if p.money > 0 {
-		x.bound -= p.money * m.budget
+	if p.budget > 0 {
+		x.bound -= p.budget * m.budget
 	}
 	clear(x.layout)
-	x.choose(1 + p.money)
+	x.chooseSites(1 + p.budget)
 }
 
-// weigh works out what each spot is worth at the prices.
-func (x *relaxation) weigh(p prices) {
+// computeReducedCosts computes the reduced cost of each slot under p.
+func (x *relaxation) computeReducedCosts(p multipliers) {
 	m := x.m
 	for s, price := range m.price {
-		x.worth[s] = price * (1 + p.money)
+		x.reducedCost[s] = price * (1 + p.budget)
 	}
-	for k, c := range m.calls {
-		u := p.call[k]
+	for k, c := range m.requests {
+		u := p.request[k]
 		for _, a := range c.arcs {
 			if a.cost >= u {
 				break
 			}
-			x.worth[a.site*m.roles+c.role] += a.cost - u
+			x.reducedCost[a.site*m.roles+c.role] += a.cost - u
 		}
 	}
-	for i, n := range m.needs {
-		if w := p.need[i]; w > 0 {
-			for _, s := range n.spots {
-				x.worth[s] -= w
+	for i, n := range m.coverages {
+		if w := p.coverage[i]; w > 0 {
+			for _, s := range n.slots {
+				x.reducedCost[s] -= w
 			}
 		}
 	}
 }
 
-// choose opens the sites that lower the bound most.
-func (x *relaxation) choose(inflation float64) {
+// chooseSites opens the sites that lower the bound most. Each site's rent is multiplied by rentFactor.
+func (x *relaxation) chooseSites(rentFactor float64) {
 	m := x.m
 	x.order = x.order[:0]
 	forced := 0
 	for j := range m.sites {
-		x.site[j] = m.rent[j] * inflation
-		must, may := false, false
+		x.siteCost[j] = m.rent[j] * rentFactor
+		mustOpen, mayOpen := false, false
 		for r := range m.roles {
 			s := j*m.roles + r
-			x.site[j] += x.part(s)
-			must = must || x.fixed[s] == open
-			may = may || x.fixed[s] != shut
+			x.siteCost[j] += x.contribution(s)
+			mustOpen = mustOpen || x.fixed[s] == fixedOpen
+			mayOpen = mayOpen || x.fixed[s] != fixedClosed
 		}
 		switch {
-		case must:
+		case mustOpen:
 			forced++
-			x.take(j)
-		case may:
+			x.openSite(j)
+		case mayOpen:
 			x.order = append(x.order, j)
 		}
 	}
-	x.in, x.out = 0, 0
-	if m.count == 0 {
+	x.worstChosen, x.bestUnchosen = 0, 0
+	if m.requiredSites == 0 {
 		for _, j := range x.order {
-			if x.site[j] < 0 {
-				x.take(j)
+			if x.siteCost[j] < 0 {
+				x.openSite(j)
 			}
 		}
 		return
 	}
-	x.pick(m.count - forced)
+	x.openBestSites(m.requiredSites - forced)
 }
 
-// pick opens the n best sites of order, whatever they cost.
-func (x *relaxation) pick(n int) {
-	x.in, x.out = math.Inf(-1), math.Inf(1)
+// openBestSites opens the n best sites in x.order, regardless of cost.
+func (x *relaxation) openBestSites(n int) {
+	x.worstChosen, x.bestUnchosen = math.Inf(-1), math.Inf(1)
 	if n < 0 || n > len(x.order) {
 		x.bound = math.Inf(1)
 		return
 	}
 	slices.SortFunc(x.order, func(a, b int) int {
-		if d := x.site[a] - x.site[b]; d != 0 {
+		if d := x.siteCost[a] - x.siteCost[b]; d != 0 {
 			return int(math.Copysign(1, d))
 		}
 		return a - b
 	})
 	for i, j := range x.order {
 		if i < n {
-			x.take(j)
-			x.in = x.site[j]
+			x.openSite(j)
+			x.worstChosen = x.siteCost[j]
 		} else {
-			x.out = x.site[j]
+			x.bestUnchosen = x.siteCost[j]
 			break
 		}
 	}
 }
 
-// part is what a spot adds to its site: a free one is open only where that lowers the bound.
-func (x *relaxation) part(s spot) float64 {
+// contribution returns what a slot adds to its site's cost. A free slot is opened only if that lowers the
+// bound.
+func (x *relaxation) contribution(s slot) float64 {
 	switch x.fixed[s] {
-	case open:
-		return x.worth[s]
-	case shut:
+	case fixedOpen:
+		return x.reducedCost[s]
+	case fixedClosed:
 		return 0
 	}
-	return min(0, x.worth[s])
+	return min(0, x.reducedCost[s])
 }
 
-func (x *relaxation) take(j int) {
-	x.bound += x.site[j]
-	best, any := -1, false
+func (x *relaxation) openSite(j int) {
+	x.bound += x.siteCost[j]
+	best, anyOpen := -1, false
 	for r := range x.m.roles {
 		s := j*x.m.roles + r
-		x.layout[s] = x.fixed[s] == open || x.fixed[s] == free && x.worth[s] < 0
-		any = any || x.layout[s]
-		if x.fixed[s] == free && (best < 0 || x.worth[s] < x.worth[best]) {
+		x.layout[s] = x.fixed[s] == fixedOpen || x.fixed[s] == free && x.reducedCost[s] < 0
+		anyOpen = anyOpen || x.layout[s]
+		if x.fixed[s] == free && (best < 0 || x.reducedCost[s] < x.reducedCost[best]) {
 			best = s
 		}
 	}
-	if !any { // a site that is open because the number of sites is given
+	if !anyOpen { // the site is open only to reach the required count
 		x.layout[best] = true
 	}
 }
 
-// settle fixes each free spot which, decided otherwise, would lift the bound to limit. It returns how many.
-func (x *relaxation) settle(fixed []choice, limit float64) int {
+// fixVariables fixes a free slot as closed if opening it would raise the bound to limit, and as open if
+// closing it would. It returns the number of slots fixed.
+func (x *relaxation) fixVariables(fixed []slotState, limit float64) int {
 	m, n := x.m, 0
 	for s := range fixed {
 		if fixed[s] != free {
 			continue
 		}
 		j := s / m.roles
-		with := x.site[j] - x.part(s) + x.worth[s] // the site if the spot is open
-		ifOpen, ifShut := with-x.in, 0.0
-		if m.at(x.layout, j) {
-			ifOpen, ifShut = with-x.site[j], x.without(j, s)-x.site[j]
+		costIfOpen := x.siteCost[j] - x.contribution(s) + x.reducedCost[s] // the site's contribution if the slot is open
+		ifOpen, ifClosed := costIfOpen-x.worstChosen, 0.0
+		if m.isSiteOpen(x.layout, j) {
+			ifOpen, ifClosed = costIfOpen-x.siteCost[j], x.contributionWithout(j, s)-x.siteCost[j]
 		}
 		switch {
 		case x.bound+ifOpen >= limit:
-			fixed[s] = shut
+			fixed[s] = fixedClosed
 			n++
-		case x.bound+ifShut >= limit:
-			fixed[s] = open
+		case x.bound+ifClosed >= limit:
+			fixed[s] = fixedOpen
 			n++
 		}
 	}
 	return n
 }
 
-// without is what stands for site j in the bound if its spot s is shut: the site with its other spots, or the
-// next site in its place.
-func (x *relaxation) without(j int, s spot) float64 {
-	rest, others := x.site[j]-x.part(s), shut
+// contributionWithout returns what replaces site j's contribution if its slot s is closed: the same site
+// with its other slots, or the next best site.
+func (x *relaxation) contributionWithout(j int, s slot) float64 {
+	rest, others := x.siteCost[j]-x.contribution(s), fixedClosed
 	for r := range x.m.roles {
 		switch o := j*x.m.roles + r; {
-		case o == s || x.fixed[o] == shut:
-		case x.fixed[o] == open:
+		case o == s || x.fixed[o] == fixedClosed:
+		case x.fixed[o] == fixedOpen:
 			return rest
 		default:
 			others = free
 		}
 	}
-	if others == shut {
-		return x.out
+	if others == fixedClosed {
+		return x.bestUnchosen
 	}
-	return min(rest, x.out)
+	return min(rest, x.bestUnchosen)
 }

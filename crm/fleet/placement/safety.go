@@ -7,51 +7,52 @@ import (
 	"strings"
 )
 
-// A Residency says where records may lie.
+// A Residency holds the data residency rules.
 type Residency struct {
-	Zone    map[string]string   `json:"zone,omitempty"`    // by site; one without a zone may hold anything
-	Allowed map[string][]string `json:"allowed,omitempty"` // zones by territory; one that is not named may lie anywhere
+	Zone    map[string]string   `json:"zone,omitempty"`    // by site; a site without a zone may store anything
+	Allowed map[string][]string `json:"allowed,omitempty"` // zones by territory; an unlisted territory may be stored anywhere
 }
 
-// Strays returns the territories, sorted, that the site's node holds outside their zones.
-func (r Residency) Strays(f Fleet, site string) []string {
+// Violations returns the sorted territories that the site's node stores outside their allowed zones.
+func (r Residency) Violations(f Fleet, site string) []string {
 	zone := r.Zone[site]
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.Allowed)), func(t string) bool {
 		return zone == "" || slices.Contains(r.Allowed[t], zone) || !f.Covers(site, []string{t})
 	})
 }
 
-// Check makes the steps on paper. Its Error names the first one that cannot be made, or after which
-//   - quorum: fewer masters vote than in both fleets,
-//   - survival: a role has fewer sites than in both, or a territory has none where both have one,
-//   - residency: a territory has come to a site outside its zones;
+// Check simulates the steps. It returns an [Error] if they do not lead to the target fleet, or for the
+// first step that is impossible or violates one of these rules:
 //
-// or says that they do not lead to the other fleet.
+//   - quorum: there are at least as many voters as in the smaller of the two fleets
+//   - survival: a role has at least as many sites as in the smaller of the two fleets, and a territory
+//     that both fleets serve is always served
+//   - residency: no territory is added to a site outside its zones
 func Check(from, to Fleet, steps []Step, r Residency) error {
-	now := from
+	current := from
 	for i, s := range steps {
-		next, err := now.After(s)
+		next, err := current.After(s)
 		if err != nil {
 			return err
 		}
-		if why := next.breach(s, from, to, r); why != "" {
-			return wrong(fmt.Sprintf("step %d, %s", i+1, s), "%s", why)
+		if violation := next.violatedRule(s, from, to, r); violation != "" {
+			return newError(fmt.Sprintf("step %d, %s", i+1, s), "%s", violation)
 		}
-		now = next
+		current = next
 	}
-	if left := now.Differences(to); len(left) > 0 {
-		return wrong("steps", "after the last one %s", strings.Join(left, "; "))
+	if differences := current.Differences(to); len(differences) > 0 {
+		return newError("steps", "after the last step, %s", strings.Join(differences, "; "))
 	}
 	return nil
 }
 
-// breach returns which rule the step has broken that led to this fleet, "" if none.
-func (f Fleet) breach(s Step, from, to Fleet, r Residency) string {
-	if least := min(len(from.Masters), len(to.Masters)); len(f.Masters) < least {
-		return fmt.Sprintf("quorum: %d masters would vote, and %d must", len(f.Masters), least)
+// violatedRule describes the rule violated by step s, which produced f, or returns "".
+func (f Fleet) violatedRule(s Step, from, to Fleet, r Residency) string {
+	if minimum := min(len(from.Masters), len(to.Masters)); len(f.Masters) < minimum {
+		return fmt.Sprintf("quorum: %d voters would remain, but %d are required", len(f.Masters), minimum)
 	}
-	if least := min(from.with(s.Role), to.with(s.Role)); f.with(s.Role) < least {
-		return fmt.Sprintf("survival: %d sites would serve %s, and %d must", f.with(s.Role), s.Role, least)
+	if minimum := min(from.countRole(s.Role), to.countRole(s.Role)); f.countRole(s.Role) < minimum {
+		return fmt.Sprintf("survival: %d sites would serve %s, but %d are required", f.countRole(s.Role), s.Role, minimum)
 	}
 	for _, role := range Union(f.Sites[s.Site], []string{s.Role}) {
 		for _, t := range from.territoriesAt(s.Site) {
@@ -60,16 +61,16 @@ func (f Fleet) breach(s Step, from, to Fleet, r Residency) string {
 			}
 		}
 	}
-	for _, t := range r.Strays(f, s.Site) {
+	for _, t := range r.Violations(f, s.Site) {
 		if !from.Covers(s.Site, []string{t}) {
-			return fmt.Sprintf("residency: territory %s would lie in zone %s, and must stay in %s", t, r.Zone[s.Site], strings.Join(r.Allowed[t], " or "))
+			return fmt.Sprintf("residency: territory %s would be stored in zone %s, but must stay in %s", t, r.Zone[s.Site], strings.Join(r.Allowed[t], " or "))
 		}
 	}
 	return ""
 }
 
 func (f Fleet) territoriesAt(site string) []string {
-	if f.HoldsAll(site) {
+	if f.HasMaster(site) {
 		return Union(slices.Collect(maps.Values(f.Holds))...)
 	}
 	return f.Holds[site]

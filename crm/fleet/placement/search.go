@@ -7,26 +7,26 @@ import (
 	"slices"
 )
 
-// A search finds the best layout by branch and bound, the most promising part of the tree first, so that its
-// bound is true whenever it stops.
+// A search finds the best layout by best-first branch and bound, so its lower bound is valid whenever it
+// stops.
 type search struct {
-	m     *model
-	swap  *swapper
-	best  layout
-	value float64 // of best
-	bound float64 // no layout is better than this
-	nodes int
-	todo  branches
-	seen  map[string]bool // layouts that were improved
-	arcs  []arc           // of the narrowed model
-	found func()          // is told of each better layout
+	m                *model
+	swap             *swapper
+	best             layout
+	value            float64 // value of best
+	bound            float64 // lower bound on the value of any layout
+	expandedBranches int
+	queue            branches
+	seen             map[string]bool // layouts already tried
+	arcs             []arc           // buffer for the arcs of the narrowed model
+	onImprove        func()          // called whenever best improves
 }
 
-// A branch is a part of the tree: all layouts with some choices fixed.
+// A branch is a subtree of the search: all layouts that share some fixed choices.
 type branch struct {
-	fixed []choice
-	from  prices
-	bound float64
+	fixed   []slotState
+	initial multipliers
+	bound   float64
 }
 
 type branches []branch
@@ -41,125 +41,128 @@ func (b *branches) Pop() any {
 	return last
 }
 
-// tolerance is the share of a value within which two are taken as equal.
+// tolerance is the relative difference below which two values count as equal.
 const tolerance = 1e-9
 
-// limit is a bound at which a branch has nothing better than what is known.
-func (s *search) limit() float64 {
-	if s.m.whole {
+// pruneLimit returns the bound at which a branch cannot improve on the best known layout and is pruned.
+func (s *search) pruneLimit() float64 {
+	if s.m.integral {
 		return s.value - 1 + 1e-6
 	}
 	return s.value * (1 - tolerance)
 }
 
 func newSearch(m *model) *search {
-	return &search{m: m, swap: newSwapper(m), value: math.Inf(1), bound: math.Inf(-1), seen: map[string]bool{}, found: func() {}}
+	return &search{m: m, swap: newSwapper(m), value: math.Inf(1), bound: math.Inf(-1), seen: map[string]bool{}, onImprove: func() {}}
 }
 
-// solve searches until the best layout is proved or ctx ends.
+// solve searches until a layout is proven optimal or ctx ends.
 func solve(ctx context.Context, m *model) *search {
 	s := newSearch(m)
-	if s.begin(); s.best == nil {
-		l := m.possible(ctx)
+	if s.findInitialLayout(); s.best == nil {
+		l := m.findFeasible(ctx)
 		if l == nil {
 			return s
 		}
 		s.swap.improve(l)
-		s.offer(l)
+		s.keepIfBetter(l)
 	}
 	s.run(ctx)
 	return s
 }
 
-// run searches the tree. Each call must have an arc.
+// run performs the branch and bound search until the best layout is proven optimal or ctx ends. Each
+// request must have at least one arc.
 func (s *search) run(ctx context.Context) {
 	m := s.m
-	first := prices{make([]float64, len(m.calls)), make([]float64, len(m.needs)), 0}
-	s.swap.l = s.best
+	first := multipliers{make([]float64, len(m.requests)), make([]float64, len(m.coverages)), 0}
+	s.swap.layout = s.best
 	if s.best != nil {
-		s.swap.assign()
+		s.swap.assignRequests()
 	}
-	for k, c := range m.calls {
-		first.call[k] = c.arcs[min(1, len(c.arcs)-1)].cost
+	for k, c := range m.requests {
+		first.request[k] = c.arcs[min(1, len(c.arcs)-1)].cost
 		if s.best != nil {
-			first.call[k] = (s.swap.first[k] + min(s.swap.second[k], 2*s.swap.first[k]+1)) / 2
+			first.request[k] = (s.swap.bestCost[k] + min(s.swap.secondCost[k], 2*s.swap.bestCost[k]+1)) / 2
 		}
 	}
-	heap.Push(&s.todo, branch{slices.Clone(m.fixed), first, math.Inf(-1)})
-	for len(s.todo) > 0 && ctx.Err() == nil {
-		s.bound = max(s.bound, min(s.todo[0].bound, s.value))
-		if s.todo[0].bound >= s.limit() {
+	heap.Push(&s.queue, branch{slices.Clone(m.fixed), first, math.Inf(-1)})
+	for len(s.queue) > 0 && ctx.Err() == nil {
+		s.bound = max(s.bound, min(s.queue[0].bound, s.value))
+		if s.queue[0].bound >= s.pruneLimit() {
 			break
 		}
-		s.expand(ctx, heap.Pop(&s.todo).(branch))
+		s.expand(ctx, heap.Pop(&s.queue).(branch))
 	}
-	if len(s.todo) == 0 || s.todo[0].bound >= s.limit() {
+	if len(s.queue) == 0 || s.queue[0].bound >= s.pruneLimit() {
 		s.bound = s.value
 	} else {
-		s.bound = max(0, s.bound, s.todo[0].bound) // nothing costs less than nothing, however early the search ends
+		s.bound = max(0, s.bound, s.queue[0].bound) // costs are non-negative, however early the search ends
 	}
 }
 
-// expand raises the bound of a branch, and parts it in two where that does not suffice.
+// expand tightens the bound of a branch, and splits the branch in two if it still cannot be pruned.
 func (s *search) expand(ctx context.Context, b branch) {
-	s.nodes++
+	s.expandedBranches++
 	m, steps, factor := s.narrowed(b.fixed), 150, 0.5
-	if s.nodes == 1 {
+	if s.expandedBranches == 1 {
 		steps, factor = 3000, 1.5
 	}
-	x := relax(m)
-	c := climbFrom(x, b.fixed, b.from.clone(), factor)
+	x := newRelaxation(m)
+	c := newAscent(x, b.fixed, b.initial.clone(), factor)
 	for {
 		tried := 0
-		see := func(l layout) {
+		visit := func(l layout) {
 			if tried++; tried%20 == 0 {
 				s.try(l)
 			}
 		}
-		if c.steps(ctx, steps, s.goal(), see) {
+		if c.run(ctx, steps, s.ascentTarget(), visit) {
 			return
 		}
 		if ctx.Err() != nil {
 			b.bound = max(b.bound, c.bound)
-			heap.Push(&s.todo, b)
+			heap.Push(&s.queue, b)
 			return
 		}
 		x.run(b.fixed, c.best)
-		if 10*x.settle(b.fixed, s.limit()) <= len(b.fixed) {
+		if 10*x.fixVariables(b.fixed, s.pruneLimit()) <= len(b.fixed) {
 			break
 		}
-		c.shrink, steps = factor/2, 100
+		c.stepFactor, steps = factor/2, 100
 	}
-	at := c.undecided(b.fixed)
-	if at < 0 {
+	branchSlot := c.branchSlot(b.fixed)
+	if branchSlot < 0 {
 		l := make(layout, len(b.fixed))
-		for i, is := range b.fixed {
-			l[i] = is == open
+		for i, state := range b.fixed {
+			l[i] = state == fixedOpen
 		}
-		s.offer(l)
+		s.keepIfBetter(l)
 		return
 	}
-	from, bound := c.best, max(b.bound, c.bound)
-	for _, is := range []choice{open, shut} {
+	initial, bound := c.best, max(b.bound, c.bound)
+	for _, state := range []slotState{fixedOpen, fixedClosed} {
 		fixed := slices.Clone(b.fixed)
-		fixed[at] = is
-		heap.Push(&s.todo, branch{fixed, from, bound})
+		fixed[branchSlot] = state
+		heap.Push(&s.queue, branch{fixed, initial, bound})
 	}
 }
 
-// goal is what a climb aims at: the limit, or without a layout something above all bounds.
-func (s *search) goal() float64 {
+// ascentTarget returns the bound at which an ascent stops: the pruning limit, or a value above every bound
+// if no layout is known yet.
+func (s *search) ascentTarget() float64 {
 	if math.IsInf(s.value, 1) {
-		return s.swap.far
+		return s.swap.penalty
 	}
-	return s.limit()
+	return s.pruneLimit()
 }
 
-// try improves a layout that has come up, once.
+// try evaluates a new candidate layout and keeps it if it is the best so far. The first candidates of the
+// root branch are improved by local search beforehand.
 func (s *search) try(l layout) {
 	key := make([]byte, len(l))
-	for i, is := range l {
-		if is {
+	for i, state := range l {
+		if state {
 			key[i] = 1
 		}
 	}
@@ -168,57 +171,58 @@ func (s *search) try(l layout) {
 	}
 	s.seen[string(key)] = true
 	l = slices.Clone(l)
-	if s.nodes == 1 && len(s.seen) < 60 {
+	if s.expandedBranches == 1 && len(s.seen) < 60 {
 		s.swap.improve(l)
 	}
-	s.offer(l)
+	s.keepIfBetter(l)
 }
 
-func (s *search) offer(l layout) {
+func (s *search) keepIfBetter(l layout) {
 	if v := s.m.value(l); v < s.value {
 		s.best, s.value = slices.Clone(l), v
-		s.found()
+		s.onImprove()
 	}
 }
 
-// narrowed returns the model without arcs that no layout of a branch uses: to spots that are shut, and beyond one that
-// is open. It is good until the next call.
-func (s *search) narrowed(fixed []choice) *model {
-	less := *s.m
-	less.calls, s.arcs = make([]call, len(s.m.calls)), s.arcs[:0]
-	for k, c := range s.m.calls {
+// narrowed returns the model without the arcs that no layout of a branch can use: arcs to closed slots,
+// and arcs costlier than one to an open slot. The result is valid until the next call.
+func (s *search) narrowed(fixed []slotState) *model {
+	reduced := *s.m
+	reduced.requests, s.arcs = make([]request, len(s.m.requests)), s.arcs[:0]
+	for k, c := range s.m.requests {
 		first := len(s.arcs)
 		for _, a := range c.arcs {
-			is := fixed[a.site*less.roles+c.role]
-			if is != shut {
+			state := fixed[a.site*reduced.roles+c.role]
+			if state != fixedClosed {
 				s.arcs = append(s.arcs, a)
 			}
-			if is == open {
+			if state == fixedOpen {
 				break
 			}
 		}
-		less.calls[k] = call{c.role, s.arcs[first:]}
+		reduced.requests[k] = request{c.role, s.arcs[first:]}
 	}
-	return &less
+	return &reduced
 }
 
-// begin finds a first layout: what must be open, then greedily what helps most, made better by swaps.
-func (s *search) begin() {
+// findInitialLayout opens the required slots and then applies greedy additions and swaps.
+func (s *search) findInitialLayout() {
 	m := s.m
 	l := make(layout, len(m.fixed))
-	for i, is := range m.fixed {
-		l[i] = is == open
+	for i, state := range m.fixed {
+		l[i] = state == fixedOpen
 	}
-	m.fill(l)
+	m.openUpToCount(l)
 	s.swap.improve(l)
-	s.offer(l)
+	s.keepIfBetter(l)
 }
 
-// fill opens sites until they are as many as count: any, for swaps find better ones.
-func (m *model) fill(l layout) {
-	_, sites := m.spent(l)
-	for j := 0; j < m.sites && sites < m.count; j++ {
-		if i := slices.Index(m.fixed[j*m.roles:(j+1)*m.roles], free); i >= 0 && !m.at(l, j) {
+// openUpToCount opens arbitrary sites until m.requiredSites are open. Swaps replace them with better ones
+// later.
+func (m *model) openUpToCount(l layout) {
+	_, sites := m.siteCost(l)
+	for j := 0; j < m.sites && sites < m.requiredSites; j++ {
+		if i := slices.Index(m.fixed[j*m.roles:(j+1)*m.roles], free); i >= 0 && !m.isSiteOpen(l, j) {
 			l[j*m.roles+i] = true
 			sites++
 		}

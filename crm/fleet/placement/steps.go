@@ -10,20 +10,20 @@ import (
 // An Action is what a Step does.
 type Action string
 
-// The actions, in the order in which a move makes them.
+// The actions, in the order in which a rollout performs them.
 const (
-	Add     Action = "add"     // a node joins at the site, and serves nobody
-	Warm    Action = "warm"    // it is sent the records of those whom it is to serve
-	Verify  Action = "verify"  // it has them, and its digests are the masters'
+	Add     Action = "add"     // a node joins at the site but serves no clients yet
+	Warm    Action = "warm"    // the node receives the records of its future clients
+	Verify  Action = "verify"  // the node has loaded them and its digests match the masters'
 	Resume  Action = "resume"  // a drain ends
-	Promote Action = "promote" // it becomes a voter
-	Lead    Action = "lead"    // it leads the masters
-	Start   Action = "start"   // a role begins there, and nobody is sent to it yet
-	Shift   Action = "shift"   // so many percent of those whom the plan serves elsewhere are sent there
-	Stop    Action = "stop"    // a role ends there
-	Demote  Action = "demote"  // a voter becomes a relay
-	Drain   Action = "drain"   // the node takes no more edits, and sends what it has not sent yet
-	Remove  Action = "remove"  // it leaves the cluster
+	Promote Action = "promote" // the node becomes a voter
+	Lead    Action = "lead"    // the node becomes the leader
+	Start   Action = "start"   // a role starts at the site but gets no clients yet
+	Shift   Action = "shift"   // a percentage of the clients whose site changes is moved to the new sites
+	Stop    Action = "stop"    // a role stops at the site
+	Demote  Action = "demote"  // a voter becomes a non-voting master
+	Drain   Action = "drain"   // the node stops accepting edits and flushes its outbox
+	Remove  Action = "remove"  // the node leaves the cluster
 	Revoke  Action = "revoke"  // the site loses territories
 )
 
@@ -32,9 +32,9 @@ type Step struct {
 	Action      Action   `json:"action"`
 	Site        string   `json:"site,omitempty"`
 	Role        string   `json:"role,omitempty"`
-	Share       int      `json:"share,omitempty"`       // percent, of a Shift
-	Master      bool     `json:"master,omitempty"`      // of an Add: the node joins as a master without a vote
-	Territories []string `json:"territories,omitempty"` // of a Warm or a Revoke
+	Share       int      `json:"share,omitempty"`       // for Shift: percent of clients
+	Master      bool     `json:"master,omitempty"`      // for Add: the node joins as a non-voting master
+	Territories []string `json:"territories,omitempty"` // for Warm and Revoke
 }
 
 func (s Step) String() string {
@@ -51,54 +51,55 @@ func (s Step) String() string {
 	return fmt.Sprintf("%s %s", s.Action, s.Site)
 }
 
-// Steps returns how to get from one fleet to another. All that is new stands before anything old goes, so that no
-// moment has fewer masters, or fewer sites with a role, than the smaller of the two fleets.
+// Steps returns the steps that turn one fleet into another. All additions come before any removal, so
+// there are never fewer masters, or fewer sites with a role, than in the smaller of the two fleets.
 func Steps(from, to Fleet) []Step {
-	start, stop := rolesOnlyIn(Start, to, from), rolesOnlyIn(Stop, from, to)
+	start, stop := stepsForRolesOnlyIn(Start, to, from), stepsForRolesOnlyIn(Stop, from, to)
 	var lead, shift []Step
 	if to.Leader != from.Leader && to.Leader != "" {
-		lead = at(Lead, []string{to.Leader})
+		lead = stepsAt(Lead, []string{to.Leader})
 	}
 	for _, role := range Union(rolesOf(start), rolesOf(stop), from.Shifting) {
 		for _, share := range []int{10, 50, 100} {
 			shift = append(shift, Step{Action: Shift, Role: role, Share: share})
 		}
 	}
-	gone := missing(from.Names(), to.Names())
-	return slices.Concat(arrivals(from, to), at(Resume, missing(from.Drained, Union(to.Drained, gone))),
-		at(Promote, missing(to.Masters, from.Masters)), lead, start, shift, stop,
-		at(Demote, missing(from.Masters, to.Masters)), at(Drain, gone), at(Remove, gone), revocations(from, to))
+	removed := difference(from.SiteNames(), to.SiteNames())
+	return slices.Concat(additions(from, to), stepsAt(Resume, difference(from.Drained, Union(to.Drained, removed))),
+		stepsAt(Promote, difference(to.Masters, from.Masters)), lead, start, shift, stop,
+		stepsAt(Demote, difference(from.Masters, to.Masters)), stepsAt(Drain, removed), stepsAt(Remove, removed), revocations(from, to))
 }
 
-// at returns the action at each of the sites.
-func at(a Action, sites []string) (steps []Step) {
+// stepsAt returns one step with the action for each site.
+func stepsAt(a Action, sites []string) (steps []Step) {
 	for _, site := range sites {
 		steps = append(steps, Step{Action: a, Site: site})
 	}
 	return steps
 }
 
-// rolesOnlyIn returns the action for each role that a site has in f and not in other.
-func rolesOnlyIn(a Action, f, other Fleet) (steps []Step) {
-	for _, site := range f.Names() {
-		for _, role := range missing(f.Sites[site], other.Sites[site]) {
+// stepsForRolesOnlyIn returns a step with action a for each role that a site has in f but not in other.
+func stepsForRolesOnlyIn(a Action, f, other Fleet) (steps []Step) {
+	for _, site := range f.SiteNames() {
+		for _, role := range difference(f.Sites[site], other.Sites[site]) {
 			steps = append(steps, Step{Action: a, Site: site, Role: role})
 		}
 	}
 	return steps
 }
 
-// arrivals bring nodes and records. All are warmed before any is waited for, so that they load side by side.
-func arrivals(from, to Fleet) []Step {
+// additions returns the steps that add nodes and territories. All Warm steps precede the Verify steps, so
+// that the nodes load in parallel.
+func additions(from, to Fleet) []Step {
 	var add, warm, verify []Step
-	for _, site := range to.Names() {
-		needed := missing(to.Holds[site], from.Holds[site])
-		if !from.Has(site) {
-			add, needed = append(add, Step{Action: Add, Site: site, Master: to.HoldsAll(site)}), to.Holds[site]
+	for _, site := range to.SiteNames() {
+		needed := difference(to.Holds[site], from.Holds[site])
+		if !from.HasNode(site) {
+			add, needed = append(add, Step{Action: Add, Site: site, Master: to.HasMaster(site)}), to.Holds[site]
 		} else if len(needed) == 0 {
 			continue
 		}
-		if to.HoldsAll(site) {
+		if to.HasMaster(site) {
 			needed = nil
 		}
 		warm = append(warm, Step{Action: Warm, Site: site, Territories: needed})
@@ -107,16 +108,16 @@ func arrivals(from, to Fleet) []Step {
 	return slices.Concat(add, warm, verify)
 }
 
-// revocations take territories away. A node that stays is drained meanwhile: the masters would reject an edit of
-// those that is still on its way.
+// revocations returns the steps that revoke territories. A node that stays is drained first, because the
+// masters would reject its in-flight edits to those territories.
 func revocations(from, to Fleet) (steps []Step) {
 	for _, site := range slices.Sorted(maps.Keys(from.Holds)) {
-		revoke := Step{Action: Revoke, Site: site, Territories: missing(from.Holds[site], to.Holds[site])}
+		revoke := Step{Action: Revoke, Site: site, Territories: difference(from.Holds[site], to.Holds[site])}
 		switch {
 		case len(revoke.Territories) == 0:
-		case to.Has(site):
+		case to.HasNode(site):
 			steps = append(steps, Step{Action: Drain, Site: site}, revoke, Step{Action: Verify, Site: site})
-			steps = append(steps, at(Resume, missing([]string{site}, to.Drained))...)
+			steps = append(steps, stepsAt(Resume, difference([]string{site}, to.Drained))...)
 		default:
 			steps = append(steps, revoke)
 		}
@@ -124,12 +125,12 @@ func revocations(from, to Fleet) (steps []Step) {
 	return steps
 }
 
-// missing returns what is in a and not in b, sorted.
-func missing(a, b []string) []string {
+// difference returns the elements of a that are not in b, sorted.
+func difference(a, b []string) []string {
 	return slices.Sorted(slices.Values(slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })))
 }
 
-// Union returns what is in any of the lists, sorted, once each.
+// Union returns the sorted, distinct elements of the lists.
 func Union(lists ...[]string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }

@@ -2,24 +2,24 @@ package placement
 
 import "math"
 
-// A swapper makes a layout better by one change after the other: a spot opened, shut, or one for another
-// (Teitz and Bart 1968, with the bookkeeping of Whitaker 1983).
+// A swapper improves a layout by local search: each move opens a slot, closes one, or swaps two (Teitz and
+// Bart 1968, with the bookkeeping of Whitaker 1983).
 type swapper struct {
-	m      *model
-	cost   [][]float64 // by call and site
-	byRole [][]int     // the calls of each role
-	far    float64     // what a call without a spot counts
-	l      layout
-	near   []int     // by call: the site that serves it; -1: none
-	first  []float64 // and at what cost
-	second []float64 // the cost of the next best
-	loss   []float64 // by site: what shutting it costs while another opens
+	m           *model
+	cost        [][]float64 // by request and site
+	byRole      [][]int     // the requests of each role
+	penalty     float64     // penalty for an unserved request
+	layout      layout
+	nearestSite []int     // by request: the serving site, or -1
+	bestCost    []float64 // by request: cost at that site
+	secondCost  []float64 // by request: cost at the second-best site
+	closingCost []float64 // by site: added request cost if it is closed, given the slot being considered for opening
 }
 
 func newSwapper(m *model) *swapper {
-	s := &swapper{m: m, cost: make([][]float64, len(m.calls)), byRole: make([][]int, m.roles), far: 1,
-		near: make([]int, len(m.calls)), first: make([]float64, len(m.calls)), second: make([]float64, len(m.calls)), loss: make([]float64, m.sites)}
-	for k, c := range m.calls {
+	s := &swapper{m: m, cost: make([][]float64, len(m.requests)), byRole: make([][]int, m.roles), penalty: 1,
+		nearestSite: make([]int, len(m.requests)), bestCost: make([]float64, len(m.requests)), secondCost: make([]float64, len(m.requests)), closingCost: make([]float64, m.sites)}
+	for k, c := range m.requests {
 		row := make([]float64, m.sites)
 		for j := range row {
 			row[j] = math.Inf(1)
@@ -30,160 +30,162 @@ func newSwapper(m *model) *swapper {
 		s.cost[k] = row
 		s.byRole[c.role] = append(s.byRole[c.role], k)
 		if n := len(c.arcs); n > 0 {
-			s.far += 2 * c.arcs[n-1].cost
+			s.penalty += 2 * c.arcs[n-1].cost
 		}
 	}
 	for _, v := range m.rent {
-		s.far += v
+		s.penalty += v
 	}
 	for _, v := range m.price {
-		s.far += v
+		s.penalty += v
 	}
 	return s
 }
 
-// improve changes l until no single change makes it better. Spots that are decided stay as they are.
+// improve changes l until no single move improves it. Fixed slots are left alone.
 func (s *swapper) improve(l layout) {
-	s.l = l
-	s.meetNeeds()
-	s.assign()
-	for s.change() {
-		s.assign()
+	s.layout = l
+	s.satisfyCoverages()
+	s.assignRequests()
+	for s.applyBestMove() {
+		s.assignRequests()
 	}
 }
 
-// meetNeeds opens the cheapest spots that needs lack. Changes keep needs that are met, but do not aim at them.
-func (s *swapper) meetNeeds() {
-	for _, n := range s.m.needs {
-		for range n.least - n.has(s.l) {
-			best, least := -1, math.Inf(1)
-			for _, p := range n.spots {
-				if money, _ := s.bill(p, -1); !s.l[p] && s.m.fixed[p] != shut && money < least {
-					best, least = p, money
+// satisfyCoverages opens the cheapest slots that satisfy the unmet covering constraints. This is done up
+// front because later moves only preserve constraints that are already satisfied.
+func (s *swapper) satisfyCoverages() {
+	for _, n := range s.m.coverages {
+		for range n.minOpen - n.countOpen(s.layout) {
+			best, minCost := -1, math.Inf(1)
+			for _, p := range n.slots {
+				if costDelta, _ := s.moveCost(p, -1); !s.layout[p] && s.m.fixed[p] != fixedClosed && costDelta < minCost {
+					best, minCost = p, costDelta
 				}
 			}
 			if best < 0 {
 				return
 			}
-			s.l[best] = true
+			s.layout[best] = true
 		}
 	}
 }
 
-func (s *swapper) assign() {
-	for k, c := range s.m.calls {
-		s.near[k], s.first[k], s.second[k] = -1, s.far, s.far
+func (s *swapper) assignRequests() {
+	for k, c := range s.m.requests {
+		s.nearestSite[k], s.bestCost[k], s.secondCost[k] = -1, s.penalty, s.penalty
 		for _, a := range c.arcs {
-			if !s.l[a.site*s.m.roles+c.role] {
+			if !s.layout[a.site*s.m.roles+c.role] {
 				continue
 			}
-			if s.near[k] < 0 {
-				s.near[k], s.first[k] = a.site, a.cost
+			if s.nearestSite[k] < 0 {
+				s.nearestSite[k], s.bestCost[k] = a.site, a.cost
 				continue
 			}
-			s.second[k] = a.cost
+			s.secondCost[k] = a.cost
 			break
 		}
 	}
 }
 
-// change makes the best change, if one helps.
-func (s *swapper) change() bool {
+// applyBestMove makes the best improving move and reports whether there was one.
+func (s *swapper) applyBestMove() bool {
 	m := s.m
 	best, in, out := -1e-7, -1, -1
-	spent, sites := m.spent(s.l)
-	try := func(opened, closed spot, delta float64) {
-		money, more := s.bill(opened, closed)
-		if delta+money >= best || !s.allowed(opened, closed, spent+money, sites+more) {
+	spent, sites := m.siteCost(s.layout)
+	try := func(opened, closed slot, delta float64) {
+		costDelta, siteDelta := s.moveCost(opened, closed)
+		if delta+costDelta >= best || !s.isMoveAllowed(opened, closed, spent+costDelta, sites+siteDelta) {
 			return
 		}
-		best, in, out = delta+money, opened, closed
+		best, in, out = delta+costDelta, opened, closed
 	}
 	for r := range m.roles {
 		for _, k := range s.byRole[r] {
-			if s.near[k] >= 0 {
-				s.loss[s.near[k]] += s.second[k] - s.first[k]
+			if s.nearestSite[k] >= 0 {
+				s.closingCost[s.nearestSite[k]] += s.secondCost[k] - s.bestCost[k]
 			}
 		}
 		for j := range m.sites {
-			if s.l[j*m.roles+r] {
-				try(-1, j*m.roles+r, s.loss[j])
+			if s.layout[j*m.roles+r] {
+				try(-1, j*m.roles+r, s.closingCost[j])
 			}
 		}
 		for i := range m.sites {
-			if !s.l[i*m.roles+r] && m.fixed[i*m.roles+r] != shut {
-				gain := s.open(r, i)
+			if !s.layout[i*m.roles+r] && m.fixed[i*m.roles+r] != fixedClosed {
+				gain := s.openingGain(r, i)
 				try(i*m.roles+r, -1, -gain)
 				for j := range m.sites {
-					if s.l[j*m.roles+r] {
-						try(i*m.roles+r, j*m.roles+r, s.loss[j]-gain)
+					if s.layout[j*m.roles+r] {
+						try(i*m.roles+r, j*m.roles+r, s.closingCost[j]-gain)
 					}
 				}
 			}
 		}
-		clear(s.loss)
+		clear(s.closingCost)
 	}
 	if in >= 0 {
-		s.l[in] = true
+		s.layout[in] = true
 	}
 	if out >= 0 {
-		s.l[out] = false
+		s.layout[out] = false
 	}
 	return in >= 0 || out >= 0
 }
 
-// open works out what role r at site i saves, and sets loss to what then is lost by shutting each other site.
-func (s *swapper) open(r, i int) (gain float64) {
-	clear(s.loss)
+// openingGain returns the savings from opening role r at site i, and sets closingCost to the cost of then
+// closing each other site.
+func (s *swapper) openingGain(r, i int) (gain float64) {
+	clear(s.closingCost)
 	for _, k := range s.byRole[r] {
 		c := s.cost[k][i]
-		if c < s.first[k] {
-			gain += s.first[k] - c
-		} else if s.near[k] >= 0 {
-			s.loss[s.near[k]] += min(c, s.second[k]) - s.first[k]
+		if c < s.bestCost[k] {
+			gain += s.bestCost[k] - c
+		} else if s.nearestSite[k] >= 0 {
+			s.closingCost[s.nearestSite[k]] += min(c, s.secondCost[k]) - s.bestCost[k]
 		}
 	}
 	return gain
 }
 
-// bill returns what rents and prices change by, and how many sites come.
-func (s *swapper) bill(opened, closed spot) (money float64, sites int) {
+// moveCost returns how a move changes the sum of rents and prices, and the number of open sites.
+func (s *swapper) moveCost(opened, closed slot) (costDelta float64, sites int) {
 	m := s.m
 	if opened >= 0 {
-		money += m.price[opened]
-		if !m.at(s.l, opened/m.roles) {
-			money += m.rent[opened/m.roles]
+		costDelta += m.price[opened]
+		if !m.isSiteOpen(s.layout, opened/m.roles) {
+			costDelta += m.rent[opened/m.roles]
 			sites++
 		}
 	}
 	if closed >= 0 {
-		money -= m.price[closed]
-		s.l[closed] = false
-		if j := closed / m.roles; !m.at(s.l, j) {
-			money -= m.rent[j]
+		costDelta -= m.price[closed]
+		s.layout[closed] = false
+		if j := closed / m.roles; !m.isSiteOpen(s.layout, j) {
+			costDelta -= m.rent[j]
 			sites--
 		}
-		s.l[closed] = true
+		s.layout[closed] = true
 	}
-	return money, sites
+	return costDelta, sites
 }
 
-func (s *swapper) allowed(opened, closed spot, spent float64, sites int) bool {
+func (s *swapper) isMoveAllowed(opened, closed slot, spent float64, sites int) bool {
 	m := s.m
-	if closed >= 0 && m.fixed[closed] == open || m.count > 0 && sites != m.count || spent > m.budget {
+	if closed >= 0 && m.fixed[closed] == fixedOpen || m.requiredSites > 0 && sites != m.requiredSites || spent > m.budget {
 		return false
 	}
-	for _, n := range m.needs {
-		has, before := 0, 0
-		for _, p := range n.spots {
-			if s.l[p] {
-				before++
+	for _, n := range m.coverages {
+		openAfter, openBefore := 0, 0
+		for _, p := range n.slots {
+			if s.layout[p] {
+				openBefore++
 			}
-			if (s.l[p] || p == opened) && p != closed {
-				has++
+			if (s.layout[p] || p == opened) && p != closed {
+				openAfter++
 			}
 		}
-		if has < n.least && has <= before {
+		if openAfter < n.minOpen && openAfter <= openBefore {
 			return false
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-func TestVoters_StandWhereMostEditsAre(t *testing.T) {
+func TestVoters_PlacedNearMostEdits(t *testing.T) {
 	rtt := [][]float64{ // lisbon, madrid, paris, sydney, tokyo
 		{0, 10, 25, 290, 230},
 		{10, 0, 20, 280, 220},
@@ -22,24 +22,24 @@ func TestVoters_StandWhereMostEditsAre(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.Equal(q.Sites, []int{0, 1, 2}) || q.Leader != 1 || q.Commit != 10 {
-		t.Errorf("masters at %v, led by %d, commit in %v ms", q.Sites, q.Leader, q.Commit)
+	if !slices.Equal(q.Sites, []int{0, 1, 2}) || q.Leader != 1 || q.CommitMillis != 10 {
+		t.Errorf("got sites %v, leader %d and commit time %v ms, want [0 1 2], 1 and 10 ms", q.Sites, q.Leader, q.CommitMillis)
 	}
-	if q, err = Voters(3, rtt, []float64{0, 0, 0, 9, 1}, []bool{true, false, false, true, true}); err != nil || q.Leader != 3 || q.Commit != 105 {
-		t.Errorf("with edits in Sydney: %+v, %v", q, err)
+	if q, err = Voters(3, rtt, []float64{0, 0, 0, 9, 1}, []bool{true, false, false, true, true}); err != nil || q.Leader != 3 || q.CommitMillis != 105 {
+		t.Errorf("with edits in Sydney: got %+v, %v; want leader 3 and commit time 105 ms", q, err)
 	}
 	for _, c := range []struct {
-		n    int
-		may  []bool
-		want string
-	}{{4, all, "odd"}, {5, []bool{true, true}, "2 sites may"}} {
-		if _, err := Voters(c.n, rtt, make([]float64, 5), c.may); err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%d masters: %v", c.n, err)
+		n        int
+		eligible []bool
+		want     string
+	}{{4, all, "odd"}, {5, []bool{true, true}, "only 2 sites can"}} {
+		if _, err := Voters(c.n, rtt, make([]float64, 5), c.eligible); err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%d masters: got error %v, want %q", c.n, err, c.want)
 		}
 	}
 	rtt[0][1], rtt[1][0], rtt[0][2], rtt[2][0] = math.NaN(), math.NaN(), math.NaN(), math.NaN()
 	if _, err := Voters(3, rtt, []float64{1, 0, 0, 0, 0}, []bool{true, true, true, false, false}); err == nil {
-		t.Error("masters were placed over lines that nobody has measured")
+		t.Error("masters were placed over unmeasured links")
 	}
 }
 
@@ -52,22 +52,22 @@ func TestVoters_NoSetOfFiveIsBetter(t *testing.T) {
 			rtt[i/sites] = append(rtt[i/sites], float64(1+r.IntN(300)))
 		}
 		writes[0] = 1
-		least := math.Inf(1)
+		optimum := math.Inf(1)
 		for set := range uint(1 << sites) {
 			for leader := 0; leader < sites && bits.OnesCount(set) == 5; leader++ {
-				var lines []float64
+				var voterRTTs []float64
 				for v := range sites {
 					if v != leader && set>>v&1 == 1 {
-						lines = append(lines, rtt[leader][v])
+						voterRTTs = append(voterRTTs, rtt[leader][v])
 					}
 				}
-				if slices.Sort(lines); len(lines) == 4 {
-					least = min(least, rtt[0][leader]+lines[1])
+				if slices.Sort(voterRTTs); len(voterRTTs) == 4 {
+					optimum = min(optimum, rtt[0][leader]+voterRTTs[1])
 				}
 			}
 		}
-		if q, err := Voters(5, rtt, writes, slices.Repeat([]bool{true}, sites)); err != nil || q.Wait != least {
-			t.Fatalf("%+v, %v; the best of all sets waits %v", q, err, least)
+		if q, err := Voters(5, rtt, writes, slices.Repeat([]bool{true}, sites)); err != nil || q.WaitMillis != optimum {
+			t.Fatalf("%+v, %v; want the brute-force optimum %v", q, err, optimum)
 		}
 	}
 }

@@ -9,51 +9,52 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
-// Adopt takes what stands now from a running cluster instead of the file, so that a plan of the Wish can be applied
-// to it. A site of the Wish means the node with its number, else one at the site of its name, else one in its city.
-// Nodes that no site means stay as they are. The errors say what to change in the file.
-func (w *Wish) Adopt(c Cluster) error {
-	for _, r := range w.Roles {
+// Adopt takes the current layout from a running cluster instead of the spec file, so that the resulting
+// plan can be applied to that cluster. Each site in the spec is matched to a node by node number, then by
+// site name, then by city. Unmatched nodes are left unchanged. Errors say what to change in the file.
+func (spec *Spec) Adopt(c Cluster) error {
+	for _, r := range spec.Roles {
 		if _, ok := discovery.RoleOf(r.Name); !ok {
-			return fmt.Errorf("role %s: nodes serve application (web, help) and platform (sdk, async, discovery)", r.Name)
+			return fmt.Errorf("unknown role %s: nodes serve application (web, help) and platform (sdk, async, discovery)", r.Name)
 		}
 	}
 	hosts := map[string]Host{}
-	for _, s := range w.Sites {
-		hosts[s.Name] = Host{s.Node, cmp.Or(c.office(s.Name, s.Name), siteName(s.Name)), cmp.Or(s.City, s.Name), s.URL}
+	for _, s := range spec.Sites {
+		hosts[s.Name] = Host{s.Node, cmp.Or(c.findOffice(s.Name, s.Name), slugify(s.Name)), cmp.Or(s.City, s.Name), s.URL}
 	}
-	bound := c.match(hosts,
+	nodesByHost := c.match(hosts,
 		func(h Host, n Node) bool { return h.Node == n.Node },
 		func(h Host, n Node) bool { return h.Site == n.Site },
 		func(h Host, n Node) bool { return sameCity(h.City, cmp.Or(n.City, c.Offices[n.Site].City)) })
-	for _, name := range slices.Sorted(maps.Keys(bound)) {
-		if _, named := hosts[name]; !named && bound[name].Voter && w.Masters > 0 {
-			return fmt.Errorf("masters: %s votes, and is none of the sites: add {name: %s, node: %d}, or leave masters out",
-				name, cmp.Or(bound[name].City, bound[name].Site), bound[name].Node)
+	for _, name := range slices.Sorted(maps.Keys(nodesByHost)) {
+		if _, named := hosts[name]; !named && nodesByHost[name].Voter && spec.Masters > 0 {
+			return fmt.Errorf("masters: %s is a voter but is not listed in sites: add {name: %s, node: %d}, or omit masters",
+				name, cmp.Or(nodesByHost[name].City, nodesByHost[name].Site), nodesByHost[name].Node)
 		}
 	}
-	w.cluster, w.hosts = &c, rehost(hosts, bound)
-	for i := range w.Sites {
-		if err := w.adoptSite(&w.Sites[i], bound[w.Sites[i].Name]); err != nil {
-			return fmt.Errorf("site %s: %w", w.Sites[i].Name, err)
+	spec.cluster, spec.hosts = &c, updateHosts(hosts, nodesByHost)
+	for i := range spec.Sites {
+		if err := spec.adoptSite(&spec.Sites[i], nodesByHost[spec.Sites[i].Name]); err != nil {
+			return fmt.Errorf("site %s: %w", spec.Sites[i].Name, err)
 		}
 	}
 	return nil
 }
 
-// adoptSite writes into s what its node is; n is zero where there is none.
-func (w *Wish) adoptSite(s *Site, n Node) error {
+// adoptSite copies the state of node n into s. n is zero if the site has no node.
+func (spec *Spec) adoptSite(s *Site, n Node) error {
 	if s.Node != 0 && s.Node != n.Node {
 		return fmt.Errorf("the cluster has no node %d, or another site names it too", s.Node)
 	}
 	s.Now = nil
-	for _, r := range w.Roles {
+	for _, r := range spec.Roles {
 		if slices.Contains(n.Roles, nodeRole(r.Name)) {
 			s.Now = append(s.Now, r.Name)
 		}
 	}
-	// A replica has neither the log nor the certificate of a master, and a master holds everybody's records.
-	if n.Node != 0 && !n.Master || slices.ContainsFunc(w.Clients, func(c Client) bool { return c.shuns(*s) }) {
+	// A replica cannot become a master because it lacks the Raft log and a master certificate. A master stores
+	// all records, so every client must allow its zone.
+	if n.Node != 0 && !n.Master || slices.ContainsFunc(spec.Clients, func(c Client) bool { return c.excludes(*s) }) {
 		s.Master = "never"
 	}
 	if s.URL == "" {
@@ -62,13 +63,14 @@ func (w *Wish) adoptSite(s *Site, n Node) error {
 	return discovery.CheckURL(s.URL)
 }
 
-// nodeRole returns the role of nodes that does the work which a Wish calls name.
+// nodeRole maps a role name in a spec to the corresponding node role.
 func nodeRole(name string) string {
 	role, _ := discovery.RoleOf(name)
 	return string(role)
 }
 
-// territories returns what the client works with; none if the cluster does not know him, or he is head office.
-func (w *Wish) territories(c Client) []string {
-	return w.cluster.Offices[w.cluster.office(c.Name, c.City)].Territories
+// clientTerritories returns the client's territories. It returns none for head office and for clients that
+// the cluster does not know.
+func (spec *Spec) clientTerritories(c Client) []string {
+	return spec.cluster.Offices[spec.cluster.findOffice(c.Name, c.City)].Territories
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// A Cluster is a running fleet, as far as plans care.
+// A Cluster is the planner's view of a running cluster.
 type Cluster struct {
 	ID      string            `json:"id"`
-	Serial  int               `json:"serial"` // how many rollouts were begun
+	Serial  int               `json:"serial"` // number of rollouts started so far
 	Leader  crm.NodeID        `json:"leader,omitempty"`
-	Nodes   []Node            `json:"nodes"` // by number, without those that are removed
-	Offices map[string]Office `json:"sites"` // by the name of the site's record
+	Nodes   []Node            `json:"nodes"` // sorted by number; excludes removed nodes
+	Offices map[string]Office `json:"sites"` // keyed by the name in the site record
 }
 
 // A Node is a member of a Cluster.
@@ -31,39 +31,41 @@ type Node struct {
 	Voter    bool       `json:"voter,omitempty"`
 	Drained  bool       `json:"drained,omitempty"`
 	Roles    []string   `json:"roles"`
-	Shifting []string   `json:"shifting,omitempty"` // those of them that only some clients are sent to
+	Shifting []string   `json:"shifting,omitempty"` // roles with an unfinished traffic shift
 }
 
-// An Office is what the record of a site says.
+// An Office holds the contents of a site record in the cluster, as opposed to a [Site] in a spec.
 type Office struct {
 	City        string   `json:"city,omitempty"`
 	Territories []string `json:"territories,omitempty"`
 	Home        string   `json:"home,omitempty"`
 }
 
-// A Host ties a site of a plan, which has one node, to the cluster, where a site may have several masters.
+// A Host says which node and site record of the cluster correspond to a site in a plan. The names can
+// differ, because a site in a plan has one node, while a site in the cluster may have several masters.
 type Host struct {
-	Node crm.NodeID `json:"node,omitempty"` // 0: it has yet to join
-	Site string     `json:"site"`           // name of the site's record
+	Node crm.NodeID `json:"node,omitempty"` // 0 if the node has not joined yet
+	Site string     `json:"site"`           // name in the site record
 	City string     `json:"city,omitempty"`
-	URL  string     `json:"url,omitempty"` // where clients reach it
+	URL  string     `json:"url,omitempty"` // the address for clients
 }
 
-// Bind returns every node by its name among the hosts. A host whose node is not there takes one that has joined
-// at its site, in its city if there is a choice. Other nodes are called "node 7".
-func (c Cluster) Bind(hosts map[string]Host) map[string]Node {
+// NodesByHost returns every node, keyed by the name of its host. A host whose node number is not found is
+// matched to a node at the same site, preferably in the same city. Unmatched nodes get names like "node
+// 7".
+func (c Cluster) NodesByHost(hosts map[string]Host) map[string]Node {
 	return c.match(hosts,
 		func(h Host, n Node) bool { return h.Node == n.Node },
 		func(h Host, n Node) bool { return h.Site == n.Site && sameCity(h.City, n.City) },
 		func(h Host, n Node) bool { return h.Site == n.Site })
 }
 
-// match gives each host the first free node that fits, by one rule after the other.
+// match applies the rules in order, giving each unmatched host the first free node that fits.
 func (c Cluster) match(hosts map[string]Host, rules ...func(Host, Node) bool) map[string]Node {
 	out, free := map[string]Node{}, slices.Clone(c.Nodes)
 	for _, fits := range rules {
 		for _, name := range slices.Sorted(maps.Keys(hosts)) {
-			if _, bound := out[name]; bound {
+			if _, matched := out[name]; matched {
 				continue
 			}
 			if i := slices.IndexFunc(free, func(n Node) bool { return fits(hosts[name], n) }); i >= 0 {
@@ -80,22 +82,22 @@ func (c Cluster) match(hosts map[string]Host, rules ...func(Host, Node) bool) ma
 
 func sameCity(a, b string) bool { return a != "" && wan.Key(a) == wan.Key(b) }
 
-// Fleet returns what stands where, by the names of [Cluster.Bind].
+// Fleet returns the current layout, using the names from [Cluster.NodesByHost].
 func (c Cluster) Fleet(hosts map[string]Host) placement.Fleet {
 	f := placement.Fleet{}.Clone()
-	bound := c.Bind(hosts)
-	for name, h := range rehost(hosts, bound) {
+	matched := c.NodesByHost(hosts)
+	for name, h := range updateHosts(hosts, matched) {
 		if granted := c.Offices[h.Site].Territories; len(granted) > 0 {
 			f.Holds[name] = granted
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(bound)) {
-		n := bound[name]
+	for _, name := range slices.Sorted(maps.Keys(matched)) {
+		n := matched[name]
 		f.Sites[name], f.Shifting = n.Roles, placement.Union(f.Shifting, n.Shifting)
 		if n.Voter {
 			f.Masters = append(f.Masters, name)
 		} else if n.Master {
-			f.Relays = append(f.Relays, name)
+			f.Nonvoters = append(f.Nonvoters, name)
 		}
 		if n.Drained {
 			f.Drained = append(f.Drained, name)
@@ -107,35 +109,37 @@ func (c Cluster) Fleet(hosts map[string]Host) placement.Fleet {
 	return f
 }
 
-// rehost returns the hosts as their nodes are now.
-func rehost(hosts map[string]Host, bound map[string]Node) map[string]Host {
+// updateHosts returns a copy of hosts with the details of their matched nodes. A host without a match gets
+// node number 0.
+func updateHosts(hosts map[string]Host, matched map[string]Node) map[string]Host {
 	out := map[string]Host{}
 	for name, h := range hosts {
 		h.Node = 0
 		out[name] = h
 	}
-	for name, n := range bound {
+	for name, n := range matched {
 		out[name] = Host{n.Node, n.Site, cmp.Or(hosts[name].City, n.City), cmp.Or(n.URL, hosts[name].URL)}
 	}
 	return out
 }
 
-// office returns the site's record with that name, or else one with territories in that city; "" if there is none.
-func (c Cluster) office(name, city string) string {
-	all := slices.Sorted(maps.Keys(c.Offices))
-	i := slices.IndexFunc(all, func(site string) bool { return wan.Key(site) == wan.Key(name) })
+// findOffice returns the name of the site record that matches name, or else of one with territories in the
+// city, or "" if there is none.
+func (c Cluster) findOffice(name, city string) string {
+	siteNames := slices.Sorted(maps.Keys(c.Offices))
+	i := slices.IndexFunc(siteNames, func(site string) bool { return wan.Key(site) == wan.Key(name) })
 	if i < 0 {
-		i = slices.IndexFunc(all, func(site string) bool {
+		i = slices.IndexFunc(siteNames, func(site string) bool {
 			return sameCity(c.Offices[site].City, cmp.Or(city, name)) && len(c.Offices[site].Territories) > 0
 		})
 	}
 	if i < 0 {
 		return ""
 	}
-	return all[i]
+	return siteNames[i]
 }
 
-// siteName makes "sao-paulo" of "São Paulo".
-func siteName(name string) string {
+// slugify converts a name to a slug, such as "São Paulo" to "sao-paulo".
+func slugify(name string) string {
 	return strings.Join(strings.FieldsFunc(crm.FoldText(name), func(r rune) bool { return (r < 'a' || r > 'z') && (r < '0' || r > '9') }), "-")
 }

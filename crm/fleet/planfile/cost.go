@@ -12,44 +12,46 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// solve returns the best plan whose masters fit into the budget too. They are placed after the roles, so the rent of
-// those that stand alone, and the price of what they serve for head office, is known only then. If that breaks the
-// budget, the roles are placed again: with head office's pinned, or else with that money set aside. The bound stays
-// that of the first search, for only that is proved of all plans.
-func (w *Wish) solve(ctx context.Context, problem *placement.Problem, m *wan.Matrix, now time.Time) (*Plan, error) {
+// solve returns the best plan that fits the budget, including its masters. Masters are placed after the
+// roles, so two costs are known only afterwards: the rent of master-only sites, and the price of the roles
+// that masters serve for head office. If these push the plan over the budget, the roles are placed again,
+// either with the head office roles pinned or with the budget reduced by those costs. The plan keeps the
+// lower bound of the first search, because the later searches cover only some of the possible plans.
+func (spec *Spec) solve(ctx context.Context, problem *placement.Problem, m *wan.Matrix, now time.Time) (*Plan, error) {
 	best, err := placement.Solve(ctx, problem)
 	if err != nil {
 		return nil, err
 	}
-	for bound, narrow := best.Bound, *problem; ; best.Bound = bound {
-		p, err := w.draft(problem, best, m, now)
-		if err != nil || w.affords(p.Cost.After) {
+	for bound, narrowed := best.Bound, *problem; ; best.Bound = bound {
+		p, err := spec.draftPlan(problem, best, m, now)
+		if err != nil || spec.withinBudget(p.Cost.After) {
 			return p, err
 		}
-		aside := p.Cost.After - best.Cost
-		if pinned, ok := w.pinHeadOffice(narrow, best, p); ok {
+		reserved := p.Cost.After - best.Cost
+		if pinned, ok := spec.pinHeadOffice(narrowed, best, p); ok {
 			if best, err = placement.Solve(ctx, &pinned); err == nil {
-				narrow = pinned
+				narrowed = pinned
 				continue
 			}
 		}
-		if narrow.Budget = w.Budget - aside; narrow.Budget > 0 {
-			best, err = placement.Solve(ctx, &narrow)
+		if narrowed.Budget = spec.Budget - reserved; narrowed.Budget > 0 {
+			best, err = placement.Solve(ctx, &narrowed)
 		}
 		if errors.Is(err, placement.ErrUndecided) {
 			return nil, err
 		}
-		if narrow.Budget <= 0 || err != nil {
-			return nil, fmt.Errorf("%d masters: no plan was found that has this together with: a budget of %g; sites with only a master, and roles for head office, cost %g of it", len(p.Masters), w.Budget, aside)
+		if narrowed.Budget <= 0 || err != nil {
+			return nil, fmt.Errorf("%d masters: no plan was found that satisfies this constraint together with: a budget of %g; master-only sites and roles for head office cost %g of it", len(p.Masters), spec.Budget, reserved)
 		}
 	}
 }
 
-// pinHeadOffice returns the problem with those roles pinned that p has beyond best, and whether there are any.
-func (w *Wish) pinHeadOffice(q placement.Problem, best *placement.Plan, p *Plan) (_ placement.Problem, ok bool) {
+// pinHeadOffice returns a copy of q that requires the roles that p added to best in order to serve head
+// office. It reports whether there are any such roles.
+func (spec *Spec) pinHeadOffice(q placement.Problem, best *placement.Plan, p *Plan) (_ placement.Problem, ok bool) {
 	q.Sites = slices.Clone(q.Sites)
 	for j, s := range q.Sites {
-		for r, role := range w.Roles {
+		for r, role := range spec.Roles {
 			if !best.Roles[j][r] && slices.Contains(p.rolesAt(s.Name), role.Name) {
 				q.Sites[j].Must, ok = placement.Union(q.Sites[j].Must, []string{role.Name}), true
 			}
@@ -58,53 +60,58 @@ func (w *Wish) pinHeadOffice(q placement.Problem, best *placement.Plan, p *Plan)
 	return q, ok
 }
 
-// affordableVoters returns the fastest masters whose rent the roles have left of the budget: the dearest gives way until
-// that is so. If it never is, they are the cheapest.
-func (w *Wish) affordableVoters(best *placement.Plan, rtt [][]float64, edits []float64, may []bool) (placement.Quorum, error) {
+// affordableVoters returns the fastest masters whose rent fits the budget left by the roles. It excludes
+// the most expensive site until they fit. If they never do, it returns the cheapest set found.
+func (spec *Spec) affordableVoters(best *placement.Plan, rtt [][]float64, edits []float64, eligible []bool) (placement.Quorum, error) {
 	rent := func(sites ...int) float64 {
-		return w.mastersRent(best, names(sites, func(j int) string { return w.Sites[j].Name }))
+		return spec.mastersRent(best, names(sites, func(j int) string { return spec.Sites[j].Name }))
 	}
-	cheapest, err := placement.Voters(w.Masters, rtt, edits, may)
+	cheapest, err := placement.Voters(spec.Masters, rtt, edits, eligible)
 	if err != nil {
 		return cheapest, err
 	}
-	for q := cheapest; err == nil && !w.affords(best.Cost+rent(cheapest.Sites...)); {
-		may[slices.MaxFunc(q.Sites, func(a, b int) int { return cmp.Compare(rent(a), rent(b)) })] = false
-		if q, err = placement.Voters(w.Masters, rtt, edits, may); err == nil && rent(q.Sites...) < rent(cheapest.Sites...) {
+	for q := cheapest; err == nil && !spec.withinBudget(best.Cost+rent(cheapest.Sites...)); {
+		eligible[slices.MaxFunc(q.Sites, func(a, b int) int { return cmp.Compare(rent(a), rent(b)) })] = false
+		if q, err = placement.Voters(spec.Masters, rtt, edits, eligible); err == nil && rent(q.Sites...) < rent(cheapest.Sites...) {
 			cheapest = q
 		}
 	}
 	return cheapest, nil
 }
 
-func (w *Wish) affords(cost float64) bool { return w.Budget == 0 || cost <= w.Budget*(1+1e-6) }
-
-// stayingMasters returns the sites whose masters no plan moves.
-func (w *Wish) stayingMasters() []string {
-	if w.Masters > 0 {
-		return nil
-	}
-	return w.Now().Masters
+func (spec *Spec) withinBudget(cost float64) bool {
+	return spec.Budget == 0 || cost <= spec.Budget*(1+1e-6)
 }
 
-// mastersRent is the rent of the sites that have a master and no role, unless the plan has counted it as sunk.
-func (w *Wish) mastersRent(plan *placement.Plan, masters []string) (rent float64) {
-	staying := w.stayingMasters()
-	for j, s := range w.Sites {
-		if !plan.Has(j) && slices.Contains(masters, s.Name) && !slices.Contains(staying, s.Name) {
+// stayingMasters returns the sites whose masters the plan cannot move.
+func (spec *Spec) stayingMasters() []string {
+	if spec.Masters > 0 {
+		return nil
+	}
+	return spec.CurrentFleet().Masters
+}
+
+// mastersRent returns the rent of the sites that have a master but no role, except rent already counted as
+// sunk.
+func (spec *Spec) mastersRent(plan *placement.Plan, masters []string) (rent float64) {
+	staying := spec.stayingMasters()
+	for j, s := range spec.Sites {
+		if !plan.HasAnyRole(j) && slices.Contains(masters, s.Name) && !slices.Contains(staying, s.Name) {
 			rent += s.Rent
 		}
 	}
 	return rent
 }
 
-// asItIs returns the problem without what keeps a client from a site. A fleet that breaks the rules serves its clients
-// all the same, and would look better than it is without those who wait longest.
-func asItIs(p *placement.Problem) *placement.Problem {
+// withoutServingLimits returns the problem without the latency limits, zones and forbidden roles that
+// prevent a site from serving a client. It is used to evaluate the current fleet, which serves its clients
+// even if it violates these constraints. Leaving out its slowest clients would make it look better than it
+// is.
+func withoutServingLimits(p *placement.Problem) *placement.Problem {
 	q := *p
 	q.Roles, q.Sites = slices.Clone(p.Roles), slices.Clone(p.Sites)
 	for i, r := range q.Roles {
-		q.Roles[i].Wanted, q.Roles[i].Within = cmp.Or(r.Wanted, r.Within), 0
+		q.Roles[i].TargetMillis, q.Roles[i].LimitMillis = cmp.Or(r.TargetMillis, r.LimitMillis), 0
 	}
 	for j := range q.Sites {
 		q.Sites[j].Never, q.Sites[j].Zone = nil, ""
@@ -112,13 +119,14 @@ func asItIs(p *placement.Problem) *placement.Problem {
 	return &q
 }
 
-// Keep pins the roles that stand now, but for those that must go, and returns at how many sites they stand.
-func (w *Wish) Keep() (sites int) {
-	for j, s := range w.Sites {
-		stay := slices.DeleteFunc(slices.Clone(s.Now), s.forbids)
-		if len(stay) > 0 {
+// PinCurrentRoles adds each site's current roles, except forbidden ones, to its Must list. It returns the
+// number of sites with such roles.
+func (spec *Spec) PinCurrentRoles() (sites int) {
+	for j, s := range spec.Sites {
+		allowedRoles := slices.DeleteFunc(slices.Clone(s.Now), s.forbids)
+		if len(allowedRoles) > 0 {
 			sites++
-			w.Sites[j].Must = slices.Compact(slices.Sorted(slices.Values(append(stay, s.Must...))))
+			spec.Sites[j].Must = slices.Compact(slices.Sorted(slices.Values(append(allowedRoles, s.Must...))))
 		}
 	}
 	return sites

@@ -9,22 +9,22 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-func wishOf(t *testing.T, text string) *Wish {
+func mustReadSpec(t *testing.T, text string) *Spec {
 	t.Helper()
-	w, err := Read(strings.NewReader(text))
+	spec, err := Read(strings.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return w
+	return spec
 }
 
-// outcome returns the sites and cost of the plan, or why there is none.
-func outcome(t *testing.T, w *Wish) string {
-	p, err := Make(t.Context(), w, wan.World(), time.Time{})
+// planSummary returns the plan's sites and cost, or the error text.
+func planSummary(t *testing.T, spec *Spec) string {
+	p, err := Make(t.Context(), spec, wan.World(), time.Time{})
 	if err != nil {
 		return err.Error()
 	}
-	return fmt.Sprint(p.Fleet().Names(), " ", p.Cost.Text("%g"))
+	return fmt.Sprint(p.Fleet().SiteNames(), " ", p.Cost.Text("%g"))
 }
 
 const oneMaster = `
@@ -35,10 +35,10 @@ clients: [{name: Amsterdam, demand: {web: 1}}]
 `
 
 func TestMake_TheRentOfAMasterThatStaysIsSunk(t *testing.T) {
-	for budget, want := range map[float64]string{0: "[Amsterdam] 160 → 160", 160: "[Amsterdam] 160 → 160", 150: "sites that stay in any plan cost 160"} {
-		w := wishOf(t, oneMaster)
-		w.Budget = budget
-		if got := outcome(t, w); !strings.Contains(got, want) {
+	for budget, want := range map[float64]string{0: "[Amsterdam] 160 → 160", 160: "[Amsterdam] 160 → 160", 150: "sites that every plan keeps cost 160"} {
+		spec := mustReadSpec(t, oneMaster)
+		spec.Budget = budget
+		if got := planSummary(t, spec); !strings.Contains(got, want) {
 			t.Errorf("budget %v: %s, want %s", budget, got, want)
 		}
 	}
@@ -46,31 +46,31 @@ func TestMake_TheRentOfAMasterThatStaysIsSunk(t *testing.T) {
 
 func TestMake_HeadOfficesRolesCountInTheBudget(t *testing.T) {
 	for budget, want := range map[float64]string{145: "[Amsterdam Tokyo] 125 → 145", 130: "[Amsterdam] 125 → 125", 122: "a budget of 122"} {
-		w := wishOf(t, `
+		spec := mustReadSpec(t, `
 worth: 1
 roles: [{name: platform}]
 sites: [{name: Amsterdam, rent: 100, price: {platform: 25}}, {name: Tokyo, rent: 20}]
 clients: [{name: Tokyo, demand: {platform: 1}}]`)
-		w.Budget = budget
-		if err := w.Adopt(Cluster{Leader: 1, Nodes: []Node{{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}}}}); err != nil {
+		spec.Budget = budget
+		if err := spec.Adopt(Cluster{Leader: 1, Nodes: []Node{{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}}}}); err != nil {
 			t.Fatal(err)
 		}
-		if got := outcome(t, w); !strings.Contains(got, want) {
+		if got := planSummary(t, spec); !strings.Contains(got, want) {
 			t.Errorf("budget %v: %s, want %s", budget, got, want)
 		}
 	}
 }
 
-func TestMake_TakesCheaperMastersBeforeItBlamesTheBudget(t *testing.T) {
+func TestMake_TriesCheaperMastersToFitBudget(t *testing.T) {
 	for budget, want := range map[float64]string{0: "[Amsterdam London Paris] 1100", 700: "[Amsterdam London Madrid] 700", 300: "[Amsterdam Chicago Madrid] 300", 299: "a budget of 299"} {
-		w := wishOf(t, `
+		spec := mustReadSpec(t, `
 worth: 1
 masters: 3
 roles: [{name: web}]
 sites: [{name: Amsterdam, rent: 100}, {name: London, rent: 499}, {name: Paris, rent: 501}, {name: Madrid, rent: 101}, {name: Chicago, rent: 99}]
 clients: [{name: Amsterdam, demand: {web: 9}, edits: 1}]`)
-		w.Budget = budget
-		if got := outcome(t, w); !strings.Contains(got, want) {
+		spec.Budget = budget
+		if got := planSummary(t, spec); !strings.Contains(got, want) {
 			t.Errorf("budget %v: %s, want %s", budget, got, want)
 		}
 	}
@@ -83,21 +83,21 @@ func TestMake_HeadOfficeIsServedWhereThatIsAllowed(t *testing.T) {
 		want    string
 	}{
 		{"{name: London, price: {platform: 1}}", false, "London serves platform for head office"},
-		{`{name: London, never: ["*"]}`, false, "no plan can have this together with: never platform at Amsterdam, London"},
-		{"{name: Paris, rent: 9}", true, "no plan can have this together with: never platform at Amsterdam;"},
+		{`{name: London, never: ["*"]}`, false, "no plan can satisfy this constraint together with: never platform at Amsterdam, London"},
+		{"{name: Paris, rent: 9}", true, "no plan can satisfy this constraint together with: never platform at Amsterdam;"},
 	} {
-		w := wishOf(t, `
+		spec := mustReadSpec(t, `
 worth: 1
 roles: [{name: platform}]
 sites: [{name: Amsterdam, never: [platform]}, {name: Tokyo}, `+c.london+`]
 clients: [{name: Tokyo, demand: {platform: 1}}]`)
-		err := w.Adopt(Cluster{Leader: 1, Offices: map[string]Office{"tokyo": {Territories: []string{"jp"}}}, Nodes: []Node{
+		err := spec.Adopt(Cluster{Leader: 1, Offices: map[string]Office{"tokyo": {Territories: []string{"jp"}}}, Nodes: []Node{
 			{Node: 1, Site: "hq", City: "Amsterdam", Master: true, Voter: true, Roles: []string{"platform"}},
 			{Node: 2, Site: "hq", City: "London", Master: true, Voter: true, Roles: []string{"platform"}, Drained: c.drained}}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := Make(t.Context(), w, wan.World(), time.Time{})
+		p, err := Make(t.Context(), spec, wan.World(), time.Time{})
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = fmt.Sprint(p.Move.Notes, p.Move.To.Sites)

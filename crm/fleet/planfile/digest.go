@@ -10,17 +10,19 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
 )
 
-// seal writes the digests into the plan. They show a slip of the hand, not a forgery: anybody can compute them.
-func (p *Plan) seal() (err error) {
-	p.Digest, p.Parts, err = p.digests()
+// setDigests stores the digests in the plan. They detect accidental edits, not tampering, since anyone can
+// recompute them.
+func (p *Plan) setDigests() (err error) {
+	p.Digest, p.MemberDigests, err = p.digests()
 	return err
 }
 
-// digests returns the SHA-256 of the plan without its digests, and the beginning of that of each member.
+// digests returns the SHA-256 of the plan without its digests, and a short SHA-256 prefix for each
+// top-level JSON member.
 func (p *Plan) digests() (string, map[string]string, error) {
-	bare := *p
-	bare.Digest, bare.Parts = "", nil
-	text, err := json.Marshal(bare)
+	cleared := *p
+	cleared.Digest, cleared.MemberDigests = "", nil
+	text, err := json.Marshal(cleared)
 	if err != nil {
 		return "", nil, err
 	}
@@ -37,15 +39,15 @@ func (p *Plan) digests() (string, map[string]string, error) {
 	return hex.EncodeToString(sum[:]), parts, nil
 }
 
-// Edited returns the members of the plan's JSON that are not as they were made; none if it is intact. White space
-// and the order of members do not count.
-func (p *Plan) Edited() []string {
+// EditedMembers returns the top-level JSON members that were modified after the plan was generated, or nil
+// if it is intact. White space and member order are ignored.
+func (p *Plan) EditedMembers() []string {
 	digest, parts, err := p.digests()
 	if err == nil && digest == p.Digest {
 		return nil
 	}
-	all := placement.Union(slices.Collect(maps.Keys(parts)), slices.Collect(maps.Keys(p.Parts)))
-	if edited := slices.DeleteFunc(all, func(name string) bool { return parts[name] == p.Parts[name] }); len(edited) > 0 {
+	all := placement.Union(slices.Collect(maps.Keys(parts)), slices.Collect(maps.Keys(p.MemberDigests)))
+	if edited := slices.DeleteFunc(all, func(name string) bool { return parts[name] == p.MemberDigests[name] }); len(edited) > 0 {
 		return edited
 	}
 	return []string{"digest"}

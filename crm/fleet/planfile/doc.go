@@ -1,2 +1,2 @@
-// Package planfile reads what is wanted of a fleet, as an admin writes it down, and writes and reads plans for it.
+// Package planfile parses placement specs, generates plans from them, and reads and writes plan files.
 package planfile

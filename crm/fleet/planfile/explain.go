@@ -12,177 +12,183 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// A Reason says why a site has a node in the plan, or none, and what would change that. Money is a month's.
+// A Reason explains why the plan includes or excludes a site, and what would reverse that. Amounts are
+// monthly.
 type Reason struct {
-	Site        string   `json:"site"`
-	In          bool     `json:"in"`
-	Master      bool     `json:"master"`
-	Pinned      bool     `json:"pinned"`
-	Rent        float64  `json:"rent"`
-	Serves      []string `json:"serves"`                  // clients, in the best plan that has the site
-	Margin      *float64 `json:"margin"`                  // what the best plan that decides otherwise costs more, waiting counted; null: none was found
-	Sites       []string `json:"sites"`                   // of that plan
-	Against     string   `json:"against,omitempty"`       // why none was
-	TurningRent *float64 `json:"turning_rent"`            // at which the plan turns, within 0.01; null: none was found
-	Factor      float64  `json:"demand_factor,omitempty"` // on the requests of those clients that turns it, within 2 %; absent: none from 1/64 to 64 was found
-	Gap         float64  `json:"gap"`                     // the larger of the two plans'
-	Unfinished  bool     `json:"unfinished,omitempty"`    // time ran out, so what was not found may exist
+	Site             string   `json:"site"`
+	Selected         bool     `json:"selected"`
+	Master           bool     `json:"master"`
+	Pinned           bool     `json:"pinned"`
+	Rent             float64  `json:"rent"`
+	Serves           []string `json:"serves"`                  // clients that the site serves in the best plan that includes it
+	Margin           *float64 `json:"margin"`                  // extra cost, including latency, of the best plan with the opposite choice; null if none was found
+	AlternativeSites []string `json:"sites"`                   // the sites of that alternative plan
+	Infeasible       string   `json:"infeasible,omitempty"`    // why no alternative was found
+	BreakEvenRent    *float64 `json:"break_even_rent"`         // rent at which the choice flips, within 0.01; null if none was found
+	DemandFactor     float64  `json:"demand_factor,omitempty"` // multiplier of the demand of the clients in Serves at which the choice flips, within 2%; absent if none from 1/64 to 64 was found
+	Gap              float64  `json:"gap"`                     // the larger optimality gap of the two plans
+	Unfinished       bool     `json:"unfinished,omitempty"`    // the search timed out, so a null or absent value may just not have been found yet
 }
 
-// Explain gives the Reason for w.Sites[site], as far as it is found until ctx ends. Each figure comes from asking
-// [Make] again with another Wish, so that masters and budget count as they do there. The errors are those of Make.
-func Explain(ctx context.Context, w *Wish, m *wan.Matrix, site int) (Reason, error) {
-	half, cancel := placement.Portion(ctx, 2)
+// Explain returns the Reason for spec.Sites[site], which may be incomplete if ctx ends. Each value comes
+// from calling [Make] with a modified spec, so masters and the budget are treated the same way. It returns
+// the errors of Make.
+func Explain(ctx context.Context, spec *Spec, m *wan.Matrix, site int) (Reason, error) {
+	halfCtx, cancel := placement.WithTimeShare(ctx, 2)
 	defer cancel()
-	plan, err := Make(half, w, m, time.Time{})
+	plan, err := Make(halfCtx, spec, m, time.Time{})
 	if err != nil {
 		return Reason{}, err
 	}
-	s := w.Sites[site]
-	q := whatIf{w, m, site, plan.Fleet().Has(s.Name)}
-	why := Reason{Site: s.Name, In: q.in, Master: slices.Contains(plan.Masters, s.Name), Pinned: len(s.Must) > 0, Rent: s.Rent, Gap: plan.Gap, Serves: q.clients(plan), Unfinished: half.Err() != nil}
-	other, err := q.otherwise(ctx)
+	s := spec.Sites[site]
+	q := whatIf{spec, m, site, plan.Fleet().HasNode(s.Name)}
+	reason := Reason{Site: s.Name, Selected: q.selected, Master: slices.Contains(plan.Masters, s.Name), Pinned: len(s.Must) > 0, Rent: s.Rent, Gap: plan.Gap, Serves: q.servedClients(plan), Unfinished: halfCtx.Err() != nil}
+	altPlan, err := q.alternative(ctx)
 	if err != nil {
-		why.Against, why.Unfinished = err.Error(), why.Unfinished || errors.Is(err, placement.ErrUndecided)
-		return why, nil
+		reason.Infeasible, reason.Unfinished = err.Error(), reason.Unfinished || errors.Is(err, placement.ErrUndecided)
+		return reason, nil
 	}
-	if !q.in {
-		why.Serves = q.clients(other)
+	if !q.selected {
+		reason.Serves = q.servedClients(altPlan)
 	}
-	why.Margin, why.Sites, why.Gap = new(other.total()-plan.total()), other.Fleet().Names(), max(plan.Gap, other.Gap)
-	if !why.Pinned {
-		why.TurningRent, why.Factor = q.turningRent(ctx, plan, other), q.turningFactor(ctx, why.Serves)
+	reason.Margin, reason.AlternativeSites, reason.Gap = new(altPlan.totalCost()-plan.totalCost()), altPlan.Fleet().SiteNames(), max(plan.Gap, altPlan.Gap)
+	if !reason.Pinned {
+		reason.BreakEvenRent, reason.DemandFactor = q.breakEvenRent(ctx, plan, altPlan), q.breakEvenFactor(ctx, reason.Serves)
 	}
-	why.Unfinished = why.Unfinished || ctx.Err() != nil
-	return why, nil
+	reason.Unfinished = reason.Unfinished || ctx.Err() != nil
+	return reason, nil
 }
 
-// total is all that the plan costs, masters and waiting counted.
-func (p *Plan) total() float64 { return p.Cost.After + p.placed.Value - p.placed.Cost }
+// totalCost returns the full cost of the plan, including masters and latency.
+func (p *Plan) totalCost() float64 { return p.Cost.After + p.solution.Value - p.solution.Cost }
 
-// A whatIf asks what becomes of a site when the Wish changes.
+// A whatIf tests how changes to the spec affect one site.
 type whatIf struct {
-	wish   *Wish
-	matrix *wan.Matrix
-	site   int
-	in     bool // the plan of the Wish as it is has the site
+	spec     *Spec
+	matrix   *wan.Matrix
+	site     int
+	selected bool // the plan for the unchanged spec includes the site
 }
 
-func (q whatIf) clients(p *Plan) (out []string) {
-	for i, c := range q.wish.Clients {
-		if slices.Contains(p.placed.Served[i], q.site) {
+func (q whatIf) servedClients(p *Plan) (out []string) {
+	for i, c := range q.spec.Clients {
+		if slices.Contains(p.solution.Served[i], q.site) {
 			out = append(out, c.Name)
 		}
 	}
 	return out
 }
 
-// turned returns the plan of a changed Wish, or an error unless that decides otherwise about the site.
-func (q whatIf) turned(ctx context.Context, change func(*Wish, *Site)) (*Plan, error) {
-	w := *q.wish
-	w.Sites, w.Clients = slices.Clone(w.Sites), slices.Clone(w.Clients)
-	change(&w, &w.Sites[q.site])
-	p, err := Make(ctx, &w, q.matrix, time.Time{})
-	if err == nil && p.Fleet().Has(w.Sites[q.site].Name) == q.in {
-		return nil, errors.New("its node stays in any plan, for a master or a role that the file does not place")
+// flippedPlan returns the plan for a modified spec, or an error if that plan makes the same choice about
+// the site.
+func (q whatIf) flippedPlan(ctx context.Context, change func(*Spec, *Site)) (*Plan, error) {
+	spec := *q.spec
+	spec.Sites, spec.Clients = slices.Clone(spec.Sites), slices.Clone(spec.Clients)
+	change(&spec, &spec.Sites[q.site])
+	p, err := Make(ctx, &spec, q.matrix, time.Time{})
+	if err == nil && p.Fleet().HasNode(spec.Sites[q.site].Name) == q.selected {
+		return nil, errors.New("every plan keeps its node, because it has a master or a role that the spec does not place")
 	}
 	return p, err
 }
 
-// turns is false once ctx has ended: a search that was cut short shows nothing.
-func (q whatIf) turns(ctx context.Context, change func(*Wish, *Site)) bool {
+// flips reports whether the change reverses the decision to include or exclude the site. It is false once
+// ctx has ended, because an interrupted search proves nothing.
+func (q whatIf) flips(ctx context.Context, change func(*Spec, *Site)) bool {
 	if ctx.Err() != nil {
 		return false
 	}
-	_, err := q.turned(ctx, change)
+	_, err := q.flippedPlan(ctx, change)
 	return err == nil && ctx.Err() == nil
 }
 
-// otherwise returns the best plan without the site if it is in, else with any role that it may have.
-func (q whatIf) otherwise(ctx context.Context) (*Plan, error) {
-	if !q.in {
-		return q.withSite(ctx)
+// alternative returns the best plan with the opposite choice: without the site if it is included, and
+// otherwise with any role allowed there.
+func (q whatIf) alternative(ctx context.Context) (*Plan, error) {
+	if !q.selected {
+		return q.bestPlanWithSite(ctx)
 	}
-	return q.turned(ctx, func(w *Wish, s *Site) {
-		if s.Must, s.Never = nil, []string{"*"}; w.Masters > 0 {
+	return q.flippedPlan(ctx, func(spec *Spec, s *Site) {
+		if s.Must, s.Never = nil, []string{"*"}; spec.Masters > 0 {
 			s.Master = "never"
 		}
 	})
 }
 
-func (q whatIf) withSite(ctx context.Context) (best *Plan, against error) {
-	against = errors.New("all roles are forbidden there")
+func (q whatIf) bestPlanWithSite(ctx context.Context) (best *Plan, lastErr error) {
+	lastErr = errors.New("all roles are forbidden there")
 	gap := 0.0
-	for i, r := range q.wish.Roles {
-		if q.wish.Sites[q.site].forbids(r.Name) {
+	for i, r := range q.spec.Roles {
+		if q.spec.Sites[q.site].forbids(r.Name) {
 			continue
 		}
-		part, cancel := placement.Portion(ctx, len(q.wish.Roles)-i)
-		p, err := q.turned(part, func(_ *Wish, s *Site) { s.Must = []string{r.Name} })
+		roleCtx, cancel := placement.WithTimeShare(ctx, len(q.spec.Roles)-i)
+		p, err := q.flippedPlan(roleCtx, func(_ *Spec, s *Site) { s.Must = []string{r.Name} })
 		cancel()
 		if err != nil {
-			against = err
-		} else if gap = max(gap, p.Gap); best == nil || p.total() < best.total() {
+			lastErr = err
+		} else if gap = max(gap, p.Gap); best == nil || p.totalCost() < best.totalCost() {
 			best = p
 		}
 	}
 	if best == nil {
-		return nil, against
+		return nil, lastErr
 	}
 	best.Gap = gap
 	return best, nil
 }
 
-// turningRent finds Reason.TurningRent. Unless the budget or the masters interfere, it is where both plans are equal.
-func (q whatIf) turningRent(ctx context.Context, plan, other *Plan) *float64 {
-	turns := func(rent float64) bool { return q.turns(ctx, func(_ *Wish, s *Site) { s.Rent = rent }) }
-	rent, way, farthest := q.wish.Sites[q.site].Rent, -1.0, 0.0
-	if q.in {
-		way, farthest = 1, rent+other.total()+1
+// breakEvenRent computes Reason.BreakEvenRent. Unless the budget or the masters interfere, it is the rent
+// at which both plans cost the same.
+func (q whatIf) breakEvenRent(ctx context.Context, plan, altPlan *Plan) *float64 {
+	flips := func(rent float64) bool { return q.flips(ctx, func(_ *Spec, s *Site) { s.Rent = rent }) }
+	rent, direction, farthest := q.spec.Sites[q.site].Rent, -1.0, 0.0
+	if q.selected {
+		direction, farthest = 1, rent+altPlan.totalCost()+1
 	}
-	if equal := rent + way*(other.Value-plan.Value); turns(equal+way*0.005) && !turns(equal-way*0.005) && ctx.Err() == nil {
-		return &equal
+	if equalCostRent := rent + direction*(altPlan.Value-plan.Value); flips(equalCostRent+direction*0.005) && !flips(equalCostRent-direction*0.005) && ctx.Err() == nil {
+		return &equalCostRent
 	}
-	if at, ok := bisect(ctx, rent, farthest, 0.001, turns); ok {
-		return new(math.Round(100*at) / 100)
+	if breakEven, ok := bisect(ctx, rent, farthest, 0.001, flips); ok {
+		return new(math.Round(100*breakEven) / 100)
 	}
 	return nil
 }
 
-// turningFactor finds Reason.Factor.
-func (q whatIf) turningFactor(ctx context.Context, clients []string) float64 {
+// breakEvenFactor computes Reason.DemandFactor.
+func (q whatIf) breakEvenFactor(ctx context.Context, clients []string) float64 {
 	farthest := math.Log(64)
-	if q.in {
+	if q.selected {
 		farthest = -farthest
 	}
-	at, ok := bisect(ctx, 0, farthest, math.Log(1.02), func(log float64) bool {
-		return q.turns(ctx, func(w *Wish, _ *Site) { w.scaleDemand(clients, math.Exp(log)) })
+	breakEven, ok := bisect(ctx, 0, farthest, math.Log(1.02), func(log float64) bool {
+		return q.flips(ctx, func(spec *Spec, _ *Site) { spec.scaleDemand(clients, math.Exp(log)) })
 	})
 	if !ok {
 		return 0
 	}
-	return math.Exp(at)
+	return math.Exp(breakEven)
 }
 
-func (w *Wish) scaleDemand(clients []string, factor float64) {
-	for i, c := range w.Clients {
+func (spec *Spec) scaleDemand(clients []string, factor float64) {
+	for i, c := range spec.Clients {
 		if slices.Contains(clients, c.Name) {
-			w.Clients[i].Demand = maps.Clone(c.Demand)
+			spec.Clients[i].Demand = maps.Clone(c.Demand)
 			for role := range c.Demand {
-				w.Clients[i].Demand[role] *= factor
+				spec.Clients[i].Demand[role] *= factor
 			}
 		}
 	}
 }
 
-// bisect returns a point at which turns is true, within the tolerance of one at which it is not. It fails if turns is
-// false at the far end too, or ctx ends.
-func bisect(ctx context.Context, near, far, tolerance float64, turns func(float64) bool) (float64, bool) {
-	if !turns(far) {
+// bisect searches between near and far for the point where flips becomes true, to within tolerance. flips
+// is true at the point that it returns. It reports false if flips is false even at far, or if ctx ends.
+func bisect(ctx context.Context, near, far, tolerance float64, flips func(float64) bool) (float64, bool) {
+	if !flips(far) {
 		return 0, false
 	}
 	for width := math.Abs(far - near); width > tolerance && ctx.Err() == nil; width /= 2 {
-		if mid := (near + far) / 2; turns(mid) {
+		if mid := (near + far) / 2; flips(mid) {
 			far = mid
 		} else {
 			near = mid

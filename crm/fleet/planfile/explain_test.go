@@ -10,39 +10,39 @@ import (
 )
 
 func TestExplain_AgreesWithMake(t *testing.T) {
-	has := func(w *Wish, site int, rent, factor float64, clients []string) bool {
-		v := *w
-		v.Sites, v.Clients = slices.Clone(w.Sites), slices.Clone(w.Clients)
-		v.Sites[site].Rent = rent
-		v.scaleDemand(clients, factor)
-		p, err := Make(t.Context(), &v, wan.World(), time.Time{})
+	includesSite := func(spec *Spec, site int, rent, factor float64, clients []string) bool {
+		modified := *spec
+		modified.Sites, modified.Clients = slices.Clone(spec.Sites), slices.Clone(spec.Clients)
+		modified.Sites[site].Rent = rent
+		modified.scaleDemand(clients, factor)
+		p, err := Make(t.Context(), &modified, wan.World(), time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		return p.Fleet().Has(w.Sites[site].Name)
+		return p.Fleet().HasNode(spec.Sites[site].Name)
 	}
-	unlimited := documented(t)
+	unlimited := documentedSpec(t)
 	unlimited.Budget, unlimited.Masters = 0, 0
-	var turning []string
-	for _, w := range []*Wish{documented(t), unlimited} {
-		for j, s := range w.Sites {
-			why, err := Explain(t.Context(), w, wan.World(), j)
-			if err != nil || why.In != has(w, j, s.Rent, 1, nil) {
-				t.Fatalf("%+v, %v", why, err)
+	var breakEvenSites []string
+	for _, spec := range []*Spec{documentedSpec(t), unlimited} {
+		for j, s := range spec.Sites {
+			reason, err := Explain(t.Context(), spec, wan.World(), j)
+			if err != nil || reason.Selected != includesSite(spec, j, s.Rent, 1, nil) {
+				t.Fatalf("got %+v, %v; want Selected to agree with Make", reason, err)
 			}
-			if why.TurningRent == nil {
+			if reason.BreakEvenRent == nil {
 				continue
 			}
-			turning = append(turning, s.Name)
-			if rent := *why.TurningRent; !has(w, j, rent-0.01, 1, nil) || has(w, j, rent+0.01, 1, nil) {
-				t.Errorf("%s does not turn at a rent of %v", s.Name, rent)
+			breakEvenSites = append(breakEvenSites, s.Name)
+			if rent := *reason.BreakEvenRent; !includesSite(spec, j, rent-0.01, 1, nil) || includesSite(spec, j, rent+0.01, 1, nil) {
+				t.Errorf("the choice for %s does not flip at a rent of %v", s.Name, rent)
 			}
-			if !has(w, j, s.Rent, why.Factor*1.02, why.Serves) || has(w, j, s.Rent, why.Factor/1.02, why.Serves) {
-				t.Errorf("%s does not turn at %v times the demand", s.Name, why.Factor)
+			if !includesSite(spec, j, s.Rent, reason.DemandFactor*1.02, reason.Serves) || includesSite(spec, j, s.Rent, reason.DemandFactor/1.02, reason.Serves) {
+				t.Errorf("the choice for %s does not flip at %v times the demand", s.Name, reason.DemandFactor)
 			}
 		}
 	}
-	if got, want := strings.Join(turning, " "), "Chicago Madrid Chicago"; got != want {
-		t.Errorf("a rent turns %s, want %s", got, want)
+	if got, want := strings.Join(breakEvenSites, " "), "Chicago Madrid Chicago"; got != want {
+		t.Errorf("got break-even rents for %s, want %s", got, want)
 	}
 }

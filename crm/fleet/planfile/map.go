@@ -9,26 +9,26 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// world has a point for each part of the world's land, from 78° north to 56° south; from Natural Earth's
-// coastlines, which are in the public domain.
+// worldMap is a text map of the land from 78° north to 56° south, derived from Natural Earth's public
+// domain coastlines.
 //
 //go:embed world.txt
-var world string
+var worldMap string
 
 const (
 	width, height = 78, 22
 	north, south  = 78.0, -56.0
 )
 
-// A Mark is a sign at a place of a map.
-type Mark struct {
+// A Marker is a symbol at a position on a map.
+type Marker struct {
 	Lat, Lon float64 // degrees
-	Sign     rune
+	Symbol   rune
 }
 
-// Map draws the world with marks, of which a later one covers an earlier one. Lines end with a newline.
-func Map(marks []Mark) string {
-	lines := strings.Split(strings.TrimRight(world, "\n"), "\n")
+// DrawMap draws the world with markers. Later markers cover earlier ones. Every line ends with a newline.
+func DrawMap(markers []Marker) string {
+	lines := strings.Split(strings.TrimRight(worldMap, "\n"), "\n")
 	grid := make([][]rune, height)
 	for y := range grid {
 		grid[y] = slices.Repeat([]rune{' '}, width)
@@ -36,10 +36,10 @@ func Map(marks []Mark) string {
 			copy(grid[y], []rune(lines[y]))
 		}
 	}
-	for _, m := range marks {
+	for _, m := range markers {
 		x := min(width-1, max(0, int((m.Lon+180)/360*width)))
 		y := min(height-1, max(0, int((north-m.Lat)/(north-south)*height)))
-		grid[y][x] = m.Sign
+		grid[y][x] = m.Symbol
 	}
 	var b strings.Builder
 	for _, line := range grid {
@@ -49,37 +49,37 @@ func Map(marks []Mark) string {
 	return b.String()
 }
 
-// Map draws where people work (o), where nodes stand now and go (x), where they stay (#) and where they come (+).
-func (w *Wish) Map(p *Plan, m *wan.Matrix) string {
-	var marks []Mark
+// Map draws the clients (o) and the nodes that the plan removes (x), keeps (#) and adds (+).
+func (spec *Spec) Map(p *Plan, m *wan.Matrix) string {
+	var markers []Marker
 	cities := wan.World()
-	add := func(name string, sign rune) {
+	add := func(name string, symbol rune) {
 		s, _ := m.Find(name)
-		if s.Lat == 0 && s.Lon == 0 { // a file of round trips does not say where its places are
+		if s.Lat == 0 && s.Lon == 0 { // a round-trip file has no coordinates
 			s, _ = cities.Find(name)
 		}
 		if s.Lat != 0 || s.Lon != 0 {
-			marks = append(marks, Mark{s.Lat, s.Lon, sign})
+			markers = append(markers, Marker{s.Lat, s.Lon, symbol})
 		}
 	}
-	for _, c := range w.Clients {
+	for _, c := range spec.Clients {
 		add(cmp.Or(c.City, c.Name), 'o')
 	}
-	now, next := w.Now(), p.Fleet()
-	for _, s := range w.Sites {
-		_, is := now.Sites[s.Name]
-		_, will := next.Sites[s.Name]
+	current, next := spec.CurrentFleet(), p.Fleet()
+	for _, s := range spec.Sites {
+		_, hasNow := current.Sites[s.Name]
+		_, hasNext := next.Sites[s.Name]
 		switch {
-		case is && will:
+		case hasNow && hasNext:
 			add(cmp.Or(s.City, s.Name), '#')
-		case will:
+		case hasNext:
 			add(cmp.Or(s.City, s.Name), '+')
-		case is:
+		case hasNow:
 			add(cmp.Or(s.City, s.Name), 'x')
 		}
 	}
-	if len(marks) == 0 {
+	if len(markers) == 0 {
 		return ""
 	}
-	return Map(marks) + "# stays   + comes   x goes   o people\n"
+	return DrawMap(markers) + "# kept   + added   x removed   o clients\n"
 }

@@ -11,42 +11,43 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// UseDemand replaces the clients' demand and edits by what was counted at their locations, in equal parts where
-// several share one. A client or role of which nothing was counted keeps its figures, and a location without a client
-// gets one. The notes, a sentence each, say what was added and left out.
-func (w *Wish) UseDemand(counted []wan.Demand, m *wan.Matrix) (notes []string, err error) {
-	if len(counted) == 0 {
-		return nil, errors.New("the nodes have counted no requests yet; write the demand into the file")
+// UseDemand replaces the clients' demand and edit rates with those measured at their locations, split
+// equally among clients that share a location. Clients and roles without measurements keep their values,
+// and a client is added for each location that has none. The notes, one sentence each, say what was added
+// or skipped.
+func (spec *Spec) UseDemand(demands []wan.Demand, m *wan.Matrix) (notes []string, err error) {
+	if len(demands) == 0 {
+		return nil, errors.New("the nodes have not recorded any requests yet; set the demand in the spec")
 	}
-	if !slices.ContainsFunc(w.Roles, func(r Role) bool { _, ok := counted[0].Requests[r.Name]; return ok }) {
-		return nil, errors.New("requests are counted for the roles application and platform, and the file has neither")
+	if !slices.ContainsFunc(spec.Roles, func(r Role) bool { _, ok := demands[0].Requests[r.Name]; return ok }) {
+		return nil, errors.New("requests are recorded for the roles application and platform, but the spec has neither")
 	}
-	at := map[int][]int{} // clients by location
-	for i, c := range w.Clients {
+	clientsAt := map[int][]int{} // clients by location
+	for i, c := range spec.Clients {
 		if j, err := m.Index(cmp.Or(c.City, c.Name)); err == nil {
-			at[j] = append(at[j], i)
+			clientsAt[j] = append(clientsAt[j], i)
 		}
 	}
-	for _, d := range counted {
+	for _, d := range demands {
 		j, err := m.Index(d.Location)
 		if err != nil {
-			notes = append(notes, fmt.Sprintf("the requests from %s are left out: no round trips from there are known", d.Location))
+			notes = append(notes, fmt.Sprintf("requests from %s are ignored: no round-trip times are known for that location", d.Location))
 			continue
 		}
-		if at[j] == nil {
-			at[j], w.Clients = []int{len(w.Clients)}, append(w.Clients, Client{Name: d.Location})
-			if slices.ContainsFunc(w.Clients, func(c Client) bool { return c.Zones != nil }) {
-				notes = append(notes, fmt.Sprintf("%s is not among the file's clients, so its data may lie in any zone", d.Location))
+		if clientsAt[j] == nil {
+			clientsAt[j], spec.Clients = []int{len(spec.Clients)}, append(spec.Clients, Client{Name: d.Location})
+			if slices.ContainsFunc(spec.Clients, func(c Client) bool { return c.Zones != nil }) {
+				notes = append(notes, fmt.Sprintf("%s is not a client in the spec, so its data may be stored in any zone", d.Location))
 			}
 		}
-		for _, i := range at[j] {
-			w.Clients[i].take(d, w.Roles, 1/float64(len(at[j])))
+		for _, i := range clientsAt[j] {
+			spec.Clients[i].applyDemand(d, spec.Roles, 1/float64(len(clientsAt[j])))
 		}
 	}
-	return notes, w.check()
+	return notes, spec.check()
 }
 
-func (c *Client) take(d wan.Demand, roles []Role, share float64) {
+func (c *Client) applyDemand(d wan.Demand, roles []Role, share float64) {
 	if c.Demand == nil {
 		c.Demand = map[string]float64{}
 	}
@@ -58,25 +59,26 @@ func (c *Client) take(d wan.Demand, roles []Role, share float64) {
 	}
 }
 
-// basis describes the round trips of a plan. All between clients and sites were weighed; it relies on those over which
-// a client is served, and on those between its masters. Problem has found all names in m.
-func (w *Wish) basis(m *wan.Matrix, best *placement.Plan, masters []string, now time.Time) wan.Basis {
-	places, _ := w.places(m)
-	var weighed, reliedOn [][2]int
-	for i, c := range w.Clients {
+// rttBasis summarizes the round-trip times that a plan is based on. It counts all client-to-site links as
+// considered, and the links that serve a client or connect two masters as relied on. Lookup errors are
+// ignored, because Spec.Problem has already found all names in m.
+func (spec *Spec) rttBasis(m *wan.Matrix, best *placement.Plan, masters []string, now time.Time) wan.Basis {
+	siteIndexes, _ := spec.siteIndexes(m)
+	var considered, reliedOn [][2]int
+	for i, c := range spec.Clients {
 		from, _ := m.Index(cmp.Or(c.City, c.Name))
-		for j, to := range places {
-			if weighed = append(weighed, [2]int{from, to}); slices.Contains(best.Served[i], j) {
+		for j, to := range siteIndexes {
+			if considered = append(considered, [2]int{from, to}); slices.Contains(best.Served[i], j) {
 				reliedOn = append(reliedOn, [2]int{from, to})
 			}
 		}
 	}
-	for j, a := range w.Sites {
-		for k, b := range w.Sites[:j] {
+	for j, a := range spec.Sites {
+		for k, b := range spec.Sites[:j] {
 			if slices.Contains(masters, a.Name) && slices.Contains(masters, b.Name) {
-				reliedOn = append(reliedOn, [2]int{places[k], places[j]})
+				reliedOn = append(reliedOn, [2]int{siteIndexes[k], siteIndexes[j]})
 			}
 		}
 	}
-	return m.Basis(append(weighed, reliedOn...), reliedOn, now)
+	return m.Basis(append(considered, reliedOn...), reliedOn, now)
 }

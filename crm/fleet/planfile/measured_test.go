@@ -10,9 +10,9 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-func threeCities(t *testing.T, more string) *Wish {
+func threeCitySpec(t *testing.T, extraYAML string) *Spec {
 	t.Helper()
-	w, err := Read(strings.NewReader(more + `
+	spec, err := Read(strings.NewReader(extraYAML + `
 worth: 1
 roles: [{name: application, within: 100}]
 sites: [{name: Paris, rent: 100, now: [application], master: leads}, {name: London, rent: 100}, {name: Tokyo, rent: 100}]
@@ -20,55 +20,55 @@ clients: [{name: Paris, demand: {application: 1}}, {name: Tokyo, demand: {applic
 	if err != nil {
 		t.Fatal(err)
 	}
-	return w
+	return spec
 }
 
 func TestUseDemand_ReplacesAddsAndLeavesOut(t *testing.T) {
-	w := threeCities(t, "")
-	five := map[string]float64{"application": 5, "platform": 2}
-	notes, err := w.UseDemand([]wan.Demand{{Location: "paris", Requests: five, Edits: 3}, {Location: "Madrid", Requests: five}, {Location: "Atlantis", Requests: five}}, wan.World())
+	spec := threeCitySpec(t, "")
+	requests := map[string]float64{"application": 5, "platform": 2}
+	notes, err := spec.UseDemand([]wan.Demand{{Location: "paris", Requests: requests, Edits: 3}, {Location: "Madrid", Requests: requests}, {Location: "Atlantis", Requests: requests}}, wan.World())
 	if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "Atlantis") {
-		t.Fatalf("%q, %v", notes, err)
+		t.Fatalf("got notes %q and error %v, want one note about Atlantis", notes, err)
 	}
-	if c := w.Clients; len(c) != 3 || c[0].Demand["application"] != 5 || c[0].Edits != 3 || c[1].Demand["application"] != 1 || c[2].Name != "Madrid" {
-		t.Errorf("clients %+v", c)
+	if c := spec.Clients; len(c) != 3 || c[0].Demand["application"] != 5 || c[0].Edits != 3 || c[1].Demand["application"] != 1 || c[2].Name != "Madrid" {
+		t.Errorf("got clients %+v, want Paris updated, Tokyo unchanged and Madrid added", c)
 	}
 }
 
-func TestMake_CountsAllRentAndAllWaiting(t *testing.T) {
-	p, err := Make(t.Context(), threeCities(t, "masters: 3"), wan.World(), time.Now())
+func TestMake_CountsAllRentAndLatency(t *testing.T) {
+	p, err := Make(t.Context(), threeCitySpec(t, "masters: 3"), wan.World(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if before := *p.Roles[0].P95.Before; p.Cost.After != 300 || before < 200 {
-		t.Errorf("three sites cost %v; Tokyo waits %v ms for Paris", p.Cost.After, before)
+		t.Errorf("got cost %v and a previous p95 of %v ms, want 300 and at least 200 ms", p.Cost.After, before)
 	}
-	_, err = Make(t.Context(), threeCities(t, "masters: 3\nbudget: 250"), wan.World(), time.Now())
+	_, err = Make(t.Context(), threeCitySpec(t, "masters: 3\nbudget: 250"), wan.World(), time.Now())
 	if err == nil || !strings.Contains(err.Error(), "3 masters") || !strings.Contains(err.Error(), "a budget of 250") {
-		t.Errorf("three masters for the rent of two: %v", err)
+		t.Errorf("three masters with a budget for two: got %v, want a budget error", err)
 	}
 }
 
 func TestMake_InterruptedAtOnceStillHasAGap(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	p, err := Make(ctx, threeCities(t, ""), wan.World(), time.Now())
+	p, err := Make(ctx, threeCitySpec(t, ""), wan.World(), time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := json.Marshal(p); err != nil || p.Bound != 100 || p.Gap < 0.5 { // only the master's rent is certain
-		t.Errorf("gap %v: %v", p.Gap, err)
+		t.Errorf("got gap %v and encoding error %v, want a gap of at least 0.5 and a bound of 100", p.Gap, err)
 	}
 }
 
-func TestMake_MastersKeepToEverybodysZones(t *testing.T) {
-	w := threeCities(t, "masters: 1")
-	w.Sites[2].Zone, w.Clients[0].Zones, w.Clients[1].Edits = "jp", []string{"eu"}, 100
-	if p, err := Make(t.Context(), w, wan.World(), time.Now()); err != nil || p.Leader != "Paris" {
-		t.Errorf("with all edits in Tokyo: %+v, %v", p, err)
+func TestMake_MastersRespectAllClientZones(t *testing.T) {
+	spec := threeCitySpec(t, "masters: 1")
+	spec.Sites[2].Zone, spec.Clients[0].Zones, spec.Clients[1].Edits = "jp", []string{"eu"}, 100
+	if p, err := Make(t.Context(), spec, wan.World(), time.Now()); err != nil || p.Leader != "Paris" {
+		t.Errorf("with all edits in Tokyo: got %+v, %v; want Paris as the leader", p, err)
 	}
-	w.Masters = 3
-	if _, err := Make(t.Context(), w, wan.World(), time.Now()); err == nil || !strings.Contains(err.Error(), "zones") {
-		t.Errorf("three masters, and two sites that may hold the data of Paris: %v", err)
+	spec.Masters = 3
+	if _, err := Make(t.Context(), spec, wan.World(), time.Now()); err == nil || !strings.Contains(err.Error(), "zones") {
+		t.Errorf("three masters with two allowed sites: got %v, want a zone error", err)
 	}
 }

@@ -12,134 +12,137 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/placement"
 )
 
-// A Move is what a plan for a running cluster has beyond one on paper.
+// A Move holds the extra data that a plan needs to be applied to a running cluster.
 type Move struct {
-	Cluster   string              `json:"cluster"` // its id
-	Serial    int                 `json:"serial"`  // that it had when the plan was made
-	Hosts     map[string]Host     `json:"hosts"`   // by site of the plan
+	Cluster   string              `json:"cluster"` // cluster ID
+	Serial    int                 `json:"serial"`  // the cluster's serial when the plan was made
+	Hosts     map[string]Host     `json:"hosts"`   // by site name in the plan
 	From      placement.Fleet     `json:"from"`
 	To        placement.Fleet     `json:"to"`
 	Residency placement.Residency `json:"residency"`
 	Routes    []Route             `json:"routes"`
-	Notes     []string            `json:"notes,omitempty"` // for who applies it
+	Notes     []string            `json:"notes,omitempty"` // notes for the operator who applies the plan
 }
 
-// A Route is where one client is served with one role.
+// A Route says which site serves one client for one role.
 type Route struct {
 	Client string  `json:"client"`
 	City   string  `json:"city"`
-	Office string  `json:"office,omitempty"` // name of his site's record; absent: the cluster has none
-	Role   string  `json:"role"`             // of nodes
-	Demand float64 `json:"demand"`           // requests a second
-	Before string  `json:"before,omitempty"` // site of the plan; absent: none of them
+	Office string  `json:"office,omitempty"` // name in the client's site record; absent if the cluster has none
+	Role   string  `json:"role"`             // a node role
+	Demand float64 `json:"demand"`           // requests per second
+	Before string  `json:"before,omitempty"` // the site that served the client before the plan; absent if no site in the plan did
 	After  string  `json:"after"`
 	Millis Change  `json:"rtt_ms"`
 }
 
-// asHeld serves each client of the fleet as it is from the nearest site that has his records, not from just any.
-func (w *Wish) asHeld(problem *placement.Problem, now *placement.Plan) {
-	if w.cluster == nil {
+// assignByTerritory assigns each client of the current fleet to the nearest site that stores its records,
+// rather than to the nearest of all.
+func (spec *Spec) assignByTerritory(problem *placement.Problem, current *placement.Plan) {
+	if spec.cluster == nil {
 		return
 	}
-	f := w.Now()
-	for i, c := range w.Clients {
-		needed := w.territories(c)
-		for r, role := range w.Roles {
-			now.Served[i][r] = nearest(problem.RTT[i], func(j int) bool {
-				return c.Demand[role.Name] > 0 && now.Roles[j][r] && f.Covers(w.Sites[j].Name, needed)
+	f := spec.CurrentFleet()
+	for i, c := range spec.Clients {
+		needed := spec.clientTerritories(c)
+		for r, role := range spec.Roles {
+			current.Served[i][r] = nearest(problem.RTT[i], func(j int) bool {
+				return c.Demand[role.Name] > 0 && current.Roles[j][r] && f.Covers(spec.Sites[j].Name, needed)
 			})
 		}
 	}
 }
 
-// nearest returns the index of the least known round trip of those that may be, -1 if there is none.
-func nearest(rtt []float64, may func(site int) bool) int {
+// nearest returns the index of the lowest known round-trip time among the eligible sites, or -1.
+func nearest(rtt []float64, eligible func(site int) bool) int {
 	best := -1
 	for j, ms := range rtt {
-		if !math.IsNaN(ms) && may(j) && (best < 0 || ms < rtt[best]) {
+		if !math.IsNaN(ms) && eligible(j) && (best < 0 || ms < rtt[best]) {
 			best = j
 		}
 	}
 	return best
 }
 
-// move makes the plan, whose sites and masters are chosen, one for the cluster.
-func (w *Wish) move(p *Plan, problem *placement.Problem, before, best *placement.Plan) error {
-	m := &Move{Cluster: w.cluster.ID, Serial: w.cluster.Serial, Hosts: maps.Clone(w.hosts), From: w.Now(), Residency: w.residency()}
+// addMove adds the Move and the steps to a plan whose sites and masters are already chosen.
+func (spec *Spec) addMove(p *Plan, problem *placement.Problem, before, best *placement.Plan) error {
+	m := &Move{Cluster: spec.cluster.ID, Serial: spec.cluster.Serial, Hosts: maps.Clone(spec.hosts), From: spec.CurrentFleet(), Residency: spec.residency()}
 	p.Move = m
-	m.To = w.target(p)
-	if err := w.keepHeadOffice(p); err != nil {
+	m.To = spec.target(p)
+	if err := spec.assignHeadOfficeRoles(p); err != nil {
 		return err
 	}
-	w.route(m, problem, before, best)
-	for name := range w.hosts {
-		if !m.From.Has(name) && !m.To.Has(name) {
+	spec.addRoutes(m, problem, before, best)
+	for name := range spec.hosts {
+		if !m.From.HasNode(name) && !m.To.HasNode(name) {
 			delete(m.Hosts, name)
 			delete(m.From.Holds, name)
 			delete(m.To.Holds, name)
 		}
 	}
-	m.noteStrays()
-	m.noteNewMasters()
+	m.noteViolations()
+	m.noteAllMastersReplaced()
 	p.Steps = placement.Steps(m.From, m.To)
 	return nil
 }
 
-// noteStrays tells of records that lie outside their zones and stay there: a plan only keeps them from coming.
-func (m *Move) noteStrays() {
-	for _, site := range m.To.Names() {
-		if strays := m.Residency.Strays(m.To, site); len(strays) > 0 {
-			m.Notes = append(m.Notes, fmt.Sprintf("%s keeps the records of %s, which must not lie in zone %s. Plan without its node, or take the territories from its site if it is a replica.",
-				site, strings.Join(strays, ", "), m.Residency.Zone[site]))
+// noteViolations adds a note for existing residency violations that the plan leaves in place. A plan only
+// prevents new ones.
+func (m *Move) noteViolations() {
+	for _, site := range m.To.SiteNames() {
+		if violations := m.Residency.Violations(m.To, site); len(violations) > 0 {
+			m.Notes = append(m.Notes, fmt.Sprintf("%s keeps the records of %s, which must not be stored in zone %s. Plan without its node, or revoke the territories from its site if it is a replica.",
+				site, strings.Join(violations, ", "), m.Residency.Zone[site]))
 		}
 	}
 }
 
-// noteNewMasters warns of what no step can wait for: a branch learns of new masters only from those that it knows.
-func (m *Move) noteNewMasters() {
-	if !slices.ContainsFunc(m.From.Names(), func(site string) bool { return m.From.HoldsAll(site) && m.To.HoldsAll(site) }) {
-		m.Notes = append(m.Notes, "None of today's masters stays. A branch that is cut off until the last has gone will not find the new ones, "+
-			"and keeps its edits until they are named in its setting `masters`.")
+// noteAllMastersReplaced adds a warning if the plan replaces all masters. A branch learns of new masters
+// only from masters that it already knows, and no step of a rollout waits for offline branches to do so.
+func (m *Move) noteAllMastersReplaced() {
+	if !slices.ContainsFunc(m.From.SiteNames(), func(site string) bool { return m.From.HasMaster(site) && m.To.HasMaster(site) }) {
+		m.Notes = append(m.Notes, "All current masters are replaced. A branch that is offline until the last one is removed will not find the new ones, "+
+			"and keeps its edits until you list them in its `masters` setting.")
 	}
 }
 
-// target returns the fleet of the plan. Nodes and roles of which the Wish does not speak stay.
-func (w *Wish) target(p *Plan) placement.Fleet {
+// target returns the plan's target fleet. Nodes and roles that the spec does not mention are kept.
+func (spec *Spec) target(p *Plan) placement.Fleet {
 	from := p.Move.From
 	to := placement.Fleet{Sites: from.Sites, Holds: from.Holds, Masters: p.Masters, Leader: p.Leader, Drained: slices.Clone(from.Drained)}.Clone()
-	planned := names(w.Roles, func(r Role) string { return nodeRole(r.Name) })
+	planned := names(spec.Roles, func(r Role) string { return nodeRole(r.Name) })
 	for _, s := range p.Sites {
-		kept := slices.DeleteFunc(slices.Clone(from.Sites[s.Name]), func(role string) bool { return slices.Contains(planned, role) })
-		to.Sites[s.Name] = placement.Union(kept, names(s.Next, nodeRole))
+		unplannedRoles := slices.DeleteFunc(slices.Clone(from.Sites[s.Name]), func(role string) bool { return slices.Contains(planned, role) })
+		to.Sites[s.Name] = placement.Union(unplannedRoles, names(s.Next, nodeRole))
 		to.Drained = slices.DeleteFunc(to.Drained, func(site string) bool { return site == s.Name })
 		if len(to.Sites[s.Name]) == 0 && !slices.Contains(to.Masters, s.Name) {
 			delete(to.Sites, s.Name)
 		}
 	}
-	to.Relays = slices.DeleteFunc(to.Names(), func(site string) bool { return !from.HoldsAll(site) || slices.Contains(to.Masters, site) })
+	to.Nonvoters = slices.DeleteFunc(to.SiteNames(), func(site string) bool { return !from.HasMaster(site) || slices.Contains(to.Masters, site) })
 	return to
 }
 
-// keepHeadOffice gives each role that no master would serve to the leader, or else to another master that may have
-// it: only masters hold head office's records.
-func (w *Wish) keepHeadOffice(p *Plan) error {
+// assignHeadOfficeRoles assigns each role that no master would serve to the leader, or else to another
+// master that allows it. This is needed because only masters store head office's records.
+func (spec *Spec) assignHeadOfficeRoles(p *Plan) error {
 	to := p.Move.To
-	masters := slices.DeleteFunc(to.Names(), func(site string) bool { return !to.HoldsAll(site) || slices.Contains(to.Drained, site) })
-	for _, r := range w.Roles {
+	masters := slices.DeleteFunc(to.SiteNames(), func(site string) bool { return !to.HasMaster(site) || slices.Contains(to.Drained, site) })
+	for _, r := range spec.Roles {
 		role := nodeRole(r.Name)
 		if slices.ContainsFunc(masters, func(site string) bool { return slices.Contains(to.Sites[site], role) }) {
 			continue
 		}
-		may := slices.DeleteFunc(slices.Clone(masters), func(site string) bool { return w.site(site).forbids(r.Name) })
-		if len(may) == 0 {
-			return fmt.Errorf("%s for head office, whose records only masters have: no plan can have this together with: never %[1]s at %s; allow it at one master",
+		eligible := slices.DeleteFunc(slices.Clone(masters), func(site string) bool { return spec.site(site).forbids(r.Name) })
+		if len(eligible) == 0 {
+			return fmt.Errorf("%s for head office, whose records only masters have: no plan can satisfy this constraint together with: never %[1]s at %s; allow it at one master",
 				r.Name, strings.Join(masters, ", "))
 		}
-		at := may[max(0, slices.Index(may, to.Leader))]
-		to.Sites[at] = placement.Union(to.Sites[at], []string{role})
-		p.Move.Notes = append(p.Move.Notes, fmt.Sprintf("%s serves %s for head office, whose records only masters have.", at, role))
-		if i := slices.IndexFunc(p.Sites, func(s Stand) bool { return s.Name == at }); i >= 0 {
-			price := w.site(at).Price[r.Name]
+		servingSite := eligible[max(0, slices.Index(eligible, to.Leader))]
+		to.Sites[servingSite] = placement.Union(to.Sites[servingSite], []string{role})
+		p.Move.Notes = append(p.Move.Notes, fmt.Sprintf("%s serves %s for head office, whose records only masters have.", servingSite, role))
+		if i := slices.IndexFunc(p.Sites, func(s SitePlan) bool { return s.Name == servingSite }); i >= 0 {
+			price := spec.site(servingSite).Price[r.Name]
 			p.Sites[i].Next = append(p.Sites[i].Next, r.Name)
 			p.Sites[i].Rent += price
 			p.Cost.After += price
@@ -148,10 +151,10 @@ func (w *Wish) keepHeadOffice(p *Plan) error {
 	return nil
 }
 
-// site returns the Site of that name, the zero one for a node that the Wish does not name.
-func (w *Wish) site(name string) Site {
-	if i := slices.IndexFunc(w.Sites, func(s Site) bool { return s.Name == name }); i >= 0 {
-		return w.Sites[i]
+// site returns the named Site, or the zero Site for a node that is not in the spec.
+func (spec *Spec) site(name string) Site {
+	if i := slices.IndexFunc(spec.Sites, func(s Site) bool { return s.Name == name }); i >= 0 {
+		return spec.Sites[i]
 	}
 	return Site{}
 }
@@ -160,84 +163,87 @@ func (s Site) forbids(role string) bool {
 	return slices.Contains(s.Never, role) || slices.Contains(s.Never, "*")
 }
 
-// route notes who is served where, and lets their territories follow them, also to the site that is their reserve.
-func (w *Wish) route(m *Move, problem *placement.Problem, before, best *placement.Plan) {
-	guests := map[string][]string{}
-	var strangers []string
-	for i, c := range w.Clients {
-		office, rtt := w.cluster.office(c.Name, c.City), problem.RTT[i]
-		for r, at := range best.Served[i] {
-			if at < 0 {
+// addRoutes records which site serves each client, and grants the client's territories to that site and to
+// its failover site.
+func (spec *Spec) addRoutes(m *Move, problem *placement.Problem, before, best *placement.Plan) {
+	servedOffices := map[string][]string{}
+	var unknownClients []string
+	for i, c := range spec.Clients {
+		office, rtt := spec.cluster.findOffice(c.Name, c.City), problem.RTT[i]
+		for r, servingSite := range best.Served[i] {
+			if servingSite < 0 {
 				continue
 			}
-			role := w.Roles[r]
+			role := spec.Roles[r]
 			route := Route{Client: c.Name, City: cmp.Or(c.City, c.Name), Office: office, Role: nodeRole(role.Name), Demand: c.Demand[role.Name],
-				After: w.Sites[at].Name, Millis: Change{After: rtt[at]}}
-			if was := before.Served[i][r]; was >= 0 {
-				route.Before, route.Millis.Before = w.Sites[was].Name, &rtt[was]
+				After: spec.Sites[servingSite].Name, Millis: Change{After: rtt[servingSite]}}
+			if previous := before.Served[i][r]; previous >= 0 {
+				route.Before, route.Millis.Before = spec.Sites[previous].Name, &rtt[previous]
 			}
-			m.Routes, guests[route.After] = append(m.Routes, route), append(guests[route.After], office)
-			second := nearest(rtt, func(j int) bool { return j != at && best.Roles[j][r] && !c.shuns(w.Sites[j]) })
-			if role.Reserve > 0 && second >= 0 {
-				guests[w.Sites[second].Name] = append(guests[w.Sites[second].Name], office)
+			m.Routes, servedOffices[route.After] = append(m.Routes, route), append(servedOffices[route.After], office)
+			failoverSite := nearest(rtt, func(j int) bool { return j != servingSite && best.Roles[j][r] && !c.excludes(spec.Sites[j]) })
+			if role.Reserve > 0 && failoverSite >= 0 {
+				servedOffices[spec.Sites[failoverSite].Name] = append(servedOffices[spec.Sites[failoverSite].Name], office)
 			}
-			if len(w.cluster.Offices[office].Territories) == 0 && !m.To.HoldsAll(route.After) {
-				strangers = append(strangers, c.Name)
+			if len(spec.cluster.Offices[office].Territories) == 0 && !m.To.HasMaster(route.After) {
+				unknownClients = append(unknownClients, c.Name)
 			}
 		}
 	}
-	m.grant(w.cluster.Offices, guests)
-	if len(strangers) > 0 {
-		m.Notes = append(m.Notes, fmt.Sprintf("The cluster has no site with territories for %s: these clients stay with the masters, whatever is predicted. "+
-			"Make the sites with `tradepost site add`, and plan again.", strings.Join(placement.Union(strangers), ", ")))
+	m.grantTerritories(spec.cluster.Offices, servedOffices)
+	if len(unknownClients) > 0 {
+		m.Notes = append(m.Notes, fmt.Sprintf("The cluster has no site with territories for %s: these clients stay on the masters, regardless of the prediction. "+
+			"Create the sites with `tradepost site add` and plan again.", strings.Join(placement.Union(unknownClients), ", ")))
 	}
 }
 
-// shuns reports whether the client's records must not lie at the site.
-func (c Client) shuns(s Site) bool {
+// excludes reports whether the client's records must not be stored at the site.
+func (c Client) excludes(s Site) bool {
 	return s.Zone != "" && c.Zones != nil && !slices.Contains(c.Zones, s.Zone)
 }
 
-// grant gives each site the territories of its guests, which are offices. What a site is granted its own people
-// need wherever they are served, so this goes on until nothing grows.
-func (m *Move) grant(offices map[string]Office, guests map[string][]string) {
+// grantTerritories gives each site the territories of the offices that it serves. A site that gains
+// territories has users who then need them at the site that serves those users, so this repeats until
+// nothing changes.
+func (m *Move) grantTerritories(offices map[string]Office, servedOffices map[string][]string) {
 	granted := map[string][]string{}
 	for name, o := range offices {
 		granted[name] = o.Territories
 	}
-	for grown := true; grown; {
-		grown = false
-		for site, list := range guests {
-			own := m.Hosts[site].Site
-			for _, guest := range list {
-				if all := placement.Union(granted[own], granted[guest]); !m.To.HoldsAll(site) && len(all) > len(granted[own]) {
-					granted[own], m.To.Holds[site], grown = all, all, true
+	for changed := true; changed; {
+		changed = false
+		for site, list := range servedOffices {
+			siteRecord := m.Hosts[site].Site
+			for _, office := range list {
+				if all := placement.Union(granted[siteRecord], granted[office]); !m.To.HasMaster(site) && len(all) > len(granted[siteRecord]) {
+					granted[siteRecord], m.To.Holds[site], changed = all, all, true
 				}
 			}
 		}
 	}
 }
 
-// residency lets a territory lie wherever one of those clients allows whose home it is; if it is nobody's home, one
-// of those who work with it.
-func (w *Wish) residency() placement.Residency {
+// residency derives the residency rules from the clients' zones. If a territory is the home territory of
+// some clients, it may be stored in any zone that one of them allows. Otherwise it may be stored in any
+// zone that one of the clients using it allows.
+func (spec *Spec) residency() placement.Residency {
 	r := placement.Residency{Zone: map[string]string{}, Allowed: map[string][]string{}}
-	for _, s := range w.Sites {
+	for _, s := range spec.Sites {
 		if s.Zone != "" {
 			r.Zone[s.Name] = s.Zone
 		}
 	}
-	users, owners := map[string][][]string{}, map[string][][]string{}
-	for _, c := range w.Clients {
-		o := w.cluster.Offices[w.cluster.office(c.Name, c.City)]
+	zonesByTerritory, homeZonesByTerritory := map[string][][]string{}, map[string][][]string{}
+	for _, c := range spec.Clients {
+		o := spec.cluster.Offices[spec.cluster.findOffice(c.Name, c.City)]
 		for _, t := range o.Territories {
-			if users[t] = append(users[t], c.Zones); t == o.Home {
-				owners[t] = append(owners[t], c.Zones)
+			if zonesByTerritory[t] = append(zonesByTerritory[t], c.Zones); t == o.Home {
+				homeZonesByTerritory[t] = append(homeZonesByTerritory[t], c.Zones)
 			}
 		}
 	}
-	maps.Copy(users, owners)
-	for t, zones := range users {
+	maps.Copy(zonesByTerritory, homeZonesByTerritory)
+	for t, zones := range zonesByTerritory {
 		if !slices.ContainsFunc(zones, func(z []string) bool { return z == nil }) {
 			r.Allowed[t] = placement.Union(zones...)
 		}
@@ -245,59 +251,60 @@ func (w *Wish) residency() placement.Residency {
 	return r
 }
 
-// Reverse returns the plan that leads from the cluster as it is, however far p has come, back to where p began.
-// Nodes that p does not know stay, and so do territories that others have granted. p must have a Move.
+// Reverse returns the plan that takes the cluster from its current state back to where p started, however
+// far p has progressed. Nodes unknown to p and territories granted by others are kept. p.Move must not be
+// nil.
 func (p *Plan) Reverse(c Cluster, now time.Time) (*Plan, error) {
-	was := p.Move
-	m := &Move{Cluster: c.ID, Serial: c.Serial, Hosts: rehost(was.Hosts, c.Bind(was.Hosts)), From: c.Fleet(was.Hosts), Residency: was.Residency}
-	m.To = was.origin(m.From)
-	for _, r := range was.Routes {
+	previous := p.Move
+	m := &Move{Cluster: c.ID, Serial: c.Serial, Hosts: updateHosts(previous.Hosts, c.NodesByHost(previous.Hosts)), From: c.Fleet(previous.Hosts), Residency: previous.Residency}
+	m.To = previous.rollbackTarget(m.From)
+	for _, r := range previous.Routes {
 		if r.Before != "" {
 			r.Before, r.After, r.Millis = r.After, r.Before, r.Millis.reverse()
 			m.Routes = append(m.Routes, r)
 		}
 	}
-	out := &Plan{FormatVersion: formatVersion, Made: now.UTC().Truncate(time.Second), WishDigest: p.WishDigest, Measured: p.Measured, Matrix: p.Matrix, Currency: p.Currency,
+	out := &Plan{FormatVersion: formatVersion, CreatedAt: now.UTC().Truncate(time.Second), SpecDigest: p.SpecDigest, MeasuredFraction: p.MeasuredFraction, Matrix: p.Matrix, Currency: p.Currency,
 		Masters: m.To.Masters, Leader: m.To.Leader, Cost: p.Cost.reverse(), Move: m, Steps: placement.Steps(m.From, m.To)}
 	for _, s := range p.Sites {
-		s.Now, s.Next, s.Serves = m.From.Sites[s.Name], append([]string{}, m.To.Sites[s.Name]...), 0
+		s.Now, s.Next, s.RequestsPerSecond = m.From.Sites[s.Name], append([]string{}, m.To.Sites[s.Name]...), 0
 		for _, r := range m.Routes {
 			if r.After == s.Name {
-				s.Serves += r.Demand
+				s.RequestsPerSecond += r.Demand
 			}
 		}
 		out.Sites = append(out.Sites, s)
 	}
 	for _, r := range p.Roles {
-		out.Roles = append(out.Roles, Served{Name: r.Name, Mean: r.Mean.reverse(), P50: r.P50.reverse(), P95: r.P95.reverse(), Within: r.Within.reverse()})
+		out.Roles = append(out.Roles, RoleLatency{Name: r.Name, Mean: r.Mean.reverse(), P50: r.P50.reverse(), P95: r.P95.reverse(), Within: r.Within.reverse()})
 	}
-	out.Changes = len(out.Steps) > 0
-	return out, out.seal()
+	out.HasChanges = len(out.Steps) > 0
+	return out, out.setDigests()
 }
 
-// origin returns where the move began, with what has come about since without it.
-func (m *Move) origin(now placement.Fleet) placement.Fleet {
+// rollbackTarget returns the fleet that the move started from, plus the unrelated changes made since.
+func (m *Move) rollbackTarget(current placement.Fleet) placement.Fleet {
 	to := m.From.Clone()
 	to.Shifting = nil
-	for site, held := range now.Holds {
-		to.Holds[site] = slices.DeleteFunc(placement.Union(held, m.lost(site)), func(t string) bool {
+	for site, held := range current.Holds {
+		to.Holds[site] = slices.DeleteFunc(placement.Union(held, m.revoked(site)), func(t string) bool {
 			return slices.Contains(m.To.Holds[site], t) && !slices.Contains(m.From.Holds[site], t)
 		})
 	}
-	others := func(sites []string) []string {
+	unplanned := func(sites []string) []string {
 		return slices.DeleteFunc(slices.Clone(sites), func(site string) bool { return m.Hosts[site] != Host{} })
 	}
-	for _, site := range others(now.Names()) {
-		to.Sites[site] = now.Sites[site]
+	for _, site := range unplanned(current.SiteNames()) {
+		to.Sites[site] = current.Sites[site]
 	}
-	to.Masters, to.Relays = placement.Union(to.Masters, others(now.Masters)), placement.Union(to.Relays, others(now.Relays))
-	still := slices.DeleteFunc(slices.Clone(to.Drained), func(site string) bool { return !slices.Contains(now.Drained, site) })
-	to.Drained = placement.Union(still, others(now.Drained))
+	to.Masters, to.Nonvoters = placement.Union(to.Masters, unplanned(current.Masters)), placement.Union(to.Nonvoters, unplanned(current.Nonvoters))
+	stillDrained := slices.DeleteFunc(slices.Clone(to.Drained), func(site string) bool { return !slices.Contains(current.Drained, site) })
+	to.Drained = placement.Union(stillDrained, unplanned(current.Drained))
 	return to
 }
 
-// lost returns the territories that the move takes from the site.
-func (m *Move) lost(site string) []string {
+// revoked returns the territories that the move revokes from the site.
+func (m *Move) revoked(site string) []string {
 	return slices.DeleteFunc(slices.Clone(m.From.Holds[site]), func(t string) bool { return slices.Contains(m.To.Holds[site], t) })
 }
 

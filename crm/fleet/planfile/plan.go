@@ -13,68 +13,69 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-// formatVersion is that of a plan's file.
+// formatVersion is the version of the plan file format.
 const formatVersion = 1
 
-// A Plan is where nodes should stand, and how to get there.
+// A Plan is a target placement of nodes and the steps to reach it.
 type Plan struct {
-	FormatVersion int              `json:"format_version"`
-	Made          time.Time        `json:"made"`
-	WishDigest    string           `json:"wish_digest"` // SHA-256 of the file that it was made for
-	Measured      float64          `json:"measured"`    // share of the lines between clients and sites that have a figure, 0 to 1
-	Matrix        wan.Basis        `json:"matrix"`
-	Currency      string           `json:"currency,omitempty"`
-	Sites         []Stand          `json:"sites"` // that are in the plan, or are there now
-	Masters       []string         `json:"masters,omitempty"`
-	Leader        string           `json:"leader,omitempty"`
-	CommitMillis  float64          `json:"commit_ms,omitempty"`
-	Roles         []Served         `json:"roles"`
-	Cost          Change           `json:"cost"`  // a month
-	Value         float64          `json:"value"` // cost, and what waiting costs
-	Bound         float64          `json:"bound"` // no plan has less
-	Gap           float64          `json:"gap"`   // share of the value by which it may be from the best
-	Changes       bool             `json:"changes"`
-	Steps         []placement.Step `json:"steps"`
+	FormatVersion    int              `json:"format_version"`
+	CreatedAt        time.Time        `json:"created_at"`
+	SpecDigest       string           `json:"spec_digest"` // SHA-256 of the spec file
+	MeasuredFraction float64          `json:"measured"`    // fraction of client-to-site links with a known round-trip time
+	Matrix           wan.Basis        `json:"matrix"`
+	Currency         string           `json:"currency,omitempty"`
+	Sites            []SitePlan       `json:"sites"` // sites that have a node now or in the plan
+	Masters          []string         `json:"masters,omitempty"`
+	Leader           string           `json:"leader,omitempty"`
+	CommitMillis     float64          `json:"commit_ms,omitempty"`
+	Roles            []RoleLatency    `json:"roles"`
+	Cost             Change           `json:"cost"`  // per month
+	Value            float64          `json:"value"` // cost of the sites plus the cost of latency
+	Bound            float64          `json:"bound"` // lower bound on the value of any plan
+	Gap              float64          `json:"gap"`   // optimality gap, as a fraction of Value
+	HasChanges       bool             `json:"changes"`
+	Steps            []placement.Step `json:"steps"`
 
-	Move   *Move             `json:"move,omitempty"`   // nil: it is for the fleet of a file, and cannot be applied
-	Digest string            `json:"digest,omitempty"` // see [Plan.Edited]
-	Parts  map[string]string `json:"parts,omitempty"`  // short digests by member, to say which was edited
+	Move          *Move             `json:"move,omitempty"`   // nil if planned for the fleet in a file; such a plan cannot be applied
+	Digest        string            `json:"digest,omitempty"` // see [Plan.EditedMembers]
+	MemberDigests map[string]string `json:"parts,omitempty"`  // short digests by JSON member, to identify which one was edited
 
-	placed *placement.Plan // that it was drafted from; nil: it was loaded or reversed
+	solution *placement.Plan // the solver's result; nil for a loaded or reversed plan
 }
 
-// A Stand is what a site has, now and in the plan.
-type Stand struct {
-	Name   string   `json:"name"`
-	City   string   `json:"city,omitempty"` // where it is not the name
-	Now    []string `json:"now"`
-	Next   []string `json:"next"`
-	Rent   float64  `json:"rent"`   // with the prices of its roles
-	Serves float64  `json:"serves"` // requests a second
+// A SitePlan lists a site's current and planned roles.
+type SitePlan struct {
+	Name              string   `json:"name"`
+	City              string   `json:"city,omitempty"` // set if it differs from Name
+	Now               []string `json:"now"`
+	Next              []string `json:"next"`
+	Rent              float64  `json:"rent"`   // including the prices of its roles
+	RequestsPerSecond float64  `json:"serves"` // requests per second
 }
 
-// A Change is a figure as it is and as it will be. Before is null where nothing stands, or not everybody is served.
+// A Change is a value before and after the plan. Before is null if there is no fleet yet or some clients
+// are not served.
 type Change struct {
 	Before *float64 `json:"before"`
 	After  float64  `json:"after"`
 }
 
-// A Served is how those are served who need a role; times are in milliseconds.
-type Served struct {
+// A RoleLatency is the latency of a role's clients, in milliseconds.
+type RoleLatency struct {
 	Name   string `json:"name"`
 	Mean   Change `json:"mean_ms"`
 	P50    Change `json:"p50_ms"`
 	P95    Change `json:"p95_ms"`
-	Within Change `json:"within"` // percent of requests within the wanted time
+	Within Change `json:"within"` // percent of requests within the target latency
 }
 
-// Make returns the best plan for a Wish that is found until ctx ends.
-func Make(ctx context.Context, w *Wish, m *wan.Matrix, now time.Time) (*Plan, error) {
-	problem, err := w.Problem(m)
+// Make returns the best plan for the spec that it can find before ctx ends.
+func Make(ctx context.Context, spec *Spec, m *wan.Matrix, now time.Time) (*Plan, error) {
+	problem, err := spec.Problem(m)
 	if err != nil {
 		return nil, err
 	}
-	p, err := w.solve(ctx, problem, m, now)
+	p, err := spec.solve(ctx, problem, m, now)
 	if err != nil {
 		return nil, err
 	}
@@ -83,59 +84,59 @@ func Make(ctx context.Context, w *Wish, m *wan.Matrix, now time.Time) (*Plan, er
 			return nil, err
 		}
 	}
-	return p, p.seal()
+	return p, p.setDigests()
 }
 
-// draft adds masters and steps to a placement of the roles. The result may cost more than the budget.
-func (w *Wish) draft(problem *placement.Problem, best *placement.Plan, m *wan.Matrix, now time.Time) (*Plan, error) {
-	from := w.Now()
-	before, err := placement.Judge(asItIs(problem), w.layout())
+// draftPlan adds masters and steps to a placement of the roles. The result may cost more than the budget.
+func (spec *Spec) draftPlan(problem *placement.Problem, best *placement.Plan, m *wan.Matrix, now time.Time) (*Plan, error) {
+	from := spec.CurrentFleet()
+	before, err := placement.Evaluate(withoutServingLimits(problem), spec.currentLayout())
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{FormatVersion: formatVersion, Made: now.UTC().Truncate(time.Second), WishDigest: w.digest, Measured: measured(problem), Currency: w.Currency,
-		Value: best.Value, Bound: best.Bound, Gap: best.Gap(), Cost: Change{After: best.Cost}, placed: best}
+	p := &Plan{FormatVersion: formatVersion, CreatedAt: now.UTC().Truncate(time.Second), SpecDigest: spec.digest, MeasuredFraction: measuredFraction(problem), Currency: spec.Currency,
+		Value: best.Value, Bound: best.Bound, Gap: best.Gap(), Cost: Change{After: best.Cost}, solution: best}
 	if len(from.Sites) > 0 {
-		p.Cost.Before = new(before.Cost + w.mastersRent(before, from.Masters))
+		p.Cost.Before = new(before.Cost + spec.mastersRent(before, from.Masters))
 	}
-	w.asHeld(problem, before)
-	p.Roles = w.served(before, best)
-	to, commit, err := w.masters(m, best)
+	spec.assignByTerritory(problem, before)
+	p.Roles = spec.roleLatencies(before, best)
+	to, commit, err := spec.placeMasters(m, best)
 	if err != nil {
 		return nil, err
 	}
 	p.Masters, p.Leader, p.CommitMillis = to.Masters, to.Leader, commit
-	p.Matrix = w.basis(m, best, to.Masters, now)
-	p.Cost.After += w.mastersRent(best, to.Masters)
-	for j, s := range w.Sites {
-		_, is := from.Sites[s.Name]
-		_, will := to.Sites[s.Name]
-		if is || will {
-			p.Sites = append(p.Sites, w.stand(best, j))
+	p.Matrix = spec.rttBasis(m, best, to.Masters, now)
+	p.Cost.After += spec.mastersRent(best, to.Masters)
+	for j, s := range spec.Sites {
+		_, hasNow := from.Sites[s.Name]
+		_, hasNext := to.Sites[s.Name]
+		if hasNow || hasNext {
+			p.Sites = append(p.Sites, spec.sitePlan(best, j))
 		}
 	}
-	if w.cluster == nil {
+	if spec.cluster == nil {
 		p.Steps = placement.Steps(from, to)
-	} else if err := w.move(p, problem, before, best); err != nil {
+	} else if err := spec.addMove(p, problem, before, best); err != nil {
 		return nil, err
 	}
-	p.Changes = len(p.Steps) > 0
+	p.HasChanges = len(p.Steps) > 0
 	return p, nil
 }
 
 func (p *Plan) rolesAt(site string) []string {
-	if i := slices.IndexFunc(p.Sites, func(s Stand) bool { return s.Name == site }); i >= 0 {
+	if i := slices.IndexFunc(p.Sites, func(s SitePlan) bool { return s.Name == site }); i >= 0 {
 		return p.Sites[i].Next
 	}
 	return nil
 }
 
-// layout is what stands now, by site and role.
-func (w *Wish) layout() [][]bool {
-	out := make([][]bool, 0, len(w.Sites))
-	for _, s := range w.Sites {
-		roles := make([]bool, len(w.Roles))
-		for r, role := range w.Roles {
+// currentLayout returns the current layout, by site and role.
+func (spec *Spec) currentLayout() [][]bool {
+	out := make([][]bool, 0, len(spec.Sites))
+	for _, s := range spec.Sites {
+		roles := make([]bool, len(spec.Roles))
+		for r, role := range spec.Roles {
 			roles[r] = slices.Contains(s.Now, role.Name)
 		}
 		out = append(out, roles)
@@ -143,83 +144,86 @@ func (w *Wish) layout() [][]bool {
 	return out
 }
 
-func (w *Wish) stand(plan *placement.Plan, site int) Stand {
-	s := w.Sites[site]
-	out := Stand{Name: s.Name, City: s.City, Now: s.Now, Next: []string{}, Rent: s.Rent}
-	for r, role := range w.Roles {
+func (spec *Spec) sitePlan(plan *placement.Plan, site int) SitePlan {
+	s := spec.Sites[site]
+	out := SitePlan{Name: s.Name, City: s.City, Now: s.Now, Next: []string{}, Rent: s.Rent}
+	for r, role := range spec.Roles {
 		if plan.Roles[site][r] {
 			out.Next = append(out.Next, role.Name)
 			out.Rent += s.Price[role.Name]
 		}
-		for i, c := range w.Clients {
+		for i, c := range spec.Clients {
 			if plan.Served[i][r] == site {
-				out.Serves += c.Demand[role.Name]
+				out.RequestsPerSecond += c.Demand[role.Name]
 			}
 		}
 	}
 	return out
 }
 
-// masters places the masters of the plan, where the Wish asks for any; else they stay.
-func (w *Wish) masters(m *wan.Matrix, best *placement.Plan) (placement.Fleet, float64, error) {
-	now := w.Now()
+// placeMasters places the plan's masters if the spec sets their number. Otherwise it keeps the current
+// ones. It returns the target fleet and the commit latency in milliseconds, which is 0 if the masters are
+// kept.
+func (spec *Spec) placeMasters(m *wan.Matrix, best *placement.Plan) (placement.Fleet, float64, error) {
+	now := spec.CurrentFleet()
 	to := placement.Fleet{Sites: map[string][]string{}, Masters: now.Masters, Leader: now.Leader}
 	commit := 0.0
-	if w.Masters > 0 {
-		q, err := w.quorum(m, best)
+	if spec.Masters > 0 {
+		q, err := spec.chooseVoters(m, best)
 		if err != nil {
 			return to, 0, err
 		}
-		to.Masters, to.Leader, commit = nil, w.Sites[q.Leader].Name, q.Commit
+		to.Masters, to.Leader, commit = nil, spec.Sites[q.Leader].Name, q.CommitMillis
 		for _, j := range q.Sites {
-			to.Masters = append(to.Masters, w.Sites[j].Name)
+			to.Masters = append(to.Masters, spec.Sites[j].Name)
 		}
 	}
-	for j, s := range w.Sites {
-		if next := w.stand(best, j).Next; len(next) > 0 || slices.Contains(to.Masters, s.Name) {
+	for j, s := range spec.Sites {
+		if next := spec.sitePlan(best, j).Next; len(next) > 0 || slices.Contains(to.Masters, s.Name) {
 			to.Sites[s.Name] = next
 		}
 	}
 	return to, commit, nil
 }
 
-// quorum chooses among the sites where a node will stand, or among all if those are too few.
-func (w *Wish) quorum(m *wan.Matrix, best *placement.Plan) (placement.Quorum, error) {
-	places, err := w.places(m)
+// chooseVoters chooses the voters among the sites that will have a node, or among all sites that may host
+// a master if there are too few of those.
+func (spec *Spec) chooseVoters(m *wan.Matrix, best *placement.Plan) (placement.Quorum, error) {
+	siteIndexes, err := spec.siteIndexes(m)
 	if err != nil {
 		return placement.Quorum{}, err
 	}
-	rtt, edits, all, may := make([][]float64, len(places)), make([]float64, len(places)), make([]bool, len(places)), make([]bool, len(places))
-	there := 0
-	for j, at := range places {
-		rtt[j] = row(m, at, places)
-		all[j] = w.Sites[j].Master != "never" && !slices.ContainsFunc(w.Clients, func(c Client) bool { return c.shuns(w.Sites[j]) })
-		if may[j] = all[j] && best.Has(j); may[j] {
-			there++
+	rtt, edits, allowed, eligible := make([][]float64, len(siteIndexes)), make([]float64, len(siteIndexes)), make([]bool, len(siteIndexes)), make([]bool, len(siteIndexes))
+	eligibleCount := 0
+	for j, index := range siteIndexes {
+		rtt[j] = rttRow(m, index, siteIndexes)
+		allowed[j] = spec.Sites[j].Master != "never" && !slices.ContainsFunc(spec.Clients, func(c Client) bool { return c.excludes(spec.Sites[j]) })
+		if eligible[j] = allowed[j] && best.HasAnyRole(j); eligible[j] {
+			eligibleCount++
 		}
 	}
-	if there < w.Masters {
-		if n := len(slices.DeleteFunc(slices.Clone(all), func(may bool) bool { return !may })); n < w.Masters && n < len(all) {
-			return placement.Quorum{}, fmt.Errorf("%d masters: no plan can have this together with: the clients' zones, for a master holds everybody's data, and the sites that must have none; %d sites may have one", w.Masters, n)
+	if eligibleCount < spec.Masters {
+		if n := len(slices.DeleteFunc(slices.Clone(allowed), func(eligible bool) bool { return !eligible })); n < spec.Masters && n < len(allowed) {
+			return placement.Quorum{}, fmt.Errorf("%d masters: no plan can satisfy this constraint together with: the clients' zones (a master stores all data) and the sites with master: never; only %d sites can host one", spec.Masters, n)
 		}
-		may = all
+		eligible = allowed
 	}
-	for i, c := range w.Clients { // an edit comes from the node that serves its author
+	for i, c := range spec.Clients { // an edit originates at the node that serves its author
 		if r := slices.IndexFunc(best.Served[i], func(site int) bool { return site >= 0 }); r >= 0 {
 			edits[best.Served[i][r]] += c.Edits
 		}
 	}
-	return w.affordableVoters(best, rtt, edits, may)
+	return spec.affordableVoters(best, rtt, edits, eligible)
 }
 
-// served tells for each role how people are served, before and after; before may be nil.
-func (w *Wish) served(before, after *placement.Plan) []Served {
-	var out []Served
-	for r, role := range w.Roles {
-		a := after.Wait(r)
-		s := Served{Name: role.Name, Mean: Change{After: a.Mean}, P50: Change{After: a.P50}, P95: Change{After: a.P95}, Within: Change{After: 100 * a.Within}}
+// roleLatencies returns each role's latency before and after the plan. before may be nil.
+func (spec *Spec) roleLatencies(before, after *placement.Plan) []RoleLatency {
+	var out []RoleLatency
+	for r, role := range spec.Roles {
+		a := after.Latency(r)
+		s := RoleLatency{Name: role.Name, Mean: Change{After: a.Mean}, P50: Change{After: a.P50}, P95: Change{After: a.P95}, Within: Change{After: 100 * a.Within}}
 		if before != nil && before.Serves(r) {
-			b := before.Wait(r)
+			b := before.Latency(r)
 			b.Within *= 100
 			s.Mean.Before, s.P50.Before, s.P95.Before, s.Within.Before = &b.Mean, &b.P50, &b.P95, &b.Within
 		}
@@ -228,21 +232,23 @@ func (w *Wish) served(before, after *placement.Plan) []Served {
 	return out
 }
 
-// Served tells for each role how people are served in a plan.
-func (w *Wish) Served(plan *placement.Plan) []Served { return w.served(nil, plan) }
+// RoleLatency returns each role's latency under a plan.
+func (spec *Spec) RoleLatency(plan *placement.Plan) []RoleLatency {
+	return spec.roleLatencies(nil, plan)
+}
 
-// Chosen returns the names of a plan's sites.
-func (w *Wish) Chosen(plan *placement.Plan) []string {
+// SelectedSites returns the names of the sites that have a role in the plan.
+func (spec *Spec) SelectedSites(plan *placement.Plan) []string {
 	var out []string
-	for j, s := range w.Sites {
-		if plan.Has(j) {
+	for j, s := range spec.Sites {
+		if plan.HasAnyRole(j) {
 			out = append(out, s.Name)
 		}
 	}
 	return out
 }
 
-// Fleet is what stands once the plan is carried out.
+// Fleet returns the fleet that results from applying the plan.
 func (p *Plan) Fleet() placement.Fleet {
 	if p.Move != nil {
 		return p.Move.To
@@ -256,7 +262,7 @@ func (p *Plan) Fleet() placement.Fleet {
 	return f
 }
 
-// Text writes a change with a format for a figure: "120 → 80".
+// Text formats the change as "120 → 80", using format for each value.
 func (c Change) Text(format string) string {
 	after := fmt.Sprintf(format, c.After)
 	if c.Before == nil {
@@ -265,17 +271,17 @@ func (c Change) Text(format string) string {
 	return fmt.Sprintf(format, *c.Before) + " → " + after
 }
 
-func measured(p *placement.Problem) float64 {
-	known, all := 0, 0
+func measuredFraction(p *placement.Problem) float64 {
+	known, total := 0, 0
 	for _, row := range p.RTT {
 		for _, ms := range row {
-			all++
+			total++
 			if !math.IsNaN(ms) {
 				known++
 			}
 		}
 	}
-	return float64(known) / float64(all)
+	return float64(known) / float64(total)
 }
 
 // Load reads a plan that was written as JSON.
@@ -284,10 +290,10 @@ func Load(r io.Reader) (*Plan, error) {
 	d := json.NewDecoder(r)
 	d.DisallowUnknownFields()
 	if err := d.Decode(&p); err != nil {
-		return nil, fmt.Errorf("this is no plan: %w", err)
+		return nil, fmt.Errorf("not a valid plan file: %w", err)
 	}
 	if p.FormatVersion != formatVersion {
-		return nil, fmt.Errorf("the plan has format %d, and this program reads %d: make it anew", p.FormatVersion, formatVersion)
+		return nil, fmt.Errorf("the plan has format %d, but this version reads format %d: plan again", p.FormatVersion, formatVersion)
 	}
 	return &p, nil
 }

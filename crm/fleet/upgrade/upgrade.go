@@ -1,7 +1,9 @@
-// Package upgrade says where a rolling upgrade stands, and in which order it goes on or back.
+// Package upgrade reports the progress of a rolling upgrade and the order in which to continue or roll it
+// back.
 //
-// A node's program knows versions of the protocol up to some number. The masters decide by the active version, which
-// is raised when the upgrade is finalized and never lowered. Until then the earlier program can be put back.
+// Each node's binary supports cluster versions up to some maximum. The masters apply mutations under the
+// active version, which is raised when an upgrade is finalized and is never lowered. Until then the
+// previous binary can be restored.
 package upgrade
 
 import (
@@ -12,10 +14,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Status is what a master knows of the versions in its cluster.
+// A Status is a master's view of the versions in its cluster.
 type Status struct {
-	Active uint16 `json:"active"` // the version by which the masters decide
-	Nodes  []Node `json:"nodes"`  // masters first; without those that were removed
+	Active uint16 `json:"active"` // the cluster version under which the masters apply mutations
+	Nodes  []Node `json:"nodes"`  // masters first; excludes removed nodes
 }
 
 // A Node is a master or a replica.
@@ -24,85 +26,87 @@ type Node struct {
 	Site    string     `json:"site"`
 	Master  bool       `json:"master"`
 	Leader  bool       `json:"leader,omitempty"`
-	Program string     `json:"program,omitempty"` // as it has told last; absent: it has not
-	// Knows is the newest version that it speaks. It is 0 for a master that does not answer now, and for a replica
-	// that has not said yet.
-	Knows uint16 `json:"knows,omitempty"`
-	Holds bool   `json:"holds,omitempty"` // of a master: upgrades are finalized by hand only
+	Version string     `json:"version,omitempty"` // the binary version it last reported, if any
+	// MaxProtocol is the highest cluster version that the node supports. It is 0 for an unreachable master and for a
+	// replica that has not reported yet.
+	MaxProtocol    uint16 `json:"max_protocol,omitempty"`
+	ManualFinalize bool   `json:"manual_finalize,omitempty"` // masters only: upgrades must be finalized manually
 }
 
-// A Phase is how far an upgrade has come.
+// A Phase is a stage of an upgrade.
 type Phase string
 
 // The phases.
 const (
-	Rolling   Phase = "rolling"   // some masters know a newer version
-	Ready     Phase = "ready"     // all do
-	Finalized Phase = "finalized" // none does: the last upgrade is final
+	Rolling   Phase = "rolling"   // some masters support a newer version
+	Ready     Phase = "ready"     // all masters support the newer version, so the upgrade can be finalized
+	Finalized Phase = "finalized" // no master supports a newer version: the last upgrade is final
 )
 
-// Target returns the newest version that a master knows.
-func (s Status) Target() uint16 {
+// TargetVersion returns the highest version that any master supports.
+func (s Status) TargetVersion() uint16 {
 	target := s.Active
 	for _, n := range s.Nodes {
 		if n.Master {
-			target = max(target, n.Knows)
+			target = max(target, n.MaxProtocol)
 		}
 	}
 	return target
 }
 
-// Common returns the newest version that all masters know; 0 while one does not answer.
-func (s Status) Common() uint16 {
-	common := s.Target()
+// CommonVersion returns the highest version that all masters support, or 0 while one is unreachable.
+func (s Status) CommonVersion() uint16 {
+	common := s.TargetVersion()
 	for _, n := range s.Nodes {
 		if n.Master {
-			common = min(common, n.Knows)
+			common = min(common, n.MaxProtocol)
 		}
 	}
 	return common
 }
 
-// Held reports whether upgrades wait for an admin: one master that says so is enough.
-func (s Status) Held() bool {
-	return slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Holds })
+// RequiresManualFinalize reports whether upgrades must be finalized by an admin. It is true if any master
+// is configured that way.
+func (s Status) RequiresManualFinalize() bool {
+	return slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.ManualFinalize })
 }
 
-// Phase returns how far the upgrade has come.
+// Phase returns the current phase of the upgrade.
 func (s Status) Phase() Phase {
 	switch {
-	case s.Target() == s.Active:
+	case s.TargetVersion() == s.Active:
 		return Finalized
-	case s.Common() == s.Target():
+	case s.CommonVersion() == s.TargetVersion():
 		return Ready
 	}
 	return Rolling
 }
 
-// MayFinalize returns an error of code guard_failed that names a master which is in the way.
-func (s Status) MayFinalize() error {
+// CheckFinalize returns an error with code guard_failed if a master blocks finalization. The error names
+// that master.
+func (s Status) CheckFinalize() error {
 	for _, n := range s.Nodes {
-		if !n.Master || n.Knows >= s.Target() {
+		if !n.Master || n.MaxProtocol >= s.TargetVersion() {
 			continue
 		}
-		message := fmt.Sprintf("it knows version %d, and others %d: upgrade its program", n.Knows, s.Target())
-		if n.Knows == 0 {
-			message = "it does not answer, so nobody knows which program it has: start it, or remove it"
+		message := fmt.Sprintf("the master supports cluster version %d, but others support %d: upgrade its binary", n.MaxProtocol, s.TargetVersion())
+		if n.MaxProtocol == 0 {
+			message = "the master is unreachable, so its version is unknown: start it or remove it"
 		}
 		return &crm.Error{Code: crm.CodeGuard, Op: "finalize upgrade", Item: fmt.Sprintf("node %d", n.Node), Message: message}
 	}
 	return nil
 }
 
-// Back returns the masters that are to get the earlier program again, in order: the leader is last, so that there is
-// one election. The error is of code guard_failed once the upgrade is final.
-func (s Status) Back() ([]Node, error) {
+// RollbackOrder returns the masters to downgrade, with the leader last so that only one election is
+// needed. It returns an error with code guard_failed once the upgrade is finalized.
+func (s Status) RollbackOrder() ([]Node, error) {
 	if s.Phase() == Finalized {
 		return nil, &crm.Error{Code: crm.CodeGuard, Op: "roll back upgrade", Item: fmt.Sprintf("version %d", s.Active),
-			Message: "it is final: any program that knows it can be put back node by node, an older one only with a backup from before the upgrade"}
+			Message: "the upgrade is finalized: you can install any binary that supports this version node by node, but an older one requires a backup from before the upgrade"}
 	}
-	back := slices.DeleteFunc(slices.Clone(s.Nodes), func(n Node) bool { return !n.Master || n.Knows == s.Active })
+	masters := slices.DeleteFunc(slices.Clone(s.Nodes), func(n Node) bool { return !n.Master || n.MaxProtocol == s.Active })
 	rank := map[bool]int{true: 1}
-	slices.SortStableFunc(back, func(a, b Node) int { return cmp.Compare(rank[a.Leader], rank[b.Leader]) })
-	return back, nil
+	slices.SortStableFunc(masters, func(a, b Node) int { return cmp.Compare(rank[a.Leader], rank[b.Leader]) })
+	return masters, nil
 }

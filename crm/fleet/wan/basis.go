@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// A Basis says which round trips a decision was made with.
+// A Basis records the round-trip times that a plan was based on.
 type Basis struct {
 	ID        string   `json:"id"`              // see [Matrix.ID]
-	Cluster   bool     `json:"cluster"`         // a running cluster gave them, not a file
-	Age       *float64 `json:"age_seconds"`     // of the oldest that was weighed, at the decision; null: not known
-	Estimated float64  `json:"estimated"`       // share of those that were estimates, 0 to 1
-	Lines     []Cell   `json:"lines,omitempty"` // that the decision relies on
+	Cluster   bool     `json:"cluster"`         // the times came from a running cluster, not a file
+	Age       *float64 `json:"age_seconds"`     // age of the oldest measurement considered, when the plan was made; null if unknown
+	Estimated float64  `json:"estimated"`       // fraction of the times considered that were estimates
+	Links     []Cell   `json:"links,omitempty"` // the links that the plan depends on
 }
 
 // ID is the first 16 hex digits of a SHA-256 over the names and round trips of m.
@@ -25,11 +25,12 @@ func (m *Matrix) ID() string {
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }
 
-// Basis describes m for a decision at the time now that has weighed some lines and relies on some. A line is two
-// indexes of sites, from and to; those within a site, unknown ones and repeats do not count.
-func (m *Matrix) Basis(weighed, reliedOn [][2]int, now time.Time) Basis {
-	b := Basis{ID: m.ID(), Cluster: m.origins != nil, Lines: m.cells(reliedOn)}
-	cells := m.cells(weighed)
+// Basis returns the Basis of a plan that was computed from m at time now. considered lists the links that
+// the planner evaluated, and reliedOn lists those that the plan depends on. A link is a pair of site
+// indexes, from and to. Links within a site, unknown links and duplicates are ignored.
+func (m *Matrix) Basis(considered, reliedOn [][2]int, now time.Time) Basis {
+	b := Basis{ID: m.ID(), Cluster: m.origins != nil, Links: m.distinctCells(reliedOn)}
+	cells := m.distinctCells(considered)
 	for _, c := range cells {
 		if c.Source == Estimated {
 			b.Estimated++
@@ -42,9 +43,9 @@ func (m *Matrix) Basis(weighed, reliedOn [][2]int, now time.Time) Basis {
 	return b
 }
 
-func (m *Matrix) cells(lines [][2]int) (out []Cell) {
+func (m *Matrix) distinctCells(pairs [][2]int) (out []Cell) {
 	seen := map[[2]int]bool{}
-	for _, l := range lines {
+	for _, l := range pairs {
 		if c, ok := m.Cell(l[0], l[1]); ok && l[0] != l[1] && !seen[l] {
 			seen[l], out = true, append(out, c)
 		}
@@ -52,51 +53,52 @@ func (m *Matrix) cells(lines [][2]int) (out []Cell) {
 	return out
 }
 
-// Moved says, a sentence each, which of the lines relied on are no longer what they were: the longer of the two
-// figures is more than one and a half times the shorter, and more than 20 ms longer. Estimates move nothing, and
-// neither does anything move a Basis from a file, which never claimed to be the cluster's.
-func (b Basis) Moved(now *Matrix) (out []string) {
+// Changes lists, one sentence each, the links in b.Links whose round-trip time in latest differs
+// significantly: by more than a factor of 1.5 and by more than 20 ms. Estimates are ignored. A Basis from
+// a file has no changes, because it never described the cluster.
+func (b Basis) Changes(latest *Matrix) (out []string) {
 	if !b.Cluster {
 		return nil
 	}
-	for _, was := range b.Lines {
-		i, j := now.lookUp(was.From), now.lookUp(was.To)
+	for _, previous := range b.Links {
+		i, j := latest.lookUp(previous.From), latest.lookUp(previous.To)
 		if i < 0 || j < 0 {
 			continue
 		}
-		if is, ok := now.Cell(i, j); ok && is.Source != Estimated && differ(was.Millis, is.Millis) {
-			out = append(out, fmt.Sprintf("the round trip from %s to %s was %.0f ms and is %.0f ms", was.From, was.To, was.Millis, is.Millis))
+		if current, ok := latest.Cell(i, j); ok && current.Source != Estimated && differSignificantly(previous.Millis, current.Millis) {
+			out = append(out, fmt.Sprintf("the round trip from %s to %s was %.0f ms and is now %.0f ms", previous.From, previous.To, previous.Millis, current.Millis))
 		}
 	}
 	return out
 }
 
-// differ reports whether two round trips in milliseconds are further apart than queues on one route explain.
-func differ(a, b float64) bool { return max(a, b) > max(1.5*min(a, b), min(a, b)+20) }
+// differSignificantly reports whether two round-trip times in milliseconds differ by more than queuing on
+// one route can explain.
+func differSignificantly(a, b float64) bool { return max(a, b) > max(1.5*min(a, b), min(a, b)+20) }
 
-// Doubts says, a sentence each, what people should know before they rely on m: that pairs have no figure, and that
-// the directions of pairs differ as in [Basis.Moved].
-func (m *Matrix) Doubts() (out []string) {
-	var holes, uneven [][2]int
+// Warnings describes, one sentence each, the gaps in m: pairs without a round-trip time, and pairs whose
+// two directions differ by the threshold of [Basis.Changes].
+func (m *Matrix) Warnings() (out []string) {
+	var missing, asymmetric [][2]int
 	for i := range m.Sites {
 		for j := i + 1; j < len(m.Sites); j++ {
 			if m.rtt[i][j] == Unknown {
-				holes = append(holes, [2]int{i, j})
-			} else if differ(millis(m.rtt[i][j]), millis(m.rtt[j][i])) {
-				uneven = append(uneven, [2]int{i, j})
+				missing = append(missing, [2]int{i, j})
+			} else if differSignificantly(millis(m.rtt[i][j]), millis(m.rtt[j][i])) {
+				asymmetric = append(asymmetric, [2]int{i, j})
 			}
 		}
 	}
 	pairs := len(m.Sites) * (len(m.Sites) - 1) / 2
-	if len(holes) > 0 {
-		c, _ := m.Cell(holes[0][0], holes[0][1])
-		out = append(out, fmt.Sprintf("no round trip is known for %d of %d pairs, such as %s and %s; no plan uses those lines", len(holes), pairs, c.From, c.To))
+	if len(missing) > 0 {
+		c, _ := m.Cell(missing[0][0], missing[0][1])
+		out = append(out, fmt.Sprintf("no round trip is known for %d of %d pairs, such as %s and %s; plans do not use those links", len(missing), pairs, c.From, c.To))
 	}
-	if len(uneven) > 0 {
-		i, j := uneven[0][0], uneven[0][1]
+	if len(asymmetric) > 0 {
+		i, j := asymmetric[0][0], asymmetric[0][1]
 		c, _ := m.Cell(i, j)
-		out = append(out, fmt.Sprintf("the two directions disagree for %d of %d pairs, such as %s to %s with %.0f ms and back with %.0f ms; each is taken as it is",
-			len(uneven), pairs, c.From, c.To, c.Millis, millis(m.rtt[j][i])))
+		out = append(out, fmt.Sprintf("the two directions disagree for %d of %d pairs, such as %s to %s with %.0f ms and back with %.0f ms; each direction is used as measured",
+			len(asymmetric), pairs, c.From, c.To, c.Millis, millis(m.rtt[j][i])))
 	}
 	return out
 }

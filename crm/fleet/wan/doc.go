@@ -1,4 +1,5 @@
-// Package wan knows locations and the lines between them: what was measured on a line, as a [Link]; the round trips
-// between all locations, as a [Matrix] that is read from a file or put together by [Assemble]; and 24 cities of the
-// world to begin with. It measures nothing itself: package probe does.
+// Package wan models locations and the network links between them. A [Link] holds the measurements of one
+// link. A [Matrix] holds the round-trip times between all locations, and is read from a file or built with
+// [Assemble]. [World] provides sample data for 24 cities. The measurements themselves are taken by package
+// probe.
 package wan

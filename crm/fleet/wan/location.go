@@ -9,29 +9,29 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// MaxLocation bounds the name of a location, in bytes.
-const MaxLocation = 64
+// MaxLocationLength is the maximum length of a location name, in bytes.
+const MaxLocationLength = 64
 
-// ValidLocation reports whether name is printable, at most [MaxLocation] bytes long, and begins with a letter or a
-// digit, so that it is neither a comment nor a formula in a CSV file.
+// ValidLocation reports whether name is printable, at most [MaxLocationLength] bytes long, and begins with
+// a letter or a digit, so that it is neither a comment nor a formula in a CSV file.
 func ValidLocation(name string) bool {
 	first, _ := utf8.DecodeRuneInString(name)
-	return len(name) <= MaxLocation && utf8.ValidString(name) && (unicode.IsLetter(first) || unicode.IsDigit(first)) &&
+	return len(name) <= MaxLocationLength && utf8.ValidString(name) && (unicode.IsLetter(first) || unicode.IsDigit(first)) &&
 		!strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
-// Key is the same for all spellings of a location: "São Paulo", "sao-paulo" and "SaoPaulo", and both the name
-// and the city of a site of [World].
+// Key normalizes a location name. "São Paulo", "sao-paulo" and "SaoPaulo" have the same key, as do the
+// name and the city of a site in [World].
 func Key(name string) string {
 	folded := fold(name)
-	if s, ok := cities()[folded]; ok {
+	if s, ok := worldSitesByName()[folded]; ok {
 		return fold(s.Name)
 	}
 	return folded
 }
 
-// cities are the sites of World by folded name and city.
-var cities = sync.OnceValue(func() map[string]Site {
+// worldSitesByName returns the sites of World, keyed by both their folded name and their folded city.
+var worldSitesByName = sync.OnceValue(func() map[string]Site {
 	out := map[string]Site{}
 	for _, s := range World().Sites {
 		out[fold(s.Name)], out[fold(s.City)] = s, s

@@ -10,31 +10,30 @@ import (
 // defaultLocalRTT is the round trip within a site where none was measured.
 const defaultLocalRTT = 300 * time.Microsecond
 
-// Unknown is a round trip that nobody has measured.
+// Unknown marks a round-trip time that was not measured.
 const Unknown = time.Duration(-1)
 
-// A Site is a place of a Matrix.
+// A Site is a location in a Matrix.
 type Site struct {
-	Name     string  // unique in its matrix, whatever the case
-	City     string  // as people write it; the name where nothing else is known
+	Name     string  // unique in its matrix, ignoring case
+	City     string  // display name; defaults to Name
 	Country  string  // ISO 3166 alpha-2; empty if unknown
 	Lat, Lon float64 // degrees; both 0 if unknown
 }
 
-// A Matrix holds the round trips between sites. Each direction has its own, as
-// measured from its first site; within a site too there is one. Some may be [Unknown]:
-// [Matrix.Complete] says which. A Matrix does not change; names are found whatever their
-// case, accents, spaces and hyphens.
+// A Matrix holds the round-trip times between sites, and within each site. Each direction has its own
+// value, measured from the first site. Values may be [Unknown]; see [Matrix.CheckComplete]. A Matrix is
+// immutable. Name lookups ignore case, accents, spaces and hyphens.
 type Matrix struct {
 	Sites []Site
-	rtt   [][]time.Duration // by index in Sites, from and to
+	rtt   [][]time.Duration // rtt[i][j] is the time from Sites[i] to Sites[j]
 
-	index   map[string]int // of sites by folded name, where that saves a search or the name is another
-	origins [][]origin     // as rtt; nil unless it was made of a Table
+	index   map[string]int // site indexes by folded name or alias; may be incomplete
+	origins [][]origin     // indexed like rtt; nil unless built from a Table
 }
 
-// Uniform returns a matrix in which any two of the named sites, which must
-// differ, are rtt apart, and a site's hosts 0.3 ms or rtt, whichever is less.
+// Uniform returns a matrix in which the round-trip time between any two sites is rtt. Within a site it is
+// the lower of 0.3 ms and rtt. The names must be distinct.
 func Uniform(rtt time.Duration, names ...string) *Matrix {
 	m := &Matrix{}
 	for i, name := range names {
@@ -46,8 +45,8 @@ func Uniform(rtt time.Duration, names ...string) *Matrix {
 	return m
 }
 
-// RTT returns the round trip that a measures to b. It panics if m lacks one of
-// them; [Matrix.Find] asks first.
+// RTT returns the round-trip time from a to b. It panics if either is not in m; use [Matrix.Find] to
+// check.
 func (m *Matrix) RTT(a, b string) time.Duration {
 	i, err := m.find(a)
 	if err != nil {
@@ -60,11 +59,12 @@ func (m *Matrix) RTT(a, b string) time.Duration {
 	return m.rtt[i][j]
 }
 
-// At returns the round trip that the site with index i measures to that with index j.
+// At returns the round-trip time from site index i to site index j.
 func (m *Matrix) At(i, j int) time.Duration { return m.rtt[i][j] }
 
-// Complete returns an error that names the first two sites between which nothing was measured.
-func (m *Matrix) Complete() error {
+// CheckComplete returns an error that names the first pair of sites without a measurement, or nil if there
+// is none.
+func (m *Matrix) CheckComplete() error {
 	for i := range m.Sites {
 		for j := range i {
 			if m.rtt[i][j] == Unknown {
@@ -75,8 +75,7 @@ func (m *Matrix) Complete() error {
 	return nil
 }
 
-// Index returns the place of the site called name in Sites, or an error that lists names
-// spelled like it.
+// Index returns the index of the named site in Sites, or an error that suggests similar names.
 func (m *Matrix) Index(name string) (int, error) {
 	i, err := m.find(name)
 	if err != nil {
@@ -85,7 +84,7 @@ func (m *Matrix) Index(name string) (int, error) {
 	return i, nil
 }
 
-// Find returns the site called name, or an error that lists names spelled like it.
+// Find returns the named site, or an error that suggests similar names.
 func (m *Matrix) Find(name string) (Site, error) {
 	i, err := m.find(name)
 	if err != nil {
@@ -120,21 +119,21 @@ func (m *Matrix) Subset(names ...string) (*Matrix, error) {
 	return sub, nil
 }
 
-// Region returns the three sites with the least sum of round trips among them, a
-// home for three masters, in the order of m; all sites if there are fewer. Of
-// equal trios it takes the first.
-func (m *Matrix) Region() []string {
+// ClosestThree returns the three sites with the lowest total round-trip time among them, which makes them
+// good locations for three masters. They are in matrix order, and ties go to the first such set. If m has
+// fewer than three sites, it returns all.
+func (m *Matrix) ClosestThree() []string {
 	best := []int{0, 1, 2}
 	if len(m.Sites) <= len(best) {
 		return m.names(best[:len(m.Sites)])
 	}
-	least := time.Duration(-1)
+	minTotal := time.Duration(-1)
 	for i := range m.Sites {
 		for j := i + 1; j < len(m.Sites); j++ {
 			for k := j + 1; k < len(m.Sites); k++ {
-				sum := m.round(i, j) + m.round(j, k) + m.round(i, k)
-				if least < 0 || sum < least {
-					least, best = sum, []int{i, j, k}
+				sum := m.meanRTT(i, j) + m.meanRTT(j, k) + m.meanRTT(i, k)
+				if minTotal < 0 || sum < minTotal {
+					minTotal, best = sum, []int{i, j, k}
 				}
 			}
 		}
@@ -142,14 +141,13 @@ func (m *Matrix) Region() []string {
 	return m.names(best)
 }
 
-// Spread returns n sites far from each other and from [Matrix.Region], for
-// branches: each is the one whose nearest site chosen before, the region's first
-// included, is farthest by round trip. The other sites of the region come only
-// when nothing else is left; its first comes last. Ties go to the earlier site of
-// m. If n is more than there are sites, all are returned.
+// Spread returns n sites for branches, far from each other and from the region formed by
+// [Matrix.ClosestThree]. It uses farthest-point selection by round-trip time, starting from the region's
+// first site. The region's sites are used only when no others remain, its first site last. Ties go to the
+// earlier site in m. If n exceeds the number of sites, it returns all.
 func (m *Matrix) Spread(n int) []string {
 	var region []int
-	for _, name := range m.Region() {
+	for _, name := range m.ClosestThree() {
 		i, _ := m.find(name)
 		region = append(region, i)
 	}
@@ -167,27 +165,27 @@ func (m *Matrix) Spread(n int) []string {
 	return m.names(chosen)
 }
 
-// farthest returns the site, none of skip, whose nearest of from is farthest, or
-// -1 if skip holds all.
+// farthest returns the site not in skip that is farthest from its nearest site in from, or -1 if all are
+// skipped.
 func (m *Matrix) farthest(from, skip []int) int {
-	best, far := -1, time.Duration(-1)
+	best, maxDistance := -1, time.Duration(-1)
 	for i := range m.Sites {
 		if slices.Contains(skip, i) {
 			continue
 		}
-		near := m.round(i, from[0])
+		distance := m.meanRTT(i, from[0])
 		for _, j := range from[1:] {
-			near = min(near, m.round(i, j))
+			distance = min(distance, m.meanRTT(i, j))
 		}
-		if near > far {
-			best, far = i, near
+		if distance > maxDistance {
+			best, maxDistance = i, distance
 		}
 	}
 	return best
 }
 
-// round is what a packet there and back takes: half of each direction's figure.
-func (m *Matrix) round(i, j int) time.Duration { return m.rtt[i][j]/2 + m.rtt[j][i]/2 }
+// meanRTT returns the mean of the round-trip times in both directions.
+func (m *Matrix) meanRTT(i, j int) time.Duration { return m.rtt[i][j]/2 + m.rtt[j][i]/2 }
 
 func (m *Matrix) names(indexes []int) []string {
 	names := make([]string, 0, len(indexes))
@@ -201,7 +199,7 @@ func (m *Matrix) find(name string) (int, error) {
 	if i := m.lookUp(name); i >= 0 {
 		return i, nil
 	}
-	return 0, fmt.Errorf("no site %q; names like it: %s", name, strings.Join(m.similar(fold(name)), ", "))
+	return 0, fmt.Errorf("no site %q; similar names: %s", name, strings.Join(m.similarNames(fold(name)), ", "))
 }
 
 // lookUp returns the index of the site called name, or -1.
@@ -213,11 +211,11 @@ func (m *Matrix) lookUp(name string) int {
 	return slices.IndexFunc(m.Sites, func(s Site) bool { return fold(s.Name) == folded || fold(s.City) == folded })
 }
 
-// similar returns up to three names, the most alike first.
-func (m *Matrix) similar(folded string) []string {
+// similarNames returns up to three site names that resemble the folded name, most similar first.
+func (m *Matrix) similarNames(folded string) []string {
 	names := m.names(indexes(len(m.Sites)))
 	slices.SortStableFunc(names, func(a, b string) int {
-		return edits(fold(a), folded) - edits(fold(b), folded)
+		return editDistance(fold(a), folded) - editDistance(fold(b), folded)
 	})
 	return names[:min(3, len(names))]
 }
@@ -230,8 +228,8 @@ func indexes(n int) []int {
 	return all
 }
 
-// edits counts the letters to insert, delete or replace to make b of a (Levenshtein).
-func edits(a, b string) int {
+// editDistance returns the Levenshtein distance between a and b.
+func editDistance(a, b string) int {
 	row := indexes(len(b) + 1)
 	for i := range len(a) {
 		diagonal := row[0]

@@ -24,11 +24,11 @@ func mustParse(tb testing.TB, text string) *Matrix {
 func TestWorld(t *testing.T) {
 	m := World()
 	if len(m.Sites) != 24 {
-		t.Errorf("%d sites", len(m.Sites))
+		t.Errorf("got %d sites, want 24", len(m.Sites))
 	}
 	for i, s := range m.Sites {
 		if s.City == "" || len(s.Country) != 2 || s.Lat == 0 || s.Lon == 0 {
-			t.Errorf("site %+v is not described", s)
+			t.Errorf("site %+v lacks a city, country or coordinates", s)
 		}
 		for j := range m.Sites {
 			if (m.rtt[i][j] > defaultLocalRTT) != (i != j) {
@@ -40,13 +40,13 @@ func TestWorld(t *testing.T) {
 		t.Errorf("Frankfurt to New York takes %v, want %v", got, want)
 	}
 	if s, err := m.Find("são paulo"); s.Name != "SaoPaulo" || err != nil {
-		t.Errorf("São Paulo is %v, %v", s, err)
+		t.Errorf("Find(são paulo) = %v, %v; want SaoPaulo", s, err)
 	}
 }
 
 func TestMatrix_RegionAndSpread(t *testing.T) {
 	m := World()
-	region := m.Region()
+	region := m.ClosestThree()
 	if want := []string{"Amsterdam", "London", "Paris"}; !slices.Equal(region, want) {
 		t.Errorf("region %v, want %v", region, want)
 	}
@@ -61,18 +61,18 @@ func TestMatrix_RegionAndSpread(t *testing.T) {
 		continents[continent[s.Country]] = true
 	}
 	if len(continents) < 5 {
-		t.Errorf("%v lie on %d continents", spread, len(continents))
+		t.Errorf("sites %v are on %d continents, want at least 5", spread, len(continents))
 	}
 	all := m.Spread(100)
 	if len(all) != 24 || !slices.Equal(all[:8], spread) || all[23] != region[0] {
 		t.Errorf("Spread(100) = %v", all)
 	}
 	if got := slices.Compact(slices.Sorted(slices.Values(all))); len(got) != 24 {
-		t.Errorf("Spread(100) repeats itself: %v", all)
+		t.Errorf("Spread(100) has duplicates: %v", all)
 	}
 	two := Uniform(ms, "a", "b")
-	if got := fmt.Sprint(two.Region(), two.Spread(5), two.Spread(0)); got != "[a b] [b a] []" {
-		t.Errorf("of two sites: %s", got)
+	if got := fmt.Sprint(two.ClosestThree(), two.Spread(5), two.Spread(0)); got != "[a b] [b a] []" {
+		t.Errorf("two sites: got region and spreads %s, want [a b] [b a] []", got)
 	}
 }
 
@@ -85,10 +85,10 @@ func TestMatrix_Subset(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	if got := m.Sites[1].Name; got != "NewYork" {
-		t.Errorf("second site is %q", got)
+		t.Errorf("second site is %q, want NewYork", got)
 	}
 	for names, want := range map[string]string{
-		"Tokio":       `no site "Tokio"; names like it: Tokyo, `,
+		"Tokio":       `no site "Tokio"; similar names: Tokyo, `,
 		"Tokyo,tokyo": "Tokyo is named twice",
 	} {
 		_, err := World().Subset(strings.Split(names, ",")...)
@@ -98,7 +98,7 @@ func TestMatrix_Subset(t *testing.T) {
 	}
 	defer func() {
 		if text := fmt.Sprint(recover()); !strings.Contains(text, "no site") {
-			t.Errorf("a round trip to an unknown site: %s", text)
+			t.Errorf("RTT to an unknown site: got panic %q, want a no site error", text)
 		}
 	}()
 	m.RTT("Tokyo", "Oslo")
@@ -129,7 +129,7 @@ func TestParseMatrix_FillsFromTheOtherDirection(t *testing.T) {
 	} {
 		m := mustParse(t, text)
 		if m.RTT("b", "a") != 7*ms || m.RTT("a", "b") != 7*ms || m.RTT("a", "a") != defaultLocalRTT {
-			t.Errorf("%q gives %v", text, m.rtt)
+			t.Errorf("%q: got %v, want 7 ms in both directions and the default within a site", text, m.rtt)
 		}
 	}
 }
@@ -139,19 +139,19 @@ func TestParseMatrix_Errors(t *testing.T) {
 		"":                                 "f.csv: no header line",
 		"from,to,rtt_ms\n":                 "f.csv: no sites",
 		"x\n":                              "f.csv: no sites",
-		"x,a,\n":                           "f.csv:1:5: a site without a name",
-		"x,a,b,A\n":                        `f.csv:1:7: column "A" is there twice`,
+		"x,a,\n":                           "f.csv:1:5: missing site name",
+		"x,a,b,A\n":                        `f.csv:1:7: column "A" appears twice`,
 		"x,a,b\na,0,1\nc,1,0\n":            `f.csv:3:1: row "c" has no column of that name`,
-		"x,a,b\na,0,1\na,0,1\n":            `f.csv:3:1: row "a" is there twice`,
+		"x,a,b\na,0,1\na,0,1\n":            `f.csv:3:1: row "a" appears twice`,
 		"x,a,b\na,0\n":                     `f.csv:2:3: row "a" ends after 2 fields, want 3 as in the header`,
 		"x,a,b\na,0,-1\n":                  `f.csv:2:5: round trip "-1" is negative`,
 		"x,a,b\na,0,fast\n":                `f.csv:2:5: round trip "fast" is not a number of milliseconds`,
 		"x,a,b\na,0,NaN\n":                 `f.csv:2:5: round trip "NaN" is not a number of milliseconds`,
 		"x,a,b\na,0,Inf\n":                 `f.csv:2:5: round trip "Inf" is over 600000 ms`,
 		"x,a,b\na,0,1e9\n":                 `f.csv:2:5: round trip "1e9" is over 600000 ms`,
-		"from,to,rtt_ms\na,b,1\n\na,b,2\n": "f.csv:4:1: a to b is there twice",
+		"from,to,rtt_ms\na,b,1\n\na,b,2\n": "f.csv:4:1: a to b appears twice",
 		"from,to,rtt_ms\na,b\n":            "f.csv:2:3: 2 fields, want from,to,rtt_ms",
-		"from,to,rtt_ms\n,b,1\n":           "f.csv:2:1: a site without a name",
+		"from,to,rtt_ms\n,b,1\n":           "f.csv:2:1: missing site name",
 		"from,to,rtt_ms\na,b,1,5\n":        "f.csv:2:7: 4 fields, want from,to,rtt_ms",
 		"from,to,rtt_ms\na,\"b\n":          `f.csv:2:6: extraneous or missing " in quoted-field`,
 		"x,a\"":                            `f.csv:1:4: bare " in non-quoted-field`,
@@ -164,13 +164,13 @@ func TestParseMatrix_Errors(t *testing.T) {
 	}
 }
 
-func TestComplete_NamesTheHole(t *testing.T) {
+func TestComplete_NamesMissingPair(t *testing.T) {
 	for text, want := range map[string]string{
 		"x,a,b\na,0,\nb,,0\n":            "wan: no round trip between a and b in either direction",
 		"from,to,rtt_ms\na,b,1\nb,c,1\n": "wan: no round trip between a and c in either direction",
 		"from,to,rtt_ms\na,b,1\n":        "<nil>",
 	} {
-		if got := fmt.Sprint(mustParse(t, text).Complete()); got != want {
+		if got := fmt.Sprint(mustParse(t, text).CheckComplete()); got != want {
 			t.Errorf("%q: %s, want %s", text, got, want)
 		}
 	}
@@ -192,7 +192,7 @@ func FuzzParseMatrix(f *testing.F) {
 		m, err := ParseMatrix(strings.NewReader(text), "fuzz.csv")
 		if err != nil {
 			if m != nil || !strings.HasPrefix(err.Error(), "wan: fuzz.csv:") {
-				t.Fatalf("%v, %v", m, err)
+				t.Fatalf("got %v, %v; want no matrix and an error that names the file", m, err)
 			}
 			return
 		}

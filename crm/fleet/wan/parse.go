@@ -17,26 +17,24 @@ const (
 	maxRTT   = 10 * time.Minute
 )
 
-// ParseMatrix reads round trips in milliseconds from CSV of one of two shapes:
+// ParseMatrix reads round-trip times in milliseconds from CSV in one of two formats:
 //
 //	region,oslo,pune       from,to,rtt_ms
 //	oslo,0.3,141.5         oslo,pune,141.5
 //	pune,140.9,0.2         pune,oslo,140.9
 //
-// Rows are where the ping started. An empty cell or a missing line is a pair not
-// measured: it takes the figure of the other direction, and 0.3 ms within a site.
-// A pair measured in neither direction stays [Unknown]. Lines that begin with # are
-// comments.
+// Each row is the origin of the measurement. An empty cell or a missing line means that the pair was not
+// measured: it defaults to the value of the opposite direction, or to 0.3 ms within a site. A pair
+// measured in neither direction stays [Unknown]. Lines that begin with # are comments.
 //
-// name, usually the file's, begins every error, followed by line and column where
-// there is one. Matrices of more than 1000 sites, round trips over 10 minutes and
-// those of 0 between two sites are refused.
+// Every error starts with name, usually the file name, followed by the line and column if known. It is an
+// error to have more than 1000 sites, a time over 10 minutes, or a time of 0 between two sites.
 func ParseMatrix(r io.Reader, name string) (*Matrix, error) {
 	p := &parser{csv: csv.NewReader(r), file: name}
 	p.csv.Comment = '#'
 	p.csv.FieldsPerRecord = -1
 	p.csv.TrimLeadingSpace = true
-	m, err := p.matrix()
+	m, err := p.readMatrix()
 	if err != nil {
 		return nil, fmt.Errorf("wan: %w", err)
 	}
@@ -44,17 +42,17 @@ func ParseMatrix(r io.Reader, name string) (*Matrix, error) {
 }
 
 type parser struct {
-	csv  *csv.Reader
-	file string
-	m    Matrix
-	seen map[string]int // folded name to index of site
+	csv       *csv.Reader
+	file      string
+	m         Matrix
+	siteIndex map[string]int // folded name to index of site
 }
 
-// record returns the next record with its fields trimmed, or io.EOF.
-func (p *parser) record() ([]string, error) {
+// readRecord returns the next CSV record with its fields trimmed, or io.EOF.
+func (p *parser) readRecord() ([]string, error) {
 	rec, err := p.csv.Read()
-	if bad, ok := errors.AsType[*csv.ParseError](err); ok {
-		return nil, fmt.Errorf("%s:%d:%d: %w", p.file, bad.Line, bad.Column, bad.Err)
+	if parseErr, ok := errors.AsType[*csv.ParseError](err); ok {
+		return nil, fmt.Errorf("%s:%d:%d: %w", p.file, parseErr.Line, parseErr.Column, parseErr.Err)
 	}
 	if err != nil && err != io.EOF {
 		return nil, fmt.Errorf("%s: %w", p.file, err)
@@ -65,66 +63,66 @@ func (p *parser) record() ([]string, error) {
 	return rec, err
 }
 
-// errorf makes an error at field i of the record read last.
+// errorf returns an error positioned at field i of the last record read.
 func (p *parser) errorf(i int, format string, args ...any) error {
 	line, column := p.csv.FieldPos(i)
 	return fmt.Errorf("%s:%d:%d: %s", p.file, line, column, fmt.Sprintf(format, args...))
 }
 
-func (p *parser) matrix() (*Matrix, error) {
-	p.seen = map[string]int{}
-	header, err := p.record()
+func (p *parser) readMatrix() (*Matrix, error) {
+	p.siteIndex = map[string]int{}
+	header, err := p.readRecord()
 	if err == io.EOF {
 		return nil, fmt.Errorf("%s: no header line", p.file)
 	}
 	if err != nil {
 		return nil, err
 	}
-	read := p.square
+	read := p.readSquare
 	if slices.Equal(header, []string{"from", "to", "rtt_ms"}) {
-		read = p.long
+		read = p.readPairs
 	}
 	if err := read(header); err != nil {
 		return nil, err
 	}
-	return p.complete()
+	return p.fillMissing()
 }
 
-func (p *parser) square(header []string) error {
+func (p *parser) readSquare(header []string) error {
 	for i, name := range header[1:] {
-		if _, ok := p.seen[fold(name)]; ok {
-			return p.errorf(i+1, "column %q is there twice", name)
+		if _, ok := p.siteIndex[fold(name)]; ok {
+			return p.errorf(i+1, "column %q appears twice", name)
 		}
-		if _, err := p.site(i+1, name); err != nil {
+		if _, err := p.findOrAddSite(i+1, name); err != nil {
 			return err
 		}
 	}
-	rows := map[int]bool{}
+	seenRows := map[int]bool{}
 	for {
-		rec, err := p.record()
+		rec, err := p.readRecord()
 		if err == io.EOF {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if err := p.row(rec, len(header), rows); err != nil {
+		if err := p.readRow(rec, len(header), seenRows); err != nil {
 			return err
 		}
 	}
 }
 
-func (p *parser) row(rec []string, width int, rows map[int]bool) error {
-	from, ok := p.seen[fold(rec[0])]
+func (p *parser) readRow(rec []string, width int, seenRows map[int]bool) error {
+	from, ok := p.siteIndex[fold(rec[0])]
 	switch {
 	case !ok:
 		return p.errorf(0, "row %q has no column of that name", rec[0])
-	case rows[from]:
-		return p.errorf(0, "row %q is there twice", rec[0])
+	case seenRows[from]:
+		return p.errorf(0, "row %q appears twice", rec[0])
 	case len(rec) != width:
 		return p.errorf(len(rec)-1, "row %q ends after %d fields, want %d as in the header", rec[0], len(rec), width)
 	}
-	rows[from] = true
+	seenRows[from] = true
 	for to, cell := range rec[1:] {
 		rtt, err := p.rtt(to+1, cell, from == to)
 		if err != nil {
@@ -135,30 +133,30 @@ func (p *parser) row(rec []string, width int, rows map[int]bool) error {
 	return nil
 }
 
-func (p *parser) long([]string) error {
+func (p *parser) readPairs([]string) error {
 	for {
-		rec, err := p.record()
+		rec, err := p.readRecord()
 		if err == io.EOF {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if err := p.pair(rec); err != nil {
+		if err := p.readPair(rec); err != nil {
 			return err
 		}
 	}
 }
 
-func (p *parser) pair(rec []string) error {
+func (p *parser) readPair(rec []string) error {
 	if len(rec) != 3 {
 		return p.errorf(len(rec)-1, "%d fields, want from,to,rtt_ms", len(rec))
 	}
-	from, err := p.site(0, rec[0])
+	from, err := p.findOrAddSite(0, rec[0])
 	if err != nil {
 		return err
 	}
-	to, err := p.site(1, rec[1])
+	to, err := p.findOrAddSite(1, rec[1])
 	if err != nil {
 		return err
 	}
@@ -167,31 +165,31 @@ func (p *parser) pair(rec []string) error {
 		return err
 	}
 	if p.m.rtt[from][to] != Unknown {
-		return p.errorf(0, "%s to %s is there twice", rec[0], rec[1])
+		return p.errorf(0, "%s to %s appears twice", rec[0], rec[1])
 	}
 	p.m.rtt[from][to] = rtt
 	return nil
 }
 
-// site returns the index of the site that field i names, new or not.
-func (p *parser) site(i int, name string) (int, error) {
-	if at, ok := p.seen[fold(name)]; ok {
-		return at, nil
+// findOrAddSite returns the index of the site named in field i, adding the site if it is new.
+func (p *parser) findOrAddSite(i int, name string) (int, error) {
+	if index, ok := p.siteIndex[fold(name)]; ok {
+		return index, nil
 	}
 	if name == "" {
-		return 0, p.errorf(i, "a site without a name")
+		return 0, p.errorf(i, "missing site name")
 	}
-	at := len(p.m.Sites)
-	if at == maxSites {
+	index := len(p.m.Sites)
+	if index == maxSites {
 		return 0, p.errorf(i, "more than %d sites", maxSites)
 	}
-	p.seen[fold(name)] = at
+	p.siteIndex[fold(name)] = index
 	p.m.Sites = append(p.m.Sites, Site{Name: name, City: name})
 	for j := range p.m.rtt {
 		p.m.rtt[j] = append(p.m.rtt[j], Unknown)
 	}
-	p.m.rtt = append(p.m.rtt, slices.Repeat([]time.Duration{Unknown}, at+1))
-	return at, nil
+	p.m.rtt = append(p.m.rtt, slices.Repeat([]time.Duration{Unknown}, index+1))
+	return index, nil
 }
 
 // rtt returns the round trip in field i, Unknown if the cell is empty.
@@ -207,15 +205,16 @@ func (p *parser) rtt(i int, cell string, local bool) (time.Duration, error) {
 	case ms < 0:
 		return 0, p.errorf(i, "round trip %q is negative", cell)
 	case ms < 0.001 && !local:
-		return 0, p.errorf(i, "round trip %q between two sites; leave the cell empty if it was not measured", cell)
+		return 0, p.errorf(i, "round trip %q is too short for two different sites; leave the cell empty if it was not measured", cell)
 	case ms > limit:
 		return 0, p.errorf(i, "round trip %q is over %.0f ms", cell, limit)
 	}
-	return duration(ms), nil
+	return durationFromMillis(ms), nil
 }
 
-// complete fills in what the other direction tells.
-func (p *parser) complete() (*Matrix, error) {
+// fillMissing fills in missing values from the opposite direction, or with the default within a site, and
+// returns the finished matrix.
+func (p *parser) fillMissing() (*Matrix, error) {
 	if len(p.m.Sites) == 0 {
 		return nil, fmt.Errorf("%s: no sites", p.file)
 	}
@@ -224,15 +223,15 @@ func (p *parser) complete() (*Matrix, error) {
 			p.m.rtt[i][i] = defaultLocalRTT
 		}
 		for j := range i {
-			there, back := &p.m.rtt[i][j], &p.m.rtt[j][i]
+			forward, reverse := &p.m.rtt[i][j], &p.m.rtt[j][i]
 			switch {
-			case *there == Unknown:
-				*there = *back
-			case *back == Unknown:
-				*back = *there
+			case *forward == Unknown:
+				*forward = *reverse
+			case *reverse == Unknown:
+				*reverse = *forward
 			}
 		}
 	}
-	p.m.index = p.seen
+	p.m.index = p.siteIndex
 	return &p.m, nil
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// A Cell is the round trip from one location to another, and how it is known.
+// A Cell is the round-trip time from one location to another, with its source.
 type Cell struct {
 	From   string    `json:"from"`
 	To     string    `json:"to"`
@@ -19,21 +19,22 @@ type Cell struct {
 	At     time.Time `json:"at,omitzero"` // when it was measured, imported or estimated
 }
 
-// A Table is what a cluster knows of round trips. A pair of which it knows nothing has no Cell.
+// A Table holds the round-trip times known to a cluster. An unknown pair has no Cell.
 type Table struct {
 	Locations []string          `json:"locations"`
 	Cells     []Cell            `json:"cells"`           // at most one for each direction of a pair
-	Sites     map[string]string `json:"sites,omitempty"` // locations by the name of a site
+	Sites     map[string]string `json:"sites,omitempty"` // locations by site name
 }
 
-// Assemble chooses one cell for each direction of a pair: by source in the order tcp, udp, http, imported, browser,
-// estimated, then one taken in that direction before one taken in the other, then the newest. Within a location
-// only nodes and files count, for clients there may be anywhere around it.
+// Assemble chooses one cell for each direction of a pair. It prefers sources in the order tcp, udp, http,
+// imported, browser, estimated; then a measurement in that direction over one in the opposite direction;
+// then the newest. Within a location it uses only node probes and imported files, because clients may be
+// anywhere nearby.
 //
-// The table has the given locations and those of the cells, in the spelling that comes first. Of sites, which gives
-// locations by the name of a site, cells may use either name.
+// The table has the given locations and those of the cells, each in the first spelling seen. sites maps
+// site names to locations, and cells may use either name.
 func Assemble(locations []string, sites map[string]string, cells []Cell) Table {
-	names := NewGazetteer(locations, sites)
+	names := NewResolver(locations, sites)
 	type candidate struct {
 		Cell
 		rank int
@@ -45,14 +46,14 @@ func Assemble(locations []string, sites map[string]string, cells []Cell) Table {
 			continue
 		}
 		for reversed := range 2 {
-			pair, rank := [2]string{c.From, c.To}, 2*slices.Index(precedence, c.Source)+reversed
+			pair, rank := [2]string{c.From, c.To}, 2*slices.Index(sourcePrecedence, c.Source)+reversed
 			if old, ok := best[pair]; !ok || rank < old.rank || rank == old.rank && c.At.After(old.At) {
 				best[pair] = candidate{c, rank}
 			}
 			c.From, c.To = c.To, c.From
 		}
 	}
-	t := Table{Locations: slices.Sorted(maps.Values(names.spelling)), Cells: make([]Cell, 0, len(best)), Sites: sites}
+	t := Table{Locations: slices.Sorted(maps.Values(names.canonicalNames)), Cells: make([]Cell, 0, len(best)), Sites: sites}
 	for _, c := range best {
 		t.Cells = append(t.Cells, c.Cell)
 	}
@@ -60,46 +61,46 @@ func Assemble(locations []string, sites map[string]string, cells []Cell) Table {
 	return t
 }
 
-// A Gazetteer gives each location one name, however it is spelled and by whichever of its sites it is called.
-// It is for one goroutine.
-type Gazetteer struct {
-	sites    map[string]string // locations by Key of a site
-	spelling map[string]string // by Key
-	found    map[string]string // what Locate has answered
+// A Resolver maps every spelling of a location, and the names of its sites, to one canonical name. It is
+// not safe for concurrent use.
+type Resolver struct {
+	sites          map[string]string // locations by the Key of a site name
+	canonicalNames map[string]string // canonical names by Key
+	cache          map[string]string // cached results of Locate
 }
 
-// NewGazetteer returns a Gazetteer that knows locations, and the locations of sites by their names.
-func NewGazetteer(locations []string, sites map[string]string) *Gazetteer {
-	g := &Gazetteer{map[string]string{}, map[string]string{}, map[string]string{}}
+// NewResolver returns a Resolver for the given locations. sites maps site names to locations.
+func NewResolver(locations []string, sites map[string]string) *Resolver {
+	r := &Resolver{map[string]string{}, map[string]string{}, map[string]string{}}
 	for _, name := range locations {
-		g.Locate(name)
+		r.Locate(name)
 	}
 	for site, location := range sites {
-		if _, taken := g.spelling[Key(site)]; !taken {
-			g.sites[Key(site)] = location
+		if _, taken := r.canonicalNames[Key(site)]; !taken {
+			r.sites[Key(site)] = location
 		}
 	}
-	return g
+	return r
 }
 
-// Locate returns the name of the location that name stands for. One that is new is known from then on.
-func (g *Gazetteer) Locate(name string) string {
-	if _, ok := g.found[name]; !ok {
-		location := cmp.Or(g.sites[Key(name)], name)
+// Locate returns the canonical location name for name. An unknown name is added as a new location.
+func (r *Resolver) Locate(name string) string {
+	if _, ok := r.cache[name]; !ok {
+		location := cmp.Or(r.sites[Key(name)], name)
 		key := Key(location)
-		g.spelling[key] = cmp.Or(g.spelling[key], location)
-		g.found[name] = g.spelling[key]
+		r.canonicalNames[key] = cmp.Or(r.canonicalNames[key], location)
+		r.cache[name] = r.canonicalNames[key]
 	}
-	return g.found[name]
+	return r.cache[name]
 }
 
-// Matrix returns the table's round trips: [Unknown] where it has no cell, and 0.3 ms within a location that has none.
-// The names of sites are found in it too.
+// Matrix converts the table to a Matrix. A missing cell becomes [Unknown], or 0.3 ms within a location.
+// Site names work as aliases of their locations.
 func (t Table) Matrix() *Matrix {
 	n := len(t.Locations)
 	m, at := &Matrix{index: map[string]int{}}, make(map[string]int, n)
 	for i, name := range t.Locations {
-		s, known := cities()[fold(name)]
+		s, known := worldSitesByName()[fold(name)]
 		if known {
 			m.index[fold(s.Name)], m.index[fold(s.City)] = i, i
 		}
@@ -116,17 +117,18 @@ func (t Table) Matrix() *Matrix {
 		}
 	}
 	for _, c := range t.Cells {
-		i, from := at[c.From]
-		j, to := at[c.To]
-		if from && to && c.Millis > 0 {
-			m.rtt[i][j], m.origins[i][j] = duration(c.Millis), origin{c.Source, c.At}
+		i, hasFrom := at[c.From]
+		j, hasTo := at[c.To]
+		if hasFrom && hasTo && c.Millis > 0 {
+			m.rtt[i][j], m.origins[i][j] = durationFromMillis(c.Millis), origin{c.Source, c.At}
 		}
 	}
 	return m
 }
 
-// Among returns the part of the table that is about the named sites or locations, with the errors of [Matrix.Subset].
-func (t Table) Among(names ...string) (Table, error) {
+// Subset returns the part of the table for the named sites or locations. It returns the errors of
+// [Matrix.Subset].
+func (t Table) Subset(names ...string) (Table, error) {
 	m, err := t.Matrix().Subset(names...)
 	if err != nil {
 		return Table{}, err
@@ -147,14 +149,14 @@ func (t Table) WriteCSV(w io.Writer) error {
 	return csv.NewWriter(w).WriteAll(rows)
 }
 
-// An origin says how a round trip of a Matrix is known.
+// An origin is the source and time of a value in a Matrix.
 type origin struct {
 	source Source
 	at     time.Time
 }
 
-// Cell returns the round trip from the site with index i to that with index j, and false if it is [Unknown].
-// Source and time are known only of a matrix that was made of a [Table].
+// Cell returns the round-trip time from site index i to site index j, and false if it is [Unknown]. The
+// source and time are set only if the matrix was built from a [Table].
 func (m *Matrix) Cell(i, j int) (Cell, bool) {
 	c := Cell{From: m.Sites[i].Name, To: m.Sites[j].Name, Millis: millis(m.rtt[i][j])}
 	if m.origins != nil {
@@ -175,7 +177,8 @@ func (m *Matrix) Cells() (out []Cell) {
 	return out
 }
 
-// Between returns the round trip from a to b, and false if m lacks one of them or it is [Unknown].
+// Between returns the round-trip time from a to b. It returns false if either site is not in m or the time
+// is [Unknown].
 func (m *Matrix) Between(a, b string) (time.Duration, bool) {
 	i, j := m.lookUp(a), m.lookUp(b)
 	if i < 0 || j < 0 {

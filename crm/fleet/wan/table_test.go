@@ -17,7 +17,7 @@ func TestSummarize(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if got := Summarize([]time.Duration{0}); !got.Valid() {
-		t.Errorf("a round trip too short for the clock: %+v", got)
+		t.Errorf("zero round-trip time: got invalid stats %+v", got)
 	}
 }
 
@@ -35,7 +35,7 @@ func sampleTable() Table {
 func TestAssemble_MeasuredBeatsImportedBeatsEstimated(t *testing.T) {
 	table := sampleTable()
 	if len(table.Locations) != 4 {
-		t.Errorf("locations %q", table.Locations)
+		t.Errorf("got locations %q, want 4", table.Locations)
 	}
 	for pair, want := range map[[2]string]time.Duration{
 		{"hq", "SaoPaulo"}: 210 * time.Millisecond, {"oslo", "Mexico"}: 160 * time.Millisecond, {"Oslo", "Oslo"}: defaultLocalRTT,
@@ -47,38 +47,38 @@ func TestAssemble_MeasuredBeatsImportedBeatsEstimated(t *testing.T) {
 	}
 	var csv strings.Builder
 	if err := table.WriteCSV(&csv); err != nil || csv.String() != "from,to,rtt_ms\nOslo,São Paulo,210\nSão Paulo,Oslo,210\n" {
-		t.Errorf("exported %q, %v", csv.String(), err)
+		t.Errorf("WriteCSV wrote %q with error %v, want only the measured pair", csv.String(), err)
 	}
 }
 
-func TestBasis_SaysWhatHasMoved(t *testing.T) {
+func TestBasis_ReportsChangedLinks(t *testing.T) {
 	m := sampleTable().Matrix() // Mexico City, Oslo, Perth, São Paulo
 	b := m.Basis([][2]int{{1, 0}, {1, 1}, {1, 2}, {1, 3}}, [][2]int{{1, 3}}, noon)
 	if b.Estimated != 0.5 || *b.Age != 3600 {
-		t.Errorf("%+v, %v s old", b, *b.Age)
+		t.Errorf("got %+v with age %v s, want half estimated and age 3600 s", b, *b.Age)
 	}
 	for c, want := range map[Cell]string{
 		{"Oslo", "São Paulo", 240, TCP, noon}:       "",
 		{"Oslo", "São Paulo", 900, Estimated, noon}: "",
 		{"Oslo", "Mexico", 900, TCP, noon}:          "",
-		{"Oslo", "São Paulo", 400, UDP, noon}:       "the round trip from Oslo to São Paulo was 210 ms and is 400 ms",
+		{"Oslo", "São Paulo", 400, UDP, noon}:       "the round trip from Oslo to São Paulo was 210 ms and is now 400 ms",
 	} {
 		now := Assemble(sampleTable().Locations, nil, []Cell{c}).Matrix()
-		if got := strings.Join(b.Moved(now), "; "); got != want || now.ID() == b.ID {
-			t.Errorf("%v: %q, id %s", c, got, now.ID())
+		if got := strings.Join(b.Changes(now), "; "); got != want || now.ID() == b.ID {
+			t.Errorf("%v: got changes %q and ID %s, want %q and a new ID", c, got, now.ID(), want)
 		}
 	}
 }
 
-func TestMatrix_HolesUnevenPairsAndZeros(t *testing.T) {
+func TestMatrix_MissingAsymmetricAndZeroPairs(t *testing.T) {
 	m, err := ParseMatrix(strings.NewReader("from,to,rtt_ms\na,b,10\nb,a,90\na,c,30\nc,c,0\n"), "f")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d := m.Doubts(); len(d) != 2 || !strings.Contains(d[0], "b and c") || !strings.Contains(d[1], "a to b with 10 ms and back with 90 ms") {
-		t.Errorf("doubts %q", d)
+	if d := m.Warnings(); len(d) != 2 || !strings.Contains(d[0], "b and c") || !strings.Contains(d[1], "a to b with 10 ms and back with 90 ms") {
+		t.Errorf("got warnings %q, want one missing pair and one asymmetric pair", d)
 	}
 	if _, err := ParseMatrix(strings.NewReader("from,to,rtt_ms\na,b,0\n"), "f"); err == nil || !strings.Contains(err.Error(), "f:2:5") {
-		t.Errorf("0 between two sites: %v", err)
+		t.Errorf("zero round-trip time between two sites: got error %v, want one at f:2:5", err)
 	}
 }

@@ -2,10 +2,11 @@ package wan
 
 import "time"
 
-// A Train is what a client has measured to a node in [Echoes] requests.
+// A Train (as in "packet train") is a series of [EchoesPerProbe] round-trip measurements from a client to
+// a node.
 type Train struct {
 	Node   uint32    `json:"node"`
-	Millis []float64 `json:"rtt_ms,omitempty"` // of those that were answered
+	Millis []float64 `json:"rtt_ms,omitempty"` // answered requests only
 }
 
 // NewTrain returns the Train of round trips to a node.
@@ -17,5 +18,6 @@ func NewTrain(node uint32, rtts []time.Duration) Train {
 	return t
 }
 
-// Echoes is the length of a probe's train: the fewest of which the 95th percentile is not the slowest.
-const Echoes = 20
+// EchoesPerProbe is the number of requests in a probe. It is the smallest sample size whose 95th
+// percentile is not the maximum.
+const EchoesPerProbe = 20

@@ -14,22 +14,21 @@ var worldSites string
 //go:embed world_rtt_ms.csv
 var worldRTT string
 
-// World returns 24 cities on all inhabited continents and the round trips
-// measured between them in July 2020; NOTICE tells the source. The two directions
-// of a pair are equal in it.
+// World returns 24 cities on all inhabited continents, with the round-trip times measured between them in
+// July 2020. See NOTICE for the source. The matrix is symmetric.
 func World() *Matrix {
 	m, err := ParseMatrix(strings.NewReader(worldRTT), "world_rtt_ms.csv")
 	if err == nil {
-		err = m.describe(worldSites)
+		err = m.addSiteDetails(worldSites)
 	}
 	if err != nil {
-		panic(err) // the tables are part of the program
+		panic(err) // the tables are embedded in the binary
 	}
 	return m
 }
 
-// describe adds to each site what a table name,city,country,lat,lon says of it.
-func (m *Matrix) describe(table string) error {
+// addSiteDetails adds site details from a CSV table with the columns name,city,country,lat,lon.
+func (m *Matrix) addSiteDetails(table string) error {
 	r := csv.NewReader(strings.NewReader(table))
 	r.Comment = '#'
 	rows, err := r.ReadAll()

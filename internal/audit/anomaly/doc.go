@@ -1,15 +1,15 @@
-// Package anomaly watches what people see at a node. Of the records that somebody was shown it says
-// nothing, that others should be told, that he has to prove who he is, or that it was enough:
+// Package anomaly detects unusual read volume on a node. For each response it decides whether to allow it,
+// raise an alert, require re-authentication or block it:
 //
-//	w := insider.New(insider.DefaultPolicy())
-//	finding := w.See(insider.Look{Actor: "ana@example.com", At: now, Records: ids})
+//	d := anomaly.New(anomaly.DefaultPolicy())
+//	finding := d.Observe(anomaly.Access{Actor: "ana@example.com", At: now, Records: ids})
 //
-// What counts is how many different records an actor sees in an hour of the clock, those that leave
-// in exports apart, against a quota, and against what is usual for him. What he has seen in the last
-// 28 days can be told again from the witness after a restart, by [Watch.Recall].
+// It counts the distinct records that an actor reads in each clock hour, with exports counted separately,
+// and compares the count with a quota and with the actor's baseline. After a restart, the last 28 days can
+// be replayed from the audit log and added with [Detector.Merge].
 //
-// It does no I/O, and has no clock or goroutine of its own. A [Watch] is safe for concurrent use. It
-// holds at most a few hundred kilobytes for somebody who sees as much as he may, and mostly a few.
+// The package does no I/O and has no clock or goroutines. A [Detector] is safe for concurrent use. It uses
+// a few kilobytes for a typical actor, and at most a few hundred for one who reaches the limit.
 //
-// [Secrets] finds keys and passwords that somebody has pasted into a text.
+// [FindSecretKinds] finds keys and passwords that were pasted into text.
 package anomaly

@@ -2,27 +2,27 @@ package anomaly
 
 import "strings"
 
-// A Policy says how many different records an actor may see in an hour. At the quota others are told,
-// at one and a half of it he has to prove who he is, and at twice of it the hour is over for him. 0
-// means that nobody counts.
+// A Policy sets how many distinct records an actor may read per hour. Exceeding the quota raises an alert.
+// At 1.5 times the quota the actor must re-authenticate, and at twice the quota they are blocked for the
+// rest of the hour. A quota of 0 disables counting.
 type Policy struct {
-	Records    int `yaml:"records"`    // shown to a person
-	Exports    int `yaml:"exports"`    // that a person carries off in files
-	Connectors int `yaml:"connectors"` // shown to a connector, and as many in files
+	Records         int `yaml:"records"`          // distinct records that a user may view per hour before an alert; 0 disables the quota
+	Exports         int `yaml:"exports"`          // distinct records that a user may export per hour before an alert
+	ServiceAccounts int `yaml:"service_accounts"` // the same quota for a service account, applied separately to reads and exports
 }
 
-// DefaultPolicy returns quotas that nobody meets who talks to customers all day.
-func DefaultPolicy() Policy { return Policy{Records: 2000, Exports: 10_000, Connectors: 20_000} }
+// DefaultPolicy returns quotas that normal customer-facing work does not reach.
+func DefaultPolicy() Policy { return Policy{Records: 2000, Exports: 10_000, ServiceAccounts: 20_000} }
 
-// connectorPrefix begins the actor that a connector is.
-const connectorPrefix = "connector:"
+// serviceAccountPrefix starts the actor name of a service account.
+const serviceAccountPrefix = "service_account:"
 
-// quota returns how many records the actor may be shown, or carry off. The operator of a node has its
-// disk, so nobody counts what he reads.
+// quota returns how many records the actor may view or export. The node operator has direct access to the
+// disk, so their reads are not counted.
 func (p Policy) quota(actor string, export bool) int {
 	switch {
-	case strings.HasPrefix(actor, connectorPrefix):
-		return p.Connectors
+	case strings.HasPrefix(actor, serviceAccountPrefix):
+		return p.ServiceAccounts
 	case !strings.ContainsAny(actor, "@:"):
 		return 0
 	case export:

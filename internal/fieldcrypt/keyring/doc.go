@@ -1,4 +1,4 @@
-// Package keyring keeps the keyring of a node (see package fieldcrypt): a master's in a file, encrypted
-// under a key that lies elsewhere; a replica's in memory only. It gives each node below what that
-// may have, and takes what the node above gives.
+// Package keyring stores a node's keyring (see package fieldcrypt). A master keeps it in a file, encrypted
+// with a key that is stored separately. A replica keeps it only in memory. Each node fetches keys from
+// upstream and serves its downstream nodes the keys that they are entitled to.
 package keyring

@@ -12,21 +12,21 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 )
 
-// Escrow returns the keyring as a text that only the recipient opens, by the program age: "age1…".
-// It is for the day on which all masters are lost.
-func (k *Keeper) Escrow(recipient string) (string, error) {
+// ExportEscrow exports the keyring as armored text, encrypted with age to recipient ("age1…"). It allows
+// recovery after all masters are lost.
+func (k *Keeper) ExportEscrow(recipient string) (string, error) {
 	const op = "export keys"
 	ring := k.Ring()
-	if !ring.Whole() {
-		return "", &crm.Error{Code: crm.CodeUnavailable, Op: op, Message: "this node has not got all keys; ask a master"}
+	if !ring.HasAllKeys() {
+		return "", &crm.Error{Code: crm.CodeUnavailable, Op: op, Message: "this node does not have all keys; run the export on a master"}
 	}
-	to, err := age.ParseX25519Recipient(strings.TrimSpace(recipient))
+	ageRecipient, err := age.ParseX25519Recipient(strings.TrimSpace(recipient))
 	if err != nil {
-		return "", &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "recipient", Message: "want a public key that age-keygen has written, age1…", Err: err}
+		return "", &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "recipient", Message: "must be a public key from age-keygen (age1…)", Err: err}
 	}
 	var out bytes.Buffer
-	text := armor.NewWriter(&out)
-	w, err := age.Encrypt(text, to)
+	armored := armor.NewWriter(&out)
+	w, err := age.Encrypt(armored, ageRecipient)
 	if err == nil {
 		_, err = w.Write(ring.Encode())
 	}
@@ -34,32 +34,32 @@ func (k *Keeper) Escrow(recipient string) (string, error) {
 		err = w.Close()
 	}
 	if err == nil {
-		err = text.Close()
+		err = armored.Close()
 	}
 	return out.String(), err
 }
 
-// Bring adds the keys of an escrow to the keyring, without those of the records that were erased.
-// identity is the text that age-keygen has written.
-func (k *Keeper) Bring(escrow, identity io.Reader, erased []crm.RecordID) error {
+// ImportEscrow adds the keys from an escrow export to the keyring, except those of erased records.
+// identity is the content of an age-keygen identity file.
+func (k *Keeper) ImportEscrow(escrow, identity io.Reader, erased []crm.RecordID) error {
 	const op = "import keys"
-	who, err := age.ParseIdentities(identity)
+	identities, err := age.ParseIdentities(identity)
 	if err != nil {
-		return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "identity", Message: "want the file that age-keygen has written", Err: err}
+		return &crm.Error{Code: crm.CodeInvalid, Op: op, Item: "identity", Message: "must be an identity file from age-keygen", Err: err}
 	}
-	plain, err := age.Decrypt(armor.NewReader(escrow), who...)
+	plaintext, err := age.Decrypt(armor.NewReader(escrow), identities...)
 	if err != nil {
-		return &crm.Error{Code: crm.CodeInvalid, Op: op, Message: "the keys are for another identity, or the file is damaged", Err: err}
+		return &crm.Error{Code: crm.CodeInvalid, Op: op, Message: "the keys are for another identity, or the file is corrupt", Err: err}
 	}
-	b, err := io.ReadAll(plain)
+	b, err := io.ReadAll(plaintext)
 	if err != nil {
-		return &crm.Error{Code: crm.CodeCorrupt, Op: op, Message: "the file is damaged", Err: err}
+		return &crm.Error{Code: crm.CodeCorrupt, Op: op, Message: "the file is corrupt", Err: err}
 	}
 	ring, err := fieldcrypt.Decode(b)
 	if err != nil {
 		return err
 	}
-	return k.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
-		return r.Join(ring.Revive(r)).Puncture(erased...), nil
+	return k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+		return r.Join(ring.ReinstateDropped(r)).Puncture(erased...), nil
 	})
 }

@@ -15,28 +15,28 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 )
 
-// Config says where a keyring lives.
+// Config configures where a keyring is stored.
 type Config struct {
-	Path    string  // of the file; "": in memory only
-	Wrapper Wrapper // of the file
-	// Replace replaces a file whole and durably.
-	Replace func(path string, content []byte) error
-	Now     func() time.Time
+	Path    string  // keyring file; "" keeps the keyring in memory only
+	Wrapper Wrapper // encrypts the file
+	// WriteFileAtomic replaces a file atomically and durably.
+	WriteFileAtomic func(path string, content []byte) error
+	Now             func() time.Time
 }
 
-// A Keeper holds a node's keyring. Its methods may be called by any goroutine. The zero Keeper has
-// none, and gets none.
+// A Keeper holds a node's keyring. It is safe for concurrent use. The zero Keeper has no keyring and is
+// never given one.
 type Keeper struct {
 	cfg  Config
 	ring atomic.Pointer[fieldcrypt.Ring]
-	turn sync.Mutex // held by who changes the ring
+	mu   sync.Mutex // serializes changes to the ring
 
-	spareOnce sync.Once
-	spareID   fieldcrypt.RootID // of spare
-	spare     [32]byte          // for files while there is no ring; it dies with the process
+	ephemeralOnce sync.Once
+	ephemeralID   fieldcrypt.RootID // ID of ephemeralKey
+	ephemeralKey  [32]byte          // file key while there is no ring; lost when the process exits
 }
 
-// Open reads the keyring, if it has a file and that is there.
+// Open returns a Keeper, loading the keyring from cfg.Path if that file exists.
 func Open(cfg Config) (*Keeper, error) {
 	k := &Keeper{cfg: cfg}
 	if cfg.Path == "" {
@@ -46,17 +46,17 @@ func Open(cfg Config) (*Keeper, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return k, nil
 	}
-	var plain []byte
+	var plaintext []byte
 	if err == nil {
-		plain, err = cfg.Wrapper.Unwrap(wrapped)
+		plaintext, err = cfg.Wrapper.Unwrap(wrapped)
 	}
 	var ring *fieldcrypt.Ring
 	if err == nil {
-		ring, err = fieldcrypt.Decode(plain)
+		ring, err = fieldcrypt.Decode(plaintext)
 	}
 	if err != nil {
 		return nil, &crm.Error{Code: cmp.Or(codeOf(err), crm.CodeCorrupt), Op: "open keyring", Item: cfg.Path,
-			Message: "the keys of sealed fields cannot be read; put back the saved " + KeyFile + ", or move the file away: another master gives this one its keys then", Err: err}
+			Message: "cannot read the field encryption keys; restore the saved " + KeyFile + ", or move this file away so that the keys are fetched from another master", Err: err}
 	}
 	k.ring.Store(ring)
 	return k, nil
@@ -69,7 +69,7 @@ func codeOf(err error) crm.Code {
 	return ""
 }
 
-// Ring returns the keyring as it is now; nil if there is none.
+// Ring returns the current keyring, or nil if there is none.
 func (k *Keeper) Ring() *fieldcrypt.Ring { return k.ring.Load() }
 
 func (k *Keeper) now() time.Time {
@@ -79,14 +79,14 @@ func (k *Keeper) now() time.Time {
 	return k.cfg.Now()
 }
 
-// Change makes the ring what fn returns of it: durably, where it has a file, before anybody
-// uses it.
-func (k *Keeper) Change(fn func(*fieldcrypt.Ring) (*fieldcrypt.Ring, error)) error {
-	k.turn.Lock()
-	defer k.turn.Unlock()
-	was := k.ring.Load()
-	ring, err := fn(was)
-	if err != nil || ring == was {
+// Update replaces the ring with the result of fn. If the keyring has a file, the new ring is durable
+// before it is used.
+func (k *Keeper) Update(fn func(*fieldcrypt.Ring) (*fieldcrypt.Ring, error)) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	previous := k.ring.Load()
+	ring, err := fn(previous)
+	if err != nil || ring == previous {
 		return err
 	}
 	if k.cfg.Path != "" {
@@ -94,7 +94,7 @@ func (k *Keeper) Change(fn func(*fieldcrypt.Ring) (*fieldcrypt.Ring, error)) err
 		if err != nil {
 			return err
 		}
-		if err := k.cfg.Replace(k.cfg.Path, wrapped); err != nil {
+		if err := k.cfg.WriteFileAtomic(k.cfg.Path, wrapped); err != nil {
 			return &crm.Error{Code: crm.CodeUnavailable, Op: "save keyring", Item: k.cfg.Path, Message: "the keys were not changed", Err: err}
 		}
 	}
@@ -102,54 +102,56 @@ func (k *Keeper) Change(fn func(*fieldcrypt.Ring) (*fieldcrypt.Ring, error)) err
 	return nil
 }
 
-// rootAfter is how long after it was made a root is in force: by then the other masters have it,
-// so that no value is lost with the disk of one.
-const rootAfter = 2 * time.Minute
+// activationDelay is how long a new root waits before it becomes active. By then the other masters have
+// it, so losing one master's disk cannot make values unreadable.
+const activationDelay = 2 * time.Minute
 
-// Grow adds a root for values of the given territories; none: of all. The first one is in force at
-// once.
-func (k *Keeper) Grow(only ...crm.TerritoryID) error {
-	return k.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+// AddRoot adds a root for the given territories, or for all if none are given. The first root is active
+// immediately.
+func (k *Keeper) AddRoot(only ...crm.TerritoryID) error {
+	return k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 		from := k.now()
 		if !r.Empty() {
-			from = from.Add(rootAfter)
+			from = from.Add(activationDelay)
 		}
-		return r.Grow(rand.Reader, from, only...)
+		return r.AddRoot(rand.Reader, from, only...)
 	})
 }
 
-// FileKey returns the key of that id for files of this node; for 0 the newest, and its id. While the
-// node has no keyring that is one which dies with the process.
+// FileKey returns the key with the given ID for this node's files, or the newest key if id is 0, along
+// with its ID. While the node has no keyring, it returns an ephemeral key that is lost when the process
+// exits.
 func (k *Keeper) FileKey(id uint32) (uint32, [32]byte, error) {
-	k.spareOnce.Do(func() {
+	k.ephemeralOnce.Do(func() {
 		var b [4]byte
 		rand.Read(b[:])
-		rand.Read(k.spare[:])
-		k.spareID = fieldcrypt.RootID(max(1, binary.BigEndian.Uint32(b[:])))
+		rand.Read(k.ephemeralKey[:])
+		k.ephemeralID = fieldcrypt.RootID(max(1, binary.BigEndian.Uint32(b[:])))
 	})
 	if root, key, ok := k.Ring().FileKey(fieldcrypt.RootID(id), k.now()); ok {
 		return uint32(root), key, nil
 	}
-	if id == 0 || fieldcrypt.RootID(id) == k.spareID {
-		return uint32(k.spareID), k.spare, nil
+	if id == 0 || fieldcrypt.RootID(id) == k.ephemeralID {
+		return uint32(k.ephemeralID), k.ephemeralKey, nil
 	}
-	return 0, [32]byte{}, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "open file of a job", Message: "its key is not here: wait until the line is up, or upload the file again"}
+	return 0, [32]byte{}, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "open job file", Message: "this node does not have the file's key: wait until the node is online, or upload the file again"}
 }
 
-// Sealing returns an error of code keys_missing while nothing can be sealed.
-func (k *Keeper) Sealing() error {
-	if k.Ring().Current(k.now()) == nil {
-		return &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "seal", Message: "this node has no keys of sealed fields"}
+// CheckCanEncrypt returns an error with code keys_missing if there is no active root.
+func (k *Keeper) CheckCanEncrypt() error {
+	if k.Ring().ActiveRoot(k.now()) == nil {
+		return &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "encrypt", Message: "this node has no field encryption keys"}
 	}
 	return nil
 }
 
-// Edge returns what seals the values that people enter at the node, which is of a site.
-func (k *Keeper) Edge(v crm.View, site string) fieldcrypt.Edge {
-	return fieldcrypt.Edge{Ring: k.Ring(), Rand: rand.Reader, Now: k.now(), Site: site, View: v}
+// Encryptor returns an encryptor for user input on this node, which belongs to site.
+func (k *Keeper) Encryptor(v crm.View, site string) fieldcrypt.Encryptor {
+	return fieldcrypt.Encryptor{Ring: k.Ring(), Rand: rand.Reader, Now: k.now(), Site: site, View: v}
 }
 
-// Forget destroys the keys of records.
-func (k *Keeper) Forget(records []crm.RecordID) error {
-	return k.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Puncture(records...), nil })
+// DestroyRecordKeys destroys the keys of the given records, so that their encrypted fields can no longer
+// be decrypted.
+func (k *Keeper) DestroyRecordKeys(records []crm.RecordID) error {
+	return k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) { return r.Puncture(records...), nil })
 }

@@ -12,78 +12,77 @@ import (
 	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
 )
 
-// The conversation under auth.ALPNKeys: the caller sends the SHA-256 of the keyring that it has,
-// encoded, zero if it has none; the answer is the length of the one that it may have, 4 bytes,
-// and that ring. The length is 0 if it is the same, or if the one who is asked has none. The keys of
-// gossip follow in the same way.
+// The auth.ALPNKeys protocol: the client sends the SHA-256 of its encoded keyring, or zeros if it has
+// none. The server replies with a 4-byte length and the ring that the client is entitled to. The length is
+// 0 if that ring is unchanged or the server has none. The gossip keys follow in the same format.
 
 const (
-	// talkTime bounds a conversation.
-	talkTime = time.Minute
-	// maxRing bounds a keyring, in bytes: it grows by 4 KB for each record that is forgotten.
-	maxRing = 1 << 30
+	// exchangeTimeout limits the duration of one key exchange.
+	exchangeTimeout = time.Minute
+	// maxRingSize limits the size of a keyring in bytes. A ring grows by 4 KB for each destroyed record key.
+	maxRingSize = 1 << 30
 )
 
-// Give answers a caller who may have the part of the ring.
-func (k *Keeper) Give(c net.Conn, part func(*fieldcrypt.Ring) *fieldcrypt.Ring) error {
-	if err := c.SetDeadline(time.Now().Add(talkTime)); err != nil {
+// Serve answers a key request on c. restrict selects the keys that the client is entitled to.
+func (k *Keeper) Serve(c net.Conn, restrict func(*fieldcrypt.Ring) *fieldcrypt.Ring) error {
+	if err := c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return err
 	}
-	var has [sha256.Size]byte
-	if _, err := io.ReadFull(c, has[:]); err != nil {
-		return fmt.Errorf("give keys: %w", err)
+	var clientDigest [sha256.Size]byte
+	if _, err := io.ReadFull(c, clientDigest[:]); err != nil {
+		return fmt.Errorf("serve keys: %w", err)
 	}
 	var ring []byte
 	if r := k.Ring(); r != nil {
-		ring = part(r).Encode()
+		ring = restrict(r).Encode()
 	}
-	if sha256.Sum256(ring) == has {
+	if sha256.Sum256(ring) == clientDigest {
 		ring = nil
 	}
 	_, err := c.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(ring))), ring...))
 	return err
 }
 
-// Take asks the node at the other end for its keys. A master adds them to its own; a replica has
-// those that it is given now, and no others. Both go on forgetting what they have forgotten.
-func (k *Keeper) Take(c net.Conn) error {
-	if err := c.SetDeadline(time.Now().Add(talkTime)); err != nil {
+// Fetch requests keys from the node at the other end of c. A master merges them with its own, and a
+// replica replaces its own with them. Destroyed record keys stay destroyed in both cases.
+func (k *Keeper) Fetch(c net.Conn) error {
+	if err := c.SetDeadline(time.Now().Add(exchangeTimeout)); err != nil {
 		return err
 	}
-	var has [sha256.Size]byte
+	var clientDigest [sha256.Size]byte
 	if r := k.Ring(); r != nil {
-		has = sha256.Sum256(r.Encode())
+		clientDigest = sha256.Sum256(r.Encode())
 	}
-	if _, err := c.Write(has[:]); err != nil {
-		return fmt.Errorf("ask for keys: %w", err)
+	if _, err := c.Write(clientDigest[:]); err != nil {
+		return fmt.Errorf("request keys: %w", err)
 	}
 	var size [4]byte
 	if _, err := io.ReadFull(c, size[:]); err != nil {
-		return fmt.Errorf("take keys: %w", err)
+		return fmt.Errorf("fetch keys: %w", err)
 	}
 	n := binary.BigEndian.Uint32(size[:])
 	if n == 0 {
 		return nil
 	}
-	if n > maxRing {
-		return &crm.Error{Code: crm.CodeTooLarge, Op: "take keys", Message: fmt.Sprintf("a keyring of %d bytes was offered", n)}
+	if n > maxRingSize {
+		return &crm.Error{Code: crm.CodeTooLarge, Op: "fetch keys", Message: fmt.Sprintf("the peer's keyring is too large (%d bytes)", n)}
 	}
 	b, err := io.ReadAll(io.LimitReader(c, int64(n)))
 	if err == nil && len(b) < int(n) {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
-		return fmt.Errorf("take keys: %w", err)
+		return fmt.Errorf("fetch keys: %w", err)
 	}
-	given, err := fieldcrypt.Decode(b)
+	received, err := fieldcrypt.Decode(b)
 	if err != nil {
 		return err
 	}
-	return k.Change(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+	return k.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
 		if k.cfg.Path == "" {
-			return given.Forgetting(r), nil
+			return received.PunctureFrom(r), nil
 		}
-		if joined := r.Join(given); r == nil || string(joined.Encode()) != string(r.Encode()) {
+		if joined := r.Join(received); r == nil || string(joined.Encode()) != string(r.Encode()) {
 			return joined, nil
 		}
 		return r, nil

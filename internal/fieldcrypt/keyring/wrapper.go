@@ -15,40 +15,41 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A Wrapper encrypts the keyring for the disk. A KMS or a PKCS #11 token fits it: then the key
-// never is on the machine.
+// A Wrapper encrypts the keyring at rest. It can be implemented with a KMS or a PKCS #11 token, which
+// keeps the key off the machine.
 type Wrapper interface {
-	Wrap(plain []byte) ([]byte, error)
+	Wrap(plaintext []byte) ([]byte, error)
 	Unwrap(wrapped []byte) ([]byte, error)
 }
 
-// KeyFile is the name of the file, in a node's directory or among the credentials that systemd
-// gives the process, that holds the cluster key: 64 hexadecimal digits.
+// KeyFile is the name of the file that holds the cluster key, as 64 hexadecimal digits. It is in the
+// node's directory or in the systemd credentials directory.
 const KeyFile = "seal.key"
 
 // A fileKey is a key of 32 bytes that was read from a file.
 type fileKey []byte
 
-// LoadWrapper reads the cluster key: from the directory of systemd's credentials if that holds
-// it, else from dir, where one is made if there is none.
-func LoadWrapper(dir, credentials string, replace func(path string, content []byte) error) (Wrapper, error) {
+// LoadWrapper returns a Wrapper that uses the cluster key. It reads the key from credentialsDir, the
+// systemd credentials directory, if it is there. Otherwise it reads the key from dir, and generates it
+// there if it is missing.
+func LoadWrapper(dir, credentialsDir string, writeFileAtomic func(path string, content []byte) error) (Wrapper, error) {
 	const op = "read cluster key"
 	path := filepath.Join(dir, KeyFile)
-	if given := filepath.Join(credentials, KeyFile); credentials != "" && exists(given) {
-		path = given
+	if credentialPath := filepath.Join(credentialsDir, KeyFile); credentialsDir != "" && exists(credentialPath) {
+		path = credentialPath
 	}
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		key := make(fileKey, 32)
 		rand.Read(key)
-		return key, replace(path, []byte(hex.EncodeToString(key)+"\n"))
+		return key, writeFileAtomic(path, []byte(hex.EncodeToString(key)+"\n"))
 	}
 	if err != nil {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: path, Message: "the file cannot be read", Err: err}
 	}
 	key, err := hex.DecodeString(strings.TrimSpace(string(text)))
 	if err != nil || len(key) != 32 {
-		return nil, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: path, Message: "want 64 hexadecimal digits, as `openssl rand -hex 32` writes; put back the saved file"}
+		return nil, &crm.Error{Code: crm.CodeInvalid, Op: op, Item: path, Message: "must contain 64 hexadecimal digits, as from `openssl rand -hex 32`; restore your saved copy"}
 	}
 	return fileKey(key), nil
 }
@@ -66,15 +67,15 @@ func (k fileKey) aead() (cipher.AEAD, error) {
 	return cipher.NewGCMWithRandomNonce(b)
 }
 
-// purpose is what the ciphertext is bound to.
-var purpose = []byte("tradepost keyring")
+// associatedData binds the ciphertext to its purpose.
+var associatedData = []byte("tradepost keyring")
 
-func (k fileKey) Wrap(plain []byte) ([]byte, error) {
+func (k fileKey) Wrap(plaintext []byte) ([]byte, error) {
 	a, err := k.aead()
 	if err != nil {
 		return nil, err
 	}
-	return a.Seal(nil, nil, plain, purpose), nil
+	return a.Seal(nil, nil, plaintext, associatedData), nil
 }
 
 func (k fileKey) Unwrap(wrapped []byte) ([]byte, error) {
@@ -82,9 +83,9 @@ func (k fileKey) Unwrap(wrapped []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	plain, err := a.Open(nil, nil, wrapped, purpose)
+	plaintext, err := a.Open(nil, nil, wrapped, associatedData)
 	if err != nil {
-		return nil, fmt.Errorf("it is damaged, or %s is another one than when it was written", KeyFile)
+		return nil, fmt.Errorf("the keyring is corrupt, or %s has changed since it was written", KeyFile)
 	}
-	return plain, nil
+	return plaintext, nil
 }

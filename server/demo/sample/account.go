@@ -10,12 +10,13 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// salespersonAccounts is the most accounts that Salesperson owns. More would make
+// salespersonAccounts is the maximum number of accounts that Salesperson owns. More would make
 // the home page too long to read.
 const salespersonAccounts = 20
 
-// Each account has a block of serials for company names and one for phone
-// numbers. The first block of phone numbers belongs to the staff.
+// Company names and phone numbers are generated from serial numbers. Each account has one range for names
+// and one for phone numbers, so that no two accounts share a value. The first range of phone numbers belongs
+// to the staff.
 const (
 	leadsPerAccount  = 2
 	maxContacts      = 4
@@ -25,18 +26,18 @@ const (
 
 // A profile is a kind of customer.
 type profile struct {
-	kind, rating string
-	orders       int  // completed orders in the history
-	contacts     int  // at most maxContacts
-	key          bool // a key account, with the gold service level
-	recent       bool // converted from a lead in the last few days
+	kind, rating      string
+	orders            int  // completed orders in the history
+	contacts          int  // at most maxContacts
+	keyAccount        bool // a key account, with the gold service level
+	recentlyConverted bool // converted from a lead in the last few days
 }
 
 // profiles has an odd length so that alternating owners get every profile.
 var profiles = []profile{
-	{kind: "Customer", rating: "hot", orders: 14, contacts: 4, key: true},
+	{kind: "Customer", rating: "hot", orders: 14, contacts: 4, keyAccount: true},
 	{kind: "Customer", rating: "warm", orders: 5, contacts: 2},
-	{kind: "Prospect", rating: "warm", contacts: 1, recent: true},
+	{kind: "Prospect", rating: "warm", contacts: 1, recentlyConverted: true},
 	{kind: "Customer", rating: "warm", orders: 7, contacts: 3},
 	{kind: "Customer", rating: "cold", orders: 2, contacts: 1},
 	{kind: "Customer", rating: "hot", orders: 10, contacts: 3},
@@ -47,14 +48,14 @@ var profiles = []profile{
 	{kind: "Customer", rating: "warm", orders: 5, contacts: 2},
 }
 
-// An account generates the records of one account of a Company.
-type account struct {
+// An accountGenerator generates the records of one account of a Company.
+type accountGenerator struct {
 	*random
 	*branch
-	company *Company
-	numbers documentNumbers
-	turns   map[rotation]int
-	index   int // among all accounts
+	company           *Company
+	numbers           documentNumbers
+	rotationPositions map[rotation]int
+	index             int // among all accounts
 
 	profile   profile
 	business  business
@@ -81,13 +82,13 @@ type contact struct {
 	title string
 }
 
-func (a *account) generate() {
-	a.id, a.owner, a.profile = a.newID(), a.chooseOwner(), next(a, "profile", a.Name, profiles)
+func (a *accountGenerator) generate() {
+	a.id, a.owner, a.profile = a.newID(), a.chooseOwner(), nextRoundRobin(a, "profile", a.Name, profiles)
 	a.business, a.termsDays = a.newBusiness(0), pick(a.random, []int{14, 30, 30, 45})
 	a.discount = int64(a.profile.orders / 7 * 5)
 	switch {
-	case a.profile.recent:
-		a.created = a.daysAgo(next(a, "conversion", a.Name, []int{0, 4, 9}))
+	case a.profile.recentlyConverted:
+		a.created = a.daysAgo(nextRoundRobin(a, "conversion", a.Name, []int{0, 4, 9}))
 	case a.profile.orders == 0:
 		a.created = a.daysAgo(a.between(100, 300))
 	default:
@@ -102,58 +103,59 @@ func (a *account) generate() {
 }
 
 // chooseOwner gives every other account of the first site to Salesperson.
-func (a *account) chooseOwner() User {
+func (a *accountGenerator) chooseOwner() User {
 	n := a.index / len(a.company.branches)
 	if a.branch == a.company.branches[0] && n%2 == 0 && n/2 < salespersonAccounts {
 		return Salesperson
 	}
-	return next(a, "owner", a.Name, a.reps)
+	return nextRoundRobin(a, "owner", a.Name, a.reps)
 }
 
-func (a *account) requests() []crm.Request {
-	return append(pack("sample.account", a.steps), a.messages...)
+func (a *accountGenerator) requests() []crm.Request {
+	return append(pack(Admin.Email, "sample.account", a.steps), a.messages...)
 }
 
-// begin starts a step. The records of one step are never split across requests.
-func (a *account) begin() { a.steps = append(a.steps, nil) }
+// beginStep starts a step. The records of one step are never split across requests.
+func (a *accountGenerator) beginStep() { a.steps = append(a.steps, nil) }
 
 // add adds a record to the current step.
-func (a *account) add(entity crm.EntityID, id crm.RecordID, created time.Time, cells ...cell) {
+func (a *accountGenerator) add(entity crm.EntityID, id crm.RecordID, created time.Time, cells ...cell) {
 	step := &a.steps[len(a.steps)-1]
 	*step = append(*step, create(entity, id, append(cells, createdAt(created))...))
 }
 
-// number returns the number field of a new document.
-func (a *account) number(entity crm.EntityID, on time.Time) cell {
-	return cell{"number", a.numbers.issue(entity, on)}
+// issueNumber issues the next document number and returns it as a cell.
+func (a *accountGenerator) issueNumber(entity crm.EntityID, issuedOn time.Time) cell {
+	return cell{"number", a.numbers.issue(entity, issuedOn)}
 }
 
-// newBusiness returns the company with the given slot in the account's block of
-// names.
-func (a *account) newBusiness(slot int) business {
+// newBusiness returns the business whose name is at index slot in the account's range of names.
+func (a *accountGenerator) newBusiness(slot int) business {
 	name := a.company.companyName(a.index*namesPerAccount + slot)
-	i := slices.Index(industries[:], next(a, "industry "+strconv.Itoa(slot), a.owner.Email, industries[:]))
+	i := slices.Index(industries[:], nextRoundRobin(a, "industry "+strconv.Itoa(slot), a.owner.Email, industries[:]))
 	return business{name: strings.Replace(a.country.companyNames[i], "%", name, 1), shortName: name, domain: slug(name) + ".example",
 		industry: industries[i], address: a.randomAddress(a.country, a.City)}
 }
 
-// landline returns the number with the given slot in the account's block.
-func (a *account) landline(slot int) cell {
+// landline returns the phone number at index slot in the account's range of phone numbers.
+func (a *accountGenerator) landline(slot int) cell {
 	return phone("phone", a.country.phone, (a.index+1)*phonesPerAccount+slot)
 }
 
-func (a *account) paymentTerms() cell { return text("payment_terms", "Net "+strconv.Itoa(a.termsDays)) }
+func (a *accountGenerator) paymentTerms() cell {
+	return text("payment_terms", "Net "+strconv.Itoa(a.termsDays))
+}
 
-func (a *account) addAccount() {
+func (a *accountGenerator) addAccount() {
 	b, employees := a.business, a.between(8, 30)*(2+a.profile.orders)
 	level, tags := "", []string(nil)
-	if a.profile.key {
+	if a.profile.keyAccount {
 		level, tags = a.goldLevel(), []string{"key account"}
 	}
 	if a.chance(30) {
 		tags = append(tags, pick(a.random, []string{"newsletter", "supply agreement", "trade show"}))
 	}
-	a.begin()
+	a.beginStep()
 	a.add(catalog.Account, a.id, a.created, link("owner", a.owner.ID), text("name", b.name), text("legal_name", b.name), text("account_number", "C"+strconv.Itoa(10001+a.index)),
 		choice("type", a.profile.kind), choice("industry", b.industry), choice("rating", a.profile.rating), integer("number_of_employees", employees),
 		cell{"annual_revenue", a.country.price(int64(employees) * int64(a.between(90, 220)) * 1000_00)},
@@ -164,7 +166,7 @@ func (a *account) addAccount() {
 
 // addContacts adds the contacts. The first is the primary contact and uses the
 // customer portal.
-func (a *account) addContacts() {
+func (a *accountGenerator) addContacts() {
 	first := a.between(0, 2)
 	for i, p := range a.colleagues(a.country, a.profile.contacts) {
 		job := jobs[first+i]

@@ -44,8 +44,8 @@ var (
 
 // addActivities adds the account's past activities, one open task and one planned
 // appointment. The last two are about the open opportunity.
-func (a *account) addActivities(opportunity crm.RecordID) {
-	a.begin()
+func (a *accountGenerator) addActivities(opportunity crm.RecordID) {
+	a.beginStep()
 	age := int(a.now.Sub(a.created) / (24 * time.Hour))
 	for i := range 1 + a.profile.orders/3 {
 		at := a.daysAgo(a.between(0, min(age, 25+90*i)))
@@ -56,15 +56,15 @@ func (a *account) addActivities(opportunity crm.RecordID) {
 	}
 
 	planned := a.daysAgo(min(age, a.between(7, 14)))
-	task := activityTopic{kind: "task", subject: next(a, "task", a.owner.Email, taskSubjects)}
-	a.addActivity(task, planned, planned, boolean("done", false), link("opportunity", opportunity), date("due_date", a.scheduled(next(a, "due", a.owner.Email, taskDays))))
-	at := a.scheduled(next(a, "appointment", a.owner.Email, appointmentDays))
-	a.addActivity(next(a, "planned", a.owner.Email, plannedActivities), planned, at, boolean("done", false), link("opportunity", opportunity))
+	task := activityTopic{kind: "task", subject: nextRoundRobin(a, "task", a.owner.Email, taskSubjects)}
+	a.addActivity(task, planned, planned, boolean("done", false), link("opportunity", opportunity), date("due_date", a.scheduled(nextRoundRobin(a, "due", a.owner.Email, taskDays))))
+	at := a.scheduled(nextRoundRobin(a, "appointment", a.owner.Email, appointmentDays))
+	a.addActivity(nextRoundRobin(a, "planned", a.owner.Email, plannedActivities), planned, at, boolean("done", false), link("opportunity", opportunity))
 }
 
 // scheduled returns a time during office hours in about n days. It avoids weekends
 // except today, so that something is due today on any day of the week.
-func (a *account) scheduled(n int) time.Time {
+func (a *accountGenerator) scheduled(n int) time.Time {
 	switch {
 	case n < 0:
 		return a.daysAgo(-n)
@@ -74,7 +74,7 @@ func (a *account) scheduled(n int) time.Time {
 	return a.daysAhead(n)
 }
 
-func (a *account) addActivity(t activityTopic, created, at time.Time, cells ...cell) {
+func (a *accountGenerator) addActivity(t activityTopic, created, at time.Time, cells ...cell) {
 	if t.minutes > 0 {
 		cells = append(cells, integer("duration_minutes", t.minutes))
 	}

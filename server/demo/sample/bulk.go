@@ -39,11 +39,11 @@ func New(seed uint64, accounts int, sites []Site, end time.Time) *Data {
 		panic("sample: accounts need a site")
 	}
 	d := &Data{seed: seed, accounts: accounts, end: crm.DateValue(end).Int()}
-	m := d.generator(sharedStream)
-	d.products = newProducts(m.random)
+	g := d.generator(sharedStream)
+	d.products = newProducts(g.random)
 	domains := map[string]bool{}
 	for i, s := range sites {
-		b := m.bulkSite(s)
+		b := g.bulkSite(s)
 		if b.domain == "" || domains[b.domain] {
 			b.domain += "site" + strconv.Itoa(i+1)
 		}
@@ -90,9 +90,9 @@ func (d *Data) Shared() iter.Seq[crm.Request] {
 func (d *Data) Accounts(from, to int) iter.Seq[crm.Request] {
 	return func(yield func(crm.Request) bool) {
 		for i := max(from, 0); i < min(to, d.accounts); i++ {
-			m, s := d.generator(uint64(i)), accountSize{}
-			s.choose(m)
-			a := newBulkAccount(m, i, s)
+			g, s := d.generator(uint64(i)), accountSize{}
+			s.choose(g)
+			a := newBulkAccount(g, i, s)
 			for part := range s.parts() {
 				if !yield(a.request(part)) {
 					return
@@ -124,7 +124,7 @@ type bulkSite struct {
 	users  []crm.RecordID
 }
 
-func (m *bulkGenerator) bulkSite(s Site) bulkSite {
+func (g *bulkGenerator) bulkSite(s Site) bulkSite {
 	b := bulkSite{Site: s, country: countryOf(s), domain: slug(s.Name)}
 	if b.City == "" {
 		b.City = b.country.cityList[0]
@@ -133,30 +133,30 @@ func (m *bulkGenerator) bulkSite(s Site) bulkSite {
 	b.cities = append(slices.Repeat([]string{b.City}, len(b.country.cityList)), b.country.cityList...)
 	b.code = strings.ToUpper(b.domain[:min(3, len(b.domain))])
 	for range bulkUsersPerSite {
-		b.users = append(b.users, m.newID())
+		b.users = append(b.users, g.newID())
 	}
 	return b
 }
 
 // day returns a day of the history. Recent days are more likely.
-func (m *bulkGenerator) day() int64 {
-	return m.end - int64(min(m.rand.IntN(bulkDays), m.rand.IntN(bulkDays*2)))
+func (g *bulkGenerator) day() int64 {
+	return g.end - int64(min(g.rand.IntN(bulkDays), g.rand.IntN(bulkDays*2)))
 }
 
 // userOps creates the users of site i. Distinct surnames keep their email
 // addresses unique.
 func (d *Data) userOps(i int) []crm.Op {
-	m, b := d.generator(sharedStream-2-uint64(i)), &d.sites[i]
+	g, b := d.generator(sharedStream-2-uint64(i)), &d.sites[i]
 	c, titles := b.country, [...]string{"Branch manager", "Sales representative", "Customer service"}
-	first := m.rand.IntN(len(c.surnameList))
+	first := g.rand.IntN(len(c.surnameList))
 	var ops []crm.Op
 	for n, id := range b.users {
-		p := m.person(c)
+		p := g.person(c)
 		p.setSurname(c, (first+n)%len(c.surnameList))
 		ops = append(ops, create(catalog.User, id,
 			cell{"email", crm.EmailValue(p.email(b.domain + ".tradepost.example"))}, cell{"name", crm.TextValue(p.fullName(c))}, cell{"active", crm.BoolValue(true)},
 			cell{"site", crm.TextValue(b.Name)}, cell{"title", crm.TextValue(titles[n])}, cell{"time_zone", crm.TextValue(c.zone)},
-			cell{"locale", crm.TextValue(c.locale)}, cell{"phone", crm.PhoneValue(m.digits(c.mobile))}))
+			cell{"locale", crm.TextValue(c.locale)}, cell{"phone", crm.PhoneValue(g.digits(c.mobile))}))
 	}
 	return ops
 }

@@ -29,12 +29,12 @@ type bulkAccount struct {
 	ops           []crm.Op
 }
 
-func newBulkAccount(m *bulkGenerator, index int, s accountSize) *bulkAccount {
-	b := &m.sites[index%len(m.sites)]
-	a := &bulkAccount{bulkGenerator: m, size: s, index: index, site: b, country: b.country, id: m.newID(), owner: pick(m.random, b.users)}
+func newBulkAccount(g *bulkGenerator, index int, s accountSize) *bulkAccount {
+	b := &g.sites[index%len(g.sites)]
+	a := &bulkAccount{bulkGenerator: g, size: s, index: index, site: b, country: b.country, id: g.newID(), owner: pick(g.random, b.users)}
 	a.actor = a.owner.String()
-	a.city = pick(m.random, b.cities)
-	a.address = m.randomAddress(a.country, a.city)
+	a.city = pick(g.random, b.cities)
+	a.address = g.randomAddress(a.country, a.city)
 	return a
 }
 
@@ -44,19 +44,19 @@ func (a *bulkAccount) request(part int) crm.Request {
 	if part == 0 {
 		a.account()
 	}
-	for range page(a.size.contacts, partContacts, part) {
+	for range recordsInPart(a.size.contacts, contactsPerPart, part) {
 		a.contact()
 	}
-	for range page(a.size.opportunities, partOpportunities, part) {
+	for range recordsInPart(a.size.opportunities, opportunitiesPerPart, part) {
 		a.opportunity()
 	}
-	for range page(a.size.orders, partOrders, part) {
+	for range recordsInPart(a.size.orders, ordersPerPart, part) {
 		a.order()
 	}
-	for range page(a.size.cases, partCases, part) {
+	for range recordsInPart(a.size.cases, casesPerPart, part) {
 		a.supportCase()
 	}
-	for range page(a.size.activities, partActivities, part) {
+	for range recordsInPart(a.size.activities, activitiesPerPart, part) {
 		a.activity()
 	}
 	return crm.Request{Actor: a.actor, Intent: "sample.account", Ops: a.ops}
@@ -67,8 +67,8 @@ func (a *bulkAccount) add(e crm.EntityID, id crm.RecordID, cells ...cell) {
 }
 
 func (a *bulkAccount) account() {
-	line := a.rand.IntN(len(industries))
-	founder := a.chooseName(line)
+	industry := a.rand.IntN(len(industries))
+	founder := a.chooseName(industry)
 	kind, rating := "Customer", "warm"
 	switch {
 	case a.size.orders == 0:
@@ -80,7 +80,7 @@ func (a *bulkAccount) account() {
 	a.add(catalog.Account, a.id,
 		cell{"external_id", crm.TextValue("S-" + strconv.Itoa(a.index+1))}, cell{"owner", crm.LinkValue(a.owner)}, cell{"name", crm.TextValue(a.name)},
 		cell{"account_number", crm.TextValue(a.site.code + strconv.Itoa(10001+a.index))}, cell{"legal_name", crm.TextValue(a.name)},
-		cell{"type", crm.ChoiceValue(kind)}, cell{"industry", crm.ChoiceValue(industries[line])}, cell{"rating", crm.ChoiceValue(rating)},
+		cell{"type", crm.ChoiceValue(kind)}, cell{"industry", crm.ChoiceValue(industries[industry])}, cell{"rating", crm.ChoiceValue(rating)},
 		cell{"annual_revenue", money(a.country.fromEuroCents(int64(a.size.weight)*int64(a.between(40_000, 90_000))), c)},
 		cell{"number_of_employees", crm.IntegerValue(int64(2 + a.size.weight*a.between(5, 40)/1000))},
 		cell{"phone", crm.PhoneValue(a.digits(c.phone))}, cell{"email", crm.EmailValue("info@" + a.domain)}, cell{"website", crm.URLValue("https://www." + a.domain)},
@@ -91,20 +91,20 @@ func (a *bulkAccount) account() {
 
 // chooseName names the account after one founder, two founders, or a founder and
 // the city. It reports whether the name is that of one founder alone.
-func (a *bulkAccount) chooseName(line int) (family bool) {
+func (a *bulkAccount) chooseName(industry int) (family bool) {
 	founder := pick(a.random, a.country.surnameList)
 	stem := founder.native
 	switch n := a.rand.IntN(10); {
 	case n < 5:
-		stem += a.country.and + pick(a.random, a.country.surnameList).native
-	case n < 8 && a.country.familyFirst:
+		stem += a.country.nameConjunction + pick(a.random, a.country.surnameList).native
+	case n < 8 && a.country.surnameFirst:
 		stem = a.city + stem
 	case n < 8:
 		stem += " " + a.city
 	default:
 		family = true
 	}
-	a.name = strings.Replace(a.country.companyNames[line], "%", stem, 1)
+	a.name = strings.Replace(a.country.companyNames[industry], "%", stem, 1)
 	a.domain = founder.ascii + "-" + strconv.FormatInt(int64(a.index+1), 36) + ".example"
 	return family
 }

@@ -8,9 +8,9 @@ import (
 )
 
 // pickProduct favors the products at the top of the price list.
-func (m *bulkGenerator) pickProduct() *product {
-	n := len(m.products)
-	return &m.products[min(m.rand.IntN(n), m.rand.IntN(n))]
+func (g *bulkGenerator) pickProduct() *product {
+	n := len(g.products)
+	return &g.products[min(g.rand.IntN(n), g.rand.IntN(n))]
 }
 
 // bulkStages are the open stages in order, with their probability in percent.
@@ -24,56 +24,56 @@ var bulkStages = []struct {
 // opportunity adds an opportunity, which is open if its close date is in the future.
 func (a *bulkAccount) opportunity() {
 	id, p := a.newID(), a.pickProduct()
-	engaged := a.day()
-	closes := engaged + int64(a.between(30, 180))
-	stage, probability, forecast, lost := "Closed Won", int64(100), "Closed", ""
+	engageDay := a.day()
+	closeDay := engageDay + int64(a.between(30, 180))
+	stage, probability, forecast, lostReason := "Closed Won", int64(100), "Closed", ""
 	switch {
-	case closes > a.end:
+	case closeDay > a.end:
 		s := pick(a.random, bulkStages)
 		stage, probability, forecast = s.name, s.probability, s.forecast
 	case a.chance(37):
 		stage, probability, forecast = "Closed Lost", 0, "Omitted"
-		lost = pick(a.random, []string{"Price", "Delivery time", "Bought elsewhere", "No budget", "No answer"})
+		lostReason = pick(a.random, []string{"Price", "Delivery time", "Bought elsewhere", "No budget", "No answer"})
 	}
-	next := ""
-	if closes > a.end {
-		next = pick(a.random, []string{"Send quotation", "Call back", "Visit with samples", "Agree on terms", "Wait for budget"})
+	nextStep := ""
+	if closeDay > a.end {
+		nextStep = pick(a.random, []string{"Send quotation", "Call back", "Visit with samples", "Agree on terms", "Wait for budget"})
 	}
 	a.opportunities = append(a.opportunities, id)
 	a.add(catalog.Opportunity, id,
 		cell{"owner", crm.LinkValue(a.owner)}, cell{"name", crm.TextValue(a.name + ": " + p.name)}, cell{"account", crm.LinkValue(a.id)},
 		cell{"contact", crm.LinkValue(pick(a.random, a.contacts))}, cell{"product", crm.LinkValue(p.id)},
-		cell{"amount", money(a.country.fromEuroCents(p.cents*int64(a.between(8, 120))), a.country)}, cell{"close_date", crm.DateDays(closes)}, cell{"stage", crm.ChoiceValue(stage)},
-		cell{"probability", crm.DecimalValue(probability, 0, "")}, cell{"forecast_category", crm.ChoiceValue(forecast)}, cell{"next_step", crm.TextValue(next)},
+		cell{"amount", money(a.country.fromEuroCents(p.cents*int64(a.between(8, 120))), a.country)}, cell{"close_date", crm.DateDays(closeDay)}, cell{"stage", crm.ChoiceValue(stage)},
+		cell{"probability", crm.DecimalValue(probability, 0, "")}, cell{"forecast_category", crm.ChoiceValue(forecast)}, cell{"next_step", crm.TextValue(nextStep)},
 		cell{"type", crm.ChoiceValue(pick(a.random, []string{"New Business", "Existing Business"}))}, cell{"lead_source", crm.ChoiceValue(pick(a.random, leadSources))},
-		cell{"engage_date", crm.DateDays(engaged)}, cell{"lost_reason", crm.TextValue(lost)}, cell{"pipeline", crm.TextValue("Sales")})
+		cell{"engage_date", crm.DateDays(engageDay)}, cell{"lost_reason", crm.TextValue(lostReason)}, cell{"pipeline", crm.TextValue("Sales")})
 }
 
 // order adds an order with its lines and, if it has shipped, its shipment.
 func (a *bulkAccount) order() {
 	id, ordered := a.newID(), a.day()
-	status, shipped, delivered := a.progress(ordered)
-	to := a.shippingAddress()
+	status, shipped, delivered := a.orderProgress(ordered)
+	shipTo := a.shippingAddress()
 	freight := money(a.country.fromEuroCents(int64(a.between(490, 4900))), a.country)
 	a.orders = append(a.orders, id)
-	at := len(a.ops)
+	opIndex := len(a.ops)
 	a.ops = append(a.ops, crm.Op{})
 	total := a.lines(id)
 	number := "ORD-" + a.site.code + "-S" + strconv.Itoa(a.index+1) + "-" + strconv.Itoa(len(a.orders))
-	a.ops[at] = create(catalog.Order, id,
+	a.ops[opIndex] = create(catalog.Order, id,
 		cell{"owner", crm.LinkValue(a.owner)}, cell{"number", crm.TextValue(number)}, cell{"account", crm.LinkValue(a.id)},
 		cell{"contact", crm.LinkValue(pick(a.random, a.contacts))}, cell{"status", crm.ChoiceValue(status)}, cell{"order_date", crm.DateDays(ordered)},
 		cell{"required_date", crm.DateDays(ordered + int64(a.between(7, 28)))}, cell{"shipped_date", bulkDate(shipped)}, cell{"ship_name", crm.TextValue(a.name)},
-		cell{"shipping_address", to}, cell{"freight", freight}, cell{"currency", crm.TextValue(a.country.currency)}, cell{"total", money(total, a.country)},
+		cell{"shipping_address", shipTo}, cell{"freight", freight}, cell{"currency", crm.TextValue(a.country.currency)}, cell{"total", money(total, a.country)},
 		cell{"region", crm.TextValue(a.site.City)})
 	if shipped != 0 {
-		a.shipment(id, shipped, delivered, to, freight)
+		a.shipment(id, shipped, delivered, shipTo, freight)
 	}
 }
 
-// progress returns an order's status on the last day, and the days on which it
-// was shipped and delivered (0 if it was not).
-func (a *bulkAccount) progress(ordered int64) (status string, shipped, delivered int64) {
+// orderProgress returns an order's status on the last day of the history, and the days on which it was
+// shipped and delivered (0 if it was not).
+func (a *bulkAccount) orderProgress(ordered int64) (status string, shipped, delivered int64) {
 	if a.chance(4) {
 		return "cancelled", 0, 0
 	}
@@ -106,7 +106,7 @@ func (a *bulkAccount) lines(order crm.RecordID) (total int64) {
 	return total
 }
 
-func (a *bulkAccount) shipment(order crm.RecordID, shipped, delivered int64, to, freight crm.Value) {
+func (a *bulkAccount) shipment(order crm.RecordID, shipped, delivered int64, shipTo, freight crm.Value) {
 	status := "in_transit"
 	if delivered != 0 {
 		status = "delivered"
@@ -114,7 +114,7 @@ func (a *bulkAccount) shipment(order crm.RecordID, shipped, delivered int64, to,
 	a.add(catalog.Shipment, a.newID(),
 		cell{"owner", crm.LinkValue(a.owner)}, cell{"order", crm.LinkValue(order)}, cell{"carrier", crm.TextValue(pick(a.random, []string{"Northern Parcel", "Harbour Freight Lines", "Blue Crane Express"}))},
 		cell{"tracking_number", crm.TextValue(a.digits("TP############"))}, cell{"status", crm.ChoiceValue(status)}, cell{"shipped_date", crm.DateDays(shipped)},
-		cell{"delivered_date", bulkDate(delivered)}, cell{"ship_name", crm.TextValue(a.name)}, cell{"shipping_address", to}, cell{"freight", freight},
+		cell{"delivered_date", bulkDate(delivered)}, cell{"ship_name", crm.TextValue(a.name)}, cell{"shipping_address", shipTo}, cell{"freight", freight},
 		cell{"weight", crm.DecimalValue(int64(a.between(500, 400_000)), 3, "")}, cell{"packages", crm.IntegerValue(int64(a.between(1, 12)))})
 }
 

@@ -10,8 +10,8 @@ import (
 const dayMillis = 24 * 60 * 60 * 1000
 
 // officeHour returns an instant between 08:00 and 18:00 UTC on the day.
-func (m *bulkGenerator) officeHour(day int64) crm.Value {
-	return crm.InstantMillis(day*dayMillis + int64(m.between(8*60, 18*60-1))*60_000)
+func (g *bulkGenerator) officeHour(day int64) crm.Value {
+	return crm.InstantMillis(day*dayMillis + int64(g.between(8*60, 18*60-1))*60_000)
 }
 
 var bulkActivities = []struct{ kind, direction, subject, body string }{
@@ -23,7 +23,7 @@ var bulkActivities = []struct{ kind, direction, subject, body string }{
 	{"email", "out", "Reminder of payment", "Reminded of the open invoice; payment is on its way."},
 	{"meeting", "", "Visit at the customer", "Walked through the stores together. Shelves and packaging are the next topics."},
 	{"meeting", "", "Yearly review", "Went over volumes and complaints of the year. Content with service, wants fewer shipments."},
-	{"letter", "out", "Catalogue posted", "Posted the printed catalogue and the price list."},
+	{"letter", "out", "Catalog posted", "Posted the printed catalog and the price list."},
 	{"fax", "in", "Order by fax", "Signed order form received by fax."},
 	{"web_form", "in", "Request from the web site", "Asked for samples through the contact form."},
 	{"chat", "in", "Question about stock", "Asked whether the article is in stock; it is."},
@@ -37,21 +37,21 @@ func (a *bulkAccount) activity() {
 	var due crm.Value
 	done := true
 	if t.kind == "task" {
-		last := day + int64(a.between(3, 30))
-		due, done = crm.DateDays(last), last < a.end-7 || a.chance(20)
+		dueDay := day + int64(a.between(3, 30))
+		due, done = crm.DateDays(dueDay), dueDay < a.end-7 || a.chance(20)
 	}
-	var about crm.RecordID
+	var opportunity crm.RecordID
 	if len(a.opportunities) > 0 && a.chance(30) {
-		about = pick(a.random, a.opportunities)
+		opportunity = pick(a.random, a.opportunities)
 	}
 	a.add(catalog.Activity, a.newID(),
 		cell{"owner", crm.LinkValue(a.owner)}, cell{"kind", crm.ChoiceValue(t.kind)}, cell{"subject", crm.TextValue(t.subject)}, cell{"body", crm.TextValue(t.body)},
 		cell{"at", a.officeHour(day)}, cell{"account", crm.LinkValue(a.id)}, cell{"contact", crm.LinkValue(pick(a.random, a.contacts))},
-		cell{"opportunity", crm.LinkValue(about)}, cell{"done", crm.BoolValue(done)}, cell{"direction", crm.ChoiceValue(t.direction)}, cell{"due_date", due})
+		cell{"opportunity", crm.LinkValue(opportunity)}, cell{"done", crm.BoolValue(done)}, cell{"direction", crm.ChoiceValue(t.direction)}, cell{"due_date", due})
 }
 
 var bulkCases = []struct{ subject, kind, text string }{
-	{"Goods damaged in transit", "Complaint", "Two packages arrived crushed; photographs attached to the e-mail."},
+	{"Goods damaged in transit", "Complaint", "Two packages arrived crushed; photographs attached to the email."},
 	{"Wrong quantity delivered", "Complaint", "The delivery note says ten, the box held eight."},
 	{"Invoice does not match order", "Billing", "The discount agreed for the order is missing on the invoice."},
 	{"Delivery is late", "Complaint", "The required date has passed and the tracking number shows no movement."},

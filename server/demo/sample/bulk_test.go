@@ -18,9 +18,9 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden file")
 
 var (
-	someSites = []Site{{Name: "lisbon", City: "Lisboa", Country: "PT", Territory: "pt"}, {Name: "osaka", City: "大阪", Country: "Japan", Territory: "jp"},
+	testSites = []Site{{Name: "lisbon", City: "Lisboa", Country: "PT", Territory: "pt"}, {Name: "osaka", City: "大阪", Country: "Japan", Territory: "jp"},
 		{Name: "athens", Country: "GR", Territory: "gr"}, {Name: "sofia", City: "София", Country: "bg", Territory: "bg"}}
-	someEnd = time.Date(2026, 11, 21, 15, 0, 0, 0, time.UTC)
+	testEnd = time.Date(2026, 11, 21, 15, 0, 0, 0, time.UTC)
 )
 
 func encode(req crm.Request) []byte {
@@ -36,11 +36,11 @@ func hash(requests iter.Seq[crm.Request]) string {
 }
 
 func TestAll_SameSeedSameBytes(t *testing.T) {
-	got := hash(New(7, 200, someSites, someEnd).All())
-	if again := hash(New(7, 200, someSites, someEnd).All()); again != got {
-		t.Errorf("two runs differ: %s, %s", got, again)
+	got := hash(New(7, 200, testSites, testEnd).All())
+	if secondHash := hash(New(7, 200, testSites, testEnd).All()); secondHash != got {
+		t.Errorf("two runs differ: %s, %s", got, secondHash)
 	}
-	if other := hash(New(8, 200, someSites, someEnd).All()); other == got {
+	if other := hash(New(8, 200, testSites, testEnd).All()); other == got {
 		t.Error("another seed gives the same data")
 	}
 	const golden = "testdata/hash.txt"
@@ -59,7 +59,7 @@ func TestAll_SameSeedSameBytes(t *testing.T) {
 }
 
 func TestAll_LenAndSizes(t *testing.T) {
-	d := New(1, 3000, someSites, someEnd)
+	d := New(1, 3000, testSites, testEnd)
 	n, largest := 0, 0
 	for req := range d.All() {
 		n++
@@ -74,8 +74,8 @@ func TestAll_LenAndSizes(t *testing.T) {
 }
 
 func TestAccounts_RangesAddUpToAll(t *testing.T) {
-	d := New(3, 60, someSites, someEnd)
-	whole := hash(d.Accounts(0, 60))
+	d := New(3, 60, testSites, testEnd)
+	wantHash := hash(d.Accounts(0, 60))
 	ranges := func(yield func(crm.Request) bool) {
 		for _, r := range [][2]int{{-5, 20}, {20, 21}, {21, 99}} {
 			for req := range d.Accounts(r[0], r[1]) {
@@ -83,20 +83,20 @@ func TestAccounts_RangesAddUpToAll(t *testing.T) {
 			}
 		}
 	}
-	if got := hash(ranges); got != whole {
-		t.Errorf("the ranges hash to %s, all accounts to %s", got, whole)
+	if got := hash(ranges); got != wantHash {
+		t.Errorf("the ranges hash to %s, all accounts to %s", got, wantHash)
 	}
-	if larger := hash(New(3, 61, someSites, someEnd).Accounts(0, 60)); larger != whole {
+	if larger := hash(New(3, 61, testSites, testEnd).Accounts(0, 60)); larger != wantHash {
 		t.Error("an account depends on how many follow it")
 	}
 }
 
 func TestAll_EveryRequestIsAccepted(t *testing.T) {
-	m := newMemory(t, "pt", "jp", "gr", "bg")
-	for req := range New(5, 400, someSites, someEnd).All() {
+	m := newMemoryView(t, "pt", "jp", "gr", "bg")
+	for req := range New(5, 400, testSites, testEnd).All() {
 		m.decide(req)
 	}
-	for _, s := range someSites {
+	for _, s := range testSites {
 		if n := m.count(m.Schema().Entity("account"), m.territories[s.Territory]); n != 100 {
 			t.Errorf("territory %s has %d accounts, want 100", s.Territory, n)
 		}
@@ -110,8 +110,8 @@ func TestAll_AcceptedInEveryCountry(t *testing.T) {
 		sites = append(sites, Site{Name: c.code, Country: c.code, Territory: c.code})
 		codes = append(codes, c.code)
 	}
-	m := newMemory(t, codes...)
-	for req := range New(5, 6*len(sites), sites, someEnd).All() {
+	m := newMemoryView(t, codes...)
+	for req := range New(5, 6*len(sites), sites, testEnd).All() {
 		m.decide(req)
 	}
 	m.each(func(e *crm.Entity, r *crm.Record) {
@@ -133,9 +133,9 @@ func isPlainASCII(address string) bool {
 
 func TestAll_LooksLikeATradingCompany(t *testing.T) {
 	const accounts = 4000
-	m := newMemory(t, "pt", "jp", "gr", "bg")
-	d := New(11, accounts, someSites, someEnd)
-	ends, counts, scripts := crm.DateValue(someEnd).Int(), map[string]int{}, map[string]bool{}
+	m := newMemoryView(t, "pt", "jp", "gr", "bg")
+	d := New(11, accounts, testSites, testEnd)
+	endDay, counts, scripts := crm.DateValue(testEnd).Int(), map[string]int{}, map[string]bool{}
 	perAccount := map[crm.RecordID]int{}
 	s := m.Schema()
 	orders := s.Entity("order")
@@ -146,10 +146,10 @@ func TestAll_LooksLikeATradingCompany(t *testing.T) {
 			for _, c := range op.Cells {
 				f := e.FieldByID(c.Field)
 				if f.Name == "last_name" {
-					scripts[script(c.Value.Str())] = true
+					scripts[unicodeScriptOf(c.Value.Str())] = true
 				}
-				if f.Name == "order_date" && (c.Value.Int() > ends || c.Value.Int() <= ends-bulkDays) {
-					t.Fatalf("order of %v, outside the 36 months before %v", c.Value, someEnd)
+				if f.Name == "order_date" && (c.Value.Int() > endDay || c.Value.Int() <= endDay-bulkDays) {
+					t.Fatalf("order of %v, outside the 36 months before %v", c.Value, testEnd)
 				}
 				if e == orders && f.Name == "account" {
 					perAccount[c.Value.Link()]++
@@ -194,7 +194,7 @@ func checkSkew(t *testing.T, perAccount map[crm.RecordID]int, orders int) {
 	}
 }
 
-func script(s string) string {
+func unicodeScriptOf(s string) string {
 	for name, table := range map[string]*unicode.RangeTable{"Latin": unicode.Latin, "Greek": unicode.Greek, "Cyrillic": unicode.Cyrillic, "Han": unicode.Han} {
 		if unicode.Is(table, []rune(s)[0]) {
 			return name
@@ -205,14 +205,14 @@ func script(s string) string {
 
 func TestNew_SitesWithSimilarNamesGetDistinctEmailDomains(t *testing.T) {
 	sites := []Site{{Name: "Córdoba", Country: "ES", Territory: "es"}, {Name: "Cordoba", Country: "MX", Territory: "mx"}, {Name: "大阪", Country: "JP", Territory: "jp"}}
-	m := newMemory(t, "es", "mx", "jp")
-	for req := range New(1, 3, sites, someEnd).All() {
+	m := newMemoryView(t, "es", "mx", "jp")
+	for req := range New(1, 3, sites, testEnd).All() {
 		m.decide(req)
 	}
 }
 
 func BenchmarkAccounts(b *testing.B) {
-	d := New(1, 1<<30, someSites, someEnd)
+	d := New(1, 1<<30, testSites, testEnd)
 	n := 0
 	for b.Loop() {
 		for range d.Accounts(n, n+1) {

@@ -32,52 +32,52 @@ var caseTopics = []caseTopic{
 
 // A caseScenario is the state of a case relative to its service level.
 type caseScenario struct {
-	status, priority string
-	age              time.Duration
-	escalated        bool
-	withSales        bool // the account's owner handles it
+	status, priority      string
+	age                   time.Duration
+	escalated             bool
+	handledByAccountOwner bool // the account's owner handles it
 }
 
 var currentCases = []caseScenario{
-	{status: "new", priority: "high", age: 40 * time.Minute, withSales: true},          // first response due soon
-	{status: "assigned", priority: "urgent", age: 7 * 24 * time.Hour, escalated: true}, // resolution overdue
-	{status: "pending", priority: "normal", age: 50 * time.Hour},                       // waiting for the customer
-	{status: "assigned", priority: "normal", age: 20 * time.Hour, withSales: true},     // on schedule
-	{status: "new", priority: "low", age: 30 * time.Hour},                              // first response overdue
-	{status: "assigned", priority: "high", age: 28 * time.Hour},                        // on schedule
-	{status: "new", priority: "normal", age: 10 * time.Minute},                         // just received
-	{status: "closed", priority: "normal", age: 4 * 24 * time.Hour},                    // just resolved
-	{status: "assigned", priority: "normal", age: 3*24*time.Hour + 5*time.Hour},        // resolution due soon
+	{status: "new", priority: "high", age: 40 * time.Minute, handledByAccountOwner: true},      // first response due soon
+	{status: "assigned", priority: "urgent", age: 7 * 24 * time.Hour, escalated: true},         // resolution overdue
+	{status: "pending", priority: "normal", age: 50 * time.Hour},                               // waiting for the customer
+	{status: "assigned", priority: "normal", age: 20 * time.Hour, handledByAccountOwner: true}, // on schedule
+	{status: "new", priority: "low", age: 30 * time.Hour},                                      // first response overdue
+	{status: "assigned", priority: "high", age: 28 * time.Hour},                                // on schedule
+	{status: "new", priority: "normal", age: 10 * time.Minute},                                 // just received
+	{status: "closed", priority: "normal", age: 4 * 24 * time.Hour},                            // just resolved
+	{status: "assigned", priority: "normal", age: 3*24*time.Hour + 5*time.Hour},                // resolution due soon
 	{status: "duplicate", priority: "normal", age: 6 * 24 * time.Hour},
 	{status: "rejected", priority: "low", age: 12 * 24 * time.Hour},
 }
 
 // addCases adds closed cases about some of the completed orders, a current case
 // for larger customers, and the customer's survey response.
-func (a *account) addCases(orders []order) {
+func (a *accountGenerator) addCases(orders []order) {
 	if len(orders) == 0 {
 		return
 	}
 	for _, o := range orders {
 		if a.chance(14) {
-			a.addCase(pick(a.random, caseTopics), caseScenario{status: "closed", priority: pick(a.random, []string{"low", "normal", "normal", "normal", "high"})}, o.id, a.after(o.delivered, 1, 2))
+			a.addCase(pick(a.random, caseTopics), caseScenario{status: "closed", priority: pick(a.random, []string{"low", "normal", "normal", "normal", "high"})}, o.id, a.weekdayAfter(o.delivered, 1, 2))
 		}
 	}
 	if len(orders) >= 6 {
-		s := next(a, "case", a.Name, currentCases)
-		a.addCase(next(a, "topic", a.Name, caseTopics), s, orders[len(orders)-1].id, a.now.Add(-s.age).Truncate(time.Minute))
+		s := nextRoundRobin(a, "case", a.Name, currentCases)
+		a.addCase(nextRoundRobin(a, "topic", a.Name, caseTopics), s, orders[len(orders)-1].id, a.now.Add(-s.age).Truncate(time.Minute))
 	}
-	a.begin()
+	a.beginStep()
 	a.addFeedback("nps", pick(a.random, []int{10, 10, 9, 9, 9, 9, 8, 8, 7, 6, 4}), a.daysAgo(a.between(1, 180)), crm.RecordID{})
 }
 
-func (a *account) addCase(topic caseTopic, s caseScenario, order crm.RecordID, opened time.Time) {
+func (a *accountGenerator) addCase(topic caseTopic, s caseScenario, order crm.RecordID, opened time.Time) {
 	id, customer := a.newID(), a.contacts[0].id
 	var owner User
 	var responded, closed time.Time
 	var resolution string
 	switch {
-	case s.withSales:
+	case s.handledByAccountOwner:
 		owner = a.owner
 	case s.status != "new":
 		owner = a.agent
@@ -87,12 +87,12 @@ func (a *account) addCase(topic caseTopic, s caseScenario, order crm.RecordID, o
 	}
 	switch s.status {
 	case "closed":
-		closed, resolution = a.after(responded, 1, 2), topic.resolution
+		closed, resolution = a.weekdayAfter(responded, 1, 2), topic.resolution
 	case "duplicate", "rejected":
 		closed = responded
 	}
-	a.begin()
-	a.add(catalog.Case, id, opened, link("owner", owner.ID), a.number(catalog.Case, opened), text("subject", topic.subject), text("description", topic.description),
+	a.beginStep()
+	a.add(catalog.Case, id, opened, link("owner", owner.ID), a.issueNumber(catalog.Case, opened), text("subject", topic.subject), text("description", topic.description),
 		choice("status", s.status), choice("priority", s.priority), choice("type", topic.kind), choice("origin", pick(a.random, []string{"Web", "Web", "Email", "Phone"})),
 		link("account", a.id), link("contact", customer), link("order", order), link("queue", queueID(topic.queue)), link("article", sharedID(catalog.Article, topic.article)),
 		boolean("escalated", s.escalated), instant("responded_at", responded), instant("closed_at", closed), text("resolution", resolution))
@@ -104,19 +104,19 @@ func (a *account) addCase(topic caseTopic, s caseScenario, order crm.RecordID, o
 		a.addMessage(id, access.CustomerActor(customer), responded.Add(time.Duration(a.between(10, 90))*time.Minute), topic.answer)
 	}
 	if s.status == "closed" {
-		a.addFeedback("csat", pick(a.random, []int{5, 5, 5, 5, 4, 4, 4, 3, 2}), a.after(closed, 1, 2), id)
+		a.addFeedback("csat", pick(a.random, []int{5, 5, 5, 5, 4, 4, 4, 3, 2}), a.weekdayAfter(closed, 1, 2), id)
 	}
 }
 
 // addMessage adds a message in its own request, because the cluster derives its
 // direction from the request's actor.
-func (a *account) addMessage(supportCase crm.RecordID, author string, at time.Time, body string) {
+func (a *accountGenerator) addMessage(supportCase crm.RecordID, author string, at time.Time, body string) {
 	a.messages = append(a.messages, crm.Request{Actor: author, Intent: "sample.message",
 		Ops: []crm.Op{create(catalog.Message, a.newID(), createdAt(at), link("case", supportCase), text("body", body))}})
 }
 
 // addFeedback adds a survey response with a comment that suits the score.
-func (a *account) addFeedback(kind string, score int, at time.Time, supportCase crm.RecordID) {
+func (a *accountGenerator) addFeedback(kind string, score int, at time.Time, supportCase crm.RecordID) {
 	outOfTen := score
 	if kind == "csat" {
 		outOfTen *= 2

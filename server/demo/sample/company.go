@@ -16,14 +16,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 )
 
-// actor is the author of the records of a Company, except for messages.
-const actor = "sample"
+// historyDays is how far back a Company's orders go. It exceeds two years so that
+// reports can compare the last 12 months with the 12 before.
+const historyDays = 750
 
-// historyDays is how far back a Company's orders go. It exceeds a year so that
-// reports on the last 12 months are full.
-const historyDays = 400
-
-// A Company is the demo data set: a wholesaler with 13 months of history and work
+// A Company is the demo data set: a wholesaler with two years of history and work
 // in progress in every state. The number of records is proportional to the number
 // of accounts. With 30 accounts per site, every site has records in every state.
 //
@@ -59,7 +56,7 @@ func NewCompany(seed uint64, accounts int, sites []Site, headOffice string, now 
 		return nil, errors.New("the sample company needs at least one site")
 	}
 	r := newRandom(seed, sharedStream)
-	c := &Company{seed: seed, accounts: accounts, headOffice: headOffice, now: now, products: newProducts(r)}
+	c := &Company{seed: seed, accounts: accounts, headOffice: headOffice, now: now, products: withPackaging(newProducts(r))}
 	domains := map[string]bool{}
 	for i, s := range sites {
 		b := &branch{Site: s, country: localCountry(s)}
@@ -90,16 +87,16 @@ func (c *Company) Accounts() iter.Seq[[]crm.Request] {
 	return func(yield func([]crm.Request) bool) {
 		// Documents are numbered in date order, so a first pass counts them by day.
 		numbers := documentNumbers{}
-		c.generate(numbers, func(*account) bool { return true })
+		c.generate(numbers, func(*accountGenerator) bool { return true })
 		numbers.accumulate()
-		c.generate(numbers, func(a *account) bool { return yield(a.requests()) })
+		c.generate(numbers, func(a *accountGenerator) bool { return yield(a.requests()) })
 	}
 }
 
-func (c *Company) generate(numbers documentNumbers, yield func(*account) bool) {
+func (c *Company) generate(numbers documentNumbers, yield func(*accountGenerator) bool) {
 	turns := map[rotation]int{}
 	for i := range c.accounts {
-		a := &account{random: newRandom(c.seed, uint64(i)), branch: c.branches[i%len(c.branches)], company: c, numbers: numbers, turns: turns, index: i}
+		a := &accountGenerator{random: newRandom(c.seed, uint64(i)), branch: c.branches[i%len(c.branches)], company: c, numbers: numbers, rotationPositions: turns, index: i}
 		a.generate()
 		if !yield(a) {
 			return
@@ -111,11 +108,12 @@ func (c *Company) generate(numbers documentNumbers, yield func(*account) bool) {
 // order. Unlike random choice, this covers every scenario with few accounts.
 type rotation struct{ list, holder string }
 
-// next returns the holder's next scenario from the named list.
-func next[T any](a *account, name, holder string, scenarios []T) T {
+// nextRoundRobin returns the next scenario from the named list for holder, which is a site's name or a
+// user's email address.
+func nextRoundRobin[T any](a *accountGenerator, name, holder string, scenarios []T) T {
 	key := rotation{name, holder}
-	a.turns[key]++
-	return scenarios[(a.turns[key]-1)%len(scenarios)]
+	a.rotationPositions[key]++
+	return scenarios[(a.rotationPositions[key]-1)%len(scenarios)]
 }
 
 // documentNumbers holds the last number issued for each series and day.
@@ -128,8 +126,8 @@ type seriesDay struct {
 
 // issue returns the number of a new document of the entity, in the masters'
 // series. The masters continue after the highest number.
-func (n documentNumbers) issue(entity crm.EntityID, on time.Time) crm.Value {
-	key := seriesDay{builtIn().EntityByID(entity).Field("number").Series, crm.DateValue(on).Int()}
+func (n documentNumbers) issue(entity crm.EntityID, issuedOn time.Time) crm.Value {
+	key := seriesDay{builtIn().EntityByID(entity).Field("number").Series, crm.DateValue(issuedOn).Int()}
 	n[key]++
 	return crm.DocumentNumber(key.series, n[key])
 }
@@ -143,33 +141,33 @@ func (n documentNumbers) accumulate() {
 	}
 }
 
-// daysAgo returns a random time during office hours n days ago, or on the
-// preceding Friday if that is an earlier weekend. It is never in the future.
-func (a *account) daysAgo(n int) time.Time {
+// daysAgo returns a random time during office hours n days ago. If n is positive and that day is on a
+// weekend, it uses the preceding Friday. The result is never in the future.
+func (a *accountGenerator) daysAgo(n int) time.Time {
 	t := a.officeTime(-n)
 	for n > 0 && isWeekend(t) {
 		t = t.AddDate(0, 0, -1)
 	}
-	return a.past(t)
+	return a.clampToNow(t)
 }
 
 // daysAhead returns a random time during office hours in n days, or on the
 // following Monday if that is a weekend.
-func (a *account) daysAhead(n int) time.Time { return weekday(a.officeTime(n)) }
+func (a *accountGenerator) daysAhead(n int) time.Time { return nextWeekday(a.officeTime(n)) }
 
 // officeTime returns a random quarter hour from 09:00 to 16:45 in n days.
-func (a *account) officeTime(n int) time.Time {
+func (a *accountGenerator) officeTime(n int) time.Time {
 	y, m, d := a.now.Date()
 	return time.Date(y, m, d+n, a.between(9, 16), 15*a.between(0, 3), 0, 0, a.now.Location())
 }
 
-// after returns a weekday about lo to hi days after t. It is never in the future.
-func (a *account) after(t time.Time, lo, hi int) time.Time {
-	return a.past(weekday(t.AddDate(0, 0, a.between(lo, hi))))
+// weekdayAfter returns a weekday about lo to hi days after t. It is never in the future.
+func (a *accountGenerator) weekdayAfter(t time.Time, lo, hi int) time.Time {
+	return a.clampToNow(nextWeekday(t.AddDate(0, 0, a.between(lo, hi))))
 }
 
-// past returns the earlier of t and now.
-func (b *branch) past(t time.Time) time.Time {
+// clampToNow returns the earlier of t and now.
+func (b *branch) clampToNow(t time.Time) time.Time {
 	if t.After(b.now) {
 		return b.now
 	}
@@ -178,8 +176,8 @@ func (b *branch) past(t time.Time) time.Time {
 
 func isWeekend(t time.Time) bool { return t.Weekday() == time.Saturday || t.Weekday() == time.Sunday }
 
-// weekday returns t, or the following Monday if t is on a weekend.
-func weekday(t time.Time) time.Time {
+// nextWeekday returns t, or the following Monday if t is on a weekend.
+func nextWeekday(t time.Time) time.Time {
 	for isWeekend(t) {
 		t = t.AddDate(0, 0, 1)
 	}

@@ -25,16 +25,16 @@ func companyRequests(t *testing.T, seed uint64, accounts int, sites []Site, now 
 	return slices.Concat(c.Shared(), slices.Concat(slices.Collect(c.Accounts())...))
 }
 
-// load applies a company with the product's own derivations.
-func load(t *testing.T, accounts int, sites []Site, now time.Time) *memory {
+// loadCompany applies a company's requests to an in-memory view, with derived fields enabled.
+func loadCompany(t *testing.T, accounts int, sites []Site, now time.Time) *memoryView {
 	t.Helper()
 	var territories []string
 	for _, s := range sites {
 		territories = append(territories, s.Territory)
 	}
-	m := newMemory(t, territories...)
+	m := newMemoryView(t, territories...)
 	m.now, m.business = now, derive.Business{}
-	m.decide(catalog.Records("test"))
+	m.decide(catalog.PipelineRequest("test"))
 	for _, req := range companyRequests(t, 1, accounts, sites, now) {
 		m.decide(req)
 	}
@@ -50,7 +50,7 @@ func (r row) get(field string) crm.Value {
 
 func (r row) str(field string) string { return r.get(field).Str() }
 
-func (m *memory) rows(entity string) []row {
+func (m *memoryView) rows(entity string) []row {
 	var out []row
 	for _, id := range m.byEntity[builtIn().Entity(entity).ID] {
 		out = append(out, row{m.records[id]})
@@ -59,7 +59,7 @@ func (m *memory) rows(entity string) []row {
 }
 
 // linked returns the records of the entity whose field links to the parent.
-func (m *memory) linked(entity, field string, parent row) []row {
+func (m *memoryView) linked(entity, field string, parent row) []row {
 	e := builtIn().Entity(entity)
 	var out []row
 	for _, id := range m.children[childKey{e.ID, e.Field(field).ID, parent.ID}] {
@@ -69,14 +69,14 @@ func (m *memory) linked(entity, field string, parent row) []row {
 }
 
 func TestCompany_IsDeterministic(t *testing.T) {
-	sum := func(seed uint64) string { return hash(slices.Values(companyRequests(t, seed, 20, demoSites, someEnd))) }
+	sum := func(seed uint64) string { return hash(slices.Values(companyRequests(t, seed, 20, demoSites, testEnd))) }
 	if first := sum(7); first != sum(7) || first == sum(8) {
 		t.Error("the requests must depend on the seed and on nothing else")
 	}
 }
 
 func TestCompany_FillsEveryListWithFewAccounts(t *testing.T) {
-	m := load(t, 12, demoSites[:1], someEnd)
+	m := loadCompany(t, 12, demoSites[:1], testEnd)
 	for _, entity := range strings.Fields(`account contact lead activity opportunity opportunity_line contact_role competitor quote quote_line order order_line
 		shipment shipment_line invoice invoice_line credit_note credit_note_line payment case message feedback article return_order return_order_line
 		product price exchange_rate service_level queue calendar letterhead user dashboard`) {
@@ -87,7 +87,7 @@ func TestCompany_FillsEveryListWithFewAccounts(t *testing.T) {
 }
 
 func TestCompany_DefaultSize(t *testing.T) {
-	m := load(t, 90, demoSites, someEnd)
+	m := loadCompany(t, 90, demoSites, testEnd)
 	t.Run("EverySiteHasEveryState", func(t *testing.T) {
 		for _, name := range []string{"lead.status", "opportunity.stage", "quote.status", "order.status", "invoice.payment_status", "case.status", "case.priority", "message.from"} {
 			entity, field, _ := strings.Cut(name, ".")
@@ -118,7 +118,7 @@ func TestCompany_DefaultSize(t *testing.T) {
 			switch balance := r.get("balance").Int(); {
 			case balance < 0:
 				t.Errorf("%s is overpaid", r.str("number"))
-			case balance > 0 && r.get("due_date").Time().Before(someEnd):
+			case balance > 0 && r.get("due_date").Time().Before(testEnd):
 				overdue++
 			case balance > 0:
 				notDue++
@@ -146,11 +146,26 @@ func TestCompany_DefaultSize(t *testing.T) {
 				t.Errorf("%s was answered before it was created", r.str("number"))
 			}
 			if r.str("status") == "assigned" {
-				late[r.get("resolve_by").Time().Before(someEnd)]++
+				late[r.get("resolve_by").Time().Before(testEnd)]++
 			}
 		}
 		if late[true] == 0 || late[false] == 0 {
 			t.Errorf("%d assigned cases are overdue and %d are not", late[true], late[false])
+		}
+	})
+	t.Run("AdminHasOpportunitiesInOneCurrency", func(t *testing.T) {
+		rows := m.linked("opportunity", "owner", row{m.records[Admin.ID]})
+		if len(rows) == 0 || slices.ContainsFunc(rows, func(r row) bool { return r.get("amount").Currency() != baseCurrency }) {
+			t.Errorf("the admin has %d opportunities, want some, all in %s", len(rows), baseCurrency)
+		}
+	})
+	t.Run("ThePreviousYearIsComparable", func(t *testing.T) {
+		orders := map[int64]int{} // by age in years
+		for _, o := range m.rows("order") {
+			orders[(crm.DateValue(testEnd).Int()-o.get("order_date").Int())/365]++
+		}
+		if orders[0] < orders[1] || orders[0] > orders[1]*3/2 {
+			t.Errorf("%d orders in the last year and %d in the year before", orders[0], orders[1])
 		}
 	})
 	t.Run("NoDuplicates", func(t *testing.T) {
@@ -167,7 +182,7 @@ func TestCompany_DefaultSize(t *testing.T) {
 				continue
 			}
 			for _, document := range []string{"shipment", "invoice"} {
-				f := sales.FollowUp{From: m.records[o.ID], Make: document, Today: crm.DateValue(someEnd)}
+				f := sales.DocumentConversion{From: m.records[o.ID], Target: document, Today: crm.DateValue(testEnd)}
 				edit, err := f.Edit(m)
 				if err != nil {
 					t.Fatal(err)
@@ -192,12 +207,12 @@ func TestCompany_MatchesEveryCityOfTheWAN(t *testing.T) {
 	for _, s := range wan.World().Sites {
 		sites = append(sites, Site{Name: slug(s.City), City: s.City, Country: s.Country, Territory: slug(s.City)})
 	}
-	m := load(t, len(sites), sites, someEnd)
+	m := loadCompany(t, len(sites), sites, testEnd)
 	firstOrder := slices.MinFunc(m.rows("order"), func(a, b row) int { return crm.Compare(a.get("order_date"), b.get("order_date")) }).get("order_date")
 	for _, a := range m.rows("account") {
-		at, currency := a.get("billing_address").Address(), a.str("currency")
-		if got := at.Country + " " + currency + " " + a.str("phone"); want[at.City] == "" || !strings.HasPrefix(got, want[at.City]) {
-			t.Errorf("%s: got %q, want the prefix %q", at.City, got, want[at.City])
+		address, currency := a.get("billing_address").Address(), a.str("currency")
+		if got := address.Country + " " + currency + " " + a.str("phone"); want[address.City] == "" || !strings.HasPrefix(got, want[address.City]) {
+			t.Errorf("%s: got %q, want the prefix %q", address.City, got, want[address.City])
 		}
 		if currency != baseCurrency && !slices.ContainsFunc(m.rows("exchange_rate"), func(r row) bool {
 			return r.str("currency") == currency && r.get("valid_from").Int() <= firstOrder.Int()
@@ -212,28 +227,30 @@ func TestCompany_MatchesEveryCityOfTheWAN(t *testing.T) {
 	}
 }
 
-func TestCompany_SalespersonHasWorkOnEveryDayOfTheWeek(t *testing.T) {
+func TestCompany_DemoUsersHaveWorkOnEveryDayOfTheWeek(t *testing.T) {
 	sydney, err := time.LoadLocation("Australia/Sydney")
 	if err != nil {
 		t.Fatal(err)
 	}
 	for day := range 7 {
 		now := time.Date(2026, 12, 28+day, 3*day, 5, 0, 0, sydney) // crosses the end of a year
-		m, today := load(t, 20, demoSites[:1], now), crm.DateValue(now).Int()
-		var overdue, dueToday, thisWeek int
-		for _, r := range m.linked("activity", "owner", row{m.records[Salesperson.ID]}) {
-			switch days := r.get("due_date").Int() - today; {
-			case r.str("kind") != "task" || r.get("done").Bool():
-			case days < 0:
-				overdue++
-			case days == 0:
-				dueToday++
-			case days <= 7:
-				thisWeek++
+		m := loadCompany(t, 20, demoSites[:1], now)
+		for user, today := range map[User]int64{Salesperson: crm.DateValue(now).Int(), Admin: crm.DateValue(now.UTC()).Int()} {
+			var overdue, dueToday, thisWeek int
+			for _, r := range m.linked("activity", "owner", row{m.records[user.ID]}) {
+				switch days := r.get("due_date").Int() - today; {
+				case r.str("kind") != "task" || r.get("done").Bool():
+				case days < 0:
+					overdue++
+				case days == 0:
+					dueToday++
+				case days <= 7:
+					thisWeek++
+				}
 			}
-		}
-		if overdue == 0 || dueToday == 0 || thisWeek < 3 {
-			t.Errorf("%s: %d tasks are overdue, %d due today and %d due within a week", now.Weekday(), overdue, dueToday, thisWeek)
+			if overdue == 0 || dueToday == 0 || thisWeek < 3 {
+				t.Errorf("%s, %s: %d tasks are overdue, %d due today and %d due within a week", user.Name, now.Weekday(), overdue, dueToday, thisWeek)
+			}
 		}
 	}
 }

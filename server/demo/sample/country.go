@@ -18,17 +18,17 @@ type country struct {
 	locale                 string    // BCP 47
 	zone                   string    // IANA time zone
 	currency               string    // ISO 4217
-	rate                   int64     // units of the currency per 1000 euros
-	decimals               uint8     // of the currency
+	unitsPer1000Euros      int64     // exchange rate
+	decimals               uint8     // decimal places of the currency
 	phone, mobile          string    // E.164 patterns
 	postal                 string    // postal code pattern
-	numberFirst            bool      // the house number precedes the street
-	familyFirst            bool      // the surname precedes the given name
+	houseNumberFirst       bool      // the house number precedes the street
+	surnameFirst           bool      // the surname precedes the given name
 	surnames               string    // list
 	femaleSurnames         string    // list parallel to surnames; empty if the forms are equal
 	femaleNames, maleNames string    // lists of given names
 	cities, streets        string    // lists
-	and                    string    // joins the names of two founders
+	nameConjunction        string    // joins the names of two founders
 	companyNames           []string  // patterns, parallel to industries
 	salutations            [2]string // female, male
 
@@ -54,20 +54,20 @@ var taxRates = map[string]int64{
 
 // unknownCountry is used for a site whose country cannot be determined. It has no
 // name, postal codes or phone numbers, because any value would be wrong.
-var unknownCountry = country{locale: "en", zone: "UTC", currency: baseCurrency, rate: 1000, decimals: 2, numberFirst: true,
-	surnames:    "Adams,Costa,Haddad,Ito,Khan,Kim,Meyer,Novak,Okoro,Rossi,Silva,Singh",
-	femaleNames: "Anna,Elena,Leila,Maria,Mei,Nina,Sara,Sofia",
-	maleNames:   "Adam,Daniel,David,Ivan,Leo,Luca,Omar,Ravi",
-	streets:     "Main Street,Market Street,Park Avenue,Station Road",
-	and:         " & ", salutations: [2]string{"Ms.", "Mr."},
+var unknownCountry = country{locale: "en", zone: "UTC", currency: baseCurrency, unitsPer1000Euros: 1000, decimals: 2, houseNumberFirst: true,
+	surnames:        "Adams,Costa,Haddad,Ito,Khan,Kim,Meyer,Novak,Okoro,Rossi,Silva,Singh",
+	femaleNames:     "Anna,Elena,Leila,Maria,Mei,Nina,Sara,Sofia",
+	maleNames:       "Adam,Daniel,David,Ivan,Leo,Luca,Omar,Ravi",
+	streets:         "Main Street,Market Street,Park Avenue,Station Road",
+	nameConjunction: " & ", salutations: [2]string{"Ms.", "Mr."},
 	companyNames: []string{"% Manufacturing", "% Construction", "% Foods", "% Logistics", "% Hotels", "% Stores"}}
 
 // countryOf returns the country that the site names. If it names none, countryOf
 // returns the country that lists the site's city, or else unknownCountry.
 func countryOf(s Site) *country {
 	for _, c := range countries {
-		named := strings.EqualFold(c.code, s.Country) || strings.EqualFold(c.name, s.Country)
-		if named || s.Country == "" && c.hasCity(s.City) {
+		matchesName := strings.EqualFold(c.code, s.Country) || strings.EqualFold(c.name, s.Country)
+		if matchesName || s.Country == "" && c.hasCity(s.City) {
 			return c.parsed()
 		}
 	}
@@ -91,7 +91,7 @@ func (c country) parsed() *country {
 
 // fromEuroCents converts an amount to minor units of the country's currency.
 func (c *country) fromEuroCents(cents int64) int64 {
-	n := cents * c.rate / 1000
+	n := cents * c.unitsPer1000Euros / 1000
 	if c.decimals == 0 {
 		n /= 100
 	}

@@ -33,15 +33,15 @@ var leadScenarios = []leadScenario{
 // addLeads adds leads at other companies and, for a recent account, the lead that
 // it was converted from. Only recent accounts have one, because the cluster sets
 // converted_at to the current time.
-func (a *account) addLeads(opportunity crm.RecordID) {
-	a.begin()
-	if a.profile.recent {
+func (a *accountGenerator) addLeads(opportunity crm.RecordID) {
+	a.beginStep()
+	if a.profile.recentlyConverted {
 		c := a.contacts[0]
 		a.addLead(c.person, c.title, a.business, a.created.AddDate(0, 0, -a.between(7, 42)), link("owner", a.owner.ID), a.landline(1), choice("status", "converted"), choice("rating", "hot"),
 			link("converted_account", a.id), link("converted_contact", c.id), link("converted_opportunity", opportunity))
 	}
 	for i := range leadsPerAccount {
-		s, owner := next(a, "lead", a.Name, leadScenarios), a.owner
+		s, owner := nextRoundRobin(a, "lead", a.Name, leadScenarios), a.owner
 		if s.status == "new" {
 			owner = User{}
 		}
@@ -50,13 +50,13 @@ func (a *account) addLeads(opportunity crm.RecordID) {
 	}
 }
 
-func (a *account) addLead(p person, title string, b business, created time.Time, cells ...cell) {
+func (a *accountGenerator) addLead(p person, title string, b business, created time.Time, cells ...cell) {
 	a.add(catalog.Lead, a.newID(), created, append(cells, text("salutation", p.salutation(a.country)), text("first_name", p.first.native), text("last_name", p.last.native),
 		text("title", title), text("company", b.name), choice("industry", b.industry), cell{"email", crm.EmailValue(p.email(b.domain))},
 		cell{"website", crm.URLValue("https://www." + b.domain)}, cell{"address", b.address}, a.leadSource(), text("territory", a.Territory))...)
 }
 
-// leadSource favors the first of leadSources.
-func (a *account) leadSource() cell {
+// leadSource returns a random lead source. Earlier entries of leadSources are more likely.
+func (a *accountGenerator) leadSource() cell {
 	return choice("lead_source", leadSources[min(a.rand.IntN(len(leadSources)), a.rand.IntN(len(leadSources)))])
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/decide"
 )
 
-// memory is a crm.View that holds what a master has committed.
-type memory struct {
+// A memoryView is a crm.View that holds what a master has committed.
+type memoryView struct {
 	tb          testing.TB
 	now         time.Time
-	business    decide.Business // nil derives nothing
+	business    decide.Business // if nil, no derived values are computed
 	records     map[crm.RecordID]*crm.Record
 	byEntity    map[crm.EntityID][]crm.RecordID
 	children    map[childKey][]crm.RecordID
@@ -29,8 +29,8 @@ type childKey struct {
 	parent crm.RecordID
 }
 
-func newMemory(tb testing.TB, territories ...string) *memory {
-	m := &memory{tb: tb, now: someEnd, records: map[crm.RecordID]*crm.Record{}, byEntity: map[crm.EntityID][]crm.RecordID{}, children: map[childKey][]crm.RecordID{},
+func newMemoryView(tb testing.TB, territories ...string) *memoryView {
+	m := &memoryView{tb: tb, now: testEnd, records: map[crm.RecordID]*crm.Record{}, byEntity: map[crm.EntityID][]crm.RecordID{}, children: map[childKey][]crm.RecordID{},
 		unique: map[string]crm.RecordID{}, territories: map[string]crm.TerritoryID{}, rev: 1}
 	for i, code := range territories {
 		m.territories[code] = crm.FirstTerritory + crm.TerritoryID(i)
@@ -39,11 +39,11 @@ func newMemory(tb testing.TB, territories ...string) *memory {
 }
 
 // decide applies req, which must be accepted without a review item.
-func (m *memory) decide(req crm.Request) {
+func (m *memoryView) decide(req crm.Request) {
 	m.tb.Helper()
 	m.rev++
 	mut := &crm.Mutation{Node: 1, Seq: crm.Seq(m.rev), Actor: req.Actor, Intent: req.Intent, Ops: req.Ops, Guards: req.Guards}
-	dec, err := decide.Decide(m, mut, decide.Env{Rev: m.rev, HLC: crm.NewHLC(m.now.UnixMilli()), Home: crm.FirstTerritory, Admin: true, Business: m.business})
+	dec, err := decide.Decide(m, mut, decide.Env{Rev: m.rev, HLC: crm.NewHLC(m.now.UnixMilli()), Home: crm.FirstTerritory, AtMaster: true, Business: m.business})
 	if err != nil {
 		m.tb.Fatal(err)
 	}
@@ -55,9 +55,9 @@ func (m *memory) decide(req crm.Request) {
 	}
 }
 
-func (m *memory) put(r *crm.Record) {
+func (m *memoryView) put(r *crm.Record) {
 	e, isNew := builtIn().EntityByID(r.Entity), m.records[r.ID] == nil
-	if r.Entity == crm.EntityAttention {
+	if r.Entity == crm.EntityReview {
 		m.tb.Fatalf("a review item was created: %v", r.Cells)
 	}
 	for _, c := range r.Cells {
@@ -83,13 +83,13 @@ func uniqueKey(e *crm.Entity, f *crm.Field, v crm.Value) string {
 	return fmt.Sprintf("%d/%d/%s", e.ID, f.ID, crm.AppendKey(nil, v))
 }
 
-func (m *memory) each(visit func(*crm.Entity, *crm.Record)) {
+func (m *memoryView) each(visit func(*crm.Entity, *crm.Record)) {
 	for _, r := range m.records {
 		visit(builtIn().EntityByID(r.Entity), r)
 	}
 }
 
-func (m *memory) count(e *crm.Entity, t crm.TerritoryID) int {
+func (m *memoryView) count(e *crm.Entity, t crm.TerritoryID) int {
 	n := 0
 	for _, id := range m.byEntity[e.ID] {
 		if m.records[id].Territory == t {
@@ -99,7 +99,7 @@ func (m *memory) count(e *crm.Entity, t crm.TerritoryID) int {
 	return n
 }
 
-func (m *memory) yieldAll(ids []crm.RecordID) iter.Seq2[*crm.Record, error] {
+func (m *memoryView) yieldAll(ids []crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return func(yield func(*crm.Record, error) bool) {
 		for _, id := range ids {
 			if !yield(m.records[id], nil) {
@@ -109,38 +109,38 @@ func (m *memory) yieldAll(ids []crm.RecordID) iter.Seq2[*crm.Record, error] {
 	}
 }
 
-func (m *memory) Schema() *crm.Schema { return builtIn() }
+func (m *memoryView) Schema() *crm.Schema { return builtIn() }
 
-func (m *memory) Record(_ crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+func (m *memoryView) Record(_ crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 	return m.records[id], nil
 }
 
-func (m *memory) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.RecordID, bool, error) {
+func (m *memoryView) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.RecordID, bool, error) {
 	id, ok := m.unique[uniqueKey(e, f, v)]
 	return id, ok, nil
 }
 
-func (m *memory) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
+func (m *memoryView) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return m.yieldAll(m.children[childKey{c.Entity.ID, c.Field.ID, parent}])
 }
 
-func (m *memory) Having(*crm.Entity, *crm.Field, crm.Value) iter.Seq2[*crm.Record, error] {
+func (m *memoryView) Having(*crm.Entity, *crm.Field, crm.Value) iter.Seq2[*crm.Record, error] {
 	return m.yieldAll(nil)
 }
 
-func (m *memory) Under(crm.RecordID) iter.Seq2[*crm.Record, error] { return m.yieldAll(nil) }
+func (m *memoryView) Under(crm.RecordID) iter.Seq2[*crm.Record, error] { return m.yieldAll(nil) }
 
-func (m *memory) Deleted(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error] {
+func (m *memoryView) Deleted(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error] {
 	return m.yieldAll(nil)
 }
 
-func (m *memory) Refused(crm.RecordID) (crm.RecordID, bool, error) {
+func (m *memoryView) Refused(crm.RecordID) (crm.RecordID, bool, error) {
 	return crm.RecordID{}, false, nil
 }
 
-func (m *memory) TerritoryByCode(code string) (crm.TerritoryID, bool, error) {
+func (m *memoryView) TerritoryByCode(code string) (crm.TerritoryID, bool, error) {
 	t, ok := m.territories[code]
 	return t, ok, nil
 }
 
-func (m *memory) NextNumber(crm.EntityID) (int64, error) { return 1, nil }
+func (m *memoryView) NextNumber(crm.EntityID) (int64, error) { return 1, nil }

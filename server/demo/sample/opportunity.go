@@ -39,53 +39,53 @@ var (
 
 // addOpportunities adds the account's open opportunity, whose ID it returns, and
 // sometimes a lost one. Won opportunities are added with their orders.
-func (a *account) addOpportunities() crm.RecordID {
-	s := next(a, "stage", a.owner.Email, stageScenarios)
-	created, closes := a.daysAgo(a.between(25, 70)), a.daysAhead(a.between(s.minDays, s.maxDays))
-	if a.profile.recent {
+func (a *accountGenerator) addOpportunities() crm.RecordID {
+	s := nextRoundRobin(a, "stage", a.owner.Email, stageScenarios)
+	created, closeDate := a.daysAgo(a.between(25, 70)), a.daysAhead(a.between(s.minDays, s.maxDays))
+	if a.profile.recentlyConverted {
 		created = a.created
 	}
-	a.begin()
+	a.beginStep()
 	lines := a.newLines(2)
-	open := a.addOpportunity(lines, s.stage, created, closes, text("next_step", s.nextStep))
-	a.add(catalog.ContactRole, a.newID(), created, link("opportunity", open), link("contact", a.contacts[0].id), choice("role", "decision_maker"), boolean("primary", true))
+	openID := a.addOpportunity(lines, s.stage, created, closeDate, text("next_step", s.nextStep))
+	a.add(catalog.ContactRole, a.newID(), created, link("opportunity", openID), link("contact", a.contacts[0].id), choice("role", "decision_maker"), boolean("primary", true))
 	if s.quoted {
-		a.addQuote(lines, open, next(a, "quote", a.Name, openQuoteStatuses), a.after(created, 14, 20), closes.AddDate(0, 0, 14))
-		a.add(catalog.Competitor, a.newID(), created, link("opportunity", open), text("name", pick(a.random, competitors)),
+		a.addQuote(lines, openID, nextRoundRobin(a, "quote", a.Name, openQuoteStatuses), a.weekdayAfter(created, 14, 20), closeDate.AddDate(0, 0, 14))
+		a.add(catalog.Competitor, a.newID(), created, link("opportunity", openID), text("name", pick(a.random, competitors)),
 			text("strengths", "Lower list prices"), text("weaknesses", "No local warehouse"))
 	}
-	if a.profile.orders > 0 && next(a, "lost", a.owner.Email, []bool{true, false}) {
+	if a.profile.orders > 0 && nextRoundRobin(a, "lost", a.owner.Email, []bool{true, false}) {
 		closed, lines := a.daysAgo(a.between(10, historyDays-40)), a.newLines(2)
-		lost := a.addOpportunity(lines, "Closed Lost", closed.AddDate(0, 0, -a.between(35, 70)), closed, text("lost_reason", pick(a.random, lostReasons)))
-		if status := next(a, "lost quote", a.Name, []string{"closed_lost", "closed_dead", ""}); status != "" {
-			a.addQuote(lines, lost, status, closed.AddDate(0, 0, -21), closed.AddDate(0, 0, 9))
+		lostID := a.addOpportunity(lines, "Closed Lost", closed.AddDate(0, 0, -a.between(35, 70)), closed, text("lost_reason", pick(a.random, lostReasons)))
+		if status := nextRoundRobin(a, "lost quote", a.Name, []string{"closed_lost", "closed_dead", ""}); status != "" {
+			a.addQuote(lines, lostID, status, closed.AddDate(0, 0, -21), closed.AddDate(0, 0, 9))
 		}
 	}
-	return open
+	return openID
 }
 
 // addOpportunity adds an opportunity. The cluster derives its amount from the
 // lines and its probability from the stage.
-func (a *account) addOpportunity(lines []line, stage string, created, closes time.Time, cells ...cell) crm.RecordID {
+func (a *accountGenerator) addOpportunity(lines []line, stage string, created, closeDate time.Time, cells ...cell) crm.RecordID {
 	id, kind := a.newID(), "Existing Business"
 	if a.profile.orders == 0 {
 		kind = "New Business"
 	}
 	topic := strings.ToLower(lines[0].product.family.name) + " " + pick(a.random, []string{"contract", "renewal", "for the new site", "bulk order", "tender"})
 	a.add(catalog.Opportunity, id, created, append(cells, link("owner", a.owner.ID), text("name", a.business.shortName+": "+topic), link("account", a.id), link("contact", a.contacts[0].id),
-		choice("stage", stage), date("engage_date", created), date("close_date", closes), choice("type", kind), a.leadSource(), text("pipeline", catalog.SalesPipeline))...)
+		choice("stage", stage), date("engage_date", created), date("close_date", closeDate), choice("type", kind), a.leadSource(), text("pipeline", catalog.SalesPipeline))...)
 	for i, l := range lines {
 		a.add(catalog.OpportunityLine, a.newID(), created, append(l.cells(i), link("opportunity", id))...)
 	}
 	return id
 }
 
-func (a *account) addQuote(lines []line, opportunity crm.RecordID, status string, on, validUntil time.Time) crm.RecordID {
+func (a *accountGenerator) addQuote(lines []line, opportunity crm.RecordID, status string, issuedOn, validUntil time.Time) crm.RecordID {
 	id := a.newID()
-	a.add(catalog.Quote, id, on, append(a.documentCells(), a.number(catalog.Quote, on), choice("status", status), date("quote_date", on), date("valid_until", validUntil),
+	a.add(catalog.Quote, id, issuedOn, append(a.documentCells(), a.issueNumber(catalog.Quote, issuedOn), choice("status", status), date("quote_date", issuedOn), date("valid_until", validUntil),
 		link("opportunity", opportunity))...)
 	for i, l := range lines {
-		a.add(catalog.QuoteLine, a.newID(), on, append(l.cells(i), a.taxRate(), link("quote", id))...)
+		a.add(catalog.QuoteLine, a.newID(), issuedOn, append(l.cells(i), a.taxRate(), link("quote", id))...)
 	}
 	return id
 }

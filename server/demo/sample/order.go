@@ -20,7 +20,7 @@ type line struct {
 
 // newLines returns one to three lines for distinct products. Each is worth about
 // scale times 1000 to 5000 euros.
-func (a *account) newLines(scale int) []line {
+func (a *accountGenerator) newLines(scale int) []line {
 	products, lines := a.company.products, []line(nil)
 	for range a.between(1, 3) {
 		p := &products[min(a.rand.IntN(len(products)), a.rand.IntN(len(products)))]
@@ -44,16 +44,16 @@ func (l line) cells(i int) []cell {
 	return []cell{link("product", l.product.id), integer("line_number", i+1), text("description", l.product.name), quantity(l.quantity), {"unit_price", l.price}, {"discount", l.discount}}
 }
 
-func (a *account) taxRate() cell { return cell{"tax_rate", a.country.taxRate()} }
+func (a *accountGenerator) taxRate() cell { return cell{"tax_rate", a.country.taxRate()} }
 
 // documentCells returns the fields that quotes, orders and invoices share.
-func (a *account) documentCells() []cell {
+func (a *accountGenerator) documentCells() []cell {
 	return []cell{link("owner", a.owner.ID), link("account", a.id), link("contact", a.contacts[0].id), text("currency", a.country.currency), a.paymentTerms(),
 		{"billing_address", a.business.address}, {"shipping_address", a.business.address}}
 }
 
 // total returns the total that the cluster derives for the lines, in minor units.
-func (a *account) total(lines []line) int64 {
+func (a *accountGenerator) total(lines []line) int64 {
 	doc := derive.Document{Currency: a.country.currency}
 	for _, l := range lines {
 		doc.Lines = append(doc.Lines, derive.Line{Quantity: quantity(l.quantity).value, Price: l.price, Discount: l.discount, TaxRate: a.country.taxRate()})
@@ -67,32 +67,32 @@ func (a *account) total(lines []line) int64 {
 
 // An orderScenario describes how far an order has progressed.
 type orderScenario struct {
-	status   string
-	age      int    // days since the order date
-	won      bool   // it comes from a won opportunity and an accepted quote
-	partial  bool   // half of the first line has shipped
-	paid     int    // percentage of the invoice that is paid; -1 if it is paid around its due date
-	returned string // status of a return, if there is one
+	status             string
+	ageDays            int    // days since the order date
+	fromWonOpportunity bool   // it comes from a won opportunity and an accepted quote
+	partlyShipped      bool   // half of the first line has shipped
+	paidPercent        int    // percentage of the invoice that is paid; -1 if it is paid around its due date
+	returnStatus       string // status of a return, if there is one
 }
 
-// currentOrders are orders that need attention or are in progress. An invoice for
-// an order that is 70 days old is overdue under all payment terms.
+// currentOrders are orders that are in progress or need action. An invoice for an order that is 70 days
+// old is overdue under all payment terms.
 var currentOrders = []orderScenario{
-	{status: "confirmed", won: true},
-	{status: "invoiced", age: 70},
-	{status: "shipped", age: 1},
-	{status: "delivered", age: 9, returned: "announced"},
-	{status: "invoiced", age: 24, paid: -1, returned: "received"},
-	{status: "confirmed", age: 18, partial: true},
-	{status: "open", age: 1, won: true},
-	{status: "invoiced", age: 85, paid: 50},
+	{status: "confirmed", fromWonOpportunity: true},
+	{status: "invoiced", ageDays: 70},
+	{status: "shipped", ageDays: 1},
+	{status: "delivered", ageDays: 9, returnStatus: "announced"},
+	{status: "invoiced", ageDays: 24, paidPercent: -1, returnStatus: "received"},
+	{status: "confirmed", ageDays: 18, partlyShipped: true},
+	{status: "open", ageDays: 1, fromWonOpportunity: true},
+	{status: "invoiced", ageDays: 85, paidPercent: 50},
 	{status: "draft"},
-	{status: "on_hold", age: 6},
-	{status: "cancelled", age: 33},
-	{status: "invoiced", age: 12},
-	{status: "shipped", age: 4, won: true},
-	{status: "confirmed", age: 3},
-	{status: "invoiced", age: 15, paid: 100},
+	{status: "on_hold", ageDays: 6},
+	{status: "cancelled", ageDays: 33},
+	{status: "invoiced", ageDays: 12},
+	{status: "shipped", ageDays: 4, fromWonOpportunity: true},
+	{status: "confirmed", ageDays: 3},
+	{status: "invoiced", ageDays: 15, paidPercent: 100},
 }
 
 var carriers = []string{"Larkspur Parcel", "Larkspur Parcel", "Larkspur Parcel", "Blue Crane Express", "Blue Crane Express", "Tidewell Freight"}
@@ -107,28 +107,28 @@ type order struct {
 // addOrders adds the account's completed orders, spread evenly over the history,
 // and for larger customers a current one. It returns the completed orders, oldest
 // first.
-func (a *account) addOrders() []order {
+func (a *accountGenerator) addOrders() []order {
 	const minAge = 20
 	var completed []order
 	for i := a.profile.orders - 1; i >= 0; i-- {
 		interval := (historyDays - minAge) / a.profile.orders
-		s := orderScenario{status: "invoiced", age: minAge + i*interval + a.rand.IntN(interval), paid: -1, won: a.chance(15)}
-		if s.age > 40 && a.chance(4) {
-			s.returned = "received"
+		s := orderScenario{status: "invoiced", ageDays: minAge + i*interval + a.rand.IntN(interval), paidPercent: -1, fromWonOpportunity: a.chance(15)}
+		if s.ageDays > 40 && a.chance(4) {
+			s.returnStatus = "received"
 		}
 		completed = append(completed, a.addOrder(s))
 	}
 	if a.profile.orders >= 5 {
-		a.addOrder(next(a, "order", a.Name, currentOrders))
+		a.addOrder(nextRoundRobin(a, "order", a.Name, currentOrders))
 	}
 	return completed
 }
 
-func (a *account) addOrder(s orderScenario) order {
-	a.begin()
-	o := order{id: a.newID(), ordered: a.daysAgo(s.age)}
+func (a *accountGenerator) addOrder(s orderScenario) order {
+	a.beginStep()
+	o := order{id: a.newID(), ordered: a.daysAgo(s.ageDays)}
 	var opportunity, quote crm.RecordID
-	if s.won {
+	if s.fromWonOpportunity {
 		o.lines = a.newLines(2)
 		opportunity = a.addOpportunity(o.lines, "Closed Won", o.ordered.AddDate(0, 0, -a.between(30, 75)), o.ordered)
 		quote = a.addQuote(o.lines, opportunity, "closed_accepted", o.ordered.AddDate(0, 0, -14), o.ordered.AddDate(0, 0, 16))
@@ -137,13 +137,13 @@ func (a *account) addOrder(s orderScenario) order {
 	}
 	switch s.status {
 	case "shipped":
-		o.shipped = a.after(o.ordered, 2, 3)
+		o.shipped = a.weekdayAfter(o.ordered, 2, 3)
 	case "delivered", "invoiced":
-		o.shipped = a.after(o.ordered, 1, 3)
-		o.delivered = a.after(o.shipped, 1, 3)
+		o.shipped = a.weekdayAfter(o.ordered, 1, 3)
+		o.delivered = a.weekdayAfter(o.shipped, 1, 3)
 	}
 	reference := text("purchase_order", a.digits("PO-#####"))
-	a.add(catalog.Order, o.id, o.ordered, append(a.documentCells(), a.number(catalog.Order, o.ordered), choice("status", s.status), date("order_date", o.ordered),
+	a.add(catalog.Order, o.id, o.ordered, append(a.documentCells(), a.issueNumber(catalog.Order, o.ordered), choice("status", s.status), date("order_date", o.ordered),
 		date("required_date", o.ordered.AddDate(0, 0, 14)), date("shipped_date", o.shipped), text("ship_name", a.business.name), text("region", a.City), text("site", a.Name),
 		reference, link("opportunity", opportunity), link("quote", quote))...)
 	for i := range o.lines {
@@ -151,10 +151,10 @@ func (a *account) addOrder(s orderScenario) order {
 		l.orderLine, l.invoiceLine = a.newID(), a.newID()
 		a.add(catalog.OrderLine, l.orderLine, o.ordered, append(l.cells(i), a.taxRate(), link("order", o.id))...)
 	}
-	if s.partial {
-		half, shipped := o.lines[0], a.after(o.ordered, 2, 4)
+	if s.partlyShipped {
+		half, shipped := o.lines[0], a.weekdayAfter(o.ordered, 2, 4)
 		half.quantity /= 2
-		a.addShipment(o.id, []line{half}, shipped, a.after(shipped, 1, 3))
+		a.addShipment(o.id, []line{half}, shipped, a.weekdayAfter(shipped, 1, 3))
 	}
 	if !o.shipped.IsZero() {
 		a.addShipment(o.id, o.lines, o.shipped, o.delivered)
@@ -163,14 +163,14 @@ func (a *account) addOrder(s orderScenario) order {
 	if s.status == "invoiced" {
 		creditNote = a.addInvoice(o, s, reference)
 	}
-	if s.returned != "" {
-		a.addReturn(o, s.returned, creditNote)
+	if s.returnStatus != "" {
+		a.addReturn(o, s.returnStatus, creditNote)
 	}
 	return o
 }
 
 // addShipment adds a shipment, which is in transit if delivered is zero.
-func (a *account) addShipment(order crm.RecordID, lines []line, shipped, delivered time.Time) {
+func (a *accountGenerator) addShipment(order crm.RecordID, lines []line, shipped, delivered time.Time) {
 	id, status, packages := a.newID(), "delivered", a.between(2, 8)*len(lines)
 	if delivered.IsZero() {
 		status = "in_transit"
@@ -186,24 +186,24 @@ func (a *account) addShipment(order crm.RecordID, lines []line, shipped, deliver
 
 // addInvoice invoices the whole order on delivery and adds the payment, if any.
 // If goods were returned, it adds a credit note and returns its ID.
-func (a *account) addInvoice(o order, s orderScenario, reference cell) (creditNote crm.RecordID) {
-	id, on := a.newID(), o.delivered
-	number, due := a.number(catalog.Invoice, on), on.AddDate(0, 0, a.termsDays)
-	a.add(catalog.Invoice, id, on, append(a.documentCells(), number, link("order", o.id), choice("status", "issued"), date("invoice_date", on), date("due_date", due), reference)...)
+func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell) (creditNote crm.RecordID) {
+	id, issuedOn := a.newID(), o.delivered
+	number, due := a.issueNumber(catalog.Invoice, issuedOn), issuedOn.AddDate(0, 0, a.termsDays)
+	a.add(catalog.Invoice, id, issuedOn, append(a.documentCells(), number, link("order", o.id), choice("status", "issued"), date("invoice_date", issuedOn), date("due_date", due), reference)...)
 	for i, l := range o.lines {
-		a.add(catalog.InvoiceLine, l.invoiceLine, on, append(l.cells(i), a.taxRate(), link("invoice", id), link("order_line", l.orderLine))...)
+		a.add(catalog.InvoiceLine, l.invoiceLine, issuedOn, append(l.cells(i), a.taxRate(), link("invoice", id), link("order_line", l.orderLine))...)
 	}
 	amount := a.total(o.lines)
-	if s.returned == "received" {
+	if s.returnStatus == "received" {
 		creditNote = a.addCreditNote(id, o)
 		amount -= a.total([]line{o.returnedLine()})
 	}
-	paidOn := weekday(due.AddDate(0, 0, a.between(-5, 8)))
-	if s.paid >= 0 {
-		amount, paidOn = amount*int64(s.paid)/100, a.past(paidOn)
+	paidOn := nextWeekday(due.AddDate(0, 0, a.between(-5, 8)))
+	if s.paidPercent >= 0 {
+		amount, paidOn = amount*int64(s.paidPercent)/100, a.clampToNow(paidOn)
 	}
 	if amount > 0 && !paidOn.After(a.now) {
-		a.add(catalog.Payment, a.newID(), paidOn, link("owner", a.owner.ID), a.number(catalog.Payment, paidOn), link("invoice", id), date("payment_date", paidOn),
+		a.add(catalog.Payment, a.newID(), paidOn, link("owner", a.owner.ID), a.issueNumber(catalog.Payment, paidOn), link("invoice", id), date("payment_date", paidOn),
 			cell{"amount", money(amount, a.country)}, choice("method", pick(a.random, []string{"transfer", "transfer", "transfer", "direct_debit", "card"})), text("reference", number.value.Str()))
 	}
 	return creditNote
@@ -216,21 +216,21 @@ func (o order) returnedLine() line {
 	return l
 }
 
-func (a *account) addCreditNote(invoice crm.RecordID, o order) crm.RecordID {
-	id, on, l := a.newID(), a.after(o.delivered, 6, 7), o.returnedLine()
-	a.add(catalog.CreditNote, id, on, link("owner", a.owner.ID), a.number(catalog.CreditNote, on), link("invoice", invoice), choice("status", "issued"),
-		choice("reason", "Return"), date("credit_date", on), text("currency", a.country.currency))
-	a.add(catalog.CreditNoteLine, a.newID(), on, append(l.cells(0), a.taxRate(), link("credit_note", id), link("invoice_line", l.invoiceLine))...)
+func (a *accountGenerator) addCreditNote(invoice crm.RecordID, o order) crm.RecordID {
+	id, issuedOn, l := a.newID(), a.weekdayAfter(o.delivered, 6, 7), o.returnedLine()
+	a.add(catalog.CreditNote, id, issuedOn, link("owner", a.owner.ID), a.issueNumber(catalog.CreditNote, issuedOn), link("invoice", invoice), choice("status", "issued"),
+		choice("reason", "Return"), date("credit_date", issuedOn), text("currency", a.country.currency))
+	a.add(catalog.CreditNoteLine, a.newID(), issuedOn, append(l.cells(0), a.taxRate(), link("credit_note", id), link("invoice_line", l.invoiceLine))...)
 	return id
 }
 
-func (a *account) addReturn(o order, status string, creditNote crm.RecordID) {
-	id, on, l := a.newID(), a.after(o.delivered, 1, 4), o.returnedLine()
+func (a *accountGenerator) addReturn(o order, status string, creditNote crm.RecordID) {
+	id, issuedOn, l := a.newID(), a.weekdayAfter(o.delivered, 1, 4), o.returnedLine()
 	reason, condition := pick(a.random, []string{"damaged", "wrong_goods", "not_wanted"}), "good"
 	if reason == "damaged" {
 		condition = reason
 	}
-	a.add(catalog.ReturnOrder, id, on, link("owner", a.agent.ID), a.number(catalog.ReturnOrder, on), link("order", o.id), choice("status", status), choice("reason", reason),
-		date("return_date", on), link("credit_note", creditNote), text("site", a.Name))
-	a.add(catalog.ReturnOrderLine, a.newID(), on, link("return_order", id), link("product", l.product.id), quantity(l.quantity), choice("condition", condition), text("description", l.product.name))
+	a.add(catalog.ReturnOrder, id, issuedOn, link("owner", a.agent.ID), a.issueNumber(catalog.ReturnOrder, issuedOn), link("order", o.id), choice("status", status), choice("reason", reason),
+		date("return_date", issuedOn), link("credit_note", creditNote), text("site", a.Name))
+	a.add(catalog.ReturnOrderLine, a.newID(), issuedOn, link("return_order", id), link("product", l.product.id), quantity(l.quantity), choice("condition", condition), text("description", l.product.name))
 }

@@ -49,7 +49,7 @@ func (p *person) setSurname(c *country, i int) {
 
 // fullName returns the name in the order that is usual in the country.
 func (p *person) fullName(c *country) string {
-	if c.familyFirst {
+	if c.surnameFirst {
 		return p.last.native + " " + p.first.native
 	}
 	return p.first.native + " " + p.last.native
@@ -68,7 +68,7 @@ func (p *person) salutation(c *country) string {
 
 func (r *random) randomAddress(c *country, city string) crm.Value {
 	street, number := pick(r, c.streetList), strconv.Itoa(r.between(1, 180))
-	if c.numberFirst {
+	if c.houseNumberFirst {
 		street = number + " " + street
 	} else {
 		street += " " + number

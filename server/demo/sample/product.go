@@ -1,6 +1,7 @@
 package sample
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -13,9 +14,13 @@ type product struct {
 	id     crm.RecordID
 	code   string
 	family *family
+	packaging
 }
 
-// A family is a group of products that are sold in the same unit.
+// A packaging is the unit in which a product is sold, and what one unit contains.
+type packaging struct{ unit, contents string }
+
+// A family is a group of products with a default unit.
 type family struct {
 	name, code, unit, pack string
 	entries                []listEntry
@@ -48,10 +53,30 @@ func newProducts(r *random) []product {
 	for i := range priceList {
 		f := &priceList[i]
 		for n, entry := range f.entries {
-			out = append(out, product{listEntry: entry, id: r.newID(), code: f.code + "-" + strconv.Itoa(101+n), family: f})
+			out = append(out, product{listEntry: entry, id: r.newID(), code: f.code + "-" + strconv.Itoa(101+n), family: f, packaging: packaging{f.unit, f.pack}})
 		}
 	}
 	return out
+}
+
+// packagings lists the products that their family's default does not fit.
+var packagings = map[string]packaging{
+	"Copy paper A4": {"box", "5 reams"}, "Ballpoint pens": {"box", "50 pens"}, "Ring binders": {"box", "10 binders"}, "Envelopes C5": {"box", "500 envelopes"},
+	"Staplers": {"piece", "1 piece"}, "Whiteboard markers": {"box", "10 markers"}, "Notebooks ruled": {"pack", "10 notebooks"}, "Toner black": {"piece", "1 cartridge"},
+	"Stretch film": {"case", "6 rolls"}, "Packing tape": {"case", "36 rolls"}, "Bubble wrap": {"roll", "100 m"}, "Pallet labels": {"roll", "500 labels"},
+	"Shipping tubes": {"case", "50 tubes"}, "Paper towels": {"case", "24 rolls"}, "Bin liners": {"case", "200 bags"}, "Mop set": {"set", "1 set"},
+	"Screwdriver set": {"set", "12 pieces"}, "Socket set": {"set", "40 pieces"},
+	"Hard hat": {"piece", "1 piece"}, "High-visibility vest": {"piece", "1 piece"}, "First-aid kit": {"kit", "1 kit"},
+}
+
+// withPackaging applies packagings to the products and returns them. The benchmark data set does not use
+// it, because its records must not change.
+func withPackaging(products []product) []product {
+	for i := range products {
+		p := &products[i]
+		p.packaging = cmp.Or(packagings[p.name], p.packaging)
+	}
+	return products
 }
 
 // productOps creates the products, each with minStock to 900 units in stock.
@@ -60,7 +85,7 @@ func productOps(r *random, products []product, minStock int) []crm.Op {
 	for _, p := range products {
 		ops = append(ops, create(catalog.Product, p.id,
 			text("code", p.code), text("name", p.name), choice("family", p.family.name),
-			cell{"unit_price", crm.DecimalValue(p.cents, 2, baseCurrency)}, text("unit", p.family.unit), text("quantity_per_unit", p.family.pack),
+			cell{"unit_price", crm.DecimalValue(p.cents, 2, baseCurrency)}, text("unit", p.unit), text("quantity_per_unit", p.contents),
 			boolean("active", true), integer("units_in_stock", r.between(minStock, 900)),
 			cell{"cost", crm.DecimalValue(p.cents*int64(r.between(52, 71))/100, 2, baseCurrency)}))
 	}

@@ -10,20 +10,23 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
+// setupActor is the author of the shared records, which are created before any user exists.
+const setupActor = "sample"
+
 // Shared returns the requests that create what all sites share: users, products,
-// prices, exchange rates, letterheads, the service setup and a dashboard. Apply
-// them in order.
+// prices, exchange rates, letterheads, the service setup and a dashboard. They also
+// create the work of [Admin]. Apply them in order.
 func (c *Company) Shared() []crm.Request {
 	r := newRandom(c.seed, sharedStream-1)
-	ops := slices.Concat(c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(), articleOps(), dashboardOps())
-	return pack("sample.shared", slices.Collect(slices.Chunk(ops, 1)))
+	ops := slices.Concat(c.userOps(), productOps(r, c.products, 150), c.priceOps(), c.rateOps(r), c.letterheadOps(r), c.serviceOps(), articleOps(), dashboardOps(), c.adminOps())
+	return pack(setupActor, "sample.shared", slices.Collect(slices.Chunk(ops, 1)))
 }
 
 // pack returns the fewest requests that apply the steps in order without
 // splitting any of them.
-func pack(intent string, steps [][]crm.Op) []crm.Request {
+func pack(actor, intent string, steps [][]crm.Op) []crm.Request {
 	var out []crm.Request
-	for _, ops := range crm.Pack(steps) {
+	for _, ops := range crm.PackEdits(steps) {
 		out = append(out, crm.Request{Actor: actor, Intent: intent, Ops: ops})
 	}
 	return out
@@ -54,7 +57,7 @@ func (c *Company) userOps() []crm.Op {
 
 // clockChanges returns the UTC offset changes that accompany a time_zone field.
 func (b *branch) clockChanges() cell {
-	return text("clock_changes", businesshours.ZoneOf(b.now.Location(), b.now.AddDate(-2, 0, 0), b.now.AddDate(20, 0, 0)).String())
+	return text("clock_changes", businesshours.ZoneOf(b.now.Location(), b.now.AddDate(-3, 0, 0), b.now.AddDate(20, 0, 0)).String())
 }
 
 // currencies returns one country for each customer currency and for the base
@@ -71,28 +74,28 @@ func (c *Company) currencies() []*country {
 
 func (c *Company) priceOps() []crm.Op {
 	var ops []crm.Op
-	for _, in := range c.currencies() {
+	for _, currencyCountry := range c.currencies() {
 		for _, p := range c.products {
-			ops = append(ops, create(catalog.Price, p.id.Derive("price "+in.currency), link("product", p.id), cell{"price", in.price(p.cents)}))
+			ops = append(ops, create(catalog.Price, p.id.Derive("price "+currencyCountry.currency), link("product", p.id), cell{"price", currencyCountry.price(p.cents)}))
 		}
 	}
 	return ops
 }
 
-// rateOps creates monthly exchange rates that cover the whole history. Each is
+// rateOps creates an exchange rate for every other month of the history. Each is
 // within 2% of the rate that the prices are based on.
 func (c *Company) rateOps(r *random) []crm.Op {
-	const months = 19
+	const months = 30
 	var ops []crm.Op
 	year, month, _ := c.now.UTC().Date()
-	for _, in := range c.currencies() {
-		if in.currency == baseCurrency {
+	for _, currencyCountry := range c.currencies() {
+		if currencyCountry.currency == baseCurrency {
 			continue
 		}
-		for ago := range time.Month(months) {
-			rate := in.rate * int64(r.between(980, 1020)) / 100
-			op := create(catalog.ExchangeRate, crm.RecordID{}, text("base", baseCurrency), text("currency", in.currency),
-				date("valid_from", time.Date(year, month-ago, 1, 0, 0, 0, 0, time.UTC)), cell{"rate", crm.DecimalValue(rate, 4, "")})
+		for monthsAgo := time.Month(0); monthsAgo < months; monthsAgo += 2 {
+			rate := currencyCountry.unitsPer1000Euros * int64(r.between(980, 1020)) / 100
+			op := create(catalog.ExchangeRate, crm.RecordID{}, text("base", baseCurrency), text("currency", currencyCountry.currency),
+				date("valid_from", time.Date(year, month-monthsAgo, 1, 0, 0, 0, 0, time.UTC)), cell{"rate", crm.DecimalValue(rate, 4, "")})
 			op.Record, _ = derive.FixedID(builtIn().EntityByID(catalog.ExchangeRate), op.Cells)
 			ops = append(ops, op)
 		}
@@ -183,7 +186,7 @@ func articleOps() []crm.Op {
 // currency. The built-in dashboards show each currency separately.
 func dashboardOps() []crm.Op {
 	const (
-		name    = "Company in " + baseCurrency
+		name    = "Sales in " + baseCurrency
 		revenue = "sum(total) as revenue, count"
 		sold    = `!(status in ["draft", "cancelled"])`
 		unpaid  = `status == "issued" && payment_status != "settled"`
@@ -192,7 +195,7 @@ func dashboardOps() []crm.Op {
 	dashboard := sharedID(catalog.Dashboard, name)
 	ops := []crm.Op{create(catalog.Dashboard, dashboard, text("name", name), boolean("shared", true))}
 	for i, r := range []struct {
-		name, entity, group, measure, filter, period, sort, shown string
+		name, entity, group, measure, filter, period, sort, chart string
 		width                                                     int
 	}{
 		{"Revenue in the last 12 months", "order", "", revenue, sold, year, "", "number", 1},
@@ -206,9 +209,9 @@ func dashboardOps() []crm.Op {
 		report := sharedID(catalog.SavedReport, r.name)
 		ops = append(ops,
 			create(catalog.SavedReport, report, text("name", r.name+" ("+baseCurrency+")"), text("entity", r.entity), text("group", r.group), text("measure", r.measure),
-				text("filter", r.filter), text("period", r.period), text("sort", r.sort), text("currency", baseCurrency), choice("shown", r.shown), boolean("shared", true)),
+				text("filter", r.filter), text("period", r.period), text("sort", r.sort), text("currency", baseCurrency), choice("chart", r.chart), boolean("shared", true)),
 			create(catalog.DashboardCard, report.Derive("card"), link("dashboard", dashboard), link("report", report),
-				cell{"place", crm.DecimalValue(int64(i+1), 0, "")}, integer("width", r.width)))
+				cell{"position", crm.DecimalValue(int64(i+1), 0, "")}, integer("width", r.width)))
 	}
 	return ops
 }

@@ -1,179 +1,183 @@
 "use strict";
 
-const at = (id) => document.getElementById(id);
-const say = (text, id = "message") => { at(id).textContent = text; };
+const byId = (id) => document.getElementById(id);
+const showMessage = (text, id = "message") => { byId(id).textContent = text; };
 
-// t returns a text in the language of the page, with what its places, as {time}, stand for.
+// t translates a text into the page's language and fills in placeholders such as {time}.
 const language = document.documentElement.lang, texts = JSON.parse(document.body.dataset.texts);
-const t = (text, places) => (texts[text] || text).replace(/\{(\w+)\}/g, (_, name) => places[name]);
+const t = (text, values) => (texts[text] || text).replace(/\{(\w+)\}/g, (_, name) => values[name]);
 
-// The node speaks English; who does not is first told what its commonest refusals mean.
-const gists = language === "en" ? {} : {
-  unauthorized: t("This does not let you in. Look at what you have entered, or ask an administrator."),
-  too_many_attempts: t("There were too many wrong tries. Wait a moment."),
-  invalid: t("This cannot be used. Enter something else."),
+// Server errors are in English. In other languages, the most common ones are prefixed with a translated
+// summary.
+const errorSummaries = language === "en" ? {} : {
+  unauthorized: t("Authentication failed. Check what you entered, or contact an administrator."),
+  too_many_attempts: t("Too many failed attempts. Try again later."),
+  invalid: t("This value is not valid. Enter a different one."),
 };
 
-// ask calls the API and returns the answer; an error has the code and the sentence for people.
-async function ask(method, path, body) {
-  const answer = await fetch("/api/v1/" + path, {
+// request calls the API and returns the response body. It throws an object with the error code and a
+// readable message.
+async function request(method, path, body) {
+  const response = await fetch("/api/v1/" + path, {
     method, headers: body ? { "Content-Type": "application/json" } : {}, body: body && JSON.stringify(body),
-  }).catch(() => { throw { message: t("This node does not answer. Look at your network and try again.") }; });
-  const data = answer.status === 204 ? null : await answer.json();
-  if (answer.ok) return data;
+  }).catch(() => { throw { message: t("Cannot reach the server. Check your connection and try again.") }; });
+  const data = response.status === 204 ? null : await response.json();
+  if (response.ok) return data;
   const text = data.detail || data.title;
-  throw { code: data.code, message: gists[data.code] ? `${gists[data.code]} (${text})` : text[0].toUpperCase() + text.slice(1) + "." };
+  throw { code: data.code, message: errorSummaries[data.code] ? `${errorSummaries[data.code]} (${text})` : text[0].toUpperCase() + text.slice(1) + "." };
 }
 
-// passkey asks one of the user's passkeys who he is.
-async function passkey() {
-  if (!window.PublicKeyCredential?.parseRequestOptionsFromJSON) throw { message: t("This browser knows no passkeys. Update it, or use your password.") };
-  const asked = await ask("POST", "session/passkey");
-  const answer = await navigator.credentials.get({ publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(asked.publicKey) });
-  return { passkey: answer.toJSON() };
+// getPasskey prompts for a passkey and returns the assertion as credentials.
+async function getPasskey() {
+  if (!window.PublicKeyCredential?.parseRequestOptionsFromJSON) throw { message: t("This browser does not support passkeys. Update it, or use your password.") };
+  const options = await request("POST", "session/passkey");
+  const assertion = await navigator.credentials.get({ publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(options.publicKey) });
+  return { passkey: assertion.toJSON() };
 }
 
-// told runs what a button does and says what went wrong.
-const told = (what, id) => async (event) => {
+// handler wraps an action as an event listener that displays any error.
+const handler = (action, id) => async (event) => {
   event.preventDefault();
-  say("", id);
+  showMessage("", id);
   try {
-    await what(event);
+    await action(event);
   } catch (e) {
-    say(e.name === "NotAllowedError" ? t("No passkey was used.") : e.message || String(e), id);
+    showMessage(e.name === "NotAllowedError" ? t("Passkey sign-in was canceled.") : e.message || String(e), id);
   }
 };
 
-// enter leads on who has come in: to where he wanted, or to where he adds what his role asks for.
-async function enter(proof) {
-  await ask("POST", "session", proof);
-  location.assign((await ask("GET", "session")).owes ? "/signin/account" : document.body.dataset.next);
+// createSession signs in and redirects to the requested page, or to the account page if 2FA is still
+// required.
+async function createSession(credentials) {
+  await request("POST", "session", credentials);
+  location.assign((await request("GET", "session")).pending_mfa ? "/signin/account" : document.body.dataset.next);
 }
 
 function signin() {
-  const form = at("signin");
+  const form = byId("signin");
   const invitation = new URLSearchParams(location.hash.slice(1)).get("invitation");
-  if (!isSecureContext) say(t("This page needs an address that begins with https."));
+  if (!isSecureContext) showMessage(t("This page requires HTTPS."));
   if (invitation) {
     document.querySelector("h1").textContent = t("Choose your password");
-    say("");
-    at("password-label").textContent = t("New password, at least 12 characters");
+    showMessage("");
+    byId("password-label").textContent = t("New password (at least 12 characters)");
     form.password.autocomplete = "new-password";
-    at("email-row").remove();
-    at("others").hidden = true;
-    form.querySelector("button").textContent = t("Set the password");
+    byId("email-row").remove();
+    byId("others").hidden = true;
+    form.querySelector("button").textContent = t("Set password");
     form.password.focus();
   }
-  form.addEventListener("submit", told(async () => {
-    const proof = { password: form.password.value };
-    if (invitation) proof.invitation = invitation; else proof.email = form.email.value;
-    if (form.code.value) proof.code = form.code.value;
+  form.addEventListener("submit", handler(async () => {
+    const credentials = { password: form.password.value };
+    if (invitation) credentials.invitation = invitation; else credentials.email = form.email.value;
+    if (form.code.value) credentials.code = form.code.value;
     try {
-      await enter(proof);
+      await createSession(credentials);
     } catch (e) {
       if (e.code !== "second_factor_required") throw e;
-      at("code-row").hidden = false;
+      byId("code-row").hidden = false;
       form.code.focus();
     }
   }));
-  at("passkey").addEventListener("click", told(async () => enter(await passkey())));
+  byId("passkey").addEventListener("click", handler(async () => createSession(await getPasskey())));
 }
 
-// proved does what needs a fresh proof, and asks for one if the last is too old.
-async function proved(what) {
+// withStepUp runs an action, prompting the user to reauthenticate if the last sign-in is too old.
+async function withStepUp(action) {
   try {
-    return await what();
+    return await action();
   } catch (e) {
     if (e.code !== "step_up_required") throw e;
   }
-  const dialog = at("confirm"), form = dialog.querySelector("form"), who = at("who").textContent;
+  const dialog = byId("confirm"), form = dialog.querySelector("form"), actor = byId("actor").textContent;
   for (;;) {
     form.reset();
     dialog.returnValue = "";
     dialog.showModal();
     await new Promise((closed) => dialog.addEventListener("close", closed, { once: true }));
-    if (!dialog.returnValue) throw { message: t("Nothing was changed.") };
+    if (!dialog.returnValue) throw { message: t("No changes were made.") };
     try {
-      const proof = dialog.returnValue === "passkey" ? await passkey() : { email: who, password: form.password.value };
-      if (form.code.value) proof.code = form.code.value;
-      await ask("POST", "session/confirm", proof);
-      say("", "confirm-message");
-      return await what();
+      const credentials = dialog.returnValue === "passkey" ? await getPasskey() : { email: actor, password: form.password.value };
+      if (form.code.value) credentials.code = form.code.value;
+      await request("POST", "session/confirm", credentials);
+      showMessage("", "confirm-message");
+      return await action();
     } catch (e) {
-      say(e.message, "confirm-message");
+      showMessage(e.message, "confirm-message");
     }
   }
 }
 
-const kinds = { password: t("Password"), totp: t("Code of a telephone"), recovery: t("Recovery codes"), passkey: t("Passkey"), identity: t("Identity of a provider"), invitation: t("Invitation") };
+const kinds = { password: t("Password"), totp: t("Authenticator app"), recovery: t("Recovery codes"), passkey: t("Passkey"), identity: t("Single sign-on"), invitation: t("Invitation") };
 
-// line shows one thing of a list, with a button that ends it.
-function line(title, detail, label, end) {
+// listItem builds a list row with an optional button that removes the item.
+function listItem(title, detail, label, onRemove) {
   const li = document.createElement("li"), text = document.createElement("div"), small = document.createElement("small");
   text.textContent = title;
   small.textContent = detail;
   text.append(small);
   li.append(text);
-  if (end) {
+  if (onRemove) {
     const button = document.createElement("button");
     button.type = "button";
     button.textContent = label;
-    button.addEventListener("click", told(async () => { await end(); await show(); }));
+    button.addEventListener("click", handler(async () => { await onRemove(); await render(); }));
     li.append(button);
   }
   return li;
 }
 
-const day = (text) => new Date(text).toLocaleString(language, { dateStyle: "medium", timeStyle: "short" });
-const browser = (agent) => (agent.match(/Edg|Firefox|Chrome|Safari/) || [t("A browser")])[0].replace("Edg", "Edge");
+const formatTime = (text) => new Date(text).toLocaleString(language, { dateStyle: "medium", timeStyle: "short" });
+const browser = (agent) => (agent.match(/Edg|Firefox|Chrome|Safari/) || [t("Unknown browser")])[0].replace("Edg", "Edge");
 
-async function show() {
-  const me = await ask("GET", "session");
-  at("who").textContent = me.actor;
-  at("password").email.value = me.actor;
-  const own = (await ask("GET", "credentials")).items, codes = own.filter((c) => c.kind === "recovery").length;
-  at("credentials").replaceChildren(...own.filter((c) => c.kind !== "recovery").map((c) =>
-    line(c.name || kinds[c.kind], (c.name ? kinds[c.kind] + ", " : "") + t("since {time}", { time: day(c.made) }) + (c.kind === "totp" ? "; " + t("recovery codes left: {codes}", { codes }) : ""),
-      t("Remove"), c.kind !== "password" && (() => proved(() => ask("DELETE", "credentials/" + c.id))))));
-  at("app").hidden = Boolean(me.owes);
-  at("owes").hidden = !me.owes;
-  at("owes-add").hidden = me.owes !== "set_up";
-  at("owes-confirm").hidden = me.owes !== "confirm";
-  if (me.owes) return;
-  const sessions = (await ask("GET", "sessions?actor=" + encodeURIComponent(me.actor))).items;
-  at("sessions").replaceChildren(...sessions.map((s) =>
-    line(browser(s.agent) + ", " + s.address, s.current ? t("This browser, since {time}", { time: day(s.made) }) : t("Last seen {time}", { time: day(s.seen) }), t("Sign out"), !s.current && (() => ask("DELETE", "sessions/" + s.id)))));
+async function render() {
+  const me = await request("GET", "session");
+  byId("actor").textContent = me.actor;
+  byId("password").email.value = me.actor;
+  const items = (await request("GET", "credentials")).items, codes = items.filter((c) => c.kind === "recovery").length;
+  byId("credentials").replaceChildren(...items.filter((c) => c.kind !== "recovery").map((c) =>
+    listItem(c.name || kinds[c.kind], (c.name ? kinds[c.kind] + ", " : "") + t("added {time}", { time: formatTime(c.created_at) }) + (c.kind === "totp" ? "; " + t("recovery codes left: {codes}", { codes }) : ""),
+      t("Remove"), c.kind !== "password" && (() => withStepUp(() => request("DELETE", "credentials/" + c.id))))));
+  byId("app").hidden = Boolean(me.pending_mfa);
+  byId("mfa-pending").hidden = !me.pending_mfa;
+  byId("mfa-pending-add").hidden = me.pending_mfa !== "set_up";
+  byId("mfa-pending-confirm").hidden = me.pending_mfa !== "confirm";
+  if (me.pending_mfa) return;
+  const sessions = (await request("GET", "sessions?actor=" + encodeURIComponent(me.actor))).items;
+  byId("sessions").replaceChildren(...sessions.map((s) =>
+    listItem(browser(s.user_agent) + ", " + s.address, s.current ? t("Current session, started {time}", { time: formatTime(s.created_at) }) : t("Last seen {time}", { time: formatTime(s.last_seen_at) }), t("Sign out"), !s.current && (() => request("DELETE", "sessions/" + s.id)))));
 }
 
 function account() {
-  show().then(() => { document.querySelector("main").hidden = false; }, () => location.replace("/signin"));
-  at("leave").addEventListener("click", told(async () => { await ask("DELETE", "session"); location.assign("/signin"); }));
-  at("owes-confirm").querySelector("button").addEventListener("click", told(async () => { await ask("POST", "session/confirm", await passkey()); await show(); }));
-  at("add-passkey").addEventListener("click", told(async () => {
-    const asked = await proved(() => ask("POST", "credentials/begin", { kind: "passkey" }));
-    const made = await navigator.credentials.create({ publicKey: PublicKeyCredential.parseCreationOptionsFromJSON(asked.publicKey) });
-    await ask("POST", "credentials", { kind: "passkey", name: browser(navigator.userAgent) + ", " + new Date().toLocaleDateString(), passkey: made.toJSON() });
-    await show();
+  render().then(() => { document.querySelector("main").hidden = false; }, () => location.replace("/signin"));
+  byId("sign-out").addEventListener("click", handler(async () => { await request("DELETE", "session"); location.assign("/signin"); }));
+  byId("mfa-pending-confirm").querySelector("button").addEventListener("click", handler(async () => { await request("POST", "session/confirm", await getPasskey()); await render(); }));
+  byId("add-passkey").addEventListener("click", handler(async () => {
+    const options = await withStepUp(() => request("POST", "credentials/begin", { kind: "passkey" }));
+    const created = await navigator.credentials.create({ publicKey: PublicKeyCredential.parseCreationOptionsFromJSON(options.publicKey) })
+      .catch((e) => { throw e.name === "NotAllowedError" ? { message: t("Passkey setup was canceled.") } : e; });
+    await request("POST", "credentials", { kind: "passkey", name: browser(navigator.userAgent) + ", " + new Date().toLocaleDateString(), passkey: created.toJSON() });
+    await render();
   }));
-  at("add-totp").addEventListener("click", told(async () => {
-    const made = await proved(() => ask("POST", "credentials/begin", { kind: "totp" }));
-    at("picture").src = made.picture;
-    at("secret").textContent = made.secret;
-    at("totp").hidden = false;
-    at("totp").code.focus();
+  byId("add-totp").addEventListener("click", handler(async () => {
+    const created = await withStepUp(() => request("POST", "credentials/begin", { kind: "totp" }));
+    byId("qr-code").src = created.qr_code;
+    byId("secret").textContent = created.secret;
+    byId("totp").hidden = false;
+    byId("totp").code.focus();
   }));
-  at("totp").addEventListener("submit", told(async () => {
-    const made = await ask("POST", "credentials", { kind: "totp", code: at("totp").code.value });
-    at("totp").reset();
-    at("totp").hidden = true;
-    at("codes").textContent = made.recovery_codes.join("\n");
-    at("recovery").hidden = false;
-    await show();
+  byId("totp").addEventListener("submit", handler(async () => {
+    const created = await request("POST", "credentials", { kind: "totp", code: byId("totp").code.value });
+    byId("totp").reset();
+    byId("totp").hidden = true;
+    byId("codes").textContent = created.recovery_codes.join("\n");
+    byId("recovery").hidden = false;
+    await render();
   }));
-  at("password").addEventListener("submit", told(async () => {
-    await proved(() => ask("POST", "credentials", { kind: "password", password: at("password").password.value }));
-    at("password").reset();
-    await show();
+  byId("password").addEventListener("submit", handler(async () => {
+    await withStepUp(() => request("POST", "credentials", { kind: "password", password: byId("password").password.value }));
+    byId("password").reset();
+    await render();
   }));
 }
 

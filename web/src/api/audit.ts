@@ -2,10 +2,10 @@ import { useInfiniteQuery, useMutation } from "@tanstack/react-query";
 import { get } from "./client";
 import type { Api } from "./types";
 
-// A Deed is something that somebody saw or did at the node that serves this page.
-export type Deed = Api["Deed"];
+// An AuditEvent is an entry in the audit log of the node that serves this page.
+export type AuditEvent = Api["AuditEvent"];
 
-export interface AuditAsked {
+export interface AuditQuery {
   actor?: string;
   record?: string;
   entity?: string;
@@ -15,13 +15,13 @@ export interface AuditAsked {
   until?: string;
 }
 
-export const useAudit = (asked: AuditAsked) =>
+export const useAuditEvents = (query: AuditQuery) =>
   useInfiniteQuery({
-    queryKey: ["audit", asked],
-    queryFn: ({ pageParam, signal }) => get("audit", { ...asked, limit: 100, before: pageParam || undefined }, signal),
+    queryKey: ["audit", query],
+    queryFn: ({ pageParam, signal }) => get("audit", { ...query, limit: 100, before: pageParam || undefined }, signal),
     initialPageParam: 0,
-    getNextPageParam: (last) => last.next,
+    getNextPageParam: (lastPage) => lastPage.next,
     staleTime: 0,
   });
 
-export const useVerify = () => useMutation({ mutationFn: () => get("audit/verify") });
+export const useVerifyAuditLog = () => useMutation({ mutationFn: () => get("audit/verify") });

@@ -1,32 +1,33 @@
-import { guestOf } from "./guest";
+import { roamingSite } from "./roaming";
 
-const first = 5 * 60_000; // ms after the page was opened
-const every = 15 * 60_000;
-const echoes = 5;
+const initialDelayMs = 5 * 60_000; // time from page load to the earliest report
+const intervalMs = 15 * 60_000;
+const sampleCount = 5;
 
-// beacon tells the node now and then how far away this browser is, for plans of where nodes should stand
-// (docs/wan.md). It waits for a click, because a request of its own would keep an idle session alive.
-export function beacon(clicks: EventTarget = window) {
-  let due = performance.now() + first;
-  clicks.addEventListener("click", () => {
-    if (performance.now() < due) return;
-    due = performance.now() + every;
-    setTimeout(() => report().catch(() => {}), 2_000); // behind what the click has asked for; nobody misses one that fails
+// startRttBeacon periodically reports this browser's round-trip time to the node, as input for placement
+// planning (docs/operations/placement.md). It only reports after a click, because a background request
+// would keep an idle session alive.
+export function startRttBeacon(clickTarget: EventTarget = window) {
+  let nextReportAt = performance.now() + initialDelayMs;
+  clickTarget.addEventListener("click", () => {
+    if (performance.now() < nextReportAt) return;
+    nextReportAt = performance.now() + intervalMs;
+    setTimeout(() => reportRtt().catch(() => {}), 2_000); // wait for the click's own requests; a failed report is ignored
   });
 }
 
-async function report() {
+async function reportRtt() {
   const times: number[] = [];
-  for (let i = 0; i <= echoes; i++) {
-    const began = performance.now();
-    const answer = await fetch("/livez", { cache: "no-store" });
-    times.push(Math.max(0.1, performance.now() - began)); // browsers round their clocks
-    await answer.text();
-    if (!answer.ok) return;
+  for (let i = 0; i <= sampleCount; i++) {
+    const start = performance.now();
+    const response = await fetch("/livez", { cache: "no-store" });
+    times.push(Math.max(0.1, performance.now() - start)); // browsers reduce timer precision
+    await response.text();
+    if (!response.ok) return;
   }
   await fetch("/api/v1/wan/beacon", {
     method: "POST",
-    headers: { "Content-Type": "application/json", ...(guestOf ? { "Tradepost-Site": guestOf } : {}) },
-    body: JSON.stringify({ rtt_ms: times.slice(1) }), // the first may have opened a connection
+    headers: { "Content-Type": "application/json", ...(roamingSite ? { "Tradepost-Site": roamingSite } : {}) },
+    body: JSON.stringify({ rtt_ms: times.slice(1) }), // the first sample may include connection setup
   });
 }

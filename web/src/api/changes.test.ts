@@ -1,20 +1,24 @@
 import { expect, test, vi } from "vitest";
-import { Gap } from "./changes";
+import { GapDetector } from "./changes";
 
 test.for([
   ["1.10.4.2", 0],
   ["1.100.4.2", 0],
   ["1.9.4.2", 1],
   ["1.10.4.1", 1],
-] as const)("an answer at %s, before or after a stream from 1.10.4.2, is read again %i times", ([mark, times]) => {
-  for (const early of [true, false]) {
-    const [gap, missed] = [new Gap(), vi.fn()];
-    const read = (at: string) => gap.read(new Headers({ "Tradepost-Mark": at }));
-    if (early) read(mark);
-    read("1.10.4.2");
-    gap.watch("1.10.4.2", missed);
-    if (!early) read(mark);
-    read("1.10.4.2");
-    expect(missed).toHaveBeenCalledTimes(times);
-  }
-});
+] as const)(
+  "a response at %s is refetched %i times if the stream starts at 1.10.4.2, whichever arrives first",
+  ([token, times]) => {
+    for (const responseFirst of [true, false]) {
+      const [detector, onMissed] = [new GapDetector(), vi.fn()];
+      const receiveResponse = (sessionToken: string) =>
+        detector.recordResponse(new Headers({ "Tradepost-Session-Token": sessionToken }));
+      if (responseFirst) receiveResponse(token);
+      receiveResponse("1.10.4.2");
+      detector.watch("1.10.4.2", onMissed);
+      if (!responseFirst) receiveResponse(token);
+      receiveResponse("1.10.4.2");
+      expect(onMissed).toHaveBeenCalledTimes(times);
+    }
+  },
+);

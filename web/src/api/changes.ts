@@ -1,57 +1,60 @@
-// News is what a node's stream tells: that a record has changed, from which mark on it tells of that, or
-// "missed": anything may have changed.
-export type News = { entity: string; id: string } | { since: string } | "missed";
+// A StreamEvent is an event of the change stream: a changed record, the session token at which the stream
+// starts, or "missed", which means that anything may have changed.
+export type StreamEvent = { entity: string; id: string } | { since: string } | "missed";
 
-// listen passes on what the stream at a URL tells until it is stopped, also after the node was away. Who is
-// late takes over from another listener.
-export async function listen(
+// listenForChanges passes the events of the stream at url to onEvent until signal aborts, and reconnects
+// after errors. Set isTakeover when replacing another tab's listener. The first event is then "missed",
+// because changes may have happened while no tab was listening.
+export async function listenForChanges(
   url: string,
   signal: AbortSignal,
-  hear: (news: News) => void,
-  late = false,
+  onEvent: (event: StreamEvent) => void,
+  isTakeover = false,
 ): Promise<void> {
-  for (let missed = late; !signal.aborted; missed = true) {
+  for (let missed = isTakeover; !signal.aborted; missed = true) {
     const source = new EventSource(url);
-    source.addEventListener("ready", (event) => hear(missed ? "missed" : { since: event.lastEventId }));
-    source.addEventListener("change", (event) => hear(JSON.parse(event.data)));
-    for (const last of ["reload", "ended"]) source.addEventListener(last, () => hear("missed"));
-    await new Promise((ended) => {
-      signal.onabort = ended;
+    source.addEventListener("ready", (event) => onEvent(missed ? "missed" : { since: event.lastEventId }));
+    source.addEventListener("change", (event) => onEvent(JSON.parse(event.data)));
+    for (const eventName of ["reload", "ended"]) source.addEventListener(eventName, () => onEvent("missed"));
+    await new Promise((resolve) => {
+      signal.onabort = resolve;
       source.onerror = () => {
-        source.close(); // left to itself it would come back with its first mark, and be told to reload for ever
-        setTimeout(ended, 3_000);
+        source.close(); // the browser's own reconnect would resend the stream's first event ID and get "reload" every time
+        setTimeout(resolve, 3_000);
       };
     });
     source.close();
   }
 }
 
-// A Gap notices changes that fell between a page's first reads and the start of its stream, by their marks.
-export class Gap {
-  private oldest?: string;
-  private stream?: { since: string; missed: () => void };
+// A GapDetector detects changes that a page has missed because they happened after its first reads but
+// before its change stream started. It does so by comparing session tokens.
+export class GapDetector {
+  private oldestToken?: string;
+  private stream?: { since: string; onMissed: () => void };
 
-  // read takes the headers of an answer to a GET.
-  read(headers: Headers) {
-    const mark = headers.get("Tradepost-Mark");
-    if (mark && (!this.oldest || before(mark, this.oldest))) this.oldest = mark;
-    this.check();
+  // recordResponse records the session token in the headers of a GET response.
+  recordResponse(headers: Headers) {
+    const token = headers.get("Tradepost-Session-Token");
+    if (token && (!this.oldestToken || isOlder(token, this.oldestToken))) this.oldestToken = token;
+    this.notifyIfGap();
   }
 
-  // watch calls missed once if an answer, past or still on its way, is older than the stream.
-  watch(since: string, missed: () => void) {
-    this.stream = { since, missed };
-    this.check();
+  // watch calls onMissed once if any response, already received or still in flight, is older than the start
+  // of the stream.
+  watch(since: string, onMissed: () => void) {
+    this.stream = { since, onMissed };
+    this.notifyIfGap();
   }
 
-  private check() {
-    if (!this.stream || !this.oldest || !before(this.oldest, this.stream.since)) return;
-    this.stream.missed();
+  private notifyIfGap() {
+    if (!this.stream || !this.oldestToken || !isOlder(this.oldestToken, this.stream.since)) return;
+    this.stream.onMissed();
     this.stream = undefined;
   }
 }
 
-// before compares marks of one node: timeline.rev.node.seq.
-const before = (a: string, b: string) => a.localeCompare(b, "en", { numeric: true }) < 0;
+// isOlder compares two session tokens of one node, in the format timeline.rev.node.seq.
+const isOlder = (a: string, b: string) => a.localeCompare(b, "en", { numeric: true }) < 0;
 
-export const gap = new Gap();
+export const gapDetector = new GapDetector();

@@ -1,14 +1,14 @@
 import { i18n } from "@lingui/core";
-import { gap } from "./changes";
-import { gistOf } from "./gist";
-import { guestOf } from "./guest";
-import { attempt } from "./idempotency";
+import { gapDetector } from "./changes";
+import { errorSummary } from "./errorSummary";
+import { startAttempt } from "./idempotency";
+import { isUnattended, markSignedIn, reauthenticate } from "./reauth";
+import { roamingSite } from "./roaming";
 import type { Method, Result } from "./routes";
-import { prove, serves, unattended } from "./session";
 import type { Api } from "./types";
 
-// A Problem is what the node says when it does not do something (RFC 9457). Its message is whole, with the
-// code that people can tell an administrator; the detail alone is for the field that it is about.
+// A Problem is an API error (RFC 9457). Its message includes the error code, which users can quote to an
+// administrator. Use detail alone for an error shown next to a field.
 export class Problem extends Error {
   constructor(
     readonly status: number,
@@ -17,14 +17,14 @@ export class Problem extends Error {
     readonly item = "",
     readonly retryAfter = 0, // seconds
   ) {
-    const foreign = i18n.locale && i18n.locale !== "en";
-    super(`${foreign ? `${gistOf(code)} ` : ""}${detail} (${code})`);
+    const needsLocalizedSummary = i18n.locale && i18n.locale !== "en";
+    super(`${needsLocalizedSummary ? `${errorSummary(code)} ` : ""}${detail} (${code})`);
   }
 }
 
 type Params = Record<string, string | number | boolean | undefined>;
 
-function address(path: string, params: Params = {}): string {
+function apiUrl(path: string, params: Params = {}): string {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries(params)) {
     if (value !== undefined && value !== "") query.set(name, String(value));
@@ -33,94 +33,95 @@ function address(path: string, params: Params = {}): string {
   return `/api/v1/${path}${text ? `?${text}` : ""}`;
 }
 
-// ask sends a request to the node that served this page. A node that is away gives a Problem of
-// code "unreachable". When the session has ended, or the node wants a fresh proof, the shell asks who
-// you are, and the request goes on.
-export async function ask<M extends Method, Path extends string>(
+// callApi sends a request to the node that served this page. If the node is down, it throws a Problem with
+// code "unreachable". If the session has expired or step-up authentication is required, the shell prompts
+// the user and the request is retried.
+export async function callApi<M extends Method, Path extends string>(
   method: M,
   path: Path,
   options: {
     params?: Params;
     body?: unknown;
-    seen?: string; // the token of an Item
+    etag?: string; // the record's ETag, sent as If-Match
     signal?: AbortSignal;
-    heard?: (headers: Headers) => void; // of a good answer
+    onHeaders?: (headers: Headers) => void; // called on success only
   } = {},
 ): Promise<Result<M, Path>> {
-  const bytes = options.body instanceof Blob; // of a file; all else is JSON
-  const url = address(path, options.params);
-  const sent = attempt(method, url, options.seen, options.body);
-  let answer: Response;
+  const isBlob = options.body instanceof Blob; // file content; any other body is JSON
+  const url = apiUrl(path, options.params);
+  const attempt = startAttempt(method, url, options.etag, options.body);
+  let response: Response;
   let text: string;
   try {
-    answer = await fetch(url, {
+    response = await fetch(url, {
       method,
       credentials: "same-origin",
       headers: {
-        ...sent.headers,
+        ...attempt.headers,
         ...(options.body === undefined
           ? {}
-          : { "Content-Type": bytes ? "application/octet-stream" : "application/json" }),
-        ...(guestOf ? { "Tradepost-Site": guestOf } : {}),
-        ...(method === "GET" && unattended() ? { "Tradepost-Unattended": "1" } : {}),
-        ...(options.seen ? { "If-Match": `"${options.seen}"` } : {}),
+          : { "Content-Type": isBlob ? "application/octet-stream" : "application/json" }),
+        ...(roamingSite ? { "Tradepost-Site": roamingSite } : {}),
+        ...(method === "GET" && isUnattended() ? { "Tradepost-Unattended": "1" } : {}),
+        ...(options.etag ? { "If-Match": `"${options.etag}"` } : {}),
       },
-      body: bytes ? (options.body as Blob) : JSON.stringify(options.body),
+      body: isBlob ? (options.body as Blob) : JSON.stringify(options.body),
       signal: options.signal,
     });
-    text = await answer.text();
+    text = await response.text();
   } catch (error) {
     if (options.signal?.aborted) throw error;
-    throw new Problem(0, "unreachable", "The node does not answer.");
+    throw new Problem(0, "unreachable", "The server is not responding.");
   }
-  sent.answered(answer.status, answer.headers);
-  if (answer.status === 204) return undefined as Result<M, Path>;
-  if (answer.ok) {
-    serves();
-    if (method === "GET") gap.read(answer.headers);
-    options.heard?.(answer.headers);
+  attempt.recordResponse(response.status, response.headers);
+  if (response.status === 204) return undefined as Result<M, Path>;
+  if (response.ok) {
+    markSignedIn();
+    if (method === "GET") gapDetector.recordResponse(response.headers);
+    options.onHeaders?.(response.headers);
     return (text ? JSON.parse(text) : undefined) as Result<M, Path>;
   }
-  const refused = problem(answer, text);
-  if (refused.code === "node_restarting") throw new Problem(0, "unreachable", "The node does not answer.");
-  const doubt = answer.status === 401 ? "ended" : refused.code === "step_up_required" ? "old" : undefined;
-  if (doubt && !/^session\b/.test(path) && (await prove(doubt))) return ask(method, path, options);
-  throw refused;
+  const apiError = parseProblem(response, text);
+  if (apiError.code === "node_restarting") throw new Problem(0, "unreachable", "The server is not responding.");
+  const reason = response.status === 401 ? "ended" : apiError.code === "step_up_required" ? "stepUp" : undefined;
+  if (reason && !/^session\b/.test(path) && (await reauthenticate(reason))) return callApi(method, path, options);
+  throw apiError;
 }
 
-export function problem(answer: Response, text: string): Problem {
-  const after = Number(answer.headers.get("Retry-After") ?? 0);
+export function parseProblem(response: Response, text: string): Problem {
+  const retryAfter = Number(response.headers.get("Retry-After") ?? 0);
   try {
     const p: Api["Problem"] = JSON.parse(text);
-    return new Problem(answer.status, p.code, p.detail, p.item, after);
+    return new Problem(response.status, p.code, p.detail, p.item, retryAfter);
   } catch {
-    return new Problem(answer.status, "internal", text.slice(0, 500) || answer.statusText, "", after);
+    return new Problem(response.status, "internal", text.slice(0, 500) || response.statusText, "", retryAfter);
   }
 }
 
 export const get = <Path extends string>(path: Path, params?: Params, signal?: AbortSignal) =>
-  ask("GET", path, { params, signal });
+  callApi("GET", path, { params, signal });
 
-// A Reflected is an answer with the state of the masters that it was given from.
-export interface Reflected<T> {
+// WithRevision is a response with the cluster revision that it reflects.
+export interface WithRevision<T> {
   data: T;
   rev: number;
-  asOf?: string; // absent if the node has never heard of a master
+  asOf?: string; // absent if the node has never reached a master
 }
 
-export async function reflected<Path extends string>(
+export async function getWithRevision<Path extends string>(
   path: Path,
   params?: Params,
   signal?: AbortSignal,
-): Promise<Reflected<Result<"GET", Path>>> {
-  let at = { rev: 0, asOf: undefined as string | undefined };
-  const heard = (headers: Headers) => {
-    const mark = headers.get("Tradepost-Mark") ?? "";
-    at = { rev: Number(mark.split(".")[1]), asOf: headers.get("Tradepost-As-Of") ?? undefined };
+): Promise<WithRevision<Result<"GET", Path>>> {
+  let revision = { rev: 0, asOf: undefined as string | undefined };
+  const onHeaders = (headers: Headers) => {
+    const token = headers.get("Tradepost-Session-Token") ?? "";
+    revision = { rev: Number(token.split(".")[1]), asOf: headers.get("Tradepost-As-Of") ?? undefined };
   };
-  const data = await ask("GET", path, { params, signal, heard });
-  return { data, ...at };
+  const data = await callApi("GET", path, { params, signal, onHeaders });
+  return { data, ...revision };
 }
 
-// page returns some records of an entity: filter, sort, fields, expand, limit and cursor are as in docs.
-export const page = (entity: string, params: Params, signal?: AbortSignal) => get(entity, params, signal);
+// fetchPage returns one page of an entity's records. Parameters include filter, sort, fields, expand,
+// limit and cursor.
+export const fetchPage = (entity: string, params: Params, signal?: AbortSignal) => get(entity, params, signal);

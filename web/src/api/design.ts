@@ -1,33 +1,34 @@
-import { ask } from "./client";
-import { queries } from "./hooks";
+import { callApi } from "./client";
+import { queryClient } from "./hooks";
 import type { Api } from "./types";
 
-// A Design says what entities are to be; what it leaves out stays, and null brings back what is usual.
+// An EntityDesign is the desired definition of an entity. When it is applied, an omitted property keeps
+// its value, and a null property is reset to its default.
 export interface EntityDesign {
   name: string;
   fields?: { name: string; [member: string]: unknown }[];
   [member: string]: unknown;
 }
 
-// A Change is what a design does to one entity or field.
-export type Change = Api["SchemadiffChange"];
+// A SchemaChange is the effect of a design on one entity or field.
+export type SchemaChange = Api["SchemadiffChange"];
 
-const send = (entities: EntityDesign[], dry_run?: boolean) =>
-  ask("POST", "schema", { params: { dry_run }, body: { entities } });
+const postSchema = (entities: EntityDesign[], dry_run?: boolean) =>
+  callApi("POST", "schema", { params: { dry_run }, body: { entities } });
 
-// foresee says what a design would change.
-export const foresee = async (design: EntityDesign) => (await send([design], true)).changes;
+// previewDesign returns the changes that a design would make.
+export const previewDesign = async (design: EntityDesign) => (await postSchema([design], true)).changes;
 
-// make makes a design true. Afterwards the app knows the new schema.
-export async function make(design: EntityDesign): Promise<void> {
-  await send([design]);
-  await queries.invalidateQueries({ queryKey: ["schema"] });
+// applyDesign applies a design and reloads the schema.
+export async function applyDesign(design: EntityDesign): Promise<void> {
+  await postSchema([design]);
+  await queryClient.invalidateQueries({ queryKey: ["schema"] });
 }
 
-export type RuleText = Required<Omit<Api["RuleText"], "record" | "last">>;
+export type RuleDefinition = Required<Omit<Api["TestRuleRequest"], "record" | "last">>;
 
-// A Trial says what a rule would mean for records that are there.
-export type Trial = Api["RuleTrial"];
+// A RuleTestResult shows how a rule would affect existing records.
+export type RuleTestResult = Api["TestRuleResult"];
 
-export const tryRule = (rule: RuleText, on: { record?: string; last?: number }) =>
-  ask("POST", "rules/test", { body: { ...rule, ...on } });
+export const testRule = (rule: RuleDefinition, sample: { record?: string; last?: number }) =>
+  callApi("POST", "rules/test", { body: { ...rule, ...sample } });

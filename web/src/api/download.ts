@@ -1,29 +1,29 @@
-import { problem } from "./client";
-import { prove } from "./session";
+import { parseProblem } from "./client";
+import { reauthenticate } from "./reauth";
 
-// take gives the browser what the node answers to a GET, as a file.
-export async function take(path: string, asked: Record<string, string>, name: string): Promise<void> {
-  save(await fetched(path, asked), name);
+// downloadFile saves the response to a GET request as a file.
+export async function downloadFile(path: string, params: Record<string, string>, name: string): Promise<void> {
+  saveBlob(await fetchBlob(path, params), name);
 }
 
-// fetched is what the node answers to a GET. It may want a fresh proof first.
-export async function fetched(path: string, asked: Record<string, string> = {}): Promise<Blob> {
-  const answer = await fetch(`/api/v1/${path}?${new URLSearchParams(asked)}`, { credentials: "same-origin" });
-  if (!answer.ok) {
-    const refused = problem(answer, await answer.text());
-    const doubt = answer.status === 401 ? "ended" : refused.code === "step_up_required" ? "old" : undefined;
-    if (doubt && (await prove(doubt))) return fetched(path, asked);
-    throw refused;
+// fetchBlob returns the body of a GET response, prompting the user to reauthenticate if necessary.
+export async function fetchBlob(path: string, params: Record<string, string> = {}): Promise<Blob> {
+  const response = await fetch(`/api/v1/${path}?${new URLSearchParams(params)}`, { credentials: "same-origin" });
+  if (!response.ok) {
+    const apiError = parseProblem(response, await response.text());
+    const reason = response.status === 401 ? "ended" : apiError.code === "step_up_required" ? "stepUp" : undefined;
+    if (reason && (await reauthenticate(reason))) return fetchBlob(path, params);
+    throw apiError;
   }
-  return answer.blob();
+  return response.blob();
 }
 
-// save gives the browser a file.
-export function save(file: Blob, name: string) {
-  const address = URL.createObjectURL(file);
+// saveBlob makes the browser download a blob under the given name.
+export function saveBlob(file: Blob, name: string) {
+  const url = URL.createObjectURL(file);
   const link = document.createElement("a");
-  link.href = address;
+  link.href = url;
   link.download = name;
   link.click();
-  setTimeout(() => URL.revokeObjectURL(address), 60_000);
+  setTimeout(() => URL.revokeObjectURL(url), 60_000);
 }

@@ -1,32 +1,38 @@
-import { annexOf } from "./annex";
-import { ask, Problem } from "./client";
-import { queries } from "./hooks";
+import { callApi, Problem } from "./client";
+import { queryClient } from "./hooks";
+import { sidebarKey } from "./sidebar";
 
-export const contentOf = (file: string) => `/api/v1/file/${file}/content`;
+export const fileContentUrl = (file: string) => `/api/v1/file/${file}/content`;
 
-const slice = 480 << 10; // bytes that are sent at once: whole parts, after each of which the progress shows
+const chunkSize = 480 << 10; // bytes per request, a multiple of the 48 KiB file part; progress updates after each request
 
-// attach gives a record a file, and tells how much of it is on the node's disk. A node that is away is
-// waited for, and goes on where it was.
-export async function attach(entity: string, id: string, file: File, tell: (share: number) => void): Promise<void> {
-  const head = { name: file.name, size: file.size, modified_at: new Date(file.lastModified).toISOString() };
-  let stored = await patiently(() => ask("POST", `${entity}/${id}/files`, { body: head }));
-  while (!stored.done) {
-    const { at } = stored;
-    const put = () => ask("PUT", `file/${stored.id}/content`, { params: { at }, body: file.slice(at, at + slice) });
-    stored = await patiently(put);
-    tell(stored.at / file.size);
+// attachFile uploads a file to a record and reports the fraction stored on the node's disk. If the node is
+// unreachable, it retries and resumes where it stopped.
+export async function attachFile(
+  entity: string,
+  id: string,
+  file: File,
+  onProgress: (fraction: number) => void,
+): Promise<void> {
+  const metadata = { name: file.name, size: file.size, modified_at: new Date(file.lastModified).toISOString() };
+  let upload = await retryWhileUnreachable(() => callApi("POST", `${entity}/${id}/files`, { body: metadata }));
+  while (!upload.done) {
+    const { offset } = upload;
+    const uploadChunk = () =>
+      callApi("PUT", `file/${upload.id}/content`, { params: { offset }, body: file.slice(offset, offset + chunkSize) });
+    upload = await retryWhileUnreachable(uploadChunk);
+    onProgress(upload.offset / file.size);
   }
-  await queries.invalidateQueries({ queryKey: annexOf(id) });
+  await queryClient.invalidateQueries({ queryKey: sidebarKey(id) });
 }
 
-async function patiently<T>(call: () => Promise<T>): Promise<T> {
-  for (let pause = 500; ; pause = Math.min(pause * 2, 10_000)) {
+async function retryWhileUnreachable<T>(call: () => Promise<T>): Promise<T> {
+  for (let delay = 500; ; delay = Math.min(delay * 2, 10_000)) {
     try {
       return await call();
     } catch (error) {
       if (!(error instanceof Problem) || error.code !== "unreachable") throw error;
-      await new Promise((resolve) => window.setTimeout(resolve, pause));
+      await new Promise((resolve) => window.setTimeout(resolve, delay));
     }
   }
 }

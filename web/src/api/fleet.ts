@@ -2,11 +2,11 @@ import { useQuery } from "@tanstack/react-query";
 import { get } from "./client";
 import type { Api } from "./types";
 
-// A FleetNode is a node as the one that serves this page knows it.
-export type FleetNode = Api["NodeText"];
+// A FleetNode is a cluster node as seen by the node that serves this page.
+export type FleetNode = Api["Node"];
 
-// Vitals are how a node is, as it says itself. What is left out is 0 or none.
-export type Vitals = Api["Vitals"];
+// NodeHealth is a node's self-reported health. Omitted values are zero or empty.
+export type NodeHealth = Api["NodeHealth"];
 
 export const useFleet = () =>
   useQuery({

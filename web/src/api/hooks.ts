@@ -1,15 +1,15 @@
 import { QueryClient, useQuery } from "@tanstack/react-query";
-import { spoken } from "../ui/labels";
+import { localizeSchema } from "../ui/labels";
 import { get, Problem } from "./client";
 import type { Entity } from "./types";
 
-export const queries = new QueryClient({
+export const queryClient = new QueryClient({
   defaultOptions: {
-    // A browser that finds no network may still reach its node, which can be on the same machine.
+    // A browser that reports being offline may still reach its node, which can run on the same machine.
     mutations: { networkMode: "always" },
     queries: {
       networkMode: "always",
-      staleTime: 60_000, // live updates tell of changes
+      staleTime: 60_000, // can be long, because live updates invalidate data as soon as it changes
       retry: (count, error) => error instanceof Problem && error.code === "unreachable" && count < 100,
       retryDelay: (count) => Math.min(250 * 2 ** count, 5_000),
     },
@@ -18,10 +18,10 @@ export const queries = new QueryClient({
 
 export const schemaQuery = { queryKey: ["schema"], queryFn: () => get("schema") };
 
-export const useSchema = () => useQuery({ ...schemaQuery, select: spoken });
+export const useSchema = () => useQuery({ ...schemaQuery, select: localizeSchema });
 
-// useDefinitions is the schema as it is defined: with labels in the company's own language.
-export const useDefinitions = () => useQuery(schemaQuery);
+// useRawSchema returns the schema with its labels untranslated.
+export const useRawSchema = () => useQuery(schemaQuery);
 
 export function useEntity(name: string): Entity | undefined {
   return useSchema().data?.entities.find((e) => e.name === name);

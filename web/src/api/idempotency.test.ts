@@ -1,15 +1,16 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { ask as askPortal } from "../portal/ask";
-import { ask } from "./client";
+import { callApi as askPortal } from "../portal/api";
+import { callApi } from "./client";
 
-// node answers each request with the next status, where 0 is a lost response, and returns the keys that it saw.
-function node(...statuses: number[]) {
+// stubNode answers each request with the next status, where 0 is a lost response. It returns an array that
+// collects the idempotency key of each request.
+function stubNode(...statuses: number[]) {
   const keys: (string | null)[] = [];
   vi.stubGlobal("fetch", async (_: string, init: RequestInit) => {
     keys.push(new Headers(init.headers).get("Idempotency-Key"));
     const status = statuses.shift();
     if (!status) throw new TypeError("network error");
-    return new Response("{}", { status, headers: status < 300 ? { "Tradepost-Saved": "here" } : {} });
+    return new Response("{}", { status, headers: status < 300 ? { "Tradepost-Saved": "local" } : {} });
   });
   vi.useFakeTimers({ toFake: ["Date"] });
   onTestFinished(() => {
@@ -19,21 +20,21 @@ function node(...statuses: number[]) {
   return keys;
 }
 
-const clients = {
-  app: (name: string) => ask("POST", "account", { body: { name } }).catch(() => {}),
+const saveByClient = {
+  app: (name: string) => callApi("POST", "account", { body: { name } }).catch(() => {}),
   portal: (name: string) => askPortal("POST", "account", { name }).catch(() => {}),
 };
 
-for (const [name, save] of Object.entries(clients)) {
+for (const [name, save] of Object.entries(saveByClient)) {
   test(`${name}: a write keeps its key until its outcome is known`, async () => {
-    const keys = node(0, 503, 429, 201, 201);
+    const keys = stubNode(0, 503, 429, 201, 201);
     for (let i = 0; i < 5; i++) await save("Acme");
     expect(keys[0]).toMatch(/^"[0-9a-f]{32}"$/);
     expect(keys.map((key) => key === keys[0])).toEqual([true, true, true, true, false]);
   });
 
-  test(`${name}: after another edit, the same write is a new one`, async () => {
-    const keys = node(0, 201, 201);
+  test(`${name}: repeating a write after another edit uses a new key`, async () => {
+    const keys = stubNode(0, 201, 201);
     for (const name of ["A", "B", "A"]) {
       await save(name);
       vi.advanceTimersByTime(1);
@@ -43,7 +44,7 @@ for (const [name, save] of Object.entries(clients)) {
 }
 
 test("a read has no key", async () => {
-  const keys = node(200);
-  await ask("GET", "account");
+  const keys = stubNode(200);
+  await callApi("GET", "account");
   expect(keys).toEqual([null]);
 });

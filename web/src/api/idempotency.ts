@@ -1,41 +1,44 @@
-// Idempotency keys of the app and the portal: see docs/idempotency.md.
+// This module assigns idempotency keys to the writes of the app and the portal. See docs/api/README.md.
 
-// A write that is repeated later than this is taken for a new one.
-const retryWindow = 15 * 60_000;
+// A write repeated after this many milliseconds counts as a new write.
+const retryWindowMs = 15 * 60_000;
 
-// The keys of writes whose outcome is unknown, by request.
-const unanswered = new Map<string, { key: string; at: number }>();
+// pendingWrites maps each serialized write request whose outcome is unknown to its idempotency key.
+const pendingWrites = new Map<string, { key: string; sentAt: number }>();
 
-// crypto.randomUUID is missing on pages that are served without TLS.
+// randomKey avoids crypto.randomUUID, which is missing on pages that are served without TLS.
 const randomKey = () =>
   Array.from(crypto.getRandomValues(new Uint8Array(16)), (b) => b.toString(16).padStart(2, "0")).join("");
 
 export interface Attempt {
   headers: Record<string, string>;
-  // answered takes the response once its body has been read.
-  answered(status: number, headers?: Headers): void;
+  // recordResponse forgets the idempotency key if the response shows the outcome of the write. Call it only
+  // after the response body has been read.
+  recordResponse(status: number, headers?: Headers): void;
 }
 
-// attempt begins a request that the parts identify. A write that repeats one whose outcome is unknown
-// gets the same key, whether the code retries it or the user presses Save again.
-export function attempt(method: string, ...parts: unknown[]): Attempt {
-  if (method === "GET" || method === "PUT") return { headers: {}, answered() {} };
+// startAttempt returns the idempotency headers for a request, which is identified by method and
+// requestParts. A write that repeats one with an unknown outcome reuses its key, whether the code retries
+// it or the user clicks Save again.
+export function startAttempt(method: string, ...requestParts: unknown[]): Attempt {
+  if (method === "GET" || method === "PUT") return { headers: {}, recordResponse() {} };
   const now = Date.now();
-  for (const [request, { at }] of unanswered) if (now - at > retryWindow) unanswered.delete(request);
-  const request = JSON.stringify([method, ...parts]);
-  const earlier = unanswered.get(request);
-  const key = earlier?.key ?? randomKey();
-  unanswered.set(request, { key, at: now });
+  for (const [request, { sentAt }] of pendingWrites) if (now - sentAt > retryWindowMs) pendingWrites.delete(request);
+  const request = JSON.stringify([method, ...requestParts]);
+  const previous = pendingWrites.get(request);
+  const key = previous?.key ?? randomKey();
+  pendingWrites.set(request, { key, sentAt: now });
   return {
     headers: { "Idempotency-Key": `"${key}"` },
-    answered(status, headers) {
-      // These refusals say nothing about an earlier attempt.
-      const deferred = [401, 403, 429].includes(status) || headers?.has("Retry-After");
-      if (status >= 500 || (earlier && deferred)) return;
-      unanswered.delete(request);
-      // After a later edit, the same request is meant anew: set A, set B, set A again.
+    recordResponse(status, headers) {
+      // These rejections say nothing about the outcome of an earlier attempt.
+      const inconclusive = [401, 403, 429].includes(status) || headers?.has("Retry-After");
+      if (status >= 500 || (previous && inconclusive)) return;
+      pendingWrites.delete(request);
+      // Once an edit is saved, forget the keys of earlier writes. If a user sets A, then B, then A again, the
+      // second A is a new write and not a retry.
       if (!headers?.has("Tradepost-Saved")) return;
-      for (const [other, { at }] of unanswered) if (at < now) unanswered.delete(other);
+      for (const [other, { sentAt }] of pendingWrites) if (sentAt < now) pendingWrites.delete(other);
     },
   };
 }

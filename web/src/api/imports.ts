@@ -1,30 +1,33 @@
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
-import { ask, get, Problem } from "./client";
-import { queries } from "./hooks";
-import { attempt } from "./idempotency";
-import { prove } from "./session";
+import { callApi, get, Problem } from "./client";
+import { queryClient } from "./hooks";
+import { startAttempt } from "./idempotency";
+import { reauthenticate } from "./reauth";
 import type { Api } from "./types";
 
-// A Spec says what becomes of the rows of a file; its members are the flags of `tradepost import`.
-export type Spec = Api["ImportSpec"];
+// An ImportSpec configures an import. Its properties match the flags of `tradepost import`.
+export type ImportSpec = Api["ImportSpec"];
 
-export type Column = Api["ImportColumn"];
+export type ImportColumn = Api["ImportColumn"];
 
-// A Finding is what the node has found out of a file.
-export type Finding = Api["FileProfile"];
+// A FileProfile is the result of analyzing an import file.
+export type FileProfile = Api["FileProfile"];
 
-export type Counts = Api["Counts"];
+export type JobCounts = Api["JobCounts"];
 
-// A Job has no spec until it is started. That of a mass update has neither a file nor a spec.
+// A Job is an import or a mass update. An import has no spec until it starts; a mass update has no file
+// and no spec.
 export type Job = Api["Job"];
 
 export const isActive = (job: Pick<Job, "state">) => ["waiting", "running", "undoing"].includes(job.state);
 
-// pollInterval is how often, in milliseconds, to fetch jobs again. A pending job may wait for days.
-const pollInterval = (jobs: Job[], active: number) =>
-  jobs.some(isActive) ? active : jobs.some((job) => job.state === "pending") && 5_000;
+// pollInterval returns how often, in milliseconds, to refetch the jobs, or false to stop polling. A
+// pending job is polled less often than an active one, because it may wait for days.
+const pollInterval = (jobs: Job[], activeInterval: number) =>
+  jobs.some(isActive) ? activeInterval : jobs.some((job) => job.state === "pending") && 5_000;
 
-export const rowsOf = (n: Counts) => n.created + n.updated + n.unchanged + n.failed + n.skipped;
+export const totalRows = (counts: JobCounts) =>
+  counts.created + counts.updated + counts.unchanged + counts.failed + counts.skipped;
 
 export const useJobs = () =>
   useQuery({
@@ -34,7 +37,7 @@ export const useJobs = () =>
     staleTime: 0,
   });
 
-// useJob follows a job, also over a restart of the node.
+// useJob polls a job while it is active or pending. Polling continues after a node restart.
 export const useJob = (id: string) =>
   useQuery({
     queryKey: ["jobs", Number(id)],
@@ -43,85 +46,91 @@ export const useJob = (id: string) =>
     staleTime: 0,
   });
 
-// upload sends a file to the node, and tells which part of it is there.
-export async function upload(
+// uploadImportFile sends an import file to the node and reports the fraction uploaded.
+export async function uploadImportFile(
   file: Blob,
   name: string,
-  tell: (part: number) => void,
+  onProgress: (fraction: number) => void,
   signal: AbortSignal,
 ): Promise<Job> {
-  const sent = attempt("POST", "jobs", name, file.size);
-  const answer = await new Promise<{ status: number; text: string }>((resolve, reject) => {
+  const uploadAttempt = startAttempt("POST", "jobs", name, file.size);
+  const response = await new Promise<{ status: number; text: string }>((resolve, reject) => {
     const request = new XMLHttpRequest();
     request.open("POST", `/api/v1/jobs?${new URLSearchParams({ name })}`);
-    for (const [header, value] of Object.entries(sent.headers)) request.setRequestHeader(header, value);
-    request.upload.onprogress = (e) => tell(e.total > 0 ? e.loaded / e.total : 0);
+    for (const [header, value] of Object.entries(uploadAttempt.headers)) request.setRequestHeader(header, value);
+    request.upload.onprogress = (e) => onProgress(e.total > 0 ? e.loaded / e.total : 0);
     request.onload = () => resolve({ status: request.status, text: request.responseText });
-    request.onerror = () => reject(new Problem(0, "unreachable", "The node does not answer."));
+    request.onerror = () => reject(new Problem(0, "unreachable", "The server is not responding."));
     request.onabort = () => reject(new DOMException("stopped", "AbortError"));
     signal.addEventListener("abort", () => request.abort());
     request.send(file);
   });
-  sent.answered(answer.status);
-  if (answer.status === 401 && (await prove("ended"))) return upload(file, name, tell, signal);
-  const said = JSON.parse(answer.text);
-  if (answer.status >= 400) throw new Problem(answer.status, said.code, said.detail, said.item);
-  queries.setQueryData(["jobs", said.id], said);
-  return said;
+  uploadAttempt.recordResponse(response.status);
+  if (response.status === 401 && (await reauthenticate("ended")))
+    return uploadImportFile(file, name, onProgress, signal);
+  const body = JSON.parse(response.text);
+  if (response.status >= 400) throw new Problem(response.status, body.code, body.detail, body.item);
+  queryClient.setQueryData(["jobs", body.id], body);
+  return body;
 }
 
-// useSurvey reads the whole file once, as a file of that entity.
-export const useSurvey = (id: number, entity: string, encoding: string, enabled: boolean) =>
+// useFileAnalysis analyzes the whole file once, as an import into the given entity.
+export const useFileAnalysis = (id: number, entity: string, encoding: string, enabled: boolean) =>
   useQuery({
-    queryKey: ["jobs", id, "survey", entity, encoding],
+    queryKey: ["jobs", id, "analysis", entity, encoding],
     queryFn: ({ signal }) =>
-      ask("POST", `jobs/${id}/survey`, { body: { entity, encoding, ignore_unmapped: true }, signal }),
+      callApi("POST", `jobs/${id}/analyze`, { body: { entity, encoding, ignore_unmapped: true }, signal }),
     enabled: enabled && entity !== "",
     staleTime: Number.POSITIVE_INFINITY,
   });
 
-// A Row is what a row of the file would come to.
-export type Row = Api["PreviewRow"];
+// A PreviewRow is the predicted outcome of importing one row.
+export type PreviewRow = Api["PreviewRow"];
 
-export const usePreview = (id: number, spec: Spec, enabled: boolean) =>
+export const useImportPreview = (id: number, spec: ImportSpec, enabled: boolean) =>
   useQuery({
     queryKey: ["jobs", id, "preview", spec],
-    queryFn: ({ signal }) => ask("POST", `jobs/${id}/preview`, { body: spec, signal }),
+    queryFn: ({ signal }) => callApi("POST", `jobs/${id}/preview`, { body: spec, signal }),
     enabled,
     placeholderData: keepPreviousData,
   });
 
-// A Wrong is a row that failed, or would.
-export type Wrong = Api["InvalidRow"];
+// An InvalidRow is a row that failed or would fail.
+export type InvalidRow = Api["InvalidRow"];
 
-export const useWrong = (job: Job) =>
+export const useInvalidRows = (job: Job) =>
   useQuery({
-    queryKey: ["jobs", job.id, "cells", job.changed, job.state],
+    queryKey: ["jobs", job.id, "cells", job.updated_at, job.state],
     queryFn: ({ signal }) => get(`jobs/${job.id}/cells`, { limit: 200 }, signal),
     enabled: job.failed_rows && !isActive(job),
     placeholderData: keepPreviousData,
   });
 
-export type Fix = Api["Correction"];
+export type CellCorrection = Api["Correction"];
 
-const known = (job: Job) => {
-  queries.setQueryData(["jobs", job.id], job);
-  queries.invalidateQueries({ queryKey: ["jobs"], exact: true });
+const cacheJob = (job: Job) => {
+  queryClient.setQueryData(["jobs", job.id], job);
+  queryClient.invalidateQueries({ queryKey: ["jobs"], exact: true });
   return job;
 };
 
-export async function start(id: number, spec: Spec | undefined, dry: boolean, fixes: Fix[] = []): Promise<Job> {
-  if (fixes.length > 0) await ask("PUT", `jobs/${id}/cells`, { body: { cells: fixes } });
-  return known(await ask("POST", `jobs/${id}/start`, { body: { ...spec, dry_run: dry } }));
+export async function startJob(
+  id: number,
+  spec: ImportSpec | undefined,
+  dryRun: boolean,
+  fixes: CellCorrection[] = [],
+): Promise<Job> {
+  if (fixes.length > 0) await callApi("PUT", `jobs/${id}/cells`, { body: { cells: fixes } });
+  return cacheJob(await callApi("POST", `jobs/${id}/start`, { body: { ...spec, dry_run: dryRun } }));
 }
 
-export const turn = async (id: number, action: "cancel" | "resume" | "undo") =>
-  known(await ask("POST", `jobs/${id}/${action}`));
+export const runJobAction = async (id: number, action: "cancel" | "resume" | "undo") =>
+  cacheJob(await callApi("POST", `jobs/${id}/${action}`));
 
-export async function forget(id: number): Promise<void> {
-  await ask("DELETE", `jobs/${id}`);
-  queries.removeQueries({ queryKey: ["jobs", id] });
-  await queries.invalidateQueries({ queryKey: ["jobs"], exact: true });
+export async function deleteJob(id: number): Promise<void> {
+  await callApi("DELETE", `jobs/${id}`);
+  queryClient.removeQueries({ queryKey: ["jobs", id] });
+  await queryClient.invalidateQueries({ queryKey: ["jobs"], exact: true });
 }
 
-export const failedAddress = (id: number) => `/api/v1/jobs/${id}/failed`;
+export const failedRowsUrl = (id: number) => `/api/v1/jobs/${id}/failed`;

@@ -1,107 +1,118 @@
 import { keepPreviousData, queryOptions, useInfiniteQuery, useQueries, useQuery } from "@tanstack/react-query";
 import { useCallback, useMemo, useState } from "react";
-import { all } from "../ui/filter/text";
-import { get, page } from "./client";
+import { allOf } from "../ui/filter/text";
+import { fetchPage, get } from "./client";
 import type { Api, Item, Page } from "./types";
 
-export interface Asked {
+export interface ListParams {
   entity: string;
   filter: string;
   sort: string;
-  fields: string; // names, joined by a comma
+  fields: string; // comma-separated names
 }
 
-const firstPage = 100;
-const laterPage = 500;
+const firstPageSize = 100;
+const laterPageSize = 500;
 
-// useEach reads the first records with each value of a choice field.
-export const useEach = ({ entity, ...asked }: Asked, each: string) =>
+// useRecordsPerChoice fetches the first records for each value of a choice field.
+export const useRecordsPerChoice = ({ entity, ...params }: ListParams, choiceField: string) =>
   useQuery({
-    queryKey: ["list", entity, asked, each],
-    queryFn: ({ signal }) => page(entity, { ...asked, expand: "*", each, limit: 20 }, signal),
+    queryKey: ["list", entity, params, choiceField],
+    queryFn: ({ signal }) => fetchPage(entity, { ...params, expand: "*", per: choiceField, limit: 20 }, signal),
     placeholderData: keepPreviousData,
   });
 
-// oneOf reads one record of a list, wherever in it it stands; none if it is not in it.
-export const oneOf = ({ entity, ...asked }: Asked, id: string) =>
+// listItemQuery fetches one record of a list by ID. The result is empty if the record does not match the
+// filter.
+export const listItemQuery = ({ entity, ...params }: ListParams, id: string) =>
   queryOptions({
-    queryKey: ["list", entity, asked, "one", id],
+    queryKey: ["list", entity, params, "one", id],
     queryFn: ({ signal }) =>
-      page(entity, { ...asked, filter: all(asked.filter, `id == "${id}"`), expand: "*" }, signal),
+      fetchPage(entity, { ...params, filter: allOf(params.filter, `id == "${id}"`), expand: "*" }, signal),
   });
 
-// useRecords reads a list page by page, linked records with their titles.
-export const useRecords = ({ entity, ...asked }: Asked, enabled = true, first = firstPage) =>
+// useRecords fetches a list page by page, including the titles of linked records.
+export const useRecords = ({ entity, ...params }: ListParams, enabled = true, initialLimit = firstPageSize) =>
   useInfiniteQuery({
-    queryKey: ["list", entity, asked],
+    queryKey: ["list", entity, params],
     queryFn: ({ pageParam, signal }) =>
-      page(
+      fetchPage(
         entity,
-        { ...asked, expand: "*", limit: pageParam ? laterPage : first, cursor: pageParam || undefined },
+        { ...params, expand: "*", limit: pageParam ? laterPageSize : initialLimit, cursor: pageParam || undefined },
         signal,
       ),
     initialPageParam: "",
-    getNextPageParam: (last: Page) => last.next,
+    getNextPageParam: (lastPage: Page) => lastPage.next,
     placeholderData: keepPreviousData,
     enabled,
   });
 
-const pageOf = ({ entity, ...asked }: Asked, n: number) =>
+const pageQuery = ({ entity, ...params }: ListParams, pageIndex: number) =>
   queryOptions({
-    queryKey: ["list", entity, asked, n],
+    queryKey: ["list", entity, params, pageIndex],
     queryFn: ({ signal }) =>
-      page(entity, { ...asked, expand: "*", limit: firstPage, offset: n * firstPage || undefined }, signal),
+      fetchPage(
+        entity,
+        { ...params, expand: "*", limit: firstPageSize, offset: pageIndex * firstPageSize || undefined },
+        signal,
+      ),
   });
 
-// Rows are the records of a list by their place in it, as far as they were in view.
+// Rows holds the loaded records of a list by row index.
 export interface Rows {
   items: Map<number, Item>;
-  count: number; // of places, as far as that is known
-  show: (first: number, last: number) => void; // has these read, if they are not there
+  count: number; // total number of rows, or the number loaded so far if the total is not known yet
+  show: (first: number, last: number) => void; // loads the rows in this index range, if necessary
 }
 
-// useRows reads the parts of a list that are in view, wherever in it they are, and counts it where the
-// first page does not tell how long it is.
-export function useRows(asked: Asked) {
-  const list = JSON.stringify(asked);
-  const [view, setView] = useState({ list, from: 0, to: 0 }); // pages
-  const { from, to } = view.list === list ? view : { from: 0, to: 0 };
-  const next = Math.max(from, 1);
-  const first = useQuery({ ...pageOf(asked, 0), placeholderData: keepPreviousData });
-  const counting = first.data?.count === undefined && first.isSuccess && !first.isPlaceholderData;
-  const report = useReport({ entity: asked.entity, filter: asked.filter, measure: "count" }, counting);
+// useRows fetches the first page of a list and the pages that are visible. If the first page does not
+// include the total number of rows, it requests the total separately.
+export function useRows(params: ListParams) {
+  const list = JSON.stringify(params);
+  const [visiblePages, setVisiblePages] = useState({ list, from: 0, to: 0 }); // the range of visible page numbers
+  const { from, to } = visiblePages.list === list ? visiblePages : { from: 0, to: 0 };
+  const firstLaterPage = Math.max(from, 1);
+  const first = useQuery({ ...pageQuery(params, 0), placeholderData: keepPreviousData });
+  const needsCountQuery = first.data?.count === undefined && first.isSuccess && !first.isPlaceholderData;
+  const report = useReport({ entity: params.entity, filter: params.filter, measure: "count" }, needsCountQuery);
   const count = first.data?.count ?? (report.data?.totals[0] as number | undefined);
-  const later = useQueries({
-    queries: Array.from({ length: Math.max(to - next + 1, 0) }, (_, i) => pageOf(asked, next + i)),
-    combine: pagesOf,
+  const laterPages = useQueries({
+    queries: Array.from({ length: Math.max(to - firstLaterPage + 1, 0) }, (_, i) =>
+      pageQuery(params, firstLaterPage + i),
+    ),
+    combine: combinePages,
   });
   const items = useMemo(() => {
-    const placed = new Map(first.data?.items.entries());
-    for (const [i, read] of later.entries()) {
-      for (const [k, item] of (read?.items ?? []).entries()) placed.set((next + i) * firstPage + k, item);
+    const byIndex = new Map(first.data?.items.entries());
+    for (const [i, pageData] of laterPages.entries()) {
+      for (const [k, item] of (pageData?.items ?? []).entries())
+        byIndex.set((firstLaterPage + i) * firstPageSize + k, item);
     }
-    return placed;
-  }, [first.data, later, next]);
+    return byIndex;
+  }, [first.data, laterPages, firstLaterPage]);
   const show = useCallback(
-    (a: number, b: number) => {
-      const [from, to] = [Math.floor(a / firstPage), Math.floor(b / firstPage)];
-      setView((old) => (old.list === list && old.from === from && old.to === to ? old : { list, from, to }));
+    (firstRow: number, lastRow: number) => {
+      const [from, to] = [Math.floor(firstRow / firstPageSize), Math.floor(lastRow / firstPageSize)];
+      setVisiblePages((old) => (old.list === list && old.from === from && old.to === to ? old : { list, from, to }));
     },
     [list],
   );
-  const counted = first.data?.count !== undefined || !report.isPlaceholderData; // else count is of the filter before
+  const counted = first.data?.count !== undefined || !report.isPlaceholderData; // false while count still belongs to the previous filter
   return { first, count, counted, rows: { items, count: count ?? items.size, show } satisfies Rows };
 }
 
-const pagesOf = (results: { data?: Page }[]) => results.map((r) => r.data);
+const combinePages = (results: { data?: Page }[]) => results.map((r) => r.data);
 
-export type Report = Pick<Api["ReportText"], "columns" | "rows" | "totals">;
+export type Report = Pick<Api["ReportResult"], "columns" | "rows" | "totals">;
 
-// useReport counts and adds up records of an entity; see /api/v1/reports.
-export const useReport = (asked: { entity: string; filter: string; group?: string; measure: string }, enabled = true) =>
+// useReport counts or sums the records of an entity; see /api/v1/reports.
+export const useReport = (
+  params: { entity: string; filter: string; group?: string; measure: string },
+  enabled = true,
+) =>
   useQuery({
-    queryKey: ["list", asked.entity, "report", asked],
-    queryFn: ({ signal }) => get("reports", asked, signal),
+    queryKey: ["list", params.entity, "report", params],
+    queryFn: ({ signal }) => get("reports", params, signal),
     placeholderData: keepPreviousData,
     enabled,
   });

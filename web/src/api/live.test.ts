@@ -1,21 +1,21 @@
 import { QueryObserver } from "@tanstack/react-query";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { queries } from "./hooks";
-import { refresher } from "./live";
+import { queryClient } from "./hooks";
+import { createRefresher } from "./live";
 
-test("a read that a change overtakes is finished, shown, and made again", async () => {
+test("a query in flight during a change completes, is shown, and is then refetched", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const answers: ((n: number) => void)[] = [];
-  const queryFn = () => new Promise<number>((answer) => answers.push(answer));
-  const list = new QueryObserver(queries, { queryKey: ["list", "lead"], queryFn });
+  const resolvers: ((n: number) => void)[] = [];
+  const queryFn = () => new Promise<number>((resolve) => resolvers.push(resolve));
+  const list = new QueryObserver(queryClient, { queryKey: ["list", "lead"], queryFn });
   onTestFinished(list.subscribe(() => {}));
-  const hear = refresher(new AbortController().signal);
+  const onEvent = createRefresher(new AbortController().signal);
   for (const n of [0, 1]) {
-    hear({ entity: "lead", id: "a" });
+    onEvent({ entity: "lead", id: "a" });
     await vi.advanceTimersByTimeAsync(1_000);
-    answers[n]?.(n);
+    resolvers[n]?.(n);
     await vi.advanceTimersByTimeAsync(1_000);
-    expect([list.getCurrentResult().data, answers.length]).toEqual([n, n + 2]);
+    expect([list.getCurrentResult().data, resolvers.length]).toEqual([n, n + 2]);
   }
 });

@@ -1,69 +1,85 @@
 import type { Query } from "@tanstack/react-query";
-import { gap, listen, type News } from "./changes";
-import { queries } from "./hooks";
+import { gapDetector, listenForChanges, type StreamEvent } from "./changes";
+import { queryClient } from "./hooks";
 
-const url = "/api/v1/changes";
-const name = "tradepost.changes"; // of the lock that the listening tab holds, and of its channel to the others
+const streamUrl = "/api/v1/changes";
+const channelName = "tradepost.changes"; // name of the broadcast channel, and of the lock that the listening tab holds
 
-// live keeps what is shown up to date, and returns how to stop. One tab listens to the node for all: a browser
-// has six connections to a node, and with a stream for each tab the sixth would stop them all.
-export function live(): () => void {
-  const stopped = new AbortController();
-  const { signal } = stopped;
-  const show = refresher(signal);
-  const tabs = new BroadcastChannel(name);
-  tabs.onmessage = (event: MessageEvent<News>) => show(event.data);
-  const spread = (news: News) => {
-    show(news);
-    tabs.postMessage(news);
+// startLiveUpdates keeps displayed data up to date and returns a function that stops it. One tab listens
+// on behalf of all tabs: browsers allow six connections per host, so with one stream per tab the sixth tab
+// would block all requests.
+export function startLiveUpdates(): () => void {
+  const controller = new AbortController();
+  const { signal } = controller;
+  const onEvent = createRefresher(signal);
+  const channel = new BroadcastChannel(channelName);
+  channel.onmessage = (event: MessageEvent<StreamEvent>) => onEvent(event.data);
+  const broadcast = (streamEvent: StreamEvent) => {
+    onEvent(streamEvent);
+    channel.postMessage(streamEvent);
   };
-  const lead = async () => {
-    await navigator.locks.request(name, { ifAvailable: true }, (first) => first && listen(url, signal, spread));
-    await navigator.locks.request(name, { signal }, () => listen(url, signal, spread, true));
+  const listenWhileHoldingLock = async () => {
+    await navigator.locks.request(
+      channelName,
+      { ifAvailable: true },
+      (lock) => lock && listenForChanges(streamUrl, signal, broadcast),
+    );
+    await navigator.locks.request(channelName, { signal }, () => listenForChanges(streamUrl, signal, broadcast, true));
   };
-  lead().catch((error) => signal.aborted || reportError(error));
+  listenWhileHoldingLock().catch((error) => signal.aborted || reportError(error));
   return () => {
-    stopped.abort();
-    tabs.close();
+    controller.abort();
+    channel.close();
   };
 }
 
-// Shows is a query's meta.shows: the entities that it shows beside that of its key, or how to tell by its data.
-type Shows = string[] | ((entity: string, data: unknown) => boolean);
+// Dependencies is the type of a query's meta.shows, which says when to refetch the query. It either lists
+// the entities that the query depends on besides the one in its key, or is a function that decides from
+// the changed entity and the query's data.
+type Dependencies = string[] | ((entity: string, data: unknown) => boolean);
 
-function shows({ queryKey: [kind, of, id], meta, state }: Query, entity: string, ids: Set<unknown>): boolean {
-  if (of === entity && (kind === "list" || (kind === "item" && ids.has(id)))) return true;
+function dependsOn(
+  { queryKey: [kind, queryEntity, id], meta, state }: Query,
+  entity: string,
+  ids: Set<unknown>,
+): boolean {
+  if (queryEntity === entity && (kind === "list" || (kind === "item" && ids.has(id)))) return true;
   if (kind === "schema") return entity === "entity" || entity === "field";
-  const also = (meta?.shows ?? []) as Shows;
-  return Array.isArray(also) ? also.includes(entity) : also(entity, state.data);
+  const dependencies = (meta?.shows ?? []) as Dependencies;
+  return Array.isArray(dependencies) ? dependencies.includes(entity) : dependencies(entity, state.data);
 }
 
-// refresher returns how to read again what shows a record or a list of its entity: once a moment, however many
-// changes there are. A read that is on its way is finished first: its answer may be older than the change, and
-// if it were cancelled, steady changes would starve a slow one.
-export function refresher(signal: AbortSignal): (news: News) => void {
-  const changed = new Map<string, Set<string>>();
+// createRefresher returns an event handler that refetches the queries affected by a change, at most once
+// every 250 ms. A query in flight completes first and is then refetched: its response may predate the
+// change, and canceling it would let frequent changes starve a slow query.
+export function createRefresher(signal: AbortSignal): (streamEvent: StreamEvent) => void {
+  const changedIdsByEntity = new Map<string, Set<string>>();
   let missed = false;
-  let waiting = new Set<Query>();
+  let staleQueriesInFlight = new Set<Query>();
   let timer: ReturnType<typeof setTimeout> | undefined;
-  const soon = () => {
+  const scheduleRefresh = () => {
     timer ??= setTimeout(refresh, 250);
   };
-  const stale = (q: Query) => missed || waiting.has(q) || [...changed].some(([entity, ids]) => shows(q, entity, ids));
+  const isStale = (q: Query) =>
+    missed || staleQueriesInFlight.has(q) || [...changedIdsByEntity].some(([entity, ids]) => dependsOn(q, entity, ids));
   const refresh = () => {
-    const due = new Set(queries.getQueryCache().findAll({ predicate: stale }));
-    waiting = new Set([...due].filter((q) => q.state.fetchStatus !== "idle"));
-    queries.invalidateQueries({ predicate: (q) => due.has(q) && !waiting.has(q) });
-    changed.clear();
+    const staleQueries = new Set(queryClient.getQueryCache().findAll({ predicate: isStale }));
+    staleQueriesInFlight = new Set([...staleQueries].filter((q) => q.state.fetchStatus !== "idle"));
+    queryClient.invalidateQueries({ predicate: (q) => staleQueries.has(q) && !staleQueriesInFlight.has(q) });
+    changedIdsByEntity.clear();
     missed = false;
     timer = undefined;
-    if (waiting.size > 0) soon();
+    if (staleQueriesInFlight.size > 0) scheduleRefresh();
   };
   signal.addEventListener("abort", () => clearTimeout(timer));
-  return function hear(news) {
-    if (news === "missed") missed = true;
-    else if ("since" in news) return gap.watch(news.since, () => hear("missed"));
-    else changed.set(news.entity, (changed.get(news.entity) ?? new Set<string>()).add(news.id));
-    soon();
+  return function handle(streamEvent) {
+    if (streamEvent === "missed") missed = true;
+    else if ("since" in streamEvent) return gapDetector.watch(streamEvent.since, () => handle("missed"));
+    else
+      changedIdsByEntity.set(
+        streamEvent.entity,
+        (changedIdsByEntity.get(streamEvent.entity) ?? new Set<string>()).add(streamEvent.id),
+      );
+    scheduleRefresh();
   };
 }

@@ -1,10 +1,11 @@
-import { ask, get, Problem } from "./client";
+import { callApi, get, Problem } from "./client";
 import { isActive, type Job } from "./imports";
-import { type Fields, tokenOf } from "./records";
+import { etagOf, type Fields } from "./records";
 import type { Item } from "./types";
 
-// A Mass says which records are changed: those that were chosen, or all of a filter.
-export interface Mass {
+// A MassTarget identifies the records of a mass update: those in chosen if it is set, and otherwise all
+// that match filter.
+export interface MassTarget {
   entity: string;
   chosen?: Item[];
   filter: string;
@@ -12,50 +13,51 @@ export interface Mass {
 
 export interface MassResult {
   job: number;
-  id: string; // by which it can be undone; "" if nothing matched
+  id: string; // used to undo the update; "" if nothing matched
   changed: number;
   failed: number;
-  kept: number; // of an undo: values that stay, because they were changed since
-  why: string; // the reason for the first record or value that was left
+  kept: number; // for an undo: the number of values that were not reverted because they had been changed again
+  reason: string; // why the first skipped record or value was skipped
 }
 
-const resultOf = (job: Job): MassResult => ({
+const toMassResult = (job: Job): MassResult => ({
   job: job.id,
   id: job.mass?.mass_update ?? "",
   changed: job.counts.updated,
   failed: job.counts.failed,
   kept: job.mass?.kept ?? 0,
-  why: job.left?.[0]?.why ?? "",
+  reason: job.skipped?.[0]?.reason ?? "",
 });
 
-// run starts the job of a mass update and follows it until it ends or awaits the masters. If the node
-// becomes unreachable, run throws and the job continues there.
-async function run(body: object, onProgress?: (result: MassResult) => void): Promise<MassResult> {
-  let job = await ask("POST", "mass-updates", { body });
+// runMassJob starts the job of a mass update and polls it until it ends or has to wait for the masters. If
+// the node becomes unreachable, runMassJob throws, but the job keeps running on the node.
+async function runMassJob(body: object, onProgress?: (result: MassResult) => void): Promise<MassResult> {
+  let job = await callApi("POST", "mass-updates", { body });
   for (;;) {
-    onProgress?.(resultOf(job));
+    onProgress?.(toMassResult(job));
     if (!isActive(job)) break;
     job = await get(`jobs/${job.id}`, { timeout: "500ms" });
   }
   if (job.state === "stopped") {
     throw new Problem(0, job.error?.code ?? "timeout", job.error?.message ?? "The job was canceled.");
   }
-  return resultOf(job);
+  return toMassResult(job);
 }
 
-// changeMany sets fields of many records, or deletes them if there are no fields.
-export const changeMany = (
-  { entity, chosen, filter }: Mass,
+// massUpdate sets fields of many records, or deletes the records if fields is undefined.
+export const massUpdate = (
+  { entity, chosen, filter }: MassTarget,
   name: string,
   fields: Fields | undefined,
   onProgress: (result: MassResult) => void,
 ) => {
-  const which = chosen ? { records: chosen.map((it) => ({ id: it.id, seen: tokenOf(it) })) } : { filter };
-  return run({ verb: fields ? "patch" : "delete", name, entity, set: fields, ...which }, onProgress);
+  const selection = chosen ? { records: chosen.map((it) => ({ id: it.id, etag: etagOf(it) })) } : { filter };
+  return runMassJob({ verb: fields ? "patch" : "delete", name, entity, set: fields, ...selection }, onProgress);
 };
 
-// undoMany waits for the job first: after a lost connection it may still be changing records.
-export async function undoMany({ job, id }: MassResult): Promise<MassResult> {
+// undoMassUpdate reverts a mass update. It first waits for the update's job, which may still be changing
+// records after a lost connection.
+export async function undoMassUpdate({ job, id }: MassResult): Promise<MassResult> {
   while (isActive(await get(`jobs/${job}`, { timeout: "500ms" })));
-  return run({ verb: "undo", id });
+  return runMassJob({ verb: "undo", id });
 }

@@ -2,11 +2,11 @@ import { useQuery } from "@tanstack/react-query";
 import { get } from "./client";
 import type { Api, Item } from "./types";
 
-export type Section<T = Item> = Omit<Api["ItemSection"], "items"> & { items: T[] };
+export type Section<T = Item> = Omit<Api["RecordSection"], "items"> & { items: T[] };
 
-export type Ordered = Api["OrderText"];
+export type OrderSummary = Api["OrderDetails"];
 
-// An Overview is all that somebody on the phone with a customer needs.
+// An Overview is a customer summary for use during a call.
 export type Overview = Api["Overview"];
 
 export const useOverview = (entity: "account" | "contact", id: string, limit: number) =>

@@ -1,15 +1,17 @@
-import { ask } from "./client";
+import { callApi } from "./client";
 
-// Passkeys are made for a name, so there are none where the node is opened by its number.
-export const knowsPasskeys = () =>
+// supportsPasskeys is false if the node is opened by IP address, because passkeys are bound to a domain
+// name.
+export const supportsPasskeys = () =>
   typeof window.PublicKeyCredential?.parseRequestOptionsFromJSON === "function" &&
   !/^[\d.]+$|:/.test(window.location.hostname);
 
-// passkey asks one of the user's passkeys who he is, and returns its answer for the node.
-export async function passkey(): Promise<unknown> {
-  const { publicKey } = await ask("POST", "session/passkey");
-  const answer = await navigator.credentials.get({
+// getPasskeyAssertion prompts for one of the user's passkeys and returns the assertion to send to the
+// node.
+export async function getPasskeyAssertion(): Promise<unknown> {
+  const { publicKey } = await callApi("POST", "session/passkey");
+  const credential = await navigator.credentials.get({
     publicKey: PublicKeyCredential.parseRequestOptionsFromJSON(publicKey),
   });
-  return (answer as PublicKeyCredential).toJSON();
+  return (credential as PublicKeyCredential).toJSON();
 }

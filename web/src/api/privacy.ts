@@ -1,37 +1,37 @@
 import { useQuery } from "@tanstack/react-query";
-import { ask, get, page } from "./client";
+import { callApi, fetchPage, get } from "./client";
 import type { Api } from "./types";
 
-// Somebody is a contact or a lead that may be the person.
-export type Somebody = Api["Somebody"];
+// A PersonMatch is a contact or lead that may belong to the data subject.
+export type PersonMatch = Api["Person"];
 
-export type Fate = Api["Fate"];
+export type ErasureOutcome = Api["ErasureOutcome"];
 
-export type Known = Api["PrivacyExport"];
+export type PersonalData = Api["PrivacyExport"];
 
-const names = (people: Somebody[]) => people.map((p) => `${p.entity}:${p.id}`);
+const recordRefs = (people: PersonMatch[]) => people.map((p) => `${p.entity}:${p.id}`);
 
-export const findPeople = (q: string) => get("person/find", { q });
+export const findPeople = (q: string) => get("privacy/find", { q });
 
-export const exportPerson = (people: Somebody[]) => get("person/export", { of: names(people).join(",") });
+export const exportPerson = (people: PersonMatch[]) => get("privacy/export", { records: recordRefs(people).join(",") });
 
-export const erase = (people: Somebody[], more: { preview?: boolean; reason?: string; force?: boolean }) =>
-  ask("POST", "person/erase", { body: { of: names(people), reason: "", ...more } });
+export const erasePerson = (people: PersonMatch[], options: { preview?: boolean; reason?: string; force?: boolean }) =>
+  callApi("POST", "privacy/erase", { body: { records: recordRefs(people), reason: "", ...options } });
 
 export const useErasures = () =>
   useQuery({
     queryKey: ["list", "erasure", "all"],
-    queryFn: async ({ signal }) => (await page("erasure", { sort: "-created_at", limit: 50 }, signal)).items,
+    queryFn: async ({ signal }) => (await fetchPage("erasure", { sort: "-created_at", limit: 50 }, signal)).items,
   });
 
 export const useReceipt = (id: string) =>
   useQuery({
     queryKey: ["list", "erasure", "receipt", id],
-    queryFn: ({ signal }) => get("person/receipt", { id }, signal),
+    queryFn: ({ signal }) => get("privacy/receipt", { id }, signal),
   });
 
 export const useRetention = () =>
   useQuery({
     queryKey: ["list", "retention_rule", "due"],
-    queryFn: async ({ signal }) => (await get("person/retention", {}, signal)).items,
+    queryFn: async ({ signal }) => (await get("privacy/retention", {}, signal)).items,
   });

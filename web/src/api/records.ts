@@ -1,17 +1,18 @@
 import { useQuery } from "@tanstack/react-query";
-import { ask, get, Problem, page } from "./client";
+import { callApi, fetchPage, get, Problem } from "./client";
 import type { Api, Entity, Item } from "./types";
 
-// Written is the node's answer to an edit: node and seq name it.
-export type Written = Api["Written"];
+// WriteResult is the response to an edit. Its node and seq identify the edit.
+export type WriteResult = Api["WriteResult"];
 
 export type Fields = Record<string, unknown>;
 
-export const tokenOf = (item: Item): string => String(item._token ?? item.token);
+export const etagOf = (item: Item): string => String(item._etag ?? item.etag);
 
-export const create = (entity: string, fields: Fields) => ask("POST", entity, { body: fields });
+export const createRecord = (entity: string, fields: Fields) => callApi("POST", entity, { body: fields });
 
-// newID is a UUIDv7, as nodes give them. Browsers have randomUUID only where the line is encrypted.
+// newID returns a UUIDv7, like the IDs that nodes generate. It avoids crypto.randomUUID, which is only
+// available over TLS.
 export function newID(): string {
   const bytes = crypto.getRandomValues(new Uint8Array(10));
   const random = [...bytes].map((b) => b.toString(16).padStart(2, "0")).join("");
@@ -19,77 +20,90 @@ export function newID(): string {
   return `${time.slice(0, 8)}-${time.slice(8)}-7${random.slice(0, 3)}-8${random.slice(3, 6)}-${random.slice(6, 18)}`;
 }
 
-const exists = (error: unknown, id: string) =>
+const isAlreadyExists = (error: unknown, id: string) =>
   error instanceof Problem && error.code === "already_exists" && error.message.includes(id);
 
-// createOnce makes a record of a known id. Who asks again after a line broke makes no second one, but
-// has the first as it is now wanted.
-export async function createOnce(entity: Entity, id: string, fields: Fields): Promise<Written> {
+// createOrUpdate creates a record with a given ID. If the record already exists, as on a retry after a
+// lost connection, it updates the record instead.
+export async function createOrUpdate(entity: Entity, id: string, fields: Fields): Promise<WriteResult> {
   try {
-    return await create(entity.name, { id, ...fields });
+    return await createRecord(entity.name, { id, ...fields });
   } catch (error) {
-    if (!exists(error, id)) throw error;
-    const fixed = new Set(entity.fields.filter((f) => f.immutable).map((f) => f.name));
-    return change(entity.name, id, "", Object.fromEntries(Object.entries(fields).filter(([name]) => !fixed.has(name))));
+    if (!isAlreadyExists(error, id)) throw error;
+    const immutable = new Set(entity.fields.filter((f) => f.immutable).map((f) => f.name));
+    return updateRecord(
+      entity.name,
+      id,
+      "",
+      Object.fromEntries(Object.entries(fields).filter(([name]) => !immutable.has(name))),
+    );
   }
 }
 
-export const change = (entity: string, id: string, seen: string, fields: Fields) =>
-  ask("PATCH", `${entity}/${id}`, { body: fields, seen });
+export const updateRecord = (entity: string, id: string, etag: string, fields: Fields) =>
+  callApi("PATCH", `${entity}/${id}`, { body: fields, etag });
 
-export const remove = (entity: string, id: string, seen: string) => ask("DELETE", `${entity}/${id}`, { seen });
+export const removeRecord = (entity: string, id: string, etag: string) =>
+  callApi("DELETE", `${entity}/${id}`, { etag });
 
-// merge makes the record gone the one kept, which takes the named fields of it.
-export const merge = (entity: string, gone: string, kept: string, take: string[]) =>
-  ask("POST", `${entity}/${gone}/merge`, { body: { into: kept, take } });
+// mergeRecordInto merges the source record into the target, copying the fields in fieldsToCopy from the
+// source.
+export const mergeRecordInto = (entity: string, source: string, target: string, fieldsToCopy: string[]) =>
+  callApi("POST", `${entity}/${source}/merge`, { body: { into: target, take: fieldsToCopy } });
 
-export const restore = (entity: string, id: string) => ask("POST", `${entity}/${id}/restore`, { body: {} });
+export const restoreDeletedRecord = (entity: string, id: string) =>
+  callApi("POST", `${entity}/${id}/restore`, { body: {} });
 
-// undo takes back one edit. What others have changed since stays, and is left.
-export const undo = (edit: { node: number; seq: number }) =>
-  ask("POST", "undo", {
+// revertEdit undoes one edit. Values that others have changed since are skipped.
+export const revertEdit = (edit: { node: number; seq: number }) =>
+  callApi("POST", "undo", {
     body: { node: edit.node, seq: edit.seq },
   });
 
-// undoWhole is undo for a button beside the edit: what is left is an error, which says why.
-export async function undoWhole(edit: Written): Promise<void> {
-  const { left } = await undo(edit);
-  if (left?.length) throw new Error(left.map((l) => l.message).join(" "));
+// undoOrThrow is like revertEdit, but throws an error with the reasons if any value was skipped.
+export async function undoOrThrow(edit: WriteResult): Promise<void> {
+  const { skipped } = await revertEdit(edit);
+  if (skipped?.length) throw new Error(skipped.map((s) => s.message).join(" "));
 }
 
-export const reveal = (entity: string, id: string, field: string, reason: string) =>
-  ask("POST", `${entity}/${id}/reveal`, { body: { field, reason } });
+export const revealField = (entity: string, id: string, field: string, reason: string) =>
+  callApi("POST", `${entity}/${id}/reveal`, { body: { field, reason } });
 
-export type Op = Omit<Api["CrmOpText"], "fields"> & { fields?: Fields };
+export type Op = Omit<Api["CrmOpJSON"], "fields"> & { fields?: Fields };
 
-// mutate makes an edit of several records that stands or falls whole.
-export const mutate = (intent: string, ops: Op[]) => ask("POST", "mutations", { body: { intent, ops } });
+// mutate edits several records atomically.
+export const mutate = (intent: string, ops: Op[]) => callApi("POST", "mutations", { body: { intent, ops } });
 
-// mutateOnce makes a record of a known id, and other changes with it. Who asks again after a line broke
-// makes only the others.
-export async function mutateOnce(intent: string, made: Op & { record: string }, others: Op[] = []): Promise<void> {
+// mutateOnce applies createOp, which creates a record with a given ID, and otherOps in one mutation. If
+// the record already exists, as on a retry after a lost connection, it applies only otherOps.
+export async function mutateOnce(
+  intent: string,
+  createOp: Op & { record: string },
+  otherOps: Op[] = [],
+): Promise<void> {
   try {
-    await mutate(intent, [made, ...others]);
+    await mutate(intent, [createOp, ...otherOps]);
   } catch (error) {
-    if (!exists(error, made.record)) throw error;
-    if (others.length > 0) await mutate(intent, others);
+    if (!isAlreadyExists(error, createOp.record)) throw error;
+    if (otherOps.length > 0) await mutate(intent, otherOps);
   }
 }
 
-// waiting tells which fields of a record, by id, have values that no master has decided on yet: the
-// token names them. It is undefined if nothing waits.
-export function waiting(item: Item): Set<number> | undefined {
-  const [, , pending, ...fields] = tokenOf(item).split("-");
+// pendingFieldIds returns the IDs of the fields whose values the masters have not committed yet, as
+// encoded in the ETag. It returns undefined if nothing is pending.
+export function pendingFieldIds(item: Item): Set<number> | undefined {
+  const [, , pending, ...fields] = etagOf(item).split("-");
   return pending === undefined ? undefined : new Set(fields.map((f) => Number(f.split(".")[0])));
 }
 
-// A Note is an edit of a record that needs a person: it lost to another, waits for review or was refused.
-export type Note = Api["Attention"];
+// A RecordReview is a review item for an edit that lost a conflict, is pending review or was rejected.
+export type RecordReview = Api["ReviewItem"];
 
-export const settle = (note: string, take: string) => ask("POST", `attention/${note}/resolve`, { body: { take } });
+export const resolveReview = (review: string, action: string) =>
+  callApi("POST", `reviews/${review}/resolve`, { body: { action } });
 
-// useSites returns how to name the site of a node.
-export function useSites(): (node: number | undefined) => string {
+// useSiteName returns a function that maps a node ID to the name of its site.
+export function useSiteName(): (node: number | undefined) => string {
   const nodes = useQuery({
     queryKey: ["nodes", "sites"],
     queryFn: ({ signal }) => get("nodes", {}, signal),
@@ -98,15 +112,15 @@ export function useSites(): (node: number | undefined) => string {
   return (node) => (node ? (nodes.data?.items.find((n) => n.node === node)?.site ?? `#${node}`) : "");
 }
 
-// usePeople returns how to name who has done something, whom records know by e-mail address or id.
-export function usePeople(): (who: string | undefined) => string {
+// useUserName returns a function that maps a user's email address or ID to the user's name.
+export function useUserName(): (actor: string | undefined) => string {
   const users = useQuery({
     queryKey: ["list", "user", "names"],
-    queryFn: ({ signal }) => page("user", { fields: "name,email", limit: 500 }, signal),
+    queryFn: ({ signal }) => fetchPage("user", { fields: "name,email", limit: 500 }, signal),
     staleTime: 600_000,
   });
-  return (who = "") => {
-    const user = users.data?.items.find((u) => u.id === who || u.email === who);
-    return user ? String(user.name) : who;
+  return (actor = "") => {
+    const user = users.data?.items.find((u) => u.id === actor || u.email === actor);
+    return user ? String(user.name) : actor;
   };
 }

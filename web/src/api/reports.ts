@@ -1,53 +1,61 @@
 import { keepPreviousData, useMutation, useQuery } from "@tanstack/react-query";
 import { quoted } from "../ui/filter/text";
-import { ask, get, page, type Reflected, reflected } from "./client";
-import { queries } from "./hooks";
-import { change, create, createOnce, type Fields, mutate, newID, type Op, remove } from "./records";
+import { callApi, fetchPage, get, getWithRevision, type WithRevision } from "./client";
+import { queryClient } from "./hooks";
+import {
+  createOrUpdate,
+  createRecord,
+  type Fields,
+  mutate,
+  newID,
+  type Op,
+  removeRecord,
+  updateRecord,
+} from "./records";
 import type { Api, Schema } from "./types";
 
-export type Shown = NonNullable<Api["SavedReport"]["shown"]>;
+export type ChartType = NonNullable<Api["SavedReport"]["chart"]>;
 
-// An Asked says what a report computes, in the texts of /api/v1/reports.
-export interface Asked {
+// ReportParams defines a report, in the syntax of /api/v1/reports.
+export interface ReportParams {
   entity: string;
   group?: string;
   measure?: string;
   filter?: string;
-  period?: string; // "close_date:this_month"
+  period?: string; // a date field and a range, such as "close_date:this_month"
   sort?: string;
   limit?: number;
   currency?: string;
   rate_date?: string;
 }
 
-// A Saved is a report that somebody keeps.
-export type Saved = Api["SavedReport"];
+export type SavedReport = Api["SavedReport"];
 
-export type Bucket = NonNullable<Column["bucket"]>;
+export type Bucket = NonNullable<ReportColumn["bucket"]>;
 
-export type Column = Api["ColumnText"];
+export type ReportColumn = Api["ReportColumn"];
 
-export type Result = Api["ReportText"];
+export type ReportResult = Api["ReportResult"];
 
-export type Dashboard = Api["DashboardText"];
+export type Dashboard = Api["DashboardSummary"];
 
-export type Card = Api["Card"];
+export type Card = Api["DashboardCard"];
 
-// The keys begin as those of lists do, so that the node's word of a change refreshes them.
-const saved = ["list", "saved_report", "all"];
+// Query keys start with "list" so that live updates refresh them.
+const savedReportsKey = ["list", "saved_report", "all"];
 
-export const useResult = (asked: Asked) =>
+export const useReportResult = (params: ReportParams) =>
   useQuery({
-    queryKey: ["list", asked.entity, "result", asked],
-    queryFn: ({ signal }) => reflected("reports", { ...asked, expand: "*" }, signal),
+    queryKey: ["list", params.entity, "result", params],
+    queryFn: ({ signal }) => getWithRevision("reports", { ...params, expand: "*" }, signal),
     placeholderData: keepPreviousData,
-    enabled: asked.entity !== "",
+    enabled: params.entity !== "",
     retry: false,
   });
 
 export const useSavedReports = () =>
   useQuery({
-    queryKey: saved,
+    queryKey: savedReportsKey,
     queryFn: async ({ signal }) => (await get("reports/saved", {}, signal)).items,
   });
 
@@ -57,23 +65,24 @@ export const useDashboards = () =>
     queryFn: async ({ signal }) => (await get("dashboards", {}, signal)).items,
   });
 
-const ofDashboard = (id: string) => ["list", "dashboard_card", id];
+const dashboardKey = (id: string) => ["list", "dashboard_card", id];
 
-// Before its first answer a dashboard may be about anything.
-const onDashboard = (entity: string, read?: Reflected<{ cards: Card[] }>) =>
-  !read || ["dashboard", "saved_report", ...read.data.cards.map((c) => c.report.entity)].includes(entity);
+// dashboardDependsOn reports whether a change to the entity affects a dashboard. Until the dashboard has
+// loaded, any entity may.
+const dashboardDependsOn = (entity: string, response?: WithRevision<{ cards: Card[] }>) =>
+  !response || ["dashboard", "saved_report", ...response.data.cards.map((c) => c.report.entity)].includes(entity);
 
-// useDashboard reads all cards at once, again when something is changed that they are about.
+// useDashboard fetches all cards in one request, and refetches when an entity they depend on changes.
 export const useDashboard = (id: string) =>
   useQuery({
-    queryKey: ofDashboard(id),
-    queryFn: ({ signal }) => reflected(`dashboards/${id}`, {}, signal),
-    meta: { shows: onDashboard },
+    queryKey: dashboardKey(id),
+    queryFn: ({ signal }) => getWithRevision(`dashboards/${id}`, {}, signal),
+    meta: { shows: dashboardDependsOn },
     enabled: id !== "",
   });
 
-// What a report asks for, and how it is shown.
-export const parts = [
+// reportProperties are the properties that define a report's query and chart.
+export const reportProperties = [
   "entity",
   "group",
   "measure",
@@ -83,87 +92,87 @@ export const parts = [
   "limit",
   "currency",
   "rate_date",
-  "shown",
+  "chart",
 ] as const;
 
-const kept = ["name", ...parts, "shared", "description"] as const;
+const savedProperties = ["name", ...reportProperties, "shared", "description"] as const;
 
-// useSaveReport keeps a report: anew if it has no id.
+// useSaveReport updates a saved report, or creates one if it has no ID.
 export const useSaveReport = (schema?: Schema) =>
   useMutation({
-    mutationFn: async (report: Saved): Promise<string> => {
-      const fields: Fields = Object.fromEntries(kept.map((name) => [name, report[name] || null]));
+    mutationFn: async (report: SavedReport): Promise<string> => {
+      const fields: Fields = Object.fromEntries(savedProperties.map((name) => [name, report[name] || null]));
       fields.shared = report.shared ?? false;
       if (report.id) {
         delete fields.entity;
-        await change("saved_report", report.id, "", fields);
+        await updateRecord("saved_report", report.id, "", fields);
         return report.id;
       }
       const entity = schema?.entities.find((e) => e.name === "saved_report");
       const id = newID();
-      if (entity) await createOnce(entity, id, fields);
+      if (entity) await createOrUpdate(entity, id, fields);
       return id;
     },
-    onSuccess: () => queries.invalidateQueries({ queryKey: saved }),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: savedReportsKey }),
   });
 
 export const useRemoveReport = () =>
   useMutation({
-    mutationFn: (id: string) => remove("saved_report", id, ""),
-    onSuccess: () => queries.invalidateQueries({ queryKey: saved }),
+    mutationFn: (id: string) => removeRecord("saved_report", id, ""),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: savedReportsKey }),
   });
 
-export interface Place {
+export interface CardPlacement {
   report: string;
-  place: number;
+  position: number;
   width: number;
 }
 
-const cardOf = (dashboard: string, { report, place, width }: Place): Op => ({
+const createCardOp = (dashboard: string, card: CardPlacement): Op => ({
   op: "create",
   entity: "dashboard_card",
   record: newID(),
-  fields: { dashboard, report, place, width },
+  fields: { dashboard, report: card.report, position: card.position, width: card.width },
 });
 
-// makeDashboard makes one with cards, and returns its id.
-export async function makeDashboard(name: string, places: Place[]): Promise<string> {
+// createDashboard creates a dashboard with the given cards and returns its ID.
+export async function createDashboard(name: string, cards: CardPlacement[]): Promise<string> {
   const id = newID();
   await mutate("dashboard.create", [
     { op: "create", entity: "dashboard", record: id, fields: { name } },
-    ...places.map((p) => cardOf(id, p)),
+    ...cards.map((placement) => createCardOp(id, placement)),
   ]);
-  await queries.invalidateQueries({ queryKey: ["list", "dashboard", "all"] });
+  await queryClient.invalidateQueries({ queryKey: ["list", "dashboard", "all"] });
   return id;
 }
 
-export const useNaming = (dashboard: string) =>
+export const useUpdateDashboard = (dashboard: string) =>
   useMutation({
-    mutationFn: (fields: { name: string; shared: boolean }) => change("dashboard", dashboard, "", fields),
-    onSuccess: () => queries.invalidateQueries({ queryKey: ofDashboard(dashboard) }),
+    mutationFn: (fields: { name: string; shared: boolean }) => updateRecord("dashboard", dashboard, "", fields),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: dashboardKey(dashboard) }),
   });
 
-// useArrange changes what stands on a dashboard.
-export const useArrange = (dashboard: string) =>
+// useArrangeCards adds, changes or removes the cards of a dashboard.
+export const useArrangeCards = (dashboard: string) =>
   useMutation({
     mutationFn: (ops: Op[]) => mutate("dashboard.arrange", ops),
-    onSettled: () => queries.invalidateQueries({ queryKey: ofDashboard(dashboard) }),
+    onSettled: () => queryClient.invalidateQueries({ queryKey: dashboardKey(dashboard) }),
   });
 
-export const placing = (dashboard: string, place: Place) => [cardOf(dashboard, place)];
+export const addCardOps = (dashboard: string, card: CardPlacement) => [createCardOp(dashboard, card)];
 
-export const changing = (card: string, fields: Partial<Place>): Op[] => [
+export const updateCardOps = (card: string, fields: Partial<CardPlacement>): Op[] => [
   { op: "patch", entity: "dashboard_card", record: card, fields },
 ];
 
-export const removing = (card: string): Op[] => [{ op: "delete", entity: "dashboard_card", record: card }];
+export const removeCardOps = (card: string): Op[] => [{ op: "delete", entity: "dashboard_card", record: card }];
 
 export const removeDashboard = async (id: string) => {
-  await ask("DELETE", `dashboard/${id}`);
-  await queries.invalidateQueries({ queryKey: ["list", "dashboard", "all"] });
+  await callApi("DELETE", `dashboard/${id}`);
+  await queryClient.invalidateQueries({ queryKey: ["list", "dashboard", "all"] });
 };
 
-// A Schedule has a node send a report by mail.
+// A Schedule makes a node email a report or dashboard periodically.
 export interface Schedule {
   id: string;
   every: string;
@@ -171,41 +180,41 @@ export interface Schedule {
   to: string;
   format: string;
   last_run?: string;
-  trouble?: string; // why it did not leave
+  last_error?: string; // why the email was not sent
 }
 
-// A Mailed is what a schedule sends.
-export interface Mailed {
+// A ScheduleTarget is the report or dashboard that a schedule sends.
+export interface ScheduleTarget {
   kind: "report" | "dashboard";
   id: string;
 }
 
-const schedulesOf = (of: Mailed) => ["list", "report_schedule", of.id];
+const schedulesKey = (target: ScheduleTarget) => ["list", "report_schedule", target.id];
 
-// useMails tells whether the node that serves this page sends mail.
-export const useMails = () =>
+// useEmailStatus reports whether the node that serves this page can send email.
+export const useEmailStatus = () =>
   useQuery({
     queryKey: ["mails"],
     queryFn: ({ signal }) => get("reports/mail", {}, signal),
   });
 
-export const useSchedules = (of: Mailed, by: string) =>
+export const useSchedules = (target: ScheduleTarget, createdBy: string) =>
   useQuery({
-    queryKey: schedulesOf(of),
+    queryKey: schedulesKey(target),
     queryFn: async ({ signal }) => {
-      const filter = `${of.kind} == "${of.id}" && created_by == ${quoted(by)}`;
-      return (await page("report_schedule", { filter, limit: 100 }, signal)).items as unknown as Schedule[];
+      const filter = `${target.kind} == "${target.id}" && created_by == ${quoted(createdBy)}`;
+      return (await fetchPage("report_schedule", { filter, limit: 100 }, signal)).items as unknown as Schedule[];
     },
   });
 
-export const useSchedule = (of: Mailed) =>
+export const useCreateSchedule = (target: ScheduleTarget) =>
   useMutation({
-    mutationFn: (fields: Fields) => create("report_schedule", { [of.kind]: of.id, ...fields }),
-    onSuccess: () => queries.invalidateQueries({ queryKey: schedulesOf(of) }),
+    mutationFn: (fields: Fields) => createRecord("report_schedule", { [target.kind]: target.id, ...fields }),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: schedulesKey(target) }),
   });
 
-export const useRemoveSchedule = (of: Mailed) =>
+export const useRemoveSchedule = (target: ScheduleTarget) =>
   useMutation({
-    mutationFn: (id: string) => remove("report_schedule", id, ""),
-    onSuccess: () => queries.invalidateQueries({ queryKey: schedulesOf(of) }),
+    mutationFn: (id: string) => removeRecord("report_schedule", id, ""),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: schedulesKey(target) }),
   });

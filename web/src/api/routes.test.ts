@@ -10,7 +10,7 @@ test("the type of a response follows from the method and the path", () => {
   expectTypeOf<Result<"DELETE", `jobs/${number}`>>().toEqualTypeOf<undefined>();
   expectTypeOf<Result<"GET", string>>().toEqualTypeOf<Page>();
   expectTypeOf<Result<"GET", `${string}/${string}`>>().toEqualTypeOf<Item>();
-  expectTypeOf<Result<"GET", "session", "/portal/api/v1/">>().toEqualTypeOf<Api["CustomerText"]>();
+  expectTypeOf<Result<"GET", "session", "/portal/api/v1/">>().toEqualTypeOf<Api["PortalCustomer"]>();
   expectTypeOf<Result<"GET", `jobs/${string}/nothing`>>().toBeUnknown();
   expectTypeOf<Page["items"]>().toEqualTypeOf<Item[]>();
 });

@@ -1,46 +1,49 @@
-// The response type of a request, found by its method and path in the types that `npm run types`
-// generates from docs/openapi.json.
+// This module derives the response type of a request from its method and path, using the types that `npm
+// run types` generates from docs/api/openapi.json.
 import type { paths } from "./schema";
 import type { Api, Item, Page, WithItems } from "./types";
 
 export type Method = "GET" | "POST" | "PUT" | "PATCH" | "DELETE";
 
-// Result is the body of a successful response to a path below Base, such as `jobs/${id}`. As on the
-// server, a fixed path wins over an entity's. It is unknown if there is no such route.
+// Result is the body type of a successful response. Path is relative to Base, such as `jobs/${id}`. As on
+// the server, a fixed route takes precedence over an entity route. The type is unknown if no route
+// matches.
 export type Result<M extends Method, Path extends string, Base extends string = "/api/v1/"> = Path extends unknown
-  ? Or<Fixed<Lowercase<M>, `${Base}${Path}`>, Or<OfEntity<M, Path>, unknown>>
+  ? OrElse<FixedRouteResult<Lowercase<M>, `${Base}${Path}`>, OrElse<EntityRouteResult<M, Path>, unknown>>
   : never;
 
-// The document has these routes only in its live form, once for each entity.
+// EntityRoutes maps the routes that exist for every entity to their response types. It is written by hand,
+// because these routes appear only in the OpenAPI document that a running node serves, not in
+// docs/api/openapi.json.
 interface EntityRoutes {
   GET: {
     "{entity}": Page;
     "{entity}/{id}": Item;
-    "{entity}/{id}/annex": Api["Annex"];
+    "{entity}/{id}/sidebar": Api["RecordSidebar"];
     "{entity}/{id}/history": Api["RecordHistory"];
   };
   POST: {
-    "{entity}": Api["Written"];
-    "{entity}/duplicates": Api["Duplicates"];
-    "{entity}/{id}/files": Api["Stored"];
-    "{entity}/{id}/merge": Api["Written"];
-    "{entity}/{id}/restore": Api["Written"];
-    "{entity}/{id}/reveal": Api["Revealed"];
+    "{entity}": Api["WriteResult"];
+    "{entity}/duplicates": Api["DuplicateList"];
+    "{entity}/{id}/files": Api["UploadStatus"];
+    "{entity}/{id}/merge": Api["WriteResult"];
+    "{entity}/{id}/restore": Api["WriteResult"];
+    "{entity}/{id}/reveal": Api["RevealResponse"];
   };
   PUT: Record<never, never>;
-  PATCH: { "{entity}/{id}": Api["Written"] };
-  DELETE: { "{entity}/{id}": Api["Written"] };
+  PATCH: { "{entity}/{id}": Api["WriteResult"] };
+  DELETE: { "{entity}/{id}": Api["WriteResult"] };
 }
 
-type OfEntity<M extends Method, Path> = {
-  [R in keyof EntityRoutes[M]]: Matches<Path, R> extends true ? EntityRoutes[M][R] : never;
+type EntityRouteResult<M extends Method, Path> = {
+  [R in keyof EntityRoutes[M]]: MatchesRoute<Path, R> extends true ? EntityRoutes[M][R] : never;
 }[keyof EntityRoutes[M]];
 
-type Fixed<M extends Lowercase<Method>, Path> = {
-  [R in keyof paths]: Matches<Path, R> extends true ? Body<paths[R][M]> : never;
+type FixedRouteResult<M extends Lowercase<Method>, Path> = {
+  [R in keyof paths]: MatchesRoute<Path, R> extends true ? SuccessBody<paths[R][M]> : never;
 }[keyof paths];
 
-type Body<Operation> = Operation extends { responses: infer R }
+type SuccessBody<Operation> = Operation extends { responses: infer R }
   ? R[Extract<keyof R, number>] extends infer Success
     ? Success extends { content: { "application/json": infer T } }
       ? WithItems<T>
@@ -48,10 +51,10 @@ type Body<Operation> = Operation extends { responses: infer R }
     : never
   : never;
 
-type Matches<Path, Route> = Path extends `${infer P}/${infer PathRest}`
+type MatchesRoute<Path, Route> = Path extends `${infer P}/${infer PathRest}`
   ? Route extends `${infer R}/${infer RouteRest}`
-    ? Matches<P, R> extends true
-      ? Matches<PathRest, RouteRest>
+    ? MatchesRoute<P, R> extends true
+      ? MatchesRoute<PathRest, RouteRest>
       : false
     : false
   : Route extends `${string}/${string}`
@@ -60,4 +63,4 @@ type Matches<Path, Route> = Path extends `${infer P}/${infer PathRest}`
       ? true
       : false;
 
-type Or<T, Else> = [T] extends [never] ? Else : T;
+type OrElse<T, Else> = [T] extends [never] ? Else : T;

@@ -1,29 +1,29 @@
 import { useQuery } from "@tanstack/react-query";
-import { all } from "./people";
+import { fetchAll } from "./users";
 
 export interface Territory {
   id: string;
-  token: string;
+  etag: string;
   code: string;
   name: string;
 }
 
 export interface Site {
   id: string;
-  token: string;
+  etag: string;
   name: string;
   city: string;
-  territories: string[]; // codes
+  territories: string[]; // territory codes
   home: string;
-  lease?: number; // hours
+  lease?: number; // how many hours the site can work offline
 }
 
 export const useTerritories = () =>
   useQuery({
     queryKey: ["list", "territory", "all"],
     queryFn: async ({ signal }) =>
-      (await all("territory", { sort: "name" }, signal)).map(
-        (it): Territory => ({ id: it.id, token: it.token, code: String(it.code), name: String(it.name ?? it.code) }),
+      (await fetchAll("territory", { sort: "name" }, signal)).map(
+        (it): Territory => ({ id: it.id, etag: it.etag, code: String(it.code), name: String(it.name ?? it.code) }),
       ),
   });
 
@@ -31,10 +31,10 @@ export const useSites = () =>
   useQuery({
     queryKey: ["list", "site", "all"],
     queryFn: async ({ signal }) =>
-      (await all("site", { sort: "name" }, signal)).map(
+      (await fetchAll("site", { sort: "name" }, signal)).map(
         (it): Site => ({
           id: it.id,
-          token: it.token,
+          etag: it.etag,
           name: String(it.name),
           city: String(it.city ?? ""),
           territories: (it.territories as string[] | undefined) ?? [],

@@ -1,15 +1,15 @@
-// The shapes of the node's API. `npm run types` generates schema.d.ts from docs/openapi.json.
+// API types. `npm run types` generates schema.d.ts from docs/api/openapi.json.
 import type { components } from "./schema";
 
-// Api has the types of the OpenAPI document by name.
+// Api maps schema names in the OpenAPI document to their types.
 export type Api = { [Name in keyof components["schemas"]]: WithItems<components["schemas"][Name]> };
 
-// An Item is a record. Other keys are its fields; one that is missing is empty. The fields depend on the
-// live schema, so the document says less about a record than this.
+// An Item is a record. Besides the properties below, it has one property for each non-empty field. The
+// fields depend on the schema at run time, so this type is written by hand.
 export interface Item {
   id: string;
   entity: string;
-  token: string; // what was seen, sent back with an edit
+  etag: string; // record version, sent back with an edit
   created_at?: string;
   created_by?: string;
   updated_at?: string;
@@ -17,19 +17,20 @@ export interface Item {
   [field: string]: unknown;
 }
 
-// WithItems is a type of the document with Item in place of each generic record.
+// WithItems replaces each record type within the generated type T by Item. It recognizes a record type by
+// its id property and string index signature.
 export type WithItems<T> = T extends object
   ? [T, string] extends [{ id: string }, keyof T]
     ? Item
     : { [K in keyof T]: WithItems<T[K]> }
   : T;
 
-export type Schema = Api["SchemaText"];
-export type Entity = Api["EntityText"];
-export type Field = Api["FieldText"];
+export type Schema = Api["Schema"];
+export type Entity = Api["EntitySchema"];
+export type Field = Api["FieldSchema"];
 export type Kind = Field["kind"];
 export type Option = Api["CrmOption"];
 export type Money = Api["Money"];
 export type Address = Api["CrmPostalAddress"];
-export type Page = Api["Page"];
+export type Page = Api["RecordList"];
 export type Status = Api["Status"];

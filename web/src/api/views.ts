@@ -1,26 +1,26 @@
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { ask, get } from "./client";
-import { queries } from "./hooks";
+import { callApi, get } from "./client";
+import { queryClient } from "./hooks";
 import type { Api } from "./types";
 
-// A View is a saved view: a list of an entity as somebody wants to see it again.
+// A View is a saved view: the filter, sort order and columns of a list.
 export type View = Api["View"];
 
-const key = ["list", "saved_view", "views"];
+const viewsKey = ["list", "saved_view", "views"];
 
 export const useViews = () =>
   useQuery({
-    queryKey: key,
+    queryKey: viewsKey,
     queryFn: async ({ signal }) => (await get("views", {}, signal)).items ?? [],
   });
 
-const again = () => queries.invalidateQueries({ queryKey: key });
+const invalidateViews = () => queryClient.invalidateQueries({ queryKey: viewsKey });
 
 export const useSaveView = () =>
   useMutation({
-    mutationFn: (view: Omit<View, "id" | "by">) => ask("POST", "views", { body: view }),
-    onSuccess: again,
+    mutationFn: (view: Omit<View, "id" | "owner">) => callApi("POST", "views", { body: view }),
+    onSuccess: invalidateViews,
   });
 
 export const useRemoveView = () =>
-  useMutation({ mutationFn: (id: string) => ask("DELETE", `saved_view/${id}`), onSuccess: again });
+  useMutation({ mutationFn: (id: string) => callApi("DELETE", `saved_view/${id}`), onSuccess: invalidateViews });

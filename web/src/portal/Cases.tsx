@@ -1,53 +1,56 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
-import { ask, changed, type Fault, listing, plain, useAsk } from "./ask";
-import { useKept } from "./kept";
-import { Named } from "./Orders";
-import { List, One } from "./parts";
-import { go } from "./place";
-import { Stars } from "./Stars";
-import { day, minute, state } from "./texts";
-import type { Me } from "./who";
+import { callApi, errorMessage, listPath, type PortalError, refetchAll, useFetch } from "./api";
+import { RecordList, RecordView } from "./components";
+import { useDraftText } from "./drafts";
+import { formatDate, formatDateTime, statusLabel } from "./format";
+import { navigate } from "./navigation";
+import { TitleWithDetail } from "./Orders";
+import { Rating } from "./Rating";
+import type { Customer } from "./types";
 
-export function Cases({ me, id }: { me: Me; id?: string }) {
+export function Cases({ me, id }: { me: Customer; id?: string }) {
   if (id === "new") return <NewCase me={me} />;
   if (id) return <Case key={id} me={me} id={id} />;
   return (
     <>
-      <List
+      <RecordList
         entity="case"
         query={{ sort: "-created_at" }}
         title={i18n.t("Help")}
-        none={i18n.t("You have not asked us anything yet. We are glad to help.")}
-        place="help"
-        row={(c) => [<Named key="name" name={String(c.subject)} more={day(c.created_at)} />, state("case", c.status)]}
+        emptyText={i18n.t("You have no support requests yet.")}
+        basePath="help"
+        row={(c) => [
+          <TitleWithDetail key="name" name={String(c.subject)} detail={formatDate(c.created_at)} />,
+          statusLabel("case", c.status),
+        ]}
       />
-      <Button mt="md" onClick={() => go("help/new")}>
-        {i18n.t("Ask a question")}
+      <Button mt="md" onClick={() => navigate("help/new")}>
+        {i18n.t("New request")}
       </Button>
     </>
   );
 }
 
-function NewCase({ me }: { me: Me }) {
-  const [subject, setSubject] = useKept("subject");
-  const [text, setText] = useKept("question");
+function NewCase({ me }: { me: Customer }) {
+  const [subject, setSubject] = useDraftText("subject");
+  const [text, setText] = useDraftText("question");
   const [busy, setBusy] = useState(false);
-  const [fault, setFault] = useState<Fault>();
+  const [failure, setFailure] = useState<PortalError>();
   const order = new URLSearchParams(window.location.search).get("order");
   const send = async (event: FormEvent) => {
     event.preventDefault();
     setBusy(true);
-    setFault(undefined);
+    setFailure(undefined);
     try {
-      const asked = { subject, description: text, contact: me.id, order };
-      const { record } = await ask("POST", "case", asked);
+      const supportCase = { subject, description: text, contact: me.id, order };
+      const { record } = await callApi("POST", "case", supportCase);
       setSubject("");
       setText("");
-      go(record ? `help/${record.id}` : "help");
+      navigate(record ? `help/${record.id}` : "help");
     } catch (error) {
-      setFault(error as Fault);
+      setFailure(error as PortalError);
       setBusy(false);
     }
   };
@@ -58,23 +61,23 @@ function NewCase({ me }: { me: Me }) {
           {i18n.t("How can we help?")}
         </Title>
         <TextInput
-          label={i18n.t("What is it about?")}
+          label={i18n.t("Subject")}
           required
           maxLength={200}
           value={subject}
           onChange={(e) => setSubject(e.currentTarget.value)}
         />
         <Textarea
-          label={i18n.t("Your question")}
+          label={i18n.t("Description")}
           required
           autosize
           minRows={5}
           value={text}
           onChange={(e) => setText(e.currentTarget.value)}
         />
-        {fault && (
+        {failure && (
           <Alert color="red" role="alert">
-            {plain(fault)}
+            {errorMessage(failure)}
           </Alert>
         )}
         <Button type="submit" loading={busy}>
@@ -85,57 +88,59 @@ function NewCase({ me }: { me: Me }) {
   );
 }
 
-const over = ["closed", "rejected", "duplicate"];
+const closedStatuses = ["closed", "rejected", "duplicate"];
 
-function Case({ me, id }: { me: Me; id: string }) {
-  const said = useAsk(listing("message", { filter: `case=="${id}"`, sort: "created_at", limit: 1000 })).data;
-  const [text, setText] = useKept(`answer.${id}`);
+function Case({ me, id }: { me: Customer; id: string }) {
+  const messages = useFetch(listPath("message", { filter: `case=="${id}"`, sort: "created_at", limit: 1000 })).data;
+  const [text, setText] = useDraftText(`answer.${id}`);
   const [busy, setBusy] = useState(false);
-  const [fault, setFault] = useState<Fault>();
+  const [failure, setFailure] = useState<PortalError>();
   const send = async (event: FormEvent) => {
     event.preventDefault();
     setBusy(true);
-    setFault(undefined);
-    await ask("POST", "message", { case: id, body: text }).then(() => {
+    setFailure(undefined);
+    await callApi("POST", "message", { case: id, body: text }).then(() => {
       setText("");
-      changed();
-    }, setFault);
+      refetchAll();
+    }, setFailure);
     setBusy(false);
   };
   return (
-    <One path={`case/${id}`} back={["help", i18n.t("All questions")]}>
-      {(asked) => (
+    <RecordView path={`case/${id}`} back={["help", i18n.t("All requests")]}>
+      {(supportCase) => (
         <>
           <div>
             <Title order={1} size="h2">
-              {String(asked.subject)}
+              {String(supportCase.subject)}
             </Title>
             <Text>
-              {String(asked.number ?? "")} · {state("case", asked.status)}
+              {String(supportCase.number ?? "")} · {statusLabel("case", supportCase.status)}
             </Text>
           </div>
           <Stack gap="sm" aria-live="polite">
-            {asked.description ? <Said text={String(asked.description)} at={asked.created_at} mine /> : null}
-            {said?.items.map((m) => (
-              <Said key={m.id} text={String(m.body)} at={m.created_at} mine={m.from === "customer"} />
+            {supportCase.description ? (
+              <Message text={String(supportCase.description)} sentAt={supportCase.created_at} fromCustomer />
+            ) : null}
+            {messages?.items.map((m) => (
+              <Message key={m.id} text={String(m.body)} sentAt={m.created_at} fromCustomer={m.from === "customer"} />
             ))}
-            {asked.resolution && !said?.items.some((m) => m.body === asked.resolution) ? (
-              <Said text={String(asked.resolution)} at={asked.closed_at} />
+            {supportCase.resolution && !messages?.items.some((m) => m.body === supportCase.resolution) ? (
+              <Message text={String(supportCase.resolution)} sentAt={supportCase.closed_at} />
             ) : null}
           </Stack>
           <form onSubmit={send}>
             <Stack gap="xs">
               <Textarea
-                label={i18n.t("Your answer")}
+                label={i18n.t("Your reply")}
                 required
                 autosize
                 minRows={3}
                 value={text}
                 onChange={(e) => setText(e.currentTarget.value)}
               />
-              {fault && (
+              {failure && (
                 <Alert color="red" role="alert">
-                  {plain(fault)}
+                  {errorMessage(failure)}
                 </Alert>
               )}
               <Button type="submit" loading={busy} w="fit-content">
@@ -143,20 +148,19 @@ function Case({ me, id }: { me: Me; id: string }) {
               </Button>
             </Stack>
           </form>
-          {(over.includes(String(asked.status)) || said?.items.some((m) => m.from === "company")) && (
-            <Stars me={me} about="case" id={id} />
-          )}
+          {(closedStatuses.includes(String(supportCase.status)) ||
+            messages?.items.some((m) => m.from === "company")) && <Rating me={me} entity="case" id={id} />}
         </>
       )}
-    </One>
+    </RecordView>
   );
 }
 
-function Said({ text, at, mine }: { text: string; at: unknown; mine?: boolean }) {
+function Message({ text, sentAt, fromCustomer }: { text: string; sentAt: unknown; fromCustomer?: boolean }) {
   return (
-    <div className="said" data-mine={mine || undefined}>
+    <div className="message" data-mine={fromCustomer || undefined}>
       <Text size="sm" fw={700}>
-        {mine ? i18n.t("You") : i18n.t("We")} · {minute(at)}
+        {fromCustomer ? i18n.t("You") : i18n.t("Support")} · {formatDateTime(sentAt)}
       </Text>
       {text}
     </div>

@@ -14,24 +14,24 @@ import {
   Title,
 } from "@mantine/core";
 import { useEffect, useState } from "react";
-import { ask, type Fault, follow, onEnd, plain } from "./ask";
+import { callApi, errorMessage, onSessionEnd, type PortalError, watchChanges } from "./api";
 import { Cases } from "./Cases";
-import { Details } from "./Details";
+import { clearDrafts } from "./drafts";
 import { Invoices } from "./Invoices";
-import { forgetKept } from "./kept";
-import { choose, type Language, languages } from "./language";
+import { type Language, languages, setLanguage } from "./language";
+import { linkProps, usePath } from "./navigation";
 import { Orders } from "./Orders";
-import { leads, usePlace } from "./place";
+import { Profile } from "./Profile";
 import { SignIn } from "./SignIn";
-import type { About, Me } from "./who";
+import type { Customer, PortalInfo } from "./types";
 
-// shades are ten of a colour, from near white to the colour itself.
-function shades(colour: string): MantineColorsTuple {
-  const parts = [1, 3, 5].map((i) => Number.parseInt(colour.slice(i, i + 2), 16));
+// colorShades returns ten shades of a #rrggbb color, from near white to the color itself.
+function colorShades(color: string): MantineColorsTuple {
+  const channels = [1, 3, 5].map((i) => Number.parseInt(color.slice(i, i + 2), 16));
   const shade = (_: unknown, i: number) =>
-    `#${parts
-      .map((p) =>
-        Math.round(p + (255 - p) * (1 - i / 9) * 0.92)
+    `#${channels
+      .map((channel) =>
+        Math.round(channel + (255 - channel) * (1 - i / 9) * 0.92)
           .toString(16)
           .padStart(2, "0"),
       )
@@ -41,10 +41,10 @@ function shades(colour: string): MantineColorsTuple {
 
 const nonce = document.querySelector<HTMLMetaElement>("meta[name=style-nonce]")?.content ?? "";
 
-export function Portal({ about }: { about: About }) {
+export function Portal({ about }: { about: PortalInfo }) {
   const [theme] = useState(() =>
     createTheme({
-      colors: { company: shades(about.colour || "#0b7285") },
+      colors: { company: colorShades(about.color || "#0b7285") },
       primaryColor: "company",
       primaryShade: 9,
       autoContrast: true,
@@ -55,36 +55,36 @@ export function Portal({ about }: { about: About }) {
   return (
     <I18nProvider i18n={i18n}>
       <MantineProvider theme={theme} defaultColorScheme="auto" getStyleNonce={() => nonce}>
-        <Known about={about} />
+        <Layout about={about} />
       </MantineProvider>
     </I18nProvider>
   );
 }
 
-// Known shows who is signed in what is his, and lets others in.
-function Known({ about }: { about: About }) {
-  const { i18n: spoken } = useLingui();
-  const [me, setMe] = useState<Me | null>();
-  const [fault, setFault] = useState<Fault>();
+// Layout shows the portal's pages to a signed-in customer, and the sign-in form to anyone else.
+function Layout({ about }: { about: PortalInfo }) {
+  const { i18n: lingui } = useLingui();
+  const [me, setMe] = useState<Customer | null>();
+  const [failure, setFailure] = useState<PortalError>();
   useEffect(() => {
-    onEnd(() => setMe(null));
-    ask("GET", "session").then(setMe, (f: Fault) => (f.status === 401 ? setMe(null) : setFault(f)));
+    onSessionEnd(() => setMe(null));
+    callApi("GET", "session").then(setMe, (f: PortalError) => (f.status === 401 ? setMe(null) : setFailure(f)));
   }, []);
-  const leave = async () => {
-    setFault(undefined);
+  const signOut = async () => {
+    setFailure(undefined);
     try {
-      await ask("DELETE", "session");
+      await callApi("DELETE", "session");
     } catch (error) {
-      if ((error as Fault).status !== 401) return setFault(error as Fault); // the session still lets in
+      if ((error as PortalError).status !== 401) return setFailure(error as PortalError); // sign-out failed, so the customer is still signed in
     }
-    forgetKept();
+    clearDrafts();
     setMe(null);
   };
-  const known = Boolean(me);
-  useEffect(() => (known ? follow() : undefined), [known]);
+  const signedIn = Boolean(me);
+  useEffect(() => (signedIn ? watchChanges() : undefined), [signedIn]);
   return (
-    <div className="sheet" key={spoken.locale}>
-      <Group component="header" justify="space-between" mb="md" className="unprinted">
+    <div className="page" key={lingui.locale}>
+      <Group component="header" justify="space-between" mb="md" className="no-print">
         <Text fw={700} size="lg">
           {about.company}
         </Text>
@@ -92,45 +92,45 @@ function Known({ about }: { about: About }) {
           <NativeSelect
             size="xs"
             aria-label={i18n.t("Language")}
-            value={spoken.locale}
-            onChange={(e) => choose(e.currentTarget.value as Language)}
+            value={lingui.locale}
+            onChange={(e) => setLanguage(e.currentTarget.value as Language)}
             data={Object.entries(languages).map(([value, label]) => ({ value, label }))}
           />
           {me && (
-            <Button size="xs" variant="default" onClick={leave}>
+            <Button size="xs" variant="default" onClick={signOut}>
               {i18n.t("Sign out")}
             </Button>
           )}
         </Group>
       </Group>
-      {fault && me !== null && (
+      {failure && me !== null && (
         <Alert color="red" role="alert">
-          {me ? plain(fault) : i18n.t("This cannot be shown now. Try again in a moment.")}
+          {me ? errorMessage(failure) : i18n.t("This page could not be loaded. Try again in a moment.")}
         </Alert>
       )}
-      {me === null && <SignIn about={about} onIn={setMe} />}
+      {me === null && <SignIn about={about} onSignIn={setMe} />}
       {me && <Pages me={me} />}
     </div>
   );
 }
 
-function Pages({ me }: { me: Me }) {
-  const [page = "orders", id] = usePlace();
-  const places: Record<string, string> = {
+function Pages({ me }: { me: Customer }) {
+  const [page = "orders", id] = usePath();
+  const titles: Record<string, string> = {
     orders: i18n.t("Orders"),
     invoices: i18n.t("Invoices"),
     help: i18n.t("Help"),
-    details: i18n.t("My details"),
+    details: i18n.t("My profile"),
   };
-  const title = places[page];
+  const title = titles[page];
   useEffect(() => {
     document.title = title ?? "";
   }, [title]);
   return (
     <>
-      <nav className="places unprinted" aria-label={i18n.t("Pages")}>
-        {Object.entries(places).map(([name, label]) => (
-          <a key={name} {...leads(name)} aria-current={name === page ? "page" : undefined}>
+      <nav className="navigation no-print" aria-label={i18n.t("Pages")}>
+        {Object.entries(titles).map(([name, label]) => (
+          <a key={name} {...linkProps(name)} aria-current={name === page ? "page" : undefined}>
             {label}
           </a>
         ))}
@@ -139,11 +139,11 @@ function Pages({ me }: { me: Me }) {
         {page === "orders" && <Orders me={me} id={id} />}
         {page === "invoices" && <Invoices id={id} />}
         {page === "help" && <Cases me={me} id={id} />}
-        {page === "details" && <Details me={me} />}
+        {page === "details" && <Profile me={me} />}
         {!title && (
           <Stack mt="lg">
-            <Title order={1}>{i18n.t("There is nothing here with this address.")}</Title>
-            <Anchor {...leads("orders")} underline="always">
+            <Title order={1}>{i18n.t("Page not found.")}</Title>
+            <Anchor {...linkProps("orders")} underline="always">
               {i18n.t("Orders")}
             </Anchor>
           </Stack>

@@ -1,39 +1,40 @@
 import { i18n } from "@lingui/core";
 import { Alert, Button, PasswordInput, Stack, Text, TextInput, Title } from "@mantine/core";
 import { type FormEvent, useState } from "react";
-import { ask, type Fault, plain } from "./ask";
-import type { About, Me } from "./who";
+import { callApi, errorMessage, type PortalError } from "./api";
+import type { Customer, PortalInfo } from "./types";
 
-// A link is used when somebody presses a button: programs that look at letters open links, too.
-const given = () => new URLSearchParams(window.location.hash.slice(1)).get("link");
+// linkTokenFromUrl returns the token of the sign-in link that opened this page, or null. The token is
+// redeemed only when the user clicks a button, because email scanners also open links.
+const linkTokenFromUrl = () => new URLSearchParams(window.location.hash.slice(1)).get("link");
 
-export function SignIn({ about, onIn }: { about: About; onIn: (me: Me) => void }) {
-  const [link, setLink] = useState(given);
+export function SignIn({ about, onSignIn }: { about: PortalInfo; onSignIn: (me: Customer) => void }) {
+  const [link, setLink] = useState(linkTokenFromUrl);
   const [email, setEmail] = useState("");
   const [password, setPassword] = useState("");
   const [byPassword, setByPassword] = useState(!about.mail);
-  const [sent, setSent] = useState(false);
+  const [linkSent, setLinkSent] = useState(false);
   const [busy, setBusy] = useState(false);
-  const [fault, setFault] = useState<Fault>();
+  const [failure, setFailure] = useState<PortalError>();
 
-  const run = async (what: () => Promise<void>) => {
+  const runRequest = async (action: () => Promise<void>) => {
     setBusy(true);
-    setFault(undefined);
-    await what().catch(setFault);
+    setFailure(undefined);
+    await action().catch(setFailure);
     setBusy(false);
   };
-  const enter = (proof: object) =>
-    run(async () => {
+  const signIn = (credentials: object) =>
+    runRequest(async () => {
       window.history.replaceState(null, "", window.location.pathname);
       setLink(null);
-      onIn(await ask("POST", "session", proof));
+      onSignIn(await callApi("POST", "session", credentials));
     });
   const submit = (event: FormEvent) => {
     event.preventDefault();
-    if (byPassword) return enter({ email, password });
-    return run(async () => {
-      await ask("POST", "link", { email, language: i18n.locale });
-      setSent(true);
+    if (byPassword) return signIn({ email, password });
+    return runRequest(async () => {
+      await callApi("POST", "link", { email, language: i18n.locale });
+      setLinkSent(true);
     });
   };
 
@@ -42,24 +43,29 @@ export function SignIn({ about, onIn }: { about: About; onIn: (me: Me) => void }
       <Title order={1} size="h2">
         {i18n.t("Your orders and invoices")}
       </Title>
-      {fault && (
+      {failure && (
         <Alert color="red" role="alert">
-          {plain(fault)}
+          {errorMessage(failure)}
         </Alert>
       )}
       {link ? (
-        <Button size="md" loading={busy} onClick={() => enter({ link })}>
+        <Button size="md" loading={busy} onClick={() => signIn({ link })}>
           {i18n.t("Sign in")}
         </Button>
-      ) : sent ? (
+      ) : linkSent ? (
         <Alert role="status" color="gray">
-          {i18n.t("If we know {email}, a letter with a link is on its way. It works for 15 minutes.", { email })}
+          {i18n.t(
+            "If an account exists for {email}, we have sent a sign-in link to that address. The link expires in 15 minutes.",
+            {
+              email,
+            },
+          )}
         </Alert>
       ) : (
         <form onSubmit={submit}>
           <Stack>
             <TextInput
-              label={i18n.t("E-mail address")}
+              label={i18n.t("Email")}
               type="email"
               autoComplete="username"
               required
@@ -76,7 +82,7 @@ export function SignIn({ about, onIn }: { about: About; onIn: (me: Me) => void }
               />
             )}
             <Button type="submit" size="md" loading={busy}>
-              {byPassword ? i18n.t("Sign in") : i18n.t("Send me a link")}
+              {byPassword ? i18n.t("Sign in") : i18n.t("Send sign-in link")}
             </Button>
           </Stack>
         </form>
@@ -85,16 +91,14 @@ export function SignIn({ about, onIn }: { about: About; onIn: (me: Me) => void }
         <Button
           variant="default"
           onClick={() => {
-            setByPassword(!byPassword || sent);
-            setSent(false);
+            setByPassword(!byPassword || linkSent);
+            setLinkSent(false);
           }}
         >
-          {byPassword ? i18n.t("Send me a link instead") : i18n.t("Use my password")}
+          {byPassword ? i18n.t("Sign in with an email link") : i18n.t("Sign in with a password")}
         </Button>
       )}
-      {!about.mail && !link && (
-        <Text size="sm">{i18n.t("If you have no password yet, ask us for a link by which you get in.")}</Text>
-      )}
+      {!about.mail && !link && <Text size="sm">{i18n.t("No password yet? Contact us for a sign-in link.")}</Text>}
     </Stack>
   );
 }

@@ -4,27 +4,28 @@ export const languages = { en: "English", fr: "Français", es: "Español", sk: "
 
 export type Language = keyof typeof languages;
 
-const remembered = "tradepost.portal.language";
+const storageKey = "tradepost.portal.language";
 
-// preferred is the language that was chosen here, or else the browser's, or else English.
-export function preferred(): Language {
-  const wanted = [localStorage.getItem(remembered) ?? "", ...navigator.languages].map((l) => l.slice(0, 2));
-  return wanted.find((l): l is Language => l in languages) ?? "en";
+// preferredLanguage returns the language saved in this browser, falling back to the browser's languages
+// and then English.
+export function preferredLanguage(): Language {
+  const candidates = [localStorage.getItem(storageKey) ?? "", ...navigator.languages].map((l) => l.slice(0, 2));
+  return candidates.find((l): l is Language => l in languages) ?? "en";
 }
 
-const catalogues = import.meta.glob<{ messages: Messages }>("./locales/*.po");
+const catalogs = import.meta.glob<{ messages: Messages }>("./locales/*.po");
 
-// activate switches the portal to a language.
-export async function activate(language: Language): Promise<void> {
-  const load = catalogues[`./locales/${language}.po`];
-  if (!load) throw new Error(`no catalogue of ${language}`);
+// activateLanguage switches the portal to a language without saving the choice.
+export async function activateLanguage(language: Language): Promise<void> {
+  const load = catalogs[`./locales/${language}.po`];
+  if (!load) throw new Error(`no message catalog for ${language}`);
   const { messages } = await load();
   i18n.loadAndActivate({ locale: language, messages });
   document.documentElement.lang = language;
 }
 
-// choose is activate by somebody, for the next time too.
-export async function choose(language: Language): Promise<void> {
-  localStorage.setItem(remembered, language);
-  await activate(language);
+// setLanguage activates a language and saves the choice.
+export async function setLanguage(language: Language): Promise<void> {
+  localStorage.setItem(storageKey, language);
+  await activateLanguage(language);
 }

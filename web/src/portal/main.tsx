@@ -1,14 +1,14 @@
-import "../trust";
+import "../trustedTypes";
 import "@mantine/core/styles.layer.css";
 import "./portal.css";
 import { createRoot } from "react-dom/client";
-import { ask } from "./ask";
-import { activate, preferred } from "./language";
+import { callApi } from "./api";
+import { activateLanguage, preferredLanguage } from "./language";
 import { Portal } from "./Portal";
-import type { About } from "./who";
+import type { PortalInfo } from "./types";
 
 const [about] = await Promise.all([
-  ask("GET", "about").catch((): About => ({ company: "", mail: false })),
-  activate(preferred()),
+  callApi("GET", "about").catch((): PortalInfo => ({ company: "", mail: false })),
+  activateLanguage(preferredLanguage()),
 ]);
 createRoot(document.getElementById("root") as HTMLElement).render(<Portal about={about} />);

@@ -2,31 +2,32 @@ import { i18n } from "@lingui/core";
 import { Accordion, Drawer, List, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import { guides } from "./guides";
-import { matching } from "./matching";
+import { filterByQuery } from "./matching";
 import type { Screen } from "./screens";
 
-// Help shows the guides, with that of one screen open; or, all open, those that have the words which were typed.
+// Help shows the guides, with the guide for the given screen expanded. A search shows and expands all
+// matching guides.
 export function Help({ screen, onClose }: { screen: Screen; onClose: () => void }) {
-  const [typed, setTyped] = useState("");
-  const [open, setOpen] = useState<string[]>([screen]);
+  const [query, setQuery] = useState("");
+  const [expandedScreens, setExpandedScreens] = useState<string[]>([screen]);
   const search = (words: string) => {
-    setTyped(words);
-    setOpen(words.trim() ? having(words).map((g) => g.screen) : [screen]);
+    setQuery(words);
+    setExpandedScreens(words.trim() ? searchGuides(words).map((g) => g.screen) : [screen]);
   };
-  const found = having(typed).sort((a, b) => Number(b.screen === screen) - Number(a.screen === screen));
+  const results = searchGuides(query).sort((a, b) => Number(b.screen === screen) - Number(a.screen === screen));
   return (
     <Drawer opened onClose={onClose} position="right" title={i18n.t("Help")}>
       <TextInput
         type="search"
         data-autofocus
         mb="md"
-        label={i18n.t("Find in the help")}
-        value={typed}
+        label={i18n.t("Search help")}
+        value={query}
         onChange={(event) => search(event.currentTarget.value)}
       />
-      <Text role="status">{found.length === 0 && i18n.t("No guide has these words. Try fewer.")}</Text>
-      <Accordion multiple value={open} onChange={setOpen} variant="separated">
-        {found.map((g) => (
+      <Text role="status">{results.length === 0 && i18n.t("No results. Try fewer words.")}</Text>
+      <Accordion multiple value={expandedScreens} onChange={setExpandedScreens} variant="separated">
+        {results.map((g) => (
           <Accordion.Item key={g.screen} value={g.screen}>
             <Accordion.Control>{g.label}</Accordion.Control>
             <Accordion.Panel>
@@ -43,7 +44,7 @@ export function Help({ screen, onClose }: { screen: Screen; onClose: () => void 
   );
 }
 
-function having(words: string) {
+function searchGuides(words: string) {
   const texts = guides().map((guide) => ({ guide, label: [guide.label, ...guide.steps].join(" ") }));
-  return matching(texts, words).map((text) => text.guide);
+  return filterByQuery(texts, words).map((text) => text.guide);
 }

@@ -1,4 +1,4 @@
-// Paths in a box of 24, drawn with a line of 1.75.
+// SVG paths for a 24×24 view box and a stroke width of 1.75.
 const paths = {
   home: "M4 11 12 4l8 7M6 9.5V20h12V9.5M10 20v-6h4v6",
   bell: "M6 16V11a6 6 0 0 1 12 0v5l1.5 2h-15zM10 21h4",
@@ -42,7 +42,7 @@ const paths = {
 
 export type IconName = keyof typeof paths;
 
-// Icon is a small drawing beside a word; it says nothing that the word does not.
+// Icon is a decorative icon, hidden from screen readers.
 export function Icon({ name, size = 18 }: { name: IconName; size?: number }) {
   return (
     <svg

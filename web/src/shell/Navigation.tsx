@@ -5,81 +5,124 @@ import { useQuery } from "@tanstack/react-query";
 import { Link, useRouterState } from "@tanstack/react-router";
 import { memo, useId } from "react";
 import { get } from "../api/client";
+import { useSession } from "../api/currentUser";
 import { useSchema } from "../api/hooks";
-import { useSession } from "../api/who";
 import { pluralOf } from "../ui/labels";
-import { type Area, type AreaName, areaLabel, areas, iconOf } from "./areas";
+import { type Area, type AreaName, areaLabel, groupByArea, iconOf } from "./areas";
 import { Icon, type IconName } from "./Icon";
 import classes from "./shell.module.css";
 
-// useAttention is how many edits wait for a person.
-export const useAttention = () =>
+// useOpenReviewCount returns the number of open review items.
+export const useOpenReviewCount = () =>
   useQuery({
-    queryKey: ["list", "attention", "open"],
-    queryFn: ({ signal }) =>
-      get("reports", { entity: "attention", measure: "count", filter: 'status == "open"' }, signal),
+    queryKey: ["list", "review", "open"],
+    queryFn: ({ signal }) => get("reports", { entity: "review", measure: "count", filter: 'status == "open"' }, signal),
     select: (report) => Number(report.rows[0]?.[0] ?? 0),
   });
 
-// Navigation leads to each entity, where the work is that it is for.
-export const Navigation = memo(function Navigation({ onGo }: { onGo: () => void }) {
+// Navigation is the sidebar menu, with entities grouped by area.
+export const Navigation = memo(function Navigation({ onNavigate }: { onNavigate: () => void }) {
   const schema = useSchema();
-  const here = useRouterState({ select: (s) => s.location.pathname.split("/")[1] ?? "" });
-  const [closed, setClosed] = useLocalStorage<AreaName[]>({
+  const currentPage = useRouterState({ select: (s) => s.location.pathname.split("/")[1] ?? "" });
+  const [collapsedAreas, setCollapsedAreas] = useLocalStorage<AreaName[]>({
     key: "tradepost.closed",
-    defaultValue: ["catalogue"],
+    defaultValue: ["catalog"],
     getInitialValueInEffect: false,
   });
-  const { data: waiting = 0 } = useAttention();
+  const { data: openReviews = 0 } = useOpenReviewCount();
   const { data: session } = useSession();
   const toggle = (name: AreaName) =>
-    setClosed(closed.includes(name) ? closed.filter((n) => n !== name) : [...closed, name]);
+    setCollapsedAreas(
+      collapsedAreas.includes(name) ? collapsedAreas.filter((n) => n !== name) : [...collapsedAreas, name],
+    );
   return (
     <>
       <ul className={classes.list}>
-        <Place to="/" icon="home" label={i18n.t("Today")} active={here === ""} onGo={onGo} />
-        <Place to="/agenda" icon="calendar" label={i18n.t("Calendar")} active={here === "agenda"} onGo={onGo} />
-        <Place to="/attention" icon="bell" label={i18n.t("Attention")} active={here === "attention"} onGo={onGo}>
-          {waiting > 0 && (
-            <Badge size="sm" color="orange.9" aria-label={i18n.t("{waiting} to decide", { waiting })}>
-              {waiting}
+        <NavItem to="/" icon="home" label={i18n.t("Home")} active={currentPage === ""} onNavigate={onNavigate} />
+        <NavItem
+          to="/agenda"
+          icon="calendar"
+          label={i18n.t("Calendar")}
+          active={currentPage === "agenda"}
+          onNavigate={onNavigate}
+        />
+        <NavItem
+          to="/reviews"
+          icon="bell"
+          label={i18n.t("Needs review")}
+          active={currentPage === "reviews"}
+          onNavigate={onNavigate}
+        >
+          {openReviews > 0 && (
+            <Badge size="sm" color="orange.9" aria-label={i18n.t("{count} to review", { count: openReviews })}>
+              {openReviews}
             </Badge>
           )}
-        </Place>
-        <Place to="/dashboards" icon="gauge" label={i18n.t("Dashboards")} active={here === "dashboards"} onGo={onGo} />
-        <Place to="/reports" icon="chart" label={i18n.t("Reports")} active={here === "reports"} onGo={onGo} />
-        <Place to="/desk" icon="clock" label={i18n.t("Service desk")} active={here === "desk"} onGo={onGo} />
+        </NavItem>
+        <NavItem
+          to="/dashboards"
+          icon="gauge"
+          label={i18n.t("Dashboards")}
+          active={currentPage === "dashboards"}
+          onNavigate={onNavigate}
+        />
+        <NavItem
+          to="/reports"
+          icon="chart"
+          label={i18n.t("Reports")}
+          active={currentPage === "reports"}
+          onNavigate={onNavigate}
+        />
+        <NavItem
+          to="/desk"
+          icon="clock"
+          label={i18n.t("Help desk")}
+          active={currentPage === "desk"}
+          onNavigate={onNavigate}
+        />
       </ul>
-      {areas(schema.data?.entities ?? []).map((area) => (
-        <Section
+      {groupByArea(schema.data?.entities ?? []).map((area) => (
+        <AreaSection
           key={area.name}
           area={area}
-          here={here}
-          open={!closed.includes(area.name)}
+          currentPage={currentPage}
+          open={!collapsedAreas.includes(area.name)}
           onToggle={toggle}
-          onGo={onGo}
+          onNavigate={onNavigate}
         />
       ))}
       <ul className={classes.list}>
-        <Place to="/fleet" icon="map" label={i18n.t("Branches and lines")} active={here === "fleet"} onGo={onGo} />
-        {(session?.may?.length ?? 0) > 0 && (
-          <Place to="/admin" icon="gear" label={i18n.t("Administration")} active={here === "admin"} onGo={onGo} />
+        <NavItem
+          to="/fleet"
+          icon="map"
+          label={i18n.t("Sync status")}
+          active={currentPage === "fleet"}
+          onNavigate={onNavigate}
+        />
+        {(session?.privileges?.length ?? 0) > 0 && (
+          <NavItem
+            to="/admin"
+            icon="gear"
+            label={i18n.t("Settings")}
+            active={currentPage === "admin"}
+            onNavigate={onNavigate}
+          />
         )}
       </ul>
     </>
   );
 });
 
-function Section(props: {
+function AreaSection(props: {
   area: Area;
-  here: string;
+  currentPage: string;
   open: boolean;
   onToggle: (name: AreaName) => void;
-  onGo: () => void;
+  onNavigate: () => void;
 }) {
-  const { area, here } = props;
+  const { area, currentPage } = props;
   const id = useId();
-  const open = props.open || area.entities.some((e) => e.name === here);
+  const open = props.open || area.entities.some((e) => e.name === currentPage);
   return (
     <div>
       <UnstyledButton
@@ -94,13 +137,13 @@ function Section(props: {
       <Collapse expanded={open} id={id}>
         <ul className={classes.list}>
           {area.entities.map((e) => (
-            <Place
+            <NavItem
               key={e.name}
               to={`/${e.name}`}
               icon={iconOf(e.name)}
               label={pluralOf(e)}
-              active={here === e.name}
-              onGo={props.onGo}
+              active={currentPage === e.name}
+              onNavigate={props.onNavigate}
             />
           ))}
         </ul>
@@ -109,12 +152,12 @@ function Section(props: {
   );
 }
 
-const Place = memo(function Place(props: {
+const NavItem = memo(function NavItem(props: {
   to: string;
   icon: IconName;
   label: string;
   active: boolean;
-  onGo: () => void;
+  onNavigate: () => void;
   children?: React.ReactNode;
 }) {
   return (
@@ -127,8 +170,8 @@ const Place = memo(function Place(props: {
         rightSection={props.children}
         active={props.active}
         aria-current={props.active ? "page" : undefined}
-        onClick={props.onGo}
-        className={classes.place}
+        onClick={props.onNavigate}
+        className={classes.navItem}
       />
     </li>
   );

@@ -3,87 +3,94 @@ import { ActionIcon, AppShell, Burger, Kbd, ScrollArea, UnstyledButton } from "@
 import { useDisclosure } from "@mantine/hooks";
 import { Link, Outlet, useNavigate, useRouter } from "@tanstack/react-router";
 import { Suspense, useEffect, useState } from "react";
-import { useFavourites } from "../api/favourites";
+import { useSession } from "../api/currentUser";
+import { useFavorites } from "../api/favorites";
 import { useSchema } from "../api/hooks";
-import { live } from "../api/live";
-import { usePeople } from "../api/records";
-import { useSession } from "../api/who";
+import { startLiveUpdates } from "../api/live";
+import { useUserName } from "../api/records";
 import { lazy } from "../ui/lazy";
-import { Arrival } from "./Arrival";
-import { Away } from "./Away";
 import { Icon } from "./Icon";
-import { useKeys } from "./keys";
-import { mod } from "./mod";
+import { modifierKey } from "./modifierKey";
 import { Navigation } from "./Navigation";
-import { Proof } from "./Proof";
-import { guardPastes } from "./paste";
+import { OutageBanner } from "./OutageBanner";
+import { PageTracker } from "./PageTracker";
+import { blockOversizedPastes } from "./paste";
+import { ReauthDialog } from "./ReauthDialog";
 import { SiteBadge } from "./SiteBadge";
 import { type Screen, screenOf } from "./screens";
 import classes from "./shell.module.css";
+import { useShortcuts } from "./shortcuts";
 import { UserMenu } from "./UserMenu";
 
 const Palette = lazy(() => import("./Palette").then((m) => ({ default: m.Palette })));
-const KeySheet = lazy(() => import("./KeySheet").then((m) => ({ default: m.KeySheet })));
+const ShortcutsDialog = lazy(() => import("./ShortcutsDialog").then((m) => ({ default: m.ShortcutsDialog })));
 const Help = lazy(() => import("./Help").then((m) => ({ default: m.Help })));
+const WanSwitch = lazy(() => import("./WanSwitch").then((m) => ({ default: m.WanSwitch })));
 
-// preloadDialogs fetches them when the first page has had its turn, so that they open while the node is away.
+// preloadDialogs loads the code of the dialogs 2 seconds after startup, so that they can open even if the
+// node becomes unreachable. It returns a function that cancels the timer.
 function preloadDialogs() {
   const timer = window.setTimeout(() => {
-    for (const dialog of [Help, Palette, KeySheet]) dialog.preload?.();
+    for (const dialog of [Help, Palette, ShortcutsDialog]) dialog.preload?.();
   }, 2_000);
   return () => window.clearTimeout(timer);
 }
 
-// Shell is what surrounds every page.
+// Shell is the layout around every page.
 export function Shell() {
-  const [open, menu] = useDisclosure();
-  const [keys, sheet] = useDisclosure();
-  const [asked, setAsked] = useState(0);
-  const [help, setHelp] = useState<Screen>();
-  const { data: session, isFetched: known } = useSession();
+  const [menuOpen, menu] = useDisclosure();
+  const [shortcutsOpen, shortcutsDialog] = useDisclosure();
+  const [paletteOpenCount, setPaletteOpenCount] = useState(0);
+  const [helpScreen, setHelpScreen] = useState<Screen>();
+  const { data: session, isFetched: sessionLoaded } = useSession();
   const schema = useSchema();
-  const go = useNavigate();
+  const navigate = useNavigate();
   const router = useRouter();
-  const path = () => router.state.location.pathname; // asked when needed: the shell is not drawn anew for each page
-  usePeople(); // these two are read once, for all pages
-  useFavourites();
-  const find = () => setAsked(asked + 1);
+  const currentPath = () => router.state.location.pathname; // read on demand, so navigation does not rerender the shell
+  useUserName(); // preload user names and favorites once for all pages
+  useFavorites();
+  const openPalette = () => setPaletteOpenCount(paletteOpenCount + 1);
   useEffect(preloadDialogs, []);
-  useEffect(live, []);
-  useEffect(guardPastes, []);
+  useEffect(startLiveUpdates, []);
+  useEffect(blockOversizedPastes, []);
   useEffect(() => {
-    if (session?.owes) window.location.assign("/signin/account");
-  }, [session?.owes]);
-  useKeys((command) => {
-    const entity = path().split("/")[1];
-    if (command === "find") find();
-    else if (command === "keys") sheet.open();
-    else if (command !== "new") go({ to: command as string });
-    else if (entity && schema.data?.entities.some((e) => e.name === entity)) go({ to: `/${entity}/new` });
+    if (session?.pending_mfa) window.location.assign("/signin/account");
+  }, [session?.pending_mfa]);
+  useShortcuts((command) => {
+    const entity = currentPath().split("/")[1];
+    if (command === "openPalette") openPalette();
+    else if (command === "showShortcuts") shortcutsDialog.open();
+    else if (command !== "new") navigate({ to: command as string });
+    else if (entity && schema.data?.entities.some((e) => e.name === entity)) navigate({ to: `/${entity}/new` });
   });
   return (
     <AppShell
       header={{ height: 52 }}
-      navbar={{ width: 232, breakpoint: "sm", collapsed: { mobile: !open } }}
+      navbar={{ width: 232, breakpoint: "sm", collapsed: { mobile: !menuOpen } }}
       padding={{ base: "sm", sm: "md" }}
     >
       <a href="#main" className={classes.skip}>
-        {i18n.t("Skip to the page")}
+        {i18n.t("Skip to main content")}
       </a>
       <AppShell.Header>
         <div className={classes.header}>
-          <Burger opened={open} onClick={menu.toggle} hiddenFrom="sm" size="sm" aria-label={i18n.t("Menu")} />
+          <Burger opened={menuOpen} onClick={menu.toggle} hiddenFrom="sm" size="sm" aria-label={i18n.t("Menu")} />
           <Link to="/" className={classes.name} aria-label="Tradepost">
             <img src={`${import.meta.env.BASE_URL}icon.svg`} width={24} height={24} alt="" />
             <span className={classes.wide}>Tradepost</span>
           </Link>
-          <UnstyledButton className={classes.find} onClick={find} aria-keyshortcuts="Control+K Meta+K">
+          <UnstyledButton className={classes.find} onClick={openPalette} aria-keyshortcuts="Control+K Meta+K">
             <Icon name="search" />
-            <span>{i18n.t("Find anything")}</span>
+            <span>{i18n.t("Search")}</span>
             <Kbd size="xs" visibleFrom="sm">
-              {mod} K
+              {modifierKey} K
             </Kbd>
           </UnstyledButton>
+          {session?.method === "demo" && (
+            <Suspense>
+              <WanSwitch />
+            </Suspense>
+          )}
           <SiteBadge />
           <ActionIcon
             variant="subtle"
@@ -91,29 +98,31 @@ export function Shell() {
             size="lg"
             visibleFrom="xs"
             aria-label={i18n.t("Help for this page")}
-            onClick={() => setHelp(screenOf(path()))}
+            onClick={() => setHelpScreen(screenOf(currentPath()))}
           >
             <Icon name="help" size={20} />
           </ActionIcon>
-          <UserMenu onKeys={sheet.open} />
+          <UserMenu onShowShortcuts={shortcutsDialog.open} />
         </div>
       </AppShell.Header>
-      <AppShell.Navbar p="xs" aria-label={i18n.t("Main")}>
+      <AppShell.Navbar p="xs" aria-label={i18n.t("Main navigation")}>
         <ScrollArea type="scroll">
-          <Navigation onGo={menu.close} />
+          <Navigation onNavigate={menu.close} />
         </ScrollArea>
       </AppShell.Navbar>
       <AppShell.Main id="main" tabIndex={-1}>
-        <Away />
+        <OutageBanner />
         <Suspense>
-          {asked > 0 && <Palette asked={asked} onKeys={sheet.open} onHelp={setHelp} />}
-          {help && <Help screen={help} onClose={() => setHelp(undefined)} />}
-          {keys && <KeySheet onClose={sheet.close} />}
+          {paletteOpenCount > 0 && (
+            <Palette openCount={paletteOpenCount} onShowShortcuts={shortcutsDialog.open} onHelp={setHelpScreen} />
+          )}
+          {helpScreen && <Help screen={helpScreen} onClose={() => setHelpScreen(undefined)} />}
+          {shortcutsOpen && <ShortcutsDialog onClose={shortcutsDialog.close} />}
         </Suspense>
-        {known && <Outlet />}
+        {sessionLoaded && <Outlet />}
       </AppShell.Main>
-      <Arrival actor={session?.actor ?? ""} />
-      <Proof />
+      <PageTracker />
+      <ReauthDialog />
     </AppShell>
   );
 }

@@ -2,46 +2,46 @@ import { i18n } from "@lingui/core";
 import { Box, Group, Popover, Stack, Table, Text, UnstyledButton, VisuallyHidden } from "@mantine/core";
 import { useStatus } from "../api/hooks";
 import type { Status } from "../api/types";
-import { ago } from "../ui/ago";
+import { formatRelativeTime } from "../ui/relativeTime";
 import classes from "./shell.module.css";
-import { standing } from "./standing";
+import { pendingChanges, syncStatus } from "./syncStatus";
 
-// SiteBadge says always how this node stands to head office, and when it is opened, what that means.
+// SiteBadge shows this node's sync status in the header. Clicking it shows details.
 export function SiteBadge() {
-  const { data: s, isError: away } = useStatus();
+  const { data: s, isError: unreachable } = useStatus();
   if (!s) return null;
-  const { together, waiting, line, sentences } = standing(s, away);
-  const behind = !together || (s.lag_seconds ?? 0) >= 60;
-  const ages = [
-    behind && s.as_of && i18n.t("data: {when}", { when: ago(s.as_of) }),
-    behind && s.outbox?.oldest && i18n.t("oldest edit: {when}", { when: ago(s.outbox.oldest) }),
+  const { online, pending, label, sentences } = syncStatus(s, unreachable);
+  const isLagging = !online || (s.lag_seconds ?? 0) >= 60;
+  const lagTexts = [
+    isLagging && s.as_of && i18n.t("Last synced: {when}", { when: formatRelativeTime(s.as_of) }),
+    isLagging && s.outbox?.oldest && i18n.t("Oldest pending: {when}", { when: formatRelativeTime(s.outbox.oldest) }),
   ].filter(Boolean);
-  const edits = i18n.t("{waiting, plural, one {# edit waits} other {# edits wait}}", { waiting });
+  const pendingText = i18n.t("{count, plural, one {# change pending} other {# changes pending}}", { count: pending });
   return (
     <Popover width={340} position="bottom-end" withArrow trapFocus shadow="md">
       <Popover.Target>
-        <UnstyledButton className={classes.badge} data-cut={!together || undefined}>
+        <UnstyledButton className={classes.badge} data-offline={!online || undefined}>
           <VisuallyHidden>
-            {[placeOf(s), line, waiting > 0 ? edits : "", ...ages].filter(Boolean).join(", ")}
+            {[locationOf(s), label, pending > 0 ? pendingText : "", ...lagTexts].filter(Boolean).join(", ")}
           </VisuallyHidden>
-          <span className={classes.dot} data-cut={!together || undefined} />
+          <span className={classes.dot} data-offline={!online || undefined} />
           <Text span size="sm" fw={500} visibleFrom="xs" aria-hidden="true">
-            {placeOf(s)}
+            {locationOf(s)}
           </Text>
-          {!together && (
+          {!online && (
             <Text span size="sm" visibleFrom="sm" aria-hidden="true">
-              {line}
+              {label}
             </Text>
           )}
-          {waiting > 0 && (
-            <Text span size="sm" className={classes.waiting} aria-hidden="true">
-              <span className={classes.wide}>{edits}</span>
-              <span className={classes.narrow}>{waiting}</span>
+          {pending > 0 && (
+            <Text span size="sm" className={classes.pending} aria-hidden="true">
+              <span className={classes.wide}>{pendingText}</span>
+              <span className={classes.narrow}>{pending}</span>
             </Text>
           )}
-          {ages.length > 0 && (
+          {lagTexts.length > 0 && (
             <Text span size="xs" lh={1.2} visibleFrom="md" style={{ whiteSpace: "pre" }} aria-hidden="true">
-              {ages.join("\n")}
+              {lagTexts.join("\n")}
             </Text>
           )}
         </UnstyledButton>
@@ -49,9 +49,9 @@ export function SiteBadge() {
       <Popover.Dropdown>
         <Stack gap="sm">
           <Group gap="xs">
-            <span className={classes.dot} data-cut={!together || undefined} />
+            <span className={classes.dot} data-offline={!online || undefined} />
             <Text fw={600}>
-              {placeOf(s)}, {line}
+              {locationOf(s)}, {label}
             </Text>
           </Group>
           {sentences.map((text) => (
@@ -59,26 +59,26 @@ export function SiteBadge() {
               {text}
             </Text>
           ))}
-          <Facts status={s} />
+          <SyncDetails status={s} />
         </Stack>
       </Popover.Dropdown>
     </Popover>
   );
 }
 
-function Facts({ status: s }: { status: Status }) {
-  const facts: [string, string | undefined][] = [
-    [i18n.t("Edits not sent yet"), (s.outbox?.entries ?? 0).toLocaleString(i18n.locale)],
-    [i18n.t("The oldest of them"), s.outbox?.oldest && ago(s.outbox.oldest)],
-    [i18n.t("Data of head office from"), s.as_of && ago(s.as_of)],
-    [i18n.t("Way to head office and back"), s.connected && s.rtt_ms ? `${Math.round(s.rtt_ms)} ms` : undefined],
+function SyncDetails({ status: s }: { status: Status }) {
+  const detailRows: [string, string | undefined][] = [
+    [i18n.t("Pending changes"), pendingChanges(s).toLocaleString(i18n.locale)],
+    [i18n.t("Oldest pending change"), s.outbox?.oldest && formatRelativeTime(s.outbox.oldest)],
+    [i18n.t("Last synced"), s.as_of && formatRelativeTime(s.as_of)],
+    [i18n.t("Latency to head office"), s.connected && s.rtt_ms ? `${Math.round(s.rtt_ms)} ms` : undefined],
     [i18n.t("Node"), `${s.node} · ${s.version}`],
   ];
   return (
     <Box className={classes.facts}>
       <Table fz="xs" withRowBorders={false} verticalSpacing={2} horizontalSpacing={0}>
         <Table.Tbody>
-          {facts
+          {detailRows
             .filter(([, value]) => value)
             .map(([name, value]) => (
               <Table.Tr key={name}>
@@ -92,4 +92,4 @@ function Facts({ status: s }: { status: Status }) {
   );
 }
 
-const placeOf = (s: Status): string => s.city ?? s.site;
+const locationOf = (s: Status): string => s.city ?? s.site;

@@ -13,17 +13,17 @@ import {
   VisuallyHidden,
 } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
-import { ask, Problem } from "../api/client";
-import { forgetGuest } from "../api/guest";
-import { actor as signedIn, useSession } from "../api/who";
-import { activate, type Language, languages } from "../locales";
-import { forgetDrafts } from "../ui/draft";
+import { callApi, Problem } from "../api/client";
+import { currentActor, useSession } from "../api/currentUser";
+import { clearRoamingSite } from "../api/roaming";
+import { activateLanguage, type Language, languages } from "../locales";
+import { clearDrafts } from "../ui/draft";
 import { Icon } from "./Icon";
 import { type Density, useDensity } from "./preferences";
-import { forget } from "./recent";
+import { clearVisits } from "./recent";
 
-// UserMenu is who is signed in, and how he likes the app.
-export function UserMenu({ onKeys }: { onKeys: () => void }) {
+// UserMenu shows the signed-in user and their preferences.
+export function UserMenu({ onShowShortcuts }: { onShowShortcuts: () => void }) {
   const { data: session } = useSession();
   const [open, menu] = useDisclosure();
   const actor = session?.actor ?? "";
@@ -31,7 +31,7 @@ export function UserMenu({ onKeys }: { onKeys: () => void }) {
     <Popover opened={open} onChange={menu.toggle} width={280} position="bottom-end" withArrow trapFocus shadow="md">
       <Popover.Target>
         <UnstyledButton onClick={menu.toggle}>
-          <Avatar name={initials(actor)} size={32} color="cyan" />
+          <Avatar name={avatarName(actor)} size={32} color="cyan" />
           <VisuallyHidden>{i18n.t("{actor}: account and settings", { actor })}</VisuallyHidden>
         </UnstyledButton>
       </Popover.Target>
@@ -40,19 +40,19 @@ export function UserMenu({ onKeys }: { onKeys: () => void }) {
           <Text size="sm" fw={600} truncate title={actor}>
             {actor}
           </Text>
-          <Settings />
+          <Preferences />
           <Divider />
           <Stack gap={2}>
-            <Row icon="key" component="a" href="/signin/account" label={i18n.t("Password and devices")} />
-            <Row
+            <MenuButton icon="key" component="a" href="/signin/account" label={i18n.t("Account security")} />
+            <MenuButton
               icon="keyboard"
-              label={i18n.t("Keys")}
+              label={i18n.t("Keyboard shortcuts")}
               onClick={() => {
                 menu.close();
-                onKeys();
+                onShowShortcuts();
               }}
             />
-            <Row icon="exit" label={i18n.t("Sign out")} onClick={signOut} />
+            <MenuButton icon="exit" label={i18n.t("Sign out")} onClick={signOut} />
           </Stack>
         </Stack>
       </Popover.Dropdown>
@@ -60,7 +60,7 @@ export function UserMenu({ onKeys }: { onKeys: () => void }) {
   );
 }
 
-function Settings() {
+function Preferences() {
   const { colorScheme, setColorScheme } = useMantineColorScheme();
   const [density, setDensity] = useDensity();
   return (
@@ -70,10 +70,10 @@ function Settings() {
         size="xs"
         value={i18n.locale}
         data={Object.entries(languages).map(([value, label]) => ({ value, label }))}
-        onChange={(event) => activate(event.currentTarget.value as Language)}
+        onChange={(event) => activateLanguage(event.currentTarget.value as Language)}
       />
       <SegmentedControl
-        aria-label={i18n.t("Colours")}
+        aria-label={i18n.t("Theme")}
         size="xs"
         fullWidth
         value={colorScheme}
@@ -81,7 +81,7 @@ function Settings() {
         data={[
           { value: "light", label: i18n.t("Light") },
           { value: "dark", label: i18n.t("Dark") },
-          { value: "auto", label: i18n.t("As the computer") },
+          { value: "auto", label: i18n.t("System") },
         ]}
       />
       <SegmentedControl
@@ -91,7 +91,7 @@ function Settings() {
         value={density}
         onChange={(value) => setDensity(value as Density)}
         data={[
-          { value: "comfortable", label: i18n.t("Roomy") },
+          { value: "comfortable", label: i18n.t("Comfortable") },
           { value: "compact", label: i18n.t("Compact") },
         ]}
       />
@@ -99,7 +99,7 @@ function Settings() {
   );
 }
 
-function Row(props: {
+function MenuButton(props: {
   icon: "key" | "keyboard" | "exit";
   label: string;
   component?: "a";
@@ -125,7 +125,7 @@ function Row(props: {
 
 export async function signOut() {
   try {
-    await ask("DELETE", "session");
+    await callApi("DELETE", "session");
   } catch (error) {
     if (!(error instanceof Problem && error.status === 401)) {
       const { notifications } = await import("@mantine/notifications");
@@ -134,11 +134,11 @@ export async function signOut() {
       return;
     }
   }
-  forgetDrafts();
-  forget(signedIn());
-  forgetGuest();
+  clearDrafts();
+  clearVisits(currentActor());
+  clearRoamingSite();
   window.location.assign("/signin");
 }
 
-// initials makes "ana.reis@example.com" a name that an avatar can shorten.
-const initials = (actor: string) => actor.split("@")[0]?.replace(/[._-]+/g, " ") ?? "";
+// avatarName turns "ana.reis@example.com" into "ana reis", from which the avatar takes the initials.
+const avatarName = (actor: string) => actor.split("@")[0]?.replace(/[._-]+/g, " ") ?? "";

@@ -1,20 +1,20 @@
 import { expect, test } from "vitest";
 import type { Entity } from "../api/types";
-import { areas, firstOwn } from "./areas";
+import { firstCustomId, groupByArea } from "./areas";
 
-const entity = (name: string, id: number, more: Partial<Entity> = {}) => ({ name, id, ...more }) as Entity;
+const entity = (name: string, id: number, overrides: Partial<Entity> = {}) => ({ name, id, ...overrides }) as Entity;
 
-test("entities stand where their work is, and those of the company by themselves", () => {
-  const found = areas([
+test("built-in entities are grouped by area, and custom entities have their own", () => {
+  const result = groupByArea([
     entity("order", 19),
     entity("account", 16),
-    entity("machine", firstOwn),
-    entity("part", firstOwn + 1, { owned: true }),
+    entity("machine", firstCustomId),
+    entity("part", firstCustomId + 1, { owned: true }),
     entity("order_line", 20, { owned: true }),
   ]);
-  expect(found.map((a) => [a.name, a.entities.map((e) => e.name)])).toEqual([
+  expect(result.map((a) => [a.name, a.entities.map((e) => e.name)])).toEqual([
     ["customers", ["account"]],
     ["sales", ["order"]],
-    ["own", ["machine"]],
+    ["custom", ["machine"]],
   ]);
 });

@@ -2,20 +2,20 @@ import { i18n } from "@lingui/core";
 import type { Entity } from "../api/types";
 import type { IconName } from "./Icon";
 
-// An Area is a kind of work, with the entities that it is done with.
+// An Area is a section of the navigation menu.
 export interface Area {
   name: AreaName;
   entities: Entity[];
 }
 
-export type AreaName = "customers" | "sales" | "service" | "catalogue" | "own";
+export type AreaName = "customers" | "sales" | "service" | "catalog" | "custom";
 
-const work: [AreaName, string[]][] = [
+const entitiesByArea: [AreaName, string[]][] = [
   ["customers", ["account", "contact", "lead", "activity"]],
   ["sales", ["opportunity", "quote", "order", "invoice", "credit_note", "payment"]],
   ["service", ["case", "feedback", "article", "return_order"]],
-  ["catalogue", ["product", "pipeline", "exchange_rate", "service_level", "queue", "calendar"]],
-  ["own", []],
+  ["catalog", ["product", "pipeline", "exchange_rate", "service_level", "queue", "calendar"]],
+  ["custom", []],
 ];
 
 const icons: Record<string, IconName> = {
@@ -42,28 +42,29 @@ const icons: Record<string, IconName> = {
   user: "person",
   site: "map",
   territory: "map",
-  right: "shield",
+  permission: "shield",
   rule: "check",
-  connector: "key",
+  service_account: "key",
   letterhead: "document",
 };
 
 export const iconOf = (entity: string): IconName => icons[entity] ?? "list";
 
-// Entities that the company has made itself have ids from here on.
-export const firstOwn = 1024;
+// firstCustomId is the lowest ID of a custom entity.
+export const firstCustomId = 1024;
 
-// areas puts the entities that people open by themselves where their work is, in the order of that
-// work. Those which the company has made are an area of their own; others are found from records.
-export function areas(entities: Entity[]): Area[] {
-  const known = new Map(entities.map((e) => [e.name, e]));
-  return work
+// groupByArea groups the entities of the navigation menu by area, in the order of entitiesByArea. Custom
+// entities form their own area. Other entities, such as order lines, are left out: users open them from
+// related records.
+export function groupByArea(entities: Entity[]): Area[] {
+  const byName = new Map(entities.map((e) => [e.name, e]));
+  return entitiesByArea
     .map(([name, names]) => ({
       name,
       entities:
-        name === "own"
-          ? entities.filter((e) => e.id >= firstOwn && !e.owned)
-          : names.map((n) => known.get(n)).filter((e) => e !== undefined),
+        name === "custom"
+          ? entities.filter((e) => e.id >= firstCustomId && !e.owned)
+          : names.map((n) => byName.get(n)).filter((e) => e !== undefined),
     }))
     .filter((a) => a.entities.length > 0);
 }
@@ -76,9 +77,9 @@ export function areaLabel(name: AreaName): string {
       return i18n.t("Sales");
     case "service":
       return i18n.t("Service");
-    case "catalogue":
-      return i18n.t("Catalogue");
-    case "own":
-      return i18n.t("Your own");
+    case "catalog":
+      return i18n.t("Catalog");
+    case "custom":
+      return i18n.t("Custom objects");
   }
 }

@@ -1,205 +1,223 @@
 import { i18n } from "@lingui/core";
+import type { Privilege } from "../api/currentUser";
+import { settingsPages } from "../ui/settingsPages";
 import type { Screen } from "./screens";
 
-// A Guide tells in a few sentences how to work with a screen.
+// A Guide is the short help article for a screen.
 export interface Guide {
   screen: Screen;
   label: string;
   steps: string[];
 }
 
+// guidesFor returns the guides for the screens that a user with the given privileges can open.
+export function guidesFor(privileges: Privilege[]): Guide[] {
+  const denied = settingsPages().filter((page) => page.privilege && !privileges.includes(page.privilege));
+  return guides().filter((guide) => !denied.some((page) => page.to === `/admin/${guide.screen}`));
+}
+
 export const guides = (): Guide[] => [
   {
-    screen: "today",
-    label: i18n.t("How to begin the day"),
+    screen: "home",
+    label: i18n.t("Start your day"),
     steps: [
-      i18n.t("Work from the top: what is late comes first, then what is due this week."),
-      i18n.t("“To decide” leads to edits on which a person has to say a word."),
-      i18n.t("Switch between your own work and that of the whole branch at the top right."),
+      i18n.t("Overdue items are listed first, followed by items due this week."),
+      i18n.t("“Needs review” lists changes that are waiting for a decision."),
+      i18n.t("Use the switch at the top right to see your own work or everyone’s."),
     ],
   },
   {
     screen: "list",
-    label: i18n.t("How to work with a list"),
+    label: i18n.t("Work with lists"),
     steps: [
-      i18n.t("Click a column’s name to sort by it, and drag its edge to make it wider."),
-      i18n.t("A filter keeps what you look for. Save it as a view to find it again."),
-      i18n.t("Choose several records to change, delete or export them at once. A change can be undone."),
+      i18n.t("Click a column header to sort, or drag its edge to resize it."),
+      i18n.t("Add a filter to narrow the list. Save it as a view to use it again."),
+      i18n.t("Select several records to update, delete, or export them at once. You can undo a mass update."),
     ],
   },
   {
     screen: "record",
-    label: i18n.t("How to change a record"),
+    label: i18n.t("Edit a record"),
     steps: [
-      i18n.t("Click a value to change it where it stands. Enter saves, Esc leaves it as it was."),
-      i18n.t("Beside the value you see how far your edit has come: saved here, or saved everywhere."),
-      i18n.t("The history says who changed what and when, and each edit can be taken back there."),
+      i18n.t("Click a value to edit it inline. Press Enter to save or Esc to cancel."),
+      i18n.t("The icon next to the value shows whether your change is saved locally or synced."),
+      i18n.t("The history shows who changed what and when. You can undo any change there."),
     ],
   },
   {
     screen: "new",
-    label: i18n.t("How to make a record"),
+    label: i18n.t("Create a record"),
     steps: [
-      i18n.t("Fill in what you know. What you type is kept, also when you leave the page."),
-      i18n.t("If the same customer seems to be there already, you are shown it before you save."),
+      i18n.t("Fill in the fields you know. Your draft is kept even if you leave the page."),
+      i18n.t("Possible duplicates are shown before you save."),
     ],
   },
   {
-    screen: "attention",
-    label: i18n.t("How to settle a conflict"),
+    screen: "reviews",
+    label: i18n.t("Resolve a conflict"),
     steps: [
       i18n.t(
-        "Two people may change the same value while the line is cut. One value stands, and the other is kept here.",
+        "Two people can change the same field while a branch is offline. One value is applied, and the other is listed here for review.",
       ),
-      i18n.t("Compare both, and keep what stands or take the other one. Nothing is lost either way."),
+      i18n.t("Compare the values, then keep the current one or apply the other. Nothing is lost either way."),
     ],
   },
   {
     screen: "dashboards",
-    label: i18n.t("How to work with a dashboard"),
+    label: i18n.t("Work with dashboards"),
     steps: [
-      i18n.t("Click a number or a bar to see the records behind it, and a card’s name to open its report."),
-      i18n.t("“Make it your own” copies the dashboard. Then add, move, size and remove its cards."),
-      i18n.t("The line below the cards says of which moment the numbers are."),
+      i18n.t("Click a number or a bar to see its records. Click a widget title to open the report."),
+      i18n.t("“Customize” creates a copy of the dashboard, where you can add, move, resize, and remove widgets."),
+      i18n.t("The note below the widgets shows when the data was last updated."),
     ],
   },
   {
     screen: "reports",
-    label: i18n.t("How to make a report"),
+    label: i18n.t("Create a report"),
     steps: [
-      i18n.t("Choose the records, by what they stand together, and what is counted. The result follows at once."),
-      i18n.t("A formula computes with fields, such as quantity*unit_price*(1-discount)."),
-      i18n.t("Save the report to find it again, to put it on a dashboard, and to have it sent by mail."),
+      i18n.t("Select the records, grouping, and metrics. The results update immediately."),
+      i18n.t("Use a formula to calculate with fields, such as quantity*unit_price*(1-discount)."),
+      i18n.t("Save the report to reuse it, add it to a dashboard, or schedule email delivery."),
     ],
   },
   {
     screen: "desk",
-    label: i18n.t("How to work off cases"),
+    label: i18n.t("Handle support cases"),
     steps: [
-      i18n.t("The case that is due first stands at the top. The clock beside it says how long is left."),
-      i18n.t("Take it, write your answer, and put in an article where one fits. j and k lead to the next case."),
-      i18n.t("While the customer is asked, the time stands still."),
+      i18n.t("Cases are sorted by due time. The timer next to each case shows the time remaining."),
+      i18n.t(
+        "Assign a case to yourself, write a reply, and insert an article if one applies. Press j and k to move between cases.",
+      ),
+      i18n.t("The timer pauses while you are waiting for the customer."),
     ],
   },
   {
     screen: "call",
-    label: i18n.t("How to take a call"),
+    label: i18n.t("Take a call"),
     steps: [
-      i18n.t("Type the number in any way to see who calls, and what is open with them."),
-      i18n.t("Write down what was said and what is to be done next. How long it took is noted by itself."),
-      i18n.t("A telephone program opens this page by itself at {address}.", { address: "/app/call?number=…" }),
+      i18n.t("Enter the phone number in any format to see the caller and their open items."),
+      i18n.t("Add notes and next steps. The call duration is logged automatically."),
+      i18n.t("Phone software can open this page automatically at {address}.", { address: "/app/call?number=…" }),
     ],
   },
   {
     screen: "agenda",
-    label: i18n.t("How to plan in the calendar"),
+    label: i18n.t("Use the calendar"),
     steps: [
-      i18n.t("Click a free time to enter a meeting or a task there."),
-      i18n.t("Drag an entry to another time. With the keyboard, choose it and press Alt and an arrow."),
-      i18n.t("At the top you choose whose calendar you see, and which dates are in it."),
+      i18n.t("Click a free time slot to add a meeting or a task."),
+      i18n.t("Drag an event to reschedule it, or select it and press Alt and an arrow key."),
+      i18n.t("Use the controls at the top to choose whose calendar and which dates to show."),
     ],
   },
   {
     screen: "import",
-    label: i18n.t("How to import a file"),
+    label: i18n.t("Import a file"),
     steps: [
-      i18n.t("Drop the file, and say what it holds. Its first line must name the columns."),
-      i18n.t("Look at where each column goes, then have all rows checked. Nothing is changed until you import."),
-      i18n.t("Correct the cells that are wrong where they stand. An import can be undone for 14 days."),
+      i18n.t("Upload a file and select the object to import. The first row must contain column names."),
+      i18n.t("Review the column mapping, then validate all rows. Nothing changes until you start the import."),
+      i18n.t("Fix invalid cells inline. You can undo an import for 14 days."),
     ],
   },
   {
     screen: "fleet",
-    label: i18n.t("What to do when the line is cut"),
+    label: i18n.t("Work offline"),
     steps: [
-      i18n.t("Go on working. What you save is kept at your branch and sent when the line is back."),
-      i18n.t("The mark beside your branch’s name at the top says how many edits wait."),
+      i18n.t("Keep working as usual. Your changes are saved at your branch and sync when the connection is restored."),
+      i18n.t("The badge next to your branch name at the top shows how many changes are pending."),
       i18n.t(
-        "Every line on the map leads to who serves a branch. What is red needs somebody, and the list says what to do.",
+        "Lines on the map connect each branch to the node that serves it. Red indicates a problem, and the list explains how to fix it.",
       ),
     ],
   },
   {
     screen: "users",
-    label: i18n.t("How to let somebody in, and out"),
+    label: i18n.t("Add and remove users"),
     steps: [
-      i18n.t("Invite people with their e-mail address and a role, and send them the link. It works once."),
-      i18n.t("Who has lost a telephone or a password gets a new link on their own page."),
-      i18n.t("When somebody leaves, close the account there and hand over their customers."),
+      i18n.t("Invite a user with an email address and a role, then send them the link. It can be used only once."),
+      i18n.t(
+        "If a user loses their phone or password, reset their credentials on their user page and send them the setup link.",
+      ),
+      i18n.t("When a user leaves, open their user page, deactivate the user, and reassign their customers."),
     ],
   },
   {
     screen: "roles",
-    label: i18n.t("How to say who may do what"),
+    label: i18n.t("Set roles and permissions"),
     steps: [
-      i18n.t("A role says for each kind of record how far it reaches: own, the team’s, the branch’s or all."),
-      i18n.t("Before you save, the page says who gains and who loses what."),
-      i18n.t("“Why may somebody see a record?” answers for one person and one record."),
+      i18n.t("A role sets an access level for each object: None, Own, Team, Territory, or All."),
+      i18n.t("Before you save, the page shows which users gain or lose access."),
+      i18n.t("You can also check why a specific user can or cannot access a record."),
     ],
   },
   {
     screen: "territories",
-    label: i18n.t("How to give a branch its customers"),
+    label: i18n.t("Assign territories to a branch"),
     steps: [
-      i18n.t("Give the site the territories that it is to hold. Its machine fetches them by itself."),
-      i18n.t("A territory that you take away is forgotten by the machines of that site, and stays at head office."),
+      i18n.t("Assign territories to a site. Its servers download the data automatically."),
+      i18n.t(
+        "When you remove a territory, its data is deleted from the servers of that site but remains at head office.",
+      ),
     ],
   },
   {
     screen: "tokens",
-    label: i18n.t("How to let a program work here"),
+    label: i18n.t("Create an API key"),
     steps: [
-      i18n.t("Make a role that sees only what the program needs, then the program with that role."),
-      i18n.t("Copy its token at once: it is shown once. If it is stolen, end it here."),
+      i18n.t("Create a role with only the permissions the integration needs, then create an API key with that role."),
+      i18n.t("Copy the key right away, because it is shown only once. If it is compromised, revoke it here."),
     ],
   },
   {
     screen: "audit",
-    label: i18n.t("How to find out who has seen something"),
+    label: i18n.t("Search the audit log"),
     steps: [
-      i18n.t("Choose who or what, and from when on. “Who else?” shows everybody who has seen that record."),
-      i18n.t("Each node keeps its own record: look at the others too."),
+      i18n.t("Filter by user, record, or date. From any entry, you can list everyone who viewed that record."),
+      i18n.t("Each node has its own audit log, so check the other nodes too."),
     ],
   },
   {
-    screen: "emergencies",
-    label: i18n.t("What to do when your role does not reach"),
+    screen: "break-glass",
+    label: i18n.t("Request break-glass access"),
     steps: [
-      i18n.t("Ask for the role that you need and say why. Somebody else approves it here."),
-      i18n.t("It ends by itself. All that you do with it is on record."),
+      i18n.t("Request the role you need and give a reason. Another user approves the request here."),
+      i18n.t("Access expires automatically. Everything you do with it is recorded in the audit log."),
     ],
   },
   {
     screen: "privacy",
-    label: i18n.t("How to answer somebody who asks what you know"),
+    label: i18n.t("Handle a privacy request"),
     steps: [
-      i18n.t("Find the person, choose every entry that is theirs, and take the table."),
-      i18n.t("To forget somebody is done at head office. You see first what becomes of each record."),
+      i18n.t("Search for the person, select all their records, and export the data."),
+      i18n.t("Personal data can only be erased at head office. A preview shows what will happen to each record."),
     ],
   },
   {
     screen: "entities",
-    label: i18n.t("How to add a field or a kind of record"),
+    label: i18n.t("Add a custom field or object"),
     steps: [
-      i18n.t("Make it at head office. You see what changes before it is saved, and everybody goes on working."),
-      i18n.t("Nothing is deleted: what you take out of use keeps its values, and can be brought back."),
-      i18n.t("Drag the fields of a page where people look for them, or move them by the arrows."),
+      i18n.t(
+        "Add fields and objects at head office. You can preview changes before saving, and other users can keep working.",
+      ),
+      i18n.t("Deactivated fields and objects keep their data and can be reactivated."),
+      i18n.t("Drag fields or use the arrows to change the page layout."),
     ],
   },
   {
     screen: "rules",
-    label: i18n.t("How to make a rule"),
+    label: i18n.t("Create a rule"),
     steps: [
-      i18n.t('Say what must hold, as amount > 0 || stage != "Closed Won", and what people are told who break it.'),
-      i18n.t("Try it before it is in force: you see which records would not keep it."),
-      i18n.t("Branches keep the rule also while their line is cut."),
+      i18n.t(
+        'Enter a condition that records must meet, such as amount > 0 || stage != "Closed Won", and an error message.',
+      ),
+      i18n.t("Test the rule before you activate it to see which records would fail."),
+      i18n.t("Branches enforce rules even while offline."),
     ],
   },
   {
     screen: "pipelines",
-    label: i18n.t("How to change the steps of a sale"),
+    label: i18n.t("Edit pipeline stages"),
     steps: [
-      i18n.t("Each step has a chance. It counts for every sale that stands there, unless somebody has said otherwise."),
+      i18n.t("Each stage has a probability. It applies to every opportunity in that stage unless it is overridden."),
     ],
   },
 ];

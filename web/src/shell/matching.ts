@@ -1,12 +1,15 @@
-const plain = (text: string) => text.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
-const wordsOf = (text: string): string[] => plain(text).match(/[\p{L}\p{N}]+/gu) ?? [];
+const normalize = (text: string) => text.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase();
+const wordsOf = (text: string): string[] => normalize(text).match(/[\p{L}\p{N}]+/gu) ?? [];
 
-// matching keeps the choices of which some word begins with each word that was typed; marks above
-// letters do not matter.
-export function matching<T extends { label: string }>(choices: T[], typed: string): T[] {
-  const wanted = wordsOf(typed);
-  return choices.filter((c) => {
-    const words = wordsOf(c.label);
-    return wanted.every((w) => words.some((word) => word.startsWith(w)));
-  });
+// filterByQuery returns the choices that match a query: each query word must be a prefix of a word in the
+// choice's label or keywords, ignoring case and diacritics. Choices that match by label alone come first.
+export function filterByQuery<T extends { label: string; keywords?: string }>(choices: T[], query: string): T[] {
+  const prefixes = wordsOf(query);
+  const matches = (text: string) => {
+    const words = wordsOf(text);
+    return prefixes.every((prefix) => words.some((word) => word.startsWith(prefix)));
+  };
+  const byLabel = choices.filter((c) => matches(c.label));
+  const byKeyword = choices.filter((c) => c.keywords && !matches(c.label) && matches(`${c.label} ${c.keywords}`));
+  return [...byLabel, ...byKeyword];
 }

@@ -1,17 +1,20 @@
 import { i18n } from "@lingui/core";
 
-const most = 100_000; // characters: more than an edit can hold
+const maxLength = 100_000; // in characters; longer text cannot fit in an edit
 
-// guardPastes refuses a text that no field could take, before the browser stands still over laying it out
-// and what was typed is buried in it. It returns how to stop.
-export function guardPastes(): () => void {
-  const guard = async (event: ClipboardEvent) => {
-    if ((event.clipboardData?.getData("text/plain").length ?? 0) <= most) return;
+// blockOversizedPastes prevents pasting text that is too long for any field. Laying out such a text would
+// freeze the browser, and the user's own input would be hard to find in it. It returns a cleanup function.
+export function blockOversizedPastes(): () => void {
+  const onPaste = async (event: ClipboardEvent) => {
+    if ((event.clipboardData?.getData("text/plain").length ?? 0) <= maxLength) return;
     event.preventDefault();
     event.stopPropagation();
     const { notifications } = await import("@mantine/notifications");
-    notifications.show({ color: "red", message: i18n.t("This text is too long to be pasted. Attach it as a file.") });
+    notifications.show({
+      color: "red",
+      message: i18n.t("This text is too long to paste. Attach it as a file instead."),
+    });
   };
-  document.addEventListener("paste", guard, true);
-  return () => document.removeEventListener("paste", guard, true);
+  document.addEventListener("paste", onPaste, true);
+  return () => document.removeEventListener("paste", onPaste, true);
 }

@@ -1,26 +1,26 @@
-// A Visit is a record that somebody has looked at here.
+// A Visit is a recently viewed record.
 export interface Visit {
   entity: string;
   id: string;
   title: string;
 }
 
-const most = 12;
-const key = (actor: string) => `tradepost.recent.${actor}`;
+const maxVisits = 12;
+const storageKey = (actor: string) => `tradepost.recent.${actor}`;
 
-// visits are the records that a user has looked at in this browser, the last one first.
-export function visits(actor: string): Visit[] {
+// recentVisits returns the records that a user has viewed in this browser, most recent first.
+export function recentVisits(actor: string): Visit[] {
   try {
-    return JSON.parse(localStorage.getItem(key(actor)) ?? "[]");
+    return JSON.parse(localStorage.getItem(storageKey(actor)) ?? "[]");
   } catch {
     return [];
   }
 }
 
-export function visit(actor: string, v: Visit) {
-  const others = visits(actor).filter((o) => o.id !== v.id);
-  localStorage.setItem(key(actor), JSON.stringify([v, ...others].slice(0, most)));
+export function recordVisit(actor: string, v: Visit) {
+  const others = recentVisits(actor).filter((o) => o.id !== v.id);
+  localStorage.setItem(storageKey(actor), JSON.stringify([v, ...others].slice(0, maxVisits)));
 }
 
-// forget leaves nothing of what a user has seen to who uses this browser next.
-export const forget = (actor: string) => localStorage.removeItem(key(actor));
+// clearVisits deletes a user's history so that the next user of this browser cannot see it.
+export const clearVisits = (actor: string) => localStorage.removeItem(storageKey(actor));

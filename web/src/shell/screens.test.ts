@@ -1,12 +1,13 @@
 import { expect, test } from "vitest";
 import { screenOf } from "./screens";
 
-test("each path has the guide of its screen", () => {
-  expect(["/app", "/attention", "/app/account", "/order/new", "/order/1"].map(screenOf)).toEqual([
-    "today",
-    "attention",
+test("maps each path to its help screen", () => {
+  expect(["/app", "/reviews", "/app/account", "/order/new", "/order/1", "/admin/break-glass"].map(screenOf)).toEqual([
+    "home",
+    "reviews",
     "list",
     "new",
     "record",
+    "break-glass",
   ]);
 });

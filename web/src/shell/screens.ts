@@ -1,6 +1,6 @@
 export type Screen =
-  | "today"
-  | "attention"
+  | "home"
+  | "reviews"
   | "desk"
   | "call"
   | "agenda"
@@ -11,42 +11,42 @@ export type Screen =
   | "list"
   | "record"
   | "new"
-  | Administered;
+  | SettingsScreen;
 
-type Administered = (typeof administered)[number];
-const administered = [
+type SettingsScreen = (typeof settingsScreens)[number];
+const settingsScreens = [
   "users",
   "roles",
   "territories",
   "tokens",
   "audit",
-  "emergencies",
+  "break-glass",
   "privacy",
   "entities",
   "rules",
   "pipelines",
 ] as const;
 
-// screenOf is which screen a path shows.
+// screenOf returns the help screen for a path.
 export function screenOf(path: string): Screen {
-  const [entity, id] = path
+  const [firstSegment, secondSegment] = path
     .replace(/^\/app(?=\/|$)/, "")
     .split("/")
     .filter(Boolean);
-  if (!entity) return "today";
+  if (!firstSegment) return "home";
   if (
-    entity === "attention" ||
-    entity === "agenda" ||
-    entity === "import" ||
-    entity === "fleet" ||
-    entity === "dashboards" ||
-    entity === "reports" ||
-    entity === "desk" ||
-    entity === "call"
+    firstSegment === "reviews" ||
+    firstSegment === "agenda" ||
+    firstSegment === "import" ||
+    firstSegment === "fleet" ||
+    firstSegment === "dashboards" ||
+    firstSegment === "reports" ||
+    firstSegment === "desk" ||
+    firstSegment === "call"
   )
-    return entity;
-  if (entity === "admin" && id === "series") return "entities";
-  if (entity === "admin") return administered.find((screen) => screen === id) ?? "users";
-  if (!id) return "list";
-  return id === "new" ? "new" : "record";
+    return firstSegment;
+  if (firstSegment === "admin" && secondSegment === "series") return "entities";
+  if (firstSegment === "admin") return settingsScreens.find((screen) => screen === secondSegment) ?? "users";
+  if (!secondSegment) return "list";
+  return secondSegment === "new" ? "new" : "record";
 }

@@ -1,6 +1,6 @@
 import { type ReactNode, startTransition, useEffect, useState } from "react";
 
-// afterPaint calls run when the next frame is on the screen, and returns how to call that off.
+// afterPaint calls run after the next frame is painted, and returns a cancel function.
 function afterPaint(run: () => void): () => void {
   let timer: number | undefined;
   const frame = requestAnimationFrame(() => {
@@ -12,10 +12,10 @@ function afterPaint(run: () => void): () => void {
   };
 }
 
-// Deferred draws what is costly after the frame that answers a click, in slices that a further click can
-// interrupt. The router draws a page in one piece.
+// Deferred renders expensive children after the frame that responds to a click, in a transition that
+// another click can interrupt. The router would otherwise render the whole page synchronously.
 export function Deferred({ children, fallback }: { children: ReactNode; fallback?: ReactNode }) {
-  const [due, setDue] = useState(false);
-  useEffect(() => afterPaint(() => startTransition(() => setDue(true))), []);
-  return due ? children : fallback;
+  const [ready, setReady] = useState(false);
+  useEffect(() => afterPaint(() => startTransition(() => setReady(true))), []);
+  return ready ? children : fallback;
 }

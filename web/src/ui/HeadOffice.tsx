@@ -3,22 +3,26 @@ import { Alert, Anchor } from "@mantine/core";
 import { useFleet } from "../api/fleet";
 import { useStatus } from "../api/hooks";
 
-// useHeadOffice reports whether this node is a master, where rights are changed; undefined: not known yet.
-export function useHeadOffice(): boolean | undefined {
+// useIsMaster reports whether this node is a master, where permissions can be changed. It returns
+// undefined while loading.
+export function useIsMaster(): boolean | undefined {
   const { data } = useStatus();
   return data && data.role === "master";
 }
 
-// HeadOffice says at a branch that a page only shows what is changed at head office, and leads there.
-export function HeadOffice() {
-  const here = useHeadOffice();
+// HeadOfficeNotice explains on a replica that the page is read-only, and links to the same page on a
+// master.
+export function HeadOfficeNotice() {
+  const isMaster = useIsMaster();
   const { data: nodes = [] } = useFleet();
-  if (here !== false) return null;
+  if (isMaster !== false) return null;
   const master = nodes.find((n) => n.role === "master" && n.http_address && n.state !== "dead" && n.state !== "left");
   const { protocol, pathname, search } = window.location;
   return (
-    <Alert color="blue" title={i18n.t("This is changed at head office")}>
-      {i18n.t("Your branch only shows it, so that nobody who has this machine can give himself rights.")}{" "}
+    <Alert color="blue" title={i18n.t("These settings are managed at head office")}>
+      {i18n.t(
+        "They are read-only at branches, so that someone with access to a branch server cannot grant themselves permissions.",
+      )}{" "}
       {master && (
         <Anchor href={`${protocol}//${master.http_address}${pathname}${search}`} underline="always" inherit>
           {i18n.t("Open this page at head office")}

@@ -1,22 +1,22 @@
 import { i18n } from "@lingui/core";
 import { Checkbox, MultiSelect, Select, TagsInput, Textarea, TextInput } from "@mantine/core";
 import type { Address, Field, Money } from "../api/types";
-import { isLong, latest, optionsOf, type Typed } from "./entry";
 import { InputAddress } from "./InputAddress";
 import { InputLink } from "./InputLink";
 import { InputMoney } from "./InputMoney";
+import { type InputValue, isMultiline, maxDates, optionsOf } from "./inputValue";
 
 export interface InputProps {
   field: Field;
-  typed: Typed;
-  onType: (typed: Typed) => void;
+  value: InputValue;
+  onChange: (value: InputValue) => void;
   error?: string;
-  was?: unknown; // the value before, from which a status moves on
-  label?: string; // "" shows none; the name stays for screen readers
+  previousValue?: unknown; // the previous value, which determines the allowed status transitions
+  label?: string; // "" hides the label but keeps the accessible name
   focus?: boolean;
 }
 
-const types: Partial<Record<Field["kind"], string>> = {
+const inputTypes: Partial<Record<Field["kind"], string>> = {
   date: "date",
   instant: "datetime-local",
   email: "email",
@@ -24,8 +24,8 @@ const types: Partial<Record<Field["kind"], string>> = {
   phone: "tel",
 };
 
-// Input lets somebody type a value of any kind of field.
-export function Input({ field, typed, onType, error, was, label = field.label, focus }: InputProps) {
+// Input is the editor for a field of any kind.
+export function Input({ field, value, onChange, error, previousValue, label = field.label, focus }: InputProps) {
   const common = {
     label: label || undefined,
     "aria-label": label ? undefined : field.label,
@@ -41,8 +41,8 @@ export function Input({ field, typed, onType, error, was, label = field.label, f
           {...common}
           label={field.label}
           py={6}
-          checked={typed === true}
-          onChange={(e) => onType(e.currentTarget.checked)}
+          checked={value === true}
+          onChange={(e) => onChange(e.currentTarget.checked)}
         />
       );
     case "choice":
@@ -50,12 +50,12 @@ export function Input({ field, typed, onType, error, was, label = field.label, f
       return (
         <Select
           {...common}
-          data={optionsOf(field, was)}
-          value={String(typed || "") || null}
-          onChange={onType}
+          data={optionsOf(field, previousValue)}
+          value={String(value || "") || null}
+          onChange={onChange}
           searchable
           clearable={!field.required}
-          nothingFoundMessage={i18n.t("Nothing like this")}
+          nothingFoundMessage={i18n.t("No results")}
         />
       );
     case "choices":
@@ -63,35 +63,37 @@ export function Input({ field, typed, onType, error, was, label = field.label, f
         <MultiSelect
           {...common}
           data={optionsOf(field, undefined)}
-          value={typed as string[]}
-          onChange={onType}
+          value={value as string[]}
+          onChange={onChange}
           searchable
         />
       ) : (
-        <TagsInput {...common} value={typed as string[]} onChange={onType} />
+        <TagsInput {...common} value={value as string[]} onChange={onChange} />
       );
     case "link":
       return (
         <InputLink
           {...common}
           target={field.target ?? ""}
-          typed={typed as { id: string; title: string } | null}
-          onType={onType}
+          value={value as { id: string; title: string } | null}
+          onChange={onChange}
         />
       );
     case "address":
-      return <InputAddress legend={field.label} typed={typed as Address} onType={onType} error={error} focus={focus} />;
+      return (
+        <InputAddress legend={field.label} value={value as Address} onChange={onChange} error={error} focus={focus} />
+      );
     case "decimal":
       if (!field.money) break;
-      return <InputMoney {...common} typed={typed as Money} onType={onType} />;
+      return <InputMoney {...common} value={value as Money} onChange={onChange} />;
     default:
   }
-  if (isLong(field)) {
+  if (isMultiline(field)) {
     return (
       <Textarea
         {...common}
-        value={String(typed ?? "")}
-        onChange={(e) => onType(e.currentTarget.value)}
+        value={String(value ?? "")}
+        onChange={(e) => onChange(e.currentTarget.value)}
         autosize
         minRows={2}
         maxRows={16}
@@ -101,13 +103,13 @@ export function Input({ field, typed, onType, error, was, label = field.label, f
   return (
     <TextInput
       {...common}
-      type={types[field.kind] ?? "text"}
-      max={latest[field.kind]}
+      type={inputTypes[field.kind] ?? "text"}
+      max={maxDates[field.kind]}
       inputMode={field.kind === "decimal" || field.kind === "integer" ? "decimal" : undefined}
       autoComplete="off"
-      placeholder={field.series ? i18n.t("given when it is saved") : undefined}
-      value={String(typed ?? "")}
-      onChange={(e) => onType(e.currentTarget.value)}
+      placeholder={field.series ? i18n.t("Assigned on save") : undefined}
+      value={String(value ?? "")}
+      onChange={(e) => onChange(e.currentTarget.value)}
     />
   );
 }

@@ -4,19 +4,19 @@ import type { Address } from "../api/types";
 
 interface Props {
   legend: string;
-  typed: Address;
-  onType: (typed: Address) => void;
+  value: Address;
+  onChange: (value: Address) => void;
   error?: string;
   focus?: boolean;
 }
 
-export function InputAddress({ legend, typed, onType, error, focus }: Props) {
-  const part = (name: keyof Address, label: string) => (
+export function InputAddress({ legend, value, onChange, error, focus }: Props) {
+  const partInput = (name: keyof Address, label: string) => (
     <TextInput
       label={label}
       autoComplete="off"
-      value={typed[name] ?? ""}
-      onChange={(e) => onType({ ...typed, [name]: e.currentTarget.value })}
+      value={value[name] ?? ""}
+      onChange={(e) => onChange({ ...value, [name]: e.currentTarget.value })}
     />
   );
   return (
@@ -26,14 +26,14 @@ export function InputAddress({ legend, typed, onType, error, focus }: Props) {
         autosize
         autoFocus={focus}
         autoComplete="off"
-        value={typed.street ?? ""}
-        onChange={(e) => onType({ ...typed, street: e.currentTarget.value })}
+        value={value.street ?? ""}
+        onChange={(e) => onChange({ ...value, street: e.currentTarget.value })}
       />
       <SimpleGrid cols={2} spacing="sm" verticalSpacing={4} mt={4}>
-        {part("postal_code", i18n.t("Postal code"))}
-        {part("city", i18n.t("City"))}
-        {part("state", i18n.t("State or region"))}
-        {part("country", i18n.t("Country"))}
+        {partInput("postal_code", i18n.t("Postal code"))}
+        {partInput("city", i18n.t("City"))}
+        {partInput("state", i18n.t("State or region"))}
+        {partInput("country", i18n.t("Country"))}
       </SimpleGrid>
       {error && (
         <Text c="red" size="sm" role="alert">

@@ -9,29 +9,29 @@ interface Props {
   withAsterisk?: boolean;
   autoFocus?: boolean;
   name: string;
-  typed: Money;
-  onType: (typed: Money) => void;
+  value: Money;
+  onChange: (value: Money) => void;
 }
 
-export function InputMoney({ typed, onType, ...common }: Props) {
+export function InputMoney({ value, onChange, ...common }: Props) {
   return (
     <TextInput
       {...common}
       inputMode="decimal"
       autoComplete="off"
-      value={typed.amount}
-      onChange={(e) => onType({ ...typed, amount: e.currentTarget.value })}
+      value={value.amount}
+      onChange={(e) => onChange({ ...value, amount: e.currentTarget.value })}
       rightSectionWidth={64}
       rightSection={
         <TextInput
-          aria-label={i18n.t("Currency of {field}", { field: common.label ?? common["aria-label"] ?? "" })}
+          aria-label={i18n.t("Currency for {field}", { field: common.label ?? common["aria-label"] ?? "" })}
           variant="unstyled"
           size="sm"
           w={48}
           maxLength={3}
           placeholder="EUR"
-          value={typed.currency}
-          onChange={(e) => onType({ ...typed, currency: e.currentTarget.value.toUpperCase() })}
+          value={value.currency}
+          onChange={(e) => onChange({ ...value, currency: e.currentTarget.value.toUpperCase() })}
         />
       }
     />

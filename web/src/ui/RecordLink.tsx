@@ -6,16 +6,16 @@ interface Props extends AnchorHTMLAttributes<HTMLAnchorElement> {
   id: string;
 }
 
-// RecordLink leads to a record. Lists have hundreds of them: unlike the router's own links, it is not
-// drawn anew whenever the address changes.
+// RecordLink links to a record. Unlike the router's Link, it does not rerender when the URL changes, which
+// matters in lists with hundreds of links.
 export function RecordLink({ entity, id, ...props }: Props) {
   const router = useRouter();
   const to = `/${entity}/${id}`;
-  const go = (event: MouseEvent) => {
+  const onClick = (event: MouseEvent) => {
     if (event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
     event.preventDefault();
     router.navigate({ to });
   };
-  const prepare = () => router.preloadRoute({ to });
-  return <a {...props} href={`${router.basepath}${to}`} onClick={go} onPointerEnter={prepare} onFocus={prepare} />;
+  const preload = () => router.preloadRoute({ to });
+  return <a {...props} href={`${router.basepath}${to}`} onClick={onClick} onPointerEnter={preload} onFocus={preload} />;
 }

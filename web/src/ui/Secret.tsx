@@ -1,8 +1,8 @@
 import { i18n } from "@lingui/core";
 import { Button, CopyButton, Group, Stack, Text, TextInput } from "@mantine/core";
 
-// Secret shows something that is told once, to be copied.
-export function Secret({ label, value, about }: { label: string; value: string; about?: string }) {
+// Secret displays a value that is shown only once, with a copy button.
+export function Secret({ label, value, hint }: { label: string; value: string; hint?: string }) {
   return (
     <Stack gap="xs">
       <Group gap="xs" align="end" wrap="nowrap">
@@ -24,7 +24,7 @@ export function Secret({ label, value, about }: { label: string; value: string; 
           )}
         </CopyButton>
       </Group>
-      {about && <Text size="sm">{about}</Text>}
+      {hint && <Text size="sm">{hint}</Text>}
     </Stack>
   );
 }

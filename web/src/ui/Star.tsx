@@ -3,19 +3,19 @@ import classes from "./Star.module.css";
 
 interface Props {
   title: string;
-  on: boolean;
-  onTurn: () => void;
+  starred: boolean;
+  onToggle: () => void;
 }
 
-// Star keeps a record among the user's favourites.
-export const Star = ({ title, on, onTurn }: Props) => (
+// Star toggles whether a record is a favorite.
+export const Star = ({ title, starred, onToggle }: Props) => (
   <button
     type="button"
     className={classes.star}
-    aria-pressed={on}
-    aria-label={i18n.t("{title} is a favourite", { title })}
-    onClick={onTurn}
+    aria-pressed={starred}
+    aria-label={i18n.t("Favorite: {title}", { title })}
+    onClick={onToggle}
   >
-    {on ? "★" : "☆"}
+    {starred ? "★" : "☆"}
   </button>
 );

@@ -2,10 +2,10 @@ import { i18n } from "@lingui/core";
 import { Anchor } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import type { Address, Field, Money } from "../api/types";
-import { numbers, times } from "./format";
+import { dateFormat, numberFormat } from "./format";
 
-// Value shows a field's value as people of the chosen language write it; with links, what can be
-// opened, called or written to can be clicked.
+// Value shows a field's value in the current locale. If links is true, it makes email addresses, phone
+// numbers, URLs and linked records clickable.
 export function Value({ field, value, links }: { field: Field; value: unknown; links?: boolean }) {
   const text = textOf(field, value);
   if (!links || text === "") return <>{text}</>;
@@ -48,24 +48,24 @@ export function Value({ field, value, links }: { field: Field; value: unknown; l
   }
 }
 
-// textOf is a field's value as text, "" if it is empty.
+// textOf formats a field's value as text, or returns "" if it is empty.
 export function textOf(field: Field, value: unknown): string {
   if (value === undefined || value === null || value === "") return "";
   switch (field.kind) {
     case "integer":
-      return numbers().format(Number(value));
+      return numberFormat().format(Number(value));
     case "decimal":
-      return typeof value === "object" ? money(value as Money) : decimal(String(value), field.scale);
+      return typeof value === "object" ? formatMoney(value as Money) : formatDecimal(String(value), field.scale);
     case "bool":
-      return value ? i18n.t("yes") : i18n.t("no");
+      return value ? i18n.t("Yes") : i18n.t("No");
     case "date":
-      return times().format(new Date(`${value}T00:00:00`));
+      return dateFormat().format(new Date(`${value}T00:00:00`));
     case "instant":
-      return times({ dateStyle: "medium", timeStyle: "short" }).format(new Date(String(value)));
+      return dateFormat({ dateStyle: "medium", timeStyle: "short" }).format(new Date(String(value)));
     case "choices":
-      return (value as string[]).map((v) => labelOf(field, v)).join(", ");
+      return (value as string[]).map((v) => optionLabel(field, v)).join(", ");
     case "choice":
-      return labelOf(field, String(value));
+      return optionLabel(field, String(value));
     case "address": {
       const a = value as Address;
       return [a.street, [a.postal_code, a.city].filter(Boolean).join(" "), a.state, a.country]
@@ -73,24 +73,29 @@ export function textOf(field: Field, value: unknown): string {
         .join(", ");
     }
     case "link":
-      return typeof value === "object" ? (value as { title?: string }).title || i18n.t("not held here") : String(value);
-    case "sealed":
+      return typeof value === "object"
+        ? (value as { title?: string }).title || i18n.t("Not available at this branch")
+        : String(value);
+    case "encrypted":
       return "••••••";
     default:
       return String(value);
   }
 }
 
-// The node's amounts are exact, and so is what is written of them: formatters take the text as it is.
-function money(m: Money): string {
-  const cents = m.amount.split(".")[1]?.length ?? 0;
-  const digits = { ...(cents > 2 && { minimumFractionDigits: cents }), maximumFractionDigits: 9 };
-  return numbers({ style: "currency", currency: m.currency, ...digits }).format(m.amount as Intl.StringNumericLiteral);
+// formatMoney formats an amount with its currency. It passes the amount to the formatter as a string to
+// avoid floating-point rounding.
+function formatMoney(m: Money): string {
+  const decimals = m.amount.split(".")[1]?.length ?? 0;
+  const digits = { ...(decimals > 2 && { minimumFractionDigits: decimals }), maximumFractionDigits: 9 };
+  return numberFormat({ style: "currency", currency: m.currency, ...digits }).format(
+    m.amount as Intl.StringNumericLiteral,
+  );
 }
 
-function decimal(number: string, scale = 0): string {
+function formatDecimal(number: string, scale = 0): string {
   const digits = { minimumFractionDigits: Math.min(scale, 2), maximumFractionDigits: 9 };
-  return numbers(digits).format(number as Intl.StringNumericLiteral);
+  return numberFormat(digits).format(number as Intl.StringNumericLiteral);
 }
 
-const labelOf = (field: Field, value: string) => field.options?.find((o) => o.value === value)?.label ?? value;
+const optionLabel = (field: Field, value: string) => field.options?.find((o) => o.value === value)?.label ?? value;

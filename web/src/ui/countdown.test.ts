@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
-import { left } from "./Countdown";
+import { formatRemaining } from "./Countdown";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
 
@@ -9,6 +9,6 @@ test.each([
   [-61, "−1:01"],
   [3_725, "1 h 02 min"],
   [90_000, "1 d 1 h"],
-])("%i seconds are %s", (seconds, text) => {
-  expect(left(seconds)).toBe(text);
+])("formats %i seconds as %s", (seconds, text) => {
+  expect(formatRemaining(seconds)).toBe(text);
 });

@@ -1,126 +1,138 @@
 import { useCallback, useEffect, useRef, useState } from "react";
+import { currentActor } from "../api/currentUser";
 import { newID } from "../api/records";
 import type { Field } from "../api/types";
-import { actor } from "../api/who";
-import type { Typed } from "./entry";
+import type { InputValue } from "./inputValue";
 
-// A Draft is what somebody has typed into a record and not saved. It stays in the browser, so that a
-// reload, a session that ends or a node that restarts takes nothing of it.
+// A Draft holds a user's unsaved input for a record. It is stored in the browser, so it survives a reload,
+// an expired session or a node restart.
 export interface Draft {
-  seen: string; // the token of what they had before them when they began
-  typed: Record<string, Typed>;
-  before: Record<string, unknown>; // values that were there then
+  etag: string; // the record's ETag when editing began or, for a record that does not exist yet, its ID
+  typed: Record<string, InputValue>;
+  before: Record<string, unknown>; // each field's value when editing began
 }
 
-const none: Draft = { seen: "", typed: {}, before: {} };
+const emptyDraft: Draft = { etag: "", typed: {}, before: {} };
 
-// A session may end unseen, and somebody else sign in at the same browser.
-const place = (key: string) => `tradepost.draft/${actor()}/${key}`;
+// Keys include the user, because a session can expire and another user can sign in with the same browser.
+const storageKey = (key: string) => `tradepost.draft/${currentActor()}/${key}`;
 
-function load(key: string): Draft {
+function loadDraft(key: string): Draft {
   try {
-    return { ...none, ...JSON.parse(localStorage.getItem(place(key)) ?? "{}") };
+    return { ...emptyDraft, ...JSON.parse(localStorage.getItem(storageKey(key)) ?? "{}") };
   } catch {
-    return none;
+    return emptyDraft;
   }
 }
 
-// keep writes the draft down; false if the browser has no room for it.
-function keep(key: string, draft: Draft, secret: Set<string>): boolean {
-  const typed = Object.fromEntries(Object.entries(draft.typed).filter(([name]) => !secret.has(name)));
+// saveDraft writes the draft to browser storage, except for encryptedFields. It returns false if the
+// storage is full.
+function saveDraft(key: string, draft: Draft, encryptedFields: Set<string>): boolean {
+  const typed = Object.fromEntries(Object.entries(draft.typed).filter(([name]) => !encryptedFields.has(name)));
   try {
-    if (Object.keys(typed).length === 0) localStorage.removeItem(place(key));
-    else localStorage.setItem(place(key), JSON.stringify({ ...draft, typed }));
+    if (Object.keys(typed).length === 0) localStorage.removeItem(storageKey(key));
+    else localStorage.setItem(storageKey(key), JSON.stringify({ ...draft, typed }));
     return true;
   } catch {
     return false;
   }
 }
 
-// unsent is what was typed while a message was on its way: the beginning of the next one.
-function unsent(sent: Draft["typed"], now: Draft["typed"]): Draft["typed"] {
-  const rest = (was: unknown, is: Typed) =>
-    typeof was === "string" && typeof is === "string" && is.startsWith(was) ? is.slice(was.length) : is;
-  const changed = Object.entries(now).filter(([name, is]) => is !== sent[name]);
-  return Object.fromEntries(changed.map(([name, is]) => [name, rest(sent[name], is)]));
+// unsentInput returns the text that the user typed while a message was being sent. That text becomes the
+// draft of the next message.
+function unsentInput(sent: Draft["typed"], current: Draft["typed"]): Draft["typed"] {
+  const remainder = (sentValue: unknown, currentValue: InputValue) =>
+    typeof sentValue === "string" && typeof currentValue === "string" && currentValue.startsWith(sentValue)
+      ? currentValue.slice(sentValue.length)
+      : currentValue;
+  const changed = Object.entries(current).filter(([name, currentValue]) => currentValue !== sent[name]);
+  return Object.fromEntries(changed.map(([name, currentValue]) => [name, remainder(sent[name], currentValue)]));
 }
 
-export interface Drafting extends Draft {
-  kept: boolean;
-  type: (field: Field, typed: Typed, seen?: string, before?: unknown) => void;
-  // say types into a message. Seen is then an id for these very words: sent again they make no second one.
-  say: (field: Field, typed: Typed) => void;
-  drop: (...names: string[]) => void; // all if it names none
-  dropSent: (sent: Draft["typed"]) => void; // keeps what is unsent
-  see: (field: Field, value: unknown) => void; // that somebody else has given it this value meanwhile
-  put: (draft: Draft) => void; // in place of what is there
+export interface DraftState extends Draft {
+  persisted: boolean;
+  type: (field: Field, typed: InputValue, etag?: string, before?: unknown) => void;
+  // typeMessage updates a message draft. Every change stores a new record ID in etag. Resending unchanged
+  // text therefore reuses the ID and creates no duplicate.
+  typeMessage: (field: Field, typed: InputValue) => void;
+  drop: (...names: string[]) => void; // discards the input of these fields, or of all fields if no names are given
+  dropSent: (sent: Draft["typed"]) => void; // discards the input that was sent, and keeps what was typed since
+  acknowledge: (field: Field, value: unknown) => void; // marks another user's change to the field as seen, so it is no longer a conflict
+  put: (draft: Draft) => void; // replaces the draft
 }
 
-// useDraft keeps a draft under a key such as account/new. What is sealed is never written down.
-export function useDraft(key: string): Drafting {
-  const [state, setState] = useState(() => ({ draft: load(key), kept: true, secret: new Set<string>() }));
-  const latest = useRef(state); // a save may end when its page is left, and React then runs no updater
-  const turn = useCallback(
-    (change: (draft: Draft) => Draft, secret?: string) => {
-      const old = latest.current;
-      const hidden = secret ? new Set(old.secret).add(secret) : old.secret;
+// useDraft stores a draft under a key such as account/new. Encrypted fields are never written to storage.
+export function useDraft(key: string): DraftState {
+  const [state, setState] = useState(() => ({
+    draft: loadDraft(key),
+    persisted: true,
+    encryptedFields: new Set<string>(),
+  }));
+  const latestState = useRef(state); // a ref, because a save can finish after unmount, when React no longer runs setState callbacks
+  const update = useCallback(
+    (change: (draft: Draft) => Draft, encryptedField?: string) => {
+      const old = latestState.current;
+      const encryptedFields = encryptedField ? new Set(old.encryptedFields).add(encryptedField) : old.encryptedFields;
       const draft = change(old.draft);
-      latest.current = { draft, kept: keep(key, draft, hidden), secret: hidden };
-      setState(latest.current);
+      latestState.current = { draft, persisted: saveDraft(key, draft, encryptedFields), encryptedFields };
+      setState(latestState.current);
     },
     [key],
   );
-  const type = useCallback<Drafting["type"]>(
-    (field, typed, seen = "", before = undefined) =>
-      turn(
+  const type = useCallback<DraftState["type"]>(
+    (field, typed, etag = "", before = undefined) =>
+      update(
         (old) => ({
-          seen: old.seen || seen,
+          etag: old.etag || etag,
           typed: { ...old.typed, [field.name]: typed },
           before: field.name in old.typed ? old.before : { ...old.before, [field.name]: before },
         }),
-        field.kind === "sealed" ? field.name : undefined,
+        field.kind === "encrypted" ? field.name : undefined,
       ),
-    [turn],
+    [update],
   );
-  const say = useCallback<Drafting["say"]>(
-    (field, typed) => turn((old) => ({ ...none, seen: newID(), typed: { ...old.typed, [field.name]: typed } })),
-    [turn],
+  const typeMessage = useCallback<DraftState["typeMessage"]>(
+    (field, typed) => update((old) => ({ ...emptyDraft, etag: newID(), typed: { ...old.typed, [field.name]: typed } })),
+    [update],
   );
-  const drop = useCallback<Drafting["drop"]>(
+  const drop = useCallback<DraftState["drop"]>(
     (...names) =>
-      turn((old) => {
+      update((old) => {
         const typed = Object.fromEntries(
           Object.entries(old.typed).filter(([name]) => names.length && !names.includes(name)),
         );
-        return Object.keys(typed).length ? { ...old, typed } : none;
+        return Object.keys(typed).length ? { ...old, typed } : emptyDraft;
       }),
-    [turn],
+    [update],
   );
-  const dropSent = useCallback<Drafting["dropSent"]>(
-    (sent) => turn((old) => ({ ...none, typed: unsent(sent, old.typed) })),
-    [turn],
+  const dropSent = useCallback<DraftState["dropSent"]>(
+    (sent) => update((old) => ({ ...emptyDraft, typed: unsentInput(sent, old.typed) })),
+    [update],
   );
-  const see = useCallback<Drafting["see"]>(
-    (field, value) => turn((old) => ({ ...old, before: { ...old.before, [field.name]: value } })),
-    [turn],
+  const acknowledge = useCallback<DraftState["acknowledge"]>(
+    (field, value) => update((old) => ({ ...old, before: { ...old.before, [field.name]: value } })),
+    [update],
   );
-  const put = useCallback<Drafting["put"]>((draft) => turn(() => draft), [turn]);
+  const put = useCallback<DraftState["put"]>((draft) => update(() => draft), [update]);
   useEffect(() => {
-    const follow = (event: StorageEvent) => {
-      if (event.key !== place(key)) return;
-      const old = latest.current;
-      const draft = load(key);
-      const hidden = Object.entries(old.draft.typed).filter(([name]) => old.secret.has(name));
-      latest.current = { ...old, draft: { ...draft, typed: { ...draft.typed, ...Object.fromEntries(hidden) } } };
-      setState(latest.current);
+    const onStorage = (event: StorageEvent) => {
+      if (event.key !== storageKey(key)) return;
+      const old = latestState.current;
+      const draft = loadDraft(key);
+      const encryptedInput = Object.entries(old.draft.typed).filter(([name]) => old.encryptedFields.has(name));
+      latestState.current = {
+        ...old,
+        draft: { ...draft, typed: { ...draft.typed, ...Object.fromEntries(encryptedInput) } },
+      };
+      setState(latestState.current);
     };
-    window.addEventListener("storage", follow); // it tells of other tabs only
-    return () => window.removeEventListener("storage", follow);
+    window.addEventListener("storage", onStorage); // fires only for changes in other tabs
+    return () => window.removeEventListener("storage", onStorage);
   }, [key]);
-  return { ...state.draft, kept: state.kept, type, say, drop, dropSent, see, put };
+  return { ...state.draft, persisted: state.persisted, type, typeMessage, drop, dropSent, acknowledge, put };
 }
 
-// forgetDrafts leaves nothing of what a user has typed to who uses this browser next.
-export function forgetDrafts(): void {
-  for (const name of Object.keys(localStorage)) if (name.startsWith(place(""))) localStorage.removeItem(name);
+// clearDrafts deletes the user's drafts so that the next user of this browser cannot see them.
+export function clearDrafts(): void {
+  for (const name of Object.keys(localStorage)) if (name.startsWith(storageKey(""))) localStorage.removeItem(name);
 }

@@ -1,18 +1,19 @@
 import { i18n } from "@lingui/core";
 
-// Making a formatter takes a hundred times as long as using it, and lists write hundreds of values.
-const made = new Map<string, Intl.NumberFormat | Intl.DateTimeFormat>();
+// Formatters are cached: creating one is about 100 times slower than using it, and lists format hundreds
+// of values.
+const cache = new Map<string, Intl.NumberFormat | Intl.DateTimeFormat>();
 
-function kept<T extends Intl.NumberFormat | Intl.DateTimeFormat>(kind: string, options: object, make: () => T): T {
+function cached<T extends Intl.NumberFormat | Intl.DateTimeFormat>(kind: string, options: object, make: () => T): T {
   const key = kind + i18n.locale + JSON.stringify(options);
-  const formatter = (made.get(key) as T | undefined) ?? make();
-  made.set(key, formatter);
+  const formatter = (cache.get(key) as T | undefined) ?? make();
+  cache.set(key, formatter);
   return formatter;
 }
 
-// numbers and times write values as people of the chosen language do.
-export const numbers = (options: Intl.NumberFormatOptions = {}) =>
-  kept("number", options, () => new Intl.NumberFormat(i18n.locale, options));
+// numberFormat and dateFormat return formatters for the current locale.
+export const numberFormat = (options: Intl.NumberFormatOptions = {}) =>
+  cached("number", options, () => new Intl.NumberFormat(i18n.locale, options));
 
-export const times = (options: Intl.DateTimeFormatOptions = {}) =>
-  kept("time", options, () => new Intl.DateTimeFormat(i18n.locale, options));
+export const dateFormat = (options: Intl.DateTimeFormatOptions = {}) =>
+  cached("time", options, () => new Intl.DateTimeFormat(i18n.locale, options));

@@ -3,61 +3,63 @@ import { Alert, Button } from "@mantine/core";
 import { type ComponentProps, type ComponentType, use, useEffect, useEffectEvent, useReducer, useState } from "react";
 import { useStatus } from "../api/hooks";
 
-// lazy is React's, for a node that may be away: a component that cannot be loaded says so in its place and comes
-// when the node is back. React's would throw, and the router's would reload the page into the browser's error.
-// Until it is loaded the component has a preload, which never rejects.
-// biome-ignore lint/suspicious/noExplicitAny: as in React's, or the props are not inferred
+// lazy is like React.lazy, but tolerates an unreachable node: a component that fails to load shows a notice and
+// loads when the node is back. React.lazy would throw, and the router's version would reload into a browser error page.
+// Until it has loaded, the component has a preload method, which never rejects.
+// biome-ignore lint/suspicious/noExplicitAny: needed to infer the props, as in React.lazy
 export function lazy<C extends ComponentType<any>>(load: () => Promise<{ default: C }>) {
   let Loaded: ComponentType<ComponentProps<C>> | undefined;
-  let first: Promise<void> | undefined;
-  const attempt = (): Promise<void> =>
+  let firstLoad: Promise<void> | undefined;
+  const tryLoad = (): Promise<void> =>
     load().then((module) => {
       Loaded = module.default;
-      Lazy.preload = undefined; // or the router would wait for it each time
+      Lazy.preload = undefined; // otherwise the router would await it on every navigation
     }, console.error);
-  const preload = () => (first ??= attempt());
-  // biome-ignore lint/correctness/noComponentHookFactories: lazy is called once, where a module begins
+  const preload = () => (firstLoad ??= tryLoad());
+  // biome-ignore lint/correctness/noComponentHookFactories: lazy is called once, at module level
   function Lazy(props: ComponentProps<C>) {
-    const [, redraw] = useReducer((n: number) => n + 1, 0);
+    const [, rerender] = useReducer((n: number) => n + 1, 0);
     if (!Loaded) use(preload());
-    return Loaded ? <Loaded {...props} /> : <Missing retry={() => attempt().then(redraw)} />;
+    return Loaded ? <Loaded {...props} /> : <LoadError retry={() => tryLoad().then(rerender)} />;
   }
   Lazy.preload = preload as typeof preload | undefined;
   return Lazy;
 }
 
-// Missing tries again whenever the node answers. If that fails too, only a reload helps: the node has another
-// release by now, or the browser remembers the failure.
-function Missing({ retry }: { retry: () => Promise<void> }) {
+// LoadError is the notice for a component that failed to load. It retries whenever the node responds. If a
+// retry fails too, it offers to reload the page, because either the node was upgraded or the browser
+// cached the failure.
+function LoadError({ retry }: { retry: () => Promise<void> }) {
   const { refetch, isSuccess, isFetchedAfterMount, dataUpdatedAt } = useStatus();
-  const answered = isSuccess && isFetchedAfterMount ? dataUpdatedAt : 0;
-  const [tried, setTried] = useState(false);
-  const again = useEffectEvent(async () => {
-    for (const link of lostStyles.splice(0)) link.replaceWith(link.cloneNode());
+  const respondedAt = isSuccess && isFetchedAfterMount ? dataUpdatedAt : 0;
+  const [retried, setRetried] = useState(false);
+  const retryLoad = useEffectEvent(async () => {
+    for (const link of failedStyleSheets.splice(0)) link.replaceWith(link.cloneNode());
     await retry();
-    setTried(true);
+    setRetried(true);
   });
   useEffect(() => void refetch(), [refetch]);
   useEffect(() => {
-    if (answered) again();
-  }, [answered]);
+    if (respondedAt) retryLoad();
+  }, [respondedAt]);
   return (
     <Alert mb="sm" title={i18n.t("This part of the app could not be loaded")}>
-      {answered && tried ? (
+      {respondedAt && retried ? (
         <Button size="xs" onClick={() => location.reload()}>
-          {i18n.t("Load the page again")}
+          {i18n.t("Reload page")}
         </Button>
       ) : (
-        i18n.t("It is tried again when the node answers.")
+        i18n.t("It will load automatically when the server responds.")
       )}
     </Alert>
   );
 }
 
-// Vite asks for the style sheet of a module only once, also if that fails.
-const lostStyles: HTMLLinkElement[] = [];
+// failedStyleSheets holds the style sheets that LoadError must request again. Vite requests each one only
+// once, even if the request fails.
+const failedStyleSheets: HTMLLinkElement[] = [];
 document.head.addEventListener(
   "error",
-  ({ target }) => target instanceof HTMLLinkElement && target.rel === "stylesheet" && lostStyles.push(target),
+  ({ target }) => target instanceof HTMLLinkElement && target.rel === "stylesheet" && failedStyleSheets.push(target),
   true,
 );

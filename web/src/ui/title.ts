@@ -1,7 +1,7 @@
 import type { Entity, Item } from "../api/types";
 import { textOf } from "./Value";
 
-// titleOf is what people call a record.
+// titleOf returns a record's display name.
 export function titleOf(entity: Entity, item: Item): string {
   const parts = entity.title.map((name) => {
     const field = entity.fields.find((f) => f.name === name);

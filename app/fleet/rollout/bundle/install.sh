@@ -1,9 +1,9 @@
 #!/bin/sh
-# Joins this machine as the {{.Role}} of {{.Node.Site}}, under systemd. Run it as root, with the program at {{.Program}}.
+# Joins this machine as the {{.Role}} of {{.Node.Site}}, under systemd. Run it as root, with the binary installed at {{.Program}}.
 set -eu
 cd "$(dirname "$0")"
 if [ -e {{.Dir}}/node.json ]; then
-	echo "{{.Dir}} holds a node already; if it is this one: systemctl enable --now tradepost" >&2
+	echo "{{.Dir}} already contains a node; if it is this node, run: systemctl enable --now tradepost" >&2
 	exit 1
 fi
 {{if .TLS}}{{template "certificate.sh"}}{{end -}}

@@ -26,17 +26,18 @@ import (
 
 func auditCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "audit", Short: "Query and verify the audit log",
-		Long: `Query and verify the audit log. Each node logs who read, changed or exported records
-there, and every request that it denied.
+		Long: `Query and verify the audit log. Each node keeps its own log of who read, changed or
+exported records on that node, and of every request that it denied.
 
 These commands read the log from the node's data directory, or from a copy of it. The node
-can keep running. See docs/audit.md for what the log contains and what it proves.`}
-	cli.Grouped(cmd, auditQuery(c), auditExport(c), auditVerify(c), auditProve(c), auditCosign(c))
+can keep running. See docs/administration/audit.md for what the log contains and what it proves.`}
+	cli.CommandGroup(cmd, auditQuery(c), auditExport(c), auditVerify(c), auditProve(c), auditCosign(c))
 	return cmd
 }
 
-// auditDir adds --dir to cmd. The returned function gives the data directory once cmd runs.
-func auditDir(c *cli.Env, cmd *cobra.Command) func() string {
+// addAuditDirFlag adds --dir to cmd. The returned function returns the data directory, and is valid only
+// once cmd is running.
+func addAuditDirFlag(c *cli.Env, cmd *cobra.Command) func() string {
 	dir := cmd.Flags().String("dir", "", "data directory of the node (default: from TRADEPOST_DIR or TRADEPOST_CONFIG, or ./tradepost-data)")
 	cmd.PreRunE = func(*cobra.Command, []string) (err error) {
 		*dir, err = c.DataDir(*dir)
@@ -51,112 +52,113 @@ type auditFlags struct {
 	record, since, until string
 }
 
-func (a *auditFlags) register(cmd *cobra.Command) {
+func (flags *auditFlags) register(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&a.q.Actor, "actor", "", "filter by user or service account")
-	f.StringVar(&a.record, "record", "", "filter by the ID of a record that was read or changed")
-	f.StringVar(&a.q.Entity, "entity", "", "filter by entity")
-	f.StringVar(&a.q.Action, "action", "", "filter by action, such as list, open, export or account.patch; an entity name matches every change to it")
-	f.StringVar(&a.q.Outcome, "outcome", "", `filter by error code, such as forbidden; "any" matches every denied request`)
-	f.StringVar(&a.since, "since", "", "include entries from this date or time, such as 2026-03-02 or 2026-03-02T15:04:05Z")
-	f.StringVar(&a.until, "until", "", "include entries before this date or time")
+	f.StringVar(&flags.q.Actor, "actor", "", "filter by user or service account")
+	f.StringVar(&flags.record, "record", "", "filter by the ID of a record that was read or changed")
+	f.StringVar(&flags.q.Entity, "entity", "", "filter by entity")
+	f.StringVar(&flags.q.Action, "action", "", "filter by action, such as list, open, export or account.patch; an entity name matches every change to it")
+	f.StringVar(&flags.q.Outcome, "outcome", "", `filter by error code, such as forbidden; "any" matches every denied request`)
+	f.StringVar(&flags.since, "since", "", "include entries from this date or time, such as 2026-03-02 or 2026-03-02T15:04:05Z")
+	f.StringVar(&flags.until, "until", "", "include entries before this date or time")
 }
 
-func (a *auditFlags) query() (audit.Query, error) {
+func (flags *auditFlags) query() (audit.Query, error) {
 	var err error
-	if a.record != "" {
-		if a.q.Record, err = crm.ParseRecordID(a.record); err != nil {
-			return a.q, cli.Usage("--record", "%v", err)
+	if flags.record != "" {
+		if flags.q.Record, err = crm.ParseRecordID(flags.record); err != nil {
+			return flags.q, cli.UsageError("--record", "%v", err)
 		}
 	}
 	for _, t := range []struct {
 		flag, text string
-		into       *time.Time
-	}{{"--since", a.since, &a.q.From}, {"--until", a.until, &a.q.To}} {
+		dest       *time.Time
+	}{{"--since", flags.since, &flags.q.From}, {"--until", flags.until, &flags.q.To}} {
 		if t.text == "" {
 			continue
 		}
-		if *t.into, err = time.ParseInLocation(time.DateOnly, t.text, time.Local); err != nil {
-			*t.into, err = time.Parse(time.RFC3339, t.text)
+		if *t.dest, err = time.ParseInLocation(time.DateOnly, t.text, time.Local); err != nil {
+			*t.dest, err = time.Parse(time.RFC3339, t.text)
 		}
 		if err != nil {
-			return a.q, cli.Usage(t.flag, "invalid date or time %q; use a format such as 2026-03-02 or 2026-03-02T15:04:05Z", t.text)
+			return flags.q, cli.UsageError(t.flag, "invalid date or time %q; use a format such as 2026-03-02 or 2026-03-02T15:04:05Z", t.text)
 		}
 	}
-	return a.q, nil
+	return flags.q, nil
 }
 
-// An auditText is an entry with its number, by which proofs and verification errors refer to it.
-type auditText struct {
+// An auditEntryOutput is an entry with its number. Proofs and verification errors identify entries by
+// number.
+type auditEntryOutput struct {
 	Number int64           `json:"number"`
 	Entry  json.RawMessage `json:"entry"`
 }
 
 func auditQuery(c *cli.Env) *cobra.Command {
-	var a auditFlags
+	var flags auditFlags
 	var limit int
 	cmd := &cobra.Command{
-		Use: "query", Short: "Search the audit log", Args: cli.Want(),
+		Use: "query", Short: "Search the audit log", Args: cli.WantArgs(),
 		Long: `Show the most recent entries that match all filters, oldest first. An edit has two
 entries: one written before the edit is made, and one for the request.`,
 		Example: `  tradepost audit query --record 01890f3e-7c5a-7d2b-8e4f-0123456789ab
   tradepost audit query --actor ana@example.com --since 2026-03-02 --action export
   tradepost audit query --outcome any`,
 	}
-	dir := auditDir(c, cmd)
-	a.register(cmd)
+	dir := addAuditDirFlag(c, cmd)
+	flags.register(cmd)
 	cmd.Flags().IntVar(&limit, "limit", 100, "maximum number of entries to show")
 	cmd.RunE = func(*cobra.Command, []string) error {
-		q, err := a.query()
+		q, err := flags.query()
 		if err != nil {
 			return err
 		}
 		if limit < 1 {
-			return cli.Usage("--limit", "must be at least 1, got %d", limit)
+			return cli.UsageError("--limit", "must be at least 1, got %d", limit)
 		}
-		var items []auditText
+		var items []auditEntryOutput
 		var rows [][]any
 		for f, err := range audit.Read(filepath.Join(dir(), "audit"), q) {
 			if err != nil {
 				return err
 			}
-			what := ""
+			records := ""
 			switch {
 			case len(f.Records) == 1:
-				what = f.Records[0].String()
+				records = f.Records[0].String()
 			case len(f.Records) > 1:
-				what = fmt.Sprintf("%d records", len(f.Records))
+				records = fmt.Sprintf("%d records", len(f.Records))
 			}
-			items = append(items, auditText{f.Number, f.AppendLine(nil)})
-			rows = append(rows, []any{f.Number, f.Time.Local().Format("2006-01-02 15:04:05"), f.Actor, f.Action, f.Entity, what, f.Outcome, f.Reason})
+			items = append(items, auditEntryOutput{f.Number, f.AppendLine(nil)})
+			rows = append(rows, []any{f.Number, f.Time.Local().Format("2006-01-02 15:04:05"), f.Actor, f.Action, f.Entity, records, f.Outcome, f.Reason})
 			if len(items) >= 2*limit {
 				items, rows = slices.Delete(items, 0, limit), slices.Delete(rows, 0, limit)
 			}
 		}
-		if more := len(items) - limit; more > 0 {
-			items, rows = items[more:], rows[more:]
+		if excess := len(items) - limit; excess > 0 {
+			items, rows = items[excess:], rows[excess:]
 		}
-		g := cli.Columns("number", "time", "actor", "action", "entity", "records", "outcome", "reason")
+		g := cli.NewGrid("number", "time", "actor", "action", "entity", "records", "outcome", "reason")
 		for _, row := range rows {
 			g.Add(row...)
 		}
-		return c.Print(cli.List(items), g.Render)
+		return c.Print(cli.NewListing(items), g.Render)
 	}
 	return cmd
 }
 
 func auditExport(c *cli.Env) *cobra.Command {
-	var a auditFlags
+	var flags auditFlags
 	cmd := &cobra.Command{
-		Use: "export", Short: "Export audit log entries as JSON Lines", Args: cli.Want(),
+		Use: "export", Short: "Export audit log entries as JSON Lines", Args: cli.WantArgs(),
 		Long: `Write the entries that match all filters to standard output, one per line, exactly as they
 are stored. The hash of a line is the hash of its leaf in the log's Merkle tree.`,
 		Example: `  tradepost audit export --since 2026-03-02 > march.jsonl`,
 	}
-	dir := auditDir(c, cmd)
-	a.register(cmd)
+	dir := addAuditDirFlag(c, cmd)
+	flags.register(cmd)
 	cmd.RunE = func(*cobra.Command, []string) error {
-		q, err := a.query()
+		q, err := flags.query()
 		if err != nil {
 			return err
 		}
@@ -175,10 +177,10 @@ are stored. The hash of a line is the hash of its leaf in the log's Merkle tree.
 }
 
 // verifyResult is the result of verifying a log or a proof.
-type verified struct {
+type verifyResult struct {
 	Signer      string          `json:"signer"`
 	Entries     int64           `json:"entries"` // size of the log; for a proof, its size when it was signed
-	First       int64           `json:"first"`   // first entry that was verified
+	First       int64           `json:"first"`   // number of the first entry that was verified; for a proof, of the proven entry
 	Root        string          `json:"root"`
 	Checkpoints int             `json:"checkpoints,omitempty"`
 	Signed      *time.Time      `json:"signed,omitempty"` // proofs only: when the checkpoint was signed
@@ -186,14 +188,14 @@ type verified struct {
 	Cosigners   []cosigner      `json:"cosigners,omitempty"`
 }
 
-func (v verified) write(w io.Writer) {
-	g := cli.Columns("property", "value")
-	g.Whole = true
+func (v verifyResult) write(w io.Writer) {
+	g := cli.NewGrid("property", "value")
+	g.NoTruncate = true
 	g.Add("signer", v.Signer)
 	if v.Signed != nil {
 		g.Add("entry", fmt.Sprintf("%d (log of %d entries, signed %s)", v.First, v.Entries, v.Signed.Format("2006-01-02 15:04:05 UTC")))
 		g.Add("content", string(v.Entry))
-		g.Add("co-signed by", cosignedBy(v.Cosigners))
+		g.Add("co-signed by", formatCosigners(v.Cosigners))
 	} else {
 		g.Add("entries", fmt.Sprintf("%d to %d verified", v.First, v.Entries-1))
 		g.Add("checkpoints verified", fmt.Sprint(v.Checkpoints))
@@ -206,12 +208,12 @@ func auditVerify(c *cli.Env) *cobra.Command {
 	var proof, ca string
 	var first int64
 	var heads []string
-	var told bool
+	var published bool
 	cmd := &cobra.Command{
-		Use: "verify", Short: "Verify that the audit log has not been tampered with", Args: cli.Want(),
-		Long: `Rehash the whole log and compare it with the tree heads that the node has signed. If an
-entry was changed, removed or moved, or the log was truncated, the command reports the
-first affected entry and what happened to it.
+		Use: "verify", Short: "Verify that the audit log has not been tampered with", Args: cli.WantArgs(),
+		Long: `Rehash the whole log and compare it with the tree heads (entry counts and root hashes)
+that the node has signed. If an entry was changed, removed or moved, or the log was
+truncated, the command reports the first affected entry and what happened to it.
 
 Anyone with the node's private key can sign a forged log. To detect that, pass --published
 to fetch the tree heads that the node published from another node (--addr), or pass --head
@@ -223,13 +225,13 @@ that has the cluster's ca.crt.`,
   tradepost audit verify --published --addr hq1.example:8400 --token-file hq.token
   tradepost audit verify --proof entry-1234.txt --ca ca.crt`,
 	}
-	dir := auditDir(c, cmd)
+	dir := addAuditDirFlag(c, cmd)
 	f := cmd.Flags()
 	f.StringVar(&proof, "proof", "", "verify this proof file instead of a log")
 	f.StringVar(&ca, "ca", "", "CA certificate of the cluster (default: ca.crt in the data directory)")
 	f.Int64Var(&first, "first", 0, "first entry to verify, if earlier entries were removed on purpose")
 	f.StringArrayVar(&heads, "head", nil, "tree head recorded earlier, as ENTRIES:ROOT (repeatable)")
-	f.BoolVar(&told, "published", false, "compare the log with the tree heads that the node published in the last 60 days")
+	f.BoolVar(&published, "published", false, "compare the log with the tree heads that the node published in the last 60 days")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if ca == "" {
 			ca = filepath.Join(dir(), "ca.crt")
@@ -238,44 +240,44 @@ that has the cluster's ca.crt.`,
 		if err != nil {
 			return err
 		}
-		var v verified
+		var v verifyResult
 		if proof != "" {
-			v, err = checkProof(c, proof, authority)
-			return printVerified(c, v, err)
+			v, err = verifyProof(c, proof, authority)
+			return printVerifyResult(c, v, err)
 		}
-		known := audit.Known{First: first}
-		if told {
+		opts := audit.VerifyOptions{First: first}
+		if published {
 			id, err := datadir.ReadIdentity(dir())
 			if err != nil {
 				return err
 			}
-			if known.Heads, err = toldHeads(cmd.Context(), c, id.Node); err != nil {
+			if opts.Heads, err = fetchPublishedHeads(cmd.Context(), c, id.Node); err != nil {
 				return err
 			}
 		}
 		for _, text := range heads {
 			h, err := audit.ParseHead(text)
 			if err != nil {
-				return cli.Usage("--head", "%v", err)
+				return cli.UsageError("--head", "%v", err)
 			}
-			known.Heads = append(known.Heads, h)
+			opts.Heads = append(opts.Heads, h)
 		}
-		v, err = checkLog(dir(), authority, known)
-		return printVerified(c, v, err)
+		v, err = verifyLog(dir(), authority, opts)
+		return printVerifyResult(c, v, err)
 	}
 	return cmd
 }
 
-func printVerified(c *cli.Env, v verified, err error) error {
+func printVerifyResult(c *cli.Env, v verifyResult, err error) error {
 	if err != nil {
 		return err
 	}
-	return c.Print(cli.One(v), v.write)
+	return c.Print(cli.NewDetail(v), v.write)
 }
 
-// publishedHeads returns the tree heads that node id has published. It reads them from the history of that
-// node's record at --addr.
-func toldHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audit.Head, error) {
+// fetchPublishedHeads returns the tree heads that node id has published. It asks the node at --addr for
+// the change history of id's node record, which contains them.
+func fetchPublishedHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audit.Head, error) {
 	cl, err := c.Client()
 	if err != nil {
 		return nil, err
@@ -284,24 +286,24 @@ func toldHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audit.Head, er
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(nodes, func(n api.NodeText) bool { return n.Node == id })
+	i := slices.IndexFunc(nodes, func(n api.Node) bool { return n.Node == id })
 	if i < 0 {
 		return nil, &crm.Error{Code: crm.CodeNotFound, Op: "verify audit log", Item: fmt.Sprintf("node %d", id), Message: "unknown to the node at --addr; point --addr at a master of the same cluster"}
 	}
-	past, err := cl.History(ctx, "node", nodes[i].ID)
+	history, err := cl.History(ctx, "node", nodes[i].ID)
 	if err != nil {
 		return nil, err
 	}
 	var heads []audit.Head
-	for _, step := range past.Items {
-		for _, raw := range []json.RawMessage{step.From, step.To} {
+	for _, change := range history.Items {
+		for _, raw := range []json.RawMessage{change.From, change.To} {
 			var text string
-			if step.Field != "witness" || json.Unmarshal(raw, &text) != nil || text == "" {
+			if change.Field != "audit_head" || json.Unmarshal(raw, &text) != nil || text == "" {
 				continue
 			}
 			h, err := audit.ParseHead(text)
 			if err != nil {
-				return nil, cli.Failed("read published tree head", fmt.Sprintf("node %d", id), err)
+				return nil, cli.LocalError("read published tree head", fmt.Sprintf("node %d", id), err)
 			}
 			if !slices.Contains(heads, h) {
 				heads = append(heads, h)
@@ -314,25 +316,25 @@ func toldHeads(ctx context.Context, c *cli.Env, id crm.NodeID) ([]audit.Head, er
 	return heads, nil
 }
 
-func checkLog(dir string, ca *x509.Certificate, known audit.Known) (verified, error) {
-	v, signer, err := server.VerifyAudit(dir, ca, known)
+func verifyLog(dir string, ca *x509.Certificate, opts audit.VerifyOptions) (verifyResult, error) {
+	v, signer, err := server.VerifyAudit(dir, ca, opts)
 	if err == nil && v.Finding != nil {
 		err = v.Finding.Err()
 	}
-	return verified{Signer: signer, Entries: v.Size, First: v.First, Root: v.Root.String(), Checkpoints: v.Checkpoints}, err
+	return verifyResult{Signer: signer, Entries: v.Size, First: v.First, Root: v.Root.String(), Checkpoints: v.Checkpoints}, err
 }
 
-func checkProof(c *cli.Env, file string, ca *x509.Certificate) (verified, error) {
-	p, known, err := readProof(c, file, ca)
+func verifyProof(c *cli.Env, file string, ca *x509.Certificate) (verifyResult, error) {
+	p, verifiers, err := readProof(c, file, ca)
 	if err != nil {
-		return verified{}, err
+		return verifyResult{}, err
 	}
-	at, err := p.Check(known)
+	checkpoint, err := p.Check(verifiers)
 	if err != nil {
-		return verified{}, err
+		return verifyResult{}, err
 	}
-	v := verified{Signer: at.Origin, Entries: at.Size, First: p.Number, Root: at.Root.String(), Signed: &at.Time, Entry: json.RawMessage(p.Line)}
-	v.Cosigners, err = cosignersOf(at)
+	v := verifyResult{Signer: checkpoint.Origin, Entries: checkpoint.Size, First: p.Number, Root: checkpoint.Root.String(), Signed: &checkpoint.Time, Entry: json.RawMessage(p.Line)}
+	v.Cosigners, err = cosignersOf(checkpoint)
 	return v, err
 }
 
@@ -341,57 +343,57 @@ func checkProof(c *cli.Env, file string, ca *x509.Certificate) (verified, error)
 func readProof(c *cli.Env, file string, ca *x509.Certificate) (*audit.Proof, note.Verifiers, error) {
 	text, err := c.ReadFile(file)
 	if err != nil {
-		return nil, nil, cli.Failed("check audit proof", file, err)
+		return nil, nil, cli.LocalError("check audit proof", file, err)
 	}
 	p, err := audit.ParseProof(text)
 	if err != nil {
 		return nil, nil, err
 	}
-	known, err := auth.NoteVerifiers(p.Certificates, ca)
-	return p, note.VerifierList(known...), err
+	verifiers, err := auth.NoteVerifiers(p.Certificates, ca)
+	return p, note.VerifierList(verifiers...), err
 }
 
 func auditProve(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "prove NUMBER", Short: "Create an inclusion proof for an audit log entry", Args: cli.Want("NUMBER"),
+		Use: "prove NUMBER", Short: "Create an inclusion proof for an audit log entry", Args: cli.WantArgs("NUMBER"),
 		Long: `Write a proof that an entry was in the log when the node signed it. Anyone with the
 cluster's ca.crt can verify the proof. NUMBER is the entry number from "tradepost audit
 query". The node signs its log every five minutes if there are new entries.
 
-With --published, the proof is linked to the tree heads that the node published, which are
-fetched from another node (--addr). A node at another site can then co-sign it. Such a
-proof can be up to about 1 MB.`,
+With --published, the proof is linked to the tree heads (signed entry counts and root
+hashes) that the node published, which are fetched from another node (--addr). A node at
+another site can then co-sign it. Such a proof can be up to about 1 MB.`,
 		Example: `  tradepost audit prove 1234 > entry-1234.txt
   tradepost audit prove 1234 --published --addr hq1.example:8400 --token-file hq.token > entry-1234.txt`,
 	}
-	dir := auditDir(c, cmd)
-	var told bool
-	cmd.Flags().BoolVar(&told, "published", false, "also prove consistency with the tree heads that the node published in the last 60 days")
+	dir := addAuditDirFlag(c, cmd)
+	var published bool
+	cmd.Flags().BoolVar(&published, "published", false, "also prove consistency with the tree heads that the node published in the last 60 days")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		number, err := strconv.ParseInt(args[0], 10, 64)
 		if err != nil {
-			return cli.Usage("NUMBER", "invalid entry number %q", args[0])
+			return cli.UsageError("NUMBER", "invalid entry number %q", args[0])
 		}
 		p, err := audit.Prove(filepath.Join(dir(), "audit"), number)
 		if err != nil {
 			return err
 		}
-		if told {
+		if published {
 			id, err := datadir.ReadIdentity(dir())
 			if err != nil {
 				return err
 			}
-			heads, err := toldHeads(cmd.Context(), c, id.Node)
+			heads, err := fetchPublishedHeads(cmd.Context(), c, id.Node)
 			if err != nil {
 				return err
 			}
-			if err := p.Tie(filepath.Join(dir(), "audit"), heads); err != nil {
+			if err := p.AddConsistencyProofs(filepath.Join(dir(), "audit"), heads); err != nil {
 				return err
 			}
 		}
 		path := filepath.Join(dir(), "node.crt")
 		if p.Certificates, err = c.ReadFile(path); err != nil {
-			return cli.Failed("prove audit entry", path, err)
+			return cli.LocalError("prove audit entry", path, err)
 		}
 		_, err = c.Stdout.Write(p.Text())
 		return err

@@ -13,26 +13,26 @@ import (
 )
 
 func keyCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "key", Short: "Manage field encryption keys"}, keyStatus(c), keyRotate(c), keyExport(c), keyImport(c))
+	return cli.CommandGroup(&cobra.Command{Use: "key", Short: "Manage field encryption keys"}, keyStatus(c), keyRotate(c), keyExport(c), keyImport(c))
 }
 
-type keysText struct {
+type keysOutput struct {
 	SchemaVersion int `json:"schema_version"`
-	api.KeysText
+	api.KeyringStatus
 }
 
-func printKeys(c *cli.Env, k api.KeysText) error {
-	return c.Print(keysText{cli.SchemaVersion, k}, func(w io.Writer) {
+func printKeys(c *cli.Env, k api.KeyringStatus) error {
+	return c.Print(keysOutput{cli.SchemaVersion, k}, func(w io.Writer) {
 		if !k.Ready {
 			fmt.Fprintln(w, "This node has no keys, so it cannot write or reveal encrypted fields.")
 		}
 		if len(k.Roots) > 0 {
-			g := cli.Columns("key", "active from", "state")
+			g := cli.NewGrid("key", "active from", "state")
 			for _, r := range k.Roots {
 				state := "decrypt only"
 				switch {
-				case r.Current && r.Part > 0:
-					state = fmt.Sprintf("active in %d territories", r.Part)
+				case r.Current && r.Territories > 0:
+					state = fmt.Sprintf("active in %d territories", r.Territories)
 				case r.Current:
 					state = "active"
 				case r.Dropped:
@@ -44,12 +44,12 @@ func printKeys(c *cli.Env, k api.KeysText) error {
 			}
 			g.Render(w)
 		}
-		fmt.Fprintf(w, "Records with destroyed keys: %d\n", k.Forgotten)
+		fmt.Fprintf(w, "Records with destroyed keys: %d\n", k.Destroyed)
 	})
 }
 
 func keyStatus(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "Show the field encryption keys on this node", Args: cli.Want(),
+	return &cobra.Command{Use: "status", Short: "Show the field encryption keys on this node", Args: cli.WantArgs(),
 		Example: `  tradepost operator key status`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
@@ -72,7 +72,7 @@ all masters have them. The leader then re-encrypts all values in the background.
 keys are dropped 90 days later.
 
 Run "tradepost operator key export" again after each rotation.`,
-		Args: cli.Want(), RunE: func(cmd *cobra.Command, _ []string) error {
+		Args: cli.WantArgs(), RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
 				return err
@@ -86,7 +86,7 @@ Run "tradepost operator key export" again after each rotation.`,
 }
 
 func keyExport(c *cli.Env) *cobra.Command {
-	var to string
+	var recipient string
 	cmd := &cobra.Command{Use: "export", Short: "Export all keys to an encrypted escrow file",
 		Long: `Write all field encryption keys to standard output, encrypted to an age public key.
 
@@ -95,8 +95,8 @@ decrypted without this export. Store it separately from your backups, and keep a
 copy of the age private key in a safe.`,
 		Example: `  age-keygen -o escrow.txt                                # prints the public key; keep escrow.txt in a safe
   tradepost operator key export --to age1… >tradepost-keys.age`,
-		Args: cli.Want()}
-	cmd.Flags().StringVar(&to, "to", "", "age public key of the recipient (age1…)")
+		Args: cli.WantArgs()}
+	cmd.Flags().StringVar(&recipient, "to", "", "age public key of the recipient (age1…)")
 	if err := cmd.MarkFlagRequired("to"); err != nil {
 		panic(err)
 	}
@@ -105,7 +105,7 @@ copy of the age private key in a safe.`,
 		if err != nil {
 			return err
 		}
-		e, err := api.ExportKeys(cmd.Context(), to)
+		e, err := api.ExportKeys(cmd.Context(), recipient)
 		if err != nil {
 			return err
 		}
@@ -119,31 +119,31 @@ func keyImport(c *cli.Env) *cobra.Command {
 	var dir, identity string
 	cmd := &cobra.Command{Use: "import FILE", Short: "Import exported keys into a stopped master",
 		Long: `Import keys from "tradepost operator key export" into the data directory of a stopped
-master. Keys stay destroyed for records that the master knows were erased after the
-export.
+master. If the master has a record of an erasure made after the export, the keys of the
+erased records are not restored.
 
 Start the master afterward. The other nodes get the keys from it.`,
 		Example: `  tradepost operator key import tradepost-keys.age --dir /var/lib/tradepost --identity escrow.txt`,
-		Args:    cli.Want("FILE")}
+		Args:    cli.WantArgs("FILE")}
 	cmd.Flags().StringVar(&dir, "dir", "", "data directory of the master (default: from TRADEPOST_DIR or TRADEPOST_CONFIG, or ./tradepost-data)")
-	cmd.Flags().StringVar(&identity, "identity", "", "age identity file, as written by age-keygen")
+	cmd.Flags().StringVar(&identity, "identity", "", "age private key file created by age-keygen")
 	if err := cmd.MarkFlagRequired("identity"); err != nil {
 		panic(err)
 	}
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		escrow, err := c.ReadFile(args[0])
 		if err != nil {
-			return cli.Usage(args[0], "%s", cli.Reason(err))
+			return cli.UsageError(args[0], "%s", cli.ErrorCause(err))
 		}
-		who, err := c.ReadFile(identity)
+		identityText, err := c.ReadFile(identity)
 		if err != nil {
-			return cli.Usage("--identity", "%s", cli.Reason(err))
+			return cli.UsageError("--identity", "%s", cli.ErrorCause(err))
 		}
 		dir, err := c.DataDir(dir)
 		if err != nil {
 			return err
 		}
-		if err := server.ImportKeys(dir, bytes.NewReader(escrow), bytes.NewReader(who)); err != nil {
+		if err := server.ImportKeys(dir, bytes.NewReader(escrow), bytes.NewReader(identityText)); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "imported", args[0])

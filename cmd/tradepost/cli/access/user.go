@@ -15,9 +15,9 @@ import (
 )
 
 func userCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "user", Short: "Manage users, sessions and service accounts",
+	return cli.CommandGroup(&cobra.Command{Use: "user", Short: "Manage users, sessions and service accounts",
 		Long: `Manage users and assign their roles. Use "tradepost role" to manage the permissions of a
-role. See docs/rights.md.`},
+role. See docs/administration/permissions.md.`},
 		userAdd(c), userList(c), userEdit(c), userPassword(c), userInvite(c), userSignOut(c), userToken(c), userRevoke(c))
 }
 
@@ -33,12 +33,12 @@ func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
 	f.StringSliceVar(&u.roles, "role", nil, "roles of the user (replaces the current list)")
 	f.StringVar(&u.site, "site", "", "site where the user works")
 	f.StringVar(&u.team, "team", "", "team of the user")
-	c.CompleteFlag(cmd, "role", cli.Named("right", "role"))
-	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
+	c.CompleteFlagFromNode(cmd, "role", cli.CompleteFieldValues("permission", "role"))
+	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
 }
 
 // changedFields returns the fields whose flags were set.
-func (u *userFlags) given(cmd *cobra.Command) api.Fields {
+func (u *userFlags) changedFields(cmd *cobra.Command) api.Fields {
 	out := api.Fields{}
 	for flag, set := range map[string]func(){"name": func() { out["name"] = u.name }, "role": func() { out["roles"] = u.roles }, "site": func() { out["site"] = u.site }, "team": func() { out["team"] = u.team }} {
 		if cmd.Flags().Changed(flag) {
@@ -52,19 +52,19 @@ func userAdd(c *cli.Env) *cobra.Command {
 	var user userFlags
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "add EMAIL", Short: "Add a user", Args: cli.Want("EMAIL"),
+		Use: "add EMAIL", Short: "Add a user", Args: cli.WantArgs("EMAIL"),
 		Example: `  tradepost user add ana@example.com --name "Ana Reis" --site lisbon --role sales --team north`,
 	}
 	user.register(c, cmd)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		fields := user.given(cmd)
+		fields := user.changedFields(cmd)
 		if fields["email"] = args[0]; user.name == "" {
 			fields["name"] = args[0]
 		}
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
-			if err := knownRoles(ctx, api, user.roles); err != nil {
-				return client.Edited{}, err
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+			if err := checkRolesExist(ctx, api, user.roles); err != nil {
+				return client.EditResult{}, err
 			}
 			return api.Create(ctx, "user", fields, w)
 		})
@@ -73,32 +73,32 @@ func userAdd(c *cli.Env) *cobra.Command {
 }
 
 func userList(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List users and their roles", Args: cli.Want(),
+	return &cobra.Command{Use: "list", Short: "List users and their roles", Args: cli.WantArgs(),
 		Example: `  tradepost user list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cl, err := c.Client()
 			if err != nil {
 				return err
 			}
-			var items []api.Item
-			for it, err := range cl.List(cmd.Context(), "user", client.Query{Sort: "email"}) {
+			var items []api.Record
+			for record, err := range cl.List(cmd.Context(), "user", client.Query{Sort: "email"}) {
 				if err != nil {
 					return err
 				}
-				items = append(items, it)
+				items = append(items, record)
 			}
-			return c.Print(cli.List(items), cli.ItemGrid(items, []string{"email", "name", "roles", "site", "team", "active"}).Render)
+			return c.Print(cli.NewListing(items), cli.RecordGrid(items, []string{"email", "name", "roles", "site", "team", "active"}).Render)
 		}}
 }
 
 // findUser returns the user with the given email address.
-func userWith(ctx context.Context, cl *client.Client, email string) (api.Item, error) {
+func findUser(ctx context.Context, cl *client.Client, email string) (api.Record, error) {
 	page, _, err := cl.Page(ctx, "user", client.Query{Filter: "email == " + query.Literal(crm.TextValue(email))})
 	if err != nil {
-		return api.Item{}, err
+		return api.Record{}, err
 	}
 	if len(page.Items) == 0 {
-		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "no such user; run `tradepost user list`"}
+		return api.Record{}, &crm.Error{Code: crm.CodeNotFound, Item: email, Message: "no such user; run `tradepost user list`"}
 	}
 	return page.Items[0], nil
 }
@@ -108,7 +108,7 @@ func userEdit(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	var active bool
 	cmd := &cobra.Command{
-		Use: "edit EMAIL", Short: "Edit or deactivate a user", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
+		Use: "edit EMAIL", Short: "Edit or deactivate a user", Args: cli.WantArgs("EMAIL"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
 		Example: `  tradepost user edit ana@example.com --role sales,billing
   tradepost user edit rui@example.com --active=false`,
 	}
@@ -116,22 +116,22 @@ func userEdit(c *cli.Env) *cobra.Command {
 	cmd.Flags().BoolVar(&active, "active", true, "whether the user is active; an inactive user has no access")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		fields := user.given(cmd)
+		fields := user.changedFields(cmd)
 		if cmd.Flags().Changed("active") {
 			fields["active"] = active
 		}
 		if len(fields) == 0 {
-			return cli.Usage("user edit", "nothing to change; pass a flag such as --role sales or --active=false")
+			return cli.UsageError("user edit", "nothing to change; pass a flag such as --role sales or --active=false")
 		}
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
-			if err := knownRoles(ctx, api, user.roles); err != nil {
-				return client.Edited{}, err
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+			if err := checkRolesExist(ctx, api, user.roles); err != nil {
+				return client.EditResult{}, err
 			}
-			it, err := userWith(ctx, api, args[0])
+			record, err := findUser(ctx, api, args[0])
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
-			return api.Patch(ctx, "user", it.ID, it.Token, fields, w)
+			return api.Patch(ctx, "user", record.ID, record.ETag, fields, w)
 		})
 	}
 	return cmd
@@ -139,7 +139,7 @@ func userEdit(c *cli.Env) *cobra.Command {
 
 func userToken(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "token EMAIL", Short: "Create an API token for a user on this node", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
+		Use: "token EMAIL", Short: "Create an API token for a user on this node", Args: cli.WantArgs("EMAIL"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
 		Long: `Create and print an API token for a user. It replaces the user's previous token and is
 valid only on this node. Keep it secret.`,
 		Example: `  tradepost user token ana@example.com >ana.token
@@ -149,32 +149,32 @@ valid only on this node. Keep it secret.`,
 			if err != nil {
 				return err
 			}
-			it, err := userWith(cmd.Context(), api, args[0])
+			record, err := findUser(cmd.Context(), api, args[0])
 			if err != nil {
 				return err
 			}
-			t, err := api.GiveToken(cmd.Context(), "user", it.ID)
+			t, err := api.CreateUserToken(cmd.Context(), "user", record.ID)
 			if err != nil {
 				return err
 			}
-			return c.Print(cli.One(t), func(w io.Writer) { fmt.Fprintln(w, t.Token) })
+			return c.Print(cli.NewDetail(t), func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 		},
 	}
 }
 
 func userRevoke(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "revoke EMAIL", Short: "Revoke a user's API token on this node", Args: cli.Want("EMAIL"), ValidArgsFunction: c.Live(cli.Named("user", "email")),
+	return &cobra.Command{Use: "revoke EMAIL", Short: "Revoke a user's API token on this node", Args: cli.WantArgs("EMAIL"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("user", "email")),
 		Example: `  tradepost user revoke ana@example.com`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {
 				return err
 			}
-			it, err := userWith(cmd.Context(), api, args[0])
+			record, err := findUser(cmd.Context(), api, args[0])
 			if err != nil {
 				return err
 			}
-			if err := api.EndToken(cmd.Context(), "user", it.ID); err != nil {
+			if err := api.RevokeUserToken(cmd.Context(), "user", record.ID); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "revoked the token of", args[0])

@@ -14,7 +14,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server"
 )
 
-type checkText struct {
+type checkOutput struct {
 	SchemaVersion int           `json:"schema_version"`
 	OK            bool          `json:"ok"`
 	Findings      []api.Finding `json:"findings"`
@@ -26,9 +26,9 @@ func checkCommand(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Run consistency checks on a node's data",
-		Long: `Run all consistency checks on the data of the node at --addr. With --dir, check a
-stopped node instead. This skips the checks that need a running node, such as that reads
-never go back in time.
+		Long: `Run all consistency checks on the data of the node at --addr. With --dir, check a stopped
+node instead. This skips the checks that need a running node, such as the check that a
+read never returns older data than an earlier read.
 
 The command does not modify any files. A replica's files are first copied to the
 temporary directory, or within its encrypted directory if disk encryption is enabled, so
@@ -37,17 +37,18 @@ there must be enough free space.
 The exit code is 1 if a problem is found. With --detailed-exitcode it is 2, so that
 scripts can distinguish a problem from a check that could not run.
 
-A finding with a territory and a bucket refers to that part of the digest. A running
-replica detects such corruption and repairs the bucket from the masters automatically
-(see "tradepost status"). If a master has findings, replace it.`,
+A finding with a territory and a bucket means that the checksum of that group of the
+territory's records is wrong. A running replica detects such corruption and repairs the
+bucket from the masters automatically (see "tradepost status"). If a master has findings,
+replace it.`,
 		Example: `  tradepost node check
   tradepost node check --dir /var/lib/tradepost --detailed-exitcode`,
-		Args: cli.Want(),
+		Args: cli.WantArgs(),
 	}
 	cmd.Flags().StringVar(&dir, "dir", "", "data directory of a stopped node to check")
-	cli.DetailedFlag(cmd, &detailed, "a problem is found")
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "a problem is found")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		findings, err := findings(cmd.Context(), c, dir)
+		findings, err := runConsistencyChecks(cmd.Context(), c, dir)
 		if e, ok := errors.AsType[*crm.Error](err); ok && e.Code == crm.CodeCorrupt {
 			findings, err = append(findings, api.Finding{Kind: "file", Item: e.Item, Message: e.Message}), nil
 		}
@@ -57,26 +58,26 @@ replica detects such corruption and repairs the bucket from the masters automati
 		if findings == nil {
 			findings = []api.Finding{}
 		}
-		t := checkText{cli.SchemaVersion, len(findings) == 0, findings}
-		if err := c.Print(t, t.write); err != nil || t.OK {
+		output := checkOutput{cli.SchemaVersion, len(findings) == 0, findings}
+		if err := c.Print(output, output.write); err != nil || output.OK {
 			return err
 		}
 		if detailed {
-			return cli.Attention(true)
+			return cli.NeedsReviewIf(true)
 		}
 		return &crm.Error{Code: crm.CodeCorrupt, Op: "check", Message: fmt.Sprintf("found %d problems; copy the data directory before you try to repair it", len(findings))}
 	}
 	return cmd
 }
 
-func (t checkText) write(w io.Writer) {
-	if t.OK {
+func (output checkOutput) write(w io.Writer) {
+	if output.OK {
 		fmt.Fprintln(w, "ok: all consistency checks passed")
 		return
 	}
-	g := cli.Columns("kind", "territory", "bucket", "item", "message")
-	g.Whole = true
-	for _, f := range t.Findings {
+	g := cli.NewGrid("kind", "territory", "bucket", "item", "message")
+	g.NoTruncate = true
+	for _, f := range output.Findings {
 		territory, bucket := "", ""
 		if f.Bucket != nil {
 			territory, bucket = fmt.Sprint(f.Territory), fmt.Sprint(*f.Bucket)
@@ -86,7 +87,7 @@ func (t checkText) write(w io.Writer) {
 	g.Render(w)
 }
 
-func findings(ctx context.Context, c *cli.Env, dir string) ([]api.Finding, error) {
+func runConsistencyChecks(ctx context.Context, c *cli.Env, dir string) ([]api.Finding, error) {
 	if dir != "" {
 		return server.CheckDir(ctx, dir, "")
 	}
@@ -94,6 +95,6 @@ func findings(ctx context.Context, c *cli.Env, dir string) ([]api.Finding, error
 	if err != nil {
 		return nil, err
 	}
-	cl.HTTP.Timeout = 0 // the node scans its entire store
+	cl.HTTP.Timeout = 0 // no timeout, because the node scans its entire store
 	return cl.Check(ctx)
 }

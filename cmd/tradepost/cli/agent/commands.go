@@ -8,7 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// Commands returns the top-level commands of this group.
+// Commands returns the top-level commands of this package, except for [DevCommand].
 func Commands(c *cli.Env) []*cobra.Command {
 	return []*cobra.Command{initCommand(c), joinCommand(c), serveCommand(c), doctorCommand(c), backupCommand(c)}
 }
@@ -16,11 +16,11 @@ func Commands(c *cli.Env) []*cobra.Command {
 // DevCommand returns "tradepost dev".
 func DevCommand(c *cli.Env) *cobra.Command { return devCommand(c) }
 
-// Nested returns the commands that belong under another package's top-level commands, keyed by parent
-// name.
+// Nested returns this package's subcommands of top-level commands that another package defines. The map
+// key is the name of the parent command.
 func Nested(c *cli.Env) map[string][]*cobra.Command {
 	return map[string][]*cobra.Command{
-		"node":     {checkCommand(c), configCommand(c), preflightCommand(c), vaultCommand(c)},
+		"node":     {checkCommand(c), configCommand(c), preflightCommand(c), encryptionCommand(c)},
 		"operator": {snapshotCommand(c), debugCommand(c)},
 	}
 }

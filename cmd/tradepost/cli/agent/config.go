@@ -15,7 +15,7 @@ import (
 )
 
 func configCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "config", Short: "Manage node configuration"}, configValidate(c), configShow(c), configSchema(c))
+	return cli.CommandGroup(&cobra.Command{Use: "config", Short: "Manage node configuration"}, configValidate(c), configShow(c), configSchema(c))
 }
 
 func configValidate(c *cli.Env) *cobra.Command {
@@ -27,14 +27,14 @@ func configValidate(c *cli.Env) *cobra.Command {
 applied on top of it. An error names the invalid key and the line, variable or flag that
 set it.`,
 		Example: `  tradepost node config validate /etc/tradepost/tradepost.yaml`,
-		Args:    cli.Want("[FILE]"),
+		Args:    cli.WantArgs("[FILE]"),
 	}
 	sf.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			sf.config = args[0]
 		}
-		s, _, err := tracedSettings(c, &sf, cmd.Flags())
+		s, _, err := settingsWithOrigins(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
@@ -49,8 +49,8 @@ set it.`,
 	return cmd
 }
 
-// A SettingText is a setting, its value and the origin of that value.
-type SettingText struct {
+// A SettingOutput is a setting, its value and the origin of that value.
+type SettingOutput struct {
 	Key    string `json:"key"`
 	Value  any    `json:"value"`
 	Origin string `json:"origin"` // default, DIR/node.json, FILE:LINE, $VARIABLE or --flag
@@ -66,35 +66,35 @@ func configShow(c *cli.Env) *cobra.Command {
 environment variables and flags. The command does not contact a running node. The
 configuration never contains secrets, only the paths of the files that store them.`,
 		Example: `  tradepost node config show --origin --config /etc/tradepost/tradepost.yaml`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
 	sf.register(cmd)
 	cmd.Flags().BoolVar(&origin, "origin", false, "show the file and line, variable or flag that set each value")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		_, settings, err := tracedSettings(c, &sf, cmd.Flags())
+		_, settings, err := settingsWithOrigins(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
-		g := cli.Columns("key", "value")
+		g := cli.NewGrid("key", "value")
 		if origin {
-			g = cli.Columns("key", "origin", "value")
+			g = cli.NewGrid("key", "origin", "value")
 		}
-		g.Whole = true
-		for _, x := range settings {
+		g.NoTruncate = true
+		for _, setting := range settings {
 			if origin {
-				g.Rows = append(g.Rows, []string{x.Key, cli.Visible(x.Origin), cli.Visible(settingCell(x.Value))})
+				g.Rows = append(g.Rows, []string{setting.Key, cli.Sanitize(setting.Origin), cli.Sanitize(settingCell(setting.Value))})
 			} else {
-				g.Add(x.Key, settingCell(x.Value))
+				g.Add(setting.Key, settingCell(setting.Value))
 			}
 		}
-		return c.Print(cli.List(settings), g.Render)
+		return c.Print(cli.NewListing(settings), g.Render)
 	}
 	return cmd
 }
 
 func settingCell(v any) string {
 	b, err := json.Marshal(v)
-	if _, text := v.(string); text || err != nil {
+	if _, isString := v.(string); isString || err != nil {
 		return fmt.Sprint(v)
 	}
 	if s := string(b); s != "[]" && s != "{}" {
@@ -103,9 +103,9 @@ func settingCell(v any) string {
 	return ""
 }
 
-// settingsWithOrigins is like settings, but also returns the origin of each value. If a setting is
+// settingsWithOrigins is like loadSettings, but also returns the origin of each value. If a setting is
 // invalid, its origin is added to the error.
-func tracedSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s config.Settings, traced []SettingText, err error) {
+func settingsWithOrigins(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s config.Settings, outputs []SettingOutput, err error) {
 	var lines map[string]int
 	file := c.ConfigFile(sf.config)
 	if file != "" {
@@ -113,37 +113,37 @@ func tracedSettings(c *cli.Env, sf *settingsFlags, flags *pflag.FlagSet) (s conf
 			return s, nil, err
 		}
 	}
-	s, err = settings(c, sf, flags)
-	flagged := flagsOf(&s)
+	s, err = loadSettings(c, sf, flags)
+	fieldFlags := flagsByField(&s)
 	defaults := config.Default()
 	defaultList := defaults.List()
-	for i, x := range s.List() {
+	for i, setting := range s.List() {
 		origin := "default"
-		if name := flagged[x.Field].name; flags.Changed(name) {
+		if name := fieldFlags[setting.Field].name; flags.Changed(name) {
 			origin = "--" + name
-		} else if _, set := c.Lookup(x.Variable); set {
-			origin = "$" + x.Variable
-		} else if line := lines[x.Key]; line > 0 {
+		} else if _, set := c.LookupEnv(setting.EnvVar); set {
+			origin = "$" + setting.EnvVar
+		} else if line := lines[setting.Key]; line > 0 {
 			origin = fmt.Sprintf("%s:%d", file, line)
-		} else if err == nil && !reflect.DeepEqual(x.Field, defaultList[i].Field) {
+		} else if err == nil && !reflect.DeepEqual(setting.Field, defaultList[i].Field) {
 			origin = s.Path("node.json")
 		}
-		if e, ok := errors.AsType[*crm.Error](err); ok && e.Item == x.Key {
+		if e, ok := errors.AsType[*crm.Error](err); ok && e.Item == setting.Key {
 			e.Item += " (" + origin + ")"
 		}
-		traced = append(traced, SettingText{x.Key, x.Value(), origin})
+		outputs = append(outputs, SettingOutput{setting.Key, setting.Value(), origin})
 	}
-	return s, traced, err
+	return s, outputs, err
 }
 
 // flagsByField maps a pointer to each field of s to the flag that sets it.
-func flagsOf(s *config.Settings) map[any]settingFlag {
-	out := map[any]settingFlag{}
-	for _, f := range settingFlags {
-		out[f.of(s)] = f
+func flagsByField(s *config.Settings) map[any]stringSettingFlag {
+	out := map[any]stringSettingFlag{}
+	for _, f := range stringSettingFlags {
+		out[f.field(s)] = f
 	}
-	for _, f := range settingSwitches {
-		out[f.of(s)] = settingFlag{name: f.name, help: f.help}
+	for _, f := range boolSettingFlags {
+		out[f.field(s)] = stringSettingFlag{name: f.name, help: f.help}
 	}
 	return out
 }
@@ -153,15 +153,15 @@ func configSchema(c *cli.Env) *cobra.Command {
 		Use:     "schema",
 		Short:   "Print the JSON Schema of the config file",
 		Example: `  tradepost node config schema > tradepost.schema.json`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(*cobra.Command, []string) error {
 			var s config.Settings
-			flagged, descriptions := flagsOf(&s), map[string]string{}
-			for _, x := range s.List() {
-				descriptions[x.Key] = flagged[x.Field].help
+			fieldFlags, descriptions := flagsByField(&s), map[string]string{}
+			for _, setting := range s.List() {
+				descriptions[setting.Key] = fieldFlags[setting.Field].help
 			}
-			if c.Form == cli.FormTable {
-				c.Form = cli.FormJSON
+			if c.Format == cli.FormatTable {
+				c.Format = cli.FormatJSON
 			}
 			return c.Print(config.Schema(descriptions), nil)
 		},

@@ -18,7 +18,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
-type bundleText struct {
+type debugBundleOutput struct {
 	SchemaVersion int    `json:"schema_version"`
 	File          string `json:"file"`
 	debugbundle.Manifest
@@ -39,16 +39,16 @@ but no records, users, keys, tokens or logs. manifest.json lists each file and t
 fields redacted from it. Unavailable data is skipped, so the command also works while
 the node is down.`,
 		Example: `  tradepost operator debug --config /etc/tradepost/tradepost.yaml --duration 1m`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
-	sf.registerPlace(cmd)
+	sf.registerConfigAndDir(cmd)
 	cmd.Flags().StringVar(&out, "out", "", "output file (default: tradepost-debug-TIME.tar.gz)")
 	cmd.Flags().DurationVar(&duration, "duration", 10*time.Second, "length of the CPU profile; metrics are collected before and after it")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if duration <= 0 || duration > api.MaxProfile {
-			return cli.Usage("--duration", "invalid duration %s: must be greater than 0s and at most %s", duration, api.MaxProfile)
+		if duration <= 0 || duration > api.MaxProfileDuration {
+			return cli.UsageError("--duration", "invalid duration %s: must be greater than 0s and at most %s", duration, api.MaxProfileDuration)
 		}
-		s, err := settings(c, &sf, cmd.Flags())
+		s, err := loadSettings(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
@@ -60,52 +60,70 @@ the node is down.`,
 		if out == "" {
 			out = "tradepost-debug-" + c.Now().UTC().Format("20060102-150405") + ".tar.gz"
 		}
-		c.Note("Collecting data from %s for %s.", c.Asked, duration)
-		return writeBundle(cmd.Context(), c, out, append(machineSources(c, s), nodeSources(api, duration)...))
+		c.Note("Collecting data from %s for %s.", c.SelectedURL, duration)
+		return writeDebugBundle(cmd.Context(), c, out, append(machineSources(c, s), nodeSources(api, duration)...))
 	}
 	return cmd
 }
 
-func writeBundle(ctx context.Context, c *cli.Env, name string, sources []debugbundle.Source) error {
+func writeDebugBundle(ctx context.Context, c *cli.Env, name string, sources []debugbundle.Source) error {
 	f, err := c.Create(name)
 	if err != nil {
-		return cli.Failed("write bundle", name, err)
+		return cli.LocalError("write bundle", name, err)
 	}
 	m, err := debugbundle.Write(ctx, f, c.Now(), sources)
 	if err := errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, c.Remove(name))
 	}
-	g := cli.Columns("file", "bytes", "note")
-	g.Right, g.Whole = []int{1}, true
+	g := cli.NewGrid("file", "bytes", "note")
+	g.RightAligned, g.NoTruncate = []int{1}, true
 	for _, f := range m.Files {
 		switch {
-		case f.Missing != "":
-			g.Add(f.Name, "", "missing: "+f.Missing)
-		case f.Withheld != nil:
-			g.Add(f.Name, f.Bytes, "redacted: "+strings.Join(f.Withheld, ", "))
+		case f.ErrorCode != "":
+			g.Add(f.Name, "", "missing: "+f.ErrorCode)
+		case f.Redacted != nil:
+			g.Add(f.Name, f.Bytes, "redacted: "+strings.Join(f.Redacted, ", "))
 		default:
 			g.Add(f.Name, f.Bytes, "")
 		}
 	}
-	return c.Print(bundleText{cli.SchemaVersion, name, m}, func(w io.Writer) {
+	return c.Print(debugBundleOutput{cli.SchemaVersion, name, m}, func(w io.Writer) {
 		g.Render(w)
-		fmt.Fprintln(w, "Wrote", cli.Visible(name))
+		fmt.Fprintln(w, "Wrote", cli.Sanitize(name))
 	})
 }
 
-// machineSources and nodeSources define the allowlist. Error messages are excluded because they may quote
-// record data.
+// allowlists maps each JSON file of a debug bundle to space-separated patterns for the keys whose string
+// values are not redacted; see [debugbundle.Document]. Error messages are not listed, because they may
+// quote record data.
+var allowlists = map[string]string{
+	"machine/version.json":   "version go platform",
+	"machine/settings.json":  "dir listen.* advertise.* masters raft_timing raft_log city country log_level log_format *.every sign_in.idle_timeout sign_in.max_age",
+	"machine/checks.json":    "check severity detail remedy",
+	"node/status.json":       "role site city cluster version gossip_key as_of backup_at raft.* master candidates.address relay.address code lease.state outbox.oldest diverged_since",
+	"node/nodes.json":        "id site role status city *_address state since frozen_since thawed version services.* health.version health.upstream health.last_error health.oldest_pending health.lease health.certificate_expires_at",
+	"node/raft.json":         "id address suffrage",
+	"node/autopilot.json":    "contact_limit policy.* servers.*",
+	"node/upgrade.json":      "nodes.site nodes.version",
+	"node/gossip.json":       "members.* keys.id keys.state keys.from",
+	"node/certificates.json": "kind site serial expires_at",
+}
+
+func jsonSource[T any](name string, read func(context.Context) (T, error)) debugbundle.Source {
+	return debugbundle.Document(name, allowlists[name], read)
+}
+
 func machineSources(c *cli.Env, s config.Settings) []debugbundle.Source {
 	return []debugbundle.Source{
-		debugbundle.Document("machine/version.json", "version go platform", func(context.Context) (cli.VersionText, error) { return cli.BuildInfo(c), nil }),
-		debugbundle.Document("machine/settings.json", "dir listen.* advertise.* masters preset raft_log city country log_level log_format *.every sign_in.idle sign_in.most", func(context.Context) (map[string]any, error) {
+		jsonSource("machine/version.json", func(context.Context) (cli.VersionOutput, error) { return cli.BuildInfo(c), nil }),
+		jsonSource("machine/settings.json", func(context.Context) (map[string]any, error) {
 			values := map[string]any{}
 			for _, x := range s.List() {
 				values[x.Key] = x.Value()
 			}
 			return values, nil
 		}),
-		debugbundle.Document("machine/checks.json", "check grade found remedy", func(ctx context.Context) ([]preflight.Finding, error) { return machine(c, s).Examine(ctx), nil }),
+		jsonSource("machine/checks.json", func(ctx context.Context) ([]preflight.Finding, error) { return preflightMachine(c, s).Check(ctx), nil }),
 	}
 }
 
@@ -114,17 +132,17 @@ func nodeSources(cl *client.Client, duration time.Duration) []debugbundle.Source
 		return debugbundle.Verbatim("node/"+kind+".pprof", func(ctx context.Context) ([]byte, error) { return cl.Profile(ctx, kind, duration) })
 	}
 	return []debugbundle.Source{
-		debugbundle.Document("node/status.json", "role site city cluster version gossip_key as_of backup_at raft.* master candidates.address relay.address code lease.state outbox.oldest suspect_since",
+		jsonSource("node/status.json",
 			func(ctx context.Context) (s api.Status, err error) {
 				err = cl.Status(ctx, &s)
 				return s, err
 			}),
-		debugbundle.Document("node/nodes.json", "id site role status city *_address state since frozen_since thawed program services.* vitals.version vitals.above vitals.trouble vitals.oldest_unsent vitals.lease vitals.certificate_ends", cl.Nodes),
-		debugbundle.Document("node/raft.json", "id address suffrage", cl.Peers),
-		debugbundle.Document("node/autopilot.json", "contact_limit policy.* servers.*", cl.Autopilot),
-		debugbundle.Document("node/upgrade.json", "nodes.site nodes.program", cl.Upgrade),
-		debugbundle.Document("node/gossip.json", "members.* keys.id keys.state keys.from", cl.Gossip),
-		debugbundle.Document("node/certificates.json", "kind site serial ends", cl.Certificates),
+		jsonSource("node/nodes.json", cl.Nodes),
+		jsonSource("node/raft.json", cl.Peers),
+		jsonSource("node/autopilot.json", cl.Autopilot),
+		jsonSource("node/upgrade.json", cl.UpgradeStatus),
+		jsonSource("node/gossip.json", cl.Gossip),
+		jsonSource("node/certificates.json", cl.Certificates),
 		profile("goroutine"), profile("heap"),
 		debugbundle.Verbatim("node/metrics-before.txt", cl.Scrape), profile("cpu"), debugbundle.Verbatim("node/metrics-after.txt", cl.Scrape),
 	}

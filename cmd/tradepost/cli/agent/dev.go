@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"log/slog"
-	"os"
 	"slices"
 	"time"
 
@@ -37,7 +36,7 @@ every check passes.`,
 		Example: `  tradepost dev
   tradepost dev --sites 5 --accounts 600 --dir ./demo
   tradepost dev --story`,
-		Args: cli.Want(),
+		Args: cli.WantArgs(),
 	}
 	f := cmd.Flags()
 	f.IntVar(&o.Sites, "sites", demo.DefaultSites, "number of branches")
@@ -46,17 +45,17 @@ every check passes.`,
 	f.StringVar(&o.WAN, "wan", "world", "WAN latencies: world, or a CSV file of round-trip times between cities")
 	f.IntVar(&o.Accounts, "accounts", demo.DefaultAccounts, "number of sample accounts; 0 loads no sample data")
 	f.StringVar(&o.Dir, "dir", "", "parent directory for the nodes' data (default: a temporary directory)")
-	f.BoolVar(&o.Keep, "keep", false, "keep the temporary directory on exit")
+	f.BoolVar(&o.KeepTempDir, "keep", false, "keep the temporary directory on exit")
 	f.BoolVar(&o.Story, "story", false, "run the scripted outage scenario and exit")
 	f.IntVar(&o.HTTPPort, "http-port", 8400, "HTTP port of the first node, incremented for each further node; 0 picks free ports, as --story does")
 	f.Uint64Var(&o.Seed, "seed", 1, "random seed for the sample data")
 	traces := f.String("traces", "", "send a trace of every edit to this OTLP/HTTP collector, such as http://127.0.0.1:4318")
 	o.Configure = func(s *config.Settings) { s.Traces = config.Traces{Endpoint: *traces, Sample: 1} }
 	f.StringVar(&level, "log-level", "off", "level of the node logs on standard error: off, debug, info, warn or error")
-	cli.Complete(cmd, "wan", "world")
-	cli.Complete(cmd, "log-level", "off", "debug", "info", "warn", "error")
+	cli.CompleteFlagChoices(cmd, "wan", "world")
+	cli.CompleteFlagChoices(cmd, "log-level", "off", "debug", "info", "warn", "error")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		log, err := devLog(c, level)
+		log, err := newDevLogger(c, level)
 		if err != nil {
 			return err
 		}
@@ -64,38 +63,38 @@ every check passes.`,
 			o.HTTPPort = 0
 		}
 		if !o.Story {
-			o.ProbeEvery = 15 * time.Second
+			o.ProbeInterval = 15 * time.Second
 		}
 		if len(o.Cities) > 0 && !cmd.Flags().Changed("sites") {
 			o.Sites = len(o.Cities)
 		}
 		if o.Sites < 1 {
-			return cli.Usage("--sites", "must be at least 1, got %d", o.Sites)
+			return cli.UsageError("--sites", "must be at least 1, got %d", o.Sites)
 		}
-		o.SignInLinks, o.Command = o.Accounts > 0 && !o.Story, os.Args[0]
+		o.SignInLinks, o.Command = o.Accounts > 0 && !o.Story, c.Command
 		if o.Dir == "" {
-			o.ContextsFile = contexts.Path(c.Lookup, c.ConfigDir)
+			o.ContextsFile = contexts.Path(c.LookupEnv, c.ConfigDir)
 		}
-		o.NameContext = slices.ContainsFunc([]string{"TRADEPOST_ADDR", "TRADEPOST_TOKEN_FILE", "TRADEPOST_CONTEXT", "TRADEPOST_DIR"}, func(variable string) bool {
-			value, _ := c.Lookup(variable)
+		o.AlwaysPassContext = slices.ContainsFunc([]string{"TRADEPOST_ADDR", "TRADEPOST_TOKEN_FILE", "TRADEPOST_CONTEXT", "TRADEPOST_DIR"}, func(variable string) bool {
+			value, _ := c.LookupEnv(variable)
 			return value != ""
 		})
-		stopping := context.AfterFunc(cmd.Context(), func() { c.Note("Stopping. Press Ctrl-C again to exit immediately.") })
-		defer stopping()
+		cancelNotice := context.AfterFunc(cmd.Context(), func() { c.Note("Stopping. Press Ctrl-C again to exit immediately.") })
+		defer cancelNotice()
 		return demo.Run(cmd.Context(), o, config.Env{Now: c.Now, Version: c.Version, Logger: log}, c.Stdout)
 	}
 	return cmd
 }
 
-// devLog returns the logger that all nodes share. Logging is off by default, because the demo disconnects
+// newDevLogger returns the logger that all nodes share. Logging is off by default, because the demo disconnects
 // and kills nodes on purpose and the resulting errors would drown its output.
-func devLog(c *cli.Env, level string) (*slog.Logger, error) {
+func newDevLogger(c *cli.Env, level string) (*slog.Logger, error) {
 	if level == "off" {
 		return slog.New(slog.DiscardHandler), nil
 	}
 	var l slog.Level
 	if err := l.UnmarshalText([]byte(level)); err != nil {
-		return nil, cli.Usage("--log-level", "invalid level %q: use off, debug, info, warn or error", level)
+		return nil, cli.UsageError("--log-level", "invalid level %q: use off, debug, info, warn or error", level)
 	}
 	return slog.New(slog.NewTextHandler(c.Stderr, &slog.HandlerOptions{Level: l})), nil
 }

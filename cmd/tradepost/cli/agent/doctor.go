@@ -32,39 +32,39 @@ file that the node will use. The command makes no changes. The exit code is 1 if
 fails.`,
 		Example: `  tradepost node preflight --dir /var/lib/tradepost --http 127.0.0.1:8400
   tradepost node preflight --config /etc/tradepost/tradepost.yaml`,
-		Args: cli.Want(),
+		Args: cli.WantArgs(),
 	}
 	sf.register(cmd)
 	role := cmd.Flags().String("role", "", "node role: master or replica, which needs fewer ports (default: the role of the node in --dir, or master)")
-	cli.Complete(cmd, "role", "master", "replica")
-	cli.DetailedFlag(cmd, &detailed, "there are warnings")
+	cli.CompleteFlagChoices(cmd, "role", "master", "replica")
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "there are warnings")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		s, err := settings(c, &sf, cmd.Flags())
+		s, err := loadSettings(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
 		if !slices.Contains([]string{"", "master", "replica"}, *role) {
-			return cli.Usage("--role", "invalid role %q: must be master or replica", *role)
+			return cli.UsageError("--role", "invalid role %q: must be master or replica", *role)
 		}
 		if id, err := datadir.ReadIdentity(s.Dir); err == nil && *role == "" {
 			*role = string(id.Role)
 		}
-		m := machine(c, s)
-		m.Listen, m.Packets = portsOf(s, *role != "replica")
-		found := m.Examine(cmd.Context())
+		m := preflightMachine(c, s)
+		m.Listen, m.ListenUDP = listenAddresses(s, *role != "replica")
+		findings := m.Check(cmd.Context())
 		if err := s.CheckStart(); err != nil {
-			found = append(found, preflight.Finding{Check: "settings", Grade: preflight.Failure, Found: err.Error(), Remedy: "Fix the setting, or make its file readable by the user that runs the node."})
+			findings = append(findings, preflight.Finding{Check: "settings", Severity: preflight.Failure, Detail: err.Error(), Remedy: "Fix the setting, or make its file readable by the user that runs the node."})
 		}
-		return cluster.Diagnose(c, found, detailed, unfitHere)
+		return cluster.ReportFindings(c, findings, detailed, checksFailedMessage)
 	}
 	return cmd
 }
 
-const unfitHere = "node checks failed"
+const checksFailedMessage = "node checks failed"
 
-// machine returns what the preflight checks examine for a node with settings s. The node need not exist
-// yet.
-func machine(c *cli.Env, s config.Settings) preflight.Machine {
+// preflightMachine returns the input of the preflight checks for a node with settings s. The node need not
+// exist yet.
+func preflightMachine(c *cli.Env, s config.Settings) preflight.Machine {
 	m := preflight.Machine{Dir: s.Dir, Masters: s.Masters, Now: c.Now(), Dial: new(net.Dialer).DialContext}
 	if id, err := datadir.ReadIdentity(s.Dir); err == nil {
 		m.Peers = slices.DeleteFunc(id.Masters, func(a string) bool { return id.Role == auth.RoleMaster && a == cmp.Or(s.Advertise.Sync, s.Listen.Sync) })
@@ -77,7 +77,7 @@ func machine(c *cli.Env, s config.Settings) preflight.Machine {
 }
 
 // listenAddresses returns the TCP and UDP addresses that a node listens on.
-func portsOf(s config.Settings, master bool) (tcp, udp []string) {
+func listenAddresses(s config.Settings, master bool) (tcp, udp []string) {
 	tcp = []string{s.Listen.HTTP}
 	if master || s.Relay {
 		tcp = append(tcp, s.Listen.Sync)
@@ -103,12 +103,12 @@ the other masters. Each finding includes a suggested fix.
 The address and token default to those in the node's configuration. The exit code is 1
 if the node is not working or is about to fail.`,
 		Example: `  tradepost doctor --dir /var/lib/tradepost`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
-	sf.registerPlace(cmd)
-	cli.DetailedFlag(cmd, &detailed, "there are warnings")
+	sf.registerConfigAndDir(cmd)
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "there are warnings")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		s, err := settings(c, &sf, cmd.Flags())
+		s, err := loadSettings(c, &sf, cmd.Flags())
 		if err != nil {
 			return err
 		}
@@ -116,8 +116,8 @@ if the node is not working or is about to fail.`,
 		if err != nil {
 			return err
 		}
-		m := machine(c, s)
-		if nodes, err := api.Nodes(cmd.Context()); err == nil { // otherwise use the masters saved at join time
+		m := preflightMachine(c, s)
+		if nodes, err := api.Nodes(cmd.Context()); err == nil { // if the request fails, keep the master addresses that were saved when the node joined
 			m.Peers = nil
 			for _, n := range nodes {
 				if n.Role == "master" && n.Status != "removed" && !n.Self {
@@ -125,20 +125,20 @@ if the node is not working or is about to fail.`,
 				}
 			}
 		}
-		return cluster.Diagnose(c, append(m.Examine(cmd.Context()), examineNode(cmd.Context(), c, api)...), detailed, unfitHere)
+		return cluster.ReportFindings(c, append(m.Check(cmd.Context()), nodeFindings(cmd.Context(), c, api)...), detailed, checksFailedMessage)
 	}
 	return cmd
 }
 
-func examineNode(ctx context.Context, c *cli.Env, cl *client.Client) []preflight.Finding {
+func nodeFindings(ctx context.Context, c *cli.Env, cl *client.Client) []preflight.Finding {
 	var status api.Status
 	if err := cl.Status(ctx, &status); err != nil {
-		remedy := cmp.Or(cli.Remedies[crm.CodeOf(err)], "Start the node, or pass its address with --addr. If it stopped, check its log for the cause.")
-		return []preflight.Finding{{Check: "node at " + c.Asked, Grade: preflight.Failure, Found: cli.Reason(err), Remedy: remedy}}
+		remedy := cmp.Or(cli.HintsByCode[crm.CodeOf(err)], "Start the node, or pass its address with --addr. If it stopped, check its log for the cause.")
+		return []preflight.Finding{{Check: "node at " + c.SelectedURL, Severity: preflight.Failure, Detail: cli.ErrorCause(err), Remedy: remedy}}
 	}
-	found := cluster.Symptoms(status, c.Now())
+	findings := cluster.StatusFindings(status, c.Now())
 	if status.MasterStatus != nil && status.Leader != 0 {
-		found = append(found, cluster.QuorumFinding(ctx, cl, preflight.Warning))
+		findings = append(findings, cluster.QuorumFinding(ctx, cl, preflight.Warning))
 	}
-	return found
+	return findings
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server/datadir"
 )
 
-type identityText struct {
+type identityOutput struct {
 	SchemaVersion int      `json:"schema_version"`
 	Cluster       string   `json:"cluster"`
 	Role          string   `json:"role"`
@@ -23,9 +23,9 @@ type identityText struct {
 }
 
 func printIdentity(c *cli.Env, id datadir.Identity, dir string) error {
-	t := identityText{cli.SchemaVersion, id.Cluster, string(id.Role), id.Site, uint32(id.Node), id.Masters, dir}
-	return c.Print(t, func(w io.Writer) {
-		fmt.Fprintf(w, "Initialized %s %d at site %s of cluster %s in %s\n", t.Role, t.Node, t.Site, t.Cluster, t.Dir)
+	output := identityOutput{cli.SchemaVersion, id.Cluster, string(id.Role), id.Site, uint32(id.Node), id.Masters, dir}
+	return c.Print(output, func(w io.Writer) {
+		fmt.Fprintf(w, "Initialized %s %d at site %s of cluster %s in %s\n", output.Role, output.Node, output.Site, output.Cluster, output.Dir)
 	})
 }
 
@@ -40,24 +40,24 @@ CA, the node certificate, a gossip key and the first API token (admin.token). Ru
 "tradepost serve" afterward to start the cluster.`,
 		Example: `  tradepost init --site hq --city Lisbon --dir /var/lib/tradepost
   tradepost serve --dir /var/lib/tradepost`,
-		Args: cli.Want(),
+		Args: cli.WantArgs(),
 	}
 	sf.register(cmd)
 	cmd.Flags().StringVar(&o.Site, "site", "", "site of the first master, such as hq")
 	cmd.Flags().StringVar(&o.Cluster, "cluster", "", "cluster ID (default: random)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.Site == "" {
-			return cli.Usage("--site", "flag is required; pass the site of the first master, such as --site hq")
+			return cli.UsageError("--site", "flag is required; pass the site of the first master, such as --site hq")
 		}
 		var err error
-		if o.Settings, err = settings(c, &sf, cmd.Flags()); err != nil {
+		if o.Settings, err = loadSettings(c, &sf, cmd.Flags()); err != nil {
 			return err
 		}
 		id, err := server.Init(cmd.Context(), o, config.Env{Now: c.Now})
 		if err != nil {
 			return err
 		}
-		c.Note("Next: %s", sf.next(c, o.Settings.Dir, cmd.Flags()))
+		c.Note("Next: %s", sf.serveCommandLine(c, o.Settings.Dir, cmd.Flags()))
 		return printIdentity(c, id, o.Settings.Dir)
 	}
 	return cmd

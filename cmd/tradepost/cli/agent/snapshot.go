@@ -13,7 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/server"
 )
 
-type snapshotText struct {
+type snapshotOutput struct {
 	SchemaVersion int    `json:"schema_version"`
 	File          string `json:"file"`
 	Announced     bool   `json:"announced,omitempty"` // omitted if the snapshot was not announced
@@ -21,7 +21,7 @@ type snapshotText struct {
 }
 
 func snapshotCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{
+	return cli.CommandGroup(&cobra.Command{
 		Use:   "snapshot",
 		Short: "Manage snapshots of the cluster's data",
 		Long: `Manage snapshots. A snapshot is a point-in-time copy of the masters' data in a single
@@ -39,12 +39,13 @@ func snapshotSave(c *cli.Env) *cobra.Command {
 is written to a temporary file, synced to disk, verified, and then renamed to FILE. An
 existing file is never overwritten.
 
-Prefer a nearby follower to the leader: during the download, the master must keep
-concurrent changes in addition to the snapshot's data.`,
+If possible, download from a nearby follower instead of the leader. The download adds
+load, because the master must keep both the snapshot's data and all changes made in the
+meantime.`,
 		Example: `  tradepost operator snapshot save before-upgrade.db`,
-		Args:    cli.Want("FILE"),
+		Args:    cli.WantArgs("FILE"),
 	}
-	cmd.Flags().BoolVar(&announce, "announce", false, "also announce the file as a backup, like snapshot announce")
+	cmd.Flags().BoolVar(&announce, "announce", false, "also register the file as a backup, like snapshot announce")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -67,9 +68,9 @@ concurrent changes in addition to the snapshot's data.`,
 // withoutTimeout returns a copy of the client without a timeout, for requests whose duration depends on
 // the size of the database.
 func withoutTimeout(api *client.Client) *client.Client {
-	unlimited := *api.HTTP
-	unlimited.Timeout = 0
-	return &client.Client{BaseURL: api.BaseURL, Token: api.Token, HTTP: &unlimited}
+	httpClient := *api.HTTP
+	httpClient.Timeout = 0
+	return &client.Client{BaseURL: api.BaseURL, Token: api.Token, HTTP: &httpClient}
 }
 
 func snapshotInspect(c *cli.Env) *cobra.Command {
@@ -79,7 +80,7 @@ func snapshotInspect(c *cli.Env) *cobra.Command {
 		Long: `Read a local snapshot and verify its checksum, its structure, the consistency of its
 data, and that the data matches its metadata. The file is not modified.`,
 		Example: `  tradepost operator snapshot inspect before-upgrade.db`,
-		Args:    cli.Want("FILE"),
+		Args:    cli.WantArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			info, err := server.VerifyBackup(cmd.Context(), args[0])
 			if err != nil {
@@ -93,15 +94,15 @@ data, and that the data matches its metadata. The file is not modified.`,
 func snapshotAnnounce(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "announce FILE",
-		Short: "Announce that a snapshot is stored as a backup",
-		Long: `Verify a snapshot and register it as a backup with the master at --addr. Replicas may
-then discard their copies of the edits that it contains.
+		Short: "Register a snapshot as a backup",
+		Long: `Verify a snapshot and announce it: register it as a backup with the master at --addr.
+Replicas may then discard their copies of the edits that it contains.
 
 Keep the file, and store it on another machine. If you restore an older snapshot,
 replicas may no longer have the edits that they need to resend. Scheduled backups are
 announced automatically.`,
 		Example: `  tradepost operator snapshot announce nightly.db`,
-		Args:    cli.Want("FILE"),
+		Args:    cli.WantArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			info, err := server.VerifyBackup(cmd.Context(), args[0])
 			if err != nil {
@@ -120,14 +121,14 @@ announced automatically.`,
 }
 
 func printSnapshot(c *cli.Env, file string, b master.BackupInfo, announced bool) error {
-	return c.Print(snapshotText{cli.SchemaVersion, file, announced, b}, func(w io.Writer) {
-		g := cli.Columns("field", "value")
-		g.Whole = true
+	return c.Print(snapshotOutput{cli.SchemaVersion, file, announced, b}, func(w io.Writer) {
+		g := cli.NewGrid("field", "value")
+		g.NoTruncate = true
 		g.Add("file", file)
 		g.Add("cluster", b.Cluster)
 		g.Add("position", fmt.Sprintf("rev %d of timeline %d, raft index %d", b.Rev, b.Timeline, b.RaftIndex))
-		g.Add("created", inUTC(b.Taken))
-		g.Add("database size", cli.Size(b.Size))
+		g.Add("created", formatUTC(b.CreatedAt))
+		g.Add("database size", cli.FormatBytes(b.Size))
 		g.Add("database sha256", b.SHA256)
 		g.Add("verified", "all consistency checks passed")
 		if announced {
@@ -137,4 +138,4 @@ func printSnapshot(c *cli.Env, file string, b master.BackupInfo, announced bool)
 	})
 }
 
-func inUTC(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }
+func formatUTC(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05 UTC") }

@@ -14,31 +14,31 @@ import (
 )
 
 const (
-	// readyTimeout is how long to wait before reporting READY for a node that cannot serve yet. The node may
-	// depend on machines that start after it.
-	readyAnyway = 15 * time.Second
-	readyPoll   = 100 * time.Millisecond
-	statusEvery = 10 * time.Second
+	// readyTimeout is how long to wait for the node to become ready before reporting READY to systemd anyway.
+	// The wait is limited because the node may depend on machines that start after it.
+	readyTimeout      = 15 * time.Second
+	readyPollInterval = 100 * time.Millisecond
+	statusInterval    = 10 * time.Second
 )
 
 // runSupervised runs the node and, under systemd, reports its status with sd_notify(3). It never sends
 // STOPPING, because the process may re-execute a newer binary.
-func supervised(ctx context.Context, c *cli.Env, n *server.Node) error {
-	socket, _ := c.Lookup("NOTIFY_SOCKET")
+func runSupervised(ctx context.Context, c *cli.Env, n *server.Node) error {
+	socket, _ := c.LookupEnv("NOTIFY_SOCKET")
 	if socket == "" {
 		return n.Run(ctx)
 	}
-	every := statusEvery
-	text, _ := c.Lookup("WATCHDOG_USEC")
+	interval := statusInterval
+	text, _ := c.LookupEnv("WATCHDOG_USEC")
 	if usec, err := strconv.Atoi(text); err == nil && usec > 0 {
-		every = min(every, time.Duration(usec)*time.Microsecond/3)
+		interval = min(interval, time.Duration(usec)*time.Microsecond/3)
 	}
-	var reporting sync.WaitGroup
-	defer reporting.Wait()
-	running, ended := context.WithCancel(ctx)
-	defer ended()
-	reporting.Go(func() {
-		keepNotifying(running, every, n.Status, func(message string) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	notifyCtx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	wg.Go(func() {
+		keepNotifying(notifyCtx, interval, n.Status, func(message string) {
 			if err := notifySystemd(socket, message); err != nil {
 				c.Note("Could not notify systemd: %v", err)
 			}
@@ -47,18 +47,19 @@ func supervised(ctx context.Context, c *cli.Env, n *server.Node) error {
 	return n.Run(ctx)
 }
 
-// keepNotifying pings the watchdog only after a status call returns. That call takes the node's locks, so
-// systemd restarts a node that hangs, but not one that is only offline.
-func keepNotifying(ctx context.Context, every time.Duration, status func(context.Context) (api.Status, error), notify func(string)) {
-	for began, started := time.Now(), false; ; {
+// keepNotifying reports the node's status to systemd until ctx is canceled. It pings the watchdog only
+// after a status call returns. That call takes the node's locks, so systemd restarts a node that hangs,
+// but not one that is only offline.
+func keepNotifying(ctx context.Context, interval time.Duration, status func(context.Context) (api.Status, error), notify func(string)) {
+	for start, readySent := time.Now(), false; ; {
 		s, err := status(ctx)
 		if err != nil {
 			s.NotReady = err.Error()
 		}
-		wait := readyPoll
-		if started = started || s.Ready || time.Since(began) >= readyAnyway; started {
-			notify("READY=1\nWATCHDOG=1\nSTATUS=" + s.Role + " at " + s.Site + ": " + cli.Visible(cmp.Or(s.NotReady, "serving")))
-			wait = every
+		wait := readyPollInterval
+		if readySent = readySent || s.Ready || time.Since(start) >= readyTimeout; readySent {
+			notify("READY=1\nWATCHDOG=1\nSTATUS=" + s.Role + " at " + s.Site + ": " + cli.Sanitize(cmp.Or(s.NotReady, "serving")))
+			wait = interval
 		}
 		select {
 		case <-ctx.Done():
@@ -74,7 +75,7 @@ func notifySystemd(socket, message string) error {
 		return err
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(statusEvery)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(statusInterval)); err != nil {
 		return err
 	}
 	_, err = conn.Write([]byte(message))

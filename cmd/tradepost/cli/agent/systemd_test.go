@@ -16,19 +16,19 @@ func TestKeepNotifying(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
 		defer cancel()
-		began := time.Now()
+		start := time.Now()
 		var got []string
 		keepNotifying(ctx, 10*time.Second, func(ctx context.Context) (api.Status, error) {
-			if time.Since(began) < 20*time.Second {
+			if time.Since(start) < 20*time.Second {
 				return api.Status{Role: "master", Site: "hq", NotReady: "no\nleader"}, nil
 			}
-			if time.Since(began) > 30*time.Second {
+			if time.Since(start) > 30*time.Second {
 				<-ctx.Done()
 			}
 			return api.Status{Role: "master", Site: "hq", Ready: true}, nil
-		}, func(message string) { got = append(got, fmt.Sprint(time.Since(began), " ", message)) })
-		const alive = " READY=1\nWATCHDOG=1\nSTATUS=master at hq: "
-		if want := []string{"15s" + alive + "no leader", "25s" + alive + "serving", "1m40s" + alive + "serving"}; !slices.Equal(got, want) {
+		}, func(message string) { got = append(got, fmt.Sprint(time.Since(start), " ", message)) })
+		const prefix = " READY=1\nWATCHDOG=1\nSTATUS=master at hq: "
+		if want := []string{"15s" + prefix + "no leader", "25s" + prefix + "serving", "1m40s" + prefix + "serving"}; !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})

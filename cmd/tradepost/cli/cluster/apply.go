@@ -20,15 +20,15 @@ import (
 // rolloutFlags are the flags of the commands that start a rollout.
 type rolloutFlags struct {
 	api.RolloutOptions
-	detach  bool
-	bundles string
+	detach    bool
+	bundleDir string
 }
 
 func (r *rolloutFlags) register(f *pflag.FlagSet) {
-	f.DurationVar(&r.Hold, "hold", api.DefaultHold, "time to monitor the nodes at each traffic stage (10%, 50% and 100% of clients)")
+	f.DurationVar(&r.Hold, "bake-time", api.DefaultShiftHold, "time to monitor the nodes at each traffic stage (10%, 50% and 100% of clients)")
 	f.BoolVar(&r.DryRun, "dry-run", false, "validate the plan and show its steps without applying it")
 	f.BoolVar(&r.detach, "detach", false, "start the rollout and exit without waiting")
-	f.StringVar(&r.bundles, "bundles", ".", "output directory for the install bundles of new sites")
+	f.StringVar(&r.bundleDir, "bundles", ".", "output directory for the install bundles of new sites")
 }
 
 func applyCommand(c *cli.Env) *cobra.Command {
@@ -37,9 +37,9 @@ func applyCommand(c *cli.Env) *cobra.Command {
 		Use:   "apply [PLAN]",
 		Short: "Apply a placement plan to the cluster",
 		Long: `Start a rollout of a saved placement plan. The masters add the new nodes, warm them up,
-verify their digests, shift 10%, 50% and 100% of the clients, then drain and remove the
-old nodes. For each new site, the command writes an install bundle with a join string, a
-config file and startup scripts.
+verify their data against the masters, shift 10%, 50% and 100% of the clients, then drain
+and remove the old nodes. For each new site, the command writes an install bundle with a
+join token, a config file and startup scripts.
 
 A plan is rejected if it was edited or if the cluster has changed since it was created.
 The rollout pauses while a master is down, a disk is full or a site is offline. It
@@ -50,7 +50,7 @@ Run this command against a master.`,
 		Example: `  tradepost plan fleet.yaml --save plan.json
   tradepost apply plan.json
   tradepost plan verify`,
-		Args: cli.Want("[PLAN]"),
+		Args: cli.WantArgs("[PLAN]"),
 	}
 	flags.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -59,28 +59,28 @@ Run this command against a master.`,
 		case err != nil:
 			return err
 		case len(args) == 1:
-			return apply(cmd.Context(), c, api, args[0], flags)
+			return applyPlanFile(cmd.Context(), c, api, args[0], flags)
 		case flags.DryRun:
-			return cli.Usage("PLAN", "required with --dry-run")
+			return cli.UsageError("PLAN", "required with --dry-run")
 		}
 		return followRollout(cmd.Context(), c, api, flags)
 	}
 	return cmd
 }
 
-func apply(ctx context.Context, c *cli.Env, cl *client.Client, name string, flags rolloutFlags) error {
+func applyPlanFile(ctx context.Context, c *cli.Env, cl *client.Client, name string, flags rolloutFlags) error {
 	plan, err := readPlan(c, name)
 	if err != nil {
 		return err
 	}
-	if err := rollout.Intact(plan); err != nil {
+	if err := rollout.ValidatePlan(plan); err != nil {
 		return err
 	}
-	now, err := cl.ApplyPlan(ctx, plan, api.RolloutOptions{Hold: flags.Hold, DryRun: true})
+	current, err := cl.ApplyPlan(ctx, plan, api.RolloutOptions{Hold: flags.Hold, DryRun: true})
 	if err != nil {
 		return err
 	}
-	if now.Digest == plan.Digest && !flags.DryRun {
+	if current.Digest == plan.Digest && !flags.DryRun {
 		return followRollout(ctx, c, cl, flags)
 	}
 	return beginRollout(ctx, c, cl, plan, flags, func() error {
@@ -89,16 +89,17 @@ func apply(ctx context.Context, c *cli.Env, cl *client.Client, name string, flag
 	})
 }
 
-// beginRollout shows a validated plan, prompts for confirmation, starts the rollout and follows it.
+// beginRollout shows a validated plan, prompts for confirmation, calls begin to start the rollout, and
+// prints its progress. In a dry run, it only prints the plan's steps.
 func beginRollout(ctx context.Context, c *cli.Env, api *client.Client, plan *planfile.Plan, flags rolloutFlags, begin func() error) error {
 	if flags.DryRun {
 		c.Note("Dry run: all steps preserve quorum, fault tolerance and data residency. No changes were made.")
-		return c.Print(cli.List(plan.Steps), func(w io.Writer) { showSteps(w, plan.Steps) })
+		return c.Print(cli.NewListing(plan.Steps), func(w io.Writer) { showSteps(w, plan.Steps) })
 	}
 	for _, note := range plan.Move.Notes {
 		c.Note("%s", note)
 	}
-	if plan.Changes && !c.Yes {
+	if plan.HasChanges && !c.Yes {
 		showSteps(c.Stderr, plan.Steps)
 		if err := c.Confirm("apply these steps to the cluster"); err != nil {
 			return err
@@ -120,7 +121,7 @@ placement with the same safety checks. A node that was removed must rejoin; the 
 writes an install bundle for it.`,
 		Example: `  tradepost plan rollback --dry-run
   tradepost plan rollback`,
-		Args: cli.Want(),
+		Args: cli.WantArgs(),
 	}
 	flags.register(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -148,7 +149,7 @@ func placementAbort(c *cli.Env) *cobra.Command {
 safe state that the last step produced, and the next plan starts from there. You can
 still run "tradepost plan rollback".`,
 		Example: `  tradepost plan abort`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -160,43 +161,44 @@ still run "tradepost plan rollback".`,
 			if err := api.AbortRollout(cmd.Context()); err != nil {
 				return err
 			}
-			p, err := api.Placement(cmd.Context(), crm.Demand{})
+			p, err := api.Placement(cmd.Context(), crm.Consistency{})
 			if err != nil {
 				return err
 			}
-			return printProgress(c, p.Progress)
+			return printRolloutProgress(c, p.RolloutProgress)
 		},
 	}
 }
 
-func printProgress(c *cli.Env, p api.Progress) error {
-	return c.Print(cli.One(p), func(w io.Writer) { showProgress(w, p) })
+func printRolloutProgress(c *cli.Env, p api.RolloutProgress) error {
+	return c.Print(cli.NewDetail(p), func(w io.Writer) { showRolloutProgress(w, p) })
 }
 
-func showProgress(w io.Writer, p api.Progress) {
+func showRolloutProgress(w io.Writer, p api.RolloutProgress) {
 	fmt.Fprintf(w, "Rollout %d is %s: %d of %d steps completed.\n", p.Serial, p.State, p.Done, p.Steps)
 }
 
-// adoptFleet sets the spec's current placement from the running cluster, if the value of --fleet (source)
-// calls for it.
-func adoptFleet(ctx context.Context, c *cli.Env, wish *planfile.Wish, name, source string) error {
+// loadCurrentPlacement copies the running cluster's placement into spec, depending on source, the value of
+// --fleet: always for "cluster", never for "file", and for "auto" only if the spec has no current
+// placement and the CLI has an API token. name is the spec's file name, for errors.
+func loadCurrentPlacement(ctx context.Context, c *cli.Env, spec *planfile.Spec, name, source string) error {
 	if !slices.Contains([]string{"auto", "cluster", "file"}, source) {
-		return cli.Usage("--fleet", "invalid value %q: must be auto, cluster or file", source)
+		return cli.UsageError("--fleet", "invalid value %q: must be auto, cluster or file", source)
 	}
-	if source == "file" || source == "auto" && len(wish.Now().Sites) > 0 {
+	if source == "file" || source == "auto" && len(spec.CurrentFleet().Sites) > 0 {
 		return nil
 	}
 	api, err := c.Client()
 	if err != nil || source == "auto" && api.Token == "" {
 		return err
 	}
-	fleet, err := api.FleetToPlan(ctx)
+	fleet, err := api.PlannerInput(ctx)
 	if err != nil {
 		c.Note("Could not read the current placement from the cluster. Pass --fleet file to plan without it.")
 		return err
 	}
-	if err := wish.Adopt(fleet); err != nil {
-		return cli.Usage(name, "%v", err)
+	if err := spec.Adopt(fleet); err != nil {
+		return cli.UsageError(name, "%v", err)
 	}
 	return nil
 }

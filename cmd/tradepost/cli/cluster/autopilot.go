@@ -22,24 +22,24 @@ func autopilotCommand(c *cli.Env) *cobra.Command {
 		Long: `Show the policy that determines when a master is healthy, when it becomes a voter and
 when it is removed.`,
 		Example: `  tradepost operator autopilot get`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
-	get.RunE = cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error {
+	get.RunE = cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
 		p, err := api.AutopilotPolicy(ctx)
 		if err != nil {
 			return err
 		}
 		return printPolicy(c, p)
 	})
-	return cli.Grouped(&cobra.Command{Use: "autopilot", Short: "Manage automatic health checks and removal of masters"}, get, autopilotSet(c), autopilotState(c))
+	return cli.CommandGroup(&cobra.Command{Use: "autopilot", Short: "Manage automatic health checks and removal of masters"}, get, autopilotSet(c), autopilotState(c))
 }
 
-// policyFlags has one flag per policy field. The function of returns a pointer to the field.
+// policyFlags has one flag per policy field. The field function returns a pointer to that field.
 var policyFlags = []struct {
 	name, help string
-	of         func(*api.AutopilotPolicy) any
+	field      func(*api.AutopilotPolicy) any
 }{
-	{"last-contact", "maximum time without contact for a healthy master, plus four round trips", func(p *api.AutopilotPolicy) any { return &p.LastContact }},
+	{"last-contact", "time without contact after which a master is unhealthy; four times its round-trip time is added to allow for distance", func(p *api.AutopilotPolicy) any { return &p.LastContact }},
 	{"max-trailing", "maximum number of log entries that a healthy master may lag behind", func(p *api.AutopilotPolicy) any { return &p.MaxTrailing }},
 	{"stabilization", "time that a master must be healthy before it becomes a voter", func(p *api.AutopilotPolicy) any { return &p.Stabilization }},
 	{"dead-after", "time after which an unreachable voter is removed, once replaced; 0s disables removal", func(p *api.AutopilotPolicy) any { return &p.DeadAfter }},
@@ -47,45 +47,45 @@ var policyFlags = []struct {
 }
 
 func printPolicy(c *cli.Env, p api.AutopilotPolicy) error {
-	g := cli.Columns("setting", "value", "description")
-	g.Whole = true
+	g := cli.NewGrid("setting", "value", "description")
+	g.NoTruncate = true
 	for _, f := range policyFlags {
-		value := f.of(&p)
+		value := f.field(&p)
 		if n, ok := value.(*int); ok {
 			value = *n
 		}
 		g.Add(f.name, value, f.help)
 	}
-	return c.Print(cli.One(p), g.Render)
+	return c.Print(cli.NewDetail(p), g.Render)
 }
 
 func autopilotSet(c *cli.Env) *cobra.Command {
-	var given api.AutopilotPolicy
+	var policy api.AutopilotPolicy
 	cmd := &cobra.Command{
 		Use:   "set",
 		Short: "Update the autopilot policy",
 		Long: `Update the autopilot policy for all masters. Only the settings that you pass are
 changed. Run this command against any master.`,
 		Example: `  tradepost operator autopilot set --stabilization 30s --dead-after 24h`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
 	for _, f := range policyFlags {
-		switch into := f.of(&given).(type) {
+		switch ptr := f.field(&policy).(type) {
 		case *int:
-			cmd.Flags().IntVar(into, f.name, 0, f.help)
+			cmd.Flags().IntVar(ptr, f.name, 0, f.help)
 		case *api.Duration:
-			cmd.Flags().DurationVar((*time.Duration)(into), f.name, 0, f.help)
+			cmd.Flags().DurationVar((*time.Duration)(ptr), f.name, 0, f.help)
 		}
 	}
-	cmd.RunE = cli.AtNode(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
 		changes := map[string]any{}
 		for _, f := range policyFlags {
 			if cmd.Flags().Changed(f.name) {
-				changes[strings.ReplaceAll(f.name, "-", "_")] = f.of(&given)
+				changes[strings.ReplaceAll(f.name, "-", "_")] = f.field(&policy)
 			}
 		}
 		if len(changes) == 0 {
-			return cli.Usage("", "no settings to update; pass at least one flag, such as --stabilization 30s")
+			return cli.UsageError("", "no settings to update; pass at least one flag, such as --stabilization 30s")
 		}
 		p, err := cl.SetAutopilotPolicy(ctx, changes)
 		if err != nil {
@@ -104,23 +104,23 @@ func autopilotState(c *cli.Env) *cobra.Command {
 		Long: `Show the health of each master as seen by the leader. Run this command against any
 master. If there is no leader, use "tradepost operator raft list-peers" instead.`,
 		Example: `  tradepost operator autopilot state`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
-	cli.DetailedFlag(cmd, &detailed, "a master is unhealthy")
-	cmd.RunE = cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error {
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "a master is unhealthy")
+	cmd.RunE = cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
 		s, err := api.Autopilot(ctx)
 		if err != nil {
 			return err
 		}
-		return cmp.Or(c.Print(cli.One(s), func(w io.Writer) { showHealth(w, s) }), cli.Attention(detailed && !s.Healthy))
+		return cmp.Or(c.Print(cli.NewDetail(s), func(w io.Writer) { showMasterHealth(w, s) }), cli.NeedsReviewIf(detailed && !s.Healthy))
 	})
 	return cmd
 }
 
-func showHealth(w io.Writer, s api.AutopilotState) {
-	round := func(d api.Duration, to time.Duration) string { return time.Duration(d).Round(to).String() }
-	g := cli.Columns("node", "site", "state", "last contact", "rtt", "trailing", "stable for", "health")
-	g.Right = []int{3, 4, 5, 6}
+func showMasterHealth(w io.Writer, s api.AutopilotState) {
+	round := func(d api.Duration, unit time.Duration) string { return time.Duration(d).Round(unit).String() }
+	g := cli.NewGrid("node", "site", "state", "last contact", "rtt", "trailing", "stable for", "health")
+	g.RightAligned = []int{3, 4, 5, 6}
 	for _, x := range s.Servers {
 		state, contact, rtt := "nonvoter", round(x.LastContact, time.Millisecond), "unmeasured"
 		if x.RoundTrip > 0 {
@@ -131,13 +131,13 @@ func showHealth(w io.Writer, s api.AutopilotState) {
 		} else if x.Voter {
 			state = "voter"
 		}
-		g.Add(x.Node, x.Site, state, contact, rtt, x.Trailing, round(x.Stable, time.Second), cmp.Or(x.Trouble, "healthy"))
+		g.Add(x.Node, x.Site, state, contact, rtt, x.Trailing, round(x.StableFor, time.Second), cmp.Or(x.LastError, "healthy"))
 	}
 	g.Render(w)
-	fmt.Fprintf(w, "%s; contact limit %s\n", quorumText(s), round(s.ContactLimit, time.Millisecond))
+	fmt.Fprintf(w, "%s; contact limit %s\n", formatQuorum(s), round(s.ContactLimit, time.Millisecond))
 }
 
-func quorumText(s api.AutopilotState) string {
+func formatQuorum(s api.AutopilotState) string {
 	voters, healthy := s.VotersWithout(0)
-	return fmt.Sprintf("%d of %s healthy, failure tolerance %d", healthy, cli.Count(voters, "voter"), s.FailureTolerance)
+	return fmt.Sprintf("%d of %s healthy, failure tolerance %d", healthy, cli.FormatCount(voters, "voter"), s.FailureTolerance)
 }

@@ -15,7 +15,7 @@ import (
 )
 
 func certCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "cert", Short: "Manage cluster certificates"}, certList(c), certRotate(c))
+	return cli.CommandGroup(&cobra.Command{Use: "cert", Short: "Manage cluster certificates"}, certList(c), certRotate(c))
 }
 
 func certList(c *cli.Env) *cobra.Command {
@@ -26,10 +26,10 @@ func certList(c *cli.Env) *cobra.Command {
 		Long: `List the certificates of the cluster CA and of the node at --addr, and the expiration
 date that each other node last reported.`,
 		Example: `  tradepost operator cert list`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
-	cli.DetailedFlag(cmd, &detailed, "a certificate expires within 14 days")
-	cmd.RunE = cli.AtNode(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "a certificate expires within 14 days")
+	cmd.RunE = cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
 		certs, err := cl.Certificates(ctx)
 		if err != nil {
 			return err
@@ -40,36 +40,36 @@ date that each other node last reported.`,
 		}
 		for _, n := range nodes {
 			if !n.Self && n.Status != "removed" {
-				certs = append(certs, api.Certificate{Kind: "node", Node: n.Node, Site: n.Site, Ends: cmp.Or(n.Vitals, &api.Vitals{}).CertificateEnds})
+				certs = append(certs, api.Certificate{Kind: "node", Node: n.Node, Site: n.Site, ExpiresAt: cmp.Or(n.Health, &api.NodeHealth{}).CertificateExpiresAt})
 			}
 		}
 		slices.SortStableFunc(certs, func(a, b api.Certificate) int { return cmp.Compare(a.Node, b.Node) })
-		ending := slices.ContainsFunc(certs, func(x api.Certificate) bool {
-			return !x.Ends.IsZero() && x.Ends.Sub(c.Now()) < preflight.CertificateWarning
+		expiring := slices.ContainsFunc(certs, func(x api.Certificate) bool {
+			return !x.ExpiresAt.IsZero() && x.ExpiresAt.Sub(c.Now()) < preflight.CertificateWarningPeriod
 		})
-		if ending {
+		if expiring {
 			c.Note("A certificate has expired or expires soon. Run `tradepost doctor` on its node for instructions.")
 		}
-		return cmp.Or(printCertificates(c, certs), cli.Attention(detailed && ending))
+		return cmp.Or(printCertificates(c, certs), cli.NeedsReviewIf(detailed && expiring))
 	})
 	return cmd
 }
 
 func printCertificates(c *cli.Env, certs []api.Certificate) error {
-	g := cli.Columns("kind", "node", "site", "expires", "remaining", "serial")
+	g := cli.NewGrid("kind", "node", "site", "expires", "remaining", "serial")
 	for _, x := range certs {
-		number, left := "", ago(x.Ends.Sub(c.Now()).Seconds())
+		number, remaining := "", formatSeconds(x.ExpiresAt.Sub(c.Now()).Seconds())
 		if x.Node != 0 {
 			number = fmt.Sprint(x.Node)
 		}
-		if x.Ends.IsZero() {
-			left = "unknown"
-		} else if x.Ends.Before(c.Now()) {
-			left = "expired"
+		if x.ExpiresAt.IsZero() {
+			remaining = "unknown"
+		} else if x.ExpiresAt.Before(c.Now()) {
+			remaining = "expired"
 		}
-		g.Add(x.Kind, number, x.Site, timeCell(x.Ends), left, x.Serial)
+		g.Add(x.Kind, number, x.Site, timeCell(x.ExpiresAt), remaining, x.Serial)
 	}
-	return c.Print(cli.List(certs), g.Render)
+	return c.Print(cli.NewListing(certs), g.Render)
 }
 
 func certRotate(c *cli.Env) *cobra.Command {
@@ -82,8 +82,8 @@ a third of the validity period remains. A replica must be online to renew.
 The node keeps its private key, which also signs its audit log. If the key was stolen,
 remove the node and join a new one. That is the only way to revoke the old certificate.`,
 		Example: `  tradepost operator cert rotate --addr https://lisbon.example.com`,
-		Args:    cli.Want(),
-		RunE: cli.AtNode(c, func(ctx context.Context, cl *client.Client, _ []string) error {
+		Args:    cli.WantArgs(),
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, _ []string) error {
 			if err := cl.RotateCertificate(ctx); err != nil {
 				return err
 			}

@@ -8,8 +8,8 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// Commands returns the top-level commands of this group. raftRecover is listed under "operator raft"; it
-// belongs to package agent because it works on a data directory.
+// Commands returns the top-level commands of this package. raftRecover is added under "operator raft". It
+// is passed in because it works on a data directory and is therefore defined in package agent.
 func Commands(c *cli.Env, raftRecover *cobra.Command) []*cobra.Command {
 	operator := operatorCommand(c, raftRecover)
 	operator.AddCommand(topCommand(c), certCommand(c), upgradeCommand(c), metricsCommand(c))

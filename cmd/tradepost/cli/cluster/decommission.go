@@ -17,10 +17,10 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-type decommissionedText struct {
+type decommissionOutput struct {
 	SchemaVersion int  `json:"schema_version"`
 	Stolen        bool `json:"stolen"`
-	api.Held
+	api.NodeHoldings
 }
 
 func nodeDecommission(c *cli.Env) *cobra.Command {
@@ -39,21 +39,21 @@ keys from the machine's memory cannot read values that are entered afterward.
 Run this command against a master.`,
 		Example: `  tradepost node decommission lisbon
   tradepost node decommission lisbon --stolen`,
-		Args:              cli.Want("NODE"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("NODE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
 	cmd.Flags().BoolVar(&stolen, "stolen", false, "treat the machine as stolen: rotate its keys and print the next steps")
 	cmd.Flags().BoolVar(&force, "force", false, "remove the node even if it is not drained, discarding its pending edits")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
-		cl, n, err := namedNode(ctx, c, args[0])
+		cl, n, err := lookUpNode(ctx, c, args[0])
 		if err != nil {
 			return err
 		}
 		number := n.Node
-		it, err := ReplicaRecord(ctx, cl, number)
-		removed := stolen && crm.CodeOf(err) == crm.CodeGuard // removed before the theft was known, or by an interrupted run of this command
-		if err != nil && !removed {
+		record, err := ReplicaRecord(ctx, cl, number)
+		alreadyRemoved := stolen && crm.CodeOf(err) == crm.CodeGuard // the node was already removed, either before the theft was discovered or by an interrupted run of this command
+		if err != nil && !alreadyRemoved {
 			return err
 		}
 		if !n.Drain.Done() && !force && !stolen {
@@ -63,8 +63,8 @@ Run this command against a master.`,
 		if err := c.Confirm("permanently remove node " + args[0]); err != nil {
 			return err
 		}
-		if !removed {
-			if _, err := cl.Patch(ctx, "node", it.ID, it.Token, api.Fields{"status": "removed"}, client.Wait(api.MaxWait)); err != nil {
+		if !alreadyRemoved {
+			if _, err := cl.Patch(ctx, "node", record.ID, record.ETag, api.Fields{"status": "removed"}, client.Wait(api.MaxWait)); err != nil {
 				return err
 			}
 		}
@@ -73,25 +73,25 @@ Run this command against a master.`,
 				return fmt.Errorf("the node was removed, but key rotation failed; run the command again: %w", err)
 			}
 		}
-		return printHeld(ctx, c, cl, decommissionedText{SchemaVersion: cli.SchemaVersion, Stolen: stolen, Held: api.Held{Node: number}})
+		return printDataOnDisk(ctx, c, cl, decommissionOutput{SchemaVersion: cli.SchemaVersion, Stolen: stolen, NodeHoldings: api.NodeHoldings{Node: number}})
 	}
 	return cmd
 }
 
-func printHeld(ctx context.Context, c *cli.Env, api *client.Client, t decommissionedText) (err error) {
-	if t.Held, err = api.Held(ctx, t.Node); err != nil {
+func printDataOnDisk(ctx context.Context, c *cli.Env, api *client.Client, output decommissionOutput) (err error) {
+	if output.NodeHoldings, err = api.NodeHoldings(ctx, output.Node); err != nil {
 		return fmt.Errorf("the node was removed, but its data could not be listed: %w", err)
 	}
-	return c.Print(t, func(w io.Writer) {
-		fmt.Fprintf(w, "Removed node %d at %s. Its certificate is no longer accepted.\n\n", t.Node, t.Site)
-		fmt.Fprintf(w, "Its disk contains shared data and these territories: %s\n", cmp.Or(strings.Join(t.Territories, ", "), "(none)"))
-		g := cli.Columns("entity", "records")
-		for _, name := range slices.Sorted(maps.Keys(t.Records)) {
-			g.Add(name, t.Records[name])
+	return c.Print(output, func(w io.Writer) {
+		fmt.Fprintf(w, "Removed node %d at %s. Its certificate is no longer accepted.\n\n", output.Node, output.Site)
+		fmt.Fprintf(w, "Its disk contains shared data and these territories: %s\n", cmp.Or(strings.Join(output.Territories, ", "), "(none)"))
+		g := cli.NewGrid("entity", "records")
+		for _, name := range slices.Sorted(maps.Keys(output.Records)) {
+			g.Add(name, output.Records[name])
 		}
 		g.Render(w)
-		fmt.Fprintf(w, "\nEncrypted values: %d (the keys were never stored on the disk)\nPassword hashes: %d\n", t.Sealed, t.Users)
-		if t.Stolen {
+		fmt.Fprintf(w, "\nEncrypted values: %d (the keys were never stored on the disk)\nPassword hashes: %d\n", output.EncryptedValues, output.Users)
+		if output.Stolen {
 			fmt.Fprint(w, `
 The keys of these territories were rotated. Values will be re-encrypted within an hour. Next steps:
   1. Have all users set a new password. The hashes on the disk can be cracked offline.

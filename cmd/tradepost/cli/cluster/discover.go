@@ -14,44 +14,44 @@ import (
 )
 
 func nodeDiscover(c *cli.Env) *cobra.Command {
-	var role, site, key string
+	var role, site, clientName string
 	cmd := &cobra.Command{
 		Use:   "discover",
 		Short: "List the nodes that serve a site, nearest healthy first",
-		Long: `List the nodes that serve a role and store a site's territories, in the order in which
+		Long: `List the nodes that run a service and store a site's territories, in the order in which
 clients try them. You can run this command against any node, even one that is offline.
 
 If the node at --addr is unavailable, record commands fail over to the next node for
 which they have a token. A service account's API key is valid on every node, and
 --token-file may contain additional lines of the form "URL TOKEN". See
-docs/discovery.md.`,
+docs/operations/cluster.md.`,
 		Example: `  tradepost node discover --site lisbon --role application`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
-	cmd.Flags().StringVar(&role, "role", string(discovery.Platform), "service role: application (the web app) or platform (the API)")
+	cmd.Flags().StringVar(&role, "role", string(discovery.Platform), "service: application (the web app and customer portal) or platform (the API)")
 	cmd.Flags().StringVar(&site, "site", "", "site of the client (default: the site of the node at --addr)")
-	cmd.Flags().StringVar(&key, "client", "", "client name, which determines when a traffic shift moves it (default: your name)")
-	cli.Complete(cmd, "role", string(discovery.Application), string(discovery.Platform))
-	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
+	cmd.Flags().StringVar(&clientName, "client", "", "client name, which determines the rollout stage at which the client moves to a new node (default: your name)")
+	cli.CompleteFlagChoices(cmd, "role", string(discovery.Application), string(discovery.Platform))
+	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
-		d, err := api.Discover(cmd.Context(), discovery.Role(role), site, key)
+		d, err := api.Discover(cmd.Context(), discovery.Role(role), site, clientName)
 		if err != nil {
 			return err
 		}
 		if slices.ContainsFunc(d.Nodes, func(e discovery.Endpoint) bool { return e.URL == "" }) {
 			c.Note("Nodes without a URL receive no clients. Set one with `tradepost node set NODE --url https://…`.")
 		}
-		return c.Print(cli.One(d), endpointGrid(d.Nodes).Render)
+		return c.Print(cli.NewDetail(d), endpointGrid(d.Nodes).Render)
 	}
 	return cmd
 }
 
 func endpointGrid(nodes []discovery.Endpoint) *cli.Grid {
-	g := cli.Columns("node", "site", "url", "rtt", "state")
+	g := cli.NewGrid("node", "site", "url", "rtt", "state")
 	for _, e := range nodes {
 		rtt, state := "unmeasured", "serving"
 		if e.Local {
@@ -62,7 +62,7 @@ func endpointGrid(nodes []discovery.Endpoint) *cli.Grid {
 		if e.Standby {
 			state = "standby"
 		}
-		g.Add(e.Node, e.Site, e.URL, rtt, cmp.Or(e.Trouble, state))
+		g.Add(e.Node, e.Site, e.URL, rtt, cmp.Or(e.LastError, state))
 	}
 	return g
 }
@@ -73,20 +73,21 @@ func nodeSet(c *cli.Env) *cobra.Command {
 	change := api.NodeChange{Services: map[discovery.Role]discovery.Service{}}
 	cmd := &cobra.Command{
 		Use:   "set NODE",
-		Short: "Set a node's client URL and start or stop its roles",
-		Long: `Set the URL that clients use to reach a node, or start and stop its service roles
-without a restart. Clients send their tokens to this URL, so only an admin can set it; a
-node cannot set its own. Run this command against a master.`,
+		Short: "Set a node's client URL and start or stop its services",
+		Long: `Set the URL that clients use to reach a node, or start and stop its services without a
+restart. The application service serves the web app and the customer portal, and the
+platform service serves the API. Clients send their tokens to this URL, so only an admin
+can set it; a node cannot set its own. Run this command against a master.`,
 		Example: `  tradepost node set 4 --url https://lisbon.example.com
   tradepost node set 2 --stop application`,
-		Args:              cli.Want("NODE"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("NODE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
 	f := cmd.Flags()
 	f.StringVar(&url, "url", "", `URL for clients, such as https://lisbon.example.com; "" removes it`)
-	f.StringSliceVar(&start, "start", nil, "role to start: application or platform")
-	f.StringSliceVar(&stop, "stop", nil, "role to stop: application or platform")
-	f.BoolVar(&change.Force, "force", false, "stop a role even if no other node can serve its clients")
+	f.StringSliceVar(&start, "start", nil, "service to start: application (the web app and customer portal) or platform (the API)")
+	f.StringSliceVar(&stop, "stop", nil, "service to stop: application (the web app and customer portal) or platform (the API)")
+	f.BoolVar(&change.Force, "force", false, "stop a service even if no other node can serve its clients")
 	cmd.MarkFlagsOneRequired("url", "start", "stop")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if f.Changed("url") {
@@ -97,11 +98,11 @@ node cannot set its own. Run this command against a master.`,
 		}
 		for _, role := range stop {
 			if slices.Contains(start, role) {
-				return cli.Usage(role, "cannot start and stop the same role")
+				return cli.UsageError(role, "cannot start and stop the same role")
 			}
 			change.Services[discovery.Role(role)] = discovery.Service{State: discovery.Off}
 		}
-		cl, n, err := namedNode(cmd.Context(), c, args[0])
+		cl, n, err := lookUpNode(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
 		}

@@ -18,92 +18,93 @@ import (
 )
 
 const (
-	// defaultDeadline is the default time to wait for a node to complete a drain or restart.
-	orderDeadline = 5 * time.Minute
+	// defaultCommandTimeout is the default for --deadline: how long to wait for a node to complete a drain or
+	// restart.
+	defaultCommandTimeout = 5 * time.Minute
 	// commandPollInterval is how often the CLI checks whether a drain or restart has completed.
-	orderPoll = 200 * time.Millisecond
+	commandPollInterval = 200 * time.Millisecond
 )
 
-// namedNode resolves a NODE argument and returns that node's status as reported by the node at --addr.
-func namedNode(ctx context.Context, c *cli.Env, number string) (cl *client.Client, n api.NodeText, err error) {
-	if n.Node, err = cli.ResolveNode(ctx, c, number); err != nil {
+// lookUpNode resolves a NODE argument and returns that node's status as reported by the node at --addr.
+func lookUpNode(ctx context.Context, c *cli.Env, nodeArg string) (cl *client.Client, n api.Node, err error) {
+	if n.Node, err = cli.ResolveNode(ctx, c, nodeArg); err != nil {
 		return nil, n, err
 	}
 	if cl, err = c.Client(); err != nil {
 		return nil, n, err
 	}
 	nodes, err := cl.Nodes(ctx)
-	if i := slices.IndexFunc(nodes, func(o api.NodeText) bool { return o.Node == n.Node }); i >= 0 {
+	if i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.Node == n.Node }); i >= 0 {
 		return cl, nodes[i], nil
 	}
-	return cl, n, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node; run tradepost node list to see all nodes"}))
+	return cl, n, cmp.Or(err, error(&crm.Error{Code: crm.CodeNotFound, Item: nodeArg, Message: "no such node; run tradepost node list to see all nodes"}))
 }
 
 func nodeStatus(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:   "status NODE",
-		Short: "Show a node's roles, health and drain status",
-		Long: `Show a node's service roles, client URL, drain or restart progress and last health
-report, as known to the node at --addr. NODE is a node number, Raft ID, site name or
-host name.`,
+		Short: "Show a node's services, health and drain status",
+		Long: `Show a node's services (application for the web app, platform for the API), client URL,
+drain or restart progress and last health report, as known to the node at --addr. NODE is
+a node number, Raft ID, site name or host name.`,
 		Example:           `  tradepost node status lisbon`,
-		Args:              cli.Want("NODE"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("NODE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, n, err := namedNode(cmd.Context(), c, args[0])
+			_, n, err := lookUpNode(cmd.Context(), c, args[0])
 			if err != nil {
 				return err
 			}
-			return c.Print(cli.One(n), func(w io.Writer) { writeNodeStatus(w, n) })
+			return c.Print(cli.NewDetail(n), func(w io.Writer) { writeNodeStatus(w, n) })
 		},
 	}
 }
 
-func writeNodeStatus(w io.Writer, n api.NodeText) {
-	line := func(name, text string) {
+func writeNodeStatus(w io.Writer, n api.Node) {
+	writeRow := func(name, text string) {
 		if text != "" {
-			fmt.Fprintf(w, "%-12s %s\n", name, cli.Visible(text))
+			fmt.Fprintf(w, "%-12s %s\n", name, cli.Sanitize(text))
 		}
 	}
-	line("node", fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
-	line("status", standing(n))
-	line("last seen", heard(n, false))
-	line("url", cmp.Or(n.URL, "none (receives no clients)"))
+	writeRow("node", fmt.Sprintf("%d (%s at %s)", n.Node, n.Role, n.Site))
+	writeRow("status", nodeState(n))
+	writeRow("last seen", formatLastSeen(n, false))
+	writeRow("url", cmp.Or(n.URL, "none (receives no clients)"))
 	for _, role := range discovery.Roles {
-		line(string(role), n.Services[role].String())
+		writeRow(string(role), n.Services[role].String())
 	}
-	line("drain", progressOf(n.Drain))
-	line("restart", progressOf(n.Restart))
-	v := n.Vitals
-	if v == nil {
+	writeRow("drain", formatCommandProgress(n.Drain))
+	writeRow("restart", formatCommandProgress(n.Restart))
+	health := n.Health
+	if health == nil {
 		return
 	}
-	if !n.Self && n.ToldSeconds != nil {
-		fmt.Fprintf(w, "\nLast report (%s ago):\n", ago(*n.ToldSeconds))
+	if !n.Self && n.LastReportSeconds != nil {
+		fmt.Fprintf(w, "\nLast report (%s ago):\n", formatSeconds(*n.LastReportSeconds))
 	}
-	line("version", v.Version)
-	line("not ready", v.NotReady)
-	line("waiting for", v.DrainWaits)
+	writeRow("version", health.Version)
+	writeRow("not ready", health.NotReady)
+	writeRow("waiting for", health.DrainBlockers)
 	if n.Role == "master" {
-		line("raft", map[bool]string{true: "leader", false: "follower"}[v.Leads])
+		writeRow("raft", map[bool]string{true: "leader", false: "follower"}[health.IsLeader])
 		return
 	}
-	line("connection", map[bool]string{true: "online, connected to " + v.Above, false: "offline " + v.Trouble}[v.Connected])
-	line("outbox", cli.Count(v.Unsent, "pending edit"))
-	line("digests", map[bool]string{true: "mismatch, repair in progress", false: "no mismatch found"}[v.Differs])
+	writeRow("connection", map[bool]string{true: "online, connected to " + health.Upstream, false: "offline " + health.LastError}[health.Connected])
+	writeRow("outbox", cli.FormatCount(health.Pending, "pending edit"))
+	writeRow("digests", map[bool]string{true: "mismatch, repair in progress", false: "no mismatch found"}[health.Diverged])
 }
 
-func progressOf(o discovery.Order) string {
-	asked := fmt.Sprintf(" (requested by %s, %s)", o.By, o.At.UTC().Format("2006-01-02 15:04 UTC"))
+func formatCommandProgress(o discovery.Command) string {
+	requested := fmt.Sprintf(" (requested by %s, %s)", o.By, o.At.UTC().Format("2006-01-02 15:04 UTC"))
 	switch {
-	case !o.Given():
+	case !o.Issued():
 		return ""
 	case o.Pending():
-		return "pending" + asked
+		return "pending" + requested
 	case o.Done():
-		return "done" + asked
+		return "done" + requested
 	}
-	return "refused" + asked + ": " + o.Refusal
+	return "refused" + requested + ": " + o.Refusal
 }
 
 func nodeDrain(c *cli.Env) *cobra.Command {
@@ -115,32 +116,32 @@ func nodeDrain(c *cli.Env) *cobra.Command {
 		Long: `Redirect a node's clients to other nodes until you run "tradepost node resume". The
 drain persists across restarts, and continues if you exit this command.
 
-A node is drained when its requests and imports have finished. In addition, a replica
-must have an empty outbox and digests that match the masters, and a leader must have
-transferred leadership. A drained node still replicates, and a drained master still
-votes.
+A node is drained when its requests and imports have finished. In addition, a replica must
+have no pending edits in its outbox and the same data digests (checksums) as the masters,
+and a leader must have transferred leadership. A drained node still replicates, and a
+drained master still votes.
 
 Run this command against a master.`,
 		Example:           `  tradepost node drain 4 --deadline 10m`,
-		Args:              cli.Want("NODE"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("NODE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
 	cmd.Flags().BoolVar(&force, "force", false, "drain even if no other node can serve its clients")
 	cmd.Flags().BoolVar(&detach, "detach", false, "exit without waiting; check progress with node status")
-	cmd.Flags().DurationVar(&deadline, "deadline", orderDeadline, "maximum time to wait")
+	cmd.Flags().DurationVar(&deadline, "deadline", defaultCommandTimeout, "maximum time to wait")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
-		cl, n, err := namedNode(ctx, c, args[0])
+		cl, n, err := lookUpNode(ctx, c, args[0])
 		if err != nil {
 			return err
 		}
-		if n.ServiceText, err = cl.Drain(ctx, n.Node, force); err != nil {
+		if n.NodeServices, err = cl.Drain(ctx, n.Node, force); err != nil {
 			return err
 		}
 		if detach {
 			return cli.PrintDone(c, "draining", "node "+args[0])
 		}
-		if _, err := awaitOrder(ctx, c, cl, n, deadline, func(n api.NodeText) discovery.Order { return n.Drain }); err != nil {
+		if _, err := awaitCommand(ctx, c, cl, n, deadline, func(n api.Node) discovery.Command { return n.Drain }); err != nil {
 			return err
 		}
 		return cli.PrintDone(c, "drained", "node "+args[0])
@@ -159,17 +160,17 @@ If a drained replica is offline, you can run this command against the replica it
 that case, notify the cluster admins: the masters consider it drained until it is back
 online, and removing it would lose its new edits.`,
 		Example:           `  tradepost node resume lisbon`,
-		Args:              cli.Want("NODE"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("NODE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			api, n, err := namedNode(cmd.Context(), c, args[0])
+			api, n, err := lookUpNode(cmd.Context(), c, args[0])
 			if err != nil {
 				return err
 			}
-			if n.ServiceText, err = api.Resume(cmd.Context(), n.Node); err != nil {
+			if n.NodeServices, err = api.Resume(cmd.Context(), n.Node); err != nil {
 				return err
 			}
-			if n.Drain.Given() {
+			if n.Drain.Issued() {
 				c.Note("Resumed locally only. Ask the cluster admins not to remove this node, and to run `tradepost node resume %d` against a master.", n.Node)
 			}
 			return cli.PrintDone(c, "resumed", "node "+args[0])
@@ -179,31 +180,31 @@ online, and removing it would lose its new edits.`,
 
 // awaitCommand waits for a node to complete a drain or restart, and returns its status. It tolerates
 // errors while polling, because the master being polled may be the node that is restarting.
-func awaitOrder(ctx context.Context, c *cli.Env, cl *client.Client, n api.NodeText, deadline time.Duration, order func(api.NodeText) discovery.Order) (api.NodeText, error) {
+func awaitCommand(ctx context.Context, c *cli.Env, cl *client.Client, n api.Node, deadline time.Duration, command func(api.Node) discovery.Command) (api.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, deadline)
 	defer cancel()
-	item, said := fmt.Sprintf("node %d", n.Node), ""
-	for order(n).Pending() {
+	item, lastBlocker := fmt.Sprintf("node %d", n.Node), ""
+	for command(n).Pending() {
 		select {
 		case <-ctx.Done():
-			return n, &crm.Error{Code: cli.CodeUnanswered, Item: item, Message: fmt.Sprintf("%s; the request stays pending until you run `tradepost node resume %d`",
-				cmp.Or(said, "the node did not respond and may be down or offline"), n.Node)}
-		case <-time.After(orderPoll):
+			return n, &crm.Error{Code: cli.CodeCommandPending, Item: item, Message: fmt.Sprintf("%s; the request stays pending until you run `tradepost node resume %d`",
+				cmp.Or(lastBlocker, "the node did not respond and may be down or offline"), n.Node)}
+		case <-time.After(commandPollInterval):
 		}
 		nodes, err := cl.Nodes(ctx)
 		if cli.ExitCode(err) == cli.ExitDenied {
 			return n, err
 		}
-		if i := slices.IndexFunc(nodes, func(o api.NodeText) bool { return o.Node == n.Node }); i >= 0 {
+		if i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.Node == n.Node }); i >= 0 {
 			n = nodes[i]
 		}
-		if v := n.Vitals; v != nil && n.Drain.Pending() && v.DrainWaits != "" && v.DrainWaits != said {
-			said = v.DrainWaits
-			c.Note("%s: %s", item, cli.Visible(said))
+		if health := n.Health; health != nil && n.Drain.Pending() && health.DrainBlockers != "" && health.DrainBlockers != lastBlocker {
+			lastBlocker = health.DrainBlockers
+			c.Note("%s: %s", item, cli.Sanitize(lastBlocker))
 		}
 	}
-	if !order(n).Done() {
-		return n, &crm.Error{Code: crm.CodeGuard, Item: item, Message: cmp.Or(cli.Visible(order(n).Refusal), "the request was canceled")}
+	if !command(n).Done() {
+		return n, &crm.Error{Code: crm.CodeGuard, Item: item, Message: cmp.Or(cli.Sanitize(command(n).Refusal), "the request was canceled")}
 	}
 	return n, nil
 }

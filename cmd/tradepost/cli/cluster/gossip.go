@@ -17,15 +17,17 @@ func gossipCommand(c *cli.Env) *cobra.Command {
 		Use:     "members",
 		Short:   "List the gossip members known to a node",
 		Example: `  tradepost operator gossip members`,
-		Args:    cli.Want(),
-		RunE:    cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error { return gossipMembers(ctx, c, api) }),
+		Args:    cli.WantArgs(),
+		RunE: cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
+			return printGossipMembers(ctx, c, api)
+		}),
 	}
 	keys := &cobra.Command{
 		Use:     "list",
 		Short:   "List the gossip encryption keys installed on a node",
 		Example: `  tradepost operator gossip list`,
-		Args:    cli.Want(),
-		RunE:    cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error { return gossipKeys(ctx, c, api) }),
+		Args:    cli.WantArgs(),
+		RunE:    cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error { return printGossipKeys(ctx, c, api) }),
 	}
 	rotate := &cobra.Command{
 		Use:   "rotate",
@@ -35,31 +37,31 @@ whenever a node is removed. All nodes install the new key, start using it after 
 minutes, and delete the old key three minutes later. An offline node fetches the key
 when it reconnects. Run this command against any master.`,
 		Example: `  tradepost operator gossip rotate`,
-		Args:    cli.Want(),
-		RunE: cli.AtNode(c, func(ctx context.Context, api *client.Client, _ []string) error {
+		Args:    cli.WantArgs(),
+		RunE: cli.WithClient(c, func(ctx context.Context, api *client.Client, _ []string) error {
 			if err := api.RotateGossipKey(ctx); err != nil {
 				return err
 			}
-			return gossipKeys(ctx, c, api)
+			return printGossipKeys(ctx, c, api)
 		}),
 	}
-	return cli.Grouped(&cobra.Command{Use: "gossip", Short: "Manage gossip membership and encryption keys"}, members, keys, rotate)
+	return cli.CommandGroup(&cobra.Command{Use: "gossip", Short: "Manage gossip membership and encryption keys"}, members, keys, rotate)
 }
 
-func gossipOf(ctx context.Context, c *cli.Env, cl *client.Client) (api.Gossip, error) {
+func fetchGossip(ctx context.Context, c *cli.Env, cl *client.Client) (api.GossipStatus, error) {
 	gossip, err := cl.Gossip(ctx)
-	if err == nil && !gossip.On {
+	if err == nil && !gossip.Enabled {
 		c.Note("Gossip is disabled on this node. Set listen.gossip to enable it.")
 	}
 	return gossip, err
 }
 
-func gossipMembers(ctx context.Context, c *cli.Env, api *client.Client) error {
-	gossip, err := gossipOf(ctx, c, api)
+func printGossipMembers(ctx context.Context, c *cli.Env, api *client.Client) error {
+	gossip, err := fetchGossip(ctx, c, api)
 	if err != nil {
 		return err
 	}
-	g := cli.Columns("node", "site", "role", "state", "since", "rtt")
+	g := cli.NewGrid("node", "site", "role", "state", "since", "rtt")
 	for _, m := range gossip.Members {
 		rtt := "unmeasured"
 		if m.RTTMillis > 0 {
@@ -67,19 +69,19 @@ func gossipMembers(ctx context.Context, c *cli.Env, api *client.Client) error {
 		}
 		g.Add(m.Node, m.Site, m.Role, m.State, timeCell(m.Since), rtt)
 	}
-	return c.Print(cli.List(gossip.Members), g.Render)
+	return c.Print(cli.NewListing(gossip.Members), g.Render)
 }
 
-func gossipKeys(ctx context.Context, c *cli.Env, api *client.Client) error {
-	gossip, err := gossipOf(ctx, c, api)
+func printGossipKeys(ctx context.Context, c *cli.Env, api *client.Client) error {
+	gossip, err := fetchGossip(ctx, c, api)
 	if err != nil {
 		return err
 	}
-	g := cli.Columns("key", "state", "primary from")
+	g := cli.NewGrid("key", "state", "primary from")
 	for _, k := range gossip.Keys {
 		g.Add(k.ID, k.State, timeCell(k.From))
 	}
-	return c.Print(cli.List(gossip.Keys), g.Render)
+	return c.Print(cli.NewListing(gossip.Keys), g.Render)
 }
 
 func timeCell(t time.Time) string {

@@ -17,30 +17,32 @@ import (
 
 // QuorumFinding reports the health of the masters. The finding has the given severity if a master is
 // unhealthy.
-func QuorumFinding(ctx context.Context, api *client.Client, ill preflight.Grade) preflight.Finding {
+func QuorumFinding(ctx context.Context, api *client.Client, severity preflight.Severity) preflight.Finding {
 	s, err := api.Autopilot(ctx)
-	f := preflight.Finding{Check: "quorum", Grade: preflight.Good, Found: quorumText(s)}
+	f := preflight.Finding{Check: "quorum", Severity: preflight.Good, Detail: formatQuorum(s)}
 	switch {
 	case err != nil:
-		f.Grade, f.Found, f.Remedy = preflight.Warning, "could not get the health of the masters", "This check requires admin permission. Run tradepost status against each master."
+		f.Severity, f.Detail, f.Remedy = preflight.Warning, "could not get the health of the masters", "This check requires admin permission. Run tradepost status against each master."
 	case !s.Healthy:
-		f.Grade, f.Remedy = ill, "Start or replace the unhealthy master. Run tradepost operator autopilot state for details."
+		f.Severity, f.Remedy = severity, "Start or replace the unhealthy master. Run tradepost operator autopilot state for details."
 		for _, x := range s.Servers {
 			if !x.Healthy {
-				f.Found += fmt.Sprintf("; node %d %s", x.Node, x.Trouble)
+				f.Detail += fmt.Sprintf("; node %d %s", x.Node, x.LastError)
 			}
 		}
 	case s.FailureTolerance == 0:
-		f.Grade, f.Remedy = preflight.Warning, "No edits can be committed while a voter is down, although replicas keep working. Run three voters to tolerate one failure."
+		f.Severity, f.Remedy = preflight.Warning, "No edits can be committed while a voter is down, although replicas keep working. Run three voters to tolerate one failure."
 	}
 	return f
 }
 
-// Diagnose prints the findings. If any is a failure, it returns an error that starts with summary.
-func Diagnose(c *cli.Env, found []preflight.Finding, detailed bool, verdict string) error {
-	if err := c.Print(cli.List(found), func(w io.Writer) {
-		for _, f := range found {
-			fmt.Fprintf(w, "%-7s  %s: %s\n", f.Grade, f.Check, f.Found)
+// ReportFindings prints the findings. If any is a failure, it returns an error that starts with summary.
+// If the worst is a warning and detailed (--detailed-exitcode) is set, it returns an error that exits with
+// code 2.
+func ReportFindings(c *cli.Env, findings []preflight.Finding, detailed bool, summary string) error {
+	if err := c.Print(cli.NewListing(findings), func(w io.Writer) {
+		for _, f := range findings {
+			fmt.Fprintf(w, "%-7s  %s: %s\n", f.Severity, f.Check, f.Detail)
 			if f.Remedy != "" {
 				fmt.Fprintf(w, "         → %s\n", f.Remedy)
 			}
@@ -48,54 +50,54 @@ func Diagnose(c *cli.Env, found []preflight.Finding, detailed bool, verdict stri
 	}); err != nil {
 		return err
 	}
-	worst := preflight.Worst(found)
+	worst := preflight.WorstSeverity(findings)
 	if worst == preflight.Failure {
-		return &crm.Error{Code: cli.CodeUnfit, Message: verdict + ": see the findings marked as failures"}
+		return &crm.Error{Code: cli.CodePreflightFailed, Message: summary + ": see the findings marked as failures"}
 	}
-	return cli.Attention(detailed && worst == preflight.Warning)
+	return cli.NeedsReviewIf(detailed && worst == preflight.Warning)
 }
 
 const (
-	mostOffset = time.Second      // clock offset between a replica and the masters that triggers a warning
-	mostWait   = 10 * time.Minute // age of a pending edit on an online replica that triggers a warning
-	mostBackup = 26 * time.Hour   // age of the last backup that triggers a warning: a day, plus time to run
+	clockOffsetWarnThreshold = time.Second      // between a replica's clock and the masters' clock
+	pendingAgeWarnThreshold  = 10 * time.Minute // for the oldest pending edit of an online replica
+	backupAgeWarnThreshold   = 26 * time.Hour   // one day, plus time for the backup to run
 )
 
 // StatusFindings derives health findings from a node's status.
-func Symptoms(s api.Status, now time.Time) []preflight.Finding {
+func StatusFindings(s api.Status, now time.Time) []preflight.Finding {
 	var out []preflight.Finding
-	add := func(grade preflight.Grade, check, remedy, format string, args ...any) {
-		out = append(out, preflight.Finding{Check: check, Grade: grade, Found: fmt.Sprintf(format, args...), Remedy: remedy})
+	add := func(severity preflight.Severity, check, remedy, format string, args ...any) {
+		out = append(out, preflight.Finding{Check: check, Severity: severity, Detail: fmt.Sprintf(format, args...), Remedy: remedy})
 	}
 	if s.Ready {
 		add(preflight.Good, "node", "", "%s at %s is ready", s.Role, s.Site)
 	} else {
-		add(preflight.Failure, "node", "Check the node's log and see docs/alerts.md.", "not ready: %s", s.NotReady)
+		add(preflight.Failure, "node", "Check the node's log and see docs/operations/runbooks.md.", "not ready: %s", s.NotReady)
 	}
-	if s.Ready && !s.Sealing {
+	if s.Ready && !s.FieldEncryption {
 		add(preflight.Warning, "encrypted fields", "Nodes get the keys from a master. On a restored master, run tradepost operator key import.", "no encryption keys, so values cannot be entered or revealed")
 	}
 	if r := s.ReplicaStatus; r != nil {
 		switch {
 		case r.Connected:
 		case slices.Contains([]crm.Code{crm.CodeFrozen, crm.CodeFenced, crm.CodeRemoved}, r.Code):
-			add(preflight.Failure, "connection to masters", "Edits stay pending until an admin intervenes. See NodeRejected in docs/alerts.md.", "rejected by the masters: %s", r.Trouble)
+			add(preflight.Failure, "connection to masters", "Edits stay pending until an admin intervenes. See NodeRejected in docs/operations/runbooks.md.", "rejected by the masters: %s", r.LastError)
 		default:
-			add(preflight.Warning, "connection to masters", "Users can keep working until the lease expires. Check the WAN connection and the masters' firewall.", "offline: %s", r.Trouble)
+			add(preflight.Warning, "connection to masters", "Users can keep working until the lease expires. Check the WAN connection and the masters' firewall.", "offline: %s", r.LastError)
 		}
-		if r.Lease != nil && r.Lease.State != auth.Open.String() {
-			add(preflight.Failure, "lease", "Restore the WAN connection. If the node is online, check that the cluster has a leader.", "%s", leaseText(r.Lease))
+		if r.Lease != nil && r.Lease.State != auth.LeaseOpen.String() {
+			add(preflight.Failure, "lease", "Restore the WAN connection. If the node is online, check that the cluster has a leader.", "%s", formatLease(r.Lease))
 		}
-		if off := time.Duration(r.OffsetMillis * float64(time.Millisecond)); off.Abs() > mostOffset {
-			add(preflight.Warning, "clock", "Start chrony or systemd-timesyncd.", "offset from the masters is %v", off.Round(time.Millisecond))
+		if offset := time.Duration(r.OffsetMillis * float64(time.Millisecond)); offset.Abs() > clockOffsetWarnThreshold {
+			add(preflight.Warning, "clock", "Start chrony or systemd-timesyncd.", "offset from the masters is %v", offset.Round(time.Millisecond))
 		}
-		if old := r.Outbox.Oldest; r.Connected && !old.IsZero() && now.Sub(old) > mostWait {
-			add(preflight.Warning, "pending edits", "Run tradepost node outbox list to see them, and check the node's log for the cause.", "%d pending, oldest from %s", r.Outbox.Entries, old.Format(time.DateTime))
+		if oldest := r.Outbox.Oldest; r.Connected && !oldest.IsZero() && now.Sub(oldest) > pendingAgeWarnThreshold {
+			add(preflight.Warning, "pending edits", "Run tradepost node outbox list to see them, and check the node's log for the cause.", "%d pending, oldest from %s", r.Outbox.Entries, oldest.Format(time.DateTime))
 		}
-		if r.Stuck || r.Damage != "" {
-			add(preflight.Failure, "data", "See docs/alerts.md for how to handle corruption.", "corrupt, and automatic repair has not fixed it: %s", r.Damage)
-		} else if len(r.Suspect) > 0 {
-			add(preflight.Warning, "data", "The node repairs itself when it reaches a master. To find the cause, see StateDiverged in docs/alerts.md.", "digests do not match the masters")
+		if r.RepairStuck || r.Corruption != "" {
+			add(preflight.Failure, "data", "See docs/operations/runbooks.md for how to handle corruption.", "corrupt, and automatic repair has not fixed it: %s", r.Corruption)
+		} else if len(r.Diverged) > 0 {
+			add(preflight.Warning, "data", "The node repairs itself when it reaches a master. To find the cause, see StateDiverged in docs/operations/runbooks.md.", "digests do not match the masters")
 		}
 	}
 	if m := s.MasterStatus; m != nil {
@@ -105,7 +107,7 @@ func Symptoms(s api.Status, now time.Time) []preflight.Finding {
 		switch {
 		case m.Leader == 0:
 			add(preflight.Failure, "masters", "Start the other masters. A majority of the voters must be running.", "no cluster leader")
-		case m.BackupAt.IsZero() || now.Sub(m.BackupAt) > mostBackup:
+		case m.BackupAt.IsZero() || now.Sub(m.BackupAt) > backupAgeWarnThreshold:
 			add(preflight.Warning, "backup", "Run tradepost backup schedule to see the last error or how to set up backups.", "no backup in the last day")
 		}
 	}

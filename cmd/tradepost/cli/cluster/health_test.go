@@ -9,34 +9,34 @@ import (
 	"github.com/tradepost-crm/tradepost/server/preflight"
 )
 
-func TestSymptoms_OfANodeThatIsReady(t *testing.T) {
-	branch := func(r api.ReplicaStatus) api.Status {
-		return api.Status{Ready: true, Sealing: true, ReplicaStatus: &r}
+func TestStatusFindings_ReadyNode(t *testing.T) {
+	replicaStatus := func(r api.ReplicaStatus) api.Status {
+		return api.Status{Ready: true, FieldEncryption: true, ReplicaStatus: &r}
 	}
-	if found := Symptoms(branch(api.ReplicaStatus{Connected: true, Lease: &api.LeaseStatus{State: "open"}}), noon); preflight.Worst(found) != preflight.Good {
-		t.Errorf("healthy replica: got %+v, want only good findings", found)
+	if findings := StatusFindings(replicaStatus(api.ReplicaStatus{Connected: true, Lease: &api.LeaseStatus{State: "open"}}), noon); preflight.WorstSeverity(findings) != preflight.Good {
+		t.Errorf("healthy replica: got %+v, want only good findings", findings)
 	}
 	for _, c := range []struct {
-		check string
-		want  preflight.Grade
-		of    api.Status
+		check  string
+		want   preflight.Severity
+		status api.Status
 	}{
-		{"connection to masters", preflight.Warning, branch(api.ReplicaStatus{})},
-		{"connection to masters", preflight.Failure, branch(api.ReplicaStatus{Code: crm.CodeFrozen})},
-		{"lease", preflight.Failure, branch(api.ReplicaStatus{Lease: &api.LeaseStatus{State: "read_only"}})},
-		{"data", preflight.Warning, branch(api.ReplicaStatus{Suspect: []crm.TerritoryID{3}})},
+		{"connection to masters", preflight.Warning, replicaStatus(api.ReplicaStatus{})},
+		{"connection to masters", preflight.Failure, replicaStatus(api.ReplicaStatus{Code: crm.CodeFrozen})},
+		{"lease", preflight.Failure, replicaStatus(api.ReplicaStatus{Lease: &api.LeaseStatus{State: "read_only"}})},
+		{"data", preflight.Warning, replicaStatus(api.ReplicaStatus{Diverged: []crm.TerritoryID{3}})},
 		{"encrypted fields", preflight.Warning, api.Status{Ready: true}},
-		{"node 4", preflight.Warning, api.Status{Ready: true, MasterStatus: &api.MasterStatus{Leader: 1, Frozen: []api.Frozen{{Node: 4}}}}},
+		{"node 4", preflight.Warning, api.Status{Ready: true, MasterStatus: &api.MasterStatus{Leader: 1, Frozen: []api.FrozenNode{{Node: 4}}}}},
 	} {
-		if found := Symptoms(c.of, noon); gradeOf(found, c.check) != c.want {
-			t.Errorf("want %s for check %q, got %+v", c.want, c.check, found)
+		if findings := StatusFindings(c.status, noon); severityOf(findings, c.check) != c.want {
+			t.Errorf("want %s for check %q, got %+v", c.want, c.check, findings)
 		}
 	}
 }
 
-func gradeOf(found []preflight.Finding, check string) preflight.Grade {
-	if i := slices.IndexFunc(found, func(f preflight.Finding) bool { return f.Check == check }); i >= 0 {
-		return found[i].Grade
+func severityOf(findings []preflight.Finding, check string) preflight.Severity {
+	if i := slices.IndexFunc(findings, func(f preflight.Finding) bool { return f.Check == check }); i >= 0 {
+		return findings[i].Severity
 	}
 	return ""
 }

@@ -21,7 +21,7 @@ func nodeCommand(c *cli.Env) *cobra.Command {
 		Use:     "list",
 		Short:   "List the nodes in the cluster",
 		Example: `  tradepost node list`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cl, err := c.Client()
 			if err != nil {
@@ -31,46 +31,46 @@ func nodeCommand(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			newest := slices.MaxFunc(append(nodes, api.NodeText{}), func(a, b api.NodeText) int { return cmp.Compare(a.Protocol, b.Protocol) }).Protocol
+			maxProtocol := slices.MaxFunc(append(nodes, api.Node{}), func(a, b api.Node) int { return cmp.Compare(a.Protocol, b.Protocol) }).Protocol
 			for _, n := range nodes {
-				if n.Protocol < newest && n.Status != "removed" {
+				if n.Protocol < maxProtocol && n.Status != "removed" {
 					c.Note("Node %d at %s runs an older version than other nodes. Upgrade it.", n.Node, n.Site)
 				}
-				if n.Frozen != "" && n.Status != "removed" {
+				if n.FrozenReason != "" && n.Status != "removed" {
 					c.Note("Node %d at %s is frozen and its edits are pending. Run `tradepost node thaw --help` for instructions.", n.Node, n.Site)
 				}
 			}
-			return c.Print(cli.List(nodes), nodeGrid(nodes).Render)
+			return c.Print(cli.NewListing(nodes), nodeGrid(nodes).Render)
 		},
 	}
-	return cli.Grouped(&cobra.Command{Use: "node", Short: "Manage nodes"}, listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
+	return cli.CommandGroup(&cobra.Command{Use: "node", Short: "Manage nodes"}, listCmd, nodeStatus(c), nodeDiscover(c), nodeSet(c), nodeDrain(c), nodeResume(c), nodeRestart(c),
 		nodeRemove(c), nodePromote(c), nodeDemote(c), nodeThaw(c), nodeTop(c), nodeDecommission(c))
 }
 
 // nodeGrid returns the node table, as seen by the node that served the request.
-func nodeGrid(nodes []api.NodeText) *cli.Grid {
-	g := cli.Columns("node", "site", "role", "city", "status", "last seen", "rtt", "http")
-	atMaster := slices.ContainsFunc(nodes, func(n api.NodeText) bool { return n.Self && n.Role == "master" })
+func nodeGrid(nodes []api.Node) *cli.Grid {
+	g := cli.NewGrid("node", "site", "role", "city", "status", "last seen", "rtt", "http")
+	atMaster := slices.ContainsFunc(nodes, func(n api.Node) bool { return n.Self && n.Role == "master" })
 	for _, n := range nodes {
 		rtt := ""
 		if n.RTTMillis > 0 {
 			rtt = fmt.Sprintf("%.1f ms", n.RTTMillis)
 		}
-		g.Add(n.Node, n.Site, n.Role, n.City, standing(n), heard(n, atMaster), rtt, n.HTTP)
+		g.Add(n.Node, n.Site, n.Role, n.City, nodeState(n), formatLastSeen(n, atMaster), rtt, n.HTTP)
 	}
 	return g
 }
 
 // nodeState describes a node's membership, freeze, restart or drain state.
-func standing(n api.NodeText) string {
+func nodeState(n api.Node) string {
 	switch {
 	case n.Status == "removed":
 		return n.Status
-	case n.Frozen != "" && n.FrozenSince == nil:
+	case n.FrozenReason != "" && n.FrozenSince == nil:
 		return "frozen"
-	case n.Frozen != "":
+	case n.FrozenReason != "":
 		return "frozen since " + n.FrozenSince.UTC().Format("2006-01-02 15:04 UTC")
-	case n.Thawed != nil:
+	case n.ThawedAt != nil:
 		return "thawed, waiting for a disk"
 	case n.Restart.Pending():
 		return "restarting"
@@ -78,24 +78,25 @@ func standing(n api.NodeText) string {
 		return "draining"
 	case n.Drain.Done():
 		return "drained"
-	case n.Drain.Given():
+	case n.Drain.Issued():
 		return "resumed locally"
 	}
 	return n.Status
 }
 
-// lastSeen describes the last contact with a node. Masters track every replica, even through relays. A
-// replica tracks only the nodes that it communicates with.
-func heard(n api.NodeText, atMaster bool) string {
+// formatLastSeen describes the last contact with n. atMaster is true if a master reported n. Masters track
+// every replica, even through relays, so no recorded contact means "never". A replica tracks only the
+// nodes that it communicates with, so there it means "unknown".
+func formatLastSeen(n api.Node, atMaster bool) string {
 	switch {
 	case n.Self:
 		return "this node"
 	case n.Status == "removed":
 		return ""
-	case n.HeardSeconds != nil && *n.HeardSeconds < 5:
+	case n.LastSeenSeconds != nil && *n.LastSeenSeconds < 5:
 		return "now"
-	case n.HeardSeconds != nil:
-		return ago(math.Round(*n.HeardSeconds)) + " ago"
+	case n.LastSeenSeconds != nil:
+		return formatSeconds(math.Round(*n.LastSeenSeconds)) + " ago"
 	case atMaster && n.Role == "replica":
 		return "never"
 	}
@@ -105,10 +106,11 @@ func heard(n api.NodeText, atMaster bool) string {
 func nodeThaw(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "thaw NODE",
-		Short: "Allow a frozen node to sync again",
-		Long: `Allow one copy of a frozen node's data directory to sync again. A node is frozen when
-two disks have made edits under its identity, because a disk was cloned or restored and
-both copies were used. Each disk keeps its edits, but the masters accept none of them.
+		Short: "Unblock a node that was frozen because its disk was cloned",
+		Long: `Thaw (unblock) a frozen node, so that one copy of its data directory can sync again. The
+masters freeze a node, which blocks its sync, when two disks have made edits under the
+same node identity, because a disk was cloned or restored and both copies were used. Each
+disk keeps its edits, but the masters accept none of them.
 
 After a thaw, the masters accept the next disk that connects and reject the others as
 outdated copies, so stop the others first. Edits that the masters lack are applied once
@@ -121,8 +123,8 @@ To keep the edits from two disks:
 
 Run this command against the leader, which "tradepost status" shows.`,
 		Example:           `  tradepost node thaw lisbon`,
-		Args:              cli.Want("NODE"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("NODE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		number, err := cli.ResolveNode(cmd.Context(), c, args[0])
@@ -156,8 +158,8 @@ until its outbox is empty.
 Run this command against a master. To remove a master, use "tradepost operator raft
 remove-peer".`,
 		Example:           `  tradepost node remove lisbon`,
-		Args:              cli.Want("NODE"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("NODE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -168,35 +170,37 @@ remove-peer".`,
 		if err := c.Confirm("permanently remove node " + args[0]); err != nil {
 			return err
 		}
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
-			it, err := ReplicaRecord(ctx, cl, number)
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+			record, err := ReplicaRecord(ctx, cl, number)
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
-			return cl.Patch(ctx, "node", it.ID, it.Token, api.Fields{"status": "removed"}, w)
+			return cl.Patch(ctx, "node", record.ID, record.ETag, api.Fields{"status": "removed"}, w)
 		})
 	}
 	return cmd
 }
 
-// ReplicaRecord returns the record of an active replica.
-func ReplicaRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Item, error) {
-	it, err := activeNode(ctx, cl, number)
-	if err == nil && it.Text("role") == "master" {
-		return it, cli.Usage(fmt.Sprint(number), "the node is a master; remove it with tradepost operator raft remove-peer node-%d", number)
+// ReplicaRecord returns the node record of the replica with the given number. It fails if the node is a
+// master. If the node was removed, it returns both the record and an error with crm.CodeGuard.
+func ReplicaRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Record, error) {
+	record, err := activeNodeRecord(ctx, cl, number)
+	if err == nil && record.Text("role") == "master" {
+		return record, cli.UsageError(fmt.Sprint(number), "the node is a master; remove it with tradepost operator raft remove-peer node-%d", number)
 	}
-	return it, err
+	return record, err
 }
 
-// activeNode returns the record of a node that was not removed.
-func activeNode(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Item, error) {
+// activeNodeRecord returns the record of a node. If the node was removed, it also returns an error with
+// crm.CodeGuard.
+func activeNodeRecord(ctx context.Context, cl *client.Client, number crm.NodeID) (api.Record, error) {
 	item := strconv.FormatUint(uint64(number), 10)
 	page, _, err := cl.Page(ctx, "node", client.Query{Filter: "number == " + item})
 	switch {
 	case err != nil:
-		return api.Item{}, err
+		return api.Record{}, err
 	case len(page.Items) == 0:
-		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: item, Message: "no such node; run tradepost node list to see all nodes"}
+		return api.Record{}, &crm.Error{Code: crm.CodeNotFound, Item: item, Message: "no such node; run tradepost node list to see all nodes"}
 	case page.Items[0].Text("status") == "removed":
 		return page.Items[0], &crm.Error{Code: crm.CodeGuard, Item: item, Message: "the node was already removed"}
 	}

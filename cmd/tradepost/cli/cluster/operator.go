@@ -10,8 +10,8 @@ import (
 )
 
 func operatorCommand(c *cli.Env, raftRecover *cobra.Command) *cobra.Command {
-	raft := cli.Grouped(&cobra.Command{Use: "raft", Short: "Manage the Raft configuration"}, raftList(c), raftRemove(c), raftTransfer(c), raftRecover)
-	return cli.Grouped(&cobra.Command{Use: "operator", Short: "Manage Raft, upgrades, keys and other cluster internals"}, raft, autopilotCommand(c), gossipCommand(c))
+	raft := cli.CommandGroup(&cobra.Command{Use: "raft", Short: "Manage the Raft configuration"}, raftList(c), raftRemove(c), raftTransfer(c), raftRecover)
+	return cli.CommandGroup(&cobra.Command{Use: "operator", Short: "Manage Raft, upgrades, keys and other cluster internals"}, raft, autopilotCommand(c), gossipCommand(c))
 }
 
 func raftList(c *cli.Env) *cobra.Command {
@@ -19,7 +19,7 @@ func raftList(c *cli.Env) *cobra.Command {
 		Use:     "list-peers",
 		Short:   "List the Raft peers and their voting status",
 		Example: `  tradepost operator raft list-peers`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -32,11 +32,11 @@ func raftList(c *cli.Env) *cobra.Command {
 			if len(peers) > 0 && peers[0].Stale {
 				c.Note("source: local (stale). There is no cluster leader, so this is the last configuration known to this master. Start a majority of the voters. If they are permanently lost, see `tradepost operator raft recover --help`.")
 			}
-			g := cli.Columns("id", "address", "suffrage", "leader")
+			g := cli.NewGrid("id", "address", "suffrage", "leader")
 			for _, p := range peers {
 				g.Add(p.ID, p.Address, p.Suffrage, p.Leader)
 			}
-			return c.Print(cli.List(peers), g.Render)
+			return c.Print(cli.NewListing(peers), g.Render)
 		},
 	}
 }
@@ -46,8 +46,8 @@ func raftRemove(c *cli.Env) *cobra.Command {
 		Use:               "remove-peer NODE",
 		Short:             "Permanently remove a master from Raft",
 		Example:           `  tradepost operator raft remove-peer node-3`,
-		Args:              cli.Want("NODE"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("NODE"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := raftID(cmd.Context(), c, args[0])
 			if err != nil {
@@ -75,8 +75,8 @@ func raftTransfer(c *cli.Env) *cobra.Command {
 		Long:  `Transfer leadership to NODE. If NODE is omitted, Raft chooses the new leader.`,
 		Example: `  tradepost operator raft transfer-leader
   tradepost operator raft transfer-leader node-2`,
-		Args:              cli.Want("[NODE]"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("[NODE]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
 			if err != nil {

@@ -24,30 +24,31 @@ func placementCommand(c *cli.Env) *cobra.Command {
 }
 
 func placementPlan(c *cli.Env) *cobra.Command {
-	var p planning
+	var p planFlags
 	var to string
 	cmd := &cobra.Command{
 		Use:   "plan FILE",
 		Short: "Compute the best placement of nodes",
-		Long: `Compute the sites and roles for nodes that minimize the combined cost of hosting and
-latency. FILE is a placement spec that lists client locations, candidate sites, costs
-and constraints; see docs/placement.md for an example. If the plan is not proven
-optimal, the output shows the optimality gap.`,
+		Long: `Compute where to run nodes and their services (application for the web app, platform for
+the API) to minimize the combined cost of hosting and latency. FILE is a placement spec
+that lists client locations, candidate sites, costs and constraints; see
+docs/operations/placement.md for an example. If the plan is not proven optimal, the output
+shows the optimality gap: how much better the best plan could be.`,
 		Example: `  tradepost plan fleet.yaml
   tradepost plan fleet.yaml --rtt cluster --demand cluster --save plan.json`,
-		Annotations: map[string]string{cli.RunsAlone: ""},
-		Args:        cli.Want("FILE"),
+		Annotations: map[string]string{cli.RunnableGroupAnnotation: ""},
+		Args:        cli.WantArgs("FILE"),
 	}
-	p.flags(cmd.Flags())
+	p.register(cmd.Flags())
 	cmd.Flags().StringVar(&to, "save", "", "file to save the plan to")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		wish, matrix, err := readWish(cmd.Context(), c, args[0], p)
+		spec, matrix, err := readSpec(cmd.Context(), c, args[0], p)
 		if err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), p.limit)
+		ctx, cancel := context.WithTimeout(cmd.Context(), p.timeLimit)
 		defer cancel()
-		plan, err := planfile.Make(ctx, wish, matrix, c.Now())
+		plan, err := planfile.Make(ctx, spec, matrix, c.Now())
 		if err != nil {
 			return planningError(cmd.Context(), args[0], err)
 		}
@@ -56,9 +57,9 @@ optimal, the output shows the optimality gap.`,
 				return err
 			}
 		}
-		return c.Print(cli.One(plan), func(w io.Writer) {
+		return c.Print(cli.NewDetail(plan), func(w io.Writer) {
 			showPlan(w, plan)
-			fmt.Fprintf(w, "\n%s", wish.Map(plan, matrix))
+			fmt.Fprintf(w, "\n%s", spec.Map(plan, matrix))
 		})
 	}
 	return cmd
@@ -71,11 +72,11 @@ func savePlan(c *cli.Env, name string, plan *planfile.Plan) error {
 	}
 	f, err := c.Create(name)
 	if err != nil {
-		return cli.Failed("write", name, err)
+		return cli.LocalError("write", name, err)
 	}
 	_, err = f.Write(append(text, '\n'))
 	if err = errors.Join(err, f.Close()); err != nil {
-		return cli.Failed("write", name, err)
+		return cli.LocalError("write", name, err)
 	}
 	return nil
 }
@@ -85,13 +86,13 @@ func placementShow(c *cli.Env) *cobra.Command {
 		Use:     "show PLAN",
 		Short:   "Show a saved plan",
 		Example: `  tradepost plan show plan.json`,
-		Args:    cli.Want("PLAN"),
+		Args:    cli.WantArgs("PLAN"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			plan, err := readPlanToShow(c, args[0])
 			if err != nil {
 				return err
 			}
-			return c.Print(cli.One(plan), func(w io.Writer) { showPlan(w, plan) })
+			return c.Print(cli.NewDetail(plan), func(w io.Writer) { showPlan(w, plan) })
 		},
 	}
 }
@@ -102,20 +103,20 @@ func readPlanToShow(c *cli.Env, name string) (*planfile.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if edited := plan.Edited(); len(edited) > 0 {
-		c.Note("%s was changed after it was created, in: %s. Its figures may be wrong, and apply will reject it.", name, cli.Visible(strings.Join(edited, ", ")))
+	if edited := plan.EditedMembers(); len(edited) > 0 {
+		c.Note("%s was changed after it was created, in: %s. Its figures may be wrong, and apply will reject it.", name, cli.Sanitize(strings.Join(edited, ", ")))
 	}
 	return plan, nil
 }
 
 func readPlan(c *cli.Env, name string) (*planfile.Plan, error) {
-	b, err := cli.Input(c, name, 64<<20)
+	b, err := cli.ReadInput(c, name, 64<<20)
 	if err != nil {
 		return nil, err
 	}
 	plan, err := planfile.Load(bytes.NewReader(b))
 	if err != nil {
-		return nil, cli.Usage(name, "%v", err)
+		return nil, cli.UsageError(name, "%v", err)
 	}
 	return plan, nil
 }
@@ -125,7 +126,7 @@ func placementDiff(c *cli.Env) *cobra.Command {
 		Use:     "diff PLAN PLAN",
 		Short:   "Show the steps from one saved plan to another",
 		Example: `  tradepost plan diff current.json proposed.json`,
-		Args:    cli.Want("PLAN", "PLAN"),
+		Args:    cli.WantArgs("PLAN", "PLAN"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			from, err := readPlanToShow(c, args[0])
 			if err != nil {
@@ -136,7 +137,7 @@ func placementDiff(c *cli.Env) *cobra.Command {
 				return err
 			}
 			steps := placement.Steps(from.Fleet(), to.Fleet())
-			return c.Print(cli.List(steps), func(w io.Writer) { showSteps(w, steps) })
+			return c.Print(cli.NewListing(steps), func(w io.Writer) { showSteps(w, steps) })
 		},
 	}
 }

@@ -13,19 +13,19 @@ import (
 
 func TestPlacement_ExplainsPinAndGapWithoutAnotherPlan(t *testing.T) {
 	var out bytes.Buffer
-	showReason(&out, planfile.Reason{In: true, Pinned: true, Gap: 0.1}, "EUR")
+	showSiteExplanation(&out, planfile.Reason{Selected: true, Pinned: true, Gap: 0.1}, "EUR")
 	if text := out.String(); !strings.Contains(text, "pinned") || !strings.Contains(text, "10.00 %") {
-		t.Error(text)
+		t.Errorf("explanation does not mention the pin and the gap:\n%s", text)
 	}
 }
 
-func TestPlacement_AnInterruptBlamesNoLimit(t *testing.T) {
+func TestPlacement_InterruptDoesNotSuggestLimit(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var out bytes.Buffer
-	c := &cli.Env{World: &cli.World{Stderr: &out}}
-	c.Complain(nil, planningError(ctx, "fleet.yaml", placement.ErrUndecided))
+	c := &cli.Env{Process: &cli.Process{Stderr: &out}}
+	c.PrintError(nil, planningError(ctx, "fleet.yaml", placement.ErrUndecided))
 	if got := out.String(); got != "tradepost: interrupted [timeout]\n" {
-		t.Error(got)
+		t.Errorf("got %q, want only the interrupted error", got)
 	}
 }

@@ -24,7 +24,7 @@ time measured by browsers, by the site's node or by "tradepost wan probe --from-
 Run this command against a master.`,
 		Example: `  tradepost plan verify
   tradepost plan verify --detailed-exitcode`,
-		Args: cli.Want(),
+		Args: cli.WantArgs(),
 	}
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 if the cluster has drifted from the plan or latency is worse than predicted")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -36,40 +36,40 @@ Run this command against a master.`,
 		if err != nil {
 			return err
 		}
-		if err := c.Print(cli.One(r), func(w io.Writer) { showVerified(w, r, c.Now()) }); err != nil || !detailed || r.Holds() {
+		if err := c.Print(cli.NewDetail(r), func(w io.Writer) { showVerifyReport(w, r, c.Now()) }); err != nil || !detailed || r.OK() {
 			return err
 		}
-		return &crm.Error{Code: cli.CodeAttention}
+		return &crm.Error{Code: cli.CodeNeedsReview}
 	}
 	return cmd
 }
 
-func showVerified(w io.Writer, r api.RolloutReport, now time.Time) {
-	figure := func(ms *float64) string {
+func showVerifyReport(w io.Writer, r api.RolloutReport, now time.Time) {
+	formatLatency := func(ms *float64) string {
 		if ms == nil {
 			return ""
 		}
 		return fmt.Sprintf("%.1f ms", *ms)
 	}
-	g := cli.Columns("client", "role", "planned", "served at", "before", "predicted", "measured", "source", "finding")
-	g.Right = []int{4, 5, 6}
-	for _, l := range r.Lines {
-		by := ""
-		if l.Measured != nil {
-			by = fmt.Sprintf("%s, %s ago", l.Source, ago(max(0, now.Sub(l.At).Seconds())))
+	g := cli.NewGrid("client", "role", "planned", "served at", "before", "predicted", "measured", "source", "finding")
+	g.RightAligned = []int{4, 5, 6}
+	for _, route := range r.Routes {
+		source := ""
+		if route.Measured != nil {
+			source = fmt.Sprintf("%s, %s ago", route.Source, formatSeconds(max(0, now.Sub(route.At).Seconds())))
 		}
-		g.Add(l.Client, l.Role, l.Planned, l.Served, figure(l.Before), figure(&l.Predicted), figure(l.Measured), by, string(l.Finding))
+		g.Add(route.Client, route.Role, route.Planned, route.Served, formatLatency(route.Before), formatLatency(&route.Predicted), formatLatency(route.Measured), source, string(route.Finding))
 	}
 	g.Render(w)
 	fmt.Fprintln(w)
-	showProgress(w, r.Progress)
+	showRolloutProgress(w, r.RolloutProgress)
 	if len(r.Drift) == 0 {
 		fmt.Fprintln(w, "The cluster matches the plan.")
 	}
 	for _, drift := range r.Drift {
-		fmt.Fprintf(w, "Drift: %s.\n", cli.Visible(drift))
+		fmt.Fprintf(w, "Drift: %s.\n", cli.Sanitize(drift))
 	}
-	if slices.ContainsFunc(r.Lines, func(l api.RolloutLine) bool { return l.Finding == api.Unmeasured }) {
+	if slices.ContainsFunc(r.Routes, func(route api.RolloutRoute) bool { return route.Finding == api.Unmeasured }) {
 		fmt.Fprintln(w, "A location is measured when its users open the app, or when you run `tradepost wan probe --from-here` there.")
 	}
 }
@@ -79,36 +79,36 @@ func placementHistory(c *cli.Env) *cobra.Command {
 		Use:     "history",
 		Short:   "List rollouts, newest first",
 		Example: `  tradepost plan history`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cl, err := c.Client()
 			if err != nil {
 				return err
 			}
-			p, err := cl.Placement(cmd.Context(), crm.Demand{})
+			p, err := cl.Placement(cmd.Context(), crm.Consistency{})
 			if err != nil {
 				return err
 			}
 			if p.Plan == nil {
-				return c.Print(cli.List(p.History), func(w io.Writer) { fmt.Fprintln(w, "No plan has been applied.") })
+				return c.Print(cli.NewListing(p.History), func(w io.Writer) { fmt.Fprintln(w, "No plan has been applied.") })
 			}
-			all := append([]api.Progress{p.Progress}, p.History...)
-			return c.Print(cli.List(all), func(w io.Writer) { showRollouts(w, all, c.Now().Location()) })
+			rollouts := append([]api.RolloutProgress{p.RolloutProgress}, p.History...)
+			return c.Print(cli.NewListing(rollouts), func(w io.Writer) { showRollouts(w, rollouts, c.Now().Location()) })
 		},
 	}
 }
 
-func showRollouts(w io.Writer, all []api.Progress, zone *time.Location) {
-	g := cli.Columns("serial", "plan", "started by", "started", "duration", "steps", "state", "reason")
-	for _, p := range all {
-		plan, took := fmt.Sprintf("%.12s", p.Digest), ""
+func showRollouts(w io.Writer, rollouts []api.RolloutProgress, zone *time.Location) {
+	g := cli.NewGrid("serial", "plan", "started by", "started", "duration", "steps", "state", "reason")
+	for _, p := range rollouts {
+		plan, duration := fmt.Sprintf("%.12s", p.Digest), ""
 		if p.Reverses != 0 {
 			plan = fmt.Sprintf("rollback of %d", p.Reverses)
 		}
-		if !p.Ended.IsZero() {
-			took = p.Ended.Sub(p.Began).String()
+		if !p.EndedAt.IsZero() {
+			duration = p.EndedAt.Sub(p.StartedAt).String()
 		}
-		g.Add(p.Serial, plan, p.By, p.Began.In(zone).Format(time.DateTime), took, fmt.Sprintf("%d/%d", p.Done, p.Steps), string(p.State), p.Reason)
+		g.Add(p.Serial, plan, p.By, p.StartedAt.In(zone).Format(time.DateTime), duration, fmt.Sprintf("%d/%d", p.Done, p.Steps), string(p.State), p.Reason)
 	}
 	g.Render(w)
 }

@@ -17,12 +17,12 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 )
 
-type restartedText struct {
+type restartOutput struct {
 	Node    crm.NodeID `json:"node"`
 	Site    string     `json:"site"`
 	Role    string     `json:"role"`
-	Program string     `json:"program"` // version after the restart
-	Seconds float64    `json:"seconds"` // from the request until the node confirmed it
+	Version string     `json:"version"` // version after the restart
+	Seconds float64    `json:"seconds"` // time from the request until the node confirmed the restart
 }
 
 func nodeRestart(c *cli.Env) *cobra.Command {
@@ -43,15 +43,15 @@ Run this command against a master. The master does not need to be able to open
 connections to the other nodes.`,
 		Example: `  tradepost node restart 4
   tradepost node restart --all`,
-		Args:              cli.Want("[NODE...]"),
-		ValidArgsFunction: c.Live(cli.NodeNames),
+		Args:              cli.WantArgs("[NODE...]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteNodeNames),
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "restart all nodes")
 	cmd.Flags().BoolVar(&force, "force", false, "restart even if quorum is lost temporarily, as with a single master, or an outbox does not empty")
-	cmd.Flags().DurationVar(&deadline, "deadline", orderDeadline, "maximum time to wait for each node")
+	cmd.Flags().DurationVar(&deadline, "deadline", defaultCommandTimeout, "maximum time to wait for each node")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if all == (len(args) > 0) {
-			return cli.Usage("NODE", "specify one or more nodes, or pass --all")
+			return cli.UsageError("NODE", "specify one or more nodes, or pass --all")
 		}
 		api, err := c.Client()
 		if err != nil {
@@ -69,24 +69,24 @@ connections to the other nodes.`,
 		if err != nil {
 			return err
 		}
-		var done []restartedText
-		g := cli.Columns("node", "site", "role", "version", "duration")
+		var results []restartOutput
+		g := cli.NewGrid("node", "site", "role", "version", "duration")
 		for i, n := range nodes {
 			c.Note("Restarting node %d at %s (%d of %d)", n.Node, n.Site, i+1, len(nodes))
 			r, err := restartNode(cmd.Context(), c, api, n, force, deadline)
 			if err != nil {
-				noteLeft(c, nodes[i+1:])
+				printNodesNotRestarted(c, nodes[i+1:])
 				return err
 			}
-			done = append(done, r)
-			g.Add(r.Node, r.Site, r.Role, r.Program, ago(r.Seconds))
+			results = append(results, r)
+			g.Add(r.Node, r.Site, r.Role, r.Version, formatSeconds(r.Seconds))
 		}
-		return c.Print(cli.List(done), g.Render)
+		return c.Print(cli.NewListing(results), g.Render)
 	}
 	return cmd
 }
 
-func noteLeft(c *cli.Env, nodes []api.NodeText) {
+func printNodesNotRestarted(c *cli.Env, nodes []api.Node) {
 	var numbers []string
 	for _, n := range nodes {
 		numbers = append(numbers, fmt.Sprint(n.Node))
@@ -96,32 +96,32 @@ func noteLeft(c *cli.Env, nodes []api.NodeText) {
 	}
 }
 
-func restartNode(ctx context.Context, c *cli.Env, cl *client.Client, n api.NodeText, force bool, deadline time.Duration) (_ restartedText, err error) {
+func restartNode(ctx context.Context, c *cli.Env, cl *client.Client, n api.Node, force bool, deadline time.Duration) (_ restartOutput, err error) {
 	start := c.Now()
-	if n.ServiceText, err = cl.Restart(ctx, n.Node, force); err == nil {
-		n, err = awaitOrder(ctx, c, cl, n, deadline, func(n api.NodeText) discovery.Order { return n.Restart })
+	if n.NodeServices, err = cl.Restart(ctx, n.Node, force); err == nil {
+		n, err = awaitCommand(ctx, c, cl, n, deadline, func(n api.Node) discovery.Command { return n.Restart })
 	}
-	return restartedText{n.Node, n.Site, n.Role, n.Program, c.Now().Sub(start).Seconds()}, err
+	return restartOutput{n.Node, n.Site, n.Role, n.Version, c.Now().Sub(start).Seconds()}, err
 }
 
-// restartOrder returns the nodes with the given numbers, or all nodes, ordered so that leadership moves
-// only once.
-func restartOrder(ctx context.Context, cl *client.Client, numbers []string) ([]api.NodeText, error) {
+// restartOrder returns the nodes with the given numbers, or all nodes if numbers is empty. Followers come
+// first, then the leader, then replicas, so that leadership moves only once.
+func restartOrder(ctx context.Context, cl *client.Client, numbers []string) ([]api.Node, error) {
 	nodes, err := cl.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	nodes = slices.DeleteFunc(nodes, func(n api.NodeText) bool {
+	nodes = slices.DeleteFunc(nodes, func(n api.Node) bool {
 		return n.Status == "removed" || len(numbers) > 0 && !slices.Contains(numbers, fmt.Sprint(n.Node))
 	})
 	for _, number := range numbers {
-		if !slices.ContainsFunc(nodes, func(n api.NodeText) bool { return fmt.Sprint(n.Node) == number }) {
+		if !slices.ContainsFunc(nodes, func(n api.Node) bool { return fmt.Sprint(n.Node) == number }) {
 			return nil, &crm.Error{Code: crm.CodeNotFound, Item: number, Message: "no such node, or it was removed; run tradepost node list to see all nodes"}
 		}
 	}
 	var status struct{ Leader crm.NodeID }
 	err = cl.Status(ctx, &status)
-	rank := func(n api.NodeText) int {
+	rank := func(n api.Node) int {
 		switch {
 		case n.Role != "master":
 			return 2
@@ -130,6 +130,6 @@ func restartOrder(ctx context.Context, cl *client.Client, numbers []string) ([]a
 		}
 		return 0
 	}
-	slices.SortStableFunc(nodes, func(a, b api.NodeText) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(nodes, func(a, b api.Node) int { return cmp.Compare(rank(a), rank(b)) })
 	return nodes, err
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func siteCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{
+	return cli.CommandGroup(&cobra.Command{
 		Use:   "site",
 		Short: "Manage sites",
 		Long: `Manage sites. A site is a location where users work, such as a branch office. Run
@@ -24,24 +24,24 @@ commands that change sites against a master.`,
 }
 
 func siteAdd(c *cli.Env) *cobra.Command {
-	var city, country, home string
+	var city, country, defaultTerritory string
 	var territories []string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
 		Use: "add NAME", Short: "Add a site",
-		Example: `  tradepost site add lisbon --city Lisbon --country Portugal --territories iberia --home iberia`, Args: cli.Want("NAME"),
+		Example: `  tradepost site add lisbon --city Lisbon --country Portugal --territories iberia --default-territory iberia`, Args: cli.WantArgs("NAME"),
 	}
 	f := cmd.Flags()
 	f.StringVar(&city, "city", "", "city of the site")
 	f.StringVar(&country, "country", "", "country of the site")
-	f.StringVar(&home, "home", "", "code of the default territory for records created at the site without an account")
+	f.StringVar(&defaultTerritory, "default-territory", "", "code of the territory for new records that do not belong to an account")
 	f.StringSliceVar(&territories, "territories", nil, "codes of the territories to replicate to the site")
 	wait.Register(cmd)
-	c.CompleteFlag(cmd, "home", cli.Named("territory", "code"))
-	c.CompleteFlag(cmd, "territories", cli.Named("territory", "code"))
+	c.CompleteFlagFromNode(cmd, "default-territory", cli.CompleteFieldValues("territory", "code"))
+	c.CompleteFlagFromNode(cmd, "territories", cli.CompleteFieldValues("territory", "code"))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		fields := api.Fields{"name": args[0]}
-		for name, value := range map[string]string{"city": city, "country": country, "home_territory": home} {
+		for name, value := range map[string]string{"city": city, "country": country, "home_territory": defaultTerritory} {
 			if value != "" {
 				fields[name] = value
 			}
@@ -49,7 +49,7 @@ func siteAdd(c *cli.Env) *cobra.Command {
 		if len(territories) > 0 {
 			fields["territories"] = territories
 		}
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.Create(ctx, "site", fields, w)
 		})
 	}
@@ -58,26 +58,26 @@ func siteAdd(c *cli.Env) *cobra.Command {
 
 func siteRemove(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "remove NAME", Short: "Remove a site that is no longer in use", Args: cli.Want("NAME"), ValidArgsFunction: c.Live(cli.Named("site", "name")),
+		Use: "remove NAME", Short: "Remove a site that is no longer in use", Args: cli.WantArgs("NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 		Long: `Remove a site. The command fails during a rollout, and while a node, open join token,
 user, service account, allocation, credit limit or letterhead refers to the site.
 Territories and their records are kept, and orders keep the site's name. Run this
 command against a master.`,
 		Example: `  tradepost site remove lisbon`,
-		RunE: cli.AtNode(c, func(ctx context.Context, cl *client.Client, args []string) error {
-			site, err := siteID(ctx, cl, args[0])
+		RunE: cli.WithClient(c, func(ctx context.Context, cl *client.Client, args []string) error {
+			site, err := findSite(ctx, cl, args[0])
 			if err != nil {
 				return err
 			}
 			if err := c.Confirm("remove site " + args[0]); err != nil {
 				return err
 			}
-			deleted, err := cl.Delete(ctx, "site", site.ID, site.Token, 0)
+			deleted, err := cl.Delete(ctx, "site", site.ID, site.ETag, 0)
 			if err != nil {
 				return err
 			}
 			if o := deleted.Outcome; o != nil && o.Kind == crm.Parked.String() {
-				return &crm.Error{Code: crm.CodeConflict, Item: args[0], Message: "the site changed at the same time and was not removed; try again"}
+				return &crm.Error{Code: crm.CodeConflict, Item: args[0], Message: "the site was modified concurrently and was not removed; try again"}
 			}
 			return cli.PrintDone(c, "removed site", args[0])
 		}),
@@ -92,36 +92,36 @@ func siteLease(c *cli.Env) *cobra.Command {
 		Long: `Set a site's offline lease: the number of hours, from 1 to 72, for which its users can
 edit while the site is offline. The default is 24. After the lease expires, the site is
 read-only for the same number of hours, and then locked until it is back online. See
-docs/rights.md for the rationale.`,
+docs/administration/permissions.md for the rationale.`,
 		Example:           `  tradepost site lease lisbon 72`,
-		Args:              cli.Want("SITE", "HOURS"),
-		ValidArgsFunction: c.Live(cli.Named("site", "name")),
+		Args:              cli.WantArgs("SITE", "HOURS"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		hours, err := strconv.Atoi(args[1])
 		if err != nil {
-			return cli.Usage("site lease", "HOURS must be a whole number, such as 72")
+			return cli.UsageError("site lease", "HOURS must be a whole number, such as 72")
 		}
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
-			it, err := siteID(ctx, cl, args[0])
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+			site, err := findSite(ctx, cl, args[0])
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
-			return cl.Patch(ctx, "site", it.ID, it.Token, api.Fields{"lease_hours": hours}, w)
+			return cl.Patch(ctx, "site", site.ID, site.ETag, api.Fields{"lease_hours": hours}, w)
 		})
 	}
 	return cmd
 }
 
 // findSite returns the record of the site with the given name.
-func siteID(ctx context.Context, cl *client.Client, name string) (api.Item, error) {
+func findSite(ctx context.Context, cl *client.Client, name string) (api.Record, error) {
 	page, _, err := cl.Page(ctx, "site", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
 	if err != nil {
-		return api.Item{}, err
+		return api.Record{}, err
 	}
 	if len(page.Items) == 0 {
-		return api.Item{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such site; run tradepost site list to see all sites"}
+		return api.Record{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such site; run tradepost site list to see all sites"}
 	}
 	return page.Items[0], nil
 }

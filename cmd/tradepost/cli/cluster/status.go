@@ -24,9 +24,9 @@ func statusCommand(c *cli.Env) *cobra.Command {
 progress.`,
 		Example: `  tradepost status
   tradepost status --addr https://lisbon.example.com -o json`,
-		Args: cli.Want(),
+		Args: cli.WantArgs(),
 	}
-	cli.DetailedFlag(cmd, &detailed, "the node is not ready")
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "the node is not ready")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
 		if err != nil {
@@ -36,23 +36,23 @@ progress.`,
 		if err := cl.Status(cmd.Context(), &s); err != nil {
 			return err
 		}
-		if err := c.Print(cli.One(s), func(w io.Writer) { statusGrid(s, c.Now()).Render(w) }); err != nil {
+		if err := c.Print(cli.NewDetail(s), func(w io.Writer) { statusGrid(s, c.Now()).Render(w) }); err != nil {
 			return err
 		}
-		return cli.Attention(detailed && !s.Ready)
+		return cli.NeedsReviewIf(detailed && !s.Ready)
 	}
 	return cmd
 }
 
 // statusGrid returns the status table of a node, with the most important rows first.
 func statusGrid(s api.Status, now time.Time) *cli.Grid {
-	g := cli.Columns("field", "value")
-	g.Whole = true
-	place := s.Site
+	g := cli.NewGrid("field", "value")
+	g.NoTruncate = true
+	location := s.Site
 	if s.City != "" {
-		place += ", " + s.City
+		location += ", " + s.City
 	}
-	g.Add("node", fmt.Sprintf("%s %d at %s", s.Role, s.Node, place))
+	g.Add("node", fmt.Sprintf("%s %d at %s", s.Role, s.Node, location))
 	g.Add("cluster", s.Cluster)
 	g.Add("version", "tradepost "+s.Version)
 	ready := "yes"
@@ -60,43 +60,43 @@ func statusGrid(s api.Status, now time.Time) *cli.Grid {
 		ready = "no: " + s.NotReady
 	}
 	g.Add("ready", ready)
-	if !s.Sealing {
-		g.Add("encrypted fields", "no keys: values cannot be entered or revealed until another node provides the keys")
+	if !s.FieldEncryption {
+		g.Add("encrypted fields", "no keys yet: values cannot be entered or revealed until this node creates the keys (new cluster) or receives them")
 	}
 	if !s.GossipKey.IsZero() {
-		g.Add("gossip key", "active for "+ago(now.Sub(s.GossipKey).Seconds()))
+		g.Add("gossip key", "active for "+formatSeconds(now.Sub(s.GossipKey).Seconds()))
 	}
 	if s.MasterStatus != nil {
-		masterRows(g, s, now)
+		addMasterRows(g, s, now)
 	}
 	if s.ReplicaStatus != nil {
-		replicaRows(g, s, now)
+		addReplicaRows(g, s, now)
 	}
 	if !s.AsOf.IsZero() {
-		g.Add("up to date", fmt.Sprintf("as of %s, %s ago", s.AsOf.UTC().Format("2006-01-02 15:04:05 UTC"), ago(s.LagSeconds)))
+		g.Add("up to date", fmt.Sprintf("as of %s, %s ago", s.AsOf.UTC().Format("2006-01-02 15:04:05 UTC"), formatSeconds(s.LagSeconds)))
 	}
 	return g
 }
 
 // overdueBackupAge is the age at which the last backup is shown as overdue.
-const oldBackup = 36 * time.Hour
+const overdueBackupAge = 36 * time.Hour
 
-func backupState(s *api.MasterStatus, now time.Time) string {
+func formatLastBackup(s *api.MasterStatus, now time.Time) string {
 	if s.BackupAt.IsZero() {
 		return "none (run tradepost backup run)"
 	}
 	age := now.Sub(s.BackupAt)
-	text := fmt.Sprintf("rev %d, created %s ago", s.Backup, ago(age.Seconds()))
-	if age > oldBackup {
+	text := fmt.Sprintf("rev %d, created %s ago", s.Backup, formatSeconds(age.Seconds()))
+	if age > overdueBackupAge {
 		text += " (overdue)"
 	}
 	return text
 }
 
-func masterRows(g *cli.Grid, s api.Status, now time.Time) {
+func addMasterRows(g *cli.Grid, s api.Status, now time.Time) {
 	leader := "none"
 	switch {
-	case s.Leads:
+	case s.IsLeader:
 		leader = "this master"
 	case s.Leader != 0:
 		leader = fmt.Sprintf("master %d", s.Leader)
@@ -106,23 +106,24 @@ func masterRows(g *cli.Grid, s api.Status, now time.Time) {
 	for _, f := range s.Frozen {
 		since := ""
 		if !f.Since.IsZero() {
-			since = ", for " + ago(now.Sub(f.Since).Seconds())
+			since = ", for " + formatSeconds(now.Sub(f.Since).Seconds())
 		}
 		g.Add("frozen", fmt.Sprintf("node %d at %s%s: %s", f.Node, f.Site, since, f.Reason))
 	}
-	g.Add("position", fmt.Sprintf("rev %d", s.Head))
+	g.Add("position", fmt.Sprintf("rev %d", s.Revision))
 	raft := fmt.Sprintf("%s, term %s, last index %s, applied index %s", strings.ToLower(s.Raft.State), s.Raft.Term, s.Raft.Last, s.Raft.Applied)
-	if !s.Leads && s.Raft.Contact != "" {
-		raft += ", last leader contact: " + contact(s.Raft.Contact)
+	if !s.IsLeader && s.Raft.LastContact != "" {
+		raft += ", last leader contact: " + formatLeaderContact(s.Raft.LastContact)
 	}
 	g.Add("raft", raft)
-	g.Add("last backup", backupState(s.MasterStatus, now))
+	g.Add("last backup", formatLastBackup(s.MasterStatus, now))
 	st := s.Store
-	g.Add("store", fmt.Sprintf("%s, %d commits (mean %.1f ms, max %.1f ms)", cli.Size(st.Bytes), st.Commits, st.MeanCommitMillis, st.MaxCommitMillis))
+	g.Add("store", fmt.Sprintf("%s, %d commits (mean %.1f ms, max %.1f ms)", cli.FormatBytes(st.Bytes), st.Commits, st.MeanCommitMillis, st.MaxCommitMillis))
 }
 
-// contactText formats Raft's last leader contact, which is a duration or "never".
-func contact(raft string) string {
+// formatLeaderContact formats the time since the last contact with the leader, which Raft reports as a
+// duration or "never".
+func formatLeaderContact(raft string) string {
 	d, err := time.ParseDuration(raft)
 	if err != nil {
 		return raft
@@ -130,62 +131,62 @@ func contact(raft string) string {
 	return d.Round(time.Millisecond).String() + " ago"
 }
 
-func replicaRows(g *cli.Grid, s api.Status, now time.Time) {
-	g.Add("connection", lineState(s.ReplicaStatus))
+func addReplicaRows(g *cli.Grid, s api.Status, now time.Time) {
+	g.Add("connection", formatConnection(s.ReplicaStatus))
 	if len(s.Candidates) > 1 {
-		g.Add("upstreams", candidatesText(s.Candidates))
+		g.Add("upstreams", formatCandidates(s.Candidates))
 	}
 	if s.Relay != nil {
-		g.Add("relay", relayText(s.Relay))
+		g.Add("relay", formatRelay(s.Relay))
 	}
-	if s.Trouble != "" {
-		g.Add("last error", strings.ReplaceAll(s.Trouble, "\n", "; ")+" ["+string(s.Code)+"]")
+	if s.LastError != "" {
+		g.Add("last error", strings.ReplaceAll(s.LastError, "\n", "; ")+" ["+string(s.Code)+"]")
 	}
-	if s.Vault != "" {
-		g.Add("disk encryption", "enabled, lock ID "+s.Vault)
+	if s.DiskEncryption != "" {
+		g.Add("disk encryption", "enabled, lock ID "+s.DiskEncryption)
 	}
 	if s.Lease != nil {
-		g.Add("lease", leaseText(s.Lease))
+		g.Add("lease", formatLease(s.Lease))
 	}
-	g.Add("position", positionText(s))
+	g.Add("position", formatPosition(s))
 	outbox := "empty (all edits are committed)"
 	if s.Outbox.Entries > 0 {
-		outbox = fmt.Sprintf("%s pending, %s", cli.Count(s.Outbox.Entries, "edit"), cli.Size(int64(s.Outbox.Bytes)))
+		outbox = fmt.Sprintf("%s pending, %s", cli.FormatCount(s.Outbox.Entries, "edit"), cli.FormatBytes(int64(s.Outbox.Bytes)))
 		if !s.Outbox.Oldest.IsZero() {
-			outbox += ", oldest created " + ago(now.Sub(s.Outbox.Oldest).Seconds()) + " ago"
+			outbox += ", oldest created " + formatSeconds(now.Sub(s.Outbox.Oldest).Seconds()) + " ago"
 		}
 	}
-	if s.GivenUp > 0 {
-		outbox += fmt.Sprintf("; %s corrupted on disk: any that no master received are in the review queue and must be re-entered", cli.Count(s.GivenUp, "edit"))
+	if s.Abandoned > 0 {
+		outbox += fmt.Sprintf("; %s corrupted on disk: any that no master received are in the review queue and must be re-entered", cli.FormatCount(s.Abandoned, "edit"))
 	}
 	g.Add("outbox", outbox)
-	g.Add("digests", digestText(s.ReplicaStatus, now))
-	if s.Damage != "" {
-		g.Add("corruption", s.Damage)
+	g.Add("digests", formatDigestStatus(s.ReplicaStatus, now))
+	if s.Corruption != "" {
+		g.Add("corruption", s.Corruption)
 	}
 }
 
-// leaseText describes what users can do at a replica in the given lease state.
-func leaseText(l *api.LeaseStatus) string {
+// formatLease describes what users can do at a replica in the given lease state.
+func formatLease(l *api.LeaseStatus) string {
 	switch l.State {
-	case auth.ReadOnly.String():
-		return "expired " + ago(-l.LeftSeconds) + " ago: read-only until the node is back online"
-	case auth.Locked.String():
-		return "expired " + ago(-l.LeftSeconds) + " ago: locked until the node is back online"
+	case auth.LeaseReadOnly.String():
+		return "expired " + formatSeconds(-l.RemainingSeconds) + " ago: read-only until the node is back online"
+	case auth.LeaseLocked.String():
+		return "expired " + formatSeconds(-l.RemainingSeconds) + " ago: locked until the node is back online"
 	}
-	return "users can edit for " + ago(l.LeftSeconds) + " without contact with the masters"
+	return "users can edit for " + formatSeconds(l.RemainingSeconds) + " without contact with the masters"
 }
 
-// digestText describes whether the replica's data matches the masters' data.
-func digestText(r *api.ReplicaStatus, now time.Time) string {
+// formatDigestStatus describes whether the replica's data matches the masters' data.
+func formatDigestStatus(r *api.ReplicaStatus, now time.Time) string {
 	out := fmt.Sprintf("match the masters at rev %d", r.Verified)
 	switch {
-	case len(r.Suspect) > 0:
-		out = fmt.Sprintf("mismatch for %s in territories %v", ago(now.Sub(r.SuspectSince).Seconds()), r.Suspect)
-		if r.SuspectBuckets > 0 {
-			out += fmt.Sprintf(" (%d buckets)", r.SuspectBuckets)
+	case len(r.Diverged) > 0:
+		out = fmt.Sprintf("mismatch for %s in territories %v", formatSeconds(now.Sub(r.DivergedSince).Seconds()), r.Diverged)
+		if r.DivergedBuckets > 0 {
+			out += fmt.Sprintf(" (%d buckets)", r.DivergedBuckets)
 		}
-		if out += "; repair in progress"; r.Stuck {
+		if out += "; repair in progress"; r.RepairStuck {
 			out += " but not succeeding: run `tradepost node check` against the master"
 		}
 	case r.Verified == 0:
@@ -194,14 +195,14 @@ func digestText(r *api.ReplicaStatus, now time.Time) string {
 	if r.Repaired > 0 {
 		out += fmt.Sprintf("; repaired %d territories (%d records) since startup", r.Repaired, r.RepairedRecords)
 	}
-	if r.Overwritten > 0 {
-		out += fmt.Sprintf("; %d corrupt records were overwritten before a repair: check the disk", r.Overwritten)
+	if r.DiscardedCorruptRecords > 0 {
+		out += fmt.Sprintf("; %d corrupt records were overwritten before a repair: check the disk", r.DiscardedCorruptRecords)
 	}
 	return out
 }
 
-// candidatesText lists the replica's possible upstream nodes, nearest first.
-func candidatesText(list []api.CandidateStatus) string {
+// formatCandidates lists the replica's possible upstream nodes, nearest first.
+func formatCandidates(list []api.CandidateStatus) string {
 	list = slices.Clone(list)
 	slices.SortStableFunc(list, func(a, b api.CandidateStatus) int {
 		unknown := func(c api.CandidateStatus) bool { return c.Down || c.RTTMillis == 0 }
@@ -227,15 +228,15 @@ func candidatesText(list []api.CandidateStatus) string {
 	return strings.Join(out, ", ")
 }
 
-func relayText(r *api.RelayStatus) string {
-	text := fmt.Sprintf("serving %s at %s", cli.Count(r.Nodes, "node"), r.Address)
-	if r.Trouble != "" {
-		text = fmt.Sprintf("not serving at %s: %s", r.Address, r.Trouble)
+func formatRelay(r *api.RelayStatus) string {
+	text := fmt.Sprintf("serving %s at %s", cli.FormatCount(r.Nodes, "node"), r.Address)
+	if r.LastError != "" {
+		text = fmt.Sprintf("not serving at %s: %s", r.Address, r.LastError)
 	}
 	return text
 }
 
-func lineState(r *api.ReplicaStatus) string {
+func formatConnection(r *api.ReplicaStatus) string {
 	if !r.Connected {
 		if r.Master == "" {
 			return "offline"
@@ -252,20 +253,20 @@ func lineState(r *api.ReplicaStatus) string {
 	return out
 }
 
-func positionText(s api.Status) string {
+func formatPosition(s api.Status) string {
 	switch {
-	case s.Moving:
-		return fmt.Sprintf("switching to timeline %d of the restored masters (at rev %d); serving the previous timeline until then", s.Timeline, s.Head)
+	case s.SwitchingTimeline:
+		return fmt.Sprintf("switching to timeline %d of the restored masters (at rev %d); serving the previous timeline until then", s.Timeline, s.Revision)
 	case s.Target > s.Cursor:
 		return fmt.Sprintf("rev %d; catching up, %d of %d fetched", s.Cursor, s.Staged, s.Target)
-	case s.Head > s.Cursor:
-		return fmt.Sprintf("rev %d, %d behind the masters", s.Cursor, s.Head-s.Cursor)
+	case s.Revision > s.Cursor:
+		return fmt.Sprintf("rev %d, %d behind the masters", s.Cursor, s.Revision-s.Cursor)
 	}
 	return fmt.Sprintf("rev %d (latest known)", s.Cursor)
 }
 
 // formatSeconds formats a duration in seconds for display.
-func ago(seconds float64) string {
+func formatSeconds(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	switch {
 	case d < time.Minute:

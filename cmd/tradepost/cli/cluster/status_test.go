@@ -18,50 +18,50 @@ import (
 func TestNodeList(t *testing.T) {
 	seconds := func(s float64) *float64 { return &s }
 	at := noon
-	nodes := []api.NodeText{
+	nodes := []api.Node{
 		{Node: 1, Site: "hq", Role: "master", Status: "active", Self: true},
-		{Node: 2, Site: "hq2", Role: "master", Status: "active", HeardSeconds: seconds(0.4), RTTMillis: 8},
+		{Node: 2, Site: "hq2", Role: "master", Status: "active", LastSeenSeconds: seconds(0.4), RTTMillis: 8},
 		{Node: 3, Site: "hq3", Role: "master", Status: "active"},
-		{Node: 4, Site: "lisbon", Role: "replica", Status: "active", HeardSeconds: seconds(1.2), RTTMillis: 80.25},
-		{Node: 5, Site: "porto", Role: "replica", Status: "active", HeardSeconds: seconds(41.3)}, // behind a relay
-		{Node: 6, Site: "faro", Role: "replica", Status: "active", HeardSeconds: seconds(86400 * 9)},
+		{Node: 4, Site: "lisbon", Role: "replica", Status: "active", LastSeenSeconds: seconds(1.2), RTTMillis: 80.25},
+		{Node: 5, Site: "porto", Role: "replica", Status: "active", LastSeenSeconds: seconds(41.3)}, // behind a relay
+		{Node: 6, Site: "faro", Role: "replica", Status: "active", LastSeenSeconds: seconds(86400 * 9)},
 		{Node: 7, Site: "evora", Role: "replica", Status: "active"},
-		{Node: 8, Site: "braga", Role: "replica", Status: "removed", HeardSeconds: seconds(7000)},
-		{Node: 9, Site: "beja", Role: "replica", Status: "active", HeardSeconds: seconds(3), Frozen: "two disks", FrozenSince: &at},
-		{Node: 10, Site: "lagos", Role: "replica", Status: "active", HeardSeconds: seconds(300), Thawed: &at},
+		{Node: 8, Site: "braga", Role: "replica", Status: "removed", LastSeenSeconds: seconds(7000)},
+		{Node: 9, Site: "beja", Role: "replica", Status: "active", LastSeenSeconds: seconds(3), FrozenReason: "two disks", FrozenSince: &at},
+		{Node: 10, Site: "lagos", Role: "replica", Status: "active", LastSeenSeconds: seconds(300), ThawedAt: &at},
 	}
 	var got bytes.Buffer
 	nodeGrid(nodes).Render(&got)
-	branch := slices.Clone(nodes)
-	branch[0].Self, branch[3].Self = false, true
+	replicaView := slices.Clone(nodes)
+	replicaView[0].Self, replicaView[3].Self = false, true
 	got.WriteString("\n")
-	nodeGrid(branch).Render(&got)
-	golden(t, "node-list.txt", got.String())
+	nodeGrid(replicaView).Render(&got)
+	checkGolden(t, "node-list.txt", got.String())
 }
 
 // TestStatusPage compares the status output of a master and a replica with golden files.
 func TestStatusPage(t *testing.T) {
-	common := api.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, Sealing: true, Head: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
+	common := api.Status{Node: 2, Site: "hq", City: "London", Cluster: "tp-1", Version: "v1", Ready: true, FieldEncryption: true, Revision: 587, AsOf: noon, LagSeconds: 1.25, Seq: 9}
 	m, r := common, common
 	m.Role, r.Role = "master", "replica"
-	m.MasterStatus = &api.MasterStatus{Leader: 1, Sessions: 3, Frozen: []api.Frozen{{Node: 7, Site: "lisbon", Reason: syncserver.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}},
-		Raft:  api.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", Contact: "19ms"},
+	m.MasterStatus = &api.MasterStatus{Leader: 1, Sessions: 3, Frozen: []api.FrozenNode{{Node: 7, Site: "lisbon", Reason: syncserver.FrozenAdvice(7), Since: noon.Add(-2 * time.Hour)}},
+		Raft:  api.RaftStatus{State: "Follower", Term: "2", Last: "105", Applied: "104", LastContact: "19ms"},
 		Store: api.StoreStatus{Bytes: 34263040, Commits: 87, MeanCommitMillis: 32.6, MaxCommitMillis: 361.7}}
-	r.Ready, r.Sealing, r.NotReady = false, false, "the base is empty"
-	r.ReplicaStatus = &api.ReplicaStatus{Master: "hq1:7400", Trouble: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
+	r.Ready, r.FieldEncryption, r.NotReady = false, false, "the base is empty"
+	r.ReplicaStatus = &api.ReplicaStatus{Master: "hq1:7400", LastError: "session with hq1:7400: connection refused, and a long story of what was tried after that", Code: crm.CodeUnavailable,
 		Cursor: 500, Verified: 480, Outbox: api.OutboxStatus{Entries: 2, Bytes: 2048, Oldest: noon.Add(-3 * time.Minute)}}
-	bad := r
-	bad.ReplicaStatus = &api.ReplicaStatus{Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Suspect: []crm.TerritoryID{1, 17}, SuspectSince: noon.Add(-90 * time.Second), SuspectBuckets: 3, Stuck: true,
-		Repaired: 2, RepairedRecords: 5, Overwritten: 3, GivenUp: 2, Damage: "scrub: outbox: 0000000000000007: checksum does not match"}
-	for name, s := range map[string]api.Status{"status-master.txt": m, "status-replica.txt": r, "status-suspect.txt": bad} {
+	diverged := r
+	diverged.ReplicaStatus = &api.ReplicaStatus{Connected: true, Master: "hq1:7400", Cursor: 500, Verified: 480, Diverged: []crm.TerritoryID{1, 17}, DivergedSince: noon.Add(-90 * time.Second), DivergedBuckets: 3, RepairStuck: true,
+		Repaired: 2, RepairedRecords: 5, DiscardedCorruptRecords: 3, Abandoned: 2, Corruption: "scrub: outbox: 0000000000000007: checksum does not match"}
+	for name, s := range map[string]api.Status{"status-master.txt": m, "status-replica.txt": r, "status-diverged.txt": diverged} {
 		var got bytes.Buffer
 		statusGrid(s, noon).Render(&got)
-		golden(t, name, got.String())
+		checkGolden(t, name, got.String())
 	}
 }
 
-// golden compares got with the named file in testdata.
-func golden(t *testing.T, name, got string) {
+// checkGolden compares got with the named file in testdata.
+func checkGolden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {

@@ -14,7 +14,7 @@ import (
 )
 
 func territoryCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{
+	return cli.CommandGroup(&cobra.Command{
 		Use:   "territory",
 		Short: "Manage territories",
 		Long: `Manage territories. A territory is a set of records that are replicated together. Run
@@ -26,14 +26,14 @@ commands that change territories against a master.`,
 func territoryAdd(c *cli.Env) *cobra.Command {
 	var name string
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: "add CODE", Short: "Add a territory", Example: `  tradepost territory add iberia --name "Spain and Portugal"`, Args: cli.Want("CODE")}
+	cmd := &cobra.Command{Use: "add CODE", Short: "Add a territory", Example: `  tradepost territory add iberia --name "Spain and Portugal"`, Args: cli.WantArgs("CODE")}
 	cmd.Flags().StringVar(&name, "name", "", "display name (default: the code)")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if name == "" {
 			name = args[0]
 		}
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.Create(ctx, "territory", api.Fields{"code": args[0], "name": name}, w)
 		})
 	}
@@ -46,8 +46,8 @@ func territoryGrant(c *cli.Env) *cobra.Command {
 		Use:               "grant SITE CODE...",
 		Short:             "Replicate territories to a site",
 		Example:           `  tradepost territory grant lisbon iberia key-accounts`,
-		Args:              cli.Want("SITE", "CODE..."),
-		ValidArgsFunction: c.Live(cli.GrantNames),
+		Args:              cli.WantArgs("SITE", "CODE..."),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteSiteThenTerritories),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return changeGrants(c, cmd, &wait, "add", args[0], args[1:])
 		},
@@ -62,8 +62,8 @@ func territoryRevoke(c *cli.Env) *cobra.Command {
 		Use:               "revoke SITE CODE...",
 		Short:             "Revoke territories from a site and purge its copy",
 		Example:           `  tradepost territory revoke lisbon key-accounts`,
-		Args:              cli.Want("SITE", "CODE..."),
-		ValidArgsFunction: c.Live(cli.GrantNames),
+		Args:              cli.WantArgs("SITE", "CODE..."),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteSiteThenTerritories),
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -77,20 +77,20 @@ func territoryRevoke(c *cli.Env) *cobra.Command {
 
 // changeGrants adds territories to a site or removes them. verb is "add" or "remove".
 func changeGrants(c *cli.Env, cmd *cobra.Command, wait *cli.WaitFlag, verb, site string, codes []string) error {
-	return cli.Edit(c, cmd, wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+	return cli.RunEdit(c, cmd, wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 		for _, code := range codes {
 			page, _, err := cl.Page(ctx, "territory", client.Query{Filter: "code == " + query.Literal(crm.TextValue(code))})
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
 			if len(page.Items) == 0 && code != "shared" {
-				return client.Edited{}, &crm.Error{Code: crm.CodeNotFound, Item: code, Message: "no such territory; run tradepost territory list to see all territories"}
+				return client.EditResult{}, &crm.Error{Code: crm.CodeNotFound, Item: code, Message: "no such territory; run tradepost territory list to see all territories"}
 			}
 		}
-		it, err := siteID(ctx, cl, site)
+		siteRecord, err := findSite(ctx, cl, site)
 		if err != nil {
-			return client.Edited{}, err
+			return client.EditResult{}, err
 		}
-		return cl.Patch(ctx, "site", it.ID, it.Token, api.Fields{"territories": map[string][]string{verb: codes}}, w)
+		return cl.Patch(ctx, "site", siteRecord.ID, siteRecord.ETag, api.Fields{"territories": map[string][]string{verb: codes}}, w)
 	})
 }

@@ -16,7 +16,7 @@ import (
 )
 
 func topCommand(c *cli.Env) *cobra.Command {
-	view := liveView{orders: []string{"health", "site", "requests", "lag", "pending", "rtt"}}
+	view := liveView{sortOrders: []string{"health", "site", "requests", "lag", "pending", "rtt"}}
 	cmd := &cobra.Command{
 		Use:   "top",
 		Short: "Show a live view of all nodes",
@@ -27,17 +27,17 @@ RTT and LAST SEEN are measured by the node at --addr. The columns after LAST REP
 from each node's last health report. Masters report every 10 seconds, and an idle
 replica every 10 minutes. For details on one node, use "tradepost node top".
 
-Keys: ` + liveKeys,
+Keys: ` + liveKeyHelp,
 		Example: "  tradepost operator top\n  tradepost operator top --once --sort lag",
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
-	view.flags(cmd)
+	view.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
 		if err != nil {
 			return err
 		}
-		var before fleetFrame
+		var previous fleetFrame
 		return showLive(cmd.Context(), c, view, func(ctx context.Context) (_ frame, err error) {
 			f := fleetFrame{At: c.Now()}
 			if err := cl.Status(ctx, &f.Status); err != nil {
@@ -46,11 +46,11 @@ Keys: ` + liveKeys,
 			if f.Nodes, err = cl.Nodes(ctx); err != nil {
 				return nil, err
 			}
-			f.Nodes = slices.DeleteFunc(f.Nodes, func(n api.NodeText) bool { return n.Status == "removed" })
-			if !before.At.IsZero() && f.At.After(before.At) && f.Status.Head >= before.Status.Head {
-				f.Decisions = new(float64(f.Status.Head-before.Status.Head) / f.At.Sub(before.At).Seconds())
+			f.Nodes = slices.DeleteFunc(f.Nodes, func(n api.Node) bool { return n.Status == "removed" })
+			if !previous.At.IsZero() && f.At.After(previous.At) && f.Status.Revision >= previous.Status.Revision {
+				f.DecisionsPerSecond = new(float64(f.Status.Revision-previous.Status.Revision) / f.At.Sub(previous.At).Seconds())
 			}
-			before = f
+			previous = f
 			return f, nil
 		})
 	}
@@ -59,33 +59,33 @@ Keys: ` + liveKeys,
 
 // A fleetFrame is the state of all nodes at one point in time.
 type fleetFrame struct {
-	At        time.Time      `json:"at"`
-	Status    api.Status     `json:"status"`               // of the node at --addr
-	Decisions *float64       `json:"decisions_per_second"` // since the previous frame; null if unknown
-	Nodes     []api.NodeText `json:"nodes"`
+	At                 time.Time  `json:"at"`
+	Status             api.Status `json:"status"`               // status of the node at --addr
+	DecisionsPerSecond *float64   `json:"decisions_per_second"` // since the previous frame; null if unknown
+	Nodes              []api.Node `json:"nodes"`
 }
 
-func (f fleetFrame) draw(order string) (head []string, table *cli.Grid, alarming []bool) {
-	table = cli.Columns("node", "site", "city", "role", "state", "rtt ms", "last seen", "last report", "req/s", "lag", "pending", "records", "disk free", "version")
-	table.Right = []int{0, 5, 6, 7, 8, 9, 10, 11, 12}
-	troubled, unsent, requests := 0, 0, 0.0
+func (f fleetFrame) draw(order string) (header []string, table *cli.Grid, highlight []bool) {
+	table = cli.NewGrid("node", "site", "city", "role", "state", "rtt ms", "last seen", "last heartbeat", "req/s", "lag", "pending", "records", "disk free", "version")
+	table.RightAligned = []int{0, 5, 6, 7, 8, 9, 10, 11, 12}
+	unhealthy, pending, requests := 0, 0, 0.0
 	for _, n := range f.sorted(order) {
-		troubles := f.troubles(n)
-		troubled, unsent, requests = troubled+min(1, len(troubles)), unsent+vitalsOf(n).Unsent, requests+vitalsOf(n).Requests
-		table.Add(f.row(n, troubles)...)
-		alarming = append(alarming, len(troubles) > 0)
+		problems := f.problems(n)
+		unhealthy, pending, requests = unhealthy+min(1, len(problems)), pending+healthOf(n).Pending, requests+healthOf(n).Requests
+		table.Add(f.row(n, problems)...)
+		highlight = append(highlight, len(problems) > 0)
 	}
 	decisions := "-"
-	if f.Decisions != nil {
-		decisions = fmt.Sprintf("%.1f", *f.Decisions)
+	if f.DecisionsPerSecond != nil {
+		decisions = fmt.Sprintf("%.1f", *f.DecisionsPerSecond)
 	}
 	return []string{
-		fmt.Sprintf("%s   seen from node %d at %s   %s", f.At.Format(time.TimeOnly), f.Status.Node, f.Status.Site, f.lead()),
-		fmt.Sprintf("%s, %d unhealthy   rev %d, %s decisions/s   %.1f requests/s   %s pending", cli.Count(len(f.Nodes), "node"), troubled, f.Status.Head, decisions, requests, cli.Count(unsent, "edit")),
-	}, table, alarming
+		fmt.Sprintf("%s   seen from node %d at %s   %s", f.At.Format(time.TimeOnly), f.Status.Node, f.Status.Site, f.leaderSummary()),
+		fmt.Sprintf("%s, %d unhealthy   rev %d, %s decisions/s   %.1f requests/s   %s pending", cli.FormatCount(len(f.Nodes), "node"), unhealthy, f.Status.Revision, decisions, requests, cli.FormatCount(pending, "edit")),
+	}, table, highlight
 }
 
-func (f fleetFrame) lead() string {
+func (f fleetFrame) leaderSummary() string {
 	switch s := f.Status; {
 	case s.MasterStatus != nil && s.Leader == 0:
 		return "NO LEADER"
@@ -97,66 +97,66 @@ func (f fleetFrame) lead() string {
 	return "OFFLINE: showing last known state"
 }
 
-func vitalsOf(n api.NodeText) *api.Vitals { return cmp.Or(n.Vitals, &api.Vitals{}) }
+func healthOf(n api.Node) *api.NodeHealth { return cmp.Or(n.Health, &api.NodeHealth{}) }
 
-func (f fleetFrame) sorted(order string) []api.NodeText {
-	weight := func(n api.NodeText) float64 {
-		v := vitalsOf(n)
-		return map[string]float64{"health": float64(len(f.troubles(n))), "requests": v.Requests, "lag": v.LagSeconds, "pending": float64(v.Unsent), "rtt": n.RTTMillis}[order]
+func (f fleetFrame) sorted(order string) []api.Node {
+	sortValue := func(n api.Node) float64 {
+		health := healthOf(n)
+		return map[string]float64{"health": float64(len(f.problems(n))), "requests": health.Requests, "lag": health.LagSeconds, "pending": float64(health.Pending), "rtt": n.RTTMillis}[order]
 	}
-	return slices.SortedStableFunc(slices.Values(f.Nodes), func(a, b api.NodeText) int {
+	return slices.SortedStableFunc(slices.Values(f.Nodes), func(a, b api.Node) int {
 		if order == "site" {
 			return cmp.Compare(a.Site, b.Site)
 		}
-		return cmp.Compare(weight(b), weight(a))
+		return cmp.Compare(sortValue(b), sortValue(a))
 	})
 }
 
-func (f fleetFrame) row(n api.NodeText, troubles []string) []any {
+func (f fleetFrame) row(n api.Node, problems []string) []any {
 	role, rtt := n.Role, "-"
-	if m := f.Status.MasterStatus; m != nil && m.Leader == n.Node || m == nil && vitalsOf(n).Leads {
+	if m := f.Status.MasterStatus; m != nil && m.Leader == n.Node || m == nil && healthOf(n).IsLeader {
 		role = "leader"
 	}
 	if n.RTTMillis > 0 {
-		rtt = millisText(n.RTTMillis)
+		rtt = formatMillis(n.RTTMillis)
 	}
 	if n.Self {
-		n.HeardSeconds = new(0.0)
+		n.LastSeenSeconds = new(0.0)
 	}
-	row := []any{n.Node, n.Site, n.City, role, cmp.Or(strings.Join(troubles, ", "), standing(n)), rtt, wholeSeconds(n.HeardSeconds), wholeSeconds(n.ToldSeconds)}
-	if v := n.Vitals; v != nil {
-		return append(row, fmt.Sprintf("%.1f", v.Requests), ago(v.LagSeconds), v.Unsent, v.Records, cli.Size(v.DiskFree), v.Version)
+	row := []any{n.Node, n.Site, n.City, role, cmp.Or(strings.Join(problems, ", "), nodeState(n)), rtt, formatRoundedSeconds(n.LastSeenSeconds), formatRoundedSeconds(n.LastReportSeconds)}
+	if health := n.Health; health != nil {
+		return append(row, fmt.Sprintf("%.1f", health.Requests), formatSeconds(health.LagSeconds), health.Pending, health.Records, cli.FormatBytes(health.DiskFree), health.Version)
 	}
 	return append(row, "-", "-", "-", "-", "-", "-")
 }
 
-func wholeSeconds(seconds *float64) string {
+func formatRoundedSeconds(seconds *float64) string {
 	if seconds == nil {
 		return "-"
 	}
-	return ago(math.Round(*seconds))
+	return formatSeconds(math.Round(*seconds))
 }
 
 // problems lists a node's health problems. A master has contact with every node every few seconds, so it
 // can flag a node as unreachable before its health report is overdue.
-func (f fleetFrame) troubles(n api.NodeText) (out []string) {
-	note := func(is bool, what string) {
-		if is {
-			out = append(out, what)
+func (f fleetFrame) problems(n api.Node) (out []string) {
+	addIf := func(condition bool, problem string) {
+		if condition {
+			out = append(out, problem)
 		}
 	}
-	note(n.Silent || f.Status.MasterStatus != nil && !n.Self && (n.HeardSeconds == nil || *n.HeardSeconds > 90), "unreachable")
-	note(len(out) > 0 && n.State == "alive", "gossip only")
-	note(n.State != "" && n.State != "alive", n.State)
-	note(n.Frozen != "", "frozen")
-	if v := n.Vitals; v != nil {
-		note(v.NotReady != "", "not ready")
-		note(n.Role == "replica" && !v.Connected, "offline")
-		note(v.Differs, "digest mismatch")
-		note(v.LagSeconds > 30, "lagging")
-		note(v.Lease != "" && v.Lease != "open", v.Lease)
-		note(v.DiskFree < v.DiskUsed/4, "disk low")
-		note(!v.CertificateEnds.IsZero() && v.CertificateEnds.Sub(f.At) < 7*24*time.Hour, "certificate expiring")
+	addIf(n.Offline || f.Status.MasterStatus != nil && !n.Self && (n.LastSeenSeconds == nil || *n.LastSeenSeconds > 90), "unreachable")
+	addIf(len(out) > 0 && n.State == "alive", "gossip only")
+	addIf(n.State != "" && n.State != "alive", n.State)
+	addIf(n.FrozenReason != "", "frozen")
+	if health := n.Health; health != nil {
+		addIf(health.NotReady != "", "not ready")
+		addIf(n.Role == "replica" && !health.Connected, "offline")
+		addIf(health.Diverged, "digest mismatch")
+		addIf(health.LagSeconds > 30, "lagging")
+		addIf(health.Lease != "" && health.Lease != "open", health.Lease)
+		addIf(health.DiskFree < health.DiskUsed/4, "disk low")
+		addIf(!health.CertificateExpiresAt.IsZero() && health.CertificateExpiresAt.Sub(f.At) < 7*24*time.Hour, "certificate expiring")
 	}
 	return out
 }

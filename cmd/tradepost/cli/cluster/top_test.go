@@ -19,9 +19,9 @@ import (
 func TestTop_Screen(t *testing.T) {
 	f := fleetFrame{At: noon}
 	for i := range 200 {
-		f.Nodes = append(f.Nodes, api.NodeText{Node: crm.NodeID(i), Site: fmt.Sprintf("site-%03d", i), City: "\x1b]0;x\a", Role: "replica", Vitals: &api.Vitals{Connected: i != 150}})
+		f.Nodes = append(f.Nodes, api.Node{Node: crm.NodeID(i), Site: fmt.Sprintf("site-%03d", i), City: "\x1b]0;x\a", Role: "replica", Health: &api.NodeHealth{Connected: i != 150}})
 	}
-	var screen tea.Model = topScreen{liveView: liveView{orders: []string{"health", "site"}, order: "health"}, frame: f}
+	var screen tea.Model = topScreen{liveView: liveView{sortOrders: []string{"health", "site"}, sortOrder: "health"}, frame: f}
 	for _, step := range []struct {
 		msg         tea.Msg
 		top, notice string
@@ -30,11 +30,11 @@ func TestTop_Screen(t *testing.T) {
 		{tea.KeyPressMsg{Code: 's', Text: "s"}, "site-000", ""},
 		{tea.KeyPressMsg{Code: tea.KeyUp}, "site-000", ""},
 		{tea.KeyPressMsg{Code: tea.KeyPgDown}, "site-010", ""},
-		{looked{err: errors.New("unreachable")}, "site-010", "NOT LIVE: unreachable"},
+		{pollResult{err: errors.New("unreachable")}, "site-010", "NOT LIVE: unreachable"},
 		{tea.KeyPressMsg{Code: tea.KeySpace}, "site-010", "NOT LIVE: unreachable"},
-		{looked{frame: fleetFrame{}}, "site-010", "PAUSED"},
+		{pollResult{frame: fleetFrame{}}, "site-010", "PAUSED"},
 		{tea.KeyPressMsg{Code: tea.KeySpace}, "site-010", ""},
-		{looked{frame: fleetFrame{Nodes: f.Nodes[7:9]}}, "site-007", ""},
+		{pollResult{frame: fleetFrame{Nodes: f.Nodes[7:9]}}, "site-007", ""},
 	} {
 		screen, _ = screen.Update(step.msg)
 		text := screen.View().Content
@@ -45,24 +45,24 @@ func TestTop_Screen(t *testing.T) {
 	}
 }
 
-func TestTop_RatesAreOfTheLastInterval(t *testing.T) {
-	read := func(at time.Time, fast, all, sum int) *nodeCounters {
-		text := fmt.Sprintf("# TYPE H histogram\nH_bucket{L,le=\"0.1\"} %d\nH_bucket{L,le=\"1\"} %d\nH_count{L} %[2]d\nH_sum{L} %d\n", fast, all, sum)
-		c, err := readCounters([]byte(strings.NewReplacer("H", "tradepost_http_request_duration_seconds", "L", `method="GET",route="/x",code_class="5xx"`).Replace(text)), at)
+func TestTop_RatesCoverLastInterval(t *testing.T) {
+	read := func(at time.Time, fast, total, sum int) *nodeCounters {
+		text := fmt.Sprintf("# TYPE H histogram\nH_bucket{L,le=\"0.1\"} %d\nH_bucket{L,le=\"1\"} %d\nH_count{L} %[2]d\nH_sum{L} %d\n", fast, total, sum)
+		c, err := parseCounters([]byte(strings.NewReplacer("H", "tradepost_http_request_duration_seconds", "L", `method="GET",route="/x",code_class="5xx"`).Replace(text)), at)
 		must(t, err)
 		return c
 	}
-	got := read(noon.Add(2*time.Second), 1005, 1010, 13).since(read(noon, 1000, 1000, 10)).Routes
-	if want := (routeLoad{Route: "GET /x", Requests: 5, Failed: 5, Mean: 300, P95: 1000, Total: 1010}); len(got) != 1 || got[0] != want {
+	got := read(noon.Add(2*time.Second), 1005, 1010, 13).frameSince(read(noon, 1000, 1000, 10)).Routes
+	if want := (routeLoad{Route: "GET /x", RequestsPerSecond: 5, ServerErrors: 5, MeanMillis: 300, P95Millis: 1000, Total: 1010}); len(got) != 1 || got[0] != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
 
-func TestTop_IsNotLiveWhileALookHangs(t *testing.T) {
+func TestTop_NotLiveWhilePollHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		began, got := time.Now(), ""
+		start, got := time.Now(), ""
 		slow := func(context.Context) (frame, error) { return fleetFrame{At: <-time.After(20 * time.Second)}, nil }
-		sendNext(t.Context(), 5*time.Second, slow, func(m tea.Msg) { got += fmt.Sprintln(time.Since(began), m.(looked).err == nil) })
+		sendNextFrame(t.Context(), 5*time.Second, slow, func(m tea.Msg) { got += fmt.Sprintln(time.Since(start), m.(pollResult).err == nil) })
 		if want := "5s false\n20s true\n"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

@@ -11,20 +11,20 @@ import (
 )
 
 func wanCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{
+	return cli.CommandGroup(&cobra.Command{
 		Use:   "wan",
 		Short: "Measure WAN links and simulate outages",
 		Long: `Measure the network links between sites. The cut, heal and show commands control the
 simulated WAN of "tradepost dev".`,
 	},
 		wanProbe(c), wanMatrix(c), wanLinks(c), wanHistory(c), wanDemand(c), wanImport(c), wanExport(c),
-		wanChange(c, "cut SITE", "Disconnect a site from the simulated WAN", "  tradepost wan cut lagos", cli.Want("SITE"), "cut", (*client.Client).CutWan),
-		wanChange(c, "heal [SITE]", "Reconnect one or all sites to the simulated WAN", "  tradepost wan heal lagos\n  tradepost wan heal", cli.Want("[SITE]"), "healed", (*client.Client).HealWan),
+		simulatedWANCommand(c, "cut SITE", "Disconnect a site from the simulated WAN", "  tradepost wan cut lagos", cli.WantArgs("SITE"), "cut", (*client.Client).CutWan),
+		simulatedWANCommand(c, "heal [SITE]", "Reconnect one or all sites to the simulated WAN", "  tradepost wan heal lagos\n  tradepost wan heal", cli.WantArgs("[SITE]"), "healed", (*client.Client).HealWan),
 		wanShow(c))
 }
 
-func wanChange(c *cli.Env, use, short, example string, args cobra.PositionalArgs, word string, change func(*client.Client, context.Context, string) error) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, Example: example, Args: args, ValidArgsFunction: c.Live(cli.Named("site", "name")), RunE: func(cmd *cobra.Command, args []string) error {
+func simulatedWANCommand(c *cli.Env, use, short, example string, args cobra.PositionalArgs, doneMessage string, change func(*client.Client, context.Context, string) error) *cobra.Command {
+	return &cobra.Command{Use: use, Short: short, Example: example, Args: args, ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")), RunE: func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
 			return err
@@ -36,7 +36,7 @@ func wanChange(c *cli.Env, use, short, example string, args cobra.PositionalArgs
 		if err := change(api, cmd.Context(), site); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, word, site)
+		return cli.PrintDone(c, doneMessage, site)
 	}}
 }
 
@@ -45,18 +45,18 @@ func wanShow(c *cli.Env) *cobra.Command {
 		Use:     "show",
 		Short:   "Show the links of the simulated WAN",
 		Example: `  tradepost wan show`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
 				return err
 			}
-			links, err := api.Wan(cmd.Context())
+			links, err := api.SimulatedLinks(cmd.Context())
 			if err != nil {
 				return err
 			}
-			g := cli.Columns("from", "to", "rtt", "state", "bytes")
-			g.Right = []int{2, 4}
+			g := cli.NewGrid("from", "to", "rtt", "state", "bytes")
+			g.RightAligned = []int{2, 4}
 			for _, l := range links {
 				state := "online"
 				if l.Cut {
@@ -64,7 +64,7 @@ func wanShow(c *cli.Env) *cobra.Command {
 				}
 				g.Add(l.A, l.B, fmt.Sprintf("%.1f ms", l.RTTMillis), state, l.Bytes)
 			}
-			return c.Print(cli.List(links), g.Render)
+			return c.Print(cli.NewListing(links), g.Render)
 		},
 	}
 }

@@ -13,19 +13,19 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/fleet/wan"
 )
 
-func notePartial(c *cli.Env, partial bool) {
+func warnIfPartial(c *cli.Env, partial bool) {
 	if partial {
 		c.Note("This node cannot reach a master, so its data about other nodes may be stale or missing.")
 	}
 }
 
-func wanTable(ctx context.Context, c *cli.Env) (wan.Table, error) {
+func fetchWANTable(ctx context.Context, c *cli.Env) (wan.Table, error) {
 	api, err := c.Client()
 	if err != nil {
 		return wan.Table{}, err
 	}
 	t, err := api.WanMatrix(ctx)
-	notePartial(c, t.Partial)
+	warnIfPartial(c, t.Partial)
 	return t.Table, err
 }
 
@@ -37,45 +37,46 @@ func wanMatrix(c *cli.Env) *cobra.Command {
 given sites and cities. Unmeasured pairs are marked as imported, estimated or unknown.
 For the underlying measurements, use "tradepost wan links".`,
 		Example:           "  tradepost wan matrix\n  tradepost wan matrix lisbon tokyo -o json",
-		Args:              cli.Want("[SITE...]"),
-		ValidArgsFunction: c.Live(cli.Named("site", "name")),
+		Args:              cli.WantArgs("[SITE...]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t, err := wanTable(cmd.Context(), c)
+		t, err := fetchWANTable(cmd.Context(), c)
 		if err != nil {
 			return err
 		}
 		if len(args) > 0 {
-			if t, err = t.Among(args...); err != nil {
-				return cli.Usage("", "%v", err)
+			if t, err = t.Subset(args...); err != nil {
+				return cli.UsageError("", "%v", err)
 			}
 		}
-		return c.Print(cli.One(t), func(w io.Writer) { showMatrix(w, t, c.Now()) })
+		return c.Print(cli.NewDetail(t), func(w io.Writer) { showMatrix(w, t, c.Now()) })
 	}
 	return cmd
 }
 
-// sourceMarks are the prefixes for values that were not measured by a node.
-var sourceMarks = map[wan.Source]string{wan.Estimated: "~", wan.Imported: "i", wan.HTTP: "c", wan.Browser: "c"}
+// sourcePrefixes maps the source of a round-trip time to the prefix that marks it in the printed matrix.
+// Values that a node measured have no prefix.
+var sourcePrefixes = map[wan.Source]string{wan.Estimated: "~", wan.Imported: "i", wan.HTTP: "c", wan.Browser: "c"}
 
 func showMatrix(w io.Writer, t wan.Table, now time.Time) {
-	figures, oldest := map[[2]string]string{}, now
+	cells, oldest := map[[2]string]string{}, now
 	for _, c := range t.Cells {
-		figures[[2]string{c.From, c.To}] = sourceMarks[c.Source] + millisText(c.Millis)
+		cells[[2]string{c.From, c.To}] = sourcePrefixes[c.Source] + formatMillis(c.Millis)
 		if c.At.Before(oldest) {
 			oldest = c.At
 		}
 	}
-	g := cli.Columns("ms")
+	g := cli.NewGrid("ms")
 	for i, from := range t.Locations {
-		g.Names, g.Right = append(g.Names, cli.Cell(from)), append(g.Right, i+1)
+		g.ColumnNames, g.RightAligned = append(g.ColumnNames, cli.Cell(from)), append(g.RightAligned, i+1)
 		row := []any{from}
 		for _, to := range t.Locations {
-			figure, known := figures[[2]string{from, to}]
+			cell, known := cells[[2]string{from, to}]
 			if !known && from != to {
-				figure = "?"
+				cell = "?"
 			}
-			row = append(row, figure)
+			row = append(row, cell)
 		}
 		g.Add(row...)
 	}
@@ -84,11 +85,11 @@ func showMatrix(w io.Writer, t wan.Table, now time.Time) {
 		fmt.Fprintln(w, "\nNo measurements yet. Run `tradepost wan probe` to measure now.")
 		return
 	}
-	fmt.Fprintf(w, "\n~ estimated   i imported   c measured by clients   ? unknown\nMatrix %s; the oldest value is %s old.\n", t.Matrix().ID(), ago(now.Sub(oldest).Seconds()))
+	fmt.Fprintf(w, "\n~ estimated   i imported   c measured by clients   ? unknown\nMatrix %s; the oldest value is %s old.\n", t.Matrix().ID(), formatSeconds(now.Sub(oldest).Seconds()))
 }
 
-// millisText formats milliseconds so that a very short time does not appear as zero.
-func millisText(ms float64) string {
+// formatMillis formats milliseconds so that a very short time does not appear as zero.
+func formatMillis(ms float64) string {
 	if ms < 0.1 {
 		return "<0.1"
 	}
@@ -103,9 +104,9 @@ func wanExport(c *cli.Env) *cobra.Command {
 columns from,to,rtt_ms. Estimated and unknown pairs are omitted. "wan import", "plan
 --rtt" and "dev --wan" accept this format.`,
 		Example: "  tradepost wan export > measured.csv",
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			t, err := wanTable(cmd.Context(), c)
+			t, err := fetchWANTable(cmd.Context(), c)
 			if err != nil {
 				return err
 			}
@@ -115,7 +116,7 @@ columns from,to,rtt_ms. Estimated and unknown pairs are omitted. "wan import", "
 }
 
 func wanImport(c *cli.Env) *cobra.Command {
-	var forget bool
+	var clearAll bool
 	cmd := &cobra.Command{
 		Use:   "import [FILE]",
 		Short: "Import round-trip times for locations without a node",
@@ -123,27 +124,27 @@ func wanImport(c *cli.Env) *cobra.Command {
 columns from,to,rtt_ms or is a square matrix. Pass "world" as FILE for a built-in matrix
 of 24 cities, measured in July 2020.
 
-Imported values apply only to pairs that no node or admin has measured. Run this command
-against a master.`,
+Imported values apply only to pairs that have no measurement from a node or from
+"tradepost wan probe --from-here". Run this command against a master.`,
 		Example: "  tradepost wan import carrier.csv\n  tradepost wan import world\n  tradepost wan import --clear",
-		Args:    cli.Want("[FILE]"),
+		Args:    cli.WantArgs("[FILE]"),
 	}
-	cmd.Flags().BoolVar(&forget, "clear", false, "delete the imported values")
+	cmd.Flags().BoolVar(&clearAll, "clear", false, "delete the imported values")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if forget == (len(args) == 1) {
-			return cli.Usage("FILE", "specify a file, or pass --clear")
+		if clearAll == (len(args) == 1) {
+			return cli.UsageError("FILE", "specify a file, or pass --clear")
 		}
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
-		if forget {
-			if err := api.ClearWan(cmd.Context()); err != nil {
+		if clearAll {
+			if err := api.ClearImportedWan(cmd.Context()); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "cleared", "imported round-trip times")
 		}
-		m, err := roundTrips(cmd.Context(), c, args[0])
+		m, err := loadRTTMatrix(cmd.Context(), c, args[0])
 		if err != nil {
 			return err
 		}
@@ -154,39 +155,39 @@ against a master.`,
 		if err := api.ImportWan(cmd.Context(), &csv); err != nil {
 			return err
 		}
-		return cli.PrintDone(c, "imported", "round-trip times between "+cli.Count(len(m.Sites), "location"))
+		return cli.PrintDone(c, "imported", "round-trip times between "+cli.FormatCount(len(m.Sites), "location"))
 	}
 	return cmd
 }
 
-func demand(ctx context.Context, c *cli.Env) ([]wan.Demand, error) {
+func fetchDemand(ctx context.Context, c *cli.Env) ([]wan.Demand, error) {
 	api, err := c.Client()
 	if err != nil {
 		return nil, err
 	}
-	counted, err := api.WanDemand(ctx)
-	notePartial(c, counted.Partial)
-	return counted.Items, err
+	demands, err := api.WanDemand(ctx)
+	warnIfPartial(c, demands.Partial)
+	return demands.Items, err
 }
 
 func wanDemand(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
 		Use:     "demand",
-		Short:   "Show last week's request rates by location and role",
+		Short:   "Show last week's request rates by location and service",
 		Example: `  tradepost wan demand`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			counted, err := demand(cmd.Context(), c)
+			demands, err := fetchDemand(cmd.Context(), c)
 			if err != nil {
 				return err
 			}
-			g := cli.Columns("location", "application/s", "platform/s", "edits/s", "period")
-			g.Right = []int{1, 2, 3}
+			g := cli.NewGrid("location", "application/s", "platform/s", "edits/s", "period")
+			g.RightAligned = []int{1, 2, 3}
 			rate := func(v float64) string { return fmt.Sprintf("%.3f", v) }
-			for _, d := range counted {
-				g.Add(d.Location, rate(d.Requests["application"]), rate(d.Requests["platform"]), rate(d.Edits), ago(d.Seconds))
+			for _, d := range demands {
+				g.Add(d.Location, rate(d.Requests["application"]), rate(d.Requests["platform"]), rate(d.Edits), formatSeconds(d.Seconds))
 			}
-			return c.Print(cli.List(counted), g.Render)
+			return c.Print(cli.NewListing(demands), g.Render)
 		},
 	}
 }

@@ -18,8 +18,8 @@ import (
 )
 
 func wanProbe(c *cli.Env) *cobra.Command {
-	var throughput, here, detailed bool
-	var as string
+	var throughput, fromHere, detailed bool
+	var location string
 	cmd := &cobra.Command{
 		Use:   "probe",
 		Short: "Measure the links from a node or from this machine",
@@ -31,76 +31,76 @@ With --from-here, this machine instead sends 20 unauthenticated requests to the 
 port of each node. Add --as to store the results on a master, so that plans can include
 an office that has no node.`,
 		Example: "  tradepost wan probe --throughput\n  tradepost wan probe --from-here --as Porto",
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 	}
 	cmd.Flags().BoolVar(&throughput, "throughput", false, "also measure throughput by downloading 256 KiB over each TCP link")
-	cmd.Flags().BoolVar(&here, "from-here", false, "measure from this machine instead of the node")
-	cmd.Flags().StringVar(&as, "as", "", "site or city to store this machine's results under")
+	cmd.Flags().BoolVar(&fromHere, "from-here", false, "measure from this machine instead of the node")
+	cmd.Flags().StringVar(&location, "as", "", "site or city to store this machine's results under")
 	cmd.MarkFlagsMutuallyExclusive("throughput", "from-here")
-	cli.DetailedFlag(cmd, &detailed, "any probes were lost")
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "any probes were lost")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if as != "" && (!here || !wan.ValidLocation(as)) {
-			return cli.Usage("--as", "must be a site or city name, and requires --from-here")
+		if location != "" && (!fromHere || !wan.ValidLocation(location)) {
+			return cli.UsageError("--as", "must be a site or city name, and requires --from-here")
 		}
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
 		var links []wan.Link
-		if here {
-			links, err = probeFromHere(cmd.Context(), c, api, as)
+		if fromHere {
+			links, err = probeFromHere(cmd.Context(), c, api, location)
 		} else {
 			if !cmd.Flags().Changed("timeout") {
-				api.HTTP.Timeout = max(c.Timeout, 10*time.Minute) // each unreachable node takes 10 s
+				api.HTTP.Timeout = max(c.Timeout, 10*time.Minute) // probing an unreachable node takes 10 s
 			}
 			links, err = api.ProbeWan(cmd.Context(), throughput)
 		}
 		if err != nil {
 			return err
 		}
-		return cmp.Or(printLinks(c, links), cli.Attention(detailed && slices.ContainsFunc(links, func(l wan.Link) bool { return l.Loss > 0 })))
+		return cmp.Or(printLinks(c, links), cli.NeedsReviewIf(detailed && slices.ContainsFunc(links, func(l wan.Link) bool { return l.Loss > 0 })))
 	}
 	return cmd
 }
 
-// probeFromHere measures the round-trip time from this machine to each node. If as is not empty, it stores
-// the results in the cluster under that location.
-func probeFromHere(ctx context.Context, c *cli.Env, cl *client.Client, as string) ([]wan.Link, error) {
+// probeFromHere measures the round-trip time from this machine to each node. If location is not empty, it
+// stores the results in the cluster under that name.
+func probeFromHere(ctx context.Context, c *cli.Env, cl *client.Client, location string) ([]wan.Link, error) {
 	nodes, err := cl.Nodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	nodes = slices.DeleteFunc(nodes, func(n api.NodeText) bool { return n.Status == "removed" })
-	links, trains := make([]wan.Link, len(nodes)), make([]wan.Train, len(nodes))
-	var calls errgroup.Group
-	calls.SetLimit(16)
+	nodes = slices.DeleteFunc(nodes, func(n api.Node) bool { return n.Status == "removed" })
+	links, probeResults := make([]wan.Link, len(nodes)), make([]wan.Train, len(nodes))
+	var group errgroup.Group
+	group.SetLimit(16)
 	for i, n := range nodes {
-		calls.Go(func() error {
-			rtts, err := echo(ctx, cl, n)
-			links[i] = wan.Link{From: cmp.Or(as, "here"), To: cmp.Or(n.City, n.Site), ToNode: uint32(n.Node), Source: wan.HTTP,
-				Probes: 1, Probed: c.Now(), Loss: float64(wan.Echoes-len(rtts)) / wan.Echoes, Stats: wan.Summarize(rtts)}
+		group.Go(func() error {
+			rtts, err := measureRTTs(ctx, cl, n)
+			links[i] = wan.Link{From: cmp.Or(location, "here"), To: cmp.Or(n.City, n.Site), ToNode: uint32(n.Node), Source: wan.HTTP,
+				Probes: 1, Probed: c.Now(), Loss: float64(wan.EchoesPerProbe-len(rtts)) / wan.EchoesPerProbe, Stats: wan.Summarize(rtts)}
 			if err != nil {
 				links[i].Error = err.Error()
 			}
-			trains[i] = wan.NewTrain(uint32(n.Node), rtts)
+			probeResults[i] = wan.NewTrain(uint32(n.Node), rtts)
 			return ctx.Err()
 		})
 	}
-	if err := calls.Wait(); err != nil || as == "" {
+	if err := group.Wait(); err != nil || location == "" {
 		return links, err
 	}
-	return links, cl.RecordWan(ctx, as, trains)
+	return links, cl.SubmitWanMeasurements(ctx, location, probeResults)
 }
 
-// echo measures round-trip times to a node. It sends no token, because the address may be an unverified
-// one that a replica reported.
-func echo(ctx context.Context, cl *client.Client, n api.NodeText) ([]time.Duration, error) {
+// measureRTTs measures round-trip times to a node. It sends no API token, because the node's address may
+// have been reported by a replica and never verified.
+func measureRTTs(ctx context.Context, cl *client.Client, n api.Node) ([]time.Duration, error) {
 	scheme, _, _ := strings.Cut(cl.BaseURL, "://")
-	to := &client.Client{BaseURL: cmp.Or(n.URL, scheme+"://"+n.HTTP), HTTP: cl.HTTP}
+	target := &client.Client{BaseURL: cmp.Or(n.URL, scheme+"://"+n.HTTP), HTTP: cl.HTTP}
 	if n.Self {
-		to.BaseURL = cl.BaseURL
+		target.BaseURL = cl.BaseURL
 	}
-	return to.Echo(ctx)
+	return target.Echo(ctx)
 }
 
 func wanLinks(c *cli.Env) *cobra.Command {
@@ -109,7 +109,7 @@ func wanLinks(c *cli.Env) *cobra.Command {
 		Short:   "Show the latency, jitter, loss and throughput of each link",
 		Long:    `Show the latest probe result for each link.`,
 		Example: `  tradepost wan links`,
-		Args:    cli.Want(),
+		Args:    cli.WantArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
@@ -119,14 +119,14 @@ func wanLinks(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			notePartial(c, links.Partial)
+			warnIfPartial(c, links.Partial)
 			return printLinks(c, links.Items)
 		},
 	}
 }
 
 func wanHistory(c *cli.Env) *cobra.Command {
-	var last time.Duration
+	var period time.Duration
 	cmd := &cobra.Command{
 		Use:   "history [SITE] [SITE]",
 		Short: "Show past probe results for a site or a pair of sites",
@@ -134,18 +134,18 @@ func wanHistory(c *cli.Env) *cobra.Command {
 measured or received. A master has results from all nodes; a replica keeps its own
 results for longer.`,
 		Example:           "  tradepost wan history lisbon frankfurt --last 72h",
-		Args:              cli.Want("[SITE]", "[SITE]"),
-		ValidArgsFunction: c.Live(cli.Named("site", "name")),
+		Args:              cli.WantArgs("[SITE]", "[SITE]"),
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
 	}
-	cmd.Flags().DurationVar(&last, "last", 24*time.Hour, "time range to show, ending now")
+	cmd.Flags().DurationVar(&period, "last", 24*time.Hour, "time range to show, ending now")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
-		var ends [2]string
-		copy(ends[:], args)
-		links, err := api.WanHistory(cmd.Context(), ends[0], ends[1], last)
+		var sites [2]string
+		copy(sites[:], args)
+		links, err := api.WanHistory(cmd.Context(), sites[0], sites[1], period)
 		if err != nil {
 			return err
 		}
@@ -155,24 +155,24 @@ results for longer.`,
 }
 
 func printLinks(c *cli.Env, links []wan.Link) error {
-	g := cli.Columns("probed", "from", "to", "source", "min ms", "p50", "p95", "jitter", "loss", "throughput", "")
-	g.Right, g.Whole = []int{4, 5, 6, 7, 8, 9}, true
-	end := func(location string, node uint32) string {
+	g := cli.NewGrid("probed", "from", "to", "source", "min ms", "p50", "p95", "jitter", "loss", "throughput", "")
+	g.RightAligned, g.NoTruncate = []int{4, 5, 6, 7, 8, 9}, true
+	formatEndpoint := func(location string, node uint32) string {
 		if node == 0 {
 			return location
 		}
 		return fmt.Sprintf("%s (%d)", location, node)
 	}
 	for _, l := range links {
-		figures, rate := []any{"-", "-", "-", "-"}, "-"
+		latencies, rate := []any{"-", "-", "-", "-"}, "-"
 		if l.Loss < 1 {
-			figures = []any{millisText(l.Min), millisText(l.P50), millisText(l.P95), millisText(l.Jitter)}
+			latencies = []any{formatMillis(l.Min), formatMillis(l.P50), formatMillis(l.P95), formatMillis(l.Jitter)}
 		}
 		if l.Loss < 1 && l.Throughput > 0 {
 			rate = fmt.Sprintf("%.2f Mbit/s", l.Throughput*8/1e6)
 		}
-		g.Add(slices.Concat([]any{l.Probed.In(c.Now().Location()).Format("Jan _2 15:04:05"), end(l.From, l.FromNode), end(l.To, l.ToNode), l.Source},
-			figures, []any{fmt.Sprintf("%.0f %%", 100*l.Loss), rate, l.Error})...)
+		g.Add(slices.Concat([]any{l.Probed.In(c.Now().Location()).Format("Jan _2 15:04:05"), formatEndpoint(l.From, l.FromNode), formatEndpoint(l.To, l.ToNode), l.Source},
+			latencies, []any{fmt.Sprintf("%.0f %%", 100*l.Loss), rate, l.Error})...)
 	}
-	return c.Print(cli.List(links), g.Render)
+	return c.Print(cli.NewListing(links), g.Render)
 }

@@ -8,21 +8,24 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-// Commands returns the top-level commands of this group.
+// Commands returns the top-level commands of this package.
 func Commands(c *cli.Env) []*cobra.Command {
 	record := recordCommand(c)
-	record.AddCommand(massCommand(c), tagCommand(c), favouriteCommand(c), viewCommand(c), customerCommand(c))
-	sales := cli.Grouped(&cobra.Command{Use: "sales", Short: "Manage quotes, orders, invoices and allocations"},
-		quoteCommand(c), orderCommand(c), invoiceCommand(c), allowanceCommand(c))
-	schema := cli.Grouped(&cobra.Command{Use: "schema", Short: "Manage entities, fields and rules"},
+	record.AddCommand(massCommand(c), tagCommand(c), favoriteCommand(c), viewCommand(c), customerCommand(c))
+	sales := cli.CommandGroup(&cobra.Command{Use: "sales", Short: "Manage quotes, orders, invoices and allocations"},
+		quoteCommand(c), orderCommand(c), invoiceCommand(c), allocationCommand(c))
+	schema := cli.CommandGroup(&cobra.Command{Use: "schema", Short: "Manage entities, fields and rules",
+		Long: `Manage entities, fields and rules. The web app calls entities "objects" and link fields
+"lookups".`},
 		entityCommand(c), fieldCommand(c), ruleCommand(c))
 	return []*cobra.Command{
 		record, searchCommand(c), importCommand(c), exportCommand(c), jobCommand(c), fileCommand(c), undoCommand(c),
-		duplicateCommand(c), conflictCommand(c), reportCommand(c), leadCommand(c), sales, schema,
+		duplicateCommand(c), reviewCommand(c), reportCommand(c), leadCommand(c), sales, schema,
 	}
 }
 
-// Nested returns the commands that belong under another package's top-level command, by its name.
+// Nested returns this package's subcommands of top-level commands that another package defines. The map
+// key is the name of the parent command.
 func Nested(c *cli.Env) map[string][]*cobra.Command {
-	return map[string][]*cobra.Command{"user": {agendaCommand(c)}, "node": {outboxCommand(c)}}
+	return map[string][]*cobra.Command{"user": {tasksCommand(c)}, "node": {outboxCommand(c)}}
 }

@@ -15,13 +15,13 @@ import (
 )
 
 func customerCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "customer", Short: "Manage customer overviews and portal access"}, customerShow(c), customerInvite(c), customerToken(c))
+	return cli.CommandGroup(&cobra.Command{Use: "customer", Short: "Manage customer overviews and portal access"}, customerShow(c), customerInvite(c), customerToken(c))
 }
 
 func customerInvite(c *cli.Env) *cobra.Command {
-	var end bool
+	var revoke bool
 	cmd := &cobra.Command{
-		Use: "invite CONTACT-ID", Short: "Invite a contact to the customer portal", Args: cli.Want("CONTACT-ID"),
+		Use: "invite CONTACT-ID", Short: "Invite a contact to the customer portal", Args: cli.WantArgs("CONTACT-ID"),
 		Long: `Give a contact access to this node's customer portal, where customers see their orders,
 invoices and cases. The node emails a sign-in link that works once and expires after 3
 days.
@@ -31,53 +31,53 @@ contact.`,
 		Example: `  tradepost record customer invite 01890f3e-7c5a-7d2b-8e4f-0123456789ab
   tradepost record customer invite 01890f3e-7c5a-7d2b-8e4f-0123456789ab --revoke`,
 	}
-	cmd.Flags().BoolVar(&end, "revoke", false, "revoke portal access and sign the contact out immediately")
+	cmd.Flags().BoolVar(&revoke, "revoke", false, "revoke portal access and sign the contact out immediately")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, err := c.Client()
 		if err != nil {
 			return err
 		}
-		if end {
+		if revoke {
 			if _, err := cl.Patch(cmd.Context(), "contact", args[0], "", api.Fields{"portal": false}, 0); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "revoked portal access for", args[0])
 		}
-		in, err := cl.InviteCustomer(cmd.Context(), args[0])
+		invitation, err := cl.InviteCustomer(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		return c.Print(cli.One(in), cli.PrintInvitation(cl, in))
+		return c.Print(cli.NewDetail(invitation), cli.InvitationWriter(cl, invitation))
 	}
 	return cmd
 }
 
 func customerToken(c *cli.Env) *cobra.Command {
-	var end bool
+	var revoke bool
 	cmd := &cobra.Command{
-		Use: "token CONTACT-ID", Short: "Create an API token for a customer contact", Args: cli.Want("CONTACT-ID"),
+		Use: "token CONTACT-ID", Short: "Create an API token for a customer contact", Args: cli.WantArgs("CONTACT-ID"),
 		Long: `Create and print an API token for a contact. It replaces the contact's previous token and
 is valid only on this node. The token has the permissions of the customer role: it gives
 access only to that customer's orders, invoices and cases. Keep it secret.`,
 		Example: `  tradepost record customer token 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 	}
-	cmd.Flags().BoolVar(&end, "revoke", false, "revoke the current token instead of creating one")
+	cmd.Flags().BoolVar(&revoke, "revoke", false, "revoke the current token instead of creating one")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
-		if end {
-			if err := api.EndToken(cmd.Context(), "contact", args[0]); err != nil {
+		if revoke {
+			if err := api.RevokeUserToken(cmd.Context(), "contact", args[0]); err != nil {
 				return err
 			}
 			return cli.PrintDone(c, "revoked the token of", args[0])
 		}
-		t, err := api.GiveToken(cmd.Context(), "contact", args[0])
+		t, err := api.CreateUserToken(cmd.Context(), "contact", args[0])
 		if err != nil {
 			return err
 		}
-		return c.Print(cli.One(t), func(w io.Writer) { fmt.Fprintln(w, t.Token) })
+		return c.Print(cli.NewDetail(t), func(w io.Writer) { fmt.Fprintln(w, t.Token) })
 	}
 	return cmd
 }
@@ -85,33 +85,33 @@ access only to that customer's orders, invoices and cases. Keep it secret.`,
 func customerShow(c *cli.Env) *cobra.Command {
 	limit := 5
 	cmd := &cobra.Command{
-		Use: "show ID|NAME...", Short: "Show an overview of an account or contact", Args: cli.Want("ID|NAME..."),
+		Use: "show ID|NAME...", Short: "Show an overview of an account or contact", Args: cli.WantArgs("ID|NAME..."),
 		Long: `Show an overview of a customer: addresses, contacts, open opportunities, orders and
 delays, invoices and balances, cases, feedback and recent activity. As in "tradepost
-search", the beginning of a name is enough.`,
+search", you can pass just the beginning of a name.`,
 		Example: `  tradepost record customer show costa
   tradepost record customer show 01890f3e-7c5a-7d2b-8e4f-0123456789ab --limit 20`,
 	}
 	cmd.Flags().IntVar(&limit, "limit", limit, "maximum number of rows per section, at most 100")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if limit < 1 || limit > 100 {
-			return cli.Usage("--limit", "must be between 1 and 100, got %d", limit)
+			return cli.UsageError("--limit", "must be between 1 and 100, got %d", limit)
 		}
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
-		o, err := customer(cmd.Context(), c, api, strings.Join(args, " "), limit)
+		o, err := findCustomer(cmd.Context(), c, api, strings.Join(args, " "), limit)
 		if err != nil {
 			return err
 		}
-		return c.Print(cli.One(o), customerSheet{o}.write)
+		return c.Print(cli.NewDetail(o), customerOverview{o}.write)
 	}
 	return cmd
 }
 
 // findCustomer returns the overview of the account or contact whose ID or name matches text.
-func customer(ctx context.Context, c *cli.Env, cl *client.Client, text string, limit int) (api.Overview, error) {
+func findCustomer(ctx context.Context, c *cli.Env, cl *client.Client, text string, limit int) (api.Overview, error) {
 	if _, err := crm.ParseRecordID(text); err == nil {
 		o, _, err := cl.Overview(ctx, "account", text, limit)
 		if crm.CodeOf(err) == crm.CodeNotFound {
@@ -123,7 +123,7 @@ func customer(ctx context.Context, c *cli.Env, cl *client.Client, text string, l
 	if err != nil {
 		return api.Overview{}, err
 	}
-	if exact := titled(hits, text); len(exact) == 1 {
+	if exact := exactMatches(hits, text); len(exact) == 1 {
 		hits = exact
 	}
 	switch len(hits) {
@@ -133,18 +133,18 @@ func customer(ctx context.Context, c *cli.Env, cl *client.Client, text string, l
 		o, _, err := cl.Overview(ctx, hits[0].Entity, hits[0].ID, limit)
 		return o, err
 	}
-	g := cli.Columns("entity", "id", "title")
+	g := cli.NewGrid("entity", "id", "title")
 	for _, h := range hits {
 		g.Add(h.Entity, h.ID, h.Title)
 	}
 	g.Render(c.Stderr)
-	return api.Overview{}, cli.Usage(text, "%d customers match; use a longer name or the ID", len(hits))
+	return api.Overview{}, cli.UsageError(text, "%d customers match; use a longer name or the ID", len(hits))
 }
 
-// exactMatches returns the hits whose title equals text, ignoring case and accents. Accounts take
-// precedence over contacts.
-func titled(hits []api.Hit, text string) []api.Hit {
-	var accounts, contacts []api.Hit
+// exactMatches returns the hits whose title equals text, ignoring case and accents. If any account
+// matches, contacts are left out.
+func exactMatches(hits []api.SearchHit, text string) []api.SearchHit {
+	var accounts, contacts []api.SearchHit
 	for _, h := range hits {
 		switch {
 		case crm.FoldText(h.Title) != crm.FoldText(text):
@@ -161,8 +161,8 @@ func titled(hits []api.Hit, text string) []api.Hit {
 }
 
 // formatMoney formats an amount for display.
-func moneyOf(m api.Money) string {
-	if text, ok := cli.MoneyText([]byte(fmt.Sprintf(`{"amount":%q,"currency":%q}`, m.Amount, m.Currency))); ok {
+func formatMoney(m api.Money) string {
+	if text, ok := cli.FormatMoney([]byte(fmt.Sprintf(`{"amount":%q,"currency":%q}`, m.Amount, m.Currency))); ok {
 		return text
 	}
 	return m.Amount

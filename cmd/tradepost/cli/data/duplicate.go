@@ -16,7 +16,7 @@ import (
 )
 
 func duplicateCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "duplicate", Short: "Manage duplicate accounts, contacts and leads"}, duplicateList(c), duplicateMerge(c), duplicateDismiss(c), duplicateUndo(c))
+	return cli.CommandGroup(&cobra.Command{Use: "duplicate", Short: "Manage duplicate accounts, contacts and leads"}, duplicateList(c), duplicateMerge(c), duplicateDismiss(c), duplicateUndo(c))
 }
 
 func duplicateList(c *cli.Env) *cobra.Command {
@@ -24,35 +24,35 @@ func duplicateList(c *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "list ENTITY", Short: "List possible duplicates, most likely first",
 		Example: `  tradepost duplicate list account
   tradepost duplicate list contact --limit 20`,
-		Args: cli.Want("ENTITY"), ValidArgs: dedupe.Entities}
+		Args: cli.WantArgs("ENTITY"), ValidArgs: dedupe.Entities}
 	cmd.Flags().IntVar(&limit, "limit", limit, "maximum number of pairs to show")
-	cli.DetailedFlag(cmd, &detailed, "there are possible duplicates")
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "there are possible duplicates")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if limit < 1 || limit > query.MaxLimit {
-			return cli.Usage("--limit", "must be between 1 and %[2]d, got %[1]d", limit, query.MaxLimit)
+			return cli.UsageError("--limit", "must be between 1 and %[2]d, got %[1]d", limit, query.MaxLimit)
 		}
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
-		found, err := api.Duplicates(cmd.Context(), args[0], limit)
+		duplicates, err := api.Duplicates(cmd.Context(), args[0], limit)
 		if err != nil {
 			return err
 		}
-		if found.Count > len(found.Items) {
-			c.Note("found %d pairs; raise --limit to see more", found.Count)
+		if duplicates.Count > len(duplicates.Items) {
+			c.Note("found %d pairs; raise --limit to see more", duplicates.Count)
 		}
-		g := cli.Columns("score", "record", "id", "match", "match id", "reasons")
-		g.Whole = true
-		for _, d := range found.Items {
+		g := cli.NewGrid("score", "record", "id", "match", "match id", "reasons")
+		g.NoTruncate = true
+		for _, d := range duplicates.Items {
 			if len(d.Records) == 2 {
 				g.Add(strconv.Itoa(d.Score), d.Records[1].Title, d.Records[1].ID, d.Records[0].Title, d.Records[0].ID, strings.Join(d.Reasons, ", "))
 			}
 		}
-		if err := c.Print(cli.List(found.Items), g.Render); err != nil {
+		if err := c.Print(cli.NewListing(duplicates.Items), g.Render); err != nil {
 			return err
 		}
-		return cli.Attention(detailed && len(found.Items) > 0)
+		return cli.NeedsReviewIf(detailed && len(duplicates.Items) > 0)
 	}
 	return cmd
 }
@@ -61,19 +61,19 @@ func duplicateMerge(c *cli.Env) *cobra.Command {
 	var take []string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "merge ENTITY ID INTO", Short: "Merge a record into another", Args: cli.Want("ENTITY", "ID", "INTO"), ValidArgsFunction: c.Live(cli.EntityNames),
-		Long: `Merge record ID into record INTO, which is kept. Empty fields of INTO are filled from ID.
-Where both have a value, INTO wins, except for the fields in --take. All links to ID then
-point to INTO, including links that other users create later.
+		Use: "merge ENTITY SOURCE TARGET", Short: "Merge a record into another", Args: cli.WantArgs("ENTITY", "SOURCE", "TARGET"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
+		Long: `Merge record SOURCE into record TARGET, which is kept. Empty fields of TARGET are filled
+from SOURCE. Where both have a value, TARGET wins, except for the fields in --take. All
+links to SOURCE then point to TARGET, including links that other users create later.
 
 Use "tradepost duplicate undo" to reverse a merge.`,
 		Example: `  tradepost duplicate merge account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab --take phone,email`,
 	}
-	cmd.Flags().StringSliceVar(&take, "take", nil, "fields to take from the merged record instead of the one that is kept")
-	c.CompleteFlag(cmd, "take", cli.FieldList)
+	cmd.Flags().StringSliceVar(&take, "take", nil, "fields to take from SOURCE instead of TARGET")
+	c.CompleteFlagFromNode(cmd, "take", cli.CompleteFieldNames)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 			return api.Merge(ctx, args[0], args[1], args[2], take, w)
 		})
 	}
@@ -83,13 +83,13 @@ Use "tradepost duplicate undo" to reverse a merge.`,
 func duplicateDismiss(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "dismiss ENTITY ID OTHER", Short: "Mark two records as not duplicates", Args: cli.Want("ENTITY", "ID", "OTHER"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "dismiss ENTITY ID OTHER", Short: "Mark two records as not duplicates", Args: cli.WantArgs("ENTITY", "ID", "OTHER"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Mark two similar records as not duplicates. No node lists the pair again unless you delete
 the dismissal record that this command creates.`,
 		Example: `  tradepost duplicate dismiss account 01890f3e-7c5a-7d2b-8e4f-0123456789ab 0188ffb2-1c00-7aaa-8bbb-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
-				return api.Distinguish(ctx, args[0], args[1], args[2], w)
+			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+				return api.DismissDuplicate(ctx, args[0], args[1], args[2], w)
 			})
 		},
 	}
@@ -100,12 +100,12 @@ the dismissal record that this command creates.`,
 func duplicateUndo(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "undo ENTITY ID", Short: "Undo a merge", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "undo ENTITY ID", Short: "Undo a merge", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost duplicate undo account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		Long: `Undo a merge. The merged record is restored with its original values and related records.
 Changes made since the merge are kept.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 				return api.Restore(ctx, args[0], args[1], w)
 			})
 		},
@@ -114,19 +114,19 @@ Changes made since the merge are kept.`,
 	return cmd
 }
 
-// warnOfDuplicates looks for duplicates of a record that is about to be created, and returns a function
-// that prints a warning after the creation. It ignores lookup errors, because the user did not ask for the
-// lookup.
-func warnOfDuplicates(ctx context.Context, c *cli.Env, cl *client.Client, entity string, fields api.Fields) func(made client.Edited) {
+// prepareDuplicateWarning looks for duplicates of a record that is about to be created, and returns a
+// function that prints a warning after the creation. It ignores lookup errors, because the user did not
+// ask for the lookup.
+func prepareDuplicateWarning(ctx context.Context, c *cli.Env, cl *client.Client, entity string, fields api.Fields) func(created client.EditResult) {
 	if !slices.Contains(dedupe.Entities, entity) {
-		return func(client.Edited) {}
+		return func(client.EditResult) {}
 	}
-	found, err := cl.FindDuplicates(ctx, entity, fields)
-	return func(made client.Edited) {
-		if err != nil || len(found.Items) == 0 || made.Item == nil {
+	duplicates, err := cl.FindDuplicates(ctx, entity, fields)
+	return func(created client.EditResult) {
+		if err != nil || len(duplicates.Items) == 0 || created.Item == nil {
 			return
 		}
-		old := found.Items[0].Records[0]
-		c.Note("possible duplicate of %s (%s). To merge them, run: tradepost duplicate merge %s %s %s", old.Title, strings.Join(found.Items[0].Reasons, ", "), entity, made.Item.ID, old.ID)
+		existing := duplicates.Items[0].Records[0]
+		c.Note("possible duplicate of %s (%s). To merge them, run: tradepost duplicate merge %s %s %s", existing.Title, strings.Join(duplicates.Items[0].Reasons, ", "), entity, created.Item.ID, existing.ID)
 	}
 }

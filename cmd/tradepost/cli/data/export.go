@@ -11,16 +11,16 @@ import (
 )
 
 // formatJSONLines is the export format for -o json.
-const formatLines = "jsonl"
+const formatJSONLines = "jsonl"
 
 func exportCommand(c *cli.Env) *cobra.Command {
-	var x client.Export
+	var options client.Export
 	var safe bool
 	cmd := &cobra.Command{
-		Use: "export ENTITY", Short: "Export records as CSV, XLSX, vCard, iCalendar or JSON Lines", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "export ENTITY", Short: "Export records as CSV, XLSX, vCard, iCalendar or JSON Lines", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Write records to standard output as CSV, or as JSON Lines with -o json. The CSV header
-contains field names, so "tradepost import" can read the file. It matches records by
-external_id, or by ID if you export with --fields id,... and import with --key id.
+contains field names, so "tradepost import" can read the file. The import matches records
+by external_id, or by ID if you export with --fields id,... and import with --key id.
 
 Spreadsheets treat a cell that starts with =, +, - or @ as a formula. Unless you pass
 --raw, such text is prefixed with an apostrophe, which import removes. --format xlsx
@@ -34,44 +34,44 @@ cluster changes nothing.`,
   tradepost export contact --format vcard >contacts.vcf`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&x.Filter, "filter", "", "filter expression")
-	f.StringVar(&x.Sort, "sort", "", "fields to sort by; prefix a field with - for descending order")
-	f.StringSliceVar(&x.Fields, "fields", nil, "fields to export (default: all importable fields)")
+	f.StringVar(&options.Filter, "filter", "", "filter expression")
+	f.StringVar(&options.Sort, "sort", "", "fields to sort by; prefix a field with - for descending order")
+	f.StringSliceVar(&options.Fields, "fields", nil, "fields to export (default: all importable fields)")
 	f.BoolVar(&safe, "safe", false, "escape text that spreadsheets would treat as a formula (the default)")
-	f.BoolVar(&x.Raw, "raw", false, "do not escape text that looks like a formula")
-	f.StringVar(&x.Format, "format", "csv", "file format: csv, xlsx, jsonl, vcard, vcard3 or ical")
-	f.StringVar(&x.Zone, "zone", "", "time zone for all-day calendar events, such as Europe/Oslo (default: local time zone)")
-	f.StringVar(&x.Reason, "reveal", "", "include encrypted fields, and record this reason in the audit log")
+	f.BoolVar(&options.Raw, "raw", false, "do not escape text that looks like a formula")
+	f.StringVar(&options.Format, "format", "csv", "file format: csv, xlsx, jsonl, vcard, vcard3 or ical")
+	f.StringVar(&options.Zone, "zone", "", "time zone for all-day calendar events, such as Europe/Oslo (default: local time zone)")
+	f.StringVar(&options.Reason, "reveal", "", "include encrypted fields, and record this reason in the audit log")
 	cmd.MarkFlagsMutuallyExclusive("safe", "raw")
-	cli.Complete(cmd, "format", "csv", "xlsx", formatLines, "vcard", "vcard3", "ical")
-	c.CompleteFlag(cmd, "fields", cli.FieldList)
+	cli.CompleteFlagChoices(cmd, "format", "csv", "xlsx", formatJSONLines, "vcard", "vcard3", "ical")
+	c.CompleteFlagFromNode(cmd, "fields", cli.CompleteFieldNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
-		case c.Form == cli.FormYAML:
-			return cli.Usage("--output", "YAML export is not supported; use --format, or -o json for JSON Lines")
-		case c.Form == cli.FormJSON && cmd.Flags().Changed("format") && x.Format != formatLines:
-			return cli.Usage("--format", "conflicts with -o json, which writes JSON Lines; omit one of them")
-		case c.Form == cli.FormJSON:
-			x.Format = formatLines
+		case c.Format == cli.FormatYAML:
+			return cli.UsageError("--output", "YAML export is not supported; use --format, or -o json for JSON Lines")
+		case c.Format == cli.FormatJSON && cmd.Flags().Changed("format") && options.Format != formatJSONLines:
+			return cli.UsageError("--format", "conflicts with -o json, which writes JSON Lines; omit one of them")
+		case c.Format == cli.FormatJSON:
+			options.Format = formatJSONLines
 		}
-		if x.Zone == "" {
-			x.Zone = zone(c)
+		if options.Zone == "" {
+			options.Zone = localZone(c)
 		}
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
 		w := bufio.NewWriterSize(c.Stdout, 64<<10)
-		err = api.Export(cmd.Context(), args[0], x, w)
+		err = api.Export(cmd.Context(), args[0], options, w)
 		return cmp.Or(err, w.Flush())
 	}
 	return cmd
 }
 
 // localZone returns the IANA name of the local time zone, or "" if it is unknown.
-func zone(c *cli.Env) string {
-	if zone := c.Now().Location().String(); zone != "Local" {
-		return zone
+func localZone(c *cli.Env) string {
+	if name := c.Now().Location().String(); name != "Local" {
+		return name
 	}
 	return ""
 }

@@ -15,34 +15,34 @@ import (
 )
 
 func fieldCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "field", Short: "Manage the fields of an entity", Long: `Manage the fields of an entity. Use "tradepost schema entity show" to list them. Fields
+	return cli.CommandGroup(&cobra.Command{Use: "field", Short: "Manage the fields of an entity", Long: `Manage the fields of an entity. Use "tradepost schema entity show" to list them. Fields
 can be changed only on a master.`},
 		fieldAdd(c), fieldEdit(c), fieldRetire(c))
 }
 
 func fieldAdd(c *cli.Env) *cobra.Command {
-	var dry bool
+	var dryRun bool
 	cmd := &cobra.Command{
-		Use: "add ENTITY FIELD", Short: "Add a field to an entity", Args: cli.Want("ENTITY", "FIELD"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "add ENTITY FIELD", Short: "Add a field to an entity", Args: cli.WantArgs("ENTITY", "FIELD"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost schema field add contact birthday --kind date
-  tradepost schema field add machine status --option running --option scrapped="Written off" --move running:scrapped --default running
-  tradepost schema field add machine number --series MAC`,
+  tradepost schema field add machine status --option running --option scrapped="Written off" --transition running:scrapped --default running
+  tradepost schema field add machine number --auto-number-prefix MAC`,
 	}
 	cmd.Flags().String("kind", "", "value type: "+strings.Join(schemadiff.Kinds(), ", ")+" (default: text, or inferred from other flags)")
 	cmd.Flags().String("target", "", "entity that a link field points to")
-	cli.Complete(cmd, "kind", schemadiff.Kinds()...)
-	fieldFlags(cmd, &dry)
+	cli.CompleteFlagChoices(cmd, "kind", schemadiff.Kinds()...)
+	addFieldFlags(cmd, &dryRun)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return design(c, cmd, oneField(args, given(cmd)), dry, func(s *crm.Schema) error { return unused(s, args[0], args[1]) })
+		return changeSchema(c, cmd, singleFieldSpec(args, membersFromFlags(cmd)), dryRun, func(s *crm.Schema) error { return checkNameFree(s, args[0], args[1]) })
 	}
 	return cmd
 }
 
-func oneField(args []string, want schemadiff.Members) schemadiff.Design {
-	return schemadiff.Design{Entities: []schemadiff.Entity{{Name: args[0], Fields: []schemadiff.Field{{Name: args[1], Want: want}}}}}
+func singleFieldSpec(args []string, want schemadiff.Members) schemadiff.Spec {
+	return schemadiff.Spec{Entities: []schemadiff.Entity{{Name: args[0], Fields: []schemadiff.Field{{Name: args[1], Want: want}}}}}
 }
 
-func fieldFlags(cmd *cobra.Command, dry *bool) {
+func addFieldFlags(cmd *cobra.Command, dryRun *bool) {
 	f := cmd.Flags()
 	f.String("label", "", "display name (default: the field name)")
 	f.Bool("required", false, "require a value")
@@ -51,8 +51,8 @@ func fieldFlags(cmd *cobra.Command, dry *bool) {
 	f.Bool("search", false, "include the field in search")
 	f.String("default", "", "default value for new records")
 	f.StringArray("option", nil, "choice option, as value or value=Label (repeatable; replaces all options, in order)")
-	f.StringArray("move", nil, "allowed transition between options, as from:to (repeatable; replaces all transitions)")
-	f.String("series", "", "prefix for automatic numbering per site: MAC gives MAC-LISBON-000001")
+	f.StringArray("transition", nil, "allowed transition between options, as from:to (repeatable; replaces all transitions)")
+	f.String("auto-number-prefix", "", "prefix for automatic numbering per site: MAC gives MAC-LISBON-000001")
 	f.Uint8("scale", 0, "number of decimal places to display")
 	f.Bool("money", false, "store a currency with the decimal value")
 	f.Int("max", 0, "maximum text length in bytes")
@@ -60,50 +60,52 @@ func fieldFlags(cmd *cobra.Command, dry *bool) {
 	f.Bool("immutable", false, "allow setting the field only when a record is created")
 	f.Bool("read-only", false, "make the field read-only")
 	f.StringArray("alias", nil, "alternative column name for imports (repeatable; replaces all aliases)")
-	cli.Complete(cmd, "policy", "latest", "set", "counter", "transition", "review")
-	dryFlag(cmd, dry)
+	cli.CompleteFlagChoices(cmd, "policy", "latest", "set", "counter", "transition", "review")
+	addDryRunFlag(cmd, dryRun)
 }
 
 func fieldEdit(c *cli.Env) *cobra.Command {
-	var dry bool
+	var dryRun bool
 	var add, remove []string
 	cmd := &cobra.Command{
-		Use: "edit ENTITY FIELD", Short: "Edit a field", Args: cli.Want("ENTITY", "FIELD"), ValidArgsFunction: c.Live(cli.EntityFields),
+		Use: "edit ENTITY FIELD", Short: "Edit a field", Args: cli.WantArgs("ENTITY", "FIELD"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityThenField),
 		Long: `Edit a field. Its kind cannot be changed, because existing records hold values of that
 kind. If you remove an option, existing records keep it, but it can no longer be selected.`,
 		Example: `  tradepost schema field edit contact birthday --label "Date of birth"
-  tradepost schema field edit machine status --add-option sold --move running:sold --move running:scrapped
+  tradepost schema field edit machine status --add-option sold --transition running:sold --transition running:scrapped
   tradepost schema field edit lead status --remove-option nurturing`,
 	}
-	fieldFlags(cmd, &dry)
+	addFieldFlags(cmd, &dryRun)
 	cmd.Flags().StringArrayVar(&add, "add-option", nil, "add a choice option, as value or value=Label (repeatable)")
 	cmd.Flags().StringArrayVar(&remove, "remove-option", nil, "remove a choice option and its transitions (repeatable)")
 	cmd.MarkFlagsMutuallyExclusive("option", "add-option")
 	cmd.MarkFlagsMutuallyExclusive("option", "remove-option")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		want := given(cmd)
-		return design(c, cmd, oneField(args, want), dry, func(s *crm.Schema) error {
-			if err := known(s, args[0], args[1]); err != nil || add == nil && remove == nil {
+		want := membersFromFlags(cmd)
+		return changeSchema(c, cmd, singleFieldSpec(args, want), dryRun, func(s *crm.Schema) error {
+			if err := checkExists(s, args[0], args[1]); err != nil || add == nil && remove == nil {
 				return err
 			}
-			return reoption(s.Entity(args[0]).Field(args[1]), add, remove, want)
+			return editOptions(s.Entity(args[0]).Field(args[1]), add, remove, want)
 		})
 	}
 	return cmd
 }
 
-// editOptions stores in want the options of f, after adding and removing the given ones.
-func reoption(f *crm.Field, add, remove []string, want schemadiff.Members) error {
+// editOptions takes the choice options of f, adds and removes the given ones, and stores the result in
+// want. It also drops the transitions from and to removed options, unless want already sets the
+// transitions.
+func editOptions(f *crm.Field, add, remove []string, want schemadiff.Members) error {
 	options, moves := slices.Clone(f.Options), slices.Clone(f.Moves)
 	for _, value := range remove {
 		n := len(options)
 		if options = slices.DeleteFunc(options, func(o crm.Option) bool { return o.Value == value }); len(options) == n {
-			return cli.Usage("--remove-option", "%s has no option %q", f.Name, value)
+			return cli.UsageError("--remove-option", "%s has no option %q", f.Name, value)
 		}
 		moves = slices.DeleteFunc(moves, func(m [2]string) bool { return m[0] == value || m[1] == value })
 	}
 	for _, text := range add {
-		options = append(options, optionOf(text))
+		options = append(options, parseOption(text))
 	}
 	want.Set("options", options)
 	if want["moves"] == nil && len(moves) < len(f.Moves) {
@@ -112,7 +114,7 @@ func reoption(f *crm.Field, add, remove []string, want schemadiff.Members) error
 	return nil
 }
 
-func optionOf(text string) crm.Option {
+func parseOption(text string) crm.Option {
 	value, label, ok := strings.Cut(text, "=")
 	if !ok {
 		label = crm.LabelOf(value)
@@ -121,34 +123,38 @@ func optionOf(text string) crm.Option {
 }
 
 func fieldRetire(c *cli.Env) *cobra.Command {
-	var dry, undo bool
+	var dryRun, undo bool
 	cmd := &cobra.Command{
-		Use: "retire ENTITY FIELD", Short: "Retire a field but keep its values", Args: cli.Want("ENTITY", "FIELD"), ValidArgsFunction: c.Live(cli.EntityFields),
+		Use: "retire ENTITY FIELD", Short: "Retire a field but keep its values", Args: cli.WantArgs("ENTITY", "FIELD"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityThenField),
 		Example: `  tradepost schema field retire contact birthday
   tradepost schema field retire contact birthday --undo`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			want := schemadiff.Members{}
 			want.Set("retired", !undo)
-			return design(c, cmd, oneField(args, want), dry, func(s *crm.Schema) error { return known(s, args[0], args[1]) })
+			return changeSchema(c, cmd, singleFieldSpec(args, want), dryRun, func(s *crm.Schema) error { return checkExists(s, args[0], args[1]) })
 		},
 	}
 	cmd.Flags().BoolVar(&undo, "undo", false, "reactivate a retired field with its values")
-	dryFlag(cmd, &dry)
+	addDryRunFlag(cmd, &dryRun)
 	return cmd
 }
 
-// flagMembers maps flag names to the members of a definition, where the names differ.
-var memberOf = map[string]string{"option": "options", "move": "moves", "alias": "aliases", "read-only": "read_only"}
+// memberByFlag maps a flag name to the JSON member of an entity or field definition that the flag sets. It
+// lists only the flags whose name differs from the member's.
+var memberByFlag = map[string]string{
+	"option": "options", "transition": "moves", "alias": "aliases", "read-only": "read_only", "auto-number-prefix": "series", "cascade-delete": "owned",
+}
 
-// membersFromFlags returns the members of a definition that the command's flags set.
-func given(cmd *cobra.Command) schemadiff.Members {
+// membersFromFlags returns the JSON members of an entity or field definition for the flags that the user
+// passed.
+func membersFromFlags(cmd *cobra.Command) schemadiff.Members {
 	out := schemadiff.Members{}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if !f.Changed {
 			return
 		}
 		name := f.Name
-		if m := memberOf[name]; m != "" {
+		if m := memberByFlag[name]; m != "" {
 			name = m
 		}
 		text := f.Value.String()
@@ -159,11 +165,11 @@ func given(cmd *cobra.Command) schemadiff.Members {
 		case "option":
 			options := []crm.Option{}
 			for _, o := range list.GetSlice() {
-				options = append(options, optionOf(o))
+				options = append(options, parseOption(o))
 			}
 			out.Set(name, options)
 			return
-		case "move":
+		case "transition":
 			moves := [][]string{}
 			for _, m := range list.GetSlice() {
 				moves = append(moves, strings.SplitN(m, ":", 2))
@@ -186,11 +192,12 @@ func given(cmd *cobra.Command) schemadiff.Members {
 	return out
 }
 
-// checkNameFree returns an error if the entity, or the field if not empty, already exists.
-func unused(s *crm.Schema, entity, field string) error {
+// checkNameFree returns an error if the entity already exists or, if field is not empty, if the entity
+// already has that field.
+func checkNameFree(s *crm.Schema, entity, field string) error {
 	e := s.Entity(entity)
 	if field != "" && e == nil {
-		return known(s, entity, "")
+		return checkExists(s, entity, "")
 	}
 	if e == nil || field != "" && e.Field(field) == nil {
 		return nil
@@ -205,11 +212,12 @@ func unused(s *crm.Schema, entity, field string) error {
 	return &crm.Error{Code: crm.CodeExists, Item: item, Message: "already exists; change it with `edit`, or choose another name"}
 }
 
-// checkExists returns an error unless the entity exists, and the field too if it is not empty.
-func known(s *crm.Schema, entity, field string) error {
+// checkExists returns an error if the entity does not exist or, if field is not empty, if the entity has
+// no such field.
+func checkExists(s *crm.Schema, entity, field string) error {
 	e := s.Entity(entity)
 	if e == nil {
-		return &crm.Error{Code: crm.CodeUnknownEntity, Item: entity, Message: "no such entity" + query.Suggest(entity, s.Names())}
+		return &crm.Error{Code: crm.CodeUnknownEntity, Item: entity, Message: "no such entity" + query.Suggest(entity, s.EntityNames())}
 	}
 	if field != "" && e.Field(field) == nil {
 		return &crm.Error{Code: crm.CodeUnknownField, Item: field, Message: entity + " has no such field" + query.Suggest(field, fieldNames(e))}

@@ -12,7 +12,7 @@ import (
 )
 
 func fileCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{
+	return cli.CommandGroup(&cobra.Command{
 		Use: "file", Short: "Manage files attached to records",
 		Long: `Manage files attached to records of any entity. Anyone who can read a record can read its
 files, at every branch that holds the record, even offline.
@@ -24,7 +24,7 @@ restore file FILE".`,
 
 func fileAdd(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "add ENTITY ID PATH...", Short: "Attach files to a record", Args: cobra.MinimumNArgs(3), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "add ENTITY ID PATH...", Short: "Attach files to a record", Args: cli.WantArgs("ENTITY", "ID", "PATH..."), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long:    `Attach files to a record. An interrupted upload resumes where it stopped.`,
 		Example: "  tradepost file add order 01890f3e-7c5a-7d2b-8e4f-0123456789ab contract.pdf",
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -32,37 +32,37 @@ func fileAdd(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var out []api.Stored
-			g := cli.Columns("id", "name", "bytes")
+			var out []api.UploadStatus
+			g := cli.NewGrid("id", "name", "bytes")
 			for _, path := range args[2:] {
 				stored, err := attach(cmd.Context(), c, cl, args[0], args[1], path)
 				if err != nil {
 					return err
 				}
 				out = append(out, stored)
-				g.Add(stored.ID, filepath.Base(path), stored.At)
+				g.Add(stored.ID, filepath.Base(path), stored.Offset)
 			}
-			return c.Print(cli.List(out), g.Render)
+			return c.Print(cli.NewListing(out), g.Render)
 		},
 	}
 }
 
-func attach(ctx context.Context, c *cli.Env, cl *client.Client, entity, id, path string) (api.Stored, error) {
+func attach(ctx context.Context, c *cli.Env, cl *client.Client, entity, id, path string) (api.UploadStatus, error) {
 	f, err := c.Open(path)
 	if err != nil {
-		return api.Stored{}, err
+		return api.UploadStatus{}, err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return api.Stored{}, err
+		return api.UploadStatus{}, err
 	}
-	return cl.Attach(ctx, entity, id, client.FileHead{Name: filepath.Base(path), Size: info.Size(), ModifiedAt: info.ModTime().UTC()}, f)
+	return cl.Attach(ctx, entity, id, client.FileInfo{Name: filepath.Base(path), Size: info.Size(), ModifiedAt: info.ModTime().UTC()}, f)
 }
 
 func fileList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list ENTITY ID", Short: "List the files of a record, newest first", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "list ENTITY ID", Short: "List the files of a record, newest first", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost file list order 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
@@ -73,18 +73,18 @@ func fileList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			g := cli.Columns("id", "name", "type", "bytes", "attached", "attached by")
+			g := cli.NewGrid("id", "name", "type", "bytes", "attached", "attached by")
 			for _, f := range files {
 				g.Add(f.ID, f.Name, f.Type, f.Size, f.AttachedAt.Local().Format("2006-01-02 15:04"), f.AttachedBy)
 			}
-			return c.Print(cli.List(files), g.Render)
+			return c.Print(cli.NewListing(files), g.Render)
 		},
 	}
 }
 
 func fileGet(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "get FILE", Short: "Download a file to standard output", Args: cli.Want("FILE"),
+		Use: "get FILE", Short: "Download a file to standard output", Args: cli.WantArgs("FILE"),
 		Example: "  tradepost file get 01890f3e-7c5a-7d2b-8e4f-0123456789ab >contract.pdf",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()

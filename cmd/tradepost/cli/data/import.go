@@ -43,10 +43,10 @@ CRM are recognized automatically. Use --map for other columns:
   --map "Customer Name=name"              a field
   --map "City=billing_address.city"       part of an address
   --map "CustomerID=account.external_id"  a link, looked up by a field of its target
-  --map "Date=order.order_date"           a field of a linked record that is created
+  --map "Date=order.order_date"           a field of a new linked record
   --map "Full name=first_name+last_name"  two fields, split at the last space
   --map "Notes="                          ignore the column
-  --map "Phone=phone?"                    keep the field if the cell is empty or invalid
+  --map "Phone=phone?"                    keep the old value if the cell is empty or invalid
 
 Links are looked up by external_id by default. An empty cell or NULL clears a field.
 Fields without a column are left unchanged. --create-links order creates missing orders
@@ -55,8 +55,8 @@ accounts, orders and order lines.
 
 Rows are matched to records by --key, which defaults to external_id if a column maps to
 it. Importing the same file again therefore changes nothing. Rows that fail, or that were
-imported without an invalid value, are written to FILE.failed.csv with the reason, and the
-exit code is 1. Correct that file and import it.
+imported with invalid values omitted, are written to FILE.failed.csv with the reason, and
+the exit code is 1. Correct that file and import it.
 
 At an online branch, the command waits until the masters have processed every row. At an
 offline branch, it reports the number of pending rows. Run "tradepost job show" to see
@@ -67,22 +67,22 @@ pass --resume to continue it. Pass --detach to run it in the background. "tradep
 undo" reverts an import, including its updates.
 
 A vCard file contains contacts and accounts, and an iCalendar file contains activities.
-The UID is the key. Fields that a card omits are left unchanged, and an invalid phone
-number does not fail the card. Columns are named after fields; other data has its own
-columns, which you can map: --map "more emails=description". --create-links account
-creates the contacts' companies.
+The UID is the key. Fields that a card omits are left unchanged, and a card with an
+invalid phone number is imported without that number. Columns are named after fields;
+other data has its own columns, which you can map: --map "more emails=description".
+--create-links account creates the contacts' companies.
 
 --dry-run parses the file and looks up keys and links, but does not check whether the node
 would accept each edit.`,
 		Example: `  tradepost import account customers.csv --ignore-unmapped
   tradepost import opportunity pipeline.csv --map-value "deal_stage:Won=Closed Won" --currency USD --dry-run
   tradepost import contact people.vcf --create-links account`,
-		Args: cli.Want("ENTITY", "FILE"),
+		Args: cli.WantArgs("ENTITY", "FILE"),
 	}
 	o.register(cmd)
-	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, part string) ([]string, cobra.ShellCompDirective) {
+	cmd.ValidArgsFunction = func(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 		if len(args) == 0 {
-			return c.Live(cli.EntityNames)(cmd, args, part)
+			return c.CompleteFromNode(cli.CompleteEntityNames)(cmd, args, prefix)
 		}
 		return []string{"csv", "xlsx", "vcf", "ics"}, cobra.ShellCompDirectiveFilterFileExt
 	}
@@ -101,13 +101,13 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.BoolVar(&s.IgnoreUnmapped, "ignore-unmapped", false, "ignore columns that match no field")
 	f.StringVar(&s.Key, "key", "", "unique field, or id, that matches rows to records (default: external_id if a column maps to it)")
 	f.StringSliceVar(&s.KeyFrom, "key-from", nil, "columns to join with a hyphen to form the key")
-	f.BoolVar(&s.SkipDoubles, "skip-duplicates", false, "skip accounts, contacts and leads that are certain duplicates of a record with another key")
+	f.BoolVar(&s.SkipDuplicates, "skip-duplicates", false, "skip accounts, contacts and leads that are definite duplicates of a record with another key")
 	f.StringSliceVar(&s.SkipEmpty, "skip-empty", nil, "skip rows in which this column is empty")
 	f.StringArrayVar(&s.Skip, "skip", nil, `skip rows that match "Header=cell", where * is a wildcard (repeatable)`)
 	f.StringVar(&s.Mode, "mode", api.ImportUpsert, "import mode: create, upsert or update")
 	f.StringVar(&s.Currency, "currency", "", "currency for amounts without one, such as EUR")
 	f.StringVar(&s.Encoding, "encoding", "", "file encoding, such as windows-1252 (default: detect UTF-8, a byte order mark or windows-1252)")
-	f.StringVar(&s.Dates, "dates", "", "order of dates that do not start with the year: dmy or mdy (default: detect)")
+	f.StringVar(&s.Dates, "dates", "", "order of day and month in dates that do not start with the year: dmy or mdy (default: detect)")
 	f.StringVar(&s.Decimals, "decimals", "", "decimal separator: point or comma (default: detect)")
 	f.StringVar(&s.Zone, "zone", "", "time zone for times without one, such as Europe/Oslo (default: local time zone)")
 	f.StringSliceVar(&s.CreateLinks, "create-links", nil, "link fields, such as account, for which missing records are created")
@@ -115,18 +115,18 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be imported without changing any records")
 	f.BoolVar(&o.resume, "resume", false, "resume an interrupted import")
 	f.BoolVar(&o.detach, "detach", false, "start the import and return without waiting for it")
-	cli.Complete(cmd, "mode", api.ImportCreate, api.ImportUpsert, api.ImportUpdate)
-	cli.Complete(cmd, "dates", api.DayFirst, api.MonthFirst, api.YearFirst)
-	cli.Complete(cmd, "decimals", api.DecimalPoint, api.DecimalComma)
+	cli.CompleteFlagChoices(cmd, "mode", api.ImportCreate, api.ImportUpsert, api.ImportUpdate)
+	cli.CompleteFlagChoices(cmd, "dates", api.DayFirst, api.MonthFirst, api.YearFirst)
+	cli.CompleteFlagChoices(cmd, "decimals", api.DecimalPoint, api.DecimalComma)
 }
 
 // importFile starts or resumes an import job and, unless --detach is set, waits for it.
 func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) error {
 	if o.dryRun && o.resume {
-		return cli.Usage("--resume", "cannot be combined with --dry-run")
+		return cli.UsageError("--resume", "cannot be combined with --dry-run")
 	}
 	if o.spec.Zone == "" {
-		o.spec.Zone = zone(c)
+		o.spec.Zone = localZone(c)
 	}
 	if err := o.spec.Validate(); err != nil {
 		return err
@@ -143,11 +143,11 @@ func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) er
 	if err != nil {
 		return err
 	}
-	tellFinding(c, job, name)
+	printFileProfile(c, job, name)
 	if o.detach {
 		return printJob(c, job)
 	}
-	if job, err = follow(ctx, c, api, job); err != nil {
+	if job, err = waitForJob(ctx, c, api, job); err != nil {
 		return err
 	}
 	return printImport(ctx, c, api, job, name)
@@ -156,28 +156,28 @@ func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) er
 // beginImport uploads the file and starts the import job.
 func beginImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importFlags, name string) (api.Job, error) {
 	if !o.dryRun {
-		if err := c.Remove(failedName(name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // left over from an earlier import
-			return api.Job{}, cli.Failed("import", failedName(name), err)
+		if err := c.Remove(failedRowsPath(name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // delete the failed rows of an earlier import
+			return api.Job{}, cli.LocalError("import", failedRowsPath(name), err)
 		}
 	}
 	f, err := c.Open(name)
 	if err != nil {
-		return api.Job{}, cli.Failed("import", name, err)
+		return api.Job{}, cli.LocalError("import", name, err)
 	}
 	defer f.Close()
 	job, err := cl.Upload(ctx, filepath.Base(name), f)
 	if err != nil {
 		return job, err
 	}
-	began, err := cl.Import(ctx, job.ID, o.spec, o.dryRun)
+	startedJob, err := cl.Import(ctx, job.ID, o.spec, o.dryRun)
 	if err != nil {
 		return job, errors.Join(err, cl.RemoveJob(context.WithoutCancel(ctx), job.ID))
 	}
-	return began, tellStopped(ctx, c, cl, began)
+	return startedJob, warnIfResumable(ctx, c, cl, startedJob)
 }
 
 // warnIfResumable prints a note if a stopped import of the same file could be resumed instead.
-func tellStopped(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) error {
+func warnIfResumable(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) error {
 	list, err := cl.Jobs(ctx)
 	for _, old := range list {
 		if old.ID != job.ID && !job.DryRun && old.State == api.JobStopped && old.File.SHA256 == job.File.SHA256 && sameSpec(old.Spec, job.Spec) {
@@ -204,71 +204,71 @@ func resumeImport(ctx context.Context, c *cli.Env, cl *client.Client, o *importF
 		return j.State == api.JobStopped && !j.DryRun && j.Undo == nil && j.File.Name == filepath.Base(name)
 	})
 	if i < 0 {
-		return api.Job{}, cli.Usage("--resume", "this node has no interrupted import of %s; run `tradepost job list`", filepath.Base(name))
+		return api.Job{}, cli.UsageError("--resume", "this node has no interrupted import of %s; run `tradepost job list`", filepath.Base(name))
 	}
-	hash, err := hash(c, name)
+	checksum, err := hashFile(c, name)
 	switch {
 	case err != nil:
 		return api.Job{}, err
-	case hash != list[i].File.SHA256:
-		return api.Job{}, cli.Usage("--resume", "%s has changed since the import started; import it without --resume, which does not create duplicates", name)
+	case checksum != list[i].File.SHA256:
+		return api.Job{}, cli.UsageError("--resume", "%s has changed since the import started; import it without --resume, which does not create duplicates", name)
 	case !sameSpec(list[i].Spec, o.spec):
-		return api.Job{}, cli.Usage("--resume", "the import was started with a different entity or flags; repeat the original command, or omit --resume to start over")
+		return api.Job{}, cli.UsageError("--resume", "the import was started with a different entity or flags; repeat the original command, or omit --resume to start over")
 	}
-	return cl.TurnJob(ctx, list[i].ID, "resume")
+	return cl.ControlJob(ctx, list[i].ID, "resume")
 }
 
-func hash(c *cli.Env, name string) (string, error) {
+func hashFile(c *cli.Env, name string) (string, error) {
 	f, err := c.Open(name)
 	if err != nil {
-		return "", cli.Failed("import", name, err)
+		return "", cli.LocalError("import", name, err)
 	}
 	defer f.Close()
 	h := sha256.New()
 	if _, err := io.Copy(h, f); err != nil {
-		return "", cli.Failed("import", name, err)
+		return "", cli.LocalError("import", name, err)
 	}
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-func failedName(name string) string { return name + ".failed.csv" }
+func failedRowsPath(name string) string { return name + ".failed.csv" }
 
 // printFileProfile prints the importer's assumptions about the file and what it skips, so that the user
 // can correct them.
-func tellFinding(c *cli.Env, job api.Job, name string) {
-	if job.Found == nil {
+func printFileProfile(c *cli.Env, job api.Job, name string) {
+	if job.Profile == nil {
 		return
 	}
-	for _, guess := range job.Found.Guesses {
-		c.Note("%s", guess)
+	for _, warning := range job.Profile.Warnings {
+		c.Note("%s", warning)
 	}
-	for _, o := range job.Found.LeftOut {
+	for _, o := range job.Profile.SkippedItems {
 		c.Note("skipped %s", o.Text(name))
 	}
-	if homeless := job.Found.Homeless; homeless != nil {
+	if unmapped := job.Profile.UnmappedColumns; unmapped != nil {
 		var out []string
-		for _, o := range homeless {
+		for _, o := range unmapped {
 			out = append(out, o.Text(name))
 		}
-		c.Note(`skipped %s (pass --map "%s=FIELD" to import them)`, strings.Join(out, ", "), homeless[0].What)
+		c.Note(`skipped %s (pass --map "%s=FIELD" to import them)`, strings.Join(out, ", "), unmapped[0].Name)
 	}
 }
 
 // waitForJob shows a job's progress until it ends. If ctx is canceled, it cancels the job.
-func follow(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) (api.Job, error) {
+func waitForJob(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) (api.Job, error) {
 	rows := 0
-	if job.Found != nil {
-		rows = job.Found.Rows
+	if job.Profile != nil {
+		rows = job.Profile.Rows
 	}
 	if job.Mass != nil {
 		rows = job.Mass.Matched
 	}
-	bar := bar(c, rows)
+	bar := progressBar(c, rows)
 	defer bar.Finish()
 	for job.State.Active() {
-		next, err := cl.Job(ctx, job.ID, followEvery)
+		next, err := cl.Job(ctx, job.ID, progressInterval)
 		if ctx.Err() != nil {
-			if _, err := cl.TurnJob(context.WithoutCancel(ctx), job.ID, "cancel"); err != nil {
+			if _, err := cl.ControlJob(context.WithoutCancel(ctx), job.ID, "cancel"); err != nil {
 				return job, err
 			}
 			ctx = context.WithoutCancel(ctx)
@@ -284,10 +284,10 @@ func follow(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job) (ap
 }
 
 // progressInterval is how often the progress bar is updated.
-const followEvery = 500 * time.Millisecond
+const progressInterval = 500 * time.Millisecond
 
 // progressBar returns a progress bar that is visible only if standard error is a terminal.
-func bar(c *cli.Env, rows int) *progressbar.ProgressBar {
+func progressBar(c *cli.Env, rows int) *progressbar.ProgressBar {
 	if !c.StderrTTY {
 		return progressbar.DefaultSilent(int64(rows))
 	}

@@ -23,7 +23,7 @@ A job belongs to the node on which it was started. The node keeps it for 14 days
 ends.`,
 	}
 	list := &cobra.Command{
-		Use: "list", Short: "List the node's jobs, newest first", Args: cli.Want(),
+		Use: "list", Short: "List the node's jobs, newest first", Args: cli.WantArgs(),
 		Example: `  tradepost job list`,
 	}
 	list.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -35,30 +35,30 @@ ends.`,
 		if err != nil {
 			return err
 		}
-		t := jobsText{SchemaVersion: cli.SchemaVersion, Jobs: append([]api.Job{}, items...)}
-		return c.Print(t, t.write)
+		output := jobListOutput{SchemaVersion: cli.SchemaVersion, Jobs: append([]api.Job{}, items...)}
+		return c.Print(output, output.write)
 	}
-	remove := &cobra.Command{Use: "remove JOB", Short: "Remove an inactive job and its files, but keep its records", Args: cli.Want("JOB"), Example: "  tradepost job remove 7"}
+	remove := &cobra.Command{Use: "remove JOB", Short: "Remove an inactive job and its files, but keep its records", Args: cli.WantArgs("JOB"), Example: "  tradepost job remove 7"}
 	remove.RunE = func(cmd *cobra.Command, args []string) error {
-		cl, id, err := jobOf(c, args[0])
+		cl, id, err := parseJobArg(c, args[0])
 		if err != nil {
 			return err
 		}
 		return cl.RemoveJob(cmd.Context(), id)
 	}
-	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the failed rows of a job as CSV", Args: cli.Want("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
+	failedRows := &cobra.Command{Use: "failed JOB", Short: "Print the failed rows of a job as CSV", Args: cli.WantArgs("JOB"), Example: "  tradepost job failed 7 > failed.csv"}
 	failedRows.RunE = func(cmd *cobra.Command, args []string) error {
-		cl, id, err := jobOf(c, args[0])
+		cl, id, err := parseJobArg(c, args[0])
 		if err != nil {
 			return err
 		}
 		return cl.FailedRows(cmd.Context(), id, c.Stdout)
 	}
-	cli.Grouped(cmd, list, remove, failedRows,
-		turnCommand(c, "show", "Show the status and failures of a job", "", false),
-		turnCommand(c, "cancel", "Stop a job without reverting its changes", "", true),
-		turnCommand(c, "resume", "Resume a stopped job", "", true),
-		turnCommand(c, "undo", "Revert an import", `Revert an import. Records that it created are deleted, and records that it updated get
+	cli.CommandGroup(cmd, list, remove, failedRows,
+		jobActionCommand(c, "show", "Show the status and failures of a job", "", false),
+		jobActionCommand(c, "cancel", "Stop a job without reverting its changes", "", true),
+		jobActionCommand(c, "resume", "Resume a stopped job", "", true),
+		jobActionCommand(c, "undo", "Revert an import", `Revert an import. Records that it created are deleted, and records that it updated get
 their previous values. Records that were changed since, or that newer records link to, are
 skipped and listed.`, true))
 	return cmd
@@ -66,10 +66,10 @@ skipped and listed.`, true))
 
 // jobActionCommand returns a command that performs action on a job and waits for the job to end. If
 // mutates is false, the command only shows the job.
-func turnCommand(c *cli.Env, action, short, long string, turns bool) *cobra.Command {
-	cmd := &cobra.Command{Use: action + " JOB", Short: short, Long: long, Args: cli.Want("JOB"), Example: "  tradepost job " + action + " 7"}
+func jobActionCommand(c *cli.Env, action, short, long string, mutates bool) *cobra.Command {
+	cmd := &cobra.Command{Use: action + " JOB", Short: short, Long: long, Args: cli.WantArgs("JOB"), Example: "  tradepost job " + action + " 7"}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		api, id, err := jobOf(c, args[0])
+		api, id, err := parseJobArg(c, args[0])
 		if err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func turnCommand(c *cli.Env, action, short, long string, turns bool) *cobra.Comm
 				return err
 			}
 		}
-		job, err := turned(cmd.Context(), c, api, id, action, turns)
+		job, err := runJobAction(cmd.Context(), c, api, id, action, mutates)
 		if err != nil {
 			return err
 		}
@@ -88,101 +88,101 @@ func turnCommand(c *cli.Env, action, short, long string, turns bool) *cobra.Comm
 }
 
 // parseJobArg parses a job number and returns it with a client for the node.
-func jobOf(c *cli.Env, text string) (*client.Client, int, error) {
+func parseJobArg(c *cli.Env, text string) (*client.Client, int, error) {
 	id, err := strconv.Atoi(text)
 	if err != nil {
-		return nil, 0, cli.Usage(text, "invalid job number; run `tradepost job list`")
+		return nil, 0, cli.UsageError(text, "invalid job number; run `tradepost job list`")
 	}
 	api, err := c.Client()
 	return api, id, err
 }
 
-func turned(ctx context.Context, c *cli.Env, cl *client.Client, id int, action string, turns bool) (api.Job, error) {
-	if !turns {
+func runJobAction(ctx context.Context, c *cli.Env, cl *client.Client, id int, action string, mutates bool) (api.Job, error) {
+	if !mutates {
 		return cl.Job(ctx, id, 0)
 	}
-	job, err := cl.TurnJob(ctx, id, action)
+	job, err := cl.ControlJob(ctx, id, action)
 	if err != nil {
 		return job, err
 	}
-	return follow(ctx, c, cl, job)
+	return waitForJob(ctx, c, cl, job)
 }
 
-type jobsText struct {
+type jobListOutput struct {
 	SchemaVersion int       `json:"schema_version"`
 	Jobs          []api.Job `json:"jobs"`
 }
 
-func (t jobsText) write(w io.Writer) {
-	g := cli.Columns("job", "state", "entity", "file", "rows", "failed", "pending", "started by", "updated")
-	g.Right = []int{0, 4, 5, 6}
-	for _, j := range t.Jobs {
+func (output jobListOutput) write(w io.Writer) {
+	g := cli.NewGrid("job", "state", "entity", "file", "rows", "failed", "pending", "started by", "updated")
+	g.RightAligned = []int{0, 4, 5, 6}
+	for _, j := range output.Jobs {
 		entity, source := j.Spec.Entity, j.File.Name
 		if j.Mass != nil {
 			entity, source = j.Mass.Entity, "(mass "+string(j.Mass.Verb)+")"
 		}
-		g.Add(j.ID, j.State, entity, source, j.Counts.Rows(), j.Counts.Failed, j.Counts.Pending, j.Actor, j.Changed.Format(time.DateTime))
+		g.Add(j.ID, j.State, entity, source, j.Counts.Rows(), j.Counts.Failed, j.Counts.Pending, j.Actor, j.UpdatedAt.Format(time.DateTime))
 	}
 	g.Render(w)
 }
 
-type jobText struct {
+type jobOutput struct {
 	SchemaVersion int `json:"schema_version"`
 	api.Job
 }
 
 func printJob(c *cli.Env, job api.Job) error {
-	t := jobText{cli.SchemaVersion, job}
-	return c.Print(t, t.write)
+	output := jobOutput{cli.SchemaVersion, job}
+	return c.Print(output, output.write)
 }
 
-func (t jobText) write(w io.Writer) {
-	jobsText{Jobs: []api.Job{t.Job}}.write(w)
-	if t.Error != nil {
-		fmt.Fprintf(w, "\nstopped: %s [%s]\n", t.Error.Message, t.Error.Code)
+func (output jobOutput) write(w io.Writer) {
+	jobListOutput{Jobs: []api.Job{output.Job}}.write(w)
+	if output.Error != nil {
+		fmt.Fprintf(w, "\nstopped: %s [%s]\n", output.Error.Message, output.Error.Code)
 	}
-	if t.Mass != nil {
+	if output.Mass != nil {
 		fmt.Fprintln(w)
-		t.writeMass(w)
+		output.writeMassUpdate(w)
 		return
 	}
-	fmt.Fprintf(w, "\n%d created, %d updated, %d unchanged, %d failed, %d skipped\n", t.Counts.Created, t.Counts.Updated, t.Counts.Unchanged, t.Counts.Failed, t.Counts.Skipped)
-	writePending(w, t.ID, t.Counts.Pending)
-	writeReasons(w, t.Reasons)
-	writeFailures(w, t.First)
-	if t.Undo == nil {
+	fmt.Fprintf(w, "\n%d created, %d updated, %d unchanged, %d failed, %d skipped\n", output.Counts.Created, output.Counts.Updated, output.Counts.Unchanged, output.Counts.Failed, output.Counts.Skipped)
+	writePending(w, output.ID, output.Counts.Pending)
+	writeReasons(w, output.Reasons)
+	writeFailures(w, output.Failures)
+	if output.Undo == nil {
 		return
 	}
-	fmt.Fprintf(w, "\nreverted: %d deleted, %d restored, %d skipped\n", t.Undo.Deleted, t.Undo.Restored, t.Undo.Left)
-	writeLeft(w, t.Left)
+	fmt.Fprintf(w, "\nreverted: %d deleted, %d restored, %d skipped\n", output.Undo.Deleted, output.Undo.Restored, output.Undo.Skipped)
+	writeSkipped(w, output.Skipped)
 }
 
-// writeMass writes the result of a mass update.
-func (t jobText) writeMass(w io.Writer) {
-	n, undo := t.Counts, t.Mass.Verb == api.MassUndo
+// writeMassUpdate writes the result of a mass update.
+func (output jobOutput) writeMassUpdate(w io.Writer) {
+	counts, undo := output.Counts, output.Mass.Verb == api.MassUndo
 	if undo {
-		fmt.Fprintf(w, "%s reverted, %s skipped, %d failed\n", cli.Count(n.Updated, "record"), cli.Count(t.Mass.Kept, "value"), n.Failed)
+		fmt.Fprintf(w, "%s reverted, %s skipped, %d failed\n", cli.FormatCount(counts.Updated, "record"), cli.FormatCount(output.Mass.SkippedValues, "value"), counts.Failed)
 	} else {
-		fmt.Fprintf(w, "%d changed, %d failed, %d skipped\n", n.Updated, n.Failed, n.Skipped)
+		fmt.Fprintf(w, "%d changed, %d failed, %d skipped\n", counts.Updated, counts.Failed, counts.Skipped)
 	}
-	if !undo && n.Updated > 0 {
-		fmt.Fprintf(w, "to revert, run: tradepost record mass undo %s\n", t.Mass.MassUpdate)
+	if !undo && counts.Updated > 0 {
+		fmt.Fprintf(w, "to revert, run: tradepost record mass undo %s\n", output.Mass.MassUpdate)
 	}
-	writePending(w, t.ID, n.Pending)
-	writeLeft(w, t.Left)
+	writePending(w, output.ID, counts.Pending)
+	writeSkipped(w, output.Skipped)
 }
 
-func writeLeft(w io.Writer, left []api.JobLeft) {
-	if len(left) == 0 {
+func writeSkipped(w io.Writer, skipped []api.SkippedRecord) {
+	if len(skipped) == 0 {
 		return
 	}
-	g := cli.Columns("entity", "id", "title", "skip reason")
-	g.Whole = true
-	for _, l := range left {
-		if l.Field != "" {
-			l.Why = l.Field + ": " + l.Why
+	g := cli.NewGrid("entity", "id", "title", "skip reason")
+	g.NoTruncate = true
+	for _, record := range skipped {
+		if record.Field != "" {
+			record.Reason = record.Field + ": " + record.Reason
 		}
-		g.Add(l.Entity, l.ID, l.Title, l.Why)
+		g.Add(record.Entity, record.ID, record.Title, record.Reason)
 	}
 	g.Render(w)
 }

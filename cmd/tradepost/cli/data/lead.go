@@ -16,26 +16,26 @@ import (
 )
 
 func leadCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "lead", Short: "Manage leads"}, leadConvert(c))
+	return cli.CommandGroup(&cobra.Command{Use: "lead", Short: "Manage leads"}, leadConvert(c))
 }
 
-// convertedText is the output of "lead convert".
-type convertedText struct {
-	SchemaVersion int              `json:"schema_version"`
-	Saved         string           `json:"saved"` // here or everywhere
-	Node          crm.NodeID       `json:"node"`
-	Seq           crm.Seq          `json:"seq"`
-	Outcome       *api.OutcomeText `json:"outcome"`
-	Account       *api.Item        `json:"account"`
-	Contact       *api.Item        `json:"contact"`
-	Opportunity   *api.Item        `json:"opportunity"` // null if there is none
+// leadConvertOutput is the output of "lead convert".
+type leadConvertOutput struct {
+	SchemaVersion int          `json:"schema_version"`
+	Saved         string       `json:"saved"` // local or committed
+	Node          crm.NodeID   `json:"node"`
+	Seq           crm.Seq      `json:"seq"`
+	Outcome       *api.Outcome `json:"outcome"`
+	Account       *api.Record  `json:"account"`
+	Contact       *api.Record  `json:"contact"`
+	Opportunity   *api.Record  `json:"opportunity"` // null if there is none
 }
 
 func leadConvert(c *cli.Env) *cobra.Command {
-	var to api.ConversionText
+	var req api.ConvertLeadRequest
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "convert ID [FIELD=VALUE...]", Short: "Convert a lead to an account, contact and opportunity", Args: cli.Want("ID", "[FIELD=VALUE...]"),
+		Use: "convert ID [FIELD=VALUE...]", Short: "Convert a lead to an account, contact and opportunity", Args: cli.WantArgs("ID", "[FIELD=VALUE...]"),
 		Long: `Convert a lead to an account, a contact and an opportunity in one atomic edit. FIELD=VALUE
 arguments set fields of the opportunity.
 
@@ -46,23 +46,23 @@ filled. If two branches convert the same lead, both get the same records.`,
   tradepost lead convert 01890f3e-7c5a-7d2b-8e4f-0123456789ab --account 01890f3e-7c5a-7d2b-8e4f-0123456789ac --contact new --no-opportunity`,
 	}
 	f := cmd.Flags()
-	f.StringVar(&to.Account, "account", "", `ID of an existing account to use, or "new"`)
-	f.StringVar(&to.Contact, "contact", "", `ID of an existing contact to use, or "new"`)
-	f.BoolVar(&to.NoDeal, "no-opportunity", false, "do not create an opportunity")
+	f.StringVar(&req.Account, "account", "", `ID of an existing account to use, or "new"`)
+	f.StringVar(&req.Contact, "contact", "", `ID of an existing contact to use, or "new"`)
+	f.BoolVar(&req.NoOpportunity, "no-opportunity", false, "do not create an opportunity")
 	wait.Register(cmd)
-	cli.Complete(cmd, "account", api.NewRecord)
-	cli.Complete(cmd, "contact", api.NewRecord)
+	cli.CompleteFlagChoices(cmd, "account", api.NewRecord)
+	cli.CompleteFlagChoices(cmd, "contact", api.NewRecord)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return convert(cmd.Context(), c, args[0], args[1:], to, &wait)
+		return convertLead(cmd.Context(), c, args[0], args[1:], req, &wait)
 	}
 	return cmd
 }
 
-func convert(ctx context.Context, c *cli.Env, lead string, deal []string, to api.ConversionText, wait *cli.WaitFlag) error {
-	if to.NoDeal && len(deal) > 0 {
-		return cli.Usage(deal[0], "FIELD=VALUE arguments set opportunity fields and cannot be combined with --no-opportunity")
+func convertLead(ctx context.Context, c *cli.Env, lead string, opportunityArgs []string, req api.ConvertLeadRequest, wait *cli.WaitFlag) error {
+	if req.NoOpportunity && len(opportunityArgs) > 0 {
+		return cli.UsageError(opportunityArgs[0], "FIELD=VALUE arguments set opportunity fields and cannot be combined with --no-opportunity")
 	}
-	w, err := wait.Time(c.Timeout)
+	w, err := wait.Duration(c.Timeout)
 	if err != nil {
 		return err
 	}
@@ -70,65 +70,65 @@ func convert(ctx context.Context, c *cli.Env, lead string, deal []string, to api
 	if err != nil {
 		return err
 	}
-	if len(deal) > 0 {
-		if to.Opportunity, err = fields(ctx, c, cl, &fieldsFlag{}, "opportunity", deal, nil); err != nil {
+	if len(opportunityArgs) > 0 {
+		if req.Opportunity, err = parseFields(ctx, c, cl, &jsonFieldsFlag{}, "opportunity", opportunityArgs, nil); err != nil {
 			return err
 		}
 	}
-	m, err := cl.Convert(ctx, lead, to, w)
-	if crm.CodeOf(err) == crm.CodeResembles {
-		return offer(ctx, c, cl, lead, err)
+	result, err := cl.Convert(ctx, lead, req, w)
+	if crm.CodeOf(err) == crm.CodePossibleDuplicate {
+		return printLeadMatches(ctx, c, cl, lead, err)
 	}
 	if err != nil {
 		return err
 	}
-	t := convertedText{SchemaVersion: cli.SchemaVersion, Saved: m.Saved, Node: m.Node, Seq: m.Seq, Outcome: m.Outcome}
-	for _, it := range m.Items {
-		if it != nil {
-			switch it.Entity {
+	output := leadConvertOutput{SchemaVersion: cli.SchemaVersion, Saved: result.Saved, Node: result.Node, Seq: result.Seq, Outcome: result.Outcome}
+	for _, record := range result.Items {
+		if record != nil {
+			switch record.Entity {
 			case "account":
-				t.Account = it
+				output.Account = record
 			case "contact":
-				t.Contact = it
+				output.Contact = record
 			case "opportunity":
-				t.Opportunity = it
+				output.Opportunity = record
 			}
 		}
 	}
-	if err := c.Print(t, t.write); err != nil {
+	if err := c.Print(output, output.write); err != nil {
 		return err
 	}
-	return cli.Undecided(w, m.Outcome)
+	return cli.CheckOutcomeReceived(w, result.Outcome)
 }
 
-// printLeadMatches lists the existing records that may match the lead, and returns refusal.
-func offer(ctx context.Context, c *cli.Env, api *client.Client, lead string, refusal error) error {
-	found, err := api.Likenesses(ctx, lead)
+// printLeadMatches lists the existing records that may match the lead, and returns convertErr.
+func printLeadMatches(ctx context.Context, c *cli.Env, api *client.Client, lead string, convertErr error) error {
+	matches, err := api.LeadMatches(ctx, lead)
 	if err != nil {
 		return err
 	}
-	g := cli.Columns("flag", "id", "title", "reasons")
-	for _, l := range found.Accounts {
-		g.Add("--account", l.ID, l.Title, strings.Join(l.Reasons, ", "))
+	g := cli.NewGrid("flag", "id", "title", "reasons")
+	for _, match := range matches.Accounts {
+		g.Add("--account", match.ID, match.Title, strings.Join(match.Reasons, ", "))
 	}
-	for _, l := range found.Contacts {
-		g.Add("--contact", l.ID, l.Title, strings.Join(l.Reasons, ", "))
+	for _, match := range matches.Contacts {
+		g.Add("--contact", match.ID, match.Title, strings.Join(match.Reasons, ", "))
 	}
 	g.Render(c.Stderr)
-	return refusal
+	return convertErr
 }
 
-func (t convertedText) write(w io.Writer) {
-	for _, it := range slices.DeleteFunc([]*api.Item{t.Account, t.Contact, t.Opportunity}, func(it *api.Item) bool { return it == nil }) {
-		name := it.Text("name")
-		if it.Entity == "contact" {
-			name = personOf(it)
+func (output leadConvertOutput) write(w io.Writer) {
+	for _, record := range slices.DeleteFunc([]*api.Record{output.Account, output.Contact, output.Opportunity}, func(record *api.Record) bool { return record == nil }) {
+		name := record.Text("name")
+		if record.Entity == "contact" {
+			name = fullName(record)
 		}
-		fmt.Fprintf(w, "%s %s %s\n", cli.Cell(it.Entity), cli.Cell(it.ID), cli.Cell(name))
+		fmt.Fprintf(w, "%s %s %s\n", cli.Cell(record.Entity), cli.Cell(record.ID), cli.Cell(name))
 	}
-	cli.WriteFate(w, t.Saved, t.Node, t.Seq, t.Outcome)
+	cli.WriteOutcome(w, output.Saved, output.Node, output.Seq, output.Outcome)
 }
 
-func personOf(it *api.Item) string {
-	return strings.TrimSpace(it.Text("first_name") + " " + it.Text("last_name"))
+func fullName(record *api.Record) string {
+	return strings.TrimSpace(record.Text("first_name") + " " + record.Text("last_name"))
 }

@@ -19,22 +19,23 @@ import (
 )
 
 func massCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{
+	return cli.CommandGroup(&cobra.Command{
 		Use: "mass", Short: "Update, delete or restore records in bulk",
 		Long: `Update, delete or restore all records that match a filter or a saved view. This also works
 offline, and can be undone later on the same node or another one.
 
 The node runs the change as a job. Press Ctrl-C to stop it, and run "tradepost job resume"
 to continue. The exit code is 1 if any record fails.`,
-	}, massVerb(c, "patch"), massVerb(c, "delete"), massVerb(c, "restore"), massList(c), massUndo(c))
+	}, massVerbCommand(c, "patch"), massVerbCommand(c, "delete"), massVerbCommand(c, "restore"), massList(c), massUndo(c))
 }
 
-// massVerbs holds the command definition for each kind of mass update.
-var massVerbs = map[api.MassVerb]*cobra.Command{
+// massCommandTemplates holds the usage, help and argument check for each kind of mass update.
+// massVerbCommand copies an entry and adds its flags and behavior.
+var massCommandTemplates = map[api.MassVerb]*cobra.Command{
 	"patch": {
-		Use: "update ENTITY FIELD=VALUE...", Short: "Update all records that match a filter", Args: cli.Want("ENTITY", "FIELD=VALUE..."),
-		Long: `Update all records that match a filter. FIELD= clears a field. For a set field such as
-tags, FIELD+=VALUE adds a value and FIELD-=VALUE removes one.
+		Use: "update ENTITY FIELD=VALUE...", Short: "Update all records that match a filter", Args: cli.WantArgs("ENTITY", "FIELD=VALUE..."),
+		Long: `Update all records that match a filter. FIELD= clears a field. For a multi-value field
+such as tags, FIELD+=VALUE adds a value and FIELD-=VALUE removes one.
 
 Records whose update is rejected, for example by a rule, are left unchanged and listed.
 Concurrent edits by other users are merged as usual and are never silently overwritten.`,
@@ -42,33 +43,33 @@ Concurrent edits by other users are merged as usual and are never silently overw
   tradepost record mass update opportunity --view "Stale deals" stage="Closed Lost" --dry-run`,
 	},
 	"delete": {
-		Use: "delete ENTITY", Short: "Delete all matching records and their child records", Args: cli.Want("ENTITY"),
+		Use: "delete ENTITY", Short: "Delete all matching records and their child records", Args: cli.WantArgs("ENTITY"),
 		Example: `  tradepost record mass delete lead --filter 'status == "Dead" && updated_at < "2024-01-01"' --yes`,
 	},
 	"restore": {
-		Use: "restore ENTITY", Short: "Restore all deleted records that match a filter", Args: cli.Want("ENTITY"),
+		Use: "restore ENTITY", Short: "Restore all deleted records that match a filter", Args: cli.WantArgs("ENTITY"),
 		Example: `  tradepost record mass restore contact --filter 'updated_by == "ben" && updated_at > "2026-12-01"'`,
 	},
 }
 
-// massPreviewText is the output of a dry run.
-type massPreviewText struct {
+// massPreviewOutput is the output of a dry run.
+type massPreviewOutput struct {
 	SchemaVersion int  `json:"schema_version"`
 	DryRun        bool `json:"dry_run"`
 	api.MassPreview
 }
 
-func massVerb(c *cli.Env, verb api.MassVerb) *cobra.Command {
+func massVerbCommand(c *cli.Env, verb api.MassVerb) *cobra.Command {
 	var m api.MassUpdate
 	var view string
-	var dry bool
-	cmd := *massVerbs[verb]
-	cmd.ValidArgsFunction = c.Live(cli.EntityNames)
+	var dryRun bool
+	cmd := *massCommandTemplates[verb]
+	cmd.ValidArgsFunction = c.CompleteFromNode(cli.CompleteEntityNames)
 	f := cmd.Flags()
 	f.StringVar(&m.Filter, "filter", "", `filter expression, such as 'stage == "Closed Won" && amount >= 1000'`)
-	f.BoolVar(&dry, "dry-run", false, "show the number of matching records and some examples without changing them")
+	f.BoolVar(&dryRun, "dry-run", false, "show the number of matching records and some examples without changing them")
 	if verb == "patch" {
-		cmd.ValidArgsFunction = c.Live(cli.FieldArguments(0))
+		cmd.ValidArgsFunction = c.CompleteFromNode(cli.CompleteFieldAssignments(0))
 	}
 	if verb != "restore" {
 		f.StringVar(&view, "view", "", "select the records of this saved view")
@@ -80,42 +81,42 @@ func massVerb(c *cli.Env, verb api.MassVerb) *cobra.Command {
 			return err
 		}
 		m.Entity, m.Verb = args[0], verb
-		if err := readMass(ctx, c, cl, &m, view, args[1:]); err != nil {
+		if err := parseMassUpdate(ctx, c, cl, &m, view, args[1:]); err != nil {
 			return err
 		}
 		preview, err := cl.PreviewMassUpdate(ctx, m)
 		if err != nil {
 			return err
 		}
-		t := massPreviewText{cli.SchemaVersion, dry, preview}
-		if dry || t.Matched == 0 {
-			return c.Print(t, t.write)
+		output := massPreviewOutput{cli.SchemaVersion, dryRun, preview}
+		if dryRun || output.Matched == 0 {
+			return c.Print(output, output.write)
 		}
-		if err := c.Confirm(fmt.Sprintf("%s %s of type %s, such as %s", strings.Fields(cmd.Use)[0], cli.Count(t.Matched, "record"), m.Entity, t.titles())); err != nil {
+		if err := c.Confirm(fmt.Sprintf("%s %s of type %s, such as %s", strings.Fields(cmd.Use)[0], cli.FormatCount(output.Matched, "record"), m.Entity, output.exampleTitles())); err != nil {
 			return err
 		}
-		return runMass(ctx, c, cl, m)
+		return runMassUpdate(ctx, c, cl, m)
 	}
 	return &cmd
 }
 
-// runMass starts a mass update and waits for its job. It fails if the job stops or a record fails.
-func runMass(ctx context.Context, c *cli.Env, cl *client.Client, m api.MassUpdate) error {
+// runMassUpdate starts a mass update and waits for its job. It fails if the job stops or a record fails.
+func runMassUpdate(ctx context.Context, c *cli.Env, cl *client.Client, m api.MassUpdate) error {
 	job, err := cl.StartMassUpdate(ctx, m)
 	if err != nil {
 		return err
 	}
-	if job, err = follow(ctx, c, cl, job); err != nil {
+	if job, err = waitForJob(ctx, c, cl, job); err != nil {
 		return err
 	}
-	t := jobText{cli.SchemaVersion, job}
-	if err := c.Print(t, t.writeMass); err != nil {
+	output := jobOutput{cli.SchemaVersion, job}
+	if err := c.Print(output, output.writeMassUpdate); err != nil {
 		return err
 	}
 	switch n := job.Counts; {
 	case job.State == api.JobStopped:
 		c.Note("processed %d of %d records; run `tradepost job resume %d` to continue", n.Rows(), job.Mass.Matched, job.ID)
-		return cmp.Or(job.Error.Err(), error(&crm.Error{Code: crm.CodeTimeout, Op: "mass update", Message: cli.Interrupted}))
+		return cmp.Or(job.Error.Err(), error(&crm.Error{Code: crm.CodeTimeout, Op: "mass update", Message: cli.InterruptedMessage}))
 	case n.Failed > 0:
 		return &crm.Error{Code: cli.CodeRows, Op: "mass update", Message: fmt.Sprintf("%d of %d records failed; run `tradepost job failed %d` to list them", n.Failed, n.Rows(), job.ID)}
 	}
@@ -123,66 +124,68 @@ func runMass(ctx context.Context, c *cli.Env, cl *client.Client, m api.MassUpdat
 }
 
 // parseMassUpdate fills in the name, filter and field changes of m from a saved view and the arguments.
-func readMass(ctx context.Context, c *cli.Env, cl *client.Client, m *api.MassUpdate, view string, args []string) error {
-	m.Name = fmt.Sprintf("%.120s", strings.Join(args, " ")) // at most 500 bytes
+func parseMassUpdate(ctx context.Context, c *cli.Env, cl *client.Client, m *api.MassUpdate, view string, args []string) error {
+	m.Name = fmt.Sprintf("%.120s", strings.Join(args, " ")) // 120 characters always fit in the name's limit of 500 bytes
 	if view != "" {
-		found, err := findView(ctx, cl, m.Entity, view)
+		savedView, err := findView(ctx, cl, m.Entity, view)
 		if err != nil {
 			return err
 		}
 		switch {
 		case m.Filter == "":
-			m.Filter = found.Filter
-		case found.Filter != "":
-			m.Filter = "(" + m.Filter + ") && (" + found.Filter + ")"
+			m.Filter = savedView.Filter
+		case savedView.Filter != "":
+			m.Filter = "(" + m.Filter + ") && (" + savedView.Filter + ")"
 		}
 	}
 	if m.Verb != "patch" {
 		return nil
 	}
-	schema, e, err := entityOf(ctx, cl, m.Entity)
+	schema, e, err := fetchEntity(ctx, cl, m.Entity)
 	if err != nil {
 		return err
 	}
-	var plain []string
+	var setArgs []string
 	for _, arg := range args {
 		name, text, ok := strings.Cut(arg, "=")
 		f := e.Field(strings.TrimRight(name, "+-"))
-		if bare := strings.TrimRight(name, "+-"); !ok || bare == name {
-			plain = append(plain, arg)
+		if fieldName := strings.TrimRight(name, "+-"); !ok || fieldName == name {
+			setArgs = append(setArgs, arg)
 			continue
 		}
 		if f == nil || f.Kind != crm.Choices {
-			return cli.Usage(arg, "+= and -= work only on set fields, such as tags")
+			return cli.UsageError(arg, "+= and -= work only on set fields, such as tags")
 		}
 		if strings.Trim(text, ", ") == "" {
-			return cli.Usage(arg, "specify a value to add or remove")
+			return cli.UsageError(arg, "specify a value to add or remove")
 		}
-		into := &m.Add
+		target := &m.Add
 		if strings.HasSuffix(name, "-") {
-			into = &m.Remove
+			target = &m.Remove
 		}
-		if *into == nil {
-			*into = map[string][]string{}
+		if *target == nil {
+			*target = map[string][]string{}
 		}
-		(*into)[f.Name] = strings.Split(text, ",")
+		(*target)[f.Name] = strings.Split(text, ",")
 	}
-	m.Set, err = massFields(ctx, cl, schema, e, plain)
+	m.Set, err = parseMassFields(ctx, cl, schema, e, setArgs)
 	return err
 }
 
-// massFields parses the FIELD=VALUE arguments that apply to every record.
-func massFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *crm.Entity, args []string) (map[string]json.RawMessage, error) {
-	given, err := importer.ParseAssignments(schema, e, args)
+// parseMassFields parses the FIELD=VALUE arguments that apply to every record.
+func parseMassFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *crm.Entity, args []string) (map[string]json.RawMessage, error) {
+	assignments, err := importer.ParseAssignments(schema, e, args)
 	if err != nil {
 		return nil, err
 	}
-	err = given.EachLink(func(link, by *crm.Field, v crm.Value) (crm.RecordID, error) { return lookUp(ctx, cl, link, by, v) })
+	err = assignments.ResolveLinks(func(link, keyField *crm.Field, v crm.Value) (crm.RecordID, error) {
+		return lookUpLink(ctx, cl, link, keyField, v)
+	})
 	if err != nil {
 		return nil, err
 	}
-	values, err := given.Values(func(f *crm.Field) (crm.Value, error) {
-		return crm.Value{}, cli.Usage(f.Name, "part of an address cannot be mass updated; update the records one at a time")
+	values, err := assignments.Values(func(f *crm.Field) (crm.Value, error) {
+		return crm.Value{}, cli.UsageError(f.Name, "part of an address cannot be mass updated; update the records one at a time")
 	})
 	if err != nil {
 		return nil, err
@@ -196,31 +199,31 @@ func massFields(ctx context.Context, cl *client.Client, schema *crm.Schema, e *c
 	return out, nil
 }
 
-func (t massPreviewText) titles() string {
-	var titles []string
-	for _, hit := range t.Examples {
-		titles = append(titles, hit.Title)
+func (output massPreviewOutput) exampleTitles() string {
+	var exampleTitles []string
+	for _, hit := range output.Examples {
+		exampleTitles = append(exampleTitles, hit.Title)
 	}
-	return strings.Join(titles, ", ")
+	return strings.Join(exampleTitles, ", ")
 }
 
-func (t massPreviewText) write(w io.Writer) {
-	if t.Matched == 0 {
+func (output massPreviewOutput) write(w io.Writer) {
+	if output.Matched == 0 {
 		fmt.Fprintln(w, "no matching records")
 	} else {
-		fmt.Fprintf(w, "%s found, such as %s\n", cli.Count(t.Matched, "record"), cli.Cell(t.titles()))
+		fmt.Fprintf(w, "%s found, such as %s\n", cli.FormatCount(output.Matched, "record"), cli.Cell(output.exampleTitles()))
 	}
-	writeLeft(w, t.Left)
+	writeSkipped(w, output.Skipped)
 }
 
-func (t massPreviewText) writeUndo(w io.Writer) {
-	fmt.Fprintf(w, "%s would be reverted, %s skipped\n", cli.Count(t.Matched, "record"), cli.Count(t.Kept, "value"))
-	writeLeft(w, t.Left)
+func (output massPreviewOutput) writeUndo(w io.Writer) {
+	fmt.Fprintf(w, "%s would be reverted, %s skipped\n", cli.FormatCount(output.Matched, "record"), cli.FormatCount(output.SkippedValues, "value"))
+	writeSkipped(w, output.Skipped)
 }
 
 func massList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List the mass updates on this node, newest first", Args: cli.Want(),
+		Use: "list", Short: "List the mass updates on this node, newest first", Args: cli.WantArgs(),
 		Example: `  tradepost record mass list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			q := client.Query{Sort: "-created_at", Limit: query.DefaultLimit}
@@ -231,29 +234,29 @@ func massList(c *cli.Env) *cobra.Command {
 }
 
 func massUndo(c *cli.Env) *cobra.Command {
-	var dry bool
+	var dryRun bool
 	cmd := &cobra.Command{
-		Use: "undo ID", Short: "Revert a mass update", Args: cli.Want("ID"),
+		Use: "undo ID", Short: "Revert a mass update", Args: cli.WantArgs("ID"),
 		Example: `  tradepost record mass undo 01890f3e-7c5a-7d2b-8e4f-0123456789ab --dry-run`,
 		Long: `Revert a mass update. This works on any node that holds its records. Values that were
 changed since are skipped and listed.`,
 	}
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "show what would be reverted without changing any records")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be reverted without changing any records")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		cl, err := c.Client()
 		if err != nil {
 			return err
 		}
 		m := api.MassUpdate{Verb: api.MassUndo, ID: args[0]}
-		if !dry {
-			return runMass(cmd.Context(), c, cl, m)
+		if !dryRun {
+			return runMassUpdate(cmd.Context(), c, cl, m)
 		}
 		preview, err := cl.PreviewMassUpdate(cmd.Context(), m)
 		if err != nil {
 			return err
 		}
-		t := massPreviewText{cli.SchemaVersion, dry, preview}
-		return c.Print(t, t.writeUndo)
+		output := massPreviewOutput{cli.SchemaVersion, dryRun, preview}
+		return c.Print(output, output.writeUndo)
 	}
 	return cmd
 }

@@ -14,28 +14,28 @@ import (
 )
 
 func orderCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "order", Short: "Manage order shipping, invoicing and approval"}, orderShip(c), orderInvoice(c), orderWaiting(c),
-		orderAnswer(c, "approve", "approved", "Approve an order that exceeds its site's allocation",
-			`Approve an order that exceeds its site's stock allocation or credit limit. If the goods
-are not in stock, another order will be short. Check "tradepost sales allocation list"
-first.`),
-		orderAnswer(c, "reject", "refused", "Reject an order that exceeds its site's allocation",
+	return cli.CommandGroup(&cobra.Command{Use: "order", Short: "Manage order shipping, invoicing and approval"}, orderShip(c), orderInvoice(c), orderListPending(c),
+		orderApprovalCommand(c, "approve", "approved", "Approve an order that exceeds its site's allocation",
+			`Approve an order that exceeds its site's stock allocation or credit limit. If there is not
+enough stock, approving it leaves too little to fill another order. Check "tradepost sales
+allocation list" first.`),
+		orderApprovalCommand(c, "reject", "refused", "Reject an order that exceeds its site's allocation",
 			`Reject the part of an order that exceeds its site's allocation. The order is unchanged and
 keeps what is already reserved for it. The salesperson sees the reason and can reduce,
 change or cancel the order.`))
 }
 
-func orderWaiting(c *cli.Env) *cobra.Command {
+func orderListPending(c *cli.Env) *cobra.Command {
 	var site string
 	var detailed bool
 	cmd := &cobra.Command{
-		Use: "list-pending", Short: "List orders that are pending approval or were rejected", Args: cli.Want(),
+		Use: "list-pending", Short: "List orders that are pending approval or were rejected", Args: cli.WantArgs(),
 		Example: `  tradepost sales order list-pending
   tradepost sales order list-pending --site lisbon`,
 	}
 	cmd.Flags().StringVar(&site, "site", "", "filter by site")
 	cmd.Flags().BoolVar(&detailed, "detailed-exitcode", false, "exit with 2 if any orders are listed")
-	c.CompleteFlag(cmd, "site", cli.Named("site", "name"))
+	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		cl, err := c.Client()
 		if err != nil {
@@ -45,56 +45,57 @@ func orderWaiting(c *cli.Env) *cobra.Command {
 		if site != "" {
 			q.Filter += " && site == " + query.Literal(crm.TextValue(site))
 		}
-		if c.Form == cli.FormTable {
+		if c.Format == cli.FormatTable {
 			q.Expand = []string{"*"}
 		}
-		var items []api.Item
-		for it, err := range cl.List(cmd.Context(), "order", q) {
+		var items []api.Record
+		for record, err := range cl.List(cmd.Context(), "order", q) {
 			if err != nil {
 				return err
 			}
-			items = append(items, it)
+			items = append(items, record)
 		}
-		if err := c.Print(cli.List(items), cli.ItemGrid(items, []string{"number", "site", "account", "approval", "lacking", "approval_reason", "id"}).Render); err != nil {
+		if err := c.Print(cli.NewListing(items), cli.RecordGrid(items, []string{"number", "site", "account", "approval", "shortfall", "approval_reason", "id"}).Render); err != nil {
 			return err
 		}
-		return cli.Attention(detailed && len(items) > 0)
+		return cli.NeedsReviewIf(detailed && len(items) > 0)
 	}
 	return cmd
 }
 
-// orderApprovalCommand returns the approve or reject command. The decision is guarded by the order's
-// current shortfall: if that changes in the meantime, the order stays pending.
-func orderAnswer(c *cli.Env, verb, answer, short, long string) *cobra.Command {
+// orderApprovalCommand returns the approve or reject command. approval is the value that it stores in the
+// order's approval field. The edit applies only if the order's shortfall (the part that exceeds the site's
+// allocation) has not changed in the meantime; otherwise the order stays pending.
+func orderApprovalCommand(c *cli.Env, verb, approval, short, long string) *cobra.Command {
 	var reason string
 	var wait cli.WaitFlag
-	cmd := &cobra.Command{Use: verb + " ORDER", Short: short, Long: long, Args: cli.Want("ORDER"), Example: "  tradepost sales order " + verb + ` ORD-LISBON-000042 --reason "Next delivery arrives on Monday"`}
+	cmd := &cobra.Command{Use: verb + " ORDER", Short: short, Long: long, Args: cli.WantArgs("ORDER"), Example: "  tradepost sales order " + verb + ` ORD-LISBON-000042 --reason "Next delivery arrives on Monday"`}
 	cmd.Flags().StringVar(&reason, "reason", "", "reason to show to the salesperson")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if reason == "" && answer == "refused" {
-			return cli.Usage("--reason", "a reason is required to reject an order")
+		if reason == "" && approval == "refused" {
+			return cli.UsageError("--reason", "a reason is required to reject an order")
 		}
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
-			id, err := keyed(ctx, cl, "order", "number", args[0])
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+			id, err := resolveID(ctx, cl, "order", "number", args[0])
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
-			it, _, err := cl.Get(ctx, "order", id.String(), client.Asked{})
+			record, _, err := cl.Get(ctx, "order", id.String(), client.ReadOptions{})
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
-			if it.Text("lacking") == "" {
-				return client.Edited{}, &crm.Error{Code: crm.CodeGuard, Item: args[0], Message: "the order has no shortfall and needs no approval"}
+			if record.Text("shortfall") == "" {
+				return client.EditResult{}, &crm.Error{Code: crm.CodeGuard, Item: args[0], Message: "the order has no shortfall and needs no approval"}
 			}
-			fields := map[string]json.RawMessage{"approval": rawText(answer), "approval_reason": rawText(reason)}
-			got, err := cl.Mutate(ctx, api.MutationText{Intent: "order." + verb,
-				Ops:    []crm.OpText{{Op: "patch", Entity: "order", Record: it.ID, Seen: it.Token, Fields: fields}},
-				Guards: []api.GuardText{{Kind: "equals", Entity: "order", Record: it.ID, Field: "lacking", Value: rawText(it.Text("lacking"))}}}, w)
+			fields := map[string]json.RawMessage{"approval": jsonString(approval), "approval_reason": jsonString(reason)}
+			result, err := cl.Mutate(ctx, api.MutationRequest{Intent: "order." + verb,
+				Ops:    []crm.OpJSON{{Op: "patch", Entity: "order", Record: record.ID, ETag: record.ETag, Fields: fields}},
+				Guards: []api.Guard{{Kind: "equals", Entity: "order", Record: record.ID, Field: "shortfall", Value: jsonString(record.Text("shortfall"))}}}, w)
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
-			return client.Edited{Written: got.Written, Item: got.Items[0], Mark: got.Mark}, nil
+			return client.EditResult{WriteResult: result.WriteResult, Item: result.Items[0], SessionToken: result.SessionToken}, nil
 		})
 	}
 	return cmd

@@ -10,11 +10,11 @@ import (
 
 func outboxCommand(c *cli.Env) *cobra.Command {
 	listCmd := &cobra.Command{
-		Use: "list", Short: "List this node's pending edits", Args: cli.Want(),
+		Use: "list", Short: "List this node's pending edits", Args: cli.WantArgs(),
 		Example: `  tradepost node outbox list`,
 	}
 	var detailed bool
-	cli.DetailedFlag(listCmd, &detailed, "there are pending edits")
+	cli.AddDetailedExitCodeFlag(listCmd, &detailed, "there are pending edits")
 	listCmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -24,15 +24,15 @@ func outboxCommand(c *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		g := cli.Columns("seq", "age", "actor", "intent", "ops", "bytes")
-		g.Right = []int{0, 4, 5}
+		g := cli.NewGrid("seq", "age", "actor", "intent", "ops", "bytes")
+		g.RightAligned = []int{0, 4, 5}
 		for _, e := range entries {
 			g.Add(e.Seq, c.Now().Sub(e.At).Round(time.Second), e.Actor, e.Intent, len(e.Ops), e.Bytes)
 		}
-		if err := c.Print(cli.List(entries), g.Render); err != nil {
+		if err := c.Print(cli.NewListing(entries), g.Render); err != nil {
 			return err
 		}
-		return cli.Attention(detailed && len(entries) > 0)
+		return cli.NeedsReviewIf(detailed && len(entries) > 0)
 	}
-	return cli.Grouped(&cobra.Command{Use: "outbox", Short: "Inspect edits that the masters have not yet confirmed"}, listCmd)
+	return cli.CommandGroup(&cobra.Command{Use: "outbox", Short: "Inspect edits that the masters have not yet confirmed"}, listCmd)
 }

@@ -18,12 +18,12 @@ import (
 )
 
 func recordCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{Use: "record", Short: "Manage records of any entity"}, recordList(c), recordGet(c), recordCreate(c), recordUpdate(c),
-		recordDelete(c), recordRestore(c), recordDeleted(c), recordHistory(c), recordReveal(c))
+	return cli.CommandGroup(&cobra.Command{Use: "record", Short: "Manage records of any entity"}, recordList(c), recordGet(c), recordCreate(c), recordUpdate(c),
+		recordDelete(c), recordRestore(c), recordListDeleted(c), recordHistory(c), recordReveal(c))
 }
 
 // fetchEntity returns the node's current schema and the named entity in it.
-func entityOf(ctx context.Context, api *client.Client, name string) (*crm.Schema, *crm.Entity, error) {
+func fetchEntity(ctx context.Context, api *client.Client, name string) (*crm.Schema, *crm.Entity, error) {
 	schema, err := api.Schema(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -31,14 +31,14 @@ func entityOf(ctx context.Context, api *client.Client, name string) (*crm.Schema
 	if e := schema.Entity(name); e != nil {
 		return schema, e, nil
 	}
-	return nil, nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "no such entity" + query.Suggest(name, schema.Names())}
+	return nil, nil, &crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "no such entity" + query.Suggest(name, schema.EntityNames())}
 }
 
 func recordList(c *cli.Env) *cobra.Command {
 	var q client.Query
 	var all bool
 	cmd := &cobra.Command{
-		Use: "list ENTITY", Short: "List records", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "list ENTITY", Short: "List records", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record list account --filter 'billing_address.country == "Norway"' --sort name
   tradepost record list opportunity --fields name,stage,amount --all -o json
   tradepost record list opportunity --view "Closing soon"`,
@@ -50,17 +50,17 @@ func recordList(c *cli.Env) *cobra.Command {
 	f.IntVar(&q.Limit, "limit", query.DefaultLimit, "maximum number of records to show")
 	f.BoolVar(&all, "all", false, "show all records, ignoring --limit")
 	f.StringSliceVar(&q.Fields, "fields", nil, "fields to show")
-	c.CompleteFlag(cmd, "fields", cli.FieldList)
+	c.CompleteFlagFromNode(cmd, "fields", cli.CompleteFieldNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if q.Limit < 1 {
-			return cli.Usage("--limit", "must be at least 1, got %d", q.Limit)
+			return cli.UsageError("--limit", "must be at least 1, got %d", q.Limit)
 		}
 		limit := q.Limit
 		if all {
 			limit, q.Limit = 0, query.MaxLimit
 		}
 		q.Limit = min(q.Limit, query.MaxLimit)
-		if c.Form == cli.FormTable {
+		if c.Format == cli.FormatTable {
 			q.Expand = []string{"*"}
 		}
 		if q.View != "" && q.Fields == nil {
@@ -85,8 +85,8 @@ func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query,
 	if err != nil {
 		return err
 	}
-	var items []api.Item
-	for it, err := range cl.List(ctx, entity, q) {
+	var items []api.Record
+	for record, err := range cl.List(ctx, entity, q) {
 		if err != nil {
 			return err
 		}
@@ -94,37 +94,37 @@ func listRecords(ctx context.Context, c *cli.Env, entity string, q client.Query,
 			c.Note("showing the first %d records; raise --limit or pass --all to see more", limit)
 			break
 		}
-		items = append(items, it)
+		items = append(items, record)
 	}
-	fields := q.Fields
-	if fields == nil && c.Form == cli.FormTable {
-		_, e, err := entityOf(ctx, cl, entity)
+	columns := q.Fields
+	if columns == nil && c.Format == cli.FormatTable {
+		_, e, err := fetchEntity(ctx, cl, entity)
 		if err != nil {
 			return err
 		}
-		fields = shownFields(e, items)
+		columns = defaultColumns(e, items)
 	}
-	return c.Print(cli.List(items), cli.ItemGrid(items, append([]string{"id"}, fields...)).Render)
+	return c.Print(cli.NewListing(items), cli.RecordGrid(items, append([]string{"id"}, columns...)).Render)
 }
 
 // maxDefaultColumns limits the number of field columns when --fields is not set.
-const maxColumnsShown = 6
+const maxDefaultColumns = 6
 
 // defaultColumns returns the entity's title fields, followed by the first fields that have a value in any
 // of the items.
-func shownFields(e *crm.Entity, items []api.Item) []string {
+func defaultColumns(e *crm.Entity, items []api.Record) []string {
 	var out []string
-	seen := map[string]bool{"external_id": true, "description": true, "definition": true}
+	skip := map[string]bool{"external_id": true, "description": true, "definition": true}
 	add := func(name string) {
-		if !seen[name] && len(out) < maxColumnsShown {
-			seen[name] = true
+		if !skip[name] && len(out) < maxDefaultColumns {
+			skip[name] = true
 			out = append(out, name)
 		}
 	}
 	for _, name := range e.Title {
 		add(name)
 	}
-	for _, f := range e.Shown() {
+	for _, f := range e.ActiveFields() {
 		for i := range items {
 			if items[i].Text(f.Name) != "" {
 				add(f.Name)
@@ -135,104 +135,104 @@ func shownFields(e *crm.Entity, items []api.Item) []string {
 	return out
 }
 
-// recordText is the output of "record get".
-type recordText struct {
-	SchemaVersion int             `json:"schema_version"`
-	Record        api.Item        `json:"record"`
-	Attention     []api.Attention `json:"attention"` // open review items for the record
+// recordOutput is the output of "record get".
+type recordOutput struct {
+	SchemaVersion int              `json:"schema_version"`
+	Record        api.Record       `json:"record"`
+	Reviews       []api.ReviewItem `json:"reviews"` // open review items for the record
 }
 
 func recordGet(c *cli.Env) *cobra.Command {
 	var fields []string
 	cmd := &cobra.Command{
-		Use: "get ENTITY ID", Short: "Show a record, its version and its open review items", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "get ENTITY ID", Short: "Show a record, its version and its open review items", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record get account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 	}
 	cmd.Flags().StringSliceVar(&fields, "fields", nil, "fields to show")
-	c.CompleteFlag(cmd, "fields", cli.FieldList)
+	c.CompleteFlagFromNode(cmd, "fields", cli.CompleteFieldNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
 		api, err := c.Client()
 		if err != nil {
 			return err
 		}
-		asked := client.Asked{Fields: fields}
-		if c.Form == cli.FormTable {
-			asked.Expand = []string{"*"}
+		options := client.ReadOptions{Fields: fields}
+		if c.Format == cli.FormatTable {
+			options.Expand = []string{"*"}
 		}
-		it, _, err := api.Get(ctx, args[0], args[1], asked)
+		record, _, err := api.Get(ctx, args[0], args[1], options)
 		if err != nil {
 			return err
 		}
-		open, err := api.Attention(ctx, client.Watch{Record: it.ID})
+		reviews, err := api.Reviews(ctx, client.ReviewQuery{Record: record.ID})
 		if err != nil {
 			return err
 		}
-		_, e, err := entityOf(ctx, api, args[0])
+		_, e, err := fetchEntity(ctx, api, args[0])
 		if err != nil {
 			return err
 		}
-		t := recordText{cli.SchemaVersion, it, open.Items}
-		return c.Print(t, func(w io.Writer) { t.write(w, e) })
+		output := recordOutput{cli.SchemaVersion, record, reviews.Items}
+		return c.Print(output, func(w io.Writer) { output.write(w, e) })
 	}
 	return cmd
 }
 
-func (t recordText) write(w io.Writer, e *crm.Entity) {
-	g := cli.Columns("field", "value")
-	g.Add("id", t.Record.ID)
-	g.Add("version", t.Record.Token)
+func (output recordOutput) write(w io.Writer, e *crm.Entity) {
+	g := cli.NewGrid("field", "value")
+	g.Add("id", output.Record.ID)
+	g.Add("version", output.Record.ETag)
 	for _, f := range e.Fields {
-		if _, ok := t.Record.Fields[f.Name]; ok {
-			g.Add(f.Name, t.Record.Text(f.Name))
+		if _, ok := output.Record.Fields[f.Name]; ok {
+			g.Add(f.Name, output.Record.Text(f.Name))
 		}
 	}
 	for _, name := range []string{"created_at", "created_by", "updated_at", "updated_by"} {
-		if s := t.Record.Text(name); s != "" {
+		if s := output.Record.Text(name); s != "" {
 			g.Add(name, s)
 		}
 	}
 	g.Render(w)
-	if len(t.Attention) > 0 {
+	if len(output.Reviews) > 0 {
 		fmt.Fprintln(w)
-		attentionGrid(t.Attention).Render(w)
+		reviewGrid(output.Reviews).Render(w)
 	}
 }
 
 func recordCreate(c *cli.Env) *cobra.Command {
-	var in fieldsFlag
+	var jsonFlag jsonFieldsFlag
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "create ENTITY [FIELD=VALUE...]", Short: "Create a record", Args: cli.Want("ENTITY", "[FIELD=VALUE...]"), ValidArgsFunction: c.Live(cli.FieldArguments(0)),
+		Use: "create ENTITY [FIELD=VALUE...]", Short: "Create a record", Args: cli.WantArgs("ENTITY", "[FIELD=VALUE...]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldAssignments(0)),
 		Example: `  tradepost record create account name="Acme" billing_address.city=Oslo tags=a,b
-  tradepost record create contact last_name=Nansen account.external_id=ACME --wait decided
+  tradepost record create contact last_name=Nansen account.external_id=ACME --wait committed
   echo '{"name":"Acme"}' | tradepost record create account --json -`,
 	}
-	in.register(cmd)
+	jsonFlag.register(cmd)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
-			fields, err := fields(ctx, c, api, &in, args[0], args[1:], nil)
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+			fields, err := parseFields(ctx, c, api, &jsonFlag, args[0], args[1:], nil)
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
-			warn := warnOfDuplicates(ctx, c, api, args[0], fields)
-			made, err := api.Create(ctx, args[0], fields, w)
+			warn := prepareDuplicateWarning(ctx, c, api, args[0], fields)
+			created, err := api.Create(ctx, args[0], fields, w)
 			if err == nil {
-				warn(made)
+				warn(created)
 			}
-			return made, err
+			return created, err
 		})
 	}
 	return cmd
 }
 
 func recordUpdate(c *cli.Env) *cobra.Command {
-	var in fieldsFlag
+	var jsonFlag jsonFieldsFlag
 	var wait cli.WaitFlag
-	var seen string
+	var baseVersion string
 	cmd := &cobra.Command{
-		Use: "update ENTITY ID [FIELD=VALUE...]", Short: "Update fields of a record", Args: cli.Want("ENTITY", "ID", "[FIELD=VALUE...]"), ValidArgsFunction: c.Live(cli.FieldArguments(1)),
+		Use: "update ENTITY ID [FIELD=VALUE...]", Short: "Update fields of a record", Args: cli.WantArgs("ENTITY", "ID", "[FIELD=VALUE...]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldAssignments(1)),
 		Long: `Update fields of a record. FIELD= clears a field.
 
 --base-version is the version of the record that your edit is based on, as shown by
@@ -240,23 +240,23 @@ func recordUpdate(c *cli.Env) *cobra.Command {
 concurrent edits, and defaults to the current version on this node.`,
 		Example: `  tradepost record update account 01890f3e-7c5a-7d2b-8e4f-0123456789ab phone="+47 22 12 34 56" --base-version 1z141z3-1204`,
 	}
-	in.register(cmd)
+	jsonFlag.register(cmd)
 	wait.Register(cmd)
-	cmd.Flags().StringVar(&seen, "base-version", "", "record version that the edit is based on")
+	cmd.Flags().StringVar(&baseVersion, "base-version", "", "record version that the edit is based on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
-			it, _, err := api.Get(ctx, args[0], args[1], client.Asked{})
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+			record, _, err := api.Get(ctx, args[0], args[1], client.ReadOptions{})
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
-			fields, err := fields(ctx, c, api, &in, args[0], args[2:], &it)
+			fields, err := parseFields(ctx, c, api, &jsonFlag, args[0], args[2:], &record)
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
-			if seen == "" {
-				seen = it.Token
+			if baseVersion == "" {
+				baseVersion = record.ETag
 			}
-			return api.Patch(ctx, args[0], args[1], seen, fields, w)
+			return api.Patch(ctx, args[0], args[1], baseVersion, fields, w)
 		})
 	}
 	return cmd
@@ -264,19 +264,19 @@ concurrent edits, and defaults to the current version on this node.`,
 
 func recordDelete(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
-	var seen string
+	var baseVersion string
 	cmd := &cobra.Command{
-		Use: "delete ENTITY ID", Short: "Delete a record and its child records", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "delete ENTITY ID", Short: "Delete a record and its child records", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record delete account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 	}
 	wait.Register(cmd)
-	cmd.Flags().StringVar(&seen, "base-version", "", "record version that the edit is based on")
+	cmd.Flags().StringVar(&baseVersion, "base-version", "", "record version that the edit is based on")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := c.Confirm("delete the " + args[0] + " " + args[1]); err != nil {
 			return err
 		}
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
-			return api.Delete(ctx, args[0], args[1], seen, w)
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+			return api.Delete(ctx, args[0], args[1], baseVersion, w)
 		})
 	}
 	return cmd
@@ -285,10 +285,10 @@ func recordDelete(c *cli.Env) *cobra.Command {
 func recordRestore(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "restore ENTITY ID", Short: "Restore a deleted record", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "restore ENTITY ID", Short: "Restore a deleted record", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record restore account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+			return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 				return api.Restore(ctx, args[0], args[1], w)
 			})
 		},
@@ -297,66 +297,68 @@ func recordRestore(c *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// A fieldsFlag is the --json flag, an alternative to FIELD=VALUE arguments.
-type fieldsFlag struct{ file string }
+// A jsonFieldsFlag is the --json flag, an alternative to FIELD=VALUE arguments.
+type jsonFieldsFlag struct{ file string }
 
-func (in *fieldsFlag) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&in.file, "json", "", "read fields from this JSON file, or - for standard input")
+func (jsonFlag *jsonFieldsFlag) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&jsonFlag.file, "json", "", "read fields from this JSON file, or - for standard input")
 }
 
-// fields returns the fields of an edit from args or --json. current is the record being edited, or
+// parseFields returns the fields of an edit from args or --json. current is the record being edited, or
 // nil for a new record.
-func fields(ctx context.Context, c *cli.Env, cl *client.Client, in *fieldsFlag, entity string, args []string, have *api.Item) (api.Fields, error) {
-	if in.file != "" {
+func parseFields(ctx context.Context, c *cli.Env, cl *client.Client, jsonFlag *jsonFieldsFlag, entity string, args []string, current *api.Record) (api.Fields, error) {
+	if jsonFlag.file != "" {
 		if len(args) > 0 {
-			return nil, cli.Usage(args[0], "pass fields as arguments or with --json, not both")
+			return nil, cli.UsageError(args[0], "pass fields as arguments or with --json, not both")
 		}
-		return fieldsOfJSON(c, in.file)
+		return readJSONFields(c, jsonFlag.file)
 	}
 	if len(args) == 0 {
-		return nil, cli.Usage("FIELD=VALUE", "specify at least one field, such as name=Acme, or pass --json")
+		return nil, cli.UsageError("FIELD=VALUE", "specify at least one field, such as name=Acme, or pass --json")
 	}
-	schema, e, err := entityOf(ctx, cl, entity)
+	schema, e, err := fetchEntity(ctx, cl, entity)
 	if err != nil {
 		return nil, err
 	}
-	given, err := importer.ParseAssignments(schema, e, args)
+	assignments, err := importer.ParseAssignments(schema, e, args)
 	if err != nil {
 		return nil, err
 	}
-	err = given.EachLink(func(link, by *crm.Field, v crm.Value) (crm.RecordID, error) { return lookUp(ctx, cl, link, by, v) })
+	err = assignments.ResolveLinks(func(link, keyField *crm.Field, v crm.Value) (crm.RecordID, error) {
+		return lookUpLink(ctx, cl, link, keyField, v)
+	})
 	if err != nil {
 		return nil, err
 	}
-	values, err := given.Values(func(f *crm.Field) (crm.Value, error) {
-		if have == nil {
+	values, err := assignments.Values(func(f *crm.Field) (crm.Value, error) {
+		if current == nil {
 			return crm.Value{}, nil
 		}
-		return f.ParseJSON(have.Fields[f.Name])
+		return f.ParseJSON(current.Fields[f.Name])
 	})
 	if err != nil {
 		return nil, err
 	}
 	out := api.Fields{}
 	for f, v := range values {
-		if have != nil || !v.IsNull() {
+		if current != nil || !v.IsNull() {
 			out[f.Name] = v
 		}
 	}
 	return out, nil
 }
 
-func fieldsOfJSON(c *cli.Env, name string) (api.Fields, error) {
+func readJSONFields(c *cli.Env, name string) (api.Fields, error) {
 	if strings.HasPrefix(name, "{") {
-		return nil, cli.Usage("--json", "expected a file name, or - for standard input, not inline JSON")
+		return nil, cli.UsageError("--json", "expected a file name, or - for standard input, not inline JSON")
 	}
-	b, err := cli.Input(c, name, api.MaxBody)
+	b, err := cli.ReadInput(c, name, api.MaxBody)
 	if err != nil {
 		return nil, err
 	}
 	var raw map[string]json.RawMessage
 	if err := json.Unmarshal(b, &raw); err != nil || raw == nil {
-		return nil, cli.Usage("--json", "%s does not contain a JSON object: %v", name, err)
+		return nil, cli.UsageError("--json", "%s does not contain a JSON object: %v", name, err)
 	}
 	out := api.Fields{}
 	for k, v := range raw {
@@ -365,16 +367,16 @@ func fieldsOfJSON(c *cli.Env, name string) (api.Fields, error) {
 	return out, nil
 }
 
-// lookUp returns the ID of the only record of the link's target entity whose field by equals v.
-func lookUp(ctx context.Context, api *client.Client, link, by *crm.Field, v crm.Value) (crm.RecordID, error) {
-	page, _, err := api.Page(ctx, link.Target, client.Query{Filter: by.Name + " == " + query.Literal(v), Limit: 2})
+// lookUpLink returns the ID of the only record of the link's target entity whose keyField equals v.
+func lookUpLink(ctx context.Context, api *client.Client, link, keyField *crm.Field, v crm.Value) (crm.RecordID, error) {
+	page, _, err := api.Page(ctx, link.Target, client.Query{Filter: keyField.Name + " == " + query.Literal(v), Limit: 2})
 	switch {
 	case err != nil:
 		return crm.RecordID{}, err
 	case len(page.Items) == 0:
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Item: link.Name, Message: fmt.Sprintf("this node has no %s with %s %q", link.Target, by.Name, v)}
+		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Item: link.Name, Message: fmt.Sprintf("this node has no %s with %s %q", link.Target, keyField.Name, v)}
 	case len(page.Items) > 1:
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeInvalid, Item: link.Name, Message: fmt.Sprintf("more than one %s has %s %q; use the ID instead", link.Target, by.Name, v)}
+		return crm.RecordID{}, &crm.Error{Code: crm.CodeInvalid, Item: link.Name, Message: fmt.Sprintf("more than one %s has %s %q; use the ID instead", link.Target, keyField.Name, v)}
 	}
 	return crm.ParseRecordID(page.Items[0].ID)
 }

@@ -13,15 +13,15 @@ import (
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-type reportText struct {
+type reportOutput struct {
 	SchemaVersion int `json:"schema_version"`
-	api.ReportText
+	api.ReportResult
 }
 
 func reportCommand(c *cli.Env) *cobra.Command {
-	var s api.Summary
+	var reportQuery api.ReportQuery
 	cmd := &cobra.Command{
-		Use: "report ENTITY", Short: "Run and manage reports", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames), Annotations: map[string]string{cli.RunsAlone: ""},
+		Use: "report ENTITY", Short: "Run and manage reports", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames), Annotations: map[string]string{cli.RunnableGroupAnnotation: ""},
 		Long: `Group the records of an entity and aggregate them.
 
 A group is a field of the entity or of a linked record. For dates, append :day, :week,
@@ -29,48 +29,48 @@ A group is a field of the entity or of a linked record. For dates, append :day, 
 expression of numeric fields. Subtracting two dates gives days, and subtracting two times
 gives seconds.
 
-Table output groups digits and rounds amounts to the currency's minor unit. Use -o json or
--o yaml for exact numbers.
+Table output uses thousands separators and rounds amounts to the currency's minor unit.
+Use -o json or -o yaml for exact numbers.
 
 Amounts in different currencies are reported separately. With --currency, each amount is
 converted at the exchange rate on the date of its order, invoice or other record. See
-docs/currencies.md.`,
+docs/user-guide/sales.md.`,
 		Example: `  tradepost report opportunity --group stage --measure 'count, sum(amount)'
   tradepost report order_line --measure 'sum(quantity*unit_price*(1-discount)) as revenue'
   tradepost report invoice --group invoice_date:month,account.name --measure 'sum(total)' --currency EUR`,
 	}
-	reportFlags(c, cmd, &s)
+	addReportFlags(c, cmd, &reportQuery)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if cmd.Flags().Changed("limit") && s.Limit < 1 {
-			return cli.Usage("--limit", "must be at least 1, got %d", s.Limit)
+		if cmd.Flags().Changed("limit") && reportQuery.Limit < 1 {
+			return cli.UsageError("--limit", "must be at least 1, got %d", reportQuery.Limit)
 		}
 		cl, err := c.Client()
 		if err != nil {
 			return err
 		}
-		s.Entity, s.Titles = args[0], c.Form == cli.FormTable
-		return showReport(cmd.Context(), c, cl, s)
+		reportQuery.Entity, reportQuery.Titles = args[0], c.Format == cli.FormatTable
+		return showReport(cmd.Context(), c, cl, reportQuery)
 	}
 	cmd.AddCommand(reportList(c), reportSave(c), reportRun(c), reportRemove(c))
 	return cmd
 }
 
-// reportFlags adds the flags that define a report to cmd.
-func reportFlags(c *cli.Env, cmd *cobra.Command, s *api.Summary) {
+// addReportFlags adds the flags that define a report to cmd.
+func addReportFlags(c *cli.Env, cmd *cobra.Command, reportQuery *api.ReportQuery) {
 	f := cmd.Flags()
-	f.StringVar(&s.Group, "group", "", "fields to group by, such as account.name,order_date:month")
-	f.StringVar(&s.Measure, "measure", "count", "aggregates to compute, such as 'count, sum(amount) as total'")
-	f.StringVar(&s.Filter, "filter", "", "filter expression")
-	f.StringVar(&s.Period, "period", "", "date range relative to today, such as close_date:this_month, order_date:last_12_months or due_date:past")
-	f.StringVar(&s.Sort, "sort", "", "columns to sort by; prefix a column with - for descending order")
-	f.IntVar(&s.Limit, "limit", 0, "maximum number of rows (default: the node's limit)")
-	f.StringVar(&s.Currency, "currency", "", `convert amounts to this currency, such as EUR, or "own" for the company currency`)
-	f.StringVar(&s.RateDate, "rate-date", "", "date field that selects the exchange rate, such as due_date (default: the first date field of the record or its document)")
-	c.CompleteFlag(cmd, "group", cli.FieldList)
+	f.StringVar(&reportQuery.Group, "group", "", "fields to group by, such as account.name,order_date:month")
+	f.StringVar(&reportQuery.Measure, "measure", "count", "aggregates to compute, such as 'count, sum(amount) as total'")
+	f.StringVar(&reportQuery.Filter, "filter", "", "filter expression")
+	f.StringVar(&reportQuery.Period, "period", "", "date range relative to today, such as close_date:this_month, order_date:last_12_months or due_date:past")
+	f.StringVar(&reportQuery.Sort, "sort", "", "columns to sort by; prefix a column with - for descending order")
+	f.IntVar(&reportQuery.Limit, "limit", 0, "maximum number of rows (default: the node's limit)")
+	f.StringVar(&reportQuery.Currency, "currency", "", `convert amounts to this currency, such as EUR, or "own" for the company currency`)
+	f.StringVar(&reportQuery.RateDate, "rate-date", "", "date field that selects the exchange rate, such as due_date (default: the first date field of the record or its document)")
+	c.CompleteFlagFromNode(cmd, "group", cli.CompleteFieldNames)
 }
 
-func showReport(ctx context.Context, c *cli.Env, cl *client.Client, s api.Summary) error {
-	r, _, err := cl.Report(ctx, s)
+func showReport(ctx context.Context, c *cli.Env, cl *client.Client, reportQuery api.ReportQuery) error {
+	r, _, err := cl.Report(ctx, reportQuery)
 	if err != nil {
 		return err
 	}
@@ -80,32 +80,32 @@ func showReport(ctx context.Context, c *cli.Env, cl *client.Client, s api.Summar
 	if r.Mixed > 0 {
 		c.Note("%d records were excluded: their amounts are in different currencies", r.Mixed)
 	}
-	for _, u := range r.Unrated {
-		c.Note("%d records were excluded: %s", u.Records, whyUnrated(u, r.RateDate))
+	for _, missing := range r.MissingRates {
+		c.Note("%d records were excluded: %s", missing.Records, missingRateReason(missing, r.RateDate))
 	}
-	return c.Print(reportText{cli.SchemaVersion, r}, reportGrid(r).Render)
+	return c.Print(reportOutput{cli.SchemaVersion, r}, reportGrid(r).Render)
 }
 
-func whyUnrated(u api.UnratedText, date string) string {
+func missingRateReason(missing api.MissingRate, date string) string {
 	switch {
-	case u.Currency == "":
+	case missing.Currency == "":
 		return "their amounts have no currency"
-	case u.First == "":
-		return "their amounts are in " + u.Currency + ", and they have no " + date + " to select an exchange rate"
+	case missing.First == "":
+		return "their amounts are in " + missing.Currency + ", and they have no " + date + " to select an exchange rate"
 	}
-	return "there is no " + u.Currency + " exchange rate for their " + date + ", from " + u.First + " to " + u.Last
+	return "there is no " + missing.Currency + " exchange rate for their " + date + ", from " + missing.First + " to " + missing.Last
 }
 
 // reportGrid returns a report as a table with a totals row.
-func reportGrid(r api.ReportText) *cli.Grid {
+func reportGrid(r api.ReportResult) *cli.Grid {
 	var names []string
 	for _, col := range r.Columns {
 		names = append(names, col.Name)
 	}
-	g := cli.Columns(names...)
+	g := cli.NewGrid(names...)
 	for i, col := range r.Columns {
-		if numeric(col) {
-			g.Right = append(g.Right, i)
+		if isNumeric(col) {
+			g.RightAligned = append(g.RightAligned, i)
 		}
 	}
 	for _, row := range r.Rows {
@@ -119,21 +119,21 @@ func reportGrid(r api.ReportText) *cli.Grid {
 
 // totalCells returns the totals row of a report, or nil if nothing can be totaled, as with amounts in
 // different currencies.
-func totalCells(r api.ReportText) []string {
-	var line []string
+func totalCells(r api.ReportResult) []string {
+	var cells []string
 	for _, v := range reportCells(r.Columns, r.Totals) {
-		line = append(line, cli.Cell(v))
+		cells = append(cells, cli.Cell(v))
 	}
-	if strings.Join(line, "") == "" {
+	if strings.Join(cells, "") == "" {
 		return nil
 	}
-	if line[0] == "" {
-		line[0] = "total"
+	if cells[0] == "" {
+		cells[0] = "total"
 	}
-	return line
+	return cells
 }
 
-func reportCells(cols []api.ColumnText, row []json.RawMessage) []any {
+func reportCells(cols []api.ReportColumn, row []json.RawMessage) []any {
 	out := make([]any, len(row))
 	for i, raw := range row {
 		if i < len(cols) {
@@ -143,24 +143,25 @@ func reportCells(cols []api.ColumnText, row []json.RawMessage) []any {
 	return out
 }
 
-func reportCell(col api.ColumnText, raw json.RawMessage) string {
-	if text, ok := cli.MoneyText(raw); ok {
+func reportCell(col api.ReportColumn, raw json.RawMessage) string {
+	if text, ok := cli.FormatMoney(raw); ok {
 		return text
 	}
-	it := api.Item{Fields: map[string]json.RawMessage{"": raw}}
-	text := it.Text("")
-	if numeric(col) {
+	record := api.Record{Fields: map[string]json.RawMessage{"": raw}}
+	text := record.Text("")
+	if isNumeric(col) {
 		return cli.GroupDigits(text)
 	}
-	return bucketText(col.Bucket, text)
+	return formatBucket(col.Bucket, text)
 }
 
-func numeric(col api.ColumnText) bool {
+func isNumeric(col api.ReportColumn) bool {
 	return col.Kind == crm.Integer.String() || col.Kind == crm.Decimal.String()
 }
 
-// bucketText shortens the first day of a month or year bucket to 2026-01 or 2026.
-func bucketText(bucket, day string) string {
+// formatBucket formats the date that starts a report's time bucket: as 2026-01 if bucket is "month", as
+// 2026 if it is "year", and otherwise unchanged.
+func formatBucket(bucket, day string) string {
 	switch {
 	case len(day) != len("2006-01-02"):
 		return day

@@ -10,20 +10,20 @@ import (
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 )
 
-type revealedText struct {
+type revealOutput struct {
 	SchemaVersion int `json:"schema_version"`
-	api.Revealed
+	api.RevealResponse
 }
 
 func recordReveal(c *cli.Env) *cobra.Command {
-	var why string
+	var reason string
 	cmd := &cobra.Command{
-		Use: "reveal ENTITY ID FIELD", Short: "Show the value of an encrypted field", Args: cli.Want("ENTITY", "ID", "FIELD"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "reveal ENTITY ID FIELD", Short: "Show the value of an encrypted field", Args: cli.WantArgs("ENTITY", "ID", "FIELD"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Long: `Decrypt and print an encrypted field of a record. Your role needs the reveal permission.
 The access and your reason are written to the audit log before the value is shown.`,
 		Example: `  tradepost record reveal contact 0197a3c4-0000-7000-8000-000000000001 national_id --reason "passport check, case 4711"`,
 	}
-	cmd.Flags().StringVar(&why, "reason", "", "reason to record in the audit log (required)")
+	cmd.Flags().StringVar(&reason, "reason", "", "reason to record in the audit log (required)")
 	if err := cmd.MarkFlagRequired("reason"); err != nil {
 		panic(err)
 	}
@@ -32,11 +32,11 @@ The access and your reason are written to the audit log before the value is show
 		if err != nil {
 			return err
 		}
-		value, err := cl.Reveal(cmd.Context(), args[0], args[1], args[2], why)
+		value, err := cl.Reveal(cmd.Context(), args[0], args[1], args[2], reason)
 		if err != nil {
 			return err
 		}
-		return c.Print(revealedText{cli.SchemaVersion, api.Revealed{ID: args[1], Field: args[2], Value: value}}, func(w io.Writer) { fmt.Fprintln(w, cli.Cell(value)) })
+		return c.Print(revealOutput{cli.SchemaVersion, api.RevealResponse{ID: args[1], Field: args[2], Value: value}}, func(w io.Writer) { fmt.Fprintln(w, cli.Cell(value)) })
 	}
 	return cmd
 }

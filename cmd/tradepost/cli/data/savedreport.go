@@ -14,7 +14,7 @@ import (
 
 func reportList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list", Short: "List your saved reports and shared reports", Args: cli.Want(),
+		Use: "list", Short: "List your saved reports and shared reports", Args: cli.WantArgs(),
 		Example: `  tradepost report list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
@@ -25,37 +25,37 @@ func reportList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			g := cli.Columns("name", "owner", "shared", "entity", "group", "measure", "period", "filter")
+			g := cli.NewGrid("name", "owner", "shared", "entity", "group", "measure", "period", "filter")
 			for _, r := range reports {
 				shared := ""
 				if r.Shared {
 					shared = "yes"
 				}
-				g.Add(r.Name, r.By, shared, r.Entity, r.Group, r.Measure, r.Period, r.Filter)
+				g.Add(r.Name, r.Owner, shared, r.Entity, r.Group, r.Measure, r.Period, r.Filter)
 			}
-			return c.Print(cli.List(reports), g.Render)
+			return c.Print(cli.NewListing(reports), g.Render)
 		},
 	}
 }
 
 func reportSave(c *cli.Env) *cobra.Command {
-	var s api.Summary
+	var reportQuery api.ReportQuery
 	var r api.SavedReport
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "save ENTITY NAME", Short: "Save a report, replacing your report of the same name", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "save ENTITY NAME", Short: "Save a report, replacing your report of the same name", Args: cli.WantArgs("ENTITY", "NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost report save opportunity "Won by month" --group close_date:month --measure 'sum(amount)' --filter 'stage == "Closed Won"' --period close_date:last_12_months --display line --shared`,
 	}
-	reportFlags(c, cmd, &s)
+	addReportFlags(c, cmd, &reportQuery)
 	f := cmd.Flags()
-	f.StringVar(&r.Shown, "display", "table", "chart type in the web app: table, pivot, bars, line, funnel, map or number")
+	f.StringVar(&r.Chart, "display", "table", "chart type in the web app: table, pivot, bars, line, funnel, map or number")
 	f.BoolVar(&r.Shared, "shared", false, "share the report with all users")
 	f.StringVar(&r.Description, "description", "", "description of the report")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		r.Entity, r.Name = args[0], args[1]
-		r.Group, r.Measure, r.Filter, r.Period, r.Sort, r.Limit, r.Currency, r.RateDate = s.Group, s.Measure, s.Filter, s.Period, s.Sort, s.Limit, s.Currency, s.RateDate
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+		r.Group, r.Measure, r.Filter, r.Period, r.Sort, r.Limit, r.Currency, r.RateDate = reportQuery.Group, reportQuery.Measure, reportQuery.Filter, reportQuery.Period, reportQuery.Sort, reportQuery.Limit, reportQuery.Currency, reportQuery.RateDate
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.SaveReport(ctx, r, w)
 		})
 	}
@@ -65,7 +65,7 @@ func reportSave(c *cli.Env) *cobra.Command {
 func reportRun(c *cli.Env) *cobra.Command {
 	var format, language string
 	cmd := &cobra.Command{
-		Use: "run NAME", Short: "Run a saved report, or export it as CSV or PDF", Args: cli.Want("NAME"),
+		Use: "run NAME", Short: "Run a saved report, or export it as CSV or PDF", Args: cli.WantArgs("NAME"),
 		Example: `  tradepost report run "Revenue by month"
   tradepost report run "Revenue by month" --format pdf --language fr >revenue.pdf`,
 	}
@@ -83,9 +83,9 @@ func reportRun(c *cli.Env) *cobra.Command {
 		if format != "" {
 			return api.ReportFile(cmd.Context(), r, format, language, c.Stdout)
 		}
-		s := r.Summary()
-		s.Titles = c.Form == cli.FormTable
-		return showReport(cmd.Context(), c, api, s)
+		reportQuery := r.Query()
+		reportQuery.Titles = c.Format == cli.FormatTable
+		return showReport(cmd.Context(), c, api, reportQuery)
 	}
 	return cmd
 }
@@ -93,15 +93,15 @@ func reportRun(c *cli.Env) *cobra.Command {
 func reportRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "remove NAME", Short: "Remove a saved report", Args: cli.Want("NAME"),
+		Use: "remove NAME", Short: "Remove a saved report", Args: cli.WantArgs("NAME"),
 		Example: `  tradepost report remove "Revenue by month"`,
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 			r, err := findReport(ctx, api, args[0])
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
 			return api.Delete(ctx, "saved_report", r.ID, "", w)
 		})
@@ -112,15 +112,15 @@ func reportRemove(c *cli.Env) *cobra.Command {
 // findReport returns the saved report with the given name or ID.
 func findReport(ctx context.Context, cl *client.Client, name string) (api.SavedReport, error) {
 	reports, err := cl.SavedReports(ctx)
-	var known []string
+	var names []string
 	for _, r := range reports {
 		if r.ID == name || crm.FoldText(r.Name) == crm.FoldText(name) {
 			return r, nil
 		}
-		known = append(known, r.Name)
+		names = append(names, r.Name)
 	}
 	if err == nil {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such saved report" + query.Suggest(name, known)}
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such saved report" + query.Suggest(name, names)}
 	}
 	return api.SavedReport{}, err
 }

@@ -15,7 +15,7 @@ func searchCommand(c *cli.Env) *cobra.Command {
 	var entities []string
 	var limit int
 	cmd := &cobra.Command{
-		Use: "search WORD...", Short: "Search records by text or phone number", Args: cli.Want("WORD..."),
+		Use: "search WORD...", Short: "Search records by text or phone number", Args: cli.WantArgs("WORD..."),
 		Long: `Search names, numbers, notes and other searchable fields. Each WORD must match the
 beginning of a word in the record. Accents and phone number formatting are ignored. If
 nothing matches, the search allows one wrong letter in a word.`,
@@ -24,10 +24,10 @@ nothing matches, the search allows one wrong letter in a word.`,
 	}
 	cmd.Flags().StringSliceVar(&entities, "entity", nil, "entities to search (default: all)")
 	cmd.Flags().IntVar(&limit, "limit", 20, "maximum number of results, at most 100")
-	c.CompleteFlag(cmd, "entity", cli.EntityNames)
+	c.CompleteFlagFromNode(cmd, "entity", cli.CompleteEntityNames)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if limit < 1 || limit > maxHits {
-			return cli.Usage("--limit", "must be between 1 and %[2]d, got %[1]d", limit, maxHits)
+			return cli.UsageError("--limit", "must be between 1 and %[2]d, got %[1]d", limit, maxHits)
 		}
 		api, err := c.Client()
 		if err != nil {
@@ -37,11 +37,11 @@ nothing matches, the search allows one wrong letter in a word.`,
 		if err != nil {
 			return err
 		}
-		g := cli.Columns("entity", "id", "title")
+		g := cli.NewGrid("entity", "id", "title")
 		for _, h := range hits {
 			g.Add(h.Entity, h.ID, h.Title)
 		}
-		return c.Print(cli.List(hits), g.Render)
+		return c.Print(cli.NewListing(hits), g.Render)
 	}
 	return cmd
 }

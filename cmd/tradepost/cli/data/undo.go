@@ -17,10 +17,10 @@ import (
 )
 
 func undoCommand(c *cli.Env) *cobra.Command {
-	var dry bool
+	var dryRun bool
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "undo [NODE SEQ]", Short: "Undo an edit", Args: cli.Want("[NODE]", "[SEQ]"),
+		Use: "undo [NODE SEQ]", Short: "Undo an edit", Args: cli.WantArgs("[NODE]", "[SEQ]"),
 		Long: `Undo your last edit, or the edit identified by NODE and SEQ. Both appear in the output of
 an edit and in "tradepost record history".
 
@@ -30,12 +30,12 @@ edit, so undoing it reapplies the original edit.`,
 		Example: `  tradepost undo --dry-run
   tradepost undo 3 1207`,
 	}
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "show what would be reverted without changing any records")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be reverted without changing any records")
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		t := api.UndoText{DryRun: dry}
+		t := api.UndoRequest{DryRun: dryRun}
 		if len(args) == 1 {
-			return cli.Usage(args[0], "pass both NODE and SEQ, or neither")
+			return cli.UsageError(args[0], "pass both NODE and SEQ, or neither")
 		}
 		if len(args) == 2 {
 			node, err := cli.ResolveNode(cmd.Context(), c, args[0])
@@ -44,11 +44,11 @@ edit, so undoing it reapplies the original edit.`,
 			}
 			seq, err := strconv.ParseUint(args[1], 10, 63)
 			if err != nil || node == 0 || seq == 0 {
-				return cli.Usage(args[1], "NODE and SEQ must be positive numbers; see `tradepost record history`")
+				return cli.UsageError(args[1], "NODE and SEQ must be positive numbers; see `tradepost record history`")
 			}
 			t.Node, t.Seq = node, crm.Seq(seq)
 		}
-		w, err := wait.Time(c.Timeout)
+		w, err := wait.Duration(c.Timeout)
 		if err != nil {
 			return err
 		}
@@ -56,30 +56,30 @@ edit, so undoing it reapplies the original edit.`,
 		if err != nil {
 			return err
 		}
-		done, err := cl.Undo(cmd.Context(), t, w)
+		result, err := cl.Undo(cmd.Context(), t, w)
 		if err != nil {
 			return err
 		}
-		text := undoneText{cli.SchemaVersion, dry, done}
-		if err := c.Print(text, text.write); err != nil || len(done.Edits) == 0 {
+		output := undoOutput{cli.SchemaVersion, dryRun, result}
+		if err := c.Print(output, output.write); err != nil || len(result.Edits) == 0 {
 			return err
 		}
-		return cli.Undecided(w, done.Edits[len(done.Edits)-1].Outcome)
+		return cli.CheckOutcomeReceived(w, result.Edits[len(result.Edits)-1].Outcome)
 	}
 	return cmd
 }
 
-// undoneText is the output of "tradepost undo".
-type undoneText struct {
+// undoOutput is the output of "tradepost undo".
+type undoOutput struct {
 	SchemaVersion int  `json:"schema_version"`
 	DryRun        bool `json:"dry_run"`
-	api.Undone
+	api.UndoResult
 }
 
 // maxRevertedRows limits the number of reverted records in table output.
-const maxBackShown = 20
+const maxRevertedRows = 20
 
-func (t undoneText) write(w io.Writer) {
+func (t undoOutput) write(w io.Writer) {
 	if t.Seq != 0 {
 		fmt.Fprintf(w, "edit by %s at %s (node %d, seq %d)\n", cli.Cell(t.By), t.At.Local().Format(time.DateTime), t.Node, t.Seq)
 	}
@@ -87,39 +87,39 @@ func (t undoneText) write(w io.Writer) {
 	if t.DryRun {
 		verb = "would be reverted"
 	}
-	fmt.Fprintf(w, "%s %s, %s skipped\n", cli.Count(len(t.Back), "record"), verb, cli.Count(len(t.Left), "change"))
-	if len(t.Back) > 0 {
-		g := cli.Columns("reverted", "title", "changes", "id")
-		for _, b := range t.Back[:min(len(t.Back), maxBackShown)] {
-			g.Add(b.Entity, b.Title, doneBy(b.Ops), b.Record)
+	fmt.Fprintf(w, "%s %s, %s skipped\n", cli.FormatCount(len(t.Reverted), "record"), verb, cli.FormatCount(len(t.Skipped), "change"))
+	if len(t.Reverted) > 0 {
+		g := cli.NewGrid("reverted", "title", "changes", "id")
+		for _, reverted := range t.Reverted[:min(len(t.Reverted), maxRevertedRows)] {
+			g.Add(reverted.Entity, reverted.Title, summarizeOps(reverted.Ops), reverted.Record)
 		}
 		g.Render(w)
 	}
-	if more := len(t.Back) - maxBackShown; more > 0 {
-		fmt.Fprintf(w, "and %d more; pass -o json to see all\n", more)
+	if omitted := len(t.Reverted) - maxRevertedRows; omitted > 0 {
+		fmt.Fprintf(w, "and %d more; pass -o json to see all\n", omitted)
 	}
-	if len(t.Left) > 0 {
-		g := cli.Columns("skipped", "title", "field", "id", "reason")
-		g.Whole = true
-		for _, l := range t.Left {
-			g.Add(l.Entity, l.Title, l.Field, l.Record, l.Message)
+	if len(t.Skipped) > 0 {
+		g := cli.NewGrid("skipped", "title", "field", "id", "reason")
+		g.NoTruncate = true
+		for _, skipped := range t.Skipped {
+			g.Add(skipped.Entity, skipped.Title, skipped.Field, skipped.Record, skipped.Message)
 		}
 		g.Render(w)
 	}
 }
 
 // summarizeOps lists the fields that ops change, or "deleted", "restored" or "merged".
-func doneBy(ops []crm.OpText) string {
-	var what []string
+func summarizeOps(ops []crm.OpJSON) string {
+	var changes []string
 	for _, op := range ops {
 		switch {
 		case op.Into != "":
-			what = append(what, "merged")
+			changes = append(changes, "merged")
 		case len(op.Fields) == 0:
-			what = append(what, op.Op+"d") // delete, restore
+			changes = append(changes, op.Op+"d") // "deleted" or "restored"
 		}
-		what = slices.AppendSeq(what, maps.Keys(op.Fields))
+		changes = slices.AppendSeq(changes, maps.Keys(op.Fields))
 	}
-	slices.Sort(what)
-	return strings.Join(slices.Compact(what), ", ")
+	slices.Sort(changes)
+	return strings.Join(slices.Compact(changes), ", ")
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func viewCommand(c *cli.Env) *cobra.Command {
-	return cli.Grouped(&cobra.Command{
+	return cli.CommandGroup(&cobra.Command{
 		Use: "view", Short: "Manage saved views",
 		Long: `Manage saved views. To show a view, run "tradepost record list ENTITY --view NAME". A view
 is visible only to you and to administrators, unless you save it with --shared.`,
@@ -22,7 +22,7 @@ is visible only to you and to administrators, unless you save it with --shared.`
 
 func viewList(c *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "list [ENTITY]", Short: "List your views and shared views", Args: cli.Want("[ENTITY]"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "list [ENTITY]", Short: "List your views and shared views", Args: cli.WantArgs("[ENTITY]"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record view list opportunity`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
@@ -33,15 +33,15 @@ func viewList(c *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			g := cli.Columns("entity", "name", "owner", "shared", "filter", "columns", "sort", "group")
+			g := cli.NewGrid("entity", "name", "owner", "shared", "filter", "columns", "sort", "group")
 			for _, v := range views {
 				shared := ""
 				if v.Shared {
 					shared = "yes"
 				}
-				g.Add(v.Entity, v.Name, v.By, shared, v.Filter, v.Fields, v.Sort, v.Group)
+				g.Add(v.Entity, v.Name, v.Owner, shared, v.Filter, v.Fields, v.Sort, v.Group)
 			}
-			return c.Print(cli.List(views), g.Render)
+			return c.Print(cli.NewListing(views), g.Render)
 		},
 	}
 }
@@ -50,7 +50,7 @@ func viewSave(c *cli.Env) *cobra.Command {
 	var v api.View
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "save ENTITY NAME", Short: "Save a view, replacing any view of the same name", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "save ENTITY NAME", Short: "Save a view, replacing any view of the same name", Args: cli.WantArgs("ENTITY", "NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record view save opportunity "Closing soon" --filter 'probability >= 0.5' --fields name,amount,close_date --sort close_date --group stage --shared`,
 	}
 	f := cmd.Flags()
@@ -59,11 +59,11 @@ func viewSave(c *cli.Env) *cobra.Command {
 	f.StringVar(&v.Sort, "sort", "", "fields to sort by; prefix a field with - for descending order")
 	f.StringVar(&v.Group, "group", "", "field to group by")
 	f.BoolVar(&v.Shared, "shared", false, "share the view with all users")
-	c.CompleteFlag(cmd, "fields", cli.FieldList)
+	c.CompleteFlagFromNode(cmd, "fields", cli.CompleteFieldNames)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		v.Entity, v.Name = args[0], args[1]
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.Edited, error) {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.SaveView(ctx, v, w)
 		})
 	}
@@ -73,15 +73,15 @@ func viewSave(c *cli.Env) *cobra.Command {
 func viewRemove(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "remove ENTITY NAME", Short: "Remove a saved view", Args: cli.Want("ENTITY", "NAME"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "remove ENTITY NAME", Short: "Remove a saved view", Args: cli.WantArgs("ENTITY", "NAME"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record view remove opportunity "Closing soon"`,
 	}
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return cli.Edit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
 			v, err := findView(ctx, api, args[0], args[1])
 			if err != nil {
-				return client.Edited{}, err
+				return client.EditResult{}, err
 			}
 			return api.Delete(ctx, "saved_view", v.ID, "", w)
 		})
@@ -92,72 +92,72 @@ func viewRemove(c *cli.Env) *cobra.Command {
 // findView returns the saved view with the given name or ID.
 func findView(ctx context.Context, cl *client.Client, entity, name string) (api.View, error) {
 	views, err := cl.Views(ctx, entity)
-	var known []string
+	var names []string
 	for _, v := range views {
 		if v.ID == name || crm.FoldText(v.Name) == crm.FoldText(name) {
 			return v, nil
 		}
-		known = append(known, v.Name)
+		names = append(names, v.Name)
 	}
 	if err == nil {
-		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such saved view for " + entity + query.Suggest(name, known)}
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such saved view for " + entity + query.Suggest(name, names)}
 	}
 	return api.View{}, err
 }
 
-func favouriteCommand(c *cli.Env) *cobra.Command {
-	var add, remove cli.WaitFlag
-	adding := &cobra.Command{
-		Use: "add ENTITY ID", Short: "Add a record to your favorites", Args: cli.Want("ENTITY", "ID"), ValidArgsFunction: c.Live(cli.EntityNames),
+func favoriteCommand(c *cli.Env) *cobra.Command {
+	var addWait, removeWait cli.WaitFlag
+	addCmd := &cobra.Command{
+		Use: "add ENTITY ID", Short: "Add a record to your favorites", Args: cli.WantArgs("ENTITY", "ID"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record favorite add account 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Edit(c, cmd, &add, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
-				return api.AddFavourite(ctx, args[0], args[1], w)
+			return cli.RunEdit(c, cmd, &addWait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+				return api.AddFavorite(ctx, args[0], args[1], w)
 			})
 		},
 	}
-	removing := &cobra.Command{
-		Use: "remove ID", Short: "Remove a record from your favorites", Args: cli.Want("ID"),
+	removeCmd := &cobra.Command{
+		Use: "remove ID", Short: "Remove a record from your favorites", Args: cli.WantArgs("ID"),
 		Example: `  tradepost record favorite remove 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return cli.Edit(c, cmd, &remove, func(ctx context.Context, api *client.Client, w client.Wait) (client.Edited, error) {
-				return api.RemoveFavourite(ctx, args[0], w)
+			return cli.RunEdit(c, cmd, &removeWait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+				return api.RemoveFavorite(ctx, args[0], w)
 			})
 		},
 	}
-	add.Register(adding)
-	remove.Register(removing)
-	listing := &cobra.Command{
-		Use: "list", Short: "List your favorites", Args: cli.Want(),
+	addWait.Register(addCmd)
+	removeWait.Register(removeCmd)
+	listCmd := &cobra.Command{
+		Use: "list", Short: "List your favorites", Args: cli.WantArgs(),
 		Example: `  tradepost record favorite list`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			api, err := c.Client()
 			if err != nil {
 				return err
 			}
-			hits, err := api.Favourites(cmd.Context())
+			hits, err := api.Favorites(cmd.Context())
 			if err != nil {
 				return err
 			}
-			g := cli.Columns("entity", "title", "id")
+			g := cli.NewGrid("entity", "title", "id")
 			for _, h := range hits {
 				g.Add(h.Entity, h.Title, h.ID)
 			}
-			return c.Print(cli.List(hits), g.Render)
+			return c.Print(cli.NewListing(hits), g.Render)
 		},
 	}
-	return cli.Grouped(&cobra.Command{Use: "favorite", Short: "Manage your favorite records"}, listing, adding, removing)
+	return cli.CommandGroup(&cobra.Command{Use: "favorite", Short: "Manage your favorite records"}, listCmd, addCmd, removeCmd)
 }
 
 func tagCommand(c *cli.Env) *cobra.Command {
 	var field string
 	cmd := &cobra.Command{
-		Use: "list ENTITY", Short: "List the tags in use, most frequent first", Args: cli.Want("ENTITY"), ValidArgsFunction: c.Live(cli.EntityNames),
+		Use: "list ENTITY", Short: "List the tags in use, most frequent first", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
 		Example: `  tradepost record tag list account`,
 		Long: `List the tags of an entity's records and how many records have each tag. To change tags,
 use "tradepost record update" or "tradepost record mass update".`,
 	}
-	cmd.Flags().StringVar(&field, "field", "tags", "set field whose values to count")
+	cmd.Flags().StringVar(&field, "field", "tags", "multi-value field whose values to count")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		api, err := c.Client()
 		if err != nil {
@@ -167,12 +167,12 @@ use "tradepost record update" or "tradepost record mass update".`,
 		if err != nil {
 			return err
 		}
-		g := cli.Columns("tag", "records")
-		g.Right = []int{1}
+		g := cli.NewGrid("tag", "records")
+		g.RightAligned = []int{1}
 		for _, t := range tags {
 			g.Add(t.Tag, t.Count)
 		}
-		return c.Print(cli.List(tags), g.Render)
+		return c.Print(cli.NewListing(tags), g.Render)
 	}
-	return cli.Grouped(&cobra.Command{Use: "tag", Short: "Inspect record tags"}, cmd)
+	return cli.CommandGroup(&cobra.Command{Use: "tag", Short: "Inspect record tags"}, cmd)
 }

@@ -5,5 +5,5 @@ metadata:
   labels: {{ include "tradepost.labels" . }}
 data:
   tradepost.yaml: |
-    {{- $fixed := dict "web_proxy" true "listen" (dict "sync" ":7400" "raft" ":7401" "http" ":8400") }}
+    {{- $fixed := dict "behind_proxy" true "listen" (dict "sync" ":7400" "raft" ":7401" "http" ":8400") }}
     {{- merge $fixed .Values.settings | toYaml | nindent 4 }}

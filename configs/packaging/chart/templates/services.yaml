@@ -5,7 +5,7 @@ metadata:
   labels: {{ include "tradepost.labels" . }}
 spec:
   selector: {{ include "tradepost.labels" . }}
-  sessionAffinity: ClientIP  # people are signed in at one node
+  sessionAffinity: ClientIP  # a session is valid on one node only
   ports: [{name: http, port: 8400}]
 ---
 apiVersion: v1

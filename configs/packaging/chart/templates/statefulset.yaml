@@ -1,5 +1,5 @@
 {{- if and .Values.initSite (or .Release.IsUpgrade (ne .Values.role "master")) }}
-{{- fail "initSite is only for installing the first master: a pod that loses its volume would begin a second cluster. Say --set initSite=" }}
+{{- fail "initSite is only for installing the first master: a pod that loses its volume would start a second cluster. Pass --set initSite=" }}
 {{- end }}
 {{- $inside := printf "%s-nodes.%s.svc" .Release.Name .Release.Namespace }}
 apiVersion: apps/v1
@@ -10,8 +10,8 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}-nodes
   replicas: {{ include "tradepost.pods" . }}
-  podManagementPolicy: Parallel  # after an outage no master is ready before a second one runs
-  minReadySeconds: 30            # to catch up before the next one is restarted
+  podManagementPolicy: Parallel  # after an outage no master is ready until a second one is running
+  minReadySeconds: 30            # lets a master catch up before the next one restarts
   selector:
     matchLabels: {{ include "tradepost.labels" . }}
   template:
@@ -20,7 +20,7 @@ spec:
       annotations: {{ merge (dict "checksum/settings" (toJson .Values.settings | sha256sum)) .Values.podAnnotations | toJson }}
     spec:
       automountServiceAccountToken: false
-      enableServiceLinks: false  # they would be TRADEPOST_ variables
+      enableServiceLinks: false  # service links would add TRADEPOST_ environment variables
       terminationGracePeriodSeconds: 60
       imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
@@ -30,7 +30,7 @@ spec:
         runAsUser: 65532
         runAsGroup: 65532
         fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch  # else each start opens the keys to the group, and the node refuses them
+        fsGroupChangePolicy: OnRootMismatch  # otherwise each start makes the keys group-readable, and the node refuses them
         seccompProfile: {type: RuntimeDefault}
       {{- with .Values.spreadBy }}
       affinity:
@@ -42,7 +42,7 @@ spec:
       {{- end }}
       containers:
         - name: tradepost
-          image: {{ required "image: name what `make image` has built, as registry.example.com/tradepost:TAG" .Values.image | quote }}
+          image: {{ required "image is required: set it to the image built by `make image`, for example registry.example.com/tradepost:TAG" .Values.image | quote }}
           args:
             - serve
             {{- if .Values.initSite }}
@@ -59,7 +59,7 @@ spec:
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: TRADEPOST_CONFIG, value: /etc/tradepost/tradepost.yaml}
-            - {name: TRADEPOST_DIR, value: /var/lib/tradepost/node}  # the volume's root is open to the group
+            - {name: TRADEPOST_DIR, value: /var/lib/tradepost/node}  # the volume root is group-accessible
           ports:
             - {name: http, containerPort: 8400}
             - {name: sync, containerPort: 7400}

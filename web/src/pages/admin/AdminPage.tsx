@@ -2,51 +2,51 @@ import { i18n } from "@lingui/core";
 import { Card, SimpleGrid, Stack, Text, TextInput, Title } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
-import { useSession } from "../../api/who";
+import { useSession } from "../../api/currentUser";
 import { Icon } from "../../shell/Icon";
-import { type Duty, duties } from "../../ui/administration";
+import { type SettingsPage, settingsPages } from "../../ui/settingsPages";
 import classes from "./admin.module.css";
 
-// AdminPage leads to all pages of the administration that are for who looks at it.
+// AdminPage is the Settings index. It links to every settings page that the user can open.
 export function AdminPage() {
   const { data: session } = useSession();
-  const [words, setWords] = useState("");
-  const own = duties().filter((d) => !d.power || session?.may?.includes(d.power));
-  const wanted = words.toLocaleLowerCase().split(/\s+/);
-  const shown = own.filter((d) => {
-    const text = `${d.label} ${d.about}`.toLocaleLowerCase();
-    return wanted.every((word) => text.includes(word));
+  const [query, setQuery] = useState("");
+  const allowed = settingsPages().filter((page) => !page.privilege || session?.privileges?.includes(page.privilege));
+  const terms = query.toLocaleLowerCase().split(/\s+/);
+  const matches = allowed.filter((page) => {
+    const text = `${page.label} ${page.description}`.toLocaleLowerCase();
+    return terms.every((word) => text.includes(word));
   });
-  const groups: [Duty["group"], string][] = [
-    ["people", i18n.t("People and rights")],
-    ["records", i18n.t("Records and rules")],
-    ["machines", i18n.t("Branches and machines")],
+  const groups: [SettingsPage["group"], string][] = [
+    ["people", i18n.t("Users and security")],
+    ["records", i18n.t("Customization")],
+    ["system", i18n.t("System")],
   ];
   return (
     <Stack maw={1100}>
-      <Title order={1}>{i18n.t("Administration")}</Title>
+      <Title order={1}>{i18n.t("Settings")}</Title>
       <TextInput
         maw={420}
-        label={i18n.t("What do you want to do?")}
-        value={words}
-        onChange={(e) => setWords(e.currentTarget.value)}
+        label={i18n.t("Search settings")}
+        value={query}
+        onChange={(e) => setQuery(e.currentTarget.value)}
         leftSection={<Icon name="search" />}
       />
       {groups.map(([group, title]) => {
-        const list = shown.filter((d) => d.group === group);
+        const groupPages = matches.filter((page) => page.group === group);
         return (
-          list.length > 0 && (
+          groupPages.length > 0 && (
             <Stack key={group} component="section" gap="sm" aria-label={title}>
               <Title order={2} size="h4">
                 {title}
               </Title>
               <SimpleGrid cols={{ base: 1, sm: 2, lg: 3 }} spacing="sm">
-                {list.map((d) => (
-                  <Card key={d.to} component={Link} to={d.to} withBorder p="md" className={classes.duty}>
-                    <Icon name={d.icon} size={22} />
+                {groupPages.map((page) => (
+                  <Card key={page.to} component={Link} to={page.to} withBorder p="md" className={classes.card}>
+                    <Icon name={page.icon} size={22} />
                     <div>
-                      <Text fw={600}>{d.label}</Text>
-                      <Text size="sm">{d.about}</Text>
+                      <Text fw={600}>{page.label}</Text>
+                      <Text size="sm">{page.description}</Text>
                     </div>
                   </Card>
                 ))}
@@ -55,7 +55,7 @@ export function AdminPage() {
           )
         );
       })}
-      <Text role="status">{shown.length === 0 && i18n.t("Nothing is called that here.")}</Text>
+      <Text role="status">{matches.length === 0 && i18n.t("No results")}</Text>
     </Stack>
   );
 }

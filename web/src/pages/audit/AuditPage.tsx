@@ -16,180 +16,181 @@ import {
 } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { Link, useNavigate, useSearch } from "@tanstack/react-router";
-import { type AuditAsked, type Deed, useAudit, useVerify } from "../../api/audit";
-import { take } from "../../api/download";
+import { type AuditEvent, type AuditQuery, useAuditEvents, useVerifyAuditLog } from "../../api/audit";
+import { downloadFile } from "../../api/download";
 import { useFleet } from "../../api/fleet";
 import { useItem, useSchema } from "../../api/hooks";
-import { useUsers } from "../../api/people";
-import { usePeople } from "../../api/records";
+import { useUserName } from "../../api/records";
+import { useUsers } from "../../api/users";
 import { titleOf } from "../../ui/title";
-import { sentence } from "./sentence";
+import { describeEvent } from "./describeEvent";
 
-interface Search {
+interface AuditSearchParams {
   actor?: string;
   record?: string;
-  entity?: string; // of the record
+  entity?: string; // the entity of the record to filter by
   kind?: string;
-  from?: string; // days
+  from?: string; // from and to are dates, YYYY-MM-DD
   to?: string;
 }
 
-const at = (day: string | undefined, plus: number) => {
+const startOfDay = (day: string | undefined, offsetDays: number) => {
   if (!day) return undefined;
   const date = new Date(`${day}T00:00:00`);
-  date.setDate(date.getDate() + plus);
+  date.setDate(date.getDate() + offsetDays);
   return date.toISOString();
 };
 
-// AuditPage says who saw, changed, exported and revealed what at this node, and when.
+// AuditPage shows this node's audit log: who viewed, changed, exported or revealed which records, and
+// when.
 export function AuditPage() {
-  const search = useSearch({ strict: false }) as Search;
+  const search = useSearch({ strict: false }) as AuditSearchParams;
   const navigate = useNavigate();
-  const change = (part: Search) =>
-    navigate({ to: ".", search: { ...search, ...part } as never, replace: true, resetScroll: false });
-  const asked: AuditAsked = {
+  const updateSearch = (patch: AuditSearchParams) =>
+    navigate({ to: ".", search: { ...search, ...patch } as never, replace: true, resetScroll: false });
+  const query: AuditQuery = {
     actor: search.actor,
     record: search.record,
     ...(search.kind === "refused" ? { outcome: "any" } : { kind: search.kind }),
-    since: at(search.from, 0),
-    until: at(search.to, 1),
+    since: startOfDay(search.from, 0),
+    until: startOfDay(search.to, 1),
   };
-  const deeds = useAudit(asked);
+  const events = useAuditEvents(query);
   const users = useUsers();
-  const list = deeds.data?.pages.flatMap((page) => page.items) ?? [];
+  const list = events.data?.pages.flatMap((page) => page.items) ?? [];
   return (
     <Stack>
-      <Title order={1}>{i18n.t("Who saw and did what")}</Title>
-      <Proven asked={asked} />
+      <Title order={1}>{i18n.t("Audit log")}</Title>
+      <AuditHeader query={query} />
       <Group align="end">
         <Autocomplete
           flex="1 1 14rem"
           maw={320}
-          label={i18n.t("Who")}
+          label={i18n.t("User")}
           value={search.actor ?? ""}
-          onChange={(actor) => change({ actor: actor || undefined })}
+          onChange={(actor) => updateSearch({ actor: actor || undefined })}
           data={(users.data ?? []).map((u) => u.email)}
         />
         <Select
           w={200}
-          label={i18n.t("What")}
+          label={i18n.t("Event type")}
           clearable
-          placeholder={i18n.t("everything")}
+          placeholder={i18n.t("All events")}
           value={search.kind ?? null}
-          onChange={(kind) => change({ kind: kind ?? undefined })}
+          onChange={(kind) => updateSearch({ kind: kind ?? undefined })}
           data={[
-            { value: "look", label: i18n.t("Seen") },
+            { value: "read", label: i18n.t("Viewed") },
             { value: "edit", label: i18n.t("Changed") },
-            { value: "export", label: i18n.t("Taken away in files") },
+            { value: "export", label: i18n.t("Exported") },
             { value: "reveal", label: i18n.t("Revealed") },
-            { value: "session", label: i18n.t("Signed in and out") },
-            { value: "act", label: i18n.t("Administration") },
-            { value: "refused", label: i18n.t("Refused") },
+            { value: "session", label: i18n.t("Sign-in and sign-out") },
+            { value: "action", label: i18n.t("Admin actions") },
+            { value: "refused", label: i18n.t("Denied") },
           ]}
         />
         <TextInput
           type="date"
           label={i18n.t("From")}
           value={search.from ?? ""}
-          onChange={(e) => change({ from: e.currentTarget.value || undefined })}
+          onChange={(e) => updateSearch({ from: e.currentTarget.value || undefined })}
         />
         <TextInput
           type="date"
           label={i18n.t("To")}
           value={search.to ?? ""}
-          onChange={(e) => change({ to: e.currentTarget.value || undefined })}
+          onChange={(e) => updateSearch({ to: e.currentTarget.value || undefined })}
         />
       </Group>
       {search.record && (
-        <About
+        <RecordFilter
           entity={search.entity ?? ""}
           id={search.record}
-          onRemove={() => change({ record: undefined, entity: undefined })}
+          onRemove={() => updateSearch({ record: undefined, entity: undefined })}
         />
       )}
-      {deeds.error && <Alert color="red">{deeds.error.message}</Alert>}
-      {deeds.data && list.length === 0 && <Text>{i18n.t("Nothing like this is on record at this node.")}</Text>}
-      {list.length > 0 && <Deeds list={list} />}
-      {deeds.hasNextPage && (
+      {events.error && <Alert color="red">{events.error.message}</Alert>}
+      {events.data && list.length === 0 && <Text>{i18n.t("No matching events on this node.")}</Text>}
+      {list.length > 0 && <EventTable list={list} />}
+      {events.hasNextPage && (
         <Button
           variant="default"
-          loading={deeds.isFetchingNextPage}
-          onClick={() => deeds.fetchNextPage()}
+          loading={events.isFetchingNextPage}
+          onClick={() => events.fetchNextPage()}
           style={{ alignSelf: "start" }}
         >
-          {i18n.t("Show what was before")}
+          {i18n.t("Load more")}
         </Button>
       )}
     </Stack>
   );
 }
 
-function About({ entity, id, onRemove }: { entity: string; id: string; onRemove: () => void }) {
+function RecordFilter({ entity, id, onRemove }: { entity: string; id: string; onRemove: () => void }) {
   const { data: item } = useItem(entity, entity ? id : "");
   const schema = useSchema();
-  const of = schema.data?.entities.find((e) => e.name === entity);
+  const definition = schema.data?.entities.find((e) => e.name === entity);
   return (
     <Group gap="xs">
-      <Text size="sm">{i18n.t("About one record:")}</Text>
+      <Text size="sm">{i18n.t("Filtered by record:")}</Text>
       <Pill
         size="md"
         withRemoveButton
         onRemove={onRemove}
         removeButtonProps={{ "aria-label": i18n.t("Show all records"), "aria-hidden": false, tabIndex: 0 }}
       >
-        {(item && of && titleOf(of, item)) || id}
+        {(item && definition && titleOf(definition, item)) || id}
       </Pill>
     </Group>
   );
 }
 
-function Deeds({ list }: { list: Deed[] }) {
-  const nameOf = usePeople();
+function EventTable({ list }: { list: AuditEvent[] }) {
+  const userNameOf = useUserName();
   const schema = useSchema();
   const entities = schema.data?.entities ?? [];
-  const when = new Intl.DateTimeFormat(i18n.locale, { dateStyle: "short", timeStyle: "medium" });
+  const timeFormat = new Intl.DateTimeFormat(i18n.locale, { dateStyle: "short", timeStyle: "medium" });
   return (
-    <Table aria-label={i18n.t("Who saw and did what")} verticalSpacing="xs">
+    <Table aria-label={i18n.t("Audit log")} verticalSpacing="xs">
       <Table.Thead>
         <Table.Tr>
-          <Table.Th>{i18n.t("When")}</Table.Th>
-          <Table.Th>{i18n.t("Who and what")}</Table.Th>
+          <Table.Th>{i18n.t("Time")}</Table.Th>
+          <Table.Th>{i18n.t("Event")}</Table.Th>
           <Table.Th visibleFrom="md">{i18n.t("Reason")}</Table.Th>
         </Table.Tr>
       </Table.Thead>
       <Table.Tbody>
-        {list.map((deed) => (
-          <Table.Tr key={deed.number}>
+        {list.map((event) => (
+          <Table.Tr key={event.number}>
             <Table.Td style={{ whiteSpace: "nowrap", verticalAlign: "top" }}>
-              <time dateTime={deed.time}>{when.format(new Date(deed.time))}</time>
+              <time dateTime={event.time}>{timeFormat.format(new Date(event.time))}</time>
             </Table.Td>
             <Table.Td style={{ overflowWrap: "anywhere" }}>
-              <b>{deed.actor ? nameOf(deed.actor) : i18n.t("Somebody unknown")}</b> {sentence(deed, entities)}{" "}
-              {deed.outcome && (
-                <Badge color="red.9" tt="none" title={deed.outcome}>
-                  {i18n.t("refused")}
+              <b>{event.actor ? userNameOf(event.actor) : i18n.t("Unknown user")}</b> {describeEvent(event, entities)}{" "}
+              {event.outcome && (
+                <Badge color="red.9" tt="none" title={event.outcome}>
+                  {i18n.t("Denied")}
                 </Badge>
               )}
-              {deed.entity && deed.records?.length === 1 && (
+              {event.entity && event.records?.length === 1 && (
                 <Anchor
                   component={Link}
                   to="/admin/audit"
-                  search={{ record: deed.records[0]?.id, entity: deed.entity } as never}
+                  search={{ record: event.records[0]?.id, entity: event.entity } as never}
                   size="sm"
                   underline="always"
-                  aria-label={i18n.t("Who else has seen {what}", { what: deed.records[0]?.title })}
+                  aria-label={i18n.t("View audit log for {what}", { what: event.records[0]?.title })}
                 >
-                  {i18n.t("who else?")}
+                  {i18n.t("View audit log")}
                 </Anchor>
               )}
-              {deed.reason && (
+              {event.reason && (
                 <Text size="sm" hiddenFrom="md">
-                  {deed.reason}
+                  {event.reason}
                 </Text>
               )}
             </Table.Td>
             <Table.Td visibleFrom="md" style={{ overflowWrap: "anywhere" }}>
-              {deed.reason}
+              {event.reason}
             </Table.Td>
           </Table.Tr>
         ))}
@@ -198,42 +199,42 @@ function Deeds({ list }: { list: Deed[] }) {
   );
 }
 
-// Proven says of which node this is, and lets an auditor prove that nothing was changed, or take it away.
-function Proven({ asked }: { asked: AuditAsked }) {
+// AuditHeader identifies the node whose log is shown, and lets an auditor verify or export the log.
+function AuditHeader({ query }: { query: AuditQuery }) {
   const { data: nodes = [] } = useFleet();
-  const verify = useVerify();
-  const write = useMutation({
+  const verify = useVerifyAuditLog();
+  const download = useMutation({
     mutationFn: () => {
-      const given = Object.entries(asked).filter(([, value]) => value) as [string, string][];
-      return take("audit/export", Object.fromEntries(given), "audit.jsonl");
+      const params = Object.entries(query).filter(([, value]) => value) as [string, string][];
+      return downloadFile("audit/export", Object.fromEntries(params), "audit.jsonl");
     },
   });
-  const here = nodes.find((n) => n.self);
-  const others = nodes.filter((n) => !n.self && n.http_address && n.status === "active");
+  const currentNode = nodes.find((n) => n.self);
+  const otherNodes = nodes.filter((n) => !n.self && n.http_address && n.status === "active");
   const { protocol, pathname, search } = window.location;
-  const check = verify.data;
-  const error = verify.error ?? write.error;
+  const verification = verify.data;
+  const error = verify.error ?? download.error;
   return (
     <Stack gap="xs">
       <Text maw={720}>
-        {i18n.t("This is what was seen and done at the node of {site}. Each node keeps its own record.", {
-          site: here?.site ?? "…",
+        {i18n.t("Showing events on the {site} node. Each node keeps its own audit log.", {
+          site: currentNode?.site ?? "…",
         })}{" "}
-        {others.length > 0 && i18n.t("The others:")}{" "}
-        {others.map((n, i) => (
+        {otherNodes.length > 0 && i18n.t("Other nodes:")}{" "}
+        {otherNodes.map((n, i) => (
           <span key={n.id}>
             {i > 0 && ", "}
             <Anchor href={`${protocol}//${n.http_address}${pathname}${search}`} inherit underline="always">
-              {n.site} {n.role === "master" && n.node}
+              {n.role === "master" ? `${n.site} ${n.node}` : n.site}
             </Anchor>
           </span>
         ))}
       </Text>
       <Group gap="xs">
         <Button size="xs" variant="default" loading={verify.isPending} onClick={() => verify.mutate()}>
-          {i18n.t("Prove that nothing was changed")}
+          {i18n.t("Verify integrity")}
         </Button>
-        <Button size="xs" variant="default" loading={write.isPending} onClick={() => write.mutate()}>
+        <Button size="xs" variant="default" loading={download.isPending} onClick={() => download.mutate()}>
           {i18n.t("Export")}
         </Button>
       </Group>
@@ -242,12 +243,12 @@ function Proven({ asked }: { asked: AuditAsked }) {
           {error.message}
         </Alert>
       )}
-      {check && (
-        <Alert color={check.finding ? "red" : "green"} role="status">
-          {check.finding ??
+      {verification && (
+        <Alert color={verification.finding ? "red" : "green"} role="status">
+          {verification.finding ??
             i18n.t(
-              "All {n, plural, one {# entry is} other {# entries are}} what they were, in their order. {heads, plural, =0 {The node has signed none of them yet} one {# signature of the node fits} other {# signatures of the node fit}}.",
-              { n: check.entries - check.first, heads: check.heads },
+              "{n, plural, one {# entry} other {# entries}} verified: nothing was modified or reordered. {heads, plural, =0 {There are no signed checkpoints yet} one {# signed checkpoint is valid} other {# signed checkpoints are valid}}.",
+              { n: verification.entries - verification.first, heads: verification.tree_heads },
             )}
         </Alert>
       )}

@@ -2,89 +2,94 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Paper, SegmentedControl, Stack, Text, Textarea, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useRef, useState } from "react";
-import { queries, useEntity } from "../../api/hooks";
+import { queryClient, useEntity } from "../../api/hooks";
 import { mutate, newID, type Op } from "../../api/records";
 import type { Api } from "../../api/types";
 import { useDraft } from "../../ui/draft";
-import { localMinute } from "../../ui/entry";
 import { Input } from "../../ui/Input";
+import { toDateTimeLocal } from "../../ui/inputValue";
 
-export type Caller = Api["Hit"];
+export type Caller = Api["SearchHit"];
 
-const field = (name: string) => ({ id: 0, name, label: "", kind: "text" }) as const;
+const draftField = (name: string) => ({ id: 0, name, label: "", kind: "text" }) as const;
 
-const minutes = (since: string) => Math.max(1, Math.round((Date.now() - Date.parse(since)) / 60_000));
+const minutesSince = (since: string) => Math.max(1, Math.round((Date.now() - Date.parse(since)) / 60_000));
 
-// CallNote writes down what was said on the telephone, how long it took, and what is to be done next.
+// CallNote logs a phone call with its notes, its duration and an optional follow-up task.
 export function CallNote({ number, caller }: { number: string; caller?: Caller }) {
   const activity = useEntity("activity");
   const draft = useDraft(`call/${number}`);
-  const [began] = useState(() => String(draft.typed.began ?? new Date().toISOString()));
-  const [saved, setSaved] = useState("");
-  const text = (name: string) => String(draft.typed[name] ?? "");
-  const type = (name: string) => (value: string) => {
-    if (!draft.typed.began) draft.type(field("began"), began);
-    draft.type(field(name), value);
+  const [statusMessage, setStatusMessage] = useState("");
+  const draftValue = (name: string) => String(draft.typed[name] ?? "");
+  // The duration of the first call is measured from when the page opened. If the user logs another call on
+  // the same page, its duration is measured from the first edit of the form.
+  const openedAt = useRef(new Date().toISOString());
+  const startedAt = () => draftValue("began") || openedAt.current || new Date().toISOString();
+  const setterFor = (name: string) => (value: string) => {
+    if (!draft.typed.began) draft.type(draftField("began"), startedAt());
+    draft.type(draftField(name), value);
   };
-  const unsaved = useRef<{ of: string; ops: Op[] }>(undefined); // a retry must be the same request
+  const pendingSave = useRef<{ fingerprint: string; ops: Op[] }>(undefined); // a retry must send the same ops
   const mutationKey = ["call", number];
   const save = useMutation({
     mutationKey,
     mutationFn: () => {
-      const of = caller ? { [caller.entity]: caller.id } : {};
-      const [line = ""] = text("said").trim().split("\n");
+      const callerLink = caller ? { [caller.entity]: caller.id } : {};
+      const [firstLine = ""] = draftValue("said").trim().split("\n");
       const call: Op = {
         op: "create",
         entity: "activity",
         record: newID(),
         fields: {
-          ...of,
+          ...callerLink,
           kind: "call",
-          at: began,
-          direction: text("direction") || "in",
+          at: startedAt(),
+          direction: draftValue("direction") || "in",
           ...(number && { number }),
-          duration_minutes: minutes(began),
-          subject: line.slice(0, 80) || i18n.t("Call"),
-          body: text("said").trim(),
-          ...(text("result") && { result: text("result") }),
+          duration_minutes: minutesSince(startedAt()),
+          subject: firstLine.slice(0, 80) || i18n.t("Call"),
+          body: draftValue("said").trim(),
+          ...(draftValue("result") && { result: draftValue("result") }),
         },
       };
-      const next = text("next").trim();
-      const due = text("due") || localMinute(new Date(Date.now() + 86_400_000)).slice(0, 10);
+      const followUp = draftValue("next").trim();
+      const due = draftValue("due") || toDateTimeLocal(new Date(Date.now() + 86_400_000)).slice(0, 10);
       const task: Op = {
         op: "create",
         entity: "activity",
         record: newID(),
-        fields: { ...of, kind: "task", at: new Date().toISOString(), subject: next, due_date: due },
+        fields: { ...callerLink, kind: "task", at: new Date().toISOString(), subject: followUp, due_date: due },
       };
-      const note = JSON.stringify([of, draft.typed]);
-      if (unsaved.current?.of !== note) unsaved.current = { of: note, ops: next ? [call, task] : [call] };
-      return mutate("call.note", unsaved.current.ops);
+      const fingerprint = JSON.stringify([callerLink, draft.typed]);
+      if (pendingSave.current?.fingerprint !== fingerprint)
+        pendingSave.current = { fingerprint: fingerprint, ops: followUp ? [call, task] : [call] };
+      return mutate("call.note", pendingSave.current.ops);
     },
     onMutate: () => draft.typed,
-    onSuccess: (_, __, sent) => {
-      unsaved.current = undefined;
-      setSaved(
-        i18n.t("{n, plural, one {Saved: a call of # minute} other {Saved: a call of # minutes}}", {
-          n: minutes(began),
+    onSuccess: (_, __, sentValues) => {
+      pendingSave.current = undefined;
+      setStatusMessage(
+        i18n.t("{n, plural, one {Call logged (# minute)} other {Call logged (# minutes)}}", {
+          n: minutesSince(startedAt()),
         }),
       );
-      draft.dropSent(sent);
-      queries.invalidateQueries({ queryKey: ["list", "activity"] });
-      if (caller) queries.invalidateQueries({ queryKey: ["item", caller.entity, caller.id] });
+      openedAt.current = "";
+      draft.dropSent(sentValues);
+      queryClient.invalidateQueries({ queryKey: ["list", "activity"] });
+      if (caller) queryClient.invalidateQueries({ queryKey: ["item", caller.entity, caller.id] });
     },
   });
-  const empty = text("said").trim() === "" && text("next").trim() === "";
+  const isEmpty = draftValue("said").trim() === "" && draftValue("next").trim() === "";
   const submit = () => {
-    if (!empty && !queries.isMutating({ mutationKey })) save.mutate();
+    if (!isEmpty && !queryClient.isMutating({ mutationKey })) save.mutate();
   };
-  const result = activity?.fields.find((f) => f.name === "result");
+  const resultField = activity?.fields.find((f) => f.name === "result");
   return (
     <Paper
       component="section"
       withBorder
       p="md"
-      aria-label={i18n.t("This call")}
+      aria-label={i18n.t("Current call")}
       onKeyDown={(e) => {
         if (e.key === "Enter" && (e.ctrlKey || e.metaKey)) submit();
       }}
@@ -92,54 +97,54 @@ export function CallNote({ number, caller }: { number: string; caller?: Caller }
       <Stack gap="sm">
         <Group justify="space-between">
           <Title order={2} size="h5">
-            {number || i18n.t("This call")}
+            {number || i18n.t("Current call")}
           </Title>
           <SegmentedControl
             size="xs"
-            aria-label={i18n.t("Who called?")}
-            value={text("direction") || "in"}
-            onChange={type("direction")}
+            aria-label={i18n.t("Call direction")}
+            value={draftValue("direction") || "in"}
+            onChange={setterFor("direction")}
             data={[
-              { value: "in", label: i18n.t("They called") },
-              { value: "out", label: i18n.t("We called") },
+              { value: "in", label: i18n.t("Inbound") },
+              { value: "out", label: i18n.t("Outbound") },
             ]}
           />
         </Group>
         <Textarea
-          label={i18n.t("What was said?")}
+          label={i18n.t("Notes")}
           autosize
           autoFocus={number !== ""}
           minRows={4}
           maxRows={14}
-          value={text("said")}
-          onChange={(e) => type("said")(e.currentTarget.value)}
+          value={draftValue("said")}
+          onChange={(e) => setterFor("said")(e.currentTarget.value)}
         />
-        {result && (
+        {resultField && (
           <Input
-            field={result}
-            typed={text("result") || null}
-            onType={(value) => type("result")(String(value ?? ""))}
+            field={resultField}
+            value={draftValue("result") || null}
+            onChange={(value) => setterFor("result")(String(value ?? ""))}
           />
         )}
         <Group grow align="end">
           <TextInput
-            label={i18n.t("What is to be done next?")}
-            value={text("next")}
-            onChange={(e) => type("next")(e.currentTarget.value)}
+            label={i18n.t("Follow-up task")}
+            value={draftValue("next")}
+            onChange={(e) => setterFor("next")(e.currentTarget.value)}
           />
           <TextInput
             type="date"
-            label={i18n.t("Until")}
-            value={text("due")}
-            onChange={(e) => type("due")(e.currentTarget.value)}
+            label={i18n.t("Due date")}
+            value={draftValue("due")}
+            onChange={(e) => setterFor("due")(e.currentTarget.value)}
           />
         </Group>
         <Group gap="sm">
-          <Button onClick={submit} loading={save.isPending} disabled={empty}>
-            {i18n.t("Save the call")}
+          <Button onClick={submit} loading={save.isPending} disabled={isEmpty}>
+            {i18n.t("Log call")}
           </Button>
           <Text size="sm" role="status">
-            {saved}
+            {statusMessage}
           </Text>
         </Group>
         {save.error && (

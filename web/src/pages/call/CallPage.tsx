@@ -5,36 +5,36 @@ import { Link, useNavigate, useRouterState } from "@tanstack/react-router";
 import { useEffect, useState } from "react";
 import { get } from "../../api/client";
 import { useItem } from "../../api/hooks";
-import { Brief } from "../../ui/Brief";
+import { CustomerSummary } from "../../ui/CustomerSummary";
 import { type Caller, CallNote } from "./CallNote";
 import css from "./call.module.css";
-import { numberIn } from "./number";
+import { parsePhoneNumber } from "./number";
 
-const rank = (caller: Caller) => ["contact", "account", "lead"].indexOf(caller.entity);
+const entityRank = (caller: Caller) => ["contact", "account", "lead"].indexOf(caller.entity);
 
 const useCallers = (number: string) =>
   useQuery({
     queryKey: ["list", "contact", "calls", number],
     queryFn: async ({ signal }) => {
-      const found = await get("search", { q: number, entity: "contact,account,lead", limit: 10 }, signal);
-      return found.items.sort((a, b) => rank(a) - rank(b));
+      const results = await get("search", { q: number, entity: "contact,account,lead", limit: 10 }, signal);
+      return results.items.sort((a, b) => entityRank(a) - entityRank(b));
     },
     enabled: number.replace(/\D/g, "").length > 2,
   });
 
-// CallPage shows who calls, by any spelling of the number. Telephone programs open it: /app/call?number=…
+// CallPage looks up a caller by phone number, in any format. Softphones open it as /app/call?number=…
 export function CallPage() {
-  const number = numberIn(useRouterState({ select: (s) => s.location.searchStr }));
+  const number = parsePhoneNumber(useRouterState({ select: (s) => s.location.searchStr }));
   return <Call key={number} number={number} />;
 }
 
 function Call({ number }: { number: string }) {
   const navigate = useNavigate();
   const callers = useCallers(number);
-  const [typed, setTyped] = useState(number);
-  const [chosen, setChosen] = useState<string>();
-  const all = callers.data ?? [];
-  const caller = all.find((c) => c.id === chosen) ?? all[0];
+  const [input, setInput] = useState(number);
+  const [selectedID, setSelectedID] = useState<string>();
+  const matches = callers.data ?? [];
+  const caller = matches.find((c) => c.id === selectedID) ?? matches[0];
   useEffect(() => {
     document.title = `${caller?.title ?? (number || i18n.t("Call"))} · Tradepost`;
   }, [caller?.title, number]);
@@ -45,37 +45,37 @@ function Call({ number }: { number: string }) {
         <form
           onSubmit={(e) => {
             e.preventDefault();
-            navigate({ href: `/call?number=${encodeURIComponent(typed.trim())}` });
+            navigate({ href: `/call?number=${encodeURIComponent(input.trim())}` });
           }}
         >
           <Group gap="xs">
             <TextInput
               type="tel"
-              aria-label={i18n.t("Telephone number")}
-              placeholder={i18n.t("Telephone number")}
+              aria-label={i18n.t("Phone number")}
+              placeholder={i18n.t("Phone number")}
               autoFocus={!number}
-              value={typed}
-              onChange={(e) => setTyped(e.currentTarget.value)}
+              value={input}
+              onChange={(e) => setInput(e.currentTarget.value)}
             />
             <Button type="submit" variant="default">
-              {i18n.t("Who is it?")}
+              {i18n.t("Look up")}
             </Button>
           </Group>
         </form>
       </Group>
-      {!number && <Text c="dimmed">{i18n.t("Type the number of the caller to see who it is.")}</Text>}
+      {!number && <Text c="dimmed">{i18n.t("Enter a phone number to look up the caller.")}</Text>}
       {callers.error && <Alert color="red">{callers.error.message}</Alert>}
       {number && callers.isPending && <Skeleton height={320} aria-label={i18n.t("Loading")} />}
-      {all.length > 1 && (
-        <Paper withBorder p="xs" mb="md" component="nav" aria-label={i18n.t("Several have this number")}>
-          {all.map((c) => (
+      {matches.length > 1 && (
+        <Paper withBorder p="xs" mb="md" component="nav" aria-label={i18n.t("Records with this number")}>
+          {matches.map((c) => (
             <NavLink
               key={c.id}
               component="button"
               label={c.title}
               active={c === caller}
               aria-current={c === caller ? "true" : undefined}
-              onClick={() => setChosen(c.id)}
+              onClick={() => setSelectedID(c.id)}
             />
           ))}
         </Paper>
@@ -83,15 +83,15 @@ function Call({ number }: { number: string }) {
       {callers.data && (
         <div className={css.call}>
           <CallNote key={caller?.id} number={number} caller={caller} />
-          {caller ? <Who caller={caller} /> : <Stranger number={number} />}
+          {caller ? <CallerSummary caller={caller} /> : <UnknownCaller number={number} />}
         </div>
       )}
     </>
   );
 }
 
-// Who is the customer that the caller belongs to.
-function Who({ caller }: { caller: Caller }) {
+// CallerSummary shows the caller's account, or the contact or lead itself if there is no account.
+function CallerSummary({ caller }: { caller: Caller }) {
   const contact = useItem("contact", caller.entity === "contact" ? caller.id : "");
   if (caller.entity === "lead") {
     return (
@@ -102,18 +102,18 @@ function Who({ caller }: { caller: Caller }) {
       </Paper>
     );
   }
-  if (caller.entity === "account") return <Brief entity="account" id={caller.id} title={caller.title} />;
+  if (caller.entity === "account") return <CustomerSummary entity="account" id={caller.id} title={caller.title} />;
   if (contact.isPending) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
   const account = contact.data?.account as { id: string; title: string } | undefined;
   return account ? (
-    <Brief entity="account" id={account.id} title={account.title} />
+    <CustomerSummary entity="account" id={account.id} title={account.title} />
   ) : (
-    <Brief entity="contact" id={caller.id} title={caller.title} />
+    <CustomerSummary entity="contact" id={caller.id} title={caller.title} />
   );
 }
 
-function Stranger({ number }: { number: string }) {
-  const make = (entity: string, label: string) => (
+function UnknownCaller({ number }: { number: string }) {
+  const createButton = (entity: string, label: string) => (
     <Button
       key={entity}
       variant="default"
@@ -127,10 +127,10 @@ function Stranger({ number }: { number: string }) {
   );
   return (
     <Paper withBorder p="md">
-      <Text mb="sm">{i18n.t("Nobody here has the number {number}.", { number })}</Text>
+      <Text mb="sm">{i18n.t("No records match {number}.", { number })}</Text>
       <Group gap="sm">
-        {make("contact", i18n.t("New contact"))}
-        {make("lead", i18n.t("New lead"))}
+        {createButton("contact", i18n.t("New contact"))}
+        {createButton("lead", i18n.t("New lead"))}
       </Group>
     </Paper>
   );

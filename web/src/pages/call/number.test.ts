@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { numberIn } from "./number";
+import { parsePhoneNumber } from "./number";
 
 test.each([
   ["?number=+61491570472", "+61491570472"],
@@ -8,6 +8,6 @@ test.each([
   ["?number=sip:0255501947@pbx.example", "0255501947"],
   ["?number=%", "%"],
   ["", ""],
-])("%s is the number %s", (search, number) => {
-  expect(numberIn(search)).toBe(number);
+])("parses %s as %s", (search, number) => {
+  expect(parsePhoneNumber(search)).toBe(number);
 });

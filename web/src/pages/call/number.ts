@@ -1,12 +1,12 @@
-// numberIn reads the number in an address: telephone programs write it as it is, with a + that is no blank,
-// or as a link of the kind tel:.
-export function numberIn(search: string): string {
+// parsePhoneNumber extracts the phone number from a query string. Softphones may send it as a tel:,
+// callto: or sip: URI. They may also leave it unescaped, so + is not decoded as a space.
+export function parsePhoneNumber(search: string): string {
   const [, raw = ""] = /[?&]number=([^&]*)/.exec(search) ?? [];
   let number = raw;
   try {
     number = decodeURIComponent(raw);
   } catch {
-    // a lone % is part of no number
+    // Invalid percent-encoding: keep the raw value.
   }
   return number
     .replace(/^"|"$/g, "")

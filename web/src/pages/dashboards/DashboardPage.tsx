@@ -2,74 +2,84 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Menu, Select, Skeleton, Stack, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useNavigate, useParams, useSearch } from "@tanstack/react-router";
+import { useSession } from "../../api/currentUser";
 import {
+  addCardOps,
   type Card,
+  createDashboard,
   type Dashboard,
-  makeDashboard,
-  placing,
   removeDashboard,
-  useArrange,
+  useArrangeCards,
   useDashboard,
   useDashboards,
   useSavedReports,
 } from "../../api/reports";
-import { useSession } from "../../api/who";
 import { Deferred } from "../../ui/Deferred";
+import { notifySaveError } from "../../ui/notifySaveError";
 import { AsOf } from "../../ui/report/AsOf";
-import { FileMenu } from "../../ui/report/FileMenu";
-import { stockName } from "../../ui/report/names";
+import { displayName } from "../../ui/report/names";
+import { ReportExportMenu } from "../../ui/report/ReportExportMenu";
 import { Schedules } from "../../ui/report/Schedules";
-import { unsaved } from "../../ui/unsaved";
-import { between } from "./arrange";
+import { positionBefore } from "./arrange";
+import { DashboardSettings } from "./DashboardSettings";
 import classes from "./dashboard.module.css";
-import { Naming } from "./Naming";
 import { ReportCard } from "./ReportCard";
 
-// DashboardPage shows the cards of a dashboard: the one of the address, or the first.
+// DashboardPage shows the dashboard named in the URL, or the default one.
 export function DashboardPage() {
   const { id } = useParams({ strict: false });
   const list = useDashboards();
-  const first = list.data?.find((d) => d.name === "Sales") ?? list.data?.[0];
-  const chosen = id ?? (list.data?.[0]?.shared ? first : list.data?.[0])?.id ?? "";
-  const shown = useDashboard(chosen);
+  const defaultDashboard = list.data?.find((d) => d.name === "Sales") ?? list.data?.[0];
+  const selectedID = id ?? (list.data?.[0]?.shared ? defaultDashboard : list.data?.[0])?.id ?? "";
+  const dashboardQuery = useDashboard(selectedID);
   const me = useSession().data?.actor;
   const { edit } = useSearch({ strict: false }) as { edit?: boolean };
   const navigate = useNavigate();
-  const open = (to: string, edit?: true) => navigate({ to: `/dashboards/${to}`, search: { edit } as never });
-  const copy = useMutation({
-    mutationFn: async (of: { name: string; cards: Card[] }) => {
-      const places = of.cards.map((c, i) => ({ report: c.report.id, place: i + 1, width: c.width }));
-      return makeDashboard(of.name, places);
+  const openDashboard = (to: string, edit?: true) => navigate({ to: `/dashboards/${to}`, search: { edit } as never });
+  const createFromCards = useMutation({
+    mutationFn: async (source: { name: string; cards: Card[] }) => {
+      const placements = source.cards.map((c, i) => ({ report: c.report.id, position: i + 1, width: c.width }));
+      return createDashboard(source.name, placements);
     },
-    onSuccess: (made) => open(made, true),
-    onError: unsaved,
+    onSuccess: (createdID) => openDashboard(createdID, true),
+    onError: notifySaveError,
   });
   const remove = useMutation({
     mutationFn: removeDashboard,
     onSuccess: () => navigate({ to: "/dashboards" }),
-    onError: unsaved,
+    onError: notifySaveError,
   });
-  const dashboard = shown.data?.data;
-  const current = dashboard ?? list.data?.find((d) => d.id === chosen);
-  const mine = current?.by === me;
-  const edits = mine && edit === true;
-  const change = () => {
-    if (mine) open(chosen, edits ? undefined : true);
+  const dashboard = dashboardQuery.data?.data;
+  const selectedDashboard = dashboard ?? list.data?.find((d) => d.id === selectedID);
+  const isOwner = selectedDashboard?.owner === me;
+  const editing = isOwner && edit === true;
+  const editOrCopy = () => {
+    if (isOwner) openDashboard(selectedID, editing ? undefined : true);
     else if (dashboard)
-      copy.mutate({ name: i18n.t("My {name}", { name: stockName(dashboard) }), cards: dashboard.cards });
+      createFromCards.mutate({ name: i18n.t("My {name}", { name: displayName(dashboard) }), cards: dashboard.cards });
   };
   return (
     <Stack gap="md">
       <Group justify="space-between">
-        <Title order={1}>{current ? stockName(current) : i18n.t("Dashboards")}</Title>
+        <Title order={1}>{selectedDashboard ? displayName(selectedDashboard) : i18n.t("Dashboards")}</Title>
         <Group gap="xs" mih={30}>
           <Deferred>
-            <Choice list={list.data ?? []} me={me} chosen={chosen} onChoose={(to) => open(to)} />
-            {dashboard && <FileMenu path={`dashboards/${chosen}/file`} name={stockName(dashboard)} />}
-            {dashboard && <Schedules of={{ kind: "dashboard", id: chosen }} />}
+            <DashboardSelect
+              list={list.data ?? []}
+              me={me}
+              selectedID={selectedID}
+              onSelect={(to) => openDashboard(to)}
+            />
+            {dashboard && <ReportExportMenu path={`dashboards/${selectedID}/file`} name={displayName(dashboard)} />}
+            {dashboard && <Schedules target={{ kind: "dashboard", id: selectedID }} />}
             {dashboard && (
-              <Button size="xs" variant={edits ? "filled" : "default"} loading={copy.isPending} onClick={change}>
-                {edits ? i18n.t("Done") : mine ? i18n.t("Change") : i18n.t("Make it your own")}
+              <Button
+                size="xs"
+                variant={editing ? "filled" : "default"}
+                loading={createFromCards.isPending}
+                onClick={editOrCopy}
+              >
+                {editing ? i18n.t("Done") : isOwner ? i18n.t("Edit") : i18n.t("Customize")}
               </Button>
             )}
             <Menu shadow="md" position="bottom-end">
@@ -79,12 +89,12 @@ export function DashboardPage() {
                 </Button>
               </Menu.Target>
               <Menu.Dropdown>
-                <Menu.Item onClick={() => copy.mutate({ name: i18n.t("My dashboard"), cards: [] })}>
+                <Menu.Item onClick={() => createFromCards.mutate({ name: i18n.t("My dashboard"), cards: [] })}>
                   {i18n.t("New dashboard")}
                 </Menu.Item>
-                {mine && (
-                  <Menu.Item color="red" onClick={() => remove.mutate(chosen)}>
-                    {i18n.t("Delete the dashboard")}
+                {isOwner && (
+                  <Menu.Item color="red" onClick={() => remove.mutate(selectedID)}>
+                    {i18n.t("Delete dashboard")}
                   </Menu.Item>
                 )}
               </Menu.Dropdown>
@@ -92,66 +102,72 @@ export function DashboardPage() {
           </Deferred>
         </Group>
       </Group>
-      {shown.error && (
-        <Alert color="red" title={i18n.t("This dashboard cannot be shown")}>
-          {shown.error.message}
+      {dashboardQuery.error && (
+        <Alert color="red" title={i18n.t("Could not load the dashboard")}>
+          {dashboardQuery.error.message}
         </Alert>
       )}
       {dashboard ? (
-        <Cards key={chosen} dashboard={dashboard} edits={edits} />
+        <Cards key={selectedID} dashboard={dashboard} editing={editing} />
       ) : (
-        !shown.error && <Skeleton height={500} />
+        !dashboardQuery.error && <Skeleton height={500} />
       )}
-      <AsOf rev={shown.data?.rev} asOf={shown.data?.asOf} />
+      <AsOf rev={dashboardQuery.data?.rev} asOf={dashboardQuery.data?.asOf} />
     </Stack>
   );
 }
 
-function Choice(props: { list: Dashboard[]; me?: string; chosen: string; onChoose: (id: string) => void }) {
-  const { list, me, chosen, onChoose } = props;
-  const items = (some: Dashboard[]) => some.map((d) => ({ value: d.id, label: stockName(d) }));
-  const own = items(list.filter((d) => d.by === me));
+function DashboardSelect(props: {
+  list: Dashboard[];
+  me?: string;
+  selectedID: string;
+  onSelect: (id: string) => void;
+}) {
+  const { list, me, selectedID, onSelect } = props;
+  const toOptions = (dashboards: Dashboard[]) => dashboards.map((d) => ({ value: d.id, label: displayName(d) }));
+  const ownOptions = toOptions(list.filter((d) => d.owner === me));
   return (
     <Select
       size="xs"
       w={200}
       aria-label={i18n.t("Dashboard")}
       data={[
-        ...(own.length > 0 ? [{ group: i18n.t("Yours"), items: own }] : []),
-        { group: i18n.t("Everybody’s"), items: items(list.filter((d) => d.by !== me)) },
+        ...(ownOptions.length > 0 ? [{ group: i18n.t("Created by me"), items: ownOptions }] : []),
+        { group: i18n.t("Shared"), items: toOptions(list.filter((d) => d.owner !== me)) },
       ]}
-      value={chosen || null}
+      value={selectedID || null}
       allowDeselect={false}
-      onChange={(id) => id && onChoose(id)}
+      onChange={(id) => id && onSelect(id)}
     />
   );
 }
 
-function Cards({ dashboard, edits }: { dashboard: Dashboard & { cards: Card[] }; edits: boolean }) {
-  const arrange = useArrange(dashboard.id);
+function Cards({ dashboard, editing }: { dashboard: Dashboard & { cards: Card[] }; editing: boolean }) {
+  const arrange = useArrangeCards(dashboard.id);
   const { cards } = dashboard;
-  // A new card comes first, where it is seen.
-  const add = (report: string) => arrange.mutate(placing(dashboard.id, { report, place: between(cards, 0), width: 2 }));
+  // Put a new card at the top, where the user can see it without scrolling.
+  const add = (report: string) =>
+    arrange.mutate(addCardOps(dashboard.id, { report, position: positionBefore(cards, 0), width: 2 }));
   return (
     <>
-      {edits && (
+      {editing && (
         <Group justify="space-between" align="end">
-          <Naming dashboard={dashboard} />
+          <DashboardSettings dashboard={dashboard} />
           <AddCard onAdd={add} />
         </Group>
       )}
-      {edits && (
+      {editing && (
         <Text size="sm" c="dimmed">
-          {i18n.t("Drag a card to its place, or use its arrows. What you change is saved at once.")}
+          {i18n.t("Drag a widget or use its arrows to reorder it. Changes are saved automatically.")}
         </Text>
       )}
       {arrange.error && <Alert color="red">{arrange.error.message}</Alert>}
-      <ul className={classes.grid} aria-label={i18n.t("Cards")}>
+      <ul className={classes.grid} aria-label={i18n.t("Widgets")}>
         {cards.map((card, i) => (
-          <ReportCard key={card.id} cards={cards} at={i} edits={edits} onArrange={arrange.mutate} />
+          <ReportCard key={card.id} cards={cards} index={i} editing={editing} onArrange={arrange.mutate} />
         ))}
       </ul>
-      {cards.length === 0 && <Text c="dimmed">{i18n.t("There is no card here yet.")}</Text>}
+      {cards.length === 0 && <Text c="dimmed">{i18n.t("This dashboard has no reports yet.")}</Text>}
     </>
   );
 }
@@ -161,13 +177,13 @@ function AddCard({ onAdd }: { onAdd: (report: string) => void }) {
   return (
     <Select
       w={300}
-      label={i18n.t("Add a report")}
-      placeholder={i18n.t("Choose a report")}
+      label={i18n.t("Add report")}
+      placeholder={i18n.t("Select a report")}
       searchable
-      data={reports.map((r) => ({ value: r.id, label: stockName(r) }))}
+      data={reports.map((r) => ({ value: r.id, label: displayName(r) }))}
       value={null}
       onChange={(id) => id && onAdd(id)}
-      nothingFoundMessage={i18n.t("No report is called that.")}
+      nothingFoundMessage={i18n.t("No reports found")}
     />
   );
 }

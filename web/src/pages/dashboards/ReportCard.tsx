@@ -5,41 +5,42 @@ import { Link } from "@tanstack/react-router";
 import { useEffect, useRef, useState } from "react";
 import { Problem } from "../../api/client";
 import type { Op } from "../../api/records";
-import { type Card, changing, removing } from "../../api/reports";
+import { type Card, removeCardOps, updateCardOps } from "../../api/reports";
 import { Deferred } from "../../ui/Deferred";
-import { stockName } from "../../ui/report/names";
+import { displayName } from "../../ui/report/names";
 import { ReportView } from "../../ui/report/ReportView";
-import { between } from "./arrange";
+import { positionBefore } from "./arrange";
 import classes from "./dashboard.module.css";
 
 interface Props {
   cards: Card[];
-  at: number;
-  edits: boolean;
+  index: number;
+  editing: boolean;
   onArrange: (ops: Op[]) => void;
 }
 
-// ReportCard shows a report, and lets itself be moved, sized and removed.
-export function ReportCard({ cards, at, edits, onArrange }: Props) {
-  const card = cards[at] as Card;
-  const name = stockName(card.report);
-  const place = (moved: string, to: number) => onArrange(changing(moved, { place: between(cards, to) }));
-  const [box, over] = useMoving(card.id, edits, (moved) => {
-    const from = cards.findIndex((c) => c.id === moved);
-    place(moved, from < at ? at + 1 : at);
+// ReportCard shows a report on a dashboard. In edit mode it can be moved, resized and removed.
+export function ReportCard({ cards, index, editing, onArrange }: Props) {
+  const card = cards[index] as Card;
+  const name = displayName(card.report);
+  const moveCard = (cardID: string, to: number) =>
+    onArrange(updateCardOps(cardID, { position: positionBefore(cards, to) }));
+  const [cardRef, isDragOver] = useCardDrag(card.id, editing, (cardID) => {
+    const from = cards.findIndex((c) => c.id === cardID);
+    moveCard(cardID, from < index ? index + 1 : index);
   });
-  const step = (label: string, sign: string, off: boolean, run: () => void) => (
-    <ActionIcon size="sm" variant="default" aria-label={label} title={label} disabled={off} onClick={run}>
-      {sign}
+  const iconButton = (label: string, icon: string, disabled: boolean, run: () => void) => (
+    <ActionIcon size="sm" variant="default" aria-label={label} title={label} disabled={disabled} onClick={run}>
+      {icon}
     </ActionIcon>
   );
   return (
     <li
-      ref={box}
+      ref={cardRef}
       className={classes.card}
       data-width={card.width}
-      data-over={over || undefined}
-      data-edits={edits || undefined}
+      data-over={isDragOver || undefined}
+      data-edits={editing || undefined}
     >
       <Group justify="space-between" gap="xs" mb={6} align="flex-start">
         <h2 className={classes.name}>
@@ -47,25 +48,27 @@ export function ReportCard({ cards, at, edits, onArrange }: Props) {
             {name}
           </Anchor>
         </h2>
-        {edits && (
+        {editing && (
           <Group gap={3} wrap="nowrap" role="group" aria-label={i18n.t("Arrange “{name}”", { name })}>
-            {step(i18n.t("“{name}” further to the front", { name }), "←", at === 0, () => place(card.id, at - 1))}
-            {step(i18n.t("“{name}” further to the back", { name }), "→", at === cards.length - 1, () =>
-              place(card.id, at + 2),
+            {iconButton(i18n.t("Move “{name}” to the previous position", { name }), "←", index === 0, () =>
+              moveCard(card.id, index - 1),
             )}
-            {step(i18n.t("“{name}” narrower", { name }), "−", card.width <= 1, () =>
-              onArrange(changing(card.id, { width: card.width - 1 })),
+            {iconButton(i18n.t("Move “{name}” to the next position", { name }), "→", index === cards.length - 1, () =>
+              moveCard(card.id, index + 2),
             )}
-            {step(i18n.t("“{name}” wider", { name }), "+", card.width >= 4, () =>
-              onArrange(changing(card.id, { width: card.width + 1 })),
+            {iconButton(i18n.t("Make “{name}” narrower", { name }), "−", card.width <= 1, () =>
+              onArrange(updateCardOps(card.id, { width: card.width - 1 })),
             )}
-            {step(i18n.t("Remove “{name}”", { name }), "×", false, () => onArrange(removing(card.id)))}
+            {iconButton(i18n.t("Make “{name}” wider", { name }), "+", card.width >= 4, () =>
+              onArrange(updateCardOps(card.id, { width: card.width + 1 })),
+            )}
+            {iconButton(i18n.t("Remove “{name}”", { name }), "×", false, () => onArrange(removeCardOps(card.id)))}
           </Group>
         )}
       </Group>
       {card.result ? (
-        <Deferred fallback={<Skeleton height={card.report.shown === "number" ? 48 : 260} />}>
-          <ReportView asked={card.report} shown={card.report.shown ?? "table"} result={card.result} name={name} />
+        <Deferred fallback={<Skeleton height={card.report.chart === "number" ? 48 : 260} />}>
+          <ReportView query={card.report} chartType={card.report.chart ?? "table"} result={card.result} name={name} />
         </Deferred>
       ) : (
         <Text size="sm" c="dimmed">
@@ -76,31 +79,31 @@ export function ReportCard({ cards, at, edits, onArrange }: Props) {
   );
 }
 
-// useMoving lets a card be dragged onto another one. The arrows do it by keyboard.
-function useMoving(id: string, on: boolean, onDrop: (moved: string) => void) {
-  const box = useRef<HTMLLIElement>(null);
-  const [over, setOver] = useState(false);
-  const drop = useRef(onDrop);
-  drop.current = onDrop;
+// useCardDrag lets a card be dragged onto another card. The arrow buttons are the keyboard alternative.
+function useCardDrag(id: string, enabled: boolean, onDrop: (cardID: string) => void) {
+  const cardRef = useRef<HTMLLIElement>(null);
+  const [isDragOver, setDragOver] = useState(false);
+  const onDropRef = useRef(onDrop);
+  onDropRef.current = onDrop;
   useEffect(() => {
-    const element = box.current;
-    if (!element || !on) return;
-    const stops = [
+    const element = cardRef.current;
+    if (!element || !enabled) return;
+    const cleanups = [
       draggable({ element, getInitialData: () => ({ reportCard: id }) }),
       dropTargetForElements({
         element,
         canDrop: ({ source }) => typeof source.data.reportCard === "string" && source.data.reportCard !== id,
-        onDragEnter: () => setOver(true),
-        onDragLeave: () => setOver(false),
+        onDragEnter: () => setDragOver(true),
+        onDragLeave: () => setDragOver(false),
         onDrop: ({ source }) => {
-          setOver(false);
-          drop.current(String(source.data.reportCard));
+          setDragOver(false);
+          onDropRef.current(String(source.data.reportCard));
         },
       }),
     ];
     return () => {
-      for (const stop of stops) stop();
+      for (const cleanup of cleanups) cleanup();
     };
-  }, [id, on]);
-  return [box, over] as const;
+  }, [id, enabled]);
+  return [cardRef, isDragOver] as const;
 }

@@ -1,7 +1,7 @@
-// between is a place for what shall stand before the card at an index.
-export function between(cards: { place: string }[], at: number): number {
-  const before = at > 0 ? Number(cards[at - 1]?.place) : undefined;
-  const after = at < cards.length ? Number(cards[at]?.place) : undefined;
-  if (before === undefined) return (after ?? 1) - 1;
-  return after === undefined ? before + 1 : Number(((before + after) / 2).toFixed(6));
+// positionBefore returns the position for a card inserted before the card at the given index.
+export function positionBefore(cards: { position: string }[], index: number): number {
+  const previousPosition = index > 0 ? Number(cards[index - 1]?.position) : undefined;
+  const nextPosition = index < cards.length ? Number(cards[index]?.position) : undefined;
+  if (previousPosition === undefined) return (nextPosition ?? 1) - 1;
+  return nextPosition === undefined ? previousPosition + 1 : Number(((previousPosition + nextPosition) / 2).toFixed(6));
 }

@@ -3,49 +3,55 @@ import { draggable, dropTargetForElements } from "@atlaskit/pragmatic-drag-and-d
 import { i18n } from "@lingui/core";
 import { ActionIcon, Group, Paper, Stack, Text, VisuallyHidden } from "@mantine/core";
 import { useEffect, useRef, useState } from "react";
-import { type Part, placed, stepped } from "./arrange";
+import { moveByOne, moveTo, type Section } from "./arrange";
 import css from "./design.module.css";
 
 interface Props {
-  parts: Part[];
-  onParts: (parts: Part[]) => void;
+  sections: Section[];
+  onSectionsChange: (sections: Section[]) => void;
   labels: Map<string, string>;
-  head?: (part: Part) => React.ReactNode; // beside the name of a part
-  fixed: boolean; // nothing can be moved
+  renderHeader?: (section: Section) => React.ReactNode; // renders a custom section header
+  readOnly: boolean; // disables reordering
 }
 
-// Arrange lets somebody drag names between parts, or move them by the arrows beside them.
-export function Arrange({ parts, onParts, labels, head, fixed }: Props) {
-  const [said, setSaid] = useState("");
-  const move = (next: Part[], name: string) => {
-    onParts(next);
-    const part = next.find((p) => p.names.includes(name));
-    const n = (part?.names.indexOf(name) ?? 0) + 1;
-    setSaid(i18n.t("{name} is number {n} in {part}", { name: labels.get(name), n, part: part?.label }));
+// SectionArranger lets the user move items within and between sections, by dragging or with arrow buttons.
+export function SectionArranger({ sections, onSectionsChange, labels, renderHeader, readOnly }: Props) {
+  const [announcement, setAnnouncement] = useState("");
+  const move = (next: Section[], name: string) => {
+    onSectionsChange(next);
+    const section = next.find((s) => s.names.includes(name));
+    const n = (section?.names.indexOf(name) ?? 0) + 1;
+    setAnnouncement(
+      i18n.t("{name} moved to position {n} in {part}", { name: labels.get(name), n, part: section?.label }),
+    );
   };
   return (
     <Stack gap="sm">
-      {parts.map((part) => (
-        <Target key={part.key} disabled={fixed} onDrop={(name) => move(placed(parts, name, part.key), name)}>
-          <Paper withBorder p="xs" component="section" aria-label={part.label}>
-            {head?.(part) ?? (
+      {sections.map((section) => (
+        <DropTarget
+          key={section.key}
+          disabled={readOnly}
+          onDrop={(name) => move(moveTo(sections, name, section.key), name)}
+        >
+          <Paper withBorder p="xs" component="section" aria-label={section.label}>
+            {renderHeader?.(section) ?? (
               <Text size="sm" fw={600}>
-                {part.label}
+                {section.label}
               </Text>
             )}
             <ul className={css.names}>
-              {part.names.map((name) => (
-                <Target
+              {section.names.map((name) => (
+                <DropTarget
                   key={name}
-                  disabled={fixed}
+                  disabled={readOnly}
                   name={name}
-                  onDrop={(other) => move(placed(parts, other, part.key, name), other)}
+                  onDrop={(dropped) => move(moveTo(sections, dropped, section.key, name), dropped)}
                 >
                   <li className={css.name}>
                     <Text size="sm" flex={1} truncate>
                       {labels.get(name) ?? name}
                     </Text>
-                    {!fixed && (
+                    {!readOnly && (
                       <Group gap={0} wrap="nowrap">
                         {[false, true].map((down) => (
                           <ActionIcon
@@ -58,7 +64,7 @@ export function Arrange({ parts, onParts, labels, head, fixed }: Props) {
                                 ? i18n.t("Move {name} down", { name: labels.get(name) })
                                 : i18n.t("Move {name} up", { name: labels.get(name) })
                             }
-                            onClick={() => move(stepped(parts, name, down), name)}
+                            onClick={() => move(moveByOne(sections, name, down), name)}
                           >
                             {down ? "↓" : "↑"}
                           </ActionIcon>
@@ -66,48 +72,49 @@ export function Arrange({ parts, onParts, labels, head, fixed }: Props) {
                       </Group>
                     )}
                   </li>
-                </Target>
+                </DropTarget>
               ))}
             </ul>
           </Paper>
-        </Target>
+        </DropTarget>
       ))}
-      <VisuallyHidden role="status">{said}</VisuallyHidden>
+      <VisuallyHidden role="status">{announcement}</VisuallyHidden>
     </Stack>
   );
 }
 
-// Target takes what is dropped on it; with a name it can be dragged itself.
-function Target(props: {
+// DropTarget accepts dropped items. If name is set, it can also be dragged, as the item with that name.
+function DropTarget(props: {
   name?: string;
   disabled: boolean;
   onDrop: (name: string) => void;
   children: React.ReactNode;
 }) {
   const { name, disabled } = props;
-  const box = useRef<HTMLDivElement>(null);
-  const [over, setOver] = useState(false);
-  const drop = useRef(props.onDrop);
-  drop.current = props.onDrop;
+  const elementRef = useRef<HTMLDivElement>(null);
+  const [isDragOver, setIsDragOver] = useState(false);
+  const onDropRef = useRef(props.onDrop);
+  onDropRef.current = props.onDrop;
   useEffect(() => {
-    const element = box.current;
+    const element = elementRef.current;
     if (!element || disabled) return;
     return combine(
       name ? draggable({ element, getInitialData: () => ({ name }) }) : () => {},
       dropTargetForElements({
         element,
         canDrop: ({ source }) => typeof source.data.name === "string",
-        onDropTargetChange: ({ location, self }) => setOver(location.current.dropTargets[0]?.element === self.element),
-        onDragLeave: () => setOver(false),
+        onDropTargetChange: ({ location, self }) =>
+          setIsDragOver(location.current.dropTargets[0]?.element === self.element),
+        onDragLeave: () => setIsDragOver(false),
         onDrop: ({ source, location, self }) => {
-          setOver(false);
-          if (location.current.dropTargets[0]?.element === self.element) drop.current(String(source.data.name));
+          setIsDragOver(false);
+          if (location.current.dropTargets[0]?.element === self.element) onDropRef.current(String(source.data.name));
         },
       }),
     );
   }, [name, disabled]);
   return (
-    <div ref={box} className={over ? css.over : undefined} role="presentation">
+    <div ref={elementRef} className={isDragOver ? css.over : undefined} role="presentation">
       {props.children}
     </div>
   );

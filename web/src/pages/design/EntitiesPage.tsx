@@ -2,36 +2,38 @@ import { i18n } from "@lingui/core";
 import { Anchor, Badge, Button, Group, Modal, Select, Stack, Table, TextInput, Title } from "@mantine/core";
 import { Link, useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
-import { useDefinitions, useSchema } from "../../api/hooks";
+import { useRawSchema, useSchema } from "../../api/hooks";
 import type { Entity } from "../../api/types";
-import { firstOwn } from "../../shell/areas";
-import { HeadOffice, useHeadOffice } from "../../ui/HeadOffice";
-import { Buttons } from "./Buttons";
-import { useProposal } from "./Review";
-import { nameOf } from "./words";
+import { firstCustomId } from "../../shell/areas";
+import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { FormButtons } from "./FormButtons";
+import { toApiName } from "./labels";
+import { useSchemaProposal } from "./Review";
 
-// EntitiesPage lists what kinds of records there are.
+// EntitiesPage lists the built-in and custom entities.
 export function EntitiesPage() {
   const schema = useSchema();
-  const changeable = useHeadOffice();
-  const [making, setMaking] = useState(false);
-  const order = new Intl.Collator(i18n.locale);
-  const all = (schema.data?.entities ?? []).filter((e) => !e.system).sort((a, b) => order.compare(a.label, b.label));
+  const editable = useIsMaster();
+  const [creating, setCreating] = useState(false);
+  const collator = new Intl.Collator(i18n.locale);
+  const entities = (schema.data?.entities ?? [])
+    .filter((e) => !e.system)
+    .sort((a, b) => collator.compare(a.label, b.label));
   return (
     <Stack maw={1000}>
       <Group justify="space-between">
-        <Title order={1}>{i18n.t("Kinds of records")}</Title>
-        {changeable && <Button onClick={() => setMaking(true)}>{i18n.t("New kind of record")}</Button>}
+        <Title order={1}>{i18n.t("Objects")}</Title>
+        {editable && <Button onClick={() => setCreating(true)}>{i18n.t("New object")}</Button>}
       </Group>
-      <HeadOffice />
-      <Kinds title={i18n.t("Your own")} entities={all.filter((e) => e.id >= firstOwn)} />
-      <Kinds title={i18n.t("Those of every Tradepost")} entities={all.filter((e) => e.id < firstOwn)} />
-      {making && <NewEntity onClose={() => setMaking(false)} />}
+      <HeadOfficeNotice />
+      <EntityTable title={i18n.t("Custom objects")} entities={entities.filter((e) => e.id >= firstCustomId)} />
+      <EntityTable title={i18n.t("Standard objects")} entities={entities.filter((e) => e.id < firstCustomId)} />
+      {creating && <NewEntityDialog onClose={() => setCreating(false)} />}
     </Stack>
   );
 }
 
-function Kinds({ title, entities }: { title: string; entities: Entity[] }) {
+function EntityTable({ title, entities }: { title: string; entities: Entity[] }) {
   if (entities.length === 0) return null;
   return (
     <section aria-label={title}>
@@ -42,7 +44,7 @@ function Kinds({ title, entities }: { title: string; entities: Entity[] }) {
         <Table.Thead>
           <Table.Tr>
             <Table.Th>{i18n.t("Name")}</Table.Th>
-            <Table.Th visibleFrom="sm">{i18n.t("In files and programs")}</Table.Th>
+            <Table.Th visibleFrom="sm">{i18n.t("API name")}</Table.Th>
             <Table.Th ta="right">{i18n.t("Fields")}</Table.Th>
           </Table.Tr>
         </Table.Thead>
@@ -55,7 +57,7 @@ function Kinds({ title, entities }: { title: string; entities: Entity[] }) {
                 </Anchor>{" "}
                 {e.retired && (
                   <Badge color="gray" variant="light" tt="none">
-                    {i18n.t("out of use")}
+                    {i18n.t("Inactive")}
                   </Badge>
                 )}
               </Table.Td>
@@ -69,86 +71,87 @@ function Kinds({ title, entities }: { title: string; entities: Entity[] }) {
   );
 }
 
-const everybody = "-";
+const noParent = "-";
 
-function NewEntity({ onClose }: { onClose: () => void }) {
+function NewEntityDialog({ onClose }: { onClose: () => void }) {
   const navigate = useNavigate();
-  const definitions = useDefinitions();
-  const spoken = useSchema();
-  const { propose, fault, busy, review } = useProposal();
+  const rawSchema = useRawSchema();
+  const localizedSchema = useSchema();
+  const { propose, formError, busy, review } = useSchemaProposal();
   const [label, setLabel] = useState("");
   const [plural, setPlural] = useState("");
-  const [typedName, setName] = useState<string>();
-  const [owner, setOwner] = useState<string | null>("account");
-  const name = typedName ?? nameOf(label);
-  const taken = definitions.data?.entities.some((e) => e.name === name);
-  const at = (member: string) => (fault && (fault.member === member || fault.member === "") ? fault.text : undefined);
+  const [customApiName, setCustomApiName] = useState<string>();
+  const [parent, setParent] = useState<string | null>("account");
+  const name = customApiName ?? toApiName(label);
+  const nameTaken = rawSchema.data?.entities.some((e) => e.name === name);
+  const errorFor = (property: string) =>
+    formError && (formError.property === property || formError.property === "") ? formError.text : undefined;
   const save = () => {
-    const first = { name: "name", required: true, search: true };
-    const shared = owner === everybody || owner === null;
+    const nameField = { name: "name", required: true, search: true };
+    const shared = parent === noParent || parent === null;
     propose(
       {
         name,
         label,
         ...(plural ? { plural } : {}),
         ...(shared ? { home: "shared" } : {}),
-        fields: shared ? [first] : [first, { name: owner, kind: "link", target: owner }],
+        fields: shared ? [nameField] : [nameField, { name: parent, kind: "link", target: parent }],
       },
       () => navigate({ to: `/admin/entities/${name}` }),
     );
   };
   return (
-    <Modal opened onClose={onClose} title={i18n.t("New kind of record")}>
+    <Modal opened onClose={onClose} title={i18n.t("New object")}>
       <form
         onSubmit={(e) => {
           e.preventDefault();
-          if (label && name && !taken) save();
+          if (label && name && !nameTaken) save();
         }}
       >
         <Stack>
           <TextInput
-            label={i18n.t("What is one of them called?")}
+            label={i18n.t("Singular label")}
             placeholder={i18n.t("Machine")}
             value={label}
             onChange={(e) => setLabel(e.currentTarget.value)}
-            error={fault?.member === "label" && fault.text}
+            error={formError?.property === "label" && formError.text}
             maxLength={60}
             required
             data-autofocus
           />
           <TextInput
-            label={i18n.t("And many of them?")}
+            label={i18n.t("Plural label")}
             placeholder={i18n.t("Machines")}
             value={plural}
             onChange={(e) => setPlural(e.currentTarget.value)}
-            error={fault?.member === "plural" && fault.text}
+            error={formError?.property === "plural" && formError.text}
             maxLength={60}
           />
           <TextInput
-            label={i18n.t("Name in files and programs")}
-            description={i18n.t("Small letters, digits and _. It stays for good.")}
+            label={i18n.t("API name")}
+            description={i18n.t("Use lowercase letters, digits, and underscores. This cannot be changed later.")}
             value={name}
-            onChange={(e) => setName(e.currentTarget.value)}
-            error={taken ? i18n.t("There is a kind of records of that name.") : at("name")}
+            onChange={(e) => setCustomApiName(e.currentTarget.value)}
+            error={nameTaken ? i18n.t("An object with this name already exists.") : errorFor("name")}
             required
           />
           <Select
-            label={i18n.t("Each of them belongs to")}
+            label={i18n.t("Parent object")}
             description={i18n.t(
-              "Branches hold it together with that record. This cannot be changed once there are some.",
+              "Records sync to the same branches as their parent. This cannot be changed once records exist.",
             )}
             data={[
-              ...(spoken.data?.entities ?? [])
+              ...(localizedSchema.data?.entities ?? [])
                 .filter((e) => e.home === "root" && !e.system && !e.owned && !e.retired)
                 .map((e) => ({ value: e.name, label: e.label })),
-              { value: everybody, label: i18n.t("nothing: every branch has all of them") },
+              { value: noParent, label: i18n.t("None (sync to all branches)") },
             ]}
-            value={owner}
-            onChange={setOwner}
+            value={parent}
+            onChange={setParent}
             allowDeselect={false}
             searchable
           />
-          <Buttons busy={busy} onClose={onClose} />
+          <FormButtons busy={busy} onClose={onClose} />
         </Stack>
       </form>
       {review}

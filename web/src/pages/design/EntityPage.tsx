@@ -2,75 +2,80 @@ import { i18n } from "@lingui/core";
 import { Alert, Anchor, Badge, Button, Group, Skeleton, Stack, Table, Tabs, Text, Title } from "@mantine/core";
 import { Link, useParams } from "@tanstack/react-router";
 import { useState } from "react";
-import { useDefinitions, useEntity } from "../../api/hooks";
+import { useEntity, useRawSchema } from "../../api/hooks";
 import type { Entity, Field } from "../../api/types";
-import { firstOwn } from "../../shell/areas";
-import { HeadOffice, useHeadOffice } from "../../ui/HeadOffice";
+import { firstCustomId } from "../../shell/areas";
+import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { FieldForm } from "./FieldForm";
-import { Layout } from "./Layout";
-import { useProposal } from "./Review";
-import { Translations } from "./Translations";
-import { kindLabel, memberLabel } from "./words";
+import { LayoutEditor } from "./Layout";
+import { kindLabel, propertyLabel } from "./labels";
+import { useSchemaProposal } from "./Review";
+import { TranslationsEditor } from "./Translations";
 
-// EntityPage shapes one kind of records.
+// EntityPage edits an entity's fields, layout and labels.
 export function EntityPage() {
   const { entity: name = "" } = useParams({ strict: false });
-  const definitions = useDefinitions();
-  const spoken = useEntity(name);
-  const entity = definitions.data?.entities.find((e) => e.name === name);
-  if (definitions.data && !entity) {
-    return <Alert color="red">{i18n.t("There is nothing called {name} here.", { name })}</Alert>;
+  const rawSchema = useRawSchema();
+  const localized = useEntity(name);
+  const entity = rawSchema.data?.entities.find((e) => e.name === name);
+  if (rawSchema.data && !entity) {
+    return <Alert color="red">{i18n.t("Object {name} not found.", { name })}</Alert>;
   }
-  if (!entity || !spoken) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
-  return <Shape key={name} entity={entity} spoken={spoken} />;
+  if (!entity || !localized) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
+  return <EntityEditor key={name} entity={entity} localized={localized} />;
 }
 
-function Shape({ entity, spoken }: { entity: Entity; spoken: Entity }) {
-  const changeable = useHeadOffice() ?? false;
-  const { propose, fault, review } = useProposal();
+function EntityEditor({ entity, localized }: { entity: Entity; localized: Entity }) {
+  const editable = useIsMaster() ?? false;
+  const { propose, formError, review } = useSchemaProposal();
   return (
     <Stack maw={1100}>
       <Anchor component={Link} to="/admin/entities" size="sm">
-        {i18n.t("Kinds of records")}
+        {i18n.t("Objects")}
       </Anchor>
       <Group justify="space-between">
-        <Title order={1}>{spoken.plural}</Title>
+        <Title order={1}>{localized.plural}</Title>
         <Group gap="xs">
           {!entity.retired && (
             <Button component={Link} to={`/${entity.name}`} variant="default">
-              {i18n.t("Open the list")}
+              {i18n.t("View records")}
             </Button>
           )}
-          {changeable && entity.id >= firstOwn && (
+          {editable && entity.id >= firstCustomId && (
             <Button
               variant="default"
               onClick={() => propose({ name: entity.name, retired: !entity.retired }, () => {})}
             >
-              {entity.retired ? i18n.t("Bring back") : i18n.t("Take out of use")}
+              {entity.retired ? i18n.t("Reactivate") : i18n.t("Deactivate")}
             </Button>
           )}
         </Group>
       </Group>
-      <HeadOffice />
-      {fault && (
+      <HeadOfficeNotice />
+      {formError && (
         <Alert color="red" role="alert">
-          {fault.text}
+          {formError.text}
         </Alert>
       )}
       <Tabs defaultValue="fields" keepMounted={false}>
         <Tabs.List>
           <Tabs.Tab value="fields">{i18n.t("Fields")}</Tabs.Tab>
           <Tabs.Tab value="layout">{i18n.t("Layout")}</Tabs.Tab>
-          <Tabs.Tab value="languages">{i18n.t("Names and languages")}</Tabs.Tab>
+          <Tabs.Tab value="languages">{i18n.t("Labels and translations")}</Tabs.Tab>
         </Tabs.List>
         <Tabs.Panel value="fields" pt="md">
-          <Fields entity={entity} spoken={spoken} changeable={changeable} />
+          <FieldsTab entity={entity} localized={localized} editable={editable} />
         </Tabs.Panel>
         <Tabs.Panel value="layout" pt="md">
-          <Layout key={JSON.stringify(entity.shown)} entity={entity} spoken={spoken} changeable={changeable} />
+          <LayoutEditor
+            key={JSON.stringify(entity.effective_layout)}
+            entity={entity}
+            localized={localized}
+            editable={editable}
+          />
         </Tabs.Panel>
         <Tabs.Panel value="languages" pt="md">
-          <Translations entity={entity} changeable={changeable} />
+          <TranslationsEditor entity={entity} editable={editable} />
         </Tabs.Panel>
       </Tabs>
       {review}
@@ -78,21 +83,21 @@ function Shape({ entity, spoken }: { entity: Entity; spoken: Entity }) {
   );
 }
 
-function Fields({ entity, spoken, changeable }: { entity: Entity; spoken: Entity; changeable: boolean }) {
+function FieldsTab({ entity, localized, editable }: { entity: Entity; localized: Entity; editable: boolean }) {
   const [editing, setEditing] = useState<Field | "new">();
-  const { propose, fault, review } = useProposal();
-  const labels = new Map(spoken.fields.map((f) => [f.name, f]));
-  const traits = ["required", "unique", "search", "indexed"] as const;
+  const { propose, formError, review } = useSchemaProposal();
+  const localizedFields = new Map(localized.fields.map((f) => [f.name, f]));
+  const flags = ["required", "unique", "search", "indexed"] as const;
   return (
     <Stack>
-      {changeable && (
+      {editable && (
         <Button style={{ alignSelf: "flex-start" }} onClick={() => setEditing("new")}>
           {i18n.t("New field")}
         </Button>
       )}
-      {fault && (
+      {formError && (
         <Alert color="red" role="alert">
-          {fault.text}
+          {formError.text}
         </Alert>
       )}
       <Table.ScrollContainer minWidth={640} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
@@ -100,18 +105,18 @@ function Fields({ entity, spoken, changeable }: { entity: Entity; spoken: Entity
           <Table.Thead>
             <Table.Tr>
               <Table.Th>{i18n.t("Name")}</Table.Th>
-              <Table.Th>{i18n.t("Kind")}</Table.Th>
-              <Table.Th>{i18n.t("What it does")}</Table.Th>
-              {changeable && <Table.Td />}
+              <Table.Th>{i18n.t("Type")}</Table.Th>
+              <Table.Th>{i18n.t("Properties")}</Table.Th>
+              {editable && <Table.Td />}
             </Table.Tr>
           </Table.Thead>
           <Table.Tbody>
             {entity.fields.map((field) => {
-              const said = labels.get(field.name) ?? field;
+              const localizedField = localizedFields.get(field.name) ?? field;
               return (
                 <Table.Tr key={field.name}>
                   <Table.Th scope="row">
-                    {said.label}
+                    {localizedField.label}
                     <Text size="xs" fw={400}>
                       {field.name}
                     </Text>
@@ -119,7 +124,7 @@ function Fields({ entity, spoken, changeable }: { entity: Entity; spoken: Entity
                   <Table.Td>
                     {kindLabel(field.kind)}
                     <Group gap={4}>
-                      {said.options?.slice(0, 8).map((o) => (
+                      {localizedField.options?.slice(0, 8).map((o) => (
                         <Badge key={o.value} size="sm" variant="light" color={o.color || "gray"} tt="none">
                           {o.label}
                         </Badge>
@@ -128,30 +133,30 @@ function Fields({ entity, spoken, changeable }: { entity: Entity; spoken: Entity
                   </Table.Td>
                   <Table.Td>
                     {[
-                      field.retired && i18n.t("out of use"),
-                      field.series && i18n.t("numbered {series}-…", { series: field.series }),
-                      ...traits.map((t) => field[t] && memberLabel(t).toLocaleLowerCase(i18n.locale)),
+                      field.retired && i18n.t("inactive"),
+                      field.series && i18n.t("auto-number {series}-…", { series: field.series }),
+                      ...flags.map((t) => field[t] && propertyLabel(t).toLocaleLowerCase(i18n.locale)),
                     ]
                       .filter(Boolean)
                       .join(", ")}
                   </Table.Td>
-                  {changeable && (
+                  {editable && (
                     <Table.Td>
                       <Group gap={4} wrap="nowrap" justify="flex-end">
                         {!field.retired && (
                           <Button
                             size="compact-sm"
                             variant="subtle"
-                            aria-label={i18n.t("Change {field}", { field: said.label })}
+                            aria-label={i18n.t("Edit {field}", { field: localizedField.label })}
                             onClick={() => setEditing(field)}
                           >
-                            {i18n.t("Change")}
+                            {i18n.t("Edit")}
                           </Button>
                         )}
                         <Button
                           size="compact-sm"
                           variant="subtle"
-                          aria-label={`${field.retired ? i18n.t("Bring back") : i18n.t("Take out of use")}: ${said.label}`}
+                          aria-label={`${field.retired ? i18n.t("Reactivate") : i18n.t("Deactivate")}: ${localizedField.label}`}
                           onClick={() =>
                             propose(
                               { name: entity.name, fields: [{ name: field.name, retired: !field.retired }] },
@@ -159,7 +164,7 @@ function Fields({ entity, spoken, changeable }: { entity: Entity; spoken: Entity
                             )
                           }
                         >
-                          {field.retired ? i18n.t("Bring back") : i18n.t("Take out of use")}
+                          {field.retired ? i18n.t("Reactivate") : i18n.t("Deactivate")}
                         </Button>
                       </Group>
                     </Table.Td>

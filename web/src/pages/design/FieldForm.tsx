@@ -15,11 +15,11 @@ import {
 import { useState } from "react";
 import { useSchema } from "../../api/hooks";
 import type { Entity, Field, Kind } from "../../api/types";
-import { Buttons } from "./Buttons";
-import { Options } from "./Options";
-import { choicesOf, optionsFrom, type Step } from "./options";
-import { useProposal } from "./Review";
-import { kindLabel, memberLabel, nameOf } from "./words";
+import { FormButtons } from "./FormButtons";
+import { kindLabel, propertyLabel, toApiName } from "./labels";
+import { OptionsEditor } from "./Options";
+import { choicesOf, type Transition, toFieldOptions } from "./options";
+import { useSchemaProposal } from "./Review";
 
 const kinds: Kind[] = [
   "text",
@@ -35,51 +35,61 @@ const kinds: Kind[] = [
   "email",
   "url",
   "address",
-  "sealed",
+  "encrypted",
 ];
 
-const single = (kind: Kind) => !["choices", "address", "bool", "sealed"].includes(kind);
+const canBeUnique = (kind: Kind) => !["choices", "address", "bool", "encrypted"].includes(kind);
 
-// FieldForm makes a field of an entity, or changes one.
+// FieldForm creates or edits a field of an entity.
 export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: Field; onClose: () => void }) {
   const schema = useSchema();
-  const { propose, fault, busy, review } = useProposal();
-  const [want, setWant] = useState<Partial<Field>>(field ?? { kind: "text" });
-  const [typedName, setName] = useState<string>();
+  const { propose, formError, busy, review } = useSchemaProposal();
+  const [draft, setDraft] = useState<Partial<Field>>(field ?? { kind: "text" });
+  const [customApiName, setCustomApiName] = useState<string>();
   const [choices, setChoices] = useState(() => choicesOf(field));
-  const [steps, setSteps] = useState<Step[] | undefined>(
+  const [transitions, setTransitions] = useState<Transition[] | undefined>(
     field?.moves?.length ? field.moves.map(([from = "", to = ""]) => [from, to]) : undefined,
   );
-  const [more, setMore] = useState(false);
-  const kind = want.kind ?? "text";
-  const name = field?.name ?? typedName ?? nameOf(want.label ?? "");
-  const set = (part: Partial<Field>) => setWant({ ...want, ...part });
-  const at = (member: string) => (fault?.member === member ? fault.text : undefined);
-  const placed = ["label", "name", "target", "options", "moves", "series", "default", "max", "aliases"];
+  const [showAdvanced, setShowAdvanced] = useState(false);
+  const kind = draft.kind ?? "text";
+  const name = field?.name ?? customApiName ?? toApiName(draft.label ?? "");
+  const updateDraft = (patch: Partial<Field>) => setDraft({ ...draft, ...patch });
+  const errorFor = (property: string) => (formError?.property === property ? formError.text : undefined);
+  const propertiesWithInlineErrors = [
+    "label",
+    "name",
+    "target",
+    "options",
+    "moves",
+    "series",
+    "default",
+    "max",
+    "aliases",
+  ];
   const save = () => {
-    const chosen = kind === "choice" || kind === "choices" ? optionsFrom(choices, steps) : {};
-    const wanted: Record<string, unknown> = { ...want, ...chosen };
-    const members = [
+    const choiceOptions = kind === "choice" || kind === "choices" ? toFieldOptions(choices, transitions) : {};
+    const proposed: Record<string, unknown> = { ...draft, ...choiceOptions };
+    const properties = [
       ...["label", "kind", "target", "required", "unique", "search", "indexed", "default", "options", "moves"],
       ...["series", "money", "scale", "max", "aliases"],
     ];
-    const changed = members
-      .map((m) => [
-        m,
-        empty(wanted[m]) ? null : wanted[m],
-        empty(field?.[m as keyof Field]) ? null : field?.[m as keyof Field],
+    const changedProperties = properties
+      .map((propertyName) => [
+        propertyName,
+        isEmpty(proposed[propertyName]) ? null : proposed[propertyName],
+        isEmpty(field?.[propertyName as keyof Field]) ? null : field?.[propertyName as keyof Field],
       ])
-      .filter(([, now, was]) => JSON.stringify(now) !== JSON.stringify(was))
-      .map(([m, now]) => [m, now]);
-    propose({ name: entity.name, fields: [{ ...Object.fromEntries(changed), name }] }, onClose);
+      .filter(([, newValue, oldValue]) => JSON.stringify(newValue) !== JSON.stringify(oldValue))
+      .map(([propertyName, newValue]) => [propertyName, newValue]);
+    propose({ name: entity.name, fields: [{ ...Object.fromEntries(changedProperties), name }] }, onClose);
   };
-  const check = (member: "required" | "unique" | "search" | "indexed" | "money", description?: string) => (
+  const checkbox = (property: "required" | "unique" | "search" | "indexed" | "money", description?: string) => (
     <Checkbox
-      label={memberLabel(member)}
+      label={propertyLabel(property)}
       description={description}
-      checked={want[member] ?? false}
-      error={at(member)}
-      onChange={(e) => set({ [member]: e.currentTarget.checked })}
+      checked={draft[property] ?? false}
+      error={errorFor(property)}
+      onChange={(e) => updateDraft({ [property]: e.currentTarget.checked })}
     />
   );
   return (
@@ -91,16 +101,16 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
         }}
       >
         <Stack>
-          {fault && !placed.includes(fault.member) && (
+          {formError && !propertiesWithInlineErrors.includes(formError.property) && (
             <Alert color="red" role="alert">
-              {fault.text}
+              {formError.text}
             </Alert>
           )}
           <TextInput
-            label={memberLabel("label")}
-            value={want.label ?? ""}
-            onChange={(e) => set({ label: e.currentTarget.value })}
-            error={at("label")}
+            label={propertyLabel("label")}
+            value={draft.label ?? ""}
+            onChange={(e) => updateDraft({ label: e.currentTarget.value })}
+            error={errorFor("label")}
             maxLength={60}
             required
             data-autofocus
@@ -108,100 +118,103 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
           {!field && (
             <Group grow align="flex-start">
               <Select
-                label={memberLabel("kind")}
-                description={i18n.t("It stays for good.")}
+                label={propertyLabel("kind")}
+                description={i18n.t("This cannot be changed later.")}
                 data={kinds.map((k) => ({ value: k, label: kindLabel(k) }))}
                 value={kind}
-                onChange={(k) => set({ kind: (k ?? "text") as Kind })}
+                onChange={(k) => updateDraft({ kind: (k ?? "text") as Kind })}
                 allowDeselect={false}
               />
               <TextInput
-                label={i18n.t("Name in files and programs")}
-                description={i18n.t("It stays for good.")}
+                label={i18n.t("API name")}
+                description={i18n.t("This cannot be changed later.")}
                 value={name}
-                onChange={(e) => setName(e.currentTarget.value)}
-                error={at("name")}
+                onChange={(e) => setCustomApiName(e.currentTarget.value)}
+                error={errorFor("name")}
                 required
               />
             </Group>
           )}
           {kind === "link" && !field && (
             <Select
-              label={memberLabel("target")}
+              label={propertyLabel("target")}
               data={(schema.data?.entities ?? [])
                 .filter((e) => !e.system && !e.retired)
                 .map((e) => ({ value: e.name, label: e.label }))}
-              value={want.target ?? null}
-              onChange={(target) => set({ target: target ?? undefined })}
-              error={at("target")}
+              value={draft.target ?? null}
+              onChange={(target) => updateDraft({ target: target ?? undefined })}
+              error={errorFor("target")}
               searchable
               required
             />
           )}
           {(kind === "choice" || kind === "choices") && (
-            <Options
+            <OptionsEditor
               choices={choices}
               onChoices={setChoices}
-              steps={steps}
-              onSteps={kind === "choice" ? setSteps : undefined}
-              error={at("options") ?? at("moves")}
+              transitions={transitions}
+              onTransitions={kind === "choice" ? setTransitions : undefined}
+              error={errorFor("options") ?? errorFor("moves")}
             />
           )}
           {kind === "text" && (!field || field.series) && (
             <TextInput
-              label={i18n.t("Number them by themselves")}
-              description={i18n.t("Letters such as MAC give {example}: without gaps in each branch, also offline.", {
-                example: `${want.series || "MAC"}-LISBON-000001`,
-              })}
-              value={want.series ?? ""}
-              onChange={(e) => set({ series: e.currentTarget.value.toUpperCase() })}
-              error={at("series")}
+              label={i18n.t("Auto-number prefix")}
+              description={i18n.t(
+                "A prefix such as MAC produces {example}. Each branch numbers its records without gaps, even offline.",
+                {
+                  example: `${draft.series || "MAC"}-LISBON-000001`,
+                },
+              )}
+              value={draft.series ?? ""}
+              onChange={(e) => updateDraft({ series: e.currentTarget.value.toUpperCase() })}
+              error={errorFor("series")}
               maxLength={12}
             />
           )}
-          {!want.series && check("required")}
-          {kind === "decimal" && !field && check("money")}
-          {single(kind) && !want.series && check("unique")}
-          {kind !== "sealed" && !want.series && check("search")}
+          {!draft.series && checkbox("required")}
+          {kind === "decimal" && !field && checkbox("money")}
+          {canBeUnique(kind) && !draft.series && checkbox("unique")}
+          {kind !== "encrypted" && !draft.series && checkbox("search")}
           <Button
             variant="subtle"
             size="xs"
             style={{ alignSelf: "flex-start" }}
-            aria-expanded={more}
-            onClick={() => setMore(!more)}
+            aria-expanded={showAdvanced}
+            onClick={() => setShowAdvanced(!showAdvanced)}
           >
             {i18n.t("More")}
           </Button>
-          <Collapse expanded={more || ["default", "max", "aliases"].includes(fault?.member ?? "")}>
+          <Collapse expanded={showAdvanced || ["default", "max", "aliases"].includes(formError?.property ?? "")}>
             <Stack>
-              {kind !== "address" && check("indexed")}
-              {kind !== "sealed" && !want.series && (
+              {kind !== "address" && checkbox("indexed")}
+              {kind !== "encrypted" && !draft.series && (
                 <TextInput
-                  label={memberLabel("default")}
-                  value={String(want.default ?? "")}
-                  onChange={(e) => set({ default: e.currentTarget.value })}
-                  error={at("default")}
+                  label={propertyLabel("default")}
+                  value={String(draft.default ?? "")}
+                  onChange={(e) => updateDraft({ default: e.currentTarget.value })}
+                  error={errorFor("default")}
                 />
               )}
               {kind === "text" && (
                 <NumberInput
-                  label={memberLabel("max")}
-                  value={want.max ?? ""}
-                  onChange={(max) => set({ max: Number(max) || undefined })}
-                  error={at("max")}
+                  label={propertyLabel("max")}
+                  value={draft.max ?? ""}
+                  onChange={(max) => updateDraft({ max: Number(max) || undefined })}
+                  error={errorFor("max")}
                   min={1}
                 />
               )}
               <TagsInput
-                label={memberLabel("aliases")}
-                description={i18n.t("Columns of these names are known when a file is imported.")}
-                value={want.aliases ?? []}
-                onChange={(aliases) => set({ aliases })}
-                error={at("aliases")}
+                label={propertyLabel("aliases")}
+                description={i18n.t("Columns with these names are mapped to this field during import.")}
+                value={draft.aliases ?? []}
+                onChange={(aliases) => updateDraft({ aliases })}
+                error={errorFor("aliases")}
               />
             </Stack>
           </Collapse>
-          <Buttons busy={busy} onClose={onClose} />
+          <FormButtons busy={busy} onClose={onClose} />
         </Stack>
       </form>
       {review}
@@ -209,4 +222,4 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
   );
 }
 
-const empty = (v: unknown) => v === undefined || v === "" || v === false || (Array.isArray(v) && v.length === 0);
+const isEmpty = (v: unknown) => v === undefined || v === "" || v === false || (Array.isArray(v) && v.length === 0);

@@ -4,67 +4,80 @@ import { useState } from "react";
 import { useRecords } from "../../api/lists";
 import type { Entity, Item } from "../../api/types";
 import { Value } from "../../ui/Value";
-import { Arrange } from "./Arrange";
-import type { Part } from "./arrange";
+import { SectionArranger } from "./Arrange";
+import type { Section } from "./arrange";
 import css from "./design.module.css";
-import { useProposal } from "./Review";
+import { useSchemaProposal } from "./Review";
 
-const hidden = "hidden";
+const hiddenSectionKey = "hidden";
 
-// Layout says which fields lists and pages show, and where, beside a record as it would look.
-export function Layout({ entity, spoken, changeable }: { entity: Entity; spoken: Entity; changeable: boolean }) {
-  const { propose, fault, busy, review } = useProposal();
-  const fields = new Map(spoken.fields.map((f) => [f.name, f]));
-  const labels = new Map(spoken.fields.map((f) => [f.name, f.label]));
-  const usable = entity.fields.filter((f) => !f.retired).map((f) => f.name);
-  const [page, setPage] = useState<Part[]>(() => [
-    ...(entity.shown.page ?? []).map((s, i) => ({ key: `section ${i}`, label: s.label, names: s.fields ?? [] })),
-    { key: hidden, label: i18n.t("Not shown"), names: entity.shown.hidden ?? [] },
+// LayoutEditor edits which fields appear in lists and on record pages, with a live preview.
+export function LayoutEditor({
+  entity,
+  localized,
+  editable,
+}: {
+  entity: Entity;
+  localized: Entity;
+  editable: boolean;
+}) {
+  const { propose, formError, busy, review } = useSchemaProposal();
+  const fields = new Map(localized.fields.map((f) => [f.name, f]));
+  const labels = new Map(localized.fields.map((f) => [f.name, f.label]));
+  const activeNames = entity.fields.filter((f) => !f.retired).map((f) => f.name);
+  const [page, setPage] = useState<Section[]>(() => [
+    ...(entity.effective_layout.page ?? []).map((s, i) => ({
+      key: `section ${i}`,
+      label: s.label,
+      names: s.fields ?? [],
+    })),
+    { key: hiddenSectionKey, label: i18n.t("Hidden"), names: entity.effective_layout.hidden ?? [] },
   ]);
-  const columns = (entity.shown.list ?? []).filter((name) => labels.has(name));
-  const [list, setList] = useState<Part[]>(() => [
-    { key: "list", label: i18n.t("Shown in lists"), names: columns },
-    { key: hidden, label: i18n.t("Not shown"), names: usable.filter((n) => !columns.includes(n)) },
+  const columns = (entity.effective_layout.list ?? []).filter((name) => labels.has(name));
+  const [list, setList] = useState<Section[]>(() => [
+    { key: "list", label: i18n.t("Columns"), names: columns },
+    { key: hiddenSectionKey, label: i18n.t("Hidden"), names: activeNames.filter((n) => !columns.includes(n)) },
   ]);
-  const sections = page.filter((p) => p.key !== hidden);
-  const rename = (part: Part, label: string) => setPage(page.map((p) => (p.key === part.key ? { ...p, label } : p)));
+  const visibleSections = page.filter((p) => p.key !== hiddenSectionKey);
+  const renameSection = (section: Section, label: string) =>
+    setPage(page.map((p) => (p.key === section.key ? { ...p, label } : p)));
   const save = (layout: unknown) => propose({ name: entity.name, layout }, () => {});
   const records = useRecords({ entity: entity.name, filter: "", sort: "-id", fields: "" }, !entity.retired, 3);
   const items = records.data?.pages.flatMap((p) => p.items).slice(0, 3) ?? [];
   return (
     <Stack>
-      {fault && (
+      {formError && (
         <Alert color="red" role="alert">
-          {fault.text}
+          {formError.text}
         </Alert>
       )}
       <div className={css.columns}>
         <Stack gap="sm">
           <Title order={2} size="h4">
-            {i18n.t("Page of a record")}
+            {i18n.t("Record page")}
           </Title>
-          <Arrange
-            parts={page}
-            onParts={setPage}
+          <SectionArranger
+            sections={page}
+            onSectionsChange={setPage}
             labels={labels}
-            fixed={!changeable}
-            head={(part) =>
-              part.key !== hidden &&
-              changeable && (
+            readOnly={!editable}
+            renderHeader={(section) =>
+              section.key !== hiddenSectionKey &&
+              editable && (
                 <Group gap={4} wrap="nowrap">
                   <TextInput
                     size="xs"
                     flex={1}
-                    aria-label={i18n.t("Name of the group")}
-                    value={part.label}
-                    onChange={(e) => rename(part, e.currentTarget.value)}
+                    aria-label={i18n.t("Section name")}
+                    value={section.label}
+                    onChange={(e) => renameSection(section, e.currentTarget.value)}
                   />
-                  {part.names.length === 0 && (
+                  {section.names.length === 0 && (
                     <ActionIcon
                       variant="subtle"
                       color="gray"
-                      aria-label={i18n.t("Take {group} out", { group: part.label })}
-                      onClick={() => setPage(page.filter((p) => p !== part))}
+                      aria-label={i18n.t("Remove {group}", { group: section.label })}
+                      onClick={() => setPage(page.filter((p) => p !== section))}
                     >
                       ✕
                     </ActionIcon>
@@ -73,33 +86,33 @@ export function Layout({ entity, spoken, changeable }: { entity: Entity; spoken:
               )
             }
           />
-          {changeable && (
+          {editable && (
             <Button
               variant="light"
               size="xs"
               style={{ alignSelf: "flex-start" }}
               onClick={() =>
                 setPage([
-                  ...sections,
-                  { key: `section ${Date.now()}`, label: i18n.t("New group"), names: [] },
-                  ...page.filter((p) => p.key === hidden),
+                  ...visibleSections,
+                  { key: `section ${Date.now()}`, label: i18n.t("New section"), names: [] },
+                  ...page.filter((p) => p.key === hiddenSectionKey),
                 ])
               }
             >
-              {i18n.t("Add a group")}
+              {i18n.t("Add section")}
             </Button>
           )}
           <Title order={2} size="h4">
-            {i18n.t("Lists")}
+            {i18n.t("List view")}
           </Title>
-          <Arrange parts={list} onParts={setList} labels={labels} fixed={!changeable} />
+          <SectionArranger sections={list} onSectionsChange={setList} labels={labels} readOnly={!editable} />
         </Stack>
-        <Stack gap="sm" component="section" aria-label={i18n.t("How it will look")}>
+        <Stack gap="sm" component="section" aria-label={i18n.t("Preview")}>
           <Title order={2} size="h4">
-            {i18n.t("How it will look")}
+            {i18n.t("Preview")}
           </Title>
           <Paper withBorder p="md">
-            {sections.map(
+            {visibleSections.map(
               (section) =>
                 section.names.length > 0 && (
                   <div key={section.key}>
@@ -108,9 +121,9 @@ export function Layout({ entity, spoken, changeable }: { entity: Entity; spoken:
                     </Text>
                     <dl className={css.preview}>
                       {section.names.map((name) => (
-                        <Shown key={name} label={labels.get(name) ?? name}>
-                          <Show item={items[0]} name={name} fields={fields} />
-                        </Shown>
+                        <PreviewRow key={name} label={labels.get(name) ?? name}>
+                          <PreviewValue item={items[0]} name={name} fields={fields} />
+                        </PreviewRow>
                       ))}
                     </dl>
                   </div>
@@ -131,7 +144,7 @@ export function Layout({ entity, spoken, changeable }: { entity: Entity; spoken:
                   <Table.Tr key={item.id}>
                     {list[0]?.names.map((name) => (
                       <Table.Td key={name}>
-                        <Show item={item} name={name} fields={fields} />
+                        <PreviewValue item={item} name={name} fields={fields} />
                       </Table.Td>
                     ))}
                   </Table.Tr>
@@ -139,25 +152,27 @@ export function Layout({ entity, spoken, changeable }: { entity: Entity; spoken:
               </Table.Tbody>
             </Table>
           </Table.ScrollContainer>
-          {items.length === 0 && <Text size="sm">{i18n.t("There is no record yet.")}</Text>}
+          {items.length === 0 && <Text size="sm">{i18n.t("No records yet")}</Text>}
         </Stack>
       </div>
-      {changeable && (
+      {editable && (
         <Group>
           <Button
             loading={busy}
             onClick={() =>
               save({
                 list: list[0]?.names,
-                page: sections.filter((s) => s.names.length > 0).map((s) => ({ label: s.label, fields: s.names })),
-                hidden: page.find((p) => p.key === hidden)?.names,
+                page: visibleSections
+                  .filter((s) => s.names.length > 0)
+                  .map((s) => ({ label: s.label, fields: s.names })),
+                hidden: page.find((p) => p.key === hiddenSectionKey)?.names,
               })
             }
           >
             {i18n.t("Continue")}
           </Button>
           <Button variant="default" onClick={() => save(null)}>
-            {i18n.t("As usual again")}
+            {i18n.t("Reset to default")}
           </Button>
         </Group>
       )}
@@ -166,14 +181,22 @@ export function Layout({ entity, spoken, changeable }: { entity: Entity; spoken:
   );
 }
 
-const Shown = ({ label, children }: { label: string; children: React.ReactNode }) => (
+const PreviewRow = ({ label, children }: { label: string; children: React.ReactNode }) => (
   <>
     <dt>{label}</dt>
     <dd>{children}</dd>
   </>
 );
 
-function Show({ item, name, fields }: { item?: Item; name: string; fields: Map<string, Entity["fields"][number]> }) {
+function PreviewValue({
+  item,
+  name,
+  fields,
+}: {
+  item?: Item;
+  name: string;
+  fields: Map<string, Entity["fields"][number]>;
+}) {
   const field = fields.get(name);
   return item && field ? <Value field={field} value={item[name]} /> : null;
 }

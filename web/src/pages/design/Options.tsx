@@ -12,37 +12,37 @@ import {
   Text,
   TextInput,
 } from "@mantine/core";
-import { type Choice, forward, type Step } from "./options";
+import { type Choice, forwardTransitions, type Transition } from "./options";
 
-const colors = () => ({
-  gray: i18n.t("grey"),
-  red: i18n.t("red"),
-  pink: i18n.t("pink"),
-  grape: i18n.t("purple"),
-  violet: i18n.t("violet"),
-  indigo: i18n.t("indigo"),
-  blue: i18n.t("blue"),
-  cyan: i18n.t("light blue"),
-  teal: i18n.t("blue-green"),
-  green: i18n.t("green"),
-  lime: i18n.t("light green"),
-  yellow: i18n.t("yellow"),
-  orange: i18n.t("orange"),
+const colorLabels = () => ({
+  gray: i18n.t("Gray"),
+  red: i18n.t("Red"),
+  pink: i18n.t("Pink"),
+  grape: i18n.t("Purple"),
+  violet: i18n.t("Violet"),
+  indigo: i18n.t("Indigo"),
+  blue: i18n.t("Blue"),
+  cyan: i18n.t("Cyan"),
+  teal: i18n.t("Teal"),
+  green: i18n.t("Green"),
+  lime: i18n.t("Lime"),
+  yellow: i18n.t("Yellow"),
+  orange: i18n.t("Orange"),
 });
 
 interface Props {
   choices: Choice[];
   onChoices: (choices: Choice[]) => void;
-  steps?: Step[]; // undefined: every step is allowed
-  onSteps?: (steps: Step[] | undefined) => void; // absent: there are none
+  transitions?: Transition[]; // undefined allows all transitions
+  onTransitions?: (transitions: Transition[] | undefined) => void; // omitted if the field does not support transitions
   error?: string;
 }
 
-// Options edits what can be chosen in a field, and which step leads to which.
-export function Options({ choices, onChoices, steps, onSteps, error }: Props) {
-  const set = (key: string, part: Partial<Choice>) =>
-    onChoices(choices.map((c) => (c.key === key ? { ...c, ...part } : c)));
-  const up = (i: number) => {
+// OptionsEditor edits a choice field's options and the allowed transitions between them.
+export function OptionsEditor({ choices, onChoices, transitions, onTransitions, error }: Props) {
+  const updateChoice = (key: string, patch: Partial<Choice>) =>
+    onChoices(choices.map((c) => (c.key === key ? { ...c, ...patch } : c)));
+  const moveUp = (i: number) => {
     const next = [...choices];
     const [moved] = next.splice(i, 1);
     if (moved) next.splice(i - 1, 0, moved);
@@ -51,24 +51,27 @@ export function Options({ choices, onChoices, steps, onSteps, error }: Props) {
   return (
     <Stack gap="xs" component="fieldset" bd={0} p={0} m={0}>
       <Text component="legend" size="sm" fw={500}>
-        {i18n.t("Choices")}
+        {i18n.t("Options")}
       </Text>
       {choices.map((c, i) => (
         <Group key={c.key} gap="xs" wrap="nowrap">
           <TextInput
             flex={1}
-            aria-label={i18n.t("Choice {n}", { n: i + 1 })}
+            aria-label={i18n.t("Option {n}", { n: i + 1 })}
             value={c.label}
-            onChange={(e) => set(c.key, { label: e.currentTarget.value })}
+            onChange={(e) => updateChoice(c.key, { label: e.currentTarget.value })}
             autoFocus={c.value === "" && c.label === ""}
             maxLength={60}
           />
           <Select
             w={130}
-            aria-label={i18n.t("Colour of {choice}", { choice: c.label || i + 1 })}
-            data={Object.entries(colors()).map(([value, label]) => ({ value: value === "gray" ? "" : value, label }))}
+            aria-label={i18n.t("Color for {choice}", { choice: c.label || i + 1 })}
+            data={Object.entries(colorLabels()).map(([value, label]) => ({
+              value: value === "gray" ? "" : value,
+              label,
+            }))}
             value={c.color}
-            onChange={(color) => set(c.key, { color: color ?? "" })}
+            onChange={(color) => updateChoice(c.key, { color: color ?? "" })}
             allowDeselect={false}
             renderOption={({ option }) => (
               <Badge variant="light" color={option.value || "gray"} tt="none">
@@ -81,14 +84,14 @@ export function Options({ choices, onChoices, steps, onSteps, error }: Props) {
             color="gray"
             disabled={i === 0}
             aria-label={i18n.t("Move {choice} up", { choice: c.label })}
-            onClick={() => up(i)}
+            onClick={() => moveUp(i)}
           >
             ↑
           </ActionIcon>
           <ActionIcon
             variant="subtle"
             color="gray"
-            aria-label={i18n.t("Take {choice} out", { choice: c.label })}
+            aria-label={i18n.t("Remove {choice}", { choice: c.label })}
             onClick={() => onChoices(choices.filter((other) => other !== c))}
           >
             ✕
@@ -106,31 +109,41 @@ export function Options({ choices, onChoices, steps, onSteps, error }: Props) {
         style={{ alignSelf: "flex-start" }}
         onClick={() => onChoices([...choices, { key: `new ${Date.now()}`, value: "", label: "", color: "" }])}
       >
-        {i18n.t("Add a choice")}
+        {i18n.t("Add option")}
       </Button>
-      {onSteps && choices.length > 1 && (
+      {onTransitions && choices.length > 1 && (
         <Switch
-          label={i18n.t("Only some steps from one to another are allowed")}
-          checked={steps !== undefined}
-          onChange={(e) => onSteps(e.currentTarget.checked ? forward(choices) : undefined)}
+          label={i18n.t("Restrict transitions between options")}
+          checked={transitions !== undefined}
+          onChange={(e) => onTransitions(e.currentTarget.checked ? forwardTransitions(choices) : undefined)}
         />
       )}
-      {onSteps && steps && <Steps choices={choices} steps={steps} onSteps={onSteps} />}
+      {onTransitions && transitions && (
+        <TransitionMatrix choices={choices} transitions={transitions} onTransitions={onTransitions} />
+      )}
     </Stack>
   );
 }
 
-function Steps(props: { choices: Choice[]; steps: Step[]; onSteps: (steps: Step[]) => void }) {
-  const { choices, steps, onSteps } = props;
-  const has = (from: Choice, to: Choice) => steps.some(([a, b]) => a === from.key && b === to.key);
-  const turn = (from: Choice, to: Choice) =>
-    onSteps(has(from, to) ? steps.filter(([a, b]) => a !== from.key || b !== to.key) : [...steps, [from.key, to.key]]);
+function TransitionMatrix(props: {
+  choices: Choice[];
+  transitions: Transition[];
+  onTransitions: (transitions: Transition[]) => void;
+}) {
+  const { choices, transitions, onTransitions } = props;
+  const isAllowed = (from: Choice, to: Choice) => transitions.some(([a, b]) => a === from.key && b === to.key);
+  const toggle = (from: Choice, to: Choice) =>
+    onTransitions(
+      isAllowed(from, to)
+        ? transitions.filter(([a, b]) => a !== from.key || b !== to.key)
+        : [...transitions, [from.key, to.key]],
+    );
   return (
     <Table.ScrollContainer minWidth={300} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
-      <Table withColumnBorders aria-label={i18n.t("Allowed steps")}>
+      <Table withColumnBorders aria-label={i18n.t("Allowed transitions")}>
         <Table.Thead>
           <Table.Tr>
-            <Table.Td>{i18n.t("from ↓ to →")}</Table.Td>
+            <Table.Td>{i18n.t("From ↓ To →")}</Table.Td>
             {choices.map((to) => (
               <Table.Th key={to.key}>{to.label}</Table.Th>
             ))}
@@ -145,8 +158,8 @@ function Steps(props: { choices: Choice[]; steps: Step[]; onSteps: (steps: Step[
                   {from !== to && (
                     <Checkbox
                       aria-label={i18n.t("From {from} to {to}", { from: from.label, to: to.label })}
-                      checked={has(from, to)}
-                      onChange={() => turn(from, to)}
+                      checked={isAllowed(from, to)}
+                      onChange={() => toggle(from, to)}
                     />
                   )}
                 </Table.Td>

@@ -14,48 +14,54 @@ import {
 } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useState } from "react";
-import { queries, useEntity } from "../../api/hooks";
+import { queryClient, useEntity } from "../../api/hooks";
 import { useRecords } from "../../api/lists";
-import { create, mutate, newID, type Op, tokenOf } from "../../api/records";
+import { createRecord, etagOf, mutate, newID, type Op } from "../../api/records";
 import type { Entity, Item } from "../../api/types";
 
-// PipelinesPage shapes the ways that opportunities take.
+// PipelinesPage edits opportunity pipelines and their stages.
 export function PipelinesPage() {
   const stage = useEntity("stage");
   const pipelines = useRecords({ entity: "pipeline", filter: "", sort: "name", fields: "" });
   const stages = useRecords({ entity: "stage", filter: "", sort: "pipeline,position", fields: "" }, true, 500);
   const [name, setName] = useState("");
-  const all = stages.data?.pages.flatMap((p) => p.items) ?? [];
-  const add = async () => {
+  const allStages = stages.data?.pages.flatMap((p) => p.items) ?? [];
+  const addPipeline = async () => {
     try {
-      await create("pipeline", { name });
+      await createRecord("pipeline", { name });
       setName("");
-      await queries.invalidateQueries({ queryKey: ["list", "pipeline"] });
+      await queryClient.invalidateQueries({ queryKey: ["list", "pipeline"] });
     } catch (error) {
       notifications.show({ color: "red", message: (error as Error).message, autoClose: false });
     }
   };
   return (
     <Stack maw={1000}>
-      <Title order={1}>{i18n.t("Ways of a sale")}</Title>
+      <Title order={1}>{i18n.t("Pipelines")}</Title>
       {pipelines.error && <Alert color="red">{pipelines.error.message}</Alert>}
       {stage &&
         stages.isSuccess &&
         pipelines.data?.pages
           .flatMap((p) => p.items)
           .map((pipeline) => {
-            const own = all.filter((s) => (s.pipeline as { id: string })?.id === pipeline.id);
-            return <Pipeline key={pipeline.id + own.map(tokenOf).join()} {...{ pipeline, stage }} stages={own} />;
+            const pipelineStages = allStages.filter((s) => (s.pipeline as { id: string })?.id === pipeline.id);
+            return (
+              <PipelineEditor
+                key={pipeline.id + pipelineStages.map(etagOf).join()}
+                {...{ pipeline, stage }}
+                stages={pipelineStages}
+              />
+            );
           })}
       <form
         onSubmit={(e) => {
           e.preventDefault();
-          add();
+          addPipeline();
         }}
       >
         <Group align="flex-end">
           <TextInput
-            label={i18n.t("Another way, such as Renewals")}
+            label={i18n.t("New pipeline name")}
             value={name}
             onChange={(e) => setName(e.currentTarget.value)}
             maxLength={120}
@@ -68,48 +74,49 @@ export function PipelinesPage() {
   );
 }
 
-interface Step {
+interface StageDraft {
   id: string;
-  was?: Item;
+  original?: Item;
   name: string;
   probability: number | string;
   forecast_category: string | null;
   result: string;
 }
 
-const stepOf = (item: Item): Step => ({
+const toDraft = (item: Item): StageDraft => ({
   id: item.id,
-  was: item,
+  original: item,
   name: String(item.name),
   probability: Number(item.probability ?? 0),
   forecast_category: (item.forecast_category as string) ?? null,
   result: String(item.result),
 });
 
-function Pipeline({ pipeline, stages, stage }: { pipeline: Item; stages: Item[]; stage: Entity }) {
-  const [steps, setSteps] = useState(() => stages.map(stepOf));
-  const [wrong, setWrong] = useState("");
+function PipelineEditor({ pipeline, stages, stage }: { pipeline: Item; stages: Item[]; stage: Entity }) {
+  const [drafts, setDrafts] = useState(() => stages.map(toDraft));
+  const [saveError, setSaveError] = useState("");
   const [busy, setBusy] = useState(false);
-  const set = (id: string, part: Partial<Step>) => setSteps(steps.map((s) => (s.id === id ? { ...s, ...part } : s)));
-  const choices = (name: string) =>
+  const updateStage = (id: string, patch: Partial<StageDraft>) =>
+    setDrafts(drafts.map((s) => (s.id === id ? { ...s, ...patch } : s)));
+  const optionsOfField = (name: string) =>
     stage.fields.find((f) => f.name === name)?.options?.map((o) => ({ value: o.value, label: o.label ?? o.value })) ??
     [];
-  const up = (i: number) => {
-    const next = [...steps];
+  const moveUp = (i: number) => {
+    const next = [...drafts];
     const [moved] = next.splice(i, 1);
     if (moved) next.splice(i - 1, 0, moved);
-    setSteps(next);
+    setDrafts(next);
   };
   const save = async () => {
     setBusy(true);
-    setWrong("");
-    const gone = stages.filter((s) => !steps.some((step) => step.id === s.id));
+    setSaveError("");
+    const removed = stages.filter((s) => !drafts.some((draft) => draft.id === s.id));
     const ops: Op[] = [
-      ...gone.map((s): Op => ({ op: "delete", entity: "stage", record: s.id, seen: tokenOf(s) })),
-      ...steps.map(({ id, was, probability, ...said }, i): Op => {
-        const fields = { ...said, probability: String(probability || 0), position: i + 1 };
-        return was
-          ? { op: "patch", entity: "stage", record: id, seen: tokenOf(was), fields }
+      ...removed.map((s): Op => ({ op: "delete", entity: "stage", record: s.id, etag: etagOf(s) })),
+      ...drafts.map(({ id, original, probability, ...values }, i): Op => {
+        const fields = { ...values, probability: String(probability || 0), position: i + 1 };
+        return original
+          ? { op: "patch", entity: "stage", record: id, etag: etagOf(original), fields }
           : { op: "create", entity: "stage", record: id, fields: { ...fields, pipeline: pipeline.id } };
       }),
     ];
@@ -118,11 +125,11 @@ function Pipeline({ pipeline, stages, stage }: { pipeline: Item; stages: Item[];
       notifications.show({
         color: "green",
         withCloseButton: false,
-        message: i18n.t("Saved. Branches have it within a second."),
+        message: i18n.t("Saved. Changes sync to branches within a second."),
       });
-      await queries.invalidateQueries({ queryKey: ["list", "stage"] });
+      await queryClient.invalidateQueries({ queryKey: ["list", "stage"] });
     } catch (error) {
-      setWrong((error as Error).message);
+      setSaveError((error as Error).message);
     } finally {
       setBusy(false);
     }
@@ -132,39 +139,39 @@ function Pipeline({ pipeline, stages, stage }: { pipeline: Item; stages: Item[];
       <Title order={2} size="h4" mb="xs">
         {String(pipeline.name)}
       </Title>
-      {wrong && (
+      {saveError && (
         <Alert color="red" role="alert">
-          {wrong}
+          {saveError}
         </Alert>
       )}
       <Table.ScrollContainer minWidth={720} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
-        <Table aria-label={i18n.t("Steps of {pipeline}", { pipeline: String(pipeline.name) })}>
+        <Table aria-label={i18n.t("Stages of {pipeline}", { pipeline: String(pipeline.name) })}>
           <Table.Thead>
             <Table.Tr>
-              <Table.Th>{i18n.t("Step")}</Table.Th>
-              <Table.Th w={120}>{i18n.t("Chance (%)")}</Table.Th>
-              <Table.Th>{i18n.t("In the forecast")}</Table.Th>
-              <Table.Th>{i18n.t("Then the sale is")}</Table.Th>
+              <Table.Th>{i18n.t("Stage")}</Table.Th>
+              <Table.Th w={120}>{i18n.t("Probability (%)")}</Table.Th>
+              <Table.Th>{i18n.t("Forecast category")}</Table.Th>
+              <Table.Th>{i18n.t("Outcome")}</Table.Th>
               <Table.Td w={80} />
             </Table.Tr>
           </Table.Thead>
           <Table.Tbody>
-            {steps.map((s, i) => (
+            {drafts.map((s, i) => (
               <Table.Tr key={s.id}>
                 <Table.Td>
                   <TextInput
                     size="xs"
-                    aria-label={i18n.t("Name of step {n}", { n: i + 1 })}
+                    aria-label={i18n.t("Name of stage {n}", { n: i + 1 })}
                     value={s.name}
-                    onChange={(e) => set(s.id, { name: e.currentTarget.value })}
+                    onChange={(e) => updateStage(s.id, { name: e.currentTarget.value })}
                   />
                 </Table.Td>
                 <Table.Td>
                   <NumberInput
                     size="xs"
-                    aria-label={i18n.t("Chance at {step}", { step: s.name })}
+                    aria-label={i18n.t("Probability for {step}", { step: s.name })}
                     value={s.probability}
-                    onChange={(probability) => set(s.id, { probability })}
+                    onChange={(probability) => updateStage(s.id, { probability })}
                     min={0}
                     max={100}
                   />
@@ -172,19 +179,19 @@ function Pipeline({ pipeline, stages, stage }: { pipeline: Item; stages: Item[];
                 <Table.Td>
                   <Select
                     size="xs"
-                    aria-label={i18n.t("Forecast at {step}", { step: s.name })}
-                    data={choices("forecast_category")}
+                    aria-label={i18n.t("Forecast category for {step}", { step: s.name })}
+                    data={optionsOfField("forecast_category")}
                     value={s.forecast_category}
-                    onChange={(forecast_category) => set(s.id, { forecast_category })}
+                    onChange={(forecast_category) => updateStage(s.id, { forecast_category })}
                   />
                 </Table.Td>
                 <Table.Td>
                   <Select
                     size="xs"
-                    aria-label={i18n.t("Result at {step}", { step: s.name })}
-                    data={choices("result")}
+                    aria-label={i18n.t("Outcome for {step}", { step: s.name })}
+                    data={optionsOfField("result")}
                     value={s.result}
-                    onChange={(result) => set(s.id, { result: result ?? "open" })}
+                    onChange={(result) => updateStage(s.id, { result: result ?? "open" })}
                     allowDeselect={false}
                   />
                 </Table.Td>
@@ -195,15 +202,15 @@ function Pipeline({ pipeline, stages, stage }: { pipeline: Item; stages: Item[];
                       color="gray"
                       disabled={i === 0}
                       aria-label={i18n.t("Move {choice} up", { choice: s.name })}
-                      onClick={() => up(i)}
+                      onClick={() => moveUp(i)}
                     >
                       ↑
                     </ActionIcon>
                     <ActionIcon
                       variant="subtle"
                       color="gray"
-                      aria-label={i18n.t("Take {choice} out", { choice: s.name })}
-                      onClick={() => setSteps(steps.filter((other) => other !== s))}
+                      aria-label={i18n.t("Remove {choice}", { choice: s.name })}
+                      onClick={() => setDrafts(drafts.filter((other) => other !== s))}
                     >
                       ✕
                     </ActionIcon>
@@ -219,10 +226,10 @@ function Pipeline({ pipeline, stages, stage }: { pipeline: Item; stages: Item[];
           variant="light"
           size="xs"
           onClick={() =>
-            setSteps([...steps, { id: newID(), name: "", probability: 0, forecast_category: null, result: "open" }])
+            setDrafts([...drafts, { id: newID(), name: "", probability: 0, forecast_category: null, result: "open" }])
           }
         >
-          {i18n.t("Add a step")}
+          {i18n.t("Add stage")}
         </Button>
         <Button size="xs" loading={busy} onClick={save}>
           {i18n.t("Save")}

@@ -2,67 +2,68 @@ import { i18n } from "@lingui/core";
 import { Alert, Badge, Button, Group, List, Modal, Stack, Text } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useState } from "react";
-import { type Change, type EntityDesign, foresee, make } from "../../api/design";
-import { awayOf, type Fault, faultOf, memberLabel } from "./words";
+import { applyDesign, type EntityDesign, previewDesign, type SchemaChange } from "../../api/design";
+import { type FormError, offlineImpact, propertyLabel, toFormError } from "./labels";
 
 interface Proposal {
   design: EntityDesign;
-  changes: Change[];
-  done: () => void;
+  changes: SchemaChange[];
+  onDone: () => void;
 }
 
-// useProposal asks the node what a design would change, and shows that before it is done.
-export function useProposal() {
+// useSchemaProposal previews a schema change on the server and asks for confirmation before applying it.
+// Call propose to start, and render the returned review element, which is the confirmation dialog.
+export function useSchemaProposal() {
   const [proposal, setProposal] = useState<Proposal>();
-  const [fault, setFault] = useState<Fault>();
+  const [formError, setFormError] = useState<FormError>();
   const [busy, setBusy] = useState(false);
-  const attempt = async (what: () => Promise<void>) => {
+  const runFormAction = async (action: () => Promise<void>) => {
     setBusy(true);
-    setFault(undefined);
+    setFormError(undefined);
     try {
-      await what();
+      await action();
     } catch (error) {
       setProposal(undefined);
-      setFault(faultOf(error));
+      setFormError(toFormError(error));
     } finally {
       setBusy(false);
     }
   };
-  const propose = (design: EntityDesign, done: () => void) =>
-    attempt(async () => setProposal({ design, changes: await foresee(design), done }));
+  const propose = (design: EntityDesign, onDone: () => void) =>
+    runFormAction(async () => setProposal({ design, changes: await previewDesign(design), onDone }));
   const confirm = () =>
-    attempt(async () => {
+    runFormAction(async () => {
       if (!proposal) return;
-      await make(proposal.design);
+      await applyDesign(proposal.design);
       setProposal(undefined);
       notifications.show({
         color: "green",
         withCloseButton: false,
-        message: i18n.t("Saved. Branches have it within a second."),
+        message: i18n.t("Saved. Changes sync to branches within a second."),
       });
-      proposal.done();
+      proposal.onDone();
     });
   const review = proposal && (
-    <Review changes={proposal.changes} busy={busy} onConfirm={confirm} onBack={() => setProposal(undefined)} />
+    <ReviewDialog changes={proposal.changes} busy={busy} onConfirm={confirm} onBack={() => setProposal(undefined)} />
   );
-  return { propose, fault, busy, review };
+  return { propose, formError, busy, review };
 }
 
-function Review(props: { changes: Change[]; busy: boolean; onConfirm: () => void; onBack: () => void }) {
+function ReviewDialog(props: { changes: SchemaChange[]; busy: boolean; onConfirm: () => void; onBack: () => void }) {
   const { changes } = props;
-  const none = changes.length === 0;
+  const noChanges = changes.length === 0;
   return (
-    <Modal opened onClose={props.onBack} title={i18n.t("What changes")} size="lg">
+    <Modal opened onClose={props.onBack} title={i18n.t("Review changes")} size="lg">
       <Stack>
-        {none && <Text>{i18n.t("Nothing: it is like that already.")}</Text>}
+        {noChanges && <Text>{i18n.t("No changes to save.")}</Text>}
         {changes.map((change) => (
-          <Effect key={`${change.entity}.${change.field}`} change={change} />
+          <ChangeSummary key={`${change.entity}.${change.field}`} change={change} />
         ))}
         <Group justify="flex-end">
           <Button variant="default" onClick={props.onBack}>
             {i18n.t("Back")}
           </Button>
-          {!none && (
+          {!noChanges && (
             <Button loading={props.busy} onClick={props.onConfirm} data-autofocus>
               {i18n.t("Save for all branches")}
             </Button>
@@ -73,29 +74,29 @@ function Review(props: { changes: Change[]; busy: boolean; onConfirm: () => void
   );
 }
 
-function Effect({ change }: { change: Change }) {
-  const actions = {
-    add: i18n.t("new"),
-    change: i18n.t("changes"),
-    retire: i18n.t("out of use"),
-    restore: i18n.t("in use again"),
+function ChangeSummary({ change }: { change: SchemaChange }) {
+  const actionLabels = {
+    add: i18n.t("New"),
+    change: i18n.t("Changed"),
+    retire: i18n.t("Deactivated"),
+    restore: i18n.t("Reactivated"),
   };
-  const away = awayOf(change);
+  const offlineNote = offlineImpact(change);
   return (
     <div>
       <Group gap="xs">
         <Text fw={600}>{change.field ?? change.entity}</Text>
         <Badge variant="light" tt="none">
-          {actions[change.action]}
+          {actionLabels[change.action]}
         </Badge>
       </Group>
       <List size="sm">
-        {change.what?.map((what) => {
-          const [member = "", ...rest] = what.split(": ");
-          const value = { true: i18n.t("yes"), false: i18n.t("no") }[rest.join(": ")] ?? rest.join(": ");
+        {change.details?.map((detail) => {
+          const [property = "", ...rest] = detail.split(": ");
+          const value = { true: i18n.t("Yes"), false: i18n.t("No") }[rest.join(": ")] ?? rest.join(": ");
           return (
-            <List.Item key={what}>
-              {memberLabel(member)}: {value.length > 200 ? `${value.slice(0, 200)}…` : value}
+            <List.Item key={detail}>
+              {propertyLabel(property)}: {value.length > 200 ? `${value.slice(0, 200)}…` : value}
             </List.Item>
           );
         })}
@@ -103,14 +104,14 @@ function Effect({ change }: { change: Change }) {
       {change.records !== undefined && (
         <Alert color="orange" mt="xs" p="xs">
           {i18n.t(
-            "Every node lists {n, plural, one {# record} other {# records}} anew for it, about a second for each 200,000. Edits at head office wait that long.",
+            "Every node will reindex {n, plural, one {# record} other {# records}}, which takes about one second per 200,000. Edits at head office are paused during that time.",
             { n: change.records },
           )}
         </Alert>
       )}
-      {away && (
+      {offlineNote && (
         <Text size="sm" mt={4}>
-          {away}
+          {offlineNote}
         </Text>
       )}
     </div>

@@ -4,68 +4,73 @@ import { notifications } from "@mantine/notifications";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
 import { Problem } from "../../api/client";
-import { type RuleText, type Trial, tryRule } from "../../api/design";
-import { queries, useSchema } from "../../api/hooks";
-import { change, create, tokenOf } from "../../api/records";
+import { type RuleDefinition, type RuleTestResult, testRule } from "../../api/design";
+import { queryClient, useSchema } from "../../api/hooks";
+import { createRecord, etagOf, updateRecord } from "../../api/records";
 import type { Item } from "../../api/types";
 import { InputLink } from "../../ui/InputLink";
-import { Expression } from "./Expression";
+import { ExpressionInput } from "./ExpressionInput";
 import { ruleKinds } from "./rules";
 
-const newest = 500;
-const members = ["name", "entity", "kind", "field", "expression", "message"] as const;
+const sampleSize = 500;
+const properties = ["name", "entity", "kind", "field", "expression", "message"] as const;
 
-// RuleForm makes or changes a rule. Before a rule is in force it is tried on records that are there.
+// RuleForm creates or edits a rule. It tests an active rule on existing records before saving.
 export function RuleForm({ rule, onClose }: { rule?: Item; onClose: () => void }) {
   const schema = useSchema();
   const entities = schema.data?.entities ?? [];
-  const [text, setText] = useState(
+  const [draft, setDraft] = useState(
     () =>
       ({
         kind: "validation",
-        ...Object.fromEntries(members.map((m) => [m, String(rule?.[m] ?? (m === "kind" ? "validation" : ""))])),
-      }) as RuleText,
+        ...Object.fromEntries(
+          properties.map((propertyName) => [
+            propertyName,
+            String(rule?.[propertyName] ?? (propertyName === "kind" ? "validation" : "")),
+          ]),
+        ),
+      }) as RuleDefinition,
   );
   const [active, setActive] = useState(rule ? rule.active === true : true);
   const [record, setRecord] = useState<{ id: string; title: string } | null>(null);
-  const [trial, setTrial] = useState<Trial & { of: string }>();
-  const [fault, setFault] = useState<Problem>();
+  const [result, setResult] = useState<RuleTestResult & { draftKey: string }>();
+  const [problem, setProblem] = useState<Problem>();
   const [busy, setBusy] = useState(false);
-  const set = (part: Partial<RuleText>) => setText({ ...text, ...part });
-  const entity = entities.find((e) => e.name === text.entity);
-  const kind = ruleKinds().find((k) => k.value === text.kind);
-  const now = JSON.stringify(text);
-  const tried = trial?.of === now;
-  const place = fault?.item && /^\d+:\d+$/.test(fault.item) ? fault.item : "";
-  const at = (member: string) => (fault?.item === member ? fault.detail : undefined);
-  const attempt = async (what: () => Promise<void>) => {
+  const updateDraft = (patch: Partial<RuleDefinition>) => setDraft({ ...draft, ...patch });
+  const entity = entities.find((e) => e.name === draft.entity);
+  const kind = ruleKinds().find((k) => k.value === draft.kind);
+  const currentDraftKey = JSON.stringify(draft);
+  const isDraftTested = result?.draftKey === currentDraftKey;
+  const errorPosition = problem?.item && /^\d+:\d+$/.test(problem.item) ? problem.item : "";
+  const errorFor = (property: string) => (problem?.item === property ? problem.detail : undefined);
+  const runFormAction = async (action: () => Promise<void>) => {
     setBusy(true);
-    setFault(undefined);
+    setProblem(undefined);
     try {
-      await what();
+      await action();
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
-      setFault(error);
+      setProblem(error);
     } finally {
       setBusy(false);
     }
   };
-  const attemptOn = (on: { record?: string; last?: number }) =>
-    attempt(async () => setTrial({ ...(await tryRule(text, on)), of: now }));
+  const runTest = (sample: { record?: string; last?: number }) =>
+    runFormAction(async () => setResult({ ...(await testRule(draft, sample)), draftKey: currentDraftKey }));
   const save = () =>
-    attempt(async () => {
-      if (active && !tried) {
-        const found = await tryRule(text, { last: newest });
-        setTrial({ ...found, of: now });
-        if (found.broken > 0) return; // it is shown, and saved when that is asked again
+    runFormAction(async () => {
+      if (active && !isDraftTested) {
+        const outcome = await testRule(draft, { last: sampleSize });
+        setResult({ ...outcome, draftKey: currentDraftKey });
+        if (outcome.violations > 0) return; // show the violations; submitting again saves anyway
       }
-      const fields = { ...text, field: text.field || null, message: text.message || null, active };
-      await (rule ? change("rule", rule.id, tokenOf(rule), fields) : create("rule", fields));
-      await queries.invalidateQueries({ queryKey: ["list", "rule"] });
+      const fields = { ...draft, field: draft.field || null, message: draft.message || null, active };
+      await (rule ? updateRecord("rule", rule.id, etagOf(rule), fields) : createRecord("rule", fields));
+      await queryClient.invalidateQueries({ queryKey: ["list", "rule"] });
       notifications.show({
         color: "green",
         withCloseButton: false,
-        message: i18n.t("Saved. Branches have it within a second."),
+        message: i18n.t("Saved. Changes sync to branches within a second."),
       });
       onClose();
     });
@@ -78,100 +83,100 @@ export function RuleForm({ rule, onClose }: { rule?: Item; onClose: () => void }
         }}
       >
         <Stack>
-          {fault && !place && !members.some((m) => m === fault.item) && (
+          {problem && !errorPosition && !properties.some((propertyName) => propertyName === problem.item) && (
             <Alert color="red" role="alert">
-              {fault.message}
+              {problem.message}
             </Alert>
           )}
           <TextInput
             label={i18n.t("Name")}
-            value={text.name}
-            onChange={(e) => set({ name: e.currentTarget.value })}
-            error={at("name")}
+            value={draft.name}
+            onChange={(e) => updateDraft({ name: e.currentTarget.value })}
+            error={errorFor("name")}
             maxLength={120}
             required
             data-autofocus
           />
           <Group grow align="flex-start">
             <Select
-              label={i18n.t("For")}
+              label={i18n.t("Object")}
               data={entities.filter((e) => !e.system && !e.retired).map((e) => ({ value: e.name, label: e.label }))}
-              value={text.entity || null}
+              value={draft.entity || null}
               onChange={(name) => {
-                set({ entity: name ?? "", field: "" });
+                updateDraft({ entity: name ?? "", field: "" });
                 setRecord(null);
               }}
-              error={at("entity")}
+              error={errorFor("entity")}
               searchable
               required
             />
             <Select
-              label={i18n.t("What it does")}
+              label={i18n.t("Type")}
               data={ruleKinds()}
-              value={text.kind}
-              onChange={(k) => set({ kind: k ?? "validation" })}
-              error={at("kind")}
+              value={draft.kind}
+              onChange={(k) => updateDraft({ kind: k ?? "validation" })}
+              error={errorFor("kind")}
               allowDeselect={false}
             />
           </Group>
           <Select
             label={i18n.t("Field")}
-            description={kind?.field ? undefined : i18n.t("At which the message is shown.")}
+            description={kind?.field ? undefined : i18n.t("The error message appears next to this field.")}
             data={(entity?.fields ?? []).filter((f) => !f.retired).map((f) => ({ value: f.name, label: f.label }))}
-            value={text.field || null}
-            onChange={(field) => set({ field: field ?? "" })}
-            error={at("field")}
+            value={draft.field || null}
+            onChange={(field) => updateDraft({ field: field ?? "" })}
+            error={errorFor("field")}
             searchable
             clearable={!kind?.field}
             required={kind?.field}
           />
-          <Expression
+          <ExpressionInput
             entity={entity}
             entities={entities}
-            text={text.expression}
-            onText={(expression) => set({ expression })}
-            error={place ? fault?.detail : at("expression")}
-            place={place}
+            text={draft.expression}
+            onChange={(expression) => updateDraft({ expression })}
+            error={errorPosition ? problem?.detail : errorFor("expression")}
+            errorPosition={errorPosition}
           />
           <TextInput
-            label={i18n.t("What people are told who break it")}
-            description={i18n.t("Say what to do: A sale that is won has an amount.")}
-            value={text.message}
-            onChange={(e) => set({ message: e.currentTarget.value })}
-            error={at("message")}
+            label={i18n.t("Error message")}
+            description={i18n.t("Tell users how to fix it, for example: Enter an amount for a won opportunity.")}
+            value={draft.message}
+            onChange={(e) => updateDraft({ message: e.currentTarget.value })}
+            error={errorFor("message")}
             maxLength={300}
           />
           <Group align="flex-end">
             <Button
               variant="light"
-              disabled={!text.entity || !text.expression}
-              onClick={() => attemptOn({ last: newest })}
+              disabled={!draft.entity || !draft.expression}
+              onClick={() => runTest({ last: sampleSize })}
             >
-              {i18n.t("Try it on the {n} newest", { n: newest })}
+              {i18n.t("Test on the latest {n} records", { n: sampleSize })}
             </Button>
-            {text.entity && (
+            {draft.entity && (
               <InputLink
-                key={text.entity}
+                key={draft.entity}
                 name="record"
-                label={i18n.t("or on one record")}
-                target={text.entity}
-                typed={record}
-                onType={(chosen) => {
-                  setRecord(chosen);
-                  if (chosen && text.expression) attemptOn({ record: chosen.id });
+                label={i18n.t("Test on a specific record")}
+                target={draft.entity}
+                value={record}
+                onChange={(selected) => {
+                  setRecord(selected);
+                  if (selected && draft.expression) runTest({ record: selected.id });
                 }}
               />
             )}
           </Group>
-          <div role="status">{tried && trial && <Found trial={trial} entity={text.entity} />}</div>
+          <div role="status">{isDraftTested && result && <TestResult result={result} entity={draft.entity} />}</div>
           <Group justify="space-between">
-            <Switch label={i18n.t("In force")} checked={active} onChange={(e) => setActive(e.currentTarget.checked)} />
+            <Switch label={i18n.t("Active")} checked={active} onChange={(e) => setActive(e.currentTarget.checked)} />
             <Group>
               <Button variant="default" onClick={onClose}>
                 {i18n.t("Cancel")}
               </Button>
               <Button type="submit" loading={busy}>
-                {active && tried && trial && trial.broken > 0 ? i18n.t("Save nevertheless") : i18n.t("Save")}
+                {active && isDraftTested && result && result.violations > 0 ? i18n.t("Save anyway") : i18n.t("Save")}
               </Button>
             </Group>
           </Group>
@@ -181,25 +186,30 @@ export function RuleForm({ rule, onClose }: { rule?: Item; onClose: () => void }
   );
 }
 
-function Found({ trial, entity }: { trial: Trial; entity: string }) {
-  const { broken, checked } = trial;
-  if (broken === 0) {
+function TestResult({ result, entity }: { result: RuleTestResult; entity: string }) {
+  const { violations, checked } = result;
+  if (violations === 0) {
     return (
       <Alert color="green">
-        {i18n.t("{n, plural, one {The record keeps it.} other {All # records keep it.}}", { n: checked })}
+        {i18n.t("{n, plural, one {The record passes this rule.} other {All # records pass this rule.}}", {
+          n: checked,
+        })}
       </Alert>
     );
   }
   return (
     <Alert color="orange">
       <Text size="sm">
-        {i18n.t("It is not so in {broken} of {checked}. They stay as they are until somebody changes them.", {
-          broken,
-          checked,
-        })}
+        {i18n.t(
+          "Records that fail this rule: {violations} of {checked}. They must meet the rule the next time they are edited.",
+          {
+            violations,
+            checked,
+          },
+        )}
       </Text>
       <List size="sm">
-        {trial.examples.map((example) => (
+        {result.examples.map((example) => (
           <List.Item key={example.id}>
             <Anchor component={Link} to={`/${entity}/${example.id}`} target="_blank" inherit underline="always">
               {example.title || example.id}

@@ -2,81 +2,83 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Group, Stack, Table, Text, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Entity } from "../../api/types";
-import { firstOwn } from "../../shell/areas";
-import { useProposal } from "./Review";
+import { firstCustomId } from "../../shell/areas";
+import { useSchemaProposal } from "./Review";
 
 const languages = ["en", "fr", "es", "sk"];
 
-// Translations says what an entity and what belongs to it is called in each language.
-export function Translations({ entity, changeable }: { entity: Entity; changeable: boolean }) {
-  const { propose, fault, busy, review } = useProposal();
-  const [all, setAll] = useState(entity.translations ?? {});
+// TranslationsEditor edits the labels of an entity, its sections, fields and options in each language.
+export function TranslationsEditor({ entity, editable }: { entity: Entity; editable: boolean }) {
+  const { propose, formError, busy, review } = useSchemaProposal();
+  const [translations, setTranslations] = useState(entity.translations ?? {});
   const [label, setLabel] = useState(entity.label);
   const [plural, setPlural] = useState(entity.plural);
-  const own = entity.fields.filter((f) => entity.id >= firstOwn || f.id >= firstOwn);
-  const texts = [
-    ...(entity.id >= firstOwn ? [label, plural] : []),
-    ...(entity.shown.page && entity.shown.page.length > 1 ? entity.shown.page.map((s) => s.label) : []),
-    ...own.flatMap((f) => [f.label, ...(f.options ?? []).map((o) => o.label ?? o.value)]),
+  const customFields = entity.fields.filter((f) => entity.id >= firstCustomId || f.id >= firstCustomId);
+  const translatableLabels = [
+    ...(entity.id >= firstCustomId ? [label, plural] : []),
+    ...(entity.effective_layout.page && entity.effective_layout.page.length > 1
+      ? entity.effective_layout.page.map((s) => s.label)
+      : []),
+    ...customFields.flatMap((f) => [f.label, ...(f.options ?? []).map((o) => o.label ?? o.value)]),
   ];
-  const set = (language: string, text: string, said: string) => {
-    const { [text]: _, ...rest } = all[language] ?? {};
-    setAll({ ...all, [language]: said ? { ...rest, [text]: said } : rest });
+  const setTranslation = (language: string, text: string, translated: string) => {
+    const { [text]: _, ...rest } = translations[language] ?? {};
+    setTranslations({ ...translations, [language]: translated ? { ...rest, [text]: translated } : rest });
   };
-  const names = new Intl.DisplayNames(i18n.locale, { type: "language" });
+  const languageNames = new Intl.DisplayNames(i18n.locale, { type: "language" });
   const save = () => {
-    const some = Object.entries(all).filter(([, said]) => Object.keys(said).length > 0);
+    const nonEmpty = Object.entries(translations).filter(([, translated]) => Object.keys(translated).length > 0);
     propose(
-      { name: entity.name, label, plural, translations: some.length ? Object.fromEntries(some) : null },
+      { name: entity.name, label, plural, translations: nonEmpty.length ? Object.fromEntries(nonEmpty) : null },
       () => {},
     );
   };
   return (
     <Stack>
-      {fault && (
+      {formError && (
         <Alert color="red" role="alert">
-          {fault.text}
+          {formError.text}
         </Alert>
       )}
       <Group>
         <TextInput
-          label={i18n.t("One of them")}
+          label={i18n.t("Singular label")}
           value={label}
-          disabled={!changeable}
+          disabled={!editable}
           onChange={(e) => setLabel(e.currentTarget.value)}
         />
         <TextInput
-          label={i18n.t("Many of them")}
+          label={i18n.t("Plural label")}
           value={plural}
-          disabled={!changeable}
+          disabled={!editable}
           onChange={(e) => setPlural(e.currentTarget.value)}
         />
       </Group>
       <Text size="sm">
-        {i18n.t("Who uses the app in another language sees what you write there, and else the name itself.")}
+        {i18n.t("Users see the translation for their language, or the original label if there is none.")}
       </Text>
       <Table.ScrollContainer minWidth={720} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
-        <Table aria-label={i18n.t("Other languages")}>
+        <Table aria-label={i18n.t("Translations")}>
           <Table.Thead>
             <Table.Tr>
-              <Table.Th>{i18n.t("Name")}</Table.Th>
+              <Table.Th>{i18n.t("Label")}</Table.Th>
               {languages.map((l) => (
-                <Table.Th key={l}>{names.of(l)}</Table.Th>
+                <Table.Th key={l}>{languageNames.of(l)}</Table.Th>
               ))}
             </Table.Tr>
           </Table.Thead>
           <Table.Tbody>
-            {[...new Set(texts)].map((text) => (
+            {[...new Set(translatableLabels)].map((text) => (
               <Table.Tr key={text}>
                 <Table.Th scope="row">{text}</Table.Th>
                 {languages.map((l) => (
                   <Table.Td key={l}>
                     <TextInput
                       size="xs"
-                      aria-label={`${text}, ${names.of(l)}`}
-                      value={all[l]?.[text] ?? ""}
-                      disabled={!changeable}
-                      onChange={(e) => set(l, text, e.currentTarget.value)}
+                      aria-label={`${text}, ${languageNames.of(l)}`}
+                      value={translations[l]?.[text] ?? ""}
+                      disabled={!editable}
+                      onChange={(e) => setTranslation(l, text, e.currentTarget.value)}
                       maxLength={60}
                     />
                   </Table.Td>
@@ -86,7 +88,7 @@ export function Translations({ entity, changeable }: { entity: Entity; changeabl
           </Table.Tbody>
         </Table>
       </Table.ScrollContainer>
-      {changeable && (
+      {editable && (
         <Button style={{ alignSelf: "flex-start" }} loading={busy} onClick={save}>
           {i18n.t("Continue")}
         </Button>

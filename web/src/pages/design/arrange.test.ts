@@ -1,29 +1,29 @@
 import { expect, test } from "vitest";
-import { type Part, placed, stepped } from "./arrange";
+import { moveByOne, moveTo, type Section } from "./arrange";
 
-const parts: Part[] = [
+const sections: Section[] = [
   { key: "a", label: "A", names: ["one", "two", "three"] },
   { key: "b", label: "B", names: ["four"] },
 ];
-const names = (all: Part[]) => all.map((p) => p.names.join(" "));
+const names = (current: Section[]) => current.map((p) => p.names.join(" "));
 
-test("a name goes where it is dropped", () => {
-  expect(names(placed(parts, "three", "a", "one"))).toEqual(["three one two", "four"]);
-  expect(names(placed(parts, "one", "b", "four"))).toEqual(["two three", "one four"]);
-  expect(names(placed(parts, "one", "b"))).toEqual(["two three", "four one"]);
-  expect(names(placed(parts, "one", "a", "one"))).toEqual(names(parts));
+test("moves an item to the drop position", () => {
+  expect(names(moveTo(sections, "three", "a", "one"))).toEqual(["three one two", "four"]);
+  expect(names(moveTo(sections, "one", "b", "four"))).toEqual(["two three", "one four"]);
+  expect(names(moveTo(sections, "one", "b"))).toEqual(["two three", "four one"]);
+  expect(names(moveTo(sections, "one", "a", "one"))).toEqual(names(sections));
 });
 
-test("a name walks step by step through all parts and back", () => {
-  let all = parts;
-  const walk = (down: boolean) => {
-    all = stepped(all, "two", down);
-    return names(all);
+test("moves an item one position at a time across sections", () => {
+  let current = sections;
+  const moveTwo = (down: boolean) => {
+    current = moveByOne(current, "two", down);
+    return names(current);
   };
-  expect(walk(true)).toEqual(["one three two", "four"]);
-  expect(walk(true)).toEqual(["one three", "two four"]);
-  expect(walk(true)).toEqual(["one three", "four two"]);
-  expect(walk(true)).toEqual(["one three", "four two"]);
-  expect(walk(false)).toEqual(["one three", "two four"]);
-  expect(walk(false)).toEqual(["one three two", "four"]);
+  expect(moveTwo(true)).toEqual(["one three two", "four"]);
+  expect(moveTwo(true)).toEqual(["one three", "two four"]);
+  expect(moveTwo(true)).toEqual(["one three", "four two"]);
+  expect(moveTwo(true)).toEqual(["one three", "four two"]);
+  expect(moveTwo(false)).toEqual(["one three", "two four"]);
+  expect(moveTwo(false)).toEqual(["one three two", "four"]);
 });

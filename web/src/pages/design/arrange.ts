@@ -1,29 +1,32 @@
-// A Part holds names in an order.
-export interface Part {
+// A Section is an ordered list of item names.
+export interface Section {
   key: string;
   label: string;
   names: string[];
 }
 
-// placed puts a name before another one of a part, or at its end.
-export function placed(parts: Part[], name: string, part: string, before?: string): Part[] {
-  if (name === before) return parts;
-  return parts.map((p) => {
-    const names = p.names.filter((n) => n !== name);
-    if (p.key !== part) return { ...p, names };
-    const at = before === undefined ? names.length : names.indexOf(before);
-    return { ...p, names: [...names.slice(0, at), name, ...names.slice(at)] };
+// moveTo moves the item called name into the section with the given key. It inserts it in front of the
+// item called before, or at the end if before is undefined.
+export function moveTo(sections: Section[], name: string, section: string, before?: string): Section[] {
+  if (name === before) return sections;
+  return sections.map((s) => {
+    const names = s.names.filter((n) => n !== name);
+    if (s.key !== section) return { ...s, names };
+    const index = before === undefined ? names.length : names.indexOf(before);
+    return { ...s, names: [...names.slice(0, index), name, ...names.slice(index)] };
   });
 }
 
-// stepped moves a name one place up or down; past the end of a part it goes on in the next one.
-export function stepped(parts: Part[], name: string, down: boolean): Part[] {
-  const i = parts.findIndex((p) => p.names.includes(name));
-  const part = parts[i];
-  if (!part) return parts;
-  const at = part.names.indexOf(name);
-  const next = parts[down ? i + 1 : i - 1];
-  if (down && at < part.names.length - 1) return placed(parts, name, part.key, part.names[at + 2]);
-  if (!down && at > 0) return placed(parts, name, part.key, part.names[at - 1]);
-  return next ? placed(parts, name, next.key, down ? next.names[0] : undefined) : parts;
+// moveByOne moves an item up or down one position, crossing into the adjacent section at either end.
+export function moveByOne(sections: Section[], name: string, down: boolean): Section[] {
+  const i = sections.findIndex((s) => s.names.includes(name));
+  const section = sections[i];
+  if (!section) return sections;
+  const index = section.names.indexOf(name);
+  const adjacentSection = sections[down ? i + 1 : i - 1];
+  if (down && index < section.names.length - 1) return moveTo(sections, name, section.key, section.names[index + 2]);
+  if (!down && index > 0) return moveTo(sections, name, section.key, section.names[index - 1]);
+  return adjacentSection
+    ? moveTo(sections, name, adjacentSection.key, down ? adjacentSection.names[0] : undefined)
+    : sections;
 }

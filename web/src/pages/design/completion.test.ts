@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Entity, Field } from "../../api/types";
-import { applied, markAt, suggestions, wordAt } from "./completion";
+import { applySuggestion, errorMarker, suggestionsFor, wordAt } from "./completion";
 
 const field = (name: string, more: Partial<Field> = {}) =>
   ({ id: 16, name, label: name, kind: "text", ...more }) as Field;
@@ -15,15 +15,15 @@ test.each([
   ["was.na", ["was.name"]],
   ["name.st", ["name.startsWith("]],
   ["nothing", []],
-])("%s goes on with %j", (word, want) => expect(suggestions(word, machine, [account, machine])).toEqual(want));
+])("completes %s to %j", (word, want) => expect(suggestionsFor(word, machine, [account, machine])).toEqual(want));
 
-test("a suggestion takes the place of what was typed", () => {
+test("a suggestion replaces the typed word", () => {
   const text = 'has(acc) && name != ""';
   expect(wordAt(text, 7)).toBe("acc");
-  expect(applied(text, 7, "account")).toEqual({ text: 'has(account) && name != ""', at: 11 });
+  expect(applySuggestion(text, 7, "account")).toEqual({ text: 'has(account) && name != ""', at: 11 });
 });
 
-test("a mark stands below the mistake", () => {
-  expect(markAt("a == 1 &&\nb ==", "2:3")).toBe("b ==\n  ^");
-  expect(markAt("a", "expression")).toBeUndefined();
+test("puts a caret under the error", () => {
+  expect(errorMarker("a == 1 &&\nb ==", "2:3")).toBe("b ==\n  ^");
+  expect(errorMarker("a", "expression")).toBeUndefined();
 });

@@ -1,6 +1,6 @@
 import type { Entity } from "../../api/types";
 
-const functions = [
+const functionsAndKeywords = [
   "has(",
   "date(",
   "size(",
@@ -15,51 +15,53 @@ const functions = [
   "false",
   "null",
 ];
-const address = ["street", "city", "state", "postal_code", "country"];
-const most = 8;
+const addressParts = ["street", "city", "state", "postal_code", "country"];
+const maxSuggestions = 8;
 
-// wordAt is the name that is being typed at a place of an expression, with what leads to it.
+// wordAt returns the dotted name that ends at the given offset.
 export const wordAt = (text: string, at: number): string => /[\w.]*$/.exec(text.slice(0, at))?.[0] ?? "";
 
-// suggestions are the names that go on with a word, as the entity and what it links to have them.
-export function suggestions(word: string, entity: Entity | undefined, entities: Entity[]): string[] {
+// suggestionsFor returns completions for a partly typed word: the entity's fields, the fields of linked
+// entities, functions and keywords.
+export function suggestionsFor(word: string, entity: Entity | undefined, entities: Entity[]): string[] {
   if (!entity || word === "") return [];
   const path = word.split(".");
-  const last = path.pop() ?? "";
-  const before = path[0] === "was" ? path.slice(1) : path;
-  const names = before.length === 0 ? own(entity, path.length === 0) : within(entity, before, entities);
-  const lead = path.map((p) => `${p}.`).join("");
+  const partialName = path.pop() ?? "";
+  const parents = path[0] === "was" ? path.slice(1) : path;
+  const names = parents.length === 0 ? topLevelNames(entity, path.length === 0) : membersOf(entity, parents, entities);
+  const prefix = path.map((p) => `${p}.`).join("");
   return names
-    .filter((n) => n !== last && n.toLowerCase().startsWith(last.toLowerCase()))
-    .slice(0, most)
-    .map((n) => lead + n);
+    .filter((n) => n !== partialName && n.toLowerCase().startsWith(partialName.toLowerCase()))
+    .slice(0, maxSuggestions)
+    .map((n) => prefix + n);
 }
 
-const own = (entity: Entity, first: boolean): string[] => [
+const topLevelNames = (entity: Entity, includeFunctions: boolean): string[] => [
   ...entity.fields.filter((f) => !f.retired).map((f) => f.name),
-  ...(first ? functions : []),
+  ...(includeFunctions ? functionsAndKeywords : []),
 ];
 
-// within are the names behind a point: of an address, or of the record that a link leads to.
-function within(entity: Entity, path: string[], entities: Entity[]): string[] {
+// membersOf returns the names that can follow a dot: address parts, fields of a linked record, or string
+// methods.
+function membersOf(entity: Entity, path: string[], entities: Entity[]): string[] {
   const field = entity.fields.find((f) => f.name === path[0]);
-  if (field?.kind === "address") return path.length === 1 ? address : [];
+  if (field?.kind === "address") return path.length === 1 ? addressParts : [];
   const target = entities.find((e) => e.name === field?.target);
   if (!target) return ["contains(", "startsWith(", "endsWith("];
-  return path.length === 1 ? own(target, false) : within(target, path.slice(1), []);
+  return path.length === 1 ? topLevelNames(target, false) : membersOf(target, path.slice(1), []);
 }
 
-// applied puts a suggestion in the place of the word, and says where typing goes on.
-export function applied(text: string, at: number, suggestion: string): { text: string; at: number } {
-  const begin = at - wordAt(text, at).length;
-  return { text: text.slice(0, begin) + suggestion + text.slice(at), at: begin + suggestion.length };
+// applySuggestion replaces the current word with a suggestion and returns the new text and caret offset.
+export function applySuggestion(text: string, at: number, suggestion: string): { text: string; at: number } {
+  const start = at - wordAt(text, at).length;
+  return { text: text.slice(0, start) + suggestion + text.slice(at), at: start + suggestion.length };
 }
 
-// markAt is the line of a mistake with a mark below it; place is "line:column", both from 1.
-export function markAt(text: string, place: string): string | undefined {
-  const [, line, column] = /^(\d+):(\d+)$/.exec(place) ?? [];
-  const wrong = text.split("\n")[Number(line) - 1];
-  if (wrong === undefined) return undefined;
+// errorMarker returns the line of an error with a caret under it. position is "line:column", both 1-based.
+export function errorMarker(text: string, position: string): string | undefined {
+  const [, line, column] = /^(\d+):(\d+)$/.exec(position) ?? [];
+  const source = text.split("\n")[Number(line) - 1];
+  if (source === undefined) return undefined;
   const from = Math.max(0, Number(column) - 60);
-  return `${wrong.slice(from, from + 80)}\n${" ".repeat(Number(column) - 1 - from)}^`;
+  return `${source.slice(from, from + 80)}\n${" ".repeat(Number(column) - 1 - from)}^`;
 }

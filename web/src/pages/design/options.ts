@@ -1,15 +1,15 @@
 import type { Field } from "../../api/types";
 
-// A Choice is an option while it is edited. A new one is stored as what it is called.
+// A Choice is an option being edited. A new option uses its label as its stored value.
 export interface Choice {
   key: string;
-  value: string; // "" if it is new
+  value: string; // "" for a new option
   label: string;
   color: string;
 }
 
-// A Step leads from one Choice to another, by their keys.
-export type Step = [from: string, to: string];
+// A Transition is an allowed change from one Choice to another, identified by their keys.
+export type Transition = [from: string, to: string];
 
 export const choicesOf = (field?: Field): Choice[] =>
   (field?.options ?? []).map((o) => ({
@@ -19,20 +19,23 @@ export const choicesOf = (field?: Field): Choice[] =>
     color: o.color ?? "",
   }));
 
-// optionsFrom are the options and moves that the node is told of.
-export function optionsFrom(choices: Choice[], steps: Step[] | undefined) {
-  const kept = choices.filter((c) => c.label.trim() !== "");
-  const stored = new Map(kept.map((c) => [c.key, c.value || c.label.trim()]));
+// toFieldOptions converts the edited choices and transitions to the options and moves properties of a
+// field. "Moves" is the API's name for transitions.
+export function toFieldOptions(choices: Choice[], transitions: Transition[] | undefined) {
+  const nonBlank = choices.filter((c) => c.label.trim() !== "");
+  const valueByKey = new Map(nonBlank.map((c) => [c.key, c.value || c.label.trim()]));
   return {
-    options: kept.map((c) => ({
-      value: stored.get(c.key),
+    options: nonBlank.map((c) => ({
+      value: valueByKey.get(c.key),
       label: c.label.trim(),
       ...(c.color ? { color: c.color } : {}),
     })),
-    moves: steps?.map(([from, to]) => [stored.get(from), stored.get(to)]).filter(([from, to]) => from && to),
+    moves: transitions
+      ?.map(([from, to]) => [valueByKey.get(from), valueByKey.get(to)])
+      .filter(([from, to]) => from && to),
   };
 }
 
-// forward are the steps from each choice to those behind it.
-export const forward = (choices: Choice[]): Step[] =>
-  choices.flatMap((from, i) => choices.slice(i + 1).map((to): Step => [from.key, to.key]));
+// forwardTransitions returns the transitions from each choice to every later one.
+export const forwardTransitions = (choices: Choice[]): Transition[] =>
+  choices.flatMap((from, i) => choices.slice(i + 1).map((to): Transition => [from.key, to.key]));

@@ -3,86 +3,88 @@ import { Alert, Badge, NavLink, Skeleton, Text, Title } from "@mantine/core";
 import { useNavigate, useSearch } from "@tanstack/react-router";
 import { useEffect, useLayoutEffect, useRef, useState } from "react";
 import { useEntity } from "../../api/hooks";
-import { Brief } from "../../ui/Brief";
 import { Countdown } from "../../ui/Countdown";
-import { choiceOf } from "../../ui/labels";
-import { CaseAtHand } from "./CaseAtHand";
-import { mostCases, type Named, type Open, useCases, useMe } from "./cases";
+import { CustomerSummary } from "../../ui/CustomerSummary";
+import { choiceLabel } from "../../ui/labels";
+import { CaseDetail } from "./CaseDetail";
+import { maxCases, type OpenCase, type RecordRef, useCurrentUserRecord, useOpenCases } from "./cases";
 import css from "./desk.module.css";
 
-interface Look {
-  queue?: string; // "mine", "free", the id of a queue, or none for all
+interface DeskSearch {
+  queue?: string; // "mine", "free" (unassigned), a queue ID, or undefined for all
   case?: string;
 }
 
-const within = (c: Open, queue: string | undefined, me: string | undefined): boolean => {
+const inQueue = (c: OpenCase, queue: string | undefined, me: string | undefined): boolean => {
   if (!queue) return true;
-  const owner = (c.owner as Named | undefined)?.id;
+  const owner = (c.owner as RecordRef | undefined)?.id;
   if (queue === "mine") return owner === me;
   if (queue === "free") return !owner || c.status === "new";
-  return (c.queue as Named | undefined)?.id === queue;
+  return (c.queue as RecordRef | undefined)?.id === queue;
 };
 
-// DeskPage is where cases are worked off, the one that is due first at the top.
+// DeskPage is the help desk. It lists the open cases by due date next to the selected case.
 export function DeskPage() {
-  const look = useSearch({ strict: false }) as Look;
+  const search = useSearch({ strict: false }) as DeskSearch;
   const navigate = useNavigate();
-  const list = useCases();
-  const me = useMe();
-  const all = list.data?.cases ?? [];
-  const cases = all.filter((c) => within(c, look.queue, me?.id));
-  // A case that comes in above does not take the place of the one that is being answered.
-  const [shown, setShown] = useState<string>();
-  const chosen = look.case ?? (cases.find((c) => c.id === shown) ?? cases[0])?.id;
-  if (chosen !== shown) setShown(chosen);
-  const here = all.find((c) => c.id === chosen);
-  const go = (next: Look) => navigate({ to: "/desk", search: { ...look, ...next } as never, replace: true });
+  const list = useOpenCases();
+  const me = useCurrentUserRecord();
+  const allCases = list.data?.cases ?? [];
+  const cases = allCases.filter((c) => inQueue(c, search.queue, me?.id));
+  // Remember the selection, so that a new case at the top of the list does not become selected while the
+  // user is answering another one.
+  const [lastSelectedID, setLastSelectedID] = useState<string>();
+  const selectedID = search.case ?? (cases.find((c) => c.id === lastSelectedID) ?? cases[0])?.id;
+  if (selectedID !== lastSelectedID) setLastSelectedID(selectedID);
+  const selected = allCases.find((c) => c.id === selectedID);
+  const updateSearch = (next: DeskSearch) =>
+    navigate({ to: "/desk", search: { ...search, ...next } as never, replace: true });
   useEffect(() => {
-    document.title = `${i18n.t("Service desk")} · Tradepost`;
+    document.title = `${i18n.t("Help desk")} · Tradepost`;
   }, []);
-  useSteps(cases, chosen, (id) => go({ case: id }));
+  useCaseHotkeys(cases, selectedID, (id) => updateSearch({ case: id }));
 
-  const queues = new Map(all.flatMap((c) => (c.queue ? [[(c.queue as Named).id, c.queue as Named]] : [])));
-  const places: [string | undefined, string][] = [
-    [undefined, i18n.t("All open")],
-    ["mine", i18n.t("Mine")],
-    ["free", i18n.t("Nobody’s yet")],
+  const queues = new Map(allCases.flatMap((c) => (c.queue ? [[(c.queue as RecordRef).id, c.queue as RecordRef]] : [])));
+  const queueOptions: [string | undefined, string][] = [
+    [undefined, i18n.t("All open cases")],
+    ["mine", i18n.t("My cases")],
+    ["free", i18n.t("Unassigned")],
     ...[...queues.values()].map((q): [string, string] => [q.id, q.title]),
   ];
-  const account = here?.account as Named | undefined;
-  const contact = here?.contact as Named | undefined;
+  const account = selected?.account as RecordRef | undefined;
+  const contact = selected?.contact as RecordRef | undefined;
   return (
     <>
       <Title order={1} mb="sm">
-        {i18n.t("Service desk")}
+        {i18n.t("Help desk")}
       </Title>
       {list.error && !list.data && <Alert color="red">{list.error.message}</Alert>}
       <div className={css.desk}>
         <nav aria-label={i18n.t("Queues")} className={css.queues}>
-          {places.map(([queue, label]) => (
+          {queueOptions.map(([queue, label]) => (
             <NavLink
               key={label}
               component="button"
               label={label}
-              active={look.queue === queue}
-              aria-current={look.queue === queue ? "true" : undefined}
-              onClick={() => go({ queue, case: undefined })}
-              rightSection={<Text size="sm">{all.filter((c) => within(c, queue, me?.id)).length}</Text>}
+              active={search.queue === queue}
+              aria-current={search.queue === queue ? "true" : undefined}
+              onClick={() => updateSearch({ queue, case: undefined })}
+              rightSection={<Text size="sm">{allCases.filter((c) => inQueue(c, queue, me?.id)).length}</Text>}
             />
           ))}
-          {(list.data?.count ?? 0) > mostCases && (
-            <Text size="xs">{i18n.t("These are the first {n}.", { n: mostCases })}</Text>
+          {(list.data?.count ?? 0) > maxCases && (
+            <Text size="xs">{i18n.t("Showing the first {n}.", { n: maxCases })}</Text>
           )}
         </nav>
         {list.data ? (
-          <Cases cases={cases} chosen={chosen} onChoose={(id) => go({ case: id })} />
+          <CaseList cases={cases} selectedID={selectedID} onChoose={(id) => updateSearch({ case: id })} />
         ) : (
           <Skeleton height={320} aria-label={i18n.t("Loading")} />
         )}
-        <div className={css.hand}>
-          {chosen && <CaseAtHand key={chosen} id={chosen} me={me} />}
+        <div className={css.detail}>
+          {selectedID && <CaseDetail key={selectedID} id={selectedID} me={me} />}
           {(account || contact) && (
-            <Brief
+            <CustomerSummary
               key={account?.id ?? contact?.id}
               entity={account ? "account" : "contact"}
               id={(account ?? contact)?.id ?? ""}
@@ -95,64 +97,76 @@ export function DeskPage() {
   );
 }
 
-// useSteps leads from case to case by the keys j and k, where nobody types.
-function useSteps(cases: Open[], chosen: string | undefined, choose: (id: string) => void) {
-  const latest = useRef({ cases, chosen, choose });
-  latest.current = { cases, chosen, choose };
+// useCaseHotkeys moves between cases with J and K, unless the focus is in an input or a dialog.
+function useCaseHotkeys(cases: OpenCase[], selectedID: string | undefined, choose: (id: string) => void) {
+  const latestArgs = useRef({ cases, chosen: selectedID, choose });
+  latestArgs.current = { cases, chosen: selectedID, choose };
   useEffect(() => {
-    const press = (event: KeyboardEvent) => {
-      const by = { j: 1, k: -1 }[event.key];
+    const onKeyDown = (event: KeyboardEvent) => {
+      const offset = { j: 1, k: -1 }[event.key];
       const typing = event.target instanceof Element && event.target.closest("input, textarea, select, [role=dialog]");
-      if (!by || typing || event.ctrlKey || event.metaKey || event.altKey) return;
-      const { cases, chosen, choose } = latest.current;
-      const next = cases[cases.findIndex((c) => c.id === chosen) + by];
+      if (!offset || typing || event.ctrlKey || event.metaKey || event.altKey) return;
+      const { cases, chosen: selectedID, choose } = latestArgs.current;
+      const next = cases[cases.findIndex((c) => c.id === selectedID) + offset];
       if (!next) return;
       event.preventDefault();
       choose(next.id);
     };
-    window.addEventListener("keydown", press);
-    return () => window.removeEventListener("keydown", press);
+    window.addEventListener("keydown", onKeyDown);
+    return () => window.removeEventListener("keydown", onKeyDown);
   }, []);
 }
 
-const colors: Record<string, string> = { urgent: "red", high: "orange" };
+const priorityColors: Record<string, string> = { urgent: "red", high: "orange" };
 
-function Cases({ cases, chosen, onChoose }: { cases: Open[]; chosen?: string; onChoose: (id: string) => void }) {
+function CaseList({
+  cases,
+  selectedID,
+  onChoose,
+}: {
+  cases: OpenCase[];
+  selectedID?: string;
+  onChoose: (id: string) => void;
+}) {
   const entity = useEntity("case");
   const list = useRef<HTMLUListElement>(null);
-  const stood = useRef<{ id?: string; at: number }>({ at: 0 });
-  // What comes in above the case at hand does not push it away.
+  const lastPosition = useRef<{ id?: string; top: number }>({ top: 0 });
+  // Keep the selected row in place when cases are inserted above it.
   useLayoutEffect(() => {
     const row = list.current?.querySelector<HTMLElement>("[aria-current]");
     if (!row || !list.current) return;
-    if (stood.current.id === chosen) list.current.scrollTop += row.offsetTop - stood.current.at;
+    if (lastPosition.current.id === selectedID) list.current.scrollTop += row.offsetTop - lastPosition.current.top;
     else row.scrollIntoView({ block: "nearest" });
-    stood.current = { id: chosen, at: row.offsetTop };
+    lastPosition.current = { id: selectedID, top: row.offsetTop };
   });
-  const words = { answer: i18n.t("Answer"), solve: i18n.t("Solve"), wait: i18n.t("Waits for the customer") };
+  const nextStepLabels = {
+    respond: i18n.t("Response"),
+    resolve: i18n.t("Resolution"),
+    wait: i18n.t("Waiting on customer"),
+  };
   const priority = entity?.fields.find((f) => f.name === "priority");
-  if (cases.length === 0) return <Text p="md">{i18n.t("Nothing is open here.")}</Text>;
+  if (cases.length === 0) return <Text p="md">{i18n.t("No open cases.")}</Text>;
   return (
-    <ul ref={list} className={css.cases} aria-label={i18n.t("Cases, the first due first")}>
+    <ul ref={list} className={css.cases} aria-label={i18n.t("Cases by due date")}>
       {cases.map((c) => (
         <li key={c.id}>
-          <button type="button" aria-current={c.id === chosen ? "true" : undefined} onClick={() => onChoose(c.id)}>
+          <button type="button" aria-current={c.id === selectedID ? "true" : undefined} onClick={() => onChoose(c.id)}>
             <span className={css.subject}>{String(c.subject)}</span>
             <span className={css.due}>
               {c.due ? (
                 <>
-                  {words[c.owes]} <Countdown until={c.due} what={words[c.owes]} />
+                  {nextStepLabels[c.nextStep]} <Countdown until={c.due} label={nextStepLabels[c.nextStep]} />
                 </>
               ) : (
-                c.owes === "wait" && words.wait
+                c.nextStep === "wait" && nextStepLabels.wait
               )}
             </span>
-            <span className={css.who}>
-              {[c.number, (c.account as Named | undefined)?.title].filter(Boolean).join(" · ")}
+            <span className={css.meta}>
+              {[c.number, (c.account as RecordRef | undefined)?.title].filter(Boolean).join(" · ")}
             </span>
-            {String(c.priority) in colors && priority && (
-              <Badge size="sm" tt="none" variant="light" color={colors[String(c.priority)]}>
-                {choiceOf(priority, String(c.priority))}
+            {String(c.priority) in priorityColors && priority && (
+              <Badge size="sm" tt="none" variant="light" color={priorityColors[String(c.priority)]}>
+                {choiceLabel(priority, String(c.priority))}
               </Badge>
             )}
           </button>

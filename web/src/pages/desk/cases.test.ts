@@ -1,21 +1,21 @@
 import { expect, test } from "vitest";
-import { byDue, dueOf } from "./cases";
+import { compareByDueDate, toOpenCase } from "./cases";
 
-const open = (id: string, fields: Record<string, unknown>) =>
-  dueOf({ id, entity: "case", token: "", status: "new", priority: "normal", created_at: "2026-01-01", ...fields });
+const openCase = (id: string, fields: Record<string, unknown>) =>
+  toOpenCase({ id, entity: "case", etag: "", status: "new", priority: "normal", created_at: "2026-01-01", ...fields });
 
-test("cases stand in the order in which they fall due, those that wait for the customer last", () => {
+test("sorts cases by due date, with those waiting on the customer last", () => {
   const cases = [
-    open("old", {}),
-    open("pressing", { priority: "urgent", created_at: "2026-02-01" }),
-    open("waits", { status: "pending", responded_at: "x", resolve_by: "2026-01-01T00:00:00Z" }),
-    open("solve", {
+    openCase("old", {}),
+    openCase("pressing", { priority: "urgent", created_at: "2026-02-01" }),
+    openCase("waits", { status: "pending", responded_at: "x", resolve_by: "2026-01-01T00:00:00Z" }),
+    openCase("resolve", {
       status: "assigned",
       responded_at: "x",
       respond_by: "2026-01-02T00:00:00Z",
       resolve_by: "2026-01-05T00:00:00Z",
     }),
-    open("answer", { respond_by: "2026-01-04T00:00:00Z", resolve_by: "2026-01-09T00:00:00Z" }),
+    openCase("respond", { respond_by: "2026-01-04T00:00:00Z", resolve_by: "2026-01-09T00:00:00Z" }),
   ];
-  expect(cases.sort(byDue).map((c) => c.id)).toEqual(["answer", "solve", "pressing", "old", "waits"]);
+  expect(cases.sort(compareByDueDate).map((c) => c.id)).toEqual(["respond", "resolve", "pressing", "old", "waits"]);
 });

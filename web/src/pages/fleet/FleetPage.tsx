@@ -1,45 +1,48 @@
 import { i18n } from "@lingui/core";
 import { Alert, AspectRatio, Badge, Button, Stack, Table, Text, Title } from "@mantine/core";
 import { Suspense, useState } from "react";
+import { useHasPrivilege } from "../../api/currentUser";
 import { type FleetNode, useFleet } from "../../api/fleet";
-import { useMay } from "../../api/who";
-import { ago } from "../../ui/ago";
+import { useStatus } from "../../api/hooks";
+import { pendingChanges } from "../../shell/syncStatus";
 import { lazy } from "../../ui/lazy";
-import { place } from "./cities";
-import { Details } from "./Details";
+import { formatRelativeTime } from "../../ui/relativeTime";
+import { locateCity } from "./cities";
+import { NodeDetails } from "./Details";
 import css from "./fleet.module.css";
-import { healthOf, isCut, timeOf } from "./health";
+import { formatPastTime, healthOf, isOffline } from "./health";
 
 const WorldMap = lazy(() => import("./WorldMap").then((m) => ({ default: m.WorldMap })));
 const Placement = lazy(() => import("./Placement").then((m) => ({ default: m.Placement })));
 
-const order = ["red", "yellow", "gray", "green"];
+const severityOrder = ["red", "yellow", "gray", "green"];
 
-// FleetPage shows how every node is, as far as this one has heard, and how old that news is.
+// FleetPage shows the last known health of every node and the age of each report.
 export function FleetPage() {
   const fleet = useFleet();
-  const administers = useMay("administer");
-  const [chosen, setChosen] = useState<number>();
+  const pending = pendingChanges(useStatus().data);
+  const isAdmin = useHasPrivilege("administer");
+  const [selected, setSelected] = useState<number>();
   const nodes = (fleet.data ?? []).filter((n) => n.status !== "removed");
-  const here = nodes.find((n) => n.self);
-  const rank = (n: FleetNode) => order.indexOf(healthOf(n, here).color);
-  const listed = [...nodes].sort((a, b) => rank(a) - rank(b) || a.node - b.node);
-  const unplaced = nodes.filter((n) => !place(n.city));
-  const choose = (node: number) => setChosen(chosen === node ? undefined : node);
+  const currentNode = nodes.find((n) => n.self);
+  const severityRank = (n: FleetNode) => severityOrder.indexOf(healthOf(n, currentNode).color);
+  const sorted = [...nodes].sort((a, b) => severityRank(a) - severityRank(b) || a.node - b.node);
+  const nodesNotOnMap = nodes.filter((n) => !locateCity(n.city));
+  const toggleSelected = (node: number) => setSelected(selected === node ? undefined : node);
   return (
     <Stack className={css.page}>
-      <Title order={1}>{i18n.t("Branches and lines")}</Title>
+      <Title order={1}>{i18n.t("Sync status")}</Title>
       {fleet.error && <Alert color="red">{fleet.error.message}</Alert>}
-      {here && <div role="status">{summary(nodes, here)}</div>}
+      {currentNode && <div role="status">{fleetSummary(nodes, currentNode, pending)}</div>}
       {nodes.length > 0 && (
         <Suspense fallback={<AspectRatio ratio={960 / 395} />}>
-          <WorldMap {...{ nodes, here, chosen }} onChoose={choose} />
+          <WorldMap nodes={nodes} currentNode={currentNode} selected={selected} onSelect={toggleSelected} />
         </Suspense>
       )}
-      {unplaced.length > 0 && (
+      {nodesNotOnMap.length > 0 && (
         <Text size="sm">
-          {i18n.t("Not on the map, for their city is not known: {sites}", {
-            sites: unplaced.map((n) => n.site).join(", "),
+          {i18n.t("Not shown on the map (unknown city): {sites}", {
+            sites: nodesNotOnMap.map((n) => n.site).join(", "),
           })}
         </Text>
       )}
@@ -50,22 +53,29 @@ export function FleetPage() {
               <Table.Tr>
                 <Table.Th>{i18n.t("Site")}</Table.Th>
                 <Table.Th>{i18n.t("Health")}</Table.Th>
-                <Table.Th ta="right">{i18n.t("Edits that wait")}</Table.Th>
-                <Table.Th ta="right">{i18n.t("Behind")}</Table.Th>
-                <Table.Th ta="right">{i18n.t("Round trip")}</Table.Th>
-                <Table.Th>{i18n.t("As of")}</Table.Th>
+                <Table.Th ta="right">{i18n.t("Pending changes")}</Table.Th>
+                <Table.Th ta="right">{i18n.t("Lag")}</Table.Th>
+                <Table.Th ta="right">{i18n.t("Latency")}</Table.Th>
+                <Table.Th>{i18n.t("Last heartbeat")}</Table.Th>
                 <Table.Td />
               </Table.Tr>
             </Table.Thead>
             <Table.Tbody>
-              {listed.map((n) => (
-                <Row key={n.id} {...{ nodes, here }} node={n} open={n.node === chosen} onOpen={() => choose(n.node)} />
+              {sorted.map((n) => (
+                <NodeRow
+                  key={n.id}
+                  nodes={nodes}
+                  currentNode={currentNode}
+                  node={n}
+                  open={n.node === selected}
+                  onOpen={() => toggleSelected(n.node)}
+                />
               ))}
             </Table.Tbody>
           </Table>
         </Table.ScrollContainer>
       )}
-      <Suspense>{administers && <Placement />}</Suspense>
+      <Suspense>{isAdmin && <Placement />}</Suspense>
     </Stack>
   );
 }
@@ -73,22 +83,22 @@ export function FleetPage() {
 interface RowProps {
   node: FleetNode;
   nodes: FleetNode[];
-  here?: FleetNode;
+  currentNode?: FleetNode;
   open: boolean;
   onOpen: () => void;
 }
 
-function Row({ node: n, nodes, here, open, onOpen }: RowProps) {
-  const health = healthOf(n, here);
-  const v = n.vitals;
-  const rtt = v?.above_ms || n.rtt_ms;
+function NodeRow({ node: n, nodes, currentNode, open, onOpen }: RowProps) {
+  const health = healthOf(n, currentNode);
+  const report = n.health;
+  const rtt = report?.upstream_rtt_ms || n.rtt_ms;
   return (
     <>
       <Table.Tr>
         <Table.Th scope="row">
           {n.site} {n.self && <Text span>({i18n.t("this node")})</Text>}
           <Text size="xs" fw={400}>
-            {[n.city !== n.site && n.city, roleOf(n)].filter(Boolean).join(", ")}
+            {[n.city !== n.site && n.city, roleLabel(n)].filter(Boolean).join(", ")}
           </Text>
         </Table.Th>
         <Table.Td maw={360}>
@@ -101,12 +111,14 @@ function Row({ node: n, nodes, here, open, onOpen }: RowProps) {
             </Text>
           )}
         </Table.Td>
-        <Table.Td ta="right">{v && n.role === "replica" && <Waiting node={n} />}</Table.Td>
+        <Table.Td ta="right">{report && n.role === "replica" && <PendingChanges node={n} />}</Table.Td>
         <Table.Td ta="right">
-          {v && n.role === "replica" && i18n.t("{seconds} s", { seconds: Math.round(v.lag_seconds ?? 0) })}
+          {report && n.role === "replica" && i18n.t("{seconds} s", { seconds: Math.round(report.lag_seconds ?? 0) })}
         </Table.Td>
         <Table.Td ta="right">{rtt !== undefined && i18n.t("{ms} ms", { ms: Math.round(rtt) })}</Table.Td>
-        <Table.Td>{n.self ? i18n.t("now") : n.told_seconds !== undefined && since(n.told_seconds)}</Table.Td>
+        <Table.Td>
+          {n.self ? i18n.t("now") : n.last_report_seconds !== undefined && formatAge(n.last_report_seconds)}
+        </Table.Td>
         <Table.Td>
           <Button
             size="compact-sm"
@@ -122,7 +134,7 @@ function Row({ node: n, nodes, here, open, onOpen }: RowProps) {
       {open && (
         <Table.Tr>
           <Table.Td colSpan={7}>
-            <Details node={n} nodes={nodes} />
+            <NodeDetails node={n} nodes={nodes} />
           </Table.Td>
         </Table.Tr>
       )}
@@ -130,37 +142,35 @@ function Row({ node: n, nodes, here, open, onOpen }: RowProps) {
   );
 }
 
-function Waiting({ node }: { node: FleetNode }) {
-  const { unsent = 0, oldest_unsent: oldest } = node.vitals ?? {};
+function PendingChanges({ node }: { node: FleetNode }) {
+  const { pending = 0, oldest_pending: oldest } = node.health ?? {};
   return (
     <>
-      {unsent.toLocaleString(i18n.locale)}
-      {oldest && unsent > 0 && <Text size="xs">{i18n.t("the first from {time}", { time: ago(oldest) })}</Text>}
+      {pending.toLocaleString(i18n.locale)}
+      {oldest && pending > 0 && <Text size="xs">{i18n.t("Oldest: {time}", { time: formatRelativeTime(oldest) })}</Text>}
     </>
   );
 }
 
-function roleOf(n: FleetNode): string {
-  if (n.role === "master") return n.vitals?.leads ? i18n.t("head office, decides") : i18n.t("head office");
-  return n.sync_address ? i18n.t("branch, serves others") : i18n.t("branch");
+function roleLabel(n: FleetNode): string {
+  if (n.role === "master") return n.health?.is_leader ? i18n.t("master, leader") : i18n.t("master");
+  return n.sync_address ? i18n.t("branch, relay") : i18n.t("branch");
 }
 
-// since says how old news is: exactly while it is fresh, and else by the clock.
-const since = (seconds: number) =>
-  seconds < 120 ? i18n.t("{seconds} s ago", { seconds: Math.round(seconds) }) : timeOf(seconds);
+// formatAge formats the age of a health report: in seconds if under two minutes, otherwise as the time of
+// the report.
+const formatAge = (seconds: number) =>
+  seconds < 120 ? i18n.t("{seconds} s ago", { seconds: Math.round(seconds) }) : formatPastTime(seconds);
 
-function summary(nodes: FleetNode[], here: FleetNode): string {
-  if (isCut(here)) {
+function fleetSummary(nodes: FleetNode[], currentNode: FleetNode, pending: number): string {
+  if (isOffline(currentNode)) {
     return i18n.t(
-      "{site} is cut off from head office. {n, plural, =0 {No edit waits} one {# edit waits} other {# edits wait}} here to be sent. Of the others you see what was known before.",
-      { site: here.site, n: here.vitals?.unsent ?? 0 },
+      "{site} is offline. {n, plural, =0 {No changes} one {# change} other {# changes}} pending. Other nodes show their last known status.",
+      { site: currentNode.site, n: pending },
     );
   }
-  const bad = nodes.filter((n) => healthOf(n, here).color === "red").length;
-  return i18n.t(
-    "{bad, plural, =0 {Every node that was heard of works.} one {# node needs somebody.} other {# nodes need somebody.}}",
-    {
-      bad,
-    },
-  );
+  const unhealthyCount = nodes.filter((n) => healthOf(n, currentNode).color === "red").length;
+  return i18n.t("{bad, plural, =0 {All nodes healthy} one {# node needs attention} other {# nodes need attention}}", {
+    bad: unhealthyCount,
+  });
 }

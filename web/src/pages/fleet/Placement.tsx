@@ -3,36 +3,39 @@ import { Alert, Button, FileButton, Group, SimpleGrid, Stack, Table, Text, Title
 import { useQuery } from "@tanstack/react-query";
 import { useState } from "react";
 import { get } from "../../api/client";
-import { type Change, type Moment, type Plan, planOf, type Stand, standsOf } from "./plan";
-import { coasts, height, placed, width } from "./world";
+import { type MetricChange, type Phase, type Plan, parsePlan, type SiteRoles, siteRolesOf } from "./plan";
+import { coastlines, height, placeMarkers, width } from "./world";
 
-// Placement shows where nodes stand before and after a plan, and what that gains and costs.
+// Placement compares node locations, latency and cost before and after a placement plan.
 export function Placement() {
-  const [opened, setOpened] = useState<{ name: string; plan?: Plan }>();
-  const open = async (file: File | null) => file && setOpened({ name: file.name, plan: planOf(await file.text()) });
+  const [openedFile, setOpenedFile] = useState<{ name: string; plan?: Plan }>();
+  const openPlanFile = async (file: File | null) =>
+    file && setOpenedFile({ name: file.name, plan: parsePlan(await file.text()) });
   const { data: applied } = useQuery({
-    queryKey: ["list", "node", "placement"], // it is kept in the record of a node
+    queryKey: ["list", "node", "placement"], // the plan is stored in a node record
     queryFn: ({ signal }) => get("placement", {}, signal),
   });
-  const plan = opened ? opened.plan : applied?.plan;
+  const plan = openedFile ? openedFile.plan : applied?.plan;
   return (
     <Stack component="section" aria-labelledby="placement">
       <Group justify="space-between">
         <Title order={2} id="placement">
           {i18n.t("Placement plan")}
         </Title>
-        <FileButton onChange={open}>
+        <FileButton onChange={openPlanFile}>
           {(props) => (
             <Button variant="default" {...props}>
-              {i18n.t("Open a plan")}
+              {i18n.t("Open plan")}
             </Button>
           )}
         </FileButton>
       </Group>
-      {opened && !plan && <Alert color="red">{i18n.t("{name} is not a plan.", { name: opened.name })}</Alert>}
-      {!opened && applied?.plan && (
+      {openedFile && !plan && (
+        <Alert color="red">{i18n.t("{name} is not a valid placement plan.", { name: openedFile.name })}</Alert>
+      )}
+      {!openedFile && applied?.plan && (
         <Text role="status">
-          {i18n.t("The plan that was applied last. Steps done: {done} of {steps}.", {
+          {i18n.t("Last applied plan: {done} of {steps} steps completed.", {
             done: applied.done,
             steps: applied.steps,
           })}{" "}
@@ -40,11 +43,11 @@ export function Placement() {
         </Text>
       )}
       {plan ? (
-        <Comparison plan={plan} />
+        <PlanComparison plan={plan} />
       ) : (
         <Text size="sm">
-          {i18n.t("Open a file that “{command}” has saved, and see what it would change.", {
-            command: "tradepost placement plan",
+          {i18n.t("Open a file saved by “{command}” to preview its changes.", {
+            command: "tradepost plan",
           })}
         </Text>
       )}
@@ -52,55 +55,59 @@ export function Placement() {
   );
 }
 
-const moments = (): Record<Moment, string> => ({ before: i18n.t("Before the plan"), after: i18n.t("After the plan") });
+const phaseLabels = (): Record<Phase, string> => ({
+  before: i18n.t("Before the plan"),
+  after: i18n.t("After the plan"),
+});
 
-function Comparison({ plan }: { plan: Plan }) {
-  const stands = standsOf(plan);
-  const { before, after } = moments();
-  const row = (label: string, change: Change, unit: string) => [
+function PlanComparison({ plan }: { plan: Plan }) {
+  const siteRoles = siteRolesOf(plan);
+  const { before, after } = phaseLabels();
+  const metricRow = (label: string, change: MetricChange, unit: string) => [
     label,
     ...[change.before, change.after].map((n) => (n === null ? "–" : `${i18n.number(Math.round(n))} ${unit}`)),
   ];
-  const figures = [
-    row(i18n.t("Cost a month"), plan.cost, plan.currency ?? ""),
+  const metrics = [
+    metricRow(i18n.t("Monthly cost"), plan.cost, plan.currency ?? ""),
     ...(plan.roles ?? []).flatMap(({ name: role, mean_ms, p95_ms, within }) => [
-      row(i18n.t("{role}: mean round trip", { role }), mean_ms, "ms"),
-      row(i18n.t("{role}: 95th percentile", { role }), p95_ms, "ms"),
-      row(i18n.t("{role}: requests within the target", { role }), within, "%"),
+      metricRow(i18n.t("{role}: mean latency", { role }), mean_ms, "ms"),
+      metricRow(i18n.t("{role}: p95 latency", { role }), p95_ms, "ms"),
+      metricRow(i18n.t("{role}: requests within latency target", { role }), within, "%"),
     ]),
   ];
-  const sites = stands.map((s) => [s.name, s.before.join(", ") || "–", s.after.join(", ") || "–"]);
+  const sites = siteRoles.map((s) => [s.name, s.before.join(", ") || "–", s.after.join(", ") || "–"]);
   return (
     <SimpleGrid cols={{ base: 1, md: 2 }} style={{ alignItems: "start" }}>
-      <Sketch stands={stands} moment="before" />
-      <Sketch stands={stands} moment="after" />
+      <PlanMap siteRoles={siteRoles} phase="before" />
+      <PlanMap siteRoles={siteRoles} phase="after" />
       <Table data={{ head: [i18n.t("Site"), before, after], body: sites }} />
-      <Table data={{ head: [i18n.t("Gain and cost"), before, after], body: figures }} />
+      <Table data={{ head: [i18n.t("Metric"), before, after], body: metrics }} />
     </SimpleGrid>
   );
 }
 
 const radius = 14;
 
-// Sketch draws the sites of one moment: masters square, and with a sign those that come or go.
-function Sketch({ stands, moment }: { stands: Stand[]; moment: Moment }) {
-  const marks = placed(stands, 2.2 * radius).filter((m) => m.node[moment].length > 0);
+// PlanMap draws the sites before or after a plan. Masters are drawn as squares. A site that the plan adds
+// has a plus sign, and one that it removes has a minus sign.
+function PlanMap({ siteRoles, phase }: { siteRoles: SiteRoles[]; phase: Phase }) {
+  const markers = placeMarkers(siteRoles, 2.2 * radius).filter((m) => m.node[phase].length > 0);
   return (
     <div>
-      <Title order={3}>{moments()[moment]}</Title>
-      <svg viewBox={`0 0 ${width} ${height}`} width="100%" role="img" aria-label={moments()[moment]}>
-        <path d={coasts} fill="var(--mantine-color-default-border)" />
-        {marks.map(({ node: s, at }) => {
+      <Title order={3}>{phaseLabels()[phase]}</Title>
+      <svg viewBox={`0 0 ${width} ${height}`} width="100%" role="img" aria-label={phaseLabels()[phase]}>
+        <path d={coastlines} fill="var(--mantine-color-default-border)" />
+        {markers.map(({ node: s, position: at }) => {
           const [color, sign] = s.before.length === 0 ? ["green", "+"] : s.after.length === 0 ? ["red", "−"] : ["gray"];
           return (
             <g key={s.name} transform={`translate(${at})`}>
-              <title>{`${s.name}: ${s[moment].join(", ")}`}</title>
+              <title>{`${s.name}: ${s[phase].join(", ")}`}</title>
               <rect
                 x={-radius}
                 y={-radius}
                 width={2 * radius}
                 height={2 * radius}
-                rx={s[moment].includes("master") ? radius / 4 : radius}
+                rx={s[phase].includes("master") ? radius / 4 : radius}
                 fill={`var(--map-${color})`}
                 stroke="var(--mantine-color-text)"
                 strokeWidth={2}

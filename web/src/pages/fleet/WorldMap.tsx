@@ -3,26 +3,27 @@ import { ActionIcon, Box, Group } from "@mantine/core";
 import { useState } from "react";
 import type { FleetNode } from "../../api/fleet";
 import type { Point } from "./cities";
-import { aboveOf, healthOf } from "./health";
-import { coasts, height, type Placed, placed, width } from "./world";
+import { healthOf, upstreamOf } from "./health";
+import { coastlines, height, type PlacedMarker, placeMarkers, width } from "./world";
 
-const size = 9; // radius of a mark, as it is seen without zoom
-const closest = 8;
+const markerRadius = 9; // marker radius at zoom 1
+const maxZoom = 8;
 
-type Mark = Placed<FleetNode>;
+type PlacedNode = PlacedMarker<FleetNode>;
 
 interface Props {
   nodes: FleetNode[];
-  here?: FleetNode;
-  chosen?: number;
-  onChoose: (node: number) => void;
+  currentNode?: FleetNode;
+  selected?: number;
+  onSelect: (node: number) => void;
 }
 
-// WorldMap shows where nodes are, and by which lines they hang together. The table says the same.
-export function WorldMap({ nodes, here, chosen, onChoose }: Props) {
+// WorldMap shows node locations and their upstream connections. The table on FleetPage presents the same
+// information as text.
+export function WorldMap({ nodes, currentNode, selected, onSelect }: Props) {
   const [zoom, setZoom] = useState(1);
-  const marks = placed(nodes, (2.3 * size) / zoom);
-  const middle = marks.find((m) => m.node.node === chosen)?.city ?? centre(marks.map((m) => m.city));
+  const markers = placeMarkers(nodes, (2.3 * markerRadius) / zoom);
+  const middle = markers.find((m) => m.node.node === selected)?.city ?? boundingBoxCenter(markers.map((m) => m.city));
   const [w, h] = [width / zoom, height / zoom];
   const left = Math.min(Math.max(middle[0] - w / 2, 0), width - w);
   const top = Math.min(Math.max(middle[1] - h / 2, 0), height - h);
@@ -32,35 +33,40 @@ export function WorldMap({ nodes, here, chosen, onChoose }: Props) {
         viewBox={`${left} ${top} ${w} ${h}`}
         width="100%"
         role="img"
-        aria-label={i18n.t("Map of the nodes; the table below says the same")}
+        aria-label={i18n.t("Map of nodes. The table below has the same information.")}
       >
-        <path d={coasts} fill="var(--mantine-color-default-border)" />
-        {marks.map((m) => (
-          <Line key={m.node.node} from={m} to={marks.find((o) => o.node === aboveOf(m.node, nodes))} zoom={zoom} />
-        ))}
-        {marks.map((m) => (
-          <Spot
+        <path d={coastlines} fill="var(--mantine-color-default-border)" />
+        {markers.map((m) => (
+          <UpstreamLine
             key={m.node.node}
-            mark={m}
-            here={here}
+            from={m}
+            to={markers.find((o) => o.node === upstreamOf(m.node, nodes))}
             zoom={zoom}
-            chosen={m.node.node === chosen}
-            onChoose={onChoose}
+          />
+        ))}
+        {markers.map((m) => (
+          <Marker
+            key={m.node.node}
+            marker={m}
+            currentNode={currentNode}
+            zoom={zoom}
+            selected={m.node.node === selected}
+            onSelect={onSelect}
           />
         ))}
       </svg>
       <Group pos="absolute" top={8} right={8} gap={4}>
         <ActionIcon
           variant="default"
-          aria-label={i18n.t("Closer")}
-          disabled={zoom >= closest}
+          aria-label={i18n.t("Zoom in")}
+          disabled={zoom >= maxZoom}
           onClick={() => setZoom(zoom * 2)}
         >
           +
         </ActionIcon>
         <ActionIcon
           variant="default"
-          aria-label={i18n.t("Farther")}
+          aria-label={i18n.t("Zoom out")}
           disabled={zoom <= 1}
           onClick={() => setZoom(zoom / 2)}
         >
@@ -71,25 +77,25 @@ export function WorldMap({ nodes, here, chosen, onChoose }: Props) {
   );
 }
 
-function Line({ from, to, zoom }: { from: Mark; to?: Mark; zoom: number }) {
+function UpstreamLine({ from, to, zoom }: { from: PlacedNode; to?: PlacedNode; zoom: number }) {
   if (!to) return null;
   const { node } = from;
-  const up = node.role === "master" ? !node.silent : node.vitals?.connected && !node.silent;
-  const rtt = node.vitals?.above_ms;
-  const [x, y] = [(from.at[0] + to.at[0]) / 2, (from.at[1] + to.at[1]) / 2];
-  const long = Math.hypot(from.at[0] - to.at[0], from.at[1] - to.at[1]) * zoom > 60;
+  const connected = node.role === "master" ? !node.offline : node.health?.connected && !node.offline;
+  const rtt = node.health?.upstream_rtt_ms;
+  const [x, y] = [(from.position[0] + to.position[0]) / 2, (from.position[1] + to.position[1]) / 2];
+  const fitsLabel = Math.hypot(from.position[0] - to.position[0], from.position[1] - to.position[1]) * zoom > 60;
   return (
     <g>
       <line
-        x1={from.at[0]}
-        y1={from.at[1]}
-        x2={to.at[0]}
-        y2={to.at[1]}
-        stroke={up ? "var(--mantine-primary-color-filled)" : "var(--mantine-color-red-filled)"}
+        x1={from.position[0]}
+        y1={from.position[1]}
+        x2={to.position[0]}
+        y2={to.position[1]}
+        stroke={connected ? "var(--mantine-primary-color-filled)" : "var(--mantine-color-red-filled)"}
         strokeWidth={1.5 / zoom}
-        strokeDasharray={up ? undefined : `${5 / zoom} ${4 / zoom}`}
+        strokeDasharray={connected ? undefined : `${5 / zoom} ${4 / zoom}`}
       />
-      {long && up && rtt !== undefined && (
+      {fitsLabel && connected && rtt !== undefined && (
         <text
           x={x}
           y={y - 4 / zoom}
@@ -107,26 +113,26 @@ function Line({ from, to, zoom }: { from: Mark; to?: Mark; zoom: number }) {
   );
 }
 
-function Spot(props: {
-  mark: Mark;
-  here?: FleetNode;
+function Marker(props: {
+  marker: PlacedNode;
+  currentNode?: FleetNode;
   zoom: number;
-  chosen: boolean;
-  onChoose: (node: number) => void;
+  selected: boolean;
+  onSelect: (node: number) => void;
 }) {
-  const { mark, zoom } = props;
-  const { node, at, city } = mark;
-  const health = healthOf(node, props.here);
-  const relay = node.role === "replica" && node.sync_address;
+  const { marker, zoom } = props;
+  const { node, position: at, city } = marker;
+  const health = healthOf(node, props.currentNode);
+  const isRelay = node.role === "replica" && node.sync_address;
   const shape = {
     fill: `var(--map-${health.color})`,
-    stroke: props.chosen ? "var(--mantine-color-text)" : "var(--mantine-color-body)",
+    stroke: props.selected ? "var(--mantine-color-text)" : "var(--mantine-color-body)",
     strokeWidth: 2 / zoom,
   };
-  const r = size / zoom;
+  const r = markerRadius / zoom;
   return (
     // biome-ignore lint/a11y/noStaticElementInteractions: the table has a button for it
-    <g onClick={() => props.onChoose(node.node)} cursor="pointer">
+    <g onClick={() => props.onSelect(node.node)} cursor="pointer">
       <title>{`${node.site}: ${health.text}`}</title>
       <line
         x1={city[0]}
@@ -139,7 +145,7 @@ function Spot(props: {
       {node.role === "master" ? (
         <rect x={at[0] - r} y={at[1] - r} width={2 * r} height={2 * r} rx={r / 4} {...shape} />
       ) : (
-        <circle cx={at[0]} cy={at[1]} r={relay ? r * 1.3 : r} {...shape} />
+        <circle cx={at[0]} cy={at[1]} r={isRelay ? r * 1.3 : r} {...shape} />
       )}
       <text
         x={at[0]}
@@ -155,10 +161,10 @@ function Spot(props: {
   );
 }
 
-const centre = (points: Point[]): Point => {
+const boundingBoxCenter = (points: Point[]): Point => {
   const middle = (i: 0 | 1) => {
-    const all = points.map((p) => p[i]);
-    return all.length ? (Math.min(...all) + Math.max(...all)) / 2 : 0;
+    const values = points.map((p) => p[i]);
+    return values.length ? (Math.min(...values) + Math.max(...values)) / 2 : 0;
   };
   return [middle(0), middle(1)];
 };

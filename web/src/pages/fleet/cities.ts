@@ -2,7 +2,7 @@ import table from "./cities.csv?raw";
 
 export type Point = [longitude: number, latitude: number];
 
-const key = (city: string) =>
+const normalize = (city: string) =>
   city
     .normalize("NFD")
     .replace(/\p{M}|[\s'’.-]/gu, "")
@@ -14,9 +14,11 @@ const cities = new Map(
     .filter((line) => line !== "" && !line.startsWith("#"))
     .map((line) => {
       const [name = "", longitude, latitude] = line.split(",");
-      return [key(name), [Number(longitude), Number(latitude)] as Point];
+      return [normalize(name), [Number(longitude), Number(latitude)] as Point];
     }),
 );
 
-// place returns where a city is, if it is known, however its accents and spaces are written.
-export const place = (city = ""): Point | undefined => cities.get(key(city)) ?? cities.get(key(`${city} City`));
+// locateCity returns a city's coordinates, or undefined if it is unknown. It ignores case, accents and
+// spaces.
+export const locateCity = (city = ""): Point | undefined =>
+  cities.get(normalize(city)) ?? cities.get(normalize(`${city} City`));

@@ -3,84 +3,91 @@ import type { FleetNode } from "../../api/fleet";
 
 export interface Health {
   text: string;
-  advice?: string; // what to do
+  advice?: string; // suggested action
   color: "red" | "yellow" | "gray" | "green";
-  sign: string; // says it without colour
+  sign: string; // a symbol that conveys the status without relying on color
 }
 
 const red = (text: string, advice?: string): Health => ({ text, advice, color: "red", sign: "!" });
 const yellow = (text: string, advice?: string): Health => ({ text, advice, color: "yellow", sign: "?" });
 const gray = (text: string, advice?: string): Health => ({ text, advice, color: "gray", sign: "–" });
 
-const lateEdits = 10 * 60; // seconds after which edits wait for unusually long
-const lowDisk = 2 * 2 ** 30;
-const soon = 30 * 86_400_000;
+const syncDelaySeconds = 10 * 60; // seconds after which pending changes count as delayed
+const lowDiskBytes = 2 * 2 ** 30;
+const expiryWarningMs = 30 * 86_400_000;
 
-// isCut reports whether a node is a branch that has lost its line.
-export const isCut = (n?: FleetNode): boolean => n?.role === "replica" && n.vitals !== undefined && !n.vitals.connected;
+// isOffline reports whether a node is a replica that is disconnected from the masters.
+export const isOffline = (n?: FleetNode): boolean =>
+  n?.role === "replica" && n.health !== undefined && !n.health.connected;
 
-// timeOf is when something was, that many seconds ago: the hour, and the day if that is not today.
-export function timeOf(seconds: number, now = Date.now()): string {
-  const at = new Date(now - seconds * 1000);
-  const today = at.toDateString() === new Date(now).toDateString();
-  return at.toLocaleString(i18n.locale, today ? { timeStyle: "short" } : { dateStyle: "medium", timeStyle: "short" });
+// formatPastTime formats the time that was the given number of seconds ago, with the date unless it is
+// today.
+export function formatPastTime(seconds: number, now = Date.now()): string {
+  const time = new Date(now - seconds * 1000);
+  const today = time.toDateString() === new Date(now).toDateString();
+  return time.toLocaleString(i18n.locale, today ? { timeStyle: "short" } : { dateStyle: "medium", timeStyle: "short" });
 }
 
-// healthOf says how a node is, the worst first, as the node here knows it.
-export function healthOf(n: FleetNode, here?: FleetNode, now = Date.now()): Health {
-  const v = n.vitals;
+// healthOf returns the most severe status of node n, as seen from currentNode.
+export function healthOf(n: FleetNode, currentNode?: FleetNode, now = Date.now()): Health {
+  const health = n.health;
   if (n.frozen) {
     return red(
-      i18n.t("its edits are refused: two disks have worked under its number"),
-      i18n.t("Ask who looks after the machines to thaw it. Its edits are kept until then."),
+      i18n.t("Frozen: two disks used the same node ID"),
+      i18n.t(
+        "Ask an administrator to thaw this node. Its changes are saved locally and cannot sync until it is thawed.",
+      ),
     );
   }
-  if (n.self && isCut(n)) {
+  if (n.self && isOffline(n)) {
     return red(
-      i18n.t("cut off from head office"),
-      i18n.t("Go on working: what you save is kept here and sent when the line is back. If it lasts, check the line."),
+      i18n.t("Offline"),
+      i18n.t(
+        "You can keep working. Changes are saved locally and sync when the connection is restored. If the node stays offline, check the network.",
+      ),
     );
   }
-  const heard = n.heard_seconds;
-  if (!n.self && isCut(here)) {
-    if (heard === undefined) return gray(i18n.t("not heard of"));
-    return gray(i18n.t("heard of last at {time}, before the line was cut", { time: timeOf(heard, now) }));
+  const lastSeen = n.last_seen_seconds;
+  if (!n.self && isOffline(currentNode)) {
+    if (lastSeen === undefined) return gray(i18n.t("Unreachable"));
+    return gray(i18n.t("Last seen {time}, before your branch went offline", { time: formatPastTime(lastSeen, now) }));
   }
-  if (n.silent && heard !== undefined) {
+  if (n.offline && lastSeen !== undefined) {
     return red(
-      i18n.t("not heard of since {time}", { time: timeOf(heard, now) }),
+      i18n.t("Unreachable since {time}", { time: formatPastTime(lastSeen, now) }),
       n.role === "replica"
-        ? i18n.t("Ask the branch whether its line or its machine is down. What it saves meanwhile is kept there.")
-        : i18n.t("Look whether this machine runs. While most masters do, nobody has to wait."),
+        ? i18n.t("Ask the branch to check its network and server. Changes saved there in the meantime are kept.")
+        : i18n.t("Check that this server is running. Users are not affected while a majority of masters is available."),
     );
   }
-  if (!v) return gray(i18n.t("not heard of"));
-  if (v.not_ready) return red(i18n.t("does not serve"), v.not_ready);
-  if (v.lease === "locked" || v.lease === "read_only") {
+  if (!health) return gray(i18n.t("Unreachable"));
+  if (health.not_ready) return red(i18n.t("Not ready"), health.not_ready);
+  if (health.lease === "locked" || health.lease === "read_only") {
     return red(
-      i18n.t("nobody can save there"),
-      i18n.t("It was cut off for too long. It goes on once its line is back."),
+      i18n.t("Editing disabled"),
+      i18n.t("This node has been offline too long. Editing resumes when it reconnects."),
     );
   }
-  if (v.differs)
-    return yellow(i18n.t("repairs records that were not as at head office"), i18n.t("It does so by itself."));
-  if (v.oldest_unsent && now - Date.parse(v.oldest_unsent) > lateEdits * 1000) {
-    return yellow(i18n.t("its edits wait for long"), i18n.t("The line may be slow. Look again in some minutes."));
+  if (health.diverged)
+    return yellow(i18n.t("Repairing records that differ from head office"), i18n.t("No action is needed."));
+  if (health.oldest_pending && now - Date.parse(health.oldest_pending) > syncDelaySeconds * 1000) {
+    return yellow(i18n.t("Sync delayed"), i18n.t("The connection may be slow. Check again in a few minutes."));
   }
-  if (v.disk_free !== undefined && v.disk_free < lowDisk) {
-    return yellow(i18n.t("its disk is nearly full"), i18n.t("Make room, or it will take no more edits."));
+  if (health.disk_free !== undefined && health.disk_free < lowDiskBytes) {
+    return yellow(i18n.t("Disk almost full"), i18n.t("Free up disk space, or this node will stop accepting changes."));
   }
-  if (v.certificate_ends && Date.parse(v.certificate_ends) - now < soon) {
+  if (health.certificate_expires_at && Date.parse(health.certificate_expires_at) - now < expiryWarningMs) {
     return yellow(
-      i18n.t("its certificate ends soon"),
-      i18n.t("It should have been renewed by itself: look at the node's log."),
+      i18n.t("Certificate expires soon"),
+      i18n.t("The certificate was not renewed automatically. Check the log on this node."),
     );
   }
-  return { text: i18n.t("works"), color: "green", sign: "✓" };
+  return { text: i18n.t("Healthy"), color: "green", sign: "✓" };
 }
 
-// aboveOf is the node that another one gets its records from: a master or relay, or the master that leads.
-export function aboveOf(n: FleetNode, nodes: FleetNode[]): FleetNode | undefined {
-  if (n.role === "master") return n.vitals?.leads ? undefined : nodes.find((o) => o.vitals?.leads);
-  return nodes.find((o) => o !== n && o.sync_address && o.sync_address === n.vitals?.above);
+// upstreamOf returns the node that n replicates from. For a replica, that is a master or a relay. For a
+// master, it is the leader, and the leader itself has none.
+export function upstreamOf(n: FleetNode, nodes: FleetNode[]): FleetNode | undefined {
+  if (n.role === "master") return n.health?.is_leader ? undefined : nodes.find((o) => o.health?.is_leader);
+  return nodes.find((o) => o !== n && o.sync_address && o.sync_address === n.health?.upstream);
 }

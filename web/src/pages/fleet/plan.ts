@@ -1,43 +1,47 @@
 import type { Api } from "../../api/types";
 
-// A Plan is a file of `tradepost placement plan`.
+// A Plan is the file written by `tradepost plan`.
 export type Plan = Api["PlanfilePlan"];
 
-// Before is null where nothing stands, or not everybody is served.
-export type Change = Api["PlanfileChange"];
+// A MetricChange is a metric before and after a plan. Its before value is null if there are no nodes yet
+// or some users are not served.
+export type MetricChange = Api["PlanfileChange"];
 
-export type Moment = keyof Change;
+export type Phase = keyof MetricChange;
 
-// A Stand is what a site has before and after: its roles, and "master". With nothing it has no node.
-export interface Stand extends Record<Moment, string[]> {
+// SiteRoles lists a site's roles, including "master", before and after a plan. An empty list means that
+// the site has no node in that phase.
+export interface SiteRoles extends Record<Phase, string[]> {
   name: string;
   city: string;
 }
 
-export function standsOf(plan: Plan): Stand[] {
-  const does = (action: string, site: string) => plan.steps?.some((s) => s.action === action && s.site === site);
+export function siteRolesOf(plan: Plan): SiteRoles[] {
+  const hasStep = (action: string, site: string) => plan.steps?.some((s) => s.action === action && s.site === site);
   return (plan.sites ?? []).map(({ name, city = name, now, next }) => {
-    const votes = plan.masters?.includes(name);
-    const voted = votes ? !does("promote", name) : does("demote", name);
+    const isMasterAfter = plan.masters?.includes(name);
+    const isMasterBefore = isMasterAfter ? !hasStep("promote", name) : hasStep("demote", name);
     return {
       name,
       city,
-      before: [...(voted ? ["master"] : []), ...(now ?? [])],
-      after: [...(votes ? ["master"] : []), ...(next ?? [])],
+      before: [...(isMasterBefore ? ["master"] : []), ...(now ?? [])],
+      after: [...(isMasterAfter ? ["master"] : []), ...(next ?? [])],
     };
   });
 }
 
-// planOf reads the text of a file; undefined if it is no plan.
-export function planOf(text: string): Plan | undefined {
+// parsePlan parses a plan file. It returns undefined if the text is not a valid plan.
+export function parsePlan(text: string): Plan | undefined {
   try {
     const plan: Plan = JSON.parse(text);
     if (!plan.roles || !plan.sites) return undefined;
-    const figures = [plan.cost, ...plan.roles.flatMap((r) => [r.mean_ms, r.p95_ms, r.within])];
-    const named = standsOf(plan).every((s) => typeof s.name === "string" && typeof s.city === "string");
+    const metrics = [plan.cost, ...plan.roles.flatMap((r) => [r.mean_ms, r.p95_ms, r.within])];
+    const hasNames = siteRolesOf(plan).every((s) => typeof s.name === "string" && typeof s.city === "string");
     return plan.format_version > 0 &&
-      named &&
-      figures.every((f) => Number.isFinite(f.after) && (f.before === null || Number.isFinite(f.before)))
+      hasNames &&
+      metrics.every(
+        (metric) => Number.isFinite(metric.after) && (metric.before === null || Number.isFinite(metric.before)),
+      )
       ? plan
       : undefined;
   } catch {

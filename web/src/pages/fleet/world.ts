@@ -1,34 +1,34 @@
 import { geoNaturalEarth1, geoPath } from "d3-geo";
 import { feature } from "topojson-client";
 import type { GeometryCollection, Topology } from "topojson-specification";
-import { type Point, place } from "./cities";
-import { spread } from "./spread";
+import { locateCity, type Point } from "./cities";
+import { spreadApart } from "./spread";
 
-// The outlines are a file of their own, that few pages need.
+// Load the coastlines as a separate chunk, because few pages need them.
 const { default: atlas } = await import("world-atlas/land-110m.json");
 const world = atlas as unknown as Topology<{ land: GeometryCollection }>;
 const land = feature(world, world.objects.land);
 
-export const [width, height] = [960, 395]; // without Antarctica
+export const [width, height] = [960, 395]; // the height crops Antarctica
 const projection = geoNaturalEarth1().fitSize([width, 460], land);
-export const coasts = geoPath(projection)(land) ?? "";
+export const coastlines = geoPath(projection)(land) ?? "";
 
-export interface Placed<T> {
+export interface PlacedMarker<T> {
   node: T;
-  city: Point; // where it is, and
-  at: Point; // where it is drawn
+  city: Point; // position of the city, in map coordinates
+  position: Point; // position of the marker, which may be moved off the city to avoid overlapping another
 }
 
-// placed puts those on the map whose city is known; those of near cities side by side, that far apart.
-export function placed<T extends { city?: string }>(nodes: T[], apart: number): Placed<T>[] {
-  const known = nodes.flatMap((node) => {
-    const city = place(node.city);
-    const at = city && projection(city);
-    return at ? [{ node, city: at as Point }] : [];
+// placeMarkers positions the nodes whose city is known, keeping markers at least minDistance apart.
+export function placeMarkers<T extends { city?: string }>(nodes: T[], minDistance: number): PlacedMarker<T>[] {
+  const located = nodes.flatMap((node) => {
+    const city = locateCity(node.city);
+    const position = city && projection(city);
+    return position ? [{ node, city: position as Point }] : [];
   });
-  const at = spread(
-    known.map((k) => k.city),
-    apart,
+  const position = spreadApart(
+    located.map((marker) => marker.city),
+    minDistance,
   );
-  return known.map((k, i) => ({ ...k, at: at[i] ?? k.city }));
+  return located.map((marker, i) => ({ ...marker, position: position[i] ?? marker.city }));
 }

@@ -2,72 +2,89 @@ import { i18n } from "@lingui/core";
 import { Anchor, Badge, Grid, Group, Paper, SegmentedControl, SimpleGrid, Stack, Text, Title } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import type { ReactNode } from "react";
+import { useSession } from "../../api/currentUser";
 import { useEntity } from "../../api/hooks";
 import type { Field, Item, Money } from "../../api/types";
-import { useSession } from "../../api/who";
 import { iconOf } from "../../shell/areas";
 import { Icon } from "../../shell/Icon";
-import { useAttention } from "../../shell/Navigation";
-import { visits } from "../../shell/recent";
-import { choiceOf } from "../../ui/labels";
-import { day } from "./day";
+import { useOpenReviewCount } from "../../shell/Navigation";
+import { recentVisits } from "../../shell/recent";
+import { choiceLabel } from "../../ui/labels";
 import classes from "./home.module.css";
-import { type Duty, type Step, sums, useDuties, useOpportunities, useSteps, useWhose, type Whose } from "./today";
+import { formatShortDate } from "./shortDate";
+import {
+  type OwnerFilter,
+  type StageTotal,
+  type Todo,
+  totalsByCurrency,
+  useOpenOpportunities,
+  useOwnerFilter,
+  useStageTotals,
+  useTodos,
+} from "./today";
 
-// HomePage is what the clerk has to do today, and how his sales stand.
+// HomePage shows the user's upcoming work and sales pipeline.
 export function HomePage() {
   const { data: session } = useSession();
-  const [whose, setWhose] = useWhose();
+  const [ownerFilter, setOwnerFilter] = useOwnerFilter();
   if (!session) return null;
   return (
     <Stack gap="md">
       <Group justify="space-between">
-        <Title order={1}>{i18n.t("Today")}</Title>
+        <Title order={1}>{i18n.t("Home")}</Title>
         <SegmentedControl
-          aria-label={i18n.t("Whose work")}
+          aria-label={i18n.t("Filter by owner")}
           size="xs"
-          value={whose}
-          onChange={(value) => setWhose(value as Whose)}
+          value={ownerFilter}
+          onChange={(value) => setOwnerFilter(value as OwnerFilter)}
           data={[
             { value: "mine", label: i18n.t("Mine") },
-            { value: "branch", label: i18n.t("The whole branch") },
+            { value: "branch", label: i18n.t("Everyone") },
           ]}
         />
       </Group>
-      <Work actor={whose === "mine" ? session.actor : undefined} me={session.actor} />
+      <HomeContent actor={ownerFilter === "mine" ? session.actor : undefined} me={session.actor} />
     </Stack>
   );
 }
 
-function Work({ actor, me }: { actor?: string; me: string }) {
-  const duties = useDuties(actor);
-  const opportunities = useOpportunities(actor);
-  const steps = useSteps(actor);
-  const attention = useAttention();
-  const seen = visits(me).slice(0, 8);
-  const late = duties.data?.filter((d) => d.late).length;
+function HomeContent({ actor, me }: { actor?: string; me: string }) {
+  const todos = useTodos(actor);
+  const opportunities = useOpenOpportunities(actor);
+  const stageTotals = useStageTotals(actor);
+  const openReviewCount = useOpenReviewCount();
+  const recent = recentVisits(me).slice(0, 8);
+  const overdueCount = todos.data?.filter((d) => d.overdue).length;
   return (
     <>
       <SimpleGrid cols={{ base: 2, md: 4 }} spacing="md">
-        <Figure label={i18n.t("To do this week")} value={duties.data?.length} />
-        <Figure label={i18n.t("Late")} value={late} urgent={Boolean(late)} />
-        <Figure label={i18n.t("To decide")} value={attention.data} to="/attention" urgent={Boolean(attention.data)} />
-        <Figure label={i18n.t("In open opportunities")} value={steps.data && sums(steps.data).map(round).join(" · ")} />
+        <Metric label={i18n.t("Due this week")} value={todos.data?.length} />
+        <Metric label={i18n.t("Overdue")} value={overdueCount} urgent={Boolean(overdueCount)} />
+        <Metric
+          label={i18n.t("Needs review")}
+          value={openReviewCount.data}
+          to="/reviews"
+          urgent={Boolean(openReviewCount.data)}
+        />
+        <Metric
+          label={i18n.t("Open pipeline")}
+          value={stageTotals.data && totalsByCurrency(stageTotals.data).map(formatMoney).join(" · ")}
+        />
       </SimpleGrid>
       <Grid gap="md">
         <Grid.Col span={{ base: 12, md: 7 }}>
           <Stack gap="md">
             <Card
               title={i18n.t("To do")}
-              empty={duties.data?.length === 0 && i18n.t("Nothing is due in the next seven days.")}
+              empty={todos.data?.length === 0 && i18n.t("Nothing is due in the next seven days.")}
             >
-              {duties.data?.map((d) => (
-                <DutyRow key={`${d.id}${d.what}`} duty={d} />
+              {todos.data?.map((d) => (
+                <TodoRow key={`${d.id}${d.kind}`} todo={d} />
               ))}
             </Card>
             <Card
-              title={i18n.t("Opportunities that close next")}
-              empty={opportunities.data?.items.length === 0 && i18n.t("There are no open opportunities.")}
+              title={i18n.t("Opportunities closing soon")}
+              empty={opportunities.data?.items.length === 0 && i18n.t("No open opportunities.")}
             >
               {opportunities.data?.items.map((o) => (
                 <OpportunityRow key={o.id} item={o} />
@@ -79,15 +96,15 @@ function Work({ actor, me }: { actor?: string; me: string }) {
           <Stack gap="md">
             <Card
               title={i18n.t("Open opportunities by stage")}
-              empty={steps.data?.length === 0 && i18n.t("There are no open opportunities.")}
+              empty={stageTotals.data?.length === 0 && i18n.t("No open opportunities.")}
             >
-              {steps.data && <Funnel steps={steps.data} />}
+              {stageTotals.data && <Funnel stageTotals={stageTotals.data} />}
             </Card>
             <Card
-              title={i18n.t("Seen last")}
-              empty={seen.length === 0 && i18n.t("Records that you open are listed here.")}
+              title={i18n.t("Recently viewed")}
+              empty={recent.length === 0 && i18n.t("Records you open will appear here.")}
             >
-              {seen.map((v) => (
+              {recent.map((v) => (
                 <li key={v.id} className={classes.row}>
                   <Icon name={iconOf(v.entity)} size={16} />
                   <Anchor component={Link} to={`/${v.entity}/${v.id}`} size="sm" truncate>
@@ -103,9 +120,9 @@ function Work({ actor, me }: { actor?: string; me: string }) {
   );
 }
 
-function Figure(props: { label: string; value?: number | string; urgent?: boolean; to?: string }) {
+function Metric(props: { label: string; value?: number | string; urgent?: boolean; to?: string }) {
   const { label, value = "–", urgent } = props;
-  const shown = typeof value === "number" ? value.toLocaleString(i18n.locale) : value || "0";
+  const formatted = typeof value === "number" ? value.toLocaleString(i18n.locale) : value || "0";
   return (
     <Paper withBorder p="md">
       <Text size="sm" c="dimmed">
@@ -118,7 +135,7 @@ function Figure(props: { label: string; value?: number | string; urgent?: boolea
         )}
       </Text>
       <Text className={classes.figure} data-urgent={urgent || undefined}>
-        {shown}
+        {formatted}
       </Text>
     </Paper>
   );
@@ -141,13 +158,13 @@ function Card({ title, empty, children }: { title: string; empty?: string | fals
   );
 }
 
-function DutyRow({ duty: d }: { duty: Duty }) {
-  const what = {
+function TodoRow({ todo: d }: { todo: Todo }) {
+  const kindLabel = {
     task: i18n.t("Task"),
     reminder: i18n.t("Reminder"),
-    answer: i18n.t("Answer"),
-    solve: i18n.t("Solve"),
-  }[d.what];
+    respond: i18n.t("Response due"),
+    resolve: i18n.t("Resolution due"),
+  }[d.kind];
   return (
     <li className={classes.row}>
       <div className={classes.wide}>
@@ -155,23 +172,23 @@ function DutyRow({ duty: d }: { duty: Duty }) {
           {d.title}
         </Anchor>
         <Text size="xs" c="dimmed">
-          {[what, d.account].filter(Boolean).join(" · ")}
+          {[kindLabel, d.account].filter(Boolean).join(" · ")}
         </Text>
       </div>
-      {d.late && (
+      {d.overdue && (
         <Badge color="red.9" size="sm">
-          {i18n.t("late")}
+          {i18n.t("Overdue")}
         </Badge>
       )}
       <Text size="sm" className={classes.end}>
-        {day(d.by)}
+        {formatShortDate(d.due)}
       </Text>
     </li>
   );
 }
 
 function OpportunityRow({ item: o }: { item: Item }) {
-  const stage = useStage();
+  const stageLabel = useStageLabel();
   return (
     <li className={classes.row}>
       <div className={classes.wide}>
@@ -179,46 +196,46 @@ function OpportunityRow({ item: o }: { item: Item }) {
           {String(o.name ?? "")}
         </Anchor>
         <Text size="xs" c="dimmed">
-          {stage(String(o.stage ?? ""))}
-          {o.close_date ? ` · ${day(String(o.close_date))}` : ""}
+          {stageLabel(String(o.stage ?? ""))}
+          {o.close_date ? ` · ${formatShortDate(String(o.close_date))}` : ""}
         </Text>
       </div>
       <Text size="sm" className={classes.end}>
-        {o.amount ? round(o.amount as Money) : ""}
+        {o.amount ? formatMoney(o.amount as Money) : ""}
       </Text>
     </li>
   );
 }
 
-function Funnel({ steps: unsorted }: { steps: Step[] }) {
-  const stage = useStage();
-  const order =
+function Funnel({ stageTotals: unsorted }: { stageTotals: StageTotal[] }) {
+  const stageLabel = useStageLabel();
+  const stageOrder =
     useEntity("opportunity")
       ?.fields.find((f) => f.name === "stage")
       ?.options?.map((o) => o.value) ?? [];
-  const steps = unsorted.toSorted((a, b) => order.indexOf(a.stage) - order.indexOf(b.stage));
-  const most = Math.max(...steps.map((s) => Number(s.sum.amount)), 1);
-  return steps.map((s) => (
+  const stageTotals = unsorted.toSorted((a, b) => stageOrder.indexOf(a.stage) - stageOrder.indexOf(b.stage));
+  const max = Math.max(...stageTotals.map((s) => Number(s.sum.amount)), 1);
+  return stageTotals.map((s) => (
     <li key={s.stage + s.sum.currency} className={classes.step}>
       <Group justify="space-between" wrap="nowrap" gap="xs">
         <Text size="sm" truncate>
-          {stage(s.stage)} <span className={classes.count}>{s.count.toLocaleString(i18n.locale)}</span>
+          {stageLabel(s.stage)} <span className={classes.count}>{s.count.toLocaleString(i18n.locale)}</span>
         </Text>
         <Text size="sm" className={classes.end}>
-          {round(s.sum)}
+          {formatMoney(s.sum)}
         </Text>
       </Group>
       <svg className={classes.bar} viewBox="0 0 100 1" preserveAspectRatio="none" aria-hidden="true">
-        <rect width={(Number(s.sum.amount) / most) * 100} height="1" />
+        <rect width={(Number(s.sum.amount) / max) * 100} height="1" />
       </svg>
     </li>
   ));
 }
 
-function useStage(): (value: string) => string {
+function useStageLabel(): (value: string) => string {
   const field: Pick<Field, "options"> = useEntity("opportunity")?.fields.find((f) => f.name === "stage") ?? {};
-  return (value) => choiceOf(field, value);
+  return (value) => choiceLabel(field, value);
 }
 
-const round = (m: Money) =>
+const formatMoney = (m: Money) =>
   Number(m.amount).toLocaleString(i18n.locale, { style: "currency", currency: m.currency, maximumFractionDigits: 0 });

@@ -1,37 +1,39 @@
 import { useLocalStorage } from "@mantine/hooks";
 import { useQuery } from "@tanstack/react-query";
-import { get, page } from "../../api/client";
+import { fetchPage, get } from "../../api/client";
 import type { Api, Money } from "../../api/types";
 
-// A Duty is something that is to be done by some time.
-export type Duty = Api["Duty"];
+// A Todo is a task, reminder or SLA target with a due date.
+export type Todo = Api["AgendaItem"];
 
-export type Whose = "mine" | "branch";
+export type OwnerFilter = "mine" | "branch";
 
-// useWhose is whose work the page shows.
-export const useWhose = () =>
-  useLocalStorage<Whose>({ key: "tradepost.whose", defaultValue: "mine", getInitialValueInEffect: false });
+// useOwnerFilter stores whether the page shows the user's own work or the entire branch's.
+export const useOwnerFilter = () =>
+  useLocalStorage<OwnerFilter>({ key: "tradepost.whose", defaultValue: "mine", getInitialValueInEffect: false });
 
-const open = 'forecast_category != "Closed" && forecast_category != "Omitted"';
-const of = (actor?: string) => (actor ? `owner.email == ${JSON.stringify(actor)} && ${open}` : open);
+const openCondition = 'forecast_category != "Closed" && forecast_category != "Omitted"';
+const openFilter = (actor?: string) =>
+  actor ? `owner.email == ${JSON.stringify(actor)} && ${openCondition}` : openCondition;
 
-// The three take an e-mail address, or nothing for everybody's.
+// useTodos, useOpenOpportunities and useStageTotals take the owner's email address, or undefined for all
+// owners.
 
-export const useDuties = (actor?: string) =>
+export const useTodos = (actor?: string) =>
   useQuery({
     queryKey: ["list", "activity", "agenda", actor],
     queryFn: ({ signal }) => get("agenda", { user: actor }, signal),
     select: (agenda) => agenda.items,
   });
 
-export const useOpportunities = (actor?: string) =>
+export const useOpenOpportunities = (actor?: string) =>
   useQuery({
     queryKey: ["list", "opportunity", "open", actor],
     queryFn: ({ signal }) =>
-      page(
+      fetchPage(
         "opportunity",
         {
-          filter: of(actor),
+          filter: openFilter(actor),
           sort: "close_date",
           limit: 8,
           expand: "account",
@@ -41,39 +43,42 @@ export const useOpportunities = (actor?: string) =>
       ),
   });
 
-// A Step is how much is in a stage, in one currency.
-export interface Step {
+// A StageTotal is the count and amount of the opportunities in one stage and currency.
+export interface StageTotal {
   stage: string;
   count: number;
   sum: Money;
 }
 
-export const useSteps = (actor?: string) =>
+export const useStageTotals = (actor?: string) =>
   useQuery({
     queryKey: ["list", "opportunity", "steps", actor],
     queryFn: ({ signal }) =>
       get(
         "reports",
-        { entity: "opportunity", group: "stage", measure: "count,sum(amount)", filter: of(actor) },
+        { entity: "opportunity", group: "stage", measure: "count,sum(amount)", filter: openFilter(actor) },
         signal,
       ),
-    select: (report) => (report.rows as StageRow[]).map(steps),
+    select: (report) => (report.rows as StageRow[]).map(toStageTotal),
   });
 
-// The columns of a report follow from its query, so the document cannot give their types.
+// A StageRow is a row of the report that useStageTotals requests. It is declared here because a report's
+// columns depend on its query, so the OpenAPI document has no type for them.
 type StageRow = [stage: string, currency: string, count: number, sum: Money | null];
 
-const steps = ([stage, currency, count, sum]: StageRow): Step => ({
+const toStageTotal = ([stage, currency, count, sum]: StageRow): StageTotal => ({
   stage,
   count,
   sum: sum ?? { amount: "0", currency: currency ?? "" },
 });
 
-// sums adds what is in all stages, apart for each currency, the largest first.
-export function sums(all: Step[]): Money[] {
-  const by = new Map<string, number>();
-  for (const { sum } of all) {
-    if (sum.currency) by.set(sum.currency, (by.get(sum.currency) ?? 0) + Number(sum.amount));
+// totalsByCurrency adds up all stages per currency, largest total first.
+export function totalsByCurrency(stages: StageTotal[]): Money[] {
+  const totals = new Map<string, number>();
+  for (const { sum } of stages) {
+    if (sum.currency) totals.set(sum.currency, (totals.get(sum.currency) ?? 0) + Number(sum.amount));
   }
-  return [...by].sort(([, a], [, b]) => b - a).map(([currency, amount]) => ({ amount: amount.toFixed(2), currency }));
+  return [...totals]
+    .sort(([, a], [, b]) => b - a)
+    .map(([currency, amount]) => ({ amount: amount.toFixed(2), currency }));
 }

@@ -1,24 +1,24 @@
 import { i18n } from "@lingui/core";
 import { Stack, Title } from "@mantine/core";
 import { useNavigate, useSearch } from "@tanstack/react-router";
-import { DropFile } from "./DropFile";
-import { Earlier } from "./Earlier";
-import { fresh, keepDraft } from "./setup";
+import { FileUpload } from "./FileUpload";
+import { ImportHistory } from "./ImportHistory";
+import { emptySettings, saveDraft } from "./settings";
 
-// ImportPage takes a file, and shows those that were imported before.
+// ImportPage accepts a file to import and lists previous imports.
 export function ImportPage() {
   const { entity = "" } = useSearch({ strict: false }) as { entity?: string };
   const navigate = useNavigate();
   return (
     <Stack>
       <Title order={1}>{i18n.t("Import")}</Title>
-      <DropFile
-        onTaken={(job) => {
-          if (entity) keepDraft(job.id, entity, fresh);
+      <FileUpload
+        onUploaded={(job) => {
+          if (entity) saveDraft(job.id, entity, emptySettings);
           navigate({ to: "/import/$id", params: { id: String(job.id) } });
         }}
       />
-      <Earlier />
+      <ImportHistory />
     </Stack>
   );
 }

@@ -5,48 +5,51 @@ import { useState } from "react";
 import { useSchema } from "../../api/hooks";
 import { isActive, type Job, useJob } from "../../api/imports";
 import type { Schema } from "../../api/types";
-import { Check } from "./Check";
-import { Columns } from "./Columns";
-import { Going } from "./Going";
-import { Result } from "./Result";
-import { draftOf, fresh, keepDraft, type Setup } from "./setup";
+import { ImportResult } from "./ImportResult";
+import { JobProgress } from "./JobProgress";
+import { MappingStep } from "./MappingStep";
+import { emptySettings, type ImportSettings, loadDraft, saveDraft } from "./settings";
+import { ValidationStep } from "./ValidationStep";
 
-// JobPage leads a file through its steps: what its columns are, what would come of it, and what has.
+// JobPage guides an import through its steps: mapping, validation and result.
 export function JobPage() {
   const { id = "" } = useParams({ strict: false });
   const job = useJob(id);
   const schema = useSchema();
-  if (job.data && schema.data) return <Steps key={job.data.id} job={job.data} schema={schema.data} />;
+  if (job.data && schema.data) return <ImportWizard key={job.data.id} job={job.data} schema={schema.data} />;
   if (!job.error) return <Skeleton height={300} aria-label={i18n.t("Loading")} />;
   return (
-    <Alert color="red" title={i18n.t("This cannot be shown")}>
+    <Alert color="red" title={i18n.t("Could not load the import")}>
       <Text size="sm">{job.error.message}</Text>
       <Anchor renderRoot={(props) => <Link to="/import" {...props} />}>{i18n.t("All imports")}</Anchor>
     </Alert>
   );
 }
 
-function Steps({ job, schema }: { job: Job; schema: Schema }) {
-  const [draft, setDraft] = useState(() => draftOf(job.id) ?? { entity: job.spec?.entity ?? "", setup: fresh });
-  const [back, setBack] = useState(false); // to the columns
-  const change = (entity: string, setup: Setup) => {
+function ImportWizard({ job, schema }: { job: Job; schema: Schema }) {
+  const [draft, setDraft] = useState(
+    () => loadDraft(job.id) ?? { entity: job.spec?.entity ?? "", setup: emptySettings },
+  );
+  const [returnedToMapping, setReturnedToMapping] = useState(false); // the user went back to the mapping step
+  const updateDraft = (entity: string, setup: ImportSettings) => {
     setDraft({ entity, setup });
-    keepDraft(job.id, entity, setup);
+    saveDraft(job.id, entity, setup);
   };
-  const looked = job.dry_run && job.state !== "uploaded";
-  const step = job.state === "uploaded" || (looked && back && !isActive(job)) ? 0 : looked ? 1 : 2;
+  const dryRunStarted = job.dry_run && job.state !== "uploaded";
+  const step =
+    job.state === "uploaded" || (dryRunStarted && returnedToMapping && !isActive(job)) ? 0 : dryRunStarted ? 1 : 2;
   const entity = schema.entities.find((e) => e.name === (step === 0 ? draft.entity : job.spec?.entity));
-  const common = { job, schema, entity, setup: draft.setup, onChange: change };
-  const names = [i18n.t("Columns"), i18n.t("Check"), i18n.t("Import")];
+  const stepProps = { job, schema, entity, setup: draft.setup, onChange: updateDraft };
+  const stepLabels = [i18n.t("Column mapping"), i18n.t("Validation"), i18n.t("Import")];
   return (
     <Stack>
       <div>
         <Anchor size="sm" renderRoot={(props) => <Link to="/import" {...props} />}>
           {i18n.t("All imports")}
         </Anchor>
-        <Title order={1}>{i18n.t("Import of {name}", { name: job.file?.name })}</Title>
+        <Title order={1}>{i18n.t("Import {name}", { name: job.file?.name })}</Title>
         <Group component="ol" gap="lg" p={0} m={0} style={{ listStyle: "none" }}>
-          {names.map((name, i) => (
+          {stepLabels.map((name, i) => (
             <Text
               component="li"
               key={name}
@@ -60,13 +63,13 @@ function Steps({ job, schema }: { job: Job; schema: Schema }) {
         </Group>
       </div>
       {step === 0 ? (
-        <Columns {...common} onChecked={() => setBack(false)} />
+        <MappingStep {...stepProps} onChecked={() => setReturnedToMapping(false)} />
       ) : isActive(job) ? (
-        <Going job={job} />
+        <JobProgress job={job} />
       ) : step === 1 && entity ? (
-        <Check {...common} entity={entity} onBack={() => setBack(true)} />
+        <ValidationStep {...stepProps} entity={entity} onBack={() => setReturnedToMapping(true)} />
       ) : (
-        <Result job={job} entity={entity} setup={draft.setup} />
+        <ImportResult job={job} entity={entity} setup={draft.setup} />
       )}
     </Stack>
   );

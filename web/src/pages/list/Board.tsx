@@ -2,66 +2,71 @@ import { i18n } from "@lingui/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery } from "@tanstack/react-query";
 import { useCallback, useEffect } from "react";
-import { queries } from "../../api/hooks";
-import { oneOf, useEach, useReport } from "../../api/lists";
-import { change, tokenOf } from "../../api/records";
+import { queryClient } from "../../api/hooks";
+import { listItemQuery, useRecordsPerChoice, useReport } from "../../api/lists";
+import { etagOf, updateRecord } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
 import { BoardColumn } from "./BoardColumn";
-import { summed, sumsOf, valueIn, valuesOf } from "./board";
+import { amountField, choiceValueOf, columnValues, summarizeColumns } from "./board";
 import classes from "./list.module.css";
 
 interface Props {
   entity: Entity;
-  by: Field;
+  groupField: Field;
   fields: Field[];
-  items: Item[]; // the first of the list, shown until those of each column are there
-  asked: { entity: string; filter: string; sort: string; fields: string };
+  items: Item[]; // the list's first records, shown until the per-column records load
+  query: { entity: string; filter: string; sort: string; fields: string };
 }
 
-// Board shows the records of a list in a column for each value of a choice field.
-export function Board({ entity, by, fields, items, asked }: Props) {
-  const money = summed(entity);
-  const measure = money ? `count,sum(${money.name}) as total` : "count";
-  const report = useReport({ entity: entity.name, filter: asked.filter, group: by.name, measure });
-  const sums = sumsOf(report.data);
-  const each = useEach(asked, by.name);
+// Board shows records in one column per value of a choice field.
+export function Board({ entity, groupField, fields, items, query }: Props) {
+  const moneyField = amountField(entity);
+  const measure = moneyField ? `count,sum(${moneyField.name}) as total` : "count";
+  const report = useReport({ entity: entity.name, filter: query.filter, group: groupField.name, measure });
+  const columnSummaries = summarizeColumns(report.data);
+  const recordsPerColumn = useRecordsPerChoice(query, groupField.name);
   const move = useMutation({
     mutationFn: ({ item, to }: { item: Item; to: string }) =>
-      change(entity.name, item.id, tokenOf(item), { [by.name]: to || null }),
+      updateRecord(entity.name, item.id, etagOf(item), { [groupField.name]: to || null }),
     onSuccess: async (_, { item }) => {
-      await queries.invalidateQueries({ queryKey: ["list", entity.name] });
-      await queries.prefetchQuery(oneOf(asked, item.id));
+      await queryClient.invalidateQueries({ queryKey: ["list", entity.name] });
+      await queryClient.prefetchQuery(listItemQuery(query, item.id));
     },
     onError: (error) =>
       notifications.show({
         color: "red",
-        title: i18n.t("It stays where it was"),
+        title: i18n.t("Could not move the record"),
         message: error.message,
         autoClose: false,
       }),
   });
   const { mutate } = move;
   const onMove = useCallback((item: Item, to: string) => mutate({ item, to }), [mutate]);
-  const moving = move.isPending ? move.variables : undefined;
-  // The card that was moved last stands on top: in its order it may be far below those that a column shows.
-  const moved = move.variables?.item.id ?? "";
-  const last = useQuery({ ...oneOf(asked, moved), enabled: move.isSuccess });
-  const top = moving ? [moving.item] : move.isSuccess ? (last.data?.items ?? []) : [];
-  const first = [...top, ...(each.data?.items ?? items).filter((it) => it.id !== top[0]?.id)];
+  const pendingMove = move.isPending ? move.variables : undefined;
+  // Pin the last moved card to the top, because its sorted position may be far below the visible cards.
+  const movedID = move.variables?.item.id ?? "";
+  const movedRecord = useQuery({ ...listItemQuery(query, movedID), enabled: move.isSuccess });
+  const pinnedItems = pendingMove ? [pendingMove.item] : move.isSuccess ? (movedRecord.data?.items ?? []) : [];
+  const initialItems = [
+    ...pinnedItems,
+    ...(recordsPerColumn.data?.items ?? items).filter((it) => it.id !== pinnedItems[0]?.id),
+  ];
   useEffect(() => {
     if (move.status === "idle" || document.activeElement !== document.body) return;
-    document.querySelector<HTMLElement>(`[data-card="${moved}"] button`)?.focus();
-  }, [move.status, moved]);
-  const place = (item: Item) => (moving?.item.id === item.id ? moving.to : valueIn(item, by));
+    document.querySelector<HTMLElement>(`[data-card="${movedID}"] button`)?.focus();
+  }, [move.status, movedID]);
+  const columnOf = (item: Item) =>
+    pendingMove?.item.id === item.id ? pendingMove.to : choiceValueOf(item, groupField);
   return (
-    <section className={classes.board} aria-label={i18n.t("Board by {field}", { field: by.label })}>
-      {valuesOf(by, sums).map((value) => (
+    <section className={classes.board} aria-label={i18n.t("Board by {field}", { field: groupField.label })}>
+      {columnValues(groupField, columnSummaries).map((value) => (
         <BoardColumn
           key={value}
-          {...{ entity, by, value, fields, money, asked, place }}
-          sum={sums.get(value)}
-          first={first}
-          settled={!each.isFetching && report.isSuccess}
+          {...{ entity, groupField, value, fields, money: moneyField, columnOf }}
+          query={query}
+          sum={columnSummaries.get(value)}
+          initialItems={initialItems}
+          loaded={!recordsPerColumn.isFetching && report.isSuccess}
           onMove={onMove}
         />
       ))}

@@ -4,47 +4,60 @@ import { Button, Text, Title } from "@mantine/core";
 import { useEffect, useRef, useState } from "react";
 import { useRecords } from "../../api/lists";
 import type { Entity, Field, Item } from "../../api/types";
-import { all, quoted } from "../../ui/filter/text";
-import { choiceOf } from "../../ui/labels";
+import { allOf, quoted } from "../../ui/filter/text";
+import { choiceLabel } from "../../ui/labels";
 import { textOf } from "../../ui/Value";
 import { BoardCard } from "./BoardCard";
-import type { Sum } from "./board";
+import type { ColumnSummary } from "./board";
 import classes from "./list.module.css";
 
-const step = 20; // cards shown at first, and more at a time
+const pageSize = 20; // cards shown initially, and added by each "Show more"
 
 interface Props {
   entity: Entity;
-  by: Field;
+  groupField: Field;
   value: string;
   fields: Field[];
   money?: Field;
-  sum?: Sum;
-  first: Item[]; // of all columns
-  settled: boolean; // first is read
-  asked: { entity: string; filter: string; sort: string; fields: string };
-  place: (item: Item) => string;
+  sum?: ColumnSummary;
+  initialItems: Item[]; // the first records of every column, which Board loads in one request
+  loaded: boolean; // initialItems and the column counts have finished loading
+  query: { entity: string; filter: string; sort: string; fields: string };
+  columnOf: (item: Item) => string;
   onMove: (item: Item, to: string) => void;
 }
 
-// BoardColumn shows what it has of the first records, and reads its own when that is nothing or too little.
-export function BoardColumn({ entity, by, value, fields, money, sum, first, settled, asked, place, onMove }: Props) {
+// BoardColumn shows the records whose groupField has the given value. It takes them from initialItems, and
+// runs its own query only if none of its records are there or the user clicks "Show more".
+export function BoardColumn({
+  entity,
+  groupField,
+  value,
+  fields,
+  money,
+  sum,
+  initialItems,
+  loaded,
+  query,
+  columnOf,
+  onMove,
+}: Props) {
   const count = sum?.count ?? 0;
-  const [most, setMost] = useState(step);
-  const wanted = most > step;
-  const early = first.filter((it) => place(it) === value);
-  const own = wanted || (settled && early.length === 0 && count > 0);
-  const condition = value ? `${by.name} == ${quoted(value)}` : `${by.name} == null`;
-  const records = useRecords({ ...asked, filter: all(asked.filter, condition) }, own);
-  const read = own ? (records.data?.pages.flatMap((p) => p.items) ?? []) : [];
-  const known = new Map([...early, ...read].map((it) => [it.id, it]));
-  const items = [...known.values()].filter((it) => place(it) === value);
-  const [column, over] = useDrop((item) => {
-    if (place(item) !== value) onMove(item, value);
+  const [limit, setLimit] = useState(pageSize);
+  const expanded = limit > pageSize;
+  const initialColumnItems = initialItems.filter((it) => columnOf(it) === value);
+  const needsQuery = expanded || (loaded && initialColumnItems.length === 0 && count > 0);
+  const condition = value ? `${groupField.name} == ${quoted(value)}` : `${groupField.name} == null`;
+  const records = useRecords({ ...query, filter: allOf(query.filter, condition) }, needsQuery);
+  const fetchedItems = needsQuery ? (records.data?.pages.flatMap((p) => p.items) ?? []) : [];
+  const itemsByID = new Map([...initialColumnItems, ...fetchedItems].map((it) => [it.id, it]));
+  const items = [...itemsByID.values()].filter((it) => columnOf(it) === value);
+  const [column, isDragOver] = useCardDropTarget((item) => {
+    if (columnOf(item) !== value) onMove(item, value);
   });
-  const name = value ? choiceOf(by, value) : i18n.t("none");
+  const name = value ? choiceLabel(groupField, value) : i18n.t("(empty)");
   return (
-    <section ref={column} className={`${classes.lane} ${over ? classes.target : ""}`} aria-label={name}>
+    <section ref={column} className={`${classes.lane} ${isDragOver ? classes.target : ""}`} aria-label={name}>
       <header className={classes.laneHead}>
         <Title order={2} size="sm">
           {name}{" "}
@@ -55,18 +68,18 @@ export function BoardColumn({ entity, by, value, fields, money, sum, first, sett
         <Text size="xs">{money && sum?.totals.map((total) => textOf(money, total)).join(" · ")}</Text>
       </header>
       <ul className={classes.laneCards}>
-        {items.slice(0, most).map((item) => (
-          <BoardCard key={item.id} {...{ entity, by, fields, item, onMove }} />
+        {items.slice(0, limit).map((item) => (
+          <BoardCard key={item.id} {...{ entity, groupField, fields, item, onMove }} />
         ))}
-        {(count > items.length || items.length > most) && (
+        {(count > items.length || items.length > limit) && (
           <li>
             <Button
               size="compact-xs"
               variant="subtle"
               loading={records.isFetching}
               onClick={() => {
-                setMost(most + step);
-                if (own && records.hasNextPage && items.length < most + step) records.fetchNextPage();
+                setLimit(limit + pageSize);
+                if (needsQuery && records.hasNextPage && items.length < limit + pageSize) records.fetchNextPage();
               }}
             >
               {i18n.t("Show more")}
@@ -78,23 +91,23 @@ export function BoardColumn({ entity, by, value, fields, money, sum, first, sett
   );
 }
 
-function useDrop(onDrop: (item: Item) => void) {
+function useCardDropTarget(onDrop: (item: Item) => void) {
   const column = useRef<HTMLElement>(null);
-  const [over, setOver] = useState(false);
-  const drop = useRef(onDrop);
-  drop.current = onDrop;
+  const [isDragOver, setDragOver] = useState(false);
+  const onDropRef = useRef(onDrop);
+  onDropRef.current = onDrop;
   useEffect(() => {
     if (!column.current) return;
     return dropTargetForElements({
       element: column.current,
       canDrop: ({ source }) => "card" in source.data,
-      onDragEnter: () => setOver(true),
-      onDragLeave: () => setOver(false),
+      onDragEnter: () => setDragOver(true),
+      onDragLeave: () => setDragOver(false),
       onDrop: ({ source }) => {
-        setOver(false);
-        drop.current(source.data.card as Item);
+        setDragOver(false);
+        onDropRef.current(source.data.card as Item);
       },
     });
   }, []);
-  return [column, over] as const;
+  return [column, isDragOver] as const;
 }

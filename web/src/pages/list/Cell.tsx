@@ -1,12 +1,12 @@
 import { i18n } from "@lingui/core";
 import type { Entity, Field, Item } from "../../api/types";
-import { choiceOf } from "../../ui/labels";
+import { choiceLabel } from "../../ui/labels";
 import { RecordLink } from "../../ui/RecordLink";
 import { titleOf } from "../../ui/title";
 import { textOf } from "../../ui/Value";
 import classes from "./list.module.css";
 
-const colours = new Set([
+const colors = new Set([
   "red",
   "pink",
   "grape",
@@ -21,15 +21,16 @@ const colours = new Set([
   "orange",
 ]);
 
-// Choice shows one option. Its colour only adds to its words.
-export function Choice({ field, value }: { field: Field; value: string }) {
-  const colour = field.options?.find((o) => o.value === value)?.color ?? "";
+// ChoiceBadge shows one option as a badge. It always has a label, so that users need not distinguish
+// colors.
+export function ChoiceBadge({ field, value }: { field: Field; value: string }) {
+  const color = field.options?.find((o) => o.value === value)?.color ?? "";
   return (
     <span
       className={classes.badge}
-      style={{ background: `var(--mantine-color-${colours.has(colour) ? colour : "gray"}-light)` }}
+      style={{ background: `var(--mantine-color-${colors.has(color) ? color : "gray"}-light)` }}
     >
-      {choiceOf(field, value)}
+      {choiceLabel(field, value)}
     </span>
   );
 }
@@ -39,17 +40,17 @@ export function Cell({ field, item }: { field: Field; item: Item }) {
   if (value === undefined || value === null || value === "") return null;
   switch (field.kind) {
     case "choice":
-      return <Choice field={field} value={String(value)} />;
+      return <ChoiceBadge field={field} value={String(value)} />;
     case "choices":
-      return (value as string[]).map((v) => <Choice key={v} field={field} value={v} />);
-    case "sealed":
-      return i18n.t("sealed");
+      return (value as string[]).map((v) => <ChoiceBadge key={v} field={field} value={v} />);
+    case "encrypted":
+      return i18n.t("Encrypted");
     case "link": {
-      const to = value as { id: string; title?: string };
-      if (!field.target || !to.id) return textOf(field, value);
+      const target = value as { id: string; title?: string };
+      if (!field.target || !target.id) return textOf(field, value);
       return (
-        <RecordLink entity={field.target} id={to.id} className={classes.link}>
-          {to.title || i18n.t("not held here")}
+        <RecordLink entity={field.target} id={target.id} className={classes.link}>
+          {target.title || i18n.t("Not available at this branch")}
         </RecordLink>
       );
     }
@@ -58,11 +59,11 @@ export function Cell({ field, item }: { field: Field; item: Item }) {
   }
 }
 
-// TitleLink leads to the record. It shows the field, or what people call the record where that is empty.
+// TitleLink links to the record. It shows the field's value, or the record's title if the value is empty.
 export function TitleLink({ entity, item, field }: { entity: Entity; item: Item; field?: Field }) {
   return (
     <RecordLink entity={entity.name} id={item.id} className={classes.title}>
-      {(field && textOf(field, item[field.name])) || titleOf(entity, item) || i18n.t("no name")}
+      {(field && textOf(field, item[field.name])) || titleOf(entity, item) || i18n.t("Untitled")}
     </RecordLink>
   );
 }

@@ -3,14 +3,14 @@ import { Alert, Button, Group, Stack } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useMutation } from "@tanstack/react-query";
 import { type FormEvent, useState } from "react";
-import { queries } from "../../api/hooks";
-import { change, tokenOf } from "../../api/records";
+import { queryClient } from "../../api/hooks";
+import { etagOf, updateRecord } from "../../api/records";
 import type { Field, Item } from "../../api/types";
 import { useDraft } from "../../ui/draft";
-import { fault, sent, type Typed, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
-import { Compare } from "../record/Compare";
-import { differs, isOvertaken } from "../record/editing";
+import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
+import { ConflictAlert } from "../record/ConflictAlert";
+import { differs, hasConflict } from "../record/editing";
 
 interface Props {
   entity: string;
@@ -19,55 +19,55 @@ interface Props {
   onClose: () => void;
 }
 
-// CellForm changes one value of a list. What is typed is there again when the cell is opened after a
-// reload, or after its row was out of view.
+// CellForm edits one value inline. The input is saved as a draft, so it survives a reload or the row
+// scrolling out of view.
 export function CellForm({ entity, field, item, onClose }: Props) {
   const draft = useDraft(`${entity}/${item.id}/cell/${field.name}`);
   const value = item[field.name];
-  const begun = field.name in draft.typed;
-  const typed = begun ? (draft.typed[field.name] ?? null) : typedOf(field, value);
-  const before = begun ? draft.before[field.name] : value;
-  const [tried, setTried] = useState(false);
-  const [rested] = useDebouncedValue(begun && typed, 700); // nobody is told that half an address is none
-  const wrong = fault(field, typed);
-  const overtaken = isOvertaken(field, item, draft);
-  const type = (to: Typed) => draft.type(field, to, tokenOf(item), value);
+  const hasDraft = field.name in draft.typed;
+  const typed = hasDraft ? (draft.typed[field.name] ?? null) : toInputValue(field, value);
+  const originalValue = hasDraft ? draft.before[field.name] : value;
+  const [submitAttempted, setSubmitAttempted] = useState(false);
+  const [debounced] = useDebouncedValue(hasDraft && typed, 700); // do not flag a half-typed value as invalid
+  const validationError = validateInput(field, typed);
+  const conflict = hasConflict(field, item, draft);
+  const setInput = (to: InputValue) => draft.type(field, to, etagOf(item), value);
   const close = () => {
     draft.drop();
     onClose();
   };
   const save = useMutation({
-    mutationFn: () => change(entity, item.id, tokenOf(item), { [field.name]: sent(field, typed) }),
+    mutationFn: () => updateRecord(entity, item.id, etagOf(item), { [field.name]: toApiValue(field, typed) }),
     onSuccess: async () => {
-      await queries.invalidateQueries({ queryKey: ["list", entity] });
+      await queryClient.invalidateQueries({ queryKey: ["list", entity] });
       close();
     },
   });
   const submit = (event: FormEvent) => {
     event.preventDefault();
-    setTried(true);
-    if (!differs(field, typed, before)) close();
-    else if (wrong === "" && !overtaken) save.mutate();
+    setSubmitAttempted(true);
+    if (!differs(field, typed, originalValue)) close();
+    else if (validationError === "" && !conflict) save.mutate();
   };
   return (
     <form onSubmit={submit} onKeyDownCapture={(event) => event.key === "Escape" && close()}>
       <Stack gap="xs">
         <Input
           field={field}
-          typed={typed}
-          was={value}
-          onType={type}
-          error={tried || rested === typed ? wrong : ""}
+          value={typed}
+          previousValue={value}
+          onChange={setInput}
+          error={submitAttempted || debounced === typed ? validationError : ""}
           focus
         />
-        {overtaken && !save.isPending && (
-          <Compare
-            {...{ field, item, before }}
-            mine={typed}
-            onTake={close}
-            onKeep={(both) => {
-              if (both !== undefined) type(both);
-              draft.see(field, value);
+        {conflict && !save.isPending && (
+          <ConflictAlert
+            {...{ field, item, before: originalValue }}
+            enteredValue={typed}
+            onAcceptCurrent={close}
+            onKeep={(combinedValue) => {
+              if (combinedValue !== undefined) setInput(combinedValue);
+              draft.acknowledge(field, value);
             }}
           />
         )}
@@ -76,7 +76,7 @@ export function CellForm({ entity, field, item, onClose }: Props) {
           <Button size="xs" variant="default" onClick={close}>
             {i18n.t("Cancel")}
           </Button>
-          <Button size="xs" type="submit" loading={save.isPending} disabled={overtaken && !save.isPending}>
+          <Button size="xs" type="submit" loading={save.isPending} disabled={conflict && !save.isPending}>
             {i18n.t("Save")}
           </Button>
         </Group>

@@ -2,23 +2,27 @@ import { i18n } from "@lingui/core";
 import { ActionIcon, Button, Checkbox, Group, Popover, ScrollArea, Stack, TextInput } from "@mantine/core";
 import { useState } from "react";
 import type { Field } from "../../api/types";
-import { moved, named } from "./columns";
+import { fieldsByName, moveBefore } from "./columns";
 
 interface Props {
-  all: Field[];
-  shown: string[];
+  availableFields: Field[];
+  visibleNames: string[];
   onChange: (names: string[]) => void;
   onReset: () => void;
 }
 
-// ColumnsMenu chooses the columns and their order.
-export function ColumnsMenu({ all, shown, onChange, onReset }: Props) {
+// ColumnsMenu selects and reorders the columns.
+export function ColumnsMenu({ availableFields, visibleNames, onChange, onReset }: Props) {
   const [text, setText] = useState("");
-  const fits = (f: Field) => f.label.toLowerCase().includes(text.trim().toLowerCase());
-  const others = all.filter((f) => !shown.includes(f.name) && fits(f));
-  const move = (name: string, by: number) => {
-    const at = shown.indexOf(name);
-    onChange(by < 0 ? moved(shown, name, shown[at - 1]) : moved(shown, name, shown[at + 2]));
+  const matchesSearch = (f: Field) => f.label.toLowerCase().includes(text.trim().toLowerCase());
+  const hiddenFields = availableFields.filter((f) => !visibleNames.includes(f.name) && matchesSearch(f));
+  const move = (name: string, offset: number) => {
+    const index = visibleNames.indexOf(name);
+    onChange(
+      offset < 0
+        ? moveBefore(visibleNames, name, visibleNames[index - 1])
+        : moveBefore(visibleNames, name, visibleNames[index + 2]),
+    );
   };
   return (
     <Popover position="bottom-end" shadow="md" trapFocus>
@@ -31,53 +35,53 @@ export function ColumnsMenu({ all, shown, onChange, onReset }: Props) {
         <Stack gap="xs" w={290}>
           <TextInput
             size="xs"
-            aria-label={i18n.t("Find a field")}
-            placeholder={i18n.t("Find a field")}
+            aria-label={i18n.t("Search fields")}
+            placeholder={i18n.t("Search fields")}
             value={text}
             onChange={(e) => setText(e.currentTarget.value)}
           />
           <ScrollArea.Autosize mah={340} type="auto" offsetScrollbars>
             <Stack gap={6}>
-              {named(all, shown)
-                .filter(fits)
+              {fieldsByName(availableFields, visibleNames)
+                .filter(matchesSearch)
                 .map((f) => (
                   <Group key={f.name} justify="space-between" wrap="nowrap">
                     <Checkbox
                       size="xs"
                       label={f.label}
                       checked
-                      disabled={shown.length === 1}
-                      onChange={() => onChange(shown.filter((n) => n !== f.name))}
+                      disabled={visibleNames.length === 1}
+                      onChange={() => onChange(visibleNames.filter((n) => n !== f.name))}
                     />
                     <ActionIcon.Group>
-                      <Step
-                        name={i18n.t("{field} further left", { field: f.label })}
-                        sign="↑"
-                        off={f.name === shown[0]}
+                      <MoveButton
+                        name={i18n.t("Move {field} left", { field: f.label })}
+                        icon="↑"
+                        disabled={f.name === visibleNames[0]}
                         onClick={() => move(f.name, -1)}
                       />
-                      <Step
-                        name={i18n.t("{field} further right", { field: f.label })}
-                        sign="↓"
-                        off={f.name === shown.at(-1)}
+                      <MoveButton
+                        name={i18n.t("Move {field} right", { field: f.label })}
+                        icon="↓"
+                        disabled={f.name === visibleNames.at(-1)}
                         onClick={() => move(f.name, 1)}
                       />
                     </ActionIcon.Group>
                   </Group>
                 ))}
-              {others.map((f) => (
+              {hiddenFields.map((f) => (
                 <Checkbox
                   key={f.name}
                   size="xs"
                   label={f.label}
                   checked={false}
-                  onChange={() => onChange([...shown, f.name])}
+                  onChange={() => onChange([...visibleNames, f.name])}
                 />
               ))}
             </Stack>
           </ScrollArea.Autosize>
           <Button size="xs" variant="subtle" onClick={onReset}>
-            {i18n.t("As at the beginning")}
+            {i18n.t("Reset to default")}
           </Button>
         </Stack>
       </Popover.Dropdown>
@@ -85,8 +89,18 @@ export function ColumnsMenu({ all, shown, onChange, onReset }: Props) {
   );
 }
 
-const Step = ({ name, sign, off, onClick }: { name: string; sign: string; off: boolean; onClick: () => void }) => (
-  <ActionIcon size="sm" variant="subtle" color="gray" aria-label={name} disabled={off} onClick={onClick}>
-    {sign}
+const MoveButton = ({
+  name,
+  icon,
+  disabled,
+  onClick,
+}: {
+  name: string;
+  icon: string;
+  disabled: boolean;
+  onClick: () => void;
+}) => (
+  <ActionIcon size="sm" variant="subtle" color="gray" aria-label={name} disabled={disabled} onClick={onClick}>
+    {icon}
   </ActionIcon>
 );

@@ -1,46 +1,46 @@
 import { i18n } from "@lingui/core";
 import { Button, Menu } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
-import { take } from "../../api/download";
-import { useFile } from "../../ui/useFile";
+import { downloadFile } from "../../api/download";
+import { useDownload } from "../../ui/useDownload";
 
 interface Props {
-  asked: { entity: string; filter: string; sort: string; fields: string };
-  name: string; // of the file, without its ending
-  chosen: string[]; // ids; none: all of the list
+  query: { entity: string; filter: string; sort: string; fields: string };
+  name: string; // file name without the extension
+  selected: string[]; // record IDs; empty exports the entire list
 }
 
-const most = 200; // ids: a filter holds 8 KiB
+const maxSelected = 200; // the selected IDs are sent in a filter, which is limited to 8 KiB
 
-// ExportMenu writes what the list shows, all of it or what is chosen, into a file. Beside it one is imported.
-export function ExportMenu({ asked, name, chosen }: Props) {
-  const n = chosen.length;
-  const run = useFile(async (format: string) => {
-    if (n > most)
-      throw new Error(i18n.t("Choose at most {most} records, or filter the list and choose all.", { most }));
-    const filter = n > 0 ? `id in ${JSON.stringify(chosen)}` : asked.filter;
-    await take("export", { ...asked, filter, format, titles: "true" }, `${name}.${format}`);
+// ExportMenu exports the list, or the selected records, to a file. It also renders the Import button.
+export function ExportMenu({ query, name, selected }: Props) {
+  const n = selected.length;
+  const download = useDownload(async (format: string) => {
+    if (n > maxSelected)
+      throw new Error(i18n.t("Select up to {max} records, or filter the list and select all.", { max: maxSelected }));
+    const filter = n > 0 ? `id in ${JSON.stringify(selected)}` : query.filter;
+    await downloadFile("export", { ...query, filter, format, titles: "true" }, `${name}.${format}`);
   });
   return (
     <Menu shadow="md">
       <Button
         variant="default"
         size="xs"
-        renderRoot={(props) => <Link to="/import" search={{ entity: asked.entity } as never} {...props} />}
+        renderRoot={(props) => <Link to="/import" search={{ entity: query.entity } as never} {...props} />}
       >
         {i18n.t("Import")}
       </Button>
       <Menu.Target>
-        <Button variant="default" size="xs" loading={run.isPending}>
+        <Button variant="default" size="xs" loading={download.isPending}>
           {i18n.t("Export")}
         </Button>
       </Menu.Target>
       <Menu.Dropdown>
         {n > 0 && (
-          <Menu.Label>{i18n.t("{n, plural, one {# record chosen} other {# records chosen}}", { n })}</Menu.Label>
+          <Menu.Label>{i18n.t("{n, plural, one {# record selected} other {# records selected}}", { n })}</Menu.Label>
         )}
-        <Menu.Item onClick={() => run.mutate("xlsx")}>{i18n.t("Excel (XLSX)")}</Menu.Item>
-        <Menu.Item onClick={() => run.mutate("csv")}>{i18n.t("Text (CSV)")}</Menu.Item>
+        <Menu.Item onClick={() => download.mutate("xlsx")}>{i18n.t("Excel (XLSX)")}</Menu.Item>
+        <Menu.Item onClick={() => download.mutate("csv")}>{i18n.t("CSV")}</Menu.Item>
       </Menu.Dropdown>
     </Menu>
   );

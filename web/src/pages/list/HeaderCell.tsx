@@ -3,7 +3,7 @@ import { i18n } from "@lingui/core";
 import { UnstyledButton } from "@mantine/core";
 import { type KeyboardEvent, type PointerEvent, useEffect, useRef, useState } from "react";
 import type { Field } from "../../api/types";
-import { isNumber, narrowest } from "./columns";
+import { isNumericField, minColumnWidth } from "./columns";
 import classes from "./list.module.css";
 import { directionOf, sortable } from "./sort";
 
@@ -11,14 +11,14 @@ interface Props {
   field: Field;
   width: number;
   sort: string;
-  onSort: (name: string, keep: boolean) => void;
+  onSort: (name: string, keepOthers: boolean) => void;
   onWidth: (name: string, width: number) => void;
   onMove: (name: string, before: string) => void;
 }
 
 export function HeaderCell({ field, width, sort, onSort, onWidth, onMove }: Props) {
   const direction = directionOf(sort, field.name);
-  const [head, over] = useMoving(field.name, onMove);
+  const [head, isDragOver] = useColumnDrag(field.name, onMove);
   const arrow = { ascending: " ▲", descending: " ▼", none: "" }[direction];
   return (
     <th
@@ -26,14 +26,14 @@ export function HeaderCell({ field, width, sort, onSort, onWidth, onMove }: Prop
       ref={head}
       style={{ width }}
       aria-sort={direction}
-      className={[isNumber(field) ? classes.number : "", over ? classes.over : ""].join(" ")}
+      className={[isNumericField(field) ? classes.number : "", isDragOver ? classes.over : ""].join(" ")}
     >
       <div className={classes.head}>
         {sortable(field) ? (
           <UnstyledButton
             className={classes.sort}
             onClick={(e) => onSort(field.name, e.shiftKey)}
-            title={i18n.t("Sort by {field}; with Shift within the present order", { field: field.label })}
+            title={i18n.t("Sort by {field}. Hold Shift to add it to the current sort.", { field: field.label })}
           >
             {field.label}
             <span aria-hidden>{arrow}</span>
@@ -43,24 +43,25 @@ export function HeaderCell({ field, width, sort, onSort, onWidth, onMove }: Prop
             {field.label}
           </span>
         )}
-        <Grip field={field} width={width} onWidth={onWidth} />
+        <ResizeHandle field={field} width={width} onWidth={onWidth} />
       </div>
     </th>
   );
 }
 
-// useMoving lets a column be dragged before another one. The menu of columns does it by keyboard.
-function useMoving(name: string, onMove: Props["onMove"]) {
+// useColumnDrag lets a column be dragged in front of another. The columns menu is the keyboard
+// alternative.
+function useColumnDrag(name: string, onMove: Props["onMove"]) {
   const head = useRef<HTMLTableCellElement>(null);
-  const [over, setOver] = useState(false);
-  const move = useRef(onMove);
-  move.current = onMove;
+  const [isDragOver, setDragOver] = useState(false);
+  const onMoveRef = useRef(onMove);
+  onMoveRef.current = onMove;
   useEffect(() => {
     const element = head.current;
     if (!element) return;
-    const isColumn = (data: Record<string | symbol, unknown>) =>
+    const isOtherColumn = (data: Record<string | symbol, unknown>) =>
       typeof data.column === "string" && data.column !== name;
-    const stops = [
+    const cleanups = [
       draggable({
         element,
         getInitialData: () => ({ column: name }),
@@ -68,40 +69,40 @@ function useMoving(name: string, onMove: Props["onMove"]) {
       }),
       dropTargetForElements({
         element,
-        canDrop: ({ source }) => isColumn(source.data),
-        onDragEnter: () => setOver(true),
-        onDragLeave: () => setOver(false),
+        canDrop: ({ source }) => isOtherColumn(source.data),
+        onDragEnter: () => setDragOver(true),
+        onDragLeave: () => setDragOver(false),
         onDrop: ({ source }) => {
-          setOver(false);
-          move.current(String(source.data.column), name);
+          setDragOver(false);
+          onMoveRef.current(String(source.data.column), name);
         },
       }),
     ];
     return () => {
-      for (const stop of stops) stop();
+      for (const cleanup of cleanups) cleanup();
     };
   }, [name]);
-  return [head, over] as const;
+  return [head, isDragOver] as const;
 }
 
-const step = 20; // pixels a key
+const resizeStep = 20; // pixels per key press
 
-function Grip({ field, width, onWidth }: Pick<Props, "field" | "width" | "onWidth">) {
-  const resize = (to: number) => onWidth(field.name, Math.max(narrowest, Math.round(to)));
-  const pull = (event: PointerEvent<HTMLElement>) => {
-    const from = event.clientX;
-    const grip = event.currentTarget;
-    grip.setPointerCapture(event.pointerId);
-    grip.onpointermove = (e) => resize(width + e.clientX - from);
-    grip.onpointerup = () => {
-      grip.onpointermove = null;
+function ResizeHandle({ field, width, onWidth }: Pick<Props, "field" | "width" | "onWidth">) {
+  const resize = (to: number) => onWidth(field.name, Math.max(minColumnWidth, Math.round(to)));
+  const startResize = (event: PointerEvent<HTMLElement>) => {
+    const startX = event.clientX;
+    const handle = event.currentTarget;
+    handle.setPointerCapture(event.pointerId);
+    handle.onpointermove = (e) => resize(width + e.clientX - startX);
+    handle.onpointerup = () => {
+      handle.onpointermove = null;
     };
   };
-  const press = (event: KeyboardEvent) => {
-    const by = { ArrowLeft: -step, ArrowRight: step }[event.key];
-    if (!by) return;
+  const onKeyDown = (event: KeyboardEvent) => {
+    const delta = { ArrowLeft: -resizeStep, ArrowRight: resizeStep }[event.key];
+    if (!delta) return;
     event.preventDefault();
-    resize(width + by);
+    resize(width + delta);
   };
   return (
     <hr
@@ -109,10 +110,10 @@ function Grip({ field, width, onWidth }: Pick<Props, "field" | "width" | "onWidt
       aria-orientation="vertical"
       aria-label={i18n.t("Width of {field}", { field: field.label })}
       aria-valuenow={width}
-      aria-valuemin={narrowest}
+      aria-valuemin={minColumnWidth}
       tabIndex={0}
-      onPointerDown={pull}
-      onKeyDown={press}
+      onPointerDown={startResize}
+      onKeyDown={onKeyDown}
     />
   );
 }

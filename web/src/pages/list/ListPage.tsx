@@ -8,29 +8,29 @@ import { useRows } from "../../api/lists";
 import type { Entity, Schema } from "../../api/types";
 import { Deferred } from "../../ui/Deferred";
 import { fieldsOf, pathsOf } from "../../ui/filter/paths";
-import { all, finding } from "../../ui/filter/text";
+import { allOf, searchFilter } from "../../ui/filter/text";
 import { pluralOf } from "../../ui/labels";
 import { lazy } from "../../ui/lazy";
-import { ChosenBar } from "./ChosenBar";
 import { ColumnsMenu } from "./ColumnsMenu";
-import { moved, named, useColumns } from "./columns";
+import { fieldsByName, moveBefore, useColumnPreferences } from "./columns";
+import { EmptyList, ListError } from "./EmptyList";
 import { ExportMenu } from "./ExportMenu";
 import classes from "./list.module.css";
-import { useLook } from "./look";
-import { Nothing, Trouble } from "./Nothing";
+import { useListParams } from "./params";
 import { QuickSearch } from "./QuickSearch";
 import { RecordCards } from "./RecordCards";
 import { RecordTable } from "./RecordTable";
-import { ShownAs } from "./ShownAs";
+import { SelectionBar } from "./SelectionBar";
 import { useSelection } from "./selection";
-import { turned } from "./sort";
+import { toggleSort } from "./sort";
 import { ViewsMenu } from "./ViewsMenu";
+import { ViewTypeSelect } from "./ViewTypeSelect";
 
-// What not everybody opens is read when it is wanted.
-const Places = lazy(() => import("./map/Places"));
+// Less common views are loaded on demand.
+const MapView = lazy(() => import("./map/MapView"));
 const Board = lazy(() => import("./Board").then((m) => ({ default: m.Board })));
-const Bin = lazy(() => import("../bin/Bin").then((m) => ({ default: m.Bin })));
-const Groups = lazy(() => import("./Groups").then((m) => ({ default: m.Groups })));
+const RecycleBin = lazy(() => import("../recyclebin/RecycleBin").then((m) => ({ default: m.RecycleBin })));
+const TotalsView = lazy(() => import("./TotalsView").then((m) => ({ default: m.TotalsView })));
 const FilterPanel = lazy(() => import("../../ui/filter/FilterPanel").then((m) => ({ default: m.FilterPanel })));
 
 export function ListPage() {
@@ -40,35 +40,38 @@ export function ListPage() {
   if (entity && schema.data) return <List key={name} schema={schema.data} entity={entity} />;
   if (schema.isPending) return <Skeleton height={400} />;
   return (
-    <Alert color="red" title={i18n.t("There is no list “{name}”", { name })}>
-      {schema.error?.message ?? i18n.t("Choose another one in the menu, or ask who may show it to you.")}
+    <Alert color="red" title={i18n.t("List “{name}” not found", { name })}>
+      {schema.error?.message ?? i18n.t("Select another list from the menu, or ask an administrator for access.")}
     </Alert>
   );
 }
 
 function List({ schema, entity }: { schema: Schema; entity: Entity }) {
-  const [look, change] = useLook();
-  const [columns, setColumns] = useColumns(entity.name);
-  const narrow = useMediaQuery("(max-width: 48em)", undefined, { getInitialValueInEffect: false });
-  const [filtering, filterPanel] = useDisclosure();
-  const [binOpen, bin] = useDisclosure();
-  const possible = useMemo(() => fieldsOf(entity), [entity]);
-  const names = look.fields || columns.fields || (entity.shown.list ?? []).join(",");
-  const fields = useMemo(() => named(possible, names.split(",")), [possible, names]);
-  const by = possible.find((f) => f.name === look.board && f.kind === "choice");
-  const where = possible.find((f) => f.name === look.board && f.kind === "address");
-  const summed = possible.find((f) => f.name === look.sums);
-  const filter = all(look.filter, finding(entity, look.q));
-  const needed = [...fields.map((f) => f.name), ...entity.title, ...(by ? [by.name] : [])];
-  const asked = { entity: entity.name, filter, sort: look.sort, fields: [...new Set(needed)].join(",") };
-  const { first: records, count, counted, rows } = useRows(asked);
+  const [params, updateParams] = useListParams();
+  const [columnPreferences, setColumnPreferences] = useColumnPreferences(entity.name);
+  const isNarrowScreen = useMediaQuery("(max-width: 48em)", undefined, { getInitialValueInEffect: false });
+  const [filterOpen, filterPanel] = useDisclosure();
+  const [recycleBinOpen, recycleBin] = useDisclosure();
+  const availableFields = useMemo(() => fieldsOf(entity), [entity]);
+  const visibleFieldNames = params.fields || columnPreferences.fields || (entity.effective_layout.list ?? []).join(",");
+  const fields = useMemo(
+    () => fieldsByName(availableFields, visibleFieldNames.split(",")),
+    [availableFields, visibleFieldNames],
+  );
+  const boardField = availableFields.find((f) => f.name === params.board && f.kind === "choice");
+  const mapField = availableFields.find((f) => f.name === params.board && f.kind === "address");
+  const totalsField = availableFields.find((f) => f.name === params.sums);
+  const filter = allOf(params.filter, searchFilter(entity, params.q));
+  const queryFields = [...fields.map((f) => f.name), ...entity.title, ...(boardField ? [boardField.name] : [])];
+  const query = { entity: entity.name, filter, sort: params.sort, fields: [...new Set(queryFields)].join(",") };
+  const { first: records, count, counted, rows } = useRows(query);
   const selection = useSelection(rows.items, filter, records.isPlaceholderData);
-  const show = (fields: string[]) => {
-    if (look.fields) change({ fields: fields.join(",") }, true);
-    else setColumns({ ...columns, fields: fields.join(",") });
+  const setVisibleFields = (fields: string[]) => {
+    if (params.fields) updateParams({ fields: fields.join(",") }, true);
+    else setColumnPreferences({ ...columnPreferences, fields: fields.join(",") });
   };
-  const showAll = () => change({ filter: "", q: "", sort: "", view: "" });
-  const shown = { entity, fields, rows };
+  const showAll = () => updateParams({ filter: "", q: "", sort: "", view: "" });
+  const listProps = { entity, fields, rows };
   return (
     <div className={classes.page}>
       <Group justify="space-between" wrap="nowrap">
@@ -85,90 +88,103 @@ function List({ schema, entity }: { schema: Schema; entity: Entity }) {
         </Button>
       </Group>
       <Group gap="xs">
-        <ViewsMenu entity={entity} look={look} fields={fields.map((f) => f.name).join(",")} onChange={change} />
-        <QuickSearch text={look.q} onChange={(q) => change({ q }, true)} />
+        <ViewsMenu
+          entity={entity}
+          params={params}
+          fields={fields.map((f) => f.name).join(",")}
+          onChange={updateParams}
+        />
+        <QuickSearch text={params.q} onChange={(q) => updateParams({ q }, true)} />
         <Button
           size="xs"
-          variant={look.filter ? "light" : "default"}
-          aria-expanded={filtering}
+          variant={params.filter ? "light" : "default"}
+          aria-expanded={filterOpen}
           onClick={filterPanel.toggle}
         >
-          {look.filter ? i18n.t("Filter: on") : i18n.t("Filter")}
+          {params.filter ? i18n.t("Filter (active)") : i18n.t("Filter")}
         </Button>
         <ColumnsMenu
-          all={possible}
-          shown={fields.map((f) => f.name)}
-          onChange={show}
+          availableFields={availableFields}
+          visibleNames={fields.map((f) => f.name)}
+          onChange={setVisibleFields}
           onReset={() => {
-            setColumns({});
-            change({ fields: "" }, true);
+            setColumnPreferences({});
+            updateParams({ fields: "" }, true);
           }}
         />
-        <ShownAs fields={possible} look={look} onChange={change} />
+        <ViewTypeSelect fields={availableFields} params={params} onChange={updateParams} />
         <ExportMenu
-          asked={{ entity: entity.name, filter, sort: look.sort, fields: fields.map((f) => f.name).join(",") }}
+          query={{ entity: entity.name, filter, sort: params.sort, fields: fields.map((f) => f.name).join(",") }}
           name={pluralOf(entity)}
-          chosen={selection.everything ? [] : [...selection.chosen.keys()]}
+          selected={selection.everything ? [] : [...selection.selected.keys()]}
         />
-        <Button size="xs" variant="default" onClick={bin.open}>
+        <Button size="xs" variant="default" onClick={recycleBin.open}>
           {i18n.t("Recycle bin")}
         </Button>
       </Group>
-      {binOpen && (
+      {recycleBinOpen && (
         <Suspense>
-          <Bin entity={entity.name} onClose={bin.close} />
+          <RecycleBin entity={entity.name} onClose={recycleBin.close} />
         </Suspense>
       )}
-      {filtering && (
+      {filterOpen && (
         <Suspense>
           <FilterPanel
             entity={entity.name}
             fields={pathsOf(schema, entity)}
-            filter={look.filter}
-            error={look.filter && records.error ? records.error.message : undefined}
-            onChange={(filter, replace) => change({ filter }, replace)}
+            filter={params.filter}
+            error={params.filter && records.error ? records.error.message : undefined}
+            onChange={(filter, replace) => updateParams({ filter }, replace)}
           />
         </Suspense>
       )}
-      <ChosenBar entity={entity} filter={filter} selection={selection} count={counted ? count : undefined} />
+      <SelectionBar entity={entity} filter={filter} selection={selection} count={counted ? count : undefined} />
       {records.error ? (
-        <Trouble error={records.error} onRetry={() => records.refetch()} onReset={showAll} />
+        <ListError error={records.error} onRetry={() => records.refetch()} onReset={showAll} />
       ) : records.isPending ? (
         <Skeleton className={classes.scroll} />
       ) : rows.items.size === 0 ? (
-        <Nothing entity={entity} narrowed={filter !== ""} onAll={showAll} />
-      ) : where ? (
+        <EmptyList entity={entity} filtered={filter !== ""} onShowAll={showAll} />
+      ) : mapField ? (
         <Suspense fallback={<Skeleton className={classes.scroll} />}>
-          <Places entity={entity} field={where} filter={filter} />
+          <MapView entity={entity} field={mapField} filter={filter} />
         </Suspense>
-      ) : summed ? (
+      ) : totalsField ? (
         <Suspense fallback={<Skeleton className={classes.scroll} />}>
-          <Groups
+          <TotalsView
             {...{ entity, fields, filter }}
-            by={summed}
-            onOpen={(condition) => change({ filter: all(look.filter, condition), sums: "" })}
+            groupField={totalsField}
+            onOpen={(condition) => updateParams({ filter: allOf(params.filter, condition), sums: "" })}
           />
         </Suspense>
-      ) : by ? (
+      ) : boardField ? (
         <Suspense fallback={<Skeleton className={classes.scroll} />}>
           <Deferred fallback={<Skeleton className={classes.scroll} />}>
-            <Board entity={entity} by={by} fields={fields} items={[...rows.items.values()]} asked={asked} />
+            <Board
+              entity={entity}
+              groupField={boardField}
+              fields={fields}
+              items={[...rows.items.values()]}
+              query={query}
+            />
           </Deferred>
         </Suspense>
-      ) : narrow ? (
-        <RecordCards {...shown} />
+      ) : isNarrowScreen ? (
+        <RecordCards {...listProps} />
       ) : (
         <Deferred fallback={<Skeleton className={classes.scroll} />}>
           <RecordTable
-            {...shown}
+            {...listProps}
             selection={selection}
-            sort={look.sort}
-            onSort={(name, keep) => change({ sort: turned(look.sort, name, keep) })}
-            widths={columns.widths ?? {}}
-            onWidth={(name, width) => setColumns({ ...columns, widths: { ...columns.widths, [name]: width } })}
+            sort={params.sort}
+            onSort={(name, keepOthers) => updateParams({ sort: toggleSort(params.sort, name, keepOthers) })}
+            widths={columnPreferences.widths ?? {}}
+            onWidth={(name, width) =>
+              setColumnPreferences({ ...columnPreferences, widths: { ...columnPreferences.widths, [name]: width } })
+            }
             onMove={(name, before) =>
-              show(
-                moved(
+              setVisibleFields(
+                moveBefore(
                   fields.map((f) => f.name),
                   name,
                   before,

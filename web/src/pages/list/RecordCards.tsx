@@ -5,43 +5,45 @@ import { useEffect, useRef } from "react";
 import { pluralOf } from "../../ui/labels";
 import { Cell, TitleLink } from "./Cell";
 import classes from "./list.module.css";
-import type { RecordsShown } from "./RecordTable";
+import type { RecordListProps } from "./RecordTable";
 
-const most = 4; // values on a card
+const maxValues = 4; // values per card
 
 // RecordCards shows the records of a list on a narrow screen.
-export function RecordCards({ entity, fields, rows: { items, count, show } }: RecordsShown) {
+export function RecordCards({ entity, fields, rows: { items, count, show } }: RecordListProps) {
   const scroll = useRef<HTMLDivElement>(null);
-  const cards = useVirtualizer({
+  const virtualizer = useVirtualizer({
     count,
     getScrollElement: () => scroll.current,
     estimateSize: () => 110,
     overscan: 6,
   });
-  const drawn = cards.getVirtualItems();
-  const [from = 0, to = 0] = [drawn[0]?.index, drawn.at(-1)?.index];
+  const visible = virtualizer.getVirtualItems();
+  const [from = 0, to = 0] = [visible[0]?.index, visible.at(-1)?.index];
   useEffect(() => show(from, Math.min(to + 20, count - 1)), [from, to, count, show]);
-  const values = fields.filter((f) => !entity.title.includes(f.name));
+  const valueFields = fields.filter((f) => !entity.title.includes(f.name));
   return (
     <div className={classes.scroll} ref={scroll}>
       <ul
         className={classes.cards}
-        style={{ height: cards.getTotalSize() }}
-        aria-label={i18n.t("{what}, a list", { what: pluralOf(entity) })}
+        style={{ height: virtualizer.getTotalSize() }}
+        aria-label={i18n.t("List of {plural}", { plural: pluralOf(entity) })}
       >
-        {drawn.map(({ index, start }) => {
+        {visible.map(({ index, start }) => {
           const item = items.get(index);
-          const given = item ? values.filter((f) => item[f.name] !== undefined && item[f.name] !== null) : [];
+          const populatedFields = item
+            ? valueFields.filter((f) => item[f.name] !== undefined && item[f.name] !== null)
+            : [];
           return (
             <li
               key={item?.id ?? index}
-              ref={cards.measureElement}
+              ref={virtualizer.measureElement}
               data-index={index}
               className={`${classes.card} ${classes.placed}`}
               style={{ transform: `translateY(${start}px)` }}
             >
               {item && <TitleLink entity={entity} item={item} />}
-              {given.slice(0, most).map((f) => (
+              {populatedFields.slice(0, maxValues).map((f) => (
                 <Group key={f.name} gap="xs" wrap="nowrap" justify="space-between">
                   <Text size="sm" c="dimmed">
                     {f.label}

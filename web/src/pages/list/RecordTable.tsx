@@ -2,41 +2,42 @@ import { i18n } from "@lingui/core";
 import { Checkbox } from "@mantine/core";
 import { useVirtualizer } from "@tanstack/react-virtual";
 import { type CSSProperties, useCallback, useEffect, useRef } from "react";
-import { useFavour, useFavourites } from "../../api/favourites";
+import { useFavorites, useSetFavorite } from "../../api/favorites";
 import type { Rows } from "../../api/lists";
 import type { Entity, Field } from "../../api/types";
 import { pluralOf } from "../../ui/labels";
-import { widthOf } from "./columns";
+import { defaultWidthOf } from "./columns";
 import { HeaderCell } from "./HeaderCell";
 import classes from "./list.module.css";
-import { Coming, Row } from "./Row";
-import { useRowKeys } from "./rowKeys";
+import { LoadingRow, Row } from "./Row";
 import type { Selection } from "./selection";
+import { useCellNavigation } from "./useCellNavigation";
 
-const checkWidth = 40; // pixels, as the style sheet has it
-const ahead = 30; // rows above and below those in view that are read as well
-const pause = 60; // milliseconds for which a part of the list has to stay in view to be read
-const tallest = 32_000_000; // pixels: browsers draw no list that is much higher
+const checkboxWidth = 40; // pixels; must match the style sheet
+const prefetchRows = 30; // rows prefetched above and below the viewport
+const fetchDelayMs = 60; // milliseconds that rows must stay in view before they are fetched
+const maxHeight = 32_000_000; // pixels; browsers cannot render a much taller element
 
-// heightOf is how high a row is, in pixels. Lists of a million have lower ones.
-const heightOf = (count: number) => Math.max(20, Math.min(40, Math.floor(tallest / Math.max(count, 1))));
+// rowHeightFor returns the row height in pixels. Rows shrink in lists of about a million records, to stay
+// within maxHeight.
+const rowHeightFor = (count: number) => Math.max(20, Math.min(40, Math.floor(maxHeight / Math.max(count, 1))));
 
-export interface RecordsShown {
+export interface RecordListProps {
   entity: Entity;
   fields: Field[];
   rows: Rows;
 }
 
-interface Props extends RecordsShown {
+interface Props extends RecordListProps {
   selection: Selection;
   sort: string;
-  onSort: (name: string, keep: boolean) => void;
+  onSort: (name: string, keepOthers: boolean) => void;
   widths: Record<string, number>;
   onWidth: (name: string, width: number) => void;
   onMove: (name: string, before: string) => void;
 }
 
-// RecordTable shows any number of records: only the rows in view are drawn.
+// RecordTable is a virtualized table: it renders only the visible rows.
 export function RecordTable({
   entity,
   fields,
@@ -49,35 +50,41 @@ export function RecordTable({
   onMove,
 }: Props) {
   const scroll = useRef<HTMLDivElement>(null);
-  const rowHeight = heightOf(count);
+  const rowHeight = rowHeightFor(count);
   const rows = useVirtualizer({
     count,
     getScrollElement: () => scroll.current,
     estimateSize: () => rowHeight,
-    scrollPaddingStart: 40, // the head
+    scrollPaddingStart: 40, // header height
     overscan: 4,
   });
-  const drawn = rows.getVirtualItems();
-  const [from = 0, to = 0] = [drawn[0]?.index, drawn.at(-1)?.index];
+  const visible = rows.getVirtualItems();
+  const [from = 0, to = 0] = [visible[0]?.index, visible.at(-1)?.index];
   useEffect(() => {
-    const soon = setTimeout(() => show(Math.max(from - ahead, 0), Math.min(to + ahead, count - 1)), pause);
-    return () => clearTimeout(soon);
+    const timer = setTimeout(
+      () => show(Math.max(from - prefetchRows, 0), Math.min(to + prefetchRows, count - 1)),
+      fetchDelayMs,
+    );
+    return () => clearTimeout(timer);
   }, [from, to, count, show]);
-  const keys = useRowKeys(scroll, count, Math.max(to - from - 8, 1), (index) => rows.scrollToIndex(index));
-  const { chosen, everything } = selection;
-  const latest = useRef(selection);
-  latest.current = selection;
-  const choose = useCallback((index: number, through: boolean) => latest.current.choose(index, through), []);
-  const [starred, star] = useStars(entity.name);
-  const all = everything || (items.size > 0 && chosen.size === items.size);
-  const width = (f: Field) => widths[f.name] ?? (f === fields[0] ? 280 : widthOf(f));
-  const below = rows.getTotalSize() - (drawn.at(-1)?.end ?? 0);
+  const onKeyDown = useCellNavigation(scroll, count, Math.max(to - from - 8, 1), (index) => rows.scrollToIndex(index));
+  const { selected, everything } = selection;
+  const selectionRef = useRef(selection);
+  selectionRef.current = selection;
+  const selectRow = useCallback(
+    (index: number, extendRange: boolean) => selectionRef.current.select(index, extendRange),
+    [],
+  );
+  const [starred, setFavorite] = useFavoriteIDs(entity.name);
+  const allChecked = everything || (items.size > 0 && selected.size === items.size);
+  const width = (f: Field) => widths[f.name] ?? (f === fields[0] ? 280 : defaultWidthOf(f));
+  const bottomSpacerHeight = rows.getTotalSize() - (visible.at(-1)?.end ?? 0);
   return (
     <div className={classes.scroll} ref={scroll} style={{ "--row": `${rowHeight}px` } as CSSProperties}>
       <table
         className={classes.table}
-        style={{ width: fields.reduce((sum, f) => sum + width(f), checkWidth), minWidth: "100%" }}
-        aria-label={i18n.t("{what}, a list", { what: pluralOf(entity) })}
+        style={{ width: fields.reduce((sum, f) => sum + width(f), checkboxWidth), minWidth: "100%" }}
+        aria-label={i18n.t("List of {plural}", { plural: pluralOf(entity) })}
         aria-rowcount={count + 1}
       >
         <thead>
@@ -85,11 +92,11 @@ export function RecordTable({
             <th className={classes.check}>
               <Checkbox
                 size="xs"
-                aria-label={i18n.t("Choose all shown")}
-                checked={all}
+                aria-label={i18n.t("Select all loaded records")}
+                checked={allChecked}
                 disabled={selection.locked}
-                indeterminate={!all && chosen.size > 0}
-                onChange={selection.chooseShown}
+                indeterminate={!allChecked && selected.size > 0}
+                onChange={selection.selectLoaded}
               />
             </th>
             {fields.map((f) => (
@@ -97,43 +104,46 @@ export function RecordTable({
             ))}
           </tr>
         </thead>
-        <tbody onKeyDown={keys}>
-          <Space height={drawn[0]?.start ?? 0} />
-          {drawn.map(({ index }) => {
+        <tbody onKeyDown={onKeyDown}>
+          <Spacer height={visible[0]?.start ?? 0} />
+          {visible.map(({ index }) => {
             const item = items.get(index);
-            if (!item) return <Coming key={index} index={index} columns={fields.length + 1} />;
+            if (!item) return <LoadingRow key={index} index={index} columns={fields.length + 1} />;
             return (
               <Row
                 key={item.id}
                 {...{ entity, fields, item, index }}
-                chosen={everything || chosen.has(item.id)}
+                selected={everything || selected.has(item.id)}
                 starred={starred.has(item.id)}
                 locked={selection.locked}
-                onChoose={choose}
-                onStar={star}
+                onSelect={selectRow}
+                onStar={setFavorite}
               />
             );
           })}
-          <Space height={below} />
+          <Spacer height={bottomSpacerHeight} />
         </tbody>
       </table>
     </div>
   );
 }
 
-// useStars returns which records are favourites, and how to make one so.
-function useStars(entity: string) {
-  const { data } = useFavourites();
-  const { mutate, isPending, variables } = useFavour();
-  const star = useCallback((id: string, on: boolean) => mutate({ entity, id, on }), [entity, mutate]);
+// useFavoriteIDs returns the IDs of favorite records and a function that adds or removes a favorite.
+function useFavoriteIDs(entity: string) {
+  const { data } = useFavorites();
+  const { mutate, isPending, variables } = useSetFavorite();
+  const setFavorite = useCallback(
+    (id: string, isFavorite: boolean) => mutate({ entity, id, favorite: isFavorite }),
+    [entity, mutate],
+  );
   const starred = new Set(data?.map((f) => f.id));
-  if (isPending && variables.on) starred.add(variables.id);
-  if (isPending && !variables.on) starred.delete(variables.id);
-  return [starred, star] as const;
+  if (isPending && variables.favorite) starred.add(variables.id);
+  if (isPending && !variables.favorite) starred.delete(variables.id);
+  return [starred, setFavorite] as const;
 }
 
-// Space stands for the rows that are not drawn.
-const Space = ({ height }: { height: number }) =>
+// Spacer takes up the height of the rows that are not rendered.
+const Spacer = ({ height }: { height: number }) =>
   height > 0 && (
     <tr className={classes.space} aria-hidden>
       <td style={{ height }} />

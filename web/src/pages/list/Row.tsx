@@ -11,32 +11,32 @@ interface Props {
   entity: Entity;
   fields: Field[];
   item: Item;
-  index: number; // in the list
-  chosen: boolean;
-  locked: boolean; // it cannot be chosen
+  index: number; // position in the list
+  selected: boolean;
+  locked: boolean; // the row's checkbox is disabled
   starred: boolean;
-  onChoose: (index: number, through: boolean) => void;
+  onSelect: (index: number, extendRange: boolean) => void;
   onStar: (id: string, on: boolean) => void;
 }
 
-// Row shows a record. It is drawn anew only if the record is another one.
-export const Row = memo(({ entity, fields, item, index, chosen, locked, starred, onChoose, onStar }: Props) => {
+// Row shows one record. It is memoized, so it re-renders only when its props change.
+export const Row = memo(({ entity, fields, item, index, selected, locked, starred, onSelect, onStar }: Props) => {
   const title = titleOf(entity, item);
   return (
-    <tr className={classes.row} aria-rowindex={index + 2} aria-selected={chosen}>
+    <tr className={classes.row} aria-rowindex={index + 2} aria-selected={selected}>
       <td className={classes.check}>
         <input
           type="checkbox"
-          aria-label={i18n.t("Choose {title}", { title })}
-          checked={chosen}
+          aria-label={i18n.t("Select {title}", { title })}
+          checked={selected}
           disabled={locked}
-          onChange={(e) => onChoose(index, (e.nativeEvent as MouseEvent).shiftKey)}
+          onChange={(e) => onSelect(index, (e.nativeEvent as MouseEvent).shiftKey)}
         />
       </td>
       {fields.map((f, i) =>
         i === 0 ? (
           <td key={f.name}>
-            <Star title={title} on={starred} onTurn={() => onStar(item.id, !starred)} />
+            <Star title={title} starred={starred} onToggle={() => onStar(item.id, !starred)} />
             <TitleLink entity={entity} item={item} field={f} />
           </td>
         ) : (
@@ -47,9 +47,9 @@ export const Row = memo(({ entity, fields, item, index, chosen, locked, starred,
   );
 });
 
-// Coming stands for a record that is being read.
-export const Coming = ({ index, columns }: { index: number; columns: number }) => (
-  <tr className={classes.coming} aria-rowindex={index + 2} aria-busy>
+// LoadingRow is the placeholder for a record that is still loading.
+export const LoadingRow = ({ index, columns }: { index: number; columns: number }) => (
+  <tr className={classes.loading} aria-rowindex={index + 2} aria-busy>
     <td colSpan={columns} tabIndex={-1}>
       <span />
     </td>

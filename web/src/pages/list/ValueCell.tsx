@@ -1,11 +1,11 @@
 import { Popover } from "@mantine/core";
 import { type KeyboardEvent, Suspense, useRef, useState } from "react";
-import { waiting } from "../../api/records";
+import { pendingFieldIds } from "../../api/records";
 import type { Field, Item } from "../../api/types";
 import { lazy } from "../../ui/lazy";
-import { Saved } from "../../ui/Saved";
+import { SyncIndicator } from "../../ui/SyncIndicator";
 import { Cell } from "./Cell";
-import { changeable, isNumber } from "./columns";
+import { isEditable, isNumericField } from "./columns";
 import classes from "./list.module.css";
 
 const CellForm = lazy(() => import("./CellForm").then((m) => ({ default: m.CellForm })));
@@ -16,12 +16,12 @@ interface Props {
   item: Item;
 }
 
-// ValueCell shows a value, and changes it after a double click, or Enter.
+// ValueCell shows a value and opens an inline editor on double-click, Enter or F2.
 export function ValueCell({ entity, field, item }: Props) {
   const cell = useRef<HTMLTableCellElement>(null);
   const [editing, setEditing] = useState(false);
-  const editable = changeable(field);
-  const press = (event: KeyboardEvent) => {
+  const editable = isEditable(field);
+  const onKeyDown = (event: KeyboardEvent) => {
     if (event.target !== cell.current || (event.key !== "Enter" && event.key !== "F2")) return;
     event.preventDefault();
     setEditing(editable);
@@ -30,16 +30,16 @@ export function ValueCell({ entity, field, item }: Props) {
     setEditing(false);
     cell.current?.focus();
   };
-  const shown = <Cell field={field} item={item} />;
+  const content = <Cell field={field} item={item} />;
   return (
     <td
       ref={cell}
       tabIndex={-1}
-      className={isNumber(field) ? classes.number : undefined}
+      className={isNumericField(field) ? classes.number : undefined}
       onDoubleClick={() => setEditing(editable)}
-      onKeyDown={press}
+      onKeyDown={onKeyDown}
     >
-      {waiting(item)?.has(field.id) && <Saved />}
+      {pendingFieldIds(item)?.has(field.id) && <SyncIndicator />}
       {editing ? (
         <Popover
           opened
@@ -51,7 +51,7 @@ export function ValueCell({ entity, field, item }: Props) {
           width={300}
         >
           <Popover.Target>
-            <span>{shown}</span>
+            <span>{content}</span>
           </Popover.Target>
           <Popover.Dropdown onDoubleClick={(e) => e.stopPropagation()}>
             <Suspense>
@@ -60,7 +60,7 @@ export function ValueCell({ entity, field, item }: Props) {
           </Popover.Dropdown>
         </Popover>
       ) : (
-        shown
+        content
       )}
     </td>
   );

@@ -4,51 +4,55 @@ import { useDisclosure } from "@mantine/hooks";
 import { type FormEvent, useState } from "react";
 import type { Entity } from "../../api/types";
 import { useRemoveView, useSaveView, useViews, type View } from "../../api/views";
-import type { Change, Look } from "./look";
-import { lookOf, viewOf } from "./views";
+import type { ListParams, UpdateParams } from "./params";
+import { paramsToView, viewToParams } from "./views";
 
 interface Props {
   entity: Entity;
-  look: Look;
-  fields: string; // columns shown
-  onChange: Change;
+  params: ListParams;
+  fields: string; // comma-separated field names of the visible columns
+  onChange: UpdateParams;
 }
 
-// ViewsMenu opens saved views, and saves what is shown as one.
-export function ViewsMenu({ entity, look, fields, onChange }: Props) {
+// ViewsMenu opens saved views and saves the current list as a view.
+export function ViewsMenu({ entity, params, fields, onChange }: Props) {
   const views = useViews().data?.filter((v) => v.entity === entity.name) ?? [];
-  const [saving, save] = useDisclosure();
+  const [saveDialogOpen, save] = useDisclosure();
   const remove = useRemoveView();
-  const present = views.find((v) => v.id === look.view);
-  const item = (view: View) => (
-    <Menu.Item key={view.id} fw={view === present ? 700 : undefined} onClick={() => onChange(lookOf(entity, view))}>
+  const current = views.find((v) => v.id === params.view);
+  const menuItem = (view: View) => (
+    <Menu.Item
+      key={view.id}
+      fw={view === current ? 700 : undefined}
+      onClick={() => onChange(viewToParams(entity, view))}
+    >
       {view.name}
     </Menu.Item>
   );
-  const own = views.filter((v) => !v.shared);
+  const privateViews = views.filter((v) => !v.shared);
   const shared = views.filter((v) => v.shared);
   return (
     <>
       <Menu position="bottom-start" shadow="md">
         <Menu.Target>
           <Button variant="default" size="xs" rightSection={<span aria-hidden>▾</span>}>
-            {present?.name ?? i18n.t("Views")}
+            {current?.name ?? i18n.t("Saved views")}
           </Button>
         </Menu.Target>
         <Menu.Dropdown>
-          <Menu.Item onClick={() => onChange(lookOf(entity))}>{i18n.t("All records")}</Menu.Item>
-          {own.length > 0 && <Menu.Label>{i18n.t("Yours")}</Menu.Label>}
-          {own.map(item)}
-          {shared.length > 0 && <Menu.Label>{i18n.t("Everybody’s")}</Menu.Label>}
-          {shared.map(item)}
+          <Menu.Item onClick={() => onChange(viewToParams(entity))}>{i18n.t("All records")}</Menu.Item>
+          {privateViews.length > 0 && <Menu.Label>{i18n.t("Created by me")}</Menu.Label>}
+          {privateViews.map(menuItem)}
+          {shared.length > 0 && <Menu.Label>{i18n.t("Shared")}</Menu.Label>}
+          {shared.map(menuItem)}
           <Menu.Divider />
-          <Menu.Item onClick={save.open}>{i18n.t("Save this view…")}</Menu.Item>
-          {present && (
+          <Menu.Item onClick={save.open}>{i18n.t("Save view…")}</Menu.Item>
+          {current && (
             <Menu.Item
               color="red"
-              onClick={() => present.id && remove.mutate(present.id, { onSuccess: () => onChange({ view: "" }, true) })}
+              onClick={() => current.id && remove.mutate(current.id, { onSuccess: () => onChange({ view: "" }, true) })}
             >
-              {i18n.t("Delete the view “{name}”", { name: present.name })}
+              {i18n.t("Delete view “{name}”", { name: current.name })}
             </Menu.Item>
           )}
         </Menu.Dropdown>
@@ -58,11 +62,11 @@ export function ViewsMenu({ entity, look, fields, onChange }: Props) {
           {remove.error.message}
         </Text>
       )}
-      <Modal lockScroll={false} opened={saving} onClose={save.close} title={i18n.t("Save this view")}>
-        <SaveView
+      <Modal lockScroll={false} opened={saveDialogOpen} onClose={save.close} title={i18n.t("Save view")}>
+        <SaveViewForm
           entity={entity}
-          look={{ ...look, fields }}
-          old={present}
+          params={{ ...params, fields }}
+          existingView={current}
           onSaved={(id) => {
             save.close();
             onChange({ view: id, fields }, true);
@@ -73,18 +77,18 @@ export function ViewsMenu({ entity, look, fields, onChange }: Props) {
   );
 }
 
-interface SaveProps {
+interface SaveViewFormProps {
   entity: Entity;
-  look: Look;
-  old?: View;
+  params: ListParams;
+  existingView?: View;
   onSaved: (id: string) => void;
 }
 
-function SaveView({ entity, look, old, onSaved }: SaveProps) {
-  const [name, setName] = useState(old?.name ?? "");
-  const [shared, setShared] = useState(old?.shared ?? false);
+function SaveViewForm({ entity, params, existingView, onSaved }: SaveViewFormProps) {
+  const [name, setName] = useState(existingView?.name ?? "");
+  const [shared, setShared] = useState(existingView?.shared ?? false);
   const save = useSaveView();
-  const view = viewOf(entity, look);
+  const view = paramsToView(entity, params);
   const submit = (event: FormEvent) => {
     event.preventDefault();
     save.mutate(
@@ -97,18 +101,20 @@ function SaveView({ entity, look, old, onSaved }: SaveProps) {
       <Stack>
         <TextInput
           label={i18n.t("Name")}
-          description={i18n.t("A view that has this name already is replaced.")}
+          description={i18n.t("Saving replaces any existing view with this name.")}
           value={name}
           onChange={(e) => setName(e.currentTarget.value)}
           required
           data-autofocus
         />
         <Checkbox
-          label={i18n.t("Everybody may use it")}
+          label={i18n.t("Share with everyone")}
           checked={shared}
           onChange={(e) => setShared(e.currentTarget.checked)}
         />
-        {view.group !== (look.board || look.sums) && <Text size="sm">{i18n.t("This view will open as a table.")}</Text>}
+        {view.group !== (params.board || params.sums) && (
+          <Text size="sm">{i18n.t("This view will open as a table.")}</Text>
+        )}
         {save.error && <Alert color="red">{save.error.message}</Alert>}
         <Group justify="flex-end">
           <Button type="submit" loading={save.isPending}>

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { sumsOf, valuesOf } from "./board";
+import { columnValues, summarizeColumns } from "./board";
 
 test("a board has a column for each value, with a total for each currency", () => {
   const eur = { amount: "5.00", currency: "EUR" };
@@ -10,7 +10,7 @@ test("a board has a column for each value, with a total for each currency", () =
     ["won", "USD", 1, usd],
     [null, "", 4, null],
   ];
-  const sums = sumsOf({ columns, rows, totals: [] });
+  const sums = summarizeColumns({ columns, rows, totals: [] });
   expect(sums.get("won")).toEqual({ count: 3, totals: [eur, usd] });
   expect(sums.get("")).toEqual({ count: 4, totals: [] });
   const field = {
@@ -20,5 +20,5 @@ test("a board has a column for each value, with a total for each currency", () =
     kind: "choice" as const,
     options: [{ value: "new" }, { value: "won" }],
   };
-  expect(valuesOf(field, sums)).toEqual(["new", "won", ""]);
+  expect(columnValues(field, sums)).toEqual(["new", "won", ""]);
 });

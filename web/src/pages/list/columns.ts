@@ -11,31 +11,35 @@ const widths: Partial<Record<Kind, number>> = {
   address: 260,
 };
 
-export const narrowest = 60; // pixels
+export const minColumnWidth = 60; // pixels
 
-export const widthOf = (field: Field) => widths[field.kind] ?? 200;
+export const defaultWidthOf = (field: Field) => widths[field.kind] ?? 200;
 
-export const isNumber = (field: Field) => field.kind === "integer" || field.kind === "decimal";
+export const isNumericField = (field: Field) => field.kind === "integer" || field.kind === "decimal";
 
-export const changeable = (f: Field) => !f.read_only && !f.immutable && f.kind !== "sealed";
+export const isEditable = (f: Field) => !f.read_only && !f.immutable && f.kind !== "encrypted";
 
-// named returns the fields of these names that there are, in this order.
-export const named = (fields: Field[], names: string[]) =>
+// fieldsByName returns the named fields in the given order, skipping unknown names.
+export const fieldsByName = (fields: Field[], names: string[]) =>
   names.map((name) => fields.find((f) => f.name === name)).filter((f) => f !== undefined);
 
-interface Columns {
-  fields?: string; // names; none: those that the entity shows by itself
+interface ColumnPreferences {
+  fields?: string; // comma-separated field names; undefined uses the entity's default columns
   widths?: Record<string, number>; // pixels
 }
 
-// useColumns remembers in this browser how somebody likes the columns of an entity.
-export const useColumns = (entity: string) =>
-  useLocalStorage<Columns>({ key: `tradepost.columns.${entity}`, defaultValue: {}, getInitialValueInEffect: false });
+// useColumnPreferences stores the user's column preferences for an entity in this browser.
+export const useColumnPreferences = (entity: string) =>
+  useLocalStorage<ColumnPreferences>({
+    key: `tradepost.columns.${entity}`,
+    defaultValue: {},
+    getInitialValueInEffect: false,
+  });
 
-// moved puts the name before another one, or last.
-export function moved(names: string[], name: string, before?: string): string[] {
+// moveBefore moves a name in front of another one, or to the end.
+export function moveBefore(names: string[], name: string, before?: string): string[] {
   if (name === before) return names;
   const rest = names.filter((n) => n !== name);
-  const at = before === undefined ? -1 : rest.indexOf(before);
-  return rest.toSpliced(at < 0 ? rest.length : at, 0, name);
+  const index = before === undefined ? -1 : rest.indexOf(before);
+  return rest.toSpliced(index < 0 ? rest.length : index, 0, name);
 }

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import type { Field } from "../../api/types";
-import { groupsOf, plus } from "./groups";
+import { addDecimals, groupsOf } from "./groups";
 
 test("decimals are added exactly", () => {
-  expect(plus("0.1", "0.2")).toBe("0.3");
-  expect(plus("-0.05", "0.01")).toBe("-0.04");
-  expect(plus("12345678901234567890.5", "1")).toBe("12345678901234567891.5");
+  expect(addDecimals("0.1", "0.2")).toBe("0.3");
+  expect(addDecimals("-0.05", "0.01")).toBe("-0.04");
+  expect(addDecimals("12345678901234567890.5", "1")).toBe("12345678901234567891.5");
 });
 
-test("a group has its sums in each currency, and the foot those of all", () => {
+test("groups and the grand total have one sum per currency", () => {
   const amount = { id: 1, name: "amount", label: "Amount", kind: "decimal" } as Field;
   const columns = ["stage", "currency", "count", "sum0"].map((name) => ({ name, kind: "text" as const }));
   const euros = (amount: string) => ({ amount, currency: "EUR" });
@@ -18,10 +18,10 @@ test("a group has its sums in each currency, and the foot those of all", () => {
     ["won", "GBP", 1, pounds],
     [null, "EUR", 1, euros("0.50")],
   ];
-  const { groups, all } = groupsOf({ columns, rows, totals: [] }, [amount]);
+  const { groups, grandTotal } = groupsOf({ columns, rows, totals: [] }, [amount]);
   expect(groups.map((g) => [g.condition, g.count, g.sums])).toEqual([
     ['== "won"', 3, [[euros("1.50"), pounds]]],
     ["== null", 1, [[euros("0.50")]]],
   ]);
-  expect(all).toEqual({ count: 4, sums: [[euros("2.00"), pounds]] });
+  expect(grandTotal).toEqual({ count: 4, sums: [[euros("2.00"), pounds]] });
 });

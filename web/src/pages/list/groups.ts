@@ -4,32 +4,35 @@ import { quoted } from "../../ui/filter/text";
 
 export interface Sums {
   count: number;
-  sums: (Money | string)[][]; // of each field; of money one for each currency
+  sums: (Money | string)[][]; // per field; a money field has one sum per currency
 }
 
-export interface Grouped extends Sums {
+export interface GroupTotals extends Sums {
   value: unknown;
-  condition: string; // that the field fulfils in this group: == "won"
+  condition: string; // operator and value that select this group when appended to the field name, such as == "won"
 }
 
-export const measureOf = (summed: Field[]) => ["count", ...summed.map((f, i) => `sum(${f.name}) as sum${i}`)].join(",");
+export const measureOf = (summedFields: Field[]) =>
+  ["count", ...summedFields.map((f, i) => `sum(${f.name}) as sum${i}`)].join(",");
 
-// groupsOf joins the rows of a report that differ in their currency only, and adds up all of them.
-export function groupsOf(report: Report, summed: Field[]): { groups: Grouped[]; all: Sums } {
-  const at = (name: string) => report.columns.findIndex((c) => c.name === name);
-  const none = (): Sums => ({ count: 0, sums: summed.map(() => []) });
-  const all = none();
-  const groups = new Map<string, Grouped>();
+// groupsOf returns the totals of each group in a report, and the grand total. The report has one row per
+// group and currency, so it merges the rows of each group.
+export function groupsOf(report: Report, summedFields: Field[]): { groups: GroupTotals[]; grandTotal: Sums } {
+  const columnIndex = (name: string) => report.columns.findIndex((c) => c.name === name);
+  const emptySums = (): Sums => ({ count: 0, sums: summedFields.map(() => []) });
+  const grandTotal = emptySums();
+  const groups = new Map<string, GroupTotals>();
   for (const row of report.rows) {
     const condition = conditionOf(row[0]);
-    const group = groups.get(condition) ?? { ...none(), value: row[0], condition };
+    const group = groups.get(condition) ?? { ...emptySums(), value: row[0], condition };
     groups.set(condition, group);
-    for (const into of [group, all]) {
-      into.count += Number(row[at("count")]);
-      for (const [i, sums] of into.sums.entries()) add(sums, row[at(`sum${i}`)] as Money | string | null);
+    for (const totals of [group, grandTotal]) {
+      totals.count += Number(row[columnIndex("count")]);
+      for (const [i, sums] of totals.sums.entries())
+        addToSums(sums, row[columnIndex(`sum${i}`)] as Money | string | null);
     }
   }
-  return { groups: [...groups.values()], all };
+  return { groups: [...groups.values()], grandTotal };
 }
 
 function conditionOf(value: unknown): string {
@@ -41,26 +44,26 @@ function conditionOf(value: unknown): string {
 const currencyOf = (sum: Money | string) => (typeof sum === "object" ? sum.currency : "");
 const amountOf = (sum: Money | string) => (typeof sum === "object" ? sum.amount : String(sum));
 
-function add(sums: (Money | string)[], more: Money | string | null) {
-  if (more === null || more === undefined) return;
-  const at = sums.findIndex((s) => currencyOf(s) === currencyOf(more));
-  if (at < 0) {
-    sums.push(more);
+function addToSums(sums: (Money | string)[], addend: Money | string | null) {
+  if (addend === null || addend === undefined) return;
+  const index = sums.findIndex((s) => currencyOf(s) === currencyOf(addend));
+  if (index < 0) {
+    sums.push(addend);
     return;
   }
-  const amount = plus(amountOf(sums[at] as Money | string), amountOf(more));
-  sums[at] = typeof more === "object" ? { ...more, amount } : amount;
+  const amount = addDecimals(amountOf(sums[index] as Money | string), amountOf(addend));
+  sums[index] = typeof addend === "object" ? { ...addend, amount } : amount;
 }
 
-// plus adds decimals exactly, which binary fractions do not.
-export function plus(a: string, b: string): string {
+// addDecimals adds two decimal strings exactly, avoiding floating-point errors.
+export function addDecimals(a: string, b: string): string {
   const places = Math.max(...[a, b].map((n) => n.split(".")[1]?.length ?? 0));
-  const whole = (n: string) => {
-    const [units = "0", part = ""] = n.split(".");
-    return BigInt(units + part.padEnd(places, "0"));
+  const toScaledInteger = (n: string) => {
+    const [units = "0", fraction = ""] = n.split(".");
+    return BigInt(units + fraction.padEnd(places, "0"));
   };
-  const sum = whole(a) + whole(b);
+  const sum = toScaledInteger(a) + toScaledInteger(b);
   const digits = (sum < 0n ? -sum : sum).toString().padStart(places + 1, "0");
-  const at = digits.length - places;
-  return `${sum < 0n ? "-" : ""}${digits.slice(0, at)}${places ? `.${digits.slice(at)}` : ""}`;
+  const point = digits.length - places;
+  return `${sum < 0n ? "-" : ""}${digits.slice(0, point)}${places ? `.${digits.slice(point)}` : ""}`;
 }

@@ -2,46 +2,50 @@ import { useMemo, useRef, useState } from "react";
 import type { Item } from "../../api/types";
 
 export interface Selection {
-  chosen: Map<string, Item>;
-  everything: boolean; // also what is not read yet
-  locked: boolean; // the rows are still those of the list before
-  choose: (index: number, through: boolean) => void; // through: all from the last one that was chosen
-  chooseShown: () => void; // or none, if all are chosen
-  chooseEverything: () => void;
+  selected: Map<string, Item>;
+  everything: boolean; // all matching records are selected, including those not loaded yet
+  locked: boolean; // selecting is disabled while the rows of the previous query are shown
+  select: (index: number, extendRange: boolean) => void; // toggles one row, or with extendRange all rows from the last clicked one to index
+  selectLoaded: () => void; // selects all loaded records, or clears the selection if all are already selected
+  selectAll: () => void;
   clear: () => void;
 }
 
-// useSelection keeps which records of a list are chosen, until the list is another one. Items that
-// are placeholders were read for an earlier question.
-export function useSelection(items: Map<number, Item>, list: string, placeholders: boolean): Selection {
-  const [state, setState] = useState({ list, chosen: new Map<string, Item>(), everything: false });
-  const [read, setRead] = useState(list); // which the items are of
-  if (!placeholders && read !== list) setRead(list);
-  const locked = read !== list;
-  const last = useRef(0);
-  const present = state.list === list ? state : { list, chosen: new Map<string, Item>(), everything: false };
+// useSelection tracks the selected records. The list parameter is a key that identifies the query, and the
+// selection resets when it changes. isStale is true while items still holds the results of an earlier
+// query.
+export function useSelection(items: Map<number, Item>, list: string, isStale: boolean): Selection {
+  const [state, setState] = useState({ list, selected: new Map<string, Item>(), everything: false });
+  const [loadedKey, setLoadedKey] = useState(list); // the list that the items belong to
+  if (!isStale && loadedKey !== list) setLoadedKey(list);
+  const locked = loadedKey !== list;
+  const lastClickedIndex = useRef(0);
+  const current = state.list === list ? state : { list, selected: new Map<string, Item>(), everything: false };
   return useMemo(() => {
-    const set = (chosen: Map<string, Item>, everything = false) => locked || setState({ list, chosen, everything });
+    const setSelection = (selected: Map<string, Item>, everything = false) =>
+      locked || setState({ list, selected, everything });
     return {
-      ...present,
+      ...current,
       locked,
-      choose: (index, through) => {
-        const chosen = new Map(present.everything ? byID(items) : present.chosen);
-        const on = !chosen.has(items.get(index)?.id ?? "");
-        const [from, to] = through ? [Math.min(last.current, index), Math.max(last.current, index)] : [index, index];
-        for (const [at, item] of items) {
-          if (at < from || at > to) continue;
-          if (on) chosen.set(item.id, item);
-          else chosen.delete(item.id);
+      select: (index, extendRange) => {
+        const selected = new Map(current.everything ? byID(items) : current.selected);
+        const shouldSelect = !selected.has(items.get(index)?.id ?? "");
+        const [from, to] = extendRange
+          ? [Math.min(lastClickedIndex.current, index), Math.max(lastClickedIndex.current, index)]
+          : [index, index];
+        for (const [itemIndex, item] of items) {
+          if (itemIndex < from || itemIndex > to) continue;
+          if (shouldSelect) selected.set(item.id, item);
+          else selected.delete(item.id);
         }
-        last.current = index;
-        set(chosen);
+        lastClickedIndex.current = index;
+        setSelection(selected);
       },
-      chooseShown: () => set(present.chosen.size < items.size ? byID(items) : new Map()),
-      chooseEverything: () => set(byID(items), true),
-      clear: () => set(new Map()),
+      selectLoaded: () => setSelection(current.selected.size < items.size ? byID(items) : new Map()),
+      selectAll: () => setSelection(byID(items), true),
+      clear: () => setSelection(new Map()),
     };
-  }, [present, items, list, locked]);
+  }, [current, items, list, locked]);
 }
 
 const byID = (items: Map<number, Item>) => new Map([...items.values()].map((it) => [it.id, it]));

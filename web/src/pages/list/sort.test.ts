@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { turned } from "./sort";
+import { toggleSort } from "./sort";
 
-test("a click turns the order of a column, and the third one ends it", () => {
-  expect(turned("", "name")).toBe("name");
-  expect(turned("name", "name")).toBe("-name");
-  expect(turned("-name", "name")).toBe("");
-  expect(turned("-close_date", "name")).toBe("name");
-  expect(turned("-close_date", "name", true)).toBe("-close_date,name");
-  expect(turned("-close_date,name", "close_date", true)).toBe("name");
+test("clicks cycle a column through ascending, descending and unsorted", () => {
+  expect(toggleSort("", "name")).toBe("name");
+  expect(toggleSort("name", "name")).toBe("-name");
+  expect(toggleSort("-name", "name")).toBe("");
+  expect(toggleSort("-close_date", "name")).toBe("name");
+  expect(toggleSort("-close_date", "name", true)).toBe("-close_date,name");
+  expect(toggleSort("-close_date,name", "close_date", true)).toBe("name");
 });

@@ -1,19 +1,21 @@
 import type { Entity } from "../../api/types";
 import type { View } from "../../api/views";
-import { all, finding } from "../../ui/filter/text";
-import type { Look } from "./look";
+import { allOf, searchFilter } from "../../ui/filter/text";
+import type { ListParams } from "./params";
 
 const isChoice = (entity: Entity, name: string) => entity.fields.some((f) => f.name === name && f.kind === "choice");
 
-// lookOf opens a view. Its group makes a board if it is a choice, and sums if it is anything else.
-export function lookOf(entity: Entity, view?: Partial<View>): Look {
+// viewToParams converts a saved view to list parameters. A view that is grouped by a choice field opens as
+// a board, and one that is grouped by any other field opens as totals.
+export function viewToParams(entity: Entity, view?: Partial<View>): ListParams {
   const { id = "", filter = "", fields = "", sort = "", group = "" } = view ?? {};
   const board = isChoice(entity, group) ? group : "";
   return { view: id, filter, fields, sort, q: "", board, sums: board ? "" : group };
 }
 
-// viewOf is what a view can keep of a look: not a map, nor sums by a choice.
-export function viewOf(entity: Entity, { filter, q, fields, sort, board, sums }: Look) {
+// paramsToView converts list parameters to a saved view. A saved view cannot represent a map, or totals by
+// a choice field, so those are saved as a table.
+export function paramsToView(entity: Entity, { filter, q, fields, sort, board, sums }: ListParams) {
   const group = isChoice(entity, board) ? board : isChoice(entity, sums) ? "" : sums;
-  return { filter: all(filter, finding(entity, q)), fields, sort, group };
+  return { filter: allOf(filter, searchFilter(entity, q)), fields, sort, group };
 }

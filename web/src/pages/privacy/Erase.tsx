@@ -2,31 +2,31 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Checkbox, Group, List, Stack, Text, TextInput } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
-import { queries } from "../../api/hooks";
-import { erase, type Fate, type Somebody } from "../../api/privacy";
+import { queryClient } from "../../api/hooks";
+import { type ErasureOutcome, erasePerson, type PersonMatch } from "../../api/privacy";
 
-// Erase says what would become of each record, and then has a person forgotten everywhere.
-export function Erase({ people, onClose }: { people: Somebody[]; onClose: () => void }) {
+// ErasureForm previews the outcome for each record, then erases the person's data on all nodes.
+export function ErasureForm({ people, onClose }: { people: PersonMatch[]; onClose: () => void }) {
   const [reason, setReason] = useState("");
   const [force, setForce] = useState(false);
-  const [sure, setSure] = useState(false);
-  const preview = useMutation({ mutationFn: () => erase(people, { preview: true }) });
-  const run = useMutation({
-    mutationFn: () => erase(people, { reason: reason.trim(), force }),
-    onSuccess: () => queries.invalidateQueries({ queryKey: ["list"] }),
+  const [confirmed, setConfirmed] = useState(false);
+  const preview = useMutation({ mutationFn: () => erasePerson(people, { preview: true }) });
+  const erasure = useMutation({
+    mutationFn: () => erasePerson(people, { reason: reason.trim(), force }),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list"] }),
   });
-  const { mutate: look } = preview;
-  useEffect(() => look(), [look]);
-  if (run.data) {
+  const { mutate: loadPreview } = preview;
+  useEffect(() => loadPreview(), [loadPreview]);
+  if (erasure.data) {
     return (
       <Alert color="green" role="status" withCloseButton closeButtonLabel={i18n.t("Close")} onClose={onClose}>
-        {i18n.t("The person is being forgotten. The receipt below says which nodes have done so.")}
+        {i18n.t("Erasure started. The receipt below shows which nodes have completed it.")}
       </Alert>
     );
   }
   const plan = preview.data;
-  const error = preview.error ?? run.error;
-  const blocked = (plan?.blocks.length ?? 0) > 0;
+  const error = preview.error ?? erasure.error;
+  const blocked = (plan?.blockers.length ?? 0) > 0;
   return (
     <Stack gap="sm">
       {error && (
@@ -36,33 +36,39 @@ export function Erase({ people, onClose }: { people: Somebody[]; onClose: () => 
       )}
       {plan && (
         <>
-          <Fates title={i18n.t("Erased for good")} list={plan.records.filter((f) => f.fate === "erased")} />
-          <Fates
-            title={i18n.t("Stays without anything about the person")}
-            list={plan.records.filter((f) => f.fate === "cleaned")}
+          <OutcomeList
+            title={i18n.t("Permanently erased")}
+            outcomes={plan.records.filter((record) => record.outcome === "erased")}
           />
-          <Fates
-            title={i18n.t("Keeps the name, as papers need it")}
-            list={plan.records.filter((f) => f.fate === "named")}
+          <OutcomeList
+            title={i18n.t("Kept (personal data removed)")}
+            outcomes={plan.records.filter((record) => record.outcome === "cleaned")}
           />
-          <Fates title={i18n.t("Has to stay by law")} list={plan.records.filter((f) => f.fate === "kept")} />
-          {plan.alike.length > 0 && (
-            <Alert color="yellow" title={i18n.t("Maybe the same person, and not erased")}>
-              {plan.alike.map((p) => p.title).join(", ")}
+          <OutcomeList
+            title={i18n.t("Erased except for name (needed on business documents)")}
+            outcomes={plan.records.filter((record) => record.outcome === "named")}
+          />
+          <OutcomeList
+            title={i18n.t("Retained by law")}
+            outcomes={plan.records.filter((record) => record.outcome === "kept")}
+          />
+          {plan.possible_matches.length > 0 && (
+            <Alert color="yellow" title={i18n.t("Possible matches that will not be erased")}>
+              {plan.possible_matches.map((p) => p.title).join(", ")}
             </Alert>
           )}
           {blocked && (
-            <Alert color="orange" title={i18n.t("Something is under way with this person")}>
+            <Alert color="orange" title={i18n.t("This person has open items")}>
               <List size="sm">
-                {plan.blocks.map((b) => (
+                {plan.blockers.map((b) => (
                   <List.Item key={b.id}>
-                    {b.title}: {b.why}
+                    {b.title}: {b.reason}
                   </List.Item>
                 ))}
               </List>
               <Checkbox
                 mt="xs"
-                label={i18n.t("Erase all the same")}
+                label={i18n.t("Erase anyway")}
                 checked={force}
                 onChange={(e) => setForce(e.currentTarget.checked)}
               />
@@ -71,23 +77,25 @@ export function Erase({ people, onClose }: { people: Somebody[]; onClose: () => 
           <TextInput
             required
             label={i18n.t("Reason")}
-            description={i18n.t("Without a name: it is kept, and stands on the receipt. Such as “letter of 3 March”.")}
+            description={i18n.t(
+              "The reason is kept and appears on the receipt, so do not include names. Example: “Request of March 3”.",
+            )}
             value={reason}
             onChange={(e) => setReason(e.currentTarget.value)}
           />
           <Checkbox
-            label={i18n.t("I know that nothing brings it back")}
-            checked={sure}
-            onChange={(e) => setSure(e.currentTarget.checked)}
+            label={i18n.t("I understand that this cannot be undone")}
+            checked={confirmed}
+            onChange={(e) => setConfirmed(e.currentTarget.checked)}
           />
           <Group>
             <Button
               color="red.9"
-              loading={run.isPending}
-              disabled={!sure || reason.trim() === "" || (blocked && !force)}
-              onClick={() => run.mutate()}
+              loading={erasure.isPending}
+              disabled={!confirmed || reason.trim() === "" || (blocked && !force)}
+              onClick={() => erasure.mutate()}
             >
-              {i18n.t("Forget this person")}
+              {i18n.t("Erase personal data")}
             </Button>
             <Button variant="default" onClick={onClose}>
               {i18n.t("Cancel")}
@@ -99,21 +107,21 @@ export function Erase({ people, onClose }: { people: Somebody[]; onClose: () => 
   );
 }
 
-function Fates({ title, list }: { title: string; list: Fate[] }) {
-  if (list.length === 0) return null;
+function OutcomeList({ title, outcomes }: { title: string; outcomes: ErasureOutcome[] }) {
+  if (outcomes.length === 0) return null;
   return (
     <div>
       <Text fw={600}>
-        {title} ({list.length.toLocaleString(i18n.locale)})
+        {title} ({outcomes.length.toLocaleString(i18n.locale)})
       </Text>
       <List size="sm">
-        {list.slice(0, 10).map((f) => (
-          <List.Item key={f.id}>
-            {f.title || f.entity}{" "}
-            {f.until && i18n.t("until {day}", { day: new Date(f.until).toLocaleDateString(i18n.locale) })}
+        {outcomes.slice(0, 10).map((record) => (
+          <List.Item key={record.id}>
+            {record.title || record.entity}{" "}
+            {record.until && i18n.t("until {day}", { day: new Date(record.until).toLocaleDateString(i18n.locale) })}
           </List.Item>
         ))}
-        {list.length > 10 && <List.Item>{i18n.t("and {n} more", { n: list.length - 10 })}</List.Item>}
+        {outcomes.length > 10 && <List.Item>{i18n.t("and {n} more", { n: outcomes.length - 10 })}</List.Item>}
       </List>
     </div>
   );

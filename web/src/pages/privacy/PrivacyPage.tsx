@@ -16,68 +16,66 @@ import {
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
-import { save } from "../../api/download";
+import { saveBlob } from "../../api/download";
 import { useSchema } from "../../api/hooks";
-import { exportPerson, findPeople, type Somebody, useErasures, useRetention } from "../../api/privacy";
-import { HeadOffice } from "../../ui/HeadOffice";
-import { Erase } from "./Erase";
+import { exportPerson, findPeople, type PersonMatch, useErasures, useRetention } from "../../api/privacy";
+import { HeadOfficeNotice } from "../../ui/HeadOffice";
+import { toCsv } from "./csv";
+import { ErasureForm } from "./Erase";
 import { ReceiptCard } from "./ReceiptCard";
-import { tableOf } from "./table";
 
-// PrivacyPage answers people who ask what is known of them, or want to be forgotten.
+// PrivacyPage handles data subject access and erasure requests.
 export function PrivacyPage() {
   const erasures = useErasures();
   return (
     <Stack maw={860}>
       <Title order={1}>{i18n.t("Privacy")}</Title>
       <Text maw={720}>
-        {i18n.t(
-          "For somebody who asks what you know of them, or wants to be forgotten. Make sure first that they are who they say.",
-        )}
+        {i18n.t("Handle requests to access or erase personal data. Verify the identity of the requester first.")}
       </Text>
-      <HeadOffice />
-      <Person />
+      <HeadOfficeNotice />
+      <PersonSearch />
       {(erasures.data?.length ?? 0) > 0 && (
         <Title order={2} size="h4">
-          {i18n.t("Who was forgotten")}
+          {i18n.t("Erasures")}
         </Title>
       )}
       {erasures.data?.map((it) => (
         <ReceiptCard key={it.id} id={it.id} />
       ))}
-      <Retention />
+      <RetentionRules />
       <Group>
         <Anchor component={Link} to="/consent">
           {i18n.t("Consents")}
         </Anchor>
         <Anchor component={Link} to="/processing">
-          {i18n.t("Record of processing (GDPR, article 30)")}
+          {i18n.t("Records of processing activities (GDPR Article 30)")}
         </Anchor>
       </Group>
     </Stack>
   );
 }
 
-function Person() {
-  const [words, setWords] = useState("");
-  const [chosen, setChosen] = useState<string[]>([]);
+function PersonSearch() {
+  const [query, setQuery] = useState("");
+  const [selectedIds, setSelectedIds] = useState<string[]>([]);
   const [erasing, setErasing] = useState(false);
   const find = useMutation({
-    mutationFn: () => findPeople(words.trim()),
+    mutationFn: () => findPeople(query.trim()),
     onMutate: () => {
       setErasing(false);
-      setChosen([]);
+      setSelectedIds([]);
     },
   });
-  const write = useMutation({
-    mutationFn: async ({ people, table }: { people: Somebody[]; table: boolean }) => {
-      const known = await exportPerson(people);
-      if (table) save(new Blob([tableOf(known)], { type: "text/csv;charset=utf-8" }), "person.csv");
-      else save(new Blob([JSON.stringify(known, null, 2)], { type: "application/json" }), "person.json");
+  const download = useMutation({
+    mutationFn: async ({ people, asCsv }: { people: PersonMatch[]; asCsv: boolean }) => {
+      const personalData = await exportPerson(people);
+      if (asCsv) saveBlob(new Blob([toCsv(personalData)], { type: "text/csv;charset=utf-8" }), "person.csv");
+      else saveBlob(new Blob([JSON.stringify(personalData, null, 2)], { type: "application/json" }), "person.json");
     },
   });
-  const people = find.data?.items.filter((p) => chosen.includes(p.id)) ?? [];
-  const error = find.error ?? write.error;
+  const people = find.data?.items.filter((p) => selectedIds.includes(p.id)) ?? [];
+  const error = find.error ?? download.error;
   return (
     <Card withBorder component="section" aria-labelledby="find">
       <Stack gap="sm">
@@ -94,12 +92,12 @@ function Person() {
             <TextInput
               flex="1 1 14rem"
               maw={420}
-              label={i18n.t("E-mail address, telephone number or whole name")}
-              value={words}
-              onChange={(e) => setWords(e.currentTarget.value)}
+              label={i18n.t("Email, phone, or full name")}
+              value={query}
+              onChange={(e) => setQuery(e.currentTarget.value)}
             />
-            <Button type="submit" disabled={words.trim() === ""} loading={find.isPending}>
-              {i18n.t("Find")}
+            <Button type="submit" disabled={query.trim() === ""} loading={find.isPending}>
+              {i18n.t("Search")}
             </Button>
           </Group>
         </form>
@@ -108,15 +106,17 @@ function Person() {
             {error.message}
           </Alert>
         )}
-        <div role="status">
-          {find.data?.items.length === 0 && <Text>{i18n.t("Nobody like this is known here.")}</Text>}
-        </div>
+        <div role="status">{find.data?.items.length === 0 && <Text>{i18n.t("No results")}</Text>}</div>
         {find.data && find.data.items.length > 0 && (
           <>
-            <Checkbox.Group label={i18n.t("Who of them is the person?")} value={chosen} onChange={setChosen}>
+            <Checkbox.Group
+              label={i18n.t("Select the records that belong to this person")}
+              value={selectedIds}
+              onChange={setSelectedIds}
+            >
               <Stack gap="xs" mt="xs">
                 {find.data.items.map((p) => (
-                  <Checkbox key={p.id} value={p.id} label={<Name person={p} />} />
+                  <Checkbox key={p.id} value={p.id} label={<PersonLabel person={p} />} />
                 ))}
               </Stack>
             </Checkbox.Group>
@@ -124,32 +124,32 @@ function Person() {
               <Button
                 variant="default"
                 disabled={people.length === 0}
-                loading={write.isPending}
-                onClick={() => write.mutate({ people, table: true })}
+                loading={download.isPending}
+                onClick={() => download.mutate({ people, asCsv: true })}
               >
-                {i18n.t("What is known, as a table")}
+                {i18n.t("Export as CSV")}
               </Button>
               <Button
                 variant="default"
                 disabled={people.length === 0}
-                loading={write.isPending}
-                onClick={() => write.mutate({ people, table: false })}
+                loading={download.isPending}
+                onClick={() => download.mutate({ people, asCsv: false })}
               >
-                {i18n.t("For a program (JSON)")}
+                {i18n.t("Export as JSON")}
               </Button>
               <Button variant="default" disabled={people.length === 0} onClick={() => setErasing(true)}>
-                {i18n.t("Forget this person…")}
+                {i18n.t("Erase personal data…")}
               </Button>
             </Group>
-            {write.isSuccess && (
+            {download.isSuccess && (
               <Text size="sm">
                 {i18n.t(
-                  "Read the file before it leaves: a note may speak of somebody else. Of sealed fields it says only that there is a value.",
+                  "Review the file before you send it, because notes may mention other people. For encrypted fields, it shows only that a value exists.",
                 )}
               </Text>
             )}
             {erasing && people.length > 0 && (
-              <Erase key={chosen.join()} people={people} onClose={() => setErasing(false)} />
+              <ErasureForm key={selectedIds.join()} people={people} onClose={() => setErasing(false)} />
             )}
           </>
         )}
@@ -158,54 +158,55 @@ function Person() {
   );
 }
 
-function Name({ person: p }: { person: Somebody }) {
+function PersonLabel({ person: p }: { person: PersonMatch }) {
   const schema = useSchema();
-  const since = new Date(p.since).toLocaleDateString(i18n.locale, { dateStyle: "medium" });
+  const createdDate = new Date(p.created_at).toLocaleDateString(i18n.locale, { dateStyle: "medium" });
   const kind = schema.data?.entities.find((e) => e.name === p.entity)?.label ?? p.entity;
   return (
     <>
-      <b>{p.title}</b> {p.email} · {kind}, {i18n.t("known since {since}", { since })}{" "}
-      {p.deleted && <Badge variant="default">{i18n.t("in the recycle bin")}</Badge>}
-      {p.erased && <Badge variant="default">{i18n.t("erased but for the name")}</Badge>}
+      <b>{p.title}</b> {p.email} · {kind}, {i18n.t("created {since}", { since: createdDate })}{" "}
+      {p.deleted && <Badge variant="default">{i18n.t("In recycle bin")}</Badge>}
+      {p.erased && <Badge variant="default">{i18n.t("Erased except for name")}</Badge>}
     </>
   );
 }
 
-function Retention() {
-  const due = useRetention();
+function RetentionRules() {
+  const retention = useRetention();
   const schema = useSchema();
-  const verbs: Record<string, string> = {
-    delete: i18n.t("deletes them"),
-    anonymise: i18n.t("takes out who it was"),
-    ask: i18n.t("only lists them"),
+  const actionLabels: Record<string, string> = {
+    delete: i18n.t("Delete"),
+    anonymise: i18n.t("Anonymize"),
+    ask: i18n.t("Flag for review"),
   };
   return (
     <Stack gap="xs" component="section" aria-labelledby="retention">
       <Title order={2} size="h4" id="retention">
-        {i18n.t("How long records are kept")}
+        {i18n.t("Data retention")}
       </Title>
-      {due.error && <Alert color="red">{due.error.message}</Alert>}
-      {due.data && due.data.length > 0 && (
+      {retention.error && <Alert color="red">{retention.error.message}</Alert>}
+      {retention.data && retention.data.length > 0 && (
         <Table aria-labelledby="retention">
           <Table.Thead>
             <Table.Tr>
               <Table.Th>{i18n.t("Rule")}</Table.Th>
-              <Table.Th ta="right">{i18n.t("Due now")}</Table.Th>
-              <Table.Th>{i18n.t("What it does")}</Table.Th>
+              <Table.Th ta="right">{i18n.t("Records past retention period")}</Table.Th>
+              <Table.Th>{i18n.t("Action")}</Table.Th>
             </Table.Tr>
           </Table.Thead>
           <Table.Tbody>
-            {due.data.map((d) => (
-              <Table.Tr key={d.rule}>
+            {retention.data.map((ruleStatus) => (
+              <Table.Tr key={ruleStatus.rule}>
                 <Table.Th scope="row">
-                  {d.rule}
+                  {ruleStatus.rule}
                   <Text size="sm" fw={400}>
-                    {schema.data?.entities.find((e) => e.name === d.entity)?.plural ?? d.entity}
+                    {schema.data?.entities.find((e) => e.name === ruleStatus.entity)?.plural ?? ruleStatus.entity}
                   </Text>
                 </Table.Th>
-                <Table.Td ta="right">{d.count.toLocaleString(i18n.locale)}</Table.Td>
+                <Table.Td ta="right">{ruleStatus.count.toLocaleString(i18n.locale)}</Table.Td>
                 <Table.Td>
-                  {verbs[d.action] ?? d.action}, {d.active ? i18n.t("on") : i18n.t("off: only a preview")}
+                  {actionLabels[ruleStatus.action] ?? ruleStatus.action},{" "}
+                  {ruleStatus.active ? i18n.t("active") : i18n.t("inactive (preview only)")}
                 </Table.Td>
               </Table.Tr>
             ))}
@@ -213,7 +214,7 @@ function Retention() {
         </Table>
       )}
       <Anchor component={Link} to="/retention_rule" size="sm">
-        {i18n.t("Change the rules")}
+        {i18n.t("Edit retention rules")}
       </Anchor>
     </Stack>
   );

@@ -2,36 +2,36 @@ import { i18n } from "@lingui/core";
 import { Text, UnstyledButton } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import type { KeyboardEvent } from "react";
-import { type Note, tokenOf, waiting } from "../../api/records";
+import { etagOf, pendingFieldIds, type RecordReview } from "../../api/records";
 import type { Field, Item } from "../../api/types";
-import { fault, isLong, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
-import { Saved } from "../../ui/Saved";
+import { isMultiline, toInputValue, validateInput } from "../../ui/inputValue";
+import { SyncIndicator } from "../../ui/SyncIndicator";
 import { textOf, Value } from "../../ui/Value";
-import { Compare } from "./Compare";
-import { type Editing, editButton, isOvertaken, mayEdit } from "./editing";
-import { OtherValue } from "./OtherValue";
+import { ConflictAlert } from "./ConflictAlert";
+import { EncryptedValue } from "./EncryptedValue";
+import { type Editing, editButtonID, hasConflict, isEditable } from "./editing";
+import { FieldReviewAlert } from "./FieldReviewAlert";
 import css from "./record.module.css";
-import { Sealed } from "./Sealed";
 
 interface Props {
   field: Field;
   item: Item;
   editing: Editing;
-  notes: Note[];
-  written: boolean; // by the last edit made here
-  waits: boolean; // for the masters
-  first: boolean; // of those that are edited together
+  reviews: RecordReview[];
+  justSaved: boolean; // changed by the last edit on this page
+  pending: boolean; // not yet committed by the masters
+  first: boolean; // the first editable field, which is focused when the user edits all fields
 }
 
-const opens = new Set<Field["kind"]>(["email", "phone", "url", "link"]);
+const hyperlinkKinds = new Set<Field["kind"]>(["email", "phone", "url", "link"]);
 
-export function FieldRow({ field, item, editing, notes, written, waits, first }: Props) {
+export function FieldRow({ field, item, editing, reviews, justSaved, pending, first }: Props) {
   const value = item[field.name];
-  const wide = isLong(field) ? css.wide : undefined;
-  if (editing.open(field)) {
+  const widthClass = isMultiline(field) ? css.wide : undefined;
+  if (editing.isOpen(field)) {
     return (
-      <div className={wide}>
+      <div className={widthClass}>
         <dt hidden>{field.label}</dt>
         <FieldInput
           field={field}
@@ -42,34 +42,34 @@ export function FieldRow({ field, item, editing, notes, written, waits, first }:
       </div>
     );
   }
-  const shown = <Value field={field} value={value} links />;
-  const edit = i18n.t("Edit {field}", { field: field.label });
+  const content = <Value field={field} value={value} links />;
+  const editLabel = i18n.t("Edit {field}", { field: field.label });
   return (
-    <div className={wide}>
+    <div className={widthClass}>
       <Text component="dt" size="sm" c="dimmed">
         {field.label}
-        {written && notes.length === 0 && <Saved everywhere={!waiting(item)?.has(field.id)} />}
-        {waits && <Text span size="xs">{` · ${i18n.t("waits to be sent")}`}</Text>}
+        {justSaved && reviews.length === 0 && <SyncIndicator synced={!pendingFieldIds(item)?.has(field.id)} />}
+        {pending && <Text span size="xs">{` · ${i18n.t("pending sync")}`}</Text>}
       </Text>
       <dd className={css.value}>
-        {field.kind === "sealed" && value ? (
-          <Sealed field={field} item={item} />
+        {field.kind === "encrypted" && value ? (
+          <EncryptedValue field={field} item={item} />
         ) : (
-          (opens.has(field.kind) || !mayEdit(field)) && shown
+          (hyperlinkKinds.has(field.kind) || !isEditable(field)) && content
         )}
-        {mayEdit(field) && (
+        {isEditable(field) && (
           <UnstyledButton
-            id={editButton(field.name)}
+            id={editButtonID(field.name)}
             className={css.edit}
-            ml={opens.has(field.kind) && value ? 4 : undefined}
-            aria-label={`${edit}${opens.has(field.kind) ? "" : `: ${textOf(field, value)}`}`}
+            ml={hyperlinkKinds.has(field.kind) && value ? 4 : undefined}
+            aria-label={`${editLabel}${hyperlinkKinds.has(field.kind) ? "" : `: ${textOf(field, value)}`}`}
             onClick={() => editing.begin(field)}
           >
-            {opens.has(field.kind) || field.kind === "sealed" || !value ? null : shown}
+            {hyperlinkKinds.has(field.kind) || field.kind === "encrypted" || !value ? null : content}
           </UnstyledButton>
         )}
-        {notes.map((note) => (
-          <OtherValue key={note.id} note={note} field={field} />
+        {reviews.map((review) => (
+          <FieldReviewAlert key={review.id} review={review} field={field} />
         ))}
       </dd>
     </div>
@@ -79,13 +79,13 @@ export function FieldRow({ field, item, editing, notes, written, waits, first }:
 function FieldInput({ field, item, editing, focus }: Pick<Props, "field" | "item" | "editing"> & { focus: boolean }) {
   const { draft } = editing;
   const value = item[field.name];
-  const before = field.name in draft.typed ? draft.before[field.name] : value;
-  const typed = field.name in draft.typed ? (draft.typed[field.name] ?? null) : typedOf(field, value);
-  const [rested] = useDebouncedValue(typed, 700); // nobody is told that half an address is none
-  const wrong = rested === typed && field.name in draft.typed ? fault(field, typed) : "";
+  const originalValue = field.name in draft.typed ? draft.before[field.name] : value;
+  const typed = field.name in draft.typed ? (draft.typed[field.name] ?? null) : toInputValue(field, value);
+  const [debounced] = useDebouncedValue(typed, 700); // validate only after typing pauses
+  const error = debounced === typed && field.name in draft.typed ? validateInput(field, typed) : "";
   const onKeyDown = (event: KeyboardEvent) => {
-    const list = (event.target as HTMLElement).getAttribute("aria-expanded") === "true";
-    if (event.key !== "Escape" || list || event.defaultPrevented) return;
+    const dropdownOpen = (event.target as HTMLElement).getAttribute("aria-expanded") === "true";
+    if (event.key !== "Escape" || dropdownOpen || event.defaultPrevented) return;
     event.preventDefault();
     editing.end(field);
   };
@@ -93,23 +93,23 @@ function FieldInput({ field, item, editing, focus }: Pick<Props, "field" | "item
     <dd className={css.input} onKeyDown={onKeyDown}>
       <Input
         field={field}
-        typed={typed}
-        onType={(typed) => draft.type(field, typed, tokenOf(item), value)}
-        was={before}
-        error={editing.faults[field.name] ?? wrong}
+        value={typed}
+        onChange={(typed) => draft.type(field, typed, etagOf(item), value)}
+        previousValue={originalValue}
+        error={editing.errors[field.name] ?? error}
         focus={focus}
       />
-      {isOvertaken(field, item, draft) && (
-        <Compare
+      {hasConflict(field, item, draft) && (
+        <ConflictAlert
           field={field}
           item={item}
-          before={before}
-          mine={typed}
-          onTake={() => editing.end(field)}
-          onKeep={(both) => {
-            if (both !== undefined) draft.type(field, both);
-            draft.see(field, value);
-            editing.forgive(field);
+          before={originalValue}
+          enteredValue={typed}
+          onAcceptCurrent={() => editing.end(field)}
+          onKeep={(combinedValue) => {
+            if (combinedValue !== undefined) draft.type(field, combinedValue);
+            draft.acknowledge(field, value);
+            editing.clearError(field);
           }}
         />
       )}

@@ -1,9 +1,9 @@
 import { i18n } from "@lingui/core";
 import { Button, Paper, Title } from "@mantine/core";
 import { useDebouncedValue, useDisclosure } from "@mantine/hooks";
-import { type Note, waiting } from "../../api/records";
+import { pendingFieldIds, type RecordReview } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
-import { type Editing, mayEdit } from "./editing";
+import { type Editing, isEditable } from "./editing";
 import { FieldRow } from "./FieldRow";
 import css from "./record.module.css";
 
@@ -11,7 +11,7 @@ interface Props {
   entity: Entity;
   item: Item;
   editing: Editing;
-  notes: Note[];
+  reviews: RecordReview[];
 }
 
 export const fieldsOf = (entity: Entity, names: string[]): Field[] =>
@@ -19,49 +19,54 @@ export const fieldsOf = (entity: Entity, names: string[]): Field[] =>
     .map((name) => entity.fields.find((f) => f.name === name))
     .filter((f) => f !== undefined && !f.retired) as Field[];
 
-// Fields are the sections of a record's page. What is empty stays folded away until it is asked for.
-export function Fields({ entity, item, editing, notes }: Props) {
-  const [full, more] = useDisclosure();
-  const now = waiting(item);
-  const [before] = useDebouncedValue(now !== undefined, 2_000);
-  const late = before ? now : undefined; // what is on its way for a moment is not worth a word
-  const refused = notes.some((n) => !n.field && n.node === editing.done?.node && n.seq === editing.done?.seq);
-  const sections = (entity.shown.page ?? []).map((s) => ({ ...s, fields: fieldsOf(entity, s.fields ?? []) }));
-  const first = sections.flatMap((s) => s.fields).find(mayEdit);
-  const shows = (f: Field) =>
-    full || editing.open(f) || notes.some((n) => n.field === f.name) || (item[f.name] ?? "") !== "";
-  const hidden = sections.flatMap((s) => s.fields).filter((f) => !shows(f)).length;
+// Fields renders the field sections of a record page. Empty fields are hidden until the user expands them.
+export function Fields({ entity, item, editing, reviews }: Props) {
+  const [showEmpty, emptyFields] = useDisclosure();
+  const pendingIDs = pendingFieldIds(item);
+  const [debouncedPending] = useDebouncedValue(pendingIDs !== undefined, 2_000);
+  const slowToSyncFieldIDs = debouncedPending ? pendingIDs : undefined; // mark fields as pending only after 2 seconds
+  const lastSaveRejected = reviews.some(
+    (review) => !review.field && review.node === editing.lastSave?.node && review.seq === editing.lastSave?.seq,
+  );
+  const sections = (entity.effective_layout.page ?? []).map((s) => ({
+    ...s,
+    fields: fieldsOf(entity, s.fields ?? []),
+  }));
+  const firstEditableField = sections.flatMap((s) => s.fields).find(isEditable);
+  const isVisible = (f: Field) =>
+    showEmpty || editing.isOpen(f) || reviews.some((review) => review.field === f.name) || (item[f.name] ?? "") !== "";
+  const hiddenCount = sections.flatMap((s) => s.fields).filter((f) => !isVisible(f)).length;
   return (
     <>
       {sections.map(
         (section) =>
-          section.fields.some(shows) && (
+          section.fields.some(isVisible) && (
             <Paper key={section.label} component="section" withBorder p="md" aria-label={section.label}>
               <Title order={2} size="h5" mb="xs">
                 {section.label}
               </Title>
               <dl className={css.fields}>
-                {section.fields.filter(shows).map((field) => (
+                {section.fields.filter(isVisible).map((field) => (
                   <FieldRow
                     key={field.name}
                     field={field}
                     item={item}
                     editing={editing}
-                    notes={notes.filter((n) => n.field === field.name)}
-                    first={field === first}
-                    written={editing.wrote(field) && !refused}
-                    waits={late?.has(field.id) ?? false}
+                    reviews={reviews.filter((review) => review.field === field.name)}
+                    first={field === firstEditableField}
+                    justSaved={editing.wasSaved(field) && !lastSaveRejected}
+                    pending={slowToSyncFieldIDs?.has(field.id) ?? false}
                   />
                 ))}
               </dl>
             </Paper>
           ),
       )}
-      {(hidden > 0 || full) && (
-        <Button variant="subtle" size="compact-sm" onClick={more.toggle} aria-expanded={full}>
-          {full
+      {(hiddenCount > 0 || showEmpty) && (
+        <Button variant="subtle" size="compact-sm" onClick={emptyFields.toggle} aria-expanded={showEmpty}>
+          {showEmpty
             ? i18n.t("Hide empty fields")
-            : i18n.t("{n, plural, one {Show # empty field} other {Show # empty fields}}", { n: hidden })}
+            : i18n.t("{n, plural, one {Show # empty field} other {Show # empty fields}}", { n: hiddenCount })}
         </Button>
       )}
     </>

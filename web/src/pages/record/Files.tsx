@@ -16,66 +16,72 @@ import {
 } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useEffect, useState } from "react";
-import { type Attached, annexOf, useAnnex } from "../../api/annex";
-import { contentOf } from "../../api/files";
-import { queries } from "../../api/hooks";
-import { remove, restore, usePeople } from "../../api/records";
+import { fileContentUrl } from "../../api/files";
+import { queryClient } from "../../api/hooks";
+import { removeRecord, restoreDeletedRecord, useUserName } from "../../api/records";
+import { type Attachment, sidebarKey, useSidebar } from "../../api/sidebar";
 import css from "./record.module.css";
-import { sizeText, useUploads } from "./uploads";
+import { formatSize, useUploads } from "./uploads";
 
-const isPicture = (file: Attached) => /^image\/(png|jpeg|gif|webp|bmp)$/.test(file.type);
+const isImage = (file: Attachment) => /^image\/(png|jpeg|gif|webp|bmp)$/.test(file.type);
 
-// Files are what people have attached to a record. Files are dropped anywhere on the page, and pictures pasted.
+// Files lists a record's attachments. Users can drop files anywhere on the page or paste images.
 export function Files({ entity, id }: { entity: string; id: string }) {
-  const { files } = useAnnex(entity, id);
+  const { files } = useSidebar(entity, id);
   const { uploads, add, drop } = useUploads(entity, id);
-  const [over, setOver] = useState(false);
-  const [large, setLarge] = useState<Attached>();
-  const gone = useMutation({
-    mutationFn: (file: Attached) => remove("file", file.id, file.token),
-    onSettled: () => queries.invalidateQueries({ queryKey: annexOf(id) }),
+  const [isDragOver, setDragOver] = useState(false);
+  const [preview, setPreview] = useState<Attachment>();
+  const deleteFile = useMutation({
+    mutationFn: (file: Attachment) => removeRecord("file", file.id, file.etag),
+    onSettled: () => queryClient.invalidateQueries({ queryKey: sidebarKey(id) }),
   });
-  const back = useMutation({
-    mutationFn: (file: Attached) => restore("file", file.id),
+  const restoreFile = useMutation({
+    mutationFn: (file: Attachment) => restoreDeletedRecord("file", file.id),
     onSuccess: () => {
-      gone.reset();
-      return queries.invalidateQueries({ queryKey: annexOf(id) });
+      deleteFile.reset();
+      return queryClient.invalidateQueries({ queryKey: sidebarKey(id) });
     },
   });
 
   useEffect(() => {
-    const brings = (data: DataTransfer | null) => data?.types.includes("Files") ?? false;
-    const hover = (event: DragEvent) => {
-      if (!brings(event.dataTransfer)) return;
+    const hasFiles = (data: DataTransfer | null) => data?.types.includes("Files") ?? false;
+    const onDragOver = (event: DragEvent) => {
+      if (!hasFiles(event.dataTransfer)) return;
       event.preventDefault();
-      setOver(true);
+      setDragOver(true);
     };
-    const leave = (event: DragEvent) => event.relatedTarget === null && setOver(false);
-    const take = (event: DragEvent) => {
-      setOver(false);
-      if (!brings(event.dataTransfer)) return;
+    const onDragLeave = (event: DragEvent) => event.relatedTarget === null && setDragOver(false);
+    const onDrop = (event: DragEvent) => {
+      setDragOver(false);
+      if (!hasFiles(event.dataTransfer)) return;
       event.preventDefault();
       add([...(event.dataTransfer?.files ?? [])]);
     };
-    const paste = (event: ClipboardEvent) => {
+    const onPaste = (event: ClipboardEvent) => {
       if (!event.clipboardData?.files.length || event.clipboardData.types.includes("text/plain")) return;
       event.preventDefault();
       add([...event.clipboardData.files]);
     };
-    document.addEventListener("dragover", hover);
-    document.addEventListener("dragleave", leave);
-    document.addEventListener("drop", take);
-    document.addEventListener("paste", paste);
+    document.addEventListener("dragover", onDragOver);
+    document.addEventListener("dragleave", onDragLeave);
+    document.addEventListener("drop", onDrop);
+    document.addEventListener("paste", onPaste);
     return () => {
-      document.removeEventListener("dragover", hover);
-      document.removeEventListener("dragleave", leave);
-      document.removeEventListener("drop", take);
-      document.removeEventListener("paste", paste);
+      document.removeEventListener("dragover", onDragOver);
+      document.removeEventListener("dragleave", onDragLeave);
+      document.removeEventListener("drop", onDrop);
+      document.removeEventListener("paste", onPaste);
     };
   }, [add]);
 
   return (
-    <Paper component="section" withBorder p="md" aria-label={i18n.t("Files")} className={over ? css.over : undefined}>
+    <Paper
+      component="section"
+      withBorder
+      p="md"
+      aria-label={i18n.t("Files")}
+      className={isDragOver ? css.over : undefined}
+    >
       <Group justify="space-between">
         <Title order={2} size="h5">
           {i18n.t("Files")}
@@ -88,9 +94,9 @@ export function Files({ entity, id }: { entity: string; id: string }) {
           )}
         </FileButton>
       </Group>
-      {(files.length === 0 || over) && uploads.length === 0 && (
+      {(files.length === 0 || isDragOver) && uploads.length === 0 && (
         <Text size="sm" c="dimmed">
-          {over ? i18n.t("Let go to attach it") : i18n.t("Drop a file here, or paste a picture.")}
+          {isDragOver ? i18n.t("Drop to attach") : i18n.t("Drop a file here or paste an image.")}
         </Text>
       )}
       <Stack component="ul" gap="xs" p={0} m={0}>
@@ -99,10 +105,10 @@ export function Files({ entity, id }: { entity: string; id: string }) {
             <Text size="sm" style={{ overflowWrap: "anywhere" }}>
               {upload.file.name}
             </Text>
-            {upload.wrong ? (
+            {upload.error ? (
               <Group gap="xs" role="alert">
                 <Text size="sm" c="red">
-                  {upload.wrong}
+                  {upload.error}
                 </Text>
                 <Button size="compact-xs" variant="default" onClick={() => drop(upload.key)}>
                   {i18n.t("Dismiss")}
@@ -110,59 +116,62 @@ export function Files({ entity, id }: { entity: string; id: string }) {
               </Group>
             ) : (
               <Progress
-                value={upload.share * 100}
-                aria-label={i18n.t("{name} is being saved", { name: upload.file.name })}
+                value={upload.progress * 100}
+                aria-label={i18n.t("Uploading {name}", { name: upload.file.name })}
               />
             )}
           </li>
         ))}
         {files.map((file) => (
-          <Line key={file.id} file={file} onOpen={() => setLarge(file)} onRemove={() => gone.mutate(file)} />
+          <FileRow key={file.id} file={file} onOpen={() => setPreview(file)} onRemove={() => deleteFile.mutate(file)} />
         ))}
       </Stack>
       <div role="status">
-        {gone.data && (
+        {deleteFile.data && (
           <Group gap="xs" mt="xs">
-            <Text size="sm">{i18n.t("{name} is deleted.", { name: gone.variables.name })}</Text>
+            <Text size="sm">{i18n.t("{name} was deleted.", { name: deleteFile.variables.name })}</Text>
             <Button
               size="compact-xs"
               variant="light"
-              loading={back.isPending}
-              onClick={() => back.mutate(gone.variables)}
+              loading={restoreFile.isPending}
+              onClick={() => restoreFile.mutate(deleteFile.variables)}
             >
               {i18n.t("Undo")}
             </Button>
           </Group>
         )}
       </div>
-      {(gone.error ?? back.error) && (
+      {(deleteFile.error ?? restoreFile.error) && (
         <Text size="sm" c="red" role="alert">
-          {(gone.error ?? back.error)?.message}
+          {(deleteFile.error ?? restoreFile.error)?.message}
         </Text>
       )}
-      <Modal opened={large !== undefined} onClose={() => setLarge(undefined)} title={large?.name} size="xl">
-        {large && <Image src={contentOf(large.id)} alt={large.name} fit="contain" mah="75vh" />}
+      <Modal opened={preview !== undefined} onClose={() => setPreview(undefined)} title={preview?.name} size="xl">
+        {preview && <Image src={fileContentUrl(preview.id)} alt={preview.name} fit="contain" mah="75vh" />}
       </Modal>
     </Paper>
   );
 }
 
-function Line({ file, onOpen, onRemove }: { file: Attached; onOpen: () => void; onRemove: () => void }) {
-  const name = usePeople();
-  const at = new Date(file.attached_at).toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: "short" });
+function FileRow({ file, onOpen, onRemove }: { file: Attachment; onOpen: () => void; onRemove: () => void }) {
+  const userName = useUserName();
+  const attachedAt = new Date(file.attached_at).toLocaleString(i18n.locale, {
+    dateStyle: "medium",
+    timeStyle: "short",
+  });
   return (
     <Group component="li" gap="xs" wrap="nowrap" className={css.file}>
-      {isPicture(file) && (
-        <UnstyledButton onClick={onOpen} aria-label={i18n.t("Show {name}", { name: file.name })}>
-          <Image src={contentOf(file.id)} alt="" w={48} h={48} fit="cover" radius="sm" loading="lazy" />
+      {isImage(file) && (
+        <UnstyledButton onClick={onOpen} aria-label={i18n.t("Preview {name}", { name: file.name })}>
+          <Image src={fileContentUrl(file.id)} alt="" w={48} h={48} fit="cover" radius="sm" loading="lazy" />
         </UnstyledButton>
       )}
       <div className={css.grow}>
-        <Anchor href={contentOf(file.id)} download={file.name} size="sm" style={{ overflowWrap: "anywhere" }}>
+        <Anchor href={fileContentUrl(file.id)} download={file.name} size="sm" style={{ overflowWrap: "anywhere" }}>
           {file.name}
         </Anchor>
         <Text size="xs" c="dimmed">
-          {[sizeText(file.size), name(file.attached_by), at].join(" · ")}
+          {[formatSize(file.size), userName(file.attached_by), attachedAt].join(" · ")}
         </Text>
       </div>
       <CloseButton aria-label={i18n.t("Delete {name}", { name: file.name })} onClick={onRemove} />

@@ -15,66 +15,83 @@ import {
 import { useQuery } from "@tanstack/react-query";
 import { type KeyboardEvent, useState } from "react";
 import { flushSync } from "react-dom";
-import { page } from "../../api/client";
-import { queries } from "../../api/hooks";
+import { fetchPage } from "../../api/client";
+import { queryClient } from "../../api/hooks";
 import { mutate } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import { useDraft } from "../../ui/draft";
-import { shifted } from "../../ui/shifted";
+import { shiftDecimal } from "../../ui/shiftDecimal";
 import { Value } from "../../ui/Value";
+import { DocumentProgress } from "./DocumentProgress";
 import css from "./lines.module.css";
-import { addLine, columnsOf, focusOn, headOf, Sheet } from "./Sheet";
-import { Steps } from "./Steps";
-import { Objections, Totals } from "./Totals";
-import { type Typing, useLines } from "./useLines";
+import { addLine, columnLabel, columnsOf, focusCell, Sheet } from "./Sheet";
+import { LineAlerts, Totals } from "./Totals";
+import { type LinesState, useLines } from "./useLines";
 
-// Lines are those of a document that is there, to be read or typed.
-export function Lines({ document, item, line }: { document: Entity; item: Item; line: Entity }) {
-  const list = useQuery({
-    queryKey: ["list", line.name, "of", document.name, item.id],
+// Lines shows and edits the lines of a saved document.
+export function Lines({ document, item, lineEntity }: { document: Entity; item: Item; lineEntity: Entity }) {
+  const linesQuery = useQuery({
+    queryKey: ["list", lineEntity.name, "of", document.name, item.id],
     queryFn: ({ signal }) =>
-      page(line.name, { filter: `${document.name} == "${item.id}"`, limit: 1000, expand: "product" }, signal),
+      fetchPage(
+        lineEntity.name,
+        { filter: `${document.name} == "${item.id}"`, limit: 1000, expand: "product" },
+        signal,
+      ),
   });
-  if (list.error && !list.data) return <Alert color="red">{list.error.message}</Alert>;
-  if (!list.data) return <Skeleton height={160} aria-label={i18n.t("Loading")} />;
-  const items = [...list.data.items].sort((a, b) => Number(a.line_number ?? 1e9) - Number(b.line_number ?? 1e9));
-  return <Loaded document={document} item={item} line={line} items={items} />;
+  if (linesQuery.error && !linesQuery.data) return <Alert color="red">{linesQuery.error.message}</Alert>;
+  if (!linesQuery.data) return <Skeleton height={160} aria-label={i18n.t("Loading")} />;
+  const items = [...linesQuery.data.items].sort((a, b) => Number(a.line_number ?? 1e9) - Number(b.line_number ?? 1e9));
+  return <LoadedLines document={document} item={item} lineEntity={lineEntity} items={items} />;
 }
 
-const money = (value: unknown) => (value as Money | undefined)?.currency;
+const currencyOf = (value: unknown) => (value as Money | undefined)?.currency;
 
-function Loaded({ document, item, line, items }: { document: Entity; item: Item; line: Entity; items: Item[] }) {
+function LoadedLines({
+  document,
+  item,
+  lineEntity,
+  items,
+}: {
+  document: Entity;
+  item: Item;
+  lineEntity: Entity;
+  items: Item[];
+}) {
   const draft = useDraft(`${document.name}/${item.id}/lines`);
-  const begun = Object.keys(draft.typed).length > 0;
-  const [open, setOpen] = useState(begun);
+  const hasDraft = Object.keys(draft.typed).length > 0;
+  const [open, setOpen] = useState(hasDraft);
   const [saving, setSaving] = useState(false);
   const currency =
-    String(item.currency ?? "") || items.map((i) => money(i.unit_price)).find(Boolean) || money(item.total) || "";
+    String(item.currency ?? "") ||
+    items.map((i) => currencyOf(i.unit_price)).find(Boolean) ||
+    currencyOf(item.total) ||
+    "";
   const status = String(item.status ?? "");
-  const typing = useLines({ document, id: item.id, line, currency, status, items, draft });
+  const editor = useLines({ document, id: item.id, line: lineEntity, currency, status, items, draft });
 
-  const begin = () => {
+  const startEditing = () => {
     flushSync(() => setOpen(true));
-    const [first] = typing.sheet.rows;
-    if (first) focusOn(first.key, "product");
-    else addLine(typing.sheet, line);
+    const [first] = editor.sheet.rows;
+    if (first) focusCell(first.key, "product");
+    else addLine(editor.sheet, lineEntity);
   };
   const close = () => {
     draft.drop();
     setOpen(false);
   };
   const save = async () => {
-    if (saving || !typing.check()) return;
+    if (saving || !editor.validate()) return;
     setSaving(true);
     try {
-      if (typing.ops.length > 0) await mutate(`${document.name}.lines`, typing.ops);
+      if (editor.ops.length > 0) await mutate(`${document.name}.lines`, editor.ops);
       await Promise.all([
-        queries.invalidateQueries({ queryKey: ["list", line.name] }),
-        queries.invalidateQueries({ queryKey: ["item", document.name, item.id] }),
+        queryClient.invalidateQueries({ queryKey: ["list", lineEntity.name] }),
+        queryClient.invalidateQueries({ queryKey: ["item", document.name, item.id] }),
       ]);
       close();
     } catch (error) {
-      typing.place(error);
+      editor.showError(error);
     } finally {
       setSaving(false);
     }
@@ -85,25 +102,25 @@ function Loaded({ document, item, line, items }: { document: Entity; item: Item;
   };
 
   return (
-    <Paper component="section" withBorder p="md" aria-label={line.plural} onKeyDown={onKeyDown}>
-      <Steps document={document} item={item} lines={items} busy={open} />
+    <Paper component="section" withBorder p="md" aria-label={lineEntity.plural} onKeyDown={onKeyDown}>
+      <DocumentProgress document={document} item={item} lines={items} busy={open} />
       <Group justify="space-between" mb="xs">
         <Title order={2} size="h5">
-          {line.plural}
+          {lineEntity.plural}
         </Title>
         {!open && (
-          <Button size="compact-sm" variant="light" onClick={begin}>
+          <Button size="compact-sm" variant="light" onClick={startEditing}>
             {i18n.t("Edit lines")}
           </Button>
         )}
       </Group>
       {open ? (
-        <LinesTyped document={document} id={item.id} line={line} currency={currency} typing={typing} />
+        <LinesEditor document={document} id={item.id} lineEntity={lineEntity} currency={currency} editor={editor} />
       ) : (
-        <Read line={line} items={items} />
+        <LinesTable lineEntity={lineEntity} items={items} />
       )}
-      <Totals document={document} item={(open && typing.after) || item} />
-      <Objections typing={typing} />
+      <Totals document={document} item={(open && editor.documentPreview) || item} />
+      <LineAlerts editor={editor} />
       {open && (
         <Group gap="sm" mt="sm">
           <Button onClick={save} loading={saving}>
@@ -112,8 +129,8 @@ function Loaded({ document, item, line, items }: { document: Entity; item: Item;
           <Button variant="default" onClick={close} disabled={saving}>
             {i18n.t("Discard")}
           </Button>
-          {!draft.kept && (
-            <Text size="sm">{i18n.t("This is too long for the browser to keep: save it before you leave.")}</Text>
+          {!draft.persisted && (
+            <Text size="sm">{i18n.t("This draft is too large to keep in the browser. Save it before you leave.")}</Text>
           )}
         </Group>
       )}
@@ -121,14 +138,14 @@ function Loaded({ document, item, line, items }: { document: Entity; item: Item;
   );
 }
 
-function Head({ fields, open }: { fields: Field[]; open?: boolean }) {
+function TableHeader({ fields, open }: { fields: Field[]; open?: boolean }) {
   return (
     <Table.Thead>
       <Table.Tr>
         <Table.Th>{i18n.t("Product")}</Table.Th>
         {fields.map((f) => (
           <Table.Th key={f.name} ta="end">
-            {headOf(f)}
+            {columnLabel(f)}
           </Table.Th>
         ))}
         <Table.Th ta="end">{i18n.t("Amount")}</Table.Th>
@@ -142,67 +159,69 @@ function Head({ fields, open }: { fields: Field[]; open?: boolean }) {
   );
 }
 
-interface TypedProps {
+interface LinesEditorProps {
   document: Entity;
   id: string;
-  line: Entity;
+  lineEntity: Entity;
   currency: string;
-  typing: Typing;
+  editor: LinesState;
 }
 
-// LinesTyped is the table into which lines are typed, with the keys that help.
-export function LinesTyped({ document, id, line, currency, typing }: TypedProps) {
+// LinesEditor is the editable table of lines, with hints for its keyboard shortcuts.
+export function LinesEditor({ document, id, lineEntity, currency, editor }: LinesEditorProps) {
   return (
     <>
       <ScrollArea type="auto" offsetScrollbars viewportProps={{ tabIndex: 0 }}>
         <Table fz="sm" horizontalSpacing={4} verticalSpacing={2} className={css.table}>
-          <Head fields={columnsOf(line)} open />
+          <TableHeader fields={columnsOf(lineEntity)} open />
           <Sheet
-            line={line}
+            lineEntity={lineEntity}
             document={document.name}
             id={id}
             currency={currency}
-            before={typing.before}
-            sheet={typing.sheet}
-            trial={typing.trial}
-            faults={typing.faults}
+            documentOps={editor.documentOps}
+            sheet={editor.sheet}
+            preview={editor.preview}
+            errors={editor.errors}
           />
         </Table>
       </ScrollArea>
       <Group gap="md" mt="xs">
-        <Button size="compact-sm" variant="light" onClick={() => addLine(typing.sheet, line)}>
-          {i18n.t("Add a line")}
+        <Button size="compact-sm" variant="light" onClick={() => addLine(editor.sheet, lineEntity)}>
+          {i18n.t("Add line")}
         </Button>
         <Text size="xs" c="dimmed" visibleFrom="sm">
           <Kbd size="xs">Enter</Kbd> {i18n.t("next line")} · <Kbd size="xs">Alt ↑↓</Kbd> {i18n.t("move")} ·{" "}
-          <Kbd size="xs">Ctrl Del</Kbd> {i18n.t("remove")} · {i18n.t("Rows of a spreadsheet can be pasted.")}
+          <Kbd size="xs">Ctrl Del</Kbd> {i18n.t("remove")} · {i18n.t("You can paste rows from a spreadsheet.")}
         </Text>
       </Group>
     </>
   );
 }
 
-function Read({ line, items }: { line: Entity; items: Item[] }) {
-  const fields = columnsOf(line).filter(
+function LinesTable({ lineEntity, items }: { lineEntity: Entity; items: Item[] }) {
+  const fields = columnsOf(lineEntity).filter(
     (f) => f.name === "quantity" || items.some((i) => Number(i[f.name] ?? 1) !== 0),
   );
-  const amount = line.fields.find((f) => f.name === "amount");
-  if (items.length === 0) return <Text size="sm">{i18n.t("There are no lines yet.")}</Text>;
+  const amount = lineEntity.fields.find((f) => f.name === "amount");
+  if (items.length === 0) return <Text size="sm">{i18n.t("No lines yet.")}</Text>;
   return (
     <ScrollArea type="auto" viewportProps={{ tabIndex: 0 }}>
       <Table fz="sm" horizontalSpacing="xs" verticalSpacing={4} className={css.table}>
-        <Head fields={fields} />
+        <TableHeader fields={fields} />
         <Table.Tbody>
           {items.map((item) => {
             const product = item.product as { id: string; title?: string } | undefined;
             return (
               <Table.Tr key={item.id}>
-                <Table.Td className={css.what}>{String(item.description ?? product?.title ?? "–")}</Table.Td>
+                <Table.Td className={css.product}>{String(item.description ?? product?.title ?? "–")}</Table.Td>
                 {fields.map((f) => (
-                  <Table.Td key={f.name} data-label={headOf(f)} className={css.amount}>
+                  <Table.Td key={f.name} data-label={columnLabel(f)} className={css.amount}>
                     <Value
                       field={f}
-                      value={f.name === "discount" && item.discount ? shifted(String(item.discount), 2) : item[f.name]}
+                      value={
+                        f.name === "discount" && item.discount ? shiftDecimal(String(item.discount), 2) : item[f.name]
+                      }
                     />
                   </Table.Td>
                 ))}

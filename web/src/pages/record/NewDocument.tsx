@@ -3,22 +3,22 @@ import { Button, Group, Paper, Skeleton, Stack, Text, Title } from "@mantine/cor
 import { useNavigate, useRouterState, useSearch } from "@tanstack/react-router";
 import { type KeyboardEvent, useEffect, useRef, useState } from "react";
 import { get } from "../../api/client";
-import { queries, useEntity, useSchema } from "../../api/hooks";
+import { queryClient, useEntity, useSchema } from "../../api/hooks";
 import { mutate, newID, type Op } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
 import { useDraft } from "../../ui/draft";
-import { isEmpty, localMinute, sent, type Typed, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
-import { lineOf } from "./document";
-import { madeHere } from "./editing";
+import { type InputValue, isEmpty, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
+import { lineEntityOf } from "./document";
+import { createdKey } from "./editing";
+import { type FieldErrors, validateFields } from "./errors";
 import { fieldsOf } from "./Fields";
-import { type Faults, faultsOf } from "./faults";
-import { LinesTyped } from "./Lines";
+import { LinesEditor } from "./Lines";
 import css from "./record.module.css";
-import { Objections, Totals } from "./Totals";
+import { LineAlerts, Totals } from "./Totals";
 import { useLines } from "./useLines";
 
-const asked = [
+const formFieldNames = [
   "account",
   "contact",
   "quote_date",
@@ -29,88 +29,96 @@ const asked = [
   "payment_terms",
   "currency",
 ];
-const addresses = ["billing_address", "shipping_address"];
-const taken = ["billing_address", "shipping_address", "payment_terms", "currency", "price_book"]; // over from the customer
+const addressFieldNames = ["billing_address", "shipping_address"];
+const accountFieldNames = ["billing_address", "shipping_address", "payment_terms", "currency", "price_book"]; // copied from the account
 
-// NewDocument is a quote or an order with its lines, typed and saved at once.
+// NewDocument creates a quote or order together with its lines in one mutation.
 export function NewDocument() {
   const name = useRouterState({ select: (s) => s.location.pathname.split("/").at(-2) ?? "" });
   const entity = useEntity(name);
-  const line = lineOf(useSchema().data?.entities ?? [], name);
-  if (!entity || !line) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
-  return <Document key={name} entity={entity} line={line} />;
+  const lineEntity = lineEntityOf(useSchema().data?.entities ?? [], name);
+  if (!entity || !lineEntity) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
+  return <NewDocumentForm key={name} entity={entity} lineEntity={lineEntity} />;
 }
 
-function Document({ entity, line }: { entity: Entity; line: Entity }) {
-  const given = useSearch({ strict: false }) as Record<string, unknown>;
+function NewDocumentForm({ entity, lineEntity }: { entity: Entity; lineEntity: Entity }) {
+  const prefill = useSearch({ strict: false }) as Record<string, unknown>;
   const navigate = useNavigate();
   const draft = useDraft(`${entity.name}/new`);
-  const lines = useDraft(`${entity.name}/new/lines`);
-  const [untouched] = useState(newID);
-  const id = draft.seen || untouched; // it ends with the draft: the next one is another document, in every tab
-  const [faults, setFaults] = useState<Faults>({});
+  const linesDraft = useDraft(`${entity.name}/new/lines`);
+  const [newRecordID] = useState(newID);
+  const id = draft.etag || newRecordID; // a new record has no ETag, so its draft stores the record's ID there
+  const [errors, setErrors] = useState<FieldErrors>({});
   const [saving, setSaving] = useState(false);
   useEffect(() => {
     document.title = `${i18n.t("New: {what}", { what: entity.label })} · Tradepost`;
   }, [entity]);
 
-  const own = entity.fields.filter((f) => f.required && f.id > 1000 && !f.read_only && !f.retired).map((f) => f.name);
-  const fields = fieldsOf(entity, [...asked, ...own]);
-  const places = fieldsOf(entity, addresses);
-  const quiet = fieldsOf(entity, ["price_book", "opportunity"]);
-  const all = [...fields, ...places, ...quiet];
-  const today = localMinute(new Date()).slice(0, 10);
-  const first = (f: Field) => given[f.name] ?? (f.required && f.kind === "date" ? today : undefined);
-  const typed = { ...Object.fromEntries(all.map((f) => [f.name, typedOf(f, first(f))])), ...draft.typed };
+  const requiredCustomFieldNames = entity.fields
+    .filter((f) => f.required && f.id > 1000 && !f.read_only && !f.retired)
+    .map((f) => f.name);
+  const fields = fieldsOf(entity, [...formFieldNames, ...requiredCustomFieldNames]);
+  const addressFields = fieldsOf(entity, addressFieldNames);
+  const hiddenFields = fieldsOf(entity, ["price_book", "opportunity"]);
+  const allFields = [...fields, ...addressFields, ...hiddenFields];
+  const today = toDateTimeLocal(new Date()).slice(0, 10);
+  const initialValue = (f: Field) => prefill[f.name] ?? (f.required && f.kind === "date" ? today : undefined);
+  const typed = {
+    ...Object.fromEntries(allFields.map((f) => [f.name, toInputValue(f, initialValue(f))])),
+    ...draft.typed,
+  };
   const values = Object.fromEntries(
-    all.filter((f) => !isEmpty(typed[f.name] ?? null)).map((f) => [f.name, sent(f, typed[f.name] ?? null)]),
+    allFields.filter((f) => !isEmpty(typed[f.name] ?? null)).map((f) => [f.name, toApiValue(f, typed[f.name] ?? null)]),
   );
-  const sound = Object.keys(faultsOf(all, typed)).length === 0;
-  const create: Op = { op: "create", entity: entity.name, record: id, fields: values };
-  const typing = useLines({
+  const valid = Object.keys(validateFields(allFields, typed)).length === 0;
+  const createOp: Op = { op: "create", entity: entity.name, record: id, fields: values };
+  const editor = useLines({
     document: entity,
     id,
-    line,
+    line: lineEntity,
     currency: String(values.currency ?? ""),
     status: "draft",
-    items: none,
-    draft: lines,
-    before: sound && !saving ? [create] : undefined,
+    items: noItems,
+    draft: linesDraft,
+    documentOps: valid && !saving ? [createOp] : undefined,
   });
 
-  // takeOver writes into the document what the customer's record says.
-  const takeOver = async (customer: string) => {
-    const account = await get(`account/${customer}`).catch(() => undefined);
-    for (const f of all.filter((f) => account && taken.includes(f.name)))
-      draft.type(f, typedOf(f, account?.[f.name]), newID());
+  // copyFromAccount copies the addresses, payment terms, currency and price book of an account into the
+  // draft.
+  const copyFromAccount = async (accountID: string) => {
+    const account = await get(`account/${accountID}`).catch(() => undefined);
+    for (const f of allFields.filter((f) => account && accountFieldNames.includes(f.name)))
+      draft.type(f, toInputValue(f, account?.[f.name]), newID());
   };
-  const type = (field: Field, value: Typed) => {
+  const onFieldChange = (field: Field, value: InputValue) => {
     draft.type(field, value, newID());
-    const customer = field.name === "account" && (value as { id: string } | null)?.id;
-    if (customer) takeOver(customer);
+    const accountID = field.name === "account" && (value as { id: string } | null)?.id;
+    if (accountID) copyFromAccount(accountID);
   };
-  const latest = useRef(takeOver);
-  latest.current = takeOver;
-  const [come] = useState(() => (draft.seen ? undefined : (given.account as { id: string } | undefined)?.id));
+  const copyFromAccountRef = useRef(copyFromAccount);
+  copyFromAccountRef.current = copyFromAccount;
+  const [initialAccount] = useState(() =>
+    draft.etag ? undefined : (prefill.account as { id: string } | undefined)?.id,
+  );
   useEffect(() => {
-    if (come) latest.current(come); // from the page of the customer
-  }, [come]);
+    if (initialAccount) copyFromAccountRef.current(initialAccount); // the form was opened from an account's page
+  }, [initialAccount]);
 
   const save = async () => {
-    const wrong = faultsOf(all, typed);
-    setFaults(wrong);
-    const at = fields.find((f) => wrong[f.name]);
-    if (at) document.getElementsByName(at.name)[0]?.focus();
-    if (at || saving || !typing.check()) return;
+    const invalid = validateFields(allFields, typed);
+    setErrors(invalid);
+    const firstInvalid = fields.find((f) => invalid[f.name]);
+    if (firstInvalid) document.getElementsByName(firstInvalid.name)[0]?.focus();
+    if (firstInvalid || saving || !editor.validate()) return;
     setSaving(true);
     try {
-      const written = await mutate(`${entity.name}.create`, [create, ...typing.ops]);
+      const written = await mutate(`${entity.name}.create`, [createOp, ...editor.ops]);
       draft.drop();
-      lines.drop();
-      queries.setQueryData(madeHere(id), written);
+      linesDraft.drop();
+      queryClient.setQueryData(createdKey(id), written);
       navigate({ to: "/$entity/$id", params: { entity: entity.name, id } as never, replace: true });
     } catch (error) {
-      typing.place(error);
+      editor.showError(error);
       setSaving(false);
     }
   };
@@ -119,13 +127,13 @@ function Document({ entity, line }: { entity: Entity; line: Entity }) {
     event.preventDefault();
     save();
   };
-  const input = (f: Field, focus = false) => (
+  const renderInput = (f: Field, focus = false) => (
     <Input
       key={f.name}
       field={f}
-      typed={typed[f.name] ?? null}
-      onType={(value) => type(f, value)}
-      error={faults[f.name]}
+      value={typed[f.name] ?? null}
+      onChange={(value) => onFieldChange(f, value)}
+      error={errors[f.name]}
       focus={focus}
     />
   );
@@ -134,15 +142,21 @@ function Document({ entity, line }: { entity: Entity; line: Entity }) {
     <Stack gap="md" onKeyDown={onKeyDown}>
       <Title order={1}>{i18n.t("New: {what}", { what: entity.label })}</Title>
       <Paper component="section" withBorder p="md" aria-label={entity.label}>
-        <div className={css.form}>{fields.map((f, i) => input(f, i === 0))}</div>
+        <div className={css.form}>{fields.map((f, i) => renderInput(f, i === 0))}</div>
       </Paper>
-      <Paper component="section" withBorder p="md" aria-label={line.plural}>
+      <Paper component="section" withBorder p="md" aria-label={lineEntity.plural}>
         <Title order={2} size="h5" mb="xs">
-          {line.plural}
+          {lineEntity.plural}
         </Title>
-        <LinesTyped document={entity} id={id} line={line} currency={String(values.currency ?? "")} typing={typing} />
-        <Totals document={entity} item={typing.after} />
-        <Objections typing={typing} />
+        <LinesEditor
+          document={entity}
+          id={id}
+          lineEntity={lineEntity}
+          currency={String(values.currency ?? "")}
+          editor={editor}
+        />
+        <Totals document={entity} item={editor.documentPreview} />
+        <LineAlerts editor={editor} />
         <Group gap="sm" mt="sm">
           <Button onClick={save} loading={saving}>
             {i18n.t("Save")}
@@ -152,22 +166,22 @@ function Document({ entity, line }: { entity: Entity; line: Entity }) {
             disabled={saving}
             onClick={() => {
               draft.drop();
-              lines.drop();
-              setFaults({});
+              linesDraft.drop();
+              setErrors({});
             }}
           >
             {i18n.t("Discard")}
           </Button>
-          {!(draft.kept && lines.kept) && (
-            <Text size="sm">{i18n.t("This is too long for the browser to keep: save it before you leave.")}</Text>
+          {!(draft.persisted && linesDraft.persisted) && (
+            <Text size="sm">{i18n.t("This draft is too large to keep in the browser. Save it before you leave.")}</Text>
           )}
         </Group>
       </Paper>
       <Paper component="section" withBorder p="md" aria-label={i18n.t("Addresses")}>
-        <div className={css.form}>{places.map((f) => input(f))}</div>
+        <div className={css.form}>{addressFields.map((f) => renderInput(f))}</div>
       </Paper>
     </Stack>
   );
 }
 
-const none: Item[] = [];
+const noItems: Item[] = [];

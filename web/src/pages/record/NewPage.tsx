@@ -2,16 +2,16 @@ import { i18n } from "@lingui/core";
 import { Alert, Paper, Skeleton, Stack, Title } from "@mantine/core";
 import { useNavigate, useParams, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
-import { queries, useEntity, useSchema } from "../../api/hooks";
-import { createOnce, newID } from "../../api/records";
+import { queryClient, useEntity, useSchema } from "../../api/hooks";
+import { createOrUpdate, newID } from "../../api/records";
 import type { Entity, Field } from "../../api/types";
 import { useDraft } from "../../ui/draft";
-import { isEmpty, isLong, localMinute, sent, type Typed, typedOf } from "../../ui/entry";
 import { Input } from "../../ui/Input";
-import { madeHere } from "./editing";
+import { type InputValue, isEmpty, isMultiline, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
+import { createdKey } from "./editing";
+import { type FieldErrors, serverErrors, validateFields } from "./errors";
 import { fieldsOf } from "./Fields";
-import { type Faults, faultsBy, faultsOf } from "./faults";
-import { Likenesses } from "./Likenesses";
+import { PossibleDuplicates } from "./PossibleDuplicates";
 import css from "./record.module.css";
 import { SaveBar } from "./SaveBar";
 
@@ -20,54 +20,54 @@ export function NewPage() {
   const schema = useSchema();
   const entity = useEntity(name);
   if (schema.data && !entity) {
-    return <Alert color="red">{i18n.t("There is nothing called {name} here.", { name })}</Alert>;
+    return <Alert color="red">{i18n.t("There is no object named {name}.", { name })}</Alert>;
   }
   if (!entity) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
   return <NewRecord key={name} entity={entity} />;
 }
 
-// first is what stands in a field before anybody types.
-function first(field: Field, given: Record<string, unknown>): Typed {
-  if (field.name in given) return typedOf(field, given[field.name]);
-  if (field.default !== undefined) return typedOf(field, field.default);
-  const now = localMinute(new Date());
+// initialValue returns the value of a field before the user edits it.
+function initialValue(field: Field, prefill: Record<string, unknown>): InputValue {
+  if (field.name in prefill) return toInputValue(field, prefill[field.name]);
+  if (field.default !== undefined) return toInputValue(field, field.default);
+  const now = toDateTimeLocal(new Date());
   if (field.required && field.kind === "instant") return now;
   if (field.required && field.kind === "date") return now.slice(0, 10);
-  return typedOf(field, undefined);
+  return toInputValue(field, undefined);
 }
 
 function NewRecord({ entity }: { entity: Entity }) {
-  const given = useSearch({ strict: false }) as Record<string, unknown>;
+  const prefill = useSearch({ strict: false }) as Record<string, unknown>;
   const navigate = useNavigate();
   const draft = useDraft(`${entity.name}/new`);
-  const [faults, setFaults] = useState<Faults>({});
+  const [errors, setErrors] = useState<FieldErrors>({});
   const [saving, setSaving] = useState(false);
-  const [untouched] = useState(newID);
-  const id = draft.seen || untouched; // it ends with the draft: the next one is another record, in every tab
-  const sections = (entity.shown.page ?? []).map((s) => ({
+  const [newRecordID] = useState(newID);
+  const id = draft.etag || newRecordID; // a new record has no ETag, so its draft stores the record's ID there
+  const sections = (entity.effective_layout.page ?? []).map((s) => ({
     label: s.label,
     fields: fieldsOf(entity, s.fields ?? []).filter((f) => !f.read_only),
   }));
   const fields = sections.flatMap((s) => s.fields);
-  const typed = { ...Object.fromEntries(fields.map((f) => [f.name, first(f, given)])), ...draft.typed };
+  const typed = { ...Object.fromEntries(fields.map((f) => [f.name, initialValue(f, prefill)])), ...draft.typed };
 
   const save = async () => {
-    const wrong = faultsOf(fields, typed);
-    setFaults(wrong);
-    const at = fields.find((f) => wrong[f.name]);
-    if (at) document.getElementsByName(at.name)[0]?.focus();
-    if (at || saving) return;
+    const invalid = validateFields(fields, typed);
+    setErrors(invalid);
+    const firstInvalid = fields.find((f) => invalid[f.name]);
+    if (firstInvalid) document.getElementsByName(firstInvalid.name)[0]?.focus();
+    if (firstInvalid || saving) return;
     setSaving(true);
     try {
-      const filled = fields.filter((f) => !isEmpty(typed[f.name] ?? null));
-      const values = Object.fromEntries(filled.map((f) => [f.name, sent(f, typed[f.name] ?? null)]));
-      const written = await createOnce(entity, id, values);
+      const filledFields = fields.filter((f) => !isEmpty(typed[f.name] ?? null));
+      const values = Object.fromEntries(filledFields.map((f) => [f.name, toApiValue(f, typed[f.name] ?? null)]));
+      const written = await createOrUpdate(entity, id, values);
       draft.drop();
-      const made = written.record?.id ?? id; // some ids follow from what is in a record
-      queries.setQueryData(madeHere(made), written);
-      navigate({ to: "/$entity/$id", params: { entity: entity.name, id: made }, replace: true });
+      const createdID = written.record?.id ?? id; // the server derives some IDs from field values
+      queryClient.setQueryData(createdKey(createdID), written);
+      navigate({ to: "/$entity/$id", params: { entity: entity.name, id: createdID }, replace: true });
     } catch (error) {
-      setFaults(faultsBy(entity, error));
+      setErrors(serverErrors(entity, error));
       setSaving(false);
     }
   };
@@ -87,7 +87,7 @@ function NewRecord({ entity }: { entity: Entity }) {
     >
       <Stack gap="md">
         <Title order={1}>{i18n.t("New: {what}", { what: entity.label })}</Title>
-        <Likenesses entity={entity} typed={typed} />
+        <PossibleDuplicates entity={entity} typed={typed} />
         {sections.map((section, i) => (
           <Paper key={section.label} component="section" withBorder p="md" aria-label={section.label}>
             <Title order={2} size="h5" mb="xs">
@@ -95,12 +95,12 @@ function NewRecord({ entity }: { entity: Entity }) {
             </Title>
             <div className={css.form}>
               {section.fields.map((field, j) => (
-                <div key={field.name} className={isLong(field) ? css.wide : undefined}>
+                <div key={field.name} className={isMultiline(field) ? css.wide : undefined}>
                   <Input
                     field={field}
-                    typed={typed[field.name] ?? null}
-                    onType={(value) => draft.type(field, value, newID())}
-                    error={faults[field.name]}
+                    value={typed[field.name] ?? null}
+                    onChange={(value) => draft.type(field, value, newID())}
+                    error={errors[field.name]}
                     focus={i === 0 && j === 0}
                   />
                 </div>
@@ -109,13 +109,13 @@ function NewRecord({ entity }: { entity: Entity }) {
           </Paper>
         ))}
         <SaveBar
-          onDrop={() => {
+          onDiscard={() => {
             draft.drop();
-            setFaults({});
+            setErrors({});
           }}
           saving={saving}
-          kept={draft.kept}
-          wrong={faults[""]}
+          draftStored={draft.persisted}
+          error={errors[""]}
         />
       </Stack>
     </form>

@@ -5,7 +5,7 @@ import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { get } from "../../api/client";
 import type { Api } from "../../api/types";
 
-export type Product = Api["Titled"];
+export type Product = Api["RecordRef"];
 
 interface Props {
   label: string;
@@ -19,24 +19,25 @@ interface Props {
 export const findProducts = async (q: string, signal?: AbortSignal): Promise<Product[]> =>
   (await get("search", { q, entity: "product", limit: 8 }, signal)).items;
 
-// ProductCell finds a product by name or code. A text that names none is the description of the line.
+// ProductCell is the input in which the user searches for a line's product by name or code. If the user
+// selects no product, the text becomes the line's description.
 export function ProductCell({ label, text, cell, error, onText, onChoose }: Props) {
-  const box = useCombobox({ onDropdownClose: () => box.resetSelectedOption() });
+  const combobox = useCombobox({ onDropdownClose: () => combobox.resetSelectedOption() });
   const [query] = useDebouncedValue(text.trim(), 100);
-  const found = useQuery({
+  const products = useQuery({
     queryKey: ["list", "product", "find", query],
     queryFn: ({ signal }) => findProducts(query, signal),
-    enabled: box.dropdownOpened && query !== "",
+    enabled: combobox.dropdownOpened && query !== "",
     placeholderData: keepPreviousData,
   });
-  const options = query ? (found.data ?? []) : [];
+  const options = query ? (products.data ?? []) : [];
   const choose = (product: Product) => {
     onChoose(product);
-    box.closeDropdown();
+    combobox.closeDropdown();
   };
   return (
     <Combobox
-      store={box}
+      store={combobox}
       onOptionSubmit={(id) => {
         const product = options.find((o) => o.id === id);
         if (product) choose(product);
@@ -48,21 +49,27 @@ export function ProductCell({ label, text, cell, error, onText, onChoose }: Prop
           aria-label={label}
           data-cell={cell}
           autoComplete="off"
-          placeholder={i18n.t("Name or number of a product")}
+          placeholder={i18n.t("Product name or code")}
           value={text}
           error={error}
           onChange={(e) => {
             onText(e.currentTarget.value);
-            box.openDropdown();
+            combobox.openDropdown();
           }}
-          onBlur={() => box.closeDropdown()}
+          onBlur={() => combobox.closeDropdown()}
           onKeyDown={async (e) => {
-            if (e.key !== "Enter" || e.ctrlKey || e.metaKey || !box.dropdownOpened || box.getSelectedOptionIndex() >= 0)
+            if (
+              e.key !== "Enter" ||
+              e.ctrlKey ||
+              e.metaKey ||
+              !combobox.dropdownOpened ||
+              combobox.getSelectedOptionIndex() >= 0
+            )
               return;
-            e.preventDefault(); // who types a number and Enter need not wait for the list
+            e.preventDefault(); // a code followed by Enter selects the product without waiting for the list
             const [first] = await findProducts(e.currentTarget.value.trim() || "-").catch(() => []);
             if (first) choose(first);
-            else box.closeDropdown();
+            else combobox.closeDropdown();
           }}
         />
       </Combobox.Target>

@@ -3,125 +3,126 @@ import { Alert, Button, Grid, Skeleton, Stack, Tabs, Text, Title } from "@mantin
 import { useMutation } from "@tanstack/react-query";
 import { useParams } from "@tanstack/react-router";
 import { type KeyboardEvent, Suspense, useEffect } from "react";
-import { useAnnex } from "../../api/annex";
 import { Problem } from "../../api/client";
-import { queries, useEntity, useItem, useSchema } from "../../api/hooks";
-import { restore } from "../../api/records";
+import { useSession } from "../../api/currentUser";
+import { queryClient, useEntity, useItem, useSchema } from "../../api/hooks";
+import { restoreDeletedRecord } from "../../api/records";
+import { useSidebar } from "../../api/sidebar";
 import type { Entity, Item } from "../../api/types";
+import { recordVisit } from "../../shell/recent";
 import { Deferred } from "../../ui/Deferred";
 import { useDraft } from "../../ui/draft";
 import { lazy } from "../../ui/lazy";
 import { titleOf } from "../../ui/title";
-import { Customer } from "./Customer";
-import { lineOf } from "./document";
+import { CustomerOverview } from "./CustomerOverview";
+import { lineEntityOf } from "./document";
 import { useEditing } from "./editing";
 import { Fields, fieldsOf } from "./Fields";
 import { Files } from "./Files";
-import { Head } from "./Head";
-import { Invite, Messages } from "./Portal";
+import { PortalInvite, PortalMessages } from "./Portal";
+import { RecordHeader } from "./RecordHeader";
+import { RecordTimeline, timelineEntities } from "./RecordTimeline";
 import { Related } from "./Related";
 import css from "./record.module.css";
 import { SaveBar } from "./SaveBar";
-import { Standing } from "./Standing";
-import { Story, told } from "./Story";
+import { SaveStatus } from "./SaveStatus";
 
-// What only some records have, or not everybody opens, is read when it is wanted.
+// Loaded lazily, because many record pages never show them.
 const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
 const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
 
-const inOverview = new Set(["contact", "opportunity", "order", "invoice", "case", "feedback", "activity"]);
+const entitiesShownInOverview = new Set(["contact", "opportunity", "order", "invoice", "case", "feedback", "activity"]);
 
 export function RecordPage() {
   const { entity: name = "", id = "" } = useParams({ strict: false });
   const schema = useSchema();
   const entity = useEntity(name);
   const item = useItem(name, id);
-  if (schema.data && !entity)
-    return <Alert color="red">{i18n.t("There is nothing called {name} here.", { name })}</Alert>;
+  if (schema.data && !entity) return <Alert color="red">{i18n.t("There is no object named {name}.", { name })}</Alert>;
   if (item.error instanceof Problem && item.error.code === "deleted" && entity)
-    return <Deleted key={id} entity={entity} id={id} />;
-  const withdrawn = item.error instanceof Problem && [403, 404, 410].includes(item.error.status);
-  if (item.error && (withdrawn || !item.data))
+    return <DeletedRecordNotice key={id} entity={entity} id={id} />;
+  const inaccessible = item.error instanceof Problem && [403, 404, 410].includes(item.error.status);
+  if (item.error && (inaccessible || !item.data))
     return (
-      <Alert color="red" title={i18n.t("This cannot be shown")}>
+      <Alert color="red" title={i18n.t("Could not load this record")}>
         {item.error.message}
       </Alert>
     );
   if (!entity || !item.data) return <Skeleton height={240} aria-label={i18n.t("Loading")} />;
-  return <Record key={id} entity={entity} item={item.data} />;
+  return <RecordView key={id} entity={entity} item={item.data} />;
 }
 
-function Record({ entity, item }: { entity: Entity; item: Item }) {
+function RecordView({ entity, item }: { entity: Entity; item: Item }) {
   const editing = useEditing(entity, item);
-  const { attention: notes, error } = useAnnex(entity.name, item.id);
+  const { reviews, error } = useSidebar(entity.name, item.id);
   const title = titleOf(entity, item) || entity.label;
   useEffect(() => {
     document.title = `${title} · Tradepost`;
   }, [title]);
-  const typing = editing.all || Object.keys(editing.draft.typed).length > 0;
+  const actor = useSession().data?.actor;
+  useEffect(() => {
+    if (actor) recordVisit(actor, { entity: entity.name, id: item.id, title });
+  }, [actor, entity.name, item.id, title]);
+  const isEditing = editing.all || Object.keys(editing.draft.typed).length > 0;
   const onKeyDown = (event: KeyboardEvent) => {
-    const line = event.target instanceof HTMLInputElement && event.target.getAttribute("aria-haspopup") === null;
+    const inPlainInput =
+      event.target instanceof HTMLInputElement && event.target.getAttribute("aria-haspopup") === null;
     if (
       event.key === "Enter" &&
-      (event.ctrlKey || event.metaKey || (line && !editing.all)) &&
+      (event.ctrlKey || event.metaKey || (inPlainInput && !editing.all)) &&
       !event.defaultPrevented
     ) {
       event.preventDefault();
       editing.save();
     }
   };
-  const fields = <Fields entity={entity} item={item} editing={editing} notes={notes} />;
-  const line = lineOf(useSchema().data?.entities ?? [], entity.name);
-  const customer = (entity.name === "account" || entity.name === "contact") && entity.name;
-  const shown = customer ? inOverview : new Set([line?.name ?? ""]);
-  const main = customer && <Customer entity={customer} id={item.id} title={title} />;
+  const fieldSections = <Fields entity={entity} item={item} editing={editing} reviews={reviews} />;
+  const lineEntity = lineEntityOf(useSchema().data?.entities ?? [], entity.name);
+  const customerEntity = (entity.name === "account" || entity.name === "contact") && entity.name;
+  const excludedEntities = customerEntity ? entitiesShownInOverview : new Set([lineEntity?.name ?? ""]);
+  const customerOverview = customerEntity && <CustomerOverview entity={customerEntity} id={item.id} title={title} />;
   return (
     <Stack gap="md" onKeyDown={onKeyDown}>
-      <Head entity={entity} item={item} title={title} onEdit={() => editing.begin()} />
-      <Standing item={item} editing={editing} notes={notes} />
+      <RecordHeader entity={entity} item={item} title={title} onEdit={() => editing.begin()} />
+      <SaveStatus item={item} editing={editing} reviews={reviews} />
       {error && (
-        <Alert color="red" title={i18n.t("Files and conflicts cannot be shown")}>
+        <Alert color="red" title={i18n.t("Could not load files and conflicts")}>
           {error.message}
         </Alert>
       )}
-      {entity.name === "contact" && <Invite id={item.id} />}
-      {entity.name === "case" && <Messages id={item.id} />}
-      {notes
-        .filter((n) => !n.field)
-        .map((n) => (
-          <Alert
-            key={n.id}
-            color="orange"
-            classNames={{ label: css.title }}
-            title={i18n.t("Somebody has to look at this")}
-          >
-            {n.message}
+      {entity.name === "contact" && <PortalInvite id={item.id} />}
+      {entity.name === "case" && <PortalMessages id={item.id} />}
+      {reviews
+        .filter((review) => !review.field)
+        .map((review) => (
+          <Alert key={review.id} color="orange" classNames={{ label: css.title }} title={i18n.t("Needs review")}>
+            {review.message}
           </Alert>
         ))}
-      {line && (
+      {lineEntity && (
         <Suspense fallback={<Skeleton height={160} />}>
-          <Lines document={entity} item={item} line={line} />
+          <Lines document={entity} item={item} lineEntity={lineEntity} />
         </Suspense>
       )}
       <Deferred>
         <Grid>
           <Grid.Col span={{ base: 12, lg: 7 }}>
             <Stack gap="md">
-              {main || fields}
-              {told.has(entity.name) && <Story entity={entity.name} id={item.id} />}
+              {customerOverview || fieldSections}
+              {timelineEntities.has(entity.name) && <RecordTimeline entity={entity.name} id={item.id} />}
               <Files entity={entity.name} id={item.id} />
             </Stack>
           </Grid.Col>
           <Grid.Col span={{ base: 12, lg: 5 }}>
             <Stack gap="md">
-              {main && fields}
+              {customerOverview && fieldSections}
               <Tabs defaultValue="related" keepMounted={false}>
                 <Tabs.List mb="sm">
                   <Tabs.Tab value="related">{i18n.t("Related")}</Tabs.Tab>
                   <Tabs.Tab value="history">{i18n.t("History")}</Tabs.Tab>
                 </Tabs.List>
                 <Tabs.Panel value="related">
-                  <Related entity={entity} id={item.id} title={title} but={shown} />
+                  <Related entity={entity} id={item.id} title={title} exclude={excludedEntities} />
                 </Tabs.Panel>
                 <Tabs.Panel value="history">
                   <Suspense>
@@ -133,45 +134,45 @@ function Record({ entity, item }: { entity: Entity; item: Item }) {
           </Grid.Col>
         </Grid>
       </Deferred>
-      {typing && (
+      {isEditing && (
         <SaveBar
           onSave={editing.save}
-          onDrop={() => editing.end()}
+          onDiscard={() => editing.end()}
           saving={editing.saving}
-          kept={editing.draft.kept}
-          wrong={editing.faults[""]}
+          draftStored={editing.draft.persisted}
+          error={editing.errors[""]}
         />
       )}
     </Stack>
   );
 }
 
-function Deleted({ entity, id }: { entity: Entity; id: string }) {
-  const typed = fieldsOf(entity, Object.keys(useDraft(`${entity.name}/${id}`).typed));
-  const back = useMutation({
-    mutationFn: () => restore(entity.name, id),
-    onSuccess: () => queries.invalidateQueries({ queryKey: ["item", entity.name, id] }),
+function DeletedRecordNotice({ entity, id }: { entity: Entity; id: string }) {
+  const unsavedFields = fieldsOf(entity, Object.keys(useDraft(`${entity.name}/${id}`).typed));
+  const restoreRecord = useMutation({
+    mutationFn: () => restoreDeletedRecord(entity.name, id),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: ["item", entity.name, id] }),
   });
   return (
     <>
       <Title order={1} mb="md">
         {entity.label}
       </Title>
-      <Alert title={i18n.t("This is deleted")} role="status">
+      <Alert title={i18n.t("This record was deleted")} role="status">
         <Text size="sm" mb="sm">
-          {i18n.t("It can be brought back for 60 days, with all that belongs to it.")}
+          {i18n.t("You can restore it and its related records within 60 days of deletion.")}
         </Text>
-        {typed.length > 0 && (
+        {unsavedFields.length > 0 && (
           <Text size="sm" mb="sm">
-            {i18n.t("What you have typed is kept, and is there again then: {fields}.", {
-              fields: typed.map((f) => f.label).join(", "),
+            {i18n.t("Restore the record to recover your unsaved changes to {fields}.", {
+              fields: unsavedFields.map((f) => f.label).join(", "),
             })}
           </Text>
         )}
-        <Button onClick={() => back.mutate()} loading={back.isPending}>
+        <Button onClick={() => restoreRecord.mutate()} loading={restoreRecord.isPending}>
           {i18n.t("Undo")}
         </Button>
-        {back.error && <Text c="red">{back.error.message}</Text>}
+        {restoreRecord.error && <Text c="red">{restoreRecord.error.message}</Text>}
       </Alert>
     </>
   );

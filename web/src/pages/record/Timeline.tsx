@@ -3,68 +3,77 @@ import { Anchor, Badge, Button, Checkbox, Chip, Group, Paper, Stack, Text, Title
 import { useMutation } from "@tanstack/react-query";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
-import { queries, useEntity } from "../../api/hooks";
+import { queryClient, useEntity } from "../../api/hooks";
 import type { Overview } from "../../api/overview";
-import { change, tokenOf } from "../../api/records";
+import { etagOf, updateRecord } from "../../api/records";
 import type { Item } from "../../api/types";
 import { titleOf } from "../../ui/title";
 import { textOf } from "../../ui/Value";
-import { Composer } from "./Composer";
-import { channelOf, type Event, eventsOf } from "./events";
+import { ActivityComposer } from "./ActivityComposer";
+import { channelOf, eventsOf, type TimelineEvent } from "./events";
 import css from "./record.module.css";
 
 interface Props {
-  of: string;
+  parentEntity: string;
   id: string;
   overview: Overview;
   onMore?: () => void;
 }
 
-// Timeline is what happened with a customer.
-export function Timeline({ of, id, overview, onMore }: Props) {
-  return <Events of={of} id={id} events={eventsOf(overview)} more={overview.activities.more > 0} onMore={onMore} />;
+// CustomerTimeline is the timeline of an account or contact.
+export function CustomerTimeline({ parentEntity, id, overview, onMore }: Props) {
+  return (
+    <EventList
+      parentEntity={parentEntity}
+      id={id}
+      events={eventsOf(overview)}
+      more={overview.activities.more > 0}
+      onMore={onMore}
+    />
+  );
 }
 
-interface EventsProps {
-  of: string;
+interface EventListProps {
+  parentEntity: string;
   id: string;
-  events: Event[]; // the newest first
-  more: boolean; // there are others than those
-  onMore?: () => void; // undefined: no more can be had here
+  events: TimelineEvent[]; // newest first
+  more: boolean; // more events exist
+  onMore?: () => void; // undefined if no more can be loaded here
 }
 
-// Events shows what happened, on all channels or on one, and takes down what has happened now.
-export function Events({ of, id, events, more, onMore }: EventsProps) {
-  const activity = useEntity("activity");
+// EventList shows the form for logging an activity, followed by the timeline events. The user can filter
+// the events by channel (see channelOf).
+export function EventList({ parentEntity, id, events, more, onMore }: EventListProps) {
+  const activityEntity = useEntity("activity");
   const [channel, setChannel] = useState("");
   const channels = [...new Set(events.map(channelOf))];
-  const shown = events.filter((event) => channel === "" || channelOf(event) === channel);
+  const visibleEvents = events.filter((event) => channel === "" || channelOf(event) === channel);
   return (
     <Paper component="section" withBorder p="md" aria-label={i18n.t("Timeline")}>
       <Title order={2} size="h5" mb="xs">
         {i18n.t("Timeline")}
       </Title>
-      {activity && <Composer activity={activity} of={of} id={id} />}
+      {activityEntity && <ActivityComposer activity={activityEntity} parentEntity={parentEntity} id={id} />}
       {channels.length > 1 && (
         <Chip.Group value={channel} onChange={(value) => setChannel(String(value))}>
-          <Group gap={6} mt="md" role="radiogroup" aria-label={i18n.t("What to show")}>
+          <Group gap={6} mt="md" role="radiogroup" aria-label={i18n.t("Filter by type")}>
             <Chip size="xs" value="">
               {i18n.t("All")}
             </Chip>
             {channels.map((name) => (
               <Chip key={name} size="xs" value={name}>
-                <Channel name={name} />
+                <ChannelLabel name={name} />
               </Chip>
             ))}
           </Group>
         </Chip.Group>
       )}
       <Stack gap="xs" mt="md" component="ol" p={0} m={0}>
-        {shown.slice(0, onMore ? 10 : undefined).map((event) => (
-          <Entry key={event.item.id} event={event} />
+        {visibleEvents.slice(0, onMore ? 10 : undefined).map((event) => (
+          <EventRow key={event.item.id} event={event} />
         ))}
       </Stack>
-      {onMore && (more || shown.length > 10) && (
+      {onMore && (more || visibleEvents.length > 10) && (
         <Button variant="subtle" size="compact-sm" mt="xs" onClick={onMore}>
           {i18n.t("Show more")}
         </Button>
@@ -75,55 +84,56 @@ export function Events({ of, id, events, more, onMore }: EventsProps) {
           size="sm"
           to="/$entity"
           params={{ entity: "activity" } as never}
-          search={{ filter: `${of} == "${id}"`, sort: "-at" } as never}
+          search={{ filter: `${parentEntity} == "${id}"`, sort: "-at" } as never}
         >
-          {i18n.t("All calls, notes and tasks")}
+          {i18n.t("View all activities")}
         </Anchor>
       )}
     </Paper>
   );
 }
 
-// Channel is the name of what channelOf returns, as the schema has it.
-function Channel({ name }: { name: string }) {
-  const kinds = useEntity("activity")?.fields.find((f) => f.name === "kind");
+// ChannelLabel renders the schema's label for a value returned by channelOf.
+function ChannelLabel({ name }: { name: string }) {
+  const kindField = useEntity("activity")?.fields.find((f) => f.name === "kind");
   const entity = useEntity(name);
-  return <>{entity?.label ?? (kinds ? textOf(kinds, name) : name)}</>;
+  return <>{entity?.label ?? (kindField ? textOf(kindField, name) : name)}</>;
 }
 
-function Entry({ event: { entity: name, item, at } }: { event: Event }) {
+function EventRow({ event: { entity: name, item, at } }: { event: TimelineEvent }) {
   const entity = useEntity(name);
   if (!entity) return null;
-  const text = (field: string) => {
+  const fieldText = (field: string) => {
     const f = entity.fields.find((f) => f.name === field);
     return f ? textOf(f, item[field]) : "";
   };
-  const day = at.length === 10 ? new Date(`${at}T00:00:00`) : new Date(at);
-  const what = name === "activity" ? text("kind") : entity.label;
-  const task = name === "activity" && item.kind === "task";
-  const about = [
-    text("direction"),
-    text("contact"),
-    text("result"),
-    name === "activity" ? text("owner") : text("status"),
+  const occurredAt = at.length === 10 ? new Date(`${at}T00:00:00`) : new Date(at);
+  const typeLabel = name === "activity" ? fieldText("kind") : entity.label;
+  const isTask = name === "activity" && item.kind === "task";
+  const details = [
+    fieldText("direction"),
+    fieldText("contact"),
+    fieldText("result"),
+    name === "activity" ? fieldText("owner") : fieldText("status"),
   ];
-  const moved = name === "stage_change" && [text("from_stage"), text("to_stage")].filter(Boolean).join(" → ");
+  const stageChange =
+    name === "stage_change" && [fieldText("from_stage"), fieldText("to_stage")].filter(Boolean).join(" → ");
   return (
     <Stack component="li" gap={0} className={css.event}>
       <Group gap="xs">
-        <Badge variant="light" tt="none" color={task && !item.done ? "orange" : undefined}>
-          {what}
+        <Badge variant="light" tt="none" color={isTask && !item.done ? "orange" : undefined}>
+          {typeLabel}
         </Badge>
         <Text size="sm" c="dimmed">
-          {day.toLocaleString(
+          {occurredAt.toLocaleString(
             i18n.locale,
             at.length === 10 ? { dateStyle: "medium" } : { dateStyle: "medium", timeStyle: "short" },
           )}
         </Text>
-        {task && <Done item={item} due={text("due_date")} />}
+        {isTask && <DoneCheckbox item={item} due={fieldText("due_date")} />}
       </Group>
-      {moved ? (
-        <Text size="sm">{moved}</Text>
+      {stageChange ? (
+        <Text size="sm">{stageChange}</Text>
       ) : (
         <Anchor
           component={Link}
@@ -132,31 +142,31 @@ function Entry({ event: { entity: name, item, at } }: { event: Event }) {
           size="sm"
           c="var(--mantine-color-text)"
         >
-          {titleOf(entity, item) || what}
+          {titleOf(entity, item) || typeLabel}
         </Anchor>
       )}
       <Text size="sm" c="dimmed">
-        {about.filter(Boolean).join(" · ")}
+        {details.filter(Boolean).join(" · ")}
       </Text>
     </Stack>
   );
 }
 
-// Done ticks a task off, or says that it is to be done after all.
-function Done({ item, due }: { item: Item; due: string }) {
-  const turn = useMutation({
-    mutationFn: (done: boolean) => change("activity", item.id, tokenOf(item), { done }),
-    onSettled: () => queries.invalidateQueries({ queryKey: ["item"] }),
+// DoneCheckbox completes or reopens a task.
+function DoneCheckbox({ item, due }: { item: Item; due: string }) {
+  const toggle = useMutation({
+    mutationFn: (done: boolean) => updateRecord("activity", item.id, etagOf(item), { done }),
+    onSettled: () => queryClient.invalidateQueries({ queryKey: ["item"] }),
   });
-  const done = turn.isPending ? turn.variables : item.done === true;
+  const done = toggle.isPending ? toggle.variables : item.done === true;
   return (
     <Checkbox
       size="xs"
       my={6}
       checked={done}
-      onChange={(event) => turn.mutate(event.currentTarget.checked)}
-      label={done || !due ? i18n.t("Done") : i18n.t("to do until {date}", { date: due })}
-      error={turn.error?.message}
+      onChange={(event) => toggle.mutate(event.currentTarget.checked)}
+      label={done || !due ? i18n.t("Done") : i18n.t("Due {date}", { date: due })}
+      error={toggle.error?.message}
     />
   );
 }

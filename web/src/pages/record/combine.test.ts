@@ -1,29 +1,31 @@
 import { expect, test } from "vitest";
 import type { Field } from "../../api/types";
-import { changeOf, combine } from "./combine";
+import { combine, diffText } from "./combine";
 
 const text = { name: "d", kind: "text" } as Field;
 const tags = { name: "t", kind: "choices" } as Field;
 
 test.each([
   [
-    "two ends",
+    "edits at both ends",
     "calls on Monday, pays late",
     "calls on Friday, pays late",
     "calls on Monday, pays on time",
     "calls on Friday, pays on time",
   ],
-  ["two ends added", "the harbour", "by the harbour", "the harbour road", "by the harbour road"],
-  ["one place", "call Monday", "call Friday", "call Sunday", undefined],
-  ["one end", "note", "note one", "note two", undefined],
-  ["nothing before", "", "one", "two", undefined],
+  ["insertions at both ends", "the harbor", "by the harbor", "the harbor road", "by the harbor road"],
+  ["edits to the same word", "call Monday", "call Friday", "call Sunday", undefined],
+  ["insertions at the same end", "note", "note one", "note two", undefined],
+  ["an empty original", "", "one", "two", undefined],
   ["a cleared text", "one two", "", "one three", undefined],
-])("texts changed at %s", (_, before, mine, theirs, want) => expect(combine(text, before, mine, theirs)).toBe(want));
+])("three-way text merge with %s", (_, before, mine, theirs, want) =>
+  expect(combine(text, before, mine, theirs)).toBe(want),
+);
 
-test("sets keep what either has added, and lose what either has taken out", () => {
+test("merging sets applies the additions and removals of both sides", () => {
   expect(combine(tags, ["a", "b", "c"], ["b", "c", "mine"], ["a", "b", "theirs"])).toEqual(["b", "theirs", "mine"]);
 });
 
-test("a change is of whole words", () => {
-  expect(changeOf("pays in March", "pays in May")).toEqual({ from: 8, to: 13, text: "May" });
+test("a change covers whole words", () => {
+  expect(diffText("pays in March", "pays in May")).toEqual({ from: 8, to: 13, text: "May" });
 });

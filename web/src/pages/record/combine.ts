@@ -1,15 +1,20 @@
 import type { Field } from "../../api/types";
-import { type Typed, typedOf } from "../../ui/entry";
+import { type InputValue, toInputValue } from "../../ui/inputValue";
 
-// combine puts together what two people have made of one value, if neither has touched what the other one
-// has: elements of a set, or different places of a text.
-export function combine(field: Field, before: unknown, mine: Typed, theirs: unknown): Typed | undefined {
+// combine does a three-way merge of two edits (mine and theirs) to a multiple-choice or text field whose
+// original value was before. It returns undefined if the text edits overlap or the field is of another
+// kind.
+export function combine(field: Field, before: unknown, mine: InputValue, theirs: unknown): InputValue | undefined {
   if (field.kind === "choices") {
-    const [old, own, other] = [typedOf(field, before), mine, typedOf(field, theirs)] as string[][];
-    if (!old || !own || !other) return undefined;
+    const [originalValues, myValues, theirValues] = [
+      toInputValue(field, before),
+      mine,
+      toInputValue(field, theirs),
+    ] as string[][];
+    if (!originalValues || !myValues || !theirValues) return undefined;
     return [
-      ...other.filter((v) => own.includes(v) || !old.includes(v)),
-      ...own.filter((v) => !other.includes(v) && !old.includes(v)),
+      ...theirValues.filter((v) => myValues.includes(v) || !originalValues.includes(v)),
+      ...myValues.filter((v) => !theirValues.includes(v) && !originalValues.includes(v)),
     ];
   }
   if (field.kind !== "text") return undefined;
@@ -17,7 +22,7 @@ export function combine(field: Field, before: unknown, mine: Typed, theirs: unkn
 }
 
 function combineText(before: string, mine: string, theirs: string): string | undefined {
-  const [a, b] = [changeOf(before, mine), changeOf(before, theirs)];
+  const [a, b] = [diffText(before, mine), diffText(before, theirs)];
   const [first, second] = a.from < b.from || (a.from === b.from && a.to < b.to) ? [a, b] : [b, a];
   if (first.to > second.from || (first.from === second.from && first.to === second.to)) return undefined;
   return (
@@ -29,22 +34,29 @@ function combineText(before: string, mine: string, theirs: string): string | und
   );
 }
 
-// A Change puts a text in the place of others, in whole words, so that no word is made of two.
-export interface Change {
+// A TextChange replaces the characters in the range [from, to) with text. The range covers whole words, so
+// that a merge never mixes parts of two words.
+export interface TextChange {
   from: number;
   to: number;
   text: string;
 }
 
-export function changeOf(before: string, after: string): Change {
-  const most = Math.min(before.length, after.length);
+export function diffText(before: string, after: string): TextChange {
+  const maxLength = Math.min(before.length, after.length);
   let from = 0;
-  while (from < most && before[from] === after[from]) from++;
-  while (from > 0 && !(isGap(before[from - 1]) || (isGap(before[from]) && isGap(after[from])))) from--;
-  let end = 0;
-  while (end < most - from && before.at(-1 - end) === after.at(-1 - end)) end++;
-  while (end > 0 && !isGap(before.at(-end)) && !isGap(before.at(-end - 1))) end--;
-  return { from, to: before.length - end, text: after.slice(from, after.length - end) };
+  while (from < maxLength && before[from] === after[from]) from++;
+  while (
+    from > 0 &&
+    !(isWordBoundary(before[from - 1]) || (isWordBoundary(before[from]) && isWordBoundary(after[from])))
+  )
+    from--;
+  let suffixLength = 0;
+  while (suffixLength < maxLength - from && before.at(-1 - suffixLength) === after.at(-1 - suffixLength))
+    suffixLength++;
+  while (suffixLength > 0 && !isWordBoundary(before.at(-suffixLength)) && !isWordBoundary(before.at(-suffixLength - 1)))
+    suffixLength--;
+  return { from, to: before.length - suffixLength, text: after.slice(from, after.length - suffixLength) };
 }
 
-const isGap = (letter: string | undefined) => letter === undefined || /\s/.test(letter);
+const isWordBoundary = (char: string | undefined) => char === undefined || /\s/.test(char);

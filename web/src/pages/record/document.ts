@@ -1,5 +1,5 @@
 import type { Entity } from "../../api/types";
 
-// lineOf is the entity whose records are the lines of a document.
-export const lineOf = (entities: Entity[], document: string): Entity | undefined =>
+// lineEntityOf returns the entity that holds the lines of a document entity.
+export const lineEntityOf = (entities: Entity[], document: string): Entity | undefined =>
   entities.find((e) => e.owned && e.parent === document && e.name === `${document}_line`);

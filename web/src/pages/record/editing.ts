@@ -1,116 +1,121 @@
 import { i18n } from "@lingui/core";
 import { useRef, useState } from "react";
-import { queries } from "../../api/hooks";
-import { change, tokenOf, undoWhole, type Written } from "../../api/records";
+import { queryClient } from "../../api/hooks";
+import { etagOf, undoOrThrow, updateRecord, type WriteResult } from "../../api/records";
 import type { Entity, Field, Item } from "../../api/types";
-import { type Draft, type Drafting, useDraft } from "../../ui/draft";
-import { sent, type Typed, typedOf } from "../../ui/entry";
-import { type Faults, faultsBy, faultsOf } from "./faults";
+import { type Draft, type DraftState, useDraft } from "../../ui/draft";
+import { type InputValue, toApiValue, toInputValue } from "../../ui/inputValue";
+import { type FieldErrors, serverErrors, validateFields } from "./errors";
 
-// An Editing is how somebody changes a record: one field in place, or all of them.
+// Editing is the edit state of a record page, for one inline field or for all fields.
 export interface Editing {
-  draft: Drafting;
+  draft: DraftState;
   all: boolean;
-  open: (field: Field) => boolean;
-  begin: (field?: Field) => void; // all fields if it names none
-  end: (field?: Field) => void; // and forgets what was typed
+  isOpen: (field: Field) => boolean;
+  begin: (field?: Field) => void; // starts editing the field, or all fields if none is given
+  end: (field?: Field) => void; // stops editing the field, or all fields, and discards the unsaved input
   save: () => Promise<void>;
   saving: boolean;
-  faults: Faults;
-  forgive: (field: Field) => void; // what was wrong with it
-  done?: Written; // the last edit made here
-  wrote: (field: Field) => boolean; // in that edit
-  bringBack?: () => void; // what was discarded last
-  takeBack: () => Promise<void>;
-  refusal: string; // why the last edit was not taken back
+  errors: FieldErrors;
+  clearError: (field: Field) => void;
+  lastSave?: WriteResult; // the last edit saved on this page
+  wasSaved: (field: Field) => boolean; // whether lastSave changed the field
+  restoreDiscarded?: () => void; // restores the most recently discarded draft
+  undo: () => Promise<void>;
+  undoError: string; // why the last edit could not be undone
 }
 
-// madeHere is where the answer to a record's creation lies for its page.
-export const madeHere = (id: string) => ["written", id];
+// createdKey is the query key under which a create response is cached for the new record's page.
+export const createdKey = (id: string) => ["written", id];
 
-export const editButton = (field: string) => `edit-${field}`;
+export const editButtonID = (field: string) => `edit-${field}`;
 
-export const mayEdit = (field: Field): boolean => !field.read_only && !field.immutable && !field.retired;
+export const isEditable = (field: Field): boolean => !field.read_only && !field.immutable && !field.retired;
 
 export function useEditing(entity: Entity, item: Item): Editing {
   const draft = useDraft(`${entity.name}/${item.id}`);
   const [all, setAll] = useState(false);
-  const [one, setOne] = useState("");
+  const [inlineField, setInlineField] = useState("");
   const [saving, setSaving] = useState(false);
-  const [faults, setFaults] = useState<Faults>({});
-  const [dropped, setDropped] = useState<Draft>();
-  const [done, setDone] = useState(() => queries.getQueryData<Written>(madeHere(item.id)));
-  const [wrote, setWrote] = useState<string[]>([]);
-  const [refusal, setRefusal] = useState("");
-  const latest = useRef(draft);
-  latest.current = draft;
+  const [errors, setErrors] = useState<FieldErrors>({});
+  const [discardedDraft, setDiscardedDraft] = useState<Draft>();
+  const [lastSave, setLastSave] = useState(() => queryClient.getQueryData<WriteResult>(createdKey(item.id)));
+  const [savedFields, setSavedFields] = useState<string[]>([]);
+  const [undoError, setUndoError] = useState("");
+  const draftRef = useRef(draft);
+  draftRef.current = draft;
 
   const close = () => {
-    window.setTimeout(() => document.getElementById(editButton(one))?.focus());
+    window.setTimeout(() => document.getElementById(editButtonID(inlineField))?.focus());
     setAll(false);
-    setOne("");
-    setFaults({});
+    setInlineField("");
+    setErrors({});
   };
 
   const save = async () => {
     const fields = entity.fields.filter((f) => f.name in draft.typed);
     const changed = fields.filter((f) => differs(f, draft.typed[f.name] ?? null, draft.before[f.name]));
-    const overtaken = changed.filter((f) => isOvertaken(f, item, draft));
-    const choose = i18n.t("Somebody has changed this meanwhile: choose what it is to be.");
-    const wrong = { ...Object.fromEntries(overtaken.map((f) => [f.name, choose])), ...faultsOf(changed, draft.typed) };
-    setFaults(wrong);
-    if (saving || Object.keys(wrong).length > 0) return;
+    const conflicting = changed.filter((f) => hasConflict(f, item, draft));
+    const conflictMessage = i18n.t("Another user changed this field while you were editing. Select the value to keep.");
+    const invalid = {
+      ...Object.fromEntries(conflicting.map((f) => [f.name, conflictMessage])),
+      ...validateFields(changed, draft.typed),
+    };
+    setErrors(invalid);
+    if (saving || Object.keys(invalid).length > 0) return;
     if (changed.length > 0) {
       setSaving(true);
       try {
-        const values = changed.map((f) => [f.name, sent(f, draft.typed[f.name] ?? null)]);
-        const written = await change(entity.name, item.id, tokenOf(item), Object.fromEntries(values));
-        const saved = written.record ? named(entity, written.record, item, draft.typed) : item;
-        if (written.record) queries.setQueryData(["item", entity.name, item.id], saved);
-        setDone(written);
-        setWrote(changed.map((f) => f.name));
-        setRefusal("");
-        const rest = typedSince(draft, latest.current, saved);
-        if (rest) return draft.put(rest);
+        const values = changed.map((f) => [f.name, toApiValue(f, draft.typed[f.name] ?? null)]);
+        const written = await updateRecord(entity.name, item.id, etagOf(item), Object.fromEntries(values));
+        const saved = written.record ? withLinkTitles(entity, written.record, item, draft.typed) : item;
+        if (written.record) queryClient.setQueryData(["item", entity.name, item.id], saved);
+        setLastSave(written);
+        setSavedFields(changed.map((f) => f.name));
+        setUndoError("");
+        const remainingDraft = inputSinceSave(draft, draftRef.current, saved);
+        if (remainingDraft) return draft.put(remainingDraft);
       } catch (error) {
-        setFaults(faultsBy(entity, error));
+        setErrors(serverErrors(entity, error));
         return;
       } finally {
         setSaving(false);
       }
     }
     draft.drop();
-    setDropped(undefined);
+    setDiscardedDraft(undefined);
     close();
   };
 
-  const takeBack = async () => {
-    if (!done) return;
-    setRefusal("");
+  const undo = async () => {
+    if (!lastSave) return;
+    setUndoError("");
     try {
-      await undoWhole(done);
-      setDone(undefined);
-      await queries.invalidateQueries({ queryKey: ["item", entity.name, item.id] });
+      await undoOrThrow(lastSave);
+      setLastSave(undefined);
+      await queryClient.invalidateQueries({ queryKey: ["item", entity.name, item.id] });
     } catch (error) {
-      setRefusal((error as Error).message);
+      setUndoError((error as Error).message);
     }
   };
 
   return {
     draft,
     all,
-    open: (field) => mayEdit(field) && (all || one === field.name || field.name in draft.typed),
-    begin: (field) => (field ? setOne(field.name) : setAll(true)),
-    bringBack: dropped && Object.keys(draft.typed).length === 0 ? () => draft.put(dropped) : undefined,
+    isOpen: (field) => isEditable(field) && (all || inlineField === field.name || field.name in draft.typed),
+    begin: (field) => (field ? setInlineField(field.name) : setAll(true)),
+    restoreDiscarded:
+      discardedDraft && Object.keys(draft.typed).length === 0 ? () => draft.put(discardedDraft) : undefined,
     end: (field) => {
-      const { seen, typed, before } = draft;
-      const lost = entity.fields.filter((f) => !field || f === field).filter((f) => f.name in typed);
-      if (lost.some((f) => differs(f, typed[f.name] ?? null, item[f.name]))) setDropped({ seen, typed, before });
+      const { etag, typed, before } = draft;
+      const discardedFields = entity.fields.filter((f) => !field || f === field).filter((f) => f.name in typed);
+      if (discardedFields.some((f) => differs(f, typed[f.name] ?? null, item[f.name])))
+        setDiscardedDraft({ etag, typed, before });
       if (field) {
         draft.drop(field.name);
-        setFaults(({ [field.name]: _, ...others }) => others);
-        if (one === field.name) setOne("");
-        window.setTimeout(() => document.getElementById(editButton(field.name))?.focus());
+        setErrors(({ [field.name]: _, ...others }) => others);
+        if (inlineField === field.name) setInlineField("");
+        window.setTimeout(() => document.getElementById(editButtonID(field.name))?.focus());
         return;
       }
       draft.drop();
@@ -118,46 +123,50 @@ export function useEditing(entity: Entity, item: Item): Editing {
     },
     save,
     saving,
-    faults,
-    forgive: (field) => setFaults(({ [field.name]: _, ...others }) => others),
-    done,
-    wrote: (field) => done !== undefined && wrote.includes(field.name),
-    takeBack,
-    refusal,
+    errors,
+    clearError: (field) => setErrors(({ [field.name]: _, ...others }) => others),
+    lastSave,
+    wasSaved: (field) => lastSave !== undefined && savedFields.includes(field.name),
+    undo,
+    undoError,
   };
 }
 
-// typedSince is the draft of what was typed while another was being saved; undefined if nothing was.
-function typedSince(old: Draft, now: Draft, saved: Item): Draft | undefined {
-  const typed = Object.entries(now.typed).filter(([name, t]) => JSON.stringify(t) !== JSON.stringify(old.typed[name]));
+// inputSinceSave returns a draft of what the user entered while the previous draft was being saved, or
+// undefined if they entered nothing.
+function inputSinceSave(previous: Draft, current: Draft, saved: Item): Draft | undefined {
+  const typed = Object.entries(current.typed).filter(
+    ([name, t]) => JSON.stringify(t) !== JSON.stringify(previous.typed[name]),
+  );
   if (typed.length === 0) return undefined;
-  const before = typed.map(([name]) => [name, name in old.typed ? saved[name] : now.before[name]]);
-  return { seen: tokenOf(saved), typed: Object.fromEntries(typed), before: Object.fromEntries(before) };
+  const before = typed.map(([name]) => [name, name in previous.typed ? saved[name] : current.before[name]]);
+  return { etag: etagOf(saved), typed: Object.fromEntries(typed), before: Object.fromEntries(before) };
 }
 
-// differs tells whether what was typed is another value than the one before.
-export function differs(field: Field, typed: Typed, before: unknown): boolean {
-  return JSON.stringify(sent(field, typed)) !== JSON.stringify(sent(field, typedOf(field, before)));
+// differs reports whether the entered value differs from the previous one.
+export function differs(field: Field, typed: InputValue, before: unknown): boolean {
+  return JSON.stringify(toApiValue(field, typed)) !== JSON.stringify(toApiValue(field, toInputValue(field, before)));
 }
 
-// isOvertaken tells whether somebody else has changed a field since its draft was begun, to something else
-// than what is typed.
-export function isOvertaken(field: Field, item: Item, { typed, before }: Pick<Draft, "typed" | "before">): boolean {
-  const now = typedOf(field, item[field.name]);
+// hasConflict reports whether a field's saved value changed after the user began editing it, and now
+// differs from the user's input.
+export function hasConflict(field: Field, item: Item, { typed, before }: Pick<Draft, "typed" | "before">): boolean {
+  const current = toInputValue(field, item[field.name]);
   return (
-    field.kind !== "sealed" &&
+    field.kind !== "encrypted" &&
     field.name in typed &&
-    differs(field, now, before[field.name]) &&
+    differs(field, current, before[field.name]) &&
     differs(field, typed[field.name] ?? null, item[field.name])
   );
 }
 
-// named gives the links of a record that was just written the titles that are known here.
-function named(entity: Entity, record: Item, old: Item, typed: Record<string, Typed>): Item {
+// withLinkTitles replaces the bare IDs in the link fields of a just-saved record with links that have a
+// title. The titles come from the user's input or from the previous version of the record.
+function withLinkTitles(entity: Entity, record: Item, previous: Item, typed: Record<string, InputValue>): Item {
   const out = { ...record };
   for (const f of entity.fields.filter((f) => f.kind === "link" && record[f.name])) {
-    const known = [typed[f.name], old[f.name]] as ({ id: string } | undefined)[];
-    out[f.name] = known.find((r) => r?.id === record[f.name]) ?? record[f.name];
+    const candidates = [typed[f.name], previous[f.name]] as ({ id: string } | undefined)[];
+    out[f.name] = candidates.find((r) => r?.id === record[f.name]) ?? record[f.name];
   }
   return out;
 }

@@ -1,28 +1,29 @@
 import type { Overview } from "../../api/overview";
 import type { Item } from "../../api/types";
 
-// An Event is one thing that happened with a customer, on whatever channel.
-export interface Event {
+// TimelineEvent is one entry of a timeline.
+export interface TimelineEvent {
   at: string;
   item: Item;
   entity: "activity" | "case" | "order" | "feedback" | "stage_change";
 }
 
-// channelOf is the way on which something happened: a kind of activity, or another entity.
-export const channelOf = ({ entity, item }: Event): string => (entity === "activity" ? String(item.kind) : entity);
+// channelOf returns an event's channel: the kind of an activity, or else the entity name.
+export const channelOf = ({ entity, item }: TimelineEvent): string =>
+  entity === "activity" ? String(item.kind) : entity;
 
-// eventsOf puts what an overview knows of a customer into one order, the newest first.
-export function eventsOf(o: Pick<Overview, "activities" | "cases" | "orders" | "feedback">): Event[] {
-  const of = (entity: Event["entity"], items: Item[], at: string): Event[] =>
-    items.filter((item) => item[at]).map((item) => ({ entity, item, at: String(item[at]) }));
+// eventsOf merges the records of a customer overview into one list, newest first.
+export function eventsOf(overview: Pick<Overview, "activities" | "cases" | "orders" | "feedback">): TimelineEvent[] {
+  const toEvents = (entity: TimelineEvent["entity"], items: Item[], timeField: string): TimelineEvent[] =>
+    items.filter((item) => item[timeField]).map((item) => ({ entity, item, at: String(item[timeField]) }));
   return [
-    ...of("activity", o.activities.items, "at"),
-    ...of("case", o.cases.items, "created_at"),
-    ...of(
+    ...toEvents("activity", overview.activities.items, "at"),
+    ...toEvents("case", overview.cases.items, "created_at"),
+    ...toEvents(
       "order",
-      o.orders.items.map((order) => order.record),
+      overview.orders.items.map((order) => order.record),
       "order_date",
     ),
-    ...of("feedback", o.feedback.items, "given_at"),
+    ...toEvents("feedback", overview.feedback.items, "given_at"),
   ].sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }

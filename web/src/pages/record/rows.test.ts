@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
-import { shifted } from "../../ui/shifted";
-import { isBlank, opsOf, pasted, rowsOf } from "./rows";
+import { shiftDecimal } from "../../ui/shiftDecimal";
+import { isBlank, opsOf, parsePastedRows, rowsOf } from "./rows";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
 
@@ -11,20 +11,20 @@ test.each([
   ["0.0005", "0.05"],
   ["1", "100"],
   ["0", "0"],
-])("a discount of %s is %s percent, and back", (fraction, percent) => {
-  expect([shifted(fraction, 2), shifted(percent, -2)]).toEqual([percent, fraction]);
+])("converts a discount of %s to %s percent and back", (fraction, percent) => {
+  expect([shiftDecimal(fraction, 2), shiftDecimal(percent, -2)]).toEqual([percent, fraction]);
 });
 
-test("rows of a spreadsheet become lines, without its headings", () => {
-  expect(pasted("Item\tQty\tPrice\nTubes\t3\t€ 1,200.50\nOF-105\tStaplers, red\t2\n")).toEqual([
+test("parses pasted spreadsheet rows and skips the header", () => {
+  expect(parsePastedRows("Item\tQty\tPrice\nTubes\t3\t€ 1,200.50\nOF-105\tStaplers, red\t2\n")).toEqual([
     { name: "Tubes", quantity: "3", unit_price: "1,200.50" },
     { name: "OF-105", description: "Staplers, red", quantity: "2" },
   ]);
-  expect(pasted("Staplers")).toBeUndefined();
+  expect(parsePastedRows("Staplers")).toBeUndefined();
 });
 
-test("lines keep their order, and only what has changed is sent", () => {
-  const item = (id: string, line_number: number) => ({ id, entity: "order_line", token: "t", line_number });
+test("lines keep their order, and only changes are sent", () => {
+  const item = (id: string, line_number: number) => ({ id, entity: "order_line", etag: "t", line_number });
   const items = [item("a", 1), item("b", 2)];
   const typed = {
     order: ["b", "n", "a"],
@@ -41,14 +41,14 @@ test("lines keep their order, and only what has changed is sent", () => {
   };
   const { ops } = opsOf({ document: "order", id: "o", line: line as never, currency: "EUR" }, items, { typed });
   expect(ops).toEqual([
-    { op: "patch", entity: "order_line", record: "b", seen: "t", fields: { line_number: 1 } },
+    { op: "patch", entity: "order_line", record: "b", etag: "t", fields: { line_number: 1 } },
     {
       op: "create",
       entity: "order_line",
       record: "n",
       fields: { order: "o", quantity: "2", description: "Freight", line_number: 2 },
     },
-    { op: "patch", entity: "order_line", record: "a", seen: "t", fields: { discount: "0.05", line_number: 3 } },
+    { op: "patch", entity: "order_line", record: "a", etag: "t", fields: { discount: "0.05", line_number: 3 } },
   ]);
   expect(isBlank({ key: "x", typed: { quantity: "1", tax_rate: "20" } })).toBe(true);
 });

@@ -1,51 +1,53 @@
 import type { Op } from "../../api/records";
-import { newID, tokenOf } from "../../api/records";
+import { etagOf, newID } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
-import type { Drafting } from "../../ui/draft";
-import { isEmpty, numberOf, type Typed, typedOf } from "../../ui/entry";
-import { shifted } from "../../ui/shifted";
+import type { DraftState } from "../../ui/draft";
+import { type InputValue, isEmpty, parseNumber, toInputValue } from "../../ui/inputValue";
+import { shiftDecimal } from "../../ui/shiftDecimal";
 
-// A Row is a line of a document as it is typed. One without an item is new; its key is its id.
+// Row is a document line being edited. Its key is the line's ID. A row without an item is new.
 export interface Row {
   key: string;
   item?: Item;
-  typed: Record<string, Typed>; // only what was changed
+  typed: Record<string, InputValue>; // the user's input, for changed fields only
 }
 
-export const numbers = ["quantity", "unit_price", "discount", "tax_rate"];
+export const numericFields = ["quantity", "unit_price", "discount", "tax_rate"];
 
-const mark = (name: string): Field => ({ id: 0, name, label: "", kind: "text" });
+const draftField = (name: string): Field => ({ id: 0, name, label: "", kind: "text" });
 
-// rowsOf puts the lines of a document and what was typed of them into the order in which they are to stand.
-export function rowsOf(items: Item[], draft: Pick<Drafting, "typed">): Row[] {
-  const known = new Map(items.map((item) => [item.id, item]));
+// rowsOf combines a document's saved lines with the draft, in display order. The draft holds the row order
+// under "order" and each cell under "<row key>.<field>". The pseudo-field "gone" marks a removed line, and
+// "seen" holds the line's ETag from when it was first edited.
+export function rowsOf(items: Item[], draft: Pick<DraftState, "typed">): Row[] {
+  const itemsByID = new Map(items.map((item) => [item.id, item]));
   const order = (draft.typed.order as string[] | undefined) ?? [];
   const keys = new Set([...order, ...items.map((item) => item.id)]);
-  const typed: Record<string, Record<string, Typed>> = {};
+  const typed: Record<string, Record<string, InputValue>> = {};
   for (const [name, value] of Object.entries(draft.typed)) {
     const [key = "", field] = name.split(".");
     if (field) typed[key] = { ...typed[key], [field]: value };
   }
   return [...keys]
-    .filter((key) => !typed[key]?.gone && (known.has(key) || typed[key]))
-    .map((key) => ({ key, item: known.get(key), typed: typed[key] ?? {} }));
+    .filter((key) => !typed[key]?.gone && (itemsByID.has(key) || typed[key]))
+    .map((key) => ({ key, item: itemsByID.get(key), typed: typed[key] ?? {} }));
 }
 
-// A Sheet is how the rows of a document are changed. All that is typed goes into the draft.
+// Sheet edits the rows of a document. All changes are stored in the draft.
 export interface Sheet {
   rows: Row[];
-  type: (row: Row, name: string, typed: Typed) => void;
-  add: (rows: Record<string, Typed>[], after?: Row) => string[]; // their keys
+  type: (row: Row, name: string, typed: InputValue) => void;
+  add: (rows: Record<string, InputValue>[], after?: Row) => string[]; // returns the keys of the new rows
   remove: (row: Row) => void;
-  move: (row: Row, by: number) => void;
+  move: (row: Row, offset: number) => void;
 }
 
-export function sheetOf(items: Item[], draft: Drafting): Sheet {
+export function sheetOf(items: Item[], draft: DraftState): Sheet {
   const rows = rowsOf(items, draft);
-  const order = (keys: string[]) => draft.type(mark("order"), keys);
+  const setOrder = (keys: string[]) => draft.type(draftField("order"), keys);
   const type: Sheet["type"] = (row, name, typed) => {
-    if (row.item && !row.typed.seen) draft.type(mark(`${row.key}.seen`), tokenOf(row.item));
-    draft.type(mark(`${row.key}.${name}`), typed);
+    if (row.item && !row.typed.seen) draft.type(draftField(`${row.key}.seen`), etagOf(row.item));
+    draft.type(draftField(`${row.key}.${name}`), typed);
   };
   return {
     rows,
@@ -54,7 +56,7 @@ export function sheetOf(items: Item[], draft: Drafting): Sheet {
       const added = values.map((typed) => ({ key: newID(), typed }));
       const keys = rows.map((row) => row.key);
       keys.splice(after ? keys.indexOf(after.key) + 1 : keys.length, 0, ...added.map((row) => row.key));
-      order(keys);
+      setOrder(keys);
       for (const row of added) {
         type(row, "quantity", row.typed.quantity ?? "1");
         for (const [name, value] of Object.entries(row.typed)) type(row, name, value);
@@ -63,108 +65,114 @@ export function sheetOf(items: Item[], draft: Drafting): Sheet {
     },
     remove: (row) =>
       row.item ? type(row, "gone", true) : draft.drop(...Object.keys(row.typed).map((name) => `${row.key}.${name}`)),
-    move: (row, by) => {
+    move: (row, offset) => {
       const keys = rows.map((r) => r.key);
-      const at = keys.indexOf(row.key);
-      if (at + by < 0 || at + by >= keys.length) return;
-      keys.splice(at, 1);
-      keys.splice(at + by, 0, row.key);
-      order(keys);
+      const index = keys.indexOf(row.key);
+      if (index + offset < 0 || index + offset >= keys.length) return;
+      keys.splice(index, 1);
+      keys.splice(index + offset, 0, row.key);
+      setOrder(keys);
     },
   };
 }
 
-// isBlank tells a new row into which nothing was typed: nobody misses it.
+// isBlank reports whether a row is new and has no product, description or price. Blank rows are not saved.
 export const isBlank = (row: Row): boolean =>
   !row.item && isEmpty(row.typed.product ?? null) && isEmpty(row.typed.description ?? null) && !row.typed.unit_price;
 
-// typedIn is what stands in a row's cell, a discount in percent.
-export function typedIn(row: Row, field: Field): Typed {
+// cellValue returns the input value of a cell. Discounts are in percent.
+export function cellValue(row: Row, field: Field): InputValue {
   if (field.name in row.typed) return row.typed[field.name] ?? null;
   const value = row.item?.[field.name];
   if (value === undefined || value === null) return field.kind === "link" ? null : "";
-  if (field.name === "discount") return typedOf({ ...field, money: false }, shifted(String(value), 2));
+  if (field.name === "discount") return toInputValue({ ...field, money: false }, shiftDecimal(String(value), 2));
   if (field.kind === "decimal") {
-    return typedOf({ ...field, money: false }, typeof value === "object" ? (value as Money).amount : value);
+    return toInputValue({ ...field, money: false }, typeof value === "object" ? (value as Money).amount : value);
   }
-  return typedOf(field, value);
+  return toInputValue(field, value);
 }
 
-// saying is what the node is told of a cell; undefined if it is no number.
-function saying(field: Field, typed: Typed, currency: string): unknown {
+// apiValue converts a cell's input to its API value. It returns undefined for an invalid number.
+function apiValue(field: Field, typed: InputValue, currency: string): unknown {
   if (isEmpty(typed)) return null;
   if (field.kind === "link") return (typed as { id: string }).id;
   if (field.kind !== "decimal") return typed;
-  const number = numberOf(String(typed));
+  const number = parseNumber(String(typed));
   if (number === undefined) return undefined;
-  if (field.name === "discount") return shifted(number, -2);
+  if (field.name === "discount") return shiftDecimal(number, -2);
   return field.money && currency ? { amount: number, currency } : number;
 }
 
-// wrongIn names the cells of a row that no node would take.
-export function wrongIn(row: Row, fields: Field[]): string[] {
+// invalidFields returns the names of the fields of a row that the server would reject.
+export function invalidFields(row: Row, fields: Field[]): string[] {
   return fields
     .filter((f) => {
-      const typed = typedIn(row, f);
+      const typed = cellValue(row, f);
       if (f.name === "quantity" && isEmpty(typed)) return true;
       if (f.kind !== "decimal" || isEmpty(typed)) return false;
-      const number = numberOf(String(typed));
+      const number = parseNumber(String(typed));
       return number === undefined || (f.name === "discount" && !(Number(number) >= 0 && Number(number) <= 100));
     })
     .map((f) => f.name);
 }
 
-interface Place {
+interface DocumentContext {
   document: string;
   id: string;
   line: Entity;
   currency: string;
 }
 
-// opsOf is the edit that makes the document's lines what was typed, and which row each part of it is about.
-export function opsOf({ document, id, line, currency }: Place, items: Item[], draft: Pick<Drafting, "typed">) {
+// opsOf returns the ops that save the draft lines. rowKeys[i] is the key of the row that ops[i] saves.
+export function opsOf(
+  { document, id, line, currency }: DocumentContext,
+  items: Item[],
+  draft: Pick<DraftState, "typed">,
+) {
   const rows = rowsOf(items, draft).filter((row) => !isBlank(row));
-  const moved = "order" in draft.typed;
+  const reordered = "order" in draft.typed;
   const ops: Op[] = [];
-  const about: string[] = [];
-  const put = (key: string, op: Op) => {
+  const rowKeys: string[] = [];
+  const addOp = (key: string, op: Op) => {
     ops.push(op);
-    about.push(key);
+    rowKeys.push(key);
   };
-  const numbered = line.fields.some((f) => f.name === "line_number");
+  const hasLineNumbers = line.fields.some((f) => f.name === "line_number");
   rows.forEach((row, i) => {
     const changed = line.fields.filter((f) => f.name in row.typed);
-    const values = Object.fromEntries(changed.map((f) => [f.name, saying(f, row.typed[f.name] ?? null, currency)]));
-    if (numbered && (moved || !row.item) && Number(row.item?.line_number) !== i + 1) values.line_number = i + 1;
+    const values = Object.fromEntries(changed.map((f) => [f.name, apiValue(f, row.typed[f.name] ?? null, currency)]));
+    if (hasLineNumbers && (reordered || !row.item) && Number(row.item?.line_number) !== i + 1)
+      values.line_number = i + 1;
     if (Object.keys(values).length === 0) return;
-    const at = { entity: line.name, record: row.key };
-    if (!row.item) put(row.key, { op: "create", ...at, fields: { [document]: id, ...values } });
-    else put(row.key, { op: "patch", ...at, seen: String(row.typed.seen ?? tokenOf(row.item)), fields: values });
+    const target = { entity: line.name, record: row.key };
+    if (!row.item) addOp(row.key, { op: "create", ...target, fields: { [document]: id, ...values } });
+    else addOp(row.key, { op: "patch", ...target, etag: String(row.typed.seen ?? etagOf(row.item)), fields: values });
   });
   for (const item of items.filter((item) => draft.typed[`${item.id}.gone`])) {
-    put(item.id, { op: "delete", entity: line.name, record: item.id, seen: String(draft.typed[`${item.id}.seen`]) });
+    addOp(item.id, { op: "delete", entity: line.name, record: item.id, etag: String(draft.typed[`${item.id}.seen`]) });
   }
-  return { ops, about };
+  return { ops, rowKeys };
 }
 
-// pasted reads rows that were copied from a spreadsheet: of each the first text names the product, another one
-// describes it, and numbers are quantity, price, discount and tax, in this order. Undefined if it is a single cell.
-export function pasted(text: string): Record<string, string>[] | undefined {
+// parsePastedRows parses rows copied from a spreadsheet. The first cell of a row names the product. If the
+// second cell is not a number, it is the description. The numbers are quantity, price, discount and tax
+// rate, in that order. It returns undefined if the text is a single cell.
+export function parsePastedRows(text: string): Record<string, string>[] | undefined {
   const rows = text.replace(/\r\n?/g, "\n").replace(/\n+$/, "").split("\n");
   if (rows.length === 1 && !text.includes("\t")) return undefined;
-  const read = rows.map((row) => {
+  const parsedRows = rows.map((row) => {
     const [name = "", ...cells] = row.split("\t").map((cell) => cell.trim());
     const amounts = cells.map((cell) => cell.replace(/[%\p{Sc}]|\b[A-Z]{3}\b/gu, "").trim());
     const out: Record<string, string> = { name };
-    let at = 0;
+    let index = 0;
     cells.forEach((cell, i) => {
-      if (numberOf(amounts[i] ?? "") !== undefined) out[numbers[at++] ?? "rest"] = amounts[i] ?? "";
-      else if (cell && at === 0) out.description = cell;
-      else at++;
+      if (parseNumber(amounts[i] ?? "") !== undefined) out[numericFields[index++] ?? "rest"] = amounts[i] ?? "";
+      else if (cell && index === 0) out.description = cell;
+      else index++;
     });
     return out;
   });
-  const [first, second] = read;
-  const headed = second?.quantity !== undefined && first?.quantity === undefined;
-  return (headed ? read.slice(1) : read).filter((row) => row.name || row.description);
+  const [first, second] = parsedRows;
+  const hasHeader = second?.quantity !== undefined && first?.quantity === undefined;
+  return (hasHeader ? parsedRows.slice(1) : parsedRows).filter((row) => row.name || row.description);
 }

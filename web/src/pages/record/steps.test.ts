@@ -12,6 +12,6 @@ test.each([
   ["invoice", { status: "issued", payment_status: "open" }, ["pay", "print", "credit"]],
   ["invoice", { status: "issued", payment_status: "settled" }, ["print", "credit"]],
   ["order", { status: "cancelled" }, []],
-])("%s %o goes on with %o", (entity, item, actions) => {
+])("%s %o offers the actions %o", (entity, item, actions) => {
   expect(stepsOf(entity, item as never).actions).toEqual(actions);
 });

@@ -1,35 +1,35 @@
 import { i18n } from "@lingui/core";
 import { useCallback, useState } from "react";
-import { attach } from "../../api/files";
+import { attachFile } from "../../api/files";
 
-// An Upload is a file on its way to the node's disk.
+// Upload is a file that is being uploaded.
 export interface Upload {
   key: string;
   file: File;
-  share: number; // 0 to 1
-  wrong?: string;
+  progress: number; // from 0 to 1
+  error?: string;
 }
 
-// useUploads attaches files to a record, one after the other.
+// useUploads attaches files to a record, one at a time.
 export function useUploads(entity: string, id: string) {
   const [uploads, setUploads] = useState<Upload[]>([]);
   const [queue] = useState({ last: Promise.resolve() });
   const drop = useCallback((key: string) => setUploads((all) => all.filter((u) => u.key !== key)), []);
   const add = useCallback(
     (files: File[]) => {
-      const fresh = files.map((file) => ({
+      const newUploads = files.map((file) => ({
         key: crypto.getRandomValues(new Uint32Array(2)).join(),
-        file: named(file),
-        share: 0,
+        file: withUniqueName(file),
+        progress: 0,
       }));
-      setUploads((all) => [...all, ...fresh]);
-      for (const { key, file } of fresh) {
-        const turn = (change: Partial<Upload>) =>
+      setUploads((all) => [...all, ...newUploads]);
+      for (const { key, file } of newUploads) {
+        const update = (change: Partial<Upload>) =>
           setUploads((all) => all.map((u) => (u.key === key ? { ...u, ...change } : u)));
         queue.last = queue.last.then(() =>
-          attach(entity, id, file, (share) => turn({ share })).then(
+          attachFile(entity, id, file, (progress) => update({ progress })).then(
             () => drop(key),
-            (error: Error) => turn({ wrong: error.message }),
+            (error: Error) => update({ error: error.message }),
           ),
         );
       }
@@ -39,24 +39,28 @@ export function useUploads(entity: string, id: string) {
   return { uploads, add, drop };
 }
 
-// named gives a pasted picture, which browsers all call image.png, a name that tells it from others.
-function named(file: File): File {
+// withUniqueName adds a timestamp to the name of a pasted image, because browsers call all of them
+// image.png.
+function withUniqueName(file: File): File {
   if (file.name !== "image.png") return file;
-  const at = new Date(file.lastModified);
-  const stamp = new Date(at.getTime() - at.getTimezoneOffset() * 60_000).toISOString().slice(0, 19).replace("T", " ");
-  const name = `${i18n.t("Picture")} ${stamp.replaceAll(":", ".")}.png`;
+  const modifiedAt = new Date(file.lastModified);
+  const timestamp = new Date(modifiedAt.getTime() - modifiedAt.getTimezoneOffset() * 60_000)
+    .toISOString()
+    .slice(0, 19)
+    .replace("T", " ");
+  const name = `${i18n.t("Image")} ${timestamp.replaceAll(":", ".")}.png`;
   return new File([file], name, { type: file.type, lastModified: file.lastModified });
 }
 
 const units = ["byte", "kilobyte", "megabyte"];
 
-// sizeText is a number of bytes as people say it.
-export function sizeText(bytes: number): string {
-  const unit = bytes < 1000 ? 0 : bytes < 1e6 ? 1 : 2;
+// formatSize formats a byte count in bytes, kB or MB.
+export function formatSize(bytes: number): string {
+  const unitIndex = bytes < 1000 ? 0 : bytes < 1e6 ? 1 : 2;
   return new Intl.NumberFormat(i18n.locale, {
     style: "unit",
-    unit: units[unit],
-    unitDisplay: unit === 0 ? "long" : "short",
-    maximumFractionDigits: unit === 2 ? 1 : 0,
-  }).format(bytes / 1000 ** unit);
+    unit: units[unitIndex],
+    unitDisplay: unitIndex === 0 ? "long" : "short",
+    maximumFractionDigits: unitIndex === 2 ? 1 : 0,
+  }).format(bytes / 1000 ** unitIndex);
 }

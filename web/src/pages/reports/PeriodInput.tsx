@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Group, Input, Select } from "@mantine/core";
 import type { Field } from "../../api/types";
-import { isTime } from "./Groups";
+import { isDateOrInstant } from "./GroupByInput";
 
 interface Props {
   paths: Field[];
@@ -10,30 +10,31 @@ interface Props {
   onChange: (period: string) => void;
 }
 
-// PeriodInput chooses a time around today, and by which date records are of it.
+// PeriodInput selects a relative date range and the date field that it applies to.
 export function PeriodInput({ paths, period = "", error, onChange }: Props) {
-  const times = paths.filter(isTime);
-  const [path = "", span = ""] = period.split(":");
-  const choose = (to: string | null) => onChange(to ? `${path || times[0]?.name}:${to}` : "");
+  const dateFields = paths.filter(isDateOrInstant);
+  const [path = "", range = ""] = period.split(":");
+  const setRange = (selection: string | null) =>
+    onChange(selection ? `${path || dateFields[0]?.name}:${selection}` : "");
   return (
-    <Input.Wrapper label={i18n.t("Period")} error={error} labelElement="div">
+    <Input.Wrapper label={i18n.t("Date range")} error={error} labelElement="div">
       <Group gap={6} grow wrap="nowrap">
         <Select
-          aria-label={i18n.t("Period")}
+          aria-label={i18n.t("Date range")}
           placeholder={i18n.t("All time")}
           clearable
-          data={spans()}
-          value={span || null}
-          onChange={choose}
+          data={rangeOptions()}
+          value={range || null}
+          onChange={setRange}
         />
-        {span && (
+        {range && (
           <Select
-            aria-label={i18n.t("Date that counts")}
-            data={times.map((f) => ({ value: f.name, label: f.label }))}
+            aria-label={i18n.t("Date field")}
+            data={dateFields.map((f) => ({ value: f.name, label: f.label }))}
             value={path}
             allowDeselect={false}
             searchable
-            onChange={(to) => onChange(`${to}:${span}`)}
+            onChange={(selection) => onChange(`${selection}:${range}`)}
           />
         )}
       </Group>
@@ -41,7 +42,7 @@ export function PeriodInput({ paths, period = "", error, onChange }: Props) {
   );
 }
 
-const spans = () => [
+const rangeOptions = () => [
   { value: "today", label: i18n.t("Today") },
   { value: "yesterday", label: i18n.t("Yesterday") },
   { value: "this_week", label: i18n.t("This week") },
@@ -52,13 +53,13 @@ const spans = () => [
   { value: "last_quarter", label: i18n.t("Last quarter") },
   { value: "this_year", label: i18n.t("This year") },
   { value: "last_year", label: i18n.t("Last year") },
-  { value: "last_7_days", label: i18n.t("The last 7 days") },
-  { value: "last_30_days", label: i18n.t("The last 30 days") },
-  { value: "last_90_days", label: i18n.t("The last 90 days") },
-  { value: "last_12_months", label: i18n.t("The last 12 months") },
-  { value: "next_7_days", label: i18n.t("The next 7 days") },
-  { value: "next_30_days", label: i18n.t("The next 30 days") },
-  { value: "next_90_days", label: i18n.t("The next 90 days") },
-  { value: "next_12_months", label: i18n.t("The next 12 months") },
-  { value: "past", label: i18n.t("Until now") },
+  { value: "last_7_days", label: i18n.t("Last 7 days") },
+  { value: "last_30_days", label: i18n.t("Last 30 days") },
+  { value: "last_90_days", label: i18n.t("Last 90 days") },
+  { value: "last_12_months", label: i18n.t("Last 12 months") },
+  { value: "next_7_days", label: i18n.t("Next 7 days") },
+  { value: "next_30_days", label: i18n.t("Next 30 days") },
+  { value: "next_90_days", label: i18n.t("Next 90 days") },
+  { value: "next_12_months", label: i18n.t("Next 12 months") },
+  { value: "past", label: i18n.t("In the past") },
 ];

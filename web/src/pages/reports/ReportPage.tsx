@@ -4,31 +4,38 @@ import { useDebouncedValue } from "@mantine/hooks";
 import { Link, useParams } from "@tanstack/react-router";
 import { useMemo } from "react";
 import { useSchema } from "../../api/hooks";
-import { type Saved, type Shown, useResult, useSavedReports } from "../../api/reports";
+import { type ChartType, type SavedReport, useReportResult, useSavedReports } from "../../api/reports";
 import type { Schema } from "../../api/types";
 import { AsOf } from "../../ui/report/AsOf";
-import { FileMenu } from "../../ui/report/FileMenu";
-import { groupsOf } from "../../ui/report/measures";
-import { stockName } from "../../ui/report/names";
+import { parseGroups } from "../../ui/report/measures";
+import { displayName } from "../../ui/report/names";
+import { ReportExportMenu } from "../../ui/report/ReportExportMenu";
 import { ReportView } from "../../ui/report/ReportView";
 import { Schedules } from "../../ui/report/Schedules";
-import { useAsked } from "./asked";
-import { Builder } from "./Builder";
+import { useReportDraft } from "./draft";
+import { ReportBuilder } from "./ReportBuilder";
 import { SaveMenu } from "./SaveMenu";
 
-const fresh: Saved = { id: "", name: "", entity: "opportunity", group: "stage", measure: "count", shown: "bars" };
+const newReport: SavedReport = {
+  id: "",
+  name: "",
+  entity: "opportunity",
+  group: "stage",
+  measure: "count",
+  chart: "bars",
+};
 
-// ReportPage builds a report and shows at once what it gives.
+// ReportPage shows the report builder with live results.
 export function ReportPage() {
   const { id = "" } = useParams({ strict: false });
   const schema = useSchema().data;
   const reports = useSavedReports();
-  const saved = id === "" || id === "new" ? fresh : reports.data?.find((r) => r.id === id);
+  const saved = id === "" || id === "new" ? newReport : reports.data?.find((r) => r.id === id);
   if (saved && schema) return <Report key={id} schema={schema} saved={saved} />;
   if (!schema || reports.isPending) return <Skeleton height={400} />;
   return (
-    <Alert color="red" title={i18n.t("There is no such report")}>
-      {reports.error?.message ?? i18n.t("It was deleted, or is somebody else’s.")}{" "}
+    <Alert color="red" title={i18n.t("Report not found")}>
+      {reports.error?.message ?? i18n.t("It was deleted or has not been shared with you.")}{" "}
       <Anchor component={Link} to="/reports">
         {i18n.t("All reports")}
       </Anchor>
@@ -36,42 +43,48 @@ export function ReportPage() {
   );
 }
 
-function Report({ schema, saved }: { schema: Schema; saved: Saved }) {
-  const [asked, change, changed] = useAsked(saved);
-  const { entity, group, measure, filter, period, sort, limit, currency, rate_date } = asked;
-  const counted = useMemo(
+function Report({ schema, saved }: { schema: Schema; saved: SavedReport }) {
+  const [draft, updateDraft, changed] = useReportDraft(saved);
+  const { entity, group, measure, filter, period, sort, limit, currency, rate_date } = draft;
+  const definition = useMemo(
     () => ({ entity, group, measure, filter, period, sort, limit, currency, rate_date }),
     [entity, group, measure, filter, period, sort, limit, currency, rate_date],
   );
-  const [question] = useDebouncedValue(counted, 250);
-  const result = useResult(question);
-  const name = saved.name ? stockName(saved) : i18n.t("New report");
+  const [query] = useDebouncedValue(definition, 250);
+  const result = useReportResult(query);
+  const name = saved.name ? displayName(saved) : i18n.t("New report");
   return (
     <Stack gap="md">
       <Group justify="space-between">
         <Title order={1}>{name}</Title>
         <Group gap="xs">
-          <FileMenu path="reports/file" asked={{ ...counted, title: name }} name={name} />
-          {saved.id && <Schedules of={{ kind: "report", id: saved.id }} />}
-          <SaveMenu schema={schema} saved={saved} asked={asked} changed={changed} />
+          <ReportExportMenu path="reports/file" query={{ ...definition, title: name }} name={name} />
+          {saved.id && <Schedules target={{ kind: "report", id: saved.id }} />}
+          <SaveMenu schema={schema} saved={saved} draft={draft} changed={changed} />
         </Group>
       </Group>
-      <Builder schema={schema} asked={asked} fixed={saved.id !== ""} error={result.error} onChange={change} />
+      <ReportBuilder
+        schema={schema}
+        report={draft}
+        entityLocked={saved.id !== ""}
+        error={result.error}
+        onChange={updateDraft}
+      />
       <Paper withBorder p="md" component="section" aria-label={i18n.t("Result")}>
         <Stack gap="sm">
           <SegmentedControl
             size="xs"
             style={{ alignSelf: "flex-start", maxWidth: "100%", overflowX: "auto" }}
-            aria-label={i18n.t("Shown as")}
-            data={ways(groupsOf(asked.group).length)}
-            value={asked.shown}
-            onChange={(shown) => change({ shown: shown as Shown })}
+            aria-label={i18n.t("View as")}
+            data={chartOptions(parseGroups(draft.group).length)}
+            value={draft.chart}
+            onChange={(chart) => updateDraft({ chart: chart as ChartType })}
           />
           {result.data && !result.error ? (
             <div aria-busy={result.isFetching}>
               <ReportView
-                asked={question}
-                shown={asked.shown ?? "table"}
+                query={query}
+                chartType={draft.chart ?? "table"}
                 result={result.data.data}
                 name={name}
                 height={360}
@@ -79,7 +92,7 @@ function Report({ schema, saved }: { schema: Schema; saved: Saved }) {
             </div>
           ) : result.error ? (
             <Text size="sm" c="dimmed">
-              {i18n.t("The result comes when what is marked above is put right.")}
+              {i18n.t("Fix the errors above to see the results.")}
             </Text>
           ) : (
             <Skeleton height={360} />
@@ -96,13 +109,14 @@ function Report({ schema, saved }: { schema: Schema; saved: Saved }) {
   );
 }
 
-// ways are the looks that fit so many groups.
-const ways = (groups: number) => [
+// chartOptions returns the chart types. It disables those that cannot show a report with groupCount
+// group-by fields.
+const chartOptions = (groupCount: number) => [
   { value: "table", label: i18n.t("Table") },
-  { value: "number", label: i18n.t("One number"), disabled: groups !== 0 },
-  { value: "pivot", label: i18n.t("Pivot"), disabled: groups !== 2 },
-  { value: "bars", label: i18n.t("Bars"), disabled: groups === 0 || groups > 2 },
-  { value: "line", label: i18n.t("Line"), disabled: groups === 0 || groups > 2 },
-  { value: "funnel", label: i18n.t("Funnel"), disabled: groups !== 1 },
-  { value: "map", label: i18n.t("Map"), disabled: groups !== 1 },
+  { value: "number", label: i18n.t("Single value"), disabled: groupCount !== 0 },
+  { value: "pivot", label: i18n.t("Pivot table"), disabled: groupCount !== 2 },
+  { value: "bars", label: i18n.t("Bar chart"), disabled: groupCount === 0 || groupCount > 2 },
+  { value: "line", label: i18n.t("Line chart"), disabled: groupCount === 0 || groupCount > 2 },
+  { value: "funnel", label: i18n.t("Funnel"), disabled: groupCount !== 1 },
+  { value: "map", label: i18n.t("Map"), disabled: groupCount !== 1 },
 ];

@@ -2,19 +2,19 @@ import { i18n } from "@lingui/core";
 import { Anchor, Button, Group, Paper, Skeleton, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
+import { useSession } from "../../api/currentUser";
 import { useSchema } from "../../api/hooks";
-import { type Saved, useSavedReports } from "../../api/reports";
-import { useSession } from "../../api/who";
+import { type SavedReport, useSavedReports } from "../../api/reports";
 import { pluralOf } from "../../ui/labels";
-import { stockName } from "../../ui/report/names";
+import { displayName } from "../../ui/report/names";
 
-// ReportsPage lists the saved reports, one's own first.
+// ReportsPage lists the saved reports, with the user's own first.
 export function ReportsPage() {
   const reports = useSavedReports();
   const me = useSession().data?.actor;
-  const [words, setWords] = useState("");
-  const fits = (r: Saved) => stockName(r).toLowerCase().includes(words.trim().toLowerCase());
-  const found = (reports.data ?? []).filter(fits);
+  const [search, setSearch] = useState("");
+  const matchesSearch = (r: SavedReport) => displayName(r).toLowerCase().includes(search.trim().toLowerCase());
+  const matches = (reports.data ?? []).filter(matchesSearch);
   return (
     <Stack gap="md">
       <Group justify="space-between">
@@ -24,24 +24,24 @@ export function ReportsPage() {
       <TextInput
         maw={320}
         size="sm"
-        aria-label={i18n.t("Find a report")}
-        placeholder={i18n.t("Find a report")}
-        value={words}
-        onChange={(e) => setWords(e.currentTarget.value)}
+        aria-label={i18n.t("Search reports")}
+        placeholder={i18n.t("Search reports")}
+        value={search}
+        onChange={(e) => setSearch(e.currentTarget.value)}
       />
       {reports.isPending && <Skeleton height={300} />}
       {reports.error && <Text c="red">{reports.error.message}</Text>}
-      <Some title={i18n.t("Yours")} reports={found.filter((r) => r.by === me)} />
-      <Some title={i18n.t("Everybody’s")} reports={found.filter((r) => r.by !== me)} />
-      {reports.data && found.length === 0 && <Text c="dimmed">{i18n.t("No report is called that.")}</Text>}
+      <ReportList title={i18n.t("Created by me")} reports={matches.filter((r) => r.owner === me)} />
+      <ReportList title={i18n.t("Shared")} reports={matches.filter((r) => r.owner !== me)} />
+      {reports.data && matches.length === 0 && <Text c="dimmed">{i18n.t("No reports found")}</Text>}
     </Stack>
   );
 }
 
-function Some({ title, reports }: { title: string; reports: Saved[] }) {
+function ReportList({ title, reports }: { title: string; reports: SavedReport[] }) {
   const entities = useSchema().data?.entities ?? [];
   if (reports.length === 0) return null;
-  const about = (name: string) => {
+  const entityLabel = (name: string) => {
     const entity = entities.find((e) => e.name === name);
     return entity ? pluralOf(entity) : name;
   };
@@ -54,8 +54,8 @@ function Some({ title, reports }: { title: string; reports: Saved[] }) {
         <Table.Thead>
           <Table.Tr>
             <Table.Th>{i18n.t("Name")}</Table.Th>
-            <Table.Th>{i18n.t("Records")}</Table.Th>
-            <Table.Th visibleFrom="sm">{i18n.t("What it is for")}</Table.Th>
+            <Table.Th>{i18n.t("Object")}</Table.Th>
+            <Table.Th visibleFrom="sm">{i18n.t("Description")}</Table.Th>
           </Table.Tr>
         </Table.Thead>
         <Table.Tbody>
@@ -63,10 +63,10 @@ function Some({ title, reports }: { title: string; reports: Saved[] }) {
             <Table.Tr key={r.id}>
               <Table.Td>
                 <Anchor component={Link} to={`/reports/${r.id}`} size="sm">
-                  {stockName(r)}
+                  {displayName(r)}
                 </Anchor>
               </Table.Td>
-              <Table.Td>{about(r.entity)}</Table.Td>
+              <Table.Td>{entityLabel(r.entity)}</Table.Td>
               <Table.Td visibleFrom="sm">{r.description}</Table.Td>
             </Table.Tr>
           ))}

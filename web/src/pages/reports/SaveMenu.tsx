@@ -3,50 +3,57 @@ import { Alert, Button, Checkbox, Group, Menu, Modal, Stack, Textarea, TextInput
 import { useDisclosure } from "@mantine/hooks";
 import { useNavigate } from "@tanstack/react-router";
 import { type FormEvent, useState } from "react";
-import { placing, type Saved, useArrange, useDashboards, useRemoveReport, useSaveReport } from "../../api/reports";
+import { useSession } from "../../api/currentUser";
+import {
+  addCardOps,
+  type SavedReport,
+  useArrangeCards,
+  useDashboards,
+  useRemoveReport,
+  useSaveReport,
+} from "../../api/reports";
 import type { Schema } from "../../api/types";
-import { useSession } from "../../api/who";
-import { stockName } from "../../ui/report/names";
-import { unsaved } from "../../ui/unsaved";
+import { notifySaveError } from "../../ui/notifySaveError";
+import { displayName } from "../../ui/report/names";
 
 interface Props {
   schema: Schema;
-  saved: Saved;
-  asked: Saved;
+  saved: SavedReport;
+  draft: SavedReport;
   changed: boolean;
 }
 
-// SaveMenu keeps the report: one's own as it is now, anybody else's as a new one.
-export function SaveMenu({ schema, saved, asked, changed }: Props) {
+// SaveMenu saves the report. Another user's report can only be saved as a copy.
+export function SaveMenu({ schema, saved, draft, changed }: Props) {
   const me = useSession().data?.actor;
   const navigate = useNavigate();
-  const mine = saved.id !== "" && saved.by === me;
-  const [asking, ask] = useDisclosure();
-  const [anew, setAnew] = useState(false);
+  const isOwner = saved.id !== "" && saved.owner === me;
+  const [dialogOpen, dialog] = useDisclosure();
+  const [asNew, setAsNew] = useState(false);
   const save = useSaveReport(schema);
   const remove = useRemoveReport();
-  const open = (fresh: boolean) => {
-    setAnew(fresh);
+  const openSaveDialog = (saveAsNew: boolean) => {
+    setAsNew(saveAsNew);
     save.reset();
-    ask.open();
+    dialog.open();
   };
-  const done = (id: string) => {
-    ask.close();
+  const onSaved = (id: string) => {
+    dialog.close();
     navigate({ to: `/reports/${id}`, search: {} as never });
   };
   return (
     <>
-      {mine && changed && (
+      {isOwner && changed && (
         <Button
           size="xs"
           loading={save.isPending}
-          onClick={() => save.mutate(asked, { onSuccess: done, onError: unsaved })}
+          onClick={() => save.mutate(draft, { onSuccess: onSaved, onError: notifySaveError })}
         >
           {i18n.t("Save")}
         </Button>
       )}
       {!saved.id && (
-        <Button size="xs" onClick={() => open(true)}>
+        <Button size="xs" onClick={() => openSaveDialog(true)}>
           {i18n.t("Save…")}
         </Button>
       )}
@@ -58,57 +65,57 @@ export function SaveMenu({ schema, saved, asked, changed }: Props) {
             </Button>
           </Menu.Target>
           <Menu.Dropdown>
-            {mine && <Menu.Item onClick={() => open(false)}>{i18n.t("Name and sharing…")}</Menu.Item>}
-            <Menu.Item onClick={() => open(true)}>{i18n.t("Save as a new report…")}</Menu.Item>
-            <Onto report={saved.id} />
-            {mine && (
+            {isOwner && <Menu.Item onClick={() => openSaveDialog(false)}>{i18n.t("Edit details…")}</Menu.Item>}
+            <Menu.Item onClick={() => openSaveDialog(true)}>{i18n.t("Save as new report…")}</Menu.Item>
+            <AddToDashboard report={saved.id} />
+            {isOwner && (
               <Menu.Item
                 color="red"
                 onClick={() =>
-                  remove.mutate(saved.id, { onSuccess: () => navigate({ to: "/reports" }), onError: unsaved })
+                  remove.mutate(saved.id, { onSuccess: () => navigate({ to: "/reports" }), onError: notifySaveError })
                 }
               >
-                {i18n.t("Delete the report")}
+                {i18n.t("Delete report")}
               </Menu.Item>
             )}
           </Menu.Dropdown>
         </Menu>
       )}
-      <Modal lockScroll={false} opened={asking} onClose={ask.close} title={i18n.t("Save the report")}>
-        <Form
-          key={String(anew)}
-          old={anew ? undefined : asked}
+      <Modal lockScroll={false} opened={dialogOpen} onClose={dialog.close} title={i18n.t("Save report")}>
+        <DetailsForm
+          key={String(asNew)}
+          existingReport={asNew ? undefined : draft}
           busy={save.isPending}
           error={save.error?.message}
-          onSave={(named) => save.mutate({ ...asked, ...named, id: anew ? "" : saved.id }, { onSuccess: done })}
+          onSave={(details) => save.mutate({ ...draft, ...details, id: asNew ? "" : saved.id }, { onSuccess: onSaved })}
         />
       </Modal>
     </>
   );
 }
 
-// Onto puts the report on a dashboard of one's own.
-function Onto({ report }: { report: string }) {
+// AddToDashboard adds the report to one of the user's dashboards.
+function AddToDashboard({ report }: { report: string }) {
   const me = useSession().data?.actor;
-  const own = (useDashboards().data ?? []).filter((d) => d.by === me);
-  const [first] = own;
+  const ownDashboards = (useDashboards().data ?? []).filter((d) => d.owner === me);
+  const [first] = ownDashboards;
   const navigate = useNavigate();
-  const arrange = useArrange("");
+  const arrange = useArrangeCards("");
   if (!first) return null;
   return (
     <>
       <Menu.Divider />
-      {own.map((d) => (
+      {ownDashboards.map((d) => (
         <Menu.Item
           key={d.id}
           onClick={() =>
-            arrange.mutate(placing(d.id, { report, place: Date.now() / 1000, width: 2 }), {
+            arrange.mutate(addCardOps(d.id, { report, position: Date.now() / 1000, width: 2 }), {
               onSuccess: () => navigate({ to: `/dashboards/${d.id}` }),
-              onError: unsaved,
+              onError: notifySaveError,
             })
           }
         >
-          {i18n.t("Put it on “{name}”", { name: stockName(d) })}
+          {i18n.t("Add to “{name}”", { name: displayName(d) })}
         </Menu.Item>
       ))}
       <Menu.Divider />
@@ -116,13 +123,18 @@ function Onto({ report }: { report: string }) {
   );
 }
 
-type Named = Pick<Saved, "name" | "shared" | "description">;
+type ReportDetails = Pick<SavedReport, "name" | "shared" | "description">;
 
-function Form(props: { old?: Saved; busy: boolean; error?: string; onSave: (named: Named) => void }) {
-  const { old, busy, error, onSave } = props;
-  const [name, setName] = useState(old?.name ?? "");
-  const [description, setDescription] = useState(old?.description ?? "");
-  const [shared, setShared] = useState(old?.shared ?? false);
+function DetailsForm(props: {
+  existingReport?: SavedReport;
+  busy: boolean;
+  error?: string;
+  onSave: (details: ReportDetails) => void;
+}) {
+  const { existingReport, busy, error, onSave } = props;
+  const [name, setName] = useState(existingReport?.name ?? "");
+  const [description, setDescription] = useState(existingReport?.description ?? "");
+  const [shared, setShared] = useState(existingReport?.shared ?? false);
   const submit = (event: FormEvent) => {
     event.preventDefault();
     onSave({ name: name.trim(), description: description.trim(), shared });
@@ -139,14 +151,14 @@ function Form(props: { old?: Saved; busy: boolean; error?: string; onSave: (name
           data-autofocus
         />
         <Textarea
-          label={i18n.t("What it is for")}
+          label={i18n.t("Description")}
           autosize
           maxLength={1000}
           value={description}
           onChange={(e) => setDescription(e.currentTarget.value)}
         />
         <Checkbox
-          label={i18n.t("Everybody may use it")}
+          label={i18n.t("Share with everyone")}
           checked={shared}
           onChange={(e) => setShared(e.currentTarget.checked)}
         />

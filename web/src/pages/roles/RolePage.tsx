@@ -3,96 +3,103 @@ import { Alert, Anchor, Button, Checkbox, Group, Select, Stack, Table, Text, Tit
 import { useMutation } from "@tanstack/react-query";
 import { Link, useParams, useSearch } from "@tanstack/react-router";
 import { useState } from "react";
-import { queries, useSchema } from "../../api/hooks";
-import { useUsers } from "../../api/people";
+import { queryClient, useSchema } from "../../api/hooks";
+import { actions, anyEntity, type Permission, usePermissions } from "../../api/permissions";
 import { mutate, type Op } from "../../api/records";
-import { actions, every, type Right, useRights } from "../../api/rights";
-import { HeadOffice, useHeadOffice } from "../../ui/HeadOffice";
+import { useUsers } from "../../api/users";
+import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { pluralOf } from "../../ui/labels";
-import { Consequences } from "./Consequences";
-import { effects } from "./effects";
-import { follows, isPersonal, put } from "./parts";
-import { RightRow } from "./RightRow";
-import { aboutRole, actionLabel } from "./words";
+import { followsParent, isForPerUserEntity, updatePermission } from "./childPermissions";
+import { computeEffects } from "./effects";
+import { ImpactPreview } from "./ImpactPreview";
+import { actionLabel, roleDescription } from "./labels";
+import { PermissionRow } from "./PermissionRow";
 
-// Everybody sees these as they are, or everybody only his own: no right can say otherwise.
-const fixed = ["territory", "site", "node", "attention", "merge"];
+// Access to these entities is fixed (visible to everyone, or only to the owner), so permissions do not
+// apply.
+const fixedAccessEntities = ["territory", "site", "node", "review", "merge"];
 
-// RolePage is what one role may do: a table of entities and actions. Before it is saved it says who
-// gains and who loses what.
+// RolePage edits a role's permissions as a table of entities and actions. Before saving, it shows which
+// users gain or lose access.
 export function RolePage() {
   const { role = "" } = useParams({ strict: false }) as { role?: string };
   const { from } = useSearch({ strict: false }) as { from?: string };
-  const rights = useRights();
-  if (!rights.data) return rights.error ? <Alert color="red">{rights.error.message}</Alert> : null;
-  const own = rights.data.filter((r) => r.role === role);
-  const begun =
-    own.length > 0
-      ? own
-      : beginning(
+  const permissions = usePermissions();
+  if (!permissions.data) return permissions.error ? <Alert color="red">{permissions.error.message}</Alert> : null;
+  const saved = permissions.data.filter((p) => p.role === role);
+  const initial =
+    saved.length > 0
+      ? saved
+      : initialPermissions(
           role,
-          rights.data.filter((r) => r.role === from),
+          permissions.data.filter((p) => p.role === from),
         );
-  const version = own.map((r) => r.id + r.token).join();
-  return <RoleForm key={`${role} ${version}`} role={role} rights={rights.data} own={own} begun={begun} />;
+  const version = saved.map((p) => p.id + p.etag).join();
+  return (
+    <RoleForm key={`${role} ${version}`} role={role} permissions={permissions.data} saved={saved} initial={initial} />
+  );
 }
 
-const blank = (role: string, entity: string): Right => ({
-  ...{ id: "", token: "", role, entity, hidden: [], fixed: [], only: [], twoProofs: false },
+const emptyPermission = (role: string, entity: string): Permission => ({
+  ...{ id: "", etag: "", role, entity, hidden: [], fixed: [], only: [], requireMfa: false },
   ...{ read: "none", create: "none", edit: "none", delete: "none", export: "none", reveal: "none" },
 });
 
-const beginning = (role: string, copied: Right[]): Right[] =>
-  copied.length > 0 ? copied.map((r) => ({ ...r, id: "", token: "", role })) : [blank(role, every)];
+const initialPermissions = (role: string, copied: Permission[]): Permission[] =>
+  copied.length > 0 ? copied.map((p) => ({ ...p, id: "", etag: "", role })) : [emptyPermission(role, anyEntity)];
 
-function RoleForm(props: { role: string; rights: Right[]; own: Right[]; begun: Right[] }) {
-  const { role, rights, own, begun } = props;
-  const [draft, setDraft] = useState(begun);
-  const [whole, setWhole] = useState(false);
+function RoleForm(props: { role: string; permissions: Permission[]; saved: Permission[]; initial: Permission[] }) {
+  const { role, permissions, saved, initial } = props;
+  const [draft, setDraft] = useState(initial);
+  const [showAll, setShowAll] = useState(false);
   const schema = useSchema();
   const users = useUsers();
-  const master = useHeadOffice();
-  const entities = (schema.data?.entities ?? []).filter((e) => !fixed.includes(e.name));
-  const ops = changes(own, draft);
-  const after = [...rights.filter((r) => r.role !== role), ...draft];
+  const isMaster = useIsMaster();
+  const entities = (schema.data?.entities ?? []).filter((e) => !fixedAccessEntities.includes(e.name));
+  const ops = diffPermissions(saved, draft);
+  const proposed = [...permissions.filter((p) => p.role !== role), ...draft];
   const save = useMutation({
     mutationFn: () => mutate("role.edit", ops),
-    onSuccess: () => queries.invalidateQueries({ queryKey: ["list", "right"] }),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list", "permission"] }),
   });
-  const strict = draft.some((r) => r.twoProofs);
+  const mfaRequired = draft.some((p) => p.requireMfa);
   const nameOf = (entity: string) => {
     const found = entities.find((e) => e.name === entity);
-    return entity === every ? i18n.t("Everything else") : found ? pluralOf(found) : entity;
+    return entity === anyEntity ? i18n.t("All other objects") : found ? pluralOf(found) : entity;
   };
-  const shown = whole ? draft : draft.filter((r) => !isPersonal(r) && !follows(r, draft, entities));
-  const rows = [...shown].sort((a, b) =>
-    a.entity === every ? 1 : b.entity === every ? -1 : nameOf(a.entity).localeCompare(nameOf(b.entity), i18n.locale),
+  const visible = showAll ? draft : draft.filter((p) => !isForPerUserEntity(p) && !followsParent(p, draft, entities));
+  const rows = [...visible].sort((a, b) =>
+    a.entity === anyEntity
+      ? 1
+      : b.entity === anyEntity
+        ? -1
+        : nameOf(a.entity).localeCompare(nameOf(b.entity), i18n.locale),
   );
   return (
     <Stack pb={ops.length > 0 ? 120 : 0}>
       <div>
         <Anchor component={Link} to="/admin/roles" size="sm">
-          {i18n.t("Roles")}
+          {i18n.t("Roles and permissions")}
         </Anchor>
         <Title order={1}>{role}</Title>
-        <Text>{aboutRole(role)}</Text>
+        <Text>{roleDescription(role)}</Text>
       </div>
-      <HeadOffice />
+      <HeadOfficeNotice />
       <Checkbox
-        label={i18n.t("Asks for two proofs: a passkey, or a password and a telephone")}
-        checked={strict}
-        disabled={!master}
+        label={i18n.t("Require 2FA (a passkey, or a password and an authenticator app)")}
+        checked={mfaRequired}
+        disabled={!isMaster}
         onChange={(e) => {
-          const on = e.currentTarget.checked;
-          const at = draft.find((r) => r.entity === every) ?? draft[0];
-          setDraft(draft.map((r) => ({ ...r, twoProofs: on && r.entity === at?.entity })));
+          const required = e.currentTarget.checked;
+          const target = draft.find((p) => p.entity === anyEntity) ?? draft[0];
+          setDraft(draft.map((p) => ({ ...p, requireMfa: required && p.entity === target?.entity })));
         }}
       />
       <Table.ScrollContainer minWidth={860} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
-        <Table aria-label={i18n.t("What the role {role} may do", { role })} verticalSpacing={4}>
+        <Table aria-label={i18n.t("Permissions for {role}", { role })} verticalSpacing={4}>
           <Table.Thead>
             <Table.Tr>
-              <Table.Th>{i18n.t("Records")}</Table.Th>
+              <Table.Th>{i18n.t("Object")}</Table.Th>
               {actions.map((a) => (
                 <Table.Th key={a}>{actionLabel(a)}</Table.Th>
               ))}
@@ -100,45 +107,45 @@ function RoleForm(props: { role: string; rights: Right[]; own: Right[]; begun: R
             </Table.Tr>
           </Table.Thead>
           <Table.Tbody>
-            {rows.map((right) => (
-              <RightRow
-                key={right.entity}
-                right={right}
-                name={nameOf(right.entity)}
-                entity={entities.find((e) => e.name === right.entity)}
-                disabled={!master}
-                onChange={(changed) => setDraft(put(changed, draft, entities))}
-                onRemove={() => setDraft(draft.filter((r) => r.entity !== right.entity))}
+            {rows.map((permission) => (
+              <PermissionRow
+                key={permission.entity}
+                permission={permission}
+                name={nameOf(permission.entity)}
+                entity={entities.find((e) => e.name === permission.entity)}
+                disabled={!isMaster}
+                onChange={(changed) => setDraft(updatePermission(changed, draft, entities))}
+                onRemove={() => setDraft(draft.filter((p) => p.entity !== permission.entity))}
               />
             ))}
           </Table.Tbody>
         </Table>
       </Table.ScrollContainer>
       <Checkbox
-        label={i18n.t("Also lines of documents, saved views and the like")}
-        checked={whole}
-        onChange={(e) => setWhole(e.currentTarget.checked)}
+        label={i18n.t("Show line items, saved views, and other supporting objects")}
+        checked={showAll}
+        onChange={(e) => setShowAll(e.currentTarget.checked)}
       />
       <Select
         key={draft.length}
         maw={320}
-        label={i18n.t("Say something else for")}
+        label={i18n.t("Add permissions for an object")}
         searchable
-        disabled={!master}
+        disabled={!isMaster}
         value={null}
         data={entities
-          .filter((e) => !draft.some((r) => r.entity === e.name))
+          .filter((e) => !draft.some((p) => p.entity === e.name))
           .map((e) => ({ value: e.name, label: pluralOf(e) }))}
         onChange={(entity) => {
-          const rest = draft.find((r) => r.entity === every) ?? blank(role, every);
-          if (entity) setDraft([...draft, { ...rest, id: "", token: "", entity, twoProofs: false }]);
+          const fallback = draft.find((p) => p.entity === anyEntity) ?? emptyPermission(role, anyEntity);
+          if (entity) setDraft([...draft, { ...fallback, id: "", etag: "", entity, requireMfa: false }]);
         }}
       />
       {ops.length > 0 && (
-        <Consequences
-          found={effects(rights, after, users.data ?? [], entities)}
+        <ImpactPreview
+          effects={computeEffects(permissions, proposed, users.data ?? [], entities)}
           nameOf={nameOf}
-          fieldOf={(entity, field) =>
+          fieldLabel={(entity, field) =>
             entities.find((e) => e.name === entity)?.fields.find((f) => f.name === field)?.label ?? field
           }
         >
@@ -148,39 +155,40 @@ function RoleForm(props: { role: string; rights: Right[]; own: Right[]; begun: R
             </Alert>
           )}
           <Group>
-            <Button loading={save.isPending} disabled={!master} onClick={() => save.mutate()}>
-              {i18n.t("Save the role")}
+            <Button loading={save.isPending} disabled={!isMaster} onClick={() => save.mutate()}>
+              {i18n.t("Save role")}
             </Button>
-            {own.length > 0 && (
-              <Button variant="default" onClick={() => setDraft(own)}>
-                {i18n.t("Leave it as it was")}
+            {saved.length > 0 && (
+              <Button variant="default" onClick={() => setDraft(saved)}>
+                {i18n.t("Discard changes")}
               </Button>
             )}
           </Group>
-        </Consequences>
+        </ImpactPreview>
       )}
     </Stack>
   );
 }
 
-const written = (r: Right) => ({
-  ...Object.fromEntries(actions.map((a) => [a, r[a]])),
-  hidden: r.hidden,
-  fixed: r.fixed,
-  only: r.only,
-  two_proofs: r.twoProofs,
+const toApiFields = (p: Permission) => ({
+  ...Object.fromEntries(actions.map((a) => [a, p[a]])),
+  hidden: p.hidden,
+  fixed: p.fixed,
+  only: p.only,
+  require_mfa: p.requireMfa,
 });
 
-// changes are the edits that make of a role's rights what they are to be.
-function changes(was: Right[], is: Right[]): Op[] {
-  const gone = was.filter((old) => !is.some((r) => r.id === old.id));
+// diffPermissions returns the ops that turn a role's saved permissions into the edited ones.
+function diffPermissions(before: Permission[], proposed: Permission[]): Op[] {
+  const removed = before.filter((old) => !proposed.some((p) => p.id === old.id));
   return [
-    ...gone.map((r): Op => ({ op: "delete", entity: "right", record: r.id, seen: r.token })),
-    ...is.flatMap((r): Op[] => {
-      if (!r.id) return [{ op: "create", entity: "right", fields: { role: r.role, entity: r.entity, ...written(r) } }];
-      const old = was.find((o) => o.id === r.id);
-      const same = old && JSON.stringify(written(old)) === JSON.stringify(written(r));
-      return same ? [] : [{ op: "patch", entity: "right", record: r.id, seen: r.token, fields: written(r) }];
+    ...removed.map((p): Op => ({ op: "delete", entity: "permission", record: p.id, etag: p.etag })),
+    ...proposed.flatMap((p): Op[] => {
+      if (!p.id)
+        return [{ op: "create", entity: "permission", fields: { role: p.role, entity: p.entity, ...toApiFields(p) } }];
+      const old = before.find((o) => o.id === p.id);
+      const same = old && JSON.stringify(toApiFields(old)) === JSON.stringify(toApiFields(p));
+      return same ? [] : [{ op: "patch", entity: "permission", record: p.id, etag: p.etag, fields: toApiFields(p) }];
     }),
   ];
 }

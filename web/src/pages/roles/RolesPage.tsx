@@ -3,39 +3,39 @@ import { Alert, Anchor, Badge, Button, Group, Modal, Select, Stack, Table, TextI
 import { useDisclosure } from "@mantine/hooks";
 import { Link, useNavigate } from "@tanstack/react-router";
 import { useState } from "react";
-import { useUsers } from "../../api/people";
-import { type Right, rolesIn, useRights } from "../../api/rights";
+import { type Permission, rolesIn, usePermissions } from "../../api/permissions";
+import { useUsers } from "../../api/users";
 import { Icon } from "../../shell/Icon";
-import { HeadOffice, useHeadOffice } from "../../ui/HeadOffice";
-import { Why } from "./Why";
-import { aboutRole } from "./words";
+import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { AccessChecker } from "./AccessChecker";
+import { roleDescription } from "./labels";
 
-// RolesPage lists the roles with who has them, and says why somebody may do something.
+// RolesPage lists the roles and their users, and includes the access checker.
 export function RolesPage() {
-  const rights = useRights();
+  const permissions = usePermissions();
   const users = useUsers();
-  const master = useHeadOffice();
+  const isMaster = useIsMaster();
   const [open, dialog] = useDisclosure();
-  const roles = rolesIn(rights.data ?? []);
-  const people = (role: string) =>
+  const roles = rolesIn(permissions.data ?? []);
+  const activeUsersWithRole = (role: string) =>
     (users.data ?? []).filter(
       (u) => u.active && (u.roles.includes(role) || (role === "unassigned" && u.roles.length === 0)),
     );
   return (
     <Stack maw={960}>
       <Group justify="space-between">
-        <Title order={1}>{i18n.t("Roles")}</Title>
-        <Button onClick={dialog.open} disabled={!master} leftSection={<Icon name="plus" />}>
+        <Title order={1}>{i18n.t("Roles and permissions")}</Title>
+        <Button onClick={dialog.open} disabled={!isMaster} leftSection={<Icon name="plus" />}>
           {i18n.t("New role")}
         </Button>
       </Group>
-      <HeadOffice />
-      {rights.error && <Alert color="red">{rights.error.message}</Alert>}
-      {mayAll(rights.data) && people("unassigned").length > 0 && (
+      <HeadOfficeNotice />
+      {permissions.error && <Alert color="red">{permissions.error.message}</Alert>}
+      {unassignedHasFullAccess(permissions.data) && activeUsersWithRole("unassigned").length > 0 && (
         <Alert color="yellow">
           {i18n.t(
-            "{n, plural, one {# person has} other {# people have}} no role, and may do everything. Give them roles, then close the role “unassigned”.",
-            { n: people("unassigned").length },
+            "{n, plural, one {# user has} other {# users have}} no role, which gives them full access. Assign roles, then restrict the “unassigned” role.",
+            { n: activeUsersWithRole("unassigned").length },
           )}
         </Alert>
       )}
@@ -44,8 +44,8 @@ export function RolesPage() {
           <Table.Thead>
             <Table.Tr>
               <Table.Th>{i18n.t("Role")}</Table.Th>
-              <Table.Th visibleFrom="sm">{i18n.t("For")}</Table.Th>
-              <Table.Th>{i18n.t("Who has it")}</Table.Th>
+              <Table.Th visibleFrom="sm">{i18n.t("Description")}</Table.Th>
+              <Table.Th>{i18n.t("Users")}</Table.Th>
             </Table.Tr>
           </Table.Thead>
           <Table.Tbody>
@@ -56,47 +56,57 @@ export function RolesPage() {
                     <Anchor component={Link} to={`/admin/roles/${encodeURIComponent(role)}`} fw={500}>
                       {role}
                     </Anchor>
-                    {rights.data?.some((r) => r.role === role && r.twoProofs) && (
+                    {permissions.data?.some((permission) => permission.role === role && permission.requireMfa) && (
                       <Badge variant="default" tt="none">
-                        {i18n.t("two proofs")}
+                        {i18n.t("2FA required")}
                       </Badge>
                     )}
                   </Group>
                 </Table.Td>
-                <Table.Td visibleFrom="sm">{aboutRole(role)}</Table.Td>
-                <Table.Td>{named(people(role).map((u) => u.name))}</Table.Td>
+                <Table.Td visibleFrom="sm">{roleDescription(role)}</Table.Td>
+                <Table.Td>{truncateList(activeUsersWithRole(role).map((u) => u.name))}</Table.Td>
               </Table.Tr>
             ))}
           </Table.Tbody>
         </Table>
       )}
-      <Why />
-      {open && <NewRole roles={roles} onClose={dialog.close} />}
+      <AccessChecker />
+      {open && <NewRoleDialog roles={roles} onClose={dialog.close} />}
     </Stack>
   );
 }
 
-// mayAll reports whether who has no role may do everything, as before there were roles.
-const mayAll = (rights: Right[] = []) =>
-  rights.some((r) => r.role === "unassigned" && r.entity === "*" && r.read === "all" && r.edit === "all");
+// unassignedHasFullAccess reports whether users without a role can read and edit all records.
+const unassignedHasFullAccess = (permissions: Permission[] = []) =>
+  permissions.some(
+    (permission) =>
+      permission.role === "unassigned" &&
+      permission.entity === "*" &&
+      permission.read === "all" &&
+      permission.edit === "all",
+  );
 
-const named = (names: string[]): string =>
+const truncateList = (names: string[]): string =>
   names.length > 3
     ? i18n.t("{some} and {n} more", { some: names.slice(0, 3).join(", "), n: names.length - 3 })
     : names.join(", ") || "–";
 
-function NewRole({ roles, onClose }: { roles: string[]; onClose: () => void }) {
+function NewRoleDialog({ roles, onClose }: { roles: string[]; onClose: () => void }) {
   const [name, setName] = useState("");
   const [from, setFrom] = useState<string | null>(null);
-  const go = useNavigate();
-  const plain = name.trim().toLowerCase().replace(/\s+/g, "_");
-  const taken = roles.includes(plain);
+  const navigate = useNavigate();
+  const normalizedName = name.trim().toLowerCase().replace(/\s+/g, "_");
+  const nameTaken = roles.includes(normalizedName);
   return (
     <Modal opened onClose={onClose} title={i18n.t("New role")}>
       <form
         onSubmit={(e) => {
           e.preventDefault();
-          if (!taken) go({ to: `/admin/roles/${encodeURIComponent(plain)}`, search: (from ? { from } : {}) as never });
+          if (!nameTaken)
+            navigate({
+              to: `/admin/roles/${encodeURIComponent(normalizedName)}`,
+              search: (from ? { from } : {}) as never,
+            });
         }}
       >
         <Stack>
@@ -107,18 +117,18 @@ function NewRole({ roles, onClose }: { roles: string[]; onClose: () => void }) {
             label={i18n.t("Name")}
             value={name}
             onChange={(e) => setName(e.currentTarget.value)}
-            error={taken && i18n.t("There is a role of this name.")}
+            error={nameTaken && i18n.t("A role with this name already exists.")}
           />
           <Select
-            label={i18n.t("Begin as a copy of")}
+            label={i18n.t("Copy permissions from")}
             clearable
             data={roles}
             value={from}
             onChange={setFrom}
-            placeholder={i18n.t("nothing: it may do nothing yet")}
+            placeholder={i18n.t("None (start with no permissions)")}
           />
-          <Button type="submit" disabled={plain === "" || taken}>
-            {i18n.t("Go on")}
+          <Button type="submit" disabled={normalizedName === "" || nameTaken}>
+            {i18n.t("Continue")}
           </Button>
         </Stack>
       </form>

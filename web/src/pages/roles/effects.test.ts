@@ -1,42 +1,54 @@
 import { expect, test } from "vitest";
-import type { User } from "../../api/people";
-import type { Level, Right } from "../../api/rights";
-import { effects, gains } from "./effects";
+import type { AccessLevel, Permission } from "../../api/permissions";
+import type { User } from "../../api/users";
+import { computeEffects, isGain } from "./effects";
 
-const right = (role: string, entity: string, read: Level, edit: Level, more: Partial<Right> = {}): Right => ({
-  ...{ id: "", token: "", role, entity, read, edit, create: "none", delete: "none", export: "none", reveal: "none" },
-  ...{ hidden: [], fixed: [], only: [], twoProofs: false },
-  ...more,
+const permission = (
+  role: string,
+  entity: string,
+  read: AccessLevel,
+  edit: AccessLevel,
+  overrides: Partial<Permission> = {},
+): Permission => ({
+  ...{ id: "", etag: "", role, entity, read, edit, create: "none", delete: "none", export: "none", reveal: "none" },
+  ...{ hidden: [], fixed: [], only: [], requireMfa: false },
+  ...overrides,
 });
 const user = (name: string, ...roles: string[]) => ({ id: name, name, roles, active: true }) as User;
 const entities = ["account", "contact", "order"].map((name) => ({ name, fields: [{ name: "phone" }] }));
-const said = (before: Right[], after: Right[], ...users: User[]) =>
-  effects(before, after, users, entities).map(
-    (e) => `${e.users.map((u) => u.id)} ${gains(e) ? "+" : "-"} ${e.field ?? e.action} ${e.entities} ${e.from} ${e.to}`,
+const summarize = (before: Permission[], after: Permission[], ...users: User[]) =>
+  computeEffects(before, after, users, entities).map(
+    (e) =>
+      `${e.users.map((u) => u.id)} ${isGain(e) ? "+" : "-"} ${e.field ?? e.action} ${e.entities} ${e.from} ${e.to}`,
   );
 
-const sales = [right("sales", "*", "territory", "none"), right("sales", "account", "territory", "team")];
-const boss = right("boss", "*", "all", "all");
+const sales = [permission("sales", "*", "territory", "none"), permission("sales", "account", "territory", "team")];
+const boss = permission("boss", "*", "all", "all");
 
-test("what one role takes away another one may still give", () => {
-  const less = [right("sales", "*", "own", "none"), right("sales", "account", "territory", "own")];
+test("a user keeps access that another role still grants", () => {
+  const reduced = [permission("sales", "*", "own", "none"), permission("sales", "account", "territory", "own")];
   const people = [user("sam", "sales"), user("eva", "sales"), user("rui", "sales", "boss")];
-  expect(said([...sales, boss], [...less, boss], ...people)).toEqual([
+  expect(summarize([...sales, boss], [...reduced, boss], ...people)).toEqual([
     "sam,eva - edit account team own",
     "sam,eva - read contact,order territory own",
   ]);
 });
 
-test("a right that goes leaves the one for all others, and nobody edits what he does not see", () => {
-  expect(said(sales, sales.slice(0, 1), user("sam", "sales"))).toEqual(["sam - edit account team none"]);
-  const blind = [right("sales", "*", "none", "all")];
-  expect(said(blind, blind, user("sam", "sales"))).toEqual([]);
-  expect(said([], [right("unassigned", "order", "own", "none")], user("new"))).toEqual(["new + read order none own"]);
+test("a removed permission falls back to the default, and editing requires read access", () => {
+  expect(summarize(sales, sales.slice(0, 1), user("sam", "sales"))).toEqual(["sam - edit account team none"]);
+  const editWithoutRead = [permission("sales", "*", "none", "all")];
+  expect(summarize(editWithoutRead, editWithoutRead, user("sam", "sales"))).toEqual([]);
+  expect(summarize([], [permission("unassigned", "order", "own", "none")], user("new"))).toEqual([
+    "new + read order none own",
+  ]);
 });
 
-test("a field that is hidden is gone for who has no other role that shows it as far", () => {
-  const hides = [sales[0] as Right, right("sales", "account", "territory", "team", { hidden: ["phone"] })];
-  expect(said([...sales, boss], [...hides, boss], user("sam", "sales"), user("rui", "sales", "boss"))).toEqual([
-    "sam - phone account all none",
-  ]);
+test("a hidden field stays visible if another role shows it at the highest read level", () => {
+  const withHiddenPhone = [
+    sales[0] as Permission,
+    permission("sales", "account", "territory", "team", { hidden: ["phone"] }),
+  ];
+  expect(
+    summarize([...sales, boss], [...withHiddenPhone, boss], user("sam", "sales"), user("rui", "sales", "boss")),
+  ).toEqual(["sam - phone account all none"]);
 });

@@ -1,83 +1,97 @@
-import type { User } from "../../api/people";
-import { type Action, actions, every, type Level, levels, type Right } from "../../api/rights";
+import {
+  type AccessLevel,
+  type Action,
+  accessLevels,
+  actions,
+  anyEntity,
+  type Permission,
+} from "../../api/permissions";
+import type { User } from "../../api/users";
 
-// An Effect is what some users may do after a change that they could not before, or no more. Entities that
-// have it in common stand together.
+// An Effect is access that some users gain or lose when permissions change. One Effect lists all entities
+// for which the same users get the same change.
 export interface Effect {
   entities: string[];
   action: Action;
-  from: Level;
-  to: Level;
-  field?: string; // that they see, or do not see, from now on: then from and to say whether
+  from: AccessLevel;
+  to: AccessLevel;
+  field?: string; // set if a field's visibility changes; from and to are then "all" or "none"
   users: User[];
 }
 
-type Rights = Map<string, Right>; // by role and entity
+type PermissionMap = Map<string, Permission>; // keyed by role and entity
 
 const keyOf = (role: string, entity: string) => `${role} ${entity}`;
-const byKey = (rights: Right[]): Rights => new Map(rights.map((r) => [keyOf(r.role, r.entity), r]));
+const byKey = (permissions: Permission[]): PermissionMap =>
+  new Map(permissions.map((permission) => [keyOf(permission.role, permission.entity), permission]));
 
-// partsOf are the rights of a user's roles for an entity, as the node reads them (access/role.go).
-function partsOf(user: User, rights: Rights, entity: string): Right[] {
+// permissionsFor returns the permissions of a user's roles for an entity. It mirrors the server's logic in
+// crm/access/role.go.
+function permissionsFor(user: User, permissions: PermissionMap, entity: string): Permission[] {
   const roles = user.roles.length > 0 ? user.roles : ["unassigned"];
   return roles
-    .map((role) => rights.get(keyOf(role, entity)) ?? rights.get(keyOf(role, every)))
-    .filter((r) => r !== undefined);
+    .map((role) => permissions.get(keyOf(role, entity)) ?? permissions.get(keyOf(role, anyEntity)))
+    .filter((permission) => permission !== undefined);
 }
 
-const farthest = (parts: Right[], action: Action) => Math.max(0, ...parts.map((p) => levels.indexOf(p[action])));
+const highestLevelIndex = (permissions: Permission[], action: Action) =>
+  Math.max(0, ...permissions.map((p) => accessLevels.indexOf(p[action])));
 
-const reach = (parts: Right[], action: Action): Level =>
-  levels[Math.min(farthest(parts, action), farthest(parts, "read"))] ?? "none";
+const effectiveLevel = (permissions: Permission[], action: Action): AccessLevel =>
+  accessLevels[Math.min(highestLevelIndex(permissions, action), highestLevelIndex(permissions, "read"))] ?? "none";
 
-const sees = (parts: Right[], field: string): boolean =>
-  farthest(parts, "read") > 0 &&
-  parts.some(
+const canViewField = (permissions: Permission[], field: string): boolean =>
+  highestLevelIndex(permissions, "read") > 0 &&
+  permissions.some(
     (p) =>
-      levels.indexOf(p.read) === farthest(parts, "read") &&
+      accessLevels.indexOf(p.read) === highestLevelIndex(permissions, "read") &&
       !p.hidden.includes(field) &&
       (p.only.length === 0 || p.only.includes(field)),
   );
 
-// effects says who gains and who loses what by a change of rights.
-export function effects(
-  before: Right[],
-  after: Right[],
+// computeEffects computes which users gain or lose access when permissions change.
+export function computeEffects(
+  before: Permission[],
+  after: Permission[],
   users: User[],
   entities: { name: string; fields: { name: string }[] }[],
 ): Effect[] {
-  const [was, is] = [byKey(before), byKey(after)];
-  const found = new Map<string, Effect>();
+  const [oldByKey, newByKey] = [byKey(before), byKey(after)];
+  const perEntity = new Map<string, Effect>();
   const add = (entity: string, user: User, effect: Omit<Effect, "entities" | "users">) => {
     const key = [entity, effect.action, effect.from, effect.to, effect.field].join(" ");
-    const known = found.get(key);
-    if (known) known.users.push(user);
-    else found.set(key, { ...effect, entities: [entity], users: [user] });
+    const existing = perEntity.get(key);
+    if (existing) existing.users.push(user);
+    else perEntity.set(key, { ...effect, entities: [entity], users: [user] });
   };
   for (const { name, fields } of entities) {
     for (const user of users.filter((u) => u.active)) {
-      const [old, now] = [partsOf(user, was, name), partsOf(user, is, name)];
+      const [oldPermissions, newPermissions] = [
+        permissionsFor(user, oldByKey, name),
+        permissionsFor(user, newByKey, name),
+      ];
       for (const action of actions) {
-        const [from, to] = [reach(old, action), reach(now, action)];
+        const [from, to] = [effectiveLevel(oldPermissions, action), effectiveLevel(newPermissions, action)];
         if (from !== to) add(name, user, { action, from, to });
       }
-      if (reach(old, "read") === "none" || reach(now, "read") === "none") continue;
+      if (effectiveLevel(oldPermissions, "read") === "none" || effectiveLevel(newPermissions, "read") === "none")
+        continue;
       for (const { name: field } of fields) {
-        const [saw, sights] = [sees(old, field), sees(now, field)];
-        if (saw !== sights)
-          add(name, user, { action: "read", field, from: saw ? "all" : "none", to: sights ? "all" : "none" });
+        const [wasVisible, isVisible] = [canViewField(oldPermissions, field), canViewField(newPermissions, field)];
+        if (wasVisible !== isVisible)
+          add(name, user, { action: "read", field, from: wasVisible ? "all" : "none", to: isVisible ? "all" : "none" });
       }
     }
   }
-  const joined = new Map<string, Effect>();
-  for (const e of found.values()) {
+  const grouped = new Map<string, Effect>();
+  for (const e of perEntity.values()) {
     const key = [e.action, e.from, e.to, e.field && `${e.entities} ${e.field}`, ...e.users.map((u) => u.id)].join(" ");
-    const known = joined.get(key);
-    if (known) known.entities.push(...e.entities);
-    else joined.set(key, e);
+    const existing = grouped.get(key);
+    if (existing) existing.entities.push(...e.entities);
+    else grouped.set(key, e);
   }
-  return [...joined.values()];
+  return [...grouped.values()];
 }
 
-// gains reports whether an effect gives something.
-export const gains = (e: Effect) => levels.indexOf(e.to) > levels.indexOf(e.from);
+// isGain reports whether an effect increases access.
+export const isGain = (e: Effect) => accessLevels.indexOf(e.to) > accessLevels.indexOf(e.from);

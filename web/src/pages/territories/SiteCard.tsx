@@ -2,39 +2,42 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Card, Group, MultiSelect, NumberInput, Select, Stack, Text, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { queries } from "../../api/hooks";
-import type { User } from "../../api/people";
-import { change } from "../../api/records";
+import { queryClient } from "../../api/hooks";
+import { updateRecord } from "../../api/records";
 import type { Site, Territory } from "../../api/sites";
+import type { User } from "../../api/users";
 
-const usual = 24; // hours of a lease if nothing is said
+const defaultLeaseHours = 24; // how long a site can work offline by default
 
 interface Props {
   site: Site;
   territories: Territory[];
-  people: User[];
-  customers: (code: string) => number;
+  users: User[];
+  customerCount: (code: string) => number;
   disabled: boolean;
 }
 
-// SiteCard says which territories a site holds, and for how long it may work while it is cut off.
-export function SiteCard({ site, territories, people, customers, disabled }: Props) {
-  const [held, setHeld] = useState(site.territories);
-  const [home, setHome] = useState(site.home);
-  const [lease, setLease] = useState<number | string>(site.lease ?? usual);
-  const nameOf = (code: string) => territories.find((t) => t.code === code)?.name ?? code;
-  const lost = site.territories.filter((code) => !held.includes(code));
-  const won = held.filter((code) => !site.territories.includes(code));
-  const sum = (codes: string[]) => codes.reduce((n, code) => n + customers(code), 0);
-  const same = lost.length + won.length === 0 && home === site.home && Number(lease) === (site.lease ?? usual);
+// SiteCard edits a site's territories and how long it can work offline.
+export function SiteCard({ site, territories, users, customerCount, disabled }: Props) {
+  const [assigned, setAssigned] = useState(site.territories);
+  const [homeTerritory, setHomeTerritory] = useState(site.home);
+  const [leaseHours, setLeaseHours] = useState<number | string>(site.lease ?? defaultLeaseHours);
+  const territoryName = (code: string) => territories.find((t) => t.code === code)?.name ?? code;
+  const removed = site.territories.filter((code) => !assigned.includes(code));
+  const added = assigned.filter((code) => !site.territories.includes(code));
+  const totalCustomers = (codes: string[]) => codes.reduce((n, code) => n + customerCount(code), 0);
+  const unchanged =
+    removed.length + added.length === 0 &&
+    homeTerritory === site.home &&
+    Number(leaseHours) === (site.lease ?? defaultLeaseHours);
   const save = useMutation({
     mutationFn: () =>
-      change("site", site.id, site.token, {
-        territories: held,
-        home_territory: home || null,
-        lease_hours: Number(lease) === usual && !site.lease ? null : Number(lease),
+      updateRecord("site", site.id, site.etag, {
+        territories: assigned,
+        home_territory: homeTerritory || null,
+        lease_hours: Number(leaseHours) === defaultLeaseHours && !site.lease ? null : Number(leaseHours),
       }),
-    onSettled: () => queries.invalidateQueries({ queryKey: ["list", "site"] }),
+    onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "site"] }),
   });
   const options = territories.map((t) => ({ value: t.code, label: t.name }));
   return (
@@ -43,10 +46,7 @@ export function SiteCard({ site, territories, people, customers, disabled }: Pro
         <Title order={3} size="h5">
           {site.name}{" "}
           <Text span c="dimmed" size="sm">
-            {[
-              site.city,
-              i18n.t("{n, plural, =0 {nobody works here} one {# person} other {# people}}", { n: people.length }),
-            ]
+            {[site.city, i18n.t("{n, plural, =0 {No users} one {# user} other {# users}}", { n: users.length })]
               .filter(Boolean)
               .join(" · ")}
           </Text>
@@ -54,46 +54,51 @@ export function SiteCard({ site, territories, people, customers, disabled }: Pro
         <Group align="start">
           <MultiSelect
             flex="2 1 16rem"
-            label={i18n.t("Holds the territories")}
+            label={i18n.t("Territories")}
             data={options}
-            value={held}
-            onChange={setHeld}
+            value={assigned}
+            onChange={setAssigned}
             readOnly={disabled}
             searchable
           />
           <Select
             flex="1 1 10rem"
-            label={i18n.t("New customers go to")}
-            data={options.filter((o) => held.includes(o.value))}
-            value={home || null}
-            onChange={(value) => setHome(value ?? "")}
+            label={i18n.t("Territory for new customers")}
+            data={options.filter((o) => assigned.includes(o.value))}
+            value={homeTerritory || null}
+            onChange={(value) => setHomeTerritory(value ?? "")}
             readOnly={disabled}
             clearable
           />
           <NumberInput
             flex="1 1 10rem"
-            label={i18n.t("Works without the line for")}
+            label={i18n.t("Offline time limit")}
             suffix={` ${i18n.t("hours")}`}
             min={1}
             max={72}
-            value={lease}
-            onChange={setLease}
+            value={leaseHours}
+            onChange={setLeaseHours}
             readOnly={disabled}
           />
         </Group>
-        {lost.length > 0 && (
+        {removed.length > 0 && (
           <Alert color="orange" role="status" title={i18n.t("Before you save")}>
             {i18n.t(
-              "{n, plural, =0 {Nobody loses} one {# person loses} other {# people lose}} sight of {customers, plural, one {# customer} other {# customers}} in {territories}, and the machines of {site} forget them. At head office they stay.",
-              { n: people.length, customers: sum(lost), territories: lost.map(nameOf).join(", "), site: site.name },
+              "{n, plural, =0 {No users} one {# user} other {# users}} will lose access to {customers, plural, one {# customer} other {# customers}} in {territories}. The records will be removed from {site} but kept at head office.",
+              {
+                n: users.length,
+                customers: totalCustomers(removed),
+                territories: removed.map(territoryName).join(", "),
+                site: site.name,
+              },
             )}
           </Alert>
         )}
-        {won.length > 0 && (
+        {added.length > 0 && (
           <Text size="sm" role="status">
-            {i18n.t("{site} gets {customers, plural, one {# customer} other {# customers}} more.", {
+            {i18n.t("{site} will receive {customers, plural, one {# more customer} other {# more customers}}.", {
               site: site.name,
-              customers: sum(won),
+              customers: totalCustomers(added),
             })}
           </Text>
         )}
@@ -102,7 +107,7 @@ export function SiteCard({ site, territories, people, customers, disabled }: Pro
             {save.error.message}
           </Alert>
         )}
-        {!same && (
+        {!unchanged && (
           <Group>
             <Button loading={save.isPending} onClick={() => save.mutate()}>
               {i18n.t("Save")}
@@ -110,12 +115,12 @@ export function SiteCard({ site, territories, people, customers, disabled }: Pro
             <Button
               variant="default"
               onClick={() => {
-                setHeld(site.territories);
-                setHome(site.home);
-                setLease(site.lease ?? usual);
+                setAssigned(site.territories);
+                setHomeTerritory(site.home);
+                setLeaseHours(site.lease ?? defaultLeaseHours);
               }}
             >
-              {i18n.t("Leave it as it was")}
+              {i18n.t("Discard changes")}
             </Button>
           </Group>
         )}

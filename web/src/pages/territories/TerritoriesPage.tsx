@@ -2,43 +2,44 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, Card, Group, Stack, Table, Text, TextInput, Title } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
-import { queries, useStatus } from "../../api/hooks";
+import { queryClient, useStatus } from "../../api/hooks";
 import { useReport } from "../../api/lists";
-import { useUsers } from "../../api/people";
-import { create } from "../../api/records";
+import { createRecord } from "../../api/records";
 import { useSites, useTerritories } from "../../api/sites";
-import { HeadOffice, useHeadOffice } from "../../ui/HeadOffice";
-import { Move } from "./Move";
+import { useUsers } from "../../api/users";
+import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { MoveCustomers } from "./MoveCustomers";
 import { SiteCard } from "./SiteCard";
 
-// useCustomers counts the customers of each territory, as far as this node holds them.
-function useCustomers(): (code: string) => number {
+// useCustomerCount returns a function that gives the number of accounts in a territory. Only the accounts
+// stored on this node are counted.
+function useCustomerCount(): (code: string) => number {
   const report = useReport({ entity: "account", filter: "", group: "territory", measure: "count" });
-  const rows = new Map(report.data?.rows.map(([code, n]) => [String(code ?? ""), Number(n)]));
-  return (code) => rows.get(code) ?? 0;
+  const countByTerritory = new Map(report.data?.rows.map(([code, n]) => [String(code ?? ""), Number(n)]));
+  return (code) => countByTerritory.get(code) ?? 0;
 }
 
-// TerritoriesPage says which site holds which customers, and changes that.
+// TerritoriesPage manages territories and their assignment to sites.
 export function TerritoriesPage() {
   const territories = useTerritories();
   const sites = useSites();
   const users = useUsers();
-  const master = useHeadOffice();
-  const customers = useCustomers();
-  const here = useStatus().data?.site;
-  const held = (code: string) =>
-    master || sites.data?.find((s) => s.name === here)?.territories.includes(code) !== false;
+  const isMaster = useIsMaster();
+  const customerCount = useCustomerCount();
+  const currentSite = useStatus().data?.site;
+  const isStoredHere = (code: string) =>
+    isMaster || sites.data?.find((s) => s.name === currentSite)?.territories.includes(code) !== false;
   const error = territories.error ?? sites.error;
-  const own = (territories.data ?? []).filter((t) => t.code !== "headoffice" && t.code !== "shared");
+  const assignable = (territories.data ?? []).filter((t) => t.code !== "headoffice" && t.code !== "shared");
   return (
     <Stack maw={960}>
-      <Title order={1}>{i18n.t("Territories and sites")}</Title>
+      <Title order={1}>{i18n.t("Territories")}</Title>
       <Text maw={720}>
         {i18n.t(
-          "A territory is a set of customers that travel together, with all that belongs to them. A site’s machine holds the territories that you give it, and no others.",
+          "A territory is a group of customers and their related records that sync together. Each site stores only the territories assigned to it.",
         )}
       </Text>
-      <HeadOffice />
+      <HeadOfficeNotice />
       {error && <Alert color="red">{error.message}</Alert>}
       <Title order={2} size="h4">
         {i18n.t("Territories")}
@@ -48,11 +49,11 @@ export function TerritoriesPage() {
           <Table.Tr>
             <Table.Th>{i18n.t("Name")}</Table.Th>
             <Table.Th ta="right">{i18n.t("Customers")}</Table.Th>
-            <Table.Th>{i18n.t("Held by")}</Table.Th>
+            <Table.Th>{i18n.t("Sites")}</Table.Th>
           </Table.Tr>
         </Table.Thead>
         <Table.Tbody>
-          {own.map((t) => (
+          {assignable.map((t) => (
             <Table.Tr key={t.id}>
               <Table.Th scope="row" style={{ overflowWrap: "anywhere" }}>
                 {t.name}
@@ -61,40 +62,45 @@ export function TerritoriesPage() {
                 </Text>
               </Table.Th>
               <Table.Td ta="right">
-                {held(t.code) ? customers(t.code).toLocaleString(i18n.locale) : i18n.t("not held here")}
+                {isStoredHere(t.code) ? customerCount(t.code).toLocaleString(i18n.locale) : i18n.t("Not stored here")}
               </Table.Td>
               <Table.Td>
                 {(sites.data ?? [])
                   .filter((s) => s.territories.includes(t.code))
                   .map((s) => s.name)
-                  .join(", ") || i18n.t("head office only")}
+                  .join(", ") || i18n.t("Head office only")}
               </Table.Td>
             </Table.Tr>
           ))}
         </Table.Tbody>
       </Table>
-      {master && <NewTerritory />}
-      {master && own.length > 1 && (
-        <Move territories={own} sites={sites.data ?? []} users={users.data ?? []} customers={customers} />
+      {isMaster && <NewTerritoryForm />}
+      {isMaster && assignable.length > 1 && (
+        <MoveCustomers
+          territories={assignable}
+          sites={sites.data ?? []}
+          users={users.data ?? []}
+          customerCount={customerCount}
+        />
       )}
       <Title order={2} size="h4">
         {i18n.t("Sites")}
       </Title>
       {(sites.data ?? []).map((site) => (
         <SiteCard
-          key={site.id + site.token}
+          key={site.id + site.etag}
           site={site}
-          territories={own}
-          people={(users.data ?? []).filter((u) => u.active && u.site === site.name)}
-          customers={customers}
-          disabled={!master}
+          territories={assignable}
+          users={(users.data ?? []).filter((u) => u.active && u.site === site.name)}
+          customerCount={customerCount}
+          disabled={!isMaster}
         />
       ))}
     </Stack>
   );
 }
 
-function NewTerritory() {
+function NewTerritoryForm() {
   const [name, setName] = useState("");
   const code = name
     .normalize("NFD")
@@ -103,9 +109,9 @@ function NewTerritory() {
     .replace(/[^a-z0-9]+/g, "-")
     .replace(/^-|-$/g, "");
   const add = useMutation({
-    mutationFn: () => create("territory", { code, name: name.trim() }),
+    mutationFn: () => createRecord("territory", { code, name: name.trim() }),
     onSuccess: () => setName(""),
-    onSettled: () => queries.invalidateQueries({ queryKey: ["list", "territory"] }),
+    onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "territory"] }),
   });
   return (
     <Card withBorder>

@@ -3,27 +3,27 @@ import { Alert, Anchor, Badge, Button, Card, Group, Stack, Text, Title } from "@
 import { useMutation } from "@tanstack/react-query";
 import { Link, useParams } from "@tanstack/react-router";
 import { type ReactNode, useState } from "react";
-import { queries } from "../../api/hooks";
-import { type User, useSignIns, useUsers } from "../../api/people";
-import { change } from "../../api/records";
-import { useMay } from "../../api/who";
-import { HeadOffice, useHeadOffice } from "../../ui/HeadOffice";
-import { Leave } from "./Leave";
-import { Place, type Placed } from "./Place";
-import { SignsIn } from "./SignsIn";
+import { useHasPrivilege } from "../../api/currentUser";
+import { queryClient } from "../../api/hooks";
+import { updateRecord } from "../../api/records";
+import { type User, useSignIns, useUsers } from "../../api/users";
+import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { AccessFields, type UserAccess } from "./AccessFields";
+import { DeactivationForm } from "./DeactivationForm";
+import { SignInSettings } from "./SignInSettings";
 
-// UserPage is what an administrator does for one user.
+// UserPage lets an administrator manage one user.
 export function UserPage() {
   const { id = "" } = useParams({ strict: false });
   const users = useUsers();
   const signIns = useSignIns();
   const user = users.data?.find((u) => u.id === id);
-  const audits = useMay("audit");
+  const canAudit = useHasPrivilege("audit");
   if (!user) {
     return users.data || users.error ? (
       <Stack>
         <Title order={1}>{i18n.t("Users")}</Title>
-        <Alert color="red">{users.error?.message ?? i18n.t("There is no such user, or not any more.")}</Alert>
+        <Alert color="red">{users.error?.message ?? i18n.t("User not found.")}</Alert>
       </Stack>
     ) : null;
   }
@@ -35,37 +35,37 @@ export function UserPage() {
         </Anchor>
         <Group gap="sm">
           <Title order={1}>{user.name || user.email}</Title>
-          {!user.active && <Badge color="gray">{i18n.t("has left")}</Badge>}
+          {!user.active && <Badge color="gray">{i18n.t("Deactivated")}</Badge>}
         </Group>
         <Text>{[user.email, user.title].filter(Boolean).join(" · ")}</Text>
       </div>
-      <HeadOffice />
-      <Part title={i18n.t("What this person may do")}>
-        <Rights key={user.token} user={user} />
-      </Part>
+      <HeadOfficeNotice />
+      <Section title={i18n.t("Roles and access")}>
+        <AccessForm key={user.etag} user={user} />
+      </Section>
       {user.active && (
-        <Part title={i18n.t("Signing in")}>
-          <SignsIn user={user} signIn={signIns.data?.get(user.id)} />
-        </Part>
+        <Section title={i18n.t("Sign-in and security")}>
+          <SignInSettings user={user} signIn={signIns.data?.get(user.id)} />
+        </Section>
       )}
-      <Part title={user.active ? i18n.t("When somebody leaves") : i18n.t("This person has left")}>
-        <Leave user={user} />
-      </Part>
+      <Section title={user.active ? i18n.t("Deactivate user") : i18n.t("Deactivated user")}>
+        <DeactivationForm user={user} />
+      </Section>
       <Group>
-        {audits && (
+        {canAudit && (
           <Anchor component={Link} to="/admin/audit" search={{ actor: user.email } as never}>
-            {i18n.t("What this person has seen and done")}
+            {i18n.t("View audit log")}
           </Anchor>
         )}
         <Anchor component={Link} to={`/user/${user.id}`}>
-          {i18n.t("Telephone, language and the rest")}
+          {i18n.t("View full profile")}
         </Anchor>
       </Group>
     </Stack>
   );
 }
 
-function Part({ title, children }: { title: string; children: ReactNode }) {
+function Section({ title, children }: { title: string; children: ReactNode }) {
   return (
     <Card withBorder component="section" aria-label={title}>
       <Stack gap="sm">
@@ -78,34 +78,34 @@ function Part({ title, children }: { title: string; children: ReactNode }) {
   );
 }
 
-function Rights({ user }: { user: User }) {
-  const was: Placed = { roles: user.roles, site: user.site, team: user.team };
-  const [placed, setPlaced] = useState(was);
-  const master = useHeadOffice();
+function AccessForm({ user }: { user: User }) {
+  const saved: UserAccess = { roles: user.roles, site: user.site, team: user.team };
+  const [access, setAccess] = useState(saved);
+  const isMaster = useIsMaster();
   const save = useMutation({
     mutationFn: () =>
-      change("user", user.id, user.token, {
-        roles: placed.roles,
-        site: placed.site || null,
-        team: placed.team.trim() || null,
+      updateRecord("user", user.id, user.etag, {
+        roles: access.roles,
+        site: access.site || null,
+        team: access.team.trim() || null,
       }),
-    onSuccess: () => queries.invalidateQueries({ queryKey: ["list", "user"] }),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list", "user"] }),
   });
-  const same = JSON.stringify(placed) === JSON.stringify(was);
+  const unchanged = JSON.stringify(access) === JSON.stringify(saved);
   return (
     <>
-      <Place value={placed} onChange={setPlaced} disabled={!master} />
+      <AccessFields value={access} onChange={setAccess} disabled={!isMaster} />
       {save.error && (
         <Alert color="red" role="alert">
           {save.error.message}
         </Alert>
       )}
       <Group>
-        <Button disabled={same || !master} loading={save.isPending} onClick={() => save.mutate()}>
+        <Button disabled={unchanged || !isMaster} loading={save.isPending} onClick={() => save.mutate()}>
           {i18n.t("Save")}
         </Button>
         <Anchor component={Link} to="/admin/roles" search={{ user: user.id } as never} size="sm">
-          {i18n.t("Why may this person see a record?")}
+          {i18n.t("Check record access")}
         </Anchor>
       </Group>
     </>

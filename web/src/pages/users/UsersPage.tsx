@@ -3,83 +3,85 @@ import { Alert, Anchor, Badge, Button, Group, Select, Stack, Table, Text, TextIn
 import { useDisclosure } from "@mantine/hooks";
 import { Link } from "@tanstack/react-router";
 import { useState } from "react";
-import { type SignIn, type User, useSignIns, useUsers } from "../../api/people";
+import { type SignInStatus, type User, useSignIns, useUsers } from "../../api/users";
 import { Icon } from "../../shell/Icon";
-import { ago } from "../../ui/ago";
-import { HeadOffice, useHeadOffice } from "../../ui/HeadOffice";
-import { Invite } from "./Invite";
-import { proofOf } from "./proof";
+import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
+import { formatRelativeTime } from "../../ui/relativeTime";
+import { InviteDialog } from "./InviteDialog";
+import { signInMethodOf } from "./signInMethod";
 
-// UsersPage lists who works here, with their roles and how they sign in.
+// UsersPage lists users with their roles and sign-in methods.
 export function UsersPage() {
   const users = useUsers();
   const signIns = useSignIns();
-  const master = useHeadOffice();
-  const [words, setWords] = useState("");
-  const [which, setWhich] = useState("active");
-  const [open, dialog] = useDisclosure();
-  const shown = (users.data ?? []).filter((u) => fits(u, signIns.data?.get(u.id), which) && says(u, words));
+  const isMaster = useIsMaster();
+  const [query, setQuery] = useState("");
+  const [status, setStatus] = useState("active");
+  const [inviteDialogOpen, dialog] = useDisclosure();
+  const filtered = (users.data ?? []).filter(
+    (u) => matchesStatus(u, signIns.data?.get(u.id), status) && matchesQuery(u, query),
+  );
   return (
     <Stack>
       <Group justify="space-between">
         <Title order={1}>{i18n.t("Users")}</Title>
-        <Button onClick={dialog.open} disabled={!master} leftSection={<Icon name="plus" />}>
-          {i18n.t("Invite somebody")}
+        <Button onClick={dialog.open} disabled={!isMaster} leftSection={<Icon name="plus" />}>
+          {i18n.t("Invite user")}
         </Button>
       </Group>
-      <HeadOffice />
+      <HeadOfficeNotice />
       {users.error && <Alert color="red">{users.error.message}</Alert>}
       <Group align="end">
         <TextInput
           flex="1 1 14rem"
           maw={360}
-          label={i18n.t("Find")}
-          placeholder={i18n.t("Name, address, role, site or team")}
-          value={words}
-          onChange={(e) => setWords(e.currentTarget.value)}
+          label={i18n.t("Search")}
+          placeholder={i18n.t("Name, email, role, site, or team")}
+          value={query}
+          onChange={(e) => setQuery(e.currentTarget.value)}
         />
         <Select
-          label={i18n.t("Who")}
+          label={i18n.t("Status")}
           w={220}
           allowDeselect={false}
-          value={which}
-          onChange={(value) => setWhich(value ?? "active")}
+          value={status}
+          onChange={(value) => setStatus(value ?? "active")}
           data={[
-            { value: "active", label: i18n.t("Who works here") },
-            { value: "weak", label: i18n.t("Without a second proof") },
-            { value: "none", label: i18n.t("Without a role") },
-            { value: "left", label: i18n.t("Who has left") },
+            { value: "active", label: i18n.t("Active users") },
+            { value: "without2fa", label: i18n.t("Users without 2FA") },
+            { value: "withoutRole", label: i18n.t("Users without a role") },
+            { value: "inactive", label: i18n.t("Deactivated users") },
           ]}
         />
       </Group>
       <Text size="sm" role="status">
-        {users.data && i18n.t("{n, plural, =0 {Nobody} one {# person} other {# people}}", { n: shown.length })}
+        {users.data && i18n.t("{n, plural, =0 {No users} one {# user} other {# users}}", { n: filtered.length })}
       </Text>
-      {shown.length > 0 && (
+      {filtered.length > 0 && (
         <Table highlightOnHover aria-label={i18n.t("Users")}>
           <Table.Thead>
             <Table.Tr>
-              <Table.Th>{i18n.t("Name")}</Table.Th>
+              <Table.Th>{i18n.t("Full name")}</Table.Th>
               <Table.Th>{i18n.t("Roles")}</Table.Th>
               <Table.Th visibleFrom="sm">{i18n.t("Site and team")}</Table.Th>
-              <Table.Th visibleFrom="md">{i18n.t("Signs in with")}</Table.Th>
-              <Table.Th visibleFrom="sm">{i18n.t("Last here")}</Table.Th>
+              <Table.Th visibleFrom="md">{i18n.t("Sign-in method")}</Table.Th>
+              <Table.Th visibleFrom="sm">{i18n.t("Last seen")}</Table.Th>
             </Table.Tr>
           </Table.Thead>
           <Table.Tbody>
-            {shown.map((u) => (
-              <Row key={u.id} user={u} signIn={signIns.data?.get(u.id)} />
+            {filtered.map((u) => (
+              <UserRow key={u.id} user={u} signIn={signIns.data?.get(u.id)} />
             ))}
           </Table.Tbody>
         </Table>
       )}
-      {open && <Invite onClose={dialog.close} />}
+      {inviteDialogOpen && <InviteDialog onClose={dialog.close} />}
     </Stack>
   );
 }
 
-function Row({ user, signIn }: { user: User; signIn?: SignIn }) {
-  const proof = proofOf(signIn);
+function UserRow({ user, signIn }: { user: User; signIn?: SignInStatus }) {
+  const method = signInMethodOf(signIn);
   return (
     <Table.Tr>
       <Table.Td style={{ overflowWrap: "anywhere" }}>
@@ -97,28 +99,34 @@ function Row({ user, signIn }: { user: User; signIn?: SignIn }) {
               {role}
             </Badge>
           ))}
-          {user.roles.length === 0 && <Text size="sm">{i18n.t("no role")}</Text>}
+          {user.roles.length === 0 && <Text size="sm">{i18n.t("No role")}</Text>}
         </Group>
       </Table.Td>
       <Table.Td visibleFrom="sm">{[user.site, user.team].filter(Boolean).join(" · ")}</Table.Td>
       <Table.Td visibleFrom="md">
-        <Badge variant="dot" color={proof.color} tt="none">
-          {proof.text}
+        <Badge variant="dot" color={method.color} tt="none">
+          {method.text}
         </Badge>
       </Table.Td>
-      <Table.Td visibleFrom="sm">{signIn?.now ? i18n.t("signed in") : signIn?.seen ? ago(signIn.seen) : "–"}</Table.Td>
+      <Table.Td visibleFrom="sm">
+        {signIn?.signed_in ? i18n.t("Signed in") : signIn?.last_seen_at ? formatRelativeTime(signIn.last_seen_at) : "–"}
+      </Table.Td>
     </Table.Tr>
   );
 }
 
-function fits(user: User, signIn: SignIn | undefined, which: string): boolean {
-  if (which === "left") return !user.active;
-  return user.active && (which !== "weak" || !proofOf(signIn).strong) && (which !== "none" || user.roles.length === 0);
+function matchesStatus(user: User, signIn: SignInStatus | undefined, status: string): boolean {
+  if (status === "inactive") return !user.active;
+  return (
+    user.active &&
+    (status !== "without2fa" || !signInMethodOf(signIn).strong) &&
+    (status !== "withoutRole" || user.roles.length === 0)
+  );
 }
 
-function says(user: User, words: string): boolean {
+function matchesQuery(user: User, query: string): boolean {
   const text = [user.name, user.email, user.site, user.team, user.title, ...user.roles].join(" ").toLocaleLowerCase();
-  return words
+  return query
     .toLocaleLowerCase()
     .split(/\s+/)
     .every((word) => text.includes(word));

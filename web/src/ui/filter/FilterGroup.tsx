@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import { Button, CloseButton, Group, SegmentedControl, Select, Stack } from "@mantine/core";
 import type { Field } from "../../api/types";
 import { FilterValue } from "./FilterValue";
-import { asks, type Condition, type Group as Conditions, type How, howsOf, isGroup } from "./filter";
+import { type Condition, type Group as Conditions, isGroup, needsValue, type Operator, operatorsFor } from "./filter";
 import classes from "./filter.module.css";
 
 interface Props {
@@ -10,52 +10,64 @@ interface Props {
   fields: Field[];
   group: Conditions;
   onChange: (group: Conditions) => void;
-  inner?: boolean;
+  nested?: boolean;
 }
 
-const empty: Condition = { field: "", how: "contains", value: [""] };
+const emptyCondition: Condition = { field: "", operator: "contains", value: [""] };
 
-export function FilterGroup({ entity, fields, group, onChange, inner }: Props) {
-  const set = (parts: Conditions["parts"]) => onChange({ ...group, parts });
+export function FilterGroup({ entity, fields, group, onChange, nested }: Props) {
+  const setParts = (parts: Conditions["parts"]) => onChange({ ...group, parts });
   return (
-    <Stack gap={6} role="group" aria-label={i18n.t("Conditions")} className={inner ? classes.inner : undefined}>
+    <Stack gap={6} role="group" aria-label={i18n.t("Conditions")} className={nested ? classes.inner : undefined}>
       {group.parts.length > 1 && (
         <SegmentedControl
           size="xs"
           style={{ alignSelf: "flex-start" }}
-          aria-label={i18n.t("How many must hold")}
+          aria-label={i18n.t("Condition logic")}
           data={[
-            { value: "&&", label: i18n.t("All hold") },
-            { value: "||", label: i18n.t("One holds at least") },
+            { value: "&&", label: i18n.t("Match all") },
+            { value: "||", label: i18n.t("Match any") },
           ]}
           value={group.join}
           onChange={(join) => onChange({ ...group, join: join as Conditions["join"] })}
         />
       )}
       {group.parts.map((part, i) => {
-        const replace = (to: Condition | Conditions) => set(group.parts.with(i, to));
-        const without = () => set(group.parts.toSpliced(i, 1));
+        const replace = (next: Condition | Conditions) => setParts(group.parts.with(i, next));
+        const remove = () => setParts(group.parts.toSpliced(i, 1));
         const key = `${i}/${group.parts.length}`;
         return isGroup(part) ? (
           <Group key={key} gap={4} wrap="nowrap" align="flex-start">
-            <FilterGroup entity={entity} fields={fields} group={part} onChange={replace} inner />
-            <CloseButton size="sm" aria-label={i18n.t("Remove the group")} onClick={without} />
+            <FilterGroup entity={entity} fields={fields} group={part} onChange={replace} nested />
+            <CloseButton size="sm" aria-label={i18n.t("Remove group")} onClick={remove} />
           </Group>
         ) : (
-          <Line key={key} entity={entity} fields={fields} condition={part} onChange={replace} onRemove={without} />
+          <ConditionRow
+            key={key}
+            entity={entity}
+            fields={fields}
+            condition={part}
+            onChange={replace}
+            onRemove={remove}
+          />
         );
       })}
       <Group gap={6}>
-        <Button size="compact-xs" variant="subtle" onClick={() => set([...group.parts, empty])}>
-          {i18n.t("Add a condition")}
+        <Button size="compact-xs" variant="subtle" onClick={() => setParts([...group.parts, emptyCondition])}>
+          {i18n.t("Add condition")}
         </Button>
-        {!inner && (
+        {!nested && (
           <Button
             size="compact-xs"
             variant="subtle"
-            onClick={() => set([...group.parts, { join: group.join === "&&" ? "||" : "&&", parts: [empty, empty] }])}
+            onClick={() =>
+              setParts([
+                ...group.parts,
+                { join: group.join === "&&" ? "||" : "&&", parts: [emptyCondition, emptyCondition] },
+              ])
+            }
           >
-            {i18n.t("Add a group")}
+            {i18n.t("Add group")}
           </Button>
         )}
       </Group>
@@ -63,7 +75,7 @@ export function FilterGroup({ entity, fields, group, onChange, inner }: Props) {
   );
 }
 
-interface LineProps {
+interface ConditionRowProps {
   entity: string;
   fields: Field[];
   condition: Condition;
@@ -71,12 +83,12 @@ interface LineProps {
   onRemove: () => void;
 }
 
-function Line({ entity, fields, condition, onChange, onRemove }: LineProps) {
+function ConditionRow({ entity, fields, condition, onChange, onRemove }: ConditionRowProps) {
   const field = fields.find((f) => f.name === condition.field);
-  const names = hows(field);
-  const choose = (name: string | null) => {
-    const to = fields.find((f) => f.name === name);
-    if (to) onChange({ field: to.name, how: howsOf(to.kind)[0] as How, value: [] });
+  const labels = operatorLabels(field);
+  const selectField = (name: string | null) => {
+    const next = fields.find((f) => f.name === name);
+    if (next) onChange({ field: next.name, operator: operatorsFor(next.kind)[0] as Operator, value: [] });
   };
   return (
     <Group gap={6}>
@@ -85,24 +97,24 @@ function Line({ entity, fields, condition, onChange, onRemove }: LineProps) {
         w={190}
         searchable
         aria-label={i18n.t("Field")}
-        placeholder={i18n.t("Choose a field")}
+        placeholder={i18n.t("Select a field")}
         data={fields.map((f) => ({ value: f.name, label: f.label }))}
         value={condition.field || null}
-        onChange={choose}
-        nothingFoundMessage={i18n.t("No such field")}
+        onChange={selectField}
+        nothingFoundMessage={i18n.t("No results")}
       />
       {field && (
         <Select
           size="xs"
           w={150}
-          aria-label={i18n.t("How {field} is compared", { field: field.label })}
-          data={howsOf(field.kind).map((how) => ({ value: how, label: names[how] }))}
-          value={condition.how}
+          aria-label={i18n.t("Operator for {field}", { field: field.label })}
+          data={operatorsFor(field.kind).map((operator) => ({ value: operator, label: labels[operator] }))}
+          value={condition.operator}
           allowDeselect={false}
-          onChange={(how) => onChange({ ...condition, how: how as How })}
+          onChange={(operator) => onChange({ ...condition, operator: operator as Operator })}
         />
       )}
-      {field && asks(condition.how) && (
+      {field && needsValue(condition.operator) && (
         <div className={classes.value}>
           <FilterValue
             entity={entity}
@@ -112,31 +124,31 @@ function Line({ entity, fields, condition, onChange, onRemove }: LineProps) {
           />
         </div>
       )}
-      <CloseButton size="sm" aria-label={i18n.t("Remove the condition")} onClick={onRemove} />
+      <CloseButton size="sm" aria-label={i18n.t("Remove condition")} onClick={onRemove} />
     </Group>
   );
 }
 
-function hows(field?: Field): Record<How, string> {
-  const time = field?.kind === "date" || field?.kind === "instant";
+function operatorLabels(field?: Field): Record<Operator, string> {
+  const isTemporal = field?.kind === "date" || field?.kind === "instant";
   return {
     "==": i18n.t("is"),
     "!=": i18n.t("is not"),
-    "<": time ? i18n.t("is before") : i18n.t("is less than"),
-    "<=": time ? i18n.t("is until") : i18n.t("is at most"),
-    ">": time ? i18n.t("is after") : i18n.t("is more than"),
-    ">=": time ? i18n.t("is from") : i18n.t("is at least"),
+    "<": isTemporal ? i18n.t("is before") : i18n.t("is less than"),
+    "<=": isTemporal ? i18n.t("is on or before") : i18n.t("is at most"),
+    ">": isTemporal ? i18n.t("is after") : i18n.t("is greater than"),
+    ">=": isTemporal ? i18n.t("is on or after") : i18n.t("is at least"),
     contains: i18n.t("contains"),
     lacks: i18n.t("does not contain"),
-    startsWith: i18n.t("begins with"),
+    startsWith: i18n.t("starts with"),
     endsWith: i18n.t("ends with"),
-    in: i18n.t("is one of"),
+    in: i18n.t("is any of"),
     "not in": i18n.t("is none of"),
-    has: i18n.t("has"),
-    "has not": i18n.t("has not"),
-    yes: i18n.t("is yes"),
-    no: i18n.t("is not yes"),
+    has: i18n.t("includes"),
+    "has not": i18n.t("does not include"),
+    yes: i18n.t("is checked"),
+    no: i18n.t("is not checked"),
     empty: i18n.t("is empty"),
-    filled: i18n.t("is filled in"),
+    filled: i18n.t("is not empty"),
   };
 }

@@ -3,9 +3,9 @@ import { MultiSelect, TagsInput, TextInput } from "@mantine/core";
 import { useEntity, useItem } from "../../api/hooks";
 import { useReport } from "../../api/lists";
 import type { Field } from "../../api/types";
-import { latest, localMinute } from "../entry";
 import { InputLink } from "../InputLink";
-import { choiceOf } from "../labels";
+import { maxDates, toDateTimeLocal } from "../inputValue";
+import { choiceLabel } from "../labels";
 import { titleOf } from "../title";
 import type { Condition } from "./filter";
 
@@ -16,10 +16,10 @@ interface Props {
   onChange: (value: string[]) => void;
 }
 
-// FilterValue takes what a field is compared with.
+// FilterValue is the input for the value of a condition.
 export function FilterValue({ entity, field, condition, onChange }: Props) {
   const [value = ""] = condition.value;
-  const label = i18n.t("Value of {field}", { field: field.label });
+  const label = i18n.t("Value for {field}", { field: field.label });
   switch (field.kind) {
     case "choice":
     case "choices":
@@ -31,9 +31,9 @@ export function FilterValue({ entity, field, condition, onChange }: Props) {
         <TextInput
           size="xs"
           type="datetime-local"
-          max={latest.instant}
+          max={maxDates.instant}
           aria-label={label}
-          value={Number.isNaN(Date.parse(value)) ? "" : localMinute(new Date(value))}
+          value={Number.isNaN(Date.parse(value)) ? "" : toDateTimeLocal(new Date(value))}
           onChange={(e) => onChange([e.currentTarget.value && new Date(e.currentTarget.value).toISOString()])}
         />
       );
@@ -43,7 +43,7 @@ export function FilterValue({ entity, field, condition, onChange }: Props) {
     <TextInput
       size="xs"
       type={field.kind === "date" ? "date" : "text"}
-      max={latest[field.kind]}
+      max={maxDates[field.kind]}
       inputMode={field.kind === "integer" || field.kind === "decimal" ? "decimal" : undefined}
       aria-label={label}
       value={value}
@@ -52,12 +52,12 @@ export function FilterValue({ entity, field, condition, onChange }: Props) {
   );
 }
 
-// ChoiceValue offers the options of the field, or the values that there are where it has none.
+// ChoiceValue offers the field's options or, if it defines none, the values in use.
 function ChoiceValue({ entity, label, field, condition, onChange }: Props & { label: string }) {
   const known = field.options?.map((o) => o.value) ?? [];
-  const open = known.length === 0 && field.kind === "choice";
-  const report = useReport({ entity, filter: "", group: field.name, measure: "count" }, open);
-  const values = open ? (report.data?.rows.map(([value]) => String(value ?? "")).filter(Boolean) ?? []) : known;
+  const freeForm = known.length === 0 && field.kind === "choice";
+  const report = useReport({ entity, filter: "", group: field.name, measure: "count" }, freeForm);
+  const values = freeForm ? (report.data?.rows.map(([value]) => String(value ?? "")).filter(Boolean) ?? []) : known;
   const common = {
     size: "xs",
     "aria-label": label,
@@ -66,7 +66,7 @@ function ChoiceValue({ entity, label, field, condition, onChange }: Props & { la
     onChange,
   };
   if (values.length === 0) return <TagsInput {...common} />;
-  const data = [...new Set([...values, ...common.value])].map((value) => ({ value, label: choiceOf(field, value) }));
+  const data = [...new Set([...values, ...common.value])].map((value) => ({ value, label: choiceLabel(field, value) }));
   return <MultiSelect {...common} data={data} searchable />;
 }
 
@@ -91,8 +91,8 @@ function LinkValue({
       aria-label={label}
       name={field.name}
       target={target}
-      typed={id ? { id, title: title ?? "…" } : null}
-      onType={(to) => onChange(to ? [to.id] : [])}
+      value={id ? { id, title: title ?? "…" } : null}
+      onChange={(selected) => onChange(selected ? [selected.id] : [])}
     />
   );
 }

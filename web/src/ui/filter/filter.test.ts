@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Kind } from "../../api/types";
-import { read, written } from "./filter";
+import { formatFilter, parseFilter } from "./filter";
 
 const kinds: Record<string, Kind> = {
   name: "text",
@@ -23,29 +23,29 @@ test.each([
   'close_date >= date("2026-01-31") && created_at < timestamp("2026-01-31T10:00:00Z")',
   "active == true && active != true && owner == null && name != null",
   'amount >= "1000 EUR" && amount < -12.50',
-])("%s is the same after the builder", (text) => {
-  const group = read(text, kindOf);
-  expect(group && written(group, kindOf)).toBe(text);
+])("%s round-trips through the builder", (text) => {
+  const group = parseFilter(text, kindOf);
+  expect(group && formatFilter(group, kindOf)).toBe(text);
 });
 
-test("other ways to write a condition are understood", () => {
-  const again = (text: string) => written(read(text, kindOf) ?? { join: "&&", parts: [] }, kindOf);
-  expect(again("has(name) && !has(owner) && active")).toBe("name != null && owner == null && active == true");
-  expect(again("((name == 'x'))")).toBe('name == "x"');
+test("normalizes alternative syntax", () => {
+  const normalize = (text: string) => formatFilter(parseFilter(text, kindOf) ?? { join: "&&", parts: [] }, kindOf);
+  expect(normalize("has(name) && !has(owner) && active")).toBe("name != null && owner == null && active == true");
+  expect(normalize("((name == 'x'))")).toBe('name == "x"');
 });
 
 test.each(["name ==", "unknown == 1", '!(name == "a" && name == "b")', "name == 'a' 'b'", "stage + 1"])(
-  "%s has no lines",
-  (text) => expect(read(text, kindOf)).toBeUndefined(),
+  "%s cannot be shown in the builder",
+  (text) => expect(parseFilter(text, kindOf)).toBeUndefined(),
 );
 
-test("what is not finished is left out", () => {
+test("omits incomplete conditions", () => {
   const group = {
     join: "&&" as const,
     parts: [
-      { field: "name", how: "contains" as const, value: [""] },
-      { field: "active", how: "yes" as const, value: [] },
+      { field: "name", operator: "contains" as const, value: [""] },
+      { field: "active", operator: "yes" as const, value: [] },
     ],
   };
-  expect(written(group, kindOf)).toBe("active == true");
+  expect(formatFilter(group, kindOf)).toBe("active == true");
 });

@@ -1,11 +1,11 @@
 import type { Kind } from "../../api/types";
 import { quoted } from "./text";
 
-// A Condition is one line of the filter builder. Its field is a path, as account.name.
+// A Condition is one row of the filter builder. Its field is a path, such as account.name.
 export interface Condition {
   field: string;
-  how: How;
-  value: string[]; // one, but for "in" and "not in"; none where nothing is compared
+  operator: Operator;
+  value: string[]; // several for "in" and "not in", none for unary operators, otherwise one
 }
 
 export interface Group {
@@ -16,31 +16,31 @@ export interface Group {
 const comparisons = ["==", "!=", "<", "<=", ">", ">="] as const;
 const methods = ["contains", "startsWith", "endsWith"] as const;
 
-export type How =
+export type Operator =
   | (typeof comparisons)[number]
   | (typeof methods)[number]
   | "lacks" // does not contain
   | "in"
   | "not in"
-  | "has" // of a set
+  | "has" // for multi-select fields
   | "has not"
   | "yes"
   | "no"
   | "empty"
   | "filled";
 
-const ofText: How[] = ["contains", "lacks", "startsWith", "endsWith", "==", "!=", "empty", "filled"];
-const ofOrder: How[] = ["==", "!=", "<", "<=", ">", ">=", "empty", "filled"];
+const textOperators: Operator[] = ["contains", "lacks", "startsWith", "endsWith", "==", "!=", "empty", "filled"];
+const numericOperators: Operator[] = ["==", "!=", "<", "<=", ">", ">=", "empty", "filled"];
 
-// howsOf are the ways to ask for a field, the usual one first.
-export function howsOf(kind: Kind): How[] {
+// operatorsFor returns the operators for a field kind, with the default first.
+export function operatorsFor(kind: Kind): Operator[] {
   switch (kind) {
     case "integer":
     case "decimal":
-      return [">=", ...ofOrder.filter((h) => h !== ">=")];
+      return [">=", ...numericOperators.filter((op) => op !== ">=")];
     case "date":
     case "instant":
-      return [">=", "<=", ">", "<", ...(kind === "date" ? (["==", "!="] as How[]) : []), "empty", "filled"];
+      return [">=", "<=", ">", "<", ...(kind === "date" ? (["==", "!="] as Operator[]) : []), "empty", "filled"];
     case "bool":
       return ["yes", "no"];
     case "choice":
@@ -51,33 +51,34 @@ export function howsOf(kind: Kind): How[] {
       return ["==", "!=", "empty", "filled"];
     case "address":
       return ["empty", "filled"];
-    case "sealed":
+    case "encrypted":
       return ["==", "empty", "filled"];
     default:
-      return ofText;
+      return textOperators;
   }
 }
 
-export const asks = (how: How) => !["yes", "no", "empty", "filled"].includes(how);
+export const needsValue = (operator: Operator) => !["yes", "no", "empty", "filled"].includes(operator);
 
-export const isWhole = (c: Condition) => c.field !== "" && (!asks(c.how) || c.value.some((v) => v.trim() !== ""));
+export const isComplete = (c: Condition) =>
+  c.field !== "" && (!needsValue(c.operator) || c.value.some((v) => v.trim() !== ""));
 
 export const isGroup = (part: Condition | Group): part is Group => "parts" in part;
 
-// written is the group in the language of filters, without conditions that are not finished.
-export function written(group: Group, kindOf: (field: string) => Kind | undefined): string {
+// formatFilter returns the filter expression for a group, omitting incomplete conditions.
+export function formatFilter(group: Group, kindOf: (field: string) => Kind | undefined): string {
   const parts = group.parts.flatMap((part) => {
-    if (!isGroup(part)) return isWhole(part) ? [condition(part, kindOf(part.field))] : [];
-    const inner = written(part, kindOf);
-    const several = part.parts.filter((p) => isGroup(p) || isWhole(p)).length > 1;
-    return inner ? [several ? `(${inner})` : inner] : [];
+    if (!isGroup(part)) return isComplete(part) ? [formatCondition(part, kindOf(part.field))] : [];
+    const inner = formatFilter(part, kindOf);
+    const needsParentheses = part.parts.filter((p) => isGroup(p) || isComplete(p)).length > 1;
+    return inner ? [needsParentheses ? `(${inner})` : inner] : [];
   });
   return parts.join(` ${group.join} `);
 }
 
-function condition({ field, how, value }: Condition, kind?: Kind): string {
-  const one = literal(value[0] ?? "", kind);
-  switch (how) {
+function formatCondition({ field, operator, value }: Condition, kind?: Kind): string {
+  const firstLiteral = literal(value[0] ?? "", kind);
+  switch (operator) {
     case "empty":
       return `${field} == null`;
     case "filled":
@@ -88,24 +89,24 @@ function condition({ field, how, value }: Condition, kind?: Kind): string {
       return `${field} != true`;
     case "in":
       return value.length === 1
-        ? `${field} == ${one}`
+        ? `${field} == ${firstLiteral}`
         : `${field} in [${value.map((v) => literal(v, kind)).join(", ")}]`;
     case "not in":
       return value.length === 1
-        ? `${field} != ${one}`
+        ? `${field} != ${firstLiteral}`
         : `!(${field} in [${value.map((v) => literal(v, kind)).join(", ")}])`;
     case "has":
-      return `${one} in ${field}`;
+      return `${firstLiteral} in ${field}`;
     case "has not":
-      return `!(${one} in ${field})`;
+      return `!(${firstLiteral} in ${field})`;
     case "lacks":
-      return `!${field}.contains(${one})`;
+      return `!${field}.contains(${firstLiteral})`;
     case "contains":
     case "startsWith":
     case "endsWith":
-      return `${field}.${how}(${one})`;
+      return `${field}.${operator}(${firstLiteral})`;
     default:
-      return `${field} ${how} ${one}`;
+      return `${field} ${operator} ${firstLiteral}`;
   }
 }
 
@@ -124,50 +125,51 @@ function literal(value: string, kind?: Kind): string {
   }
 }
 
-// read makes lines of a filter. It is undefined for what the builder has no lines for, or what is no filter.
-export function read(text: string, kindOf: (field: string) => Kind | undefined): Group | undefined {
+// parseFilter parses a filter expression into conditions. It returns undefined if the expression is
+// invalid or the builder cannot represent it.
+export function parseFilter(text: string, kindOf: (field: string) => Kind | undefined): Group | undefined {
   if (text.trim() === "") return { join: "&&", parts: [] };
   try {
-    const reader = new Reader(text, kindOf);
-    const part = reader.or();
-    reader.take("end");
+    const parser = new Parser(text, kindOf);
+    const part = parser.parseOr();
+    parser.consume("end");
     return isGroup(part) ? part : { join: "&&", parts: [part] };
   } catch (error) {
-    if (error instanceof Unreadable) return undefined;
+    if (error instanceof ParseError) return undefined;
     throw error;
   }
 }
 
-class Unreadable extends Error {}
+class ParseError extends Error {}
 
 interface Token {
   kind: "name" | "number" | "text" | "symbol" | "end";
   text: string;
 }
 
-const pattern =
+const tokenPattern =
   /\s*(?:(?<name>[A-Za-z_][\w.]*)|(?<number>-?\d+(?:\.\d+)?)|(?<text>"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*')|(?<symbol>==|!=|<=|>=|&&|\|\||[<>!()[\],]))/y;
 
 function tokens(text: string): Token[] {
   const out: Token[] = [];
   const end = text.trimEnd().length;
-  pattern.lastIndex = 0;
-  while (pattern.lastIndex < end) {
-    const groups = pattern.exec(text)?.groups;
-    if (!groups) throw new Unreadable();
+  tokenPattern.lastIndex = 0;
+  while (tokenPattern.lastIndex < end) {
+    const groups = tokenPattern.exec(text)?.groups;
+    if (!groups) throw new ParseError();
     const [kind, found] = Object.entries(groups).find(([, t]) => t !== undefined) as [Token["kind"], string];
-    out.push({ kind, text: kind === "text" ? plain(found) : found });
+    out.push({ kind, text: kind === "text" ? unquote(found) : found });
   }
   return [...out, { kind: "end", text: "" }];
 }
 
-const plain = (quotedText: string) =>
+const unquote = (quotedText: string) =>
   quotedText.slice(1, -1).replace(/\\(u[0-9a-fA-F]{4}|.)/g, (_, c: string) => {
     if (c.length === 5) return String.fromCharCode(Number.parseInt(c.slice(1), 16));
     return c === "n" ? "\n" : c;
   });
 
-const opposite: Partial<Record<How, How>> = {
+const negatedOperators: Partial<Record<Operator, Operator>> = {
   in: "not in",
   has: "has not",
   contains: "lacks",
@@ -176,7 +178,7 @@ const opposite: Partial<Record<How, How>> = {
   yes: "no",
 };
 
-class Reader {
+class Parser {
   private readonly tokens: Token[];
   constructor(
     text: string,
@@ -185,111 +187,111 @@ class Reader {
     this.tokens = tokens(text);
   }
 
-  private is = (text: string) => this.tokens[0]?.kind !== "text" && this.tokens[0]?.text === text;
+  private peekIs = (text: string) => this.tokens[0]?.kind !== "text" && this.tokens[0]?.text === text;
 
-  private skip(text: string): boolean {
-    const there = this.is(text);
-    if (there) this.tokens.shift();
-    return there;
+  private consumeIf(text: string): boolean {
+    const matched = this.peekIs(text);
+    if (matched) this.tokens.shift();
+    return matched;
   }
 
-  take(kind: Token["kind"], text?: string): string {
+  consume(kind: Token["kind"], text?: string): string {
     const token = this.tokens.shift();
-    if (token?.kind !== kind || (text !== undefined && token.text !== text)) throw new Unreadable();
+    if (token?.kind !== kind || (text !== undefined && token.text !== text)) throw new ParseError();
     return token.text;
   }
 
-  or = (): Condition | Group => this.joined("||", this.and);
-  private and = (): Condition | Group => this.joined("&&", this.unary);
+  parseOr = (): Condition | Group => this.parseJoined("||", this.parseAnd);
+  private parseAnd = (): Condition | Group => this.parseJoined("&&", this.parseUnary);
 
-  private joined(join: Group["join"], next: () => Condition | Group): Condition | Group {
+  private parseJoined(join: Group["join"], parseOperand: () => Condition | Group): Condition | Group {
     const parts: (Condition | Group)[] = [];
     do {
-      const part = next();
+      const part = parseOperand();
       parts.push(...(isGroup(part) && part.join === join ? part.parts : [part]));
-    } while (this.skip(join));
+    } while (this.consumeIf(join));
     return parts.length === 1 ? (parts[0] as Condition | Group) : { join, parts };
   }
 
-  private unary = (): Condition | Group => {
-    if (this.skip("!")) {
-      const part = this.unary();
-      const how = isGroup(part) ? undefined : opposite[part.how];
-      if (isGroup(part) || !how) throw new Unreadable();
-      return { ...part, how };
+  private parseUnary = (): Condition | Group => {
+    if (this.consumeIf("!")) {
+      const part = this.parseUnary();
+      const operator = isGroup(part) ? undefined : negatedOperators[part.operator];
+      if (isGroup(part) || !operator) throw new ParseError();
+      return { ...part, operator };
     }
-    if (this.skip("(")) {
-      const part = this.or();
-      this.take("symbol", ")");
+    if (this.consumeIf("(")) {
+      const part = this.parseOr();
+      this.consume("symbol", ")");
       return part;
     }
-    return this.relation();
+    return this.parseCondition();
   };
 
-  private relation(): Condition {
+  private parseCondition(): Condition {
     if (this.tokens[0]?.kind === "text") {
-      const value = [this.take("text")];
-      this.take("name", "in");
-      return { field: this.field(), how: "has", value };
+      const value = [this.consume("text")];
+      this.consume("name", "in");
+      return { field: this.field(), operator: "has", value };
     }
-    if (this.skip("has")) {
-      this.take("symbol", "(");
+    if (this.consumeIf("has")) {
+      this.consume("symbol", "(");
       const field = this.field();
-      this.take("symbol", ")");
-      return { field, how: "filled", value: [] };
+      this.consume("symbol", ")");
+      return { field, operator: "filled", value: [] };
     }
-    const path = this.take("name");
+    const path = this.consume("name");
     const method = methods.find((m) => path.endsWith(`.${m}`));
-    if (method && this.skip("(")) {
-      const value = [this.take("text")];
-      this.take("symbol", ")");
-      return { field: this.known(path.slice(0, -method.length - 1)), how: method, value };
+    if (method && this.consumeIf("(")) {
+      const value = [this.consume("text")];
+      this.consume("symbol", ")");
+      return { field: this.requireField(path.slice(0, -method.length - 1)), operator: method, value };
     }
-    const field = this.known(path);
-    if (this.skip("in")) return { field, how: "in", value: this.list() };
-    const how = comparisons.find((c) => this.skip(c));
-    if (!how) {
-      if (this.kindOf(field) !== "bool") throw new Unreadable();
-      return { field, how: "yes", value: [] };
+    const field = this.requireField(path);
+    if (this.consumeIf("in")) return { field, operator: "in", value: this.parseList() };
+    const operator = comparisons.find((c) => this.consumeIf(c));
+    if (!operator) {
+      if (this.kindOf(field) !== "bool") throw new ParseError();
+      return { field, operator: "yes", value: [] };
     }
-    return this.compared(field, how);
+    return this.parseComparison(field, operator);
   }
 
-  private field = () => this.known(this.take("name"));
+  private field = () => this.requireField(this.consume("name"));
 
-  private known(field: string): string {
-    if (!this.kindOf(field)) throw new Unreadable();
+  private requireField(field: string): string {
+    if (!this.kindOf(field)) throw new ParseError();
     return field;
   }
 
-  private compared(field: string, how: (typeof comparisons)[number]): Condition {
-    const same = how === "==";
-    if (same || how === "!=") {
-      if (this.skip("null")) return { field, how: same ? "empty" : "filled", value: [] };
-      if (this.skip("true")) return { field, how: same ? "yes" : "no", value: [] };
+  private parseComparison(field: string, operator: (typeof comparisons)[number]): Condition {
+    const isEquals = operator === "==";
+    if (isEquals || operator === "!=") {
+      if (this.consumeIf("null")) return { field, operator: isEquals ? "empty" : "filled", value: [] };
+      if (this.consumeIf("true")) return { field, operator: isEquals ? "yes" : "no", value: [] };
     }
     const value = [this.literal()];
-    if (this.kindOf(field) !== "choice") return { field, how, value };
-    if (!same && how !== "!=") throw new Unreadable();
-    return { field, how: same ? "in" : "not in", value };
+    if (this.kindOf(field) !== "choice") return { field, operator, value };
+    if (!isEquals && operator !== "!=") throw new ParseError();
+    return { field, operator: isEquals ? "in" : "not in", value };
   }
 
-  private list(): string[] {
-    this.take("symbol", "[");
+  private parseList(): string[] {
+    this.consume("symbol", "[");
     const values = [this.literal()];
-    while (this.skip(",")) values.push(this.literal());
-    this.take("symbol", "]");
+    while (this.consumeIf(",")) values.push(this.literal());
+    this.consume("symbol", "]");
     return values;
   }
 
   private literal(): string {
     for (const call of ["date", "timestamp"]) {
-      if (!this.skip(call)) continue;
-      this.take("symbol", "(");
-      const text = this.take("text");
-      this.take("symbol", ")");
+      if (!this.consumeIf(call)) continue;
+      this.consume("symbol", "(");
+      const text = this.consume("text");
+      this.consume("symbol", ")");
       return text;
     }
-    return this.tokens[0]?.kind === "number" ? this.take("number") : this.take("text");
+    return this.tokens[0]?.kind === "number" ? this.consume("number") : this.consume("text");
   }
 }

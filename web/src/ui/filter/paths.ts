@@ -2,7 +2,7 @@ import { i18n } from "@lingui/core";
 import type { Entity, Field, Schema } from "../../api/types";
 import { labelOf } from "../labels";
 
-// fieldsOf returns what records of the entity can show.
+// fieldsOf returns an entity's active fields, plus the created and updated timestamps.
 export function fieldsOf(entity: Entity): Field[] {
   const instant = (id: number, name: string, label: string): Field => ({
     id,
@@ -11,37 +11,42 @@ export function fieldsOf(entity: Entity): Field[] {
     kind: "instant",
     read_only: true,
   });
-  const own = entity.fields.filter((f) => !f.retired).map((f) => ({ ...f, label: labelOf(f) }));
-  const common = [instant(1, "created_at", i18n.t("Created")), instant(3, "updated_at", i18n.t("Changed"))];
-  return [...own, ...common.filter((f) => !own.some((o) => o.name === f.name))];
+  const fields = entity.fields.filter((f) => !f.retired).map((f) => ({ ...f, label: labelOf(f) }));
+  const timestampFields = [
+    instant(1, "created_at", i18n.t("Created")),
+    instant(3, "updated_at", i18n.t("Last modified")),
+  ];
+  return [...fields, ...timestampFields.filter((f) => !fields.some((o) => o.name === f.name))];
 }
 
-const parts = () => ({
+const addressParts = () => ({
   city: i18n.t("City"),
   postal_code: i18n.t("Postal code"),
-  state: i18n.t("State"),
+  state: i18n.t("State or region"),
   country: i18n.t("Country"),
   street: i18n.t("Street"),
 });
 
-// pathsOf are the fields that a filter can ask for: the record's own, the parts of its addresses, and
-// what names and marks the records that it links to.
+// pathsOf returns the fields that a filter can use: the entity's own fields, the parts of its addresses,
+// and the title and choice fields of linked entities.
 export function pathsOf(schema: Schema, entity: Entity): Field[] {
   return fieldsOf(entity).flatMap((f) => {
     if (f.kind === "address") {
-      const own = Object.entries(parts()).map(([name, label]) => within(f, { ...f, name, label, kind: "text" }));
-      return [...own, f];
+      const fields = Object.entries(addressParts()).map(([name, label]) =>
+        nestedField(f, { ...f, name, label, kind: "text" }),
+      );
+      return [...fields, f];
     }
     const target = f.kind === "link" && schema.entities.find((e) => e.name === f.target);
     if (!target) return [f];
-    const near = target.fields.filter(
+    const linkedFields = target.fields.filter(
       (t) => !t.retired && (target.title.includes(t.name) || t.kind === "choice" || t.kind === "choices"),
     );
-    return [f, ...near.map((t) => within(f, { ...t, label: labelOf(t) }))];
+    return [f, ...linkedFields.map((t) => nestedField(f, { ...t, label: labelOf(t) }))];
   });
 }
 
-const within = (outer: Field, inner: Field): Field => ({
+const nestedField = (outer: Field, inner: Field): Field => ({
   ...inner,
   name: `${outer.name}.${inner.name}`,
   label: `${outer.label}: ${inner.label}`,

@@ -1,27 +1,30 @@
 import { geoNaturalEarth1, geoPath } from "d3-geo";
-import { countries, placeOf } from "./countries";
-import { named, numberOf, type Row, type Shape, written } from "./shape";
+import { countries, countryIndex } from "./countries";
+import { formatValue, groupLabel, numberOf, type Row, type Shape } from "./shape";
 
 const [width, height] = [960, 440];
-const shown = countries.filter((c) => c.properties.name !== "Antarctica");
-const projection = geoNaturalEarth1().fitSize([width, height], { type: "FeatureCollection", features: shown });
-const outline = geoPath(projection);
-const outlines = countries.map((c) => outline(c) ?? "");
+const visibleCountries = countries.filter((c) => c.properties.name !== "Antarctica");
+const projection = geoNaturalEarth1().fitSize([width, height], {
+  type: "FeatureCollection",
+  features: visibleCountries,
+});
+const toSvgPath = geoPath(projection);
+const outlines = countries.map((c) => toSvgPath(c) ?? "");
 
-// CountryMap colours countries by the first measure. The table below says the same.
+// CountryMap shades countries by the first measure. The table below it shows the same data.
 export default function CountryMap({ shape, onOpen }: { shape: Shape; onOpen: (row: Row) => void }) {
-  const of = new Map<number, Row>();
+  const rowByCountry = new Map<number, Row>();
   for (const row of shape.rows) {
-    const place = placeOf(String(row.groups[0] ?? ""));
-    if (place >= 0 && !of.has(place)) of.set(place, row);
+    const index = countryIndex(String(row.groups[0] ?? ""));
+    if (index >= 0 && !rowByCountry.has(index)) rowByCountry.set(index, row);
   }
-  const most = Math.max(...[...of.values()].map((r) => numberOf(r.values[0])), 1);
+  const max = Math.max(...[...rowByCountry.values()].map((r) => numberOf(r.values[0])), 1);
   const [group, measure] = [shape.groups[0], shape.measures[0]];
   return (
     <svg viewBox={`0 0 ${width} ${height}`} width="100%" aria-hidden="true">
       {countries.map((country, i) => {
-        const row = of.get(i);
-        if (!shown.includes(country)) return null;
+        const row = rowByCountry.get(i);
+        if (!visibleCountries.includes(country)) return null;
         if (!row || !group || !measure) {
           return <path key={country.properties.name} d={outlines[i]} fill="var(--mantine-color-default-border)" />;
         }
@@ -31,12 +34,12 @@ export default function CountryMap({ shape, onOpen }: { shape: Shape; onOpen: (r
             key={country.properties.name}
             d={outlines[i]}
             fill="var(--mantine-primary-color-filled)"
-            fillOpacity={0.35 + (0.65 * numberOf(row.values[0])) / most}
+            fillOpacity={0.35 + (0.65 * numberOf(row.values[0])) / max}
             stroke="var(--mantine-color-body)"
             cursor="pointer"
             onClick={() => onOpen(row)}
           >
-            <title>{`${named(group, row.groups[0])}: ${written(measure, row.values[0])}`}</title>
+            <title>{`${groupLabel(group, row.groups[0])}: ${formatValue(measure, row.values[0])}`}</title>
           </path>
         );
       })}

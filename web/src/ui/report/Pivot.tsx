@@ -1,7 +1,7 @@
 import { Table } from "@mantine/core";
-import { crossOf } from "./cross";
-import { Records } from "./ReportTable";
-import { type Head, type Shape, written } from "./shape";
+import { crosstabOf } from "./crosstab";
+import { DrillDownLink } from "./ReportTable";
+import { formatValue, type Header, type Shape } from "./shape";
 
 interface Props {
   entity: string;
@@ -9,17 +9,17 @@ interface Props {
   label: string;
 }
 
-// Pivot has the first group down and the second across, with the first measure where they meet.
+// Pivot shows the first group as rows, the second as columns, and the first measure in the cells.
 export function Pivot({ entity, shape, label }: Props) {
-  const down = shape.groups[0] as Head;
-  const measure = shape.measures[0] as Head;
-  const { columns, lines } = crossOf(shape);
+  const rowHeader = shape.groups[0] as Header;
+  const measure = shape.measures[0] as Header;
+  const { columns, lines } = crosstabOf(shape);
   return (
     <Table.ScrollContainer minWidth={0} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }} type="native">
       <Table aria-label={label} verticalSpacing={5} withColumnBorders>
         <Table.Thead>
           <Table.Tr>
-            <Table.Th>{down.label}</Table.Th>
+            <Table.Th>{rowHeader.label}</Table.Th>
             {columns.map((c) => (
               <Table.Th key={c.key} ta="right">
                 {c.name}
@@ -38,9 +38,9 @@ export function Pivot({ entity, shape, label }: Props) {
                 return (
                   <Table.Td key={c.key} ta="right">
                     {row && (
-                      <Records entity={entity} filter={row.filter}>
-                        {written(measure, row.values[0])}
-                      </Records>
+                      <DrillDownLink entity={entity} filter={row.filter}>
+                        {formatValue(measure, row.values[0])}
+                      </DrillDownLink>
                     )}
                   </Table.Td>
                 );

@@ -1,7 +1,7 @@
 import { i18n } from "@lingui/core";
 import { Anchor, Table } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
-import { named, type Shape, written } from "./shape";
+import { formatValue, groupLabel, type Shape } from "./shape";
 
 interface Props {
   entity: string;
@@ -9,16 +9,16 @@ interface Props {
   label: string;
 }
 
-// ReportTable shows each row, which leads to its records, and the totals.
+// ReportTable shows a report's rows and totals. Each row links to its records.
 export function ReportTable({ entity, shape, label }: Props) {
-  const heads = [...shape.groups, ...(shape.currency ? [shape.currency] : [])];
-  const total = shape.rows.length > 1 && shape.groups.length > 0 && shape.totals.some((t) => t !== null);
+  const headers = [...shape.groups, ...(shape.currency ? [shape.currency] : [])];
+  const showTotal = shape.rows.length > 1 && shape.groups.length > 0 && shape.totals.some((t) => t !== null);
   return (
     <Table.ScrollContainer minWidth={0} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }} type="native">
       <Table aria-label={label} verticalSpacing={5} highlightOnHover>
         <Table.Thead>
           <Table.Tr>
-            {heads.map((h) => (
+            {headers.map((h) => (
               <Table.Th key={h.field.name}>{h.label}</Table.Th>
             ))}
             {shape.measures.map((m) => (
@@ -34,36 +34,36 @@ export function ReportTable({ entity, shape, label }: Props) {
               {shape.groups.map((h, i) => (
                 <Table.Td key={h.field.name}>
                   {i === 0 ? (
-                    <Records entity={entity} filter={row.filter}>
-                      {named(h, row.groups[0])}
-                    </Records>
+                    <DrillDownLink entity={entity} filter={row.filter}>
+                      {groupLabel(h, row.groups[0])}
+                    </DrillDownLink>
                   ) : (
-                    named(h, row.groups[i])
+                    groupLabel(h, row.groups[i])
                   )}
                 </Table.Td>
               ))}
               {shape.currency && <Table.Td>{row.currency}</Table.Td>}
               {shape.measures.map((m, i) => (
                 <Table.Td key={m.field.name} ta="right" style={{ fontVariantNumeric: "tabular-nums" }}>
-                  {i === 0 && heads.length === (shape.currency ? 1 : 0) ? (
-                    <Records entity={entity} filter={row.filter}>
-                      {written(m, row.values[i]) || "–"}
-                    </Records>
+                  {i === 0 && headers.length === (shape.currency ? 1 : 0) ? (
+                    <DrillDownLink entity={entity} filter={row.filter}>
+                      {formatValue(m, row.values[i]) || "–"}
+                    </DrillDownLink>
                   ) : (
-                    written(m, row.values[i])
+                    formatValue(m, row.values[i])
                   )}
                 </Table.Td>
               ))}
             </Table.Tr>
           ))}
         </Table.Tbody>
-        {total && (
+        {showTotal && (
           <Table.Tfoot>
             <Table.Tr>
-              <Table.Th colSpan={heads.length}>{i18n.t("Total")}</Table.Th>
+              <Table.Th colSpan={headers.length}>{i18n.t("Total")}</Table.Th>
               {shape.measures.map((m, i) => (
                 <Table.Th key={m.field.name} ta="right" style={{ fontVariantNumeric: "tabular-nums" }}>
-                  {written(m, shape.totals[i])}
+                  {formatValue(m, shape.totals[i])}
                 </Table.Th>
               ))}
             </Table.Tr>
@@ -74,8 +74,8 @@ export function ReportTable({ entity, shape, label }: Props) {
   );
 }
 
-// Records leads to the list of just the records that a number is of.
-export function Records(props: { entity: string; filter: string; children: React.ReactNode; inherit?: boolean }) {
+// DrillDownLink links to the list of the records behind a value.
+export function DrillDownLink(props: { entity: string; filter: string; children: React.ReactNode; inherit?: boolean }) {
   return (
     <Anchor
       component={Link}

@@ -3,7 +3,7 @@ import { Skeleton, Text } from "@mantine/core";
 import { useNavigate } from "@tanstack/react-router";
 import { Suspense, useMemo } from "react";
 import { useSchema } from "../../api/hooks";
-import type { Asked, Result, Shown } from "../../api/reports";
+import type { ChartType, ReportParams, ReportResult } from "../../api/reports";
 import { lazy } from "../lazy";
 import { BigNumber } from "./BigNumber";
 import { chartOf } from "./chart";
@@ -12,84 +12,90 @@ import { ReportTable } from "./ReportTable";
 import classes from "./report.module.css";
 import { type Row, type Shape, shapeOf } from "./shape";
 
-// Drawings come when the first is to be seen: most pages have none.
-const Drawing = lazy(() => import("./Drawing"));
+// Charts are loaded on demand, because most pages have none.
+const ChartCanvas = lazy(() => import("./ChartCanvas"));
 const CountryMap = lazy(() => import("./CountryMap"));
 
 interface Props {
-  asked: Asked;
-  shown: Shown;
-  result: Result;
+  query: ReportParams;
+  chartType: ChartType;
+  result: ReportResult;
   name: string;
-  height?: number; // of drawings, in pixels
+  height?: number; // chart height in pixels
 }
 
-// ReportView shows what a report gives. What it cannot be shown as it is as a table.
-export function ReportView({ asked, shown, result, name, height = 260 }: Props) {
+// ReportView shows a report's result. It falls back to a table if the chart type does not fit.
+export function ReportView({ query, chartType, result, name, height = 260 }: Props) {
   const schema = useSchema().data;
-  const shape = useMemo(() => schema && shapeOf(schema, asked, result), [schema, asked, result]);
+  const shape = useMemo(() => schema && shapeOf(schema, query, result), [schema, query, result]);
   if (!shape) return null;
   return (
     <>
       {shape.rows.length === 0 && shape.groups.length > 0 ? (
         <Text size="sm" c="dimmed">
-          {i18n.t("There is nothing to show yet.")}
+          {i18n.t("No data yet.")}
         </Text>
       ) : (
-        <Shaped shape={shape} entity={asked.entity} shown={fitting(shown, shape)} name={name} height={height} />
+        <ReportBody
+          shape={shape}
+          entity={query.entity}
+          chartType={effectiveChartType(chartType, shape)}
+          name={name}
+          height={height}
+        />
       )}
-      <LeftOut result={result} />
+      <ExclusionNotes result={result} />
     </>
   );
 }
 
-// fitting is how a report can be shown that has so many groups.
-export function fitting(shown: Shown, shape: Pick<Shape, "groups">): Shown {
+// effectiveChart returns the requested chart type if it fits the number of groups, and "table" otherwise.
+export function effectiveChartType(chartType: ChartType, shape: Pick<Shape, "groups">): ChartType {
   const groups = shape.groups.length;
-  if (shown === "number") return groups === 0 ? shown : "table";
-  if (shown === "pivot") return groups === 2 ? shown : "table";
-  const most = shown === "funnel" || shown === "map" ? 1 : 2;
-  return groups === 0 || groups > most ? "table" : shown;
+  if (chartType === "number") return groups === 0 ? chartType : "table";
+  if (chartType === "pivot") return groups === 2 ? chartType : "table";
+  const maxGroups = chartType === "funnel" || chartType === "map" ? 1 : 2;
+  return groups === 0 || groups > maxGroups ? "table" : chartType;
 }
 
-function Shaped(props: { shape: Shape; entity: string; shown: Shown; name: string; height: number }) {
-  const { shape, entity, shown, name, height } = props;
+function ReportBody(props: { shape: Shape; entity: string; chartType: ChartType; name: string; height: number }) {
+  const { shape, entity, chartType, name, height } = props;
   const navigate = useNavigate();
   const chart = useMemo(() => (shape.groups.length > 0 ? chartOf(shape) : undefined), [shape]);
-  const open = (row: Row) => navigate({ to: `/${entity}`, search: { filter: row.filter } as never });
-  if (shown === "number") return <BigNumber entity={entity} shape={shape} />;
-  if (shown === "pivot") return <Pivot entity={entity} shape={shape} label={name} />;
+  const openRecords = (row: Row) => navigate({ to: `/${entity}`, search: { filter: row.filter } as never });
+  if (chartType === "number") return <BigNumber entity={entity} shape={shape} />;
+  if (chartType === "pivot") return <Pivot entity={entity} shape={shape} label={name} />;
   const table = <ReportTable entity={entity} shape={shape} label={name} />;
-  if (shown === "table" || !chart) return table;
+  if (chartType === "table" || !chart) return table;
   return (
     <>
       <Suspense fallback={<Skeleton height={height} />}>
-        {shown === "map" ? (
-          <CountryMap shape={shape} onOpen={open} />
+        {chartType === "map" ? (
+          <CountryMap shape={shape} onOpen={openRecords} />
         ) : (
-          <Drawing kind={shown} chart={chart} height={height} onOpen={open} />
+          <ChartCanvas kind={chartType} chart={chart} height={height} onOpen={openRecords} />
         )}
       </Suspense>
       <details className={classes.numbers}>
-        <summary>{i18n.t("The numbers of “{name}”", { name })}</summary>
+        <summary>{i18n.t("Data for “{name}”", { name })}</summary>
         {table}
       </details>
     </>
   );
 }
 
-function LeftOut({ result }: { result: Result }) {
-  const unrated = result.unrated?.reduce((sum, u) => sum + u.records, 0);
+function ExclusionNotes({ result }: { result: ReportResult }) {
+  const recordsWithoutRate = result.missing_rates?.reduce((sum, u) => sum + u.records, 0);
   const notes: [string, number | undefined][] = [
-    [i18n.t("Further rows that only the total counts"), result.omitted],
-    [i18n.t("Records left out because their currencies differ"), result.mixed],
-    [i18n.t("Records left out because there is no exchange rate"), unrated],
+    [i18n.t("Rows not shown but included in the total"), result.omitted],
+    [i18n.t("Records excluded because of mixed currencies"), result.mixed],
+    [i18n.t("Records excluded because of a missing exchange rate"), recordsWithoutRate],
   ];
-  const said = notes.flatMap(([text, n]) => (n ? [`${text}: ${n.toLocaleString(i18n.locale)}.`] : []));
-  if (said.length === 0) return null;
+  const texts = notes.flatMap(([text, n]) => (n ? [`${text}: ${n.toLocaleString(i18n.locale)}.`] : []));
+  if (texts.length === 0) return null;
   return (
     <Text size="xs" c="dimmed">
-      {said.join(" ")}
+      {texts.join(" ")}
     </Text>
   );
 }

@@ -2,91 +2,96 @@ import { i18n } from "@lingui/core";
 import { Alert, Button, CloseButton, Group, Modal, Select, Stack, Text, TextInput } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { type FormEvent, useState } from "react";
-import { type Mailed, type Schedule, useMails, useRemoveSchedule, useSchedule, useSchedules } from "../../api/reports";
-import { useSession } from "../../api/who";
-import { unsaved } from "../unsaved";
+import { useSession } from "../../api/currentUser";
+import {
+  type Schedule,
+  type ScheduleTarget,
+  useCreateSchedule,
+  useEmailStatus,
+  useRemoveSchedule,
+  useSchedules,
+} from "../../api/reports";
+import { notifySaveError } from "../notifySaveError";
 
-// Schedules has a report or a dashboard sent by mail, day by day, week by week or month by month.
-export function Schedules({ of }: { of: Mailed }) {
+// Schedules manages daily, weekly and monthly emails of a report or dashboard.
+export function Schedules({ target }: { target: ScheduleTarget }) {
   const [opened, { open, close }] = useDisclosure();
   return (
     <>
       <Button size="xs" variant="default" onClick={open}>
-        {i18n.t("By mail…")}
+        {i18n.t("Schedule email…")}
       </Button>
-      <Modal lockScroll={false} opened={opened} onClose={close} title={i18n.t("Send by mail")}>
-        {opened && <Inside of={of} />}
+      <Modal lockScroll={false} opened={opened} onClose={close} title={i18n.t("Schedule email")}>
+        {opened && <ScheduleList target={target} />}
       </Modal>
     </>
   );
 }
 
-const everys = () => [
+const frequencies = () => [
   { value: "day", label: i18n.t("Every day") },
   { value: "week", label: i18n.t("Every Monday") },
-  { value: "month", label: i18n.t("On the first of every month") },
+  { value: "month", label: i18n.t("First day of every month") },
 ];
 
-function Inside({ of }: { of: Mailed }) {
-  const { data: mails } = useMails();
-  const me = useSession().data?.actor ?? "";
-  const schedules = useSchedules(of, me).data ?? [];
-  const remove = useRemoveSchedule(of);
-  if (!mails) return null;
+function ScheduleList({ target }: { target: ScheduleTarget }) {
+  const { data: emailStatus } = useEmailStatus();
+  const currentUser = useSession().data?.actor ?? "";
+  const schedules = useSchedules(target, currentUser).data ?? [];
+  const remove = useRemoveSchedule(target);
+  if (!emailStatus) return null;
   return (
     <Stack>
-      {!mails.mail && (
-        <Alert color="yellow" title={i18n.t("This node sends no mail yet")}>
-          {i18n.t(
-            "An administrator has to name a mail server in its settings. Until then fetch the file here, by Export.",
-          )}
+      {!emailStatus.mail && (
+        <Alert color="yellow" title={i18n.t("Email is not set up on this server")}>
+          {i18n.t("Ask an administrator to configure a mail server. Until then, use Export to download the file.")}
         </Alert>
       )}
       {schedules.map((s) => (
         <Group key={s.id} justify="space-between" wrap="nowrap">
           <div>
-            <Text size="sm">{said(s)}</Text>
+            <Text size="sm">{describeSchedule(s)}</Text>
             {s.last_run && (
               <Text size="xs" c="dimmed">
-                {i18n.t("Last sent for {day}", {
+                {i18n.t("Last scheduled run: {day}", {
                   day: new Date(`${s.last_run}T00:00:00`).toLocaleDateString(i18n.locale),
                 })}
               </Text>
             )}
-            {s.trouble && (
+            {s.last_error && (
               <Text size="xs" c="red">
-                {s.trouble}
+                {s.last_error}
               </Text>
             )}
           </div>
           <CloseButton
-            aria-label={i18n.t("No longer: {what}", { what: said(s) })}
-            onClick={() => remove.mutate(s.id, { onError: unsaved })}
+            aria-label={i18n.t("Delete schedule: {schedule}", { schedule: describeSchedule(s) })}
+            onClick={() => remove.mutate(s.id, { onError: notifySaveError })}
           />
         </Group>
       ))}
-      <Form of={of} node={mails.node} me={me} />
+      <ScheduleForm target={target} node={emailStatus.node} currentUser={currentUser} />
     </Stack>
   );
 }
 
-const hourText = (hour: number) =>
+const formatHour = (hour: number) =>
   new Date(2000, 0, 1, hour).toLocaleTimeString(i18n.locale, { hour: "numeric", minute: "2-digit" });
 
-const said = (s: Schedule) =>
+const describeSchedule = (s: Schedule) =>
   i18n.t("{every} at {hour}, as {format}, to {to}", {
-    every: everys().find((e) => e.value === s.every)?.label ?? s.every,
-    hour: hourText(s.hour ?? 0),
+    every: frequencies().find((e) => e.value === s.every)?.label ?? s.every,
+    hour: formatHour(s.hour ?? 0),
     format: s.format.toUpperCase(),
     to: s.to,
   });
 
-function Form({ of, node, me }: { of: Mailed; node: number; me: string }) {
+function ScheduleForm({ target, node, currentUser }: { target: ScheduleTarget; node: number; currentUser: string }) {
   const [every, setEvery] = useState<string | null>("week");
   const [hour, setHour] = useState<string | null>("7");
   const [format, setFormat] = useState<string | null>("pdf");
-  const [to, setTo] = useState(me);
-  const add = useSchedule(of);
+  const [to, setTo] = useState(currentUser);
+  const add = useCreateSchedule(target);
   const submit = (event: FormEvent) => {
     event.preventDefault();
     const time_zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -95,17 +100,23 @@ function Form({ of, node, me }: { of: Mailed; node: number; me: string }) {
   return (
     <form onSubmit={submit}>
       <Stack gap="sm">
-        <Select label={i18n.t("When")} data={everys()} value={every} allowDeselect={false} onChange={setEvery} />
+        <Select
+          label={i18n.t("Frequency")}
+          data={frequencies()}
+          value={every}
+          allowDeselect={false}
+          onChange={setEvery}
+        />
         <Group grow>
           <Select
-            label={i18n.t("At")}
-            data={Array.from({ length: 24 }, (_, h) => ({ value: String(h), label: hourText(h) }))}
+            label={i18n.t("Time")}
+            data={Array.from({ length: 24 }, (_, h) => ({ value: String(h), label: formatHour(h) }))}
             value={hour}
             allowDeselect={false}
             onChange={setHour}
           />
           <Select
-            label={i18n.t("As")}
+            label={i18n.t("File format")}
             data={["pdf", "csv"].map((f) => ({ value: f, label: f.toUpperCase() }))}
             value={format}
             allowDeselect={false}
@@ -113,8 +124,8 @@ function Form({ of, node, me }: { of: Mailed; node: number; me: string }) {
           />
         </Group>
         <TextInput
-          label={i18n.t("To")}
-          description={i18n.t("E-mail addresses, with commas between them. They get what you may see.")}
+          label={i18n.t("Recipients")}
+          description={i18n.t("Separate email addresses with commas. Recipients see the same data that you can see.")}
           value={to}
           required
           error={add.error?.message}
@@ -122,7 +133,7 @@ function Form({ of, node, me }: { of: Mailed; node: number; me: string }) {
         />
         <Group justify="flex-end">
           <Button type="submit" loading={add.isPending}>
-            {i18n.t("Send it from now on")}
+            {i18n.t("Add schedule")}
           </Button>
         </Group>
       </Stack>

@@ -1,9 +1,10 @@
 import { i18n } from "@lingui/core";
 import type { Bucket } from "../../api/reports";
-import { times } from "../format";
+import { dateFormat } from "../format";
 
-// after returns the first day of the next bucket; days are as 2026-12-31.
-export function after(bucket: Bucket, day: string): string {
+// nextBucket returns the first day of the bucket (a day, week, month, quarter or year) after the one that
+// starts on day. Days are formatted as 2026-12-31.
+export function nextBucket(bucket: Bucket, day: string): string {
   const date = new Date(`${day}T00:00:00Z`);
   const months = { day: 0, week: 0, month: 1, quarter: 3, year: 12 }[bucket];
   if (months) date.setUTCMonth(date.getUTCMonth() + months);
@@ -11,31 +12,32 @@ export function after(bucket: Bucket, day: string): string {
   return date.toISOString().slice(0, 10);
 }
 
-// called is what people call the bucket that begins on a day.
-export function called(bucket: Bucket, day: string): string {
+// bucketLabel returns the label of the bucket that starts on the given day.
+export function bucketLabel(bucket: Bucket, day: string): string {
   const date = new Date(`${day}T00:00:00Z`);
-  const as = (format: Intl.DateTimeFormatOptions) => times({ timeZone: "UTC", ...format }).format(date);
+  const formatDate = (format: Intl.DateTimeFormatOptions) => dateFormat({ timeZone: "UTC", ...format }).format(date);
   switch (bucket) {
     case "year":
       return day.slice(0, 4);
     case "quarter":
       return i18n.t("Q{quarter} {year}", { quarter: Math.floor(date.getUTCMonth() / 3) + 1, year: day.slice(0, 4) });
     case "month":
-      return as({ month: "short", year: "numeric" });
+      return formatDate({ month: "short", year: "numeric" });
     case "week":
-      return i18n.t("Week of {day}", { day: as({ day: "numeric", month: "short", year: "numeric" }) });
+      return i18n.t("Week of {day}", { day: formatDate({ day: "numeric", month: "short", year: "numeric" }) });
     case "day":
-      return as({});
+      return formatDate({});
   }
 }
 
-const most = 400; // buckets that are filled in
+const maxBuckets = 400; // limit on the buckets that fillBuckets generates
 
-// between lists all buckets from the first day to the last one, so that a line has no gaps.
-export function between(bucket: Bucket, days: string[]): string[] {
+// fillBuckets takes the sorted start days of buckets and adds the missing ones, so that a line chart has
+// no gaps. It returns days unchanged if the result would exceed maxBuckets.
+export function fillBuckets(bucket: Bucket, days: string[]): string[] {
   const [first, last] = [days[0], days.at(-1)];
   if (!first || !last) return days;
   const out = [first];
-  while ((out.at(-1) as string) < last && out.length < most) out.push(after(bucket, out.at(-1) as string));
+  while ((out.at(-1) as string) < last && out.length < maxBuckets) out.push(nextBucket(bucket, out.at(-1) as string));
   return out.at(-1) === last ? out : days;
 }

@@ -1,67 +1,70 @@
 import type { Money } from "../../api/types";
-import { numbers } from "../format";
-import { between } from "./buckets";
-import { type Head, named, numberOf, type Row, type Shape } from "./shape";
+import { numberFormat } from "../format";
+import { fillBuckets } from "./buckets";
+import { groupLabel, type Header, numberOf, type Row, type Shape } from "./shape";
 
 export type ChartKind = "bars" | "line" | "funnel";
 
-// Series stand beside each other: values of the second group, or currencies, which never add up.
+// A Series is one line or set of bars in a chart. There is one for each combination of a currency and a
+// value of the second group-by field, so that currencies are never added together.
 export interface Series {
   name: string;
   values: (number | null)[];
-  rows: (Row | undefined)[]; // that the values are of
+  rows: (Row | undefined)[]; // the source row of each value
 }
 
 export interface Chart {
   labels: string[];
   series: Series[];
-  across: boolean; // the labels are times, from left to right
+  timeSeries: boolean; // the labels are dates, laid out from left to right
 }
 
-// chartOf arranges the first measure by the first group.
+// chartOf returns the chart data for a report: the first group provides the labels, and the first measure
+// the values.
 export function chartOf(shape: Shape): Chart {
-  const [head, second] = shape.groups as [Head, Head?];
+  const [firstGroup, secondGroup] = shape.groups as [Header, Header?];
   const key = (row: Row) => JSON.stringify(row.groups[0] ?? null);
-  const keys = head.bucket
-    ? between(
-        head.bucket,
+  const keys = firstGroup.bucket
+    ? fillBuckets(
+        firstGroup.bucket,
         shape.rows.map((r) => r.groups[0]).filter((v) => typeof v === "string"),
       ).map((day) => JSON.stringify(day))
     : [];
   for (const row of shape.rows) if (!keys.includes(key(row))) keys.push(key(row));
   const series = new Map<string, Series>();
   for (const row of shape.rows) {
-    const measured = row.currency !== "" || !shape.currency;
-    if (!measured && numberOf(row.values[0]) === 0) continue; // records without an amount
-    const name = [second && named(second, row.groups[1]), row.currency].filter(Boolean).join(" · ");
-    const of = JSON.stringify([row.groups[1], row.currency]); // names may be alike
-    let line = series.get(of);
-    if (!line) {
-      line = { name, values: keys.map(() => (head.bucket ? 0 : null)), rows: keys.map(() => undefined) };
-      series.set(of, line);
+    const hasAmount = row.currency !== "" || !shape.currency;
+    if (!hasAmount && numberOf(row.values[0]) === 0) continue; // skip the row for records that have no amount
+    const name = [secondGroup && groupLabel(secondGroup, row.groups[1]), row.currency].filter(Boolean).join(" · ");
+    const seriesKey = JSON.stringify([row.groups[1], row.currency]); // names may not be unique
+    let entry = series.get(seriesKey);
+    if (!entry) {
+      entry = { name, values: keys.map(() => (firstGroup.bucket ? 0 : null)), rows: keys.map(() => undefined) };
+      series.set(seriesKey, entry);
     }
-    const at = keys.indexOf(key(row));
-    line.values[at] = numberOf(row.values[0]);
-    line.rows[at] = row;
+    const index = keys.indexOf(key(row));
+    entry.values[index] = numberOf(row.values[0]);
+    entry.rows[index] = row;
   }
   return {
-    labels: keys.map((k) => named(head, JSON.parse(k))),
+    labels: keys.map((k) => groupLabel(firstGroup, JSON.parse(k))),
     series: [...series.values()],
-    across: head.bucket !== undefined,
+    timeSeries: firstGroup.bucket !== undefined,
   };
 }
 
-// short writes a number where there is little room.
-export const short = (n: number) => numbers({ notation: "compact", maximumFractionDigits: 1 }).format(n);
+// formatCompact formats a number in compact notation.
+export const formatCompact = (n: number) => numberFormat({ notation: "compact", maximumFractionDigits: 1 }).format(n);
 
-// round writes an amount without its cents if it is large, other numbers with two decimals at most.
-export function round(value: unknown): string {
+// formatRounded formats an amount of 1,000 or more without cents, and other numbers with at most two
+// decimals.
+export function formatRounded(value: unknown): string {
   if (value === null || value === undefined) return "–";
   const n = numberOf(value);
-  if (typeof value !== "object") return numbers({ maximumFractionDigits: 2 }).format(n);
+  if (typeof value !== "object") return numberFormat({ maximumFractionDigits: 2 }).format(n);
   const { currency } = value as Money;
   const digits = Math.abs(n) >= 1000 ? 0 : 2;
-  return numbers({
+  return numberFormat({
     style: "currency",
     currency,
     minimumFractionDigits: digits,

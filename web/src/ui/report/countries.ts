@@ -6,14 +6,14 @@ const world = atlas as unknown as Topology<{ countries: GeometryCollection<{ nam
 
 export const countries = feature(world, world.objects.countries).features;
 
-const key = (name: string) =>
+const normalize = (name: string) =>
   name
     .normalize("NFD")
     .replace(/\p{M}|[^\p{L}]/gu, "")
     .toLowerCase();
 
-// Names that the atlas writes otherwise.
-const others: Record<string, string> = {
+// Country names that the atlas spells differently.
+const aliases: Record<string, string> = {
   UnitedStates: "United States of America",
   USA: "United States of America",
   UK: "United Kingdom",
@@ -32,13 +32,14 @@ const others: Record<string, string> = {
   SolomonIslands: "Solomon Is.",
 };
 
-const places = new Map(countries.map((c, i) => [key(c.properties.name), i]));
-for (const [name, meant] of Object.entries(others)) places.set(key(name), places.get(key(meant)) ?? -1);
+const indexByName = new Map(countries.map((c, i) => [normalize(c.properties.name), i]));
+for (const [name, atlasName] of Object.entries(aliases))
+  indexByName.set(normalize(name), indexByName.get(normalize(atlasName)) ?? -1);
 
-const names = new Intl.DisplayNames("en", { type: "region" });
+const regionNames = new Intl.DisplayNames("en", { type: "region" });
 
-// placeOf returns which of the countries a text names: a code of two letters, or an English name.
-export function placeOf(text: string): number {
-  const name = /^[A-Za-z]{2}$/.test(text) ? (names.of(text.toUpperCase()) ?? text) : text;
-  return places.get(key(name)) ?? places.get(key(text)) ?? -1;
+// countryIndex returns the index in countries for a two-letter code or an English name, or -1.
+export function countryIndex(text: string): number {
+  const name = /^[A-Za-z]{2}$/.test(text) ? (regionNames.of(text.toUpperCase()) ?? text) : text;
+  return indexByName.get(normalize(name)) ?? indexByName.get(normalize(text)) ?? -1;
 }

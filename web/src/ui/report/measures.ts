@@ -1,14 +1,14 @@
-// A Measure is one number of a report, as package report of the node writes it.
+// A Measure is one metric of a report, in the syntax of the server's report package.
 export interface Measure {
-  fn: Fn;
-  of: string; // a field or a formula; "" of a count of records
-  name: string; // "": the text is the name
+  fn: Aggregate;
+  expression: string; // a field or a formula; "" for a record count
+  name: string; // alias; "" uses the expression as the name
 }
 
-export type Fn = "count" | "sum" | "avg" | "min" | "max";
+export type Aggregate = "count" | "sum" | "avg" | "min" | "max";
 
-// parts splits a text at the commas that stand in no parentheses.
-export function parts(text: string): string[] {
+// splitTopLevel splits a text at commas outside parentheses.
+export function splitTopLevel(text: string): string[] {
   const out = [""];
   let depth = 0;
   for (const c of text) {
@@ -20,27 +20,28 @@ export function parts(text: string): string[] {
   return out.map((p) => p.trim()).filter(Boolean);
 }
 
-export const measuresOf = (text = ""): Measure[] =>
-  parts(text || "count").map((part) => {
+export const parseMeasures = (text = ""): Measure[] =>
+  splitTopLevel(text || "count").map((part) => {
     const [, body = part, name = ""] = /^(.*?)\s+as\s+(\w+)$/s.exec(part) ?? [];
-    const [, fn = body, of = ""] = /^(\w+)\s*\((.*)\)$/s.exec(body.trim()) ?? [];
-    return { fn: fn as Fn, of: of.trim(), name };
+    const [, fn = body, expression = ""] = /^(\w+)\s*\((.*)\)$/s.exec(body.trim()) ?? [];
+    return { fn: fn as Aggregate, expression: expression.trim(), name };
   });
 
-export const measureText = (measures: Measure[]): string =>
-  measures.map((m) => (m.of ? `${m.fn}(${m.of})` : m.fn) + (m.name ? ` as ${m.name}` : "")).join(", ");
+export const formatMeasures = (measures: Measure[]): string =>
+  measures.map((m) => (m.expression ? `${m.fn}(${m.expression})` : m.fn) + (m.name ? ` as ${m.name}` : "")).join(", ");
 
-// A Group is a path by whose values records stand together, of dates by day to year.
+// A Group is a field path that a report groups by. For a date field, bucket is day, week, month, quarter
+// or year; otherwise it is "".
 export interface Group {
   path: string;
   bucket: string;
 }
 
-export const groupsOf = (text = ""): Group[] =>
-  parts(text).map((part) => {
+export const parseGroups = (text = ""): Group[] =>
+  splitTopLevel(text).map((part) => {
     const [path = "", bucket = ""] = part.replace(/\s+as\s+\w+$/, "").split(":");
     return { path: path.trim(), bucket: bucket.trim() };
   });
 
-export const groupText = (groups: Group[]): string =>
+export const formatGroups = (groups: Group[]): string =>
   groups.map((g) => (g.bucket ? `${g.path}:${g.bucket}` : g.path)).join(", ");

@@ -1,9 +1,9 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
-import type { Column, Result } from "../../api/reports";
+import type { ReportColumn, ReportResult } from "../../api/reports";
 import type { Schema } from "../../api/types";
 import { chartOf } from "./chart";
-import { crossOf } from "./cross";
+import { crosstabOf } from "./crosstab";
 import { type Shape, shapeOf } from "./shape";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
@@ -15,13 +15,13 @@ const fields = [
 ];
 const schema = { entities: [{ name: "opportunity", fields }] } as unknown as Schema;
 
-function shape(group: string, measure: string, rows: Result["rows"], currency?: string): Shape {
-  const columns = (rows[0] ?? []).map((): Column => ({ name: "", kind: "text" }));
-  const asked = { entity: "opportunity", group, measure, currency };
-  return shapeOf(schema, asked, { columns, rows, totals: [], mixed: 0, scanned: 0 }) as Shape;
+function shape(group: string, measure: string, rows: ReportResult["rows"], currency?: string): Shape {
+  const columns = (rows[0] ?? []).map((): ReportColumn => ({ name: "", kind: "text" }));
+  const query = { entity: "opportunity", group, measure, currency };
+  return shapeOf(schema, query, { columns, rows, totals: [], mixed: 0, scanned: 0 }) as Shape;
 }
 
-test("a row of one currency leads to the records of that currency", () => {
+test("a row in one currency drills down to the records in that currency", () => {
   const rows = [
     ["won", "EUR", 1],
     ["won", "USD", 2],
@@ -36,19 +36,19 @@ test("a row of one currency leads to the records of that currency", () => {
   expect(shape("stage", "sum(amount)", rows.slice(0, 1), "EUR").rows[0]?.filter).toBe('stage == "won"');
 });
 
-test("two customers of one name keep their own numbers", () => {
+test("two customers with the same name keep separate values", () => {
   const a = { id: "a", title: "Smith" };
   const b = { id: "b", title: "Smith" };
-  const down = shape("account,stage", "count", [
+  const byRow = shape("account,stage", "count", [
     [a, "won", 1],
     [b, "won", 2],
   ]);
-  const across = shape("stage,account", "count", [
+  const byColumn = shape("stage,account", "count", [
     ["won", a, 1],
     ["won", b, 2],
   ]);
-  const cells = (of: Shape) => crossOf(of).lines.map((line) => line.cells.map((row) => row?.values[0]));
-  expect(cells(down)).toEqual([[1], [2]]);
-  expect(cells(across)).toEqual([[1, 2]]);
-  expect(chartOf(across).series.map((s) => s.values)).toEqual([[1], [2]]);
+  const cells = (report: Shape) => crosstabOf(report).lines.map((line) => line.cells.map((row) => row?.values[0]));
+  expect(cells(byRow)).toEqual([[1], [2]]);
+  expect(cells(byColumn)).toEqual([[1, 2]]);
+  expect(chartOf(byColumn).series.map((s) => s.values)).toEqual([[1], [2]]);
 });

@@ -1,165 +1,172 @@
 import { i18n } from "@lingui/core";
-import type { Asked, Bucket, Column, Result } from "../../api/reports";
+import type { Bucket, ReportColumn, ReportParams, ReportResult } from "../../api/reports";
 import type { Entity, Field, Money, Schema } from "../../api/types";
 import { pathsOf } from "../filter/paths";
-import { all, quoted } from "../filter/text";
+import { allOf, quoted } from "../filter/text";
 import { textOf } from "../Value";
-import { after, called } from "./buckets";
-import { groupsOf, type Measure, measuresOf } from "./measures";
+import { bucketLabel, nextBucket } from "./buckets";
+import { type Measure, parseGroups, parseMeasures } from "./measures";
 
-// A Shape is what a report gives, in the words of its reader.
+// A Shape is a report result prepared for display, with localized labels.
 export interface Shape {
-  groups: Head[];
-  currency?: Head;
-  measures: Head[];
+  groups: Header[];
+  currency?: Header;
+  measures: Header[];
   rows: Row[];
-  totals: unknown[]; // of measures
-  before?: unknown[];
+  totals: unknown[]; // one per measure
+  previousTotals?: unknown[];
   filter: string;
 }
 
-export interface Head {
+export interface Header {
   label: string;
-  field: Field; // by which values are written
+  field: Field; // used to format values
   bucket?: Bucket;
-  adds?: boolean; // numbers that can be added up
+  adds?: boolean; // the values can be summed
 }
 
 export interface Row {
   groups: unknown[];
   currency: string;
   values: unknown[];
-  filter: string; // of just its records
+  filter: string; // selects the records of this row
 }
 
-export function shapeOf(schema: Schema, asked: Asked, result: Result): Shape | undefined {
-  const entity = schema.entities.find((e) => e.name === asked.entity);
-  const groups = groupsOf(asked.group);
-  const measures = measuresOf(asked.measure);
-  const first = result.columns.length - measures.length; // of the measures
-  if (!entity || (first !== groups.length && first !== groups.length + 1)) return undefined; // of another question
+export function shapeOf(schema: Schema, query: ReportParams, result: ReportResult): Shape | undefined {
+  const entity = schema.entities.find((e) => e.name === query.entity);
+  const groups = parseGroups(query.group);
+  const measures = parseMeasures(query.measure);
+  const firstMeasureIndex = result.columns.length - measures.length; // the columns are the groups, an optional currency, then the measures
+  if (!entity || (firstMeasureIndex !== groups.length && firstMeasureIndex !== groups.length + 1)) return undefined; // the result belongs to a different query
   const paths = groupablePaths(schema, entity);
-  const heads = groups.map((g, i): Head => {
-    const column = result.columns[i] as Column;
-    const field = paths.find((f) => f.name === g.path) ?? plain(g.path, column);
+  const headers = groups.map((g, i): Header => {
+    const column = result.columns[i] as ReportColumn;
+    const field = paths.find((f) => f.name === g.path) ?? syntheticField(g.path, column);
     return { label: field.label, field, bucket: column.bucket };
   });
   const filter = result.filter ?? "";
-  const currencyOf = (row: unknown[]) => (first > groups.length ? String(row[groups.length] ?? "") : "");
-  const inCurrency = currencyFilter(asked.currency ? [] : amountsOf(measures, paths), result.rows.map(currencyOf));
+  const currencyOf = (row: unknown[]) => (firstMeasureIndex > groups.length ? String(row[groups.length] ?? "") : "");
+  const filterForCurrency = currencyFilter(
+    query.currency ? [] : moneyFieldsOf(measures, paths),
+    result.rows.map(currencyOf),
+  );
   const shape: Shape = {
-    groups: heads,
+    groups: headers,
     currency:
-      first > groups.length
-        ? { label: i18n.t("Currency"), field: plain("currency", { name: "", kind: "text" }) }
+      firstMeasureIndex > groups.length
+        ? { label: i18n.t("Currency"), field: syntheticField("currency", { name: "", kind: "text" }) }
         : undefined,
     measures: measures.map((m, i) => {
-      const column = result.columns[first + i] as Column;
+      const column = result.columns[firstMeasureIndex + i] as ReportColumn;
       return {
         label: measureLabel(m, paths),
-        field: plain(column.name, column),
+        field: syntheticField(column.name, column),
         adds: m.fn === "count" || m.fn === "sum",
       };
     }),
     rows: result.rows.map((row) => ({
       groups: row.slice(0, groups.length),
       currency: currencyOf(row),
-      values: row.slice(first),
-      filter: all(
+      values: row.slice(firstMeasureIndex),
+      filter: allOf(
         filter,
-        ...heads.map((h, i) => condition(h, groups[i]?.path ?? "", row[i])),
-        inCurrency(currencyOf(row)),
+        ...headers.map((h, i) => groupFilter(h, groups[i]?.path ?? "", row[i])),
+        filterForCurrency(currencyOf(row)),
       ),
     })),
-    totals: result.totals.slice(first),
-    before: result.before?.slice(first),
+    totals: result.totals.slice(firstMeasureIndex),
+    previousTotals: result.previous_totals?.slice(firstMeasureIndex),
     filter,
   };
-  if (!asked.sort) inOrder(shape);
+  if (!query.sort) sortByOptions(shape);
   return shape;
 }
 
-// amountsOf are the fields of money that measures are of.
-function amountsOf(measures: Measure[], paths: Field[]): string[] {
-  const words = measures.flatMap((m) => (m.fn === "count" ? [] : m.of.split(/[^\w.]+/)));
+// moneyFieldsOf returns the money fields that the measures use.
+function moneyFieldsOf(measures: Measure[], paths: Field[]): string[] {
+  const words = measures.flatMap((m) => (m.fn === "count" ? [] : m.expression.split(/[^\w.]+/)));
   return paths.filter((f) => f.money && words.includes(f.name)).map((f) => f.name);
 }
 
-// currencyFilter returns how to tell the records of a row from those of the other currencies that a report has.
-function currencyFilter(amounts: string[], ofRows: string[]): (currency: string) => string {
-  const currencies = [...new Set(ofRows)];
-  // Amounts compare only with those of their own currency.
-  const of = (currency: string) => amounts.map((a) => `${a} >= "0 ${currency}" || ${a} < "0 ${currency}"`).join(" || ");
+// currencyFilter returns a function that maps a currency to the filter for the records in that currency.
+// For the currency "", the filter selects the records in none of the report's currencies.
+function currencyFilter(moneyFields: string[], rowCurrencies: string[]): (currency: string) => string {
+  const currencies = [...new Set(rowCurrencies)];
+  // A comparison matches only amounts in the same currency, so ">= 0 or < 0" matches every amount in that
+  // currency.
+  const matchCurrency = (currency: string) =>
+    moneyFields.map((a) => `${a} >= "0 ${currency}" || ${a} < "0 ${currency}"`).join(" || ");
   return (currency) => {
-    if (amounts.length === 0 || currencies.length < 2) return "";
-    return currency ? of(currency) : `!(${currencies.filter(Boolean).map(of).join(" || ")})`;
+    if (moneyFields.length === 0 || currencies.length < 2) return "";
+    return currency ? matchCurrency(currency) : `!(${currencies.filter(Boolean).map(matchCurrency).join(" || ")})`;
   };
 }
 
-// inOrder has choices stand as they follow each other, not by the alphabet.
-function inOrder(shape: Shape) {
-  const place = (head: Head, value: unknown) => head.field.options?.findIndex((o) => o.value === value) ?? 0;
+// sortByOptions sorts choice values in option order instead of alphabetically.
+function sortByOptions(shape: Shape) {
+  const optionIndex = (header: Header, value: unknown) =>
+    header.field.options?.findIndex((o) => o.value === value) ?? 0;
   shape.rows = shape.rows.toSorted((a, b) => {
-    for (const [i, head] of shape.groups.entries()) {
-      if (!head.field.options?.length) return 0;
-      const by = place(head, a.groups[i]) - place(head, b.groups[i]);
-      if (by) return by;
+    for (const [i, header] of shape.groups.entries()) {
+      if (!header.field.options?.length) return 0;
+      const difference = optionIndex(header, a.groups[i]) - optionIndex(header, b.groups[i]);
+      if (difference) return difference;
     }
     return 0;
   });
 }
 
-// groupablePaths are what records of an entity can be grouped by.
+// groupablePaths returns the fields that an entity's records can be grouped by.
 export const groupablePaths = (schema: Schema, entity: Entity): Field[] =>
-  pathsOf(schema, entity).filter((f) => !["choices", "address", "sealed"].includes(f.kind));
+  pathsOf(schema, entity).filter((f) => !["choices", "address", "encrypted"].includes(f.kind));
 
-const plain = (name: string, column: Column): Field => ({ id: 0, name, label: name, kind: column.kind });
+const syntheticField = (name: string, column: ReportColumn): Field => ({ id: 0, name, label: name, kind: column.kind });
 
-const words = (): Record<string, string> => ({
+const aliasLabels = (): Record<string, string> => ({
   revenue: i18n.t("Revenue"),
   forecast: i18n.t("Forecast"),
-  open: i18n.t("Open"),
+  open: i18n.t("Outstanding"),
   hours: i18n.t("Hours"),
   score: i18n.t("Score"),
 });
 
 export function measureLabel(m: Measure, paths: Field[]): string {
-  const known = (name: string) => paths.find((f) => f.name === name)?.label;
-  if (m.name) return words()[m.name] ?? known(m.name) ?? m.name.replaceAll("_", " ");
-  if (!m.of) return i18n.t("Number");
-  const of = known(m.of) ?? m.of;
+  const fieldLabel = (name: string) => paths.find((f) => f.name === name)?.label;
+  if (m.name) return aliasLabels()[m.name] ?? fieldLabel(m.name) ?? m.name.replaceAll("_", " ");
+  if (!m.expression) return i18n.t("Count");
+  const label = fieldLabel(m.expression) ?? m.expression;
   switch (m.fn) {
     case "count":
-      return i18n.t("{field}: how many", { field: of });
+      return i18n.t("Count of {field}", { field: label });
     case "avg":
-      return i18n.t("{field}: average", { field: of });
+      return i18n.t("Average of {field}", { field: label });
     case "min":
-      return i18n.t("{field}: least", { field: of });
+      return i18n.t("Minimum of {field}", { field: label });
     case "max":
-      return i18n.t("{field}: most", { field: of });
+      return i18n.t("Maximum of {field}", { field: label });
     default:
-      return of;
+      return label;
   }
 }
 
-// written is a value as its reader writes it.
-export function written(head: Head, value: unknown): string {
+// formatValue formats a value in the user's locale.
+export function formatValue(header: Header, value: unknown): string {
   if (value === null || value === undefined || value === "") return "";
-  return head.bucket ? called(head.bucket, String(value)) : textOf(head.field, value);
+  return header.bucket ? bucketLabel(header.bucket, String(value)) : textOf(header.field, value);
 }
 
-// named is written for a group, which may be that of records without a value.
-export const named = (head: Head, value: unknown) => written(head, value) || i18n.t("(empty)");
+// groupLabel is formatValue with a label for the group of records that have no value.
+export const groupLabel = (header: Header, value: unknown) => formatValue(header, value) || i18n.t("(empty)");
 
 export const numberOf = (value: unknown): number =>
   value && typeof value === "object" ? Number((value as Money).amount) : Number(value ?? 0);
 
-function condition({ field, bucket }: Head, path: string, value: unknown): string {
+function groupFilter({ field, bucket }: Header, path: string, value: unknown): string {
   if (value === null || value === undefined || value === "") return `${path} == null`;
   if (bucket) {
-    const of = (day: string) => (field.kind === "instant" ? `timestamp("${day}T00:00:00Z")` : `date("${day}")`);
+    const literal = (day: string) => (field.kind === "instant" ? `timestamp("${day}T00:00:00Z")` : `date("${day}")`);
     const day = String(value);
-    return `${path} >= ${of(day)} && ${path} < ${of(after(bucket, day))}`;
+    return `${path} >= ${literal(day)} && ${path} < ${literal(nextBucket(bucket, day))}`;
   }
   switch (field.kind) {
     case "link":

@@ -1,13 +1,13 @@
 import gazetteer from "virtual:gazetteer";
 import { expect, test } from "vitest";
-import { gazetteerOf } from "./cities";
+import { parseGazetteer } from "./cities";
 
-const at = gazetteerOf(gazetteer);
+const locate = parseGazetteer(gazetteer);
 
-test("a city is found in its country, whatever the language", () => {
-  expect(at("London", "UK")?.[0]).toBeCloseTo(-0.13, 1);
-  expect(at("London", "Canada")?.[0]).toBeCloseTo(-81.23, 1);
-  expect(at("München", "Allemagne")).toEqual(at("Munich", "DE"));
-  expect(at("sao paulo", "")).toEqual(at("São Paulo", "Brazil"));
-  expect(at("Atlantis", "Greece")).toBeUndefined();
+test("finds a city by name and country in any language", () => {
+  expect(locate("London", "UK")?.[0]).toBeCloseTo(-0.13, 1);
+  expect(locate("London", "Canada")?.[0]).toBeCloseTo(-81.23, 1);
+  expect(locate("München", "Allemagne")).toEqual(locate("Munich", "DE"));
+  expect(locate("sao paulo", "")).toEqual(locate("São Paulo", "Brazil"));
+  expect(locate("Atlantis", "Greece")).toBeUndefined();
 });

@@ -1,13 +1,13 @@
 export type Point = [longitude: number, latitude: number];
 
-const key = (name: string) =>
+const normalizeName = (name: string) =>
   name
     .normalize("NFD")
     .replace(/[\p{M}\s'’.-]/gu, "")
     .toLowerCase();
 
-// What people of a city call it, where GeoNames has it in English.
-const own: Record<string, string> = {
+// Alternative names of cities, mostly local names where GeoNames uses the English one.
+const cityAliases: Record<string, string> = {
   "Munich DE": "München",
   "Vienna AT": "Wien",
   "Prague CZ": "Praha",
@@ -39,7 +39,7 @@ const own: Record<string, string> = {
   "Sevilla ES": "Seville",
 };
 
-const further: Record<string, string> = {
+const countryAliases: Record<string, string> = {
   uk: "GB",
   england: "GB",
   scotland: "GB",
@@ -51,34 +51,37 @@ const further: Record<string, string> = {
   holland: "NL",
 };
 
-// countries returns how to read the name of a country, in any language of the app, or its code.
-function countries(codes: Set<string>): (text: string) => string {
-  const known = new Map(Object.entries(further));
+// countryParser returns a function that converts a country's code or name to its two-letter code, or to ""
+// if the country is unknown. It recognizes names in the app's languages and in German.
+function countryParser(codes: Set<string>): (text: string) => string {
+  const codesByName = new Map(Object.entries(countryAliases));
   for (const language of ["en", "fr", "es", "sk", "de"]) {
     const names = new Intl.DisplayNames(language, { type: "region" });
-    for (const code of codes) known.set(key(names.of(code) ?? code), code);
+    for (const code of codes) codesByName.set(normalizeName(names.of(code) ?? code), code);
   }
-  return (text) => known.get(key(text)) ?? (codes.has(text.toUpperCase()) ? text.toUpperCase() : "");
+  return (text) => codesByName.get(normalizeName(text)) ?? (codes.has(text.toUpperCase()) ? text.toUpperCase() : "");
 }
 
-// A Gazetteer says where a city is. Without a country it is the largest of that name.
+// A Gazetteer returns the coordinates of a city. Without a country, it picks the largest city of that
+// name.
 export type Gazetteer = (city: string, country: string) => Point | undefined;
 
-export function gazetteerOf(lines: string): Gazetteer {
+export function parseGazetteer(lines: string): Gazetteer {
   const places = new Map<string, Point>();
   const codes = new Set<string>();
   for (const line of lines.split("\n")) {
     const [country = "", longitude, latitude, name = ""] = line.split(",");
-    const at: Point = [Number(longitude), Number(latitude)];
+    const point: Point = [Number(longitude), Number(latitude)];
     codes.add(country);
-    for (const called of [name, own[`${name} ${country}`]]) {
-      if (!called) continue;
-      for (const k of [key(called), `${key(called)} ${country}`]) if (!places.has(k)) places.set(k, at);
+    for (const alias of [name, cityAliases[`${name} ${country}`]]) {
+      if (!alias) continue;
+      for (const k of [normalizeName(alias), `${normalizeName(alias)} ${country}`])
+        if (!places.has(k)) places.set(k, point);
     }
   }
-  const codeOf = countries(codes);
+  const codeOf = countryParser(codes);
   return (city, country) => {
     const code = country && codeOf(country);
-    return places.get(code ? `${key(city)} ${code}` : key(city));
+    return places.get(code ? `${normalizeName(city)} ${code}` : normalizeName(city));
   };
 }

@@ -1,0 +1,350 @@
+package identity
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/meter"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Error codes in addition to those of package crm.
+const (
+	CodeSecondFactor    crm.Code = "second_factor_required" // the password is correct, but a TOTP code is also required
+	CodeTooManyAttempts crm.Code = "too_many_attempts"      // too many failed attempts; the client must wait
+)
+
+// A Node is the part of a node that an Authenticator uses.
+type Node interface {
+	Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error)
+	Commit(ctx context.Context, req crm.Request) (crm.Receipt, error)
+}
+
+// Config configures an Authenticator.
+type Config struct {
+	Node      Node
+	Sessions  *auth.Sessions
+	Domain    string      // parent domain of all nodes, used as the passkey relying party ID; "": the host name of the request
+	Providers []*Provider // OpenID providers
+
+	Passwords *auth.Passwords      // nil: auth.NewPasswords()
+	Registry  *prometheus.Registry // nil: no metrics
+	Now       func() time.Time
+}
+
+// An Authenticator signs users in to one node.
+type Authenticator struct {
+	cfg       Config
+	passwords *auth.Passwords
+	flows     pendingFlows
+	attempts  *prometheus.CounterVec // by method and outcome
+
+	addressThrottle, accountThrottle, flowStartThrottle auth.Throttle
+
+	mu           sync.Mutex
+	lastCounters map[crm.RecordID]int64 // last accepted TOTP time step or passkey signature count per credential (1 for a used recovery code), to prevent replay
+}
+
+// New returns an Authenticator.
+func New(cfg Config) *Authenticator {
+	a := &Authenticator{cfg: cfg, passwords: cmp.Or(cfg.Passwords, auth.NewPasswords()), lastCounters: map[crm.RecordID]int64{},
+		attempts:          meter.Counters("sign_ins_total", "Sign-in and reauthentication attempts.", "method", "outcome"),
+		addressThrottle:   auth.Throttle{Burst: 30, Every: 10 * time.Second},
+		accountThrottle:   auth.Throttle{Burst: 5, Every: 15 * time.Second},
+		flowStartThrottle: auth.Throttle{Burst: 60, Every: time.Second},
+	}
+	if cfg.Registry != nil {
+		a.attempts.WithLabelValues("password", string(crm.CodeUnauthorized)) // export the series at zero before the first failure; see meter.InitSeries
+		cfg.Registry.MustRegister(a.attempts)
+	}
+	return a
+}
+
+// A Client describes where a request comes from.
+type Client struct {
+	Address   string // IP address
+	UserAgent string // the browser's user agent
+	Origin    string // origin of the page, such as https://lisbon.example.com
+}
+
+// host returns the origin's host name without the port.
+func (client Client) host() string {
+	_, host, _ := strings.Cut(client.Origin, "://")
+	if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
+		host = host[:i]
+	}
+	return host
+}
+
+// A Login holds the credentials presented in a sign-in attempt. Either Passkey or Password is set.
+type Login struct {
+	Email, Password string
+	Code            string // TOTP code or recovery code
+	Passkey         []byte // the browser's JSON response to the BeginPasskeySignIn challenge
+	FlowSecret      string // the secret returned by BeginPasskeySignIn
+}
+
+// A User is an active user with their credentials.
+type User struct {
+	ID          crm.RecordID
+	Email, Name string
+	SignedOutAt time.Time // time of the last sign-out on all nodes; earlier sessions are invalid
+	Credentials []Credential
+
+	createdAt        time.Time // creation time of the user record
+	mfaRequiredSince time.Time // when the user's role began to require MFA; zero if it does not
+}
+
+// credentialsOfKind returns the user's credentials of one kind.
+func (u *User) credentialsOfKind(kind string) (out []Credential) {
+	for _, c := range u.Credentials {
+		if c.Kind == kind {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// A SignInResult is a signed-in user with their session.
+type SignInResult struct {
+	User
+	Secret  string // session secret for the cookie
+	Session auth.Session
+}
+
+var errBadCredentials = &crm.Error{Code: crm.CodeUnauthorized, Item: "sign in", Message: "incorrect email address, password or code"}
+
+// SignIn verifies the credentials and creates a session. Even on failure, the result identifies the user
+// if they are known.
+func (a *Authenticator) SignIn(ctx context.Context, client Client, login Login) (SignInResult, error) {
+	usr, method, err := a.authenticate(ctx, client, login, crm.RecordID{})
+	if err != nil {
+		return SignInResult{User: usr}, err
+	}
+	return a.startSession(client, usr, method, a.cfg.Now())
+}
+
+// startSession creates a session for an authenticated user.
+func (a *Authenticator) startSession(client Client, usr User, method string, authenticatedAt time.Time) (result SignInResult, err error) {
+	result.User = usr
+	result.Secret, result.Session, err = a.cfg.Sessions.Begin(auth.Session{User: usr.ID.String(), Actor: usr.Email, Method: method, Address: client.Address, UserAgent: strings.ToValidUTF8(client.UserAgent, ""),
+		AuthenticatedAt: authenticatedAt.UTC(), SignedOut: usr.SignedOutAt}, a.cfg.Now())
+	return result, err
+}
+
+// Reauthenticate verifies the credentials of a session's user again and records that in the session.
+func (a *Authenticator) Reauthenticate(ctx context.Context, client Client, s auth.Session, login Login) (SignInResult, error) {
+	user, err := crm.ParseRecordID(s.User)
+	if err != nil {
+		return SignInResult{}, err
+	}
+	usr, method, err := a.authenticate(ctx, client, login, user)
+	if err != nil {
+		return SignInResult{User: usr}, err
+	}
+	if slices.Contains(singleFactorMethods, method) { // do not downgrade the session to a single factor
+		method = s.Method
+	}
+	result, err := a.MarkAuthenticated(s, method)
+	result.User = usr
+	return result, err
+}
+
+// authenticate verifies the credentials and returns the user and the sign-in method. If user is not zero,
+// the credentials must belong to that user.
+func (a *Authenticator) authenticate(ctx context.Context, client Client, login Login, user crm.RecordID) (usr User, method string, err error) {
+	method = "password"
+	if login.Passkey != nil {
+		method = "passkey"
+	}
+	defer func() { a.countAttempt(method, err) }()
+	if err := checkThrottle(&a.addressThrottle, Subnet(client.Address), a.cfg.Now()); err != nil {
+		return usr, method, err
+	}
+	if login.Passkey != nil {
+		if usr, err = a.verifyPasskey(ctx, client, login); err == nil && !user.IsZero() && usr.ID != user {
+			err = errBadCredentials
+		}
+	} else {
+		usr, method, err = a.verifyPassword(ctx, client, login, user)
+	}
+	if err == nil {
+		a.addressThrottle.Refund(Subnet(client.Address), a.cfg.Now())
+	}
+	return usr, method, err
+}
+
+func (a *Authenticator) verifyPassword(ctx context.Context, client Client, login Login, user crm.RecordID) (usr User, method string, err error) {
+	method = "password"
+	found, err := a.findUser(ctx, login.Email, user)
+	if err != nil {
+		return usr, method, err
+	}
+	account := crm.FoldText(cmp.Or(found.Email, login.Email))
+	// Always throttle the pair of account and IP subnet. Throttle the account as a whole only if the user has
+	// no session from this IP address, so that an attacker who guesses passwords elsewhere cannot lock the
+	// user out.
+	keys := []string{account + " " + Subnet(client.Address)}
+	if !a.hasSessionFrom(found, client) {
+		keys = append(keys, account)
+	}
+	for _, key := range keys {
+		if err := checkThrottle(&a.accountThrottle, key, a.cfg.Now()); err != nil {
+			return found, method, err
+		}
+	}
+	hash, stored := "", found.credentialsOfKind("password")
+	if len(stored) > 0 {
+		hash = stored[len(stored)-1].secret
+	}
+	ok, needsRehash, err := a.passwords.Check(ctx, login.Password, hash)
+	if err != nil {
+		return found, method, err
+	}
+	if !ok {
+		return found, method, errBadCredentials
+	}
+	if len(found.credentialsOfKind("totp")) > 0 {
+		method = "password+code"
+		if err := a.checkSecondFactor(ctx, found, login.Code); err != nil {
+			return found, method, err
+		}
+	}
+	for _, key := range keys {
+		a.accountThrottle.Reset(key)
+	}
+	if needsRehash { // rehash the password; if the write fails, the next sign-in retries it
+		_ = a.storePassword(ctx, found.Email, &found, login.Password, false)
+	}
+	return found, method, nil
+}
+
+// hasSessionFrom reports whether the user has a session on this node from the client's address.
+func (a *Authenticator) hasSessionFrom(usr User, client Client) bool {
+	for _, s := range a.cfg.Sessions.List(a.cfg.Now()) {
+		if s.User == usr.ID.String() && s.Address == client.Address {
+			return true
+		}
+	}
+	return false
+}
+
+func checkThrottle(t *auth.Throttle, key string, now time.Time) error {
+	if wait := t.Take(key, now); wait > 0 {
+		return &crm.Error{Code: CodeTooManyAttempts, Item: "sign in", Message: fmt.Sprintf("too many failed attempts: wait %d seconds and try again, or use a passkey", int(wait.Seconds())+1)}
+	}
+	return nil
+}
+
+// advanceCounter reports whether counter is higher than the last value accepted for the credential, and
+// stores it if so.
+func (a *Authenticator) advanceCounter(id crm.RecordID, counter int64) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if counter <= a.lastCounters[id] {
+		return false
+	}
+	a.lastCounters[id] = counter
+	return true
+}
+
+func (a *Authenticator) countAttempt(method string, err error) {
+	outcome := "success"
+	if err != nil {
+		outcome = string(crm.CodeOf(err))
+	}
+	a.attempts.WithLabelValues(method, outcome).Inc()
+}
+
+// LookupSession returns the user, the session and the pending MFA step for a session secret. active is
+// true for user activity and false for background requests. The error explains why there is no valid
+// session.
+func (a *Authenticator) LookupSession(ctx context.Context, secret string, active bool) (User, auth.Session, PendingMFA, error) {
+	s, err := a.cfg.Sessions.Find(secret, active, a.cfg.Now())
+	if err != nil {
+		return User{}, s, "", err
+	}
+	usr, err := a.sessionUser(ctx, s)
+	if err == nil && usr.ID.IsZero() {
+		_, err = a.cfg.Sessions.End(func(x auth.Session) bool { return x.ID == s.ID }, a.cfg.Now())
+		err = cmp.Or(err, error(&auth.Error{Code: auth.CodeSessionUnknown, Msg: "you were signed out on all devices, or your account was deactivated: sign in again"}))
+	}
+	if err != nil {
+		return usr, s, "", err
+	}
+	pending, err := a.pendingMFA(ctx, usr, s)
+	return usr, s, pending, err
+}
+
+// sessionUser returns the user of a session, or the zero User if the session has been revoked.
+func (a *Authenticator) sessionUser(ctx context.Context, s auth.Session) (usr User, err error) {
+	user, err := crm.ParseRecordID(s.User)
+	if err != nil {
+		return usr, err
+	}
+	err = a.read(ctx, func(rd *store.Reader) (err error) { usr, err = activeUser(rd, user); return err })
+	if !usr.SignedOutAt.Equal(s.SignedOut) {
+		return User{}, err
+	}
+	return usr, err
+}
+
+// EndSession ends the session with that ID and returns the number of sessions ended.
+func (a *Authenticator) EndSession(id string) (int, error) {
+	return a.cfg.Sessions.End(func(s auth.Session) bool { return s.ID == id }, a.cfg.Now())
+}
+
+// Sessions returns a user's sessions on this node, or all sessions if user is zero.
+func (a *Authenticator) Sessions(user crm.RecordID) []auth.Session {
+	out := []auth.Session{}
+	for _, s := range a.cfg.Sessions.List(a.cfg.Now()) {
+		if user.IsZero() || s.User == user.String() {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// LastAuthenticated returns when the user with that email address last authenticated on this node. It
+// returns zero if they have not done so after since, or have not completed the MFA that their role
+// requires.
+func (a *Authenticator) LastAuthenticated(ctx context.Context, email string, since time.Time) (last time.Time, err error) {
+	for _, s := range a.cfg.Sessions.AuthenticatedSince(email, since, a.cfg.Now()) {
+		usr, err := a.sessionUser(ctx, s)
+		if err != nil {
+			return last, err
+		}
+		if !strings.EqualFold(usr.Email, email) { // the session is revoked, or the user's email address has changed
+			continue
+		}
+		pending, err := a.pendingMFA(ctx, usr, s)
+		if err != nil {
+			return last, err
+		}
+		if pending == MFASatisfied && s.AuthenticatedAt.After(last) {
+			last = s.AuthenticatedAt
+		}
+	}
+	return last, nil
+}
+
+// SignedOutAt returns when the user with that email address was last signed out on all nodes, or when the
+// user record was created if that is later. Anything issued before then is revoked or belonged to a
+// previous user with the same address.
+func (a *Authenticator) SignedOutAt(ctx context.Context, email string) (time.Time, error) {
+	var usr User
+	err := a.read(ctx, func(rd *store.Reader) (err error) { usr, err = userByEmail(rd, email); return err })
+	if usr.createdAt.After(usr.SignedOutAt) {
+		return usr.createdAt, err
+	}
+	return usr.SignedOutAt, err
+}

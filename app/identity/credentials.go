@@ -1,0 +1,256 @@
+package identity
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Limits on credentials.
+const (
+	InvitationTTL     = 3 * 24 * time.Hour
+	recoveryCodeCount = 10
+	maxPasskeys       = 20
+)
+
+// SetPassword replaces a user's password and signs them out on all nodes. The error has
+// [auth.CodePasswordWeak] if the password is easy to guess.
+func (a *Authenticator) SetPassword(ctx context.Context, actor string, user crm.RecordID, password string) error {
+	usr, err := a.requireUser(ctx, user)
+	if err != nil {
+		return err
+	}
+	return a.storePassword(ctx, actor, &usr, password, true)
+}
+
+// requireUser returns the active user with that ID, or a crm.CodeNotFound error.
+func (a *Authenticator) requireUser(ctx context.Context, id crm.RecordID) (User, error) {
+	usr, err := a.findUser(ctx, "", id)
+	if err == nil && usr.ID.IsZero() {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "no active user has this ID"}
+	}
+	return usr, err
+}
+
+// storePassword replaces the password credential. If isNewPassword is set, it also revokes all existing
+// sessions and invitations; otherwise it only rehashes the password.
+func (a *Authenticator) storePassword(ctx context.Context, actor string, usr *User, password string, isNewPassword bool) error {
+	c := a.newCredentialChange(actor, "password", usr.ID)
+	if isNewPassword {
+		if err := auth.ValidateNewPassword(password, usr.Name, usr.Email); err != nil {
+			return err
+		}
+		c.drop(usr.credentialsOfKind("invitation")...)
+		if err := a.addSignOutOp(ctx, c); err != nil {
+			return err
+		}
+		usr.SignedOutAt = time.UnixMilli(c.now.UnixMilli()).UTC()
+	}
+	hash, err := a.passwords.Hash(ctx, password)
+	if err != nil {
+		return err
+	}
+	c.drop(usr.credentialsOfKind("password")...)
+	c.add(Credential{Kind: "password", secret: hash})
+	if err := a.commit(ctx, c); err != nil || !isNewPassword {
+		return err
+	}
+	_, err = a.cfg.Sessions.End(func(s auth.Session) bool { return s.User == usr.ID.String() }, a.cfg.Now())
+	return err
+}
+
+// ChangePassword is like SetPassword, for a user who changes their own password. It returns a new session
+// with the same sign-in method, so that the user stays signed in on this node.
+func (a *Authenticator) ChangePassword(ctx context.Context, client Client, s auth.Session, user crm.RecordID, password string) (SignInResult, error) {
+	usr, err := a.requireUser(ctx, user)
+	if err != nil {
+		return SignInResult{}, err
+	}
+	if err := a.storePassword(ctx, usr.Email, &usr, password, true); err != nil {
+		return SignInResult{User: usr}, err
+	}
+	return a.startSession(client, usr, s.Method, a.cfg.Now())
+}
+
+// Invite returns a single-use secret with which a user can set a password on any node within
+// [InvitationTTL]. It revokes the previous invitation. If resetCredentials is set, it also deletes all
+// other credentials and signs out the user, for example because they have lost their second factor.
+func (a *Authenticator) Invite(ctx context.Context, actor string, user crm.RecordID, resetCredentials bool) (secret string, expiresAt time.Time, err error) {
+	usr, err := a.requireUser(ctx, user)
+	if err != nil {
+		return "", expiresAt, err
+	}
+	secret = rand.Text()
+	c := a.newCredentialChange(actor, "invitation", user)
+	expiresAt = c.now.Add(InvitationTTL).UTC().Truncate(time.Second)
+	if resetCredentials {
+		c.drop(usr.Credentials...)
+		if err := a.addSignOutOp(ctx, c); err != nil {
+			return "", expiresAt, err
+		}
+	} else {
+		c.drop(usr.credentialsOfKind("invitation")...)
+	}
+	c.add(Credential{Kind: "invitation", key: hashSecret(secret), ExpiresAt: expiresAt})
+	return secret, expiresAt, a.commit(ctx, c)
+}
+
+// AcceptInvitation sets the invited user's password and signs them in. A user who has already enrolled an
+// authenticator app must also provide a code.
+func (a *Authenticator) AcceptInvitation(ctx context.Context, client Client, secret, password, code string) (result SignInResult, err error) {
+	defer func() { a.countAttempt("invitation", err) }()
+	if err := checkThrottle(&a.addressThrottle, Subnet(client.Address), a.cfg.Now()); err != nil {
+		return result, err
+	}
+	usr, _, err := a.findByCredential(ctx, "invitation", hashSecret(secret))
+	if err != nil {
+		return result, err
+	}
+	if usr.ID.IsZero() {
+		return result, &crm.Error{Code: crm.CodeUnauthorized, Item: "invitation", Message: "this invitation has expired or was already used: ask an administrator for a new one"}
+	}
+	result.User = usr
+	if err := auth.ValidateNewPassword(password, usr.Name, usr.Email); err != nil {
+		return result, err
+	}
+	method := "invitation"
+	if len(usr.credentialsOfKind("totp")) > 0 {
+		method = "invitation+code"
+		if err := a.checkSecondFactor(ctx, usr, code); err != nil {
+			return result, err
+		}
+	}
+	if err := a.storePassword(ctx, usr.Email, &usr, password, true); err != nil {
+		return result, err
+	}
+	return a.startSession(client, usr, method, a.cfg.Now())
+}
+
+// findByCredential returns the user whose credential has that kind and key, including all their
+// credentials.
+func (a *Authenticator) findByCredential(ctx context.Context, kind, key string) (usr User, found Credential, err error) {
+	err = a.read(ctx, func(rd *store.Reader) error {
+		entity := rd.Schema().EntityByID(crm.EntityCredential)
+		for r, err := range rd.Having(entity, entity.FieldByID(crm.CredentialKey), crm.TextValue(key)) {
+			if err != nil {
+				return err
+			}
+			c := credentialOf(rd, r)
+			if c.Kind != kind || c.key != key || !c.ExpiresAt.IsZero() && !a.cfg.Now().Before(c.ExpiresAt) {
+				continue
+			}
+			user, err := crm.ParseRecordID(r.Value(crm.CredentialUser).Str())
+			if err != nil {
+				continue // malformed record from a faulty or malicious node
+			}
+			if usr, err = activeUser(rd, user); err != nil || usr.ID.IsZero() {
+				return err
+			}
+			found = c
+			usr.Credentials, err = credentialsOf(rd, crm.CredentialUser, user.String(), a.cfg.Now())
+			return err
+		}
+		return nil
+	})
+	return usr, found, err
+}
+
+// hashSecret returns the stored form of a random secret. A fast hash is enough, because such a secret
+// cannot be guessed.
+func hashSecret(secret string) string {
+	sum := sha256.Sum256([]byte("tradepost credential v1" + strings.ToUpper(strings.NewReplacer("-", "", " ", "").Replace(secret))))
+	return hex.EncodeToString(sum[:])
+}
+
+// checkSecondFactor verifies a TOTP code or consumes a recovery code.
+func (a *Authenticator) checkSecondFactor(ctx context.Context, usr User, code string) error {
+	if code == "" {
+		return &crm.Error{Code: CodeSecondFactor, Item: "code", Message: "enter the six-digit code from your authenticator app, or a recovery code"}
+	}
+	for _, c := range usr.credentialsOfKind("totp") {
+		if step := auth.TOTP(c.secret).Check(code, a.cfg.Now()); step > 0 && a.advanceCounter(c.ID, step) {
+			return nil
+		}
+	}
+	for _, c := range usr.credentialsOfKind("recovery") {
+		if c.key == hashSecret(code) && a.advanceCounter(c.ID, 1) {
+			consume := a.newCredentialChange(usr.Email, "recovery", usr.ID)
+			consume.drop(c)
+			return a.commit(ctx, consume)
+		}
+	}
+	return errBadCredentials
+}
+
+// BeginTOTP starts TOTP enrollment. It returns the key for the authenticator app and the secret to pass to
+// AddTOTP.
+func (a *Authenticator) BeginTOTP() (totp auth.TOTP, secret string, err error) {
+	totp = auth.NewTOTP()
+	secret, err = a.flows.begin(totp, a.cfg.Now())
+	return totp, secret, err
+}
+
+// AddTOTP completes TOTP enrollment by verifying a first code. From then on, signing in with a password
+// also requires a code. It returns new recovery codes, for use if the authenticator app is lost.
+func (a *Authenticator) AddTOTP(ctx context.Context, user crm.RecordID, secret, code, name string) (recoveryCodes []string, err error) {
+	totp, err := peekFlow[auth.TOTP](&a.flows, secret, a.cfg.Now())
+	if err != nil {
+		return nil, err
+	}
+	step := totp.Check(code, a.cfg.Now())
+	if step == 0 {
+		return nil, &crm.Error{Code: crm.CodeInvalid, Item: "code", Message: "incorrect code: enter the current code from your authenticator app, and check that the device's clock is correct"}
+	}
+	usr, err := a.requireUser(ctx, user)
+	if err != nil {
+		return nil, err
+	}
+	c := a.newCredentialChange(usr.Email, "totp", user)
+	c.drop(usr.credentialsOfKind("totp")...)
+	c.drop(usr.credentialsOfKind("recovery")...)
+	id := c.add(Credential{Kind: "totp", Name: name, secret: string(totp)})
+	for range recoveryCodeCount {
+		text := rand.Text()[:20] // 100 bits
+		c.add(Credential{Kind: "recovery", key: hashSecret(text)})
+		recoveryCodes = append(recoveryCodes, strings.Join([]string{text[:5], text[5:10], text[10:15], text[15:]}, "-"))
+	}
+	if err := a.commit(ctx, c); err != nil {
+		return nil, err
+	}
+	a.flows.end(secret)
+	a.advanceCounter(id, step)
+	return recoveryCodes, nil
+}
+
+// Credentials returns a user's credentials.
+func (a *Authenticator) Credentials(ctx context.Context, user crm.RecordID) ([]Credential, error) {
+	usr, err := a.requireUser(ctx, user)
+	return usr.Credentials, err
+}
+
+// DeleteCredential deletes one of a user's credentials. Deleting an authenticator app also deletes the
+// recovery codes.
+func (a *Authenticator) DeleteCredential(ctx context.Context, actor string, user, id crm.RecordID) error {
+	usr, err := a.requireUser(ctx, user)
+	if err != nil {
+		return err
+	}
+	for _, cred := range usr.Credentials {
+		if cred.ID != id {
+			continue
+		}
+		c := a.newCredentialChange(actor, cred.Kind+".delete", user)
+		if c.drop(cred); cred.Kind == "totp" {
+			c.drop(usr.credentialsOfKind("recovery")...)
+		}
+		return a.commit(ctx, c)
+	}
+	return &crm.Error{Code: crm.CodeNotFound, Item: id.String(), Message: "the user has no such credential"}
+}

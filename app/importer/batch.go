@@ -1,0 +1,262 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A batch holds rows that are looked up and committed together. No two of them edit the same record, so
+// their mutations can run concurrently.
+type batch struct {
+	items      []*item // in file order
+	cellBytes  int     // estimated memory used by the items' cells
+	itemsByID  map[crm.RecordID]*item
+	linkKeys   map[linkKey]bool // the lookup keys by which later rows could link to records of this batch
+	newTargets map[linkKey]*newTarget
+	results    Results
+}
+
+func (r *runner) resetBatch() {
+	r.batch = batch{items: r.items[:0], itemsByID: map[crm.RecordID]*item{}, linkKeys: map[linkKey]bool{}, newTargets: map[linkKey]*newTarget{}}
+}
+
+// flush processes the batch and reports its results. If the node fails, no results are reported. The
+// resumed import then uses the edit log to recognize the edits that were already applied.
+func (r *runner) flush(ctx context.Context) error {
+	if len(r.items) == 0 {
+		return nil
+	}
+	if err := r.process(ctx); err != nil {
+		return err
+	}
+	mayBeMissing, err := r.recordsMayBeMissing(ctx)
+	if err != nil {
+		return err
+	}
+	for _, it := range r.items {
+		r.addResult(it, mayBeMissing)
+	}
+	r.updateCaches()
+	err = r.OnBatchDone(r.items[len(r.items)-1].row.end, r.results)
+	r.resetBatch()
+	return err
+}
+
+// process determines the changes for the batch's rows and commits them.
+func (r *runner) process(ctx context.Context) error {
+	drafts := make([]*item, 0, len(r.items))
+	for _, it := range r.items {
+		if it.draft != nil && it.repeatOf == nil {
+			drafts = append(drafts, it)
+		}
+	}
+	unmerged := slices.DeleteFunc(slices.Clone(drafts), r.Retry.wasMerged)
+	if !r.DryRun {
+		if err := throttle(ctx, r.Node); err != nil {
+			return err
+		}
+	}
+	_, err := r.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+		if err := r.findExisting(rd, unmerged); err != nil {
+			return err
+		}
+		if err := r.flagDuplicates(rd, unmerged); err != nil {
+			return err
+		}
+		if err := r.authorize(rd, unmerged); err != nil {
+			return err
+		}
+		return r.resolveLinks(rd, unmerged)
+	})
+	if err != nil {
+		return err
+	}
+	r.precheckAndPruneTargets(unmerged)
+	if err := r.createTargets(ctx); err != nil {
+		return err
+	}
+	var steps []*step
+	for _, it := range unmerged {
+		if !it.viable() {
+			continue
+		}
+		if it.err = r.fillLinks(it.draft, it.existing); it.err != nil {
+			continue
+		}
+		if st := r.planStep(it); st != nil {
+			steps = append(steps, st)
+		}
+	}
+	if err := r.commit(ctx, steps); err != nil || r.Retry == nil {
+		return err
+	}
+	return r.reportDuplicates(ctx, drafts)
+}
+
+// throttle waits until the node has at most maxPending pending edits. It returns immediately if the node
+// is offline.
+func throttle(ctx context.Context, n Node) error {
+	for {
+		f, err := freshness(ctx, n)
+		if err != nil || !f.Connected || f.Pending <= maxPending {
+			return err
+		}
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// recordsMayBeMissing reports whether records created by earlier batches may no longer exist because the
+// masters rejected their mutations. The second pass creates the valid ones again.
+func (r *runner) recordsMayBeMissing(ctx context.Context) (bool, error) {
+	if r.FirstPendingSeq == 0 || r.Retry != nil {
+		return false, nil
+	}
+	f, err := freshness(ctx, r.Node)
+	return f.Seq >= r.FirstPendingSeq+crm.Seq(f.Pending), err
+}
+
+// needsMissingRecord reports whether a row failed because it links to a record that does not exist now,
+// but that this import may still create.
+func (r *runner) needsMissingRecord(it *item) bool {
+	if it.err == nil {
+		return false
+	}
+	return it.err.code == crm.CodeDependsOn ||
+		it.err.code == crm.CodeNotFound && slices.ContainsFunc(r.mapping.links, func(lm *linkMapping) bool { return lm.mapping.entity == r.mapping.entity })
+}
+
+// addResult adds a row's result to the batch's results. If recordsMayBeMissing is true, a row that failed
+// because of a missing record is deferred to the second pass instead.
+func (r *runner) addResult(it *item, recordsMayBeMissing bool) {
+	if it.repeatOf != nil {
+		it.outcome, it.err, it.skipReason, it.seqs = Unchanged, it.repeatOf.err, it.repeatOf.skipReason, it.repeatOf.seqs
+	}
+	n, problem := r.result(it)
+	t := Tentative{Line: it.row.line, Entity: r.mapping.entity.ID, Record: it.record}
+	if r.mapping.key != nil {
+		t.Key = r.mapping.key.ID
+	}
+	switch {
+	case r.Retry != nil:
+		n, problem = r.Retry.diffFromFirstPass(t.Line, n, problem)
+	case recordsMayBeMissing && r.needsMissingRecord(it):
+		n, problem = api.JobCounts{}, nil
+		r.addTentative(t)
+	case it.seqs != nil && it.err == nil:
+		t.Counts, t.Seqs = n, it.seqs
+		r.addTentative(t)
+	}
+	r.results.Add(n)
+	if problem != nil {
+		r.results.Problems = append(r.results.Problems, *problem)
+	}
+	if r.onResult != nil {
+		r.onResult(it, problem)
+	}
+}
+
+// addTentative records a result that the masters have yet to confirm.
+func (r *runner) addTentative(t Tentative) {
+	if r.DryRun || r.Retry != nil {
+		return
+	}
+	r.results.Tentative = append(r.results.Tentative, t)
+	if t.Line != 0 {
+		r.results.Pending++
+	}
+	for _, seq := range t.Seqs {
+		r.FirstPendingSeq = min(cmp.Or(r.FirstPendingSeq, seq), seq)
+	}
+}
+
+// result returns a row's counts and its problem, if any.
+func (r *runner) result(it *item) (n api.JobCounts, p *Problem) {
+	row := it.row
+	if it.draft != nil {
+		row = it.draft.row
+	}
+	problem := func(e *rowError, prefix string) *Problem {
+		columns := e.columns
+		if columns == nil {
+			columns = r.columnsFor(e.subject)
+		}
+		return &Problem{e.line, row.line, e.code, e.subject, prefix + e.text, columns, row.cells}
+	}
+	switch outcomeOf(it) {
+	case Skipped:
+		return api.JobCounts{Skipped: 1}, &Problem{Line: row.line, Subject: it.skipReason}
+	case Failed:
+		rowErr := *it.err.join(row.dropped)
+		if it.repeatOf != nil {
+			rowErr.line = row.line
+		}
+		return api.JobCounts{Failed: 1}, problem(&rowErr, "")
+	case Created:
+		if n.Created = 1; it.possibleDuplicate {
+			n.PossibleDuplicates = 1
+		}
+	case Updated:
+		n.Updated = 1
+	default:
+		n.Unchanged = 1
+	}
+	if row.dropped != nil {
+		n.Partial, p = 1, problem(row.dropped, "left out: ")
+	}
+	return n, p
+}
+
+// planStep returns the step that stores a row. If there is nothing to commit, it sets the row's outcome or
+// error and returns nil.
+func (r *runner) planStep(it *item) *step {
+	d, existing := it.draft, it.existing
+	changes, err := d.changes(existing)
+	createdEarlier, modeErr, conflictAuthor := r.priorEdits[d.id], r.checkModeAndRequired(it), r.Retry.conflictingAuthor(existing, changes)
+	if it.seqs = existing.pendingSeqs(); existing != nil {
+		it.record = existing.ID
+	}
+	switch {
+	case err != nil:
+		it.err = r.mapping.rowError(d.row, -1, err)
+	case existing != nil && len(changes) == 0:
+		it.outcome = Unchanged
+		if _, ok := r.priorEdits[existing.ID]; ok { // edited by this import before it was interrupted
+			it.outcome = Updated
+			if createdEarlier {
+				it.outcome = Created
+			}
+		}
+	case modeErr != nil:
+		it.err = modeErr
+	case conflictAuthor != "":
+		it.err = &rowError{line: d.row.line, code: crm.CodeConflict, text: conflictAuthor + " changed the record while this row awaited the masters; import the row again to overwrite that change"}
+	case existing != nil:
+		return &step{item: it, edit: Edit{r.mapping.entity.ID, existing.ID, toEditChanges(changes)}, version: existing.version}
+	default:
+		st := &step{item: it, edit: Edit{r.mapping.entity.ID, d.id, nil}, cells: inputs(changes)}
+		if id, ok := derive.FixedID(r.mapping.entity, st.cells); ok {
+			st.edit.Record = id // if the record exists, the create is refused and the row is retried as an update
+		}
+		return st
+	}
+	return nil
+}
+
+func toEditChanges(changes []change) []Change {
+	out := make([]Change, len(changes))
+	for i, c := range changes {
+		out[i] = Change{c.field, c.oldValue, c.newValue}
+	}
+	return out
+}

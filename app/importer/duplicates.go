@@ -1,0 +1,39 @@
+package importer
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/dedupe"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// duplicateSkipReason is the reason reported for a row that is skipped as a duplicate.
+const duplicateSkipReason = "exists under another key"
+
+// flagDuplicates flags the new rows that may duplicate an existing record with another key.
+func (r *runner) flagDuplicates(rd *store.Reader, items []*item) error {
+	if !slices.Contains(dedupe.Entities, r.mapping.entity.Name) {
+		return nil
+	}
+	for _, it := range items {
+		if it.existing != nil || it.err != nil {
+			continue
+		}
+		rec := &crm.Record{Entity: r.mapping.entity.ID, ID: it.draft.id}
+		for f, v := range it.draft.values {
+			if !v.IsNull() {
+				rec.Cells = append(rec.Cells, crm.Cell{Field: f.ID, Value: v})
+			}
+		}
+		slices.SortFunc(rec.Cells, func(a, b crm.Cell) int { return int(a.Field) - int(b.Field) })
+		duplicates, err := dedupe.Find(rd, rec)
+		if err != nil {
+			return err
+		}
+		if it.possibleDuplicate = len(duplicates) > 0; it.possibleDuplicate && duplicates[0].Certain && r.spec.SkipDuplicates {
+			it.skipReason = duplicateSkipReason
+		}
+	}
+	return nil
+}

@@ -1,0 +1,44 @@
+package importer
+
+import (
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// needsEscaping reports whether a spreadsheet might treat s as a formula, or an import might treat it as
+// NULL. Leading quotes are ignored, so that escaping is reversible.
+func needsEscaping(s string) bool {
+	s = strings.TrimLeft(s, "'")
+	return s == "NULL" || s != "" && strings.IndexByte("=+-@\t\r", s[0]) >= 0
+}
+
+// isPhoneNumber reports whether s is a phone number, which starts with + but is not a formula.
+func isPhoneNumber(s string) bool {
+	return len(s) > 1 && s[0] == '+' && strings.Trim(s[1:], "0123456789 ") == ""
+}
+
+// EscapeFormula prefixes a quote to text that a spreadsheet might treat as a formula. An import removes
+// the quote.
+func EscapeFormula(s string, k crm.Kind) string {
+	if !needsEscaping(s) || k == crm.Phone && isPhoneNumber(s) {
+		return s
+	}
+	return "'" + s
+}
+
+// escapeForImport prefixes a quote only if an import would otherwise misread s.
+func escapeForImport(s string) string {
+	if s == "NULL" || strings.HasPrefix(s, "'") && needsEscaping(s) {
+		return "'" + s
+	}
+	return s
+}
+
+// unescapeFormula reverses EscapeFormula and escapeForImport.
+func unescapeFormula(s string) string {
+	if strings.HasPrefix(s, "'") && needsEscaping(s) {
+		return s[1:]
+	}
+	return s
+}

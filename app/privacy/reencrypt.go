@@ -1,0 +1,204 @@
+package privacy
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+const (
+	// reencryptInterval is how often changed records are checked.
+	reencryptInterval = time.Second
+	// sweepInterval is how often all encrypted values are checked.
+	sweepInterval = 24 * time.Hour
+	// rootKeyRetention is how long a replaced root key is kept. By then, records deleted while it was current
+	// can no longer be restored, and offline branches have reconnected.
+	rootKeyRetention = 90 * 24 * time.Hour
+	// reencryptBatchSize is the maximum number of records in one edit.
+	reencryptBatchSize = 100
+)
+
+// A Reencryptor is the leader's background task that re-encrypts values that are not under the current
+// key, because their record has moved to another territory or the root key has been rotated. It checks
+// records as they change, and all records once a day. All fields are required.
+type Reencryptor struct {
+	Node     app.Node // from [app.App.TrustedNode]
+	Site     string   // name of the node's site
+	Keys     *keyring.Keeper
+	IsLeader func() bool
+	Now      func() time.Time
+	Logger   *slog.Logger
+}
+
+// Run re-encrypts values until ctx ends, and then returns nil. A step that fails is logged and retried.
+func (re *Reencryptor) Run(ctx context.Context) error {
+	tick := time.NewTicker(reencryptInterval)
+	defer tick.Stop()
+	var changes <-chan crm.Change
+	var lastSweep time.Time
+	var sweptRoot fieldcrypt.RootID
+	changed := map[store.RecordKey]bool{}
+	for {
+		if changes == nil {
+			changes, lastSweep = re.Node.Subscribe(ctx), time.Time{}
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case c, ok := <-changes:
+			if !ok {
+				changes = nil
+			} else if !c.Deleted && c.Entity >= crm.FirstEntity {
+				changed[store.RecordKey{Entity: c.Entity, ID: c.Record}] = true
+			}
+			continue
+		case <-tick.C:
+		}
+		root := re.Keys.Ring().ActiveRoot(re.Now())
+		if root == nil || !re.IsLeader() {
+			clear(changed)
+			lastSweep = time.Time{}
+			continue
+		}
+		var err error
+		if re.Now().Sub(lastSweep) >= sweepInterval || root.ID != sweptRoot {
+			clear(changed)
+			if err = re.sweep(ctx); err == nil {
+				lastSweep, sweptRoot = re.Now(), root.ID
+			}
+		} else if len(changed) > 0 {
+			_, err = re.reencrypt(ctx, func(r *store.Reader) (out []*crm.Record, err error) {
+				for k := range changed {
+					if e := r.Schema().EntityByID(k.Entity); e == nil || len(encryptedFields(e)) == 0 {
+						continue
+					}
+					rec, err := r.Record(k.Entity, k.ID)
+					if err != nil {
+						return nil, err
+					}
+					if rec != nil && !rec.Deleted {
+						out = append(out, rec)
+					}
+				}
+				return out, nil
+			})
+			if err == nil {
+				clear(changed)
+			}
+		}
+		if err != nil && ctx.Err() == nil {
+			re.Logger.Warn("failed to re-encrypt values with the current keys; will retry", "error", err)
+		}
+	}
+}
+
+func encryptedFields(e *crm.Entity) (out []*crm.Field) {
+	for _, f := range e.Fields {
+		if f.Kind == crm.Encrypted {
+			out = append(out, f)
+		}
+	}
+	return out
+}
+
+// sweep re-encrypts, page by page, all values that are under an old key, and then drops the root keys that
+// are no longer needed.
+func (re *Reencryptor) sweep(ctx context.Context) error {
+	var entities []string
+	_, err := re.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+		entities = entities[:0]
+		for _, e := range r.Schema().Entities {
+			if len(encryptedFields(e)) > 0 {
+				entities = append(entities, e.Name)
+			}
+		}
+		return nil
+	})
+	rejected := 0
+	for _, name := range entities {
+		l := query.List{Limit: query.MaxLimit}
+		for more := true; more && err == nil; more = l.Cursor != "" {
+			var n int
+			n, err = re.reencrypt(ctx, func(r *store.Reader) ([]*crm.Record, error) {
+				l.Entity = r.Schema().Entity(name)
+				page, err := r.List(l)
+				l.Cursor = page.Next
+				return page.Records, err
+			})
+			rejected += n
+		}
+	}
+	if err != nil || rejected > 0 { // the old keys are still needed
+		return err
+	}
+	return re.Keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+		return r.DropSuperseded(re.Now().Add(-rootKeyRetention)), nil
+	})
+}
+
+// reencrypt calls read to get records, and re-encrypts those of their values that are under an old key. It
+// returns the number of records that stay unchanged because the masters rejected the edit.
+func (re *Reencryptor) reencrypt(ctx context.Context, read func(*store.Reader) ([]*crm.Record, error)) (rejected int, err error) {
+	var ops []crm.Op
+	_, err = re.Node.Read(ctx, crm.Consistency{Level: crm.Local}, func(r *store.Reader) error {
+		ops = ops[:0]
+		records, err := read(r)
+		if err != nil {
+			return err
+		}
+		encryptor := re.Keys.Encryptor(r, re.Site)
+		for _, rec := range records {
+			op := crm.Op{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, BaseVersion: r.Version(rec)}
+			for _, f := range encryptedFields(r.Schema().EntityByID(rec.Entity)) {
+				v := rec.Value(f.ID)
+				if v.IsNull() || encryptor.UsesCurrentKeys(v, rec.ID, rec.Territory) {
+					continue
+				}
+				reencrypted, err := encryptor.Reencrypt(v, f, rec)
+				if err != nil {
+					re.Logger.Debug("skipping encrypted value that cannot be re-encrypted", "record", rec.ID, "field", f.Name, "error", err)
+					continue
+				}
+				op.Cells = append(op.Cells, crm.Input{Field: f.ID, Value: reencrypted})
+			}
+			if len(op.Cells) > 0 {
+				ops = append(ops, op)
+			}
+		}
+		return nil
+	})
+	for len(ops) > 0 && err == nil {
+		batch := ops[:min(len(ops), reencryptBatchSize)]
+		ops = ops[len(batch):]
+		var n int
+		n, err = re.commitBisect(ctx, batch)
+		rejected += n
+	}
+	return rejected, err
+}
+
+// commitBisect commits ops and returns how many were rejected. It splits a rejected edit in half and
+// retries, so that one record that violates a rule does not keep the others under old keys.
+func (re *Reencryptor) commitBisect(ctx context.Context, ops []crm.Op) (rejected int, err error) {
+	_, err = re.Node.Commit(ctx, crm.Request{Actor: app.ClusterActor, Intent: crm.IntentReencrypt, Ops: ops})
+	switch code := crm.CodeOf(err); {
+	case err == nil:
+		return 0, nil
+	case code == crm.CodeUnavailable || code == crm.CodeNoLeader || code == crm.CodeTimeout || code == crm.CodeStale:
+		return 0, err
+	case len(ops) == 1:
+		re.Logger.Warn("re-encryption of a record was rejected; keeping its old keys", "record", ops[0].Record, "error", err)
+		return 1, nil
+	}
+	first, err := re.commitBisect(ctx, ops[:len(ops)/2])
+	second, secondErr := re.commitBisect(ctx, ops[len(ops)/2:])
+	return first + second, errors.Join(err, secondErr)
+}

@@ -1,0 +1,279 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+// ReviewsInput is the input of ListReviews.
+type ReviewsInput struct {
+	Status string       `query:"status" doc:"open (the default), resolved, dismissed or all"`
+	Kind   string       `query:"kind" doc:"conflict, parked, rejected, duplicate, alert or notice"`
+	Record crm.RecordID `query:"record" doc:"Only items about this record"`
+	Paging
+}
+
+// ListReviews returns a page of the review queue, newest first.
+func ListReviews(rd *app.Reader, in ReviewsInput) (api.ReviewItemList, error) {
+	l, err := reviewQuery(rd.Schema(), in)
+	if err != nil {
+		return api.ReviewItemList{}, err
+	}
+	page, err := rd.List(l)
+	if err != nil {
+		return api.ReviewItemList{}, err
+	}
+	rd.RecordsScanned += page.Scanned
+	out := api.ReviewItemList{Items: make([]api.ReviewItem, len(page.Records)), Next: page.Next}
+	for i, rec := range page.Records {
+		if out.Items[i], err = redactedReview(rd, rec); err != nil {
+			return out, err
+		}
+	}
+	return out, nil
+}
+
+func reviewQuery(schema *crm.Schema, in ReviewsInput) (l query.List, err error) {
+	e := schema.EntityByID(crm.EntityReview)
+	l = query.List{Entity: e, Cursor: in.Cursor, Limit: in.Limit}
+	var conditions []string
+	for _, c := range [][2]string{{"status", cmp.Or(in.Status, "open")}, {"kind", in.Kind}} {
+		name, value := c[0], c[1]
+		if value == "" || name == "status" && value == "all" {
+			continue
+		}
+		if err := e.Field(name).Check(crm.ChoiceValue(value)); err != nil {
+			return l, err
+		}
+		conditions = append(conditions, name+` == "`+value+`"`)
+	}
+	if !in.Record.IsZero() {
+		conditions = append(conditions, `record == "`+in.Record.String()+`"`)
+	}
+	if l.Where, err = query.Parse(schema, e, strings.Join(conditions, " && ")); err != nil {
+		return l, err
+	}
+	l.Sort, err = query.ParseSort(e, "-created_at")
+	return l, err
+}
+
+// GetReview returns one review item.
+func GetReview(rd *app.Reader, in app.ByID) (api.ReviewItem, error) {
+	rd.RecordsScanned++
+	_, rec, err := app.LiveRecord(rd.Reader, "review", in.ID)
+	if err != nil {
+		return api.ReviewItem{}, err
+	}
+	rd.ETag = rd.Version(rec).String()
+	return redactedReview(rd, rec)
+}
+
+// redactedReview returns a review item with its encrypted values redacted. The stored review record is
+// unchanged, because Resolve needs the values.
+func redactedReview(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
+	rd.Disclose(rec.ID)
+	item, err := reviewOf(rd, rec)
+	for _, side := range []*crm.Side{item.Kept, item.Lost, item.Base} {
+		if side != nil {
+			side.Value = app.Redact(side.Value)
+		}
+	}
+	app.RedactOps(item.Ops)
+	rd.DiscloseIDString(item.Record)
+	for _, op := range item.Ops {
+		rd.DiscloseIDString(op.Record)
+	}
+	return item, err
+}
+
+func reviewOf(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
+	text := func(f crm.FieldID) string { return rec.Value(f).String() }
+	item := api.ReviewItem{ID: rec.ID.String(), ETag: rd.Version(rec).String(), Kind: text(crm.ReviewKind), Status: text(crm.ReviewStatus),
+		CreatedAt: rec.Value(crm.FieldCreatedAt).Time(), Message: text(crm.ReviewMessage), Code: crm.Code(text(crm.ReviewCode)),
+		Entity: text(crm.ReviewEntity), Record: text(crm.ReviewRecord), Field: text(crm.ReviewField),
+		Kept: parseConflictSide(text(crm.ReviewKept)), Lost: parseConflictSide(text(crm.ReviewLost)), Base: parseConflictSide(text(crm.ReviewBase)),
+		Intent: text(crm.ReviewIntent), Actor: text(crm.ReviewActor), Account: text(crm.ReviewAccount),
+		Node: crm.NodeID(rec.Value(crm.ReviewNode).Int()), Seq: crm.Seq(rec.Value(crm.ReviewSeq).Int()),
+		DependsOn: text(crm.ReviewDependsOn), Resolution: text(crm.ReviewResolution)}
+	item.Ops = parseReviewOps(text(crm.ReviewOps))
+	if name := text(crm.ReviewRule); name != "" {
+		item.Rule = &api.RuleViolation{Name: name, Version: crm.Rev(rec.Value(crm.ReviewRuleVersion).Int()), KnownVersion: crm.Rev(rec.Value(crm.ReviewAuthorSchema).Int())}
+	}
+	if item.Status == "open" {
+		item.Actions = actionsFor(item)
+	}
+	return item, labelReview(&item, rd)
+}
+
+// labelReview fills in the title of the item's record and the label of its field.
+func labelReview(item *api.ReviewItem, rd *app.Reader) error {
+	e := rd.Schema().Entity(item.Entity)
+	id, parseErr := crm.ParseRecordID(item.Record)
+	if e == nil || parseErr != nil {
+		return nil
+	}
+	if f := e.Field(item.Field); f != nil {
+		item.Label = f.Label
+	}
+	var err error
+	item.Title, err = rd.Title(e.ID, id)
+	return err
+}
+
+// parseConflictSide parses one side of a conflict as written by package crm. It returns nil if the text is
+// empty or was manually changed to something invalid.
+func parseConflictSide(text string) *crm.Side {
+	var side crm.Side
+	if json.Unmarshal([]byte(text), &side) != nil {
+		return nil
+	}
+	return &side
+}
+
+func parseReviewOps(text string) []crm.OpJSON {
+	var ops []crm.OpJSON
+	if json.Unmarshal([]byte(text), &ops) != nil {
+		return nil
+	}
+	return ops
+}
+
+// actionsFor lists the actions that can resolve an open item.
+func actionsFor(item api.ReviewItem) []string {
+	var out []string
+	if item.Lost != nil && item.Field != "" {
+		out = append(out, "use_other", "keep_current")
+	}
+	if len(item.Ops) > 0 {
+		out = append(out, "apply")
+	}
+	return append(out, "dismiss")
+}
+
+// ResolveInput is the input of Resolve.
+type ResolveInput struct {
+	app.ByID
+	Body api.ResolveRequest
+}
+
+// Resolve closes a review item. It is an ordinary edit based on this node's current record versions, and
+// the item closes only if the edit is accepted.
+func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, error) {
+	if in.Body.Fields != nil && in.Body.Action != "apply" {
+		return app.Written{}, app.Invalid("fields", "fields can be set only with the apply action")
+	}
+	return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) error {
+		e, rec, err := app.LiveRecord(rd.Reader, "review", in.ID)
+		if err != nil {
+			return err
+		}
+		return buildResolutionEdit(rd, e, rec, in.Body.Action, maps.Collect(in.Body.Fields.JSON()), ed)
+	})
+}
+
+func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, action string, fields map[string]json.RawMessage, ed *app.Edit) error {
+	item, err := reviewOf(rd, rec)
+	if err != nil {
+		return err
+	}
+	if item.Status != "open" {
+		return &crm.Error{Code: crm.CodeGuard, Item: item.ID, Message: "the review item is already " + item.Status}
+	}
+	switch action {
+	case "keep_current", "dismiss":
+	case "use_other":
+		err = restoreLosingValue(rd, item, ed)
+	case "apply":
+		if err = overrideRejectedFields(&item, fields); err == nil {
+			err = reapplyRejectedOps(rd, item, ed)
+		}
+	default:
+		err = app.Invalid("action", "%q is not one of: %s", app.Truncate(action), strings.Join(item.Actions, ", "))
+	}
+	if err != nil {
+		return err
+	}
+	status := "resolved"
+	if action == "dismiss" {
+		status = "dismissed"
+	}
+	ed.Intent = "review." + action
+	ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: []crm.Input{
+		{Field: crm.ReviewStatus, Value: crm.ChoiceValue(status)}, {Field: crm.ReviewResolution, Value: crm.TextValue(action)}}})
+	ed.Guards = append(ed.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: e.ID, Record: rec.ID, Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")})
+	ed.AddToResult(e, rec.ID)
+	return nil
+}
+
+// restoreLosingValue writes the losing value of a conflict to the record.
+func restoreLosingValue(rd *app.Reader, item api.ReviewItem, ed *app.Edit) error {
+	id, err := crm.ParseRecordID(item.Record)
+	if err != nil || item.Lost == nil || item.Field == "" {
+		return app.Invalid("action", "this item has no losing value to restore; use one of: %s", strings.Join(item.Actions, ", "))
+	}
+	e, rec, err := app.LiveRecord(rd.Reader, item.Entity, id)
+	if err != nil {
+		return err
+	}
+	f, err := app.WritableField(e, item.Field)
+	if err != nil {
+		return err
+	}
+	v, err := f.ParseJSON(item.Lost.Value)
+	if err != nil {
+		return err
+	}
+	ed.Ops = []crm.Op{{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: []crm.Input{{Field: f.ID, Value: v}}}}
+	ed.AddToResult(e, rec.ID)
+	return nil
+}
+
+// overrideRejectedFields sets the given fields in the rejected op that creates or patches the item's
+// record.
+func overrideRejectedFields(item *api.ReviewItem, fields map[string]json.RawMessage) error {
+	if len(fields) == 0 {
+		return nil
+	}
+	i := slices.IndexFunc(item.Ops, func(op crm.OpJSON) bool { return op.Record == item.Record && (op.Op == "create" || op.Op == "patch") })
+	if i < 0 {
+		return app.Invalid("fields", "the rejected edit sets no fields of %s %s; apply it without changes", item.Entity, item.Record)
+	}
+	if item.Ops[i].Fields == nil {
+		item.Ops[i].Fields = map[string]json.RawMessage{}
+	}
+	maps.Copy(item.Ops[i].Fields, fields)
+	return nil
+}
+
+// reapplyRejectedOps adds the rejected ops to the edit, based on this node's current record versions. The
+// original base versions are discarded: they no longer apply and may be in an old format.
+func reapplyRejectedOps(rd *app.Reader, item api.ReviewItem, ed *app.Edit) error {
+	for i := range item.Ops {
+		item.Ops[i].ETag = ""
+	}
+	ops, err := crm.ParseOps(rd.Schema(), item.Ops)
+	if err != nil {
+		return err
+	}
+	if len(ops) == 0 {
+		return app.Invalid("action", "this item has no edit to apply; use one of: %s", strings.Join(item.Actions, ", "))
+	}
+	for i := range ops {
+		e := rd.Schema().EntityByID(ops[i].Entity)
+		if ops[i].BaseVersion, err = app.CurrentVersion(rd, e, ops[i].Record); err != nil {
+			return err
+		}
+		ed.AddToResult(e, ops[i].Record)
+	}
+	ed.Ops = ops
+	return nil
+}

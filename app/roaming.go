@@ -1,0 +1,70 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// fleetActor is the actor that reads nodes and sites for callers who may not see those records.
+const fleetActor = "discovery"
+
+// Fleet returns the nodes and sites of the cluster, regardless of the caller's permissions.
+func (a *App) Fleet(ctx context.Context, consistency crm.Consistency) (fleet discovery.Fleet, f crm.Freshness, err error) {
+	f, err = a.Read(ctx, Caller{Actor: fleetActor}, consistency, func(rd *store.Reader) (err error) {
+		fleet, err = discovery.Read(rd)
+		return err
+	})
+	return fleet, f, err
+}
+
+// A roamingClient is a client that belongs to a different site than this node. The zero value is a local
+// client.
+type roamingClient struct {
+	site          string
+	homeTerritory string // code of the territory for the site's new records
+	hasNode       bool   // the site has its own node, which must receive the client's new records
+}
+
+func (c *Call) roamingClient(ctx context.Context) (roamingClient, error) {
+	site := c.Site
+	if site == "" {
+		return roamingClient{}, nil
+	}
+	fleet, _, err := c.App.Fleet(ctx, c.Consistency)
+	hasNode := slices.ContainsFunc(fleet.Nodes, func(n discovery.Node) bool {
+		return n.ClientSite() == site && (n.Services[discovery.Application].State != discovery.Off || n.Services[discovery.Platform].State != discovery.Off)
+	})
+	return roamingClient{site, fleet.Sites[site].Home, hasNode}, err
+}
+
+// assignTerritory puts new records into the territory that the client's own node would choose. Otherwise
+// they would go to this node's territory, and the user would not see them after returning to their site.
+// For the same reason it rejects a record that has neither a territory field nor a parent.
+func (rc roamingClient) assignTerritory(schema *crm.Schema, ops []crm.Op) error {
+	if rc.homeTerritory == "" {
+		return nil
+	}
+	for i, op := range ops {
+		e := schema.EntityByID(op.Entity)
+		if op.Kind != crm.OpCreate || e.Home != crm.HomeRoot || e.System {
+			continue
+		}
+		f := e.Field(cmp.Or(e.Parent, "territory"))
+		switch {
+		case f != nil && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID && !c.Value.IsNull() }):
+		case f != nil && e.Parent == "":
+			cells := slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
+			ops[i].Cells = append(cells, crm.Input{Field: f.ID, Value: crm.TextValue(rc.homeTerritory)})
+			SortInputs(ops[i].Cells)
+		case rc.hasNode && (f == nil || !f.Required):
+			return &crm.Error{Code: api.CodeNotServing, Item: e.Name, Message: "the record is not linked to a customer, so it would not sync to " + rc.site + ": select a customer, or create it on the node at " + rc.site}
+		}
+	}
+	return nil
+}

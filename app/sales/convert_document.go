@@ -1,0 +1,64 @@
+package sales
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/sales"
+)
+
+// ConvertDocumentInput is the input of a ConvertDocument use case.
+type ConvertDocumentInput struct {
+	app.ByID
+	Body api.ConvertDocumentRequest
+}
+
+// ConvertDocument returns the use case that creates a sales document from another one, such as an invoice
+// from an order. from and to are entity names. The use case returns the new document, followed by its
+// source. A long document takes several edits.
+func ConvertDocument(from, to string) func(context.Context, *app.Call, ConvertDocumentInput) (app.Written, error) {
+	return func(ctx context.Context, c *app.Call, in ConvertDocumentInput) (out app.Written, err error) {
+		if in.Body.Shipped && to != "invoice" {
+			return out, &crm.Error{Code: crm.CodeUnknownField, Item: "shipped", Message: "no such member: only an invoice can be limited to what has shipped"}
+		}
+		conv := sales.DocumentConversion{Target: to, ShippedOnly: in.Body.Shipped, Requester: fmt.Sprintf("%s at %d", c.Actor, c.App.Env().Self), Today: crm.DateValue(c.App.Now())}
+		return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) (err error) {
+			if conv.From == nil { // load the source only for the first of the edits
+				if err := loadSource(rd, &conv, from, in); err != nil {
+					return err
+				}
+			}
+			next, err := conv.Edit(rd.Reader)
+			if err != nil {
+				return err
+			}
+			ed.Result.HasMoreEdits = next.More
+			ed.AddToResult(next.Created.Entity, next.Created.ID)
+			ed.AddToResult(rd.Schema().EntityByID(conv.From.Entity), conv.From.ID)
+			return ed.SetOps(rd, conv.Verb(), next.Ops)
+		})
+	}
+}
+
+// loadSource reads the source document and parses the request into conv.
+func loadSource(rd *app.Reader, conv *sales.DocumentConversion, from string, in ConvertDocumentInput) (err error) {
+	if _, conv.From, err = app.LiveRecord(rd.Reader, from, in.ID); err != nil {
+		return err
+	}
+	for line, raw := range in.Body.Lines.JSON() {
+		e, err := app.EntityOf(rd.Schema(), from+"_line")
+		if err != nil {
+			return err
+		}
+		v, err := e.Field("quantity").ParseJSON(raw)
+		if err != nil {
+			return app.WithParam("line "+app.Truncate(line), err)
+		}
+		conv.Portions = append(conv.Portions, sales.Portion{Line: line, Quantity: v})
+	}
+	conv.Overrides, err = parseNewFields(rd.Schema(), "fields", conv.Target, in.Body.Fields)
+	return err
+}

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+)
+
+const opConsensus = "committed write of an activity of 250 B through 3 masters, loopback TCP with TLS, raft-wal"
+
+// consensus measures the time until the masters have committed an edit.
+var consensus = section{operations: []string{opConsensus}, measure: (*bench).measureConsensus}
+
+func (b *bench) measureConsensus(ctx context.Context) (err error) {
+	dir, err := b.subdir("consensus")
+	if err != nil {
+		return err
+	}
+	c := &cluster{dir: dir}
+	defer func() { err = errors.Join(err, c.close()) }()
+	if err := c.startMasters(ctx, 3, localHost); err != nil {
+		return err
+	}
+	leader, err := c.leader(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := fill(ctx, leader, smallData().linkTargets(true)); err != nil {
+		return err
+	}
+	for _, clients := range []int{1, 16, 64} {
+		want := budget{}
+		if clients == 64 {
+			want = budget{"≥ 5,000/s", func(r result) bool { return r.measurements[ours].rate >= 5000 }}
+		}
+		err := b.compareAndReport(ctx, opConsensus, clients, want, engine{ours, func(ctx context.Context, _ int) error {
+			_, err := commit(ctx, leader, newActivity(1+rand.IntN(bigAccounts), activityBody))
+			return err
+		}})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// smallData returns a small data set with just enough records for activities to link to.
+func smallData() *data { return makeData(42, 0.0045, 0) }

@@ -1,0 +1,17 @@
+package api
+
+import "time"
+
+// An Invitation is a single-use sign-in link. Either it was emailed to SentTo, or Path is the link's path,
+// which works at any node and must be kept secret.
+type Invitation struct {
+	Path      string    `json:"path,omitempty"`
+	SentTo    string    `json:"sent_to,omitempty"`
+	ExpiresAt time.Time `json:"expires_at"`
+}
+
+// An InviteRequest invites a user to set a password.
+type InviteRequest struct {
+	ResetCredentials bool `json:"reset_credentials,omitempty" doc:"Also remove the user's credentials"`
+	SendEmail        bool `json:"send_email,omitempty" doc:"Send the link by email instead of returning it"`
+}

@@ -1,0 +1,43 @@
+package api
+
+import (
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A Node is a cluster member: its record, combined with what the responding node knows about it.
+type Node struct {
+	ID        string     `json:"id"`
+	Node      crm.NodeID `json:"node"`
+	Site      string     `json:"site"`
+	Role      string     `json:"role" enum:"master,replica"`
+	Status    string     `json:"status"` // active or removed
+	City      string     `json:"city,omitempty"`
+	Sync      string     `json:"sync_address,omitempty"`
+	HTTP      string     `json:"http_address,omitempty"`
+	Raft      string     `json:"raft_address,omitempty"`
+	Protocol  uint16     `json:"protocol,omitempty"`                             // the newest protocol version it supports; omitted until reported
+	Self      bool       `json:"self,omitempty"`                                 // this is the responding node
+	State     string     `json:"state,omitempty" enum:"alive,suspect,dead,left"` // gossip state
+	RTTMillis float64    `json:"rtt_ms,omitempty"`                               // from the responding node; omitted if not measured
+	Since     *time.Time `json:"since,omitempty"`                                // when State last changed, by the responding node's clock
+
+	NodeServices
+
+	LastSeenSeconds   *float64    `json:"last_seen_seconds,omitempty"`   // time since the last direct or relayed contact; omitted if there was none
+	Health            *NodeHealth `json:"health,omitempty"`              // its latest health report
+	LastReportSeconds *float64    `json:"last_report_seconds,omitempty"` // age of that report
+	Offline           bool        `json:"offline,omitempty"`             // the node has been out of contact for longer than an online node would be
+	FrozenReason      string      `json:"frozen,omitempty"`              // why the masters refuse its edits; reported by masters only
+	FrozenSince       *time.Time  `json:"frozen_since,omitempty"`
+	ThawedAt          *time.Time  `json:"thawed,omitempty"` // when it was thawed; set while the thaw waits for one of its disks to connect
+}
+
+// Items is a list response without pagination.
+type Items[T any] struct {
+	Items []T `json:"items"`
+}
+
+// Empty reports whether the list has no items.
+func (l Items[T]) Empty() bool { return len(l.Items) == 0 }

@@ -1,0 +1,74 @@
+package api
+
+import (
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm/privacy"
+)
+
+// A Person is a contact or lead that matches a search for a data subject.
+type Person struct {
+	ID        string    `json:"id"`
+	Entity    string    `json:"entity"`
+	Title     string    `json:"title"`
+	Email     string    `json:"email,omitempty"`
+	CreatedAt time.Time `json:"created_at"`
+	Deleted   bool      `json:"deleted,omitempty"` // it is in the recycle bin
+	Erased    bool      `json:"erased,omitempty"`  // erased except for the name, which business documents require
+}
+
+// A PersonList is the result of a search for a person.
+type PersonList struct {
+	Items []Person `json:"items"`
+}
+
+// An ErasureRequest asks to erase a person's data.
+type ErasureRequest struct {
+	Records []string `json:"records,omitzero" required:"true"` // contacts and leads, each as "entity:id"
+	Reason  string   `json:"reason,omitempty"`
+	Preview bool     `json:"preview,omitempty"` // report what would be done, and change nothing
+	Force   bool     `json:"force,omitempty"`   // erase even if the person has open cases, open orders or unpaid invoices
+}
+
+// An ErasureOutcome says what an erasure does to one record.
+type ErasureOutcome struct {
+	ID      string `json:"id"`
+	Entity  string `json:"entity"`
+	Title   string `json:"title"`
+	Part    string `json:"part"`
+	Outcome string `json:"outcome" enum:"erased,named,cleaned,kept"`
+	Reason  string `json:"reason,omitempty"`
+	Until   string `json:"until,omitempty"` // the date until which the record is retained
+}
+
+// An ErasureResult says what an erasure did or, in a preview, would do.
+type ErasureResult struct {
+	Records         []ErasureOutcome `json:"records"`
+	Blockers        []ErasureOutcome `json:"blockers"`         // open cases, open orders and unpaid invoices, which block the erasure unless it is forced
+	PossibleMatches []Person         `json:"possible_matches"` // records that may be the same person and are not erased
+	Due             string           `json:"due,omitempty"`
+	Erasures        []string         `json:"erasures"` // erasure ids for requesting receipts; empty in a preview
+}
+
+// An ErasureReceipt is the receipt for an erasure, with a copy signed by the node.
+type ErasureReceipt struct {
+	privacy.Receipt
+	Signed string `json:"signed"`
+}
+
+// A RetentionRulePreview says what one retention rule would do now.
+type RetentionRulePreview struct {
+	Rule     string   `json:"rule"`
+	Entity   string   `json:"entity"`
+	Action   string   `json:"action"`
+	Active   bool     `json:"active"`
+	Count    int      `json:"count"`
+	Retained int      `json:"held"` // records retained by another rule
+	Examples []Person `json:"examples"`
+}
+
+// A RetentionPreview says what the retention rules would do now, whether they are active or not.
+type RetentionPreview struct {
+	Items        []RetentionRulePreview `json:"items"`
+	InvalidRules []string               `json:"broken"` // rules that name an entity or field that does not exist
+}

@@ -1,0 +1,69 @@
+package access
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+func breakGlassCommand(c *cli.Env) *cobra.Command {
+	return cli.CommandGroup(&cobra.Command{
+		Use: "break-glass", Short: "Manage temporary break-glass access",
+		Long: `Manage break-glass access: an extra role for up to one hour. A second person must approve
+it, unless the branch is offline, in which case it takes effect immediately.
+
+Everything done with break-glass access is flagged in the audit log, and the access is
+submitted for review.`,
+	}, breakGlassRequest(c), breakGlassAction(c, "approve", "Approve another user's break-glass request"), breakGlassAction(c, "end", "End break-glass access early"), breakGlassList(c))
+}
+
+func breakGlassRequest(c *cli.Env) *cobra.Command {
+	var req api.BreakGlassRequest
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "request ROLE REASON", Short: "Request break-glass access to a role", Args: cli.WantArgs("ROLE", "REASON"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("permission", "role")),
+		Example: `  tradepost role break-glass request service "Acme outage, Ana is out sick" --ticket 4711 --minutes 30`,
+	}
+	cmd.Flags().StringVar(&req.Ticket, "ticket", "", "reference to the ticket that describes the incident")
+	cmd.Flags().IntVar(&req.Minutes, "minutes", 60, "duration in minutes, at most 60")
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		req.Role, req.Reason = args[0], args[1]
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+			return cl.RequestBreakGlass(ctx, req, w)
+		})
+	}
+	return cmd
+}
+
+func breakGlassAction(c *cli.Env, verb, short string) *cobra.Command {
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cli.WantArgs("ID"), Example: "  tradepost role break-glass " + verb + " 01890f3e-7c5a-7d2b-8e4f-0123456789ab"}
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+			return api.UpdateBreakGlass(ctx, args[0], verb, w)
+		})
+	}
+	return cmd
+}
+
+func breakGlassList(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "list", Short: "List recent and pending break-glass requests", Args: cli.WantArgs(),
+		Example: `  tradepost role break-glass list`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			page, _, err := api.Page(cmd.Context(), "break_glass", client.Query{Sort: "-until", Limit: 50})
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.NewListing(page.Items), cli.RecordGrid(page.Items, []string{"id", "user", "role", "until", "approved_by", "unapproved", "reason", "ticket"}).Render)
+		}}
+}

@@ -1,0 +1,215 @@
+package access
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+)
+
+const defaultServiceAccountDays = 90 // default lifetime of a service account
+
+func serviceAccountCommand(c *cli.Env) *cobra.Command {
+	return cli.CommandGroup(&cobra.Command{Use: "service-account", Short: "Manage service accounts and their API keys",
+		Long: `Manage service accounts. A service account gives an integration, such as a web shop or an
+ERP system, its own API key. It is limited by its roles, its allowed IP addresses and its
+expiration date.
+
+Service accounts can be changed only on a master. Their API keys work on every node. See
+docs/api/service-accounts.md.`},
+		serviceAccountAdd(c), serviceAccountList(c), serviceAccountShow(c), serviceAccountRotate(c), serviceAccountDisable(c), serviceAccountEnable(c), serviceAccountRemove(c))
+}
+
+// An apiKeyOutput is the output of the commands that issue an API key. The key is shown only once.
+type apiKeyOutput struct {
+	Name  string `json:"name"`
+	Token string `json:"token"`
+}
+
+// newAPIKey returns a new API key and its hex-encoded hash. The key is generated locally, so that no node
+// sees it before its first use.
+func newAPIKey() (token, hash string, err error) {
+	token, err = auth.NewBearer(rand.Reader)
+	sum := auth.HashBearer(token)
+	return token, hex.EncodeToString(sum[:]), err
+}
+
+func printAPIKey(c *cli.Env, name, token string) error {
+	return c.Print(cli.NewDetail(apiKeyOutput{name, token}), func(w io.Writer) { fmt.Fprintln(w, token) })
+}
+
+func serviceAccountAdd(c *cli.Env) *cobra.Command {
+	var roles, addresses []string
+	var site string
+	var days, idleDays int
+	cmd := &cobra.Command{
+		Use: "add NAME", Short: "Add a service account and print its API key", Args: cli.WantArgs("NAME"),
+		Long: `Add a service account and print its API key. The key is a secret and is shown only once.
+Give the service account a dedicated role with only the permissions that it needs.`,
+		Example: `  tradepost role set erp order --read all --only number,account,order_date,total
+  tradepost user service-account add erp --role erp --from 10.1.0.0/16 >erp.token`,
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&roles, "role", nil, "roles to assign (required)")
+	f.StringVar(&site, "site", "", `site whose territories the "territory" access level covers`)
+	f.StringSliceVar(&addresses, "from", nil, "allowed IP address ranges, such as 10.1.0.0/16 (default: any)")
+	f.IntVar(&days, "days", defaultServiceAccountDays, fmt.Sprintf("days until the service account expires, at most %d", access.MaxServiceAccountDays))
+	f.IntVar(&idleDays, "idle-days", access.DefaultIdleDays, "days without use after which nodes reject the API key")
+	c.CompleteFlagFromNode(cmd, "role", cli.CompleteFieldValues("permission", "role"))
+	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(roles) == 0 {
+			return cli.UsageError("--role", "a role is required, such as --role erp")
+		}
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		token, hash, err := newAPIKey()
+		if err != nil {
+			return err
+		}
+		now := c.Now().UTC()
+		fields := api.Fields{"name": args[0], "roles": roles, "until": now.AddDate(0, 0, days), "idle_days": idleDays, "started": now, "token_hash": hash}
+		if site != "" {
+			fields["site"] = site
+		}
+		if len(addresses) > 0 {
+			fields["addresses"] = addresses
+		}
+		if _, err := cl.Create(cmd.Context(), "service_account", fields, 0); err != nil {
+			return err
+		}
+		return printAPIKey(c, args[0], token)
+	}
+	return cmd
+}
+
+var serviceAccountFields = []string{"name", "roles", "site", "addresses", "until", "idle_days", "active", "started"}
+
+func serviceAccountList(c *cli.Env) *cobra.Command {
+	cmd := cli.ListCommand(c, "service_account", "List service accounts", serviceAccountFields...)
+	cmd.Example = `  tradepost user service-account list`
+	return cmd
+}
+
+// findServiceAccount returns the service account with the given name.
+func findServiceAccount(ctx context.Context, cl *client.Client, name string) (api.Record, error) {
+	page, _, err := cl.Page(ctx, "service_account", client.Query{Filter: "name == " + query.Literal(crm.TextValue(name))})
+	if err == nil && len(page.Items) == 0 {
+		err = &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no such service account; run `tradepost user service-account list`"}
+	}
+	if err != nil {
+		return api.Record{}, err
+	}
+	return page.Items[0], nil
+}
+
+// withServiceAccount adds a NAME argument to cmd and makes it call run with that service account.
+func withServiceAccount(c *cli.Env, cmd *cobra.Command, run func(ctx context.Context, cl *client.Client, account api.Record) error) *cobra.Command {
+	name, _, _ := strings.Cut(cmd.Use, " ")
+	cmd.Use, cmd.Args, cmd.ValidArgsFunction = name+" NAME", cli.WantArgs("NAME"), c.CompleteFromNode(cli.CompleteFieldValues("service_account", "name"))
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		account, err := findServiceAccount(cmd.Context(), cl, args[0])
+		if err != nil {
+			return err
+		}
+		return run(cmd.Context(), cl, account)
+	}
+	return cmd
+}
+
+func serviceAccountShow(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "show", Short: "Show a service account", Example: `  tradepost user service-account show erp`}
+	return withServiceAccount(c, cmd, func(_ context.Context, _ *client.Client, account api.Record) error {
+		for _, secret := range []string{"token_hash", "old_token_hash"} {
+			delete(account.Fields, secret)
+		}
+		g := cli.NewGrid("field", "value")
+		for _, f := range serviceAccountFields {
+			g.Add(f, account.Text(f))
+		}
+		return c.Print(cli.NewDetail(account), g.Render)
+	})
+}
+
+func serviceAccountRotate(c *cli.Env) *cobra.Command {
+	grace := 24 * time.Hour
+	cmd := &cobra.Command{Use: "rotate", Short: "Rotate the API key of a service account",
+		Example: `  tradepost user service-account rotate erp >erp.token
+  tradepost user service-account rotate erp --grace 0s >erp.token`,
+		Long: `Generate and print a new API key. The old key stays valid for the grace period, so that
+the integration can switch without downtime. If the old key was leaked, pass --grace 0s.`}
+	cmd.Flags().DurationVar(&grace, "grace", grace, "how long the old API key stays valid")
+	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
+		token, hash, err := newAPIKey()
+		if err != nil {
+			return err
+		}
+		now := c.Now().UTC()
+		fields := api.Fields{"token_hash": hash, "old_token_hash": account.Text("token_hash"), "old_until": now.Add(grace), "started": now}
+		if grace <= 0 {
+			fields["old_token_hash"], fields["old_until"] = nil, nil
+		}
+		if _, err := cl.Patch(ctx, "service_account", account.ID, account.ETag, fields, 0); err != nil {
+			return err
+		}
+		return printAPIKey(c, account.Text("name"), token)
+	})
+}
+
+func serviceAccountDisable(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "disable", Short: "Disable a service account on all nodes", Example: `  tradepost user service-account disable erp`}
+	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
+		if _, err := cl.Patch(ctx, "service_account", account.ID, account.ETag, api.Fields{"active": false}, 0); err != nil {
+			return err
+		}
+		return cli.PrintDone(c, "disabled service account", account.Text("name"))
+	})
+}
+
+func serviceAccountEnable(c *cli.Env) *cobra.Command {
+	var days int
+	cmd := &cobra.Command{
+		Use: "enable", Short: "Enable a disabled, idle or expired service account",
+		Example: `  tradepost user service-account enable erp --days 30`,
+	}
+	cmd.Flags().IntVar(&days, "days", defaultServiceAccountDays, fmt.Sprintf("days from now until the service account expires, at most %d", access.MaxServiceAccountDays))
+	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
+		now := c.Now().UTC()
+		if _, err := cl.Patch(ctx, "service_account", account.ID, account.ETag, api.Fields{"active": true, "started": now, "until": now.AddDate(0, 0, days)}, 0); err != nil {
+			return err
+		}
+		return cli.PrintDone(c, "enabled service account", account.Text("name"))
+	})
+}
+
+func serviceAccountRemove(c *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "remove", Short: "Remove a service account permanently", Example: `  tradepost user service-account remove erp`}
+	return withServiceAccount(c, cmd, func(ctx context.Context, cl *client.Client, account api.Record) error {
+		if err := c.Confirm("remove the service account " + account.Text("name")); err != nil {
+			return err
+		}
+		if _, err := cl.Delete(ctx, "service_account", account.ID, account.ETag, 0); err != nil {
+			return err
+		}
+		return cli.PrintDone(c, "removed service account", account.Text("name"))
+	})
+}

@@ -1,0 +1,220 @@
+package data
+
+import (
+	"context"
+	"encoding/json"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+func allocationCommand(c *cli.Env) *cobra.Command {
+	return cli.CommandGroup(&cobra.Command{Use: "allocation", Short: "Manage the stock and credit allocated to sites",
+		Long: `Manage allocations: the product stock and customer credit that each site can reserve
+without approval. Allocations can be changed only on a master. See
+docs/user-guide/sales.md.`}, allocationList(c), allocationSet(c), allocationCredit(c), allocationTransfer(c))
+}
+
+func allocationList(c *cli.Env) *cobra.Command {
+	var site string
+	cmd := &cobra.Command{Use: "list", Short: "List allocations and the amounts available", Args: cli.WantArgs(), Example: `  tradepost sales allocation list --site lisbon`}
+	cmd.Flags().StringVar(&site, "site", "", "filter by site")
+	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		cl, err := c.Client()
+		if err != nil {
+			return err
+		}
+		q := client.Query{Sort: "site", ReadOptions: client.ReadOptions{}}
+		if c.Format == cli.FormatTable {
+			q.Expand = []string{"*"}
+		}
+		if site != "" {
+			q.Filter = "site == " + query.Literal(crm.TextValue(site))
+		}
+		var items []api.Record
+		g := cli.NewGrid("site", "item", "allocated", "returned", "reserved", "shipped", "available")
+		for _, entity := range []string{"allocation", "credit_limit"} {
+			for record, err := range cl.List(cmd.Context(), entity, q) {
+				if err != nil {
+					return err
+				}
+				items = append(items, record)
+				if entity == "allocation" {
+					g.Add(record.Text("site"), record.Text("product"), record.Text("granted"), record.Text("returned"), record.Text("reserved"), record.Text("shipped"), record.Text("free"))
+					continue
+				}
+				item := "shared credit"
+				if account := record.Text("account"); account != "" {
+					item = "credit for " + account
+				}
+				g.Add(record.Text("site"), item, record.Text("granted"), "", record.Text("used"), "", record.Text("free"))
+			}
+		}
+		return c.Print(cli.NewListing(items), g.Render)
+	}
+	return cmd
+}
+
+func allocationSet(c *cli.Env) *cobra.Command {
+	var delta string
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "set SITE PRODUCT [QUANTITY]", Short: "Set a site's stock allocation for a product", Args: cli.WantArgs("SITE", "PRODUCT", "[QUANTITY]"),
+		Long: `Set the quantity of a product that is allocated to a site. PRODUCT is a product code or
+ID. QUANTITY is the cumulative total, including units that were already sold.
+
+Use --add to increase the allocation, or to reduce it with a negative number. Units that
+the site has already reserved cannot be withdrawn.`,
+		Example: `  tradepost sales allocation set lisbon BRASS 40
+  tradepost sales allocation set lisbon BRASS --add 10`,
+	}
+	cmd.Flags().StringVar(&delta, "add", "", "quantity to add; a negative number reduces the allocation")
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if (len(args) == 3) == (delta != "") {
+			return cli.UsageError("QUANTITY", "pass either a total quantity or --add")
+		}
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+			product, err := resolveID(ctx, cl, "product", "code", args[1])
+			if err != nil {
+				return client.EditResult{}, err
+			}
+			g := allocationRef{entity: "allocation", id: derive.AllocationID(args[0], product), keyFields: api.Fields{"site": args[0], "product": product.String()}}
+			if delta != "" {
+				return g.setOrAdd(ctx, cl, delta, true, w)
+			}
+			return g.setOrAdd(ctx, cl, args[2], false, w)
+		})
+	}
+	return cmd
+}
+
+func allocationCredit(c *cli.Env) *cobra.Command {
+	var account string
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "credit SITE AMOUNT", Short: "Set a credit limit at a site", Args: cli.WantArgs("SITE", "AMOUNT"),
+		Long: `Set a customer's credit limit at a site. Without --account, set the limit that is shared
+by all customers who have no limit of their own at the site.`,
+		Example: `  tradepost sales allocation credit lisbon "5000 EUR" --account Acme
+  tradepost sales allocation credit lisbon "20000 EUR"`,
+	}
+	cmd.Flags().StringVar(&account, "account", "", "name or ID of the customer's account")
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+			g := allocationRef{entity: "credit_limit", keyFields: api.Fields{"site": args[0]}}
+			var id crm.RecordID
+			if account != "" {
+				var err error
+				if id, err = resolveID(ctx, cl, "account", "name", account); err != nil {
+					return client.EditResult{}, err
+				}
+				g.keyFields["account"] = id.String()
+			}
+			g.id = derive.CreditLimitID(args[0], id)
+			return g.setOrAdd(ctx, cl, args[1], false, w)
+		})
+	}
+	return cmd
+}
+
+func allocationTransfer(c *cli.Env) *cobra.Command {
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "transfer FROM TO PRODUCT QUANTITY", Short: "Transfer allocated stock between sites", Args: cli.WantArgs("FROM", "TO", "PRODUCT", "QUANTITY"),
+		Example: `  tradepost sales allocation transfer lisbon porto BRASS 5`,
+	}
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if strings.HasPrefix(args[3], "-") {
+			return cli.UsageError("QUANTITY", "must not be negative; swap FROM and TO instead")
+		}
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+			product, err := resolveID(ctx, cl, "product", "code", args[2])
+			if err != nil {
+				return client.EditResult{}, err
+			}
+			m := api.MutationRequest{Intent: "allocation.transfer", Ops: []crm.OpJSON{
+				addToGrantedOp("allocation", derive.AllocationID(args[0], product), "-"+args[3]), addToGrantedOp("allocation", derive.AllocationID(args[1], product), args[3])}}
+			if _, _, err := cl.Get(ctx, "allocation", m.Ops[0].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {
+				return client.EditResult{}, &crm.Error{Code: crm.CodeNotFound, Item: args[0], Message: "the site has no allocation of " + args[2] + " to transfer; run `tradepost sales allocation list`"}
+			}
+			if _, _, err := cl.Get(ctx, "allocation", m.Ops[1].Record, client.ReadOptions{}); crm.CodeOf(err) == crm.CodeNotFound {
+				m.Ops[1] = crm.OpJSON{Op: "create", Entity: "allocation", Fields: map[string]json.RawMessage{"site": jsonString(args[1]), "product": jsonString(product.String()), "granted": jsonString(args[3])}}
+			}
+			result, err := cl.Mutate(ctx, m, w)
+			if err != nil {
+				return client.EditResult{}, err
+			}
+			return client.EditResult{WriteResult: result.WriteResult, Item: result.Items[0], SessionToken: result.SessionToken}, nil
+		})
+	}
+	return cmd
+}
+
+// An allocationRef identifies a site's stock allocation or credit limit.
+type allocationRef struct {
+	entity    string
+	id        crm.RecordID
+	keyFields api.Fields // the fields that identify the record
+}
+
+// setOrAdd sets the allocated amount or, if add is true, adds amount to it. It creates the record if it is
+// missing, and restores it if it was deleted.
+func (g allocationRef) setOrAdd(ctx context.Context, cl *client.Client, amount string, add bool, w client.Wait) (client.EditResult, error) {
+	record, _, err := cl.Get(ctx, g.entity, g.id.String(), client.ReadOptions{})
+	if crm.CodeOf(err) == crm.CodeDeleted {
+		if _, err := cl.Restore(ctx, g.entity, g.id.String(), w); err != nil {
+			return client.EditResult{}, err
+		}
+		record, _, err = cl.Get(ctx, g.entity, g.id.String(), client.ReadOptions{})
+	}
+	switch {
+	case crm.CodeOf(err) == crm.CodeNotFound:
+		g.keyFields["granted"] = amount
+		return cl.Create(ctx, g.entity, g.keyFields, w)
+	case err != nil:
+		return client.EditResult{}, err
+	case add:
+		return cl.Patch(ctx, g.entity, record.ID, record.ETag, api.Fields{"granted": map[string]string{"add": amount}}, w)
+	}
+	return cl.Patch(ctx, g.entity, record.ID, record.ETag, api.Fields{"granted": amount}, w)
+}
+
+func addToGrantedOp(entity string, id crm.RecordID, amount string) crm.OpJSON {
+	return crm.OpJSON{Op: "counter-add", Entity: entity, Record: id.String(), Fields: map[string]json.RawMessage{"granted": jsonString(amount)}}
+}
+
+func jsonString(s string) json.RawMessage {
+	b, err := json.Marshal(s)
+	if err != nil {
+		panic("encode string: " + err.Error())
+	}
+	return b
+}
+
+// resolveID returns the ID of the record that name refers to. name is an ID or a value of field.
+func resolveID(ctx context.Context, api *client.Client, entity, field, name string) (crm.RecordID, error) {
+	if id, err := crm.ParseRecordID(name); err == nil {
+		return id, nil
+	}
+	page, _, err := api.Page(ctx, entity, client.Query{Filter: field + " == " + query.Literal(crm.TextValue(name)), Limit: 2, ReadOptions: client.ReadOptions{Fields: []string{field}}})
+	switch {
+	case err != nil:
+		return crm.RecordID{}, err
+	case len(page.Items) == 0:
+		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no " + entity + " on this node has this " + field}
+	case len(page.Items) > 1:
+		return crm.RecordID{}, cli.UsageError(name, "more than one %s has this %s; use the ID instead", entity, field)
+	}
+	return crm.ParseRecordID(page.Items[0].ID)
+}

@@ -1,0 +1,130 @@
+package data
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// ImportOutput is the output of tradepost import.
+type ImportOutput struct {
+	SchemaVersion int  `json:"schema_version"`
+	Job           int  `json:"job"`
+	DryRun        bool `json:"dry_run"`
+	api.JobCounts
+	Seconds    float64          `json:"seconds"` // since the job was started
+	Reasons    []api.JobReason  `json:"reasons"` // why rows failed or were skipped
+	FailedFile string           `json:"failed_file,omitempty"`
+	Failures   []api.RowProblem `json:"failures"` // the first failed rows
+}
+
+func printImport(ctx context.Context, c *cli.Env, cl *client.Client, job api.Job, name string) error {
+	counts := job.Counts
+	if job.State == api.JobStopped {
+		if !job.DryRun && job.Profile != nil {
+			c.Note("processed %d of %d rows; repeat the command with --resume to continue, or run `tradepost job undo %d` to revert", counts.Rows(), job.Profile.Rows, job.ID)
+		}
+		if err := job.Error.Err(); err != nil {
+			return err
+		}
+		return &crm.Error{Code: crm.CodeTimeout, Op: "import", Message: cli.InterruptedMessage}
+	}
+	output := ImportOutput{SchemaVersion: cli.SchemaVersion, Job: job.ID, DryRun: job.DryRun, JobCounts: counts, Seconds: job.Duration().Seconds(), Reasons: append([]api.JobReason{}, job.Reasons...), Failures: append([]api.RowProblem{}, job.Failures...)}
+	if job.HasFailedRows && !job.DryRun {
+		output.FailedFile = failedRowsPath(name)
+		if err := downloadFailedRows(ctx, c, cl, job.ID, output.FailedFile); err != nil {
+			return err
+		}
+	}
+	if err := c.Print(output, output.write); err != nil {
+		return err
+	}
+	var problems []string
+	if counts.Failed > 0 {
+		problems = append(problems, fmt.Sprintf("%d of %d rows failed", counts.Failed, counts.Rows()))
+	}
+	if counts.Partial > 0 {
+		problems = append(problems, fmt.Sprintf("%d of %d rows were imported with an invalid value omitted", counts.Partial, counts.Rows()))
+	}
+	switch {
+	case problems == nil:
+		return nil
+	case job.DryRun:
+		problems = append(problems, "nothing was changed")
+	default:
+		problems = append(problems, "see "+output.FailedFile)
+	}
+	return &crm.Error{Code: cli.CodeRows, Op: "import", Message: strings.Join(problems, "; ")}
+}
+
+func downloadFailedRows(ctx context.Context, c *cli.Env, api *client.Client, id int, name string) error {
+	f, err := c.Create(name)
+	if err != nil {
+		return cli.LocalError("import", name, err)
+	}
+	return errors.Join(api.FailedRows(ctx, id, f), f.Close())
+}
+
+func (output ImportOutput) write(w io.Writer) {
+	g := cli.NewGrid("created", "updated", "unchanged", "failed", "skipped")
+	if output.DryRun {
+		g = cli.NewGrid("to create", "to update", "unchanged", "failed", "skipped")
+	}
+	g.RightAligned = []int{0, 1, 2, 3, 4}
+	g.Add(output.Created, output.Updated, output.Unchanged, output.Failed, output.Skipped)
+	g.Render(w)
+	writePending(w, output.Job, output.Pending)
+	if output.PossibleDuplicates > 0 {
+		fmt.Fprintf(w, "\npossible duplicates among the new records: %d; run `tradepost duplicate list`\n", output.PossibleDuplicates)
+	}
+	if output.Linked > 0 {
+		fmt.Fprintf(w, "\nadditional linked records: %d\n", output.Linked)
+	}
+	writeReasons(w, output.Reasons)
+	writeFailures(w, output.Failures)
+}
+
+// writePending writes the number of rows that the masters have not confirmed yet.
+func writePending(w io.Writer, job, rows int) {
+	if rows > 0 {
+		fmt.Fprintf(w, "\npending rows (saved on this node, not yet confirmed by the masters): %d; run `tradepost job show %d` later for the outcome\n", rows, job)
+	}
+}
+
+func writeFailures(w io.Writer, failures []api.RowProblem) {
+	if len(failures) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	g := cli.NewGrid("line", "code", "error")
+	g.NoTruncate = true
+	for _, f := range failures {
+		g.Add(f.Line, f.Code, f.Error)
+	}
+	g.Render(w)
+}
+
+// writeReasons writes the number of failed or skipped rows for each reason.
+func writeReasons(w io.Writer, reasons []api.JobReason) {
+	if len(reasons) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	g := cli.NewGrid("rows", "reason", "subject")
+	g.RightAligned = []int{0}
+	for _, r := range reasons {
+		reason := string(r.Code)
+		if reason == "" {
+			reason = "skipped"
+		}
+		g.Add(r.Rows, reason, r.Subject)
+	}
+	g.Render(w)
+}

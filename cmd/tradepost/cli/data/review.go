@@ -1,0 +1,283 @@
+package data
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/query"
+)
+
+func reviewCommand(c *cli.Env) *cobra.Command {
+	return cli.CommandGroup(&cobra.Command{Use: "review", Short: "Manage conflicts and other items that need review"},
+		reviewList(c), reviewShow(c), reviewResolve(c))
+}
+
+func reviewList(c *cli.Env) *cobra.Command {
+	var filter client.ReviewQuery
+	var detailed bool
+	limit := 100
+	cmd := &cobra.Command{
+		Use: "list", Short: "List review items, newest first", Args: cli.WantArgs(),
+		Example: `  tradepost review list
+  tradepost review list --kind conflict --status all`,
+	}
+	f := cmd.Flags()
+	f.StringVar(&filter.Status, "status", "open", "filter by status: open, resolved, dismissed or all")
+	f.StringVar(&filter.Kind, "kind", "", "filter by kind: conflict, parked (an edit held for review), rejected, duplicate, alert or notice")
+	f.StringVar(&filter.Record, "record", "", "filter by record ID")
+	f.IntVar(&limit, "limit", limit, "maximum number of items to show")
+	cli.AddDetailedExitCodeFlag(cmd, &detailed, "any items match")
+	cli.CompleteFlagChoices(cmd, "status", "open", "resolved", "dismissed", "all")
+	cli.CompleteFlagChoices(cmd, "kind", "conflict", "parked", "rejected", "duplicate", "alert", "notice")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if limit < 1 {
+			return cli.UsageError("--limit", "must be at least 1, got %d", limit)
+		}
+		api, err := c.Client()
+		if err != nil {
+			return err
+		}
+		items, more, err := fetchReviewItems(cmd.Context(), api, filter, limit)
+		if err != nil {
+			return err
+		}
+		if more {
+			c.Note("showing the first %d items; raise --limit to see more", limit)
+		}
+		g := reviewGrid(items)
+		if filter.Status != "open" {
+			g = reviewGridWithStatus(items)
+		}
+		if err := c.Print(cli.NewListing(items), g.Render); err != nil {
+			return err
+		}
+		return cli.NeedsReviewIf(detailed && len(items) > 0)
+	}
+	return cmd
+}
+
+// fetchReviewItems returns up to limit items, and whether there are more.
+func fetchReviewItems(ctx context.Context, cl *client.Client, filter client.ReviewQuery, limit int) (items []api.ReviewItem, more bool, err error) {
+	for {
+		filter.Limit = min(limit-len(items), 1000)
+		page, err := cl.Reviews(ctx, filter)
+		if err != nil {
+			return nil, false, err
+		}
+		items = append(items, page.Items...)
+		if page.Next == "" || len(items) >= limit {
+			return items, page.Next != "", nil
+		}
+		filter.Cursor = page.Next
+	}
+}
+
+func reviewGrid(items []api.ReviewItem) *cli.Grid {
+	g := cli.NewGrid("id", "kind", "created", "record", "field", "message")
+	g.NoTruncate = true
+	for _, item := range items {
+		g.Add(item.ID, item.Kind, item.CreatedAt.UTC().Format("2006-01-02 15:04"), strings.TrimSpace(item.Entity+" "+item.Title), item.Field, item.Message)
+	}
+	return g
+}
+
+// reviewGridWithStatus is reviewGrid with a status column.
+func reviewGridWithStatus(items []api.ReviewItem) *cli.Grid {
+	g := reviewGrid(items)
+	g.ColumnNames = slices.Insert(g.ColumnNames, 2, "status")
+	for i, item := range items {
+		g.Rows[i] = slices.Insert(g.Rows[i], 2, cli.Cell(orDefault(item.Status+" "+item.Resolution, "")))
+	}
+	return g
+}
+
+func reviewShow(c *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "show ID", Short: "Show a review item and its conflicting values", Args: cli.WantArgs("ID"), ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
+		Example: `  tradepost review show 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			api, err := c.Client()
+			if err != nil {
+				return err
+			}
+			item, err := api.Review(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			nodes, err := api.Nodes(cmd.Context())
+			if err != nil {
+				return err
+			}
+			return c.Print(cli.NewDetail(item), func(w io.Writer) { writeReviewItem(w, item, nodes) })
+		}}
+}
+
+func openReviewIDs(ctx context.Context, api *client.Client, _ []string) []string {
+	page, err := api.Reviews(ctx, client.ReviewQuery{})
+	if err != nil {
+		return nil
+	}
+	var ids []string
+	for _, item := range page.Items {
+		ids = append(ids, item.ID)
+	}
+	return ids
+}
+
+// writeReviewItem writes the details of a review item.
+func writeReviewItem(w io.Writer, item api.ReviewItem, nodes []api.Node) {
+	printLine := func(format string, args ...any) { fmt.Fprintln(w, cli.Sanitize(fmt.Sprintf(format, args...))) }
+	subject := strings.TrimSpace(item.Entity + " " + item.Title)
+	printLine("%s, %s: %s", item.Kind, item.Status, item.Message)
+	printLine("  record   %s (%s)", subject, item.Record)
+	if item.Field != "" {
+		label := item.Label
+		if label == "" {
+			label = item.Field
+		}
+		printLine("  field    %s (%s)", label, item.Field)
+	}
+	if item.Rule != nil {
+		printLine("  rule     %s (version %d; the edit was made under version %d)", item.Rule.Name, item.Rule.Version, item.Rule.KnownVersion)
+	}
+	keptLabel, lostLabel := "kept", "lost"
+	if item.Kind == "parked" {
+		lostLabel = "proposed"
+	}
+	for _, s := range []struct {
+		label string
+		side  *crm.Side
+	}{{"before", item.Base}, {keptLabel, item.Kept}, {lostLabel, item.Lost}} {
+		if s.side != nil {
+			printLine("  %-8s %s", s.label, formatConflictSide(*s.side, nodes))
+		}
+	}
+	if len(item.Ops) > 0 {
+		printLine("  edit     by %s, at %s", orDefault(item.Actor, "unknown user"), formatNode(item.Node, nodes))
+	}
+	for _, op := range item.Ops {
+		printLine("           %s", formatOp(op))
+	}
+	if item.DependsOn != "" {
+		printLine("  cause    depends on %s, which was rejected", item.DependsOn)
+	}
+	if item.Status == "open" {
+		printLine("  resolve  tradepost review resolve %s --action %s", item.ID, strings.Join(item.Actions, "|"))
+	} else {
+		printLine("  resolved %s", item.Resolution)
+	}
+}
+
+func orDefault(s, fallback string) string {
+	if s == "" {
+		return fallback
+	}
+	return s
+}
+
+// formatConflictSide formats one side of a conflict: the value, its author, node and time.
+func formatConflictSide(s crm.Side, nodes []api.Node) string {
+	record := api.Record{Fields: map[string]json.RawMessage{"": s.Value}}
+	out := orDefault(record.Text(""), "(empty)")
+	if s.Actor != "" {
+		out += ", by " + s.Actor
+	}
+	if s.Node != 0 {
+		out += ", at " + formatNode(s.Node, nodes)
+	}
+	if s.At != nil {
+		out += ", " + s.At.UTC().Format("2 January 2006 15:04:05 UTC")
+	}
+	return out
+}
+
+// formatNode describes a node by its site, city and number.
+func formatNode(n crm.NodeID, nodes []api.Node) string {
+	i := slices.IndexFunc(nodes, func(t api.Node) bool { return t.Node == n })
+	if i < 0 {
+		return fmt.Sprintf("node %d", n)
+	}
+	return fmt.Sprintf("%s (node %d)", strings.Join(strings.Fields(nodes[i].Site+" "+nodes[i].City), ", "), n)
+}
+
+func formatOp(op crm.OpJSON) string {
+	var names []string
+	for name := range op.Fields {
+		names = append(names, name)
+	}
+	sort.Strings(names)
+	out := op.Op + " " + op.Entity + " " + op.Record
+	if op.Into != "" {
+		out += " into " + op.Into
+	}
+	for _, name := range names {
+		record := api.Record{Fields: op.Fields}
+		out += fmt.Sprintf(" %s=%q", name, record.Text(name))
+	}
+	return out
+}
+
+func reviewResolve(c *cli.Env) *cobra.Command {
+	var action string
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "resolve ID --action ACTION [FIELD=VALUE...]", Short: "Resolve a review item",
+		Example: `  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action keep_current
+  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action apply amount="950 EUR"`,
+		Long: `Resolve a review item with one of these actions:
+
+  use_other      restore the value that lost the conflict, or accept the proposed value
+  keep_current   keep the current value
+  apply          retry the rejected edit as a new edit on this node; FIELD=VALUE
+                 arguments supply values that the edit was missing
+  dismiss        close the item without changing the record`,
+		Args: cli.WantArgs("ID", "[FIELD=VALUE...]"), ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
+	}
+	actions := []string{"use_other", "keep_current", "apply", "dismiss"}
+	cmd.Flags().StringVar(&action, "action", "", "how to resolve the item: "+strings.Join(actions, ", "))
+	cli.CompleteFlagChoices(cmd, "action", actions...)
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !slices.Contains(actions, action) {
+			return cli.UsageError("--action", "must be one of %s%s", strings.Join(actions, ", "), query.Suggest(action, actions))
+		}
+		if len(args) > 1 && action != "apply" {
+			return cli.UsageError(args[1], "FIELD=VALUE arguments require --action apply")
+		}
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
+			result, err := resolveItem(ctx, c, api, args, action, w)
+			e := client.EditResult{WriteResult: result.WriteResult, SessionToken: result.SessionToken}
+			if len(result.Items) > 0 {
+				e.Item = result.Items[0]
+			}
+			return e, err
+		})
+	}
+	return cmd
+}
+
+// resolveItem resolves the review item whose ID is args[0]. The remaining arguments are FIELD=VALUE pairs.
+func resolveItem(ctx context.Context, c *cli.Env, api *client.Client, args []string, action string, w client.Wait) (client.MutationResult, error) {
+	if len(args) == 1 {
+		return api.Resolve(ctx, args[0], action, w)
+	}
+	item, err := api.Review(ctx, args[0])
+	if err != nil {
+		return client.MutationResult{}, err
+	}
+	fields, err := parseFields(ctx, c, api, &jsonFieldsFlag{}, item.Entity, args[1:], nil)
+	if err != nil {
+		return client.MutationResult{}, err
+	}
+	return api.Apply(ctx, args[0], fields, w)
+}

@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"context"
+	"io"
+	"io/fs"
+	"time"
+)
+
+// A Process gives a command access to the streams, environment variables, clock and files of its process.
+// Tests substitute their own.
+type Process struct {
+	Command        string // the name that the binary was started with, such as ./tradepost
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+	StdinTTY       bool                   // standard input is a terminal, so prompts are possible
+	ReadPassword   func() (string, error) // reads a line without echoing it
+	StdoutTTY      bool                   // standard output is a terminal, so a live view is possible
+	StderrTTY      bool                   // standard error is a terminal, so progress can be shown
+	LookupEnv      func(variable string) (string, bool)
+	ConfigDir      func() (string, error) // the user's configuration directory; nil if there is none
+	Now            func() time.Time
+
+	Open      func(name string) (File, error) // opens for reading
+	Create    func(name string) (File, error) // creates or truncates for writing
+	ReadFile  func(name string) ([]byte, error)
+	Remove    func(name string) error
+	MkdirAll  func(name string, mode fs.FileMode) error
+	WriteFile func(name string, content []byte, mode fs.FileMode) error // for files that other users must be able to read
+	Exit      func(code int)                                            // ends the process immediately; used when a node must not keep running
+
+	CheckRestart func(context.Context) error // returns an error if Restart would fail; the field is nil if the command runs inside another program, such as a test
+	Restart      func() error                // replaces this process with the binary on disk
+}
+
+// A File is an *os.File or a test substitute.
+type File interface {
+	io.Reader
+	io.Writer
+	io.Seeker
+	io.Closer
+	Sync() error
+	Stat() (fs.FileInfo, error)
+}

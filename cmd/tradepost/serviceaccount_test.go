@@ -1,0 +1,58 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// TestServiceAccountLifecycle creates, disables, enables, rotates and removes a service account.
+func TestServiceAccountLifecycle(t *testing.T) {
+	d := newTestNode(t)
+	for _, req := range catalog.RoleRequests("system") {
+		d.mustCommit(req)
+	}
+	mustRun(t, d, "record", "create", "account", "name=Acme", "annual_revenue=5000 EUR")
+	mustRun(t, d, "role", "set", "erp", "account", "--read", "all", "--only", "name")
+	file := filepath.Join(t.TempDir(), "erp.token")
+	saveToken := func(args ...string) string {
+		t.Helper()
+		token := mustRun(t, d, args...)
+		must(t, os.WriteFile(file, []byte(token), 0o600))
+		return strings.TrimSpace(token)
+	}
+	listAccounts := func() result { return tradepost(t, d, "", "record", "list", "account", "--token-file", file) }
+	checkAccess := func(want bool, text string) {
+		t.Helper()
+		if r := listAccounts(); (r.code == cli.ExitOK) != want || !strings.Contains(r.stdout+r.stderr, text) || strings.Contains(r.stdout, "5000") {
+			t.Errorf("record list: got exit %d, want success = %t and %q, with revenue hidden\n%s%s", r.code, want, text, r.stdout, r.stderr)
+		}
+	}
+	first := saveToken("user", "service-account", "add", "erp", "--role", "erp", "--from", "127.0.0.0/8,::1")
+	checkAccess(true, "Acme")
+	for _, args := range [][]string{{"user", "service-account", "list"}, {"user", "service-account", "show", "erp"}, {"user", "service-account", "show", "erp", "-o", "json"}} {
+		text := mustRun(t, d, args...)
+		wantContains(t, text, "erp", "127.0.0.0/8")
+		if strings.Contains(text, first) || strings.Contains(text, "hash") {
+			t.Errorf("%v reveals the token: %s", args, text)
+		}
+	}
+	mustRun(t, d, "user", "service-account", "disable", "erp")
+	checkAccess(false, "is disabled")
+	mustRun(t, d, "user", "service-account", "enable", "erp")
+	checkAccess(true, "Acme")
+	second := saveToken("user", "service-account", "rotate", "erp", "--grace", "0s")
+	checkAccess(true, "Acme")
+	must(t, os.WriteFile(file, []byte(first), 0o600))
+	checkAccess(false, "unknown bearer token")
+	must(t, os.WriteFile(file, []byte(second), 0o600))
+	mustRun(t, d, "user", "service-account", "remove", "erp", "--yes")
+	checkAccess(false, "unknown bearer token")
+	if r := tradepost(t, d, "", "user", "service-account", "add", "erp", "--role", "erp", "--days", "9999"); r.code == cli.ExitOK || r.stdout != "" {
+		t.Errorf("service account with an excessive lifetime: exit %d, %s", r.code, r.stdout)
+	}
+}

@@ -1,0 +1,56 @@
+package access
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// isAttachment lists the attachment entities. They have no permissions of their own: read access to a record
+// includes its files, and edit access includes adding and deleting them.
+var isAttachment = map[string]bool{"file": true, "file_part": true}
+
+// attachmentGrant returns the grant on an attachment entity, given the role names and each role's
+// permissions by entity. Customers get no access, because attachments are internal. The read level is
+// limited to the level for action, so files cannot be exported.
+func attachmentGrant(roles []string, permissions []map[string]permission, action Action) *grant {
+	g := &grant{inherited: true}
+	canReadAny := slices.ContainsFunc(permissions, func(byEntity map[string]permission) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Values(byEntity)), func(p permission) bool { return p.levels[Read] != None })
+	})
+	if canReadAny && !slices.Contains(roles, Customer) {
+		g.levels = [numActions]Level{Read: All, Create: All, Edit: All, Delete: All}
+		g.levels[Read] = g.levels[action]
+	}
+	return g
+}
+
+// mayAccessAttachment reports whether the actor may perform the action on a file or file part.
+func (s *Scope) mayAccessAttachment(a Action, r Row) (bool, error) {
+	schema := s.view.Schema()
+	e := schema.EntityByID(r.Entity)
+	if e.Name == "file_part" {
+		fileEntity := schema.Entity("file")
+		file, err := s.view.Record(fileEntity.ID, r.Value(e.Field(e.Parent).ID).Link())
+		if file == nil || err != nil {
+			return false, err
+		}
+		e, r = fileEntity, rowOf(file)
+	}
+	targetEntity := schema.Entity(r.Value(e.Field("entity").ID).Str())
+	id, parseErr := crm.ParseRecordID(r.Value(e.Field("record").ID).Str())
+	if targetEntity == nil || parseErr != nil || isAttachment[targetEntity.Name] {
+		return false, nil
+	}
+	target, err := s.targetRecord(&crm.Op{Entity: targetEntity.ID, Record: id})
+	if target == nil || err != nil {
+		return false, err
+	}
+	if a != Read {
+		if allowed, err := s.May(Edit, target); !allowed || err != nil {
+			return false, err
+		}
+	}
+	return s.CanRead(rowOf(target))
+}

@@ -1,0 +1,255 @@
+package access
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// MayDisclose reports whether an error shown to the edit's author may identify r, a record that blocks the
+// edit. That is allowed only if the author can read r.
+func MayDisclose(d *decide.Draft, r *crm.Record) (bool, error) {
+	s, err := At(d.Before(), d.Mutation().Actor, d.Now().Time())
+	if s == nil || err != nil {
+		return err == nil, err
+	}
+	return s.CanRead(rowOf(r))
+}
+
+// Authorize refuses an edit that its author is not permitted to make. Derived changes, such as an order's
+// total, need no permission. If the branch allowed the edit under older permissions, the masters park it
+// instead of rejecting it.
+func Authorize(d *decide.Draft) error {
+	for _, check := range []func(*decide.Draft) error{checkPermissions, checkLeases, checkSiteRemoval, checkServiceAccounts, checkBreakGlass, checkBranchLimits} {
+		if err := check(d); err != nil {
+			return err
+		}
+	}
+	m := d.Mutation()
+	s, err := At(d.Before(), m.Actor, d.Now().Time())
+	if s == nil || err != nil {
+		return err
+	}
+	for i := range m.Ops {
+		if err := s.authorize(d, &m.Ops[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// PrecheckOps checks the actor's permissions as far as possible before the ops are evaluated. It runs
+// first because other errors could leak values that the actor cannot read.
+func (s *Scope) PrecheckOps(ops []crm.Op) error {
+	for i := range ops {
+		if _, denied, err := s.checkOp(&ops[i], nil); denied != nil || err != nil {
+			return cmp.Or(err, error(denied))
+		}
+	}
+	return nil
+}
+
+// authorize returns an error if the actor may not perform op. It runs after all ops are applied.
+func (s *Scope) authorize(d *decide.Draft, op *crm.Op) error {
+	r, denied, err := s.checkOp(op, d.Record)
+	if denied == nil && err == nil && !op.MergeSurvivorID().IsZero() {
+		r, denied, err = s.checkMergedFields(d, op)
+	}
+	if denied == nil || err != nil {
+		return err
+	}
+	return s.refuse(d, r, denied)
+}
+
+// checkOp checks whether the actor may perform op. If not, it returns the record that caused the denial
+// and the error to show; otherwise denied is nil. newRecord looks up the records that the edit creates. If
+// newRecord is nil, their owner and territory are not checked.
+func (s *Scope) checkOp(op *crm.Op, newRecord func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (r *crm.Record, denied *crm.Error, err error) {
+	if r, err = s.targetRecord(op); err != nil || s.changesOwnSignIn(op, r) {
+		return nil, nil, err
+	}
+	a, ok, e := actionOf(op), true, s.view.Schema().EntityByID(op.Entity)
+	switch {
+	case r != nil:
+		ok, err = s.May(a, r)
+	case newRecord == nil:
+		a, r = Create, op.Draft()
+		ok = s.level(Create, op.Entity) != None
+	default:
+		a = Create // created by this op or an earlier one
+		if r, err = newRecord(op.Entity, op.Record); r == nil || err != nil {
+			return nil, nil, err
+		}
+		ok, err = s.May(a, r)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if !ok {
+		return r, s.denialError(e, r, a), nil
+	}
+	if e.Name == "share" && (a == Create || op.Kind == crm.OpRestore) {
+		if denied := s.checkShare(e, r); denied != nil {
+			return r, denied, nil
+		}
+	}
+	for _, c := range op.Cells {
+		if slices.Contains(s.grants[e.ID].denied[a], c.Field) {
+			return r, &crm.Error{Code: crm.CodeForbidden, Item: e.FieldByID(c.Field).Name, Message: "your role does not let you set this field; ask an administrator"}, nil
+		}
+	}
+	if denied, err := s.checkParent(e, op); denied != nil || err != nil {
+		return r, denied, err
+	}
+	survivorID := op.MergeSurvivorID()
+	if survivorID.IsZero() {
+		return nil, nil, nil
+	}
+	if e.Name == "user" { // the survivor would gain the other user's roles
+		return r, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you merge users; ask an administrator"}, nil
+	}
+	return s.checkOp(&crm.Op{Kind: crm.OpPatch, Entity: op.Entity, Record: survivorID}, newRecord)
+}
+
+// checkMergedFields refuses a merge that changes a field of the survivor that the actor may not edit.
+func (s *Scope) checkMergedFields(d *decide.Draft, op *crm.Op) (*crm.Record, *crm.Error, error) {
+	before, err := s.targetRecord(&crm.Op{Entity: op.Entity, Record: op.MergeSurvivorID()})
+	if before == nil || err != nil {
+		return nil, nil, err
+	}
+	after, err := d.Record(op.Entity, before.ID)
+	if after == nil || err != nil {
+		return nil, nil, err
+	}
+	e := s.view.Schema().EntityByID(op.Entity)
+	for _, f := range s.grants[e.ID].denied[Edit] {
+		c := after.Cell(f)
+		if c == nil || c.Stamp.Derived() || c.Value.Equal(before.Value(f)) {
+			continue
+		}
+		denied := &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "the other record has a value that your role does not let you set; ask an administrator to merge them"}
+		if visibleField := s.schema.EntityByID(e.ID).FieldByID(f); visibleField != nil {
+			denied.Item = visibleField.Name
+		}
+		return after, denied, nil
+	}
+	return nil, nil, nil
+}
+
+// checkParent refuses to attach a record to a parent that the actor cannot read. The child would inherit
+// values from the parent, such as an account's credit limit, and so disclose them.
+func (s *Scope) checkParent(e *crm.Entity, op *crm.Op) (*crm.Error, error) {
+	f := e.Field(e.Parent)
+	i := slices.IndexFunc(op.Cells, func(c crm.Input) bool { return f != nil && c.Field == f.ID && !c.Value.IsNull() })
+	if i < 0 {
+		return nil, nil
+	}
+	parentEntity := s.view.Schema().Entity(f.Target)
+	parent, err := s.targetRecord(&crm.Op{Entity: parentEntity.ID, Record: op.Cells[i].Value.Link()})
+	if parent == nil || err != nil {
+		return nil, err
+	}
+	if canRead, err := s.May(Read, parent); canRead || err != nil {
+		return nil, err
+	}
+	return s.denialError(parentEntity, parent, Edit), nil
+}
+
+// changesOwnSignIn reports whether op changes only the actor's own credentials or sign-out time, which
+// needs no permission. r is nil for a new record.
+func (s *Scope) changesOwnSignIn(op *crm.Op, r *crm.Record) bool {
+	switch {
+	case s.user.IsZero():
+		return false
+	case op.Entity == crm.EntityCredential && r == nil:
+		r = op.Draft()
+		fallthrough
+	case op.Entity == crm.EntityCredential:
+		return r.Value(crm.CredentialUser).Str() == s.user.String()
+	case r == nil || r.ID != s.user || op.Kind != crm.OpPatch:
+		return false
+	}
+	e := s.view.Schema().EntityByID(op.Entity)
+	return !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { f := e.FieldByID(c.Field); return f == nil || f.Name != "signed_out" })
+}
+
+func actionOf(op *crm.Op) Action {
+	if op.Kind == crm.OpDelete || op.Kind == crm.OpRestore || !op.MergeSurvivorID().IsZero() {
+		return Delete
+	}
+	return Edit
+}
+
+// targetRecord returns the op's record as it was before the mutation, or nil if it did not exist. For a merged
+// record it returns the survivor.
+func (s *Scope) targetRecord(op *crm.Op) (*crm.Record, error) {
+	r, err := s.view.Record(op.Entity, op.Record)
+	if err != nil || r != nil && !r.Deleted {
+		return r, err
+	}
+	if survivor, err := crm.Survivor(s.view.Record, op.Entity, op.Record); survivor != nil || err != nil {
+		return survivor, err
+	}
+	return r, nil
+}
+
+// denialError returns the error for a forbidden action. If the actor cannot read the record, the error is
+// the same as for a missing record, so that it does not disclose that the record exists.
+func (s *Scope) denialError(e *crm.Entity, r *crm.Record, a Action) *crm.Error {
+	if canRead, err := s.May(Read, r); a != Create && (err != nil || !canRead) {
+		return &crm.Error{Code: crm.CodeNotFound, Item: e.Name, Message: "no record " + r.ID.String()}
+	}
+	return &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: fmt.Sprintf("your role does not let you %s %s; ask an administrator", a, describeDenied(e, s.grants[e.ID].levels[a]))}
+}
+
+// describeDenied names the denied records for an error message, given the actor's access level.
+func describeDenied(e *crm.Entity, l Level) string {
+	if l == None {
+		return "records of " + e.Name
+	}
+	return fmt.Sprintf("this %s, which is outside your access level %q", e.Name, l)
+}
+
+// refuse rejects the mutation, or parks it if its branch may have accepted it under older permissions.
+func (s *Scope) refuse(d *decide.Draft, r *crm.Record, denied *crm.Error) error {
+	if d.Optimistic() || d.AtMaster() {
+		return d.Refuse(denied)
+	}
+	return d.Violation(&crm.Rule{Name: "permissions", Version: max(s.changedRev, r.Stamp.Rev)}, r, denied)
+}
+
+// checkPermissions validates the permissions that the mutation writes. Each must be unique per role and
+// entity, and name an existing entity and fields.
+func checkPermissions(d *decide.Draft) error {
+	for _, after := range d.Changes() {
+		if after.Entity != crm.EntityPermission || after.Deleted {
+			continue
+		}
+		role, name := after.Value(crm.PermissionRole).Str(), after.Value(crm.PermissionEntity).Str()
+		if i := slices.IndexFunc(d.Schema().Permissions, func(r *crm.Record) bool {
+			return r.ID != after.ID && r.Value(crm.PermissionRole).Str() == role && r.Value(crm.PermissionEntity).Str() == name
+		}); i >= 0 {
+			return d.Refuse(&crm.Error{Code: crm.CodeExists, Item: "permission", Message: fmt.Sprintf("role %s already has a permission for %s; edit that one", role, name)})
+		}
+		e := d.NextSchema().Entity(name)
+		fields := slices.Concat(after.Value(crm.PermissionHidden).Set(), after.Value(crm.PermissionReadOnly).Set(), after.Value(crm.PermissionVisibleFields).Set())
+		if (e == nil || e.Secret) && (name != crm.EveryEntity || len(fields) > 0) {
+			return d.Refuse(&crm.Error{Code: crm.CodeUnknownEntity, Item: name, Message: "a permission must name an existing entity, or * for all other entities; a permission for * cannot list fields"})
+		}
+		if isAttachment[name] {
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: "files inherit the permissions of their record; grant a permission on the record's entity instead"})
+		}
+		if e != nil && (slices.Contains(publicSystemEntities, e.ID) || referenceSpecs[name] != nil && len(fields) > 0) {
+			return d.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: name, Message: "these records cannot be restricted this way: their visibility follows the records that they refer to"})
+		}
+		for _, f := range fields {
+			if e.Field(f) == nil || e.Field(f).ID < crm.FirstField {
+				return d.Refuse(&crm.Error{Code: crm.CodeUnknownField, Item: f, Message: name + " has no such field that a permission can restrict"})
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,414 @@
+package access
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A Scope is what one actor may read and do. It is valid only as long as the View that it was built from,
+// and is not safe for concurrent use.
+type Scope struct {
+	*roles
+	view              crm.View
+	actor             string
+	user              crm.RecordID // the actor's user record; zero if the actor is not a user
+	team              string
+	*customerIdentity // set if the actor is a customer
+	site              string
+	changedRev        crm.Rev // revision of the last change to the records that define the scope
+
+	// HoldsAllRecords reports whether every record in the View is in a territory that the actor's site holds
+	// (see [Scope.HoldsTerritory]), as is usual at a branch. If it is nil, the View is assumed to have records
+	// of other territories too.
+	HoldsAllRecords func() bool
+
+	territories      []crm.TerritoryID         // nil: not looked up yet
+	ownerRelations   map[crm.RecordID]relation // cached relation to the actor, by the owner's user id
+	parentRelations  map[crm.RecordID]relation // cached relation of a parent record's owner to the actor, by the parent's id
+	shares           map[crm.RecordID]bool     // records shared with the actor, and whether each is editable; nil: not looked up yet
+	creatorRelations map[string]relation       // cached relation to the actor, by the creator's actor name
+}
+
+// A relation is how a record's owner is related to the actor.
+type relation uint8
+
+const (
+	unrelated relation = iota
+	teammate           // on the same team
+	self
+)
+
+// NeedsAuthorization reports whether permissions apply to the actor. They apply to customers, service
+// accounts and actors that are email addresses.
+func NeedsAuthorization(actor string) bool {
+	return strings.Contains(actor, "@") || IsCustomer(actor) || IsServiceAccount(actor)
+}
+
+// Of returns the actor's scope in v, or nil if the actor is unrestricted. That is the case for a role with
+// full access, and for an actor that is exempt from authorization, such as the node's operator.
+//
+// Of has no time parameter, so it ignores break-glass access.
+func Of(v crm.View, actor string) (*Scope, error) { return ForAction(v, actor, Read, nil) }
+
+// At is like Of, but includes break-glass access that is active at the given time.
+func At(v crm.View, actor string, now time.Time) (*Scope, error) {
+	breakGlass, err := BreakGlassOf(v, actor, now)
+	if err != nil {
+		return nil, err
+	}
+	return ForAction(v, actor, Read, breakGlass)
+}
+
+// ForAction returns a scope limited to the records that the actor may both read and perform the action on.
+// If breakGlass is not nil, its role is added to the actor's.
+func ForAction(v crm.View, actor string, action Action, breakGlass *crm.Record) (*Scope, error) {
+	s, err := scopeOf(v, actor, action, breakGlass)
+	if s == nil || err != nil || s.fullAccess {
+		return nil, err
+	}
+	return s, nil
+}
+
+// scopeOf is like ForAction, but also returns a scope for a role with full access.
+func scopeOf(v crm.View, actor string, action Action, breakGlass *crm.Record) (*Scope, error) {
+	schema := v.Schema()
+	if len(schema.Permissions) == 0 && !IsCustomer(actor) && !IsServiceAccount(actor) || !NeedsAuthorization(actor) {
+		return nil, nil
+	}
+	s := &Scope{view: v, actor: actor}
+	names, err := s.loadActor(schema.Entity("user"))
+	if err != nil {
+		return nil, err
+	}
+	if breakGlass != nil && len(names) > 0 {
+		names = slices.Compact(slices.Sorted(slices.Values(append(slices.Clone(names), breakGlass.Value(crm.BreakGlassRole).Str()))))
+		s.changedRev = max(s.changedRev, breakGlass.Stamp.Rev)
+	}
+	s.roles = rolesOf(schema, names, action)
+	s.changedRev = max(s.changedRev, s.roles.changedRev)
+	return s, nil
+}
+
+// loadActor looks up the actor and returns its role names. e is the entity "user".
+func (s *Scope) loadActor(e *crm.Entity) ([]string, error) {
+	if IsCustomer(s.actor) {
+		return s.loadCustomer()
+	}
+	if IsServiceAccount(s.actor) {
+		return s.loadServiceAccount()
+	}
+	if !hasUniqueEmail(e) {
+		return []string{Unassigned}, nil
+	}
+	user, err := s.userOf(e, s.actor)
+	if user == nil || err != nil {
+		return nil, err // the user no longer exists but still has a valid token, so grant no roles
+	}
+	value := func(name string) crm.Value {
+		if f := e.Field(name); f != nil {
+			return user.Value(f.ID)
+		}
+		return crm.Value{}
+	}
+	s.user, s.team, s.site, s.changedRev = user.ID, value("team").Str(), value("site").Str(), user.Stamp.Rev
+	names := value("roles").Set()
+	switch active := value("active"); {
+	case !active.IsNull() && !active.Bool():
+		return nil, nil
+	case len(names) == 0:
+		return []string{Unassigned}, nil
+	}
+	return names, nil
+}
+
+// hasUniqueEmail reports whether records of e, the entity "user", can be looked up by email address.
+func hasUniqueEmail(e *crm.Entity) bool {
+	return e != nil && e.Field("email") != nil && e.Field("email").Unique
+}
+
+// userOf returns the user with the email address, or nil if there is none.
+func (s *Scope) userOf(e *crm.Entity, address string) (*crm.Record, error) {
+	if !hasUniqueEmail(e) {
+		return nil, nil
+	}
+	id, ok, err := s.view.Lookup(e, e.Field("email"), crm.EmailValue(address))
+	if !ok || err != nil {
+		return nil, err
+	}
+	return s.view.Record(e.ID, id)
+}
+
+// Schema returns the part of the schema that is visible to the actor.
+func (s *Scope) Schema() *crm.Schema { return s.schema }
+
+// CanReadAll reports whether the actor can read every record of the entity.
+func (s *Scope) CanReadAll(e crm.EntityID) bool {
+	g := s.grants[e]
+	switch {
+	case g == nil || g.referenceSpec != nil || g.inherited:
+		return false
+	case g.levels[Read] == Territory:
+		return s.HoldsAllRecords != nil && s.HoldsAllRecords()
+	}
+	return g.levels[Read] == All
+}
+
+// A Row is the part of a record that permission checks need.
+type Row struct {
+	Entity    crm.EntityID
+	ID        crm.RecordID
+	Territory crm.TerritoryID
+	Value     func(crm.FieldID) crm.Value
+}
+
+func rowOf(r *crm.Record) Row { return Row{r.Entity, r.ID, r.Territory, r.Value} }
+
+// CanRead reports whether the actor can read the record and everything that it refers to.
+func (s *Scope) CanRead(r Row) (bool, error) {
+	ok, err := s.may(Read, r)
+	if !ok || err != nil {
+		return false, err
+	}
+	return s.canReadReferenced(r)
+}
+
+// Filter returns the record without its hidden fields, or nil if the actor cannot read it. It may modify r.
+func (s *Scope) Filter(r *crm.Record) (*crm.Record, error) {
+	ok, err := s.CanRead(rowOf(r))
+	if !ok || err != nil {
+		return nil, err
+	}
+	return s.StripHidden(r), nil
+}
+
+// DependsOn reports whether a change to r can change the scope. That is true if r is a permission, a user,
+// the actor's site, one of the actor's break-glass grants, or a share with the actor or the actor's team.
+func (s *Scope) DependsOn(r *crm.Record) bool {
+	e := s.view.Schema().EntityByID(r.Entity)
+	value := func(name string) crm.Value {
+		if f := e.Field(name); f != nil {
+			return r.Value(f.ID)
+		}
+		return crm.Value{}
+	}
+	switch {
+	case e == nil:
+		return false
+	case e.ID == crm.EntitySite:
+		return value("name").Str() == s.site
+	case e.ID == crm.EntityBreakGlass:
+		return crm.FoldText(value("user").Str()) == crm.FoldText(s.actor)
+	case e.Name == "share":
+		return value("user").Link() == s.user || s.team != "" && crm.FoldText(value("team").Str()) == crm.FoldText(s.team)
+	}
+	return e.ID == crm.EntityPermission || e.Name == "user"
+}
+
+// VisibilityDependsOn reports whether changing a record of the entity changedEntityID can affect which
+// records of entity e are visible.
+func (s *Scope) VisibilityDependsOn(e, changedEntityID crm.EntityID) bool {
+	schema := s.view.Schema()
+	changedEntity := schema.EntityByID(changedEntityID)
+	if s.grants[e].referenceSpec != nil || s.grants[e].inherited || changedEntity == nil || changedEntityID == crm.EntityPermission || changedEntityID == crm.EntitySite || changedEntityID == crm.EntityTerritory || changedEntity.Name == "user" || changedEntity.Name == "share" {
+		return true
+	}
+	def := schema.EntityByID(e)
+	for range maxAncestors {
+		f := def.Field(def.Parent)
+		if f == nil {
+			return false
+		}
+		if def = schema.Entity(f.Target); def.ID == changedEntityID {
+			return true
+		}
+	}
+	return true
+}
+
+// StripHidden removes hidden fields from a readable record, or from one of its history entries.
+func (s *Scope) StripHidden(r *crm.Record) *crm.Record {
+	e := s.schema.EntityByID(r.Entity)
+	if e != s.view.Schema().EntityByID(r.Entity) {
+		r.Cells = slices.DeleteFunc(r.Cells, func(c crm.Cell) bool { return e.FieldByID(c.Field) == nil })
+	}
+	return r
+}
+
+// May reports whether the actor may perform the action on the record.
+//
+// The access levels Own and Team are checked against the record's owner. A record without an owner uses
+// its parent's owner, so an order line belongs to the order's owner. Otherwise the record's creator counts
+// as the owner.
+func (s *Scope) May(a Action, r *crm.Record) (bool, error) { return s.may(a, rowOf(r)) }
+
+func (s *Scope) may(a Action, r Row) (bool, error) {
+	g := s.grants[r.Entity]
+	if g == nil {
+		return false, nil
+	}
+	l := s.level(a, r.Entity)
+	if g.inherited && l != None {
+		return s.mayAccessAttachment(a, r)
+	}
+	ok, err := s.levelCovers(l, r)
+	if ok || err != nil || l == None {
+		return ok, err
+	}
+	return s.isShared(a, r)
+}
+
+// level returns the actor's access level for the action on the entity.
+func (s *Scope) level(a Action, e crm.EntityID) Level {
+	return min(s.grants[e].levels[a], s.grants[e].levels[Read])
+}
+
+// levelCovers reports whether the access level covers the record.
+func (s *Scope) levelCovers(l Level, r Row) (bool, error) {
+	switch l {
+	case None:
+		return false, nil
+	case All:
+		return true, nil
+	case Territory:
+		if held, err := s.HoldsTerritory(r.Territory); held || err != nil {
+			return held, err
+		}
+	}
+	if r.ID == s.user {
+		return true, nil
+	}
+	rel, err := s.relationOf(r, 0)
+	return rel == self || rel == teammate && l >= Team, err
+}
+
+// HoldsTerritory reports whether the actor's site holds the territory. Every site holds the shared
+// territory.
+func (s *Scope) HoldsTerritory(t crm.TerritoryID) (bool, error) {
+	held, err := s.heldTerritories()
+	return slices.Contains(held, t), err
+}
+
+// heldTerritories returns the territories that the actor's site holds.
+func (s *Scope) heldTerritories() ([]crm.TerritoryID, error) {
+	if s.territories != nil {
+		return s.territories, nil
+	}
+	held := []crm.TerritoryID{crm.Shared}
+	e := s.view.Schema().EntityByID(crm.EntitySite)
+	id, ok, err := s.view.Lookup(e, e.FieldByID(crm.SiteName), crm.TextValue(s.site))
+	if ok && err == nil {
+		var site *crm.Record
+		if site, err = s.view.Record(e.ID, id); err == nil && site != nil {
+			for _, code := range site.Value(crm.SiteTerritories).Set() {
+				t, ok, terr := s.view.TerritoryByCode(code)
+				if terr != nil {
+					return nil, terr
+				}
+				if ok {
+					held = append(held, t)
+				}
+			}
+		}
+	}
+	if err == nil {
+		s.territories = held
+	}
+	return held, err
+}
+
+// maxAncestors limits how many ancestors are searched for an owner.
+const maxAncestors = 8
+
+// relationOf returns the relation of the record's owner to the actor.
+func (s *Scope) relationOf(r Row, depth int) (relation, error) {
+	e := s.view.Schema().EntityByID(r.Entity)
+	if e == nil {
+		return unrelated, nil
+	}
+	if s.customerIdentity != nil {
+		if isDraft(e, r) {
+			return s.creatorRelation(r.Value(crm.FieldCreatedBy).Str())
+		}
+		if rel, known := s.customerIdentity.relationTo(e, r); known {
+			return rel, nil
+		}
+	} else if f := e.Field("owner"); f != nil && f.Target == "user" {
+		if id := r.Value(f.ID).Link(); !id.IsZero() {
+			return s.ownerRelation(id)
+		}
+	}
+	if f := e.Field(e.Parent); f != nil && depth < maxAncestors {
+		if id := r.Value(f.ID).Link(); !id.IsZero() {
+			rel, known, err := s.parentRelation(f, id, depth)
+			if known || err != nil {
+				return rel, err
+			}
+		}
+	}
+	return s.creatorRelation(r.Value(crm.FieldCreatedBy).Str())
+}
+
+// parentRelation returns the relation of the parent record's owner to the actor. known is false if the parent is
+// not in the View.
+func (s *Scope) parentRelation(f *crm.Field, id crm.RecordID, depth int) (rel relation, known bool, err error) {
+	if rel, known = s.parentRelations[id]; known {
+		return rel, true, nil
+	}
+	r, err := s.view.Record(s.view.Schema().Entity(f.Target).ID, id)
+	if r == nil || err != nil {
+		return unrelated, false, err
+	}
+	rel, err = s.relationOf(rowOf(r), depth+1)
+	if s.parentRelations == nil {
+		s.parentRelations = map[crm.RecordID]relation{}
+	}
+	s.parentRelations[id] = rel
+	return rel, true, err
+}
+
+// ownerRelation returns the relation of a user to the actor.
+func (s *Scope) ownerRelation(id crm.RecordID) (relation, error) {
+	if id == s.user {
+		return self, nil
+	}
+	rel, known := s.ownerRelations[id]
+	if known || s.team == "" {
+		return rel, nil
+	}
+	e := s.view.Schema().Entity("user")
+	r, err := s.view.Record(e.ID, id)
+	if err != nil {
+		return unrelated, err
+	}
+	if r != nil && crm.FoldText(r.Value(e.Field("team").ID).Str()) == crm.FoldText(s.team) {
+		rel = teammate
+	}
+	if s.ownerRelations == nil {
+		s.ownerRelations = map[crm.RecordID]relation{}
+	}
+	s.ownerRelations[id] = rel
+	return rel, nil
+}
+
+// creatorRelation returns the relation of an unowned record's creator to the actor.
+func (s *Scope) creatorRelation(actor string) (relation, error) {
+	if crm.FoldText(actor) == crm.FoldText(s.actor) {
+		return self, nil
+	}
+	rel, known := s.creatorRelations[actor]
+	if known || s.team == "" || !strings.Contains(actor, "@") {
+		return rel, nil
+	}
+	user, err := s.userOf(s.view.Schema().Entity("user"), actor)
+	if user != nil && err == nil {
+		rel, err = s.ownerRelation(user.ID)
+	}
+	if s.creatorRelations == nil {
+		s.creatorRelations = map[string]relation{}
+	}
+	s.creatorRelations[actor] = rel
+	return rel, err
+}

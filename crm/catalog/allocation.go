@@ -1,0 +1,40 @@
+package catalog
+
+import "github.com/tradepost-crm/tradepost/crm"
+
+// allocation is the quantity of a product that a site may sell without approval. Head office sets the
+// allocated quantity, and package derive maintains the other quantities. Every site can see all
+// allocations.
+func allocation() *crm.Entity {
+	return &crm.Entity{ID: Allocation, Name: "allocation", Label: "Allocation", Plural: "Allocations", Home: crm.HomeShared, Title: []string{"site"},
+		Indexes: []crm.Index{{ID: 1, Fields: []string{"site", "free"}}},
+		Fields: []*crm.Field{
+			externalID("ProductItemId", "Legacy ID"),
+			owner("Allocation owner"),
+			text(18, "site", "Site", required, immutable, indexed, maxBytes(120), alias("Location", "Warehouse", "Branch")),
+			link(19, "product", "Product", "product", required, immutable, alias("ProductId", "Product2Id", "ProductCode", "SKU", "Item", "Article")),
+			decimal(20, "granted", "Allocated", required, policy(crm.Counter), alias("QuantityOnHand", "On hand", "Quantity")),
+			decimal(21, "returned", "Returned"),
+			decimal(22, "reserved", "Reserved"),
+			decimal(23, "shipped", "Shipped"),
+			decimal(24, "free", "Available"),
+			decimal(25, "moved", "Carried over from merged records"),
+		}}
+}
+
+// creditLimit is the amount that an account may owe a site before orders need approval. A limit without an
+// account is shared by all of the site's accounts that have no limit of their own. An account's limit is
+// stored in that account's territory.
+func creditLimit() *crm.Entity {
+	return &crm.Entity{ID: CreditLimit, Name: "credit_limit", Label: "Credit limit", Plural: "Credit limits", Home: crm.HomeRoot, Parent: "account", Title: []string{"site"},
+		Fields: []*crm.Field{
+			externalID("Legacy ID"),
+			owner("Credit limit owner"),
+			text(18, "site", "Site", required, immutable, indexed, maxBytes(120), alias("Location", "Branch")),
+			link(19, "account", "Account", "account", immutable, alias("AccountId", "AccountName", "Customer", "CustomerID", "Company")),
+			money(20, "granted", "Limit", required, policy(crm.Counter), alias("Credit limit")),
+			money(21, "used", "Used"),
+			money(22, "free", "Available"),
+			money(23, "moved", "Carried over from merged records"),
+		}}
+}

@@ -1,0 +1,88 @@
+package catalog
+
+import "github.com/tradepost-crm/tradepost/crm"
+
+// savedView is a saved list view. It is private to its creator unless it is shared.
+func savedView() *crm.Entity {
+	return &crm.Entity{ID: SavedView, Name: "saved_view", Label: "Saved view", Plural: "Saved views", Home: crm.HomeShared, Title: []string{"name"},
+		Indexes: []crm.Index{{ID: 1, Fields: []string{"entity", "name"}}},
+		Fields: []*crm.Field{
+			externalID("List view ID"),
+			owner("View owner"),
+			text(18, "name", "Name", required, maxBytes(120), alias("View name", "Title")),
+			text(19, "entity", "Object", required, immutable, maxBytes(64), alias("Module")),
+			text(20, "filter", "Filter", maxBytes(8<<10), alias("Criteria")),
+			text(21, "fields", "Columns", maxBytes(2000)),
+			text(22, "sort", "Sort by", maxBytes(500), alias("Order by")),
+			text(23, "group", "Group by", maxBytes(64)),
+			yesNo(24, "shared", "Shared", alias("Public")),
+		}}
+}
+
+// favorite is a user's bookmark of a record.
+func favorite() *crm.Entity {
+	return &crm.Entity{ID: Favorite, Name: "favorite", Label: "Favorite", Plural: "Favorites", Home: crm.HomeShared, Title: []string{"entity"},
+		Fields: []*crm.Field{
+			externalID(),
+			owner(),
+			text(18, "entity", "Object", required, immutable, maxBytes(64)),
+			text(19, "record", "Record", required, immutable, indexed, maxBytes(36)),
+			text(20, "user", "User", required, immutable, indexed, maxBytes(255)),
+		}}
+}
+
+// massUpdate is one change applied to all records that match a filter. Its parts, one per mutation, list
+// the affected records.
+func massUpdate() *crm.Entity {
+	return &crm.Entity{ID: MassUpdate, Name: "mass_update", Label: "Mass update", Plural: "Mass updates", Home: crm.HomeRoot, Title: []string{"name"},
+		Fields: []*crm.Field{
+			externalID(),
+			owner(),
+			text(18, "name", "Description", required, maxBytes(500)),
+			text(19, "entity", "Object", required, immutable, maxBytes(64)),
+			text(20, "filter", "Filter", immutable, maxBytes(8<<10)),
+			choice(21, "status", "Status", required, defaultValue("running"), options("running", "done", "undone")),
+			integer(22, "changed", "Updated"),
+			integer(23, "refused", "Failed"),
+		}}
+}
+
+func massUpdatePart() *crm.Entity {
+	return &crm.Entity{ID: MassUpdatePart, Name: "mass_update_part", Label: "Mass update batch", Plural: "Mass update batches", Home: crm.HomeRoot, Parent: "mass_update", Owned: true,
+		Title: []string{"mass_update"},
+		Fields: []*crm.Field{
+			externalID(),
+			owner(),
+			link(18, "mass_update", "Mass update", "mass_update", required, immutable),
+			text(19, "records", "Records", required, immutable, maxBytes(16<<10)),
+			yesNo(20, "undone", "Undone"),
+		}}
+}
+
+// duplicateDismissal marks two similar records as not duplicates. It is replicated to every branch, so it
+// holds only IDs and no customer data.
+func duplicateDismissal() *crm.Entity {
+	return &crm.Entity{ID: DuplicateDismissal, Name: "dismissed_duplicate", Label: "Dismissed duplicate", Plural: "Dismissed duplicates", Home: crm.HomeShared, Title: []string{"entity"},
+		Fields: []*crm.Field{
+			externalID(),
+			owner(),
+			text(18, "entity", "Object", required, immutable, maxBytes(64)),
+			text(19, "record", "Record", required, immutable, indexed, maxBytes(36)),
+			text(20, "other", "Other record", required, immutable, indexed, maxBytes(36)),
+		}}
+}
+
+// share gives a user or a team access to a record and its child records beyond what their roles allow. It
+// is replicated to every branch, so it holds no customer data.
+func share() *crm.Entity {
+	return &crm.Entity{ID: Share, Name: "share", Label: "Share", Plural: "Shares", Home: crm.HomeShared, Title: []string{"entity"},
+		Fields: []*crm.Field{
+			externalID(),
+			owner(),
+			text(18, "entity", "Object", required, immutable, maxBytes(64)),
+			text(19, "record", "Record", required, immutable, indexed, maxBytes(36)),
+			link(20, "user", "User", "user", immutable),
+			text(21, "team", "Team", immutable, indexed, maxBytes(120)),
+			yesNo(22, "edit", "Can edit"),
+		}}
+}

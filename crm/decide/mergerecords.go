@@ -1,0 +1,316 @@
+package decide
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// mergeRecords merges source into another record. The survivor's empty fields are filled in, sets and
+// counters are combined, and links to source are redirected. Where the values differ, the survivor's value
+// wins and the merge record keeps the other.
+func (d *decider) mergeRecords(e *crm.Entity, source *crm.Record, survivorID crm.RecordID) error {
+	survivor, err := d.validateMerge(e, source, survivorID)
+	if survivor == nil || err != nil {
+		return err
+	}
+	source, survivor = d.edit(source), d.edit(survivor)
+	merge, err := d.newMergeRecord(e, source, survivor)
+	if err != nil {
+		return err
+	}
+	before, sourceTitle := survivor.Clone(), e.TitleOf(source)
+	if err := d.fillSurvivor(e, source, survivor); err != nil {
+		return err
+	}
+	d.savePriorCells(merge, before, survivor)
+	if err := d.relocate(e, before, survivor); err != nil {
+		return err
+	}
+	source.Deleted, source.Cells = true, nil
+	if err := d.moveLinks(e, merge, source, survivor, sourceTitle); err != nil {
+		return err
+	}
+	d.place(merge, survivor.Root, survivor.Territory)
+	d.place(source, survivor.Root, survivor.Territory) // its data is now the survivor's, so replicas without the survivor must drop it
+	return d.moveMergeRecords(source)
+}
+
+// validateMerge validates a merge and returns the survivor, or nil if the two records are already merged.
+func (d *decider) validateMerge(e *crm.Entity, source *crm.Record, survivorID crm.RecordID) (*crm.Record, error) {
+	survivor, err := d.record(e.ID, survivorID)
+	if err != nil {
+		return nil, err
+	}
+	if survivor == nil || survivor.Deleted {
+		s, err := d.survivor(e.ID, survivorID)
+		if err != nil {
+			return nil, err
+		}
+		if s != nil {
+			survivor = s
+		}
+	}
+	switch {
+	case e.System:
+		return nil, reject(crm.CodeForbidden, e.Name, "system records cannot be merged")
+	case survivor == nil:
+		return nil, d.rejectMissing(e, survivorID)
+	case survivor.ID == source.ID && survivorID == source.ID:
+		return nil, reject(crm.CodeInvalid, e.Name, "a record cannot be merged into itself")
+	case survivor.ID == source.ID:
+		return nil, nil
+	case survivor.Deleted:
+		return nil, reject(crm.CodeDeleted, e.Name, "%s is deleted; restore it first, or merge in the other direction", e.TitleOf(survivor))
+	case slices.ContainsFunc(e.Fields, func(f *crm.Field) bool { return f.ID >= crm.MergeFieldIDLimit }):
+		return nil, reject(crm.CodeInvalid, e.Name, "its records cannot be merged: it has a field numbered %d or higher", crm.MergeFieldIDLimit)
+	}
+	return survivor, d.checkWritable(e, survivor.Territory)
+}
+
+// handleConcurrentMerge handles a request to merge a record into requestedID after someone else has merged
+// it into survivor. If both lead to the same record, it does nothing. Otherwise it asks the author whether
+// to merge the two survivors.
+func (d *decider) handleConcurrentMerge(i int, e *crm.Entity, survivor *crm.Record, requestedID crm.RecordID) error {
+	other, err := d.record(e.ID, requestedID)
+	if err == nil && (other == nil || other.Deleted) {
+		other, err = d.survivor(e.ID, requestedID)
+	}
+	if err != nil || other == nil || other.ID == survivor.ID {
+		return err
+	}
+	d.parkMergeConflict(i, e, survivor, []crm.Op{crm.MergeOp(e.ID, survivor.ID, other.ID, crm.Version{Timeline: uint32(d.m.Timeline)})},
+		"You merged a record into "+e.TitleOf(other)+", but someone else had already merged it into "+e.TitleOf(survivor)+". Merge these two as well if they are duplicates")
+	return nil
+}
+
+// newMergeRecord creates the merge record, with a copy of all of source's cells.
+func (d *decider) newMergeRecord(e *crm.Entity, source, survivor *crm.Record) (*crm.Record, error) {
+	id := crm.MergeID(e.ID, source.ID)
+	old, err := d.record(crm.EntityMerge, id)
+	if err != nil {
+		return nil, err
+	}
+	isNew := old == nil
+	if isNew {
+		old = &crm.Record{Entity: crm.EntityMerge, ID: id}
+	}
+	m := d.edit(old)
+	if isNew {
+		d.originals[len(d.originals)-1] = nil
+	}
+	m.Cells, m.Deleted, m.Entered = nil, false, d.env.Rev
+	d.setField(m, crm.FieldCreatedAt, crm.InstantMillis(d.env.HLC.Millis()))
+	d.setField(m, crm.FieldCreatedBy, crm.TextValue(d.m.Actor))
+	d.setField(m, crm.MergeEntity, crm.TextValue(e.Name))
+	d.setField(m, crm.MergeRecord, crm.TextValue(source.ID.String()))
+	d.setField(m, crm.MergeInto, crm.TextValue(survivor.ID.String()))
+	d.setField(m, crm.MergeTitle, crm.TextValue(crm.Truncate(e.TitleOf(source), crm.MaxName)))
+	d.setField(m, crm.MergeStatus, crm.ChoiceValue(crm.StatusMerged))
+	d.setField(m, crm.MergeTerritory, crm.IntegerValue(int64(source.Territory)))
+	for _, c := range source.Cells {
+		c.Field += crm.MergedCellsOffset
+		m.Cells = append(m.Cells, c)
+	}
+	return m, nil
+}
+
+// fillSurvivor copies to survivor the values that only source has, except for fields that the author set
+// explicitly. A copied value keeps its author and time, so that conflicts with concurrent edits resolve as
+// they would have on the original record.
+func (d *decider) fillSurvivor(e *crm.Entity, source, survivor *crm.Record) error {
+	for _, f := range e.Fields {
+		sourceCell, survivorValue := source.Cell(f.ID), survivor.Value(f.ID)
+		if sourceCell == nil || sourceCell.Value.IsNull() || d.setsExplicitly(survivor, f) && !isMonotonic(e, f) || f.Series != "" || f.Name == territoryField && e.Parent == "" {
+			continue
+		}
+		switch {
+		case f.Kind == crm.Choices:
+			d.mergeSets(survivor, sourceCell)
+			continue
+		case f.ConflictPolicy() == crm.Counter:
+			if err := d.addToCounter(survivor, f, sourceCell.Value); err != nil {
+				return err
+			}
+			continue
+		case isMonotonic(e, f) && crm.Compare(sourceCell.Value, survivorValue) > 0:
+		case !survivorValue.IsNull() || sourceCell.Value.Link() == survivor.ID || f.Kind == crm.Link && sourceCell.Value.Link() == source.ID:
+			continue
+		}
+		c := *sourceCell
+		c.Stamp.Rev = d.env.Rev
+		survivor.SetCell(c)
+		d.touched = append(d.touched, touchedField{record: survivor.ID, field: f})
+	}
+	return nil
+}
+
+// setsExplicitly reports whether the same mutation sets the field explicitly.
+func (d *decider) setsExplicitly(r *crm.Record, f *crm.Field) bool {
+	return slices.ContainsFunc(d.m.Ops, func(op crm.Op) bool {
+		return op.Kind == crm.OpPatch && op.Record == r.ID && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
+	})
+}
+
+// mergeSets adds the elements of sourceCell that survivor lacks.
+func (d *decider) mergeSets(survivor *crm.Record, sourceCell *crm.Cell) {
+	out := map[string]crm.Stamp{}
+	if survivorCell := survivor.Cell(sourceCell.Field); survivorCell != nil {
+		for i, elem := range survivorCell.Value.Set() {
+			out[elem] = survivorCell.Elems[i]
+		}
+	}
+	for i, elem := range sourceCell.Value.Set() {
+		if _, present := out[elem]; !present {
+			s := sourceCell.Elems[i]
+			s.Rev = d.env.Rev
+			out[elem] = s
+		}
+	}
+	d.putSet(survivor, sourceCell.Field, out)
+}
+
+// savePriorCells saves in the merge record the old state of the survivor's cells that the mutation
+// changed. That is the state before the mutation or, for a new survivor, before the merge.
+func (d *decider) savePriorCells(merge, before, survivor *crm.Record) {
+	if found := d.originals[slices.Index(d.writeOrder, survivor.ID)]; found != nil {
+		before = found
+	}
+	for _, c := range survivor.Cells {
+		prior := crm.Cell{Field: c.Field}
+		if b := before.Cell(c.Field); b != nil {
+			prior = *b
+		}
+		if prior.Stamp == c.Stamp && slices.Equal(prior.Elems, c.Elems) {
+			continue
+		}
+		prior.Field += crm.PriorCellsOffset
+		merge.SetCell(prior)
+	}
+}
+
+// moveLinks redirects all links from source to survivor.
+func (d *decider) moveLinks(e *crm.Entity, merge, source, survivor *crm.Record, sourceTitle string) error {
+	var moved []byte
+	for _, c := range d.Schema().Entities {
+		for _, f := range c.Fields {
+			if f.Kind != crm.Link || f.Target != e.Name {
+				continue
+			}
+			for r, err := range (&Draft{d}).Children(crm.Child{Entity: c, Field: f}, source.ID) {
+				if err == nil {
+					err = d.checkMergeLimit(e, sourceTitle)
+				}
+				if err != nil {
+					return err
+				}
+				if r.ID == source.ID {
+					continue
+				}
+				r = d.relink(r, f, survivor.ID)
+				moved = appendMovedLink(moved, r, f)
+				if err := d.followParent(c, r, f, survivor); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	moved, err := d.moveRemainingUnderRoot(e, moved, source, survivor, sourceTitle)
+	setMovedLinks(d, merge, moved)
+	return err
+}
+
+func (d *decider) checkMergeLimit(e *crm.Entity, sourceTitle string) error {
+	if len(d.writeOrder) <= crm.MaxMovedRecords {
+		return nil
+	}
+	return reject(crm.CodeTooLarge, e.Name, "more than %d records belong to %s; merge the other one into it instead", crm.MaxMovedRecords, sourceTitle)
+}
+
+// followParent moves r and its descendants to the new parent's root and territory, if f is the parent
+// link.
+func (d *decider) followParent(c *crm.Entity, r *crm.Record, f *crm.Field, parent *crm.Record) error {
+	if f.Name != c.Parent || c.Home != crm.HomeRoot || r.ID == parent.ID {
+		return nil
+	}
+	return d.moveTree(c, d.moveChild(r, parent), map[crm.RecordID]bool{parent.ID: true})
+}
+
+// moveRemainingUnderRoot moves the remaining records whose root is source, such as its review items, to
+// the survivor and appends them to moved.
+func (d *decider) moveRemainingUnderRoot(e *crm.Entity, moved []byte, source, survivor *crm.Record, sourceTitle string) ([]byte, error) {
+	if source.Root != source.ID {
+		return moved, nil
+	}
+	for r, err := range d.Under(source.ID) {
+		if err == nil {
+			err = d.checkMergeLimit(e, sourceTitle)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if w := d.working[r.ID]; w != nil && w.Root != source.ID {
+			continue
+		}
+		moved = appendMovedLink(moved, d.moveWithAccount(r, survivor), &crm.Field{})
+	}
+	return moved, nil
+}
+
+// moveWithAccount is like moveChild, and also updates the account link of a review item.
+func (d *decider) moveWithAccount(r, parent *crm.Record) *crm.Record {
+	if r = d.moveChild(r, parent); r.Entity == crm.EntityReview {
+		d.setField(r, crm.ReviewAccount, crm.LinkValue(parent.Root))
+	}
+	return r
+}
+
+// moveMergeRecords moves the merge records of everything merged into r, directly or indirectly, to r's
+// root and territory.
+func (d *decider) moveMergeRecords(r *crm.Record) error {
+	e := d.Schema().EntityByID(crm.EntityMerge)
+	ids := []string{r.ID.String()}
+	for i := 0; i < len(ids); i++ {
+		for m, err := range d.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(ids[i])) {
+			if err != nil {
+				return err
+			}
+			if w := d.working[m.ID]; w != nil {
+				m = w
+			}
+			if source := m.Value(crm.MergeRecord).Str(); m.Value(crm.MergeStatus).Str() == crm.StatusMerged && !slices.Contains(ids, source) {
+				d.moveChild(m, r)
+				ids = append(ids, source)
+			}
+		}
+	}
+	return nil
+}
+
+// A merge record lists the links that pointed to the merged record, in base64. Each entry has a 2-byte
+// entity id, a 2-byte field id (both big-endian) and a 16-byte record id. Field id 0 marks a record that
+// had the merged record as its root but no link to it. Links beyond maxMovedLinks are not moved back by an
+// unmerge.
+const (
+	movedLinkBytes = 20
+	maxMovedLinks  = 2 * crm.MaxMovedRecords
+)
+
+func appendMovedLink(dst []byte, r *crm.Record, f *crm.Field) []byte {
+	dst = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, uint16(r.Entity)), uint16(f.ID))
+	return append(dst, r.ID[:]...)
+}
+
+func setMovedLinks(d *decider, merge *crm.Record, b []byte) {
+	d.setField(merge, crm.MergeMovedLinks, crm.TextValue(base64.StdEncoding.EncodeToString(b)))
+}
+
+func movedLinksOf(merge *crm.Record) []byte {
+	b, err := base64.StdEncoding.DecodeString(merge.Value(crm.MergeMovedLinks).Str())
+	if err != nil {
+		return nil
+	}
+	return b[:len(b)-len(b)%movedLinkBytes]
+}

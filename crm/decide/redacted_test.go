@@ -1,0 +1,41 @@
+package decide
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A redacted mutation keeps its sequence number and its place in the hash chain, and is rejected with an
+// explanation.
+func TestDecideRedacted(t *testing.T) {
+	view := newMemView(t)
+	a := rid(1)
+	view.decide(t, 1, 1, create(16, a, txt(16, "Acme")))
+	redacted := sampleRedacted
+	d, err := DecideRedacted(view, redacted, Env{Rev: 2, HLC: 9, Home: south})
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := d.Outcome
+	if o.Node != redacted.Node || o.Seq != redacted.Seq || o.Rev != 2 || o.Kind != crm.Rejected || o.Code != crm.CodeRedacted || !strings.Contains(o.Message, "make the edit again") {
+		t.Errorf("outcome %+v", o)
+	}
+	if len(d.Refused) != 0 || len(d.Writes) != 1 {
+		t.Fatalf("got writes %v and refusals %v, want one write and no refusals", d.Writes, d.Refused)
+	}
+	n := d.Writes[0]
+	if n.Entity != crm.EntityReview || n.Territory != south || n.Value(crm.ReviewKind).Str() != "rejected" || n.Value(crm.ReviewStatus).Str() != "open" ||
+		n.Value(crm.ReviewCode).Str() != string(crm.CodeRedacted) || n.Value(crm.ReviewNode).Int() != int64(redacted.Node) || n.Value(crm.ReviewSeq).Int() != int64(redacted.Seq) ||
+		n.Stamp != (crm.Stamp{Rev: 2, HLC: 9, Node: redacted.Node, Seq: redacted.Seq}) {
+		t.Errorf("review item %+v", n)
+	}
+	if _, err := crm.DecodeRecord(n.Entity, n.ID, crm.AppendRecord(nil, n)); err != nil {
+		t.Errorf("the review item cannot be stored: %v", err)
+	}
+	second, err := DecideRedacted(view, redacted, Env{Rev: 2, HLC: 9, Home: south})
+	if err != nil || second.Writes[0].ID != n.ID {
+		t.Errorf("two masters created different review items: %s and %s, %v", n.ID, second.Writes[0].ID, err)
+	}
+}

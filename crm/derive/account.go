@@ -1,0 +1,141 @@
+package derive
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// relatedLinks are the links from which a record without an account inherits one. The first that leads to
+// an account wins.
+var relatedLinks = []string{"contact", "opportunity", "case", "order", "lead"}
+
+// inheritsAccount reports whether records of e inherit their account from a related record.
+func (e entity) inheritsAccount() bool {
+	switch e.name() {
+	case "activity", "feedback", "case":
+		return e.isChildOf("account")
+	}
+	return false
+}
+
+// assignAccounts gives activities, feedback and cases the account of their related contact, opportunity,
+// case or order. Records related to a lead stay in the lead's territory and move to the account when the
+// lead is converted.
+func assignAccounts(d *decide.Draft) error {
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		var err error
+		switch {
+		case now.Deleted:
+		case e.inheritsAccount():
+			err = e.assignAccount(d, was, now)
+		case e.isFile():
+			err = e.placeFile(d, now)
+		case was != nil && was.Root != now.Root:
+			err = e.moveFiles(d, now)
+		case e.name() == "lead" && !e.link(now, "converted_account").IsZero() && (was == nil || e.link(was, "converted_account").IsZero()):
+			err = e.moveLeadRecordsToAccount(d, now)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// assignAccount sets the account of a record that has none, or that inherited it through a link that has
+// since changed.
+func (e entity) assignAccount(d *decide.Draft, was, r *crm.Record) error {
+	if !e.parent(r).IsZero() && !e.inheritedAccountIsStale(was, r) {
+		return nil
+	}
+	for _, name := range relatedLinks {
+		related := e.entityNamed(d, name)
+		if related.Entity == nil || e.link(r, name).IsZero() {
+			continue
+		}
+		other, err := d.Record(related.ID, e.link(r, name))
+		if err != nil {
+			return err
+		}
+		if other == nil || other.Deleted {
+			continue
+		}
+		if done, err := e.inheritAccount(d, r, related, other); done || err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inheritedAccountIsStale reports whether the record's account was derived rather than entered, and one of
+// its relatedLinks has changed.
+func (e entity) inheritedAccountIsStale(was, now *crm.Record) bool {
+	return was != nil && now.Cell(e.Field(e.Parent).ID).Stamp.Derived() && slices.ContainsFunc(relatedLinks, func(name string) bool { return e.link(was, name) != e.link(now, name) })
+}
+
+// inheritAccount gives r the account of other, a record of the entity related. If other is an unconverted
+// lead, r is placed under the lead instead. It reports whether r was assigned to either.
+func (e entity) inheritAccount(d *decide.Draft, r *crm.Record, related entity, other *crm.Record) (bool, error) {
+	name := "account"
+	if related.name() == "lead" {
+		name = "converted_account"
+	}
+	id := related.link(other, name)
+	if id.IsZero() {
+		if related.name() == "lead" {
+			return d.MoveToRootOf(r, other)
+		}
+		return false, nil
+	}
+	account, err := d.Record(e.entityNamed(d, "account").ID, id)
+	if account == nil || err != nil {
+		return false, err
+	}
+	moved, err := d.MoveToRootOf(r, account)
+	if !moved || err != nil {
+		return false, err
+	}
+	d.Set(r, e.Field(e.Parent).ID, crm.LinkValue(id))
+	if contactField := e.Field("contact"); related.name() == "lead" && contactField != nil && e.link(r, "contact").IsZero() {
+		d.Set(r, contactField.ID, crm.LinkValue(related.link(other, "converted_contact")))
+	}
+	return true, nil
+}
+
+// moveLeadRecordsToAccount sets the conversion time of a converted lead and moves its records to its
+// account.
+func (e entity) moveLeadRecordsToAccount(d *decide.Draft, lead *crm.Record) error {
+	e.setIfValid(d, lead, "converted_at", crm.InstantMillis(d.Now().Millis()))
+	var records []*crm.Record
+	for r, err := range d.Under(lead.ID) {
+		if err != nil {
+			return err
+		}
+		records = append(records, r)
+	}
+	if len(records) > crm.MaxMovedRecords {
+		return reject(d, e, lead, &crm.Error{Code: crm.CodeTooLarge, Message: fmt.Sprintf("cannot move more than %d activities to the account; delete unneeded activities first", crm.MaxMovedRecords)})
+	}
+	for _, r := range records {
+		related := entityOf(d, r)
+		if !related.inheritsAccount() || !related.parent(r).IsZero() {
+			continue
+		}
+		if _, err := related.inheritAccount(d, r, e, lead); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// link returns the target of the named field, or zero if the field is empty or is not a link.
+func (e entity) link(r *crm.Record, name string) crm.RecordID {
+	if f := e.Field(name); f != nil && f.Kind == crm.Link {
+		return r.Value(f.ID).Link()
+	}
+	return crm.RecordID{}
+}

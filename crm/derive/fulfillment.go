@@ -1,0 +1,245 @@
+package derive
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// A fulfillmentKind describes a document type whose lines fulfill order lines: shipments or invoices. Each
+// order line stores the fulfilled quantity, and the order stores an overall status.
+type fulfillmentKind struct {
+	docEntity      string   // entity whose lines link to order lines
+	activeStatuses []string // statuses in which a document counts toward the fulfilled quantity
+	quantityField  string   // order line field that holds the fulfilled quantity
+	statusField    string   // order field that holds the overall status
+}
+
+var fulfillmentKinds = [...]fulfillmentKind{
+	{"shipment", []string{"in_transit", "delivered"}, "shipped", "shipment_status"},
+	{"invoice", []string{"draft", "issued"}, "invoiced", "invoice_status"},
+}
+
+// updateFulfillment recomputes the shipped and invoiced quantities of order lines. An entered shipped
+// quantity is kept until a shipment line refers to the order line.
+func updateFulfillment(d *decide.Draft) error {
+	line := entity{d.Schema().Entity("order_line")}
+	if !line.isChildOf("order") {
+		return nil
+	}
+	for _, f := range fulfillmentKinds {
+		lines, err := f.affectedLines(d, line)
+		if err != nil {
+			return err
+		}
+		for _, item := range lines.list {
+			if err := f.updateQuantity(d, item); err != nil {
+				return err
+			}
+		}
+	}
+	order, orders := line.entityNamed(d, "order"), recomputeSet{}
+	for was, now := range d.Changes() {
+		switch {
+		case now.Entity == line.ID:
+			needsUpdate := was != nil || line.anySet(now, "shipped", "invoiced")
+			if !needsUpdate { // the order still needs an update if it has a shipment or invoice status; most imported orders have neither
+				parent, err := d.Record(order.ID, line.parent(now))
+				if err != nil {
+					return err
+				}
+				needsUpdate = parent != nil && order.anySet(parent, "shipment_status", "invoice_status")
+			}
+			if needsUpdate {
+				orders.addParent(d, line, was, now, []string{"quantity", "shipped", "invoiced"})
+			}
+		case now.Entity == order.ID && was != nil && order.fieldsChanged(was, now, []string{"status"}):
+			orders.add(now.ID, order, 0)
+		}
+	}
+	for _, item := range orders.list {
+		if err := order.updateOrderProgress(d, item); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// anySet reports whether any of the fields has a value.
+func (e entity) anySet(r *crm.Record, names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return !e.value(r, name).IsNull() })
+}
+
+// lineEntity returns the entity of the document's lines, or a nil entity if they do not link to order
+// lines.
+func (f fulfillmentKind) lineEntity(d *decide.Draft, line entity) entity {
+	docLine := line.entityNamed(d, f.docEntity+lineSuffix)
+	if !docLine.isChildOf(f.docEntity) || docLine.Field("order_line") == nil || docLine.Field("order_line").Target != line.Name {
+		return entity{}
+	}
+	return docLine
+}
+
+// affectedLines returns the order lines whose fulfilled quantity may have changed.
+func (f fulfillmentKind) affectedLines(d *decide.Draft, line entity) (lines recomputeSet, err error) {
+	docLine, doc := f.lineEntity(d, line), line.entityNamed(d, f.docEntity)
+	if docLine.Entity == nil {
+		return lines, nil
+	}
+	for was, now := range d.Changes() {
+		switch {
+		case now.Entity == docLine.ID && (docLine.fieldsChanged(was, now, []string{"quantity"}) || docLine.link(was, "order_line") != docLine.link(now, "order_line")):
+			lines.add(docLine.link(now, "order_line"), line, 0)
+			if was != nil {
+				lines.add(docLine.link(was, "order_line"), line, 0)
+			}
+		case now.Entity == line.ID && (was != nil || !line.value(now, f.quantityField).IsNull()) && line.fieldsChanged(was, now, []string{f.quantityField}):
+			lines.add(now.ID, line, 0)
+		case now.Entity == doc.ID && was != nil && doc.fieldsChanged(was, now, []string{"status"}):
+			for l, err := range doc.children(d, now.ID, docLine.Name) {
+				if err != nil {
+					return lines, err
+				}
+				lines.add(docLine.link(l, "order_line"), line, 0)
+			}
+		}
+	}
+	return lines, nil
+}
+
+// isReferenced reports whether any document line links to the order line.
+func (f fulfillmentKind) isReferenced(d *decide.Draft, line entity, r *crm.Record) (bool, error) {
+	docLine := f.lineEntity(d, line)
+	if docLine.Entity == nil {
+		return false, nil
+	}
+	for _, err := range d.Children(crm.Child{Entity: docLine.Entity, Field: docLine.Field("order_line")}, r.ID) {
+		return err == nil, err
+	}
+	return false, nil
+}
+
+// updateQuantity sets the fulfilled quantity of an order line.
+func (f fulfillmentKind) updateQuantity(d *decide.Draft, item *recomputeItem) error {
+	r, err := item.loadLive(d)
+	if r == nil || err != nil {
+		return err
+	}
+	docLine, doc := f.lineEntity(d, item.e), item.e.entityNamed(d, f.docEntity)
+	sum, referenced := crm.DecimalValue(0, 0, ""), false
+	for l, err := range d.Children(crm.Child{Entity: docLine.Entity, Field: docLine.Field("order_line")}, r.ID) {
+		if err != nil {
+			return err
+		}
+		referenced = true
+		parent, err := d.Record(doc.ID, docLine.parent(l))
+		if err != nil {
+			return err
+		}
+		if parent == nil || parent.Deleted || !slices.Contains(f.activeStatuses, doc.value(parent, "status").Str()) {
+			continue
+		}
+		next, ok := plus(sum, docLine.value(l, "quantity"))
+		if !ok {
+			return reject(d, doc, parent, &crm.Error{Code: crm.CodeInvalid, Message: "the total quantity is too large; check the quantities"})
+		}
+		sum = next
+	}
+	switch {
+	case referenced:
+		item.e.setIfValid(d, r, f.quantityField, sum)
+	case item.e.anyDerived(r, []string{f.quantityField}):
+		item.e.setIfValid(d, r, f.quantityField, crm.Value{})
+	}
+	return nil
+}
+
+// updateOrderProgress sets an order's shipment status and invoice status.
+func (e entity) updateOrderProgress(d *decide.Draft, item *recomputeItem) error {
+	r, err := item.loadLive(d)
+	if r == nil || err != nil {
+		return err
+	}
+	line, lines := e.entityNamed(d, "order_line"), []*crm.Record(nil)
+	for l, err := range e.children(d, r.ID, "order_line") {
+		if err != nil {
+			return err
+		}
+		lines = append(lines, l)
+	}
+	for _, f := range fulfillmentKinds {
+		v := crm.Value{}
+		if progress := line.fulfillmentStatus(lines, f.quantityField); progress != "" {
+			v = crm.ChoiceValue(progress)
+		}
+		e.setIfValid(d, r, f.statusField, v)
+	}
+	return e.updateShippedStatus(d, r.ID, slices.ContainsFunc(lines, func(l *crm.Record) bool { return line.anyDerived(l, []string{"shipped"}) }))
+}
+
+// fulfillmentStatus compares the fulfilled quantity in each line's quantityField with the ordered
+// quantity. It returns "partly", "all", "too_much", or "" if nothing is fulfilled.
+func (e entity) fulfillmentStatus(lines []*crm.Record, quantityField string) string {
+	none, all, exceeded := true, true, false
+	for _, l := range lines {
+		ordered, n := e.value(l, "quantity"), e.value(l, quantityField)
+		if ordered.Int() <= 0 {
+			continue // returned goods and text-only lines
+		}
+		none, all, exceeded = none && n.Int() <= 0, all && crm.Compare(n, ordered) >= 0, exceeded || crm.Compare(n, ordered) > 0
+	}
+	switch {
+	case exceeded:
+		return "too_much"
+	case none:
+		return ""
+	case all:
+		return "all"
+	}
+	return "partly"
+}
+
+// updateShippedStatus marks a confirmed order as shipped once its shipments cover all of it, and reverts
+// that if they no longer do. The status is derived because two branches may each have shipped a part
+// without knowing of the other.
+func (e entity) updateShippedStatus(d *decide.Draft, id crm.RecordID, hasShipments bool) error {
+	r, err := d.Record(e.ID, id)
+	if err != nil {
+		return err
+	}
+	status, progress := e.value(r, "status").Str(), e.value(r, "shipment_status").Str()
+	fullyShipped := progress == "all" || progress == "too_much"
+	switch {
+	case hasShipments && fullyShipped && status == "confirmed":
+		e.setIfValid(d, r, "status", crm.ChoiceValue("shipped"))
+		if e.hasEnteredValue(r, "shipped_date") {
+			return nil
+		}
+		last, err := e.lastShippedDate(d, id)
+		if err != nil {
+			return err
+		}
+		e.setIfValid(d, r, "shipped_date", last)
+	case !fullyShipped && status == "shipped" && e.anyDerived(r, []string{"status"}):
+		e.setIfValid(d, r, "status", crm.ChoiceValue("confirmed"))
+		if e.anyDerived(r, []string{"shipped_date"}) {
+			e.setIfValid(d, r, "shipped_date", crm.Value{})
+		}
+	}
+	return nil
+}
+
+// lastShippedDate returns the date of the order's latest shipment.
+func (e entity) lastShippedDate(d *decide.Draft, id crm.RecordID) (last crm.Value, err error) {
+	shipment := e.entityNamed(d, "shipment")
+	for r, err := range e.children(d, id, "shipment") {
+		if err != nil {
+			return last, err
+		}
+		if slices.Contains(fulfillmentKinds[0].activeStatuses, shipment.value(r, "status").Str()) {
+			last = maxValue(last, shipment.value(r, "shipped_date"))
+		}
+	}
+	return last, nil
+}

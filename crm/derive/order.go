@@ -1,0 +1,202 @@
+package derive
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// An orderChange is an order whose reservations must be recomputed.
+type orderChange struct {
+	id                crm.RecordID
+	was, now          *crm.Record // was is nil for a new order
+	loaded            bool
+	recomputeAllLines bool // false if only the changed lines need recomputing
+	billingChanged    bool // one of its invoices or payments changed
+	lines             []*lineDemand
+	credit            creditDemand
+	approved          bool     // this mutation approves the order
+	shipsGoods        bool     // this mutation ships goods
+	shortfalls        []string // descriptions of the shortfalls
+}
+
+// maxShortfalls limits how many shortfalls an order lists.
+const maxShortfalls = 10
+
+func (x *quotaTracker) orderChange(id crm.RecordID) *orderChange {
+	change := x.ordersByID[id]
+	if change == nil {
+		change = &orderChange{id: id}
+		x.ordersByID[id], x.orders = change, append(x.orders, change)
+	}
+	return change
+}
+
+func (x *quotaTracker) markBillingChanged(order crm.RecordID) {
+	if !order.IsZero() {
+		x.orderChange(order).billingChanged = true
+	}
+}
+
+// collectOrder adds an order whose status, total or account changed. Only head office can set the approval
+// status.
+func (x *quotaTracker) collectOrder(was, now *crm.Record) error {
+	e := x.order
+	before := &crm.Record{}
+	if was != nil {
+		before = was
+	}
+	if e.value(now, "site").IsNull() && was == nil {
+		e.setIfValid(x.Draft, now, "site", crm.TextValue(x.Site()))
+	}
+	approvalChanged := !e.value(now, "approval").Equal(e.value(before, "approval")) && x.setByMutation(e, now, "approval")
+	switch {
+	case x.AtMaster() || !approvalChanged:
+	case was == nil: // a new order imported from another cluster: discard its approval
+		approvalChanged = false
+		e.setIfValid(x.Draft, now, "approval", crm.Value{})
+	default:
+		return reject(x.Draft, e, now, &crm.Error{Code: crm.CodeForbidden, Message: "only head office can approve orders: run the command against a master"})
+	}
+	stateChanged := e.fieldsChanged(was, now, []string{"status", "site", "approval"})
+	if !stateChanged && !e.fieldsChanged(was, now, []string{"total"}) && e.link(before, "account") == e.link(now, "account") {
+		return nil
+	}
+	change := x.orderChange(now.ID)
+	change.recomputeAllLines, change.approved = stateChanged && was != nil, approvalChanged && e.value(now, "approval").Str() == "approved"
+	return nil
+}
+
+// setByMutation reports whether this mutation sets the field directly, as opposed to a merge copying it
+// from another record.
+func (x *quotaTracker) setByMutation(e entity, r *crm.Record, name string) bool {
+	c := r.Cell(e.Field(name).ID)
+	return c != nil && !c.Stamp.Derived() && c.Stamp.HLC == x.Now()
+}
+
+// inventoryPhaseOf maps an order status to its effect on inventory: "reserved" (goods are reserved),
+// "shipped" (goods have left), "kept" (existing reservations stay, but none are added) or "" (no effect).
+func inventoryPhaseOf(status string) string {
+	switch status {
+	case "confirmed":
+		return "reserved"
+	case "shipped", "delivered", "invoiced":
+		return "shipped"
+	case "on_hold":
+		return "kept"
+	}
+	return ""
+}
+
+func (x *quotaTracker) inventoryPhase(order *crm.Record) string {
+	if order == nil || order.Deleted {
+		return ""
+	}
+	return inventoryPhaseOf(x.order.value(order, "status").Str())
+}
+
+// loadOrder reads the order and the lines to recompute. It reads all lines if the order's state changed or
+// it has a shortfall that may now be covered.
+func (x *quotaTracker) loadOrder(change *orderChange) (err error) {
+	change.loaded = true
+	if change.now, err = x.Record(x.order.ID, change.id); change.now == nil || err != nil {
+		return err
+	}
+	change.was = x.before(change.now)
+	if change.recomputeAllLines || !x.order.value(change.now, "approval").IsNull() {
+		changed := map[crm.RecordID]bool{}
+		for _, demand := range change.lines {
+			changed[demand.line.ID] = true
+		}
+		for l, err := range x.order.children(x.Draft, change.id, "order_line") {
+			if err != nil {
+				return err
+			}
+			if !changed[l.ID] {
+				change.lines = append(change.lines, &lineDemand{line: l})
+			}
+		}
+	}
+	slices.SortFunc(change.lines, func(a, b *lineDemand) int { return strings.Compare(string(a.line.ID[:]), string(b.line.ID[:])) })
+	change.shipsGoods = x.inventoryPhase(change.now) == "shipped" && x.inventoryPhase(change.was) != "shipped"
+	return nil
+}
+
+// setOrderField sets a field of the order and reloads it.
+func (x *quotaTracker) setOrderField(change *orderChange, name string, v crm.Value) (err error) {
+	x.order.setIfValid(x.Draft, change.now, name, v)
+	change.now, err = x.Record(x.order.ID, change.id)
+	return err
+}
+
+// release frees the inventory and credit that the order no longer needs. It runs for all orders before
+// reserve does, so that one order can use what another frees.
+func (x *quotaTracker) release(change *orderChange) error {
+	for _, demand := range change.lines {
+		if err := x.releaseLine(change, demand); err != nil {
+			return err
+		}
+	}
+	return x.releaseCredit(change)
+}
+
+func (x *quotaTracker) reserve(change *orderChange) error {
+	for _, demand := range change.lines {
+		if err := x.reserveLine(change, demand); err != nil {
+			return err
+		}
+	}
+	return x.reserveCredit(change)
+}
+
+// addShortfall records insufficient inventory or credit.
+func (change *orderChange) addShortfall(item string, requested, available crm.Value, site string) {
+	if available.Int() < 0 {
+		available = times(available, 0)
+	}
+	change.shortfalls = append(change.shortfalls, fmt.Sprintf("%s: %v requested, %v available at %s", item, requested, available, site))
+}
+
+// updateApproval sets the order's approval status and shortfall.
+func (x *quotaTracker) updateApproval(change *orderChange) error {
+	e, shortfallText := x.order, strings.Join(change.shortfalls[:min(len(change.shortfalls), maxShortfalls)], "; ")
+	if n := len(change.shortfalls) - maxShortfalls; n > 0 {
+		shortfallText += fmt.Sprintf("; and %d more", n)
+	}
+	state := e.value(change.now, "approval").Str()
+	wasUnapproved := change.was != nil && slices.Contains([]string{"waiting", "refused"}, e.value(change.was, "approval").Str())
+	approvalChanged := change.was != nil && e.value(change.was, "approval").Str() != state
+	approval := "waiting"
+	fail := func(code crm.Code, message string) error {
+		return reject(x.Draft, e, change.now, &crm.Error{Code: code, Message: message})
+	}
+	switch {
+	case shortfallText == "" && state == "refused" && approvalChanged:
+		return fail(crm.CodeGuard, "the order no longer needs approval; cancel it instead of rejecting it")
+	case shortfallText == "" && state == "approved":
+		approval = state
+	case shortfallText == "":
+		approval = ""
+	case wasUnapproved && change.shipsGoods && (x.Optimistic() || x.AtMaster()):
+		return fail(crm.CodeApproval, "the order cannot be shipped until head office approves it: "+shortfallText)
+	case state == "refused" && approvalChanged && x.inventoryPhase(change.now) == "shipped":
+		return fail(crm.CodeGuard, "the goods have already shipped; approve the order and create a return")
+	case state == "refused" && approvalChanged:
+		approval = state
+	}
+	if approval == state && shortfallText == e.value(change.now, "shortfall").Str() {
+		return nil
+	}
+	v := crm.Value{}
+	if approval != "" {
+		v = crm.ChoiceValue(approval)
+	}
+	e.setIfValid(x.Draft, change.now, "approval", v)
+	e.setIfValid(x.Draft, change.now, "shortfall", crm.TextValue(shortfallText))
+	if state != approval {
+		e.setIfValid(x.Draft, change.now, "approval_reason", crm.Value{})
+	}
+	return nil
+}

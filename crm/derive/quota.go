@@ -1,0 +1,362 @@
+package derive
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// A quotaTracker tracks the inventory and credit that head office has allocated to individual sites. It
+// uses the escrow method; see P. E. O'Neil, The Escrow Transactional Method, ACM TODS 11(4), 1986.
+// Allocations and credit limits are together called quotas. A quota can be used only by its own site, so
+// reservations made offline remain valid and the masters reach the same result. An order that exceeds the
+// quota waits for approval, and the excess request reserves nothing in the meantime.
+//
+// Each order and order line stores what it has reserved. The quotas store the sums, and each decision
+// updates them incrementally.
+type quotaTracker struct {
+	*decide.Draft
+	order, line, allocation, creditLimit entity
+
+	previous          map[crm.RecordID]*crm.Record // previous state of changed records; nil if new
+	orders            []*orderChange
+	ordersByID        map[crm.RecordID]*orderChange // orders, indexed by ID
+	transferredQuotas []crm.RecordID                // quotas whose amount was transferred by a merge or unmerge
+}
+
+// quotaManagedFields lists, by entity, the fields that only the quotaTracker sets. User input for them is
+// discarded.
+var quotaManagedFields = map[string][]string{
+	"order": {"site", "shortfall", "credit_limit", "credit_used"}, "order_line": {"held"},
+	"allocation": {"returned", "reserved", "shipped", "free", "moved"}, "credit_limit": {"used", "free", "moved"},
+	"return_order": {"site"}, "return_order_line": {"restocked"},
+}
+
+// AllocationID returns the ID of the site's allocation of a product.
+func AllocationID(site string, product crm.RecordID) crm.RecordID {
+	return product.Derive("allocation " + site)
+}
+
+// CreditLimitID returns the ID of the account's credit limit at the site. A zero account gives the limit
+// shared by all accounts without their own.
+func CreditLimitID(site string, account crm.RecordID) crm.RecordID {
+	return account.Derive("credit limit " + site)
+}
+
+// FixedID returns the ID that a new record of e must have, if the ID is determined by its values. That
+// applies to allocations (one per site and product), credit limits (one per site and account) and exchange
+// rates (one per currency pair and day).
+func FixedID(e *crm.Entity, cells []crm.Input) (crm.RecordID, bool) {
+	if e.Name == rateEntity {
+		return rateFromInputs(e, cells).id(), true
+	}
+	r := &crm.Record{}
+	for _, c := range cells {
+		if f := e.FieldByID(c.Field); f != nil && (f.Name == "site" || f.Name == "product" || f.Name == "account") {
+			r.Cells = append(r.Cells, crm.Cell{Field: c.Field, Value: c.Value})
+		}
+	}
+	slices.SortFunc(r.Cells, func(a, b crm.Cell) int { return int(a.Field) - int(b.Field) })
+	return entity{e}.fixedID(r)
+}
+
+func (e entity) fixedID(r *crm.Record) (crm.RecordID, bool) {
+	site := e.value(r, "site").Str()
+	switch e.name() {
+	case "allocation":
+		return AllocationID(site, e.link(r, "product")), true
+	case "credit_limit":
+		return CreditLimitID(site, e.link(r, "account")), true
+	}
+	return crm.RecordID{}, false
+}
+
+// updateQuotas applies orders, shipments and returns to the allocations and credit limits of their sites.
+func updateQuotas(d *decide.Draft) error {
+	affected := false
+	for _, now := range d.Changes() {
+		affected = affected || entityOf(d, now).affectsQuotas()
+	}
+	if !affected {
+		return nil
+	}
+	x := &quotaTracker{Draft: d, previous: map[crm.RecordID]*crm.Record{}, ordersByID: map[crm.RecordID]*orderChange{}}
+	x.order, x.line = entity{d.Schema().Entity("order")}, entity{d.Schema().Entity("order_line")}
+	x.allocation, x.creditLimit = entity{d.Schema().Entity("allocation")}, entity{d.Schema().Entity("credit_limit")}
+	if x.allocation.Entity == nil || x.creditLimit.Entity == nil || !x.line.isChildOf("order") {
+		return nil
+	}
+	if err := x.collectChanges(); err != nil {
+		return err
+	}
+	if err := x.applyReturns(); err != nil {
+		return err
+	}
+	for _, step := range []func(*orderChange) error{x.loadOrder, x.release, x.reserve, x.updateApproval} {
+		for _, change := range x.orders {
+			if change.now == nil && change.loaded {
+				continue // this replica does not have the order
+			}
+			if err := step(change); err != nil {
+				return err
+			}
+		}
+	}
+	return x.updateAvailable()
+}
+
+// affectsQuotas reports whether a record of e can affect reservations.
+func (e entity) affectsQuotas() bool {
+	return quotaManagedFields[e.name()] != nil || e.name() == "invoice"
+}
+
+// collectChanges validates the changed quotas and collects the affected orders.
+func (x *quotaTracker) collectChanges() error {
+	for was, now := range x.Changes() {
+		e := entityOf(x.Draft, now)
+		if !e.affectsQuotas() {
+			continue
+		}
+		x.previous[now.ID] = was
+		x.discardManagedFieldInput(e, was, now)
+		var err error
+		switch e.name() {
+		case "allocation", "credit_limit":
+			err = x.validateQuota(e, was, now)
+		case "order":
+			err = x.collectOrder(was, now)
+		case "order_line":
+			if e.fieldsChanged(was, now, []string{"quantity", "shipped"}) || e.link(was, "product") != e.link(now, "product") || e.parent(was) != e.parent(now) {
+				change := x.orderChange(e.parent(now))
+				change.lines = append(change.lines, &lineDemand{line: now})
+				if was != nil {
+					x.orderChange(e.parent(was)) // recheck the line's previous order, whose shortfall may now be resolved
+				}
+			}
+		case "invoice":
+			if e.fieldsChanged(was, now, []string{"paid", "credited"}) || e.link(was, "order") != e.link(now, "order") {
+				x.markBillingChanged(e.link(now, "order"))
+				if was != nil {
+					x.markBillingChanged(e.link(was, "order"))
+				}
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// before returns the record as it was before the mutation, or nil if it is new.
+func (x *quotaTracker) before(r *crm.Record) *crm.Record {
+	if was, changed := x.previous[r.ID]; changed {
+		return was
+	}
+	return r
+}
+
+// discardManagedFieldInput discards user input in quotaManagedFields.
+func (x *quotaTracker) discardManagedFieldInput(e entity, was, now *crm.Record) {
+	for _, name := range quotaManagedFields[e.name()] {
+		f := e.Field(name)
+		if f == nil || name == "site" && e.name() == "order" && x.AtMaster() {
+			continue
+		}
+		if c := now.Cell(f.ID); c != nil && !c.Stamp.Derived() {
+			v := crm.Value{}
+			if was != nil {
+				v = was.Value(f.ID)
+			}
+			x.Set(now, f.ID, v)
+		}
+	}
+}
+
+// validateQuota validates a change to an allocation or a credit limit.
+func (x *quotaTracker) validateQuota(e entity, was, now *crm.Record) error {
+	id, _ := e.fixedID(now)
+	if was != nil {
+		if id != now.ID {
+			return x.transferQuota(e, id, now)
+		}
+		if from, _ := e.fixedID(was); from != id {
+			return x.revertTransfer(e, from, now)
+		}
+	}
+	if !e.fieldsChanged(was, now, []string{"granted"}) {
+		return nil
+	}
+	site, granted := e.value(now, "site").Str(), e.value(now, "granted")
+	fail := func(code crm.Code, format string, args ...any) error {
+		return x.Refuse(&crm.Error{Code: code, Item: e.Name, Message: fmt.Sprintf(format, args...)})
+	}
+	switch missing := e.checkRequired(now, "site", "granted"); {
+	case !x.AtMaster():
+		return fail(crm.CodeForbidden, "only head office can change allocations and credit limits: run the command against a master")
+	case now.Deleted:
+		return nil
+	case missing != nil:
+		return x.Refuse(missing)
+	case id != now.ID:
+		return fail(crm.CodeInvalid, "the ID is derived from the site and the product or account: it must be %s", id)
+	case granted.Int() < 0:
+		return fail(crm.CodeInvalid, "the amount must not be negative, but is %v", granted)
+	case e.name() == "credit_limit" && granted.Currency() == "":
+		return fail(crm.CodeInvalid, "specify a currency, such as \"%v EUR\"", granted)
+	case was != nil && !e.value(was, "granted").IsNull() && e.value(was, "granted").Currency() != granted.Currency():
+		return fail(crm.CodeInvalid, "the limit is in %s; the currency cannot change", e.value(was, "granted").Currency())
+	}
+	sites := x.Schema().EntityByID(crm.EntitySite)
+	siteRecord, err := x.Lookup(sites, sites.FieldByID(crm.SiteName), crm.TextValue(site))
+	if err != nil {
+		return err
+	}
+	if siteRecord == nil {
+		return fail(crm.CodeNotFound, "there is no site %q", site)
+	}
+	if e.name() == "credit_limit" && e.link(now, "account").IsZero() {
+		_, err = x.MoveToRootOf(now, siteRecord) // visible to every site, since it identifies no customer
+	}
+	return err
+}
+
+// transferQuota moves the quota of a merged product or account to the surviving record's quota. The
+// reservations move as well, because the merge also updates the orders.
+func (x *quotaTracker) transferQuota(e entity, to crm.RecordID, r *crm.Record) error {
+	granted := e.value(r, "granted")
+	x.transferredQuotas = append(x.transferredQuotas, r.ID)
+	survivorQuota, err := x.Record(e.ID, to)
+	if err != nil || granted.Int() == 0 {
+		return err
+	}
+	if survivorQuota == nil {
+		var cells []crm.Input
+		for _, name := range []string{"site", "product", "account", "granted"} {
+			if f := e.Field(name); f != nil && !r.Value(f.ID).IsNull() {
+				cells = append(cells, crm.Input{Field: f.ID, Value: r.Value(f.ID)})
+			}
+		}
+		err = x.Create(e.Entity, to, cells...)
+	} else if !x.addGranted(e, survivorQuota, granted) {
+		return nil
+	}
+	if sum, ok := plus(granted, e.value(r, "moved")); ok {
+		e.setIfValid(x.Draft, r, "moved", sum)
+	}
+	x.Set(r, e.Field("granted").ID, times(granted, 0))
+	return err
+}
+
+// revertTransfer moves the transferred amount back to r after an unmerge.
+func (x *quotaTracker) revertTransfer(e entity, from crm.RecordID, r *crm.Record) error {
+	x.transferredQuotas = append(x.transferredQuotas, r.ID)
+	survivorQuota, err := x.Record(e.ID, from)
+	if survivorQuota == nil || err != nil {
+		return err
+	}
+	restored := minValue(e.value(r, "moved"), e.value(survivorQuota, "granted"))
+	if restored.Int() > 0 && x.addGranted(e, survivorQuota, times(restored, -1)) {
+		x.addGranted(e, r, restored)
+	}
+	e.setIfValid(x.Draft, r, "moved", crm.Value{})
+	return nil
+}
+
+// addGranted adds amount to the granted value. It reports false if they cannot be added, for example
+// because the currencies differ.
+func (x *quotaTracker) addGranted(e entity, r *crm.Record, amount crm.Value) bool {
+	sum, ok := plus(e.value(r, "granted"), amount)
+	if ok {
+		x.transferredQuotas = append(x.transferredQuotas, r.ID)
+		x.Set(r, e.Field("granted").ID, sum)
+	}
+	return ok
+}
+
+// available returns the unused part of an allocation or a credit limit.
+func (e entity) available(r *crm.Record) crm.Value {
+	sum := e.capacity(r)
+	for _, name := range []string{"reserved", "shipped", "used"} {
+		if next, ok := plus(sum, times(e.value(r, name), -1)); ok {
+			sum = next
+		}
+	}
+	return sum
+}
+
+func (e entity) capacity(r *crm.Record) crm.Value {
+	if sum, ok := plus(e.value(r, "granted"), e.value(r, "returned")); ok {
+		return sum
+	}
+	return e.value(r, "granted")
+}
+
+// moveUsage subtracts oldAmount from the named usage field, such as "reserved", of the quota from, and
+// adds newAmount to that field of the quota to. The two quotas may be the same.
+func (x *quotaTracker) moveUsage(e entity, name string, from crm.RecordID, oldAmount crm.Value, to crm.RecordID, newAmount crm.Value) error {
+	oldAmount = times(oldAmount, -1)
+	if from == to {
+		newAmount, _ = plus(newAmount, oldAmount)
+	} else if err := x.addUsage(e, from, name, oldAmount); err != nil {
+		return err
+	}
+	return x.addUsage(e, to, name, newAmount)
+}
+
+// addUsage adds amount to the named usage field of a quota.
+func (x *quotaTracker) addUsage(e entity, id crm.RecordID, name string, amount crm.Value) error {
+	if id.IsZero() || amount.Int() == 0 {
+		return nil
+	}
+	r, err := x.Record(e.ID, id)
+	if r == nil || err != nil {
+		return err
+	}
+	sum, ok := plus(e.value(r, name), amount)
+	if !ok {
+		return x.overflowError(e)
+	}
+	e.setIfValid(x.Draft, r, name, sum)
+	return nil
+}
+
+func (x *quotaTracker) overflowError(e entity) error {
+	return x.Refuse(&crm.Error{Code: crm.CodeInvalid, Item: e.Name, Message: "the amount is too large; check the quantities and prices"})
+}
+
+// updateAvailable sets the available amount of each changed quota, and rejects a reduction below what is
+// already in use.
+func (x *quotaTracker) updateAvailable() error {
+	for was, now := range x.Changes() {
+		e := entityOf(x.Draft, now)
+		if e.name() != "allocation" && e.name() != "credit_limit" {
+			continue
+		}
+		available := e.available(now)
+		x.Set(now, e.Field("free").ID, available)
+		if available.Int() < 0 && was != nil && !slices.Contains(x.transferredQuotas, now.ID) && crm.Compare(e.capacity(now), e.capacity(was)) < 0 {
+			return x.Refuse(&crm.Error{Code: crm.CodeGuard, Item: e.Name, Message: fmt.Sprintf("%s has reserved or used %v more than the new amount; cancel orders first, or reduce the amount by less", e.value(now, "site"), times(available, -1))})
+		}
+	}
+	return nil
+}
+
+// plus adds two numbers, treating Null as zero. It reports false if the sum overflows or the currencies
+// differ.
+func plus(a, b crm.Value) (crm.Value, bool) {
+	if b.IsNull() {
+		return a, true
+	}
+	return crm.Add(a, b)
+}
+
+// times returns v × n, where n is -1, 0 or 1.
+func times(v crm.Value, n int64) crm.Value {
+	if v.IsNull() {
+		return v
+	}
+	return crm.DecimalValue(v.Int()*n, v.Scale(), v.Currency())
+}

@@ -1,0 +1,211 @@
+package derive
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/businesshours"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// slaFields are the case fields derived from the service level.
+var slaFields = []string{"respond_by", "resolve_by", "paused_at", "paused_minutes"}
+
+// updateSLAs computes the response and resolution deadlines of cases, and records when they were first
+// answered and closed.
+func updateSLAs(d *decide.Draft) error {
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		var err error
+		switch {
+		case now.Deleted:
+		case e.name() == "calendar" && e.fieldsChanged(was, now, []string{"hours", "holidays", "time_zone", "clock_changes"}):
+			_, err = e.parseCalendar(now)
+			if err != nil {
+				err = reject(d, e, now, &crm.Error{Code: crm.CodeInvalid, Message: err.Error()})
+			}
+		case e.name() == "service_level":
+			err = e.validateSLA(d, now)
+		case e.name() == "activity" && was == nil:
+			err = e.recordFirstResponse(d, now)
+		case e.name() == "case" && (e.fieldsChanged(was, now, []string{"status", "priority", "escalated"}, slaFields) || e.link(was, "account") != e.link(now, "account")):
+			err = e.updateCaseSLA(d, was, now)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// maxSLAMinutes is one full year. A larger target was probably entered in the wrong unit.
+const maxSLAMinutes = 366 * 24 * 60
+
+func (e entity) validateSLA(d *decide.Draft, r *crm.Record) error {
+	for _, name := range []string{"respond_minutes", "resolve_minutes"} {
+		if n := e.value(r, name).Int(); n < 0 || n > maxSLAMinutes {
+			return reject(d, e, r, &crm.Error{Code: crm.CodeInvalid, Item: name, Message: fmt.Sprintf("invalid SLA target of %d minutes: it must be between 0 and %d (one year)", n, maxSLAMinutes)})
+		}
+	}
+	return nil
+}
+
+// recordFirstResponse sets a case's first response time from its first outbound activity.
+func (e entity) recordFirstResponse(d *decide.Draft, r *crm.Record) error {
+	caseEntity := e.entityNamed(d, "case")
+	if e.value(r, "direction").Str() != "out" || caseEntity.Entity == nil || e.link(r, "case").IsZero() {
+		return nil
+	}
+	c, err := d.Record(caseEntity.ID, e.link(r, "case"))
+	if c == nil || err != nil || c.Deleted || !d.Writable(c) || !caseEntity.value(c, "responded_at").IsNull() {
+		return err
+	}
+	caseEntity.setIfValid(d, c, "responded_at", e.value(r, "at"))
+	return nil
+}
+
+// caseState maps a case status to "waits" (waiting for the customer), "closed" or "open".
+func caseState(status string) string {
+	switch status {
+	case "pending":
+		return "waits"
+	case "closed", "rejected", "duplicate":
+		return "closed"
+	}
+	return "open"
+}
+
+// updateCaseSLA updates a case's SLA fields. Business time during which the case was waiting for the
+// customer, or was closed before being reopened, does not count.
+func (e entity) updateCaseSLA(d *decide.Draft, was, now *crm.Record) error {
+	created, at := now.Value(crm.FieldCreatedAt).Time(), time.UnixMilli(d.Now().Millis())
+	level, err := e.slaFor(d, now)
+	if err != nil {
+		return err
+	}
+	cal, err := level.loadCalendar(d)
+	if err != nil {
+		return err
+	}
+	status := caseState(e.value(now, "status").Str())
+	prevStatus := ""
+	if was != nil {
+		prevStatus = caseState(e.value(was, "status").Str())
+	}
+	paused := time.Duration(e.value(now, "paused_minutes").Int()) * time.Minute
+	pausedAt := e.value(now, "paused_at")
+	if prevStatus != status {
+		if !pausedAt.IsNull() {
+			paused += max(0, cal.Between(pausedAt.Time(), at)) // offline edits may arrive out of time order
+		}
+		pausedAt = crm.Value{}
+		if status != "open" {
+			pausedAt = crm.InstantMillis(at.UnixMilli())
+		}
+		if status == "closed" && e.value(now, "closed_at").IsNull() {
+			e.setIfValid(d, now, "closed_at", pausedAt)
+		} else if prevStatus == "closed" && e.value(now, "closed_at").Equal(e.value(was, "closed_at")) {
+			e.setIfValid(d, now, "closed_at", crm.Value{})
+		}
+	}
+	e.setIfValid(d, now, "paused_at", pausedAt)
+	e.setIfValid(d, now, "paused_minutes", crm.IntegerValue(int64(paused/time.Minute)))
+	e.setIfValid(d, now, "respond_by", level.deadline(cal, created, "respond_minutes", 0))
+	if status == "waits" {
+		e.setIfValid(d, now, "resolve_by", crm.Value{})
+	} else if status == "open" || prevStatus == "" {
+		e.setIfValid(d, now, "resolve_by", level.deadline(cal, created, "resolve_minutes", paused))
+	}
+	return e.escalate(d, was, now, level)
+}
+
+// escalate moves a newly escalated case to the service level's escalation queue.
+func (e entity) escalate(d *decide.Draft, was, now *crm.Record, level serviceLevel) error {
+	f := e.Field("queue")
+	queueID := level.link("escalate_to")
+	if f == nil || queueID.IsZero() || !e.value(now, "escalated").Bool() || was != nil && e.value(was, "escalated").Bool() {
+		return nil
+	}
+	d.Set(now, f.ID, crm.LinkValue(queueID))
+	return nil
+}
+
+// A serviceLevel wraps a service level record. If record is nil, there are no targets.
+type serviceLevel struct {
+	entity
+	record *crm.Record
+}
+
+// slaFor returns the most specific service level that matches the case.
+func (e entity) slaFor(d *decide.Draft, r *crm.Record) (serviceLevel, error) {
+	level := serviceLevel{entity: e.entityNamed(d, "service_level")}
+	codeField := level.compatibleField("code")
+	if codeField == nil || !codeField.Unique {
+		return level, nil
+	}
+	priority, codes := e.value(r, "priority").Str(), []string{"standard"}
+	if priority != "" {
+		codes = append(codes, priority)
+	}
+	if account := e.entityNamed(d, "account"); account.Entity != nil && !e.link(r, "account").IsZero() {
+		a, err := d.Record(account.ID, e.link(r, "account"))
+		if err != nil {
+			return level, err
+		}
+		if a != nil && !account.value(a, "service_level").IsNull() {
+			accountLevel := account.value(a, "service_level").Str()
+			codes = append(codes, accountLevel, accountLevel+"/"+priority)
+		}
+	}
+	for _, code := range slices.Backward(codes) {
+		found, err := d.Lookup(level.Entity, codeField, crm.TextValue(code))
+		if found != nil || err != nil {
+			level.record = found
+			return level, err
+		}
+	}
+	return level, nil
+}
+
+func (level serviceLevel) link(name string) crm.RecordID {
+	if level.record == nil {
+		return crm.RecordID{}
+	}
+	return level.entity.link(level.record, name)
+}
+
+// loadCalendar returns the SLA's calendar. The default calendar is always open.
+func (level serviceLevel) loadCalendar(d *decide.Draft) (businesshours.Calendar, error) {
+	e := level.entityNamed(d, "calendar")
+	if e.Entity == nil || level.link("calendar").IsZero() {
+		return businesshours.Calendar{}, nil
+	}
+	r, err := d.Record(e.ID, level.link("calendar"))
+	if r == nil || err != nil {
+		return businesshours.Calendar{}, err
+	}
+	c, err := e.parseCalendar(r)
+	if err != nil {
+		return businesshours.Calendar{}, nil // the invalid calendar predates validation: fall back to always open so that cases still get deadlines
+	}
+	return c, nil
+}
+
+func (e entity) parseCalendar(r *crm.Record) (businesshours.Calendar, error) {
+	return businesshours.Parse(e.value(r, "hours").Str(), e.value(r, "holidays").Str(), e.value(r, "clock_changes").Str())
+}
+
+// deadline returns the time at which the target in the named field, plus extension, has elapsed since
+// from. Only business hours count. It returns Null if there is no target.
+func (level serviceLevel) deadline(cal businesshours.Calendar, from time.Time, name string, extension time.Duration) crm.Value {
+	if level.record == nil || level.value(level.record, name).IsNull() {
+		return crm.Value{}
+	}
+	at, ok := cal.Add(from, time.Duration(level.value(level.record, name).Int())*time.Minute+extension)
+	if !ok {
+		return crm.Value{}
+	}
+	return crm.InstantMillis(at.UnixMilli())
+}

@@ -1,0 +1,178 @@
+package privacy_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/privacy"
+	"github.com/tradepost-crm/tradepost/crm/rule"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A testMaster is a master's store, in which the tests create customers.
+type testMaster struct {
+	testing.TB
+	db  *store.DB
+	seq crm.Seq
+	now time.Time
+}
+
+func newTestMaster(tb testing.TB) *testMaster {
+	tb.Helper()
+	db, err := store.Open(filepath.Join(tb.TempDir(), "master.db"), store.Options{NoSync: true})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	tb.Cleanup(func() { db.Close() })
+	tm := &testMaster{TB: tb, db: db, now: time.Date(2026, 3, 2, 12, 0, 0, 0, time.UTC)}
+	for _, req := range append(catalog.Requests("setup"), catalog.PrivacyRequest("setup")) {
+		tm.commit(req)
+	}
+	return tm
+}
+
+func (tm *testMaster) commit(req crm.Request) {
+	tm.Helper()
+	tm.seq++
+	m := req.Mutation(1, crm.Lineage{Timeline: 1})
+	m.Seq, m.HLC = tm.seq, crm.NewHLC(tm.now.UnixMilli())
+	if n := len(crm.AppendMutation(nil, m)); n > crm.MaxMutation {
+		tm.Fatalf("%s: the edit is %d bytes, over the mutation size limit", req.Intent, n)
+	}
+	err := tm.db.Update(func(tx *store.Tx) error {
+		rev, err := tx.Rev()
+		if err != nil {
+			return err
+		}
+		dec, err := decide.Decide(tx, m, decide.Env{Rev: rev + 1, HLC: m.HLC, Home: crm.FirstTerritory, AtMaster: true, Business: rule.Business{}, Lineage: crm.Lineage{Timeline: 1}})
+		if err != nil {
+			return err
+		}
+		if !dec.Outcome.Applied() {
+			tm.Fatalf("%s: %s", req.Intent, dec.Outcome.Message)
+		}
+		for _, r := range dec.Writes {
+			if err := tx.Put(r); err != nil {
+				return err
+			}
+		}
+		return tx.SetRev(rev + 1)
+	})
+	if err != nil {
+		tm.Fatal(err)
+	}
+}
+
+func idOf(name string) crm.RecordID { return crm.RecordID{}.Derive(name) }
+
+// create creates records from text such as "contact/anna first_name=Anna account=acme". A ~ stands for a
+// space.
+func (tm *testMaster) create(texts ...string) {
+	tm.Helper()
+	var ops []crm.Op
+	tm.view(func(v privacy.Records) {
+		for _, t := range texts {
+			words := strings.Fields(t)
+			entity, _, _ := strings.Cut(words[0], "/")
+			e := v.Schema().Entity(entity)
+			op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: idOf(words[0])}
+			for _, w := range words[1:] {
+				name, text, _ := strings.Cut(strings.ReplaceAll(w, "_ ", " "), "=")
+				f := e.Field(name)
+				if f.Kind == crm.Link {
+					op.Cells = append(op.Cells, crm.Input{Field: f.ID, Value: crm.LinkValue(idOf(f.Target + "/" + text))})
+					continue
+				}
+				val, err := f.ParseText(strings.ReplaceAll(text, "~", " "))
+				if err != nil {
+					tm.Fatalf("%s: %v", t, err)
+				}
+				op.Cells = append(op.Cells, crm.Input{Field: f.ID, Value: val})
+			}
+			ops = append(ops, op)
+		}
+	})
+	tm.commit(crm.Request{Actor: "ana", Intent: "test", Ops: ops})
+}
+
+func (tm *testMaster) view(fn func(privacy.Records)) {
+	tm.Helper()
+	err := tm.db.View(func(tx *store.Tx) error {
+		rd, err := store.NewReader(tx, nil)
+		if err == nil {
+			fn(privacy.Records{View: rd, All: rd.Recent(false, nil), History: rd.History, Scan: rd.Scan})
+		}
+		return err
+	})
+	if err != nil {
+		tm.Fatal(err)
+	}
+}
+
+// erase erases the person who matches text, and returns the edits and each record's outcome.
+func (tm *testMaster) erase(text string) (edits []crm.Request, outcomes map[string]privacy.Outcome) {
+	tm.Helper()
+	outcomes = map[string]privacy.Outcome{}
+	tm.view(func(v privacy.Records) {
+		found, err := privacy.Find(v, text)
+		tm.must(err)
+		person, err := privacy.CollectPersonData(v, found...)
+		tm.must(err)
+		rules, broken, err := privacy.Rules(v)
+		tm.must(err)
+		if len(broken) > 0 {
+			tm.Errorf("broken rules: %v", broken)
+		}
+		plan, err := privacy.PlanErasure(person, privacy.KeepRules(rules), tm.now)
+		tm.must(err)
+		for _, s := range plan.Steps {
+			outcomes[s.Entity.Name+" "+s.Entity.TitleOf(s.Record)] = s.Outcome
+		}
+		edits, err = plan.Requests("dpo", "asked", tm.now, versionFunc(v), tm.newID)
+		tm.must(err)
+	})
+	for _, e := range edits {
+		tm.commit(e)
+	}
+	return edits, outcomes
+}
+
+func versionFunc(v privacy.Records) func(*crm.Record) crm.Version {
+	return v.View.(*store.Reader).Version
+}
+
+func (tm *testMaster) newID() crm.RecordID {
+	tm.seq++
+	return idOf(fmt.Sprint("erasure ", tm.seq))
+}
+
+func (tm *testMaster) must(err error) {
+	tm.Helper()
+	if err != nil {
+		tm.Fatal(err)
+	}
+}
+
+// entitiesContaining returns the entity name of each record that contains text, now or in its history.
+func (tm *testMaster) entitiesContaining(text string) (out []string) {
+	tm.view(func(v privacy.Records) {
+		for r, err := range v.All {
+			tm.must(err)
+			past, err := v.History(r)
+			tm.must(err)
+			for _, record := range append(past, r) {
+				if strings.Contains(string(crm.AppendRecord(nil, record)), text) {
+					out = append(out, v.Schema().EntityByID(r.Entity).Name)
+					break
+				}
+			}
+		}
+	})
+	return out
+}

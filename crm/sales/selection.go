@@ -1,0 +1,143 @@
+package sales
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A selection is the quantity to convert from one source line.
+type selection struct {
+	line             *crm.Record
+	converted        crm.Value // converted by earlier documents
+	manuallyShipped  crm.Value // part of converted that was entered as shipped without a shipment
+	quantity         crm.Value
+	explicitQuantity bool // the request specifies the quantity
+}
+
+// selectLines determines the quantity to convert from each line.
+func (c *converter) selectLines() error {
+	var lines []*crm.Record
+	for l, err := range c.view.Children(crm.Child{Entity: c.sourceLine, Field: c.sourceLine.Field(c.sourceLine.Parent)}, c.From.ID) {
+		if err != nil {
+			return err
+		}
+		lines = append(lines, l)
+	}
+	number := func(l *crm.Record) crm.Value { return fieldValue(c.sourceLine, l, "line_number") }
+	slices.SortFunc(lines, func(a, b *crm.Record) int {
+		return cmp.Or(crm.Compare(number(a), number(b)), strings.Compare(string(a.ID[:]), string(b.ID[:])))
+	})
+	c.lineCount, c.coversAll, c.isLast = len(lines), true, true
+	unmatched := slices.Clone(c.Portions)
+	for _, l := range lines {
+		sel, err := c.newSelection(l)
+		if err != nil {
+			return err
+		}
+		remaining := c.remaining(sel)
+		i := slices.IndexFunc(unmatched, func(a Portion) bool { return a.Line == l.ID.String() || a.Line == number(l).String() })
+		switch {
+		case c.Portions == nil:
+			sel.quantity = remaining
+		case i >= 0:
+			if sel.quantity, sel.explicitQuantity = unmatched[i].Quantity, true; sel.quantity.IsNull() {
+				sel.quantity, sel.explicitQuantity = remaining, false
+			}
+			c.quantityErr = cmp.Or(c.quantityErr, c.checkQuantity(unmatched[i].Line, sel.quantity, remaining))
+			unmatched = slices.Delete(unmatched, i, i+1)
+		}
+		all := crm.Compare(sel.quantity, fieldValue(c.sourceLine, l, "quantity")) == 0
+		if sel.quantity.Int() != 0 && !all && c.Target != "shipment" && fieldValue(c.sourceLine, l, "unit_price").IsNull() && !fieldValue(c.sourceLine, l, "amount").IsNull() {
+			return c.reject(crm.CodeInvalid, "line %v has an amount but no unit price: select its full quantity", number(l))
+		}
+		rest := minus(fieldValue(c.sourceLine, l, "quantity"), plus(sel.converted, sel.quantity))
+		c.coversAll, c.isLast = c.coversAll && all, c.isLast && (rest.Int() == 0 || sign(rest) != sign(fieldValue(c.sourceLine, l, "quantity")))
+		if sel.quantity.Int() != 0 || c.sourceLineField == "" && c.Portions == nil {
+			c.selections = append(c.selections, sel)
+		}
+	}
+	if len(unmatched) > 0 {
+		return c.reject(crm.CodeNotFound, "there is no line %q, or the number is ambiguous; specify the line ID", unmatched[0].Line)
+	}
+	return nil
+}
+
+// checkQuantity returns an error if the requested quantity of a line is not available.
+func (c *converter) checkQuantity(line string, requested, remaining crm.Value) error {
+	switch {
+	case remaining.Int() == 0:
+		return c.reject(crm.CodeInvalid, "nothing is left of line %s%s", line, c.earlierDocsHint())
+	case sign(requested) != sign(remaining) || sign(minus(remaining, requested)) == -sign(remaining):
+		return c.reject(crm.CodeInvalid, "line %s: %v requested, %v remaining", line, requested, remaining)
+	}
+	return nil
+}
+
+// newSelection returns a selection for the line l with the quantity that earlier documents have already
+// converted. The caller sets the quantity to convert now.
+func (c *converter) newSelection(l *crm.Record) (selection, error) {
+	sel := selection{line: l, converted: crm.DecimalValue(0, 0, "")}
+	if c.sourceLineField == "" {
+		return sel, nil
+	}
+	linked := false
+	for docLine, err := range c.view.Children(crm.Child{Entity: c.targetLine, Field: c.targetLine.Field(c.sourceLineField)}, l.ID) {
+		if err != nil {
+			return sel, err
+		}
+		linked = true
+		doc, err := c.view.Record(c.target.ID, fieldValue(c.targetLine, docLine, c.targetLine.Parent).Link())
+		if err != nil {
+			return sel, err
+		}
+		if doc != nil && !doc.Deleted && !slices.Contains(c.inactiveStatuses, fieldValue(c.target, doc, "status").Str()) {
+			sel.converted = plus(sel.converted, fieldValue(c.targetLine, docLine, "quantity"))
+		}
+	}
+	if shipped := fieldValue(c.sourceLine, l, "shipped"); c.Target == "shipment" && !linked && shipped.Int() > 0 {
+		sel.converted, sel.manuallyShipped = shipped, shipped
+	}
+	return sel, nil
+}
+
+// remaining returns the quantity of the line that can still be converted. Returned goods have a negative
+// quantity and appear on invoices but not on shipments.
+func (c *converter) remaining(sel selection) crm.Value {
+	all := fieldValue(c.sourceLine, sel.line, "quantity")
+	if shipped := fieldValue(c.sourceLine, sel.line, "shipped"); c.ShippedOnly && (!shipped.IsNull() || fieldValue(c.source, c.From, "status").Str() == "confirmed") {
+		all = shipped
+	}
+	remaining := minus(all, sel.converted)
+	if sign(remaining) != sign(all) || c.Target == "shipment" && sign(remaining) < 0 {
+		return crm.DecimalValue(0, 0, "")
+	}
+	return remaining
+}
+
+// manuallyShipped returns the manually entered shipped quantities of the lines that shipments will track
+// from now on.
+func (c *converter) manuallyShipped() []selection {
+	var out []selection
+	for _, sel := range c.selections {
+		if !sel.manuallyShipped.IsNull() {
+			out = append(out, selection{line: sel.line, quantity: sel.manuallyShipped})
+		}
+	}
+	return out
+}
+
+func plus(a, b crm.Value) crm.Value {
+	if sum, ok := crm.Add(a, b); ok {
+		return sum
+	}
+	return a
+}
+
+func minus(a, b crm.Value) crm.Value { return plus(a, negative(b)) }
+
+func negative(v crm.Value) crm.Value { return crm.DecimalValue(-v.Int(), v.Scale(), v.Currency()) }
+
+func sign(v crm.Value) int { return cmp.Compare(v.Int(), 0) }

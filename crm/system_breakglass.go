@@ -1,0 +1,47 @@
+package crm
+
+import "time"
+
+// Fields of a break-glass grant, which gives a user a temporary extra role. Package access reads them.
+const (
+	BreakGlassUser       FieldID = 16 // email address
+	BreakGlassRole       FieldID = 17 // role name
+	BreakGlassReason     FieldID = 18
+	BreakGlassTicket     FieldID = 19
+	BreakGlassApprovedBy FieldID = 20 // the approver; empty: awaiting approval, unless granted offline
+	BreakGlassUntil      FieldID = 21 // when it expires
+	BreakGlassOffline    FieldID = 22 // granted without approval because the branch was offline
+)
+
+// MaxBreakGlass is the maximum duration of break-glass access.
+const MaxBreakGlass = time.Hour
+
+// The kinds of review item that are not about an edit.
+const (
+	KindAlert  = "alert"  // visible to users who can read break-glass grants
+	KindNotice = "notice" // visible to the user whose email address is in the item's actor field
+)
+
+func breakGlassEntity() *Entity {
+	return &Entity{ID: EntityBreakGlass, Name: "break_glass", Label: "Break-glass grant", Plural: "Break-glass grants", Home: HomeShared, System: true, Title: []string{"user", "role"},
+		Fields: []*Field{
+			field(BreakGlassUser, "user", "User", Text).with(required).with(indexed).with(maxBytes(255)).with(immutable),
+			field(BreakGlassRole, "role", "Role", Text).with(required).with(maxBytes(64)).with(immutable),
+			field(BreakGlassReason, "reason", "Reason", Text).with(required).with(maxBytes(500)).with(immutable),
+			field(BreakGlassTicket, "ticket", "Ticket", Text).with(maxBytes(120)).with(immutable),
+			field(BreakGlassApprovedBy, "approved_by", "Approved by", Text).with(maxBytes(255)),
+			field(BreakGlassUntil, "until", "Expires", Instant).with(required),
+			field(BreakGlassOffline, "unapproved", "Granted without approval", Bool).with(immutable)}}
+}
+
+func immutable(f *Field) { f.Immutable = true }
+
+// BreakGlassGranted reports whether the request was approved, or was granted offline without approval.
+func BreakGlassGranted(r *Record) bool {
+	return r != nil && !r.Deleted && (!r.Value(BreakGlassApprovedBy).IsNull() || r.Value(BreakGlassOffline).Bool())
+}
+
+// BreakGlassActive reports whether the grant is in effect at the given time.
+func BreakGlassActive(r *Record, now time.Time) bool {
+	return BreakGlassGranted(r) && now.Before(r.Value(BreakGlassUntil).Time())
+}

@@ -1,0 +1,27 @@
+package crm
+
+// Fields of a service account, read by package access.
+const (
+	ServiceAccountName        FieldID = 16
+	ServiceAccountRoles       FieldID = 17 // role names
+	ServiceAccountSite        FieldID = 18 // the site whose territories the access level "territory" covers; empty: shared records only
+	ServiceAccountAddresses   FieldID = 19 // allowed source ranges, such as 10.1.0.0/16; empty: any
+	ServiceAccountUntil       FieldID = 20
+	ServiceAccountIdleDays    FieldID = 21 // a node refuses the account if it was not used at that node for this many days; empty: 14
+	ServiceAccountActive      FieldID = 22 // empty means yes
+	ServiceAccountStarted     FieldID = 23 // when it was last confirmed to be in use
+	ServiceAccountKeyHash     FieldID = 24 // hex hash of the API key
+	ServiceAccountOldKeyHash  FieldID = 25 // hex hash of the previous API key
+	ServiceAccountOldKeyUntil FieldID = 26 // when the previous API key expires
+)
+
+func serviceAccountEntity() *Entity {
+	return &Entity{ID: EntityServiceAccount, Name: "service_account", Label: "Service account", Plural: "Service accounts", Home: HomeShared, System: true, Title: []string{"name"},
+		Fields: []*Field{
+			field(ServiceAccountName, "name", "Name", Text).with(unique).with(maxBytes(64)),
+			field(ServiceAccountRoles, "roles", "Roles", Choices).with(required), field(ServiceAccountSite, "site", "Site", Text).with(indexed),
+			field(ServiceAccountAddresses, "addresses", "Addresses", Choices), field(ServiceAccountUntil, "until", "Expires", Instant).with(required),
+			field(ServiceAccountIdleDays, "idle_days", "Inactivity limit (days)", Integer), field(ServiceAccountActive, "active", "Active", Bool),
+			field(ServiceAccountStarted, "started", "Started", Instant), field(ServiceAccountKeyHash, "token_hash", "API key hash", Text).with(required).with(indexed),
+			field(ServiceAccountOldKeyHash, "old_token_hash", "Previous API key hash", Text).with(indexed), field(ServiceAccountOldKeyUntil, "old_until", "Previous API key expires", Instant)}}
+}

@@ -1,0 +1,288 @@
+package anomaly
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// An Action is what to do with a response.
+type Action uint8
+
+// Actions, in increasing order of severity.
+const (
+	Allow  Action = iota
+	Alert         // send the response and raise an alert
+	StepUp        // deny the response until the actor re-authenticates
+	Block         // deny the response
+)
+
+var actionNames = []string{"none", "alert", "step_up", "block"}
+
+// String returns the action's metric label.
+func (v Action) String() string { return actionNames[v] }
+
+// An Access describes a response that is about to be sent.
+type Access struct {
+	Actor           string
+	At              time.Time
+	Addr            string    // client address; "" if unknown
+	AuthenticatedAt time.Time // when the actor last authenticated; zero if never
+	Export          bool      // the records are being exported to a file
+	Records         []crm.RecordID
+}
+
+// A Finding is the action to take for an Access, and the reason.
+type Finding struct {
+	Action
+	New     bool   // the first finding of this severity for the actor in this hour
+	Message string // explanation for the reviewer; "" unless New is set
+	Until   time.Time
+}
+
+// maxActors limits how many actors a Detector tracks.
+const maxActors = 10_000
+
+// A Detector counts the records that actors read on one node.
+type Detector struct {
+	policy Policy
+
+	mu     sync.Mutex // protects the fields below; held for under a microsecond per list response
+	actors map[string]*actor
+}
+
+// New returns an empty Detector.
+func New(p Policy) *Detector { return &Detector{policy: p, actors: map[string]*actor{}} }
+
+// An actor holds one actor's reads in the current hour and their counts for earlier hours.
+type actor struct {
+	hour                 int64
+	viewed               tally
+	exported             tally // counted separately from viewed, against the export quota
+	history              []hourCount
+	knownNetworks        []netip.Prefix
+	unusualTimeOrNetwork bool // active at a time of day or from a network that is new for this actor
+}
+
+// A tally counts an actor's views or exports in one hour.
+type tally struct {
+	recordSet
+	threshold      int // anomaly threshold; 0 if there is none
+	reportedAction Action
+	challengedAt   time.Time // when re-authentication was first required
+	exempt         int       // the record count when an administrator last unblocked the actor; subtracted before comparing with the quota
+}
+
+// Observe counts an access and returns the action to take. The records of a denied response are counted
+// too. Counting stops once the actor is blocked.
+func (d *Detector) Observe(access Access) Finding {
+	quota := d.policy.quota(access.Actor, access.Export)
+	if quota == 0 || len(access.Records) == 0 {
+		return Finding{}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	a := d.actorAt(access.Actor, access.At)
+	a.recordNetwork(access.Addr)
+	t := a.count(access, quota)
+	f := Finding{Action: t.evaluate(access, quota, a.unusualTimeOrNetwork), Until: time.Unix((a.hour+1)*3600, 0).UTC()}
+	if f.Action > t.reportedAction {
+		t.reportedAction, f.New = f.Action, true
+		f.Message = t.describe(access, quota, a.unusualTimeOrNetwork)
+	}
+	return f
+}
+
+// Unblock gives an actor who is blocked or required to re-authenticate a full quota again for the current
+// hour. It reports whether the actor was in one of those states.
+func (d *Detector) Unblock(name string, now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	a, restricted := d.actorAt(name, now), false
+	for _, t := range []*tally{&a.viewed, &a.exported} {
+		if t.reportedAction >= StepUp {
+			t.exempt, t.reportedAction, t.challengedAt, restricted = t.n, Allow, time.Time{}, true
+		}
+	}
+	return restricted
+}
+
+// A Usage is an actor's read volume in the current hour.
+type Usage struct {
+	Actor            string
+	Viewed           int
+	Exported         int
+	AnomalyThreshold int // hourly view count above which this actor is anomalous; 0 if the history is too short
+	Action           Action
+}
+
+// Usages returns the actors who have read records in the current hour, sorted by severity and then by
+// volume, highest first.
+func (d *Detector) Usages(now time.Time) []Usage {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	var out []Usage
+	for name, a := range d.actors {
+		if a.hour == now.Unix()/3600 && a.viewed.n+a.exported.n > 0 {
+			out = append(out, Usage{Actor: name, Viewed: a.viewed.n, Exported: a.exported.n, AnomalyThreshold: a.viewed.threshold, Action: max(a.viewed.reportedAction, a.exported.reportedAction)})
+		}
+	}
+	slices.SortFunc(out, func(a, b Usage) int {
+		return cmp.Or(cmp.Compare(b.Action, a.Action), cmp.Compare(b.Viewed+b.Exported, a.Viewed+a.Exported), cmp.Compare(a.Actor, b.Actor))
+	})
+	return out
+}
+
+// actorAt returns the actor's state, advanced to the hour that contains now.
+func (d *Detector) actorAt(name string, now time.Time) *actor {
+	hour := now.Unix() / 3600
+	a := d.actors[name]
+	if a == nil {
+		if len(d.actors) >= maxActors {
+			d.evictLongestIdle()
+		}
+		a = &actor{hour: hour}
+		d.actors[name] = a
+	}
+	if hour > a.hour { // a clock that moves backward does not start a new hour
+		a.startHour(hour, d.policy.quota(name, false))
+	}
+	return a
+}
+
+func (d *Detector) evictLongestIdle() {
+	oldest := ""
+	for name, a := range d.actors {
+		if oldest == "" || a.hour < d.actors[oldest].hour {
+			oldest = name
+		}
+	}
+	delete(d.actors, oldest)
+}
+
+func (a *actor) startHour(hour int64, quota int) {
+	if a.viewed.n > 0 {
+		a.history = append(a.history, hourCount{a.hour, a.viewed.n})
+	}
+	a.history = slices.DeleteFunc(a.history, func(h hourCount) bool { return h.hour < hour-historyHours })
+	a.hour, a.viewed, a.exported = hour, tally{threshold: anomalyThreshold(a.history, quota)}, tally{}
+	a.unusualTimeOrNetwork = isUnusualHour(a.history, hour)
+}
+
+// recordNetwork records the network that the actor's request came from.
+func (a *actor) recordNetwork(addr string) {
+	if addrPort, err := netip.ParseAddrPort(addr); err == nil {
+		addr = addrPort.Addr().Unmap().String()
+	}
+	ip, err := netip.ParseAddr(addr)
+	if err != nil || slices.ContainsFunc(a.knownNetworks, func(n netip.Prefix) bool { return n.Contains(ip) }) {
+		return
+	}
+	bits := 24
+	if ip.Is6() {
+		bits = 48
+	}
+	a.unusualTimeOrNetwork = a.unusualTimeOrNetwork || len(a.knownNetworks) > 0 && len(a.history) >= minActiveHours
+	a.knownNetworks = append(a.knownNetworks, netip.PrefixFrom(ip, bits).Masked())
+	a.knownNetworks = a.knownNetworks[max(0, len(a.knownNetworks)-maxKnownNetworks):]
+}
+
+// count adds the records to the actor's tally, stopping once the actor is blocked.
+func (a *actor) count(access Access, quota int) *tally {
+	t := &a.viewed
+	if access.Export {
+		t = &a.exported
+	}
+	for _, id := range access.Records {
+		if t.n-t.exempt > 2*quota {
+			break
+		}
+		t.add(id)
+	}
+	return t
+}
+
+func (t *tally) evaluate(access Access, quota int, unusualTimeOrNetwork bool) Action {
+	n := t.n - t.exempt
+	switch {
+	case n > 2*quota:
+		return Block
+	case n > quota+quota/2:
+		if t.challengedAt.IsZero() {
+			t.challengedAt = access.At
+		}
+		if access.AuthenticatedAt.Before(t.challengedAt) {
+			return StepUp
+		}
+		return Alert
+	case n > quota, unusualTimeOrNetwork && n > quota/2, t.threshold > 0 && n > t.threshold:
+		return Alert
+	}
+	return Allow
+}
+
+func (t *tally) describe(access Access, quota int, unusualTimeOrNetwork bool) string {
+	verb := "viewed"
+	if access.Export {
+		verb = "exported"
+	}
+	text := fmt.Sprintf("%s %s %d distinct records this hour; the quota is %d", access.Actor, verb, t.n, quota)
+	if t.threshold > 0 && t.n > t.threshold {
+		text += fmt.Sprintf(", and more than %d is unusual for this user", t.threshold)
+	}
+	if unusualTimeOrNetwork {
+		text += ". The time of day or the network is new for this user"
+	}
+	return text
+}
+
+// Merge adds the state of another Detector, into which the reads from before a restart were replayed.
+func (d *Detector) Merge(replayed *Detector) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for name, old := range replayed.actors {
+		now := d.actors[name]
+		switch {
+		case now == nil:
+			d.actors[name] = old
+			continue
+		case old.hour == now.hour:
+			now.viewed.merge(&old.viewed)
+			now.exported.merge(&old.exported)
+		case old.viewed.n > 0:
+			old.history = append(old.history, hourCount{old.hour, old.viewed.n})
+		}
+		now.history = old.history
+		now.viewed.threshold = anomalyThreshold(now.history, d.policy.quota(name, false))
+	}
+}
+
+// merge adds the records counted in old.
+func (t *tally) merge(old *tally) {
+	for _, key := range old.slots {
+		if key != 0 {
+			t.addKey(key)
+		}
+	}
+	t.reportedAction = max(t.reportedAction, old.reportedAction)
+}
+
+// LastActive returns, for each actor, the start of the last hour with any reads in the past 28 days.
+func (d *Detector) LastActive() map[string]time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	out := map[string]time.Time{}
+	for name, a := range d.actors {
+		hour := a.hour
+		if a.viewed.n == 0 && len(a.history) > 0 {
+			hour = a.history[len(a.history)-1].hour
+		}
+		out[name] = time.Unix(hour*3600, 0).UTC()
+	}
+	return out
+}

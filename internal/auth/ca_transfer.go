@@ -1,0 +1,31 @@
+package auth
+
+import (
+	"crypto/ecdsa"
+	"crypto/rand"
+	"crypto/x509"
+)
+
+// KeyDER returns the CA's private key (PKCS #8), which a master sends to a joining master. Anyone with
+// this key can admit nodes, so it must never reach a replica, a log or a metric.
+func (ca *CA) KeyDER() ([]byte, error) { return x509.MarshalPKCS8PrivateKey(ca.key) }
+
+// RestoreCA rebuilds a CA from its certificate and the output of KeyDER.
+func RestoreCA(certDER, keyDER []byte) (*CA, error) {
+	cert, err := x509.ParseCertificate(certDER)
+	if err != nil {
+		return nil, wrapError(CodeCAInvalid, err, "the received CA certificate is corrupt: join again")
+	}
+	if err := checkCA(cert); err != nil {
+		return nil, err
+	}
+	parsed, err := x509.ParsePKCS8PrivateKey(keyDER)
+	if err != nil {
+		return nil, wrapError(CodeCAInvalid, err, "the received CA key is corrupt: join again")
+	}
+	key, ok := parsed.(*ecdsa.PrivateKey)
+	if !ok || !key.PublicKey.Equal(cert.PublicKey) {
+		return nil, newError(CodeCAInvalid, "the received CA key does not match the CA certificate: join again")
+	}
+	return &CA{Cluster: caCluster(cert), Cert: cert, key: key, rand: rand.Reader}, nil
+}

@@ -1,0 +1,54 @@
+package master
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+)
+
+// activate raises the cluster version. A master that does not support the new version halts, because it
+// would diverge from the others.
+func (f *FSM) activate(e ActivateEntry) error {
+	if err := f.checkSupported(e.Version); err != nil {
+		return err
+	}
+	return f.raiseMetaNumber(syncserver.MetaClusterVersion, e.Version)
+}
+
+// checkSupported returns an error with code protocol_version if this master does not support the cluster
+// version.
+func (f *FSM) checkSupported(clusterVersion uint64) error {
+	if clusterVersion <= uint64(f.cfg.MaxVersion) {
+		return nil
+	}
+	return &crm.Error{Code: syncproto.CodeVersion, Op: "decide", Item: f.data.Path(), Message: fmt.Sprintf(
+		"the cluster version is %d, but this master supports only up to %d; a cluster cannot be downgraded, so upgrade this binary", clusterVersion, f.cfg.MaxVersion)}
+}
+
+// clusterVersion returns the active cluster version.
+func (m *Master) clusterVersion() (clusterVersion uint16, err error) {
+	err = m.raftNode.db().View(func(tx *store.Tx) (err error) {
+		clusterVersion, err = syncserver.ReadClusterVersion(tx)
+		return err
+	})
+	return clusterVersion, err
+}
+
+// reconcileClusterVersion activates the highest version that every master supports, unless one of them
+// requires manual finalization.
+func (m *Master) reconcileClusterVersion(ctx context.Context) error {
+	clusterVersion, err := m.clusterVersion()
+	if err != nil || clusterVersion >= m.cfg.Protocol {
+		return err
+	}
+	s, err := m.UpgradeStatus(ctx)
+	if err != nil || s.RequiresManualFinalize() {
+		return err
+	}
+	_, err = m.activateCommonVersion(ctx, s)
+	return err
+}

@@ -1,0 +1,135 @@
+package master
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// forward asks the leader at addr to append an entry to the Raft log.
+func (l *raftNode) forward(ctx context.Context, addr string, e Entry) error {
+	b, err := EncodeEntry(e)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	return l.stream.sendEntry(ctx, addr, b)
+}
+
+// logForwarded appends an entry from another master to the Raft log. It accepts only backup announcements
+// and checkpoints, because the leader creates all other entries itself.
+func (l *raftNode) logForwarded(ctx context.Context, e Entry) error {
+	_, isBackup := e.(BackupEntry)
+	if s, isState := e.(StateEntry); !isBackup && (!isState || s.RaftIndex != 0 || len(s.Votes) > 0) {
+		return &crm.Error{Code: crm.CodeForbidden, Op: "log entry", Item: fmt.Sprintf("%T", e), Message: "only backup announcements and checkpoints can be forwarded"}
+	}
+	_, _, err := l.propose(ctx, e)
+	return err
+}
+
+// sendEntry sends an encoded entry, prefixed with its 4-byte big-endian length, and waits for the
+// response. An empty response means that the entry was appended to the Raft log.
+func (s *stream) sendEntry(ctx context.Context, addr string, entry []byte) error {
+	return s.sendRequest(ctx, addr, connEntry, func(c net.Conn) error { return writeLengthPrefixed(c, entry) })
+}
+
+// handleEntry reads a request from sendEntry and responds to it.
+func (s *stream) handleEntry(ctx context.Context, c *trackedConn) error {
+	if err := applyDeadline(ctx, c); err != nil {
+		return err
+	}
+	b, err := readLengthPrefixed(c, MaxEntry)
+	if err != nil {
+		return err
+	}
+	e, err := DecodeEntry(b)
+	if err == nil {
+		err = s.streamHooks.logForwarded(ctx, e)
+	}
+	return writeResponse(ctx, c, err)
+}
+
+// askRemoved returns an error with code node_removed if the master at the given address reports that this
+// master was removed.
+func (s *stream) askRemoved(ctx context.Context, addr string) error {
+	return s.sendRequest(ctx, addr, connAskRemoved, func(net.Conn) error { return nil })
+}
+
+// sendRequest sends a request to another master and returns the error in its response. The error has code
+// unavailable if there is no response.
+func (s *stream) sendRequest(ctx context.Context, addr string, purpose byte, writeRequest func(net.Conn) error) error {
+	response, err := s.exchange(ctx, addr, purpose, maxResponseSize, writeRequest)
+	if err != nil {
+		return &crm.Error{Code: crm.CodeUnavailable, Op: "ask another master", Item: addr, Message: "the master did not respond; try again", Err: err}
+	}
+	if code, message, ok := strings.Cut(string(response), "\x00"); ok {
+		return &crm.Error{Code: crm.Code(code), Op: "ask another master", Item: addr, Message: message}
+	}
+	return nil
+}
+
+func (s *stream) exchange(ctx context.Context, addr string, purpose byte, limit int, writeRequest func(net.Conn) error) ([]byte, error) {
+	c, err := s.open(ctx, addr, purpose)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	if err := applyDeadline(ctx, c); err != nil {
+		return nil, err
+	}
+	if err := writeRequest(c); err != nil {
+		return nil, err
+	}
+	return readLengthPrefixed(c, limit)
+}
+
+// maxResponseSize is the maximum size of a response, in bytes.
+const maxResponseSize = 4 << 10
+
+// writeResponse writes a 4-byte length, followed by err's code, a zero byte and its message. The body is
+// empty if err is nil.
+func writeResponse(ctx context.Context, c net.Conn, err error) error {
+	if err := applyDeadline(ctx, c); err != nil {
+		return err
+	}
+	var b []byte
+	if err != nil {
+		b = append(append([]byte(crm.CodeOf(err)), 0), err.Error()...)
+	}
+	return writeLengthPrefixed(c, b[:min(len(b), maxResponseSize)])
+}
+
+// applyDeadline sets the connection's deadline to that of ctx.
+func applyDeadline(ctx context.Context, c net.Conn) error {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return errors.New("no deadline")
+	}
+	return c.SetDeadline(deadline)
+}
+
+func writeLengthPrefixed(w io.Writer, b []byte) error {
+	_, err := w.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(b))), b...))
+	return err
+}
+
+func readLengthPrefixed(r io.Reader, limit int) ([]byte, error) {
+	var size [4]byte
+	if _, err := io.ReadFull(r, size[:]); err != nil {
+		return nil, err
+	}
+	n := binary.BigEndian.Uint32(size[:])
+	if int64(n) > int64(limit) {
+		return nil, fmt.Errorf("message of %d bytes exceeds the limit of %d", n, limit)
+	}
+	b := make([]byte, n)
+	_, err := io.ReadFull(r, b)
+	return b, err
+}

@@ -1,0 +1,54 @@
+package master
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+)
+
+// auditHeadInterval is the minimum time between two published audit log heads, because each one is
+// replicated to every branch.
+const auditHeadInterval = time.Hour
+
+// updateOwnNodeRecord updates this master's node record with its current addresses and the tree head of
+// its audit log. The record replicates to every branch, so the master cannot later rewrite its audit log
+// unnoticed. It does nothing while no leader is known.
+func (m *Master) updateOwnNodeRecord(ctx context.Context) error {
+	n, listed := m.nodeInfo(m.node)
+	if id, _, _ := m.raftNode.leader(); !listed || !n.Active || id == "" {
+		return nil
+	}
+	auditHead := m.auditHeadToPublish(n)
+	var cells []crm.Input
+	for _, c := range []struct {
+		field              crm.FieldID
+		oldValue, newValue string
+	}{{crm.NodeSyncAddr, n.SyncAddr, m.cfg.SyncAddress}, {crm.NodeHTTPAddr, n.HTTPAddr, m.cfg.HTTPAddress}, {crm.NodeCity, n.City, m.cfg.City}, {crm.NodeRaftAddr, n.RaftAddr, m.cfg.RaftAddress}, {crm.NodeAuditHead, n.AuditHead, auditHead}} {
+		if c.oldValue != c.newValue {
+			cells = append(cells, crm.Input{Field: c.field, Value: crm.TextValue(c.newValue)})
+		}
+	}
+	if n.MaxProtocol != m.cfg.Protocol {
+		cells = append(cells, crm.Input{Field: crm.NodeProtocol, Value: crm.IntegerValue(int64(m.cfg.Protocol))})
+	}
+	if len(cells) == 0 {
+		return nil
+	}
+	m.log.Info("updating this master's node record", "fields", len(cells))
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
+	defer cancel()
+	_, err := m.Commit(ctx, crm.Request{Actor: "cluster", Intent: "node.announce", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: crm.EntityNode, Record: n.Record, BaseVersion: n.RecordVersion, Cells: cells}}})
+	return err
+}
+
+// auditHeadToPublish returns the current head of this master's audit log, or the last published head if
+// that is less than auditHeadInterval old.
+func (m *Master) auditHeadToPublish(self syncserver.NodeInfo) string {
+	if m.cfg.AuditHead == nil || m.cfg.Now().Sub(self.AuditReportedAt) < auditHeadInterval {
+		return self.AuditHead
+	}
+	return cmp.Or(m.cfg.AuditHead(), self.AuditHead)
+}

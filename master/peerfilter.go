@@ -1,0 +1,131 @@
+package master
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/syncproto/syncserver"
+)
+
+const (
+	// peerCheckInterval is how often open connections are checked for masters that have been removed.
+	peerCheckInterval = time.Second
+	// removalCheckInterval is how often a master without a leader asks the other masters whether it has been
+	// removed.
+	removalCheckInterval = 10 * time.Second
+)
+
+// A removed master's certificate stays valid for months, and its process may still run or may restart from
+// an old disk. Raft obeys any RPC with a higher term, so each master must reject removed masters itself,
+// based on the committed node records.
+//
+// There are two exceptions. A leader that is removed must transfer leadership first, so a master is
+// rejected only once it has also left the Raft configuration. And a lagging master must accept masters
+// that joined since, so unknown nodes are accepted. That is safe because node IDs are never reused.
+
+// checkRemoved returns an error with code node_removed if this master's committed state shows that the
+// node was removed.
+func (l *raftNode) checkRemoved(n crm.NodeID) error {
+	var st syncserver.NodeStatus
+	err := l.data.View(func(tx *store.Tx) (err error) {
+		st, err = l.membershipCache.NodeStatus(tx, n)
+		return err
+	})
+	if err == nil && st.InMembership && !st.Info.Active {
+		err = &crm.Error{Code: crm.CodeRemoved, Op: "join Raft", Item: fmt.Sprintf("node %d", n),
+			Message: "this master was removed from the cluster; stop it permanently and join a new master with an empty data directory"}
+	}
+	return err
+}
+
+// authorizePeer returns an error with code node_removed for a master whose connections must be rejected.
+func (l *raftNode) authorizePeer(n crm.NodeID) error {
+	removedErr := l.checkRemoved(n)
+	if crm.CodeOf(removedErr) != crm.CodeRemoved {
+		return removedErr
+	}
+	servers, err := l.currentServers()
+	if err != nil || slices.ContainsFunc(servers, func(s raft.Server) bool { return nodeOf(s.ID) == n }) {
+		return err
+	}
+	return removedErr
+}
+
+// verifyPeer checks that the master responding at addr is the expected one, so that one master's
+// acknowledgments never count as another's.
+func (l *raftNode) verifyPeer(addr string, n crm.NodeID) error {
+	servers, err := l.currentServers()
+	if err != nil {
+		return err
+	}
+	for _, s := range servers {
+		if string(s.Address) == addr && nodeOf(s.ID) != n {
+			return fmt.Errorf("node %d responded at the address of %s", n, s.ID)
+		}
+	}
+	return l.authorizePeer(n)
+}
+
+// currentServers returns the latest Raft configuration. The error has code unavailable while Raft is
+// starting.
+func (l *raftNode) currentServers() ([]raft.Server, error) {
+	select {
+	case <-l.opened:
+	default:
+		return nil, &crm.Error{Code: crm.CodeUnavailable, Op: "read servers", Message: "this master is starting"}
+	}
+	servers, _, err := l.servers()
+	return servers, err
+}
+
+// watchRemovals disconnects masters that were removed while connected, and stops this master if another
+// one reports that it was removed.
+func (l *raftNode) watchRemovals(ctx context.Context) {
+	disconnectTick, removalTick := time.NewTicker(peerCheckInterval), time.NewTicker(removalCheckInterval)
+	defer disconnectTick.Stop()
+	defer removalTick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-disconnectTick.C:
+			l.stream.disconnectRemoved(l.authorizePeer)
+		case <-removalTick.C:
+			if id, _, _ := l.leader(); id == "" {
+				l.checkOwnRemoval(ctx)
+			}
+		}
+	}
+}
+
+// checkOwnRemoval asks all other known masters, concurrently, whether this master was removed.
+func (l *raftNode) checkOwnRemoval(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, removalCheckInterval)
+	defer cancel()
+	servers, err := l.currentServers()
+	if err != nil {
+		return
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, s := range servers {
+		if s.ID == l.cfg.ID {
+			continue
+		}
+		wg.Go(func() {
+			err := l.stream.askRemoved(ctx, string(s.Address))
+			if crm.CodeOf(err) == crm.CodeRemoved {
+				l.fatal(err)
+			} else if err != nil {
+				l.cfg.Logger.Debug("failed to ask a master whether this one was removed", "master", s.ID, "error", err)
+			}
+		})
+	}
+}

@@ -1,0 +1,207 @@
+package raftlog
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/hashicorp/raft-wal/fs"
+	"github.com/hashicorp/raft-wal/metadb"
+	"github.com/hashicorp/raft-wal/segment"
+	"github.com/hashicorp/raft-wal/types"
+	bolt "go.etcd.io/bbolt"
+
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+)
+
+// A compactableLog is a log store whose files can be rewritten without the dropped entries while Raft is
+// running. Otherwise raft-wal keeps their bytes until the segment is full and entirely dropped, and bbolt
+// keeps them until it reuses the pages.
+type compactableLog struct {
+	open    func() (Store, error)
+	rewrite func() error // rewrites the files atomically; the log must be closed
+
+	mu  sync.RWMutex // read-locked by each call, write-locked during compaction
+	log Store
+}
+
+func openCompactable(open func() (Store, error), rewrite func() error) (Store, error) {
+	log, err := open()
+	if err != nil {
+		return nil, err
+	}
+	return &compactableLog{open: open, rewrite: rewrite, log: log}, nil
+}
+
+// Compact rewrites the files of a log from [Open] without the dropped entries. It does nothing to an
+// in-memory log.
+func Compact(log Store) error {
+	if r, ok := log.(*compactableLog); ok {
+		return r.compact()
+	}
+	return nil
+}
+
+// compact rewrites the files. If they cannot be reopened, the log stays closed and the master stops the
+// next time it uses the log.
+func (r *compactableLog) compact() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := r.log.Close(); err != nil {
+		return err
+	}
+	rewriteErr := r.rewrite()
+	log, err := r.open()
+	if err == nil {
+		r.log = log
+	}
+	return errors.Join(rewriteErr, err)
+}
+
+// withLog calls do with the currently open log.
+func withLog[T any](r *compactableLog, do func(Store) (T, error)) (T, error) {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return do(r.log)
+}
+
+func (r *compactableLog) do(call func(Store) error) error {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return call(r.log)
+}
+
+func (r *compactableLog) IsMonotonic() bool { return true }
+
+func (r *compactableLog) FirstIndex() (uint64, error) { return withLog(r, Store.FirstIndex) }
+
+func (r *compactableLog) LastIndex() (uint64, error) { return withLog(r, Store.LastIndex) }
+
+func (r *compactableLog) Close() error { return r.do(Store.Close) }
+
+func (r *compactableLog) GetLog(index uint64, log *raft.Log) error {
+	return r.do(func(l Store) error { return l.GetLog(index, log) })
+}
+
+func (r *compactableLog) StoreLog(log *raft.Log) error {
+	return r.do(func(l Store) error { return l.StoreLog(log) })
+}
+
+func (r *compactableLog) StoreLogs(logs []*raft.Log) error {
+	return r.do(func(l Store) error { return l.StoreLogs(logs) })
+}
+
+func (r *compactableLog) DeleteRange(low, high uint64) error {
+	return r.do(func(l Store) error { return l.DeleteRange(low, high) })
+}
+
+func (r *compactableLog) Set(key, val []byte) error {
+	return r.do(func(l Store) error { return l.Set(key, val) })
+}
+
+func (r *compactableLog) Get(key []byte) ([]byte, error) {
+	return withLog(r, func(l Store) ([]byte, error) { return l.Get(key) })
+}
+
+func (r *compactableLog) SetUint64(key []byte, val uint64) error {
+	return r.do(func(l Store) error { return l.SetUint64(key, val) })
+}
+
+func (r *compactableLog) GetUint64(key []byte) (uint64, error) {
+	return withLog(r, func(l Store) (uint64, error) { return l.GetUint64(key) })
+}
+
+// rewriteWAL copies the remaining entries of the first segment of the raft-wal log in dir to a new
+// segment. No other segment contains dropped entries. One metadata write swaps it in, and raft-wal deletes
+// any file that the metadata does not list.
+func rewriteWAL(dir string) (err error) {
+	if err := finishRotation(dir); err != nil {
+		return err
+	}
+	var meta metadb.BoltMetaDB
+	state, err := meta.Load(dir)
+	if err != nil {
+		return fmt.Errorf("read the segments of raft log %s: %w", dir, err)
+	}
+	defer func() { err = errors.Join(err, meta.Close()) }()
+	if len(state.Segments) == 0 || state.Segments[0].MinIndex == state.Segments[0].BaseIndex {
+		return nil
+	}
+	old := state.Segments[0]
+	filer := segment.NewFiler(dir, fs.New())
+	entries, err := entriesOf(filer, old)
+	if err != nil {
+		return fmt.Errorf("read the first segment of raft log %s: %w", dir, err)
+	}
+	next := old
+	next.ID, next.BaseIndex, next.CreateTime = state.NextSegmentID, old.MinIndex, time.Now()
+	w, err := filer.Create(next)
+	if err != nil {
+		return err
+	}
+	err = w.Append(entries)
+	if err == nil && !old.SealTime.IsZero() {
+		next.IndexStart, err = w.ForceSeal()
+	}
+	if err := errors.Join(err, w.Close()); err != nil {
+		return fmt.Errorf("rewrite the first segment of raft log %s: %w", dir, err)
+	}
+	state.NextSegmentID++
+	state.Segments[0] = next
+	if err := meta.CommitState(state); err != nil {
+		return err
+	}
+	return filer.Delete(old.BaseIndex, old.ID)
+}
+
+// entriesOf reads the entries of a segment that were not dropped.
+func entriesOf(filer *segment.Filer, info types.SegmentInfo) (entries []types.LogEntry, err error) {
+	var r types.SegmentReader
+	last := info.MaxIndex
+	if info.SealTime.IsZero() {
+		tail, err := filer.RecoverTail(info)
+		if err != nil {
+			return nil, err
+		}
+		r, last = tail, tail.LastIndex()
+	} else if r, err = filer.Open(info); err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, r.Close()) }()
+	for i := info.MinIndex; i <= last; i++ {
+		b, err := r.GetLog(i)
+		if err != nil {
+			return nil, fmt.Errorf("entry %d: %w", i, err)
+		}
+		entries = append(entries, types.LogEntry{Index: i, Data: append([]byte(nil), b.Bs...)})
+		b.Close()
+	}
+	return entries, nil
+}
+
+// rewriteBolt rewrites the log at path without its free pages.
+func rewriteBolt(path string) error {
+	next := path + ".new"
+	if err := os.Remove(next); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	src, err := bolt.Open(path, 0o600, &bolt.Options{ReadOnly: true, Timeout: time.Second})
+	if err != nil {
+		return err
+	}
+	dst, err := bolt.Open(next, 0o600, nil)
+	if err == nil {
+		err = errors.Join(bolt.Compact(dst, src, 1<<20), dst.Close())
+	}
+	if err := errors.Join(err, src.Close()); err != nil {
+		return errors.Join(fmt.Errorf("rewrite raft log %s: %w", path, err), os.Remove(next))
+	}
+	if err := os.Rename(next, path); err != nil {
+		return err
+	}
+	return atomicfile.SyncDir(filepath.Dir(path))
+}

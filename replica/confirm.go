@@ -1,0 +1,152 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// switchTimeline applies a change that completes a timeline switch, and updates the journal with it.
+func (c *change) switchTimeline() error {
+	err := c.r.withStaleOverlayFlag(func(bool) error {
+		return c.r.updateBoth(c.apply, func(j *store.JournalTx, tx *store.Tx) error {
+			c.r.clock.Observe(c.newestHLC)
+			return c.r.syncJournalIn(j, tx, c)
+		})
+	})
+	c.r.barrier.switchBlocked.Store(crm.CodeOf(err) == crm.CodeCorrupt && !errors.Is(err, errJournalBehind))
+	return err
+}
+
+// syncJournal updates the HLC and the journal to match the base.
+func (c *change) syncJournal() error {
+	c.r.clock.Observe(c.newestHLC)
+	err := c.r.tolerateCorruption(c.r.syncJournal(c))
+	if crm.CodeOf(err) == crm.CodeDiskFull {
+		return c.r.markJournalBehind(err)
+	}
+	return err
+}
+
+// syncJournal updates the journal after a change to the base. It checks for pending edits only once it
+// holds the journal lock, because a concurrent edit may have been validated against the old base.
+func (r *Replica) syncJournal(c *change) error {
+	err := r.withStaleOverlayFlag(func(overlayStale bool) error {
+		c.fullRebase = c.fullRebase || overlayStale
+		return r.journal.Update(func(j *store.JournalTx) error {
+			d, err := j.Depth()
+			if err != nil {
+				return err
+			}
+			if d.Entries == 0 && !j.HasOverlay() && !c.replacesBase() {
+				return errNothingToWrite
+			}
+			return r.base.View(func(tx *store.Tx) error { return r.syncJournalIn(j, tx, c) })
+		})
+	})
+	if errors.Is(err, errNothingToWrite) {
+		return nil
+	}
+	return err
+}
+
+// syncJournalIn confirms the decided mutations and rebases the pending ones, in the given transactions.
+func (r *Replica) syncJournalIn(j *store.JournalTx, tx *store.Tx, c *change) error {
+	rb, err := r.newRebaser(j, tx)
+	if err != nil {
+		return err
+	}
+	confirmed, err := rb.confirm(c.batch.DecidedSeq, c.batch.To)
+	if err != nil {
+		return err
+	}
+	c.needsCompaction = c.needsCompaction || rb.needsCompaction
+	if c.replacesBase() {
+		if _, err := reopenUndecided(j, c.batch.DecidedSeq, c.batch.To); err != nil {
+			return err
+		}
+	}
+	outcomes, err := c.ownOutcomes(tx)
+	if err != nil {
+		return err
+	}
+	if err := redactTerritoryRejections(j, outcomes); err != nil {
+		return err
+	}
+	if c.fullRebase || c.batch.From == 0 {
+		return rb.rebaseAll()
+	}
+	deps, err := rb.invalidatedKeys(confirmed, c.changedKeys)
+	if err != nil {
+		return err
+	}
+	return rb.rebaseAffected(deps)
+}
+
+// ownOutcomes returns the outcomes of this node's mutations, except those that were accepted unchanged. If
+// earlier parts of the catch-up were already written, it reads the outcomes from the base.
+func (c *change) ownOutcomes(tx *store.Tx) ([]crm.Outcome, error) {
+	self := c.r.cfg.ID.Node
+	if !c.hasEarlierParts {
+		return slices.DeleteFunc(slices.Clone(c.outcomes), func(o crm.Outcome) bool { return o.Node != self }), nil
+	}
+	var outcomes []crm.Outcome
+	for o, err := range tx.Outcomes(self, 0) {
+		if err != nil {
+			return nil, err
+		}
+		if o.Rev > c.batch.From {
+			outcomes = append(outcomes, o)
+			c.needsCompaction = c.needsCompaction || o.Code == crm.CodeTerritory
+		}
+	}
+	return outcomes, nil
+}
+
+// publishChange updates the position and metrics after a change, and notifies subscribers.
+func (r *Replica) publishChange(c *change) error {
+	for _, o := range c.outcomes {
+		if o.Node != r.cfg.ID.Node {
+			continue
+		}
+		if o.Kind == crm.Rejected {
+			r.cfg.Metrics.rejectedEdits.WithLabelValues(string(o.Code)).Inc()
+		}
+		c.needsCompaction = c.needsCompaction || o.Code == crm.CodeTerritory
+	}
+	for k, d := range c.dropped {
+		c.changed = append(c.changed, crm.Change{Entity: k.Entity, Record: k.ID, Rev: c.batch.To, MovedOut: true})
+		if _, ok := c.resentBuckets[d.territory]; ok {
+			c.countRepaired(d.territory, 0)
+		}
+	}
+	r.cfg.Metrics.batchSize.WithLabelValues("base").Observe(float64(len(c.items)))
+	r.updateLink(func(l *link) {
+		l.head = max(l.head, c.batch.To)
+		if len(c.batch.Digests) > 0 {
+			l.verifiedRev = c.batch.To
+		}
+	})
+	r.updatePosition(func(p *position) {
+		p.timeline, p.rev, p.decidedSeq, p.stagedRev, p.targetRev = c.batch.Timeline, c.batch.To, c.batch.DecidedSeq, 0, 0
+		p.readPoint = readPoint{}
+	})
+	r.changes.Publish(c.changed)
+	if err := r.reportRepaired(c); err != nil {
+		return err
+	}
+	if c.losses != nil {
+		r.reportDiscardedCorruptRecords("base", c.losses.mismatched, "the record differed from the masters' history before the fork")
+		r.reportLosses()
+	}
+	notify(r.sendNeeded)
+	if c.batch.From > 0 && len(c.fullTerritories)+len(c.resentBuckets) > 0 {
+		r.disconnectDownstream("this relay's data was resynchronized")
+	}
+	if c.needsCompaction || c.receivedErasure || c.batch.From == 0 {
+		notify(r.compactionNeeded)
+	}
+	return r.tolerateCorruption(r.refreshOutboxDepth())
+}

@@ -1,0 +1,247 @@
+package replica
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"iter"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// A trackingView is a View that records the read set and the write set of one decision, as dependency
+// keys.
+//
+// A decision reads records (present or absent), unique values (taken or free) and sets: the children of a
+// record, including deleted ones, and the records under an account. Each of these is a subject and has an
+// ID. A read is recorded as readKey(id) and a write as writeKey(id). Both are keys of entity 0, which has
+// no records. A written record also adds its own key, which locates it in the overlay. It adds no readKey,
+// because a write implies a read.
+//
+// Owned records are tracked through their set: changing an order line changes the set of the order's
+// lines. An edit that sums all lines therefore adds one key instead of one per line.
+//
+// If the IDs of two subjects collide, more mutations are rebased than necessary, but never fewer.
+type trackingView struct {
+	*store.Reader
+	records      map[store.RecordKey]*crm.Record // records that the decision read; nil if absent
+	ownedRecords map[store.RecordKey]*crm.Record // owned records that it read through their set
+	deps         map[store.RecordKey]bool        // dependency keys so far; the read keys of the entries in records are added later, by dependencyKeys
+}
+
+func newTrackingView(rd *store.Reader) *trackingView {
+	return &trackingView{Reader: rd, records: map[store.RecordKey]*crm.Record{}, ownedRecords: map[store.RecordKey]*crm.Record{}, deps: map[store.RecordKey]bool{}}
+}
+
+// reset clears the view for the next decision.
+func (f *trackingView) reset() {
+	clear(f.records)
+	clear(f.ownedRecords)
+	clear(f.deps)
+}
+
+// Record tracks a read of the record, whether or not it exists.
+func (f *trackingView) Record(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	rec, err := f.Reader.Record(e, id)
+	f.records[store.RecordKey{Entity: e, ID: id}] = rec
+	return rec, err
+}
+
+// Lookup tracks a read of the unique value, whether or not it is taken.
+func (f *trackingView) Lookup(e *crm.Entity, fld *crm.Field, v crm.Value) (crm.RecordID, bool, error) {
+	f.deps[readKey(valueID(e.ID, fld.ID, v))] = true
+	return f.Reader.Lookup(e, fld, v)
+}
+
+// Children tracks a read of the set of children, and of each child that the parent does not own.
+func (f *trackingView) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
+	return f.trackChildren(c, parent, f.Reader.Children(c, parent))
+}
+
+// Having tracks a read of each returned record. It also tracks a read of catchAllSubject, because any
+// other record could later get the value.
+func (f *trackingView) Having(e *crm.Entity, fld *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
+	return f.trackSet(catchAllSubject, f.records, f.Reader.Having(e, fld, v))
+}
+
+// Deleted is like Children for deleted children.
+func (f *trackingView) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
+	return f.trackChildren(c, parent, f.Reader.Deleted(c, parent))
+}
+
+// trackChildren tracks a read of a set of children. For a link other than the parent link it uses
+// catchAllSubject, because affectedSubjects does not report changes to such links.
+func (f *trackingView) trackChildren(c crm.Child, parent crm.RecordID, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
+	if c.Field.Name != c.Entity.Parent {
+		return f.trackSet(catchAllSubject, f.records, list)
+	}
+	records := f.records
+	if c.Entity.Owned {
+		records = f.ownedRecords
+	}
+	return f.trackSet(childrenID(parent), records, list)
+}
+
+// Under tracks a read of the set of records under root, and of each of them.
+func (f *trackingView) Under(root crm.RecordID) iter.Seq2[*crm.Record, error] {
+	return f.trackSet(underRootID(root), f.records, f.Reader.Under(root))
+}
+
+func (f *trackingView) trackSet(set crm.RecordID, records map[store.RecordKey]*crm.Record, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
+	return func(yield func(*crm.Record, error) bool) {
+		f.deps[readKey(set)] = true
+		for rec, err := range list {
+			if rec != nil {
+				records[store.RecordKey{Entity: rec.Entity, ID: rec.ID}] = rec
+			}
+			if !yield(rec, err) || err != nil {
+				return
+			}
+		}
+	}
+}
+
+// trackWrite tracks a write of rec. A record that the decision did not read first is a review item that it
+// created.
+func (f *trackingView) trackWrite(rec *crm.Record) {
+	k := store.RecordKey{Entity: rec.Entity, ID: rec.ID}
+	old, ok := f.records[k]
+	if !ok {
+		old = f.ownedRecords[k]
+	}
+	for _, dep := range appendChangeKeys(nil, f.Schema(), old, rec) {
+		f.deps[dep] = true
+	}
+}
+
+// dependencyKeys returns the read and write sets. Call it after all writes are tracked.
+func (f *trackingView) dependencyKeys() map[store.RecordKey]bool {
+	for k := range f.records {
+		if !f.deps[k] {
+			f.deps[readKey(k.ID)] = true
+		}
+	}
+	return f.deps
+}
+
+// appendChangeKeys appends the dependency keys of a record change: the record's own key, its write key,
+// and the write keys of the sets and unique values that the change affects. Either old or updated may be
+// nil.
+func appendChangeKeys(deps []store.RecordKey, s *crm.Schema, old, updated *crm.Record) []store.RecordKey {
+	rec := updated
+	if rec == nil {
+		rec = old
+	}
+	deps = append(deps, store.RecordKey{Entity: rec.Entity, ID: rec.ID}, writeKey(rec.ID))
+	for _, id := range affectedSubjects(s.EntityByID(rec.Entity), old, updated) {
+		deps = append(deps, writeKey(id))
+	}
+	return deps
+}
+
+// affectedSubjects returns the subject IDs of the sets that the record joined or left, and of the unique
+// values that it took or freed. e may be nil.
+func affectedSubjects(e *crm.Entity, old, updated *crm.Record) (out []crm.RecordID) {
+	if a, b := rootOf(old), rootOf(updated); a != b {
+		out = appendSubjects(out, underRootID, a, b)
+	}
+	if e == nil {
+		return out
+	}
+	if f := e.Field(e.Parent); f != nil {
+		if a, b := linkOf(old, f), linkOf(updated, f); a != b || e.Owned || !a.IsZero() && (old == nil || updated == nil || old.Deleted != updated.Deleted) {
+			out = appendSubjects(out, childrenID, a, b)
+		}
+	}
+	for _, f := range e.Fields {
+		if !f.Unique {
+			continue
+		}
+		a, b := liveValue(old, f), liveValue(updated, f)
+		if a.Equal(b) {
+			continue
+		}
+		for _, v := range []crm.Value{a, b} {
+			if !v.IsNull() {
+				out = append(out, valueID(e.ID, f.ID, v))
+			}
+		}
+	}
+	return out
+}
+
+func appendSubjects(out []crm.RecordID, subject func(crm.RecordID) crm.RecordID, ids ...crm.RecordID) []crm.RecordID {
+	for i, id := range ids {
+		if !id.IsZero() && !slices.Contains(ids[:i], id) {
+			out = append(out, subject(id))
+		}
+	}
+	return out
+}
+
+// rootOf returns the root that the record is under, or zero if there is none.
+func rootOf(r *crm.Record) crm.RecordID {
+	if r == nil || r.Deleted || r.Root == r.ID {
+		return crm.RecordID{}
+	}
+	return r.Root
+}
+
+func linkOf(r *crm.Record, f *crm.Field) crm.RecordID {
+	if r == nil {
+		return crm.RecordID{}
+	}
+	return r.Value(f.ID).Link()
+}
+
+func liveValue(r *crm.Record, f *crm.Field) crm.Value {
+	if r == nil || r.Deleted {
+		return crm.Value{}
+	}
+	return r.Value(f.ID)
+}
+
+// writeBit distinguishes a subject's write key from its read key. It is a variant bit that is 0 in every
+// UUID that RFC 9562 defines.
+const writeBit = 0x40
+
+// readKey returns the dependency key for a read of the subject.
+func readKey(id crm.RecordID) store.RecordKey {
+	id[8] &^= writeBit
+	return store.RecordKey{ID: id}
+}
+
+// writeKey returns the dependency key for a write of the subject.
+func writeKey(id crm.RecordID) store.RecordKey {
+	id[8] |= writeBit
+	return store.RecordKey{ID: id}
+}
+
+func isWriteKey(k store.RecordKey) bool { return k.Entity == 0 && k.ID[8]&writeBit != 0 }
+
+// valueID returns the subject ID of a unique value.
+func valueID(e crm.EntityID, f crm.FieldID, v crm.Value) crm.RecordID {
+	b := binary.BigEndian.AppendUint16([]byte("unique"), uint16(e))
+	return subjectID(crm.AppendKey(binary.BigEndian.AppendUint16(b, uint16(f)), v))
+}
+
+// childrenID returns the subject ID of a record's children, including deleted ones.
+func childrenID(parent crm.RecordID) crm.RecordID {
+	return subjectID(append([]byte("children"), parent[:]...))
+}
+
+// catchAllSubject is the subject for lookups by value and by links other than the parent link. Few edits
+// read it, mainly merges. Writes to it are not tracked, so a mutation that read it is rebased on every
+// change.
+var catchAllSubject = subjectID([]byte("any link"))
+
+// underRootID returns the subject ID of the live records under a root.
+func underRootID(root crm.RecordID) crm.RecordID {
+	return subjectID(append([]byte("under"), root[:]...))
+}
+
+func subjectID(b []byte) crm.RecordID {
+	sum := sha256.Sum256(b)
+	return crm.RecordID(sum[:16])
+}

@@ -1,0 +1,61 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// siteGrants lists the territories that the site may write, as far as this node knows. The master checks
+// them again.
+type siteGrants struct {
+	site        string
+	home        crm.TerritoryID // territory for records created at the site that do not belong to an account
+	territories []crm.TerritoryID
+	siteExists  bool // the site has a record
+}
+
+// grantsOf reads the grants from the site's record. If the site has no territory, its home is
+// crm.HeadOffice, which it cannot write.
+func grantsOf(v crm.View, site string) (siteGrants, error) {
+	g := siteGrants{site: site, home: crm.HeadOffice, territories: []crm.TerritoryID{crm.Shared}}
+	e := v.Schema().EntityByID(crm.EntitySite)
+	id, ok, err := v.Lookup(e, e.FieldByID(crm.SiteName), crm.TextValue(site))
+	if err != nil || !ok {
+		return g, err
+	}
+	rec, err := v.Record(crm.EntitySite, id)
+	if err != nil || rec == nil {
+		return g, err
+	}
+	g.siteExists = true
+	home := rec.Value(crm.SiteHome).Str()
+	for _, code := range append([]string{home}, rec.Value(crm.SiteTerritories).Set()...) {
+		t, known, err := v.TerritoryByCode(code)
+		if err != nil {
+			return g, err
+		}
+		if known && code != "" {
+			g.add(t, code != home || slices.Contains(rec.Value(crm.SiteTerritories).Set(), code))
+		}
+	}
+	return g, nil
+}
+
+// add makes t the home territory if there is none yet and, if granted is set, makes it writable.
+func (g *siteGrants) add(t crm.TerritoryID, granted bool) {
+	if g.home == crm.HeadOffice {
+		g.home = t
+	}
+	if granted && !slices.Contains(g.territories, t) {
+		g.territories = append(g.territories, t)
+	}
+}
+
+func (g siteGrants) writable(t crm.TerritoryID) bool { return slices.Contains(g.territories, t) }
+
+// decideEnv returns the decision environment for a pending mutation with the given HLC.
+func (g siteGrants) decideEnv(at crm.HLC) decide.Env {
+	return decide.Env{Rev: crm.Pending, HLC: at, Site: g.site, Home: g.home, Writable: g.writable}
+}

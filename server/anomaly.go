@@ -1,0 +1,34 @@
+package server
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
+)
+
+// baselineWindow is how much of the audit log is read to establish usual read volumes.
+const baselineWindow = 28 * 24 * time.Hour
+
+// loadAccessHistory replays earlier reads from the audit log into the anomaly detector, which keeps
+// counting new reads in the meantime. If the audit log is unreadable, the detector has to relearn its
+// baselines.
+func (n *Node) loadAccessHistory(ctx context.Context) error {
+	history := anomaly.New(n.settings.ReadQuota)
+	for entry, err := range audit.Read(n.settings.DataPath("audit"), audit.Query{From: n.env.Now().Add(-baselineWindow)}) {
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil {
+			n.log().Warn("failed to load access history from the audit log", "error", err)
+			break
+		}
+		if entry.Outcome == "" && strings.Contains(entry.Route, " /") { // count only successful HTTP requests; edits have separate entries
+			history.Observe(anomaly.Access{Actor: entry.Actor, At: entry.Time, Export: strings.HasSuffix(entry.Route, "/export"), Records: entry.Records})
+		}
+	}
+	n.anomalyDetector.Merge(history)
+	return nil
+}

@@ -1,0 +1,77 @@
+package server
+
+import (
+	"crypto/x509"
+	"os"
+	"path/filepath"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/mod/sumdb/note"
+
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+)
+
+// openAudit opens the node's audit log, which is signed with the node's key.
+func (n *Node) openAudit(cert *auth.NodeCert) (err error) {
+	if n.audit, err = audit.Open(audit.Config{Dir: n.settings.DataPath("audit"), Signer: cert.NoteSigner(), Now: n.env.Now, MaxBytes: int64(n.settings.AuditMB) << 20, Logger: n.log()}); err != nil {
+		return err
+	}
+	addGauge := func(name, help string, value func(audit.Stats) float64) {
+		n.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Namespace: "tradepost", Name: name, Help: help}, func() float64 { return value(n.audit.Stats()) }))
+	}
+	addCounter := func(name, help string, value func(audit.Stats) int64) {
+		n.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Namespace: "tradepost", Name: name, Help: help}, func() float64 { return float64(value(n.audit.Stats())) }))
+	}
+	addCounter("audit_entries_total", "Audit log entries written to disk.", func(s audit.Stats) int64 { return s.Entries })
+	addCounter("audit_bytes_total", "Bytes of audit log entries written to disk.", func(s audit.Stats) int64 { return s.Bytes })
+	addCounter("audit_append_failures_total", "Failed writes to the audit log.", func(s audit.Stats) int64 { return s.Failures })
+	addGauge("audit_checkpoint_age_seconds", "Age of the last signed audit log checkpoint; 0 while it covers every entry.", func(s audit.Stats) float64 {
+		if s.SignedEntries >= n.audit.Head().Size {
+			return 0
+		}
+		return n.env.Now().Sub(s.SignedAt).Seconds()
+	})
+	addGauge("audit_damaged", "Corrupt audit logs that were moved aside and are still on disk.", func(s audit.Stats) float64 { return float64(s.QuarantinedLogs) })
+	addGauge("audit_late_seconds", "Age of the oldest audit log entry that is not on disk yet. After a minute, the node stops serving records.", func(s audit.Stats) float64 { return s.FlushLag.Seconds() })
+	return nil
+}
+
+// auditHeadFunc returns a function that reports the tree head of the audit log, or "" while the log is
+// empty. It returns nil if the node has no audit log.
+func (n *Node) auditHeadFunc() func() string {
+	if n.audit == nil {
+		return nil
+	}
+	return func() string {
+		if h := n.audit.Head(); h.Size > 0 {
+			return h.String()
+		}
+		return ""
+	}
+}
+
+func (n *Node) verifyAudit() (audit.VerifyResult, string, error) {
+	return VerifyAudit(n.settings.Dir, n.ca, audit.VerifyOptions{})
+}
+
+// VerifyAudit verifies the audit log of the node in dir, which may be running, and returns the signer's
+// identity. It sets opts.Signers from the node's certificate, which ca must have issued.
+func VerifyAudit(dir string, ca *x509.Certificate, opts audit.VerifyOptions) (v audit.VerifyResult, signer string, err error) {
+	cert, err := os.ReadFile(filepath.Join(dir, "node.crt"))
+	if err != nil {
+		return v, "", datadir.Errorf("verify audit log", dir, "%v", err)
+	}
+	verifier, err := auth.NoteVerifier(cert, ca)
+	if err != nil {
+		return v, "", err
+	}
+	if err := fscrypt.CheckUnlocked(dir); err != nil {
+		return v, "", err
+	}
+	opts.Signers = note.VerifierList(verifier)
+	v, err = audit.Verify(filepath.Join(fscrypt.DataPath(dir), "audit"), opts)
+	return v, verifier.Name(), err
+}

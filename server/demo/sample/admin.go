@@ -1,0 +1,65 @@
+package sample
+
+import (
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// adminActivities is the week of Admin.
+var adminActivities = []struct {
+	kind, subject string
+	days, hour    int // days from today, negative if overdue; hour in UTC
+}{
+	{"task", "Approve the credit limit requests", -2, 9},
+	{"task", "Review overdue receivables", 0, 9},
+	{"meeting", "Pipeline review with the branch managers", 0, 13},
+	{"task", "Update the exchange rates", 1, 9},
+	{"meeting", "Credit review with Finance", 2, 10},
+	{"task", "Approve the new price list", 3, 9},
+	{"meeting", "Forecast review", 4, 14},
+	{"task", "Review user roles and permissions", 5, 9},
+}
+
+// adminOpportunities are head office's own opportunities. They have no account, because every account
+// belongs to a branch.
+var adminOpportunities = []struct {
+	name, stage, nextStep string
+	euros                 int64
+	days                  int // until the close date
+}{
+	{"Aldmoor Hotels: group supply agreement", "Negotiation/Review", "Agree on rebates", 84_000, 9},
+	{"Tessary Logistics: packaging tender", "Proposal/Price Quote", "Present the bid", 56_500, 24},
+	{"Ombrey Stores: safety equipment contract", "Qualification", "Ask for volumes by country", 32_000, 75},
+}
+
+// adminOps creates the open activities and opportunities of Admin. Amounts are in the base currency.
+func (c *Company) adminOps() []crm.Op {
+	year, month, today := c.now.UTC().Date()
+	// Only today can be on a weekend, so that something is due on any day of the week.
+	schedule := func(days, hour int) time.Time {
+		t := time.Date(year, month, today+days, hour, 0, 0, 0, time.UTC)
+		if days > 0 {
+			return nextWeekday(t)
+		}
+		return t
+	}
+	var ops []crm.Op
+	for _, a := range adminActivities {
+		created, at := schedule(-7, 9), schedule(a.days, a.hour)
+		cells := []cell{instant("at", created), date("due_date", at)}
+		if a.kind == "meeting" {
+			cells = []cell{instant("at", at), instant("ends_at", at.Add(time.Hour)), integer("duration_minutes", 60), text("location", "Head office")}
+		}
+		ops = append(ops, create(catalog.Activity, sharedID(catalog.Activity, a.subject), append(cells, createdAt(created), link("owner", Admin.ID),
+			choice("kind", a.kind), text("subject", a.subject), boolean("done", false))...))
+	}
+	for _, o := range adminOpportunities {
+		created := schedule(-35, 9)
+		ops = append(ops, create(catalog.Opportunity, sharedID(catalog.Opportunity, o.name), createdAt(created), link("owner", Admin.ID), text("name", o.name),
+			choice("stage", o.stage), text("next_step", o.nextStep), cell{"amount", crm.DecimalValue(o.euros*100, 2, baseCurrency)}, choice("type", "New Business"),
+			date("engage_date", created), date("close_date", schedule(o.days, 9)), text("pipeline", catalog.SalesPipeline)))
+	}
+	return ops
+}

@@ -1,0 +1,255 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/atomicfile"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/server/config"
+	"github.com/tradepost-crm/tradepost/server/datadir"
+)
+
+const (
+	// diskKeyTimeout bounds a request to one master for the disk key.
+	diskKeyTimeout = 5 * time.Second
+	// unlockRetryInterval is the interval between attempts to unlock the encrypted directory.
+	unlockRetryInterval = 2 * time.Second
+	// unlockWarnInterval is the interval between warnings that the directory is still locked.
+	unlockWarnInterval = time.Minute
+)
+
+func replaceFile(path string, b []byte) error { return atomicfile.Write(path, b, 0o600) }
+
+// newDiskKey returns the ID and value of the node's disk key for the given generation.
+//
+// It ignores root keys that cover only some territories. Those are created after a node is stolen, and a
+// stolen node has no other node's disk key. The other nodes therefore keep their disk keys, so that
+// previously exported keys can still unlock them.
+func newDiskKey(ring *fieldcrypt.Ring, n crm.NodeID, generation uint32, now time.Time) (fscrypt.KeyID, fscrypt.Key, error) {
+	if root := ring.ActiveGlobalRoot(now); root != nil {
+		if key, ok := ring.DiskKey(n, root.ID, generation); ok {
+			return fscrypt.KeyID{Root: uint32(root.ID), Generation: generation}, key, nil
+		}
+	}
+	return fscrypt.KeyID{}, fscrypt.Key{}, &crm.Error{Code: fieldcrypt.CodeNoKeys, Op: "derive disk key", Message: "the masters have no disk encryption keys yet: upgrade them, and check `tradepost operator key status` on a master"}
+}
+
+// withKeysFromMasters fetches the keys of the node in s.Dir from each master in turn and calls use with
+// them, until use returns nil. A master that has been offline may not have the newest keys yet.
+func withKeysFromMasters(ctx context.Context, s config.Settings, id datadir.Identity, env config.Env, use func(*fieldcrypt.Ring) error) error {
+	ca, err := auth.LoadCACert(s.Dir)
+	if err != nil {
+		return err
+	}
+	cert, err := auth.LoadNodeCert(s.Dir, ca, env.Now())
+	if err != nil {
+		return err
+	}
+	var failures []string
+	for _, addr := range slices.Compact(slices.Concat(s.Masters, id.Masters)) {
+		keys, err := keyring.Open(keyring.Config{Now: env.Now})
+		if err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(ctx, diskKeyTimeout)
+		err = fetchKeys(ctx, addr, auth.ClientTLS(cert, ca, env.Now, auth.ExpectMaster, auth.ALPNKeys), env, keys)
+		cancel()
+		if err == nil && keys.Ring() != nil {
+			if err = use(keys.Ring()); err == nil {
+				return nil
+			}
+		}
+		switch {
+		case err == nil:
+			err = errors.New("the master has no keys yet; they are created when the cluster first starts")
+		case errors.Is(err, io.EOF):
+			err = errors.New("the master is reachable but sent no keys; if this node was removed, its data stays locked")
+		}
+		failures = append(failures, fmt.Sprintf("%s: %v", addr, err))
+	}
+	return &crm.Error{Code: crm.CodeUnavailable, Op: "fetch disk key", Item: s.Dir, Message: "no master provided the key: " + strings.Join(failures, "; ")}
+}
+
+// lockReplicaFiles prevents the replica in dir from running until release is called.
+func lockReplicaFiles(op, dir string) (release func(), err error) {
+	release, err = datadir.Lock(op, dir)
+	if err != nil {
+		return nil, err
+	}
+	f, err := os.Open(filepath.Join(fscrypt.DataPath(dir), "journal.db"))
+	if err != nil { // the node has never run or its disk is locked; either way it is not running
+		return release, nil
+	}
+	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+		release()
+		return nil, errors.Join(&crm.Error{Code: crm.CodeLocked, Op: op, Item: dir, Message: "the node is running; stop it first", Err: err}, f.Close())
+	}
+	releaseDir := release
+	return func() { f.Close(); releaseDir() }, nil
+}
+
+// AwaitDiskUnlock blocks until the data of the node in s.Dir is readable. It returns immediately if disk
+// encryption is disabled. Otherwise it waits until a master provides the key or an operator enters a
+// recovery key with [UnlockDiskWithKey].
+func AwaitDiskUnlock(ctx context.Context, s config.Settings, env config.Env) error {
+	env = env.WithDefaults()
+	if unencrypted, err := plaintextFiles(s.Dir); err == nil && len(unencrypted) > 0 && fscrypt.DataPath(s.Dir) != s.Dir {
+		env.Logger.Warn("found unencrypted customer data; stop the node and run tradepost node encryption enable again to remove it", "files", unencrypted)
+	}
+	var warnedAt time.Time
+	for {
+		err := UnlockDisk(ctx, s, env)
+		if err == nil || crm.CodeOf(err) != crm.CodeUnavailable {
+			return err
+		}
+		if env.Now().Sub(warnedAt) >= unlockWarnInterval {
+			warnedAt = env.Now()
+			env.Logger.Warn("the node's data is locked until a master provides the key; if the node is offline, run tradepost node encryption unlock on this machine", "dir", s.Dir, "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(unlockRetryInterval):
+		}
+	}
+}
+
+// UnlockDisk unlocks the encrypted directory of the node in s.Dir with a key from a master. It does
+// nothing if there is no such directory or it is already unlocked. The error has code unavailable if no
+// master provides the key.
+func UnlockDisk(ctx context.Context, s config.Settings, env config.Env) error {
+	env = env.WithDefaults()
+	encDir, err := fscrypt.Find(s.Dir, replaceFile)
+	if encDir == nil || err != nil {
+		return err
+	}
+	if unlocked, err := encDir.IsUnlocked(); unlocked || err != nil {
+		return err
+	}
+	if err := fscrypt.CheckOwner(s.Dir); err != nil {
+		return err
+	}
+	id, err := datadir.ReadIdentity(s.Dir)
+	if err != nil {
+		return err
+	}
+	var key fscrypt.Key
+	err = withKeysFromMasters(ctx, s, id, env, func(ring *fieldcrypt.Ring) error {
+		k, ok := ring.DiskKey(id.Node, fieldcrypt.RootID(encDir.KeyID().Root), encDir.KeyID().Generation)
+		if key = k; !ok {
+			return fmt.Errorf("the master does not have disk key %s; if no master has it, restore the exported keys with tradepost operator key import", encDir.KeyID())
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return encDir.Unlock(key)
+}
+
+// UnlockDiskWithKey unlocks the encrypted directory of the node in dir with a recovery key.
+func UnlockDiskWithKey(dir string, key fscrypt.Key) error {
+	encDir, err := findEncryptedDir("unlock disk", dir)
+	if err != nil {
+		return err
+	}
+	return encDir.Unlock(key)
+}
+
+// RecoveryKeyID returns the node ID and the key ID for which to request a recovery key for dir. It marks
+// that key as disclosed, so the node rotates it as soon as it can. The error has code forbidden if the
+// current user cannot unlock the directory; see [fscrypt.CheckOwner].
+func RecoveryKeyID(dir string) (crm.NodeID, fscrypt.KeyID, error) {
+	id, err := datadir.ReadIdentity(dir)
+	if err != nil {
+		return 0, fscrypt.KeyID{}, err
+	}
+	if err := fscrypt.CheckOwner(dir); err != nil {
+		return 0, fscrypt.KeyID{}, err
+	}
+	encDir, err := findEncryptedDir("unlock disk", dir)
+	if err != nil {
+		return 0, fscrypt.KeyID{}, err
+	}
+	return id.Node, encDir.KeyID(), encDir.MarkDisclosed()
+}
+
+// LockDisk removes the key of the encrypted directory in dir from the kernel. The node must be stopped.
+func LockDisk(dir string) error {
+	const op = "lock disk"
+	encDir, err := findEncryptedDir(op, dir)
+	if err != nil {
+		return err
+	}
+	release, err := lockReplicaFiles(op, dir)
+	if err != nil {
+		return err
+	}
+	release()
+	return encDir.Lock()
+}
+
+func findEncryptedDir(op, dir string) (*fscrypt.Dir, error) {
+	encDir, err := fscrypt.Find(dir, replaceFile)
+	if encDir == nil && err == nil {
+		err = &crm.Error{Code: crm.CodeNotFound, Op: op, Item: dir, Message: "disk encryption is not enabled on this node; enable it with `tradepost node encryption enable`"}
+	}
+	return encDir, err
+}
+
+// lockDisk removes the key from the kernel after the node has closed its files. It skips this for a
+// restart, because only masters provide the key and a replica behind a relay may not reach any.
+func (n *Node) lockDisk() {
+	if n.commands.restarting {
+		return
+	}
+	encDir, err := fscrypt.Find(n.settings.Dir, replaceFile)
+	if encDir != nil && err == nil {
+		err = encDir.Lock()
+	}
+	if err != nil {
+		n.log().Warn("failed to lock the encrypted directory", "error", err)
+	}
+}
+
+// rotateDiskKey replaces the disk key if it may have been disclosed as a recovery key, or is derived from
+// an old root key.
+func (n *Node) rotateDiskKey() {
+	encDir, err := fscrypt.Find(n.settings.Dir, replaceFile)
+	if encDir == nil && err == nil {
+		return
+	}
+	ring := n.keys.Ring()
+	var previousID fscrypt.KeyID
+	if err == nil {
+		previousID = encDir.KeyID()
+		previousKey, ok := ring.DiskKey(n.id.Node, fieldcrypt.RootID(previousID.Root), previousID.Generation)
+		root := ring.ActiveGlobalRoot(n.env.Now())
+		if !ok || root == nil || uint32(root.ID) == previousID.Root && !encDir.KeyDisclosed() {
+			return // no rotation is needed, or the keys came from a relay, which has no disk keys
+		}
+		var nextID fscrypt.KeyID
+		var key fscrypt.Key
+		if nextID, key, err = newDiskKey(ring, n.id.Node, previousID.Generation+1, n.env.Now()); err == nil {
+			err = encDir.Rekey(previousKey, nextID, key)
+		}
+	}
+	if err != nil {
+		n.log().Warn("failed to rotate the disk key", "key_id", previousID, "error", err)
+		return
+	}
+	n.log().Info("rotated the disk key; earlier recovery keys are no longer valid", "previous_key_id", previousID, "key_id", encDir.KeyID())
+}

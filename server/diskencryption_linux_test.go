@@ -1,0 +1,236 @@
+package server
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt/keyring"
+	"github.com/tradepost-crm/tradepost/internal/fscrypt"
+	"github.com/tradepost-crm/tradepost/server/config"
+)
+
+// A disk is a loop-mounted file system. The test reads its raw image, as a thief could.
+type disk struct {
+	image, root string
+}
+
+// newDisk mounts a file system that supports encryption.
+func newDisk(t *testing.T) disk {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("end-to-end: mounts a file system")
+	}
+	if os.Geteuid() != 0 {
+		t.Skip("only root can mount a file system")
+	}
+	d := disk{filepath.Join(t.TempDir(), "image"), t.TempDir()}
+	for _, command := range [][]string{{"truncate", "-s", "128M", d.image}, {"mkfs.ext4", "-q", "-O", "encrypt", d.image}, {"mount", "-o", "loop", d.image, d.root}} {
+		if out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput(); err != nil {
+			t.Skipf("cannot create an encryptable file system: %s: %v %s", strings.Join(command, " "), err, out)
+		}
+	}
+	t.Cleanup(func() { must(t, unix.Unmount(d.root, 0)) })
+	return d
+}
+
+// find returns the texts that appear anywhere on the disk, including in deleted files.
+func (d disk) find(t *testing.T, texts ...string) []string {
+	t.Helper()
+	f, err := os.Open(d.root)
+	must(t, err)
+	must(t, errors.Join(unix.Syncfs(int(f.Fd())), f.Close()))
+	b, err := os.ReadFile(d.image)
+	must(t, err)
+	return slices.DeleteFunc(texts, func(text string) bool { return !bytes.Contains(b, []byte(text)) })
+}
+
+// startStaleMaster simulates a master that has been offline for a long time: it has none of the keys that
+// are in use. It returns the listener's address.
+func startStaleMaster(t *testing.T, master *testNode) (addr string) {
+	t.Helper()
+	keys, err := keyring.Open(keyring.Config{})
+	must(t, errors.Join(err, keys.AddRoot()))
+	l, err := tls.Listen("tcp", "127.0.0.1:0", auth.ServerTLS(master.cert, master.ca, master.env.Now, auth.ALPNKeys))
+	must(t, err)
+	var running sync.WaitGroup
+	running.Go(func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			if err := errors.Join(keys.Serve(c, func(r *fieldcrypt.Ring) *fieldcrypt.Ring { return r.Restrict(2, nil) }), c.Close()); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	t.Cleanup(func() { must(t, l.Close()); running.Wait() })
+	return l.Addr().String()
+}
+
+// runUntilRestart sends a restart command to a replica and runs the replica until it returns ErrRestart.
+func runUntilRestart(t *testing.T, master *testNode, s config.Settings) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	env := testEnv
+	env.Restartable = func(context.Context) error { return nil }
+	n, err := Open(s, env)
+	must(t, err)
+	_, err = master.api.Restart(ctx, n.id.Node, true)
+	if err := errors.Join(err, n.Run(ctx), n.Close()); !errors.Is(err, ErrRestart) {
+		t.Fatalf("the replica stopped with %v, want ErrRestart", err)
+	}
+}
+
+// TestDiskEncryption enables encryption on a replica with existing data. The replica is unlocked by a
+// master and, while offline, with a recovery key. Finally it is removed as stolen. Whenever it is stopped,
+// its disk must reveal no customer data.
+func TestDiskEncryption(t *testing.T) {
+	d := newDisk(t)
+	master, branch := newPair(t)
+	ctx := t.Context()
+	eventually(t, func() error {
+		if master.keys.Ring().Empty() {
+			return errors.New("the master has no keys yet")
+		}
+		return nil
+	})
+	_, err := branch.api.Create(ctx, "account", api.Fields{"name": "Zanzibar Winery"}, 0)
+	must(t, err)
+	if err := EnableDiskEncryption(ctx, branch.settings, testEnv); crm.CodeOf(err) != crm.CodeLocked {
+		t.Errorf("enable encryption on a running node: got %v, want locked", err)
+	}
+	branch.stop()
+	s := branch.settings
+	s.Dir = filepath.Join(d.root, "lisbon")
+	must(t, copyTree(branch.settings.Dir, s.Dir))
+	if len(d.find(t, "Zanzibar Winery")) == 0 {
+		t.Fatal("the unencrypted disk should contain the customer's name")
+	}
+
+	must(t, os.MkdirAll(filepath.Join(s.Dir, "encrypted.new", "base.db"), 0o700)) // left by an interrupted attempt
+	must(t, EnableDiskEncryption(ctx, s, testEnv))
+	if unencrypted, err := plaintextFiles(s.Dir); err != nil || len(unencrypted) > 0 {
+		t.Errorf("unencrypted files remain: %s, %v", unencrypted, err)
+	}
+	must(t, os.WriteFile(filepath.Join(s.Dir, "journal.db"), []byte("Timbuktu Books"), 0o600)) // left by an attempt that was interrupted at a later stage
+	must(t, EnableDiskEncryption(ctx, s, testEnv))
+	if err := EnableDiskEncryption(ctx, s, testEnv); crm.CodeOf(err) != crm.CodeInvalid {
+		t.Errorf("enable encryption twice: got %v, want invalid", err)
+	}
+	wantLocked := func(when string) {
+		t.Helper()
+		if names := d.find(t, "Zanzibar Winery", "Marrakesh Carpets", "Timbuktu Books"); len(names) > 0 {
+			t.Errorf("%s the disk contains %s", when, names)
+		}
+		files, err := os.ReadDir(filepath.Join(s.Dir, "encrypted"))
+		if err != nil || len(files) == 0 {
+			t.Fatal("the encrypted directory is empty", err)
+		}
+		for _, f := range files {
+			if f.Name() == "base.db" || f.Name() == "audit" {
+				t.Errorf("%s the encrypted directory reveals the file name %s", when, f.Name())
+			}
+			if _, err := os.ReadFile(filepath.Join(s.Dir, "encrypted", f.Name())); !f.IsDir() && !errors.Is(err, unix.ENOKEY) {
+				t.Errorf("%s reading %s: got %v, want ENOKEY", when, f.Name(), err)
+			}
+		}
+		if _, err := Open(s, testEnv); crm.CodeOf(err) != fscrypt.CodeLocked {
+			t.Errorf("%s Open: got %v, want disk_locked", when, err)
+		}
+	}
+	wantLocked("after enabling encryption,")
+
+	_, disclosedID, err := RecoveryKeyID(s.Dir) // start a recovery, but never enter the key because the node is back online
+	must(t, err)
+	withStaleMaster := s
+	withStaleMaster.Masters = []string{startStaleMaster(t, master)}
+	must(t, AwaitDiskUnlock(ctx, withStaleMaster, testEnv))
+	runUntilRestart(t, master, s)
+	branch = startNode(t, s) // without fetching the key again
+	awaitRotation := func(keyID fscrypt.KeyID) {
+		t.Helper()
+		eventually(t, func() error {
+			if _, currentID, err := RecoveryKeyID(s.Dir); err != nil || currentID == keyID {
+				return errors.Join(err, errors.New("the disclosed disk key has not been rotated"))
+			}
+			return nil
+		})
+	}
+	awaitRotation(disclosedID)
+	var status api.Status
+	if err := branch.api.Status(ctx, &status); err != nil || status.DiskEncryption == "" {
+		t.Errorf("the status does not report disk encryption, %v", err)
+	}
+	_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Marrakesh Carpets"}, 0)
+	must(t, err)
+	branch.stop()
+	wantLocked("after stopping,")
+
+	nodeID, keyID, err := RecoveryKeyID(s.Dir)
+	must(t, err)
+	nodes, _, err := master.api.Page(ctx, "node", client.Query{Filter: `role == "replica"`})
+	must(t, err)
+	recoveryKey, err := master.api.RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "Ana called from Lisbon")
+	must(t, err)
+	if recoveryKey.Node != nodeID {
+		t.Errorf("got a recovery key for node %d, want %d", recoveryKey.Node, nodeID)
+	}
+	key, err := fscrypt.ParseKey(recoveryKey.Key)
+	must(t, err)
+	master.stop()
+	if err := UnlockDisk(ctx, s, testEnv); crm.CodeOf(err) != crm.CodeUnavailable {
+		t.Errorf("unlock without a master: got %v, want unavailable", err)
+	}
+	if err := UnlockDiskWithKey(s.Dir, fscrypt.Key{1}); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
+		t.Errorf("unlock with the wrong key: got %v, want an invalid key error", err)
+	}
+	must(t, UnlockDiskWithKey(s.Dir, key))
+	if found, err := CheckDir(ctx, s.Dir, ""); err != nil || len(found) > 0 {
+		t.Errorf("CheckDir on the unlocked directory found %v, %v", found, err)
+	}
+	must(t, AwaitDiskUnlock(ctx, s, testEnv))
+	branch = startNode(t, s)
+	found, _, err := branch.api.Page(ctx, "account", client.Query{Filter: `name in ["Zanzibar Winery", "Marrakesh Carpets"]`})
+	if err != nil || len(found.Items) != 2 {
+		t.Errorf("the offline replica has %d of 2 customers, %v", len(found.Items), err)
+	}
+	_, err = branch.api.Create(ctx, "account", api.Fields{"name": "Timbuktu Books"}, 0)
+	must(t, err)
+	branch.stop()
+
+	master = startNode(t, master.settings)
+	must(t, AwaitDiskUnlock(ctx, s, testEnv))
+	branch = startNode(t, s)
+	awaitRotation(keyID)
+	branch.stop()
+	if err := UnlockDiskWithKey(s.Dir, key); crm.CodeOf(err) != fscrypt.CodeInvalidKey {
+		t.Errorf("the recovery key is still accepted after rotation: %v", err)
+	}
+
+	_, err = master.api.Patch(ctx, "node", nodes.Items[0].ID, "", api.Fields{"status": "removed"}, client.Wait(api.MaxWait))
+	must(t, err)
+	if err := UnlockDisk(ctx, s, testEnv); crm.CodeOf(err) != crm.CodeUnavailable || !strings.Contains(err.Error(), "removed") {
+		t.Errorf("unlock a removed node: got %v, want unavailable", err)
+	}
+	_, keyID, err = RecoveryKeyID(s.Dir)
+	must(t, err)
+	if _, err := master.api.RecoveryKey(ctx, nodes.Items[0].ID, keyID.String(), "the thief called"); crm.CodeOf(err) != crm.CodeRemoved {
+		t.Errorf("recovery key for a removed node: got %v, want removed", err)
+	}
+	wantLocked("after removal,")
+}

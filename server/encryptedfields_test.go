@@ -1,0 +1,255 @@
+package server
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/fieldcrypt"
+	"github.com/tradepost-crm/tradepost/store"
+	"github.com/tradepost-crm/tradepost/test/leakscan"
+)
+
+// Values that the test enters in encrypted fields. Each is entered only once.
+const (
+	offlineNationalID  = "X7Q-55019-OFFLINE"
+	importedNationalID = "K2M-81733-IMPORTED"
+	rejectedNationalID = "W9D-40467-REJECTED"
+	bankAccount        = "ES91 2100 0418 4502 0005 1332"
+	taxID              = "PT 501-964-843"
+)
+
+// surname is stored unencrypted on every node until the contact is erased.
+const surname = "Xylandersson"
+
+// TestEncryptedFields enters confidential values at a branch, including offline, and then imports,
+// exports, backs up, moves and searches them. No file on any node may contain the plaintext, and
+// authorized users can reveal it. After a person is erased, no keyring can decrypt that person's values.
+func TestEncryptedFields(t *testing.T) { inVirtualTime(t, testEncryptedFields) }
+
+func testEncryptedFields(t *testing.T) {
+	logs := captureLog(t)
+	master, branch := newPair(t)
+	ctx := t.Context()
+	eventually(t, func() error {
+		var s api.Status
+		if err := branch.api.Status(ctx, &s); err != nil || !s.FieldEncryption {
+			return errors.Join(err, errors.New("the branch has no keys"))
+		}
+		return nil
+	})
+
+	master.stop()
+	created, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": surname, "national_id": offlineNationalID}, 0)
+	must(t, err)
+	if got := created.Item.Text("national_id"); got != "(encrypted)" {
+		t.Errorf("national_id = %q, want (encrypted)", got)
+	}
+	contactID := created.Item.ID
+	if _, err := branch.api.Create(ctx, "account", api.Fields{"name": "Typo", "bank_account": "ES91 2100 0418 4502 0005 1323"}, 0); crm.CodeOf(err) != crm.CodeInvalid {
+		t.Errorf("bank account with wrong check digits: got %v, want invalid", err)
+	}
+	master = startNode(t, master.settings)
+
+	job, err := branch.api.Upload(ctx, "people.csv", strings.NewReader("last_name,national_id,email\nRocha,"+importedNationalID+",rocha@example.com\nCosta,"+rejectedNationalID+",no address\n"))
+	must(t, err)
+	_, err = branch.api.Import(ctx, job.ID, api.ImportSpec{Entity: "contact"}, false)
+	must(t, err)
+	eventually(t, func() error {
+		if job, err = branch.api.Job(ctx, job.ID, 0); err != nil || job.State.Active() {
+			return errors.Join(err, errors.New("the import is still running"))
+		}
+		return nil
+	})
+	if job.Counts.Created != 1 || job.Counts.Failed != 1 {
+		t.Fatalf("got job %+v, want 1 created and 1 failed row", job)
+	}
+	customer, err := branch.api.Create(ctx, "account", api.Fields{"name": "Vinhos", "bank_account": bankAccount, "tax_id": taxID}, 0)
+	must(t, err)
+	var file bytes.Buffer
+	must(t, branch.api.Export(ctx, "contact", client.Export{}, &file))
+	if !strings.Contains(file.String(), "Rocha") || strings.Contains(file.String(), "national_id") {
+		t.Errorf("export without a reason: got %s, want the contacts without national_id", file.String())
+	}
+	file.Reset()
+	must(t, branch.api.Export(ctx, "contact", client.Export{Reason: "yearly return"}, &file))
+	if !strings.Contains(file.String(), importedNationalID) {
+		t.Errorf("export with a reason: got %s, want the decrypted national_id", file.String())
+	}
+
+	corrupt, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": "Damaged"}, 0)
+	must(t, err)
+	otherCiphertext := branch.encryptedValue(t, "contact", contactID, "national_id")
+	id := branch.record(t, "contact", corrupt.Item.ID)
+	_, err = branch.backend().Commit(ctx, crm.Request{Actor: "test", Ops: []crm.Op{{Kind: crm.OpPatch, Entity: id.Entity, Record: id.ID, Cells: []crm.Input{{Field: 42, Value: otherCiphertext}}}}})
+	must(t, err)
+	file.Reset()
+	err = branch.api.Export(ctx, "contact", client.Export{Reason: "yearly return"}, &file)
+	if crm.CodeOf(err) != fieldcrypt.CodeDecryptionFailed || !strings.Contains(err.Error(), " 1 encrypted") || strings.Count(file.String(), "(unreadable)") != 1 || !strings.Contains(file.String(), importedNationalID) {
+		t.Errorf("export with one corrupt value: got %v, %s, want a decryption error and one unreadable value", err, file.String())
+	}
+	_, err = branch.api.Delete(ctx, "contact", corrupt.Item.ID, "", 0)
+	must(t, err)
+
+	if _, err := branch.api.Mutate(ctx, api.MutationRequest{Ops: []crm.OpJSON{{Op: "patch", Entity: "contact", Record: contactID, Fields: map[string]json.RawMessage{"last_name": json.RawMessage(`"` + surname + `"`)}}},
+		Guards: []api.Guard{{Kind: "equals", Entity: "contact", Record: contactID, Field: "national_id", Value: json.RawMessage(`"` + offlineNationalID + `"`)}}}, 0); crm.CodeOf(err) != crm.CodeInvalid {
+		t.Errorf("guard on an encrypted field: got %v, want invalid", err)
+	}
+	for _, m := range []api.MassUpdate{{Verb: "patch", Entity: "contact", Name: "national_id=" + offlineNationalID, Set: setField("national_id", offlineNationalID)},
+		{Verb: "patch", Entity: "contact", Name: "x", Filter: `national_id == "` + offlineNationalID + `"`, Set: setField("title", "x")}} {
+		if _, err := branch.api.StartMassUpdate(ctx, m); crm.CodeOf(err) != crm.CodeInvalid {
+			t.Errorf("mass update that would store an encrypted field's plaintext: got %v, want invalid", err)
+		}
+	}
+
+	nodes := []*testNode{master, branch}
+	eventually(t, func() error { // wait until the master has the account, so that it can be moved and re-encrypted
+		_, _, err := master.api.Get(ctx, "account", customer.Item.ID, client.ReadOptions{})
+		return err
+	})
+	_, err = master.api.Create(ctx, "territory", api.Fields{"code": "nordic", "name": "Nordic"}, client.Wait(10*time.Second))
+	must(t, err)
+	_, err = master.api.Patch(ctx, "account", customer.Item.ID, "", api.Fields{"territory": "nordic"}, client.Wait(10*time.Second))
+	must(t, err)
+	originalValue := master.encryptedValue(t, "contact", contactID, "national_id")
+	duplicate, err := branch.api.Create(ctx, "contact", api.Fields{"last_name": surname, "first_name": "Maria"}, client.Wait(10*time.Second))
+	must(t, err)
+	_, err = branch.api.Merge(ctx, "contact", contactID, duplicate.Item.ID, nil, client.Wait(10*time.Second))
+	must(t, err)
+	contactID = duplicate.Item.ID
+	mergedValue := master.encryptedValue(t, "contact", contactID, "national_id")
+	must(t, master.keys.Update(func(r *fieldcrypt.Ring) (*fieldcrypt.Ring, error) {
+		return r.AddRoot(testEnv.WithDefaults().Rand, time.Now())
+	}))
+	must(t, branch.keySync.fetch(ctx, branch.upstreamAddr())) // skip the wait of up to 30 seconds for the next fetch
+	eventually(t, func() error {
+		for _, ref := range [][3]string{{"account", customer.Item.ID, "bank_account"}, {"contact", contactID, "national_id"}} {
+			rec := master.record(t, ref[0], ref[1])
+			x, err := fieldcrypt.ParseEnvelope(master.encryptedValue(t, ref[0], ref[1], ref[2]))
+			must(t, err)
+			if x.Territory != rec.Territory || x.Root != master.keys.Ring().ActiveRoot(time.Now()).ID {
+				return errors.New(ref[0] + ": the value is still encrypted with an old key")
+			}
+		}
+		return nil
+	})
+	eventually(t, func() error {
+		for _, n := range nodes {
+			if got, err := n.api.Reveal(ctx, "contact", contactID, "national_id", "checking a passport"); err != nil || got != offlineNationalID {
+				return errors.Join(err, errors.New(string(n.id.Role)+" reveals "+got))
+			}
+			found, _, err := n.api.Page(ctx, "contact", client.Query{Filter: `national_id == "x7q 55019 offline"`})
+			if err != nil || len(found.Items) != 1 || found.Items[0].ID != contactID {
+				return errors.Join(err, errors.New(string(n.id.Role)+" does not find the contact"))
+			}
+		}
+		return nil
+	})
+	if got, err := master.api.Reveal(ctx, "account", customer.Item.ID, "bank_account", "a refund"); got != bankAccount {
+		t.Errorf("Reveal after moving the account: got %q, %v", got, err)
+	}
+
+	identity, err := age.GenerateX25519Identity()
+	must(t, err)
+	escrow, err := master.api.ExportKeys(ctx, identity.Recipient().String())
+	must(t, err)
+	backup := filepath.Join(t.TempDir(), "backup")
+	f, err := os.Create(backup)
+	must(t, err)
+	must(t, errors.Join(master.writeBackup(ctx, f), f.Close()))
+	for _, dir := range []string{master.settings.Dir, branch.settings.Dir, filepath.Dir(backup), filepath.Dir(logs)} {
+		wantNoLeaks(t, dir, offlineNationalID, importedNationalID, rejectedNationalID, bankAccount, taxID)
+	}
+
+	if b, err := os.ReadFile(filepath.Join(master.settings.Dir, "master.db")); err != nil || !bytes.Contains(b, []byte(surname)) {
+		t.Errorf("the surname is not in master.db before the erasure, so the later check would prove nothing: %v", err)
+	}
+	latestValue := master.encryptedValue(t, "contact", contactID, "national_id")
+	erasure, err := master.api.ErasePerson(ctx, api.ErasureRequest{Records: []string{"contact:" + contactID}, Reason: "a letter of 3 March"})
+	must(t, err)
+	eventually(t, func() error {
+		receipt, err := master.api.ErasureReceipt(ctx, erasure.Erasures[0])
+		if err != nil || !receipt.Complete || len(receipt.Nodes) != len(nodes) {
+			return errors.Join(err, errors.New("not all nodes have erased the contact: "+receipt.Text()))
+		}
+		return nil
+	})
+	for _, n := range nodes {
+		wantNoLeaks(t, n.settings.Dir, surname)
+	}
+	if v := master.encryptedValue(t, "contact", contactID, "national_id"); !v.IsNull() {
+		t.Error("the erased record still has the encrypted value")
+	}
+	master.stop()
+	must(t, ImportKeys(master.settings.Dir, strings.NewReader(escrow.Keys), strings.NewReader(identity.String())))
+	importedKeys, err := openMasterKeys(master.settings.Dir, fieldKeyringFile, time.Now)
+	must(t, err)
+	for holder, ring := range map[string]*fieldcrypt.Ring{"master": master.keys.Ring(), "branch": branch.keys.Ring(), "escrow": importedKeys.Ring()} {
+		for _, v := range []crm.Value{originalValue, mergedValue} { // the original value, under the key of the merged record, and the value after the merge
+			if got, err := ring.Decrypt(17, 42, v); crm.CodeOf(err) != fieldcrypt.CodeKeyDestroyed {
+				t.Errorf("the %s keyring decrypted %q from an erased record: %v", holder, got, err)
+			}
+		}
+		if got, err := ring.Decrypt(17, 42, latestValue); err == nil { // some keyrings do not have this root at all
+			t.Errorf("the %s keyring decrypted %q from an erased record", holder, got)
+		}
+	}
+}
+
+func (r *testNode) record(t *testing.T, entity, id string) (out *crm.Record) {
+	t.Helper()
+	rid, err := crm.ParseRecordID(id)
+	must(t, err)
+	_, err = r.backend().Read(t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) (err error) {
+		out, err = rd.Record(rd.Schema().Entity(entity).ID, rid)
+		return err
+	})
+	must(t, err)
+	return out
+}
+
+func (r *testNode) encryptedValue(t *testing.T, entity, id, field string) (v crm.Value) {
+	t.Helper()
+	rec := r.record(t, entity, id)
+	_, err := r.backend().Read(t.Context(), crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
+		v = rec.Value(rd.Schema().Entity(entity).Field(field).ID)
+		return nil
+	})
+	must(t, err)
+	return v
+}
+
+// wantNoLeaks fails the test if any file under dir contains one of the texts.
+func wantNoLeaks(t *testing.T, dir string, texts ...string) {
+	t.Helper()
+	r, err := leakscan.NewSearch(texts...).ScanDirs(dir)
+	must(t, err)
+	for _, f := range r.Found {
+		t.Error(f)
+	}
+	if r.Files == 0 {
+		t.Errorf("%s has no files", dir)
+	}
+}
+
+// captureLog sends the logs of nodes started after the call to a file, and returns the file's directory.
+func captureLog(t *testing.T) string {
+	t.Helper()
+	logFile, err := os.Create(filepath.Join(t.TempDir(), "log"))
+	must(t, err)
+	previous := testEnv.Logger
+	testEnv.Logger = slog.New(slog.NewTextHandler(logFile, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	t.Cleanup(func() { testEnv.Logger = previous; logFile.Close() })
+	return filepath.Dir(logFile.Name())
+}

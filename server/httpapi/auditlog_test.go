@@ -1,0 +1,251 @@
+package httpapi
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/mod/sumdb/note"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// openAudit opens an audit log with a new signing key.
+func openAudit(tb testing.TB, dir string) *audit.Log {
+	tb.Helper()
+	key, _, err := note.GenerateKey(nil, "test")
+	must(tb, err)
+	signer, err := note.NewSigner(key)
+	must(tb, err)
+	l, err := audit.Open(audit.Config{Dir: dir, Signer: signer})
+	must(tb, err)
+	tb.Cleanup(func() { l.Close() })
+	return l
+}
+
+// newAuditedServer starts a test server with an audit log. closeAndReadLog closes the log and returns its
+// entries by request ID.
+func newAuditedServer(t *testing.T) (s *testServer, closeAndReadLog func() map[string][]audit.Entry) {
+	t.Helper()
+	dir := t.TempDir()
+	l := openAudit(t, dir)
+	s = newTestServer(t, func(c *setup) { c.Core.Audit = l })
+	return s, func() map[string][]audit.Entry {
+		t.Helper()
+		must(t, l.Close())
+		out := map[string][]audit.Entry{}
+		for f, err := range audit.Read(dir, audit.Query{}) {
+			must(t, err)
+			e := f.Entry
+			e.Records = slices.Clone(e.Records)
+			out[e.Request] = append(out[e.Request], e)
+		}
+		return out
+	}
+}
+
+// request sends a request and returns the status and the body, or the first line of a stream.
+func (s *testServer) request(t *testing.T, method, path, id, token string) (int, string) {
+	t.Helper()
+	return s.requestWithBody(t, method, path, "{}", id, token)
+}
+
+func (s *testServer) requestWithBody(t *testing.T, method, path, requestBody, id, token string) (int, string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, s.url+path, strings.NewReader(requestBody))
+	must(t, err)
+	req.Header.Set(api.HeaderRequestID, id)
+	req.Header.Set("Content-Type", "application/json")
+	if token != "" {
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
+	resp, err := s.client.HTTP.Do(req)
+	must(t, err)
+	defer resp.Body.Close()
+	if strings.HasPrefix(resp.Header.Get("Content-Type"), "text/event-stream") {
+		line, err := bufio.NewReader(resp.Body).ReadString('\n')
+		must(t, err)
+		return resp.StatusCode, line
+	}
+	body, err := io.ReadAll(resp.Body)
+	must(t, err)
+	return resp.StatusCode, string(body)
+}
+
+var recordIDPattern = regexp.MustCompile(`"id": ?"([0-9a-f]{8}-[0-9a-f-]{27})"`)
+
+// This test compares the audit log with the record IDs in the body of each response, so it fails if a use
+// case returns a record without logging it. Every denied request must be logged too.
+func TestAudit_EveryRoute(t *testing.T) {
+	s, closeAndReadLog := newAuditedServer(t)
+	create := func(entity string, fields api.Fields) string { return s.mustCreate(t, entity, fields).Item.ID }
+	post := func(path, body string) {
+		s.run(t, scenario{name: path, method: "POST", path: path, body: body, status: map[bool]int{true: 201, false: 200}[path == "/api/v1/views"]})
+	}
+	owner := create("user", api.Fields{"name": "Ana Reis", "email": "ana@example.com"})
+	account := create("account", api.Fields{"name": "Acme", "owner": owner, "website": "https://acme.example.com"})
+	create("account", api.Fields{"name": "Acme", "website": "https://acme.example.com"})
+	contact := create("contact", api.Fields{"last_name": "Ortega", "email": "eva@example.com", "account": account})
+	lead := create("lead", api.Fields{"last_name": "Ortega", "company": "Acme"})
+	create("activity", api.Fields{"kind": "task", "subject": "Call", "at": "2026-11-20T10:00:00Z", "due_date": "2026-11-22", "account": account})
+	report := create("saved_report", api.Fields{"name": "Contacts", "entity": "contact", "group": "account", "measure": "count"})
+	dashboard := create("dashboard", api.Fields{"name": "Mine"})
+	create("dashboard_card", api.Fields{"dashboard": dashboard, "report": report})
+	post("/api/v1/views", `{"name":"All","entity":"account"}`)
+	post("/api/v1/favorites", `{"entity":"contact","record":"`+contact+`"}`)
+	_, err := s.client.Delete(t.Context(), "lead", create("lead", api.Fields{"last_name": "Gone", "company": "Gone"}), "", 0)
+	must(t, err)
+	s.run(t, scenario{name: "rejected", method: "POST", path: "/api/v1/account", body: `{"id":"` + account + `","name":"Again"}`, status: 409})
+	_, upload := s.send(t, scenario{method: "POST", path: "/api/v1/account/" + account + "/files", body: `{"name":"a.txt","size":2}`})
+	s.run(t, scenario{name: "file", method: "PUT", path: "/api/v1/file/" + recordIDPattern.FindStringSubmatch(upload)[1] + "/content?offset=0", body: "hi", status: 200})
+
+	ids := map[string]string{"lead": lead, "contact": contact, "dashboards": dashboard}
+	queries := map[string]string{"run_report": "?entity=contact&group=account&measure=count&expand=*", "search": "?q=acme", "export": "?entity=account&format=jsonl", "list": "?expand=*",
+		"get": "?expand=*", "list_duplicates": "?entity=account", "find_person": "?q=eva@example.com", "export_person": "?records=contact:" + contact}
+	bodies := map[string]string{"create": `{"name":"New"}`, "update": `{"owner":null}`, "find_duplicates": `{"name":"Acme","website":"https://acme.example.com"}`,
+		"mutate": `{"ops":[{"op":"create","entity":"account","fields":{"name":"M"}}]}`, "preview_mutation": `{"ops":[{"op":"create","entity":"account","fields":{"name":"T"}}]}`,
+		"attach": `{"name":"b.txt","size":2}`, "test_rule": `{"entity":"account","expression":"false"}`, "erase_person": `{"records":["contact:` + contact + `"],"preview":true}`, "undo": `{"dry_run":true}`}
+	responses := map[string]string{}
+	for i, rt := range s.server.routes() {
+		s.advance(time.Second)
+		if i%50 == 49 { // the audit log would aggregate further anonymous requests in the same minute
+			s.advance(time.Minute)
+		}
+		segment, _, _ := strings.Cut(strings.TrimPrefix(rt.path, "/api/v1/"), "/")
+		id := cmp.Or(ids[segment], account)
+		if rt.method == "DELETE" {
+			id = missingID
+		}
+		path, request := strings.NewReplacer("{entity}", "account", "{id}", id, "{node}", "7").Replace(rt.path), strconv.Itoa(i)
+		_, responses[request] = s.requestWithBody(t, rt.method, path+queries[rt.id], cmp.Or(bodies[rt.id], "{}"), request, s.token)
+		if rt.allow != anyone {
+			if status, _ := s.request(t, rt.method, path, "denied-"+request, "wrong"); status != http.StatusUnauthorized {
+				t.Errorf("%s %s without a token: got status %d, want 401", rt.method, rt.path, status)
+			}
+		}
+	}
+	entries, disclosing := closeAndReadLog(), map[string]bool{}
+	for i, rt := range s.server.routes() {
+		pattern, request := rt.method+" "+rt.path, strconv.Itoa(i)
+		if denied := entries["denied-"+request]; rt.allow != anyone && (len(denied) != 1 || denied[0].Outcome != "unauthorized" || denied[0].Actor != "" || denied[0].Route != pattern) {
+			t.Errorf("%s without a token logged %+v", pattern, denied)
+		}
+		logged := entries[request]
+		if rt.audit != app.AuditDenials && (len(logged) == 0 || logged[0].Actor != "ana" && rt.allow != anyone || logged[0].Route != pattern || logged[0].Action == "") {
+			t.Errorf("%s: missing or wrong audit entry: %+v", pattern, logged)
+		}
+		for _, m := range recordIDPattern.FindAllStringSubmatch(responses[request], -1) {
+			disclosing[rt.id] = true
+			id, err := crm.ParseRecordID(m[1])
+			must(t, err)
+			if !slices.ContainsFunc(logged, func(e audit.Entry) bool { return slices.Contains(e.Records, id) }) {
+				t.Errorf("%s returned %s, but logged %+v", pattern, id, logged)
+			}
+		}
+	}
+	for id := range strings.FieldsSeq(`list create get update history sidebar find_duplicates list_files attach mutate preview_mutation search export list_duplicates list_deleted list_views
+		list_favorites list_reviews test_rule account_overview contact_overview list_lead_matches agenda run_report list_saved_reports list_dashboards run_dashboard
+		find_person export_person erase_person list_audit list_nodes`) {
+		if !disclosing[id] {
+			t.Errorf("%s returned no record, so it was not checked", id)
+		}
+	}
+}
+
+// An edit is logged with its records before it is applied. A rejection adds a second entry.
+func TestAudit_LogsEditsBeforeApplying(t *testing.T) {
+	s, closeAndReadLog := newAuditedServer(t)
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	if _, err := s.client.Create(t.Context(), "account", api.Fields{"id": account, "name": "Acme"}, 0); crm.CodeOf(err) != crm.CodeExists {
+		t.Errorf("duplicate ID: got %v, want already_exists", err)
+	}
+	var got []string
+	for _, e := range closeAndReadLog()[""] {
+		got = append(got, e.Actor+" "+e.Action+" "+e.Records[0].String()+" "+e.Outcome)
+	}
+	want := []string{"ana account.create " + account + " ", "ana account.create " + account + " ", "ana account.create " + account + " already_exists"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// If the audit log is unavailable, the node serves no reads and applies no edits.
+func TestAudit_FailsClosed(t *testing.T) {
+	s, closeAndReadLog := newAuditedServer(t)
+	account := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	freshness := func() crm.Freshness {
+		f, err := s.testNode.Read(t.Context(), crm.Consistency{Level: crm.Local}, func(*store.Reader) error { return nil })
+		must(t, err)
+		return f
+	}
+	before := freshness()
+	closeAndReadLog()
+	for _, pattern := range []string{"GET /api/v1/account", "GET /api/v1/account/" + account, "DELETE /api/v1/account/" + account, "GET /api/v1/export?entity=account", "POST /api/v1/tokens", "GET /api/v1/account/" + missingID} {
+		method, path, _ := strings.Cut(pattern, " ")
+		status, body := s.request(t, method, path, "x", s.token)
+		if status != http.StatusServiceUnavailable || !strings.Contains(body, string(audit.CodeUnavailable)) || strings.Contains(body, "Acme") {
+			t.Errorf("%s: got %d %s, want 503 without record data", pattern, status, body)
+		}
+	}
+	if status, _ := s.request(t, "GET", "/livez", "x", ""); status != http.StatusOK {
+		t.Errorf("/livez: got status %d, want 200", status)
+	}
+	if after := freshness(); after.SessionToken != before.SessionToken {
+		t.Errorf("the node advanced from %+v to %+v", before.SessionToken, after.SessionToken)
+	}
+}
+
+// Anonymous requests cannot fill the disk, but the audit log still records their address and count.
+func TestAudit_AggregatesAnonymousFlood(t *testing.T) {
+	s, closeAndReadLog := newAuditedServer(t)
+	const flood, others = 5000, 1000
+	request := func(addr string) {
+		r := httptest.NewRequest("GET", "/api/v1/account", nil)
+		r.RemoteAddr = addr
+		w := httptest.NewRecorder()
+		if s.server.ServeHTTP(w, r); w.Code != http.StatusUnauthorized {
+			t.Fatalf("got status %d, want 401", w.Code)
+		}
+	}
+	for range flood {
+		request("192.0.2.7:1234")
+	}
+	for i := range others {
+		request(fmt.Sprintf("[2001:db8::%x]:1234", i))
+	}
+	entries, maxRows := 0, 0
+	for _, logged := range closeAndReadLog() {
+		for _, e := range logged {
+			if entries++; e.Reason == "from 192.0.2.7" {
+				maxRows = max(maxRows, e.Rows)
+			}
+		}
+	}
+	if entries > 500 || maxRows < flood/4 { // the requests may span two one-minute aggregation periods
+		t.Errorf("%d requests logged %d entries; the largest counts %d requests", flood+others, entries, maxRows)
+	}
+}
+
+// A handler that flushes before it writes sends its own status.
+func TestExchange_Flush(t *testing.T) {
+	recorder := httptest.NewRecorder()
+	w := &exchange{ResponseWriter: recorder}
+	w.WriteHeader(http.StatusAccepted)
+	must(t, http.NewResponseController(w).Flush())
+	if recorder.Code != http.StatusAccepted || !recorder.Flushed {
+		t.Errorf("got status %d and flushed = %t, want 202 and true", recorder.Code, recorder.Flushed)
+	}
+}

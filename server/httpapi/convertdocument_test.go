@@ -1,0 +1,100 @@
+package httpapi
+
+import (
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// A quote converts to an order, shipments, invoices and a credit note, and the lines are copied at each
+// step.
+func TestConvertDocument(t *testing.T) {
+	s := newTestServer(t, nil)
+	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	net := s.mustCreate(t, "product", api.Fields{"code": "NET", "name": "Tuna net"}).Item.ID
+	quote := s.mustCreate(t, "quote", api.Fields{"account": acme, "quote_date": "2026-11-01", "discount": "0.05", "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
+	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 1, "product": net, "quantity": "3", "unit_price": "33.33 EUR", "tax_rate": "23"})
+	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 2, "description": "Case", "quantity": "1", "unit_price": "9.99 EUR", "discount": "0.1", "tax_rate": "6"})
+
+	// mustConvert checks a conversion and returns the new document.
+	mustConvert := func(got client.MutationResult, err error) *api.Record {
+		t.Helper()
+		must(t, err)
+		if len(got.Items) != 2 || got.Outcome == nil || got.Outcome.Kind != "accepted" {
+			t.Fatalf("got %+v, want an accepted edit of 2 records", got)
+		}
+		return got.Items[0]
+	}
+	wantFields := func(record *api.Record, fields ...string) {
+		t.Helper()
+		for i := 0; i < len(fields); i += 2 {
+			if gotText := record.Text(fields[i]); gotText != fields[i+1] {
+				t.Errorf("%s.%s is %q, want %q", record.Entity, fields[i], gotText, fields[i+1])
+			}
+		}
+	}
+	getRecord := func(entity, id string) *api.Record {
+		t.Helper()
+		record, _, err := s.client.Get(t.Context(), entity, id, client.ReadOptions{})
+		must(t, err)
+		return &record
+	}
+
+	order := mustConvert(s.client.Order(t.Context(), quote, api.ConvertDocumentRequest{Fields: api.Fields{"purchase_order": "4711", "required_date": "2026-11-20"}}, 0))
+	wantFields(order, "status", "confirmed", "total", "125.89 EUR", "purchase_order", "4711", "quote", quote, "shipping_address", "Porto", "order_date", "2026-11-21")
+	wantFields(getRecord("quote", quote), "status", "closed_accepted", "total", "125.89 EUR")
+
+	shipment := mustConvert(s.client.Ship(t.Context(), order.ID, api.ConvertDocumentRequest{Lines: api.Fields{"1": 2}, Fields: api.Fields{"carrier": "CTT", "tracking_number": "RR1"}}, 0))
+	wantFields(shipment, "status", "in_transit", "tracking_number", "RR1", "shipping_address", "Porto")
+	invoice := mustConvert(s.client.Invoice(t.Context(), order.ID, api.ConvertDocumentRequest{Shipped: true, Fields: api.Fields{"due_date": "2026-12-21"}}, 0))
+	wantFields(invoice, "total", "77.90 EUR", "due_date", "2026-12-21", "purchase_order", "4711")
+	wantFields(getRecord("order", order.ID), "shipment_status", "partly", "invoice_status", "partly")
+	partialShipment := api.ConvertDocumentRequest{Lines: api.Fields{"2": "0.5"}}
+	mustConvert(s.client.Ship(t.Context(), order.ID, partialShipment, 0))
+	if _, err := s.client.Ship(t.Context(), order.ID, partialShipment, 0); crm.CodeOf(err) != crm.CodeExists {
+		t.Errorf("repeated partial shipment: got %v, want already_exists", err)
+	}
+	overview, _, err := s.client.Overview(t.Context(), "account", acme, 0)
+	must(t, err)
+	if o := overview.Orders.Items[0]; o.DaysLate != 1 || o.Record.Text("shipment_status") != "partly" || o.Lines[0].Text("shipped") != "2" || o.Lines[0].Text("invoiced") != "2" || len(o.Shipments) != 2 {
+		t.Errorf("unexpected overview of a partly shipped order: %+v", o)
+	}
+
+	mustConvert(s.client.Ship(t.Context(), order.ID, api.ConvertDocumentRequest{}, 0))
+	finalInvoice := mustConvert(s.client.Invoice(t.Context(), order.ID, api.ConvertDocumentRequest{Shipped: true}, 0))
+	wantFields(finalInvoice, "total", "47.99 EUR")
+	wantFields(getRecord("order", order.ID), "status", "shipped", "shipment_status", "all", "invoice_status", "all", "shipped_date", "2026-11-21")
+
+	s.mustCreate(t, "payment", api.Fields{"invoice": invoice.ID, "payment_date": "2026-11-21", "amount": "77.90 EUR"})
+	wantFields(getRecord("invoice", invoice.ID), "payment_status", "settled")
+	creditNote := mustConvert(s.client.Credit(t.Context(), finalInvoice.ID, api.ConvertDocumentRequest{Lines: api.Fields{"2": nil}}, 0))
+	wantFields(creditNote, "total", "9.05 EUR", "status", "issued")
+	wantFields(getRecord("invoice", finalInvoice.ID), "credited", "9.05 EUR", "balance", "38.94 EUR", "payment_status", "partly_paid")
+
+	if _, err := s.client.Order(t.Context(), quote, api.ConvertDocumentRequest{}, 0); crm.CodeOf(err) != crm.CodeExists {
+		t.Errorf("second order from the quote: got %v, want already_exists", err)
+	}
+}
+
+func TestConvertDocument_Refuses(t *testing.T) {
+	s := newTestServer(t, nil)
+	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
+	order := s.mustCreate(t, "order", api.Fields{"account": acme, "order_date": "2026-11-01", "status": "confirmed"}).Item.ID
+	s.mustCreate(t, "order_line", api.Fields{"order": order, "line_number": 1, "quantity": "3"})
+	path := "/api/v1/order/" + order
+	for _, c := range []scenario{
+		{name: "unknown order", path: "/api/v1/order/" + missingID + "/ship", body: `{}`, status: 404, code: "not_found"},
+		{name: "quantity exceeds the order", path: path + "/ship", body: `{"lines":{"1":4}}`, status: 400, code: "invalid", want: []string{"4 requested, 3 remaining"}},
+		{name: "unknown line", path: path + "/ship", body: `{"lines":{"7":null}}`, status: 404, code: "not_found"},
+		{name: "quantity not a number", path: path + "/ship", body: `{"lines":{"1":"many"}}`, status: 400, code: "invalid"},
+		{name: "lines not an object", path: path + "/ship", body: `{"lines":[1]}`, status: 400, code: "invalid"},
+		{name: "unknown member", path: path + "/ship", body: `{"shipped":true}`, status: 400, code: "unknown_field"},
+		{name: "unknown field", path: path + "/invoice", body: `{"fields":{"duedate":"2026-12-01"}}`, status: 400, code: "unknown_field", want: []string{"fields duedate"}},
+		{name: "nothing shipped", path: path + "/invoice", body: `{"shipped":true}`, status: 400, code: "invalid", want: []string{"nothing is left"}},
+	} {
+		c.method = "POST"
+		s.run(t, c)
+	}
+}

@@ -1,0 +1,82 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tradepost-crm/tradepost/app/identity"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/internal/auth"
+	"github.com/tradepost-crm/tradepost/internal/meter"
+)
+
+// Request costs for rate limiting, in records scanned.
+const (
+	costRequest       = 20
+	costEdit          = 200    // an edit is fsynced, sent to the masters and applied there
+	costPasswordHash  = 20_000 // added for a request that hashes a password
+	reportCostDivisor = 20     // a report is charged the number of records that it scans, divided by this
+)
+
+// burstWindow is the longest period over which a client can accumulate unused budget.
+const burstWindow = time.Minute
+
+// A rateLimiter keeps one user, service account or address from monopolizing the node. The cost of a
+// request is known only after it is served, so a client that exceeds its budget must wait before the next
+// request.
+type rateLimiter struct {
+	actors, anonymous auth.Throttle // separate, so that a flood of anonymous addresses cannot force users to share token buckets
+	rejections        *prometheus.CounterVec
+}
+
+// newRateLimiter returns a limiter that allows each client perSecond scanned records per second. Zero
+// means no limit.
+func newRateLimiter(perSecond int, reg prometheus.Registerer) (*rateLimiter, error) {
+	l := &rateLimiter{rejections: meter.InitSeries(meter.Counters("rate_limited_total", "Requests rejected by the rate limiter.", "client"), "actor", "anonymous")}
+	if perSecond > 0 {
+		l.actors.Burst, l.actors.Every = perSecond*int(burstWindow/time.Second), time.Second/time.Duration(perSecond)
+		l.anonymous.Burst, l.anonymous.Every = l.actors.Burst, l.actors.Every
+	}
+	return l, reg.Register(l.rejections)
+}
+
+// admit rejects the request if its client is over the limit, and otherwise charges the client for it. The
+// client is the actor, or the address of an anonymous request. The node's operator has no limit.
+func (l *rateLimiter) admit(x *exchange) error {
+	actor := x.call.Actor
+	if l.actors.Burst == 0 || actor != "" && !access.NeedsAuthorization(actor) {
+		return nil
+	}
+	bucket, name, label := &l.actors, actor, "actor"
+	if actor == "" {
+		bucket, name, label = &l.anonymous, identity.Subnet(x.call.Address), "anonymous"
+	}
+	if wait := bucket.RetryAfter(name, x.server.now()); wait > 0 {
+		l.rejections.WithLabelValues(label).Inc()
+		x.call.SkipAudit() // a flood must not fill the audit log
+		seconds := int(wait/time.Second) + 1
+		x.Header().Set("Retry-After", strconv.Itoa(seconds))
+		return &crm.Error{Code: api.CodeRateLimited, Message: fmt.Sprintf("rate limit exceeded; try again in %d seconds", seconds)}
+	}
+	x.call.OnCost = func(records int) { bucket.Spend(name, records, x.server.now()) }
+	x.call.AddCost(x.route.fixedCost())
+	return nil
+}
+
+// fixedCost returns the cost of a request to the route, not counting the records that it scans.
+func (r *route) fixedCost() int {
+	cost := costRequest
+	if r.method != http.MethodGet && r.allow != anyone {
+		cost = costEdit
+	}
+	if r.has(hashesPassword) {
+		cost += costPasswordHash
+	}
+	return cost
+}

@@ -1,0 +1,92 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"net/http/httptest"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/tradepost-crm/tradepost/app"
+)
+
+// A client that exceeds its rate limit must wait. Other clients are not affected.
+func TestRateLimit(t *testing.T) {
+	const perSecond = 50 // records per second
+	s := newSignInServer(t)
+	var err error
+	s.server.limiter, err = newRateLimiter(perSecond, prometheus.NewRegistry())
+	must(t, err)
+	get := func(actor, address, path string) *httptest.ResponseRecorder {
+		r := httptest.NewRequest("GET", path, nil)
+		r.RemoteAddr = address + ":4000"
+		if actor != "" {
+			r.Header.Set("Authorization", "Bearer "+actor)
+		}
+		w := httptest.NewRecorder()
+		s.server.ServeHTTP(deadlineRecorder{w}, r)
+		return w
+	}
+	exhaust := func(actor, address, path string) {
+		t.Helper()
+		for range 60 * perSecond / costRequest {
+			if w := get(actor, address, path); w.Code >= 500 || w.Code == 429 && !strings.Contains(w.Body.String(), `"code":"rate_limited"`) {
+				t.Fatalf("%s: got %d %s, want success or rate_limited", path, w.Code, w.Body)
+			}
+		}
+		w := get(actor, address, path)
+		wait, err := strconv.Atoi(w.Header().Get("Retry-After"))
+		if w.Code != 429 || err != nil || wait < 1 || wait > 60 {
+			t.Fatalf("%s: got %d with Retry-After %d, want 429 with 1 to 60: %s", path, w.Code, wait, w.Body)
+		}
+		s.advance(time.Duration(wait) * time.Second)
+		if w := get(actor, address, path); w.Code == 429 {
+			t.Errorf("%s is still rate limited after %d s: %s", path, wait, w.Body)
+		}
+	}
+	const clientAddr, otherAddr = "198.51.100.7", "198.51.100.8"
+	exhaust("ana@example.com", clientAddr, "/api/v1/user")
+	exhaust("", clientAddr, "/signin")
+
+	// An export without results and a canceled read are still charged.
+	wantLimited := func(actor, description string) {
+		t.Helper()
+		if wait := s.server.limiter.actors.RetryAfter(actor, s.clock()); wait == 0 {
+			t.Errorf("%s was not charged", description)
+		}
+	}
+	s.advance(time.Hour)
+	s.server.limiter.actors.Spend("rui@example.com", 60*perSecond-costRequest-1, s.clock())
+	if w := get("rui@example.com", clientAddr, "/api/v1/export?entity=user&filter=name.contains(%22nobody%22)"); w.Code != 200 {
+		t.Fatalf("empty export: got %d %s, want 200", w.Code, w.Body)
+	}
+	wantLimited("rui@example.com", "an empty export")
+	x := &exchange{server: s.server.Server, route: &route{method: "GET"}, call: app.Call{App: s.server.cfg.App, Caller: app.Caller{Actor: "ana@example.com"}}}
+	must(t, s.server.limiter.admit(x))
+	err = x.call.Read(t.Context(), func(*app.Reader) error {
+		s.advance(time.Second)
+		return context.Canceled
+	})
+	if !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	wantLimited("ana@example.com", "a canceled report")
+	s.advance(time.Hour)
+	s.server.limiter.actors.Spend("ana@example.com", 1<<30, s.clock())
+	s.server.limiter.anonymous.Spend(clientAddr, 1<<30, s.clock())
+	for _, c := range []struct {
+		actor, address, path string
+		want                 int
+	}{
+		{"ana@example.com", clientAddr, "/api/v1/user", 429}, {"", clientAddr, "/signin", 429},
+		{"rui@example.com", clientAddr, "/api/v1/user", 200}, {"", otherAddr, "/signin", 200}, {"system", clientAddr, "/api/v1/user", 200},
+	} {
+		if w := get(c.actor, c.address, c.path); w.Code != c.want {
+			t.Errorf("%s from %s: %d, want %d: %s", c.actor, c.address, w.Code, c.want, w.Body)
+		}
+	}
+}

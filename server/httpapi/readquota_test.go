@@ -1,0 +1,94 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
+)
+
+// flushAlerts writes the server's queued alerts to the review queue.
+func (s *testServer) flushAlerts(t *testing.T) {
+	t.Helper()
+	canceledCtx, cancel := context.WithCancel(t.Context())
+	cancel()
+	must(t, s.server.cfg.App.Run(canceledCtx))
+}
+
+// A user who exceeds the read quota is blocked before the response is sent, and auditors get an alert. An
+// administrator can unblock the user.
+func TestReadQuota(t *testing.T) {
+	m := newRBACServer(t)
+	m.restart(func(c *setup) {
+		c.Core.Audit, c.Core.Self, c.Core.Anomalies = openAudit(t, t.TempDir()), testNodeID, anomaly.New(anomaly.Policy{Records: 20, Exports: 20})
+	})
+	for _, role := range []string{"sales", "auditor", "admin"} {
+		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%s@example.com","roles":[%q],"site":"lisbon"}`, role, role, role), 201)
+	}
+	for i := range 60 {
+		m.do(t, "system", "POST", "/api/v1/account", fmt.Sprintf(`{"name":"Customer %02d","territory":"lis"}`, i), 201)
+	}
+	getAsSales := func(path string, status int, want string) string {
+		t.Helper()
+		response := m.do(t, "sales@example.com", "GET", path, "", status)
+		if !strings.Contains(response, want) {
+			t.Errorf("%s: no %s in %s", path, want, response)
+		}
+		return response
+	}
+	getAsSales("/api/v1/account?limit=20&sort=name", 200, "Customer 19")
+	getAsSales("/api/v1/account?limit=20&sort=name", 200, "Customer 19")
+	if response := getAsSales("/api/v1/account?limit=35&sort=name", 403, `"code":"step_up_required"`); strings.Contains(response, "Customer") {
+		t.Errorf("the response contains records: %s", response)
+	}
+	getAsSales("/api/v1/account?limit=50&sort=name", 429, `"code":"read_quota_exceeded"`)
+	if response := getAsSales("/api/v1/search?q=customer", 429, "contact an administrator"); strings.Contains(response, "Customer") {
+		t.Errorf("the response contains records: %s", response)
+	}
+	m.flushAlerts(t)
+	if response := m.do(t, "auditor@example.com", "GET", "/api/v1/reviews?kind=alert", "", 200); strings.Count(response, `"actor":"sales@example.com"`) != 2 || !strings.Contains(response, "distinct records this hour") {
+		t.Errorf("unexpected alerts for the auditor: %s", response)
+	}
+	var list struct{ Items []api.ReadVolume }
+	must(t, json.Unmarshal([]byte(m.do(t, "admin@example.com", "GET", "/api/v1/anomalies", "", 200)), &list))
+	if len(list.Items) == 0 || list.Items[0].Actor != "sales@example.com" || list.Items[0].State != "block" {
+		t.Errorf("got read volumes %+v, want the salesperson blocked", list.Items)
+	}
+	m.do(t, "admin@example.com", "POST", "/api/v1/anomalies/sales@example.com/unblock", "", 204)
+	m.do(t, "admin@example.com", "POST", "/api/v1/anomalies/sales@example.com/unblock", "", 404)
+	getAsSales("/api/v1/reviews", 200, `{"items":[]}`)
+	if status, response := m.request("auditor@example.com", "GET", "/api/v1/export?entity=account&format=jsonl", ""); status != 429 || strings.Contains(response, "Customer") {
+		t.Errorf("full export: got %d %.300s, want 429 without records", status, response)
+	}
+}
+
+// BenchmarkAnomalyDetection lists 50 records with the audit log enabled, with and without anomaly
+// detection.
+func BenchmarkAnomalyDetection(b *testing.B) {
+	for _, detectAnomalies := range []bool{false, true, false, true} {
+		b.Run(fmt.Sprintf("watched=%v", detectAnomalies), func(b *testing.B) {
+			s := newTestServer(b, func(c *setup) {
+				c.Authenticate = func(string) (string, error) { return "ana@example.com", nil }
+				c.Core.Audit = openAudit(b, b.TempDir())
+				if detectAnomalies {
+					c.Core.Anomalies = anomaly.New(anomaly.DefaultPolicy())
+				}
+			})
+			for i := range 50 {
+				s.mustCreate(b, "account", api.Fields{"name": fmt.Sprintf("Customer %02d", i)})
+			}
+			for b.Loop() {
+				w := httptest.NewRecorder()
+				s.server.Server.ServeHTTP(w, httptest.NewRequest("GET", "/api/v1/account?limit=50", nil))
+				if w.Code != 200 {
+					b.Fatal(w.Body)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,149 @@
+package store
+
+import (
+	"sync"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+)
+
+// As returns a Reader restricted to the records that the actor can see. If action is not a read, the actor
+// must also have permission to perform it on them. Hidden data appears not to exist: its entities and
+// fields are not in the schema, and its records are not found, counted or aggregated. Secret entities are
+// hidden from everyone. A break-glass role applies if it is active at now.
+func (r *Reader) As(actor string, action access.Action, now time.Time) (*Reader, error) {
+	r = r.unrestricted()
+	breakGlass, err := access.BreakGlassOf(r, actor, now)
+	if err != nil {
+		return r, err
+	}
+	return r.as(actor, action, breakGlass)
+}
+
+// ForAction returns a Reader for the same actor, restricted to the records on which the actor can perform
+// a.
+func (r *Reader) ForAction(a access.Action) (*Reader, error) {
+	return r.unrestricted().as(r.actor, a, r.breakGlass)
+}
+
+func (r *Reader) as(actor string, action access.Action, breakGlass *crm.Record) (*Reader, error) {
+	scope, err := access.ForAction(r, actor, action, breakGlass)
+	if err != nil {
+		return r, err
+	}
+	scoped := *r
+	scoped.unrestrictedReader, scoped.scope, scoped.actor, scoped.breakGlass, scoped.linkTargets, scoped.publicSchema = r, scope, actor, breakGlass, nil, r.base.Schema().Public()
+	if scope == nil {
+		return &scoped, nil
+	}
+	scope.HoldsAllRecords = sync.OnceValue(func() bool { return r.siteHoldsAllRecords(scope) })
+	return &scoped, nil
+}
+
+// BreakGlass returns the break-glass grant that gives the actor an extra role, or nil if there is none.
+func (r *Reader) BreakGlass() *crm.Record { return r.breakGlass }
+
+// maxCoverageScan limits the pending records that siteHoldsAllRecords scans. If there are more, access is
+// checked per record.
+const maxCoverageScan = 1000
+
+// siteHoldsAllRecords reports whether the actor's site holds the territories of all records on this node,
+// in which case per-record territory checks can be skipped.
+func (r *Reader) siteHoldsAllRecords(scope *access.Scope) bool {
+	for t := range r.base.territoriesIn(spaceFeed, spaceTombstoneFeed) {
+		if held, err := scope.HoldsTerritory(t); !held || err != nil {
+			return false
+		}
+	}
+	if r.overlay == nil {
+		return true
+	}
+	n := 0
+	for rec, err := range r.overlay.overlayRecords(nil) {
+		if n++; err != nil || n > maxCoverageScan {
+			return false
+		}
+		if held, err := scope.HoldsTerritory(rec.Territory); !held || err != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// ShowsAll reports whether the Reader shows every record of the entity.
+func (r *Reader) ShowsAll(e crm.EntityID) bool { return r.scope == nil || r.scope.CanReadAll(e) }
+
+// Restricted reports whether an access scope restricts the Reader.
+func (r *Reader) Restricted() bool { return r.scope != nil }
+
+// PrecheckOps returns an error if the actor lacks permission for the edit. Call it before processing the
+// edit; see [access.Scope.PrecheckOps].
+func (r *Reader) PrecheckOps(ops []crm.Op) error {
+	if r.scope == nil {
+		return nil
+	}
+	return r.scope.PrecheckOps(ops)
+}
+
+// May reports whether the actor has permission to perform the action on the record.
+func (r *Reader) May(a access.Action, rec *crm.Record) (bool, error) {
+	if r.scope == nil {
+		return true, nil
+	}
+	return r.scope.May(a, rec)
+}
+
+// FilterRecord applies the Reader's access restrictions to a record that is not in the store. It returns
+// nil if the record is hidden.
+func (r *Reader) FilterRecord(rec *crm.Record) (*crm.Record, error) { return r.applyScope(rec, nil) }
+
+// applyScope returns the visible part of rec, or nil if it is hidden. It passes err through, so that it
+// can wrap a read.
+func (r *Reader) applyScope(rec *crm.Record, err error) (*crm.Record, error) {
+	if r.scope == nil && r.publicSchema != nil && rec != nil && r.publicSchema.EntityByID(rec.Entity) == nil {
+		return nil, err
+	}
+	if r.scope == nil || rec == nil || err != nil {
+		return rec, err
+	}
+	return r.scope.Filter(rec)
+}
+
+// isVisible reports whether the record loaded in raw is visible.
+func (r *Reader) isVisible(k RecordKey, raw *crm.Raw) (bool, error) {
+	return r.scope.CanRead(access.Row{Entity: k.Entity, ID: k.ID, Territory: raw.Territory(), Value: raw.Peek})
+}
+
+// isBodyVisible is like isVisible for an encoded record.
+func (r *Reader) isBodyVisible(m *merge, body []byte) (bool, error) {
+	if r.ShowsAll(m.key.Entity) {
+		return true, nil
+	}
+	if err := r.raw.Reset(m.key.Entity, m.key.ID, body); err != nil {
+		return false, r.corruptRecordError(m.key, m.inOverlay, err)
+	}
+	return r.isVisible(m.key, &r.raw)
+}
+
+// countVisible returns the number of visible records in m, up to limit. A limit of 0 counts all.
+func (r *Reader) countVisible(m *merge, limit int) (n int, err error) {
+	for (limit == 0 || n < limit) && m.next() {
+		body, err := r.bodyAt(m)
+		if err != nil {
+			return n, err
+		}
+		if body != nil {
+			n++
+		}
+	}
+	return n, nil
+}
+
+// unrestricted returns the Reader without the actor's access restrictions.
+func (r *Reader) unrestricted() *Reader {
+	if r.unrestrictedReader != nil {
+		return r.unrestrictedReader
+	}
+	return r
+}

@@ -1,0 +1,88 @@
+package store
+
+import (
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+)
+
+// A VisibilityChange describes how a change to a record affects what a Reader's user can see.
+type VisibilityChange uint8
+
+// The visibility changes.
+const (
+	NotVisible        VisibilityChange = iota // not visible before or after the change
+	Visible                                   // visible now
+	NoLongerVisible                           // visible before the change, but not now
+	VisibilityUnknown                         // no longer on this node, and may have been visible before
+	ScopeChanged                              // the change affects the visibility of other records
+)
+
+// VisibilityChange reports how the last change to a record affects what r's user can see. The record may
+// no longer be on this node.
+func (r *Reader) VisibilityChange(e crm.EntityID, id crm.RecordID) (VisibilityChange, error) {
+	if r.scope == nil {
+		return Visible, nil
+	}
+	current, err := r.unrestrictedReader.Record(e, id)
+	switch {
+	case err != nil:
+		return NotVisible, err
+	case current != nil && r.scope.DependsOn(current):
+		return ScopeChanged, nil
+	case r.Schema().EntityByID(e) == nil:
+		return NotVisible, nil
+	case current == nil && r.ShowsAll(e):
+		return NoLongerVisible, nil
+	case current == nil:
+		return VisibilityUnknown, nil
+	}
+	canSee := func(rec *crm.Record) (bool, error) {
+		return r.scope.CanRead(access.Row{Entity: e, ID: id, Territory: rec.Territory, Value: rec.Value})
+	}
+	if ok, err := canSee(current); ok || err != nil {
+		return Visible, err
+	}
+	previous, err := r.unrestrictedReader.previousVersion(current)
+	if previous == nil || err != nil {
+		return NotVisible, err
+	}
+	if ok, err := canSee(previous); !ok || err != nil {
+		return NotVisible, err
+	}
+	return NoLongerVisible, nil
+}
+
+// previousVersion returns the record as it was before its last change, or nil if that is unknown.
+func (r *Reader) previousVersion(current *crm.Record) (*crm.Record, error) {
+	history, err := r.History(current)
+	if len(history) == 0 || err != nil {
+		return nil, err
+	}
+	previous := current.BeforeLastChange(history[0])
+	if current.Entered != current.Stamp.Rev {
+		return previous, nil
+	}
+	e := r.Schema().EntityByID(current.Entity) // the last change moved the record here, so find its previous territory
+	if f := e.Field("territory"); f != nil && !previous.Value(f.ID).IsNull() {
+		t, ok, err := r.TerritoryByCode(previous.Value(f.ID).Str())
+		if ok {
+			previous.Territory = t
+		}
+		return previous, err
+	}
+	if f := e.Field(e.Parent); f != nil && !previous.Value(f.ID).IsNull() {
+		parent, err := r.Record(r.Schema().Entity(f.Target).ID, previous.Value(f.ID).Link())
+		if parent == nil || err != nil {
+			return previous, err
+		}
+		if parent.Stamp.Rev == current.Stamp.Rev {
+			if before, err := r.previousVersion(parent); before != nil || err != nil {
+				parent = before
+			}
+		}
+		if parent != nil {
+			previous.Territory = parent.Territory
+		}
+	}
+	return previous, nil
+}

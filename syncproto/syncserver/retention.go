@@ -1,0 +1,88 @@
+package syncserver
+
+import (
+	"encoding/binary"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// Metadata keys that record which tombstones and move-out markers the store retains.
+const (
+	MetaTrimmed    = "trimmed"  // revision up to which they were trimmed: 8 bytes, big-endian
+	metaFullCopies = "complete" // relays only, see RecordFullCopy; each entry is territory (4 bytes) ‖ revision (8 bytes), big-endian
+)
+
+// ReadTrimmedRev returns the revision up to which tombstones and move-out markers were trimmed, or 0 if
+// nothing was ever trimmed.
+func ReadTrimmedRev(tx *store.Tx) (crm.Rev, error) {
+	b, err := tx.Meta(MetaTrimmed)
+	if err != nil || len(b) != 8 {
+		return 0, err
+	}
+	return crm.Rev(binary.BigEndian.Uint64(b)), nil
+}
+
+// Trim drops the tombstones and move-out markers at or below rev and returns how many it dropped. It does
+// nothing if rev was already trimmed.
+func Trim(tx *store.Tx, rev crm.Rev) (int, error) {
+	trimmedRev, err := ReadTrimmedRev(tx)
+	if err != nil || rev <= trimmedRev {
+		return 0, err
+	}
+	if err := tx.SetMeta(MetaTrimmed, binary.BigEndian.AppendUint64(nil, uint64(rev))); err != nil {
+		return 0, err
+	}
+	return tx.TrimBelow(rev)
+}
+
+// RecordFullCopy records that territories were received in full at rev. A full copy omits tombstones and
+// move-out markers, so the store has none up to rev.
+func RecordFullCopy(tx *store.Tx, territories []crm.TerritoryID, rev crm.Rev) error {
+	fullCopies, err := readFullCopies(tx)
+	if err != nil || len(territories) == 0 {
+		return err
+	}
+	for _, t := range territories {
+		fullCopies[t] = rev
+	}
+	var b []byte
+	for _, t := range sortedKeys(fullCopies) {
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, uint32(t)), uint64(fullCopies[t]))
+	}
+	return tx.SetMeta(metaFullCopies, b)
+}
+
+func readFullCopies(tx *store.Tx) (map[crm.TerritoryID]crm.Rev, error) {
+	b, err := tx.Meta(metaFullCopies)
+	out := map[crm.TerritoryID]crm.Rev{}
+	for ; len(b) >= 12; b = b[12:] {
+		out[crm.TerritoryID(binary.BigEndian.Uint32(b))] = crm.Rev(binary.BigEndian.Uint64(b[4:]))
+	}
+	return out, err
+}
+
+// A retention describes which tombstones and move-out markers a store holds.
+type retention struct {
+	trimmedRev crm.Rev
+	fullCopies map[crm.TerritoryID]crm.Rev
+}
+
+func readRetention(tx *store.Tx) (r retention, err error) {
+	if r.trimmedRev, err = ReadTrimmedRev(tx); err != nil {
+		return r, err
+	}
+	r.fullCopies, err = readFullCopies(tx)
+	return r, err
+}
+
+// retainedAbove returns the revision above which the store has all of the territory's tombstones and
+// move-out markers that a replica at cursor may need. A replica below that revision needs a full copy.
+// Nothing is trimmed while a replica bootstraps, so earlier trimming does not affect a replica at cursor
+// 0.
+func (r retention) retainedAbove(t crm.TerritoryID, cursor crm.Rev) crm.Rev {
+	if cursor == 0 {
+		return r.fullCopies[t]
+	}
+	return max(r.trimmedRev, r.fullCopies[t])
+}

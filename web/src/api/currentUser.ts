@@ -1,0 +1,26 @@
+import { useQuery } from "@tanstack/react-query";
+import { get } from "./client";
+import { queryClient } from "./hooks";
+import type { Api } from "./types";
+
+// A Privilege is an administrative capability: managing permissions, reading the audit log, approving
+// break-glass access or erasing personal data.
+export type Privilege = NonNullable<Session["privileges"]>[number];
+
+// A Session describes the signed-in user.
+export type Session = Api["Session"];
+
+export const sessionQuery = {
+  queryKey: ["session"],
+  queryFn: () => get("session"),
+  staleTime: Number.POSITIVE_INFINITY,
+};
+
+export const useSession = () => useQuery(sessionQuery);
+
+// currentActor returns the signed-in user's identifier. Pages can rely on it, because the shell renders
+// none until the session has loaded.
+export const currentActor = (): string => queryClient.getQueryData<Session>(["session"])?.actor ?? "";
+
+export const useHasPrivilege = (privilege: Privilege): boolean =>
+  useSession().data?.privileges?.includes(privilege) ?? false;

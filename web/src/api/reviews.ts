@@ -1,0 +1,103 @@
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { callApi, fetchPage, get, Problem } from "./client";
+import { queryClient } from "./hooks";
+import type { Api, Item } from "./types";
+
+export type Side = Api["CrmSide"];
+
+export type Op = Api["CrmOpJSON"];
+
+export type ReviewAction = Api["ResolveRequest"]["action"];
+
+// A ReviewItem is an edit or an alert that a person needs to review.
+export type ReviewItem = Api["ReviewItem"];
+
+export type AgendaItem = Api["AgendaItem"];
+
+// Query keys start with "list" so that live updates refresh them.
+export const useReviewItems = () =>
+  useQuery({
+    queryKey: ["list", "review"],
+    queryFn: ({ signal }) => get("reviews", { limit: 100 }, signal),
+  });
+
+const dueSoonMs = 3_600_000; // a case counts as due soon this long before its deadline
+
+// useDueItems returns overdue cases and tasks, and cases that are due within the hour.
+export const useDueItems = () =>
+  useQuery({
+    queryKey: ["list", "case", "late"],
+    queryFn: async ({ signal }) => {
+      const { items } = await get("agenda", {}, signal);
+      return items.filter(
+        (item) => item.overdue || (item.entity === "case" && Date.parse(item.due) - Date.now() < dueSoonMs),
+      );
+    },
+    meta: { shows: ["activity"] },
+    refetchInterval: 60_000, // items become overdue without any change event
+  });
+
+export const useCompleteActivity = () =>
+  useMutation({
+    mutationFn: (activity: string) => callApi("PATCH", `activity/${activity}`, { body: { done: true } }),
+    onSuccess: () => queryClient.invalidateQueries({ queryKey: ["list", "case", "late"] }),
+  });
+
+export const useOrdersAwaitingApproval = () =>
+  useQuery({
+    queryKey: ["list", "order", "waiting"],
+    queryFn: async ({ signal }) =>
+      (
+        await fetchPage(
+          "order",
+          { filter: 'approval == "waiting" && status != "cancelled"', expand: "account" },
+          signal,
+        )
+      ).items,
+  });
+
+// A Resolution applies one action to several review items. With "apply", fields can override the values.
+interface Resolution {
+  ids: string[];
+  action: ReviewAction;
+  fields?: Record<string, unknown>;
+}
+
+export const useResolveReviews = () =>
+  useMutation({
+    mutationFn: async ({ ids, action: chosen, fields }: Resolution) => {
+      for (const id of ids)
+        await callApi("POST", `reviews/${id}/resolve`, { body: { action: chosen, ...(fields && { fields }) } });
+    },
+    onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "review"] }),
+  });
+
+// usePendingBreakGlass returns the break-glass requests that are waiting for approval.
+export const usePendingBreakGlass = () =>
+  useQuery({
+    queryKey: ["list", "break_glass", "requested"],
+    queryFn: async ({ signal }) => {
+      try {
+        const filter = `approved_by == null && unapproved != true && until > timestamp("${new Date().toISOString()}")`;
+        return (await fetchPage("break_glass", { filter }, signal)).items;
+      } catch (error) {
+        if (error instanceof Problem && error.status === 404) return []; // the user has no permission to list them
+        throw error;
+      }
+    },
+    refetchInterval: 60_000,
+  });
+
+export const useBreakGlassAction = () =>
+  useMutation({
+    mutationFn: ({ id, verb }: { id: string; verb: "approve" | "end" }) =>
+      callApi("POST", `break-glass/${id}/${verb}`, { body: {} }),
+    onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "break_glass"] }),
+  });
+
+export const useOrderApproval = () =>
+  useMutation({
+    mutationFn: ({ order, approval, reason }: { order: Item; approval: "approved" | "refused"; reason: string }) =>
+      callApi("PATCH", `order/${order.id}`, { body: { approval, approval_reason: reason || null } }),
+    onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "order"] }),
+  });

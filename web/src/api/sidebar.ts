@@ -1,0 +1,23 @@
+import { useQuery } from "@tanstack/react-query";
+import { get } from "./client";
+import type { Api } from "./types";
+
+// An Attachment is a file attached to a record.
+export type Attachment = Api["Attachment"];
+
+// SidebarData holds the attachments and review items shown next to a record's fields.
+type SidebarData = Api["RecordSidebar"];
+
+const emptySidebar: SidebarData = { files: [], reviews: [] };
+
+export const sidebarKey = (record: string) => ["list", "review", "of", record];
+
+// useSidebar returns empty lists while loading, so the page can render without waiting for it.
+export function useSidebar(entity: string, id: string): SidebarData & { error: Error | null } {
+  const { data = emptySidebar, error } = useQuery({
+    queryKey: sidebarKey(id),
+    queryFn: ({ signal }) => get(`${entity}/${id}/sidebar`, {}, signal),
+    meta: { shows: ["file"] },
+  });
+  return { ...data, error };
+}

@@ -1,0 +1,72 @@
+import { useQuery } from "@tanstack/react-query";
+import { callApi, fetchPage, get } from "./client";
+import { queryClient } from "./hooks";
+import type { Api, Item } from "./types";
+
+// A User is a staff account.
+export interface User {
+  id: string;
+  etag: string;
+  email: string;
+  name: string;
+  roles: string[];
+  site: string;
+  team: string;
+  title: string;
+  active: boolean;
+}
+
+const asString = (value: unknown) => (typeof value === "string" ? value : "");
+
+const toUser = (it: Item): User => ({
+  id: it.id,
+  etag: it.etag,
+  email: asString(it.email),
+  name: asString(it.name),
+  roles: (it.roles as string[] | undefined) ?? [],
+  site: asString(it.site),
+  team: asString(it.team),
+  title: asString(it.title),
+  active: it.active !== false,
+});
+
+// fetchAll fetches every record of an entity. Use it only for small entities.
+export async function fetchAll(entity: string, params: Record<string, string>, signal?: AbortSignal): Promise<Item[]> {
+  const out: Item[] = [];
+  for (let cursor: string | undefined; ; ) {
+    const result = await fetchPage(entity, { ...params, limit: 500, cursor }, signal);
+    out.push(...result.items);
+    if (!result.next) return out;
+    cursor = result.next;
+  }
+}
+
+export const useUsers = () =>
+  useQuery({
+    queryKey: ["list", "user", "all"],
+    queryFn: async ({ signal }) => (await fetchAll("user", { sort: "name" }, signal)).map(toUser),
+  });
+
+// A SignInStatus lists a user's sign-in methods and last activity on this node.
+export type SignInStatus = Api["SignInStatus"];
+
+export const useSignIns = () =>
+  useQuery({
+    queryKey: ["list", "user", "sign-ins"],
+    queryFn: async ({ signal }) =>
+      new Map((await get("sign-ins", {}, signal)).items.map((signIn) => [signIn.user, signIn])),
+    refetchInterval: 60_000, // sessions produce no change events
+  });
+
+export type Invitation = Api["Invitation"];
+
+export const invite = async (user: string, resetCredentials: boolean): Promise<Invitation> => {
+  const invitation = await callApi("POST", `user/${user}/invitation`, {
+    body: { reset_credentials: resetCredentials },
+  });
+  queryClient.invalidateQueries({ queryKey: ["list", "user"] });
+  return invitation;
+};
+
+// invitationUrl returns the URL of an invitation on the node that serves this page.
+export const invitationUrl = (invitation: Invitation) => `${window.location.origin}${invitation.path}`;

@@ -1,0 +1,29 @@
+import { i18n } from "@lingui/core";
+import { Text, Title } from "@mantine/core";
+import classes from "./calendar.module.css";
+import { startOfDay } from "./days";
+import { EntryLink } from "./EntryLink";
+import type { Entry } from "./entries";
+
+// EntryList lists entries by day, skipping empty days.
+export function EntryList({ days, entries }: { days: string[]; entries: Entry[] }) {
+  const daysWithEntries = days.filter((day) => entries.some((e) => e.day === day));
+  if (daysWithEntries.length === 0) return <Text>{i18n.t("No events in this date range.")}</Text>;
+  return daysWithEntries.map((day) => (
+    <section key={day}>
+      <Title order={2} size="sm" mt="xs">
+        {startOfDay(day).toLocaleDateString(i18n.locale, { weekday: "long", day: "numeric", month: "long" })}
+      </Title>
+      <ul className={classes.list}>
+        {entries
+          .filter((e) => e.day === day)
+          .map((e) => (
+            <li key={e.id} className={classes.line}>
+              <Text size="xs">{e.source.label}</Text>
+              <EntryLink entry={e} />
+            </li>
+          ))}
+      </ul>
+    </section>
+  ));
+}

@@ -1,0 +1,98 @@
+import { i18n } from "@lingui/core";
+import { Alert, Anchor, Badge, Table, Text, Title } from "@mantine/core";
+import { Link } from "@tanstack/react-router";
+import { useSchema } from "../../api/hooks";
+import { type Job, totalRows, useJobs } from "../../api/imports";
+import { useUserName } from "../../api/records";
+import { pluralOf } from "../../ui/labels";
+import { formatRelativeTime } from "../../ui/relativeTime";
+
+// ImportHistory lists this node's imports, newest first.
+export function ImportHistory() {
+  const jobs = useJobs();
+  const schema = useSchema();
+  const userName = useUserName();
+  if (jobs.error) return <Alert color="red">{jobs.error.message}</Alert>;
+  if (!jobs.data?.length) return null;
+  const entityLabel = (name: string) => {
+    const entity = schema.data?.entities.find((e) => e.name === name);
+    return entity ? pluralOf(entity) : "";
+  };
+  return (
+    <section>
+      <Title order={2} mb="xs">
+        {i18n.t("Import history")}
+      </Title>
+      <Table.ScrollContainer minWidth={640} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
+        <Table aria-label={i18n.t("Import history")}>
+          <Table.Thead>
+            <Table.Tr>
+              <Table.Th>{i18n.t("File")}</Table.Th>
+              <Table.Th>{i18n.t("Object")}</Table.Th>
+              <Table.Th>{i18n.t("Status")}</Table.Th>
+              <Table.Th ta="end">{i18n.t("Rows")}</Table.Th>
+              <Table.Th>{i18n.t("Created by")}</Table.Th>
+            </Table.Tr>
+          </Table.Thead>
+          <Table.Tbody>
+            {jobs.data.map((job) => (
+              <Table.Tr key={job.id}>
+                <Table.Th scope="row">
+                  <Anchor renderRoot={(props) => <Link to="/import/$id" params={{ id: String(job.id) }} {...props} />}>
+                    {job.file?.name}
+                  </Anchor>
+                </Table.Th>
+                <Table.Td>{entityLabel(job.spec?.entity ?? "")}</Table.Td>
+                <Table.Td>
+                  <JobStatus job={job} />
+                </Table.Td>
+                <Table.Td ta="end">
+                  {(totalRows(job.counts) || job.profile?.rows || 0).toLocaleString(i18n.locale)}
+                </Table.Td>
+                <Table.Td>
+                  {userName(job.actor)}, {formatRelativeTime(job.created_at)}
+                </Table.Td>
+              </Table.Tr>
+            ))}
+          </Table.Tbody>
+        </Table>
+      </Table.ScrollContainer>
+      <Text size="sm">
+        {i18n.t("Imports are kept for 14 days after they finish and can be undone during that time.")}
+      </Text>
+    </section>
+  );
+}
+
+export function JobStatus({ job }: { job: Job }) {
+  const [text, color] = statusOf(job);
+  return (
+    <Badge variant="dot" color={color} tt="none" miw="max-content">
+      {text}
+    </Badge>
+  );
+}
+
+function statusOf(job: Job): [string, string] {
+  if (job.dry_run || job.state === "uploaded") {
+    return job.state === "running" || job.state === "waiting"
+      ? [i18n.t("Validating"), "blue"]
+      : [i18n.t("Not imported yet"), "gray"];
+  }
+  switch (job.state) {
+    case "waiting":
+      return [i18n.t("Queued"), "blue"];
+    case "running":
+      return [i18n.t("In progress"), "blue"];
+    case "pending":
+      return [i18n.t("Waiting for head office"), "blue"];
+    case "undoing":
+      return [i18n.t("Undoing"), "blue"];
+    case "undone":
+      return [i18n.t("Undone"), "gray"];
+    case "stopped":
+      return [i18n.t("Stopped"), "orange"];
+    default:
+      return job.counts.failed > 0 ? [i18n.t("Completed with errors"), "orange"] : [i18n.t("Completed"), "green"];
+  }
+}

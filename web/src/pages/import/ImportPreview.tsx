@@ -1,0 +1,64 @@
+import { i18n } from "@lingui/core";
+import { Badge, Table } from "@mantine/core";
+import type { PreviewRow } from "../../api/imports";
+import type { Entity } from "../../api/types";
+import { textOf } from "../../ui/Value";
+import classes from "./import.module.css";
+import { stripCliHints } from "./settings";
+
+// ImportPreview shows rows of the file as the records they would become.
+export function ImportPreview({ entity, rows }: { entity: Entity; rows: PreviewRow[] }) {
+  const populatedFields = new Set(rows.flatMap((r) => Object.keys(r.fields ?? {})));
+  const fields = entity.fields.filter((f) => populatedFields.has(f.name));
+  return (
+    <Table.ScrollContainer minWidth={300} mah={420} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
+      <Table className={classes.preview} aria-label={i18n.t("Preview of the first rows")}>
+        <Table.Thead>
+          <Table.Tr>
+            <Table.Th>{i18n.t("Row")}</Table.Th>
+            <Table.Th>{i18n.t("Result")}</Table.Th>
+            {fields.map((f) => (
+              <Table.Th key={f.name}>{f.label}</Table.Th>
+            ))}
+          </Table.Tr>
+        </Table.Thead>
+        <Table.Tbody>
+          {rows.map((row) => (
+            <Table.Tr key={row.line}>
+              <Table.Td>{row.line}</Table.Td>
+              <Table.Td>
+                <OutcomeBadge outcome={row.outcome} />
+              </Table.Td>
+              {row.outcome === "failed" ? (
+                <Table.Td colSpan={fields.length} title={stripCliHints(row.message ?? "")}>
+                  {stripCliHints(row.message ?? "")}
+                </Table.Td>
+              ) : (
+                fields.map((f) => (
+                  <Table.Td key={f.name} data-changed={row.changed?.includes(f.name) || undefined}>
+                    {textOf(f, row.fields?.[f.name])}
+                  </Table.Td>
+                ))
+              )}
+            </Table.Tr>
+          ))}
+        </Table.Tbody>
+      </Table>
+    </Table.ScrollContainer>
+  );
+}
+
+function OutcomeBadge({ outcome }: { outcome: PreviewRow["outcome"] }) {
+  const [text, color] = {
+    created: [i18n.t("New"), "green"],
+    updated: [i18n.t("Updated"), "blue"],
+    unchanged: [i18n.t("Unchanged"), "gray"],
+    failed: [i18n.t("Failed"), "red"],
+    skipped: [i18n.t("Skipped"), "gray"],
+  }[outcome] as [string, string];
+  return (
+    <Badge variant="dot" color={color} tt="none" miw="max-content">
+      {text}
+    </Badge>
+  );
+}

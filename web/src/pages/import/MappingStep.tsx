@@ -1,0 +1,158 @@
+import { i18n } from "@lingui/core";
+import { Alert, Button, Group, Select, Skeleton, Stack, Text, Title } from "@mantine/core";
+import { useDebouncedValue } from "@mantine/hooks";
+import { useMutation } from "@tanstack/react-query";
+import { useEffect, useState } from "react";
+import { type FileProfile, type Job, startJob, useFileAnalysis, useImportPreview } from "../../api/imports";
+import type { Entity, Schema } from "../../api/types";
+import { pluralOf } from "../../ui/labels";
+import { ColumnTable } from "./ColumnTable";
+import { ImportOptions } from "./ImportOptions";
+import { ImportPreview } from "./ImportPreview";
+import {
+  duplicateColumns,
+  emptySettings,
+  findPreset,
+  type ImportSettings,
+  stripCliHints,
+  toImportSpec,
+  unmappedRequiredFields,
+} from "./settings";
+
+interface Props {
+  job: Job;
+  schema: Schema;
+  entity?: Entity;
+  setup: ImportSettings;
+  onChange: (entity: string, setup: ImportSettings) => void;
+  onChecked: () => void;
+}
+
+// MappingStep asks for the target entity and the column mapping, and previews the result.
+export function MappingStep({ job, schema, entity, setup, onChange, onChecked }: Props) {
+  const analysis = useFileAnalysis(job.id, entity?.name ?? "", setup.encoding, entity !== undefined);
+  const entityOptions = schema.entities
+    .filter((e) => !e.system)
+    .map((e) => ({ value: e.name, label: pluralOf(e) }))
+    .sort((a, b) => new Intl.Collator(i18n.locale).compare(a.label, b.label));
+  return (
+    <Stack>
+      <Select
+        label={i18n.t("Object to import")}
+        maw={320}
+        data={entityOptions}
+        value={entity?.name ?? null}
+        searchable
+        allowDeselect={false}
+        onChange={(name) => name && name !== entity?.name && onChange(name, emptySettings)}
+      />
+      {analysis.error && (
+        <Alert color="red" title={i18n.t("The file cannot be imported into the selected object")}>
+          {stripCliHints(analysis.error.message)}
+        </Alert>
+      )}
+      {analysis.isFetching && (
+        <>
+          <Text role="status">{i18n.t("Analyzing the file…")}</Text>
+          <Skeleton height={200} />
+        </>
+      )}
+      {entity && analysis.data && !analysis.isFetching && (
+        <MappingForm
+          key={entity.name}
+          {...{ job, schema, entity, setup, onChecked }}
+          analysis={analysis.data}
+          onChange={(to) => onChange(entity.name, to)}
+        />
+      )}
+    </Stack>
+  );
+}
+
+interface MappingFormProps {
+  job: Job;
+  schema: Schema;
+  entity: Entity;
+  setup: ImportSettings;
+  analysis: FileProfile;
+  onChange: (setup: ImportSettings) => void;
+  onChecked: () => void;
+}
+
+function MappingForm({ job, schema, entity, setup, analysis, onChange, onChecked }: MappingFormProps) {
+  const [usingPreset, setUsingPreset] = useState(false);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: runs once, before the user changes any setting
+  useEffect(() => {
+    const preset = JSON.stringify(setup) === JSON.stringify(emptySettings) && findPreset(entity.name, analysis.columns);
+    if (!preset) return;
+    setUsingPreset(true);
+    onChange(preset);
+  }, []);
+  const duplicates = duplicateColumns(setup, analysis.columns);
+  const spec = toImportSpec(entity, setup, analysis);
+  const [debouncedSpec] = useDebouncedValue(JSON.stringify(spec), 250);
+  const preview = useImportPreview(job.id, JSON.parse(debouncedSpec), duplicates.length === 0);
+  const validate = useMutation({ mutationFn: () => startJob(job.id, spec, true), onSuccess: onChecked });
+  const columns = preview.data?.profile.columns ?? analysis.columns;
+  const unmapped = unmappedRequiredFields(entity, setup, columns);
+  const invalid = duplicates.length > 0 || preview.error;
+  return (
+    <>
+      <Text>
+        {i18n.t("{rows, plural, one {# row} other {# rows}}", { rows: analysis.rows })}
+        {analysis.source_system && ` · ${i18n.t("exported from {source}", { source: analysis.source_system })}`}
+        {analysis.skipped_items?.map(
+          (skippedItem) => ` · ${i18n.t("skipped: {n} {name}", { n: skippedItem.count, name: skippedItem.name })}`,
+        )}
+      </Text>
+      {usingPreset && (
+        <Alert color="blue" title={i18n.t("Using the settings from your last import with these columns")}>
+          <Button
+            size="xs"
+            variant="default"
+            onClick={() => {
+              setUsingPreset(false);
+              onChange(emptySettings);
+            }}
+          >
+            {i18n.t("Reset")}
+          </Button>
+        </Alert>
+      )}
+      <ColumnTable
+        {...{ schema, entity, setup, onChange }}
+        duplicates={duplicates}
+        columns={columns}
+        rows={preview.data?.items ?? []}
+      />
+      <ImportOptions
+        {...{ schema, entity, setup, onChange }}
+        profile={{ ...analysis, columns, key: preview.data?.profile.key }}
+      />
+      {unmapped.length > 0 && setup.mode !== "update" && (
+        <Alert color="orange">
+          {i18n.t("Required fields are not mapped: {fields}. Map a column to each one, or set a value for all rows.", {
+            fields: unmapped.map((f) => f.label).join(", "),
+          })}
+        </Alert>
+      )}
+      <Title order={2}>{i18n.t("Preview of the first rows")}</Title>
+      {duplicates.length > 0 ? (
+        <Alert color="orange">{i18n.t("Two columns are mapped to the same field. Change or skip one of them.")}</Alert>
+      ) : preview.error ? (
+        <Alert color="red">{stripCliHints(preview.error.message)}</Alert>
+      ) : preview.data ? (
+        <ImportPreview entity={entity} rows={preview.data.items} />
+      ) : (
+        <Skeleton height={200} />
+      )}
+      {validate.error && <Alert color="red">{stripCliHints(validate.error.message)}</Alert>}
+      <Group>
+        <Button disabled={Boolean(invalid)} loading={validate.isPending} onClick={() => validate.mutate()}>
+          {i18n.t("Validate all rows")}
+        </Button>
+        <Text size="sm">{i18n.t("Nothing will be imported yet.")}</Text>
+      </Group>
+    </>
+  );
+}

@@ -1,0 +1,179 @@
+import { i18n } from "@lingui/core";
+import type { FileProfile, ImportColumn, ImportSpec } from "../../api/imports";
+import type { Entity, Field, Schema } from "../../api/types";
+
+// ImportSettings holds the user's choices for importing a file. An empty setting uses the value that the
+// server detected.
+export interface ImportSettings {
+  columns: Record<string, string>; // field path by column header; "" skips the column
+  constants: { path: string; value: string }[];
+  values: { header: string; cell: string; value: string }[]; // each entry replaces cell with value wherever it occurs in the column named by header
+  matchOn: string[]; // columns that identify a record
+  create: boolean; // create linked records that are missing
+  skipDuplicates: boolean; // skip customers that already exist
+  mode: string;
+  currency: string;
+  dates: string;
+  decimals: string;
+  encoding: string;
+}
+
+export const emptySettings: ImportSettings = {
+  columns: {},
+  constants: [],
+  values: [],
+  matchOn: [],
+  create: false,
+  skipDuplicates: false,
+  mode: "",
+  currency: "",
+  dates: "",
+  decimals: "",
+  encoding: "",
+};
+
+const rootFieldOf = (path: string) => path.split(/[.+?]/)[0] ?? "";
+
+// mappedPathOf returns the field path that a column maps to: the user's choice, or else the server's
+// suggestion. It returns "" if the column is not imported.
+export const mappedPathOf = (setup: ImportSettings, column: ImportColumn): string =>
+  setup.columns[column.header] ?? column.paths?.find((p) => p !== "") ?? "";
+
+// toImportSpec converts ImportSettings to the import spec that the API expects.
+export function toImportSpec(entity: Entity, setup: ImportSettings, profile: FileProfile): ImportSpec {
+  const mapping = profile.columns.map((c) => [c.header, mappedPathOf(setup, c)] as const);
+  const map = Object.entries(setup.columns).map(([header, path]) => `${header}=${path}`);
+  const [matchColumn = ""] = setup.matchOn;
+  const uniqueField = entity.fields.find((f) => f.unique && f.name === mapping.find(([h]) => h === matchColumn)?.[1]);
+  const links = mapping.map(([, path]) => rootFieldOf(path)).filter((n) => fieldOf(entity, n)?.kind === "link");
+  return {
+    entity: entity.name,
+    map,
+    map_value: setup.values.map((v) => `${v.header}:${v.cell}=${v.value}`),
+    set: setup.constants.filter((c) => c.path && c.value.trim()).map((c) => `${c.path}=${c.value.trim()}`),
+    ignore_unmapped: true,
+    key: setup.matchOn.length === 1 && uniqueField ? uniqueField.name : "",
+    key_from: setup.matchOn.length > 0 && !(setup.matchOn.length === 1 && uniqueField) ? setup.matchOn : [],
+    create_links: setup.create ? [...new Set(links)] : [],
+    skip_duplicates: setup.skipDuplicates,
+    mode: setup.mode,
+    currency: setup.currency,
+    dates: setup.dates || profile.dates,
+    decimals: setup.decimals || profile.decimals,
+    encoding: setup.encoding || profile.encoding,
+    zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+  };
+}
+
+const fieldOf = (entity: Entity, name: string) => entity.fields.find((f) => f.name === name);
+
+export interface MappingTarget {
+  value: string; // field path
+  label: string;
+  field: Field;
+}
+
+const addressPartLabels = () => ({
+  street: i18n.t("Street"),
+  postal_code: i18n.t("Postal code"),
+  city: i18n.t("City"),
+  state: i18n.t("State/Province"),
+  country: i18n.t("Country"),
+});
+
+// mappingTargetsOf returns the field paths that a column can map to. A linked record is looked up by a
+// title field or a unique field.
+export function mappingTargetsOf(schema: Schema, entity: Entity): MappingTarget[] {
+  const writableFields = entity.fields.filter((f) => !f.retired && !f.read_only);
+  const first = fieldOf(entity, "first_name");
+  const last = fieldOf(entity, "last_name");
+  const fullName =
+    first && last
+      ? [{ value: "first_name+last_name", label: `${first.label} + ${last.label}`, field: { ...last, label: "" } }]
+      : [];
+  return [...fullName, ...writableFields.flatMap((field) => fieldTargets(schema, field))];
+}
+
+function fieldTargets(schema: Schema, field: Field): MappingTarget[] {
+  if (field.kind === "address") {
+    return Object.entries(addressPartLabels()).map(([part, label]) => ({
+      value: `${field.name}.${part}`,
+      label: `${field.label}: ${label}`,
+      field,
+    }));
+  }
+  const linkedEntity = field.kind === "link" && schema.entities.find((e) => e.name === field.target);
+  if (!linkedEntity) return [{ value: field.name, label: field.label, field }];
+  const lookupFields = linkedEntity.fields.filter(
+    (f) => !f.retired && f.kind !== "link" && (f.unique || linkedEntity.title.includes(f.name)),
+  );
+  return lookupFields.map((f) => ({ value: `${field.name}.${f.name}`, label: `${field.label}: ${f.label}`, field }));
+}
+
+// duplicateColumns returns the headers of columns that map to the same field as an earlier column.
+export function duplicateColumns(setup: ImportSettings, columns: ImportColumn[]): string[] {
+  const mappedPaths = new Set<string>();
+  return columns
+    .filter((c) => {
+      const path = mappedPathOf(setup, c);
+      if (path === "" || path.endsWith("?") || path.endsWith(".street")) return false;
+      const isDuplicate = mappedPaths.has(path);
+      mappedPaths.add(path);
+      return isDuplicate;
+    })
+    .map((c) => c.header);
+}
+
+// stripCliHints removes command-line hints and column numbers from a server message.
+export const stripCliHints = (message: string) =>
+  message
+    .replace(/^left out: /, "")
+    .replace(/ \(tradepost [^)]*\)/g, "")
+    .replace(/column \d+ \((.*?)\): /g, "$1: ")
+    .split("; ")
+    .map((part) => part.replace(/(^|[,:] )[^,:]*(--[a-z]|`tradepost).*$/, ""))
+    .filter(Boolean)
+    .join("; ");
+
+// unmappedRequiredFields returns the required fields that no column or constant fills.
+export function unmappedRequiredFields(entity: Entity, setup: ImportSettings, columns: ImportColumn[]): Field[] {
+  const mappedFields = new Set(
+    [...columns.map((c) => mappedPathOf(setup, c)), ...setup.constants.map((c) => c.path)].flatMap((p) => [
+      rootFieldOf(p),
+      p.split("+")[1] ?? "",
+    ]),
+  );
+  return entity.fields.filter(
+    (f) =>
+      f.required && !f.retired && !f.read_only && !f.series && f.default === undefined && !mappedFields.has(f.name),
+  );
+}
+
+const draftKeyPrefix = "tradepost.import.";
+const presetsStorageKey = "tradepost.imports";
+
+// loadDraft returns the stored settings of an import in progress. They are kept until the file is
+// imported, and then become a preset for the next file with the same columns.
+export function loadDraft(id: number): { entity: string; setup: ImportSettings } | undefined {
+  const text = localStorage.getItem(draftKeyPrefix + id);
+  return text ? JSON.parse(text) : undefined;
+}
+
+export const saveDraft = (id: number, entity: string, setup: ImportSettings) =>
+  localStorage.setItem(draftKeyPrefix + id, JSON.stringify({ entity, setup }));
+
+type Preset = [key: string, setup: ImportSettings];
+
+const presetKey = (entity: string, columns: ImportColumn[]) => [entity, ...columns.map((c) => c.header)].join("\n");
+const allPresets = (): Preset[] => JSON.parse(localStorage.getItem(presetsStorageKey) ?? "[]");
+
+export const findPreset = (entity: string, columns: ImportColumn[]): ImportSettings | undefined =>
+  allPresets().find(([key]) => key === presetKey(entity, columns))?.[1];
+
+// savePreset stores the settings of an imported file for reuse and deletes its draft.
+export function savePreset(id: number, entity: string, columns: ImportColumn[], setup: ImportSettings) {
+  const key = presetKey(entity, columns);
+  const others = allPresets().filter(([k]) => k !== key);
+  localStorage.setItem(presetsStorageKey, JSON.stringify([[key, setup], ...others].slice(0, 30)));
+  localStorage.removeItem(draftKeyPrefix + id);
+}

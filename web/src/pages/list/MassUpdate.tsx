@@ -1,0 +1,121 @@
+import { i18n } from "@lingui/core";
+import { Alert, Button, Group, Select, Stack, Text } from "@mantine/core";
+import { type FormEvent, useState } from "react";
+import type { MassTarget } from "../../api/mass";
+import type { Entity, Field } from "../../api/types";
+import { fieldsOf } from "../../ui/filter/paths";
+import { Input } from "../../ui/Input";
+import { type InputValue, isEmpty, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
+import { pluralOf } from "../../ui/labels";
+import { isEditable } from "./columns";
+import { useMassChange } from "./useMassChange";
+
+interface Props {
+  entity: Entity;
+  mass: MassTarget;
+  count: number;
+  onDone: () => void;
+}
+
+// MassUpdate sets a field to the same value on many records.
+export function MassUpdate({ entity, mass, count, onDone }: Props) {
+  const fields = fieldsOf(entity).filter((f) => isEditable(f) && !f.unique);
+  const [field, setField] = useState<Field>();
+  const [typed, setTyped] = useState<InputValue>(null);
+  const mutation = useMassChange(mass, onDone);
+  const validationError = field ? validateInput(field, typed) : "";
+  const selectField = (name: string | null) => {
+    const next = fields.find((f) => f.name === name);
+    setField(next);
+    setTyped(next ? toInputValue(next, undefined) : null);
+  };
+  const submit = (event: FormEvent) => {
+    event.preventDefault();
+    if (!field || validationError) return;
+    const name = i18n.t("Mass update of {plural}: {field}", { field: field.label, plural: pluralOf(entity) });
+    mutation.mutate({ name, fields: { [field.name]: toApiValue(field, typed) } });
+  };
+  return (
+    <form onSubmit={submit}>
+      <Stack>
+        <Select
+          label={i18n.t("Field")}
+          data={fields.map((f) => ({ value: f.name, label: f.label }))}
+          value={field?.name ?? null}
+          searchable
+          onChange={selectField}
+          data-autofocus
+        />
+        {field && (
+          <Input
+            key={field.name}
+            field={field}
+            value={typed}
+            onChange={setTyped}
+            error={isEmpty(typed) ? "" : validationError}
+          />
+        )}
+        {field && (
+          <Text size="sm">
+            {isEmpty(typed)
+              ? i18n.t("{field} will be cleared on {count, plural, one {# record} other {# records}}.", {
+                  field: field.label,
+                  count,
+                })
+              : i18n.t("{count, plural, one {# record} other {# records}} will be updated. You can undo this.", {
+                  count,
+                })}
+          </Text>
+        )}
+        <Footer mutation={mutation} disabled={!field || validationError !== ""}>
+          {i18n.t("{count, plural, one {Update # record} other {Update # records}}", { count })}
+        </Footer>
+      </Stack>
+    </form>
+  );
+}
+
+export function MassDelete({ entity, mass, count, onDone }: Props) {
+  const mutation = useMassChange(mass, onDone);
+  const submit = (event: FormEvent) => {
+    event.preventDefault();
+    mutation.mutate({ name: i18n.t("Mass delete of {plural}", { plural: pluralOf(entity) }) });
+  };
+  return (
+    <form onSubmit={submit}>
+      <Stack>
+        <Text size="sm">{i18n.t("You can undo this. Deleted records stay in the recycle bin for 60 days.")}</Text>
+        <Footer mutation={mutation} color="red">
+          {i18n.t("{count, plural, one {Delete # record} other {Delete # records}}", { count })}
+        </Footer>
+      </Stack>
+    </form>
+  );
+}
+
+interface FooterProps {
+  mutation: ReturnType<typeof useMassChange>;
+  disabled?: boolean;
+  color?: string;
+  children: string;
+}
+
+const Footer = ({ mutation, disabled, color, children }: FooterProps) => (
+  <>
+    {mutation.error && (
+      <Alert color="red" title={mutation.progress}>
+        {mutation.error.message}
+      </Alert>
+    )}
+    <Group justify="flex-end">
+      {mutation.isPending && (
+        <Text size="sm" role="status">
+          {mutation.progress}
+        </Text>
+      )}
+      <Button type="submit" color={color} disabled={disabled} loading={mutation.isPending}>
+        {children}
+      </Button>
+    </Group>
+  </>
+);

@@ -1,0 +1,82 @@
+import { i18n } from "@lingui/core";
+import { Alert, Button, Group, Modal, Stack } from "@mantine/core";
+import { type FormEvent, useState } from "react";
+import { queryClient, useEntity } from "../../api/hooks";
+import { createOrUpdate, newID } from "../../api/records";
+import type { Item } from "../../api/types";
+import { Input } from "../../ui/Input";
+import { type InputValue, isEmpty, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
+import { type FieldErrors, serverErrors, validateFields } from "./errors";
+import { fieldsOf } from "./Fields";
+
+// PaymentDialog records a payment for an invoice. The amount defaults to the balance due.
+export function PaymentDialog({ invoice, onClose }: { invoice: Item; onClose: () => void }) {
+  const paymentEntity = useEntity("payment");
+  const fields = paymentEntity ? fieldsOf(paymentEntity, ["amount", "payment_date", "method", "reference"]) : [];
+  const defaults: Record<string, unknown> = {
+    amount: invoice.balance,
+    payment_date: toDateTimeLocal(new Date()).slice(0, 10),
+  };
+  const [typed, setTyped] = useState<Record<string, InputValue>>({});
+  const [id] = useState(newID);
+  const [errors, setErrors] = useState<FieldErrors>({});
+  const [saving, setSaving] = useState(false);
+  if (!paymentEntity) return null;
+  const inputs = Object.fromEntries(fields.map((f) => [f.name, typed[f.name] ?? toInputValue(f, defaults[f.name])]));
+
+  const save = async (event: FormEvent) => {
+    event.preventDefault();
+    const invalid = validateFields(fields, inputs);
+    setErrors(invalid);
+    if (Object.keys(invalid).length > 0 || saving) return;
+    setSaving(true);
+    try {
+      const filledFields = fields.filter((f) => !isEmpty(inputs[f.name] ?? null));
+      const values = Object.fromEntries(filledFields.map((f) => [f.name, toApiValue(f, inputs[f.name] ?? null)]));
+      await createOrUpdate(paymentEntity, id, { invoice: invoice.id, ...values });
+      await queryClient.invalidateQueries({ queryKey: ["item", "invoice", invoice.id] });
+      queryClient.invalidateQueries({ queryKey: ["list", "payment"] });
+      onClose();
+    } catch (error) {
+      setErrors(serverErrors(paymentEntity, error));
+      setSaving(false);
+    }
+  };
+
+  return (
+    <Modal
+      opened
+      onClose={onClose}
+      title={i18n.t("Record payment")}
+      closeButtonProps={{ "aria-label": i18n.t("Close") }}
+    >
+      <form onSubmit={save} noValidate>
+        <Stack gap="sm">
+          {fields.map((f, i) => (
+            <div key={f.name} data-autofocus={i === 0 || undefined}>
+              <Input
+                field={f}
+                value={inputs[f.name] ?? null}
+                onChange={(value) => setTyped({ ...typed, [f.name]: value })}
+                error={errors[f.name]}
+              />
+            </div>
+          ))}
+          {errors[""] && (
+            <Alert color="red" role="alert">
+              {errors[""]}
+            </Alert>
+          )}
+          <Group justify="end">
+            <Button variant="default" onClick={onClose}>
+              {i18n.t("Cancel")}
+            </Button>
+            <Button type="submit" loading={saving}>
+              {i18n.t("Save payment")}
+            </Button>
+          </Group>
+        </Stack>
+      </form>
+    </Modal>
+  );
+}

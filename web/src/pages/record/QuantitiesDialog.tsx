@@ -1,0 +1,213 @@
+import { i18n } from "@lingui/core";
+import { Alert, Button, Checkbox, Group, Modal, Stack, Table, TextInput } from "@mantine/core";
+import { useNavigate } from "@tanstack/react-router";
+import { type FormEvent, useState } from "react";
+import { callApi } from "../../api/client";
+import { queryClient, useEntity } from "../../api/hooks";
+import { mutate, newID, type Op } from "../../api/records";
+import type { Item } from "../../api/types";
+import { Input } from "../../ui/Input";
+import { type InputValue, isEmpty, parseNumber, toApiValue, toDateTimeLocal, toInputValue } from "../../ui/inputValue";
+import { createdKey } from "./editing";
+import { fieldsOf } from "./Fields";
+import type { Action } from "./steps";
+
+// QuantityAction is an action that can apply to part of each line's quantity.
+type QuantityAction = Extract<Action, "ship" | "invoice" | "credit" | "return">;
+
+interface ActionSpec {
+  creates: string;
+  title: () => string;
+  promptFields: string[]; // fields to prompt for on the new document
+  remaining: (line: Item) => number | undefined; // the line's default quantity; undefined if only the server can compute it
+}
+
+const toNumber = (value: unknown) => Number(value ?? 0);
+const nonNegativeDifference = (a: unknown, b: unknown) => Math.max(0, Number((toNumber(a) - toNumber(b)).toFixed(9)));
+
+const specs: Record<QuantityAction, ActionSpec> = {
+  ship: {
+    creates: "shipment",
+    title: () => i18n.t("Items to ship"),
+    promptFields: ["carrier", "tracking_number", "packages"],
+    remaining: (line) => nonNegativeDifference(line.quantity, line.shipped),
+  },
+  invoice: {
+    creates: "invoice",
+    title: () => i18n.t("Items to invoice"),
+    promptFields: ["due_date"],
+    remaining: (line) => nonNegativeDifference(line.quantity, line.invoiced),
+  },
+  credit: {
+    creates: "credit_note",
+    title: () => i18n.t("Items to credit"),
+    promptFields: ["reason", "description"],
+    remaining: () => undefined,
+  },
+  return: {
+    creates: "return_order",
+    title: () => i18n.t("Items to return"),
+    promptFields: ["reason", "tracking_number"],
+    remaining: () => 0,
+  },
+};
+
+interface Props {
+  document: string;
+  item: Item;
+  lines: Item[];
+  action: QuantityAction;
+  onClose: () => void;
+}
+
+const titleOfLine = (line: Item) =>
+  String(line.description ?? (line.product as { title?: string } | undefined)?.title ?? line.line_number);
+
+// QuantitiesDialog asks how much of each line goes into the next document. An empty cell means the
+// remaining quantity.
+export function QuantitiesDialog({ document, item, lines, action, onClose }: Props) {
+  const spec = specs[action];
+  const targetEntity = useEntity(spec.creates);
+  const navigate = useNavigate();
+  const eligibleLines = lines.filter((line) => action !== "return" || line.product);
+  const [quantities, setQuantities] = useState<Record<string, string>>({}); // by line ID; only those that the user edited
+  const quantityOf = (line: Item) => quantities[line.id] ?? String(spec.remaining(line) ?? "");
+  const [typed, setTyped] = useState<Record<string, InputValue>>({});
+  const [shippedOnly, setShippedOnly] = useState(false);
+  const [id] = useState(newID);
+  const [saving, setSaving] = useState(false);
+  const [errorMessage, setErrorMessage] = useState("");
+  if (!targetEntity) return null;
+  const fields = fieldsOf(targetEntity, spec.promptFields);
+
+  const save = async (event: FormEvent) => {
+    event.preventDefault();
+    const invalidLine = eligibleLines.find(
+      (line) => quantityOf(line).trim() && parseNumber(quantityOf(line)) === undefined,
+    );
+    if (invalidLine) return setErrorMessage(i18n.t("{what}: enter a number.", { what: titleOfLine(invalidLine) }));
+    const lineQuantities = eligibleLines
+      .map((line): [Item, string | null] => [line, parseNumber(quantityOf(line)) ?? null])
+      .filter(([, n]) => n === null || Number(n) > 0);
+    if (lineQuantities.length === 0) return setErrorMessage(i18n.t("Enter a quantity for at least one line."));
+    const filledFields = fields.filter((f) => !isEmpty(typed[f.name] ?? null));
+    const extraFields = Object.fromEntries(filledFields.map((f) => [f.name, toApiValue(f, typed[f.name] ?? null)]));
+    setSaving(true);
+    setErrorMessage("");
+    try {
+      if (action === "return") {
+        await mutate("return_order.create", returnOps(id, item, lineQuantities, extraFields));
+      } else {
+        const quantitiesByLine = shippedOnly
+          ? undefined
+          : Object.fromEntries(lineQuantities.map(([line, n]) => [line.id, n]));
+        const body = {
+          lines: quantitiesByLine,
+          fields: extraFields,
+          ...(action === "invoice" && { shipped: shippedOnly }),
+        };
+        const path =
+          action === "credit" ? (`invoice/${item.id}/credit` as const) : (`order/${item.id}/${action}` as const);
+        const written = await callApi("POST", path, { body });
+        const createdID = written.records?.[0]?.id;
+        if (createdID && action !== "ship") {
+          queryClient.setQueryData(createdKey(createdID), written);
+          navigate({ to: "/$entity/$id", params: { entity: spec.creates, id: createdID } as never });
+        }
+      }
+      await Promise.all([
+        queryClient.invalidateQueries({ queryKey: ["item", document, item.id] }),
+        queryClient.invalidateQueries({ queryKey: ["list"] }),
+      ]);
+      onClose();
+    } catch (error) {
+      setErrorMessage(String((error as Error).message));
+      setSaving(false);
+    }
+  };
+
+  return (
+    <Modal opened onClose={onClose} title={spec.title()} size="lg" closeButtonProps={{ "aria-label": i18n.t("Close") }}>
+      <form onSubmit={save} noValidate>
+        <Stack gap="md">
+          {action === "invoice" && (
+            <Checkbox
+              label={i18n.t("Shipped items only")}
+              checked={shippedOnly}
+              onChange={(e) => setShippedOnly(e.currentTarget.checked)}
+            />
+          )}
+          {!shippedOnly && (
+            <Table verticalSpacing={4}>
+              <Table.Tbody>
+                {eligibleLines.map((line, i) => (
+                  <Table.Tr key={line.id}>
+                    <Table.Td>{titleOfLine(line)}</Table.Td>
+                    <Table.Td w={130}>
+                      <TextInput
+                        size="xs"
+                        inputMode="decimal"
+                        aria-label={i18n.t("Quantity: {what}", { what: titleOfLine(line) })}
+                        placeholder={i18n.t("all")}
+                        data-autofocus={i === 0 || undefined}
+                        value={quantityOf(line)}
+                        onChange={(e) => setQuantities({ ...quantities, [line.id]: e.currentTarget.value })}
+                        onFocus={(e) => e.currentTarget.select()}
+                      />
+                    </Table.Td>
+                    <Table.Td w={90}>{i18n.t("of {n}", { n: toNumber(line.quantity) })}</Table.Td>
+                  </Table.Tr>
+                ))}
+              </Table.Tbody>
+            </Table>
+          )}
+          <Group grow align="start">
+            {fields.map((f) => (
+              <Input
+                key={f.name}
+                field={f}
+                value={typed[f.name] ?? toInputValue(f, undefined)}
+                onChange={(value) => setTyped({ ...typed, [f.name]: value })}
+              />
+            ))}
+          </Group>
+          {errorMessage && (
+            <Alert color="red" role="alert">
+              {errorMessage}
+            </Alert>
+          )}
+          <Group justify="end">
+            <Button variant="default" onClick={onClose}>
+              {i18n.t("Cancel")}
+            </Button>
+            <Button type="submit" loading={saving}>
+              {i18n.t("Create {what}", { what: targetEntity.label })}
+            </Button>
+          </Group>
+        </Stack>
+      </form>
+    </Modal>
+  );
+}
+
+// returnOps builds the ops that create a return for an order.
+function returnOps(
+  id: string,
+  order: Item,
+  lineQuantities: [Item, string | null][],
+  extraFields: Record<string, unknown>,
+): Op[] {
+  const line = ([orderLine, quantity]: [Item, string | null]): Op => ({
+    op: "create",
+    entity: "return_order_line",
+    fields: {
+      return_order: id,
+      product: (orderLine.product as { id: string }).id,
+      quantity: quantity ?? orderLine.quantity,
+      description: titleOfLine(orderLine),
+    },
+  });
+  const today = toDateTimeLocal(new Date()).slice(0, 10);
+  const fields = { order: order.id, status: "announced", return_date: today, ...extraFields };
+  return [{ op: "create", entity: "return_order", record: id, fields }, ...lineQuantities.map(line)];
+}

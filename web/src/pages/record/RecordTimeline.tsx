@@ -1,0 +1,46 @@
+import { useQuery } from "@tanstack/react-query";
+import { useState } from "react";
+import { fetchPage } from "../../api/client";
+import type { TimelineEvent } from "./events";
+import { EventList } from "./Timeline";
+
+// timelineEntities are the entities other than accounts and contacts that have a timeline. An activity
+// refers to each through a link field named after the entity.
+export const timelineEntities = new Set(["lead", "opportunity", "case", "order"]);
+
+// RecordTimeline is the timeline of a lead, opportunity, case or order.
+export function RecordTimeline({ entity, id }: { entity: string; id: string }) {
+  const [limit, setLimit] = useState(10);
+  const filter = `${entity} == "${id}"`;
+  const timeline = useQuery({
+    queryKey: ["item", entity, id, "timeline", limit],
+    queryFn: async ({ signal }) => {
+      const stageChanges =
+        entity === "opportunity"
+          ? fetchPage("stage_change", { filter, sort: "-created_at", limit }, signal)
+          : undefined;
+      const activities = await fetchPage("activity", { filter, sort: "-at", limit, expand: "contact,owner" }, signal);
+      const toEvents = (
+        entity: TimelineEvent["entity"],
+        items: TimelineEvent["item"][],
+        timeField: string,
+      ): TimelineEvent[] => items.map((item) => ({ entity, item, at: String(item[timeField]) }));
+      const events = [
+        ...toEvents("activity", activities.items, "at"),
+        ...toEvents("stage_change", (await stageChanges)?.items ?? [], "created_at"),
+      ].sort((a, b) => Date.parse(b.at) - Date.parse(a.at));
+      return { events, more: activities.next !== undefined };
+    },
+    placeholderData: (old) => old,
+    meta: { shows: ["activity", "stage_change"] },
+  });
+  if (!timeline.data) return null;
+  return (
+    <EventList
+      parentEntity={entity}
+      id={id}
+      {...timeline.data}
+      onMore={limit < 100 ? () => setLimit(100) : undefined}
+    />
+  );
+}

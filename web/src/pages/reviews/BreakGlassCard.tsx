@@ -1,0 +1,54 @@
+import { i18n } from "@lingui/core";
+import { Alert, Button, Card, Group, Stack, Text } from "@mantine/core";
+import { useSession } from "../../api/currentUser";
+import { useUserName } from "../../api/records";
+import { useBreakGlassAction } from "../../api/reviews";
+import type { Item } from "../../api/types";
+
+// BreakGlassCard shows a pending request for break-glass access. The requester can withdraw it; other
+// users can approve or reject it.
+export function BreakGlassCard({ request }: { request: Item }) {
+  const userName = useUserName();
+  const update = useBreakGlassAction();
+  const isRequester = useSession().data?.actor === request.user;
+  const until = new Date(String(request.until)).toLocaleTimeString(i18n.locale, { timeStyle: "short" });
+  const requester = userName(String(request.user));
+  const text = i18n.t("{who} requested the “{role}” role until {until}: {reason}", {
+    who: requester,
+    role: String(request.role),
+    until,
+    reason: String(request.reason),
+  });
+  return (
+    <Card component="article" withBorder data-item={request.id} tabIndex={-1} aria-label={text}>
+      <Stack gap="sm">
+        <Text>{text}</Text>
+        {isRequester && <Text size="sm">{i18n.t("Another user must approve this request.")}</Text>}
+        {update.error && (
+          <Alert color="red" role="alert">
+            {update.error.message}
+          </Alert>
+        )}
+        <Group gap="xs">
+          {!isRequester && (
+            <Button
+              size="xs"
+              loading={update.isPending}
+              onClick={() => update.mutate({ id: request.id, verb: "approve" })}
+            >
+              {i18n.t("Approve")}
+            </Button>
+          )}
+          <Button
+            size="xs"
+            variant="default"
+            disabled={update.isPending}
+            onClick={() => update.mutate({ id: request.id, verb: "end" })}
+          >
+            {isRequester ? i18n.t("Withdraw") : i18n.t("Reject")}
+          </Button>
+        </Group>
+      </Stack>
+    </Card>
+  );
+}

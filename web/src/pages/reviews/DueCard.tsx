@@ -1,0 +1,46 @@
+import { i18n } from "@lingui/core";
+import { Alert, Anchor, Button, Card, Group, Stack, Text } from "@mantine/core";
+import { Link } from "@tanstack/react-router";
+import { type AgendaItem, useCompleteActivity } from "../../api/reviews";
+import { dueLabel } from "./labels";
+
+// DueCard shows a case or task that is overdue or due soon.
+export function DueCard({ item }: { item: AgendaItem }) {
+  const complete = useCompleteActivity();
+  return (
+    <Card component="article" withBorder data-item={item.id} tabIndex={-1} aria-label={item.title}>
+      <Group justify="space-between" wrap="nowrap">
+        <Stack gap={0} style={{ overflowWrap: "anywhere" }}>
+          <Anchor component={Link} to={`/${item.entity}/${item.id}`} underline="always">
+            {item.title}
+          </Anchor>
+          <Text size="sm">
+            {item.account && `${item.account} · `}
+            {dueLabel(item)}
+          </Text>
+        </Stack>
+        {item.entity === "case" ? (
+          <Button
+            size="xs"
+            variant="default"
+            flex="none"
+            renderRoot={(props) => <Link to="/desk" search={{ case: item.id } as never} {...props} />}
+          >
+            {i18n.t("View case")}
+          </Button>
+        ) : (
+          <Button
+            size="xs"
+            variant="default"
+            flex="none"
+            loading={complete.isPending}
+            onClick={() => complete.mutate(item.id)}
+          >
+            {i18n.t("Done")}
+          </Button>
+        )}
+      </Group>
+      {complete.error && <Alert color="red">{complete.error.message}</Alert>}
+    </Card>
+  );
+}

@@ -1,0 +1,151 @@
+import { i18n } from "@lingui/core";
+import { Alert, Anchor, Badge, Button, Card, Checkbox, Group, Paper, SimpleGrid, Stack, Text } from "@mantine/core";
+import { Link } from "@tanstack/react-router";
+import { useState } from "react";
+import { useEntity } from "../../api/hooks";
+import { useSiteName, useUserName } from "../../api/records";
+import { type Op, type ReviewAction, type ReviewItem, type Side, useResolveReviews } from "../../api/reviews";
+import type { Entity, Field } from "../../api/types";
+import { Input } from "../../ui/Input";
+import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
+import { useValueText } from "../../ui/useValueText";
+import { actionLabel, describeReview, kindLabel, rejectedField } from "./labels";
+
+// ReviewCard shows one review item and its actions. An action can also be applied to similar items.
+export function ReviewCard({ item, similar }: { item: ReviewItem; similar: ReviewItem[] }) {
+  const entity = useEntity(item.entity ?? "");
+  const resolve = useResolveReviews();
+  const userName = useUserName();
+  const [applyToSimilar, setApplyToSimilar] = useState(false);
+  const invalidField = item.kind === "rejected" && entity ? rejectedField(item, entity) : undefined;
+  const submittedFields = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
+  const [typed, setTyped] = useState<InputValue>();
+  const value = typed ?? (invalidField ? toInputValue(invalidField, submittedFields[invalidField.name]) : null);
+  const actions = item.actions ?? [];
+  const choices = actions.filter((action) => action !== "dismiss" || !actions.includes("keep_current")); // "dismiss" would do the same as "keep_current"
+  const ids = [item, ...(applyToSimilar ? similar : [])].map((i) => i.id);
+  const description = describeReview(item, entity, userName);
+  const applyAction = (action: ReviewAction) =>
+    resolve.mutate({
+      ids,
+      action,
+      fields:
+        invalidField && action === "apply" && typed !== undefined
+          ? { [invalidField.name]: toApiValue(invalidField, typed) }
+          : undefined,
+    });
+  return (
+    <Card component="article" withBorder data-item={item.id} tabIndex={-1} aria-label={description}>
+      <Stack gap="sm">
+        <Group justify="space-between" gap="xs">
+          <Badge variant="default" tt="none">
+            {kindLabel(item.kind)}
+          </Badge>
+          <Timestamp at={item.created_at} />
+        </Group>
+        <Text>{description}</Text>
+        {(item.kept || item.lost) && entity && (
+          <SimpleGrid cols={{ base: 1, xs: 2 }} spacing="sm">
+            <ConflictSide title={i18n.t("Current value")} side={item.kept} entity={entity} field={item.field} />
+            <ConflictSide
+              title={item.kind === "conflict" ? i18n.t("Overwritten value") : i18n.t("Proposed value")}
+              side={item.lost}
+              entity={entity}
+              field={item.field}
+            />
+          </SimpleGrid>
+        )}
+        {item.kind !== "duplicate" && item.ops?.map((op) => <SubmittedValues key={op.record + op.op} op={op} />)}
+        {invalidField && actions.includes("apply") && (
+          <Input
+            field={invalidField}
+            value={value}
+            onChange={setTyped}
+            error={typed === undefined ? "" : validateInput(invalidField, typed)}
+          />
+        )}
+        {resolve.error && (
+          <Alert color="red" role="alert">
+            {resolve.error.message}
+          </Alert>
+        )}
+        {similar.length > 0 && (
+          <Checkbox
+            size="sm"
+            checked={applyToSimilar}
+            onChange={(event) => setApplyToSimilar(event.currentTarget.checked)}
+            label={i18n.t("{n, plural, one {Also apply to # similar item} other {Also apply to # similar items}}", {
+              n: similar.length,
+            })}
+          />
+        )}
+        <Group gap="xs">
+          {choices.map((choice) => (
+            <Button
+              key={choice}
+              size="xs"
+              variant={choice === choices[0] && item.kind !== "duplicate" ? "filled" : "default"}
+              loading={resolve.isPending && resolve.variables.action === choice}
+              disabled={resolve.isPending}
+              onClick={() => applyAction(choice)}
+            >
+              {actionLabel(choice, item.kind)}
+            </Button>
+          ))}
+          {item.entity && item.record && item.title && (
+            <Anchor component={Link} to={`/${item.entity}/${item.record}`} size="sm" underline="always">
+              {i18n.t("Open record")}
+            </Anchor>
+          )}
+        </Group>
+      </Stack>
+    </Card>
+  );
+}
+
+function ConflictSide(p: { title: string; side?: Side; entity: Entity; field?: string }) {
+  const userName = useUserName();
+  const siteName = useSiteName();
+  const field = p.entity.fields.find((f) => f.name === p.field);
+  const empty = p.side?.value === undefined || p.side.value === null || p.side.value === "";
+  return (
+    <Paper withBorder p="xs">
+      <Text size="sm">{p.title}</Text>
+      <Text fw={600} style={{ overflowWrap: "anywhere", whiteSpace: "pre-line" }}>
+        {empty || !field ? i18n.t("empty") : <ValueText field={field} value={p.side?.value} />}
+      </Text>
+      {p.side?.actor && (
+        <Text size="sm">
+          {[userName(p.side.actor), siteName(p.side.node)].filter(Boolean).join(" · ")}{" "}
+          {p.side.at && <Timestamp at={p.side.at} />}
+        </Text>
+      )}
+    </Paper>
+  );
+}
+
+const ValueText = ({ field, value }: { field: Field; value: unknown }) => useValueText(field, value);
+
+function SubmittedValues({ op: { entity, fields = {} } }: { op: Op }) {
+  const knownFields = useEntity(entity)?.fields.filter((f) => f.name in fields) ?? [];
+  if (knownFields.length === 0) return null;
+  return (
+    <Paper withBorder p="xs">
+      <Text size="sm">{i18n.t("Submitted values")}</Text>
+      {knownFields.map((f) => (
+        <Text key={f.name} style={{ overflowWrap: "anywhere" }}>
+          {f.label}: <ValueText field={f} value={fields[f.name]} />
+        </Text>
+      ))}
+    </Paper>
+  );
+}
+
+function Timestamp({ at }: { at: string }) {
+  const text = new Date(at).toLocaleString(i18n.locale, { dateStyle: "medium", timeStyle: "short" });
+  return (
+    <Text component="time" dateTime={at} size="sm">
+      {text}
+    </Text>
+  );
+}

@@ -1,0 +1,50 @@
+import { i18n } from "@lingui/core";
+import { beforeAll, expect, test } from "vitest";
+import type { ReviewItem } from "../../api/reviews";
+import type { Entity } from "../../api/types";
+import { describeReview } from "./labels";
+
+const account = { name: "account", fields: [{ name: "phone", label: "Phone" }] } as unknown as Entity;
+const conflict: ReviewItem = {
+  id: "1",
+  etag: "1-1",
+  status: "open",
+  kind: "conflict",
+  code: "conflict",
+  created_at: "2026-01-02T03:04:05Z",
+  message: "server message",
+  title: "Acme",
+  field: "phone",
+  kept: { value: "1", actor: "ana" },
+  lost: { value: "2", actor: "ben" },
+};
+
+beforeAll(() => i18n.loadAndActivate({ locale: "en", messages: {} }));
+
+test.each([
+  ["a conflict between two users", conflict, "ben and ana both changed Phone on Acme"],
+  [
+    "a conflict between edits by one user",
+    { ...conflict, lost: { value: "2", actor: "ana" } },
+    "ana changed Phone on Acme at two sites",
+  ],
+  ["a parked edit", { ...conflict, kind: "parked" as const }, "ben proposed a change to Phone on Acme"],
+  ["a value without an author", { ...conflict, kept: { value: "1" } }, "server message"],
+  ["a rule violation", { ...conflict, code: "rule" }, "server message"],
+  [
+    "a duplicate key",
+    {
+      ...conflict,
+      kind: "rejected" as const,
+      code: "duplicate_key",
+      message: 'phone: "1" is taken by account 01a2',
+      actor: "ana",
+    },
+    "The edit to Acme by ana was rejected: another record has the same Phone",
+  ],
+  [
+    "merged duplicates",
+    { ...conflict, kind: "duplicate" as const, ops: [{ op: "restore", entity: "account", record: "2" }] },
+    "The records have been merged",
+  ],
+])("describes %s", (_, item, want) => expect(describeReview(item, account)).toContain(want));

@@ -1,0 +1,115 @@
+import { i18n } from "@lingui/core";
+import type { AgendaItem, ReviewAction, ReviewItem } from "../../api/reviews";
+import type { Entity, Field } from "../../api/types";
+
+// describeReview returns a localized description of a review item, or the server's message if no localized
+// text applies. The name function converts an actor to a display name.
+export function describeReview(item: ReviewItem, entity?: Entity, name = (actor: string) => actor): string {
+  const field = entity?.fields.find((f) => f.name === item.field)?.label;
+  if (item.kind === "rejected" && entity) return describeRejection(item, entity, name(item.actor ?? ""));
+  if (item.kind === "duplicate" && item.ops?.[0]?.op === "restore" && item.title) {
+    return i18n.t("{title} was created at two sites before the sites had synced. The records have been merged.", {
+      title: item.title,
+    });
+  }
+  if (item.code !== "conflict" || !field || !item.title || !item.kept?.actor || !item.lost?.actor) return item.message;
+  const messageValues = { field, title: item.title, first: name(item.lost.actor), second: name(item.kept.actor) };
+  if (item.kind === "parked") {
+    return i18n.t(
+      "{first} proposed a change to {field} on {title}, but {second} has changed it in the meantime.",
+      messageValues,
+    );
+  }
+  if (messageValues.first === messageValues.second) {
+    return i18n.t("{first} changed {field} on {title} at two sites before either edit had synced.", messageValues);
+  }
+  return i18n.t(
+    "{first} and {second} both changed {field} on {title} without seeing each other’s edit.",
+    messageValues,
+  );
+}
+
+// rejectedField returns the field whose value caused the rejection. The server's message starts with the
+// field name.
+export function rejectedField(item: ReviewItem, entity: Entity): Field | undefined {
+  const [name] = item.message.split(":");
+  return entity.fields.find((f) => f.name === name && !f.read_only);
+}
+
+function describeRejection(item: ReviewItem, entity: Entity, actor: string): string {
+  const field = rejectedField(item, entity);
+  const submittedFields = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
+  const title =
+    item.title ||
+    entity.title
+      .map((name) => submittedFields[name] ?? "")
+      .join(" ")
+      .trim() ||
+    entity.label;
+  if (field && item.code === "duplicate_key") {
+    return i18n.t(
+      "The edit to {title} by {who} was rejected: another record has the same {field}. Change the value and save again.",
+      {
+        who: actor,
+        title,
+        field: field.label,
+      },
+    );
+  }
+  const reason = field ? `${field.label}${item.message.slice(field.name.length)}` : item.message;
+  return i18n.t("The edit to {title} by {who} was rejected. {reason}", { who: actor, title, reason });
+}
+
+// dueLabel describes what is due and when.
+export function dueLabel(item: AgendaItem): string {
+  const dateOnly = item.kind === "task";
+  const dueAt = new Date(dateOnly ? `${item.due}T00:00:00` : item.due); // a date without a time would be parsed as UTC
+  const formattedDue = dueAt.toLocaleString(i18n.locale, {
+    dateStyle: "medium",
+    timeStyle: dateOnly ? undefined : "short",
+  });
+  if (item.kind === "respond") return i18n.t("Response due {by}", { by: formattedDue });
+  if (item.kind === "resolve") return i18n.t("Resolution due {by}", { by: formattedDue });
+  return i18n.t("Due {date}", { date: formattedDue });
+}
+
+export function kindLabel(kind: ReviewItem["kind"]): string {
+  switch (kind) {
+    case "conflict":
+      return i18n.t("Conflict");
+    case "parked":
+      return i18n.t("Pending review");
+    case "rejected":
+      return i18n.t("Rejected");
+    case "duplicate":
+      return i18n.t("Duplicate record");
+    case "alert":
+      return i18n.t("Warning");
+    case "notice":
+      return i18n.t("Notice");
+  }
+}
+
+export function actionLabel(action: ReviewAction, kind: ReviewItem["kind"]): string {
+  if (kind === "duplicate" && action === "apply") return i18n.t("Unmerge");
+  if (kind === "duplicate" && action === "dismiss") return i18n.t("Keep merged");
+  switch (action) {
+    case "use_other":
+      return i18n.t("Use other value");
+    case "keep_current":
+      return i18n.t("Keep current value");
+    case "apply":
+      return kind === "rejected" ? i18n.t("Save again") : i18n.t("Retry edit");
+    case "dismiss":
+      return kind === "alert" || kind === "notice" ? i18n.t("Acknowledge") : i18n.t("Dismiss");
+  }
+}
+
+// isSimilar reports whether two items can be resolved with the same action without reviewing each one.
+export const isSimilar = (a: ReviewItem, b: ReviewItem): boolean =>
+  a.id !== b.id &&
+  a.kind === b.kind &&
+  a.code === b.code &&
+  a.entity === b.entity &&
+  a.kind !== "rejected" &&
+  String(a.actions) === String(b.actions);

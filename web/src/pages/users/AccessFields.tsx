@@ -1,0 +1,50 @@
+import { i18n } from "@lingui/core";
+import { Autocomplete, MultiSelect, Select, SimpleGrid } from "@mantine/core";
+import { rolesIn, usePermissions } from "../../api/permissions";
+import { useSites } from "../../api/sites";
+import { useUsers } from "../../api/users";
+
+export interface UserAccess {
+  roles: string[];
+  site: string;
+  team: string;
+}
+
+// AccessFields edits a user's roles, site and team.
+export function AccessFields(props: { value: UserAccess; onChange: (value: UserAccess) => void; disabled?: boolean }) {
+  const { value, onChange, disabled } = props;
+  const permissions = usePermissions();
+  const sites = useSites();
+  const users = useUsers();
+  const teams = [...new Set((users.data ?? []).map((u) => u.team).filter(Boolean))].sort();
+  const roles = rolesIn(permissions.data ?? []).filter((role) => role !== "customer" && role !== "unassigned");
+  return (
+    <SimpleGrid cols={{ base: 1, sm: 3 }}>
+      <MultiSelect
+        label={i18n.t("Roles")}
+        data={[...new Set([...roles, ...value.roles])]}
+        value={value.roles}
+        onChange={(roles) => onChange({ ...value, roles })}
+        disabled={disabled}
+        searchable
+        nothingFoundMessage={i18n.t("No results")}
+      />
+      <Select
+        label={i18n.t("Site")}
+        data={[...new Set([...(sites.data ?? []).map((s) => s.name), ...(value.site ? [value.site] : [])])]}
+        value={value.site || null}
+        onChange={(site) => onChange({ ...value, site: site ?? "" })}
+        disabled={disabled}
+        searchable
+        clearable
+      />
+      <Autocomplete
+        label={i18n.t("Team")}
+        data={teams}
+        value={value.team}
+        onChange={(team) => onChange({ ...value, team })}
+        disabled={disabled}
+      />
+    </SimpleGrid>
+  );
+}

@@ -1,0 +1,47 @@
+import { i18n } from "@lingui/core";
+import { Button, Group, Stack } from "@mantine/core";
+import { type Invitation, invitationUrl } from "../../api/users";
+import { Secret } from "../../ui/Secret";
+
+// InvitationLink shows an invitation link for the administrator to share.
+export function InvitationLink({
+  invitation,
+  email,
+  onClose,
+}: {
+  invitation: Invitation;
+  email: string;
+  onClose: () => void;
+}) {
+  const until = new Date(invitation.expires_at).toLocaleString(i18n.locale, { dateStyle: "full", timeStyle: "short" });
+  const message = new URLSearchParams({
+    subject: i18n.t("Your invitation"),
+    body: `${i18n.t("Use this link to set your password:")}\n\n${invitationUrl(invitation)}`,
+  });
+  return (
+    <Stack>
+      <Secret
+        label={i18n.t("Link for {email}", { email })}
+        value={invitationUrl(invitation)}
+        hint={i18n.t(
+          "This link works once and expires {until}. Anyone who has it can set the password, so send it only to this user.",
+          {
+            until,
+          },
+        )}
+      />
+      <Group>
+        <Button
+          variant="default"
+          component="a"
+          href={`mailto:${encodeURIComponent(email)}?${message.toString().replaceAll("+", "%20")}`}
+        >
+          {i18n.t("Send by email")}
+        </Button>
+        <Button variant="default" onClick={onClose}>
+          {i18n.t("Done")}
+        </Button>
+      </Group>
+    </Stack>
+  );
+}

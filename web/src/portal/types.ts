@@ -1,0 +1,5 @@
+import type { Api } from "../api/types";
+
+export type PortalInfo = Api["PortalInfo"];
+
+export type Customer = Api["PortalCustomer"];

@@ -1,0 +1,53 @@
+import { i18n } from "@lingui/core";
+import { Loader } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import { useLocation } from "@tanstack/react-router";
+import { useEffect } from "react";
+import { get, Problem } from "../api/client";
+import { queryClient, useStatus } from "../api/hooks";
+import { roamingSite } from "../api/roaming";
+import { alternativeNode } from "./failover";
+import classes from "./shell.module.css";
+
+// OutageBanner appears when the node is unreachable or not serving, and links to another node. Pending
+// requests resume when the node is back. It never redirects, because the user's session and unsaved input
+// exist only for this node.
+export function OutageBanner() {
+  const { error } = useStatus();
+  const { data: discovery } = useQuery({
+    queryKey: ["discovery"],
+    queryFn: ({ signal }) => get("discovery", { role: "application", site: roamingSite }, signal),
+    refetchInterval: 10_000,
+    retry: false,
+  });
+  useLocation(); // rerender on navigation, so the link points to the current page
+  const unreachable = error instanceof Problem && (error.status === 0 || error.status >= 500);
+  const notServing = discovery?.refusal === "not_serving";
+  useEffect(() => (notServing ? () => void queryClient.invalidateQueries() : undefined), [notServing]);
+  const alternative = alternativeNode(discovery, unreachable);
+  const currentPageUrl = `${location.pathname}${location.search}#site=${encodeURIComponent(discovery?.site ?? "")}`;
+  return (
+    <div role="status">
+      {(unreachable || notServing || alternative) && (
+        <div className={classes.outage}>
+          {unreachable && <Loader size={14} color="currentColor" />}
+          <span>
+            {outageMessage(unreachable, notServing)}{" "}
+            {alternative && (
+              <a href={alternative.url + currentPageUrl} target="_blank" rel="noreferrer">
+                {i18n.t("Sign in at {site} to continue", { site: alternative.site })}
+              </a>
+            )}
+          </span>
+        </div>
+      )}
+    </div>
+  );
+}
+
+function outageMessage(unreachable: boolean, notServing: boolean): string {
+  if (unreachable)
+    return i18n.t("The server is not responding. Keep this page open and it will reconnect automatically.");
+  if (notServing) return i18n.t("This server is out of service. Your saved changes are safe.");
+  return i18n.t("Your site now uses a different server.");
+}

@@ -1,0 +1,49 @@
+import { i18n } from "@lingui/core";
+import { beforeAll, expect, test } from "vitest";
+import type { Status } from "../api/types";
+import { syncStatus } from "./syncStatus";
+
+beforeAll(() => i18n.loadAndActivate({ locale: "en", messages: {} }));
+
+const branch: Status = {
+  role: "replica",
+  node: 4,
+  site: "sydney",
+  version: "1",
+  cluster: "test",
+  revision: 1,
+  seq: 0,
+  field_encryption: true,
+  lag_seconds: 0,
+  ready: true,
+  connected: true,
+  outbox: { entries: 0, bytes: 0 },
+  lease: { state: "open", remaining_seconds: 7_300 },
+};
+
+test("a branch with no pending changes only reports that it is synced", () => {
+  expect(syncStatus(branch)).toMatchObject({
+    online: true,
+    pending: 0,
+    sentences: [expect.stringContaining("synced")],
+  });
+});
+
+test("an offline branch reports how long it can keep working", () => {
+  const offline = syncStatus({ ...branch, connected: false, outbox: { entries: 3, bytes: 900 } });
+  expect(offline).toMatchObject({ online: false, pending: 3 });
+  expect(offline.sentences).toHaveLength(2);
+});
+
+test("the node's own entries do not count as pending changes", () => {
+  expect(syncStatus({ ...branch, outbox: { entries: 3, internal: 2, bytes: 900 } }).pending).toBe(1);
+});
+
+test("a branch with an expired lease reports that it is read-only", () => {
+  const expired = syncStatus({ ...branch, connected: false, lease: { state: "read_only", remaining_seconds: -5 } });
+  expect(expired.sentences.at(-1)).toContain("read-only");
+});
+
+test("an unreachable node is not reported as online", () => {
+  expect(syncStatus(branch, true)).toMatchObject({ online: false, label: "Not responding" });
+});

@@ -1,0 +1,11 @@
+import { i18n } from "@lingui/core";
+
+// SyncIndicator shows whether an edited value has synced.
+export function SyncIndicator({ synced }: { synced?: boolean }) {
+  const name = synced ? i18n.t("Synced") : i18n.t("Saved locally, waiting to sync");
+  return (
+    <span role="img" aria-label={name} title={name}>
+      {synced ? " ✓ " : " ◔ "}
+    </span>
+  );
+}

@@ -1,0 +1,161 @@
+import { i18n } from "@lingui/core";
+import type { Address, Field, Money } from "../api/types";
+
+// An InputValue is the raw state of a field's input: a string, or a structured value for some field kinds.
+export type InputValue = string | boolean | string[] | Money | Address | { id: string; title: string } | null;
+
+const decimalSeparator = () => (1.5).toLocaleString(i18n.locale).replace(/\d/g, "").slice(0, 1) || ".";
+
+// toInputValue converts an API value to its input form in the current locale.
+export function toInputValue(field: Field, value: unknown): InputValue {
+  const empty = value === undefined || value === null;
+  switch (field.kind) {
+    case "bool":
+      return empty ? null : Boolean(value);
+    case "choices":
+      return empty ? [] : (value as string[]);
+    case "address":
+      return empty ? {} : (value as Address);
+    case "link":
+      return empty
+        ? null
+        : typeof value === "object"
+          ? (value as { id: string; title: string })
+          : linkTo(String(value));
+    case "encrypted":
+      return "";
+    case "instant":
+      return empty ? "" : toDateTimeLocal(new Date(String(value)));
+    case "decimal":
+      if (field.money) {
+        const m = (empty ? { amount: "", currency: "" } : value) as Money | string;
+        return typeof m === "string"
+          ? { amount: localizeDecimal(m), currency: "" }
+          : { ...m, amount: localizeDecimal(m.amount) };
+      }
+      return empty ? "" : localizeDecimal(String(value));
+    default:
+      return empty ? "" : String(value);
+  }
+}
+
+const linkTo = (id: string) => ({ id, title: id });
+const localizeDecimal = (number: string) => number.replace(".", decimalSeparator());
+
+// toDateTimeLocal formats a time for a datetime-local input.
+export function toDateTimeLocal(time: Date): string {
+  const local = new Date(time.getTime() - time.getTimezoneOffset() * 60_000);
+  return local.toISOString().slice(0, 16);
+}
+
+// parseNumber converts a number typed with the locale's decimal separator to a decimal string such as
+// "1265.50". It accepts thousands separators only where they are unambiguous, and returns undefined for
+// invalid input.
+export function parseNumber(text: string, separator = decimalSeparator()): string | undefined {
+  let normalized = text.replace(/[\s\u00a0\u202f']/g, "");
+  const groupSeparator = separator === "," ? "." : ",";
+  if (normalized.includes(groupSeparator)) {
+    const [integerPart = "", ...rest] = normalized.split(separator);
+    const grouped = /^[+-]?\d{1,3}([.,]\d{3})+$/.test(integerPart);
+    if (grouped && (rest.length > 0 || integerPart.split(groupSeparator).length > 2)) {
+      normalized = normalized.replaceAll(groupSeparator, "");
+    } else if (groupSeparator === "," || grouped) {
+      return undefined;
+    }
+  }
+  normalized = normalized.replace(separator, ".");
+  return /^[+-]?\d+(\.\d{1,9})?$/.test(normalized) ? normalized.replace(/^\+/, "") : undefined;
+}
+
+// isEmpty reports whether the input is blank.
+export function isEmpty(input: InputValue): boolean {
+  if (input === null || input === "") return true;
+  if (Array.isArray(input)) return input.length === 0;
+  if (typeof input === "string") return input.trim() === "";
+  if (typeof input !== "object") return false;
+  if ("amount" in input) return input.amount.trim() === "";
+  return Object.values(input).every((part) => !part);
+}
+
+// toApiValue converts an input value to its API form. Null clears the field.
+export function toApiValue(field: Field, input: InputValue): unknown {
+  if (isEmpty(input)) return null;
+  switch (field.kind) {
+    case "integer":
+    case "decimal":
+      if (typeof input === "object") {
+        const m = input as Money;
+        return { amount: parseNumber(m.amount) ?? m.amount, currency: m.currency.toUpperCase() };
+      }
+      return parseNumber(String(input)) ?? String(input);
+    case "instant":
+      return new Date(String(input)).toJSON() ?? input;
+    case "link":
+      return (input as { id: string }).id;
+    default:
+      return input;
+  }
+}
+
+// validateInput applies the server's validation rules and returns an error message, or "" if the input is
+// valid.
+export function validateInput(field: Field, input: InputValue): string {
+  if (isEmpty(input)) return field.required && !field.series ? i18n.t("This field is required.") : "";
+  const text = typeof input === "string" ? input.trim() : "";
+  if (field.max && new TextEncoder().encode(text).length > field.max) {
+    return i18n.t("Enter at most {n} characters.", { n: field.max });
+  }
+  switch (field.kind) {
+    case "integer":
+      return /^[+-]?\d+$/.test(parseNumber(text) ?? "") ? "" : i18n.t("Enter a whole number, such as 12.");
+    case "decimal": {
+      const money = field.money ? (input as Money) : undefined;
+      if (parseNumber(money ? money.amount : text) === undefined) {
+        return i18n.t("Enter a number, such as {example}.", { example: localizeDecimal("1265.50") });
+      }
+      return money && !/^[a-z]{3}$/i.test(money.currency) ? i18n.t("Enter a currency code, such as EUR or USD.") : "";
+    }
+    case "date":
+    case "instant":
+      return /^\d{4}-/.test(text) ? "" : i18n.t("Enter a four-digit year.");
+    case "email":
+      return /^[^\s<>,;"@]{1,64}@[^\s<>,;"@.][^\s<>,;"@]*$/.test(text) && !text.endsWith(".")
+        ? ""
+        : i18n.t("Enter a valid email address, such as name@example.com.");
+    case "url":
+      return URL.canParse(text.includes("://") ? text : `https://${text}`) &&
+        /^(https?:\/\/|(?!.*:\/\/))\S+$/i.test(text)
+        ? ""
+        : i18n.t("Enter a valid URL, such as https://example.com.");
+    case "phone":
+      return text.replace(/\D/g, "").length >= 3 ? "" : i18n.t("Enter a valid phone number.");
+    case "encrypted":
+      return field.format === "iban" && !isIBAN(text) ? i18n.t("This IBAN is not valid. Check it for typos.") : "";
+    default:
+      return "";
+  }
+}
+
+function isIBAN(text: string): boolean {
+  const compact = text.replace(/\s/g, "").toUpperCase();
+  if (!/^[A-Z0-9]{15,34}$/.test(compact)) return false;
+  const digits = (compact.slice(4) + compact.slice(0, 4)).replace(/[A-Z]/g, (c) => String(c.charCodeAt(0) - 55));
+  return BigInt(digits) % 97n === 1n;
+}
+
+// maxDates are the max attributes of date inputs. Without them, browsers accept years of more than four
+// digits, so digits meant for the hour end up in the year.
+export const maxDates: Partial<Record<Field["kind"], string>> = { date: "9999-12-31", instant: "9999-12-31T23:59" };
+
+// isMultiline reports whether a field needs a multiline input.
+export const isMultiline = (field: Field): boolean =>
+  field.kind === "text" && (field.max === undefined || field.max > 500);
+
+// optionsOf returns the options that can be selected, given the field's current value.
+export function optionsOf(field: Field, current: unknown): { value: string; label: string }[] {
+  const all = (field.options ?? []).map((o) => ({ value: o.value, label: o.label ?? o.value }));
+  if (!field.moves || !current) return all;
+  return all.filter(
+    (o) => o.value === current || field.moves?.some(([from, to]) => from === current && to === o.value),
+  );
+}

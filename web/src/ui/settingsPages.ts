@@ -1,0 +1,120 @@
+import { i18n } from "@lingui/core";
+import type { Privilege } from "../api/currentUser";
+import type { IconName } from "../shell/Icon";
+
+// A SettingsPage describes one page under Settings.
+export interface SettingsPage {
+  to: string;
+  group: "people" | "records" | "system";
+  icon: IconName;
+  label: string;
+  description: string;
+  keywords?: string; // extra search terms for the command palette
+  privilege?: Privilege; // required privilege; if absent, the page is open to all users
+}
+
+// settingsPages returns the pages under Settings in display order.
+export const settingsPages = (): SettingsPage[] => [
+  {
+    to: "/admin/users",
+    group: "people",
+    icon: "people",
+    label: i18n.t("Users"),
+    description: i18n.t("Invite users, reset credentials, and reassign records"),
+    keywords: i18n.t("people, team members, invite, reset password"),
+    privilege: "administer",
+  },
+  {
+    to: "/admin/roles",
+    group: "people",
+    icon: "shield",
+    label: i18n.t("Roles and permissions"),
+    description: i18n.t("Control who can view, edit, and export records"),
+    privilege: "administer",
+  },
+  {
+    to: "/admin/territories",
+    group: "people",
+    icon: "map",
+    label: i18n.t("Territories"),
+    description: i18n.t("Assign customer territories to branches"),
+    keywords: i18n.t("sites, branches, regions"),
+    privilege: "administer",
+  },
+  {
+    to: "/admin/tokens",
+    group: "people",
+    icon: "key",
+    label: i18n.t("API keys"),
+    description: i18n.t("Manage access for integrations such as a web store or ERP"),
+    keywords: i18n.t("tokens, service accounts, integrations"),
+    privilege: "administer",
+  },
+  {
+    to: "/admin/audit",
+    group: "people",
+    icon: "search",
+    label: i18n.t("Audit log"),
+    description: i18n.t("See who viewed or changed data, and verify the log"),
+    privilege: "audit",
+  },
+  {
+    to: "/admin/break-glass",
+    group: "people",
+    icon: "lifebuoy",
+    label: i18n.t("Break-glass access"),
+    description: i18n.t("Request a temporary role and review access anomalies"),
+    keywords: i18n.t("emergency access"),
+  },
+  {
+    to: "/admin/privacy",
+    group: "people",
+    icon: "person",
+    label: i18n.t("Privacy"),
+    description: i18n.t("Export or erase personal data"),
+    keywords: i18n.t("GDPR, personal data, erasure, retention"),
+    privilege: "erase",
+  },
+  {
+    to: "/admin/entities",
+    group: "records",
+    icon: "list",
+    label: i18n.t("Objects"),
+    description: i18n.t("Customize fields, options, numbering, layouts, and labels"),
+    keywords: i18n.t("custom fields, custom objects, entities, layouts"),
+    privilege: "administer",
+  },
+  {
+    to: "/admin/series",
+    group: "records",
+    icon: "list",
+    label: i18n.t("Number sequences"),
+    description: i18n.t("Set how orders, invoices, and other records are numbered"),
+    privilege: "administer",
+  },
+  {
+    to: "/admin/rules",
+    group: "records",
+    icon: "check",
+    label: i18n.t("Rules"),
+    description: i18n.t("Define validation rules for records"),
+    keywords: i18n.t("validation, business rules"),
+    privilege: "administer",
+  },
+  {
+    to: "/admin/pipelines",
+    group: "records",
+    icon: "funnel",
+    label: i18n.t("Pipelines"),
+    description: i18n.t("Define sales stages and their probabilities"),
+    keywords: i18n.t("sales stages"),
+    privilege: "administer",
+  },
+  {
+    to: "/fleet",
+    group: "system",
+    icon: "map",
+    label: i18n.t("Sync status"),
+    description: i18n.t("Monitor the health of all nodes"),
+  },
+];

@@ -1,0 +1,41 @@
+import { expect, onTestFinished } from "vitest";
+import { axeViolations, newPageAt, test } from "./browser";
+import { startCluster } from "./cluster";
+
+test("a demo link opens the home page, and an edit made with the WAN off syncs later", async ({ browser }) => {
+  // Other tests need Sydney online, so this one has its own cluster.
+  const [cluster, stop] = await startCluster(1, 6);
+  onTestFinished(stop);
+  const [salespersonLink = "", adminLink = ""] = cluster.signInLinks;
+  const page = await newPageAt(browser, cluster.at("sydney"));
+  await page.goto(salespersonLink);
+  await page.getByRole("heading", { name: "Home", level: 1 }).waitFor();
+  await page.locator("main a[href^='/app/opportunity/']").first().waitFor();
+  const wan = page.getByRole("switch", { name: "WAN" });
+  await expect.poll(() => wan.isChecked()).toBe(true);
+  expect(await axeViolations(page)).toEqual([]);
+
+  // Signing in at head office does not end the session at the branch.
+  const headOffice = await page.context().newPage();
+  await headOffice.goto(adminLink);
+  await headOffice.getByRole("heading", { name: "Home", level: 1 }).waitFor();
+  expect(await headOffice.getByRole("switch", { name: "WAN" }).count()).toBe(0);
+  await headOffice.close();
+
+  await wan.press("Space");
+  await page.locator("header button[data-offline]").waitFor({ timeout: 10_000 }); // must appear before a heartbeat would time out
+  await page.goto("/app/account/new");
+  await page.getByLabel("Name").first().fill("Offline Florists");
+  await page.keyboard.press("Control+Enter");
+  await page.getByRole("heading", { name: "Offline Florists" }).waitFor();
+  const id = new URL(page.url()).pathname.split("/").at(-1) ?? "";
+  const atHeadOffice = () => cluster.run("m1", "record", "get", "account", id).catch(() => "");
+  const pending = page.getByRole("banner").getByRole("button", { name: /changes? pending/ });
+  await pending.waitFor();
+  expect(await wan.isChecked()).toBe(false);
+  expect(await atHeadOffice()).toBe("");
+
+  await wan.press("Space");
+  await expect.poll(atHeadOffice).toContain("Offline Florists");
+  await pending.waitFor({ state: "detached" });
+});

@@ -1,0 +1,99 @@
+import { expect } from "vitest";
+import { axeViolations, test } from "./browser";
+
+// Test files run concurrently on one cluster. To keep them from interfering, only this file takes a branch
+// offline, and it uses only this branch.
+const offlineBranch = "lagos";
+
+test("a value overwritten in a conflict can be restored with one click", { tags: ["smoke"] }, async ({
+  cluster,
+  open,
+}) => {
+  const [local, remote] = ["sydney", offlineBranch];
+  const id = crypto.randomUUID();
+  const phone = async (node: string) => {
+    const account = await cluster.run(node, "record", "get", "account", id, "-o", "json").catch(() => "{}");
+    return JSON.parse(account).record?.phone;
+  };
+  const expectPhone = (node: string, value: string) => expect.poll(() => phone(node), { timeout: 30_000 }).toBe(value);
+  const setPhone = (node: string, value: string) =>
+    cluster.run(node, "record", "update", "account", id, `phone=${value}`);
+
+  const fields = { id, name: "Harbour Lights", phone: "5550 0100", territory: "key-accounts" };
+  await cluster.run("m1", "record", "create", "account", ...Object.entries(fields).map(([f, v]) => `${f}=${v}`));
+  await Promise.all([expectPhone(local, "5550 0100"), expectPhone(remote, "5550 0100")]);
+
+  await cluster.run("m1", "wan", "cut", remote);
+  try {
+    await setPhone(local, "5550 0200");
+    await setPhone(remote, "5550 0300");
+  } finally {
+    await cluster.run("m1", "wan", "heal", remote);
+  }
+
+  const page = await open(local);
+  await page.goto("/app/reviews");
+  const item = page.getByRole("article").filter({ hasText: "5550 0300" });
+  await item.getByText("5550 0200", { exact: true }).waitFor();
+  await item.getByText("5550 0300", { exact: true }).waitFor();
+  expect(await axeViolations(page)).toEqual([]);
+  const overwritten = (await phone(local)) === "5550 0300" ? "5550 0200" : "5550 0300";
+  await item.getByRole("button", { name: "Use other value" }).click();
+  await item.waitFor({ state: "detached" });
+  await Promise.all([expectPhone(local, overwritten), expectPhone(remote, overwritten)]);
+});
+
+test("an offline branch is shown as offline, with its pending changes", async ({ cluster, open }) => {
+  const page = await open(offlineBranch);
+  await page.goto("/app/fleet");
+  const local = page.getByRole("row", { name: /\(this node\)/ });
+  await local.getByText("Healthy", { exact: true }).waitFor();
+  await cluster.run("m1", "wan", "cut", offlineBranch);
+  try {
+    await cluster.run(offlineBranch, "record", "create", "account", "name=Made alone");
+    await local.getByText("Offline", { exact: true }).waitFor({ timeout: 30_000 });
+    await page.getByRole("status").getByText("1 change pending").waitFor();
+    await page.getByRole("button", { name: /Offline, 1 change pending, Last synced: .*, Oldest pending: / }).waitFor();
+    await page
+      .getByRole("row", { name: /Amsterdam/ })
+      .getByText("before your branch went offline")
+      .waitFor();
+  } finally {
+    await cluster.run("m1", "wan", "heal", offlineBranch);
+  }
+  await local.getByText("Healthy", { exact: true }).waitFor({ timeout: 60_000 });
+  await page.getByRole("status").getByText("All nodes healthy").waitFor({ timeout: 30_000 });
+  expect(await axeViolations(page)).toEqual([]);
+});
+
+test("a file attached offline reaches the masters after the branch reconnects", async ({ cluster, open }) => {
+  const page = await open(offlineBranch);
+  const id = crypto.randomUUID();
+  const account = [`id=${id}`, "name=Signal Box", "territory=lagos"];
+  await cluster.run(offlineBranch, "record", "create", "account", ...account, "--wait", "committed");
+  const files = async (node: string) =>
+    JSON.parse(await cluster.run(node, "file", "list", "account", id, "-o", "json"));
+  await page.goto(`/app/account/${id}`);
+  const content = "tide table ".repeat(20_000);
+  await cluster.run("m1", "wan", "cut", offlineBranch);
+  try {
+    const file = {
+      name: "tides <img src=x onerror=alert(1)>.txt",
+      mimeType: "text/plain",
+      buffer: Buffer.from(content),
+    };
+    await page.locator("input[type=file]").setInputFiles(file);
+    await page.getByRole("link", { name: "tides <img" }).waitFor();
+    expect(JSON.stringify(await files("m1"))).not.toContain("tides");
+  } finally {
+    await cluster.run("m1", "wan", "heal", offlineBranch);
+  }
+  await expect.poll(async () => JSON.stringify(await files("m1")), { timeout: 30_000 }).toContain("tides");
+  const [, file = ""] = /"id": *"([^"]+)"/.exec(JSON.stringify(await files("m1"))) ?? [];
+  expect(await cluster.run("m1", "file", "get", file)).toBe(content);
+
+  await page.getByRole("button", { name: "Delete tides" }).click();
+  await page.getByRole("link", { name: "tides <img" }).waitFor({ state: "detached" });
+  await page.getByRole("button", { name: "Undo" }).click();
+  await page.getByRole("link", { name: "tides <img" }).waitFor();
+});
