@@ -25,9 +25,9 @@ var (
 )
 
 const (
-	sellersPerRegion = 16   // users who own records are numbered from 1, region by region
-	productCount     = 2000 //
-	bigAccounts      = 90   // accounts 1 to bigAccounts have the most contacts and activities
+	sellersPerRegion = 16 // users who own records are numbered from 1, region by region
+	productCount     = 2000
+	bigAccounts      = 90 // accounts 1 to bigAccounts have the most contacts and activities
 )
 
 // dataStart is the earliest time in the data set, and dataSpanSeconds is the time that the data covers.

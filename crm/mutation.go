@@ -42,7 +42,7 @@ type OpKind uint8
 const (
 	OpCreate     OpKind = 1 // Cells are the initial values
 	OpPatch      OpKind = 2 // Cells are set; Null clears
-	OpDelete     OpKind = 3 //
+	OpDelete     OpKind = 3
 	OpRestore    OpKind = 4 // restores a deleted record as it was
 	OpSetAdd     OpKind = 5 // one cell: the Choices to add
 	OpSetRemove  OpKind = 6 // one cell: the Choices to remove

@@ -8,7 +8,7 @@ import (
 )
 
 // A Cell is one field of a record: its value and the stamp of the mutation that last set it. A cleared
-// field keeps its cell, with a Null value, because a concurrent edit can conflict with the clearing too.
+// field keeps its cell, with a Null value, because clearing a field can also conflict with a concurrent edit.
 type Cell struct {
 	Field FieldID
 	Value Value
@@ -24,7 +24,7 @@ type Record struct {
 	Root      RecordID // the root account; zero if none; an account's own id
 	Schema    Rev      // version of the schema it was last decided under
 	Stamp     Stamp    // the last change of any kind
-	Entered   Rev      // revision at which the record entered Territory, or last had to be resent in full; a replica whose cursor is lower needs the whole record
+	Entered   Rev      // when the record entered Territory or was last marked for resending; replicas at a lower revision receive the whole record
 	Deleted   bool     // a tombstone: the cells are kept for a restore
 	Cells     []Cell   // sorted by Field
 }

@@ -41,10 +41,10 @@ const (
 // as records of "field".
 type Entity struct {
 	ID           EntityID     `json:"-"`
-	Name         string       `json:"-"`                      // lower_snake, as in URLs
-	Label        string       `json:"label"`                  // display name
-	Plural       string       `json:"plural"`                 // plural display name
-	Home         Home         `json:"home"`                   //
+	Name         string       `json:"-"`      // lower_snake, as in URLs
+	Label        string       `json:"label"`  // display name
+	Plural       string       `json:"plural"` // plural display name
+	Home         Home         `json:"home"`
 	Parent       string       `json:"parent,omitempty"`       // the Link field that leads toward the root account
 	Owned        bool         `json:"owned,omitempty"`        // deleted and restored with its parent
 	Delete       DeletePolicy `json:"delete,omitempty"`       // "" is DeleteReview
@@ -71,10 +71,10 @@ type Index struct {
 // A Field is one attribute of an entity.
 type Field struct {
 	ID        FieldID     `json:"-"`
-	Name      string      `json:"-"`                // lower_snake
-	Label     string      `json:"label"`            //
-	Kind      Kind        `json:"-"`                //
-	KindName  string      `json:"kind"`             //
+	Name      string      `json:"-"` // lower_snake
+	Label     string      `json:"label"`
+	Kind      Kind        `json:"-"`
+	KindName  string      `json:"kind"`
 	Policy    Policy      `json:"policy,omitempty"` // "" is Latest
 	Required  bool        `json:"required,omitempty"`
 	Unique    bool        `json:"unique,omitempty"`    // unique within the entity, compared in folded form; enforced by the masters

@@ -14,17 +14,17 @@ type Kind uint8
 
 // The closed set of kinds.
 const (
-	Null      Kind = 0  // no value
-	Text      Kind = 1  // UTF-8, no control characters but tab and newline
-	Integer   Kind = 2  // 64-bit signed
-	Decimal   Kind = 3  // exact: unscaled int64 × 10^-scale, scale 0..9, optional ISO 4217 currency
-	Bool      Kind = 4  //
-	Date      Kind = 5  // days since 1970-01-01
-	Instant   Kind = 6  // Unix milliseconds, UTC
-	Choice    Kind = 7  // one of the field's choices
-	Choices   Kind = 8  // a set of choices
-	Link      Kind = 9  // the id of a record of the field's target entity
-	Email     Kind = 10 //
+	Null      Kind = 0 // no value
+	Text      Kind = 1 // UTF-8, no control characters but tab and newline
+	Integer   Kind = 2 // 64-bit signed
+	Decimal   Kind = 3 // exact: unscaled int64 × 10^-scale, scale 0..9, optional ISO 4217 currency
+	Bool      Kind = 4
+	Date      Kind = 5 // days since 1970-01-01
+	Instant   Kind = 6 // Unix milliseconds, UTC
+	Choice    Kind = 7 // one of the field's choices
+	Choices   Kind = 8 // a set of choices
+	Link      Kind = 9 // the id of a record of the field's target entity
+	Email     Kind = 10
 	Phone     Kind = 11 // a phone number as the user typed it; see Value.E164
 	URL       Kind = 12 // http or https
 	Address   Kind = 13 // street, city, state, postal code, country

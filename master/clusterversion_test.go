@@ -41,13 +41,13 @@ func TestFSM_ResolvesRevisionsByLineage(t *testing.T) {
 	if err := b.tx.SetLineage(crm.Lineage{Timeline: 9, Forks: []crm.Fork{{Timeline: 7, Rev: fork}}}); err != nil {
 		t.Fatal(err)
 	}
-	if d := b.mustApply(c.push(rename(7, createdRev, "of the backup"))); d[0].Kind != crm.Accepted {
+	if d := b.mustApply(c.push(rename(7, createdRev, "renamed"))); d[0].Kind != crm.Accepted {
 		t.Errorf("edit based on a revision before the fork: got %+v, want accepted", d)
 	}
 	for name, x := range map[string]struct {
 		timeline uint64
 		want     crm.OutcomeKind
-	}{"the earlier one": {7, crm.Merged}, "an unknown one": {8, crm.Merged}, "none": {0, crm.Merged}, "its own": {9, crm.Accepted}} {
+	}{"earlier": {7, crm.Merged}, "unknown": {8, crm.Merged}, "none": {0, crm.Merged}, "current": {9, crm.Accepted}} {
 		if d := b.mustApply(c.push(rename(x.timeline, b.rev, name))); d[0].Kind != x.want {
 			t.Errorf("timeline %q: unexpected outcome for an edit based on the current revision: %+v", name, d)
 		}
@@ -81,7 +81,7 @@ func TestCommitter_SetsTimeline(t *testing.T) {
 	})
 }
 
-// A master, like a branch, clamps a record version that comes from another node or timeline.
+// An edit whose base version comes from another node or timeline is treated as concurrent, as at a branch.
 func TestCommitter_ClampsVersionFromAnotherTimeline(t *testing.T) {
 	withCluster(t, 1, func(t *testing.T, r *testCluster) {
 		m := r.leader()

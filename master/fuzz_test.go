@@ -154,7 +154,7 @@ func FuzzInstallSnapshot(f *testing.F) {
 		}
 		if err := installFile(&snapshots{fsm: m, dir: dir}, b, index); err != nil {
 			if got := m.published().at.index; got != 3 {
-				t.Errorf("refused (%v), and the master is at %d", err, got)
+				t.Errorf("the snapshot was rejected (%v), but the applied index changed to %d", err, got)
 			}
 		}
 		_ = data.View(func(tx *store.Tx) error {

@@ -65,7 +65,7 @@ type raftNodeConfig struct {
 	OpenLog     func(dir string) (raftlog.Store, error)                  // overrides LogKind, so that tests can inject disk faults; optional
 	Tune        func(*raft.Config)                                       // overrides the preset's Raft settings; optional
 	Fatal       func(error)                                              // must end the process; called at most once
-	Observe     observer                                                 //
+	Observe     observer
 
 	RunOperation func(context.Context, operation) (operationResult, error) // handles operations from other masters; optional
 

@@ -26,7 +26,7 @@ const (
 	// trimInterval is how often the leader checks for tombstones to trim.
 	trimInterval = time.Hour
 	// maxOfflineForTrim is how long a replica may be offline before trimming stops waiting for it. When it
-	// reconnects it receives a full copy of its base, and its edits are accepted as usual.
+	// reconnects it receives a full copy of its data, and its edits are accepted as usual.
 	maxOfflineForTrim = 90 * 24 * time.Hour
 	// reportsPerEntry keeps a ReportsEntry well below MaxEntry.
 	reportsPerEntry = 4096
@@ -115,8 +115,8 @@ func toProtocolReports(list []NodeReport) []syncproto.Report {
 }
 
 // newerReports drops reports that are older than the logged one. The node may have reported more recently
-// through another master, and an old report could hide a revision that it still refers to. A logged report
-// with a future time, from a leader with a fast clock, is always replaced.
+// through another master. Logging the old report could let the leader trim tombstones that the node still
+// needs. A logged report with a future time, from a leader with a fast clock, is always replaced.
 func (m *Master) newerReports(list []NodeReport) (out []NodeReport, err error) {
 	now := m.nowMillis()
 	err = m.raftNode.db().View(func(tx *store.Tx) error {

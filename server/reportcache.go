@@ -25,9 +25,9 @@ const (
 // A statusReport is a node's report of its own health.
 type statusReport struct {
 	Node      crm.NodeID     `json:"node"`
-	AtMillis  int64          `json:"at"`     // Unix milliseconds by the reporting node's clock; orders its reports
-	AgeMillis int64          `json:"age"`    // milliseconds since the report was created, as estimated by the node that forwards it
-	Health    api.NodeHealth `json:"health"` //
+	AtMillis  int64          `json:"at"`  // Unix milliseconds by the reporting node's clock; orders its reports
+	AgeMillis int64          `json:"age"` // milliseconds since the report was created, as estimated by the node that forwards it
+	Health    api.NodeHealth `json:"health"`
 
 	reportedAt     time.Time // when the report was created, by this node's clock
 	fromDownstream bool      // received from a downstream node, directly or through a relay

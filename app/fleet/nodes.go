@@ -25,8 +25,8 @@ type Member struct {
 	LastReport time.Time       // time of that report
 	Offline    bool            // the node has been out of contact for longer than an online node would be
 
-	FrozenReason     string    // why the masters reject its edits
-	FrozenSince      time.Time //
+	FrozenReason     string // why the masters reject its edits
+	FrozenSince      time.Time
 	ThawPendingSince time.Time // when a thaw began; the masters admit the next disk that connects as this node
 }
 

@@ -14,8 +14,8 @@ import (
 
 // A target is the destination of one column's cells.
 type target struct {
-	column        int                 // index into the header
-	field         *crm.Field          //
+	column        int // index into the header
+	field         *crm.Field
 	part          catalog.AddressPart // for an address
 	link          *linkMapping        // for a link that is not given by record id
 	lastWordField *crm.Field          // for a full name that is split: the field that gets the last word

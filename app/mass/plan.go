@@ -37,13 +37,13 @@ type Status uint8
 
 // The statuses of a Target.
 const (
-	Queued    Status = iota
-	Requeued         // queued again because the masters rejected the edit of its batch
-	Pending          // changed at this node; the masters have not decided yet
-	Changed          //
-	Unchanged        // an undo found nothing to revert
-	Skipped          // not changed, for example because it no longer matches the filter
-	Failed           //
+	Queued   Status = iota
+	Requeued        // queued again because the masters rejected the edit of its batch
+	Pending         // changed at this node; the masters have not decided yet
+	Changed
+	Unchanged // an undo found nothing to revert
+	Skipped   // not changed, for example because it no longer matches the filter
+	Failed
 )
 
 func (s Status) queued() bool { return s == Queued || s == Requeued }

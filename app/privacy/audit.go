@@ -69,7 +69,7 @@ func (f AuditFilter) query(includeRoutine bool) audit.Query {
 type AuditInput struct {
 	AuditFilter
 	Limit  int   `query:"limit" minimum:"1" maximum:"200" doc:"Maximum number of entries; 100 by default"`
-	Before int64 `query:"before" minimum:"1" doc:"The next value from the previous page"`
+	Before int64 `query:"before" minimum:"1" doc:"Pagination cursor, from the next field of the previous response"`
 }
 
 // ListAudit returns a page of this node's audit log, newest first. It omits routine entries, which are

@@ -83,7 +83,7 @@ func (s Selection) parse(schema *crm.Schema, e *crm.Entity, find query.Finder) (
 // Paging selects a page of a list.
 type Paging struct {
 	Limit  int    `query:"limit" minimum:"1" maximum:"1000" doc:"Maximum number of items; 50 by default"`
-	Cursor string `query:"cursor" doc:"The next value from the previous page"`
+	Cursor string `query:"cursor" doc:"Pagination cursor, from the next field of the previous response"`
 }
 
 // ListInput is the input of List.
@@ -93,7 +93,7 @@ type ListInput struct {
 	Selection
 	Paging
 	Offset int    `query:"offset" minimum:"1" maximum:"2147483647" doc:"Number of records to skip; a cursor is faster"`
-	Per    string `query:"per" doc:"A choice field: return the first limit records for each of its values, without further pages"`
+	Per    string `query:"per" doc:"Choice field to group by. Returns one page of records for each value of the field, and no cursor."`
 	Projection
 }
 

@@ -13,12 +13,12 @@ type JobState string
 const (
 	JobUploaded JobState = "uploaded" // the file is uploaded, but the job has not been started
 	JobWaiting  JobState = "waiting"  // queued behind earlier jobs
-	JobRunning  JobState = "running"  //
+	JobRunning  JobState = "running"  // processing rows
 	JobPending  JobState = "pending"  // all rows are read, but the masters have not committed some of them; the job continues when the node is online
 	JobStopped  JobState = "stopped"  // canceled by a user, or failed; Error has the reason
-	JobDone     JobState = "done"     //
+	JobDone     JobState = "done"     // finished, possibly with failed rows
 	JobUndoing  JobState = "undoing"  // its changes are being reverted
-	JobUndone   JobState = "undone"   //
+	JobUndone   JobState = "undone"   // its changes were reverted
 )
 
 // Active reports whether a job in this state is running or queued.

@@ -16,9 +16,9 @@ const (
 // A MassUpdate is one change to many records. An undo has only Verb and ID.
 type MassUpdate struct {
 	Verb    MassVerb                   `json:"verb" enum:"patch,delete,restore,undo"`
-	ID      string                     `json:"id,omitempty"`     // id of the mass_update record to undo
-	Name    string                     `json:"name,omitempty"`   // shown in the list of mass updates; default: the verb
-	Entity  string                     `json:"entity,omitempty"` //
+	ID      string                     `json:"id,omitempty"`   // id of the mass_update record to undo
+	Name    string                     `json:"name,omitempty"` // shown in the list of mass updates; default: the verb
+	Entity  string                     `json:"entity,omitempty"`
 	Filter  string                     `json:"filter,omitempty"` // empty: all records, or all deleted ones for a restore
 	Records []MassRecord               `json:"records,omitzero"` // instead of a filter; an empty list selects nothing
 	Set     map[string]json.RawMessage `json:"set,omitempty"`    // new values by field; null clears a field

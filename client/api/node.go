@@ -23,12 +23,12 @@ type NodeHealth struct {
 	OldestPending        time.Time `json:"oldest_pending,omitzero"`   // when the oldest pending edit was made
 	Diverged             bool      `json:"diverged,omitempty"`        // some records differ from the masters' and are being repaired
 	Lease                string    `json:"lease,omitempty" enum:"open,read_only,locked"`
-	LeaseSeconds         float64   `json:"lease_seconds,omitempty"`         // time until the node becomes read-only; negative once it is
-	Records              int       `json:"records,omitempty"`               // excluding the cluster's system records
-	DiskUsed             int64     `json:"disk_used,omitempty"`             // size of the data directory in bytes
-	DiskFree             int64     `json:"disk_free,omitempty"`             // bytes
-	CertificateExpiresAt time.Time `json:"certificate_expires_at,omitzero"` //
-	Clock                time.Time `json:"clock,omitzero"`                  // the node's own clock, to the second
+	LeaseSeconds         float64   `json:"lease_seconds,omitempty"` // time until the node becomes read-only; negative once it is
+	Records              int       `json:"records,omitempty"`       // excluding the cluster's system records
+	DiskUsed             int64     `json:"disk_used,omitempty"`     // size of the data directory in bytes
+	DiskFree             int64     `json:"disk_free,omitempty"`     // bytes
+	CertificateExpiresAt time.Time `json:"certificate_expires_at,omitzero"`
+	Clock                time.Time `json:"clock,omitzero"` // the node's own clock, to the second
 
 	Verified       crm.Rev `json:"verified,omitempty"`         // replicas only: the last revision at which its digests matched the masters'
 	StateHashIndex uint64  `json:"state_hash_index,omitempty"` // masters only: the Raft index of its latest state hash

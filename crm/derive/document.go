@@ -13,11 +13,11 @@ import (
 
 // A Document holds the inputs for computing totals. A Null value means not specified.
 type Document struct {
-	Currency       string    // ISO 4217; if empty, taken from the amounts
-	Lines          []Line    //
+	Currency       string // ISO 4217; if empty, taken from the amounts
+	Lines          []Line
 	Discount       crm.Value // on the subtotal, as a fraction: 0.05 is 5 %
 	TaxIncluded    bool      // prices and freight include tax
-	Freight        crm.Value //
+	Freight        crm.Value
 	FreightTaxRate crm.Value // percent
 }
 

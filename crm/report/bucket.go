@@ -14,12 +14,12 @@ type Bucket uint8
 
 // The buckets.
 const (
-	Exact   Bucket = iota // no bucketing
-	Day                   //
-	Week                  // ISO 8601: starts on Monday
-	Month                 //
-	Quarter               //
-	Year                  //
+	Exact Bucket = iota // no bucketing
+	Day
+	Week // ISO 8601: starts on Monday
+	Month
+	Quarter
+	Year
 )
 
 var bucketNames = []string{"", "day", "week", "month", "quarter", "year"}

@@ -14,8 +14,8 @@ type dim struct {
 	bucket      Bucket
 	cardinality int
 
-	lookup    []uint32    // for integers: codes indexed by lookupKey minus lookupMin; if nil, use codes
-	lookupMin int64       //
+	lookup    []uint32 // for integers: codes indexed by lookupKey minus lookupMin; if nil, use codes
+	lookupMin int64
 	codes     []uint32    // by row, if there is no lookup table
 	values    []crm.Value // by code, for integers and decimals
 }

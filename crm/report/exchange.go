@@ -23,8 +23,8 @@ type Unrated struct {
 // block before the measures are computed, and caches rates by currency and day.
 type conversion struct {
 	*Conversion
-	targetCode        uint16   // code of the target currency; noCode if no amount uses it
-	days              *dim     //
+	targetCode        uint16 // code of the target currency; noCode if no amount uses it
+	days              *dim
 	link              *column  // link to the record that has the date; nil if the date is in the primary table
 	linkedDayCodes    []uint32 // day codes by row of the link's target
 	exchanges         []derive.Exchange

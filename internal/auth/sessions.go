@@ -19,13 +19,13 @@ import (
 
 // A Session is a user's sign-in on this node. Times are UTC.
 type Session struct {
-	ID              string    `json:"id"`               // public identifier; changes whenever the secret does
-	User            string    `json:"user"`             // id of the user's record
-	Actor           string    `json:"actor"`            // the user's email address at sign-in
-	Method          string    `json:"method"`           // authentication method, such as "password" or "passkey"
-	Address         string    `json:"address"`          // client address
-	UserAgent       string    `json:"user_agent"`       // the browser's User-Agent
-	CreatedAt       time.Time `json:"created_at"`       //
+	ID              string    `json:"id"`         // public identifier; changes whenever the secret does
+	User            string    `json:"user"`       // id of the user's record
+	Actor           string    `json:"actor"`      // the user's email address at sign-in
+	Method          string    `json:"method"`     // authentication method, such as "password" or "passkey"
+	Address         string    `json:"address"`    // client address
+	UserAgent       string    `json:"user_agent"` // the browser's User-Agent
+	CreatedAt       time.Time `json:"created_at"`
 	LastSeenAt      time.Time `json:"last_seen_at"`     // time of the last request
 	AuthenticatedAt time.Time `json:"authenticated_at"` // when the user last authenticated; zero if another party asserted their identity
 	SignedOut       time.Time `json:"signed_out"`       // the user's signed_out value at sign-in; the session is invalid once it changes

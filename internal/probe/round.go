@@ -25,8 +25,8 @@ type budget struct {
 // traffic in bytes.
 var scheduledBudget = budget{tcpPeers: 3, udpPeers: 10, throughputSamples: 3, period: day}
 
-// maxConcurrentBursts limits the bursts in flight, to about 20 kB/s each way. More would queue on a slow
-// link.
+// maxConcurrentBursts keeps probe traffic below about 20 kB/s in each direction. More traffic would queue on
+// a slow link and distort the measurements.
 const maxConcurrentBursts = 8
 
 // Probe measures the links to all nodes that this one can reach, optionally including throughput, and

@@ -20,7 +20,7 @@ const linkTimeout = 10 * time.Second
 type Link struct {
 	Name   string                                             // names the upstream node in errors
 	Dial   func(ctx context.Context) (*syncproto.Conn, error) // opens a connection to it
-	Logger *slog.Logger                                       //
+	Logger *slog.Logger
 
 	readers sync.WaitGroup
 	mu      sync.Mutex // protects the fields below

@@ -76,8 +76,8 @@ func readRetention(tx *store.Tx) (r retention, err error) {
 	return r, err
 }
 
-// retainedAbove returns the revision above which the store has all of the territory's tombstones and
-// move-out markers that a replica at cursor may need. A replica below that revision needs a full copy.
+// retainedAbove returns the lowest revision from which a replica can sync the territory incrementally. Older
+// tombstones and move-out markers are gone, so a replica below that revision needs a full copy.
 // Nothing is trimmed while a replica bootstraps, so earlier trimming does not affect a replica at cursor
 // 0.
 func (r retention) retainedAbove(t crm.TerritoryID, cursor crm.Rev) crm.Rev {

@@ -2,11 +2,12 @@ package sim
 
 import "fmt"
 
-// trimIsSafe checks I21: tombstones and move-out markers are trimmed only up to the cursor of every active
-// replica and the lowest revision that the authors of its pending edits had seen. The check uses actual
-// cursors, although the masters learn them late. For pending edits it uses what the log recorded. An edit
-// made from a page opened before its record was deleted can therefore find the tombstone trimmed. The
-// masters then reject it, and I04 checks that the rejection is reported.
+// trimIsSafe checks I21: the masters never trim a tombstone or move-out marker that an active replica still
+// needs. A replica needs those above its cursor, and those above the base revision of any pending edit.
+//
+// The check uses each replica's actual cursor, but only the base revisions that were reported in the Raft
+// log. So a tombstone may be trimmed while a user still has the deleted record open. The masters reject an
+// edit to that record, and I04 checks that the rejection is reported.
 func trimIsSafe(h *History) error {
 	return checkEach(h.Trims, func(t Trim) error { return t.checkSafe(h) })
 }

@@ -31,7 +31,7 @@ func (m *model) findFeasible(ctx context.Context) layout {
 	switch {
 	case !math.IsInf(m.value(l), 1):
 		return l
-	case math.IsInf(m.budget, 1): // the budget is not the cause, so too few sites can have a role to reach requiredSites
+	case math.IsInf(m.budget, 1): // there is no budget, so the cause is that fewer than requiredSites sites are eligible
 		return nil
 	}
 	loose.requiredSites = m.requiredSites

@@ -104,7 +104,7 @@ function ChangeSummary({ change }: { change: SchemaChange }) {
       {change.records !== undefined && (
         <Alert color="orange" mt="xs" p="xs">
           {i18n.t(
-            "Every node will reindex {n, plural, one {# record} other {# records}}, which takes about one second per 200,000. Edits at head office are paused during that time.",
+            "Every node will reindex {n, plural, one {# record} other {# records}}. This takes about one second per 200,000 records. Edits at head office are paused during that time.",
             { n: change.records },
           )}
         </Alert>

@@ -47,7 +47,7 @@ export function roleDescription(role: string): string {
     case "billing":
       return i18n.t("Invoices and payments");
     case "shipping":
-      return i18n.t("Shipments, without prices");
+      return i18n.t("Ships orders; cannot see prices");
     case "auditor":
       return i18n.t("Read-only access to everything");
     case "data_protection":
