@@ -174,7 +174,7 @@ func (k *check) checkChain(ctx context.Context) error {
 
 func (k *check) checkEntry(prev *store.Entry, e store.Entry, id store.Identity) {
 	item := fmt.Sprint(e.Seq)
-	if e.Redacted { // its content and its previous hash are gone
+	if e.Redacted { // its content is gone
 		if prev != nil && e.Seq != prev.Seq+1 {
 			k.addFinding("journal", "outbox", item, "entry does not follow entry %d", prev.Seq)
 		}

@@ -122,7 +122,7 @@ func appendRenumbered(j *store.JournalTx, m *unsentEdit, s seqMapper, prev crm.C
 	s.remap(&m.Mutation, prev)
 	if m.redacted {
 		chain := crm.Redacted{Node: m.Node, Seq: m.Seq, Prev: prev}.Renumbered().After
-		return chain, j.Append(store.Entry{Seq: m.Seq, SavedAtMillis: m.savedAtMillis, Chain: chain, Rev: crm.Pending, Redacted: true})
+		return chain, j.Append(store.Entry{Seq: m.Seq, SavedAtMillis: m.savedAtMillis, Chain: chain, Prev: prev, Rev: crm.Pending, Redacted: true})
 	}
 	if err := putIdempotencyKey(j, &m.Mutation, m.savedAtMillis); err != nil { // the key record refers to the edit by Seq
 		return prev, err

@@ -151,6 +151,9 @@ func (s *salvager) repairEntry(u store.Unreadable) error {
 		e.Rev = crm.Pending // redacted, and not known to be decided
 		s.abandoned = append(s.abandoned, abandonedEdit{u.Seq, changes})
 	}
+	if previous, _, err := s.j.Entry(u.Seq - 1); err == nil && e.Bytes == nil {
+		e.Prev = previous.Chain // needed if the previous entry is damaged later
+	}
 	return s.j.ReplaceUnreadable(u, e)
 }
 
@@ -169,8 +172,11 @@ func (s *salvager) chainHashAfter(u store.Unreadable) (crm.ChainHash, bool) {
 		}
 	}
 	next, where, err := s.j.Entry(u.Seq + 1)
-	if err != nil || where == store.Nowhere || next.Redacted {
+	if err != nil || where == store.Nowhere {
 		return crm.ChainHash{}, false
+	}
+	if next.Redacted {
+		return next.Prev, next.Prev != crm.ChainHash{}
 	}
 	m, err := crm.DecodeMutation(next.Bytes)
 	if err != nil {

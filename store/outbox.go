@@ -23,6 +23,7 @@ type Entry struct {
 	Seq           crm.Seq
 	SavedAtMillis int64         // when the edit was acknowledged as saved locally, in Unix milliseconds
 	Chain         crm.ChainHash // chain hash after this mutation
+	Prev          crm.ChainHash // redacted entries only: chain hash before this mutation, or zero if unknown
 	Rev           crm.Rev       // the masters committed the mutation at or before this revision; 0 in the outbox, unless the entry is redacted
 	Bytes         []byte        // the encoded crm.Mutation, never empty; nil if redacted
 	Redacted      bool          // the mutation was removed because it was corrupt or this node is no longer allowed to hold it
@@ -45,13 +46,14 @@ func (location EntryLocation) bucket() bucket {
 	return bucketOutbox
 }
 
-const entryFixedSize = 8 + 16 + 8
+const entryFixedSize = 8 + 16 + 8 + 16
 
 func (e Entry) encode() []byte {
 	b := make([]byte, 0, entryFixedSize+len(e.Bytes))
 	b = binary.BigEndian.AppendUint64(b, uint64(e.SavedAtMillis))
 	b = append(b, e.Chain[:]...)
 	b = binary.BigEndian.AppendUint64(b, uint64(e.Rev))
+	b = append(b, e.Prev[:]...)
 	return append(b, e.Bytes...)
 }
 
@@ -60,7 +62,7 @@ func decodeEntry(seq crm.Seq, b []byte) (Entry, error) {
 		return Entry{}, errWrongLength
 	}
 	return Entry{Seq: seq, SavedAtMillis: int64(binary.BigEndian.Uint64(b)), Chain: crm.ChainHash(b[8:24]), Rev: crm.Rev(binary.BigEndian.Uint64(b[24:])),
-		Bytes: append([]byte(nil), b[entryFixedSize:]...), Redacted: len(b) == entryFixedSize}, nil
+		Prev: crm.ChainHash(b[32:48]), Bytes: append([]byte(nil), b[entryFixedSize:]...), Redacted: len(b) == entryFixedSize}, nil
 }
 
 func (tx *JournalTx) decodeEntry(k, v []byte) (Entry, error) {
@@ -228,13 +230,16 @@ func (tx *JournalTx) putTail(e Entry, rev crm.Rev) error {
 }
 
 // Redact removes the mutation from a tail entry because this node is no longer allowed to hold it. Seq,
-// SavedAtMillis, Chain and Rev stay, so that the hash chain can still be verified. It reports whether the
+// SavedAtMillis, Rev and both hashes stay, so that the hash chain can still be verified. It reports whether the
 // entry is in the tail, and is idempotent. Call [Journal.Compact] afterward to remove the bytes from the
 // file.
 func (tx *JournalTx) Redact(seq crm.Seq) (bool, error) {
 	e, where, err := tx.Entry(seq)
 	if err != nil || where != InTail {
 		return false, err
+	}
+	if m, err := crm.DecodeMutation(e.Bytes); err == nil {
+		e.Prev = m.Prev
 	}
 	e.Bytes = nil
 	return true, tx.putChecksummed(bucketTail, seqKey(seq), e.encode())

@@ -23,7 +23,7 @@ const (
 	entryAt       = 4
 	entryChain    = 4 + 8
 	entryRev      = 4 + 8 + 16
-	entryMutation = 4 + 8 + 16 + 8
+	entryMutation = 4 + 8 + 16 + 8 + 16
 )
 
 // corruptJournal closes the replica, flips one bit at the given offset of each entry, and reopens it.

@@ -22,7 +22,7 @@ type JournalCorruption struct {
 }
 
 // entryHeaderSize is the number of bytes before the mutation in a journal entry (docs/internals/storage-format.md).
-const entryHeaderSize = 4 + 8 + 16 + 8
+const entryHeaderSize = 4 + 8 + 16 + 8 + 16
 
 // corruptJournal flips a bit in an entry of a replica's journal. The step's number selects the entry by
 // position.
