@@ -126,6 +126,26 @@ func TestSalvage_CorruptOutbox(t *testing.T) {
 	}
 }
 
+// An abandoned edit still confirms the chain hash of the edit before it, in case that one is corrupted later.
+func TestSalvage_EditBeforeAnAbandonedOne(t *testing.T) {
+	m := newRepairFixture(t, 5)
+	m.disconnect()
+	m.commit(m.account("first"))
+	m.commit(m.account("second"))
+	for _, seq := range []crm.Seq{2, 1} {
+		m.corruptJournal("outbox", map[crm.Seq]int{seq: -2})
+		m.scrubJournal()
+		m.maintain()
+	}
+	third := m.commit(m.account("third"))
+	m.must(m.connect())
+	m.must(m.advance(time.Second))
+	m.checkConverged()
+	if o, ok, err := m.branch.Outcome(third); err != nil || !ok || o.Kind != crm.Accepted {
+		t.Errorf("the next edit: %+v %v %v", o, ok, err)
+	}
+}
+
 // An abandoned edit's bytes are erased immediately. Its record may exist nowhere else, so no later purge
 // would remove them.
 func TestSalvage_ErasesAbandonedEdit(t *testing.T) {
