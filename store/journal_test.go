@@ -436,7 +436,7 @@ func TestRedact(t *testing.T) {
 			t.Errorf("Entry(2) = %+v, %v, %v", e, where, err)
 		}
 		stored := tx.get(bucketTail, seqKey(2)) // must match the layout in docs/internals/storage-format.md
-		if wantBytes := slices.Concat(stored[:4], binary.BigEndian.AppendUint64(nil, 1002), secret.Chain[:], binary.BigEndian.AppendUint64(nil, 6)); !bytes.Equal(stored, wantBytes) {
+		if wantBytes := slices.Concat(stored[:4], binary.BigEndian.AppendUint64(nil, 1002), secret.Chain[:], binary.BigEndian.AppendUint64(nil, 6), want[1].Prev[:]); !bytes.Equal(stored, wantBytes) {
 			t.Errorf("stored as %x, want %x", stored, wantBytes)
 		}
 		if err := tx.Append(Entry{Seq: 4}); err == nil {
