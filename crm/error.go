@@ -20,6 +20,8 @@ const (
 	CodeErased            Code = "erased"             // the record's personal data was erased on request
 	CodeTransition        Code = "transition"         // the change from one stage or status to another is not allowed
 	CodeRule              Code = "rule"               // a business rule forbids the edit
+	CodeInvariant         Code = "invariant"          // the edit would make related records inconsistent
+	CodeIssued            Code = "document_issued"    // the document is issued and cannot be changed
 	CodeApproval          Code = "approval_pending"   // the order needs head office approval
 	CodeGuard             Code = "guard_failed"       // a guard of the mutation does not hold on committed data
 	CodeDependsOn         Code = "depends_on"         // the edit depends on a record whose creation was rejected

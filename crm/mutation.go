@@ -279,9 +279,10 @@ type Outcome struct {
 }
 
 // Applied reports whether any part of the mutation took effect. It is false if the mutation was rejected,
-// or was parked entirely because it breaks a rule that its author did not know about.
+// or was parked entirely because it breaks a rule, or changes an issued document, that its author did not
+// know about.
 func (o Outcome) Applied() bool {
-	return o.Kind != Rejected && (o.Kind != Parked || o.Code != CodeRule)
+	return o.Kind != Rejected && (o.Kind != Parked || o.Code != CodeRule && o.Code != CodeIssued)
 }
 
 // Err returns nil if the mutation was applied. Otherwise it returns an *Error for op with the outcome's
@@ -291,15 +292,6 @@ func (o Outcome) Err(op string) error {
 		return nil
 	}
 	return &Error{Code: o.Code, Op: op, Message: o.Message}
-}
-
-// TrialErr is like Err, for the trial decision that a node makes before it accepts an edit. It also
-// returns an error for a transition that would be parked, since the author can still correct it.
-func (o Outcome) TrialErr(op string) error {
-	if o.Kind == Parked && o.Code == CodeTransition {
-		return &Error{Code: o.Code, Op: op, Message: o.Message}
-	}
-	return o.Err(op)
 }
 
 // AppendOutcome appends the encoding of o.

@@ -65,7 +65,7 @@ const (
 
 // Fields of a review item.
 const (
-	ReviewKind       FieldID = 16 // conflict, parked, rejected, duplicate, alert, notice
+	ReviewKind       FieldID = 16 // conflict, collision, parked, rejected, duplicate, alert, notice
 	ReviewStatus     FieldID = 17 // open, resolved, dismissed
 	ReviewEntity     FieldID = 18 // name of the record's entity
 	ReviewRecord     FieldID = 19 // id of the record, as text
@@ -87,6 +87,10 @@ const (
 	ReviewRule         FieldID = 34 // name of the rule that was broken
 	ReviewRuleVersion  FieldID = 35 // revision at which that rule last changed
 	ReviewAuthorSchema FieldID = 36 // version of the schema, rules included, that the author's node had
+
+	ReviewInvariant FieldID = 37 // name of the invariant that a collision broke
+	ReviewRelated   FieldID = 38 // the other records of a collision, as "entity:id"
+	ReviewRemedies  FieldID = 39 // JSON: the Remedy list of a collision
 )
 
 // Fields of a merge record.
@@ -222,7 +226,7 @@ func reviewEntity() *Entity {
 	return &Entity{ID: EntityReview, Name: "review", Label: "Review item", Plural: "Review items", Home: HomeRoot, System: true, Title: []string{"message"},
 		Indexes: []Index{{ID: 1, Fields: []string{"status", "created_at"}}},
 		Fields: []*Field{
-			field(ReviewKind, "kind", "Kind", Choice).with(required).with(options("conflict", "parked", "rejected", "duplicate", KindAlert, KindNotice)),
+			field(ReviewKind, "kind", "Kind", Choice).with(required).with(options("conflict", KindCollision, "parked", "rejected", "duplicate", KindAlert, KindNotice)),
 			field(ReviewStatus, "status", "Status", Choice).with(required).with(options("open", "resolved", "dismissed")),
 			field(ReviewEntity, "entity", "Object", Text), field(ReviewRecord, "record", "Record", Text).with(indexed),
 			field(ReviewField, "field", "Field", Text), field(ReviewCode, "code", "Code", Text),
@@ -233,5 +237,7 @@ func reviewEntity() *Entity {
 			field(ReviewDependsOn, "depends_on", "Depends on", Link).with(func(f *Field) { f.Target = "review" }),
 			field(ReviewIntent, "intent", "Operation", Text), field(ReviewAccount, "account", "Account", Link),
 			field(ReviewResolution, "resolution", "Resolution", Text), field(ReviewRule, "rule", "Rule", Text),
-			field(ReviewRuleVersion, "rule_version", "Rule version", Integer), field(ReviewAuthorSchema, "known_version", "Author's schema version", Integer)}}
+			field(ReviewRuleVersion, "rule_version", "Rule version", Integer), field(ReviewAuthorSchema, "known_version", "Author's schema version", Integer),
+			field(ReviewInvariant, "invariant", "Invariant", Text), field(ReviewRelated, "related", "Related records", Choices).with(indexed),
+			field(ReviewRemedies, "remedies", "Remedies", Text)}}
 }

@@ -121,6 +121,22 @@ type Decision struct {
 	Writes  []*Record        // new states, each record once, in order of first write
 	Refused []Refusal        // records whose creation was rejected
 	Numbers map[string]int64 // last document number issued, by series; see decide.Env.LastNumber
+
+	// Violation is the first invariant that the mutation breaks although it is applied, or nil.
+	Violation *Error
+}
+
+// TrialErr returns the error with which a node refuses a new edit, given its trial decision, or nil if the
+// node may accept it. Besides rejections, it covers what the masters would tolerate in an edit that is
+// already acknowledged, because the author can still correct it: a parked transition and a broken invariant.
+func (d *Decision) TrialErr(op string) error {
+	switch o := d.Outcome; {
+	case !o.Applied(), o.Kind == Parked && o.Code == CodeTransition:
+		return &Error{Code: o.Code, Op: op, Message: o.Message}
+	case d.Violation != nil:
+		return &Error{Code: d.Violation.Code, Op: op, Message: d.Violation.Error()}
+	}
+	return nil
 }
 
 // A Refusal links a record that was never created to the review item that explains why, so that later

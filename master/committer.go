@@ -132,7 +132,7 @@ func (m *Master) Try(_ context.Context, req crm.Request) (dec crm.Decision, err 
 		if err != nil {
 			return err
 		}
-		return dec.Outcome.TrialErr(req.Intent)
+		return dec.TrialErr(req.Intent)
 	})
 	return dec, err
 }

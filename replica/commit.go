@@ -251,7 +251,7 @@ func (w *writer) evaluate(req crm.Request) (j evaluation, refusal, failure error
 		refusal, failure = splitError(err)
 		return j, refusal, failure
 	}
-	return evaluation{m, encoded, dec}, dec.Outcome.TrialErr(m.Intent), nil
+	return evaluation{m, encoded, dec}, dec.TrialErr(m.Intent), nil
 }
 
 // process validates the request and saves it. refusal and failure have the same meaning as for evaluate.
@@ -275,7 +275,7 @@ func (w *writer) process(c *commit) (refusal, failure error) {
 		if dec, err = w.decide(m); err != nil {
 			return nil, err
 		}
-		if err := dec.Outcome.TrialErr(m.Intent); err != nil {
+		if err := dec.TrialErr(m.Intent); err != nil {
 			return nil, fmt.Errorf("validate with the assigned document number: %w", err)
 		}
 		encoded = crm.AppendMutation(encoded[:0], m)

@@ -42,6 +42,8 @@ func IsRecordError(code crm.Code) bool {
 		crm.CodeTransition,
 		crm.CodeApproval,
 		crm.CodeRule,
+		crm.CodeInvariant,
+		crm.CodeIssued,
 		crm.CodeGuard,
 		crm.CodeDependsOn,
 		crm.CodeConflict,

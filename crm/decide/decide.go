@@ -74,6 +74,7 @@ type decider struct {
 	redirectMerge  *crm.Record                               // the merge record through which the current op was redirected; nil: not redirected
 	autoMerged     bool                                      // whether matchDuplicates has merged a new record
 	numbers        map[string]int64                          // see Decision.Numbers
+	violation      *crm.Error                                // see Decision.Violation
 	outcome        crm.Outcome
 }
 
@@ -97,6 +98,7 @@ type touchedField struct {
 type rejection struct {
 	reason    crm.Error
 	dependsOn crm.RecordID // review item of the earlier rejection that caused this one
+	held      bool         // the mutation changes an issued document, and is parked for review
 
 	rule         *crm.Rule   // the violated rule; nil: none
 	authorSchema crm.Rev     // version of the schema that the author's node had
@@ -156,7 +158,7 @@ func (d *decider) run() error {
 }
 
 func (d *decider) decision() crm.Decision {
-	dec := crm.Decision{Outcome: d.outcome, Numbers: d.numbers}
+	dec := crm.Decision{Outcome: d.outcome, Numbers: d.numbers, Violation: d.violation}
 	for _, id := range d.writeOrder {
 		dec.Writes = append(dec.Writes, d.working[id])
 	}

@@ -18,9 +18,11 @@ func (t *Draft) Violation(rule *crm.Rule, r *crm.Record, why *crm.Error) error {
 	return rej
 }
 
-// shouldPark reports whether the mutation is parked for review instead of rejected, because the violated
-// rule is newer than the author's schema.
-func (r *rejection) shouldPark() bool { return r.rule != nil && r.rule.Version > r.authorSchema }
+// shouldPark reports whether the mutation is parked for review instead of rejected, because it changes an
+// issued document or the violated rule is newer than the author's schema.
+func (r *rejection) shouldPark() bool {
+	return r.held || r.rule != nil && r.rule.Version > r.authorSchema
+}
 
 // setRuleFields stores the violated rule and the author's schema version in the review item.
 func (d *decider) setRuleFields(item *crm.Record, r *rejection) {
