@@ -10,6 +10,9 @@ import (
 // mutationEncodingVersion is the first byte of an encoded Mutation.
 const mutationEncodingVersion = 2
 
+// hasKnownRev is set in the first byte of an encoded Mutation if KnownRev follows that byte.
+const hasKnownRev = 0x80
+
 // MaxMutation bounds an encoded Mutation, in bytes.
 const MaxMutation = 64 << 10
 
@@ -28,6 +31,7 @@ type Mutation struct {
 	HLC         HLC
 	Actor       string
 	Schema      Rev    // version of the schema the author worked under
+	KnownRev    Rev    // latest revision that the author's replica had; 0: unspecified, as at a master
 	Intent      string // name of the operation, such as "opportunity.advance"; used for the audit log and resubmission
 	Ops         []Op
 	Guards      []Guard
@@ -112,7 +116,12 @@ type Guard struct {
 
 // AppendMutation appends the canonical encoding of m. See docs/internals/storage-format.md.
 func AppendMutation(dst []byte, m *Mutation) []byte {
-	dst = binary.BigEndian.AppendUint64(append(dst, mutationEncodingVersion), m.Timeline)
+	if m.KnownRev == 0 {
+		dst = append(dst, mutationEncodingVersion)
+	} else {
+		dst = binary.AppendUvarint(append(dst, mutationEncodingVersion|hasKnownRev), uint64(m.KnownRev))
+	}
+	dst = binary.BigEndian.AppendUint64(dst, m.Timeline)
 	dst = binary.AppendUvarint(dst, uint64(m.Node))
 	dst = binary.AppendUvarint(dst, uint64(m.Incarnation))
 	dst = binary.AppendUvarint(dst, uint64(m.Seq))
@@ -157,8 +166,8 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 		return nil, fmt.Errorf("mutation: %w: %d bytes is more than %d", errCorrupt, len(b), MaxMutation)
 	}
 	d := decoder{s: string(b)}
-	timeline := d.versionAndTimeline()
-	m := &Mutation{Timeline: timeline, Node: NodeID(d.uint32()), Incarnation: Incarnation(d.uint32()), Seq: Seq(d.uvarint())}
+	knownRev := d.versionAndKnownRev()
+	m := &Mutation{KnownRev: knownRev, Timeline: d.uint64(), Node: NodeID(d.uint32()), Incarnation: Incarnation(d.uint32()), Seq: Seq(d.uvarint())}
 	copy(m.Prev[:], d.take(len(m.Prev)))
 	m.HLC, m.Actor, m.Schema, m.Intent = HLC(d.uint64()), d.string(), Rev(d.uvarint()), d.string()
 	m.Ops = d.ops(m)
@@ -173,17 +182,20 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 	return m, nil
 }
 
-// versionAndTimeline checks the encoding version and then reads the timeline.
-func (d *decoder) versionAndTimeline() uint64 {
+// versionAndKnownRev checks the encoding version and then reads the known revision, if there is one.
+func (d *decoder) versionAndKnownRev() (rev Rev) {
 	switch v := d.byte(); v {
 	case mutationEncodingVersion:
-		return d.uint64()
+	case mutationEncodingVersion | hasKnownRev:
+		if rev = Rev(d.uvarint()); rev == 0 {
+			d.fail("the known revision is 0")
+		}
 	case redactedMarker:
 		d.fail("the content was redacted")
 	default:
 		d.fail("encoding version %d is not %d", v, mutationEncodingVersion)
 	}
-	return 0
+	return rev
 }
 
 // ops reads the ops of m.
