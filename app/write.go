@@ -134,6 +134,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		}
 		req.Actor, req.Ops = c.Actor, slices.Clone(req.Ops)
 		now := a.cfg.Now()
+		if crm.IsImportIntent(req.Intent) && c.Channel != Job {
+			return Invalid("intent", "%q is reserved for imports; use another name", req.Intent)
+		}
 		if err := authorize(rd, req); err != nil {
 			return err
 		}

@@ -11,3 +11,7 @@ type Remedy struct {
 	Record string   `json:"record"`
 	Ops    []OpJSON `json:"ops,omitempty"` // the edit that applies the remedy
 }
+
+// ResolutionRepaired is the resolution of a collision that closed itself, because a later edit repaired
+// its records.
+const ResolutionRepaired = "repaired"

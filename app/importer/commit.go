@@ -172,7 +172,7 @@ func needsNumbering(e *crm.Entity, steps []*step) bool {
 // at fault.
 func (r *runner) sendAll(ctx context.Context, steps []*step) error {
 	return bisect(steps, func(steps []*step) error {
-		req := crm.Request{Actor: r.Actor, Intent: r.mapping.schema.EntityByID(steps[0].edit.Entity).Name + ".import", Ops: make([]crm.Op, len(steps))}
+		req := crm.Request{Actor: r.Actor, Intent: r.mapping.schema.EntityByID(steps[0].edit.Entity).Name + crm.IntentImportSuffix, Ops: make([]crm.Op, len(steps))}
 		for i, s := range steps {
 			req.Ops[i] = s.op()
 		}

@@ -232,7 +232,7 @@ func incomingLinkReason(rd *store.Reader, rec *crm.Record) (string, error) {
 // whose op is refused on its own.
 func (u Undo) send(ctx context.Context, ops []crm.Op, commit func(crm.Request) error, n *api.ImportUndoResult) error {
 	return bisect(ops, func(ops []crm.Op) error {
-		err := commit(crm.Request{Actor: u.Actor, Intent: "import.undo", Ops: ops})
+		err := commit(crm.Request{Actor: u.Actor, Intent: crm.IntentImportUndo, Ops: ops})
 		for _, op := range ops {
 			switch {
 			case err != nil:

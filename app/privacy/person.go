@@ -170,7 +170,12 @@ func Erase(ctx context.Context, c *app.Call, in api.ErasureRequest) (out api.Era
 	out.Erasures = append(erasuresIn(c, receipts), out.Erasures...)
 	for i, req := range edits {
 		req.Result.HasMoreEdits = i+1 < len(edits)
-		if _, err := c.Commit(ctx, req); err != nil {
+		if req.Actor == app.ClusterActor { // only the cluster may remove mentions from an issued document
+			_, err = c.App.TrustedNode(c.Channel).Commit(ctx, req)
+		} else {
+			_, err = c.Commit(ctx, req)
+		}
+		if err != nil {
 			return out, err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/invariant"
 	"github.com/tradepost-crm/tradepost/crm/query"
 	"github.com/tradepost-crm/tradepost/crm/rule"
 )
@@ -122,7 +123,7 @@ func ApplyRule(ctx context.Context, c *app.Call, in api.ApplyRuleRequest) (out a
 func commitBisect(ctx context.Context, c *app.Call, req crm.Request) (int, error) {
 	_, err := c.Commit(ctx, req)
 	_, rejected := errors.AsType[*app.Rejection](err)
-	violated := rejected || crm.CodeOf(err) == crm.CodeRule
+	violated := rejected || crm.CodeOf(err) == crm.CodeRule || crm.CodeOf(err) == crm.CodeInvariant
 	switch {
 	case !violated:
 		return 0, err
@@ -161,7 +162,11 @@ func recomputeOps(rd *app.Reader, name, cursor string) ([]crm.Op, api.ApplyRuleR
 		if err != nil {
 			return nil, out, err
 		}
-		if message != "" {
+		locked, err := invariant.Locked(rd.Record, rd.Schema(), rec, preview.Entity().Field(rd.Schema().Rules[i].Field))
+		if err != nil {
+			return nil, out, err
+		}
+		if message != "" && !locked {
 			ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: rec.Entity, Record: rec.ID, BaseVersion: rd.Version(rec)})
 		}
 	}

@@ -86,6 +86,9 @@ func (s *Scope) canReadReferenced(r Row) (bool, error) {
 			return false, err
 		}
 	}
+	if e.ID == crm.EntityReview {
+		return s.canReadCollision(source)
+	}
 	return true, nil
 }
 

@@ -26,6 +26,7 @@ func invoice() *crm.Entity {
 			money(41, "credited", "Credited", alias("Amount credited")),
 			money(42, "balance", "Balance", alias("Amount due", "Balance due", "Outstanding", "Open amount")),
 			choice(43, "payment_status", "Payment status", options("open", "partly_paid", "settled"), alias("Payment state")),
+			importedFlag(), importedTotal(),
 		)}
 }
 
@@ -36,6 +37,14 @@ func billingDocumentStatus(f *crm.Field) {
 	transitions("draft", "issued", "void")(f)
 	transitions("issued", "void")(f)
 }
+
+// importedFlag marks a document that another system issued. An import may add its lines; see package
+// invariant.
+func importedFlag() *crm.Field { return yesNo(76, "imported", "Imported", derived) }
+
+// importedTotal keeps the total that an issued document was imported with, because total follows the lines
+// imported so far.
+func importedTotal() *crm.Field { return money(77, "imported_total", "Imported total", derived) }
 
 func invoiceLine() *crm.Entity {
 	e := documentLine(InvoiceLine, "invoice", "Invoice", alias("InvoiceId", "InvoiceNumber", "Invoice.InvoiceNumber"))

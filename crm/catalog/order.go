@@ -2,8 +2,8 @@ package catalog
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// order is a sales order. Cancellation is final: a shipment that is concurrent with a cancellation is
-// parked for review. The order uses the allocations of the site that created it, and needs approval if
+// order is a sales order. Cancellation is final, unless the order was shipped or invoiced concurrently; see
+// package invariant. The order uses the allocations of the site that created it, and needs approval if
 // they are insufficient.
 func order() *crm.Entity {
 	return &crm.Entity{ID: Order, Name: "order", Label: "Order", Plural: "Orders", Home: crm.HomeRoot, Parent: "account", Title: []string{"number"},

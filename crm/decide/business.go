@@ -17,6 +17,9 @@ type Business interface {
 	// Derives reports whether Derive would set this field of the record in its current state, overriding user
 	// input.
 	Derives(*Draft, *crm.Record, *crm.Field) (bool, error)
+	// AllowsTransition reports whether the field of the record may change to the value, although the field's
+	// transitions do not allow it.
+	AllowsTransition(*Draft, *crm.Record, *crm.Field, crm.Value) bool
 	// Validate returns the error for the first rule that the records violate after all ops and Derive. The
 	// error comes from [Draft.Violation] or [Draft.Refuse].
 	Validate(*Draft) error

@@ -32,10 +32,11 @@ type Remedy struct {
 func (dr *Draft) Collide(c Collision) error { return dr.d.collide(c) }
 
 // Hold returns the error that aborts the mutation because it would change the issued document r. A node
-// refuses such an edit. If a branch has already acknowledged it, the whole mutation is parked for review.
-func (dr *Draft) Hold(r *crm.Record, why string) error {
+// refuses such an edit. If a branch has already acknowledged it, the whole mutation is parked for review,
+// and the review item offers the remedies.
+func (dr *Draft) Hold(r *crm.Record, why string, remedies ...Remedy) error {
 	e := dr.Schema().EntityByID(r.Entity)
-	return &rejection{reason: crm.Error{Code: crm.CodeIssued, Item: e.Name, Message: why}, record: r, held: !dr.AtMaster()}
+	return &rejection{reason: crm.Error{Code: crm.CodeIssued, Item: e.Name, Message: why}, record: r, held: !dr.AtMaster(), remedies: remedies}
 }
 
 func (d *decider) collide(c Collision) error {
@@ -57,6 +58,13 @@ func (d *decider) collide(c Collision) error {
 		d.setField(item, crm.ReviewCode, crm.TextValue(string(crm.CodeInvariant)))
 		d.setField(item, crm.ReviewInvariant, crm.TextValue(c.Invariant))
 	}
+	d.describeCollision(item, c)
+	d.raiseOutcome(crm.Merged, crm.CodeInvariant, c.Message)
+	return nil
+}
+
+// describeCollision stores the related records, message and remedies of c in its review item.
+func (d *decider) describeCollision(item *crm.Record, c Collision) {
 	related := make([]string, len(c.Related))
 	for i, r := range c.Related {
 		related[i] = crm.SubjectRef(d.Schema().EntityByID(r.Entity), r.ID)
@@ -66,8 +74,6 @@ func (d *decider) collide(c Collision) error {
 	}
 	d.put(item, crm.ReviewMessage, crm.TextValue(c.Message))
 	d.put(item, crm.ReviewRemedies, remediesValue(d.Schema(), c.Remedies))
-	d.raiseOutcome(crm.Merged, crm.CodeInvariant, c.Message)
-	return nil
 }
 
 // openCollision returns a writable copy of the open review item for c's invariant and subject, or nil if

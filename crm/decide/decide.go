@@ -99,6 +99,7 @@ type rejection struct {
 	reason    crm.Error
 	dependsOn crm.RecordID // review item of the earlier rejection that caused this one
 	held      bool         // the mutation changes an issued document, and is parked for review
+	remedies  []Remedy     // what the review item of a held mutation offers
 
 	rule         *crm.Rule   // the violated rule; nil: none
 	authorSchema crm.Rev     // version of the schema that the author's node had
@@ -191,6 +192,9 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 		d.setSubject(item, d.firstOpOn(rej.record))
 	}
 	d.setRuleFields(item, rej)
+	if rej.held {
+		d.describeCollision(item, Collision{Related: []*crm.Record{rej.record}, Message: rej.Error(), Remedies: rej.remedies})
+	}
 	dec := crm.Decision{Writes: []*crm.Record{item}, Outcome: crm.Outcome{Node: d.m.Node, Seq: d.m.Seq, Rev: d.env.Rev,
 		Kind: outcome, Code: rej.reason.Code, Message: rej.Error()}}
 	for _, op := range d.m.Ops {

@@ -182,6 +182,12 @@ func (x *eraser) eraseRelated(e *crm.Entity, id crm.RecordID, includeMerged bool
 		}
 		x.eraseReview(item)
 	}
+	for item, err := range x.Having(reviews, reviews.FieldByID(crm.ReviewRelated), crm.ChoicesValue(crm.SubjectRef(e, id))) {
+		if err != nil {
+			return err
+		}
+		x.eraseReview(item)
+	}
 	for _, f := range []crm.FieldID{crm.MergeInto, crm.MergeRecord} {
 		for m, err := range x.Having(merge, merge.FieldByID(f), crm.TextValue(id.String())) {
 			if err != nil {
@@ -223,7 +229,7 @@ func (x *eraser) eraseRelated(e *crm.Entity, id crm.RecordID, includeMerged bool
 func (x *eraser) eraseReview(item *crm.Record) {
 	item = x.edit(item)
 	item.Cells = slices.DeleteFunc(item.Cells, func(c crm.Cell) bool {
-		return slices.Contains([]crm.FieldID{crm.ReviewKept, crm.ReviewLost, crm.ReviewBase, crm.ReviewOps, crm.ReviewResolution}, c.Field)
+		return slices.Contains([]crm.FieldID{crm.ReviewKept, crm.ReviewLost, crm.ReviewBase, crm.ReviewOps, crm.ReviewRemedies, crm.ReviewResolution}, c.Field)
 	})
 	x.put(item, crm.ReviewMessage, crm.TextValue(crm.ErasedText))
 	if item.Value(crm.ReviewStatus).Str() == "open" {

@@ -60,6 +60,10 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 		d.keepExisting(i, e, r, f, *cur, in.Value, op)
 		return nil
 	case f.ConflictPolicy() == crm.Transition && cur != nil && !d.allowsTransition(f, cur.Value.Str(), in.Value.Str()):
+		if d.env.Business != nil && d.env.Business.AllowsTransition(&Draft{d}, r, f, in.Value) {
+			d.put(r, f.ID, in.Value)
+			return nil
+		}
 		return d.parkTransition(i, e, r, f, op, in.Value)
 	case isMonotonic(e, f) && cur != nil && crm.Compare(in.Value, cur.Value) < 0 && d.authorSaw(cur.Stamp, op):
 		return reject(crm.CodeForbidden, f.Name, "a sign-out or password change cannot be undone: sign in again")

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
 // Business computes the derived fields of sales documents, their lines, payments and credit notes. It
@@ -46,7 +47,7 @@ func (e entity) totalFields() []string {
 // changes, and recomputes document totals, invoice balances and the shipped and invoiced quantities of
 // orders.
 func (Business) Derive(d *decide.Draft) error {
-	for _, step := range []func(*decide.Draft) error{assignAccounts, applyMessages, updateSLAs, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents} {
+	for _, step := range []func(*decide.Draft) error{invariant.MarkImported, assignAccounts, applyMessages, updateSLAs, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents} {
 		if err := step(d); err != nil {
 			return err
 		}
@@ -76,8 +77,13 @@ func updateTotals(d *decide.Draft) error {
 	return nil
 }
 
-// Validate accepts everything, because Derive has already rejected documents whose totals cannot be computed.
-func (Business) Validate(*decide.Draft) error { return nil }
+// Validate enforces the invariants of sales documents; see [invariant.Check].
+func (Business) Validate(d *decide.Draft) error { return invariant.Check(d) }
+
+// AllowsTransition implements [decide.Business] with [invariant.AllowsTransition].
+func (Business) AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, to crm.Value) bool {
+	return invariant.AllowsTransition(d, r, f, to)
+}
 
 // MayDisclose always reports true, because this package does not check permissions.
 func (Business) MayDisclose(*decide.Draft, *crm.Record) (bool, error) { return true, nil }

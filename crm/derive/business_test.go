@@ -255,8 +255,7 @@ func TestBusiness_InvoiceBalance(t *testing.T) {
 	fx.want("invoice/i", "balance=0.00_EUR", "payment_status=settled")
 	fx.mustAccept(fx.do("delete payment/q"))
 	fx.want("invoice/i", "balance=40.00_EUR", "payment_status=partly_paid")
-	fx.mustAccept(fx.do("edit invoice_line/1 quantity=5"))
-	fx.want("invoice/i", "total=150.00_EUR", "balance=70.00_EUR")
+	fx.wantRejected(fx.do("edit invoice_line/1 quantity=5"), crm.CodeIssued, "void or credit it")
 
 	fx.mustAccept(fx.do("create invoice/old account=acme invoice_date=2020-01-05 total=100_EUR balance=40_EUR"))
 	fx.want("invoice/old", "balance=40_EUR", "payment_status=")

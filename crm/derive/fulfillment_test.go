@@ -31,7 +31,7 @@ func TestFulfillment_TracksOrderProgress(t *testing.T) {
 	fx.want("order/a", "shipment_status=")
 	fx.want("allocation/brass", "reserved=6", "shipped=0")
 
-	fx.mustAccept(fx.do("create invoice/i account=acme order=a invoice_date=2026-01-09", "create invoice_line/1 invoice=i order_line=a1 quantity=7"))
+	fx.doAtSite("lisbon", "create invoice/i account=acme order=a invoice_date=2026-01-09", "create invoice_line/1 invoice=i order_line=a1 quantity=7") // a collision, but applied
 	fx.want("order_line/a1", "invoiced=7")
 	fx.want("order/a", "invoice_status=too_much")
 	fx.mustAccept(fx.do("edit invoice_line/1 quantity=6"))

@@ -9,6 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/decide"
 	"github.com/tradepost-crm/tradepost/crm/derive"
+	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
 // Business extends [derive.Business] with the rules in the schema.
@@ -81,8 +82,11 @@ func (s ruleSet) assign(d *decide.Draft, firstPass bool, firstPassCount int) (n 
 }
 
 // assign evaluates the rule and sets its field in the edited record. It clears the field if the value is
-// invalid for it.
+// invalid for it. It leaves the content of an issued document alone.
 func (c *compiledRule) assign(d *decide.Draft, was, now *crm.Record, linked recordLookup) error {
+	if locked, err := invariant.Locked(d.Before().Record, d.Schema(), was, c.field); locked || err != nil {
+		return err
+	}
 	now, err := d.Record(now.Entity, now.ID)
 	if err != nil {
 		return err

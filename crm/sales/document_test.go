@@ -429,16 +429,26 @@ func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {
 			})
 		}
 		convertInParts(nameOf("order", 0), "invoice")
-		convertInParts(nameOf("invoice", 0), "credit_note")
+		var total crm.Value
+		fx.view(func(tx *store.Tx) {
+			invoice := tx.Schema().Entity("invoice")
+			r, err := tx.Record(invoice.ID, fx.id(nameOf("invoice", 0)))
+			fx.must(err)
+			total = r.Value(invoice.Field("total").ID)
+		})
+		if total.Int() >= 100 { // the rounded parts of a smaller invoice may exceed it, which is refused
+			convertInParts(nameOf("invoice", 0), "credit_note")
+		}
 	})
 }
 
 // A small manual price reduction is not treated as a rounding difference.
 func TestDocumentConversion_KeepsChangedPrice(t *testing.T) {
 	fx := newOrder(t)
-	fx.must(fx.convert("order/o", "invoice/a", sales.DocumentConversion{}, "2"))
+	fx.must(fx.convert("order/o", "invoice/a", sales.DocumentConversion{Overrides: []crm.Input{{Field: 21, Value: crm.ChoiceValue("draft")}}}, "2"))
 	fx.ids["invoice_line/a"] = fx.id("invoice/a").Derive(fx.id("order_line/2").String())
 	fx.edit("invoice_line/a", "amount=6.95 EUR")
+	fx.edit("invoice/a", "status=issued")
 	fx.must(fx.convert("order/o", "invoice/b", sales.DocumentConversion{}))
 	fx.want("invoice/b", "total=99.00 EUR")
 }

@@ -1,0 +1,46 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+func TestImportIssuedInvoices(t *testing.T) {
+	d := newTestNode(t)
+	acme := createRecordID(t, d, "account", "name=Acme")
+	invoices := tempCSV(t, "external_id,number,account,status,invoice_date,total\nI1,2020-1,"+acme+",issued,2020-01-05,30 EUR\nI2,2020-2,"+acme+",void,2020-01-06,\n")
+	const header = "external_id,invoice.external_id,quantity,unit_price\n"
+	lines := tempCSV(t, header+"L1,I1,1,10 EUR\nL3,I2,1,5 EUR\nL2,I1,2,10 EUR\n")
+	first, second := runImport(t, d, cli.ExitOK, "invoice", invoices), runImport(t, d, cli.ExitOK, "invoice_line", lines)
+	wantContains(t, mustRun(t, d, "record", "list", "invoice", "--fields", "number,total"), "30.00 EUR", "5.00 EUR")
+
+	seq := d.lastSeq()
+	runImport(t, d, cli.ExitOK, "invoice", tempCSV(t, "external_id,status,invoice_date,total\nI1,issued,2020-01-05,30 EUR\n"))
+	runImport(t, d, cli.ExitOK, "invoice_line", lines)
+	if d.lastSeq() != seq {
+		t.Error("importing the same rows again made an edit")
+	}
+	for _, row := range []string{"L1,I1,9,10 EUR\n", "L4,I1,1,10 EUR\n"} {
+		r := tradepost(t, d, "", "import", "invoice_line", tempCSV(t, header+row))
+		if wantContains(t, r.stdout+r.stderr, "is issued"); r.code == cli.ExitOK {
+			t.Errorf("%s was imported", row)
+		}
+	}
+	wantContains(t, mustRun(t, d, "job", "undo", fmt.Sprint(second.Job), "--yes"), "3 deleted")
+	wantContains(t, mustRun(t, d, "job", "undo", fmt.Sprint(first.Job), "--yes"), "2 deleted")
+}
+
+// No retention rule holds the invoice, so the erasure removes the person from it although it is issued.
+func TestEraseMentionInIssuedInvoice(t *testing.T) {
+	d := newTestNode(t)
+	acme := createRecordID(t, d, "account", "name=Acme")
+	anna := createRecordID(t, d, "contact", "first_name=Anna", "last_name=Xylander", "email=anna@x.example", "account="+acme)
+	invoice := createRecordID(t, d, "invoice", "account="+acme, "contact="+anna, "invoice_date=2001-01-05", "status=issued", "total=10 EUR", "description=Ordered by anna@x.example")
+	mustRun(t, d, "privacy", "erase", "contact:"+anna, "--reason", "asked", "--force", "--confirm")
+	if got := mustRun(t, d, "record", "get", "invoice", invoice); strings.Contains(got, "anna@") {
+		t.Errorf("the invoice still mentions the person:\n%s", got)
+	}
+}

@@ -1,0 +1,75 @@
+package decide
+
+import (
+	"iter"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// Saw reports whether the author's node had the edit with this stamp when it accepted the mutation. Unlike
+// a record version, this covers records that the mutation does not name. A master has every edit.
+func (dr *Draft) Saw(s crm.Stamp) bool {
+	m := dr.d.m
+	if dr.AtMaster() || m.KnownRev == 0 || s.Node == m.Node || s.Rev == crm.Pending {
+		return true
+	}
+	return s.Rev <= dr.d.env.Lineage.Clamp(crm.Version{Rev: m.KnownRev}, m.Timeline).Rev
+}
+
+// IsOwn reports whether the stamp is that of the mutation.
+func (dr *Draft) IsOwn(s crm.Stamp) bool { return s == dr.d.stamp }
+
+// Deleted yields the tombstones of c.Entity whose link field c.Field points to parent.
+func (dr *Draft) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Record, error] {
+	return func(yield func(*crm.Record, error) bool) {
+		for r, err := range dr.d.View.Deleted(c, parent) {
+			if err == nil && dr.d.working[r.ID] != nil {
+				continue
+			}
+			if !yield(r, err) || err != nil {
+				return
+			}
+		}
+		for _, id := range dr.d.writeOrder {
+			r := dr.d.working[id]
+			if r.Entity == c.Entity.ID && r.Deleted && r.Value(c.Field.ID).Link() == parent && !yield(r, nil) {
+				return
+			}
+		}
+	}
+}
+
+// OpenCollision returns the review item for the invariant and subject that was open before the mutation, or
+// nil if there is none.
+func (dr *Draft) OpenCollision(invariant string, subject crm.RecordID) (*crm.Record, error) {
+	e := dr.Schema().EntityByID(crm.EntityReview)
+	for item, err := range dr.d.Having(e, e.FieldByID(crm.ReviewRecord), crm.TextValue(subject.String())) {
+		if err != nil {
+			return nil, err
+		}
+		if item.Value(crm.ReviewInvariant).Str() == invariant && item.Value(crm.ReviewStatus).Str() == "open" {
+			return item, nil
+		}
+	}
+	return nil, nil
+}
+
+// CloseCollision resolves a review item from OpenCollision, because the mutation repairs its records. If
+// the mutation closes the item itself, that resolution is kept.
+func (dr *Draft) CloseCollision(item *crm.Record) {
+	if item = dr.d.edit(item); item.Value(crm.ReviewStatus).Str() == "open" {
+		dr.d.put(item, crm.ReviewStatus, crm.ChoiceValue("resolved"))
+		dr.d.put(item, crm.ReviewResolution, crm.TextValue(crm.ResolutionRepaired))
+	}
+}
+
+// UpdateCollision makes a review item from OpenCollision describe c, the part that the mutation leaves
+// unrepaired. The item stays open even if the mutation applies one of its remedies.
+func (dr *Draft) UpdateCollision(item *crm.Record, c Collision) {
+	item = dr.d.edit(item)
+	if item.Value(crm.ReviewStatus).Str() == "resolved" {
+		dr.d.put(item, crm.ReviewStatus, crm.ChoiceValue("open"))
+		dr.d.put(item, crm.ReviewResolution, crm.Value{})
+	}
+	dr.d.describeCollision(item, c)
+}

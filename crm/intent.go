@@ -1,0 +1,15 @@
+package crm
+
+import "strings"
+
+// The intents of an import's edits. Package app refuses them from every other caller, so the decision can
+// rely on them as it does on the actor.
+const (
+	IntentImportSuffix = ".import" // follows the name of the entity
+	IntentImportUndo   = "import.undo"
+)
+
+// IsImportIntent reports whether the intent is reserved for imports and their undo.
+func IsImportIntent(intent string) bool {
+	return intent == IntentImportUndo || strings.HasSuffix(intent, IntentImportSuffix)
+}

@@ -1,0 +1,223 @@
+package invariant
+
+import (
+	"cmp"
+	"fmt"
+	"math/big"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// maxListed limits the related records and the remedies of one review item.
+const maxListed = 50
+
+// Check enforces the invariants on a mutation whose derived values are computed. It aborts a change to an
+// issued document with [decide.Draft.Hold], reports each invariant that the mutation breaks or breaks
+// further with [decide.Draft.Collide], and closes the collisions that the mutation repairs. It reads
+// nothing if the mutation changes no sales document.
+func Check(d *decide.Draft) error {
+	c := &checker{Draft: d, before: &state{source: d.Before()}, after: &state{source: d}}
+	err := c.run()
+	return cmp.Or(c.before.err, c.after.err, err)
+}
+
+// A checker checks one mutation.
+type checker struct {
+	*decide.Draft
+	before, after *state
+	subjects      []*subject // in order of discovery
+	subjectsByID  map[crm.RecordID]*subject
+}
+
+// A subject is an order, invoice or credit note that the mutation affects.
+type subject struct {
+	record
+	causes []string // entities of the changed records that affect it
+}
+
+// inputs lists, by entity, the fields that the invariants read, and the links that lead toward a subject.
+var inputs = map[string]struct{ fields, links []string }{
+	"order":             {fields: slices.Concat([]string{"status"}, orderPriceFields)},
+	"order_line":        {slices.Concat([]string{"quantity", "shipped", "invoiced"}, linePriceFields), orders},
+	"shipment":          {[]string{"status"}, orders},
+	"shipment_line":     {[]string{"quantity", "product"}, []string{"shipment", "order_line"}},
+	"return_order":      {[]string{"status"}, orders},
+	"return_order_line": {[]string{"quantity", "product"}, []string{"return_order"}},
+	"invoice":           {[]string{"status", "total", "credited"}, orders},
+	"invoice_line":      {[]string{"quantity"}, []string{"invoice", "order_line"}},
+	"credit_note":       {[]string{"status", "total"}, invoices},
+	"credit_note_line":  {nil, []string{"credit_note"}},
+	"payment":           {[]string{"amount", "reference"}, invoices},
+}
+
+func (c *checker) run() error {
+	for old, changed := range c.Changes() {
+		e := c.Schema().EntityByID(changed.Entity)
+		if _, isDocument := inputs[e.Name]; !isDocument {
+			continue
+		}
+		was, now := record{old, e}, record{changed, e}
+		if err := c.checkIssued(was, now); err != nil {
+			return err
+		}
+		c.addSubjects(was, now)
+	}
+	for _, s := range c.subjects {
+		if err := c.checkSubject(s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addSubjects adds the subjects that the change of one record can affect.
+func (c *checker) addSubjects(was, now record) {
+	name := now.e.Name
+	differs := func(field string) bool { return !was.value(field).Equal(now.value(field)) }
+	switch in := inputs[name]; {
+	case !was.exists() && (name == "order" || name == "order_line"):
+		return // nothing is shipped or invoiced yet, which keeps imports of orders fast
+	case was.live() == now.live() && !slices.ContainsFunc(in.fields, differs) && !slices.ContainsFunc(in.links, differs):
+		return
+	}
+	c.addSubject(now, name)
+	c.followLinks(now, name)
+	c.followLinks(was, name)
+	if name == "invoice" && was.exists() && differs("status") { // its lines may belong to several orders
+		for _, line := range c.after.lines(now) {
+			c.followLinks(line, name)
+		}
+	}
+}
+
+// followLinks adds the nearest subject along each link of r.
+func (c *checker) followLinks(r record, cause string) {
+	if !r.exists() {
+		return
+	}
+	for _, link := range inputs[r.e.Name].links {
+		if target := c.after.linked(r, link); target.exists() && !c.addSubject(target, cause) {
+			c.followLinks(target, cause)
+		}
+	}
+}
+
+// addSubject adds r if its entity is the subject of invariants, and reports whether it is.
+func (c *checker) addSubject(r record, cause string) bool {
+	if r.e.Name != "order" && !slices.Contains(billingDocuments, r.e.Name) {
+		return false
+	}
+	s := c.subjectsByID[r.ID]
+	if s == nil {
+		if c.subjectsByID == nil {
+			c.subjectsByID = map[crm.RecordID]*subject{}
+		}
+		s = &subject{record: r}
+		c.subjects, c.subjectsByID[r.ID] = append(c.subjects, s), s
+	}
+	if !slices.Contains(s.causes, cause) {
+		s.causes = append(s.causes, cause)
+	}
+	return true
+}
+
+func (c *checker) checkSubject(s *subject) error {
+	was, reported := c.before.get(s.e, s.ID), false
+	for i := range table {
+		inv := &table[i]
+		if inv.onlyAfter != nil && !slices.ContainsFunc(s.causes, func(cause string) bool { return slices.Contains(inv.onlyAfter, cause) }) {
+			continue
+		}
+		before, after := inv.breaches(c.before, was), inv.breaches(c.after, s.record)
+		worse, unchanged := compare(before, after)
+		worse = slices.DeleteFunc(worse, func(b breach) bool {
+			return inv.byEdits && (reported || !c.counts(b)) || b.undoable && c.Mutation().Intent == crm.IntentImportUndo
+		})
+		if improved, _ := compare(after, before); len(worse) == 0 && len(improved) == 0 {
+			continue
+		}
+		if err := c.report(inv, s.record, worse, unchanged); err != nil {
+			return err
+		}
+		reported = reported || len(worse) > 0
+	}
+	return nil
+}
+
+// compare splits the later breaches into those that are new or have grown, and the rest.
+func compare(earlier, later []breach) (worse, rest []breach) {
+	type key struct {
+		id     crm.RecordID
+		detail string
+	}
+	known := make(map[key]*big.Rat, len(earlier))
+	for _, b := range earlier {
+		known[key{b.record.ID, b.detail}] = b.excess
+	}
+	for _, b := range later {
+		if old, ok := known[key{b.record.ID, b.detail}]; !ok || old != nil && b.excess.Cmp(old) > 0 {
+			worse = append(worse, b)
+		} else {
+			rest = append(rest, b)
+		}
+	}
+	return worse, rest
+}
+
+// counts reports whether the edits that caused a breach make it a collision. An import may load any state
+// that users could have chosen.
+func (c *checker) counts(b breach) bool {
+	if slices.ContainsFunc(b.forbidden, c.IsOwn) && !(isImport(c.Draft) && c.createdNow(b.record)) {
+		return true
+	}
+	unseen := func(s crm.Stamp) bool { return !c.Saw(s) }
+	meet := func(own, other []crm.Stamp) bool {
+		return slices.ContainsFunc(own, c.IsOwn) && slices.ContainsFunc(other, unseen)
+	}
+	return meet(b.sides[0], b.sides[1]) || meet(b.sides[1], b.sides[0])
+}
+
+func (c *checker) createdNow(r record) bool { return !c.before.get(r.e, r.ID).exists() }
+
+// report reports the breaches that the mutation made worse, and updates or closes the open review item, if
+// there is one. Of the other breaches, the item keeps those that it already names.
+func (c *checker) report(inv *invariant, subject record, worse, others []breach) error {
+	item, err := c.OpenCollision(inv.name, subject.ID)
+	if err != nil {
+		return err
+	}
+	remaining := slices.DeleteFunc(others, func(b breach) bool {
+		return item == nil || b.record.ID != subject.ID && !slices.Contains(item.Value(crm.ReviewRelated).Set(), crm.SubjectRef(b.record.e, b.record.ID))
+	})
+	switch {
+	case len(worse) > 0:
+		return c.Collide(inv.collision(subject, append(worse, remaining...)))
+	case len(remaining) > 0:
+		c.UpdateCollision(item, inv.collision(subject, remaining))
+	case item != nil:
+		c.CloseCollision(item)
+	}
+	return nil
+}
+
+// collision describes the breaches of one subject.
+func (inv *invariant) collision(subject record, breaches []breach) decide.Collision {
+	out := decide.Collision{Invariant: inv.name, Subject: subject.Record, Message: fmt.Sprintf(inv.message, subject.name())}
+	out.Refusal = fmt.Sprintf(cmp.Or(inv.refusal, inv.message), subject.name())
+	for _, b := range breaches {
+		for _, r := range slices.Concat([]record{b.record}, b.others) {
+			if len(out.Related) < maxListed && r.ID != subject.ID && !slices.ContainsFunc(out.Related, func(o *crm.Record) bool { return o.ID == r.ID }) {
+				out.Related = append(out.Related, r.Record)
+			}
+		}
+		for _, remedy := range b.remedies {
+			isSame := func(o decide.Remedy) bool { return o.Action == remedy.Action && o.Record.ID == remedy.Record.ID }
+			if len(out.Remedies) < maxListed && !slices.ContainsFunc(out.Remedies, isSame) {
+				out.Remedies = append(out.Remedies, remedy)
+			}
+		}
+	}
+	return out
+}

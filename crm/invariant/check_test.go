@@ -1,0 +1,198 @@
+package invariant_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+const (
+	cancel  = "edit order/o status=cancelled"
+	hold    = "edit order/o status=on_hold"
+	reprice = "edit order_line/1 unit_price=8_EUR"
+	void    = "edit invoice/i status=void"
+	issue   = "edit invoice/i status=issued"
+)
+
+type edits = []string
+
+func TestCheck_Online(t *testing.T) {
+	c, invoiced := newCluster(t), bill("i", 10)
+	for _, tc := range []struct {
+		name    string
+		setup   edits
+		edit    string
+		refused bool
+	}{
+		{"delete an untouched order", nil, "delete order/o", false},
+		{"delete a shipped order", edits{ship("s", 4)}, "delete order/o", true},
+		{"delete an invoiced order", edits{invoiced}, "delete order/o", true},
+		{"delete an order with a void invoice", edits{invoiced, void}, "delete order/o", false},
+		{"delete an order with a deleted shipment", edits{ship("s", 4), "delete shipment/s"}, "delete order/o", false},
+		{"delete a shipped line", edits{ship("s", 4)}, "delete order_line/1", true},
+		{"delete a line shipped by hand", edits{"edit order_line/1 shipped=3"}, "delete order_line/1", true},
+		{"undo the import of a shipped line", edits{"create order_line/3 order=o quantity=3 shipped=3"}, "as import.undo; delete order_line/3", false},
+		{"delete an invoiced line", edits{invoiced}, "delete order_line/1", true},
+		{"delete another line", edits{ship("s", 4), invoiced}, "delete order_line/2", false},
+		{"reduce to the shipped quantity", edits{ship("s", 4)}, "edit order_line/1 quantity=4", false},
+		{"reduce below the shipped quantity", edits{ship("s", 4)}, "edit order_line/1 quantity=3", true},
+		{"reduce below the invoiced quantity", edits{invoiced}, "edit order_line/1 quantity=9", true},
+		{"negate a shipped line", edits{ship("s", 4)}, "edit order_line/1 quantity=-10", true},
+		{"ship too much", edits{ship("s", 4)}, ship("t", 7), true},
+		{"ship the same quantity again", edits{ship("s", 4)}, ship("t", 4), false},
+		{"cancel a partly shipped order", edits{ship("s", 4)}, cancel, true},
+		{"cancel an invoiced order", edits{invoiced}, cancel, true},
+		{"cancel after a full credit", edits{invoiced, credit("c", 10)}, cancel, false},
+		{"ship a canceled order", edits{cancel}, ship("s", 1), true},
+		{"hold the remainder", edits{ship("s", 4)}, hold, false},
+		{"deliver during a hold", edits{ship("s", 4), hold}, "edit shipment/s status=delivered", false},
+		{"ship during a hold", edits{hold}, ship("s", 1), true},
+		{"import a shipment of a held order", edits{hold}, "as shipment.import;" + ship("s", 1), false},
+		{"reprice a shipped line", edits{ship("s", 4)}, reprice, false},
+		{"replace a shipped product", edits{ship("s", 4), "create product/nut name=Nut code=CASE-2"}, "edit order_line/1 product=nut", true},
+		{"reprice an invoiced line", edits{invoiced}, reprice, true},
+		{"invoice at another price", edits{reprice}, invoiced, false},
+		{"invoice a line without a price", nil, strings.TrimSuffix(invoiced, "unit_price=10_EUR"), true},
+		{"issue a line without a price", edits{strings.TrimSuffix(draft("i"), "unit_price=10_EUR")}, issue, true},
+		{"invoice a free line", nil, strings.Replace(invoiced, "10_EUR", "0_EUR", 1), false},
+		{"credit everything", edits{invoiced, credit("c", 4)}, credit("d", 6), false},
+		{"credit too much", edits{invoiced, credit("c", 4)}, credit("d", 7), true},
+		{"credit too much without lines", edits{invoiced}, "create credit_note/c invoice=i status=issued credit_date=2026-01-07 total=101_EUR", true},
+		{"credit a void invoice", edits{invoiced, void}, credit("c", 1), true},
+		{"pay a void invoice", edits{invoiced, void}, pay("p", 1), true},
+		{"void a paid invoice", edits{invoiced, pay("p", 40)}, void, true},
+		{"void a refunded invoice", edits{invoiced, pay("p", 40), pay("q", -40)}, void, false},
+		{"void a credited invoice", edits{invoiced, credit("c", 1)}, void, true},
+		{"overpay", edits{invoiced, pay("p", 100)}, pay("q", 100), false},
+		{"delete a paid draft", edits{draft("i"), pay("p", 10)}, "delete invoice/i", true},
+		{"return too much", edits{ship("s", 4)}, receive("r", 5), true},
+	} {
+		c.run(t, tc.name, func(fx *fixture) {
+			fx.must(tc.setup...)
+			code := crm.Code("")
+			if tc.refused {
+				code = crm.CodeInvariant
+			}
+			fx.expect(code, tc.edit)
+			if items := fx.items(); items != nil {
+				fx.Errorf("review item: %s", items[0].Value(crm.ReviewMessage))
+			}
+		})
+	}
+}
+
+func TestCheck_OfflineEditsMeet(t *testing.T) {
+	c, invoiced := newCluster(t), bill("i", 10)
+	twoLines := invoiced + "; create invoice_line/i2 invoice=i quantity=1 unit_price=500_EUR"
+	for _, tc := range []struct {
+		name              string
+		setup             edits
+		a, b              string
+		invariant, remedy string // "" if the edits do not collide
+		listed            bool   // by Violations
+	}{
+		{"cancel and partial shipment", nil, cancel, ship("s", 4), "canceled_order_unfulfilled", "recall shipment/s", true},
+		{"cancel and full shipment", nil, cancel, shipAll("s"), "canceled_order_unfulfilled", "confirm order/o", true},
+		{"cancel and invoice", nil, cancel, invoiced, "canceled_order_unfulfilled", "void invoice/i", true},
+		{"hold and shipment", nil, hold, shipAll("s"), "held_order_unfulfilled", "confirm order/o", false},
+		{"hold and second shipment", edits{ship("s", 1)}, hold, ship("t", 2), "held_order_unfulfilled", "recall shipment/t", false},
+		{"hold and invoice", nil, hold, invoiced, "held_order_unfulfilled", "void invoice/i", false},
+		{"reprice and invoice", nil, reprice, invoiced, "fulfilled_at_order_price", "revert order_line/1", false},
+		{"discount and invoice", nil, "edit order/o discount=0.5", invoiced, "fulfilled_at_order_price", "void invoice/i", false},
+		{"reprice and shipment", nil, reprice, ship("s", 4), "fulfilled_at_order_price", "recall shipment/s", false},
+		{"reprice, shipment and invoice", nil, reprice, ship("s", 4) + ";" + invoiced, "fulfilled_at_order_price", "revert order_line/1", false},
+		{"delete and shipment", nil, "delete order/o", shipAll("s"), "fulfilled_order_kept", "restore order/o", true},
+		{"delete and invoice", nil, "delete order/o", invoiced, "fulfilled_order_kept", "void invoice/i", true},
+		{"delete line and shipment", nil, "delete order_line/1", ship("s", 4), "fulfilled_order_kept", "restore order_line/1", true},
+		{"delete line and invoice", nil, "delete order_line/1", invoiced, "fulfilled_order_kept", "restore order_line/1", true},
+		{"reduce and shipment", nil, "edit order_line/1 quantity=2", ship("s", 4), "fulfilled_within_order", "increase order_line/1", true},
+		{"two full shipments", nil, shipAll("s"), shipAll("t"), "fulfilled_within_order", "recall shipment/t", true},
+		{"two full invoices", nil, invoiced, bill("j", 10), "fulfilled_within_order", "void invoice/j", true},
+		{"two equal shipments", nil, ship("s", 3), ship("t", 3), "recorded_once", "recall shipment/s", false},
+		{"two equal invoices", nil, bill("i", 3), bill("j", 3), "recorded_once", "void invoice/i", false},
+		{"two different shipments", nil, ship("s", 3), ship("t", 7), "", "", false},
+		{"two returns", edits{ship("s", 4)}, receive("q", 3), receive("r", 3), "return_within_shipped", "delete return_order/r", true},
+		{"two full credits", edits{invoiced}, credit("c", 10), credit("d", 10), "credit_within_invoice", "void credit_note/d", true},
+		{"two credits of one line", edits{twoLines}, credit("c", 6), credit("d", 7), "credit_within_invoice", "void credit_note/c", true},
+		{"two equal credits", edits{invoiced}, credit("c", 2), credit("d", 2), "recorded_once", "void credit_note/c", false},
+		{"two full payments", edits{invoiced}, pay("p", 100), pay("q", 100), "payment_within_invoice", "delete payment/q", false},
+		{"payment and credit", edits{invoiced}, pay("p", 100), credit("c", 5), "payment_within_invoice", "void credit_note/c", false},
+		{"two installments", edits{invoiced}, pay("p", 50), pay("q", 50), "", "", false},
+		{"one transfer twice", edits{invoiced}, pay("p", 30) + " reference=T1", pay("q", 30) + " reference=T1", "recorded_once", "delete payment/p", false},
+		{"void and payment", edits{invoiced}, void, pay("p", 100), "void_invoice_unsettled", "delete payment/p", true},
+		{"void and credit", edits{invoiced}, void, credit("c", 5), "void_invoice_unsettled", "void credit_note/c", true},
+		{"delete draft and payment", edits{draft("i")}, "delete invoice/i", pay("p", 10), "settled_invoice_kept", "restore invoice/i", true},
+	} {
+		for name, order := range map[string]edits{"": {tc.a, tc.b}, " reversed": {tc.b, tc.a}} {
+			c.run(t, tc.name+name, func(fx *fixture) {
+				fx.must(tc.setup...)
+				outcomes := fx.meet(order...)
+				fx.accept(outcomes[0])
+				if tc.invariant == "" {
+					fx.accept(outcomes[1])
+					return
+				}
+				item := fx.onlyItem()
+				if got := item.Value(crm.ReviewInvariant).Str(); got != tc.invariant || outcomes[1].Kind != crm.Merged {
+					fx.Fatalf("outcome %v with invariant %q, want merged with %q: %s", outcomes[1].Kind, got, tc.invariant, item.Value(crm.ReviewMessage))
+				}
+				if got := fx.violations(); slices.Equal(got, []string{tc.invariant}) != tc.listed {
+					fx.Errorf("Violations lists %v", got)
+				}
+				fx.accept(fx.commit(fx.remedy(item, tc.remedy)))
+				if items, broken := fx.items(), fx.violations(); items != nil || broken != nil {
+					fx.Errorf("after the remedy, %d items are open and %v are broken", len(items), broken)
+				}
+			})
+		}
+	}
+}
+
+func TestCheck_ItemFollowsTheRecords(t *testing.T) {
+	newCluster(t).run(t, "three credits", func(fx *fixture) {
+		fx.must(bill("i", 10))
+		fx.meet(credit("c", 10), credit("d", 10), credit("e", 10))
+		item := fx.onlyItem()
+		fx.expect("", "edit invoice/i external_id=X1")
+		fx.expect(crm.CodeInvariant, credit("f", 1))
+
+		fx.accept(fx.commit(fx.remedy(item, "void credit_note/c")))
+		related := fx.onlyItem().Value(crm.ReviewRelated).String()
+		if strings.Contains(related, fx.id("credit_note/c").String()) || !strings.Contains(related, fx.id("credit_note/d").String()) {
+			fx.Errorf("after a partial repair, the item names %s", related)
+		}
+		fx.must("edit credit_note/d status=void")
+		if fx.items() != nil {
+			fx.Error("the item is still open after the repair")
+		}
+	})
+}
+
+func TestCheck_CancellationIsFinalWithoutACollision(t *testing.T) {
+	c := newCluster(t)
+	c.run(t, "confirm again", func(fx *fixture) {
+		fx.must(cancel)
+		if err := fx.try(fx.mutation(2, "edit order/o status=confirmed")); crm.CodeOf(err) != crm.CodeTransition {
+			fx.Errorf("got %v, want a refused transition", err)
+		}
+	})
+	c.run(t, "hold a shipped order", func(fx *fixture) {
+		fx.must(shipAll("s"))
+		if err := fx.try(fx.mutation(2, hold)); crm.CodeOf(err) != crm.CodeTransition {
+			fx.Errorf("got %v, want a refused transition", err)
+		}
+	})
+}
+
+func TestErasure_CleansItemsThatNameTheRecord(t *testing.T) {
+	newCluster(t).run(t, "shipment", func(fx *fixture) {
+		fx.meet(cancel, ship("s", 4))
+		fx.onlyItem()
+		fx.must("create erasure/e requested_at=2026-01-09T00:00:00Z records=shipment:" + fx.id("shipment/s").String())
+		if fx.items() != nil {
+			fx.Error("the item still describes the erased record")
+		}
+	})
+}

@@ -1,0 +1,189 @@
+package invariant
+
+import (
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+func isIssued(doc record) bool { return doc.hasStatus("issued") }
+
+// deletedWithSettlements finds the payments and credit notes of a deleted invoice.
+func deletedWithSettlements(s *state, invoice record) (out []breach) {
+	if !invoice.Deleted {
+		return nil
+	}
+	for _, doc := range slices.Concat(s.children(invoice, "payment"), filter(s.children(invoice, "credit_note"), isIssued)) {
+		out = append(out, breach{record: doc, remedies: append(invoice.remedy("restore", crm.OpRestore), reversals(doc)...)})
+	}
+	return out
+}
+
+// voidWithSettlements finds the credit notes of a void invoice, and its payments unless they were refunded.
+func voidWithSettlements(s *state, invoice record) (out []breach) {
+	if !invoice.hasStatus("void") {
+		return nil
+	}
+	for _, note := range filter(s.children(invoice, "credit_note"), isIssued) {
+		out = append(out, breach{record: note, remedies: reversals(note)})
+	}
+	payments := s.children(invoice, "payment")
+	if paid := sum(payments, "amount"); paid.Sign() != 0 {
+		out = append(out, breach{record: invoice, excess: paid.Abs(paid), others: payments, remedies: reversals(payments...)})
+	}
+	return out
+}
+
+// invoicedAmount returns the total of an invoice, or nil if it is unknown. The lines of an imported invoice
+// may not all have arrived yet.
+func invoicedAmount(invoice record) *big.Rat {
+	total, imported := invoice.value("total").Rat(), invoice.value("imported_total").Rat()
+	if imported != nil && (total == nil || excess(total, imported) == nil) {
+		return imported
+	}
+	return total
+}
+
+// creditedBeyondInvoice finds credit notes that add up to more than the invoice or than one of its lines. A
+// line may be credited several times at a reduced price, and the amounts of partial credits are rounded, so
+// a line counts only if both its quantity and its amount are exceeded.
+func creditedBeyondInvoice(s *state, invoice record) (out []breach) {
+	notes := filter(s.children(invoice, "credit_note"), isIssued)
+	if len(notes) == 0 || invoice.hasStatus("void") {
+		return nil
+	}
+	if total := invoicedAmount(invoice); total != nil {
+		if over := excess(sum(notes, "total"), total); over != nil {
+			out = append(out, breach{record: invoice, excess: over, others: notes, remedies: reversals(notes...)})
+		}
+	}
+	credits := map[crm.RecordID][]record{}
+	for _, note := range notes {
+		for _, l := range s.lines(note) {
+			id := l.value("invoice_line").Link()
+			credits[id] = append(credits[id], l)
+		}
+	}
+	for _, line := range s.lines(invoice) {
+		over := excess(sum(credits[line.ID], "amount"), line.number("amount"))
+		if over == nil || excess(sum(credits[line.ID], "quantity"), line.number("quantity")) == nil {
+			continue
+		}
+		var docs []record
+		for _, l := range credits[line.ID] {
+			docs = append(docs, s.linked(l, "credit_note"))
+		}
+		out = append(out, breach{record: line, excess: over, others: docs, remedies: reversals(docs...)})
+	}
+	return out
+}
+
+// unpricedLines finds the lines of an invoice issued here that have a quantity but no price.
+func unpricedLines(s *state, invoice record) (out []breach) {
+	if !isIssued(invoice) || isImported(invoice) {
+		return nil
+	}
+	for _, line := range s.lines(invoice) {
+		if line.number("quantity").Sign() != 0 && line.value("unit_price").IsNull() && line.value("amount").IsNull() {
+			out = append(out, breach{record: line, remedies: reversals(invoice)})
+		}
+	}
+	return out
+}
+
+// overpaid finds payments that, with the credit notes, exceed the invoice. A user may record that, because
+// the money has arrived.
+func overpaid(s *state, invoice record) []breach {
+	total := invoicedAmount(invoice)
+	if total == nil || invoice.hasStatus("void") {
+		return nil
+	}
+	over := excess(new(big.Rat).Add(invoice.number("paid"), invoice.number("credited")), total)
+	if over == nil || invoice.number("paid").Sign() == 0 {
+		return nil
+	}
+	docs := slices.Concat(s.children(invoice, "payment"), filter(s.children(invoice, "credit_note"), isIssued))
+	var edits []crm.Stamp
+	for _, doc := range docs {
+		edits = append(edits, doc.stamps("invoice", "amount", "status")...)
+	}
+	return []breach{{record: invoice, excess: over, others: docs, remedies: reversals(docs...), sides: [2][]crm.Stamp{edits, edits}}}
+}
+
+// recordedTwice finds identical shipments or invoices of an order, and identical credit notes or payments of
+// an invoice. Equal installments are common, so payments are identical only if they have the same reference.
+func recordedTwice(s *state, subject record) []breach {
+	if subject.e.Name == "order" {
+		return slices.Concat(
+			identical(filter(s.children(subject, "shipment"), func(r record) bool { return !r.hasStatus("failed", "cancelled") }), s.itemsOf("order_line")),
+			identical(filter(s.children(subject, "invoice"), isNotVoid), s.itemsOf("order_line")))
+	}
+	found := identical(filter(s.children(subject, "credit_note"), isNotVoid), s.itemsOf("invoice_line"))
+	if subject.number("paid").Sign() == 0 {
+		return found
+	}
+	return append(found, identical(filter(s.children(subject, "payment"), func(r record) bool { return !r.value("reference").IsNull() }), func(payment record) string {
+		return payment.number("amount").String() + " " + payment.value("reference").Str()
+	})...)
+}
+
+// itemsOf returns a function that describes a document by the source lines and quantities that it covers,
+// or by its total if it names no source line.
+func (s *state) itemsOf(sourceLine string) func(record) string {
+	return func(doc record) string {
+		var items []string
+		for _, l := range s.lines(doc) {
+			if source := l.value(sourceLine); !source.IsNull() {
+				items = append(items, source.String()+" "+l.number("quantity").String())
+			}
+		}
+		if items == nil {
+			return doc.number("total").String()
+		}
+		slices.Sort(items)
+		return strings.Join(items, ",")
+	}
+}
+
+// identical returns a breach for each document that has the same description as another.
+func identical(docs []record, describe func(record) string) (out []breach) {
+	if len(docs) < 2 {
+		return nil
+	}
+	descriptions, groups := make([]string, len(docs)), map[string][]record{}
+	for i, doc := range docs {
+		descriptions[i] = describe(doc)
+		groups[descriptions[i]] = append(groups[descriptions[i]], doc)
+	}
+	for i, doc := range docs {
+		group := groups[descriptions[i]]
+		if len(group) < 2 {
+			continue
+		}
+		group = group[:min(len(group), maxListed)]
+		b := breach{record: doc, others: group, remedies: reversals(group...), sides: [2][]crm.Stamp{doc.stamps("created_at")}}
+		for _, other := range group {
+			b.sides[1] = append(b.sides[1], other.stamps("created_at")...)
+		}
+		out = append(out, b)
+	}
+	return out
+}
+
+// issuedContent pairs the edit that issued a document with the edits of its content. They collide if the
+// user who issued it had not seen them all.
+func issuedContent(s *state, doc record) []breach {
+	if !isIssued(doc) {
+		return nil
+	}
+	edits := doc.stamps(contentFields...)
+	for _, line := range s.lines(doc) {
+		edits = append(edits, line.stamps(contentFields...)...)
+	}
+	for _, line := range s.deleted(doc, doc.e.Name+"_line") {
+		edits = append(edits, line.Stamp)
+	}
+	return []breach{{record: doc, sides: [2][]crm.Stamp{doc.stamps("status"), edits}, remedies: reversals(doc)}}
+}

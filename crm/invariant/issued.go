@@ -1,0 +1,164 @@
+package invariant
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// billingDocuments lists the entities whose records are locked once they are issued.
+var billingDocuments = []string{"invoice", "credit_note"}
+
+// contentFields lists the fields of invoices, credit notes and their lines that are locked. The owner, the
+// external ID and custom fields are internal, so they can still change. The web app has the same list in
+// web/src/ui/issued.ts.
+var contentFields = []string{
+	"number", "account", "contact", "order", "invoice", "credit_note", "invoice_date", "credit_date", "due_date", "billing_address", "shipping_address",
+	"payment_terms", "purchase_order", "description", "reason", "currency", "price_book", "discount", "freight", "freight_tax_rate", "tax_included",
+	"subtotal", "discount_amount", "tax_amount", "total",
+	"line_number", "product", "quantity", "unit_price", "tax_rate", "amount", "order_line", "invoice_line",
+}
+
+// balanceFields follow from the payments and credit notes of an issued invoice, and can be entered only if
+// it was imported. The paid amount is not among them: users who track payments elsewhere enter it.
+var balanceFields = []string{"credited", "balance", "payment_status"}
+
+func isLocked(doc record) bool { return doc.hasStatus("issued", "void") }
+
+func isImported(doc record) bool { return doc.value("imported").Bool() }
+
+func isImport(d *decide.Draft) bool {
+	return strings.HasSuffix(d.Mutation().Intent, crm.IntentImportSuffix)
+}
+
+// billingDocumentOf returns the name of e, or of the document that has e as its line, and whether that is
+// an invoice or credit note.
+func billingDocumentOf(e *crm.Entity) (name string, ok bool) {
+	name = strings.TrimSuffix(e.Name, "_line")
+	return name, slices.Contains(billingDocuments, name)
+}
+
+// Locked reports whether the field f of r is part of the content of an issued or void document. r may be
+// nil, or any record of the schema. find reads the document of a line, and is the only source of errors.
+func Locked(find func(crm.EntityID, crm.RecordID) (*crm.Record, error), s *crm.Schema, r *crm.Record, f *crm.Field) (bool, error) {
+	if r == nil {
+		return false, nil
+	}
+	doc := record{r, s.EntityByID(r.Entity)}
+	name, ok := billingDocumentOf(doc.e)
+	if !ok || s.Entity(name) == nil || f.Name != "status" && !slices.Contains(contentFields, f.Name) {
+		return false, nil
+	}
+	if doc.e.Name == name {
+		return isLocked(doc), nil
+	}
+	parent, err := find(s.Entity(name).ID, doc.value(name).Link())
+	return isLocked(record{parent, s.Entity(name)}), err
+}
+
+// MarkImported marks the documents that an import creates as already issued or void, and keeps the totals
+// that they were imported with. Call it before totals are derived. It always returns nil.
+func MarkImported(d *decide.Draft) error {
+	if !isImport(d) {
+		return nil
+	}
+	for was, now := range d.Changes() {
+		doc := record{now, d.Schema().EntityByID(now.Entity)}
+		if was != nil || !slices.Contains(billingDocuments, doc.e.Name) || !isLocked(doc) {
+			continue
+		}
+		set := func(name string, v crm.Value) {
+			if f := doc.field(name); f != nil && f.Check(v) == nil {
+				d.Set(now, f.ID, v)
+			}
+		}
+		set("imported", crm.BoolValue(true))
+		set("imported_total", doc.value("total"))
+	}
+	return nil
+}
+
+// checkIssued aborts the mutation if the change of one record alters a document that was issued or void
+// before the mutation. The cluster's own edits are exempt: it re-encrypts values, and removes the mentions
+// of an erased person from documents whose retention period has ended.
+func (c *checker) checkIssued(was, now record) error {
+	name, ok := billingDocumentOf(now.e)
+	if !ok || c.AtMaster() && c.Mutation().Actor == "cluster" {
+		return nil
+	}
+	docs := []record{was}
+	if now.e.Name != name {
+		docs = []record{c.before.linked(was, name), c.before.linked(now, name)}
+	}
+	for _, doc := range filter(docs, isLocked) {
+		switch {
+		case !c.alters(doc, was, now):
+		case doc.hasStatus("void"):
+			return c.Hold(doc.Record, doc.name()+" is void, so it cannot be changed or deleted; create a new one")
+		default:
+			return c.Hold(doc.Record, doc.name()+" is issued, so it cannot be changed or deleted; void or credit it, and issue a new one", reversals(doc)...)
+		}
+	}
+	return nil
+}
+
+// alters reports whether the change from was to now, of the locked document doc or one of its lines, is
+// forbidden.
+func (c *checker) alters(doc, was, now record) bool {
+	isLine := now.ID != doc.ID
+	switch {
+	case was.live() && !now.live():
+		return !isImported(doc) || c.Mutation().Intent != crm.IntentImportUndo
+	case !now.live():
+		return false
+	case !was.exists():
+		return !isImport(c.Draft) || !c.acceptsLines(doc)
+	case isLine && !was.live() && doc.live() && !c.acceptsLines(doc):
+		return true
+	case isLine && !was.value(doc.e.Name).Equal(now.value(doc.e.Name)):
+		return true
+	case !was.value("status").Equal(now.value("status")) && !now.hasStatus("void"):
+		return true
+	}
+	return slices.ContainsFunc(contentFields, func(name string) bool { return c.edits(was, now, name) }) ||
+		!isImported(doc) && c.overrides(was, slices.Concat(contentFields, balanceFields))
+}
+
+// acceptsLines reports whether lines may be added to a locked document. An imported document accepts them
+// until they add up to the total that it was imported with.
+func (c *checker) acceptsLines(doc record) bool {
+	total := doc.value("imported_total")
+	isComplete := func(r record) bool {
+		return r.stamps("total") == nil && r.value("total").Rat() != nil && r.number("total").Cmp(total.Rat()) == 0
+	}
+	return isImported(doc) && (total.IsNull() || !isComplete(doc) || isComplete(c.after.get(doc.e, doc.ID)))
+}
+
+// edits reports whether a user's edit changed the field. A merge of the linked record changes the value but
+// keeps its stamp, and derived values follow their inputs.
+func (c *checker) edits(was, now record, name string) bool {
+	if was.value(name).Equal(now.value(name)) {
+		return false
+	}
+	old, cell := was.cell(name), now.cell(name)
+	switch {
+	case cell == nil:
+		return true
+	case old != nil && old.Stamp == cell.Stamp:
+		return false
+	}
+	return !cell.Stamp.Derived() || c.SetByOp(now.Record, now.field(name))
+}
+
+// overrides reports whether a patch asks for another value in one of the fields. A derivation may have
+// discarded that value, but its author must still learn that it was not stored.
+func (c *checker) overrides(was record, names []string) bool {
+	return slices.ContainsFunc(c.Mutation().Ops, func(op crm.Op) bool {
+		return op.Record == was.ID && op.Kind == crm.OpPatch && slices.ContainsFunc(op.Cells, func(in crm.Input) bool {
+			f := was.e.FieldByID(in.Field)
+			return f != nil && slices.Contains(names, f.Name) && !in.Value.Equal(was.Value(f.ID))
+		})
+	})
+}

@@ -1,0 +1,279 @@
+package invariant
+
+import (
+	"math/big"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// The fields of an order and of an order line that an invoice copies to compute its amounts.
+var (
+	orderPriceFields = []string{"currency", "discount", "tax_included"}
+	linePriceFields  = []string{"product", "unit_price", "discount", "tax_rate", "amount"}
+)
+
+// AllowsTransition reports whether the status f of an order may change to the value although its
+// transitions do not allow that. There are two such cases:
+//
+//   - A cancellation or hold arrives after shipments that its author had not seen have completed the order.
+//     It applies, as it would have if it had arrived first.
+//   - A canceled order that was shipped or invoiced is confirmed again, which resolves that collision.
+func AllowsTransition(d *decide.Draft, r *crm.Record, f *crm.Field, to crm.Value) bool {
+	order := record{r, d.Schema().EntityByID(r.Entity)}
+	if order.e.Name != "order" || f.Name != "status" {
+		return false
+	}
+	switch stamp := order.cell("status").Stamp; to.Str() {
+	case "cancelled", "on_hold":
+		return order.hasStatus("shipped") && stamp.Derived() && !d.Saw(stamp)
+	case "confirmed":
+		return mayReopen(order) && d.Saw(stamp)
+	}
+	return false
+}
+
+func mayReopen(order record) bool {
+	return order.hasStatus("cancelled") && !(order.value("shipment_status").IsNull() && order.value("invoice_status").IsNull())
+}
+
+// hasShipped reports whether the goods of a shipment have left.
+func hasShipped(shipment record) bool { return shipment.hasStatus("in_transit", "delivered") }
+
+func isReceived(returnOrder record) bool { return returnOrder.hasStatus("received") }
+
+func isNotVoid(doc record) bool { return !doc.hasStatus("void") }
+
+// isInForce reports whether the invoice is issued and not fully credited.
+func isInForce(invoice record) bool {
+	credited := invoice.number("credited")
+	return invoice.hasStatus("issued") && (credited.Sign() == 0 || excess(invoice.number("total"), credited) != nil)
+}
+
+// documentsOf returns the live shipments or invoices that have a line for the order line and satisfy keep.
+func (s *state) documentsOf(line record, entity string, keep func(record) bool) (out []record) {
+	for _, l := range s.children(line, entity+"_line") {
+		if doc := s.linked(l, entity); doc.live() && keep(doc) {
+			out = append(out, doc)
+		}
+	}
+	return distinct(out)
+}
+
+// fulfillments returns the order's shipments that have left and its invoices that are in force.
+func (s *state) fulfillments(order record) []record {
+	docs := slices.Concat(filter(s.children(order, "shipment"), hasShipped), filter(s.children(order, "invoice"), isInForce))
+	for _, line := range s.lines(order) {
+		if line.number("invoiced").Sign() != 0 { // an invoice for several orders links only to their lines
+			docs = append(docs, s.documentsOf(line, "invoice", isInForce)...)
+		}
+	}
+	return distinct(docs)
+}
+
+// reversals returns the remedies that take back the documents, as far as one edit can.
+func reversals(docs ...record) (out []decide.Remedy) {
+	for _, doc := range filter(docs, record.live) {
+		switch doc.e.Name {
+		case "shipment":
+			if doc.hasStatus("in_transit") {
+				out = append(out, doc.setRemedy("recall", "status", crm.ChoiceValue("failed"))...)
+			} else {
+				out = append(out, doc.remedy("delete", crm.OpDelete)...)
+			}
+		case "invoice", "credit_note":
+			if doc.number("paid").Sign() == 0 && doc.number("credited").Sign() == 0 {
+				out = append(out, doc.setRemedy("void", "status", crm.ChoiceValue("void"))...)
+			}
+		case "payment":
+			out = slices.Concat(out, doc.setRemedy("unlink", "invoice", crm.Value{}), doc.remedy("delete", crm.OpDelete))
+		default:
+			out = append(out, doc.remedy("delete", crm.OpDelete)...)
+		}
+	}
+	return out
+}
+
+// deletedAfterFulfillment finds the shipments, returns and invoices of a deleted order or order line.
+func deletedAfterFulfillment(s *state, order record) (out []breach) {
+	add := func(deleted record, docs []record) {
+		for _, doc := range docs {
+			out = append(out, breach{record: doc, detail: deleted.ID.String(), others: []record{deleted}, remedies: append(deleted.remedy("restore", crm.OpRestore), reversals(doc)...)})
+		}
+	}
+	deletedWithOrder := func(r record) bool { return order.Deleted && r.Stamp == order.Stamp }
+	if order.Deleted {
+		owned := func(entity string) []record {
+			return slices.Concat(s.children(order, entity), filter(s.deleted(order, entity), deletedWithOrder))
+		}
+		add(order, slices.Concat(filter(owned("shipment"), hasShipped), filter(owned("return_order"), isReceived), filter(s.children(order, "invoice"), isNotVoid)))
+	}
+	for _, line := range s.deleted(order, "order_line") {
+		deleted := line
+		if order.Deleted {
+			deleted = order
+		}
+		add(deleted, slices.Concat(s.documentsOf(line, "shipment", hasShipped), s.documentsOf(line, "invoice", isNotVoid)))
+		if line.number("shipped").Sign() > 0 && line.stamps("shipped") != nil { // entered without a shipment
+			out = append(out, breach{record: line, remedies: deleted.remedy("restore", crm.OpRestore), undoable: true})
+		}
+	}
+	return out
+}
+
+// canceledAfterFulfillment finds the shipments and invoices of a canceled order.
+func canceledAfterFulfillment(s *state, order record) (out []breach) {
+	if !order.hasStatus("cancelled") {
+		return nil
+	}
+	var reopen []decide.Remedy
+	if mayReopen(order) {
+		reopen = order.setRemedy("confirm", "status", crm.ChoiceValue("confirmed"))
+	}
+	for _, doc := range s.fulfillments(order) {
+		out = append(out, breach{record: doc, remedies: slices.Concat(reopen, reversals(doc))})
+	}
+	return out
+}
+
+// fulfilledOnHold finds the shipments and invoices of an order that is on hold. A user may put the
+// remainder of an order on hold, but may not ship or invoice it then.
+func fulfilledOnHold(s *state, order record) (out []breach) {
+	if !order.hasStatus("on_hold") {
+		return nil
+	}
+	for _, doc := range s.fulfillments(order) {
+		out = append(out, breach{record: doc, sides: [2][]crm.Stamp{order.stamps("status"), doc.stamps("status")}, forbidden: doc.stamps("status"),
+			remedies: append(order.setRemedy("confirm", "status", crm.ChoiceValue("confirmed")), reversals(doc)...)})
+	}
+	return out
+}
+
+// fulfilledBeyondOrder finds the order lines whose shipped or invoiced quantity exceeds their quantity.
+func fulfilledBeyondOrder(s *state, order record) (out []breach) {
+	for _, line := range s.lines(order) {
+		ordered, needed := line.number("quantity"), line.value("shipped")
+		if excess(line.number("invoiced"), line.number("shipped")) != nil || needed.IsNull() {
+			needed = line.value("invoiced")
+		}
+		for _, kind := range []struct {
+			field, entity string
+			counts        func(record) bool
+		}{{"shipped", "shipment", hasShipped}, {"invoiced", "invoice", isNotVoid}} {
+			n := line.number(kind.field)
+			over := excess(n, ordered)
+			if n.Sign() > 0 && ordered.Sign() < 0 {
+				over = n
+			}
+			if over != nil {
+				docs := s.documentsOf(line, kind.entity, kind.counts)
+				out = append(out, breach{record: line, detail: kind.field, excess: over, others: docs, remedies: append(reversals(docs...), line.setRemedy("increase", "quantity", needed)...)})
+			}
+		}
+	}
+	return out
+}
+
+// returnedBeyondShipped finds the products of which more was returned than the order shipped. That would
+// let a site sell stock that does not exist.
+func returnedBeyondShipped(s *state, order record) []breach {
+	type tally struct {
+		shipped, returned big.Rat
+		returns           []record
+	}
+	var products []crm.RecordID
+	tallies := map[crm.RecordID]*tally{}
+	for _, r := range filter(s.children(order, "return_order"), isReceived) {
+		for _, line := range filter(s.lines(r), func(l record) bool { return l.number("quantity").Sign() > 0 }) {
+			product := line.value("product").Link()
+			if tallies[product] == nil {
+				tallies[product], products = &tally{}, append(products, product)
+			}
+			t := tallies[product]
+			t.returned.Add(&t.returned, line.number("quantity"))
+			t.returns = append(t.returns, r)
+		}
+	}
+	if products == nil {
+		return nil
+	}
+	for _, line := range s.lines(order) {
+		n := line.number("shipped")
+		if order.hasStatus("shipped", "delivered", "invoiced") && n.Cmp(line.number("quantity")) < 0 {
+			n = line.number("quantity")
+		}
+		if t := tallies[line.value("product").Link()]; t != nil && n.Sign() > 0 {
+			t.shipped.Add(&t.shipped, n)
+		}
+	}
+	total, returns := new(big.Rat), []record(nil) // one breach for all products, so that merging two of them changes nothing
+	for _, product := range products {
+		if t := tallies[product]; t.returned.Cmp(&t.shipped) > 0 {
+			total.Add(total, excess(&t.returned, &t.shipped))
+			returns = append(returns, t.returns...)
+		}
+	}
+	if returns = distinct(returns); len(returns) == 0 {
+		return nil
+	}
+	return []breach{{record: order, excess: total, others: returns, remedies: reversals(returns...)}}
+}
+
+// repricedAfterFulfillment finds the products and prices of an order that an invoice or shipment may
+// disagree with. A user may invoice at another price, and may price an order after it has shipped. A user
+// may not change an invoiced price or a shipped product on the order.
+func repricedAfterFulfillment(s *state, order record) (out []breach) {
+	for _, line := range s.lines(order) {
+		if line.number("invoiced").Sign() != 0 {
+			fields := linePriceFields
+			if !line.value("unit_price").IsNull() {
+				fields = fields[:len(fields)-1] // the amount is derived
+			}
+			for _, l := range s.children(line, "invoice_line") {
+				if invoice := s.linked(l, "invoice"); invoice.live() && isInForce(invoice) {
+					out = append(out, differences(order, invoice, invoice, orderPriceFields)...)
+					out = append(out, differences(line, l, invoice, fields)...)
+				}
+			}
+		}
+		if line.number("shipped").Sign() == 0 {
+			continue
+		}
+		for _, l := range s.children(line, "shipment_line") {
+			shipment := s.linked(l, "shipment")
+			if !shipment.live() || !hasShipped(shipment) {
+				continue
+			}
+			if !l.value("product").IsNull() {
+				out = append(out, differences(line, l, shipment, []string{"product"})...)
+			}
+			out = append(out, breach{record: shipment, detail: line.ID.String() + line.value("unit_price").String() + line.value("discount").String(), others: []record{line},
+				sides: [2][]crm.Stamp{line.stamps("unit_price", "discount"), shipment.stamps("created_at")}, remedies: reversals(shipment)})
+		}
+	}
+	return out
+}
+
+// differences returns a breach for each field in which original, an order or order line, differs from its
+// copy in the shipment or invoice doc.
+func differences(original, copied, doc record, fields []string) (out []breach) {
+	var revert []crm.Input
+	for _, name := range fields {
+		v, w := original.value(name), copied.value(name)
+		if original.field(name) == nil || v.Equal(w) || isZero(v) && isZero(w) {
+			continue
+		}
+		revert = append(revert, crm.Input{Field: original.field(name).ID, Value: w})
+		out = append(out, breach{record: doc, detail: original.ID.String() + name + v.String(), others: []record{original},
+			sides: [2][]crm.Stamp{original.stamps(name), doc.stamps("status")}, forbidden: original.stamps(name)})
+	}
+	for i := range out {
+		out[i].remedies = append(original.remedy("revert", crm.OpPatch, revert...), reversals(doc)...)
+	}
+	return out
+}
+
+func isZero(v crm.Value) bool {
+	return v.IsNull() || (v.Kind() == crm.Decimal || v.Kind() == crm.Bool) && v.Int() == 0
+}

@@ -1,0 +1,187 @@
+package invariant
+
+import (
+	"cmp"
+	"iter"
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// A source is the part of [crm.View] that invariants read. [decide.Draft] implements it too.
+type source interface {
+	Schema() *crm.Schema
+	Record(crm.EntityID, crm.RecordID) (*crm.Record, error)
+	Children(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error]
+	Deleted(crm.Child, crm.RecordID) iter.Seq2[*crm.Record, error]
+}
+
+// A state reads records by name. It keeps the first read error in err, which makes all results invalid.
+type state struct {
+	source
+	lists map[listKey][]record
+	err   error
+}
+
+type listKey struct {
+	parent  crm.RecordID
+	entity  string
+	deleted bool
+}
+
+// get returns the record or its tombstone. The result does not exist if neither is known.
+func (s *state) get(e *crm.Entity, id crm.RecordID) record {
+	if e == nil || id.IsZero() {
+		return record{}
+	}
+	r, err := s.Record(e.ID, id)
+	s.err = cmp.Or(s.err, err)
+	return record{r, e}
+}
+
+// linked returns the record of the entity that r links to. Links between documents are named after their
+// target.
+func (s *state) linked(r record, entity string) record {
+	if f := r.field(entity); f == nil || f.Target != entity {
+		return record{}
+	}
+	return s.get(s.Schema().Entity(entity), r.value(entity).Link())
+}
+
+// children returns the live records of the entity that link to parent, sorted by ID.
+func (s *state) children(parent record, entity string) []record { return s.list(parent, entity, false) }
+
+// deleted is like children for tombstones.
+func (s *state) deleted(parent record, entity string) []record { return s.list(parent, entity, true) }
+
+// lines returns the live lines of a document.
+func (s *state) lines(doc record) []record { return s.children(doc, doc.e.Name+"_line") }
+
+func (s *state) list(parent record, entity string, deleted bool) []record {
+	key, e := listKey{parent.ID, entity, deleted}, s.Schema().Entity(entity)
+	out, cached := s.lists[key]
+	if cached || e == nil || e.Field(parent.e.Name) == nil || e.Field(parent.e.Name).Target != parent.e.Name {
+		return out
+	}
+	read := s.Children
+	if deleted {
+		read = s.Deleted
+	}
+	for r, err := range read(crm.Child{Entity: e, Field: e.Field(parent.e.Name)}, parent.ID) {
+		if err != nil {
+			s.err = cmp.Or(s.err, err)
+			return nil
+		}
+		out = append(out, record{r, e})
+	}
+	if s.lists == nil {
+		s.lists = map[listKey][]record{}
+	}
+	out = slices.Clip(distinct(out))
+	s.lists[key] = out
+	return out
+}
+
+// distinct sorts the records by ID and removes repeats, in place.
+func distinct(records []record) []record {
+	slices.SortFunc(records, func(a, b record) int { return slices.Compare(a.ID[:], b.ID[:]) })
+	return slices.CompactFunc(records, func(a, b record) bool { return a.ID == b.ID })
+}
+
+// filter returns a new list of the records that satisfy keep.
+func filter(records []record, keep func(record) bool) []record {
+	return slices.DeleteFunc(slices.Clone(records), func(r record) bool { return !keep(r) })
+}
+
+// A record is a record with its entity. If it does not exist, all of its fields are empty.
+type record struct {
+	*crm.Record
+	e *crm.Entity
+}
+
+func (r record) exists() bool { return r.Record != nil }
+
+func (r record) live() bool { return r.exists() && !r.Deleted }
+
+func (r record) field(name string) *crm.Field {
+	if !r.exists() {
+		return nil
+	}
+	return r.e.Field(name)
+}
+
+// cell returns the named field's cell, or nil if it was never set.
+func (r record) cell(name string) *crm.Cell {
+	if f := r.field(name); f != nil {
+		return r.Cell(f.ID)
+	}
+	return nil
+}
+
+func (r record) value(name string) crm.Value {
+	if c := r.cell(name); c != nil {
+		return c.Value
+	}
+	return crm.Value{}
+}
+
+// number returns the value of a numeric field, or 0 if it is empty.
+func (r record) number(name string) *big.Rat { return cmp.Or(r.value(name).Rat(), new(big.Rat)) }
+
+func (r record) hasStatus(statuses ...string) bool {
+	return slices.Contains(statuses, r.value("status").Str())
+}
+
+// stamps returns the stamps of the edits that set the fields. Derived values have none.
+func (r record) stamps(names ...string) (out []crm.Stamp) {
+	for _, name := range names {
+		if c := r.cell(name); c != nil && !c.Stamp.Derived() {
+			out = append(out, c.Stamp)
+		}
+	}
+	return out
+}
+
+// name identifies the record in a message, such as "invoice INV-000042".
+func (r record) name() string {
+	return strings.TrimSpace(strings.ReplaceAll(r.e.Name, "_", " ") + " " + r.e.TitleOf(r.Record))
+}
+
+// remedy returns the remedy that applies one op to r.
+func (r record) remedy(action string, kind crm.OpKind, cells ...crm.Input) []decide.Remedy {
+	return []decide.Remedy{{Action: action, Record: r.Record, Ops: []crm.Op{{Kind: kind, Entity: r.Entity, Record: r.ID, Cells: cells}}}}
+}
+
+// setRemedy returns the remedy that sets one field of r, or none if the field cannot take the value.
+func (r record) setRemedy(action, name string, v crm.Value) []decide.Remedy {
+	f := r.field(name)
+	if f == nil || f.Immutable || f.Required && v.IsNull() || f.Check(v) != nil {
+		return nil
+	}
+	return r.remedy(action, crm.OpPatch, crm.Input{Field: f.ID, Value: v})
+}
+
+// sum adds up a numeric field of the records.
+func sum(records []record, name string) *big.Rat {
+	total := new(big.Rat)
+	for _, r := range records {
+		total.Add(total, r.number(name))
+	}
+	return total
+}
+
+// excess returns by how much n exceeds the limit, or nil if it does not. A negative limit, such as the
+// quantity of returned goods on an order, is exceeded downward.
+func excess(n, limit *big.Rat) *big.Rat {
+	diff := new(big.Rat).Sub(n, limit)
+	if limit.Sign() < 0 {
+		diff.Neg(diff)
+	}
+	if diff.Sign() <= 0 {
+		return nil
+	}
+	return diff
+}

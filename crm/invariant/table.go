@@ -1,0 +1,126 @@
+package invariant
+
+import (
+	"math/big"
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// An invariant is a rule about a subject and its related records.
+type invariant struct {
+	name     string
+	subjects []string // entities that it is about
+	find     func(s *state, subject record) []breach
+
+	// ofDeleted makes it apply to deleted subjects as well.
+	ofDeleted bool
+	// byEdits means that the state is legitimate if users chose it knowingly, such as an overpayment. A breach
+	// then counts only because of the edits that caused it; see breach.sides.
+	byEdits bool
+	// onlyAfter, if not nil, lists the entities whose changes can affect the result. It saves a replica the
+	// reads that would make it decide unrelated pending edits again.
+	onlyAfter []string
+
+	// Formats of the error and of the review item, with the subject's name as the argument. They contain no
+	// amounts and name no other record, because the reader may lack permission to see those.
+	refusal, message string
+}
+
+// A breach is one way in which the records break an invariant.
+type breach struct {
+	record   record   // the record at fault; it may be the subject
+	detail   string   // distinguishes the breaches of one record
+	excess   *big.Rat // how far a limit is exceeded; nil if there is no limit
+	others   []record // the other records involved
+	remedies []decide.Remedy
+	undoable bool // the undo of an import may cause it, because only the imported record is lost
+
+	// For an invariant with byEdits: the breach counts if the mutation is on one side and its author had not
+	// seen an edit on the other side, or if the mutation is one of the forbidden edits.
+	sides     [2][]crm.Stamp
+	forbidden []crm.Stamp
+}
+
+var (
+	orders   = []string{"order"}
+	invoices = []string{"invoice"}
+)
+
+// table lists the invariants. Those with byEdits come last, because they are reported only if nothing else
+// is reported about the subject.
+var table = []invariant{
+	{name: "fulfilled_order_kept", subjects: orders, find: deletedAfterFulfillment, ofDeleted: true,
+		refusal: "%s or one of its lines cannot be both deleted and shipped or invoiced; keep or restore it, or first cancel its shipments and void its invoices",
+		message: "One site deleted %s or one of its lines while another shipped or invoiced it"},
+	{name: "canceled_order_unfulfilled", subjects: orders, find: canceledAfterFulfillment,
+		refusal: "%s cannot be both canceled and shipped or invoiced; to cancel the remainder, reduce its lines to the shipped quantities, or first recall its shipments and void or credit its invoices",
+		message: "One site canceled %s while another shipped or invoiced it"},
+	{name: "fulfilled_within_order", subjects: orders, find: fulfilledBeyondOrder,
+		refusal: "more of %s would be shipped or invoiced than is ordered; correct the quantity, or first recall a shipment or void an invoice",
+		message: "Edits at two sites have left more of %s shipped or invoiced than is ordered"},
+	{name: "return_within_shipped", subjects: orders, find: returnedBeyondShipped,
+		refusal: "more of %s would be returned than was shipped; correct the return, or enter the shipped quantity on the order",
+		message: "Edits at two sites have left more of %s returned than was shipped"},
+	{name: "settled_invoice_kept", subjects: invoices, find: deletedWithSettlements, ofDeleted: true,
+		refusal: "%s cannot be deleted and have payments or credit notes; keep or restore it, or first remove its payments and void its credit notes",
+		message: "One site deleted %s while another recorded a payment or credit note for it"},
+	{name: "void_invoice_unsettled", subjects: invoices, find: voidWithSettlements,
+		refusal: "%s cannot be void and have payments or credit notes; use an issued invoice, or before you void one, refund or remove its payments and void its credit notes",
+		message: "One site voided %s while another recorded a payment or credit note for it"},
+	{name: "credit_within_invoice", subjects: invoices, find: creditedBeyondInvoice,
+		refusal: "more of %s would be credited than was invoiced; reduce the credit note, or void an earlier one",
+		message: "Edits at two sites have left more of %s credited than was invoiced"},
+	{name: "invoice_lines_priced", subjects: invoices, find: unpricedLines,
+		refusal: "%s cannot be issued, because a line has no price; enter a price, or 0 for a free item",
+		message: "One site issued %s while another left one of its lines without a price"},
+
+	{name: "held_order_unfulfilled", subjects: orders, find: fulfilledOnHold, byEdits: true,
+		refusal: "%s is on hold, so it cannot be shipped or invoiced; confirm it first",
+		message: "One site put %s on hold while another shipped or invoiced it"},
+	{name: "fulfilled_at_order_price", subjects: orders, find: repricedAfterFulfillment, byEdits: true,
+		refusal: "%s keeps the products that were shipped and the prices that were invoiced; add a line for the remainder, or first void or credit the invoice",
+		message: "One site changed the products or prices of %s while another shipped or invoiced it"},
+	{name: "payment_within_invoice", subjects: invoices, find: overpaid, byEdits: true, onlyAfter: []string{"invoice", "payment", "credit_note"},
+		message: "Payments or credit notes from two sites add up to more than the total of %s. Remove a payment that was recorded twice, or refund the difference"},
+	{name: "recorded_once", subjects: []string{"order", "invoice"}, find: recordedTwice, byEdits: true, onlyAfter: []string{"shipment", "invoice", "payment", "credit_note"},
+		message: "Two sites each recorded the same shipment, invoice, credit note or payment for %s. Dismiss this item if both are correct"},
+	{name: "issued_as_seen", subjects: billingDocuments, find: issuedContent, byEdits: true, onlyAfter: billingDocuments,
+		message: "One site issued %s while another changed the draft, so the customer's copy may differ from it"},
+}
+
+// breaches returns the ways in which the subject breaks the invariant.
+func (inv *invariant) breaches(s *state, subject record) []breach {
+	if !subject.exists() || subject.Merged() || subject.Erased() || subject.Deleted && !inv.ofDeleted || !slices.Contains(inv.subjects, subject.e.Name) {
+		return nil
+	}
+	return inv.find(s, subject)
+}
+
+// A Violation is an invariant that stored records break.
+type Violation struct {
+	Invariant string
+	Subject   *crm.Record
+	Related   []*crm.Record // the other records involved
+}
+
+// Violations returns the invariants that are broken for the subject, which may be any record or tombstone.
+// Call it for every record to check a whole state. It leaves out the states that users may choose
+// knowingly, such as an overpayment. An error always comes from v.
+//
+// Only concurrent edits lead to a violation. The decision then creates a review item of kind
+// [crm.KindCollision] with the same invariant and subject.
+func Violations(v crm.View, subject *crm.Record) ([]Violation, error) {
+	s, r := &state{source: v}, record{subject, v.Schema().EntityByID(subject.Entity)}
+	var out []Violation
+	for _, inv := range table {
+		if inv.byEdits || r.e == nil {
+			continue
+		}
+		if found := inv.breaches(s, r); len(found) > 0 {
+			out = append(out, Violation{inv.name, subject, inv.collision(r, found).Related})
+		}
+	}
+	return out, s.err
+}
