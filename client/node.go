@@ -19,8 +19,8 @@ import (
 // A ReviewQuery selects items of the review queue.
 type ReviewQuery struct {
 	Status string // open, resolved, dismissed or all; "" is open
-	Kind   string // conflict, parked or rejected; "" is any
-	Record string // id of the affected record; "" is any
+	Kind   string // such as conflict, collision, parked or rejected; "" is any
+	Record string // id of the affected or a related record; "" is any
 	Limit  int
 	Cursor string
 }
@@ -48,6 +48,12 @@ func (c *Client) Review(ctx context.Context, id string) (api.ReviewItem, error) 
 // Resolve closes a review item with one of its Actions.
 func (c *Client) Resolve(ctx context.Context, id, action string, w Wait) (MutationResult, error) {
 	return c.sendMutation(ctx, request{method: "POST", path: path("reviews", id, "resolve"), query: w.query(), body: map[string]string{"action": action}})
+}
+
+// ApplyRemedy resolves a collision with one of its Remedies. record may be empty if only one remedy has the
+// action.
+func (c *Client) ApplyRemedy(ctx context.Context, id, action, record string, w Wait) (MutationResult, error) {
+	return c.sendMutation(ctx, request{method: "POST", path: path("reviews", id, "resolve"), query: w.query(), body: api.ResolveRequest{Action: action, Record: record}})
 }
 
 // Apply closes a review item by applying its parked or rejected edit again. The values in fields override

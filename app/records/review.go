@@ -17,14 +17,14 @@ import (
 // ReviewsInput is the input of ListReviews.
 type ReviewsInput struct {
 	Status string       `query:"status" doc:"open (the default), resolved, dismissed or all"`
-	Kind   string       `query:"kind" doc:"conflict, parked, rejected, duplicate, alert or notice"`
-	Record crm.RecordID `query:"record" doc:"Only items about this record"`
+	Kind   string       `query:"kind" doc:"conflict, collision, parked, rejected, duplicate, alert or notice"`
+	Record crm.RecordID `query:"record" doc:"Only items about this record, or that name it as related"`
 	Paging
 }
 
 // ListReviews returns a page of the review queue, newest first.
 func ListReviews(rd *app.Reader, in ReviewsInput) (api.ReviewItemList, error) {
-	l, err := reviewQuery(rd.Schema(), in)
+	l, err := reviewQuery(rd, in)
 	if err != nil {
 		return api.ReviewItemList{}, err
 	}
@@ -42,7 +42,8 @@ func ListReviews(rd *app.Reader, in ReviewsInput) (api.ReviewItemList, error) {
 	return out, nil
 }
 
-func reviewQuery(schema *crm.Schema, in ReviewsInput) (l query.List, err error) {
+func reviewQuery(rd *app.Reader, in ReviewsInput) (l query.List, err error) {
+	schema := rd.Schema()
 	e := schema.EntityByID(crm.EntityReview)
 	l = query.List{Entity: e, Cursor: in.Cursor, Limit: in.Limit}
 	var conditions []string
@@ -57,13 +58,30 @@ func reviewQuery(schema *crm.Schema, in ReviewsInput) (l query.List, err error) 
 		conditions = append(conditions, name+` == "`+value+`"`)
 	}
 	if !in.Record.IsZero() {
-		conditions = append(conditions, `record == "`+in.Record.String()+`"`)
+		condition, err := aboutRecord(rd, in.Record)
+		if err != nil {
+			return l, err
+		}
+		conditions = append(conditions, condition)
 	}
 	if l.Where, err = query.Parse(schema, e, strings.Join(conditions, " && ")); err != nil {
 		return l, err
 	}
 	l.Sort, err = query.ParseSort(e, "-created_at")
 	return l, err
+}
+
+// aboutRecord returns the filter for the items that have the record as their subject or as a related record.
+// It is a plain comparison where possible, because an alternative cannot use the index.
+func aboutRecord(rd *app.Reader, id crm.RecordID) (string, error) {
+	condition, reviews := `record == "`+id.String()+`"`, rd.Schema().EntityByID(crm.EntityReview)
+	for _, e := range rd.Schema().Entities {
+		ref := crm.SubjectRef(e, id)
+		for _, err := range rd.Having(reviews, reviews.FieldByID(crm.ReviewRelated), crm.ChoicesValue(ref)) {
+			return `(` + condition + ` || "` + ref + `" in related)`, err
+		}
+	}
+	return condition, nil
 }
 
 // GetReview returns one review item.
@@ -92,6 +110,12 @@ func redactedReview(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 	for _, op := range item.Ops {
 		rd.DiscloseIDString(op.Record)
 	}
+	for _, related := range item.Related {
+		rd.DiscloseIDString(related.Record)
+	}
+	for _, remedy := range item.Remedies {
+		app.RedactOps(remedy.Ops)
+	}
 	return item, err
 }
 
@@ -107,6 +131,9 @@ func reviewOf(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 	item.Ops = parseReviewOps(text(crm.ReviewOps))
 	if name := text(crm.ReviewRule); name != "" {
 		item.Rule = &api.RuleViolation{Name: name, Version: crm.Rev(rec.Value(crm.ReviewRuleVersion).Int()), KnownVersion: crm.Rev(rec.Value(crm.ReviewAuthorSchema).Int())}
+	}
+	if err := addCollision(&item, rd, rec); err != nil {
+		return item, err
 	}
 	if item.Status == "open" {
 		item.Actions = actionsFor(item)
@@ -153,8 +180,13 @@ func actionsFor(item api.ReviewItem) []string {
 	if item.Lost != nil && item.Field != "" {
 		out = append(out, "use_other", "keep_current")
 	}
-	if len(item.Ops) > 0 {
+	if len(item.Ops) > 0 && item.Code != crm.CodeIssued { // an issued document never accepts the edit
 		out = append(out, "apply")
+	}
+	for _, remedy := range item.Remedies {
+		if !slices.Contains(out, remedy.Action) {
+			out = append(out, remedy.Action)
+		}
 	}
 	return append(out, "dismiss")
 }
@@ -176,11 +208,12 @@ func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, er
 		if err != nil {
 			return err
 		}
-		return buildResolutionEdit(rd, e, rec, in.Body.Action, maps.Collect(in.Body.Fields.JSON()), ed)
+		return buildResolutionEdit(rd, e, rec, in.Body, ed)
 	})
 }
 
-func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, action string, fields map[string]json.RawMessage, ed *app.Edit) error {
+func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api.ResolveRequest, ed *app.Edit) error {
+	action, fields := req.Action, maps.Collect(req.Fields.JSON())
 	item, err := reviewOf(rd, rec)
 	if err != nil {
 		return err
@@ -188,11 +221,19 @@ func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, action 
 	if item.Status != "open" {
 		return &crm.Error{Code: crm.CodeGuard, Item: item.ID, Message: "the review item is already " + item.Status}
 	}
-	switch action {
-	case "keep_current", "dismiss":
-	case "use_other":
+	isRemedy := slices.ContainsFunc(item.Remedies, func(r api.Remedy) bool { return r.Action == action })
+	if isRemedy {
+		remedy, err := chooseRemedy(item, req)
+		if err != nil {
+			return err
+		}
+		item.Ops = remedy.Ops
+	}
+	switch {
+	case action == "keep_current", action == "dismiss":
+	case action == "use_other":
 		err = restoreLosingValue(rd, item, ed)
-	case "apply":
+	case action == "apply", isRemedy:
 		if err = overrideRejectedFields(&item, fields); err == nil {
 			err = reapplyRejectedOps(rd, item, ed)
 		}

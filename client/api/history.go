@@ -9,7 +9,7 @@ import (
 
 // A HistoryEntry is a change to a record, or an attempted change that awaits review or lost a conflict.
 type HistoryEntry struct {
-	Kind    string          `json:"kind"` // created, changed, deleted, restored; merged, unmerged; conflict, parked, rejected
+	Kind    string          `json:"kind"` // created, changed, deleted, restored; merged, unmerged; conflict, collision, parked, rejected
 	At      time.Time       `json:"at"`   // when the author made the change
 	By      string          `json:"by"`
 	Node    crm.NodeID      `json:"node,omitempty"` // where the edit was made; with Seq, it identifies the edit

@@ -204,7 +204,9 @@ func (n *testNode) decide(m *crm.Mutation) (crm.Outcome, error) {
 		if err != nil {
 			return err
 		}
-		dec, err = decide.Decide(tx, m, masterEnv(rev+1, m.HLC))
+		env := masterEnv(rev+1, m.HLC)
+		env.AtMaster = m.KnownRev == 0 // only a branch sets it
+		dec, err = decide.Decide(tx, m, env)
 		if err != nil {
 			return err
 		}

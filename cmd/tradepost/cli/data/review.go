@@ -34,12 +34,12 @@ func reviewList(c *cli.Env) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&filter.Status, "status", "open", "filter by status: open, resolved, dismissed or all")
-	f.StringVar(&filter.Kind, "kind", "", "filter by kind: conflict, parked (an edit held for review), rejected, duplicate, alert or notice")
-	f.StringVar(&filter.Record, "record", "", "filter by record ID")
+	f.StringVar(&filter.Kind, "kind", "", "filter by kind: conflict, collision, parked (an edit held for review), rejected, duplicate, alert or notice")
+	f.StringVar(&filter.Record, "record", "", "filter by the ID of the affected or a related record")
 	f.IntVar(&limit, "limit", limit, "maximum number of items to show")
 	cli.AddDetailedExitCodeFlag(cmd, &detailed, "any items match")
 	cli.CompleteFlagChoices(cmd, "status", "open", "resolved", "dismissed", "all")
-	cli.CompleteFlagChoices(cmd, "kind", "conflict", "parked", "rejected", "duplicate", "alert", "notice")
+	cli.CompleteFlagChoices(cmd, "kind", "conflict", "collision", "parked", "rejected", "duplicate", "alert", "notice")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if limit < 1 {
 			return cli.UsageError("--limit", "must be at least 1, got %d", limit)
@@ -103,7 +103,7 @@ func reviewGridWithStatus(items []api.ReviewItem) *cli.Grid {
 }
 
 func reviewShow(c *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show ID", Short: "Show a review item and its conflicting values", Args: cli.WantArgs("ID"), ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
+	return &cobra.Command{Use: "show ID", Short: "Show a review item with its conflicting values or remedies", Args: cli.WantArgs("ID"), ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
 		Example: `  tradepost review show 01890f3e-7c5a-7d2b-8e4f-0123456789ab`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			api, err := c.Client()
@@ -140,6 +140,9 @@ func writeReviewItem(w io.Writer, item api.ReviewItem, nodes []api.Node) {
 	subject := strings.TrimSpace(item.Entity + " " + item.Title)
 	printLine("%s, %s: %s", item.Kind, item.Status, item.Message)
 	printLine("  record   %s (%s)", subject, item.Record)
+	for _, r := range item.Related {
+		printLine("  related  %s (%s)", formatRelated(r), r.Record)
+	}
 	if item.Field != "" {
 		label := item.Label
 		if label == "" {
@@ -171,11 +174,24 @@ func writeReviewItem(w io.Writer, item api.ReviewItem, nodes []api.Node) {
 	if item.DependsOn != "" {
 		printLine("  cause    depends on %s, which was rejected", item.DependsOn)
 	}
+	for _, r := range item.Remedies {
+		printLine("  remedy   %s %s: --action %s --record %s", r.Action, formatRelated(r.RelatedRecord), r.Action, r.Record)
+		for _, op := range r.Ops {
+			printLine("           %s", formatOp(op))
+		}
+	}
 	if item.Status == "open" {
 		printLine("  resolve  tradepost review resolve %s --action %s", item.ID, strings.Join(item.Actions, "|"))
 	} else {
 		printLine("  resolved %s", item.Resolution)
 	}
+}
+
+func formatRelated(r api.RelatedRecord) string {
+	if r.Deleted {
+		r.Entity = "deleted " + r.Entity
+	}
+	return strings.TrimSpace(r.Entity + " " + r.Title)
 }
 
 func orDefault(s, fallback string) string {
@@ -228,23 +244,29 @@ func formatOp(op crm.OpJSON) string {
 }
 
 func reviewResolve(c *cli.Env) *cobra.Command {
-	var action string
+	var action, record string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
 		Use: "resolve ID --action ACTION [FIELD=VALUE...]", Short: "Resolve a review item",
 		Example: `  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action keep_current
-  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action apply amount="950 EUR"`,
+  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action apply amount="950 EUR"
+  tradepost review resolve 01890f3e-7c5a-7d2b-8e4f-0123456789ab --action void --record 01890f3e-7c5a-7d2b-8e4f-ba9876543210`,
 		Long: `Resolve a review item with one of these actions:
 
   use_other      restore the value that lost the conflict, or accept the proposed value
   keep_current   keep the current value
   apply          retry the rejected edit as a new edit on this node; FIELD=VALUE
                  arguments supply values that the edit was missing
-  dismiss        close the item without changing the record`,
+  dismiss        close the item without changing the record
+
+A collision also offers remedies, such as void, recall or restore, which
+"tradepost review show" lists. If several remedies have the same action, select
+one with --record.`,
 		Args: cli.WantArgs("ID", "[FIELD=VALUE...]"), ValidArgsFunction: c.CompleteFromNode(openReviewIDs),
 	}
-	actions := []string{"use_other", "keep_current", "apply", "dismiss"}
+	actions := []string{"use_other", "keep_current", "apply", "dismiss", "void", "recall", "confirm", "increase", "revert", "restore", "unlink", "delete"}
 	cmd.Flags().StringVar(&action, "action", "", "how to resolve the item: "+strings.Join(actions, ", "))
+	cmd.Flags().StringVar(&record, "record", "", "ID of the record that the remedy changes")
 	cli.CompleteFlagChoices(cmd, "action", actions...)
 	wait.Register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -254,8 +276,11 @@ func reviewResolve(c *cli.Env) *cobra.Command {
 		if len(args) > 1 && action != "apply" {
 			return cli.UsageError(args[1], "FIELD=VALUE arguments require --action apply")
 		}
+		if len(args) > 1 && record != "" {
+			return cli.UsageError(args[1], "FIELD=VALUE arguments cannot be combined with --record")
+		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, api *client.Client, w client.Wait) (client.EditResult, error) {
-			result, err := resolveItem(ctx, c, api, args, action, w)
+			result, err := resolveItem(ctx, c, api, args, action, record, w)
 			e := client.EditResult{WriteResult: result.WriteResult, SessionToken: result.SessionToken}
 			if len(result.Items) > 0 {
 				e.Item = result.Items[0]
@@ -267,7 +292,10 @@ func reviewResolve(c *cli.Env) *cobra.Command {
 }
 
 // resolveItem resolves the review item whose ID is args[0]. The remaining arguments are FIELD=VALUE pairs.
-func resolveItem(ctx context.Context, c *cli.Env, api *client.Client, args []string, action string, w client.Wait) (client.MutationResult, error) {
+func resolveItem(ctx context.Context, c *cli.Env, api *client.Client, args []string, action, record string, w client.Wait) (client.MutationResult, error) {
+	if record != "" {
+		return api.ApplyRemedy(ctx, args[0], action, record, w)
+	}
 	if len(args) == 1 {
 		return api.Resolve(ctx, args[0], action, w)
 	}

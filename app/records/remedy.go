@@ -1,0 +1,72 @@
+package records
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// addCollision fills in the item's related records that the caller can read, and the remedies that the
+// caller has permission to apply.
+func addCollision(item *api.ReviewItem, rd *app.Reader, rec *crm.Record) error {
+	item.Invariant = rec.Value(crm.ReviewInvariant).Str()
+	for _, ref := range rec.Value(crm.ReviewRelated).Set() {
+		entity, id, _ := strings.Cut(ref, ":")
+		related, ok, err := relatedRecord(rd, entity, id)
+		if err != nil {
+			return err
+		}
+		if ok {
+			item.Related = append(item.Related, related)
+		}
+	}
+	var remedies []crm.Remedy
+	if item.Status != "open" || json.Unmarshal([]byte(rec.Value(crm.ReviewRemedies).Str()), &remedies) != nil {
+		return nil
+	}
+	for _, remedy := range remedies {
+		target, ok, err := relatedRecord(rd, remedy.Entity, remedy.Record)
+		if err != nil {
+			return err
+		}
+		for i := range remedy.Ops {
+			remedy.Ops[i].ETag = "" // a remedy is based on the record versions at the time when it is applied
+		}
+		if ops, err := crm.ParseOps(rd.Schema(), remedy.Ops); ok && err == nil && len(ops) > 0 && rd.PrecheckOps(ops) == nil {
+			item.Remedies = append(item.Remedies, api.Remedy{Action: remedy.Action, RelatedRecord: target, Ops: remedy.Ops})
+		}
+	}
+	return nil
+}
+
+// relatedRecord describes a record or its tombstone. ok is false if the caller cannot read it.
+func relatedRecord(rd *app.Reader, entity, id string) (out api.RelatedRecord, ok bool, err error) {
+	e := rd.Schema().Entity(entity)
+	recordID, parseErr := crm.ParseRecordID(id)
+	if e == nil || parseErr != nil {
+		return out, false, nil
+	}
+	rec, err := rd.Record(e.ID, recordID)
+	if rec == nil || err != nil {
+		return out, false, err
+	}
+	return api.RelatedRecord{Entity: entity, Record: id, Title: e.TitleOf(rec), Deleted: rec.Deleted}, true, nil
+}
+
+// chooseRemedy returns the item's remedy that the request names. The request may omit the record if only
+// one remedy has the action.
+func chooseRemedy(item api.ReviewItem, req api.ResolveRequest) (api.Remedy, error) {
+	var candidates []string
+	offered := slices.DeleteFunc(slices.Clone(item.Remedies), func(r api.Remedy) bool { return r.Action != req.Action })
+	for _, r := range offered {
+		if strings.EqualFold(r.Record, req.Record) || req.Record == "" && len(offered) == 1 {
+			return r, nil
+		}
+		candidates = append(candidates, strings.TrimSpace(r.Entity+" "+r.Title)+" ("+r.Record+")")
+	}
+	return api.Remedy{}, app.Invalid("record", "specify the ID of the record to %s, one of: %s", req.Action, strings.Join(candidates, ", "))
+}

@@ -1,0 +1,83 @@
+package httpapi
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
+)
+
+// Each role sees the part of a collision that it can read, and can apply the remedies that it may edit.
+func TestCollision_RolesAndRemedies(t *testing.T) {
+	m := newRBACServer(t)
+	for _, role := range []string{"manager", "billing", "shipping"} {
+		m.do(t, "system", "POST", "/api/v1/user", fmt.Sprintf(`{"name":%q,"email":"%[1]s@example.com","roles":[%[1]q],"site":"lisbon"}`, role), 201)
+	}
+	post := func(path, body string) string {
+		t.Helper()
+		var out struct {
+			Record  struct{ ID string }
+			Records []struct{ ID string }
+		}
+		status, response := m.request("system", "POST", "/api/v1/"+path, body)
+		if must(t, json.Unmarshal([]byte(response), &out)); status >= 300 {
+			t.Fatal(response)
+		}
+		return append(out.Records, out.Record)[0].ID
+	}
+	order := post("order", `{"account":"`+post("account", `{"name":"Acme"}`)+`","order_date":"2026-11-01","status":"confirmed"}`)
+	post("order_line", `{"order":"`+order+`","line_number":1,"quantity":"10","unit_price":"10 EUR"}`)
+	shipment, other := post("order/"+order+"/ship", `{"lines":{"1":2}}`), post("order/"+order+"/ship", `{"lines":{"1":3}}`)
+	invoice := post("order/"+order+"/invoice", `{"fields":{"number":"SECRET-1"}}`)
+
+	orderID, err := crm.ParseRecordID(order)
+	must(t, err)
+	_, err = m.decide(&crm.Mutation{Node: 99, Seq: 1, Timeline: testLineage.Timeline, KnownRev: 1, Actor: "clerk", HLC: crm.NewHLC(m.clock().UnixMilli()), Ops: []crm.Op{{Kind: crm.OpPatch, Entity: catalog.Order, Record: orderID,
+		BaseVersion: crm.Version{Rev: crm.Pending - 1}, Cells: []crm.Input{{Field: 21, Value: crm.ChoiceValue("cancelled")}}}}})
+	must(t, err)
+
+	itemFor := func(role, record string, related int, actions ...string) api.ReviewItem {
+		t.Helper()
+		var list api.ReviewItemList
+		must(t, json.Unmarshal([]byte(m.do(t, role+"@example.com", "GET", "/api/v1/reviews?record="+record, "", 200)), &list))
+		if len(list.Items) != 1 || len(list.Items[0].Related) != related || !slices.Equal(slices.Sorted(slices.Values(list.Items[0].Actions)), actions) {
+			t.Fatalf("%s sees %+v, want one item with %d related records and the actions %v", role, list.Items, related, actions)
+		}
+		return list.Items[0]
+	}
+	resolve := "/api/v1/reviews/" + itemFor("manager", order, 3, "confirm", "dismiss", "recall", "void").ID + "/resolve"
+	itemFor("billing", invoice, 3, "dismiss", "void")
+	itemFor("shipping", shipment, 2, "dismiss", "recall")
+	if raw := m.do(t, "shipping@example.com", "GET", "/api/v1/review", "", 200); strings.Contains(raw, "SECRET-1") {
+		t.Errorf("the stored item discloses the invoice: %s", raw)
+	}
+
+	m.do(t, "shipping@example.com", "POST", resolve, `{"action":"void"}`, 400)
+	m.do(t, "shipping@example.com", "POST", resolve, `{"action":"recall"}`, 400)
+	for _, id := range []string{shipment, other} {
+		m.do(t, "shipping@example.com", "POST", resolve, `{"action":"recall","record":"`+id+`"}`, 200)
+	}
+	if list := m.do(t, "shipping@example.com", "GET", "/api/v1/reviews", "", 200); strings.Contains(list, order) {
+		t.Errorf("the item no longer concerns shipping, but it is listed: %s", list)
+	}
+	itemFor("billing", order, 1, "dismiss", "void")
+	m.do(t, "billing@example.com", "POST", resolve, `{"action":"void"}`, 200)
+	if list := m.do(t, "system", "GET", "/api/v1/reviews", "", 200); strings.Contains(list, order) {
+		t.Errorf("the item is still open: %s", list)
+	}
+}
+
+func TestMutations_ImportIntentsAreReserved(t *testing.T) {
+	m := newRBACServer(t)
+	for _, intent := range []string{"invoice_line.import", "import.undo"} {
+		response := m.do(t, "system", "POST", "/api/v1/mutations", `{"intent":"`+intent+`","ops":[{"op":"create","entity":"account","fields":{"name":"Acme"}}]}`, 400)
+		if !strings.Contains(response, "reserved for imports") {
+			t.Errorf("%s: %s", intent, response)
+		}
+	}
+}
