@@ -12,6 +12,8 @@ export type ReviewAction = Api["ResolveRequest"]["action"];
 // A ReviewItem is an edit or an alert that a person needs to review.
 export type ReviewItem = Api["ReviewItem"];
 
+export type RelatedRecord = Api["RelatedRecord"];
+
 export type AgendaItem = Api["AgendaItem"];
 
 // Query keys start with "list" so that live updates refresh them.
@@ -60,14 +62,15 @@ export const useOrdersAwaitingApproval = () =>
 interface Resolution {
   ids: string[];
   action: ReviewAction;
+  record?: string; // selects one of several remedies with the same action
   fields?: Record<string, unknown>;
 }
 
 export const useResolveReviews = () =>
   useMutation({
-    mutationFn: async ({ ids, action: chosen, fields }: Resolution) => {
+    mutationFn: async ({ ids, action: chosen, record, fields }: Resolution) => {
       for (const id of ids)
-        await callApi("POST", `reviews/${id}/resolve`, { body: { action: chosen, ...(fields && { fields }) } });
+        await callApi("POST", `reviews/${id}/resolve`, { body: { action: chosen, record, ...(fields && { fields }) } });
     },
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "review"] }),
   });

@@ -2,6 +2,7 @@ import { Popover } from "@mantine/core";
 import { type KeyboardEvent, Suspense, useRef, useState } from "react";
 import { pendingFieldIds } from "../../api/records";
 import type { Field, Item } from "../../api/types";
+import { isLocked, isLockedField } from "../../ui/issued";
 import { lazy } from "../../ui/lazy";
 import { SyncIndicator } from "../../ui/SyncIndicator";
 import { Cell } from "./Cell";
@@ -20,7 +21,7 @@ interface Props {
 export function ValueCell({ entity, field, item }: Props) {
   const cell = useRef<HTMLTableCellElement>(null);
   const [editing, setEditing] = useState(false);
-  const editable = isEditable(field);
+  const editable = isEditable(field) && !(isLocked(entity, item) && isLockedField(field.name, item));
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.target !== cell.current || (event.key !== "Enter" && event.key !== "F2")) return;
     event.preventDefault();

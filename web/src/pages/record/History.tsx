@@ -35,6 +35,7 @@ const kindLabel = (kind: string): string =>
     merged: i18n.t("Merged into this record"),
     unmerged: i18n.t("Unmerged from this record"),
     conflict: i18n.t("Overwritten in a conflict"),
+    collision: i18n.t("Collision"),
     parked: i18n.t("Pending review"),
     rejected: i18n.t("Rejected"),
   })[kind] ?? kind;

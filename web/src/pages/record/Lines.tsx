@@ -20,6 +20,7 @@ import { queryClient } from "../../api/hooks";
 import { mutate } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import { useDraft } from "../../ui/draft";
+import { isLocked } from "../../ui/issued";
 import { shiftDecimal } from "../../ui/shiftDecimal";
 import { Value } from "../../ui/Value";
 import { DocumentProgress } from "./DocumentProgress";
@@ -108,7 +109,7 @@ function LoadedLines({
         <Title order={2} size="h5">
           {lineEntity.plural}
         </Title>
-        {!open && (
+        {!open && !isLocked(document.name, item) && (
           <Button size="compact-sm" variant="light" onClick={startEditing}>
             {i18n.t("Edit lines")}
           </Button>

@@ -18,11 +18,13 @@ export function RecordHeader({
   entity,
   item,
   title,
+  locked,
   onEdit,
 }: {
   entity: Entity;
   item: Item;
   title: string;
+  locked: boolean; // part of an issued document
   onEdit: () => void;
 }) {
   const [dialog, setDialog] = useState<"share" | "merge">();
@@ -35,6 +37,7 @@ export function RecordHeader({
   const starred = setFavorite.isPending
     ? setFavorite.variables.favorite
     : (favorites.data?.some((f) => f.id === item.id) ?? false);
+  const fulfilled = entity.name === "order" && Boolean(item.shipment_status || item.invoice_status);
   const close = () => setDialog(undefined);
   return (
     <Group justify="space-between" align="start">
@@ -64,12 +67,14 @@ export function RecordHeader({
           </Menu.Target>
           <Menu.Dropdown>
             <Menu.Item onClick={() => setDialog("share")}>{i18n.t("Share…")}</Menu.Item>
-            <Menu.Item onClick={() => setDialog("merge")}>{i18n.t("Merge…")}</Menu.Item>
+            {!locked && <Menu.Item onClick={() => setDialog("merge")}>{i18n.t("Merge…")}</Menu.Item>}
           </Menu.Dropdown>
         </Menu>
-        <Button variant="subtle" color="red" loading={deleteRecord.isPending} onClick={() => deleteRecord.mutate()}>
-          {i18n.t("Delete")}
-        </Button>
+        {!locked && !fulfilled && (
+          <Button variant="subtle" color="red" loading={deleteRecord.isPending} onClick={() => deleteRecord.mutate()}>
+            {i18n.t("Delete")}
+          </Button>
+        )}
       </Group>
       {deleteRecord.error && (
         <Text c="red" role="alert">

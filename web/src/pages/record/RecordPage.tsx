@@ -12,6 +12,7 @@ import type { Entity, Item } from "../../api/types";
 import { recordVisit } from "../../shell/recent";
 import { Deferred } from "../../ui/Deferred";
 import { useDraft } from "../../ui/draft";
+import { billingDocumentOf, isLocked, withLockedFields } from "../../ui/issued";
 import { lazy } from "../../ui/lazy";
 import { titleOf } from "../../ui/title";
 import { CustomerOverview } from "./CustomerOverview";
@@ -30,6 +31,7 @@ import { SaveStatus } from "./SaveStatus";
 // Loaded lazily, because many record pages never show them.
 const Lines = lazy(() => import("./Lines").then((m) => ({ default: m.Lines })));
 const History = lazy(() => import("./History").then((m) => ({ default: m.History })));
+const ReviewCard = lazy(() => import("../reviews/ReviewCard").then((m) => ({ default: m.ReviewCard })));
 
 const entitiesShownInOverview = new Set(["contact", "opportunity", "order", "invoice", "case", "feedback", "activity"]);
 
@@ -52,7 +54,19 @@ export function RecordPage() {
   return <RecordView key={id} entity={entity} item={item.data} />;
 }
 
-function RecordView({ entity, item }: { entity: Entity; item: Item }) {
+// useLockedDocument returns the issued or void document that the record is, or is a line of.
+function useLockedDocument(entity: string, item: Item): Item | undefined {
+  const name = billingDocumentOf(entity);
+  const link = name === entity ? undefined : (item[name] as string | { id: string } | undefined);
+  const parent = useItem(name, typeof link === "string" ? link : (link?.id ?? "")).data;
+  const candidate = name === entity ? item : parent;
+  return name && isLocked(name, candidate) ? candidate : undefined;
+}
+
+function RecordView({ entity: definition, item }: { entity: Entity; item: Item }) {
+  const lockedDocument = useLockedDocument(definition.name, item);
+  const entity = lockedDocument ? withLockedFields(definition, lockedDocument) : definition;
+  const locked = lockedDocument !== undefined;
   const editing = useEditing(entity, item);
   const { reviews, error } = useSidebar(entity.name, item.id);
   const title = titleOf(entity, item) || entity.label;
@@ -83,8 +97,8 @@ function RecordView({ entity, item }: { entity: Entity; item: Item }) {
   const customerOverview = customerEntity && <CustomerOverview entity={customerEntity} id={item.id} title={title} />;
   return (
     <Stack gap="md" onKeyDown={onKeyDown}>
-      <RecordHeader entity={entity} item={item} title={title} onEdit={() => editing.begin()} />
-      <SaveStatus item={item} editing={editing} reviews={reviews} />
+      <RecordHeader entity={entity} item={item} title={title} locked={locked} onEdit={() => editing.begin()} />
+      <SaveStatus item={item} locked={locked} editing={editing} reviews={reviews} />
       {error && (
         <Alert color="red" title={i18n.t("Could not load files and conflicts")}>
           {error.message}
@@ -96,7 +110,13 @@ function RecordView({ entity, item }: { entity: Entity; item: Item }) {
         .filter((review) => !review.field)
         .map((review) => (
           <Alert key={review.id} color="orange" classNames={{ label: css.title }} title={i18n.t("Needs review")}>
-            {review.message}
+            {review.kind === "collision" || review.remedies ? (
+              <Suspense fallback={review.message}>
+                <ReviewCard item={review} similar={[]} />
+              </Suspense>
+            ) : (
+              review.message
+            )}
           </Alert>
         ))}
       {lineEntity && (

@@ -6,8 +6,15 @@ import { pendingFieldIds, type RecordReview, useUserName } from "../../api/recor
 import type { Item } from "../../api/types";
 import type { Editing } from "./editing";
 
+interface Props {
+  item: Item;
+  locked: boolean; // part of an issued document, whose creation and status cannot be undone
+  editing: Editing;
+  reviews: RecordReview[];
+}
+
 // SaveStatus shows the save and sync status of the last edit.
-export function SaveStatus({ item, editing, reviews }: { item: Item; editing: Editing; reviews: RecordReview[] }) {
+export function SaveStatus({ item, locked, editing, reviews }: Props) {
   const pending = pendingFieldIds(item) !== undefined;
   const [slowToSync] = useDebouncedValue(pending, 3_000);
   const offlineOrSlow = useStatus().data?.connected === false || slowToSync;
@@ -33,7 +40,7 @@ export function SaveStatus({ item, editing, reviews }: { item: Item; editing: Ed
           {i18n.t("Restore discarded changes")}
         </Button>
       )}
-      {lastSave && (
+      {lastSave && !locked && (
         <Button size="compact-sm" variant="light" onClick={editing.undo}>
           {i18n.t("Undo")}
         </Button>

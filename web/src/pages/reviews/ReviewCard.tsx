@@ -10,6 +10,7 @@ import { Input } from "../../ui/Input";
 import { type InputValue, toApiValue, toInputValue, validateInput } from "../../ui/inputValue";
 import { useValueText } from "../../ui/useValueText";
 import { actionLabel, describeReview, kindLabel, rejectedField } from "./labels";
+import { Remedies } from "./Remedies";
 
 // ReviewCard shows one review item and its actions. An action can also be applied to similar items.
 export function ReviewCard({ item, similar }: { item: ReviewItem; similar: ReviewItem[] }) {
@@ -21,7 +22,7 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
   const submittedFields = item.ops?.find((op) => op.record === item.record)?.fields ?? {};
   const [typed, setTyped] = useState<InputValue>();
   const value = typed ?? (invalidField ? toInputValue(invalidField, submittedFields[invalidField.name]) : null);
-  const actions = item.actions ?? [];
+  const actions = (item.actions ?? []).filter((action) => !item.remedies?.some((remedy) => remedy.action === action));
   const choices = actions.filter((action) => action !== "dismiss" || !actions.includes("keep_current")); // "dismiss" would do the same as "keep_current"
   const ids = [item, ...(applyToSimilar ? similar : [])].map((i) => i.id);
   const description = describeReview(item, entity, userName);
@@ -64,6 +65,7 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
             error={typed === undefined ? "" : validateInput(invalidField, typed)}
           />
         )}
+        <Remedies item={item} />
         {resolve.error && (
           <Alert color="red" role="alert">
             {resolve.error.message}
@@ -84,7 +86,7 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
             <Button
               key={choice}
               size="xs"
-              variant={choice === choices[0] && item.kind !== "duplicate" ? "filled" : "default"}
+              variant={choice === choices[0] && item.kind !== "duplicate" && !item.remedies ? "filled" : "default"}
               loading={resolve.isPending && resolve.variables.action === choice}
               disabled={resolve.isPending}
               onClick={() => applyAction(choice)}

@@ -6,6 +6,7 @@ import type { Entity, Field } from "../../api/types";
 // text applies. The name function converts an actor to a display name.
 export function describeReview(item: ReviewItem, entity?: Entity, name = (actor: string) => actor): string {
   const field = entity?.fields.find((f) => f.name === item.field)?.label;
+  if (item.kind === "collision") return (item.title && describeCollision(item.invariant, item.title)) || item.message;
   if (item.kind === "rejected" && entity) return describeRejection(item, entity, name(item.actor ?? ""));
   if (item.kind === "duplicate" && item.ops?.[0]?.op === "restore" && item.title) {
     return i18n.t("{title} was created at two sites before the sites had synced. The records have been merged.", {
@@ -27,6 +28,78 @@ export function describeReview(item: ReviewItem, entity?: Entity, name = (actor:
     "{first} and {second} both changed {field} on {title} without seeing each other’s edit.",
     messageValues,
   );
+}
+
+function describeCollision(invariant: string | undefined, title: string): string | undefined {
+  switch (invariant) {
+    case "fulfilled_order_kept":
+      return i18n.t("One site deleted order {title} or one of its lines while another shipped or invoiced it.", {
+        title,
+      });
+    case "canceled_order_unfulfilled":
+      return i18n.t("One site canceled order {title} while another shipped or invoiced it.", { title });
+    case "held_order_unfulfilled":
+      return i18n.t("One site put order {title} on hold while another shipped or invoiced it.", { title });
+    case "fulfilled_at_order_price":
+      return i18n.t("One site changed the products or prices of order {title} while another shipped or invoiced it.", {
+        title,
+      });
+    case "fulfilled_within_order":
+      return i18n.t("Edits at two sites have left more of order {title} shipped or invoiced than is ordered.", {
+        title,
+      });
+    case "return_within_shipped":
+      return i18n.t("Edits at two sites have left more of order {title} returned than was shipped.", { title });
+    case "settled_invoice_kept":
+      return i18n.t("One site deleted invoice {title} while another recorded a payment or credit note for it.", {
+        title,
+      });
+    case "void_invoice_unsettled":
+      return i18n.t("One site voided invoice {title} while another recorded a payment or credit note for it.", {
+        title,
+      });
+    case "credit_within_invoice":
+      return i18n.t("Edits at two sites have left more of invoice {title} credited than was invoiced.", { title });
+    case "invoice_lines_priced":
+      return i18n.t("One site issued invoice {title} while another left one of its lines without a price.", { title });
+    case "payment_within_invoice":
+      return i18n.t(
+        "Payments or credit notes from two sites add up to more than invoice {title}. Remove a duplicate, or refund the difference.",
+        { title },
+      );
+    case "recorded_once":
+      return i18n.t("Two sites each recorded the same document for {title}. Dismiss this item if both are correct.", {
+        title,
+      });
+    case "issued_as_seen":
+      return i18n.t("One site issued {title} while another changed the draft, so the customer’s copy may differ.", {
+        title,
+      });
+  }
+}
+
+// remedyLabel describes what a remedy does to the record with that name.
+export function remedyLabel(action: string, name: string): string {
+  switch (action) {
+    case "void":
+      return i18n.t("Void {name}", { name });
+    case "recall":
+      return i18n.t("Recall {name}", { name });
+    case "confirm":
+      return i18n.t("Confirm {name}", { name });
+    case "increase":
+      return i18n.t("Increase the quantity of {name}", { name });
+    case "revert":
+      return i18n.t("Revert the change to {name}", { name });
+    case "restore":
+      return i18n.t("Restore {name}", { name });
+    case "unlink":
+      return i18n.t("Unlink {name}", { name });
+    case "delete":
+      return i18n.t("Delete {name}", { name });
+    default:
+      return i18n.t("Apply the edit to {name}", { name });
+  }
 }
 
 // rejectedField returns the field whose value caused the rejection. The server's message starts with the
@@ -77,6 +150,8 @@ export function kindLabel(kind: ReviewItem["kind"]): string {
   switch (kind) {
     case "conflict":
       return i18n.t("Conflict");
+    case "collision":
+      return i18n.t("Collision");
     case "parked":
       return i18n.t("Pending review");
     case "rejected":
@@ -100,7 +175,7 @@ export function actionLabel(action: ReviewAction, kind: ReviewItem["kind"]): str
       return i18n.t("Keep current value");
     case "apply":
       return kind === "rejected" ? i18n.t("Save again") : i18n.t("Retry edit");
-    case "dismiss":
+    default:
       return kind === "alert" || kind === "notice" ? i18n.t("Acknowledge") : i18n.t("Dismiss");
   }
 }
@@ -112,4 +187,5 @@ export const isSimilar = (a: ReviewItem, b: ReviewItem): boolean =>
   a.code === b.code &&
   a.entity === b.entity &&
   a.kind !== "rejected" &&
+  a.kind !== "collision" &&
   String(a.actions) === String(b.actions);

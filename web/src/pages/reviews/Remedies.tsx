@@ -1,0 +1,51 @@
+import { i18n } from "@lingui/core";
+import { Alert, Anchor, Button, Group, Stack, Text } from "@mantine/core";
+import { Link } from "@tanstack/react-router";
+import { useSchema } from "../../api/hooks";
+import { type RelatedRecord, type ReviewItem, useResolveReviews } from "../../api/reviews";
+import { remedyLabel } from "./labels";
+
+// Remedies shows the records that a review item involves, and a button for each edit that resolves it.
+export function Remedies({ item }: { item: ReviewItem }) {
+  const entities = useSchema().data?.entities;
+  const resolve = useResolveReviews();
+  const { related = [], remedies = [] } = item;
+  const nameOf = (r: RelatedRecord) => {
+    const name = `${entities?.find((e) => e.name === r.entity)?.label ?? r.entity} ${r.title ?? ""}`.trim();
+    const namesakes = related.filter((other) => other.entity === r.entity && other.title === r.title);
+    return namesakes.length > 1 ? `${name} (${namesakes.findIndex((other) => other.record === r.record) + 1})` : name;
+  };
+  if (related.length === 0 && remedies.length === 0) return null;
+  return (
+    <Stack gap="xs">
+      {related.length > 0 && (
+        <Group gap="xs">
+          <Text size="sm">{i18n.t("Related records")}</Text>
+          {related.map((r) => (
+            <Anchor key={r.record} component={Link} to={`/${r.entity}/${r.record}`} size="sm" underline="always">
+              {nameOf(r)}
+            </Anchor>
+          ))}
+        </Group>
+      )}
+      <Group gap="xs">
+        {remedies.map((remedy) => (
+          <Button
+            key={remedy.action + remedy.record}
+            size="xs"
+            variant="light"
+            disabled={resolve.isPending}
+            onClick={() => resolve.mutate({ ids: [item.id], action: remedy.action, record: remedy.record })}
+          >
+            {remedyLabel(remedy.action, nameOf(remedy))}
+          </Button>
+        ))}
+      </Group>
+      {resolve.error && (
+        <Alert color="red" role="alert">
+          {resolve.error.message}
+        </Alert>
+      )}
+    </Stack>
+  );
+}

@@ -1,0 +1,30 @@
+import type { Entity, Item } from "../api/types";
+
+// The fields that the server refuses to change in an issued document. See crm/invariant/issued.go.
+const contentFields = new Set(
+  `number account contact order invoice credit_note invoice_date credit_date due_date billing_address shipping_address
+  payment_terms purchase_order description reason currency price_book discount freight freight_tax_rate tax_included
+  subtotal discount_amount tax_amount total
+  line_number product quantity unit_price tax_rate amount order_line invoice_line`.split(/\s+/),
+);
+const balanceFields = new Set(["credited", "balance", "payment_status"]);
+
+// billingDocumentOf returns the name of the entity, or of the document that has it as its line, if that is an
+// invoice or credit note. Otherwise it returns "".
+export const billingDocumentOf = (entity: string): string => /^(invoice|credit_note)(_line)?$/.exec(entity)?.[1] ?? "";
+
+// isLocked reports whether a record is an issued or void invoice or credit note.
+export const isLocked = (entity: string, item?: Item): boolean =>
+  entity === billingDocumentOf(entity) && (item?.status === "issued" || item?.status === "void");
+
+// isLockedField reports whether a field of a locked document, or of one of its lines, can no longer change.
+export const isLockedField = (field: string, document: Item): boolean =>
+  contentFields.has(field) ||
+  (balanceFields.has(field) && !document.imported) ||
+  (field === "status" && document.status === "void");
+
+// withLockedFields returns the entity with the fields that a locked document protects marked read-only.
+export const withLockedFields = (entity: Entity, document: Item): Entity => ({
+  ...entity,
+  fields: entity.fields.map((f) => (isLockedField(f.name, document) ? { ...f, read_only: true } : f)),
+});
