@@ -75,11 +75,11 @@ export async function uploadImportFile(
 }
 
 // useFileAnalysis analyzes the whole file once, as an import into the given entity.
-export const useFileAnalysis = (id: number, entity: string, encoding: string, enabled: boolean) =>
+export const useFileAnalysis = (id: number, entity: string, encoding: string, delimiter: string, enabled: boolean) =>
   useQuery({
-    queryKey: ["jobs", id, "analysis", entity, encoding],
+    queryKey: ["jobs", id, "analysis", entity, encoding, delimiter],
     queryFn: ({ signal }) =>
-      callApi("POST", `jobs/${id}/analyze`, { body: { entity, encoding, ignore_unmapped: true }, signal }),
+      callApi("POST", `jobs/${id}/analyze`, { body: { entity, encoding, delimiter, ignore_unmapped: true }, signal }),
     enabled: enabled && entity !== "",
     staleTime: Number.POSITIVE_INFINITY,
   });

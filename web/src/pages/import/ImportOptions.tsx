@@ -14,6 +14,7 @@ import {
 } from "@mantine/core";
 import type { FileProfile } from "../../api/imports";
 import type { Entity, Schema } from "../../api/types";
+import { FormatOptions } from "./FormatOptions";
 import { type ImportSettings, mappedPathOf, mappingTargetsOf } from "./settings";
 
 interface Props {
@@ -30,8 +31,6 @@ export function ImportOptions({ schema, entity, setup, profile, onChange }: Prop
   const updateSettings = (patch: Partial<ImportSettings>) => onChange({ ...setup, ...patch });
   const mappedPaths = profile.columns.map((c) => mappedPathOf(setup, c)).filter(Boolean);
   const mappedFields = entity.fields.filter((f) => mappedPaths.some((p) => p.split(/[.+?]/).includes(f.name)));
-  const hasMoney = mappedFields.some((f) => f.money);
-  const hasDates = mappedFields.some((f) => f.kind === "date" || f.kind === "instant");
   const hasLinks = mappedFields.some((f) => f.kind === "link");
   const isCustomer = ["account", "contact", "lead"].includes(entity.name);
   const keyColumn = profile.columns.find((c) => mappedPathOf(setup, c) === profile.key)?.header;
@@ -57,63 +56,7 @@ export function ImportOptions({ schema, entity, setup, profile, onChange }: Prop
           allowDeselect={false}
           onChange={(mode) => updateSettings({ mode: mode ?? "" })}
         />
-        {hasMoney && (
-          <TextInput
-            label={i18n.t("Currency")}
-            description={i18n.t("Used for amounts without a currency.")}
-            placeholder="EUR"
-            maxLength={3}
-            value={setup.currency}
-            onChange={(e) => updateSettings({ currency: e.currentTarget.value.toUpperCase() })}
-          />
-        )}
-        {hasDates && (
-          <Select
-            label={i18n.t("Date format")}
-            description={
-              profile.dates_ambiguous
-                ? i18n.t("The format could not be detected. Check that it is correct.")
-                : i18n.t("Detected from the file.")
-            }
-            data={[
-              { value: "dmy", label: i18n.t("Day, month, year: 31/12/2026") },
-              { value: "mdy", label: i18n.t("Month, day, year: 12/31/2026") },
-              { value: "ymd", label: i18n.t("Year, month, day: 2026-12-31") },
-            ]}
-            value={setup.dates || profile.dates || "dmy"}
-            allowDeselect={false}
-            onChange={(dates) => updateSettings({ dates: dates ?? "" })}
-          />
-        )}
-        {mappedFields.some((f) => f.kind === "decimal") && (
-          <Select
-            label={i18n.t("Decimal separator")}
-            description={i18n.t("Detected from the file.")}
-            data={[
-              { value: "point", label: i18n.t("Period: 1,265.50") },
-              { value: "comma", label: i18n.t("Comma: 1.265,50") },
-            ]}
-            value={setup.decimals || profile.decimals || "point"}
-            allowDeselect={false}
-            onChange={(decimals) => updateSettings({ decimals: decimals ?? "" })}
-          />
-        )}
-        {profile.encoding && (
-          <Select
-            label={i18n.t("File encoding")}
-            description={i18n.t("Select a different encoding if characters look wrong.")}
-            data={[
-              { value: "windows-1252", label: i18n.t("Western European") },
-              { value: "windows-1250", label: i18n.t("Central European") },
-              { value: "windows-1251", label: i18n.t("Cyrillic") },
-              { value: "windows-1253", label: i18n.t("Greek") },
-              { value: "macintosh", label: i18n.t("Mac OS Roman") },
-            ]}
-            value={setup.encoding || profile.encoding}
-            allowDeselect={false}
-            onChange={(encoding) => updateSettings({ encoding: encoding ?? "" })}
-          />
-        )}
+        <FormatOptions fields={mappedFields} {...{ setup, profile, onChange }} />
       </SimpleGrid>
       {!profile.key && setup.matchOn.length === 0 && (
         <Alert color="orange">

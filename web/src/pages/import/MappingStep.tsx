@@ -7,6 +7,7 @@ import { type FileProfile, type Job, startJob, useFileAnalysis, useImportPreview
 import type { Entity, Schema } from "../../api/types";
 import { pluralOf } from "../../ui/labels";
 import { ColumnTable } from "./ColumnTable";
+import { TextFileOptions } from "./FormatOptions";
 import { ImportOptions } from "./ImportOptions";
 import { ImportPreview } from "./ImportPreview";
 import {
@@ -30,22 +31,28 @@ interface Props {
 
 // MappingStep asks for the target entity and the column mapping, and previews the result.
 export function MappingStep({ job, schema, entity, setup, onChange, onChecked }: Props) {
-  const analysis = useFileAnalysis(job.id, entity?.name ?? "", setup.encoding, entity !== undefined);
+  const analysis = useFileAnalysis(job.id, entity?.name ?? "", setup.encoding, setup.delimiter, entity !== undefined);
   const entityOptions = schema.entities
     .filter((e) => !e.system)
     .map((e) => ({ value: e.name, label: pluralOf(e) }))
     .sort((a, b) => new Intl.Collator(i18n.locale).compare(a.label, b.label));
   return (
     <Stack>
-      <Select
-        label={i18n.t("Object to import")}
-        maw={320}
-        data={entityOptions}
-        value={entity?.name ?? null}
-        searchable
-        allowDeselect={false}
-        onChange={(name) => name && name !== entity?.name && onChange(name, emptySettings)}
-      />
+      <Group align="flex-end">
+        <Select
+          label={i18n.t("Object to import")}
+          w={320}
+          maw="100%"
+          data={entityOptions}
+          value={entity?.name ?? null}
+          searchable
+          allowDeselect={false}
+          onChange={(name) => name && name !== entity?.name && onChange(name, emptySettings)}
+        />
+        {entity && !job.file?.name.toLowerCase().endsWith(".xlsx") && (
+          <TextFileOptions setup={setup} onChange={(to) => onChange(entity.name, to)} />
+        )}
+      </Group>
       {analysis.error && (
         <Alert color="red" title={i18n.t("The file cannot be imported into the selected object")}>
           {stripCliHints(analysis.error.message)}
@@ -90,7 +97,9 @@ function MappingForm({ job, schema, entity, setup, analysis, onChange, onChecked
   }, []);
   const duplicates = duplicateColumns(setup, analysis.columns);
   const spec = toImportSpec(entity, setup, analysis);
-  const [debouncedSpec] = useDebouncedValue(JSON.stringify(spec), 250);
+  // A preview reads only the start of the file, which may not show the formats that the whole file does.
+  const previewSpec = { ...spec, dates: spec.dates || analysis.dates, decimals: spec.decimals || analysis.decimals };
+  const [debouncedSpec] = useDebouncedValue(JSON.stringify(previewSpec), 250);
   const preview = useImportPreview(job.id, JSON.parse(debouncedSpec), duplicates.length === 0);
   const validate = useMutation({ mutationFn: () => startJob(job.id, spec, true), onSuccess: onChecked });
   const columns = preview.data?.profile.columns ?? analysis.columns;
@@ -127,7 +136,7 @@ function MappingForm({ job, schema, entity, setup, analysis, onChange, onChecked
       />
       <ImportOptions
         {...{ schema, entity, setup, onChange }}
-        profile={{ ...analysis, columns, key: preview.data?.profile.key }}
+        profile={{ ...analysis, ...preview.data?.profile, columns, key: preview.data?.profile.key }}
       />
       {unmapped.length > 0 && setup.mode !== "update" && (
         <Alert color="orange">

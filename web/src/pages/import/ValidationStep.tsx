@@ -59,6 +59,11 @@ export function ValidationStep({ job, entity, setup, onChange, onBack }: Props) 
     <Stack>
       <Title order={2}>{i18n.t("Import preview")}</Title>
       <RowCounts counts={counts} />
+      {job.profile?.warnings?.map((warning) => (
+        <Alert key={warning} color="orange">
+          {stripCliHints(warning.replace(/ \(map one with .*\)$/, ""))}
+        </Alert>
+      ))}
       {invalidRows.data && invalidRows.data.items.length > 0 && job.failed_rows && (
         <InvalidRows
           entity={entity}

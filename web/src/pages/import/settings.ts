@@ -15,7 +15,10 @@ export interface ImportSettings {
   currency: string;
   dates: string;
   decimals: string;
+  percentages: string;
+  zone: string;
   encoding: string;
+  delimiter: string;
 }
 
 export const emptySettings: ImportSettings = {
@@ -29,7 +32,10 @@ export const emptySettings: ImportSettings = {
   currency: "",
   dates: "",
   decimals: "",
+  percentages: "",
+  zone: "",
   encoding: "",
+  delimiter: "",
 };
 
 const rootFieldOf = (path: string) => path.split(/[.+?]/)[0] ?? "";
@@ -58,10 +64,13 @@ export function toImportSpec(entity: Entity, setup: ImportSettings, profile: Fil
     skip_duplicates: setup.skipDuplicates,
     mode: setup.mode,
     currency: setup.currency,
-    dates: setup.dates || profile.dates,
-    decimals: setup.decimals || profile.decimals,
+    dates: setup.dates,
+    decimals: setup.decimals,
+    percentages: setup.percentages,
     encoding: setup.encoding || profile.encoding,
-    zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+    delimiter: setup.delimiter,
+    zone: setup.zone,
+    default_zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
   };
 }
 
@@ -91,7 +100,9 @@ export function mappingTargetsOf(schema: Schema, entity: Entity): MappingTarget[
     first && last
       ? [{ value: "first_name+last_name", label: `${first.label} + ${last.label}`, field: { ...last, label: "" } }]
       : [];
-  return [...fullName, ...writableFields.flatMap((field) => fieldTargets(schema, field))];
+  const amount = fieldOf(entity, "currency") ? undefined : writableFields.find((f) => f.money);
+  const currency = amount ? [{ value: "currency", label: i18n.t("Currency"), field: amount }] : []; // of the row's amounts
+  return [...fullName, ...writableFields.flatMap((field) => fieldTargets(schema, field)), ...currency];
 }
 
 function fieldTargets(schema: Schema, field: Field): MappingTarget[] {
