@@ -154,7 +154,7 @@ func (c *component) tags() string {
 func (c *component) setBirthday(values map[string]string) {
 	s := c.text("BDAY")
 	day, _, _ := strings.Cut(s, "T")
-	if t, ok := parseDate(day); ok {
+	if t, ok := parseDate(day); ok && t.Year() != 1604 { // Apple writes 1604 for an unknown year
 		values["birthdate"] = t.Format("2006-01-02")
 		return
 	}

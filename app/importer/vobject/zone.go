@@ -165,10 +165,33 @@ func (o *observance) lastOnset(t time.Time) time.Time {
 	return best
 }
 
-// instant converts the wall-clock time t in the zone to an instant.
+// Instants returns the first and last instant at which the clocks in loc show wall, which is given as if it
+// were UTC. They differ if the clocks were set back over that time. If they were set forward over it, exists
+// is false and both use the earlier UTC offset.
+func Instants(wall time.Time, loc *time.Location) (first, last time.Time, exists bool) {
+	withOffsetAt := func(d time.Duration) (time.Time, bool) {
+		_, offset := wall.Add(d).In(loc).Zone()
+		t := wall.Add(-time.Duration(offset) * time.Second).In(loc)
+		_, actual := t.Zone()
+		return t, actual == offset
+	}
+	first, firstExists := withOffsetAt(-24 * time.Hour)
+	last, lastExists := withOffsetAt(24 * time.Hour)
+	switch {
+	case !lastExists:
+		return first, first, firstExists
+	case !firstExists:
+		return last, last, true
+	}
+	return first, last, true
+}
+
+// instant converts the wall-clock time t in the zone to an instant. As RFC 5545 §3.3.5 requires, a time that
+// is repeated or skipped has the UTC offset from before the change.
 func (z *zone) instant(t time.Time) time.Time {
 	if z.loc != nil {
-		return time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, z.loc)
+		first, _, _ := Instants(t, z.loc)
+		return first
 	}
 	best, first := -1, 0
 	var latestOnset time.Time
@@ -183,7 +206,11 @@ func (z *zone) instant(t time.Time) time.Time {
 	if best < 0 {
 		return t.Add(-z.rules[first].offsetBefore)
 	}
-	return t.Add(-z.rules[best].offsetAfter)
+	rule := z.rules[best]
+	if t.Sub(latestOnset) < rule.offsetAfter-rule.offsetBefore {
+		return t.Add(-rule.offsetBefore)
+	}
+	return t.Add(-rule.offsetAfter)
 }
 
 // parseOffset parses a UTC offset such as +0200 or -023000.
