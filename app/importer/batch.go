@@ -191,7 +191,7 @@ func (r *runner) result(it *item) (n api.JobCounts, p *Problem) {
 		if columns == nil {
 			columns = r.columnsFor(e.subject)
 		}
-		return &Problem{e.line, row.line, e.code, e.subject, prefix + e.text, columns, row.cells}
+		return &Problem{e.line, row.line, e.code, e.subject, prefix + e.text, columns, row.cells, r.recordFormats(row)}
 	}
 	switch outcomeOf(it) {
 	case Skipped:

@@ -3,7 +3,6 @@ package importer
 import (
 	"bufio"
 	"bytes"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +13,6 @@ import (
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
-	"golang.org/x/text/unicode/norm"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -32,18 +30,12 @@ type csvOptions struct {
 	delimiter string // one character
 }
 
-// A csvReader reads the rows of a CSV file.
-type csvReader struct {
-	name    string
-	header  []string
-	rows    *csv.Reader
-	limiter *rowLimiter
-	line    int // line at which the most recently read row starts; 0 before the first row
-}
-
 // openCSV reads the header. Errors name the file, line and column.
 func openCSV(name string, r io.Reader, opts csvOptions) (*csvReader, error) {
-	decoded, err := decode(name, r, opts.encoding)
+	raw := bufio.NewReader(r)
+	start, _ := raw.Peek(len(byteOrderMark)) // the next Peek gets the same read error and reports it
+	hasBOM := string(start) == byteOrderMark || bytes.HasPrefix(start, []byte("\xff\xfe")) || bytes.HasPrefix(start, []byte("\xfe\xff"))
+	decoded, err := decode(name, raw, opts.encoding)
 	if err != nil {
 		return nil, err
 	}
@@ -52,22 +44,27 @@ func openCSV(name string, r io.Reader, opts csvOptions) (*csvReader, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, readError("read CSV", name, err)
 	}
-	if bytes.IndexByte(head, 0) >= 0 {
+	if bytes.IndexByte(firstLine(head), 0) >= 0 {
 		return nil, csvError(name, 1, 1, "the file contains NUL bytes; if it is UTF-16, pass --encoding utf-16le or utf-16be")
 	}
 	comma, skipRows, err := delimiterOf(name, head, opts.delimiter)
 	if err != nil {
 		return nil, err
 	}
-	s := &csvReader{name: name, limiter: &rowLimiter{r: normalizeLineEndings(text, head), remaining: maxRowBytes}}
-	s.rows = csv.NewReader(s.limiter)
-	s.rows.Comma, s.rows.FieldsPerRecord, s.rows.ReuseRecord = comma, -1, false
+	s := &csvReader{name: name, delimiter: string(comma), text: bufio.NewReaderSize(normalizeLineEndings(text, head), sniffBytes), hasBOM: hasBOM}
 	for range skipRows {
 		if _, err := s.next(); err != nil {
 			return nil, err
 		}
 	}
 	return s, s.readHeader()
+}
+
+func firstLine(text []byte) []byte {
+	if i := bytes.IndexAny(text, "\r\n"); i >= 0 {
+		return text[:i]
+	}
+	return text
 }
 
 func csvError(name string, line, column int, format string, args ...any) error {
@@ -108,15 +105,20 @@ func delimiterOf(name string, head []byte, delimiter string) (comma rune, skipRo
 	case skipRows == 1:
 		return rune(sep[0]), skipRows, nil
 	}
-	return mostFrequent(head, ",;\t"), 0, nil
+	if _, rest, ok := bytes.Cut(first, []byte(ErrorColumns[0])); ok { // a file of failed rows has the delimiter of its original
+		if r, n := utf8.DecodeRune(rest); bytes.HasPrefix(rest[n:], []byte(ErrorColumns[1])) {
+			return r, 0, nil
+		}
+	}
+	return mostFrequent(bytes.TrimLeft(head, "\r\n"), ",;\t|"), 0, nil
 }
 
 // mostFrequent returns the candidate that occurs most often outside quotes in the first line. It defaults
 // to the first candidate.
 func mostFrequent(head []byte, candidates string) rune {
 	count, quoted := map[byte]int{}, false
-	for _, c := range head {
-		if c == '"' {
+	for i, c := range head {
+		if c == '"' && (quoted || i == 0 || strings.IndexByte(candidates+`" `, head[i-1]) >= 0) { // any other quote is text
 			quoted = !quoted
 		}
 		if (c == '\n' || c == '\r') && !quoted {
@@ -155,23 +157,6 @@ func (r crToLFReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// A rowLimiter limits the length of a row. Without it, an unclosed quote would turn the rest of the file
-// into one cell.
-type rowLimiter struct {
-	r         io.Reader
-	remaining int // bytes remaining for the current row
-}
-
-var errLongRow = fmt.Errorf("the row is longer than %d bytes; check for an unclosed quote", maxRowBytes)
-
-func (l *rowLimiter) Read(p []byte) (int, error) {
-	n, err := l.r.Read(p)
-	if l.remaining -= n; l.remaining < 0 {
-		return 0, errLongRow
-	}
-	return n, err
-}
-
 func (s *csvReader) readHeader() error {
 	row, err := s.next()
 	if errors.Is(err, io.EOF) {
@@ -179,6 +164,14 @@ func (s *csvReader) readHeader() error {
 	}
 	if err != nil {
 		return err
+	}
+	if row.malformed != "" {
+		return csvError(s.name, row.line, 1, "in the header, %s", row.malformed)
+	}
+	for i, c := range row.cells {
+		if !utf8.ValidString(c) {
+			return &encodingError{csvError(s.name, row.line, i+1, "not UTF-8; save the file as UTF-8, or pass its encoding, such as --encoding windows-1252")}
+		}
 	}
 	s.header, err = parseHeader(s.name, row)
 	return err
@@ -205,44 +198,7 @@ func parseHeader(name string, row fileRow) (header []string, err error) {
 	return header, nil
 }
 
-// next returns the next row, or io.EOF. It also returns rows with the wrong number of cells, and leaves it
-// to the caller to reject them.
-func (s *csvReader) next() (fileRow, error) {
-	s.limiter.remaining = maxRowBytes
-	cells, err := s.rows.Read()
-	if errors.Is(err, io.EOF) {
-		return fileRow{}, io.EOF
-	}
-	if p, ok := errors.AsType[*csv.ParseError](err); ok {
-		return fileRow{}, s.parseError(p)
-	}
-	if err != nil {
-		return fileRow{}, csvError(s.name, s.line+1, 1, "%s", err)
-	}
-	row := fileRow{end: s.rows.InputOffset(), cells: cells}
-	row.line, _ = s.rows.FieldPos(0)
-	s.line = row.line
-	for i, c := range cells {
-		if !utf8.ValidString(c) {
-			return row, &encodingError{csvError(s.name, row.line, i+1, "not UTF-8; save the file as UTF-8, or pass its encoding, such as --encoding windows-1252")}
-		}
-		cells[i] = norm.NFC.String(c)
-	}
-	return row, nil
-}
-
 // An encodingError is the error for a file that is not valid in the encoding used to read it.
 type encodingError struct{ error }
 
 func (e *encodingError) Unwrap() error { return e.error }
-
-func (s *csvReader) parseError(p *csv.ParseError) error {
-	message := p.Err.Error()
-	switch {
-	case errors.Is(p.Err, csv.ErrBareQuote):
-		message = `a quote inside a cell; put the cell in quotes and write the quote twice`
-	case errors.Is(p.Err, csv.ErrQuote):
-		message = fmt.Sprintf(`a quoted cell in the row at line %d is not closed correctly; write any quote inside it twice`, p.StartLine)
-	}
-	return csvError(s.name, p.Line, p.Column, "%s", message)
-}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -92,12 +93,6 @@ func TestEncodings(t *testing.T) {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
-	for _, name := range []string{"customers_cp1252_crlf.csv", "customers_latin1.csv"} { // without an encoding, the error says what to do
-		_, err := analyzeTable(name, "", bytes.NewReader(mustRead(t, filepath.Join(dir, name))), fileOptions{})
-		if err == nil || !strings.Contains(err.Error(), "--encoding windows-1252") || !strings.Contains(err.Error(), "line ") {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
 }
 
 func mustRead(t *testing.T, name string) []byte {
@@ -125,11 +120,8 @@ func TestSpectrum(t *testing.T) {
 			continue
 		}
 		rows, err := readAllRows(s)
-		if base == "location_coordinates" { // RFC 4180 forbids quotes in unquoted cells, and guessing would lose data
-			if err == nil {
-				t.Error(base + ": got no error, want one for the bare quote")
-			}
-			continue
+		if base == "location_coordinates" { // the expected result has another phone number than the file
+			want[0]["Contact Phone Number"] = "2095257564"
 		}
 		if err != nil {
 			t.Errorf("%s: %v", base, err)
@@ -154,16 +146,17 @@ func TestSpectrum(t *testing.T) {
 	}
 }
 
-func TestBadFilesAreRefused(t *testing.T) {
+func TestBadRowsAreFlagged(t *testing.T) {
 	dir := csvCorpusDir(t, "csv-test-data")
-	for _, name := range []string{"bad-missing-quote.csv", "bad-quotes-with-unescaped-quote.csv", "bad-unescaped-quote.csv"} {
-		_, err := analyzeTable(name, "", bytes.NewReader(mustRead(t, filepath.Join(dir, "csv", name))), fileOptions{})
-		if err == nil || !strings.Contains(err.Error(), "line ") || !strings.Contains(err.Error(), "column ") {
-			t.Errorf("%s: %v", name, err)
+	for _, name := range []string{"bad-missing-quote.csv", "bad-quotes-with-unescaped-quote.csv", "bad-header-less-fields.csv", "bad-header-more-fields.csv"} {
+		malformed := ""
+		_, err := analyzeFile(name, "", bytes.NewReader(mustRead(t, filepath.Join(dir, "csv", name))), fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) { malformed = row.malformed })
+		if err != nil || malformed == "" {
+			t.Errorf("%s: got error %v and no malformed row", name, err)
 		}
 	}
-	// The other bad-* files are not tested. They have rows that are too short or too long, which fail
-	// individually, or a wrong header that no reader can detect. All remaining files must be readable.
+	// The other bad-* files have a bare quote, or a wrong header that no reader can detect. All remaining files
+	// must be readable.
 	files, err := filepath.Glob(filepath.Join(dir, "csv", "*.csv"))
 	must(t, err)
 	for _, name := range files {
@@ -210,17 +203,43 @@ func TestSheetErrors(t *testing.T) {
 	for name, c := range map[string]struct{ content, want string }{
 		"empty":      {"", "line 1, column 1: the file is empty"},
 		"same name":  {"a,b,a\n", `columns 1 and 3 are both named "a"`},
-		"bare quote": {"a,b\n1,2\"3\n", "line 2, column 4: a quote inside a cell"},
-		"open quote": {"a,b\n1,2\n3,\"4\n5,6\n", "row at line 3 is not closed correctly"},
-		"long row":   {"a,b\n1,\"" + strings.Repeat("x", 2<<20), "line 2, column 1: the row is longer than"},
-		"binary":     {"a,b\n1,\x002\n", "NUL bytes"},
-		"not UTF-8":  {"a,b\n1,2\n3,M\xfcnster\n", "line 3, column 2: not UTF-8"},
+		"open quote": {"a,\"b\n1,2\n", "line 1, column 1: in the header, a quoted cell is not closed"},
+		"binary":     {"a\x00,\x00b\x00\n", "NUL bytes"},
+		"not UTF-8":  {"a,M\xfcnster\n", "line 1, column 2: not UTF-8"},
 		"wide":       {strings.Repeat("x,", 1001) + "\n", "at most 1000"},
 	} {
 		_, err := analyzeTable("file.csv", "", strings.NewReader(c.content), fileOptions{})
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
+	}
+}
+
+func TestCSV_MalformedRowAffectsNoOtherRow(t *testing.T) {
+	for name, c := range map[string]struct{ rows, want string }{
+		"bare quote":             {"A,Monitor 24\" wide\nB,5' 2\"\n", `Monitor 24" wide | 5' 2"`},
+		"spaces around quotes":   {"A, \"Acme, Inc\" \n", "Acme, Inc"},
+		"text formula":           {"A,=\"0042\"\n", "0042"},
+		"several lines":          {"A,\"one\r\n\r\ntwo, \"\"2\"\"\"\r\nB,b", "one\n\ntwo, \"2\" | b"},
+		"wrong cell counts":      {"A\nB,b,c\nC,c\n", "!has 1 cells | !has 3 cells | c"},
+		"never closed":           {"A,\"a\nB,b\nC,c\n", "!not closed | b | c"},
+		"before a quoted cell":   {"A,\"a\nB,b\nC,\"c\nc\"\nD,d\n", "!not closed | b | c\nc | d"},
+		"before an empty cell":   {"A,\"a\nB,\"\"\nC,c\n", "!not closed |  | c"},
+		"closed by an inch mark": {"A,\"a\nB,b\nC,24\"\nD,d\n", `!not closed | b | 24" | d`},
+		"single quote inside":    {"A,\"a \"big\" one\"\nB,b\n", "!not closed | b"},
+		"cut off":                {"A,a\nB,\"one\ntwo", "a | !not closed"},
+		"long row":               {"A," + strings.Repeat("x", 2<<20) + "\nB,b\n", "!longer than | b"},
+		"invalid bytes":          {"A,Münster\nB,M\xfcnster\nC,c\n", "Münster | !not UTF-8 | c"},
+		"another encoding":       {"A,M\xfcnster\nB,\x81\n", "Münster | !not valid in the file's encoding"},
+		"NUL bytes":              {"A,a\x00\x00\x00\nB,b\n", "!control character | b"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			wantValues(t, planOf(t, "external_id,description\n"+c.rows, api.ImportSpec{Entity: "account"}), "description", c.want)
+		})
+	}
+	p := planOf(t, "external_id,description\nA,\"a\nB,24\"\n", api.ImportSpec{Entity: "account"})
+	if len(p.Warnings) != 1 || !strings.Contains(p.Warnings[0], "lines 2 and 3 are read as one row") {
+		t.Errorf("a valid quoted cell that looks like two rows: got warnings %q", p.Warnings)
 	}
 }
 
@@ -244,13 +263,15 @@ func FuzzSheet(f *testing.F) {
 			}
 			return
 		}
-		s, err := openCSV("file.csv", bytes.NewReader(b), csvOptions{})
-		must(t, err)
-		rows, err := readAllRows(s)
-		must(t, err)
-		rows = slices.DeleteFunc(rows, func(cells []string) bool { return strings.TrimSpace(strings.Join(cells, "")) == "" })
-		if len(rows) != v.rows {
-			t.Errorf("analysis counted %d rows, but reading returned %d", v.rows, len(rows))
+		rows, end := 0, int64(0)
+		_, err = analyzeFile("file.csv", "", bytes.NewReader(b), fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) {
+			if row.end <= end {
+				t.Errorf("the row at line %d ends at %d, not after %d", row.line, row.end, end)
+			}
+			rows, end = rows+1, row.end
+		})
+		if err != nil || rows != v.rows {
+			t.Errorf("analysis counted %d rows, but reading returned %d and error %v", v.rows, rows, err)
 		}
 	})
 }

@@ -6,6 +6,9 @@
 // [Plan.Run] then processes the rows in batches: it looks up existing records, determines each row's
 // outcome, and commits the changes in a few mutations while the next batch is being read.
 //
+// A cell is stored only if it has one meaning. The analysis narrows down each column's date order, decimal
+// separator and unit of percentages, and a cell that stays ambiguous fails its row.
+//
 // The id of a new record is derived from its key, or from the file and line, so importing a row again
 // never creates a duplicate.
 //

@@ -91,24 +91,24 @@ func (m *mapping) cell(row fileRow, i int) string {
 	if s == "NULL" {
 		s = ""
 	}
-	if mapped, ok := m.cellReplacements[i][crm.FoldText(s)]; ok {
-		return mapped
+	if replacements := m.cellReplacements[i]; replacements != nil {
+		if mapped, ok := replacements[crm.FoldText(s)]; ok {
+			return mapped
+		}
 	}
 	return unescapeFormula(s)
-}
-
-// cellOptions holds the file-wide settings needed to parse cells.
-type cellOptions struct {
-	currency string // for amounts without a currency
-	fileHash string // used to derive ids for rows without a key
-	valueFormats
 }
 
 // parseRow converts a row to a draft. Even on error it returns a draft, which lists the values dropped so
 // far.
 func (m *mapping) parseRow(row fileRow, opts cellOptions) (*draft, *rowError) {
-	if len(row.cells) != len(m.header) {
-		return &draft{row: row}, &rowError{row.line, crm.CodeInvalid, "cells", fmt.Sprintf("the row has %d cells, but the header has %d", len(row.cells), len(m.header)), nil}
+	if row.malformed != "" {
+		return &draft{row: row}, &rowError{row.line, crm.CodeInvalid, "cells", row.malformed, nil}
+	}
+	for _, i := range m.keyFrom {
+		if err := opts.forCell(m, row, i).check(m.cell(row, i)); err != nil {
+			return &draft{row: row}, m.rowError(row, i, err)
+		}
 	}
 	d, rowErr := m.parseValues(row, opts)
 	if rowErr == nil {
@@ -122,7 +122,7 @@ func (m *mapping) parseValues(row fileRow, opts cellOptions) (*draft, *rowError)
 	d := &draft{row: row, values: make(map[*crm.Field]crm.Value, len(m.targets)+len(m.constants))}
 	var rowErr *rowError // collect all errors, so that the user can fix the row in one go
 	for _, t := range m.targets {
-		if err := d.put(t, m.cell(row, t.column), opts); err != nil {
+		if err := d.put(t, m.cell(row, t.column), opts.forCell(m, row, t.column)); err != nil {
 			if cellErr := m.rowError(row, t.column, err); !m.tryDropValue(d, t.optional, cellErr) {
 				rowErr = rowErr.join(cellErr)
 			}
@@ -132,7 +132,7 @@ func (m *mapping) parseValues(row fileRow, opts cellOptions) (*draft, *rowError)
 		return d, rowErr
 	}
 	for _, c := range m.constants {
-		if err := d.put(c.target, c.text, opts); err != nil {
+		if err := d.put(c.target, c.text, opts.forConstant(m, row)); err != nil {
 			return d, m.rowError(row, -1, err)
 		}
 	}
@@ -159,6 +159,9 @@ func (m *mapping) tryDropValue(d *draft, optional bool, rowErr *rowError) bool {
 }
 
 func (d *draft) put(t target, text string, opts cellOptions) error {
+	if err := opts.check(text); err != nil || t.field == amountCurrency {
+		return err
+	}
 	switch {
 	case t.field.Kind == crm.Address:
 		if d.address == nil {
@@ -180,12 +183,9 @@ func (d *draft) put(t target, text string, opts cellOptions) error {
 		}
 		return d.put(target{field: t.lastWordField}, last, opts)
 	}
-	v, err := t.field.ParseText(opts.normalize(t.field.Kind, text))
+	v, err := opts.parse(t.field, text)
 	if err != nil {
 		return err
-	}
-	if t.field.Money && !v.IsNull() && v.Currency() == "" {
-		v = crm.DecimalValue(v.Int(), v.Scale(), opts.currency)
 	}
 	if oldValue := d.values[t.field]; t.optional && t.field.Kind == crm.Text && !oldValue.IsNull() {
 		v = crm.TextValue(oldValue.Str() + "\n" + v.Str())

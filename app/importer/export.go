@@ -148,6 +148,8 @@ func (w *csvWriter) Add(rec *crm.Record) error {
 			}
 		case isText(f.Kind):
 			w.cells = append(w.cells, w.escape(v.String(), f.Kind))
+		case v.Kind() == crm.Decimal:
+			w.cells = append(w.cells, exportedNumber(f, v))
 		default:
 			w.cells = append(w.cells, v.String())
 		}

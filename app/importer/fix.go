@@ -36,10 +36,12 @@ func (t *fileTable) applyFixes(fixes Fixes) {
 		copy(cells, row.cells)
 		for i, h := range t.header {
 			if text, ok := rowFixes[h]; ok {
-				cells[i] = text
+				if cells[i] = text; row.isTyped(i) {
+					row.typed[i] = false
+				}
 			}
 		}
-		row.cells, row.err, row.dropped = cells, nil, nil
+		row.cells, row.err, row.dropped, row.malformed = cells, nil, nil, ""
 		return row, nil
 	}
 }

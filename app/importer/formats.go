@@ -1,169 +1,177 @@
 package importer
 
 import (
+	"fmt"
+	"math/bits"
+	"regexp"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// valueFormats describes how a file writes numbers and dates. "" means unknown, in which case ambiguous
-// cells are rejected.
-type valueFormats struct {
-	dates    string // api.DayFirst, api.MonthFirst or api.YearFirst
-	decimals string // api.DecimalPoint or api.DecimalComma
-}
+// readings is a set of ways to read a cell. Each cell of a column rules out the readings in which it is not
+// valid. An ambiguous cell is imported only if those that remain agree on its value.
+type readings uint8
 
-// normalize converts a cell to the format of crm.Field.ParseText. Unrecognized text is returned unchanged.
-func (formats valueFormats) normalize(k crm.Kind, s string) string {
-	switch k {
-	case crm.Integer:
-		s = formats.normalizeNumber(s)
-		if intPart, decimals, ok := strings.Cut(s, "."); ok && intPart != "" && strings.Trim(decimals, "0") == "" {
-			return intPart // some programs write all numbers as floats
-		}
-		return s
-	case crm.Decimal:
-		return formats.normalizeNumber(s)
-	case crm.Date, crm.Instant:
-		if t, ok := formats.normalizeDate(s); ok {
-			return t
+const (
+	dayFirst readings = 1 << iota
+	monthFirst
+	yearFirst
+	decimalPoint
+	decimalComma
+	inPercent  // 15 is 15%
+	asFraction // 0.15 is 15%
+
+	dateOrders  = dayFirst | monthFirst | yearFirst
+	separators  = decimalPoint | decimalComma
+	units       = inPercent | asFraction
+	allReadings = dateOrders | separators | units
+)
+
+// readingNames holds the name of each reading in an api.ImportSpec, by bit.
+var readingNames = []string{api.DayFirst, api.MonthFirst, api.YearFirst, api.DecimalPoint, api.DecimalComma, api.InPercent, api.AsFraction}
+
+// readingsNamed returns the readings with those names. Other names are ignored.
+func readingsNamed(names ...string) (r readings) {
+	for bit, known := range readingNames {
+		for _, name := range names {
+			if name == known {
+				r |= 1 << bit
+			}
 		}
 	}
-	return s
+	return r
 }
 
-// normalizeNumber removes thousands separators, turns a decimal comma into a point, and turns
-// accounting-style parentheses into a minus sign.
-func (formats valueFormats) normalizeNumber(s string) string {
-	if inner, ok := strings.CutPrefix(s, "("); ok && strings.HasSuffix(inner, ")") {
-		s = "-" + strings.TrimSuffix(inner, ")")
+func (r readings) single() bool { return bits.OnesCount8(uint8(r)) == 1 }
+
+func (r readings) names() (out []string) {
+	for bit, name := range readingNames {
+		if r&(1<<bit) != 0 {
+			out = append(out, name)
+		}
 	}
+	return out
+}
+
+// name returns the name of the only reading, or "" if there is not exactly one.
+func (r readings) name() string {
+	if !r.single() {
+		return ""
+	}
+	return r.names()[0]
+}
+
+// overriddenBy returns r with each kind of reading replaced that other has a member of.
+func (r readings) overriddenBy(other readings) readings {
+	for _, kind := range []readings{dateOrders, separators, units} {
+		if other&kind != 0 {
+			r = r&^kind | other&kind
+		}
+	}
+	return r
+}
+
+// fileFormats describes how a file writes its values.
+type fileFormats struct {
+	columns        []readings // by column index
+	currency       string     // for amounts without one, and for symbols that several currencies share
+	currencyColumn int        // overrides currency for its row; -1 if there is none
+	zone           *time.Location
+	today          time.Time // midnight UTC of the current date in zone
+	decoded        bool      // the file was converted from an encoding other than UTF-8
+}
+
+// cellOptions holds the settings needed to parse a cell. The zero value parses text like the API does.
+type cellOptions struct {
+	*fileFormats
+	fileHash  string   // used to derive ids for rows without a key
+	specified readings // set by the user; a cell that contradicts them is invalid
+
+	rowCurrency string   // the row's cell in the currency column
+	readings    readings // of the cell's column
+	typed       bool     // see fileRow.typed
+}
+
+// forCell returns the options for a cell of a row.
+func (o cellOptions) forCell(m *mapping, row fileRow, column int) cellOptions {
+	o = o.forRow(m, row)
+	o.readings, o.typed = o.columns[column], row.isTyped(column)
+	return o
+}
+
+// forConstant returns the options for a value of --set, which does not follow the conventions of a column.
+func (o cellOptions) forConstant(m *mapping, row fileRow) cellOptions {
+	o = o.forRow(m, row)
+	o.readings, o.specified = (dateOrders | decimalPoint | inPercent).overriddenBy(o.specified&^units), 0
+	return o
+}
+
+func (o cellOptions) forRow(m *mapping, row fileRow) cellOptions {
+	if o.currencyColumn >= 0 {
+		o.rowCurrency = m.cell(row, o.currencyColumn)
+	}
+	return o
+}
+
+// cellError returns the error for a cell whose text is s.
+func cellError(s, format string, args ...any) error {
+	return &crm.Error{Code: crm.CodeInvalid, Message: fmt.Sprintf("%q ", crm.Clip(s)) + fmt.Sprintf(format, args...)}
+}
+
+// check returns an error if a cell has no value that any field could store. It does not quote the text,
+// because the field may be encrypted.
+func (o cellOptions) check(s string) error {
+	message := ""
 	switch {
-	case formats.decimals == api.DecimalComma && canBeThousandsSeparator(s, ".", ","):
-		return strings.NewReplacer(".", "", "'", "", " ", "", "\u00a0", "", "\u202f", "", ",", ".").Replace(s)
-	case formats.decimals == api.DecimalPoint && canBeThousandsSeparator(s, ",", "."):
-		return strings.NewReplacer(",", "", "'", "", "\u00a0", "", "\u202f", "").Replace(s)
+	case o.fileFormats == nil || s == "":
+	case !utf8.ValidString(s):
+		message = "the text is not UTF-8; correct it, or set the file's encoding, as in --encoding windows-1252"
+	case o.decoded && strings.ContainsRune(s, utf8.RuneError):
+		message = "the text is not valid in the file's encoding; correct it, or set another encoding, with --encoding"
+	case !o.typed:
+	case s[0] == '#':
+		message = "the cell holds the spreadsheet error " + crm.Clip(s) + "; correct its formula, or clear it"
+	case s[0] == '=':
+		message = "the formula has no cached value; open the workbook in a spreadsheet program, recalculate it and save it"
+	case strings.Contains(s, "E+"):
+		message = lostDigitsMessage
 	}
-	return s
-}
-
-// canBeThousandsSeparator reports whether separator can be a thousands separator in s. That holds for
-// 1,270 but not for 1,27, where the comma must be a decimal separator.
-func canBeThousandsSeparator(s, separator, decimal string) bool {
-	intPart, decimals, _ := strings.Cut(s, decimal)
-	i := strings.LastIndex(intPart, separator)
-	last := intPart[i+1:]
-	return !strings.Contains(decimals, separator) && (i < 0 || len(last)-len(strings.TrimLeft(last, "0123456789")) == 3)
-}
-
-// normalizeDate converts a date that starts with the day or month, and its optional time, to the form
-// "2006-01-02 15:04:05". It returns false if s is not such a date or the date order is unknown.
-func (formats valueFormats) normalizeDate(s string) (string, bool) {
-	day, clock, _ := strings.Cut(strings.TrimSpace(s), " ")
-	p := dateParts(day)
-	if p == nil || formats.dates == api.YearFirst || formats.dates == "" {
-		return "", false
-	}
-	if formats.dates == api.MonthFirst {
-		p[0], p[1] = p[1], p[0]
-	}
-	if len(p[2]) == 2 { // as in POSIX, 69 to 99 mean 1969 to 1999, and 00 to 68 mean 2000 to 2068
-		p[2] = "20" + p[2]
-		if p[2] >= "2069" {
-			p[2] = "19" + p[2][2:]
-		}
-	}
-	out := p[2] + "-" + padTwoDigits(p[1]) + "-" + padTwoDigits(p[0])
-	if clock == "" {
-		return out, true
-	}
-	for _, layout := range []string{"15:04", "15:04:05", "3:04 PM", "3:04:05 PM", "3:04PM", "3:04:05PM"} {
-		if t, err := time.Parse(layout, strings.ToUpper(strings.TrimSpace(clock))); err == nil {
-			return out + " " + t.Format(time.TimeOnly), true
-		}
-	}
-	return "", false
-}
-
-func padTwoDigits(s string) string {
-	if len(s) == 1 {
-		return "0" + s
-	}
-	return s
-}
-
-// dateParts splits a date that ends with the year. It returns nil if s is not such a date.
-func dateParts(s string) []string {
-	i := strings.IndexAny(s, "/.-")
-	if i < 1 || i > 2 {
+	if message == "" {
 		return nil
 	}
-	p := strings.Split(s, s[i:i+1])
-	if len(p) != 3 || len(p[1]) < 1 || len(p[1]) > 2 || len(p[2]) != 2 && len(p[2]) != 4 || strings.Trim(s, "0123456789/.-") != "" {
-		return nil
-	}
-	return p
+	return &crm.Error{Code: crm.CodeInvalid, Message: message}
 }
 
-// formatStats collects evidence of a file's number and date formats.
-type formatStats struct {
-	dayFirst, monthFirst, dateCells int // numbers of cells that can only be day-first, that can only be month-first, and that are dates ending with the year
-	decimalComma, decimalPoint      int
-	dottedDates                     bool // some dates use dots, as in 3.4.2026
+const lostDigitsMessage = "a spreadsheet has rounded this long number; format the column as text, and enter the number again"
+
+// roundedNumber matches a long number as a spreadsheet writes it to a CSV file.
+var roundedNumber = regexp.MustCompile(`^\d[.,]\d+E\+\d\d$`)
+
+// booleans holds the folded spellings that exports use in addition to those of crm.Field.ParseText.
+var booleans = map[string]bool{
+	"t": true, "f": false, "1.0": true, "0.0": false,
+	"vrai": true, "faux": false, "oui": true, "non": false, "verdadero": true, "falso": false, "si": true,
+	"wahr": true, "falsch": false, "ja": true, "nein": false, "pravda": true, "nepravda": false, "ano": true, "nie": false,
 }
 
-// observe adds a cell to the statistics.
-func (stats *formatStats) observe(k crm.Kind, s string) {
-	switch k {
-	case crm.Date, crm.Instant:
-		day, _, _ := strings.Cut(strings.TrimSpace(s), " ")
-		p := dateParts(day)
-		if p == nil {
-			return
+// parse returns the value that a cell means for a field, or an error if it has none or more than one.
+func (o cellOptions) parse(f *crm.Field, s string) (crm.Value, error) {
+	switch s = strings.TrimSpace(s); {
+	case o.fileFormats == nil || s == "":
+	case f.Kind == crm.Integer || f.Kind == crm.Decimal:
+		return o.parseNumber(f, s)
+	case f.Kind == crm.Date || f.Kind == crm.Instant:
+		return o.parseTime(f, s)
+	case f.Kind == crm.Bool:
+		if b, ok := booleans[crm.FoldText(s)]; ok {
+			return crm.BoolValue(b), nil
 		}
-		stats.dateCells++
-		stats.dottedDates = stats.dottedDates || strings.Contains(day, ".")
-		switch {
-		case padTwoDigits(p[0]) > "12":
-			stats.dayFirst++
-		case padTwoDigits(p[1]) > "12":
-			stats.monthFirst++
-		}
-	case crm.Integer, crm.Decimal:
-		comma, point := strings.LastIndexByte(s, ','), strings.LastIndexByte(s, '.')
-		trailingDigits := len(strings.TrimRight(s, " ABCDEFGHIJKLMNOPQRSTUVWXYZ€$£")) - 1 - max(comma, point)
-		switch {
-		case comma < 0 && point < 0:
-		case comma > point && (point >= 0 || trailingDigits != 3 || strings.HasPrefix(s, "0,")):
-			stats.decimalComma++
-		case point > comma && (comma >= 0 || trailingDigits != 3):
-			stats.decimalPoint++
-		}
+	case (f.Kind == crm.Phone || f.Unique) && strings.Contains(s, "E+") && roundedNumber.MatchString(s):
+		return crm.Value{}, &crm.Error{Code: crm.CodeInvalid, Message: lostDigitsMessage}
 	}
-}
-
-// infer fills in the formats that the spec omits, going by the majority of cells. unambiguous is false if
-// the date order is a guess.
-func (stats formatStats) infer(specified valueFormats) (formats valueFormats, unambiguous bool) {
-	formats, unambiguous = specified, true
-	if formats.decimals == "" && stats.decimalComma != stats.decimalPoint {
-		formats.decimals = api.DecimalPoint
-		if stats.decimalComma > stats.decimalPoint {
-			formats.decimals = api.DecimalComma
-		}
-	}
-	if formats.dates != "" || stats.dateCells == 0 {
-		return formats, true
-	}
-	switch {
-	case stats.dayFirst > stats.monthFirst || stats.dayFirst == stats.monthFirst && (stats.dottedDates || formats.decimals == api.DecimalComma):
-		formats.dates = api.DayFirst
-	case stats.monthFirst > stats.dayFirst:
-		formats.dates = api.MonthFirst
-	default:
-		formats.dates = api.DayFirst
-	}
-	return formats, stats.dottedDates || stats.dayFirst != stats.monthFirst
+	return f.ParseText(s)
 }

@@ -74,7 +74,8 @@ func kindOf(name string, head []byte) (kind, error) {
 	prefix := bytes.ReplaceAll(head[:min(len(head), 512)], []byte{0}, nil) // remove NUL bytes, so that UTF-16 text matches too
 	prefix = bytes.ToLower(bytes.TrimSpace(bytes.TrimLeft(prefix, "\xef\xbb\xbf\xfe\xff")))
 	description := cmp.Or(matchSignature(binarySignatures, head), matchSignature(textSignatures, prefix))
-	if description == "" && bytes.Contains(head, []byte{0, 0, 0}) { // text never contains this, in any supported encoding
+	isControl := func(r rune) bool { return r < ' ' && r != '\t' }
+	if description == "" && bytes.Contains(head, []byte{0, 0, 0}) && bytes.ContainsFunc(firstLine(head), isControl) { // below a header, such bytes fail only their row
 		description = "a binary file"
 	}
 	if bytes.HasPrefix(prefix, []byte("begin:v")) || slices.Contains([]string{".vcf", ".vcard", ".ics", ".ical", ".ifb", ".vcs"}, strings.ToLower(filepath.Ext(name))) {

@@ -50,7 +50,7 @@ type constant struct {
 }
 
 // ErrorColumns are the columns that a file of failed rows adds to the original ones.
-var ErrorColumns = []string{"error_line", "error_code", "error", "error_columns"}
+var ErrorColumns = []string{"error_line", "error_code", "error", "error_columns", formatsColumn}
 
 // isGenerated reports whether a column is informational and was added by an export or a file of failed
 // rows.
@@ -211,6 +211,8 @@ func (m *mapping) writableField(name string) (*crm.Field, error) {
 	name = strings.TrimSpace(name)
 	f := m.entity.Field(name)
 	switch {
+	case f == nil && m.acceptsAmountCurrency(name):
+		return amountCurrency, nil
 	case f == nil:
 		return nil, &crm.Error{Code: crm.CodeUnknownField, Item: name, Message: m.entity.Name + " has no such field" + query.Suggest(name, fieldNames(m.entity))}
 	case f.ID != crm.FieldIDField && (f.ReadOnly || f.ID < crm.FirstField):

@@ -5,20 +5,20 @@ import (
 	"errors"
 	"io"
 	"slices"
-	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// A File is an input file. The extension of Name is a hint for the format, Open reads the file from the
-// start, and Dir is for temporary files.
+// A File is an input file. The extension of Name is a hint for the format, and Open reads the file from
+// the start.
 type File struct {
-	Name    string
-	Dir     string
-	Open    func() (io.ReadCloser, error)
-	Fixes   Fixes
-	MaxRows int // maximum number of rows to analyze; 0 analyzes all
+	Name       string
+	Open       func() (io.ReadCloser, error)
+	Fixes      Fixes
+	UploadedAt time.Time // the present, for two-digit years and dates of birth
+	MaxRows    int       // maximum number of rows to analyze; 0 analyzes all
 }
 
 // A Plan is an analyzed file with its column mapping.
@@ -31,6 +31,9 @@ type Plan struct {
 	vobjectStats  *vobjectStats
 	mapping       *mapping
 	mappedColumns []int // indexes of the mapped columns
+
+	evidence        []*columnEvidence
+	fromSpreadsheet bool // the file is a workbook or has a byte order mark
 }
 
 // EncryptedField returns the path of an encrypted field that the import sets, or "" if there is none.
@@ -70,12 +73,13 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 		return err
 	}
 	defer f.Close()
-	var prof profiler
+	var prof *profiler
+	var table *fileTable
 	result, err := analyzeFile(p.file.Name, e.Name, f, p.fileOptions(), func(t *fileTable) (err error) {
 		if p.mapping, err = newMapping(schema, e, t, p.spec); err != nil {
 			return err
 		}
-		prof, p.Delimiter = newProfiler(p.mapping), string(t.comma)
+		table, prof, p.Delimiter = t, newProfiler(p.mapping, p.file.UploadedAt), string(t.comma)
 		next := t.next
 		t.next = func() (fileRow, error) {
 			if err := ctx.Err(); err != nil {
@@ -88,23 +92,24 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 	if err != nil {
 		return err
 	}
+	if table.csv != nil && table.csv.hasOtherEncoding() && p.spec.Encoding == "" {
+		return &encodingError{errors.New("the file is not UTF-8")}
+	}
+	p.fromSpreadsheet = table.workbook != nil || table.csv != nil && table.csv.hasBOM
+	p.Warnings = append(p.Warnings, table.warnings()...)
 	p.vobjectStats = result.vobjectStats
 	if result.vobjectStats != nil && result.rows == 0 {
 		return &crm.Error{Code: crm.CodeInvalid, Op: "import", Item: p.file.Name, Message: result.vobjectStats.noRowsMessage(e.Name)}
 	}
 	p.fillProfile(result, prof)
-	return nil
+	p.cellOpts, err = prof.settle(p.spec, &p.FileProfile)
+	return err
 }
 
-// fillProfile fills in the file profile and the cell options from the results of the analysis.
-func (p *Plan) fillProfile(result analysis, prof profiler) {
+// fillProfile fills in the file profile from the results of the analysis.
+func (p *Plan) fillProfile(result analysis, prof *profiler) {
 	p.Warnings = append(p.Warnings, p.mapping.presetWarnings()...)
-	formats, unambiguous := prof.infer(valueFormats{p.spec.Dates, p.spec.Decimals})
-	if p.DatesAmbiguous = !unambiguous; !unambiguous {
-		p.Warnings = append(p.Warnings, "dates such as 3/4/2026 are read with the day first; pass --dates mdy to read the month first")
-	}
-	p.cellOpts = cellOptions{currency: p.spec.Currency, fileHash: result.hash, valueFormats: formats}
-	p.Rows, p.SHA256, p.Encoding, p.Dates, p.Decimals = result.rows, result.hash, p.spec.Encoding, formats.dates, formats.decimals
+	p.Rows, p.SHA256, p.Encoding, p.evidence = result.rows, result.hash, p.spec.Encoding, prof.evidence
 	if p.mapping.preset != nil {
 		p.SourceSystem = p.mapping.preset.system
 	}
@@ -143,46 +148,6 @@ func (m *mapping) eachColumn(yield func(i int, path string)) {
 	}
 }
 
-// A profiler collects samples and format statistics from all rows.
-type profiler struct {
-	formatStats
-	samples []string
-	kinds   map[int]crm.Kind // field kind by column index, for date and number columns only
-}
-
-func newProfiler(m *mapping) profiler {
-	p := profiler{samples: make([]string, len(m.header)), kinds: map[int]crm.Kind{}}
-	p.addKinds(m)
-	return p
-}
-
-func (p *profiler) addKinds(m *mapping) {
-	for _, t := range m.targets {
-		switch t.field.Kind {
-		case crm.Date, crm.Instant, crm.Decimal, crm.Integer:
-			p.kinds[t.column] = t.field.Kind
-		}
-	}
-	for _, lm := range m.links {
-		p.addKinds(lm.mapping)
-	}
-}
-
-const sampleBytes = 60
-
-func (p *profiler) observeRow(row fileRow) {
-	for i, s := range p.samples {
-		if s == "" && i < len(row.cells) {
-			p.samples[i] = strings.ToValidUTF8(row.cells[i][:min(len(row.cells[i]), sampleBytes)], "")
-		}
-	}
-	for i, k := range p.kinds {
-		if i < len(row.cells) {
-			p.formatStats.observe(k, row.cells[i])
-		}
-	}
-}
-
 // open opens the file at its first row. The returned function closes it.
 func (p *Plan) open() (*fileTable, func() error, error) {
 	f, err := p.file.Open()
@@ -193,12 +158,13 @@ func (p *Plan) open() (*fileTable, func() error, error) {
 	if err != nil {
 		return nil, nil, errors.Join(err, f.Close())
 	}
+	t.restoreFormats()
 	t.applyFixes(p.file.Fixes)
 	return t, func() error { return errors.Join(t.release(), f.Close()) }, nil
 }
 
 func (p *Plan) fileOptions() fileOptions {
-	return fileOptions{csvOptions: csvOptions{p.spec.Encoding, p.spec.Delimiter}, zone: zoneOf(p.spec), site: p.site, tempDir: p.file.Dir, fixes: p.file.Fixes, maxRows: p.file.MaxRows}
+	return fileOptions{csvOptions: csvOptions{p.spec.Encoding, p.spec.Delimiter}, zone: zoneOf(p.spec), site: p.site, fixes: p.file.Fixes, maxRows: p.file.MaxRows}
 }
 
 // FailedRowColumns returns the original columns to copy into a file of failed rows. It omits generated

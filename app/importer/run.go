@@ -83,6 +83,7 @@ type Problem struct {
 	Message string
 	Columns []string // headers of the invalid cells; empty if unknown
 	Cells   []string // the original cells; Plan.FailedRowColumns selects those to report
+	Formats string   // the cell for the last of the ErrorColumns
 }
 
 // A runner is the state of a Run in progress.

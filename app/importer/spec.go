@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -10,7 +11,7 @@ import (
 )
 
 func zoneOf(s api.ImportSpec) *time.Location {
-	zone, err := time.LoadLocation(s.Zone)
+	zone, err := time.LoadLocation(cmp.Or(s.Zone, s.DefaultZone))
 	if err != nil {
 		panic("import spec was not validated: " + err.Error())
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"slices"
@@ -24,6 +25,35 @@ type fileTable struct {
 	next         func() (fileRow, error) // returns io.EOF after the last row
 	vobjectStats *vobjectStats           // nil unless this is a vCard or calendar file
 	close        func() error            // nil if there is nothing to close
+	csv          *csvReader              // nil unless this is a CSV file
+	workbook     *workbook               // nil unless this is a workbook
+}
+
+// fit gives a row one cell per column, and marks it as malformed if it had more or fewer. Surplus cells are
+// appended to the last one, so that the file of failed rows has them.
+func (t *fileTable) fit(row fileRow) fileRow {
+	n := len(t.header)
+	if len(row.cells) == n {
+		return row
+	}
+	row.malformed = cmp.Or(row.malformed, fmt.Sprintf("the row has %d cells, but the header has %d", len(row.cells), n))
+	cells := make([]string, n)
+	if copy(cells, row.cells); len(row.cells) > n {
+		cells[n-1] = strings.TrimRight(strings.Join(row.cells[n-1:], string(t.comma)), string(t.comma))
+	}
+	row.cells, row.typed = cells, row.typed[:min(len(row.typed), n)]
+	return row
+}
+
+// warnings returns what the user should know about how the rows so far were read.
+func (t *fileTable) warnings() []string {
+	switch {
+	case t.csv != nil && t.csv.warning != "":
+		return []string{t.csv.warning}
+	case t.workbook != nil && t.workbook.warning != "":
+		return []string{t.workbook.warning}
+	}
+	return nil
 }
 
 func (t *fileTable) release() error {
@@ -40,12 +70,27 @@ type fileRow struct {
 	cells   []string
 	err     *rowError // why the row cannot be imported
 	dropped *rowError // errors for the invalid values that were dropped
+
+	// typed marks the cells of a workbook that hold a number, an error or a formula without a value. Such a
+	// number has a decimal point, whatever the text cells have. It may be shorter than cells.
+	typed     []bool
+	malformed string          // why the cells may not line up with the header
+	recorded  recordedFormats // nil unless the row is from a file of failed rows
+}
+
+func (r fileRow) isTyped(column int) bool { return column < len(r.typed) && r.typed[column] }
+
+func (r *fileRow) setTyped(column int) {
+	for len(r.typed) <= column {
+		r.typed = append(r.typed, false)
+	}
+	r.typed[column] = true
 }
 
 // nextNonEmpty returns the next non-empty row. Spreadsheets often end with empty rows.
 func nextNonEmpty(next func() (fileRow, error)) (fileRow, error) {
 	for {
-		if row, err := next(); err != nil || strings.TrimSpace(strings.Join(row.cells, "")) != "" {
+		if row, err := next(); err != nil || row.malformed != "" || strings.TrimSpace(strings.Join(row.cells, "")) != "" {
 			return row, err
 		}
 	}
@@ -62,9 +107,8 @@ func (r fileRow) memoryBytes() (n int) {
 // fileOptions holds the settings that a file does not specify itself.
 type fileOptions struct {
 	csvOptions
-	zone    *time.Location // for calendar times without a time zone
-	site    string         // the importing site
-	tempDir string         // directory for temporary files; "" is the system default
+	zone *time.Location // for calendar times without a time zone
+	site string         // the importing site
 
 	fixes   Fixes
 	maxRows int // maximum number of rows to analyze; 0 analyzes all
@@ -92,13 +136,18 @@ func openTable(name, entity string, r io.Reader, opts fileOptions, prior *vobjec
 	r = buffered
 	switch fileKind {
 	case kindWorkbook:
-		return openWorkbook(name, r, opts.tempDir)
+		return openWorkbook(name, r)
 	case kindCSV:
 		s, err := openCSV(name, r, opts.csvOptions)
 		if err != nil {
 			return nil, err
 		}
-		return &fileTable{header: s.header, comma: s.rows.Comma, next: func() (fileRow, error) { return nextNonEmpty(s.next) }}, nil
+		t := &fileTable{header: s.header, comma: []rune(s.delimiter)[0], csv: s}
+		t.next = func() (fileRow, error) {
+			row, err := nextNonEmpty(s.next)
+			return t.fit(row), err
+		}
+		return t, nil
 	}
 	columns := vobject.Table(entity).Columns()
 	if columns == nil {
@@ -207,6 +256,7 @@ func analyzeFile(name, entity string, r io.Reader, opts fileOptions, onHeader fu
 		return analysis{}, err
 	}
 	defer t.release()
+	t.restoreFormats()
 	t.applyFixes(opts.fixes)
 	result := analysis{vobjectStats: t.vobjectStats}
 	if err := onHeader(t); err != nil {

@@ -3,12 +3,16 @@ package importer
 import (
 	"archive/zip"
 	"bytes"
+	"html"
+	"io"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/xuri/excelize/v2"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
@@ -46,7 +50,7 @@ func TestWorkbook(t *testing.T) {
 	must(t, err)
 	want := [][]string{
 		{"Date", "At", "Rounded", "Money", "Share", "Number", "Notes"},
-		{"2026-04-03", "2026-04-03 15:04:00", "1234.56", "12.50 EUR", "0.125", "123456789", ""},
+		{"2026-04-03", "2026-04-03 15:04:00", "1234.56", "12.50 EUR", "12.5%", "123-45-6789", ""},
 		{"2026-04-03", "", "", "", "", "0042", ""},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -54,22 +58,112 @@ func TestWorkbook(t *testing.T) {
 	}
 }
 
+// sheetXML returns a workbook with a hidden sheet, followed by a sheet with the header and one cell per row.
+// Style 1 has the given number format.
+func sheetXML(t *testing.T, settings, format, header string, cells ...string) string {
+	rows := `<row><c t="inlineStr"><is><t>` + header + `</t></is></c></row>`
+	for _, c := range cells {
+		rows += "<row>" + c + "</row>"
+	}
+	var b strings.Builder
+	z := zip.NewWriter(&b)
+	for name, content := range map[string]string{
+		"_rels/.rels": `<Relationships><Relationship Type="x/officeDocument" Target="xl/workbook.xml"/></Relationships>`,
+		"xl/_rels/workbook.xml.rels": `<Relationships><Relationship Id="1" Type="x/worksheet" Target="hidden.xml"/><Relationship Id="2" Type="x/worksheet" Target="/xl/sheet.xml"/>` +
+			`<Relationship Type="x/styles" Target="styles.xml"/><Relationship Type="x/sharedStrings" Target="strings.xml"/></Relationships>`,
+		"xl/workbook.xml": `<workbook xmlns:r="r">` + settings + `<sheets><sheet state="hidden" r:id="1"/><sheet r:id="2"/></sheets></workbook>`,
+		"xl/styles.xml":   `<styleSheet><numFmts><numFmt numFmtId="164" formatCode="` + html.EscapeString(format) + `"/></numFmts><cellXfs><xf/><xf numFmtId="164"/><xf numFmtId="14"/></cellXfs></styleSheet>`,
+		"xl/strings.xml":  `<sst><si><t>12,50</t></si><si><r><t>東</t></r><r><t>京_x000A_都</t></r><rPh><t>トウキョウ</t></rPh></si></sst>`,
+		"xl/hidden.xml":   `<worksheet/>`,
+		"xl/sheet.xml":    `<worksheet><sheetData>` + rows + `</sheetData></worksheet>`,
+	} {
+		w, err := z.Create(name)
+		must(t, err)
+		_, err = io.WriteString(w, content)
+		must(t, err)
+	}
+	must(t, z.Close())
+	return b.String()
+}
+
+func TestWorkbook_NumberFormats(t *testing.T) {
+	for _, c := range []struct{ path, format, stored, want string }{
+		{"opportunity.amount", "General", "61.879999999999995", "61.88 CAD"},
+		{"opportunity.amount", "General", "9.9999999999994316E-2", "0.1 CAD"},
+		{"opportunity.amount", "General", "5.5511151231257827E-17", "0 CAD"},
+		{"opportunity.amount", "0.00", "33.333333333333336", "33.333333333 CAD"},
+		{"opportunity.amount", `_("$"* #,##0.00_);_("$"* \(#,##0.00\)`, "-20", "-20.00 CAD"},
+		{"opportunity.amount", `[$$-409]#,##0`, "20", "20 USD"},
+		{"opportunity.amount", `#,##0.00\ [$€-407]`, "2.125", "2.125 EUR"},
+		{"opportunity.amount", `#,##0.00 USD`, "2", "2.00 USD"},
+		{"opportunity.amount", `#,##0,"k"`, "45000", "45000 CAD"},
+		{"opportunity.probability", "0%", "0.15", "15"},
+		{"opportunity.probability", "0.0%", "7.0000000000000007E-2", "7"},
+		{"opportunity.probability", `0.0"%"`, "0.5", "0.5"},
+		{"opportunity.probability", "General", "0.5", "!--percentages"},
+		{"shipment.weight", "0%", "0.15", "0.15"},
+		{"shipment.weight", `0" kg"`, "12", "12"},
+		{"contact.birthdate", "d-mmm", "29358", "1980-05-17"},
+		{"contact.birthdate", "mmmm", "59", "1900-02-28"},
+		{"contact.birthdate", "yyyy-mm-dd", "60", "!not a date"},
+		{"contact.birthdate", "General", "29358", "!not a date"},
+		{"contact.birthdate", "h:mm", "0.5", "!not a date"},
+		{"activity.at", "m/d/yy h:mm", "46569.375", "2027-07-01T07:00:00.000Z"},
+		{"activity.at", `yyyy-mm-dd hh:mm:ss" UTC"`, "46569", "2027-07-01T00:00:00.000Z"},
+		{"activity.subject", "h:mm AM/PM", "0.89583333333333337", "21:30"},
+		{"activity.subject", "[h]:mm:ss", "1.5", "36:00:00"},
+		{"account.external_id", "00000", "154", "00154"},
+		{"account.external_id", `"INV-"0000`, "42", "INV-0042"},
+		{"account.external_id", "General", "1.23456789012E+11", "123456789012"},
+		{"account.external_id", "0", "1234567890123456789", "1234567890123456789"},
+		{"account.external_id", "0", "1.23456789012345E+18", "!rounded this long number"},
+		{"account.phone", `[<=9999999]###\-####;\(###\)\ ###\-####`, "4155551234", "(415) 555-1234"},
+	} {
+		t.Run(c.format+" "+c.stored, func(t *testing.T) {
+			entity, field, _ := strings.Cut(c.path, ".")
+			file := sheetXML(t, "", c.format, field, `<c s="1"><v>`+c.stored+`</v></c>`)
+			wantValues(t, planOf(t, file, api.ImportSpec{Entity: entity, Currency: "CAD", Zone: "Europe/Oslo"}), field, c.want)
+		})
+	}
+}
+
+func TestWorkbook_CellTypes(t *testing.T) {
+	for _, c := range []struct {
+		path, settings string
+		cells          []string
+		want           string
+	}{
+		{"opportunity.amount", "", []string{`<c><v>2.125</v></c>`, `<c t="s"><v>0</v></c>`, `<c t="str"><v>1.200</v></c>`}, "2.125 | 12.50 | 1200"},
+		{"contact.birthdate", `<workbookPr date1904="true"/>`, []string{`<c s="2"><v>27896</v></c>`, `<c s="2"><v>0</v></c>`, `<c t="d"><v>1980-05-17T00:00:00</v></c>`}, "1980-05-17 | 1904-01-01 | 1980-05-17"},
+		{"activity.done", "", []string{`<c t="b"><v>1</v></c>`, `<c t="b"><v>0</v></c>`}, "true | false"},
+		{"account.description", "", []string{`<c t="s"><v>1</v></c>`, `<c t="e"><f>1/0</f><v>#DIV/0!</v></c>`, `<c t="str"><f>A1</f><v>#1</v></c>`}, "東京\n都 | !error #DIV/0! | #1"},
+		{"account.description", "", []string{`<c><f>A1</f></c>`, `<c><f>A1</f><v/></c>`, `<c t="str"><f t="shared"/></c>`, `<c><f>A1</f><v>0</v></c>`}, "!no cached value | !no cached value | !no cached value | 0"},
+		{"account.description", `<calcPr fullCalcOnLoad="1"/>`, []string{`<c><f>A1</f><v>0</v></c>`}, "!no cached value"},
+	} {
+		entity, field, _ := strings.Cut(c.path, ".")
+		wantValues(t, planOf(t, sheetXML(t, c.settings, "", field, c.cells...), api.ImportSpec{Entity: entity}), field, c.want)
+	}
+}
+
 // A tiny workbook may claim to decompress to gigabytes.
 func TestWorkbook_TooLarge(t *testing.T) {
-	for _, c := range []struct {
-		part  string
-		size  uint64
-		parts int
-	}{{"xl/media/image1.png", 1 << 30, 1}, {"xl/worksheets/sheet%d.xml", maxXMLInMemory, 20}} {
+	file := sheetXML(t, "", "", "name")
+	original, err := zip.NewReader(strings.NewReader(file), int64(len(file)))
+	must(t, err)
+	for _, large := range []string{"xl/styles.xml", "xl/strings.xml", "xl/sheet.xml"} {
 		var b bytes.Buffer
 		z := zip.NewWriter(&b)
-		for range c.parts {
-			_, err := z.CreateRaw(&zip.FileHeader{Name: c.part, UncompressedSize64: c.size})
+		for _, part := range original.File {
+			if part.Name == large {
+				_, err = z.CreateRaw(&zip.FileHeader{Name: large, UncompressedSize64: 3 << 30})
+			} else {
+				err = z.Copy(part)
+			}
 			must(t, err)
 		}
 		must(t, z.Close())
-		if _, err := openWorkbook("a.xlsx", &b, t.TempDir()); crm.CodeOf(err) != crm.CodeTooLarge {
-			t.Errorf("%s: got %v, want code too_large", c.part, err)
+		if _, err := openWorkbook("a.xlsx", &b); crm.CodeOf(err) != crm.CodeTooLarge {
+			t.Errorf("%s: got %v, want code too_large", large, err)
 		}
 	}
 }

@@ -13,6 +13,9 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"github.com/tradepost-crm/tradepost/app/importer"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -56,7 +59,8 @@ func (j *Jobs) InvalidRows(id, skip, n int) (header []string, rows []api.Invalid
 		return nil, nil, err
 	}
 	defer f.Close()
-	reader := csv.NewReader(f)
+	text := transform.NewReader(f, unicode.BOMOverride(transform.Nop))
+	reader := csv.NewReader(text)
 	reader.Comma, reader.FieldsPerRecord = comma, -1
 	header, err = reader.Read()
 	if err != nil && !errors.Is(err, io.EOF) {

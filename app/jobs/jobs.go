@@ -181,11 +181,12 @@ func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows
 	j.mu.Lock()
 	entry, err := j.find(id)
 	var name string
+	var uploadedAt time.Time
 	if err == nil && entry.Mass != nil {
 		err = stateError(entry, "this job is a mass update and has no file")
 	}
 	if err == nil {
-		node.actor, name = entry.Actor, entry.File.Name
+		node.actor, name, uploadedAt = entry.Actor, entry.File.Name, entry.CreatedAt
 	}
 	j.mu.Unlock()
 	if err != nil {
@@ -195,7 +196,7 @@ func (j *Jobs) analyze(ctx context.Context, id int, spec api.ImportSpec, maxRows
 	if err != nil {
 		return nil, node, err
 	}
-	file := importer.File{Name: name, Dir: j.path(id, ""), Fixes: fixes, MaxRows: maxRows, Open: func() (io.ReadCloser, error) { return j.openFile(j.path(id, uploadFile), os.O_RDONLY) }}
+	file := importer.File{Name: name, UploadedAt: uploadedAt, Fixes: fixes, MaxRows: maxRows, Open: func() (io.ReadCloser, error) { return j.openFile(j.path(id, uploadFile), os.O_RDONLY) }}
 	var schema *crm.Schema
 	if _, err := node.Read(ctx, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) error {
 		schema = rd.Schema()

@@ -263,6 +263,7 @@ type failedRowsWriter struct {
 	csv           *csv.Writer
 	columns       []int
 	headerWritten bool
+	prefix        string // precedes the header
 	header        []string
 	size          int64 // bytes that are durable
 }
@@ -273,7 +274,7 @@ func (j *Jobs) openFailedRows(path string, p *importer.Plan, size int64) (*faile
 	if err != nil {
 		return nil, err
 	}
-	r := &failedRowsWriter{f: f, csv: csv.NewWriter(f), headerWritten: size > 0, size: size}
+	r := &failedRowsWriter{f: f, csv: csv.NewWriter(f), prefix: p.FailedRowsPrefix(), headerWritten: size > 0, size: size}
 	r.header, r.columns = p.FailedRowColumns()
 	if p.Delimiter != "" {
 		r.csv.Comma = []rune(p.Delimiter)[0]
@@ -289,6 +290,9 @@ func (r *failedRowsWriter) add(list []importer.Problem) (size int64, err error) 
 		}
 		if !r.headerWritten {
 			r.headerWritten = true
+			if _, err := io.WriteString(r.f, r.prefix); err != nil {
+				return 0, err
+			}
 			if err := r.csv.Write(append(slices.Clone(r.header), importer.ErrorColumns...)); err != nil {
 				return 0, err
 			}
@@ -299,7 +303,7 @@ func (r *failedRowsWriter) add(list []importer.Problem) (size int64, err error) 
 				cells[to] = p.Cells[from]
 			}
 		}
-		if err := r.csv.Write(append(cells, strconv.Itoa(p.Line), string(p.Code), p.Message, strings.Join(p.Columns, "\n"))); err != nil {
+		if err := r.csv.Write(append(cells, strconv.Itoa(p.Line), string(p.Code), p.Message, strings.Join(p.Columns, "\n"), p.Formats)); err != nil {
 			return 0, err
 		}
 	}

@@ -10,19 +10,22 @@ import (
 
 // A FileProfile is the result of analyzing an import file.
 type FileProfile struct {
-	Rows            int              `json:"rows"`
-	SHA256          string           `json:"sha256"`
-	Encoding        string           `json:"encoding,omitempty"`
-	Delimiter       string           `json:"delimiter,omitempty"`
-	Dates           string           `json:"dates,omitempty"`
-	Decimals        string           `json:"decimals,omitempty"`
-	DatesAmbiguous  bool             `json:"dates_ambiguous,omitempty"` // the file does not show whether dates have the day or the month first
-	SourceSystem    string           `json:"source_system,omitempty"`   // the system that exported the file
-	Key             string           `json:"key,omitempty"`             // the field that identifies rows; "" if rows are identified by line number
-	Columns         []ImportColumn   `json:"columns"`
-	Warnings        []string         `json:"warnings,omitempty"`         // warnings about settings that were guessed
-	SkippedItems    []SkippedContent `json:"skipped_items,omitempty"`    // items of a vCard or calendar file that are not imported
-	UnmappedColumns []SkippedContent `json:"unmapped_columns,omitempty"` // non-empty columns of a vCard or calendar file that have no matching field
+	Rows                 int              `json:"rows"`
+	SHA256               string           `json:"sha256"`
+	Encoding             string           `json:"encoding,omitempty"`
+	Delimiter            string           `json:"delimiter,omitempty"`
+	Dates                string           `json:"dates,omitempty"`                 // "" unless one order applies to the whole file
+	Decimals             string           `json:"decimals,omitempty"`              // "" unless one separator applies to the whole file
+	Zone                 string           `json:"zone,omitempty"`                  // the time zone of times without a UTC offset
+	DatesAmbiguous       bool             `json:"dates_ambiguous,omitempty"`       // rows fail because the file does not show the order of day, month and year
+	DecimalsAmbiguous    bool             `json:"decimals_ambiguous,omitempty"`    // rows fail because the file does not show the decimal separator
+	PercentagesAmbiguous bool             `json:"percentages_ambiguous,omitempty"` // rows fail because the file does not show whether 0.15 is 15% or 0.15%
+	SourceSystem         string           `json:"source_system,omitempty"`         // the system that exported the file
+	Key                  string           `json:"key,omitempty"`                   // the field that identifies rows; "" if rows are identified by line number
+	Columns              []ImportColumn   `json:"columns"`
+	Warnings             []string         `json:"warnings,omitempty"`         // warnings about settings that were guessed
+	SkippedItems         []SkippedContent `json:"skipped_items,omitempty"`    // items of a vCard or calendar file that are not imported
+	UnmappedColumns      []SkippedContent `json:"unmapped_columns,omitempty"` // non-empty columns of a vCard or calendar file that have no matching field
 }
 
 // An ImportColumn is a column of the file and the paths of the fields that it maps to.
@@ -94,6 +97,12 @@ const (
 	DecimalComma = "comma"
 )
 
+// The ways to write a percentage without a percent sign.
+const (
+	InPercent  = "percent"  // 15 is 15%
+	AsFraction = "fraction" // 0.15 is 15%
+)
+
 // An ImportSpec configures an import, like the flags of `tradepost import`. Empty settings are detected
 // from the file or take their default.
 type ImportSpec struct {
@@ -110,12 +119,15 @@ type ImportSpec struct {
 	CreateLinks    []string `json:"create_links,omitempty"`    // paths of links whose missing targets are created
 
 	Mode      string `json:"mode,omitempty"`      // "" means ImportUpsert
-	Currency  string `json:"currency,omitempty"`  // ISO 4217 code for amounts without a currency
+	Currency  string `json:"currency,omitempty"`  // ISO 4217 code for amounts without a currency, and for symbols such as $
 	Encoding  string `json:"encoding,omitempty"`  // IANA name
 	Delimiter string `json:"delimiter,omitempty"` // one character, or tab
 	Dates     string `json:"dates,omitempty"`     // dmy, mdy or ymd
 	Decimals  string `json:"decimals,omitempty"`  // point or comma
-	Zone      string `json:"zone,omitempty"`      // for calendar times without a time zone; "" is UTC
+	Zone      string `json:"zone,omitempty"`      // IANA time zone of times without a UTC offset
+
+	Percentages string `json:"percentages,omitempty"`  // percent or fraction
+	DefaultZone string `json:"default_zone,omitempty"` // used if Zone is empty and the file is not a file of failed rows that names one; "" is UTC
 }
 
 // Validate checks the settings that do not depend on the file. Errors name the flag.
@@ -133,8 +145,13 @@ func (s ImportSpec) Validate() error {
 	if !slices.Contains([]string{"", DecimalPoint, DecimalComma}, s.Decimals) {
 		return invalidFlag("--decimals", "%q is not point or comma", s.Decimals)
 	}
-	if _, err := time.LoadLocation(s.Zone); err != nil {
-		return invalidFlag("--zone", "%q is not a known time zone; use a name such as Europe/Oslo", s.Zone)
+	if !slices.Contains([]string{"", InPercent, AsFraction}, s.Percentages) {
+		return invalidFlag("--percentages", "%q is not percent or fraction", s.Percentages)
+	}
+	for _, zone := range []string{s.Zone, s.DefaultZone} {
+		if _, err := time.LoadLocation(zone); err != nil {
+			return invalidFlag("--zone", "%q is not a known time zone; use a name such as Europe/Oslo", zone)
+		}
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func TestImportOnlyInvalidRowsFail(t *testing.T) {
 	}
 	failures := readString(t, name+".failed.csv")
 	for _, want := range []string{
-		"external_id,name,employees,rating,email,error_line,error_code,error,error_columns\n",
+		"external_id,name,employees,rating,email,error_line,error_code,error,error_columns,import_formats\n",
 		`K40,Account 40,seven,hot,a40@example.com,42,invalid,"column 3 (employees): ""seven"" is not a whole number"`,
 		`K120,Account 120,7,lukewarm,a120@example.com,122,invalid,`,
 		`K121,Account 121,7,hot,nobody,123,invalid,`,
@@ -87,9 +87,9 @@ func TestImportOnlyInvalidRowsFail(t *testing.T) {
 		}
 	}
 	wantAbsent(t, name+".import-state")
-	reimport := runImport(t, d, cli.ExitFailed, "account", name+".failed.csv") // the failed-rows file pads the short row, so it now succeeds; the error columns are ignored
-	if reimport.Failed != 6 || reimport.Created != 1 || strings.Count(readString(t, name+".failed.csv.failed.csv"), "error_line") != 1 {
-		t.Errorf("import of the failed rows: got %+v, want 6 failed, 1 created and one error_line column", reimport)
+	reimport := runImport(t, d, cli.ExitFailed, "account", name+".failed.csv") // the error columns are ignored
+	if reimport.Failed != 7 || strings.Count(readString(t, name+".failed.csv.failed.csv"), "error_line") != 1 {
+		t.Errorf("import of the failed rows: got %+v, want 7 failed and one error_line column", reimport)
 	}
 }
 
@@ -387,8 +387,29 @@ func TestJobCommands(t *testing.T) {
 	}
 }
 
-// An import prints a note about the date format or encoding that it detected if the detection may be
-// wrong.
+// The failed rows alone would be ambiguous, and the second import has none of the flags of the first.
+func TestImportFailedRowsKeepTheirFormats(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme")
+	for _, c := range []struct {
+		entity, content, fields, want string
+		args                          []string
+	}{
+		{"opportunity", "external_id!name!close_date!amount!probability\n1!a!3/13/2026!12,50!50\n2!Ko\x9aice!3/4/2026!$1.200!WRONG\n", "name,close_date,amount,probability", "Košice,2026-03-04,1200 CAD,0.5%",
+			[]string{"--delimiter", "!", "--encoding", "windows-1250", "--currency", "CAD"}},
+		{"activity", "external_id,kind,at,done\n2,call,2027-07-01 09:00,WRONG\n", "at", "2027-07-01T03:30:00.000Z", []string{"--zone", "Asia/Kolkata"}},
+	} {
+		name := tempCSV(t, c.content)
+		runImport(t, d, cli.ExitFailed, append([]string{c.entity, name}, c.args...)...)
+		correction := map[string]string{"opportunity": "0,5", "activity": "t"}[c.entity]
+		runImport(t, d, cli.ExitOK, c.entity, tempCSV(t, strings.Replace(readString(t, name+".failed.csv"), "WRONG", correction, 1)))
+		if got := mustRun(t, d, "export", c.entity, "--fields", c.fields, "--filter", `external_id == "2"`); !strings.Contains(got, c.want) {
+			t.Errorf("%s: got %s, want %s", c.entity, got, c.want)
+		}
+	}
+}
+
+// An import prints a note about the encoding that it detected if the detection may be wrong.
 func TestImportDetectsFormats(t *testing.T) {
 	d := newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme")
@@ -398,7 +419,7 @@ func TestImportDetectsFormats(t *testing.T) {
 	}{
 		{"external_id;account;Date;Total\n1;A;3.4.2026;1.234,50\n", "2026-04-03", "1234.5 EUR", "", nil},
 		{"external_id,account,Date,Total\n1,A,3/4/2026,\"1,234.50\"\n2,A,3/13/2026,\"12,000\"\n", "2026-03-04", "1234.5 EUR", "", nil},
-		{"external_id,account,Date,Total\n1,A,3/4/2026,(12.5)\n", "2026-04-03", "-12.5 EUR", "--dates mdy", nil},
+		{"external_id,account,Date,Total\n1,A,3/4/2026,(12.5)\n", "2026-04-03", "-12.5 EUR", "", []string{"--dates", "dmy"}},
 		{"external_id,account,Date,Total\n1,A,3/4/26,1\n", "2026-03-04", "1 EUR", "", []string{"--dates", "mdy"}},
 		{"external_id,account,Date,Total,Ship to\n1,A,2026-04-03,1,M\xfcnster\n", "2026-04-03", "1 EUR", "windows-1252", nil},
 	} {

@@ -33,8 +33,8 @@ func importCommand(c *cli.Env) *cobra.Command {
 	o := &importFlags{}
 	cmd := &cobra.Command{
 		Use: "import ENTITY FILE", Short: "Import records from a CSV, XLSX, vCard or iCalendar file",
-		Long: `Create or update records from a CSV file, the first sheet of an Excel workbook (.xlsx), a
-vCard file (.vcf) or an iCalendar file (.ics).
+		Long: `Create or update records from a CSV file, the first visible sheet of an Excel workbook
+(.xlsx), a vCard file (.vcf) or an iCalendar file (.ics).
 
 The first row contains the column headers. They are matched against the names, labels and
 aliases of the entity's fields. Exports from Salesforce, HubSpot, Dynamics 365 and Zoho
@@ -53,10 +53,14 @@ Fields without a column are left unchanged. --create-links order creates missing
 from the mapped columns, and the records that they link to, so one flat file can produce
 accounts, orders and order lines.
 
+Date and number formats are detected from the whole file. A row fails if a value such as
+3/4/2026, 1.200, $20 or a discount of 0.15 stays ambiguous. The error names the flag that
+settles it: --dates, --decimals, --currency or --percentages.
+
 Rows are matched to records by --key, which defaults to external_id if a column maps to
 it. Importing the same file again therefore changes nothing. Rows that fail, or that were
 imported with invalid values omitted, are written to FILE.failed.csv with the reason, and
-the exit code is 1. Correct that file and import it.
+the exit code is 1. Correct that file and import it; it keeps the formats of the original.
 
 At an online branch, the command waits until the masters have processed every row. At an
 offline branch, it reports the number of pending rows. Run "tradepost job show" to see
@@ -105,19 +109,21 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.StringSliceVar(&s.SkipEmpty, "skip-empty", nil, "skip rows in which this column is empty")
 	f.StringArrayVar(&s.Skip, "skip", nil, `skip rows that match "Header=cell", where * is a wildcard (repeatable)`)
 	f.StringVar(&s.Mode, "mode", api.ImportUpsert, "import mode: create, upsert or update")
-	f.StringVar(&s.Currency, "currency", "", "currency for amounts without one, such as EUR")
+	f.StringVar(&s.Currency, "currency", "", "currency for amounts without one, and for symbols such as $ or kr, such as EUR")
 	f.StringVar(&s.Encoding, "encoding", "", "file encoding, such as windows-1252 (default: detect UTF-8, a byte order mark or windows-1252)")
-	f.StringVar(&s.Dates, "dates", "", "order of day and month in dates that do not start with the year: dmy or mdy (default: detect)")
+	f.StringVar(&s.Dates, "dates", "", "order of day, month and year in dates such as 3/4/26: dmy, mdy or ymd (default: detect)")
 	f.StringVar(&s.Decimals, "decimals", "", "decimal separator: point or comma (default: detect)")
+	f.StringVar(&s.Percentages, "percentages", "", "how 15% is written without a percent sign: percent for 15, or fraction for 0.15 (default: detect)")
 	f.StringVar(&s.Zone, "zone", "", "time zone for times without one, such as Europe/Oslo (default: local time zone)")
 	f.StringSliceVar(&s.CreateLinks, "create-links", nil, "link fields, such as account, for which missing records are created")
-	f.StringVar(&s.Delimiter, "delimiter", "", `column delimiter, a character or "tab" (default: detect comma, semicolon or tab)`)
+	f.StringVar(&s.Delimiter, "delimiter", "", `column delimiter, a character or "tab" (default: detect comma, semicolon, tab or |)`)
 	f.BoolVar(&o.dryRun, "dry-run", false, "show what would be imported without changing any records")
 	f.BoolVar(&o.resume, "resume", false, "resume an interrupted import")
 	f.BoolVar(&o.detach, "detach", false, "start the import and return without waiting for it")
 	cli.CompleteFlagChoices(cmd, "mode", api.ImportCreate, api.ImportUpsert, api.ImportUpdate)
 	cli.CompleteFlagChoices(cmd, "dates", api.DayFirst, api.MonthFirst, api.YearFirst)
 	cli.CompleteFlagChoices(cmd, "decimals", api.DecimalPoint, api.DecimalComma)
+	cli.CompleteFlagChoices(cmd, "percentages", api.InPercent, api.AsFraction)
 }
 
 // importFile starts or resumes an import job and, unless --detach is set, waits for it.
@@ -126,7 +132,7 @@ func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) er
 		return cli.UsageError("--resume", "cannot be combined with --dry-run")
 	}
 	if o.spec.Zone == "" {
-		o.spec.Zone = localZone(c)
+		o.spec.DefaultZone = localZone(c)
 	}
 	if err := o.spec.Validate(); err != nil {
 		return err

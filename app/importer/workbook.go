@@ -1,0 +1,425 @@
+package importer
+
+import (
+	"archive/zip"
+	"bytes"
+	"cmp"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// Size limits of a workbook, in bytes. They protect the node from decompression bombs.
+const (
+	maxCompressed    = 128 << 20
+	maxSheetXML      = 2 << 30
+	maxSharedStrings = 256 << 20
+	maxOtherXML      = 32 << 20 // for each other part, and for one row
+)
+
+var errLargeWorkbook = errors.New("the workbook is too large; save its first sheet as CSV and import that")
+
+// A workbook streams the rows of one sheet of an .xlsx file (ECMA-376 part 1, §18). It reads the XML itself,
+// because the streaming reader of excelize reports neither the type nor the format of a cell.
+type workbook struct {
+	name         string
+	parts        map[string]*zip.File // by path in lower case
+	date1904     bool
+	uncalculated bool            // the program that wrote the file did not calculate its formulas
+	formats      []*numberFormat // by cell style
+	shared       string          // the shared strings, concatenated
+	sharedEnds   []uint32
+	warning      string
+
+	sheet   io.ReadCloser
+	rowXML  io.LimitedReader // reads sheet
+	decoder *xml.Decoder
+	line    int
+}
+
+// openWorkbook reads the first visible sheet of a workbook. See numberFormat.text for the text of numbers
+// and dates.
+func openWorkbook(name string, r io.Reader) (*fileTable, error) {
+	compressed, err := io.ReadAll(io.LimitReader(r, maxCompressed+1))
+	if err != nil {
+		return nil, readError("read", name, err)
+	}
+	w := &workbook{name: name, parts: map[string]*zip.File{}}
+	if err := w.open(compressed); err != nil {
+		return nil, w.unreadable(err)
+	}
+	t := &fileTable{comma: ',', close: w.sheet.Close, workbook: w}
+	row, err := nextNonEmpty(w.next)
+	if errors.Is(err, io.EOF) {
+		err = csvError(name, 1, 1, "the first sheet is empty; its first row must name the columns")
+	}
+	if err == nil {
+		t.header, err = parseHeader(name, row)
+	}
+	if err != nil {
+		return nil, errors.Join(err, t.release())
+	}
+	t.next = func() (fileRow, error) {
+		row, err := nextNonEmpty(w.next)
+		for len(row.cells) < len(t.header) { // the file omits empty cells
+			row.cells = append(row.cells, "")
+		}
+		return t.fit(row), err
+	}
+	return t, nil
+}
+
+func (w *workbook) unreadable(err error) error {
+	if errors.Is(err, errLargeWorkbook) {
+		return &crm.Error{Code: crm.CodeTooLarge, Op: "read workbook", Item: w.name, Message: err.Error()}
+	}
+	return &crm.Error{Code: crm.CodeInvalid, Op: "read workbook", Item: w.name, Message: "the workbook cannot be read; save it as .xlsx again, or as CSV: " + err.Error()}
+}
+
+// open reads the parts that the sheet depends on, and opens the sheet.
+func (w *workbook) open(compressed []byte) error {
+	if len(compressed) > maxCompressed {
+		return errLargeWorkbook
+	}
+	z, err := zip.NewReader(bytes.NewReader(compressed), int64(len(compressed)))
+	if err != nil {
+		return err
+	}
+	for _, part := range z.File {
+		w.parts[strings.ToLower(path.Join("/", strings.ReplaceAll(part.Name, `\`, "/")))] = part
+	}
+	root, err := w.relationships("/")
+	if err != nil {
+		return err
+	}
+	main := root.find("officeDocument", "")
+	related, err := w.relationships(main)
+	if err != nil {
+		return err
+	}
+	sheet, err := w.readWorkbook(main, related)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(w.readStyles(related.find("styles", "")), w.readSharedStrings(related.find("sharedStrings", ""))); err != nil {
+		return err
+	}
+	w.sheet, err = w.openPart(sheet, maxSheetXML)
+	w.rowXML.R = w.sheet
+	w.decoder = xml.NewDecoder(&w.rowXML)
+	return err
+}
+
+// openPart opens a part of the archive. Package zip fails if a part exceeds its declared size.
+func (w *workbook) openPart(name string, limit uint64) (io.ReadCloser, error) {
+	part := w.parts[strings.ToLower(name)]
+	switch {
+	case part == nil:
+		return nil, fmt.Errorf("the part %q is missing", name)
+	case part.UncompressedSize64 > limit:
+		return nil, errLargeWorkbook
+	}
+	return part.Open()
+}
+
+func (w *workbook) decodePart(name string, v any) error {
+	r, err := w.openPart(name, maxOtherXML)
+	if err != nil {
+		return err
+	}
+	return errors.Join(xml.NewDecoder(r).Decode(v), r.Close())
+}
+
+// relationships lists the parts that a part refers to.
+type relationships struct {
+	dir   string
+	Items []struct {
+		ID     string `xml:"Id,attr"`
+		Type   string `xml:"Type,attr"`
+		Target string `xml:"Target,attr"`
+	} `xml:"Relationship"`
+}
+
+func (w *workbook) relationships(part string) (r relationships, err error) {
+	dir, file := path.Split(part)
+	r.dir = dir
+	err = w.decodePart(dir+"_rels/"+file+".rels", &r)
+	return r, err
+}
+
+// find returns the path of the part with a type and, unless id is "", an id. It returns "" if there is none.
+func (r relationships) find(partType, id string) string {
+	for _, item := range r.Items {
+		switch {
+		case path.Base(item.Type) != partType || id != "" && item.ID != id:
+		case path.IsAbs(item.Target):
+			return item.Target
+		default:
+			return path.Join(r.dir, item.Target)
+		}
+	}
+	return ""
+}
+
+// readWorkbook reads the workbook's settings, and returns the path of its first visible worksheet.
+func (w *workbook) readWorkbook(part string, related relationships) (string, error) {
+	var book struct {
+		Properties struct {
+			Date1904 bool `xml:"date1904,attr"`
+		} `xml:"workbookPr"`
+		Calculation struct {
+			OnLoad bool `xml:"fullCalcOnLoad,attr"`
+		} `xml:"calcPr"`
+		Sheets []struct {
+			Name  string `xml:"name,attr"`
+			State string `xml:"state,attr"`
+			ID    string `xml:"id,attr"`
+		} `xml:"sheets>sheet"`
+	}
+	if err := w.decodePart(part, &book); err != nil {
+		return "", err
+	}
+	w.date1904, w.uncalculated = book.Properties.Date1904, book.Calculation.OnLoad
+	for _, s := range book.Sheets {
+		if s.State != "" && s.State != "visible" {
+			continue
+		}
+		if sheet := related.find("worksheet", s.ID); sheet != "" {
+			if len(book.Sheets) > 1 {
+				w.warning = fmt.Sprintf("the workbook has %d sheets; only the first visible one, %q, is read", len(book.Sheets), s.Name)
+			}
+			return sheet, nil
+		}
+	}
+	return "", errors.New("it has no visible sheet")
+}
+
+func (w *workbook) readStyles(part string) error {
+	if part == "" {
+		return nil
+	}
+	type format struct {
+		ID   int    `xml:"numFmtId,attr"`
+		Code string `xml:"formatCode,attr"`
+	}
+	var styles struct {
+		Custom []format `xml:"numFmts>numFmt"`
+		Cells  []format `xml:"cellXfs>xf"`
+	}
+	if err := w.decodePart(part, &styles); err != nil {
+		return err
+	}
+	byID := map[int]*numberFormat{}
+	for _, f := range styles.Custom {
+		byID[f.ID] = parseNumberFormat(f.Code)
+	}
+	for _, f := range styles.Cells {
+		if byID[f.ID] == nil {
+			byID[f.ID] = parseNumberFormat(builtinFormat(f.ID))
+		}
+		w.formats = append(w.formats, byID[f.ID])
+	}
+	return nil
+}
+
+func (w *workbook) readSharedStrings(part string) error {
+	if w.parts[strings.ToLower(part)] == nil { // a cell that refers to a missing string is an error
+		return nil
+	}
+	r, err := w.openPart(part, maxSharedStrings)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	var all strings.Builder
+	for d := xml.NewDecoder(r); ; {
+		if _, err := nextElement(d, "si"); errors.Is(err, io.EOF) {
+			w.shared = all.String()
+			return nil
+		} else if err != nil {
+			return err
+		}
+		c, err := readCellContent(d)
+		if err != nil {
+			return err
+		}
+		all.WriteString(decodeText(c.text))
+		w.sharedEnds = append(w.sharedEnds, uint32(all.Len()))
+	}
+}
+
+// nextElement skips to the start of the next element with a name.
+func nextElement(d *xml.Decoder, name string) (xml.StartElement, error) {
+	for {
+		token, err := d.Token()
+		if start, ok := token.(xml.StartElement); err != nil || ok && start.Name.Local == name {
+			return start, err
+		}
+	}
+}
+
+func attribute(e xml.StartElement, name string) string {
+	for _, a := range e.Attr {
+		if a.Name.Local == name {
+			return a.Value
+		}
+	}
+	return ""
+}
+
+// cellContent is the content of a cell or a shared string.
+type cellContent struct {
+	value, formula, text string
+	hasValue, hasFormula bool
+}
+
+// readCellContent reads up to the end of the current element.
+func readCellContent(d *xml.Decoder) (c cellContent, err error) {
+	var value, formula, text []byte
+	for depth, element := 1, ""; depth > 0; {
+		token, err := d.Token()
+		if err != nil {
+			return c, err
+		}
+		switch t := token.(type) {
+		case xml.StartElement:
+			if element = t.Name.Local; element == "rPh" { // a pronunciation guide, which is not part of the text
+				if err := d.Skip(); err != nil {
+					return c, err
+				}
+				continue
+			}
+			c.hasValue, c.hasFormula = c.hasValue || element == "v", c.hasFormula || element == "f"
+			depth++
+		case xml.EndElement:
+			depth, element = depth-1, ""
+		case xml.CharData:
+			switch element {
+			case "v":
+				value = append(value, t...)
+			case "f":
+				formula = append(formula, t...)
+			case "t":
+				text = append(text, t...)
+			}
+		}
+	}
+	c.value, c.formula, c.text = string(value), string(formula), string(text)
+	return c, nil
+}
+
+var escapedCharacter = regexp.MustCompile(`_x[0-9A-Fa-f]{4}_`)
+
+// decodeText decodes the characters that XML cannot hold, such as _x000D_, and normalizes text like that of
+// a CSV file.
+func decodeText(s string) string {
+	if strings.Contains(s, "_x") {
+		s = escapedCharacter.ReplaceAllStringFunc(s, func(code string) string {
+			r, _ := strconv.ParseUint(code[2:6], 16, 16) // the pattern admits only hex digits
+			return string(rune(r))
+		})
+	}
+	return norm.NFC.String(s)
+}
+
+// next returns the next row up to its last non-empty cell, or io.EOF.
+func (w *workbook) next() (fileRow, error) {
+	w.rowXML.N = maxOtherXML
+	row, err := w.readRow()
+	switch {
+	case err != nil && w.rowXML.N == 0:
+		return row, w.unreadable(errLargeWorkbook)
+	case err != nil && !errors.Is(err, io.EOF):
+		return row, w.unreadable(err)
+	}
+	return row, err
+}
+
+func (w *workbook) readRow() (fileRow, error) {
+	start, err := nextElement(w.decoder, "row")
+	if err != nil {
+		return fileRow{}, err
+	}
+	number, _ := strconv.Atoi(attribute(start, "r")) // the number is optional
+	w.line = max(number, w.line+1)
+	row := fileRow{line: w.line, end: int64(w.line)}
+	for column := 0; ; {
+		token, err := w.decoder.Token()
+		if _, atEnd := token.(xml.EndElement); err != nil || atEnd {
+			return row, err
+		}
+		cell, ok := token.(xml.StartElement)
+		if !ok {
+			continue
+		}
+		column++
+		if ref := attribute(cell, "r"); ref != "" {
+			if column, _, err = excelize.CellNameToCoordinates(ref); err != nil {
+				return row, err
+			}
+		}
+		content, err := readCellContent(w.decoder)
+		if err != nil {
+			return row, err
+		}
+		text, typed := w.cellText(cell, content)
+		if strings.TrimSpace(text) == "" {
+			continue
+		}
+		for len(row.cells) < column {
+			row.cells = append(row.cells, "")
+		}
+		if row.cells[column-1] = text; typed {
+			row.setTyped(column - 1)
+		}
+	}
+}
+
+// cellText returns the text of a cell. See fileRow.typed.
+func (w *workbook) cellText(cell xml.StartElement, c cellContent) (text string, typed bool) {
+	cellType, value := attribute(cell, "t"), strings.TrimSpace(c.value)
+	missing := value == "" && c.text == "" && !(cellType == "str" && c.hasValue)
+	if c.hasFormula && (missing || w.uncalculated && value == "0") { // libraries that cannot calculate store 0
+		return EscapeFormula("="+c.formula, crm.Text), true
+	}
+	switch {
+	case missing:
+		return "", false
+	case cellType == "inlineStr" || cellType == "str":
+		return decodeText(cmp.Or(c.text, c.value)), false
+	case cellType == "s":
+		return w.sharedString(value)
+	case cellType == "b":
+		return strings.ToUpper(strconv.FormatBool(value == "1" || value == "true")), false
+	case cellType == "e":
+		return "#" + strings.TrimPrefix(value, "#"), true
+	case cellType == "d":
+		return value, false
+	}
+	format := &numberFormat{}
+	if style, _ := strconv.Atoi(attribute(cell, "s")); style >= 0 && style < len(w.formats) { // the default style is 0
+		format = w.formats[style]
+	}
+	return format.text(value, w.date1904)
+}
+
+func (w *workbook) sharedString(index string) (text string, typed bool) {
+	i, err := strconv.Atoi(index)
+	switch {
+	case err != nil || i < 0 || i >= len(w.sharedEnds):
+		return "#REF!", true
+	case i == 0:
+		return w.shared[:w.sharedEnds[0]], false
+	}
+	return w.shared[w.sharedEnds[i-1]:w.sharedEnds[i]], false
+}
