@@ -174,7 +174,7 @@ func (w *itemWriter) putSales() {
 	for n, l := range w.lines[1:] {
 		w.put(catalog.OrderLine, n+1, w.orders[l.order].account, link("order", catalog.Order, l.order), link("product", catalog.Product, l.product+1),
 			integer("line_number", l.number), number("quantity", int64(l.quantity), 0), euros("unit_price", l.unitCents),
-			number("discount", int64(l.discount), 2), euros("amount", l.cents))
+			number("discount", int64(l.discount), 0), euros("amount", l.cents))
 	}
 }
 

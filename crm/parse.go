@@ -196,6 +196,9 @@ func yearInRange(t time.Time) bool { return t.Year() >= 1000 && t.Year() <= 9999
 // with one comma and no point is refused, because the comma could be a decimal or a thousands separator.
 func (f *Field) parseDecimal(s string) (Value, error) {
 	num, currency := splitCurrency(s)
+	if f.Percent {
+		num = strings.TrimSpace(strings.TrimSuffix(num, "%"))
+	}
 	if strings.Contains(num, ",") {
 		i := strings.LastIndex(num, ".")
 		intPart := num
@@ -381,6 +384,9 @@ func (f *Field) checkFormat(v Value) error {
 		}
 		if v.str != "" && !f.Money {
 			return f.invalid("the field takes a plain number, without %s", v.str)
+		}
+		if f.Percent && (v.num < 0 || Compare(v, DecimalValue(100, 0, "")) > 0) {
+			return f.invalid("%v is not a percentage from 0 to 100; enter 15 for 15%%", v)
 		}
 	case Email:
 		return f.checkEmail(v.str)

@@ -85,6 +85,7 @@ type Field struct {
 	Target    string      `json:"target,omitempty"`    // for a Link: name of the entity that it refers to
 	Scale     uint8       `json:"scale,omitempty"`     // for a Decimal: decimal places to display; the stored value may have more
 	Money     bool        `json:"money,omitempty"`     // a Decimal that carries a currency
+	Percent   bool        `json:"percent,omitempty"`   // a Decimal in percent, from 0 to 100
 	Max       int         `json:"max,omitempty"`       // longest text in bytes; 0 is MaxText
 	Series    string      `json:"series,omitempty"`    // document number series: "ORD"; see DocumentNumber
 	Default   string      `json:"default,omitempty"`   // parsed by ParseText when a new record omits the field

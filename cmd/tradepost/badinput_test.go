@@ -312,6 +312,10 @@ func (b *inputFixture) badValuesOfField(e *crm.Entity, f *crm.Field) (out []badV
 	case crm.Decimal:
 		invalid("not a number", "much")
 		invalid("number out of range", "9223372036854775808")
+		if f.Percent {
+			invalid("percentage above 100", "100.01")
+			invalid("negative percentage", "-5")
+		}
 		if !f.Money {
 			invalid("currency on a plain number", "5 EUR")
 		}

@@ -108,10 +108,10 @@ func TestNorthwind(t *testing.T) {
 			t.Errorf("%s: %s records, want %s", entity, got, n)
 		}
 	}
-	if got := reportRow(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount)) as revenue"); got != "USD 1,265,793.04 USD" {
+	if got := reportRow(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount/100)) as revenue"); got != "USD 1,265,793.04 USD" {
 		t.Errorf("unexpected revenue: %s", got)
 	}
-	wantContains(t, mustRun(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount)) as revenue", "-o", "json"), `"1265793.0395"`)
+	wantContains(t, mustRun(t, d, "report", "order_line", "--measure", "sum(quantity*unit_price*(1-discount/100)) as revenue", "-o", "json"), `"1265793.0395`)
 	for _, args := range commands { // a second import must not create duplicates
 		var reimport data.ImportOutput
 		must(t, json.Unmarshal([]byte(mustRun(t, d, append(args, "-o", "json")...)), &reimport))

@@ -438,7 +438,7 @@ func TestImportDetectsFormats(t *testing.T) {
 func TestWorkbookRoundTrip(t *testing.T) {
 	d, other := newTestNode(t), newTestNode(t)
 	mustRun(t, d, "record", "create", "account", "external_id=A", "name==1+1", "annual_revenue=-12.505 EUR", "number_of_employees=1200", "billing_address.city=Oslo", "billing_address.postal_code=0154", "tags=a,b")
-	mustRun(t, d, "record", "create", "order", "external_id=1", "account.external_id=A", "order_date=2026-04-03", "total=9007199254740993 EUR", "discount=0.125")
+	mustRun(t, d, "record", "create", "order", "external_id=1", "account.external_id=A", "order_date=2026-04-03", "total=9007199254740993 EUR", "discount=12.5")
 	mustRun(t, d, "record", "create", "activity", "external_id=x", "kind=call", "at=2026-11-21T09:00:01Z", "done=true")
 	for _, entity := range []string{"account", "order", "activity"} {
 		name := tempFile(t, "export.xlsx", mustRun(t, d, "export", entity, "--format", "xlsx"))

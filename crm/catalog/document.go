@@ -16,10 +16,10 @@ func documentFields(specific ...*crm.Field) []*crm.Field {
 		text(28, "currency", "Currency", maxBytes(3), alias("CurrencyIsoCode", "Currency code")),
 		money(29, "total", "Total", alias("TotalAmount", "Order total", "Amount", "Grand total")),
 		money(34, "subtotal", "Subtotal", alias("subtotal_amount", "Net amount")),
-		decimal(35, "discount", "Discount", scale(4), alias("Discount fraction")),
+		percent(35, "discount", "Discount (%)", scale(2), alias("Discount percent", "Discount percentage", "Discount rate")),
 		money(36, "discount_amount", "Discount amount"),
 		money(37, "tax_amount", "Tax", alias("TotalTax", "VAT", "VAT amount", "Sales tax")),
-		decimal(38, "freight_tax_rate", "Freight tax rate (%)", scale(2)),
+		percent(38, "freight_tax_rate", "Freight tax rate (%)", scale(2)),
 		yesNo(39, "tax_included", "Prices include tax"),
 		text(44, "price_book", "Price book", maxBytes(120), alias("Pricebook2.Name", "Price list")))
 	slices.SortFunc(fields, func(a, b *crm.Field) int { return cmp.Compare(a.ID, b.ID) })
@@ -40,9 +40,9 @@ func documentLine(id crm.EntityID, docName, label string, parentLinkOpts ...fiel
 			integer(20, "line_number", "Line", alias("orderLineNumber", "Line no", "Position", "OrderItemNumber")),
 			decimal(21, "quantity", "Quantity", required, alias("Qty", "quantityOrdered", "product_qty")),
 			money(22, "unit_price", "Unit price", alias("priceEach", "Price", "Sales price", "product_unit_price")),
-			decimal(23, "discount", "Discount", scale(4), alias("Discount fraction")),
+			percent(23, "discount", "Discount (%)", scale(2), alias("Discount percent", "Discount percentage", "Discount rate")),
 			text(24, "description", "Description", searchable, maxBytes(4000), alias("item_description", "Name", "Notes")),
-			decimal(25, "tax_rate", "Tax rate (%)", scale(2), alias("vat", "VAT rate", "Tax %")),
+			percent(25, "tax_rate", "Tax rate (%)", scale(2), alias("vat", "VAT rate", "Tax %")),
 			money(26, "amount", "Amount", alias("Line total", "TotalPrice", "product_total_price")),
 		}}
 }

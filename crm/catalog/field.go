@@ -34,6 +34,12 @@ func money(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
 	return f
 }
 
+func percent(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
+	f := field(id, name, label, crm.Decimal, opts)
+	f.Percent = true
+	return f
+}
+
 func yesNo(id crm.FieldID, name, label string, opts ...fieldOption) *crm.Field {
 	return field(id, name, label, crm.Bool, opts)
 }

@@ -22,7 +22,7 @@ func opportunity() *crm.Entity {
 			money(22, "amount", "Amount", alias("Deal amount", "Value", "close_value", "Deal value")),
 			date(23, "close_date", "Close date", indexed, alias("Expected close date")),
 			choice(24, "stage", "Stage", required, defaultValue("Prospecting"), stages, alias("StageName", "Deal stage", "Sales stage", "Pipeline stage")),
-			decimal(25, "probability", "Probability (%)", alias("Deal probability", "Win probability")),
+			percent(25, "probability", "Probability (%)", alias("Deal probability", "Win probability")),
 			choice(26, "forecast_category", "Forecast category", forecastCategories, alias("ForecastCategoryName")),
 			text(27, "next_step", "Next step", maxBytes(255)),
 			choice(28, "type", "Type", indexed, alias("OpportunityType", "Deal type")),

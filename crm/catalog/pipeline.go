@@ -29,7 +29,7 @@ func stage() *crm.Entity {
 			link(18, "pipeline", "Pipeline", "pipeline", required, immutable, alias("PipelineId", "Pipeline name")),
 			text(19, "name", "Name", required, maxBytes(120), alias("Stage name", "MasterLabel")),
 			integer(20, "position", "Position", alias("SortOrder", "Display order")),
-			decimal(21, "probability", "Probability (%)", alias("DefaultProbability", "Win probability")),
+			percent(21, "probability", "Probability (%)", alias("DefaultProbability", "Win probability")),
 			choice(22, "forecast_category", "Forecast category", forecastCategories, alias("ForecastCategoryName")),
 			choice(23, "result", "Result", required, defaultValue("open"), options("open", "won", "lost")),
 		}}

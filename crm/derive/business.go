@@ -290,9 +290,6 @@ func (e entity) totals(r *crm.Record, line entity, lines []*crm.Record) (Totals,
 			doc.Lines[len(doc.Lines)-1].TaxRate = crm.Value{}
 		}
 	}
-	if err := doc.checkDiscounts(); err != nil {
-		return Totals{}, err
-	}
 	return doc.Totals()
 }
 

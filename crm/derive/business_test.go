@@ -182,14 +182,14 @@ func (fx *fixture) want(name string, fields ...string) {
 
 func TestBusiness_TotalsTrackLines(t *testing.T) {
 	fx := newFixture(t)
-	fx.mustAccept(fx.do("create order/o account=acme order_date=2026-01-05 freight=5_EUR", "create order_line/1 order=o quantity=2 unit_price=10_EUR tax_rate=20", "create order_line/2 order=o quantity=1 unit_price=3.33_EUR discount=0.1"))
+	fx.mustAccept(fx.do("create order/o account=acme order_date=2026-01-05 freight=5_EUR", "create order_line/1 order=o quantity=2 unit_price=10_EUR tax_rate=20", "create order_line/2 order=o quantity=1 unit_price=3.33_EUR discount=10"))
 	fx.want("order_line/2", "amount=3.00_EUR")
 	fx.want("order/o", "subtotal=23.00_EUR", "tax_amount=4.00_EUR", "total=32.00_EUR")
 	fx.mustAccept(fx.do("create order_line/3 order=o quantity=1 unit_price=7_EUR"))
 	fx.want("order/o", "total=39.00_EUR")
 	fx.mustAccept(fx.do("edit order_line/1 quantity=1"))
 	fx.want("order/o", "total=27.00_EUR")
-	fx.mustAccept(fx.do("edit order/o discount=0.5"))
+	fx.mustAccept(fx.do("edit order/o discount=50"))
 	fx.want("order/o", "subtotal=20.00_EUR", "discount_amount=10.00_EUR", "tax_amount=1.00_EUR", "total=16.00_EUR")
 	fx.mustAccept(fx.do("delete order_line/3"))
 	fx.want("order/o", "subtotal=13.00_EUR", "total=12.50_EUR")
@@ -347,8 +347,6 @@ func TestBusiness_RejectsInvalidDocuments(t *testing.T) {
 	fx.mustAccept(fx.do("create order/o account=acme order_date=2026-01-05 number=O-1", "create order_line/1 order=o quantity=1 unit_price=1_EUR"))
 	for _, c := range []struct{ op, want string }{
 		{"create order_line/2 order=o quantity=1 unit_price=1_USD", "order O-1: currency: amounts are in both"},
-		{"create order_line/2 order=o quantity=1 unit_price=1_EUR discount=10", "order O-1: discount: 10 is more than"},
-		{"edit order/o discount=1.5", "order O-1: discount: 1.5 is more than"},
 		{"create order_line/2 order=o quantity=1000000000 unit_price=1000000000_EUR", "order O-1: total: an amount"},
 	} {
 		if out := fx.do(c.op); out.Kind != crm.Rejected || out.Code != crm.CodeInvalid || !strings.Contains(out.Message, c.want) {

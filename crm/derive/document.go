@@ -15,7 +15,7 @@ import (
 type Document struct {
 	Currency       string // ISO 4217; if empty, taken from the amounts
 	Lines          []Line
-	Discount       crm.Value // on the subtotal, as a fraction: 0.05 is 5 %
+	Discount       crm.Value // percent of the subtotal
 	TaxIncluded    bool      // prices and freight include tax
 	Freight        crm.Value
 	FreightTaxRate crm.Value // percent
@@ -25,7 +25,7 @@ type Document struct {
 type Line struct {
 	Quantity crm.Value // defaults to 1
 	Price    crm.Value // per unit
-	Discount crm.Value // as a fraction
+	Discount crm.Value // percent
 	TaxRate  crm.Value // percent
 }
 
@@ -74,7 +74,7 @@ func (d *Document) Totals() (t Totals, err error) {
 		calc.taxBaseFor(d.FreightTaxRate).freight = freight
 	}
 
-	discount := calc.round(product(number{&subtotal, calc.digits}, toNumber(d.Discount)))
+	discount := calc.round(product(number{&subtotal, calc.digits}, fraction(d.Discount)))
 	total := new(big.Int).Sub(&subtotal, discount)
 	total.Add(total, freight)
 	tax := calc.taxes(&t, complement(d.Discount), d.TaxIncluded)
@@ -84,22 +84,6 @@ func (d *Document) Totals() (t Totals, err error) {
 	t.Subtotal, t.Discount, t.Freight = calc.toAmount(&subtotal), calc.toAmount(discount), calc.toAmount(freight)
 	t.Tax, t.Total = calc.toAmount(tax), calc.toAmount(total)
 	return t, calc.err
-}
-
-// checkDiscounts rejects a discount above 1, which was probably entered as a percentage.
-func (d *Document) checkDiscounts() error {
-	check := func(v crm.Value) error {
-		if complement(v).n.Sign() >= 0 {
-			return nil
-		}
-		return &crm.Error{Code: crm.CodeInvalid, Item: "discount", Message: fmt.Sprintf("%v is more than the full price; enter the discount as a fraction, such as 0.1 for 10%%", v)}
-	}
-	for _, l := range d.Lines {
-		if err := check(l.Discount); err != nil {
-			return err
-		}
-	}
-	return check(d.Discount)
 }
 
 // A number is n × 10^-scale.
@@ -120,12 +104,17 @@ func quantityOrOne(v crm.Value) number {
 	return toNumber(v)
 }
 
-// complement returns 1 − v, the fraction that remains after a discount.
+// fraction converts a percentage to a fraction. Null becomes 0.
+func fraction(percent crm.Value) number {
+	return number{big.NewInt(percent.Int()), int(percent.Scale()) + 2}
+}
+
+// complement returns the fraction that remains after a discount of v percent.
 func complement(v crm.Value) number {
 	if v.IsNull() {
 		return one
 	}
-	x := toNumber(v)
+	x := fraction(v)
 	return number{x.n.Sub(decimal.Pow10(x.scale), x.n), x.scale}
 }
 

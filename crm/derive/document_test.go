@@ -48,10 +48,10 @@ func TestDocument_Totals(t *testing.T) {
 	}{
 		"empty document": {Document{}, "", "0.00", "0.00", "0.00", "0.00", ""},
 		"Northwind order": { // 10250: 7.70×10, 42.40×35 less 15 %, 16.80×15 less 15 %
-			Document{Lines: lines(t, "10 7.70_USD", "35 42.40_USD 0.15", "15 16.80_USD 0.15"), Freight: parseDecimal(t, "65.83 USD")},
+			Document{Lines: lines(t, "10 7.70_USD", "35 42.40_USD 15", "15 16.80_USD 15"), Freight: parseDecimal(t, "65.83 USD")},
 			"77.00 USD, 1261.40 USD, 214.20 USD", "1552.60 USD", "0.00 USD", "0.00 USD", "1618.43 USD", ""},
 		"two rates and a discount": { // 100 at 20 %, 50 at 5.5 %, all less 10 %: 90×0.2 = 18, 45×0.055 = 2.475
-			Document{Lines: lines(t, "4 25.00_EUR - 20", "1 50_EUR - 5.5"), Discount: parseDecimal(t, "0.1")},
+			Document{Lines: lines(t, "4 25.00_EUR - 20", "1 50_EUR - 5.5"), Discount: parseDecimal(t, "10")},
 			"100.00 EUR, 50.00 EUR", "150.00 EUR", "15.00 EUR", "20.48 EUR", "155.48 EUR", "5.5: 2.48 EUR, 20: 18.00 EUR"},
 		"tax is rounded once per rate": { // 3 × 0.33 × 0.1 = 0.099, and not 3 × 0.03
 			Document{Lines: lines(t, "1 0.33_EUR - 10", "1 0.33_EUR - 10.0", "1 0.33_EUR - 10.00")},
@@ -177,7 +177,7 @@ func ratOr(v crm.Value, null int64) *big.Rat {
 }
 
 func discountFactor(discount crm.Value) *big.Rat {
-	return new(big.Rat).Sub(big.NewRat(1, 1), ratOr(discount, 0))
+	return new(big.Rat).Sub(big.NewRat(1, 1), new(big.Rat).Quo(ratOr(discount, 0), big.NewRat(100, 1)))
 }
 
 func amountOf(l Line) *big.Rat {

@@ -91,7 +91,7 @@ func TestBusiness_OpportunityAmountSumsLines(t *testing.T) {
 	fx.mustAccept(fx.do("create opportunity/o name=Clocks account=acme amount=100_EUR"))
 	fx.mustAccept(fx.do("create opportunity_line/1 opportunity=o quantity=3"))
 	fx.want("opportunity/o", "amount=100_EUR")
-	fx.mustAccept(fx.do("create opportunity_line/2 opportunity=o quantity=3 unit_price=19.99_EUR discount=0.1 tax_rate=20"))
+	fx.mustAccept(fx.do("create opportunity_line/2 opportunity=o quantity=3 unit_price=19.99_EUR discount=10 tax_rate=20"))
 	fx.want("opportunity/o", "amount=53.97_EUR")
 	fx.mustAccept(fx.do("edit opportunity/o amount=1_EUR"))
 	fx.want("opportunity/o", "amount=53.97_EUR")

@@ -160,5 +160,8 @@ func (p *Path) literalField() *crm.Field {
 	if p.Part != "" {
 		return &crm.Field{Name: p.String(), Kind: crm.Text}
 	}
+	if p.Field.Percent { // a comparison may use any number
+		return &crm.Field{Name: p.Field.Name, Kind: crm.Decimal}
+	}
 	return p.Field
 }

@@ -3,7 +3,7 @@
 // A [Report] defines what to compute, and [Parse] reads one from text:
 //
 //	groups    account.billing_address.country, order_date:month
-//	measures  count, sum(quantity*unit_price*(1-discount)) as revenue
+//	measures  count, sum(quantity*unit_price*(1-discount/100)) as revenue
 //
 // [Tables] holds the columns that reports need, one table per entity. The owner of the records fills them
 // once and keeps them up to date:

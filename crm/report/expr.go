@@ -150,8 +150,6 @@ func (a *exprParser) unexpected(want string) error {
 	switch c := a.peek(); c {
 	case 0:
 		return a.errorf(a.pos, "want %s, not the end", want)
-	case '/':
-		return a.errorf(a.pos, "division is not supported because it is inexact; multiply by a decimal instead")
 	default:
 		r := []rune(a.src[a.pos:a.end])[0]
 		return a.errorf(a.pos, "want %s, not %q", want, r)
@@ -173,15 +171,27 @@ func (a *exprParser) sum() (*Expr, error) {
 
 func (a *exprParser) product() (*Expr, error) {
 	x, err := a.factor()
-	for err == nil && a.peek() == '*' {
-		pos := a.pos
+	for err == nil && (a.peek() == '*' || a.peek() == '/') {
+		op, pos := a.src[a.pos], a.pos
 		a.pos++
 		var y *Expr
-		if y, err = a.factor(); err == nil {
+		if y, err = a.factor(); err == nil && op == '/' {
+			y, err = a.reciprocal(pos, y)
+		}
+		if err == nil {
 			x, err = a.binaryExpr('*', pos, x, y)
 		}
 	}
 	return x, err
+}
+
+// reciprocal returns 1/y for a constant power of ten, such as the 100 in discount/100.
+func (a *exprParser) reciprocal(pos int, y *Expr) (*Expr, error) {
+	zeros, ok := strings.CutPrefix(y.Value.String(), "1")
+	if y.Op != 0 || y.Path != nil || !ok || strings.Trim(zeros, "0") != "" || len(zeros) > crm.MaxScale {
+		return nil, a.errorf(pos, "division is not supported, except by 10, 100 and so on, because it is inexact; multiply by a decimal instead")
+	}
+	return numberExpr(crm.DecimalValue(1, uint8(len(zeros)), "")), nil
 }
 
 func (a *exprParser) factor() (*Expr, error) {

@@ -122,6 +122,8 @@ func TestParseErrors(t *testing.T) {
 		{measures: "sum", want: `1:4: missing argument; use sum(field)`},
 		{measures: "count, sum(cots)", want: `1:12: line has no field "cots"; did you mean "cost"?`},
 		{measures: "sum(note)", want: `1:5: note is not a number: its kind is text`},
+		{measures: "sum(cost/weight)", want: `1:9: division is not supported`},
+		{measures: "sum(cost/101)", want: `1:9: division is not supported`},
 		{measures: "sum(cost/2)", want: `1:9: division is not supported`},
 		{measures: "sum(cost", want: `1:9: want +, -, * or ), not the end`},
 		{measures: "sum(cost))", want: `1:10: want a comma or the end, not ')'`},
@@ -158,6 +160,9 @@ func TestExact(t *testing.T) {
 	res := ds.run(t, ds.parse(t, "line", "", "sum(discount) as s, sum(1-discount) as r, avg(discount) as a, sum(quantity) as q", "", "", 0))
 	if got := res.text()[0]; got != "0.300000001 2.699999999 0.1 3" {
 		t.Errorf("got %s, want 0.300000001 2.699999999 0.1 3", got)
+	}
+	if got := ds.run(t, ds.parse(t, "line", "", "sum(1-quantity/100*2)", "", "", 0)).text()[0]; got != "2.94" {
+		t.Errorf("division by 100: got %s, want 2.94", got)
 	}
 	for text, want := range map[string]string{"1265793.0395": "1265793.04", "0.125": "0.12", "0.135": "0.14", "-0.125": "-0.12", "-0.135": "-0.14", "1.5": "1.5"} {
 		if got := Round(plainDecimal(text), 2).Number(); got != want {

@@ -207,8 +207,8 @@ func (fx *fixture) lines(name string) string {
 
 func TestDocumentConversion_QuoteConvertsOnce(t *testing.T) {
 	fx := newFixture(t)
-	fx.create("quote/q", "account=acme", "quote_date=2026-02-01", "discount=0.1", "freight=5 EUR", "payment_terms=30 days", "description=By sea")
-	fx.create("quote_line/1", "quote=q", "line_number=1", "product=net", "quantity=3", "unit_price=10 EUR", "discount=0.5", "tax_rate=23")
+	fx.create("quote/q", "account=acme", "quote_date=2026-02-01", "discount=10", "freight=5 EUR", "payment_terms=30 days", "description=By sea")
+	fx.create("quote_line/1", "quote=q", "line_number=1", "product=net", "quantity=3", "unit_price=10 EUR", "discount=50", "tax_rate=23")
 	fx.create("quote_line/2", "quote=q", "line_number=2", "description=With love", "quantity=0")
 	fx.must(fx.convert("quote/q", "order/o", sales.DocumentConversion{}))
 	fx.want("quote/q", "status=closed_accepted", "total=21.61 EUR")
@@ -400,11 +400,11 @@ func TestDocumentConversion_PartsAddUpToTotal(t *testing.T) {
 		nameOf := func(entity string, i int) string { return fmt.Sprintf("%s/%d.%d", entity, n, i) }
 		currency := rapid.SampledFrom([]string{" EUR", " JPY", " KWD"}).Draw(t, "currency")
 		fx.create(nameOf("order", 0), "account=acme", "order_date=2026-02-01", "status=confirmed", "freight="+decimal(t, "freight", 0, 999, 2)+currency,
-			"freight_tax_rate=23", "discount="+decimal(t, "discount", 0, 90, 2), fmt.Sprint("tax_included=", rapid.Bool().Draw(t, "included")))
+			"freight_tax_rate=23", "discount="+decimal(t, "discount", 0, 90, 0), fmt.Sprint("tax_included=", rapid.Bool().Draw(t, "included")))
 		lines := rapid.IntRange(1, 4).Draw(t, "lines")
 		for i := 1; i <= lines; i++ {
 			fx.create(nameOf("order_line", i), fmt.Sprintf("order=%d.0", n), fmt.Sprint("line_number=", i), "quantity="+decimal(t, "quantity", 3, 99, 1), "unit_price="+decimal(t, "price", 1, 99999, 3)+currency,
-				"discount="+decimal(t, "discount", 0, 99, 2), "tax_rate="+rapid.SampledFrom([]string{"0", "6", "23", "7.7"}).Draw(t, "tax"))
+				"discount="+decimal(t, "discount", 0, 999, 1), "tax_rate="+rapid.SampledFrom([]string{"0", "6", "23", "7.7"}).Draw(t, "tax"))
 		}
 		// convertInParts converts a fraction of some lines, and then the remainder.
 		convertInParts := func(from, to string) {

@@ -162,6 +162,7 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 	}{
 		{"target", f.Target != "", hasKind(crm.Link), "a link"},
 		{"money", f.Money, hasKind(crm.Decimal), "a decimal"},
+		{"percent", f.Percent, hasKind(crm.Decimal), "a decimal"},
 		{"scale", f.Scale != 0, hasKind(crm.Decimal), "a decimal"},
 		{"options", f.Options != nil, hasKind(crm.Choice, crm.Choices), "a choice or choices"},
 		{"moves", f.Moves != nil, hasKind(crm.Choice), "a choice"},
@@ -183,6 +184,8 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 		return invalid("", "a link needs a target: the entity that it links to")
 	case !slices.Contains([]crm.Policy{"", crm.Latest, crm.AddWins, crm.Counter, crm.Transition, crm.Review}, f.Policy):
 		return invalid("", "policy: %.40q is not %s", f.Policy, memberFormats["policy"])
+	case f.Percent && (f.Money || f.Policy == crm.Counter):
+		return invalid("", "percent: a percentage cannot also be money or a counter")
 	case f.Scale > crm.MaxScale:
 		return invalid("", "scale: at most %d decimal places are supported", crm.MaxScale)
 	case f.Format != "" && f.Format != crm.FormatIBAN:

@@ -14,9 +14,9 @@ func TestConvertDocument(t *testing.T) {
 	s := newTestServer(t, nil)
 	acme := s.mustCreate(t, "account", api.Fields{"name": "Acme"}).Item.ID
 	net := s.mustCreate(t, "product", api.Fields{"code": "NET", "name": "Tuna net"}).Item.ID
-	quote := s.mustCreate(t, "quote", api.Fields{"account": acme, "quote_date": "2026-11-01", "discount": "0.05", "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
+	quote := s.mustCreate(t, "quote", api.Fields{"account": acme, "quote_date": "2026-11-01", "discount": "5", "shipping_address": map[string]string{"city": "Porto"}}).Item.ID
 	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 1, "product": net, "quantity": "3", "unit_price": "33.33 EUR", "tax_rate": "23"})
-	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 2, "description": "Case", "quantity": "1", "unit_price": "9.99 EUR", "discount": "0.1", "tax_rate": "6"})
+	s.mustCreate(t, "quote_line", api.Fields{"quote": quote, "line_number": 2, "description": "Case", "quantity": "1", "unit_price": "9.99 EUR", "discount": "10", "tax_rate": "6"})
 
 	// mustConvert checks a conversion and returns the new document.
 	mustConvert := func(got client.MutationResult, err error) *api.Record {

@@ -54,9 +54,9 @@ func TestMutations_Preview(t *testing.T) {
 		return `{"ops":[{"op":"create","entity":"order","record":"` + orderID + `","fields":{"account":"` + acmeID + `","order_date":"2026-11-21"}},
 			{"op":"create","entity":"order_line","fields":{"order":"` + orderID + `","quantity":"3","unit_price":"0.35 EUR","tax_rate":"20","discount":"` + discount + `"}}]}`
 	}
-	s.run(t, scenario{name: "order", method: "POST", path: "/api/v1/mutations/preview", body: ops("0.1"), status: 200,
+	s.run(t, scenario{name: "order", method: "POST", path: "/api/v1/mutations/preview", body: ops("10"), status: 200,
 		want: []string{`"total":{"amount":"1.14","currency":"EUR"}`, `"tax_amount":{"amount":"0.19"`, `"amount":{"amount":"0.95"`}})
-	s.run(t, scenario{name: "refused", method: "POST", path: "/api/v1/mutations/preview", body: ops("10"), status: 400, code: "invalid", want: []string{"more than the full price"}})
+	s.run(t, scenario{name: "refused", method: "POST", path: "/api/v1/mutations/preview", body: ops("101"), status: 400, code: "invalid", want: []string{"from 0 to 100"}})
 	s.run(t, scenario{name: "nothing was saved", method: "GET", path: "/api/v1/order/" + orderID, status: 404, code: "not_found"})
 }
 

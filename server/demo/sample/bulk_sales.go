@@ -101,7 +101,7 @@ func (a *bulkAccount) lines(order crm.RecordID) (total int64) {
 		a.add(catalog.OrderLine, a.newID(),
 			cell{"order", crm.LinkValue(order)}, cell{"product", crm.LinkValue(p.id)}, cell{"line_number", crm.IntegerValue(int64(i + 1))},
 			cell{"quantity", crm.DecimalValue(quantity, 0, "")}, cell{"unit_price", money(price, a.country)},
-			cell{"discount", crm.DecimalValue(discount, 2, "")}, cell{"description", crm.TextValue(p.name)})
+			cell{"discount", crm.DecimalValue(discount, 0, "")}, cell{"description", crm.TextValue(p.name)})
 	}
 	return total
 }

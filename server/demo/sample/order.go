@@ -32,7 +32,7 @@ func (a *accountGenerator) newLines(scale int) []line {
 			l.quantity -= l.quantity % 10
 		}
 		if a.discount > 0 {
-			l.discount = crm.DecimalValue(a.discount, 2, "")
+			l.discount = crm.DecimalValue(a.discount, 0, "")
 		}
 		lines = append(lines, l)
 	}

@@ -76,7 +76,7 @@ export const guides = (): Guide[] => [
     label: i18n.t("Create a report"),
     steps: [
       i18n.t("Select the records, grouping, and metrics. The results update immediately."),
-      i18n.t("Use a formula to calculate with fields, such as quantity*unit_price*(1-discount)."),
+      i18n.t("Use a formula to calculate with fields, such as quantity*unit_price*(1-discount/100)."),
       i18n.t("Save the report to reuse it, add it to a dashboard, or schedule email delivery."),
     ],
   },

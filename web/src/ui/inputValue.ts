@@ -113,6 +113,8 @@ export function validateInput(field: Field, input: InputValue): string {
       if (parseNumber(money ? money.amount : text) === undefined) {
         return i18n.t("Enter a number, such as {example}.", { example: localizeDecimal("1265.50") });
       }
+      const percent = field.percent ? Number(parseNumber(text)) : 0;
+      if (percent < 0 || percent > 100) return i18n.t("Enter a number from 0 to 100.");
       return money && !/^[a-z]{3}$/i.test(money.currency) ? i18n.t("Enter a currency code, such as EUR or USD.") : "";
     }
     case "date":

@@ -55,6 +55,7 @@ func addFieldFlags(cmd *cobra.Command, dryRun *bool) {
 	f.String("auto-number-prefix", "", "prefix for automatic numbering per site: MAC gives MAC-LISBON-000001")
 	f.Uint8("scale", 0, "number of decimal places to display")
 	f.Bool("money", false, "store a currency with the decimal value")
+	f.Bool("percent", false, "make the decimal value a percentage from 0 to 100")
 	f.Int("max", 0, "maximum text length in bytes")
 	f.String("policy", "", "merge policy for concurrent edits: latest, set, counter, transition or review")
 	f.Bool("immutable", false, "allow setting the field only when a record is created")

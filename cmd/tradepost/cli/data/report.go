@@ -36,7 +36,7 @@ Amounts in different currencies are reported separately. With --currency, each a
 converted at the exchange rate on the date of its order, invoice or other record. See
 docs/user-guide/sales.md.`,
 		Example: `  tradepost report opportunity --group stage --measure 'count, sum(amount)'
-  tradepost report order_line --measure 'sum(quantity*unit_price*(1-discount)) as revenue'
+  tradepost report order_line --measure 'sum(quantity*unit_price*(1-discount/100)) as revenue'
   tradepost report invoice --group invoice_date:month,account.name --measure 'sum(total)' --currency EUR`,
 	}
 	addReportFlags(c, cmd, &reportQuery)

@@ -71,7 +71,7 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
     const proposed: Record<string, unknown> = { ...draft, ...choiceOptions };
     const properties = [
       ...["label", "kind", "target", "required", "unique", "search", "indexed", "default", "options", "moves"],
-      ...["series", "money", "scale", "max", "aliases"],
+      ...["series", "money", "percent", "scale", "max", "aliases"],
     ];
     const changedProperties = properties
       .map((propertyName) => [
@@ -83,7 +83,10 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
       .map(([propertyName, newValue]) => [propertyName, newValue]);
     propose({ name: entity.name, fields: [{ ...Object.fromEntries(changedProperties), name }] }, onClose);
   };
-  const checkbox = (property: "required" | "unique" | "search" | "indexed" | "money", description?: string) => (
+  const checkbox = (
+    property: "required" | "unique" | "search" | "indexed" | "money" | "percent",
+    description?: string,
+  ) => (
     <Checkbox
       label={propertyLabel(property)}
       description={description}
@@ -173,7 +176,8 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
             />
           )}
           {!draft.series && checkbox("required")}
-          {kind === "decimal" && !field && checkbox("money")}
+          {kind === "decimal" && !field && !draft.percent && checkbox("money")}
+          {kind === "decimal" && !draft.money && checkbox("percent")}
           {canBeUnique(kind) && !draft.series && checkbox("unique")}
           {kind !== "encrypted" && !draft.series && checkbox("search")}
           <Button

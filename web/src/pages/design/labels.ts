@@ -40,6 +40,7 @@ export function propertyLabel(property: string): string {
     moves: i18n.t("Allowed transitions"),
     series: i18n.t("Prefix"),
     money: i18n.t("Currency"),
+    percent: i18n.t("Percentage (0 to 100)"),
     scale: i18n.t("Decimal places"),
     max: i18n.t("Maximum length"),
     aliases: i18n.t("Import aliases"),

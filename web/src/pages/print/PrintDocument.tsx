@@ -1,7 +1,6 @@
 import type { I18n } from "@lingui/core";
 import type { ReactNode } from "react";
 import type { Address, Item } from "../../api/types";
-import { shiftDecimal } from "../../ui/shiftDecimal";
 import type { Localizer } from "./localizer";
 import css from "./paper.module.css";
 import type { Tax } from "./taxes";
@@ -119,9 +118,7 @@ export function PrintDocument({
               <td>{String(line.description ?? title(line.product))}</td>
               <td>{number(line.quantity)}</td>
               <td>{money(line.unit_price)}</td>
-              {hasDiscounts && (
-                <td>{isZero(line.discount) ? "" : `${number(shiftDecimal(String(line.discount), 2))} %`}</td>
-              )}
+              {hasDiscounts && <td>{isZero(line.discount) ? "" : `${number(line.discount)} %`}</td>}
               {hasTaxRates && <td>{line.tax_rate === undefined ? "" : `${number(line.tax_rate)} %`}</td>}
               <td>{money(line.amount)}</td>
             </tr>

@@ -21,11 +21,10 @@ import { mutate } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import { useDraft } from "../../ui/draft";
 import { isLocked } from "../../ui/issued";
-import { shiftDecimal } from "../../ui/shiftDecimal";
 import { Value } from "../../ui/Value";
 import { DocumentProgress } from "./DocumentProgress";
 import css from "./lines.module.css";
-import { addLine, columnLabel, columnsOf, focusCell, Sheet } from "./Sheet";
+import { addLine, columnsOf, focusCell, Sheet } from "./Sheet";
 import { LineAlerts, Totals } from "./Totals";
 import { type LinesState, useLines } from "./useLines";
 
@@ -146,7 +145,7 @@ function TableHeader({ fields, open }: { fields: Field[]; open?: boolean }) {
         <Table.Th>{i18n.t("Product")}</Table.Th>
         {fields.map((f) => (
           <Table.Th key={f.name} ta="end">
-            {columnLabel(f)}
+            {f.label}
           </Table.Th>
         ))}
         <Table.Th ta="end">{i18n.t("Amount")}</Table.Th>
@@ -217,13 +216,8 @@ function LinesTable({ lineEntity, items }: { lineEntity: Entity; items: Item[] }
               <Table.Tr key={item.id}>
                 <Table.Td className={css.product}>{String(item.description ?? product?.title ?? "–")}</Table.Td>
                 {fields.map((f) => (
-                  <Table.Td key={f.name} data-label={columnLabel(f)} className={css.amount}>
-                    <Value
-                      field={f}
-                      value={
-                        f.name === "discount" && item.discount ? shiftDecimal(String(item.discount), 2) : item[f.name]
-                      }
-                    />
+                  <Table.Td key={f.name} data-label={f.label} className={css.amount}>
+                    <Value field={f} value={item[f.name]} />
                   </Table.Td>
                 ))}
                 <Table.Td data-label={i18n.t("Amount")} className={css.amount}>

@@ -28,8 +28,6 @@ export const columnsOf = (lineEntity: Entity): Field[] =>
     .map((name) => lineEntity.fields.find((f) => f.name === name))
     .filter((f) => f !== undefined && !f.retired) as Field[];
 
-export const columnLabel = (field: Field): string => (field.name === "discount" ? i18n.t("Discount (%)") : field.label);
-
 const amountField: Field = { id: 0, name: "amount", label: "", kind: "decimal", scale: 2, money: true };
 
 const findCellInput = (key: string, column: string) =>
@@ -202,12 +200,12 @@ const SheetRow = memo(function SheetRow({ n, row, fields, previewResult, errors,
         const previewPrice =
           f.name === "unit_price" ? (previewResult?.unit_price as Money | undefined)?.amount : undefined;
         return (
-          <Table.Td key={f.name} data-label={columnLabel(f)} className={css.number}>
+          <Table.Td key={f.name} data-label={f.label} className={css.number}>
             <TextInput
               size="xs"
               inputMode="decimal"
               autoComplete="off"
-              aria-label={label(columnLabel(f))}
+              aria-label={label(f.label)}
               data-cell={cell(f.name)}
               value={String(typed ?? "")}
               placeholder={previewPrice && String(toInputValue({ ...f, money: false }, previewPrice))}

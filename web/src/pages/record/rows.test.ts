@@ -1,19 +1,8 @@
 import { i18n } from "@lingui/core";
 import { expect, test } from "vitest";
-import { shiftDecimal } from "../../ui/shiftDecimal";
 import { isBlank, opsOf, parsePastedRows, rowsOf } from "./rows";
 
 i18n.loadAndActivate({ locale: "en", messages: {} });
-
-test.each([
-  ["0.1", "10"],
-  ["0.125", "12.5"],
-  ["0.0005", "0.05"],
-  ["1", "100"],
-  ["0", "0"],
-])("converts a discount of %s to %s percent and back", (fraction, percent) => {
-  expect([shiftDecimal(fraction, 2), shiftDecimal(percent, -2)]).toEqual([percent, fraction]);
-});
 
 test("parses pasted spreadsheet rows and skips the header", () => {
   expect(parsePastedRows("Item\tQty\tPrice\nTubes\t3\t€ 1,200.50\nOF-105\tStaplers, red\t2\n")).toEqual([
@@ -48,7 +37,7 @@ test("lines keep their order, and only changes are sent", () => {
       record: "n",
       fields: { order: "o", quantity: "2", description: "Freight", line_number: 2 },
     },
-    { op: "patch", entity: "order_line", record: "a", etag: "t", fields: { discount: "0.05", line_number: 3 } },
+    { op: "patch", entity: "order_line", record: "a", etag: "t", fields: { discount: "5", line_number: 3 } },
   ]);
   expect(isBlank({ key: "x", typed: { quantity: "1", tax_rate: "20" } })).toBe(true);
 });

@@ -3,7 +3,6 @@ import { etagOf, newID } from "../../api/records";
 import type { Entity, Field, Item, Money } from "../../api/types";
 import type { DraftState } from "../../ui/draft";
 import { type InputValue, isEmpty, parseNumber, toInputValue } from "../../ui/inputValue";
-import { shiftDecimal } from "../../ui/shiftDecimal";
 
 // Row is a document line being edited. Its key is the line's ID. A row without an item is new.
 export interface Row {
@@ -80,12 +79,11 @@ export function sheetOf(items: Item[], draft: DraftState): Sheet {
 export const isBlank = (row: Row): boolean =>
   !row.item && isEmpty(row.typed.product ?? null) && isEmpty(row.typed.description ?? null) && !row.typed.unit_price;
 
-// cellValue returns the input value of a cell. Discounts are in percent.
+// cellValue returns the input value of a cell.
 export function cellValue(row: Row, field: Field): InputValue {
   if (field.name in row.typed) return row.typed[field.name] ?? null;
   const value = row.item?.[field.name];
   if (value === undefined || value === null) return field.kind === "link" ? null : "";
-  if (field.name === "discount") return toInputValue({ ...field, money: false }, shiftDecimal(String(value), 2));
   if (field.kind === "decimal") {
     return toInputValue({ ...field, money: false }, typeof value === "object" ? (value as Money).amount : value);
   }
@@ -99,7 +97,6 @@ function apiValue(field: Field, typed: InputValue, currency: string): unknown {
   if (field.kind !== "decimal") return typed;
   const number = parseNumber(String(typed));
   if (number === undefined) return undefined;
-  if (field.name === "discount") return shiftDecimal(number, -2);
   return field.money && currency ? { amount: number, currency } : number;
 }
 
@@ -111,7 +108,7 @@ export function invalidFields(row: Row, fields: Field[]): string[] {
       if (f.name === "quantity" && isEmpty(typed)) return true;
       if (f.kind !== "decimal" || isEmpty(typed)) return false;
       const number = parseNumber(String(typed));
-      return number === undefined || (f.name === "discount" && !(Number(number) >= 0 && Number(number) <= 100));
+      return number === undefined || (f.percent && !(Number(number) >= 0 && Number(number) <= 100));
     })
     .map((f) => f.name);
 }

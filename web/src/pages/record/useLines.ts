@@ -103,6 +103,6 @@ export function useLines({
 const errorMessage = (row: Row, name: string): string =>
   name === "quantity" && !row.typed.quantity
     ? i18n.t("This field is required.")
-    : name === "discount"
+    : name === "discount" || name === "tax_rate"
       ? i18n.t("Enter a number from 0 to 100.")
       : i18n.t("Enter a number.");
