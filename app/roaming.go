@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/crm/fleet/discovery"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -56,8 +57,11 @@ func (rc roamingClient) assignTerritory(schema *crm.Schema, ops []crm.Op) error 
 			continue
 		}
 		f := e.Field(cmp.Or(e.Parent, "territory"))
+		isSet := func(f *crm.Field) bool {
+			return f != nil && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID && !c.Value.IsNull() })
+		}
 		switch {
-		case f != nil && slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID && !c.Value.IsNull() }):
+		case isSet(f) || slices.ContainsFunc(derive.ParentLinks(e), isSet):
 		case f != nil && e.Parent == "":
 			cells := slices.DeleteFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID })
 			ops[i].Cells = append(cells, crm.Input{Field: f.ID, Value: crm.TextValue(rc.homeTerritory)})

@@ -29,7 +29,7 @@ type Validator func(rd *store.Reader, req *crm.Request, now time.Time) error
 //  1. lease: an offline branch accepts edits only for a limited time;
 //  2. permissions, before any value is examined, so that an error reveals no hidden data;
 //  3. step-up authentication, if the edit changes privileges;
-//  4. validators and normalizers, and the check of entered document numbers;
+//  4. inherited values, validators and normalizers, and the check of entered document numbers;
 //  5. field encryption, so that no plaintext reaches a disk or the network;
 //  6. audit: the entry is durable before the edit is;
 //  7. commit.
@@ -138,6 +138,9 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 			return Invalid("intent", "%q is reserved for imports; use another name", req.Intent)
 		}
 		if err := authorize(rd, req); err != nil {
+			return err
+		}
+		if err := addInheritedValues(rd, unscoped, req.Ops); err != nil {
 			return err
 		}
 		if access.ChangesPrivileges(rd.Schema(), req.Ops) {

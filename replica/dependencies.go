@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -70,10 +71,10 @@ func (f *trackingView) Deleted(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.
 	return f.trackChildren(c, parent, f.Reader.Deleted(c, parent))
 }
 
-// trackChildren tracks a read of a set of children. For a link other than the parent link it uses
+// trackChildren tracks a read of a set of children. For a link other than a parent link it uses
 // catchAllSubject, because affectedSubjects does not report changes to such links.
 func (f *trackingView) trackChildren(c crm.Child, parent crm.RecordID, list iter.Seq2[*crm.Record, error]) iter.Seq2[*crm.Record, error] {
-	if c.Field.Name != c.Entity.Parent {
+	if !slices.Contains(derive.ParentLinks(c.Entity), c.Field) {
 		return f.trackSet(catchAllSubject, f.records, list)
 	}
 	records := f.records
@@ -149,7 +150,7 @@ func affectedSubjects(e *crm.Entity, old, updated *crm.Record) (out []crm.Record
 	if e == nil {
 		return out
 	}
-	if f := e.Field(e.Parent); f != nil {
+	for _, f := range derive.ParentLinks(e) {
 		if a, b := linkOf(old, f), linkOf(updated, f); a != b || e.Owned || !a.IsZero() && (old == nil || updated == nil || old.Deleted != updated.Deleted) {
 			out = appendSubjects(out, childrenID, a, b)
 		}

@@ -27,6 +27,9 @@ type section struct {
 	expand                            string // link fields that are shown with the title of their target
 }
 
+// unallocatedPayments is the filter for payments that stand on the account.
+const unallocatedPayments = "invoice == null"
+
 // customerSections are the sections of an account's overview. A contact's overview omits the list of
 // contacts.
 var customerSections = []section{
@@ -34,6 +37,7 @@ var customerSections = []section{
 	{name: "opportunities", entity: "opportunity", sort: "close_date", fields: "name stage probability amount close_date next_step owner contact", expand: "owner contact"},
 	{name: "orders", entity: "order", sort: "-order_date", fields: "number status order_date required_date shipped_date shipment_status invoice_status total purchase_order created_at"},
 	{name: "invoices", entity: "invoice", sort: "-invoice_date", fields: "number status invoice_date due_date total balance payment_status"},
+	{name: "unallocated_payments", entity: "payment", where: unallocatedPayments, sort: "-payment_date", fields: "number payment_date amount method reference"},
 	{name: "cases", entity: "case", sort: "-created_at", fields: "number subject status priority created_at closed_at owner", expand: "owner"},
 	{name: "feedback", entity: "feedback", sort: "-given_at", fields: "kind score sentiment comment given_at contact case order", expand: "contact case order"},
 	{name: "activities", entity: "activity", sort: "-at", fields: "kind subject at direction duration_minutes done due_date contact owner lead opportunity case order number result location form channel", expand: "contact owner"},

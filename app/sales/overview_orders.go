@@ -79,24 +79,26 @@ func (o *overviewWriter) writeChildren(name, entity, fields string, order crm.Re
 }
 
 // receivable is what a customer owes in one currency.
-type receivable struct{ balance, overdue crm.Value }
+type receivable struct{ balance, overdue, unallocated crm.Value }
 
-// writeBalance writes the outstanding balance of all issued invoices for each currency, as
-// [{"balance":…,"overdue":…}]. If there are several currencies, it also writes the converted total.
+func (r *receivable) parts() [3]*crm.Value {
+	return [3]*crm.Value{&r.balance, &r.overdue, &r.unallocated}
+}
+
+// writeBalance writes the outstanding balance of all issued invoices, less unallocated payments, for each
+// currency; see [api.Balance]. If there are several currencies, it also writes the converted total.
 func (o *overviewWriter) writeBalance() {
 	sums := map[string]receivable{}
-	l, ok := o.sectionQuery(section{entity: "invoice", where: `status == "issued" && payment_status != "settled"`})
-	l.Limit = query.MaxLimit
-	for ok && o.err == nil {
-		page, err := o.rd.List(l)
-		o.err = err
-		o.rd.RecordsScanned += page.Scanned
-		for _, rec := range page.Records {
-			o.addInvoice(sums, l.Entity, rec)
+	o.forEach(section{entity: "invoice", where: `status == "issued" && payment_status != "settled"`}, func(value func(string) crm.Value) {
+		r := receivable{balance: value("balance")}
+		if due := value("due_date"); !due.IsNull() && due.Int() < o.today {
+			r.overdue = r.balance
 		}
-		l.Cursor = page.Next
-		ok = page.Next != ""
-	}
+		o.add(sums, r)
+	})
+	o.forEach(section{entity: "payment", where: unallocatedPayments}, func(value func(string) crm.Value) {
+		o.add(sums, receivable{balance: value("amount").Negate(), unallocated: value("amount")})
+	})
 	o.out = append(o.out, `,"balance":[`...)
 	for i, currency := range slices.Sorted(maps.Keys(sums)) {
 		if i > 0 {
@@ -113,6 +115,9 @@ func (o *overviewWriter) writeBalance() {
 func (o *overviewWriter) writeReceivable(sum receivable) {
 	o.out = app.AppendValue(append(o.out, `{"balance":`...), sum.balance)
 	o.out = app.AppendValue(append(o.out, `,"overdue":`...), sum.overdue)
+	if sum.unallocated.Int() != 0 {
+		o.out = app.AppendValue(append(o.out, `,"unallocated":`...), sum.unallocated)
+	}
 	o.out = append(o.out, '}')
 }
 
@@ -131,7 +136,7 @@ func (o *overviewWriter) writeTotalBalance(sums map[string]receivable) {
 		return
 	}
 	zero := crm.DecimalValue(0, derive.MinorDigits(to), to)
-	total, missingRates, oldestRateDay := receivable{zero, zero}, []string{}, o.today
+	total, missingRates, oldestRateDay := receivable{zero, zero, zero}, []string{}, o.today
 	for _, currency := range currencies {
 		f, from, ok := rates.Between(currency, to).On(o.today)
 		if !ok || !total.addConverted(f, sums[currency], to) {
@@ -151,36 +156,54 @@ func (o *overviewWriter) writeTotalBalance(sums map[string]receivable) {
 // addConverted converts sum to the currency named by to, using the factor f, and adds it to total. It
 // returns false on overflow.
 func (total *receivable) addConverted(f derive.Factor, sum receivable, to string) bool {
-	for _, part := range []struct {
-		to   *crm.Value
-		from crm.Value
-	}{{&total.balance, sum.balance}, {&total.overdue, sum.overdue}} {
-		v, fits := f.Convert(part.from, to)
-		next, sumFits := crm.Add(*part.to, v)
+	for i, part := range total.parts() {
+		v, fits := f.Convert(*sum.parts()[i], to)
+		next, sumFits := crm.Add(*part, v)
 		if !fits || !sumFits {
 			return false
 		}
-		*part.to = next
+		*part = next
 	}
 	return true
 }
 
-func (o *overviewWriter) addInvoice(sums map[string]receivable, e *crm.Entity, rec *crm.Record) {
-	balance, due := e.Field("balance"), e.Field("due_date")
-	if balance == nil || due == nil || rec.Value(balance.ID).IsNull() {
+// forEach calls fn for each of the customer's records that the section selects.
+func (o *overviewWriter) forEach(s section, fn func(value func(field string) crm.Value)) {
+	l, ok := o.sectionQuery(s)
+	l.Limit = query.MaxLimit
+	for ok && o.err == nil {
+		page, err := o.rd.List(l)
+		o.err = err
+		o.rd.RecordsScanned += page.Scanned
+		for _, rec := range page.Records {
+			fn(func(field string) crm.Value {
+				if f := l.Entity.Field(field); f != nil {
+					return rec.Value(f.ID)
+				}
+				return crm.Value{}
+			})
+		}
+		l.Cursor = page.Next
+		ok = page.Next != ""
+	}
+}
+
+// add adds r to the sum for its currency. Parts of r that are Null count as zero.
+func (o *overviewWriter) add(sums map[string]receivable, r receivable) {
+	if r.balance.Kind() != crm.Decimal {
 		return
 	}
-	v := rec.Value(balance.ID)
-	overdueAmount := crm.DecimalValue(0, v.Scale(), v.Currency())
-	if d := rec.Value(due.ID); !d.IsNull() && d.Int() < o.today {
-		overdueAmount = v
+	sum, zero := sums[r.balance.Currency()], crm.DecimalValue(0, r.balance.Scale(), r.balance.Currency())
+	for i, total := range sum.parts() {
+		v := *r.parts()[i]
+		if v.IsNull() {
+			v = zero
+		}
+		var fits bool
+		if *total, fits = crm.Add(*total, v); !fits {
+			o.err = cmp.Or(o.err, error(&crm.Error{Code: crm.CodeInvalid, Item: "balance", Message: "the total of the invoices and payments is too large; check their amounts"}))
+			return
+		}
 	}
-	sum := sums[v.Currency()]
-	total, fits := crm.Add(sum.balance, v)
-	overdue, sumFits := crm.Add(sum.overdue, overdueAmount)
-	if !fits || !sumFits {
-		o.err = cmp.Or(o.err, error(&crm.Error{Code: crm.CodeInvalid, Item: "balance", Message: "the total of the invoices is too large; check their amounts"}))
-		return
-	}
-	sums[v.Currency()] = receivable{total, overdue}
+	sums[r.balance.Currency()] = sum
 }

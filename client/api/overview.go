@@ -8,6 +8,7 @@ type Overview struct {
 	Opportunities Section[Record]       `json:"opportunities"`     // open opportunities only
 	Orders        Section[OrderDetails] `json:"orders"`
 	Invoices      Section[Record]       `json:"invoices"`
+	Payments      Section[Record]       `json:"unallocated_payments"`    // payments without an invoice; empty for a contact
 	Balance       []Balance             `json:"balance"`                 // one entry per currency
 	TotalBalance  *Balance              `json:"total_balance,omitempty"` // if Balance has several currencies: their sum at the latest rates, in the account's currency or, if it has none, the organization's
 	RatesSince    string                `json:"rates_since,omitempty"`   // date of the oldest exchange rate used for TotalBalance
@@ -32,10 +33,11 @@ type OrderDetails struct {
 	Shipments []Record `json:"shipments"`
 }
 
-// A Balance is the outstanding amount in one currency, and the overdue part of it.
+// A Balance is what a customer owes in one currency.
 type Balance struct {
-	Balance Money `json:"balance"`
-	Overdue Money `json:"overdue"`
+	Balance     Money  `json:"balance"`               // unpaid invoices minus unallocated payments; negative if the customer is in credit
+	Overdue     Money  `json:"overdue"`               // unpaid invoices past their due date
+	Unallocated *Money `json:"unallocated,omitempty"` // payments without an invoice; omitted if zero
 }
 
 // Money is an exact amount.

@@ -192,6 +192,7 @@ var validFieldValues = map[string]inputRow{
 	"allocation":      {"site": "hq", "product": "+product"},
 	"credit_limit":    {"site": "hq", "account": "+account"},
 	"stage_change":    {"external_id": "v#"},
+	"payment":         {"account": "@account"},
 	"saved_view":      {"entity": "account"},
 	"saved_report":    {"entity": "account", "measure": "count"},
 	"exchange_rate":   {"base": "EUR", "currency": "USD"},

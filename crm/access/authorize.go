@@ -7,6 +7,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/derive"
 )
 
 // MayDisclose reports whether an error shown to the edit's author may identify r, a record that blocks the
@@ -101,8 +102,10 @@ func (s *Scope) checkOp(op *crm.Op, newRecord func(crm.EntityID, crm.RecordID) (
 			return r, &crm.Error{Code: crm.CodeForbidden, Item: e.FieldByID(c.Field).Name, Message: "your role does not let you set this field; ask an administrator"}, nil
 		}
 	}
-	if denied, err := s.checkParent(e, op); denied != nil || err != nil {
-		return r, denied, err
+	for _, f := range derive.ParentLinks(e) {
+		if denied, err := s.checkParent(f, op); denied != nil || err != nil {
+			return r, denied, err
+		}
 	}
 	survivorID := op.MergeSurvivorID()
 	if survivorID.IsZero() {
@@ -141,9 +144,8 @@ func (s *Scope) checkMergedFields(d *decide.Draft, op *crm.Op) (*crm.Record, *cr
 
 // checkParent refuses to attach a record to a parent that the actor cannot read. The child would inherit
 // values from the parent, such as an account's credit limit, and so disclose them.
-func (s *Scope) checkParent(e *crm.Entity, op *crm.Op) (*crm.Error, error) {
-	f := e.Field(e.Parent)
-	i := slices.IndexFunc(op.Cells, func(c crm.Input) bool { return f != nil && c.Field == f.ID && !c.Value.IsNull() })
+func (s *Scope) checkParent(f *crm.Field, op *crm.Op) (*crm.Error, error) {
+	i := slices.IndexFunc(op.Cells, func(c crm.Input) bool { return c.Field == f.ID && !c.Value.IsNull() })
 	if i < 0 {
 		return nil, nil
 	}

@@ -65,6 +65,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		order team none none none none none +number,account,contact,status,order_date,required_date,shipped_date,ship_name,shipping_address,billing_address,purchase_order,payment_terms,shipment_status,` + customerTotalFields + `
 		invoice team none none none none none +number,account,contact,order,status,invoice_date,due_date,shipping_address,billing_address,purchase_order,payment_terms,paid,credited,balance,payment_status,` + customerTotalFields + `
 		credit_note team none none none none none +number,invoice,status,credit_date,` + customerTotalFields + `
+		payment team none none none none none +number,account,invoice,payment_date,amount,method
 		order_line team none none none none none +order,shipped,` + customerLineFields + `
 		invoice_line team none none none none none +invoice,` + customerLineFields + `
 		credit_note_line team none none none none none +credit_note,` + customerLineFields + `

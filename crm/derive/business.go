@@ -47,7 +47,7 @@ func (e entity) totalFields() []string {
 // changes, and recomputes document totals, invoice balances and the shipped and invoiced quantities of
 // orders.
 func (Business) Derive(d *decide.Draft) error {
-	for _, step := range []func(*decide.Draft) error{invariant.MarkImported, assignAccounts, applyMessages, updateSLAs, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents} {
+	for _, step := range []func(*decide.Draft) error{invariant.MarkImported, inheritValues, checkPayments, assignAccounts, applyMessages, updateSLAs, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents} {
 		if err := step(d); err != nil {
 			return err
 		}
@@ -99,8 +99,8 @@ func updateBalances(d *decide.Draft) error {
 			}
 		case e.name() == "credit_note" && e.isChildOf("invoice"):
 			changed.addParent(d, e, was, now, []string{"status", "total"})
-		case e.name() == "payment" && e.isChildOf("invoice"):
-			changed.addParent(d, e, was, now, []string{"amount"})
+		case e.isPayment():
+			changed.addInvoiceOf(d, e, was, now)
 		}
 	}
 	for _, item := range changed.list {

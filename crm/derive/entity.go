@@ -152,9 +152,13 @@ func (e entity) redirectedByMerge(was, now *crm.Record, name string) bool {
 // parent returns the ID of r's parent.
 func (e entity) parent(r *crm.Record) crm.RecordID { return r.Value(e.Field(e.Parent).ID).Link() }
 
-// children yields the live records of the named entity that belong to parent, a record of e.
+// children yields the live records of the named entity that belong to parent, a record of e. The
+// children of an invoice include the payments that are allocated to it.
 func (e entity) children(d *decide.Draft, parent crm.RecordID, name string) iter.Seq2[*crm.Record, error] {
 	c := e.entityNamed(d, name)
+	if c.isPayment() && e.Name == "invoice" {
+		return d.Children(crm.Child{Entity: c.Entity, Field: c.Field("invoice")}, parent)
+	}
 	if !c.isChildOf(e.Name) {
 		return func(func(*crm.Record, error) bool) {}
 	}

@@ -70,7 +70,7 @@ func TestOverview(t *testing.T) {
 		len(lateOrder.Shipments) != 1 || lateOrder.Shipments[0].Text("tracking_number") != "RR1" || o.Orders.Items[0].DaysLate != 0 {
 		t.Errorf("got order %+v, want O-2 shipped 2 days late", lateOrder)
 	}
-	if fmt.Sprint(o.Balance) != "[{{42.50 EUR} {30.00 EUR}} {{7.00 USD} {0.00 USD}}]" || len(o.Invoices.Items) != 2 || o.Invoices.More != 2 {
+	if fmt.Sprint(o.Balance) != "[{{42.50 EUR} {30.00 EUR} <nil>} {{7.00 USD} {0.00 USD} <nil>}]" || len(o.Invoices.Items) != 2 || o.Invoices.More != 2 {
 		t.Errorf("unexpected balance %v or invoices %+v", o.Balance, o.Invoices)
 	}
 	if o.TotalBalance != nil || o.MissingRates != nil {
@@ -120,7 +120,7 @@ func TestOverview_AddsUpCurrencies(t *testing.T) {
 	for day, rate := range map[string]string{"2026-11-01": "2", "2026-11-20": "1.111", "2026-11-22": "3"} {
 		s.mustCreate(t, "exchange_rate", api.Fields{"base": "EUR", "currency": "USD", "valid_from": day, "rate": rate})
 	}
-	const want = `&{{54.22 USD} {33.33 USD}} [] 2026-11-20` // 42.5 × 1.111 = 47.2175
+	const want = `&{{54.22 USD} {33.33 USD} <nil>} [] 2026-11-20` // 42.5 × 1.111 = 47.2175
 	if got := totals("account", account); got != want {
 		t.Errorf("account overview: got %s, want %s", got, want)
 	}

@@ -203,7 +203,7 @@ func (a *accountGenerator) addInvoice(o order, s orderScenario, reference cell) 
 		amount, paidOn = amount*int64(s.paidPercent)/100, a.clampToNow(paidOn)
 	}
 	if amount > 0 && !paidOn.After(a.now) {
-		a.add(catalog.Payment, a.newID(), paidOn, link("owner", a.owner.ID), a.issueNumber(catalog.Payment, paidOn), link("invoice", id), date("payment_date", paidOn),
+		a.add(catalog.Payment, a.newID(), paidOn, link("owner", a.owner.ID), a.issueNumber(catalog.Payment, paidOn), link("account", a.id), link("invoice", id), date("payment_date", paidOn),
 			cell{"amount", money(amount, a.country)}, choice("method", pick(a.random, []string{"transfer", "transfer", "transfer", "direct_debit", "card"})), text("reference", number.value.Str()))
 	}
 	return creditNote

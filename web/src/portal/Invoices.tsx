@@ -1,6 +1,6 @@
 import { i18n } from "@lingui/core";
-import { Button, Title } from "@mantine/core";
-import type { Item } from "./api";
+import { Button, Stack, Table, Title } from "@mantine/core";
+import { type Item, listPath, useFetch } from "./api";
 import { LineItems, PropertyTable, RecordList, RecordView } from "./components";
 import { formatAddress, formatDate, formatMoney, statusLabel } from "./format";
 import { TitleWithDetail } from "./Orders";
@@ -10,17 +10,43 @@ const paymentStatus = (i: Item) => statusLabel("invoice", i.status === "void" ? 
 export function Invoices({ id }: { id?: string }) {
   if (id) return <Invoice key={id} id={id} />;
   return (
-    <RecordList
-      entity="invoice"
-      query={{ sort: "-invoice_date", filter: 'status!="draft"' }}
-      title={i18n.t("Invoices")}
-      emptyText={i18n.t("You have no invoices yet.")}
-      basePath="invoices"
-      row={(i) => [
-        <TitleWithDetail key="name" name={String(i.number ?? "")} detail={formatDate(i.invoice_date)} />,
-        <TitleWithDetail key="state" name={formatMoney(i.total)} detail={paymentStatus(i)} />,
-      ]}
-    />
+    <>
+      <RecordList
+        entity="invoice"
+        query={{ sort: "-invoice_date", filter: 'status!="draft"' }}
+        title={i18n.t("Invoices")}
+        emptyText={i18n.t("You have no invoices yet.")}
+        basePath="invoices"
+        row={(i) => [
+          <TitleWithDetail key="name" name={String(i.number ?? "")} detail={formatDate(i.invoice_date)} />,
+          <TitleWithDetail key="state" name={formatMoney(i.total)} detail={paymentStatus(i)} />,
+        ]}
+      />
+      <UnallocatedPayments />
+    </>
+  );
+}
+
+// UnallocatedPayments lists the customer's payments that are not applied to an invoice yet.
+function UnallocatedPayments() {
+  const { data } = useFetch(listPath("payment", { filter: "invoice==null", sort: "-payment_date", limit: 1000 }));
+  if (!data?.items.length) return null;
+  return (
+    <Stack gap="xs" mt="lg">
+      <Title order={2} size="h3">
+        {i18n.t("Payments on account")}
+      </Title>
+      <Table>
+        <Table.Tbody>
+          {data.items.map((payment) => (
+            <Table.Tr key={payment.id}>
+              <Table.Td>{formatDate(payment.payment_date)}</Table.Td>
+              <Table.Td ta="right">{formatMoney(payment.amount)}</Table.Td>
+            </Table.Tr>
+          ))}
+        </Table.Tbody>
+      </Table>
+    </Stack>
   );
 }
 

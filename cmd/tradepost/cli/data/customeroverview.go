@@ -43,6 +43,7 @@ func (overview customerOverview) write(w io.Writer) {
 	}
 	overview.writeOrders(w)
 	writeSection(w, "invoices", overview.Invoices, sectionColumns{{"number", textField("number")}, {"date", textField("invoice_date")}, {"due", textField("due_date")}, {"status", textField("status")}, {"total", cli.MoneyFieldFormatter("total")}, {"balance", cli.MoneyFieldFormatter("balance")}})
+	writeSection(w, "unallocated payments", overview.Payments, sectionColumns{{"number", textField("number")}, {"date", textField("payment_date")}, {"amount", cli.MoneyFieldFormatter("amount")}, {"reference", textField("reference")}})
 	writeSection(w, "cases", overview.Cases, sectionColumns{{"number", textField("number")}, {"created", timeField("created_at")}, {"status", textField("status")}, {"priority", textField("priority")}, {"subject", textField("subject")}})
 	writeSection(w, "open opportunities", overview.Opportunities, sectionColumns{{"name", textField("name")}, {"stage", textField("stage")}, {"probability %", textField("probability")}, {"amount", cli.MoneyFieldFormatter("amount")}, {"close date", textField("close_date")}, {"next step", textField("next_step")}})
 	writeSection(w, "contacts", overview.Contacts, sectionColumns{{"name", fullName}, {"title", textField("title")}, {"phone", textField("phone")}, {"mobile", textField("mobile_phone")}, {"email", textField("email")}})
@@ -52,7 +53,13 @@ func (overview customerOverview) write(w io.Writer) {
 
 func formatBalance(o api.Balance) string {
 	text := formatMoney(o.Balance)
-	if strings.Trim(o.Overdue.Amount, "0.") != "" {
+	switch overdue := strings.Trim(o.Overdue.Amount, "0.") != ""; {
+	case o.Unallocated != nil:
+		text += " after " + formatMoney(*o.Unallocated) + " of unallocated payments"
+		if overdue {
+			text += "; " + formatMoney(o.Overdue) + " of invoices is overdue"
+		}
+	case overdue:
 		text += ", of which " + formatMoney(o.Overdue) + " is overdue"
 	}
 	return text

@@ -66,6 +66,13 @@ export function CustomerOverview({ entity, id, title }: { entity: "account" | "c
         "total",
         "balance",
       ])}
+      {entity === "account" &&
+        renderSection(i18n.t("Unallocated payments"), "payment", overviewData.unallocated_payments, [
+          "number",
+          "payment_date",
+          "amount",
+          "reference",
+        ])}
       {renderSection(i18n.t("Cases"), "case", overviewData.cases, ["number", "subject", "status", "priority"])}
       {renderSection(i18n.t("Feedback"), "feedback", overviewData.feedback, ["kind", "score", "comment", "given_at"])}
     </>
@@ -74,7 +81,7 @@ export function CustomerOverview({ entity, id, title }: { entity: "account" | "c
 
 const moneyField = { id: 0, name: "", label: "", kind: "decimal", money: true } as const;
 
-function Balance({ balance }: { balance: { balance: unknown; overdue: unknown }[] }) {
+function Balance({ balance }: { balance: { balance: unknown; overdue: unknown; unallocated?: unknown }[] }) {
   if (balance.length === 0) return null;
   return (
     <Paper withBorder p="md">
@@ -86,6 +93,11 @@ function Balance({ balance }: { balance: { balance: unknown; overdue: unknown }[
           <Text>
             {i18n.t("Overdue")} <b>{<Value field={moneyField} value={owed.overdue} />}</b>
           </Text>
+          {owed.unallocated !== undefined && (
+            <Text>
+              {i18n.t("Unallocated payments")} <b>{<Value field={moneyField} value={owed.unallocated} />}</b>
+            </Text>
+          )}
         </Group>
       ))}
     </Paper>

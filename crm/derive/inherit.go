@@ -1,0 +1,97 @@
+package derive
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// An inheritance names a field that a new record takes from a linked record, unless it has a value of its
+// own.
+type inheritance struct {
+	field string
+	links []string // the first linked record that has a value wins
+}
+
+// inheritances holds the inheritance of each entity that has one.
+var inheritances = map[string]inheritance{
+	"payment": {"account", []string{"invoice"}},
+}
+
+// inherited returns the value that the new record r inherits, or a Null value. load returns nil for an
+// unknown record.
+func (e entity) inherited(s *crm.Schema, r *crm.Record, load func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (crm.Input, error) {
+	spec := inheritances[e.Name]
+	f := e.Field(spec.field)
+	if f == nil || f.Retired || !r.Value(f.ID).IsNull() {
+		return crm.Input{}, nil
+	}
+	for _, name := range spec.links {
+		id := e.link(r, name)
+		if id.IsZero() {
+			continue
+		}
+		from := s.Entity(e.Field(name).Target)
+		if from == nil || from.Field(f.Name) == nil || from.Field(f.Name).Target != f.Target {
+			continue
+		}
+		source, err := load(from.ID, id)
+		if err != nil {
+			return crm.Input{}, err
+		}
+		if source == nil {
+			continue
+		}
+		if v := source.Value(from.Field(f.Name).ID); !v.IsNull() && f.Check(v) == nil {
+			return crm.Input{Field: f.ID, Value: v}, nil
+		}
+	}
+	return crm.Input{}, nil
+}
+
+// inheritValues gives each new record the value that it inherits.
+func inheritValues(d *decide.Draft) error {
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		if was != nil || e.Entity == nil {
+			continue
+		}
+		in, err := e.inherited(d.Schema(), now, d.Record)
+		switch {
+		case err != nil || in.Value.IsNull():
+		case e.isPayment():
+			err = e.setAccount(d, now, in.Value.Link())
+		default:
+			d.Set(now, in.Field, in.Value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Inherited returns the value that the record created by ops[i] would inherit from a linked record in v or
+// in an earlier op. The value is Null if there is none. A node adds it to the op, so that the value that
+// the author saw holds even if the linked record changes before the edit syncs.
+func Inherited(v crm.View, ops []crm.Op, i int) (crm.Input, error) {
+	e := entity{v.Schema().EntityByID(ops[i].Entity)}
+	if _, inherits := inheritances[e.name()]; !inherits {
+		return crm.Input{}, nil
+	}
+	if creates, err := ops[i].Creates(v); !creates || err != nil {
+		return crm.Input{}, err
+	}
+	return e.inherited(v.Schema(), ops[i].Draft(), func(entityID crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+		r, err := v.Record(entityID, id)
+		earlier := slices.DeleteFunc(slices.Clone(ops[:i]), func(op crm.Op) bool { return op.Record != id })
+		switch {
+		case err != nil || len(earlier) == 0:
+			return r, err
+		case r == nil:
+			r = earlier[0].Draft()
+		}
+		return r.WithMutation(&crm.Mutation{Ops: earlier}), nil
+	})
+}
