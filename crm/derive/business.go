@@ -47,7 +47,7 @@ func (e entity) totalFields() []string {
 // changes, and recomputes document totals, invoice balances and the shipped and invoiced quantities of
 // orders.
 func (Business) Derive(d *decide.Draft) error {
-	for _, step := range []func(*decide.Draft) error{invariant.MarkImported, inheritValues, checkPayments, assignAccounts, applyMessages, updateSLAs, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents} {
+	for _, step := range []func(*decide.Draft) error{invariant.MarkImported, inheritValues, checkPayments, updateDueDates, assignAccounts, applyMessages, updateSLAs, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents} {
 		if err := step(d); err != nil {
 			return err
 		}
@@ -117,6 +117,7 @@ var otherDerivedFields = map[string][]string{
 	"lead":        {"converted_at"},
 	"order":       {"approval", "approval_reason", "shipment_status", "invoice_status"},
 	"order_line":  {"shipped", "invoiced"},
+	"invoice":     {"due_date"},
 	"message":     {"from"},
 	"case":        append([]string{"account", "contact", "queue", "closed_at", "responded_at", "status"}, slaFields...),
 	"activity":    {"account", "contact"},

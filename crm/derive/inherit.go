@@ -16,6 +16,9 @@ type inheritance struct {
 
 // inheritances holds the inheritance of each entity that has one.
 var inheritances = map[string]inheritance{
+	"quote":   {"payment_terms", []string{"account"}},
+	"order":   {"payment_terms", []string{"quote", "account"}},
+	"invoice": {"payment_terms", []string{"order", "account"}},
 	"payment": {"account", []string{"invoice"}},
 }
 
