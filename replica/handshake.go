@@ -133,7 +133,7 @@ func (r *Replica) reconcileHistory(h *syncproto.Hello, w *syncproto.Welcome) err
 		}
 		if renumbered != nil {
 			id.Incarnation = 0 // request a new incarnation for the new sequence numbers
-			return errors.Join(j.SetIdentity(id), setNumber(j, metaRenumbered, uint64(w.LastSeq)))
+			return errors.Join(j.SetIdentity(id), setNumber(j, metaRenumbered, uint64(w.LastSeq)), renameIssuer(j, id, w.Incarnation))
 		}
 		id.Incarnation, id.Timeline = w.Incarnation, w.Timeline
 		if err := r.tolerateCorruption(r.pruneTail(j, w)); err != nil {

@@ -348,6 +348,7 @@ func TestSeries_GaplessAfterRefusals(t *testing.T) {
 		m := newScriptedMaster(t)
 		m.edit(account("acme", text(accTerritory, "north")))
 		m.edit(orderOp("old", "acme", text(18, "ORD-LISBON-000041")))
+		addEarlierNodes(m, "porto", "faro", "braga", "evora", "beja", "lisbon-2")
 		b := start(t, m, t.TempDir())
 		m.disconnect()
 		b.commit(orderOp("o1", "acme"))

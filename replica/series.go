@@ -74,7 +74,11 @@ func withoutField(cells []crm.Input, f crm.FieldID) []crm.Input {
 
 // nextNumber allocates the next free number, skipping any that a user entered manually.
 func (w *writer) nextNumber(e *crm.Entity, f *crm.Field) (crm.Value, error) {
-	series := f.Series + "-" + strings.ToUpper(w.identity.Site)
+	issuer, err := issuerName(w.j, w.tx, w.identity)
+	if err != nil {
+		return crm.Value{}, err
+	}
+	series := f.Series + "-" + issuer
 	n, err := w.j.NextInSeries(series)
 	if err == nil && n == 1 {
 		n, err = w.seedSeries(e, f, series)
@@ -90,7 +94,7 @@ func (w *writer) nextNumber(e *crm.Entity, f *crm.Field) (crm.Value, error) {
 }
 
 // seedSeries initializes a series that is new to this journal and returns its next number. It continues
-// after the highest number in the records, which an earlier journal of the site may have assigned.
+// after the highest number in the records, such as imported ones.
 func (w *writer) seedSeries(e *crm.Entity, f *crm.Field, series string) (int64, error) {
 	highest := int64(0)
 	for rec, err := range w.tx.Scan(e.ID) {

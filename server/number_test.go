@@ -2,11 +2,14 @@ package server
 
 import (
 	"errors"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/client"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/auth"
 )
 
 // Only a branch can use the numbers in its own series, but its rejected document can be applied from the
@@ -55,5 +58,48 @@ func TestNumber_SeriesOfABranchIsReserved(t *testing.T) {
 		must(t, err)
 		wantCount(t, master, "order", `number == "ORD-LISBON-000001"`, 1)
 		wantCode(t, createOrder(master, "number", "ORD-LISBON-000001"), crm.CodeDuplicateKey)
+	})
+}
+
+// The replacement of a lost disk cannot know the numbers that never synced, so it starts its own series. A
+// document that is recovered from the old disk can be entered again under its number.
+func TestNumber_ReplacedDiskStartsANewSeries(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T) {
+		master, branch := newPair(t)
+		ctx := t.Context()
+		account, err := master.api.Create(ctx, "account", api.Fields{"name": "Bolt", "territory": "iberia"}, waitCommitted)
+		must(t, err)
+		catchUp(t, branch)
+		issue := func(node *testNode, number any) (string, error) {
+			created, err := node.api.Create(ctx, "invoice", api.Fields{"account": account.Item.ID, "invoice_date": "2026-01-01", "number": number}, 0)
+			if err != nil {
+				return "", err
+			}
+			return created.Item.Text("number"), nil
+		}
+		master.stop()
+		waitConnected(t, branch, false)
+		unsynced, err := issue(branch, nil)
+		must(t, err)
+		branch.stop()
+
+		master = startNode(t, master.settings)
+		eventually(t, master.backend().Ready)
+		must(t, master.master.RemoveNode(ctx, "admin", 2))
+		token, err := master.api.CreateJoinToken(ctx, "lisbon", "replica", time.Hour)
+		must(t, err)
+		settings := newTestSettings(t, filepath.Join(t.TempDir(), "lisbon"))
+		_, err = Join(ctx, settings, auth.RoleReplica, token.Token, testEnv)
+		must(t, err)
+		branch = startNode(t, settings)
+		eventually(t, branch.backend().Ready)
+		next, err := issue(branch, nil)
+		if unsynced != "INV-LISBON-000001" || next != "INV-LISBON.3-000001" || err != nil {
+			t.Errorf("the old disk issued %s and the new one %s, %v; want INV-LISBON-000001 and INV-LISBON.3-000001", unsynced, next, err)
+		}
+		_, err = issue(branch, unsynced)
+		must(t, err)
+		_, err = issue(master, "INV-LISBON.3-000002")
+		wantCode(t, err, crm.CodeInvalid)
 	})
 }
