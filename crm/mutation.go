@@ -75,7 +75,11 @@ type Op struct {
 	Record      RecordID
 	BaseVersion Version // the record version that the author saw; in a Mutation, narrowed to what its node can verify
 	Cells       []Input
+	Undoes      EditID // the edit whose change this op reverts; see UndoLog
 }
+
+// opUndoes is set in the encoded kind of an Op if Undoes follows the kind.
+const opUndoes = 0x80
 
 // Creates reports whether applying the op to v would create a record.
 func (op *Op) Creates(v View) (bool, error) {
@@ -148,7 +152,12 @@ func AppendMutation(dst []byte, m *Mutation) []byte {
 }
 
 func appendOp(dst []byte, op *Op) []byte {
-	dst = append(dst, byte(op.Kind))
+	if op.Undoes == (EditID{}) {
+		dst = append(dst, byte(op.Kind))
+	} else {
+		dst = binary.AppendUvarint(append(dst, byte(op.Kind)|opUndoes), uint64(op.Undoes.Node))
+		dst = binary.AppendUvarint(dst, uint64(op.Undoes.Seq))
+	}
 	dst = binary.AppendUvarint(dst, uint64(op.Entity))
 	dst = append(dst, op.Record[:]...)
 	dst = binary.AppendUvarint(dst, uint64(op.BaseVersion.Rev))
@@ -203,7 +212,14 @@ func (d *decoder) ops(m *Mutation) []Op {
 	n := d.count(20)
 	out := make([]Op, 0, n)
 	for range n {
-		op := Op{Kind: OpKind(d.byte()), Entity: EntityID(d.uint16()), Record: d.id()}
+		op := Op{Kind: OpKind(d.byte())}
+		if op.Kind&opUndoes != 0 {
+			op.Kind, op.Undoes = op.Kind&^opUndoes, EditID{NodeID(d.uint32()), Seq(d.uvarint())}
+			if op.Undoes == (EditID{}) {
+				d.fail("the op undoes no edit")
+			}
+		}
+		op.Entity, op.Record = EntityID(d.uint16()), d.id()
 		op.BaseVersion = Version{Timeline: uint32(m.Timeline), Rev: Rev(d.uvarint()), Seq: Seq(d.uvarint())}
 		if op.BaseVersion.Seq != 0 {
 			op.BaseVersion.Node = m.Node

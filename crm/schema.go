@@ -95,6 +95,9 @@ type Field struct {
 	Format    string      `json:"format,omitempty"`    // format of an encrypted field, validated before encryption: FormatIBAN
 	Retired   bool        `json:"retired,omitempty"`   // hidden from users; existing values are kept
 
+	// AllowCycles is for a Link to its own entity that is not a hierarchy, such as a spouse. Without it, the
+	// link must never lead back to its record.
+	AllowCycles bool `json:"allow_cycles,omitempty"`
 }
 
 // An Option is one allowed value of a Choice or Choices field.

@@ -15,7 +15,16 @@ type UndoSkip struct {
 // Undo returns the ops that revert a mutation's changes to the record, and the changes that cannot be
 // reverted. past holds the replaced states, newest first. merge is the record at [MergeID], or nil if r
 // was never merged. Derived values are not touched: they are recomputed from the restored values.
+// The ops name the mutation, so they take effect once even if several nodes undo it.
 func (r *Record) Undo(e *Entity, past []*Record, merge *Record, node NodeID, seq Seq) ([]Op, []UndoSkip) {
+	ops, skipped := r.undo(e, past, merge, node, seq)
+	for i := range ops {
+		ops[i].Undoes = EditID{node, seq}
+	}
+	return ops, skipped
+}
+
+func (r *Record) undo(e *Entity, past []*Record, merge *Record, node NodeID, seq Seq) ([]Op, []UndoSkip) {
 	steps := History(r, past)
 	u := undoBuilder{e: e, current: r, merge: merge, patch: Op{Kind: OpPatch, Entity: e.ID, Record: r.ID}}
 	for _, s := range steps {
@@ -120,6 +129,7 @@ func (u *undoBuilder) undoChange(s Step) {
 	now := u.current.Cell(f.ID)
 	switch {
 	case now == nil || s.FromKnown && now.Value.Equal(s.From):
+	case u.current.UndoLog().Has(s.Stamp.Edit(), f.ID):
 	case u.current.Deleted && !s.IsFromMutation(u.current.Stamp.Node, u.current.Stamp.Seq):
 		u.skip(f.ID, u.current.Stamp, "")
 	case !s.FromKnown:

@@ -215,6 +215,9 @@ func (s seqMapper) trackCreatedRecords(m *crm.Mutation) {
 func (s seqMapper) remap(m *crm.Mutation, prev crm.ChainHash) {
 	m.Seq, m.Prev = s.newSeqs[m.Seq], prev
 	for i := range m.Ops {
+		if undone := &m.Ops[i].Undoes; undone.Node == m.Node && s.newSeqs[undone.Seq] != 0 {
+			undone.Seq = s.newSeqs[undone.Seq]
+		}
 		seen := &m.Ops[i].BaseVersion
 		seq, renumbered := s.newSeqs[seen.Seq]
 		switch {

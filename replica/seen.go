@@ -69,7 +69,7 @@ func (w *writer) resolveOpSeen(op crm.Op) ([]crm.Op, error) {
 		}
 		i := slices.IndexFunc(out, func(o crm.Op) bool { return o.BaseVersion == seen })
 		if i < 0 {
-			i, out = len(out), append(out, crm.Op{Kind: op.Kind, Entity: op.Entity, Record: op.Record, BaseVersion: seen})
+			i, out = len(out), append(out, crm.Op{Kind: op.Kind, Entity: op.Entity, Record: op.Record, BaseVersion: seen, Undoes: op.Undoes})
 		}
 		out[i].Cells = append(out[i].Cells, input)
 	}

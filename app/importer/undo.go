@@ -184,6 +184,9 @@ func (u Undo) revertOp(rd *store.Reader, rec *crm.Record, e Edit) (op *crm.Op, r
 			return nil, "changed since by " + changedBy(*cell, u.IsOwn), nil
 		case cell.Value.Equal(c.New):
 			op.Cells = append(op.Cells, crm.Input{Field: c.Field, Value: c.Old})
+			if f := rd.Schema().EntityByID(e.Entity).FieldByID(c.Field); f != nil && f.ConflictPolicy() == crm.Counter {
+				op.Undoes = cell.Stamp.Edit() // an undo of the same edit at another node would subtract the change again
+			}
 		case !cell.Value.Equal(c.Old) && !cell.Stamp.Derived():
 			return nil, "changed since by " + cell.Stamp.Actor, nil
 		}

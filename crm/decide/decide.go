@@ -121,13 +121,22 @@ func (d *decider) run() error {
 	if len(d.m.Ops) == 0 {
 		return reject(crm.CodeInvalid, "ops", "the mutation changes nothing")
 	}
+	if repeated, err := repeatsResolution(d.View, d.m); repeated || err != nil {
+		return err
+	}
 	for _, g := range d.m.Guards {
 		if err := d.checkGuard(g); err != nil {
 			return err
 		}
 	}
 	for i := range d.m.Ops {
-		if err := d.applyOp(i, &d.m.Ops[i]); err != nil {
+		op, err := withoutRepeatedUndo(d, &d.m.Ops[i])
+		if op != nil {
+			if err = d.applyOp(i, op); err == nil {
+				err = logUndo(d, op)
+			}
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -150,6 +159,9 @@ func (d *decider) run() error {
 		return err
 	}
 	if err := d.validate(); err != nil {
+		return err
+	}
+	if err := checkStructure(d); err != nil {
 		return err
 	}
 	if err := d.erase(); err != nil {
@@ -188,6 +200,11 @@ func (d *decider) rejectedDecision(rej *rejection) (crm.Decision, error) {
 	d.setField(item, crm.ReviewMessage, crm.TextValue(rej.Error()))
 	d.setField(item, crm.ReviewOps, d.reviewOpsValue(ops))
 	d.setField(item, crm.ReviewDependsOn, crm.LinkValue(rej.dependsOn))
+	if rej.reason.Code == crm.CodeTerritory {
+		if err := groupTerritoryRejection(d, item); err != nil {
+			return crm.Decision{}, err
+		}
+	}
 	if len(d.m.Ops) > 0 {
 		d.setSubject(item, d.firstOpOn(rej.record))
 	}

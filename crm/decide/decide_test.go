@@ -24,6 +24,8 @@ type memView struct {
 	lastSeq map[crm.NodeID]crm.Seq
 	actor   string // actor of the next edits; "": the node's default user
 	intent  string
+	known   crm.Rev     // KnownRev of the next edits
+	guards  []crm.Guard // guards of the next edits
 }
 
 func newMemView(tb testing.TB) *memView {
@@ -128,7 +130,8 @@ func (view *memView) decideIn(tb testing.TB, node crm.NodeID, env Env, ops ...cr
 	view.lastSeq[node]++
 	view.rev++
 	env.Rev = view.rev
-	m := &crm.Mutation{Node: node, Incarnation: 1, Seq: view.lastSeq[node], HLC: env.HLC, Actor: cmp.Or(view.actor, fmt.Sprintf("user%d", node)), Intent: view.intent, Ops: ops}
+	m := &crm.Mutation{Node: node, Incarnation: 1, Seq: view.lastSeq[node], HLC: env.HLC, Actor: cmp.Or(view.actor, fmt.Sprintf("user%d", node)), Intent: view.intent, Ops: ops,
+		KnownRev: view.known, Guards: view.guards}
 	decodedMutation, err := crm.DecodeMutation(crm.AppendMutation(nil, m))
 	if err != nil {
 		tb.Fatal(err)

@@ -305,10 +305,14 @@ func (d *decider) editDeleted(i int, e *crm.Entity, r *crm.Record, op *crm.Op) e
 		kind = "conflict"
 		d.raiseOutcome(crm.Merged, "", "")
 	}
+	chain, err := deletedChain(d, r)
+	if err != nil {
+		return err
+	}
 	n := d.newReview(kind, i, r)
 	d.setSubject(n, op)
 	d.completeReview(n, crm.CodeDeleted, msg, crm.Value{}, crm.Value{})
-	d.setField(n, crm.ReviewOps, opsValue(d.Schema(), []crm.Op{d.restoreOp(op), *op}))
+	d.setField(n, crm.ReviewOps, opsValue(d.Schema(), append(restoreOps(d, chain), *op)))
 	return nil
 }
 

@@ -25,6 +25,11 @@ func (d *decider) mergeRecords(e *crm.Entity, source *crm.Record, survivorID crm
 	if err := d.fillSurvivor(e, source, survivor); err != nil {
 		return err
 	}
+	if !d.autoMerged { // an automatic merge has a review item of its own
+		if err := reportMergeConflicts(d, e, source, before, survivor); err != nil {
+			return err
+		}
+	}
 	d.savePriorCells(merge, before, survivor)
 	if err := d.relocate(e, before, survivor); err != nil {
 		return err

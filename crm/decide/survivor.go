@@ -126,9 +126,10 @@ func (d *decider) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, 
 // originalStamp returns the stamp that a value had in the merged record, if it came from there. Otherwise it
 // returns a stamp that no author can have seen.
 func originalStamp(merge *crm.Record, s crm.Stamp) crm.Stamp {
+	isCopy := s.Rev >= merge.Cell(crm.FieldCreatedAt).Stamp.Rev // one edit, such as an import, may have written both records
 	for i := range merge.Cells {
 		c := &merge.Cells[i]
-		if c.Field < crm.MergedCellsOffset || c.Field >= crm.PriorCellsOffset {
+		if !isCopy || c.Field < crm.MergedCellsOffset || c.Field >= crm.PriorCellsOffset {
 			continue
 		}
 		if sameEdit(c.Stamp, s) {

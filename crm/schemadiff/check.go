@@ -161,6 +161,7 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 		where        string
 	}{
 		{"target", f.Target != "", hasKind(crm.Link), "a link"},
+		{"allow_cycles", f.AllowCycles, hasKind(crm.Link), "a link"},
 		{"money", f.Money, hasKind(crm.Decimal), "a decimal"},
 		{"percent", f.Percent, hasKind(crm.Decimal), "a decimal"},
 		{"scale", f.Scale != 0, hasKind(crm.Decimal), "a decimal"},

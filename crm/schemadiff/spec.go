@@ -50,7 +50,7 @@ func (m Members) Set(name string, v any) {
 var (
 	EntityMembers = []string{"label", "plural", "home", "parent", "owned", "delete", "title", "layout", "translations", "retired"}
 	FieldMembers  = []string{"label", "kind", "target", "required", "unique", "indexed", "search", "default", "options", "moves", "series",
-		"scale", "money", "percent", "max", "policy", "immutable", "read_only", "aliases", "retired"}
+		"scale", "money", "percent", "max", "policy", "immutable", "read_only", "allow_cycles", "aliases", "retired"}
 )
 
 // UnmarshalJSON reads the flat object.

@@ -75,12 +75,12 @@ func (h *History) checkReviewItem(d *Decision) error {
 	return fmt.Errorf("edit %d was %s at rev %d and is not in the review queue", d.Edit, d.Outcome.Kind, d.Rev)
 }
 
-// reviewItems returns the review items that the decision created. The item of an edit that its branch
-// purged has no actor.
+// reviewItems returns the review items that the decision created, or updated for a collision. The item of
+// an edit that its branch purged has no actor.
 func (d *Decision) reviewItems() (out []*crm.Record) {
 	for _, r := range d.Writes {
 		hasActor := r.Value(crm.ReviewActor).Str() != "" || d.Outcome.Code == crm.CodeRedacted
-		if r.Entity == crm.EntityReview && r.Entered == d.Rev && hasActor && !d.targets(r) {
+		if r.Entity == crm.EntityReview && (r.Entered == d.Rev || d.Outcome.Code == crm.CodeInvariant) && hasActor && !d.targets(r) {
 			out = append(out, r)
 		}
 	}

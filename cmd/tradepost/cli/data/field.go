@@ -59,6 +59,7 @@ func addFieldFlags(cmd *cobra.Command, dryRun *bool) {
 	f.Int("max", 0, "maximum text length in bytes")
 	f.String("policy", "", "merge policy for concurrent edits: latest, set, counter, transition or review")
 	f.Bool("immutable", false, "allow setting the field only when a record is created")
+	f.Bool("allow-cycles", false, "let a link to the same entity lead back to its record, because it is not a hierarchy")
 	f.Bool("read-only", false, "make the field read-only")
 	f.StringArray("alias", nil, "alternative column name for imports (repeatable; replaces all aliases)")
 	cli.CompleteFlagChoices(cmd, "policy", "latest", "set", "counter", "transition", "review")
@@ -144,6 +145,7 @@ func fieldRetire(c *cli.Env) *cobra.Command {
 // lists only the flags whose name differs from the member's.
 var memberByFlag = map[string]string{
 	"option": "options", "transition": "moves", "alias": "aliases", "read-only": "read_only", "auto-number-prefix": "series", "cascade-delete": "owned",
+	"allow-cycles": "allow_cycles",
 }
 
 // membersFromFlags returns the JSON members of an entity or field definition for the flags that the user

@@ -1,0 +1,48 @@
+package decide
+
+import "github.com/tradepost-crm/tradepost/crm"
+
+// knownRev returns the latest revision that the author's node had when it accepted the mutation. A master
+// is always online, so it counts as having every revision.
+func knownRev(d *decider) crm.Rev {
+	if d.env.AtMaster || d.m.KnownRev == 0 {
+		return crm.Pending
+	}
+	return d.env.Lineage.Clamp(crm.Version{Rev: d.m.KnownRev}, d.m.Timeline).Rev
+}
+
+// nodeHad reports whether the author's node had the edit with stamp s. A record version covers one record,
+// so this is the best evidence of what the author knew about the others.
+func nodeHad(d *decider, s crm.Stamp) bool {
+	return s.Derived() || s.Node == d.m.Node || s.Rev == crm.Pending || s.Rev <= knownRev(d)
+}
+
+// nodeHadValue is like nodeHad for a value of r. A value that a merge copied has the revision of that merge,
+// so if the node made the merge itself, the value's original stamp counts.
+func nodeHadValue(d *decider, r *crm.Record, s crm.Stamp) (bool, error) {
+	if nodeHad(d, s) {
+		return true, nil
+	}
+	merges, err := mergesInto(d, r)
+	for _, m := range merges {
+		if at := m.Cell(crm.FieldCreatedAt).Stamp; at.Rev == s.Rev && at.Node == d.m.Node {
+			original := originalStamp(m, s)
+			return original.Rev == crm.Pending || nodeHad(d, original), nil
+		}
+	}
+	return false, err
+}
+
+// mergesInto returns the merge records of the merges into r that were in effect before the mutation.
+func mergesInto(d *decider, r *crm.Record) (out []*crm.Record, err error) {
+	e := d.Schema().EntityByID(crm.EntityMerge)
+	for m, err := range d.Having(e, e.FieldByID(crm.MergeInto), crm.TextValue(r.ID.String())) {
+		if err != nil {
+			return nil, err
+		}
+		if m.Value(crm.MergeStatus).Str() == crm.StatusMerged {
+			out = append(out, m)
+		}
+	}
+	return out, nil
+}
