@@ -1,6 +1,7 @@
 package app
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 
@@ -8,18 +9,16 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// IntentReapply is the intent of an edit that repeats a rejected or parked one from the review queue.
-const IntentReapply = "review.apply"
-
 // checkDocumentNumbers rejects a new document whose number belongs to another node's series. That replica may be
-// offline and issue the same number, and the masters would then reject its document. A reapplied edit
-// keeps the number that its replica issued.
+// offline and issue the same number, and the masters would then reject its document. An edit that is
+// applied from the review queue keeps the number that its replica issued.
 //
 // The check is not part of the decision, which cannot distinguish a manually entered number from an issued
 // one.
 func (a *App) checkDocumentNumbers(unscoped *store.Reader, req crm.Request) error {
-	if req.Intent == IntentReapply {
-		return nil
+	reviewed, err := reviewedOps(unscoped, req)
+	if err != nil {
+		return err
 	}
 	for _, op := range req.Ops {
 		e := unscoped.Schema().EntityByID(op.Entity)
@@ -27,7 +26,7 @@ func (a *App) checkDocumentNumbers(unscoped *store.Reader, req crm.Request) erro
 			continue
 		}
 		for _, c := range op.Cells {
-			if f := e.FieldByID(c.Field); f != nil && f.Series != "" {
+			if f := e.FieldByID(c.Field); f != nil && f.Series != "" && !setsNumber(reviewed[op.Record.String()], f, c.Value) {
 				if err := a.checkDocumentNumber(unscoped, e, f, c.Value); err != nil {
 					return err
 				}
@@ -35,6 +34,43 @@ func (a *App) checkDocumentNumbers(unscoped *store.Reader, req crm.Request) erro
 		}
 	}
 	return nil
+}
+
+// reviewedOps returns, by record ID, the ops that create records in the open review items that the edit
+// resolves. Such an edit has a guard on the item.
+func reviewedOps(unscoped *store.Reader, req crm.Request) (map[string]crm.OpJSON, error) {
+	out := map[string]crm.OpJSON{}
+	for _, g := range req.Guards {
+		if g.Entity != crm.EntityReview {
+			continue
+		}
+		item, err := unscoped.Record(g.Entity, g.Record)
+		if err != nil {
+			return nil, err
+		}
+		var ops []crm.OpJSON
+		if item == nil || !isRefusedEdit(item) || json.Unmarshal([]byte(item.Value(crm.ReviewOps).Str()), &ops) != nil {
+			continue
+		}
+		for _, op := range ops {
+			if op.Op == crm.OpCreate.String() || op.Op == crm.OpFill.String() {
+				out[op.Record] = op
+			}
+		}
+	}
+	return out, nil
+}
+
+// isRefusedEdit reports whether the review item is open and holds an edit that the masters did not apply. A
+// node can create alerts and notices with any content, so those do not count.
+func isRefusedEdit(item *crm.Record) bool {
+	kind := item.Value(crm.ReviewKind).Str()
+	return item.Value(crm.ReviewStatus).Str() == "open" && (kind == "rejected" || kind == "parked")
+}
+
+func setsNumber(op crm.OpJSON, f *crm.Field, number crm.Value) bool {
+	var text string
+	return json.Unmarshal(op.Fields[f.Name], &text) == nil && text == number.Str()
 }
 
 func (a *App) checkDocumentNumber(unscoped *store.Reader, e *crm.Entity, f *crm.Field, number crm.Value) error {

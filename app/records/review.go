@@ -100,6 +100,9 @@ func GetReview(rd *app.Reader, in app.ByID) (api.ReviewItem, error) {
 func redactedReview(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 	rd.Disclose(rec.ID)
 	item, err := reviewOf(rd, rec)
+	if err == nil {
+		err = countDependents(rd, rec, &item)
+	}
 	for _, side := range []*crm.Side{item.Kept, item.Lost, item.Base} {
 		if side != nil {
 			side.Value = app.Redact(side.Value)
@@ -198,18 +201,28 @@ type ResolveInput struct {
 }
 
 // Resolve closes a review item. It is an ordinary edit based on this node's current record versions, and
-// the item closes only if the edit is accepted.
+// the item closes only if the edit is accepted. Applying an item also applies the items that depend on it.
 func Resolve(ctx context.Context, c *app.Call, in ResolveInput) (app.Written, error) {
 	if in.Body.Fields != nil && in.Body.Action != "apply" {
 		return app.Written{}, app.Invalid("fields", "fields can be set only with the apply action")
 	}
-	return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) error {
-		e, rec, err := app.LiveRecord(rd.Reader, "review", in.ID)
+	resolve := func(rd *app.Reader, id crm.RecordID, ed *app.Edit) error {
+		body := in.Body
+		if id != in.ID {
+			body = api.ResolveRequest{Action: "apply"}
+		}
+		e, rec, err := app.LiveRecord(rd.Reader, "review", id)
 		if err != nil {
 			return err
 		}
-		return buildResolutionEdit(rd, e, rec, in.Body, ed)
-	})
+		return buildResolutionEdit(rd, e, rec, body, ed)
+	}
+	if in.Body.Action == "apply" {
+		r := &reapplication{id: in.ID, resolve: resolve}
+		out, err := c.WriteMany(ctx, r.next)
+		return out, r.explain(err)
+	}
+	return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) error { return resolve(rd, in.ID, ed) })
 }
 
 func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api.ResolveRequest, ed *app.Edit) error {

@@ -32,6 +32,7 @@ type ReviewItem struct {
 	Seq        crm.Seq         `json:"seq,omitempty"`
 	Account    string          `json:"account,omitempty"`
 	DependsOn  string          `json:"depends_on,omitempty"` // id of the rejection that this one depends on
+	Dependents int             `json:"dependents,omitempty"` // number of later items that the apply action also applies
 	Resolution string          `json:"resolution,omitempty"`
 	Rule       *RuleViolation  `json:"rule,omitempty"`      // the rule that the edit violates
 	Invariant  string          `json:"invariant,omitempty"` // name of the invariant that a collision breaks

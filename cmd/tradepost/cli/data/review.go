@@ -180,6 +180,9 @@ func writeReviewItem(w io.Writer, item api.ReviewItem, nodes []api.Node) {
 			printLine("           %s", formatOp(op))
 		}
 	}
+	if item.Dependents > 0 {
+		printLine("  later    dependent edits that apply also applies: %d", item.Dependents)
+	}
 	if item.Status == "open" {
 		printLine("  resolve  tradepost review resolve %s --action %s", item.ID, strings.Join(item.Actions, "|"))
 	} else {
@@ -255,8 +258,9 @@ func reviewResolve(c *cli.Env) *cobra.Command {
 
   use_other      restore the value that lost the conflict, or accept the proposed value
   keep_current   keep the current value
-  apply          retry the rejected edit as a new edit on this node; FIELD=VALUE
-                 arguments supply values that the edit was missing
+  apply          retry the rejected edit as a new edit on this node, and then the edits
+                 that depend on it; FIELD=VALUE arguments supply values that the edit
+                 was missing
   dismiss        close the item without changing the record
 
 A collision also offers remedies, such as void, recall or restore, which

@@ -66,6 +66,14 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
           />
         )}
         <Remedies item={item} />
+        {item.dependents ? (
+          <Text size="sm">
+            {i18n.t(
+              "{n, plural, one {# later edit depends on this one and is saved with it.} other {# later edits depend on this one and are saved with it.}}",
+              { n: item.dependents },
+            )}
+          </Text>
+        ) : null}
         {resolve.error && (
           <Alert color="red" role="alert">
             {resolve.error.message}
