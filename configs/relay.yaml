@@ -13,6 +13,7 @@ log_format: text
 trusted_proxies: []     # remote reverse proxies trusted to report the client address, e.g. 10.1.0.5
 egress_allow: []        # private networks the node may connect to, e.g. for your OpenID provider; see docs/administration/authentication.md
 file_mb: 10             # maximum attachment size on this node, up to 100
+pdf_fonts: []           # font files for Chinese, Japanese, Korean, Thai and other scripts in PDF reports
 audit_mb: 4096          # maximum audit log size; the oldest events are deleted first
 read_quota:             # hourly quotas of distinct records read per user; see docs/administration/audit.md
   records: 2000         # viewed on screen

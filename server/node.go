@@ -20,6 +20,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/identity"
 	"github.com/tradepost-crm/tradepost/app/jobs"
 	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/app/reports/render"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/audit"
 	"github.com/tradepost-crm/tradepost/internal/audit/anomaly"
@@ -165,6 +166,10 @@ func (n *Node) open() error {
 	if err := n.openSignIn(); err != nil {
 		return err
 	}
+	fonts, err := render.LoadFonts(n.settings.PDFFonts)
+	if err != nil {
+		return config.Invalid("pdf_fonts", "%v", err)
+	}
 	if n.listener, err = n.env.ListenHTTP(n.settings.Listen.HTTP); err != nil {
 		return &crm.Error{Code: crm.CodeUnavailable, Op: "listen", Item: n.settings.Listen.HTTP, Message: "cannot listen on the HTTP address; choose another with --http", Err: err}
 	}
@@ -172,6 +177,7 @@ func (n *Node) open() error {
 		return err
 	}
 	n.reports = reports.New(n.app, 0)
+	n.reports.Fonts = fonts
 	n.accounts = accounts.New(accounts.Service{App: n.app, Authenticator: n.authenticator, Portal: n.portal, Tokens: n.tokens, ServiceAccountUses: n.serviceAccountUses})
 	api := n.apiConfig()
 	api.Rollouts = n.rollouts.open(n)

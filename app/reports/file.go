@@ -135,7 +135,7 @@ func (s *Service) renderDocument(ctx context.Context, c *app.Call, load document
 	if err != nil {
 		return doc, nil, err
 	}
-	file := render.File{Title: doc.title, Footer: render.Footer(c.Freshness.Rev, c.Freshness.AsOf.In(zone), texts), Sheets: sheets}
+	file := render.File{Title: doc.title, Footer: render.Footer(c.Freshness.Rev, c.Freshness.AsOf.In(zone), texts), Sheets: sheets, Fonts: s.Fonts}
 	write := file.CSV
 	if format == formatPDF {
 		write = file.PDF

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/tradepost-crm/tradepost/app"
+	"github.com/tradepost-crm/tradepost/app/reports/render"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -14,13 +15,17 @@ func Validators() []app.Validator { return []app.Validator{validateSavedReports,
 // A Service runs reports and dashboards, and sends those that are scheduled. It is safe for
 // concurrent use.
 type Service struct {
+	Fonts render.Fonts // fallback fonts for PDF files; set before first use
+
 	app         *app.App
 	columnCache *store.Columns
 }
 
 // New returns a Service. cacheBytes limits the size of the columns that it caches between reports; 0 means
 // store.DefaultColumnBytes.
-func New(a *app.App, cacheBytes int64) *Service { return &Service{a, store.NewColumns(cacheBytes)} }
+func New(a *app.App, cacheBytes int64) *Service {
+	return &Service{app: a, columnCache: store.NewColumns(cacheBytes)}
+}
 
 // queryWhileAuthorized is app.Query for slow work that must stop if the caller loses access.
 func queryWhileAuthorized[T any](ctx context.Context, c *app.Call, fn func(context.Context, *app.Reader) (T, error)) (out T, err error) {

@@ -50,6 +50,7 @@ type Settings struct {
 	ReadQuota      anomaly.Policy `yaml:"read_quota"`      // number of distinct records that a user may read per hour
 	RateLimit      int            `yaml:"rate_limit"`      // records that one user, service account or address may scan per second, averaged over a minute; 0 means no limit
 	FileMB         int            `yaml:"file_mb"`         // maximum size in MB of an attachment uploaded at this node
+	PDFFonts       []string       `yaml:"pdf_fonts"`       // TrueType or OpenType files for scripts that the built-in font of PDF reports lacks, in order of preference
 	Scrub          Scrub          `yaml:"scrub"`           // background verification of the node's files
 	WAN            probe.Settings `yaml:"wan"`             // WAN probes to other nodes, and client locations
 	SignIn         SignIn         `yaml:"sign_in"`         // user authentication and sessions

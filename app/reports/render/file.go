@@ -13,6 +13,7 @@ type File struct {
 	Title  string
 	Footer string // time and revision of the data
 	Sheets []*Sheet
+	Fonts  Fonts // fallback fonts for PDF
 }
 
 // Footer returns the footer text with the time and revision of the data. asOf is in the user's time zone,

@@ -3,90 +3,155 @@ package render
 import (
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
-
-	"codeberg.org/go-pdf/fpdf"
-	"golang.org/x/image/font/gofont/gobold"
-	"golang.org/x/image/font/gofont/goregular"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
 
-// The margin and line height are in millimeters, and the font size is in points.
+// Lengths are in millimeters.
 const (
 	margin     = 14.0
+	padding    = 1.0 // at each side of a cell
 	lineHeight = 6.0
-	fontSize   = 9.0
 )
 
-// PDF writes the sheets on A4 pages, in landscape if any sheet has more than five columns. The font covers
-// Latin, Greek and Cyrillic.
+var (
+	titleStyle   = style{bold, 15}
+	headingStyle = style{bold, 11}
+	headerStyle  = style{bold, 8.5}
+	bodyStyle    = style{regular, 8.5}
+	footerStyle  = style{regular, 7.5}
+)
+
+// PDF writes the sheets on A4 pages, in landscape if any sheet has more than five columns. The built-in font
+// covers Latin, Greek, Cyrillic, Armenian, Georgian, Hebrew and Arabic. A character that neither it nor
+// f.Fonts has is drawn as a box and listed in a note at the end.
 func (f *File) PDF(w io.Writer) error {
 	orientation := "P"
 	if slices.ContainsFunc(f.Sheets, func(s *Sheet) bool { return len(s.Headers) > 5 }) {
 		orientation = "L"
 	}
-	doc := fpdf.New(orientation, "mm", "A4", "")
-	doc.AddUTF8FontFromBytes("go", "", goregular.TTF)
-	doc.AddUTF8FontFromBytes("go", "B", gobold.TTF)
-	doc.SetTitle(replaceUnsupportedRunes(f.Title), true)
+	doc, err := newDocument(orientation, f.Fonts)
+	if err != nil {
+		return err
+	}
+	doc.SetTitle(withinBMP(f.Title), true)
 	doc.SetMargins(margin, margin, margin)
 	doc.SetAutoPageBreak(true, margin+lineHeight)
 	doc.SetFooterFunc(func() {
 		doc.SetY(-margin)
-		doc.SetFont("go", "", fontSize-1)
 		doc.SetTextColor(90, 90, 90)
-		doc.CellFormat(0, lineHeight, fmt.Sprintf("%s · %d", replaceUnsupportedRunes(f.Footer), doc.PageNo()), "", 0, "L", false, 0, "")
+		doc.drawCell(lineOf(fmt.Sprintf("%s · %d", f.Footer, doc.PageNo())), footerStyle, cell{width: doc.textWidth(), height: lineHeight})
 		doc.SetTextColor(0, 0, 0)
 	})
 	doc.AddPage()
-	drawParagraph(doc, f.Title, "B", 15)
+	doc.drawParagraph(f.Title, titleStyle)
 	for _, s := range f.Sheets {
 		doc.Ln(lineHeight / 2)
 		if _, page := doc.GetPageSize(); doc.GetY()+5*lineHeight > page-margin { // keep a title on the same page as its first row
 			doc.AddPage()
 		}
-		drawParagraph(doc, s.Title, "B", 11)
-		drawParagraph(doc, s.Note, "", fontSize)
+		doc.drawParagraph(s.Title, headingStyle)
+		doc.drawParagraph(s.Note, bodyStyle)
 		if s.Headers != nil {
 			s.drawTable(doc)
 		}
 	}
+	if len(doc.missing) > 0 {
+		doc.Ln(lineHeight / 2)
+		doc.drawParagraph(missingNote(doc.missing), bodyStyle)
+	}
 	return doc.Output(w)
 }
 
-func drawParagraph(doc *fpdf.Fpdf, text, style string, points float64) {
-	if text != "" {
-		doc.SetFont("go", style, points)
-		doc.MultiCell(0, 0.6*points, replaceUnsupportedRunes(text), "", "L", false)
+// maxListedMissing limits the characters that missingNote lists.
+const maxListedMissing = 20
+
+func missingNote(missing map[rune]bool) string {
+	var codes []string
+	for i, r := range slices.Sorted(maps.Keys(missing)) {
+		if i == maxListedMissing {
+			codes = append(codes, "…")
+			break
+		}
+		codes = append(codes, fmt.Sprintf("%U", r))
+	}
+	return "Some characters are shown as boxes because no font has them (" + strings.Join(codes, ", ") + "). An administrator can add a font with the pdf_fonts setting."
+}
+
+// textWidth returns the width between the margins.
+func (d *document) textWidth() float64 {
+	page, _ := d.GetPageSize()
+	return page - 2*margin
+}
+
+// A cell is the box around one line of text.
+type cell struct {
+	width, height float64
+	border        string // as for fpdf's CellFormat
+	alignRight    bool
+}
+
+// drawCell draws a line at the current position, or on a new page if this one is full, and moves right.
+func (d *document) drawCell(line []rune, s style, c cell) {
+	d.SetFont(builtinFamily, string(s.weight), s.points)
+	d.CellFormat(c.width, c.height, "", c.border, 0, "", false, 0, "")
+	x := d.GetX() - c.width + padding
+	if c.alignRight {
+		x = d.GetX() - padding - d.width(line, s)
+	}
+	d.drawLine(line, s, x, d.GetY()+c.height/2+0.3*s.em())
+}
+
+// drawParagraph draws text on as many lines as it needs, breaking at spaces where it can.
+func (d *document) drawParagraph(text string, s style) {
+	for paragraph := range strings.Lines(text) {
+		line := lineOf(paragraph)
+		for advances := d.advances(line, s); len(line) > 0; {
+			n := max(1, fitting(advances, d.textWidth()-2*padding))
+			for i := n; n < len(line) && i > 0; i-- {
+				if line[i-1] == ' ' {
+					n = i
+					break
+				}
+			}
+			d.drawCell(line[:n], s, cell{width: d.textWidth(), height: 0.6 * s.points})
+			d.Ln(-1)
+			line, advances = line[n:], advances[n:]
+		}
 	}
 }
 
+// truncate shortens a line to a width, with an ellipsis.
+func (d *document) truncate(line []rune, s style, width float64) []rune {
+	advances := d.advances(line, s)
+	if fitting(advances, width) == len(line) {
+		return line
+	}
+	return append(line[:fitting(advances, width-d.width([]rune{'…'}, s))], '…')
+}
+
 // drawTable draws the rows and repeats the header on each page.
-func (s *Sheet) drawTable(doc *fpdf.Fpdf) {
+func (s *Sheet) drawTable(doc *document) {
 	widths := s.columnWidths(doc)
-	drawRow := func(texts []string, style, border string) {
-		doc.SetFont("go", style, fontSize)
+	drawRow := func(texts []string, style style, border string) {
 		for i, text := range texts {
-			text = replaceUnsupportedRunes(text)
-			align := "L"
-			if s.Kinds[i] == crm.Integer || s.Kinds[i] == crm.Decimal {
-				align = "R"
-			}
-			doc.CellFormat(widths[i], lineHeight, truncateToWidth(doc, text, widths[i]-2), border, 0, align, false, 0, "")
+			c := cell{width: widths[i], height: lineHeight, border: border, alignRight: s.Kinds[i] == crm.Integer || s.Kinds[i] == crm.Decimal}
+			doc.drawCell(doc.truncate(lineOf(text), style, c.width-2*padding), style, c)
 		}
 		doc.Ln(-1)
 	}
-	drawHeaders := func() { drawRow(s.Headers, "B", "B") }
+	drawHeaders := func() { drawRow(s.Headers, headerStyle, "B") }
 	drawHeaders()
 	doc.SetHeaderFunc(drawHeaders)
 	defer doc.SetHeaderFunc(nil)
 	for _, row := range s.Rows {
-		drawRow(texts(row), "", "")
+		drawRow(texts(row), bodyStyle, "")
 	}
 	if s.Totals != nil {
-		drawRow(texts(s.Totals), "B", "T")
+		drawRow(texts(s.Totals), headerStyle, "T")
 	}
 }
 
@@ -99,16 +164,14 @@ func texts(row []Cell) (out []string) {
 
 // columnWidths divides the page width among the columns in proportion to their widest text. Only the
 // header, the first 200 rows and the totals are measured.
-func (s *Sheet) columnWidths(doc *fpdf.Fpdf) []float64 {
-	doc.SetFont("go", "B", fontSize)
-	page, _ := doc.GetPageSize()
-	available, total := page-2*margin, 0.0
+func (s *Sheet) columnWidths(doc *document) []float64 {
+	available, total := doc.textWidth(), 0.0
 	out := make([]float64, len(s.Headers))
 	for i, header := range s.Headers {
-		out[i] = doc.GetStringWidth(replaceUnsupportedRunes(header))
+		out[i] = doc.width(lineOf(header), headerStyle)
 		for _, row := range append(s.Rows[:min(len(s.Rows), 200):min(len(s.Rows), 200)], s.Totals) {
 			if row != nil {
-				out[i] = max(out[i], doc.GetStringWidth(replaceUnsupportedRunes(row[i].Text)))
+				out[i] = max(out[i], doc.width(lineOf(row[i].Text), headerStyle))
 			}
 		}
 		out[i] = min(out[i]+5, available/2)
@@ -118,29 +181,4 @@ func (s *Sheet) columnWidths(doc *fpdf.Fpdf) []float64 {
 		out[i] *= min(available/total, 1.6)
 	}
 	return out
-}
-
-// replaceUnsupportedRunes replaces each character above U+FFFF, such as an emoji, with a box, because fpdf
-// panics on them.
-func replaceUnsupportedRunes(text string) string {
-	return strings.Map(func(c rune) rune {
-		if c > 0xffff {
-			return '□'
-		}
-		return c
-	}, text)
-}
-
-// truncateToWidth truncates text to a width, with an ellipsis.
-func truncateToWidth(doc *fpdf.Fpdf, text string, width float64) string {
-	if doc.GetStringWidth(text) <= width {
-		return text
-	}
-	available := width - doc.GetStringWidth("…")
-	for i, c := range text {
-		if available -= doc.GetStringWidth(string(c)); available < 0 {
-			return text[:i] + "…"
-		}
-	}
-	return text
 }

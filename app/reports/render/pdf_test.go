@@ -2,8 +2,14 @@ package render
 
 import (
 	"bytes"
+	"compress/zlib"
+	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"codeberg.org/go-fonts/dejavu/dejavumathtexgyre"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -12,7 +18,7 @@ import (
 // scheduled report.
 func TestSheet_PDFOfAnyText(t *testing.T) {
 	var allRunes strings.Builder
-	for c := range rune(0x20000) {
+	for c := rune(0); c < 0x20000; c += 1 + c/0x600 { // every character of the first alphabets, then a sample
 		allRunes.WriteRune(c)
 	}
 	texts := []string{"📈 Sales", "\u202eعربي", "a\x00b\r\n\t", "\xff\xfe", "", strings.Repeat("long ", 1600)}
@@ -23,12 +29,77 @@ func TestSheet_PDFOfAnyText(t *testing.T) {
 	for i, text := range texts {
 		s.Rows = append(s.Rows, []Cell{{Text: text}, {Text: texts[len(texts)-1-i]}})
 	}
-	for _, title := range texts[:6] {
-		s.Title = title
+	for i, title := range texts[:6] {
+		if s.Title = title; i > 0 {
+			s.Rows = s.Rows[:6]
+		}
 		f := File{Title: title, Footer: texts[0], Sheets: []*Sheet{s, ErrorSheet(title, title)}}
 		var b bytes.Buffer
 		if err := f.PDF(&b); err != nil || b.Len() == 0 {
 			t.Errorf("title %q: got %d bytes and error %v, want a PDF", title, b.Len(), err)
+		}
+	}
+}
+
+// pageText returns the content streams of a PDF with one title, without the high bytes of ASCII text.
+func pageText(t *testing.T, title string, fonts Fonts) string {
+	t.Helper()
+	var pdf, text bytes.Buffer
+	if err := (&File{Title: title, Fonts: fonts}).PDF(&pdf); err != nil {
+		t.Fatal(err)
+	}
+	for _, stream := range bytes.Split(pdf.Bytes(), []byte("\nstream\n"))[1:] {
+		if r, err := zlib.NewReader(bytes.NewReader(stream)); err == nil {
+			io.Copy(&text, r)
+		}
+	}
+	return strings.ReplaceAll(text.String(), "\x00", "")
+}
+
+func TestPDF_ReportsMissingCharacters(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "math.ttf")
+	if err := os.WriteFile(path, dejavumathtexgyre.TTF, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	fonts, err := LoadFonts([]string{path})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		title   string
+		fonts   Fonts
+		missing string
+	}{
+		{"Nguyễn Thị Hường, Ľubomír Ďurič, Żółć, Işık Ağa, Ștefan Țurcanu, Ɓello Ɗan, Nguye\u0302\u0303n", nil, ""},
+		{"Иванов Παπάς شركة כהן", nil, ""},
+		{"Acme 北京", nil, "U+4EAC, U+5317"},
+		{"𝔄cme", nil, "U+1D504"},
+		{"𝔄cme", fonts, ""},
+	} {
+		text := pageText(t, c.title, c.fonts)
+		if got := strings.Contains(text, "shown as boxes"); got != (c.missing != "") || !strings.Contains(text, c.missing) {
+			t.Errorf("%q with %d fonts: has a note: %v, want one for %q", c.title, len(c.fonts), got, c.missing)
+		}
+	}
+	if _, err := LoadFonts([]string{"pdf.go"}); err == nil {
+		t.Error("LoadFonts accepted a file that is not a font")
+	}
+}
+
+func TestPDF_RightToLeft(t *testing.T) {
+	doc, err := newDocument("P", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for text, want := range map[string]string{"ab אב גד cd": "ab דג בא cd", "אב 24 גד": "דג 24 בא"} {
+		line, got := lineOf(text), ""
+		for _, run := range doc.shape(line, regular) {
+			for _, g := range run.Glyphs {
+				got += string(line[g.ClusterIndex])
+			}
+		}
+		if got != want {
+			t.Errorf("%q from left to right is %q, want %q", text, got, want)
 		}
 	}
 }

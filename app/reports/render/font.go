@@ -1,0 +1,55 @@
+package render
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"sync"
+
+	"codeberg.org/go-fonts/dejavu/dejavusans"
+	"codeberg.org/go-fonts/dejavu/dejavusansbold"
+	"github.com/go-text/typesetting/font"
+)
+
+// Fonts holds the fonts for characters that the built-in font lacks, in order of preference. It is safe for
+// concurrent use.
+type Fonts []*font.Font
+
+// LoadFonts reads TrueType or OpenType files. Of a collection, it takes the first font.
+func LoadFonts(paths []string) (Fonts, error) {
+	var fonts Fonts
+	for _, path := range paths {
+		b, err := os.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		faces, err := font.ParseTTC(bytes.NewReader(b))
+		if err != nil || len(faces) == 0 {
+			return nil, fmt.Errorf("%s is not a TrueType or OpenType font; use a .ttf, .otf or .ttc file", path)
+		}
+		fonts = append(fonts, faces[0].Font)
+	}
+	return fonts, nil
+}
+
+// A weight selects a variant of the built-in font, DejaVu Sans. Its values are fpdf's style names.
+type weight string
+
+const (
+	regular weight = ""
+	bold    weight = "B"
+)
+
+var builtinFiles = map[weight][]byte{regular: dejavusans.TTF, bold: dejavusansbold.TTF}
+
+var builtinFonts = sync.OnceValues(func() (map[weight]*font.Font, error) {
+	fonts := map[weight]*font.Font{}
+	for w, file := range builtinFiles {
+		face, err := font.ParseTTF(bytes.NewReader(file))
+		if err != nil {
+			return nil, fmt.Errorf("read the built-in font: %w", err)
+		}
+		fonts[w] = face.Font
+	}
+	return fonts, nil
+})

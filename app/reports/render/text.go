@@ -1,0 +1,270 @@
+package render
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"codeberg.org/go-pdf/fpdf"
+	"github.com/go-text/typesetting/di"
+	"github.com/go-text/typesetting/font"
+	"github.com/go-text/typesetting/font/opentype"
+	"github.com/go-text/typesetting/shaping"
+	"golang.org/x/image/math/fixed"
+	"golang.org/x/text/unicode/bidi"
+	"golang.org/x/text/unicode/norm"
+)
+
+// A style is a font weight and a size in points.
+type style struct {
+	weight weight
+	points float64
+}
+
+// em returns the font size in millimeters.
+func (s style) em() float64 { return s.points * 25.4 / 72 }
+
+// A document is a PDF that can show text in any script.
+//
+// fpdf maps each character to one glyph of a TrueType font, which suffices for Latin, Greek and Cyrillic.
+// Other text is shaped here and drawn as outlines, under an invisible copy that readers can search and select.
+type document struct {
+	*fpdf.Fpdf
+	builtin   map[weight]*font.Face
+	fallbacks []*font.Face
+	missing   map[rune]bool // characters that were drawn as a box
+
+	segmenter shaping.Segmenter
+	shaper    shaping.HarfbuzzShaper
+	outlines  map[glyph]fpdf.Template // nil for a glyph that has no outline
+}
+
+type glyph struct {
+	face *font.Face
+	id   font.GID
+}
+
+const builtinFamily = "builtin"
+
+func newDocument(orientation string, fallbacks Fonts) (*document, error) {
+	builtin, err := builtinFonts()
+	if err != nil {
+		return nil, err
+	}
+	d := &document{Fpdf: fpdf.New(orientation, "mm", "A4", ""), builtin: map[weight]*font.Face{}, missing: map[rune]bool{}, outlines: map[glyph]fpdf.Template{}}
+	for w, f := range builtin {
+		d.AddUTF8FontFromBytes(builtinFamily, string(w), builtinFiles[w])
+		d.builtin[w] = font.NewFace(f)
+	}
+	for _, f := range fallbacks {
+		d.fallbacks = append(d.fallbacks, font.NewFace(f))
+	}
+	return d, nil
+}
+
+// lineOf returns text as one line of composed characters.
+func lineOf(text string) []rune {
+	return []rune(norm.NFC.String(strings.Map(func(r rune) rune {
+		if unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) {
+			return ' '
+		}
+		return r
+	}, text)))
+}
+
+// withinBMP replaces each character above U+FFFF, because fpdf cannot encode those.
+func withinBMP(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r > 0xffff {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
+}
+
+// isPlain reports whether the built-in font has r and can show it without shaping.
+func (d *document) isPlain(r rune, w weight) bool {
+	_, ok := d.builtin[w].NominalGlyph(r)
+	return ok && r <= 0xffff && !unicode.In(r, unicode.M, unicode.Cf) && unicode.In(r, unicode.Latin, unicode.Common, unicode.Greek, unicode.Cyrillic)
+}
+
+func (d *document) allPlain(line []rune, w weight) bool {
+	return !slices.ContainsFunc(line, func(r rune) bool { return !d.isPlain(r, w) })
+}
+
+// A fontChooser chooses the font of each character for one weight.
+type fontChooser struct {
+	*document
+	weight weight
+}
+
+// ResolveFace prefers a configured font for any character that is not plain.
+func (c fontChooser) ResolveFace(r rune) *font.Face {
+	if c.isPlain(r, c.weight) {
+		return c.builtin[c.weight]
+	}
+	for _, face := range slices.Concat(c.fallbacks, []*font.Face{c.builtin[c.weight]}) {
+		if id, ok := face.NominalGlyph(r); ok && c.outline(glyph{face, id}) != nil {
+			return face
+		}
+	}
+	return c.builtin[regular]
+}
+
+// shapingSize is the font size at which text is shaped; see ems.
+const shapingSize = 1000
+
+// ems converts a length of shaped text to multiples of the font size.
+func ems(n fixed.Int26_6) float64 { return float64(n) / 64 / shapingSize }
+
+// shape returns the glyphs of a line in runs of one font and direction, from left to right.
+func (d *document) shape(line []rune, w weight) (runs []shaping.Output) {
+	in := shaping.Input{Text: line, RunEnd: len(line), Direction: directionOf(line), Size: fixed.I(shapingSize)}
+	for _, run := range d.segmenter.Split(in, fontChooser{d, w}) {
+		runs = append(runs, d.shaper.Shape(run))
+	}
+	for start, i := 0, 0; i <= len(runs); i++ { // reverse each sequence of runs that go against the line
+		if i == len(runs) || runs[i].Direction == in.Direction {
+			slices.Reverse(runs[start:i])
+			start = i + 1
+		}
+	}
+	if in.Direction == di.DirectionRTL {
+		slices.Reverse(runs)
+	}
+	return runs
+}
+
+// directionOf returns the direction of the first letter of a line (Unicode Standard Annex #9, rule P2).
+func directionOf(line []rune) di.Direction {
+	for _, r := range line {
+		switch p, _ := bidi.LookupRune(r); p.Class() {
+		case bidi.L:
+			return di.DirectionLTR
+		case bidi.R, bidi.AL:
+			return di.DirectionRTL
+		}
+	}
+	return di.DirectionLTR
+}
+
+// advances returns the width of each character in millimeters. Characters that share a glyph count toward
+// the first of them.
+func (d *document) advances(line []rune, s style) []float64 {
+	out := make([]float64, len(line))
+	if face := d.builtin[s.weight]; d.allPlain(line, s.weight) {
+		for i, r := range line {
+			id, _ := face.NominalGlyph(r)
+			out[i] = float64(face.HorizontalAdvance(id)) / float64(face.Upem()) * s.em()
+		}
+		return out
+	}
+	for _, run := range d.shape(line, s.weight) {
+		for _, g := range run.Glyphs {
+			out[g.ClusterIndex] += ems(g.XAdvance) * s.em()
+		}
+	}
+	return out
+}
+
+// width returns the width of a line in millimeters.
+func (d *document) width(line []rune, s style) (sum float64) {
+	for _, advance := range d.advances(line, s) {
+		sum += advance
+	}
+	return sum
+}
+
+// fitting returns how many characters with the given advances fit into width.
+func fitting(advances []float64, width float64) int {
+	for i, advance := range advances {
+		if width -= advance; width < 0 {
+			return i
+		}
+	}
+	return len(advances)
+}
+
+// drawLine draws a line whose baseline starts at x, y.
+func (d *document) drawLine(line []rune, s style, x, y float64) {
+	d.SetFont(builtinFamily, string(s.weight), s.points)
+	if d.allPlain(line, s.weight) {
+		d.Text(x, y, string(line))
+		return
+	}
+	for _, run := range d.shape(line, s.weight) {
+		text := slices.Clone(line[run.Runes.Offset:][:run.Runes.Count])
+		if run.Direction == di.DirectionRTL { // PDF text is in visual order
+			slices.Reverse(text)
+		}
+		d.drawInvisible(withinBMP(string(text)), x, y, ems(run.Advance)*s.em())
+		for _, g := range run.Glyphs {
+			if g.GlyphID == 0 {
+				d.missing[line[g.ClusterIndex]] = true
+			}
+			if outline := d.outline(glyph{run.Face, g.GlyphID}); outline != nil {
+				corner := fpdf.PointType{X: x + (ems(g.XOffset)-outlineEms/2)*s.em(), Y: y - (ems(g.YOffset)+outlineEms/2)*s.em()}
+				d.UseTemplateScaled(outline, corner, fpdf.SizeType{Wd: outlineEms * s.em(), Ht: outlineEms * s.em()})
+			}
+			x += ems(g.XAdvance) * s.em()
+		}
+	}
+}
+
+// drawInvisible adds text that is not painted, scaled to the given width.
+func (d *document) drawInvisible(text string, x, y, width float64) {
+	d.RawWriteStr(fmt.Sprintf("q 3 Tr %.1f Tz", 100*width/max(d.GetStringWidth(text), 0.01)))
+	d.Text(x, y, text)
+	d.RawWriteStr("Q")
+}
+
+// The template of a glyph is a square with the glyph's origin at its center. Its side is short enough that
+// fpdf's four decimal places scale it accurately.
+const (
+	outlineEms         = 6.0
+	outlineMillimeters = 30.0
+)
+
+// outline returns the template that draws a glyph, or nil if the glyph is blank or a bitmap. A file holds each
+// template once.
+func (d *document) outline(g glyph) fpdf.Template {
+	template, ok := d.outlines[g]
+	if ok {
+		return template
+	}
+	if data, ok := g.face.GlyphData(g.id).(font.GlyphOutline); ok && len(data.Segments) > 0 {
+		side := outlineMillimeters * d.GetConversionRatio()
+		scale := side / outlineEms / float64(g.face.Upem())
+		template = fpdf.CreateTpl(fpdf.PointType{}, fpdf.SizeType{Wd: outlineMillimeters, Ht: outlineMillimeters}, "P", "mm", "", func(t *fpdf.Tpl) {
+			t.RawWriteStr(fmt.Sprintf("%.6f 0 0 %.6f %.3f %.3f cm\n%sf", scale, scale, side/2, side/2, pathOf(data.Segments)))
+		})
+	}
+	d.outlines[g] = template
+	return template
+}
+
+// pathOf returns the PDF path operators for an outline, in font units.
+func pathOf(segments []opentype.Segment) string {
+	var b strings.Builder
+	var from opentype.SegmentPoint
+	for _, s := range segments {
+		points, operator := s.ArgsSlice(), "c"
+		switch s.Op {
+		case opentype.SegmentOpMoveTo:
+			operator = "m"
+		case opentype.SegmentOpLineTo:
+			operator = "l"
+		case opentype.SegmentOpQuadTo: // PDF has only cubic curves
+			control := func(end opentype.SegmentPoint) opentype.SegmentPoint {
+				return opentype.SegmentPoint{X: (end.X + 2*s.Args[0].X) / 3, Y: (end.Y + 2*s.Args[0].Y) / 3}
+			}
+			points = []opentype.SegmentPoint{control(from), control(s.Args[1]), s.Args[1]}
+		}
+		for _, from = range points {
+			fmt.Fprintf(&b, "%.1f %.1f ", from.X, from.Y)
+		}
+		b.WriteString(operator + "\n")
+	}
+	return b.String()
+}
