@@ -57,6 +57,10 @@ type Entity struct {
 	Fields       []*Field     `json:"-"`                      // sorted by ID
 	Secret       bool         `json:"-"`                      // its records, and their existence, are hidden from all users
 
+	// SortLanguage is the language by which this node sorts the entity's lists, or "". The store sets it. It
+	// differs between nodes, so decisions must not read it.
+	SortLanguage string `json:"-"`
+
 	byName map[string]*Field
 	byID   map[FieldID]*Field
 }

@@ -44,6 +44,7 @@ const (
 	SiteHome        FieldID = 19 // code of the default territory, used for records that are created at this site and belong to no account
 	SiteCountry     FieldID = 20
 	SiteLeaseHours  FieldID = 21 // how many hours the site may rely on cached permissions while offline; empty: 24
+	SiteLanguage    FieldID = 22 // BCP 47 tag of the language by which the site's nodes sort lists; empty: no language
 )
 
 // Fields of a node.
@@ -176,7 +177,7 @@ func systemEntities() []*Entity {
 		{ID: EntitySite, Name: "site", Label: "Site", Plural: "Sites", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
 			field(SiteName, "name", "Name", Text).with(unique).with(searchable), field(SiteCity, "city", "City", Text).with(searchable),
 			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
-			field(SiteCountry, "country", "Country", Text),
+			field(SiteCountry, "country", "Country", Text), field(SiteLanguage, "language", "Language", Text),
 			field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer)}},
 		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes", Home: HomeShared, System: true, Title: []string{"number"}, Fields: append([]*Field{
 			field(NodeNumber, "number", "Number", Integer).with(autoNumbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),

@@ -203,7 +203,7 @@ func (m *Master) sessionConfig() syncserver.Config {
 
 func (m *Master) raftNodeConfig() raftNodeConfig {
 	cfg := raftNodeConfig{
-		Dir: m.cfg.Dir, ID: serverID(m.node), Address: m.cfg.RaftAddress,
+		Dir: m.cfg.Dir, ID: serverID(m.node), Site: m.id.Site, Address: m.cfg.RaftAddress,
 		Listen: func() (net.Listener, error) { return m.cfg.Listen(ListenRaft) }, Dial: m.cfg.Dial,
 		ServerTLS: auth.ServerTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ALPNRaft),
 		ClientTLS: auth.ClientTLS(m.cfg.Node, m.cfg.CA.Cert, m.cfg.Now, auth.ExpectMaster, auth.ALPNRaft),

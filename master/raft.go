@@ -51,6 +51,7 @@ const (
 type raftNodeConfig struct {
 	Dir         string                                                   // holds master.db and raft/; created if absent
 	ID          raft.ServerID                                            // "node-<number>", never changes; see serverID
+	Site        string                                                   // name of the master's site
 	Address     string                                                   // where other masters dial this one; opaque
 	Listen      func() (net.Listener, error)                             // opens the listener for Address
 	Dial        func(ctx context.Context, addr string) (net.Conn, error) // connects to another master's Address
@@ -238,7 +239,7 @@ func (l *raftNode) open() error {
 	}
 	l.watch = &watchdog{timeout: l.cfg.DiskStallTimeout, fatal: l.fatal}
 	var err error
-	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Logger: l.cfg.Logger, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
+	if l.data, err = store.Open(filepath.Join(l.cfg.Dir, "master.db"), store.Options{Site: l.cfg.Site, Logger: l.cfg.Logger, NoSync: l.cfg.LogKind == raftlog.Memory, OnCommit: l.cfg.Observe.StoreCommit}); err != nil {
 		return err
 	}
 	if l.fsm, err = newFSM(l.cfg, l.data, l.watch, l.fatal); err != nil {

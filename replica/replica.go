@@ -167,6 +167,7 @@ func (r *Replica) openFiles() (err error) {
 // storeOptions returns the store options for the file db, which is "journal" or "base".
 func (r *Replica) storeOptions(db string) store.Options {
 	o := r.cfg.Store
+	o.Site = r.cfg.ID.Site
 	commitTime, fsyncTime := r.cfg.Metrics.commitTime.WithLabelValues(db), r.cfg.Metrics.fsyncTime.WithLabelValues(db)
 	o.Logger, o.OnCommit = r.cfg.Logger, func(c store.CommitStats) {
 		commitTime.Observe(c.Duration.Seconds())

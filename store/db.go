@@ -31,6 +31,9 @@ func Open(path string, o Options) (*DB, error) {
 		if err := db.finishOpen(db.upgradeRows); err != nil {
 			return nil, err
 		}
+		if err := db.finishOpen(db.upgradeLanguage); err != nil {
+			return nil, err
+		}
 	}
 	return db, nil
 }

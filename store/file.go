@@ -19,6 +19,7 @@ import (
 
 // Options configures a file. The zero value is suitable for production.
 type Options struct {
+	Site            string            // name of the node's site, whose language orders lists; "" keeps the order that the file has
 	Logger          *slog.Logger      // nil disables logging
 	ReadOnly        bool              // shares the file with other read-only users; the file must exist
 	InitialMmap     int               // initial mmap size in bytes; growing past it waits for readers. 0 means 1 GiB for a base, 64 MiB for a journal

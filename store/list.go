@@ -19,8 +19,8 @@ type Page struct {
 	Scanned int    // number of records examined
 }
 
-// List returns one page of the records that match q. Records are ordered by the index keys of the sort
-// fields, nulls first, and then by ID in the direction of the last sort field. The order is total, so
+// List returns one page of the records that match q. Records are ordered by the sort fields, nulls
+// first and text by the site's language, and then by ID in the direction of the last. The order is total, so
 // cursors are exact: a record whose sort position does not change appears exactly once. Sort keys after
 // the id field are ignored.
 //
@@ -29,7 +29,7 @@ type Page struct {
 // the record if there is a filter. The error has code invalid if the cursor belongs to another list, or if
 // the offset exceeds MaxOffset and no index serves the order.
 func (r *Reader) List(q query.List) (Page, error) {
-	o := orderOf(q)
+	o := orderOf(q, r.base.Schema().EntityByID(q.Entity.ID))
 	from, err := o.parseCursor(q.Cursor)
 	if err != nil {
 		return Page{}, err
@@ -59,16 +59,17 @@ const MaxOffset = 100_000
 
 // An order is a sort order with the ID as the final tiebreaker.
 type order struct {
+	entity   *crm.Entity // the unrestricted definition, which determines the collated fields
 	keys     []query.Key
 	idDesc   bool
-	checksum uint32 // checksum of the entity and sort keys, stored in each cursor to detect a cursor from another list
+	checksum uint32 // checksum of the entity, sort keys and collation, stored in each cursor to detect a cursor from another list
 }
 
-func orderOf(q query.List) order {
-	var o order
+func orderOf(q query.List, e *crm.Entity) order {
+	o := order{entity: e}
 	spec := fmt.Appendf(nil, "%d", q.Entity.ID)
 	for _, k := range q.Sort {
-		spec = fmt.Appendf(spec, " %d %v", k.Field.ID, k.Desc)
+		spec = fmt.Appendf(spec, " %d %v%s", k.Field.ID, k.Desc, collationOf(e, k.Field))
 		o.idDesc = k.Desc
 		if k.Field.ID == crm.FieldIDField {
 			break
@@ -91,7 +92,7 @@ func (o order) sortKey(id crm.RecordID, value func(crm.FieldID) crm.Value) []byt
 	b := make([]byte, 0, 64)
 	for _, k := range o.keys {
 		at := len(b)
-		b = crm.AppendKey(b, value(k.Field.ID))
+		b = appendSortKey(b, o.entity, k.Field, value(k.Field.ID))
 		if k.Desc {
 			invert(b[at:])
 		}

@@ -100,6 +100,14 @@ func (l *lister) indexPlan(x *crm.Index, bounds []query.Bound) plan {
 		prefixes, rest, p.selective = extended, rest[1:], true
 	}
 	p.ordered = l.sortedBy(rest) && !l.startsWithSet(rest)
+	if p.ordered && hasCollated(l.order.entity, rest) {
+		// Only the collated index is in order, but it cannot serve a bound on a collated field.
+		fixed := x.Fields[:len(x.Fields)-len(rest)]
+		narrowed := slices.ContainsFunc(bounds, func(b query.Bound) bool { return b.Field.Name == rest[0] })
+		if p.ordered = !narrowed && !hasCollated(l.order.entity, fixed); p.ordered {
+			p.index = &crm.Index{ID: x.ID + collatedIndex, Fields: x.Fields}
+		}
+	}
 	for _, prefix := range prefixes {
 		rng := prefixRange(prefix)
 		if len(rest) > 0 {

@@ -119,7 +119,20 @@ func (m *rowMaker) rowsOfIndex(out []row, e *crm.Entity, x *crm.Index, r *crm.Re
 	for _, name := range x.Fields {
 		key = crm.AppendKey(key, r.Value(e.Field(name).ID))
 	}
-	return append(out, m.indexRow(x.ID, key, r.ID))
+	return m.collatedRow(append(out, m.indexRow(x.ID, key, r.ID)), e, x, r)
+}
+
+// collatedRow appends the row of r in the collated index of x, if x has one.
+func (m *rowMaker) collatedRow(out []row, e *crm.Entity, x *crm.Index, r *crm.Record) []row {
+	if !hasCollated(e, x.Fields) {
+		return out
+	}
+	key := m.keys.buffer()
+	for _, name := range x.Fields {
+		f := e.Field(name)
+		key = appendSortKey(key, e, f, r.Value(f.ID))
+	}
+	return append(out, m.indexRow(x.ID+collatedIndex, key, r.ID))
 }
 
 func (m *rowMaker) indexRow(index uint16, key []byte, id crm.RecordID) row {

@@ -2,6 +2,7 @@ package store
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/fnv"
 	"iter"
@@ -9,6 +10,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -17,6 +21,10 @@ import (
 // so far and rebuilds the affected rows, in time proportional to the affected records. If the metadata is
 // not a valid schema, it returns the previous schema and Commit will fail.
 func (tx *Tx) Schema() *crm.Schema {
+	if tx.siteStale {
+		tx.siteStale = false
+		tx.schemaErr = errors.Join(tx.schemaErr, tx.adoptSiteLanguage())
+	}
 	if tx.schemaStale {
 		tx.schemaStale = false
 		tx.schemaErr = tx.reloadSchema()
@@ -35,6 +43,7 @@ func (tx *Tx) noteSchemaChange(e crm.EntityID) {
 	if e == crm.EntityEntity || e == crm.EntityField || e == crm.EntityRule || e == crm.EntityPermission {
 		tx.schemaStale = true
 	}
+	tx.siteStale = tx.siteStale || e == crm.EntitySite
 }
 
 // loadSchema loads the schema at the start of a transaction.
@@ -75,6 +84,13 @@ func (tx *Tx) buildSchema() (*crm.Schema, error) {
 	s, err := crm.SchemaOf(entities, fields, append(rules, permissions...)...)
 	if err != nil {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "build schema", Item: tx.f.path, Message: "the metadata records do not form a valid schema", Err: err}
+	}
+	language, err := tx.Meta(metaSortLanguage)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range s.Entities {
+		e.SortLanguage = string(language)
 	}
 	return s, nil
 }
@@ -176,9 +192,9 @@ func layoutDiff(old, updated *crm.Entity) (*crm.Entity, *crm.Entity) {
 
 // fieldsWithChangedRank returns the fields whose search rank (not searchable, searchable, or part of the
 // title) differs between the two definitions. It returns nil if either definition is nil or the indexes
-// differ too.
+// or titles differ too.
 func fieldsWithChangedRank(old, updated *crm.Entity) []crm.FieldID {
-	if old == nil || updated == nil || indexesLayout(old) != indexesLayout(updated) {
+	if old == nil || updated == nil || !slices.Equal(old.Title, updated.Title) || indexesLayout(old) != indexesLayout(updated) {
 		return nil
 	}
 	rank := func(e *crm.Entity, id crm.FieldID) int {
@@ -220,7 +236,7 @@ func indexLayout(e *crm.Entity, x crm.Index) string {
 	s := "index " + strconv.Itoa(int(x.ID))
 	for _, name := range x.Fields {
 		f := e.Field(name)
-		s += " " + strconv.Itoa(int(f.ID)) + ":" + f.Kind.String()
+		s += " " + strconv.Itoa(int(f.ID)) + ":" + f.Kind.String() + collationOf(e, f)
 	}
 	return s
 }
@@ -240,13 +256,14 @@ func wordLayout(e *crm.Entity) string {
 
 // rowVersion is the version of the code that derives rows from records: rows.go and the index keys and
 // search words of package crm. Increment it when that code produces different rows, so that files rebuild
-// their rows when opened. Version 2 added phone number suffixes.
-const rowVersion = 2
+// their rows when opened.
+const rowVersion = 3
 
 // rowLayout returns a fingerprint of everything that determines a file's rows.
 func rowLayout(s *crm.Schema) uint64 {
 	h := fnv.New64a()
 	binary.Write(h, binary.BigEndian, uint32(rowVersion))
+	fmt.Fprintln(h, unicode.Version, norm.Version) // they determine the search words
 	for _, e := range s.Entities {
 		fmt.Fprintf(h, "%d %s\n", e.ID, entityLayout(e))
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // Validators returns the checks that this package applies to every edit.
-func Validators() []app.Validator { return []app.Validator{validateSiteRemoval} }
+func Validators() []app.Validator { return []app.Validator{validateSiteRemoval, validateSiteLanguage} }
 
 // validateSiteRemoval refuses to delete a site during a rollout, whose later steps may need it.
 // The masters check all other references to the site when they decide the edit.

@@ -83,7 +83,7 @@ func viewsOf(rd *store.Reader, actor, entity string) ([]api.View, error) {
 		}
 	}
 	slices.SortStableFunc(out, func(a, b api.View) int {
-		return cmp.Or(cmp.Compare(a.Entity, b.Entity), cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), CompareBool(b.Owner == actor, a.Owner == actor), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(a.Entity, b.Entity), rd.CompareNames(a.Name, b.Name), CompareBool(b.Owner == actor, a.Owner == actor), cmp.Compare(a.ID, b.ID))
 	})
 	return out, nil
 }

@@ -32,7 +32,7 @@ func Dashboards(rd *app.Reader, _ app.None) (out api.Items[api.DashboardSummary]
 		}
 	}
 	slices.SortFunc(out.Items, func(a, b api.DashboardSummary) int {
-		return cmp.Or(records.CompareBool(b.Owner == rd.Actor, a.Owner == rd.Actor), cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(records.CompareBool(b.Owner == rd.Actor, a.Owner == rd.Actor), rd.CompareNames(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 	rd.RecordsScanned += len(out.Items)
 	return out, nil

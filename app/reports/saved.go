@@ -70,7 +70,7 @@ func ListSavedReports(rd *app.Reader, in ListSavedReportsInput) (out api.Items[a
 		}
 	}
 	slices.SortFunc(out.Items, func(a, b api.SavedReport) int {
-		return cmp.Or(cmp.Compare(crm.FoldText(a.Name), crm.FoldText(b.Name)), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(rd.CompareNames(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 	})
 	rd.RecordsScanned += len(out.Items)
 	return out, nil

@@ -13,6 +13,8 @@ export interface Site {
   etag: string;
   name: string;
   city: string;
+  country: string;
+  language: string; // BCP 47 tag of the language by which the site sorts lists
   territories: string[]; // territory codes
   home: string;
   lease?: number; // how many hours the site can work offline
@@ -37,6 +39,8 @@ export const useSites = () =>
           etag: it.etag,
           name: String(it.name),
           city: String(it.city ?? ""),
+          country: String(it.country ?? ""),
+          language: String(it.language ?? ""),
           territories: (it.territories as string[] | undefined) ?? [],
           home: String(it.home_territory ?? ""),
           lease: it.lease_hours as number | undefined,

@@ -19,38 +19,86 @@ func siteCommand(c *cli.Env) *cobra.Command {
 		Short: "Manage sites",
 		Long: `Manage sites. A site is a location where users work, such as a branch office. Run
 commands that change sites against a master.`,
-	}, siteAdd(c), siteRemove(c), siteLease(c),
-		cli.ListCommand(c, "site", "List sites", "name", "city", "country", "home_territory", "territories", "lease_hours"))
+	}, siteAdd(c), siteUpdate(c), siteRemove(c), siteLease(c),
+		cli.ListCommand(c, "site", "List sites", "name", "city", "country", "language", "home_territory", "territories", "lease_hours"))
 }
 
 func siteAdd(c *cli.Env) *cobra.Command {
-	var city, country, defaultTerritory string
+	var defaultTerritory string
 	var territories []string
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
 		Use: "add NAME", Short: "Add a site",
-		Example: `  tradepost site add lisbon --city Lisbon --country Portugal --territories iberia --default-territory iberia`, Args: cli.WantArgs("NAME"),
+		Example: `  tradepost site add lisbon --city Lisbon --country Portugal --language pt --territories iberia --default-territory iberia`, Args: cli.WantArgs("NAME"),
 	}
 	f := cmd.Flags()
-	f.StringVar(&city, "city", "", "city of the site")
-	f.StringVar(&country, "country", "", "country of the site")
+	location := locationFlags(cmd)
 	f.StringVar(&defaultTerritory, "default-territory", "", "code of the territory for new records that do not belong to an account")
 	f.StringSliceVar(&territories, "territories", nil, "codes of the territories to replicate to the site")
 	wait.Register(cmd)
 	c.CompleteFlagFromNode(cmd, "default-territory", cli.CompleteFieldValues("territory", "code"))
 	c.CompleteFlagFromNode(cmd, "territories", cli.CompleteFieldValues("territory", "code"))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		fields := api.Fields{"name": args[0]}
-		for name, value := range map[string]string{"city": city, "country": country, "home_territory": defaultTerritory} {
-			if value != "" {
-				fields[name] = value
-			}
+		fields := location()
+		fields["name"] = args[0]
+		if defaultTerritory != "" {
+			fields["home_territory"] = defaultTerritory
 		}
 		if len(territories) > 0 {
 			fields["territories"] = territories
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			return cl.Create(ctx, "site", fields, w)
+		})
+	}
+	return cmd
+}
+
+// locationFlags registers the flags that describe where a site is. The returned function returns the fields
+// for the flags that were passed; an empty value clears its field.
+func locationFlags(cmd *cobra.Command) func() api.Fields {
+	f := cmd.Flags()
+	values := map[string]*string{
+		"city":     f.String("city", "", "city of the site"),
+		"country":  f.String("country", "", "country name or code, used for phone numbers that have no country code"),
+		"language": f.String("language", "", "code of the language by which the site sorts lists, such as sv"),
+	}
+	return func() api.Fields {
+		fields := api.Fields{}
+		for name, value := range values {
+			if *value != "" {
+				fields[name] = *value
+			} else if f.Changed(name) {
+				fields[name] = nil
+			}
+		}
+		return fields
+	}
+}
+
+func siteUpdate(c *cli.Env) *cobra.Command {
+	var wait cli.WaitFlag
+	cmd := &cobra.Command{
+		Use: "update NAME", Short: "Change the city, country or language of a site", Args: cli.WantArgs("NAME"),
+		Long: `Change the city, country or language of a site. An empty value clears the setting.
+When the language changes, the site's nodes rebuild the indexes by which they sort
+lists, and apply no other edits until they are done.`,
+		Example:           `  tradepost site update stockholm --country SE --language sv`,
+		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
+	}
+	location := locationFlags(cmd)
+	wait.Register(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		fields := location()
+		if len(fields) == 0 {
+			return cli.UsageError("site update", "pass --city, --country or --language")
+		}
+		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
+			site, err := findSite(ctx, cl, args[0])
+			if err != nil {
+				return client.EditResult{}, err
+			}
+			return cl.Patch(ctx, "site", site.ID, site.ETag, fields, w)
 		})
 	}
 	return cmd

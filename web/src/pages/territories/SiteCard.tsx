@@ -1,5 +1,17 @@
 import { i18n } from "@lingui/core";
-import { Alert, Button, Card, Group, MultiSelect, NumberInput, Select, Stack, Text, Title } from "@mantine/core";
+import {
+  Alert,
+  Button,
+  Card,
+  Group,
+  MultiSelect,
+  NumberInput,
+  Select,
+  Stack,
+  Text,
+  TextInput,
+  Title,
+} from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { useState } from "react";
 import { queryClient } from "../../api/hooks";
@@ -9,6 +21,17 @@ import type { User } from "../../api/users";
 
 const defaultLeaseHours = 24; // how long a site can work offline by default
 
+// The languages offered for sorting. The API accepts any BCP 47 tag.
+const sortLanguages =
+  "ar bg ca cs cy da de el en es et fa fi fr he hi hr hu is it ja ko lt lv nb nl pl pt ro ru sk sl sq sr sv th tr uk vi zh zh-Hant";
+
+function languageOptions(current: string) {
+  const names = new Intl.DisplayNames(i18n.locale, { type: "language" });
+  const options = sortLanguages.split(" ").map((value) => ({ value, label: names.of(value) ?? value }));
+  if (current && !options.some((o) => o.value === current)) options.push({ value: current, label: current });
+  return options.sort((a, b) => a.label.localeCompare(b.label, i18n.locale));
+}
+
 interface Props {
   site: Site;
   territories: Territory[];
@@ -17,11 +40,13 @@ interface Props {
   disabled: boolean;
 }
 
-// SiteCard edits a site's territories and how long it can work offline.
+// SiteCard edits a site's territories, country and language, and how long it can work offline.
 export function SiteCard({ site, territories, users, customerCount, disabled }: Props) {
   const [assigned, setAssigned] = useState(site.territories);
   const [homeTerritory, setHomeTerritory] = useState(site.home);
   const [leaseHours, setLeaseHours] = useState<number | string>(site.lease ?? defaultLeaseHours);
+  const [country, setCountry] = useState(site.country);
+  const [language, setLanguage] = useState(site.language);
   const territoryName = (code: string) => territories.find((t) => t.code === code)?.name ?? code;
   const removed = site.territories.filter((code) => !assigned.includes(code));
   const added = assigned.filter((code) => !site.territories.includes(code));
@@ -29,12 +54,16 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
   const unchanged =
     removed.length + added.length === 0 &&
     homeTerritory === site.home &&
+    country.trim() === site.country &&
+    language === site.language &&
     Number(leaseHours) === (site.lease ?? defaultLeaseHours);
   const save = useMutation({
     mutationFn: () =>
       updateRecord("site", site.id, site.etag, {
         territories: assigned,
         home_territory: homeTerritory || null,
+        country: country.trim() || null,
+        language: language || null,
         lease_hours: Number(leaseHours) === defaultLeaseHours && !site.lease ? null : Number(leaseHours),
       }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "site"] }),
@@ -81,6 +110,27 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
             readOnly={disabled}
           />
         </Group>
+        <Group align="start">
+          <TextInput
+            flex="1 1 10rem"
+            label={i18n.t("Country")}
+            description={i18n.t("For phone numbers without a country code")}
+            value={country}
+            onChange={(e) => setCountry(e.currentTarget.value)}
+            readOnly={disabled}
+          />
+          <Select
+            flex="1 1 10rem"
+            label={i18n.t("Language")}
+            description={i18n.t("Determines the alphabetical order of lists")}
+            data={languageOptions(site.language)}
+            value={language || null}
+            onChange={(value) => setLanguage(value ?? "")}
+            readOnly={disabled}
+            searchable
+            clearable
+          />
+        </Group>
         {removed.length > 0 && (
           <Alert color="orange" role="status" title={i18n.t("Before you save")}>
             {i18n.t(
@@ -117,6 +167,8 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
               onClick={() => {
                 setAssigned(site.territories);
                 setHomeTerritory(site.home);
+                setCountry(site.country);
+                setLanguage(site.language);
                 setLeaseHours(site.lease ?? defaultLeaseHours);
               }}
             >
