@@ -65,13 +65,16 @@ func foldRune(b *strings.Builder, r rune) {
 	b.WriteRune(unicode.ToLower(r))
 }
 
+// MaxWordBytes is the length at which [Words] cuts a word.
+const MaxWordBytes = 40
+
 // Words returns the folded words of s for the search index: runs of letters
 // and digits, each at most 40 bytes, without repeats, in order of appearance.
 func Words(s string) []string {
 	var out []string
 	seen := map[string]bool{}
 	for w := range strings.FieldsFuncSeq(FoldText(s), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }) {
-		w = Truncate(w, 40)
+		w = Truncate(w, MaxWordBytes)
 		if !seen[w] {
 			seen[w] = true
 			out = append(out, w)

@@ -34,10 +34,7 @@ func AppendKey(dst []byte, v Value) []byte {
 	case Choices:
 		return appendTextKey(dst, v.set[0])
 	case Phone:
-		if e := v.E164(); e != "" {
-			return appendTextKey(dst, e)
-		}
-		return appendTextKey(dst, digits(v.str))
+		return appendTextKey(dst, phoneKey(v.str))
 	}
 	return appendTextKey(dst, v.str)
 }

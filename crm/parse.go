@@ -396,7 +396,7 @@ func (f *Field) checkFormat(v Value) error {
 			return f.invalid("%q is not a web address such as https://example.com", Clip(v.str))
 		}
 	case Phone:
-		if len(digits(v.str)) < 3 {
+		if countDigits(v.str) < 3 {
 			return f.invalid("%q is not a phone number", Clip(v.str))
 		}
 	}

@@ -25,7 +25,7 @@ const (
 	Choices   Kind = 8 // a set of choices
 	Link      Kind = 9 // the id of a record of the field's target entity
 	Email     Kind = 10
-	Phone     Kind = 11 // a phone number as the user typed it; see Value.E164
+	Phone     Kind = 11 // a phone number, international if its country is known; see SplitPhone
 	URL       Kind = 12 // http or https
 	Address   Kind = 13 // street, city, state, postal code, country
 	Encrypted Kind = 14 // a text that package fieldcrypt has encrypted
@@ -228,33 +228,12 @@ func (v Value) Address() PostalAddress {
 	return PostalAddress{Street: p[0], City: p[1], State: p[2], PostalCode: p[3], Country: p[4]}
 }
 
-// E164 returns the dialable form of a Phone typed with a leading + or 00
-// (ITU-T E.164: at most 15 digits), else "".
+// E164 returns the number of a Phone in the form of ITU-T E.164, or "" if it is not international.
 func (v Value) E164() string {
-	s := strings.TrimSpace(v.str)
 	if v.kind != Phone {
 		return ""
 	}
-	rest, ok := strings.CutPrefix(s, "+")
-	if !ok {
-		if rest, ok = strings.CutPrefix(s, "00"); !ok {
-			return ""
-		}
-	}
-	d := digits(rest)
-	if len(d) < 7 || len(d) > 15 {
-		return ""
-	}
-	return "+" + d
-}
-
-func digits(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= '0' && r <= '9' {
-			return r
-		}
-		return -1
-	}, s)
+	return SplitPhone(v.str).E164()
 }
 
 // Equal reports whether the two are the same datum. Decimals are equal if

@@ -15,7 +15,7 @@ const (
 // Substitutions and insertions try only the letters that some indexed word has after the same prefix.
 func (r *Reader) fuzzyVariants(word string) []string {
 	letters := []rune(word)
-	if len(letters) < minFuzzyLength {
+	if len(letters) < minFuzzyLength || isUnspacedWord(word) { // there, thousands of letters can follow each one
 		return nil
 	}
 	var out []string

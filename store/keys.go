@@ -39,10 +39,10 @@ var (
 	bucketFeed           = bucket{"feed", "territory:4 rev:8 entity:2 id:16", "empty; one for each live record"}
 	bucketTombstoneFeed  = bucket{"tombstone_feed", "territory:4 rev:8 entity:2 id:16", "empty; one for each tombstone"}
 	bucketMovedOut       = bucket{"moved_out", "territory:4 rev:8 entity:2 id:16", "empty; the record left the territory at rev"}
-	bucketIndex          = bucket{"index/entity:2 index:2", "crm.AppendKey of each field, id:16", "empty"}
+	bucketIndex          = bucket{"index/entity:2 index:2", "crm.AppendKey of each field, id:16", "empty; in index + 0x8000, names have collation keys instead"}
 	bucketRoots          = bucket{"roots", "root:16 entity:2 id:16", "empty"}
 	bucketTombstoneLinks = bucket{"tombstone_links", "parent:16 field:2 entity:2 id:16", "empty; the tombstone's link field holds parent"}
-	bucketWords          = bucket{"words", "word 0x00 entity:2 id:16", "1 if the word is in a title field, else 0: 1 byte; of a phone number word is also 0x01 and its last 9 digits, the last one first"}
+	bucketWords          = bucket{"words", "word 0x00 entity:2 id:16", "1 if the word is in a title field, else 0: 1 byte; word may begin with a marker: 0x01 reversed phone number, 0x02 phone digits, 0x03 whole name"}
 	bucketDigest         = bucket{"digest", "territory:4 bucket:1", "sum:32 count:8, both little-endian"}
 	bucketCount          = bucket{"count", "entity:2", "live records:8"}
 	bucketRefused        = bucket{"refused", "id:16", "crc:4 review:16"}

@@ -3,29 +3,90 @@ package store
 import (
 	"slices"
 	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
 )
 
 const (
-	phoneSuffixMarker = "\x01" // prefix of a phone suffix row; no word starts with it
-	phoneSuffixDigits = 9      // number of trailing digits that identify a phone number; the leading digits vary with how it is written
-	minPhoneDigits    = 5      // minimum digits for a text to be treated as a phone suffix
+	minPhoneDigits   = 5  // minimum digits for a text to be treated as a phone number
+	maxPhoneDigits   = 20 // trailing digits of a number that are indexed
+	maxPhonesPerText = 3
 )
 
-// phoneSuffix returns the index key for the last digits of a phone number, in reverse order, or "" if text
-// cannot be a phone number.
-func phoneSuffix(text string) string {
-	var digits []byte
-	for _, c := range text {
-		switch {
-		case c >= '0' && c <= '9':
-			digits = append(digits, byte(c))
-		case !strings.ContainsRune(" \u00a0+()-./", c):
-			return ""
+// phoneWords returns the entries of the word index for a Phone value. The digit groups of an international
+// number are kept apart from other words, so that groups from different numbers cannot add up to a caller's
+// number. Any other text is indexed as words.
+func phoneWords(text string) (words []string) {
+	for range maxPhonesPerText {
+		p := crm.SplitPhone(text)
+		if p.Number == "" {
+			break
 		}
+		words = append(words, splitWords(p.Label)...)
+		if p.E164() == "" {
+			words = append(words, splitWords(p.Number)...)
+		} else {
+			for _, w := range append(splitWords(p.Number), p.Digits) {
+				words = append(words, phoneWordMarker+w)
+			}
+		}
+		if len(p.Digits) >= minPhoneDigits {
+			suffix := phoneSuffix(p.Digits)
+			if p.International {
+				suffix += "+"
+			}
+			words = append(words, suffix)
+		}
+		text = p.Rest
 	}
-	if len(digits) < minPhoneDigits {
-		return ""
+	words = append(words, splitWords(text)...)
+	return words[:min(len(words), maxTextWords)]
+}
+
+// phoneSuffix returns the prefix of the entries of all numbers that end with digits.
+func phoneSuffix(digits string) string {
+	b := []byte(digits[max(0, len(digits)-maxPhoneDigits):])
+	slices.Reverse(b)
+	return phoneSuffixMarker + string(b)
+}
+
+// phoneAlternatives returns the ways in which q can match a phone number, or nil if q is not one. exact
+// reports whether the country is known, so that the digit groups of other numbers must not match.
+func phoneAlternatives(q SearchQuery) (alternatives [][]term, exact bool) {
+	p := crm.SplitPhone(q.Text)
+	extension := p.Extension()
+	if len(crm.PhoneDigits(p.Number)) < minPhoneDigits || p.Digits == "" || p.Label != "" && !strings.EqualFold(p.Label, "tel:") ||
+		strings.Trim(p.Rest, " -./(\u202c") != "" && extension == "" {
+		return nil, false
 	}
-	slices.Reverse(digits)
-	return phoneSuffixMarker + string(digits[:min(len(digits), phoneSuffixDigits)])
+	international := strings.TrimPrefix(q.Phone, "+")
+	var number term
+	switch {
+	case q.PhoneComplete:
+		number = callerTerm(international)
+	case p.International:
+		number = append(callerTerm(p.Digits), phoneWordMarker+p.Digits)
+	case len(p.Digits) >= minPhoneDigits:
+		number = term{phoneSuffix(p.Digits)}
+	default:
+		number = term{phoneSuffix(crm.PhoneDigits(p.Number))}
+	}
+	if international != "" && !q.PhoneComplete {
+		number = append(number, phoneWordMarker+international)
+	}
+	alternatives = [][]term{{number}}
+	if extension != "" { // the person with that extension ranks above colleagues
+		alternatives = append(alternatives, []term{number, {extension + wordEnd}})
+	}
+	return alternatives, q.PhoneComplete || p.HasPlus()
+}
+
+// callerTerm matches the international number with the given digits, and the national numbers that it ends
+// with; see [crm.PhoneNumber.SameNumber].
+func callerTerm(digits string) term {
+	t := term{phoneSuffix(digits) + "+" + wordEnd}
+	for i := 0; i+crm.MinPhoneSuffix <= len(digits); i++ {
+		t = append(t, phoneSuffix(digits[i:])+wordEnd)
+	}
+	return t
 }

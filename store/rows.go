@@ -150,46 +150,27 @@ func (m *rowMaker) wordRows(out []row, e *crm.Entity, r *crm.Record) []row {
 	}
 	clear(m.seen)
 	k := RecordKey{r.Entity, r.ID}
-	add := func(title bool, value []byte) {
-		for _, f := range e.Fields {
-			if !f.Search || slices.Contains(e.Title, f.Name) != title {
+	add := func(words []string, value []byte) {
+		for _, w := range words {
+			if m.seen[w] {
 				continue
 			}
-			for _, w := range wordsOf(r.Value(f.ID)) {
-				if m.seen[w] {
-					continue
-				}
-				m.seen[w] = true
-				key := appendRecordKey(append(append(m.keys.buffer(), w...), 0), k)
-				out = append(out, row{space: spaceWords, key: m.keys.keep(key), value: value})
+			m.seen[w] = true
+			key := appendRecordKey(append(append(m.keys.buffer(), w...), wordEnd...), k)
+			out = append(out, row{space: spaceWords, key: m.keys.keep(key), value: value})
+		}
+	}
+	addFields := func(title bool, value []byte) {
+		for _, f := range e.Fields {
+			if f.Search && slices.Contains(e.Title, f.Name) == title {
+				add(wordsOf(r.Value(f.ID)), value)
 			}
 		}
 	}
-	add(true, inTitle)
-	add(false, notInTitle)
+	add(nameWords(e, r), inTitle)
+	addFields(true, inTitle)
+	addFields(false, notInTitle)
 	return out
-}
-
-// maxTextWords limits the words indexed per value, so only the beginning of a long email is searchable.
-const maxTextWords = 300
-
-// wordsOf returns the search words of a value. A phone number is indexed by its digit groups, by the full
-// number and by its last digits.
-func wordsOf(v crm.Value) []string {
-	if v.IsNull() {
-		return nil
-	}
-	words := crm.Words(v.String())
-	if v.Kind() != crm.Phone {
-		return words[:min(len(words), maxTextWords)]
-	}
-	if e := v.E164(); e != "" {
-		words = append(words, e[1:])
-	}
-	if suffix := phoneSuffix(v.Str()); suffix != "" {
-		words = append(words, suffix)
-	}
-	return words
 }
 
 // A rowTable manages the derived rows of one file. Changes are buffered until their bucket is read or the

@@ -3,8 +3,8 @@ package store
 import (
 	"bytes"
 	"cmp"
-	"maps"
 	"slices"
+	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -24,6 +24,7 @@ const (
 	scoreOtherWhole = 2
 	scoreTitle      = 4
 	scoreTitleWhole = 8
+	scoreName       = 2 * maxSearchWords * scoreTitleWhole // the query is the whole name; more than any sum of word scores
 )
 
 const (
@@ -32,37 +33,65 @@ const (
 	maxDirectMatchRecords = 200   // with this many candidates or fewer, further words are matched against the records instead of the index
 )
 
-// Search returns the best limit records in which every word of text is a prefix of a word in a searchable
-// field. If entities is empty, it searches all entities. Ties are ordered by entity and then by ID, newest
-// first. Phone numbers match by their last digits, regardless of formatting.
+// A SearchQuery is a search text, with its meaning as a phone number at the user's location.
+type SearchQuery struct {
+	Text          string
+	Phone         string // the E.164 form of Text, or its beginning; "" if unknown
+	PhoneComplete bool   // Phone is a whole number, so no other number matches
+}
+
+// Search is [Reader.SearchFor] for a text whose location is unknown.
+func (r *Reader) Search(text string, entities []*crm.Entity, limit int) ([]Hit, error) {
+	return r.SearchFor(SearchQuery{Text: text}, entities, limit)
+}
+
+// SearchFor returns the best limit records in which every word of the text is a prefix of a word in a
+// searchable field. In scripts without spaces, such as Chinese, any part of a word matches. If entities is
+// empty, it searches all entities. Records whose name is the text come first. Ties are ordered by entity and
+// then by ID, newest first. An incomplete phone number matches by its first or last digits, regardless of
+// formatting.
 //
-// If nothing matches, Search retries allowing one typo per word: a wrong, missing, extra or transposed
+// If nothing matches, SearchFor retries allowing one typo per word: a wrong, missing, extra or transposed
 // letter. Phone numbers are never matched this way, since a different number belongs to a different
 // person. If the rarest word matches more than 8,000 index rows, only the first 8,000 are considered, and
 // the user must type more.
-func (r *Reader) Search(text string, entities []*crm.Entity, limit int) ([]Hit, error) {
+func (r *Reader) SearchFor(q SearchQuery, entities []*crm.Entity, limit int) ([]Hit, error) {
 	if limit <= 0 {
 		return nil, nil
 	}
 	wanted := r.entitySet(entities)
+	phones, exactPhone := phoneAlternatives(q)
 	var words []term
-	for _, w := range crm.Words(text) {
-		words = append(words, term{w})
+	for _, w := range splitWords(q.Text) {
+		t := term{w}
+		if !exactPhone && w[0] <= '9' {
+			t = append(t, phoneWordMarker+w)
+		}
+		words = append(words, t)
+	}
+	if len(words) == 0 {
+		return nil, nil
 	}
 	words = words[:min(len(words), maxSearchWords)]
-	alternatives := [][]term{words}
-	suffix := phoneSuffix(text)
-	if suffix != "" {
-		alternatives = append(alternatives, []term{{suffix}})
-	}
-	found, err := r.searchAlternatives(alternatives, wanted, limit)
-	if len(found) > 0 || suffix != "" || err != nil {
-		return found, err
+	found, err := r.searchAlternatives(append(phones, words, []term{{nameEntry(q.Text) + wordEnd}}), wanted, limit)
+	if len(found) > 0 || phones != nil || err != nil {
+		return sameSpellingFirst(found, q.Text), err
 	}
 	for i, w := range words {
 		words[i] = append(w, r.fuzzyVariants(w[0])...)
 	}
-	return r.searchAlternatives(alternatives[:1], wanted, limit)
+	return r.searchAlternatives([][]term{words}, wanted, limit)
+}
+
+// sameSpellingFirst moves the hits whose title is text before those that differ in accents or punctuation.
+func sameSpellingFirst(hits []Hit, text string) []Hit {
+	for i, h := range hits {
+		if h.Score == scoreName && strings.EqualFold(h.Title, strings.TrimSpace(text)) {
+			hits[i].Score++
+		}
+	}
+	slices.SortStableFunc(hits, func(a, b Hit) int { return cmp.Compare(b.Score, a.Score) })
+	return hits
 }
 
 // searchAlternatives returns the best records that match all terms of at least one alternative.
@@ -73,29 +102,36 @@ func (r *Reader) searchAlternatives(alternatives [][]term, wanted map[crm.Entity
 		if err != nil {
 			return nil, err
 		}
+		if len(found) > len(scores) { // copy the smaller map
+			scores, found = found, scores
+		}
 		for k, n := range found {
 			scores[k] = max(scores[k], n)
 		}
 	}
 	if r.scope != nil {
-		if err := r.rescoreVisible(scores, alternatives, limit); err != nil {
+		var err error
+		if scores, err = r.rescoreVisible(scores, alternatives, limit); err != nil {
 			return nil, err
 		}
 	}
 	return r.topHits(scores, limit)
 }
 
-// rescoreVisible keeps the best records that match on their visible fields and rescores them on those
+// rescoreVisible returns the best records that match on their visible fields, rescored on those
 // fields, because the index also contains words from hidden fields. Rescoring never raises a score, so it
 // stops once no remaining record can rank among the best limit records.
-func (r *Reader) rescoreVisible(scores map[RecordKey]int, alternatives [][]term, limit int) error {
-	keys := bestFirst(scores)
-	indexScores := maps.Clone(scores)
-	clear(scores)
-	for _, k := range keys {
-		betterCount := 0
+func (r *Reader) rescoreVisible(scores map[RecordKey]int, alternatives [][]term, limit int) (map[RecordKey]int, error) {
+	candidates := make([]candidate, 0, len(scores))
+	for k, n := range scores {
+		candidates = append(candidates, candidate{k, n})
+	}
+	slices.SortFunc(candidates, compareRank)
+	scores = map[RecordKey]int{}
+	for _, c := range candidates {
+		k, betterCount := c.key, 0
 		for other, n := range scores {
-			if compareRank(other, n, k, indexScores[k]) < 0 {
+			if compareRank(candidate{other, n}, c) < 0 {
 				betterCount++
 			}
 		}
@@ -106,7 +142,7 @@ func (r *Reader) rescoreVisible(scores map[RecordKey]int, alternatives [][]term,
 			rescored := map[RecordKey]int{k: 0}
 			for _, w := range words {
 				if err := r.searchRecords(w, rescored); err != nil {
-					return err
+					return nil, err
 				}
 			}
 			if n := rescored[k]; n > 0 {
@@ -114,10 +150,10 @@ func (r *Reader) rescoreVisible(scores map[RecordKey]int, alternatives [][]term,
 			}
 		}
 	}
-	return nil
+	return scores, nil
 }
 
-// A term is a query word followed by its fuzzy variants. Each is matched as a prefix.
+// A term is a query word followed by its variants, of which one must match. Each is matched as a prefix.
 type term []string
 
 // matchAllTerms returns the records that match every term, with their scores.
@@ -169,21 +205,21 @@ func (r *Reader) entitySet(entities []*crm.Entity) map[crm.EntityID]bool {
 // searchTerm returns the records that match the term, with their scores. If prevScores is not nil, it
 // returns only records in prevScores and adds their previous scores.
 func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, prevScores map[RecordKey]int) map[RecordKey]int {
-	best := map[RecordKey]int{}
+	var matches []candidate
 	n := 0
 	for _, word := range t {
 		for m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word))); m.next(); {
 			if n++; prevScores == nil && n > maxSearchRows {
 				break
 			}
-			if _, ok := prevScores[m.key]; !wanted[m.key.Entity] || prevScores != nil && !ok {
-				continue
+			if previous, ok := prevScores[m.key]; ok || prevScores == nil && wanted[m.key.Entity] {
+				matches = append(matches, candidate{m.key, previous + rowScore(word, m.sortKey, m.value)})
 			}
-			best[m.key] = max(best[m.key], rowScore(word, m.sortKey, m.value))
 		}
 	}
-	for k := range best {
-		best[k] += prevScores[k]
+	best := make(map[RecordKey]int, len(matches)) // growing the map would take longer than reading the rows
+	for _, c := range matches {
+		best[c.key] = max(best[c.key], c.score)
 	}
 	return best
 }
@@ -216,7 +252,10 @@ func (r *Reader) searchRecords(t term, scores map[RecordKey]int) error {
 
 // rowScore returns the score of a query word that is a prefix of the row's word.
 func rowScore(word string, key, value []byte) int {
-	return score(bytes.Equal(value, inTitle), len(key) == len(word)+1+recordKeySize)
+	if strings.HasPrefix(word, nameMarker) {
+		return scoreName
+	}
+	return score(bytes.Equal(value, inTitle), len(key) <= len(word)+len(wordEnd)+recordKeySize)
 }
 
 func score(title, whole bool) int {
@@ -231,29 +270,38 @@ func score(title, whole bool) int {
 	return scoreOther
 }
 
-// bestFirst returns the records sorted by rank, best first.
-func bestFirst(scores map[RecordKey]int) []RecordKey {
-	return slices.SortedFunc(maps.Keys(scores), func(a, b RecordKey) int { return compareRank(a, scores[a], b, scores[b]) })
+// A candidate is a record with its score.
+type candidate struct {
+	key   RecordKey
+	score int
 }
 
-// compareRank compares two records with their scores. The result is negative if a ranks before b.
-func compareRank(a RecordKey, aScore int, b RecordKey, bScore int) int {
-	return cmp.Or(cmp.Compare(bScore, aScore), cmp.Compare(a.Entity, b.Entity), bytes.Compare(b.ID[:], a.ID[:]))
+// compareRank returns a negative number if a ranks before b.
+func compareRank(a, b candidate) int {
+	if a.score != b.score || a.key.Entity != b.key.Entity {
+		return cmp.Or(cmp.Compare(b.score, a.score), cmp.Compare(a.key.Entity, b.key.Entity))
+	}
+	return bytes.Compare(b.key.ID[:], a.key.ID[:])
+}
+
+// bestCandidates returns the limit records with the best rank, best first.
+func bestCandidates(scores map[RecordKey]int, limit int) (best []candidate) {
+	for k, n := range scores {
+		c := candidate{k, n}
+		if len(best) == limit && compareRank(c, best[limit-1]) > 0 {
+			continue
+		}
+		at, _ := slices.BinarySearchFunc(best, c, compareRank)
+		best = slices.Insert(best, at, c)
+		best = best[:min(len(best), limit)]
+	}
+	return best
 }
 
 func (r *Reader) topHits(scores map[RecordKey]int, limit int) ([]Hit, error) {
-	compare := func(a, b RecordKey) int { return compareRank(a, scores[a], b, scores[b]) }
-	var best []RecordKey
-	for k := range scores {
-		if len(best) == limit && compare(k, best[limit-1]) > 0 {
-			continue
-		}
-		at, _ := slices.BinarySearchFunc(best, k, compare)
-		best = slices.Insert(best, at, k)
-		best = best[:min(len(best), limit)]
-	}
 	var out []Hit
-	for _, k := range best {
+	for _, c := range bestCandidates(scores, limit) {
+		k := c.key
 		rec, err := r.Record(k.Entity, k.ID)
 		if err == nil && liveCount(rec) == 0 {
 			err = r.base.f.corruptError(k.String(), errDanglingRow)
@@ -262,7 +310,7 @@ func (r *Reader) topHits(scores map[RecordKey]int, limit int) ([]Hit, error) {
 			return out, err
 		}
 		e := r.Schema().EntityByID(k.Entity)
-		out = append(out, Hit{e, rec, e.TitleOf(rec), scores[k]})
+		out = append(out, Hit{e, rec, e.TitleOf(rec), c.score})
 	}
 	return out, nil
 }

@@ -134,7 +134,7 @@ func TestSearchAgainstModel(t *testing.T) {
 	db := openBaseWithSchema(t)
 	var all []*crm.Record
 	for n := range 700 {
-		r := account(n, 16, 2, phrase(2))
+		r := account(n, 16, 2, strings.TrimSpace(phrase(2)))
 		setCell(r, accountCity, crm.TextValue(phrase(1)))
 		all = append(all, r)
 	}
@@ -189,6 +189,11 @@ func naiveSearch(all []*crm.Record, text string) map[crm.RecordID]int {
 				break
 			}
 			sum += best
+		}
+		if name := r.Value(accountName).Str(); nameEntry(name) == nameEntry(text) {
+			if sum = scoreName; strings.EqualFold(name, strings.TrimSpace(text)) {
+				sum++
+			}
 		}
 		if sum > 0 {
 			out[r.ID] = sum

@@ -67,13 +67,16 @@ func (r *runner) process(ctx context.Context) error {
 		if err := r.findExisting(rd, unmerged); err != nil {
 			return err
 		}
+		if err := r.resolveLinks(rd, unmerged); err != nil {
+			return err
+		}
+		if err := r.normalizePhones(rd, unmerged); err != nil {
+			return err
+		}
 		if err := r.flagDuplicates(rd, unmerged); err != nil {
 			return err
 		}
-		if err := r.authorize(rd, unmerged); err != nil {
-			return err
-		}
-		return r.resolveLinks(rd, unmerged)
+		return r.authorize(rd, unmerged)
 	})
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/crm/access"
 	"github.com/tradepost-crm/tradepost/crm/privacy"
 	"github.com/tradepost-crm/tradepost/internal/audit"
+	"github.com/tradepost-crm/tradepost/internal/phone"
 )
 
 // requireErasePermission returns an error unless the user has permission to erase persons, regardless of
@@ -53,7 +54,14 @@ func FindPerson(rd *app.Reader, in FindPersonInput) (api.PersonList, error) {
 	if err := requireErasePermission(rd); err != nil {
 		return out, err
 	}
+	country, err := rd.SiteCountry("")
+	if err != nil {
+		return out, err
+	}
 	found, err := privacy.Find(recordsOf(rd), in.Text)
+	if number := phone.Normalize(in.Text, phone.Region(country)); len(found) == 0 && err == nil && number != in.Text {
+		found, err = privacy.Find(recordsOf(rd), number) // a trunk or exit prefix hid the number
+	}
 	for _, rec := range found {
 		out.Items = append(out.Items, personSummary(rd, rd.Schema().EntityByID(rec.Entity), rec))
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/internal/phone"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -214,7 +215,13 @@ func Search(rd *app.Reader, in SearchInput) (out api.Items[api.SearchHit], err e
 	if err != nil {
 		return out, err
 	}
-	hits, err := rd.Search(in.Text, entities, cmp.Or(in.Limit, 20))
+	country, err := rd.SiteCountry("")
+	if err != nil {
+		return out, err
+	}
+	q := store.SearchQuery{Text: in.Text}
+	q.Phone, q.PhoneComplete = phone.ParseQuery(in.Text, phone.Region(country))
+	hits, err := rd.SearchFor(q, entities, cmp.Or(in.Limit, 20))
 	rd.RecordsScanned += len(hits)
 	out.Items = make([]api.SearchHit, len(hits))
 	for i, h := range hits {

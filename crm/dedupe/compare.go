@@ -54,7 +54,9 @@ func featuresOf(e *crm.Entity, r *crm.Record) features {
 		case v.Kind() == crm.Email:
 			add(&x.emails, NormalizeEmail(v.Str()))
 		case v.Kind() == crm.Phone && f.Name != "fax":
-			add(&x.phones, NormalizePhone(v.Str()))
+			if PhoneSuffix(v.Str()) != "" {
+				add(&x.phones, v.Str())
+			}
 		case v.Kind() == crm.Address:
 			add(&x.addresses, NormalizeAddress(v.Address()))
 		case v.Kind() == crm.URL:
@@ -107,10 +109,13 @@ func compare(e *crm.Entity, a, b features) Similarity {
 		a, b   []string
 		score  int
 		reason string
-	}{{a.registrationNumbers, b.registrationNumbers, 60, "same registration number"}, {a.emails, b.emails, 50, "same email"}, {a.phones, b.phones, 40, "same phone"}} {
+	}{{a.registrationNumbers, b.registrationNumbers, 60, "same registration number"}, {a.emails, b.emails, 50, "same email"}} {
 		if intersects(c.a, c.b) {
 			addScore(c.score, c.reason)
 		}
+	}
+	if sharePhone(a, b) {
+		addScore(40, "same phone")
 	}
 	sharesIdentifier, sameName := sim.Score > 0, a.name != "" && a.name == b.name
 	switch {
@@ -142,10 +147,8 @@ func compare(e *crm.Entity, a, b features) Similarity {
 // stores share an info@ email address, and families share both. So the records must agree on every value
 // that both have, and two people must also share an email address that contains their name.
 func isCertain(a, b features) bool {
-	for _, pair := range [][2][]string{{a.emails, b.emails}, {a.phones, b.phones}, {a.addresses, b.addresses}} {
-		if nonEmptyAndDisjoint(pair[0], pair[1]) {
-			return false
-		}
+	if nonEmptyAndDisjoint(a.emails, b.emails) || nonEmptyAndDisjoint(a.addresses, b.addresses) || len(a.phones) > 0 && len(b.phones) > 0 && !sharePhone(a, b) {
+		return false
 	}
 	for _, pair := range [][2]string{{a.domain, b.domain}, {a.company, b.company}, {a.qualifier, b.qualifier}} {
 		if pair[0] != "" && pair[1] != "" && pair[0] != pair[1] {
@@ -159,6 +162,12 @@ func isCertain(a, b features) bool {
 func emailContainsName(email, personName string) bool {
 	local, _, _ := strings.Cut(email, "@")
 	return slices.ContainsFunc(strings.Fields(personName), func(w string) bool { return len(w) > 2 && strings.Contains(local, w) })
+}
+
+func sharePhone(a, b features) bool {
+	return slices.ContainsFunc(a.phones, func(p string) bool {
+		return slices.ContainsFunc(b.phones, func(q string) bool { return SamePhone(p, q) })
+	})
 }
 
 func intersects(a, b []string) bool {

@@ -23,7 +23,7 @@ func TestNormalize(t *testing.T) {
 	checkSame("company", NormalizeName, "Costa e Filhos, Lda.", "Filhos & Costa", "costa filhos lda")
 	checkSame("company", NormalizeName, "Société Générale S.A.", "SOCIETE GENERALE")
 	checkSame("person", NormalizePersonName, "Reis, Ana", "ana  REIS", "Ana Réis")
-	checkSame("phone", NormalizePhone, "+351 21 000 01 00", "021 0000100", "00351-21-000-0100", "(21) 000 0100")
+	checkSame("phone", PhoneSuffix, "+351 21 000 01 00", "021 0000100", "00351-21-000-0100", "(21) 000 0100")
 	checkSame("registration", NormalizeIdentifier, "PT 123-456.789", "pt123456789")
 	checkSame("domain", Domain, "https://www.Acme.example/about", "acme.example")
 	street := func(s string) string { return NormalizeAddress(crm.PostalAddress{Street: s, PostalCode: "1010 Wien"}) }

@@ -75,23 +75,24 @@ func joinLetters(words []string) []string {
 	return out
 }
 
-// phoneDigits is the number of trailing digits by which phone numbers are compared, because prefixes are
-// often omitted.
-const phoneDigits = 8
+// minPhoneDigits is the number of digits below which a phone number identifies nobody.
+const minPhoneDigits = 7
 
-// NormalizePhone returns the trailing digits of a phone number, or "" if it is too short. "+351 21 000 00
-// 00" and "021 0000000" give the same result.
-func NormalizePhone(s string) string {
-	digits := strings.Map(func(r rune) rune {
-		if r >= '0' && r <= '9' {
-			return r
-		}
-		return -1
-	}, s)
-	if len(digits) < phoneDigits-1 {
+// PhoneSuffix returns the last digits of a phone number, or "" if it is too short. Numbers that [SamePhone]
+// matches have the same suffix.
+func PhoneSuffix(s string) string {
+	digits := crm.SplitPhone(s).Digits
+	if len(digits) < minPhoneDigits {
 		return ""
 	}
-	return digits[max(0, len(digits)-phoneDigits):]
+	return digits[max(0, len(digits)-crm.MinPhoneSuffix):]
+}
+
+// SamePhone reports whether two texts are the same phone number with the same extension. "+351 21 000 00 00"
+// and "021 0000000" are, but numbers with different area codes are not.
+func SamePhone(a, b string) bool {
+	p, q := crm.SplitPhone(a), crm.SplitPhone(b)
+	return len(p.Digits) >= minPhoneDigits && p.SameNumber(q) && p.Extension() == q.Extension()
 }
 
 // NormalizeEmail returns the form in which email addresses are compared.

@@ -198,7 +198,11 @@ func keysOf(x features) []uint64 {
 			out = append(out, sum)
 		}
 	}
-	for kind, list := range [][]string{x.emails, x.phones, x.registrationNumbers, x.addresses} {
+	var phones []string
+	for _, p := range x.phones {
+		phones = append(phones, PhoneSuffix(p))
+	}
+	for kind, list := range [][]string{x.emails, phones, x.registrationNumbers, x.addresses} {
 		for _, s := range list {
 			add(byte(kind), s)
 		}

@@ -30,8 +30,8 @@ func identifiersOf(items []Item) (ids identifiers) {
 			case v.IsNull():
 			case f.Kind == crm.Email:
 				words = append(words, regexp.QuoteMeta(v.Str()))
-			case f.Kind == crm.Phone && dedupe.NormalizePhone(v.Str()) != "":
-				ids.phones = append(ids.phones, dedupe.NormalizePhone(v.Str()))
+			case f.Kind == crm.Phone && dedupe.PhoneSuffix(v.Str()) != "":
+				ids.phones = append(ids.phones, v.Str())
 			case f.Kind == crm.Address && dedupe.NormalizeAddress(v.Address()) != "":
 				ids.addresses = append(ids.addresses, dedupe.NormalizeAddress(v.Address()))
 			}
@@ -69,7 +69,7 @@ func (ids identifiers) matchingFields(e *crm.Entity, r *crm.Record) (out []*crm.
 func (ids identifiers) redact(v crm.Value) crm.Value {
 	switch v.Kind() {
 	case crm.Phone:
-		if slices.Contains(ids.phones, dedupe.NormalizePhone(v.Str())) {
+		if slices.ContainsFunc(ids.phones, func(own string) bool { return dedupe.SamePhone(own, v.Str()) }) {
 			return crm.Value{}
 		}
 	case crm.Address:
@@ -94,9 +94,16 @@ func (ids identifiers) redactText(s string) string {
 		return s
 	}
 	return phonePattern.ReplaceAllStringFunc(s, func(number string) string {
-		if slices.Contains(ids.phones, dedupe.NormalizePhone(number)) {
+		if slices.ContainsFunc(ids.phones, func(own string) bool { return mentionsPhone(number, own) }) {
 			return crm.ErasedText
 		}
 		return number
 	})
+}
+
+// mentionsPhone reports whether a number in free text may be the person's own. Without a country code only
+// the last digits are compared, because trunk prefixes vary and a missed number would survive an erasure.
+func mentionsPhone(number, own string) bool {
+	p, q := crm.SplitPhone(number), crm.SplitPhone(own)
+	return p.SameNumber(q) || !(p.HasPlus() && q.HasPlus()) && dedupe.PhoneSuffix(number) == dedupe.PhoneSuffix(own)
 }

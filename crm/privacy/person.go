@@ -58,16 +58,14 @@ func Find(r Records, text string) ([]*crm.Record, error) {
 		return nil, &crm.Error{Code: crm.CodeInvalid, Op: "find a person", Message: "specify an email address, a phone number, a name or an ID"}
 	}
 	id, _ := crm.ParseRecordID(text[strings.LastIndexAny(text, ":/")+1:])
-	email, phone, name := dedupe.NormalizeEmail(text), dedupe.NormalizePhone(text), dedupe.NormalizePersonName(text)
-	if strings.ContainsFunc(text, func(c rune) bool { return c >= 'A' && c <= 'Z' || c >= 'a' && c <= 'z' }) {
-		phone = ""
-	}
+	email, phone, name := dedupe.NormalizeEmail(text), crm.SplitPhone(text), dedupe.NormalizePersonName(text)
+	isPhone := dedupe.PhoneSuffix(text) != "" && phone.Label == "" && (phone.Rest == "" || phone.Extension() != "")
 	var out []*crm.Record
 	err := r.forEachPerson(func(e *crm.Entity, rec *crm.Record) {
 		found := rec.ID == id || name != "" && dedupe.NameOf(e, rec) == name
 		for _, f := range e.Fields {
 			v := rec.Value(f.ID)
-			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.NormalizeEmail(v.Str()) == email || f.Kind == crm.Phone && phone != "" && dedupe.NormalizePhone(v.Str()) == phone
+			found = found || f.Kind == crm.Email && v.Str() != "" && dedupe.NormalizeEmail(v.Str()) == email || f.Kind == crm.Phone && isPhone && phone.SameNumber(crm.SplitPhone(v.Str()))
 		}
 		if found {
 			out = append(out, rec)

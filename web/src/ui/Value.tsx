@@ -3,6 +3,7 @@ import { Anchor } from "@mantine/core";
 import { Link } from "@tanstack/react-router";
 import type { Address, Field, Money } from "../api/types";
 import { dateFormat, numberFormat } from "./format";
+import { telURI } from "./phone";
 
 // Value shows a field's value in the current locale. If links is true, it makes email addresses, phone
 // numbers, URLs and linked records clickable.
@@ -18,7 +19,7 @@ export function Value({ field, value, links }: { field: Field; value: unknown; l
       );
     case "phone":
       return (
-        <Anchor inherit href={`tel:${text.replace(/[^+\d]/g, "")}`}>
+        <Anchor inherit href={telURI(text)}>
           {text}
         </Anchor>
       );

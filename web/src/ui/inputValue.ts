@@ -130,7 +130,7 @@ export function validateInput(field: Field, input: InputValue): string {
         ? ""
         : i18n.t("Enter a valid URL, such as https://example.com.");
     case "phone":
-      return text.replace(/\D/g, "").length >= 3 ? "" : i18n.t("Enter a valid phone number.");
+      return text.replace(/\P{Nd}/gu, "").length >= 3 ? "" : i18n.t("Enter a valid phone number.");
     case "encrypted":
       return field.format === "iban" && !isIBAN(text) ? i18n.t("This IBAN is not valid. Check it for typos.") : "";
     default:

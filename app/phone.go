@@ -1,0 +1,103 @@
+package app
+
+import (
+	"slices"
+	"time"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/internal/phone"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// NormalizePhones is a [Validator] that converts the phone numbers of an edit to international format; see
+// [PhoneNormalizer].
+func NormalizePhones(rd *store.Reader, req *crm.Request, _ time.Time) error {
+	n := PhoneNormalizer{Reader: rd, Ops: req.Ops}
+	for i, op := range req.Ops {
+		cells, err := n.Cells(op)
+		if err != nil {
+			return err
+		}
+		req.Ops[i].Cells = cells
+	}
+	return nil
+}
+
+// A PhoneNormalizer converts phone numbers to international format. A national number belongs to the country
+// of its record's first address that has one. Failing that, it belongs to the country of the record's
+// parent, such as the account of a contact, and then to that of the site. A number that is not valid in that
+// country is kept as entered.
+type PhoneNormalizer struct {
+	Reader *store.Reader
+	Ops    []crm.Op // uncommitted ops that may create or change a record or its parent
+}
+
+// Cells returns the cells of op with their phone numbers converted. A number that the record already has is
+// left alone. Cells does not modify op.
+func (n PhoneNormalizer) Cells(op crm.Op) ([]crm.Input, error) {
+	e := n.Reader.Schema().EntityByID(op.Entity)
+	if e == nil || !slices.ContainsFunc(op.Cells, func(c crm.Input) bool { return c.Value.Kind() == crm.Phone }) {
+		return op.Cells, nil
+	}
+	var stored *crm.Record
+	var err error
+	if op.Kind != crm.OpCreate {
+		if stored, err = n.Reader.Record(op.Entity, op.Record); err != nil {
+			return nil, err
+		}
+	}
+	cells, country := slices.Clone(op.Cells), ""
+	for i, c := range cells {
+		if c.Value.Kind() != crm.Phone || stored != nil && stored.Value(c.Field).Equal(c.Value) {
+			continue
+		}
+		if country == "" && phone.NeedsRegion(c.Value.Str()) {
+			if country, err = n.country(e, op.Record, op.Cells, maxParentDepth); err != nil {
+				return nil, err
+			}
+		}
+		cells[i].Value = crm.PhoneValue(phone.Normalize(c.Value.Str(), phone.Region(country)))
+	}
+	return cells, nil
+}
+
+// maxParentDepth limits the parents searched for an address, because links may form a cycle.
+const maxParentDepth = 3
+
+// country returns the country of a record once n.Ops and cells are applied to it, or "" if it is unknown.
+func (n PhoneNormalizer) country(e *crm.Entity, id crm.RecordID, cells []crm.Input, depth int) (string, error) {
+	stored, err := n.Reader.Record(e.ID, id)
+	if err != nil {
+		return "", err
+	}
+	rec := &crm.Record{}
+	if stored != nil {
+		rec.Cells = slices.Clone(stored.Cells)
+	}
+	set := func(cells []crm.Input) {
+		for _, c := range cells {
+			rec.SetCell(crm.Cell{Field: c.Field, Value: c.Value})
+		}
+	}
+	for i := range n.Ops {
+		if op := &n.Ops[i]; op.Record == id && op.Entity == e.ID {
+			set(op.Cells)
+		}
+	}
+	set(cells)
+	for _, f := range e.Fields {
+		if f.Kind == crm.Address && rec.Value(f.ID).Address().Country != "" {
+			return rec.Value(f.ID).Address().Country, nil
+		}
+	}
+	if f := e.Field(e.Parent); f != nil && depth > 0 && !rec.Value(f.ID).IsNull() {
+		if parent := n.Reader.Schema().Entity(f.Target); parent != nil {
+			return n.country(parent, rec.Value(f.ID).Link(), nil, depth-1)
+		}
+	}
+	site := ""
+	if f := e.Field("site"); f != nil { // a user or a letterhead
+		site = rec.Value(f.ID).Str()
+	}
+	return n.Reader.SiteCountry(site)
+}
