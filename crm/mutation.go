@@ -10,9 +10,6 @@ import (
 // mutationEncodingVersion is the first byte of an encoded Mutation.
 const mutationEncodingVersion = 2
 
-// hasKnownRev is set in the first byte of an encoded Mutation if KnownRev follows that byte.
-const hasKnownRev = 0x80
-
 // MaxMutation bounds an encoded Mutation, in bytes.
 const MaxMutation = 64 << 10
 
@@ -29,6 +26,7 @@ type Mutation struct {
 	Seq         Seq
 	Prev        ChainHash // chain hash of the node's previous mutation
 	HLC         HLC
+	UTCOffset   UTCOffset // of the author's time zone when the edit was made
 	Actor       string
 	Schema      Rev    // version of the schema the author worked under
 	KnownRev    Rev    // latest revision that the author's replica had; 0: unspecified, as at a master
@@ -120,12 +118,7 @@ type Guard struct {
 
 // AppendMutation appends the canonical encoding of m. See docs/internals/storage-format.md.
 func AppendMutation(dst []byte, m *Mutation) []byte {
-	if m.KnownRev == 0 {
-		dst = append(dst, mutationEncodingVersion)
-	} else {
-		dst = binary.AppendUvarint(append(dst, mutationEncodingVersion|hasKnownRev), uint64(m.KnownRev))
-	}
-	dst = binary.BigEndian.AppendUint64(dst, m.Timeline)
+	dst = binary.BigEndian.AppendUint64(append(dst, mutationEncodingVersion), m.Timeline)
 	dst = binary.AppendUvarint(dst, uint64(m.Node))
 	dst = binary.AppendUvarint(dst, uint64(m.Incarnation))
 	dst = binary.AppendUvarint(dst, uint64(m.Seq))
@@ -133,6 +126,8 @@ func AppendMutation(dst []byte, m *Mutation) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(m.HLC))
 	dst = appendString(dst, m.Actor)
 	dst = binary.AppendUvarint(dst, uint64(m.Schema))
+	dst = binary.AppendUvarint(dst, uint64(m.KnownRev))
+	dst = binary.AppendVarint(dst, int64(m.UTCOffset))
 	dst = appendString(dst, m.Intent)
 	dst = binary.AppendUvarint(dst, uint64(len(m.Ops)))
 	for i := range m.Ops {
@@ -175,10 +170,11 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 		return nil, fmt.Errorf("mutation: %w: %d bytes is more than %d", errCorrupt, len(b), MaxMutation)
 	}
 	d := decoder{s: string(b)}
-	knownRev := d.versionAndKnownRev()
-	m := &Mutation{KnownRev: knownRev, Timeline: d.uint64(), Node: NodeID(d.uint32()), Incarnation: Incarnation(d.uint32()), Seq: Seq(d.uvarint())}
+	d.checkMutationVersion()
+	m := &Mutation{Timeline: d.uint64(), Node: NodeID(d.uint32()), Incarnation: Incarnation(d.uint32()), Seq: Seq(d.uvarint())}
 	copy(m.Prev[:], d.take(len(m.Prev)))
-	m.HLC, m.Actor, m.Schema, m.Intent = HLC(d.uint64()), d.string(), Rev(d.uvarint()), d.string()
+	m.HLC, m.Actor, m.Schema = HLC(d.uint64()), d.string(), Rev(d.uvarint())
+	m.KnownRev, m.UTCOffset, m.Intent = Rev(d.uvarint()), d.utcOffset(), d.string()
 	m.Ops = d.ops(m)
 	m.Guards = d.guards()
 	if len(d.s) > 0 {
@@ -191,20 +187,22 @@ func DecodeMutation(b []byte) (*Mutation, error) {
 	return m, nil
 }
 
-// versionAndKnownRev checks the encoding version and then reads the known revision, if there is one.
-func (d *decoder) versionAndKnownRev() (rev Rev) {
+func (d *decoder) checkMutationVersion() {
 	switch v := d.byte(); v {
 	case mutationEncodingVersion:
-	case mutationEncodingVersion | hasKnownRev:
-		if rev = Rev(d.uvarint()); rev == 0 {
-			d.fail("the known revision is 0")
-		}
 	case redactedMarker:
 		d.fail("the content was redacted")
 	default:
 		d.fail("encoding version %d is not %d", v, mutationEncodingVersion)
 	}
-	return rev
+}
+
+func (d *decoder) utcOffset() UTCOffset {
+	minutes := d.varint()
+	if minutes < -maxUTCOffset || minutes > maxUTCOffset {
+		d.fail("UTC offset of %d minutes", minutes)
+	}
+	return UTCOffset(minutes)
 }
 
 // ops reads the ops of m.

@@ -40,6 +40,8 @@ type Request struct {
 	Guards []Guard
 	Result Result      // what the response to the request contains
 	Key    *RequestKey // nil: the request has no idempotency key
+
+	UTCOffset UTCOffset // of the actor's time zone now
 }
 
 // Mutation converts r to a mutation at a node whose base has lineage l. The caller sets its number, clock
@@ -47,7 +49,7 @@ type Request struct {
 // node covers no pending edits, one from an earlier timeline is capped at the fork, and one from an
 // unknown timeline covers nothing.
 func (r Request) Mutation(node NodeID, l Lineage) *Mutation {
-	m := &Mutation{Node: node, Timeline: l.Timeline, Actor: r.Actor, Intent: r.Intent, Ops: slices.Clone(r.Ops), Guards: r.Guards}
+	m := &Mutation{Node: node, Timeline: l.Timeline, UTCOffset: r.UTCOffset, Actor: r.Actor, Intent: r.Intent, Ops: slices.Clone(r.Ops), Guards: r.Guards}
 	if r.Key != nil {
 		m.Key, m.Result = r.Key, r.Result
 	}

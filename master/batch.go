@@ -40,7 +40,7 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 	remaining := syncserver.MaxSubmissionBytes
 	for req := first; req != nil; req = c.pollQueue() {
 		var err error
-		if req.request.Ops, err = c.fillPrices(req.request.Ops); err != nil {
+		if req.request.Ops, err = c.fillPrices(req.request); err != nil {
 			req.fail(err)
 			continue
 		}
@@ -68,9 +68,9 @@ func (c *committer) fillBatch(b *batch, first *commitRequest) {
 }
 
 // fillPrices fills in missing prices on new line items.
-func (c *committer) fillPrices(ops []crm.Op) ([]crm.Op, error) {
-	err := c.m.raftNode.db().View(func(tx *store.Tx) (err error) {
-		ops, err = derive.FillPrices(tx, ops, crm.NewHLC(c.m.nowMillis()))
+func (c *committer) fillPrices(req crm.Request) (ops []crm.Op, err error) {
+	err = c.m.raftNode.db().View(func(tx *store.Tx) (err error) {
+		ops, err = derive.FillPrices(tx, req.Ops, req.UTCOffset.Date(crm.NewHLC(c.m.nowMillis()).Time()))
 		return err
 	})
 	return ops, err

@@ -10,9 +10,9 @@ import (
 // FillPrices returns ops with unit prices added to new lines that have none. It uses the product's price
 // for the document's price book, currency and date. The node that accepts the edit calls it, so the price
 // quoted to the customer holds even if head office has changed it in the meantime. If there is nothing to
-// add, it returns ops itself.
-func FillPrices(v crm.View, ops []crm.Op, now crm.HLC) ([]crm.Op, error) {
-	out, p := ops, pricing{view: v, ops: ops, today: now.Millis() / (24 * 3600 * 1000)}
+// add, it returns ops itself. today is the author's date, which applies to a document that has none.
+func FillPrices(v crm.View, ops []crm.Op, today crm.Value) ([]crm.Op, error) {
+	out, p := ops, pricing{view: v, ops: ops, today: today.Int()}
 	for i := range ops {
 		line := entity{v.Schema().EntityByID(ops[i].Entity)}
 		if ops[i].Kind != crm.OpCreate || !line.isLine() {

@@ -32,7 +32,7 @@ func TestFillPrices(t *testing.T) {
 	} {
 		ops := []crm.Op{fx.op("create order_line/1 " + c.line), fx.op(c.doc)}
 		fx.view(func(tx *store.Tx) {
-			got, err := derive.FillPrices(tx, ops, crm.NewHLC(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC).UnixMilli()))
+			got, err := derive.FillPrices(tx, ops, crm.DateValue(time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -91,7 +91,7 @@ func (c *compiledRule) assign(d *decide.Draft, was, now *crm.Record, linked reco
 	if err != nil {
 		return err
 	}
-	v, err := c.expr.Value(Records{Now: now, Was: was, Linked: linked})
+	v, err := c.expr.Value(Records{Now: now, Was: was, UTCOffset: d.Mutation().UTCOffset, Linked: linked})
 	if errors.Is(err, ErrCostLimit) {
 		return c.costError(d, now)
 	}
@@ -191,7 +191,7 @@ func (c *compiledRule) check(d *decide.Draft, was, now *crm.Record, linked recor
 		return nil
 	}
 	linkMissing := false
-	holds, err := c.expr.Holds(Records{Now: now, Was: was, Linked: func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
+	holds, err := c.expr.Holds(Records{Now: now, Was: was, UTCOffset: d.Mutation().UTCOffset, Linked: func(e crm.EntityID, id crm.RecordID) (*crm.Record, error) {
 		r, err := linked(e, id)
 		linkMissing = linkMissing || r == nil
 		return r, err

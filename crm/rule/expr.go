@@ -9,6 +9,7 @@ import (
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/common/types/ref"
 	"cel.dev/cel-go/interpreter"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -98,6 +99,8 @@ type Records struct {
 	// Linked returns the target of a link, or nil if there is none. It is called for each path that follows a
 	// link.
 	Linked func(crm.EntityID, crm.RecordID) (*crm.Record, error)
+	// UTCOffset is that of the edit's author. The function date uses it.
+	UTCOffset crm.UTCOffset
 }
 
 // ErrCostLimit is returned when an expression takes more than MaxCost steps in a loop or reads more than
@@ -145,7 +148,7 @@ func (ev *evaluation) ResolveName(name string) (any, bool) {
 	}
 	s := &ev.slots[n]
 	if s.path == nil {
-		return toCEL(s.constant), true
+		return ev.toCEL(s.constant), true
 	}
 	v := ev.value(s)
 	if ev.bytesRead += comparedBytes(v); ev.bytesRead > MaxReadBytes {
@@ -155,7 +158,14 @@ func (ev *evaluation) ResolveName(name string) (any, bool) {
 	if s.condition != nil {
 		return types.Bool(s.condition.Test(v)), true
 	}
-	return toCEL(v), true
+	return ev.toCEL(v), true
+}
+
+func (ev *evaluation) toCEL(v crm.Value) ref.Val {
+	if v.Kind() == crm.Instant {
+		return celValue{v, ev.UTCOffset}
+	}
+	return toCEL(v)
 }
 
 func (ev *evaluation) value(s *slot) crm.Value {

@@ -74,9 +74,17 @@ func functions() []cel.EnvOption {
 			return crm.Value{}
 		}), number),
 		unary(operators.Negate, func(v crm.Value) crm.Value { return add(crm.IntegerValue(0), v, true) }, numberType, numberType),
-		unary("date", func(v crm.Value) crm.Value { return crm.DateValue(v.Time()) }, timeType, dateType),
+		cel.Function("date", cel.Overload("date time", []*cel.Type{timeType}, dateType), cel.SingletonUnaryBinding(localDate)),
 		cel.Function("size", cel.Overload("size_text", []*cel.Type{textType}, numberType), cel.Overload("size_set", []*cel.Type{setType}, numberType),
 			cel.SingletonUnaryBinding(size)))
+}
+
+// localDate returns the date of a time for the author of the edit, or null for null.
+func localDate(v ref.Val) ref.Val {
+	if t, ok := v.(celValue); ok {
+		return toCEL(t.utcOffset.Date(t.v.Time()))
+	}
+	return types.NullValue
 }
 
 // A signature is the types of two operands and of the result.
@@ -158,7 +166,7 @@ func addDays(date, days crm.Value, sign int64) crm.Value {
 func size(v ref.Val) ref.Val {
 	w := fromCEL(v)
 	if w.Kind() == crm.Choices {
-		return celValue{crm.IntegerValue(int64(len(w.Set())))}
+		return toCEL(crm.IntegerValue(int64(len(w.Set()))))
 	}
-	return celValue{crm.IntegerValue(int64(len([]rune(w.Str()))))}
+	return toCEL(crm.IntegerValue(int64(len([]rune(w.Str())))))
 }

@@ -8,12 +8,16 @@ import (
 )
 
 // A Preview evaluates a rule against existing records without changing them.
-type Preview struct{ rule *compiledRule }
+type Preview struct {
+	UTCOffset crm.UTCOffset // see [Records]
+
+	rule *compiledRule
+}
 
 // NewPreview compiles the rule. It returns the same errors as [Check].
 func NewPreview(s *crm.Schema, r *crm.Rule) (*Preview, error) {
 	c, err := compileRule(s, r)
-	return &Preview{c}, err
+	return &Preview{rule: c}, err
 }
 
 // Entity returns the entity that the rule applies to.
@@ -24,7 +28,7 @@ func (p *Preview) Entity() *crm.Entity { return p.rule.entity }
 // instead of the current one. Transition rules never match, because the record is not changing. Errors
 // come from linked.
 func (p *Preview) Evaluate(r *crm.Record, linked func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (string, error) {
-	c, records := p.rule, Records{Now: r, Was: r, Linked: linked}
+	c, records := p.rule, Records{Now: r, Was: r, UTCOffset: p.UTCOffset, Linked: linked}
 	if c.assigns() {
 		return p.evaluateAssignment(records)
 	}

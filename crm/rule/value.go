@@ -47,7 +47,10 @@ func typeOf(k crm.Kind) *cel.Type {
 }
 
 // A celValue wraps a value other than Null, Bool or Choices for CEL evaluation.
-type celValue struct{ v crm.Value }
+type celValue struct {
+	v         crm.Value
+	utcOffset crm.UTCOffset // for an Instant: determines its date
+}
 
 var _ ref.Val = celValue{}
 
@@ -56,7 +59,7 @@ func toCEL(v crm.Value) ref.Val {
 	case v.Kind() == crm.Choices:
 		elems := make([]ref.Val, 0, len(v.Set()))
 		for _, e := range v.Set() {
-			elems = append(elems, celValue{crm.TextValue(e)})
+			elems = append(elems, celValue{v: crm.TextValue(e)})
 		}
 		return types.NewRefValList(types.DefaultTypeAdapter, elems)
 	case v.IsNull():
@@ -64,7 +67,7 @@ func toCEL(v crm.Value) ref.Val {
 	case v.Kind() == crm.Bool:
 		return types.Bool(v.Bool())
 	}
-	return celValue{v}
+	return celValue{v: v}
 }
 
 func fromCEL(v ref.Val) crm.Value {
