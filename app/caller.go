@@ -30,6 +30,8 @@ type Caller struct {
 	Session         string          // id of the browser session; "" for a token or background work
 	AuthenticatedAt time.Time       // time of the last interactive sign-in at this node; zero if none
 	IdempotencyKey  *IdempotencyKey // key of the current request; nil if it has none
+	RequestZone     *time.Location  // time zone that the request names; nil if none. Use [App.Zone] to get the caller's zone
+	Languages       string          // locales that the request prefers, in the format of Accept-Language; may be ""
 }
 
 // RecentLoginWindow is how long an authentication counts as recent.

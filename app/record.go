@@ -5,7 +5,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/access"
@@ -103,16 +102,6 @@ func EditedRecords(rd *store.Reader, e *crm.Entity, ops []crm.Op, fields ...stri
 			}
 		}
 	}
-}
-
-// TimeZone returns the zone with an IANA name, UTC for "". It refuses "Local", which means
-// something different at each node. The error has crm.CodeInvalid.
-func TimeZone(name string) (*time.Location, error) {
-	zone, err := time.LoadLocation(name)
-	if err != nil || name == "Local" {
-		return nil, Invalid("time_zone", "unknown time zone %q; use an IANA name such as Europe/Oslo", Truncate(name))
-	}
-	return zone, nil
 }
 
 // LinkedRecord returns the record that a link field of r points to, or nil if it is deleted or this node

@@ -137,6 +137,11 @@ func (a *App) prepare(ctx context.Context, c Caller, consistency crm.Consistency
 		if crm.IsImportIntent(req.Intent) && c.Channel != Job {
 			return Invalid("intent", "%q is reserved for imports; use another name", req.Intent)
 		}
+		zone, err := a.Zone(unscoped, c)
+		if err != nil {
+			return err
+		}
+		req.UTCOffset = crm.UTCOffsetOf(now.In(zone))
 		if err := authorize(rd, req); err != nil {
 			return err
 		}

@@ -28,6 +28,7 @@ type Client struct {
 	HTTP    *http.Client // nil: http.DefaultClient
 
 	Failover *Failover // nil disables failover
+	TimeZone string    // IANA name of the time zone for dates; "": the user's, else the site's, else UTC
 
 	key string // see WithIdempotencyKey
 }
@@ -138,6 +139,9 @@ func (c *Client) newHTTPRequest(ctx context.Context, q request) (*http.Request, 
 	}
 	if body != nil {
 		r.Header.Set("Content-Type", contentType)
+	}
+	if c.TimeZone != "" {
+		r.Header.Set(api.HeaderTimeZone, c.TimeZone)
 	}
 	if c.Token != "" {
 		r.Header.Set("Authorization", "Bearer "+c.Token)

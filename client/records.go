@@ -267,7 +267,6 @@ type Export struct {
 	Query
 	Format string // csv, xlsx, jsonl, vcard, vcard3 or ical; "" is csv
 	Raw    bool   // CSV only: do not escape text that a spreadsheet would treat as a formula
-	Zone   string // time zone, for calendars
 	Reason string // the reason for including encrypted fields; "" omits them
 }
 
@@ -278,7 +277,6 @@ func (c *Client) Export(ctx context.Context, entity string, x Export, w io.Write
 	setParam(q, "filter", x.Filter)
 	setParam(q, "sort", x.Sort)
 	setParam(q, "format", x.Format)
-	setParam(q, "zone", x.Zone)
 	if x.Raw {
 		q.Set("raw", "true")
 	}

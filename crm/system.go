@@ -45,6 +45,7 @@ const (
 	SiteCountry     FieldID = 20
 	SiteLeaseHours  FieldID = 21 // how many hours the site may rely on cached permissions while offline; empty: 24
 	SiteLanguage    FieldID = 22 // BCP 47 tag of the language by which the site's nodes sort lists; empty: no language
+	SiteTimeZone    FieldID = 23 // IANA name; applies to users who have no time zone of their own
 )
 
 // Fields of a node.
@@ -178,7 +179,8 @@ func systemEntities() []*Entity {
 			field(SiteName, "name", "Name", Text).with(unique).with(searchable), field(SiteCity, "city", "City", Text).with(searchable),
 			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
 			field(SiteCountry, "country", "Country", Text), field(SiteLanguage, "language", "Language", Text),
-			field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer)}},
+			field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer),
+			field(SiteTimeZone, "time_zone", "Time zone", Text).with(maxBytes(64))}},
 		{ID: EntityNode, Name: "node", Label: "Node", Plural: "Nodes", Home: HomeShared, System: true, Title: []string{"number"}, Fields: append([]*Field{
 			field(NodeNumber, "number", "Number", Integer).with(autoNumbered), field(NodeSite, "site", "Site", Text).with(required).with(indexed),
 			field(NodeRole, "role", "Role", Choice).with(required).with(options("master", "replica")),

@@ -1,13 +1,14 @@
 package importer
 
 import (
+	"cmp"
 	"encoding/csv"
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app/importer/vobject"
-	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
@@ -33,7 +34,8 @@ type ExportOptions struct {
 	Decrypted         bool     // the records contain decrypted values; otherwise encrypted fields are omitted
 	IncludeLinkTitles bool     // CSV and XLSX: add a column with the target's title after each link
 	Raw               bool     // CSV only: do not escape text that a spreadsheet would treat as a formula
-	Zone              string   // calendars only: the time zone for all-day events; "" is UTC
+
+	Zone *time.Location // for all-day events in a calendar, and for times in a workbook; nil is UTC
 }
 
 // A Writer writes records to a file.
@@ -45,9 +47,7 @@ type Writer interface {
 
 // NewWriter returns a Writer that exports to w. reader provides the titles of linked records.
 func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store.Reader) (Writer, error) {
-	if err := (api.ImportSpec{Zone: o.Zone}).Validate(); err != nil {
-		return nil, err
-	}
+	o.Zone = cmp.Or(o.Zone, time.UTC)
 	switch o.Format {
 	case CSV, XLSX:
 	case VCard4, VCard3, Calendar:
@@ -63,7 +63,7 @@ func NewWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func() *store
 		c.reader = reader
 	}
 	if o.Format == XLSX {
-		return newWorkbookWriter(c)
+		return newWorkbookWriter(c, o.Zone)
 	}
 	out := &csvWriter{columns: c, w: csv.NewWriter(w), raw: o.Raw}
 	return out, out.w.Write(c.header())
@@ -210,7 +210,7 @@ func newVObjectWriter(w io.Writer, e *crm.Entity, o ExportOptions, reader func()
 	if o.Format == VCard3 {
 		version = "3.0"
 	}
-	out := &vobjectWriter{w: vobject.NewWriter(w, t, version, zoneOf(api.ImportSpec{Zone: o.Zone})), reader: reader}
+	out := &vobjectWriter{w: vobject.NewWriter(w, t, version, o.Zone), reader: reader}
 	for _, column := range t.Columns() {
 		name, part, _ := strings.Cut(strings.TrimSuffix(column, "?"), ".")
 		c := vobjectColumn{field: e.Field(name), part: catalog.AddressPart(part)}

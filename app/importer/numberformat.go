@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -16,7 +17,7 @@ type numberFormat struct {
 	date, clock bool
 	elapsed     bool // a duration, whose hours can exceed 23
 	seconds     bool
-	utc         bool
+	offset      string // UTC offset that follows the time, such as Z or +05:30; empty: none
 	percent     bool   // the number is displayed times 100
 	symbol      string // a currency symbol or code, or a percent sign that does not scale
 	decimals    int    // minimum number of decimals
@@ -118,7 +119,9 @@ func parseNumberFormat(code string) *numberFormat {
 	f.date = !hasDigits && (f.date || hasMonth && !f.clock && !f.elapsed)
 	f.clock = f.clock && !hasDigits
 	text := strings.Trim(literal.String(), " \u00a0()-+")
-	f.utc = strings.HasSuffix(text, "UTC") || strings.HasSuffix(text, "Z")
+	if m := offsetSuffix.FindStringSubmatch(text); m != nil {
+		f.offset = cmp.Or(m[1], "Z")
+	}
 	// Text before a whole number, as in "INV-"0000 or "R"0000, is part of an identifier.
 	padded := strings.Contains(string(f.mask), string([]rune{zeroDigit, zeroDigit}))
 	if text == "%" || (quantity || !padded) && (isCurrencyCode(text) || len(currenciesOf(text)) > 0) && !strings.Contains(literal.String(), text+"-") {
@@ -228,10 +231,13 @@ func (f *numberFormat) timeText(serial float64, date1904 bool) string {
 	}
 	t := time.Unix(epoch.Unix()+seconds, 0).UTC()
 	switch {
-	case f.utc:
-		return t.Format(time.RFC3339)
+	case f.offset != "":
+		return t.Format("2006-01-02T15:04:05") + f.offset
 	case seconds%secondsPerDay == 0:
 		return t.Format(time.DateOnly)
 	}
 	return t.Format(time.DateTime)
 }
+
+// offsetSuffix matches the UTC offset at the end of the literal text of a time format.
+var offsetSuffix = regexp.MustCompile(`(?:Z|UTC([+-]\d\d:\d\d)?)$`)

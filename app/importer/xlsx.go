@@ -19,11 +19,12 @@ type workbookWriter struct {
 	out    *excelize.StreamWriter
 	row    int
 	styles map[string]int // style IDs by number format
+	zone   *time.Location
 }
 
-func newWorkbookWriter(c columns) (*workbookWriter, error) {
+func newWorkbookWriter(c columns, zone *time.Location) (*workbookWriter, error) {
 	f := excelize.NewFile()
-	w := &workbookWriter{columns: c, f: f, styles: map[string]int{}}
+	w := &workbookWriter{columns: c, f: f, styles: map[string]int{}, zone: zone}
 	var err error
 	if w.out, err = f.NewStreamWriter("Sheet1"); err != nil {
 		return nil, err
@@ -81,7 +82,11 @@ func (w *workbookWriter) cell(f *crm.Field, v crm.Value) (any, error) {
 	case v.Kind() == crm.Date:
 		format, value = "yyyy-mm-dd", v.Time()
 	case v.Kind() == crm.Instant:
-		format, value = `yyyy-mm-dd hh:mm:ss" UTC"`, v.Time()
+		local := v.Time().In(w.zone)
+		_, offset := local.Zone()
+		// A date cell has no time zone, so its format shows the offset, and an import reads it from there.
+		format = `yyyy-mm-dd hh:mm:ss" UTC` + strings.TrimSuffix(local.Format("Z07:00"), "Z") + `"`
+		value = local.UTC().Add(time.Duration(offset) * time.Second)
 	case (v.Kind() == crm.Integer || v.Kind() == crm.Decimal) && len(v.Number()) <= maxExactDigits:
 		n, err := strconv.ParseFloat(v.Number(), 64)
 		_, decimals, ok := strings.Cut(v.Number(), ".")

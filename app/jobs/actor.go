@@ -2,6 +2,7 @@ package jobs
 
 import (
 	"context"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
@@ -12,11 +13,22 @@ import (
 type actorNode struct {
 	app   *app.App
 	actor string
+	zone  *time.Location // nil: the user's
 }
 
-func (j *Jobs) nodeFor(actor string) actorNode { return actorNode{j.cfg.App, actor} }
+func (j *Jobs) nodeFor(actor string) actorNode { return actorNode{app: j.cfg.App, actor: actor} }
 
-func (n actorNode) caller() app.Caller { return app.Caller{Actor: n.actor, Channel: app.Job} }
+// inZone returns n with the time zone in which the job was started. It ignores an empty or unknown name.
+func (n actorNode) inZone(name string) actorNode {
+	if zone, err := app.TimeZone(name); name != "" && err == nil {
+		n.zone = zone
+	}
+	return n
+}
+
+func (n actorNode) caller() app.Caller {
+	return app.Caller{Actor: n.actor, Channel: app.Job, RequestZone: n.zone}
+}
 
 func (n actorNode) Read(ctx context.Context, consistency crm.Consistency, fn func(*store.Reader) error) (crm.Freshness, error) {
 	return n.app.Read(ctx, n.caller(), consistency, func(rd *store.Reader) error {

@@ -37,7 +37,11 @@ func (j *Jobs) StartMass(ctx context.Context, c app.Caller, req api.MassUpdate) 
 	var plan *mass.Plan
 	var secrets []app.Secret
 	_, err := j.cfg.App.Read(ctx, c, crm.Consistency{Level: crm.Local}, func(rd *store.Reader) (err error) {
-		if plan, err = mass.Select(rd, req, j.cfg.App.NewID()); err != nil {
+		zone, err := j.cfg.App.Zone(rd, c)
+		if err != nil {
+			return err
+		}
+		if plan, err = mass.Select(rd, req, j.cfg.App.NewID(), zone); err != nil {
 			return err
 		}
 		// Check step-up authentication now, because the job runs without a session and app.Write cannot check it
@@ -90,7 +94,7 @@ func (j *Jobs) runMassUpdate(ctx context.Context, entry *jobEntry) error {
 		return err
 	}
 	var progress api.JobCounts
-	err = plan.Run(ctx, mass.Run{Node: j.nodeFor(entry.Actor), Unscoped: j.trustedNode, NewID: j.cfg.App.NewID, Progress: func(n api.JobCounts) {
+	err = plan.Run(ctx, mass.Run{Node: j.nodeFor(entry.Actor).inZone(plan.Zone), Unscoped: j.trustedNode, NewID: j.cfg.App.NewID, Progress: func(n api.JobCounts) {
 		j.mu.Lock()
 		defer j.mu.Unlock()
 		progress.Add(n)

@@ -12,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/mass"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
 )
 
 // A Service exposes a node's jobs to callers. A caller with restricted permissions sees only their own
@@ -119,6 +120,9 @@ func (s Service) Analyze(ctx context.Context, c *app.Call, in Input[api.ImportRe
 	if err := s.authorize(ctx, c, in.ID); err != nil {
 		return api.FileProfile{}, err
 	}
+	if err := setDefaultZone(ctx, c, &in.Body.ImportSpec); err != nil {
+		return api.FileProfile{}, err
+	}
 	plan, err := s.Jobs.Analyze(ctx, in.Job, in.Body.ImportSpec)
 	if err != nil {
 		return api.FileProfile{}, err
@@ -170,13 +174,32 @@ func (s Service) Start(ctx context.Context, c *app.Call, in Input[api.ImportRequ
 	if err := s.authorizeEdits(ctx, c, in.ID); err != nil {
 		return api.Job{}, err
 	}
+	if err := setDefaultZone(ctx, c, &in.Body.ImportSpec); err != nil {
+		return api.Job{}, err
+	}
 	return s.Jobs.Start(ctx, in.Job, c.Caller, in.Body.ImportSpec, in.Body.DryRun)
+}
+
+// setDefaultZone gives an import that names no time zone the caller's.
+func setDefaultZone(ctx context.Context, c *app.Call, spec *api.ImportSpec) error {
+	_, err := c.App.Read(ctx, c.Caller, app.Local, func(rd *store.Reader) error {
+		zone, err := c.App.Zone(rd, c.Caller)
+		if spec.Zone == "" {
+			spec.Zone = zone.String()
+		}
+		return err
+	})
+	return err
 }
 
 // PreviewMass returns what a mass update would do, and changes nothing.
 func (s Service) PreviewMass(ctx context.Context, c *app.Call, in api.MassUpdate) (api.MassPreview, error) {
 	return app.Query(ctx, c, func(rd *app.Reader) (api.MassPreview, error) {
-		plan, err := mass.Select(rd.Reader, in, crm.RecordID{})
+		zone, err := rd.Zone()
+		if err != nil {
+			return api.MassPreview{}, err
+		}
+		plan, err := mass.Select(rd.Reader, in, crm.RecordID{}, zone)
 		if err != nil {
 			return api.MassPreview{}, err
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -18,6 +19,7 @@ import (
 type Plan struct {
 	ID      crm.RecordID   // ID of the mass_update record
 	Request api.MassUpdate // the request, with Records cleared; Entity is set even for an undo
+	Zone    string         // name of the time zone of dates in the filter; "" is UTC
 	Targets []*Target
 }
 
@@ -78,16 +80,16 @@ func Count(targets []*Target) (n api.JobCounts, skippedValues int) {
 }
 
 // Select validates a request against the data visible to rd, and selects its records. id is the id for a
-// new mass_update record. The error is a *crm.Error for an unknown entity or field, a value that does not
-// fit its field, or a filter that does not parse.
-func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID) (*Plan, error) {
+// new mass_update record, and zone is the caller's. The error is a *crm.Error for an unknown entity or
+// field, a value that does not fit its field, or a filter that does not parse.
+func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID, zone *time.Location) (*Plan, error) {
 	if req.Verb == api.MassUndo {
 		return selectUndo(rd, req)
 	}
 	if req.ID != "" {
 		return nil, app.Invalid("id", "only an undo names a mass update")
 	}
-	c, err := parseChange(rd.Schema(), req)
+	c, err := parseChange(rd.Schema(), req, zone.String())
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +102,7 @@ func Select(rd *store.Reader, req api.MassUpdate, id crm.RecordID) (*Plan, error
 			}
 		}
 	}
-	p := &Plan{ID: id, Request: req}
+	p := &Plan{ID: id, Request: req, Zone: zone.String()}
 	p.Request.Records, p.Request.Name = nil, cmp.Or(req.Name, string(req.Verb))
 	switch {
 	case req.Records != nil && req.Filter != "":
@@ -190,7 +192,7 @@ type change struct {
 	isRestore bool
 }
 
-func parseChange(schema *crm.Schema, req api.MassUpdate) (c change, err error) {
+func parseChange(schema *crm.Schema, req api.MassUpdate, zoneName string) (c change, err error) {
 	kind, ok := map[api.MassVerb]crm.OpKind{api.MassPatch: crm.OpPatch, api.MassDelete: crm.OpDelete, api.MassRestore: crm.OpRestore}[req.Verb]
 	if !ok {
 		return c, app.Invalid("verb", "unknown verb %q; use patch, delete, restore or undo", app.Truncate(string(req.Verb)))
@@ -198,8 +200,12 @@ func parseChange(schema *crm.Schema, req api.MassUpdate) (c change, err error) {
 	if c.entity, err = app.EntityOf(schema, req.Entity); err != nil {
 		return c, err
 	}
+	zone, err := app.TimeZone(zoneName)
+	if err != nil {
+		return c, err
+	}
 	// The filter is stored as plaintext. That is safe because Parse rejects conditions on encrypted fields.
-	if c.where, err = query.Parse(schema, c.entity, req.Filter); err != nil {
+	if c.where, err = query.ParseWith(schema, c.entity, req.Filter, query.Options{Zone: zone}); err != nil {
 		return c, app.WithParam("filter", err)
 	}
 	switch fields := len(req.Set) + len(req.Add) + len(req.Remove); {
@@ -294,7 +300,7 @@ func (p *Plan) Secrets(schema *crm.Schema) ([]app.Secret, error) {
 	if p.Request.Verb != api.MassPatch || len(p.Targets) == 0 {
 		return nil, nil
 	}
-	c, err := parseChange(schema, p.Request)
+	c, err := parseChange(schema, p.Request, p.Zone)
 	for i := range c.ops {
 		c.ops[i].Record = p.Targets[0].Record
 	}

@@ -36,10 +36,9 @@ type ExportInput struct {
 	Format string `query:"format" doc:"csv (the default), xlsx, jsonl, vcard, vcard3 or ical"`
 	Fields string `query:"fields" doc:"Columns; by default all that an import may write"`
 	Selection
-	Titles bool   `query:"titles" doc:"In csv and xlsx, add a column with the title next to each link"`
-	Raw    bool   `query:"raw" doc:"In csv, do not escape text that a spreadsheet would run as formulas"`
-	Zone   string `query:"zone" doc:"Time zone of a calendar"`
-	Reveal bool   `query:"reveal" doc:"Include encrypted values where the caller may reveal them; needs the header Tradepost-Reason"`
+	Titles bool `query:"titles" doc:"In csv and xlsx, add a column with the title next to each link"`
+	Raw    bool `query:"raw" doc:"In csv, do not escape text that a spreadsheet would run as formulas"`
+	Reveal bool `query:"reveal" doc:"Include encrypted values where the caller may reveal them; needs the header Tradepost-Reason"`
 }
 
 // An Export writes records to a file. It reads one page at a time, so that a slow receiver does not hold a
@@ -82,7 +81,7 @@ func (x *Export) prepare(rd *app.Reader, in ExportInput) error {
 	if _, err := app.ExportReader(rd.Reader, e); err != nil {
 		return err
 	}
-	if x.list, err = in.parse(rd.Schema(), e, nil); err != nil {
+	if x.list, err = in.parse(rd, e, nil); err != nil {
 		return err
 	}
 	x.list.Limit = query.MaxLimit
@@ -94,7 +93,11 @@ func (x *Export) prepare(rd *app.Reader, in ExportInput) error {
 		x.out = &jsonLinesWriter{x: x, fields: fields}
 		return nil
 	}
-	opts := importer.ExportOptions{Format: in.Format, Decrypted: in.Reveal, IncludeLinkTitles: in.Titles, Raw: in.Raw, Zone: in.Zone}
+	zone, err := rd.Zone()
+	if err != nil {
+		return err
+	}
+	opts := importer.ExportOptions{Format: in.Format, Decrypted: in.Reveal, IncludeLinkTitles: in.Titles, Raw: in.Raw, Zone: zone}
 	for _, f := range fields {
 		opts.Fields = append(opts.Fields, f.Name)
 	}

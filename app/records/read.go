@@ -70,10 +70,10 @@ type Selection struct {
 	Sort   string `query:"sort" doc:"Fields to sort by, with a minus for descending order: -close_date,name"`
 }
 
-func (s Selection) parse(schema *crm.Schema, e *crm.Entity, find query.Finder) (l query.List, err error) {
+func (s Selection) parse(rd *app.Reader, e *crm.Entity, find query.Finder) (l query.List, err error) {
 	l.Entity = e
-	if l.Where, err = query.ParseWithFinder(schema, e, s.Filter, find); err != nil {
-		return l, app.WithParam("filter", err)
+	if l.Where, err = rd.ParseFilter(e, s.Filter, find); err != nil {
+		return l, err
 	}
 	if l.Sort, err = query.ParseSort(e, s.Sort); err != nil {
 		return l, app.WithParam("sort", err)
@@ -112,7 +112,7 @@ func List(rd *app.Reader, in ListInput) (app.JSON[api.RecordList], error) {
 		filtersOnEncrypted = true
 		return rd.App.Env().Keys.Ring().Search(e.ID, f.ID, text).Matches
 	}
-	l, err := in.parse(rd.Schema(), e, find)
+	l, err := in.parse(rd, e, find)
 	if err != nil {
 		return nil, err
 	}
@@ -176,8 +176,8 @@ func listPerChoice(rd *app.Reader, l query.List, fieldName, filter string, find 
 		if filter != "" {
 			condition = "(" + filter + ") && " + condition
 		}
-		if l.Where, err = query.ParseWithFinder(rd.Schema(), l.Entity, condition, find); err != nil {
-			return all, app.WithParam("filter", err)
+		if l.Where, err = rd.ParseFilter(l.Entity, condition, find); err != nil {
+			return all, err
 		}
 		page, err := rd.List(l)
 		if err != nil {

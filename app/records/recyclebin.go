@@ -79,10 +79,8 @@ func newRecycleBinFilter(rd *app.Reader, in RecycleBinInput) (recycleBinFilter, 
 	if b.entity, err = app.EntityOf(rd.Schema(), in.Entity); err != nil {
 		return b, err
 	}
-	if b.where, err = query.Parse(rd.Schema(), b.entity, in.Filter); err != nil {
-		return b, app.WithParam("filter", err)
-	}
-	return b, nil
+	b.where, err = rd.ParseFilter(b.entity, in.Filter, nil)
+	return b, err
 }
 
 func (b recycleBinFilter) matches(rec *crm.Record) (ok bool, err error) {

@@ -32,7 +32,7 @@ func countViolations(ctx context.Context, in api.TestRuleRequest, rd *app.Reader
 	if err := kinds.Check(crm.ChoiceValue(in.Kind)); err != nil {
 		return out, err
 	}
-	preview, err := rule.NewPreview(rd.Schema(), &crm.Rule{Name: in.Name, Entity: in.Entity, Kind: crm.RuleKind(in.Kind), Field: in.Field, Expression: in.Expression, Message: in.Message, Active: true})
+	preview, err := newPreview(rd, &crm.Rule{Name: in.Name, Entity: in.Entity, Kind: crm.RuleKind(in.Kind), Field: in.Field, Expression: in.Expression, Message: in.Message, Active: true})
 	if err != nil {
 		return out, err
 	}
@@ -56,6 +56,17 @@ func countViolations(ctx context.Context, in api.TestRuleRequest, rd *app.Reader
 		}
 	}
 	return out, nil
+}
+
+// newPreview returns a preview that evaluates the rule as for an edit that the caller makes now.
+func newPreview(rd *app.Reader, r *crm.Rule) (*rule.Preview, error) {
+	preview, err := rule.NewPreview(rd.Schema(), r)
+	if err != nil {
+		return nil, err
+	}
+	now, err := rd.LocalNow()
+	preview.UTCOffset = crm.UTCOffsetOf(now)
+	return preview, err
 }
 
 // recordsToTest yields the records to test the rule against: the one named by in.Record, otherwise the
@@ -148,7 +159,7 @@ func recomputeOps(rd *app.Reader, name, cursor string) ([]crm.Op, api.ApplyRuleR
 	if i < 0 {
 		return nil, out, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "there is no active computed-field rule with this name"}
 	}
-	preview, err := rule.NewPreview(rd.Schema(), rd.Schema().Rules[i])
+	preview, err := newPreview(rd, rd.Schema().Rules[i])
 	if err != nil {
 		return nil, out, err
 	}

@@ -17,9 +17,9 @@ const (
 	yearsAfter  = 20
 )
 
-// normalizeTimeZones validates the time zone of a calendar or user and stores the zone's UTC offset
-// changes in the clock_changes field. Decisions use the stored changes, because nodes may have different
-// time zone databases, or none.
+// normalizeTimeZones validates the time zone of a site, calendar or user. For the last two, it stores the
+// zone's UTC offset changes in the clock_changes field. Decisions use the stored changes, because nodes may
+// have different time zone databases, or none.
 func normalizeTimeZones(rd *store.Reader, req *crm.Request, now time.Time) error {
 	for i, op := range req.Ops {
 		e := rd.Schema().EntityByID(op.Entity)
@@ -27,7 +27,7 @@ func normalizeTimeZones(rd *store.Reader, req *crm.Request, now time.Time) error
 			continue
 		}
 		name, changes := e.Field("time_zone"), e.Field("clock_changes")
-		if name == nil || changes == nil {
+		if name == nil || changes == nil && e.ID != crm.EntitySite {
 			continue
 		}
 		for _, c := range op.Cells {
@@ -37,6 +37,9 @@ func normalizeTimeZones(rd *store.Reader, req *crm.Request, now time.Time) error
 			zone, err := app.TimeZone(c.Value.Str())
 			if err != nil {
 				return err
+			}
+			if changes == nil {
+				continue
 			}
 			offsets := businesshours.ZoneOf(zone, now.AddDate(-yearsBefore, 0, 0), now.AddDate(yearsAfter, 0, 0))
 			cells := slices.DeleteFunc(slices.Clone(op.Cells), func(c crm.Input) bool { return c.Field == changes.ID })

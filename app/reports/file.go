@@ -126,7 +126,7 @@ func (s *Service) renderDocument(ctx context.Context, c *app.Call, load document
 		if doc, err = load(rd, texts); err != nil {
 			return err
 		}
-		if zone, err = userZone(rd.Reader, c.Actor); err != nil {
+		if zone, err = rd.Zone(); err != nil {
 			return err
 		}
 		sheets, err = s.sheets(ctx, rd, doc.parts, texts)

@@ -43,37 +43,46 @@ type schedule struct {
 	createdAt  time.Time
 }
 
-func scheduleOf(e *crm.Entity, r *crm.Record) schedule {
+// scheduleOf reads a schedule. If it has no time zone, its author's applies.
+func scheduleOf(rd *app.Reader, e *crm.Entity, r *crm.Record) (schedule, error) {
 	value := func(name string) crm.Value { return r.Value(e.Field(name).ID) }
 	out := schedule{id: r.ID, report: value("report").Link(), dashboard: value("dashboard").Link(), author: r.Value(crm.FieldCreatedBy).Str(), frequency: value("every").Str(), hour: int(min(max(value("hour").Int(), 0), 23)),
 		recipients: splitRecipients(value("to").Str()), format: value("format").Str(), language: value("language").Str(), node: crm.NodeID(value("node").Int()), lastRun: value("last_run"),
 		createdAt: r.Value(crm.FieldCreatedAt).Time()}
 	var err error
-	if out.zone, err = time.LoadLocation(value("time_zone").Str()); err != nil {
-		out.zone = time.UTC
+	if out.zone, err = app.TimeZone(value("time_zone").Str()); err != nil || value("time_zone").IsNull() {
+		out.zone, err = rd.App.Zone(rd.Reader, app.Caller{Actor: out.author})
 	}
-	return out
+	return out, err
 }
 
 // latestRunDate returns the most recent scheduled date and reports whether that run is still due. If
 // several runs were missed, only the latest is sent.
 func (sched schedule) latestRunDate(now time.Time) (crm.Value, bool) {
 	y, m, d := now.In(sched.zone).Date()
-	runTime := func(periodsAgo int) time.Time {
+	runDate := func(periodsAgo int) time.Time {
 		switch sched.frequency {
 		case "week":
-			return time.Date(y, m, d-(int(now.In(sched.zone).Weekday())+6)%7-7*periodsAgo, sched.hour, 0, 0, 0, sched.zone)
+			return time.Date(y, m, d-(int(now.In(sched.zone).Weekday())+6)%7-7*periodsAgo, 0, 0, 0, 0, time.UTC)
 		case "month":
-			return time.Date(y, m-time.Month(periodsAgo), 1, sched.hour, 0, 0, 0, sched.zone)
+			return time.Date(y, m-time.Month(periodsAgo), 1, 0, 0, 0, 0, time.UTC)
 		}
-		return time.Date(y, m, d-periodsAgo, sched.hour, 0, 0, 0, sched.zone)
+		return time.Date(y, m, d-periodsAgo, 0, 0, 0, 0, time.UTC)
 	}
-	scheduledAt := runTime(0)
-	if scheduledAt.After(now) {
-		scheduledAt = runTime(1)
+	day := runDate(0)
+	if sched.runTime(day).After(now) {
+		day = runDate(1)
 	}
-	date := crm.DateDays(time.Date(scheduledAt.Year(), scheduledAt.Month(), scheduledAt.Day(), 0, 0, 0, 0, time.UTC).Unix() / 86400)
-	return date, !scheduledAt.Before(sched.createdAt) && (sched.lastRun.IsNull() || crm.Compare(sched.lastRun, date) < 0)
+	date := crm.DateValue(day)
+	return date, !sched.runTime(day).Before(sched.createdAt) && (sched.lastRun.IsNull() || crm.Compare(sched.lastRun, date) < 0)
+}
+
+// runTime returns when the run of a day is due. It is on that day even if a clock change skips midnight.
+func (sched schedule) runTime(day time.Time) time.Time {
+	if sched.hour == 0 {
+		return crm.StartOfDay(crm.DateValue(day), sched.zone)
+	}
+	return time.Date(day.Year(), day.Month(), day.Day(), sched.hour, 0, 0, 0, sched.zone)
 }
 
 // senderNode returns the node that sends a schedule's reports: the node set in the schedule, otherwise the
@@ -153,7 +162,10 @@ func (s *Service) SendDue(ctx context.Context, lastFailure map[crm.RecordID]time
 			if err != nil {
 				return err
 			}
-			sched := scheduleOf(e, rec)
+			sched, err := scheduleOf(rd, e, rec)
+			if err != nil {
+				return err
+			}
 			if _, isDue := sched.latestRunDate(now); !isDue || now.Sub(lastFailure[sched.id]) < retryAfter {
 				continue
 			}
@@ -212,7 +224,9 @@ func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (document, 
 // sendEmails sends the report to each recipient and returns the number of emails sent.
 func (s *Service) sendEmails(ctx context.Context, sched schedule) (int, error) {
 	format, env := cmp.Or(sched.format, formatPDF), s.app.Env()
-	doc, file, err := s.renderDocument(ctx, s.callAs(sched.author), sched.loadDocument, format, web.AppTexts(sched.language))
+	call := s.callAs(sched.author)
+	call.RequestZone, call.Languages = sched.zone, sched.language
+	doc, file, err := s.renderDocument(ctx, call, sched.loadDocument, format, web.AppTexts(sched.language))
 	if err != nil {
 		return 0, err
 	}

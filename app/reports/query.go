@@ -55,6 +55,9 @@ func appendReport(dst []byte, result computedReport, enc *app.Encoder) []byte {
 		if c.Bucket != report.Exact {
 			column.Bucket = c.Bucket.String()
 		}
+		if c.Bucket == report.FiscalQuarter || c.Bucket == report.FiscalYear {
+			column.FiscalYearStart = int(result.Def.Calendar.FiscalYearStart)
+		}
 		columns = append(columns, column)
 	}
 	columnsJSON, err := json.Marshal(columns)

@@ -28,9 +28,8 @@ type computedReport struct {
 var paramByOp = map[string]string{"parse groups": "group", "parse measures": "measure", "parse sort": "sort", "parse period": "period", "parse path": "rate_date"}
 
 // parse compiles a report query against the schema that the actor can see. previousFilter is the filter
-// for the previous period, or "" if the report is not compared with one. Periods are relative to now, in
-// the actor's time zone.
-func parse(rd *store.Reader, actor string, q api.ReportQuery, now time.Time) (out computedReport, previousFilter string, err error) {
+// for the previous period, or "" if the report is not compared with one. Periods are relative to now.
+func parse(rd *store.Reader, q api.ReportQuery, calendar report.Calendar, now time.Time) (out computedReport, previousFilter string, err error) {
 	if q.Entity == "" {
 		return out, "", app.Invalid("entity", "specify the entity to report on")
 	}
@@ -44,17 +43,17 @@ func parse(rd *store.Reader, actor string, q api.ReportQuery, now time.Time) (ou
 	if _, err := query.Parse(rd.Schema(), e, q.Filter); err != nil {
 		return out, "", app.WithParam("filter", err) // parse it separately, so that the error position refers to the caller's filter
 	}
-	zone, err := userZone(rd, actor)
-	if err != nil {
-		return out, "", err
-	}
-	period, err := report.ParsePeriod(rd.Schema(), e, q.Period, now.In(zone))
+	period, err := report.ParsePeriod(rd.Schema(), e, q.Period, calendar, now)
 	if err != nil {
 		return out, "", withParam(err)
 	}
 	out.Filter = report.AndFilters(q.Filter, period.Current)
-	if out.Def, err = report.Parse(rd.Schema(), e, q.Group, q.Measure, out.Filter, q.Sort, cmp.Or(q.Limit, MaxRows)); err != nil {
+	if out.Def, err = report.Parse(rd.Schema(), e, q.Group, q.Measure, "", q.Sort, cmp.Or(q.Limit, MaxRows)); err != nil {
 		return out, "", withParam(err)
+	}
+	out.Def.Calendar = calendar
+	if out.Def.Where, err = query.ParseWith(rd.Schema(), e, out.Filter, query.Options{Zone: calendar.Zone}); err != nil {
+		return out, "", err
 	}
 	if q.Currency != "" {
 		if err := out.Def.Convert(rd.Schema(), q.Currency, q.RateDate); err != nil {
@@ -75,30 +74,13 @@ func withParam(err error) error {
 	return err
 }
 
-// userZone returns the actor's time zone, or UTC if it is not known.
-func userZone(rd *store.Reader, actor string) (*time.Location, error) {
-	e := rd.Schema().Entity("user")
-	if e == nil || e.Field("email") == nil || e.Field("time_zone") == nil {
-		return time.UTC, nil
-	}
-	id, ok, err := rd.Lookup(e, e.Field("email"), crm.TextValue(actor))
-	if !ok || err != nil {
-		return time.UTC, err
-	}
-	rec, err := rd.Record(e.ID, id)
-	if rec == nil || err != nil {
-		return time.UTC, err
-	}
-	zone, err := time.LoadLocation(rec.Value(e.Field("time_zone").ID).Str())
-	if err != nil {
-		return time.UTC, nil
-	}
-	return zone, nil
-}
-
 // run computes a report from the records that the caller can see.
 func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (computedReport, error) {
-	out, previousFilter, err := parse(rd.Reader, rd.Actor, q, s.app.Now())
+	calendar, err := rd.Calendar()
+	if err != nil {
+		return computedReport{}, err
+	}
+	out, previousFilter, err := parse(rd.Reader, q, calendar, s.app.Now())
 	if err != nil {
 		return out, err
 	}
@@ -113,7 +95,7 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 		return out, nil
 	}
 	previous := *out.Def
-	if previous.Where, err = query.Parse(rd.Schema(), previous.Entity, previousFilter); err != nil {
+	if previous.Where, err = query.ParseWith(rd.Schema(), previous.Entity, previousFilter, query.Options{Zone: calendar.Zone}); err != nil {
 		return out, err
 	}
 	result, err := s.columnCache.Run(ctx, rd.Reader, &previous)

@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/report"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
@@ -42,7 +43,7 @@ func validateSavedReports(rd *store.Reader, req *crm.Request, now time.Time) err
 		if saved.Limit < 0 || saved.Limit > MaxRows {
 			return app.Invalid("limit", "the row limit must be between 1 and %d", MaxRows)
 		}
-		if _, _, err := parse(rd, req.Actor, saved.Query(), now); err != nil {
+		if _, _, err := parse(rd, saved.Query(), report.DefaultCalendar, now); err != nil {
 			return err
 		}
 	}

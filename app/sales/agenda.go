@@ -44,7 +44,10 @@ type AgendaInput struct {
 // Agenda returns the tasks, reminders and cases that are overdue or due soon, earliest first. It is
 // computed from the records on each call, so nothing is lost in a restart.
 func Agenda(rd *app.Reader, in AgendaInput) (out api.Items[api.AgendaItem], err error) {
-	a := agenda{rd: rd, now: rd.App.Now(), days: cmp.Or(in.Days, defaultAgendaDays), zone: time.UTC}
+	a := agenda{rd: rd, now: rd.App.Now(), days: cmp.Or(in.Days, defaultAgendaDays)}
+	if a.zone, err = rd.Zone(); err != nil {
+		return out, err
+	}
 	if err := a.restrictTo(in.User, in.Queue); err != nil {
 		return out, err
 	}
@@ -81,13 +84,24 @@ func (a *agenda) restrictTo(user, queue string) error {
 			return app.WithParam(filter.param, err)
 		}
 		a.filters = append(a.filters, filter.link+" == "+query.Literal(crm.TextValue(rec.ID.String())))
-		if f := a.rd.Schema().Entity(filter.entity).Field("time_zone"); f != nil && !rec.Value(f.ID).IsNull() {
-			if zone, err := time.LoadLocation(rec.Value(f.ID).Str()); err == nil {
-				a.zone = zone
-			}
+		if filter.entity == "user" {
+			a.useZoneOf(rec)
 		}
 	}
 	return nil
+}
+
+// useZoneOf switches to the time zone of another user who has one, because their tasks are due at the end
+// of their day.
+func (a *agenda) useZoneOf(user *crm.Record) {
+	e := a.rd.Schema().EntityByID(user.Entity)
+	email, name := e.Field("email"), e.Field("time_zone")
+	if email == nil || name == nil || user.Value(name.ID).IsNull() || strings.EqualFold(user.Value(email.ID).Str(), a.rd.Actor) {
+		return
+	}
+	if zone, err := app.TimeZone(user.Value(name.ID).Str()); err == nil {
+		a.zone = zone
+	}
 }
 
 func (a *agenda) findByIDOrKey(entity, key, text string) (*crm.Record, error) {
@@ -155,8 +169,7 @@ func (a *agenda) addMatching(kind string, e *crm.Entity, dueField, where, sort s
 		v := rec.Value(e.Field(dueField).ID)
 		d := agendaItem{api.AgendaItem{Kind: kind, Due: v.Time().In(a.zone).Format(time.RFC3339), Entity: e.Name, ID: a.rd.Disclose(rec.ID), Title: e.TitleOf(rec), Account: account}, v.Time()}
 		if v.Kind() == crm.Date { // due at the end of that day in the user's time zone
-			y, m, day := v.Time().Date()
-			d.Due, d.dueAt = v.String(), time.Date(y, m, day+1, 0, 0, 0, 0, a.zone)
+			d.Due, d.dueAt = v.String(), crm.StartOfDay(crm.DateDays(v.Int()+1), a.zone)
 		}
 		d.Overdue = !a.now.Before(d.dueAt)
 		a.items = append(a.items, d)

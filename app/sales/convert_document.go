@@ -24,7 +24,7 @@ func ConvertDocument(from, to string) func(context.Context, *app.Call, ConvertDo
 		if in.Body.Shipped && to != "invoice" {
 			return out, &crm.Error{Code: crm.CodeUnknownField, Item: "shipped", Message: "no such member: only an invoice can be limited to what has shipped"}
 		}
-		conv := sales.DocumentConversion{Target: to, ShippedOnly: in.Body.Shipped, Requester: fmt.Sprintf("%s at %d", c.Actor, c.App.Env().Self), Today: crm.DateValue(c.App.Now())}
+		conv := sales.DocumentConversion{Target: to, ShippedOnly: in.Body.Shipped, Requester: fmt.Sprintf("%s at %d", c.Actor, c.App.Env().Self)}
 		return c.WriteMany(ctx, func(rd *app.Reader, ed *app.Edit) (err error) {
 			if conv.From == nil { // load the source only for the first of the edits
 				if err := loadSource(rd, &conv, from, in); err != nil {
@@ -43,8 +43,13 @@ func ConvertDocument(from, to string) func(context.Context, *app.Call, ConvertDo
 	}
 }
 
-// loadSource reads the source document and parses the request into conv.
-func loadSource(rd *app.Reader, conv *sales.DocumentConversion, from string, in ConvertDocumentInput) (err error) {
+// loadSource reads the caller's date and the source document, and parses the request into conv.
+func loadSource(rd *app.Reader, conv *sales.DocumentConversion, from string, in ConvertDocumentInput) error {
+	now, err := rd.LocalNow()
+	if err != nil {
+		return err
+	}
+	conv.Today = crm.DateValue(now)
 	if _, conv.From, err = app.LiveRecord(rd.Reader, from, in.ID); err != nil {
 		return err
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
@@ -71,7 +70,11 @@ func Overview(entity string) func(*app.Reader, OverviewInput) (app.JSON[api.Over
 		if err != nil {
 			return nil, err
 		}
-		today := rd.App.Now().Unix() / int64(24*time.Hour/time.Second)
+		now, err := rd.LocalNow()
+		if err != nil {
+			return nil, err
+		}
+		today := crm.DateValue(now).Int()
 		o := overviewWriter{rd: rd, out: rd.Buffer, enc: app.Encoder{Reader: rd}, linkField: entity, id: in.ID, limit: cmp.Or(in.Limit, defaultSectionSize), today: today}
 		o.write(e, rec)
 		return o.out, cmp.Or(o.err, o.enc.Err, rd.NotifyOwnerIfVIP(e, rec))

@@ -18,6 +18,7 @@ const (
 	HeaderConnected    = "Tradepost-Connected"     // whether the node is in contact with a master
 	HeaderConsistency  = "Tradepost-Consistency"
 	HeaderSession      = "Tradepost-Session"
+	HeaderTimeZone     = "Tradepost-Time-Zone" // IANA name of the caller's time zone
 	HeaderRequestID    = "Tradepost-Request-Id"
 	HeaderUnreadable   = "Tradepost-Unreadable" // trailer of an export: how many encrypted values could not be decrypted
 )

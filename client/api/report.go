@@ -70,5 +70,7 @@ type MissingRate struct {
 type ReportColumn struct {
 	Name   string `json:"name"`
 	Kind   string `json:"kind"`
-	Bucket string `json:"bucket,omitempty" enum:"day,week,month,quarter,year"`
+	Bucket string `json:"bucket,omitempty" enum:"day,week,month,quarter,year,fiscal_quarter,fiscal_year"`
+
+	FiscalYearStart int `json:"fiscal_year_start,omitempty"` // for a fiscal bucket: the first month of the fiscal year, from 1 to 12
 }

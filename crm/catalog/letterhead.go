@@ -2,8 +2,8 @@ package catalog
 
 import "github.com/tradepost-crm/tradepost/crm"
 
-// letterhead holds the seller details that are legally required on an invoice. A site's letterhead takes
-// precedence over the default one, which has no site.
+// letterhead holds the seller details that are legally required on an invoice, and the company's fiscal
+// year. A site's letterhead takes precedence over the default one, which has no site.
 func letterhead() *crm.Entity {
 	return &crm.Entity{ID: Letterhead, Name: "letterhead", Label: "Letterhead", Plural: "Letterheads", Home: crm.HomeShared, Title: []string{"name"},
 		Fields: []*crm.Field{
@@ -19,5 +19,7 @@ func letterhead() *crm.Entity {
 			phone(25, "phone", "Phone", alias("Telephone")),
 			webAddress(26, "website", "Website", alias("Website URL")),
 			text(27, "footer", "Footer", maxBytes(1000), alias("Small print")),
+			choice(88, "fiscal_year_start", "First month of fiscal year",
+				options("january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november", "december")),
 		}}
 }

@@ -178,6 +178,9 @@ func (p *parser) typedValue(path *Path, lit RawLiteral) (crm.Value, error) {
 	if err == nil && lit.Kind == TextLiteral && k == crm.Decimal && v.Currency() == "" {
 		return v, p.errorf(lit.At, `a quoted amount needs a currency, such as "1000 EUR"; write plain numbers without quotes`)
 	}
+	if err == nil && lit.Kind == DateLiteral && k == crm.Instant && p.zone != nil {
+		v = crm.InstantValue(crm.StartOfDay(crm.DateValue(v.Time()), p.zone))
+	}
 	if y := v.Time().Year(); err == nil && k == crm.Instant && (y < 1000 || y > 9999) {
 		return v, p.errorf(lit.At, "the year %d is not between 1000 and 9999", y)
 	}

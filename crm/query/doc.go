@@ -13,7 +13,8 @@
 //
 // Literals are type-checked against the field at parse time, so [Expr.Match] cannot fail. Text is compared
 // after case and accent folding (crm.FoldText), and phone numbers after normalization. amount >= 1000
-// compares the number in any currency, while amount >= "1000 EUR" matches only euros.
+// compares the number in any currency, while amount >= "1000 EUR" matches only euros. A date that is
+// compared with an instant stands for the start of that day in [Options.Zone].
 //
 // A field without a value equals only null: != is true for it and every other comparison is false. Empty
 // text is null.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -19,16 +20,24 @@ const (
 // matches everything. The error is a [crm.Error] whose Item is "line:column"
 // and whose code is invalid, unknown_field or too_large.
 func Parse(schema *crm.Schema, e *crm.Entity, text string) (*Expr, error) {
-	return ParseWithFinder(schema, e, text, nil)
+	return ParseWith(schema, e, text, Options{})
 }
 
 // A Finder makes an encrypted field searchable. It returns a function that reports whether an encrypted
 // value of field f equals the plaintext text.
 type Finder func(f *crm.Field, e *crm.Entity, text string) func(crm.Value) bool
 
-// ParseWithFinder is like Parse but also allows == and != on encrypted fields, for callers with permission
-// to search them. If find is nil, such filters are rejected.
-func ParseWithFinder(schema *crm.Schema, e *crm.Entity, text string, find Finder) (*Expr, error) {
+// Options adapt a filter to the user who wrote it.
+type Options struct {
+	// Find allows == and != on encrypted fields, for users with permission to search them. If it is nil,
+	// such filters are rejected.
+	Find Finder
+	// Zone determines when a date begins if it is compared with an instant. If it is nil, UTC applies.
+	Zone *time.Location
+}
+
+// ParseWith is like Parse, with options.
+func ParseWith(schema *crm.Schema, e *crm.Entity, text string, opts Options) (*Expr, error) {
 	if len(text) > MaxLength {
 		return nil, &crm.Error{Code: crm.CodeTooLarge, Op: parseFilterOp, Item: "1:1", Message: fmt.Sprintf("the filter is %d bytes long; the limit is %d", len(text), MaxLength)}
 	}
@@ -39,7 +48,7 @@ func ParseWithFinder(schema *crm.Schema, e *crm.Entity, text string, find Finder
 	if at >= 0 {
 		return nil, ErrorAt(parseFilterOp, text, at, message)
 	}
-	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: find}
+	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: opts.Find, zone: opts.Zone}
 	return p.parse()
 }
 
@@ -54,6 +63,7 @@ type parser struct {
 	paths     map[string]*Path // keyed by the text of the path
 	pathOrder []*Path
 	find      Finder
+	zone      *time.Location // nil: UTC
 }
 
 // An operand is one side of a comparison. kind says which of cond, path, list and lit is set.

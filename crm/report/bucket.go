@@ -9,46 +9,58 @@ import (
 )
 
 // A Bucket is a calendar period by which dates or instants are grouped. A result represents it by the Date
-// of its first day. Instants are bucketed in UTC.
+// of its first day. A [Calendar] says when each bucket begins.
 type Bucket uint8
 
 // The buckets.
 const (
 	Exact Bucket = iota // no bucketing
 	Day
-	Week // ISO 8601: starts on Monday
+	Week
 	Month
 	Quarter
 	Year
+	FiscalQuarter
+	FiscalYear
 )
 
-var bucketNames = []string{"", "day", "week", "month", "quarter", "year"}
+var bucketNames = []string{"", "day", "week", "month", "quarter", "year", "fiscal_quarter", "fiscal_year"}
 
 // String returns the bucket's name in report syntax, or "" for Exact.
 func (b Bucket) String() string { return bucketNames[b] }
 
-func parseBucket(name string) (Bucket, bool) {
+// ParseBucket returns the bucket with that name, or Exact and false.
+func ParseBucket(name string) (Bucket, bool) {
 	i := slices.Index(bucketNames, name)
 	return Bucket(max(i, 0)), i > 0
 }
 
-// Label formats a bucketed date for display, as in "2026-W05", "2026-01", "2026-Q1" or "2026". Other
-// values use their default format.
-func (b Bucket) Label(v crm.Value) string {
+// Label formats the first day of a bucket for display, as in "2026-W05", "2026-01", "2026-Q1", "2026",
+// "FY2026/27" or "FY2026/27 Q1". A week that does not start on Monday has no ISO 8601 number, and is shown
+// as its first day. Other values use their default format.
+func (c Calendar) Label(b Bucket, v crm.Value) string {
 	if v.Kind() != crm.Date {
 		return v.String()
 	}
 	t := v.Time()
 	switch b {
 	case Week:
-		y, w := t.ISOWeek()
-		return fmt.Sprintf("%04d-W%02d", y, w)
+		if y, w := t.ISOWeek(); t.Weekday() == time.Monday {
+			return fmt.Sprintf("%04d-W%02d", y, w)
+		}
 	case Month:
 		return t.Format("2006-01")
 	case Quarter:
 		return fmt.Sprintf("%04d-Q%d", t.Year(), (t.Month()+2)/3)
 	case Year:
 		return t.Format("2006")
+	case FiscalQuarter:
+		return fmt.Sprintf("%s Q%d", c.Label(FiscalYear, crm.DateDays(c.start(FiscalYear, v.Int(), 0))), (t.Month()-c.FiscalYearStart+12)%12/3+1)
+	case FiscalYear:
+		if t.Month() == time.January {
+			return t.Format("FY2006")
+		}
+		return fmt.Sprintf("FY%04d/%02d", t.Year(), (t.Year()+1)%100) // both years, because companies differ in which one names it
 	}
 	return v.String()
 }
@@ -57,24 +69,31 @@ func (b Bucket) Label(v crm.Value) string {
 // no parser accepts, is its own bucket.
 const maxBucketedDays = 1 << 24
 
-// start returns the first day of the bucket that contains day. Days count from 1970-01-01, a Thursday.
-func (b Bucket) start(day int64) int64 {
-	if day <= -maxBucketedDays || day >= maxBucketedDays {
+func isBucketed(day int64) bool { return day > -maxBucketedDays && day < maxBucketedDays }
+
+// start returns the first day of the nth bucket after the one that contains day. Days count from
+// 1970-01-01, a Thursday.
+func (c Calendar) start(b Bucket, day int64, n int) int64 {
+	if !isBucketed(day) {
 		return day
 	}
+	months, first := 1, time.January // the length of the bucket, and a month in which one begins
 	switch b {
 	case Exact, Day:
-		return day
+		return day + int64(n)
 	case Week:
-		return day - floorMod(day+3, 7)
+		return day - floorMod(day+int64(time.Thursday-c.FirstWeekday), 7) + 7*int64(n)
+	case Quarter:
+		months = 3
+	case Year:
+		months = 12
+	case FiscalQuarter:
+		months, first = 3, c.FiscalYearStart
+	case FiscalYear:
+		months, first = 12, c.FiscalYearStart
 	}
 	y, m, _ := time.Unix(day*86400, 0).UTC().Date()
-	switch b {
-	case Quarter:
-		m -= (m - 1) % 3
-	case Year:
-		m = time.January
-	}
+	m += time.Month(n*months - int(m-first+12)%months)
 	return floorDiv(time.Date(y, m, 1, 0, 0, 0, 0, time.UTC).Unix(), 86400)
 }
 

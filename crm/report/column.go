@@ -34,6 +34,8 @@ type column struct {
 	dict  []crm.Value
 	index map[string]uint32
 
+	textGroups *textGroups
+
 	// Used if kind is links.
 	links   []uint32 // by row: the linked row of target, or 0 if there is none
 	target  *table
@@ -56,6 +58,7 @@ func (ts *Tables) newColumn(t *table, f *crm.Field, part string) *column {
 		c.kind, c.target = links, ts.table(ts.schema.Entity(f.Target))
 	default:
 		c.kind, c.dict, c.index = dictEncoded, make([]crm.Value, 1), map[string]uint32{}
+		c.textGroups = new(textGroups)
 	}
 	c.grow(len(t.ids))
 	return c
@@ -239,6 +242,9 @@ func (c *column) bytes() int {
 	n := 8*cap(c.ints) + 8*cap(c.present) + 2*cap(c.currency) + 4*cap(c.codes) + 4*cap(c.links) + 96*len(c.oversized) + 120*len(c.dict)
 	for _, v := range c.dict {
 		n += len(v.Str())
+	}
+	if c.textGroups != nil {
+		n += c.textGroups.bytes()
 	}
 	return n
 }

@@ -12,22 +12,27 @@ import (
 type dim struct {
 	col         *column
 	bucket      Bucket
+	calendar    Calendar
 	cardinality int
 
 	lookup    []uint32 // for integers: codes indexed by lookupKey minus lookupMin; if nil, use codes
 	lookupMin int64
+	days      dayStarts   // for bucketed instants with a lookup table: the days from lookupMin
 	codes     []uint32    // by row, if there is no lookup table
 	values    []crm.Value // by code, for integers and decimals
+
+	spellings *spellings // for text that has several spellings of a value; otherwise nil
 }
 
 // lookupLimit is the largest range of values that gets a lookup table.
 const lookupLimit = 1 << 17
 
-func newDim(c *column, b Bucket) *dim {
-	d := &dim{col: c, bucket: b}
+func newDim(c *column, b Bucket, calendar Calendar) *dim {
+	d := &dim{col: c, bucket: b, calendar: calendar}
 	switch c.kind {
 	case dictEncoded:
 		d.codes, d.cardinality = c.codes, len(c.dict)
+		d.spellings = newSpellings(c)
 	case links:
 		d.codes, d.cardinality = c.links, len(c.target.ids)
 	default:
@@ -42,7 +47,7 @@ func (d *dim) assignCodes() {
 	d.values = make([]crm.Value, 1)
 	if c.kind == integers && c.min <= c.max {
 		lo, hi := d.lookupKey(c.min), d.lookupKey(c.max)
-		if span := uint64(hi) - uint64(lo); span < lookupLimit {
+		if span := uint64(hi) - uint64(lo); span < lookupLimit && (!d.groupsByLocalDay() || isBucketed(lo) && isBucketed(hi)) {
 			d.buildLookup(lo, int(span)+1)
 			return
 		}
@@ -50,19 +55,24 @@ func (d *dim) assignCodes() {
 	d.enumerate()
 }
 
-// lookupKey returns the lookup key for n: the value itself, or the day for a bucketed instant.
+// lookupKey returns the lookup key for n: the value itself, or the local day for a bucketed instant.
 func (d *dim) lookupKey(n int64) int64 {
-	if d.bucket != Exact && d.col.path.Kind() == crm.Instant {
-		return floorDiv(n, millisPerDay)
+	if d.groupsByLocalDay() {
+		return d.calendar.dayOf(n)
 	}
 	return n
 }
 
+func (d *dim) groupsByLocalDay() bool { return d.bucket != Exact && d.col.path.Kind() == crm.Instant }
+
 func (d *dim) buildLookup(lo int64, n int) {
 	d.lookupMin, d.lookup = lo, make([]uint32, n)
+	if d.groupsByLocalDay() {
+		d.days = d.calendar.dayStarts(lo, n+1)
+	}
 	last := int64(0)
 	for i := range d.lookup {
-		start := d.bucket.start(lo + int64(i))
+		start := d.calendar.start(d.bucket, lo+int64(i), 0)
 		if i == 0 || start != last {
 			d.values = append(d.values, d.value(start))
 			last = start
@@ -87,14 +97,18 @@ func (d *dim) enumerate() {
 	d.codes = make([]uint32, len(c.ints))
 	codeByKey := map[string]uint32{}
 	var key []byte
+	days := localDays{d.calendar, map[int64]dayStarts{}}
 	for row := range d.codes {
 		if c.isNull(uint32(row)) {
 			continue
 		}
 		v := c.value(uint32(row))
-		if c.kind == integers {
-			v = d.value(d.bucket.start(d.lookupKey(v.Int())))
-		} else {
+		switch {
+		case d.groupsByLocalDay():
+			v = d.value(d.calendar.start(d.bucket, days.dayOf(v.Int()), 0))
+		case c.kind == integers:
+			v = d.value(d.calendar.start(d.bucket, v.Int(), 0))
+		default:
 			v = decimalWithDigits(v.Int(), v.Scale(), min(c.path.Field.Scale, crm.MaxScale), v.Currency())
 		}
 		key = crm.AppendKey(key[:0], v)
@@ -113,19 +127,23 @@ func (d *dim) enumerate() {
 func (d *dim) fill(from int, out []uint32) {
 	if d.lookup == nil {
 		copy(out, d.codes[from:])
+		if d.spellings != nil {
+			d.spellings.unify(out)
+		}
 		return
 	}
 	c := d.col
-	instant := d.bucket != Exact && c.path.Kind() == crm.Instant
+	days := d.days
 	for i, v := range c.ints[from : from+len(out)] {
 		if c.isNull(uint32(from + i)) {
 			out[i] = 0
 			continue
 		}
-		if instant {
-			v = floorDiv(v, millisPerDay)
+		if days != nil {
+			out[i] = d.lookup[days.index(v)]
+		} else {
+			out[i] = d.lookup[v-d.lookupMin]
 		}
-		out[i] = d.lookup[v-d.lookupMin]
 	}
 }
 
@@ -133,6 +151,9 @@ func (d *dim) fill(from int, out []uint32) {
 func (d *dim) valueOf(code uint32) crm.Value {
 	switch d.col.kind {
 	case dictEncoded:
+		if d.spellings != nil {
+			code = d.spellings.shown[code]
+		}
 		return d.col.dict[code]
 	case links:
 		return crm.LinkValue(d.col.target.ids[code])

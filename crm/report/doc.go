@@ -18,6 +18,11 @@
 // int64. A link is the row number of its target, so a field one link away is read without a join table or
 // a copy.
 //
+// # Groups
+//
+// Dates and instants are grouped by the report's [Calendar]. Text is grouped as filters compare it, so
+// "Berlin" and "BERLIN" are one group, which is shown with its most common spelling.
+//
 // # Arithmetic
 //
 // Sums and products are exact decimals: scales are added for * and aligned for + and -. Values that

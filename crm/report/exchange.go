@@ -56,7 +56,7 @@ func (r *run) newConversion(def *Conversion) *conversion {
 		c.link = t.column(def.Date.Link, "")
 		t = c.link.target
 	}
-	c.days = newDim(t.column(def.Date.Field, ""), Day)
+	c.days = newDim(t.column(def.Date.Field, ""), Day, r.def.Calendar)
 	if c.link != nil {
 		c.linkedDayCodes = make([]uint32, len(t.ids))
 		c.days.fill(0, c.linkedDayCodes)

@@ -118,7 +118,7 @@ func (r *Result) text() []string {
 				line += "-"
 				continue
 			}
-			line += r.Columns[i].Bucket.Label(v)
+			line += DefaultCalendar.Label(r.Columns[i].Bucket, v)
 		}
 		out = append(out, line)
 	}

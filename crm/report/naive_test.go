@@ -5,7 +5,6 @@ import (
 	"math/big"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decimal"
@@ -16,6 +15,7 @@ import (
 // record, with maps and big.Rat, and sorts the rows by their groups.
 func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 	groups := map[string]*naiveGroup{}
+	spellings := make([][]crm.Value, len(def.Groups))
 	for _, r := range ds.records[def.Entity.ID] {
 		get := func(p *query.Path) crm.Value { return ds.valueAt(p, r) }
 		if !def.Where.Match(get) {
@@ -23,7 +23,7 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 		}
 		keys := make([]crm.Value, 0, len(def.Groups)+1)
 		for _, g := range def.Groups {
-			keys = append(keys, naiveBucketStart(g.Bucket, get(g.Path)))
+			keys = append(keys, naiveBucketStart(def.Calendar, g.Bucket, get(g.Path)))
 		}
 		convert := func(v *big.Rat) *big.Rat { return v }
 		if def.splitsByCurrency() {
@@ -35,7 +35,7 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 			}
 			if def.Conversion != nil {
 				if len(found) == 1 && currency != def.Conversion.Currency {
-					if convert = ds.naiveRate(currency, def.Conversion.Currency, get(def.Conversion.Date)); convert == nil {
+					if convert = ds.naiveRate(currency, def.Conversion.Currency, naiveDate(def.Calendar, get(def.Conversion.Date))); convert == nil {
 						unrated++
 						continue
 					}
@@ -44,12 +44,21 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 			}
 			keys = append(keys, crm.TextValue(currency))
 		}
-		g := groups[fmt.Sprint(keys)]
+		for i := range spellings {
+			spellings[i] = append(spellings[i], keys[i])
+		}
+		key := strings.ToLower(fmt.Sprint(keys))
+		g := groups[key]
 		if g == nil {
 			g = &naiveGroup{keys: keys, values: make([][]*big.Rat, len(def.Measures))}
-			groups[fmt.Sprint(keys)] = g
+			groups[key] = g
 		}
 		g.add(def, get, convert)
+	}
+	for _, g := range groups {
+		for i, all := range spellings {
+			g.keys[i] = naiveSpelling(g.keys[i], all)
+		}
 	}
 	if len(groups) == 0 && len(def.Groups) == 0 {
 		groups[""] = &naiveGroup{values: make([][]*big.Rat, len(def.Measures))}
@@ -117,15 +126,23 @@ func (ds *dataset) valueAt(p *query.Path, r *crm.Record) crm.Value {
 	return p.Value(r)
 }
 
-func naiveBucketStart(b Bucket, v crm.Value) crm.Value {
+func naiveBucketStart(c Calendar, b Bucket, v crm.Value) crm.Value {
 	if b == Exact || v.IsNull() {
 		return v
 	}
-	t := v.Time().Truncate(24 * time.Hour)
+	t := naiveDate(c, v).Time()
 	switch b {
 	case Week:
-		for t.Weekday() != time.Monday {
+		for t.Weekday() != c.FirstWeekday {
 			t = t.AddDate(0, 0, -1)
+		}
+	case FiscalQuarter:
+		for t = t.AddDate(0, 0, 1-t.Day()); (t.Month()-c.FiscalYearStart)%3 != 0; {
+			t = t.AddDate(0, -1, 0)
+		}
+	case FiscalYear:
+		for t = t.AddDate(0, 0, 1-t.Day()); t.Month() != c.FiscalYearStart; {
+			t = t.AddDate(0, -1, 0)
 		}
 	case Month:
 		t = t.AddDate(0, 0, 1-t.Day())
@@ -137,6 +154,32 @@ func naiveBucketStart(b Bucket, v crm.Value) crm.Value {
 		t = t.AddDate(0, 0, 1-t.YearDay())
 	}
 	return crm.DateValue(t)
+}
+
+// naiveDate returns the local date of an instant, and any other value unchanged.
+func naiveDate(c Calendar, v crm.Value) crm.Value {
+	if v.Kind() != crm.Instant {
+		return v
+	}
+	return crm.DateValue(v.Time().In(c.Zone))
+}
+
+// naiveSpelling returns the most common spelling of the text v among the report's records, and any other
+// value unchanged.
+func naiveSpelling(v crm.Value, all []crm.Value) crm.Value {
+	if !query.IsText(v.Kind()) {
+		return v
+	}
+	counts := map[string]int{}
+	for _, w := range all {
+		counts[w.Str()]++
+	}
+	for _, w := range all {
+		if n, best := counts[w.Str()], counts[v.Str()]; strings.EqualFold(w.Str(), v.Str()) && (n > best || n == best && w.Str() < v.Str()) {
+			v = w
+		}
+	}
+	return v
 }
 
 func ratOf(x *Expr, get func(*query.Path) crm.Value) *big.Rat {

@@ -21,6 +21,7 @@ type span struct {
 var spans = []span{
 	{"today", Day, 0, 1}, {"yesterday", Day, -1, 0}, {"this_week", Week, 0, 1}, {"last_week", Week, -1, 0}, {"this_month", Month, 0, 1}, {"last_month", Month, -1, 0},
 	{"this_quarter", Quarter, 0, 1}, {"last_quarter", Quarter, -1, 0}, {"this_year", Year, 0, 1}, {"last_year", Year, -1, 0},
+	{"this_fiscal_quarter", FiscalQuarter, 0, 1}, {"last_fiscal_quarter", FiscalQuarter, -1, 0}, {"this_fiscal_year", FiscalYear, 0, 1}, {"last_fiscal_year", FiscalYear, -1, 0},
 	{"last_7_days", Day, -6, 1}, {"last_30_days", Day, -29, 1}, {"last_90_days", Day, -89, 1}, {"last_12_months", Month, -11, 1},
 	{"next_7_days", Day, 0, 7}, {"next_30_days", Day, 0, 30}, {"next_90_days", Day, 0, 90}, {"next_12_months", Month, 0, 12},
 }
@@ -35,8 +36,8 @@ type Period struct {
 }
 
 // ParsePeriod parses text such as "close_date:this_month": a path to a date or instant, and a span
-// relative to now. Days begin in now's time zone. Blank text means all time.
-func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, now time.Time) (Period, error) {
+// relative to now. Blank text means all time.
+func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, c Calendar, now time.Time) (Period, error) {
 	if strings.TrimSpace(text) == "" {
 		return Period{}, nil
 	}
@@ -49,12 +50,12 @@ func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, now time.Time) 
 	if k := p.Kind(); k != crm.Date && k != crm.Instant {
 		return Period{}, query.ErrorAt(op, text, 0, p.String()+" is not a date: its kind is "+k.String())
 	}
-	name = strings.TrimSpace(name)
+	name, today := strings.TrimSpace(name), c.dayOf(now.UnixMilli())
 	if name == past && p.Kind() == crm.Instant {
-		return Period{Current: p.String() + " < " + literal(crm.Instant, now)}, nil
+		return Period{Current: p.String() + " < " + timestampLiteral(now)}, nil
 	}
 	if name == past {
-		return Period{Current: p.String() + " < " + literal(crm.Date, now)}, nil
+		return Period{Current: p.String() + " < " + c.literal(crm.Date, today)}, nil
 	}
 	i := slices.IndexFunc(spans, func(s span) bool { return s.name == name })
 	if i < 0 {
@@ -66,7 +67,7 @@ func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, now time.Time) 
 	}
 	s := spans[i]
 	rangeFilter := func(from, to int) string {
-		return p.String() + " >= " + literal(p.Kind(), s.unit.startAfter(now, from)) + " && " + p.String() + " < " + literal(p.Kind(), s.unit.startAfter(now, to))
+		return p.String() + " >= " + c.literal(p.Kind(), c.start(s.unit, today, from)) + " && " + p.String() + " < " + c.literal(p.Kind(), c.start(s.unit, today, to))
 	}
 	if s.from == 0 && s.to > 1 {
 		return Period{Current: rangeFilter(s.from, s.to)}, nil // future periods are not compared with past ones
@@ -74,28 +75,15 @@ func ParsePeriod(schema *crm.Schema, e *crm.Entity, text string, now time.Time) 
 	return Period{Current: rangeFilter(s.from, s.to), Previous: rangeFilter(2*s.from-s.to, s.from)}, nil
 }
 
-// startAfter returns the start of the nth bucket after the one that contains t, in t's time zone.
-func (b Bucket) startAfter(t time.Time, n int) time.Time {
-	y, m, d := t.Date()
-	switch b {
-	case Week:
-		d += 7*n - int(t.Weekday()+6)%7
-	case Month:
-		m, d = m+time.Month(n), 1
-	case Quarter:
-		m, d = m-(m-1)%3+time.Month(3*n), 1
-	case Year:
-		y, m, d = y+n, time.January, 1
-	default:
-		d += n
+// literal returns the start of a day as a filter literal of kind k.
+func (c Calendar) literal(k crm.Kind, day int64) string {
+	if k == crm.Date {
+		return query.Literal(crm.DateDays(day))
 	}
-	return time.Date(y, m, d, 0, 0, 0, 0, t.Location())
+	return timestampLiteral(crm.StartOfDay(crm.DateDays(day), c.Zone))
 }
 
-func literal(k crm.Kind, t time.Time) string {
-	if k == crm.Date {
-		return `date("` + t.Format(time.DateOnly) + `")`
-	}
+func timestampLiteral(t time.Time) string {
 	return `timestamp("` + t.UTC().Format(time.RFC3339) + `")`
 }
 

@@ -13,19 +13,22 @@ func TestParsePeriod(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	now := time.Date(2026, 1, 1, 7, 30, 0, 0, sydney) // a Thursday; still the previous year in UTC
+	now := time.Date(2026, 1, 1, 7, 30, 0, 0, sydney).UTC() // a Thursday; still the previous year in UTC
+	calendar := Calendar{Zone: sydney, FirstWeekday: time.Sunday, FiscalYearStart: time.May}
 	for text, want := range map[string]Period{
-		"":                          {},
-		"order_date:today":          {`order_date >= date("2026-01-01") && order_date < date("2026-01-02")`, `order_date >= date("2025-12-31") && order_date < date("2026-01-01")`},
-		"order_date:this_week":      {`order_date >= date("2025-12-29") && order_date < date("2026-01-05")`, `order_date >= date("2025-12-22") && order_date < date("2025-12-29")`},
-		"order_date:this_month":     {`order_date >= date("2026-01-01") && order_date < date("2026-02-01")`, `order_date >= date("2025-12-01") && order_date < date("2026-01-01")`},
-		"order_date:last_quarter":   {`order_date >= date("2025-10-01") && order_date < date("2026-01-01")`, `order_date >= date("2025-07-01") && order_date < date("2025-10-01")`},
-		"order_date:last_12_months": {`order_date >= date("2025-02-01") && order_date < date("2026-02-01")`, `order_date >= date("2024-02-01") && order_date < date("2025-02-01")`},
-		"placed_at:this_year":       {`placed_at >= timestamp("2025-12-31T13:00:00Z") && placed_at < timestamp("2026-12-31T13:00:00Z")`, `placed_at >= timestamp("2024-12-31T13:00:00Z") && placed_at < timestamp("2025-12-31T13:00:00Z")`},
-		"placed_at:past":            {Current: `placed_at < timestamp("2025-12-31T20:30:00Z")`},
-		"order_date:past":           {Current: `order_date < date("2026-01-01")`},
+		"":                               {},
+		"order_date:today":               {`order_date >= date("2026-01-01") && order_date < date("2026-01-02")`, `order_date >= date("2025-12-31") && order_date < date("2026-01-01")`},
+		"order_date:this_week":           {`order_date >= date("2025-12-28") && order_date < date("2026-01-04")`, `order_date >= date("2025-12-21") && order_date < date("2025-12-28")`},
+		"order_date:this_month":          {`order_date >= date("2026-01-01") && order_date < date("2026-02-01")`, `order_date >= date("2025-12-01") && order_date < date("2026-01-01")`},
+		"order_date:last_quarter":        {`order_date >= date("2025-10-01") && order_date < date("2026-01-01")`, `order_date >= date("2025-07-01") && order_date < date("2025-10-01")`},
+		"order_date:last_12_months":      {`order_date >= date("2025-02-01") && order_date < date("2026-02-01")`, `order_date >= date("2024-02-01") && order_date < date("2025-02-01")`},
+		"placed_at:this_year":            {`placed_at >= timestamp("2025-12-31T13:00:00Z") && placed_at < timestamp("2026-12-31T13:00:00Z")`, `placed_at >= timestamp("2024-12-31T13:00:00Z") && placed_at < timestamp("2025-12-31T13:00:00Z")`},
+		"order_date:this_fiscal_quarter": {`order_date >= date("2025-11-01") && order_date < date("2026-02-01")`, `order_date >= date("2025-08-01") && order_date < date("2025-11-01")`},
+		"placed_at:last_fiscal_year":     {`placed_at >= timestamp("2024-04-30T14:00:00Z") && placed_at < timestamp("2025-04-30T14:00:00Z")`, `placed_at >= timestamp("2023-04-30T14:00:00Z") && placed_at < timestamp("2024-04-30T14:00:00Z")`},
+		"placed_at:past":                 {Current: `placed_at < timestamp("2025-12-31T20:30:00Z")`},
+		"order_date:past":                {Current: `order_date < date("2026-01-01")`},
 	} {
-		got, err := ParsePeriod(schema, schema.Entity("order"), text, now)
+		got, err := ParsePeriod(schema, schema.Entity("order"), text, calendar, now)
 		if err != nil || got != want {
 			t.Errorf("%s:\n%+v, %v, want\n%+v", text, got, err, want)
 		}
@@ -36,7 +39,7 @@ func TestParsePeriod(t *testing.T) {
 		}
 	}
 	for text, item := range map[string]string{"order_date": "1:11", "order_date:this_moth": "1:12", "number:today": "1:1", "ordr_date:today": "1:1"} {
-		if _, err := ParsePeriod(schema, schema.Entity("order"), text, now); err == nil || crm.CodeOf(err) == "" || err.(*crm.Error).Item != item {
+		if _, err := ParsePeriod(schema, schema.Entity("order"), text, calendar, now); err == nil || crm.CodeOf(err) == "" || err.(*crm.Error).Item != item {
 			t.Errorf("%s: %v, want an error at %s", text, err, item)
 		}
 	}

@@ -28,6 +28,7 @@ type Report struct {
 	Sort       []SortKey   // ties are sorted by the groups, ascending
 	Limit      int         // maximum number of result rows, applied after sorting; 0 means no limit
 	Conversion *Conversion // nil: amounts stay in their currencies; see Convert
+	Calendar   Calendar    // Parse sets it to DefaultCalendar
 }
 
 // A Group splits the records by the value at a path.
@@ -69,8 +70,8 @@ type SortKey struct {
 
 // Parse parses a report over the records of e.
 //
-//   - groups: paths, each with an optional :day, :week, :month, :quarter or :year, as in "account.name,
-//     order_date:month"
+//   - groups: paths, each with an optional :day, :week, :month, :quarter, :year, :fiscal_quarter or
+//     :fiscal_year, as in "account.name, order_date:month"
 //   - measures: count, or count, sum, avg, min or max of an expression made of number fields, decimals,
 //     parentheses and the operators +, - and *. min and max also accept a date or instant. Blank text
 //     means "count"
@@ -87,7 +88,7 @@ func Parse(schema *crm.Schema, e *crm.Entity, groups, measures, where, sort stri
 	if err != nil {
 		return nil, err
 	}
-	r := &Report{Entity: e, Where: x, Limit: limit}
+	r := &Report{Entity: e, Where: x, Limit: limit, Calendar: DefaultCalendar}
 	if r.Groups, err = parseGroups(schema, e, groups); err != nil {
 		return nil, err
 	}
@@ -172,8 +173,8 @@ func (s *scanner) group(schema *crm.Schema, e *crm.Entity, p part) (Group, error
 		return g, s.errorf(at, "%s is not a date: its kind is %s", g.Path, kind)
 	}
 	if hasBucket {
-		if g.Bucket, hasBucket = parseBucket(strings.TrimSpace(bucket)); !hasBucket {
-			return g, s.errorf(at, "a date can be grouped by day, week, month, quarter or year, not %q", strings.TrimSpace(bucket))
+		if g.Bucket, hasBucket = ParseBucket(strings.TrimSpace(bucket)); !hasBucket {
+			return g, s.errorf(at, "a date can be grouped by day, week, month, quarter, year, fiscal_quarter or fiscal_year, not %q", strings.TrimSpace(bucket))
 		}
 	}
 	g.Name = cmp.Or(name, g.String())

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -219,13 +220,14 @@ func TestArithmetic(t *testing.T) {
 }
 
 func TestBucketStart(t *testing.T) {
-	for _, b := range []Bucket{Day, Week, Month, Quarter, Year} {
+	c := Calendar{Zone: time.UTC, FirstWeekday: time.Saturday, FiscalYearStart: time.November}
+	for _, b := range []Bucket{Day, Week, Month, Quarter, Year, FiscalQuarter, FiscalYear} {
 		for days := int64(-20_000); days < 40_000; days++ {
-			if got, want := b.start(days), naiveBucketStart(b, crm.DateDays(days)).Int(); got != want {
+			if got, want := c.start(b, days, 0), naiveBucketStart(c, b, crm.DateDays(days)).Int(); got != want {
 				t.Fatalf("%s of %s starts %s, want %s", b, crm.DateDays(days), crm.DateDays(got), crm.DateDays(want))
 			}
 		}
-		if got := b.start(math.MaxInt64); got != math.MaxInt64 {
+		if got := c.start(b, math.MaxInt64, 0); got != math.MaxInt64 {
 			t.Errorf("out-of-range day: got bucket %d, want the day itself", got)
 		}
 	}
@@ -235,14 +237,14 @@ func TestBucketStart(t *testing.T) {
 func randomReport(t *testing.T, ds *dataset, g generator) *Report {
 	entity := g.word("line", "line", "order")
 	groups := []string{"order", "order.region", "order.order_date:month", "order.order_date:week", "order.account", "note", "quantity", "weight", "unit_price", "order.paid",
-		"order.placed_at:quarter", "order.placed_at", "order.freight", "order.order_date", "order.about"}
+		"order.placed_at:quarter", "order.placed_at", "order.freight", "order.order_date", "order.about", "order.placed_at:week", "order.order_date:fiscal_quarter"}
 	measures := []string{"count as n", "sum(quantity)", "sum(quantity*unit_price)", "sum(quantity*unit_price*(1-discount))", "avg(unit_price-cost)", "min(weight*weight-discount)",
 		"max(cost)", "count(weight*price)", "sum(order.freight)", "avg(price+0.5)", "max(order.order_date)", "min(order.placed_at)", "sum(quantity*2-1)", "avg(quantity)"}
 	leaves := []string{`order.region == "north"`, `order.status in ["shipped", "invoiced"]`, `order.order_date >= date("1970-02-01")`, `quantity > 3`, `quantity != 3`, `quantity in [1, 2, 3]`,
 		`unit_price > 10`, `unit_price <= "20 EUR"`, `discount < 0.5`, `weight == null`, `has(order.account)`, `note == "x"`, `"red" in tags`, `order.number.contains("2")`, `order.paid`, `!order.paid`,
 		`order == "` + id(3).String() + `"`, `order in ["` + id(4).String() + `", "` + id(99).String() + `"]`, `order != null`, `order.placed_at < timestamp("1970-01-20T10:00:00Z")`}
 	if entity == "order" {
-		groups = []string{"region", "order_date:year", "account.name", "account.billing_address.city", "account.tier", "account.parent", "freight", "status", "placed_at:day", "id"}
+		groups = []string{"region", "order_date:year", "account.name", "account.billing_address.city", "account.tier", "account.parent", "freight", "status", "placed_at:day", "id", "placed_at:fiscal_year"}
 		measures = []string{"count as n", "sum(freight)", "max(order_date)", "avg(freight*0.19)", "min(freight)"}
 		leaves = []string{`paid`, `account.name == "acme"`, `account.billing_address.country == "PT"`, `freight > 5`, `status != "open"`, `account.tier == null`, `created_at == null`, `number > "2"`}
 	}
@@ -263,6 +265,7 @@ func randomReport(t *testing.T, ds *dataset, g generator) *Report {
 		where += g.word("", "", "!") + "(" + leaves[g.IntN(len(leaves))] + ")"
 	}
 	def := ds.parse(t, entity, strings.Join(slices.Compact(chosenGroups), ","), strings.Join(slices.Compact(chosenMeasures), ","), where, "", 0)
+	def.Calendar = Calendar{mustZone(t, g.word("UTC", "Asia/Kolkata", "America/St_Johns", "Pacific/Auckland")), time.Weekday(g.IntN(7)), time.Month(1 + g.IntN(12))}
 	if g.chance(50) {
 		date := map[string]string{"order": g.word("", "placed_at"), "line": "order.order_date"}[entity]
 		if err := def.Convert(ds.schema, g.word("EUR", "USD"), date); err != nil {

@@ -67,7 +67,7 @@ func (r *run) plan() {
 	r.sides = []*side{{table: r.primary}}
 	for i, g := range r.def.Groups {
 		s := r.side(g.Path.Link)
-		d := newDim(s.table.column(g.Path.Field, g.Path.Part), g.Bucket)
+		d := newDim(s.table.column(g.Path.Field, g.Path.Part), g.Bucket, r.def.Calendar)
 		r.dims = append(r.dims, d)
 		s.dims = append(s.dims, sideDim{d, i})
 	}
@@ -197,6 +197,11 @@ func (r *run) scan() {
 		r.computeSlots(buf, from, size)
 		r.accumulateBlock(buf, from, size)
 	}
+	for _, d := range r.dims {
+		if d.spellings != nil {
+			d.spellings.choose()
+		}
+	}
 }
 
 // computeSlots computes the slot of each row in a block, or excluded for a row that is left out. In a
@@ -306,6 +311,13 @@ func (r *run) accumulateBlock(buf *scratch, from, size int) {
 	}
 	for _, a := range r.accumulators {
 		a.add(from, size, at, includedSlots)
+	}
+	for _, s := range r.sides {
+		for _, d := range s.dims {
+			if d.spellings != nil {
+				d.spellings.count(s.link, from, at)
+			}
+		}
 	}
 }
 

@@ -57,6 +57,19 @@ func parseBounded(consistency crm.Consistency, param string) (crm.Consistency, e
 	return consistency, nil
 }
 
+// parseTimeZone returns the time zone that the request names, or nil if it names none.
+func parseTimeZone(h http.Header) (*time.Location, error) {
+	name := h.Get(api.HeaderTimeZone)
+	if name == "" {
+		return nil, nil
+	}
+	zone, err := app.TimeZone(name)
+	if err != nil {
+		return nil, app.Invalid(api.HeaderTimeZone, "%s", errorMessage(err))
+	}
+	return zone, nil
+}
+
 // parseIfMatch parses the record version that an edit is based on. It returns nil for an empty header or
 // "*", which means the current version at this node.
 func parseIfMatch(header string) (*crm.Version, error) {

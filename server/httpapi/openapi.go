@@ -112,7 +112,7 @@ func (d openAPIBuilder) operation(r *route) *huma.Operation {
 		addSharedParams("Wait", "Timeout")
 	}
 	if r.has(supportsWait) || r.queryKind != "" {
-		addSharedParams("Consistency", "Session")
+		addSharedParams("Consistency", "Session", "TimeZone")
 	}
 	switch body := r.input.bodyType; body {
 	case nil:
@@ -194,6 +194,7 @@ var sharedParams = map[string]*huma.Param{
 	"Consistency":    {In: "header", Name: api.HeaderConsistency, Description: "local, session, bounded;max=5s or leader", Schema: text},
 	"IdempotencyKey": {In: "header", Name: api.HeaderIdempotencyKey, Description: "A random string of up to 255 characters. For 24 hours, a retry with the same key returns the first outcome and changes nothing", Schema: text},
 	"Session":        {In: "header", Name: api.HeaderSession, Description: "A session token; the data read is at least as recent as the token", Schema: text},
+	"TimeZone":       {In: "header", Name: api.HeaderTimeZone, Description: "IANA name of the time zone for dates; by default the user's, else the site's, else UTC", Schema: text},
 }
 
 var freshnessHeaders = map[string]*huma.Header{

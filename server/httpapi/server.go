@@ -196,6 +196,10 @@ func (s *Server) serve(x *exchange) error {
 	if x.call.IdempotencyKey, err = idempotencyKey(rt, r); err != nil {
 		return err
 	}
+	if x.call.RequestZone, err = parseTimeZone(r.Header); err != nil {
+		return err
+	}
+	x.call.Languages = r.Header.Get("Accept-Language")
 	if site := r.Header.Get(api.HeaderSite); site != s.serving.self.Load().ClientSite() {
 		x.call.Site = site
 	}

@@ -51,7 +51,7 @@ func New(name string, def *report.Report, result *report.Result, texts *web.Text
 			switch {
 			case v.IsNull():
 			case i < len(def.Groups):
-				out[i].Text = s.formatGroup(def.Groups[i], v, linkTitle)
+				out[i].Text = s.formatGroup(def.Calendar, def.Groups[i], v, linkTitle)
 			default:
 				out[i] = s.formatNumber(v)
 			}
@@ -86,10 +86,10 @@ func omissionNote(result *report.Result, texts *web.Texts) string {
 	return strings.Join(notes, " ")
 }
 
-func (s *Sheet) formatGroup(g report.Group, v crm.Value, linkTitle func(*crm.Field, crm.RecordID) string) string {
+func (s *Sheet) formatGroup(calendar report.Calendar, g report.Group, v crm.Value, linkTitle func(*crm.Field, crm.RecordID) string) string {
 	switch {
 	case g.Bucket != report.Exact:
-		return g.Bucket.Label(v)
+		return calendar.Label(g.Bucket, v)
 	case v.Kind() == crm.Link:
 		return linkTitle(g.Path.Field, v.Link())
 	case v.Kind() == crm.Bool && v.Bool():

@@ -106,12 +106,14 @@ type Env struct {
 	Addr        string
 	TokenFile   string
 	Context     string // name of a saved context; "" means the current context
+	Zone        string // IANA name; see [Env.TimeZone]
 	Timeout     time.Duration
 	NoInput     bool
 	Yes         bool
 	SelectedURL string // base URL of the node that Client selected; "" until Client is called
 
 	otherTokens map[string]string // tokens for other nodes from the token file, by node URL
+	zone        *time.Location    // of Zone; nil if that is ""
 }
 
 // Root returns the top-level command with the global flags and no subcommands.
@@ -159,6 +161,7 @@ func (c *Env) registerGlobalFlags(f *pflag.FlagSet) {
 	f.StringVar(&c.Addr, "addr", "", "HTTP address of the node (default: from the context or the local node)")
 	f.StringVar(&c.TokenFile, "token-file", "", "file with the API token (default: from the context or the local node)")
 	f.StringVar(&c.Context, "context", "", "context to use instead of the current one")
+	f.StringVar(&c.Zone, "zone", "", "time zone for dates, such as Europe/Oslo (default: this machine's; if that is UTC, the user's)")
 	f.DurationVar(&c.Timeout, "timeout", 30*time.Second, "how long to wait for a response")
 	f.BoolVar(&c.NoInput, "no-input", false, "never prompt for input")
 	f.BoolVar(&c.Yes, "yes", false, "skip confirmation prompts")
@@ -166,7 +169,7 @@ func (c *Env) registerGlobalFlags(f *pflag.FlagSet) {
 
 // envFlags lists the global flags that a TRADEPOST_ variable can set. It omits --yes, so that confirmation
 // is always explicit.
-var envFlags = []string{"output", "addr", "token-file", "context", "timeout", "no-input"}
+var envFlags = []string{"output", "addr", "token-file", "context", "zone", "timeout", "no-input"}
 
 // resolveGlobals fills unset global flags from the environment and validates them.
 func (c *Env) resolveGlobals(cmd *cobra.Command) error {
@@ -190,7 +193,7 @@ func (c *Env) resolveGlobals(cmd *cobra.Command) error {
 	if c.Timeout <= 0 {
 		return UsageError("--timeout", "must be positive, got %s", c.Timeout)
 	}
-	return nil
+	return c.resolveZone()
 }
 
 // readToken reads the target's bearer token, and stores the file's tokens for other nodes in

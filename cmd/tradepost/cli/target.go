@@ -98,7 +98,7 @@ func (c *Env) newClient(useCurrentContext bool, localSettings func() (config.Set
 		h.Transport = &http.Transport{TLSClientConfig: pinnedTLSConfig(c, t.certFile), DisableKeepAlives: true}
 	}
 	c.SelectedURL = t.addr
-	return &client.Client{BaseURL: t.addr, Token: token, HTTP: h, Failover: newFailover(c, t.addr, token)}, nil
+	return &client.Client{BaseURL: t.addr, Token: token, HTTP: h, TimeZone: c.TimeZone(), Failover: newFailover(c, t.addr, token)}, nil
 }
 
 // A target is the node that a command sends requests to.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 
 	"github.com/spf13/cobra"
 
@@ -24,6 +25,7 @@ role. See docs/administration/permissions.md.`},
 // userFlags holds the flags that set the fields of a user record.
 type userFlags struct {
 	name, site, team string
+	timeZone, locale string
 	roles            []string
 }
 
@@ -33,6 +35,8 @@ func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
 	f.StringSliceVar(&u.roles, "role", nil, "roles of the user (replaces the current list)")
 	f.StringVar(&u.site, "site", "", "site where the user works")
 	f.StringVar(&u.team, "team", "", "team of the user")
+	f.StringVar(&u.timeZone, "time-zone", "", "time zone of the user, such as Europe/Oslo (default: the site's)")
+	f.StringVar(&u.locale, "locale", "", "language and region of the user, such as en-US; determines the first day of the week")
 	c.CompleteFlagFromNode(cmd, "role", cli.CompleteFieldValues("permission", "role"))
 	c.CompleteFlagFromNode(cmd, "site", cli.CompleteFieldValues("site", "name"))
 }
@@ -40,9 +44,10 @@ func (u *userFlags) register(c *cli.Env, cmd *cobra.Command) {
 // changedFields returns the fields whose flags were set.
 func (u *userFlags) changedFields(cmd *cobra.Command) api.Fields {
 	out := api.Fields{}
-	for flag, set := range map[string]func(){"name": func() { out["name"] = u.name }, "role": func() { out["roles"] = u.roles }, "site": func() { out["site"] = u.site }, "team": func() { out["team"] = u.team }} {
+	for flag, fields := range map[string]api.Fields{"name": {"name": u.name}, "role": {"roles": u.roles}, "site": {"site": u.site}, "team": {"team": u.team},
+		"time-zone": {"time_zone": u.timeZone}, "locale": {"locale": u.locale}} {
 		if cmd.Flags().Changed(flag) {
-			set()
+			maps.Copy(out, fields)
 		}
 	}
 	return out

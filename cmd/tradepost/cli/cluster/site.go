@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,7 +21,7 @@ func siteCommand(c *cli.Env) *cobra.Command {
 		Long: `Manage sites. A site is a location where users work, such as a branch office. Run
 commands that change sites against a master.`,
 	}, siteAdd(c), siteUpdate(c), siteRemove(c), siteLease(c),
-		cli.ListCommand(c, "site", "List sites", "name", "city", "country", "language", "home_territory", "territories", "lease_hours"))
+		cli.ListCommand(c, "site", "List sites", "name", "city", "country", "language", "home_territory", "territories", "lease_hours", "time_zone"))
 }
 
 func siteAdd(c *cli.Env) *cobra.Command {
@@ -59,16 +60,17 @@ func siteAdd(c *cli.Env) *cobra.Command {
 func locationFlags(cmd *cobra.Command) func() api.Fields {
 	f := cmd.Flags()
 	values := map[string]*string{
-		"city":     f.String("city", "", "city of the site"),
-		"country":  f.String("country", "", "country name or code, used for phone numbers that have no country code"),
-		"language": f.String("language", "", "code of the language by which the site sorts lists, such as sv"),
+		"city":      f.String("city", "", "city of the site"),
+		"country":   f.String("country", "", "country name or code, used for phone numbers that have no country code"),
+		"language":  f.String("language", "", "code of the language by which the site sorts lists, such as sv"),
+		"time_zone": f.String("time-zone", "", "time zone for users who have none, such as Europe/Lisbon"),
 	}
 	return func() api.Fields {
 		fields := api.Fields{}
 		for name, value := range values {
 			if *value != "" {
 				fields[name] = *value
-			} else if f.Changed(name) {
+			} else if f.Changed(strings.ReplaceAll(name, "_", "-")) {
 				fields[name] = nil
 			}
 		}
@@ -79,9 +81,9 @@ func locationFlags(cmd *cobra.Command) func() api.Fields {
 func siteUpdate(c *cli.Env) *cobra.Command {
 	var wait cli.WaitFlag
 	cmd := &cobra.Command{
-		Use: "update NAME", Short: "Change the city, country or language of a site", Args: cli.WantArgs("NAME"),
-		Long: `Change the city, country or language of a site. An empty value clears the setting.
-When the language changes, the site's nodes rebuild the indexes by which they sort
+		Use: "update NAME", Short: "Change the city, country, language or time zone of a site", Args: cli.WantArgs("NAME"),
+		Long: `Change the city, country, language or time zone of a site. An empty value clears the
+setting. When the language changes, the site's nodes rebuild the indexes by which they sort
 lists, and apply no other edits until they are done.`,
 		Example:           `  tradepost site update stockholm --country SE --language sv`,
 		ValidArgsFunction: c.CompleteFromNode(cli.CompleteFieldValues("site", "name")),
@@ -91,7 +93,7 @@ lists, and apply no other edits until they are done.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		fields := location()
 		if len(fields) == 0 {
-			return cli.UsageError("site update", "pass --city, --country or --language")
+			return cli.UsageError("site update", "pass --city, --country, --language or --time-zone")
 		}
 		return cli.RunEdit(c, cmd, &wait, func(ctx context.Context, cl *client.Client, w client.Wait) (client.EditResult, error) {
 			site, err := findSite(ctx, cl, args[0])

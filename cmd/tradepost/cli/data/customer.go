@@ -105,7 +105,7 @@ As in "tradepost search", you can pass just the beginning of a name.`,
 		if err != nil {
 			return err
 		}
-		return c.Print(cli.NewDetail(o), customerOverview{o}.write)
+		return c.Print(cli.NewDetail(o), customerOverview{o, c.Location()}.write)
 	}
 	return cmd
 }

@@ -13,7 +13,10 @@ import (
 
 // A customerOverview renders the overview of a customer as text: a summary, then each section that is not
 // empty.
-type customerOverview struct{ api.Overview }
+type customerOverview struct {
+	api.Overview
+	zone *time.Location
+}
 
 func (overview customerOverview) write(w io.Writer) {
 	name := overview.Record.Text("name")
@@ -44,11 +47,11 @@ func (overview customerOverview) write(w io.Writer) {
 	overview.writeOrders(w)
 	writeSection(w, "invoices", overview.Invoices, sectionColumns{{"number", textField("number")}, {"date", textField("invoice_date")}, {"due", textField("due_date")}, {"status", textField("status")}, {"total", cli.MoneyFieldFormatter("total")}, {"balance", cli.MoneyFieldFormatter("balance")}})
 	writeSection(w, "unallocated payments", overview.Payments, sectionColumns{{"number", textField("number")}, {"date", textField("payment_date")}, {"amount", cli.MoneyFieldFormatter("amount")}, {"reference", textField("reference")}})
-	writeSection(w, "cases", overview.Cases, sectionColumns{{"number", textField("number")}, {"created", timeField("created_at")}, {"status", textField("status")}, {"priority", textField("priority")}, {"subject", textField("subject")}})
+	writeSection(w, "cases", overview.Cases, sectionColumns{{"number", textField("number")}, {"created", overview.timeField("created_at")}, {"status", textField("status")}, {"priority", textField("priority")}, {"subject", textField("subject")}})
 	writeSection(w, "open opportunities", overview.Opportunities, sectionColumns{{"name", textField("name")}, {"stage", textField("stage")}, {"probability %", textField("probability")}, {"amount", cli.MoneyFieldFormatter("amount")}, {"close date", textField("close_date")}, {"next step", textField("next_step")}})
 	writeSection(w, "contacts", overview.Contacts, sectionColumns{{"name", fullName}, {"title", textField("title")}, {"phone", textField("phone")}, {"mobile", textField("mobile_phone")}, {"email", textField("email")}})
-	writeSection(w, "feedback", overview.Feedback, sectionColumns{{"time", timeField("given_at")}, {"kind", textField("kind")}, {"score", textField("score")}, {"sentiment", textField("sentiment")}, {"comment", textField("comment")}})
-	writeSection(w, "recent activity", overview.Activities, sectionColumns{{"time", timeField("at")}, {"kind", textField("kind")}, {"contact", textField("contact")}, {"owner", textField("owner")}, {"subject", textField("subject")}})
+	writeSection(w, "feedback", overview.Feedback, sectionColumns{{"time", overview.timeField("given_at")}, {"kind", textField("kind")}, {"score", textField("score")}, {"sentiment", textField("sentiment")}, {"comment", textField("comment")}})
+	writeSection(w, "recent activity", overview.Activities, sectionColumns{{"time", overview.timeField("at")}, {"kind", textField("kind")}, {"contact", textField("contact")}, {"owner", textField("owner")}, {"subject", textField("subject")}})
 }
 
 func formatBalance(o api.Balance) string {
@@ -140,13 +143,13 @@ func textField(field string) func(*api.Record) string {
 	return func(record *api.Record) string { return record.Text(field) }
 }
 
-// timeField formats a timestamp field to the minute, in UTC: 2026-11-21 12:00.
-func timeField(field string) func(*api.Record) string {
+// timeField formats a timestamp field to the minute: 2026-11-21 12:00.
+func (overview customerOverview) timeField(field string) func(*api.Record) string {
 	return func(record *api.Record) string {
 		t, err := time.Parse(time.RFC3339, record.Text(field))
 		if err != nil {
 			return record.Text(field)
 		}
-		return t.UTC().Format("2006-01-02 15:04")
+		return t.In(overview.zone).Format("2006-01-02 15:04")
 	}
 }

@@ -40,7 +40,6 @@ cluster changes nothing.`,
 	f.BoolVar(&safe, "safe", false, "escape text that spreadsheets would treat as a formula (the default)")
 	f.BoolVar(&options.Raw, "raw", false, "do not escape text that looks like a formula")
 	f.StringVar(&options.Format, "format", "csv", "file format: csv, xlsx, jsonl, vcard, vcard3 or ical")
-	f.StringVar(&options.Zone, "zone", "", "time zone for all-day calendar events, such as Europe/Oslo (default: local time zone)")
 	f.StringVar(&options.Reason, "reveal", "", "include encrypted fields, and record this reason in the audit log")
 	cmd.MarkFlagsMutuallyExclusive("safe", "raw")
 	cli.CompleteFlagChoices(cmd, "format", "csv", "xlsx", formatJSONLines, "vcard", "vcard3", "ical")
@@ -54,9 +53,6 @@ cluster changes nothing.`,
 		case c.Format == cli.FormatJSON:
 			options.Format = formatJSONLines
 		}
-		if options.Zone == "" {
-			options.Zone = localZone(c)
-		}
 		api, err := c.Client()
 		if err != nil {
 			return err
@@ -66,12 +62,4 @@ cluster changes nothing.`,
 		return cmp.Or(err, w.Flush())
 	}
 	return cmd
-}
-
-// localZone returns the IANA name of the local time zone, or "" if it is unknown.
-func localZone(c *cli.Env) string {
-	if name := c.Now().Location().String(); name != "Local" {
-		return name
-	}
-	return ""
 }

@@ -132,7 +132,7 @@ func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) er
 		return cli.UsageError("--resume", "cannot be combined with --dry-run")
 	}
 	if o.spec.Zone == "" {
-		o.spec.DefaultZone = localZone(c)
+		o.spec.DefaultZone = c.TimeZone()
 	}
 	if err := o.spec.Validate(); err != nil {
 		return err
@@ -194,7 +194,11 @@ func warnIfResumable(ctx context.Context, c *cli.Env, cl *client.Client, job api
 	return err
 }
 
+// sameSpec reports whether the job with spec a was started with b. The node fills in a missing zone.
 func sameSpec(a, b api.ImportSpec) bool {
+	if b.Zone == "" {
+		b.Zone = a.Zone
+	}
 	x, errX := json.Marshal(a)
 	y, errY := json.Marshal(b)
 	return errX == nil && errY == nil && string(x) == string(y)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/report"
 )
 
 type reportOutput struct {
@@ -25,9 +27,12 @@ func reportCommand(c *cli.Env) *cobra.Command {
 		Long: `Group the records of an entity and aggregate them.
 
 A group is a field of the entity or of a linked record. For dates, append :day, :week,
-:month, :quarter or :year. A measure is count, or the sum, avg, min or max of an
-expression of numeric fields. Subtracting two dates gives days, and subtracting two times
-gives seconds.
+:month, :quarter, :year, :fiscal_quarter or :fiscal_year. Days begin in the time zone of
+--zone, and weeks on the first weekday of the user's locale. Text is grouped as filters
+compare it.
+
+A measure is count, or the sum, avg, min or max of an expression of numeric fields.
+Subtracting two dates gives days, and subtracting two times gives seconds.
 
 Table output uses thousands separators and rounds amounts to the currency's minor unit.
 Use -o json or -o yaml for exact numbers.
@@ -152,23 +157,19 @@ func reportCell(col api.ReportColumn, raw json.RawMessage) string {
 	if isNumeric(col) {
 		return cli.GroupDigits(text)
 	}
-	return formatBucket(col.Bucket, text)
+	return formatBucket(col, text)
 }
 
 func isNumeric(col api.ReportColumn) bool {
 	return col.Kind == crm.Integer.String() || col.Kind == crm.Decimal.String()
 }
 
-// formatBucket formats the date that starts a report's time bucket: as 2026-01 if bucket is "month", as
-// 2026 if it is "year", and otherwise unchanged.
-func formatBucket(bucket, day string) string {
-	switch {
-	case len(day) != len("2006-01-02"):
+// formatBucket formats the date that starts a report's time bucket. Days and weeks are shown as that date.
+func formatBucket(col api.ReportColumn, day string) string {
+	bucket, ok := report.ParseBucket(col.Bucket)
+	start, err := time.Parse(time.DateOnly, day)
+	if !ok || err != nil || bucket == report.Week {
 		return day
-	case bucket == "month":
-		return day[:7]
-	case bucket == "year":
-		return day[:4]
 	}
-	return day
+	return report.Calendar{FiscalYearStart: time.Month(col.FiscalYearStart)}.Label(bucket, crm.DateValue(start))
 }

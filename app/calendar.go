@@ -1,0 +1,98 @@
+package app
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/text/language"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/report"
+)
+
+// Calendar returns when the caller's days, weeks and fiscal years begin. Days follow [App.Zone]. Weeks follow
+// the locale of the user, else of the request, else of the site. The fiscal year is that of the site's
+// letterhead, else of the default letterhead. Errors come from rd.
+func (rd *Reader) Calendar() (report.Calendar, error) {
+	p, err := rd.App.profileOf(rd.Reader, rd.Actor)
+	if err != nil {
+		return report.Calendar{}, err
+	}
+	locales, country := []string{p.text(p.user, "locale"), rd.Languages}, ""
+	if len(p.sites) > 0 {
+		locales, country = append(locales, p.text(p.sites[0], "language")), p.text(p.sites[0], "country")
+	}
+	month, err := p.fiscalYearStart()
+	return report.Calendar{Zone: p.zone(rd.Caller), FirstWeekday: firstWeekday(locales, country), FiscalYearStart: month}, err
+}
+
+func (p profile) fiscalYearStart() (time.Month, error) {
+	e := p.rd.Schema().Entity("letterhead")
+	if e == nil {
+		return time.January, nil
+	}
+	site := ""
+	if len(p.sites) > 0 {
+		site = crm.FoldText(p.text(p.sites[0], "name"))
+	}
+	start := time.January
+	for rec, err := range p.rd.Scan(e) {
+		if err != nil {
+			return start, err
+		}
+		month, err := time.Parse("January", p.text(rec, "fiscal_year_start"))
+		if err != nil {
+			continue // not set
+		}
+		if s := crm.FoldText(p.text(rec, "site")); s == "" {
+			start = month.Month()
+		} else if s == site {
+			return month.Month(), nil
+		}
+	}
+	return start, nil
+}
+
+// regionsByFirstWeekday lists the regions whose week does not start on Monday, from weekData in Unicode
+// CLDR 48. Package language does not expose that table.
+var regionsByFirstWeekday = map[time.Weekday]string{
+	time.Friday:   "MV",
+	time.Saturday: "AF BH DJ DZ EG IQ IR JO KW LY OM QA SD SY",
+	time.Sunday: `AG AS BD BR BS BT BW BZ CA CO DM DO ET GT GU HK HN ID IL IN IS JM JP KE KH KR LA MH MM MO MT MX MZ NI NP
+		PA PE PH PK PR PT PY SA SG SV TH TT TW UM US VE VI WS YE ZA ZW`,
+}
+
+// firstWeekday returns the first day of the week for locales in order of preference. Each is a language
+// tag or an Accept-Language list, and is ignored if it is empty or invalid. Without any, it is the day of
+// the country, or Monday.
+func firstWeekday(locales []string, country string) time.Weekday {
+	region := regionOf(locales, country).String()
+	for day, regions := range regionsByFirstWeekday {
+		if slices.Contains(strings.Fields(regions), region) {
+			return day
+		}
+	}
+	return time.Monday
+}
+
+// regionOf returns the region of the preferred language: the first one that a tag of that language names,
+// else the country if it is an ISO 3166 code, else the region where the language is most used.
+func regionOf(locales []string, country string) language.Region {
+	var tags []language.Tag
+	for _, list := range locales {
+		parsed, _, _ := language.ParseAcceptLanguage(list)
+		tags = append(tags, parsed...)
+	}
+	for _, tag := range tags {
+		base, _, region := tag.Raw()
+		if preferred, _, _ := tags[0].Raw(); base == preferred && region != (language.Region{}) {
+			return region
+		}
+	}
+	region, err := language.ParseRegion(country)
+	if err != nil && len(tags) > 0 {
+		region, _ = tags[0].Region()
+	}
+	return region
+}

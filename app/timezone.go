@@ -1,0 +1,137 @@
+package app
+
+import (
+	"path"
+	"slices"
+	"sync"
+	"time"
+	_ "time/tzdata" // the host may have no time zone database
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/access"
+	"github.com/tradepost-crm/tradepost/crm/query"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// loadedZones holds a *time.Location by name, because loading one reads a file.
+var loadedZones sync.Map
+
+// TimeZone returns the zone with an IANA name, UTC for "". It refuses "Local", which means
+// something different at each node. The error has crm.CodeInvalid.
+func TimeZone(name string) (*time.Location, error) {
+	if zone, ok := loadedZones.Load(name); ok {
+		return zone.(*time.Location), nil
+	}
+	zone, err := time.LoadLocation(name)
+	if err != nil || name == "Local" || name != "" && name != path.Clean(name) { // other paths to the same file would fill loadedZones
+		return nil, Invalid("time_zone", "unknown time zone %q; use an IANA name such as Europe/Oslo", Truncate(name))
+	}
+	loadedZones.Store(name, zone)
+	return zone, nil
+}
+
+// Zone returns the caller's time zone, which determines the date of every instant for that caller. It is
+// the first of these that is set: the zone of the request, of the user, of the user's site and of this
+// node's site. Otherwise it is UTC. Errors come from rd.
+func (a *App) Zone(rd *store.Reader, c Caller) (*time.Location, error) {
+	if c.RequestZone != nil {
+		return c.RequestZone, nil
+	}
+	p, err := a.profileOf(rd, c.Actor)
+	return p.zone(c), err
+}
+
+// Zone is [App.Zone] for the caller.
+func (rd *Reader) Zone() (*time.Location, error) { return rd.App.Zone(rd.Reader, rd.Caller) }
+
+// LocalNow returns the current time in the caller's zone. crm.DateValue gives the caller's date.
+func (rd *Reader) LocalNow() (time.Time, error) {
+	zone, err := rd.Zone()
+	return rd.App.Now().In(zone), err
+}
+
+// ParseFilter parses a filter that the caller wrote, with dates in the caller's zone. find may be nil. The
+// position in an error is prefixed with "filter".
+func (rd *Reader) ParseFilter(e *crm.Entity, text string, find query.Finder) (*query.Expr, error) {
+	if text == "" {
+		return nil, nil
+	}
+	zone, err := rd.Zone()
+	if err != nil {
+		return nil, err
+	}
+	where, err := query.ParseWith(rd.Schema(), e, text, query.Options{Find: find, Zone: zone})
+	if err != nil {
+		return nil, WithParam("filter", err)
+	}
+	return where, nil
+}
+
+// profileActor is the actor that reads regional settings for callers who may not see their records.
+const profileActor = "regional settings"
+
+// A profile holds the records with a caller's regional settings.
+type profile struct {
+	rd    *store.Reader // not restricted to the caller
+	user  *crm.Record   // nil if the actor is not a user
+	sites []*crm.Record // the user's site and then the node's, if they exist
+}
+
+func (a *App) profileOf(rd *store.Reader, actor string) (p profile, err error) {
+	if p.rd, err = rd.As(profileActor, access.Read, a.cfg.Now()); err != nil {
+		return p, err
+	}
+	if access.NeedsAuthorization(actor) {
+		if p.user, err = p.find("user", "email", crm.EmailValue(actor)); err != nil {
+			return p, err
+		}
+	}
+	for _, name := range slices.Compact([]string{p.text(p.user, "site"), a.cfg.Site}) {
+		site, err := p.find("site", "name", crm.TextValue(name))
+		if err != nil {
+			return p, err
+		}
+		if site != nil {
+			p.sites = append(p.sites, site)
+		}
+	}
+	return p, nil
+}
+
+// find returns the record whose unique field has the value, or nil.
+func (p profile) find(entity, field string, v crm.Value) (*crm.Record, error) {
+	e := p.rd.Schema().Entity(entity)
+	if e == nil || e.Field(field) == nil || !e.Field(field).Unique {
+		return nil, nil
+	}
+	id, ok, err := p.rd.Lookup(e, e.Field(field), v)
+	if !ok || err != nil {
+		return nil, err
+	}
+	return p.rd.Record(e.ID, id)
+}
+
+// text returns the text in a field of rec, or "" if rec is nil or has no such field.
+func (p profile) text(rec *crm.Record, field string) string {
+	if rec == nil {
+		return ""
+	}
+	if f := p.rd.Schema().EntityByID(rec.Entity).Field(field); f != nil {
+		return rec.Value(f.ID).Str()
+	}
+	return ""
+}
+
+func (p profile) zone(c Caller) *time.Location {
+	if c.RequestZone != nil {
+		return c.RequestZone
+	}
+	for _, rec := range append([]*crm.Record{p.user}, p.sites...) {
+		name := p.text(rec, "time_zone")
+		// A name is validated by the node that stores it, so only a node with an older database can fail here.
+		if zone, err := TimeZone(name); name != "" && err == nil {
+			return zone
+		}
+	}
+	return time.UTC
+}
