@@ -5,6 +5,7 @@ import { startAttempt } from "./idempotency";
 import { isUnattended, markSignedIn, reauthenticate } from "./reauth";
 import { roamingSite } from "./roaming";
 import type { Method, Result } from "./routes";
+import { dropRefusedTimeZone, timeZoneHeaders } from "./timeZone";
 import type { Api } from "./types";
 
 // A Problem is an API error (RFC 9457). Its message includes the error code, which users can quote to an
@@ -58,6 +59,7 @@ export async function callApi<M extends Method, Path extends string>(
       credentials: "same-origin",
       headers: {
         ...attempt.headers,
+        ...timeZoneHeaders(),
         ...(options.body === undefined
           ? {}
           : { "Content-Type": isBlob ? "application/octet-stream" : "application/json" }),
@@ -83,6 +85,7 @@ export async function callApi<M extends Method, Path extends string>(
   }
   const apiError = parseProblem(response, text);
   if (apiError.code === "node_restarting") throw new Problem(0, "unreachable", "The server is not responding.");
+  if (dropRefusedTimeZone(apiError)) return callApi(method, path, options);
   const reason = response.status === 401 ? "ended" : apiError.code === "step_up_required" ? "stepUp" : undefined;
   if (reason && !/^session\b/.test(path) && (await reauthenticate(reason))) return callApi(method, path, options);
   throw apiError;

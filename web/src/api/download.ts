@@ -1,5 +1,6 @@
 import { parseProblem } from "./client";
 import { reauthenticate } from "./reauth";
+import { timeZoneHeaders } from "./timeZone";
 
 // downloadFile saves the response to a GET request as a file.
 export async function downloadFile(path: string, params: Record<string, string>, name: string): Promise<void> {
@@ -8,7 +9,10 @@ export async function downloadFile(path: string, params: Record<string, string>,
 
 // fetchBlob returns the body of a GET response, prompting the user to reauthenticate if necessary.
 export async function fetchBlob(path: string, params: Record<string, string> = {}): Promise<Blob> {
-  const response = await fetch(`/api/v1/${path}?${new URLSearchParams(params)}`, { credentials: "same-origin" });
+  const response = await fetch(`/api/v1/${path}?${new URLSearchParams(params)}`, {
+    credentials: "same-origin",
+    headers: timeZoneHeaders(),
+  });
   if (!response.ok) {
     const apiError = parseProblem(response, await response.text());
     const reason = response.status === 401 ? "ended" : apiError.code === "step_up_required" ? "stepUp" : undefined;

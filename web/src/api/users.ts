@@ -13,6 +13,8 @@ export interface User {
   site: string;
   team: string;
   title: string;
+  timeZone: string;
+  locale: string;
   active: boolean;
 }
 
@@ -27,6 +29,8 @@ const toUser = (it: Item): User => ({
   site: asString(it.site),
   team: asString(it.team),
   title: asString(it.title),
+  timeZone: asString(it.time_zone),
+  locale: asString(it.locale),
   active: it.active !== false,
 });
 

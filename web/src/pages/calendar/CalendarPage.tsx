@@ -15,6 +15,7 @@ import { useLocalStorage, useMediaQuery } from "@mantine/hooks";
 import { Link, useNavigate, useSearch } from "@tanstack/react-router";
 import { useEffect, useRef } from "react";
 import { useSchema } from "../../api/hooks";
+import { browserTimeZone } from "../../api/timeZone";
 import type { Schema } from "../../api/types";
 import classes from "./calendar.module.css";
 import { addPeriods, dayOf, startOfDay, type View, views, visibleDays } from "./days";
@@ -89,7 +90,7 @@ function Calendar({ schema }: { schema: Schema }) {
     else return false;
     return true;
   });
-  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  const zone = browserTimeZone();
   return (
     <div className={classes.page}>
       <Group justify="space-between">

@@ -1,5 +1,6 @@
 import { i18n } from "@lingui/core";
 import type { FileProfile, ImportColumn, ImportSpec } from "../../api/imports";
+import { browserTimeZone } from "../../api/timeZone";
 import type { Entity, Field, Schema } from "../../api/types";
 
 // ImportSettings holds the user's choices for importing a file. An empty setting uses the value that the
@@ -70,7 +71,7 @@ export function toImportSpec(entity: Entity, setup: ImportSettings, profile: Fil
     encoding: setup.encoding || profile.encoding,
     delimiter: setup.delimiter,
     zone: setup.zone,
-    default_zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+    default_zone: browserTimeZone(),
   };
 }
 

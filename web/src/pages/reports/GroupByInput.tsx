@@ -45,7 +45,7 @@ export function GroupByInput({ paths, text, error, onChange }: Props) {
             />
             {isDateOrInstant(paths.find((f) => f.name === g.path)) && (
               <Select
-                w={110}
+                w={150}
                 aria-label={i18n.t("Date interval")}
                 allowDeselect={false}
                 data={[
@@ -54,6 +54,8 @@ export function GroupByInput({ paths, text, error, onChange }: Props) {
                   { value: "month", label: i18n.t("Month") },
                   { value: "quarter", label: i18n.t("Quarter") },
                   { value: "year", label: i18n.t("Year") },
+                  { value: "fiscal_quarter", label: i18n.t("Fiscal quarter") },
+                  { value: "fiscal_year", label: i18n.t("Fiscal year") },
                 ]}
                 value={g.bucket || "day"}
                 onChange={(bucket) => setGroups(groups.with(i, { ...g, bucket: bucket ?? "" }))}

@@ -18,6 +18,7 @@ import { queryClient } from "../../api/hooks";
 import { updateRecord } from "../../api/records";
 import type { Site, Territory } from "../../api/sites";
 import type { User } from "../../api/users";
+import { TimeZoneSelect } from "../../ui/TimeZoneSelect";
 
 const defaultLeaseHours = 24; // how long a site can work offline by default
 
@@ -40,13 +41,14 @@ interface Props {
   disabled: boolean;
 }
 
-// SiteCard edits a site's territories, country and language, and how long it can work offline.
+// SiteCard edits a site's territories, country, language and time zone, and how long it can work offline.
 export function SiteCard({ site, territories, users, customerCount, disabled }: Props) {
   const [assigned, setAssigned] = useState(site.territories);
   const [homeTerritory, setHomeTerritory] = useState(site.home);
   const [leaseHours, setLeaseHours] = useState<number | string>(site.lease ?? defaultLeaseHours);
   const [country, setCountry] = useState(site.country);
   const [language, setLanguage] = useState(site.language);
+  const [timeZone, setTimeZone] = useState(site.timeZone);
   const territoryName = (code: string) => territories.find((t) => t.code === code)?.name ?? code;
   const removed = site.territories.filter((code) => !assigned.includes(code));
   const added = assigned.filter((code) => !site.territories.includes(code));
@@ -56,6 +58,7 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
     homeTerritory === site.home &&
     country.trim() === site.country &&
     language === site.language &&
+    timeZone === site.timeZone &&
     Number(leaseHours) === (site.lease ?? defaultLeaseHours);
   const save = useMutation({
     mutationFn: () =>
@@ -64,6 +67,7 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
         home_territory: homeTerritory || null,
         country: country.trim() || null,
         language: language || null,
+        time_zone: timeZone || null,
         lease_hours: Number(leaseHours) === defaultLeaseHours && !site.lease ? null : Number(leaseHours),
       }),
     onSettled: () => queryClient.invalidateQueries({ queryKey: ["list", "site"] }),
@@ -99,6 +103,7 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
             readOnly={disabled}
             clearable
           />
+          <TimeZoneSelect flex="1 1 12rem" value={timeZone} onChange={setTimeZone} readOnly={disabled} />
           <NumberInput
             flex="1 1 10rem"
             label={i18n.t("Offline time limit")}
@@ -169,6 +174,7 @@ export function SiteCard({ site, territories, users, customerCount, disabled }: 
                 setHomeTerritory(site.home);
                 setCountry(site.country);
                 setLanguage(site.language);
+                setTimeZone(site.timeZone);
                 setLeaseHours(site.lease ?? defaultLeaseHours);
               }}
             >

@@ -10,6 +10,7 @@ import { type User, useSignIns, useUsers } from "../../api/users";
 import { HeadOfficeNotice, useIsMaster } from "../../ui/HeadOffice";
 import { AccessFields, type UserAccess } from "./AccessFields";
 import { DeactivationForm } from "./DeactivationForm";
+import { RegionalSettings } from "./RegionalSettings";
 import { SignInSettings } from "./SignInSettings";
 
 // UserPage lets an administrator manage one user.
@@ -42,6 +43,9 @@ export function UserPage() {
       <HeadOfficeNotice />
       <Section title={i18n.t("Roles and access")}>
         <AccessForm key={user.etag} user={user} />
+      </Section>
+      <Section title={i18n.t("Regional settings")}>
+        <RegionalSettings key={user.etag} user={user} />
       </Section>
       {user.active && (
         <Section title={i18n.t("Sign-in and security")}>

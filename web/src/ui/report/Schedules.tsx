@@ -11,6 +11,7 @@ import {
   useRemoveSchedule,
   useSchedules,
 } from "../../api/reports";
+import { browserTimeZone } from "../../api/timeZone";
 import { notifySaveError } from "../notifySaveError";
 
 // Schedules manages daily, weekly and monthly emails of a report or dashboard.
@@ -94,8 +95,9 @@ function ScheduleForm({ target, node, currentUser }: { target: ScheduleTarget; n
   const add = useCreateSchedule(target);
   const submit = (event: FormEvent) => {
     event.preventDefault();
-    const time_zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-    add.mutate({ every, hour: Number(hour), format, to, time_zone, language: i18n.locale, node });
+    // The region of the language determines the first day of the week.
+    const language = navigator.languages.find((l) => l.startsWith(`${i18n.locale}-`)) ?? i18n.locale;
+    add.mutate({ every, hour: Number(hour), format, to, time_zone: browserTimeZone(), language, node });
   };
   return (
     <form onSubmit={submit}>

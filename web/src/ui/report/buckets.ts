@@ -6,17 +6,24 @@ import { dateFormat } from "../format";
 // starts on day. Days are formatted as 2026-12-31.
 export function nextBucket(bucket: Bucket, day: string): string {
   const date = new Date(`${day}T00:00:00Z`);
-  const months = { day: 0, week: 0, month: 1, quarter: 3, year: 12 }[bucket];
+  const months = { day: 0, week: 0, month: 1, quarter: 3, year: 12, fiscal_quarter: 3, fiscal_year: 12 }[bucket];
   if (months) date.setUTCMonth(date.getUTCMonth() + months);
   else date.setUTCDate(date.getUTCDate() + (bucket === "week" ? 7 : 1));
   return date.toISOString().slice(0, 10);
 }
 
-// bucketLabel returns the label of the bucket that starts on the given day.
-export function bucketLabel(bucket: Bucket, day: string): string {
+// bucketLabel returns the label of the bucket that starts on the given day. fiscalYearStart is a month,
+// from 1 to 12.
+export function bucketLabel(bucket: Bucket, day: string, fiscalYearStart = 1): string {
   const date = new Date(`${day}T00:00:00Z`);
   const formatDate = (format: Intl.DateTimeFormatOptions) => dateFormat({ timeZone: "UTC", ...format }).format(date);
   switch (bucket) {
+    case "fiscal_year":
+      return i18n.t("FY{year}", { year: fiscalPeriodOf(date, fiscalYearStart).year });
+    case "fiscal_quarter": {
+      const { year, quarter } = fiscalPeriodOf(date, fiscalYearStart);
+      return i18n.t("FY{year} Q{quarter}", { year, quarter });
+    }
     case "year":
       return day.slice(0, 4);
     case "quarter":
@@ -28,6 +35,17 @@ export function bucketLabel(bucket: Bucket, day: string): string {
     case "day":
       return formatDate({});
   }
+}
+
+// fiscalPeriodOf returns the fiscal year and quarter of a date. A year that spans two calendar years is named
+// after both, as in "2026/27".
+function fiscalPeriodOf(date: Date, firstMonth: number) {
+  const months = date.getUTCFullYear() * 12 + date.getUTCMonth() - (firstMonth - 1);
+  const year = Math.floor(months / 12);
+  return {
+    year: firstMonth === 1 ? String(year) : `${year}/${String(year + 1).slice(-2)}`,
+    quarter: Math.floor((months % 12) / 3) + 1,
+  };
 }
 
 const maxBuckets = 400; // limit on the buckets that fillBuckets generates

@@ -30,8 +30,8 @@ export const parseMeasures = (text = ""): Measure[] =>
 export const formatMeasures = (measures: Measure[]): string =>
   measures.map((m) => (m.expression ? `${m.fn}(${m.expression})` : m.fn) + (m.name ? ` as ${m.name}` : "")).join(", ");
 
-// A Group is a field path that a report groups by. For a date field, bucket is day, week, month, quarter
-// or year; otherwise it is "".
+// A Group is a field path that a report groups by. For a date field, bucket is a period such as month or
+// fiscal_year; otherwise it is "".
 export interface Group {
   path: string;
   bucket: string;

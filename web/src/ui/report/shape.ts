@@ -22,6 +22,7 @@ export interface Header {
   label: string;
   field: Field; // used to format values
   bucket?: Bucket;
+  fiscalYearStart?: number; // for a fiscal bucket: the first month, from 1 to 12
   adds?: boolean; // the values can be summed
 }
 
@@ -42,7 +43,7 @@ export function shapeOf(schema: Schema, query: ReportParams, result: ReportResul
   const headers = groups.map((g, i): Header => {
     const column = result.columns[i] as ReportColumn;
     const field = paths.find((f) => f.name === g.path) ?? syntheticField(g.path, column);
-    return { label: field.label, field, bucket: column.bucket };
+    return { label: field.label, field, bucket: column.bucket, fiscalYearStart: column.fiscal_year_start };
   });
   const filter = result.filter ?? "";
   const currencyOf = (row: unknown[]) => (firstMeasureIndex > groups.length ? String(row[groups.length] ?? "") : "");
@@ -152,7 +153,9 @@ export function measureLabel(m: Measure, paths: Field[]): string {
 // formatValue formats a value in the user's locale.
 export function formatValue(header: Header, value: unknown): string {
   if (value === null || value === undefined || value === "") return "";
-  return header.bucket ? bucketLabel(header.bucket, String(value)) : textOf(header.field, value);
+  return header.bucket
+    ? bucketLabel(header.bucket, String(value), header.fiscalYearStart)
+    : textOf(header.field, value);
 }
 
 // groupLabel is formatValue with a label for the group of records that have no value.
@@ -164,7 +167,9 @@ export const numberOf = (value: unknown): number =>
 function groupFilter({ field, bucket }: Header, path: string, value: unknown): string {
   if (value === null || value === undefined || value === "") return `${path} == null`;
   if (bucket) {
-    const literal = (day: string) => (field.kind === "instant" ? `timestamp("${day}T00:00:00Z")` : `date("${day}")`);
+    // The node groups instants by the days of the browser's time zone.
+    const literal = (day: string) =>
+      field.kind === "instant" ? `timestamp("${new Date(`${day}T00:00:00`).toISOString()}")` : `date("${day}")`;
     const day = String(value);
     return `${path} >= ${literal(day)} && ${path} < ${literal(nextBucket(bucket, day))}`;
   }
