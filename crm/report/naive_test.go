@@ -15,7 +15,10 @@ import (
 // record, with maps and big.Rat, and sorts the rows by their groups.
 func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 	groups := map[string]*naiveGroup{}
-	spellings := make([][]crm.Value, len(def.Groups))
+	spellings := make([]map[string]int, len(def.Groups))
+	for i := range spellings {
+		spellings[i] = map[string]int{}
+	}
 	for _, r := range ds.records[def.Entity.ID] {
 		get := func(p *query.Path) crm.Value { return ds.valueAt(p, r) }
 		if !def.Where.Match(get) {
@@ -45,7 +48,7 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 			keys = append(keys, crm.TextValue(currency))
 		}
 		for i := range spellings {
-			spellings[i] = append(spellings[i], keys[i])
+			spellings[i][keys[i].Str()]++
 		}
 		key := strings.ToLower(fmt.Sprint(keys))
 		g := groups[key]
@@ -56,8 +59,8 @@ func (ds *dataset) runNaive(def *Report) (rows []string, mixed, unrated int) {
 		g.add(def, get, convert)
 	}
 	for _, g := range groups {
-		for i, all := range spellings {
-			g.keys[i] = naiveSpelling(g.keys[i], all)
+		for i, counts := range spellings {
+			g.keys[i] = naiveSpelling(g.keys[i], counts)
 		}
 	}
 	if len(groups) == 0 && len(def.Groups) == 0 {
@@ -164,19 +167,12 @@ func naiveDate(c Calendar, v crm.Value) crm.Value {
 	return crm.DateValue(v.Time().In(c.Zone))
 }
 
-// naiveSpelling returns the most common spelling of the text v among the report's records, and any other
-// value unchanged.
-func naiveSpelling(v crm.Value, all []crm.Value) crm.Value {
-	if !query.IsText(v.Kind()) {
-		return v
-	}
-	counts := map[string]int{}
-	for _, w := range all {
-		counts[w.Str()]++
-	}
-	for _, w := range all {
-		if n, best := counts[w.Str()], counts[v.Str()]; strings.EqualFold(w.Str(), v.Str()) && (n > best || n == best && w.Str() < v.Str()) {
-			v = w
+// naiveSpelling returns the most common spelling of v, given the number of the report's records with each
+// text. A value that is not text is returned unchanged.
+func naiveSpelling(v crm.Value, counts map[string]int) crm.Value {
+	for text, n := range counts {
+		if best := counts[v.Str()]; query.IsText(v.Kind()) && strings.EqualFold(text, v.Str()) && (n > best || n == best && text < v.Str()) {
+			v = crm.TextValue(text)
 		}
 	}
 	return v
