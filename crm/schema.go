@@ -17,6 +17,7 @@ const (
 	Counter    Policy = "counter"    // deltas add up
 	Transition Policy = "transition" // a transition listed in Field.Moves applies; any other is parked
 	Review     Policy = "review"     // the current value stays, and the new value is parked
+	Strictest  Policy = "strictest"  // for opt-outs: the stricter value wins, also in a merge of records; see Field.Stricter
 )
 
 // Home says which territory an entity's records live in.

@@ -75,7 +75,9 @@ func (s *Scope) checkOp(op *crm.Op, newRecord func(crm.EntityID, crm.RecordID) (
 	a, ok, e := actionOf(op), true, s.view.Schema().EntityByID(op.Entity)
 	switch {
 	case r != nil:
-		ok, err = s.May(a, r)
+		if ok, err = s.May(a, r); !ok && err == nil {
+			ok, err = s.mayOptOutMerged(e, op)
+		}
 	case newRecord == nil:
 		a, r = Create, op.Draft()
 		ok = s.level(Create, op.Entity) != None

@@ -17,7 +17,7 @@ func consent() *crm.Entity {
 			text(23, "source", "Source", immutable, maxBytes(255), alias("Capture source", "Where from")),
 			text(24, "text_version", "Consent text version", immutable, maxBytes(120), alias("Wording", "Version")),
 			instant(25, "given", "Consent date", required, immutable, indexed, alias("Capture date", "Effective from", "Opt-in date")),
-			instant(26, "withdrawn", "Withdrawn", indexed, alias("Effective to", "Opt-out date")),
+			instant(26, "withdrawn", "Withdrawn", indexed, policy(crm.Strictest), alias("Effective to", "Opt-out date")),
 		}}
 }
 

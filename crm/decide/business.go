@@ -145,6 +145,10 @@ func (dr *Draft) Set(r *crm.Record, f crm.FieldID, v crm.Value) {
 	dr.d.edit(r).SetCell(crm.Cell{Field: f, Value: v, Stamp: crm.Stamp{Rev: dr.d.env.Rev, HLC: dr.d.env.HLC}})
 }
 
+// Enter stores v as if the mutation's author had entered it. Unlike a derived value, it is not overwritten
+// silently by a concurrent edit.
+func (dr *Draft) Enter(r *crm.Record, f crm.FieldID, v crm.Value) { dr.d.put(dr.d.edit(r), f, v) }
+
 // Create creates a derived record from the cells that are not Null. It does nothing if a record with that
 // id exists.
 func (dr *Draft) Create(e *crm.Entity, id crm.RecordID, cells ...crm.Input) error {

@@ -55,8 +55,11 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	case f.Kind == crm.Choices:
 		return d.assignSet(r, f, op, in.Value)
 	case cur != nil && cur.Value.Equal(in.Value):
+		if f.IsOptOut(in.Value) { // a repeated opt-out is a new request, which a concurrent edit must not clear
+			d.put(r, f.ID, in.Value)
+		}
 		return nil
-	case op.Kind == crm.OpFill && cur != nil && !cur.Value.IsNull():
+	case op.Kind == crm.OpFill && cur != nil && !cur.Value.IsNull() && !f.Stricter(in.Value, cur.Value):
 		d.keepExisting(i, e, r, f, *cur, in.Value, op)
 		return nil
 	case f.ConflictPolicy() == crm.Transition && cur != nil && !d.allowsTransition(f, cur.Value.Str(), in.Value.Str()):
@@ -140,12 +143,16 @@ func (d *decider) resolveConcurrent(i int, e *crm.Entity, r *crm.Record, f *crm.
 	if isMonotonic(e, f) {
 		wins = crm.Compare(v, cur.Value) > 0
 	}
+	winner := "later edit"
+	if stricter := f.Stricter(v, cur.Value); stricter || f.Stricter(cur.Value, v) {
+		wins, winner = stricter, "stricter value"
+	}
 	if wins {
 		kept, lost, keptValue, lostValue = lost, kept, lostValue, keptValue
 		d.put(r, f.ID, v)
 	}
 	n := d.newFieldReview("conflict", i, e, r, f, op)
-	d.completeReview(n, crm.CodeConflict, fmt.Sprintf("Two people changed the %s field of %s without seeing each other's edit; the later edit was kept", f.Label, e.TitleOf(r)),
+	d.completeReview(n, crm.CodeConflict, fmt.Sprintf("Two people changed the %s field of %s without seeing each other's edit; the %s was kept", f.Label, e.TitleOf(r), winner),
 		conflictSide(keptValue, kept), conflictSide(lostValue, lost))
 	d.setField(n, crm.ReviewActor, crm.TextValue(lost.Actor))
 	d.setField(n, crm.ReviewNode, crm.IntegerValue(int64(lost.Node)))

@@ -30,6 +30,7 @@ func (d *decider) mergeRecords(e *crm.Entity, source *crm.Record, survivorID crm
 			return err
 		}
 	}
+	d.mergeOptOuts(e, source, survivor)
 	d.savePriorCells(merge, before, survivor)
 	if err := d.relocate(e, before, survivor); err != nil {
 		return err

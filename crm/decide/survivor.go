@@ -98,11 +98,11 @@ func (d *decider) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, 
 	if op.Kind == crm.OpRestore {
 		return true, d.unmerge(e, op.Record)
 	}
-	if err := d.checkWritable(e, survivor.Territory); err != nil {
-		return true, err
-	}
 	merge, err := d.record(crm.EntityMerge, crm.MergeID(e.ID, op.Record))
 	if err != nil {
+		return true, err
+	}
+	if err := d.checkRedirectable(e, op, merge, survivor); err != nil {
 		return true, err
 	}
 	to := *op

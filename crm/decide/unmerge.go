@@ -37,6 +37,7 @@ func (d *decider) unmerge(e *crm.Entity, id crm.RecordID) error {
 		return err
 	}
 	if survivor != nil && !survivor.Deleted {
+		d.unmergeOptOuts(e, merge, survivor, restored)
 		if err := d.revertSurvivor(e, merge, survivor); err != nil {
 			return err
 		}

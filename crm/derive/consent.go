@@ -11,12 +11,18 @@ import (
 // subjectLinks are the fields that link a consent to its data subject.
 var subjectLinks = []string{"contact", "lead"}
 
+// anyChannel is the channel of a consent that covers all channels.
+const anyChannel = "any"
+
 // updateConsents maintains a summary of active consents, such as "newsletter:email", on each contact and
 // lead so that lists can filter by it. A consent is legal evidence, so users can only add or withdraw it.
 func updateConsents(d *decide.Draft) error {
 	var changed recomputeSet
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
+		if was != nil && was.Deleted && slices.Contains(subjectLinks, e.name()) {
+			changed.add(now.ID, e, 0) // a consent may have been withdrawn while the person was deleted
+		}
 		if e.name() != "consent" {
 			continue
 		}
@@ -24,8 +30,10 @@ func updateConsents(d *decide.Draft) error {
 			return d.Refuse(&crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "a consent is legal evidence and cannot be deleted or reinstated: withdraw it, and add a new one if the person consents again"})
 		}
 		for _, name := range subjectLinks {
-			if f := e.Field(name); f != nil && f.Kind == crm.Link && !now.Value(f.ID).IsNull() {
-				changed.add(now.Value(f.ID).Link(), e.entityNamed(d, f.Target), 0)
+			for _, r := range []*crm.Record{was, now} {
+				if r != nil && !e.link(r, name).IsZero() {
+					changed.add(e.link(r, name), e.entityNamed(d, e.Field(name).Target), 0)
+				}
 			}
 		}
 	}
@@ -47,33 +55,89 @@ func updateConsentSummary(d *decide.Draft, item *recomputeItem) error {
 	if r == nil || err != nil {
 		return err
 	}
-	summaryField, consent := item.e.Field("consents"), item.e.entityNamed(d, "consent")
-	link := consent.Field(item.e.Name)
-	if summaryField == nil || summaryField.Kind != crm.Text || link == nil {
+	summaryField := item.e.Field("consents")
+	if summaryField == nil || summaryField.Kind != crm.Text {
 		return nil
 	}
-	var active []string
-	for c, err := range d.Children(crm.Child{Entity: consent.Entity, Field: link}, r.ID) {
-		if err != nil {
-			return err
-		}
-		if f := consent.Field("withdrawn"); f == nil || !c.Value(f.ID).IsNull() {
-			continue
-		}
-		if purpose := textValue(consent, c, "purpose"); purpose != "" {
-			active = append(active, purpose+":"+textValue(consent, c, "channel"))
-		}
+	consents, err := item.e.consentsOf(d, r)
+	if err != nil {
+		return err
 	}
-	slices.Sort(active)
-	if v := crm.TextValue(strings.Join(slices.Compact(active), " ")); summaryField.Check(v) == nil {
+	active := activeConsents(item.e.entityNamed(d, "consent"), consents)
+	if v := crm.TextValue(strings.Join(active, " ")); summaryField.Check(v) == nil {
 		d.Set(r, summaryField.ID, v)
 	}
 	return nil
 }
 
-func textValue(e entity, r *crm.Record, name string) string {
-	if f := e.Field(name); f != nil {
-		return r.Value(f.ID).Str()
+// consentsOf returns the consents of a contact or lead, including those that were withdrawn.
+func (e entity) consentsOf(d *decide.Draft, person *crm.Record) ([]*crm.Record, error) {
+	consent := e.entityNamed(d, "consent")
+	if consent.Entity == nil || consent.Field(e.Name) == nil || consent.Field(e.Name).Target != e.Name {
+		return nil, nil
 	}
-	return ""
+	var out []*crm.Record
+	for c, err := range d.Children(crm.Child{Entity: consent.Entity, Field: consent.Field(e.Name)}, person.ID) {
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, c)
+	}
+	return out, nil
 }
+
+// activeConsents returns the sorted "purpose:channel" pairs that one person's consents allow. A withdrawal
+// also ends every consent for the same purpose and channel that was not given after it, such as one that
+// came from a duplicate record. If that affects only some channels of a consent for any channel, the others
+// are listed individually.
+func activeConsents(consent entity, consents []*crm.Record) []string {
+	type scope struct{ purpose, channel string }
+	lastWithdrawal := map[scope]crm.Value{}
+	for _, c := range consents {
+		s := scope{crm.FoldText(textValue(consent, c, "purpose")), textValue(consent, c, "channel")}
+		if at := fieldValue(consent, c, "withdrawn"); crm.Compare(at, lastWithdrawal[s]) > 0 {
+			lastWithdrawal[s] = at
+		}
+	}
+	var active []string
+	for _, c := range consents {
+		purpose, channel := textValue(consent, c, "purpose"), textValue(consent, c, "channel")
+		isWithdrawn := func(channel string) bool {
+			at := lastWithdrawal[scope{crm.FoldText(purpose), channel}]
+			return !at.IsNull() && crm.Compare(at, fieldValue(consent, c, "given")) >= 0
+		}
+		if purpose == "" || !fieldValue(consent, c, "withdrawn").IsNull() || isWithdrawn(anyChannel) {
+			continue
+		}
+		channels := []string{channel}
+		if channel == anyChannel {
+			if all := individualChannels(consent); slices.ContainsFunc(all, isWithdrawn) {
+				channels = all
+			}
+		}
+		for _, channel := range slices.DeleteFunc(channels, isWithdrawn) {
+			active = append(active, purpose+":"+channel)
+		}
+	}
+	slices.Sort(active)
+	return slices.Compact(active)
+}
+
+// individualChannels returns the channels that anyChannel stands for.
+func individualChannels(consent entity) (out []string) {
+	for _, o := range consent.Field("channel").Options {
+		if o.Value != anyChannel {
+			out = append(out, o.Value)
+		}
+	}
+	return out
+}
+
+func fieldValue(e entity, r *crm.Record, name string) crm.Value {
+	if f := e.Field(name); f != nil {
+		return r.Value(f.ID)
+	}
+	return crm.Value{}
+}
+
+func textValue(e entity, r *crm.Record, name string) string { return fieldValue(e, r, name).Str() }

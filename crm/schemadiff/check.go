@@ -175,6 +175,7 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 		{"policy transition", f.Policy == crm.Transition, hasKind(crm.Choice), "a choice"},
 		{"policy set", f.Policy == crm.AddWins, hasKind(crm.Choices), "choices"},
 		{"policy counter", f.Policy == crm.Counter, hasKind(crm.Integer, crm.Decimal), "an integer or decimal"},
+		{"policy strictest", f.Policy == crm.Strictest, hasKind(crm.Bool, crm.Date, crm.Instant), "a bool, date or instant"},
 	} {
 		if m.set && !m.allowed {
 			return invalid("", "%s: not allowed for a field of kind %s; it applies only to %s", m.name, f.Kind, m.where)
@@ -183,7 +184,7 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 	switch {
 	case f.Kind == crm.Link && f.Target == "":
 		return invalid("", "a link needs a target: the entity that it links to")
-	case !slices.Contains([]crm.Policy{"", crm.Latest, crm.AddWins, crm.Counter, crm.Transition, crm.Review}, f.Policy):
+	case !slices.Contains([]crm.Policy{"", crm.Latest, crm.AddWins, crm.Counter, crm.Transition, crm.Review, crm.Strictest}, f.Policy):
 		return invalid("", "policy: %.40q is not %s", f.Policy, memberFormats["policy"])
 	case f.Percent && (f.Money || f.Policy == crm.Counter):
 		return invalid("", "percent: a percentage cannot also be money or a counter")

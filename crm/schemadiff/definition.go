@@ -73,7 +73,7 @@ var memberFormats = map[string]string{
 	"kind":         "the name of a kind", "target": "the name of an entity", "required": "true or false", "unique": "true or false", "indexed": "true or false",
 	"search": "true or false", "default": "a string", "options": `a list such as ["new", {"value": "won", "label": "Closed won", "color": "green"}]`,
 	"moves": `a list of pairs such as [["new", "won"]]`, "series": "a string such as MAC", "scale": "a number of digits", "money": "true or false", "percent": "true or false",
-	"max": "a number of bytes", "policy": "latest, set, counter, transition or review", "immutable": "true or false", "read_only": "true or false", "aliases": "a list of strings", "format": "iban",
+	"max": "a number of bytes", "policy": "latest, set, counter, transition, review or strictest", "immutable": "true or false", "read_only": "true or false", "aliases": "a list of strings", "format": "iban",
 	"allow_cycles": "true or false",
 }
 

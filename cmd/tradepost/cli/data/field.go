@@ -57,12 +57,12 @@ func addFieldFlags(cmd *cobra.Command, dryRun *bool) {
 	f.Bool("money", false, "store a currency with the decimal value")
 	f.Bool("percent", false, "make the decimal value a percentage from 0 to 100")
 	f.Int("max", 0, "maximum text length in bytes")
-	f.String("policy", "", "merge policy for concurrent edits: latest, set, counter, transition or review")
+	f.String("policy", "", "merge policy for concurrent edits: latest, set, counter, transition, review or strictest")
 	f.Bool("immutable", false, "allow setting the field only when a record is created")
 	f.Bool("allow-cycles", false, "let a link to the same entity lead back to its record, because it is not a hierarchy")
 	f.Bool("read-only", false, "make the field read-only")
 	f.StringArray("alias", nil, "alternative column name for imports (repeatable; replaces all aliases)")
-	cli.CompleteFlagChoices(cmd, "policy", "latest", "set", "counter", "transition", "review")
+	cli.CompleteFlagChoices(cmd, "policy", "latest", "set", "counter", "transition", "review", "strictest")
 	addDryRunFlag(cmd, dryRun)
 }
 

@@ -36,6 +36,7 @@ export function MergeDialog({ entity, item, title, onClose }: Props) {
           isEditable(f) &&
           f.kind !== "choices" &&
           f.kind !== "encrypted" &&
+          f.policy !== "strictest" &&
           formatValue(duplicate, f) !== "" &&
           formatValue(item, f) !== "" &&
           formatValue(duplicate, f) !== formatValue(item, f),

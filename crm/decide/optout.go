@@ -1,0 +1,54 @@
+package decide
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// mergeOptOuts gives survivor the strictest value of each field with the policy [crm.Strictest], whichever
+// value the author of the merge chose. Call it after fillSurvivor.
+func (d *decider) mergeOptOuts(e *crm.Entity, source, survivor *crm.Record) {
+	original := d.originals[slices.Index(d.writeOrder, survivor.ID)]
+	if original == nil {
+		original = survivor.Clone()
+	}
+	for _, f := range e.Fields {
+		if f.Stricter(original.Value(f.ID), survivor.Value(f.ID)) {
+			d.put(survivor, f.ID, original.Value(f.ID))
+		}
+		v := source.Value(f.ID)
+		switch {
+		case !f.IsOptOut(v) || f.Stricter(survivor.Value(f.ID), v):
+		case f.IsOptOut(original.Value(f.ID)):
+			// Both records opted out. With the stamp of the merge, an edit that saw only one of them cannot
+			// clear the field.
+			d.put(survivor, f.ID, v)
+		default:
+			c := *source.Cell(f.ID)
+			c.Stamp.Rev = d.env.Rev
+			survivor.SetCell(c)
+		}
+	}
+}
+
+// unmergeOptOuts copies to restored the opt-outs that survivor received after the merge, because they may
+// have come from either person.
+func (d *decider) unmergeOptOuts(e *crm.Entity, merge, survivor, restored *crm.Record) {
+	mergedAt := merge.Cell(crm.FieldCreatedAt).Stamp.Rev
+	for _, f := range e.Fields {
+		if c := survivor.Cell(f.ID); c != nil && c.Stamp.Rev > mergedAt && f.Stricter(c.Value, restored.Value(f.ID)) {
+			d.put(restored, f.ID, c.Value)
+		}
+	}
+}
+
+// checkRedirectable returns a rejection unless the author's site may apply op, an edit of a merged record,
+// to the survivor. An opt-out must reach the person, so for that it is enough to hold the merged record's
+// former territory.
+func (d *decider) checkRedirectable(e *crm.Entity, op *crm.Op, merge, survivor *crm.Record) error {
+	if op.OnlyOptsOut(e) && d.checkWritable(e, crm.TerritoryID(merge.Value(crm.MergeTerritory).Int())) == nil {
+		return nil
+	}
+	return d.checkWritable(e, survivor.Territory)
+}

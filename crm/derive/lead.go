@@ -1,0 +1,134 @@
+package derive
+
+import (
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// followConversions passes the opt-outs and consents of a converted lead on to its contact. It is part of
+// the decision and not of the conversion's ops, so that it also covers those that the author of the
+// conversion had not seen, and those that arrive later.
+func followConversions(d *decide.Draft) error {
+	for was, now := range d.Changes() {
+		e := entityOf(d, now)
+		var err error
+		switch {
+		case now.Deleted:
+		case e.name() == "lead":
+			if err = e.passOptOuts(d, was, now); err == nil {
+				err = e.passConsents(d, was, now)
+			}
+		case e.name() == "consent" && (was == nil || e.link(was, "lead") != e.link(now, "lead")):
+			err = e.followLead(d, now)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// linkedRecord returns the target of the named link, or nil if there is none, or it is deleted, erased or
+// not on this node.
+func (e entity) linkedRecord(d *decide.Draft, r *crm.Record, name string) (*crm.Record, error) {
+	id := e.link(r, name)
+	if id.IsZero() || e.Field(name).Target == "" {
+		return nil, nil
+	}
+	target, err := d.Record(e.entityNamed(d, e.Field(name).Target).ID, id)
+	if target == nil || err != nil || target.Deleted || target.Erased() {
+		return nil, err
+	}
+	return target, nil
+}
+
+// passOptOuts copies the lead's opt-outs to the contact's fields of the same name, when the lead is
+// converted and whenever one is set afterward. The author's site need not hold the contact's territory: the
+// edit of the lead is accepted, so the opt-out must not be lost.
+func (e entity) passOptOuts(d *decide.Draft, was, lead *crm.Record) error {
+	record, err := e.linkedRecord(d, lead, "converted_contact")
+	if record == nil || err != nil {
+		return err
+	}
+	contact, isConversion := entityOf(d, record), isWritten(was, lead, e.Field("converted_contact"))
+	for _, from := range e.Fields {
+		to, v := contact.Field(from.Name), lead.Value(from.ID)
+		if to != nil && to.Kind == from.Kind && to.IsOptOut(v) && !to.Stricter(record.Value(to.ID), v) && (isConversion || isWritten(was, lead, from)) {
+			d.Enter(record, to.ID, v)
+		}
+	}
+	return nil
+}
+
+// isWritten reports whether the mutation wrote the field, even with the value that it already had. A link
+// that a merge redirected does not count, and neither do the values that a restore brings back.
+func isWritten(was, now *crm.Record, f *crm.Field) bool {
+	c := now.Cell(f.ID)
+	if c == nil || was == nil {
+		return c != nil
+	}
+	old := was.Cell(f.ID)
+	return !was.Merged() && (old == nil || old.Stamp != c.Stamp)
+}
+
+// passConsents links the lead's consents to its contact when that changes.
+func (e entity) passConsents(d *decide.Draft, was, lead *crm.Record) error {
+	var previous crm.RecordID
+	if was != nil {
+		previous = e.link(was, "converted_contact")
+	}
+	if previous == e.link(lead, "converted_contact") {
+		return nil
+	}
+	consents, err := e.consentsOf(d, lead)
+	if err != nil {
+		return err
+	}
+	for _, c := range consents {
+		consent := entityOf(d, c)
+		if id := consent.link(c, "contact"); id.IsZero() || id == previous {
+			if err := consent.placeConsent(d, c, lead); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// followLead places a consent that is new, or that a merge or an unmerge gave to another lead. A consent
+// that has a contact stays with it, unless its lead is no longer converted.
+func (e entity) followLead(d *decide.Draft, consent *crm.Record) error {
+	lead, err := e.linkedRecord(d, consent, "lead")
+	if lead == nil || err != nil {
+		return err
+	}
+	if !e.link(consent, "contact").IsZero() && !entityOf(d, lead).link(lead, "converted_contact").IsZero() {
+		return nil
+	}
+	return e.placeConsent(d, consent, lead)
+}
+
+// placeConsent links a consent of the lead to the lead's contact and moves it to that contact's territory.
+// Without such a contact, it moves it to the lead's territory. A contact that a user entered is kept.
+func (e entity) placeConsent(d *decide.Draft, consent, lead *crm.Record) error {
+	if !e.isChildOf("contact") {
+		return nil
+	}
+	f := e.Field(e.Parent)
+	if c := consent.Cell(f.ID); c != nil && !c.Value.IsNull() && !c.Stamp.Derived() {
+		return nil
+	}
+	contact, err := entityOf(d, lead).linkedRecord(d, lead, "converted_contact")
+	if err != nil {
+		return err
+	}
+	person, link := lead, crm.Value{}
+	if contact != nil && d.Writable(contact) {
+		person, link = contact, crm.LinkValue(contact.ID)
+	}
+	moved, err := d.MoveToRootOf(consent, person)
+	if moved && err == nil {
+		d.Set(consent, f.ID, link)
+	}
+	return err
+}
