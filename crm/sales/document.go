@@ -44,7 +44,7 @@ var conversionSpecs = map[string]conversionSpec{
 	"order": {sourceName: "quote", verb: "quote.order", participle: "ordered", blockedStatuses: []string{"closed_lost", "closed_dead"},
 		dateField: "order_date", initialStatus: "confirmed"},
 	"shipment": {sourceName: "order", verb: "order.ship", participle: "shipped", blockedStatuses: []string{"draft", "open", "on_hold", "cancelled", "shipped", "delivered", "invoiced"},
-		sourceLineField: "order_line", dateField: "shipped_date", initialStatus: "in_transit", inactiveStatuses: []string{"cancelled"}, skipFields: []string{"freight"}},
+		sourceLineField: "order_line", dateField: "shipped_date", initialStatus: "in_transit", inactiveStatuses: []string{"cancelled"}, skipFields: []string{"freight", "owner"}},
 	"invoice": {sourceName: "order", verb: "order.invoice", participle: "invoiced", blockedStatuses: []string{"draft", "open", "on_hold", "cancelled", "invoiced"},
 		sourceLineField: "order_line", dateField: "invoice_date", initialStatus: "issued", inactiveStatuses: []string{"void"}},
 	"credit_note": {sourceName: "invoice", verb: "invoice.credit", participle: "credited", blockedStatuses: []string{"draft", "void"},

@@ -1,0 +1,56 @@
+package derive
+
+import (
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+)
+
+// assignOwners makes the creator the owner of each new record that has none. Only a user can be an owner,
+// so the records of customers, service accounts and the system stay unowned.
+func assignOwners(d *decide.Draft) error {
+	user := entity{d.Schema().Entity("user")}
+	if user.Entity == nil || user.Field("email") == nil || !user.Field("email").Unique {
+		return nil
+	}
+	users := map[string]*crm.Record{} // by email address; nil: not a user
+	for was, now := range d.Changes() {
+		// A duplicate that the masters merge on creation does not get here until it is unmerged.
+		if was != nil && !was.Merged() || now.Deleted {
+			continue
+		}
+		e, actor := entityOf(d, now), now.Value(crm.FieldCreatedBy).Str()
+		if !strings.Contains(actor, "@") || !e.needsOwner(now) {
+			continue
+		}
+		creator, known := users[actor]
+		if !known {
+			var err error
+			if creator, err = d.Lookup(user.Entity, user.Field("email"), crm.EmailValue(actor)); err != nil {
+				return err
+			}
+			users[actor] = creator
+		}
+		if creator != nil {
+			d.Enter(now, e.Field("owner").ID, crm.LinkValue(creator.ID))
+		}
+	}
+	return nil
+}
+
+// needsOwner reports whether r has no owner, and an empty owner has no meaning of its own.
+func (e entity) needsOwner(r *crm.Record) bool {
+	if e.Entity == nil || e.System {
+		return false
+	}
+	switch f := e.Field("owner"); {
+	case f == nil || f.Target != "user" || f.Retired || r.Cell(f.ID) != nil:
+		return false
+	case e.Name == "user": // the owner is the user's manager
+		return false
+	case e.Owned: // a part, such as a line, belongs to its parent's owner; these two are documents of their own
+		return e.Name == "shipment" || e.Name == "return_order"
+	}
+	return e.link(r, "queue").IsZero() // a case or task in a queue is waiting for a user to take it
+}
