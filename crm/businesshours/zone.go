@@ -101,6 +101,9 @@ func (z Zone) indexAt(t time.Time) int {
 // wallClock returns the wall-clock time at t, represented as a UTC time.
 func (z Zone) wallClock(t time.Time) time.Time { return t.UTC().Add(z[z.indexAt(t)].Offset) }
 
+// Date returns the date at t, as midnight in UTC.
+func (z Zone) Date(t time.Time) time.Time { return z.wallClock(t).Truncate(day) }
+
 // AddDays returns the same wall-clock time as t, the given number of days later.
 func (z Zone) AddDays(t time.Time, days int) time.Time {
 	return z.firstInstant(z.wallClock(t).AddDate(0, 0, days))

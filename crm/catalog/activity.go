@@ -50,5 +50,7 @@ func activity() *crm.Entity {
 			instant(46, "remind_at", "Reminder", alias("ReminderDateTime")),
 			choice(47, "repeat", "Repeat", options("daily", "workdays", "weekly", "monthly", "yearly"), alias("RecurrenceType", "Recurrence")),
 			date(48, "repeat_until", "Repeat until", alias("RecurrenceEndDateOnly")),
+			date(82, "repeat_from", "Repeat from", alias("RecurrenceStartDateOnly")),
+			date(83, "original_due_date", "Original due date", derived),
 		}}
 }

@@ -120,7 +120,7 @@ var otherDerivedFields = map[string][]string{
 	"invoice":     {"due_date"},
 	"message":     {"from"},
 	"case":        append([]string{"account", "contact", "queue", "closed_at", "responded_at", "status"}, slaFields...),
-	"activity":    {"account", "contact"},
+	"activity":    {"account", "contact", "repeat_from", "original_due_date"},
 	"feedback":    {"account", "contact", "sentiment"},
 	"file":        {"account"},
 }

@@ -47,7 +47,7 @@ var requiredKinds = map[string]crm.Kind{"currency": crm.Text, "tax_included": cr
 	"priority": crm.Choice, "service_level": crm.Choice, "code": crm.Text, "hours": crm.Text, "holidays": crm.Text, "clock_changes": crm.Text, "time_zone": crm.Text,
 	"closed_at": crm.Instant, "responded_at": crm.Instant, "respond_by": crm.Instant, "resolve_by": crm.Instant, "paused_at": crm.Instant, "direction": crm.Choice, "from": crm.Choice,
 	"site": crm.Text, "approval": crm.Choice, "shortfall": crm.Text, "approval_reason": crm.Text, "condition": crm.Choice, "order_date": crm.Date, "shipped_date": crm.Date, "shipment_status": crm.Choice, "invoice_status": crm.Choice,
-	"escalated": crm.Bool, "done": crm.Bool, "repeat": crm.Choice, "due_date": crm.Date, "repeat_until": crm.Date, "at": crm.Instant}
+	"escalated": crm.Bool, "done": crm.Bool, "repeat": crm.Choice, "due_date": crm.Date, "repeat_from": crm.Date, "repeat_until": crm.Date, "original_due_date": crm.Date, "at": crm.Instant}
 
 func (e entity) compatibleField(name string) *crm.Field {
 	if e.Entity == nil {

@@ -1,6 +1,7 @@
 package derive
 
 import (
+	"slices"
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -13,46 +14,91 @@ import (
 func repeatTasks(d *decide.Draft) error {
 	for was, now := range d.Changes() {
 		e := entityOf(d, now)
-		if e.name() != "activity" || now.Deleted || was == nil || e.value(was, "done").Bool() || !e.value(now, "done").Bool() {
+		if e.name() != "activity" || now.Deleted {
 			continue
 		}
-		due := e.value(now, "due_date")
-		next, ok := nextOccurrence(due, e.value(now, "repeat").Str(), d.Now().Millis())
-		if until := e.value(now, "repeat_until"); !ok || !until.IsNull() && next.After(until.Time()) {
+		e.anchorSeries(d, was, now)
+		if was == nil || e.value(was, "done").Bool() || !e.value(now, "done").Bool() {
 			continue
 		}
-		if err := e.createNext(d, now, next, int(crm.DateValue(next).Int()-due.Int())); err != nil {
+		if err := e.createNext(d, now); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// createNext copies the task with a new due date. Its timestamps move by the same number of days and keep
-// their wall-clock time in the owner's time zone.
-func (e entity) createNext(d *decide.Draft, r *crm.Record, due time.Time, days int) error {
+// anchorSeries stores the first date of a recurring task's series, and the date on which this occurrence was
+// originally due. Both stay the same when only the occurrence is moved. The series restarts at the due date
+// if the frequency changes, or the task is brought forward by a whole period or more.
+func (e entity) anchorSeries(d *decide.Draft, was, now *crm.Record) {
+	due, frequency := e.value(now, "due_date"), e.value(now, "repeat").Str()
+	if due.IsNull() || frequency == "" {
+		return
+	}
+	first, original := e.value(now, "repeat_from"), e.value(now, "original_due_date")
+	changed := func(name string) bool {
+		return was == nil || !was.Merged() && !e.value(was, name).Equal(e.value(now, name))
+	}
+	following, ok := nextOccurrence(due.Time(), frequency, due.Time())
+	switch {
+	case !first.IsNull() && changed("repeat_from"): // entered by a user
+	case first.IsNull() || original.IsNull() || changed("repeat") || ok && !following.After(original.Time()):
+		e.setIfValid(d, now, "repeat_from", due)
+	default:
+		return
+	}
+	e.setIfValid(d, now, "original_due_date", due)
+}
+
+// createNext copies a completed task to the next date of its series, if there is one. Dates that have passed
+// in the owner's time zone are skipped. The task's timestamps move with it and keep their wall-clock time in
+// that zone.
+func (e entity) createNext(d *decide.Draft, r *crm.Record) error {
+	due, frequency := e.value(r, "due_date"), e.value(r, "repeat").Str()
+	if due.IsNull() || frequency == "" {
+		return nil
+	}
 	zone, err := e.ownerTimeZone(d, r)
 	if err != nil {
 		return err
 	}
+	first, original := e.value(r, "repeat_from"), e.value(r, "original_due_date")
+	if first.IsNull() || original.IsNull() { // the schema lacks the fields
+		first, original = due, due
+	}
+	yesterday := zone.Date(time.UnixMilli(d.Now().Millis())).AddDate(0, 0, -1)
+	date, ok := nextOccurrence(first.Time(), frequency, slices.MaxFunc([]time.Time{due.Time(), original.Time(), yesterday}, time.Time.Compare))
+	if until := e.value(r, "repeat_until"); !ok || !until.IsNull() && date.After(until.Time()) {
+		return nil
+	}
+	next := crm.DateValue(date)
 	var cells []crm.Input
 	for _, c := range r.Cells {
 		f := e.FieldByID(c.Field)
-		if f == nil || c.Field < crm.FirstField || f.Unique || f.Name == "done" {
+		if f == nil || c.Field < crm.FirstField || f.Unique || f.Name == "done" || c.Value.IsNull() {
 			continue
 		}
 		v := c.Value
 		switch f.Name {
-		case "due_date":
-			v = crm.DateValue(due)
-		case "at", "remind_at":
-			if !v.IsNull() {
-				v = crm.InstantMillis(zone.AddDays(v.Time(), days).UnixMilli())
+		case "due_date", "original_due_date":
+			v = next
+		case "at", "ends_at", "remind_at":
+			from := original
+			if e.isNewerThanOriginalDueDate(r, c) { // it was moved along with the due date
+				from = due
 			}
+			v = crm.InstantMillis(zone.AddDays(v.Time(), int(next.Int()-from.Int())).UnixMilli())
 		}
 		cells = append(cells, crm.Input{Field: c.Field, Value: v})
 	}
 	return d.Create(e.Entity, r.ID.Derive("next"), cells...)
+}
+
+// isNewerThanOriginalDueDate reports whether the cell was edited after the occurrence was scheduled.
+func (e entity) isNewerThanOriginalDueDate(r *crm.Record, c crm.Cell) bool {
+	f := e.compatibleField("original_due_date")
+	return f != nil && r.Cell(f.ID) != nil && c.Stamp.HLC > r.Cell(f.ID).Stamp.HLC
 }
 
 // ownerTimeZone returns the time zone of the record's owner, or UTC if it is unknown.
@@ -72,15 +118,10 @@ func (e entity) ownerTimeZone(d *decide.Draft, r *crm.Record) (businesshours.Zon
 	return zone, nil
 }
 
-// nextOccurrence returns the first occurrence after due that is not before the current day, given by
-// nowMillis. Missed occurrences are skipped. It reports false if the task does not repeat or the date is
-// after the year 9999.
-func nextOccurrence(due crm.Value, frequency string, nowMillis int64) (time.Time, bool) {
-	if due.IsNull() {
-		return time.Time{}, false
-	}
-	first, today := due.Time(), time.UnixMilli(nowMillis).UTC().Truncate(24*time.Hour)
-	days, months := int(crm.DateValue(today).Int()-due.Int()), 12*(today.Year()-first.Year())+int(today.Month()-first.Month())
+// nextOccurrence returns the earliest date after the given one in the series that starts on first. Dates are
+// midnight in UTC. It reports false if the frequency is unknown or the date is after the year 9999.
+func nextOccurrence(first time.Time, frequency string, after time.Time) (time.Time, bool) {
+	days, months := int(crm.DateValue(after).Int()-crm.DateValue(first).Int()), 12*(after.Year()-first.Year())+int(after.Month()-first.Month())
 	occurrence, missed := func(n int) time.Time { return first.AddDate(0, 0, n) }, days
 	switch frequency {
 	case "daily", "workdays":
@@ -93,10 +134,10 @@ func nextOccurrence(due crm.Value, frequency string, nowMillis int64) (time.Time
 	default:
 		return first, false
 	}
-	for n := max(1, missed); ; n++ {
+	for n := max(0, missed); ; n++ {
 		next := occurrence(n)
 		weekend := next.Weekday() == time.Saturday || next.Weekday() == time.Sunday
-		if !next.Before(today) && (frequency != "workdays" || !weekend) {
+		if next.After(after) && (frequency != "workdays" || !weekend) {
 			return next, next.Year() <= 9999
 		}
 	}

@@ -17,13 +17,13 @@ func TestNextOccurrence(t *testing.T) {
 		}
 		return at
 	}
-	now := day("2026-12-18").Add(15 * time.Hour).UnixMilli() // a Friday
+	yesterday := day("2026-12-17") // a Thursday
 	for _, c := range [][3]string{
 		{"1001-01-01", "daily", "2026-12-18"}, {"1001-01-01", "weekly", "2026-12-24"}, {"1000-12-31", "monthly", "2026-12-31"}, {"1004-02-29", "yearly", "2027-02-28"},
 		{"2026-12-18", "daily", "2026-12-19"}, {"2026-12-18", "workdays", "2026-12-21"}, {"2026-12-11", "weekly", "2026-12-18"}, {"2026-11-30", "monthly", "2026-12-30"},
 		{"2026-12-01", "monthly", "2027-01-01"}, {"2027-03-31", "monthly", "2027-04-30"}, {"2025-12-18", "yearly", "2026-12-18"}, {"9999-12-31", "daily", ""}, {"2026-12-18", "", ""},
 	} {
-		next, ok := nextOccurrence(crm.DateValue(day(c[0])), c[1], now)
+		next, ok := nextOccurrence(day(c[0]), c[1], day(max(c[0], yesterday.Format(time.DateOnly))))
 		if got := next.Format(time.DateOnly); ok != (c[2] != "") || ok && got != c[2] {
 			t.Errorf("due on %s, %s: %s, %v, want %s", c[0], c[1], got, ok, c[2])
 		}
@@ -33,7 +33,7 @@ func TestNextOccurrence(t *testing.T) {
 	}
 	start := time.Now()
 	for range crm.MaxOps {
-		nextOccurrence(crm.DateValue(day("1001-01-01")), "daily", now)
+		nextOccurrence(day("1001-01-01"), "daily", yesterday)
 	}
 	if elapsed := time.Since(start); elapsed > time.Second {
 		t.Errorf("%d overdue tasks took %v, want at most 1s", crm.MaxOps, elapsed)
