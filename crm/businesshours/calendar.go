@@ -32,6 +32,9 @@ const (
 //	hours     "Mon-Fri 08:00-12:00 13:00-17:00; Sat 09:00-12:00", or "" for always open
 //	holidays  one date per line, such as "2026-12-25 Christmas"
 //	zone      the output of [Zone.String]
+//
+// An interval such as 22:00-06:00 ends on the next day. A holiday lasts from midnight to midnight, so it
+// also cuts short an interval that began the day before.
 func Parse(hours, holidays, zone string) (Calendar, error) {
 	c := Calendar{holidays: map[int64]bool{}}
 	var err error
@@ -42,6 +45,9 @@ func Parse(hours, holidays, zone string) (Calendar, error) {
 		if err := c.addHours(strings.Fields(part)); err != nil {
 			return c, fmt.Errorf("hours: %w", err)
 		}
+	}
+	if err := c.splitAtMidnight(); err != nil {
+		return c, fmt.Errorf("hours: %w", err)
 	}
 	for line := range strings.Lines(holidays) {
 		date, _, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -93,19 +99,40 @@ func (c *Calendar) addHours(words []string) error {
 		if c.week[d] != nil {
 			return fmt.Errorf("%s is listed twice", weekdays[d])
 		}
-		c.week[d] = spans
+		c.week[d] = slices.Clone(spans)
 		if d == last {
 			return nil
 		}
 	}
 }
 
+// splitAtMidnight moves the part of each interval that is after midnight to the next weekday.
+func (c *Calendar) splitAtMidnight() error {
+	for d := range c.week {
+		last, next := len(c.week[d])-1, (d+1)%7
+		if last < 0 || c.week[d][last].to <= day {
+			continue
+		}
+		morning := span{0, c.week[d][last].to - day}
+		if len(c.week[next]) > 0 && c.week[next][0].from < morning.to {
+			return fmt.Errorf("the first interval of %s starts before the last one of %s ends", weekdays[next], weekdays[d])
+		}
+		c.week[d][last].to = day
+		c.week[next] = slices.Insert(c.week[next], 0, morning)
+	}
+	return nil
+}
+
+// parseSpan parses an interval. If it ends on the next day, its end is more than a day after midnight.
 func parseSpan(s string) (span, error) {
 	from, to, ok := strings.Cut(s, "-")
 	a, err1 := parseTimeOfDay(from)
 	b, err2 := parseTimeOfDay(to)
-	if !ok || errors.Join(err1, err2) != nil || a >= b {
-		return span{}, fmt.Errorf("invalid interval %q: use the format 08:00-17:30", s)
+	if !ok || errors.Join(err1, err2) != nil || a == b || a == day {
+		return span{}, fmt.Errorf("invalid interval %q: use the format 08:00-17:30, 22:00-06:00 or 00:00-24:00", s)
+	}
+	if b < a {
+		b += day
 	}
 	return span{a, b}, nil
 }
@@ -138,7 +165,7 @@ func (c Calendar) openIntervals(t time.Time) func(func(from, to time.Time) bool)
 		}
 	}
 	return func(yield func(from, to time.Time) bool) {
-		today := zone.wallClock(t).Truncate(day)
+		today := zone.Date(t)
 		for n := range maxSearchDays {
 			date := today.Add(time.Duration(n) * day)
 			if len(c.holidays) > 0 && c.holidays[unixDay(date)] {

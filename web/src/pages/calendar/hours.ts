@@ -5,7 +5,7 @@ import type { Span } from "./days";
 const weekdays = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
 // parseHours parses business hours such as "Mon-Fri 09:00-13:00 14:00-18:00; Sat 09:00-12:00" into spans
-// per weekday.
+// per weekday. A span that ends on the next day, such as 22:00-06:00, is split at midnight.
 export function parseHours(text: string): Span[][] {
   const week: Span[][] = weekdays.map(() => []);
   for (const part of text.toLowerCase().split(";")) {
@@ -25,7 +25,10 @@ export function parseHours(text: string): Span[][] {
       if (weekdays[i] === last) break;
     }
   }
-  return week;
+  return week.map((spans, i) => [
+    ...(week[(i + 6) % 7] ?? []).filter((s) => s.to < s.from && s.to > 0).map((s) => ({ from: 0, to: s.to })),
+    ...spans.map((s) => (s.to < s.from ? { from: s.from, to: 24 * 60 } : s)),
+  ]);
 }
 
 const defaultHours = parseHours("Mon-Fri 08:00-18:00");
