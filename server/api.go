@@ -16,6 +16,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app/privacy"
 	"github.com/tradepost-crm/tradepost/app/records"
 	"github.com/tradepost-crm/tradepost/app/reports"
+	"github.com/tradepost-crm/tradepost/app/sales"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/internal/atomicfile"
@@ -71,6 +72,10 @@ func (n *Node) retention() *privacy.Retention {
 
 func (n *Node) reencryptor() *privacy.Reencryptor {
 	return &privacy.Reencryptor{Node: n.API(), Site: n.id.Site, Keys: n.keys, IsLeader: func() bool { return n.master.Status().IsLeader }, Now: n.env.Now, Logger: n.log()}
+}
+
+func (n *Node) deadlines() *sales.Deadlines {
+	return &sales.Deadlines{Node: n.API(), IsLeader: n.master.Leading, Logger: n.log()}
 }
 
 func (n *Node) authenticate(header string) (string, error) {

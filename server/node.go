@@ -220,7 +220,7 @@ func (n *Node) Run(ctx context.Context) error {
 // loops returns the background tasks. Run starts a goroutine for each.
 func (n *Node) loops() (loops []func(context.Context) error) {
 	if n.master != nil {
-		loops = append(loops, n.master.Run, n.retention().Run, n.reencryptor().Run)
+		loops = append(loops, n.master.Run, n.retention().Run, n.reencryptor().Run, n.deadlines().Run)
 		if n.id.Bootstrap {
 			loops = append(loops, n.bootstrap)
 		}

@@ -1,3 +1,4 @@
 // Package sales holds the sales use cases: lead conversion, document conversion (such as order to
-// invoice), the customer overview and the agenda. Their pure parts are in crm/sales.
+// invoice), the customer overview, the agenda and the deadlines of cases. Their pure parts are in
+// crm/sales and crm/derive.
 package sales

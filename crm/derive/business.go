@@ -47,7 +47,7 @@ func (e entity) totalFields() []string {
 // changes, and recomputes document totals, invoice balances and the shipped and invoiced quantities of
 // orders.
 func (Business) Derive(d *decide.Draft) error {
-	for _, step := range []func(*decide.Draft) error{invariant.MarkImported, inheritValues, checkPayments, updateDueDates, followConversions, assignAccounts, applyMessages, updateSLAs, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents, assignOwners} {
+	for _, step := range []func(*decide.Draft) error{invariant.MarkImported, inheritValues, checkPayments, updateDueDates, followConversions, assignAccounts, applyMessages, updateSLAs, moveDeadlines, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents, assignOwners} {
 		if err := step(d); err != nil {
 			return err
 		}

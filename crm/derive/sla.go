@@ -21,7 +21,7 @@ func updateSLAs(d *decide.Draft) error {
 		var err error
 		switch {
 		case now.Deleted:
-		case e.name() == "calendar" && e.fieldsChanged(was, now, []string{"hours", "holidays", "time_zone", "clock_changes"}):
+		case e.name() == "calendar" && e.fieldsChanged(was, now, calendarFields):
 			_, err = e.parseCalendar(now)
 			if err != nil {
 				err = reject(d, e, now, &crm.Error{Code: crm.CodeInvalid, Message: err.Error()})
