@@ -29,6 +29,7 @@ type agendaItem struct {
 // records.
 var agendaSources = []struct{ kind, entity, dueField, where string }{
 	{"task", "activity", "due_date", `kind == "task" && done != true`},
+	{"task", "activity", "at", `kind == "task" && done != true && due_date == null`},
 	{"reminder", "activity", "remind_at", `done != true`},
 	{"respond", "case", "respond_by", `responded_at == null && status in ["new", "assigned", "pending"]`},
 	{"resolve", "case", "resolve_by", `status in ["new", "assigned"]`},
@@ -171,7 +172,7 @@ func (a *agenda) addMatching(kind string, e *crm.Entity, dueField, where, sort s
 		if v.Kind() == crm.Date { // due at the end of that day in the user's time zone
 			d.Due, d.dueAt = v.String(), crm.StartOfDay(crm.DateDays(v.Int()+1), a.zone)
 		}
-		d.Overdue = !a.now.Before(d.dueAt)
+		d.Overdue = dueField != "at" && !a.now.Before(d.dueAt) // a task without a due date is never overdue
 		a.items = append(a.items, d)
 	}
 	return nil

@@ -8,7 +8,7 @@ func activity() *crm.Entity {
 	return &crm.Entity{ID: Activity, Name: "activity", Label: "Activity", Plural: "Activities", Home: crm.HomeRoot, Parent: "account",
 		Title: []string{"subject"},
 		Indexes: []crm.Index{{ID: 1, Fields: []string{"account", "at"}}, {ID: 2, Fields: []string{"owner", "done", "due_date"}}, {ID: 3, Fields: []string{"queue", "done", "due_date"}},
-			{ID: 4, Fields: []string{"done", "due_date"}}, {ID: 5, Fields: []string{"done", "remind_at"}}},
+			{ID: 4, Fields: []string{"done", "due_date"}}, {ID: 5, Fields: []string{"done", "remind_at"}}, {ID: 6, Fields: []string{"kind", "done", "due_date", "at"}}},
 		Fields: []*crm.Field{
 			externalID("ActivityId", "TaskId", "EventId", "Legacy ID"),
 			owner("Activity owner", "Sales rep"),

@@ -32,6 +32,7 @@ func TestAgenda(t *testing.T) {
 	task("Call back", "2026-11-21", api.Fields{"owner": ana, "remind_at": "2026-11-21T11:00:00Z"})
 	task("Next year", "2027-11-21", api.Fields{"owner": ana})
 	task("Done", "2026-11-19", api.Fields{"owner": ana, "done": true})
+	task("Some day", "", api.Fields{"owner": ana, "due_date": nil})
 	task("Sort letters", "2026-11-23", api.Fields{"queue": support})
 	s.mustCreate(t, "case", api.Fields{"subject": "Torn", "number": "C-1", "queue": support})
 	s.mustCreate(t, "case", api.Fields{"subject": "Burst", "number": "C-2", "owner": ana, "priority": "urgent"})
@@ -41,7 +42,7 @@ func TestAgenda(t *testing.T) {
 		days        int
 		want        []string
 	}{
-		{"ana@example.com", "", 0, []string{"late task 2026-11-20 Send papers", "late reminder 2026-11-21T20 Call back", "late respond 2026-11-21T21 C-2 Burst",
+		{"ana@example.com", "", 0, []string{"task 2026-11-01T09 Some day", "late task 2026-11-20 Send papers", "late reminder 2026-11-21T20 Call back", "late respond 2026-11-21T21 C-2 Burst",
 			"resolve 2026-11-21T22 C-2 Burst", "task 2026-11-21 Call back"}},
 		{"", "Support", 0, []string{"respond 2026-11-23T11 C-1 Torn", "task 2026-11-23 Sort letters"}},
 		{"", support, 14, []string{"respond 2026-11-23T11 C-1 Torn", "task 2026-11-23 Sort letters", "resolve 2026-12-04T17 C-1 Torn"}},
