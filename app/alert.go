@@ -112,7 +112,7 @@ func (rd *Reader) NotifyOwnerIfVIP(e *crm.Entity, rec *crm.Record) error {
 		return err
 	}
 	ownerEmail := user.Value(users.Field("email").ID).Str()
-	if crm.FoldText(ownerEmail) != crm.FoldText(actor) && rd.App.visits.markVisited(actor, rec.ID, rd.App.Now().Unix()/3600) {
+	if crm.FoldCase(ownerEmail) != crm.FoldCase(actor) && rd.App.visits.markVisited(actor, rec.ID, rd.App.Now().Unix()/3600) {
 		rd.App.queueReviewItem(crm.KindNotice, ownerEmail, e.Name, rec.ID, codeVIPOpened, actor+" opened "+e.TitleOf(rec)+", a record that you own and that is tagged "+tagVIP)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/report"
+	"github.com/tradepost-crm/tradepost/internal/phone"
 )
 
 // Calendar returns when the caller's days, weeks and fiscal years begin. Days follow [App.Zone]. Weeks follow
@@ -24,7 +25,7 @@ func (rd *Reader) Calendar() (report.Calendar, error) {
 		locales, country = append(locales, p.text(p.sites[0], "language")), p.text(p.sites[0], "country")
 	}
 	month, err := p.fiscalYearStart()
-	return report.Calendar{Zone: p.zone(rd.Caller), FirstWeekday: firstWeekday(locales, country), FiscalYearStart: month}, err
+	return report.Calendar{Zone: p.zone(rd.Caller), FirstWeekday: firstWeekday(locales, phone.Region(country)), FiscalYearStart: month}, err
 }
 
 func (p profile) fiscalYearStart() (time.Month, error) {

@@ -55,6 +55,14 @@ func (c *Client) Get(ctx context.Context, entity, id string, opts ReadOptions) (
 	return rec, parseFreshness(h), err
 }
 
+// Lookup returns the one record whose field has the value. The unique value of a merged record finds the
+// survivor. The error has crm.CodeNotFound if no record matches, and crm.CodeInvalid if several do.
+func (c *Client) Lookup(ctx context.Context, entity, field, value string) (api.Record, error) {
+	var rec api.Record
+	_, err := c.do(ctx, request{method: "GET", anyNode: true, path: path("lookup"), query: url.Values{"entity": {entity}, "field": {field}, "value": {value}}}, &rec)
+	return rec, err
+}
+
 // A Query selects the records of a list.
 type Query struct {
 	ReadOptions

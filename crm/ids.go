@@ -105,7 +105,7 @@ func (id RecordID) Derive(label string) RecordID {
 // KeyedID returns the record id for an imported row whose key field f has the value v. Importing the row
 // again, at any node, yields the same id.
 func KeyedID(e *Entity, f *Field, v Value) RecordID {
-	return ImportedID(e.Name, f.Name, FoldText(v.String()))
+	return ImportedID(e.Name, f.Name, f.EqualityKey(v))
 }
 
 // ImportedID hashes the values that identify an imported row into a record id.

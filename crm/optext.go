@@ -3,6 +3,7 @@ package crm
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -138,7 +139,7 @@ func (e *Entity) parseFields(opJSON OpJSON) ([]Input, error) {
 		}
 	}
 	var out []Input
-	for _, f := range e.Fields {
+	for _, f := range slices.Concat([]*Field{e.FieldByID(FieldCreatedAt)}, e.Fields) {
 		raw, ok := opJSON.Fields[f.Name]
 		if !ok {
 			continue
@@ -157,7 +158,7 @@ func (e *Entity) parseFields(opJSON OpJSON) ([]Input, error) {
 		out = append(out, Input{f.ID, v})
 	}
 	for name := range opJSON.Fields {
-		if e.Field(name).ID < FirstField {
+		if f := e.Field(name); f.ID < FirstField && !f.Historical {
 			return nil, &Error{Code: CodeReadOnly, Item: name, Message: "the field is set by the system"}
 		}
 	}

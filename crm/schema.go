@@ -82,7 +82,7 @@ type Field struct {
 	KindName  string      `json:"kind"`
 	Policy    Policy      `json:"policy,omitempty"` // "" is Latest
 	Required  bool        `json:"required,omitempty"`
-	Unique    bool        `json:"unique,omitempty"`    // unique within the entity, compared in folded form; enforced by the masters
+	Unique    bool        `json:"unique,omitempty"`    // unique within the entity, compared by EqualityKey; enforced by the masters
 	Indexed   bool        `json:"indexed,omitempty"`   // has an index, because lists often filter or sort by it
 	Search    bool        `json:"search,omitempty"`    // found by the search box
 	ReadOnly  bool        `json:"read_only,omitempty"` // set by the system
@@ -103,6 +103,8 @@ type Field struct {
 	// AllowCycles is for a Link to its own entity that is not a hierarchy, such as a spouse. Without it, the
 	// link must never lead back to its record.
 	AllowCycles bool `json:"allow_cycles,omitempty"`
+	IgnoreCase  bool `json:"ignore_case,omitempty"` // an identifier whose values are equal if they differ only in case; implied for an Email
+	Historical  bool `json:"historical,omitempty"`  // a ReadOnly Instant for which an import may give a new record a time in the past
 }
 
 // An Option is one allowed value of a Choice or Choices field.
@@ -130,7 +132,8 @@ const (
 )
 
 var systemFields = []*Field{
-	{ID: FieldCreatedAt, Name: "created_at", Label: "Created", Kind: Instant, ReadOnly: true},
+	{ID: FieldCreatedAt, Name: "created_at", Label: "Created", Kind: Instant, ReadOnly: true, Historical: true,
+		Aliases: []string{"Created date", "Create date", "Created on", "Created time", "Date created", "Creation date"}},
 	{ID: FieldCreatedBy, Name: "created_by", Label: "Created by", Kind: Text, ReadOnly: true},
 	{ID: FieldUpdatedAt, Name: "updated_at", Label: "Updated", Kind: Instant, ReadOnly: true},
 	{ID: FieldUpdatedBy, Name: "updated_by", Label: "Updated by", Kind: Text, ReadOnly: true},

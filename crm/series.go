@@ -14,7 +14,7 @@ func DocumentNumber(series string, n int64) Value {
 
 // SiteOfNumber extracts the site name, in upper case, from a per-site document number such as
 // ORD-LISBON-000001 or ORD-LISBON.7-000001. ok is false if number is not a per-site number of the series.
-// Case is ignored, as it is in unique fields.
+// Case is ignored.
 func SiteOfNumber(series, number string) (site string, ok bool) {
 	rest, ok := strings.CutPrefix(strings.ToUpper(FoldText(number)), series+"-")
 	i := strings.LastIndexByte(rest, '-')

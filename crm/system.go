@@ -104,6 +104,7 @@ const (
 	MergeStatus     FieldID = 20 // merged, undone
 	MergeTerritory  FieldID = 21 // number of the merged record's former territory
 	MergeMovedLinks FieldID = 22 // the links that pointed to the merged record; see docs/internals/storage-format.md
+	MergeKeys       FieldID = 70 // the unique values that now lead to the survivor; see MergedKey
 )
 
 // Fields of a purge receipt.
@@ -148,6 +149,7 @@ func unique(f *Field)                 { f.Unique, f.Required, f.Immutable = true
 func required(f *Field)               { f.Required = true }
 func indexed(f *Field)                { f.Indexed = true }
 func autoNumbered(f *Field)           { f.Indexed, f.ReadOnly = true, true }
+func ignoreCase(f *Field)             { f.IgnoreCase = true }
 func searchable(f *Field)             { f.Search = true }
 func maxBytes(bytes int) func(*Field) { return func(f *Field) { f.Max = bytes } }
 func options(values ...string) func(*Field) {
@@ -173,10 +175,10 @@ func systemEntities() []*Entity {
 			field(MetaDefinition, "definition", "Definition", Text).with(required),
 			field(MetaEntity, "entity", "Object", Integer).with(required).with(indexed)}},
 		{ID: EntityTerritory, Name: "territory", Label: "Territory", Plural: "Territories", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
-			field(TerritoryCode, "code", "Code", Text).with(unique).with(searchable), field(TerritoryName, "name", "Name", Text).with(required).with(searchable),
+			field(TerritoryCode, "code", "Code", Text).with(unique).with(ignoreCase).with(searchable), field(TerritoryName, "name", "Name", Text).with(required).with(searchable),
 			field(TerritoryNumber, "number", "Number", Integer).with(autoNumbered)}},
 		{ID: EntitySite, Name: "site", Label: "Site", Plural: "Sites", Home: HomeShared, System: true, Title: []string{"name"}, Fields: []*Field{
-			field(SiteName, "name", "Name", Text).with(unique).with(searchable), field(SiteCity, "city", "City", Text).with(searchable),
+			field(SiteName, "name", "Name", Text).with(unique).with(ignoreCase).with(searchable), field(SiteCity, "city", "City", Text).with(searchable),
 			field(SiteTerritories, "territories", "Territories", Choices), field(SiteHome, "home_territory", "Default territory", Text),
 			field(SiteCountry, "country", "Country", Text), field(SiteLanguage, "language", "Language", Text),
 			field(SiteLeaseHours, "lease_hours", "Offline time limit (hours)", Integer),
@@ -208,7 +210,7 @@ func systemEntities() []*Entity {
 func ruleEntity() *Entity {
 	return &Entity{ID: EntityRule, Name: "rule", Label: "Rule", Plural: "Rules", Home: HomeShared, System: true, Title: []string{"name"},
 		Fields: []*Field{
-			field(RuleName, "name", "Name", Text).with(required).with(searchable).with(maxBytes(120)).with(func(f *Field) { f.Unique = true }),
+			field(RuleName, "name", "Name", Text).with(required).with(ignoreCase).with(searchable).with(maxBytes(120)).with(func(f *Field) { f.Unique = true }),
 			field(RuleEntity, "entity", "Object", Text).with(required).with(indexed),
 			field(RuleKindField, "kind", "Kind", Choice).with(required).with(options("validation", "required", "move", "default", "computed")),
 			field(RuleField, "field", "Field", Text),
@@ -222,7 +224,8 @@ func mergeEntity() *Entity {
 		field(MergeEntity, "of", "Object", Text).with(required), field(MergeRecord, "record", "Record", Text).with(required).with(indexed),
 		field(MergeInto, "into", "Merged into", Text).with(required).with(indexed), field(MergeTitle, "title", "Title", Text),
 		field(MergeStatus, "status", "Status", Choice).with(required).with(options(StatusMerged, StatusUndone)),
-		field(MergeTerritory, "territory_number", "Territory number", Integer), field(MergeMovedLinks, "moved", "Records moved by the merge", Text)}}
+		field(MergeTerritory, "territory_number", "Territory number", Integer), field(MergeMovedLinks, "moved", "Records moved by the merge", Text),
+		field(MergeKeys, "keys", "Merged keys", Choices).with(indexed)}}
 }
 
 func reviewEntity() *Entity {

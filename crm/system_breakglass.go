@@ -25,7 +25,7 @@ const (
 func breakGlassEntity() *Entity {
 	return &Entity{ID: EntityBreakGlass, Name: "break_glass", Label: "Break-glass grant", Plural: "Break-glass grants", Home: HomeShared, System: true, Title: []string{"user", "role"},
 		Fields: []*Field{
-			field(BreakGlassUser, "user", "User", Text).with(required).with(indexed).with(maxBytes(255)).with(immutable),
+			field(BreakGlassUser, "user", "User", Text).with(required).with(ignoreCase).with(indexed).with(maxBytes(255)).with(immutable),
 			field(BreakGlassRole, "role", "Role", Text).with(required).with(maxBytes(64)).with(immutable),
 			field(BreakGlassReason, "reason", "Reason", Text).with(required).with(maxBytes(500)).with(immutable),
 			field(BreakGlassTicket, "ticket", "Ticket", Text).with(maxBytes(120)).with(immutable),

@@ -18,7 +18,7 @@ const (
 func serviceAccountEntity() *Entity {
 	return &Entity{ID: EntityServiceAccount, Name: "service_account", Label: "Service account", Plural: "Service accounts", Home: HomeShared, System: true, Title: []string{"name"},
 		Fields: []*Field{
-			field(ServiceAccountName, "name", "Name", Text).with(unique).with(maxBytes(64)),
+			field(ServiceAccountName, "name", "Name", Text).with(unique).with(ignoreCase).with(maxBytes(64)),
 			field(ServiceAccountRoles, "roles", "Roles", Choices).with(required), field(ServiceAccountSite, "site", "Site", Text).with(indexed),
 			field(ServiceAccountAddresses, "addresses", "Addresses", Choices), field(ServiceAccountUntil, "until", "Expires", Instant).with(required),
 			field(ServiceAccountIdleDays, "idle_days", "Inactivity limit (days)", Integer), field(ServiceAccountActive, "active", "Active", Bool),

@@ -13,13 +13,14 @@ type View interface {
 	Schema() *Schema
 	// Record returns the live record or its tombstone, or nil if neither exists.
 	Record(EntityID, RecordID) (*Record, error)
-	// Lookup returns the live record whose unique field has the value.
+	// Lookup returns the live record whose unique field has the value, compared by [Field.EqualityKey].
 	Lookup(*Entity, *Field, Value) (RecordID, bool, error)
 	// Children yields the live records of c.Entity whose c.Field links to parent.
 	Children(c Child, parent RecordID) iter.Seq2[*Record, error]
 	// Deleted yields the tombstones of c.Entity whose c.Field links to parent.
 	Deleted(c Child, parent RecordID) iter.Seq2[*Record, error]
-	// Having yields the live records whose indexed field has the value, compared in folded form.
+	// Having yields the live records whose indexed field has the value, compared by [Field.EqualityKey] if
+	// the field is an identifier, and by index key otherwise.
 	Having(*Entity, *Field, Value) iter.Seq2[*Record, error]
 	// Under yields every live record whose Root is root, root itself excluded.
 	Under(root RecordID) iter.Seq2[*Record, error]

@@ -126,31 +126,19 @@ func (r *Reader) Title(e crm.EntityID, id crm.RecordID) (string, error) {
 	return def.TitleOf(rec), nil
 }
 
-// Lookup returns the live record whose unique field equals v, ignoring case and accents. The field must be
+// Lookup returns the live record whose unique field equals v; see [crm.Field.EqualityKey]. The field must be
 // indexed.
 func (r *Reader) Lookup(e *crm.Entity, f *crm.Field, v crm.Value) (crm.RecordID, bool, error) {
 	if v.IsNull() {
 		return crm.RecordID{}, false, nil
 	}
-	x := indexOn(e, f)
-	if x == nil {
-		return crm.RecordID{}, false, fmt.Errorf("look up %s.%s: the field has no index", e.Name, f.Name)
-	}
-	for rec, err := range r.records(r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v)))) {
+	for rec, err := range r.Having(e, f, v) {
 		if err != nil {
 			return crm.RecordID{}, false, err
 		}
-		if sameUniqueKey(rec.Value(f.ID), v) {
-			return rec.ID, true, nil
-		}
+		return rec.ID, true, nil
 	}
 	return crm.RecordID{}, false, nil
-}
-
-// sameUniqueKey reports whether two values with equal index keys count as the same value of a unique
-// field. They may not, because the index keys of long texts are truncated.
-func sameUniqueKey(a, b crm.Value) bool {
-	return a.Str() == "" || a.Kind() == crm.Phone || crm.FoldText(a.Str()) == crm.FoldText(b.Str())
 }
 
 // indexOn returns the single-field index on f, or nil if there is none.
@@ -167,8 +155,8 @@ func (r *Reader) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.Recor
 	return r.Having(c.Entity, c.Field, crm.LinkValue(parent))
 }
 
-// Having yields the live records of e whose field equals v, ignoring case and accents, in ID order. The
-// field must be indexed.
+// Having yields the live records of e whose field equals v, in ID order. Case and accents are ignored
+// unless the field is an identifier; see [crm.Field.EqualityKey]. The field must be indexed.
 func (r *Reader) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
 	x := indexOn(e, f)
 	if x == nil {
@@ -176,7 +164,18 @@ func (r *Reader) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm
 			yield(nil, fmt.Errorf("records by %s.%s: the field has no index", e.Name, f.Name))
 		}
 	}
-	return r.records(r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v))))
+	candidates := r.records(r.mergeRows(spaceIndex, e.ID, x.ID, prefixRange(crm.AppendKey(nil, v))))
+	if !f.IsIdentifier() {
+		return candidates
+	}
+	return func(yield func(*crm.Record, error) bool) { // index keys are folded and truncated
+		key := f.EqualityKey(v)
+		for rec, err := range candidates {
+			if (err != nil || f.EqualityKey(rec.Value(f.ID)) == key) && !yield(rec, err) {
+				return
+			}
+		}
+	}
 }
 
 // Deleted yields the tombstones of c.Entity whose link field c.Field points to parent, in ID order.

@@ -197,7 +197,7 @@ func TestNumbersAndCodes(t *testing.T) {
 	})
 }
 
-// TestLookup checks that unique values, including long ones, are found ignoring case and accents.
+// TestLookup checks that unique values, including long ones, are compared exactly.
 func TestLookup(t *testing.T) {
 	db, j := openBaseWithSchema(t), openJournal(t)
 	longCode := func(suffix string) string {
@@ -207,7 +207,7 @@ func TestLookup(t *testing.T) {
 		}
 		return s + suffix
 	}
-	codes := []string{"Häusler-1", longCode("a"), longCode("b"), "taken"}
+	codes := []string{"Häusler-1", longCode("a"), longCode("b"), "taken", "häusler-1"}
 	var all []*crm.Record
 	for n, code := range codes {
 		r := account(n, 16, 2, "A")
@@ -224,7 +224,7 @@ func TestLookup(t *testing.T) {
 	})
 	read(t, db, j, func(r *Reader) error {
 		e := r.Schema().Entity("account")
-		for code, want := range map[string]int{"hausler-1": 0, "HÄUSLER-1": 0, longCode("b"): 2, longCode("a"): 1, longCode("c"): -1, "taken": -1, "moved": 3, "": -1} {
+		for code, want := range map[string]int{"Häusler-1": 0, "Hausler-1": -1, "HÄUSLER-1": -1, "häusler-1": 4, longCode("b"): 2, longCode("a"): 1, longCode("c"): -1, "taken": -1, "moved": 3, "": -1} {
 			id, ok, err := r.Lookup(e, e.Field("code"), crm.TextValue(code))
 			if err != nil || ok != (want >= 0) || ok && id != recordID(want) {
 				t.Errorf("Lookup(%.20q) = %v, %v, %v, want %d", code, id, ok, err, want)

@@ -126,7 +126,7 @@ func (s *Service) SignIns(ctx context.Context, c *app.Call, _ app.None) (out api
 	}
 	if detector := c.App.Env().Anomalies; detector != nil {
 		for actor, at := range detector.LastActive() {
-			if user := users[crm.FoldText(actor)]; user != "" {
+			if user := users[crm.FoldCase(actor)]; user != "" {
 				statusOf(user).LastSeenAt = &at
 			}
 		}
@@ -153,7 +153,7 @@ func userIDsByEmail(rd *app.Reader) (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		users[crm.FoldText(rec.Value(e.Field("email").ID).Str())] = rec.ID.String()
+		users[crm.FoldCase(rec.Value(e.Field("email").ID).Str())] = rec.ID.String()
 	}
 	return users, nil
 }

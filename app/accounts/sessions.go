@@ -87,8 +87,8 @@ func (s *Service) Sessions(ctx context.Context, c *app.Call, in SessionsInput) (
 		return out, err
 	}
 	for _, x := range s.Authenticator.Sessions(crm.RecordID{}) {
-		actor := crm.FoldText(x.Actor)
-		if (!restricted || actor == crm.FoldText(c.Actor)) && (in.Actor == "" || actor == crm.FoldText(in.Actor)) {
+		actor := crm.FoldCase(x.Actor)
+		if (!restricted || actor == crm.FoldCase(c.Actor)) && (in.Actor == "" || actor == crm.FoldCase(in.Actor)) {
 			out.Items = append(out.Items, ToAPISession(x, c.Session))
 		}
 	}

@@ -189,7 +189,7 @@ func (a *Authenticator) verifyPassword(ctx context.Context, client Client, login
 	if err != nil {
 		return usr, method, err
 	}
-	account := crm.FoldText(cmp.Or(found.Email, login.Email))
+	account := crm.FoldCase(cmp.Or(found.Email, login.Email))
 	// Always throttle the pair of account and IP subnet. Throttle the account as a whole only if the user has
 	// no session from this IP address, so that an attacker who guesses passwords elsewhere cannot lock the
 	// user out.

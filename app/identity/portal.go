@@ -138,7 +138,7 @@ func (p *Portal) customersByEmail(ctx context.Context, email string) (out []Cust
 			if err != nil {
 				return err
 			}
-			if !c.ID.IsZero() && crm.FoldText(c.Email) == crm.FoldText(email) {
+			if !c.ID.IsZero() && crm.FoldCase(c.Email) == crm.FoldCase(email) {
 				out = append(out, c)
 			}
 			if len(out) == maxCustomersPerEmail {
@@ -187,7 +187,7 @@ func (p *Portal) ThrottleLinkRequest(client Client) error {
 // requester must not wait for it.
 func (p *Portal) CreateLinks(ctx context.Context, email string) (out []Link, err error) {
 	customers, err := p.customersByEmail(ctx, email)
-	if err != nil || len(customers) == 0 || p.emailThrottle.Take(crm.FoldText(email), p.cfg.Now()) > 0 {
+	if err != nil || len(customers) == 0 || p.emailThrottle.Take(crm.FoldCase(email), p.cfg.Now()) > 0 {
 		return nil, err
 	}
 	for _, c := range customers {
@@ -255,7 +255,7 @@ func errOr(err error, fallback *crm.Error) error {
 func (p *Portal) SignIn(ctx context.Context, client Client, email, password string) (result PortalSignInResult, err error) {
 	defer func() { p.countAttempt("password", err) }()
 	now := p.cfg.Now()
-	subnet, account := Subnet(client.Address), crm.FoldText(email)
+	subnet, account := Subnet(client.Address), crm.FoldCase(email)
 	if err := checkThrottle(&p.addressThrottle, subnet, now); err != nil {
 		return result, err
 	}

@@ -23,6 +23,7 @@ type draft struct {
 	values  map[*crm.Field]crm.Value     // a null value clears the field
 	address map[*crm.Field][]addressPart // the address parts present in the file
 	links   []linkRef                    // links that still need a lookup
+	merged  bool                         // the row's record was merged into another; see planMergedRows
 }
 
 type addressPart struct {
@@ -92,7 +93,7 @@ func (m *mapping) cell(row fileRow, i int) string {
 		s = ""
 	}
 	if replacements := m.cellReplacements[i]; replacements != nil {
-		if mapped, ok := replacements[crm.FoldText(s)]; ok {
+		if mapped, ok := replacements[m.replacementKey(i, s)]; ok {
 			return mapped
 		}
 	}
@@ -122,8 +123,8 @@ func (m *mapping) parseValues(row fileRow, opts cellOptions) (*draft, *rowError)
 	d := &draft{row: row, values: make(map[*crm.Field]crm.Value, len(m.targets)+len(m.constants))}
 	var rowErr *rowError // collect all errors, so that the user can fix the row in one go
 	for _, t := range m.targets {
-		if err := d.put(t, m.cell(row, t.column), opts.forCell(m, row, t.column)); err != nil {
-			if cellErr := m.rowError(row, t.column, err); !m.tryDropValue(d, t.optional, cellErr) {
+		if err := d.put(t, m.textFor(row, t), opts.forCell(m, row, t.column)); err != nil {
+			if cellErr := m.targetError(row, t, err); !m.tryDropValue(d, t.optional, cellErr) {
 				rowErr = rowErr.join(cellErr)
 			}
 		}
@@ -293,7 +294,7 @@ type change struct {
 }
 
 // changes returns the draft's values that differ from the record, sorted by field. If c is nil, it returns
-// all non-null values.
+// all non-null values. An existing record keeps its historical times, such as created_at.
 func (d *draft) changes(c *existingRecord) ([]change, error) {
 	out := make([]change, 0, len(d.values)+len(d.address))
 	add := func(f *crm.Field, newValue crm.Value) {
@@ -302,7 +303,9 @@ func (d *draft) changes(c *existingRecord) ([]change, error) {
 		}
 	}
 	for f, newValue := range d.values {
-		add(f, newValue)
+		if c == nil || !f.Historical {
+			add(f, newValue)
+		}
 	}
 	for f, list := range d.address { // overlay the file's address parts on the record's
 		newValue := crm.AddressValue(mergeAddress(c.value(f).Address(), list))

@@ -101,8 +101,8 @@ func columnsOf(e *crm.Entity, names []string, decrypted bool) (c columns, err er
 		c.fields = append(c.fields, f)
 	}
 	if names == nil {
-		c.fields = slices.DeleteFunc(e.ActiveFields(), func(f *crm.Field) bool {
-			return f.ReadOnly || f.Kind == crm.File || f.Kind == crm.Encrypted && !decrypted
+		c.fields = slices.DeleteFunc(append(e.ActiveFields(), e.FieldByID(crm.FieldCreatedAt)), func(f *crm.Field) bool {
+			return f.ReadOnly && !f.Historical || f.Kind == crm.File || f.Kind == crm.Encrypted && !decrypted
 		})
 	}
 	return c, nil

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -52,7 +53,7 @@ func (m *mapping) checkDistinctTargets() error {
 	for i, t := range m.targets {
 		for _, o := range m.targets[:i] {
 			if t.conflictsWith(o) {
-				return usageError("--map", `the columns %q and %q both map to %s; ignore one with --map "%s="`, m.header[o.column], m.header[t.column], m.pathPrefix+t.field.Name, m.header[t.column])
+				return usageError("--map", `the columns %q and %q both map to %s; ignore one with --map "%[2]s=", or join them with --map "%[1]s+%[2]s=%[3]s"`, m.header[o.column], m.header[t.column], m.pathPrefix+t.field.Name)
 			}
 		}
 	}
@@ -71,4 +72,49 @@ func (m *mapping) isTargetMapped(t target) bool {
 		return lm != nil && !lm.create
 	}
 	return slices.ContainsFunc(m.targets, t.conflictsWith)
+}
+
+// checkJoinedKey returns an error if the cells of --key-from form the same key as different cells of an
+// earlier row, as A-1 and 2 do with A and 1-2. The row would overwrite the other's record.
+func (r *runner) checkJoinedKey(d *draft) *rowError {
+	if n := len(r.mapping.keyFrom); n < 2 || strings.Count(d.key.String(), "-") < n {
+		return nil
+	}
+	var cells []string
+	for _, i := range r.mapping.keyFrom {
+		cells = append(cells, r.mapping.key.EqualityText(r.mapping.cell(d.row, i)))
+	}
+	parts := strings.Join(cells, "\x00")
+	if earlier, ok := r.joinedKeys[d.id]; ok && earlier != parts {
+		return &rowError{line: d.row.line, code: crm.CodeDuplicateKey, subject: r.keyName(),
+			text: fmt.Sprintf("%s: different cells of an earlier row also form the key %q; add a key column to the file", r.keyName(), d.key)}
+	}
+	if len(r.joinedKeys) > maxCached {
+		clear(r.joinedKeys)
+	}
+	r.joinedKeys[d.id] = parts
+	return nil
+}
+
+// markIdentifiers records in m.identifiers the columns that map to an identifier, here or in a linked record.
+func (m *mapping) markIdentifiers() {
+	for _, i := range m.keyFrom {
+		m.identifiers[i] = m.key
+	}
+	for _, t := range m.targets {
+		if t.field.IsIdentifier() {
+			m.identifiers[t.column] = t.field
+		}
+	}
+	for _, lm := range m.links {
+		lm.mapping.markIdentifiers()
+	}
+}
+
+// replacementKey returns the form in which a cell of the column is compared with those that --map-value names.
+func (m *mapping) replacementKey(column int, cell string) string {
+	if f := m.identifiers[column]; f != nil {
+		return f.EqualityText(cell)
+	}
+	return crm.FoldText(cell)
 }

@@ -81,7 +81,7 @@ func (m *mapping) addLinkColumn(t target) error {
 		lm = m.addLinkMapping(t)
 		m.targets = append(m.targets, target{column: t.column, field: t.field, link: lm, optional: t.optional})
 	}
-	return lm.mapping.addTarget(t.column, t.link.targetPath)
+	return lm.mapping.addTarget(t.column, t.link.targetPath, t.joined...)
 }
 
 // addLinkConstant adds a constant value to the linkMapping of its link.
@@ -96,7 +96,7 @@ func (m *mapping) addLinkConstant(t target, value string) error {
 
 func (m *mapping) addLinkMapping(t target) *linkMapping {
 	lm := t.link
-	lm.mapping = &mapping{schema: m.schema, entity: m.schema.Entity(t.field.Target), header: m.header, isVObject: m.isVObject, cellReplacements: m.cellReplacements,
+	lm.mapping = &mapping{schema: m.schema, entity: m.schema.Entity(t.field.Target), header: m.header, isVObject: m.isVObject, cellReplacements: m.cellReplacements, identifiers: m.identifiers,
 		createLinks: m.nestedCreatePaths(t.field.Name), pathPrefix: m.pathPrefix + t.field.Name + "."}
 	m.links = append(m.links, lm)
 	return lm
@@ -119,7 +119,7 @@ func (m *mapping) nestedCreatePaths(link string) []string {
 
 // isMapped reports whether a column is mapped to a field.
 func (m *mapping) isMapped(column int) bool {
-	return slices.ContainsFunc(m.targets, func(t target) bool { return t.column == column }) ||
+	return slices.ContainsFunc(m.targets, func(t target) bool { return t.column == column || slices.Contains(t.joined, column) }) ||
 		slices.ContainsFunc(m.links, func(lm *linkMapping) bool { return lm.mapping.isMapped(column) })
 }
 
@@ -136,7 +136,7 @@ func (m *mapping) chooseLinkKeys() error {
 		}
 		lm.lookupField, lm.mapping.key = key.field, key.field
 		if i := slices.IndexFunc(m.targets, func(t target) bool { return t.link == lm }); i >= 0 {
-			m.targets[i].column = key.column
+			m.targets[i].column, m.targets[i].joined = key.column, key.joined
 		}
 		if err := lm.mapping.checkDistinctTargets(); err != nil {
 			return err

@@ -13,13 +13,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// A linkKey is the lookup key of a link.
-type linkKey struct {
-	field       *crm.Field
-	foldedValue string
-}
-
-func (l linkRef) key() linkKey { return linkKey{l.lookupField, crm.FoldText(l.value.String())} }
+func (l linkRef) key() linkKey { return linkKeyOf(l.lookupField, l.value) }
 
 // A newTarget is a record that the import creates because rows link to it and it does not exist.
 type newTarget struct {
@@ -45,7 +39,7 @@ func (r *runner) resolveLinks(rd *store.Reader, items []*item) error {
 		queued := map[linkKey]bool{}
 		for _, d := range drafts {
 			for _, l := range d.links {
-				if k := l.key(); len(r.linkTargetIDs[k]) == 0 && r.newTargets[k] == nil && !queued[k] {
+				if k := l.key(); len(r.linkTargets[k]) == 0 && r.newTargets[k] == nil && !queued[k] {
 					queued[k] = true
 					lookups[l.lookupField] = append(lookups[l.lookupField], l)
 				}
@@ -66,16 +60,33 @@ func (r *runner) lookUpLinkTargets(rd *store.Reader, lookupField *crm.Field, lis
 	for i, l := range list {
 		values[i] = l.value
 	}
-	return findByValues(rd, list[0].mapping.entity, lookupField, values, func(rec *crm.Record) {
-		k := linkKey{lookupField, crm.FoldText(rec.Value(lookupField.ID).String())}
-		if !slices.Contains(r.linkTargetIDs[k], rec.ID) {
-			r.linkTargetIDs[k] = append(r.linkTargetIDs[k], rec.ID)
+	e := list[0].mapping.entity
+	add := func(rec *crm.Record, v crm.Value) {
+		k := linkKeyOf(lookupField, v)
+		if !slices.ContainsFunc(r.linkTargets[k], func(c candidate) bool { return c.id == rec.ID }) {
+			r.linkTargets[k] = append(r.linkTargets[k], candidate{rec.ID, v})
 		}
 		if r.priorEdits[rec.ID] { // created by this import before it was interrupted
 			delete(r.priorEdits, rec.ID)
 			r.countLinkTarget(Edit{Entity: rec.Entity, Record: rec.ID}, newExistingRecord(rd, rec).pendingSeqs())
 		}
-	})
+	}
+	if err := findCandidates(rd, e, lookupField, values, add); err != nil {
+		return err
+	}
+	for _, l := range list { // an earlier import may have created the target, which was then merged
+		if len(r.linkTargets[l.key()]) > 0 {
+			continue
+		}
+		survivor, err := rd.Survivor(e.ID, r.targetID(l))
+		if err != nil {
+			return err
+		}
+		if survivor != nil && !survivor.Deleted {
+			add(survivor, l.value)
+		}
+	}
+	return nil
 }
 
 // countLinkTarget counts a record that was created for a link. seqs are its unconfirmed mutations.
@@ -95,7 +106,7 @@ func (r *runner) draftMissingTargets(drafts []*draft) (out []*draft) {
 	for _, d := range drafts {
 		for i, l := range d.links {
 			k := l.key()
-			if len(r.linkTargetIDs[k]) > 0 || r.newTargets[k] != nil || !l.create {
+			if len(r.linkTargets[k]) > 0 || r.newTargets[k] != nil || !l.create {
 				continue
 			}
 			linkTarget, rowErr := l.mapping.parseValues(d.row, r.cellOpts)
@@ -120,7 +131,7 @@ func (r *runner) draftMissingTargets(drafts []*draft) (out []*draft) {
 // is created only once and is still found after a rename. It also depends on the site, because another
 // site may have a company with that name that this node does not hold.
 func (r *runner) targetID(l linkRef) crm.RecordID {
-	return crm.ImportedID("link", r.site, l.mapping.entity.Name, l.lookupField.Name, crm.FoldText(l.value.String()))
+	return crm.ImportedID("link", r.site, l.mapping.entity.Name, l.lookupField.Name, l.key().value)
 }
 
 // createTargets creates the missing link targets in dependency order.
@@ -155,7 +166,7 @@ func (r *runner) createTargets(ctx context.Context) error {
 				nt.err = r.checkNotDeleted(ctx, nt)
 			}
 			if nt.err == nil {
-				r.linkTargetIDs[nt.key()] = []crm.RecordID{nt.id}
+				r.linkTargets[nt.key()] = []candidate{{nt.id, nt.value}}
 			}
 		}
 		all = all[n:]
@@ -214,7 +225,9 @@ func (r *runner) fillLinks(d *draft, existing *existingRecord) *rowError {
 	for _, l := range d.links {
 		linkTarget, err := r.linkValue(l, existing.value(l.field))
 		if err == nil {
-			d.values[l.field] = linkTarget
+			if !linksWithinMerge(d, l, existing, linkTarget.Link()) {
+				d.values[l.field] = linkTarget
+			}
 			continue
 		}
 		rowErr := l.createErr
@@ -232,7 +245,7 @@ func (r *runner) fillLinks(d *draft, existing *existingRecord) *rowError {
 // one of them.
 func (r *runner) linkValue(l linkRef, oldValue crm.Value) (crm.Value, error) {
 	k := l.key()
-	ids := r.linkTargetIDs[k]
+	ids := bestCandidates(l.lookupField, l.value, r.linkTargets[k])
 	switch {
 	case slices.Contains(ids, oldValue.Link()):
 		return oldValue, nil
@@ -243,10 +256,7 @@ func (r *runner) linkValue(l linkRef, oldValue crm.Value) (crm.Value, error) {
 	case len(ids) == 0:
 		return oldValue, &crm.Error{Code: crm.CodeNotFound, Message: r.linkNotFoundMessage(l)}
 	}
-	return oldValue, &crm.Error{
-		Code:    crm.CodeInvalid,
-		Message: fmt.Sprintf("more than one %s has the %s %q; look it up by a unique field, or use its id", l.mapping.entity.Name, l.lookupField.Name, l.value),
-	}
+	return oldValue, ambiguousLinkError(l.mapping.entity, l.lookupField, l.value)
 }
 
 // linkNotFoundMessage returns the message for a link target that was not found, with advice.

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -8,8 +9,7 @@ import (
 	"github.com/tradepost-crm/tradepost/store"
 )
 
-// findExisting finds the record for each draft by its key. It falls back to the derived id, which a record
-// keeps when its key is changed.
+// findExisting finds the record for each draft by its key.
 func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 	for _, it := range items {
 		rec, err := r.findRecord(rd, it.draft)
@@ -27,6 +27,7 @@ func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 			}
 		}
 	}
+	r.planMergedRows(items)
 	return nil
 }
 
@@ -37,54 +38,47 @@ func deletedError(e *crm.Entity, rec *crm.Record) error {
 		return &crm.Error{Code: crm.CodeErased, Item: rec.ID.String(), Message: "the " + name + " was erased at the person's request; remove the row, or give it another key if it is new"}
 	}
 	if rec.Merged() {
-		return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: "the " + name + " was merged into another; use the key of that one, or undo the merge"}
+		return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: "the " + name + " was merged into another that you cannot see; ask an administrator"}
 	}
 	return &crm.Error{Code: crm.CodeDeleted, Item: rec.ID.String(), Message: "the " + name + " was deleted; restore it first"}
 }
 
+// findRecord returns the draft's record or its tombstone, or nil if there is neither. It falls back to the
+// derived id, which a record keeps when its key is changed. For a merged record, it returns the survivor and
+// sets d.merged.
 func (r *runner) findRecord(rd *store.Reader, d *draft) (*crm.Record, error) {
-	e := r.mapping.entity
-	if r.mapping.key == nil || r.mapping.key.ID == crm.FieldIDField {
-		return rd.Record(e.ID, d.id)
+	e, key := r.mapping.entity, r.mapping.key
+	if key == nil || key.ID == crm.FieldIDField {
+		return d.recordByID(rd, e, d.id)
 	}
-	id, ok, err := rd.Lookup(e, r.mapping.key, d.key)
-	if err != nil {
-		return nil, err
-	}
-	if ok {
-		return rd.Record(e.ID, id)
+	if rec, err := rd.RecordByKey(e, key, d.key); rec != nil || err != nil {
+		d.merged = err == nil && key.EqualityKey(rec.Value(key.ID)) != key.EqualityKey(d.key)
+		return rec, err
 	}
 	if id, err := crm.ParseRecordID(d.key.Str()); r.mapping.isVObject && err == nil { // an export uses the id for a record without an external_id
-		if rec, err := rd.Record(e.ID, id); rec != nil || err != nil {
-			delete(d.values, r.mapping.key)
+		if rec, err := d.recordByID(rd, e, id); rec != nil || err != nil {
+			delete(d.values, key)
 			return rec, err
 		}
 	}
-	return rd.Record(e.ID, d.id)
+	return d.recordByID(rd, e, d.id)
+}
+
+func (d *draft) recordByID(rd *store.Reader, e *crm.Entity, id crm.RecordID) (*crm.Record, error) {
+	rec, err := rd.Record(e.ID, id)
+	if err != nil || rec != nil && !rec.Deleted {
+		return rec, err
+	}
+	survivor, err := rd.Survivor(e.ID, id)
+	d.merged = survivor != nil
+	return cmp.Or(survivor, rec), err
 }
 
 // maxFilterBytes limits the size of a filter with many values; see query.MaxLength.
 const maxFilterBytes = 6000
 
-// findByValues calls fn with each live record of the entity whose field has one of the values.
+// findByValues calls fn with each live record of the entity that matches the filter "field in [values]".
 func findByValues(rd *store.Reader, e *crm.Entity, field *crm.Field, values []crm.Value, fn func(*crm.Record)) error {
-	if field.Unique {
-		for _, v := range values {
-			id, ok, err := rd.Lookup(e, field, v)
-			if err != nil {
-				return err
-			}
-			if !ok {
-				continue
-			}
-			rec, err := rd.Record(e.ID, id)
-			if err != nil {
-				return err
-			}
-			fn(rec)
-		}
-		return nil
-	}
 	for len(values) > 0 {
 		literals, size := []string{}, 0
 		for len(values) > 0 && (size == 0 || size < maxFilterBytes) && len(literals) < 100 {

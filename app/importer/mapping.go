@@ -14,7 +14,8 @@ import (
 
 // A target is the destination of one column's cells.
 type target struct {
-	column        int // index into the header
+	column        int   // index into the header
+	joined        []int // further columns whose cells are appended; see textFor
 	field         *crm.Field
 	part          catalog.AddressPart // for an address
 	link          *linkMapping        // for a link that is not given by record id
@@ -31,7 +32,8 @@ type mapping struct {
 	targets          []target
 	unmapped         []string // columns without a field
 	ignored          map[int]bool
-	cellReplacements map[int]map[string]string // column → folded cell → replacement
+	cellReplacements map[int]map[string]string // column → replacementKey of a cell → replacement
+	identifiers      map[int]*crm.Field        // column → the identifier field that it maps to
 	constants        []constant
 	key              *crm.Field // nil: rows have no key
 	keyFrom          []int      // columns whose cells, joined by a hyphen, are the key
@@ -62,8 +64,8 @@ func isGenerated(header []string, h string) bool {
 // newMapping maps the header to the entity's fields. The spec takes precedence over the names, labels and
 // aliases in the schema.
 func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.ImportSpec) (*mapping, error) {
-	m := &mapping{schema: schema, entity: e, header: t.header, isVObject: t.vobjectStats != nil, ignored: map[int]bool{}, cellReplacements: map[int]map[string]string{}, matchedBy: map[int]string{}, createLinks: spec.CreateLinks}
-	for _, step := range []func(api.ImportSpec) error{m.checkCreateLinks, m.addExplicitMappings, m.addCellReplacements, m.addConstants, m.addKeyColumns, m.addSkips} {
+	m := &mapping{schema: schema, entity: e, header: t.header, isVObject: t.vobjectStats != nil, ignored: map[int]bool{}, cellReplacements: map[int]map[string]string{}, identifiers: map[int]*crm.Field{}, matchedBy: map[int]string{}, createLinks: spec.CreateLinks}
+	for _, step := range []func(api.ImportSpec) error{m.checkCreateLinks, m.addExplicitMappings, m.addConstants, m.addKeyColumns, m.addSkips} {
 		if err := step(spec); err != nil {
 			return nil, err
 		}
@@ -80,6 +82,10 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 	}
 	slices.SortStableFunc(m.targets, func(a, b target) int { return a.column - b.column }) // multi-line values are joined in column order
 	if err := m.chooseKey(spec.Key); err != nil {
+		return nil, err
+	}
+	m.markIdentifiers()
+	if err := m.addCellReplacements(spec); err != nil {
 		return nil, err
 	}
 	if err := m.checkDistinctTargets(); err != nil {
@@ -124,32 +130,36 @@ func (m *mapping) addExplicitMappings(spec api.ImportSpec) error {
 		if !ok {
 			return usageError("--map", `%q is not "Header=field"`, text)
 		}
-		i, err := m.findColumn("--map", header)
+		columns, err := m.findJoinedColumns(header)
 		if err != nil {
 			return err
 		}
 		if path = strings.TrimSpace(path); path == "" {
-			m.ignored[i] = true
+			for _, i := range columns {
+				m.ignored[i] = true
+			}
 			continue
 		}
-		if err := m.addTarget(i, path); err != nil {
+		if err := m.addTarget(columns[0], path, columns[1:]...); err != nil {
 			return err
 		}
-		m.matchedBy[i] = "explicit"
+		for _, i := range columns {
+			m.matchedBy[i] = "explicit"
+		}
 	}
 	return nil
 }
 
-// addTarget maps a column to a field path.
-func (m *mapping) addTarget(column int, path string) error {
+// addTarget maps a column, and any that are joined to it, to a field path.
+func (m *mapping) addTarget(column int, path string, joined ...int) error {
 	t, err := m.parseTarget(path)
 	if err != nil {
 		return err
 	}
-	t.column = column
+	t.column, t.joined = column, joined
 	if t.link == nil {
 		m.targets = append(m.targets, t)
-		return nil
+		return t.checkJoinable()
 	}
 	return m.addLinkColumn(t)
 }
@@ -215,7 +225,7 @@ func (m *mapping) writableField(name string) (*crm.Field, error) {
 		return amountCurrency, nil
 	case f == nil:
 		return nil, &crm.Error{Code: crm.CodeUnknownField, Item: name, Message: m.entity.Name + " has no such field" + query.Suggest(name, fieldNames(m.entity))}
-	case f.ID != crm.FieldIDField && (f.ReadOnly || f.ID < crm.FirstField):
+	case f.ID != crm.FieldIDField && !f.Historical && (f.ReadOnly || f.ID < crm.FirstField):
 		return nil, &crm.Error{Code: crm.CodeReadOnly, Item: name, Message: "the field is set by the system"}
 	}
 	return f, nil
@@ -243,7 +253,7 @@ func (m *mapping) addCellReplacements(spec api.ImportSpec) error {
 		if m.cellReplacements[i] == nil {
 			m.cellReplacements[i] = map[string]string{}
 		}
-		m.cellReplacements[i][crm.FoldText(strings.TrimSpace(cell))] = value
+		m.cellReplacements[i][m.replacementKey(i, strings.TrimSpace(cell))] = value
 	}
 	return nil
 }
@@ -341,9 +351,6 @@ func (m *mapping) matchAlias(header string) (target, bool) {
 	if !ok || f.Kind == crm.Address {
 		f, part, ok := catalog.MatchAddressPart(m.entity, header)
 		return target{field: f, part: part}, ok
-	}
-	if f.ReadOnly {
-		return target{}, false
 	}
 	t, err := m.parseTarget(f.Name)
 	return t, err == nil

@@ -185,15 +185,6 @@ func fitScale(s string, typed bool) string {
 	return s
 }
 
-// isPercent reports whether a field holds a percentage from 0 to 100.
-func isPercent(f *crm.Field) bool {
-	switch f.Name {
-	case "discount", "tax_rate", "freight_tax_rate", "probability":
-		return f.Kind == crm.Decimal && !f.Money
-	}
-	return false
-}
-
 // parseNumber parses the cell of an integer or decimal field.
 func (o cellOptions) parseNumber(f *crm.Field, s string) (crm.Value, error) {
 	notANumber := func() (crm.Value, error) {
@@ -264,9 +255,9 @@ func (n writtenNumber) markAsDecimal() readings {
 // percentShift returns the power of ten that converts n, which is written as s, to the unit of the field.
 func (o cellOptions) percentShift(f *crm.Field, n writtenNumber, separator readings, s string) (int, error) {
 	switch {
-	case n.percent && !isPercent(f):
+	case n.percent && !f.Percent:
 		return -2, nil
-	case n.percent || !isPercent(f) || o.readings&units == inPercent || n.magnitude(separator) == 0:
+	case n.percent || !f.Percent || o.readings&units == inPercent || n.magnitude(separator) == 0:
 		return 0, nil
 	case o.readings&units != asFraction:
 		return 0, cellError(s, "can be %s%% or %s%%, and the file does not show which; set the format of percentages, with --percentages fraction or --percentages percent",
@@ -298,5 +289,5 @@ func exportedNumber(f *crm.Field, v crm.Value) string {
 
 // resemblesFraction reports whether v is a percentage above 0 and below 1.
 func resemblesFraction(f *crm.Field, v crm.Value) bool {
-	return isPercent(f) && v.Int() != 0 && strings.HasPrefix(strings.TrimPrefix(v.Number(), "-"), "0.")
+	return f.Percent && v.Int() != 0 && strings.HasPrefix(strings.TrimPrefix(v.Number(), "-"), "0.")
 }

@@ -17,7 +17,7 @@ type File struct {
 	Name       string
 	Open       func() (io.ReadCloser, error)
 	Fixes      Fixes
-	UploadedAt time.Time // the present, for two-digit years and dates of birth
+	UploadedAt time.Time // the present, for two-digit years and dates that must not be in the future
 	MaxRows    int       // maximum number of rows to analyze; 0 analyzes all
 }
 
@@ -132,15 +132,18 @@ func (p *Plan) fillProfile(result analysis, prof *profiler) {
 // eachColumn yields each mapped column and its field path.
 func (m *mapping) eachColumn(yield func(i int, path string)) {
 	for _, t := range m.targets {
+		path := m.pathPrefix + t.field.Name
 		switch {
 		case t.link != nil:
 			t.link.mapping.eachColumn(yield)
+			continue
 		case t.lastWordField != nil:
-			yield(t.column, m.pathPrefix+t.field.Name+"+"+t.lastWordField.Name)
+			path += "+" + t.lastWordField.Name
 		case t.field.Kind == crm.Address:
-			yield(t.column, m.pathPrefix+t.field.Name+"."+string(t.part))
-		default:
-			yield(t.column, m.pathPrefix+t.field.Name)
+			path += "." + string(t.part)
+		}
+		for _, i := range t.columns() {
+			yield(i, path)
 		}
 	}
 	for _, i := range m.keyFrom {

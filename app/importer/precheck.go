@@ -90,8 +90,8 @@ func (r *runner) precheck(it *item) *rowError {
 }
 
 // checkModeAndRequired validates a row that is new or differs from its record. It returns an error if the
-// import's mode does not allow the row, or if a required value is missing. The links in pending are not
-// resolved yet, but count as filled.
+// import's mode does not allow the row, a required value is missing, or a historical time is in the future.
+// The links in pending are not resolved yet, but count as filled.
 func (r *runner) checkModeAndRequired(it *item, pending ...linkRef) *rowError {
 	d := it.draft
 	switch {
@@ -104,6 +104,11 @@ func (r *runner) checkModeAndRequired(it *item, pending ...linkRef) *rowError {
 	}
 	if f := r.mapping.missingRequiredField(d, pending...); f != nil {
 		return &rowError{line: d.row.line, code: crm.CodeRequired, subject: f.Name, text: f.Name + ": required for a new " + r.mapping.entity.Name}
+	}
+	for _, t := range r.mapping.targets {
+		if v := d.values[t.field]; t.field.Historical && !v.IsNull() && !r.file.UploadedAt.IsZero() && v.Time().After(r.file.UploadedAt) {
+			return r.mapping.targetError(d.row, t, &crm.Error{Code: crm.CodeInvalid, Message: v.String() + " is in the future; check the date and its time zone"})
+		}
 	}
 	return nil
 }

@@ -21,8 +21,7 @@ type profiler struct {
 
 // columnEvidence is what the cells of a date or number column show about its format.
 type columnEvidence struct {
-	column    int
-	field     *crm.Field
+	target
 	possible  readings // the date orders and decimal separators that no cell contradicts
 	ambiguous readings // the kinds of reading that the value of some cell depends on
 
@@ -39,7 +38,7 @@ func (p *profiler) addColumns(m *mapping) {
 	for _, t := range m.targets {
 		switch t.field.Kind {
 		case crm.Date, crm.Instant, crm.Decimal, crm.Integer:
-			p.evidence = append(p.evidence, &columnEvidence{column: t.column, field: t.field, possible: allReadings})
+			p.evidence = append(p.evidence, &columnEvidence{target: t, possible: allReadings})
 		}
 	}
 	for _, lm := range m.links {
@@ -62,7 +61,7 @@ func (p *profiler) observeRow(row fileRow) {
 		return
 	}
 	for _, e := range p.evidence {
-		if s := p.mapping.cell(row, e.column); e.field.Kind == crm.Date || e.field.Kind == crm.Instant {
+		if s := p.mapping.textFor(row, e.target); e.field.Kind == crm.Date || e.field.Kind == crm.Instant {
 			e.observeDate(s, p.now)
 		} else {
 			e.observeNumber(s, row.isTyped(e.column))
@@ -101,7 +100,7 @@ func (e *columnEvidence) observeNumber(s string, typed bool) {
 	if !valid.single() {
 		valid = n.markAsDecimal()
 	}
-	if isPercent(e.field) && !n.percent {
+	if e.field.Percent && !n.percent {
 		x := n.magnitude(valid)
 		e.belowOne, e.aboveOne = e.belowOne || x > 0 && x < 1, e.aboveOne || x > 1
 	}
@@ -157,7 +156,7 @@ func (p *profiler) settle(spec api.ImportSpec, profile *api.FileProfile) (cellOp
 				}
 			}
 		}
-		if isPercent(e.field) {
+		if e.field.Percent {
 			unit := e.unit(header, specified&units)
 			if recorded := p.recorded.readingsOf(header) & units; recorded != 0 && specified&units == 0 {
 				unit = recorded

@@ -136,7 +136,7 @@ func (r *runner) reportDuplicates(ctx context.Context, items []*item) error {
 			case r.mapping.key == nil:
 			case keyWasDropped(rec, r.mapping.key.ID):
 				r.reportDroppedKey(it, "a record in another territory has this key; the row was stored without it, and head office reviews the two as duplicates")
-			case merged && survivor != nil && crm.FoldText(survivor.Value(r.mapping.key.ID).String()) != crm.FoldText(it.draft.key.String()):
+			case merged && survivor != nil && r.mapping.key.EqualityKey(survivor.Value(r.mapping.key.ID)) != r.mapping.key.EqualityKey(it.draft.key):
 				r.reportDroppedKey(it, "the row was merged into the duplicate record "+survivor.ID.String()+", which keeps its own key; undo the merge if they are different")
 			}
 		}

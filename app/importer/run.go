@@ -25,7 +25,7 @@ type Node interface {
 const (
 	batchRows  = 2000     // rows that are looked up and committed together
 	batchBytes = 16 << 20 // total cell size; may be exceeded by one row
-	maxCached  = 100_000  // entries in each of the caches runner.linkTargetIDs and runner.lastRows
+	maxCached  = 100_000  // entries in each of the caches runner.linkTargets and runner.lastRows
 
 	// maxPending is how many pending edits a connected node may have before the next batch is committed. It is
 	// limited because users' edits queue behind them.
@@ -90,10 +90,11 @@ type Problem struct {
 type runner struct {
 	Run
 	*Plan
-	linkTargetIDs map[linkKey][]crm.RecordID // cache of resolved links
-	lastRows      map[crm.RecordID]lastRow   // the most recent row for each key, by the record id derived from that key
-	priorEdits    map[crm.RecordID]bool      // records logged by an interrupted run; true for a create
-	seed          maphash.Seed
+	linkTargets map[linkKey][]candidate  // cache of resolved links
+	lastRows    map[crm.RecordID]lastRow // the most recent row for each key, by the record id derived from that key
+	priorEdits  map[crm.RecordID]bool    // records logged by an interrupted run; true for a create
+	joinedKeys  map[crm.RecordID]string  // see checkJoinedKey
+	seed        maphash.Seed
 
 	onResult func(*item, *Problem) // if not nil, called with each row's outcome
 
@@ -144,7 +145,7 @@ func (p *Plan) Run(ctx context.Context, run Run) error {
 }
 
 func (p *Plan) newRunner(run Run) *runner {
-	r := &runner{Run: run, Plan: p, linkTargetIDs: map[linkKey][]crm.RecordID{}, lastRows: map[crm.RecordID]lastRow{}, priorEdits: map[crm.RecordID]bool{}, seed: maphash.MakeSeed()}
+	r := &runner{Run: run, Plan: p, linkTargets: map[linkKey][]candidate{}, lastRows: map[crm.RecordID]lastRow{}, priorEdits: map[crm.RecordID]bool{}, joinedKeys: map[crm.RecordID]string{}, seed: maphash.MakeSeed()}
 	for _, e := range run.PriorEdits {
 		r.priorEdits[e.Record] = r.priorEdits[e.Record] || e.Changes == nil
 	}
@@ -162,7 +163,7 @@ type item struct {
 	record            crm.RecordID    // the record that it edits
 	seqs              []crm.Seq       // the unconfirmed mutations that its outcome depends on
 	err               *rowError       // why it failed
-	skipReason        string          // why the row is skipped: a skip pattern or duplicateSkipReason
+	skipReason        string          // why the row is skipped: a skip pattern, duplicateSkipReason or mergedSkipReason
 	possibleDuplicate bool            // the new record may duplicate one with another key
 }
 
@@ -252,10 +253,14 @@ func (r *runner) add(it *item) {
 	r.cellBytes += it.row.memoryBytes()
 	for _, lm := range r.mapping.links {
 		if lm.mapping.entity == r.mapping.entity && it.draft != nil {
-			r.linkKeys[linkKey{lm.lookupField, crm.FoldText(it.draft.values[lm.lookupField].String())}] = true
+			r.linkKeys[linkKeyOf(lm.lookupField, it.draft.values[lm.lookupField])] = true
 		}
 	}
 	if it.draft == nil || r.mapping.key == nil {
+		return
+	}
+	if it.err = r.checkJoinedKey(it.draft); it.err != nil {
+		it.draft = nil
 		return
 	}
 	hash := r.hash(it.row)
@@ -285,8 +290,13 @@ func (r *runner) updateCaches() {
 	if len(r.lastRows) > maxCached {
 		clear(r.lastRows)
 	}
-	if len(r.linkTargetIDs) > maxCached {
-		clear(r.linkTargetIDs)
+	if len(r.linkTargets) > maxCached {
+		clear(r.linkTargets)
+	}
+	for k := range r.linkKeys { // the batch may have added a candidate
+		if !r.DryRun {
+			delete(r.linkTargets, k)
+		}
 	}
 	for id, it := range r.itemsByID {
 		if it.err == nil {

@@ -124,7 +124,7 @@ func (n *testNode) createRecords(entity string, texts []string) {
 	for i, text := range texts {
 		op := crm.Op{Kind: crm.OpCreate, Entity: e.ID, Record: crm.RecordID{15: byte(i), 14: byte(i >> 8), 0: 1}}
 		for name, s := range map[string]string{"external_id": fmt.Sprint("K", i), "name": text, "last_name": text, "subject": text, "description": text, "body": text, "employees": fmt.Sprint(i), "annual_revenue": "1250.50 EUR",
-			"phone": "+47 22 12 34 56", "website": "https://example.com/?a=1&b=2", "email": fmt.Sprintf("k%d@example.com", i), "kind": "meeting", "at": "2026-04-03T10:00:00Z", "birthday": "1980-02-29"} {
+			"phone": "+47 22 12 34 56", "website": "https://example.com/?a=1&b=2", "email": fmt.Sprintf("k%d@example.com", i), "kind": "meeting", "at": "2026-04-03T10:00:00Z", "birthday": "1980-02-29", "created_at": "2015-03-02T08:00:00Z"} {
 			f := e.Field(name)
 			if f == nil {
 				continue

@@ -247,7 +247,7 @@ func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api
 	case action == "use_other":
 		err = restoreLosingValue(rd, item, ed)
 	case action == "apply", isRemedy:
-		if err = overrideRejectedFields(&item, fields); err == nil {
+		if err = overrideRejectedFields(rd.Schema(), &item, fields); err == nil {
 			err = reapplyRejectedOps(rd, item, ed)
 		}
 	default:
@@ -293,13 +293,22 @@ func restoreLosingValue(rd *app.Reader, item api.ReviewItem, ed *app.Edit) error
 
 // overrideRejectedFields sets the given fields in the rejected op that creates or patches the item's
 // record.
-func overrideRejectedFields(item *api.ReviewItem, fields map[string]json.RawMessage) error {
+func overrideRejectedFields(schema *crm.Schema, item *api.ReviewItem, fields map[string]json.RawMessage) error {
 	if len(fields) == 0 {
 		return nil
 	}
 	i := slices.IndexFunc(item.Ops, func(op crm.OpJSON) bool { return op.Record == item.Record && (op.Op == "create" || op.Op == "patch") })
 	if i < 0 {
 		return app.Invalid("fields", "the rejected edit sets no fields of %s %s; apply it without changes", item.Entity, item.Record)
+	}
+	e, err := app.EntityOf(schema, item.Ops[i].Entity)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if _, err := app.WritableField(e, name); err != nil {
+			return err
+		}
 	}
 	if item.Ops[i].Fields == nil {
 		item.Ops[i].Fields = map[string]json.RawMessage{}

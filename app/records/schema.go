@@ -137,7 +137,7 @@ func checkPrecondition(rd *app.Reader, precondition schemadiff.Precondition) err
 		if v.IsNull() {
 			continue
 		}
-		key := string(crm.AppendKey(nil, v))
+		key := precondition.Field.EqualityKey(v)
 		if seen[key] {
 			return &crm.Error{Code: crm.CodeDuplicateKey, Item: precondition.Entity.Name + "." + precondition.Field.Name, Message: precondition.Reason + ": more than one record has " + strconv.Quote(app.Truncate(v.String())) + "; fix the duplicates first"}
 		}

@@ -91,7 +91,7 @@ func (sched schedule) runTime(day time.Time) time.Time {
 func (sched schedule) senderNode(rd *app.Reader) (crm.NodeID, error) {
 	site := ""
 	if e := rd.Schema().Entity("user"); e != nil {
-		id, ok, err := rd.Lookup(e, e.Field("email"), crm.TextValue(sched.author))
+		id, ok, err := rd.Lookup(e, e.Field("email"), crm.EmailValue(sched.author))
 		if err != nil {
 			return 0, err
 		}
@@ -214,7 +214,7 @@ func (sched schedule) loadDocument(rd *app.Reader, texts *web.Texts) (document, 
 	}
 	doc, err := load(rd, id, texts)
 	for _, rec := range doc.sources {
-		if updatedBy := rec.Value(crm.FieldUpdatedBy).Str(); crm.FoldText(updatedBy) != crm.FoldText(sched.author) && rec.Value(crm.FieldUpdatedAt).Time().After(sched.createdAt) {
+		if updatedBy := rec.Value(crm.FieldUpdatedBy).Str(); crm.FoldCase(updatedBy) != crm.FoldCase(sched.author) && rec.Value(crm.FieldUpdatedAt).Time().After(sched.createdAt) {
 			return doc, &crm.Error{Code: crm.CodeForbidden, Item: id.String(), Message: "another user changed this report or dashboard after you scheduled it: review the changes and create the schedule again"}
 		}
 	}

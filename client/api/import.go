@@ -107,7 +107,7 @@ const (
 // from the file or take their default.
 type ImportSpec struct {
 	Entity         string   `json:"entity"`
-	Map            []string `json:"map,omitempty"`       // column mappings, each as "Header=path" with a field path; an empty path ignores the column
+	Map            []string `json:"map,omitempty"`       // column mappings, each as "Header=path" with a field path; "A+B=path" joins columns, and an empty path ignores the column
 	MapValue       []string `json:"map_value,omitempty"` // replacements for cell values, each as "Header:cell=value"
 	Set            []string `json:"set,omitempty"`       // field values for every row, each as "path=value"
 	IgnoreUnmapped bool     `json:"ignore_unmapped,omitempty"`

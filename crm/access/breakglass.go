@@ -35,7 +35,7 @@ func checkBreakGlass(d *decide.Draft) error {
 			return d.Refuse(&crm.Error{Code: code, Item: item, Message: fmt.Sprintf(format, args...)})
 		}
 		user, role, until := now.Value(crm.BreakGlassUser).Str(), now.Value(crm.BreakGlassRole).Str(), now.Value(crm.BreakGlassUntil).Time()
-		isRequester := crm.FoldText(m.Actor) == crm.FoldText(user)
+		isRequester := crm.FoldCase(m.Actor) == crm.FoldCase(user)
 		changed := func(f crm.FieldID) bool { return before == nil || !before.Value(f).Equal(now.Value(f)) }
 		approver := now.Value(crm.BreakGlassApprovedBy).Str()
 		author, err := Of(d.Before(), m.Actor) // excludes the author's own break-glass role
@@ -50,7 +50,7 @@ func checkBreakGlass(d *decide.Draft) error {
 			return refuse(crm.CodeForbidden, "user", "you can request break-glass access only for yourself")
 		case changed(crm.BreakGlassUntil) && until.After(m.HLC.Time().Add(crm.MaxBreakGlass)):
 			return refuse(crm.CodeInvalid, "until", "break-glass access lasts %d minutes at most", int(crm.MaxBreakGlass.Minutes()))
-		case changed(crm.BreakGlassApprovedBy) && approver != "" && (isRequester || approver != m.Actor || crm.FoldText(approver) == crm.FoldText(user)):
+		case changed(crm.BreakGlassApprovedBy) && approver != "" && (isRequester || approver != m.Actor || crm.FoldCase(approver) == crm.FoldCase(user)):
 			return refuse(crm.CodeForbidden, "approved_by", "another user must approve the request")
 		case changed(crm.BreakGlassApprovedBy) && approver != "" && rolesOf(d.Schema(), []string{role}, Read).fullAccess && authorRestricted:
 			return refuse(crm.CodeForbidden, "role", "only a user with full access can approve a request for full access; ask an administrator")

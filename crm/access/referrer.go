@@ -61,7 +61,7 @@ func (s *Scope) canReadReferenced(r Row) (bool, error) {
 	if e.ID == crm.EntityReview {
 		switch r.Value(crm.ReviewKind).Str() {
 		case crm.KindNotice: // visible to one user only
-			return crm.FoldText(text(ref.author)) == crm.FoldText(s.actor), nil
+			return crm.FoldCase(text(ref.author)) == crm.FoldCase(s.actor), nil
 		case crm.KindAlert:
 			return s.level(Read, crm.EntityBreakGlass) == All, nil
 		}

@@ -200,7 +200,7 @@ func (s *Scope) DependsOn(r *crm.Record) bool {
 	case e.ID == crm.EntitySite:
 		return value("name").Str() == s.site
 	case e.ID == crm.EntityBreakGlass:
-		return crm.FoldText(value("user").Str()) == crm.FoldText(s.actor)
+		return crm.FoldCase(value("user").Str()) == crm.FoldCase(s.actor)
 	case e.Name == "share":
 		return value("user").Link() == s.user || s.team != "" && crm.FoldText(value("team").Str()) == crm.FoldText(s.team)
 	}
@@ -395,7 +395,7 @@ func (s *Scope) ownerRelation(id crm.RecordID) (relation, error) {
 
 // creatorRelation returns the relation of an unowned record's creator to the actor.
 func (s *Scope) creatorRelation(actor string) (relation, error) {
-	if crm.FoldText(actor) == crm.FoldText(s.actor) {
+	if crm.FoldCase(actor) == crm.FoldCase(s.actor) {
 		return self, nil
 	}
 	rel, known := s.creatorRelations[actor]

@@ -46,7 +46,7 @@ func (s *Scope) loadShares() error {
 			if err != nil {
 				return err
 			}
-			if crm.FoldText(r.Value(crm.FieldCreatedBy).Str()) == crm.FoldText(s.actor) {
+			if crm.FoldCase(r.Value(crm.FieldCreatedBy).Str()) == crm.FoldCase(s.actor) {
 				continue // ignore the actor's own shares, or they would preserve access after the actor's role has lost it
 			}
 			if id, err := crm.ParseRecordID(r.Value(e.Field("record").ID).Str()); err == nil {

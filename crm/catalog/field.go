@@ -107,6 +107,8 @@ func iban(f *crm.Field) { f.Format = crm.FormatIBAN }
 
 func required(f *crm.Field)   { f.Required = true }
 func unique(f *crm.Field)     { f.Unique = true }
+func ignoreCase(f *crm.Field) { f.IgnoreCase = true }
+func historical(f *crm.Field) { f.ReadOnly, f.Historical = true, true }
 func indexed(f *crm.Field)    { f.Indexed = true }
 func searchable(f *crm.Field) { f.Search = true }
 func immutable(f *crm.Field)  { f.Immutable = true }

@@ -8,11 +8,11 @@ import (
 )
 
 // MatchHeader returns the field of e whose name, label or alias equals a column header, ignoring case,
-// accents, spaces and punctuation. It skips retired fields and system fields: an "Id" column exported by
-// another system maps to the external ID.
+// accents, spaces and punctuation. It skips retired fields, and system fields other than created_at: an "Id"
+// column exported by another system maps to the external ID.
 func MatchHeader(e *crm.Entity, header string) (*crm.Field, bool) {
 	want := normalizeHeader(header)
-	for _, f := range e.ActiveFields() {
+	for _, f := range append(e.ActiveFields(), e.FieldByID(crm.FieldCreatedAt)) {
 		if want != "" && matchesField(f, want) {
 			return f, true
 		}

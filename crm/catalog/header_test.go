@@ -50,7 +50,7 @@ func TestMatchHeader(t *testing.T) {
 		"contact": "Record ID=external_id;First Name=first_name;FirstName=first_name;firstName=first_name;Last Name=last_name;Email=email" +
 			";Phone Number=phone;Job Title=title;jobTitle=title;Company Name=account;Contact owner=owner;Associated Company=account" +
 			";LeadSource=lead_source;Original Source=lead_source;MobilePhone=mobile_phone;Mobile phone number=mobile_phone;HasOptedOutOfEmail=has_opted_out_of_email" +
-			";Account.Name=account;Téléphone=phone;TELEPHONE=phone;Entreprise=account;البريد=email;email_work=email;Lifecycle stage=;created_time=;Pipeline=",
+			";Account.Name=account;Téléphone=phone;TELEPHONE=phone;Entreprise=account;البريد=email;email_work=email;Lifecycle stage=;created_time=created_at;Pipeline=",
 		"account": "AccountName=name;Company name=name;domainName=website;Company domain name=website;Website URL=website;AnnualRevenue=annual_revenue" +
 			";NumberOfEmployees=number_of_employees;ParentId=parent;OwnerId=owner;accountOwner=owner;sector=industry;subsidiary_of=parent;customerName=name;creditLimit=credit_limit;=;--=",
 		"opportunity": "Deal name=name;Deal stage=stage;StageName=stage;CloseDate=close_date;closeDate=close_date;hubspot_owner_id=owner;pointOfContact=contact" +

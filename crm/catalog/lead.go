@@ -34,7 +34,7 @@ func lead() *crm.Entity {
 			link(40, "converted_account", "Converted account", "account", alias("ConvertedAccountId")),
 			link(41, "converted_contact", "Converted contact", "contact", alias("ConvertedContactId")),
 			link(42, "converted_opportunity", "Converted opportunity", "opportunity", alias("ConvertedOpportunityId")),
-			instant(43, "converted_at", "Converted date", derived),
+			instant(43, "converted_at", "Converted date", historical),
 			consentSummary(44),
 		}}
 }

@@ -13,7 +13,7 @@ func pipeline() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID("PipelineId", "Legacy ID"),
 			owner("Pipeline owner"),
-			text(18, "name", "Name", required, unique, searchable, maxBytes(120), alias("Pipeline name", "Sales process")),
+			text(18, "name", "Name", required, unique, ignoreCase, searchable, maxBytes(120), alias("Pipeline name", "Sales process")),
 			text(19, "description", "Description", alias("Notes")),
 		}}
 }

@@ -33,7 +33,7 @@ func retentionRule() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID(),
 			owner(),
-			text(18, "name", "Name", required, unique, maxBytes(120)),
+			text(18, "name", "Name", required, unique, ignoreCase, maxBytes(120)),
 			text(19, "entity", "Object", required, indexed, maxBytes(64)),
 			text(20, "condition", "Condition", maxBytes(4096)),
 			text(21, "counted_from", "Retention start date field", maxBytes(64)),
@@ -50,7 +50,7 @@ func processingActivity() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID(),
 			owner("Responsible"),
-			text(18, "name", "Name", required, unique, searchable, maxBytes(120)),
+			text(18, "name", "Name", required, unique, ignoreCase, searchable, maxBytes(120)),
 			text(19, "purpose", "Purpose", required, maxBytes(1000)),
 			text(20, "basis", "Lawful basis", maxBytes(255)),
 			text(21, "persons", "Data subjects", maxBytes(1000)),

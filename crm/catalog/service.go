@@ -8,7 +8,7 @@ func calendar() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID("BusinessHoursId", "Legacy ID"),
 			owner("Calendar owner"),
-			text(18, "name", "Name", required, unique, searchable, maxBytes(120), alias("Business hours name", "Calendar name")),
+			text(18, "name", "Name", required, unique, ignoreCase, searchable, maxBytes(120), alias("Business hours name", "Calendar name")),
 			text(19, "hours", "Business hours", maxBytes(1000), alias("Opening hours", "Working hours")),
 			text(20, "holidays", "Holidays", maxBytes(32<<10), alias("Closed on")),
 			text(21, "time_zone", "Time zone", maxBytes(64), alias("TimeZoneSidKey", "TZ")),
@@ -24,7 +24,7 @@ func serviceLevel() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID("SlaProcessId", "EntitlementId", "Legacy ID"),
 			owner("Service level owner"),
-			text(18, "code", "Code", required, unique, searchable, maxBytes(120), alias("Name", "Service level", "SLA")),
+			text(18, "code", "Code", required, unique, ignoreCase, searchable, maxBytes(120), alias("Name", "Service level", "SLA")),
 			link(19, "calendar", "Calendar", "calendar", alias("BusinessHoursId", "Business hours")),
 			integer(20, "respond_minutes", "Response target (min)", alias("First response time", "Response time")),
 			integer(21, "resolve_minutes", "Resolution target (min)", alias("Resolution time", "Solution time")),
@@ -38,7 +38,7 @@ func queue() *crm.Entity {
 		Fields: []*crm.Field{
 			externalID("QueueId", "GroupId", "Legacy ID"),
 			owner("Queue owner"),
-			text(18, "name", "Name", required, unique, searchable, maxBytes(120), alias("Queue name", "Team", "Group")),
+			text(18, "name", "Name", required, unique, ignoreCase, searchable, maxBytes(120), alias("Queue name", "Team", "Group")),
 			text(19, "description", "Description", alias("Notes")),
 			email(20, "email", "Email", alias("Email address", "Queue email")),
 		}}

@@ -27,7 +27,7 @@ func favorite() *crm.Entity {
 			owner(),
 			text(18, "entity", "Object", required, immutable, maxBytes(64)),
 			text(19, "record", "Record", required, immutable, indexed, maxBytes(36)),
-			text(20, "user", "User", required, immutable, indexed, maxBytes(255)),
+			text(20, "user", "User", required, immutable, indexed, ignoreCase, maxBytes(255)),
 		}}
 }
 

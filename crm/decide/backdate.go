@@ -1,10 +1,37 @@
 package decide
 
-import "github.com/tradepost-crm/tradepost/crm"
+import (
+	"strings"
 
-// mayBackdate reports whether op may set created_at to v. A master may create a record with a creation
-// time in the past, so that historical data keeps its dates when it is loaded. The cell's stamp still
-// records when the mutation was made. Package app does not accept created_at from callers.
-func (d *decider) mayBackdate(op *crm.Op, v crm.Value) bool {
-	return d.env.AtMaster && op.Kind == crm.OpCreate && v.Kind() == crm.Instant && v.Int() <= d.env.HLC.Millis()
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// assignHistorical applies the value v of a historical field, such as created_at. An op may create a record
+// with a time in the past, so that imported data keeps its dates. The cell's stamp still records when the
+// mutation was made. Package app accepts such values only from imports.
+func assignHistorical(d *decider, e *crm.Entity, r *crm.Record, f *crm.Field, op *crm.Op, v crm.Value) error {
+	switch {
+	case e.System || !op.Kind.MayCreate() || v.Kind() != crm.Instant:
+		return reject(crm.CodeReadOnly, f.Name, "the field is set by the system")
+	case op.Kind == crm.OpFill: // another node created the record first, and it keeps its time
+		return nil
+	case v.Int() > d.env.HLC.Millis():
+		return reject(crm.CodeInvalid, f.Name, "%s is in the future; check the date and its time zone", v)
+	}
+	if err := f.Check(v); err != nil {
+		return reject(crm.CodeOf(err), "", "%v", err)
+	}
+	d.put(r, f.ID, v)
+	return nil
 }
+
+// DescribesPast reports whether the mutation describes r as it became at some earlier time, so that the
+// mutation's own time is not the time of any event in r. That holds for an import, and for a new record
+// whose creation time is in the past.
+func (dr *Draft) DescribesPast(r *crm.Record) bool {
+	created := r.Cell(crm.FieldCreatedAt)
+	return dr.IsImport() || created != nil && created.Stamp == dr.d.stamp && created.Value.Int() < dr.d.env.HLC.Millis()
+}
+
+// IsImport reports whether the mutation stores the rows of an imported file.
+func (dr *Draft) IsImport() bool { return strings.HasSuffix(dr.d.m.Intent, crm.IntentImportSuffix) }

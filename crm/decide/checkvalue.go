@@ -34,7 +34,7 @@ func (d *decider) checkUnique(r *crm.Record, f *crm.Field, v crm.Value) error {
 	if ok && id != r.ID && d.working[id] == nil {
 		return d.rejectDuplicateKey(r.Entity, f, v, id)
 	}
-	for _, id := range d.recordsByUniqueKey(r.Entity, f)[string(crm.AppendKey(nil, v))] {
+	for _, id := range d.recordsByUniqueKey(r.Entity, f)[f.EqualityKey(v)] {
 		if id != r.ID {
 			return d.rejectDuplicateKey(r.Entity, f, v, id)
 		}
@@ -66,7 +66,7 @@ type entityField struct {
 	field  crm.FieldID
 }
 
-// recordsByUniqueKey groups the live records that the mutation wrote by the index key of a unique field,
+// recordsByUniqueKey groups the live records that the mutation wrote by the equality key of a unique field,
 // in order of first write. Call it only after all ops are applied.
 func (d *decider) recordsByUniqueKey(e crm.EntityID, f *crm.Field) map[string][]crm.RecordID {
 	c := entityField{e, f.ID}
@@ -76,7 +76,7 @@ func (d *decider) recordsByUniqueKey(e crm.EntityID, f *crm.Field) map[string][]
 	out := map[string][]crm.RecordID{}
 	for _, id := range d.writeOrder {
 		if r := d.working[id]; r.Entity == e && !r.Deleted && !r.Value(f.ID).IsNull() {
-			key := string(crm.AppendKey(nil, r.Value(f.ID)))
+			key := f.EqualityKey(r.Value(f.ID))
 			out[key] = append(out[key], id)
 		}
 	}

@@ -45,7 +45,7 @@ func TestCreate_AnImportedKeyIsTaken(t *testing.T) {
 			env.Business, env.Matcher = noopBusiness{}, nameMatcher{}
 			wantOutcome(t, view.decideIn(t, 1, env, create(16, rid(1), txt(16, "By hand"), txt(22, "K-1"), txt(17, c.territory))), crm.Accepted, "")
 			e := view.schema.EntityByID(16)
-			id := crm.KeyedID(e, e.FieldByID(22), crm.TextValue("k-1"))
+			id := crm.KeyedID(e, e.FieldByID(22), crm.TextValue("K-1"))
 			d := view.decideIn(t, 2, env, create(16, id, txt(16, "Row 1"), txt(22, "K-1"), crm.Input{Field: 18, Value: crm.PhoneValue("+351 21 1")}), create(16, rid(2), txt(16, "Row 2"), txt(22, "K-2")), create(19, rid(4), link(16, id)))
 			if d.Outcome.Kind == crm.Rejected || view.records[rid(2)] == nil || len(view.reviews("duplicate")) != 1 {
 				t.Fatalf("%v %s, %d review items", d.Outcome.Kind, d.Outcome.Message, len(view.reviews("duplicate")))

@@ -14,7 +14,7 @@ func knownRev(d *decider) crm.Rev {
 // nodeHad reports whether the author's node had the edit with stamp s. A record version covers one record,
 // so this is the best evidence of what the author knew about the others.
 func nodeHad(d *decider, s crm.Stamp) bool {
-	return s.Derived() || s.Node == d.m.Node || s.Rev == crm.Pending || s.Rev <= knownRev(d)
+	return s.Derived() || (&Draft{d}).Saw(s)
 }
 
 // nodeHadValue is like nodeHad for a value of r. A value that a merge copied has the revision of that merge,

@@ -35,8 +35,8 @@ func (s suggestOnly) Match(draft *Draft, r *crm.Record, eligible func(*crm.Recor
 	return found, err
 }
 
-// Having yields the live records of e whose field f had the value v before the mutation. Text is compared
-// ignoring case and accents. The field must be indexed.
+// Having yields the live records of e whose field f had the value v before the mutation; see
+// [crm.View]. The field must be indexed.
 func (draft *Draft) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
 	return draft.d.View.Having(e, f, v)
 }
@@ -66,8 +66,8 @@ func (d *decider) matchDuplicates() error {
 }
 
 // matchImportKeys handles imported records, whose ids are derived from a unique key. If another record has
-// taken the key in the meantime, the two are duplicates, because an import treats equal keys as the same
-// record.
+// taken the key in the meantime, or has it from a merge, the two are duplicates, because an import treats
+// equal keys as the same record.
 func (d *decider) matchImportKeys() error {
 	for i := range d.m.Ops {
 		op := &d.m.Ops[i]
@@ -91,12 +91,8 @@ func (d *decider) matchImportKeys() error {
 }
 
 func (d *decider) matchImportKey(i int, e *crm.Entity, r *crm.Record, f *crm.Field, v crm.Value) error {
-	id, ok, err := d.Lookup(e, f, v)
-	if err != nil || !ok || id == r.ID || d.working[id] != nil {
-		return err
-	}
-	other, err := d.Record(e.ID, id)
-	if other == nil || err != nil {
+	other, err := keyHolder(d, e, f, v)
+	if other == nil || err != nil || other.ID == r.ID {
 		return err
 	}
 	_, onlySuggest := d.env.Matcher.(suggestOnly)

@@ -43,6 +43,9 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 		return err
 	}
 	f := e.FieldByID(in.Field)
+	if f != nil && f.Historical {
+		return assignHistorical(d, e, r, f, op, in.Value)
+	}
 	if err := d.checkInput(e, f, op, in); err != nil {
 		return d.handleInvalidValue(i, r, f, op, in, err)
 	}
@@ -105,7 +108,6 @@ func (d *decider) checkInput(e *crm.Entity, f *crm.Field, op *crm.Op, in crm.Inp
 	switch {
 	case f == nil:
 		return reject(crm.CodeUnknownField, fmt.Sprintf("%s.%d", e.Name, in.Field), "no such field in the schema at this time")
-	case f.ID == crm.FieldCreatedAt && d.mayBackdate(op, in.Value):
 	case f.ID < crm.FirstField || f.ReadOnly:
 		return reject(crm.CodeReadOnly, f.Name, "the field is set by the system")
 	case d.retirementApplies(f.Retired) && !in.Value.IsNull():

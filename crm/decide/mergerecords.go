@@ -21,6 +21,7 @@ func (d *decider) mergeRecords(e *crm.Entity, source *crm.Record, survivorID crm
 	if err != nil {
 		return err
 	}
+	saveMergedKeys(d, e, merge, source, survivor)
 	before, sourceTitle := survivor.Clone(), e.TitleOf(source)
 	if err := d.fillSurvivor(e, source, survivor); err != nil {
 		return err

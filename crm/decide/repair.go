@@ -9,11 +9,7 @@ import (
 // Saw reports whether the author's node had the edit with this stamp when it accepted the mutation. Unlike
 // a record version, this covers records that the mutation does not name. A master has every edit.
 func (dr *Draft) Saw(s crm.Stamp) bool {
-	m := dr.d.m
-	if dr.AtMaster() || m.KnownRev == 0 || s.Node == m.Node || s.Rev == crm.Pending {
-		return true
-	}
-	return s.Rev <= dr.d.env.Lineage.Clamp(crm.Version{Rev: m.KnownRev}, m.Timeline).Rev
+	return s.Node == dr.d.m.Node || s.Rev == crm.Pending || s.Rev <= knownRev(dr.d)
 }
 
 // IsOwn reports whether the stamp is that of the mutation.

@@ -107,6 +107,9 @@ func (d *decider) redirectOpToSurvivor(i int, e *crm.Entity, op *crm.Op) (bool, 
 	}
 	to := *op
 	to.Record = survivor.ID
+	if op.Kind == crm.OpFill { // the survivor keeps its own key, and that is no conflict
+		to.Cells = withoutImportKey(e, op)
+	}
 	switch otherID := op.MergeSurvivorID(); {
 	case op.Kind == crm.OpDelete:
 		d.parkMergeConflict(i, e, survivor, []crm.Op{{Kind: crm.OpDelete, Entity: e.ID, Record: survivor.ID, BaseVersion: crm.Version{Timeline: uint32(d.m.Timeline)}}},

@@ -62,9 +62,9 @@ func (b *memIndex) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*c
 	if f.Kind == crm.Encrypted { // a store does not index encrypted fields
 		return func(yield func(*crm.Record, error) bool) { yield(nil, errors.New("records by "+f.Name)) }
 	}
-	key := crm.AppendKey(nil, v)
+	key := f.EqualityKey(v)
 	return b.where(func(r *crm.Record) bool {
-		return r.Entity == e.ID && slices.Equal(crm.AppendKey(nil, r.Value(f.ID)), key)
+		return r.Entity == e.ID && f.EqualityKey(r.Value(f.ID)) == key
 	})
 }
 

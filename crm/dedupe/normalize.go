@@ -96,7 +96,7 @@ func SamePhone(a, b string) bool {
 }
 
 // NormalizeEmail returns the form in which email addresses are compared.
-func NormalizeEmail(s string) string { return crm.FoldText(s) }
+func NormalizeEmail(s string) string { return crm.FoldCase(strings.TrimSpace(s)) }
 
 // NormalizeIdentifier normalizes a tax number, registration number or postal code by keeping only letters
 // and digits.

@@ -109,7 +109,9 @@ func (e entity) inheritAccount(d *decide.Draft, r *crm.Record, related entity, o
 // moveLeadRecordsToAccount sets the conversion time of a converted lead and moves its records to its
 // account.
 func (e entity) moveLeadRecordsToAccount(d *decide.Draft, lead *crm.Record) error {
-	e.setIfValid(d, lead, "converted_at", crm.InstantMillis(d.Now().Millis()))
+	if !d.DescribesPast(lead) && !e.hasEnteredValue(lead, "converted_at") {
+		e.setIfValid(d, lead, "converted_at", crm.InstantMillis(d.Now().Millis()))
+	}
 	var records []*crm.Record
 	for r, err := range d.Under(lead.ID) {
 		if err != nil {

@@ -43,11 +43,34 @@ func (e entity) totalFields() []string {
 	return documentTotals
 }
 
+// steps lists the derivations. Each one may depend on the results of those before it.
+var steps = []func(*decide.Draft) error{
+	invariant.MarkImported,
+	inheritValues,
+	checkPayments,
+	updateDueDates,
+	followConversions,
+	assignAccounts,
+	applyMessages,
+	updateSLAs,
+	moveDeadlines,
+	repeatTasks,
+	updateTotals,
+	applyStageChanges,
+	classifyFeedback,
+	updateBalances,
+	updateFulfillment,
+	updateQuotas,
+	validateRates,
+	updateConsents,
+	assignOwners,
+}
+
 // Derive runs all derivations in order. Among other things, it assigns records to accounts, records stage
 // changes, and recomputes document totals, invoice balances and the shipped and invoiced quantities of
 // orders.
 func (Business) Derive(d *decide.Draft) error {
-	for _, step := range []func(*decide.Draft) error{invariant.MarkImported, inheritValues, checkPayments, updateDueDates, followConversions, assignAccounts, applyMessages, updateSLAs, moveDeadlines, repeatTasks, updateTotals, applyStageChanges, classifyFeedback, updateBalances, updateFulfillment, updateQuotas, validateRates, updateConsents, assignOwners} {
+	for _, step := range steps {
 		if err := step(d); err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 
 // A fixture decides mutations against a store, like a master. Records are named entity/alias.
 type fixture struct {
+	intent string // of the next edits; "" is an ordinary edit
 	testing.TB
 	db       *store.DB
 	schema   *crm.Schema
@@ -114,7 +115,7 @@ func (fx *fixture) doAs(node crm.NodeID, seen crm.Rev, texts ...string) crm.Outc
 func (fx *fixture) decide(node crm.NodeID, seen crm.Rev, ops ...crm.Op) (out crm.Outcome) {
 	fx.Helper()
 	fx.seq++
-	m := &crm.Mutation{Node: node, Seq: fx.seq, Actor: fmt.Sprint("clerk", node), Intent: "test", Ops: ops}
+	m := &crm.Mutation{Node: node, Seq: fx.seq, Actor: fmt.Sprint("clerk", node), Intent: cmp.Or(fx.intent, "test"), Ops: ops}
 	for i := range ops {
 		ops[i].BaseVersion.Rev = seen
 	}

@@ -28,8 +28,8 @@ func applyMessages(d *decide.Draft) error {
 			continue
 		}
 		switch {
-		case from == "company" && caseEntity.value(c, "responded_at").IsNull():
-			caseEntity.setIfValid(d, c, "responded_at", crm.InstantMillis(d.Now().Millis()))
+		case from == "company" && (!d.IsImport() || d.SetByOp(now, e.FieldByID(crm.FieldCreatedAt))): // otherwise its time is unknown
+			caseEntity.recordResponse(d, c, now.Value(crm.FieldCreatedAt))
 		case from == "customer" && caseState(caseEntity.value(c, "status").Str()) == "waits":
 			caseEntity.setIfValid(d, c, "status", crm.ChoiceValue("assigned"))
 		}

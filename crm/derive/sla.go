@@ -59,11 +59,19 @@ func (e entity) recordFirstResponse(d *decide.Draft, r *crm.Record) error {
 		return nil
 	}
 	c, err := d.Record(caseEntity.ID, e.link(r, "case"))
-	if c == nil || err != nil || c.Deleted || !d.Writable(c) || !caseEntity.value(c, "responded_at").IsNull() {
+	if c == nil || err != nil || c.Deleted || !d.Writable(c) {
 		return err
 	}
-	caseEntity.setIfValid(d, c, "responded_at", e.value(r, "at"))
+	caseEntity.recordResponse(d, c, e.value(r, "at"))
 	return nil
+}
+
+// recordResponse records that the case c was answered at the given time. The earliest response counts,
+// because imports and offline edits arrive in any order. An entered time is kept.
+func (e entity) recordResponse(d *decide.Draft, c *crm.Record, at crm.Value) {
+	if first := e.value(c, "responded_at"); first.IsNull() || !at.IsNull() && at.Int() < first.Int() && !e.hasEnteredValue(c, "responded_at") {
+		e.setIfValid(d, c, "responded_at", at)
+	}
 }
 
 // caseState maps a case status to "waits" (waiting for the customer), "closed" or "open".
@@ -102,9 +110,9 @@ func (e entity) updateCaseSLA(d *decide.Draft, was, now *crm.Record) error {
 		}
 		pausedAt = crm.Value{}
 		if status != "open" {
-			pausedAt = crm.InstantMillis(at.UnixMilli())
+			pausedAt = e.pauseStart(d, was, now)
 		}
-		if status == "closed" && e.value(now, "closed_at").IsNull() {
+		if status == "closed" && e.value(now, "closed_at").IsNull() && !d.DescribesPast(now) {
 			e.setIfValid(d, now, "closed_at", pausedAt)
 		} else if prevStatus == "closed" && e.value(now, "closed_at").Equal(e.value(was, "closed_at")) {
 			e.setIfValid(d, now, "closed_at", crm.Value{})
@@ -121,11 +129,27 @@ func (e entity) updateCaseSLA(d *decide.Draft, was, now *crm.Record) error {
 	return e.escalate(d, was, now, level)
 }
 
-// escalate moves a newly escalated case to the service level's escalation queue.
+// pauseStart returns when the SLA clock stopped for a case that the mutation closes or sets to pending. For
+// imported history, that is the time at which it was closed or, if a new case lacks that, created.
+func (e entity) pauseStart(d *decide.Draft, was, now *crm.Record) crm.Value {
+	switch closedAt := e.value(now, "closed_at"); {
+	case d.DescribesPast(now) && !closedAt.IsNull() && caseState(e.value(now, "status").Str()) == "closed":
+		return closedAt
+	case was == nil:
+		return now.Value(crm.FieldCreatedAt)
+	}
+	return crm.InstantMillis(d.Now().Millis())
+}
+
+// escalate moves a newly escalated case to the service level's escalation queue. An imported case stays
+// where it is if it is closed or the file names its queue.
 func (e entity) escalate(d *decide.Draft, was, now *crm.Record, level serviceLevel) error {
 	f := e.Field("queue")
 	queueID := level.link("escalate_to")
 	if f == nil || queueID.IsZero() || !e.value(now, "escalated").Bool() || was != nil && e.value(was, "escalated").Bool() {
+		return nil
+	}
+	if d.IsImport() && (d.SetByOp(now, f) || caseState(e.value(now, "status").Str()) == "closed") {
 		return nil
 	}
 	d.Set(now, f.ID, crm.LinkValue(queueID))

@@ -12,7 +12,8 @@
 // account.billing_address.city). A Boolean field is a condition by itself.
 //
 // Literals are type-checked against the field at parse time, so [Expr.Match] cannot fail. Text is compared
-// after case and accent folding (crm.FoldText), and phone numbers after normalization. amount >= 1000
+// after case and accent folding (crm.FoldText), and phone numbers after normalization. The exception is
+// equality (==, != and in) on an identifier, such as a unique field; see crm.Field.EqualityText. amount >= 1000
 // compares the number in any currency, while amount >= "1000 EUR" matches only euros. A date that is
 // compared with an instant stands for the start of that day in [Options.Zone].
 //

@@ -63,6 +63,8 @@ func (n *Node) equal(v crm.Value, i int) bool {
 		return bytes.Equal(crm.AppendKey(nil, v), crm.AppendKey(nil, w))
 	case w.Kind() == crm.Link:
 		return v.Link() == w.Link()
+	case n.folded != nil && n.Path.Field.IsIdentifier():
+		return n.Path.Field.EqualityText(v.Str()) == n.Path.Field.EqualityText(w.Str())
 	}
 	c, ok := n.compare(v, i)
 	return ok && c == 0

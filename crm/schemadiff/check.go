@@ -168,6 +168,7 @@ func checkKind(_ *crm.Schema, f *crm.Field) error {
 		{"options", f.Options != nil, hasKind(crm.Choice, crm.Choices), "a choice or choices"},
 		{"moves", f.Moves != nil, hasKind(crm.Choice), "a choice"},
 		{"unique", f.Unique, !hasKind(crm.Choices, crm.Address, crm.Bool, crm.Encrypted), "a single value that can identify a record"},
+		{"ignore_case", f.IgnoreCase, hasKind(crm.Text, crm.URL, crm.Email), "text, a URL or an email address"},
 		{"search", f.Search, !hasKind(crm.Encrypted), "an unencrypted field"},
 		{"default", f.Default != "", !hasKind(crm.Encrypted), "an unencrypted field"},
 		{"format", f.Format != "", hasKind(crm.Encrypted), "an encrypted field"},

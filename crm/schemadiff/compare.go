@@ -61,8 +61,8 @@ func asUpdate(op crm.Op) crm.Op {
 }
 
 func (p *planner) addFieldPreconditions(e *crm.Entity, before, after *crm.Field) {
-	if after.Unique && !before.Unique {
-		p.plan.Preconditions = append(p.plan.Preconditions, Precondition{e, before, e.Name + "." + before.Name + " cannot be unique"})
+	if after.Unique && (!before.Unique || after.IgnoresCase() && !before.IgnoresCase()) {
+		p.plan.Preconditions = append(p.plan.Preconditions, Precondition{e, after, e.Name + "." + before.Name + " cannot be unique"})
 	}
 }
 

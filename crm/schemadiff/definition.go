@@ -70,7 +70,7 @@ var memberFormats = map[string]string{
 	"delete": "review, edit-wins or delete-wins", "title": "a list of fields", "retired": "true or false",
 	"translations": `{"fr": {"Site visit": "Visite"}}`,
 	"layout":       `{"list": [fields], "page": [{"label": "…", "fields": [fields]}], "hidden": [fields]}`,
-	"kind":         "the name of a kind", "target": "the name of an entity", "required": "true or false", "unique": "true or false", "indexed": "true or false",
+	"kind":         "the name of a kind", "target": "the name of an entity", "required": "true or false", "unique": "true or false", "ignore_case": "true or false", "indexed": "true or false",
 	"search": "true or false", "default": "a string", "options": `a list such as ["new", {"value": "won", "label": "Closed won", "color": "green"}]`,
 	"moves": `a list of pairs such as [["new", "won"]]`, "series": "a string such as MAC", "scale": "a number of digits", "money": "true or false", "percent": "true or false",
 	"max": "a number of bytes", "policy": "latest, set, counter, transition, review or strictest", "immutable": "true or false", "read_only": "true or false", "aliases": "a list of strings", "format": "iban",

@@ -6,7 +6,7 @@ import "slices"
 // An entity with such a name would be unreachable. Some are for future pages.
 var reservedNames = []string{
 	"admin", "agenda", "app", "reviews", "audit", "backup", "recycle-bin", "call", "changes", "check", "credentials", "dashboards", "desk", "discovery", "duplicates", "break-glass",
-	"export", "favorites", "fleet", "help", "home", "import", "anomalies", "jobs", "keys", "mutations", "new", "nodes", "outbox", "privacy", "placement", "portal",
+	"export", "favorites", "fleet", "help", "home", "import", "anomalies", "jobs", "keys", "lookup", "mutations", "new", "nodes", "outbox", "privacy", "placement", "portal",
 	"mass-updates", "raft", "reports", "rules", "schema", "search", "session", "sessions", "settings", "sign-ins", "signin", "status", "tags", "tokens", "undo", "views", "wan",
 }
 

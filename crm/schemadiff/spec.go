@@ -49,7 +49,7 @@ func (m Members) Set(name string, v any) {
 // fields.
 var (
 	EntityMembers = []string{"label", "plural", "home", "parent", "owned", "delete", "title", "layout", "translations", "retired"}
-	FieldMembers  = []string{"label", "kind", "target", "required", "unique", "indexed", "search", "default", "options", "moves", "series",
+	FieldMembers  = []string{"label", "kind", "target", "required", "unique", "ignore_case", "indexed", "search", "default", "options", "moves", "series",
 		"scale", "money", "percent", "max", "policy", "immutable", "read_only", "allow_cycles", "aliases", "retired"}
 )
 

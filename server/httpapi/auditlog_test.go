@@ -113,7 +113,7 @@ func TestAudit_EveryRoute(t *testing.T) {
 	s.run(t, scenario{name: "file", method: "PUT", path: "/api/v1/file/" + recordIDPattern.FindStringSubmatch(upload)[1] + "/content?offset=0", body: "hi", status: 200})
 
 	ids := map[string]string{"lead": lead, "contact": contact, "dashboards": dashboard}
-	queries := map[string]string{"run_report": "?entity=contact&group=account&measure=count&expand=*", "search": "?q=acme", "export": "?entity=account&format=jsonl", "list": "?expand=*",
+	queries := map[string]string{"run_report": "?entity=contact&group=account&measure=count&expand=*", "search": "?q=acme", "lookup": "?entity=account&field=name&value=Acme", "export": "?entity=account&format=jsonl", "list": "?expand=*",
 		"get": "?expand=*", "list_duplicates": "?entity=account", "find_person": "?q=eva@example.com", "export_person": "?records=contact:" + contact}
 	bodies := map[string]string{"create": `{"name":"New"}`, "update": `{"owner":null}`, "find_duplicates": `{"name":"Acme","website":"https://acme.example.com"}`,
 		"mutate": `{"ops":[{"op":"create","entity":"account","fields":{"name":"M"}}]}`, "preview_mutation": `{"ops":[{"op":"create","entity":"account","fields":{"name":"T"}}]}`,

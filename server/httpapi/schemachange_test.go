@@ -28,7 +28,7 @@ func TestSchemaChange(t *testing.T) {
 		{name: "create entity", method: "POST", path: "/api/v1/schema", body: machineSpec, status: 200, want: []string{`"action":"add"`}, notWant: []string{"dry_run"}},
 		{name: "repeated change is a no-op", method: "POST", path: "/api/v1/schema", body: machineSpec, status: 200, want: []string{`"changes":[]`}},
 		{name: "create", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-7","account":"` + a + `","run_hours":12}`, status: 201},
-		{name: "create a duplicate", method: "POST", path: "/api/v1/machine", body: `{"serial":"m-7"}`, status: 409, code: "duplicate_key"},
+		{name: "create a duplicate", method: "POST", path: "/api/v1/machine", body: `{"serial":"M-7"}`, status: 409, code: "duplicate_key"},
 		{name: "list", method: "GET", path: `/api/v1/machine?filter=account.name+%3D%3D+"acme"&sort=serial`, status: 200, want: []string{`"serial":"M-7"`}},
 		{name: "search", method: "GET", path: "/api/v1/search?q=m+7", status: 200, want: []string{`"entity":"machine","title":"M-7"`}},
 		{name: "report", method: "GET", path: "/api/v1/reports?entity=machine&group=account.name&measure=sum(run_hours)", status: 200, want: []string{`["Acme",12]`}},

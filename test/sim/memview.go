@@ -18,7 +18,7 @@ import (
 type memView struct {
 	records        map[store.RecordKey]*crm.Record // live and deleted
 	ids            map[crm.EntityID][]crm.RecordID // record IDs in ascending order
-	idsByUniqueKey map[string]crm.RecordID         // live records by entity, unique field and folded value
+	idsByUniqueKey map[string]crm.RecordID         // live records by entity, unique field and equality key
 	refused        map[crm.RecordID]crm.RecordID   // review item IDs by the record whose creation was rejected
 	highestNumber  map[crm.EntityID]int64          // highest territory number and node number ever assigned
 	schema         *crm.Schema                     // cached; nil after the metadata has changed
@@ -125,11 +125,7 @@ func (view *memView) uniqueKeys(r *crm.Record) iter.Seq[string] {
 }
 
 func uniqueKey(e *crm.Entity, f *crm.Field, v crm.Value) string {
-	text := crm.FoldText(v.Str())
-	if v.Str() == "" {
-		text = v.String()
-	}
-	return fmt.Sprintf("%d %d %s", e.ID, f.ID, text)
+	return fmt.Sprintf("%d %d %s", e.ID, f.ID, f.EqualityKey(v))
 }
 
 // Schema returns the schema defined by the metadata records. It panics if they are invalid, which a
@@ -174,9 +170,12 @@ func (view *memView) Children(c crm.Child, parent crm.RecordID) iter.Seq2[*crm.R
 
 // Having yields the live records of e whose field has the value, by id.
 func (view *memView) Having(e *crm.Entity, f *crm.Field, v crm.Value) iter.Seq2[*crm.Record, error] {
-	key := string(crm.AppendKey(nil, v))
+	key := f.EqualityKey(v)
 	return view.where(e.ID, func(r *crm.Record) bool {
-		return !r.Deleted && string(crm.AppendKey(nil, r.Value(f.ID))) == key
+		if f.Kind == crm.Choices {
+			return !r.Deleted && slices.ContainsFunc(r.Value(f.ID).Set(), func(elem string) bool { return f.EqualityKey(crm.ChoicesValue(elem)) == key })
+		}
+		return !r.Deleted && f.EqualityKey(r.Value(f.ID)) == key
 	})
 }
 
@@ -275,7 +274,7 @@ func territoryByCode(code string, live func(crm.EntityID) []*crm.Record) (crm.Te
 		return crm.HeadOffice, true
 	}
 	for _, r := range live(crm.EntityTerritory) {
-		if crm.FoldText(r.Value(crm.TerritoryCode).Str()) == crm.FoldText(code) {
+		if crm.FoldCase(r.Value(crm.TerritoryCode).Str()) == crm.FoldCase(code) {
 			return crm.TerritoryID(r.Value(crm.TerritoryNumber).Int()), true
 		}
 	}

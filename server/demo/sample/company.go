@@ -26,7 +26,7 @@ const historyDays = 750
 //
 // Requests set only what a user would enter and leave totals, balances, shipped
 // quantities and deadlines for the cluster to derive. They backdate created_at, so
-// only a master accepts them.
+// they cannot be sent through the API.
 type Company struct {
 	seed       uint64
 	accounts   int

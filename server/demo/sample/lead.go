@@ -31,14 +31,13 @@ var leadScenarios = []leadScenario{
 }
 
 // addLeads adds leads at other companies and, for a recent account, the lead that
-// it was converted from. Only recent accounts have one, because the cluster sets
-// converted_at to the current time.
+// it was converted from. Only recent accounts have one.
 func (a *accountGenerator) addLeads(opportunity crm.RecordID) {
 	a.beginStep()
 	if a.profile.recentlyConverted {
 		c := a.contacts[0]
 		a.addLead(c.person, c.title, a.business, a.created.AddDate(0, 0, -a.between(7, 42)), link("owner", a.owner.ID), a.landline(1), choice("status", "converted"), choice("rating", "hot"),
-			link("converted_account", a.id), link("converted_contact", c.id), link("converted_opportunity", opportunity))
+			link("converted_account", a.id), link("converted_contact", c.id), link("converted_opportunity", opportunity), instant("converted_at", a.created))
 	}
 	for i := range leadsPerAccount {
 		s, owner := nextRoundRobin(a, "lead", a.Name, leadScenarios), a.owner

@@ -80,7 +80,7 @@ func (m *memoryView) put(r *crm.Record) {
 }
 
 func uniqueKey(e *crm.Entity, f *crm.Field, v crm.Value) string {
-	return fmt.Sprintf("%d/%d/%s", e.ID, f.ID, crm.AppendKey(nil, v))
+	return fmt.Sprintf("%d/%d/%s", e.ID, f.ID, f.EqualityKey(v))
 }
 
 func (m *memoryView) each(visit func(*crm.Entity, *crm.Record)) {

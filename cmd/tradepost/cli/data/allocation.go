@@ -207,14 +207,5 @@ func resolveID(ctx context.Context, api *client.Client, entity, field, name stri
 	if id, err := crm.ParseRecordID(name); err == nil {
 		return id, nil
 	}
-	page, _, err := api.Page(ctx, entity, client.Query{Filter: field + " == " + query.Literal(crm.TextValue(name)), Limit: 2, ReadOptions: client.ReadOptions{Fields: []string{field}}})
-	switch {
-	case err != nil:
-		return crm.RecordID{}, err
-	case len(page.Items) == 0:
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Item: name, Message: "no " + entity + " on this node has this " + field}
-	case len(page.Items) > 1:
-		return crm.RecordID{}, cli.UsageError(name, "more than one %s has this %s; use the ID instead", entity, field)
-	}
-	return crm.ParseRecordID(page.Items[0].ID)
+	return lookUpRecord(ctx, api, entity, field, name)
 }

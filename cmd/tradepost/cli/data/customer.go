@@ -123,8 +123,10 @@ func findCustomer(ctx context.Context, c *cli.Env, cl *client.Client, text strin
 	if err != nil {
 		return api.Overview{}, err
 	}
-	if exact := exactMatches(hits, text); len(exact) == 1 {
-		hits = exact
+	for _, fold := range []func(string) string{strings.TrimSpace, crm.FoldCase, crm.FoldText} {
+		if exact := exactMatches(hits, text, fold); len(exact) == 1 {
+			hits = exact
+		}
 	}
 	switch len(hits) {
 	case 0:
@@ -141,13 +143,13 @@ func findCustomer(ctx context.Context, c *cli.Env, cl *client.Client, text strin
 	return api.Overview{}, cli.UsageError(text, "%d customers match; use a longer name or the ID", len(hits))
 }
 
-// exactMatches returns the hits whose title equals text, ignoring case and accents. If any account
+// exactMatches returns the hits whose title equals text after both are folded. If any account
 // matches, contacts are left out.
-func exactMatches(hits []api.SearchHit, text string) []api.SearchHit {
+func exactMatches(hits []api.SearchHit, text string, fold func(string) string) []api.SearchHit {
 	var accounts, contacts []api.SearchHit
 	for _, h := range hits {
 		switch {
-		case crm.FoldText(h.Title) != crm.FoldText(text):
+		case fold(h.Title) != fold(text):
 		case h.Entity == "account":
 			accounts = append(accounts, h)
 		default:

@@ -101,7 +101,7 @@ func formatFieldProperties(f *crm.Field) string {
 		options = append(options, o.Value)
 	}
 	return joinLabels(optionalLabel{"retired", f.Retired}, optionalLabel{"links to " + f.Target, f.Target != ""}, optionalLabel{strings.Join(options, " | "), options != nil}, optionalLabel{"series " + f.Series, f.Series != ""},
-		optionalLabel{"percent", f.Percent}, optionalLabel{"required", f.Required}, optionalLabel{"unique", f.Unique}, optionalLabel{"default " + f.Default, f.Default != ""}, optionalLabel{"searchable", f.Search},
+		optionalLabel{"percent", f.Percent}, optionalLabel{"required", f.Required}, optionalLabel{"unique", f.Unique}, optionalLabel{"ignores case", f.IgnoreCase}, optionalLabel{"default " + f.Default, f.Default != ""}, optionalLabel{"searchable", f.Search},
 		optionalLabel{"immutable", f.Immutable}, optionalLabel{"read-only", f.ReadOnly}, optionalLabel{"allows cycles", f.AllowCycles})
 }
 

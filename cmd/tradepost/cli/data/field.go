@@ -46,7 +46,8 @@ func addFieldFlags(cmd *cobra.Command, dryRun *bool) {
 	f := cmd.Flags()
 	f.String("label", "", "display name (default: the field name)")
 	f.Bool("required", false, "require a value")
-	f.Bool("unique", false, "require values to be unique")
+	f.Bool("unique", false, "require values to be unique, compared exactly")
+	f.Bool("ignore-case", false, "treat values that differ only in case as equal; accents still count")
 	f.Bool("indexed", false, "index the field for fast filtering and sorting")
 	f.Bool("search", false, "include the field in search")
 	f.String("default", "", "default value for new records")
@@ -144,7 +145,7 @@ func fieldRetire(c *cli.Env) *cobra.Command {
 // memberByFlag maps a flag name to the JSON member of an entity or field definition that the flag sets. It
 // lists only the flags whose name differs from the member's.
 var memberByFlag = map[string]string{
-	"option": "options", "transition": "moves", "alias": "aliases", "read-only": "read_only", "auto-number-prefix": "series", "cascade-delete": "owned",
+	"option": "options", "transition": "moves", "alias": "aliases", "read-only": "read_only", "ignore-case": "ignore_case", "auto-number-prefix": "series", "cascade-delete": "owned",
 	"allow-cycles": "allow_cycles",
 }
 

@@ -45,6 +45,7 @@ CRM are recognized automatically. Use --map for other columns:
   --map "CustomerID=account.external_id"  a link, looked up by a field of its target
   --map "Date=order.order_date"           a field of a new linked record
   --map "Full name=first_name+last_name"  two fields, split at the last space
+  --map "Date+Time=at"                    several columns, joined into one field
   --map "Notes="                          ignore the column
   --map "Phone=phone?"                    keep the old value if the cell is empty or invalid
 
@@ -58,9 +59,12 @@ Date and number formats are detected from the whole file. A row fails if a value
 settles it: --dates, --decimals, --currency or --percentages.
 
 Rows are matched to records by --key, which defaults to external_id if a column maps to
-it. Importing the same file again therefore changes nothing. Rows that fail, or that were
-imported with invalid values omitted, are written to FILE.failed.csv with the reason, and
-the exit code is 1. Correct that file and import it; it keeps the formats of the original.
+it. Keys are compared exactly, and the key of a merged record leads to the survivor. A
+column for created_at dates new records; existing records keep their date.
+
+Importing the same file again changes nothing. Rows that fail, or that were imported with
+invalid values omitted, are written to FILE.failed.csv with the reason, and the exit code
+is 1. Correct that file and import it; it keeps the formats of the original.
 
 At an online branch, the command waits until the masters have processed every row. At an
 offline branch, it reports the number of pending rows. Run "tradepost job show" to see
@@ -99,7 +103,7 @@ would accept each edit.`,
 
 func (o *importFlags) register(cmd *cobra.Command) {
 	f, s := cmd.Flags(), &o.spec
-	f.StringArrayVar(&s.Map, "map", nil, `map a column to a field, as "Header=field" (repeatable, also for the same column)`)
+	f.StringArrayVar(&s.Map, "map", nil, `map a column to a field, as "Header=field", or join columns, as "First+Last=field" (repeatable, also for the same column)`)
 	f.StringArrayVar(&s.MapValue, "map-value", nil, `translate a cell value, as "Header:cell=value" (repeatable)`)
 	f.StringArrayVar(&s.Set, "set", nil, `set a field in every row, as "field=value" (repeatable)`)
 	f.BoolVar(&s.IgnoreUnmapped, "ignore-unmapped", false, "ignore columns that match no field")

@@ -179,7 +179,7 @@ func parseMassFields(ctx context.Context, cl *client.Client, schema *crm.Schema,
 		return nil, err
 	}
 	err = assignments.ResolveLinks(func(link, keyField *crm.Field, v crm.Value) (crm.RecordID, error) {
-		return lookUpLink(ctx, cl, link, keyField, v)
+		return lookUpRecord(ctx, cl, link.Target, keyField.Name, v.String())
 	})
 	if err != nil {
 		return nil, err

@@ -325,7 +325,7 @@ func parseFields(ctx context.Context, c *cli.Env, cl *client.Client, jsonFlag *j
 		return nil, err
 	}
 	err = assignments.ResolveLinks(func(link, keyField *crm.Field, v crm.Value) (crm.RecordID, error) {
-		return lookUpLink(ctx, cl, link, keyField, v)
+		return lookUpRecord(ctx, cl, link.Target, keyField.Name, v.String())
 	})
 	if err != nil {
 		return nil, err
@@ -367,16 +367,11 @@ func readJSONFields(c *cli.Env, name string) (api.Fields, error) {
 	return out, nil
 }
 
-// lookUpLink returns the ID of the only record of the link's target entity whose keyField equals v.
-func lookUpLink(ctx context.Context, api *client.Client, link, keyField *crm.Field, v crm.Value) (crm.RecordID, error) {
-	page, _, err := api.Page(ctx, link.Target, client.Query{Filter: keyField.Name + " == " + query.Literal(v), Limit: 2})
-	switch {
-	case err != nil:
+// lookUpRecord returns the ID of the one record of the entity that the value of the field refers to.
+func lookUpRecord(ctx context.Context, api *client.Client, entity, field, value string) (crm.RecordID, error) {
+	rec, err := api.Lookup(ctx, entity, field, value)
+	if err != nil {
 		return crm.RecordID{}, err
-	case len(page.Items) == 0:
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeNotFound, Item: link.Name, Message: fmt.Sprintf("this node has no %s with %s %q", link.Target, keyField.Name, v)}
-	case len(page.Items) > 1:
-		return crm.RecordID{}, &crm.Error{Code: crm.CodeInvalid, Item: link.Name, Message: fmt.Sprintf("more than one %s has %s %q; use the ID instead", link.Target, keyField.Name, v)}
 	}
-	return crm.ParseRecordID(page.Items[0].ID)
+	return crm.ParseRecordID(rec.ID)
 }

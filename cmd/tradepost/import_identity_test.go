@@ -1,0 +1,150 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/tradepost-crm/tradepost/client/api"
+	"github.com/tradepost-crm/tradepost/cmd/tradepost/cli"
+)
+
+// newTestNodeAfter returns a node whose clock is not behind that of d, so that it accepts the creation times in
+// an export from d.
+func newTestNodeAfter(t *testing.T, d *testNode) *testNode {
+	t.Helper()
+	other := newTestNode(t)
+	other.mu.Lock()
+	defer other.mu.Unlock()
+	other.now = d.clock()
+	return other
+}
+
+// importCounting imports the content as a CSV file and checks the counts, except for possible duplicates.
+func importCounting(t *testing.T, d *testNode, want api.JobCounts, entity, content string, flags ...string) {
+	t.Helper()
+	code := cli.ExitOK
+	if want.Failed > 0 {
+		code = cli.ExitFailed
+	}
+	got := runImport(t, d, code, append([]string{entity, tempCSV(t, content)}, flags...)...)
+	if got.PossibleDuplicates = 0; got.JobCounts != want {
+		t.Errorf("import of %.200q: got %+v with failures %+v, want %+v", content, got.JobCounts, got.Failures, want)
+	}
+}
+
+// exportedRows returns the fields of the records that match the filter, as CSV without a header.
+func exportedRows(t *testing.T, d *testNode, entity, fields, filter string) string {
+	t.Helper()
+	_, rows, _ := strings.Cut(mustRun(t, d, "export", entity, "--raw", "--fields", fields, "--filter", filter, "--sort", "external_id"), "\n")
+	return strings.TrimSpace(rows)
+}
+
+func wantExportedRows(t *testing.T, d *testNode, entity, fields, filter, want string) {
+	t.Helper()
+	if diff := cmp.Diff(want, exportedRows(t, d, entity, fields, filter)); diff != "" {
+		t.Errorf("%s where %s: %s", entity, filter, diff)
+	}
+}
+
+func TestImport_KeysAreExact(t *testing.T) {
+	d := newTestNode(t)
+	accounts, contacts := "Id,Name\n", "Id,last_name,AccountId\n"
+	for i, c := range "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ" {
+		accounts += fmt.Sprintf("0016g00000XyZa%c,Company %c%d\n", c, c, i)
+		contacts += fmt.Sprintf("0036g00000XyZa%c,Person %c,0016g00000XyZa%c\n", c, c, c)
+	}
+	importCounting(t, d, api.JobCounts{Created: 62}, "account", accounts)
+	importCounting(t, d, api.JobCounts{Unchanged: 62}, "account", accounts)
+	importCounting(t, d, api.JobCounts{Created: 62}, "contact", contacts)
+	wantExportedRows(t, d, "contact", "last_name", `account.external_id == "0016g00000XyZaA"`, "Person A")
+	wantExportedRows(t, d, "account", "name", `external_id in ["0016g00000XyZab", "0016G00000XYZAC"]`, "Company b11")
+
+	importCounting(t, d, api.JobCounts{Created: 2}, "product", "code,name\nab,One\nAB,Two\n", "--key", "code", "--map-value", "code:ab=cd")
+	wantExportedRows(t, d, "product", "name", `code == "AB"`, "Two")
+	importCounting(t, d, api.JobCounts{Created: 1, Failed: 1}, "lead", "a,b,last_name\nA-1,2,One\nA,1-2,Two\n", "--key-from", "a,b")
+}
+
+func TestImport_FieldThatIgnoresCase(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "schema", "field", "add", "account", "handle", "--unique")
+	importCounting(t, d, api.JobCounts{Created: 2}, "account", "handle,name\nbar,One\nBAR,Two\n", "--key", "handle")
+	if r := tradepost(t, d, "", "schema", "field", "edit", "account", "handle", "--ignore-case", "--yes"); !strings.Contains(r.stderr, "fix the duplicates") {
+		t.Errorf("ignoring case although two values would be equal: exit %d\n%s", r.code, r.stderr)
+	}
+	mustRun(t, d, "schema", "field", "add", "lead", "handle", "--unique", "--ignore-case")
+	importCounting(t, d, api.JobCounts{Created: 2, Updated: 1}, "lead", "handle,last_name\nbär,One\nbar,Two\nBÄR,Three\n", "--key", "handle")
+	wantExportedRows(t, d, "lead", "last_name", `handle == "Bär"`, "Three")
+}
+
+func TestImport_LinksByName(t *testing.T) {
+	d := newTestNode(t)
+	importCounting(t, d, api.JobCounts{Created: 3}, "account", "external_id,name\n1,Bar AG\n2,Acme\n3,ACME\n")
+	for i, c := range []struct{ name, want string }{{"Bar AG", "1"}, {"BAR  ag", "1"}, {"Bär AG", ""}, {"Acme", "2"}, {"ACME", "3"}, {"acme", ""}} {
+		want := api.JobCounts{Created: 1}
+		if c.want == "" {
+			want = api.JobCounts{Failed: 1}
+		}
+		importCounting(t, d, want, "contact", fmt.Sprintf("last_name,account.name\nP%d,%s\n", i, c.name))
+		if r := tradepost(t, d, "", "record", "create", "contact", fmt.Sprint("last_name=P", i), "account.name="+c.name); (r.code == cli.ExitOK) != (c.want != "") {
+			t.Errorf("record create with %q: exit %d\n%s", c.name, r.code, r.stderr)
+		}
+		if c.want != "" {
+			wantExportedRows(t, d, "contact", "last_name", fmt.Sprintf(`last_name == "P%d" && account.external_id == %q`, i, c.want), fmt.Sprintf("P%d\nP%[1]d", i))
+		}
+	}
+	importCounting(t, d, api.JobCounts{Created: 3, Linked: 1}, "contact", "last_name,account.name\nA,Bär AG\nB,BÄR AG\nC,Ba\u0308r AG\n", "--create-links", "account")
+}
+
+func TestImport_KeyOfAMergedRecord(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Alpha")
+	const file = "external_id,name,parent\nC,Gamma,\nB,Beta,C\n"
+	importCounting(t, d, api.JobCounts{Created: 2}, "account", file)
+	id := func(key string) string { return exportedRows(t, d, "account", "id", `external_id == "`+key+`"`) }
+	a, b, c := id("A"), id("B"), id("C")
+	mustRun(t, d, "duplicate", "merge", "account", a, b, "--yes")
+	mustRun(t, d, "duplicate", "merge", "account", b, c, "--yes")
+
+	importCounting(t, d, api.JobCounts{Unchanged: 1, Skipped: 1}, "account", file)
+	importCounting(t, d, api.JobCounts{Updated: 1}, "account", "external_id,employees\nA,7\n")
+	importCounting(t, d, api.JobCounts{Unchanged: 1}, "account", "external_id,parent\nB,C\n")
+	importCounting(t, d, api.JobCounts{Unchanged: 1}, "account", "id,employees\n"+a+",7\n", "--key", "id")
+	wantExportedRows(t, d, "account", "external_id,name,number_of_employees,parent", "", "C,Gamma,7,")
+
+	importCounting(t, d, api.JobCounts{Created: 2}, "contact", "external_id,last_name,account\n1,One,A\n2,Two,B\n")
+	mustRun(t, d, "record", "create", "contact", "external_id=3", "last_name=Three", "account.external_id=A")
+	wantExportedRows(t, d, "contact", "external_id", `account == "`+c+`"`, "1\n2\n3")
+
+	mustRun(t, d, "record", "restore", "account", b)
+	importCounting(t, d, api.JobCounts{Updated: 1}, "account", "external_id,employees\nA,9\n")
+	wantExportedRows(t, d, "account", "external_id,number_of_employees", "", "B,9\nC,7")
+}
+
+func TestImport_CreatedAt(t *testing.T) {
+	d := newTestNode(t)
+	const file = "external_id,subject,status,CreatedDate\n1,Old,closed,2015-03-02T08:00:00Z\n2,Future,new,2999-01-01T00:00:00Z\n3,Undated,new,\n"
+	importCounting(t, d, api.JobCounts{Created: 2, Failed: 1}, "case", file, "--dry-run")
+	importCounting(t, d, api.JobCounts{Created: 2, Failed: 1}, "case", file)
+	importCounting(t, d, api.JobCounts{Unchanged: 1}, "case", "external_id,created_at\n1,2016-01-01T00:00:00Z\n")
+	other := newTestNodeAfter(t, d)
+	importCounting(t, other, api.JobCounts{Created: 2}, "case", mustRun(t, d, "export", "case"))
+	for _, node := range []*testNode{d, other} {
+		wantExportedRows(t, node, "case", "created_at,closed_at", `external_id == "1"`, "2015-03-02T08:00:00.000Z,")
+	}
+}
+
+func TestImport_JoinedColumns(t *testing.T) {
+	d := newTestNode(t)
+	importCounting(t, d, api.JobCounts{Created: 2}, "account", "Id,First,Last,Line 1,Line 2,Zip+4,Town,Time,Day\n1,Ana,Silva,Main St 1,Floor 2,12345,Rome,21:30:00,14/03/2015\n2,,Berg,,Dock 4,,Oslo,,15/03/2015\n",
+		"--map", "First+Last=name", "--map", "Line 1+Line 2=billing_address.street", "--map", "Zip+4+Town=description", "--map", "Time+Day=created_at", "--zone", "UTC")
+	wantExportedRows(t, d, "account", "name,description,created_at", "", "Ana Silva,12345 Rome,2015-03-14T21:30:00.000Z\nBerg,Oslo,2015-03-15T00:00:00.000Z")
+	wantExportedRows(t, d, "account", "billing_address", `name == "Ana Silva"`, "\"Main St 1\nFloor 2\",,,,")
+	importCounting(t, d, api.JobCounts{Created: 1}, "opportunity", "name,First,Last,Sum,In\nDeal,Ana,Silva,12.50,CHF\n", "--map", "First+Last=account.name", "--map", "Sum+In=amount")
+	wantExportedRows(t, d, "opportunity", "amount", `account.external_id == "1"`, "12.50 CHF")
+	for mapping, want := range map[string]string{"A+B=number_of_employees": "cannot be joined", "A+C=name": `no column "C"`} {
+		wantContains(t, tradepost(t, d, "", "import", "account", tempCSV(t, "A,B\n1,200\n"), "--map", mapping).stderr, want)
+	}
+}

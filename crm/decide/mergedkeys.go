@@ -1,0 +1,61 @@
+package decide
+
+import (
+	"slices"
+
+	"github.com/tradepost-crm/tradepost/crm"
+)
+
+// saveMergedKeys lists in the merge record the unique values that lead to the survivor from now on: those
+// of the merged record, and those of the survivor that the mutation replaced. See [crm.SurvivorByKey].
+func saveMergedKeys(d *decider, e *crm.Entity, merge, source, survivor *crm.Record) {
+	var keys []string
+	prior := d.originals[slices.Index(d.writeOrder, survivor.ID)]
+	for _, f := range e.Fields {
+		if !f.Unique {
+			continue
+		}
+		if v := source.Value(f.ID); !v.IsNull() {
+			keys = append(keys, crm.MergedKey(e, f, v))
+		}
+		if prior == nil {
+			continue
+		}
+		if v := prior.Value(f.ID); !v.IsNull() && !v.Equal(survivor.Value(f.ID)) {
+			keys = append(keys, crm.MergedKey(e, f, v))
+		}
+	}
+	if keys != nil {
+		d.put(merge, crm.MergeKeys, crm.ChoicesValue(keys...))
+	}
+}
+
+// keyHolder returns the live record that the value v of the unique field f led to before the mutation: the
+// record that has the value, or else the survivor of a record that had it. It returns nil if there is none,
+// or if the mutation has taken the value from that record.
+func keyHolder(d *decider, e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Record, error) {
+	id, ok, err := d.Lookup(e, f, v)
+	if err != nil || ok && d.working[id] != nil {
+		return nil, err
+	}
+	if !ok {
+		survivor, err := crm.SurvivorByKey(d.View, e, f, v)
+		if survivor == nil || err != nil {
+			return nil, err
+		}
+		id = survivor.ID
+	}
+	r, err := d.record(e.ID, id)
+	if r == nil || err != nil || r.Deleted {
+		return nil, err
+	}
+	return r, nil
+}
+
+// withoutImportKey returns the cells of an imported row without the key that its record id is derived from.
+func withoutImportKey(e *crm.Entity, op *crm.Op) []crm.Input {
+	return slices.DeleteFunc(slices.Clone(op.Cells), func(c crm.Input) bool {
+		f := e.FieldByID(c.Field)
+		return f != nil && f.Unique && op.Record == crm.KeyedID(e, f, c.Value)
+	})
+}
