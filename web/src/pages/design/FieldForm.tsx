@@ -71,7 +71,7 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
     const proposed: Record<string, unknown> = { ...draft, ...choiceOptions };
     const properties = [
       ...["label", "kind", "target", "required", "unique", "search", "indexed", "default", "options", "moves"],
-      ...["series", "money", "percent", "scale", "max", "aliases"],
+      ...["series", "money", "percent", "scale", "max", "aliases", "ignore_case"],
     ];
     const changedProperties = properties
       .map((propertyName) => [
@@ -84,7 +84,7 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
     propose({ name: entity.name, fields: [{ ...Object.fromEntries(changedProperties), name }] }, onClose);
   };
   const checkbox = (
-    property: "required" | "unique" | "search" | "indexed" | "money" | "percent",
+    property: "required" | "unique" | "ignore_case" | "search" | "indexed" | "money" | "percent",
     description?: string,
   ) => (
     <Checkbox
@@ -179,6 +179,7 @@ export function FieldForm({ entity, field, onClose }: { entity: Entity; field?: 
           {kind === "decimal" && !field && !draft.percent && checkbox("money")}
           {kind === "decimal" && !draft.money && checkbox("percent")}
           {canBeUnique(kind) && !draft.series && checkbox("unique")}
+          {(kind === "text" || kind === "url") && (draft.unique || draft.ignore_case) && checkbox("ignore_case")}
           {kind !== "encrypted" && !draft.series && checkbox("search")}
           <Button
             variant="subtle"

@@ -33,6 +33,7 @@ export function propertyLabel(property: string): string {
     target: i18n.t("Related object"),
     required: i18n.t("Required"),
     unique: i18n.t("Unique"),
+    ignore_case: i18n.t("Ignore case"),
     search: i18n.t("Searchable"),
     indexed: i18n.t("Indexed for filtering and sorting"),
     default: i18n.t("Default value"),
@@ -68,7 +69,7 @@ export function offlineImpact(change: SchemaChange): string {
       "If an offline branch enters a value before it receives this change, the value is stored but hidden.",
     );
   }
-  if (changesProperty("unique")) {
+  if (changesProperty("unique", "ignore_case")) {
     return i18n.t("If an offline branch enters a value that another record already has, the edit is held for review.");
   }
   if (changesProperty("options", "moves", "max") && change.action === "change") {

@@ -3,7 +3,7 @@ import { Badge, Select, Table, Text } from "@mantine/core";
 import type { ImportColumn, PreviewRow } from "../../api/imports";
 import type { Entity, Schema } from "../../api/types";
 import classes from "./import.module.css";
-import { type ImportSettings, mappedPathOf, mappingTargetsOf } from "./settings";
+import { type ImportSettings, joinedColumns, mappedPathOf, mappingTargetsOf } from "./settings";
 
 interface Props {
   schema: Schema;
@@ -25,6 +25,7 @@ export function ColumnTable({ schema, entity, setup, columns, rows, duplicates, 
   ];
   const sampleValues = (i: number, first = "") =>
     [...new Set([first, ...rows.map((r) => r.cells[i]?.trim() ?? "")].filter(Boolean))].slice(0, 3).join(" · ");
+  const joins = joinedColumns(entity, setup, columns);
   const errorCount = (header: string) => rows.filter((r) => r.columns?.includes(header)).length;
   return (
     <Table.ScrollContainer minWidth={560} scrollAreaProps={{ viewportProps: { tabIndex: 0 } }}>
@@ -40,6 +41,7 @@ export function ColumnTable({ schema, entity, setup, columns, rows, duplicates, 
         <Table.Tbody>
           {columns.map((column, i) => {
             const path = mappedPathOf(setup, column);
+            const joined = joins.get(path)?.join(" + ");
             return (
               <Table.Tr key={column.header}>
                 <Table.Th scope="row">{column.header.replace(/\?$/, "")}</Table.Th>
@@ -51,6 +53,8 @@ export function ColumnTable({ schema, entity, setup, columns, rows, duplicates, 
                     value={path}
                     searchable
                     allowDeselect={false}
+                    description={joined && i18n.t("Joined: {columns}", { columns: joined })}
+                    inputWrapperOrder={["input", "description", "error"]}
                     error={
                       duplicates.includes(column.header) ? i18n.t("Another column is mapped to this field.") : undefined
                     }

@@ -95,7 +95,7 @@ function MappingForm({ job, schema, entity, setup, analysis, onChange, onChecked
     setUsingPreset(true);
     onChange(preset);
   }, []);
-  const duplicates = duplicateColumns(setup, analysis.columns);
+  const duplicates = duplicateColumns(entity, setup, analysis.columns);
   const spec = toImportSpec(entity, setup, analysis);
   // A preview reads only the start of the file, which may not show the formats that the whole file does.
   const previewSpec = { ...spec, dates: spec.dates || analysis.dates, decimals: spec.decimals || analysis.decimals };

@@ -2,6 +2,7 @@ import { i18n } from "@lingui/core";
 import type { FileProfile, ImportColumn, ImportSpec } from "../../api/imports";
 import { browserTimeZone } from "../../api/timeZone";
 import type { Entity, Field, Schema } from "../../api/types";
+import { fieldsOf } from "../../ui/filter/paths";
 
 // ImportSettings holds the user's choices for importing a file. An empty setting uses the value that the
 // server detected.
@@ -49,7 +50,13 @@ export const mappedPathOf = (setup: ImportSettings, column: ImportColumn): strin
 // toImportSpec converts ImportSettings to the import spec that the API expects.
 export function toImportSpec(entity: Entity, setup: ImportSettings, profile: FileProfile): ImportSpec {
   const mapping = profile.columns.map((c) => [c.header, mappedPathOf(setup, c)] as const);
-  const map = Object.entries(setup.columns).map(([header, path]) => `${header}=${path}`);
+  const joins = [...joinedColumns(entity, setup, profile.columns)];
+  const map = [
+    ...Object.entries(setup.columns)
+      .filter(([header]) => !joins.some(([, headers]) => headers.includes(header)))
+      .map(([header, path]) => `${header}=${path}`),
+    ...joins.map(([path, headers]) => `${headers.join("+")}=${path}`),
+  ];
   const [matchColumn = ""] = setup.matchOn;
   const uniqueField = entity.fields.find((f) => f.unique && f.name === mapping.find(([h]) => h === matchColumn)?.[1]);
   const links = mapping.map(([, path]) => rootFieldOf(path)).filter((n) => fieldOf(entity, n)?.kind === "link");
@@ -94,7 +101,10 @@ const addressPartLabels = () => ({
 // mappingTargetsOf returns the field paths that a column can map to. A linked record is looked up by a
 // title field or a unique field.
 export function mappingTargetsOf(schema: Schema, entity: Entity): MappingTarget[] {
-  const writableFields = entity.fields.filter((f) => !f.retired && !f.read_only);
+  const writableFields = [
+    ...entity.fields.filter((f) => !f.retired && (!f.read_only || f.historical)),
+    ...fieldsOf(entity).filter((f) => f.name === "created_at"),
+  ];
   const first = fieldOf(entity, "first_name");
   const last = fieldOf(entity, "last_name");
   const fullName =
@@ -122,19 +132,32 @@ function fieldTargets(schema: Schema, field: Field): MappingTarget[] {
   return lookupFields.map((f) => ({ value: `${field.name}.${f.name}`, label: `${field.label}: ${f.label}`, field }));
 }
 
-// duplicateColumns returns the headers of columns that map to the same field as an earlier column.
-export function duplicateColumns(setup: ImportSettings, columns: ImportColumn[]): string[] {
-  const mappedPaths = new Set<string>();
-  return columns
-    .filter((c) => {
-      const path = mappedPathOf(setup, c);
-      if (path === "" || path.endsWith("?") || path.endsWith(".street")) return false;
-      const isDuplicate = mappedPaths.has(path);
-      mappedPaths.add(path);
-      return isDuplicate;
-    })
-    .map((c) => c.header);
+// sharedPaths returns the field paths that several columns map to, with the headers of those columns.
+function sharedPaths(setup: ImportSettings, columns: ImportColumn[]): [string, string[]][] {
+  const headersByPath = new Map<string, string[]>();
+  for (const column of columns) {
+    const path = mappedPathOf(setup, column);
+    if (path !== "" && !path.endsWith("?"))
+      headersByPath.set(path, [...(headersByPath.get(path) ?? []), column.header]);
+  }
+  return [...headersByPath].filter(([, headers]) => headers.length > 1);
 }
+
+// isJoinable reports whether several columns can be joined into the path. Joined numbers or choices would
+// most likely be a mistake in the mapping.
+function isJoinable(entity: Entity, path: string): boolean {
+  const kind = path === "created_at" ? "instant" : fieldOf(entity, rootFieldOf(path))?.kind;
+  return ["text", "instant", "phone", "choices", "address", "link"].includes(kind ?? "");
+}
+
+// joinedColumns returns, by field path, the headers of the columns that are joined into one value.
+export const joinedColumns = (entity: Entity, setup: ImportSettings, columns: ImportColumn[]) =>
+  new Map(sharedPaths(setup, columns).filter(([path]) => isJoinable(entity, path)));
+
+// duplicateColumns returns the headers of columns that map to the same field as an earlier column, and cannot
+// be joined to it.
+export const duplicateColumns = (entity: Entity, setup: ImportSettings, columns: ImportColumn[]): string[] =>
+  sharedPaths(setup, columns).flatMap(([path, headers]) => (isJoinable(entity, path) ? [] : headers.slice(1)));
 
 // stripCliHints removes command-line hints and column numbers from a server message.
 export const stripCliHints = (message: string) =>
