@@ -4,7 +4,6 @@ import { i18n } from "@lingui/core";
 export function builtinLabels() {
   i18n.t({ id: "label/API key hash", message: "API key hash" });
   i18n.t({ id: "label/API serving status", message: "API serving status" });
-  i18n.t({ id: "label/Share of API traffic shifted", message: "Share of API traffic shifted" });
   i18n.t({ id: "label/Account", message: "Account" });
   i18n.t({ id: "label/Account number", message: "Account number" });
   i18n.t({ id: "label/Accounts", message: "Accounts" });
@@ -17,7 +16,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Actor", message: "Actor" });
   i18n.t({ id: "label/Address", message: "Address" });
   i18n.t({ id: "label/Addresses", message: "Addresses" });
-  i18n.t({ id: "label/Carried over from merged records", message: "Carried over from merged records" });
   i18n.t({ id: "label/Allocated", message: "Allocated" });
   i18n.t({ id: "label/Allocation", message: "Allocation" });
   i18n.t({ id: "label/Allocations", message: "Allocations" });
@@ -46,6 +44,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Calendar", message: "Calendar" });
   i18n.t({ id: "label/Calendars", message: "Calendars" });
   i18n.t({ id: "label/Can edit", message: "Can edit" });
+  i18n.t({ id: "label/Carried over from merged records", message: "Carried over from merged records" });
   i18n.t({ id: "label/Carrier", message: "Carrier" });
   i18n.t({ id: "label/Case", message: "Case" });
   i18n.t({ id: "label/Cases", message: "Cases" });
@@ -109,7 +108,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Description", message: "Description" });
   i18n.t({ id: "label/Direction", message: "Direction" });
   i18n.t({ id: "label/Discontinued", message: "Discontinued" });
-  i18n.t({ id: "label/Discount", message: "Discount" });
+  i18n.t({ id: "label/Discount (%)", message: "Discount (%)" });
   i18n.t({ id: "label/Discount amount", message: "Discount amount" });
   i18n.t({ id: "label/Dismissed duplicate", message: "Dismissed duplicate" });
   i18n.t({ id: "label/Dismissed duplicates", message: "Dismissed duplicates" });
@@ -149,9 +148,11 @@ export function builtinLabels() {
   i18n.t({ id: "label/Files", message: "Files" });
   i18n.t({ id: "label/Filter", message: "Filter" });
   i18n.t({ id: "label/First contact date", message: "First contact date" });
+  i18n.t({ id: "label/First month of fiscal year", message: "First month of fiscal year" });
   i18n.t({ id: "label/First name", message: "First name" });
   i18n.t({ id: "label/First response", message: "First response" });
   i18n.t({ id: "label/Footer", message: "Footer" });
+  i18n.t({ id: "label/Forced restart", message: "Forced restart" });
   i18n.t({ id: "label/Forecast category", message: "Forecast category" });
   i18n.t({ id: "label/Form", message: "Form" });
   i18n.t({ id: "label/Format", message: "Format" });
@@ -168,9 +169,12 @@ export function builtinLabels() {
   i18n.t({ id: "label/Holidays", message: "Holidays" });
   i18n.t({ id: "label/Home phone", message: "Home phone" });
   i18n.t({ id: "label/Hour", message: "Hour" });
+  i18n.t({ id: "label/Imported", message: "Imported" });
+  i18n.t({ id: "label/Imported total", message: "Imported total" });
   i18n.t({ id: "label/In stock", message: "In stock" });
   i18n.t({ id: "label/Inactivity limit (days)", message: "Inactivity limit (days)" });
   i18n.t({ id: "label/Industry", message: "Industry" });
+  i18n.t({ id: "label/Invariant", message: "Invariant" });
   i18n.t({ id: "label/Invoice", message: "Invoice" });
   i18n.t({ id: "label/Invoice date", message: "Invoice date" });
   i18n.t({ id: "label/Invoice line", message: "Invoice line" });
@@ -209,6 +213,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Mass updates", message: "Mass updates" });
   i18n.t({ id: "label/Merge", message: "Merge" });
   i18n.t({ id: "label/Merged into", message: "Merged into" });
+  i18n.t({ id: "label/Merged keys", message: "Merged keys" });
   i18n.t({ id: "label/Merges", message: "Merges" });
   i18n.t({ id: "label/Message", message: "Message" });
   i18n.t({ id: "label/Message ID", message: "Message ID" });
@@ -240,6 +245,7 @@ export function builtinLabels() {
   i18n.t({ id: "label/Order lines", message: "Order lines" });
   i18n.t({ id: "label/Orders", message: "Orders" });
   i18n.t({ id: "label/Origin", message: "Origin" });
+  i18n.t({ id: "label/Original due date", message: "Original due date" });
   i18n.t({ id: "label/Original value", message: "Original value" });
   i18n.t({ id: "label/Other record", message: "Other record" });
   i18n.t({ id: "label/Outcome", message: "Outcome" });
@@ -309,9 +315,12 @@ export function builtinLabels() {
   i18n.t({ id: "label/Records with history erased", message: "Records with history erased" });
   i18n.t({ id: "label/Records with name retained", message: "Records with name retained" });
   i18n.t({ id: "label/Reference", message: "Reference" });
+  i18n.t({ id: "label/Related records", message: "Related records" });
+  i18n.t({ id: "label/Remedies", message: "Remedies" });
   i18n.t({ id: "label/Reminder", message: "Reminder" });
   i18n.t({ id: "label/Removed at revision", message: "Removed at revision" });
   i18n.t({ id: "label/Repeat", message: "Repeat" });
+  i18n.t({ id: "label/Repeat from", message: "Repeat from" });
   i18n.t({ id: "label/Repeat until", message: "Repeat until" });
   i18n.t({ id: "label/Report", message: "Report" });
   i18n.t({ id: "label/Reports", message: "Reports" });
@@ -326,7 +335,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Response date", message: "Response date" });
   i18n.t({ id: "label/Response due", message: "Response due" });
   i18n.t({ id: "label/Response target (min)", message: "Response target (min)" });
-  i18n.t({ id: "label/Forced restart", message: "Forced restart" });
   i18n.t({ id: "label/Restart refusal reason", message: "Restart refusal reason" });
   i18n.t({ id: "label/Restart requested at", message: "Restart requested at" });
   i18n.t({ id: "label/Restocked", message: "Restocked" });
@@ -370,6 +378,8 @@ export function builtinLabels() {
   i18n.t({ id: "label/Service levels", message: "Service levels" });
   i18n.t({ id: "label/Sessions revoked at", message: "Sessions revoked at" });
   i18n.t({ id: "label/Share", message: "Share" });
+  i18n.t({ id: "label/Share of API traffic shifted", message: "Share of API traffic shifted" });
+  i18n.t({ id: "label/Share of web app traffic shifted", message: "Share of web app traffic shifted" });
   i18n.t({ id: "label/Shared", message: "Shared" });
   i18n.t({ id: "label/Shares", message: "Shares" });
   i18n.t({ id: "label/Ship to", message: "Ship to" });
@@ -436,7 +446,6 @@ export function builtinLabels() {
   i18n.t({ id: "label/Voting status", message: "Voting status" });
   i18n.t({ id: "label/Weaknesses", message: "Weaknesses" });
   i18n.t({ id: "label/Web app serving status", message: "Web app serving status" });
-  i18n.t({ id: "label/Share of web app traffic shifted", message: "Share of web app traffic shifted" });
   i18n.t({ id: "label/Website", message: "Website" });
   i18n.t({ id: "label/Weight (kg)", message: "Weight (kg)" });
   i18n.t({ id: "label/Width (columns)", message: "Width (columns)" });
@@ -450,9 +459,11 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Anonymize", message: "Anonymize" });
   i18n.t({ id: "choice/Any", message: "Any" });
   i18n.t({ id: "choice/Approved", message: "Approved" });
+  i18n.t({ id: "choice/April", message: "April" });
   i18n.t({ id: "choice/Archived", message: "Archived" });
   i18n.t({ id: "choice/Arrived late", message: "Arrived late" });
   i18n.t({ id: "choice/Assigned", message: "Assigned" });
+  i18n.t({ id: "choice/August", message: "August" });
   i18n.t({ id: "choice/Bar chart", message: "Bar chart" });
   i18n.t({ id: "choice/Best case", message: "Best case" });
   i18n.t({ id: "choice/Blocker", message: "Blocker" });
@@ -480,6 +491,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Daily", message: "Daily" });
   i18n.t({ id: "choice/Damaged", message: "Damaged" });
   i18n.t({ id: "choice/Day", message: "Day" });
+  i18n.t({ id: "choice/December", message: "December" });
   i18n.t({ id: "choice/Decision maker", message: "Decision maker" });
   i18n.t({ id: "choice/Delete", message: "Delete" });
   i18n.t({ id: "choice/Delivered", message: "Delivered" });
@@ -496,6 +508,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Exceeds order", message: "Exceeds order" });
   i18n.t({ id: "choice/Failed", message: "Failed" });
   i18n.t({ id: "choice/Fax", message: "Fax" });
+  i18n.t({ id: "choice/February", message: "February" });
   i18n.t({ id: "choice/Flag for review", message: "Flag for review" });
   i18n.t({ id: "choice/Follow up later", message: "Follow up later" });
   i18n.t({ id: "choice/Forecast", message: "Forecast" });
@@ -511,6 +524,9 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Influencer", message: "Influencer" });
   i18n.t({ id: "choice/Invoiced", message: "Invoiced" });
   i18n.t({ id: "choice/Issued", message: "Issued" });
+  i18n.t({ id: "choice/January", message: "January" });
+  i18n.t({ id: "choice/July", message: "July" });
+  i18n.t({ id: "choice/June", message: "June" });
   i18n.t({ id: "choice/Keep", message: "Keep" });
   i18n.t({ id: "choice/Left message", message: "Left message" });
   i18n.t({ id: "choice/Legal obligation", message: "Legal obligation" });
@@ -520,6 +536,8 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Lost", message: "Lost" });
   i18n.t({ id: "choice/Low", message: "Low" });
   i18n.t({ id: "choice/Map", message: "Map" });
+  i18n.t({ id: "choice/March", message: "March" });
+  i18n.t({ id: "choice/May", message: "May" });
   i18n.t({ id: "choice/Meeting", message: "Meeting" });
   i18n.t({ id: "choice/Month", message: "Month" });
   i18n.t({ id: "choice/Monthly", message: "Monthly" });
@@ -534,7 +552,9 @@ export function builtinLabels() {
   i18n.t({ id: "choice/No longer needed", message: "No longer needed" });
   i18n.t({ id: "choice/Normal", message: "Normal" });
   i18n.t({ id: "choice/Note", message: "Note" });
+  i18n.t({ id: "choice/November", message: "November" });
   i18n.t({ id: "choice/Number", message: "Number" });
+  i18n.t({ id: "choice/October", message: "October" });
   i18n.t({ id: "choice/Omitted", message: "Omitted" });
   i18n.t({ id: "choice/On hold", message: "On hold" });
   i18n.t({ id: "choice/Open", message: "Open" });
@@ -567,6 +587,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/Running", message: "Running" });
   i18n.t({ id: "choice/SMS", message: "SMS" });
   i18n.t({ id: "choice/Satisfied", message: "Satisfied" });
+  i18n.t({ id: "choice/September", message: "September" });
   i18n.t({ id: "choice/Shipped", message: "Shipped" });
   i18n.t({ id: "choice/Table", message: "Table" });
   i18n.t({ id: "choice/Task", message: "Task" });
@@ -591,6 +612,7 @@ export function builtinLabels() {
   i18n.t({ id: "choice/active", message: "Active" });
   i18n.t({ id: "choice/alert", message: "Alert" });
   i18n.t({ id: "choice/all", message: "All" });
+  i18n.t({ id: "choice/collision", message: "Collision" });
   i18n.t({ id: "choice/computed", message: "Computed" });
   i18n.t({ id: "choice/conflict", message: "Conflict" });
   i18n.t({ id: "choice/default", message: "Default" });
