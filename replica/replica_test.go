@@ -537,7 +537,7 @@ func TestRebase_MergedParkedAndRejectedOutcomes(t *testing.T) {
 		editOfDeleted := b.commit(patch(catalog.Account, "doomed", b.version("doomed"), text(accDescription, "late")))
 
 		m.editAt(startMillis+1000, patch(catalog.Account, "acme", crm.Version{Rev: rev}, text(accDescription, "theirs"), text(accLegal, "Acme Inc")))
-		m.edit(account("other", text(accTerritory, "south"), text(16, "key-1")))
+		m.edit(account("other", text(accTerritory, "south"), text(16, "KEY-1")))
 		m.edit(crm.Op{Kind: crm.OpDelete, Entity: catalog.Account, Record: id("doomed"), BaseVersion: crm.Version{Rev: m.head()}})
 		m.heal()
 		time.Sleep(2 * time.Minute)
@@ -573,7 +573,7 @@ func TestRebase_PredictsRejection(t *testing.T) {
 		b := start(t, m, t.TempDir())
 		m.set(func() { m.busyReplies = 1 << 20 })
 		b.commit(account("mine", text(accTerritory, "north"), text(16, "K")))
-		m.edit(account("theirs", text(accTerritory, "north"), text(16, "k")))
+		m.edit(account("theirs", text(accTerritory, "north"), text(16, "K")))
 		synctest.Wait()
 		b.want(b.field("mine", accName), "-")
 		b.want(b.field("theirs", accName), "theirs")

@@ -247,10 +247,7 @@ func TestImport_MasterChangedMeanwhile(t *testing.T) {
 			t.Error(diff)
 		}
 		secondImport := importCSV(t, j, accountImport, rows)
-		wantJob(t, j, secondImport, api.JobDone, api.JobCounts{Unchanged: 2, Failed: 1}, "2 deleted")
-		if len(secondImport.Failures) != 1 || !strings.Contains(secondImport.Failures[0].Error, "was merged") {
-			t.Errorf("second import: got failures %+v, want one about the merged account", secondImport.Failures)
-		}
+		wantJob(t, j, secondImport, api.JobDone, api.JobCounts{Unchanged: 3}) // the key of the merged account leads to the survivor
 	})
 }
 

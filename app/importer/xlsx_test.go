@@ -110,6 +110,7 @@ func TestWorkbook_NumberFormats(t *testing.T) {
 		{"contact.birthdate", "h:mm", "0.5", "!not a date"},
 		{"activity.at", "m/d/yy h:mm", "46569.375", "2027-07-01T07:00:00.000Z"},
 		{"activity.at", `yyyy-mm-dd hh:mm:ss" UTC"`, "46569", "2027-07-01T00:00:00.000Z"},
+		{"activity.at", `yyyy-mm-dd hh:mm:ss" UTC-03:30"`, "46569", "2027-07-01T03:30:00.000Z"},
 		{"activity.subject", "h:mm AM/PM", "0.89583333333333337", "21:30"},
 		{"activity.subject", "[h]:mm:ss", "1.5", "36:00:00"},
 		{"account.external_id", "00000", "154", "00154"},

@@ -204,7 +204,7 @@ func (j *Jobs) runImport(ctx context.Context, entry *jobEntry) error {
 			return err
 		}
 	}
-	run := importer.Run{Node: j.nodeFor(entry.Actor).inZone(entry.Spec.Zone), Actor: entry.Actor, DryRun: entry.DryRun, From: entry.Offset, Log: func([]importer.Edit) error { return nil }}
+	run := importer.Run{Node: j.nodeFor(entry.Actor).inZone(entry.Spec.DefaultZone), Actor: entry.Actor, DryRun: entry.DryRun, From: entry.Offset, Log: func([]importer.Edit) error { return nil }}
 	var edits *editLog
 	if !entry.DryRun {
 		var err error

@@ -180,12 +180,12 @@ func (s Service) Start(ctx context.Context, c *app.Call, in Input[api.ImportRequ
 	return s.Jobs.Start(ctx, in.Job, c.Caller, in.Body.ImportSpec, in.Body.DryRun)
 }
 
-// setDefaultZone gives an import that names no time zone the caller's.
+// setDefaultZone makes the caller's time zone the default of an import.
 func setDefaultZone(ctx context.Context, c *app.Call, spec *api.ImportSpec) error {
 	_, err := c.App.Read(ctx, c.Caller, app.Local, func(rd *store.Reader) error {
 		zone, err := c.App.Zone(rd, c.Caller)
-		if spec.Zone == "" {
-			spec.Zone = zone.String()
+		if spec.DefaultZone == "" {
+			spec.DefaultZone = zone.String()
 		}
 		return err
 	})

@@ -119,7 +119,7 @@ func TestTimeZone_ListsAndAgenda(t *testing.T) {
 	}
 }
 
-// A workbook has local times. A time that the clock shows twice keeps its offset.
+// A workbook has local times with their UTC offsets.
 func TestTimeZone_WorkbookExport(t *testing.T) {
 	s := newYearServer(t)
 	for _, at := range []string{"2026-04-04T16:30:00Z", "2026-12-31T20:00:00Z"} {
@@ -133,7 +133,7 @@ func TestTimeZone_WorkbookExport(t *testing.T) {
 	must(t, err)
 	rows, err := workbook.GetRows("Sheet1")
 	must(t, err)
-	if got, want := slices.Concat(rows...), []string{"at", "2026-04-05T02:30:00+10:00", "2027-01-01 07:00:00"}; !slices.Equal(got, want) {
+	if got, want := slices.Concat(rows...), []string{"at", "2026-04-05 02:30:00 UTC+10:00", "2027-01-01 07:00:00 UTC+11:00"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -135,9 +135,6 @@ func importFile(ctx context.Context, c *cli.Env, o *importFlags, name string) er
 	if o.dryRun && o.resume {
 		return cli.UsageError("--resume", "cannot be combined with --dry-run")
 	}
-	if o.spec.Zone == "" {
-		o.spec.DefaultZone = c.TimeZone()
-	}
 	if err := o.spec.Validate(); err != nil {
 		return err
 	}
@@ -198,11 +195,9 @@ func warnIfResumable(ctx context.Context, c *cli.Env, cl *client.Client, job api
 	return err
 }
 
-// sameSpec reports whether the job with spec a was started with b. The node fills in a missing zone.
+// sameSpec reports whether the job with spec a was started with b. The node fills in the default zone.
 func sameSpec(a, b api.ImportSpec) bool {
-	if b.Zone == "" {
-		b.Zone = a.Zone
-	}
+	b.DefaultZone = a.DefaultZone
 	x, errX := json.Marshal(a)
 	y, errY := json.Marshal(b)
 	return errX == nil && errY == nil && string(x) == string(y)
