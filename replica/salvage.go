@@ -240,5 +240,8 @@ func (s *salvager) report() {
 	if s.droppedKeys > 0 {
 		log.Warn("damaged idempotency keys were dropped; a retry with one of them counts as a new request", "keys", s.droppedKeys)
 	}
-	s.r.updateLink(func(l *link) { l.abandonedEdits += len(s.abandoned) })
+	s.r.updateLink(func(l *link) {
+		l.abandonedEdits += len(s.abandoned)
+		l.discardedCorruptRecords += len(s.recovered) + len(s.dropped) // the alarm itself may end before anyone reads the status
+	})
 }

@@ -115,8 +115,8 @@ func TestSalvage_CorruptOutbox(t *testing.T) {
 					t.Errorf("edit %d: %+v %v %v, want code %q", seq, o, ok, err, want)
 				}
 			}
-			if s := m.branch.Status(); s.AbandonedEdits != len(tt.abandoned) || s.Corruption != "" {
-				t.Errorf("%d edits abandoned, damage %q", s.AbandonedEdits, s.Corruption)
+			if s := m.branch.Status(); s.AbandonedEdits != len(tt.abandoned) || s.DiscardedCorruptRecords != len(tt.offsets)-len(tt.abandoned) || s.Corruption != "" {
+				t.Errorf("%d edits abandoned, %d rewritten, damage %q", s.AbandonedEdits, s.DiscardedCorruptRecords, s.Corruption)
 			}
 			log := m.log.String()
 			if n := strings.Count(log, "an edit is damaged"); n != len(tt.abandoned) || n > 0 && !(strings.Contains(log, "Actor:bea") && strings.Contains(log, "Fields:[name]")) {
