@@ -13,15 +13,22 @@ import (
 // faultScripts are run on the link between a branch and its master during writes, each after the branch
 // has recovered from the previous one. A reset follows each black hole, because the branch would otherwise
 // need three missed heartbeats to detect it.
-var faultScripts = []string{
-	"at 0s * up truncate 1kB 300ms",
-	"at 0s * down truncate 1kB 300ms",
-	"at 0s * up blackhole 300ms \n at 300ms * reset",
-	"at 0s * down blackhole 300ms \n at 300ms * reset", // edits are committed, but the branch gets no confirmation
-	"at 0s * delay 20ms 1s \n at 0s * jitter 20ms 1s \n at 0s * loss 10% 1s \n at 500ms * reset",
-	"at 0s * cut 500ms",
-	"at 0s * rate 20kB 1s \n at 500ms * reset",
+var faultScripts = []struct {
+	script string
+	// effect counts what the fault does. If it is set, the fault lasts until the count rises, because a slow
+	// machine may send nothing within a fixed time.
+	effect func(faultnet.Counts) int64
+}{
+	{"at 0s * up truncate 1kB", truncations},
+	{"at 0s * down truncate 1kB", truncations},
+	{"at 0s * up blackhole", func(n faultnet.Counts) int64 { return n.Up.Discarded }},
+	{"at 0s * down blackhole", func(n faultnet.Counts) int64 { return n.Down.Discarded }}, // edits are committed, but the branch gets no confirmation
+	{"at 0s * delay 20ms 1s \n at 0s * jitter 20ms 1s \n at 0s * loss 10% 1s \n at 500ms * reset", nil},
+	{"at 0s * cut 500ms", nil},
+	{"at 0s * rate 20kB 1s \n at 500ms * reset", nil},
 }
+
+func truncations(n faultnet.Counts) int64 { return int64(n.Truncated) }
 
 // TestUnreliableLink runs a branch over a link that truncates, resets, drops and stalls its sessions in
 // the middle of frames. Every edit must be committed exactly once.
@@ -41,11 +48,19 @@ func TestUnreliableLink(t *testing.T) {
 		return Location{}, nil
 	})
 	b := newBranch(ctx, t, c.Replicas[0], 2)
-	for _, text := range faultScripts {
+	run := func(text string) {
 		script, err := faultnet.ParseScript(text)
 		must(t, err)
-		b.awaitCommitted(ctx, t)
 		must(t, script.Run(ctx, map[string]*faultnet.Proxy{"wan": proxy}))
+	}
+	for _, f := range faultScripts {
+		b.awaitCommitted(ctx, t)
+		before := proxy.Counts()
+		run(f.script)
+		if f.effect != nil {
+			must(t, Await(ctx, "the effect of "+f.script, func() (bool, error) { return f.effect(proxy.Counts()) > f.effect(before), nil }))
+			run("at 0s * heal \n at 0s * reset")
+		}
 	}
 	b.stop()
 	verify(ctx, t, c, b.writer, 0)
