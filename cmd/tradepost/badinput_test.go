@@ -286,6 +286,9 @@ func (b *inputFixture) badValues(e *crm.Entity) []badValue {
 }
 
 func (b *inputFixture) badValuesOfField(e *crm.Entity, f *crm.Field) (out []badValue) {
+	if f.Historical { // imports accept it and the API does not, so the channels differ by design
+		return nil
+	}
 	if f.ReadOnly {
 		return []badValue{{fault: "read-only field", text: "1", want: crm.CodeReadOnly}}
 	}

@@ -189,6 +189,9 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 		word += strings.Repeat(string(rune('a'+digit)), 2) // doubled, because search tolerates one wrong letter
 	}
 	word += "x"
+	if strings.HasPrefix(e.Name, "invoice") {
+		n += 1_000_000 // the invoice must exceed its credit note
+	}
 	number := fmt.Sprint(7_100_000 + n)
 	v := &markedField{entity: e, field: f, value: word, marker: word}
 	fixedValues := map[string]any{"exchange_rate.base": "EUR", "exchange_rate.currency": "USD", "share.entity": "account", "share.record": m.ids["account"].String(), "dismissed_duplicate.entity": "account", "dismissed_duplicate.record": m.ids["account"].String(), "dismissed_duplicate.other": m.ids["account"].String(),
