@@ -36,7 +36,7 @@ func TestCurrenciesPage(t *testing.T) {
 	wantContains(t, out[2], "      1        1          0       0        0")                                                                                       // the rate for January 2 already existed
 	wantContains(t, out[3], "Acme", "162.50 EUR", "1 records were excluded: there is no AUD exchange rate for their invoice_date, from 2026-01-04 to 2026-01-04") // 100 + 100 ÷ 1.6
 	wantContains(t, out[4], "150.00 EUR")                                                                                                                         // 100 + 100 ÷ 2
-	wantContains(t, out[5], "2026-Q1", "250.00 EUR")                                                                                                           // 1000 × 0.5 ÷ 2
+	wantContains(t, out[5], "2026-Q1", "250.00 EUR")                                                                                                              // 1000 × 0.5 ÷ 2
 
 	reimport := runImport(t, d, cli.ExitOK, "exchange_rate", rates)
 	if reimport.Unchanged != 2 {
