@@ -1,5 +1,5 @@
 // parsePhoneNumber extracts the phone number from a query string. Softphones may send it as a tel:,
-// callto: or sip: URI. They may also leave it unescaped, so + is not decoded as a space.
+// callto: or sip: URI. They may also leave it unescaped, so + stands for a space only after a digit.
 export function parsePhoneNumber(search: string): string {
   const [, raw = ""] = /[?&]number=([^&]*)/.exec(search) ?? [];
   let number = raw;
@@ -12,5 +12,6 @@ export function parsePhoneNumber(search: string): string {
     .replace(/^"|"$/g, "")
     .replace(/^(tel|callto|sip):/i, "")
     .replace(/[;@].*$/, "")
+    .replace(/(?<=\d.*)\+/g, " ")
     .trim();
 }
