@@ -126,4 +126,16 @@ var Mutants = []Mutant{
 		Name: "corrupt edit treated as intact", File: "replica/salvage.go", Package: "syncproto/syncserver", Test: "TestSalvage_CorruptOutbox",
 		Old: "m.Seq == u.Seq && crm.Chain(m.Prev, u.Bytes) == chain:", New: "m.Seq == u.Seq:",
 	},
+	{
+		Name: "deletion ignores changes that it had not seen", File: "crm/decide/deleted.go", Package: "test/sim", Test: "TestScenarios_EveryPairInBothOrders/accounts",
+		Old: "if err == nil && !had {", New: "if false {",
+	},
+	{
+		Name: "credits beyond the invoice not reported", File: "crm/invariant/invoice.go", Package: "test/sim", Test: "TestScenarios_EveryPairInBothOrders/issued_invoice",
+		Old: "if len(notes) == 0 || invoice.hasStatus(\"void\") {", New: "if true {",
+	},
+	{
+		Name: "repeated undo takes effect", File: "crm/decide/once.go", Package: "test/sim", Test: "TestScenarios_EveryPairInBothOrders/changed_contact",
+		Old: "return log.Has(op.Undoes, c.Field)", New: "return false",
+	},
 }

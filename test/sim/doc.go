@@ -11,6 +11,9 @@
 // real. Sockets, fsync and Raft are simulated. The simulated log gives the FSM exactly the guarantees of
 // Raft and no more.
 //
+// Scripts also contain business operations that collide; see scenarios. The checkers of I27 to I30 state what
+// must hold for them without using the product's own rules.
+//
 // # Network model
 //
 // Sessions use TLS over TCP, so frames within a connection arrive in order and at most once. Reordering,

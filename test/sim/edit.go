@@ -40,6 +40,10 @@ type Edit struct {
 	At           time.Duration
 	Node         crm.NodeID
 	Disk         DiskID
+	NodeTimeline uint64  // timeline that the branch was in; 0 at a master
+	NodeRev      crm.Rev // latest revision that the branch had; 0 at a master
+	Operation    string  // the verb and entity of the first op, such as "ship order"
+	Undoes       EditID  // the edit that it reverts; 0 if it is not an undo
 	Ops          []crm.Op
 	Guards       []crm.Guard
 	Screens      map[store.RecordKey]Screen // what the author saw of each record

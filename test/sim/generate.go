@@ -17,6 +17,7 @@ type Size struct {
 	Masters      int
 	Replicas     int
 	Edits        int
+	Contests     int // scenarios of colliding business operations; their edits and faults are additional
 	Faults       int
 	Reads        int
 	Length       time.Duration // time span of the steps
@@ -25,7 +26,7 @@ type Size struct {
 }
 
 // DefaultSize is large enough to produce useful histories.
-var DefaultSize = Size{Masters: 3, Replicas: 5, Edits: 380, Faults: 20, Reads: 40, Length: 4 * time.Minute, RelayOneIn: 4, RestoreOneIn: 5}
+var DefaultSize = Size{Masters: 3, Replicas: 5, Edits: 380, Contests: 10, Faults: 20, Reads: 40, Length: 4 * time.Minute, RelayOneIn: 4, RestoreOneIn: 5}
 
 // Generate creates a script from a seed. It contains bursts of edits at all branches and masters, on few
 // enough records to cause conflicts, interleaved with reads, faults and recoveries.
@@ -49,6 +50,7 @@ func Generate(seed uint64, size Size) *Script {
 	g.merges()
 	g.reads()
 	g.faults()
+	g.contests()
 	slices.SortStableFunc(g.script.Steps, func(a, b Step) int { return int(a.At - b.At) })
 	return g.script
 }

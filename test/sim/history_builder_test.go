@@ -80,7 +80,7 @@ func (b *historyBuilder) applyMutation(n crm.NodeID, m crm.Mutation) crm.Outcome
 
 // commit records and applies an acknowledged edit whose author saw the records at revision seenRev.
 func (b *historyBuilder) commit(n crm.NodeID, seenRev crm.Rev, ops ...crm.Op) *Edit {
-	e := &Edit{ID: EditID(len(b.Edits) + 1), At: b.now, Node: n, Disk: DiskID{Node: n}, Acked: true, Seq: b.chainTips[n].Seq + 1, Screens: map[store.RecordKey]Screen{}}
+	e := &Edit{ID: EditID(len(b.Edits) + 1), At: b.now, Node: n, Disk: DiskID{Node: n}, NodeTimeline: b.m.ID, NodeRev: seenRev, Acked: true, Seq: b.chainTips[n].Seq + 1, Screens: map[store.RecordKey]Screen{}}
 	for i := range ops {
 		if r := b.m.State(recordOf(ops[i]), seenRev); r != nil {
 			ops[i].BaseVersion = crm.Version{Timeline: uint32(b.m.ID), Rev: seenRev}
@@ -89,7 +89,7 @@ func (b *historyBuilder) commit(n crm.NodeID, seenRev crm.Rev, ops ...crm.Op) *E
 	}
 	e.Ops = ops
 	b.Edits = append(b.Edits, e)
-	o := b.applyMutation(n, crm.Mutation{Actor: e.ID.Actor(), Intent: "test", Ops: ops, Guards: e.Guards})
+	o := b.applyMutation(n, crm.Mutation{Actor: e.ID.Actor(), Intent: "test", KnownRev: seenRev, Ops: ops, Guards: e.Guards})
 	b.ReportedOutcomes = append(b.ReportedOutcomes, ReportedOutcome{Edit: e.ID, Disk: e.Disk, Seq: e.Seq, Decided: true, Outcome: o})
 	return e
 }

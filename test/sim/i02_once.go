@@ -64,7 +64,7 @@ func (t *Timeline) expectedCounter(k store.RecordKey, rev crm.Rev) (sum int64) {
 		before := t.State(k, d.Rev-1)
 		live := before != nil && !before.Deleted
 		for _, op := range d.Mutation.Ops {
-			if op.Entity != k.Entity || op.Record != k.ID {
+			if op.Entity != k.Entity || op.Record != k.ID || t.repeatsUndo(d, op) {
 				continue
 			}
 			live = live || op.Kind == crm.OpCreate || op.Kind == crm.OpRestore

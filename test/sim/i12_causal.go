@@ -94,14 +94,14 @@ func (t *Timeline) lastCommonRev(earlier uint64) crm.Rev {
 	return 0
 }
 
-// eachFieldChange calls check with each field change of every committed edit that was not rejected.
+// eachFieldChange calls check with each field change of every edit that took effect.
 func (h *History) eachFieldChange(check func(fieldChange) error) error {
 	schema := h.schema()
 	for t, lastRev := range h.survivingTimelines() {
 		for i := range t.Decisions {
 			d := &t.Decisions[i]
 			e := h.Edit(d.Edit)
-			if d.Rev > lastRev || e == nil || d.Outcome.Kind == crm.Rejected {
+			if d.Rev > lastRev || e == nil || !tookEffect(d) {
 				continue
 			}
 			if err := t.eachFieldChange(h, schema, d, e, check); err != nil {
@@ -116,7 +116,7 @@ func (t *Timeline) eachFieldChange(h *History, schema *crm.Schema, d *Decision, 
 	for i, op := range d.Mutation.Ops {
 		k := recordOf(op)
 		before, after, entity := t.State(k, d.Rev-1), t.State(k, d.Rev), schema.EntityByID(op.Entity)
-		if before == nil || before.Deleted || after == nil || after.Deleted || entity == nil || op.Kind != crm.OpPatch && op.Kind != crm.OpTransition {
+		if before == nil || before.Deleted || after == nil || after.Deleted || entity == nil || op.Kind != crm.OpPatch && op.Kind != crm.OpTransition || t.repeatsUndo(d, op) {
 			continue
 		}
 		for j, in := range op.Cells {
@@ -131,6 +131,9 @@ func (t *Timeline) eachFieldChange(h *History, schema *crm.Schema, d *Decision, 
 			if target := schema.Entity(c.field.Target); target != nil && !in.Value.IsNull() { // the linked record may have been merged into another
 				if survivor := t.survivorOf(crm.Op{Entity: target.ID, Record: in.Value.Link()}, d.Rev); !survivor.IsZero() {
 					c.requested = crm.LinkValue(survivor)
+					if survivor == k.ID { // a merge clears a link to the record itself
+						c.requested = crm.Value{}
+					}
 				}
 			}
 			if err := check(c); err != nil {

@@ -11,14 +11,14 @@ import (
 
 // losingValuesKept checks I13: when a committed edit conflicts with a value that its author had not seen,
 // the decision creates a review item that holds the losing value. An element is removed from a set only by
-// an author who had seen it. Initial values count like edited ones.
+// an author who had seen it. Initial values count like edited ones, and derived values do not count.
 //
 // Seeing is transitive: an author who saw a value has also seen what its author saw, even if that edit was
 // not accepted or was lost in a restore. A value that a restore brings back counts as seen by authors who
 // saw it replaced.
 func losingValuesKept(h *History) error {
 	return h.eachFieldChange(func(c fieldChange) error {
-		if c.before == nil || c.before.Value.IsNull() || c.field.ConflictPolicy() == crm.Counter {
+		if c.before == nil || c.before.Value.IsNull() || c.before.Stamp.Derived() || c.field.ConflictPolicy() == crm.Counter {
 			return nil
 		}
 		if c.field.ConflictPolicy() == crm.AddWins {

@@ -73,7 +73,10 @@ func (d *Decision) numbers() (out []string) {
 	return out
 }
 
-func tookEffect(d *Decision) bool { return d != nil && d.Outcome.Kind != crm.Rejected }
+// tookEffect reports whether an edit was applied. One that changes an issued document is parked as a whole.
+func tookEffect(d *Decision) bool {
+	return d != nil && d.Outcome.Kind != crm.Rejected && d.Outcome.Code != crm.CodeIssued
+}
 
 func splitNumber(n string) (series string, i int, ok bool) {
 	at := strings.LastIndexByte(n, '-')

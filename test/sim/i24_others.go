@@ -5,12 +5,14 @@ import (
 	"slices"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/store"
 )
 
 // otherFieldsKept checks I24: fields that a mutation does not name keep their values, stamps and elements,
 // including fields that the author's schema lacks. Fields that were and still are derived may change.
-// Merges are exempt, and an edit of a merged record applies to its survivor.
+// So may an order's status, which its shipments determine. Merges and the review items of collisions are
+// exempt, and an edit of a merged record applies to its survivor.
 func otherFieldsKept(h *History) error {
 	for _, t := range h.Timelines {
 		for i := range t.Decisions {
@@ -29,7 +31,7 @@ func otherFieldsKept(h *History) error {
 }
 
 func (d *Decision) checkOtherFields(t *Timeline, before, after *crm.Record) error {
-	if before == nil {
+	if before == nil || before.Entity == crm.EntityReview && before.Value(crm.ReviewKind).Str() == crm.KindCollision {
 		return nil
 	}
 	named := map[crm.FieldID]bool{}
@@ -41,7 +43,7 @@ func (d *Decision) checkOtherFields(t *Timeline, before, after *crm.Record) erro
 	}
 	for _, c := range before.Cells {
 		current := after.Cell(c.Field)
-		if current != nil && current.Stamp.Derived() && c.Stamp.Derived() {
+		if current != nil && current.Stamp.Derived() && (c.Stamp.Derived() || after.Entity == catalog.Order && current.Value.Str() == "shipped") {
 			continue
 		}
 		if !named[c.Field] && (current == nil || current.Stamp != c.Stamp || !current.Value.Equal(c.Value) || !slices.Equal(current.Elems, c.Elems)) {

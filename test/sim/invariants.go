@@ -58,6 +58,10 @@ var Invariants = []Invariant{
 	{"I24", "an edit changes only what it names", otherFieldsKept, nil, ""},
 	{"I25", "after the faults all nodes converge within the time and resource bounds", converges, nil, ""},
 	{"I26", "branch edits lost in a restore of the masters are recommitted exactly once", recommittedAfterRestore, nil, ""},
+	{"I27", "an acknowledged fact is visible, was superseded by an edit that had seen it, or is named by a review item", factsKept, nil, ""},
+	{"I28", "records that contradict each other are named by a review item", collisionsReported, nil, ""},
+	{"I29", "an issued document never changes", issuedUnchanged, nil, ""},
+	{"I30", "an undo takes effect once", undoneOnce, nil, ""},
 }
 
 // Violations returns an error for each invariant that the history violates.

@@ -137,6 +137,7 @@ func (sim *simulation) takeFinalSnapshots() {
 		sim.collectOutcomes()
 	}
 	sim.countResults()
+	sim.countBusiness()
 	for _, n := range sim.nodes() {
 		sim.history.PeakUsage.Bytes = max(sim.history.PeakUsage.Bytes, n.diskUsage())
 	}

@@ -86,7 +86,7 @@ func (s *Sweep) String() string {
 	groups := map[string][]string{}
 	for _, k := range slices.Sorted(maps.Keys(s.Counts)) {
 		group, name := "other", k
-		for _, prefix := range []string{"fault ", "edit ", "read ", "error ", "crash "} {
+		for _, prefix := range []string{"fault ", "edit ", "read ", "error ", "crash ", "operation ", "collision "} {
 			if rest, ok := strings.CutPrefix(k, prefix); ok {
 				group, name = prefix, rest
 			}

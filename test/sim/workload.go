@@ -89,10 +89,11 @@ func parseEditSpec(words []string) (editSpec, error) {
 func (w *workload) editAtBranch(b *branchNode, spec editSpec) {
 	e := w.recordEdit(spec, b.id, b.diskID)
 	var req crm.Request
-	_, err := b.rep.Read(context.Background(), crm.Consistency{}, func(r *store.Reader) (err error) {
+	freshness, err := b.rep.Read(context.Background(), crm.Consistency{}, func(r *store.Reader) (err error) {
 		req, err = w.buildRequest(r, b.diskID, spec, e)
 		return err
 	})
+	e.NodeTimeline, e.NodeRev = freshness.Timeline, freshness.Rev
 	var receipt crm.Receipt
 	if err == nil {
 		receipt, err = b.rep.Commit(context.Background(), req)
@@ -181,6 +182,10 @@ func (w *workload) recordRefusal(e *Edit, nodeName string, err error) {
 
 // buildRequest builds the edit's request from the node's current state or from an earlier screen.
 func (w *workload) buildRequest(r *store.Reader, disk DiskID, spec editSpec, e *Edit) (crm.Request, error) {
+	e.Operation = spec.ops[0][0]
+	if entity, _, ok := strings.Cut(spec.ops[0][1], "/"); ok {
+		e.Operation += " " + entity
+	}
 	for _, words := range spec.ops {
 		b := &opBuilder{workload: w, r: r, disk: disk, edit: e, pageAge: spec.pageAge, words: slices.Clone(words)}
 		if err := opVerbs[words[0]](b); err != nil {
@@ -205,6 +210,8 @@ var opVerbs = map[string]func(*opBuilder) error{
 	"make": (*opBuilder).make, "set": (*opBuilder).set, "clear": (*opBuilder).clear, "add": (*opBuilder).add, "spend": (*opBuilder).spend, "tag": (*opBuilder).tag,
 	"tags": (*opBuilder).tags, "move": (*opBuilder).move, "delete": (*opBuilder).delete, "restore": (*opBuilder).restore, "link": (*opBuilder).link,
 	"merge": (*opBuilder).merge, "grant": (*opBuilder).grant, "revoke": (*opBuilder).grant, "field": (*opBuilder).field,
+	"ship": (*opBuilder).convert, "invoice": (*opBuilder).convert, "credit": (*opBuilder).convert, "pay": (*opBuilder).pay, "reprice": (*opBuilder).reprice,
+	"issue": setStatus("issued"), "void": setStatus("void"), "cancel": setStatus("cancelled"), "hold": setStatus("on_hold"), "undo": (*opBuilder).undo,
 }
 
 // entity returns the entity of a record name such as contact/c3.
@@ -283,7 +290,7 @@ func (b *opBuilder) make() error {
 	}
 	switch e.ID {
 	case catalog.Order:
-		cells["order_date"] = "2026-03-02"
+		cells["order_date"] = documentDate
 	case catalog.Activity:
 		cells["at"] = "2026-03-02T09:00:00Z"
 	}

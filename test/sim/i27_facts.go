@@ -1,0 +1,182 @@
+package sim
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/store"
+)
+
+// factsKept checks I27: every acknowledged fact is visible, or was superseded by an edit that had seen it,
+// or is named by an open review item. It follows each fact from its decision to the end of the run.
+//
+// A deletion, restore or merge must take effect or be named when it is decided, but is not followed further:
+// of a concurrent deletion and restore, the later arrival wins. See "Known limitations" in
+// docs/internals/testing.md.
+func factsKept(h *History) error {
+	final, decisions := h.finalState(), slices.Collect(h.survivingDecisions())
+	for i, d := range decisions {
+		e := h.Edit(d.Edit)
+		if e == nil || !e.Acked {
+			continue
+		}
+		for _, f := range factsOf(final.at(d.Rev), e, d) {
+			if err := f.follow(final, decisions[i:]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// A fact is one statement of an edit: that a field has a value, or that a record is deleted, restored or
+// merged.
+type fact struct {
+	edit     *Edit
+	decision *Decision
+	op       crm.Op
+	field    *crm.Field // nil if the fact is about the whole record
+	value    crm.Value
+	holders  []store.RecordKey // the op's record, and the survivor that the op was applied to
+}
+
+// factsOf returns the facts of an edit. s is the state after its decision.
+func factsOf(s state, e *Edit, d *Decision) (out []fact) {
+	for i, op := range e.Ops {
+		entity := s.schema.EntityByID(op.Entity)
+		if entity == nil || entity.System || s.NewestTimeline().repeatsUndo(d, op) {
+			continue
+		}
+		f := fact{edit: e, decision: d, op: op, holders: []store.RecordKey{recordOf(op)}}
+		if r := s.resolve(recordOf(op)); r != nil && r.ID != op.Record {
+			f.holders = append(f.holders, keyOf(r))
+		}
+		if len(op.Cells) == 0 || !op.MergeSurvivorID().IsZero() {
+			out = append(out, f)
+			continue
+		}
+		for j, in := range op.Cells {
+			if f.field, f.value = entity.FieldByID(in.Field), in.Value; f.field != nil && (op.Kind != crm.OpTransition || j == 1) && !isSetLater(e.Ops[i+1:], op, in.Field) {
+				out = append(out, f)
+			}
+		}
+	}
+	return out
+}
+
+// String describes the fact for messages.
+func (f fact) String() string {
+	if f.field == nil {
+		return fmt.Sprintf("the %s of %s by edit %d", f.op.Kind, recordOf(f.op), f.edit.ID)
+	}
+	return fmt.Sprintf("the value %q of %s.%s from edit %d", f.value, recordOf(f.op), f.field.Name, f.edit.ID)
+}
+
+// follow checks the fact after each of the decisions, the first of which is its own.
+func (f fact) follow(final state, decisions []*Decision) error {
+	var item *crm.Record // the review item that last named the fact
+	for i, d := range decisions {
+		s := final.at(d.Rev)
+		switch {
+		case f.isVisible(s):
+			if i == 0 && (f.field == nil || !f.isStored(s)) {
+				return nil
+			}
+			item = nil
+			continue
+		case item != nil && s.record(keyOf(item)) == item:
+			continue
+		case i > 0 && s.hadSeen(s.Edit(d.Edit), f.edit):
+			return nil
+		}
+		items := s.all(crm.EntityReview)
+		n := slices.IndexFunc(items, func(item *crm.Record) bool { return f.isNamedBy(s, item) })
+		if n < 0 {
+			return fmt.Errorf("%s is not visible after edit %d at rev %d, and no review item names it", f, d.Edit, d.Rev)
+		}
+		item = items[n]
+	}
+	return nil
+}
+
+// isStored reports whether the edit stored the value. If it did not, it repeated the fact of another edit,
+// or the value is derived.
+func (f fact) isStored(s state) bool {
+	return s.cell(s.resolve(recordOf(f.op)), f.field.Name).Stamp.Actor == f.edit.ID.Actor()
+}
+
+// isVisible reports whether a reader finds the fact in the records.
+func (f fact) isVisible(s state) bool {
+	if f.field != nil {
+		return slices.ContainsFunc(f.holders, func(k store.RecordKey) bool { r := s.resolve(k); return !f.isHidden(s, r) && f.hasValue(s, r) })
+	}
+	r := s.resolve(recordOf(f.op))
+	switch {
+	case f.op.Kind == crm.OpDelete:
+		return r == nil || r.Deleted
+	case f.op.Kind == crm.OpRestore:
+		return !f.isHidden(s, r) && r.ID == f.op.Record || r != nil && r == s.at(s.rev-1).record(recordOf(f.op)) && !r.Deleted
+	}
+	return r != nil && r == s.resolve(store.RecordKey{Entity: f.op.Entity, ID: f.op.MergeSurvivorID()})
+}
+
+// isHidden reports whether r is missing or deleted, or is below a record whose deletion the fact's author had
+// not seen.
+func (f fact) isHidden(s state, r *crm.Record) bool {
+	if r == nil || r.Deleted {
+		return true
+	}
+	for p := s.parent(r); p != nil; p = s.parent(p) {
+		if p.Deleted && !s.hadSeen(f.edit, s.editOf(p.Stamp)) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasValue reports whether r has the fact's value. I02 and I13 check the values of counters and sets.
+func (f fact) hasValue(s state, r *crm.Record) bool {
+	c := r.Cell(f.field.ID)
+	switch {
+	case r.Value(f.field.ID).Equal(f.value), f.field.Kind == crm.Choices, f.field.ConflictPolicy() == crm.Counter, c != nil && c.Stamp.Derived():
+		return true
+	case f.field.Kind != crm.Link || f.value.IsNull():
+		return false
+	}
+	target := s.resolve(store.RecordKey{Entity: s.schema.Entity(f.field.Target).ID, ID: f.value.Link()})
+	return target != nil && (target == r || target == s.linked(r, f.field.Name)) // a merge clears a link to the record itself
+}
+
+// isNamedBy reports whether a review item is open and leads a user to the fact: it holds the fact's op or its
+// losing value, or it lists the fact's record, or that record's owner, as affected by a deletion.
+func (f fact) isNamedBy(s state, item *crm.Record) bool {
+	if !isOpen(item) || item.Stamp.Rev < f.decision.Rev {
+		return false
+	}
+	code := crm.Code(item.Value(crm.ReviewCode).Str())
+	mentions := func(k store.RecordKey) bool { return strings.Contains(item.Value(crm.ReviewOps).Str(), k.ID.String()) }
+	if item.Cell(crm.FieldCreatedAt).Stamp.Rev == f.decision.Rev && (code == crm.CodeRedacted || slices.ContainsFunc(f.holders, mentions)) {
+		return true
+	}
+	var lost crm.Side
+	if f.field != nil && item.Value(crm.ReviewField).Str() == f.field.Name && json.Unmarshal([]byte(item.Value(crm.ReviewLost).Str()), &lost) == nil {
+		return lost.Actor == f.edit.ID.Actor()
+	}
+	if code != crm.CodeDeleted && code != crm.CodeInvariant {
+		return false
+	}
+	for _, k := range f.holders {
+		for r := s.resolve(k); r != nil && f.isHidden(s, r); r = s.parent(r) {
+			if s.lists(item, r) || r.ID != k.ID && s.lists(item, s.record(k)) {
+				return true
+			}
+			if !s.entity(r).Owned {
+				break
+			}
+		}
+	}
+	return false
+}
