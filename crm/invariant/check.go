@@ -16,7 +16,7 @@ const maxListed = 50
 // Check enforces the invariants on a mutation whose derived values are computed. It aborts a change to an
 // issued document with [decide.Draft.Hold], reports each invariant that the mutation breaks or breaks
 // further with [decide.Draft.Collide], and closes the collisions that the mutation repairs. It reads
-// nothing if the mutation changes no sales document.
+// nothing unless the mutation changes a sales document, or deletes or restores an account.
 func Check(d *decide.Draft) error {
 	c := &checker{Draft: d, before: &state{source: d.Before()}, after: &state{source: d}}
 	err := c.run()
@@ -31,7 +31,7 @@ type checker struct {
 	subjectsByID  map[crm.RecordID]*subject
 }
 
-// A subject is an order, invoice or credit note that the mutation affects.
+// A subject is an account, order, invoice or credit note that the mutation affects.
 type subject struct {
 	record
 	causes []string // entities of the changed records that affect it
@@ -39,6 +39,7 @@ type subject struct {
 
 // inputs lists, by entity, the fields that the invariants read, and the links that lead toward a subject.
 var inputs = map[string]struct{ fields, links []string }{
+	"account":           {},
 	"order":             {fields: slices.Concat([]string{"status"}, orderPriceFields)},
 	"order_line":        {slices.Concat([]string{"quantity", "shipped", "invoiced"}, linePriceFields), orders},
 	"shipment":          {[]string{"status"}, orders},
@@ -77,14 +78,16 @@ func (c *checker) addSubjects(was, now record) {
 	name := now.e.Name
 	differs := func(field string) bool { return !was.value(field).Equal(now.value(field)) }
 	switch in := inputs[name]; {
-	case !was.exists() && (name == "order" || name == "order_line"):
-		return // nothing is shipped or invoiced yet, which keeps imports of orders fast
+	case !was.exists() && (name == "account" || name == "order" || name == "order_line"):
+		return // nothing is shipped or invoiced yet, which keeps imports fast
 	case was.live() == now.live() && !slices.ContainsFunc(in.fields, differs) && !slices.ContainsFunc(in.links, differs):
 		return
 	}
 	c.addSubject(now, name)
 	c.followLinks(now, name)
 	c.followLinks(was, name)
+	c.addAccountOf(now)
+	c.addAccountOf(was)
 	if name == "invoice" && was.exists() && differs("status") { // its lines may belong to several orders
 		for _, line := range c.after.lines(now) {
 			c.followLinks(line, name)
@@ -106,7 +109,7 @@ func (c *checker) followLinks(r record, cause string) {
 
 // addSubject adds r if its entity is the subject of invariants, and reports whether it is.
 func (c *checker) addSubject(r record, cause string) bool {
-	if r.e.Name != "order" && !slices.Contains(billingDocuments, r.e.Name) {
+	if r.e.Name != "account" && r.e.Name != "order" && !slices.Contains(billingDocuments, r.e.Name) {
 		return false
 	}
 	s := c.subjectsByID[r.ID]

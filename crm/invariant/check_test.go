@@ -14,6 +14,7 @@ const (
 	reprice = "edit order_line/1 unit_price=8_EUR"
 	void    = "edit invoice/i status=void"
 	issue   = "edit invoice/i status=issued"
+	other   = "create account/other name=Other"
 )
 
 type edits = []string
@@ -67,6 +68,12 @@ func TestCheck_Online(t *testing.T) {
 		{"void a credited invoice", edits{invoiced, credit("c", 1)}, void, true},
 		{"overpay", edits{invoiced, pay("p", 100)}, pay("q", 100), false},
 		{"delete a paid draft", edits{draft("i"), pay("p", 10)}, "delete invoice/i", true},
+		{"delete an invoiced account", edits{invoiced}, "delete account/acme", true},
+		{"delete an account with a payment", edits{deposit("p", 5)}, "delete account/acme", true},
+		{"delete an account with a credit note", edits{draft("i"), credit("c", 1)}, "delete account/acme", true},
+		{"delete an account with a void invoice", edits{invoiced, void}, "delete account/acme", false},
+		{"issue a draft of a deleted account", edits{draft("i"), "delete account/acme"}, issue, true},
+		{"merge an invoiced account", edits{invoiced, ship("s", 4), pay("p", 5), other}, "merge account/acme other", false},
 		{"return too much", edits{ship("s", 4)}, receive("r", 5), true},
 	} {
 		c.run(t, tc.name, func(fx *fixture) {
@@ -123,6 +130,8 @@ func TestCheck_OfflineEditsMeet(t *testing.T) {
 		{"one transfer twice", edits{invoiced}, pay("p", 30) + " reference=T1", pay("q", 30) + " reference=T1", "recorded_once", "delete payment/p", false},
 		{"void and payment", edits{invoiced}, void, pay("p", 100), "void_invoice_unsettled", "delete payment/p", true},
 		{"void and credit", edits{invoiced}, void, credit("c", 5), "void_invoice_unsettled", "void credit_note/c", true},
+		{"delete account and invoice", nil, "delete account/acme", invoiced, "deleted_parent", "restore account/acme", true},
+		{"delete account and payment", nil, "delete account/acme", deposit("p", 5), "deleted_parent", "restore account/acme", true},
 		{"delete draft and payment", edits{draft("i")}, "delete invoice/i", pay("p", 10), "settled_invoice_kept", "restore invoice/i", true},
 	} {
 		for name, order := range map[string]edits{"": {tc.a, tc.b}, " reversed": {tc.b, tc.a}} {
@@ -193,6 +202,15 @@ func TestErasure_CleansItemsThatNameTheRecord(t *testing.T) {
 		fx.must("create erasure/e requested_at=2026-01-09T00:00:00Z records=shipment:" + fx.id("shipment/s").String())
 		if fx.items() != nil {
 			fx.Error("the item still describes the erased record")
+		}
+	})
+}
+
+func TestErasure_AppliesToAnInvoicedAccount(t *testing.T) {
+	newCluster(t).run(t, "account", func(fx *fixture) {
+		fx.must(bill("i", 10), "create erasure/e requested_at=2026-01-09T00:00:00Z records=account:"+fx.id("account/acme").String())
+		if got := fx.value("account/acme", "name"); got == "Acme" {
+			fx.Error("the account still has its name")
 		}
 	})
 }

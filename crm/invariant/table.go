@@ -51,6 +51,10 @@ var (
 // table lists the invariants. Those with byEdits come last, because they are reported only if nothing else
 // is reported about the subject.
 var table = []invariant{
+	// Package decide reports other changes below a deleted record under the same name, so a deletion has one item.
+	{name: "deleted_parent", subjects: []string{"account"}, find: deletedWithBilling, ofDeleted: true,
+		refusal: "%s cannot be deleted and have issued invoices, credit notes or payments; keep or restore it, or merge it into another account",
+		message: "One site deleted %s while another recorded an invoice, credit note or payment for it"},
 	{name: "fulfilled_order_kept", subjects: orders, find: deletedAfterFulfillment, ofDeleted: true,
 		refusal: "%s or one of its lines cannot be both deleted and shipped or invoiced; keep or restore it, or first cancel its shipments and void its invoices",
 		message: "One site deleted %s or one of its lines while another shipped or invoiced it"},
