@@ -287,6 +287,12 @@ func (c *existingRecord) value(f *crm.Field) crm.Value {
 	return c.Value(f.ID)
 }
 
+// isCalculated reports whether the field holds a derived value other than a link, such as a total.
+func (c *existingRecord) isCalculated(f *crm.Field) bool {
+	cell := c.Cell(f.ID)
+	return cell != nil && cell.Stamp.Derived() && f.Kind != crm.Link
+}
+
 // A change is a field that a draft sets, with its old and new values.
 type change struct {
 	field              crm.FieldID
@@ -294,7 +300,8 @@ type change struct {
 }
 
 // changes returns the draft's values that differ from the record, sorted by field. If c is nil, it returns
-// all non-null values. An existing record keeps its historical times, such as created_at.
+// all non-null values. An existing record keeps its historical times, such as created_at, and an empty cell
+// does not clear a calculated value.
 func (d *draft) changes(c *existingRecord) ([]change, error) {
 	out := make([]change, 0, len(d.values)+len(d.address))
 	add := func(f *crm.Field, newValue crm.Value) {
@@ -303,7 +310,7 @@ func (d *draft) changes(c *existingRecord) ([]change, error) {
 		}
 	}
 	for f, newValue := range d.values {
-		if c == nil || !f.Historical {
+		if c == nil || !f.Historical && !(newValue.IsNull() && c.isCalculated(f)) {
 			add(f, newValue)
 		}
 	}

@@ -42,8 +42,8 @@ func billingDocumentStatus(f *crm.Field) {
 // invariant.
 func importedFlag() *crm.Field { return yesNo(76, "imported", "Imported", derived) }
 
-// importedTotal keeps the total that an issued document was imported with, because total follows the lines
-// imported so far.
+// importedTotal keeps the total that an issued document was imported with. If it is set, the total does not
+// follow the lines.
 func importedTotal() *crm.Field { return money(77, "imported_total", "Imported total", derived) }
 
 func invoiceLine() *crm.Entity {

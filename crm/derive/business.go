@@ -188,7 +188,7 @@ func (Business) Derives(d *decide.Draft, r *crm.Record, f *crm.Field) (bool, err
 		return false, nil
 	case e.isLine():
 		return f.Name == "amount" && !e.value(r, "unit_price").IsNull(), nil
-	case e.isDocument() && slices.Contains(e.totalFields(), f.Name):
+	case e.isDocument() && slices.Contains(e.totalFields(), f.Name) && e.value(r, "imported_total").IsNull():
 		line := e.entityNamed(d, e.name()+lineSuffix)
 		for l, err := range e.children(d, r.ID, e.name()+lineSuffix) {
 			if err != nil || line.hasAmount(l) {
@@ -294,6 +294,9 @@ func updateDocument(d *decide.Draft, item *recomputeItem) error {
 			t.Amounts[i] = crm.Value{}
 		}
 		line.setDerived(d, l, "amount", t.Amounts[i])
+	}
+	if !item.e.value(r, "imported_total").IsNull() {
+		return item.e.keepImportedTotals(d, r, line, lines, t)
 	}
 	names, values := item.e.totalFields(), []crm.Value{t.Subtotal, t.Discount, t.Tax, t.Total}
 	for i, v := range values[len(values)-len(names):] {

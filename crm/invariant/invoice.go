@@ -15,7 +15,7 @@ func deletedWithSettlements(s *state, invoice record) (out []breach) {
 	if !invoice.Deleted {
 		return nil
 	}
-	for _, doc := range slices.Concat(s.children(invoice, "payment"), filter(s.children(invoice, "credit_note"), isIssued)) {
+	for _, doc := range s.settlements(invoice) {
 		out = append(out, breach{record: doc, remedies: append(invoice.remedy("restore", crm.OpRestore), reversals(doc)...)})
 	}
 	return out
@@ -36,14 +36,9 @@ func voidWithSettlements(s *state, invoice record) (out []breach) {
 	return out
 }
 
-// invoicedAmount returns the total of an invoice, or nil if it is unknown. The lines of an imported invoice
-// may not all have arrived yet.
-func invoicedAmount(invoice record) *big.Rat {
-	total, imported := invoice.value("total").Rat(), invoice.value("imported_total").Rat()
-	if imported != nil && (total == nil || excess(total, imported) == nil) {
-		return imported
-	}
-	return total
+// settlements returns the payments and the issued credit notes of an invoice.
+func (s *state) settlements(invoice record) []record {
+	return slices.Concat(s.children(invoice, "payment"), filter(s.children(invoice, "credit_note"), isIssued))
 }
 
 // creditedBeyondInvoice finds credit notes that add up to more than the invoice or than one of its lines. A
@@ -54,7 +49,7 @@ func creditedBeyondInvoice(s *state, invoice record) (out []breach) {
 	if len(notes) == 0 || invoice.hasStatus("void") {
 		return nil
 	}
-	if total := invoicedAmount(invoice); total != nil {
+	if total := invoice.value("total").Rat(); total != nil {
 		if over := excess(sum(notes, "total"), total); over != nil {
 			out = append(out, breach{record: invoice, excess: over, others: notes, remedies: reversals(notes...)})
 		}
@@ -96,7 +91,7 @@ func unpricedLines(s *state, invoice record) (out []breach) {
 // overpaid finds payments that, with the credit notes, exceed the invoice. A user may record that, because
 // the money has arrived.
 func overpaid(s *state, invoice record) []breach {
-	total := invoicedAmount(invoice)
+	total := invoice.value("total").Rat()
 	if total == nil || invoice.hasStatus("void") {
 		return nil
 	}
@@ -104,7 +99,7 @@ func overpaid(s *state, invoice record) []breach {
 	if over == nil || invoice.number("paid").Sign() == 0 {
 		return nil
 	}
-	docs := slices.Concat(s.children(invoice, "payment"), filter(s.children(invoice, "credit_note"), isIssued))
+	docs := s.settlements(invoice)
 	var edits []crm.Stamp
 	for _, doc := range docs {
 		edits = append(edits, doc.stamps("invoice", "amount", "status")...)

@@ -126,14 +126,10 @@ func (c *checker) alters(doc, was, now record) bool {
 		!isImported(doc) && c.overrides(was, slices.Concat(contentFields, balanceFields))
 }
 
-// acceptsLines reports whether lines may be added to a locked document. An imported document accepts them
-// until they add up to the total that it was imported with.
+// acceptsLines reports whether lines may be added to a locked document. Package derive keeps the lines of an
+// imported document within its total. Without a total, the first payment or credit note makes it final.
 func (c *checker) acceptsLines(doc record) bool {
-	total := doc.value("imported_total")
-	isComplete := func(r record) bool {
-		return r.stamps("total") == nil && r.value("total").Rat() != nil && r.number("total").Cmp(total.Rat()) == 0
-	}
-	return isImported(doc) && (total.IsNull() || !isComplete(doc) || isComplete(c.after.get(doc.e, doc.ID)))
+	return isImported(doc) && (!doc.value("imported_total").IsNull() || len(c.before.settlements(doc)) == 0)
 }
 
 // edits reports whether a user's edit changed the field. A merge of the linked record changes the value but

@@ -2,6 +2,7 @@ package invariant_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tradepost-crm/tradepost/crm"
@@ -67,6 +68,32 @@ func TestIssued_Import(t *testing.T) {
 		if got := fx.value("invoice/i", "balance"); got != "20.00 EUR" {
 			fx.Errorf("balance is %s", got)
 		}
+	})
+	priced := func(name, price string) string {
+		return lines + "create invoice_line/" + name + " invoice=i quantity=1 unit_price=" + price
+	}
+	c.run(t, "the total stays", func(fx *fixture) {
+		fx.must(header)
+		fx.expect(crm.CodeIssued, priced("a", "5000_EUR"))
+		fx.expect(crm.CodeInvalid, priced("a", "60_USD"))
+		fx.expect("", priced("a", "60_EUR"))
+		fx.expect(crm.CodeIssued, priced("b", "60_EUR"))
+		fx.expect(crm.CodeIssued, "as invoice.import; edit invoice/i total=60_EUR")
+		if got := fx.value("invoice/i", "balance"); got != "100.00 EUR" {
+			fx.Errorf("balance is %s", got)
+		}
+		fx.expect("", priced("b", "40_EUR"))
+		fx.expect(crm.CodeIssued, priced("c", "-10_EUR"))
+	})
+	c.run(t, "tax rounded differently", func(fx *fixture) {
+		fx.must(header, priced("a", "84.04_EUR tax_rate=19")) // 100.01
+		if got := fx.value("invoice/i", "balance"); got != "100.00 EUR" {
+			fx.Errorf("balance is %s", got)
+		}
+	})
+	c.run(t, "no total", func(fx *fixture) {
+		fx.must(strings.TrimSuffix(header, "total=100_EUR"), lines+line("a"), lines+line("b"), pay("p", 100))
+		fx.expect(crm.CodeIssued, priced("c", "999_EUR"))
 	})
 	c.run(t, "undo", func(fx *fixture) {
 		fx.must(header, lines+line("a"), "as import.undo; delete invoice_line/a", "as import.undo; delete invoice/i", "restore invoice/i", "restore invoice_line/a")

@@ -1,0 +1,62 @@
+package derive
+
+import (
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/decimal"
+)
+
+// keepImportedTotals is the last step of updateDocument for a document that was imported as issued, with a
+// total. The imported amounts stay, because the customer has the original. The others are derived only while
+// the lines, whose totals are t, add up to the imported total.
+func (e entity) keepImportedTotals(d *decide.Draft, r *crm.Record, line entity, lines []*crm.Record, t Totals) error {
+	order := e.compareWithImported(r, line, lines, t)
+	if was, _, previous := e.previousState(d, r, line, lines); len(lines) > len(previous) {
+		before, err := e.totals(was, line, previous)
+		wasComplete := err == nil && slices.ContainsFunc(previous, line.hasAmount) && crm.Compare(before.Total, t.Total) != 0 &&
+			before.Total.Rat().Cmp(e.value(r, "imported_total").Rat()) == 0
+		if _, err := commonCurrency("", e.value(r, "imported_total"), t.Total); err != nil {
+			return reject(d, e, r, err)
+		}
+		if order > 0 || wasComplete {
+			name := strings.TrimSpace(strings.ReplaceAll(e.Name, "_", " ") + " " + e.TitleOf(r))
+			return d.Hold(r, name+" is issued, and this line does not fit in its imported total; correct the line, or undo the import of the document and correct its total")
+		}
+	}
+	for i, v := range []crm.Value{t.Subtotal, t.Discount, t.Tax} {
+		if order != 0 {
+			v = crm.Value{}
+		}
+		if !e.hasEnteredValue(r, documentTotals[i]) {
+			e.setDerived(d, r, documentTotals[i], v)
+		}
+	}
+	return nil
+}
+
+// compareWithImported returns -1, 0 or 1 if the lines fall short of the imported total, reach it or go beyond
+// it. The other system may have rounded the tax of each line, so each taxed line may add one minor unit.
+func (e entity) compareWithImported(r *crm.Record, line entity, lines []*crm.Record, t Totals) int {
+	imported := e.value(r, "imported_total").Rat()
+	diff := new(big.Rat).Sub(t.Total.Rat(), imported)
+	if e.value(r, "discount").IsNull() && e.hasEnteredValue(r, "discount_amount") {
+		diff.Sub(diff, e.value(r, "discount_amount").Rat())
+	}
+	taxed := new(big.Int)
+	for _, l := range lines {
+		if line.value(l, "tax_rate").Int() != 0 {
+			taxed.Add(taxed, one.n)
+		}
+	}
+	switch {
+	case new(big.Rat).Abs(diff).Cmp(new(big.Rat).SetFrac(taxed, decimal.Pow10(int(t.Total.Scale())))) <= 0:
+		return 0
+	case imported.Sign() < 0:
+		return -diff.Sign()
+	}
+	return diff.Sign()
+}
