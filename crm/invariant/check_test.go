@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	cancel  = "edit order/o status=cancelled"
-	hold    = "edit order/o status=on_hold"
-	reprice = "edit order_line/1 unit_price=8_EUR"
-	void    = "edit invoice/i status=void"
-	issue   = "edit invoice/i status=issued"
-	other   = "create account/other name=Other"
+	cancel   = "edit order/o status=cancelled"
+	hold     = "edit order/o status=on_hold"
+	reprice  = "edit order_line/1 unit_price=8_EUR"
+	void     = "edit invoice/i status=void"
+	issue    = "edit invoice/i status=issued"
+	negative = "create invoice/i account=acme status=issued invoice_date=2026-01-06 total=-50_EUR"
+	other    = "create account/other name=Other"
 )
 
 type edits = []string
@@ -74,6 +75,12 @@ func TestCheck_Online(t *testing.T) {
 		{"delete an account with a void invoice", edits{invoiced, void}, "delete account/acme", false},
 		{"issue a draft of a deleted account", edits{draft("i"), "delete account/acme"}, issue, true},
 		{"merge an invoiced account", edits{invoiced, ship("s", 4), pay("p", 5), other}, "merge account/acme other", false},
+		{"credit a negative amount", edits{invoiced}, credit("c", -5), true},
+		{"issue a negative credit note", edits{invoiced, "create credit_note/c invoice=i credit_date=2026-01-07 total=-500_EUR"}, "edit credit_note/c status=issued", true},
+		{"credit a negative invoice", edits{negative}, "create credit_note/c invoice=i status=issued credit_date=2026-01-07 total=-50_EUR", false},
+		{"refund too much", edits{invoiced, pay("p", 40)}, pay("q", -41), true},
+		{"delete a refunded payment", edits{invoiced, pay("p", 40), pay("q", -40)}, "delete payment/p", true},
+		{"refund a negative invoice", edits{negative}, pay("p", -50), false},
 		{"return too much", edits{ship("s", 4)}, receive("r", 5), true},
 	} {
 		c.run(t, tc.name, func(fx *fixture) {
@@ -132,6 +139,7 @@ func TestCheck_OfflineEditsMeet(t *testing.T) {
 		{"void and credit", edits{invoiced}, void, credit("c", 5), "void_invoice_unsettled", "void credit_note/c", true},
 		{"delete account and invoice", nil, "delete account/acme", invoiced, "deleted_parent", "restore account/acme", true},
 		{"delete account and payment", nil, "delete account/acme", deposit("p", 5), "deleted_parent", "restore account/acme", true},
+		{"two refunds", edits{invoiced, pay("p", 40)}, pay("q", -40), pay("r", -30), "refund_within_paid", "delete payment/r", true},
 		{"delete draft and payment", edits{draft("i")}, "delete invoice/i", pay("p", 10), "settled_invoice_kept", "restore invoice/i", true},
 	} {
 		for name, order := range map[string]edits{"": {tc.a, tc.b}, " reversed": {tc.b, tc.a}} {

@@ -75,6 +75,32 @@ func creditedBeyondInvoice(s *state, invoice record) (out []breach) {
 	return out
 }
 
+// negativeCredit finds an issued credit note that would increase its invoice. Only an invoice with a negative
+// total, such as one for returned goods, is credited with negative amounts.
+func negativeCredit(s *state, note record) []breach {
+	if !isIssued(note) || note.number("total").Sign() >= 0 || s.linked(note, "invoice").number("total").Sign() < 0 {
+		return nil
+	}
+	return []breach{{record: note, excess: new(big.Rat).Neg(note.number("total")), remedies: reversals(note)}}
+}
+
+// refundedBeyondPaid finds refunds that exceed the payments of an invoice. A negative total is owed to the
+// customer, so it may be refunded too.
+func refundedBeyondPaid(s *state, invoice record) []breach {
+	if invoice.number("paid").Sign() >= 0 || invoice.hasStatus("void") {
+		return nil
+	}
+	payments, over := s.children(invoice, "payment"), new(big.Rat)
+	if total := invoice.number("total"); total.Sign() < 0 {
+		over.Set(total)
+	}
+	if over.Sub(over, sum(payments, "amount")).Sign() <= 0 {
+		return nil
+	}
+	refunds := filter(payments, func(p record) bool { return p.number("amount").Sign() < 0 })
+	return []breach{{record: invoice, excess: over, others: payments, remedies: reversals(refunds...), undoable: true}}
+}
+
 // unpricedLines finds the lines of an invoice issued here that have a quantity but no price.
 func unpricedLines(s *state, invoice record) (out []breach) {
 	if !isIssued(invoice) || isImported(invoice) {
