@@ -21,6 +21,23 @@ func deletedWithBilling(s *state, account record) (out []breach) {
 	return out
 }
 
+// receivedTwice finds the identical payments of an account. Two of them collide here only if at least one is
+// unallocated: an invoice reports its own payments, and a transfer may be split evenly between invoices.
+func receivedTwice(s *state, account record) []breach {
+	out := identicalPayments(s.children(account, "payment"))
+	for i := range out {
+		b := &out[i]
+		b.sides[1], b.remedies = nil, nil
+		for _, other := range b.others {
+			b.remedies = append(b.remedies, other.remedy("delete", crm.OpDelete)...)
+			if b.record.value("invoice").IsNull() || other.value("invoice").IsNull() {
+				b.sides[1] = append(b.sides[1], other.stamps("created_at")...)
+			}
+		}
+	}
+	return out
+}
+
 // addAccountOf adds the account of r, which may be any changed record, if r can affect its invariants. An
 // account may have many documents, so most changes must not make it a subject.
 func (c *checker) addAccountOf(r record) {
@@ -35,7 +52,9 @@ func (c *checker) addAccountOf(r record) {
 	default:
 		return
 	}
-	if account := c.after.linked(r, "account"); account.exists() && account.Deleted {
+	// Only the masters can find that a branch's new payment repeats one that the branch did not have.
+	mayRepeat := cause == "payment" && !r.value("reference").IsNull() && !((c.AtMaster() || c.Optimistic()) && c.createdNow(r))
+	if account := c.after.linked(r, "account"); account.exists() && (account.Deleted || mayRepeat) {
 		c.addSubject(account, cause)
 	}
 }

@@ -140,6 +140,10 @@ func TestCheck_OfflineEditsMeet(t *testing.T) {
 		{"delete account and invoice", nil, "delete account/acme", invoiced, "deleted_parent", "restore account/acme", true},
 		{"delete account and payment", nil, "delete account/acme", deposit("p", 5), "deleted_parent", "restore account/acme", true},
 		{"two refunds", edits{invoiced, pay("p", 40)}, pay("q", -40), pay("r", -30), "refund_within_paid", "delete payment/r", true},
+		{"one deposit twice", nil, deposit("p", 30) + " reference=T1", deposit("q", 30) + " reference=T1", "recorded_once", "delete payment/p", false},
+		{"one transfer, allocated once", edits{invoiced}, pay("p", 30) + " reference=T1", deposit("q", 30) + " reference=T1", "recorded_once", "delete payment/q", false},
+		{"two deposits", nil, deposit("p", 30) + " reference=T1", deposit("q", 30) + " reference=T2", "", "", false},
+		{"two deposits without a reference", nil, deposit("p", 30), deposit("q", 30), "", "", false},
 		{"delete draft and payment", edits{draft("i")}, "delete invoice/i", pay("p", 10), "settled_invoice_kept", "restore invoice/i", true},
 	} {
 		for name, order := range map[string]edits{"": {tc.a, tc.b}, " reversed": {tc.b, tc.a}} {

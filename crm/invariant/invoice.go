@@ -133,21 +133,29 @@ func overpaid(s *state, invoice record) []breach {
 	return []breach{{record: invoice, excess: over, others: docs, remedies: reversals(docs...), sides: [2][]crm.Stamp{edits, edits}}}
 }
 
-// recordedTwice finds identical shipments or invoices of an order, and identical credit notes or payments of
-// an invoice. Equal installments are common, so payments are identical only if they have the same reference.
+// recordedTwice finds identical shipments or invoices of an order, identical credit notes of an invoice, and
+// identical payments of an invoice or account. Equal installments are common, so payments are identical only
+// if they have the same reference.
 func recordedTwice(s *state, subject record) []breach {
 	if subject.e.Name == "order" {
 		return slices.Concat(
 			identical(filter(s.children(subject, "shipment"), func(r record) bool { return !r.hasStatus("failed", "cancelled") }), s.itemsOf("order_line")),
 			identical(filter(s.children(subject, "invoice"), isNotVoid), s.itemsOf("order_line")))
 	}
+	if subject.e.Name == "account" {
+		return receivedTwice(s, subject)
+	}
 	found := identical(filter(s.children(subject, "credit_note"), isNotVoid), s.itemsOf("invoice_line"))
 	if subject.number("paid").Sign() == 0 {
 		return found
 	}
-	return append(found, identical(filter(s.children(subject, "payment"), func(r record) bool { return !r.value("reference").IsNull() }), func(payment record) string {
+	return append(found, identicalPayments(s.children(subject, "payment"))...)
+}
+
+func identicalPayments(payments []record) []breach {
+	return identical(filter(payments, func(r record) bool { return r.value("reference").Str() != "" }), func(payment record) string {
 		return payment.number("amount").String() + " " + payment.value("reference").Str()
-	})...)
+	})
 }
 
 // itemsOf returns a function that describes a document by the source lines and quantities that it covers,

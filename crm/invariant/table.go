@@ -94,7 +94,7 @@ var table = []invariant{
 		message: "One site changed the products or prices of %s while another shipped or invoiced it"},
 	{name: "payment_within_invoice", subjects: invoices, find: overpaid, byEdits: true, onlyAfter: []string{"invoice", "payment", "credit_note"},
 		message: "Payments or credit notes from two sites add up to more than the total of %s. Remove a payment that was recorded twice, or refund the difference"},
-	{name: "recorded_once", subjects: []string{"order", "invoice"}, find: recordedTwice, byEdits: true, onlyAfter: []string{"shipment", "invoice", "payment", "credit_note"},
+	{name: "recorded_once", subjects: []string{"account", "order", "invoice"}, find: recordedTwice, byEdits: true, onlyAfter: []string{"shipment", "invoice", "payment", "credit_note"},
 		message: "Two sites each recorded the same shipment, invoice, credit note or payment for %s. Dismiss this item if both are correct"},
 	{name: "issued_as_seen", subjects: billingDocuments, find: issuedContent, byEdits: true, onlyAfter: billingDocuments,
 		message: "One site issued %s while another changed the draft, so the customer's copy may differ from it"},
