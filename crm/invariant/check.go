@@ -80,6 +80,7 @@ func (c *checker) addSubjects(was, now record) {
 	switch in := inputs[name]; {
 	case !was.exists() && (name == "account" || name == "order" || name == "order_line"):
 		return // nothing is shipped or invoiced yet, which keeps imports fast
+	case name == "order" && c.edits(was, now, "account"): // not an input, so that a merge of accounts checks no orders
 	case was.live() == now.live() && !slices.ContainsFunc(in.fields, differs) && !slices.ContainsFunc(in.links, differs):
 		return
 	}

@@ -15,6 +15,7 @@ const (
 	void     = "edit invoice/i status=void"
 	issue    = "edit invoice/i status=issued"
 	negative = "create invoice/i account=acme status=issued invoice_date=2026-01-06 total=-50_EUR"
+	move     = "edit order/o account=other"
 	other    = "create account/other name=Other"
 )
 
@@ -81,6 +82,12 @@ func TestCheck_Online(t *testing.T) {
 		{"refund too much", edits{invoiced, pay("p", 40)}, pay("q", -41), true},
 		{"delete a refunded payment", edits{invoiced, pay("p", 40), pay("q", -40)}, "delete payment/p", true},
 		{"refund a negative invoice", edits{negative}, pay("p", -50), false},
+		{"move an untouched order", edits{other}, move, false},
+		{"move an invoiced order", edits{other, invoiced}, move, true},
+		{"move a shipped order", edits{other, ship("s", 4)}, move, true},
+		{"move an order with a void invoice", edits{other, invoiced, void}, move, false},
+		{"ship a moved order", edits{other, move}, ship("s", 4), false},
+		{"create a shipped order", nil, "create order/n account=acme order_date=2026-01-05 status=confirmed; create shipment/n order=n status=in_transit", false},
 		{"return too much", edits{ship("s", 4)}, receive("r", 5), true},
 	} {
 		c.run(t, tc.name, func(fx *fixture) {
@@ -144,6 +151,8 @@ func TestCheck_OfflineEditsMeet(t *testing.T) {
 		{"one transfer, allocated once", edits{invoiced}, pay("p", 30) + " reference=T1", deposit("q", 30) + " reference=T1", "recorded_once", "delete payment/q", false},
 		{"two deposits", nil, deposit("p", 30) + " reference=T1", deposit("q", 30) + " reference=T2", "", "", false},
 		{"two deposits without a reference", nil, deposit("p", 30), deposit("q", 30), "", "", false},
+		{"move and invoice", edits{other}, move, ship("s", 4) + ";" + invoiced, "fulfilled_for_order_account", "revert order/o", false},
+		{"move and shipment", edits{other}, move, ship("s", 4), "fulfilled_for_order_account", "recall shipment/s", false},
 		{"delete draft and payment", edits{draft("i")}, "delete invoice/i", pay("p", 10), "settled_invoice_kept", "restore invoice/i", true},
 	} {
 		for name, order := range map[string]edits{"": {tc.a, tc.b}, " reversed": {tc.b, tc.a}} {

@@ -255,6 +255,28 @@ func repricedAfterFulfillment(s *state, order record) (out []breach) {
 	return out
 }
 
+// movedAfterFulfillment finds the invoices of an order that a user moved to another account, or its shipments
+// if it has no invoice. Shipments name no account, so any move contradicts them. A user may invoice another
+// account than the order's, and may move the order to the account that was invoiced.
+func movedAfterFulfillment(s *state, order record) (out []breach) {
+	moved := order.stamps("account")
+	if slices.Equal(moved, order.stamps("created_at")) {
+		return nil
+	}
+	docs := s.fulfillments(order)
+	if billed := filter(docs, isIssued); len(billed) > 0 {
+		for _, invoice := range billed {
+			out = append(out, differences(order, invoice, invoice, []string{"account"})...)
+		}
+		return out
+	}
+	for _, shipment := range docs {
+		out = append(out, breach{record: shipment, detail: order.value("account").String(), remedies: reversals(shipment),
+			sides: [2][]crm.Stamp{moved, shipment.stamps("status")}, forbidden: moved})
+	}
+	return out
+}
+
 // differences returns a breach for each field in which original, an order or order line, differs from its
 // copy in the shipment or invoice doc.
 func differences(original, copied, doc record, fields []string) (out []breach) {
