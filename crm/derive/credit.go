@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
 const day = 24 * time.Hour
@@ -83,6 +84,7 @@ func (x *quotaTracker) owed(change *orderChange, limit *crm.Record) (crm.Value, 
 		return crm.Value{}, nil
 	}
 	if invoice := x.order.entityNamed(x.Draft, "invoice"); invoice.compatibleField("paid") != nil && invoice.Field("order") != nil && invoice.Field("order").Kind == crm.Link && (change.was != nil || change.billingChanged) {
+		unpaid, replaced := times(sum, 0), false
 		for r, err := range x.Children(crm.Child{Entity: invoice.Entity, Field: invoice.Field("order")}, change.id) {
 			if err != nil {
 				return sum, err
@@ -92,6 +94,13 @@ func (x *quotaTracker) owed(change *orderChange, limit *crm.Record) (crm.Value, 
 					sum = remaining
 				}
 			}
+			if next, ok := plus(unpaid, invoice.value(r, "balance")); ok {
+				unpaid = next
+			}
+			replaced = replaced || invariant.FullyCredited(invoice.Entity, r)
+		}
+		if replaced { // what was credited may have been invoiced again
+			sum = maxValue(sum, unpaid)
 		}
 	}
 	if sum.Int() <= 0 {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/decide"
+	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
 // A fulfillmentKind describes a document type whose lines fulfill order lines: shipments or invoices. Each
@@ -19,6 +20,11 @@ type fulfillmentKind struct {
 var fulfillmentKinds = [...]fulfillmentKind{
 	{"shipment", []string{"in_transit", "delivered"}, "shipped", "shipment_status"},
 	{"invoice", []string{"draft", "issued"}, "invoiced", "invoice_status"},
+}
+
+// counts reports whether the document r counts toward the fulfilled quantities.
+func (f fulfillmentKind) counts(doc entity, r *crm.Record) bool {
+	return slices.Contains(f.activeStatuses, doc.value(r, "status").Str()) && !invariant.FullyCredited(doc.Entity, r)
 }
 
 // updateFulfillment recomputes the shipped and invoiced quantities of order lines. An entered shipped
@@ -96,7 +102,7 @@ func (f fulfillmentKind) affectedLines(d *decide.Draft, line entity) (lines reco
 			}
 		case now.Entity == line.ID && (was != nil || !line.value(now, f.quantityField).IsNull()) && line.fieldsChanged(was, now, []string{f.quantityField}):
 			lines.add(now.ID, line, 0)
-		case now.Entity == doc.ID && was != nil && doc.fieldsChanged(was, now, []string{"status"}):
+		case now.Entity == doc.ID && was != nil && (doc.fieldsChanged(was, now, []string{"status"}) || f.counts(doc, was) != f.counts(doc, now)):
 			for l, err := range doc.children(d, now.ID, docLine.Name) {
 				if err != nil {
 					return lines, err
@@ -137,7 +143,7 @@ func (f fulfillmentKind) updateQuantity(d *decide.Draft, item *recomputeItem) er
 		if err != nil {
 			return err
 		}
-		if parent == nil || parent.Deleted || !slices.Contains(f.activeStatuses, doc.value(parent, "status").Str()) {
+		if parent == nil || parent.Deleted || !f.counts(doc, parent) {
 			continue
 		}
 		next, ok := plus(sum, docLine.value(l, "quantity"))

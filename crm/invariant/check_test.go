@@ -88,6 +88,8 @@ func TestCheck_Online(t *testing.T) {
 		{"move an order with a void invoice", edits{other, invoiced, void}, move, false},
 		{"ship a moved order", edits{other, move}, ship("s", 4), false},
 		{"create a shipped order", nil, "create order/n account=acme order_date=2026-01-05 status=confirmed; create shipment/n order=n status=in_transit", false},
+		{"invoice again after a full credit", edits{invoiced, credit("c", 10), reprice}, bill("j", 10), false},
+		{"void the credit note of a replaced invoice", edits{invoiced, credit("c", 10), bill("j", 10)}, "edit credit_note/c status=void", true},
 		{"return too much", edits{ship("s", 4)}, receive("r", 5), true},
 	} {
 		c.run(t, tc.name, func(fx *fixture) {

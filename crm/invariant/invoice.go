@@ -140,7 +140,7 @@ func recordedTwice(s *state, subject record) []breach {
 	if subject.e.Name == "order" {
 		return slices.Concat(
 			identical(filter(s.children(subject, "shipment"), func(r record) bool { return !r.hasStatus("failed", "cancelled") }), s.itemsOf("order_line")),
-			identical(filter(s.children(subject, "invoice"), isNotVoid), s.itemsOf("order_line")))
+			identical(filter(s.children(subject, "invoice"), isBilled), s.itemsOf("order_line")))
 	}
 	if subject.e.Name == "account" {
 		return receivedTwice(s, subject)

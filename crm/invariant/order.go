@@ -51,6 +51,16 @@ func isInForce(invoice record) bool {
 	return invoice.hasStatus("issued") && (credited.Sign() == 0 || excess(invoice.number("total"), credited) != nil)
 }
 
+// FullyCredited reports whether r, a record of e, is an issued invoice whose credit notes cover its total.
+// Like a void invoice, it leaves its order lines to be invoiced again.
+func FullyCredited(e *crm.Entity, r *crm.Record) bool {
+	invoice := record{r, e}
+	return e.Name == "invoice" && isIssued(invoice) && !isInForce(invoice)
+}
+
+// isBilled reports whether the invoice counts toward the invoiced quantities of its order lines.
+func isBilled(invoice record) bool { return invoice.hasStatus("draft") || isInForce(invoice) }
+
 // documentsOf returns the live shipments or invoices that have a line for the order line and satisfy keep.
 func (s *state) documentsOf(line record, entity string, keep func(record) bool) (out []record) {
 	for _, l := range s.children(line, entity+"_line") {
@@ -160,7 +170,7 @@ func fulfilledBeyondOrder(s *state, order record) (out []breach) {
 		for _, kind := range []struct {
 			field, entity string
 			counts        func(record) bool
-		}{{"shipped", "shipment", hasShipped}, {"invoiced", "invoice", isNotVoid}} {
+		}{{"shipped", "shipment", hasShipped}, {"invoiced", "invoice", isBilled}} {
 			n := line.number(kind.field)
 			over := excess(n, ordered)
 			if n.Sign() > 0 && ordered.Sign() < 0 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
 // A DocumentConversion is a request to create an order from a quote, a shipment or an invoice from an
@@ -128,6 +129,11 @@ func fieldValue(e *crm.Entity, r *crm.Record, name string) crm.Value {
 	return crm.Value{}
 }
 
+// isActive reports whether the target document r counts as converted quantity.
+func (c *converter) isActive(r *crm.Record) bool {
+	return !r.Deleted && !slices.Contains(c.inactiveStatuses, fieldValue(c.target, r, "status").Str()) && !invariant.FullyCredited(c.target, r)
+}
+
 func (c *converter) checkSourceStatus() error {
 	status := fieldValue(c.source, c.From, "status").Str()
 	switch {
@@ -160,7 +166,7 @@ func (c *converter) checkEarlierDocs() error {
 		if c.sourceLineField == "" {
 			return c.reject(crm.CodeExists, "already converted to %s %s (%s); use that record", c.Target, c.target.TitleOf(r), r.ID)
 		}
-		if slices.Contains(c.inactiveStatuses, fieldValue(c.target, r, "status").Str()) {
+		if !c.isActive(r) {
 			continue
 		}
 		if c.earlierDocs = append(c.earlierDocs, r); c.Portions != nil {
@@ -229,7 +235,7 @@ func (c *converter) checkRepeated() error {
 		switch {
 		case r == nil || err != nil:
 			return err
-		case !r.Deleted && !slices.Contains(c.inactiveStatuses, fieldValue(c.target, r, "status").Str()):
+		case c.isActive(r):
 			return c.reject(crm.CodeExists, "you already %s the same items: %s (%s). To create another, change a field such as the description",
 				c.participle, strings.TrimSpace(c.target.Label+" "+c.target.TitleOf(r)), r.ID)
 		}

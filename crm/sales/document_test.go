@@ -371,6 +371,20 @@ func TestDocumentConversion_InvoicesAndCredits(t *testing.T) {
 	fx.wantError(fx.convert("invoice/b", "credit_note/b", sales.DocumentConversion{}), crm.CodeTransition, "void")
 }
 
+func TestDocumentConversion_InvoicesAgainAfterAFullCredit(t *testing.T) {
+	fx := newOrder(t)
+	request := sales.DocumentConversion{Requester: "ana"}
+	fx.must(fx.convert("order/o", "invoice/a", request))
+	fx.must(fx.convert("invoice/a", "credit_note/a", sales.DocumentConversion{}, "1=1"))
+	fx.wantError(fx.convert("order/o", "invoice/b", request), crm.CodeInvalid, "nothing is left to be invoiced")
+	fx.must(fx.convert("invoice/a", "credit_note/b", sales.DocumentConversion{}))
+	fx.want("order/o", "invoice_status=")
+	fx.edit("order/o", "discount=50")
+	fx.must(fx.convert("order/o", "invoice/b", request))
+	fx.want("invoice/b", "total=58.00 EUR", "freight=5 EUR")
+	fx.want("order/o", "invoice_status=all")
+}
+
 // An invoice that replaces a voided first invoice includes the freight, and the last credit note refunds
 // it.
 func TestDocumentConversion_FreightIsChargedOnce(t *testing.T) {

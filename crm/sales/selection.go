@@ -93,7 +93,7 @@ func (c *converter) newSelection(l *crm.Record) (selection, error) {
 		if err != nil {
 			return sel, err
 		}
-		if doc != nil && !doc.Deleted && !slices.Contains(c.inactiveStatuses, fieldValue(c.target, doc, "status").Str()) {
+		if doc != nil && c.isActive(doc) {
 			sel.converted = plus(sel.converted, fieldValue(c.targetLine, docLine, "quantity"))
 		}
 	}
