@@ -237,3 +237,13 @@ func TestErasure_AppliesToAnInvoicedAccount(t *testing.T) {
 		}
 	})
 }
+
+func TestCheck_PaymentAndCreditAreNotCalledADuplicate(t *testing.T) {
+	newCluster(t).run(t, "in full", func(fx *fixture) {
+		fx.must(bill("i", 10))
+		fx.meet(pay("p", 100), credit("c", 10))
+		if got := fx.onlyItem().Value(crm.ReviewMessage).Str(); strings.Contains(got, "twice") || !strings.Contains(got, "Refund the difference") {
+			fx.Errorf("the message is %q", got)
+		}
+	})
+}

@@ -96,7 +96,7 @@ var table = []invariant{
 		refusal: "%s is shipped or invoiced, so it cannot move to another account; first recall its shipments and void or fully credit its invoices, or merge the accounts",
 		message: "One site moved %s to another account while another site shipped or invoiced it"},
 	{name: "payment_within_invoice", subjects: invoices, find: overpaid, byEdits: true, onlyAfter: []string{"invoice", "payment", "credit_note"},
-		message: "Payments or credit notes from two sites add up to more than the total of %s. Remove a payment that was recorded twice, or refund the difference"},
+		message: "Payments or credit notes from two sites add up to more than the total of %s. Refund the difference, or take back a payment or credit note that was recorded in error"},
 	{name: "recorded_once", subjects: []string{"account", "order", "invoice"}, find: recordedTwice, byEdits: true, onlyAfter: []string{"shipment", "invoice", "payment", "credit_note"},
 		message: "Two sites each recorded the same shipment, invoice, credit note or payment for %s. Dismiss this item if both are correct"},
 	{name: "issued_as_seen", subjects: billingDocuments, find: issuedContent, byEdits: true, onlyAfter: billingDocuments,
