@@ -8,6 +8,7 @@ import (
 	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
+	"github.com/tradepost-crm/tradepost/crm/invariant"
 )
 
 // addCollision fills in the item's related records that the caller can read, and the remedies that the
@@ -36,9 +37,22 @@ func addCollision(item *api.ReviewItem, rd *app.Reader, rec *crm.Record) error {
 		for i := range remedy.Ops {
 			remedy.Ops[i].ETag = "" // a remedy is based on the record versions at the time when it is applied
 		}
-		if ops, err := crm.ParseOps(rd.Schema(), remedy.Ops); ok && err == nil && len(ops) > 0 && rd.PrecheckOps(ops) == nil {
-			item.Remedies = append(item.Remedies, api.Remedy{Action: remedy.Action, RelatedRecord: target, Ops: remedy.Ops})
+		ops, err := crm.ParseOps(rd.Schema(), remedy.Ops)
+		if !ok || err != nil {
+			continue
 		}
+		stored := len(ops)
+		if ops, err = invariant.CompleteRemedy(rd.Reader, remedy.Action, ops); err != nil {
+			return err
+		}
+		if len(ops) == 0 || rd.PrecheckOps(ops) != nil {
+			continue
+		}
+		for _, added := range crm.FormatOps(rd.Schema(), ops[stored:]) {
+			added.ETag = ""
+			remedy.Ops = append(remedy.Ops, added)
+		}
+		item.Remedies = append(item.Remedies, api.Remedy{Action: remedy.Action, RelatedRecord: target, Ops: remedy.Ops})
 	}
 	return nil
 }

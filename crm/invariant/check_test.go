@@ -247,3 +247,21 @@ func TestCheck_PaymentAndCreditAreNotCalledADuplicate(t *testing.T) {
 		}
 	})
 }
+
+func TestCompleteRemedy_VoidUnlinksPayments(t *testing.T) {
+	c := newCluster(t)
+	for name, tc := range map[string]struct{ meet, later edits }{
+		"paid at once":   {edits{bill("i", 10) + ";" + pay("p", 40), cancel}, nil},
+		"paid later":     {edits{cancel, bill("i", 10)}, edits{pay("p", 40)}},
+		"invoiced twice": {edits{bill("i", 10), bill("j", 10)}, edits{pay("p", 40), pay("q", 60)}},
+	} {
+		c.run(t, name, func(fx *fixture) {
+			fx.meet(tc.meet...)
+			fx.must(tc.later...)
+			fx.accept(fx.commit(fx.remedy(fx.onlyItem(), "void invoice/i")))
+			if fx.value("invoice/i", "status") != "void" || fx.value("payment/p", "invoice") != "" || fx.value("payment/p", "account") == "" || fx.items() != nil {
+				fx.Error("want a void invoice, a payment on account and no open item")
+			}
+		})
+	}
+}

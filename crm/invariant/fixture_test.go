@@ -273,6 +273,7 @@ func (fx *fixture) remedy(item *crm.Record, want string) *crm.Mutation {
 	if err != nil {
 		fx.Fatal(err)
 	}
+	fx.view(func(tx *store.Tx) error { ops, err = invariant.CompleteRemedy(tx, action, ops); return err })
 	m.Ops = append(ops, crm.Op{Kind: crm.OpPatch, Entity: crm.EntityReview, Record: item.ID, Cells: []crm.Input{{Field: crm.ReviewStatus, Value: crm.ChoiceValue("resolved")}}})
 	for j := range m.Ops {
 		m.Ops[j].BaseVersion.Rev = m.KnownRev

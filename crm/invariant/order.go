@@ -93,7 +93,7 @@ func reversals(docs ...record) (out []decide.Remedy) {
 				out = append(out, doc.remedy("delete", crm.OpDelete)...)
 			}
 		case "invoice", "credit_note":
-			if doc.number("paid").Sign() == 0 && doc.number("credited").Sign() == 0 {
+			if doc.number("credited").Sign() == 0 { // CompleteRemedy takes care of payments
 				out = append(out, doc.setRemedy("void", "status", crm.ChoiceValue("void"))...)
 			}
 		case "payment":
