@@ -139,7 +139,7 @@ func reviewOf(rd *app.Reader, rec *crm.Record) (api.ReviewItem, error) {
 		return item, err
 	}
 	if item.Status == "open" {
-		item.Actions = actionsFor(item)
+		item.Actions = actionsFor(rd, rec, item)
 	}
 	return item, labelReview(&item, rd)
 }
@@ -177,13 +177,17 @@ func parseReviewOps(text string) []crm.OpJSON {
 	return ops
 }
 
-// actionsFor lists the actions that can resolve an open item.
-func actionsFor(item api.ReviewItem) []string {
+// actionsFor lists the actions with which the caller may resolve an open item.
+func actionsFor(rd *app.Reader, rec *crm.Record, item api.ReviewItem) []string {
 	var out []string
-	if item.Lost != nil && item.Field != "" {
-		out = append(out, "use_other", "keep_current")
+	mayClose := rd.PrecheckOps([]crm.Op{closingOp(rd, rec, "dismiss")}) == nil
+	if mayClose && item.Lost != nil && item.Field != "" {
+		if !isForbidden(rd, crm.OpJSON{Op: "patch", Entity: item.Entity, Record: item.Record, Fields: map[string]json.RawMessage{item.Field: item.Lost.Value}}) {
+			out = append(out, "use_other")
+		}
+		out = append(out, "keep_current")
 	}
-	if len(item.Ops) > 0 && item.Code != crm.CodeIssued { // an issued document never accepts the edit
+	if mayClose && len(item.Ops) > 0 && item.Code != crm.CodeIssued && !isForbidden(rd, item.Ops...) { // an issued document never accepts the edit
 		out = append(out, "apply")
 	}
 	for _, remedy := range item.Remedies {
@@ -191,7 +195,38 @@ func actionsFor(item api.ReviewItem) []string {
 			out = append(out, remedy.Action)
 		}
 	}
-	return append(out, "dismiss")
+	if mayClose {
+		out = append(out, "dismiss")
+	}
+	return out
+}
+
+// isForbidden reports whether the caller lacks a permission for the ops. An op with an invalid value is
+// checked without its values, because the caller can correct them.
+func isForbidden(rd *app.Reader, stored ...crm.OpJSON) bool {
+	var ops []crm.Op
+	for _, op := range stored {
+		op.ETag = ""
+		parsed, err := crm.ParseOps(rd.Schema(), []crm.OpJSON{op})
+		if err != nil {
+			op.Fields = nil
+			if parsed, err = crm.ParseOps(rd.Schema(), []crm.OpJSON{op}); err != nil {
+				continue
+			}
+		}
+		ops = append(ops, parsed...)
+	}
+	return crm.CodeOf(rd.PrecheckOps(ops)) == crm.CodeForbidden
+}
+
+// closingOp returns the op that closes a review item with the action.
+func closingOp(rd *app.Reader, item *crm.Record, action string) crm.Op {
+	status := "resolved"
+	if action == "dismiss" {
+		status = "dismissed"
+	}
+	return crm.Op{Kind: crm.OpPatch, Entity: item.Entity, Record: item.ID, BaseVersion: rd.Version(item), Cells: []crm.Input{
+		{Field: crm.ReviewStatus, Value: crm.ChoiceValue(status)}, {Field: crm.ReviewResolution, Value: crm.TextValue(action)}}}
 }
 
 // ResolveInput is the input of Resolve.
@@ -234,6 +269,9 @@ func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api
 	if item.Status != "open" {
 		return &crm.Error{Code: crm.CodeGuard, Item: item.ID, Message: "the review item is already " + item.Status}
 	}
+	if len(item.Actions) == 0 {
+		return rd.PrecheckOps([]crm.Op{closingOp(rd, rec, "dismiss")}) // the reason why there are none
+	}
 	isRemedy := slices.ContainsFunc(item.Remedies, func(r api.Remedy) bool { return r.Action == action })
 	if isRemedy {
 		remedy, err := chooseRemedy(item, req)
@@ -256,13 +294,8 @@ func buildResolutionEdit(rd *app.Reader, e *crm.Entity, rec *crm.Record, req api
 	if err != nil {
 		return err
 	}
-	status := "resolved"
-	if action == "dismiss" {
-		status = "dismissed"
-	}
 	ed.Intent = "review." + action
-	ed.Ops = append(ed.Ops, crm.Op{Kind: crm.OpPatch, Entity: e.ID, Record: rec.ID, BaseVersion: rd.Version(rec), Cells: []crm.Input{
-		{Field: crm.ReviewStatus, Value: crm.ChoiceValue(status)}, {Field: crm.ReviewResolution, Value: crm.TextValue(action)}}})
+	ed.Ops = append(ed.Ops, closingOp(rd, rec, action))
 	ed.Guards = append(ed.Guards, crm.Guard{Kind: crm.GuardEquals, Entity: e.ID, Record: rec.ID, Field: crm.ReviewStatus, Value: crm.ChoiceValue("open")})
 	ed.AddToResult(e, rec.ID)
 	return nil

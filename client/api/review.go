@@ -38,7 +38,7 @@ type ReviewItem struct {
 	Invariant  string          `json:"invariant,omitempty"` // name of the invariant that a collision breaks
 	Related    []RelatedRecord `json:"related,omitempty"`   // only those that the caller can read
 	Remedies   []Remedy        `json:"remedies,omitempty"`  // only those that the caller may apply
-	Actions    []string        `json:"actions,omitempty"`   // the actions that can resolve this item, including those of its remedies
+	Actions    []string        `json:"actions,omitempty"`   // the actions with which the caller may resolve this item, including those of its remedies
 }
 
 // A RelatedRecord is a record that is involved in a collision.

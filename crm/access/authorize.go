@@ -46,7 +46,7 @@ func Authorize(d *decide.Draft) error {
 // first because other errors could leak values that the actor cannot read.
 func (s *Scope) PrecheckOps(ops []crm.Op) error {
 	for i := range ops {
-		if _, denied, err := s.checkOp(&ops[i], nil); denied != nil || err != nil {
+		if _, denied, err := s.checkOp(&ops[i], ops, nil); denied != nil || err != nil {
 			return cmp.Or(err, error(denied))
 		}
 	}
@@ -55,7 +55,7 @@ func (s *Scope) PrecheckOps(ops []crm.Op) error {
 
 // authorize returns an error if the actor may not perform op. It runs after all ops are applied.
 func (s *Scope) authorize(d *decide.Draft, op *crm.Op) error {
-	r, denied, err := s.checkOp(op, d.Record)
+	r, denied, err := s.checkOp(op, d.Mutation().Ops, d.Record)
 	if denied == nil && err == nil && !op.MergeSurvivorID().IsZero() {
 		r, denied, err = s.checkMergedFields(d, op)
 	}
@@ -65,10 +65,10 @@ func (s *Scope) authorize(d *decide.Draft, op *crm.Op) error {
 	return s.refuse(d, r, denied)
 }
 
-// checkOp checks whether the actor may perform op. If not, it returns the record that caused the denial
-// and the error to show; otherwise denied is nil. newRecord looks up the records that the edit creates. If
-// newRecord is nil, their owner and territory are not checked.
-func (s *Scope) checkOp(op *crm.Op, newRecord func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (r *crm.Record, denied *crm.Error, err error) {
+// checkOp checks whether the actor may perform op, which is one of ops. If not, it returns the record that
+// caused the denial and the error to show; otherwise denied is nil. newRecord looks up the records that the
+// edit creates. If newRecord is nil, their owner and territory are not checked.
+func (s *Scope) checkOp(op *crm.Op, ops []crm.Op, newRecord func(crm.EntityID, crm.RecordID) (*crm.Record, error)) (r *crm.Record, denied *crm.Error, err error) {
 	if r, err = s.targetRecord(op); err != nil || s.changesOwnSignIn(op, r) {
 		return nil, nil, err
 	}
@@ -94,6 +94,10 @@ func (s *Scope) checkOp(op *crm.Op, newRecord func(crm.EntityID, crm.RecordID) (
 	if !ok {
 		return r, s.denialError(e, r, a), nil
 	}
+	if e.ID == crm.EntityReview {
+		denied, err := s.checkResolution(r, op, ops)
+		return r, denied, err
+	}
 	if e.Name == "share" && (a == Create || op.Kind == crm.OpRestore) {
 		if denied := s.checkShare(e, r); denied != nil {
 			return r, denied, nil
@@ -116,7 +120,7 @@ func (s *Scope) checkOp(op *crm.Op, newRecord func(crm.EntityID, crm.RecordID) (
 	if e.Name == "user" { // the survivor would gain the other user's roles
 		return r, &crm.Error{Code: crm.CodeForbidden, Item: e.Name, Message: "your role does not let you merge users; ask an administrator"}, nil
 	}
-	return s.checkOp(&crm.Op{Kind: crm.OpPatch, Entity: op.Entity, Record: survivorID}, newRecord)
+	return s.checkOp(&crm.Op{Kind: crm.OpPatch, Entity: op.Entity, Record: survivorID}, ops, newRecord)
 }
 
 // checkMergedFields refuses a merge that changes a field of the survivor that the actor may not edit.

@@ -136,9 +136,21 @@ func (s *Scope) canReadRecord(source referencingRow, entity, id string) (bool, e
 		}
 		return s.passesPrivacyCheck(rowOf(found))
 	}
+	row, err := s.proposedRow(source, e, record)
+	if err != nil {
+		return false, err
+	}
+	if ok, err := s.may(Read, row); !ok || err != nil {
+		return false, err
+	}
+	return s.passesPrivacyCheck(row)
+}
+
+// proposedRow returns the record that the rejected edit in source would have created.
+func (s *Scope) proposedRow(source referencingRow, e *crm.Entity, record crm.RecordID) (Row, error) {
 	proposed := &crm.Record{Entity: e.ID, ID: record}
 	for _, op := range source.ops {
-		if op.ETag = ""; op.Record == id {
+		if op.ETag = ""; op.Record == record.String() {
 			if ops, err := crm.ParseOps(s.view.Schema(), []crm.OpJSON{op}); err == nil {
 				proposed = ops[0].Draft()
 			}
@@ -153,14 +165,11 @@ func (s *Scope) canReadRecord(source referencingRow, entity, id string) (bool, e
 	if f := e.Field(e.Parent); f != nil && !proposed.Value(f.ID).IsNull() {
 		parent, err := s.view.Record(s.view.Schema().Entity(f.Target).ID, proposed.Value(f.ID).Link())
 		if err != nil {
-			return false, err
+			return row, err
 		}
 		if parent != nil {
 			row.Territory = parent.Territory
 		}
 	}
-	if ok, err := s.may(Read, row); !ok || err != nil {
-		return false, err
-	}
-	return s.passesPrivacyCheck(row)
+	return row, nil
 }

@@ -167,7 +167,7 @@ func compileRoles(s *crm.Schema, names []string, action Action) *roles {
 				}
 			case slices.Contains(publicSystemEntities, e.ID):
 				p.levels[Read] = All
-				if e.ID == crm.EntityReview { // safe, because package decide allows no edit of a review item other than closing it
+				if e.ID == crm.EntityReview { // package decide allows no edit other than closing the item, and checkResolution limits that
 					p.levels[Edit] = All
 				}
 				if e.ID == crm.EntityNode { // the plan contains every site's costs

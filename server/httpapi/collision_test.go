@@ -51,8 +51,9 @@ func TestCollision_RolesAndRemedies(t *testing.T) {
 		return list.Items[0]
 	}
 	resolve := "/api/v1/reviews/" + itemFor("manager", order, 3, "confirm", "dismiss", "recall", "void").ID + "/resolve"
-	itemFor("billing", invoice, 3, "dismiss", "void")
-	itemFor("shipping", shipment, 2, "dismiss", "recall")
+	itemFor("billing", invoice, 3, "void")
+	itemFor("shipping", shipment, 2, "recall")
+	m.do(t, "shipping@example.com", "POST", resolve, `{"action":"dismiss"}`, 403)
 	if raw := m.do(t, "shipping@example.com", "GET", "/api/v1/review", "", 200); strings.Contains(raw, "SECRET-1") {
 		t.Errorf("the stored item discloses the invoice: %s", raw)
 	}

@@ -183,10 +183,13 @@ func writeReviewItem(w io.Writer, item api.ReviewItem, nodes []api.Node) {
 	if item.Dependents > 0 {
 		printLine("  later    dependent edits that apply also applies: %d", item.Dependents)
 	}
-	if item.Status == "open" {
-		printLine("  resolve  tradepost review resolve %s --action %s", item.ID, strings.Join(item.Actions, "|"))
-	} else {
+	switch {
+	case item.Status != "open":
 		printLine("  resolved %s", item.Resolution)
+	case len(item.Actions) == 0:
+		printLine("  resolve  ask a user who can edit these records")
+	default:
+		printLine("  resolve  tradepost review resolve %s --action %s", item.ID, strings.Join(item.Actions, "|"))
 	}
 }
 
