@@ -38,7 +38,8 @@ var builtinRoles = []struct{ name, permissions string }{
 	{"billing", `
 		* territory none none none none none
 		account territory none territory none territory none
-		invoice,invoice_line,credit_note,credit_note_line,payment territory territory territory own territory none
+		invoice,invoice_line,credit_note,credit_note_line territory territory territory territory territory none
+		payment territory territory territory own territory none
 		activity territory territory own own none none
 		lead,opportunity,opportunity_line,stage_change,contact_role,competitor none none none none none none`},
 	{"shipping", `
