@@ -188,6 +188,9 @@ func (d *draft) put(t target, text string, opts cellOptions) error {
 	if err != nil {
 		return err
 	}
+	if v.IsNull() && t.field.Policy == crm.Strictest { // an empty cell is no evidence that an opt-out was withdrawn
+		return nil
+	}
 	if oldValue := d.values[t.field]; t.optional && t.field.Kind == crm.Text && !oldValue.IsNull() {
 		v = crm.TextValue(oldValue.Str() + "\n" + v.Str())
 	}
