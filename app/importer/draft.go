@@ -241,7 +241,8 @@ func (m *mapping) setKeyAndID(d *draft, opts cellOptions) *rowError {
 		d.values[m.key] = v
 	}
 	if d.key = d.values[m.key]; d.key.IsNull() {
-		return &rowError{d.row.line, crm.CodeRequired, m.key.Name, m.key.Name + ": the row has no key", nil}
+		return &rowError{d.row.line, crm.CodeRequired, m.key.Name, m.key.Name + ": the row has no key; fill in the cell, or choose another key with --key. " +
+			"To update exported records, export them with --fields id,... and import the file with --key id", nil}
 	}
 	if m.key.ID != crm.FieldIDField {
 		d.id = crm.KeyedID(m.entity, m.key, d.key)
