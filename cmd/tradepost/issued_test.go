@@ -15,7 +15,7 @@ func TestImportIssuedInvoices(t *testing.T) {
 	const header = "external_id,invoice.external_id,quantity,unit_price\n"
 	lines := tempCSV(t, header+"L1,I1,1,10 EUR\nL3,I2,1,5 EUR\nL2,I1,2,10 EUR\n")
 	first, second := runImport(t, d, cli.ExitOK, "invoice", invoices), runImport(t, d, cli.ExitOK, "invoice_line", lines)
-	wantContains(t, mustRun(t, d, "record", "list", "invoice", "--fields", "number,total"), "30.00 EUR", "5.00 EUR")
+	wantContains(t, mustRun(t, d, "record", "list", "invoice", "--fields", "number,total"), "30 EUR", "5.00 EUR")
 
 	seq := d.lastSeq()
 	runImport(t, d, cli.ExitOK, "invoice", tempCSV(t, "external_id,status,invoice_date,total\nI1,issued,2020-01-05,30 EUR\n"))

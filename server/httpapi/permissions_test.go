@@ -230,7 +230,7 @@ func (m *permissionMatrix) newMarkedField(e *crm.Entity, f *crm.Field) *markedFi
 		if v.value, v.marker = number, number; f.Money {
 			v.value = map[string]string{"amount": number, "currency": "EUR"}
 		} else if f.Percent {
-			v.value = "0." + number
+			v.value = "0." + number + "1" // reports drop a trailing zero
 		}
 	case crm.Date, crm.Instant:
 		v.marker = time.Date(2200, 1, n, 0, 0, 0, 0, time.UTC).Format(time.DateOnly)
