@@ -29,6 +29,7 @@ var builtinRoles = []struct{ name, permissions string }{
 	{"service", `
 		* territory none none none none none
 		account territory none none none none none -annual_revenue,credit_limit,payment_terms
+		order,invoice territory none none none none none -payment_terms
 		contact,activity,feedback territory territory territory own none none
 		consent territory territory territory none none none
 		case,return_order,return_order_line territory territory territory own own none
@@ -46,7 +47,7 @@ var builtinRoles = []struct{ name, permissions string }{
 		user,product territory none none none none none
 		account territory none none none none none -annual_revenue,credit_limit,payment_terms,rating,description
 		contact territory none none none none none -description,lead_source
-		order territory none none none none none -subtotal,discount,discount_amount,tax_amount,tax_included,freight,freight_tax_rate,total,currency,price_book,credit_limit,credit_used,shortfall
+		order territory none none none none none -subtotal,discount,discount_amount,tax_amount,tax_included,freight,freight_tax_rate,total,currency,price_book,payment_terms,credit_limit,credit_used,shortfall
 		order_line territory none none none none none -unit_price,discount,tax_rate,amount,invoiced
 		shipment,shipment_line territory territory territory own territory none
 		return_order,return_order_line territory territory territory none none none`},
