@@ -87,6 +87,8 @@ func (f fact) follow(final state, decisions []*Decision) error {
 			}
 			item = nil
 			continue
+		case i == 0 && f.isRepeated(s):
+			return nil
 		case item != nil && s.record(keyOf(item)) == item:
 			continue
 		case i > 0 && s.hadSeen(s.Edit(d.Edit), f.edit):
@@ -106,6 +108,12 @@ func (f fact) follow(final state, decisions []*Decision) error {
 // or the value is derived.
 func (f fact) isStored(s state) bool {
 	return s.cell(s.resolve(recordOf(f.op)), f.field.Name).Stamp.Actor == f.edit.ID.Actor()
+}
+
+// isRepeated reports whether the edit left a live record unchanged, because it already had the value.
+func (f fact) isRepeated(s state) bool {
+	r := s.resolve(recordOf(f.op))
+	return f.field != nil && r != nil && !r.Deleted && f.decision.Outcome.Kind == crm.Accepted && !f.isStored(s) && f.hasValue(s, r)
 }
 
 // isVisible reports whether a reader finds the fact in the records.
