@@ -25,3 +25,8 @@ func compareStampsNewestFirst(a, b Stamp) int {
 	return cmp.Or(cmp.Compare(b.Rev, a.Rev), cmp.Compare(b.HLC, a.HLC), cmp.Compare(b.Node, a.Node),
 		cmp.Compare(b.Seq, a.Seq), cmp.Compare(b.Actor, a.Actor))
 }
+
+// FieldCombinedRev is the system cell that holds the latest revision whose change to a counter or set was
+// combined with a concurrent one. The field then has the stamp of the later change only, so a deletion by
+// that change's node needs this revision to tell that it had not seen the other.
+const FieldCombinedRev FieldID = 10

@@ -87,6 +87,7 @@ func (s changeSearch) visitLinks(c crm.Child, r *crm.Record) error {
 		}
 		// A restore changes no value. Entered shows it, unless the child only followed its parent.
 		had := nodeHad(s.decider, child.Stamp) || child.Entered != child.Stamp.Rev || child.Entered == r.Entered || !isParent
+		had = had && (!isParent || nodeHadCombined(s.decider, child))
 		for _, cell := range child.Cells {
 			if had && err == nil && (isParent || cell.Field == c.Field.ID) {
 				had, err = nodeHadValue(s.decider, child, cell.Stamp)

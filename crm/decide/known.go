@@ -46,3 +46,17 @@ func mergesInto(d *decider, r *crm.Record) (out []*crm.Record, err error) {
 	}
 	return out, nil
 }
+
+// noteCombined sets [crm.FieldCombinedRev] if the mutation is about to change r's counter or set f, and the
+// author's node did not have its current value. Only masters do so, because it takes a decided revision.
+func noteCombined(d *decider, r *crm.Record, f *crm.Field) {
+	c := r.Cell(f.ID)
+	if c != nil && d.env.Rev != crm.Pending && !nodeHad(d, c.Stamp) && c.Stamp.Rev > combinedRev(r) {
+		(&Draft{d}).Set(r, crm.FieldCombinedRev, crm.IntegerValue(int64(c.Stamp.Rev)))
+	}
+}
+
+// nodeHadCombined reports whether the author's node had every change that r's counters and sets combine.
+func nodeHadCombined(d *decider, r *crm.Record) bool { return combinedRev(r) <= knownRev(d) }
+
+func combinedRev(r *crm.Record) crm.Rev { return crm.Rev(r.Value(crm.FieldCombinedRev).Int()) }

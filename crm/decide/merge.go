@@ -54,8 +54,10 @@ func (d *decider) assign(i int, e *crm.Entity, r *crm.Record, op *crm.Op, in crm
 	cur := r.Cell(f.ID)
 	switch {
 	case op.Kind == crm.OpCounterAdd:
+		noteCombined(d, r, f)
 		return d.addToCounter(r, f, in.Value)
 	case f.Kind == crm.Choices:
+		noteCombined(d, r, f)
 		return d.assignSet(r, f, op, in.Value)
 	case cur != nil && cur.Value.Equal(in.Value):
 		if f.IsOptOut(in.Value) { // a repeated opt-out is a new request, which a concurrent edit must not clear
@@ -266,7 +268,7 @@ func (d *decider) delete(i int, e *crm.Entity, r *crm.Record, op *crm.Op) error 
 	if r.Deleted {
 		return nil
 	}
-	unseen := slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return !d.authorSaw(c.Stamp, op) })
+	unseen := !nodeHadCombined(d, r) || slices.ContainsFunc(r.Cells, func(c crm.Cell) bool { return !d.authorSaw(c.Stamp, op) })
 	if unseen && !e.Secret { // secret records are immutable and never appear in review items
 		d.reportDeleteConflict(i, e, r, op)
 		if e.DeletePolicy() == crm.EditWins {
