@@ -119,12 +119,13 @@ func (h *History) editOf(s crm.Stamp) *Edit { return h.Edit(editOfActor(s.Actor)
 
 // hadSeen reports whether the node of edit e had the other edit when it accepted e. It relies on what the
 // simulator observed, not on what the mutation claims. A master has every edit that was decided before its
-// own. Changes that are not script edits, given as nil, count as seen.
+// own. Changes that are not script edits, given as nil, count as seen. So do edits on another copy of
+// the node's disk, which the masters cannot tell apart; see "Known limitations" in docs/internals/testing.md.
 func (h *History) hadSeen(e, other *Edit) bool {
 	switch {
 	case e == nil || other == nil:
 		return true
-	case e.Node == other.Node && other.At <= e.At:
+	case e.Node == other.Node && (other.At <= e.At || e.Disk != other.Disk):
 		return true
 	}
 	t, last := h.Timeline(e.NodeTimeline), e.NodeRev
