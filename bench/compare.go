@@ -153,14 +153,22 @@ var nonAlphanumeric = regexp.MustCompile(`[^a-z0-9]+`)
 
 // profile records a CPU profile until stop is called, if profiling is enabled.
 func (b *bench) profile(name string) (stop func() error, err error) {
-	if b.profileDir == "" {
-		return func() error { return nil }, nil
-	}
-	return profileTo(filepath.Join(b.profileDir, nonAlphanumeric.ReplaceAllString(strings.ToLower(name), "-")+".prof"))
+	return profileTo(b.profilePath(name))
 }
 
-// profileTo writes a CPU profile to a file until stop is called.
+// profilePath returns the file for an operation's CPU profile, or "" if profiling is disabled.
+func (b *bench) profilePath(name string) string {
+	if b.profileDir == "" {
+		return ""
+	}
+	return filepath.Join(b.profileDir, nonAlphanumeric.ReplaceAllString(strings.ToLower(name), "-")+".prof")
+}
+
+// profileTo writes a CPU profile to a file until stop is called. It does nothing if path is empty.
 func profileTo(path string) (stop func() error, err error) {
+	if path == "" {
+		return func() error { return nil }, nil
+	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return nil, err
 	}

@@ -32,19 +32,24 @@ const (
 const childCommand = "serve-child"
 
 // runIfChild reports whether the binary was started with childCommand. If so, it first serves a node, with
-// the settings in the next argument, until standard input is closed.
+// the settings and the path of a CPU profile in the next arguments, until standard input is closed.
 func runIfChild(args []string) bool {
-	if len(args) != 3 || args[1] != childCommand {
+	if len(args) != 4 || args[1] != childCommand {
 		return false
 	}
-	if err := serveChild(args[2]); err != nil {
+	if err := serveChild(args[2], args[3]); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 	return true
 }
 
-func serveChild(settings string) error {
+func serveChild(settings, profilePath string) (err error) {
+	stopProfile, err := profileTo(profilePath)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, stopProfile()) }()
 	s := config.Default()
 	if err := json.Unmarshal([]byte(settings), &s); err != nil {
 		return err
@@ -71,8 +76,8 @@ type child struct {
 }
 
 // startChild starts a node in a child process and polls probePath until a request succeeds. took is the
-// time from the start of the process until then.
-func startChild(ctx context.Context, s config.Settings, probePath string) (_ *child, took time.Duration, err error) {
+// time from the start of the process until then. The node writes a CPU profile unless profilePath is empty.
+func startChild(ctx context.Context, s config.Settings, probePath, profilePath string) (_ *child, took time.Duration, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, 0, err
@@ -81,7 +86,7 @@ func startChild(ctx context.Context, s config.Settings, probePath string) (_ *ch
 	if err != nil {
 		return nil, 0, err
 	}
-	c := &child{cmd: exec.CommandContext(ctx, self, childCommand, string(settings))}
+	c := &child{cmd: exec.CommandContext(ctx, self, childCommand, string(settings), profilePath)}
 	c.cmd.Stderr = os.Stderr
 	if c.token, err = server.ReadAdminToken(s.Dir); err != nil {
 		return nil, 0, err
@@ -171,7 +176,7 @@ func (f *largeBranch) measureRestarts(ctx context.Context) error {
 	var times []time.Duration
 	var afterReads, afterReports [2]int
 	for range f.restarts {
-		c, took, err := startChild(ctx, f.settings(), f.contactPath())
+		c, took, err := startChild(ctx, f.settings(), f.contactPath(), "")
 		if err != nil {
 			return err
 		}
