@@ -1,4 +1,4 @@
-import { QueryClient, useQuery } from "@tanstack/react-query";
+import { QueryClient, queryOptions, useQuery } from "@tanstack/react-query";
 import { localizeSchema } from "../ui/labels";
 import { get, Problem } from "./client";
 import type { Entity } from "./types";
@@ -35,9 +35,12 @@ export const useStatus = () =>
     retry: false,
   });
 
-export const useItem = (entity: string, id: string) =>
-  useQuery({
+const itemQuery = (entity: string, id: string) =>
+  queryOptions({
     queryKey: ["item", entity, id],
     queryFn: ({ signal }) => get(`${entity}/${id}`, { expand: "*" }, signal),
-    enabled: id !== "",
   });
+
+export const useItem = (entity: string, id: string) => useQuery({ ...itemQuery(entity, id), enabled: id !== "" });
+
+export const fetchItem = (entity: string, id: string) => queryClient.fetchQuery(itemQuery(entity, id));

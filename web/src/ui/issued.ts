@@ -23,6 +23,21 @@ export const isLockedField = (field: string, document: Item): boolean =>
   (balanceFields.has(field) && !document.imported) ||
   (field === "status" && document.status === "void");
 
+// isLockedValue reports whether a field of a record belongs to a locked document. It loads the record, and the
+// document of a line, because the row of a list has only the visible columns.
+export async function isLockedValue(
+  load: (entity: string, id: string) => Promise<Item>,
+  entity: string,
+  id: string,
+  field: string,
+): Promise<boolean> {
+  const name = billingDocumentOf(entity);
+  if (!name) return false;
+  const item = await load(entity, id);
+  const document = name === entity ? item : await load(name, (item[name] as { id: string }).id);
+  return isLocked(name, document) && isLockedField(field, document);
+}
+
 // withLockedFields returns the entity with the fields that a locked document protects marked read-only.
 export const withLockedFields = (entity: Entity, document: Item): Entity => ({
   ...entity,

@@ -1,8 +1,9 @@
 import { Popover } from "@mantine/core";
 import { type KeyboardEvent, Suspense, useRef, useState } from "react";
+import { fetchItem } from "../../api/hooks";
 import { pendingFieldIds } from "../../api/records";
 import type { Field, Item } from "../../api/types";
-import { isLocked, isLockedField } from "../../ui/issued";
+import { isLockedValue } from "../../ui/issued";
 import { lazy } from "../../ui/lazy";
 import { SyncIndicator } from "../../ui/SyncIndicator";
 import { Cell } from "./Cell";
@@ -21,11 +22,16 @@ interface Props {
 export function ValueCell({ entity, field, item }: Props) {
   const cell = useRef<HTMLTableCellElement>(null);
   const [editing, setEditing] = useState(false);
-  const editable = isEditable(field) && !(isLocked(entity, item) && isLockedField(field.name, item));
+  const edit = async () => {
+    if (!isEditable(field)) return;
+    // If the document cannot be loaded, the server still refuses to change a locked value.
+    const locked = await isLockedValue(fetchItem, entity, item.id, field.name).catch(() => false);
+    setEditing(!locked);
+  };
   const onKeyDown = (event: KeyboardEvent) => {
     if (event.target !== cell.current || (event.key !== "Enter" && event.key !== "F2")) return;
     event.preventDefault();
-    setEditing(editable);
+    edit();
   };
   const close = () => {
     setEditing(false);
@@ -37,7 +43,7 @@ export function ValueCell({ entity, field, item }: Props) {
       ref={cell}
       tabIndex={-1}
       className={isNumericField(field) ? classes.number : undefined}
-      onDoubleClick={() => setEditing(editable)}
+      onDoubleClick={edit}
       onKeyDown={onKeyDown}
     >
       {pendingFieldIds(item)?.has(field.id) && <SyncIndicator />}
