@@ -36,7 +36,7 @@ export function CompactRecordTable({
             <Table.Tr key={item.id}>
               <Table.Td>
                 <Anchor component={Link} to="/$entity/$id" params={{ entity: name, id: item.id } as never} size="sm">
-                  {titleOf(entity, item) || "–"}
+                  {titleOf(entity, item) || entity.label}
                 </Anchor>
               </Table.Td>
               {valueFields.map((f) => (
