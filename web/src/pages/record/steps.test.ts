@@ -15,3 +15,10 @@ test.each([
 ])("%s %o offers the actions %o", (entity, item, actions) => {
   expect(stepsOf(entity, item as never).actions).toEqual(actions);
 });
+
+test.each(["invoice", "credit_note"])("a void %s has no step left", (entity) => {
+  expect(stepsOf(entity, { status: "void" } as never)).toEqual({
+    steps: ["Draft", "Voided"].map((label) => ({ label, state: "done" })),
+    actions: ["print"],
+  });
+});

@@ -33,6 +33,7 @@ export function stepsOf(entity: string, item: Item, stages: Option[] = []): { st
     state: typeof state === "string" ? state : state ? "done" : "open",
   });
   const draftStep = step(i18n.t("Draft"), true);
+  if (status === "void") return { steps: [draftStep, step(i18n.t("Voided"), true)], actions: ["print"] };
   switch (entity) {
     case "opportunity": {
       const pipeline = stages.filter((s) => s.value !== "Closed Lost");
