@@ -74,6 +74,9 @@ export function ReviewCard({ item, similar }: { item: ReviewItem; similar: Revie
             )}
           </Text>
         ) : null}
+        {item.kind === "collision" && !item.actions?.length && (
+          <Text size="sm">{i18n.t("Someone who can edit these records must resolve this item.")}</Text>
+        )}
         {resolve.error && (
           <Alert color="red" role="alert">
             {resolve.error.message}

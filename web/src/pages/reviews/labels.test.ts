@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { i18n } from "@lingui/core";
 import { beforeAll, expect, test } from "vitest";
 import type { ReviewItem } from "../../api/reviews";
@@ -48,3 +49,13 @@ test.each([
     "The records have been merged",
   ],
 ])("describes %s", (_, item, want) => expect(describeReview(item, account)).toContain(want));
+
+test("every invariant of the server has a translatable description", () => {
+  const table = readFileSync(new URL("../../../../crm/invariant/table.go", import.meta.url), "utf8");
+  const names = [...table.matchAll(/\{name: "(\w+)"/g)].map((match) => match[1]);
+  expect(names).toContain("credit_within_invoice");
+  const missing = [...names, "cycle", "payment_matches_invoice_account"].filter(
+    (invariant) => describeReview({ ...conflict, kind: "collision", invariant }) === conflict.message,
+  );
+  expect(missing).toEqual([]);
+});

@@ -32,6 +32,13 @@ export function describeReview(item: ReviewItem, entity?: Entity, name = (actor:
 
 function describeCollision(invariant: string | undefined, title: string): string | undefined {
   switch (invariant) {
+    case "deleted_parent":
+      return i18n.t("One site deleted {title} while another added or changed related records.", { title });
+    case "cycle":
+      return i18n.t(
+        "Edits at different sites formed a cycle that makes {title} its own ancestor. Clear one of the links.",
+        { title },
+      );
     case "fulfilled_order_kept":
       return i18n.t("One site deleted order {title} or one of its lines while another shipped or invoiced it.", {
         title,
@@ -42,6 +49,10 @@ function describeCollision(invariant: string | undefined, title: string): string
       return i18n.t("One site put order {title} on hold while another shipped or invoiced it.", { title });
     case "fulfilled_at_order_price":
       return i18n.t("One site changed the products or prices of order {title} while another shipped or invoiced it.", {
+        title,
+      });
+    case "fulfilled_for_order_account":
+      return i18n.t("One site moved order {title} to another account while another site shipped or invoiced it.", {
         title,
       });
     case "fulfilled_within_order":
@@ -60,11 +71,20 @@ function describeCollision(invariant: string | undefined, title: string): string
       });
     case "credit_within_invoice":
       return i18n.t("Edits at two sites have left more of invoice {title} credited than was invoiced.", { title });
+    case "credit_not_negative":
+      return i18n.t("Edits at two sites have left credit note {title} issued with a negative total.", { title });
+    case "refund_within_paid":
+      return i18n.t("Edits at two sites have left more refunded on invoice {title} than was paid.", { title });
+    case "payment_matches_invoice_account":
+      return i18n.t(
+        "Payment {title} is allocated to an invoice of another account. Unlink the payment, or correct its account.",
+        { title },
+      );
     case "invoice_lines_priced":
       return i18n.t("One site issued invoice {title} while another left one of its lines without a price.", { title });
     case "payment_within_invoice":
       return i18n.t(
-        "Payments or credit notes from two sites add up to more than invoice {title}. Remove a duplicate, or refund the difference.",
+        "Payments or credit notes from two sites add up to more than invoice {title}. Refund the difference, or take back a payment or credit note that was recorded in error.",
         { title },
       );
     case "recorded_once":
