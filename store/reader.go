@@ -219,6 +219,7 @@ type merge struct {
 	holdsRecords bool         // the rows hold the records themselves, rather than index entries that refer to them
 	tombstones   bool         // the rows refer to tombstones
 	hasOverlay   bool         // the overlay has records of the entity
+	filter       *idFilter    // if not nil, rows of records that it excludes are skipped
 	desc         bool
 	lists        []mergeList
 
@@ -376,6 +377,9 @@ func (m *merge) loadRow(l *mergeList) bool {
 		m.key = RecordKey{m.entity, idAt(l.key)}
 	} else {
 		m.key = recordKeyAt(l.key)
+	}
+	if m.filter != nil && !m.filter.mayContain(m.key.ID) {
+		return false
 	}
 	m.sortKey, m.value, m.inOverlay = append(m.sortKey[:0], l.key[l.prefixLen:]...), l.value, l.overlay
 	return m.inOverlay || !m.hasOverlay || !m.shadowedByOverlay()

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"slices"
 	"strings"
 
@@ -206,9 +207,17 @@ func (r *Reader) entitySet(entities []*crm.Entity) map[crm.EntityID]bool {
 // returns only records in prevScores and adds their previous scores.
 func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, prevScores map[RecordKey]int) map[RecordKey]int {
 	var matches []candidate
+	var filter *idFilter
+	if prevScores != nil {
+		filter = new(idFilter)
+		for k := range prevScores {
+			filter.add(k.ID)
+		}
+	}
 	n := 0
 	for _, word := range t {
-		for m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word))); m.next(); {
+		m := r.mergeRows(spaceWords, 0, 0, prefixRange([]byte(word)))
+		for m.filter = filter; m.next(); {
 			if n++; prevScores == nil && n > maxSearchRows {
 				break
 			}
@@ -222,6 +231,27 @@ func (r *Reader) searchTerm(t term, wanted map[crm.EntityID]bool, prevScores map
 		best[c.key] = max(best[c.key], c.score)
 	}
 	return best
+}
+
+// An idFilter is a Bloom filter of record IDs with one hash function. It has about 3% false positives at
+// maxSearchRows IDs, and is several times faster than a map.
+type idFilter [1 << 12]uint64
+
+// position returns the word and the bit for an ID, by multiplicative hashing.
+func (*idFilter) position(id crm.RecordID) (word, bit uint64) {
+	const multiplier = 0x9e3779b97f4a7c15
+	h := (binary.BigEndian.Uint64(id[:8])*multiplier + binary.BigEndian.Uint64(id[8:])) * multiplier
+	return h >> 52, 1 << (h >> 46 & 63)
+}
+
+func (f *idFilter) add(id crm.RecordID) {
+	word, bit := f.position(id)
+	f[word] |= bit
+}
+
+func (f *idFilter) mayContain(id crm.RecordID) bool {
+	word, bit := f.position(id)
+	return f[word]&bit != 0
 }
 
 // searchRecords adds the term's score to each record in scores and removes the records that do not match
