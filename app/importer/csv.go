@@ -165,11 +165,8 @@ func (s *csvReader) readHeader() error {
 	if err != nil {
 		return err
 	}
-	if row.malformed != "" {
-		return csvError(s.name, row.line, 1, "in the header, %s", row.malformed)
-	}
 	for i, c := range row.cells {
-		if !utf8.ValidString(c) {
+		if row.malformed == "" && !utf8.ValidString(c) {
 			return &encodingError{csvError(s.name, row.line, i+1, "not UTF-8; save the file as UTF-8, or pass its encoding, such as --encoding windows-1252")}
 		}
 	}
@@ -180,6 +177,9 @@ func (s *csvReader) readHeader() error {
 // parseHeader returns the column names in a header row. An unnamed column is called "column N", and
 // duplicate names are an error.
 func parseHeader(name string, row fileRow) (header []string, err error) {
+	if row.malformed != "" {
+		return nil, csvError(name, row.line, 1, "in the header, %s", row.malformed)
+	}
 	if len(row.cells) > maxColumns {
 		return nil, csvError(name, row.line, 1, "%d columns; at most %d are read", len(row.cells), maxColumns)
 	}

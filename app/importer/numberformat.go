@@ -71,7 +71,7 @@ func parseNumberFormat(code string) *numberFormat {
 	for _, at := range formatToken.FindAllStringIndex(code, -1) {
 		token := code[at[0]:at[1]]
 		if token == ";" {
-			if hasLimit {
+			if hasLimit && strings.Count(code, "[<=") <= 2 { // a valid format has at most two conditions
 				f.above = parseNumberFormat(code[at[1]:])
 			}
 			break

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"path"
 	"regexp"
 	"strconv"
@@ -24,7 +25,8 @@ const (
 	maxCompressed    = 128 << 20
 	maxSheetXML      = 2 << 30
 	maxSharedStrings = 256 << 20
-	maxOtherXML      = 32 << 20 // for each other part, and for one row
+	maxOtherXML      = 32 << 20 // for each other part
+	maxSheetText     = 4 << 30  // for the cells of all rows; many cells can refer to one shared string
 )
 
 var errLargeWorkbook = errors.New("the workbook is too large; save its first sheet as CSV and import that")
@@ -41,10 +43,10 @@ type workbook struct {
 	sharedEnds   []uint32
 	warning      string
 
-	sheet   io.ReadCloser
-	rowXML  io.LimitedReader // reads sheet
-	decoder *xml.Decoder
-	line    int
+	sheet     io.ReadCloser
+	decoder   *xml.Decoder
+	line      int
+	textBytes int64 // of the rows so far
 }
 
 // openWorkbook reads the first visible sheet of a workbook. See numberFormat.text for the text of numbers
@@ -115,8 +117,7 @@ func (w *workbook) open(compressed []byte) error {
 		return err
 	}
 	w.sheet, err = w.openPart(sheet, maxSheetXML)
-	w.rowXML.R = w.sheet
-	w.decoder = xml.NewDecoder(&w.rowXML)
+	w.decoder = newXMLDecoder(w.sheet)
 	return err
 }
 
@@ -137,7 +138,7 @@ func (w *workbook) decodePart(name string, v any) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(xml.NewDecoder(r).Decode(v), r.Close())
+	return errors.Join(newXMLDecoder(r).Decode(v), r.Close())
 }
 
 // relationships lists the parts that a part refers to.
@@ -242,7 +243,7 @@ func (w *workbook) readSharedStrings(part string) error {
 	}
 	defer r.Close()
 	var all strings.Builder
-	for d := xml.NewDecoder(r); ; {
+	for d := newXMLDecoder(r); ; {
 		if _, err := nextElement(d, "si"); errors.Is(err, io.EOF) {
 			w.shared = all.String()
 			return nil
@@ -312,6 +313,9 @@ func readCellContent(d *xml.Decoder) (c cellContent, err error) {
 			case "t":
 				text = append(text, t...)
 			}
+			if len(value)+len(formula)+len(text) > maxTokenBytes {
+				return c, errLargeWorkbook
+			}
 		}
 	}
 	c.value, c.formula, c.text = string(value), string(formula), string(text)
@@ -334,10 +338,9 @@ func decodeText(s string) string {
 
 // next returns the next row up to its last non-empty cell, or io.EOF.
 func (w *workbook) next() (fileRow, error) {
-	w.rowXML.N = maxOtherXML
 	row, err := w.readRow()
-	switch {
-	case err != nil && w.rowXML.N == 0:
+	switch w.textBytes += int64(row.memoryBytes()); {
+	case w.textBytes > maxSheetText:
 		return row, w.unreadable(errLargeWorkbook)
 	case err != nil && !errors.Is(err, io.EOF):
 		return row, w.unreadable(err)
@@ -351,9 +354,11 @@ func (w *workbook) readRow() (fileRow, error) {
 		return fileRow{}, err
 	}
 	number, _ := strconv.Atoi(attribute(start, "r")) // the number is optional
-	w.line = max(number, w.line+1)
+	if w.line = max(number, w.line+1); w.line >= math.MaxInt32 {
+		return fileRow{}, fmt.Errorf("the row number %d is out of range", w.line)
+	}
 	row := fileRow{line: w.line, end: int64(w.line)}
-	for column := 0; ; {
+	for column, size := 0, 0; ; {
 		token, err := w.decoder.Token()
 		if _, atEnd := token.(xml.EndElement); err != nil || atEnd {
 			return row, err
@@ -368,12 +373,20 @@ func (w *workbook) readRow() (fileRow, error) {
 				return row, err
 			}
 		}
+		if column < 1 || column > excelize.MaxColumns {
+			return row, fmt.Errorf("row %d has a cell beyond the last column", w.line)
+		}
 		content, err := readCellContent(w.decoder)
 		if err != nil {
 			return row, err
 		}
 		text, typed := w.cellText(cell, content)
+		if size += len(text); size > maxRowBytes {
+			row.malformed = longRow
+			continue
+		}
 		if strings.TrimSpace(text) == "" {
+			w.textBytes += int64(len(text))
 			continue
 		}
 		for len(row.cells) < column {

@@ -65,6 +65,11 @@ func sheetXML(t *testing.T, settings, format, header string, cells ...string) st
 	for _, c := range cells {
 		rows += "<row>" + c + "</row>"
 	}
+	return workbookOf(t, settings, format, `<si><t>12,50</t></si><si><r><t>東</t></r><r><t>京_x000A_都</t></r><rPh><t>トウキョウ</t></rPh></si>`, rows)
+}
+
+// workbookOf is like sheetXML, but takes the XML of the shared strings and of all rows.
+func workbookOf(t *testing.T, settings, format, shared, rows string) string {
 	var b strings.Builder
 	z := zip.NewWriter(&b)
 	for name, content := range map[string]string{
@@ -73,7 +78,7 @@ func sheetXML(t *testing.T, settings, format, header string, cells ...string) st
 			`<Relationship Type="x/styles" Target="styles.xml"/><Relationship Type="x/sharedStrings" Target="strings.xml"/></Relationships>`,
 		"xl/workbook.xml": `<workbook xmlns:r="r">` + settings + `<sheets><sheet state="hidden" r:id="1"/><sheet r:id="2"/></sheets></workbook>`,
 		"xl/styles.xml":   `<styleSheet><numFmts><numFmt numFmtId="164" formatCode="` + html.EscapeString(format) + `"/></numFmts><cellXfs><xf/><xf numFmtId="164"/><xf numFmtId="14"/></cellXfs></styleSheet>`,
-		"xl/strings.xml":  `<sst><si><t>12,50</t></si><si><r><t>東</t></r><r><t>京_x000A_都</t></r><rPh><t>トウキョウ</t></rPh></si></sst>`,
+		"xl/strings.xml":  `<sst>` + shared + `</sst>`,
 		"xl/hidden.xml":   `<worksheet/>`,
 		"xl/sheet.xml":    `<worksheet><sheetData>` + rows + `</sheetData></worksheet>`,
 	} {
@@ -167,4 +172,55 @@ func TestWorkbook_TooLarge(t *testing.T) {
 			t.Errorf("%s: got %v, want code too_large", large, err)
 		}
 	}
+}
+
+const nameHeaderXML = `<row><c t="str"><v>name</v></c></row>`
+
+func TestWorkbook_HostileXML(t *testing.T) {
+	long := strings.Repeat("x", maxTokenBytes/2+1)
+	for name, c := range map[string]struct {
+		shared, rows string
+		want         crm.Code
+	}{
+		"nested strings":   {strings.Repeat("<a>", maxXMLDepth), "", crm.CodeTooLarge},
+		"nested rows":      {"", strings.Repeat("<a><row/>", maxXMLDepth), crm.CodeTooLarge},
+		"attributes":       {"", "<row" + strings.Repeat(` a=""`, maxAttributes+1) + "/>", crm.CodeTooLarge},
+		"long tag":         {`<si a="` + long + long + long + `"/>`, "", crm.CodeTooLarge},
+		"long string":      {"<si><t>" + long + "</t><t>" + long + "</t></si>", "", crm.CodeTooLarge},
+		"row number":       {"", `<row r="9223372036854775807"/>`, crm.CodeInvalid},
+		"column name":      {"", `<row><c r="ZZZZZZZZZZZZZZ2"><v>1</v></c></row>`, crm.CodeInvalid},
+		"too many cells":   {"", "<row>" + strings.Repeat("<c/>", excelize.MaxColumns+1) + "</row>", crm.CodeInvalid},
+		"unclosed element": {"", "<row><c>", crm.CodeInvalid},
+	} {
+		file := workbookOf(t, "", "", c.shared, nameHeaderXML+c.rows)
+		if _, err := analyzeTable("a.xlsx", "", strings.NewReader(file), fileOptions{}); crm.CodeOf(err) != c.want {
+			t.Errorf("%s: got %v, want code %s", name, err, c.want)
+		}
+	}
+}
+
+// A short row can refer to a long shared string many times.
+func TestWorkbook_LongRowFailsAlone(t *testing.T) {
+	rows := nameHeaderXML + "<row>" + strings.Repeat(`<c t="s"><v>0</v></c>`, 100) + `</row><row><c t="str"><v>Acme</v></c></row>`
+	file := workbookOf(t, "", "", "<si><t>"+strings.Repeat("x", 30_000)+"</t></si>", rows)
+	wantValues(t, planOf(t, file, api.ImportSpec{Entity: "account"}), "name", "!"+longRow+" | Acme")
+}
+
+// FuzzWorkbook varies the XML, because a changed byte of the archive would only fail its checksum.
+func FuzzWorkbook(f *testing.F) {
+	f.Add(`[<=99]00;#,##0.00\ [$€-407]`, `<si><t>a_x000D_</t></si>`, `<row r="3"><c r="A3" s="1"><v>1.5E3</v></c><c t="s"><v>0</v></c></row>`)
+	f.Add(`[h]:mm`, `<si><rPh/></si>`, `<row><c s="1"><f>A1</f><v>-0.5</v></c></row><row><c s="2"><v>60</v></c></row>`)
+	f.Fuzz(func(t *testing.T, format, shared, rows string) {
+		end := int64(0)
+		file := strings.NewReader(workbookOf(t, "", format, shared, nameHeaderXML+rows))
+		_, err := analyzeFile("a.xlsx", "", file, fileOptions{}, func(*fileTable) error { return nil }, func(row fileRow) {
+			if row.end <= end || len(row.cells) != 1 {
+				t.Errorf("the row after %d ends at %d and has %d cells, want a later end and 1 cell", end, row.end, len(row.cells))
+			}
+			end = row.end
+		})
+		if code := crm.CodeOf(err); err != nil && code != crm.CodeInvalid && code != crm.CodeTooLarge {
+			t.Errorf("got %v, want code invalid or too_large", err)
+		}
+	})
 }
