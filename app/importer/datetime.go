@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/app/importer/vobject"
 	"github.com/tradepost-crm/tradepost/crm"
 )
@@ -181,15 +182,11 @@ func (w writtenTime) dates(orders readings, latest time.Time) (out []time.Time) 
 // twoDigitYearsAhead is how many years into the future a two-digit year can reach, as in Unicode's ICU.
 const twoDigitYearsAhead = 20
 
-func isBirthDate(f *crm.Field) bool {
-	return slices.Contains([]string{"birthdate", "birth_date", "birthday", "date_of_birth", "dob"}, f.Name)
-}
-
 // parseTime parses the cell of a date or instant field. A date field takes the date as written, whatever
 // time follows it.
 func (o cellOptions) parseTime(f *crm.Field, s string) (crm.Value, error) {
 	latest := o.today
-	if !isBirthDate(f) {
+	if !app.IsBirthDate(f) {
 		latest = latest.AddDate(twoDigitYearsAhead, 0, 0)
 	}
 	w, ok := scanTime(s)
@@ -204,7 +201,7 @@ func (o cellOptions) parseTime(f *crm.Field, s string) (crm.Value, error) {
 	switch {
 	case err != nil:
 		return crm.Value{}, err
-	case isBirthDate(f) && day.After(latest):
+	case app.IsBirthDate(f) && day.After(latest):
 		return crm.Value{}, cellError(s, "is in the future, so it is not a date of birth")
 	case f.Kind == crm.Date:
 		return crm.DateValue(day), nil

@@ -148,3 +148,13 @@ func TestImport_JoinedColumns(t *testing.T) {
 		wantContains(t, tradepost(t, d, "", "import", "account", tempCSV(t, "A,B\n1,200\n"), "--map", mapping).stderr, want)
 	}
 }
+
+func TestBirthDateIsNotInTheFuture(t *testing.T) {
+	d := newTestNode(t)
+	born := func(days int) string { return "birthdate=" + d.clock().AddDate(0, 0, days).Format("2006-01-02") }
+	mustRun(t, d, "record", "create", "contact", "last_name=Silva", born(-2))
+	for _, args := range [][]string{{"create", "contact", "last_name=Berg"}, {"update", "contact", exportedRows(t, d, "contact", "id", "")}} {
+		r := tradepost(t, d, "", append(append([]string{"record"}, args...), born(2))...)
+		wantContains(t, r.stderr, "birthdate: a date of birth cannot be in the future")
+	}
+}
