@@ -23,6 +23,15 @@ func NormalizePhones(rd *store.Reader, req *crm.Request, _ time.Time) error {
 	return nil
 }
 
+// SitePhones returns a function that converts a phone number to international format as a number in the
+// country of the node's site. A number that is not valid there is returned unchanged.
+func SitePhones(rd *store.Reader) func(crm.Value) (crm.Value, error) {
+	return func(v crm.Value) (crm.Value, error) {
+		country, err := rd.SiteCountry("")
+		return crm.PhoneValue(phone.Normalize(v.Str(), phone.Region(country))), err
+	}
+}
+
 // A PhoneNormalizer converts phone numbers to international format. A national number belongs to the country
 // of its record's first address that has one. Failing that, it belongs to the country of the record's
 // parent, such as the account of a contact, and then to that of the site. A number that is not valid in that

@@ -60,7 +60,7 @@ func (rd *Reader) ParseFilter(e *crm.Entity, text string, find query.Finder) (*q
 	if err != nil {
 		return nil, err
 	}
-	where, err := query.ParseWith(rd.Schema(), e, text, query.Options{Find: find, Zone: zone})
+	where, err := query.ParseWith(rd.Schema(), e, text, query.Options{Find: find, Zone: zone, International: SitePhones(rd.Reader)})
 	if err != nil {
 		return nil, WithParam("filter", err)
 	}

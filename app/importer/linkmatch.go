@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/tradepost-crm/tradepost/app"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/store"
 )
@@ -38,8 +39,32 @@ type candidate struct {
 }
 
 // findCandidates calls fn with each live record of e that one of the values of f may refer to. A unique value
-// of a merged record refers to the survivor.
+// of a merged record refers to the survivor. A national phone number also refers to the records that have it
+// with the country code of the site.
 func findCandidates(rd *store.Reader, e *crm.Entity, f *crm.Field, values []crm.Value, fn func(*crm.Record, crm.Value)) error {
+	if err := findAsWritten(rd, e, f, values, fn); err != nil || f.Kind != crm.Phone {
+		return err
+	}
+	var converted []crm.Value
+	national := map[linkKey][]crm.Value{} // by the key of the converted number
+	for _, v := range values {
+		w, err := app.SitePhones(rd)(v)
+		if err != nil {
+			return err
+		}
+		if k := linkKeyOf(f, w); k != linkKeyOf(f, v) {
+			converted, national[k] = append(converted, w), append(national[k], v)
+		}
+	}
+	return findAsWritten(rd, e, f, converted, func(rec *crm.Record, w crm.Value) {
+		for _, v := range national[linkKeyOf(f, w)] {
+			fn(rec, v)
+		}
+	})
+}
+
+// findAsWritten is like findCandidates, but does not convert phone numbers.
+func findAsWritten(rd *store.Reader, e *crm.Entity, f *crm.Field, values []crm.Value, fn func(*crm.Record, crm.Value)) error {
 	if !f.Unique {
 		wanted := map[linkKey]bool{}
 		for _, v := range values {

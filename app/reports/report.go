@@ -52,7 +52,7 @@ func parse(rd *store.Reader, q api.ReportQuery, calendar report.Calendar, now ti
 		return out, "", withParam(err)
 	}
 	out.Def.Calendar = calendar
-	if out.Def.Where, err = query.ParseWith(rd.Schema(), e, out.Filter, query.Options{Zone: calendar.Zone}); err != nil {
+	if out.Def.Where, err = query.ParseWith(rd.Schema(), e, out.Filter, query.Options{Zone: calendar.Zone, International: app.SitePhones(rd)}); err != nil {
 		return out, "", err
 	}
 	if q.Currency != "" {
@@ -95,7 +95,7 @@ func (s *Service) run(ctx context.Context, rd *app.Reader, q api.ReportQuery) (c
 		return out, nil
 	}
 	previous := *out.Def
-	if previous.Where, err = query.ParseWith(rd.Schema(), previous.Entity, previousFilter, query.Options{Zone: calendar.Zone}); err != nil {
+	if previous.Where, err = query.ParseWith(rd.Schema(), previous.Entity, previousFilter, query.Options{Zone: calendar.Zone, International: app.SitePhones(rd.Reader)}); err != nil {
 		return out, err
 	}
 	result, err := s.columnCache.Run(ctx, rd.Reader, &previous)

@@ -57,7 +57,32 @@ func (p *parser) oneOf(path *Path, at int, list []RawLiteral) (*Node, error) {
 		}
 		n.Values = append(n.Values, v)
 	}
+	return p.finishComparison(n)
+}
+
+// finishComparison prepares the values of a comparison for matching. A national phone number also matches
+// its international form, in which it is usually stored.
+func (p *parser) finishComparison(n *Node) (*Node, error) {
+	written := n.Values
+	if n.Path.Kind() == crm.Phone && p.international != nil {
+		for _, v := range written {
+			w, err := p.international(v)
+			if err != nil {
+				return nil, err
+			}
+			if !w.Equal(v) {
+				n.Values = append(n.Values, w)
+			}
+		}
+	}
 	n.fold()
+	if len(n.Values) == len(written) {
+		return n, nil
+	}
+	negated := n.Op == Ne
+	if n.Op = In; negated {
+		return &Node{Op: Not, Children: []*Node{n}}, nil
+	}
 	return n, nil
 }
 
@@ -99,9 +124,7 @@ func (p *parser) compare(path *Path, op Op, at int, lit RawLiteral) (*Node, erro
 	case op != Eq && op != Ne && !isOrdered(path.Kind()):
 		return nil, p.errorf(at, "values of kind %s cannot be ordered; use == or !=", path.Kind())
 	}
-	n := &Node{Op: op, Path: path, Values: []crm.Value{v}}
-	n.fold()
-	return n, nil
+	return p.finishComparison(&Node{Op: op, Path: path, Values: []crm.Value{v}})
 }
 
 // compareEncrypted builds an == or != condition on an encrypted field.

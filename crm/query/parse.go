@@ -34,6 +34,9 @@ type Options struct {
 	Find Finder
 	// Zone determines when a date begins if it is compared with an instant. If it is nil, UTC applies.
 	Zone *time.Location
+	// International converts a national phone number to international format. If it is not nil, ==, != and
+	// in compare a phone field with both forms of a number.
+	International func(crm.Value) (crm.Value, error)
 }
 
 // ParseWith is like Parse, with options.
@@ -48,7 +51,7 @@ func ParseWith(schema *crm.Schema, e *crm.Entity, text string, opts Options) (*E
 	if at >= 0 {
 		return nil, ErrorAt(parseFilterOp, text, at, message)
 	}
-	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: opts.Find, zone: opts.Zone}
+	p := parser{schema: schema, entity: e, src: text, tokens: tokens, paths: map[string]*Path{}, find: opts.Find, zone: opts.Zone, international: opts.International}
 	return p.parse()
 }
 
@@ -64,6 +67,8 @@ type parser struct {
 	pathOrder []*Path
 	find      Finder
 	zone      *time.Location // nil: UTC
+
+	international func(crm.Value) (crm.Value, error) // may be nil
 }
 
 // An operand is one side of a comparison. kind says which of cond, path, list and lit is set.
