@@ -240,9 +240,15 @@ func (m *mapping) setKeyAndID(d *draft, opts cellOptions) *rowError {
 		}
 		d.values[m.key] = v
 	}
+	if m.keyIsOptional && d.values[m.key].IsNull() {
+		id := rowID(opts.fileHash, d.row.line)
+		if f, v := m.externalID(d); !v.IsNull() {
+			id = crm.KeyedID(m.entity, f, v)
+		}
+		d.values[m.key] = crm.TextValue(id.String())
+	}
 	if d.key = d.values[m.key]; d.key.IsNull() {
-		return &rowError{d.row.line, crm.CodeRequired, m.key.Name, m.key.Name + ": the row has no key; fill in the cell, or choose another key with --key. " +
-			"To update exported records, export them with --fields id,... and import the file with --key id", nil}
+		return &rowError{d.row.line, crm.CodeRequired, m.key.Name, m.key.Name + ": the row has no key; fill in the cell, or choose another key with --key", nil}
 	}
 	if m.key.ID != crm.FieldIDField {
 		d.id = crm.KeyedID(m.entity, m.key, d.key)
@@ -251,7 +257,7 @@ func (m *mapping) setKeyAndID(d *draft, opts cellOptions) *rowError {
 	delete(d.values, m.key)
 	id, err := crm.ParseRecordID(d.key.Str())
 	if err != nil {
-		return &rowError{d.row.line, crm.CodeInvalid, "id", "id: " + err.Error(), nil}
+		return &rowError{d.row.line, crm.CodeInvalid, "id", "id: " + err.Error() + `; if the column has another system's IDs, pass --map "id=external_id"`, nil}
 	}
 	d.id = id
 	return nil

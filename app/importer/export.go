@@ -30,7 +30,7 @@ var Formats = []string{CSV, XLSX, VCard4, VCard3, Calendar}
 // ExportOptions configures an export.
 type ExportOptions struct {
 	Format            string
-	Fields            []string // field names; nil selects all importable fields. vCards and calendars have a fixed set
+	Fields            []string // field names; nil selects the id and all importable fields. vCards and calendars have a fixed set
 	Decrypted         bool     // the records contain decrypted values; otherwise encrypted fields are omitted
 	IncludeLinkTitles bool     // CSV and XLSX: add a column with the target's title after each link
 	Raw               bool     // CSV only: do not escape text that a spreadsheet would treat as a formula
@@ -104,6 +104,7 @@ func columnsOf(e *crm.Entity, names []string, decrypted bool) (c columns, err er
 		c.fields = slices.DeleteFunc(append(e.ActiveFields(), e.FieldByID(crm.FieldCreatedAt)), func(f *crm.Field) bool {
 			return f.ReadOnly && !f.Historical || f.Kind == crm.File || f.Kind == crm.Encrypted && !decrypted
 		})
+		c.fields = slices.Insert(c.fields, 0, e.FieldByID(crm.FieldIDField))
 	}
 	return c, nil
 }

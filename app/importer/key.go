@@ -5,10 +5,33 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tradepost-crm/tradepost/client/api"
 	"github.com/tradepost-crm/tradepost/crm"
 	"github.com/tradepost-crm/tradepost/crm/catalog"
 	"github.com/tradepost-crm/tradepost/crm/query"
 )
+
+// keyOfExport returns the name of the key field, which is id if the file is a CSV or Excel export and the spec
+// names no key. An id column usually holds another system's key and maps to external_id, so a file counts as
+// an export only if it starts with id and has external_id too, or if the entity has no such field.
+func (m *mapping) keyOfExport(spec api.ImportSpec) string {
+	hasOwnIDs := m.header[0] == "id" && (slices.Contains(m.header, "external_id") || m.entity.Field("external_id") == nil)
+	if !hasOwnIDs || m.ignored[0] || m.isMapped(0) {
+		return spec.Key
+	}
+	if m.keyFrom != nil || spec.Key != "" && spec.Key != "id" {
+		m.ignored[0] = true
+		return spec.Key
+	}
+	m.keyIsOptional = true
+	return "id"
+}
+
+// externalID returns the draft's external_id and its field. The value is null if the draft has none.
+func (m *mapping) externalID(d *draft) (*crm.Field, crm.Value) {
+	f := m.entity.Field("external_id")
+	return f, d.values[f]
+}
 
 // chooseKey chooses the field that identifies rows: the named one, or else external_id if a column maps to
 // it.

@@ -8,5 +8,7 @@ import (
 
 func TestMissingKeySaysWhatToDo(t *testing.T) {
 	p := planOf(t, "external_id,name\n,Acme\n", api.ImportSpec{Entity: "account"})
-	wantValues(t, p, "name", "!export them with --fields id,... and import the file with --key id")
+	wantValues(t, p, "name", "!fill in the cell, or choose another key with --key")
+	p = planOf(t, "id,external_id,name\n7,,Acme\n", api.ImportSpec{Entity: "account"})
+	wantValues(t, p, "name", `!pass --map "id=external_id"`)
 }

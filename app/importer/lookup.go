@@ -49,19 +49,28 @@ func deletedError(e *crm.Entity, rec *crm.Record) error {
 func (r *runner) findRecord(rd *store.Reader, d *draft) (*crm.Record, error) {
 	e, key := r.mapping.entity, r.mapping.key
 	if key == nil || key.ID == crm.FieldIDField {
-		return d.recordByID(rd, e, d.id)
-	}
-	if rec, err := rd.RecordByKey(e, key, d.key); rec != nil || err != nil {
-		d.merged = err == nil && key.EqualityKey(rec.Value(key.ID)) != key.EqualityKey(d.key)
+		rec, err := d.recordByID(rd, e, d.id)
+		if f, v := r.mapping.externalID(d); rec == nil && err == nil && r.mapping.keyIsOptional { // a row that was added to an export, or that another cluster exported
+			return d.recordByKey(rd, e, f, v)
+		}
 		return rec, err
 	}
-	if id, err := crm.ParseRecordID(d.key.Str()); r.mapping.isVObject && err == nil { // an export uses the id for a record without an external_id
+	if rec, err := d.recordByKey(rd, e, key, d.key); rec != nil || err != nil {
+		return rec, err
+	}
+	if id, err := crm.ParseRecordID(d.key.Str()); key.Name == "external_id" && err == nil { // the UID of an exported vCard, or the id column of a partial export
 		if rec, err := d.recordByID(rd, e, id); rec != nil || err != nil {
 			delete(d.values, key)
 			return rec, err
 		}
 	}
 	return d.recordByID(rd, e, d.id)
+}
+
+func (d *draft) recordByKey(rd *store.Reader, e *crm.Entity, f *crm.Field, v crm.Value) (*crm.Record, error) {
+	rec, err := rd.RecordByKey(e, f, v)
+	d.merged = rec != nil && f.EqualityKey(rec.Value(f.ID)) != f.EqualityKey(v)
+	return rec, err
 }
 
 func (d *draft) recordByID(rd *store.Reader, e *crm.Entity, id crm.RecordID) (*crm.Record, error) {

@@ -36,6 +36,7 @@ type mapping struct {
 	identifiers      map[int]*crm.Field        // column → the identifier field that it maps to
 	constants        []constant
 	key              *crm.Field // nil: rows have no key
+	keyIsOptional    bool       // the key is the id column of an export, which a row that the user added leaves empty
 	keyFrom          []int      // columns whose cells, joined by a hyphen, are the key
 	skips            []skipRule // rules for skipping rows
 	createLinks      []string   // paths of links whose missing targets are created
@@ -75,6 +76,7 @@ func newMapping(schema *crm.Schema, e *crm.Entity, t *fileTable, spec api.Import
 			return nil, err
 		}
 	}
+	spec.Key = m.keyOfExport(spec)
 	m.addMatches(spec)
 	for i, t := range m.targets { // a trailing ? means optional only in vobject columns; in a header such as "Vegetarian?" it is part of the name
 		h := m.header[t.column]

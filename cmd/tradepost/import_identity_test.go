@@ -158,3 +158,23 @@ func TestBirthDateIsNotInTheFuture(t *testing.T) {
 		wantContains(t, r.stderr, "birthdate: a date of birth cannot be in the future")
 	}
 }
+
+func TestImport_EditedExport(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "name=Acme")
+	mustRun(t, d, "record", "create", "account", "name=Bolt", "external_id=B")
+	file := mustRun(t, d, "export", "account")
+	importCounting(t, d, api.JobCounts{Unchanged: 2}, "account", file)
+	importCounting(t, d, api.JobCounts{Updated: 1, Unchanged: 1}, "account", strings.Replace(file, "Acme", "Apex", 1))
+	importCounting(t, d, api.JobCounts{Failed: 1, Unchanged: 1}, "account", file, "--key", "external_id")
+	importCounting(t, d, api.JobCounts{Updated: 1, Unchanged: 1}, "account", strings.Replace(mustRun(t, d, "export", "account", "--fields", "id,name"), "Apex", "Axis", 1))
+
+	const added = "id,external_id,name\n,B,Bolt Ltd\n,C,Cog\n,,Dyno\n"
+	importCounting(t, d, api.JobCounts{Updated: 1, Created: 2}, "account", added)
+	importCounting(t, d, api.JobCounts{Unchanged: 3}, "account", added)
+	wantExportedRows(t, d, "account", "external_id,name", `name != "Dyno"`, ",Axis\nB,Bolt Ltd\nC,Cog")
+
+	other := newTestNodeAfter(t, d)
+	importCounting(t, other, api.JobCounts{Created: 1}, "account", "external_id,name\nB,Old name\n")
+	importCounting(t, other, api.JobCounts{Created: 1, Updated: 1}, "account", file)
+}

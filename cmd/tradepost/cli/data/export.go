@@ -18,9 +18,9 @@ func exportCommand(c *cli.Env) *cobra.Command {
 	var safe bool
 	cmd := &cobra.Command{
 		Use: "export ENTITY", Short: "Export records as CSV, XLSX, vCard, iCalendar or JSON Lines", Args: cli.WantArgs("ENTITY"), ValidArgsFunction: c.CompleteFromNode(cli.CompleteEntityNames),
-		Long: `Write records to standard output as CSV, or as JSON Lines with -o json. The CSV header
-contains field names, so "tradepost import" can read the file. The import matches records
-by external_id, or by ID if you export with --fields id,... and import with --key id.
+		Long: `Write records to standard output as CSV, or as JSON Lines with -o json. You can edit the
+file and import it again: its id column identifies each record. With --fields, include id
+for that purpose.
 
 Spreadsheets treat a cell that starts with =, +, - or @ as a formula. Unless you pass
 --raw, such text is prefixed with an apostrophe, which import removes. --format xlsx
@@ -36,7 +36,7 @@ cluster changes nothing.`,
 	f := cmd.Flags()
 	f.StringVar(&options.Filter, "filter", "", "filter expression")
 	f.StringVar(&options.Sort, "sort", "", "fields to sort by; prefix a field with - for descending order")
-	f.StringSliceVar(&options.Fields, "fields", nil, "fields to export (default: all importable fields)")
+	f.StringSliceVar(&options.Fields, "fields", nil, "fields to export (default: id and all importable fields)")
 	f.BoolVar(&safe, "safe", false, "escape text that spreadsheets would treat as a formula (the default)")
 	f.BoolVar(&options.Raw, "raw", false, "do not escape text that looks like a formula")
 	f.StringVar(&options.Format, "format", "csv", "file format: csv, xlsx, jsonl, vcard, vcard3 or ical")

@@ -59,9 +59,10 @@ Date and number formats are detected from the whole file. A row fails if a value
 3/4/2026, 1.200, $20 or a discount of 0.15 stays ambiguous. The error names the flag that
 settles it: --dates, --decimals, --currency or --percentages.
 
-Rows are matched to records by --key, which defaults to external_id if a column maps to
-it. Keys are compared exactly, and the key of a merged record leads to the survivor. A
-column for created_at dates new records; existing records keep their date.
+Rows are matched to records by --key. The default is id for a file from "tradepost export",
+and otherwise external_id. Keys are compared exactly, and the key of a merged record
+matches the record that it was merged into. A created_at column sets the creation time of
+new records, and is ignored for existing ones.
 
 Importing the same file again changes nothing. Rows that fail, or that were imported with
 invalid values omitted, are written to FILE.failed.csv with the reason, and the exit code
@@ -108,7 +109,7 @@ func (o *importFlags) register(cmd *cobra.Command) {
 	f.StringArrayVar(&s.MapValue, "map-value", nil, `translate a cell value, as "Header:cell=value" (repeatable)`)
 	f.StringArrayVar(&s.Set, "set", nil, `set a field in every row, as "field=value" (repeatable)`)
 	f.BoolVar(&s.IgnoreUnmapped, "ignore-unmapped", false, "ignore columns that match no field")
-	f.StringVar(&s.Key, "key", "", "unique field, or id, that matches rows to records (default: external_id if a column maps to it)")
+	f.StringVar(&s.Key, "key", "", "unique field, or id, that matches rows to records (default: id in an export, otherwise external_id)")
 	f.StringSliceVar(&s.KeyFrom, "key-from", nil, "columns to join with a hyphen to form the key")
 	f.BoolVar(&s.SkipDuplicates, "skip-duplicates", false, "skip accounts, contacts and leads that are definite duplicates of a record with another key")
 	f.StringSliceVar(&s.SkipEmpty, "skip-empty", nil, "skip rows in which this column is empty")

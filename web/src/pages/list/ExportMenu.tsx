@@ -19,7 +19,8 @@ export function ExportMenu({ query, name, selected }: Props) {
     if (n > maxSelected)
       throw new Error(i18n.t("Select up to {max} records, or filter the list and select all.", { max: maxSelected }));
     const filter = n > 0 ? `id in ${JSON.stringify(selected)}` : query.filter;
-    await downloadFile("export", { ...query, filter, format, titles: "true" }, `${name}.${format}`);
+    const fields = ["id", query.fields].filter(Boolean).join(","); // an import of the file matches records by ID
+    await downloadFile("export", { ...query, fields, filter, format, titles: "true" }, `${name}.${format}`);
   });
   return (
     <Menu shadow="md">
