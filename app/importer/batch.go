@@ -232,7 +232,7 @@ func (r *runner) planStep(it *item) *step {
 	switch {
 	case err != nil:
 		it.err = r.mapping.rowError(d.row, -1, err)
-	case existing != nil && len(changes) == 0:
+	case existing != nil && hasNoEffect(r.mapping.entity, existing.Record, changes):
 		it.outcome = Unchanged
 		if _, ok := r.priorEdits[existing.ID]; ok { // edited by this import before it was interrupted
 			it.outcome = Updated

@@ -22,6 +22,9 @@ func (r *runner) findExisting(rd *store.Reader, items []*item) error {
 			it.err = r.mapping.rowError(it.draft.row, -1, deletedError(r.mapping.entity, rec))
 		default:
 			it.existing = newExistingRecord(rd, rec)
+			if err := keepAutomaticValues(rd, r.mapping.entity, it.draft, rec); err != nil {
+				return err
+			}
 			if r.Retry != nil && r.mapping.key != nil && keyWasDropped(rec, r.mapping.key.ID) {
 				delete(it.draft.values, r.mapping.key) // the masters dropped this key as a duplicate, so do not set it again; see reportDuplicates
 			}

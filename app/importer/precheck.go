@@ -22,7 +22,7 @@ func (r *runner) authorize(rd *store.Reader, items []*item) error {
 			continue
 		}
 		changes, err := it.draft.changes(it.existing)
-		if err != nil || it.existing != nil && len(changes) == 0 {
+		if err != nil || it.existing != nil && hasNoEffect(r.mapping.entity, it.existing.Record, changes) {
 			continue // planStep reports the row as failed or unchanged
 		}
 		op := crm.Op{Kind: crm.OpCreate, Entity: r.mapping.entity.ID, Record: it.draft.id, Cells: inputs(changes)}

@@ -178,3 +178,17 @@ func TestImport_EditedExport(t *testing.T) {
 	importCounting(t, other, api.JobCounts{Created: 1}, "account", "external_id,name\nB,Old name\n")
 	importCounting(t, other, api.JobCounts{Created: 1, Updated: 1}, "account", file)
 }
+
+func TestImport_AgainKeepsAutomaticValues(t *testing.T) {
+	d := newTestNode(t)
+	mustRun(t, d, "record", "create", "account", "external_id=A", "name=Acme", "payment_terms=Net 30")
+	const header = "external_id,account,invoice_date,number,status,payment_terms,total\n"
+	const invoices = header + "1,A,2026-01-05,,,,120 EUR\n2,A,2026-01-05,,draft,Net 60,\n"
+	const lines = "external_id,invoice,description,quantity,unit_price,amount\n1,1,Bolt,1,100 EUR,100.01 EUR\n"
+	importCounting(t, d, api.JobCounts{Created: 2}, "invoice", invoices)
+	importCounting(t, d, api.JobCounts{Created: 1}, "invoice_line", lines)
+	importCounting(t, d, api.JobCounts{Unchanged: 2}, "invoice", invoices)
+	importCounting(t, d, api.JobCounts{Unchanged: 1}, "invoice_line", lines)
+	importCounting(t, d, api.JobCounts{Updated: 1}, "invoice", header+"2,A,2026-01-05,,,,\n")
+	wantExportedRows(t, d, "invoice", "status,payment_terms,total", "", "draft,Net 30,100.00 EUR\ndraft,,")
+}

@@ -60,3 +60,11 @@ func (e entity) compareWithImported(r *crm.Record, line entity, lines []*crm.Rec
 	}
 	return diff.Sign()
 }
+
+// IsCalculatedTotal reports whether the field f of r holds a nonzero line amount or document total that was
+// calculated from prices. A value that is written to it is replaced by the same calculation.
+func IsCalculatedTotal(e *crm.Entity, r *crm.Record, f *crm.Field) bool {
+	c := r.Cell(f.ID)
+	return c != nil && c.Stamp.Derived() && c.Value.Int() != 0 &&
+		(slices.Contains(entity{e}.totalFields(), f.Name) || f.Name == "amount" && strings.HasSuffix(e.Name, lineSuffix))
+}

@@ -49,9 +49,11 @@ CRM are recognized automatically. Use --map for other columns:
   --map "Notes="                          ignore the column
   --map "Phone=phone?"                    keep the old value if the cell is empty or invalid
 
-Links are looked up by external_id by default. An empty cell or NULL clears a field,
-except for an opt-out such as do_not_call, which only false clears.
-Fields without a column are left unchanged. --create-links order creates missing orders
+An empty cell or NULL clears a field, unless the value was filled in automatically, such as
+a document number or a default. To clear an opt-out such as do_not_call, write false.
+Fields without a column are left unchanged.
+
+Links are looked up by external_id by default. --create-links order creates missing orders
 from the mapped columns, and the records that they link to, so one flat file can produce
 accounts, orders and order lines.
 
