@@ -232,6 +232,9 @@ func (r *runner) fillLinks(d *draft, existing *existingRecord) *rowError {
 		}
 		rowErr := l.createErr
 		if rowErr == nil {
+			if crm.CodeOf(err) == crm.CodeNotFound {
+				err = cmp.Or(r.hierarchy.explain(l, d.row.line), err)
+			}
 			rowErr = r.mapping.rowError(d.row, l.column, err)
 		}
 		if !r.mapping.tryDropValue(d, l.optional, rowErr) {

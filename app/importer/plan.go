@@ -32,6 +32,7 @@ type Plan struct {
 	mapping       *mapping
 	mappedColumns []int // indexes of the mapped columns
 
+	hierarchy       hierarchy
 	evidence        []*columnEvidence
 	fromSpreadsheet bool // the file is a workbook or has a byte order mark
 }
@@ -73,6 +74,7 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 		return err
 	}
 	defer f.Close()
+	p.hierarchy = hierarchy{}
 	var prof *profiler
 	var table *fileTable
 	result, err := analyzeFile(p.file.Name, e.Name, f, p.fileOptions(), func(t *fileTable) (err error) {
@@ -88,7 +90,10 @@ func (p *Plan) analyze(ctx context.Context, schema *crm.Schema, e *crm.Entity) e
 			return next()
 		}
 		return nil
-	}, func(row fileRow) { prof.observeRow(row) })
+	}, func(row fileRow) {
+		prof.observeRow(row)
+		p.hierarchy.add(p.mapping, row)
+	})
 	if err != nil {
 		return err
 	}

@@ -192,3 +192,12 @@ func TestImport_AgainKeepsAutomaticValues(t *testing.T) {
 	importCounting(t, d, api.JobCounts{Updated: 1}, "invoice", header+"2,A,2026-01-05,,,,\n")
 	wantExportedRows(t, d, "invoice", "status,payment_terms,total", "", "draft,Net 30,100.00 EUR\ndraft,,")
 }
+
+func TestImport_ExplainsMissingParent(t *testing.T) {
+	d := newTestNode(t)
+	name := tempCSV(t, "external_id,name,parent\nA,Acme,B\nB,Bolt,A\nC,Cog,C\nD,Dock,E\nE,Elm,\nF,Fir,X\n")
+	r := tradepost(t, d, "", "import", "account", name)
+	wantContains(t, r.stdout+r.stderr, "cycle: A → B → A", "cycle: B → A → B", "cycle: C → C", `"E" comes later in the file, at line 6`, `external_id is "X"`)
+	runImport(t, d, cli.ExitFailed, "account", name+".failed.csv")
+	wantExportedRows(t, d, "account", "external_id", `parent.external_id == "E"`, "D")
+}
